@@ -28,14 +28,14 @@ const module = "quorate.dev/quorate/"
 // rank orders the packages: each imports only those of a lower rank. A new
 // package gets its rank here.
 var rank = map[string]int{
-	"internal/model": 0, "internal/localfile": 0, "internal/plain": 0, "internal/units": 0, "internal/version": 0,
+	"internal/model": 0, "internal/localfile": 0, "internal/plain": 0, "internal/seconds": 0, "internal/version": 0,
 	"internal/host": 2, "internal/host/hosttest": 3,
 	"internal/topology": 1, "internal/layout": 1,
 	"internal/plan": 1, "internal/prober": 1, "internal/kubeconfig": 1, "internal/lab": 1,
-	"internal/lblint": 0, "internal/lbprogram": 1, "internal/knobs": 1,
+	"internal/lblint": 0, "internal/lbprogram": 1, "internal/edit": 1,
 	"internal/workload": 3,
 	"internal/handover": 3, "internal/pki": 3, "internal/spec": 3, "internal/artifact": 3,
-	"internal/etcd": 4, "internal/kubeapi": 4, "internal/sibling": 4, "internal/kubeadm": 1,
+	"internal/etcd": 4, "internal/kubeapi": 4, "internal/alike": 4, "internal/kubeadm": 1,
 	"internal/component":               5,
 	"internal/component/componenttest": 6,
 	"internal/addon":                   6,

@@ -45,14 +45,14 @@ const (
 // Addons are all objects that a cluster of this Context holds, in the order in
 // which they are applied. ca is the cluster's CA as PEM; only what is public
 // says it, and no digest depends on it.
-func Addons(ctx component.Context, ca []byte) ([]Addon, error) {
-	base, dns, err := own(ctx, ca)
-	if ctx.Layout.Kubeadm {
-		base, dns, err = byKubeadm(ctx)
+func Addons(sc component.Scene, ca []byte) ([]Addon, error) {
+	base, dns, err := own(sc, ca)
+	if sc.Layout.Kubeadm {
+		base, dns, err = byKubeadm(sc)
 	}
-	if ctx.Spec.Adopted != nil { // it has the others already
+	if sc.Spec.Adopted != nil { // it has the others already
 		base = []Addon{{Name: AddonRBAC, Objects: bindings()}}
-		if ctx.Layout.Handmade { // its API servers have a name of their own, bound by an object that guides call alike
+		if sc.Layout.Handmade { // its API servers have a name of their own, bound by an object that guides call alike
 			base[0].Objects = ownBindings()
 		}
 	}
@@ -60,30 +60,30 @@ func Addons(ctx component.Context, ca []byte) ([]Addon, error) {
 		return nil, err
 	}
 	out := base
-	if len(ctx.CNIManifest) > 0 {
-		cni, err := manifest(ctx.CNIManifest)
+	if len(sc.CNIManifest) > 0 {
+		cni, err := manifest(sc.CNIManifest)
 		if err != nil {
-			return nil, fmt.Errorf("spec.network.cni %s: %w; correct the manifest", ctx.Spec.Network.CNI, err)
+			return nil, fmt.Errorf("spec.network.cni %s: %w; correct the manifest", sc.Spec.Network.CNI, err)
 		}
 		out = append(out, Addon{Name: AddonCNI, Objects: cni})
 	}
-	if !ctx.Spec.Addons.OwnDNS && ctx.Spec.Adopted == nil {
+	if !sc.Spec.Addons.OwnDNS && sc.Spec.Adopted == nil {
 		out = append(out, dns)
 	}
-	if ctx.Spec.Addons.MetricsServer {
-		out = append(out, Addon{Name: AddonMetricsServer, Objects: metricsServer(ctx)})
+	if sc.Spec.Addons.MetricsServer {
+		out = append(out, Addon{Name: AddonMetricsServer, Objects: metricsServer(sc)})
 	}
 	return out, nil
 }
 
 // own are the addons that quorate makes itself: those that come first, and the
 // cluster DNS.
-func own(ctx component.Context, ca []byte) (base []Addon, dns Addon, err error) {
-	info, err := clusterInfo(ctx, ca)
+func own(sc component.Scene, ca []byte) (base []Addon, dns Addon, err error) {
+	info, err := clusterInfo(sc, ca)
 	if err != nil {
 		return nil, dns, err
 	}
-	objects, err := coreDNS(ctx)
+	objects, err := coreDNS(sc)
 	if err != nil {
 		return nil, dns, err
 	}
@@ -92,8 +92,8 @@ func own(ctx component.Context, ca []byte) (base []Addon, dns Addon, err error) 
 }
 
 // Digests are what Client.AddonDigests answers once Addons are applied.
-func Digests(ctx component.Context) (map[string]string, error) {
-	addons, err := Addons(ctx, nil)
+func Digests(sc component.Scene) (map[string]string, error) {
+	addons, err := Addons(sc, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -114,8 +114,8 @@ func Digests(ctx component.Context) (map[string]string, error) {
 // clusterInfo is what a new node may know before it belongs to the cluster: the
 // endpoint and the CA. The controller-manager's bootstrapsigner signs it with
 // each bootstrap token. Anonymous requests do not reach it (healthOnly).
-func clusterInfo(ctx component.Context, ca []byte) ([]runtime.Object, error) {
-	c := kubeconfig.Entry{Cluster: ctx.Cluster, Server: "https://" + ctx.Endpoint(), CA: ca}.Config()
+func clusterInfo(sc component.Scene, ca []byte) ([]runtime.Object, error) {
+	c := kubeconfig.Entry{Cluster: sc.Cluster, Server: "https://" + sc.Endpoint(), CA: ca}.Config()
 	c.AuthInfos, c.Contexts, c.CurrentContext = nil, nil, ""
 	text, err := clientcmd.Write(*c)
 	if err != nil {

@@ -39,7 +39,7 @@ func TestAddons(t *testing.T) {
 
 // A digest is the same from every host, and changes with what it stands for.
 func TestDigests(t *testing.T) {
-	digests := func(c component.Context) map[string]string {
+	digests := func(c component.Scene) map[string]string {
 		t.Helper()
 		d, err := Digests(c)
 		if err != nil {
@@ -76,11 +76,11 @@ func TestDigests(t *testing.T) {
 // In a cluster of hand-written units the API servers' user is bound by an object that has
 // the name of quorate's own: without that, kubectl logs fails.
 func TestKeepsBindingOfHandWrittenUnits(t *testing.T) {
-	ctx := componenttest.Prod("cp1")
-	ctx.Spec.Adopted = &spec.Adopted{From: spec.FromUnits}
+	sc := componenttest.Prod("cp1")
+	sc.Spec.Adopted = &spec.Adopted{From: spec.FromUnits}
 	for handmade, want := range map[bool]bool{true: false, false: true} {
-		ctx.Layout.Handmade = handmade
-		addons, err := Addons(ctx, nil)
+		sc.Layout.Handmade = handmade
+		addons, err := Addons(sc, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

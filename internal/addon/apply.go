@@ -10,7 +10,7 @@ import (
 
 // Apply brings one addon into the cluster by server-side apply, then notes its
 // digest. If it is cut short it is applied again.
-func Apply(ctx context.Context, c *kubeapi.Client, of component.Context, name string) error {
+func Apply(ctx context.Context, c *kubeapi.Client, of component.Scene, name string) error {
 	addons, err := Addons(of, c.CA())
 	if err != nil {
 		return err
@@ -33,7 +33,7 @@ func Apply(ctx context.Context, c *kubeapi.Client, of component.Context, name st
 
 // RemoveMetricsServer deletes the one addon that can be switched off, then its
 // digest. If it is cut short it is deleted again.
-func RemoveMetricsServer(ctx context.Context, c *kubeapi.Client, of component.Context) error {
+func RemoveMetricsServer(ctx context.Context, c *kubeapi.Client, of component.Scene) error {
 	if err := c.Delete(ctx, metricsServer(of)); err != nil {
 		return fmt.Errorf("addon %s: %w", AddonMetricsServer, err)
 	}

@@ -42,8 +42,8 @@ const corefile = `.:53 {
 // coreDNS is the cluster DNS, as Kubernetes' own addon has it but for the
 // spread over hosts (workload). The Service keeps the name kube-dns: kubelets,
 // tools and documents know it.
-func coreDNS(ctx component.Context) ([]runtime.Object, error) {
-	ip, err := ctx.Spec.Network.DNSIP()
+func coreDNS(sc component.Scene) ([]runtime.Object, error) {
+	ip, err := sc.Spec.Network.DNSIP()
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +54,7 @@ func coreDNS(ctx component.Context) ([]runtime.Object, error) {
 		volumes: []corev1.Volume{{Name: "config", VolumeSource: corev1.VolumeSource{ConfigMap: &corev1.ConfigMapVolumeSource{
 			LocalObjectReference: corev1.LocalObjectReference{Name: CoreDNSDeployment}}}}},
 		container: corev1.Container{
-			Name: "coredns", Image: ctx.ImageCoreDNS, ImagePullPolicy: corev1.PullIfNotPresent,
+			Name: "coredns", Image: sc.ImageCoreDNS, ImagePullPolicy: corev1.PullIfNotPresent,
 			Args: []string{"-conf", "/etc/coredns/Corefile"},
 			Resources: corev1.ResourceRequirements{Requests: requests("100m", "70Mi"),
 				Limits: corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("170Mi")}},
@@ -83,12 +83,12 @@ func coreDNS(ctx component.Context) ([]runtime.Object, error) {
 		&corev1.ConfigMap{
 			TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},
 			ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: w.name},
-			Data:       map[string]string{"Corefile": fmt.Sprintf(corefile, ctx.Spec.Network.DNSDomain)},
+			Data:       map[string]string{"Corefile": fmt.Sprintf(corefile, sc.Spec.Network.DNSDomain)},
 		},
 		service("kube-dns", ip, labels, labels, port("dns", 53, corev1.ProtocolUDP),
 			port("dns-tcp", 53, corev1.ProtocolTCP), port("metrics", 9153, corev1.ProtocolTCP)),
 	}
-	out = append(out, w.objects(len(ctx.Nodes))...)
+	out = append(out, w.objects(len(sc.Nodes))...)
 	// Hosts that leave together do not take all of it with them; a pod that does
 	// not work holds up nobody.
 	most, sick := intstr.FromInt32(1), policyv1.AlwaysAllow

@@ -11,12 +11,12 @@ import (
 // byKubeadm are the addons of a kubeadm cluster. Its phases upload its
 // configuration, allow joins by token, and deploy kube-proxy and CoreDNS. The
 // bindings come first, for kubeadm's own admin.conf works by one of them.
-func byKubeadm(ctx component.Context) (base []Addon, dns Addon, err error) {
-	shared, err := component.KubeadmShared(ctx)
+func byKubeadm(sc component.Scene) (base []Addon, dns Addon, err error) {
+	shared, err := component.KubeadmShared(sc)
 	if err != nil {
 		return nil, dns, err
 	}
-	proxy, err := component.KubeadmProxy(ctx)
+	proxy, err := component.KubeadmProxy(sc)
 	if err != nil {
 		return nil, dns, err
 	}
@@ -26,15 +26,15 @@ func byKubeadm(ctx component.Context) (base []Addon, dns Addon, err error) {
 		{Name: AddonKubeProxy, Phases: [][]string{{"addon", "kube-proxy"}}, Of: proxy},
 	}
 	// A Corefile that was changed kubeadm leaves alone.
-	of := []byte(ctx.ImageCoreDNS)
-	for _, f := range ctx.CoreDNSPatches() {
+	of := []byte(sc.ImageCoreDNS)
+	for _, f := range sc.CoreDNSPatches() {
 		of = fmt.Appendf(of, "\n%s\n%s", f.Path, f.Content)
 	}
 	return base, Addon{Name: AddonCoreDNS, Phases: [][]string{{"addon", "coredns"}}, Of: of}, nil
 }
 
 // Phases are those of kubeadm's that make an addon; nil: quorate applies it.
-func Phases(of component.Context, name string) ([][]string, error) {
+func Phases(of component.Scene, name string) ([][]string, error) {
 	addons, err := Addons(of, nil)
 	for _, a := range addons {
 		if a.Name == name {
@@ -45,7 +45,7 @@ func Phases(of component.Context, name string) ([][]string, error) {
 }
 
 // Note writes down that the phases of an addon were run.
-func Note(ctx context.Context, c *kubeapi.Client, of component.Context, name string) error {
+func Note(ctx context.Context, c *kubeapi.Client, of component.Scene, name string) error {
 	digests, err := Digests(of)
 	if err != nil {
 		return err

@@ -95,7 +95,7 @@ func TestLive(t *testing.T) {
 		}
 	})
 	t.Run("audit", func(t *testing.T) {
-		text, err := os.ReadFile(l.dir + l.ctx.Layout.APIServer.AuditLog)
+		text, err := os.ReadFile(l.dir + l.sc.Layout.APIServer.AuditLog)
 		if err != nil || !strings.Contains(string(text), "bootstrap-token") {
 			t.Errorf("the token's making left no trace: %v", err)
 		}
@@ -116,13 +116,13 @@ func (l *live) addons(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	if have, err := c.AddonDigests(ctx); err != nil || len(have) != 0 {
 		t.Fatalf("before: %v, %v", have, err)
 	}
-	want, err := Digests(l.ctx)
+	want, err := Digests(l.sc)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {
 		for name := range want {
-			if err := Apply(ctx, c, l.ctx, name); err != nil {
+			if err := Apply(ctx, c, l.sc, name); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -137,7 +137,7 @@ func (l *live) addons(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 		t.Errorf("an absent Deployment: %v", err)
 	}
 	for range 2 {
-		if err := RemoveMetricsServer(ctx, c, l.ctx); err != nil {
+		if err := RemoveMetricsServer(ctx, c, l.sc); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -206,7 +206,7 @@ func (l *live) nodes(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 // live is a control plane of processes.
 type live struct {
 	dir    string
-	ctx    component.Context
+	sc     component.Scene
 	shared pki.Shared
 	host   *hosttest.Fake
 }

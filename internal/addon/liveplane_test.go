@@ -47,10 +47,10 @@ func startLive(t *testing.T) *live {
 		componenttest.Binary(t, b)
 	}
 	self := topology.Node{Name: "cp1", Address: liveAddress, ControlPlane: true, Etcd: true}
-	l.ctx = componenttest.Prod("cp1")
-	l.ctx.Self, l.ctx.EtcdMembers = self, []topology.Node{self}
-	l.ctx.Spec.Security = "baseline"
-	l.ctx.Spec.Components = map[string]spec.Component{
+	l.sc = componenttest.Prod("cp1")
+	l.sc.Self, l.sc.EtcdMembers = self, []topology.Node{self}
+	l.sc.Spec.Security = "baseline"
+	l.sc.Spec.Components = map[string]spec.Component{
 		"kube-apiserver":          {ExtraArgs: map[string]spec.Values{"bind-address": {liveAddress}, "shutdown-delay-duration": {"0s"}}},
 		"kube-controller-manager": {ExtraArgs: map[string]spec.Values{"bind-address": {liveAddress}}},
 		"kube-scheduler":          {ExtraArgs: map[string]spec.Values{"bind-address": {liveAddress}}},
@@ -59,11 +59,11 @@ func startLive(t *testing.T) *live {
 	if l.shared, err = pki.NewShared(pki.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	for _, f := range l.shared.Files(l.ctx.Layout.PKI) {
+	for _, f := range l.shared.Files(l.sc.Layout.PKI) {
 		l.write(t, f)
 	}
-	leaves, err := pki.Leaves(self, pki.Context{Layout: l.ctx.Layout.PKI, ControlPlanes: []topology.Node{self},
-		Endpoint: l.ctx.Spec.ControlPlaneEndpoint, ServiceCIDR: l.ctx.Spec.Network.ServiceCIDR})
+	leaves, err := pki.Leaves(self, pki.Scene{Layout: l.sc.Layout.PKI, ControlPlanes: []topology.Node{self},
+		Endpoint: l.sc.Spec.ControlPlaneEndpoint, ServiceCIDR: l.sc.Spec.Network.ServiceCIDR})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +82,7 @@ func startLive(t *testing.T) *live {
 		"--listen-peer-urls=http://"+liveAddress+":2380", "--initial-advertise-peer-urls=http://"+liveAddress+":2380",
 		"--initial-cluster=cp1=http://"+liveAddress+":2380")
 	for _, render := range []component.Renderer{component.APIServer, component.ControllerManager, component.Scheduler} {
-		s, err := render(l.ctx)
+		s, err := render(l.sc)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -96,7 +96,7 @@ func startLive(t *testing.T) *live {
 			}
 			l.put(t, c.To, string(text))
 		}
-		_, line, _ := strings.Cut(s.Unit, "ExecStart="+l.ctx.Layout.Program(s.Name)+" \\\n")
+		_, line, _ := strings.Cut(s.Unit, "ExecStart="+l.sc.Layout.Program(s.Name)+" \\\n")
 		line, _, _ = strings.Cut(line, "\nRestart=")
 		l.start(t, s.Name, strings.Fields(strings.ReplaceAll(l.here(line), "\\\n", " "))...)
 	}

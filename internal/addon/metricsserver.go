@@ -13,7 +13,7 @@ import (
 // metricsServer answers `kubectl top` and the autoscaler, and proves that
 // aggregation works. It trusts kubelets by the cluster's CA, which every
 // namespace has in kube-root-ca.crt: our kubelets serve certificates of that CA.
-func metricsServer(ctx component.Context) []runtime.Object {
+func metricsServer(sc component.Scene) []runtime.Object {
 	const name, caDir = "metrics-server", "/etc/kubernetes-ca"
 	labels := map[string]string{"k8s-app": name}
 	w := workload{
@@ -24,7 +24,7 @@ func metricsServer(ctx component.Context) []runtime.Object {
 				LocalObjectReference: corev1.LocalObjectReference{Name: "kube-root-ca.crt"}}}},
 		},
 		container: corev1.Container{
-			Name: name, Image: ctx.ImageMetricsServer, ImagePullPolicy: corev1.PullIfNotPresent,
+			Name: name, Image: sc.ImageMetricsServer, ImagePullPolicy: corev1.PullIfNotPresent,
 			Args: []string{
 				"--cert-dir=/tmp",
 				"--secure-port=10250",
@@ -66,7 +66,7 @@ func metricsServer(ctx component.Context) []runtime.Object {
 		service(name, "", labels, labels, corev1.ServicePort{Name: "https", Port: 443, TargetPort: intstr.FromString("https"),
 			Protocol: corev1.ProtocolTCP}),
 	}
-	return append(append(out, w.objects(len(ctx.Nodes))...), metricsAPI(name))
+	return append(append(out, w.objects(len(sc.Nodes))...), metricsAPI(name))
 }
 
 // metricsAPI sends metrics.k8s.io to the service. Its type lives in

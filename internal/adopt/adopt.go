@@ -57,8 +57,8 @@ func (m Machine) ControlPlane() bool {
 	return runs || manifest || m.Node != nil && m.Node.ControlPlane
 }
 
-// Found is all that was seen of a cluster.
-type Found struct {
+// Survey is all that was seen of a cluster.
+type Survey struct {
 	Machines []Machine
 	API      API
 	Members  []Member
@@ -67,8 +67,8 @@ type Found struct {
 }
 
 // Look finds a cluster from the hosts that a person has named.
-func Look(ctx context.Context, o Options) (Found, error) {
-	f := Found{Options: o}
+func Look(ctx context.Context, o Options) (Survey, error) {
+	f := Survey{Options: o}
 	hosts := make([]host.Host, len(o.Seeds))
 	for i, s := range o.Seeds {
 		hosts[i] = s.Host
@@ -97,7 +97,7 @@ func Look(ctx context.Context, o Options) (Found, error) {
 }
 
 // ask has a control plane tell of the cluster.
-func (f *Found) ask(ctx context.Context, seed Seed, seen Seen) (err error) {
+func (f *Survey) ask(ctx context.Context, seed Seed, seen Seen) (err error) {
 	if f.API, err = askAPI(ctx, seed.Host, seen); err == nil {
 		f.Members, f.EtcdErr = askEtcd(ctx, seed.Host, seen)
 		return nil
@@ -154,7 +154,7 @@ func nobody(seeds []Seed, seen []Seen) error {
 }
 
 // place makes machines of nodes and members, with the hosts that were seen.
-func (f *Found) place(seen []Seen) {
+func (f *Survey) place(seen []Seen) {
 	for _, n := range f.API.Nodes {
 		f.Machines = append(f.Machines, Machine{Name: n.Name, Address: n.Address, Internal: n.Address, Node: &n})
 	}
@@ -188,7 +188,7 @@ func nameOf(s Seen, seed Seed) string {
 }
 
 // lookFurther looks at the hosts that only others have named.
-func (f *Found) lookFurther(ctx context.Context) {
+func (f *Survey) lookFurther(ctx context.Context) {
 	var hosts []host.Host
 	var at []int
 	for i, m := range f.Machines {
@@ -214,7 +214,7 @@ func (f *Found) lookFurther(ctx context.Context) {
 }
 
 // reached are the machines that were seen.
-func (f Found) reached() (out []Machine) {
+func (f Survey) reached() (out []Machine) {
 	for _, m := range f.Machines {
 		if m.Seen.Err == nil {
 			out = append(out, m)
@@ -224,7 +224,7 @@ func (f Found) reached() (out []Machine) {
 }
 
 // controlPlanes are those that were seen.
-func (f Found) controlPlanes() (out []Machine) {
+func (f Survey) controlPlanes() (out []Machine) {
 	for _, m := range f.reached() {
 		if m.ControlPlane() {
 			out = append(out, m)

@@ -60,7 +60,7 @@ func manifest(image string, command ...string) string {
 }
 
 // lone is what is seen of a lone control plane with a worker that does not answer.
-func lone(t *testing.T) Found {
+func lone(t *testing.T) Survey {
 	t.Helper()
 	apiserver := []string{"kube-apiserver", "--advertise-address=10.0.0.11", "--event-ttl=2h", "--profiling=false", "--secure-port=6443",
 		"--client-ca-file=/etc/kubernetes/pki/ca.crt", "--tls-cert-file=/etc/kubernetes/pki/apiserver.crt"}
@@ -83,7 +83,7 @@ func lone(t *testing.T) Found {
 	}
 	cp1 := Node{Name: "cp1", Address: "10.0.0.11", Kubelet: "v1.36.3", ControlPlane: true, Tainted: true, Ready: true}
 	w1 := Node{Name: "w1", Address: "10.0.0.21", Kubelet: "v1.36.2", Ready: true}
-	return Found{API: API{Kubeadm: clusterConfiguration, KubeProxy: "mode: nftables\n", Kubelet: kubeletConfig, Nodes: []Node{cp1, w1}},
+	return Survey{API: API{Kubeadm: clusterConfiguration, KubeProxy: "mode: nftables\n", Kubelet: kubeletConfig, Nodes: []Node{cp1, w1}},
 		Members: []Member{{Name: "cp1", Address: "10.0.0.11"}},
 		Machines: []Machine{
 			{Name: "cp1", Address: "10.0.0.11", Internal: "10.0.0.11", Seen: seen, Node: &cp1, Member: true},

@@ -79,23 +79,23 @@ func (m *maker) differences(x Machine) (out []Difference) {
 }
 
 // configured is what kubeadm's configuration says of a component beside its own.
-func (m *maker) configured(v model.Component) kubeadm.FoundComponent {
+func (m *maker) configured(v model.Component) kubeadm.StoredComponent {
 	switch v {
 	case model.APIServer:
-		return m.cc.APIServer.FoundComponent
+		return m.cc.APIServer.StoredComponent
 	case model.ControllerManager:
 		return m.cc.ControllerManager
 	case model.Scheduler:
 		return m.cc.Scheduler
 	case model.Etcd:
 		if m.cc.Etcd.Local != nil {
-			return m.cc.Etcd.Local.FoundComponent
+			return m.cc.Etcd.Local.StoredComponent
 		}
 	}
-	return kubeadm.FoundComponent{}
+	return kubeadm.StoredComponent{}
 }
 
-func argument(args kubeadm.FoundArgs, name string) (string, bool) {
+func argument(args kubeadm.StoredArgs, name string) (string, bool) {
 	var values []string
 	for _, a := range args {
 		if a.Name == name {

@@ -20,7 +20,7 @@ func (s Seen) expired(now time.Time) bool {
 }
 
 // fromEtcd reads what the file is made of past the API server.
-func (f *Found) fromEtcd(ctx context.Context, h host.Host, seen Seen) error {
+func (f *Survey) fromEtcd(ctx context.Context, h host.Host, seen Seen) error {
 	c, err := stored.Read(ctx, stored.Source{Host: h, Flag: seen.Flag}, kubeadmConfig, proxyConfig, kubeletsConfig, clusterInfo)
 	if err != nil {
 		return err

@@ -24,8 +24,8 @@ import (
 // maker turns what was found of a kubeadm cluster into a file, and notes what does
 // not fit.
 type maker struct {
-	Found
-	cc    kubeadm.Found
+	Survey
+	cc    kubeadm.Stored
 	first Machine // the control plane whose word is taken where all should say the same
 	file  spec.Cluster
 	odd   []Oddity
@@ -36,7 +36,7 @@ func (m *maker) note(host, what, means string, args ...any) {
 }
 
 // make makes the file of a cluster that kubeadm has set up.
-func (m *maker) make() error {
+func (m *maker) compose() error {
 	if m.API.Kubeadm == "" {
 		return errors.New("the cluster has neither kubeadm's configuration (ConfigMap kube-system/kubeadm-config) nor control planes of " +
 			"systemd units, so it cannot be adopted; nothing was changed")

@@ -17,7 +17,7 @@ timeout 10 grep -rIlwF -D skip "$@" $PLACES 2>/dev/null | grep -vE "^($AT_KUBERN
 
 // References are the files on the hosts that were seen that name an API server's
 // address, which is what etcd's are beside. open reaches a machine.
-func (f Found) References(ctx context.Context, open func(Machine) host.Host) []Reference {
+func (f Survey) References(ctx context.Context, open func(Machine) host.Host) []Reference {
 	var addresses []string
 	for _, m := range f.Machines {
 		if m.ControlPlane() || m.Member {

@@ -75,9 +75,9 @@ type Oddity struct {
 
 // Make makes the file and the report of what was found. The file is valid, or the
 // error says what of the cluster no file can say.
-func (f Found) Make() (text []byte, r Report, err error) {
-	m := &maker{Found: f}
-	if err := m.make(); err != nil {
+func (f Survey) Make() (text []byte, r Report, err error) {
+	m := &maker{Survey: f}
+	if err := m.compose(); err != nil {
 		return nil, Report{}, err
 	}
 	r = m.report()

@@ -83,9 +83,9 @@ func (s *session) candidates(ob *observe.Observation) (out []hostcheck.Target) {
 	}
 	for _, t := range s.targets() {
 		f, to := ob.Facts[t.ID], ob.Goal.Hosts[t.ID]
-		c := hostcheck.Target{ID: t.ID, Host: t.Host, Roles: t.Roles, Address: to.Node.Address, VRRP: to.Context.Holds(), OwnPlugins: plugins,
-			New: f.Err == nil && f.Marker == "" && !to.Found, Images: to.Context.Layout.Containerd.Root,
-			EtcdQuota: component.EtcdQuota(to.Context), Lacks: ob.Have.Hosts[t.ID].Packages.Or(model.Set[string]{}).List()}
+		c := hostcheck.Target{ID: t.ID, Host: t.Host, Roles: t.Roles, Address: to.Node.Address, VRRP: to.Scene.Holds(), OwnPlugins: plugins,
+			New: f.Err == nil && f.Marker == "" && !to.Found, Images: to.Scene.Layout.Containerd.Root,
+			EtcdQuota: component.EtcdQuota(to.Scene), Lacks: ob.Have.Hosts[t.ID].Packages.Or(model.Set[string]{}).List()}
 		if c.Roles.Node() && !to.Found && s.file.Spec.Network.ProxyMode == "nftables" {
 			c.Nftables, c.ImageNFT = true, imageNFT
 		}

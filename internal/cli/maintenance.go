@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/etcdadmin"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
-	"quorate.dev/quorate/internal/units"
+	"quorate.dev/quorate/internal/seconds"
 )
 
 // openFor opens for a command about one host, "" is any, and refuses one that the
@@ -93,7 +93,7 @@ func (w *watcher) step(id model.HostID, kind, title string, do func() error) err
 	tell := func(kind string, err error) {
 		ev := engine.Event{At: time.Now().UTC(), Run: w.run, Kind: kind, Step: &about, Text: title}
 		if kind != engine.StepRun {
-			ev.Took = units.Seconds(time.Since(begun))
+			ev.Took = seconds.Seconds(time.Since(begun))
 		}
 		if err != nil {
 			ev.Err = err.Error()

@@ -21,8 +21,8 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/seconds"
 	"quorate.dev/quorate/internal/spec"
-	"quorate.dev/quorate/internal/units"
 )
 
 // connect makes the connection to a host; tests have hosts of their own.
@@ -82,7 +82,7 @@ func (t *target) open(cmd *cobra.Command, get getting) (*session, error) {
 	}
 	s.engine = engine.New(file, s.arts, s.hosts)
 	s.engine.Await(func(late []model.HostID, most time.Duration) {
-		fmt.Fprintf(s.errOut, "Still waiting for %s (gives up after %s)\n", plan.Hosts(late), units.Seconds(most))
+		fmt.Fprintf(s.errOut, "Still waiting for %s (gives up after %s)\n", plan.Hosts(late), seconds.Seconds(most))
 	})
 	s.engine.Meet(func(d kubeapi.Departed) host.Host {
 		return connect(t.config(cmd, file, spec.Host{Name: d.Name, Address: d.Address}))

@@ -19,20 +19,20 @@ import (
 // APIServer is the kube-apiserver of a control plane. It reads its serving
 // certificate, the encryption configuration and the CAs again by itself; a
 // change of the etcd members needs a restart.
-func APIServer(ctx Context) (workload.Service, error) {
-	root := ctx.Layout
-	ctx.Layout = root.For(model.APIServer)
-	at, flags := ctx.Layout.APIServer, apiServerFlags(ctx)
-	files, err := apiServerFiles(ctx)
+func APIServer(sc Scene) (workload.Service, error) {
+	root := sc.Layout
+	sc.Layout = root.For(model.APIServer)
+	at, flags := sc.Layout.APIServer, apiServerFlags(sc)
+	files, err := apiServerFiles(sc)
 	if err != nil {
 		return workload.Service{}, err
 	}
-	return private(workload.UnitService(ctx.Layout.Unit(model.APIServer), workload.Unit{
-		Cluster:     ctx.Cluster,
+	return private(workload.UnitService(sc.Layout.Unit(model.APIServer), workload.Unit{
+		Cluster:     sc.Cluster,
 		Description: "Kubernetes API server",
-		After:       afterWay(ctx),
+		After:       afterWay(sc),
 		Docs:        "https://kubernetes.io/docs/reference/command-line-tools-reference/kube-apiserver/",
-		Exec:        workload.CommandLine(ctx.Layout.Program("kube-apiserver"), flags, ctx.extra("kube-apiserver")),
+		Exec:        workload.CommandLine(sc.Layout.Program("kube-apiserver"), flags, sc.extra("kube-apiserver")),
 		Service: append([]string{
 			// Ready once it serves (k8s.io/apiserver: SdNotify). Without etcd it
 			// waits, and gives up by itself.
@@ -46,23 +46,23 @@ func APIServer(ctx Context) (workload.Service, error) {
 			"LogsDirectoryMode=0750",
 		}, slices.Concat(onlyReady(at.Port), confined, []string{
 			"SystemCallFilter=@chown", // lumberjack, where it begins a new audit log
-		}, ctx.environment("kube-apiserver"))...),
+		}, sc.environment("kube-apiserver"))...),
 	}, apiServerCerts, files...), root, model.APIServer, slices.Collect(maps.Values(flags))...), nil
 }
 
 var apiServerCerts = []string{pki.APIServer, pki.APIServerEtcdClient, pki.APIServerKubeletClient, pki.FrontProxyClient}
 
 // apiServerFiles are the documents that it reads at its start.
-func apiServerFiles(ctx Context) ([]workload.File, error) {
-	at := ctx.Layout.APIServer
-	if len(ctx.EtcdMembers) == 0 {
-		return nil, fmt.Errorf("kube-apiserver of %s: no etcd member to connect to; bring up etcd first", ctx.Self.Name)
+func apiServerFiles(sc Scene) ([]workload.File, error) {
+	at := sc.Layout.APIServer
+	if len(sc.EtcdMembers) == 0 {
+		return nil, fmt.Errorf("kube-apiserver of %s: no etcd member to connect to; bring up etcd first", sc.Self.Name)
 	}
 	audit, err := Render(auditPolicy())
 	if err != nil {
 		return nil, fmt.Errorf("write %s: %w", at.AuditPolicy, err)
 	}
-	authentication, err := Render(healthOnly(ctx))
+	authentication, err := Render(healthOnly(sc))
 	if err != nil {
 		return nil, fmt.Errorf("write %s: %w", at.Authentication, err)
 	}
@@ -70,8 +70,8 @@ func apiServerFiles(ctx Context) ([]workload.File, error) {
 		{File: host.File{Path: at.AuditPolicy, Content: audit}},
 		{File: host.File{Path: at.Authentication, Content: authentication}},
 	}
-	if ctx.Spec.Hardened() {
-		config, err := podSecurity(ctx.Spec.Security)
+	if sc.Spec.Hardened() {
+		config, err := podSecurity(sc.Spec.Security)
 		if err != nil {
 			return nil, err
 		}
@@ -86,25 +86,25 @@ func apiServerFiles(ctx Context) ([]workload.File, error) {
 
 // apiServerFlags are checked against v1.36's options (cmd/kube-apiserver,
 // k8s.io/apiserver/pkg/server/options); none is deprecated there.
-func apiServerFlags(ctx Context) map[string]string {
-	flags := apiServerDefaults(ctx)
-	if ctx.Spec.Hardened() {
-		flags["admission-control-config-file"] = ctx.Layout.APIServer.Admission
+func apiServerFlags(sc Scene) map[string]string {
+	flags := apiServerDefaults(sc)
+	if sc.Spec.Hardened() {
+		flags["admission-control-config-file"] = sc.Layout.APIServer.Admission
 		flags["enable-admission-plugins"] += ",DenyServiceExternalIPs"
 		flags["tls-cipher-suites"] = strings.Join(strongCiphers, ",")
 	}
 	return flags
 }
 
-func apiServerDefaults(ctx Context) map[string]string {
-	at := ctx.Layout
+func apiServerDefaults(sc Scene) map[string]string {
+	at := sc.Layout
 	return map[string]string{
-		"advertise-address": ctx.Self.Address,
-		"bind-address":      ctx.anyAddress(),
+		"advertise-address": sc.Self.Address,
+		"bind-address":      sc.anyAddress(),
 		"secure-port":       at.APIServer.Port,
 		"allow-privileged":  "true",
 
-		"etcd-servers":  etcdServers(ctx),
+		"etcd-servers":  etcdServers(sc),
 		"etcd-cafile":   at.PKI.EtcdCA.Cert,
 		"etcd-certfile": at.PKI.Leaf(pki.APIServerEtcdClient).Cert,
 		"etcd-keyfile":  at.PKI.Leaf(pki.APIServerEtcdClient).Key,
@@ -142,11 +142,11 @@ func apiServerDefaults(ctx Context) map[string]string {
 		// Tokens of pods end when they say so, not a year later.
 		"service-account-extend-token-expiration": "false",
 
-		"service-account-issuer":           ctx.Issuer(),
+		"service-account-issuer":           sc.Issuer(),
 		"service-account-key-file":         at.PKI.SAPub,
 		"service-account-signing-key-file": at.PKI.SAKey,
-		"service-cluster-ip-range":         ctx.Spec.Network.ServiceCIDR,
-		"service-node-port-range":          ctx.Spec.Network.NodePortRange,
+		"service-cluster-ip-range":         sc.Spec.Network.ServiceCIDR,
+		"service-node-port-range":          sc.Spec.Network.NodePortRange,
 
 		"audit-policy-file":          at.APIServer.AuditPolicy,
 		"audit-log-path":             at.APIServer.AuditLog,
@@ -178,25 +178,25 @@ func apiServerDefaults(ctx Context) map[string]string {
 }
 
 // afterWay: the way to etcd is there first, and goes last when the host stops.
-func afterWay(ctx Context) []string {
-	if !ctx.Builtin() {
+func afterWay(sc Scene) []string {
+	if !sc.Builtin() {
 		return nil
 	}
-	return []string{ctx.Layout.Service(model.Balancer)}
+	return []string{sc.Layout.Service(model.Balancer)}
 }
 
 // etcdServers are all members, a member on this host first; or the host's way
 // to etcd, which never changes.
-func etcdServers(ctx Context) string {
-	if ctx.Builtin() {
-		return "https://" + net.JoinHostPort("127.0.0.1", ctx.Layout.Balancer.EtcdPort)
+func etcdServers(sc Scene) string {
+	if sc.Builtin() {
+		return "https://" + net.JoinHostPort("127.0.0.1", sc.Layout.Balancer.EtcdPort)
 	}
 	var own, others []string
-	for _, m := range ctx.EtcdMembers {
-		if m.Name == ctx.Self.Name {
-			own = append(own, ctx.Layout.Etcd.ClientURL(m.Address))
+	for _, m := range sc.EtcdMembers {
+		if m.Name == sc.Self.Name {
+			own = append(own, sc.Layout.Etcd.ClientURL(m.Address))
 		} else {
-			others = append(others, ctx.Layout.Etcd.ClientURL(m.Address))
+			others = append(others, sc.Layout.Etcd.ClientURL(m.Address))
 		}
 	}
 	return strings.Join(append(own, others...), ",")
@@ -205,9 +205,9 @@ func etcdServers(ctx Context) string {
 // healthOnly lets anonymous requests reach the health checks and nothing else,
 // whatever is bound to system:unauthenticated (KEP-4633, stable since v1.34;
 // v1 of the kind likewise). Balancers and doctors need no certificate there.
-func healthOnly(ctx Context) apiserver.AuthenticationConfiguration {
+func healthOnly(sc Scene) apiserver.AuthenticationConfiguration {
 	version := apiserver.SchemeGroupVersion.String()
-	if ctx.before("v1.34") {
+	if sc.before("v1.34") {
 		version = strings.Replace(version, "/v1", "/v1beta1", 1)
 	}
 	return apiserver.AuthenticationConfiguration{

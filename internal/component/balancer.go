@@ -37,11 +37,11 @@ const checkTimeout = 500 * time.Millisecond
 //
 // ExecReload: a new configuration is read again, and a new program takes over
 // while the old process finishes what it has.
-func Balancer(ctx Context) (workload.Service, error) {
-	root := ctx.Layout
+func Balancer(sc Scene) (workload.Service, error) {
+	root := sc.Layout
 	at := root.Balancer
-	ctx.Layout = root.For(model.Balancer)
-	file, err := balancerConfig(ctx)
+	sc.Layout = root.For(model.Balancer)
+	file, err := balancerConfig(sc)
 	if err != nil {
 		return workload.Service{}, err
 	}
@@ -49,13 +49,13 @@ func Balancer(ctx Context) (workload.Service, error) {
 	if err != nil {
 		return workload.Service{}, fmt.Errorf("write %s: %w", at.Config, err)
 	}
-	port, err := doorPort(ctx)
+	port, err := doorPort(sc)
 	if err != nil {
 		return workload.Service{}, err
 	}
-	program := ctx.Layout.Program(artifact.Balancer)
-	unit := balancerUnit(ctx, "Load balancer to the Kubernetes API servers and to etcd", []string{
-		"X-Program=" + ctx.BalancerSum,
+	program := sc.Layout.Program(artifact.Balancer)
+	unit := balancerUnit(sc, "Load balancer to the Kubernetes API servers and to etcd", []string{
+		"X-Program=" + sc.BalancerSum,
 	}, slices.Concat([]string{
 		"Type=notify",
 		"NotifyAccess=all",
@@ -68,11 +68,11 @@ func Balancer(ctx Context) (workload.Service, error) {
 		"KillSignal=SIGINT",
 		"TimeoutStopSec=5s",
 		"LimitNOFILE=131072",
-	}, holding(ctx, program), binds(ctx.listens(port), capabilities(ctx)...), sandbox))
-	s := workload.Service{Name: ctx.Layout.Unit(model.Balancer), Unit: unit, Reload: true,
+	}, holding(sc, program), binds(sc.listens(port), capabilities(sc)...), sandbox))
+	s := workload.Service{Name: sc.Layout.Unit(model.Balancer), Unit: unit, Reload: true,
 		Files: []workload.File{{File: host.File{Path: at.Config, Content: append([]byte("# Written by quorate; changes are overwritten.\n"),
 			text...)}}}}
-	if ctx.Self.ControlPlane {
+	if sc.Self.ControlPlane {
 		s.Certs = []string{pki.APIServerEtcdClient}
 	}
 	s.Verify = [][]string{s.VerifyUnit(), {program, "-check", "-config", "{}" + at.Config}}
@@ -83,35 +83,35 @@ func Balancer(ctx Context) (workload.Service, error) {
 	return private(s, root, model.Balancer, reads...), nil
 }
 
-func balancerConfig(ctx Context) (config.File, error) {
-	port, err := doorPort(ctx)
+func balancerConfig(sc Scene) (config.File, error) {
+	port, err := doorPort(sc)
 	if err != nil {
 		return config.File{}, err
 	}
-	door := config.Way{Name: DoorWay, Nodes: checkers(len(ctx.Nodes) + len(ctx.LoadBalancers)), Check: config.Check{
-		Kind: config.KindReadyz, CA: ctx.Layout.PKI.CA.Cert, UnauthorizedIsReady: ctx.refusesAnonymous(),
-		Timeout: config.Duration(checkTimeout), CutOff: config.Duration(min(readycheck(ctx), mostCutOff)),
+	door := config.Way{Name: DoorWay, Nodes: checkers(len(sc.Nodes) + len(sc.LoadBalancers)), Check: config.Check{
+		Kind: config.KindReadyz, CA: sc.Layout.PKI.CA.Cert, UnauthorizedIsReady: sc.refusesAnonymous(),
+		Timeout: config.Duration(checkTimeout), CutOff: config.Duration(min(readycheck(sc), mostCutOff)),
 	}}
-	for _, p := range ctx.listens(port) {
-		for _, a := range doorAddresses(ctx) {
+	for _, p := range sc.listens(port) {
+		for _, a := range doorAddresses(sc) {
 			door.Listen = append(door.Listen, net.JoinHostPort(a, p))
 		}
 	}
-	for _, n := range topology.ByName(ctx.APIServers) {
-		b := config.Backend{Name: n.Name, Address: net.JoinHostPort(n.Address, ctx.Layout.APIServer.Port)}
-		if ctx.EtcdBalanced() {
+	for _, n := range topology.ByName(sc.APIServers) {
+		b := config.Backend{Name: n.Name, Address: net.JoinHostPort(n.Address, sc.Layout.APIServer.Port)}
+		if sc.EtcdBalanced() {
 			b.Witness = net.JoinHostPort(n.Address, port)
 		}
 		door.Backends = append(door.Backends, b)
 	}
 	ways := []config.Way{door}
-	if ctx.Self.ControlPlane && ctx.EtcdBalanced() {
-		ways = append(ways, etcdWay(ctx))
+	if sc.Self.ControlPlane && sc.EtcdBalanced() {
+		ways = append(ways, etcdWay(sc))
 	}
-	f := config.File{Stamp: workload.StampMark, Admin: config.Admin{Listen: net.JoinHostPort("127.0.0.1", ctx.Layout.Balancer.HealthPort)},
-		Ways: ways, VIPs: virtualRouter(ctx)}.WithDefaults()
+	f := config.File{Stamp: workload.StampMark, Admin: config.Admin{Listen: net.JoinHostPort("127.0.0.1", sc.Layout.Balancer.HealthPort)},
+		Ways: ways, VIPs: virtualRouter(sc)}.WithDefaults()
 	if err := f.Validate(); err != nil {
-		return f, fmt.Errorf("load balancer of %s: %w", ctx.Self.Name, err)
+		return f, fmt.Errorf("load balancer of %s: %w", sc.Self.Name, err)
 	}
 	return f, nil
 }
@@ -124,21 +124,21 @@ const (
 // readycheck is how long an API server waits for etcd before it says that it is
 // not ready: the flag's default. With a second, creates failed on a busy machine;
 // that this was the cause is likely, not proven.
-func readycheck(ctx Context) time.Duration {
-	if d, err := time.ParseDuration(ctx.extra("kube-apiserver")[readycheckFlag]); err == nil && d > 0 {
+func readycheck(sc Scene) time.Duration {
+	if d, err := time.ParseDuration(sc.extra("kube-apiserver")[readycheckFlag]); err == nil && d > 0 {
 		return d
 	}
 	return 2 * time.Second // the flag's default
 }
 
-func etcdWay(ctx Context) config.Way {
-	client := ctx.Layout.PKI.Leaf(pki.APIServerEtcdClient)
-	w := config.Way{Name: EtcdWay, Listen: []string{net.JoinHostPort("127.0.0.1", ctx.Layout.Balancer.EtcdPort)}, Check: config.Check{
-		Kind: config.KindEtcd, CA: ctx.Layout.PKI.EtcdCA.Cert, Certificate: client.Cert, Key: client.Key, ClusterID: ctx.EtcdCluster,
+func etcdWay(sc Scene) config.Way {
+	client := sc.Layout.PKI.Leaf(pki.APIServerEtcdClient)
+	w := config.Way{Name: EtcdWay, Listen: []string{net.JoinHostPort("127.0.0.1", sc.Layout.Balancer.EtcdPort)}, Check: config.Check{
+		Kind: config.KindEtcd, CA: sc.Layout.PKI.EtcdCA.Cert, Certificate: client.Cert, Key: client.Key, ClusterID: sc.EtcdCluster,
 	}}
-	for _, m := range topology.ByName(ctx.EtcdMembers) {
+	for _, m := range topology.ByName(sc.EtcdMembers) {
 		w.Backends = append(w.Backends, config.Backend{
-			Name: m.Name, Address: net.JoinHostPort(m.Address, ctx.Layout.Etcd.ClientPort), Preferred: m.Name == ctx.Self.Name})
+			Name: m.Name, Address: net.JoinHostPort(m.Address, sc.Layout.Etcd.ClientPort), Preferred: m.Name == sc.Self.Name})
 	}
 	return w
 }
@@ -155,7 +155,7 @@ func checkers(nodes int) int {
 
 // refusesAnonymous says that the user's own flags may keep the checks from
 // asking /readyz: then an answer that refuses them shows that the server works.
-func (c Context) refusesAnonymous() bool {
+func (c Scene) refusesAnonymous() bool {
 	for _, flag := range []string{"anonymous-auth", "authentication-config"} {
 		if _, set := c.extra("kube-apiserver")[flag]; set {
 			return true
@@ -187,49 +187,49 @@ type Silence struct {
 
 // OnSilence is that of the cluster's front doors. nginx checks nothing: there
 // the clients' own pings find out.
-func OnSilence(ctx Context) (Silence, error) {
-	election := electionTime(ctx)
-	switch lb := ctx.Spec.LoadBalancer; lb.Kind {
+func OnSilence(sc Scene) (Silence, error) {
+	election := electionTime(sc)
+	switch lb := sc.Spec.LoadBalancer; lb.Kind {
 	case spec.NoBalancer:
 		return Silence{Kind: spec.NoBalancer, Election: election}, nil
 	case spec.HAProxyBalancer:
-		every := time.Duration(ctx.haproxy().CheckMilliseconds) * time.Millisecond
+		every := time.Duration(sc.haproxy().CheckMilliseconds) * time.Millisecond
 		// The next check is due, hangs, is repeated and hangs again.
 		return Silence{Kind: lb.Kind, Interval: every, Standing: every + checkAgain + 2*checkHangs, Election: election}, nil
 	case spec.ExternalBalancer:
 		return Silence{Kind: lb.Kind, Election: election}, nil
 	}
-	if !ctx.Builtin() {
+	if !sc.Builtin() {
 		return Silence{Kind: "nginx", Standing: pingAfter + pingTimeout, Election: election}, nil
 	}
-	f, err := balancerConfig(ctx)
+	f, err := balancerConfig(sc)
 	if err != nil {
 		return Silence{}, err
 	}
 	door := f.Ways[0]
 	// Without a member of its own a host may lose all at once. That could be the network
 	// of its load balancer alone, which then says nothing.
-	told := ctx.EtcdBalanced() && !slices.ContainsFunc(ctx.APIServers, func(n topology.Node) bool { return !n.Etcd })
-	on := Silence{Kind: ctx.Spec.LoadBalancer.Kind, Interval: door.Interval(), Standing: door.Detection(), Election: election,
-		EtcdReset: ctx.EtcdBalanced(), Told: told}
+	told := sc.EtcdBalanced() && !slices.ContainsFunc(sc.APIServers, func(n topology.Node) bool { return !n.Etcd })
+	on := Silence{Kind: sc.Spec.LoadBalancer.Kind, Interval: door.Interval(), Standing: door.Detection(), Election: election,
+		EtcdReset: sc.EtcdBalanced(), Told: told}
 	if on.Told {
 		on.CutOff = config.Way{Check: door.Check}.Detection() + door.Interval()
 		return on, nil
 	}
 	// It asks etcd every half time-out, and waits for one; then the door sees it.
-	on.CutOff = readycheck(ctx)*3/2 + door.Interval() + door.Check.CutOff.Std()
+	on.CutOff = readycheck(sc)*3/2 + door.Interval() + door.Check.CutOff.Std()
 	return on, nil
 }
 
 // electionTime: a follower calls an election between one and two election
 // time-outs after it last heard of the leader; etcd's default is a second
 // (https://etcd.io/docs/v3.6/tuning/#time-parameters).
-func electionTime(ctx Context) time.Duration {
-	if len(ctx.EtcdMembers) < 2 {
+func electionTime(sc Scene) time.Duration {
+	if len(sc.EtcdMembers) < 2 {
 		return 0
 	}
 	timeout := time.Second
-	if ms, err := strconv.Atoi(ctx.extra("etcd")["election-timeout"]); err == nil && ms > 0 {
+	if ms, err := strconv.Atoi(sc.extra("etcd")["election-timeout"]); err == nil && ms > 0 {
 		timeout = time.Duration(ms) * time.Millisecond
 	}
 	return 2 * timeout

@@ -13,10 +13,10 @@ import (
 	"quorate.dev/quorate/internal/topology"
 )
 
-func builtin(self string) component.Context {
-	ctx := componenttest.Prod(self)
-	ctx.Spec.LoadBalancer.Kind, ctx.EtcdCluster, ctx.BalancerSum = spec.BuiltinBalancer, "cdf818194e3a8c32", "0123"
-	return ctx
+func builtin(self string) component.Scene {
+	sc := componenttest.Prod(self)
+	sc.Spec.LoadBalancer.Kind, sc.EtcdCluster, sc.BalancerSum = spec.BuiltinBalancer, "cdf818194e3a8c32", "0123"
+	return sc
 }
 
 func TestBalancer(t *testing.T) {
@@ -75,11 +75,11 @@ func TestBalancerKnowsItsProgram(t *testing.T) {
 // Many nodes check less often; a few more of them change nothing.
 func TestBalancerManyNodes(t *testing.T) {
 	interval := func(nodes int) string {
-		ctx := builtin("w1")
-		for len(ctx.Nodes) < nodes {
-			ctx.Nodes = append(ctx.Nodes, topology.Node{Name: fmt.Sprint("n", len(ctx.Nodes)), Worker: true})
+		sc := builtin("w1")
+		for len(sc.Nodes) < nodes {
+			sc.Nodes = append(sc.Nodes, topology.Node{Name: fmt.Sprint("n", len(sc.Nodes)), Worker: true})
 		}
-		s, err := component.Balancer(ctx)
+		s, err := component.Balancer(sc)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -101,11 +101,11 @@ func TestCutOffIsPromised(t *testing.T) {
 	apart.EtcdMembers = []topology.Node{{Name: "e1", Address: "10.0.0.31", Etcd: true}}
 	apart.APIServers = []topology.Node{{Name: "cp1", Address: "10.0.0.11", ControlPlane: true}}
 	for _, at := range []struct {
-		ctx  component.Context
+		sc   component.Scene
 		told bool
 		want time.Duration
 	}{{beside, true, time.Second}, {apart, false, 5250 * time.Millisecond}} {
-		if on, err := component.OnSilence(at.ctx); err != nil || on.Told != at.told || on.CutOff != at.want {
+		if on, err := component.OnSilence(at.sc); err != nil || on.Told != at.told || on.CutOff != at.want {
 			t.Errorf("%+v, %v; want %t, %v", on, err, at.told, at.want)
 		}
 	}

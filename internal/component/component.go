@@ -1,6 +1,6 @@
 // Package component says what runs on a host: for each component its flags,
 // documents and certificates, rendered for one host. Rendering is pure: the same
-// Context gives the same bytes. How a component runs is package workload's
+// Scene gives the same bytes. How a component runs is package workload's
 // business; certificates are made by package pki.
 package component
 
@@ -18,7 +18,7 @@ import (
 )
 
 // Context is all that a renderer may know.
-type Context struct {
+type Scene struct {
 	Cluster     string    // metadata.name of the file
 	Spec        spec.Spec // with its defaults filled in
 	Layout      layout.Layout
@@ -71,10 +71,10 @@ type Context struct {
 }
 
 // Renderer makes one service of the host ctx.Self.
-type Renderer func(ctx Context) (workload.Service, error)
+type Renderer func(sc Scene) (workload.Service, error)
 
 // before says that the cluster's Kubernetes is older than a minor (v1.36).
-func (c Context) before(minor string) bool {
+func (c Scene) before(minor string) bool {
 	return semver.Compare(semver.MajorMinor(c.Spec.Kubernetes.Version), minor) < 0
 }
 
@@ -82,11 +82,11 @@ func (c Context) before(minor string) bool {
 // their own server, never the endpoint, so that during an upgrade no kubelet or
 // controller-manager talks to a server older than itself, which the version skew
 // policy forbids (kubernetes#127316).
-func (c Context) localAPIServer() string { return c.Layout.APIServer.URL("127.0.0.1") }
+func (c Scene) localAPIServer() string { return c.Layout.APIServer.URL("127.0.0.1") }
 
 // server is the API server that the kubelet and kube-proxy of Self talk to:
 // its own on a control plane, the endpoint elsewhere.
-func (c Context) server() string {
+func (c Scene) server() string {
 	if c.Self.ControlPlane {
 		return c.localAPIServer()
 	}
@@ -95,7 +95,7 @@ func (c Context) server() string {
 
 // Endpoint is where clients reach the API servers, as host:port: that of the
 // file, or without one the first control plane itself.
-func (c Context) Endpoint() string {
+func (c Scene) Endpoint() string {
 	if len(c.APIServers) == 0 || c.Spec.ControlPlaneEndpoint != "" {
 		return c.Spec.ControlPlaneEndpoint
 	}
@@ -103,17 +103,17 @@ func (c Context) Endpoint() string {
 }
 
 // bridged says whether quorate itself makes the pod network.
-func (c Context) bridged() bool { return c.Spec.Network.CNI == "bridge" }
+func (c Scene) bridged() bool { return c.Spec.Network.CNI == "bridge" }
 
 // Builtin says whether quorate-lb is the hosts' load balancer, and leads API
 // servers to etcd as well.
-func (c Context) Builtin() bool { return c.Spec.LoadBalancer.Kind == spec.BuiltinBalancer }
+func (c Scene) Builtin() bool { return c.Spec.LoadBalancer.Kind == spec.BuiltinBalancer }
 
 // Former are the endpoints of before that the cluster's load balancers serve beside
 // the new one. One with the API servers' own port was a server itself or somebody
 // else's load balancer, and stays as it is; so does one at which such a load balancer
 // still listens on the host.
-func (c Context) Former() (out []string) {
+func (c Scene) Former() (out []string) {
 	for _, e := range c.Spec.FormerEndpoints {
 		if _, port, err := net.SplitHostPort(e); err == nil && port != c.Layout.APIServer.Port && !slices.Contains(c.Taken, port) {
 			out = append(out, e)
@@ -123,7 +123,7 @@ func (c Context) Former() (out []string) {
 }
 
 // listens are the ports on which the endpoints are served, the present one's first.
-func (c Context) listens(port string) []string {
+func (c Scene) listens(port string) []string {
 	out := []string{port}
 	for _, e := range c.Former() {
 		if _, p, _ := net.SplitHostPort(e); !slices.Contains(out, p) {
@@ -134,14 +134,14 @@ func (c Context) listens(port string) []string {
 }
 
 // nginx says that each host has one of nginx.
-func (c Context) nginx() bool {
+func (c Scene) nginx() bool {
 	k := c.Spec.LoadBalancer.Kind
 	return k == spec.NginxBalancer || k == ""
 }
 
 // Holders are the hosts one of which holds the virtual address: load balancers, or
 // with quorate-lb on every host the control planes.
-func (c Context) Holders() []topology.Node {
+func (c Scene) Holders() []topology.Node {
 	switch {
 	case c.Spec.LoadBalancer.VIP == nil || !c.Spec.LoadBalancer.SharesAddress():
 		return nil
@@ -152,13 +152,13 @@ func (c Context) Holders() []topology.Node {
 }
 
 // Holds says that Self is one of them.
-func (c Context) Holds() bool {
+func (c Scene) Holds() bool {
 	return slices.ContainsFunc(c.Holders(), func(n topology.Node) bool { return n.Name == c.Self.Name })
 }
 
 // EndpointLeadsTo is the address that the endpoint's name means on the hosts of the
 // cluster: each host's own balancer, or the virtual address. "" leaves it to DNS.
-func (c Context) EndpointLeadsTo() string {
+func (c Scene) EndpointLeadsTo() string {
 	switch c.Spec.LoadBalancer.Kind {
 	case spec.HAProxyBalancer:
 		return c.Spec.VIPAddress()
@@ -173,15 +173,15 @@ func (c Context) EndpointLeadsTo() string {
 
 // EtcdBalanced says that the hosts' load balancer leads API servers to etcd as
 // well. Those of kubeadm ask the member beside them.
-func (c Context) EtcdBalanced() bool { return c.Builtin() && !c.Layout.Kubeadm }
+func (c Scene) EtcdBalanced() bool { return c.Builtin() && !c.Layout.Kubeadm }
 
 // Issuer is the issuer of service-account tokens. It depends on the DNS domain
 // only: a change of the endpoint must never make tokens invalid.
-func (c Context) Issuer() string { return "https://kubernetes.default.svc." + c.Spec.Network.DNSDomain }
+func (c Scene) Issuer() string { return "https://kubernetes.default.svc." + c.Spec.Network.DNSDomain }
 
 // extra are the user's own flags for one component. A flag that is given several
 // times has its values side by side: see workload.Repeated.
-func (c Context) extra(component string) map[string]string {
+func (c Scene) extra(component string) map[string]string {
 	out := map[string]string{}
 	for flag, values := range c.Spec.Components[component].ExtraArgs {
 		out[flag] = workload.Repeated(values)
@@ -195,7 +195,7 @@ func (c Context) extra(component string) map[string]string {
 }
 
 // hostKubelet is what the kubelet of Self gets beside what all get.
-func (c Context) hostKubelet() spec.HostKubelet {
+func (c Scene) hostKubelet() spec.HostKubelet {
 	for _, h := range c.Spec.Hosts {
 		if h.Name == c.Self.Name && h.Kubelet != nil {
 			return *h.Kubelet
@@ -205,7 +205,7 @@ func (c Context) hostKubelet() spec.HostKubelet {
 }
 
 // environment are lines of a unit with the user's own variables for one component.
-func (c Context) environment(component string) []string {
+func (c Scene) environment(component string) []string {
 	var out []string
 	for _, e := range c.Spec.Components[component].ExtraEnvs {
 		out = append(out, workload.Environment(e.Name, e.Value))
@@ -214,7 +214,7 @@ func (c Context) environment(component string) []string {
 }
 
 // anyAddress is the address that listens on all interfaces of Self's family.
-func (c Context) anyAddress() string {
+func (c Scene) anyAddress() string {
 	if strings.Contains(c.Self.Address, ":") {
 		return "::"
 	}

@@ -36,11 +36,11 @@ func dump(s workload.Service) string {
 // What spec.security makes of an API server, a kubelet and a static pod.
 func TestSecurityLevels(t *testing.T) {
 	for _, level := range []string{"baseline", "restricted"} {
-		ctx := componenttest.Prod("cp1")
-		ctx.Spec.Security = level
+		sc := componenttest.Prod("cp1")
+		sc.Spec.Security = level
 		var out strings.Builder
 		for _, name := range []string{"kube-apiserver", "kubelet"} {
-			s, err := renderers[name](ctx)
+			s, err := renderers[name](sc)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -52,13 +52,13 @@ func TestSecurityLevels(t *testing.T) {
 
 // A level of no meaning is the default's equal, and restarts nothing.
 func TestPrivilegedIsTheDefault(t *testing.T) {
-	ctx := componenttest.Prod("cp1")
-	was, err := component.APIServer(ctx)
+	sc := componenttest.Prod("cp1")
+	was, err := component.APIServer(sc)
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx.Spec.Security = spec.SecurityPrivileged
-	if is, err := component.APIServer(ctx); err != nil || is.Stamp() != was.Stamp() {
+	sc.Spec.Security = spec.SecurityPrivileged
+	if is, err := component.APIServer(sc); err != nil || is.Stamp() != was.Stamp() {
 		t.Errorf("another stamp (%v)", err)
 	}
 }

@@ -83,11 +83,11 @@ func TestRefusals(t *testing.T) {
 	pause.ImagePause = ""
 	for _, c := range []struct {
 		render component.Renderer
-		ctx    component.Context
+		sc     component.Scene
 		want   string
 	}{{component.APIServer, none, "etcd"}, {component.PodNetwork, share, "w1"}, {component.Kubelet, net, "serviceCIDR"},
 		{component.Containerd, pause, "pause"}} {
-		if _, err := c.render(c.ctx); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := c.render(c.sc); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("want an error about %s, got %v", c.want, err)
 		}
 	}
@@ -118,9 +118,9 @@ func TestKubeconfigs(t *testing.T) {
 // themselves.
 func TestKubeletReadsOnce(t *testing.T) {
 	for version, once := range map[string]int{"v1.34.3": 1, "v1.35.12": 1, "v1.36.0": 0, "v1.37.1": 0} {
-		ctx := componenttest.Prod("cp1")
-		ctx.Spec.Kubernetes.Version = version
-		s, err := component.Kubelet(ctx)
+		sc := componenttest.Prod("cp1")
+		sc.Spec.Kubernetes.Version = version
+		s, err := component.Kubelet(sc)
 		if err != nil || len(s.Once) != once {
 			t.Errorf("%s: %q, %v", version, s.Once, err)
 		}

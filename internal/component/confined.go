@@ -97,9 +97,9 @@ func binds(ports []string, more ...string) []string {
 	return []string{"AmbientCapabilities=" + all, "CapabilityBoundingSet=" + all}
 }
 
-func balancerUnit(ctx Context, description string, about, service []string) string {
+func balancerUnit(sc Scene, description string, about, service []string) string {
 	return strings.Join(slices.Concat([]string{"[Unit]", "Description=" + description}, about, []string{
-		"X-Quorate=" + ctx.Cluster,
+		"X-Quorate=" + sc.Cluster,
 		"Wants=network-online.target",
 		"After=network-online.target",
 		"StartLimitIntervalSec=0",

@@ -15,15 +15,15 @@ import (
 // A service with a user of its own reads its copies and nothing of root's, every
 // key among them, and no service reads another's.
 func TestServicesReadCopies(t *testing.T) {
-	ctx := componenttest.Prod("cp1")
-	ctx.Members, ctx.Spec.Security = ctx.EtcdMembers, "restricted"
+	sc := componenttest.Prod("cp1")
+	sc.Members, sc.Spec.Security = sc.EtcdMembers, "restricted"
 	for v, least := range map[model.Component]int{model.Etcd: 5, model.APIServer: 17, model.ControllerManager: 8, model.Scheduler: 8} {
-		s, err := component.Table[v].Render(ctx)
+		s, err := component.Table[v].Render(sc)
 		if err != nil {
 			t.Fatal(err)
 		}
-		root, own := ctx.Layout.Kubernetes+"/", ctx.Layout.Private(v)+"/"
-		text := strings.ReplaceAll(s.Unit, "EnvironmentFile="+ctx.Layout.Etcd.Initial, "") // systemd reads it
+		root, own := sc.Layout.Kubernetes+"/", sc.Layout.Private(v)+"/"
+		text := strings.ReplaceAll(s.Unit, "EnvironmentFile="+sc.Layout.Etcd.Initial, "") // systemd reads it
 		for _, f := range s.Files {
 			text += string(f.Content)
 			if !strings.HasPrefix(f.Path, root) {
@@ -33,7 +33,7 @@ func TestServicesReadCopies(t *testing.T) {
 		if strings.Contains(text, root) {
 			t.Errorf("%s reads root's files:\n%s", v, text)
 		}
-		if s.User != ctx.Layout.Unit(v) || !strings.Contains(s.Unit, "\nUser="+s.User+"\nGroup="+s.User+"\n") {
+		if s.User != sc.Layout.Unit(v) || !strings.Contains(s.Unit, "\nUser="+s.User+"\nGroup="+s.User+"\n") {
 			t.Errorf("%s runs as %q", v, s.User)
 		}
 		if len(s.Copies) < least {
@@ -45,7 +45,7 @@ func TestServicesReadCopies(t *testing.T) {
 			}
 		}
 		for _, name := range s.Certs {
-			pair := ctx.Layout.PKI.Leaf(name)
+			pair := sc.Layout.PKI.Leaf(name)
 			for _, from := range []string{pair.Cert, pair.Key} {
 				if !slices.Contains(s.Copies, workload.Copy{From: from, To: strings.Replace(from, root, own, 1)}) {
 					t.Errorf("%s has no copy of %s", v, from)
@@ -59,14 +59,14 @@ func TestServicesReadCopies(t *testing.T) {
 // root may listen on.
 func TestDoorsShareAUser(t *testing.T) {
 	for port, capability := range map[string]bool{"8443": false, "443": true} {
-		ctx := builtin("cp1")
-		ctx.Spec.ControlPlaneEndpoint = "api.prod.internal:" + port
+		sc := builtin("cp1")
+		sc.Spec.ControlPlaneEndpoint = "api.prod.internal:" + port
 		for _, v := range model.Doors {
-			s, err := component.Table[v].Render(ctx)
+			s, err := component.Table[v].Render(sc)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if s.User != ctx.Layout.DoorUser || !strings.Contains(s.Unit, "\nUser="+s.User+"\nGroup="+s.User+"\n") {
+			if s.User != sc.Layout.DoorUser || !strings.Contains(s.Unit, "\nUser="+s.User+"\nGroup="+s.User+"\n") {
 				t.Errorf("%s runs as %q", v, s.User)
 			}
 			if strings.Contains(s.Unit, "\nAmbientCapabilities=CAP_NET_BIND_SERVICE\n") != capability ||
@@ -81,15 +81,15 @@ func TestDoorsShareAUser(t *testing.T) {
 // elsewhere.
 func TestBalancerReadsCopies(t *testing.T) {
 	for _, dir := range []string{"/etc/kubernetes/pki", "/etc/ssl/k8s"} {
-		ctx := builtin("cp1")
-		ctx.Layout = ctx.Layout.With(map[string]string{"pki": dir}, nil, nil)
-		s, err := component.Balancer(ctx)
+		sc := builtin("cp1")
+		sc.Layout = sc.Layout.With(map[string]string{"pki": dir}, nil, nil)
+		s, err := component.Balancer(sc)
 		if err != nil {
 			t.Fatal(err)
 		}
 		want := []workload.Copy{}
 		for _, name := range []string{"apiserver-etcd-client.crt", "apiserver-etcd-client.key", "ca.crt", "etcd/ca.crt"} {
-			want = append(want, workload.Copy{From: dir + "/" + name, To: ctx.Layout.Private(model.Balancer) + "/pki/" + name})
+			want = append(want, workload.Copy{From: dir + "/" + name, To: sc.Layout.Private(model.Balancer) + "/pki/" + name})
 		}
 		if !slices.Equal(s.Copies, want) {
 			t.Errorf("copies %v, want %v", s.Copies, want)
@@ -104,8 +104,8 @@ func TestBalancerReadsCopies(t *testing.T) {
 // the set-group-ID bit no volume has an fsGroup. Where others have set up the cluster,
 // their mount helpers may need more than ours.
 func TestKubeletMounts(t *testing.T) {
-	ctx := componenttest.Prod("w1")
-	ours, err := component.Kubelet(ctx)
+	sc := componenttest.Prod("w1")
+	ours, err := component.Kubelet(sc)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,7 +117,7 @@ func TestKubeletMounts(t *testing.T) {
 			}
 		}
 	}
-	adopted := ctx
+	adopted := sc
 	adopted.Spec.Adopted = &spec.Adopted{}
 	theirs, err := component.Kubelet(adopted)
 	if err != nil {

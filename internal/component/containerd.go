@@ -53,14 +53,14 @@ disabled_plugins = [
 
 // Containerd is the container runtime of every node. Containers outlive a
 // restart of it (KillMode=process; its shims are children of no one).
-func Containerd(ctx Context) (workload.Service, error) {
-	if ctx.ImagePause == "" {
-		return workload.Service{}, fmt.Errorf("containerd of %s: no pause image is known; this is a defect of quorate", ctx.Self.Name)
+func Containerd(sc Scene) (workload.Service, error) {
+	if sc.ImagePause == "" {
+		return workload.Service{}, fmt.Errorf("containerd of %s: no pause image is known; this is a defect of quorate", sc.Self.Name)
 	}
-	at, l := ctx.Layout.Containerd, ctx.Layout
-	config := fmt.Sprintf(containerdConfig, at.Socket, ctx.ImagePause, l.CNI.Bin, l.CNI.Conf, l.Bin, at.Root, at.State, at.Registries)
+	at, l := sc.Layout.Containerd, sc.Layout
+	config := fmt.Sprintf(containerdConfig, at.Socket, sc.ImagePause, l.CNI.Bin, l.CNI.Conf, l.Bin, at.Root, at.State, at.Registries)
 	s := workload.UnitService(l.Unit(model.Containerd), workload.Unit{
-		Cluster:     ctx.Cluster,
+		Cluster:     sc.Cluster,
 		Description: "containerd container runtime",
 		Docs:        "https://containerd.io",
 		Exec:        l.Program("containerd") + " --config=" + at.Config,

@@ -20,11 +20,11 @@ import (
 // ControllerManager is the kube-controller-manager of a control plane. Several
 // elect a leader. With the pod network of quorate the nodes' pod networks are
 // given by quorate (Client.SetPodCIDR), otherwise by this controller.
-func ControllerManager(ctx Context) (workload.Service, error) {
-	root := ctx.Layout
-	ctx.Layout = root.For(model.ControllerManager)
-	at, keys := ctx.Layout.ControllerManager, ctx.Layout.PKI
-	conf, err := ctx.byPath(at.Kubeconfig, ctx.localAPIServer(), pki.ControllerManagerClient)
+func ControllerManager(sc Scene) (workload.Service, error) {
+	root := sc.Layout
+	sc.Layout = root.For(model.ControllerManager)
+	at, keys := sc.Layout.ControllerManager, sc.Layout.PKI
+	conf, err := sc.byPath(at.Kubeconfig, sc.localAPIServer(), pki.ControllerManagerClient)
 	if err != nil {
 		return workload.Service{}, err
 	}
@@ -39,53 +39,53 @@ func ControllerManager(ctx Context) (workload.Service, error) {
 		"tls-cert-file":                    keys.Leaf(pki.ControllerManagerServer).Cert,
 		"tls-private-key-file":             keys.Leaf(pki.ControllerManagerServer).Key,
 		"tls-min-version":                  "VersionTLS12",
-		"cluster-name":                     ctx.Cluster,
+		"cluster-name":                     sc.Cluster,
 		"cluster-signing-cert-file":        keys.CA.Cert,
 		"cluster-signing-key-file":         keys.CA.Key,
-		"cluster-signing-duration":         signingDuration(ctx),
+		"cluster-signing-duration":         signingDuration(sc),
 		"root-ca-file":                     keys.CA.Cert,
 		"service-account-private-key-file": keys.SAKey,
-		"service-cluster-ip-range":         ctx.Spec.Network.ServiceCIDR,
+		"service-cluster-ip-range":         sc.Spec.Network.ServiceCIDR,
 		"use-service-account-credentials":  "true",
 		// The last two sign kube-public/cluster-info and remove old tokens.
 		"controllers":         "*,bootstrapsigner,tokencleaner",
 		"leader-elect":        "true",
-		"allocate-node-cidrs": strconv.FormatBool(!ctx.bridged()),
+		"allocate-node-cidrs": strconv.FormatBool(!sc.bridged()),
 		"profiling":           "false",
 		// Pods that have ended are kept for who asks, not without limit.
 		"terminated-pod-gc-threshold": "1000",
 	}
-	if !ctx.bridged() {
-		flags["cluster-cidr"] = ctx.Spec.Network.PodCIDR
-		flags["node-cidr-mask-size"] = strconv.Itoa(ctx.Spec.Network.NodeCIDRMaskSize)
+	if !sc.bridged() {
+		flags["cluster-cidr"] = sc.Spec.Network.PodCIDR
+		flags["node-cidr-mask-size"] = strconv.Itoa(sc.Spec.Network.NodeCIDRMaskSize)
 	}
-	return private(workload.UnitService(ctx.Layout.Unit(model.ControllerManager), workload.Unit{
-		Cluster:     ctx.Cluster,
+	return private(workload.UnitService(sc.Layout.Unit(model.ControllerManager), workload.Unit{
+		Cluster:     sc.Cluster,
 		Description: "Kubernetes controller manager",
 		Docs:        "https://kubernetes.io/docs/reference/command-line-tools-reference/kube-controller-manager/",
-		After:       []string{ctx.Layout.Service(model.APIServer)},
-		Exec:        workload.CommandLine(ctx.Layout.Program("kube-controller-manager"), flags, ctx.extra("kube-controller-manager")),
-		Service:     slices.Concat([]string{"LimitNOFILE=65536"}, confined, pings, ctx.environment("kube-controller-manager")),
+		After:       []string{sc.Layout.Service(model.APIServer)},
+		Exec:        workload.CommandLine(sc.Layout.Program("kube-controller-manager"), flags, sc.extra("kube-controller-manager")),
+		Service:     slices.Concat([]string{"LimitNOFILE=65536"}, confined, pings, sc.environment("kube-controller-manager")),
 	}, []string{pki.ControllerManagerClient, pki.ControllerManagerServer}, conf),
 		root, model.ControllerManager, reads(flags, keys.Leaf(pki.ControllerManagerClient))...), nil
 }
 
 // signingDuration is how long certificates of kubelets are valid: as long as
 // all others. Kubelets renew theirs by themselves.
-func signingDuration(ctx Context) string {
-	return fmt.Sprintf("%dh", ctx.Spec.PKI.CertificateDays*24)
+func signingDuration(sc Scene) string {
+	return fmt.Sprintf("%dh", sc.Spec.PKI.CertificateDays*24)
 }
 
 // Scheduler is the kube-scheduler of a control plane. Several elect a leader.
-func Scheduler(ctx Context) (workload.Service, error) {
-	root := ctx.Layout
-	ctx.Layout = root.For(model.Scheduler)
-	at, keys := ctx.Layout.Scheduler, ctx.Layout.PKI
-	conf, err := ctx.byPath(at.Kubeconfig, ctx.localAPIServer(), pki.SchedulerClient)
+func Scheduler(sc Scene) (workload.Service, error) {
+	root := sc.Layout
+	sc.Layout = root.For(model.Scheduler)
+	at, keys := sc.Layout.Scheduler, sc.Layout.PKI
+	conf, err := sc.byPath(at.Kubeconfig, sc.localAPIServer(), pki.SchedulerClient)
 	if err != nil {
 		return workload.Service{}, err
 	}
-	config, err := schedulerConfig(ctx)
+	config, err := schedulerConfig(sc)
 	if err != nil {
 		return workload.Service{}, err
 	}
@@ -101,27 +101,27 @@ func Scheduler(ctx Context) (workload.Service, error) {
 		"tls-private-key-file":         keys.Leaf(pki.SchedulerServer).Key,
 		"tls-min-version":              "VersionTLS12",
 	}
-	return private(workload.UnitService(ctx.Layout.Unit(model.Scheduler), workload.Unit{
-		Cluster:     ctx.Cluster,
+	return private(workload.UnitService(sc.Layout.Unit(model.Scheduler), workload.Unit{
+		Cluster:     sc.Cluster,
 		Description: "Kubernetes scheduler",
 		Docs:        "https://kubernetes.io/docs/reference/command-line-tools-reference/kube-scheduler/",
-		After:       []string{ctx.Layout.Service(model.APIServer)},
-		Exec:        workload.CommandLine(ctx.Layout.Program("kube-scheduler"), flags, ctx.extra("kube-scheduler")),
-		Service:     slices.Concat([]string{"LimitNOFILE=65536"}, confined, pings, ctx.environment("kube-scheduler")),
+		After:       []string{sc.Layout.Service(model.APIServer)},
+		Exec:        workload.CommandLine(sc.Layout.Program("kube-scheduler"), flags, sc.extra("kube-scheduler")),
+		Service:     slices.Concat([]string{"LimitNOFILE=65536"}, confined, pings, sc.environment("kube-scheduler")),
 	}, []string{pki.SchedulerClient, pki.SchedulerServer}, conf,
 		config),
 		root, model.Scheduler, reads(flags, keys.Leaf(pki.SchedulerClient))...), nil
 }
 
 // schedulerConfig is the configuration of the scheduler, the user's fields over ours.
-func schedulerConfig(ctx Context) (workload.File, error) {
-	at := ctx.Layout.Scheduler
+func schedulerConfig(sc Scene) (workload.File, error) {
+	at := sc.Layout.Scheduler
 	text, err := renderWith(scheduler.KubeSchedulerConfiguration{
 		TypeMeta:               metav1.TypeMeta{APIVersion: scheduler.SchemeGroupVersion.String(), Kind: "KubeSchedulerConfiguration"},
 		ClientConnection:       component.ClientConnectionConfiguration{Kubeconfig: at.Kubeconfig},
 		LeaderElection:         component.LeaderElectionConfiguration{LeaderElect: new(true)},
 		DebuggingConfiguration: component.DebuggingConfiguration{EnableProfiling: new(false)},
-	}, "spec.kubeSchedulerConfiguration", ctx.Spec.KubeSchedulerConfiguration)
+	}, "spec.kubeSchedulerConfiguration", sc.Spec.KubeSchedulerConfiguration)
 	if err != nil {
 		return workload.File{}, fmt.Errorf("write %s: %w", at.Config, err)
 	}

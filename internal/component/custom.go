@@ -23,7 +23,7 @@ import (
 // added has no mark.
 
 // kubeadmEnvs are the variables of a component in kubeadm's configuration.
-func (c Context) kubeadmEnvs(v model.Component) []kubeadm.Env {
+func (c Scene) kubeadmEnvs(v model.Component) []kubeadm.Env {
 	var out []kubeadm.Env
 	for _, e := range c.Spec.Components[v.String()].ExtraEnvs {
 		out = append(out, kubeadm.Env{Name: e.Name, Value: e.Value})
@@ -34,7 +34,7 @@ func (c Context) kubeadmEnvs(v model.Component) []kubeadm.Env {
 	return out
 }
 
-func (c Context) kubeadmVolumes(v model.Component) []kubeadm.HostPathMount {
+func (c Scene) kubeadmVolumes(v model.Component) []kubeadm.HostPathMount {
 	var out []kubeadm.HostPathMount
 	if v == model.Scheduler && c.schedulerConfigured() {
 		file := c.Layout.Scheduler.Config
@@ -49,7 +49,7 @@ func (c Context) kubeadmVolumes(v model.Component) []kubeadm.HostPathMount {
 }
 
 // mark is the digest of what is added to a component; "" for nothing.
-func (c Context) mark(v model.Component, patches []spec.Patch) string {
+func (c Scene) mark(v model.Component, patches []spec.Patch) string {
 	of, parts := c.Spec.Components[v.String()], map[string]string{}
 	for _, e := range of.ExtraEnvs {
 		parts["env "+e.Name] = e.Value
@@ -67,10 +67,10 @@ func (c Context) mark(v model.Component, patches []spec.Patch) string {
 }
 
 // PatchesOf are the user's patches of one component's static pod.
-func (c Context) PatchesOf(v model.Component) []spec.Patch { return c.PatchesFor(v.String()) }
+func (c Scene) PatchesOf(v model.Component) []spec.Patch { return c.PatchesFor(v.String()) }
 
 // PatchesFor are the user's patches of one target.
-func (c Context) PatchesFor(target string) (out []spec.Patch) {
+func (c Scene) PatchesFor(target string) (out []spec.Patch) {
 	for _, p := range c.Patches {
 		if p.Target == target {
 			out = append(out, p)
@@ -81,7 +81,7 @@ func (c Context) PatchesFor(target string) (out []spec.Patch) {
 
 // patchFiles are the patches as they lie on a host for kubeadm, the one that sets
 // the mark last. The process reads none of them.
-func (c Context) patchFiles(v model.Component) ([]workload.File, error) {
+func (c Scene) patchFiles(v model.Component) ([]workload.File, error) {
 	patches := c.PatchesOf(v)
 	if len(patches) == 0 {
 		return nil, nil
@@ -103,7 +103,7 @@ func (c Context) patchFiles(v model.Component) ([]workload.File, error) {
 }
 
 // PatchesPods says that control planes have a folder of patches of static pods.
-func (c Context) PatchesPods() bool {
+func (c Scene) PatchesPods() bool {
 	return slices.ContainsFunc(MadeByKubeadm, func(v model.Component) bool { return len(c.PatchesOf(v)) > 0 })
 }
 
@@ -115,13 +115,13 @@ var soonReady = spec.Patch{Target: spec.PatchCoreDNS, Name: spec.PatchCoreDNS + 
 `)}
 
 // ForCoreDNS has the patches of CoreDNS and no others.
-func (c Context) ForCoreDNS() Context {
+func (c Scene) ForCoreDNS() Scene {
 	c.Patches = append([]spec.Patch{soonReady}, c.PatchesFor(spec.PatchCoreDNS)...)
 	return c
 }
 
 // CoreDNSPatches are the files for the phase that deploys CoreDNS.
-func (c Context) CoreDNSPatches() (out []host.File) {
+func (c Scene) CoreDNSPatches() (out []host.File) {
 	for _, p := range c.ForCoreDNS().Patches {
 		out = append(out, host.File{Path: path.Join(c.Layout.Kubelet.Patches, p.Name), Content: p.Content, Mode: 0o600})
 	}
@@ -130,7 +130,7 @@ func (c Context) CoreDNSPatches() (out []host.File) {
 
 // CarriedByHand are files and folders of a control plane that kubeadm gives to none
 // that joins by hand, and that its static pods need.
-func (c Context) CarriedByHand() []string {
+func (c Scene) CarriedByHand() []string {
 	out := []string{c.Layout.PKI.Encryption, c.Layout.APIServer.AuditPolicy}
 	if c.schedulerConfigured() {
 		out = append(out, c.Layout.Scheduler.Config)
@@ -149,7 +149,7 @@ func (c Context) CarriedByHand() []string {
 }
 
 // customised adds to what is wanted of a manifest what the user adds to it.
-func (c Context) customised(v model.Component, m workload.Made) workload.Made {
+func (c Scene) customised(v model.Component, m workload.Made) workload.Made {
 	of := c.Spec.Components[v.String()]
 	m.Mark, m.Volumes, m.Env = c.mark(v, c.PatchesOf(v)), map[string]string{}, map[string]string{}
 	for _, e := range of.ExtraEnvs {

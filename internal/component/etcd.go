@@ -60,9 +60,9 @@ func Etcd(c EtcdConfig) workload.Service {
 // step that bootstraps a cluster overrides that, in a file that does not outlive a
 // reboot, so that a member that lost its data never comes up as a new, empty
 // cluster.
-func etcdOfHost(ctx Context) (workload.Service, error) {
-	return Etcd(EtcdConfig{Layout: ctx.Layout, Cluster: ctx.Cluster, Self: ctx.Self, Members: ctx.Members,
-		State: etcd.Existing, ExtraArgs: ctx.extra("etcd"), Env: ctx.environment("etcd")}), nil
+func etcdOfHost(sc Scene) (workload.Service, error) {
+	return Etcd(EtcdConfig{Layout: sc.Layout, Cluster: sc.Cluster, Self: sc.Self, Members: sc.Members,
+		State: etcd.Existing, ExtraArgs: sc.extra("etcd"), Env: sc.environment("etcd")}), nil
 }
 
 func initialEnv(c EtcdConfig) workload.File {
@@ -179,9 +179,9 @@ const (
 )
 
 // EtcdQuota is how large the database of a host's member may grow, in bytes.
-func EtcdQuota(ctx Context) int64 {
-	own, _ := strconv.ParseInt(ctx.extra("etcd")[quotaFlag], 10, 64)
-	if own == 0 && (ctx.Pods[model.Etcd] == workload.MadePod || ctx.Spec.Adopted != nil) {
+func EtcdQuota(sc Scene) int64 {
+	own, _ := strconv.ParseInt(sc.extra("etcd")[quotaFlag], 10, 64)
+	if own == 0 && (sc.Pods[model.Etcd] == workload.MadePod || sc.Spec.Adopted != nil) {
 		return defaultQuota
 	}
 	return cmp.Or(own, etcdQuota)

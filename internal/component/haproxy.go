@@ -32,13 +32,13 @@ import (
 // another load balancer reaches an API server and this one does not: the others say
 // so at /reaches, beside the statistics page. That page has a login of the host's own,
 // which it makes at its first start. The distribution's haproxy.service is left alone.
-func HAProxy(ctx Context) (workload.Service, error) {
-	config, err := haproxyConfig(ctx)
+func HAProxy(sc Scene) (workload.Service, error) {
+	config, err := haproxyConfig(sc)
 	if err != nil {
 		return workload.Service{}, err
 	}
-	at := ctx.Layout.HAProxy
-	unit := balancerUnit(ctx, "Load balancer to the Kubernetes API servers (HAProxy)", []string{
+	at := sc.Layout.HAProxy
+	unit := balancerUnit(sc, "Load balancer to the Kubernetes API servers (HAProxy)", []string{
 		"Documentation=https://docs.haproxy.org/2.6/configuration.html",
 	}, []string{
 		"Type=notify",
@@ -69,7 +69,7 @@ func HAProxy(ctx Context) (workload.Service, error) {
 		"RestrictNamespaces=yes",
 		"RestrictSUIDSGID=yes",
 	})
-	s := workload.Service{Name: ctx.Layout.Unit(model.HAProxy), Unit: unit, Reload: true, Resumes: true,
+	s := workload.Service{Name: sc.Layout.Unit(model.HAProxy), Unit: unit, Reload: true, Resumes: true,
 		Files: []workload.File{{File: host.File{Path: at.Config, Content: []byte(config)}}}}
 	s.Verify = [][]string{s.VerifyUnit(), // not -q: it would not say why it refuses
 		{"env", statsUser + "=none", statsPassword + "=none", at.Program, "-c", "-f", "{}" + at.Config}}
@@ -88,19 +88,19 @@ const (
 	statsPassword = "QUORATE_STATS_PASSWORD"
 )
 
-func haproxyConfig(ctx Context) (string, error) {
-	_, port, err := net.SplitHostPort(ctx.Endpoint())
+func haproxyConfig(sc Scene) (string, error) {
+	_, port, err := net.SplitHostPort(sc.Endpoint())
 	if err != nil {
-		return "", fmt.Errorf("HAProxy of %s: spec.controlPlaneEndpoint %q: %w", ctx.Self.Name, ctx.Endpoint(), err)
+		return "", fmt.Errorf("HAProxy of %s: spec.controlPlaneEndpoint %q: %w", sc.Self.Name, sc.Endpoint(), err)
 	}
-	if len(ctx.APIServers) == 0 {
-		return "", fmt.Errorf("HAProxy of %s: no API server to lead to; bring one up first", ctx.Self.Name)
+	if len(sc.APIServers) == 0 {
+		return "", fmt.Errorf("HAProxy of %s: no API server to lead to; bring one up first", sc.Self.Name)
 	}
-	o := ctx.haproxy()
+	o := sc.haproxy()
 	// One that answers otherwise, as while it shuts down in order, gets no new connections
 	// and keeps those that it has (L7OKC); one that does not answer loses them.
 	expect := "http-check expect error-status L7OKC status 200"
-	if ctx.refusesAnonymous() { // that it answers shows that it works
+	if sc.refusesAnonymous() { // that it answers shows that it works
 		expect = "http-check expect error-status L7OKC rstatus ^(200|401)$"
 	}
 	slowly := ""
@@ -115,12 +115,12 @@ func haproxyConfig(ctx Context) (string, error) {
 		limits += fmt.Sprintf(" maxqueue %d", o.ServerMaxQueue)
 	}
 	var servers []string
-	for _, n := range topology.ByName(ctx.APIServers) {
-		servers = append(servers, "  server "+n.Name+" "+net.JoinHostPort(n.Address, ctx.Layout.APIServer.Port))
+	for _, n := range topology.ByName(sc.APIServers) {
+		servers = append(servers, "  server "+n.Name+" "+net.JoinHostPort(n.Address, sc.Layout.APIServer.Port))
 	}
 	others, nobody := "", "\n"
-	for _, n := range ctx.LoadBalancers {
-		if n.Name != ctx.Self.Name {
+	for _, n := range sc.LoadBalancers {
+		if n.Name != sc.Self.Name {
 			others += "  server " + peerMark + n.Name + " " + net.JoinHostPort(n.Address, strconv.Itoa(o.StatsPort)) + "\n"
 		}
 	}
@@ -132,11 +132,11 @@ func haproxyConfig(ctx Context) (string, error) {
 		admin = "  stats admin if TRUE\n"
 	}
 	return strings.NewReplacer(
-		"{maxconn}", strconv.Itoa(o.MaxConnections), "{run}", ctx.Layout.HAProxy.Run, "{connect}", strconv.Itoa(o.ConnectSeconds),
+		"{maxconn}", strconv.Itoa(o.MaxConnections), "{run}", sc.Layout.HAProxy.Run, "{connect}", strconv.Itoa(o.ConnectSeconds),
 		"{idle}", strconv.Itoa(o.IdleMinutes), "{queue}", strconv.Itoa(o.QueueSeconds), "{balance}", o.Balance,
-		"{port}", strings.Join(ctx.listens(port), "\n  bind :"),
-		"{expect}", expect, "{ca}", ctx.Layout.PKI.CA.Cert, "{inter}", strconv.Itoa(o.CheckMilliseconds), "{slowly}", slowly,
-		"{limits}", limits, "{servers}", strings.Join(servers, "\n"), "{health}", ctx.Layout.HAProxy.HealthPort,
+		"{port}", strings.Join(sc.listens(port), "\n  bind :"),
+		"{expect}", expect, "{ca}", sc.Layout.PKI.CA.Cert, "{inter}", strconv.Itoa(o.CheckMilliseconds), "{slowly}", slowly,
+		"{limits}", limits, "{servers}", strings.Join(servers, "\n"), "{health}", sc.Layout.HAProxy.HealthPort,
 		"{hangs}", strconv.FormatInt(checkHangs.Milliseconds(), 10), "{again}", strconv.FormatInt(checkAgain.Milliseconds(), 10),
 		"{others}\n", others, "{nobody}\n", nobody,
 		"{stats}", strconv.Itoa(o.StatsPort), "{admin}\n", admin, "{user}", statsUser, "{password}", statsPassword,
@@ -144,7 +144,7 @@ func haproxyConfig(ctx Context) (string, error) {
 }
 
 // haproxy are the file's options; a context made by hand may have none.
-func (c Context) haproxy() spec.HAProxy {
+func (c Scene) haproxy() spec.HAProxy {
 	if o := c.Spec.LoadBalancer.HAProxy; o != nil {
 		return *o
 	}

@@ -20,20 +20,20 @@ import (
 )
 
 // twoBalancers is the second of two load balancers, before three API servers.
-func twoBalancers(change func(*spec.LoadBalancer)) component.Context {
+func twoBalancers(change func(*spec.LoadBalancer)) component.Scene {
 	lb := spec.LoadBalancer{Kind: spec.HAProxyBalancer, VIP: &spec.VIP{Address: "192.0.2.100/24"}}
 	change(&lb)
 	file := spec.Default(&spec.Cluster{Spec: spec.Spec{LoadBalancer: lb, ControlPlaneEndpoint: "api.t.example:6443"}}, "/")
-	ctx := component.Context{Cluster: "t", Spec: file.Spec, Layout: layout.Systemd(), Interface: "ens3"}
+	sc := component.Scene{Cluster: "t", Spec: file.Spec, Layout: layout.Systemd(), Interface: "ens3"}
 	for _, n := range []topology.Node{{Name: "cp2", Address: "192.0.2.12"}, {Name: "cp1", Address: "192.0.2.11"},
 		{Name: "cp3", Address: "192.0.2.13"}} {
 		n.ControlPlane = true
-		ctx.APIServers = append(ctx.APIServers, n)
+		sc.APIServers = append(sc.APIServers, n)
 	}
-	ctx.LoadBalancers = []topology.Node{{Name: "lb1", Address: "192.0.2.41", LoadBalancer: true},
+	sc.LoadBalancers = []topology.Node{{Name: "lb1", Address: "192.0.2.41", LoadBalancer: true},
 		{Name: "lb2", Address: "192.0.2.42", LoadBalancer: true}}
-	ctx.Self = ctx.LoadBalancers[1]
-	return ctx
+	sc.Self = sc.LoadBalancers[1]
+	return sc
 }
 
 // rendered is what a service reads, with its stamp in place.
@@ -57,10 +57,10 @@ func TestSharedBalancer(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			ctx := twoBalancers(change)
-			ctx.VRRPPassword = "Pass1"
-			s, err := component.HAProxy(ctx)
-			k, kerr := component.Keepalived(ctx)
+			sc := twoBalancers(change)
+			sc.VRRPPassword = "Pass1"
+			s, err := component.HAProxy(sc)
+			k, kerr := component.Keepalived(sc)
 			for kind, text := range map[string]string{"haproxy": rendered(t, s, err), "keepalived": rendered(t, k, kerr)} {
 				f, err := lblint.Lint(kind, []byte(text), known)
 				if err != nil || f.Kind != kind || len(f.Findings) > 0 || kind == "haproxy" && !f.Leads {
@@ -91,19 +91,19 @@ func card(t *testing.T) string {
 
 // The real programs take what is rendered, where they are installed.
 func TestSharedBalancerIsValid(t *testing.T) {
-	ctx := twoBalancers(func(lb *spec.LoadBalancer) { lb.VIP.Interface = card(t) })
+	sc := twoBalancers(func(lb *spec.LoadBalancer) { lb.VIP.Interface = card(t) })
 	dir := t.TempDir()
-	ctx.Layout.HAProxy.Run = dir
-	ctx.Layout.PKI.CA.Cert = filepath.Join(dir, "ca.crt")
+	sc.Layout.HAProxy.Run = dir
+	sc.Layout.PKI.CA.Cert = filepath.Join(dir, "ca.crt")
 	shared, err := pki.NewShared(pki.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(ctx.Layout.PKI.CA.Cert, shared.CA.Cert, 0o600); err != nil {
+	if err := os.WriteFile(sc.Layout.PKI.CA.Cert, shared.CA.Cert, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s, err := component.HAProxy(ctx)
-	k, kerr := component.Keepalived(ctx)
+	s, err := component.HAProxy(sc)
+	k, kerr := component.Keepalived(sc)
 	for program, text := range map[string]string{"haproxy": rendered(t, s, err), "keepalived": rendered(t, k, kerr)} {
 		path, err := exec.LookPath(program)
 		if err == nil { // as a lab host has it; without its libraries it does not run here
@@ -144,9 +144,9 @@ func TestSharedBalancerIsValid(t *testing.T) {
 // A load balancer that comes or goes changes whom the others ask and hear; an API
 // server changes HAProxy only.
 func TestSharedBalancerChanges(t *testing.T) {
-	stamps := func(ctx component.Context) (string, string) {
-		s, err := component.HAProxy(ctx)
-		k, kerr := component.Keepalived(ctx)
+	stamps := func(sc component.Scene) (string, string) {
+		s, err := component.HAProxy(sc)
+		k, kerr := component.Keepalived(sc)
 		if err != nil || kerr != nil {
 			t.Fatal(err, kerr)
 		}

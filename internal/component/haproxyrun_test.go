@@ -33,14 +33,14 @@ func TestHAProxySessions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx := twoBalancers(func(lb *spec.LoadBalancer) { lb.HAProxy = &spec.HAProxy{CheckMilliseconds: 100} })
-	ctx.LoadBalancers, ctx.APIServers = ctx.LoadBalancers[1:], ctx.APIServers[:2]
-	ctx.Layout.HAProxy.Run, ctx.Layout.PKI.CA.Cert = dir, certs.CA
+	sc := twoBalancers(func(lb *spec.LoadBalancer) { lb.HAProxy = &spec.HAProxy{CheckMilliseconds: 100} })
+	sc.LoadBalancers, sc.APIServers = sc.LoadBalancers[1:], sc.APIServers[:2]
+	sc.Layout.HAProxy.Run, sc.Layout.PKI.CA.Cert = dir, certs.CA
 	servers := map[string]*lbtest.Server{}
 	at := free(t)
 	swap := []string{"  user haproxy\n", "", "  group haproxy\n", "", "bind :6443", "bind " + at, "bind :8404", "bind " + free(t),
 		"bind 127.0.0.1:8405", "bind " + free(t)}
-	for _, n := range ctx.APIServers {
+	for _, n := range sc.APIServers {
 		s, err := lbtest.NewServer(n.Name, certs, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -48,7 +48,7 @@ func TestHAProxySessions(t *testing.T) {
 		t.Cleanup(s.Stop)
 		servers[n.Name], swap = s, append(swap, n.Address+":6443", s.Address)
 	}
-	svc, err := component.HAProxy(ctx)
+	svc, err := component.HAProxy(sc)
 	file := filepath.Join(dir, "haproxy.cfg")
 	if err := os.WriteFile(file, []byte(strings.NewReplacer(swap...).Replace(rendered(t, svc, err))), 0o600); err != nil {
 		t.Fatal(err)

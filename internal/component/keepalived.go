@@ -25,21 +25,21 @@ import (
 // The unit takes the address off when Keepalived ends, however it ends, for one
 // that was killed would leave it behind. The distribution's keepalived.service is
 // left alone.
-func Keepalived(ctx Context) (workload.Service, error) {
-	config, err := keepalivedConfig(ctx)
+func Keepalived(sc Scene) (workload.Service, error) {
+	config, err := keepalivedConfig(sc)
 	if err != nil {
 		return workload.Service{}, err
 	}
-	at, vip := ctx.Layout.Keepalived, ctx.Spec.LoadBalancer.VIP
-	takeOff := "-/bin/sh -c 'ip address delete " + vip.Prefix().String() + " dev " + ctx.vipInterface() + " 2>/dev/null || true'"
+	at, vip := sc.Layout.Keepalived, sc.Spec.LoadBalancer.VIP
+	takeOff := "-/bin/sh -c 'ip address delete " + vip.Prefix().String() + " dev " + sc.vipInterface() + " 2>/dev/null || true'"
 	applied := "sed -n \"s/^# stamp //p\" " + at.Config + " >" + at.Applied
 	unit := strings.Join([]string{
 		"[Unit]",
 		"Description=Virtual address of the load balancers (Keepalived)",
 		"Documentation=man:keepalived.conf(5)",
-		"X-Quorate=" + ctx.Cluster,
+		"X-Quorate=" + sc.Cluster,
 		"Wants=network-online.target",
-		"After=network-online.target " + ctx.Layout.Service(model.HAProxy),
+		"After=network-online.target " + sc.Layout.Service(model.HAProxy),
 		"StartLimitIntervalSec=0",
 		"",
 		"[Service]",
@@ -62,7 +62,7 @@ func Keepalived(ctx Context) (workload.Service, error) {
 		"WantedBy=multi-user.target",
 		"",
 	}, "\n")
-	s := workload.Service{Name: ctx.Layout.Unit(model.Keepalived), Unit: unit, Reload: true, Resumes: true,
+	s := workload.Service{Name: sc.Layout.Unit(model.Keepalived), Unit: unit, Reload: true, Resumes: true,
 		Files: []workload.File{{File: host.File{Path: at.Config, Content: []byte(config), Mode: 0o600}}}} // it may hold a password
 	s.Verify = [][]string{s.VerifyUnit(), {"sh", "-c", keepalivedTest, "sh", at.Program, "{}" + at.Config}}
 	return s, nil
@@ -81,21 +81,21 @@ exit 1`
 
 // vipInterface is the one that gets the virtual address: the file's, or the one with
 // the host's own address. Nothing is written while neither is known.
-func (c Context) vipInterface() string {
+func (c Scene) vipInterface() string {
 	return cmp.Or(c.Spec.LoadBalancer.VIP.Interface, c.Interface, "unknown")
 }
 
-func keepalivedConfig(ctx Context) (string, error) {
-	vip := ctx.Spec.LoadBalancer.VIP
+func keepalivedConfig(sc Scene) (string, error) {
+	vip := sc.Spec.LoadBalancer.VIP
 	if !vip.Prefix().IsValid() {
 		return "", errors.New("the virtual address: spec.loadBalancer.vip.address is missing; write it like 10.0.0.100/24")
 	}
-	priority, peers := ctx.vrrpPart()
+	priority, peers := sc.vrrpPart()
 	asks := func(path string) string {
-		return fmt.Sprintf(`  script "/usr/bin/curl -s -f --noproxy 127.0.0.1 -m 3 -o /dev/null %s"`, local(ctx.Layout.HAProxy.HealthPort, path))
+		return fmt.Sprintf(`  script "/usr/bin/curl -s -f --noproxy 127.0.0.1 -m 3 -o /dev/null %s"`, local(sc.Layout.HAProxy.HealthPort, path))
 	}
 	lines := []string{"# Written by quorate; changes are overwritten.", "# stamp " + workload.StampMark,
-		"global_defs {", "  router_id " + ctx.Self.Name}
+		"global_defs {", "  router_id " + sc.Self.Name}
 	if vip.PasswordFile == "" {
 		lines = append(lines, "  vrrp_version 3")
 	} else {
@@ -108,7 +108,7 @@ func keepalivedConfig(ctx Context) (string, error) {
 		"vrrp_script api {", asks("/healthz"), "  interval 1", "  timeout 4", "  fall 4", "  rise 2", "}", "",
 		"vrrp_instance kubernetes {",
 		"  state BACKUP",
-		"  interface "+ctx.vipInterface(),
+		"  interface "+sc.vipInterface(),
 		fmt.Sprintf("  virtual_router_id %d", vip.VRID),
 		fmt.Sprintf("  priority %d", priority),
 		fmt.Sprintf("  advert_int %g", float64(vip.AdvertMilliseconds)/1000),
@@ -117,13 +117,13 @@ func keepalivedConfig(ctx Context) (string, error) {
 		lines = append(lines, "  nopreempt")
 	}
 	if len(peers) > 0 {
-		lines = append(lines, "  unicast_src_ip "+ctx.Self.Address, "  unicast_peer {", "    "+strings.Join(peers, "\n    "), "  }")
+		lines = append(lines, "  unicast_src_ip "+sc.Self.Address, "  unicast_peer {", "    "+strings.Join(peers, "\n    "), "  }")
 	}
 	if vip.PasswordFile != "" {
-		lines = append(lines, "  authentication {", "    auth_type PASS", "    auth_pass "+ctx.VRRPPassword, "  }")
+		lines = append(lines, "  authentication {", "    auth_type PASS", "    auth_pass "+sc.VRRPPassword, "  }")
 	}
 	lines = append(lines,
-		"  virtual_ipaddress {", "    "+vip.Prefix().String()+" dev "+ctx.vipInterface(), "  }",
+		"  virtual_ipaddress {", "    "+vip.Prefix().String()+" dev "+sc.vipInterface(), "  }",
 		"  track_script {", "    haproxy", "    api", "  }", "}", "")
 	return strings.Join(lines, "\n"), nil
 }

@@ -23,7 +23,7 @@ var MadeByKubeadm = []model.Component{model.Etcd, model.APIServer, model.Control
 
 // The flags that quorate adds to kubeadm's own, of every control plane alike.
 // They are in kubeadm's configuration, so that a join by hand has them too.
-func (c Context) kubeadmExtra(v model.Component) map[string]string {
+func (c Scene) kubeadmExtra(v model.Component) map[string]string {
 	at := c.Layout
 	switch v {
 	case model.Etcd:
@@ -60,21 +60,21 @@ func (c Context) kubeadmExtra(v model.Component) map[string]string {
 
 // schedulerConfigured says that the user has settings for the scheduler that no
 // flag holds.
-func (c Context) schedulerConfigured() bool { return len(c.Spec.KubeSchedulerConfiguration) > 0 }
+func (c Scene) schedulerConfigured() bool { return len(c.Spec.KubeSchedulerConfiguration) > 0 }
 
-func kubeadmCluster(ctx Context) kubeadm.ClusterConfiguration {
-	at, file := ctx.Layout, ctx.Spec
-	args := func(v model.Component) []kubeadm.Arg { return kubeadm.Args(ctx.kubeadmExtra(v), ctx.extra(v.String())) }
+func kubeadmCluster(sc Scene) kubeadm.ClusterConfiguration {
+	at, file := sc.Layout, sc.Spec
+	args := func(v model.Component) []kubeadm.Arg { return kubeadm.Args(sc.kubeadmExtra(v), sc.extra(v.String())) }
 	logs := path.Dir(at.APIServer.AuditLog)
 	sans := []string{"localhost", "127.0.0.1"}
 	if file.ControlPlaneEndpoint != "" {
 		sans = append(sans, hostPart(file.ControlPlaneEndpoint))
 	}
-	for _, n := range topology.ByName(ctx.APIServers) {
+	for _, n := range topology.ByName(sc.APIServers) {
 		sans = append(sans, n.Name, n.Address)
 	}
 	return kubeadm.Cluster(kubeadm.ClusterConfiguration{
-		ClusterName:                 ctx.Cluster,
+		ClusterName:                 sc.Cluster,
 		KubernetesVersion:           file.Kubernetes.Version,
 		ControlPlaneEndpoint:        file.ControlPlaneEndpoint,
 		ImageRepository:             file.ImageRepository,
@@ -84,41 +84,41 @@ func kubeadmCluster(ctx Context) kubeadm.ClusterConfiguration {
 		CACertificateValidityPeriod: hours(file.PKI.CADays),
 		Networking: kubeadm.Networking{PodSubnet: file.Network.PodCIDR, ServiceSubnet: file.Network.ServiceCIDR,
 			DNSDomain: file.Network.DNSDomain},
-		Etcd: kubeadmEtcd(ctx, args(model.Etcd)),
+		Etcd: kubeadmEtcd(sc, args(model.Etcd)),
 		APIServer: kubeadm.APIServer{CertSANs: append(sans, file.SANs()...), Component: kubeadm.Component{ExtraArgs: args(model.APIServer),
-			ExtraEnvs: ctx.kubeadmEnvs(model.APIServer),
+			ExtraEnvs: sc.kubeadmEnvs(model.APIServer),
 			ExtraVolumes: append([]kubeadm.HostPathMount{
 				{Name: "audit-policy", HostPath: at.APIServer.AuditPolicy, MountPath: at.APIServer.AuditPolicy, ReadOnly: true,
 					PathType: corev1.HostPathFile},
 				{Name: "audit-log", HostPath: logs, MountPath: logs, PathType: corev1.HostPathDirectoryOrCreate},
-			}, ctx.kubeadmVolumes(model.APIServer)...)}},
-		ControllerManager: kubeadm.Component{ExtraArgs: args(model.ControllerManager), ExtraEnvs: ctx.kubeadmEnvs(model.ControllerManager),
-			ExtraVolumes: ctx.kubeadmVolumes(model.ControllerManager)},
-		Scheduler: kubeadm.Component{ExtraArgs: args(model.Scheduler), ExtraEnvs: ctx.kubeadmEnvs(model.Scheduler),
-			ExtraVolumes: ctx.kubeadmVolumes(model.Scheduler)},
-		DNS: kubeadm.ImageMeta{ImageTag: tagOf(ctx.ImageCoreDNS)},
+			}, sc.kubeadmVolumes(model.APIServer)...)}},
+		ControllerManager: kubeadm.Component{ExtraArgs: args(model.ControllerManager), ExtraEnvs: sc.kubeadmEnvs(model.ControllerManager),
+			ExtraVolumes: sc.kubeadmVolumes(model.ControllerManager)},
+		Scheduler: kubeadm.Component{ExtraArgs: args(model.Scheduler), ExtraEnvs: sc.kubeadmEnvs(model.Scheduler),
+			ExtraVolumes: sc.kubeadmVolumes(model.Scheduler)},
+		DNS: kubeadm.ImageMeta{ImageTag: tagOf(sc.ImageCoreDNS)},
 	})
 }
 
 // kubeadmEtcd is where etcd runs: with external etcd kubeadm runs no member.
-func kubeadmEtcd(ctx Context, args []kubeadm.Arg) kubeadm.Etcd {
-	at := ctx.Layout
-	if !ctx.externalEtcd() {
-		return kubeadm.Etcd{Local: &kubeadm.LocalEtcd{ImageMeta: kubeadm.ImageMeta{ImageTag: tagOf(ctx.ImageEtcd)}, DataDir: at.Etcd.Data,
-			ExtraArgs: args, ExtraEnvs: ctx.kubeadmEnvs(model.Etcd)}}
+func kubeadmEtcd(sc Scene, args []kubeadm.Arg) kubeadm.Etcd {
+	at := sc.Layout
+	if !sc.externalEtcd() {
+		return kubeadm.Etcd{Local: &kubeadm.LocalEtcd{ImageMeta: kubeadm.ImageMeta{ImageTag: tagOf(sc.ImageEtcd)}, DataDir: at.Etcd.Data,
+			ExtraArgs: args, ExtraEnvs: sc.kubeadmEnvs(model.Etcd)}}
 	}
 	client := at.PKI.Leaf(pki.APIServerEtcdClient)
-	return kubeadm.Etcd{External: &kubeadm.ExternalEtcd{Endpoints: etcdEndpoints(ctx), CAFile: at.PKI.EtcdCA.Cert, CertFile: client.Cert,
+	return kubeadm.Etcd{External: &kubeadm.ExternalEtcd{Endpoints: etcdEndpoints(sc), CAFile: at.PKI.EtcdCA.Cert, CertFile: client.Cert,
 		KeyFile: client.Key}}
 }
 
 // externalEtcd says that etcd runs on hosts of its own.
-func (c Context) externalEtcd() bool { return c.Spec.Etcd.Topology == spec.TopologyExternal }
+func (c Scene) externalEtcd() bool { return c.Spec.Etcd.Topology == spec.TopologyExternal }
 
 // etcdEndpoints are the members in an order that is the same on all hosts.
-func etcdEndpoints(ctx Context) (out []string) {
-	for _, n := range topology.ByName(ctx.EtcdMembers) {
-		out = append(out, ctx.Layout.Etcd.ClientURL(n.Address))
+func etcdEndpoints(sc Scene) (out []string) {
+	for _, n := range topology.ByName(sc.EtcdMembers) {
+		out = append(out, sc.Layout.Etcd.ClientURL(n.Address))
 	}
 	return out
 }
@@ -134,50 +134,50 @@ func tagOf(image string) string {
 
 // KubeadmShared is what kubeadm keeps in the cluster: its configuration, and
 // those of kubelets and kube-proxies, as far as they are of no host.
-func KubeadmShared(ctx Context) ([]byte, error) {
-	ctx.Self, ctx.CgroupV1, ctx.ResolvConf = topology.Node{}, false, ""
-	ctx.Patches = nil // they are applied on each host
-	kubelet, err := kubeletDocument(ctx)
+func KubeadmShared(sc Scene) ([]byte, error) {
+	sc.Self, sc.CgroupV1, sc.ResolvConf = topology.Node{}, false, ""
+	sc.Patches = nil // they are applied on each host
+	kubelet, err := kubeletDocument(sc)
 	if err != nil {
 		return nil, err
 	}
-	proxy, err := proxyDocument(ctx)
+	proxy, err := proxyDocument(sc)
 	if err != nil {
 		return nil, err
 	}
-	return kubeadm.Write(kubeadmCluster(ctx), kubelet, proxy)
+	return kubeadm.Write(kubeadmCluster(sc), kubelet, proxy)
 }
 
 // KubeadmProxy is all that kubeadm's kube-proxy is made of.
-func KubeadmProxy(ctx Context) ([]byte, error) {
-	ctx.Self = topology.Node{}
-	text, err := proxyDocument(ctx)
-	return fmt.Appendf(text, "# %s through %s\n", ctx.ImageKubeProxy, ctx.Endpoint()), err
+func KubeadmProxy(sc Scene) ([]byte, error) {
+	sc.Self = topology.Node{}
+	text, err := proxyDocument(sc)
+	return fmt.Appendf(text, "# %s through %s\n", sc.ImageKubeProxy, sc.Endpoint()), err
 }
 
 // KubeadmConfig is the file for a phase of kubeadm's on the host ctx.Self.
 // members are those with which an etcd without data begins, in this state. own is
 // the configuration that an adopted cluster has; nil in others. With patches in
 // ctx, their folder on the host must be there.
-func KubeadmConfig(ctx Context, own []byte, state etcd.State, members []topology.Node) ([]byte, error) {
-	initial := etcd.InitialCluster(ctx.Layout.Etcd, members)
+func KubeadmConfig(sc Scene, own []byte, state etcd.State, members []topology.Node) ([]byte, error) {
+	initial := etcd.InitialCluster(sc.Layout.Etcd, members)
 	if own != nil {
-		return kubeadmOfOthers(ctx, own, state, initial)
+		return kubeadmOfOthers(sc, own, state, initial)
 	}
-	cluster := kubeadmCluster(ctx)
+	cluster := kubeadmCluster(sc)
 	if len(members) > 0 {
-		cluster.Etcd.Local.ExtraArgs = kubeadm.Args(ctx.kubeadmExtra(model.Etcd), ctx.extra(model.Etcd.String()),
+		cluster.Etcd.Local.ExtraArgs = kubeadm.Args(sc.kubeadmExtra(model.Etcd), sc.extra(model.Etcd.String()),
 			map[string]string{"initial-cluster": initial, "initial-cluster-state": string(state)})
 	}
-	init, err := kubeadmInit(ctx)
+	init, err := kubeadmInit(sc)
 	if err != nil {
 		return nil, err
 	}
-	kubelet, err := kubeletDocument(ctx)
+	kubelet, err := kubeletDocument(sc)
 	if err != nil {
 		return nil, err
 	}
-	proxy, err := proxyDocument(ctx)
+	proxy, err := proxyDocument(sc)
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +185,7 @@ func KubeadmConfig(ctx Context, own []byte, state etcd.State, members []topology
 }
 
 // kubeadmOfOthers is the same with the configuration that others have made.
-func kubeadmOfOthers(ctx Context, own []byte, state etcd.State, initial string) ([]byte, error) {
+func kubeadmOfOthers(sc Scene, own []byte, state etcd.State, initial string) ([]byte, error) {
 	doc, err := kubeadm.Parse(own)
 	if err != nil {
 		return nil, err
@@ -201,7 +201,7 @@ func kubeadmOfOthers(ctx Context, own []byte, state etcd.State, initial string) 
 	if err != nil {
 		return nil, err
 	}
-	init, err := kubeadmInit(ctx)
+	init, err := kubeadmInit(sc)
 	if err != nil {
 		return nil, err
 	}
@@ -209,29 +209,29 @@ func kubeadmOfOthers(ctx Context, own []byte, state etcd.State, initial string) 
 }
 
 // kubeadmInit is what of the configuration is the host's own.
-func kubeadmInit(ctx Context) (kubeadm.InitConfiguration, error) {
-	port, err := strconv.ParseInt(ctx.Layout.APIServer.Port, 10, 32)
+func kubeadmInit(sc Scene) (kubeadm.InitConfiguration, error) {
+	port, err := strconv.ParseInt(sc.Layout.APIServer.Port, 10, 32)
 	if err != nil {
 		return kubeadm.InitConfiguration{}, fmt.Errorf("port of the API server: %w", err)
 	}
 	taints := []corev1.Taint{}
-	if ctx.tainted() {
+	if sc.tainted() {
 		taints = append(taints, controlPlaneTaint)
 	}
 	var patches *kubeadm.Patches
-	if len(ctx.Patches) > 0 {
-		patches = &kubeadm.Patches{Directory: ctx.Layout.Kubelet.Patches}
+	if len(sc.Patches) > 0 {
+		patches = &kubeadm.Patches{Directory: sc.Layout.Kubelet.Patches}
 	}
 	return kubeadm.Init(kubeadm.InitConfiguration{
 		Patches: patches,
 		// What the phase makes needs a token; nobody is told this one.
 		BootstrapTokens:  []kubeadm.BootstrapToken{{TTL: "1m0s", Description: "made by kubeadm for quorate, used by nobody"}},
-		LocalAPIEndpoint: kubeadm.APIEndpoint{AdvertiseAddress: ctx.Self.Address, BindPort: int32(port)},
-		NodeRegistration: kubeadm.NodeRegistration{Name: ctx.Self.Name, CRISocket: "unix://" + ctx.Layout.Containerd.Socket, Taints: taints},
+		LocalAPIEndpoint: kubeadm.APIEndpoint{AdvertiseAddress: sc.Self.Address, BindPort: int32(port)},
+		NodeRegistration: kubeadm.NodeRegistration{Name: sc.Self.Name, CRISocket: "unix://" + sc.Layout.Containerd.Socket, Taints: taints},
 	}), nil
 }
 
 var controlPlaneTaint = corev1.Taint{Key: kubeapi.ControlPlaneLabel, Effect: corev1.TaintEffectNoSchedule}
 
 // tainted says that only what tolerates it runs on the host.
-func (c Context) tainted() bool { return c.Self.ControlPlane && !c.Self.Worker }
+func (c Scene) tainted() bool { return c.Self.ControlPlane && !c.Self.Worker }

@@ -16,7 +16,7 @@ import (
 )
 
 // kubeadmProd is the cluster of componenttest in the kubeadm flavour.
-func kubeadmProd(self string) component.Context {
+func kubeadmProd(self string) component.Scene {
 	c := componenttest.Prod(self)
 	c.Layout = layout.Kubeadm()
 	c.Spec.Kubernetes.Flavour = spec.FlavourKubeadm
@@ -88,7 +88,7 @@ func TestKubeadmExternalEtcd(t *testing.T) {
 	}
 }
 
-func kubeadmProdWith(self string, of map[string]spec.Component) component.Context {
+func kubeadmProdWith(self string, of map[string]spec.Component) component.Scene {
 	c := kubeadmProd(self)
 	c.Spec.Components = of
 	return c
@@ -138,7 +138,7 @@ func TestKubeadmKubeletFlags(t *testing.T) {
 // too; patches lie on the host and set another mark. Without any of it there is no
 // mark, so that clusters made before do not restart.
 func TestKubeadmCustomised(t *testing.T) {
-	service := func(c component.Context) workload.Service {
+	service := func(c component.Scene) workload.Service {
 		render, err := component.RendererOf(model.APIServer, c)
 		if err != nil {
 			t.Fatal(err)

@@ -39,30 +39,30 @@ var kubeadmOwn = map[model.Component][]string{
 func SetByKubeadm(v model.Component, flag string) bool { return slices.Contains(kubeadmOwn[v], flag) }
 
 // kubeadmWants are the flags that the cluster file decides, as kubeadm writes them.
-func kubeadmWants(ctx Context, v model.Component) map[string]string {
-	at, self := ctx.Layout, ctx.Self.Address
+func kubeadmWants(sc Scene, v model.Component) map[string]string {
+	at, self := sc.Layout, sc.Self.Address
 	own := map[model.Component]map[string]string{
 		model.Etcd: {
-			"name": ctx.Self.Name, "data-dir": at.Etcd.Data,
+			"name": sc.Self.Name, "data-dir": at.Etcd.Data,
 			"listen-client-urls":    at.Etcd.ClientURL("127.0.0.1") + "," + at.Etcd.ClientURL(self),
 			"advertise-client-urls": at.Etcd.ClientURL(self), "listen-peer-urls": at.Etcd.PeerURL(self),
 			"initial-advertise-peer-urls": at.Etcd.PeerURL(self),
 			"listen-metrics-urls":         "http://" + net.JoinHostPort("127.0.0.1", at.Etcd.MetricsPort),
 		},
 		model.APIServer: {
-			"advertise-address": self, "secure-port": at.APIServer.Port, "service-cluster-ip-range": ctx.Spec.Network.ServiceCIDR,
-			"service-account-issuer": ctx.Issuer(), "etcd-servers": at.Etcd.ClientURL("127.0.0.1"),
+			"advertise-address": self, "secure-port": at.APIServer.Port, "service-cluster-ip-range": sc.Spec.Network.ServiceCIDR,
+			"service-account-issuer": sc.Issuer(), "etcd-servers": at.Etcd.ClientURL("127.0.0.1"),
 		},
 		model.ControllerManager: {
-			"cluster-name": ctx.Cluster, "cluster-cidr": ctx.Spec.Network.PodCIDR, "service-cluster-ip-range": ctx.Spec.Network.ServiceCIDR,
+			"cluster-name": sc.Cluster, "cluster-cidr": sc.Spec.Network.PodCIDR, "service-cluster-ip-range": sc.Spec.Network.ServiceCIDR,
 		},
 		model.Scheduler: {},
 	}[v]
-	if v == model.APIServer && ctx.externalEtcd() {
-		own["etcd-servers"] = strings.Join(etcdEndpoints(ctx), ",")
+	if v == model.APIServer && sc.externalEtcd() {
+		own["etcd-servers"] = strings.Join(etcdEndpoints(sc), ",")
 	}
-	maps.Copy(own, ctx.kubeadmExtra(v))
-	maps.Copy(own, ctx.extra(v.String()))
+	maps.Copy(own, sc.kubeadmExtra(v))
+	maps.Copy(own, sc.extra(v.String()))
 	if v == model.Etcd {
 		delete(own, "initial-cluster-token") // read by a member without data only
 	}
@@ -71,56 +71,56 @@ func kubeadmWants(ctx Context, v model.Component) map[string]string {
 
 // made is a component whose manifest kubeadm writes. reads is the kubeconfig that holds its
 // certificate, if any.
-func made(ctx Context, v model.Component, image string, phase []string, reads, certs []string,
+func made(sc Scene, v model.Component, image string, phase []string, reads, certs []string,
 	files ...workload.File) (workload.Service, error) {
-	if ctx.Spec.Adopted != nil { // its flags and files are others' but for those that the file names
-		s := workload.MadeService(ctx.Layout.Unit(v), workload.Pods(ctx.Layout), workload.Made{Image: image, Flags: ctx.extra(v.String()),
+	if sc.Spec.Adopted != nil { // its flags and files are others' but for those that the file names
+		s := workload.MadeService(sc.Layout.Unit(v), workload.Pods(sc.Layout), workload.Made{Image: image, Flags: sc.extra(v.String()),
 			Reads: reads, Phase: phase, Loose: true}, certs)
 		s.Once = reads
 		return s, nil
 	}
-	patches, err := ctx.patchFiles(v)
+	patches, err := sc.patchFiles(v)
 	if err != nil {
 		return workload.Service{}, fmt.Errorf("write the patches of %s: %w", v, err)
 	}
-	s := workload.MadeService(ctx.Layout.Unit(v), workload.Pods(ctx.Layout), ctx.customised(v, workload.Made{
-		Image: image, Flags: kubeadmWants(ctx, v), Others: kubeadmOwn[v], Reads: reads, Phase: phase,
+	s := workload.MadeService(sc.Layout.Unit(v), workload.Pods(sc.Layout), sc.customised(v, workload.Made{
+		Image: image, Flags: kubeadmWants(sc, v), Others: kubeadmOwn[v], Reads: reads, Phase: phase,
 	}), certs, append(files, patches...)...)
 	s.Once = reads
 	return s, nil
 }
 
-func etcdMade(ctx Context) (workload.Service, error) {
-	return made(ctx, model.Etcd, ctx.ImageEtcd, []string{"etcd", "local"}, nil, []string{pki.EtcdServer, pki.EtcdPeer})
+func etcdMade(sc Scene) (workload.Service, error) {
+	return made(sc, model.Etcd, sc.ImageEtcd, []string{"etcd", "local"}, nil, []string{pki.EtcdServer, pki.EtcdPeer})
 }
 
 // apiServerMade: what it reads once besides its flags is the audit policy. It has
 // no authentication configuration: a join by hand reads cluster-info without a name.
-func apiServerMade(ctx Context) (workload.Service, error) {
-	files, err := apiServerFiles(ctx)
+func apiServerMade(sc Scene) (workload.Service, error) {
+	files, err := apiServerFiles(sc)
 	if err != nil {
 		return workload.Service{}, err
 	}
-	return made(ctx, model.APIServer, ctx.ImageAPIServer, []string{"control-plane", "apiserver"}, nil, apiServerCerts, files[:1]...)
+	return made(sc, model.APIServer, sc.ImageAPIServer, []string{"control-plane", "apiserver"}, nil, apiServerCerts, files[:1]...)
 }
 
-func controllerManagerMade(ctx Context) (workload.Service, error) {
-	return made(ctx, model.ControllerManager, ctx.ImageControllerManager, []string{"control-plane", "controller-manager"},
-		[]string{ctx.Layout.PKI.ConfFile(pki.ControllerManagerConf)}, []string{pki.ControllerManagerConf})
+func controllerManagerMade(sc Scene) (workload.Service, error) {
+	return made(sc, model.ControllerManager, sc.ImageControllerManager, []string{"control-plane", "controller-manager"},
+		[]string{sc.Layout.PKI.ConfFile(pki.ControllerManagerConf)}, []string{pki.ControllerManagerConf})
 }
 
 // schedulerMade: kubeadm gives the scheduler no configuration, unless the user does.
-func schedulerMade(ctx Context) (workload.Service, error) {
+func schedulerMade(sc Scene) (workload.Service, error) {
 	var files []workload.File
-	if ctx.schedulerConfigured() {
-		config, err := schedulerConfig(ctx)
+	if sc.schedulerConfigured() {
+		config, err := schedulerConfig(sc)
 		if err != nil {
 			return workload.Service{}, err
 		}
 		files = append(files, config)
 	}
-	return made(ctx, model.Scheduler, ctx.ImageScheduler, []string{"control-plane", "scheduler"},
-		[]string{ctx.Layout.PKI.ConfFile(pki.SchedulerConf)}, []string{pki.SchedulerConf}, files...)
+	return made(sc, model.Scheduler, sc.ImageScheduler, []string{"control-plane", "scheduler"},
+		[]string{sc.Layout.PKI.ConfFile(pki.SchedulerConf)}, []string{pki.SchedulerConf}, files...)
 }
 
 // ManifestPath is where kubeadm writes the manifest of a component.

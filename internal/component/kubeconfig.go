@@ -16,7 +16,7 @@ import (
 // byPath is the kubeconfig of a component: it names the certificate's files
 // instead of holding it. client-go reads such files again by itself, so a
 // renewed certificate needs no restart (rest.TLSClientConfig.CertFile).
-func (c Context) byPath(path, server, cert string) (workload.File, error) {
+func (c Scene) byPath(path, server, cert string) (workload.File, error) {
 	keys := c.Layout.PKI
 	text, err := written(kubeconfig.Entry{Cluster: c.Cluster, User: cert, Context: cert, Server: server,
 		CAPath: keys.CA.Cert, CertPath: keys.Leaf(cert).Cert, KeyPath: keys.Leaf(cert).Key})
@@ -33,7 +33,7 @@ func written(e kubeconfig.Entry) ([]byte, error) {
 // kubeletKubeconfig is byte for byte what a kubelet writes after a bootstrap by
 // token (pkg/kubelet/certificate/bootstrap: writeKubeconfigFromBootstrapping). So
 // the endpoint of a node changes by a new file and a restart, without a new certificate.
-func (c Context) kubeletKubeconfig() (workload.File, error) {
+func (c Scene) kubeletKubeconfig() (workload.File, error) {
 	text, err := written(kubeconfig.Entry{Cluster: "default-cluster", User: "default-auth", Context: "default-context",
 		Namespace: "default", Server: c.server(), CAPath: c.Layout.PKI.CA.Cert,
 		CertPath: c.Layout.Kubelet.ClientPEM, KeyPath: c.Layout.Kubelet.ClientPEM})

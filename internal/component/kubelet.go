@@ -21,13 +21,13 @@ import (
 // Kubelet is the kubelet of every node. Its first client certificate is from
 // KubeletClientFiles, and it renews it by itself; its serving certificate is ours, by
 // the cluster's CA.
-func Kubelet(ctx Context) (workload.Service, error) {
-	at := ctx.Layout
-	config, err := kubeletDocument(ctx)
+func Kubelet(sc Scene) (workload.Service, error) {
+	at := sc.Layout
+	config, err := kubeletDocument(sc)
 	if err != nil {
 		return workload.Service{}, err
 	}
-	conf, err := ctx.kubeletKubeconfig()
+	conf, err := sc.kubeletKubeconfig()
 	if err != nil {
 		return workload.Service{}, err
 	}
@@ -40,17 +40,17 @@ func Kubelet(ctx Context) (workload.Service, error) {
 	exec := ""
 	if at.Kubeadm {
 		var own []workload.File
-		if own, err = kubeadmKubeletFiles(ctx); err != nil {
+		if own, err = kubeadmKubeletFiles(sc); err != nil {
 			return workload.Service{}, err
 		}
 		files = append(files, own...)
 		exec = workload.CommandLine(at.Program("kubelet"), flags, nil) + " \\\n  $" + kubeadmFlags
 	} else {
-		flags["hostname-override"], flags["node-ip"] = ctx.Self.Name, ctx.Self.Address
-		exec = workload.CommandLine(at.Program("kubelet"), flags, ctx.extra("kubelet"))
+		flags["hostname-override"], flags["node-ip"] = sc.Self.Name, sc.Self.Address
+		exec = workload.CommandLine(at.Program("kubelet"), flags, sc.extra("kubelet"))
 	}
 	after := []string{at.Service(model.Containerd)}
-	if ctx.bridged() {
+	if sc.bridged() {
 		after = append(after, at.Service(model.PodNetwork))
 	}
 	lines := []string{
@@ -59,7 +59,7 @@ func Kubelet(ctx Context) (workload.Service, error) {
 		"MemoryAccounting=yes",
 		workload.StateDirectory(at.Kubelet.Root),
 	}
-	if ctx.Spec.Adopted == nil { // others' volumes and helpers may need more
+	if sc.Spec.Adopted == nil { // others' volumes and helpers may need more
 		lines = append(lines, kubeletBounds...)
 	}
 	if at.Kubeadm {
@@ -67,23 +67,23 @@ func Kubelet(ctx Context) (workload.Service, error) {
 		// the kubelet runs with other flags than ours, and tells no stamp of ours.
 		lines = append(lines, "Environment="+workload.StampEnv+"=unknown", "EnvironmentFile=-"+at.Kubelet.Flags)
 	}
-	if ctx.hasPods() || at.Kubeadm {
+	if sc.hasPods() || at.Kubeadm {
 		// A kubelet that finds no folder looks for one every second, and then at what is in
 		// it already only after fileCheckFrequency, 20 s.
 		lines = append(lines, "ExecStartPre=+/bin/mkdir -p -m 0700 "+at.Kubelet.Manifests)
 	}
-	if ctx.Pods[model.Etcd] != workload.NoPod { // it starts etcd
+	if sc.Pods[model.Etcd] != workload.NoPod { // it starts etcd
 		lines = append(lines, "ExecStartPre=+-/bin/sh -c '"+etcd.RaiseFence(at.Own.Fence)+"'")
 	}
 	svc := workload.UnitService(at.Unit(model.Kubelet), workload.Unit{
-		Cluster:     ctx.Cluster,
+		Cluster:     sc.Cluster,
 		Description: "Kubernetes kubelet",
 		Docs:        "https://kubernetes.io/docs/reference/command-line-tools-reference/kubelet/",
 		After:       after,
 		Exec:        exec,
-		Service:     slices.Concat(lines, pings, ctx.environment("kubelet")),
+		Service:     slices.Concat(lines, pings, sc.environment("kubelet")),
 	}, []string{pki.KubeletServer}, files...)
-	if ctx.Spec.Adopted == nil && !KubeletRereads(ctx.Spec.Kubernetes.Version) {
+	if sc.Spec.Adopted == nil && !KubeletRereads(sc.Spec.Kubernetes.Version) {
 		svc.Once = []string{at.PKI.Leaf(pki.KubeletServer).Cert}
 	}
 	return svc, nil
@@ -97,13 +97,13 @@ func KubeletRereads(version string) bool { return semver.Compare(version, "v1.36
 // kubeletDocument is a kubelet's configuration. In the kubeadm flavour nothing
 // in it is of one host but what the host's nature demands: the rest of that is
 // in its flags, so that kubeadm can give the same to all.
-func kubeletDocument(ctx Context) ([]byte, error) {
-	base, err := kubeletConfiguration(ctx)
+func kubeletDocument(sc Scene) ([]byte, error) {
+	base, err := kubeletConfiguration(sc)
 	if err != nil {
 		return nil, err
 	}
-	user := ctx.Spec.KubeletConfiguration
-	if own := ctx.hostKubelet().ResolvConf; own != "" {
+	user := sc.Spec.KubeletConfiguration
+	if own := sc.hostKubelet().ResolvConf; own != "" {
 		user = maps.Clone(user)
 		if user == nil {
 			user = map[string]any{}
@@ -114,7 +114,7 @@ func kubeletDocument(ctx Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return ctx.patchKubelet(text)
+	return sc.patchKubelet(text)
 }
 
 // kubeadmFlags is the variable in which kubeadm gives a kubelet its flags.
@@ -123,16 +123,16 @@ const kubeadmFlags = "KUBELET_KUBEADM_ARGS"
 // kubeadmKubeletFiles are the two files that kubeadm writes for a kubelet beside
 // its configuration: the flags of the host, and what of the configuration is the
 // host's own.
-func kubeadmKubeletFiles(ctx Context) ([]workload.File, error) {
-	at, serving := ctx.Layout.Kubelet, ctx.Layout.PKI.Leaf(pki.KubeletServer)
-	flags := []string{"--hostname-override=" + ctx.Self.Name, "--node-ip=" + ctx.Self.Address}
-	if ctx.tainted() {
+func kubeadmKubeletFiles(sc Scene) ([]workload.File, error) {
+	at, serving := sc.Layout.Kubelet, sc.Layout.PKI.Leaf(pki.KubeletServer)
+	flags := []string{"--hostname-override=" + sc.Self.Name, "--node-ip=" + sc.Self.Address}
+	if sc.tainted() {
 		flags = append(flags, "--register-with-taints="+controlPlaneTaint.ToString())
 	}
-	if ctx.Spec.Adopted == nil { // else it signs one itself, as all others there
+	if sc.Spec.Adopted == nil { // else it signs one itself, as all others there
 		flags = append(flags, "--tls-cert-file="+serving.Cert, "--tls-private-key-file="+serving.Key)
 	}
-	extra := ctx.extra("kubelet")
+	extra := sc.extra("kubelet")
 	for _, name := range slices.Sorted(maps.Keys(extra)) {
 		for _, value := range workload.Each(extra[name]) {
 			if strings.ContainsAny(value, " \t\"'\\$") {
@@ -144,7 +144,7 @@ func kubeadmKubeletFiles(ctx Context) ([]workload.File, error) {
 	}
 	instance, err := Render(kubelet.KubeletConfiguration{
 		TypeMeta:                 metav1.TypeMeta{APIVersion: kubelet.SchemeGroupVersion.String(), Kind: "KubeletConfiguration"},
-		ContainerRuntimeEndpoint: "unix://" + ctx.Layout.Containerd.Socket,
+		ContainerRuntimeEndpoint: "unix://" + sc.Layout.Containerd.Socket,
 	})
 	if err != nil {
 		return nil, err
@@ -156,8 +156,8 @@ func kubeadmKubeletFiles(ctx Context) ([]workload.File, error) {
 	}, nil
 }
 
-func kubeletConfiguration(ctx Context) (kubelet.KubeletConfiguration, error) {
-	dns, err := ctx.Spec.Network.DNSIP()
+func kubeletConfiguration(sc Scene) (kubelet.KubeletConfiguration, error) {
+	dns, err := sc.Spec.Network.DNSIP()
 	if err != nil {
 		return kubelet.KubeletConfiguration{}, err
 	}
@@ -166,14 +166,14 @@ func kubeletConfiguration(ctx Context) (kubelet.KubeletConfiguration, error) {
 		Authentication: kubelet.KubeletAuthentication{
 			Anonymous: kubelet.KubeletAnonymousAuthentication{Enabled: new(false)},
 			Webhook:   kubelet.KubeletWebhookAuthentication{Enabled: new(true)},
-			X509:      kubelet.KubeletX509Authentication{ClientCAFile: ctx.Layout.PKI.CA.Cert},
+			X509:      kubelet.KubeletX509Authentication{ClientCAFile: sc.Layout.PKI.CA.Cert},
 		},
 		Authorization:            kubelet.KubeletAuthorization{Mode: kubelet.KubeletAuthorizationModeWebhook},
 		RotateCertificates:       true,
 		TLSMinVersion:            "VersionTLS12",
 		ClusterDNS:               []string{dns},
-		ClusterDomain:            ctx.Spec.Network.DNSDomain,
-		ContainerRuntimeEndpoint: "unix://" + ctx.Layout.Containerd.Socket,
+		ClusterDomain:            sc.Spec.Network.DNSDomain,
+		ContainerRuntimeEndpoint: "unix://" + sc.Layout.Containerd.Socket,
 		CgroupDriver:             "systemd",
 		// The defaults, said because the failure detector depends on them:
 		// kube-controller-manager waits 50 s (node-monitor-grace-period).
@@ -181,25 +181,25 @@ func kubeletConfiguration(ctx Context) (kubelet.KubeletConfiguration, error) {
 		SerializeImagePulls:      new(false),
 		MaxParallelImagePulls:    new(int32(3)),
 	}
-	if !ctx.Layout.Kubeadm { // else in its flags, and its own settings
+	if !sc.Layout.Kubeadm { // else in its flags, and its own settings
 		c.PodPidsLimit = new(int64(4096)) // a fork bomb ends at its pod
 		c.SeccompDefault = new(true)      // the runtime's profile where a pod names none
-		serving := ctx.Layout.PKI.Leaf(pki.KubeletServer)
+		serving := sc.Layout.PKI.Leaf(pki.KubeletServer)
 		c.TLSCertFile, c.TLSPrivateKeyFile = serving.Cert, serving.Key
 	}
-	if ctx.Spec.Hardened() {
+	if sc.Spec.Hardened() {
 		c.TLSCipherSuites = strongCiphers
 	}
-	if ctx.CgroupV1 {
+	if sc.CgroupV1 {
 		c.FailCgroupV1 = new(false)
 	}
-	if ctx.hasPods() || ctx.Layout.Kubeadm {
-		c.StaticPodPath = ctx.Layout.Kubelet.Manifests
+	if sc.hasPods() || sc.Layout.Kubeadm {
+		c.StaticPodPath = sc.Layout.Kubelet.Manifests
 	}
-	if ctx.ResolvConf != "" {
-		c.ResolverConfig = new(ctx.ResolvConf)
+	if sc.ResolvConf != "" {
+		c.ResolverConfig = new(sc.ResolvConf)
 	}
-	if ctx.tainted() && !ctx.Layout.Kubeadm {
+	if sc.tainted() && !sc.Layout.Kubeadm {
 		c.RegisterWithTaints = []corev1.Taint{controlPlaneTaint}
 	}
 	return c, nil

@@ -18,7 +18,7 @@ import (
 // patchKubelet applies the user's patches to the configuration of one kubelet, as
 // kubeadm does on each host. No list of it is merged, so that a strategic patch is a
 // merge patch.
-func (c Context) patchKubelet(config []byte) ([]byte, error) {
+func (c Scene) patchKubelet(config []byte) ([]byte, error) {
 	patches := c.PatchesFor(spec.PatchKubelet)
 	if len(patches) == 0 {
 		return config, nil

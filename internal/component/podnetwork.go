@@ -26,38 +26,38 @@ const routeProtocol = "117"
 // A change of peers is a reload, which takes no route away that stays. Routes
 // are applied at boot, and put back when somebody removes them (routesWatch). A stop
 // leaves everything as it is; see PodNetworkLeftovers.
-func PodNetwork(ctx Context) (workload.Service, error) {
-	self, err := netip.ParsePrefix(ctx.Self.PodCIDR)
+func PodNetwork(sc Scene) (workload.Service, error) {
+	self, err := netip.ParsePrefix(sc.Self.PodCIDR)
 	if err != nil {
 		return workload.Service{}, fmt.Errorf("pod network of %s: %q is no network; give the node its share of spec.network.podCIDR first",
-			ctx.Self.Name, ctx.Self.PodCIDR)
+			sc.Self.Name, sc.Self.PodCIDR)
 	}
 	conflist, err := bridgeConflist(self)
 	if err != nil {
 		return workload.Service{}, err
 	}
-	routes, err := routeBatch(ctx)
+	routes, err := routeBatch(sc)
 	if err != nil {
 		return workload.Service{}, err
 	}
-	at := ctx.Layout.PodNetwork
+	at := sc.Layout.PodNetwork
 	family := "-4"
 	if self.Addr().Is6() {
 		family = "-6"
 	}
-	s := workload.Service{Name: ctx.Layout.Unit(model.PodNetwork), Unit: routesUnit(ctx, family), Reload: true, Files: []workload.File{
+	s := workload.Service{Name: sc.Layout.Unit(model.PodNetwork), Unit: routesUnit(sc, family), Reload: true, Files: []workload.File{
 		{File: host.File{Path: at.Conflist, Content: conflist, Mode: 0o600}},
-		{File: host.File{Path: at.Masquerade, Content: []byte(masquerade(ctx, self))}},
+		{File: host.File{Path: at.Masquerade, Content: []byte(masquerade(sc, self))}},
 		{File: host.File{Path: at.Routes, Content: []byte(routes)}},
-		{File: host.File{Path: at.Watch, Content: []byte(routesWatch(ctx, family))}},
+		{File: host.File{Path: at.Watch, Content: []byte(routesWatch(sc, family))}},
 	}}
 	s.Verify = [][]string{s.VerifyUnit(), {"/usr/sbin/nft", "--check", "--file", "{}" + at.Masquerade}}
 	return s, nil
 }
 
 // routesUnit applies routes and masquerading, at its start and at each reload.
-func routesUnit(ctx Context, family string) string {
-	at := ctx.Layout.PodNetwork
+func routesUnit(sc Scene, family string) string {
+	at := sc.Layout.PodNetwork
 	// One bad peer keeps neither the others nor the outside away (-force), but
 	// the service fails, and the copy of the routes stays behind: its first line
 	// tells the stamp, as a oneshot service has no process that could.
@@ -67,10 +67,10 @@ func routesUnit(ctx Context, family string) string {
 		"[Unit]",
 		"Description=Routes to the pods of other hosts",
 		"Documentation=https://quorate.dev",
-		"X-Quorate=" + ctx.Cluster,
+		"X-Quorate=" + sc.Cluster,
 		"Wants=network-online.target " + path.Base(at.Watch),
 		"After=network-online.target systemd-networkd.service nftables.service",
-		"Before=" + ctx.Layout.Service(model.Kubelet),
+		"Before=" + sc.Layout.Service(model.Kubelet),
 		// The distribution's nftables takes all tables away when it starts or reloads.
 		"PartOf=nftables.service",
 		"ReloadPropagatedFrom=nftables.service",
@@ -106,17 +106,17 @@ func routesUnit(ctx Context, family string) string {
 // delete those that they do not know, and the kernel drops them without a word when a
 // link or its address goes: then the link's own route coming back is the sign. At
 // either the monitor is started anew, so that a thousand events cost one round.
-func routesWatch(ctx Context, family string) string {
-	routes := ctx.Layout.Service(model.PodNetwork)
+func routesWatch(sc Scene, family string) string {
+	routes := sc.Layout.Service(model.PodNetwork)
 	// The pause lets the monitor listen first.
 	script := fmt.Sprintf("while :; do sh -c 'echo $$; exec ip %[1]s monitor route' | { read monitor; sleep 0.2; "+
 		"grep '^route replace' %[2]s | ip %[1]s -force -batch -; grep -E -m 1 '^Deleted .* proto %[3]s|proto kernel scope link'; "+
-		"kill $monitor; }; done", family, ctx.Layout.PodNetwork.Routes, routeProtocol)
+		"kill $monitor; }; done", family, sc.Layout.PodNetwork.Routes, routeProtocol)
 	return strings.Join(slices.Concat([]string{
 		"[Unit]",
 		"Description=Put back routes to the pods of other hosts",
 		"Documentation=https://quorate.dev",
-		"X-Quorate=" + ctx.Cluster,
+		"X-Quorate=" + sc.Cluster,
 		"After=" + routes,
 		"PartOf=" + routes,
 		"StartLimitIntervalSec=0",
@@ -143,16 +143,16 @@ func PodNetworkLeftovers() [][]string {
 
 // routeBatch is a script of ip -batch: drop what is ours, add what shall be.
 // One process does both, within a fraction of a millisecond.
-func routeBatch(ctx Context) (string, error) {
+func routeBatch(sc Scene) (string, error) {
 	out := []string{"# @QUORATE_CONFIG@", "route flush proto " + routeProtocol}
-	peers := slices.SortedFunc(slices.Values(slices.Concat(ctx.Nodes, ctx.Leaving)),
+	peers := slices.SortedFunc(slices.Values(slices.Concat(sc.Nodes, sc.Leaving)),
 		func(a, b topology.Node) int { return strings.Compare(a.Name, b.Name) })
 	for _, n := range peers {
-		if n.Name == ctx.Self.Name || n.PodCIDR == "" {
+		if n.Name == sc.Self.Name || n.PodCIDR == "" {
 			continue // a node without its share has no pods yet
 		}
 		if _, err := netip.ParsePrefix(n.PodCIDR); err != nil {
-			return "", fmt.Errorf("route from %s to %s: pod network %q: %w", ctx.Self.Name, n.Name, n.PodCIDR, err)
+			return "", fmt.Errorf("route from %s to %s: pod network %q: %w", sc.Self.Name, n.Name, n.PodCIDR, err)
 		}
 		out = append(out, fmt.Sprintf("route replace %s via %s proto %s", n.PodCIDR, n.Address, routeProtocol))
 	}
@@ -162,7 +162,7 @@ func routeBatch(ctx Context) (string, error) {
 // masquerade gives pods the host's address on their way out of the cluster.
 // Pods are known by their own address on every node, so nothing inside the pod
 // network is touched; the first two lines make the file repeatable.
-func masquerade(ctx Context, self netip.Prefix) string {
+func masquerade(sc Scene, self netip.Prefix) string {
 	family := "ip"
 	if self.Addr().Is6() {
 		family = "ip6"
@@ -176,7 +176,7 @@ table %[1]s quorate-masq {
     %[1]s saddr %[2]s %[1]s daddr != %[3]s oifname != "cni0" masquerade
   }
 }
-`, family, self.Masked(), ctx.Spec.Network.PodCIDR)
+`, family, self.Masked(), sc.Spec.Network.PodCIDR)
 }
 
 // bridgeConflist is the CNI configuration: the plugins bridge, host-local and

@@ -20,14 +20,14 @@ func TestFlagsAgainstRealBinaries(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%v: %s", err, help)
 			}
-			ctx := componenttest.Prod("cp1")
+			sc := componenttest.Prod("cp1")
 			if name == "kube-controller-manager" {
-				ctx.Spec.Network.CNI = "none" // the larger set of flags
+				sc.Spec.Network.CNI = "none" // the larger set of flags
 			}
 			if name == "kube-apiserver" {
-				ctx.Spec.Security = "restricted"
+				sc.Spec.Security = "restricted"
 			}
-			s, err := renderers[name](ctx)
+			s, err := renderers[name](sc)
 			if err != nil {
 				t.Fatal(err)
 			}

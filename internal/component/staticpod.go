@@ -18,26 +18,26 @@ import (
 const imageDir = "/usr/local/bin/"
 
 // hasPods says whether the kubelet of Self runs static pods of ours.
-func (c Context) hasPods() bool {
+func (c Scene) hasPods() bool {
 	return c.Pods != [model.NumComponents]workload.PodStyle{}
 }
 
 // etcdPod is the etcd member of a host as a static pod. It starts by the same
 // rules as the unit does (see Etcd), which etcd-gate keeps. A member that waits
 // for its peers is healthy: the start-up probe never gives up.
-func etcdPod(ctx Context) (workload.Service, error) {
-	c := EtcdConfig{Layout: ctx.Layout, Cluster: ctx.Cluster, Self: ctx.Self, Members: ctx.Members, State: etcd.Existing,
-		ExtraArgs: ctx.extra("etcd")}
-	at, own := ctx.Layout.Etcd, ctx.Layout.Own
+func etcdPod(sc Scene) (workload.Service, error) {
+	c := EtcdConfig{Layout: sc.Layout, Cluster: sc.Cluster, Self: sc.Self, Members: sc.Members, State: etcd.Existing,
+		ExtraArgs: sc.extra("etcd")}
+	at, own := sc.Layout.Etcd, sc.Layout.Own
 	// The program lies on the host, and not in etcd's image, which stays the project's own.
-	gate, health := ctx.Layout.Program("etcd-gate"), "http://127.0.0.1:"+at.MetricsPort+"/health"
-	return workload.PodService(ctx.Layout.Unit(model.Etcd), workload.Pods(ctx.Layout), workload.Pod{
-		Cluster:  ctx.Cluster,
-		Image:    ctx.ImageEtcd,
+	gate, health := sc.Layout.Program("etcd-gate"), "http://127.0.0.1:"+at.MetricsPort+"/health"
+	return workload.PodService(sc.Layout.Unit(model.Etcd), workload.Pods(sc.Layout), workload.Pod{
+		Cluster:  sc.Cluster,
+		Image:    sc.ImageEtcd,
 		Launcher: []string{gate, "run", at.Member(), at.Bootstrap, at.Initial},
 		Command:  append([]string{imageDir + "etcd"}, EtcdArgs(c)...),
 		Mounts: []workload.Mount{
-			{Path: gate}, {Path: ctx.Layout.PKI.EtcdDir()}, {Path: at.Initial},
+			{Path: gate}, {Path: sc.Layout.PKI.EtcdDir()}, {Path: at.Initial},
 			{Path: at.Data, Write: true, Make: true},
 			{Path: path.Dir(at.Bootstrap), Write: true, Make: true},
 			{Path: path.Dir(own.Bootstrapped), Write: true},
@@ -47,35 +47,35 @@ func etcdPod(ctx Context) (workload.Service, error) {
 				own.Bootstrapped, at.Bootstrap}}}},
 		Live:      probe(health+"?serializable=true&exclude=NOSPACE&exclude=CORRUPT", 10, 8),
 		Grace:     30,
-		Unstamped: ctx.Pods[model.Etcd] == workload.PlainPod,
+		Unstamped: sc.Pods[model.Etcd] == workload.PlainPod,
 	}, []string{pki.EtcdServer, pki.EtcdPeer}, initialEnv(c))
 }
 
 // apiServerPod is the kube-apiserver of a control plane as a static pod. Unlike
 // the unit it does not refuse connections before it is ready (onlyReady): front
 // doors find that out themselves.
-func apiServerPod(ctx Context) (workload.Service, error) {
-	files, err := apiServerFiles(ctx)
+func apiServerPod(sc Scene) (workload.Service, error) {
+	files, err := apiServerFiles(sc)
 	if err != nil {
 		return workload.Service{}, err
 	}
-	at := ctx.Layout.APIServer
+	at := sc.Layout.APIServer
 	self := "https://127.0.0.1:" + at.Port
-	mounts := []workload.Mount{{Path: ctx.Layout.PKI.Dir}}
+	mounts := []workload.Mount{{Path: sc.Layout.PKI.Dir}}
 	for _, f := range files {
 		mounts = append(mounts, workload.Mount{Path: f.Path})
 	}
 	mounts = append(mounts, workload.Mount{Path: path.Dir(at.AuditLog), Write: true, Make: true})
-	return workload.PodService(ctx.Layout.Unit(model.APIServer), workload.Pods(ctx.Layout), workload.Pod{
-		Cluster:   ctx.Cluster,
-		Image:     ctx.ImageAPIServer,
-		Command:   workload.Words(imageDir+"kube-apiserver", apiServerFlags(ctx), ctx.extra("kube-apiserver")),
+	return workload.PodService(sc.Layout.Unit(model.APIServer), workload.Pods(sc.Layout), workload.Pod{
+		Cluster:   sc.Cluster,
+		Image:     sc.ImageAPIServer,
+		Command:   workload.Words(imageDir+"kube-apiserver", apiServerFlags(sc), sc.extra("kube-apiserver")),
 		Mounts:    mounts,
 		Started:   probe(self+"/livez", 1, 300), // without etcd it gives up by itself
 		Ready:     probe(self+"/readyz", 1, 3),
 		Live:      probe(self+"/livez", 10, 8),
 		Grace:     20,
-		Unstamped: ctx.Pods[model.APIServer] == workload.PlainPod,
+		Unstamped: sc.Pods[model.APIServer] == workload.PlainPod,
 	}, apiServerCerts, files...)
 }
 
@@ -90,17 +90,17 @@ func probe(url string, period, failures int32) *corev1.Probe {
 }
 
 // RendererOf is how a component of the host is rendered.
-func RendererOf(v model.Component, ctx Context) (Renderer, error) {
+func RendererOf(v model.Component, sc Scene) (Renderer, error) {
 	t := Table[v]
 	switch {
-	case ctx.Pods[v] == workload.NoPod:
+	case sc.Pods[v] == workload.NoPod:
 		return t.Render, nil
-	case ctx.Pods[v] == workload.MadePod:
+	case sc.Pods[v] == workload.MadePod:
 		return t.Made, nil
 	case t.Pod == nil:
 		return nil, fmt.Errorf("%s cannot run as a static pod", v)
-	case !isNode(ctx.Self):
-		return nil, fmt.Errorf("%s of %s should be a static pod, but no kubelet runs there", v, ctx.Self.Name)
+	case !isNode(sc.Self):
+		return nil, fmt.Errorf("%s of %s should be a static pod, but no kubelet runs there", v, sc.Self.Name)
 	}
 	return t.Pod, nil
 }

@@ -13,24 +13,24 @@ import (
 
 // A component is the same as unit and as static pod: the same flags and files.
 func TestPodsAreWhatUnitsAre(t *testing.T) {
-	ctx := componenttest.Prod("cp2")
-	ctx.Members, ctx.ImageEtcd, ctx.ImageAPIServer = ctx.EtcdMembers, "registry.k8s.io/etcd:3.6.8-0", "registry.k8s.io/kube-apiserver:v1.36.3"
+	sc := componenttest.Prod("cp2")
+	sc.Members, sc.ImageEtcd, sc.ImageAPIServer = sc.EtcdMembers, "registry.k8s.io/etcd:3.6.8-0", "registry.k8s.io/kube-apiserver:v1.36.3"
 	for _, v := range []model.Component{model.Etcd, model.APIServer} {
-		unit, err := component.Table[v].Render(ctx)
+		unit, err := component.Table[v].Render(sc)
 		if err != nil {
 			t.Fatal(err)
 		}
-		ctx.Pods[v] = workload.PlainPod
-		render, err := component.RendererOf(v, ctx)
+		sc.Pods[v] = workload.PlainPod
+		render, err := component.RendererOf(v, sc)
 		if err != nil {
 			t.Fatal(err)
 		}
-		pod, err := render(ctx)
+		pod, err := render(sc)
 		if err != nil {
 			t.Fatal(err)
 		}
 		// The unit's user reads copies.
-		text := strings.ReplaceAll(unit.Unit, ctx.Layout.Private(v), ctx.Layout.Kubernetes)
+		text := strings.ReplaceAll(unit.Unit, sc.Layout.Private(v), sc.Layout.Kubernetes)
 		for _, flag := range pod.Argv[1:] {
 			if !strings.Contains(text, "  "+flag) {
 				t.Errorf("%s: the unit lacks %s", v, flag)
@@ -48,8 +48,8 @@ func TestPodsAreWhatUnitsAre(t *testing.T) {
 			}
 		}
 	}
-	ctx.Pods[model.Scheduler] = workload.StampedPod
-	if _, err := component.RendererOf(model.Scheduler, ctx); err == nil {
+	sc.Pods[model.Scheduler] = workload.StampedPod
+	if _, err := component.RendererOf(model.Scheduler, sc); err == nil {
 		t.Error("there is no manifest for a scheduler")
 	}
 }
@@ -57,19 +57,19 @@ func TestPodsAreWhatUnitsAre(t *testing.T) {
 // A kubelet that runs static pods watches their folder, and raises etcd's fence
 // before it starts etcd.
 func TestKubeletOfPods(t *testing.T) {
-	ctx := componenttest.Prod("cp2")
+	sc := componenttest.Prod("cp2")
 	text := func() string {
-		s, err := component.Kubelet(ctx)
+		s, err := component.Kubelet(sc)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return s.Unit + string(s.Files[1].Content)
 	}
-	if strings.Contains(text(), "staticPodPath") || strings.Contains(text(), ctx.Layout.Own.Fence) {
+	if strings.Contains(text(), "staticPodPath") || strings.Contains(text(), sc.Layout.Own.Fence) {
 		t.Error("a kubelet without static pods knows of them")
 	}
-	ctx.Pods[model.Etcd] = workload.StampedPod
-	if !strings.Contains(text(), "staticPodPath: "+ctx.Layout.Kubelet.Manifests) || !strings.Contains(text(), ctx.Layout.Own.Fence) {
+	sc.Pods[model.Etcd] = workload.StampedPod
+	if !strings.Contains(text(), "staticPodPath: "+sc.Layout.Kubelet.Manifests) || !strings.Contains(text(), sc.Layout.Own.Fence) {
 		t.Error("a kubelet with static pods does not know of them")
 	}
 }

@@ -13,7 +13,7 @@ import (
 // Traits is what is the same of a component on every host.
 type Traits struct {
 	// On says which hosts run it.
-	On     func(Context) bool
+	On     func(Scene) bool
 	Render Renderer
 	Pod    Renderer // as a static pod; nil: it cannot be one
 	Made   Renderer // as a static pod that kubeadm writes; nil: it writes none
@@ -35,7 +35,7 @@ var Table = [model.NumComponents]Traits{
 	model.ControllerManager: {On: onControlPlanes, Render: ControllerManager, Made: controllerManagerMade,
 		Watch: workload.Watch{Silent: true}},
 	model.Scheduler:  {On: onControlPlanes, Render: Scheduler, Made: schedulerMade, Watch: workload.Watch{Silent: true}},
-	model.FrontDoor:  {On: nginxNodes, Render: FrontDoor, Stamp: frontDoorStamp, Asks: frontDoorAsks, Watch: workload.Watch{Drains: true}},
+	model.Nginx:      {On: nginxNodes, Render: Nginx, Stamp: frontDoorStamp, Asks: frontDoorAsks, Watch: workload.Watch{Drains: true}},
 	model.Balancer:   {On: builtinNodes, Render: Balancer, Stamp: balancerStamp, Asks: balancerAsks, Watch: workload.Watch{Drains: true}},
 	model.HAProxy:    {On: onLoadBalancers, Render: HAProxy, Stamp: haproxyStamp, Asks: haproxyAsks, Watch: workload.Watch{Drains: true}},
 	model.Keepalived: {On: onLoadBalancers, Render: Keepalived, Stamp: keepalivedStamp, Watch: workload.Watch{Drains: true}},
@@ -67,10 +67,10 @@ func readyz(at layout.Layout) []workload.Ask {
 }
 
 func frontDoorAsks(at layout.Layout) []workload.Ask {
-	return []workload.Ask{{URL: local(at.FrontDoor.HealthPort, "/quorate"), Seconds: 2}}
+	return []workload.Ask{{URL: local(at.Nginx.HealthPort, "/quorate"), Seconds: 2}}
 }
 
-func frontDoorStamp(at layout.Layout) string { return "said " + at.Unit(model.FrontDoor) + ".1" }
+func frontDoorStamp(at layout.Layout) string { return "said " + at.Unit(model.Nginx) + ".1" }
 
 func balancerAsks(at layout.Layout) []workload.Ask {
 	return []workload.Ask{{URL: local(at.Balancer.HealthPort, "/healthz"), Seconds: 2}}
@@ -102,13 +102,13 @@ func Watched(at layout.Layout) []workload.Watch {
 
 func isNode(n topology.Node) bool { return n.ControlPlane || n.Worker }
 
-func onNodes(c Context) bool         { return isNode(c.Self) }
-func nginxNodes(c Context) bool      { return isNode(c.Self) && c.nginx() }
-func builtinNodes(c Context) bool    { return c.Builtin() && (isNode(c.Self) || c.Holds()) }
-func bridgedNodes(c Context) bool    { return isNode(c.Self) && c.bridged() }
-func proxyNodes(c Context) bool      { return isNode(c.Self) && !c.Layout.Kubeadm } // else a DaemonSet
-func onControlPlanes(c Context) bool { return c.Self.ControlPlane }
-func onMembers(c Context) bool       { return c.Self.Etcd }
-func onLoadBalancers(c Context) bool {
+func onNodes(c Scene) bool         { return isNode(c.Self) }
+func nginxNodes(c Scene) bool      { return isNode(c.Self) && c.nginx() }
+func builtinNodes(c Scene) bool    { return c.Builtin() && (isNode(c.Self) || c.Holds()) }
+func bridgedNodes(c Scene) bool    { return isNode(c.Self) && c.bridged() }
+func proxyNodes(c Scene) bool      { return isNode(c.Self) && !c.Layout.Kubeadm } // else a DaemonSet
+func onControlPlanes(c Scene) bool { return c.Self.ControlPlane }
+func onMembers(c Scene) bool       { return c.Self.Etcd }
+func onLoadBalancers(c Scene) bool {
 	return c.Self.LoadBalancer && c.Spec.LoadBalancer.Kind == spec.HAProxyBalancer
 }

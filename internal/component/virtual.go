@@ -14,7 +14,7 @@ const highestPriority = 200
 const lowestPriority = 16
 
 // vrrpPart is Self's priority, and the others that it speaks to; none by multicast.
-func (c Context) vrrpPart() (priority int, peers []string) {
+func (c Scene) vrrpPart() (priority int, peers []string) {
 	for i, n := range c.Holders() {
 		if n.Name == c.Self.Name {
 			priority = max(highestPriority-i, lowestPriority)
@@ -28,22 +28,22 @@ func (c Context) vrrpPart() (priority int, peers []string) {
 // virtualRouter is quorate-lb's part in the virtual address. It has the same number
 // and speaks the same version as Keepalived, so that one can take over from the
 // other host by host.
-func virtualRouter(ctx Context) []config.VIP {
-	if !ctx.Holds() {
+func virtualRouter(sc Scene) []config.VIP {
+	if !sc.Holds() {
 		return nil
 	}
-	vip := ctx.Spec.LoadBalancer.VIP
-	priority, peers := ctx.vrrpPart()
+	vip := sc.Spec.LoadBalancer.VIP
+	priority, peers := sc.vrrpPart()
 	return []config.VIP{{
-		Interface: ctx.vipInterface(), VRID: vip.VRID, Addresses: []string{vip.Prefix().String()}, Priority: priority, Preempt: vip.Preempt,
-		Advert: config.Duration(time.Duration(vip.AdvertMilliseconds) * time.Millisecond), Source: ctx.Self.Address, Peers: peers, Way: DoorWay,
+		Interface: sc.vipInterface(), VRID: vip.VRID, Addresses: []string{vip.Prefix().String()}, Priority: priority, Preempt: vip.Preempt,
+		Advert: config.Duration(time.Duration(vip.AdvertMilliseconds) * time.Millisecond), Source: sc.Self.Address, Peers: peers, Way: DoorWay,
 	}}
 }
 
 // capabilities are those that holding an address takes: to set it, and to speak
 // VRRP and ARP.
-func capabilities(ctx Context) []string {
-	if !ctx.Holds() {
+func capabilities(sc Scene) []string {
+	if !sc.Holds() {
 		return nil
 	}
 	return []string{"CAP_NET_ADMIN", "CAP_NET_RAW"}
@@ -51,9 +51,9 @@ func capabilities(ctx Context) []string {
 
 // holding are more lines of its unit. The address goes when the process ends,
 // however that ends.
-func holding(ctx Context, program string) []string {
-	if !ctx.Holds() {
+func holding(sc Scene, program string) []string {
+	if !sc.Holds() {
 		return nil
 	}
-	return []string{"RestrictAddressFamilies=AF_PACKET", "ExecStopPost=-" + program + " -config " + ctx.Layout.Balancer.Config + " -takeoff"}
+	return []string{"RestrictAddressFamilies=AF_PACKET", "ExecStopPost=-" + program + " -config " + sc.Layout.Balancer.Config + " -takeoff"}
 }

@@ -20,10 +20,10 @@ func TestVirtualRouter(t *testing.T) {
 	alone := shared
 	alone.EtcdMembers = shared.APIServers
 	alone.LoadBalancers, alone.Self, alone.Spec.ControlPlaneEndpoint = nil, shared.APIServers[0], "api.t.example:8443"
-	for name, ctx := range map[string]component.Context{"lb2": shared, "cp2": alone} {
-		s, err := component.Balancer(ctx)
+	for name, sc := range map[string]component.Scene{"lb2": shared, "cp2": alone} {
+		s, err := component.Balancer(sc)
 		f, parseErr := config.Parse([]byte(rendered(t, s, err)))
-		if parseErr != nil || len(f.VIPs) != 1 || !component.Table[model.Balancer].On(ctx) {
+		if parseErr != nil || len(f.VIPs) != 1 || !component.Table[model.Balancer].On(sc) {
 			t.Fatalf("%s: %+v, %v", name, f, parseErr)
 		}
 		componenttest.Golden(t, "quorate-lb.vip."+name+".txt", string(s.Rendered()[0].Content)+string(s.Rendered()[1].Content))

@@ -9,8 +9,8 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/seconds"
 	"quorate.dev/quorate/internal/step"
-	"quorate.dev/quorate/internal/units"
 )
 
 // Kinds of events.
@@ -28,18 +28,18 @@ const (
 // Event is something that happened. It feeds the progress view, the JSON lines
 // and the journal alike.
 type Event struct {
-	At    time.Time     `json:"at"`
-	Run   string        `json:"run,omitempty"`
-	Kind  string        `json:"kind"`
-	Stage int           `json:"stage,omitempty"` // counted from 1
-	Of    int           `json:"of,omitempty"`    // stages that the plan has now
-	Step  *plan.About   `json:"step,omitempty"`
-	Took  units.Seconds `json:"tookSeconds,omitempty"`
-	Text  string        `json:"text,omitempty"`
-	Kept  *step.Kept    `json:"kept,omitempty"`      // of a note about something that was replaced
-	Done  int64         `json:"doneBytes,omitempty"` // of Progress: so much of Total was sent
-	Total int64         `json:"totalBytes,omitempty"`
-	Err   string        `json:"error,omitempty"`
+	At    time.Time       `json:"at"`
+	Run   string          `json:"run,omitempty"`
+	Kind  string          `json:"kind"`
+	Stage int             `json:"stage,omitempty"` // counted from 1
+	Of    int             `json:"of,omitempty"`    // stages that the plan has now
+	Step  *plan.About     `json:"step,omitempty"`
+	Took  seconds.Seconds `json:"tookSeconds,omitempty"`
+	Text  string          `json:"text,omitempty"`
+	Kept  *step.Kept      `json:"kept,omitempty"`      // of a note about something that was replaced
+	Done  int64           `json:"doneBytes,omitempty"` // of Progress: so much of Total was sent
+	Total int64           `json:"totalBytes,omitempty"`
+	Err   string          `json:"error,omitempty"`
 }
 
 // kept is a note that something was replaced, and where the old one is.

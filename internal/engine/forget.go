@@ -54,7 +54,7 @@ func Forgettable(ob *observe.Observation, id model.HostID) (kubeapi.Departed, er
 		return no("the cluster tracks no removed host")
 	case left.Name == "":
 		return no("the cluster does not track it; it tracks %s", strings.Join(others, ", "))
-	case ob.API.Named(id):
+	case ob.API.InAppliedFile(id):
 		return no("the file that was applied last still names it; apply first")
 	case h.Up() && !(seen && obstacle != ""): // what is not ours any more is never cleaned
 		return no("it answers; apply cleans it and then forgets it")

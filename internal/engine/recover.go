@@ -31,7 +31,7 @@ func NewRecovery(ob *observe.Observation, at model.HostID, behind int64) goal.Re
 	slices.Sort(r.Supersedes)
 	r.Supersedes = slices.Compact(r.Supersedes)
 	r.Outside = outside(ob, at)
-	r.Others = ob.Named(ob.Goal, r.Outside)
+	r.Others = ob.HostsAt(ob.Goal, r.Outside)
 	return r
 }
 

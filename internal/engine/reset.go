@@ -16,8 +16,8 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/seconds"
 	"quorate.dev/quorate/internal/step"
-	"quorate.dev/quorate/internal/units"
 )
 
 // UnfinishedError says which hosts could not be reset; the others are.
@@ -66,10 +66,10 @@ func (e *Engine) Reset(ctx context.Context, ids ...model.HostID) error {
 			defer cancel()
 			err := e.sweep(ctx, ob, id)
 			if err == nil {
-				e.tell(Event{Kind: StepDone, Step: &about, Took: units.Seconds(time.Since(begun))})
+				e.tell(Event{Kind: StepDone, Step: &about, Took: seconds.Seconds(time.Since(begun))})
 				return
 			}
-			e.tell(Event{Kind: StepFail, Step: &about, Took: units.Seconds(time.Since(begun)), Err: err.Error()})
+			e.tell(Event{Kind: StepFail, Step: &about, Took: seconds.Seconds(time.Since(begun)), Err: err.Error()})
 			mu.Lock()
 			defer mu.Unlock()
 			failed[id] = err

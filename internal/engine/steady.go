@@ -8,7 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
-	"quorate.dev/quorate/internal/units"
+	"quorate.dev/quorate/internal/seconds"
 )
 
 const (
@@ -81,7 +81,7 @@ func (w *work) holds(have model.Cluster) bool {
 			names = append(names, l.String())
 		}
 		w.tell(Event{Kind: Note, Text: fmt.Sprintf("%s stopped answering; waiting up to %s before starting more steps",
-			strings.Join(names, ", "), units.Seconds(steadyTime))})
+			strings.Join(names, ", "), seconds.Seconds(steadyTime))})
 	}
 	w.waits = len(late) > 0 && (w.waits || len(w.active) == 0)
 	return len(late) > 0

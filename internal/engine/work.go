@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/seconds"
 	"quorate.dev/quorate/internal/step"
-	"quorate.dev/quorate/internal/units"
 )
 
 // work is one run of Apply. Steps begin as soon as they can and are safe
@@ -233,7 +233,7 @@ func (w *work) finish(ctx context.Context, ob *observe.Observation) (failed bool
 		switch {
 		case r.did && plan.Done(r.step, ob.Have):
 			if w.done[r.about.Key()]++; w.done[r.about.Key()] <= maxDone {
-				w.tell(Event{Kind: StepDone, Step: &r.about, Took: units.Seconds(took)})
+				w.tell(Event{Kind: StepDone, Step: &r.about, Took: seconds.Seconds(took)})
 				continue
 			}
 			r.err = fmt.Errorf("its effect did not last: it was done %d times in this run and reverted each time", maxDone)
@@ -242,7 +242,7 @@ func (w *work) finish(ctx context.Context, ob *observe.Observation) (failed bool
 			r.err, w.fails[r.about.Key()] = r.dnsEnded(ob), maxFailures
 		case r.did && took > r.limit:
 			// A timeout is an error.
-			r.err = fmt.Errorf("timed out after %s waiting for it to take effect: %s", units.Seconds(r.limit), missing(r.step, ob.Have))
+			r.err = fmt.Errorf("timed out after %s waiting for it to take effect: %s", seconds.Seconds(r.limit), missing(r.step, ob.Have))
 		case r.did:
 			if r.err = away(r.step, ob.Have); r.err == nil {
 				r.err = r.ended(ob.Facts[r.about.Host])
@@ -262,7 +262,7 @@ func (w *work) finish(ctx context.Context, ob *observe.Observation) (failed bool
 			w.eyes.Disconnected(ctx, at, r.err)
 		}
 		r.explain(ctx)
-		w.tell(Event{Kind: StepFail, Step: &r.about, Took: units.Seconds(took), Err: r.err.Error()})
+		w.tell(Event{Kind: StepFail, Step: &r.about, Took: seconds.Seconds(took), Err: r.err.Error()})
 		fatal := w.fails.note(r.about, r.err)
 		if w.gaveUp.take(ob.Have, r.about, fatal) {
 			continue

@@ -99,7 +99,7 @@ func (c *testCluster) start(node topology.Node, state etcd.State, members ...top
 			net.JoinHostPort(node.Address, lay.Etcd.MetricsPort),
 		"trusted-ca-file": ca, "peer-trusted-ca-file": ca,
 	}
-	leaves, err := pki.Leaves(node, pki.Context{Layout: lay.PKI})
+	leaves, err := pki.Leaves(node, pki.Scene{Layout: lay.PKI})
 	if err != nil {
 		c.t.Fatal(err)
 	}

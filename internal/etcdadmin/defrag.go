@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/units"
+	"quorate.dev/quorate/internal/seconds"
 )
 
 const (
@@ -25,10 +25,10 @@ const (
 
 // Defragged is what one member's database took, in bytes.
 type Defragged struct {
-	Host   model.HostID  `json:"host"`
-	Before int64         `json:"beforeBytes"`
-	After  int64         `json:"afterBytes"`
-	Took   units.Seconds `json:"tookSeconds"` // so long it answered nothing
+	Host   model.HostID    `json:"host"`
+	Before int64           `json:"beforeBytes"`
+	After  int64           `json:"afterBytes"`
+	Took   seconds.Seconds `json:"tookSeconds"` // so long it answered nothing
 }
 
 // Order is who is to be defragmented, followers first and the leader last. It
@@ -160,7 +160,7 @@ func (g *Guard) defrag(ctx context.Context, id model.HostID) (d Defragged, err e
 		}
 		return d, err
 	}
-	d = Defragged{Host: id, Before: st.DBSize, Took: units.Seconds(time.Since(begun))}
+	d = Defragged{Host: id, Before: st.DBSize, Took: seconds.Seconds(time.Since(begun))}
 	if st, err = c.Status(ctx); err != nil {
 		return d, err
 	}

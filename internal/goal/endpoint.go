@@ -13,7 +13,7 @@ import (
 
 // endpoint is what of a host leads to the endpoint beside its kubelet. Where a name
 // of somebody else's leads is not known, and not compared.
-func (g *Goal) endpoint(m *model.Host, h *Host, ctx component.Context) {
+func (g *Goal) endpoint(m *model.Host, h *Host, sc component.Scene) {
 	for _, c := range h.Certs {
 		if c.Name == pki.AdminConf {
 			m.AdminServer = model.Is(c.Conf)
@@ -22,16 +22,16 @@ func (g *Goal) endpoint(m *model.Host, h *Host, ctx component.Context) {
 	if m.Roles.Node() && g.File.Spec.LoadBalancer.Kind == spec.ExternalBalancer {
 		m.EndpointUp = model.Is(true)
 	}
-	m.Named = model.Is(g.Named(h.System.HostsBlock))
+	m.NameLeadsTo = model.Is(g.NameLeadsTo(h.System.HostsBlock))
 	if !g.Layout.Kubeadm || !m.Roles.Node() { // else it is a unit, and tells by its stamp
 		return
 	}
-	name, port, err := net.SplitHostPort(ctx.Endpoint())
+	name, port, err := net.SplitHostPort(sc.Endpoint())
 	_, noAddress := netip.ParseAddr(name)
 	switch {
 	case err != nil:
 	case g.File.Spec.LoadBalancer.Kind == spec.NoBalancer:
-		m.ProxyServer = model.Is(ctx.Endpoint())
+		m.ProxyServer = model.Is(sc.Endpoint())
 	case g.File.Spec.Adopted != nil && g.File.Spec.LoadBalancer.Kind == spec.HAProxyBalancer:
 		m.ProxyServer = model.Is(net.JoinHostPort(g.File.Spec.VIPAddress(), port))
 	case g.File.Spec.LoadBalancer.OnEveryHost() && noAddress != nil:
@@ -39,8 +39,8 @@ func (g *Goal) endpoint(m *model.Host, h *Host, ctx component.Context) {
 	}
 }
 
-// Named is where a block in a hosts file leads the endpoint's name.
-func (g *Goal) Named(block string) model.WayKind {
+// NameLeadsTo is where a block in a hosts file leads the endpoint's name.
+func (g *Goal) NameLeadsTo(block string) model.WayKind {
 	switch _, to := topology.Led(block, g.File.EndpointHost(), g.File.Spec.VIPAddress()); to {
 	case "":
 		return model.NoWay
@@ -51,10 +51,10 @@ func (g *Goal) Named(block string) model.WayKind {
 }
 
 // published is what the cluster's documents must name.
-func (g *Goal) published(ctx component.Context) (p model.Published) {
-	url := "https://" + ctx.Endpoint()
+func (g *Goal) published(sc component.Scene) (p model.Published) {
+	url := "https://" + sc.Endpoint()
 	p.ClusterInfo = model.Is(url)
-	for _, e := range ctx.Spec.FormerEndpoints {
+	for _, e := range sc.Spec.FormerEndpoints {
 		p.Former = p.Former.With("https://" + e)
 	}
 	if g.Layout.Kubeadm {

@@ -21,7 +21,7 @@ type EtcdCluster struct {
 // where no host with data was seen, the one that ways lead to; or, before there
 // is any, the one that a new cluster gets. Where hosts disagree, the first by
 // name is taken: that is a conflict, and nothing is changed.
-func etcdCluster(ctx component.Context, seen map[model.HostID]HostTraits) string {
+func etcdCluster(sc component.Scene, seen map[model.HostID]HostTraits) string {
 	way := ""
 	for _, id := range slices.Sorted(maps.Keys(seen)) {
 		of := seen[id].EtcdCluster
@@ -34,8 +34,8 @@ func etcdCluster(ctx component.Context, seen map[model.HostID]HostTraits) string
 		return way
 	}
 	var peers []string
-	for _, m := range ctx.EtcdMembers {
-		peers = append(peers, ctx.Layout.Etcd.PeerURL(m.Address))
+	for _, m := range sc.EtcdMembers {
+		peers = append(peers, sc.Layout.Etcd.PeerURL(m.Address))
 	}
-	return etcd.NewClusterID(ctx.Cluster, peers...)
+	return etcd.NewClusterID(sc.Cluster, peers...)
 }

@@ -21,41 +21,41 @@ import (
 // they shall say. So the plan for an adopted cluster is empty until the file
 // changes, and what is down or has expired is still seen.
 
-// leaves says that a component of the host is left as it was found. A load
+// keepsAsFound says that a component of the host is left as it was found. A load
 // balancer and a pod network are quorate's, where the file wants them.
-func (h *Host) leaves(v model.Component) bool {
-	if v == model.Containerd && h.Context.OwnRuntime {
+func (h *Host) keepsAsFound(v model.Component) bool {
+	if v == model.Containerd && h.Scene.OwnRuntime {
 		return true
 	}
-	if h.Context.Layout.Handmade { // on a host that joins it is made like another one's
+	if h.Scene.Layout.Handmade { // on a host that joins it is made like another one's
 		return true
 	}
-	return h.Found && h.Context.Pods[v] == workload.NoPod && !slices.Contains(model.Doors, v) && v != model.PodNetwork
+	return h.Found && h.Scene.Pods[v] == workload.NoPod && !slices.Contains(model.Doors, v) && v != model.PodNetwork
 }
 
 // Theirs says that nothing is on the host but an etcd that others run: quorate asks it,
 // and changes nothing there.
-func (h *Host) Theirs() bool { return h.Context.Spec.TheirEtcd(h.Node.Name) }
+func (h *Host) Theirs() bool { return h.Scene.Spec.TheirEtcd(h.Node.Name) }
 
 // found is what quorate sets on a host of others: nothing, but for the names by which
 // its load balancers are reached, and in a cluster of hand-written units those of nodes
 // that join, for an API server calls a kubelet by its name.
-func (s System) found(ctx component.Context, joins func(topology.Node) bool) System {
+func (s System) found(sc component.Scene, joins func(topology.Node) bool) System {
 	switch {
-	case ctx.Layout.Handmade:
-		nodes := slices.DeleteFunc(slices.Clone(ctx.Nodes), func(n topology.Node) bool { return !joins(n) })
-		if !ctx.Self.ControlPlane || len(nodes) == 0 {
+	case sc.Layout.Handmade:
+		nodes := slices.DeleteFunc(slices.Clone(sc.Nodes), func(n topology.Node) bool { return !joins(n) })
+		if !sc.Self.ControlPlane || len(nodes) == 0 {
 			return System{}
 		}
 		return System{HostsBlock: topology.HostsBlock("", "", nodes)}
-	case !ctx.Spec.LoadBalancer.Ours(), ctx.Spec.TheirEtcd(ctx.Self.Name):
+	case !sc.Spec.LoadBalancer.Ours(), sc.Spec.TheirEtcd(sc.Self.Name):
 		return System{}
 	}
 	return System{HostsBlock: s.HostsBlock}
 }
 
-// Found is the state of settings that others have made.
-func (s System) Found() model.Known[model.Installed] {
+// AsFound is the state of settings that others have made.
+func (s System) AsFound() model.Known[model.Installed] {
 	if s.HostsBlock == "" {
 		return model.Valid(workload.AsFound)
 	}
@@ -177,6 +177,6 @@ func (g *Goal) NeedsOf(id model.HostID) []Need {
 	case !g.File.Spec.LoadBalancer.Ours() || g.Layout.Handmade || h.Theirs():
 		return nil
 	}
-	wants := []string{"curl", "nginx", g.Layout.FrontDoor.Stream}
+	wants := []string{"curl", "nginx", g.Layout.Nginx.Stream}
 	return slices.DeleteFunc(h.needs(g.Layout), func(n Need) bool { return !slices.Contains(wants, n.Command) })
 }

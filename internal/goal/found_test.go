@@ -64,7 +64,7 @@ func TestFoundGetsAnEndpoint(t *testing.T) {
 	if !w1.Via.Is(model.Way{Kind: model.LocalBalancer}) || !cp1.ProxyServer.Is("127.0.0.1:8443") {
 		t.Errorf("the worker is to go by %s, kube-proxy by %s", w1.Via, cp1.ProxyServer)
 	}
-	if w1.Components[model.FrontDoor].Disk.Or("") == "" || !w1.Components[model.Kubelet].Disk.Is(workload.AsFound) ||
+	if w1.Components[model.Nginx].Disk.Or("") == "" || !w1.Components[model.Kubelet].Disk.Is(workload.AsFound) ||
 		!cp1.Binaries.Is(workload.AsFound) {
 		t.Error("a host that was found gets other things than a front door")
 	}
@@ -79,7 +79,7 @@ func TestExternalBalancer(t *testing.T) {
 	text := strings.NewReplacer("{kind: nginx}", "{kind: external}", ":8443", ":6443").Replace(convertFile)
 	g := build(t, text, nil)
 	for id, h := range g.Hosts {
-		if h.Services[model.FrontDoor] != nil || strings.Contains(h.System.HostsBlock, "api.t.example.com") {
+		if h.Services[model.Nginx] != nil || strings.Contains(h.System.HostsBlock, "api.t.example.com") {
 			t.Errorf("%s: a front door of quorate's, or its name, is wanted", id)
 		}
 	}

@@ -69,7 +69,7 @@ type Artifacts struct {
 // Host is what one host must hold.
 type Host struct {
 	Node     topology.Node
-	Context  component.Context
+	Scene    component.Scene
 	Services [model.NumComponents]*workload.Service // nil: not on this host
 	Certs    []pki.Cert
 	System   System
@@ -85,7 +85,7 @@ type Goal struct {
 	Artifacts Artifacts
 	Layout    layout.Layout // where everything lies on its hosts
 	Hosts     map[model.HostID]*Host
-	Base      component.Context // the cluster, for what belongs to no host
+	Base      component.Scene // the cluster, for what belongs to no host
 	Want      model.Cluster
 	Recovery  *Recovery // wanted beside the file; nil: none
 	// LeftOut are hosts of the file that nothing is done on, and why: what they
@@ -103,12 +103,12 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 	if err := g.Layout.Validate(); err != nil {
 		return nil, fmt.Errorf("where things lie on the hosts: %w", err)
 	}
-	nodes, disputed, err := assignPodCIDRs(file, seen)
+	nodes, disputed, err := nodesOf(file, seen)
 	if err != nil {
 		return nil, err
 	}
 	g.LeftOut = disputed
-	base, err := g.context(nodes, seen)
+	base, err := g.scene(nodes, seen)
 	if err != nil {
 		return nil, err
 	}
@@ -178,14 +178,14 @@ func (g *Goal) Applied() []byte {
 	return text
 }
 
-func (g *Goal) context(nodes []topology.Node, seen map[model.HostID]HostTraits) (component.Context, error) {
+func (g *Goal) scene(nodes []topology.Node, seen map[model.HostID]HostTraits) (component.Scene, error) {
 	v := g.Artifacts.Versions
 	lost := func(n topology.Node) bool { return seen[model.HostID(n.Name)].MayReturnStale }
-	ctx := component.Context{Cluster: g.File.Metadata.Name, Spec: g.File.Spec, Layout: g.Layout, CNIManifest: g.Artifacts.Manifest,
+	sc := component.Scene{Cluster: g.File.Metadata.Name, Spec: g.File.Spec, Layout: g.Layout, CNIManifest: g.Artifacts.Manifest,
 		Patches: g.Artifacts.Patches, VRRPPassword: g.Artifacts.VRRPPassword}
 	for _, n := range nodes {
 		if n.ControlPlane || n.Worker {
-			ctx.Nodes = append(ctx.Nodes, n)
+			sc.Nodes = append(sc.Nodes, n)
 		}
 		if n.ControlPlane {
 			g.masters = append(g.masters, n)
@@ -194,55 +194,55 @@ func (g *Goal) context(nodes []topology.Node, seen map[model.HostID]HostTraits) 
 			g.members = append(g.members, n)
 		}
 		if n.LoadBalancer {
-			ctx.LoadBalancers = append(ctx.LoadBalancers, n)
+			sc.LoadBalancers = append(sc.LoadBalancers, n)
 		}
 	}
-	ctx.Members = g.members
-	ctx.APIServers, ctx.EtcdMembers = slices.DeleteFunc(slices.Clone(g.masters), lost), slices.DeleteFunc(slices.Clone(g.members), lost)
-	if len(ctx.APIServers) == 0 || len(ctx.EtcdMembers) == 0 {
-		ctx.APIServers, ctx.EtcdMembers = g.masters, g.members
+	sc.Members = g.members
+	sc.APIServers, sc.EtcdMembers = slices.DeleteFunc(slices.Clone(g.masters), lost), slices.DeleteFunc(slices.Clone(g.members), lost)
+	if len(sc.APIServers) == 0 || len(sc.EtcdMembers) == 0 {
+		sc.APIServers, sc.EtcdMembers = g.masters, g.members
 	}
-	ctx.EtcdCluster = etcdCluster(ctx, seen)
+	sc.EtcdCluster = etcdCluster(sc, seen)
 	for _, f := range g.Artifacts.Programs {
 		if f.Name == artifact.Balancer {
-			ctx.BalancerSum = f.SHA256
+			sc.BalancerSum = f.SHA256
 		}
 	}
-	for name, to := range map[string]*string{"pause": &ctx.ImagePause, "coredns": &ctx.ImageCoreDNS, "metrics-server": &ctx.ImageMetricsServer,
-		"etcd": &ctx.ImageEtcd, "kube-apiserver": &ctx.ImageAPIServer, "kube-controller-manager": &ctx.ImageControllerManager,
-		"kube-scheduler": &ctx.ImageScheduler, "kube-proxy": &ctx.ImageKubeProxy} {
+	for name, to := range map[string]*string{"pause": &sc.ImagePause, "coredns": &sc.ImageCoreDNS, "metrics-server": &sc.ImageMetricsServer,
+		"etcd": &sc.ImageEtcd, "kube-apiserver": &sc.ImageAPIServer, "kube-controller-manager": &sc.ImageControllerManager,
+		"kube-scheduler": &sc.ImageScheduler, "kube-proxy": &sc.ImageKubeProxy} {
 		ref, err := artifact.ImageRef(v, name)
 		if err != nil {
-			return ctx, err
+			return sc, err
 		}
 		if own := g.File.Spec.ImageRepository; own != "" { // as kubeadm has it: no folders below
 			ref = own + "/" + path.Base(ref)
 		}
 		*to = ref
 	}
-	return ctx, nil
+	return sc, nil
 }
 
 // Bridged says whether quorate itself makes the pod network.
 func (g *Goal) Bridged() bool { return g.File.Spec.Network.CNI == "bridge" }
 
 // ImageNames are the references of the images that a node must hold.
-func (g *Goal) ImageNames(ctx component.Context) []string {
-	if !ctx.Self.ControlPlane && !ctx.Self.Worker {
+func (g *Goal) ImageNames(sc component.Scene) []string {
+	if !sc.Self.ControlPlane && !sc.Self.Worker {
 		return nil
 	}
-	out := []string{ctx.ImagePause, ctx.ImageCoreDNS}
+	out := []string{sc.ImagePause, sc.ImageCoreDNS}
 	if g.File.Spec.Addons.MetricsServer {
-		out = append(out, ctx.ImageMetricsServer)
+		out = append(out, sc.ImageMetricsServer)
 	}
-	for v, image := range map[model.Component]string{model.Etcd: ctx.ImageEtcd, model.APIServer: ctx.ImageAPIServer,
-		model.ControllerManager: ctx.ImageControllerManager, model.Scheduler: ctx.ImageScheduler} {
-		if ctx.Pods[v] != workload.NoPod {
+	for v, image := range map[model.Component]string{model.Etcd: sc.ImageEtcd, model.APIServer: sc.ImageAPIServer,
+		model.ControllerManager: sc.ImageControllerManager, model.Scheduler: sc.ImageScheduler} {
+		if sc.Pods[v] != workload.NoPod {
 			out = append(out, image)
 		}
 	}
 	if g.Layout.Kubeadm {
-		out = append(out, ctx.ImageKubeProxy)
+		out = append(out, sc.ImageKubeProxy)
 	}
 	slices.Sort(out)
 	return out

@@ -84,9 +84,9 @@ func TestVersions(t *testing.T) {
 		}
 	}
 	if now.Binaries == was.Binaries || now.Components[model.Etcd].Version != "3.6.9" ||
-		now.Components[model.Kubelet].Version != "v1.36.3" || now.Components[model.FrontDoor].Version != "" {
+		now.Components[model.Kubelet].Version != "v1.36.3" || now.Components[model.Nginx].Version != "" {
 		t.Errorf("etcd %q, kubelet %q, front door %q", now.Components[model.Etcd].Version, now.Components[model.Kubelet].Version,
-			now.Components[model.FrontDoor].Version)
+			now.Components[model.Nginx].Version)
 	}
 }
 
@@ -153,7 +153,7 @@ func TestLeaving(t *testing.T) {
 	whole, gone := build(t, clusterFile, seen).Want.Hosts["w1"], build(t, less, seen).Want.Hosts["w1"]
 	there := with(HostTraits{PodCIDR: "10.244.2.0/24", Address: "192.0.2.13"})
 	if there.Components[model.PodNetwork] != whole.Components[model.PodNetwork] ||
-		there.Components[model.FrontDoor] != gone.Components[model.FrontDoor] {
+		there.Components[model.Nginx] != gone.Components[model.Nginx] {
 		t.Error("the way to its pods is not kept, or more than that")
 	}
 	for name, s := range map[string]HostTraits{

@@ -29,10 +29,10 @@ func (g *Goal) keepHandmade(id model.HostID, is model.Host, have model.Cluster) 
 		} else if h.Node.ControlPlane && !h.Found && g.apart(have) {
 			want.EtcdVia = model.Is(model.Way{Kind: model.EachDirectly, Backends: model.SetOf(id)})
 		}
-		if h.Services[model.FrontDoor] == nil {
+		if h.Services[model.Nginx] == nil {
 			return
 		}
-		if behind, known := is.Backends.Get(); known && is.Runs(model.FrontDoor) {
+		if behind, known := is.Backends.Get(); known && is.Runs(model.Nginx) {
 			if stay := g.staying(behind, have).With(g.joining()...); !stay.IsEmpty() {
 				want.Backends = model.Is(stay)
 			}
@@ -93,12 +93,12 @@ func (g *Goal) joining() (out []model.HostID) {
 func (g *Goal) staying(set model.HostSet, have model.Cluster) model.HostSet {
 	return model.SetOf(slices.DeleteFunc(slices.Clone(set.List()), func(id model.HostID) bool {
 		h, seen := have.Hosts[id]
-		return g.Leaves(id, seen && !h.Unlisted)
+		return g.Departs(id, seen && !h.Unlisted)
 	})...)
 }
 
-// Leaves says that a host is or was one of the cluster's, and that the file does not
+// Departs says that a host is or was one of the cluster's, and that the file does not
 // name it: one that was seen, or that was found when the cluster was adopted.
-func (g *Goal) Leaves(id model.HostID, seen bool) bool {
+func (g *Goal) Departs(id model.HostID, seen bool) bool {
 	return g.Hosts[id] == nil && (seen || g.File != nil && g.File.IsFound(string(id)))
 }

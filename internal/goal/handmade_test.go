@@ -39,7 +39,7 @@ func TestHandmade(t *testing.T) {
 	}
 	for v, s := range g.Hosts["cp1"].Services {
 		switch model.Component(v) {
-		case model.Etcd, model.APIServer, model.FrontDoor:
+		case model.Etcd, model.APIServer, model.Nginx:
 			if s == nil || !s.Found || !cp1.Components[v].Disk.Is(workload.AsFound) {
 				t.Errorf("%s is not wanted as it was found", model.Component(v))
 			}

@@ -14,40 +14,40 @@ import (
 )
 
 // host is what one host must hold.
-func (g *Goal) host(base component.Context, n topology.Node, seen HostTraits) (*Host, error) {
-	ctx := base
-	ctx.Self, ctx.CgroupV1, ctx.ResolvConf, ctx.StreamModule = n, seen.CgroupV1, seen.ResolvConf, seen.StreamModule
-	ctx.Interface, ctx.Taken = seen.Interface, seen.Taken
+func (g *Goal) host(base component.Scene, n topology.Node, seen HostTraits) (*Host, error) {
+	sc := base
+	sc.Self, sc.CgroupV1, sc.ResolvConf, sc.StreamModule = n, seen.CgroupV1, seen.ResolvConf, seen.StreamModule
+	sc.Interface, sc.Taken = seen.Interface, seen.Taken
 	if seen.ReadOnlyUsr {
-		ctx.Layout.Commands = ctx.Layout.OptCommands
+		sc.Layout.Commands = sc.Layout.OptCommands
 	}
 	of, _ := g.File.Host(n.Name)
-	ctx.OwnRuntime = of.CRISocket != ""
-	ctx.Layout, _ = ctx.Layout.WithRuntime(of.CRISocket)
+	sc.OwnRuntime = of.CRISocket != ""
+	sc.Layout, _ = sc.Layout.WithRuntime(of.CRISocket)
 	for v, style := range g.pods() {
-		if component.Table[v].On(ctx) {
-			ctx.Pods[v] = style
+		if component.Table[v].On(sc) {
+			sc.Pods[v] = style
 		}
 	}
-	h := &Host{Node: n, Context: ctx, Found: g.File.IsFound(n.Name) && !seen.Blank}
+	h := &Host{Node: n, Scene: sc, Found: g.File.IsFound(n.Name) && !seen.Blank}
 	var err error
-	if h.System, err = system(ctx); err != nil {
+	if h.System, err = system(sc); err != nil {
 		return nil, err
 	}
-	if h.Programs = g.programs(ctx); h.Found {
-		h.System = h.System.found(ctx, func(n topology.Node) bool { return !g.File.IsFound(n.Name) && g.File.Runs(n.Name, model.Kubelet) })
+	if h.Programs = g.programs(sc); h.Found {
+		h.System = h.System.found(sc, func(n topology.Node) bool { return !g.File.IsFound(n.Name) && g.File.Runs(n.Name, model.Kubelet) })
 		maps.DeleteFunc(h.Programs, func(_ string, f artifact.File) bool { return f.Name != artifact.Balancer })
-	} else if h.Images = g.ImageNames(ctx); g.Layout.Handmade { // programs and images are those of the other hosts
+	} else if h.Images = g.ImageNames(sc); g.Layout.Handmade { // programs and images are those of the other hosts
 		h.Programs, h.Images = nil, nil
 	}
 	if h.System.CloudInit = seen.CloudInit; seen.CloudInit {
-		h.System.Files = append(h.System.Files, keepNames(ctx, h.System.HostsBlock)...)
+		h.System.Files = append(h.System.Files, keepNames(sc, h.System.HostsBlock)...)
 	}
 	local := ""
 	if g.Layout.Kubeadm {
 		local = g.Layout.APIServer.URL(n.Address)
 	}
-	h.Certs, err = pki.Leaves(n, pki.Context{LocalServer: local,
+	h.Certs, err = pki.Leaves(n, pki.Scene{LocalServer: local,
 		Layout: g.Layout.PKI, ControlPlanes: g.masters, Endpoint: base.Endpoint(),
 		CertSANs: g.File.Spec.SANs(), ServiceCIDR: g.File.Spec.Network.ServiceCIDR, DNSDomain: g.File.Spec.Network.DNSDomain,
 		Algorithm: g.File.Spec.PKI.KeyAlgorithm, Days: g.File.Spec.PKI.CertificateDays})
@@ -62,20 +62,20 @@ func (g *Goal) host(base component.Context, n topology.Node, seen HostTraits) (*
 
 // services renders what runs on a host.
 func (g *Goal) services(h *Host) error {
-	ctx, n := h.Context, h.Node
+	sc, n := h.Scene, h.Node
 	for v, t := range component.Table {
-		if !t.On(ctx) || !g.File.Runs(n.Name, model.Component(v)) {
+		if !t.On(sc) || !g.File.Runs(n.Name, model.Component(v)) {
 			continue
 		}
-		if h.leaves(model.Component(v)) {
-			h.Services[v] = &workload.Service{Name: ctx.Layout.Unit(model.Component(v)), Found: true}
+		if h.keepsAsFound(model.Component(v)) {
+			h.Services[v] = &workload.Service{Name: sc.Layout.Unit(model.Component(v)), Found: true}
 			continue
 		}
-		render, err := component.RendererOf(model.Component(v), ctx)
+		render, err := component.RendererOf(model.Component(v), sc)
 		if err != nil {
 			return err
 		}
-		svc, err := render(ctx)
+		svc, err := render(sc)
 		if err != nil {
 			return fmt.Errorf("render %s: %w", model.Component(v), err)
 		}

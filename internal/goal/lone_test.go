@@ -31,7 +31,7 @@ func TestWithoutEndpoint(t *testing.T) {
 				t.Errorf("the worker reaches the API by %s; want %s", w.Via.Or(model.Way{}), want)
 			}
 			for id, h := range g.Hosts {
-				if h.Services[model.FrontDoor] != nil || h.Services[model.Balancer] != nil {
+				if h.Services[model.Nginx] != nil || h.Services[model.Balancer] != nil {
 					t.Errorf("%s has a front door", id)
 				}
 				if strings.Contains(h.System.HostsBlock, "127.0.0.1") {

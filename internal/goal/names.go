@@ -31,14 +31,14 @@ ExecStart=/bin/sh %s %s
 // that writes the file anew is not asked: user data, which may change with any boot, has
 // the last word. Its templates are left alone, for unattended-upgrades holds back a
 // package whose files were edited.
-func keepNames(ctx component.Context, block string) []host.File {
+func keepNames(sc component.Scene, block string) []host.File {
 	if block == "" {
 		return nil
 	}
-	at := ctx.Layout
+	at := sc.Layout
 	return []host.File{
 		ownFile(at.Own.Names, fmt.Sprintf("export block='%s' door=%s\n%s", block, topology.Loopback, namesScript)),
-		ownFile(at.Own.NamesUnit, fmt.Sprintf(namesUnit, ctx.Cluster, at.Service(model.Kubelet), at.Service(model.KubeProxy), at.Own.Names,
+		ownFile(at.Own.NamesUnit, fmt.Sprintf(namesUnit, sc.Cluster, at.Service(model.Kubelet), at.Service(model.KubeProxy), at.Own.Names,
 			HostsPath)),
 		ownFile(at.Own.NamesHook, "[Unit]\nWants="+path.Base(at.Own.NamesUnit)+"\n"),
 	}

@@ -24,7 +24,7 @@ const HostsPath = "/etc/hosts"
 
 // LayoutOn is where everything lies on one host, whose container runtime may be its own.
 func (g *Goal) LayoutOn(id model.HostID) layout.Layout {
-	if h, ok := g.Hosts[id]; ok && h.Context.Layout.CRIO {
+	if h, ok := g.Hosts[id]; ok && h.Scene.Layout.CRIO {
 		return g.Layout.WithCRIO()
 	}
 	return g.Layout
@@ -39,13 +39,13 @@ type System struct {
 	CloudInit  bool // the host has it; among Files are those of keepNames
 }
 
-func system(ctx component.Context) (System, error) {
+func system(sc component.Scene) (System, error) {
 	s := System{
 		Modules:    []string{"br_netfilter", "overlay"},
 		Sysctls:    map[string]string{"net.ipv4.ip_forward": "1", "net.bridge.bridge-nf-call-iptables": "1"},
-		HostsBlock: topology.HostsBlock(ctx.Spec.ControlPlaneEndpoint, ctx.EndpointLeadsTo(), ctx.Nodes, ctx.Former()...),
+		HostsBlock: topology.HostsBlock(sc.Spec.ControlPlaneEndpoint, sc.EndpointLeadsTo(), sc.Nodes, sc.Former()...),
 	}
-	if n := ctx.Self; n.LoadBalancer { // it is no node
+	if n := sc.Self; n.LoadBalancer { // it is no node
 		s.Modules, s.Sysctls = nil, nil
 	}
 	var sysctls []string
@@ -53,16 +53,16 @@ func system(ctx component.Context) (System, error) {
 		sysctls = append(sysctls, k+" = "+s.Sysctls[k])
 	}
 	text := func(p string, lines []string) host.File { return ownFile(p, strings.Join(lines, "\n")+"\n") }
-	at, socket := ctx.Layout.Own, "unix://"+ctx.Layout.Containerd.Socket
+	at, socket := sc.Layout.Own, "unix://"+sc.Layout.Containerd.Socket
 	s.Files = []host.File{
-		{Path: at.Marker, Content: []byte(ctx.Cluster + "\n"), Mode: 0o644},
+		{Path: at.Marker, Content: []byte(sc.Cluster + "\n"), Mode: 0o644},
 		text(at.Modules, s.Modules),
 		text(at.Sysctls, sysctls),
 	}
-	if ctx.OwnRuntime {
+	if sc.OwnRuntime {
 		s.Files = append(s.Files, text(at.Runtime, []string{socket}))
 	}
-	if !ctx.Self.LoadBalancer && !ctx.Layout.Handmade { // there it is brought with the runtime
+	if !sc.Self.LoadBalancer && !sc.Layout.Handmade { // there it is brought with the runtime
 		s.Files = append(s.Files, text(at.Crictl, []string{"runtime-endpoint: " + socket, "image-endpoint: " + socket}))
 	}
 	return s, nil
@@ -110,8 +110,8 @@ func Needed(file *spec.Cluster) artifact.Needed {
 }
 
 // programs are the links that a host must have, by path.
-func (g *Goal) programs(ctx component.Context) map[string]artifact.File {
-	n, names := ctx.Self, map[string][]string{}
+func (g *Goal) programs(sc component.Scene) map[string]artifact.File {
+	n, names := sc.Self, map[string][]string{}
 	put := func(dir string, programs ...string) {
 		for _, p := range programs {
 			if at := path.Join(dir, p); !slices.Contains(names[p], at) {
@@ -122,14 +122,14 @@ func (g *Goal) programs(ctx component.Context) map[string]artifact.File {
 	if n.ControlPlane || n.Worker {
 		put(g.Layout.Bin, "crictl", "kubelet", "kube-proxy")
 		put(g.Layout.CNI.Bin, g.CNIPlugins()...)
-		if !ctx.Layout.CRIO {
+		if !sc.Layout.CRIO {
 			put(g.Layout.Bin, "ctr")
 		}
-		if !ctx.OwnRuntime {
+		if !sc.OwnRuntime {
 			put(g.Layout.Bin, runtime...)
 		}
 	}
-	if component.Table[model.Balancer].On(ctx) {
+	if component.Table[model.Balancer].On(sc) {
 		put(g.Layout.Bin, artifact.Balancer)
 	}
 	if n.Etcd {
@@ -138,14 +138,14 @@ func (g *Goal) programs(ctx component.Context) map[string]artifact.File {
 	if n.ControlPlane {
 		put(g.Layout.Bin, "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl")
 	}
-	if p := ctx.Pods[model.Etcd]; p == workload.StampedPod || p == workload.PlainPod {
+	if p := sc.Pods[model.Etcd]; p == workload.StampedPod || p == workload.PlainPod {
 		put(g.Layout.Bin, "etcd-gate")
 	}
 	if g.Layout.Kubeadm && (n.ControlPlane || n.Worker) {
 		put(g.Layout.Bin, "kubeadm")
-		put(ctx.Layout.Commands, "kubeadm", "kubelet", "crictl") // people call them by name, and kubeadm does
+		put(sc.Layout.Commands, "kubeadm", "kubelet", "crictl") // people call them by name, and kubeadm does
 		if n.ControlPlane {
-			put(ctx.Layout.Commands, "kubectl")
+			put(sc.Layout.Commands, "kubectl")
 		}
 	}
 	out := map[string]artifact.File{}
@@ -192,7 +192,7 @@ func (h *Host) MovedBy(program string) (model.Component, bool) {
 		program = model.Containerd.String()
 	}
 	for v, s := range h.Services {
-		if c := model.Component(v); s != nil && !s.Found && s.Version != "" && h.Context.Pods[c] == workload.NoPod && c.String() == program {
+		if c := model.Component(v); s != nil && !s.Found && s.Version != "" && h.Scene.Pods[c] == workload.NoPod && c.String() == program {
 			return c, true
 		}
 	}
@@ -215,10 +215,10 @@ func (h *Host) needs(at layout.Layout) []Need {
 	if node { // a kubelet and the plugin portmap write rules with it
 		out = append(out, Need{"iptables", "iptables", "iptables-nft"}, Need{"modprobe", "kmod", "kmod"})
 	}
-	if h.Services[model.FrontDoor] != nil {
-		out = append(out, Need{"nginx", "nginx-light", "nginx"}, Need{at.FrontDoor.Stream, "libnginx-mod-stream", "nginx-mod-stream"})
+	if h.Services[model.Nginx] != nil {
+		out = append(out, Need{"nginx", "nginx-light", "nginx"}, Need{at.Nginx.Stream, "libnginx-mod-stream", "nginx-mod-stream"})
 	}
-	if h.Context.Layout.CRIO && h.Context.Spec.ImageRepository == "" { // CRI-O itself only pulls
+	if h.Scene.Layout.CRIO && h.Scene.Spec.ImageRepository == "" { // CRI-O itself only pulls
 		out = append(out, Need{"skopeo", "skopeo", "skopeo"}, Need{"tar", "tar", "tar"})
 	}
 	if h.Services[model.HAProxy] != nil {

@@ -10,20 +10,20 @@ import (
 )
 
 // way is how nodes shall reach API servers, by the kind of the load balancer.
-func way(ctx component.Context) model.Way {
-	switch ctx.Spec.LoadBalancer.Kind {
+func way(sc component.Scene) model.Way {
+	switch sc.Spec.LoadBalancer.Kind {
 	case spec.NoBalancer:
-		return model.Way{Kind: model.FixedServer, Backends: set(ctx.APIServers[:1])}
+		return model.Way{Kind: model.FixedServer, Backends: set(sc.APIServers[:1])}
 	case spec.HAProxyBalancer:
 		return model.Way{Kind: model.SharedAddress}
 	case spec.ExternalBalancer:
-		return model.Way{Kind: model.SharedBalancer, Backends: set(ctx.APIServers)}
+		return model.Way{Kind: model.SharedBalancer, Backends: set(sc.APIServers)}
 	}
 	return model.Way{Kind: model.LocalBalancer}
 }
 
 // want is a host's goal as the planner sees it.
-func (g *Goal) want(h *Host, ctx component.Context) model.Host {
+func (g *Goal) want(h *Host, sc component.Scene) model.Host {
 	m := model.Host{
 		Roles: g.roles(h.Node), Address: h.Node.Address, PodCIDR: h.Node.PodCIDR,
 		Reached: model.Is(true), Obstacle: model.Is(""), Packages: model.Is(model.Set[string]{}),
@@ -40,11 +40,11 @@ func (g *Goal) want(h *Host, ctx component.Context) model.Host {
 		m.Certs = model.NotInstalled()
 	}
 	if h.Found {
-		m.System = h.System.Found()
+		m.System = h.System.AsFound()
 	}
 	if h.Node.ControlPlane {
 		m.Keys, m.ServesName = model.Is(model.SharedKeys), model.Is(true)
-		m.EtcdVia, m.Ready = model.Is(model.Way{Kind: model.EachDirectly, Backends: set(ctx.EtcdMembers)}), model.Is(true)
+		m.EtcdVia, m.Ready = model.Is(model.Way{Kind: model.EachDirectly, Backends: set(sc.EtcdMembers)}), model.Is(true)
 		if g.Layout.Kubeadm && h.Node.Etcd { // an API server of kubeadm's asks the member beside it
 			m.EtcdVia = model.Is(model.Way{Kind: model.EachDirectly, Backends: set([]topology.Node{h.Node})})
 		}
@@ -55,18 +55,18 @@ func (g *Goal) want(h *Host, ctx component.Context) model.Host {
 	if h.Node.LoadBalancer {
 		m.Backends, m.EtcdBackends = model.Is(model.HostSet{}), model.Is(model.HostSet{})
 		if h.Services[model.HAProxy] != nil || h.Services[model.Balancer] != nil {
-			m.Backends = model.Is(set(ctx.APIServers))
+			m.Backends = model.Is(set(sc.APIServers))
 		}
 	}
-	m.VIPHeld, m.Router = model.Is(h.Context.Holds()), model.Is(h.Context.Holds() && h.Services[model.Balancer] != nil)
+	m.VIPHeld, m.Router = model.Is(h.Scene.Holds()), model.Is(h.Scene.Holds() && h.Services[model.Balancer] != nil)
 	if m.Roles.Node() {
-		m.Backends, m.EtcdBackends = model.Is(set(ctx.APIServers)), model.Is(model.HostSet{})
-		by := way(ctx)
+		m.Backends, m.EtcdBackends = model.Is(set(sc.APIServers)), model.Is(model.HostSet{})
+		by := way(sc)
 		if m.Via = model.Is(by); by.Kind != model.LocalBalancer {
 			m.Backends = model.Is(model.HostSet{})
 		}
-		if ctx.EtcdBalanced() && h.Node.ControlPlane {
-			m.EtcdVia, m.EtcdBackends = model.Is(model.Way{Kind: model.LocalBalancer}), model.Is(set(ctx.EtcdMembers))
+		if sc.EtcdBalanced() && h.Node.ControlPlane {
+			m.EtcdVia, m.EtcdBackends = model.Is(model.Way{Kind: model.LocalBalancer}), model.Is(set(sc.EtcdMembers))
 		}
 		if h.Node.ControlPlane {
 			m.Via = model.Is(model.Way{Kind: model.OwnServer})
@@ -76,11 +76,11 @@ func (g *Goal) want(h *Host, ctx component.Context) model.Host {
 			m.Node.Ready = model.Is(true)
 		}
 	}
-	g.endpoint(&m, h, ctx)
+	g.endpoint(&m, h, sc)
 	for v, s := range h.Services {
 		if s != nil {
 			m.Components[v] = model.ComponentState{Disk: model.Is(s.Disk()), Running: model.Is(s.Stamp()), Version: s.Version,
-				Pod: h.Context.Pods[v] != workload.NoPod}
+				Pod: h.Scene.Pods[v] != workload.NoPod}
 		}
 	}
 	return m

@@ -118,7 +118,7 @@ func (k *hostKeys) check(addr string, remote net.Addr, key ssh.PublicKey) error 
 	if err = k.lookup(addr, remote, key); !errors.As(err, &bad) || len(bad.Want) > 0 {
 		return err
 	}
-	print := ssh.FingerprintSHA256(key)
+	fingerprint := ssh.FingerprintSHA256(key)
 	switch {
 	case k.cfg.Confirm != nil:
 	case k.cfg.own.acceptNew:
@@ -126,14 +126,14 @@ func (k *hostKeys) check(addr string, remote net.Addr, key ssh.PublicKey) error 
 	default:
 		return fmt.Errorf("%w: %s shows a %s key %s that %s does not have: compare it with the host's own (ssh-keygen -lf "+
 			"/etc/ssh/ssh_host_*_key.pub), then use --accept-new or ssh-keyscan -p %d %s >> %s",
-			errHostKey, addr, key.Type(), print, k.file, k.cfg.Port, k.cfg.Address, k.file)
+			errHostKey, addr, key.Type(), fingerprint, k.file, k.cfg.Port, k.cfg.Address, k.file)
 	}
-	yes, err := k.cfg.Confirm(fmt.Sprintf("%s (%s)", k.cfg.Name, addr), print)
+	yes, err := k.cfg.Confirm(fmt.Sprintf("%s (%s)", k.cfg.Name, addr), fingerprint)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errHostKey, err)
 	}
 	if !yes {
-		return fmt.Errorf("%w: key %s of %s was not accepted", errHostKey, print, addr)
+		return fmt.Errorf("%w: key %s of %s was not accepted", errHostKey, fingerprint, addr)
 	}
 	return k.record(addr, key)
 }

@@ -19,14 +19,14 @@ func TestHostKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	print := ssh.FingerprintSHA256(hostKey.PublicKey())
+	fingerprint := ssh.FingerprintSHA256(hostKey.PublicKey())
 	other, _ := ssh.NewSignerFromKey(newKey(t))
 
 	t.Run("unknown", func(t *testing.T) {
 		c := s.config(t)
 		c.KnownHostsFile = filepath.Join(t.TempDir(), "none")
 		_, err := Connect(t.Context(), c)
-		mentions(t, err, "cp1", print, "--accept-new", "ssh-keyscan")
+		mentions(t, err, "cp1", fingerprint, "--accept-new", "ssh-keyscan")
 	})
 	t.Run("confirmed and recorded, asked once", func(t *testing.T) {
 		c := s.config(t)
@@ -49,7 +49,7 @@ func TestHostKeys(t *testing.T) {
 			})
 		}
 		wg.Wait()
-		if len(asked) != 1 || !strings.HasPrefix(asked[0], "cp1 (127.0.0.1:") || !strings.HasSuffix(asked[0], print) {
+		if len(asked) != 1 || !strings.HasPrefix(asked[0], "cp1 (127.0.0.1:") || !strings.HasSuffix(asked[0], fingerprint) {
 			t.Errorf("asked %q", asked)
 		}
 		c.Confirm = nil
@@ -86,7 +86,7 @@ func TestHostKeys(t *testing.T) {
 		line := knownhosts.Line([]string{knownhosts.Normalize(s.addr())}, other.PublicKey())
 		os.WriteFile(c.KnownHostsFile, []byte(line+"\n"), 0o600)
 		_, err := Connect(t.Context(), c)
-		mentions(t, err, "cp1", "CHANGED", print, "ssh-keygen -f "+c.KnownHostsFile+" -R")
+		mentions(t, err, "cp1", "CHANGED", fingerprint, "ssh-keygen -f "+c.KnownHostsFile+" -R")
 	})
 	t.Run("a damaged line counts as none", func(t *testing.T) {
 		c := s.config(t)
@@ -94,7 +94,7 @@ func TestHostKeys(t *testing.T) {
 		c.Confirm = nil
 		os.WriteFile(c.KnownHostsFile, []byte("127.0.0.1 ssh-ed25519 AAAA!\n"), 0o600)
 		_, err := Connect(t.Context(), c)
-		mentions(t, err, "cp1", print, "--accept-new")
+		mentions(t, err, "cp1", fingerprint, "--accept-new")
 	})
 }
 

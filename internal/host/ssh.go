@@ -81,7 +81,7 @@ func (h *sshHost) get(ctx context.Context) (*conn, error) {
 	if h.failed.at.After(begun) {
 		return nil, h.failed.err
 	}
-	c, err := h.make(ctx)
+	c, err := h.establish(ctx)
 	if err != nil {
 		if ctx.Err() == nil { // else it is no failure but ours
 			h.failed = failure{err, time.Now()}
@@ -92,8 +92,8 @@ func (h *sshHost) get(ctx context.Context) (*conn, error) {
 	return c, nil
 }
 
-// make connects, and sees that commands can be run as root.
-func (h *sshHost) make(ctx context.Context) (*conn, error) {
+// establish connects, and sees that commands can be run as root.
+func (h *sshHost) establish(ctx context.Context) (*conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(h.life, cancel)()

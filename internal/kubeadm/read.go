@@ -10,10 +10,10 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Found is what a cluster's own ClusterConfiguration says, of API version v1beta3
+// Stored is what a cluster's own ClusterConfiguration says, of API version v1beta3
 // or v1beta4, as far as quorate looks at it. Other fields are not lost: nothing is
 // written from it.
-type Found struct {
+type Stored struct {
 	APIVersion           string `json:"apiVersion"`
 	ClusterName          string `json:"clusterName"`
 	KubernetesVersion    string `json:"kubernetesVersion"`
@@ -28,7 +28,7 @@ type Found struct {
 	} `json:"networking"`
 	Etcd struct {
 		Local *struct {
-			FoundComponent
+			StoredComponent
 			ImageRepository string   `json:"imageRepository"`
 			ImageTag        string   `json:"imageTag"`
 			DataDir         string   `json:"dataDir"`
@@ -38,25 +38,25 @@ type Found struct {
 		External *ExternalEtcd `json:"external"`
 	} `json:"etcd"`
 	APIServer struct {
-		FoundComponent
+		StoredComponent
 		CertSANs []string `json:"certSANs"`
 	} `json:"apiServer"`
-	ControllerManager FoundComponent  `json:"controllerManager"`
-	Scheduler         FoundComponent  `json:"scheduler"`
+	ControllerManager StoredComponent `json:"controllerManager"`
+	Scheduler         StoredComponent `json:"scheduler"`
 	FeatureGates      map[string]bool `json:"featureGates"`
 }
 
-// FoundComponent is what a person has set for a part of the control plane.
-type FoundComponent struct {
-	ExtraArgs    FoundArgs       `json:"extraArgs"`
+// StoredComponent is what a person has set for a part of the control plane.
+type StoredComponent struct {
+	ExtraArgs    StoredArgs      `json:"extraArgs"`
 	ExtraVolumes []HostPathMount `json:"extraVolumes"`
 }
 
-// FoundArgs are flags: a map in v1beta3, a list in v1beta4.
-type FoundArgs []Arg
+// StoredArgs are flags: a map in v1beta3, a list in v1beta4.
+type StoredArgs []Arg
 
 // UnmarshalJSON takes both forms.
-func (a *FoundArgs) UnmarshalJSON(text []byte) error {
+func (a *StoredArgs) UnmarshalJSON(text []byte) error {
 	var list []Arg
 	if err := json.Unmarshal(text, &list); err == nil {
 		*a = list
@@ -74,11 +74,11 @@ func (a *FoundArgs) UnmarshalJSON(text []byte) error {
 }
 
 // Flag is what a component's flag is set to, once for each time that it is given.
-func (f Found) Flag(component, name string) (values []string) {
-	of := map[string]FoundComponent{"kube-apiserver": f.APIServer.FoundComponent, "kube-controller-manager": f.ControllerManager,
+func (f Stored) Flag(component, name string) (values []string) {
+	of := map[string]StoredComponent{"kube-apiserver": f.APIServer.StoredComponent, "kube-controller-manager": f.ControllerManager,
 		"kube-scheduler": f.Scheduler}[component]
 	if component == "etcd" && f.Etcd.Local != nil {
-		of = f.Etcd.Local.FoundComponent
+		of = f.Etcd.Local.StoredComponent
 	}
 	for _, a := range of.ExtraArgs {
 		if a.Name == name {
@@ -90,19 +90,19 @@ func (f Found) Flag(component, name string) (values []string) {
 
 // Read reads a ClusterConfiguration. A field that it does not know is no error: a
 // newer kubeadm may have more.
-func Read(text []byte) (f Found, err error) {
+func Read(text []byte) (f Stored, err error) {
 	if err := yaml.Unmarshal(text, &f); err != nil {
-		return Found{}, fmt.Errorf("read kubeadm's ClusterConfiguration: %w", err)
+		return Stored{}, fmt.Errorf("read kubeadm's ClusterConfiguration: %w", err)
 	}
 	if f.KubernetesVersion == "" {
-		return Found{}, fmt.Errorf("kubeadm's ClusterConfiguration names no kubernetesVersion (apiVersion %q)", f.APIVersion)
+		return Stored{}, fmt.Errorf("kubeadm's ClusterConfiguration names no kubernetesVersion (apiVersion %q)", f.APIVersion)
 	}
 	return f, nil
 }
 
 // Volumes are the paths of the host that a person has added to the control plane:
 // those whose content must be brought to a new one, and those that must only be there.
-func (f Found) Volumes() (bring, have []string) {
+func (f Stored) Volumes() (bring, have []string) {
 	for _, of := range [][]HostPathMount{f.APIServer.ExtraVolumes, f.ControllerManager.ExtraVolumes, f.Scheduler.ExtraVolumes} {
 		for _, v := range of {
 			switch kind := string(v.PathType); {
@@ -124,8 +124,8 @@ var byKubeadm = []string{"ca.", "sa.", "apiserver", "front-proxy-", "etcd/"}
 
 // InCertificatesDir are files that flags name and that a person has put beside the
 // certificates, which the pods see without a volume of their own.
-func (f Found) InCertificatesDir() (out []string) {
-	for _, of := range []FoundComponent{f.APIServer.FoundComponent, f.ControllerManager} {
+func (f Stored) InCertificatesDir() (out []string) {
+	for _, of := range []StoredComponent{f.APIServer.StoredComponent, f.ControllerManager} {
 		for _, a := range of.ExtraArgs {
 			name, in := strings.CutPrefix(a.Value, strings.TrimSuffix(f.CertificatesDir, "/")+"/")
 			if in && f.CertificatesDir != "" && !slices.ContainsFunc(byKubeadm, func(p string) bool { return strings.HasPrefix(name, p) }) {

@@ -12,7 +12,7 @@ func TestRead(t *testing.T) {
 			"apiServer: {extraArgs: [{name: a, value: \"1\"}, {name: b, value: \"2\"}]}\nnew: {field: 1}\n",
 	} {
 		f, err := Read([]byte(text))
-		if err != nil || !slices.Equal(f.APIServer.ExtraArgs, FoundArgs{{"a", "1"}, {"b", "2"}}) {
+		if err != nil || !slices.Equal(f.APIServer.ExtraArgs, StoredArgs{{"a", "1"}, {"b", "2"}}) {
 			t.Errorf("%s: %+v, %v", name, f.APIServer.ExtraArgs, err)
 		}
 	}

@@ -51,7 +51,7 @@ func (l *Layout) named() map[string]*string {
 		"etcdCA": &p.EtcdCA.Cert, "etcdCAKey": &p.EtcdCA.Key, "frontProxyCA": &p.FrontProxyCA.Cert, "frontProxyCAKey": &p.FrontProxyCA.Key,
 		"serviceAccountKey": &p.SAKey, "serviceAccountPublicKey": &p.SAPub, "etcdClient": &p.EtcdClient.Cert,
 		"etcdClientKey": &p.EtcdClient.Key, "apiClient": &p.APIClient.Cert, "apiClientKey": &p.APIClient.Key,
-		"loadBalancer": &l.FrontDoor.Config, "kubeletKubeconfig": &l.Kubelet.Kubeconfig}
+		"loadBalancer": &l.Nginx.Config, "kubeletKubeconfig": &l.Kubelet.Kubeconfig}
 }
 
 // moved is the same below another folder; kubeconfigs stay where they are.

@@ -41,7 +41,7 @@ type Layout struct {
 	APIServer         APIServer
 	ControllerManager ControllerManager
 	Scheduler         Scheduler
-	FrontDoor         FrontDoor
+	Nginx             Nginx
 	Balancer          Balancer
 	HAProxy           HAProxy
 	Keepalived        Keepalived
@@ -184,9 +184,9 @@ type ControllerManager struct{ Kubeconfig, Port string }
 // Scheduler is where a scheduler's files lie, and its port.
 type Scheduler struct{ Kubeconfig, Config, Port string }
 
-// FrontDoor is where the node-local load balancer's files lie, and the port on
+// Nginx is where the node-local load balancer's files lie, and the port on
 // loopback that tells its health.
-type FrontDoor struct {
+type Nginx struct {
 	Program  string
 	Stream   string // its stream module
 	Stream64 string // the same on distributions with /usr/lib64 (those with dnf)
@@ -293,8 +293,8 @@ func (l Layout) Ports(c model.Component) []string {
 		return []string{l.ControllerManager.Port}
 	case model.Scheduler:
 		return []string{l.Scheduler.Port}
-	case model.FrontDoor:
-		return []string{l.FrontDoor.HealthPort}
+	case model.Nginx:
+		return []string{l.Nginx.HealthPort}
 	case model.Balancer:
 		return []string{l.Balancer.HealthPort, l.Balancer.EtcdPort}
 	case model.HAProxy:

@@ -62,7 +62,7 @@ func TestValidateChecksEveryField(t *testing.T) {
 func TestScriptAssigns(t *testing.T) {
 	l := layout.Systemd()
 	out, err := exec.Command("sh", "-euc", l.Script(`echo "$AT_ETCD_DATA $UNIT_FRONT_DOOR ${PORT_API_SERVER} $AT_FOREIGN"`)).CombinedOutput()
-	want := l.Etcd.Data + " " + l.Unit(model.FrontDoor) + " " + l.APIServer.Port + " " + strings.Join(l.Foreign, " ") + "\n"
+	want := l.Etcd.Data + " " + l.Unit(model.Nginx) + " " + l.APIServer.Port + " " + strings.Join(l.Foreign, " ") + "\n"
 	if err != nil || string(out) != want {
 		t.Errorf("%v: %s; want %s", err, out, want)
 	}

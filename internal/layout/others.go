@@ -16,5 +16,5 @@ var OwnReferences = []string{"/etc/hosts$", "/etc/systemd/network/", "/etc/netwo
 
 // BalancerConfigs are the configurations of load balancers that quorate wrote.
 func (l Layout) BalancerConfigs() []string {
-	return []string{l.FrontDoor.Config, l.HAProxy.Config, l.Keepalived.Config}
+	return []string{l.Nginx.Config, l.HAProxy.Config, l.Keepalived.Config}
 }

@@ -52,7 +52,7 @@ func Systemd() Layout {
 			Authentication: kubernetes + "/authentication.yaml", Admission: kubernetes + "/admission.yaml", Port: "6443"},
 		ControllerManager: ControllerManager{Kubeconfig: kubernetes + "/controller-manager.conf", Port: "10257"},
 		Scheduler:         Scheduler{Kubeconfig: kubernetes + "/scheduler.conf", Config: kubernetes + "/scheduler.yaml", Port: "10259"},
-		FrontDoor: FrontDoor{Program: "/usr/sbin/nginx", Stream: "/usr/lib/nginx/modules/ngx_stream_module.so",
+		Nginx: Nginx{Program: "/usr/sbin/nginx", Stream: "/usr/lib/nginx/modules/ngx_stream_module.so",
 			Stream64: "/usr/lib64/nginx/modules/ngx_stream_module.so",
 			Config:   own.Config + "/nginx/nginx.conf", Run: nginxRun, HealthPort: "8081"},
 		Balancer: Balancer{Config: own.Config + "/lb.yaml", Leaving: "/run/quorate-lb/leaving", HealthPort: "9440", EtcdPort: "2378"},
@@ -80,7 +80,7 @@ func Systemd() Layout {
 		Units: [model.NumComponents]string{
 			model.Containerd: "containerd", model.Etcd: "etcd", model.APIServer: "kube-apiserver",
 			model.ControllerManager: "kube-controller-manager", model.Scheduler: "kube-scheduler",
-			model.FrontDoor: "kube-nginx", model.Balancer: "quorate-lb", model.HAProxy: "kube-haproxy",
+			model.Nginx: "kube-nginx", model.Balancer: "quorate-lb", model.HAProxy: "kube-haproxy",
 			model.Keepalived: "kube-keepalived", model.PodNetwork: "quorate-routes", model.Kubelet: "kubelet",
 			model.KubeProxy: "kube-proxy",
 		},

@@ -161,7 +161,7 @@ func TestHealth(t *testing.T) {
 	worker := func(backends ...model.HostID) model.Host {
 		h := model.Host{Roles: model.Worker, Reached: model.Is(true), Via: model.Is(model.Way{Kind: model.LocalBalancer}),
 			Backends: model.Is(model.SetOf(backends...))}
-		h.Components[model.Kubelet].Running, h.Components[model.FrontDoor].Running = model.Is("k"), model.Is("n")
+		h.Components[model.Kubelet].Running, h.Components[model.Nginx].Running = model.Is("k"), model.Is("n")
 		return h
 	}
 	const fixed, shared = model.FixedServer, model.SharedBalancer
@@ -187,7 +187,7 @@ func TestHealth(t *testing.T) {
 		"worker of one lost": {"up up lost", func(c *model.Cluster) { c.Put("w", worker("c")) }, true, "w", "ab"},
 		"worker without a door": {"up up up", func(c *model.Cluster) {
 			h := worker("a")
-			h.Components[model.FrontDoor].Running = model.Is("")
+			h.Components[model.Nginx].Running = model.Is("")
 			c.Put("w", h)
 		}, true, "w", ""},
 		"worker that does not run": {"up up up", func(c *model.Cluster) {
@@ -286,13 +286,13 @@ func balanced(c *model.Cluster, members ...model.HostID) {
 	for _, id := range c.IDs() {
 		c.Edit(id, func(h *model.Host) {
 			h.EtcdVia, h.EtcdBackends = model.Is(model.Way{Kind: model.LocalBalancer}), model.Is(model.SetOf(members...))
-			h.Components[model.FrontDoor].Running = model.Is("n")
+			h.Components[model.Nginx].Running = model.Is("n")
 		})
 	}
 }
 
 func noDoor(c *model.Cluster, ids ...model.HostID) {
 	for _, id := range ids {
-		c.Edit(id, func(h *model.Host) { h.Components[model.FrontDoor].Running = model.Is("") })
+		c.Edit(id, func(h *model.Host) { h.Components[model.Nginx].Running = model.Is("") })
 	}
 }

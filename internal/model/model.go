@@ -37,8 +37,8 @@ const (
 	APIServer
 	ControllerManager
 	Scheduler
-	FrontDoor // nginx
-	Balancer  // quorate-lb
+	Nginx
+	Balancer // quorate-lb
 	HAProxy
 	Keepalived // holds the virtual address
 	PodNetwork
@@ -140,7 +140,7 @@ type Host struct {
 	Ready        Known[bool]    // its API server's /readyz
 	ServesName   Known[bool]    // the certificate that its API server shows is good for the endpoint's name
 	EndpointUp   Known[bool]    // an API server answered at the endpoint, tried from here; only where the balancer is somebody else's
-	Named        Known[WayKind] // where its hosts file leads the endpoint's name: LocalBalancer, SharedAddress; NoWay leaves it to others
+	NameLeadsTo  Known[WayKind] // where its hosts file leads the endpoint's name: LocalBalancer, SharedAddress; NoWay leaves it to others
 	AdminServer  Known[string]  // the server that its admin.conf names; "": it has none
 	ProxyServer  Known[string]  // where its kube-proxy, a pod, is connected to, as host:port; "": none runs
 	Via          Known[Way]     // how its kubelet reaches API servers; NoWay while that does not run
@@ -309,7 +309,7 @@ func (c Cluster) IsCritical(id HostID) bool {
 }
 
 // Doors are the components that can be a host's front door.
-var Doors = []Component{FrontDoor, Balancer}
+var Doors = []Component{Nginx, Balancer}
 
 // Balancers are the components that may listen on the endpoint's port.
 var Balancers = append([]Component{HAProxy}, Doors...)

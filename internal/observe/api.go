@@ -267,8 +267,8 @@ func (v *APIView) leftAdopted(file *spec.Cluster, first bool) (out []kubeapi.Dep
 	return out
 }
 
-// Named says that the file which was applied last names the host.
-func (v APIView) Named(id model.HostID) bool { return slices.Contains(v.applied, string(id)) }
+// InAppliedFile says that the file which was applied last names the host.
+func (v APIView) InAppliedFile(id model.HostID) bool { return slices.Contains(v.applied, string(id)) }
 
 // Left is a host that left the file, by what the cluster keeps.
 func (v APIView) Left(id model.HostID) (kubeapi.Departed, bool) {

@@ -101,7 +101,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f Facts,
 		h.Etcd.Bootstrapped = model.Is(true) // an API server is installed only once etcd has quorum
 	}
 	h.Etcd.DataLost = f.EtcdDataLost && f.Data
-	h.Etcd.Fenced, h.Etcd.Superseded = o.Named(g, f.Fence), model.SetOf(f.supersededIDs()...)
+	h.Etcd.Fenced, h.Etcd.Superseded = o.HostsAt(g, f.Fence), model.SetOf(f.supersededIDs()...)
 	h.Etcd.Recovery = o.recoveryState(id, f)
 	h.Etcd.Healthy = model.Is(f.EtcdHealth || f.EtcdLocal && o.Etcd.Learners[id])
 	if f.EtcdMute {
@@ -121,12 +121,12 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f Facts,
 		h.Components[model.Kubelet].Running = model.Is("").Because(why)
 	}
 	clientsOf(h, g, id, f)
-	h.Named = model.Is(g.Named(f.HostsBlock))
+	h.NameLeadsTo = model.Is(g.NameLeadsTo(f.HostsBlock))
 	o.proxied(h, g, id, f)
 	if t, tried := o.Tried[id]; tried && h.Roles.Node() {
 		h.EndpointUp = t.answers()
 	}
-	h.EtcdSilent = model.Is(o.Named(g, o.hushed(g, f.EtcdSilent)))
+	h.EtcdSilent = model.Is(o.HostsAt(g, o.hushed(g, f.EtcdSilent)))
 	o.ways(h, g, id, f)
 	o.handmade(h, g, f)
 	belongs(h, g, want, f)
@@ -166,10 +166,10 @@ func service(want *workload.Service, v model.Component, f Facts) model.Component
 	} else if want != nil && want.Made != nil {
 		out.Disk = model.Is(want.FoundDisk(u, f.Sums))
 	} else if want != nil {
-		sums, any := map[string]string{}, false
+		sums, some := map[string]string{}, false
 		for _, file := range want.Rendered() {
 			sums[file.Path] = f.Sums[file.Path]
-			any = any || sums[file.Path] != ""
+			some = some || sums[file.Path] != ""
 			if m, known := f.Modes[file.Path]; known && sums[file.Path] != "" && (m.Bits&^file.Perm() != 0 || m.Owner != rootOwns) {
 				sums[file.Path] += " open to others"
 			}
@@ -180,7 +180,7 @@ func service(want *workload.Service, v model.Component, f Facts) model.Component
 		for _, c := range want.Copies {
 			sums[c.To] = want.Seen(c, f.Sums, f.Modes)
 		}
-		if any {
+		if some {
 			disk := workload.DiskDigest(sums)
 			if u.Boot != "enabled" {
 				disk += "-" + u.Boot
@@ -215,23 +215,23 @@ func system(want *goal.Host, f Facts) model.Known[model.Installed] {
 	if want.Found {
 		switch {
 		case want.System.HostsBlock != "":
-		case want.Context.Layout.Handmade && f.HostsBlock != "":
+		case want.Scene.Layout.Handmade && f.HostsBlock != "":
 			return model.Valid("names of hosts that left")
 		default:
-			return want.System.Found()
+			return want.System.AsFound()
 		}
 	}
 	sums := map[string]string{}
-	any := false
+	some := false
 	for path := range want.System.Sums() {
 		sums[path] = f.Sums[path]
 		if path == goal.HostsPath {
 			sums[path] = f.HostsSum
 		} else if sums[path] != "" {
-			any = true
+			some = true
 		}
 	}
-	if !any && !want.Found {
+	if !some && !want.Found {
 		return model.NotInstalled()
 	}
 	digest := workload.DiskDigest(sums)
@@ -245,18 +245,18 @@ func system(want *goal.Host, f Facts) model.Known[model.Installed] {
 
 // programs are the versions that are there. What moves with its component may still lead to another one.
 func programs(g *goal.Goal, want *goal.Host, f Facts) model.Known[string] {
-	at := want.Context.Layout
+	at := want.Scene.Layout
 	switch {
 	case want.Found && len(want.Programs) == 0, at.Handmade && f.Sums[at.Own.Brought] != "":
 		return model.Is(workload.AsFound)
 	case at.Handmade:
 		return model.Is("")
 	}
-	sums, any := map[string]string{}, false
+	sums, some := map[string]string{}, false
 	var changed []string
 	for at, to := range g.Links(want) {
 		sums[at] = f.Links[at]
-		any = any || sums[at] != ""
+		some = some || sums[at] != ""
 		if _, moves := want.MovedBy(path.Base(at)); moves && sums[at] != "" && slices.Contains(f.Brought, to) {
 			sums[at] = to
 		}
@@ -265,7 +265,7 @@ func programs(g *goal.Goal, want *goal.Host, f Facts) model.Known[string] {
 			changed = append(changed, path.Base(at))
 		}
 	}
-	if !any {
+	if !some {
 		return model.Is("")
 	}
 	slices.Sort(changed)
@@ -312,8 +312,8 @@ func certs(want *goal.Host, keys keyring, f Facts, now time.Time) model.Known[mo
 	return model.Valid(digest)
 }
 
-// Named turns addresses, as configurations hold them, into hosts.
-func (o *Observation) Named(g *goal.Goal, addresses []string) model.HostSet {
+// HostsAt turns addresses, as configurations hold them, into hosts.
+func (o *Observation) HostsAt(g *goal.Goal, addresses []string) model.HostSet {
 	var ids []model.HostID
 	for _, a := range addresses {
 		ids = append(ids, o.at(g, a))

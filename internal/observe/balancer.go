@@ -83,7 +83,7 @@ func (b *Balancer) router(addresses []string, state, reason string) {
 // leads says where it leads a host. Beside an nginx that is wanted, only that
 // one's backends count.
 func (b Balancer) leads(h *model.Host, g *goal.Goal, nginx bool) {
-	if !nginx || !h.Runs(model.FrontDoor) {
+	if !nginx || !h.Runs(model.Nginx) {
 		h.Backends = model.Is(model.SetOf(b.Backends...))
 	}
 	if len(b.Members) == 0 {

@@ -69,7 +69,7 @@ func (f Facts) proxy(want string) model.Known[string] {
 // outsideProxy is that behind somebody else's load balancer: where its name leads is
 // theirs, and only what still goes through one of quorate's is known.
 func (o *Observation) outsideProxy(g *goal.Goal, f Facts) model.Known[string] {
-	door := f.Up(model.FrontDoor) || f.Up(model.Balancer)
+	door := f.Up(model.Nginx) || f.Up(model.Balancer)
 	for _, p := range f.ProxyPeers {
 		if host, _, err := net.SplitHostPort(p); err == nil && (door && loopback(host) || slices.Contains(o.virtual(g), host)) {
 			return model.Is(p)
@@ -175,7 +175,7 @@ func inConfigMap(namespace, name, key string, server func([]byte) (string, error
 
 // endpointIn is the endpoint in kubeadm's ClusterConfiguration, as a URL.
 func endpointIn(text []byte) (string, error) {
-	var c kubeadm.Found // of any version
+	var c kubeadm.Stored // of any version
 	if err := yaml.Unmarshal(text, &c); err != nil || c.ControlPlaneEndpoint == "" {
 		return "", err
 	}

@@ -38,7 +38,7 @@ type Facts struct {
 	ReadOnlyUsr  bool
 	StreamModule string            // where nginx's stream module lies, or will lie
 	Marker       string            // the cluster it belongs to
-	Named        string            // the host of the cluster that its units make it
+	MemberName   string            // the host of the cluster that its units make it
 	Foreign      []string          // what others have put there
 	Runtimes     map[string]string // units or sockets of container runtimes, by their units' names; ours is "quorate"
 	Uses         string            // the socket of the host's own container runtime, if it was set up with that
@@ -109,7 +109,7 @@ func parse(answer host.Answer, at layout.Layout) (Facts, error) {
 	f.Swap = line("swap") != ""
 	f.CgroupV1 = line("cgroup") == "v1"
 	f.StreamModule, f.ReadOnlyUsr = line("stream"), line("readonly") == "yes"
-	f.ResolvConf, f.Marker, f.Named = line("resolv"), line("marker"), first(cut(namedAs, frames["named"]))
+	f.ResolvConf, f.Marker, f.MemberName = line("resolv"), line("marker"), first(cut(namedAs, frames["named"]))
 	f.Bootstrapped, f.Data = line("bootstrapped") == "yes", line("data") == "yes"
 	f.kubelet([]byte(frames["kubelet"]), time.Now())
 	f.Foreign, f.Addresses, f.Lacks = lines(frames["foreign"]), cut(address, frames["address"]), lines(frames["needs"])

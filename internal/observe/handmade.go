@@ -69,9 +69,9 @@ func (o *Observation) unlike(c *model.Cluster, g *goal.Goal) {
 			differs(model.APIServer, h.EtcdVia.Or(w).Backends, w.Backends)
 		}
 		if w, known := want.Backends.Get(); known && h.Backends.Known() {
-			differs(model.FrontDoor, h.Backends.Or(w), w)
+			differs(model.Nginx, h.Backends.Or(w), w)
 		}
-		if initial := o.Named(g, o.Facts[id].Initial); !initial.IsEmpty() {
+		if initial := o.HostsAt(g, o.Facts[id].Initial); !initial.IsEmpty() {
 			differs(model.Etcd, initial, g.Initial(id, initial, *c))
 		}
 		c.Put(id, h)

@@ -57,7 +57,7 @@ func TestHandmade(t *testing.T) {
 		f := Facts{Addresses: []string{"10.0.0.11"}, Data: true, EtcdServers: []string{"https://10.0.0.11:2379", "https://10.0.0.13:2379"},
 			Backends: backends("server 10.0.0.11:6443;\n server 10.0.0.12:6443 down;\n\tserver 10.0.0.13:6443 weight=5;\n", "6443"),
 			Files:    map[string][]byte{"/u": unit},
-			Services: map[model.Component]workload.State{model.Etcd: up, model.APIServer: up, model.FrontDoor: up}}
+			Services: map[model.Component]workload.State{model.Etcd: up, model.APIServer: up, model.Nginx: up}}
 		f.Initial = f.initialCluster(map[string]string{"unit kube-etcd.service": "FragmentPath=/u\n"}, g.Layout)
 		if !slices.Equal(f.Initial, []string{"https://10.0.0.11:2380", "https://10.0.0.12:2380", "https://10.0.0.13:2380"}) {
 			t.Errorf("--initial-cluster is read as %q", f.Initial)
@@ -69,7 +69,7 @@ func TestHandmade(t *testing.T) {
 			t.Errorf("the member of cp3 is taken for that of %s", id)
 		}
 		h := model.Host{Roles: g.Want.Hosts["cp1"].Roles, Found: true}
-		for _, v := range []model.Component{model.Etcd, model.APIServer, model.FrontDoor} {
+		for _, v := range []model.Component{model.Etcd, model.APIServer, model.Nginx} {
 			h.Components[v] = service(g.Hosts["cp1"].Services[v], v, f)
 		}
 		o.ways(&h, g, "cp1", f)
@@ -86,7 +86,7 @@ func TestHandmade(t *testing.T) {
 	}
 	gone := strings.Replace(handmadeFile, "    - {name: cp3, address: 10.0.0.13, roles: [control-plane]}\n", "", 1)
 	more := handmadeFile + "    - {name: cp4, address: 10.0.0.14, roles: [control-plane]}\n"
-	for _, v := range []model.Component{model.Etcd, model.APIServer, model.FrontDoor} {
+	for _, v := range []model.Component{model.Etcd, model.APIServer, model.Nginx} {
 		is, leaves, joins := look(handmadeFile).Components[v], look(gone).Components[v], look(more).Components[v]
 		if !is.Disk.Is(workload.AsFound) || !is.Running.Is(workload.AsFound) {
 			t.Errorf("%s: %s, %s", v, is.Disk, is.Running)

@@ -42,7 +42,7 @@ func TestHAProxyKeepsItsPort(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if beside, alone := g.Hosts["cp1"].Context.Former(), g.Hosts["cp2"].Context.Former(); len(beside) != 0 || len(alone) != 1 {
+	if beside, alone := g.Hosts["cp1"].Scene.Former(), g.Hosts["cp2"].Scene.Former(); len(beside) != 0 || len(alone) != 1 {
 		t.Errorf("served beside HAProxy: %v; elsewhere: %v", beside, alone)
 	}
 	g.Hosts["cp1"].Found = true

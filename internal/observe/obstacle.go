@@ -124,7 +124,7 @@ func inTheWay(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f Fac
 func noInterface(g *goal.Goal, h *goal.Host, f Facts) string {
 	lb, on := g.File.Spec.LoadBalancer, f.Interfaces[h.Node.Address]
 	switch {
-	case !h.Context.Holds() || lb.VIP.Interface != "" || on != "" && on != "lo",
+	case !h.Scene.Holds() || lb.VIP.Interface != "" || on != "" && on != "lo",
 		!slices.Contains(f.Addresses, h.Node.Address):
 		return ""
 	case on == "":
@@ -139,7 +139,7 @@ func noInterface(g *goal.Goal, h *goal.Host, f Facts) string {
 // retired has no unit file any more, and holds it until its last connection ends.
 func heldByOthers(g *goal.Goal, h *goal.Host, f Facts) string {
 	vip := g.File.Spec.VIPAddress()
-	if !h.Context.Holds() || !slices.Contains(f.Addresses, vip) || slices.ContainsFunc([]model.Component{model.Balancer, model.Keepalived},
+	if !h.Scene.Holds() || !slices.Contains(f.Addresses, vip) || slices.ContainsFunc([]model.Component{model.Balancer, model.Keepalived},
 		func(v model.Component) bool { return f.Services[v].Installed || f.Services[v].PID != 0 }) {
 		return ""
 	}
@@ -221,9 +221,9 @@ func anew(id model.HostID, with string) string {
 // stranger finds that a machine is set up as another host of the cluster, or
 // that the cluster knows its name as another machine's.
 func stranger(g *goal.Goal, o *Observation, id model.HostID, f Facts) string {
-	if f.Named != "" && f.Named != string(id) && !g.Layout.Handmade { // there members have names of their own
+	if f.MemberName != "" && f.MemberName != string(id) && !g.Layout.Handmade { // there members have names of their own
 		return fmt.Sprintf("it is set up as %s, and a host keeps its name: call it %s in the file again, or take it out of the file and "+
-			"apply, so that it is cleaned, then add it as %s and apply again", f.Named, f.Named, id)
+			"apply, so that it is cleaned, then add it as %s and apply again", f.MemberName, f.MemberName, id)
 	}
 	if old, other := o.API.Elsewhere[id]; other && f.Marker == "" {
 		return fmt.Sprintf("the cluster knows %s as the machine at %s, and this is another one: take %s out of the file and apply, so "+

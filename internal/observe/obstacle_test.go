@@ -23,7 +23,7 @@ func TestObstacle(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	set := Facts{Arch: "x86_64", Marker: "prod", Named: "cp2", Data: true, Addresses: []string{"192.0.2.2"}, MachineID: "2"}
+	set := Facts{Arch: "x86_64", Marker: "prod", MemberName: "cp2", Data: true, Addresses: []string{"192.0.2.2"}, MachineID: "2"}
 	bare := Facts{Arch: "x86_64", Addresses: []string{"192.0.2.2"}, MachineID: "2"}
 	for name, at := range map[string]struct {
 		of     Facts
@@ -36,7 +36,7 @@ func TestObstacle(t *testing.T) {
 		"its clock is behind": {bare, func(f *Facts, _ *Observation) { f.Offset = -31 * time.Second }, []string{"clock", "-31s"}},
 		"its clock is good":   {bare, func(f *Facts, _ *Observation) { f.Offset = -29 * time.Second }, nil},
 		"another cluster's":   {set, func(f *Facts, _ *Observation) { f.Marker = "test" }, []string{`"test"`, "quorate reset"}},
-		"set up as another": {set, func(f *Facts, _ *Observation) { f.Named = "cp9" },
+		"set up as another": {set, func(f *Facts, _ *Observation) { f.MemberName = "cp9" },
 			[]string{"set up as cp9", "call it cp9", "add it as cp2"}},
 		"lost its address": {set, func(f *Facts, _ *Observation) { f.Addresses = []string{"192.0.2.77"} },
 			[]string{"192.0.2.2", "192.0.2.77", "remove cp2 from the file"}},
@@ -198,7 +198,7 @@ func TestWorkerIsNoObstacle(t *testing.T) {
 	}
 	for name, f := range map[string]Facts{
 		"another cluster's mark": {Marker: "test"},
-		"another's name":         {Marker: "prod", Named: "cp1"},
+		"another's name":         {Marker: "prod", MemberName: "cp1"},
 		"foreign components":     {Foreign: []string{"/etc/rancher"}},
 		"a clock that is off":    {Offset: time.Hour},
 		"another processor":      {Arch: "vax"},

@@ -180,8 +180,8 @@ func (o *Observation) serverOf(shown *x509.Certificate) (set model.HostSet) {
 // notConnected judges by what sshd says of a connection that it could not open: the
 // operating system's words (OpenSSH, channels.c).
 func notConnected(ctx context.Context, err error) Tried {
-	said := func(any ...string) bool {
-		return slices.ContainsFunc(any, func(s string) bool { return strings.Contains(strings.ToLower(err.Error()), s) })
+	said := func(some ...string) bool {
+		return slices.ContainsFunc(some, func(s string) bool { return strings.Contains(strings.ToLower(err.Error()), s) })
 	}
 	switch {
 	case said("refused"):

@@ -29,7 +29,7 @@ const mostAddresses = 8
 // balancer of quorate's, it is tried past that: nothing is led to what was not tried.
 func (o *Observation) try(ctx context.Context, h host.Host, id model.HostID, roots *x509.CertPool) Tried {
 	f := o.Facts[id]
-	if o.Goal.Named(f.HostsBlock) == model.NoWay {
+	if o.Goal.NameLeadsTo(f.HostsBlock) == model.NoWay {
 		return try(ctx, h, o.Goal, roots)
 	}
 	t := o.tryPast(ctx, h, id, roots)
@@ -126,7 +126,7 @@ func (o *Observation) still(id model.HostID, address, vip string) string {
 	_, port, _ := net.SplitHostPort(o.Goal.File.Spec.ControlPlaneEndpoint)
 	for other, h := range o.Goal.Hosts {
 		f := o.Facts[other]
-		door := f.Up(model.FrontDoor) || f.Up(model.Balancer) || f.Up(model.HAProxy)
+		door := f.Up(model.Nginx) || f.Up(model.Balancer) || f.Up(model.HAProxy)
 		if h.Node.Address == address && door && port != o.Goal.Layout.APIServer.Port {
 			return fmt.Sprintf("quorate's load balancer on %s (%s)", other, net.JoinHostPort(address, port))
 		}
@@ -141,7 +141,7 @@ func unheardPast(c *model.Cluster) {
 		return
 	}
 	for _, id := range c.IDs() {
-		if h := c.Hosts[id]; h.EndpointUp.Is(false) && h.Named.Not(model.NoWay) {
+		if h := c.Hosts[id]; h.EndpointUp.Is(false) && h.NameLeadsTo.Not(model.NoWay) {
 			h.EndpointUp = model.Unknown[bool]("no API server answers")
 			c.Put(id, h)
 		}

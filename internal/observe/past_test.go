@@ -87,7 +87,7 @@ func pastObservation(t *testing.T, f Facts) *Observation {
 		f.HostsBlock = topology.HostsBlock(pastEndpoint, topology.Loopback, nil)
 	}
 	f.Addresses = []string{"127.0.0.1", "192.0.2.1"}
-	door := map[model.Component]workload.State{model.FrontDoor: {Up: true}}
+	door := map[model.Component]workload.State{model.Nginx: {Up: true}}
 	return &Observation{Goal: outsideGoal(t, pastEndpoint), Facts: map[model.HostID]Facts{"cp1": f, "cp2": {Services: door}}}
 }
 
@@ -160,12 +160,12 @@ func TestTryWithoutBlock(t *testing.T) {
 // While nothing serves, nothing is known of the other balancer; where a kube-proxy
 // still goes by quorate's is.
 func TestOutsideFacts(t *testing.T) {
-	o := pastObservation(t, Facts{Services: map[model.Component]workload.State{model.FrontDoor: {Up: true}},
+	o := pastObservation(t, Facts{Services: map[model.Component]workload.State{model.Nginx: {Up: true}},
 		ProxyPeers: []string{"127.0.0.1:8443"}})
 	o.Tried = map[model.HostID]Tried{"cp1": {Past: true, Why: "refuses connections"}}
 	c := assemble(o.Goal, o, time.Now())
-	if h := c.Hosts["cp1"]; h.EndpointUp.Known() || !h.Named.Is(model.LocalBalancer) {
-		t.Errorf("the endpoint is told as %v, its name as %v", h.EndpointUp, h.Named)
+	if h := c.Hosts["cp1"]; h.EndpointUp.Known() || !h.NameLeadsTo.Is(model.LocalBalancer) {
+		t.Errorf("the endpoint is told as %v, its name as %v", h.EndpointUp, h.NameLeadsTo)
 	}
 	if got := o.outsideProxy(o.Goal, o.Facts["cp1"]); !got.Is("127.0.0.1:8443") {
 		t.Errorf("kube-proxy: %v", got)

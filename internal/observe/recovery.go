@@ -28,7 +28,7 @@ func (o *Observation) Recorded(id model.HostID) (goal.Recovery, bool) {
 	if r == nil {
 		return goal.Recovery{}, false
 	}
-	return goal.Recovery{At: id, Recovery: *r, Others: o.Named(o.Goal, r.Outside)}, true
+	return goal.Recovery{At: id, Recovery: *r, Others: o.HostsAt(o.Goal, r.Outside)}, true
 }
 
 // recoveryState is how far a recovery has come on a host.

@@ -35,13 +35,13 @@ func (o *Observation) unlisted(g *goal.Goal, id model.HostID) bool {
 
 func (o *Observation) neverNamed(g *goal.Goal, id model.HostID, f Facts, n kubeapi.NodeStatus) bool {
 	if by, other := o.renamed(g, id); other { // a new machine can have the address of one that left
-		return n.Ready || o.Facts[by].Named == string(id)
+		return n.Ready || o.Facts[by].MemberName == string(id)
 	}
 	d, left := o.API.Left(id)
 	if left && !d.Found && f.Err == nil && n.Ready { // without a mark: another machine, which somebody has joined by an old name
 		return true
 	}
-	if left || o.API.Named(id) || g.File.IsFound(string(id)) {
+	if left || o.API.InAppliedFile(id) || g.File.IsFound(string(id)) {
 		return false
 	}
 	return g.Want.Adopted || len(o.API.applied) > 0 // before it keeps a file, all in it is quorate's

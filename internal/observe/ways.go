@@ -17,15 +17,15 @@ func (o *Observation) ways(h *model.Host, g *goal.Goal, id model.HostID, f Facts
 	h.Via, h.EtcdVia = model.Is(model.Way{}), model.Is(model.Way{})
 	h.Backends, h.EtcdBackends = model.Is(model.HostSet{}), model.Is(model.HostSet{})
 	h.VIPHeld, h.Router = model.Is(false), model.Is(false)
-	if h.Runs(model.FrontDoor) {
-		h.Backends = model.Is(o.Named(g, f.Backends))
+	if h.Runs(model.Nginx) {
+		h.Backends = model.Is(o.HostsAt(g, f.Backends))
 	}
 	if h.Runs(model.Balancer) {
-		f.Balancer.leads(h, g, hostOf(g, id).Services[model.FrontDoor] != nil)
+		f.Balancer.leads(h, g, hostOf(g, id).Services[model.Nginx] != nil)
 		h.Router = f.Balancer.Router
 	}
 	if h.Runs(model.HAProxy) && !h.Runs(model.Balancer) { // where both run, HAProxy only finishes what it has
-		h.Backends = model.Is(o.Named(g, f.Behind))
+		h.Backends = model.Is(o.HostsAt(g, f.Behind))
 	}
 	if h.Runs(model.APIServer) {
 		h.EtcdVia = model.Unknown[model.Way]("the flags of its API server were not seen")

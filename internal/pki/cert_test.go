@@ -23,8 +23,8 @@ var (
 	e1  = topology.Node{Name: "e1", Address: "10.0.0.31", Etcd: true}
 )
 
-func testContext(algorithm string) Context {
-	return Context{
+func testContext(algorithm string) Scene {
+	return Scene{
 		Layout:        lay,
 		ControlPlanes: []topology.Node{cp1, cp2},
 		Endpoint:      "api.example.org:8443",
@@ -34,7 +34,7 @@ func testContext(algorithm string) Context {
 	}
 }
 
-func leaves(t *testing.T, n topology.Node, cl Context) []Cert {
+func leaves(t *testing.T, n topology.Node, cl Scene) []Cert {
 	t.Helper()
 	out, err := Leaves(n, cl)
 	if err != nil {
@@ -52,7 +52,7 @@ func mustIssue(t *testing.T, s Shared, c Cert) (certPEM, keyPEM []byte) {
 	return certPEM, keyPEM
 }
 
-func inspect(t *testing.T, s Shared, c Cert, certPEM []byte) Found {
+func inspect(t *testing.T, s Shared, c Cert, certPEM []byte) Inspected {
 	t.Helper()
 	ca, err := s.Authority(c.Issuer)
 	if err != nil {

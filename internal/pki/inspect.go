@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Found is a certificate as it lies on a host, judged.
-type Found struct {
+// Inspected is a certificate as it lies on a host, judged.
+type Inspected struct {
 	Spec       string // the same line as Cert.Spec, from the certificate itself
 	IssuedByUs bool   // the given CA's signature is on it
 	NotBefore  time.Time
@@ -25,17 +25,17 @@ type Found struct {
 }
 
 // Inspect reads a certificate; caPEM holds the CA, or a bundle of several.
-func Inspect(certPEM, caPEM []byte) (Found, error) {
+func Inspect(certPEM, caPEM []byte) (Inspected, error) {
 	certs, err := parseCerts(certPEM)
 	if err != nil {
-		return Found{}, fmt.Errorf("read certificate: %w", err)
+		return Inspected{}, fmt.Errorf("read certificate: %w", err)
 	}
 	cas, err := parseCerts(caPEM)
 	if err != nil {
-		return Found{}, fmt.Errorf("read CA certificate: %w", err)
+		return Inspected{}, fmt.Errorf("read CA certificate: %w", err)
 	}
 	cert := certs[0]
-	f := Found{NotBefore: cert.NotBefore, NotAfter: cert.NotAfter, profile: profileOf(cert)}
+	f := Inspected{NotBefore: cert.NotBefore, NotAfter: cert.NotAfter, profile: profileOf(cert)}
 	f.Spec = f.profile.String()
 	if _, after, is := strings.Cut(string(certPEM), serverLine); is {
 		f.Conf, _, _ = strings.Cut(after, "\n")
@@ -75,7 +75,7 @@ func profileOf(c *x509.Certificate) profile {
 // Due says whether it is time to renew: less than 30% of the validity or 30
 // days remain, whichever is smaller. A certificate that ends with its CA is
 // not due before that end, for a new one would end then too.
-func (f Found) Due(now time.Time) bool {
+func (f Inspected) Due(now time.Time) bool {
 	if now.After(f.NotAfter) {
 		return true
 	}
@@ -87,17 +87,17 @@ func (f Found) Due(now time.Time) bool {
 }
 
 // Current says whether what lies there is what is wanted, now and for a while.
-func Current(have Found, want Cert, now time.Time) bool {
+func Current(have Inspected, want Cert, now time.Time) bool {
 	return len(Problems(have, want, now)) == 0
 }
 
 // Explain is Problems as one sentence; empty when nothing is wrong.
-func Explain(have Found, want Cert, now time.Time) string {
+func Explain(have Inspected, want Cert, now time.Time) string {
 	return strings.Join(Problems(have, want, now), "; ")
 }
 
 // Problems are the reasons, for people, why a certificate must be made anew.
-func Problems(have Found, want Cert, now time.Time) []string {
+func Problems(have Inspected, want Cert, now time.Time) []string {
 	var out []string
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	if want.Found {
@@ -147,7 +147,7 @@ func Problems(have Found, want Cert, now time.Time) []string {
 }
 
 // ends says what is wrong with the time in which a certificate is valid.
-func (f Found) ends(now time.Time, say func(string, ...any)) {
+func (f Inspected) ends(now time.Time, say func(string, ...any)) {
 	switch {
 	case now.After(f.NotAfter):
 		say("expired %s ago", span(now.Sub(f.NotAfter)))

@@ -49,8 +49,8 @@ const (
 	FrontProxyUser = "front-proxy-client"
 )
 
-// Context is what the certificates of one node need to know of the cluster.
-type Context struct {
+// Scene is what the certificates of one node need to know of the cluster.
+type Scene struct {
 	Layout        layout.PKI
 	ControlPlanes []topology.Node // all of them
 	Endpoint      string          // spec.controlPlaneEndpoint, host:port
@@ -66,7 +66,7 @@ type Context struct {
 }
 
 // complete says where a certificate lies and what it is made with.
-func (cl Context) complete(c Cert) Cert {
+func (cl Scene) complete(c Cert) Cert {
 	at := cl.Layout.Leaf(c.Name)
 	c.Path, c.KeyPath = at.Cert, at.Key
 	if c.Conf != "" {
@@ -79,7 +79,7 @@ func (cl Context) complete(c Cert) Cert {
 
 // Leaves are the certificates a node must have, by its roles: a control plane,
 // any host with a kubelet, an etcd member.
-func Leaves(n topology.Node, cl Context) ([]Cert, error) {
+func Leaves(n topology.Node, cl Scene) ([]Cert, error) {
 	var out []Cert
 	add := func(c Cert) { out = append(out, cl.complete(c)) }
 	client := func(name string, ca CA, user string, groups ...string) {
@@ -140,7 +140,7 @@ func Leaves(n topology.Node, cl Context) ([]Cert, error) {
 // apiServer is the serving certificate of one API server. It names every
 // control plane, so that a client which was given one server's address keeps
 // its trust when the balancer, a name or a replaced host leads it to another.
-func apiServer(n topology.Node, cl Context) (Cert, error) {
+func apiServer(n topology.Node, cl Scene) (Cert, error) {
 	domain := cmp.Or(cl.DNSDomain, "cluster.local")
 	c := Cert{Name: APIServer, Issuer: KubernetesCA, CommonName: "kube-apiserver", Server: true,
 		DNS: []string{"kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc." + domain, "localhost"},

@@ -106,7 +106,7 @@ func TestEtcdElsewhere(t *testing.T) {
 		member.Close()
 	}
 	leaves, err := Leaves(topology.Node{Name: "cp1", Address: "192.0.2.1", ControlPlane: true},
-		Context{Layout: at, ServiceCIDR: "10.96.0.0/12"})
+		Scene{Layout: at, ServiceCIDR: "10.96.0.0/12"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 	"sync"
 	"time"
 
-	"quorate.dev/quorate/internal/units"
+	"quorate.dev/quorate/internal/seconds"
 )
 
 // Config says whom to ask, and how.
@@ -35,13 +35,13 @@ type Config struct {
 
 // Report is what the cluster's users would have noticed.
 type Report struct {
-	Requests    int           `json:"requests"`
-	Failures    int           `json:"failures"`
-	LongestGap  units.Seconds `json:"longestGapSeconds"` // without an answer
-	Writes      int           `json:"writes"`            // acknowledged ones
-	Lost        []int         `json:"lost"`              // acknowledged, and not there at the end
-	WatchBreaks int           `json:"watchBreaks"`
-	Errors      []string      `json:"errors,omitempty"` // the first few
+	Requests    int             `json:"requests"`
+	Failures    int             `json:"failures"`
+	LongestGap  seconds.Seconds `json:"longestGapSeconds"` // without an answer
+	Writes      int             `json:"writes"`            // acknowledged ones
+	Lost        []int           `json:"lost"`              // acknowledged, and not there at the end
+	WatchBreaks int             `json:"watchBreaks"`
+	Errors      []string        `json:"errors,omitempty"` // the first few
 }
 
 // String is the report in one line.
@@ -165,7 +165,7 @@ func (p *Prober) note(what string, err error) bool {
 }
 
 func (p *Prober) gap(now time.Time) {
-	p.report.LongestGap = max(p.report.LongestGap, units.Seconds(now.Sub(p.last)))
+	p.report.LongestGap = max(p.report.LongestGap, seconds.Seconds(now.Sub(p.last)))
 	p.last = now
 }
 

@@ -61,7 +61,7 @@ func certificate(t *testing.T, names []string, ips ...string) string {
 func TestLook(t *testing.T) {
 	root := t.TempDir()
 	at := layout.Systemd()
-	for _, p := range []*string{&at.FrontDoor.Config, &at.Balancer.Config, &at.UnitDir, &at.Etcd.Initial, &at.Kubelet.Flags,
+	for _, p := range []*string{&at.Nginx.Config, &at.Balancer.Config, &at.UnitDir, &at.Etcd.Initial, &at.Kubelet.Flags,
 		&at.Kubelet.Manifests, &at.CNI.Conf, &at.PodNetwork.Routes, &at.Kubelet.Config, &at.Kubernetes,
 		&at.Kubelet.Kubeconfig, &at.KubeProxy.Kubeconfig,
 		&at.Scheduler.Kubeconfig, &at.ControllerManager.Kubeconfig, &at.PKI.Dir} {
@@ -70,7 +70,7 @@ func TestLook(t *testing.T) {
 	write(t, root+"/etc/passwd", "root:x:0:0::/root:/bin/sh\nalice:x:1000:1000::/home/alice:/bin/sh\nnobody:x:1:1::/nonexistent:/bin/false\n")
 	write(t, root+"/home/alice/.kube/config", kubeconfig("https://10.0.0.13:6443", "our CA")+"users:\n- name: a\n  user: {token: hunter2}\n")
 	write(t, root+"/root/.kube/config", kubeconfig("https://10.0.0.77:6443", "their CA"))
-	write(t, at.FrontDoor.Config, "upstream a {\n  server 10.0.0.11:6443;\n  server 10.0.0.13:6443;\n}\n")
+	write(t, at.Nginx.Config, "upstream a {\n  server 10.0.0.11:6443;\n  server 10.0.0.13:6443;\n}\n")
 	write(t, root+"/etc/haproxy/haproxy.cfg", "  server cp3 10.0.0.13:6443 check\n")
 	write(t, at.UnitDir+"/etcd.service", "[Service]\nExecStart=/x --initial-cluster=cp1=https://10.0.0.11:2380 \\\n"+
 		" --y=https://10.0.0.99:2380\n")
@@ -99,7 +99,7 @@ func TestLook(t *testing.T) {
 	}
 	trim := func(p string) string { return strings.TrimPrefix(p, root) }
 	want := []string{
-		trim(at.FrontDoor.Config) + ":3 10.0.0.13:6443", "/etc/haproxy/haproxy.cfg:1 10.0.0.13:6443", "/etc/haproxy/haproxy.cfg:1 cp3",
+		trim(at.Nginx.Config) + ":3 10.0.0.13:6443", "/etc/haproxy/haproxy.cfg:1 10.0.0.13:6443", "/etc/haproxy/haproxy.cfg:1 cp3",
 		trim(at.UnitDir) + "/etcd.service:3 10.0.0.99:2380", trim(at.Kubelet.Manifests) + "/kube-apiserver.yaml:1 10.0.0.13:2379",
 		"/etc/hosts:2 10.0.0.13", "/etc/hosts:2 cp3.prod.example", "/etc/cron.d/health:1 10.0.0.13:6443", "/etc/cron.daily/backup:2 cp3",
 		trim(at.CNI.Conf) + "/10.conf:1 [fd00::13]:6443", "/etc/default/x y:1 10.0.0.98:6443", "/etc/default/x y:2 cp3",

@@ -14,7 +14,7 @@ import (
 
 // usedPorts are the ports that the cluster itself listens on.
 var usedPorts = func() map[int]string {
-	names := map[model.Component]string{model.FrontDoor: "the load balancer's status page", model.Kubelet: "the kubelet"}
+	names := map[model.Component]string{model.Nginx: "the load balancer's status page", model.Kubelet: "the kubelet"}
 	out := map[int]string{}
 	for c := range model.NumComponents {
 		if c == model.HAProxy {

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/pki"
-	"quorate.dev/quorate/internal/units"
+	"quorate.dev/quorate/internal/seconds"
 )
 
 // farOff is a clock that is worth a word.
@@ -69,7 +69,7 @@ func (s *Status) hosts(ob *observe.Observation, changes map[model.HostID]int) {
 	for _, id := range ob.IDs() {
 		f, m := ob.Facts[id], ob.Have.Hosts[id]
 		h := Host{Name: id, Roles: []string{}, Address: m.Address, Reached: f.Err == nil, OS: f.OS, Kernel: f.Kernel,
-			Offset: units.Seconds(f.Offset),
+			Offset: seconds.Seconds(f.Offset),
 			Units:  []Unit{}}
 		if s.ChangeWhy == "" {
 			n := changes[id]
@@ -168,7 +168,7 @@ func (s *Status) api(ob *observe.Observation) {
 			}
 			s.APIServers = append(s.APIServers, a)
 		}
-		if want := ob.Goal.Hosts[id]; h.Runs(model.HAProxy) || want != nil && want.Context.Holds() {
+		if want := ob.Goal.Hosts[id]; h.Runs(model.HAProxy) || want != nil && want.Scene.Holds() {
 			s.LoadBalancers = append(s.LoadBalancers, s.shared(ob, id))
 		}
 		if h.Roles.Node() && (ob.Goal.File.Spec.LoadBalancer.OnEveryHost() || h.HasDoor()) || h.Roles.Has(model.NoNode) && h.HasDoor() {

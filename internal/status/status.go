@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/plan"
-	"quorate.dev/quorate/internal/units"
+	"quorate.dev/quorate/internal/seconds"
 )
 
 // Status is the state of one cluster. Problems are what is down or could not be
@@ -54,16 +54,16 @@ type Status struct {
 
 // Host is one machine.
 type Host struct {
-	Name    model.HostID  `json:"name"`
-	Roles   []string      `json:"roles"`
-	Address string        `json:"address,omitempty"`
-	Reached bool          `json:"reached"`
-	Why     string        `json:"why,omitempty"` // why it was not reached, or blocked
-	OS      string        `json:"os,omitempty"`
-	Kernel  string        `json:"kernel,omitempty"`
-	Offset  units.Seconds `json:"clockOffsetSeconds"`
-	Units   []Unit        `json:"units"`
-	Changes *int          `json:"changes"` // null: not known
+	Name    model.HostID    `json:"name"`
+	Roles   []string        `json:"roles"`
+	Address string          `json:"address,omitempty"`
+	Reached bool            `json:"reached"`
+	Why     string          `json:"why,omitempty"` // why it was not reached, or blocked
+	OS      string          `json:"os,omitempty"`
+	Kernel  string          `json:"kernel,omitempty"`
+	Offset  seconds.Seconds `json:"clockOffsetSeconds"`
+	Units   []Unit          `json:"units"`
+	Changes *int            `json:"changes"` // null: not known
 }
 
 // Unit is a service that the file wants on a host.

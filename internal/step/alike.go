@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/alike"
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/host"
-	"quorate.dev/quorate/internal/knobs"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/sibling"
 )
 
 // example is a host after which a component of a host is made that joins a cluster of
@@ -39,11 +39,11 @@ func (o on) example(e Env, v model.Component) (model.HostID, host.Host, error) {
 	return "", nil, fmt.Errorf("%s is made as on another host that runs it, and none answers: bring one back, then apply again", v)
 }
 
-func (o on) pair(e Env, from model.HostID) sibling.Pair {
-	of := func(id model.HostID) sibling.Host {
-		return sibling.Host{Name: string(id), Address: e.Goal.Hosts[id].Node.Address}
+func (o on) pair(e Env, from model.HostID) alike.Pair {
+	of := func(id model.HostID) alike.Host {
+		return alike.Host{Name: string(id), Address: e.Goal.Hosts[id].Node.Address}
 	}
-	return sibling.Pair{From: of(from), To: of(o.ID), Serves: e.Goal.Hosts[o.ID].Node.ControlPlane}
+	return alike.Pair{From: of(from), To: of(o.ID), Serves: e.Goal.Hosts[o.ID].Node.ControlPlane}
 }
 
 // makeAlike brings a component to a host that joins as it is on another one: its unit,
@@ -112,9 +112,9 @@ func (s Run) makeAlike(ctx context.Context, e Env, v model.Component) error {
 
 // leadAlike leads the load balancer of a host that joins to the API servers it shall.
 func (s Run) leadAlike(e Env, v model.Component, files []host.File) error {
-	at := e.Goal.Layout.FrontDoor.Config
+	at := e.Goal.Layout.Nginx.Config
 	i := slices.IndexFunc(files, func(f host.File) bool { return f.Path == at })
-	if v != model.FrontDoor || i < 0 {
+	if v != model.Nginx || i < 0 {
 		return nil
 	}
 	text, err := s.led(e, string(files[i].Content))
@@ -126,15 +126,15 @@ func (s Run) leadAlike(e Env, v model.Component, files []host.File) error {
 }
 
 // needs are the paths that a component needs on its host beside its program.
-func (s Run) needs(e Env, v model.Component, u knobs.Unit) []string {
+func (s Run) needs(e Env, v model.Component, u edit.Unit) []string {
 	at := e.Goal.Layout
-	out := sibling.Named(u)
+	out := alike.PathsIn(u)
 	switch v {
 	case model.Etcd, model.APIServer: // by these the host asks them
 		out = append(out, at.PKI.EtcdClient.Cert, at.PKI.EtcdClient.Key, at.PKI.APIClient.Cert, at.PKI.APIClient.Key)
 	case model.Containerd:
 		out = append(out, at.Containerd.Config, withFiles+at.Containerd.Registries, withFiles+at.CNI.Conf, at.Own.Crictl)
-	case model.FrontDoor:
+	case model.Nginx:
 		if prefix := u.Flags().One("p"); prefix != "" {
 			out = append(out, withFolders+strings.TrimRight(prefix, "/"))
 		}
@@ -142,7 +142,7 @@ func (s Run) needs(e Env, v model.Component, u knobs.Unit) []string {
 	return out
 }
 
-func pathsOf(files []knobs.File) (out []string) {
+func pathsOf(files []edit.File) (out []string) {
 	for _, f := range files {
 		out = append(out, f.Path)
 	}
@@ -151,7 +151,7 @@ func pathsOf(files []knobs.File) (out []string) {
 
 // unitAlike are the files of the unit itself. An environment file that several units read
 // is there already once the first of them is.
-func (s Run) unitAlike(ctx context.Context, e Env, v model.Component, pair sibling.Pair, u foundUnit,
+func (s Run) unitAlike(ctx context.Context, e Env, v model.Component, pair alike.Pair, u foundUnit,
 	has map[string][]byte) ([]host.File, error) {
 	of := u.of
 	of.Env = slices.Clone(of.Env)
@@ -195,8 +195,8 @@ done
 frame_end`
 
 // gather reads files from a host, and those of its configuration that they name.
-func gather(ctx context.Context, from host.Host, paths []string) (files map[string]sibling.File, folders map[string]host.File, err error) {
-	files, folders = map[string]sibling.File{}, map[string]host.File{}
+func gather(ctx context.Context, from host.Host, paths []string) (files map[string]alike.File, folders map[string]host.File, err error) {
+	files, folders = map[string]alike.File{}, map[string]host.File{}
 	asked, total := map[string]bool{}, 0
 	for range 4 { // a flag names a kubeconfig, that a certificate
 		paths = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(paths))), func(p string) bool { return asked[p] })
@@ -229,8 +229,8 @@ func gather(ctx context.Context, from host.Host, paths []string) (files map[stri
 				if total += len(text); total > carryBytes || len(files) == carryFiles {
 					return nil, nil, tooMuch(from, p)
 				}
-				files[p], asked[p] = sibling.File{Mode: as.Mode, Owner: as.Owner, Text: text}, true
-				paths = append(append(paths, sibling.NamedIn(text)...), path.Dir(p)) // who reads it must get there
+				files[p], asked[p] = alike.File{Mode: as.Mode, Owner: as.Owner, Text: text}, true
+				paths = append(append(paths, alike.NamedIn(text)...), path.Dir(p)) // who reads it must get there
 			}
 		}
 	}

@@ -6,21 +6,21 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/alike"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/sibling"
 )
 
 // network gives a host that joins its own share of a pod network whose configuration
 // people have written. That of a pod network which runs as pods is not brought: they
 // write it themselves.
-func (s Run) network(ctx context.Context, e Env, pair sibling.Pair, found map[string]sibling.File, has map[string][]byte) error {
+func (s Run) network(ctx context.Context, e Env, pair alike.Pair, found map[string]alike.File, has map[string][]byte) error {
 	at := e.Goal.Layout.CNI.Conf + "/"
 	for p, f := range found {
 		if !strings.HasPrefix(p, at) {
 			continue
 		}
-		byHand, share := sibling.PodNetwork(f.Text)
+		byHand, share := alike.PodNetwork(f.Text)
 		switch {
 		case !byHand:
 			delete(found, p)
@@ -37,7 +37,7 @@ func (s Run) network(ctx context.Context, e Env, pair sibling.Pair, found map[st
 		if err != nil {
 			return host.Errorf(pair.From.Name, "%s: %w; put one there for %s by hand, then apply again", p, err, s.ID)
 		}
-		f.Text = sibling.WithShare(f.Text, share, own)
+		f.Text = alike.WithShare(f.Text, share, own)
 		found[p] = f
 		e.Say("%s: its share of the pod network is %s; routes to it on other hosts, if the network needs them, are yours to add", s.ID, own)
 	}
@@ -66,7 +66,7 @@ frame x; frame_end`, Args: []string{folder}})
 		has := false
 		for _, part := range a.Names() {
 			text, _ := a.Part(part)
-			if _, share := sibling.PodNetwork(text); share != "" {
+			if _, share := alike.PodNetwork(text); share != "" {
 				taken, has = append(taken, share), true
 			}
 		}

@@ -63,8 +63,8 @@ func Sweep(ctx context.Context, h host.Host, at layout.Layout, cluster string, f
 
 // clean runs the script. leaves is what the host may not keep: digests of the
 // cluster's files, and the word "data".
-func clean(ctx context.Context, h host.Host, at layout.Layout, cluster string, found bool, mode string, leaves ...string) (Swept, error) {
-	said, err := host.Output(ctx, h, host.Script{What: mode, Text: cleanScript(at, found), Args: append([]string{cluster, mode}, leaves...),
+func clean(ctx context.Context, h host.Host, at layout.Layout, cluster string, found bool, mode string, mustGo ...string) (Swept, error) {
+	said, err := host.Output(ctx, h, host.Script{What: mode, Text: cleanScript(at, found), Args: append([]string{cluster, mode}, mustGo...),
 		Unit: cleanUnit})
 	var out Swept
 	for _, l := range strings.Split(said, "\n") {
@@ -91,18 +91,18 @@ func (s Clean) Do(ctx context.Context, e Env) error {
 	if s.Keep {
 		return s.sweep(ctx, e, "clean")
 	}
-	leaves, err := s.seenElsewhere(ctx, e)
+	mustGo, err := s.seenElsewhere(ctx, e)
 	if err != nil {
 		return err
 	}
-	return s.sweep(ctx, e, "clean", leaves...)
+	return s.sweep(ctx, e, "clean", mustGo...)
 }
 
-func (o on) sweep(ctx context.Context, e Env, mode string, leaves ...string) error {
-	swept, err := clean(ctx, e.Host, e.Goal.Layout, e.Goal.Want.Name, e.Have.Hosts[o.ID].Found, mode, leaves...)
+func (o on) sweep(ctx context.Context, e Env, mode string, mustGo ...string) error {
+	swept, err := clean(ctx, e.Host, e.Goal.Layout, e.Goal.Want.Name, e.Have.Hosts[o.ID].Found, mode, mustGo...)
 	switch {
 	case swept.Kept == "":
-	case len(leaves) > 0:
+	case len(mustGo) > 0:
 		e.Keep("certificates and configuration", swept.Kept)
 	default:
 		e.Keep(SweptFiles, swept.Kept)

@@ -59,7 +59,7 @@ var table = [model.NumComponents]traits{
 	model.APIServer:         apiServer,
 	model.ControllerManager: controllerManager,
 	model.Scheduler:         scheduler,
-	model.FrontDoor:         frontDoor,
+	model.Nginx:             frontDoor,
 	model.Balancer:          balancer,
 	model.HAProxy:           haproxy,
 	model.Keepalived:        keepalived,

@@ -15,7 +15,7 @@ import (
 // a host that stays: the digests of the cluster's keys, and "data" when etcd's
 // data is of the living cluster and a snapshot of that was saved elsewhere.
 // Data of any other cluster may hold the only copy of something.
-func (s Clean) seenElsewhere(ctx context.Context, e Env) (leaves []string, err error) {
+func (s Clean) seenElsewhere(ctx context.Context, e Env) (mustGo []string, err error) {
 	shared, at, err := s.readBack(ctx, e)
 	if err != nil {
 		return nil, fmt.Errorf("%s: its copies of the cluster's keys are destroyed only after another host's were read, and that failed: %w; "+
@@ -23,20 +23,20 @@ func (s Clean) seenElsewhere(ctx context.Context, e Env) (leaves []string, err e
 	}
 	e.Say("%s: the cluster's keys were read on %s", s.ID, at)
 	for _, f := range shared.Files(e.Goal.Layout.PKI) {
-		leaves = append(leaves, fmt.Sprintf("%x", sha256.Sum256(f.Content)))
+		mustGo = append(mustGo, fmt.Sprintf("%x", sha256.Sum256(f.Content)))
 	}
 	if e.DataOf == "" || e.DataOf != e.LivingEtcd {
-		return leaves, nil
+		return mustGo, nil
 	}
 	for _, id := range stayingVoters(e, s.ID) {
 		snap, err := etcd.SaveSnapshot(ctx, e.On(id), e.Goal.Layout)
 		if err == nil {
 			e.Say("%s: snapshot %s (%s)", id, snap.Path, snap)
-			return append(leaves, "data"), nil
+			return append(mustGo, "data"), nil
 		}
 		e.Say("%s: no snapshot was saved, so that %s keeps its etcd data: %v", id, s.ID, err)
 	}
-	return leaves, nil
+	return mustGo, nil
 }
 
 // readBack reads the cluster's keys on another host that has them and stays.

@@ -31,7 +31,7 @@ type Draining struct {
 var ErrHeld = errors.New("held up")
 
 func (s Drain) About() plan.About {
-	about := plan.About{Kind: "drain", Host: s.ID, Title: "drain", Why: leaves, Limit: plan.DrainLimit}
+	about := plan.About{Kind: "drain", Host: s.ID, Title: "drain", Why: whyLeaving, Limit: plan.DrainLimit}
 	if s.upgrades {
 		about.Why = "its kubelet gets another minor"
 	}

@@ -129,7 +129,7 @@ func restartProxies(have, want model.Cluster) (out []plan.Step) {
 	for _, id := range want.IDs() {
 		w := want.Hosts[id]
 		h := have.Hosts[id]
-		stays := w.EndpointUp.Is(true) && !w.ProxyServer.Known() && h.Named.Is(model.NoWay) // with what quorate's balancer was
+		stays := w.EndpointUp.Is(true) && !w.ProxyServer.Known() && h.NameLeadsTo.Is(model.NoWay) // with what quorate's balancer was
 		if uses := h.ProxyServer.Or(""); uses != "" && (stays || model.Differs(h.ProxyServer, w.ProxyServer)) {
 			out = append(out, RestartProxy{hostOf(want, id), uses, want.Addons[addon.AddonKubeProxy], want.Published.KubeProxy})
 		}
@@ -166,12 +166,12 @@ func publishes(name string, to *model.Published, want model.Published) {
 // on the host, and no API server behind it shows a certificate of another name.
 func (o on) endpointLeads(c model.Cluster) error {
 	h, serving := c.Hosts[o.ID], c.Serving()
-	if o.Want.Named.Or(model.NoWay) != model.NoWay && (!model.Same(h.Named, o.Want.Named) ||
+	if o.Want.NameLeadsTo.Or(model.NoWay) != model.NoWay && (!model.Same(h.NameLeadsTo, o.Want.NameLeadsTo) ||
 		c.Adopted && !model.Same(h.System, o.Want.System)) { // another name may lead there already
 		return errors.New("its hosts file does not lead the endpoint's name to the load balancer yet")
 	}
 	if !wantsDoor(o.Want) {
-		if by := (model.Way{Kind: model.SharedAddress}); o.Want.Named.Is(by.Kind) && !c.Leads(o.ID, by) {
+		if by := (model.Way{Kind: model.SharedAddress}); o.Want.NameLeadsTo.Is(by.Kind) && !c.Leads(o.ID, by) {
 			return errors.New("no load balancer leads to an API server that answers yet")
 		}
 		return namesServed(c, model.SetOf(serving...), serving)

@@ -10,10 +10,10 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
-	"quorate.dev/quorate/internal/knobs"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -32,7 +32,7 @@ func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Compon
 	} else if err != nil {
 		return false, err
 	}
-	pod, err := knobs.ReadPod(string(text))
+	pod, err := edit.ReadPod(string(text))
 	for _, flag := range slices.Sorted(maps.Keys(svc.Made.Flags)) {
 		if err == nil {
 			pod, err = pod.Set(flag, workload.Each(svc.Made.Flags[flag])...)
@@ -58,7 +58,7 @@ func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Compon
 }
 
 // begins tells a member without data, by its flags, with whom it comes to life.
-func (s Run) begins(ctx context.Context, e Env, h *goal.Host, pod knobs.Pod) (knobs.Pod, error) {
+func (s Run) begins(ctx context.Context, e Env, h *goal.Host, pod edit.Pod) (edit.Pod, error) {
 	state, members, err := s.beginsWith(ctx, e, h)
 	if err != nil {
 		return pod, err

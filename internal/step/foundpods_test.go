@@ -72,7 +72,7 @@ func TestStoppedPodOfOthersComesBack(t *testing.T) {
 	want.Components[model.APIServer].Disk = model.Is("as found")
 	s := Run{on: on{ID: "cp1", Want: want}, Set: []model.Component{model.APIServer}}
 	e := Env{Host: h, Have: have, Goal: &goal.Goal{Layout: at, File: &spec.Cluster{}}, Keep: func(string, string) {}}
-	if err := s.make(t.Context(), e, &goal.Host{Found: true}, []*workload.Service{&svc}); err != nil {
+	if err := s.makePods(t.Context(), e, &goal.Host{Found: true}, []*workload.Service{&svc}); err != nil {
 		t.Fatal(err)
 	}
 	if got, _ := h.ReadFile(t.Context(), at.Kubelet.Manifests+"/kube-apiserver.yaml"); string(got) != manifest {

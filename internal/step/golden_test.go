@@ -283,7 +283,7 @@ func recovered(c *model.Cluster, on model.HostID) {
 				return
 			}
 			h.Backends = model.Is(model.SetOf(on))
-			led := []model.Component{model.FrontDoor}
+			led := []model.Component{model.Nginx}
 			if builtin {
 				led = []model.Component{model.Balancer}
 			}

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/component"
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/host"
-	"quorate.dev/quorate/internal/knobs"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -26,7 +26,7 @@ func (s Run) editUnits(ctx context.Context, e Env) error {
 			if err = s.makeAlike(ctx, e, v); err == nil {
 				err = s.restart(ctx, e, v)
 			}
-		case v == model.FrontDoor && runs:
+		case v == model.Nginx && runs:
 			err = s.leadDoor(ctx, e)
 		case v == model.APIServer:
 			if err = s.editLists(ctx, e, v); err == nil {
@@ -69,7 +69,7 @@ func (s Run) restartGated(ctx context.Context, e Env) error {
 
 // foundUnit is a unit that people have written, as it lies on a host.
 type foundUnit struct {
-	knobs.Unit
+	edit.Unit
 	of      workload.Written
 	program string
 	as      map[string]host.File // mode and owner of its files, by path
@@ -110,7 +110,7 @@ func modeOf(path, said string) (host.File, error) {
 
 // files are those of the unit with the texts of another one, as they lie there; of equal
 // ones none, unless all are asked for.
-func (f foundUnit) files(to knobs.Unit, all bool) (out []host.File) {
+func (f foundUnit) files(to edit.Unit, all bool) (out []host.File) {
 	for i, file := range to.Files() {
 		if all || file.Text != f.Files()[i].Text {
 			as := f.as[file.Path]

@@ -61,7 +61,7 @@ func (o on) phases(ctx context.Context, e Env, phases ...[]string) error {
 	if err != nil {
 		return err
 	}
-	of := h.Context
+	of := h.Scene
 	of.Patches = nil // those of static pods
 	if slices.Contains(phases[0], addon.AddonCoreDNS) {
 		if of, err = patchedCoreDNS(ctx, e, of); err != nil {
@@ -77,7 +77,7 @@ func (o on) phases(ctx context.Context, e Env, phases ...[]string) error {
 
 // patchedCoreDNS brings the patches of CoreDNS to a folder of their own, which a
 // reboot takes away: kubeadm takes all that it finds in one.
-func patchedCoreDNS(ctx context.Context, e Env, of component.Context) (component.Context, error) {
+func patchedCoreDNS(ctx context.Context, e Env, of component.Scene) (component.Scene, error) {
 	files := e.Goal.Base
 	files.Layout.Kubelet.Patches = path.Join(of.Layout.Own.Stage, spec.PatchCoreDNS)
 	of.Patches, of.Layout.Kubelet.Patches = files.ForCoreDNS().Patches, files.Layout.Kubelet.Patches
@@ -123,10 +123,10 @@ func runPhases(ctx context.Context, e Env, config []byte, phases ...[]string) er
 	return err
 }
 
-// make brings manifests of kubeadm's to what is wanted. One that is there is
+// makePods brings manifests of kubeadm's to what is wanted. One that is there is
 // edited, if flags and image are all that differs. Else kubeadm writes it: a phase
 // writes the whole file, and drops what others have added. The old one is kept.
-func (s Run) make(ctx context.Context, e Env, h *goal.Host, services []*workload.Service) error {
+func (s Run) makePods(ctx context.Context, e Env, h *goal.Host, services []*workload.Service) error {
 	for i, v := range s.Set {
 		m := services[i].Made
 		if m == nil || model.Same(e.Have.Hosts[s.ID].Components[v].Disk, s.Want.Components[v].Disk) {
@@ -156,7 +156,7 @@ func (s Run) make(ctx context.Context, e Env, h *goal.Host, services []*workload
 		if err != nil {
 			return err
 		}
-		of := h.Context
+		of := h.Scene
 		of.Patches = of.PatchesOf(v)
 		config, err := component.KubeadmConfig(of, own, state, members)
 		if err != nil {

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/plan"
 )
 
-// leaves is why a host is taken out.
-const leaves = "removed from the file or its role changed"
+// whyLeaving is why a host is taken out.
+const whyLeaving = "removed from the file or its role changed"
 
 // stays says that a host keeps the role in which it serves.
 func stays(h model.Host) bool {
@@ -35,7 +35,7 @@ func (o on) unused(c model.Cluster) error {
 type Stop struct{ on }
 
 func (s Stop) About() plan.About {
-	return plan.About{Kind: "stop", Host: s.ID, Title: "stop its services", Why: leaves}
+	return plan.About{Kind: "stop", Host: s.ID, Title: "stop its services", Why: whyLeaving}
 }
 
 func (s Stop) Need(c model.Cluster) error {
@@ -185,8 +185,8 @@ func bare(h model.Host) model.Host {
 		EtcdBackends: model.Is(model.HostSet{}), ServesName: model.Is(false), AdminServer: model.Is(""), ProxyServer: model.Is(""),
 		KubeletServer: model.Is(""),
 		EtcdSilent:    model.Is(model.HostSet{}), VIPHeld: model.Is(false), Router: model.Is(false), EndpointUp: h.EndpointUp,
-		Named: model.Is(model.NoWay),
-		Node:  noNode, Clean: model.Is(true), Departed: h.Departed, Found: h.Found}
+		NameLeadsTo: model.Is(model.NoWay),
+		Node:        noNode, Clean: model.Is(true), Departed: h.Departed, Found: h.Found}
 	if h.Marked.Known() {
 		b.Marked = model.Is(false)
 	}

@@ -60,7 +60,7 @@ type DeleteNode struct {
 }
 
 func (s DeleteNode) About() plan.About {
-	why := leaves
+	why := whyLeaving
 	if !s.drained {
 		why += "; it was not drained, for its kubelet does not answer: its pods start elsewhere"
 	}

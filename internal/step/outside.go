@@ -80,7 +80,7 @@ func (o on) outsideReady(h *model.Host) error {
 func (o on) leavesOurs(h *model.Host) bool { return o.Want.EndpointUp.Is(true) && usesOurs(h) }
 
 func usesOurs(h *model.Host) bool {
-	return h.Named.Or(model.NoWay) != model.NoWay && (h.Runs(model.Kubelet) || h.Node.Registered.Is(true))
+	return h.NameLeadsTo.Or(model.NoWay) != model.NoWay && (h.Runs(model.Kubelet) || h.Node.Registered.Is(true))
 }
 
 // begunLeaving says that the name is led to somebody else's balancer on some nodes
@@ -88,7 +88,7 @@ func usesOurs(h *model.Host) bool {
 func begunLeaving(c model.Cluster) bool {
 	return slices.ContainsFunc(c.IDs(), func(id model.HostID) bool {
 		h := c.Hosts[id]
-		return h.Roles.Node() && h.Runs(model.Kubelet) && h.Named.Is(model.NoWay)
+		return h.Roles.Node() && h.Runs(model.Kubelet) && h.NameLeadsTo.Is(model.NoWay)
 	})
 }
 

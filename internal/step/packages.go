@@ -62,7 +62,7 @@ for c in $3; do
 done`
 	_, err := host.Output(ctx, e.Host, host.Script{What: "install " + strings.Join(debian, " "), Text: text + then, Unit: "packages",
 		Args: []string{strings.Join(debian, " "), strings.Join(redhat, " "), strings.Join(lacks.List(), " "),
-			e.Goal.Layout.FrontDoor.Stream, e.Goal.Layout.FrontDoor.Stream64}})
+			e.Goal.Layout.Nginx.Stream, e.Goal.Layout.Nginx.Stream64}})
 	return err
 }
 

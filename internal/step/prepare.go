@@ -232,7 +232,7 @@ func (s Images) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	if err := s.ownRuntime(ctx, e, h.Context); err != nil {
+	if err := s.ownRuntime(ctx, e, h.Scene); err != nil {
 		return err
 	}
 	if e.Goal.File.Spec.ImageRepository != "" {
@@ -243,7 +243,7 @@ func (s Images) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	if at := h.Context.Layout; at.CRIO {
+	if at := h.Scene.Layout; at.CRIO {
 		_, err = sh(ctx, e, "images", at.Script(crioImagesText), append([]string{where[f.Name]}, s.lacks(e, h.Images)...)...)
 		return err
 	}

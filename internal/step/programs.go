@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/handover"
 	"quorate.dev/quorate/internal/host"
-	"quorate.dev/quorate/internal/knobs"
 	"quorate.dev/quorate/internal/model"
 )
 
@@ -114,7 +114,7 @@ func programsOf(ctx context.Context, e Env, h host.Host, v model.Component) (out
 }
 
 // unfit says which flag of etcd forbids to add members, and why; "": none.
-func unfit(f knobs.Flags) string {
+func unfit(f edit.Flags) string {
 	switch forced := f.One("force-new-cluster"); {
 	case forced != "" && forced != "false": // left from a recovery, mostly
 		return "--force-new-cluster, by which etcd throws all other members out at its next start"

@@ -14,8 +14,8 @@ import (
 // is part of the change: no half of it can be lost with a connection.
 func (s Run) reloadWith(ctx context.Context, e Env, text string) error {
 	at := e.Goal.Layout
-	unit, config := at.Service(model.FrontDoor), at.FrontDoor.Config
-	u, err := readUnit(ctx, e.Host, unit, model.FrontDoor)
+	unit, config := at.Service(model.Nginx), at.Nginx.Config
+	u, err := readUnit(ctx, e.Host, unit, model.Nginx)
 	if err != nil {
 		return err
 	}

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/alike"
 	"quorate.dev/quorate/internal/component"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/sibling"
 	"quorate.dev/quorate/internal/workload"
 )
 
@@ -37,7 +37,7 @@ func (s Certs) renew(ctx context.Context, e Env, h *goal.Host) error {
 	if err != nil {
 		return err
 	}
-	files, err := sibling.Renewed(found, certs, *e.Shared, time.Now())
+	files, err := alike.Renewed(found, certs, *e.Shared, time.Now())
 	if err != nil {
 		return host.Errorf(e.Host.Name(), "%w", err)
 	}

@@ -36,8 +36,8 @@ func (s System) renamed(h *model.Host) {
 	if follows(h, s.Want) && !throughOthers(h.Via, s.Want.Via) {
 		h.Via = s.Want.Via
 	}
-	if s.Want.Named.Known() {
-		h.Named = s.Want.Named
+	if s.Want.NameLeadsTo.Known() {
+		h.NameLeadsTo = s.Want.NameLeadsTo
 	}
 	if s.Want.EndpointUp.Is(true) {
 		forgetProxy(h, s.Want)
@@ -51,7 +51,7 @@ func (o on) nameReady(c model.Cluster) error {
 	h := c.Hosts[o.ID]
 	toDoor := wantsDoor(o.Want) && o.repoints(c, &h)
 	fromDoor := !wantsDoor(o.Want) && h.HasDoor()
-	toShared := o.Want.Named.Is(model.SharedAddress) && !h.Named.Is(model.SharedAddress)
+	toShared := o.Want.NameLeadsTo.Is(model.SharedAddress) && !h.NameLeadsTo.Is(model.SharedAddress)
 	switch {
 	case !h.Runs(model.Kubelet) || !toDoor && !fromDoor && !toShared: // nobody uses the name yet, or it stays as it is
 		return nil

@@ -82,10 +82,10 @@ func (s Retire) Interim(c *model.Cluster) {
 	})
 }
 
-var doorName = map[model.Component]string{model.FrontDoor: "nginx", model.Balancer: "quorate-lb"}
+var doorName = map[model.Component]string{model.Nginx: "nginx", model.Balancer: "quorate-lb"}
 
 // drainSignal makes a load balancer close its listeners and finish what it has.
-var drainSignal = map[model.Component]string{model.FrontDoor: "QUIT", model.Balancer: "TERM"}
+var drainSignal = map[model.Component]string{model.Nginx: "QUIT", model.Balancer: "TERM"}
 
 // Do implements Action. Without its unit file systemd does not start it again,
 // and ends it at once when the host stops. The key that quorate-lb asked etcd with

@@ -47,7 +47,7 @@ func virtualUnused(c model.Cluster) error {
 			return notYet(c, id, fmt.Sprintf("%s may still go to the API by the virtual address", id))
 		case h.Roles.Node() && h.Via.Is(model.Way{Kind: model.SharedAddress}):
 			return fmt.Errorf("%s still goes to the API by the virtual address", id)
-		case h.Roles.Node() && h.Named.Is(model.SharedAddress):
+		case h.Roles.Node() && h.NameLeadsTo.Is(model.SharedAddress):
 			return fmt.Errorf("the endpoint's name still leads to the virtual address on %s", id)
 		}
 	}

@@ -240,7 +240,7 @@ func leave(have, want model.Cluster) (out []plan.Step) {
 		}
 		// What is not known now may be known once etcd and the API are back.
 		if !h.Etcd.Member.Is(model.NoMember) {
-			out = append(out, RemoveMember{at, leaves})
+			out = append(out, RemoveMember{at, whyLeaving})
 		}
 		if !h.Node.Registered.Is(false) {
 			out = append(out, DeleteNode{at, h.Node.Drained.Is(true) || !h.Node.Registered.Known()})

@@ -20,7 +20,7 @@ var crioImagesText string
 
 // ownRuntime judges a container runtime that was on the host before. It stays as it
 // is: what a kubelet cannot live with is its owner's to change.
-func (s Images) ownRuntime(ctx context.Context, e Env, of component.Context) error {
+func (s Images) ownRuntime(ctx context.Context, e Env, of component.Scene) error {
 	if !of.OwnRuntime {
 		return nil
 	}
@@ -42,7 +42,7 @@ func (s Images) lacks(e Env, wanted []string) []string {
 func (s Images) pull(ctx context.Context, e Env, h *goal.Host) error {
 	for _, image := range s.lacks(e, h.Images) {
 		if _, err := sh(ctx, e, "images", `"$1" -r "$2" -i "$2" pull "$3" >/dev/null`, e.Goal.Layout.Program("crictl"),
-			h.Context.Layout.Containerd.Endpoint(), image); err != nil {
+			h.Scene.Layout.Containerd.Endpoint(), image); err != nil {
 			return fmt.Errorf("pull %s (spec.imageRepository): %w", image, err)
 		}
 	}

@@ -68,7 +68,7 @@ func (s Run) render(ctx context.Context, e Env) error {
 	if err := workload.MakeCopies(ctx, e.Host, restart); err != nil {
 		return err
 	}
-	if err := s.make(ctx, e, h, services); err != nil {
+	if err := s.makePods(ctx, e, h, services); err != nil {
 		return err
 	}
 	if err := s.setOverridesAside(ctx, e, services); err != nil {

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/host"
-	"quorate.dev/quorate/internal/knobs"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -19,7 +19,7 @@ import (
 func (e Env) leaving(address string) bool {
 	id := e.At(address)
 	h, seen := e.Have.Hosts[id]
-	return e.Goal.Leaves(id, seen && !h.Unlisted)
+	return e.Goal.Departs(id, seen && !h.Unlisted)
 }
 
 // listsMembers: a member that others have set up may be told to begin anew with its
@@ -61,7 +61,7 @@ func (s Run) editLists(ctx context.Context, e Env, v model.Component) error {
 }
 
 // withLists is a unit with the hosts that it shall name in its flags.
-func (s Run) withLists(ctx context.Context, e Env, v model.Component, u knobs.Unit) (knobs.Unit, error) {
+func (s Run) withLists(ctx context.Context, e Env, v model.Component, u edit.Unit) (edit.Unit, error) {
 	switch v {
 	case model.APIServer:
 		const flag = "etcd-servers"
@@ -106,7 +106,7 @@ func loopback(address string) bool {
 
 // withInitialCluster is etcd's unit with the members that a member without data must
 // know. One that joins must name exactly those that there are.
-func (s Run) withInitialCluster(ctx context.Context, e Env, u knobs.Unit) (knobs.Unit, error) {
+func (s Run) withInitialCluster(ctx context.Context, e Env, u edit.Unit) (edit.Unit, error) {
 	const flag = "initial-cluster"
 	joins := !e.Have.Hosts[s.ID].Etcd.Data.Is(true)
 	var left []string
@@ -150,7 +150,7 @@ func (s Run) withInitialCluster(ctx context.Context, e Env, u knobs.Unit) (knobs
 
 // leadDoor leads the nginx in front of the API servers to those that there are.
 func (s Run) leadDoor(ctx context.Context, e Env) error {
-	config := e.Goal.Layout.FrontDoor.Config
+	config := e.Goal.Layout.Nginx.Config
 	old, err := e.Host.ReadFile(ctx, config)
 	if err != nil {
 		return err
@@ -164,7 +164,7 @@ func (s Run) leadDoor(ctx context.Context, e Env) error {
 
 // led is the configuration of a load balancer that leads to the API servers it shall.
 func (s Run) led(e Env, text string) (string, error) {
-	b, err := knobs.ReadBalancer(text)
+	b, err := edit.ReadBalancer(text)
 	for _, p := range b.Pools() {
 		var has []model.HostID
 		toAPI := false

@@ -13,7 +13,7 @@ func versioned(c *model.Cluster, w model.Cluster, words []string) {
 				to := w.Hosts[id]
 				is, shall := "v1.35.2", "v1.36.3"
 				switch {
-				case h.Components[v].Running.Is(""), v == model.FrontDoor, v == model.PodNetwork, v == model.Containerd:
+				case h.Components[v].Running.Is(""), v == model.Nginx, v == model.PodNetwork, v == model.Containerd:
 					return
 				case v == model.Etcd:
 					is, shall = "3.6.6", "3.6.8"

@@ -16,14 +16,14 @@ type Copy struct{ From, To string }
 // copied is who may do what with a copy.
 func (s Service) copied() Mode { return Mode{Bits: 0o400, Owner: s.User + ":" + s.User} }
 
-// true stands for the digest of a copy that is as it must be: what its content
+// faithful stands for the digest of a copy that is as it must be: what its content
 // is only the host knows.
-func (c Copy) true() string { return "copy of " + c.From }
+func (c Copy) faithful() string { return "copy of " + c.From }
 
 // Seen is what takes the place of the digest of a copy, as a host tells it.
 func (s Service) Seen(c Copy, sums map[string]string, modes map[string]Mode) string {
 	if sums[c.To] != "" && sums[c.To] == sums[c.From] && modes[c.To] == s.copied() {
-		return c.true()
+		return c.faithful()
 	}
 	return sums[c.To]
 }

@@ -88,7 +88,7 @@ func TestSeenCopy(t *testing.T) {
 	s := Service{Name: "etcd", Unit: "[Service]\n", User: "etcd", Copies: []Copy{{From: "/root/key", To: "/own/key"}}}
 	c, good := s.Copies[0], Mode{Bits: 0o400, Owner: "etcd:etcd"}
 	same := map[string]string{"/root/key": "a", "/own/key": "a"}
-	if got := s.Seen(c, same, map[string]Mode{"/own/key": good}); got != c.true() {
+	if got := s.Seen(c, same, map[string]Mode{"/own/key": good}); got != c.faithful() {
 		t.Errorf("a true copy is %q", got)
 	}
 	for name, got := range map[string]string{
@@ -98,7 +98,7 @@ func TestSeenCopy(t *testing.T) {
 		"missing":         s.Seen(c, map[string]string{"/root/key": "a"}, nil),
 		"both missing":    s.Seen(c, nil, nil),
 	} {
-		if got == c.true() {
+		if got == c.faithful() {
 			t.Errorf("%s counts as a true copy", name)
 		}
 	}

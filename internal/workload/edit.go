@@ -3,7 +3,7 @@ package workload
 import (
 	"slices"
 
-	"quorate.dev/quorate/internal/knobs"
+	"quorate.dev/quorate/internal/edit"
 )
 
 // Edit sets the flags and the image of a manifest that is there to what is wanted,
@@ -15,7 +15,7 @@ func (m Made) Edit(name, text string) (string, bool) {
 	if !slices.Equal(slices.Sorted(slices.Values(bare)), slices.Sorted(slices.Values(m.wanted()))) {
 		return "", false // its volumes, environment or patches are others
 	}
-	pod, err := knobs.ReadPod(text)
+	pod, err := edit.ReadPod(text)
 	if err != nil || pod.Scalar("spec", "containers", "0", "name") != name {
 		return "", false
 	}

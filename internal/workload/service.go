@@ -132,7 +132,7 @@ func (s Service) Disk() string {
 		sums[f.Path] = host.Sum(f.Content)
 	}
 	for _, c := range s.Copies {
-		sums[c.To] = c.true()
+		sums[c.To] = c.faithful()
 	}
 	if s.Made != nil {
 		return digest(s.Made.wanted())[:16] + "-" + DiskDigest(sums)

@@ -5,7 +5,7 @@ import (
 	"path"
 	"strings"
 
-	"quorate.dev/quorate/internal/knobs"
+	"quorate.dev/quorate/internal/edit"
 )
 
 // UnitFiles is the shell function unit_files, for units that others have written.
@@ -22,8 +22,8 @@ var FailingUnits string
 // Written is a unit that somebody has written.
 type Written struct {
 	Active, Enabled string // as systemd says it
-	Files           []knobs.File
-	Env             []knobs.File // those of its environment
+	Files           []edit.File
+	Env             []edit.File // those of its environment
 }
 
 // ReadWritten reads what unit_files printed of a unit. File is the text of one of
@@ -42,7 +42,7 @@ func ReadWritten(said string, file func(path string) (string, bool)) (w Written)
 				if !path.IsAbs(p) || !there {
 					continue
 				}
-				if f := (knobs.File{Path: p, Text: text}); key == "EnvironmentFiles" {
+				if f := (edit.File{Path: p, Text: text}); key == "EnvironmentFiles" {
 					w.Env = append(w.Env, f)
 				} else {
 					w.Files = append(w.Files, f)
@@ -58,6 +58,6 @@ func ReadWritten(said string, file func(path string) (string, bool)) (w Written)
 var environmentFlags = map[string]string{"etcd": "ETCD_"}
 
 // Unit reads the files, of a program.
-func (w Written) Unit(program string) (knobs.Unit, error) {
-	return knobs.ReadUnitEnv(environmentFlags[program], w.Files, w.Env...)
+func (w Written) Unit(program string) (edit.Unit, error) {
+	return edit.ReadUnitEnv(environmentFlags[program], w.Files, w.Env...)
 }

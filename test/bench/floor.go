@@ -152,7 +152,7 @@ func floorCommands(dir string) (out []command, err error) {
 			ExtraArgs: map[string]string{
 				"data-dir": home + "/etcd", "listen-client-urls": at.Etcd.ClientURL(n.Address), "listen-metrics-urls": "http://" + n.Address + ":" +
 					at.Etcd.MetricsPort}})
-		c := component.Context{Layout: at, Cluster: "floor", Spec: file.Spec, Self: n, Nodes: nodes, APIServers: nodes, EtcdMembers: nodes}
+		c := component.Scene{Layout: at, Cluster: "floor", Spec: file.Spec, Self: n, Nodes: nodes, APIServers: nodes, EtcdMembers: nodes}
 		c.Spec.Components = map[string]spec.Component{"kube-apiserver": {ExtraArgs: map[string]spec.Values{"bind-address": {n.Address}}}}
 		api, err := component.APIServer(c)
 		if err != nil {
@@ -179,7 +179,7 @@ func floorCommands(dir string) (out []command, err error) {
 
 // floorCerts issues a host's certificates.
 func floorCerts(n topology.Node, nodes []topology.Node, file *spec.Cluster, shared pki.Shared, put func(string, []byte) error) error {
-	leaves, err := pki.Leaves(n, pki.Context{Layout: layout.Systemd().PKI, ControlPlanes: nodes, Endpoint: file.Spec.ControlPlaneEndpoint,
+	leaves, err := pki.Leaves(n, pki.Scene{Layout: layout.Systemd().PKI, ControlPlanes: nodes, Endpoint: file.Spec.ControlPlaneEndpoint,
 		ServiceCIDR: file.Spec.Network.ServiceCIDR})
 	if err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/host"
-	"quorate.dev/quorate/internal/knobs"
 	"quorate.dev/quorate/internal/lblint"
 )
 
@@ -93,11 +93,11 @@ func (h *Host) readFiles(a host.Answer) {
 }
 
 func kubeconfig(path, text string) Kubeconfig {
-	k, err := knobs.ReadKubeconfig(text)
+	k, err := edit.ReadKubeconfig(text)
 	if err != nil {
 		return Kubeconfig{Path: path, Problem: err.Error()}
 	}
-	return Kubeconfig{Path: path, Server: k.Get(knobs.Server), holds: k.Get(knobs.ClientCertData) != ""}
+	return Kubeconfig{Path: path, Server: k.Get(edit.Server), holds: k.Get(edit.ClientCertData) != ""}
 }
 
 func (h Host) balancer(path, text string) Balancer {
@@ -107,7 +107,7 @@ func (h Host) balancer(path, text string) Balancer {
 			b.Unit = s.Unit
 		}
 	}
-	read, err := knobs.ReadBalancer(text)
+	read, err := edit.ReadBalancer(text)
 	if err != nil {
 		b.Problem = err.Error()
 		return b

@@ -17,8 +17,8 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/host"
-	"quorate.dev/quorate/internal/knobs"
 	"quorate.dev/quorate/internal/workload"
 )
 
@@ -61,7 +61,7 @@ type Service struct {
 	Changed bool `json:"changedSinceStart,omitempty"`
 	// Problem says why its files are not understood.
 	Problem string `json:"problem,omitempty"`
-	flags   knobs.Flags
+	flags   edit.Flags
 	fails   bool // it is to run, and has no process
 }
 
@@ -189,7 +189,7 @@ func service(a host.Answer, component, unit, program string, argv []string) Serv
 	}
 	s.take(u.Flags())
 	if len(argv) > 0 && path.Base(argv[0]) == path.Base(u.Program()) { // nginx writes its title over its arguments
-		s.Changed = !knobs.ReadArguments(argv[1:]).Equal(knobs.ReadArguments(u.Words()))
+		s.Changed = !edit.ReadArguments(argv[1:]).Equal(edit.ReadArguments(u.Words()))
 	}
 	return s
 }
@@ -197,7 +197,7 @@ func service(a host.Answer, component, unit, program string, argv []string) Serv
 // secretFlag has a value that is a secret by itself.
 var secretFlag = regexp.MustCompile(`password$|^(bootstrap-)?token$`)
 
-func (s *Service) take(flags knobs.Flags) {
+func (s *Service) take(flags edit.Flags) {
 	s.flags = flags
 	for _, name := range flags.Names() {
 		values := flags.Get(name)

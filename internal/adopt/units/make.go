@@ -44,7 +44,7 @@ func (m *maker) refuse(format string, args ...any) { m.no = append(m.no, fmt.Spr
 // File is the cluster file. The error says all that stands in its way.
 func (c Cluster) File(o Options) ([]byte, error) {
 	m := &maker{Cluster: c, Options: o}
-	m.make()
+	m.compose()
 	if len(m.no) > 0 {
 		return nil, errors.New(strings.Join(m.no, "; also: "))
 	}
@@ -61,7 +61,7 @@ func (c Cluster) File(o Options) ([]byte, error) {
 	return text, nil
 }
 
-func (m *maker) make() {
+func (m *maker) compose() {
 	for _, h := range m.Hosts {
 		if h.Problem != "" {
 			m.refuse("%s could not be looked at (%s), and the file must say what runs there; see to that, then adopt again", h.Name, h.Problem)
@@ -100,7 +100,7 @@ func (m *maker) make() {
 
 // program is what runs a component.
 func program(v model.Component) string {
-	if v == model.FrontDoor {
+	if v == model.Nginx {
 		return "nginx"
 	}
 	return v.String()
@@ -110,7 +110,7 @@ func program(v model.Component) string {
 // is somebody's web server.
 func (h Host) runs(v model.Component) bool {
 	s, is := h.Service(program(v))
-	if v == model.FrontDoor {
+	if v == model.Nginx {
 		return is && h.door() != nil
 	}
 	return is && s.Unit != ""
@@ -194,7 +194,7 @@ func (m *maker) endpoint() {
 	planes := m.masters()
 	at, ip := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443")), net.ParseIP(u.Hostname())
 	switch local := u.Hostname() == "localhost" || ip != nil && ip.IsLoopback(); {
-	case local && len(s.Adopted.Runs[model.FrontDoor.String()]) > 0:
+	case local && len(s.Adopted.Runs[model.Nginx.String()]) > 0:
 		s.LoadBalancer.Kind, s.ControlPlaneEndpoint = spec.NginxBalancer, at
 	case local:
 		m.refuse("clients use %s, and no nginx with a unit of its own was seen to listen there: other load balancers on hosts are not "+
@@ -205,7 +205,7 @@ func (m *maker) endpoint() {
 		s.LoadBalancer.Kind, s.ControlPlaneEndpoint = spec.ExternalBalancer, at
 	}
 	if s.LoadBalancer.Kind != spec.NginxBalancer { // whatever else it does is not the cluster's
-		delete(s.Adopted.Runs, model.FrontDoor.String())
+		delete(s.Adopted.Runs, model.Nginx.String())
 	}
 }
 

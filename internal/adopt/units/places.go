@@ -22,7 +22,7 @@ func (h Host) at() (paths, ports, units map[string]string) {
 			units[v.String()] = s.Unit
 		}
 	}
-	if h.runs(model.FrontDoor) {
+	if h.runs(model.Nginx) {
 		paths["loadBalancer"] = h.door().Path
 	}
 	if at := h.flag("kubelet", "kubeconfig"); at != "" {

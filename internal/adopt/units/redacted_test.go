@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"quorate.dev/quorate/internal/knobs"
+	"quorate.dev/quorate/internal/edit"
 )
 
 // A kubeconfig leaves its host without secrets, and can be read in any style.
@@ -33,8 +33,8 @@ func TestRedactedKubeconfigs(t *testing.T) {
 		if err != nil || strings.Contains(string(out), "SECRET") {
 			t.Errorf("%s: %v\n%s", name, err, out)
 		}
-		k, err := knobs.ReadKubeconfig(string(out))
-		if err != nil || k.Get(knobs.Server) != "https://10.7.0.1:6443" || k.Get(knobs.ClientCertData) != "QUJD" {
+		k, err := edit.ReadKubeconfig(string(out))
+		if err != nil || k.Get(edit.Server) != "https://10.7.0.1:6443" || k.Get(edit.ClientCertData) != "QUJD" {
 			t.Errorf("%s: %v\n%s", name, err, out)
 		}
 	}

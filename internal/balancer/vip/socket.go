@@ -32,9 +32,9 @@ type socket struct {
 // openSocket opens it on an interface. Adverts come from local.
 func openSocket(index int, v config.VIP, local netip.Addr) (*socket, error) {
 	s := &socket{index: index, local: local}
-	group, network, any := vrrp.Group4, "ip4:112", "0.0.0.0"
+	group, network, wildcard := vrrp.Group4, "ip4:112", "0.0.0.0"
 	if local.Is6() {
-		group, network, any = vrrp.Group6, "ip6:112", "::"
+		group, network, wildcard = vrrp.Group6, "ip6:112", "::"
 	}
 	s.use(v, group)
 	lc := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
@@ -45,7 +45,7 @@ func openSocket(index int, v config.VIP, local netip.Addr) (*socket, error) {
 		return errors.Join(err, failed)
 	}}
 	var err error
-	if s.conn, err = lc.ListenPacket(context.Background(), network, any); err != nil {
+	if s.conn, err = lc.ListenPacket(context.Background(), network, wildcard); err != nil {
 		return nil, fmt.Errorf("open a socket for VRRP: %w; next: give the process CAP_NET_RAW and CAP_NET_ADMIN", err)
 	}
 	iface := &net.Interface{Index: index, Name: v.Interface}

@@ -54,14 +54,14 @@ func New(n int) (*Net, error) {
 	for i := range n {
 		net.hosts = append(net.hosts, fmt.Sprint(id, i))
 	}
-	if err := net.make(); err != nil {
+	if err := net.build(); err != nil {
 		net.Close()
 		return nil, err
 	}
 	return net, nil
 }
 
-func (n *Net) make() error {
+func (n *Net) build() error {
 	if err := ip("netns", "add", n.bridge); err != nil {
 		return err
 	}

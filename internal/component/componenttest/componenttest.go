@@ -17,14 +17,14 @@ import (
 var update = flag.Bool("update", false, "write the golden files anew")
 
 // Prod is a cluster of three control planes and a worker, seen from self.
-func Prod(self string) component.Context {
+func Prod(self string) component.Scene {
 	nodes := []topology.Node{
 		{Name: "cp1", Address: "10.0.0.11", PodCIDR: "10.244.0.0/24", ControlPlane: true, Etcd: true},
 		{Name: "cp2", Address: "10.0.0.12", PodCIDR: "10.244.1.0/24", ControlPlane: true, Etcd: true},
 		{Name: "cp3", Address: "10.0.0.13", PodCIDR: "10.244.2.0/24", ControlPlane: true, Worker: true, Etcd: true},
 		{Name: "w1", Address: "10.0.0.21", PodCIDR: "10.244.3.0/24", Worker: true},
 	}
-	c := component.Context{
+	c := component.Scene{
 		Cluster: "prod",
 		Layout:  layout.Systemd(),
 		Spec: spec.Spec{

@@ -70,7 +70,7 @@ func Handmade(c, want model.Cluster) (model.Cluster, model.Cluster) {
 // handmade is a host whose units people have written, as it is or as it is wanted.
 func handmade(h *model.Host, wanted bool) {
 	h.System, h.Binaries, h.Images = model.Valid(workload.AsFound), model.Is(workload.AsFound), model.Is(model.Set[string]{})
-	h.Certs, h.Named = model.Valid("certificates"), model.Is(model.NoWay)
+	h.Certs, h.NameLeadsTo = model.Valid("certificates"), model.Is(model.NoWay)
 	plane := h.Etcd.Member.Is(model.Voter)
 	if plane {
 		h.Node, h.Via = model.NodeState{}, model.Is(model.Way{})
@@ -99,7 +99,7 @@ func handmade(h *model.Host, wanted bool) {
 // listed says that the files of a host name other hosts than they shall.
 func listed(h *model.Host, why string) {
 	other := model.Is(why).Because(why)
-	for _, v := range []model.Component{model.APIServer, model.FrontDoor, model.Etcd} {
+	for _, v := range []model.Component{model.APIServer, model.Nginx, model.Etcd} {
 		if is := &h.Components[v]; is.Disk.Or("") != "" {
 			if is.Disk = other; v != model.Etcd {
 				is.Running = other

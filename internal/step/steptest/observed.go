@@ -80,7 +80,7 @@ func Observed(truth model.Cluster, dead ...model.HostID) model.Cluster {
 
 // endpointUp: past quorate's own load balancers none answers while none serves.
 func endpointUp(h *model.Host, serving []model.HostID) model.Known[bool] {
-	if len(serving) == 0 && h.EndpointUp.Is(false) && h.Named.Not(model.NoWay) {
+	if len(serving) == 0 && h.EndpointUp.Is(false) && h.NameLeadsTo.Not(model.NoWay) {
 		return model.Unknown[bool](noAPI)
 	}
 	return h.EndpointUp

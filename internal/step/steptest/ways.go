@@ -88,7 +88,7 @@ func kubeadms(h *model.Host, id model.HostID, ways Ways, masters model.HostSet, 
 		leads(h, "api:8443", "127.0.0.1:8443")
 	case KubeadmBuiltin, KubeadmVirtual:
 		by := model.Is(model.Balancer.String() + "-" + masters.String())
-		h.Components[model.FrontDoor], h.Components[model.Balancer] = model.ComponentState{}, model.ComponentState{Disk: by, Running: by}
+		h.Components[model.Nginx], h.Components[model.Balancer] = model.ComponentState{}, model.ComponentState{Disk: by, Running: by}
 		h.VIPHeld, h.Router = model.Is(false), model.Is(false)
 		if ways == KubeadmVirtual && h.Roles.Has(model.ControlPlane) {
 			router(h, masters)
@@ -123,7 +123,7 @@ func balanced(h *model.Host, ways Ways, masters model.HostSet) {
 	h.VIPHeld, h.Router = model.Is(false), model.Is(false)
 	if ways != Balanced {
 		by := model.Is(model.Balancer.String() + "-" + masters.String())
-		h.Components[model.FrontDoor], h.Components[model.Balancer] = model.ComponentState{}, model.ComponentState{Disk: by, Running: by}
+		h.Components[model.Nginx], h.Components[model.Balancer] = model.ComponentState{}, model.ComponentState{Disk: by, Running: by}
 	}
 	if ways == Balanced || h.Roles.Has(model.ControlPlane) {
 		h.EtcdBackends = model.Is(masters)
@@ -157,13 +157,14 @@ func publish(c *model.Cluster, masters model.HostSet, endpoint, inConfig string)
 func loadBalancer(ways Ways, masters model.HostSet) model.Host {
 	h := model.Host{Roles: model.LoadBalancerHost, Reached: model.Is(true), Obstacle: model.Is(""), Packages: model.Is(model.Set[string]{}),
 		System: model.Valid("sys-lb"), Binaries: model.Is(""), Images: model.Is(model.Set[string]{}), Keys: model.Is(model.PublicKeys),
-		Certs: model.NotInstalled(), Backends: model.Is(model.HostSet{}), EtcdBackends: model.Is(model.HostSet{}), Named: model.Is(model.NoWay)}
+		Certs: model.NotInstalled(), Backends: model.Is(model.HostSet{}), EtcdBackends: model.Is(model.HostSet{}),
+		NameLeadsTo: model.Is(model.NoWay)}
 	if ways == Virtual {
 		h.Backends = model.Is(masters)
 		router(&h, masters)
 	}
 	if ways == HAProxy || ways == KubeadmHAProxy {
-		h.Backends, h.VIPHeld, h.Named = model.Is(masters), model.Is(true), model.Is(model.SharedAddress)
+		h.Backends, h.VIPHeld, h.NameLeadsTo = model.Is(masters), model.Is(true), model.Is(model.SharedAddress)
 		for v, d := range map[model.Component]string{model.HAProxy: "haproxy-" + masters.String(), model.Keepalived: "keepalived"} {
 			h.Components[v] = model.ComponentState{Disk: model.Is(d), Running: model.Is(d)}
 		}
@@ -194,8 +195,8 @@ func byKubeadm(h *model.Host, id model.HostID) {
 
 // detour takes the front door away, and leads a worker by another way.
 func detour(h *model.Host, w model.Way) {
-	h.Components[model.FrontDoor] = model.ComponentState{}
-	h.Backends, h.Named = model.Is(model.HostSet{}), model.Is(model.NoWay)
+	h.Components[model.Nginx] = model.ComponentState{}
+	h.Backends, h.NameLeadsTo = model.Is(model.HostSet{}), model.Is(model.NoWay)
 	if h.Roles.Has(model.ControlPlane) {
 		return
 	}
@@ -207,7 +208,7 @@ func detour(h *model.Host, w model.Way) {
 // named leads the endpoint's name elsewhere. The kubelet goes by it, as with a balancer
 // of its own.
 func named(h *model.Host, to model.WayKind, was model.Host) {
-	h.Named, h.System = model.Is(to), model.Valid(h.System.Or(model.Installed{}).Digest+" "+to.String())
+	h.NameLeadsTo, h.System = model.Is(to), model.Valid(h.System.Or(model.Installed{}).Digest+" "+to.String())
 	h.Components[model.Kubelet] = was.Components[model.Kubelet]
 }
 

@@ -15,20 +15,20 @@ import (
 	"quorate.dev/quorate/internal/workload"
 )
 
-func doorContext(self int) component.Context {
+func doorContext(self int) component.Scene {
 	nodes := []topology.Node{
 		{Name: "cp2", Address: "10.0.0.12", ControlPlane: true},
 		{Name: "cp1", Address: "10.0.0.11", ControlPlane: true},
 		{Name: "cp3", Address: "fd00::13", ControlPlane: true},
 		{Name: "w1", Address: "10.0.0.21", Worker: true},
 	}
-	return component.Context{Cluster: "prod", Layout: lay, Spec: spec.Spec{ControlPlaneEndpoint: "api.prod.internal:8443"},
+	return component.Scene{Cluster: "prod", Layout: lay, Spec: spec.Spec{ControlPlaneEndpoint: "api.prod.internal:8443"},
 		Self: nodes[self], Nodes: nodes, APIServers: nodes[:3]}
 }
 
 func TestFrontDoor(t *testing.T) {
 	for name, self := range map[string]int{"cp1": 1, "w1": 3} {
-		s, err := component.FrontDoor(doorContext(self))
+		s, err := component.Nginx(doorContext(self))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -44,8 +44,8 @@ func TestFrontDoor(t *testing.T) {
 func TestFrontDoorIsOrdered(t *testing.T) {
 	a, b := doorContext(1), doorContext(1)
 	b.APIServers = []topology.Node{a.APIServers[2], a.APIServers[0], a.APIServers[1]}
-	sa, _ := component.FrontDoor(a)
-	sb, _ := component.FrontDoor(b)
+	sa, _ := component.Nginx(a)
+	sb, _ := component.Nginx(b)
 	if sa.Stamp() != sb.Stamp() {
 		t.Error("the stamp depends on the order of the API servers")
 	}
@@ -56,13 +56,13 @@ func TestFrontDoorRefusals(t *testing.T) {
 	port.Spec.ControlPlaneEndpoint = "api.prod.internal:6443"
 	none.APIServers = nil
 	bad.Spec.ControlPlaneEndpoint = "api.prod.internal"
-	for _, ctx := range []component.Context{port, none, bad} {
-		if _, err := component.FrontDoor(ctx); err == nil || !strings.Contains(err.Error(), ctx.Self.Name) {
-			t.Errorf("%q with %d API servers: error %v", ctx.Spec.ControlPlaneEndpoint, len(ctx.APIServers), err)
+	for _, sc := range []component.Scene{port, none, bad} {
+		if _, err := component.Nginx(sc); err == nil || !strings.Contains(err.Error(), sc.Self.Name) {
+			t.Errorf("%q with %d API servers: error %v", sc.Spec.ControlPlaneEndpoint, len(sc.APIServers), err)
 		}
 	}
 	port.Self = port.Nodes[3] // a worker has no API server of its own
-	if _, err := component.FrontDoor(port); err != nil {
+	if _, err := component.Nginx(port); err != nil {
 		t.Error(err)
 	}
 }
@@ -72,7 +72,7 @@ func TestNginxAccepts(t *testing.T) {
 	if _, err := os.Stat("/usr/sbin/nginx"); err != nil || os.Getuid() != 0 {
 		t.Skip("no nginx here, or not root")
 	}
-	s, err := component.FrontDoor(doorContext(3))
+	s, err := component.Nginx(doorContext(3))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +108,7 @@ func stage(t *testing.T, s workload.Service) {
 	}
 }
 
-func hostsBlock(c component.Context) string {
+func hostsBlock(c component.Scene) string {
 	return topology.HostsBlock(c.Spec.ControlPlaneEndpoint, c.EndpointLeadsTo(), c.Nodes)
 }
 
@@ -145,14 +145,14 @@ func TestHosts(t *testing.T) {
 // An endpoint of before is served beside the new one by each kind of load balancer, but
 // for one at the API servers' own port.
 func TestFormerEndpoints(t *testing.T) {
-	ctx := componenttest.Prod("cp1")
-	ctx.Spec.FormerEndpoints = []string{"k8s.example.com:6443", "old.prod.internal:9443", "older.prod.internal:8443"}
-	nginx, err := component.FrontDoor(ctx)
+	sc := componenttest.Prod("cp1")
+	sc.Spec.FormerEndpoints = []string{"k8s.example.com:6443", "old.prod.internal:9443", "older.prod.internal:8443"}
+	nginx, err := component.Nginx(sc)
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx.Spec.LoadBalancer.Kind, ctx.EtcdCluster = spec.BuiltinBalancer, "cdf818194e3a8c32"
-	own, err := component.Balancer(ctx)
+	sc.Spec.LoadBalancer.Kind, sc.EtcdCluster = spec.BuiltinBalancer, "cdf818194e3a8c32"
+	own, err := component.Balancer(sc)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -164,7 +164,7 @@ func TestFormerEndpoints(t *testing.T) {
 			}
 		}
 	}
-	hosts := topology.HostsBlock(ctx.Spec.ControlPlaneEndpoint, topology.Loopback, nil, ctx.Former()...)
+	hosts := topology.HostsBlock(sc.Spec.ControlPlaneEndpoint, topology.Loopback, nil, sc.Former()...)
 	for name, to := range map[string]string{"api.prod.internal": topology.Loopback, "old.prod.internal": topology.Loopback,
 		"older.prod.internal": topology.Loopback, "k8s.example.com": ""} {
 		if got := topology.LeadsTo(hosts, name); got != to {

@@ -1,4 +1,4 @@
-package sibling
+package alike
 
 import (
 	"bytes"
@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/host"
-	"quorate.dev/quorate/internal/knobs"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 )
@@ -85,7 +85,7 @@ func (m *maker) file(path string, text []byte, leaves [][]byte, at []string, i i
 	if pki.HasKey(text) || !isText(text) || strings.Contains(string(text), "-----BEGIN ") {
 		return text, nil // what all hosts have alike
 	}
-	if conf, err := knobs.ReadKubeconfig(replaced(string(text), node+m.From.Name, node+m.To.Name)); err == nil {
+	if conf, err := edit.ReadKubeconfig(replaced(string(text), node+m.From.Name, node+m.To.Name)); err == nil {
 		return m.kubeconfig(conf, string(m.have[path]))
 	}
 	switch m.v {
@@ -132,30 +132,30 @@ func (m *maker) issue(found, cert, key []byte) (issued, error) {
 }
 
 // kubeconfig leads as the one that was found, with a certificate of its own.
-func (m *maker) kubeconfig(found knobs.Kubeconfig, have string) ([]byte, error) {
+func (m *maker) kubeconfig(found edit.Kubeconfig, have string) ([]byte, error) {
 	out, err := found, error(nil)
 	if m.Serves { // else the API server of the first one is the one to go to
-		if out, err = found.Set(knobs.Server, m.renamed(found.Get(knobs.Server))); err != nil {
+		if out, err = found.Set(edit.Server, m.renamed(found.Get(edit.Server))); err != nil {
 			return nil, err
 		}
 	}
-	cert := decoded(found.Get(knobs.ClientCertData))
+	cert := decoded(found.Get(edit.ClientCertData))
 	if len(cert) == 0 {
 		return []byte(out.Text()), nil
 	}
-	old, _ := knobs.ReadKubeconfig(have)
+	old, _ := edit.ReadKubeconfig(have)
 	var oldCert, oldKey []byte
 	if have != "" {
-		oldCert, oldKey = decoded(old.Get(knobs.ClientCertData)), decoded(old.Get(knobs.ClientKeyData))
+		oldCert, oldKey = decoded(old.Get(edit.ClientCertData)), decoded(old.Get(edit.ClientKeyData))
 	}
 	one, err := m.issue(cert, oldCert, oldKey)
 	if err != nil {
 		return nil, err
 	}
-	if out, err = out.Set(knobs.ClientCertData, base64.StdEncoding.EncodeToString(one.cert)); err != nil {
+	if out, err = out.Set(edit.ClientCertData, base64.StdEncoding.EncodeToString(one.cert)); err != nil {
 		return nil, err
 	}
-	out, err = out.Set(knobs.ClientKeyData, base64.StdEncoding.EncodeToString(one.key))
+	out, err = out.Set(edit.ClientKeyData, base64.StdEncoding.EncodeToString(one.key))
 	return []byte(out.Text()), err
 }
 

@@ -1,4 +1,4 @@
-package sibling
+package alike
 
 import (
 	"crypto/tls"
@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"quorate.dev/quorate/internal/knobs"
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/kubeconfig"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
@@ -65,8 +65,8 @@ func TestKubeconfigLeads(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		conf, err := knobs.ReadKubeconfig(string(files[0].Content))
-		if err != nil || conf.Get(knobs.Server) != server || !strings.Contains(conf.Text(), "system:node:cp2") {
+		conf, err := edit.ReadKubeconfig(string(files[0].Content))
+		if err != nil || conf.Get(edit.Server) != server || !strings.Contains(conf.Text(), "system:node:cp2") {
 			t.Errorf("%v\n%s", err, files[0].Content)
 		}
 	}

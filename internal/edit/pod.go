@@ -1,4 +1,4 @@
-package knobs
+package edit
 
 import (
 	"errors"
@@ -10,7 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Pod is a static pod manifest as it was found. Its knobs are those of its first
+// Pod is a static pod manifest as it was found. Its settings are those of its first
 // container, which is the only one in control planes' manifests.
 type Pod struct {
 	doc     document

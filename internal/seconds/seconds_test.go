@@ -1,4 +1,4 @@
-package units
+package seconds
 
 import (
 	"encoding/json"

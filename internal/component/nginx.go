@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/workload"
 )
 
-// FrontDoor is the nginx of one host. It listens on the endpoint's port, on
+// Nginx is the nginx of one host. It listens on the endpoint's port, on
 // loopback everywhere and on the host's own address on control planes, so that
 // machines outside the cluster find it there.
 //
@@ -34,18 +34,18 @@ import (
 // On loopback the health port serves /healthz, /status (stub_status) and
 // /quorate, which answers with the stamp of the configuration in use
 // (workload.Service.Stamp). The distribution's own nginx.service is left alone.
-func FrontDoor(ctx Context) (workload.Service, error) {
-	config, err := nginxConfig(ctx)
+func Nginx(sc Scene) (workload.Service, error) {
+	config, err := nginxConfig(sc)
 	if err != nil {
 		return workload.Service{}, err
 	}
-	port, err := doorPort(ctx)
+	port, err := doorPort(sc)
 	if err != nil {
 		return workload.Service{}, err
 	}
-	at := ctx.Layout.FrontDoor
+	at := sc.Layout.Nginx
 	nginx := at.Program + " -p " + at.Run + "/ -c " + at.Config
-	text := balancerUnit(ctx, "Front door to the Kubernetes API servers (nginx)", []string{
+	text := balancerUnit(sc, "Front door to the Kubernetes API servers (nginx)", []string{
 		"Documentation=https://nginx.org/en/docs/stream/ngx_stream_core_module.html",
 	}, slices.Concat([]string{
 		"ExecStartPre=" + nginx + " -t -q",
@@ -58,69 +58,69 @@ func FrontDoor(ctx Context) (workload.Service, error) {
 		"TimeoutStopSec=5s",
 		"LimitNOFILE=131072",
 		workload.RuntimeDirectory(at.Run),
-	}, binds(ctx.listens(port)), sandbox))
-	s := workload.Service{Name: ctx.Layout.Unit(model.FrontDoor), Unit: text, Reload: true,
+	}, binds(sc.listens(port)), sandbox))
+	s := workload.Service{Name: sc.Layout.Unit(model.Nginx), Unit: text, Reload: true,
 		Files: []workload.File{{File: host.File{Path: at.Config, Content: []byte(config)}}}}
 	// nginx -t makes the PID file and folders below its prefix. Those of root's must
 	// not lie where the service needs its own.
 	s.Verify = [][]string{s.VerifyUnit(), {"mkdir", "-p", "{}" + at.Run},
 		{at.Program, "-t", "-q", "-p", "{}" + at.Run + "/", "-c", "{}" + at.Config}}
-	return private(s, ctx.Layout, model.FrontDoor), nil
+	return private(s, sc.Layout, model.Nginx), nil
 }
 
-func nginxConfig(ctx Context) (string, error) {
-	port, err := doorPort(ctx)
+func nginxConfig(sc Scene) (string, error) {
+	port, err := doorPort(sc)
 	if err != nil {
 		return "", err
 	}
 	var servers, listeners []string
-	for _, n := range topology.ByName(ctx.APIServers) {
+	for _, n := range topology.ByName(sc.APIServers) {
 		servers = append(servers, fmt.Sprintf("    server %s max_fails=2 fail_timeout=5s; # %s",
-			net.JoinHostPort(n.Address, ctx.Layout.APIServer.Port), n.Name))
+			net.JoinHostPort(n.Address, sc.Layout.APIServer.Port), n.Name))
 	}
-	for _, p := range ctx.listens(port) {
-		for _, a := range doorAddresses(ctx) {
+	for _, p := range sc.listens(port) {
+		for _, a := range doorAddresses(sc) {
 			listeners = append(listeners, fmt.Sprintf("    listen %s reuseport so_keepalive=30s:10s:3;", net.JoinHostPort(a, p)))
 		}
 	}
-	at := ctx.Layout.FrontDoor
-	return fmt.Sprintf(nginxTemplate, loadStream(ctx), strings.Join(servers, "\n"), strings.Join(listeners, "\n"),
+	at := sc.Layout.Nginx
+	return fmt.Sprintf(nginxTemplate, loadStream(sc), strings.Join(servers, "\n"), strings.Join(listeners, "\n"),
 		net.JoinHostPort("127.0.0.1", at.HealthPort)), nil
 }
 
-func doorPort(ctx Context) (string, error) {
-	_, port, err := net.SplitHostPort(ctx.Spec.ControlPlaneEndpoint)
+func doorPort(sc Scene) (string, error) {
+	_, port, err := net.SplitHostPort(sc.Spec.ControlPlaneEndpoint)
 	if err != nil {
-		return "", fmt.Errorf("front door of %s: spec.controlPlaneEndpoint %q: %w; write it like api.prod.internal:8443", ctx.Self.Name,
-			ctx.Spec.ControlPlaneEndpoint, err)
+		return "", fmt.Errorf("front door of %s: spec.controlPlaneEndpoint %q: %w; write it like api.prod.internal:8443", sc.Self.Name,
+			sc.Spec.ControlPlaneEndpoint, err)
 	}
-	if port == ctx.Layout.APIServer.Port && ctx.Self.ControlPlane {
+	if port == sc.Layout.APIServer.Port && sc.Self.ControlPlane {
 		return "", fmt.Errorf("front door of %s: port %s is the API server's own; give spec.controlPlaneEndpoint another, like 8443",
-			ctx.Self.Name, port)
+			sc.Self.Name, port)
 	}
-	if len(ctx.APIServers) == 0 {
-		return "", fmt.Errorf("front door of %s: no API server to lead to; bring one up first", ctx.Self.Name)
+	if len(sc.APIServers) == 0 {
+		return "", fmt.Errorf("front door of %s: no API server to lead to; bring one up first", sc.Self.Name)
 	}
 	return port, nil
 }
 
 // doorAddresses are those that the front door listens on.
-func doorAddresses(ctx Context) []string {
+func doorAddresses(sc Scene) []string {
 	at := []string{"127.0.0.1"}
-	if ctx.Self.ControlPlane || ctx.Self.LoadBalancer {
-		at = append(at, ctx.Self.Address)
+	if sc.Self.ControlPlane || sc.Self.LoadBalancer {
+		at = append(at, sc.Self.Address)
 	}
-	if ctx.Holds() {
-		at = append(at, ctx.Spec.VIPAddress())
+	if sc.Holds() {
+		at = append(at, sc.Spec.VIPAddress())
 	}
 	return at
 }
 
-func loadStream(ctx Context) string {
-	module := ctx.StreamModule
+func loadStream(sc Scene) string {
+	module := sc.StreamModule
 	switch module {
 	case "":
-		module = ctx.Layout.FrontDoor.Stream
+		module = sc.Layout.Nginx.Stream
 	case "builtin":
 		return "# the stream module is built in"
 	}

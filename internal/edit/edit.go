@@ -1,6 +1,6 @@
-// Package knobs reads what somebody else wrote for a control plane (unit files,
+// Package edit reads what somebody else wrote for a control plane (unit files,
 // static pod manifests, kubeconfigs, load balancer configurations) into a normal
-// form, and changes single settings in it: want = edit(found, knobs). Whatever it
+// form, and changes single settings in it: want = edit(found, settings). Whatever it
 // does not change stays as it is, byte for byte: comments, order, blanks.
 //
 // Each edit gives a new value or an error. Its result is read back before it is
@@ -8,9 +8,9 @@
 // another one, there is an error instead. An edit to the value found is the
 // identity.
 //
-// It does not know which knobs a cluster wants, reads no files and reaches no
+// It does not know which settings a cluster wants, reads no files and reaches no
 // hosts.
-package knobs
+package edit
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package knobs
+package edit
 
 import (
 	"fmt"
@@ -11,7 +11,7 @@ import (
 // Field is a knob of a kubeconfig.
 type Field int
 
-// The knobs are those of the context in use.
+// The settings are those of the context in use.
 const (
 	Server Field = iota
 	TLSServerName

@@ -1,4 +1,4 @@
-package sibling
+package alike
 
 import (
 	"crypto/tls"
@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"quorate.dev/quorate/internal/knobs"
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/kubeconfig"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
@@ -46,7 +46,7 @@ func TestUnit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		u, err := knobs.ReadUnit([]knobs.File{{Path: "/u", Text: string(text)}})
+		u, err := edit.ReadUnit([]edit.File{{Path: "/u", Text: string(text)}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -66,7 +66,7 @@ func TestUnit(t *testing.T) {
 			t.Errorf("%s becomes\n%s", c.file, is)
 		}
 	}
-	u, err := knobs.ReadUnit([]knobs.File{{Path: "/u", Text: "[Service]\nExecStart=/bin/etcd --name=first --data-dir=/data\n"}})
+	u, err := edit.ReadUnit([]edit.File{{Path: "/u", Text: "[Service]\nExecStart=/bin/etcd --name=first --data-dir=/data\n"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +77,7 @@ func TestUnit(t *testing.T) {
 }
 
 func TestNamed(t *testing.T) {
-	u, err := knobs.ReadUnit([]knobs.File{{Path: "/u", Text: `[Service]
+	u, err := edit.ReadUnit([]edit.File{{Path: "/u", Text: `[Service]
 WorkingDirectory=-/data/k8s
 ExecStart=/opt/kube-apiserver --tls-cert-file=/etc/k/a.pem --audit-log-path=/data/logs/audit.log \
   --tls-sni-cert-key=/etc/k/b.pem,/etc/k/b.key:x \
@@ -87,7 +87,7 @@ ExecStart=/opt/kube-apiserver --tls-cert-file=/etc/k/a.pem --audit-log-path=/dat
 		t.Fatal(err)
 	}
 	want := []string{"/etc/k/a.pem", "/data/logs", "/etc/k/b.pem", "/etc/k/b.key", "/root/conf", "/data/k8s"}
-	if got := Named(u); !slices.Equal(got, want) {
+	if got := PathsIn(u); !slices.Equal(got, want) {
 		t.Errorf("the unit names %q", got)
 	}
 	const doc = `authentication: {x509: {clientCAFile: /etc/k/ca.pem}}
@@ -172,8 +172,8 @@ func TestFiles(t *testing.T) {
 			t.Errorf("%s: %v %s", p, err, pki.Explain(is, want, now))
 		}
 	}
-	k, err := knobs.ReadKubeconfig(string(made["/k/conf"]))
-	if err != nil || string(decoded(k.Get(knobs.ClientCertData))) != string(made["/k/a.pem"]) {
+	k, err := edit.ReadKubeconfig(string(made["/k/conf"]))
+	if err != nil || string(decoded(k.Get(edit.ClientCertData))) != string(made["/k/a.pem"]) {
 		t.Errorf("%v: the kubeconfig has another certificate than the file", err)
 	}
 	if got := string(made["/k/config.yaml"]); got != "address: 10.0.0.12\n" {

@@ -1,6 +1,6 @@
-// Package units has values whose JSON form is a plain number in the unit that
+// Package seconds has values whose JSON form is a plain number in the unit that
 // the field's name carries. It knows nothing of what they measure.
-package units
+package seconds
 
 import (
 	"encoding/json"

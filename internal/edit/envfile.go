@@ -1,4 +1,4 @@
-package knobs
+package edit
 
 import (
 	"fmt"

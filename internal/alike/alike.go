@@ -1,9 +1,9 @@
-// Package sibling makes the files of a host that joins a cluster of hand-written units
+// Package alike makes the files of a host that joins a cluster of hand-written units
 // after those of a host that has them. What says "this host" says the other one then,
 // and each certificate is issued anew. All else stays byte for byte.
 //
 // It reaches no host, and does not know which servers a host shall use.
-package sibling
+package alike
 
 import (
 	"maps"
@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/knobs"
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/model"
 )
 
@@ -40,7 +40,7 @@ var own = map[model.Component][]string{
 
 // Unit is the unit of a component for the other host. A member of etcd gets a name that
 // no other has, and joins a cluster that is there.
-func (p Pair) Unit(v model.Component, u knobs.Unit) (knobs.Unit, error) {
+func (p Pair) Unit(v model.Component, u edit.Unit) (edit.Unit, error) {
 	set := map[string][]string{}
 	for _, name := range own[v] {
 		for _, value := range u.Flags().Get(name) {
@@ -130,8 +130,8 @@ var (
 	configuration = regexp.MustCompile(`\.(pem|crt|cert|cer|key|pub|conf|config|kubeconfig|ya?ml|json|toml|csv|env|so)$`)
 )
 
-// Named are the files and folders that a unit's flags and settings name.
-func Named(u knobs.Unit) (out []string) {
+// PathsIn are the files and folders that a unit's flags and settings name.
+func PathsIn(u edit.Unit) (out []string) {
 	for _, f := range u.Flags() {
 		if !logs.MatchString(strings.ReplaceAll(f.Name, "_", "-")) {
 			out = append(out, paths(f.Value)...)

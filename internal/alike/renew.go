@@ -1,4 +1,4 @@
-package sibling
+package alike
 
 import (
 	"encoding/base64"
@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/host"
-	"quorate.dev/quorate/internal/knobs"
 	"quorate.dev/quorate/internal/pki"
 )
 
@@ -16,7 +16,7 @@ import (
 // same. Certs are the certificates by path, with the files of their keys; a kubeconfig
 // holds both.
 func Renewed(found map[string]File, certs map[string]string, shared pki.Shared, now time.Time) (out []host.File, err error) {
-	any, err := shared.Authority(pki.AnyCA)
+	some, err := shared.Authority(pki.AnyCA)
 	if err != nil {
 		return nil, err
 	}
@@ -25,14 +25,14 @@ func Renewed(found map[string]File, certs map[string]string, shared pki.Shared, 
 		files[at] = host.File{Path: at, Content: text, Mode: found[at].Mode, Owner: found[at].Owner, Secret: true}
 	}
 	for _, at := range slices.Sorted(maps.Keys(certs)) {
-		text, conf := found[at].Text, knobs.Kubeconfig{}
+		text, conf := found[at].Text, edit.Kubeconfig{}
 		if certs[at] == at && text != nil {
-			if conf, err = knobs.ReadKubeconfig(string(text)); err != nil {
+			if conf, err = edit.ReadKubeconfig(string(text)); err != nil {
 				return nil, fmt.Errorf("%s: %w", at, err)
 			}
-			text = decoded(conf.Get(knobs.ClientCertData))
+			text = decoded(conf.Get(edit.ClientCertData))
 		}
-		if is, err := pki.Inspect(text, any.Cert); err != nil || pki.Current(is, pki.Cert{Found: true}, now) {
+		if is, err := pki.Inspect(text, some.Cert); err != nil || pki.Current(is, pki.Cert{Found: true}, now) {
 			continue // it is another host's, or good for a while
 		}
 		for _, other := range slices.Sorted(maps.Keys(certs)) {
@@ -49,8 +49,8 @@ func Renewed(found map[string]File, certs map[string]string, shared pki.Shared, 
 			put(at, cert)
 			continue
 		}
-		if conf, err = conf.Set(knobs.ClientCertData, base64.StdEncoding.EncodeToString(cert)); err == nil {
-			conf, err = conf.Set(knobs.ClientKeyData, base64.StdEncoding.EncodeToString(key))
+		if conf, err = conf.Set(edit.ClientCertData, base64.StdEncoding.EncodeToString(cert)); err == nil {
+			conf, err = conf.Set(edit.ClientKeyData, base64.StdEncoding.EncodeToString(key))
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", at, err)

@@ -1,4 +1,4 @@
-package sibling
+package alike
 
 import (
 	"encoding/json"

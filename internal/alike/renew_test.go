@@ -1,4 +1,4 @@
-package sibling
+package alike
 
 import (
 	"crypto/tls"
@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"quorate.dev/quorate/internal/knobs"
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/kubeconfig"
 	"quorate.dev/quorate/internal/pki"
 )
@@ -58,12 +58,12 @@ func TestRenewed(t *testing.T) {
 	if !slices.Equal(at, []string{"/k/a.key", "/k/a.pem", "/k/conf"}) {
 		t.Errorf("%q are issued again", at)
 	}
-	k, err := knobs.ReadKubeconfig(string(made["/k/conf"]))
+	k, err := edit.ReadKubeconfig(string(made["/k/conf"]))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, pair := range map[string][2][]byte{"a.pem": {made["/k/a.pem"], made["/k/a.key"]},
-		"conf": {decoded(k.Get(knobs.ClientCertData)), decoded(k.Get(knobs.ClientKeyData))}} {
+		"conf": {decoded(k.Get(edit.ClientCertData)), decoded(k.Get(edit.ClientKeyData))}} {
 		if _, err := tls.X509KeyPair(pair[0], pair[1]); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
