@@ -40,17 +40,19 @@ var rank = map[string]int{
 	"internal/component/componenttest": 6,
 	"internal/addon":                   6,
 	"internal/goal":                    7,
-	"internal/observe":                 8, "internal/step": 8,
-	"internal/etcdadmin": 9, "internal/step/steptest": 9,
-	"internal/engine": 9, "internal/status": 9, "internal/cis": 9, "internal/hostcheck": 9, "internal/refs": 9, "internal/upgrade": 9,
-	"internal/adopt/stored": 5, "internal/adopt/units": 8, "internal/adopt": 9,
-	"internal/cli": 10,
-	"cmd/quorate":  11,
+	"internal/observe/probe":           8, "internal/observe/observetest": 8, "internal/step": 8,
+	"internal/observe": 9, "internal/observe/look": 10,
+	"internal/etcdadmin": 11, "internal/step/steptest": 11,
+	"internal/engine": 11, "internal/status": 11, "internal/cis": 11, "internal/hostcheck": 11, "internal/refs": 11, "internal/upgrade": 11,
+	"internal/adopt/stored": 5, "internal/adopt/units": 8, "internal/adopt": 11,
+	"internal/cli": 12,
+	"cmd/quorate":  13,
 
 	"internal/balancer/config": 0, "internal/balancer/health": 0, "internal/balancer/wire": 0, "internal/balancer/relay": 0,
 	"internal/balancer/witness": 0,
-	"internal/balancer/notify":  0, "internal/balancer/vrrp": 0, "internal/balancer/vip": 1, "internal/balancer/viptest": 2, "internal/balancer/lbtest": 0,
-	"internal/balancer/check": 1, "internal/balancer": 2, "internal/balancer/admin": 3, "cmd/quorate-lb": 4,
+	"internal/balancer/notify":  0, "internal/balancer/vrrp": 0, "internal/balancer/vip": 1, "internal/balancer/viptest": 2,
+	"internal/balancer/lbtest": 0,
+	"internal/balancer/check":  1, "internal/balancer": 2, "internal/balancer/admin": 3, "cmd/quorate-lb": 4,
 }
 
 // pure packages see values only: of this module they import these, and nothing

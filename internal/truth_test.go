@@ -26,7 +26,7 @@ var changing = []string{"host/write.go", "host/upload.go", "host/unit.go"}
 
 func TestEveryFaultHasItsPlace(t *testing.T) {
 	table, found := tableOf(t, "faults.txt"), map[string]bool{}
-	for _, dir := range []string{"host", "observe"} {
+	for _, dir := range []string{"host", "observe", "observe/probe", "observe/look"} {
 		for _, p := range sources(t, dir) {
 			if slices.Contains(changing, filepath.ToSlash(p)) {
 				continue
@@ -49,7 +49,8 @@ var concludes = regexp.MustCompile(`(?i)has no quorum|lost its quorum|is down\b|
 
 func TestEveryConclusionHasItsPlace(t *testing.T) {
 	table, found := tableOf(t, "conclusions.txt"), map[string]bool{}
-	for _, dir := range []string{"adopt", "cli", "engine", "etcdadmin", "hostcheck", "observe", "plan", "status", "step", "upgrade"} {
+	for _, dir := range []string{"adopt", "cli", "engine", "etcdadmin", "hostcheck", "observe", "observe/probe",
+		"observe/look", "plan", "status", "step", "upgrade"} {
 		for _, p := range sources(t, dir) {
 			texts, err := stringLiterals(p)
 			if err != nil {

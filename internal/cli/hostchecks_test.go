@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/host/hosttest"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/plan"
 	"quorate.dev/quorate/internal/spec"
 )
@@ -53,7 +54,7 @@ spec:
 	check := func(marker string, ignored ...string) plan.Plan {
 		says.Reset()
 		var p plan.Plan
-		s.checkNew(cmd, &observe.Observation{Goal: g, Facts: map[model.HostID]observe.Facts{"cp1": {Marker: marker}}}, &p, ignored, true)
+		s.checkNew(cmd, &observe.Observation{Goal: g, Facts: map[model.HostID]probe.Facts{"cp1": {Marker: marker}}}, &p, ignored, true)
 		return p
 	}
 	p := check("")

@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/observe/look"
 	"quorate.dev/quorate/internal/plan"
 	"quorate.dev/quorate/internal/seconds"
 	"quorate.dev/quorate/internal/spec"
@@ -33,7 +34,7 @@ type Engine struct {
 	DrainTime  time.Duration
 	ForceDrain bool
 
-	observer observe.Observer
+	observer look.Observer
 	eyes     observer // the observer
 	rules    []plan.Rule
 	run      string
@@ -57,7 +58,7 @@ const DrainTime = 5 * time.Minute
 // New makes an engine for the cluster of a file, whose hosts are reached by
 // the given connections.
 func New(file *spec.Cluster, arts goal.Artifacts, hosts map[model.HostID]host.Host) *Engine {
-	e := &Engine{observer: observe.Observer{File: file, Artifacts: arts, Hosts: hosts}, rules: step.Rules(), run: rand.Text()[:8],
+	e := &Engine{observer: look.Observer{File: file, Artifacts: arts, Hosts: hosts}, rules: step.Rules(), run: rand.Text()[:8],
 		DrainTime: DrainTime}
 	e.eyes, e.depot.Port = &e.observer, layout.Quorate().HandoverPort
 	return e

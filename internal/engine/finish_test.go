@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/plan"
 	"quorate.dev/quorate/internal/step"
 	"quorate.dev/quorate/internal/workload"
@@ -38,8 +39,8 @@ func TestDoneAgainAndAgain(t *testing.T) {
 
 func TestEnded(t *testing.T) {
 	r := &running{step: step.Run{Set: []model.Component{model.Etcd}}}
-	facts := func(restarts int) observe.Facts {
-		return observe.Facts{Services: map[model.Component]workload.State{model.Etcd: {CrashLooping: true, Restarts: restarts}}}
+	facts := func(restarts int) probe.Facts {
+		return probe.Facts{Services: map[model.Component]workload.State{model.Etcd: {CrashLooping: true, Restarts: restarts}}}
 	}
 	if err := r.ended(facts(maxRestarts)); err == nil || !strings.Contains(err.Error(), "etcd has exited") {
 		t.Errorf("a service that is crash-looping: %v", err)

@@ -15,6 +15,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/prober"
 	"quorate.dev/quorate/internal/spec"
@@ -142,7 +143,7 @@ func wayFrom(ob *observe.Observation, at model.HostID) string {
 func doorPort(ob *observe.Observation, at model.HostID) string {
 	port, f := fmt.Sprint(ob.Goal.File.EndpointPort()), ob.Facts[at]
 	open := func(port string) bool {
-		return slices.ContainsFunc(f.Listeners, func(l observe.Listener) bool { return l.Port == port })
+		return slices.ContainsFunc(f.Listeners, func(l probe.Listener) bool { return l.Port == port })
 	}
 	if u, err := url.Parse(f.Server); err == nil && !open(port) && open(u.Port()) {
 		return u.Port()

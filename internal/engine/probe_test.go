@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/prober"
 	"quorate.dev/quorate/internal/spec"
@@ -99,8 +100,8 @@ func TestApplyShowsTheProbe(t *testing.T) {
 func TestProbeTakesThePortThatIsOpen(t *testing.T) {
 	ob := seenOf(model.New("t"))
 	ob.Goal.File = &spec.Cluster{Spec: spec.Spec{ControlPlaneEndpoint: "api.example.com:9443"}}
-	for want, open := range map[string][]observe.Listener{"8443": {{Port: "8443"}}, "9443": {{Port: "8443"}, {Port: "9443"}}} {
-		ob.Facts = map[model.HostID]observe.Facts{"w1": {Server: "https://api.example.com:8443", Listeners: open}}
+	for want, open := range map[string][]probe.Listener{"8443": {{Port: "8443"}}, "9443": {{Port: "8443"}, {Port: "9443"}}} {
+		ob.Facts = map[model.HostID]probe.Facts{"w1": {Server: "https://api.example.com:8443", Listeners: open}}
 		if got := doorPort(ob, "w1"); got != want {
 			t.Errorf("%v: %s", open, got)
 		}

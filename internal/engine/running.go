@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/observe/look"
 	"quorate.dev/quorate/internal/plan"
 	"quorate.dev/quorate/internal/step"
 )
@@ -139,7 +140,7 @@ func (e *Engine) env(ob *observe.Observation, id model.HostID) step.Env {
 		Fence: ob.Fence(id), Recovery: recovery, Depot: &e.depot,
 		Drain: step.Draining{Until: time.Now().Add(e.DrainTime), Force: e.ForceDrain},
 		Departed: func(ctx context.Context, c *kubeapi.Client) ([]kubeapi.Departed, error) {
-			return observe.Departed(ctx, c, ob.Goal.File)
+			return look.Departed(ctx, c, ob.Goal.File)
 		},
 		At: ob.HostAt,
 		On: func(at model.HostID) host.Host { return e.observer.Hosts[at] },

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/plan"
 	"quorate.dev/quorate/internal/seconds"
 	"quorate.dev/quorate/internal/step"
@@ -281,7 +282,7 @@ const maxRestarts = 6
 
 // ended is why the effect of a step is not waited for: what it began ends again
 // and again. Exits from before the step are what it is there to mend.
-func (r *running) ended(f observe.Facts) error {
+func (r *running) ended(f probe.Facts) error {
 	run, ok := r.step.(step.Run)
 	if !ok {
 		return nil

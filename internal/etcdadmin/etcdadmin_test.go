@@ -21,6 +21,7 @@ import (
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
 )
@@ -47,7 +48,7 @@ func guarded(t *testing.T, n int) *Guard {
 		t.Fatal(err)
 	}
 	g := &Guard{Hosts: map[model.HostID]host.Host{}, Say: t.Logf, Seen: &observe.Observation{
-		Facts: map[model.HostID]observe.Facts{}, Goal: want, Have: want.Want.Clone(),
+		Facts: map[model.HostID]probe.Facts{}, Goal: want, Have: want.Want.Clone(),
 		Etcd: observe.EtcdView{Agreed: true, Members: map[model.HostID]etcd.Member{}, Status: map[model.HostID]etcd.Status{}}}}
 	lead := names[min(1, n-1)]
 	for i, id := range names {
@@ -55,14 +56,14 @@ func guarded(t *testing.T, n int) *Guard {
 		g.Seen.Etcd.Members[id] = m
 		g.Seen.Etcd.Status[id] = etcd.Status{ID: m.ID, Leader: uint64(100 + slices.Index(names, lead)), DBSize: 5 << 20, DBSizeInUse: 3 << 20,
 			Quota: 100 << 20}
-		g.Seen.Facts[id] = observe.Facts{EtcdHealth: true, EtcdLocal: true}
+		g.Seen.Facts[id] = probe.Facts{EtcdHealth: true, EtcdLocal: true}
 		g.Hosts[id] = hosttest.New(string(id))
 	}
 	return g
 }
 
 func (g *Guard) lose(id model.HostID) {
-	g.Seen.Facts[id] = observe.Facts{Err: errors.New("no route to host")}
+	g.Seen.Facts[id] = probe.Facts{Err: errors.New("no route to host")}
 	g.Seen.Have.Edit(id, func(h *model.Host) {
 		h.Reached, h.Etcd.Healthy = model.Unknown[bool]("no route to host"), model.Is(false)
 	})

@@ -98,3 +98,11 @@ func (g *Goal) pods() map[model.Component]workload.PodStyle {
 	}
 	return out
 }
+
+// Host is the goal of a host, or an empty one for a host that leaves.
+func (g *Goal) Host(id model.HostID) *Host {
+	if h, ok := g.Hosts[id]; ok {
+		return h
+	}
+	return &Host{}
+}

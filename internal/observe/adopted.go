@@ -14,7 +14,7 @@ import (
 // entered says whether kubeadm's configuration has the names and flags of the file. A
 // name that a certificate has already, and that configuration not, is as it was found.
 func (o *Observation) entered(g *goal.Goal) model.Known[model.Installed] {
-	cc, err := kubeadm.Read(o.API.kubeadm)
+	cc, err := kubeadm.Read(o.API.KubeadmConfig)
 	if err != nil {
 		return model.Unknown[model.Installed](err.Error())
 	}

@@ -1,28 +1,16 @@
 package observe
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
-	"sync"
-	"time"
 
 	"sigs.k8s.io/yaml"
 
-	"quorate.dev/quorate/internal/addon"
 	"quorate.dev/quorate/internal/goal"
-	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
 )
-
-// askTime bounds the questions to one etcd member or API server: another can
-// be asked in its place.
-const askTime = 5 * time.Second
 
 // APIView is what an API server says of the cluster.
 type APIView struct {
@@ -36,11 +24,11 @@ type APIView struct {
 	Departed []kubeapi.Departed
 	// applied are the hosts of the file that was applied last.
 	applied []string
-	masters []model.HostID // the control planes of that file
+	Masters []model.HostID // the control planes of that file
 	// Elsewhere are hosts of the file by the address at which the cluster knew
 	// a host of that name, when that is another: maybe another machine.
-	Elsewhere map[model.HostID]string
-	kubeadm   []byte // kubeadm's configuration, of an adopted cluster
+	Elsewhere     map[model.HostID]string
+	KubeadmConfig []byte // kubeadm's configuration, of an adopted cluster
 	// Proxies are the kube-proxies that are pods. They are asked for while one was not seen to
 	// be connected.
 	Proxies []kubeapi.Reader
@@ -48,130 +36,9 @@ type APIView struct {
 	DNS []kubeapi.Reader
 }
 
-func (o *Observer) askAPI(ctx context.Context, ob *Observation, shared *pki.Shared) APIView {
-	v := APIView{Err: ob.nobody("API server", func(h *goal.Host) bool { return h.Node.ControlPlane }),
-		Nodes: map[model.HostID]kubeapi.NodeStatus{}, Moving: map[model.HostID][]kubeapi.Pod{}}
-	if shared == nil {
-		return v
-	}
-	ctx, cancel := context.WithTimeout(ctx, 12*time.Second)
-	defer cancel()
-	for _, id := range ob.IDs() {
-		if f := ob.Facts[id]; f.Err != nil || !f.Readyz || ob.silent[id] {
-			continue
-		}
-		err := func() error {
-			ctx, cancel := context.WithTimeout(ctx, askTime)
-			defer cancel()
-			c, err := o.API(ctx, o.Hosts[id], shared)
-			if err != nil {
-				return err
-			}
-			return v.read(ctx, c, ob)
-		}()
-		if err == nil {
-			v.Err = nil
-			return v
-		}
-		v.Err = fmt.Errorf("ask the API server of %s: %w", id, err)
-	}
-	return v
-}
-
-// read asks for everything at once, after one answer has made the connection.
-func (v *APIView) read(ctx context.Context, c *kubeapi.Client, ob *Observation) error {
-	nodes, err := c.Nodes(ctx)
-	if err != nil {
-		return err
-	}
-	asks := []func() error{
-		func() error { return v.addons(ctx, c, ob.Goal) },
-		func() error { return v.departed(ctx, c, ob.Goal.File) },
-	}
-	if ob.Goal.Want.Adopted && ob.Goal.Layout.Kubeadm {
-		asks = append(asks, func() (err error) { v.kubeadm, err = c.KubeadmConfiguration(ctx); return err })
-	}
-	if ob.unheardProxy() {
-		asks = append(asks, func() (err error) {
-			v.Proxies, err = c.Readers(ctx, "kube-system", "k8s-app=kube-proxy", "kube-proxy", proxyKey)
-			if errors.Is(err, fs.ErrNotExist) { // another does its work
-				return nil
-			}
-			return err
-		})
-	}
-	var mu sync.Mutex
-	v.Names = map[string]string{}
-	for doc, of := range documents(ob.Goal) {
-		asks = append(asks, func() error {
-			server, err := of(ctx, c)
-			if err != nil {
-				return nil // that one is unknown; all else that was said counts
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			v.Names[doc] = server
-			return nil
-		})
-	}
-	for _, n := range nodes {
-		id := model.HostID(n.Name)
-		v.Nodes[id] = n
-		if !n.Leaving {
-			continue
-		}
-		asks = append(asks, func() error {
-			pods, err := c.PodsOn(ctx, n.Name)
-			mu.Lock()
-			defer mu.Unlock()
-			v.Moving[id] = pods
-			return err
-		})
-	}
-	return together(asks)
-}
-
-// together runs functions side by side; the error is that of the first that has one.
-func together(calls []func() error) error {
-	errs := make([]error, len(calls))
-	host.Each(calls, func(i int, do func() error) { errs[i] = do() })
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// addons reads which addons are applied. A workload's objects may be there while
-// its pods are not.
-func (v *APIView) addons(ctx context.Context, c *kubeapi.Client, g *goal.Goal) error {
-	digests, err := c.AddonDigests(ctx)
-	if err != nil {
-		return err
-	}
-	v.Addons = map[string]model.Installed{}
-	for name, digest := range digests {
-		v.Addons[name] = model.Installed{Digest: digest, Valid: digest != ""}
-	}
-	for name, of := range map[string]string{addon.AddonCoreDNS: "coredns", addon.AddonMetricsServer: "metrics-server"} {
-		if g.Want.Addons[name].Not(model.Installed{}) && v.Addons[name].Valid && g.Bridged() {
-			if ready, want, err := c.Deployment(ctx, "kube-system", of); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return err
-			} else if err != nil || ready < v.possible(want) {
-				v.Addons[name] = model.Installed{Digest: digests[name]}
-				if name == addon.AddonCoreDNS { // they only say why
-					v.DNS, _ = c.Readers(ctx, "kube-system", dnsPods, of, "Corefile")
-				}
-			}
-		}
-	}
-	return nil
-}
-
-// possible is how many pods of a workload can run that has at most one on each
+// Possible is how many pods of a workload can run that has at most one on each
 // node: a node that is not there is not waited for with the others' addons.
-func (v *APIView) possible(want int) int {
+func (v *APIView) Possible(want int) int {
 	nodes := 0
 	for _, n := range v.Nodes {
 		if n.Ready && !n.Unschedulable {
@@ -179,22 +46,6 @@ func (v *APIView) possible(want int) int {
 		}
 	}
 	return min(want, max(1, nodes))
-}
-
-// Departed reads the hosts that left the file and are not forgotten yet.
-func Departed(ctx context.Context, c *kubeapi.Client, file *spec.Cluster) ([]kubeapi.Departed, error) {
-	v := APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{}}
-	if file.Spec.Adopted != nil {
-		nodes, err := c.Nodes(ctx)
-		if err != nil {
-			return nil, err
-		}
-		for _, n := range nodes {
-			v.Nodes[model.HostID(n.Name)] = n
-		}
-	}
-	err := v.departed(ctx, c, file)
-	return v.Departed, err
 }
 
 // keptHosts are the hosts of a file that the cluster keeps. Nothing else of it is
@@ -221,14 +72,10 @@ func keptHosts(text []byte) ([]kubeapi.Departed, error) {
 	return out, nil
 }
 
-// departed compares the file with what the cluster keeps: those that left a
-// file earlier and are not seen clean, and all of the file applied last.
-func (v *APIView) departed(ctx context.Context, c *kubeapi.Client, file *spec.Cluster) error {
-	text, list, err := c.Kept(ctx)
-	if err != nil {
-		return err
-	}
-	v.applied, v.masters = nil, nil
+// CompareKept compares the file with what the cluster keeps: the text of the file applied
+// last, and the list of those that left a file earlier and are not seen clean.
+func (v *APIView) CompareKept(file *spec.Cluster, text []byte, list []kubeapi.Departed) error {
+	v.applied, v.Masters = nil, nil
 	old, err := keptHosts(text)
 	if err != nil {
 		return fmt.Errorf("kube-system/quorate-cluster: %w", err)
@@ -239,7 +86,7 @@ func (v *APIView) departed(ctx context.Context, c *kubeapi.Client, file *spec.Cl
 		}
 		v.applied = append(v.applied, h.Name)
 		if slices.Contains(h.Roles, spec.RoleControlPlane) {
-			v.masters = append(v.masters, model.HostID(h.Name))
+			v.Masters = append(v.Masters, model.HostID(h.Name))
 		}
 	}
 	v.Departed, v.Elsewhere = compare(append(list, v.leftAdopted(file, len(text) == 0)...), file)
@@ -330,7 +177,7 @@ func (v APIView) node(g *goal.Goal, id model.HostID, minted model.Known[bool]) m
 	if !there {
 		return no
 	}
-	h := hostOf(g, id)
+	h := g.Host(id)
 	settled := (h.Node.PodCIDR == "" || n.PodCIDR == h.Node.PodCIDR) && !n.Leaving
 	if _, labelled := n.Labels[kubeapi.ControlPlaneLabel]; h.Node.ControlPlane && !labelled {
 		settled = false

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -23,11 +24,11 @@ import (
 func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 	c := model.New(g.Want.Name)
 	c.Adopted, c.EtcdElsewhere = g.Want.Adopted, g.Want.EtcdElsewhere
-	keys := readKeys(g, o.Facts, o.former)
-	if o.Shared, c.Conflict = keys.shared, keys.conflict; keys.conflict != "" {
+	keys := ReadKeys(g, o.Facts, o.Former)
+	if o.Shared, c.Conflict = keys.Shared, keys.conflict; keys.conflict != "" {
 		o.Shared = nil // nothing is issued from either
 	}
-	c.Conflict = cmp.Or(c.Conflict, o.Etcd.conflict)
+	c.Conflict = cmp.Or(c.Conflict, o.Etcd.Conflict)
 	c.CAsCreated = keys.minted(g)
 	for id, f := range o.Facts {
 		h := model.Host{}
@@ -35,8 +36,8 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 			h.Roles, h.Address, h.PodCIDR = w.Roles, w.Address, w.PodCIDR
 		}
 		_, wanted := g.Want.Hosts[id]
-		if h.Found = hostOf(g, id).Found; !wanted {
-			h.Found = o.API.found(g.File, id) && !f.ours() || g.Layout.Handmade // there one that joined is like the others
+		if h.Found = g.Host(id).Found; !wanted {
+			h.Found = o.API.found(g.File, id) && !f.Ours() || g.Layout.Handmade // there one that joined is like the others
 		}
 		if f.Err != nil {
 			h = unreached(h, host.Reason(f.Err, string(id)))
@@ -78,8 +79,8 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 	return c
 }
 
-func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f Facts, keys keyring, now time.Time) {
-	want := hostOf(g, id)
+func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f probe.Facts, keys Keyring, now time.Time) {
+	want := g.Host(id)
 	h.Reached = model.Is(true)
 	what, left := obstacle(g, o, id, f), leftOut(g, o, id, f)
 	if h.Roles != 0 && !h.Roles.Has(model.ControlPlane) && !h.Roles.Has(model.EtcdHost) {
@@ -101,7 +102,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f Facts,
 		h.Etcd.Bootstrapped = model.Is(true) // an API server is installed only once etcd has quorum
 	}
 	h.Etcd.DataLost = f.EtcdDataLost && f.Data
-	h.Etcd.Fenced, h.Etcd.Superseded = o.HostsAt(g, f.Fence), model.SetOf(f.supersededIDs()...)
+	h.Etcd.Fenced, h.Etcd.Superseded = o.HostsAt(g, f.Fence), model.SetOf(f.SupersededIDs()...)
 	h.Etcd.Recovery = o.recoveryState(id, f)
 	h.Etcd.Healthy = model.Is(f.EtcdHealth || f.EtcdLocal && o.Etcd.Learners[id])
 	if f.EtcdMute {
@@ -124,7 +125,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f Facts,
 	h.NameLeadsTo = model.Is(g.NameLeadsTo(f.HostsBlock))
 	o.proxied(h, g, id, f)
 	if t, tried := o.Tried[id]; tried && h.Roles.Node() {
-		h.EndpointUp = t.answers()
+		h.EndpointUp = t.Known()
 	}
 	h.EtcdSilent = model.Is(o.HostsAt(g, o.hushed(g, f.EtcdSilent)))
 	o.ways(h, g, id, f)
@@ -134,7 +135,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f Facts,
 
 // belongs says whether the host bears the cluster's mark, and whether a host that leaves
 // is clean of it.
-func belongs(h *model.Host, g *goal.Goal, want *goal.Host, f Facts) {
+func belongs(h *model.Host, g *goal.Goal, want *goal.Host, f probe.Facts) {
 	h.Clean = model.Is(f.Marker == "" && len(f.Links) == 0 && !f.Data)
 	if g.Want.Adopted && !want.Theirs() {
 		h.Marked = model.Is(f.Marker != "")
@@ -156,7 +157,7 @@ func belongs(h *model.Host, g *goal.Goal, want *goal.Host, f Facts) {
 const rootOwns = "root:root"
 
 // service compares what lies on the disk and what runs with what is wanted.
-func service(want *workload.Service, v model.Component, f Facts) model.ComponentState {
+func service(want *workload.Service, v model.Component, f probe.Facts) model.ComponentState {
 	u := f.Services[v]
 	out := model.ComponentState{Disk: model.Is(""), Running: model.Is(""), Version: u.Version}
 	if want != nil && want.Found {
@@ -211,7 +212,7 @@ func service(want *workload.Service, v model.Component, f Facts) model.Component
 	return out
 }
 
-func system(want *goal.Host, f Facts) model.Known[model.Installed] {
+func system(want *goal.Host, f probe.Facts) model.Known[model.Installed] {
 	if want.Found {
 		switch {
 		case want.System.HostsBlock != "":
@@ -244,7 +245,7 @@ func system(want *goal.Host, f Facts) model.Known[model.Installed] {
 }
 
 // programs are the versions that are there. What moves with its component may still lead to another one.
-func programs(g *goal.Goal, want *goal.Host, f Facts) model.Known[string] {
+func programs(g *goal.Goal, want *goal.Host, f probe.Facts) model.Known[string] {
 	at := want.Scene.Layout
 	switch {
 	case want.Found && len(want.Programs) == 0, at.Handmade && f.Sums[at.Own.Brought] != "":
@@ -276,7 +277,7 @@ func programs(g *goal.Goal, want *goal.Host, f Facts) model.Known[string] {
 	return digest
 }
 
-func certs(want *goal.Host, keys keyring, f Facts, now time.Time) model.Known[model.Installed] {
+func certs(want *goal.Host, keys Keyring, f probe.Facts, now time.Time) model.Known[model.Installed] {
 	if len(want.Certs) == 0 {
 		return model.NotInstalled()
 	}
@@ -287,7 +288,7 @@ func certs(want *goal.Host, keys keyring, f Facts, now time.Time) model.Known[mo
 		if c.Found {
 			found++
 		}
-		if c.Found && (!ok || keys.shared == nil) {
+		if c.Found && (!ok || keys.Shared == nil) {
 			continue
 		}
 		if !ok {
@@ -336,7 +337,7 @@ func (o *Observation) at(g *goal.Goal, address string) model.HostID {
 		}
 	}
 	for id, f := range o.Facts {
-		if slices.Contains(f.Addresses, address) && !loopback(address) { // that is everybody's
+		if slices.Contains(f.Addresses, address) && !probe.Loopback(address) { // that is everybody's
 			return id
 		}
 	}

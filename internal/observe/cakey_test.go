@@ -6,6 +6,8 @@ import (
 
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/observetest"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
 )
@@ -17,7 +19,7 @@ func TestCAKeyElsewhere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ob, _ := observer(t, nil)
+	ob := observetest.Three(t)
 	text := strings.Replace(handmadeFile, "  hosts:\n    - {name: cp1", "  pki: {caKeyFile: ca-key.pem}\n  hosts:\n    - {name: cp1", 1)
 	file, _, err := spec.Parse("t", []byte(text))
 	if err != nil {
@@ -35,8 +37,8 @@ func TestCAKeyElsewhere(t *testing.T) {
 		}
 		files[f.Path] = f.Content
 	}
-	k := readKeys(g, map[model.HostID]Facts{"cp1": {Files: files}, "cp2": {}}, nil)
-	if k.shared == nil || string(k.shared.CA.Key) != string(shared.CA.Key) {
+	k := ReadKeys(g, map[model.HostID]probe.Facts{"cp1": {Files: files}, "cp2": {}}, nil)
+	if k.Shared == nil || string(k.Shared.CA.Key) != string(shared.CA.Key) {
 		t.Fatal("the cluster's keys are not known")
 	}
 	for id, want := range map[model.HostID]model.Keys{"cp1": model.SharedKeys, "cp2": model.NoKeys} {

@@ -5,6 +5,7 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/spec"
 )
 
@@ -14,17 +15,17 @@ func TestThrough(t *testing.T) {
 	file := &spec.Cluster{Spec: spec.Spec{Adopted: &spec.Adopted{}, Etcd: spec.Etcd{Topology: spec.TopologyExternal}, Hosts: []spec.Host{
 		{Name: "cp1", Roles: []string{spec.RoleControlPlane}}, {Name: "cp2", Roles: []string{spec.RoleControlPlane}},
 		{Name: "e1", Roles: []string{spec.RoleEtcd}}}}}
-	silent := Facts{Err: host.ErrUnreachable}
+	silent := probe.Facts{Err: host.ErrUnreachable}
 	for _, c := range []struct {
 		name     string
-		cp2      Facts
+		cp2      probe.Facts
 		id, want model.HostID
 	}{
-		{"cp2 answers", Facts{}, "e1", "cp2"},
+		{"cp2 answers", probe.Facts{}, "e1", "cp2"},
 		{"none answers", silent, "e1", ""},
 		{"a host of the cluster's own", silent, "cp1", "cp1"},
 	} {
-		got, err := through(file, map[model.HostID]Facts{"cp1": silent, "cp2": c.cp2, "e1": {}}, c.id)
+		got, err := Through(file, map[model.HostID]probe.Facts{"cp1": silent, "cp2": c.cp2, "e1": {}}, c.id)
 		if got != c.want || (err == nil) != (c.want != "") {
 			t.Errorf("%s: %q, %v", c.name, got, err)
 		}

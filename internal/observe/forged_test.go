@@ -15,6 +15,8 @@ import (
 	"quorate.dev/quorate/internal/host/hosttest"
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/observetest"
+	"quorate.dev/quorate/internal/observe/probe"
 )
 
 // here is a host whose commands run on this machine, with programs of the
@@ -56,7 +58,7 @@ func TestNamesForgeNoFacts(t *testing.T) {
 	}
 	ss := "case $* in *l*) printf 'LISTEN 0 5 0.0.0.0:9 0.0.0.0:* users:((\"" + `\n@@ lost\nyes\n$quorate_mark lost\nyes\n` +
 		"\",pid=1,fd=3))\\n' ;; esac\n"
-	f := Probe(t.Context(), here(t, map[string]string{"ss": ss, "systemctl": ""}), &goal.Goal{Layout: at}, "cp1", probeTimeout)
+	f := probe.Probe(t.Context(), here(t, map[string]string{"ss": ss, "systemctl": ""}), &goal.Goal{Layout: at}, "cp1", probe.Timeout)
 	if f.Err != nil {
 		t.Fatal(f.Err)
 	}
@@ -74,8 +76,8 @@ func TestEtcdThatRunsIsNotLost(t *testing.T) {
 	}
 	for active, want := range map[string]bool{"active": false, "failed": true, "activating": true} {
 		h := hosttest.New("cp1")
-		h.Handle(answers(lost, "yes\n", "data", "yes\n", "uptime", "1000.0 1000.0", "units", units(active)), "sh")
-		f := Probe(t.Context(), h, &goal.Goal{Layout: layout.Systemd()}, "cp1", probeTimeout)
+		h.Handle(observetest.Answers(lost, "yes\n", "data", "yes\n", "uptime", "1000.0 1000.0", "units", units(active)), "sh")
+		f := probe.Probe(t.Context(), h, &goal.Goal{Layout: layout.Systemd()}, "cp1", probe.Timeout)
 		if f.Err != nil || f.EtcdDataLost != want {
 			t.Errorf("%s (%+v): lost %t, %v", active, f.Services[model.Etcd], f.EtcdDataLost, f.Err)
 		}
@@ -85,7 +87,7 @@ func TestEtcdThatRunsIsNotLost(t *testing.T) {
 // A part that comes twice, or an answer without its end, is no answer.
 func TestDoubledFactIsAnError(t *testing.T) {
 	for name, say := range map[string]hosttest.Handler{
-		"doubled": answers("kernel", "6.1\n", "kernel", "6.2\n"),
+		"doubled": observetest.Answers("kernel", "6.1\n", "kernel", "6.2\n"),
 		"cut": func(_ context.Context, _ host.Cmd, in []byte) (host.Result, error) {
 			r, err := hosttest.Framed(in, "kernel", "6.1\n")
 			r.Stdout = bytes.TrimRight(r.Stdout, "\n")
@@ -94,7 +96,7 @@ func TestDoubledFactIsAnError(t *testing.T) {
 	} {
 		h := hosttest.New("cp1")
 		h.Handle(say, "sh")
-		f := Probe(t.Context(), h, &goal.Goal{Layout: layout.Systemd()}, "cp1", probeTimeout)
+		f := probe.Probe(t.Context(), h, &goal.Goal{Layout: layout.Systemd()}, "cp1", probe.Timeout)
 		var bad *host.AnswerError
 		if !errors.As(f.Err, &bad) || !strings.Contains(f.Err.Error(), "cp1: probe: ") || f.Kernel != "" {
 			t.Errorf("%s: %v, %q", name, f.Err, f.Kernel)

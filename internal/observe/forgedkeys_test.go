@@ -10,6 +10,8 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/observetest"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/topology"
@@ -28,15 +30,15 @@ func newKeys(t *testing.T) (pki.Shared, map[string][]byte) {
 	return s, files
 }
 
-// withWorker is an observer of three control planes and a worker, which comes
+// withWorker is a cluster of three control planes and a worker, which comes
 // first by its name.
-func withWorker(t *testing.T) (*Observer, *goal.Goal) {
+func withWorker(t *testing.T) (observetest.Cluster, *goal.Goal) {
 	t.Helper()
-	o, _ := observer(t, nil)
+	o := observetest.Three(t)
 	w := o.File.Spec.Hosts[0]
 	w.Name, w.Address, w.Roles = "a-worker", "192.0.2.66", []string{spec.RoleWorker}
 	o.File.Spec.Hosts = append(o.File.Spec.Hosts, w)
-	g, err := o.goal(nil)
+	g, err := goal.Build(o.File, o.Artifacts, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +48,7 @@ func withWorker(t *testing.T) (*Observer, *goal.Goal) {
 // The exploit: root on a worker writes that the living etcd cluster has ended,
 // or that it is being recovered.
 func TestForgedEndOfEtcd(t *testing.T) {
-	o, g := withWorker(t)
+	_, g := withWorker(t)
 	shared, files := newKeys(t)
 	foreign, _ := newKeys(t)
 	record := func(ca pki.Authority, on string) *etcd.Recovery {
@@ -81,13 +83,14 @@ func TestForgedEndOfEtcd(t *testing.T) {
 		"signed for another cluster": {strings.Replace(genuine, "a1", "c3", 1), false},
 		"later":                      {strings.Replace(genuine, "1970", "1971", 1), false}, "signed": {genuine, true},
 	} {
-		o.facts = map[model.HostID]Facts{"cp1": {Files: files, DataOf: "a1"}, "cp2": {DataOf: "a1"}, "a-worker": {Recorded: []string{at.line}}}
-		o.verify(g)
-		ob := &Observation{Goal: g, Facts: o.facts}
+		facts := map[model.HostID]probe.Facts{"cp1": {Files: files, DataOf: "a1"}, "cp2": {DataOf: "a1"},
+			"a-worker": {Recorded: []string{at.line}}}
+		Verify(g, facts, nil)
+		ob := &Observation{Goal: g, Facts: facts}
 		if got := ob.Superseded(); (len(got) > 0) != at.counts {
 			t.Errorf("%s: superseded are %q", name, got)
 		}
-		ob.supersede()
+		ob.Supersede()
 		if ob.Facts["cp2"].Superseded != at.counts {
 			t.Errorf("%s: cp2's data counts as superseded: %t", name, !at.counts)
 		}
@@ -99,9 +102,9 @@ func TestForgedEndOfEtcd(t *testing.T) {
 		"of another CA": {record(foreign.EtcdCA, "a-worker"), false}, "of another host": {record(shared.EtcdCA, "cp1"), false},
 		"its own": {record(shared.EtcdCA, "a-worker"), true},
 	} {
-		o.facts = map[model.HostID]Facts{"cp1": {Files: files}, "a-worker": {Claimed: at.record}}
-		o.verify(g)
-		if is := o.facts["a-worker"].Recovery != nil; is != at.counts {
+		facts := map[model.HostID]probe.Facts{"cp1": {Files: files}, "a-worker": {Claimed: at.record}}
+		Verify(g, facts, nil)
+		if is := facts["a-worker"].Recovery != nil; is != at.counts {
 			t.Errorf("a recovery, %s, counts: %t", name, is)
 		}
 	}
@@ -115,37 +118,39 @@ func TestForgedKeys(t *testing.T) {
 	other, forged := newKeys(t)
 	public := map[string][]byte{g.Layout.PKI.CA.Cert: files[g.Layout.PKI.CA.Cert]}
 	for name, at := range map[string]struct {
-		facts     map[model.HostID]Facts
+		facts     map[model.HostID]probe.Facts
 		former    []model.HostID
 		holds     *pki.Shared
 		candidate bool
 		conflict  bool
 	}{
-		"beside the true ones": {map[model.HostID]Facts{"a-worker": {Files: forged}, "cp2": {Files: files}}, nil,
+		"beside the true ones": {map[model.HostID]probe.Facts{"a-worker": {Files: forged}, "cp2": {Files: files}}, nil,
 			&shared, false, false},
-		"alone, while not all control planes were seen": {map[model.HostID]Facts{"a-worker": {Files: forged}, "cp1": {}}, nil, nil, false, false},
-		"alone, and another host has another CA's certificate": {map[model.HostID]Facts{"a-worker": {Files: forged},
+		"alone, while not all control planes were seen": {map[model.HostID]probe.Facts{"a-worker": {Files: forged}, "cp1": {}}, nil, nil,
+			false, false},
+		"alone, and another host has another CA's certificate": {map[model.HostID]probe.Facts{"a-worker": {Files: forged},
 			"cp1": {Files: public, Marker: "prod"}, "cp2": {}, "cp3": {}}, nil, nil, false, false},
-		"of a former control plane, not asked for yet": {map[model.HostID]Facts{"a-worker": {Files: forged}, "cp1": {}, "cp2": {}, "cp3": {}},
+		"of a former control plane, not asked for yet": {map[model.HostID]probe.Facts{"a-worker": {Files: forged}, "cp1": {}, "cp2": {},
+			"cp3": {}},
 			nil, nil, true, false},
-		"of a former control plane": {map[model.HostID]Facts{"a-worker": {Files: forged}, "cp1": {}, "cp2": {}, "cp3": {}},
+		"of a former control plane": {map[model.HostID]probe.Facts{"a-worker": {Files: forged}, "cp1": {}, "cp2": {}, "cp3": {}},
 			[]model.HostID{"a-worker"}, &other, false, false},
-		"control planes of two clusters": {map[model.HostID]Facts{"cp1": {Files: forged}, "cp2": {Files: files}}, nil, &other, false, true},
+		"control planes of two clusters": {map[model.HostID]probe.Facts{"cp1": {Files: forged}, "cp2": {Files: files}}, nil, &other, false, true},
 	} {
-		k := readKeys(g, at.facts, at.former)
-		if (k.shared == nil) != (at.holds == nil) || k.shared != nil && k.shared.Identity() != at.holds.Identity() {
-			t.Errorf("%s: the keys are %v", name, k.shared)
+		k := ReadKeys(g, at.facts, at.former)
+		if (k.Shared == nil) != (at.holds == nil) || k.Shared != nil && k.Shared.Identity() != at.holds.Identity() {
+			t.Errorf("%s: the keys are %v", name, k.Shared)
 		}
-		if (k.candidate(g) != nil) != at.candidate || (k.conflict != "") != at.conflict {
-			t.Errorf("%s: candidate %v, conflict %q", name, k.candidate(g), k.conflict)
+		if (k.Candidate(g) != nil) != at.candidate || (k.conflict != "") != at.conflict {
+			t.Errorf("%s: candidate %v, conflict %q", name, k.Candidate(g), k.conflict)
 		}
-		ob := &Observation{Goal: g, Facts: at.facts, former: at.former}
+		ob := &Observation{Goal: g, Facts: at.facts, Former: at.former}
 		if have := assemble(g, ob, time.Now()); at.conflict != (ob.Shared == nil && have.Conflict != "") && at.holds != nil {
 			t.Errorf("%s: issued from %v, conflict %q", name, ob.Shared, have.Conflict)
 		}
 	}
-	k := readKeys(g, map[model.HostID]Facts{"a-worker": {Files: forged}, "cp2": {Files: files}}, nil)
-	if got := k.state(g.Hosts["a-worker"].Node, "a-worker", Facts{Files: forged}); got != model.OtherKeys {
+	k := ReadKeys(g, map[model.HostID]probe.Facts{"a-worker": {Files: forged}, "cp2": {Files: files}}, nil)
+	if got := k.state(g.Hosts["a-worker"].Node, "a-worker", probe.Facts{Files: forged}); got != model.OtherKeys {
 		t.Errorf("the worker's keys are %v", got)
 	}
 }
@@ -158,8 +163,8 @@ func TestStrayKeyOfAWorker(t *testing.T) {
 		t.Fatal(err)
 	}
 	at := layout.Systemd().PKI
-	k := keyring{shared: &shared, at: at, partial: map[model.HostID]bool{"w1": true}}
-	worker, f := topology.Node{Name: "w1", Worker: true}, Facts{Files: map[string][]byte{}}
+	k := Keyring{Shared: &shared, at: at, partial: map[model.HostID]bool{"w1": true}}
+	worker, f := topology.Node{Name: "w1", Worker: true}, probe.Facts{Files: map[string][]byte{}}
 	if got := k.state(worker, "w1", f); got != model.NoKeys {
 		t.Errorf("a stray key alone is %v", got)
 	}

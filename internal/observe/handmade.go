@@ -1,40 +1,16 @@
 package observe
 
 import (
-	"strings"
-
 	"quorate.dev/quorate/internal/goal"
-	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/workload"
+	"quorate.dev/quorate/internal/observe/probe"
 )
-
-// initialCluster are the peer URLs in --initial-cluster of an etcd whose unit others
-// have written. Its process tells them as they were at its start.
-func (f Facts) initialCluster(frames map[string]string, at layout.Layout) (out []string) {
-	if !at.Handmade {
-		return nil
-	}
-	w := workload.ReadWritten(frames["unit "+at.Service(model.Etcd)], func(p string) (string, bool) {
-		text, there := f.Files[p]
-		return string(text), there
-	})
-	u, err := w.Unit(model.Etcd.String())
-	if err != nil { // adopt has said so
-		return nil
-	}
-	for _, member := range u.Flags().List("initial-cluster") {
-		_, url, _ := strings.Cut(member, "=")
-		out = append(out, url)
-	}
-	return out
-}
 
 // HostAt is the host that something of others names, by its address or URL.
 func (o *Observation) HostAt(address string) model.HostID { return o.at(o.Goal, address) }
 
 // handmade completes what was seen of a host of hand-written units.
-func (o *Observation) handmade(h *model.Host, g *goal.Goal, f Facts) {
+func (o *Observation) handmade(h *model.Host, g *goal.Goal, f probe.Facts) {
 	if !g.Layout.Handmade {
 		return
 	}

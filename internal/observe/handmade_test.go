@@ -10,6 +10,8 @@ import (
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/observetest"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -43,7 +45,7 @@ func TestHandmade(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ob, _ := observer(t, nil)
+	ob := observetest.Three(t)
 	look := func(text string) model.Host {
 		file, _, err := spec.Parse("t", []byte(text))
 		if err != nil {
@@ -54,18 +56,18 @@ func TestHandmade(t *testing.T) {
 			t.Fatal(err)
 		}
 		up := workload.State{Installed: true, Up: true}
-		f := Facts{Addresses: []string{"10.0.0.11"}, Data: true, EtcdServers: []string{"https://10.0.0.11:2379", "https://10.0.0.13:2379"},
-			Backends: backends("server 10.0.0.11:6443;\n server 10.0.0.12:6443 down;\n\tserver 10.0.0.13:6443 weight=5;\n", "6443"),
+		f := probe.Facts{Addresses: []string{"10.0.0.11"}, Data: true, EtcdServers: []string{"https://10.0.0.11:2379", "https://10.0.0.13:2379"},
+			Backends: probe.Backends("server 10.0.0.11:6443;\n server 10.0.0.12:6443 down;\n\tserver 10.0.0.13:6443 weight=5;\n", "6443"),
 			Files:    map[string][]byte{"/u": unit},
 			Services: map[model.Component]workload.State{model.Etcd: up, model.APIServer: up, model.Nginx: up}}
-		f.Initial = f.initialCluster(map[string]string{"unit kube-etcd.service": "FragmentPath=/u\n"}, g.Layout)
+		f.Initial = f.InitialCluster(map[string]string{"unit kube-etcd.service": "FragmentPath=/u\n"}, g.Layout)
 		if !slices.Equal(f.Initial, []string{"https://10.0.0.11:2380", "https://10.0.0.12:2380", "https://10.0.0.13:2380"}) {
 			t.Errorf("--initial-cluster is read as %q", f.Initial)
 		}
-		o := &Observation{Goal: g, Facts: map[model.HostID]Facts{"cp1": f, "cp2": {}, "cp3": {Err: os.ErrDeadlineExceeded}}}
+		o := &Observation{Goal: g, Facts: map[model.HostID]probe.Facts{"cp1": f, "cp2": {}, "cp3": {Err: os.ErrDeadlineExceeded}}}
 		// Members are called by their addresses there, also before their hosts were seen.
-		none := &Observation{Goal: g, Facts: map[model.HostID]Facts{}}
-		if id := none.hostOf(etcd.Member{Name: "10.0.0.13", PeerURLs: []string{"https://10.0.0.13:2380"}}); id != "cp3" {
+		none := &Observation{Goal: g, Facts: map[model.HostID]probe.Facts{}}
+		if id := none.HostOfMember(etcd.Member{Name: "10.0.0.13", PeerURLs: []string{"https://10.0.0.13:2380"}}); id != "cp3" {
 			t.Errorf("the member of cp3 is taken for that of %s", id)
 		}
 		h := model.Host{Roles: g.Want.Hosts["cp1"].Roles, Found: true}

@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/topology"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -20,16 +21,16 @@ func TestWhoWaitsForALeaderDoesNotHang(t *testing.T) {
 	client, peer := at.Etcd.ClientURL("10.0.0.11"), at.Etcd.PeerURL("10.0.0.11")
 	runs := map[model.Component]workload.State{model.Etcd: {Up: true}}
 	for name, c := range map[string]struct {
-		f    Facts
+		f    probe.Facts
 		want []string
 	}{
-		"without a leader":       {Facts{Services: runs}, []string{peer}},
-		"with one":               {Facts{Services: runs, EtcdHealth: true}, []string{client, peer}},
-		"mute on its own host":   {Facts{Services: runs, EtcdMute: true}, []string{client, peer}},
-		"not running any more":   {Facts{}, []string{client, peer}},
-		"could not be asked now": {Facts{Err: errors.New("no answer")}, []string{client, peer}},
+		"without a leader":       {probe.Facts{Services: runs}, []string{peer}},
+		"with one":               {probe.Facts{Services: runs, EtcdHealth: true}, []string{client, peer}},
+		"mute on its own host":   {probe.Facts{Services: runs, EtcdMute: true}, []string{client, peer}},
+		"not running any more":   {probe.Facts{}, []string{client, peer}},
+		"could not be asked now": {probe.Facts{Err: errors.New("no answer")}, []string{client, peer}},
 	} {
-		o := &Observation{Facts: map[model.HostID]Facts{"cp1": c.f}}
+		o := &Observation{Facts: map[model.HostID]probe.Facts{"cp1": c.f}}
 		if got := o.hushed(g, []string{client, peer}); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}

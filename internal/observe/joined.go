@@ -7,30 +7,19 @@ import (
 
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/probe"
 )
-
-// kubelet judges the kubelet's client certificate. It renews that by itself, but
-// not once it has expired.
-func (f *Facts) kubelet(text []byte, now time.Time) {
-	block, _ := pem.Decode(text)
-	if block == nil {
-		return
-	}
-	if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
-		f.Kubelet, f.KubeletCert = !now.After(cert.NotAfter), cert
-	}
-}
 
 // Joined says whether a host's kubelet has a client certificate that the API
 // servers take.
 func (o *Observation) Joined(id model.HostID) bool {
 	f := o.Facts[id]
-	return f.Kubelet && o.refused(f, hostOf(o.Goal, id)) == ""
+	return f.Kubelet && o.refused(f, o.Goal.Host(id)) == ""
 }
 
 // refused is why the API servers take a kubelet for nobody, though it has a client
 // certificate; "": they do not, or that cannot be told.
-func (o *Observation) refused(f Facts, want *goal.Host) string {
+func (o *Observation) refused(f probe.Facts, want *goal.Host) string {
 	const its = "its client certificate "
 	switch cert := f.KubeletCert; {
 	case cert == nil:

@@ -9,6 +9,8 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/observetest"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -33,7 +35,7 @@ func TestKeptHosts(t *testing.T) {
 // What is on a host that left goes by who has set it up: others, by its name in this
 // file or an earlier one, unless quorate has brought programs there. Dead or alive.
 func TestFoundHostLeaves(t *testing.T) {
-	ob, _ := observer(t, nil)
+	ob := observetest.Three(t)
 	ob.File.Spec.Adopted = &spec.Adopted{From: spec.FromKubeadm, Hosts: []string{"old1", "old2", "w1"}}
 	g, err := goal.Build(ob.File, ob.Artifacts, nil)
 	if err != nil {
@@ -47,7 +49,7 @@ func TestFoundHostLeaves(t *testing.T) {
 	v := APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{"old1": {Address: "192.0.2.5"}, "old2": {Address: "192.0.2.9"},
 		"w1": {Address: "192.0.2.6"}}}
 	v.Departed, _ = compare(append(kept, v.leftAdopted(ob.File, true)...), ob.File)
-	o := &Observation{Goal: g, API: v, Facts: map[model.HostID]Facts{
+	o := &Observation{Goal: g, API: v, Facts: map[model.HostID]probe.Facts{
 		"old1": {Server: "https://192.0.2.1:6443"}, "old2": {Err: errors.New("no route to host")}, "old3": {Marker: g.Want.Name},
 		"old4": {Server: "https://192.0.2.1:6443"}, "w1": {Server: "https://192.0.2.1:6443", Links: map[string]string{"kubelet": "x"}},
 		"old5": {Services: map[model.Component]workload.State{

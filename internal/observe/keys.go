@@ -12,28 +12,29 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/topology"
 )
 
-// keyring is what the hosts together hold of the cluster's keys.
-type keyring struct {
-	shared   *pki.Shared // nil: no reachable host holds them whole
+// Keyring is what the hosts together hold of the cluster's keys.
+type Keyring struct {
+	Shared   *pki.Shared // nil: no reachable host holds them whole
 	identity map[model.HostID]string
 	partial  map[model.HostID]bool
 	public   map[model.HostID][]byte     // CA certificates
-	claimed  map[model.HostID]pki.Shared // whole sets on hosts that are no control planes: they count for nothing
-	facts    map[model.HostID]Facts
+	Claimed  map[model.HostID]pki.Shared // whole sets on hosts that are no control planes: they count for nothing
+	facts    map[model.HostID]probe.Facts
 	at       layout.PKI
 	conflict string
 }
 
-// readKeys takes the cluster's keys from control planes of the file, or else
+// ReadKeys takes the cluster's keys from control planes of the file, or else
 // from former ones: any other host could hold those of a cluster of its own.
-func readKeys(g *goal.Goal, facts map[model.HostID]Facts, former []model.HostID) keyring {
+func ReadKeys(g *goal.Goal, facts map[model.HostID]probe.Facts, former []model.HostID) Keyring {
 	at := g.Layout.PKI
-	k := keyring{identity: map[model.HostID]string{}, partial: map[model.HostID]bool{}, public: map[model.HostID][]byte{}, facts: facts,
-		at: at, claimed: map[model.HostID]pki.Shared{}}
+	k := Keyring{identity: map[model.HostID]string{}, partial: map[model.HostID]bool{}, public: map[model.HostID][]byte{}, facts: facts,
+		at: at, Claimed: map[model.HostID]pki.Shared{}}
 	var of []string
 	for _, id := range slices.Sorted(maps.Keys(facts)) {
 		f := facts[id]
@@ -47,12 +48,12 @@ func readKeys(g *goal.Goal, facts map[model.HostID]Facts, former []model.HostID)
 		}
 		s, err := pki.ParseShared(withCAKey(g, f.Files), at)
 		switch {
-		case err == nil && !hostOf(g, id).Node.ControlPlane && !slices.Contains(former, id):
-			k.claimed[id] = s
+		case err == nil && !g.Host(id).Node.ControlPlane && !slices.Contains(former, id):
+			k.Claimed[id] = s
 		case err == nil:
 			k.identity[id] = s.Identity()
-			if k.shared == nil {
-				k.shared = &s
+			if k.Shared == nil {
+				k.Shared = &s
 			}
 			of = append(of, fmt.Sprintf("%s (%.8s)", id, s.Identity()))
 		case f.Files[at.CA.Key] != nil || f.Files[at.SAKey] != nil || !errors.Is(err, fs.ErrNotExist):
@@ -63,26 +64,26 @@ func readKeys(g *goal.Goal, facts map[model.HostID]Facts, former []model.HostID)
 		k.conflict = "the hosts hold keys of different clusters: " + strings.Join(of, ", ") +
 			"; nothing is changed until it is clear which one is meant: remove the wrong hosts from the file, or reset them"
 	}
-	for id, s := range k.claimed {
-		if k.shared != nil && s.Identity() == k.shared.Identity() {
+	for id, s := range k.Claimed {
+		if k.Shared != nil && s.Identity() == k.Shared.Identity() {
 			k.identity[id] = s.Identity() // a control plane that becomes a worker
 		}
 	}
 	return k
 }
 
-// candidate are keys that only hosts have which are no control planes by the
+// Candidate are keys that only hosts have which are no control planes by the
 // file: it may have named them so when it was applied last. Nothing may speak
 // against them.
-func (k keyring) candidate(g *goal.Goal) *pki.Shared {
+func (k Keyring) Candidate(g *goal.Goal) *pki.Shared {
 	var one *pki.Shared
-	for _, s := range k.claimed {
+	for _, s := range k.Claimed {
 		if one != nil && one.Identity() != s.Identity() {
 			return nil
 		}
 		one = &s
 	}
-	if one == nil || k.shared != nil {
+	if one == nil || k.Shared != nil {
 		return nil
 	}
 	for id, h := range g.Hosts {
@@ -102,8 +103,8 @@ func (k keyring) candidate(g *goal.Goal) *pki.Shared {
 
 // minted says whether the keys exist anywhere. With one control plane unseen,
 // that none was found elsewhere proves nothing.
-func (k keyring) minted(g *goal.Goal) model.Known[bool] {
-	if k.shared != nil || len(k.partial) > 0 || len(k.public) > 0 {
+func (k Keyring) minted(g *goal.Goal) model.Known[bool] {
+	if k.Shared != nil || len(k.partial) > 0 || len(k.public) > 0 {
 		return model.Is(true)
 	}
 	for id, h := range g.Want.Hosts {
@@ -115,25 +116,25 @@ func (k keyring) minted(g *goal.Goal) model.Known[bool] {
 }
 
 // state says which of the keys a host holds, by its part in the cluster.
-func (k keyring) state(n topology.Node, id model.HostID, f Facts) model.Keys {
+func (k Keyring) state(n topology.Node, id model.HostID, f probe.Facts) model.Keys {
 	if k.identity[id] != "" {
 		return model.SharedKeys
 	}
-	if _, other := k.claimed[id]; other && k.shared != nil {
+	if _, other := k.Claimed[id]; other && k.Shared != nil {
 		return model.OtherKeys
 	}
 	// Keys beside them on a host that needs none are no concern of the cluster's.
-	if k.partial[id] && (n.ControlPlane || k.shared == nil) {
+	if k.partial[id] && (n.ControlPlane || k.Shared == nil) {
 		return model.PartialKeys
 	}
-	if k.shared == nil {
+	if k.Shared == nil {
 		if k.public[id] != nil {
 			return model.PublicKeys
 		}
 		return model.NoKeys
 	}
 	have := 0
-	public := k.shared.PublicFiles(n, k.at)
+	public := k.Shared.PublicFiles(n, k.at)
 	if len(public) == 0 && n.Etcd { // others keep what it has
 		return model.PublicKeys
 	}
@@ -156,9 +157,9 @@ func (k keyring) state(n topology.Node, id model.HostID, f Facts) model.Keys {
 
 // ca is the certificate by which a host's leaves are judged: the cluster's, or
 // while no control plane answers, the one the host holds.
-func (k keyring) ca(of pki.CA, f Facts) []byte {
-	if k.shared != nil {
-		if a, err := k.shared.Authority(of); err == nil {
+func (k Keyring) ca(of pki.CA, f probe.Facts) []byte {
+	if k.Shared != nil {
+		if a, err := k.Shared.Authority(of); err == nil {
 			return a.Cert
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"quorate.dev/quorate/internal/host/hosttest"
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/observetest"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/workload"
 )
 
@@ -32,8 +34,9 @@ func TestOpenFiles(t *testing.T) {
 		wide + "600 etcd:etcd " + conf + "\n": false,
 	} {
 		h := hosttest.New("cp1")
-		h.Handle(answers("sums", sums, "modes", modes, "units", "Id="+s.Name+".service\nLoadState=loaded\nUnitFileState=enabled\n"), "sh")
-		f := Probe(t.Context(), h, &goal.Goal{Layout: at}, "cp1", probeTimeout)
+		h.Handle(observetest.Answers("sums", sums, "modes", modes,
+			"units", "Id="+s.Name+".service\nLoadState=loaded\nUnitFileState=enabled\n"), "sh")
+		f := probe.Probe(t.Context(), h, &goal.Goal{Layout: at}, "cp1", probe.Timeout)
 		if f.Err != nil {
 			t.Fatal(f.Err)
 		}

@@ -119,7 +119,7 @@ func rolesOf(n kubeapi.NodeStatus, member bool) []string {
 	return []string{spec.RoleControlPlane, spec.RoleWorker}
 }
 
-const dnsPods = "k8s-app=kube-dns"
+const DNSPods = "k8s-app=kube-dns"
 
 // DNSEnds says where CoreDNS ends again and again; "": it was not seen to.
 func (o *Observation) DNSEnds() string {
@@ -133,5 +133,5 @@ func (o *Observation) DNSEnds() string {
 		return ""
 	}
 	return fmt.Sprintf("CoreDNS ends again and again on %s; its log says why: kubectl -n kube-system logs -l %s. After a change of the "+
-		"host's resolv.conf delete those pods, which keep the old one", strings.Join(slices.Compact(nodes), ", "), dnsPods)
+		"host's resolv.conf delete those pods, which keep the old one", strings.Join(slices.Compact(nodes), ", "), DNSPods)
 }

@@ -7,12 +7,14 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/observetest"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/spec"
 )
 
 // A plan says what somebody else's load balancer must learn, also beside a dead host.
 func TestOutsideLearns(t *testing.T) {
-	ob, _ := observer(t, nil)
+	ob := observetest.Three(t)
 	ob.File.Spec.LoadBalancer = spec.LoadBalancer{Kind: spec.ExternalBalancer}
 	g, err := goal.Build(ob.File, ob.Artifacts, nil)
 	if err != nil {
@@ -32,13 +34,13 @@ func TestOutsideLearns(t *testing.T) {
 
 // An HAProxy on a control plane keeps its port, and nobody is told to stop it.
 func TestHAProxyKeepsItsPort(t *testing.T) {
-	ob, _ := observer(t, nil)
+	ob := observetest.Three(t)
 	ob.File.Spec.FormerEndpoints = []string{"api.prod.example:7443"}
-	haproxy := func(port string) Facts {
-		return Facts{Listeners: []Listener{{Port: port, PID: 7, Process: "haproxy", Unit: "haproxy"}}}
+	haproxy := func(port string) probe.Facts {
+		return probe.Facts{Listeners: []probe.Listener{{Port: port, PID: 7, Process: "haproxy", Unit: "haproxy"}}}
 	}
-	ob.facts = map[model.HostID]Facts{"cp1": haproxy("7443")}
-	g, err := ob.goal(ob.hostTraits())
+	facts := map[model.HostID]probe.Facts{"cp1": haproxy("7443")}
+	g, err := goal.Build(ob.File, ob.Artifacts, Traits(ob.File, facts, nil))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
 )
 
@@ -21,7 +22,7 @@ const maxOffset = 30 * time.Second
 
 // obstacle is what forbids quorate to touch a host, with what to do about it;
 // "" is nothing.
-func obstacle(g *goal.Goal, o *Observation, id model.HostID, f Facts) string {
+func obstacle(g *goal.Goal, o *Observation, id model.HostID, f probe.Facts) string {
 	h, wanted := g.Hosts[id]
 	if f.Marker != "" && f.Marker != g.Want.Name {
 		return fmt.Sprintf("it belongs to the cluster %q; run `quorate reset` with that cluster's file first", f.Marker)
@@ -58,7 +59,7 @@ func obstacle(g *goal.Goal, o *Observation, id model.HostID, f Facts) string {
 // API knows it as a mere worker. Else it may be a control plane that has lost everything,
 // and that forbids all. While no API server answers it is left out, so that these can be
 // healed, where another control plane has the cluster's keys.
-func onlyWorker(g *goal.Goal, o *Observation, id model.HostID, f Facts) (firm, left string) {
+func onlyWorker(g *goal.Goal, o *Observation, id model.HostID, f probe.Facts) (firm, left string) {
 	at, h := g.Layout.PKI, g.Hosts[id]
 	if h == nil || !h.Found || !h.Node.ControlPlane || f.Data || f.Up(model.APIServer) ||
 		len(f.Files[at.CA.Key])+len(f.Files[at.Leaf(pki.APIServer).Cert]) > 0 {
@@ -82,7 +83,7 @@ func onlyWorker(g *goal.Goal, o *Observation, id model.HostID, f Facts) (firm, l
 
 // inTheWay is what must be put right on a machine before it can be the host. All of
 // it is named at once.
-func inTheWay(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f Facts) (whys []string) {
+func inTheWay(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f probe.Facts) (whys []string) {
 	note := func(format string, args ...any) { whys = append(whys, fmt.Sprintf(format, args...)) }
 	if got := map[string]string{"x86_64": "amd64", "aarch64": "arm64"}[f.Arch]; got != goal.Arch {
 		note("its processor is %s; the artefacts are for %s", f.Arch, goal.Arch)
@@ -121,7 +122,7 @@ func inTheWay(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f Fac
 // noInterface: who may hold the virtual address must be told on which interface it
 // announces that. By default that is the one with the host's own address, and the loopback
 // interface leads to nobody. A host without that address is told so anyway.
-func noInterface(g *goal.Goal, h *goal.Host, f Facts) string {
+func noInterface(g *goal.Goal, h *goal.Host, f probe.Facts) string {
 	lb, on := g.File.Spec.LoadBalancer, f.Interfaces[h.Node.Address]
 	switch {
 	case !h.Scene.Holds() || lb.VIP.Interface != "" || on != "" && on != "lo",
@@ -137,7 +138,7 @@ func noInterface(g *goal.Goal, h *goal.Host, f Facts) string {
 // heldByOthers: a Keepalived or kube-vip of somebody else's would go on to hold the virtual
 // address beside quorate's, and each take the other's connections. One of quorate's that is
 // retired has no unit file any more, and holds it until its last connection ends.
-func heldByOthers(g *goal.Goal, h *goal.Host, f Facts) string {
+func heldByOthers(g *goal.Goal, h *goal.Host, f probe.Facts) string {
 	vip := g.File.Spec.VIPAddress()
 	if !h.Scene.Holds() || !slices.Contains(f.Addresses, vip) || slices.ContainsFunc([]model.Component{model.Balancer, model.Keepalived},
 		func(v model.Component) bool { return f.Services[v].Installed || f.Services[v].PID != 0 }) {
@@ -149,7 +150,7 @@ func heldByOthers(g *goal.Goal, h *goal.Host, f Facts) string {
 
 // leftOut is why nothing is done on a host of the file although nothing on it
 // forbids that: it claims what is another's.
-func leftOut(g *goal.Goal, o *Observation, id model.HostID, f Facts) string {
+func leftOut(g *goal.Goal, o *Observation, id model.HostID, f probe.Facts) string {
 	if why := g.LeftOut[id]; why != "" {
 		return why
 	}
@@ -169,7 +170,7 @@ const NewMachineID = "rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-ma
 // twin finds another host with the machine-id of a new one: one that is set up,
 // or one that is as new. A host that is set up is nobody's twin: whoever has its
 // machine-id may have copied it.
-func twin(g *goal.Goal, o *Observation, id model.HostID, f Facts, setUp bool) string {
+func twin(g *goal.Goal, o *Observation, id model.HostID, f probe.Facts, setUp bool) string {
 	if h := g.Hosts[id]; f.Marker != "" || f.MachineID == "" || h != nil && h.Found {
 		return ""
 	}
@@ -220,7 +221,7 @@ func anew(id model.HostID, with string) string {
 
 // stranger finds that a machine is set up as another host of the cluster, or
 // that the cluster knows its name as another machine's.
-func stranger(g *goal.Goal, o *Observation, id model.HostID, f Facts) string {
+func stranger(g *goal.Goal, o *Observation, id model.HostID, f probe.Facts) string {
 	if f.MemberName != "" && f.MemberName != string(id) && !g.Layout.Handmade { // there members have names of their own
 		return fmt.Sprintf("it is set up as %s, and a host keeps its name: call it %s in the file again, or take it out of the file and "+
 			"apply, so that it is cleaned, then add it as %s and apply again", f.MemberName, f.MemberName, id)
@@ -247,7 +248,7 @@ func peerAddress(m etcd.Member) string {
 }
 
 // taken finds processes of somebody else on ports that are needed.
-func taken(g *goal.Goal, h *goal.Host, f Facts) (whys []string) {
+func taken(g *goal.Goal, h *goal.Host, f probe.Facts) (whys []string) {
 	for v := range model.NumComponents {
 		if h.Services[v] == nil || f.Up(v) || f.Services[v].Moving {
 			continue
@@ -262,7 +263,7 @@ func taken(g *goal.Goal, h *goal.Host, f Facts) (whys []string) {
 			if other && slices.Contains(model.Balancers, v) {
 				continue // they share the port until one takes the other's place
 			}
-			if l.Unit == podsGroup && h.Services[v].IsPod() {
+			if l.Unit == probe.PodsGroup && h.Services[v].IsPod() {
 				continue // it was started again since the pods were looked at
 			}
 			if slices.Contains(want, l.Port) && l.Unit != g.Layout.Unit(v) && l.PID != 0 {

@@ -6,11 +6,12 @@ import (
 
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
 )
 
 // restartsForCerts marks the components that run with a certificate which is not theirs any more.
-func restartsForCerts(h *model.Host, want *goal.Host, keys keyring, f Facts, now time.Time) {
+func restartsForCerts(h *model.Host, want *goal.Host, keys Keyring, f probe.Facts, now time.Time) {
 	for v := range model.NumComponents {
 		if why := hasOldCert(want, v, keys, f, now); why != "" && !h.Components[v].Running.Is("older") {
 			h.Components[v].Running = model.Is("older").Because(why)
@@ -20,7 +21,7 @@ func restartsForCerts(h *model.Host, want *goal.Host, keys keyring, f Facts, now
 
 // hasOldCert says why a running component must restart for a certificate that it reads at
 // its start only: that is due for renewal, or was renewed since. "": it need not.
-func hasOldCert(want *goal.Host, v model.Component, keys keyring, f Facts, now time.Time) string {
+func hasOldCert(want *goal.Host, v model.Component, keys Keyring, f probe.Facts, now time.Time) string {
 	svc, is := want.Services[v], f.Services[v]
 	if svc == nil || len(svc.Once) == 0 || !is.Up {
 		return ""

@@ -10,6 +10,8 @@ import (
 	"quorate.dev/quorate/internal/host/hosttest"
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/observetest"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -31,19 +33,19 @@ func TestCertificateReadOnce(t *testing.T) {
 	want.Services[model.Kubelet] = &workload.Service{Name: "kubelet", Once: []string{cert.Path}}
 	began := now.Add(-time.Hour)
 	// What a host says whose kubelet has run for an hour.
-	seen := func(changed time.Time) Facts {
+	seen := func(changed time.Time) probe.Facts {
 		h := hosttest.New("cp1")
-		h.Handle(answers("units", "Id=kubelet.service\nLoadState=loaded\nActiveState=active\nSubState=running\nMainPID=7\n"+
+		h.Handle(observetest.Answers("units", "Id=kubelet.service\nLoadState=loaded\nActiveState=active\nSubState=running\nMainPID=7\n"+
 			"ActiveEnterTimestampMonotonic=400000000\n", "uptime", "4000 1", "clock", fmt.Sprint(now.Unix(), ".5"),
 			"ctimes", fmt.Sprintf("%d %s\n", changed.Unix(), cert.Path)), "sh")
-		f := Probe(t.Context(), h, &goal.Goal{Layout: layout.Systemd()}, "cp1", probeTimeout)
+		f := probe.Probe(t.Context(), h, &goal.Goal{Layout: layout.Systemd()}, "cp1", probe.Timeout)
 		if f.Err != nil {
 			t.Fatal(f.Err)
 		}
 		f.Files = map[string][]byte{cert.Path: text}
 		return f
 	}
-	keys := keyring{shared: &shared}
+	keys := Keyring{Shared: &shared}
 	for _, c := range []struct {
 		changed, now time.Time
 		why          string

@@ -8,13 +8,14 @@ import (
 
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/observetest"
 )
 
 // Members that the file does not name are found where etcd knows them: those of
 // a list that a quorum agreed to, with a name of their own, at an address of
 // their own.
 func TestStrangers(t *testing.T) {
-	o, _ := observer(t, nil) // cp1 to cp3 at 192.0.2.1 to 3
+	o := observetest.Three(t) // cp1 to cp3 at 192.0.2.1 to 3
 	members := map[model.HostID]etcd.Member{}
 	for name, url := range map[string]string{
 		"cp1": "https://192.0.2.1:2380", "cp4": "https://192.0.2.4:2380", "cp6": "https://[2001:db8::6]:2380",
@@ -33,7 +34,7 @@ func TestStrangers(t *testing.T) {
 		{EtcdView{Members: members, Agreed: true, Err: errors.New("no list")}, nil},
 	} {
 		var got []string
-		for _, d := range c.view.orphans(o.File) {
+		for _, d := range c.view.Orphans(o.File) {
 			got = append(got, fmt.Sprint(d.Name, " ", d.Address))
 		}
 		if !slices.Equal(got, c.want) {

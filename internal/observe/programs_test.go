@@ -9,6 +9,8 @@ import (
 	"quorate.dev/quorate/internal/host/hosttest"
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/observetest"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/workload"
 )
 
@@ -20,10 +22,11 @@ func TestChangedProgram(t *testing.T) {
 	at := layout.Systemd()
 	link := at.Program("runc")
 	want := &goal.Host{Programs: map[string]artifact.File{link: {Name: "runc"}}}
-	seen := func(is string) Facts {
+	seen := func(is string) probe.Facts {
 		h := hosttest.New("cp1")
-		h.Handle(answers("links", link+" /opt/runc@1\n", "programs", is+" "+link+"\n", "stored", link+"\n/var/store/sha256/"+sum+"/runc\n"), "sh")
-		f := Probe(t.Context(), h, &goal.Goal{Layout: at}, "cp1", probeTimeout)
+		h.Handle(observetest.Answers("links", link+" /opt/runc@1\n", "programs", is+" "+link+"\n",
+			"stored", link+"\n/var/store/sha256/"+sum+"/runc\n"), "sh")
+		f := probe.Probe(t.Context(), h, &goal.Goal{Layout: at}, "cp1", probe.Timeout)
 		if f.Err != nil {
 			t.Fatal(f.Err)
 		}
@@ -45,11 +48,11 @@ func TestProgramBroughtBesideTheOld(t *testing.T) {
 	want := &goal.Host{Programs: map[string]artifact.File{at: {Name: "kubelet"}}}
 	want.Services[model.Kubelet] = &workload.Service{Version: "v1.36.3"}
 	old := map[string]string{at: strings.Replace(to, "v1.36.3", "v1.35.4", 1)}
-	moved := programs(g, want, Facts{Links: map[string]string{at: to}, Brought: []string{to}})
-	if got := programs(g, want, Facts{Links: old, Brought: []string{to}}); got != moved {
+	moved := programs(g, want, probe.Facts{Links: map[string]string{at: to}, Brought: []string{to}})
+	if got := programs(g, want, probe.Facts{Links: old, Brought: []string{to}}); got != moved {
 		t.Errorf("brought: %v, want %v", got, moved)
 	}
-	if got := programs(g, want, Facts{Links: old}); got == moved {
+	if got := programs(g, want, probe.Facts{Links: old}); got == moved {
 		t.Error("a program that is not there counts as there")
 	}
 }
@@ -57,10 +60,10 @@ func TestProgramBroughtBesideTheOld(t *testing.T) {
 // Unknown is never absent: an answer without images, or without services, is not
 // that of a host that has none.
 func TestUnknownIsNotAbsent(t *testing.T) {
-	see := func(parts ...string) Facts {
+	see := func(parts ...string) probe.Facts {
 		h := hosttest.New("cp1")
-		h.Handle(answers(parts...), "sh")
-		return Probe(t.Context(), h, &goal.Goal{Layout: layout.Systemd()}, "cp1", probeTimeout)
+		h.Handle(observetest.Answers(parts...), "sh")
+		return probe.Probe(t.Context(), h, &goal.Goal{Layout: layout.Systemd()}, "cp1", probe.Timeout)
 	}
 	f := see("unasked", "Failed to connect to bus\nit failed\n")
 	if f.Err == nil || !strings.Contains(f.Err.Error(), "systemd does not answer: Failed to connect to bus") {

@@ -3,6 +3,7 @@ package observe
 import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/probe"
 )
 
 // Recovering says that a recovery is under way.
@@ -32,7 +33,7 @@ func (o *Observation) Recorded(id model.HostID) (goal.Recovery, bool) {
 }
 
 // recoveryState is how far a recovery has come on a host.
-func (o *Observation) recoveryState(id model.HostID, f Facts) model.RecoveryState {
+func (o *Observation) recoveryState(id model.HostID, f probe.Facts) model.RecoveryState {
 	s := model.RecoveryState{Aside: f.EtcdReplaced, Unfenced: f.NoFence}
 	if r, there := o.Recorded(id); there {
 		s.Chosen = r.Model()
@@ -43,4 +44,17 @@ func (o *Observation) recoveryState(id model.HostID, f Facts) model.RecoveryStat
 		s.Staged = staged && (fresh || r.From != "") && !s.InPlace
 	}
 	return s
+}
+
+// recoveringByFacts is Recovering before all is assembled.
+func (o *Observation) recoveringByFacts() bool {
+	c := model.New(o.Goal.Want.Name)
+	for id, f := range o.Facts {
+		if f.Err == nil && (f.Recovery != nil || id == o.Goal.Want.Survivor) {
+			c.Put(id, model.Host{Roles: model.EtcdHost, Reached: model.Is(true),
+				Etcd: model.EtcdState{Recovery: o.recoveryState(id, f), Superseded: model.SetOf(f.SupersededIDs()...)}})
+		}
+	}
+	_, _, ok := c.Recovering(o.Goal.Want)
+	return ok
 }

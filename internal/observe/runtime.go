@@ -7,11 +7,12 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/probe"
 )
 
 // runtimeOf: a container runtime that is there already is used as it is, once the file
 // says so. It does not become quorate's, nor the other way round.
-func runtimeOf(g *goal.Goal, h *goal.Host, id model.HostID, f Facts) string {
+func runtimeOf(g *goal.Goal, h *goal.Host, id model.HostID, f probe.Facts) string {
 	own, at := h.Scene.OwnRuntime, h.Scene.Layout
 	wants, there := at.Containerd.Endpoint(), f.Runtimes[at.Unit(model.Containerd)]
 	switch {
@@ -41,7 +42,7 @@ func runtimeOf(g *goal.Goal, h *goal.Host, id model.HostID, f Facts) string {
 }
 
 // nameOne asks for a choice where a new host has container runtimes already.
-func nameOne(g *goal.Goal, f Facts) string {
+func nameOne(g *goal.Goal, f probe.Facts) string {
 	var found, sockets []string
 	usable := []layout.Layout{g.Layout, g.Layout.WithCRIO()}
 	if g.Layout.Handmade { // a host gets the runtime that the others have

@@ -6,6 +6,8 @@ import (
 
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/observetest"
+	"quorate.dev/quorate/internal/observe/probe"
 )
 
 // A runtime that the file calls the host's own must be there, and not be quorate's.
@@ -14,47 +16,47 @@ func TestOwnRuntime(t *testing.T) {
 	const containerd, crio = "unix:///run/containerd/containerd.sock", "unix:///run/crio/crio.sock"
 	unit := map[string]string{"containerd": "/lib/systemd/system/containerd.service", "crio": "/lib/systemd/system/crio.service",
 		"quorate": "/etc/systemd/system/containerd.service"}
-	with := func(f Facts, names ...string) Facts {
+	with := func(f probe.Facts, names ...string) probe.Facts {
 		f.Runtimes = map[string]string{}
 		for _, n := range names {
 			f.Runtimes[n] = unit[n]
 		}
 		return f
 	}
-	both := with(Facts{}, "containerd", "crio")
+	both := with(probe.Facts{}, "containerd", "crio")
 	for _, c := range []struct {
 		file string // criSocket
-		f    Facts
+		f    probe.Facts
 		says string
 	}{
-		{containerd, with(Facts{}, "containerd"), ""},
-		{containerd, Facts{}, "there is no containerd.service; install containerd"},
-		{containerd, with(Facts{Marker: "prod"}, "quorate"), "is quorate's"},
-		{containerd, Facts{Marker: "prod"}, "there is no containerd.service"},
-		{containerd, with(Facts{Marker: "prod", Uses: crio}, "containerd"), "restore criSocket: " + crio},
+		{containerd, with(probe.Facts{}, "containerd"), ""},
+		{containerd, probe.Facts{}, "there is no containerd.service; install containerd"},
+		{containerd, with(probe.Facts{Marker: "prod"}, "quorate"), "is quorate's"},
+		{containerd, probe.Facts{Marker: "prod"}, "there is no containerd.service"},
+		{containerd, with(probe.Facts{Marker: "prod", Uses: crio}, "containerd"), "restore criSocket: " + crio},
 		{containerd, both, ""},
-		{crio, with(Facts{}, "crio"), ""},
-		{crio, with(Facts{Marker: "prod", Uses: crio}, "crio"), ""},
-		{crio, with(Facts{}, "containerd"), "there is no crio.service; install crio"},
-		{crio, with(Facts{Marker: "prod"}, "crio", "quorate"), "is quorate's"},
-		{crio, with(Facts{Marker: "prod", Uses: containerd}, "crio"), "restore criSocket: " + containerd},
-		{"", Facts{}, ""},
-		{"", with(Facts{}, "containerd"), "set criSocket: " + containerd},
-		{"", with(Facts{}, "crio"), "set criSocket: " + crio + " for this host in the file, or run `systemctl disable --now crio`"},
+		{crio, with(probe.Facts{}, "crio"), ""},
+		{crio, with(probe.Facts{Marker: "prod", Uses: crio}, "crio"), ""},
+		{crio, with(probe.Facts{}, "containerd"), "there is no crio.service; install crio"},
+		{crio, with(probe.Facts{Marker: "prod"}, "crio", "quorate"), "is quorate's"},
+		{crio, with(probe.Facts{Marker: "prod", Uses: containerd}, "crio"), "restore criSocket: " + containerd},
+		{"", probe.Facts{}, ""},
+		{"", with(probe.Facts{}, "containerd"), "set criSocket: " + containerd},
+		{"", with(probe.Facts{}, "crio"), "set criSocket: " + crio + " for this host in the file, or run `systemctl disable --now crio`"},
 		{"", both, "two container runtimes that quorate did not install (" + unit["containerd"] + ", " + unit["crio"] + ")"},
 		{"", both, "criSocket: " + containerd + " or criSocket: " + crio},
-		{"", with(Facts{Marker: "prod"}, "crio", "quorate"), ""},
-		{"", with(Facts{Marker: "prod"}, "containerd"), "restore criSocket: " + containerd},
-		{"", with(Facts{Marker: "prod", Uses: crio}, "crio"), "restore criSocket: " + crio},
+		{"", with(probe.Facts{Marker: "prod"}, "crio", "quorate"), ""},
+		{"", with(probe.Facts{Marker: "prod"}, "containerd"), "restore criSocket: " + containerd},
+		{"", with(probe.Facts{Marker: "prod", Uses: crio}, "crio"), "restore criSocket: " + crio},
 	} {
-		o, _ := observer(t, nil)
+		o := observetest.Three(t)
 		o.File.Spec.Hosts[1].CRISocket = c.file
 		g, err := goal.Build(o.File, o.Artifacts, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		c.f.Arch, c.f.Addresses = "x86_64", []string{"192.0.2.2"}
-		got := obstacle(g, &Observation{Facts: map[model.HostID]Facts{"cp2": c.f}}, "cp2", c.f)
+		got := obstacle(g, &Observation{Facts: map[model.HostID]probe.Facts{"cp2": c.f}}, "cp2", c.f)
 		if (got == "") != (c.says == "") || !strings.Contains(got, c.says) {
 			t.Errorf("criSocket %q, %+v: %q; want %q", c.file, c.f.Runtimes, got, c.says)
 		}

@@ -6,13 +6,14 @@ import (
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/probe"
 )
 
-// verify takes of what hosts have recorded what etcd's CA has signed: anybody
+// Verify takes of what hosts have recorded what etcd's CA has signed: anybody
 // could write that the living cluster has ended, or that it is being recovered.
-func (o *Observer) verify(g *goal.Goal) {
-	cas := o.etcdCAs(g)
-	for id, f := range o.facts {
+func Verify(g *goal.Goal, facts map[model.HostID]probe.Facts, former []model.HostID) {
+	cas := etcdCAs(g, facts, former)
+	for id, f := range facts {
 		f.Past, f.Recovery = nil, nil
 		for _, ca := range cas {
 			for _, l := range f.Recorded {
@@ -24,29 +25,22 @@ func (o *Observer) verify(g *goal.Goal) {
 				f.Recovery = f.Claimed
 			}
 		}
-		o.facts[id] = f
+		facts[id] = f
 	}
 }
 
 // etcdCAs are the certificates of etcd's CA: the one that belongs to the
 // cluster's keys, or while nobody who answers has those, what its hosts hold.
-func (o *Observer) etcdCAs(g *goal.Goal) (cas [][]byte) {
-	if keys := readKeys(g, o.facts, o.former); keys.shared != nil {
-		return [][]byte{keys.shared.EtcdCA.Cert}
+func etcdCAs(g *goal.Goal, facts map[model.HostID]probe.Facts, former []model.HostID) (cas [][]byte) {
+	if keys := ReadKeys(g, facts, former); keys.Shared != nil {
+		return [][]byte{keys.Shared.EtcdCA.Cert}
 	}
 	for id, h := range g.Hosts {
-		if ca := o.facts[id].Files[g.Layout.PKI.EtcdCA.Cert]; ca != nil && (h.Node.Etcd || h.Node.ControlPlane) {
+		if ca := facts[id].Files[g.Layout.PKI.EtcdCA.Cert]; ca != nil && (h.Node.Etcd || h.Node.ControlPlane) {
 			cas = append(cas, ca)
 		}
 	}
 	return cas
-}
-
-func (f Facts) supersededIDs() (ids []string) {
-	for _, s := range f.Past {
-		ids = append(ids, s.ID)
-	}
-	return ids
 }
 
 // Past are the signed lines about superseded etcd clusters that any host has,
@@ -66,7 +60,7 @@ func (o *Observation) Past() map[string]etcd.Superseded {
 func (o *Observation) Superseded() []string {
 	var all []string
 	for _, f := range o.Facts {
-		all = append(all, f.supersededIDs()...)
+		all = append(all, f.SupersededIDs()...)
 		if f.Recovery != nil && f.Data && f.DataOf == f.Recovery.ID {
 			all = append(all, f.Recovery.Supersedes...)
 		}
@@ -75,10 +69,10 @@ func (o *Observation) Superseded() []string {
 	return slices.Compact(all)
 }
 
-// supersede marks the hosts with data of a superseded etcd cluster. Two of them
+// Supersede marks the hosts with data of a superseded etcd cluster. Two of them
 // may have the quorum of old, and API servers that are ready: none of it counts,
 // nor an API server that asks one of them and is not kept from it.
-func (o *Observation) supersede() {
+func (o *Observation) Supersede() {
 	past := o.Superseded()
 	if len(past) == 0 {
 		return
@@ -90,7 +84,7 @@ func (o *Observation) supersede() {
 		}
 	}
 	for id, f := range o.Facts {
-		if f.Readyz && f.throughWay(o.Goal) && slices.Contains(past, f.Balancer.Cluster) {
+		if f.Readyz && f.ThroughWay(o.Goal) && slices.Contains(past, f.Balancer.Cluster) {
 			f.Readyz = false
 			o.Facts[id] = f
 		}
@@ -122,10 +116,11 @@ func (o *Observation) LivingEtcd() string {
 	return living
 }
 
-// mayReturnStale are the etcd hosts of the file that do not answer and are no
+// MayReturnStale are the etcd hosts of the file that do not answer and are no
 // members, in a cluster that supersedes or has superseded another: they may come
 // back with old data, so nobody is led to them before they were seen.
-func (o *Observation) mayReturnStale(recovering bool) (ids []model.HostID) {
+func (o *Observation) MayReturnStale() (ids []model.HostID) {
+	recovering := o.recoveringByFacts()
 	if !recovering && (o.Etcd.Err != nil || len(o.Superseded()) == 0) {
 		return nil
 	}
@@ -145,29 +140,4 @@ func (o *Observation) Fence(id model.HostID) map[model.HostID][]string {
 		out[whose] = append(out[whose], a)
 	}
 	return out
-}
-
-// goalWithout is the goal while some hosts are lost to etcd: nobody is led to
-// them.
-func (o *Observer) goalWithout(lost ...model.HostID) (*goal.Goal, error) {
-	seen := o.hostTraits()
-	for _, id := range lost {
-		s := seen[id]
-		s.MayReturnStale = true
-		seen[id] = s
-	}
-	return o.goal(seen)
-}
-
-// goal is the file's, and the recovery beside it.
-func (o *Observer) goal(seen map[model.HostID]goal.HostTraits) (*goal.Goal, error) {
-	g, err := goal.Build(o.File, o.Artifacts, seen)
-	if err == nil {
-		g.Want.KeepKeys = o.KeepKeys
-	}
-	if err == nil && o.Recovery != nil {
-		g.Recovery = o.Recovery
-		g.Want.Recovery, g.Want.Survivor = o.Recovery.Model(), o.Recovery.At
-	}
-	return g, err
 }

@@ -2,17 +2,12 @@ package observe
 
 import (
 	"cmp"
-	"context"
-	"net/url"
-	"sync"
-	"time"
 
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/goal"
-	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/workload"
 )
 
@@ -33,7 +28,7 @@ func (o *Observation) unlisted(g *goal.Goal, id model.HostID) bool {
 	return o.neverNamed(g, id, f, n)
 }
 
-func (o *Observation) neverNamed(g *goal.Goal, id model.HostID, f Facts, n kubeapi.NodeStatus) bool {
+func (o *Observation) neverNamed(g *goal.Goal, id model.HostID, f probe.Facts, n kubeapi.NodeStatus) bool {
 	if by, other := o.renamed(g, id); other { // a new machine can have the address of one that left
 		return n.Ready || o.Facts[by].MemberName == string(id)
 	}
@@ -60,35 +55,6 @@ func (o *Observation) renamed(g *goal.Goal, id model.HostID) (model.HostID, bool
 // knownAt is the address by which the API or etcd knows a host.
 func (o *Observation) knownAt(id model.HostID) string {
 	return cmp.Or(o.API.Nodes[id].Address, peerAddress(o.Etcd.Members[id]))
-}
-
-// askUnlisted asks the members on hosts that nobody logs in to how they are, through a
-// host whose own member answers: one that serves keeps the quorum as others do.
-func (o *Observer) askUnlisted(ctx context.Context, v *EtcdView, ob *Observation, through host.Host, shared *pki.Shared) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	var mu sync.Mutex
-	var ids []model.HostID
-	for id, m := range v.Members {
-		if _, seen := ob.Facts[id]; !seen && len(m.ClientURLs) > 0 {
-			ids = append(ids, id)
-		}
-	}
-	host.Each(ids, func(_ int, id model.HostID) {
-		u, err := url.Parse(v.Members[id].ClientURLs[0])
-		if err != nil || u.Host == "" {
-			return
-		}
-		c, err := o.dials.etcd(ctx, through, u.Host, shared)
-		if err != nil {
-			return
-		}
-		if s, err := c.Status(ctx); err == nil {
-			mu.Lock()
-			defer mu.Unlock()
-			v.Status[id] = s
-		}
-	})
 }
 
 // byEtcd is a host of which only its member of etcd is known, by what that says.

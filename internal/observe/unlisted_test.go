@@ -14,6 +14,8 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/observetest"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
 )
@@ -31,13 +33,13 @@ func TestUnlisted(t *testing.T) {
 		}, false},
 		"another machine, joined by the name of one that left": {func(o *Observation) {
 			o.API.Departed = []kubeapi.Departed{{Name: "w9", Address: "192.0.2.9"}}
-			o.Facts["w9"] = Facts{Server: "https://192.0.2.1:6443"}
+			o.Facts["w9"] = probe.Facts{Server: "https://192.0.2.1:6443"}
 		}, true},
 		"was there under another address": {func(o *Observation) { o.API.applied = append(o.API.applied, "w9") }, false},
 		"its drain was cut short": {func(o *Observation) {
 			o.API.Nodes["w9"] = kubeapi.NodeStatus{Address: "192.0.2.9", Leaving: true}
 		}, false},
-		"bears the cluster's mark":       {func(o *Observation) { o.Facts["w9"] = Facts{Marker: "prod"} }, false},
+		"bears the cluster's mark":       {func(o *Observation) { o.Facts["w9"] = probe.Facts{Marker: "prod"} }, false},
 		"the cluster has kept no file":   {func(o *Observation) { o.API.applied = nil }, false},
 		"adopted, and has kept no file":  {func(o *Observation) { o.API.applied, o.Goal.Want.Adopted = nil, true }, true},
 		"adopted, and was found":         {func(o *Observation) { o.Goal.File.Spec.Adopted = &spec.Adopted{Hosts: []string{"w9"}} }, false},
@@ -45,12 +47,12 @@ func TestUnlisted(t *testing.T) {
 		"another machine has its place":  {func(o *Observation) { o.API.Nodes["w9"] = kubeapi.NodeStatus{Address: "192.0.2.2"} }, false},
 		"others run etcd: theirs anyway": {func(o *Observation) { o.Goal.Want.EtcdElsewhere = true }, false},
 	} {
-		ob, _ := observer(t, nil) // cp1 to cp3 at 192.0.2.1 to 3
+		ob := observetest.Three(t) // cp1 to cp3 at 192.0.2.1 to 3
 		g, err := goal.Build(ob.File, ob.Artifacts, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := &Observation{Goal: g, Facts: map[model.HostID]Facts{"w9": {Err: errors.New("it is a node that the file does not name")}},
+		o := &Observation{Goal: g, Facts: map[model.HostID]probe.Facts{"w9": {Err: errors.New("it is a node that the file does not name")}},
 			API: APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{"w9": node("192.0.2.9")}, applied: []string{"cp1", "cp2", "cp3"}}}
 		at.change(o)
 		if got := assemble(g, o, time.Now()).Hosts["w9"].Unlisted; got != at.kept {
@@ -62,13 +64,13 @@ func TestUnlisted(t *testing.T) {
 // A control plane that somebody has joined counts in the quorum as it is, and is offered as
 // a line of the file.
 func TestJoinedControlPlane(t *testing.T) {
-	ob, _ := observer(t, nil)
+	ob := observetest.Three(t)
 	g, err := goal.Build(ob.File, ob.Artifacts, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	member := etcd.Member{ID: 0xab, Name: "cp4", PeerURLs: []string{"https://192.0.2.4:2380"}, ClientURLs: []string{"https://192.0.2.4:2379"}}
-	o := &Observation{Goal: g, Facts: map[model.HostID]Facts{"cp4": {Err: errors.New("it is a node that the file does not name")}},
+	o := &Observation{Goal: g, Facts: map[model.HostID]probe.Facts{"cp4": {Err: errors.New("it is a node that the file does not name")}},
 		Etcd: EtcdView{Members: map[model.HostID]etcd.Member{"cp4": member}, Status: map[model.HostID]etcd.Status{"cp4": {Leader: 1}}},
 		API: APIView{applied: []string{"cp1"}, Nodes: map[model.HostID]kubeapi.NodeStatus{"cp4": {Name: "cp4", Address: "192.0.2.4", Ready: true,
 			Labels: map[string]string{kubeapi.ControlPlaneLabel: ""}, Taints: []corev1.Taint{{Key: kubeapi.ControlPlaneLabel}}}}}}
@@ -100,34 +102,20 @@ func TestOneFileForTwo(t *testing.T) {
 	if err := os.WriteFile(cert+"-key", []byte("key\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f := Probe(t.Context(), here(t, map[string]string{"systemctl": ""}), g, "cp1", probeTimeout)
+	f := probe.Probe(t.Context(), here(t, map[string]string{"systemctl": ""}), g, "cp1", probe.Timeout)
 	if f.Err != nil || !strings.Contains(string(f.Files[cert]), "BEGIN CERTIFICATE") {
 		t.Errorf("%v, %q", f.Err, f.Files[cert])
 	}
 }
 
-// kubeadm writes all flags of a kubelet in one pair of quotes.
-func TestNamedInQuotes(t *testing.T) {
-	for text, want := range map[string]string{
-		`KUBELET_KUBEADM_ARGS="--hostname-override=w7"`:             "w7",
-		`KUBELET_KUBEADM_ARGS="--hostname-override=w7 --v=2"`:       "w7",
-		`ExecStart=/usr/bin/kubelet --hostname-override="w7" --v=2`: "w7",
-		`  --name=cp1 \`: "cp1",
-	} {
-		if got := first(cut(namedAs, text)); got != want {
-			t.Errorf("%s: %q", text, got)
-		}
-	}
-}
-
 // While no API server answers, nobody tells whether a member was in the file: it is not removed.
 func TestNobodyTellsWhoJoined(t *testing.T) {
-	ob, _ := observer(t, nil)
+	ob := observetest.Three(t)
 	g, err := goal.Build(ob.File, ob.Artifacts, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := &Observation{Goal: g, Facts: map[model.HostID]Facts{"cp9": {Err: errors.New("no route to host")}, "cp8": {Marker: "prod"}},
+	o := &Observation{Goal: g, Facts: map[model.HostID]probe.Facts{"cp9": {Err: errors.New("no route to host")}, "cp8": {Marker: "prod"}},
 		API:  APIView{Err: errors.New("no API server answers")},
 		Etcd: EtcdView{Agreed: true, Members: map[model.HostID]etcd.Member{"cp9": {}, "cp8": {}}}}
 	c := assemble(g, o, time.Now())

@@ -6,20 +6,22 @@ import (
 
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/observetest"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/workload"
 )
 
 // A virtual address that others hold is not taken from them.
 func TestVirtualAddressOfOthers(t *testing.T) {
-	o, _ := observer(t, nil)
+	o := observetest.Three(t)
 	o.File.Spec.LoadBalancer = spec.LoadBalancer{Kind: spec.BuiltinBalancer, VIP: &spec.VIP{Address: "192.0.2.100/24",
 		VRID: 100, AdvertMilliseconds: 200}}
 	g, err := goal.Build(o.File, o.Artifacts, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := Facts{Addresses: []string{"192.0.2.11", "192.0.2.100"}}
+	f := probe.Facts{Addresses: []string{"192.0.2.11", "192.0.2.100"}}
 	if why := heldByOthers(g, g.Hosts["cp1"], f); !strings.Contains(why, "192.0.2.100 already") {
 		t.Errorf("held by others: %q", why)
 	}

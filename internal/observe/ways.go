@@ -1,19 +1,18 @@
 package observe
 
 import (
-	"net"
-	"net/netip"
 	"net/url"
 	"slices"
 
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/topology"
 )
 
 // ways are how a host reaches API servers, and its API server etcd.
-func (o *Observation) ways(h *model.Host, g *goal.Goal, id model.HostID, f Facts) {
+func (o *Observation) ways(h *model.Host, g *goal.Goal, id model.HostID, f probe.Facts) {
 	h.Via, h.EtcdVia = model.Is(model.Way{}), model.Is(model.Way{})
 	h.Backends, h.EtcdBackends = model.Is(model.HostSet{}), model.Is(model.HostSet{})
 	h.VIPHeld, h.Router = model.Is(false), model.Is(false)
@@ -21,7 +20,7 @@ func (o *Observation) ways(h *model.Host, g *goal.Goal, id model.HostID, f Facts
 		h.Backends = model.Is(o.HostsAt(g, f.Backends))
 	}
 	if h.Runs(model.Balancer) {
-		f.Balancer.leads(h, g, hostOf(g, id).Services[model.Nginx] != nil)
+		f.Balancer.Leads(h, g, g.Host(id).Services[model.Nginx] != nil)
 		h.Router = f.Balancer.Router
 	}
 	if h.Runs(model.HAProxy) && !h.Runs(model.Balancer) { // where both run, HAProxy only finishes what it has
@@ -43,7 +42,7 @@ func (o *Observation) ways(h *model.Host, g *goal.Goal, id model.HostID, f Facts
 
 // apiWay is the kubelet's way: what the name in its kubeconfig means on that
 // host, unless its connections show that it uses something else.
-func (o *Observation) apiWay(g *goal.Goal, id model.HostID, f Facts) model.Known[model.Way] {
+func (o *Observation) apiWay(g *goal.Goal, id model.HostID, f probe.Facts) model.Known[model.Way] {
 	u, err := url.Parse(f.Server)
 	if err != nil || u.Host == "" {
 		return model.Unknown[model.Way]("the kubelet's kubeconfig names no server")
@@ -54,9 +53,9 @@ func (o *Observation) apiWay(g *goal.Goal, id model.HostID, f Facts) model.Known
 	}
 	// One that runs as it should looks the name up whenever it connects: what it
 	// has open may lead to where the name led before.
-	want := hostOf(g, id).Services[model.Kubelet]
+	want := g.Host(id).Services[model.Kubelet]
 	follows := want != nil && f.Services[model.Kubelet].Read == want.Stamp() && len(f.Resolved) > 0
-	if to, by := f.elsewhere(at, port); len(to) > 0 && !follows {
+	if to, by := f.ConnectedElsewhere(at, port); len(to) > 0 && !follows {
 		at, port = to, by
 	}
 	// Beside a line of quorate's in the hosts file another one may give the name, too.
@@ -68,13 +67,13 @@ func (o *Observation) apiWay(g *goal.Goal, id model.HostID, f Facts) model.Known
 	switch {
 	case len(at) == 1 && slices.Contains(o.virtual(g), at[0]):
 		return model.Is(model.Way{Kind: model.SharedAddress})
-	case len(at) == 1 && f.own(at[0]) && own:
+	case len(at) == 1 && f.Has(at[0]) && own:
 		return model.Is(model.Way{Kind: model.OwnServer})
-	case len(at) == 1 && f.own(at[0]):
+	case len(at) == 1 && f.Has(at[0]):
 		return model.Is(model.Way{Kind: model.LocalBalancer})
 	case len(at) == 1:
 		host, known := o.resident(g, at[0])
-		if known && own && (hostOf(g, host).Node.ControlPlane || o.Facts[host].Up(model.APIServer)) {
+		if known && own && (g.Host(host).Node.ControlPlane || o.Facts[host].Up(model.APIServer)) {
 			return model.Is(model.Way{Kind: model.FixedServer, Backends: model.SetOf(host)})
 		}
 		w := model.Way{Kind: model.SharedBalancer, Backends: o.apiServers()}
@@ -94,24 +93,6 @@ func (o *Observation) apiWay(g *goal.Goal, id model.HostID, f Facts) model.Known
 		w.Backends = o.apiServers()
 	}
 	return model.Is(w)
-}
-
-// elsewhere is where the kubelet's connections lead if none of them leads where its
-// file does: it has read another.
-func (f Facts) elsewhere(at []string, port string) (to []string, by string) {
-	for _, p := range f.Peers {
-		host, its, err := net.SplitHostPort(p)
-		if err != nil {
-			continue
-		}
-		if its == port && slices.Contains(at, host) {
-			return nil, ""
-		}
-		if by == "" || its == by {
-			to, by = append(to, host), its
-		}
-	}
-	return to, by
 }
 
 // virtual are the virtual addresses of the cluster's load balancers: the file's, and
@@ -166,9 +147,9 @@ func (o *Observation) held(g *goal.Goal, c *model.Cluster) {
 
 // etcdWay is the way of the API server that runs: the members themselves, or
 // one loopback address where a balancer listens.
-func (o *Observation) etcdWay(g *goal.Goal, id model.HostID, f Facts) model.Way {
+func (o *Observation) etcdWay(g *goal.Goal, id model.HostID, f probe.Facts) model.Way {
 	w := model.Way{Kind: model.EachDirectly}
-	if g.Want.EtcdElsewhere && !hostOf(g, id).Node.Etcd { // by a name, or an address before them, it is theirs all the same
+	if g.Want.EtcdElsewhere && !g.Host(id).Node.Etcd { // by a name, or an address before them, it is theirs all the same
 		for _, n := range g.Base.EtcdMembers {
 			w.Backends = w.Backends.With(model.HostID(n.Name))
 		}
@@ -177,7 +158,7 @@ func (o *Observation) etcdWay(g *goal.Goal, id model.HostID, f Facts) model.Way 
 	for _, server := range f.EtcdServers {
 		u, err := url.Parse(server)
 		switch {
-		case err != nil || !loopback(u.Hostname()):
+		case err != nil || !probe.Loopback(u.Hostname()):
 			w.Backends = w.Backends.With(o.at(g, server))
 		case u.Port() == g.Layout.Etcd.ClientPort:
 			w.Backends = w.Backends.With(id)
@@ -212,14 +193,4 @@ func (o *Observation) resident(g *goal.Goal, address string) (model.HostID, bool
 		}
 	}
 	return "", false
-}
-
-// own says that an address leads to the host itself, whichever host it is.
-func (f Facts) own(address string) bool {
-	return loopback(address) || slices.Contains(f.Addresses, address)
-}
-
-func loopback(address string) bool {
-	ip, err := netip.ParseAddr(address)
-	return address == "localhost" || err == nil && ip.IsLoopback()
 }

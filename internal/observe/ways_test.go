@@ -1,12 +1,13 @@
 package observe
 
 import (
-	"slices"
 	"testing"
 
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/observetest"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -16,21 +17,21 @@ var leftBalancer = []kubeapi.Departed{{Name: "lb1", Roles: []string{spec.RoleLoa
 
 // cp1 to cp3 are at 192.0.2.1 to 3; .9 stands on cp2 for now, .8 on nobody.
 func TestWays(t *testing.T) {
-	ob, _ := observer(t, nil)
+	ob := observetest.Three(t)
 	g, err := goal.Build(ob.File, ob.Artifacts, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	runs := map[model.Component]workload.State{model.APIServer: {Up: true}}
-	o := &Observation{Goal: g, Facts: map[model.HostID]Facts{
+	o := &Observation{Goal: g, Facts: map[model.HostID]probe.Facts{
 		"cp1": {Addresses: []string{"127.0.0.1", "192.0.2.1"}, Services: runs},
 		"cp2": {Addresses: []string{"127.0.0.1", "192.0.2.2", "192.0.2.9"}, Services: runs},
 		"cp3": {Addresses: []string{"127.0.0.1", "192.0.2.3"}},
-		"lb1": {Virtual: cut(virtual, "  virtual_ipaddress {\n    192.0.2.7/24 dev host0\n")},
+		"lb1": {Virtual: []string{"192.0.2.7"}},
 		// A worker's word on this counts for nothing: it would change the ways of all.
 		"w1": {Virtual: []string{"127.0.0.1", "192.0.2.8", "192.0.2.9"}},
 	}, API: APIView{Departed: leftBalancer, Nodes: map[model.HostID]kubeapi.NodeStatus{"old1": {Address: "192.0.2.5"}}}}
-	o.Facts["old1"] = Facts{Services: runs}
+	o.Facts["old1"] = probe.Facts{Services: runs}
 	set := model.SetOf[model.HostID]
 	for name, at := range map[string]struct {
 		server          string
@@ -79,7 +80,7 @@ func TestWays(t *testing.T) {
 		"its balancer": {[]string{"https://127.0.0.1:2378"}, model.Way{Kind: model.LocalBalancer}},
 		"none":         {nil, model.Way{Kind: model.EachDirectly}},
 	} {
-		if got := o.etcdWay(g, "cp2", Facts{EtcdServers: at.servers}); got != at.want {
+		if got := o.etcdWay(g, "cp2", probe.Facts{EtcdServers: at.servers}); got != at.want {
 			t.Errorf("%s: %v, not %v", name, got, at.want)
 		}
 	}
@@ -88,7 +89,7 @@ func TestWays(t *testing.T) {
 // Who holds the address of load balancers that the file does not want any more is
 // seen all the same: nodes may still go by it.
 func TestHeld(t *testing.T) {
-	ob, _ := observer(t, nil)
+	ob := observetest.Three(t)
 	g, err := goal.Build(ob.File, ob.Artifacts, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -102,8 +103,9 @@ func TestHeld(t *testing.T) {
 		addresses []string
 		want      bool
 	}{"held": {[]string{"192.0.2.41", "192.0.2.7"}, true}, "by nobody": {[]string{"192.0.2.41"}, false}} {
-		o := &Observation{Goal: g, Facts: map[model.HostID]Facts{"cp1": {}, "lb1": {Virtual: []string{"192.0.2.7"}, Addresses: at.addresses},
-			"w1": {Virtual: []string{"192.0.2.7"}, Addresses: []string{"192.0.2.7"}}}, API: APIView{Departed: leftBalancer}}
+		o := &Observation{Goal: g, Facts: map[model.HostID]probe.Facts{"cp1": {},
+			"lb1": {Virtual: []string{"192.0.2.7"}, Addresses: at.addresses},
+			"w1":  {Virtual: []string{"192.0.2.7"}, Addresses: []string{"192.0.2.7"}}}, API: APIView{Departed: leftBalancer}}
 		c := model.New("t")
 		server.EtcdVia = model.Is(model.Way{Kind: model.EachDirectly, Backends: model.SetOf[model.HostID]("cp1")})
 		server.Components[model.Etcd].Running, server.Etcd.Healthy, server.Etcd.Member = on, model.Is(true), model.Is(model.Voter)
@@ -114,18 +116,5 @@ func TestHeld(t *testing.T) {
 		if lb, w := c.Hosts["lb1"], c.Hosts["w1"]; len(c.Serving()) != 1 || lb.Carries() != at.want || w.Carries() {
 			t.Errorf("%s: %v serve, lb1 carries the address: %v", name, c.Serving(), lb.Carries())
 		}
-	}
-}
-
-func TestPeers(t *testing.T) {
-	got := peers(`ESTAB 0 0 192.0.2.21:41220 192.0.2.1:6443 users:(("kubelet",pid=7,fd=9))
-ESTAB 0 0 [::ffff:127.0.0.1]:41222 [::ffff:127.0.0.1]:6443 users:(("kubelet",pid=7,fd=10))
-ESTAB 0 0 192.0.2.21:41224 192.0.2.1:6443 users:(("kubelet",pid=7,fd=11))
-ESTAB 0 0 192.0.2.21:41226 192.0.2.66:6443 users:(("kubelet",pid=99,fd=3))
-ESTAB 0 0 192.0.2.21:41228 192.0.2.66:6443 users:(("",pid=7,fd=3)",pid=99,fd=3))
-LISTEN 0 4096 127.0.0.1:10248 0.0.0.0:* users:(("kubelet",pid=7,fd=21))
-`, 7)
-	if !slices.Equal(got, []string{"127.0.0.1:6443", "192.0.2.1:6443"}) {
-		t.Errorf("%q", got)
 	}
 }

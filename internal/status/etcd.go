@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/observe/probe"
 )
 
 // Etcd is etcd by its members' own account.
@@ -156,7 +157,7 @@ func corrupt(st etcd.Status) bool {
 }
 
 // silent is why a member does not serve.
-func silent(id model.HostID, f observe.Facts, asked bool) string {
+func silent(id model.HostID, f probe.Facts, asked bool) string {
 	u := f.Services[model.Etcd]
 	switch {
 	case f.Err != nil:

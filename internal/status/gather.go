@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/seconds"
 )
@@ -258,7 +259,7 @@ func briefly(certs []Certificate, what string) (lines []string) {
 
 // issuer is the CA that a certificate must come from: the cluster's, or while
 // no control plane answers, the one that lies on the host.
-func issuer(ob *observe.Observation, f observe.Facts, of pki.CA) []byte {
+func issuer(ob *observe.Observation, f probe.Facts, of pki.CA) []byte {
 	if ob.Shared != nil {
 		if a, err := ob.Shared.Authority(of); err == nil {
 			return a.Cert

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/plan"
 	"quorate.dev/quorate/internal/spec"
@@ -52,7 +53,7 @@ func TestText(t *testing.T) {
 		"left": func(o *observe.Observation) {
 			o.API.Departed = []kubeapi.Departed{{Name: "old1"}, {Name: "old2"}}
 			lose(o, "old1")
-			o.Facts["old2"] = observe.Facts{OS: "Debian"}
+			o.Facts["old2"] = probe.Facts{OS: "Debian"}
 			o.Have.Edit("old2", func(h *model.Host) {
 				h.Reached, h.Clean, h.Obstacle = model.Is(true), model.Is(false), model.Is("")
 			})
@@ -133,7 +134,7 @@ func TestTolerance(t *testing.T) {
 }
 
 func lose(o *observe.Observation, id model.HostID) {
-	o.Facts[id] = observe.Facts{Err: host.Errorf(string(id), "connect to 10.0.0.12:22: no route to host")}
+	o.Facts[id] = probe.Facts{Err: host.Errorf(string(id), "connect to 10.0.0.12:22: no route to host")}
 	o.Have.Edit(id, func(h *model.Host) {
 		h.Reached, h.Etcd.Healthy, h.Ready = model.Unknown[bool]("no route to host"), model.Is(false), model.Is(false)
 		h.Silent = true
@@ -157,11 +158,11 @@ func observation(t *testing.T) *observe.Observation {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := &observe.Observation{Facts: map[model.HostID]observe.Facts{}, Goal: g, Have: g.Want.Clone(), Shared: &shared,
+	o := &observe.Observation{Facts: map[model.HostID]probe.Facts{}, Goal: g, Have: g.Want.Clone(), Shared: &shared,
 		Etcd: observe.EtcdView{Agreed: true, Members: map[model.HostID]etcd.Member{}, Status: map[model.HostID]etcd.Status{}},
 		API:  observe.APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{}}}
 	for i, id := range g.IDs() {
-		f := observe.Facts{OS: "Debian GNU/Linux 12 (bookworm)", Kernel: "6.1.0", Offset: 3 * time.Millisecond,
+		f := probe.Facts{OS: "Debian GNU/Linux 12 (bookworm)", Kernel: "6.1.0", Offset: 3 * time.Millisecond,
 			Readyz:   g.Hosts[id].Node.ControlPlane,
 			Services: map[model.Component]workload.State{}, Files: map[string][]byte{}}
 		for at, s := range g.Hosts[id].Services {
@@ -221,7 +222,7 @@ func TestEtcd(t *testing.T) {
 			o.Etcd.Members["cp3"] = m
 			o.Have.Edit("cp3", func(h *model.Host) { h.Etcd.Member = model.Is(model.Learner) })
 			o.Etcd.Members["10.0.0.99"] = etcd.Member{ID: 5, PeerURLs: []string{"https://10.0.0.99:2380"}}
-			o.Facts["10.0.0.99"] = observe.Facts{Err: errors.New("it is an etcd member that the file does not name")}
+			o.Facts["10.0.0.99"] = probe.Facts{Err: errors.New("it is an etcd member that the file does not name")}
 			o.Have.Put("10.0.0.99", model.Host{Etcd: model.EtcdState{Member: model.Is(model.Unstarted)}})
 		},
 		"etcd-unknown": func(o *observe.Observation) {

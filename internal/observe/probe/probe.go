@@ -1,4 +1,6 @@
-package observe
+// Package probe reads one host, by one read-only script, into Facts. It changes nothing,
+// and knows nothing of other hosts' answers.
+package probe
 
 import (
 	"context"
@@ -40,27 +42,27 @@ func script(at layout.Layout) string {
 }
 
 const (
-	// probeTimeout bounds one look at one host; a host that takes longer is not
+	// Timeout bounds one look at one host; a host that takes longer is not
 	// known, which counts as down.
-	probeTimeout = 20 * time.Second
-	// slowProbe is the most where control planes are slow: each host has
+	Timeout = 20 * time.Second
+	// MostTime is the most where control planes are slow: each host has
 	// probeFactor times what the slowest of them has taken so far.
-	slowProbe   = time.Minute
+	MostTime    = time.Minute
 	probeFactor = 8
 )
 
-// probeLimit is how long a host may take, when one has taken so long. Before one has
+// Limit is how long a host may take, when one has taken so long. Before one has
 // answered all may be slow.
-func probeLimit(slowest time.Duration) time.Duration {
+func Limit(slowest time.Duration) time.Duration {
 	if slowest == 0 {
-		return slowProbe
+		return MostTime
 	}
-	return min(max(probeTimeout, probeFactor*slowest), slowProbe)
+	return min(max(Timeout, probeFactor*slowest), MostTime)
 }
 
 // Probe looks at one host, in one round trip, within a time.
 func Probe(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID, limit time.Duration) Facts {
-	if h := hostOf(g, id); h.Theirs() {
+	if h := g.Host(id); h.Theirs() {
 		return theirEtcd(h)
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -77,7 +79,7 @@ func Probe(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID, limi
 		return Facts{Err: host.Errorf(h.Name(), "read the probe: %w", err), Took: f.Took}
 	}
 	if g.Layout.PKI.EtcdElsewhere { // its certificate need not be for loopback
-		f.AtEtcd = hostOf(g, id).Node.Address
+		f.AtEtcd = g.Host(id).Node.Address
 	}
 	return f
 }
@@ -91,24 +93,24 @@ func preamble(g *goal.Goal, id model.HostID) string {
 			paths[p] = true
 		}
 	}
-	for p := range hostOf(g, id).System.Sums() {
+	for p := range g.Host(id).System.Sums() {
 		paths[p] = true
 	}
 	if g.Layout.Handmade {
 		paths[g.Layout.Own.Brought] = true
 	}
 	var pems, sysctls, needs []string
-	for _, c := range hostOf(g, id).Certs {
+	for _, c := range g.Host(id).Certs {
 		pems = append(pems, c.Path+":"+c.KeyPath)
 	}
-	for k := range hostOf(g, id).System.Sysctls {
+	for k := range g.Host(id).System.Sysctls {
 		sysctls = append(sysctls, k)
 	}
 	for _, n := range g.NeedsOf(id) {
 		needs = append(needs, n.Command)
 	}
-	vars := workload.ProbeVars(hostOf(g, id).Services[:])
-	if h := hostOf(g, id); h.Services[model.Etcd] != nil || h.Services[model.APIServer] != nil {
+	vars := workload.ProbeVars(g.Host(id).Services[:])
+	if h := g.Host(id); h.Services[model.Etcd] != nil || h.Services[model.APIServer] != nil {
 		for _, n := range g.Base.EtcdMembers {
 			vars["ETCDS"] = append(vars["ETCDS"], g.Layout.Etcd.ClientURL(n.Address))
 			if !g.Layout.PKI.EtcdElsewhere { // there it may be closed to others than members
@@ -132,12 +134,4 @@ func preamble(g *goal.Goal, id model.HostID) string {
 		fmt.Fprintf(&b, "%s='%s'\n", k, strings.Join(v, " "))
 	}
 	return b.String()
-}
-
-// hostOf is the goal of a host, or an empty one for a host that leaves.
-func hostOf(g *goal.Goal, id model.HostID) *goal.Host {
-	if h, ok := g.Hosts[id]; ok {
-		return h
-	}
-	return &goal.Host{}
 }

@@ -1,4 +1,4 @@
-package observe
+package probe
 
 import (
 	"testing"
@@ -30,7 +30,7 @@ func FuzzProbe(f *testing.F) {
 		if err != nil {
 			return
 		}
-		subnet(facts.Conflist)
+		Subnet(facts.Conflist)
 		for _, w := range component.Watched(at) {
 			workload.Read(map[string]string{one: first, two: second}, []workload.Watch{w})
 		}

@@ -1,4 +1,4 @@
-package observe
+package look
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/spec"
 )
 
@@ -42,7 +43,7 @@ func (o *Observer) probe(ctx context.Context, frame *goal.Goal, ids []model.Host
 	o.frame = frame
 	first := o.facts == nil
 	if first {
-		o.facts, o.looking, o.seeking = map[model.HostID]Facts{}, map[model.HostID]chan struct{}{}, map[model.HostID]bool{}
+		o.facts, o.looking, o.seeking = map[model.HostID]probe.Facts{}, map[model.HostID]chan struct{}{}, map[model.HostID]bool{}
 	}
 	for _, id := range ids {
 		if o.Hosts[id] == nil || o.seeking[id] {
@@ -89,7 +90,7 @@ func (o *Observer) probe(ctx context.Context, frame *goal.Goal, ids []model.Host
 // would never be seen to serve. The caller holds the mutex.
 func (o *Observer) usual(id model.HostID) time.Duration {
 	if f := o.facts[id]; f.Err == nil && !o.harmless(id) {
-		return min(2*f.Took, probeTimeout)
+		return min(2*f.Took, probe.Timeout)
 	}
 	return 0
 }
@@ -111,7 +112,7 @@ func await(ends []chan struct{}, done <-chan time.Time) bool {
 func (o *Observer) unanswered() ([]model.HostID, time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return slices.Sorted(maps.Keys(o.looking)), probeLimit(o.slowest)
+	return slices.Sorted(maps.Keys(o.looking)), probe.Limit(o.slowest)
 }
 
 // harmless says that neither etcd nor an API server can be lost with a host: it
@@ -139,10 +140,10 @@ func (o *Observer) warm(ctx context.Context, ids []model.HostID) {
 
 // ask begins to probe a host; the caller holds the mutex.
 func (o *Observer) ask(ctx context.Context, frame *goal.Goal, id model.HostID) chan struct{} {
-	end, h, limit := make(chan struct{}), o.Hosts[id], probeLimit(o.slowest)
+	end, h, limit := make(chan struct{}), o.Hosts[id], probe.Limit(o.slowest)
 	o.looking[id] = end
 	go func() {
-		f := o.unlessOthersAreFaster(ctx, func(ctx context.Context) Facts { return Probe(ctx, h, frame, id, limit) })
+		f := o.unlessOthersAreFaster(ctx, func(ctx context.Context) probe.Facts { return probe.Probe(ctx, h, frame, id, limit) })
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		delete(o.looking, id)
@@ -160,20 +161,20 @@ func (o *Observer) ask(ctx context.Context, frame *goal.Goal, id model.HostID) c
 
 // unlessOthersAreFaster ends a look after probeTimeout when control planes have
 // answered by then, and were quick.
-func (o *Observer) unlessOthersAreFaster(ctx context.Context, look func(context.Context) Facts) Facts {
+func (o *Observer) unlessOthersAreFaster(ctx context.Context, look func(context.Context) probe.Facts) probe.Facts {
 	own, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	defer time.AfterFunc(probeTimeout, func() {
+	defer time.AfterFunc(probe.Timeout, func() {
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		if probeLimit(o.slowest) == probeTimeout {
+		if probe.Limit(o.slowest) == probe.Timeout {
 			giveUp()
 		}
 	}).Stop()
 	f := look(own)
 	if f.Err != nil && own.Err() != nil && ctx.Err() == nil {
 		sudo := errors.Is(f.Err, host.ErrSlowSudo)
-		f.Err = fmt.Errorf("no answer within %s: %w", probeTimeout, context.DeadlineExceeded)
+		f.Err = fmt.Errorf("no answer within %s: %w", probe.Timeout, context.DeadlineExceeded)
 		if sudo {
 			f.Err = fmt.Errorf("%w; %w", f.Err, host.ErrSlowSudo)
 		}
@@ -190,14 +191,14 @@ func silent(err error) bool {
 // seek asks a host until it answers or ctx ends; the caller holds the mutex.
 func (o *Observer) seek(ctx context.Context, h host.Host, frame *goal.Goal, id model.HostID) {
 	o.seeking[id] = true
-	limit := probeLimit(o.slowest)
+	limit := probe.Limit(o.slowest)
 	go func() {
 		for {
 			select {
 			case <-ctx.Done():
 			case <-time.After(seekEvery):
 			}
-			f := Probe(ctx, h, frame, id, limit)
+			f := probe.Probe(ctx, h, frame, id, limit)
 			o.mu.Lock()
 			if ctx.Err() != nil {
 				// Whoever looks next looks for itself.
@@ -218,7 +219,7 @@ func (o *Observer) seek(ctx context.Context, h host.Host, frame *goal.Goal, id m
 
 // note remembers what was seen. Of a host that does not answer, its nature
 // stays as it was seen before: what others shall be depends on it.
-func (o *Observer) note(id model.HostID, f Facts) {
+func (o *Observer) note(id model.HostID, f probe.Facts) {
 	if was := o.facts[id]; f.Err != nil {
 		f.Files, f.Links = was.Files, was.Links
 		f.CgroupV1, f.ReadOnlyUsr, f.ResolvConf, f.Conflist = was.CgroupV1, was.ReadOnlyUsr, was.ResolvConf, was.Conflist
@@ -236,7 +237,7 @@ func (o *Observer) Disconnected(ctx context.Context, id model.HostID, err error)
 	if o.Hosts[id] == nil || o.facts == nil || o.seeking[id] {
 		return
 	}
-	o.note(id, Facts{Err: err})
+	o.note(id, probe.Facts{Err: err})
 	if _, busy := o.looking[id]; !busy {
 		o.ask(ctx, o.frame, id)
 	}

@@ -1,7 +1,4 @@
-// Package observe looks at hosts and says what is there: one read-only script a
-// host, then what only etcd and the API can tell, and a pure assembly of both
-// into a model.Cluster. It changes nothing and judges nothing.
-package observe
+package probe
 
 import (
 	"bytes"
@@ -111,31 +108,31 @@ func parse(answer host.Answer, at layout.Layout) (Facts, error) {
 	f.StreamModule, f.ReadOnlyUsr = line("stream"), line("readonly") == "yes"
 	f.ResolvConf, f.Marker, f.MemberName = line("resolv"), line("marker"), first(cut(namedAs, frames["named"]))
 	f.Bootstrapped, f.Data = line("bootstrapped") == "yes", line("data") == "yes"
-	f.kubelet([]byte(frames["kubelet"]), time.Now())
-	f.Foreign, f.Addresses, f.Lacks = lines(frames["foreign"]), cut(address, frames["address"]), lines(frames["needs"])
+	f.ReadKubelet([]byte(frames["kubelet"]), time.Now())
+	f.Foreign, f.Addresses, f.Lacks = Lines(frames["foreign"]), cut(address, frames["address"]), Lines(frames["needs"])
 	f.Runtimes, f.Uses = workload.Pairs(frames["runtimes"], " "), first(cut(endpoint, frames["uses"]))
 	f.HostsBlock, f.CloudInit = string(wholeLines(frames["hosts"])), line("cloud-init") == "yes"
 	f.HostsSum = host.Sum([]byte(f.HostsBlock))
-	f.Recorded, f.Fence = lines(frames["superseded"]), cut(fenced, frames["fence"])
+	f.Recorded, f.Fence = Lines(frames["superseded"]), cut(fenced, frames["fence"])
 	if err := f.etcd(frames, line, at); err != nil {
 		return f, err
 	}
-	for _, l := range lines(frames["sums"]) {
+	for _, l := range Lines(frames["sums"]) {
 		if sum, path, ok := strings.Cut(l, "  "); ok {
 			f.Sums[path] = sum
 		}
 	}
-	f.Initial = f.initialCluster(frames, at)
+	f.Initial = f.InitialCluster(frames, at)
 	f.AtAPI, f.AtEtcd, _ = strings.Cut(line("own"), " ")
-	f.Readyz, f.Name, f.EtcdSilent = line("readyz") == "ok", line("name"), lines(frames["silent"])
-	f.EtcdServers, f.Backends = etcdServers(workload.Flags(frames, "--etcd-servers")), backends(frames["backends"], at.APIServer.Port)
+	f.Readyz, f.Name, f.EtcdSilent = line("readyz") == "ok", line("name"), Lines(frames["silent"])
+	f.EtcdServers, f.Backends = etcdServers(workload.Flags(frames, "--etcd-servers")), Backends(frames["backends"], at.APIServer.Port)
 	f.Balancer = readBalancer(frames["balancer"], frames["ways"], f.Sums[at.Balancer.Config])
 	f.haproxy(frames)
 	f.Server, f.Resolved = line("server"), resolved(frames["resolved"])
-	f.Images, f.ImagesErr = lines(frames["images"]), line("imageless")
+	f.Images, f.ImagesErr = Lines(frames["images"]), line("imageless")
 	f.Conflist, f.Routes = frames["conflist"], frames["routes"]
 	f.Modes = modes(frames["modes"])
-	f.Links, f.Brought = workload.Pairs(frames["links"], " "), lines(frames["brought"])
+	f.Links, f.Brought = workload.Pairs(frames["links"], " "), Lines(frames["brought"])
 	f.programs(frames)
 	f.Sysctls = workload.Pairs(frames["sysctls"], "=")
 	if err := workload.Unasked(frames); err != nil {
@@ -163,12 +160,12 @@ func (f *Facts) haproxy(frames map[string]string) {
 
 // programs reads the digests of installed programs and of stored sets.
 func (f *Facts) programs(frames map[string]string) {
-	for _, l := range lines(frames["programs"]) {
+	for _, l := range Lines(frames["programs"]) {
 		if sum, path, ok := strings.Cut(l, " "); ok {
 			f.Programs[path] = sum
 		}
 	}
-	if all := lines(frames["stored"]); len(all)%2 == 0 {
+	if all := Lines(frames["stored"]); len(all)%2 == 0 {
 		for i, path := range all[:len(all)/2] {
 			f.Stored[path] = all[len(all)/2+i]
 		}
@@ -179,7 +176,7 @@ func (f *Facts) programs(frames map[string]string) {
 // member says of itself.
 func (f *Facts) etcd(frames map[string]string, line func(frame string) string, at layout.Layout) error {
 	f.NoFence, f.EtcdReplaced, f.Staged = line("unfenced") == "yes", line("replaced") == "yes", map[string]bool{}
-	for _, l := range lines(frames["staged"]) {
+	for _, l := range Lines(frames["staged"]) {
 		id, state, _ := strings.Cut(l, " ")
 		f.Staged[id] = state == "fresh"
 	}
@@ -209,7 +206,7 @@ func (f Facts) Up(v model.Component) bool { return f.Services[v].Up }
 // CrashLooping says that a service is crash-looping, or ended for good by itself.
 func (f Facts) CrashLooping(v model.Component) bool { return f.Services[v].CrashLooping }
 
-func lines(s string) []string {
+func Lines(s string) []string {
 	var out []string
 	for _, l := range strings.Split(s, "\n") {
 		if l = strings.TrimSpace(l); l != "" {
@@ -286,7 +283,7 @@ func (f *Facts) takeFiles(answer host.Answer) map[string]string {
 }
 
 // confCert is the certificate of a kubeconfig, and a line "# server URL", of the
-// lines that were read of it.
+// Lines that were read of it.
 func confCert(lines string) (out []byte) {
 	servers := ""
 	for l := range strings.Lines(lines) {
@@ -303,14 +300,14 @@ func confCert(lines string) (out []byte) {
 
 func etcdServers(flags []string) (out []string) {
 	for _, l := range flags {
-		out = append(out, lines(strings.ReplaceAll(l, ",", "\n"))...)
+		out = append(out, Lines(strings.ReplaceAll(l, ",", "\n"))...)
 	}
 	return out
 }
 
 // resolved are the addresses in the answer of getent ahosts, sorted.
 func resolved(answer string) (out []string) {
-	for _, l := range lines(answer) {
+	for _, l := range Lines(answer) {
 		out = append(out, strings.Fields(l)[0])
 	}
 	slices.Sort(out)
@@ -320,7 +317,7 @@ func resolved(answer string) (out []string) {
 // modes reads lines like "600 root:root /etc/kubernetes/scheduler.conf".
 func modes(frame string) map[string]workload.Mode {
 	out := map[string]workload.Mode{}
-	for _, l := range lines(frame) {
+	for _, l := range Lines(frame) {
 		bits, rest, _ := strings.Cut(l, " ")
 		owner, path, ok := strings.Cut(rest, " ")
 		if n, err := strconv.ParseUint(bits, 8, 12); ok && err == nil {

@@ -1,4 +1,4 @@
-package observe
+package look
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +15,8 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/topology"
 )
 
@@ -25,40 +26,41 @@ var pastText string
 // mostAddresses is how many addresses of the endpoint are tried at most.
 const mostAddresses = 8
 
-// try connects to the endpoint from a host. Where the name still leads to a load
+// tryFrom connects to the endpoint from a host. Where the name still leads to a load
 // balancer of quorate's, it is tried past that: nothing is led to what was not tried.
-func (o *Observation) try(ctx context.Context, h host.Host, id model.HostID, roots *x509.CertPool) Tried {
+func tryFrom(ctx context.Context, o *observe.Observation, h host.Host, id model.HostID, roots *x509.CertPool) observe.Tried {
 	f := o.Facts[id]
 	if o.Goal.NameLeadsTo(f.HostsBlock) == model.NoWay {
 		return try(ctx, h, o.Goal, roots)
 	}
-	t := o.tryPast(ctx, h, id, roots)
+	t := tryPast(ctx, o, h, id, roots)
 	t.Past = true
 	return t
 }
 
 // tryPast finds out where the name will lead, and tries that.
-func (o *Observation) tryPast(ctx context.Context, h host.Host, id model.HostID, roots *x509.CertPool) Tried {
+func tryPast(ctx context.Context, o *observe.Observation, h host.Host, id model.HostID, roots *x509.CertPool) observe.Tried {
 	g, f := o.Goal, o.Facts[id]
-	if was := f.otherEndpoint(g); was != "" {
-		return Tried{Why: "is to take the place of " + was + " together with the kind of its load balancer, which is one change too many: " +
+	if was := f.OtherEndpoint(g); was != "" {
+		return observe.Tried{Why: "is to take the place of " + was +
+			" together with the kind of its load balancer, which is one change too many: " +
 			"leave controlPlaneEndpoint as it was, apply, and change it then"}
 	}
 	at, err := leadsPast(ctx, h, g, id)
 	switch {
 	case err != nil:
-		return Tried{Err: fmt.Errorf("where its name will lead without quorate's line in /etc/hosts was not found out: %w", err)}
+		return observe.Tried{Err: fmt.Errorf("where its name will lead without quorate's line in /etc/hosts was not found out: %w", err)}
 	case len(at) == 0:
-		return Tried{Silent: true, Why: nowhere}
+		return observe.Tried{Silent: true, Why: nowhere}
 	}
 	_, vip := topology.Led(f.HostsBlock, g.File.EndpointHost(), g.File.Spec.VIPAddress())
 	for _, a := range at {
-		if why := o.still(id, a.String(), vip); why != "" {
-			return Tried{Why: "would lead to " + why + " by DNS or /etc/hosts, without the line that quorate has there"}
+		if why := still(o, id, a.String(), vip); why != "" {
+			return observe.Tried{Why: "would lead to " + why + " by DNS or /etc/hosts, without the line that quorate has there"}
 		}
 	}
 	_, port, _ := net.SplitHostPort(g.File.Spec.ControlPlaneEndpoint)
-	var first Tried
+	var first observe.Tried
 	for i, a := range at { // as clients do: one after the other
 		one, cancel := context.WithTimeout(ctx, triedFor/time.Duration(len(at)))
 		t := tryAt(one, h, g, roots, net.JoinHostPort(a.String(), port))
@@ -71,21 +73,6 @@ func (o *Observation) tryPast(ctx context.Context, h host.Host, id model.HostID,
 		}
 	}
 	return first
-}
-
-// otherEndpoint is what clients on the host still use in the place of the endpoint
-// that the file names; "": that one.
-func (f Facts) otherEndpoint(g *goal.Goal) string {
-	name, port, _ := net.SplitHostPort(g.File.Spec.ControlPlaneEndpoint)
-	if led, _ := topology.Led(f.HostsBlock, name, g.File.Spec.VIPAddress()); led != name {
-		return led
-	}
-	for _, server := range []string{f.Server, f.adminServer(g)} {
-		if u, err := url.Parse(server); err == nil && u.Hostname() == name && u.Port() != port {
-			return u.Host
-		}
-	}
-	return ""
 }
 
 // leadsPast are the addresses of the endpoint's name by the hosts file that the host
@@ -103,7 +90,7 @@ func leadsPast(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID) 
 	if err != nil {
 		return nil, err
 	}
-	for _, l := range lines(out) {
+	for _, l := range probe.Lines(out) {
 		if l == "silent" {
 			return nil, errors.New("its DNS does not answer")
 		}
@@ -115,10 +102,10 @@ func leadsPast(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID) 
 }
 
 // still says that an address is one of the cluster's own load balancers, which goes.
-func (o *Observation) still(id model.HostID, address, vip string) string {
+func still(o *observe.Observation, id model.HostID, address, vip string) string {
 	f := o.Facts[id]
 	switch {
-	case f.own(address):
+	case f.Has(address):
 		return "the host itself (" + address + ")"
 	case address == vip || address == o.Goal.File.Spec.VIPAddress():
 		return "the virtual address of quorate's load balancers (" + address + ")"
@@ -132,18 +119,4 @@ func (o *Observation) still(id model.HostID, address, vip string) string {
 		}
 	}
 	return ""
-}
-
-// unheardPast: while no API server answers, that none does past quorate's own load
-// balancers says nothing of the other one.
-func unheardPast(c *model.Cluster) {
-	if len(c.Serving()) > 0 {
-		return
-	}
-	for _, id := range c.IDs() {
-		if h := c.Hosts[id]; h.EndpointUp.Is(false) && h.NameLeadsTo.Not(model.NoWay) {
-			h.EndpointUp = model.Unknown[bool]("no API server answers")
-			c.Put(id, h)
-		}
-	}
 }

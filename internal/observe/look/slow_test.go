@@ -1,4 +1,4 @@
-package observe
+package look
 
 import (
 	"context"
@@ -9,27 +9,29 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe/observetest"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/spec"
 )
 
 // Slow control planes have longer for a look, and a worker changes nothing of that.
 func TestProbeLimit(t *testing.T) {
-	o := &Observer{facts: map[model.HostID]Facts{}, File: &spec.Cluster{}}
+	o := &Observer{facts: map[model.HostID]probe.Facts{}, File: &spec.Cluster{}}
 	o.File.Spec.Hosts = []spec.Host{{Name: "cp1", Roles: []string{spec.RoleControlPlane}}, {Name: "w1", Roles: []string{spec.RoleWorker}}}
 	for _, c := range []struct {
 		id    model.HostID
-		facts Facts
+		facts probe.Facts
 		want  time.Duration
 	}{
-		{"cp1", Facts{Took: time.Second}, probeTimeout},
-		{"w1", Facts{Took: 19 * time.Second}, probeTimeout},
-		{"cp1", Facts{Took: 20 * time.Second, Err: errors.New("no answer")}, probeTimeout},
-		{"cp1", Facts{Took: 5 * time.Second}, 40 * time.Second},
-		{"cp1", Facts{Took: time.Second}, 40 * time.Second},
-		{"cp1", Facts{Took: 15 * time.Second}, slowProbe},
+		{"cp1", probe.Facts{Took: time.Second}, probe.Timeout},
+		{"w1", probe.Facts{Took: 19 * time.Second}, probe.Timeout},
+		{"cp1", probe.Facts{Took: 20 * time.Second, Err: errors.New("no answer")}, probe.Timeout},
+		{"cp1", probe.Facts{Took: 5 * time.Second}, 40 * time.Second},
+		{"cp1", probe.Facts{Took: time.Second}, 40 * time.Second},
+		{"cp1", probe.Facts{Took: 15 * time.Second}, probe.MostTime},
 	} {
 		o.note(c.id, c.facts)
-		if got := probeLimit(o.slowest); got != c.want {
+		if got := probe.Limit(o.slowest); got != c.want {
 			t.Errorf("after %s took %s (%v): %s, want %s", c.id, c.facts.Took, c.facts.Err, got, c.want)
 		}
 	}
@@ -37,20 +39,20 @@ func TestProbeLimit(t *testing.T) {
 
 // One slow control plane alone is waited for; beside a quick one it is not.
 func TestSlowFirstLook(t *testing.T) {
-	for quick, want := range map[bool]time.Duration{false: 45 * time.Second, true: probeTimeout} {
+	for quick, want := range map[bool]time.Duration{false: 45 * time.Second, true: probe.Timeout} {
 		synctest.Test(t, func(t *testing.T) {
-			o := &Observer{facts: map[model.HostID]Facts{}, File: &spec.Cluster{}}
+			o := &Observer{facts: map[model.HostID]probe.Facts{}, File: &spec.Cluster{}}
 			o.File.Spec.Hosts = []spec.Host{{Name: "cp2", Roles: []string{spec.RoleControlPlane}}}
 			if quick {
-				o.note("cp2", Facts{Took: time.Second})
+				o.note("cp2", probe.Facts{Took: time.Second})
 			}
 			begun := time.Now()
-			f := o.unlessOthersAreFaster(t.Context(), func(ctx context.Context) Facts {
+			f := o.unlessOthersAreFaster(t.Context(), func(ctx context.Context) probe.Facts {
 				select {
 				case <-ctx.Done():
-					return Facts{Err: ctx.Err()}
+					return probe.Facts{Err: ctx.Err()}
 				case <-time.After(45 * time.Second):
-					return Facts{}
+					return probe.Facts{}
 				}
 			})
 			if took := time.Since(begun); took != want || silent(f.Err) != quick {
@@ -66,7 +68,7 @@ func TestSlowIsNotLate(t *testing.T) {
 		takes := 3 * patience
 		o, _ := observer(t, func(ctx context.Context, c host.Cmd, in []byte) (host.Result, error) {
 			time.Sleep(takes)
-			return answers()(ctx, c, in)
+			return observetest.Answers()(ctx, c, in)
 		})
 		if _, err := o.Look(t.Context()); err != nil {
 			t.Fatal(err)

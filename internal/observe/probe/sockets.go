@@ -1,4 +1,4 @@
-package observe
+package probe
 
 import (
 	"net"
@@ -21,7 +21,7 @@ type Listener struct {
 func listeners(text string, owners map[int]string) (out []Listener) {
 	var users []string
 	established := false
-	for _, l := range lines(text) {
+	for _, l := range Lines(text) {
 		if port, rest, ok := listening(l); ok {
 			out, users, established = append(out, Listener{Port: port}), append(users, rest), false
 		} else if _, is := connected(l); is {
@@ -70,12 +70,12 @@ func connected(l string) (to string, ok bool) {
 // at which they ended.
 func clients(text string) map[string][]string {
 	out, open := map[string][]string{}, map[string]bool{}
-	for _, l := range lines(text) {
+	for _, l := range Lines(text) {
 		if port, _, is := listening(l); is {
 			open[port] = true
 		}
 	}
-	for _, l := range lines(text) {
+	for _, l := range Lines(text) {
 		from, is := connected(l)
 		if !is {
 			continue
@@ -121,7 +121,7 @@ func peersOf(text, process string) []string {
 }
 
 func peersIf(text string, whose func(line string) bool) (out []string) {
-	for _, l := range lines(text) {
+	for _, l := range Lines(text) {
 		if to, is := connected(l); is && whose(l) {
 			out = append(out, to)
 		}
@@ -137,7 +137,7 @@ func peersIf(text string, whose func(line string) bool) (out []string) {
 func owners(text string) map[int]string {
 	prefix := ""
 	paths := map[int][]string{}
-	for _, l := range lines(text) {
+	for _, l := range Lines(text) {
 		w := strings.SplitN(l, ":", 4)
 		if len(w) != 4 {
 			continue
@@ -162,9 +162,9 @@ func owners(text string) map[int]string {
 	return out
 }
 
-// podsGroup is the control group in which the kubelet runs all pods, whatever
+// PodsGroup is the control group in which the kubelet runs all pods, whatever
 // driver it uses (https://kubernetes.io/docs/concepts/architecture/cgroups/).
-const podsGroup = "kubepods"
+const PodsGroup = "kubepods"
 
 // serviceOf is the service that a control group belongs to.
 func serviceOf(path string) string {
@@ -172,8 +172,8 @@ func serviceOf(path string) string {
 	switch strings.TrimSuffix(groups[0], ".slice") {
 	case "user":
 		return ""
-	case podsGroup:
-		return podsGroup
+	case PodsGroup:
+		return PodsGroup
 	}
 	for _, g := range groups {
 		if unit, is := strings.CutSuffix(g, ".service"); is {

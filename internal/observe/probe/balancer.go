@@ -1,4 +1,4 @@
-package observe
+package probe
 
 import (
 	"encoding/json"
@@ -80,9 +80,9 @@ func (b *Balancer) router(addresses []string, state, reason string) {
 	}
 }
 
-// leads says where it leads a host. Beside an nginx that is wanted, only that
+// Leads says where it leads a host. Beside an nginx that is wanted, only that
 // one's backends count.
-func (b Balancer) leads(h *model.Host, g *goal.Goal, nginx bool) {
+func (b Balancer) Leads(h *model.Host, g *goal.Goal, nginx bool) {
 	if !nginx || !h.Runs(model.Nginx) {
 		h.Backends = model.Is(model.SetOf(b.Backends...))
 	}
@@ -96,8 +96,8 @@ func (b Balancer) leads(h *model.Host, g *goal.Goal, nginx bool) {
 	}
 }
 
-// throughWay says whether the running API server asks the host's way to etcd.
-func (f Facts) throughWay(g *goal.Goal) bool {
+// ThroughWay says whether the running API server asks the host's way to etcd.
+func (f Facts) ThroughWay(g *goal.Goal) bool {
 	return slices.ContainsFunc(f.EtcdServers, func(url string) bool {
 		return strings.HasSuffix(url, "//"+net.JoinHostPort("127.0.0.1", g.Layout.Balancer.EtcdPort))
 	})
@@ -108,8 +108,8 @@ var (
 	down    = regexp.MustCompile(`\sdown[\s;]`) // people take a server out by that
 )
 
-// backends are the API servers in the server lines of an nginx configuration.
-func backends(text, port string) (out []string) {
+// Backends are the API servers in the server lines of an nginx configuration.
+func Backends(text, port string) (out []string) {
 	for l := range strings.Lines(text) {
 		if m := backend.FindStringSubmatch(l); m != nil && strings.HasSuffix(m[1], ":"+port) && !down.MatchString(l) {
 			out = append(out, m[1])

@@ -1,4 +1,4 @@
-package observe
+package probe
 
 import (
 	"slices"
@@ -23,7 +23,7 @@ LISTEN 0 128 [::]:22 [::]:*`
 /dev/null:x`
 	got := listeners(sockets, owners(groups))
 	want := []Listener{{"6443", "kube-apiserver", 1773, "kube-apiserver"}, {"8443", "nginx", 19, "kube-nginx"}, {"10250", "socat", 77, ""},
-		{"10257", "kube-controller", 9161, podsGroup}, {"10259", "kube-scheduler", 9162, podsGroup}, {Port: "22"}}
+		{"10257", "kube-controller", 9161, PodsGroup}, {"10259", "kube-scheduler", 9162, PodsGroup}, {Port: "22"}}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

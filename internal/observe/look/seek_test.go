@@ -1,4 +1,4 @@
-package observe
+package look
 
 import (
 	"context"
@@ -10,47 +10,29 @@ import (
 	"testing/synctest"
 	"time"
 
-	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/host/hosttest"
+	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/observe/observetest"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/workload"
 )
 
-// answers is a probe of a host that nothing is known of but that it answers,
-// and of these parts.
-func answers(parts ...string) hosttest.Handler {
-	return func(_ context.Context, _ host.Cmd, in []byte) (host.Result, error) {
-		return hosttest.Framed(in, append([]string{"boot", ""}, parts...)...)
-	}
-}
-
 // observer of three hosts, of which cp3 does what the test says.
-func observer(t *testing.T, cp3 hosttest.Handler) (*Observer, *hosttest.Fake) {
+func observer(t *testing.T, cp3 hosttest.Handler) (o *Observer, last *hosttest.Fake) {
 	t.Helper()
-	o := &Observer{Hosts: map[model.HostID]host.Host{}}
-	text := "apiVersion: quorate.dev/v1alpha1\nkind: Cluster\nmetadata: {name: prod}\nspec:\n  kubernetes: {version: v1.36.3}\n  " +
-		"controlPlaneEndpoint: api.prod.example:8443\n  hosts:\n"
-	var last *hosttest.Fake
-	for i := 1; i <= 3; i++ {
-		name := fmt.Sprintf("cp%d", i)
-		text += fmt.Sprintf("    - {name: %s, address: 192.0.2.%d, roles: [control-plane]}\n", name, i)
-		last = hosttest.New(name)
-		last.Handle(answers(), "sh")
-		o.Hosts[model.HostID(name)] = last
+	c := observetest.Three(t)
+	o = &Observer{File: c.File, Artifacts: c.Artifacts, Hosts: map[model.HostID]host.Host{}}
+	for _, h := range c.File.Spec.Hosts {
+		last = hosttest.New(h.Name)
+		last.Handle(observetest.Answers(), "sh")
+		o.Hosts[model.HostID(h.Name)] = last
 	}
 	last.Handle(cp3, "sh")
-	var err error
-	if o.File, _, err = spec.Parse("t.yaml", []byte(text)); err != nil {
-		t.Fatal(err)
-	}
-	v, err := artifact.Resolve("v1.36.3", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	o.Artifacts = goal.Artifacts{Versions: v}
 	return o, last
 }
 
@@ -64,7 +46,7 @@ func TestSought(t *testing.T) {
 		}
 		close(block) // twice would be a second seeker
 		<-back
-		return answers()(ctx, c, in)
+		return observetest.Answers()(ctx, c, in)
 	})
 	ob, err := o.Look(t.Context())
 	if err != nil {
@@ -93,7 +75,7 @@ func TestSought(t *testing.T) {
 
 // A host that a step has lost counts as unreached at once, until it answers.
 func TestLost(t *testing.T) {
-	ok := answers("conflist", `{"plugins":[{"ipam":{"ranges":[[{"subnet":"10.244.7.0/24"}]]}}]}`)
+	ok := observetest.Answers("conflist", `{"plugins":[{"ipam":{"ranges":[[{"subnet":"10.244.7.0/24"}]]}}]}`)
 	o, cp3 := observer(t, ok)
 	ob, err := o.Look(t.Context())
 	if err != nil || !ob.Have.Hosts["cp3"].Up() {
@@ -141,7 +123,7 @@ func TestHurry(t *testing.T) {
 	defer close(end)
 	o, _ := observer(t, func(ctx context.Context, c host.Cmd, in []byte) (host.Result, error) {
 		<-end
-		return answers()(ctx, c, in)
+		return observetest.Answers()(ctx, c, in)
 	})
 	frame, err := goal.Build(o.File, o.Artifacts, nil)
 	if err != nil {
@@ -159,7 +141,7 @@ func TestHurry(t *testing.T) {
 // A worker that is slow by intention does not hold up the control plane, and
 // nobody passes for such a worker who was ever a member of etcd.
 func TestSlowWorker(t *testing.T) {
-	o, _ := observer(t, answers())
+	o, _ := observer(t, observetest.Answers())
 	o.File.Spec.Hosts[2].Roles = []string{spec.RoleWorker}
 	if _, err := o.Look(t.Context()); err != nil {
 		t.Fatal(err)
@@ -168,7 +150,7 @@ func TestSlowWorker(t *testing.T) {
 	defer close(end)
 	slow := func(ctx context.Context, c host.Cmd, in []byte) (host.Result, error) {
 		<-end
-		return answers()(ctx, c, in)
+		return observetest.Answers()(ctx, c, in)
 	}
 	o.Hosts["cp3"].(*hosttest.Fake).Handle(slow, "sh")
 	ob, err := o.look(t.Context(), []model.HostID{"cp1", "cp2", "cp3"}, waiting{workers: time.Millisecond})
@@ -178,7 +160,7 @@ func TestSlowWorker(t *testing.T) {
 	for name, change := range map[string]func(){
 		"a control plane": func() { o.File.Spec.Hosts[2].Roles = []string{spec.RoleControlPlane} },
 		"a member":        func() { o.members = map[model.HostID]bool{"cp3": true} },
-		"has etcd's data": func() { o.facts["cp3"] = Facts{Data: true} },
+		"has etcd's data": func() { o.facts["cp3"] = probe.Facts{Data: true} },
 		"runs a server":   func() { o.facts["cp3"].Services[model.APIServer] = workload.State{Installed: true} },
 		"was never seen":  func() { delete(o.facts, "cp3") },
 		"not in the file": func() { o.File.Spec.Hosts = o.File.Spec.Hosts[:2] },
@@ -213,11 +195,33 @@ func TestWaits(t *testing.T) {
 				t.Fatalf("%v: cp1 is %v, cp3 is %v", err, ob.Have.Hosts["cp1"].Reached, ob.Have.Hosts["cp3"].Reached)
 			}
 		}
-		if took := time.Since(begun); took != probeTimeout || !slices.Equal(told, []string{"[cp3] 20s"}) {
+		if took := time.Since(begun); took != probe.Timeout || !slices.Equal(told, []string{"[cp3] 20s"}) {
 			t.Errorf("after %s: %q", took, told)
 		}
 		cancel()
 		synctest.Wait()
 		time.Sleep(seekEvery) // the seeker ends
 	})
+}
+
+// What only others name is seen to be gone when they do not any more.
+func TestGhostsAreSeenToGo(t *testing.T) {
+	o, _ := observer(t, nil)
+	first := &observe.Observation{Facts: map[model.HostID]probe.Facts{},
+		API: observe.APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{"old7": {}}}}
+	o.recall(first)
+	later := &observe.Observation{Facts: map[model.HostID]probe.Facts{}}
+	o.recall(later)
+	if _, there := later.Facts["old7"]; !there {
+		t.Fatal("it is forgotten: nobody can say that its node is deleted")
+	}
+	g, err := goal.Build(o.File, o.Artifacts, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	later.Goal = g
+	later.Assemble(time.Now())
+	if h := later.Have.Hosts["old7"]; !h.Node.Registered.Is(false) || !h.Clean.Is(true) {
+		t.Errorf("%+v", h)
+	}
 }

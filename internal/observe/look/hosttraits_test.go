@@ -1,4 +1,4 @@
-package observe
+package look
 
 import (
 	"reflect"
@@ -9,6 +9,8 @@ import (
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/workload"
 )
 
@@ -16,25 +18,26 @@ import (
 func TestLeavingNature(t *testing.T) {
 	o, _ := observer(t, nil)
 	const conflist = `{"plugins":[{"ipam":{"ranges":[[{"subnet":"10.244.7.0/24"}]]}}]}`
-	seen := func(old1 Facts) goal.HostTraits {
-		o.facts = map[model.HostID]Facts{"cp1": {Routes: "# x\nroute flush proto 117\nroute replace 10.244.7.0/24 via 192.0.2.7 proto 117"},
+	seen := func(old1 probe.Facts) goal.HostTraits {
+		o.facts = map[model.HostID]probe.Facts{"cp1": {Routes: "# x\nroute flush proto 117\nroute replace 10.244.7.0/24 via 192.0.2.7 proto 117"},
 			"old1": old1}
-		return o.hostTraits()["old1"]
+		return observe.Traits(o.File, o.facts, o.nodes)["old1"]
 	}
-	if got := seen(Facts{Conflist: conflist}); !reflect.DeepEqual(got, goal.HostTraits{PodCIDR: "10.244.7.0/24", Address: "192.0.2.7"}) {
+	if got := seen(probe.Facts{Conflist: conflist}); !reflect.DeepEqual(got, goal.HostTraits{PodCIDR: "10.244.7.0/24", Address: "192.0.2.7"}) {
 		t.Errorf("one that answers: %+v", got)
 	}
-	if got := seen(Facts{Conflist: conflist, Err: host.ErrUnreachable}); !reflect.DeepEqual(got, goal.HostTraits{PodCIDR: "10.244.7.0/24"}) {
+	if got := seen(probe.Facts{Conflist: conflist, Err: host.ErrUnreachable}); !reflect.DeepEqual(got,
+		goal.HostTraits{PodCIDR: "10.244.7.0/24"}) {
 		t.Errorf("one that does not answer any more: %+v", got)
 	}
-	if got := seen(Facts{}); !reflect.DeepEqual(got, goal.HostTraits{}) {
+	if got := seen(probe.Facts{}); !reflect.DeepEqual(got, goal.HostTraits{}) {
 		t.Errorf("one that is clean: %+v", got)
 	}
-	o.learn(APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{"cp1": {}}})
-	if got := seen(Facts{Conflist: conflist}); got.Address != "" {
+	o.learn(observe.APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{"cp1": {}}})
+	if got := seen(probe.Facts{Conflist: conflist}); got.Address != "" {
 		t.Errorf("one whose node is deleted and whose kubelet has stopped: %+v", got)
 	}
-	up := Facts{Conflist: conflist}
+	up := probe.Facts{Conflist: conflist}
 	up.Services = map[model.Component]workload.State{model.Kubelet: {Up: true}}
 	if got := seen(up); got.Address != "192.0.2.7" {
 		t.Errorf("one whose kubelet still runs: %+v", got)
@@ -50,16 +53,17 @@ func TestForgedShares(t *testing.T) {
 		w1 := o.File.Spec.Hosts[0]
 		w1.Name, w1.Address, w1.Roles = "a-worker", "192.0.2.66", []string{"worker"}
 		o.File.Spec.Hosts = append(o.File.Spec.Hosts, w1)
-		o.facts = map[model.HostID]Facts{"cp1": {Conflist: conflist("10.244.0.0/24"), Routes: "route replace 10.244.1.0/24 via 192.0.2.2"},
+		o.facts = map[model.HostID]probe.Facts{"cp1": {Conflist: conflist("10.244.0.0/24"), Routes: "route replace 10.244.1.0/24 via 192.0.2.2"},
 			"cp2": {Conflist: conflist("10.244.1.0/24")}, "cp3": {Conflist: conflist("10.244.2.0/24")},
 			"a-worker": {Conflist: conflist(cidr), Routes: "route replace 0.0.0.0/1 via 192.0.2.2\nroute replace 10.244.1.0/24 via 192.0.2.66"}}
-		for _, cp2 := range []Facts{o.facts["cp2"], {Err: host.ErrUnreachable}} {
+		for _, cp2 := range []probe.Facts{o.facts["cp2"], {Err: host.ErrUnreachable}} {
 			o.facts["cp2"] = cp2
 			for _, api := range []bool{false, true} {
 				if api {
-					o.learn(APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{"cp2": {PodCIDR: "10.244.1.0/24"}, "a-worker": {PodCIDR: "10.244.7.0/24"}}})
+					o.learn(observe.APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{"cp2": {PodCIDR: "10.244.1.0/24"},
+						"a-worker": {PodCIDR: "10.244.7.0/24"}}})
 				}
-				g, err := o.goal(o.hostTraits())
+				g, err := o.goal()
 				if err != nil {
 					t.Fatal(err)
 				}

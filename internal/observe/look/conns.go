@@ -1,7 +1,6 @@
-package observe
+package look
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"net"
@@ -12,8 +11,9 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/kubeapi"
-	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
 )
 
@@ -87,7 +87,7 @@ func (c *conns) api(h host.Host, at string, shared *pki.Shared) (*kubeapi.Client
 func (o *Observer) Etcd(ctx context.Context, h host.Host, shared *pki.Shared) (*etcd.Client, error) {
 	at := o.seen(h).EtcdAddress(goal.LayoutOf(o.File))
 	o.mu.Lock()
-	from, err := through(o.File, o.facts, model.HostID(h.Name()))
+	from, err := observe.Through(o.File, o.facts, model.HostID(h.Name()))
 	if by := o.Hosts[from]; by != nil {
 		h = by
 	}
@@ -104,18 +104,8 @@ func (o *Observer) API(_ context.Context, h host.Host, shared *pki.Shared) (*kub
 }
 
 // seen is what was seen on a host last.
-func (o *Observer) seen(h host.Host) Facts {
+func (o *Observer) seen(h host.Host) probe.Facts {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.facts[model.HostID(h.Name())]
-}
-
-// EtcdAddress is where the host reaches its own member of etcd.
-func (f Facts) EtcdAddress(at layout.Layout) string {
-	return net.JoinHostPort(cmp.Or(f.AtEtcd, "127.0.0.1"), at.Etcd.ClientPort)
-}
-
-// APIAddress is where the host reaches its own API server.
-func (f Facts) APIAddress(at layout.Layout) string {
-	return net.JoinHostPort(cmp.Or(f.AtAPI, "127.0.0.1"), at.APIServer.Port)
 }
