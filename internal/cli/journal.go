@@ -22,12 +22,12 @@ type entry struct {
 
 // journal appends every event to a file for people: nothing is ever read from
 // it to decide something. Each cluster has a folder of its own, named after its
-// name and CA. Before the CA was seen, events go to a folder named after the
+// name and id. Before the id was seen, events go to a folder named after the
 // name and the hosts, and move once it is known.
 type journal struct {
 	about  clusterAbout
 	origin origin
-	ca     func() string // of the cluster; "": not known yet
+	id     func() string // of the cluster; "": not known yet
 
 	path string
 	file *os.File
@@ -35,11 +35,11 @@ type journal struct {
 	err  error // the first that happened; from then on nothing is written
 }
 
-// openJournal opens the journal of a file's cluster; ca says which one it is,
+// openJournal opens the journal of a file's cluster; id says which one it is,
 // when asked again perhaps more than before.
-func openJournal(file *spec.Cluster, ca func() string, o origin) *journal {
-	j := &journal{about: aboutCluster(file), origin: o, ca: ca}
-	j.about.CA = ca()
+func openJournal(file *spec.Cluster, id func() string, o origin) *journal {
+	j := &journal{about: aboutCluster(file), origin: o, id: id}
+	j.about.ID = id()
 	j.err = j.open()
 	return j
 }
@@ -52,7 +52,7 @@ func (j *journal) open() error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	if j.about.CA != "" {
+	if j.about.ID != "" {
 		if err := j.about.write(dir); err != nil {
 			return err
 		}
@@ -75,7 +75,7 @@ func (j *journal) open() error {
 // adopt moves what was written before the cluster's CA was known.
 func (j *journal) adopt(dir string) error {
 	before := j.about
-	before.CA = ""
+	before.ID = ""
 	pending, err := before.dir()
 	if err != nil {
 		return err
@@ -106,8 +106,8 @@ func (j *journal) add(ev engine.Event) {
 	if j.err != nil {
 		return
 	}
-	if ca := j.ca(); ca != "" && ca != j.about.CA {
-		j.about.CA = ca // now it is known which cluster this is
+	if id := j.id(); id != "" && id != j.about.ID {
+		j.about.ID = id // now it is known which cluster this is
 		if j.err = errors.Join(j.file.Close(), j.open()); j.err != nil {
 			return
 		}

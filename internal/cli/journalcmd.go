@@ -24,7 +24,7 @@ func journalCommand() *cobra.Command {
 		Use: "journal", Example: "  quorate journal -f prod.yaml -n 30\n  quorate journal -f prod.yaml --id 3f9a0c51d2e4",
 		Short: "Show what was done to the cluster from this machine",
 		Long: `Journal shows what quorate did: when, who ran it, from where, with which file.
-It asks no host. A cluster is known by its CA: of several clusters with the
+It asks no host. A cluster is known by its id: of several clusters with the
 file's name it shows the one that had these hosts last, and names the others.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -60,7 +60,7 @@ file's name it shows the one that had these hosts last, and names the others.`,
 	t.flags(cmd)
 	cmd.Flags().Lookup("accept-new").Hidden = true // it asks no host
 	cmd.Flags().IntVarP(&n, "lines", "n", 50, "how many lines, counted from the end")
-	cmd.Flags().StringVar(&id, "id", "", "the cluster to show, by the first digits of its CA's SHA-256")
+	cmd.Flags().StringVar(&id, "id", "", "the cluster to show, by the first digits of its id's SHA-256")
 	f.flags(cmd, "(one event a line)")
 	return cmd
 }
@@ -76,7 +76,7 @@ func chooseJournal(cmd *cobra.Command, about clusterAbout, id string) (dirs []st
 	var others []string
 	for _, k := range all {
 		switch {
-		case len(chosen) == 0 && (id == "" && k.about.shares(about) || id != "" && strings.HasPrefix(k.about.CA, id)):
+		case len(chosen) == 0 && (id == "" && k.about.shares(about) || id != "" && strings.HasPrefix(k.about.ID, id)):
 			chosen = append(chosen, k)
 		default:
 			others = append(others, fmt.Sprintf("%s (%s)", k.about.id(), k.last.Local().Format("2006-01-02")))
@@ -94,7 +94,7 @@ func chooseJournal(cmd *cobra.Command, about clusterAbout, id string) (dirs []st
 		dirs = append(dirs, k.dir)
 	}
 	if id == "" {
-		pending, err := about.dir() // about has no CA here
+		pending, err := about.dir() // about has no id here
 		if err != nil {
 			return nil, err
 		}

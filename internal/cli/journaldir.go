@@ -25,7 +25,7 @@ const (
 // found while no host can be asked.
 type clusterAbout struct {
 	Name  string   `json:"name"`
-	CA    string   `json:"caSHA256"` // SHA-256 of the CA certificate; "": not seen yet
+	ID    string   `json:"caSHA256"` // the cluster's id; "": not seen yet
 	Hosts []string `json:"hosts"`    // addresses for SSH, as of the last run
 }
 
@@ -52,8 +52,8 @@ func journalsDir() (string, error) {
 
 // id is short, and differs between clusters of one name.
 func (a clusterAbout) id() string {
-	if a.CA != "" {
-		return a.CA[:12]
+	if a.ID != "" {
+		return a.ID[:12]
 	}
 	return fmt.Sprintf("new-%x", sha256.Sum256([]byte(strings.Join(a.Hosts, "\n"))))[:12]
 }

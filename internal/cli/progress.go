@@ -56,7 +56,7 @@ func name(a plan.About) string { return fmt.Sprintf("%s: %s", a.Host, a.Title) }
 func (s *session) watch(cmd *cobra.Command, f form, doing string) *watcher {
 	w := &watcher{out: cmd.OutOrStdout(), errOut: cmd.ErrOrStderr(), json: f.json(), verbose: isVerbose(cmd), cmd: cmd,
 		doing: doing, run: s.engine.Run(),
-		journal: openJournal(s.file, s.engine.CA, s.origin), view: view{begun: time.Now()},
+		journal: openJournal(s.file, s.engine.ClusterID, s.origin), view: view{begun: time.Now()},
 		screen: screenOf(cmd.ErrOrStderr()), fails: map[string]engine.Event{}}
 	if w.screen.live = w.screen.live && !w.json; w.screen.live {
 		w.stop = redraw(&w.mu, func() { w.draw() })

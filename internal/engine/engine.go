@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"crypto/rand"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"slices"
@@ -40,7 +39,7 @@ type Engine struct {
 	run      string
 	depot    handover.Depot
 	seen     func(*observe.Observation) // told what an apply sees; nil: nobody
-	ca       atomic.Pointer[string]
+	id       atomic.Pointer[string]
 	mu       sync.Mutex
 }
 
@@ -79,23 +78,19 @@ func (e *Engine) Await(say func(hosts []model.HostID, most time.Duration)) { e.o
 // Run is the name of this run in events.
 func (e *Engine) Run() string { return e.run }
 
-// CA is the SHA-256 of the cluster's CA certificate in hex, by which clusters of
-// the same name are told apart; "" until a host that holds it was seen.
-func (e *Engine) CA() string {
-	if ca := e.ca.Load(); ca != nil {
-		return *ca
+// ClusterID tells clusters of the same name apart; "" until a host that holds the
+// keys was seen.
+func (e *Engine) ClusterID() string {
+	if id := e.id.Load(); id != nil {
+		return *id
 	}
 	return ""
 }
 
 // identify notes to which cluster the hosts belong.
 func (e *Engine) identify(ob *observe.Observation) {
-	if ob.Shared == nil {
-		return
-	}
-	if block, _ := pem.Decode(ob.Shared.CA.Cert); block != nil {
-		ca := host.Sum(block.Bytes)
-		e.ca.Store(&ca)
+	if ob.Shared != nil {
+		e.id.Store(new(ob.Shared.ClusterID()))
 	}
 }
 

@@ -243,7 +243,7 @@ func TestKeysTar(t *testing.T) {
 		}
 	}
 	back, err := pki.ParseShared(files, layout.Systemd().PKI)
-	if err != nil || back.Identity() != s.Identity() {
+	if err != nil || back.Digest() != s.Digest() {
 		t.Errorf("%v, %v", back, err)
 	}
 }

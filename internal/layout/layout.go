@@ -66,6 +66,7 @@ type Layout struct {
 type Own struct {
 	Config       string // its folder of configuration and marks
 	Marker       string // names the cluster that the host belongs to
+	ID           string // that cluster's id, on a control plane
 	Runtime      string // names the socket of a container runtime that is the host's own
 	Superseded   string // lists ids of superseded etcd clusters, one a line
 	Bootstrapped string // an etcd has been ready on this host once

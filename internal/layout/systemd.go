@@ -96,7 +96,7 @@ func Quorate() Own {
 		Config: config, Marker: config + "/cluster", Runtime: config + "/runtime", Superseded: config + "/etcd-superseded",
 		Bootstrapped: config + "/etcd-bootstrapped", Fence: config + "/etcd-fence.nft", Unfenced: config + "/etcd-unfenced",
 		Recovery: config + "/etcd-recovery.json", Stopped: config + "/stopped",
-		Brought:  config + "/programs",
+		Brought: config + "/programs", ID: config + "/cluster-id",
 		Programs: programs, Versions: programs + "/versions", Tools: programs + "/etcd",
 		State: state, Kept: state + "/kept", Snapshots: state + "/snapshots", Restore: state + "/restore.db", Store: state + "/store",
 		Seed:         "/usr/share/quorate/store",

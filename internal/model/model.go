@@ -66,23 +66,6 @@ type ComponentState struct {
 	Pod     bool // the kubelet runs it, as a static pod
 }
 
-// Keys says which of the cluster's keys a host holds, as a relation to the
-// cluster's identity, never as values.
-type Keys uint8
-
-// The states of a host's keys.
-const (
-	NoKeys      Keys = iota
-	PublicKeys       // the CA certificate only
-	SharedKeys       // all CA keys, the service-account and the encryption key
-	PartialKeys      // some of them: an interrupted copy
-	OtherKeys        // of another cluster, or not ours
-)
-
-func (k Keys) String() string {
-	return [...]string{"none", "public", "shared", "partial", "other"}[k]
-}
-
 // Member is what etcd's member list says of a host.
 type Member uint8
 
@@ -134,6 +117,7 @@ type Host struct {
 	Binaries     Known[string]      // digest of the installed set
 	Images       Known[Set[string]] // the wanted images that are there
 	Keys         Known[Keys]
+	Keyring      Keyring
 	Certs        Known[Installed] // leaf certificates, by what they must be
 	Components   [NumComponents]ComponentState
 	Etcd         EtcdState
@@ -170,6 +154,8 @@ type Cluster struct {
 	Hosts map[HostID]Host
 	// CAsCreated says that the cluster's keys exist somewhere.
 	CAsCreated Known[bool]
+	// Generations are the newest of its keys that any control plane holds.
+	Generations Generations
 	// Conflict names what makes the hosts disagree about which cluster this is.
 	Conflict string
 	// Addons are the applied cluster objects, by name of their group.

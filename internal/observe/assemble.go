@@ -29,7 +29,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 		o.Shared = nil // nothing is issued from either
 	}
 	c.Conflict = cmp.Or(c.Conflict, o.Etcd.Conflict)
-	c.CAsCreated = keys.minted(g)
+	c.CAsCreated, c.Generations = keys.minted(g), keys.generations()
 	for id, f := range o.Facts {
 		h := model.Host{}
 		if w, wanted := g.Want.Hosts[id]; wanted {
@@ -113,6 +113,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f probe.
 		h.Components[v] = service(want.Services[v], v, f)
 	}
 	restartsForCerts(h, want, keys, f, now)
+	keys.generationOf(h, want, id, f)
 	for at, to := range g.Links(want) {
 		if v, moves := want.MovedBy(path.Base(at)); moves && f.Links[at] != "" && f.Links[at] != to && h.Components[v].Disk.Not("") {
 			h.Components[v].Disk = model.Is(workload.OtherProgram)

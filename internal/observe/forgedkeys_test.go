@@ -138,7 +138,7 @@ func TestForgedKeys(t *testing.T) {
 		"control planes of two clusters": {map[model.HostID]probe.Facts{"cp1": {Files: forged}, "cp2": {Files: files}}, nil, &other, false, true},
 	} {
 		k := ReadKeys(g, at.facts, at.former)
-		if (k.Shared == nil) != (at.holds == nil) || k.Shared != nil && k.Shared.Identity() != at.holds.Identity() {
+		if (k.Shared == nil) != (at.holds == nil) || k.Shared != nil && k.Shared.Digest() != at.holds.Digest() {
 			t.Errorf("%s: the keys are %v", name, k.Shared)
 		}
 		if (k.Candidate(g) != nil) != at.candidate || (k.conflict != "") != at.conflict {

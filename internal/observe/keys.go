@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
-	"strings"
 
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/layout"
@@ -19,8 +18,8 @@ import (
 
 // Keyring is what the hosts together hold of the cluster's keys.
 type Keyring struct {
-	Shared   *pki.Shared // nil: no reachable host holds them whole
-	identity map[model.HostID]string
+	Shared   *pki.Shared                 // nil: no reachable host holds them whole
+	held     map[model.HostID]pki.Shared // whole sets that count
 	partial  map[model.HostID]bool
 	public   map[model.HostID][]byte     // CA certificates
 	Claimed  map[model.HostID]pki.Shared // whole sets on hosts that are no control planes: they count for nothing
@@ -33,9 +32,8 @@ type Keyring struct {
 // from former ones: any other host could hold those of a cluster of its own.
 func ReadKeys(g *goal.Goal, facts map[model.HostID]probe.Facts, former []model.HostID) Keyring {
 	at := g.Layout.PKI
-	k := Keyring{identity: map[model.HostID]string{}, partial: map[model.HostID]bool{}, public: map[model.HostID][]byte{}, facts: facts,
+	k := Keyring{held: map[model.HostID]pki.Shared{}, partial: map[model.HostID]bool{}, public: map[model.HostID][]byte{}, facts: facts,
 		at: at, Claimed: map[model.HostID]pki.Shared{}}
-	var of []string
 	for _, id := range slices.Sorted(maps.Keys(facts)) {
 		f := facts[id]
 		if f.Err != nil {
@@ -47,26 +45,20 @@ func ReadKeys(g *goal.Goal, facts map[model.HostID]probe.Facts, former []model.H
 			}
 		}
 		s, err := pki.ParseShared(withCAKey(g, f.Files), at)
+		s.ID = pki.ParseID(f.Files[g.Layout.Own.ID])
 		switch {
 		case err == nil && !g.Host(id).Node.ControlPlane && !slices.Contains(former, id):
 			k.Claimed[id] = s
 		case err == nil:
-			k.identity[id] = s.Identity()
-			if k.Shared == nil {
-				k.Shared = &s
-			}
-			of = append(of, fmt.Sprintf("%s (%.8s)", id, s.Identity()))
+			k.held[id] = s
 		case f.Files[at.CA.Key] != nil || f.Files[at.SAKey] != nil || !errors.Is(err, fs.ErrNotExist):
 			k.partial[id] = true
 		}
 	}
-	if len(slices.Compact(slices.Sorted(maps.Values(k.identity)))) > 1 {
-		k.conflict = "the hosts hold keys of different clusters: " + strings.Join(of, ", ") +
-			"; nothing is changed until it is clear which one is meant: remove the wrong hosts from the file, or reset them"
-	}
+	k.Shared, k.conflict = newest(k.held)
 	for id, s := range k.Claimed {
-		if k.Shared != nil && s.Identity() == k.Shared.Identity() {
-			k.identity[id] = s.Identity() // a control plane that becomes a worker
+		if k.Shared != nil && follows(*k.Shared, s) {
+			k.held[id] = s // a control plane that becomes a worker
 		}
 	}
 	return k
@@ -78,7 +70,7 @@ func ReadKeys(g *goal.Goal, facts map[model.HostID]probe.Facts, former []model.H
 func (k Keyring) Candidate(g *goal.Goal) *pki.Shared {
 	var one *pki.Shared
 	for _, s := range k.Claimed {
-		if one != nil && one.Identity() != s.Identity() {
+		if one != nil && one.Digest() != s.Digest() {
 			return nil
 		}
 		one = &s
@@ -117,7 +109,7 @@ func (k Keyring) minted(g *goal.Goal) model.Known[bool] {
 
 // state says which of the keys a host holds, by its part in the cluster.
 func (k Keyring) state(n topology.Node, id model.HostID, f probe.Facts) model.Keys {
-	if k.identity[id] != "" {
+	if _, holds := k.held[id]; holds {
 		return model.SharedKeys
 	}
 	if _, other := k.Claimed[id]; other && k.Shared != nil {

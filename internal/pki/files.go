@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/topology"
 )
 
@@ -93,6 +94,12 @@ func ParseShared(files map[string][]byte, at layout.PKI) (Shared, error) {
 		FrontProxyCA:   Authority{Cert: files[at.FrontProxyCA.Cert], Key: files[at.FrontProxyCA.Key]},
 		ServiceAccount: KeyPair{Private: files[at.SAKey], Public: files[at.SAPub]},
 		Encryption:     files[at.Encryption],
+	}
+	if s.Generations()[model.ServiceAccountKey] > 0 { // its second file may be one rename behind
+		var err error
+		if s.ServiceAccount.Public, err = publicHalves(s.ServiceAccount.Private); err != nil {
+			return Shared{}, fmt.Errorf("read shared keys: %s: %w", at.SAKey, err)
+		}
 	}
 	type authority struct {
 		a  Authority

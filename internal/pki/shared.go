@@ -70,9 +70,11 @@ type Authority struct{ Cert, Key []byte }
 // KeyPair is a private key and its public half, both PEM.
 type KeyPair struct{ Private, Public []byte }
 
-// Shared are the keys that every control plane holds alike. They are made
-// once in a cluster's life.
+// Shared are the keys that every control plane holds alike.
 type Shared struct {
+	// ID is the cluster's, as it is recorded beside the keys; see ClusterID.
+	ID string
+
 	CA, EtcdCA, FrontProxyCA Authority
 	ServiceAccount           KeyPair
 	Encryption               []byte // an EncryptionConfiguration as YAML, with its key
@@ -135,11 +137,11 @@ func (s Shared) Authority(ca CA) (Authority, error) {
 	return Authority{}, fmt.Errorf("no certificate authority %q: use %s, %s or %s", ca, KubernetesCA, EtcdCA, FrontProxyCA)
 }
 
-// Identity is a digest by which hosts are told to belong to one cluster: over
+// Digest tells whether two hosts hold the same keys. It is taken over
 // the CA certificates, the service-account public key and a hash of the
 // encryption configuration (whose key has 256 random bits, so that the hash
 // tells nothing). How a PEM file is laid out takes no part in it.
-func (s Shared) Identity() string {
+func (s Shared) Digest() string {
 	var b strings.Builder
 	for _, part := range [][]byte{s.CA.Cert, s.EtcdCA.Cert, s.FrontProxyCA.Cert, s.ServiceAccount.Public} {
 		fmt.Fprintln(&b, pemDigest(part))
@@ -148,8 +150,8 @@ func (s Shared) Identity() string {
 	return host.Sum([]byte(b.String()))
 }
 
-// String tells only the identity, so that no log shows a key by accident.
-func (s Shared) String() string { return "pki.Shared(" + s.Identity()[:16] + ")" }
+// String tells only the digest, so that no log shows a key by accident.
+func (s Shared) String() string { return "pki.Shared(" + s.Digest()[:16] + ")" }
 
 // GoString is String, for %#v.
 func (s Shared) GoString() string { return s.String() }

@@ -43,10 +43,10 @@ func TestSharedSurvivesTheDisk(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if back.Identity() != s.Identity() {
+		if back.Digest() != s.Digest() {
 			t.Errorf("%+v: identity changed on the way", o)
 		}
-		if newShared(t, o).Identity() == s.Identity() {
+		if newShared(t, o).Digest() == s.Digest() {
 			t.Errorf("%+v: two clusters have one identity", o)
 		}
 	}
@@ -132,13 +132,13 @@ func TestIdentityCoversEveryPart(t *testing.T) {
 	} {
 		changed := s
 		change(&changed)
-		if changed.Identity() == s.Identity() {
+		if changed.Digest() == s.Digest() {
 			t.Errorf("%s takes no part in the identity", name)
 		}
 	}
 	relaid := s
 	relaid.CA.Cert = append([]byte("# a comment before the block\n"), s.CA.Cert...)
-	if relaid.Identity() != s.Identity() {
+	if relaid.Digest() != s.Digest() {
 		t.Error("the layout of a PEM file changes the identity")
 	}
 }

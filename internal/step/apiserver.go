@@ -35,6 +35,9 @@ func (s Run) apiReady(c model.Cluster, h model.Host) error {
 	if !c.Quorum("") {
 		return noQuorum(c, " yet")
 	}
+	if h.Keyring.Generations != c.Generations {
+		return errors.New("it does not have the cluster's latest keys yet")
+	}
 	running := h.Runs(model.APIServer)
 	if err := s.keptOut(c); err != nil && !running {
 		return err

@@ -60,7 +60,7 @@ func (s Clean) readBack(ctx context.Context, e Env) (shared pki.Shared, at model
 			err = fmt.Errorf("%s: %w", id, err)
 			continue
 		}
-		if e.Shared == nil || e.Shared.Identity() != shared.Identity() {
+		if e.Shared == nil || e.Shared.Digest() != shared.Digest() {
 			err = fmt.Errorf("%s: they are not those of the cluster", id)
 			continue
 		}

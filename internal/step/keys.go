@@ -89,7 +89,11 @@ func (s CopyKeys) Need(c model.Cluster) error {
 }
 
 func (s CopyKeys) Effect(c *model.Cluster) {
-	c.Edit(s.ID, func(h *model.Host) { h.Keys = s.Want.Keys })
+	c.Edit(s.ID, func(h *model.Host) {
+		if h.Keys = s.Want.Keys; holdsKeys(*h) {
+			h.Keyring = model.Keyring{Generations: c.Generations}
+		}
+	})
 }
 
 func (s CopyKeys) Interim(c *model.Cluster) {
@@ -171,7 +175,7 @@ func (s CreateCAs) Do(ctx context.Context, e Env) error {
 	for i := range files {
 		files[i].Path = fresh + strings.TrimPrefix(files[i].Path, at.Dir)
 	}
-	if _, err := e.Host.WriteFiles(ctx, files); err != nil {
+	if _, err := e.Host.WriteFiles(ctx, append(files, shared.IDFile(e.Goal.Layout.Own))); err != nil {
 		return err
 	}
 	// Named, so that a run that lost its connection here is waited for by the next.
@@ -196,7 +200,11 @@ func (s CopyKeys) Do(ctx context.Context, e Env) error {
 			return err
 		}
 	}
-	if err := write(ctx, e, append(e.Shared.FilesFor(h.Node, e.Goal.Layout.PKI), carried...)); err != nil {
+	files := e.Shared.FilesFor(h.Node, e.Goal.Layout.PKI)
+	if h.Node.ControlPlane {
+		files = append(files, e.Shared.IDFile(e.Goal.Layout.Own))
+	}
+	if err := write(ctx, e, append(files, carried...)); err != nil {
 		return err
 	}
 	s.brought(e, carried)

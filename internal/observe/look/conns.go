@@ -23,7 +23,7 @@ import (
 // a moment only.
 type conns struct {
 	mu   sync.Mutex
-	of   string // the identity of the keys they were made with
+	of   string // the digest of the keys they were made with
 	etcs map[string]*etcd.Client
 	apis map[string]*kubeapi.Client
 	tls  *tls.Config         // for etcd, once made
@@ -31,7 +31,7 @@ type conns struct {
 }
 
 func (c *conns) begin(shared *pki.Shared) {
-	if id := shared.Identity(); c.of != id {
+	if id := shared.Digest(); c.of != id {
 		c.of, c.etcs, c.apis, c.tls, c.cred = id, map[string]*etcd.Client{}, map[string]*kubeapi.Client{}, nil, kubeapi.Credentials{}
 	}
 }

@@ -118,6 +118,7 @@ func preamble(g *goal.Goal, id model.HostID) string {
 			}
 		}
 	}
+	vars["ONCE"] = append(vars["ONCE"], g.Host(id).AllKeyPaths()...)
 	vars["ENDPOINT"] = []string{g.Base.Endpoint()}
 	for _, e := range g.Base.Former() {
 		_, port, _ := net.SplitHostPort(e)
@@ -127,7 +128,7 @@ func preamble(g *goal.Goal, id model.HostID) string {
 		vars["RUNTIMES"] = append(vars["RUNTIMES"], at.Unit(model.Containerd)+":"+at.Containerd.Socket)
 	}
 	maps.Copy(vars, map[string][]string{"PATHS": slices.Sorted(maps.Keys(paths)), "PEMS": pems,
-		"KEYS":    pki.SharedPaths(g.Layout.PKI),
+		"KEYS":    append(pki.SharedPaths(g.Layout.PKI), g.Layout.Own.ID),
 		"SYSCTLS": sysctls, "NEEDS": needs})
 	var b strings.Builder
 	for k, v := range vars {

@@ -1,0 +1,32 @@
+package goal
+
+import (
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/pki"
+)
+
+// KeyPaths are the files of a key, and a component's copies of them.
+func (h *Host) KeyPaths(v model.Component, key model.Key) (paths []string) {
+	if h.Services[v] == nil {
+		return nil
+	}
+	for _, f := range (pki.Shared{}).KeyFiles(key, h.Scene.Layout.PKI) {
+		paths = append(paths, f.Path)
+		for _, c := range h.Services[v].Copies {
+			if c.From == f.Path {
+				paths = append(paths, c.To)
+			}
+		}
+	}
+	return paths
+}
+
+// AllKeyPaths are those of all keys and their readers.
+func (h *Host) AllKeyPaths() (paths []string) {
+	for key := range model.NumKeys {
+		for _, v := range key.Readers() {
+			paths = append(paths, h.KeyPaths(v, key)...)
+		}
+	}
+	return paths
+}

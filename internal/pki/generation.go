@@ -1,0 +1,99 @@
+package pki
+
+import (
+	"bytes"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"regexp"
+	"strconv"
+
+	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/model"
+)
+
+var (
+	validID = regexp.MustCompile(`^[0-9a-f]{64}$`)
+	// generationLine stands in the file of the key itself, so that one rename changes both.
+	generationLine = regexp.MustCompile(`(?m)^# quorate generation (\d+)$`)
+)
+
+// ParseID reads a cluster's id as a host has recorded it; "" when that is none.
+func ParseID(text []byte) string { return string(validID.Find(bytes.TrimSpace(text))) }
+
+// ClusterID tells clusters apart, and stays when keys change. Until one is recorded it is
+// the SHA-256 of the CA's certificate: so all who record one, record the same.
+func (s Shared) ClusterID() string {
+	if block, _ := pem.Decode(s.CA.Cert); s.ID == "" && block != nil {
+		return host.Sum(block.Bytes)
+	}
+	return s.ID
+}
+
+// IDFile records the cluster's id on a host.
+func (s Shared) IDFile(at layout.Own) host.File { return public(at.ID, []byte(s.ClusterID()+"\n")) }
+
+// text is the file that holds a key with its generation.
+func (s *Shared) text(k model.Key) *[]byte {
+	if k == model.EncryptionKey {
+		return &s.Encryption
+	}
+	return &s.ServiceAccount.Private
+}
+
+// KeyFiles are the files of one key, that with its generation first.
+func (s Shared) KeyFiles(k model.Key, at layout.PKI) []host.File {
+	if k == model.EncryptionKey {
+		return []host.File{secret(at.Encryption, s.Encryption)}
+	}
+	return []host.File{secret(at.SAKey, s.ServiceAccount.Private), public(at.SAPub, s.ServiceAccount.Public)}
+}
+
+// Generations are those of the keys.
+func (s Shared) Generations() (out model.Generations) {
+	for k := range model.NumKeys {
+		if m := generationLine.FindSubmatch(*s.text(k)); m != nil {
+			if n, err := strconv.ParseUint(string(m[1]), 10, 16); err == nil {
+				out[k] = model.Generation(n)
+			}
+		}
+	}
+	return out
+}
+
+// Supersedes says that each key of old is the same as here, or of an earlier generation.
+func (s Shared) Supersedes(old Shared) bool {
+	is, was := s.Generations(), old.Generations()
+	if is[model.EncryptionKey] > was[model.EncryptionKey] {
+		old.Encryption = s.Encryption
+	}
+	if is[model.ServiceAccountKey] > was[model.ServiceAccountKey] {
+		old.ServiceAccount = s.ServiceAccount
+	}
+	return old.Generations() == is && old.Digest() == s.Digest()
+}
+
+// pemBlocks are the blocks of a file, each as PEM.
+func pemBlocks(text []byte) (out [][]byte) {
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		out = append(out, pem.EncodeToMemory(block))
+	}
+	return out
+}
+
+// publicHalves are those of all private keys in a file.
+func publicHalves(private []byte) (out []byte, err error) {
+	for _, block := range pemBlocks(private) {
+		key, err := parseKey(block)
+		if err != nil {
+			return nil, err
+		}
+		der, err := x509.MarshalPKIXPublicKey(key.Public())
+		if err != nil {
+			return nil, fmt.Errorf("its public half: %w", err)
+		}
+		out = append(out, encodePEM("PUBLIC KEY", der)...)
+	}
+	return out, nil
+}
