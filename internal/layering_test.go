@@ -30,7 +30,7 @@ const module = "quorate.dev/quorate/"
 var rank = map[string]int{
 	"internal/model": 0, "internal/localfile": 0, "internal/plain": 0, "internal/seconds": 0, "internal/version": 0,
 	"internal/host": 2, "internal/host/hosttest": 3,
-	"internal/topology": 1, "internal/layout": 1,
+	"internal/topology": 2, "internal/layout": 1,
 	"internal/plan": 1, "internal/prober": 1, "internal/kubeconfig": 1, "internal/lab": 1,
 	"internal/lblint": 0, "internal/lbprogram": 1, "internal/edit": 1,
 	"internal/workload": 3,

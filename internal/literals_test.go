@@ -44,6 +44,8 @@ var osPaths = []string{
 var (
 	anyPath = regexp.MustCompile(`(?:^|[^\w.$)}*])(/(?:etc|var|run|opt|usr|srv|s?bin|lib(?:64)?|proc|sys|dev|tmp)(?:/[\w.@%+-]+)+)\b`)
 	anyUnit = unitNames()
+	// saysLoopback are those that name it to people, know no layout, or serve tests.
+	saysLoopback = regexp.MustCompile(`^(cmd|internal/(balancer|cis|cli|lblint|spec|step/steptest))/`)
 	// variable is how a script names what a layout gives.
 	variable = regexp.MustCompile(`\b(?:AT|PORT|UNIT|USER)_[A-Z_]+\b`)
 )
@@ -88,6 +90,9 @@ func TestOnlyLayoutKnowsWhereThingsLie(t *testing.T) {
 					if !strings.Contains("\n"+at.Script("$"+name), "\n"+name+"=") {
 						t.Errorf("%s:%s uses $%s, which no layout gives", in, where, name)
 					}
+				}
+				if strings.Contains(text, layout.Loopback) && !saysLoopback.MatchString(in) {
+					t.Errorf("%s:%s names the loopback address; take layout.Loopback (scripts: $IP_LOOPBACK)", in, where)
 				}
 				for _, bad := range located(text) {
 					t.Errorf("%s:%s says %q; take it from layout.Layout (scripts: from the variables of Layout.Script)", in, where, bad)

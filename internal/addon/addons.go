@@ -46,16 +46,7 @@ const (
 // which they are applied. ca is the cluster's CA as PEM; only what is public
 // says it, and no digest depends on it.
 func Addons(sc component.Scene, ca []byte) ([]Addon, error) {
-	base, dns, err := own(sc, ca)
-	if sc.Layout.Kubeadm {
-		base, dns, err = byKubeadm(sc)
-	}
-	if sc.Spec.Adopted != nil { // it has the others already
-		base = []Addon{{Name: AddonRBAC, Objects: bindings()}}
-		if sc.Layout.Handmade { // its API servers have a name of their own, bound by an object that guides call alike
-			base[0].Objects = ownBindings()
-		}
-	}
+	base, dns, err := origins[sc.Layout.Origin](sc, ca)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +58,7 @@ func Addons(sc component.Scene, ca []byte) ([]Addon, error) {
 		}
 		out = append(out, Addon{Name: AddonCNI, Objects: cni})
 	}
-	if !sc.Spec.Addons.OwnDNS && sc.Spec.Adopted == nil {
+	if !sc.Spec.Addons.OwnDNS && dns.Name != "" {
 		out = append(out, dns)
 	}
 	if sc.Spec.Addons.MetricsServer {

@@ -8,11 +8,13 @@ import (
 
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/yaml"
+
 	"quorate.dev/quorate/internal/component"
 	"quorate.dev/quorate/internal/component/componenttest"
 	"quorate.dev/quorate/internal/kubeapi"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/spec"
-	"sigs.k8s.io/yaml"
 )
 
 func TestAddons(t *testing.T) {
@@ -78,8 +80,8 @@ func TestDigests(t *testing.T) {
 func TestKeepsBindingOfHandWrittenUnits(t *testing.T) {
 	sc := componenttest.Prod("cp1")
 	sc.Spec.Adopted = &spec.Adopted{From: spec.FromUnits}
-	for handmade, want := range map[bool]bool{true: false, false: true} {
-		sc.Layout.Handmade = handmade
+	for origin, want := range map[model.Origin]bool{model.FoundUnits: false, model.FoundPods: true} {
+		sc.Layout.Origin = origin
 		addons, err := Addons(sc, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -88,7 +90,7 @@ func TestKeepsBindingOfHandWrittenUnits(t *testing.T) {
 			return o.(*rbacv1.ClusterRoleBinding).Name == "kube-apiserver:kubelet-apis"
 		})
 		if has != want {
-			t.Errorf("hand-written units: %v; it is bound: %v", handmade, has)
+			t.Errorf("hand-written units: %v; it is bound: %v", origin, has)
 		}
 	}
 }

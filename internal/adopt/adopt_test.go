@@ -181,7 +181,7 @@ func TestMakeExternalEtcd(t *testing.T) {
 	}
 	a := file.Spec.Adopted
 	if want := map[string]string{"etcdClient": "/srv/etcd/client.crt", "etcdClientKey": "/srv/etcd/client.key"}; !maps.Equal(
-		a.Paths, want) || file.Spec.Etcd.Topology != spec.TopologyExternal || !file.Spec.TheirEtcd("e1") {
+		a.Paths, want) || file.Spec.Etcd.Topology != spec.TopologyExternal || file.Spec.LogsInTo("e1") {
 		t.Errorf("the file is\n%s", text)
 	}
 	if strings.Contains(r.Text(), "etcd/ca.key") || strings.Contains(r.Text(), "e1: it could not be asked") {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"path"
 	"slices"
 	"strings"
@@ -85,8 +86,9 @@ func connect(ctx context.Context, h host.Host, seen Seen) (*kubeapi.Client, erro
 		}
 		user, cluster := conf.AuthInfos[current.AuthInfo], conf.Clusters[current.Cluster]
 		// Its certificate need not be for loopback, and is always for this name.
-		c, err := kubeapi.Connect(h, "127.0.0.1:"+port, "kubernetes", kubeapi.Credentials{CA: cluster.CertificateAuthorityData,
-			Cert: user.ClientCertificateData, Key: user.ClientKeyData})
+		c, err := kubeapi.Connect(h, net.JoinHostPort(layout.Loopback, port), "kubernetes",
+			kubeapi.Credentials{CA: cluster.CertificateAuthorityData,
+				Cert: user.ClientCertificateData, Key: user.ClientKeyData})
 		if err == nil {
 			_, err = c.Rest.Get().AbsPath("/version").Do(ctx).Raw()
 		}

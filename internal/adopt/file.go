@@ -87,7 +87,7 @@ func (m *maker) endpoint() string {
 // userSANs are the names in the API servers' certificates that neither kubeadm
 // nor quorate would put there by themselves.
 func (m *maker) userSANs() (out []string) {
-	own := []string{"kubernetes", "kubernetes.default", "kubernetes.default.svc", "localhost", "127.0.0.1", "::1",
+	own := []string{"kubernetes", "kubernetes.default", "kubernetes.default.svc", "localhost", layout.Loopback, "::1",
 		"kubernetes.default.svc." + cmp.Or(m.cc.Networking.DNSDomain, "cluster.local")}
 	if host, _, err := net.SplitHostPort(m.endpoint()); err == nil {
 		own = append(own, host)

@@ -54,7 +54,7 @@ var givenByQuorate = []string{"apiVersion", "kind", "cgroupDriver", "clusterDNS"
 var alike = map[string]any{
 	"authentication":     map[string]any{"anonymous": map[string]any{"enabled": false}, "webhook": map[string]any{"enabled": true}},
 	"authorization":      map[string]any{"mode": "Webhook"},
-	"healthzBindAddress": "127.0.0.1",
+	"healthzBindAddress": layout.Loopback,
 	"healthzPort":        float64(10248),
 	"logging": map[string]any{"flushFrequency": float64(0), "verbosity": float64(0), "options": map[string]any{
 		"json": map[string]any{"infoBufferSize": "0"}, "text": map[string]any{"infoBufferSize": "0"}}},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/spec"
 )
 
@@ -162,7 +163,7 @@ func (m *maker) frontDoor() string {
 			who := x.Seen.listens(port)
 			files := strings.Join(slices.Sorted(maps.Keys(x.Seen.Balancers)), ", ")
 			switch {
-			case a == "127.0.0.1" && who != "":
+			case a == layout.Loopback && who != "":
 				return fmt.Sprintf("%s on each host (%s listens on %s of %s; %s)", who, who, port, x.Name,
 					cmp.Or(files, "its configuration was not found"))
 			case a == x.Internal:
@@ -223,7 +224,7 @@ func (m *maker) oddities(r Report) {
 			"join by hand needs one: quorate token create")
 	}
 	for _, x := range m.Machines {
-		if m.file.Spec.TheirEtcd(x.Name) {
+		if !m.file.Spec.LogsInTo(x.Name) {
 			m.note(x.Name, "others run its etcd", "quorate asks it through a control plane and does not log in there; it changes neither the "+
 				"host nor etcd's members")
 			continue
@@ -258,7 +259,7 @@ func (m *maker) odditiesOf(x Machine) {
 		m.note(x.Name, "its API server lets nobody ask /readyz without a name", "quorate sees it as not ready, and "+
 			"starts nothing that needs it")
 	}
-	if _, runs := s.Process("etcd"); runs && !strings.Contains(s.Flag("etcd", "listen-metrics-urls"), "http://127.0.0.1:") {
+	if _, runs := s.Process("etcd"); runs && !strings.Contains(s.Flag("etcd", "listen-metrics-urls"), "http://"+layout.Loopback+":") {
 		m.note(x.Name, "its etcd tells its health nowhere on loopback without certificates (--listen-metrics-urls)",
 			"quorate sees it as not healthy")
 	}

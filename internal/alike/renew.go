@@ -32,7 +32,7 @@ func Renewed(found map[string]File, certs map[string]string, shared pki.Shared, 
 			}
 			text = decoded(conf.Get(edit.ClientCertData))
 		}
-		if is, err := pki.Inspect(text, some.Cert); err != nil || pki.Current(is, pki.Cert{Found: true}, now) {
+		if is, err := pki.Inspect(text, some.Cert); err != nil || pki.Current(is, pki.Cert{OnlyEnd: true}, now) {
 			continue // it is another host's, or good for a while
 		}
 		for _, other := range slices.Sorted(maps.Keys(certs)) {

@@ -54,7 +54,7 @@ not be asked.`,
 
 func (s *session) targets() (out []cis.Target) {
 	for _, h := range s.file.Spec.Hosts {
-		if s.file.Spec.TheirEtcd(h.Name) { // nobody logs in there
+		if !s.file.Spec.LogsInTo(h.Name) { // nobody logs in there
 			continue
 		}
 		id := model.HostID(h.Name)

@@ -83,11 +83,9 @@ func (s *session) gone(ob *observe.Observation) map[string]string {
 			}
 		}
 	}
-	if a := s.file.Spec.Adopted; a != nil {
-		for name, address := range a.Addresses {
-			if _, stays := s.file.Host(name); !stays {
-				out[name], out[address] = name, name
-			}
+	for name, address := range s.file.FoundAndGone() {
+		if address != "" {
+			out[name], out[address] = name, name
 		}
 	}
 	for id, address := range ob.API.Elsewhere {
@@ -101,15 +99,15 @@ func (s *session) gone(ob *observe.Observation) map[string]string {
 func (s *session) refsCluster(ob *observe.Observation, gone map[string]string) refs.Cluster {
 	at := goal.LayoutOf(s.file)
 	c := refs.Cluster{Endpoint: s.file.Spec.ControlPlaneEndpoint, Gone: gone, Live: map[string]bool{}, Own: map[string]bool{},
-		Handmade: at.Handmade,
-		Ports:    map[string]bool{at.APIServer.Port: true, at.Etcd.ClientPort: true, at.Etcd.PeerPort: true}}
+		NamesStay: at.Origin.Has(model.HostsAreCopied),
+		Ports:     map[string]bool{at.APIServer.Port: true, at.Etcd.ClientPort: true, at.Etcd.PeerPort: true}}
 	names := append([]string{s.file.EndpointHost()}, s.file.Spec.CertSANs...)
 	for _, h := range s.file.Spec.Hosts {
 		names = append(names, h.Name, h.Address, h.InternalAddress)
 		names = append(names, ob.Facts[model.HostID(h.Name)].Addresses...)
 		for _, list := range ob.Goal.Paths(model.HostID(h.Name)) {
 			for _, p := range list {
-				c.Own[p] = !at.Kubeadm && !at.Handmade
+				c.Own[p] = at.Origin == model.OwnUnits
 			}
 		}
 	}
@@ -139,7 +137,7 @@ func (s *session) stale(ctx context.Context, ob *observe.Observation, gone map[s
 	}
 	var hosts []host.Host
 	for _, h := range s.file.Spec.Hosts {
-		if s.file.Spec.TheirEtcd(h.Name) {
+		if !s.file.Spec.LogsInTo(h.Name) {
 			continue
 		}
 		if err := ob.Facts[model.HostID(h.Name)].Err; err != nil {

@@ -83,10 +83,11 @@ func (s *session) candidates(ob *observe.Observation) (out []hostcheck.Target) {
 	}
 	for _, t := range s.targets() {
 		f, to := ob.Facts[t.ID], ob.Goal.Hosts[t.ID]
+		own := !to.Origin.Found()
 		c := hostcheck.Target{ID: t.ID, Host: t.Host, Roles: t.Roles, Address: to.Node.Address, VRRP: to.Scene.Holds(), OwnPlugins: plugins,
-			New: f.Err == nil && f.Marker == "" && !to.Found, Images: to.Scene.Layout.Containerd.Root,
+			New: f.Err == nil && f.Marker == "" && own, Images: to.Scene.Layout.Containerd.Root,
 			EtcdQuota: component.EtcdQuota(to.Scene), Lacks: ob.Have.Hosts[t.ID].Packages.Or(model.Set[string]{}).List()}
-		if c.Roles.Node() && !to.Found && s.file.Spec.Network.ProxyMode == "nftables" {
+		if c.Roles.Node() && own && s.file.Spec.Network.ProxyMode == "nftables" {
 			c.Nftables, c.ImageNFT = true, imageNFT
 		}
 		if c.VRRP || lb.OnEveryHost() && to.Node.ControlPlane {

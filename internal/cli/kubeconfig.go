@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/addon"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/kubeconfig"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
@@ -111,7 +112,7 @@ func (a access) run(cmd *cobra.Command, s *session) error {
 	}
 	group := addon.AdminGroup
 	unbound := ob.API.Err == nil && !ob.Goal.Want.Addons[addon.AddonRBAC].Is(ob.API.Addons[addon.AddonRBAC])
-	if unbound && s.file.Spec.Adopted != nil { // the binding comes with the first change
+	if unbound && s.file.Spec.Origin().Has(model.MarkedLater) { // the binding comes with the first change
 		if group, err = s.foundAdmins(cmd.Context(), ob); err != nil {
 			return err
 		}
@@ -172,7 +173,7 @@ func (a access) address(file *spec.Cluster) (server, serverName string, err erro
 			return "", "", fmt.Errorf("--host %s: the file has no control plane of that name", a.host)
 		}
 		port := strconv.Itoa(file.EndpointPort())
-		if h.InternalAddress != "" && h.InternalAddress != h.Address || file.Handmade() {
+		if h.InternalAddress != "" && h.InternalAddress != h.Address || file.Spec.Origin().Has(model.Guarded) {
 			port = goal.LayoutOf(file).APIServer.Port // its front door listens on the internal address only
 		}
 		return "https://" + net.JoinHostPort(h.Address, port), nameFor(h.Address, file), nil

@@ -93,7 +93,7 @@ func (r *recovery) run(cmd *cobra.Command) error {
 		return err
 	}
 	defer s.close()
-	if s.file.Handmade() || s.file.Spec.EtcdElsewhere() {
+	if !s.file.Spec.EtcdOrigin().Has(model.Recoverable) {
 		return fmt.Errorf("%w: bringing an etcd back that others run outside of kubeadm is not built; use etcdutl on its hosts, as "+
 			"https://etcd.io/docs/v3.6/op-guide/recovery/ describes", errRefused)
 	}
@@ -145,7 +145,7 @@ func (r *recovery) look(cmd *cobra.Command, s *session) (*observe.Observation, e
 	if err != nil {
 		return nil, err
 	}
-	if err := r.refuse(cmd, ob); err != nil || !ob.Have.Adopted {
+	if err := r.refuse(cmd, ob); err != nil || !ob.Have.Origin.Found() {
 		return ob, err
 	}
 	if err := s.fetch(cmd, &r.target); err != nil {

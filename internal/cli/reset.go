@@ -38,7 +38,7 @@ instead: that moves its duties elsewhere first.`,
 				return err
 			}
 			defer s.close()
-			if s.file.Handmade() {
+			if !s.file.Spec.Origin().Has(model.Recoverable) {
 				return fmt.Errorf("%w: reset is not built for clusters of hand-made units; use systemctl disable --now for its units on each "+
 					"host, or take hosts out of the file", errRefused)
 			}
@@ -94,7 +94,7 @@ func resetOf(file *spec.Cluster, ids []model.HostID) string {
 			"files are left, and reset names them.\n", model.Join(found, ", "), layout.Quorate().Kept)
 	}
 	for _, h := range file.Spec.Hosts {
-		if file.Spec.TheirEtcd(h.Name) {
+		if !file.Spec.LogsInTo(h.Name) {
 			text += fmt.Sprintf("The etcd on %s, which others run, stays with all that the cluster has written into it.\n", h.Name)
 		}
 	}
@@ -137,7 +137,7 @@ func resetHosts(file *spec.Cluster, names []string) ([]model.HostID, error) {
 // withoutTheirEtcd leaves out hosts with an etcd that others run; one that was named is refused.
 func withoutTheirEtcd(file *spec.Cluster, ids []model.HostID, named bool) (out []model.HostID, err error) {
 	for _, id := range ids {
-		switch theirs := file.Spec.TheirEtcd(string(id)); {
+		switch theirs := !file.Spec.LogsInTo(string(id)); {
 		case theirs && named:
 			return nil, fmt.Errorf("%w: %s has nothing of the cluster but its etcd, which others run; it is theirs to remove", errRefused, id)
 		case !theirs:

@@ -11,6 +11,7 @@ import (
 	apiserver "k8s.io/apiserver/pkg/apis/apiserver/v1"
 
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/workload"
@@ -189,7 +190,7 @@ func afterWay(sc Scene) []string {
 // to etcd, which never changes.
 func etcdServers(sc Scene) string {
 	if sc.Builtin() {
-		return "https://" + net.JoinHostPort("127.0.0.1", sc.Layout.Balancer.EtcdPort)
+		return "https://" + net.JoinHostPort(layout.Loopback, sc.Layout.Balancer.EtcdPort)
 	}
 	var own, others []string
 	for _, m := range sc.EtcdMembers {

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/balancer/config"
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
@@ -108,7 +109,7 @@ func balancerConfig(sc Scene) (config.File, error) {
 	if sc.Self.ControlPlane && sc.EtcdBalanced() {
 		ways = append(ways, etcdWay(sc))
 	}
-	f := config.File{Stamp: workload.StampMark, Admin: config.Admin{Listen: net.JoinHostPort("127.0.0.1", sc.Layout.Balancer.HealthPort)},
+	f := config.File{Stamp: workload.StampMark, Admin: config.Admin{Listen: net.JoinHostPort(layout.Loopback, sc.Layout.Balancer.HealthPort)},
 		Ways: ways, VIPs: virtualRouter(sc)}.WithDefaults()
 	if err := f.Validate(); err != nil {
 		return f, fmt.Errorf("load balancer of %s: %w", sc.Self.Name, err)
@@ -133,7 +134,7 @@ func readycheck(sc Scene) time.Duration {
 
 func etcdWay(sc Scene) config.Way {
 	client := sc.Layout.PKI.Leaf(pki.APIServerEtcdClient)
-	w := config.Way{Name: EtcdWay, Listen: []string{net.JoinHostPort("127.0.0.1", sc.Layout.Balancer.EtcdPort)}, Check: config.Check{
+	w := config.Way{Name: EtcdWay, Listen: []string{net.JoinHostPort(layout.Loopback, sc.Layout.Balancer.EtcdPort)}, Check: config.Check{
 		Kind: config.KindEtcd, CA: sc.Layout.PKI.EtcdCA.Cert, Certificate: client.Cert, Key: client.Key, ClusterID: sc.EtcdCluster,
 	}}
 	for _, m := range topology.ByName(sc.EtcdMembers) {

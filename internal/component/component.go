@@ -82,7 +82,7 @@ func (c Scene) before(minor string) bool {
 // their own server, never the endpoint, so that during an upgrade no kubelet or
 // controller-manager talks to a server older than itself, which the version skew
 // policy forbids (kubernetes#127316).
-func (c Scene) localAPIServer() string { return c.Layout.APIServer.URL("127.0.0.1") }
+func (c Scene) localAPIServer() string { return c.Layout.APIServer.URL(layout.Loopback) }
 
 // server is the API server that the kubelet and kube-proxy of Self talk to:
 // its own on a control plane, the endpoint elsewhere.
@@ -168,12 +168,12 @@ func (c Scene) EndpointLeadsTo() string {
 	if c.Self.LoadBalancer { // it has no balancer for itself then
 		return ""
 	}
-	return "127.0.0.1"
+	return layout.Loopback
 }
 
 // EtcdBalanced says that the hosts' load balancer leads API servers to etcd as
 // well. Those of kubeadm ask the member beside them.
-func (c Scene) EtcdBalanced() bool { return c.Builtin() && !c.Layout.Kubeadm }
+func (c Scene) EtcdBalanced() bool { return c.Builtin() && !c.Layout.Origin.Has(model.EtcdBeside) }
 
 // Issuer is the issuer of service-account tokens. It depends on the DNS domain
 // only: a change of the endpoint must never make tokens invalid.

@@ -3,6 +3,7 @@ package component
 import (
 	"cmp"
 	"maps"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -135,11 +136,11 @@ func EtcdArgs(c EtcdConfig) []string {
 	own := [][2]string{
 		{"name", self.Name},
 		{"data-dir", at.Data},
-		{"listen-client-urls", at.ClientURL(self.Address) + "," + at.ClientURL("127.0.0.1")},
+		{"listen-client-urls", at.ClientURL(self.Address) + "," + at.ClientURL(layout.Loopback)},
 		{"advertise-client-urls", at.ClientURL(self.Address)},
 		{"listen-peer-urls", at.PeerURL(self.Address)},
 		{"initial-advertise-peer-urls", at.PeerURL(self.Address)},
-		{"listen-metrics-urls", "http://127.0.0.1:" + at.MetricsPort},
+		{"listen-metrics-urls", "http://" + net.JoinHostPort(layout.Loopback, at.MetricsPort)},
 		{"cert-file", keys.Leaf(pki.EtcdServer).Cert},
 		{"key-file", keys.Leaf(pki.EtcdServer).Key},
 		{"client-cert-auth", "true"},

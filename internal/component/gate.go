@@ -1,5 +1,11 @@
 package component
 
+import (
+	"net"
+
+	"quorate.dev/quorate/internal/layout"
+)
+
 // refusal is the nftables table by which an API server that is not ready
 // refuses who connects anew, so that front doors, which cannot check it, go
 // elsewhere at once; connections that stand go on, and so does what asks on
@@ -32,7 +38,8 @@ const admit = `nft delete table ` + refusal + ` 2>/dev/null`
 func onlyReady(port string) []string {
 	return []string{
 		"ExecStartPre=+-/bin/sh -c '" + refuse(port) + "'",
-		`ExecStartPost=+-/bin/sh -c 'for i in $$(seq 150); do curl -skf --noproxy 127.0.0.1 -m 2 -o /dev/null https://127.0.0.1:` + port +
+		`ExecStartPost=+-/bin/sh -c 'for i in $$(seq 150); do curl -skf --noproxy ` + layout.Loopback +
+			` -m 2 -o /dev/null https://` + net.JoinHostPort(layout.Loopback, port) +
 			`/readyz && break; sleep 0.2; done; ` + admit + ` || :'`,
 		`ExecStop=+-/bin/sh -c 'kill -TERM ${MAINPID} && sleep 2.5 && ` + refuse(port) +
 			`; while kill -0 ${MAINPID}; do sleep 0.1; done 2>/dev/null'`,

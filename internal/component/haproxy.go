@@ -209,7 +209,7 @@ backend unchecked
 {others}
 frontend health
   mode http
-  bind 127.0.0.1:{health}
+  bind ` + layout.Loopback + `:{health}
   timeout client 5s
   http-request return status 200 content-type text/plain string "@QUORATE_CONFIG@" if { path /quorate }
   http-request return status 200 content-type text/plain string "ok" if { path /healthz } { nbsrv(apiservers) ge 1 }

@@ -92,7 +92,8 @@ func keepalivedConfig(sc Scene) (string, error) {
 	}
 	priority, peers := sc.vrrpPart()
 	asks := func(path string) string {
-		return fmt.Sprintf(`  script "/usr/bin/curl -s -f --noproxy 127.0.0.1 -m 3 -o /dev/null %s"`, local(sc.Layout.HAProxy.HealthPort, path))
+		return fmt.Sprintf(`  script "/usr/bin/curl -s -f --noproxy %s -m 3 -o /dev/null %s"`, layout.Loopback,
+			local(sc.Layout.HAProxy.HealthPort, path))
 	}
 	lines := []string{"# Written by quorate; changes are overwritten.", "# stamp " + workload.StampMark,
 		"global_defs {", "  router_id " + sc.Self.Name}

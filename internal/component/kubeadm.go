@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/kubeadm"
 	"quorate.dev/quorate/internal/kubeapi"
+	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
@@ -66,7 +67,7 @@ func kubeadmCluster(sc Scene) kubeadm.ClusterConfiguration {
 	at, file := sc.Layout, sc.Spec
 	args := func(v model.Component) []kubeadm.Arg { return kubeadm.Args(sc.kubeadmExtra(v), sc.extra(v.String())) }
 	logs := path.Dir(at.APIServer.AuditLog)
-	sans := []string{"localhost", "127.0.0.1"}
+	sans := []string{"localhost", layout.Loopback}
 	if file.ControlPlaneEndpoint != "" {
 		sans = append(sans, hostPart(file.ControlPlaneEndpoint))
 	}

@@ -44,14 +44,14 @@ func kubeadmWants(sc Scene, v model.Component) map[string]string {
 	own := map[model.Component]map[string]string{
 		model.Etcd: {
 			"name": sc.Self.Name, "data-dir": at.Etcd.Data,
-			"listen-client-urls":    at.Etcd.ClientURL("127.0.0.1") + "," + at.Etcd.ClientURL(self),
+			"listen-client-urls":    at.Etcd.ClientURL(layout.Loopback) + "," + at.Etcd.ClientURL(self),
 			"advertise-client-urls": at.Etcd.ClientURL(self), "listen-peer-urls": at.Etcd.PeerURL(self),
 			"initial-advertise-peer-urls": at.Etcd.PeerURL(self),
-			"listen-metrics-urls":         "http://" + net.JoinHostPort("127.0.0.1", at.Etcd.MetricsPort),
+			"listen-metrics-urls":         "http://" + net.JoinHostPort(layout.Loopback, at.Etcd.MetricsPort),
 		},
 		model.APIServer: {
 			"advertise-address": self, "secure-port": at.APIServer.Port, "service-cluster-ip-range": sc.Spec.Network.ServiceCIDR,
-			"service-account-issuer": sc.Issuer(), "etcd-servers": at.Etcd.ClientURL("127.0.0.1"),
+			"service-account-issuer": sc.Issuer(), "etcd-servers": at.Etcd.ClientURL(layout.Loopback),
 		},
 		model.ControllerManager: {
 			"cluster-name": sc.Cluster, "cluster-cidr": sc.Spec.Network.PodCIDR, "service-cluster-ip-range": sc.Spec.Network.ServiceCIDR,
@@ -73,9 +73,9 @@ func kubeadmWants(sc Scene, v model.Component) map[string]string {
 // certificate, if any.
 func made(sc Scene, v model.Component, image string, phase []string, reads, certs []string,
 	files ...workload.File) (workload.Service, error) {
-	if sc.Spec.Adopted != nil { // its flags and files are others' but for those that the file names
+	if sc.Spec.Origin().Has(model.StoredConfigRules) { // its flags and files are others' but for those that the file names
 		s := workload.MadeService(sc.Layout.Unit(v), workload.Pods(sc.Layout), workload.Made{Image: image, Flags: sc.extra(v.String()),
-			Reads: reads, Phase: phase, Loose: true}, certs)
+			Reads: reads, Phase: phase, OnlyNamed: true}, certs)
 		s.Once = reads
 		return s, nil
 	}

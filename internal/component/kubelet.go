@@ -38,7 +38,7 @@ func Kubelet(sc Scene) (workload.Service, error) {
 		"kubeconfig":           at.Kubelet.Kubeconfig,
 	}
 	exec := ""
-	if at.Kubeadm {
+	if at.Origin.Has(model.SharedConfig) {
 		var own []workload.File
 		if own, err = kubeadmKubeletFiles(sc); err != nil {
 			return workload.Service{}, err
@@ -59,15 +59,15 @@ func Kubelet(sc Scene) (workload.Service, error) {
 		"MemoryAccounting=yes",
 		workload.StateDirectory(at.Kubelet.Root),
 	}
-	if sc.Spec.Adopted == nil { // others' volumes and helpers may need more
+	if sc.Spec.Origin().Has(model.KnownKubelets) { // others' volumes and helpers may need more
 		lines = append(lines, kubeletBounds...)
 	}
-	if at.Kubeadm {
+	if at.Origin.Has(model.SharedConfig) {
 		// The stamp is in the file of flags: where kubeadm writes that anew by hand,
 		// the kubelet runs with other flags than ours, and tells no stamp of ours.
 		lines = append(lines, "Environment="+workload.StampEnv+"=unknown", "EnvironmentFile=-"+at.Kubelet.Flags)
 	}
-	if sc.hasPods() || at.Kubeadm {
+	if sc.hasPods() || at.Origin.Has(model.SharedConfig) {
 		// A kubelet that finds no folder looks for one every second, and then at what is in
 		// it already only after fileCheckFrequency, 20 s.
 		lines = append(lines, "ExecStartPre=+/bin/mkdir -p -m 0700 "+at.Kubelet.Manifests)
@@ -83,7 +83,7 @@ func Kubelet(sc Scene) (workload.Service, error) {
 		Exec:        exec,
 		Service:     slices.Concat(lines, pings, sc.environment("kubelet")),
 	}, []string{pki.KubeletServer}, files...)
-	if sc.Spec.Adopted == nil && !KubeletRereads(sc.Spec.Kubernetes.Version) {
+	if sc.Spec.Origin().Has(model.KnownKubelets) && !KubeletRereads(sc.Spec.Kubernetes.Version) {
 		svc.Once = []string{at.PKI.Leaf(pki.KubeletServer).Cert}
 	}
 	return svc, nil
@@ -129,7 +129,7 @@ func kubeadmKubeletFiles(sc Scene) ([]workload.File, error) {
 	if sc.tainted() {
 		flags = append(flags, "--register-with-taints="+controlPlaneTaint.ToString())
 	}
-	if sc.Spec.Adopted == nil { // else it signs one itself, as all others there
+	if sc.Spec.Origin().Has(model.KnownKubelets) { // else it signs one itself, as all others there
 		flags = append(flags, "--tls-cert-file="+serving.Cert, "--tls-private-key-file="+serving.Key)
 	}
 	extra := sc.extra("kubelet")
@@ -181,7 +181,7 @@ func kubeletConfiguration(sc Scene) (kubelet.KubeletConfiguration, error) {
 		SerializeImagePulls:      new(false),
 		MaxParallelImagePulls:    new(int32(3)),
 	}
-	if !sc.Layout.Kubeadm { // else in its flags, and its own settings
+	if !sc.Layout.Origin.Has(model.SharedConfig) { // else in its flags, and its own settings
 		c.PodPidsLimit = new(int64(4096)) // a fork bomb ends at its pod
 		c.SeccompDefault = new(true)      // the runtime's profile where a pod names none
 		serving := sc.Layout.PKI.Leaf(pki.KubeletServer)
@@ -193,13 +193,13 @@ func kubeletConfiguration(sc Scene) (kubelet.KubeletConfiguration, error) {
 	if sc.CgroupV1 {
 		c.FailCgroupV1 = new(false)
 	}
-	if sc.hasPods() || sc.Layout.Kubeadm {
+	if sc.hasPods() || sc.Layout.Origin.Has(model.SharedConfig) {
 		c.StaticPodPath = sc.Layout.Kubelet.Manifests
 	}
 	if sc.ResolvConf != "" {
 		c.ResolverConfig = new(sc.ResolvConf)
 	}
-	if sc.tainted() && !sc.Layout.Kubeadm {
+	if sc.tainted() && !sc.Layout.Origin.Has(model.SharedConfig) {
 		c.RegisterWithTaints = []corev1.Taint{controlPlaneTaint}
 	}
 	return c, nil

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/topology"
 	"quorate.dev/quorate/internal/workload"
@@ -85,7 +86,7 @@ func nginxConfig(sc Scene) (string, error) {
 	}
 	at := sc.Layout.Nginx
 	return fmt.Sprintf(nginxTemplate, loadStream(sc), strings.Join(servers, "\n"), strings.Join(listeners, "\n"),
-		net.JoinHostPort("127.0.0.1", at.HealthPort)), nil
+		net.JoinHostPort(layout.Loopback, at.HealthPort)), nil
 }
 
 func doorPort(sc Scene) (string, error) {
@@ -106,7 +107,7 @@ func doorPort(sc Scene) (string, error) {
 
 // doorAddresses are those that the front door listens on.
 func doorAddresses(sc Scene) []string {
-	at := []string{"127.0.0.1"}
+	at := []string{layout.Loopback}
 	if sc.Self.ControlPlane || sc.Self.LoadBalancer {
 		at = append(at, sc.Self.Address)
 	}

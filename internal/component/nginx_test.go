@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/component"
 	"quorate.dev/quorate/internal/component/componenttest"
+	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/topology"
 	"quorate.dev/quorate/internal/workload"
@@ -164,9 +165,9 @@ func TestFormerEndpoints(t *testing.T) {
 			}
 		}
 	}
-	hosts := topology.HostsBlock(sc.Spec.ControlPlaneEndpoint, topology.Loopback, nil, sc.Former()...)
-	for name, to := range map[string]string{"api.prod.internal": topology.Loopback, "old.prod.internal": topology.Loopback,
-		"older.prod.internal": topology.Loopback, "k8s.example.com": ""} {
+	hosts := topology.HostsBlock(sc.Spec.ControlPlaneEndpoint, layout.Loopback, nil, sc.Former()...)
+	for name, to := range map[string]string{"api.prod.internal": layout.Loopback, "old.prod.internal": layout.Loopback,
+		"older.prod.internal": layout.Loopback, "k8s.example.com": ""} {
 		if got := topology.LeadsTo(hosts, name); got != to {
 			t.Errorf("%s leads to %q, want %q", name, got, to)
 		}

@@ -2,6 +2,7 @@ package component
 
 import (
 	"fmt"
+	"net"
 	"path"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"quorate.dev/quorate/internal/etcd"
+	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/workload"
@@ -30,7 +32,7 @@ func etcdPod(sc Scene) (workload.Service, error) {
 		ExtraArgs: sc.extra("etcd")}
 	at, own := sc.Layout.Etcd, sc.Layout.Own
 	// The program lies on the host, and not in etcd's image, which stays the project's own.
-	gate, health := sc.Layout.Program("etcd-gate"), "http://127.0.0.1:"+at.MetricsPort+"/health"
+	gate, health := sc.Layout.Program("etcd-gate"), "http://"+net.JoinHostPort(layout.Loopback, at.MetricsPort)+"/health"
 	return workload.PodService(sc.Layout.Unit(model.Etcd), workload.Pods(sc.Layout), workload.Pod{
 		Cluster:  sc.Cluster,
 		Image:    sc.ImageEtcd,
@@ -60,7 +62,7 @@ func apiServerPod(sc Scene) (workload.Service, error) {
 		return workload.Service{}, err
 	}
 	at := sc.Layout.APIServer
-	self := "https://127.0.0.1:" + at.Port
+	self := "https://" + net.JoinHostPort(layout.Loopback, at.Port)
 	mounts := []workload.Mount{{Path: sc.Layout.PKI.Dir}}
 	for _, f := range files {
 		mounts = append(mounts, workload.Mount{Path: f.Path})

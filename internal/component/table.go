@@ -44,12 +44,14 @@ var Table = [model.NumComponents]Traits{
 	model.KubeProxy:  {On: proxyNodes, Render: KubeProxy, Watch: workload.Watch{Silent: true}},
 }
 
-func local(port, path string) string { return "http://" + net.JoinHostPort("127.0.0.1", port) + path }
+func local(port, path string) string {
+	return "http://" + net.JoinHostPort(layout.Loopback, port) + path
+}
 
 // etcdAsks: has it quorum, and can it read what it has? An alarm of one member makes
 // its health false on all; with NOSPACE they still read and vote.
 func etcdAsks(at layout.Layout) []workload.Ask {
-	if at.Handmade { // who wrote the unit need not have thought of a port for that
+	if at.Origin.Has(model.Guarded) { // who wrote the unit need not have thought of a port for that
 		url := at.Etcd.ClientURL("$at_etcd") + "/health?exclude=NOSPACE"
 		return []workload.Ask{{URL: url, Seconds: 2, Client: at.PKI.EtcdClient},
 			{URL: url + "&exclude=CORRUPT&serializable=true", Seconds: 2, Client: at.PKI.EtcdClient}}
@@ -60,7 +62,7 @@ func etcdAsks(at layout.Layout) []workload.Ask {
 
 func readyz(at layout.Layout) []workload.Ask {
 	ask := workload.Ask{URL: at.APIServer.URL("$at_api") + "/readyz", Seconds: 3}
-	if at.Handmade { // it may let in nobody without a name
+	if at.Origin.Has(model.Guarded) { // it may let in nobody without a name
 		ask.Client = at.PKI.APIClient
 	}
 	return []workload.Ask{ask}
@@ -106,7 +108,7 @@ func onNodes(c Scene) bool         { return isNode(c.Self) }
 func nginxNodes(c Scene) bool      { return isNode(c.Self) && c.nginx() }
 func builtinNodes(c Scene) bool    { return c.Builtin() && (isNode(c.Self) || c.Holds()) }
 func bridgedNodes(c Scene) bool    { return isNode(c.Self) && c.bridged() }
-func proxyNodes(c Scene) bool      { return isNode(c.Self) && !c.Layout.Kubeadm } // else a DaemonSet
+func proxyNodes(c Scene) bool      { return isNode(c.Self) && !c.Layout.Origin.Has(model.ProxyIsPod) } // else a DaemonSet
 func onControlPlanes(c Scene) bool { return c.Self.ControlPlane }
 func onMembers(c Scene) bool       { return c.Self.Etcd }
 func onLoadBalancers(c Scene) bool {

@@ -23,7 +23,7 @@ func (e *Engine) unable(ctx context.Context, ob *observe.Observation, p plan.Pla
 			}
 		}
 	}
-	if leaves == nil || !ob.Goal.Layout.Handmade {
+	if leaves == nil || !ob.Goal.Layout.Origin.Has(model.HostsAreCopied) {
 		return nil
 	}
 	var voters []model.HostID

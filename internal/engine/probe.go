@@ -13,13 +13,13 @@ import (
 	"sync"
 	"time"
 
+	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/prober"
 	"quorate.dev/quorate/internal/spec"
-	"quorate.dev/quorate/internal/topology"
 )
 
 // Probing is a probe that begins as soon as there is a way in.
@@ -135,7 +135,7 @@ func wayFrom(ob *observe.Observation, at model.HostID) string {
 	if have := ob.Have.Hosts[at]; end != "" && (!everywhere || !have.HasDoor()) {
 		return end // by what its name means there at the moment
 	}
-	return net.JoinHostPort(topology.Loopback, doorPort(ob, at))
+	return net.JoinHostPort(layout.Loopback, doorPort(ob, at))
 }
 
 // doorPort is where a host's front door listens: at the endpoint's port, or as long as it

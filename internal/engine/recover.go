@@ -74,7 +74,7 @@ func (e *Engine) Survey(ctx context.Context, ob *observe.Observation) (map[model
 		}
 		wg.Go(func() {
 			var err error
-			if h.Found {
+			if h.Origin.Found() {
 				err = step.EtcdTools(ctx, e.env(ob, id))
 			}
 			var d etcd.DiskData

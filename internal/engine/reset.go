@@ -46,7 +46,7 @@ const longTime = 15 * time.Minute
 func (e *Engine) Reset(ctx context.Context, ids ...model.HostID) error {
 	title, end := "remove quorate's components", "nothing of the cluster is left on its hosts"
 	var ob *observe.Observation
-	if e.observer.File.Spec.Adopted != nil {
+	if e.observer.File.Spec.Origin().Has(model.MarkedLater) {
 		title, end = "remove the cluster's components", "the cluster is off its hosts; what was left there is named above"
 		var err error
 		if ob, err = e.Look(ctx); err != nil {
@@ -89,17 +89,17 @@ func (e *Engine) sweep(ctx context.Context, ob *observe.Observation, id model.Ho
 	if !ok {
 		return errors.New("it is not connected")
 	}
-	found := false
+	of := e.observer.File.Spec.OwnOrigin()
 	if ob != nil {
 		if err := ob.Facts[id].Err; err != nil {
 			return err
 		}
-		found = ob.SetUpByOthers(id)
+		of = ob.SetUpBy(id)
 		if err := e.markFirst(ctx, ob, id); err != nil {
 			return err
 		}
 	}
-	swept, err := step.Sweep(ctx, h, goal.LayoutOf(e.observer.File), e.observer.File.Metadata.Name, found)
+	swept, err := step.Sweep(ctx, h, goal.LayoutOf(e.observer.File), e.observer.File.Metadata.Name, of)
 	if swept.Kept != "" {
 		e.tell(kept(id, step.SweptFiles, swept.Kept))
 	}
@@ -113,7 +113,7 @@ func (e *Engine) sweep(ctx context.Context, ob *observe.Observation, id model.Ho
 // set up and that bears none yet must be seen to be the cluster's.
 func (e *Engine) markFirst(ctx context.Context, ob *observe.Observation, id model.HostID) error {
 	h := ob.Have.Hosts[id]
-	if !h.Found || !h.Marked.Is(false) {
+	if !h.AwaitsMark() {
 		return nil
 	}
 	if why := cmp.Or(ob.Have.Conflict, h.Obstacle.Or("")); why != "" {

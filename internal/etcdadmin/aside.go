@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/internal/component"
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 )
 
@@ -98,7 +99,7 @@ func (g *Guard) sessions(ctx context.Context, at, id model.HostID) (int, error) 
 			return g.Hosts[at].Dial(ctx, network, address)
 		}}}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet,
-		"http://"+net.JoinHostPort("127.0.0.1", g.Seen.Goal.Layout.Balancer.HealthPort)+"/metrics", nil)
+		"http://"+net.JoinHostPort(layout.Loopback, g.Seen.Goal.Layout.Balancer.HealthPort)+"/metrics", nil)
 	if err != nil {
 		return 0, err
 	}

@@ -75,7 +75,7 @@ func (g *Guard) SaveThere(ctx context.Context, at model.HostID, keys bool) (s et
 	if keys && !h.Has(spec.RoleControlPlane) {
 		return s, Refused{fmt.Sprintf("%s is no control plane, and the cluster's keys do not belong there", at), "save it here with --to FILE"}
 	}
-	if g.Seen.Goal.File.Spec.TheirEtcd(string(at)) {
+	if !g.Seen.Goal.File.Spec.LogsInTo(string(at)) {
 		return s, Refused{fmt.Sprintf("others run the etcd of %s, and quorate does not log in there", at), "save it here with --to FILE"}
 	}
 	err = g.step(at, "snapshot", "save a snapshot of etcd", func() error {
@@ -231,7 +231,7 @@ type Listed struct {
 func (g *Guard) Snapshots(ctx context.Context, read bool) []Listed {
 	var ids []model.HostID
 	for id, f := range g.Seen.Facts {
-		if g.Hosts[id] != nil && !g.Seen.Goal.File.Spec.TheirEtcd(string(id)) && (g.Seen.Have.IsCritical(id) || f.Bootstrapped || f.Data) {
+		if g.Hosts[id] != nil && g.Seen.Goal.File.Spec.LogsInTo(string(id)) && (g.Seen.Have.IsCritical(id) || f.Bootstrapped || f.Data) {
 			ids = append(ids, id)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"quorate.dev/quorate/internal/component"
+	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
@@ -23,7 +24,7 @@ func (g *Goal) endpoint(m *model.Host, h *Host, sc component.Scene) {
 		m.EndpointUp = model.Is(true)
 	}
 	m.NameLeadsTo = model.Is(g.NameLeadsTo(h.System.HostsBlock))
-	if !g.Layout.Kubeadm || !m.Roles.Node() { // else it is a unit, and tells by its stamp
+	if !g.Layout.Origin.Has(model.ProxyIsPod) || !m.Roles.Node() { // else it is a unit, and tells by its stamp
 		return
 	}
 	name, port, err := net.SplitHostPort(sc.Endpoint())
@@ -35,7 +36,7 @@ func (g *Goal) endpoint(m *model.Host, h *Host, sc component.Scene) {
 	case g.File.Spec.Adopted != nil && g.File.Spec.LoadBalancer.Kind == spec.HAProxyBalancer:
 		m.ProxyServer = model.Is(net.JoinHostPort(g.File.Spec.VIPAddress(), port))
 	case g.File.Spec.LoadBalancer.OnEveryHost() && noAddress != nil:
-		m.ProxyServer = model.Is(net.JoinHostPort(topology.Loopback, port))
+		m.ProxyServer = model.Is(net.JoinHostPort(layout.Loopback, port))
 	}
 }
 
@@ -44,7 +45,7 @@ func (g *Goal) NameLeadsTo(block string) model.WayKind {
 	switch _, to := topology.Led(block, g.File.EndpointHost(), g.File.Spec.VIPAddress()); to {
 	case "":
 		return model.NoWay
-	case topology.Loopback:
+	case layout.Loopback:
 		return model.LocalBalancer
 	}
 	return model.SharedAddress
@@ -57,7 +58,7 @@ func (g *Goal) published(sc component.Scene) (p model.Published) {
 	for _, e := range sc.Spec.FormerEndpoints {
 		p.Former = p.Former.With("https://" + e)
 	}
-	if g.Layout.Kubeadm {
+	if g.Layout.Origin.Has(model.ProxyIsPod) {
 		p.KubeProxy, p.KubeadmConfig = model.Is(url), model.Is("")
 		if g.File.Spec.ControlPlaneEndpoint != "" {
 			p.KubeadmConfig = model.Is(url)

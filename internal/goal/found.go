@@ -27,28 +27,24 @@ func (h *Host) keepsAsFound(v model.Component) bool {
 	if v == model.Containerd && h.Scene.OwnRuntime {
 		return true
 	}
-	if h.Scene.Layout.Handmade { // on a host that joins it is made like another one's
+	if h.Scene.Layout.Origin.Has(model.HostsAreCopied) { // on a host that joins it is made like another one's
 		return true
 	}
-	return h.Found && h.Scene.Pods[v] == workload.NoPod && !slices.Contains(model.Doors, v) && v != model.PodNetwork
+	return h.Origin.Found() && h.Scene.Pods[v] == workload.NoPod && !slices.Contains(model.Doors, v) && v != model.PodNetwork
 }
-
-// Theirs says that nothing is on the host but an etcd that others run: quorate asks it,
-// and changes nothing there.
-func (h *Host) Theirs() bool { return h.Scene.Spec.TheirEtcd(h.Node.Name) }
 
 // found is what quorate sets on a host of others: nothing, but for the names by which
 // its load balancers are reached, and in a cluster of hand-written units those of nodes
 // that join, for an API server calls a kubelet by its name.
 func (s System) found(sc component.Scene, joins func(topology.Node) bool) System {
 	switch {
-	case sc.Layout.Handmade:
+	case sc.Layout.Origin.Has(model.HostsAreCopied):
 		nodes := slices.DeleteFunc(slices.Clone(sc.Nodes), func(n topology.Node) bool { return !joins(n) })
 		if !sc.Self.ControlPlane || len(nodes) == 0 {
 			return System{}
 		}
 		return System{HostsBlock: topology.HostsBlock("", "", nodes)}
-	case !sc.Spec.LoadBalancer.Ours(), sc.Spec.TheirEtcd(sc.Self.Name):
+	case !sc.Spec.LoadBalancer.Ours(), !sc.Spec.LogsInTo(sc.Self.Name):
 		return System{}
 	}
 	return System{HostsBlock: s.HostsBlock}
@@ -67,19 +63,20 @@ func (s System) AsFound() model.Known[model.Installed] {
 // kubelet signs its serving certificate itself there, and who has taken admin.conf
 // off a host has had a reason.
 func (g *Goal) certsOf(h *Host, seen HostTraits) (out []pki.Cert) {
-	if g.Layout.Handmade {
+	if g.Layout.Origin.Has(model.HostsAreCopied) {
 		for _, at := range slices.Sorted(maps.Keys(g.File.Spec.Adopted.Certificates)) {
-			out = append(out, pki.Cert{Name: path.Base(at), Path: at, KeyPath: g.File.Spec.Adopted.Certificates[at], Issuer: pki.AnyCA, Found: true})
+			out = append(out, pki.Cert{Name: path.Base(at), Path: at, KeyPath: g.File.Spec.Adopted.Certificates[at], Issuer: pki.AnyCA,
+				OnlyEnd: true})
 		}
 		return out
 	}
 	was := seen.Certs[g.Layout.PKI.Leaf(pki.APIServer).Cert] != nil // a control plane; else it is to become one
 	for _, c := range h.Certs {
 		found := seen.Certs[c.Path]
-		if c.Name == pki.KubeletServer || h.Found && c.Name == pki.AdminConf && found == nil && was {
+		if c.Name == pki.KubeletServer || h.Origin.Found() && c.Name == pki.AdminConf && found == nil && was {
 			continue
 		}
-		if as, err := pki.AsFound(c, found); h.Found && err == nil {
+		if as, err := pki.AsFound(c, found); h.Origin.Found() && err == nil {
 			if g.File.Spec.LoadBalancer.Ours() { // a kubeconfig leads to the endpoint
 				as.Conf = c.Conf
 			}
@@ -110,10 +107,10 @@ func (g *Goal) KeepFound(have model.Cluster) {
 	for id, h := range g.Hosts {
 		is, seen := have.Hosts[id]
 		switch {
-		case seen && g.Layout.Handmade:
+		case seen && g.Layout.Origin.Has(model.HostsAreCopied):
 			g.keepHandmade(id, is, have)
 			continue
-		case !seen || !h.Found && !external:
+		case !seen || !h.Origin.Found() && !external:
 			continue
 		}
 		g.Want.Edit(id, func(want *model.Host) {
@@ -123,7 +120,7 @@ func (g *Goal) KeepFound(have model.Cluster) {
 			case leads(is.Via):
 				want.Via = is.Via
 			}
-			if h.Found && leads(is.EtcdVia) {
+			if h.Origin.Found() && leads(is.EtcdVia) {
 				want.EtcdVia = is.EtcdVia
 			}
 		})
@@ -140,8 +137,8 @@ func (g *Goal) KeepFound(have model.Cluster) {
 // balancers: a worker's, and that of a control plane which goes by a name. One that uses
 // the server beside it by its address stays with that.
 func (g *Goal) comes(h *Host, is model.Host) bool {
-	if !g.File.Spec.LoadBalancer.Ours() || !h.Found || !h.Node.ControlPlane {
-		return g.File.Spec.LoadBalancer.Ours() && h.Found
+	if !g.File.Spec.LoadBalancer.Ours() || !h.Origin.Found() || !h.Node.ControlPlane {
+		return g.File.Spec.LoadBalancer.Ours() && h.Origin.Found()
 	}
 	u, err := url.Parse(is.KubeletServer.Or(""))
 	return err == nil && u.Hostname() != "" && net.ParseIP(u.Hostname()) == nil
@@ -172,11 +169,30 @@ func (g *Goal) NeedsOf(id model.HostID) []Need {
 	switch {
 	case h == nil:
 		return (&Host{}).needs(g.Layout)
-	case !h.Found:
+	case !h.Origin.Found():
 		return h.needs(g.Layout)
-	case !g.File.Spec.LoadBalancer.Ours() || g.Layout.Handmade || h.Theirs():
+	case !g.File.Spec.LoadBalancer.Ours() || g.Layout.Origin.Has(model.HostsAreCopied) || h.Origin.Has(model.AskedOnly):
 		return nil
 	}
 	wants := []string{"curl", "nginx", g.Layout.Nginx.Stream}
 	return slices.DeleteFunc(h.needs(g.Layout), func(n Need) bool { return !slices.Contains(wants, n.Command) })
+}
+
+// originOf is who has set a host up. A blank machine may have the name of one that was found.
+func (g *Goal) originOf(name string, seen HostTraits) model.Origin {
+	switch {
+	case !g.File.Spec.LogsInTo(name):
+		return model.Elsewhere
+	case g.File.IsFound(name) && !seen.Blank:
+		return g.Layout.Origin
+	}
+	return g.File.Spec.OwnOrigin()
+}
+
+// Program is a program on a host: quorate's, or where others have installed it.
+func (g *Goal) Program(id model.HostID, name string) string {
+	if g.Host(id).Origin.Found() {
+		return name
+	}
+	return g.Layout.Program(name)
 }

@@ -75,8 +75,7 @@ type Host struct {
 	System   System
 	Programs map[string]artifact.File // by path of the link on the host
 	Images   []string
-	// Found says that others have installed what is on it: see found.go.
-	Found bool
+	Origin   model.Origin // who has set it up: see found.go
 }
 
 // Goal is what the whole cluster shall be.
@@ -130,7 +129,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 		digests[addon.AddonMetricsServer] = ""
 	}
 	digests[ClusterAddon] = host.Sum(g.Applied())[:16]
-	if g.Want.Adopted = file.Spec.Adopted != nil; g.Want.Adopted && g.Layout.Kubeadm {
+	if g.Layout.Origin.Has(model.StoredConfigRules) {
 		digests[addon.AddonKubeadm] = workload.AsFound
 		if file.Spec.LoadBalancer.Ours() {
 			digests[addon.AddonKubeProxy] = workload.AsFound
@@ -143,7 +142,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 		}
 	}
 	g.Base, g.Want.Published = base, g.published(base)
-	g.Want.CAsCreated, g.Want.EtcdElsewhere = model.Is(true), g.Layout.PKI.EtcdElsewhere
+	g.Want.CAsCreated, g.Want.Origin, g.Want.EtcdOrigin = model.Is(true), g.Layout.Origin, file.Spec.EtcdOrigin()
 	return g, nil
 }
 
@@ -154,11 +153,11 @@ func LayoutOf(file *spec.Cluster) layout.Layout {
 		at = layout.Kubeadm()
 	}
 	if a := file.Spec.Adopted; a != nil {
-		if at.Kubeadm && file.Spec.EtcdElsewhere() {
-			at.PKI.EtcdElsewhere, at.PKI.EtcdClient = true, at.PKI.Leaf(pki.APIServerEtcdClient)
+		if file.Spec.EtcdOrigin().Has(model.AskedOnly) {
+			at.PKI.NoEtcdCAKey, at.PKI.EtcdClient = true, at.PKI.Leaf(pki.APIServerEtcdClient)
 		}
 		at = at.With(a.Paths, a.Ports, a.Units)
-		at.PKI.Unencrypted, at.Handmade = file.Spec.Encryption.Provider == spec.EncryptionNone, file.Handmade()
+		at.PKI.Unencrypted, at.Origin = file.Spec.Encryption.Provider == spec.EncryptionNone, file.Spec.Origin()
 		at.PKI.KeyElsewhere = file.Spec.PKI.CAKeyFile != ""
 	}
 	return at
@@ -241,7 +240,7 @@ func (g *Goal) ImageNames(sc component.Scene) []string {
 			out = append(out, image)
 		}
 	}
-	if g.Layout.Kubeadm {
+	if g.Layout.Origin.Has(model.ProxyIsPod) {
 		out = append(out, sc.ImageKubeProxy)
 	}
 	slices.Sort(out)

@@ -12,7 +12,7 @@ import (
 func (g *Goal) keepHandmade(id model.HostID, is model.Host, have model.Cluster) {
 	h := g.Hosts[id]
 	g.Want.Edit(id, func(want *model.Host) {
-		if h.Found {
+		if h.Origin.Found() {
 			if is.Keys.Known() {
 				want.Keys = is.Keys
 			}
@@ -26,7 +26,7 @@ func (g *Goal) keepHandmade(id model.HostID, is model.Host, have model.Cluster) 
 		if w, known := is.EtcdVia.Get(); known && w.Kind == model.EachDirectly {
 			w.Backends = g.asked(id, w.Backends, have)
 			want.EtcdVia = model.Is(w)
-		} else if h.Node.ControlPlane && !h.Found && g.apart(have) {
+		} else if h.Node.ControlPlane && !h.Origin.Found() && g.apart(have) {
 			want.EtcdVia = model.Is(model.Way{Kind: model.EachDirectly, Backends: model.SetOf(id)})
 		}
 		if h.Services[model.Nginx] == nil {
@@ -36,7 +36,7 @@ func (g *Goal) keepHandmade(id model.HostID, is model.Host, have model.Cluster) 
 			if stay := g.staying(behind, have).With(g.joining()...); !stay.IsEmpty() {
 				want.Backends = model.Is(stay)
 			}
-		} else if !h.Found {
+		} else if !h.Origin.Found() {
 			want.Backends = model.Is(set(g.masters))
 		}
 	})
@@ -59,7 +59,7 @@ func (g *Goal) asked(id model.HostID, asks model.HostSet, have model.Cluster) mo
 // cluster. One that has joined has been told to join, and never does that.
 func (g *Goal) Initial(id model.HostID, names model.HostSet, have model.Cluster) model.HostSet {
 	stay := g.staying(names, have)
-	if h := g.Hosts[id]; h != nil && h.Found {
+	if h := g.Hosts[id]; h != nil && h.Origin.Found() {
 		stay = stay.With(g.joining()...)
 	}
 	return stay
@@ -69,7 +69,7 @@ func (g *Goal) Initial(id model.HostID, names model.HostSet, have model.Cluster)
 func (g *Goal) apart(have model.Cluster) bool {
 	alone, planes := false, 0
 	for id, h := range g.Hosts {
-		if !h.Found || !h.Node.ControlPlane {
+		if !h.Origin.Found() || !h.Node.ControlPlane {
 			continue
 		}
 		planes++
@@ -81,7 +81,7 @@ func (g *Goal) apart(have model.Cluster) bool {
 // joining are the control planes that nobody else has set up.
 func (g *Goal) joining() (out []model.HostID) {
 	for id, h := range g.Hosts {
-		if h.Node.ControlPlane && !h.Found {
+		if h.Node.ControlPlane && !h.Origin.Found() {
 			out = append(out, id)
 		}
 	}

@@ -29,22 +29,22 @@ func (g *Goal) host(base component.Scene, n topology.Node, seen HostTraits) (*Ho
 			sc.Pods[v] = style
 		}
 	}
-	h := &Host{Node: n, Scene: sc, Found: g.File.IsFound(n.Name) && !seen.Blank}
+	h := &Host{Node: n, Scene: sc, Origin: g.originOf(n.Name, seen)}
 	var err error
 	if h.System, err = system(sc); err != nil {
 		return nil, err
 	}
-	if h.Programs = g.programs(sc); h.Found {
+	if h.Programs = g.programs(sc); h.Origin.Found() {
 		h.System = h.System.found(sc, func(n topology.Node) bool { return !g.File.IsFound(n.Name) && g.File.Runs(n.Name, model.Kubelet) })
 		maps.DeleteFunc(h.Programs, func(_ string, f artifact.File) bool { return f.Name != artifact.Balancer })
-	} else if h.Images = g.ImageNames(sc); g.Layout.Handmade { // programs and images are those of the other hosts
+	} else if h.Images = g.ImageNames(sc); g.Layout.Origin.Has(model.HostsAreCopied) { // programs and images are those of the other hosts
 		h.Programs, h.Images = nil, nil
 	}
 	if h.System.CloudInit = seen.CloudInit; seen.CloudInit {
 		h.System.Files = append(h.System.Files, keepNames(sc, h.System.HostsBlock)...)
 	}
 	local := ""
-	if g.Layout.Kubeadm {
+	if g.Layout.Origin.Has(model.SharedConfig) {
 		local = g.Layout.APIServer.URL(n.Address)
 	}
 	h.Certs, err = pki.Leaves(n, pki.Scene{LocalServer: local,
@@ -68,7 +68,7 @@ func (g *Goal) services(h *Host) error {
 			continue
 		}
 		if h.keepsAsFound(model.Component(v)) {
-			h.Services[v] = &workload.Service{Name: sc.Layout.Unit(model.Component(v)), Found: true}
+			h.Services[v] = &workload.Service{Name: sc.Layout.Unit(model.Component(v)), Untouched: true}
 			continue
 		}
 		render, err := component.RendererOf(model.Component(v), sc)
@@ -87,7 +87,7 @@ func (g *Goal) services(h *Host) error {
 
 // pods are the components that the kubelet runs, as static pods.
 func (g *Goal) pods() map[model.Component]workload.PodStyle {
-	if !g.Layout.Kubeadm {
+	if !g.Layout.Origin.Has(model.SharedConfig) {
 		return g.Artifacts.StaticPods
 	}
 	out := map[model.Component]workload.PodStyle{}

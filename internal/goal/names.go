@@ -7,8 +7,8 @@ import (
 
 	"quorate.dev/quorate/internal/component"
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/topology"
 )
 
 //go:embed names.sh
@@ -37,7 +37,7 @@ func keepNames(sc component.Scene, block string) []host.File {
 	}
 	at := sc.Layout
 	return []host.File{
-		ownFile(at.Own.Names, fmt.Sprintf("export block='%s' door=%s\n%s", block, topology.Loopback, namesScript)),
+		ownFile(at.Own.Names, fmt.Sprintf("export block='%s' door=%s\n%s", block, layout.Loopback, namesScript)),
 		ownFile(at.Own.NamesUnit, fmt.Sprintf(namesUnit, sc.Cluster, at.Service(model.Kubelet), at.Service(model.KubeProxy), at.Own.Names,
 			HostsPath)),
 		ownFile(at.Own.NamesHook, "[Unit]\nWants="+path.Base(at.Own.NamesUnit)+"\n"),

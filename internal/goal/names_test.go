@@ -13,7 +13,7 @@ import (
 
 // After cloud-init a host makes of its hosts file what apply would.
 func TestNamesComeBack(t *testing.T) {
-	block := topology.HostsBlock("api.example.com:8443", topology.Loopback, []topology.Node{{Name: "cp1", Address: "10.0.0.1"}})
+	block := topology.HostsBlock("api.example.com:8443", layout.Loopback, []topology.Node{{Name: "cp1", Address: "10.0.0.1"}})
 	script := keepNames(component.Scene{Layout: layout.Systemd()}, block)[0].Content
 	for _, old := range []string{
 		"",

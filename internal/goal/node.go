@@ -16,3 +16,13 @@ func (g *Goal) NodeSettings(id model.HostID) (s kubeapi.NodeSettings) {
 	}
 	return s
 }
+
+// NodeFits says that a node has the pod network, labels and taints that it shall have.
+func (g *Goal) NodeFits(id model.HostID, n kubeapi.NodeStatus) bool {
+	h := g.Host(id)
+	if h.Origin == model.FoundUnits { // its labels are theirs who made it
+		return true
+	}
+	_, labelled := n.Labels[kubeapi.ControlPlaneLabel]
+	return (h.Node.PodCIDR == "" || n.PodCIDR == h.Node.PodCIDR) && (labelled || !h.Node.ControlPlane) && n.Fits(g.NodeSettings(id))
+}

@@ -62,7 +62,7 @@ func system(sc component.Scene) (System, error) {
 	if sc.OwnRuntime {
 		s.Files = append(s.Files, text(at.Runtime, []string{socket}))
 	}
-	if !sc.Self.LoadBalancer && !sc.Layout.Handmade { // there it is brought with the runtime
+	if !sc.Self.LoadBalancer && !sc.Layout.Origin.Has(model.HostsAreCopied) { // there it is brought with the runtime
 		s.Files = append(s.Files, text(at.Crictl, []string{"runtime-endpoint: " + socket, "image-endpoint: " + socket}))
 	}
 	return s, nil
@@ -99,7 +99,7 @@ var runtime = []string{"containerd", "containerd-shim-runc-v2", "runc"}
 
 // Needed are the programs and images that quorate brings to the hosts of a cluster.
 func Needed(file *spec.Cluster) artifact.Needed {
-	if file.Handmade() { // hosts get the programs that the others have
+	if file.Spec.Origin().Has(model.HostsAreCopied) { // hosts get the programs that the others have
 		return artifact.Needed{}
 	}
 	n := artifact.Flavour(file.Spec.Kubernetes.Flavour, file.Spec.Addons.MetricsServer)
@@ -141,7 +141,7 @@ func (g *Goal) programs(sc component.Scene) map[string]artifact.File {
 	if p := sc.Pods[model.Etcd]; p == workload.StampedPod || p == workload.PlainPod {
 		put(g.Layout.Bin, "etcd-gate")
 	}
-	if g.Layout.Kubeadm && (n.ControlPlane || n.Worker) {
+	if g.Layout.Origin.Has(model.SharedConfig) && (n.ControlPlane || n.Worker) {
 		put(g.Layout.Bin, "kubeadm")
 		put(sc.Layout.Commands, "kubeadm", "kubelet", "crictl") // people call them by name, and kubeadm does
 		if n.ControlPlane {
@@ -168,7 +168,7 @@ func (g *Goal) VersionLink(program string) string {
 // versions.
 func (g *Goal) programsDigest(h *Host) string {
 	switch {
-	case len(h.Programs) == 0 && (h.Found || g.Layout.Handmade):
+	case len(h.Programs) == 0 && (h.Origin.Found() || g.Layout.Origin.Has(model.HostsAreCopied)):
 		return workload.AsFound
 	case len(h.Programs) == 0:
 		return ""
@@ -192,7 +192,7 @@ func (h *Host) MovedBy(program string) (model.Component, bool) {
 		program = model.Containerd.String()
 	}
 	for v, s := range h.Services {
-		if c := model.Component(v); s != nil && !s.Found && s.Version != "" && h.Scene.Pods[c] == workload.NoPod && c.String() == program {
+		if c := model.Component(v); s != nil && !s.Untouched && s.Version != "" && h.Scene.Pods[c] == workload.NoPod && c.String() == program {
 			return c, true
 		}
 	}

@@ -39,13 +39,13 @@ func (g *Goal) want(h *Host, sc component.Scene) model.Host {
 	if len(h.Certs) == 0 {
 		m.Certs = model.NotInstalled()
 	}
-	if h.Found {
+	if h.Origin.Found() {
 		m.System = h.System.AsFound()
 	}
 	if h.Node.ControlPlane {
 		m.Keys, m.ServesName = model.Is(model.SharedKeys), model.Is(true)
 		m.EtcdVia, m.Ready = model.Is(model.Way{Kind: model.EachDirectly, Backends: set(sc.EtcdMembers)}), model.Is(true)
-		if g.Layout.Kubeadm && h.Node.Etcd { // an API server of kubeadm's asks the member beside it
+		if g.Layout.Origin.Has(model.EtcdBeside) && h.Node.Etcd { // an API server of kubeadm's asks the member beside it
 			m.EtcdVia = model.Is(model.Way{Kind: model.EachDirectly, Backends: set([]topology.Node{h.Node})})
 		}
 	}

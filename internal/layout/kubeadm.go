@@ -1,6 +1,10 @@
 package layout
 
-import "slices"
+import (
+	"slices"
+
+	"quorate.dev/quorate/internal/model"
+)
 
 // Kubeadm is the layout of clusters whose control plane kubeadm writes, as
 // static pods. Keys, kubeconfigs, manifests and etcd's data lie where kubeadm has
@@ -8,7 +12,7 @@ import "slices"
 // hand; nearly all of it is where the systemd flavour has it, too.
 func Kubeadm() Layout {
 	l := Systemd()
-	l.Kubeadm = true
+	l.Origin = model.OwnPods
 	// Another kubeadm's cluster is known by its manifests.
 	l.Foreign = slices.DeleteFunc(l.Foreign, func(p string) bool { return p == l.PKI.ConfFile("admin") })
 	return l

@@ -25,11 +25,8 @@ type Layout struct {
 	Commands string
 	// OptCommands is the same for hosts whose /usr cannot be written.
 	OptCommands string
-	// Kubeadm says that the control plane is laid out and written by kubeadm.
-	Kubeadm bool
-	// Handmade says that the components are units that people have written. Its servers
-	// may listen on the host's own address only, and answer nobody without a certificate.
-	Handmade bool
+	// Origin is who has laid the cluster out.
+	Origin model.Origin
 	// CRIO says that the container runtime is a CRI-O, which is the host's own.
 	CRIO bool
 	CNI  CNI
@@ -118,9 +115,9 @@ type PKI struct {
 	Unencrypted bool
 	// KeyElsewhere says that the key of CA lies on no host.
 	KeyElsewhere bool
-	// EtcdElsewhere says that others run etcd and keep its authority. Control planes
+	// NoEtcdCAKey says that others run etcd and keep its authority. Control planes
 	// have that one's certificate, and EtcdClient, which they share.
-	EtcdElsewhere bool
+	NoEtcdCAKey bool
 }
 
 // EtcdDir is the folder of etcd's part of the keys.
@@ -309,3 +306,6 @@ func (l Layout) Ports(c model.Component) []string {
 }
 
 func https(address, port string) string { return "https://" + net.JoinHostPort(address, port) }
+
+// Loopback is the address at which a host reaches itself; in scripts $IP_LOOPBACK.
+const Loopback = "127.0.0.1"

@@ -39,7 +39,7 @@ func TestValidateChecksEveryField(t *testing.T) {
 				check(at)
 			}
 			v.SetString(good)
-		case reflect.Bool: // no text of a script
+		case reflect.Bool, reflect.Uint8: // no text of a script
 		default:
 			t.Fatalf("%s is a %s, which no script can take", at, v.Kind())
 		}

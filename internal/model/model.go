@@ -139,7 +139,7 @@ type Host struct {
 	Clean        Known[bool] // nothing of quorate is left on it
 	Departed     Known[bool] // the cluster remembers it as a host that left the file
 	Marked       Known[bool] // it bears the cluster's mark; asked in an adopted cluster only
-	Found        bool        // others have set it up; of one that does not answer, by its name
+	Origin       Origin      // who has set it up; of one that does not answer, by its name
 	Pinned       string      // why its versions cannot be changed; "": they can
 	Unlisted     bool        // a node or member of etcd that no file was seen to name: others have joined it, and it is theirs
 
@@ -164,12 +164,8 @@ type Cluster struct {
 	// KeepKeys is wanted beside the file: hosts that leave keep their copies of
 	// the cluster's keys and data.
 	KeepKeys bool
-	// Adopted says that others have made the cluster: what marks it as quorate's
-	// comes with the first change only.
-	Adopted bool
-	// EtcdElsewhere says that others run etcd, on hosts of its own: its members are theirs
-	// to change.
-	EtcdElsewhere bool
+	// Origin is who has made the cluster, EtcdOrigin who runs its etcd.
+	Origin, EtcdOrigin Origin
 	// Recovery and its Survivor are wanted beside what the file wants.
 	Recovery Recovery
 	Survivor HostID

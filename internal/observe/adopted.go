@@ -41,7 +41,7 @@ func (o *Observation) entered(g *goal.Goal) model.Known[model.Installed] {
 // certified says that the certificates of all API servers that were found have a name.
 func (o *Observation) certified(g *goal.Goal, san string) bool {
 	for id, h := range g.Hosts {
-		if !h.Found || !h.Node.ControlPlane || o.Facts[id].Err != nil {
+		if !h.Origin.Found() || !h.Node.ControlPlane || o.Facts[id].Err != nil {
 			continue
 		}
 		c, err := pki.AsFound(pki.Cert{}, o.Facts[id].Files[g.Layout.PKI.Leaf(pki.APIServer).Cert])

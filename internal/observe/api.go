@@ -2,6 +2,7 @@ package observe
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"sigs.k8s.io/yaml"
@@ -81,7 +82,7 @@ func (v *APIView) CompareKept(file *spec.Cluster, text []byte, list []kubeapi.De
 		return fmt.Errorf("kube-system/quorate-cluster: %w", err)
 	}
 	for _, h := range old {
-		if !h.Found || !file.Spec.EtcdElsewhere() || !slices.Equal(h.Roles, []string{spec.RoleEtcd}) {
+		if !h.Found || !file.Spec.EtcdOrigin().Has(model.AskedOnly) || !slices.Equal(h.Roles, []string{spec.RoleEtcd}) {
 			list = append(list, h) // on a host of others' etcd there is nothing to clean
 		}
 		v.applied = append(v.applied, h.Name)
@@ -96,14 +97,9 @@ func (v *APIView) CompareKept(file *spec.Cluster, text []byte, list []kubeapi.De
 // leftAdopted are the hosts of an adopted cluster that left its file before any
 // was kept in the cluster: where they are the API server knows, or of who is no node the file.
 func (v *APIView) leftAdopted(file *spec.Cluster, first bool) (out []kubeapi.Departed) {
-	if file.Spec.Adopted == nil {
-		return nil
-	}
-	for _, name := range file.Spec.Adopted.Hosts {
-		if _, stays := file.Host(name); stays {
-			continue
-		}
-		if at := file.Spec.Adopted.Addresses[name]; at != "" && first {
+	gone := file.FoundAndGone()
+	for _, name := range slices.Sorted(maps.Keys(gone)) {
+		if at := gone[name]; at != "" && first {
 			out = append(out, kubeapi.Departed{Name: name, Address: at, Found: true})
 			continue
 		}
@@ -125,13 +121,6 @@ func (v APIView) Left(id model.HostID) (kubeapi.Departed, bool) {
 		}
 	}
 	return kubeapi.Departed{}, false
-}
-
-// found says that others have set a host up, by its name in this file or in one that
-// was applied before.
-func (v APIView) found(file *spec.Cluster, id model.HostID) bool {
-	d, _ := v.Left(id)
-	return d.Found || file.IsFound(string(id))
 }
 
 // noted says whether the cluster remembers the host as one that left.
@@ -177,15 +166,6 @@ func (v APIView) node(g *goal.Goal, id model.HostID, minted model.Known[bool]) m
 	if !there {
 		return no
 	}
-	h := g.Host(id)
-	settled := (h.Node.PodCIDR == "" || n.PodCIDR == h.Node.PodCIDR) && !n.Leaving
-	if _, labelled := n.Labels[kubeapi.ControlPlaneLabel]; h.Node.ControlPlane && !labelled {
-		settled = false
-	}
-	settled = settled && n.Fits(g.NodeSettings(id))
-	if h.Found && g.Layout.Handmade { // its labels are theirs who made it
-		settled = !n.Leaving
-	}
-	return model.NodeState{Registered: model.Is(true), Ready: model.Is(n.Ready), Configured: model.Is(settled),
+	return model.NodeState{Registered: model.Is(true), Ready: model.Is(n.Ready), Configured: model.Is(!n.Leaving && g.NodeFits(id, n)),
 		Drained: model.Is(n.Leaving && n.Unschedulable && (n.GivenUp || len(v.Moving[id]) == 0))}
 }

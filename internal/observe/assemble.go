@@ -23,7 +23,7 @@ import (
 // assemble joins what was seen to a cluster. It is pure.
 func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 	c := model.New(g.Want.Name)
-	c.Adopted, c.EtcdElsewhere = g.Want.Adopted, g.Want.EtcdElsewhere
+	c.Origin, c.EtcdOrigin = g.Want.Origin, g.Want.EtcdOrigin
 	keys := ReadKeys(g, o.Facts, o.Former)
 	if o.Shared, c.Conflict = keys.Shared, keys.conflict; keys.conflict != "" {
 		o.Shared = nil // nothing is issued from either
@@ -36,9 +36,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 			h.Roles, h.Address, h.PodCIDR = w.Roles, w.Address, w.PodCIDR
 		}
 		_, wanted := g.Want.Hosts[id]
-		if h.Found = g.Host(id).Found; !wanted {
-			h.Found = o.API.found(g.File, id) && !f.Ours() || g.Layout.Handmade // there one that joined is like the others
-		}
+		h.Origin = o.originOf(g, id)
 		if f.Err != nil {
 			h = unreached(h, host.Reason(f.Err, string(id)))
 			h.Silent = errors.Is(f.Err, host.ErrUnreachable)
@@ -64,9 +62,9 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 	unheardPast(&c)
 	for name := range g.Want.Addons {
 		switch {
-		case o.API.Err == nil && c.Adopted && name == addon.AddonKubeadm:
+		case o.API.Err == nil && c.Origin.Has(model.StoredConfigRules) && name == addon.AddonKubeadm:
 			c.Addons[name] = o.entered(g)
-		case o.API.Err == nil && c.Adopted && name == addon.AddonKubeProxy: // of it only the server is compared
+		case o.API.Err == nil && c.Origin.Has(model.StoredConfigRules) && name == addon.AddonKubeProxy: // of it only the server is compared
 			c.Addons[name] = model.Valid(workload.AsFound)
 		case o.API.Err == nil && o.API.Addons != nil:
 			c.Addons[name] = model.Is(o.API.Addons[name])
@@ -88,8 +86,8 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f probe.
 	}
 	h.Obstacle, h.LeftOut = model.Is(what), left
 	h.Packages = model.Is(model.SetOf(f.Lacks...))
-	h.System = system(want, f)
-	h.Binaries = programs(g, want, f)
+	h.System = origins[want.Origin].system(want, f)
+	h.Binaries = origins[want.Origin].programs(g, want, f)
 	h.Images = model.Is(model.SetOf(slices.DeleteFunc(slices.Clone(want.Images),
 		func(i string) bool { return !slices.Contains(f.Images, i) })...))
 	if f.ImagesErr != "" && len(want.Images) > 0 {
@@ -138,20 +136,10 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f probe.
 // is clean of it.
 func belongs(h *model.Host, g *goal.Goal, want *goal.Host, f probe.Facts) {
 	h.Clean = model.Is(f.Marker == "" && len(f.Links) == 0 && !f.Data)
-	if g.Want.Adopted && !want.Theirs() {
+	if g.Want.Origin.Has(model.MarkedLater) && !want.Origin.Has(model.AskedOnly) {
 		h.Marked = model.Is(f.Marker != "")
 	}
-	if !h.Found || want.Found {
-		return
-	}
-	if f.Server != "" { // it left the file with others' components on it
-		h.Clean = model.Is(false)
-	}
-	if h.Clean.Is(true) { // a runtime and packages that stay are its owner's
-		for v := range h.Components {
-			h.Components[v] = model.ComponentState{Disk: model.Is(""), Running: model.Is("")}
-		}
-	}
+	origins[h.Origin].complete(h, want, f)
 }
 
 // rootOwns is the owner of all files but services' copies.
@@ -161,7 +149,7 @@ const rootOwns = "root:root"
 func service(want *workload.Service, v model.Component, f probe.Facts) model.ComponentState {
 	u := f.Services[v]
 	out := model.ComponentState{Disk: model.Is(""), Running: model.Is(""), Version: u.Version}
-	if want != nil && want.Found {
+	if want != nil && want.Untouched {
 		if u.Installed {
 			out.Disk = model.Is(workload.AsFound)
 		}
@@ -194,7 +182,7 @@ func service(want *workload.Service, v model.Component, f probe.Facts) model.Com
 	}
 	out.Pod = u.Pod && u.Installed
 	switch {
-	case u.Up && want != nil && want.Found:
+	case u.Up && want != nil && want.Untouched:
 		out.Running = model.Is(workload.AsFound)
 	case u.Up && want != nil && (want.Argv != nil || want.Made != nil):
 		// Where it cannot be told that is no reason to restart; nor is the reason
@@ -214,27 +202,17 @@ func service(want *workload.Service, v model.Component, f probe.Facts) model.Com
 }
 
 func system(want *goal.Host, f probe.Facts) model.Known[model.Installed] {
-	if want.Found {
-		switch {
-		case want.System.HostsBlock != "":
-		case want.Scene.Layout.Handmade && f.HostsBlock != "":
-			return model.Valid("names of hosts that left")
-		default:
-			return want.System.AsFound()
-		}
-	}
-	sums := map[string]string{}
-	some := false
-	for path := range want.System.Sums() {
-		sums[path] = f.Sums[path]
-		if path == goal.HostsPath {
-			sums[path] = f.HostsSum
-		} else if sums[path] != "" {
-			some = true
-		}
-	}
-	if !some && !want.Found {
+	if !slices.ContainsFunc(want.System.Files, func(file host.File) bool { return f.Sums[file.Path] != "" }) {
 		return model.NotInstalled()
+	}
+	return settings(want, f)
+}
+
+// settings compares the files and sysctls that quorate sets.
+func settings(want *goal.Host, f probe.Facts) model.Known[model.Installed] {
+	sums := map[string]string{goal.HostsPath: f.HostsSum}
+	for _, file := range want.System.Files {
+		sums[file.Path] = f.Sums[file.Path]
 	}
 	digest := workload.DiskDigest(sums)
 	for k, v := range want.System.Sysctls {
@@ -247,11 +225,10 @@ func system(want *goal.Host, f probe.Facts) model.Known[model.Installed] {
 
 // programs are the versions that are there. What moves with its component may still lead to another one.
 func programs(g *goal.Goal, want *goal.Host, f probe.Facts) model.Known[string] {
-	at := want.Scene.Layout
-	switch {
-	case want.Found && len(want.Programs) == 0, at.Handmade && f.Sums[at.Own.Brought] != "":
-		return model.Is(workload.AsFound)
-	case at.Handmade:
+	if at := want.Scene.Layout; at.Origin.Has(model.HostsAreCopied) {
+		if f.Sums[at.Own.Brought] != "" {
+			return model.Is(workload.AsFound)
+		}
 		return model.Is("")
 	}
 	sums, some := map[string]string{}, false
@@ -286,10 +263,10 @@ func certs(want *goal.Host, keys Keyring, f probe.Facts, now time.Time) model.Kn
 	found := 0
 	for _, c := range want.Certs {
 		pem, ok := f.Files[c.Path]
-		if c.Found {
+		if c.OnlyEnd {
 			found++
 		}
-		if c.Found && (!ok || keys.Shared == nil) {
+		if c.OnlyEnd && (!ok || keys.Shared == nil) {
 			continue
 		}
 		if !ok {

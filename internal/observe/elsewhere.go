@@ -11,7 +11,7 @@ import (
 // Through is the host from which the member on a host is asked: for one that nobody logs
 // in to, the first control plane that answers.
 func Through(file *spec.Cluster, facts map[model.HostID]probe.Facts, id model.HostID) (model.HostID, error) {
-	if !file.Spec.TheirEtcd(string(id)) {
+	if file.Spec.LogsInTo(string(id)) {
 		return id, nil
 	}
 	for _, h := range file.ControlPlanes() {

@@ -28,11 +28,9 @@ func clientsOf(h *model.Host, g *goal.Goal, id model.HostID, f probe.Facts) {
 		h.ServesName = model.Unknown[bool]("it was asked by the endpoint's name and did not answer (curl: " + f.Name + ")")
 	}
 	h.AdminServer = model.Is(f.AdminServer(g))
-	if h.KubeletServer = model.Is(""); h.Found {
-		h.KubeletServer = model.Is(f.Server)
-	}
+	h.KubeletServer = model.Is("")
 	h.ProxyServer = model.Is("")
-	if g.Layout.Kubeadm && f.Up(model.Kubelet) {
+	if g.Layout.Origin.Has(model.ProxyIsPod) && f.Up(model.Kubelet) {
 		h.ProxyServer = f.Proxy(g.Want.Hosts[id].ProxyServer.Or(""))
 	}
 }
@@ -51,7 +49,7 @@ func (o *Observation) outsideProxy(g *goal.Goal, f probe.Facts) model.Known[stri
 
 // UnheardProxy says that a host runs pods and no connection of a kube-proxy was seen there.
 func (o *Observation) UnheardProxy() bool {
-	return o.Goal.Layout.Kubeadm && slices.ContainsFunc(o.Goal.IDs(), func(id model.HostID) bool {
+	return o.Goal.Layout.Origin.Has(model.ProxyIsPod) && slices.ContainsFunc(o.Goal.IDs(), func(id model.HostID) bool {
 		f, seen := o.Facts[id]
 		return seen && f.Err == nil && f.Up(model.Kubelet) && len(f.ProxyPeers) == 0
 	})

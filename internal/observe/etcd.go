@@ -55,7 +55,7 @@ func (ob *Observation) HostOfMember(m etcd.Member) model.HostID {
 	if len(m.PeerURLs) > 0 {
 		by := ob.at(ob.Goal, m.PeerURLs[0])
 		_, seen := ob.Facts[by]
-		if m.Name == "" || (seen || ob.Goal.Layout.Handmade) && ob.Goal.Hosts[at] == nil {
+		if m.Name == "" || (seen || ob.Goal.Layout.Origin.Has(model.FreeNames)) && ob.Goal.Hosts[at] == nil {
 			return by
 		}
 	}
@@ -67,7 +67,7 @@ func (ob *Observation) HostOfMember(m etcd.Member) model.HostID {
 // server that stays does not answer, they are those who can tell, and who hold
 // the quorum without which it does not start again.
 func (v EtcdView) Orphans(file *spec.Cluster) (out []kubeapi.Departed) {
-	if v.Err != nil || !v.Agreed || file.Spec.EtcdElsewhere() {
+	if v.Err != nil || !v.Agreed || file.Spec.EtcdOrigin().Has(model.AskedOnly) {
 		return nil
 	}
 	ours := map[string]bool{}

@@ -11,11 +11,8 @@ func (o *Observation) HostAt(address string) model.HostID { return o.at(o.Goal, 
 
 // handmade completes what was seen of a host of hand-written units.
 func (o *Observation) handmade(h *model.Host, g *goal.Goal, f probe.Facts) {
-	if !g.Layout.Handmade {
+	if !g.Layout.Origin.Has(model.HostsAreCopied) {
 		return
-	}
-	if h.Found && f.Data {
-		h.Etcd.Bootstrapped = model.Is(true)
 	}
 	if h.ServesName.Is(false) && h.Ready.Is(true) {
 		h.ServesName = model.Unknown[bool]("its certificate does not name the endpoint, and others have issued it")
@@ -25,7 +22,7 @@ func (o *Observation) handmade(h *model.Host, g *goal.Goal, f probe.Facts) {
 // unlike: what others have written is as it shall be, unless it names a host that leaves
 // or lacks one that joins.
 func (o *Observation) unlike(c *model.Cluster, g *goal.Goal) {
-	if !g.Layout.Handmade {
+	if !g.Layout.Origin.Has(model.HostsAreCopied) {
 		return
 	}
 	for id, want := range g.Want.Hosts {

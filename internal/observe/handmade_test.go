@@ -70,12 +70,13 @@ func TestHandmade(t *testing.T) {
 		if id := none.HostOfMember(etcd.Member{Name: "10.0.0.13", PeerURLs: []string{"https://10.0.0.13:2380"}}); id != "cp3" {
 			t.Errorf("the member of cp3 is taken for that of %s", id)
 		}
-		h := model.Host{Roles: g.Want.Hosts["cp1"].Roles, Found: true}
+		h := model.Host{Roles: g.Want.Hosts["cp1"].Roles, Origin: model.FoundUnits}
 		for _, v := range []model.Component{model.Etcd, model.APIServer, model.Nginx} {
 			h.Components[v] = service(g.Hosts["cp1"].Services[v], v, f)
 		}
 		o.ways(&h, g, "cp1", f)
 		o.handmade(&h, g, f)
+		foundHost(&h, g.Hosts["cp1"], f)
 		if !h.Backends.Is(model.SetOf[model.HostID]("cp1", "cp3")) || !h.Etcd.Bootstrapped.Is(true) {
 			t.Errorf("its nginx leads to %s", h.Backends)
 		}

@@ -59,8 +59,8 @@ func TestFoundHostLeaves(t *testing.T) {
 		"old1": {found: true}, "old2": {found: true, unknown: true}, "old3": {found: true}, "old4": {clean: true},
 		"old5": {found: true, clean: true}, "w1": {}} {
 		h := c.Hosts[id]
-		if h.Found != want.found || h.Clean.Known() == want.unknown || h.Clean.Is(true) != want.clean {
-			t.Errorf("%s: found %t, clean %v; want %+v", id, h.Found, h.Clean, want)
+		if h.Origin.Found() != want.found || h.Clean.Known() == want.unknown || h.Clean.Is(true) != want.clean {
+			t.Errorf("%s: found %t, clean %v; want %+v", id, h.Origin.Found(), h.Clean, want)
 		}
 	}
 	if h := c.Hosts["old5"]; !h.Components[model.Containerd].Running.Is("") || !h.Components[model.Kubelet].Disk.Is("") {

@@ -24,7 +24,7 @@ func (o *Observation) Notes() []string {
 // stayBehind says who is told to use a former endpoint where no step leads clients over: a
 // load balancer of somebody else's, in front of hosts that others have set up.
 func (o *Observation) stayBehind() (notes []string) {
-	if !o.Goal.Want.Adopted || o.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer {
+	if !o.Goal.Want.Origin.Found() || o.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer {
 		return nil
 	}
 	for _, e := range o.Goal.File.Spec.FormerEndpoints {
@@ -97,13 +97,7 @@ func (o *Observation) JoinedByOthers() (notes []string) {
 	if len(names) > 1 {
 		it = "them"
 	}
-	todo := "add to spec.hosts in the file:"
-	switch {
-	case o.Goal.Want.Adopted:
-		todo = "run quorate adopt again, or add " + all + " to spec.adopted.hosts and to spec.hosts:"
-	case !o.Goal.Layout.Kubeadm: // it takes no machine as others have set it up
-		todo = "drain " + it + ", delete the node, reinstall the machine, and add to spec.hosts in the file:"
-	}
+	todo := strings.NewReplacer("@names", all, "@it", it).Replace(takeOn[o.Goal.Want.Origin])
 	return append(notes, fmt.Sprintf("others have joined %s to the cluster, and no file has named %s: nothing is changed there. "+
 		"To have quorate look after %s, %s\n%s", all, it, it, todo, strings.Join(lines, "\n")))
 }

@@ -47,7 +47,7 @@ func TestHAProxyKeepsItsPort(t *testing.T) {
 	if beside, alone := g.Hosts["cp1"].Scene.Former(), g.Hosts["cp2"].Scene.Former(); len(beside) != 0 || len(alone) != 1 {
 		t.Errorf("served beside HAProxy: %v; elsewhere: %v", beside, alone)
 	}
-	g.Hosts["cp1"].Found = true
+	g.Hosts["cp1"].Origin = model.FoundPods
 	if says := strings.Join(taken(g, g.Hosts["cp1"], haproxy("8443")), "\n"); !strings.Contains(says, "another port") {
 		t.Error(says)
 	}

@@ -27,32 +27,34 @@ func obstacle(g *goal.Goal, o *Observation, id model.HostID, f probe.Facts) stri
 	if f.Marker != "" && f.Marker != g.Want.Name {
 		return fmt.Sprintf("it belongs to the cluster %q; run `quorate reset` with that cluster's file first", f.Marker)
 	}
-	if !wanted || h.Theirs() {
+	if !wanted || h.Origin.Has(model.AskedOnly) {
 		return ""
 	}
 	if why := stranger(g, o, id, f); why != "" {
 		return why
 	}
-	if h.Found { // what others have put there is what was adopted
-		if why, _ := onlyWorker(g, o, id, f); why != "" {
-			return why
-		}
-		return strings.Join(inTheWay(g, o, h, id, f), "; also: ")
+	if why := origins[h.Origin].unfit(g, o, id, f); why != "" {
+		return why
 	}
-	if g.Layout.Handmade && f.Marker != "" { // what is on it came from the cluster's other hosts
-		return strings.Join(inTheWay(g, o, h, id, f), "; also: ")
+	return strings.Join(inTheWay(g, o, h, id, f), "; also: ")
+}
+
+// occupied is what others have put on a machine that quorate is to set up.
+func occupied(g *goal.Goal, _ *Observation, id model.HostID, f probe.Facts) string {
+	if g.Layout.Origin.Has(model.HostsAreCopied) && f.Marker != "" { // what is on it came from the cluster's other hosts
+		return ""
 	}
 	if len(f.Foreign) > 0 {
 		return fmt.Sprintf("it has components that quorate did not install: %s; remove them first, or choose another host",
 			strings.Join(f.Foreign, ", "))
 	}
-	if why := runtimeOf(g, h, id, f); why != "" {
+	if why := runtimeOf(g, g.Hosts[id], id, f); why != "" {
 		return why
 	}
 	if f.Marker == "" && f.Data {
 		return fmt.Sprintf("it has etcd data in %s that quorate did not make; move that away first, or choose another host", g.Layout.Etcd.Data)
 	}
-	return strings.Join(inTheWay(g, o, h, id, f), "; also: ")
+	return ""
 }
 
 // onlyWorker: a worker that others have joined becomes a control plane in place when the
@@ -61,7 +63,7 @@ func obstacle(g *goal.Goal, o *Observation, id model.HostID, f probe.Facts) stri
 // healed, where another control plane has the cluster's keys.
 func onlyWorker(g *goal.Goal, o *Observation, id model.HostID, f probe.Facts) (firm, left string) {
 	at, h := g.Layout.PKI, g.Hosts[id]
-	if h == nil || !h.Found || !h.Node.ControlPlane || f.Data || f.Up(model.APIServer) ||
+	if !h.Node.ControlPlane || f.Data || f.Up(model.APIServer) ||
 		len(f.Files[at.CA.Key])+len(f.Files[at.Leaf(pki.APIServer).Cert]) > 0 {
 		return "", ""
 	}
@@ -69,9 +71,9 @@ func onlyWorker(g *goal.Goal, o *Observation, id model.HostID, f probe.Facts) (f
 	_, was := n.Labels[kubeapi.ControlPlaneLabel]
 	_, member := o.Etcd.Members[id]
 	switch {
-	case there && !was && !member && !g.Layout.Handmade:
+	case there && !was && !member && !g.Layout.Origin.Has(model.HostsAreCopied):
 		return "", ""
-	case o.API.Err != nil && !g.Layout.Handmade && slices.ContainsFunc(g.IDs(), func(other model.HostID) bool {
+	case o.API.Err != nil && !g.Layout.Origin.Has(model.HostsAreCopied) && slices.ContainsFunc(g.IDs(), func(other model.HostID) bool {
 		return g.Hosts[other].Node.ControlPlane && len(o.Facts[other].Files[at.CA.Key]) > 0
 	}):
 		return "", "the file makes it a control plane, and no API server answers, which would tell whether it has been one"
@@ -106,17 +108,18 @@ func inTheWay(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f pro
 	if why := heldByOthers(g, h, f); why != "" {
 		note("%s", why)
 	}
-	if why := unheard(g, o, h, id, f); why != "" {
-		note("%s", why)
+	return slices.Concat(whys, origins[h.Origin].unready(g, o, id, f), taken(g, h, f))
+}
+
+// unready is what would keep a machine from becoming a node.
+func unready(g *goal.Goal, o *Observation, id model.HostID, f probe.Facts) []string {
+	swap := ""
+	if fail, set := g.File.Spec.KubeletConfiguration["failSwapOn"]; f.Swap && !(set && fail == false) {
+		swap = "swap is on, which keeps the kubelet from starting; run `swapoff -a` and remove it from /etc/fstab, or set " +
+			"kubeletConfiguration.failSwapOn: false"
 	}
-	if fail, set := g.File.Spec.KubeletConfiguration["failSwapOn"]; f.Swap && !h.Found && !(set && fail == false) {
-		note("swap is on, which keeps the kubelet from starting; run `swapoff -a` and remove it from /etc/fstab, or set " +
-			"kubeletConfiguration.failSwapOn: false")
-	}
-	if why := twin(g, o, id, f, false); why != "" {
-		whys = append(whys, why)
-	}
-	return append(whys, taken(g, h, f)...)
+	return slices.DeleteFunc([]string{unheard(g, o, g.Hosts[id], id, f), swap, twin(g, o, id, f, false)},
+		func(s string) bool { return s == "" })
 }
 
 // noInterface: who may hold the virtual address must be told on which interface it
@@ -157,10 +160,7 @@ func leftOut(g *goal.Goal, o *Observation, id model.HostID, f probe.Facts) strin
 	if _, wanted := g.Hosts[id]; !wanted {
 		return ""
 	}
-	if _, why := onlyWorker(g, o, id, f); why != "" {
-		return why
-	}
-	return twin(g, o, id, f, true)
+	return origins[g.Hosts[id].Origin].leftOut(g, o, id, f)
 }
 
 // NewMachineID gives a copied machine an id of its own. D-Bus keeps another copy of
@@ -171,7 +171,7 @@ const NewMachineID = "rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-ma
 // or one that is as new. A host that is set up is nobody's twin: whoever has its
 // machine-id may have copied it.
 func twin(g *goal.Goal, o *Observation, id model.HostID, f probe.Facts, setUp bool) string {
-	if h := g.Hosts[id]; f.Marker != "" || f.MachineID == "" || h != nil && h.Found {
+	if f.Marker != "" || f.MachineID == "" {
 		return ""
 	}
 	for _, other := range o.IDs() {
@@ -222,7 +222,7 @@ func anew(id model.HostID, with string) string {
 // stranger finds that a machine is set up as another host of the cluster, or
 // that the cluster knows its name as another machine's.
 func stranger(g *goal.Goal, o *Observation, id model.HostID, f probe.Facts) string {
-	if f.MemberName != "" && f.MemberName != string(id) && !g.Layout.Handmade { // there members have names of their own
+	if f.MemberName != "" && f.MemberName != string(id) && !g.Layout.Origin.Has(model.FreeNames) {
 		return fmt.Sprintf("it is set up as %s, and a host keeps its name: call it %s in the file again, or take it out of the file and "+
 			"apply, so that it is cleaned, then add it as %s and apply again", f.MemberName, f.MemberName, id)
 	}
@@ -268,7 +268,7 @@ func taken(g *goal.Goal, h *goal.Host, f probe.Facts) (whys []string) {
 			}
 			if slices.Contains(want, l.Port) && l.Unit != g.Layout.Unit(v) && l.PID != 0 {
 				why := fmt.Sprintf("port %s, which %s needs, is in use by %s (pid %d); stop it first", l.Port, v, l.Process, l.PID)
-				if slices.Contains(model.Balancers, v) && h.Found { // clients may come through it
+				if slices.Contains(model.Balancers, v) && h.Origin.Found() { // clients may come through it
 					why = fmt.Sprintf("port %s, which %s needs, is in use by %s (pid %d), and clients may reach the API through that: give "+
 						"controlPlaneEndpoint another port, and name the present endpoint in formerEndpoints", l.Port, v, l.Process, l.PID)
 				}

@@ -83,7 +83,7 @@ func TestFoundWorkerBecomesControlPlane(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g.Hosts["cp2"].Found = true
+	g.Hosts["cp2"].Origin = model.FoundPods
 	for name, change := range map[string]func(*probe.Facts){
 		"":                     func(*probe.Facts) {},
 		"its certificate":      func(f *probe.Facts) { f.Files[g.Layout.PKI.Leaf(pki.APIServer).Cert] = []byte("x") },

@@ -62,7 +62,7 @@ func (t Tried) Known() model.Known[bool] {
 // the endpoint. It may refuse while nothing stands behind it.
 func unheard(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f probe.Facts) string {
 	t, tried := o.Tried[id]
-	if !tried || !t.Silent || f.Marker != "" || h.Found || h.Node.LoadBalancer {
+	if !tried || !t.Silent || f.Marker != "" || h.Node.LoadBalancer {
 		return ""
 	}
 	return fmt.Sprintf("tried from there, the endpoint %s %s; let it take connections from this host and lead them to %s, or refuse them "+

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe/observetest"
 	"quorate.dev/quorate/internal/observe/probe"
@@ -33,10 +34,10 @@ func TestOutsideFacts(t *testing.T) {
 // Beside quorate's line somebody's own may give the name: it leads to both, and to
 // quorate's as long as that stands there.
 func TestWayBesideAnotherLine(t *testing.T) {
-	f := probe.Facts{Server: "https://" + pastEndpoint, Resolved: []string{topology.Loopback, "192.0.2.99"}}
+	f := probe.Facts{Server: "https://" + pastEndpoint, Resolved: []string{layout.Loopback, "192.0.2.99"}}
 	for block, want := range map[string]model.WayKind{
-		topology.HostsBlock(pastEndpoint, topology.Loopback, nil): model.LocalBalancer,
-		topology.HostsBlock(pastEndpoint, "", nil):                model.SharedBalancer,
+		topology.HostsBlock(pastEndpoint, layout.Loopback, nil): model.LocalBalancer,
+		topology.HostsBlock(pastEndpoint, "", nil):              model.SharedBalancer,
 	} {
 		f.HostsBlock = block
 		o := pastObservation(t, f)
@@ -50,7 +51,7 @@ const pastEndpoint = "api.prod.example:8443"
 
 func pastObservation(t *testing.T, f probe.Facts) *Observation {
 	t.Helper()
-	f.HostsBlock = cmp.Or(f.HostsBlock, topology.HostsBlock(pastEndpoint, topology.Loopback, nil))
+	f.HostsBlock = cmp.Or(f.HostsBlock, topology.HostsBlock(pastEndpoint, layout.Loopback, nil))
 	f.Addresses = []string{"127.0.0.1", "192.0.2.1"}
 	return &Observation{Goal: observetest.Outside(t, pastEndpoint), Facts: map[model.HostID]probe.Facts{"cp1": f}}
 }

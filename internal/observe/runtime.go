@@ -45,7 +45,7 @@ func runtimeOf(g *goal.Goal, h *goal.Host, id model.HostID, f probe.Facts) strin
 func nameOne(g *goal.Goal, f probe.Facts) string {
 	var found, sockets []string
 	usable := []layout.Layout{g.Layout, g.Layout.WithCRIO()}
-	if g.Layout.Handmade { // a host gets the runtime that the others have
+	if g.Layout.Origin.Has(model.HostsAreCopied) { // a host gets the runtime that the others have
 		usable = usable[:1]
 	}
 	for _, at := range usable {

@@ -43,10 +43,8 @@ func Traits(file *spec.Cluster, facts map[model.HostID]probe.Facts,
 		n := nodes[model.HostID(h.Name)]
 		s.NodePodCIDR, s.NodeSince = n.PodCIDR, n.Since
 		s.EtcdCluster = current(f, past)
-		if file.IsFound(h.Name) {
-			_, asked := facts[model.HostID(h.Name)]
-			s.Blank, s.Certs = asked && (f.Blank() || f.Ours()), f.Files
-		}
+		_, asked := facts[model.HostID(h.Name)]
+		s.Blank, s.Certs = asked && (f.Blank() || f.Ours()), f.Files
 		s.PodCIDR = cmp.Or(s.PodCIDR, routes[address])
 		out[model.HostID(h.Name)] = s
 	}
@@ -83,12 +81,6 @@ func trusted(file *spec.Cluster, id model.HostID) int {
 		return 1
 	}
 	return 0
-}
-
-// SetUpByOthers says that others have set a host of the file up, also where little of
-// the cluster is left on it.
-func (o *Observation) SetUpByOthers(id model.HostID) bool {
-	return o.Goal.File.IsFound(string(id)) && !o.Facts[id].Ours()
 }
 
 // current is the id of the etcd cluster that a host belongs to, "" when it is

@@ -20,10 +20,10 @@ func (o *Observation) unlisted(g *goal.Goal, id model.HostID) bool {
 	n, node := o.API.Nodes[id]
 	_, member := o.Etcd.Members[id]
 	switch {
-	case g.Hosts[id] != nil || f.Marker != "" || n.Leaving || g.Want.EtcdElsewhere || !node && !member:
+	case g.Hosts[id] != nil || f.Marker != "" || n.Leaving || g.Want.EtcdOrigin.Has(model.AskedOnly) || !node && !member:
 		return false
 	case o.API.Err != nil:
-		return o.Etcd.Agreed && !g.File.IsFound(string(id))
+		return o.Etcd.Agreed && !g.Departs(id, false)
 	}
 	return o.neverNamed(g, id, f, n)
 }
@@ -36,10 +36,10 @@ func (o *Observation) neverNamed(g *goal.Goal, id model.HostID, f probe.Facts, n
 	if left && !d.Found && f.Err == nil && n.Ready { // without a mark: another machine, which somebody has joined by an old name
 		return true
 	}
-	if left || o.API.InAppliedFile(id) || g.File.IsFound(string(id)) {
+	if g.Departs(id, left || o.API.InAppliedFile(id)) {
 		return false
 	}
-	return g.Want.Adopted || len(o.API.applied) > 0 // before it keeps a file, all in it is quorate's
+	return g.Want.Origin.Has(model.MarkedLater) || len(o.API.applied) > 0 // before it keeps a file, all in it is quorate's
 }
 
 // renamed is the host of the file that has the address of one that the file does not name.

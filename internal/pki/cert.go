@@ -32,16 +32,16 @@ type Cert struct {
 	// Conf is the server to which the kubeconfig leads that holds certificate and
 	// key; "": they are files of their own.
 	Conf string
-	// Found says that others have issued it: what it says is theirs, and only its end
+	// OnlyEnd says that others have issued it: what it says is theirs, and only its end
 	// counts. Where it is not there nothing needs it.
-	Found bool
+	OnlyEnd bool
 }
 
 // Spec is one canonical line of all that the certificate must say: subject,
 // names sorted, usages, key algorithm. Inspect gives the same line of a
 // certificate that exists.
 func (c Cert) Spec() string {
-	if c.Found {
+	if c.OnlyEnd {
 		return "as found"
 	}
 	if c.Conf != "" && c.Name != AdminConf {

@@ -44,7 +44,7 @@ func (s Shared) files(at layout.PKI) []host.File {
 		secret(at.SAKey, s.ServiceAccount.Private),
 		public(at.SAPub, s.ServiceAccount.Public),
 	}
-	if at.EtcdElsewhere {
+	if at.NoEtcdCAKey {
 		files = append(files, public(at.EtcdClient.Cert, s.EtcdClient.Cert), secret(at.EtcdClient.Key, s.EtcdClient.Key))
 	} else {
 		files = append(files, secret(at.EtcdCA.Key, s.EtcdCA.Key))
@@ -63,7 +63,7 @@ func (s Shared) PublicFiles(n topology.Node, at layout.PKI) []host.File {
 	if n.Worker || n.LoadBalancer {
 		out = append(out, public(at.CA.Cert, s.CA.Cert))
 	}
-	if n.Etcd && !at.EtcdElsewhere {
+	if n.Etcd && !at.NoEtcdCAKey {
 		out = append(out, public(at.EtcdCA.Cert, s.EtcdCA.Cert))
 	}
 	return out
@@ -106,7 +106,7 @@ func ParseShared(files map[string][]byte, at layout.PKI) (Shared, error) {
 		at layout.Pair
 	}
 	all := []authority{{s.CA, at.CA}, {s.FrontProxyCA, at.FrontProxyCA}}
-	if at.EtcdElsewhere {
+	if at.NoEtcdCAKey {
 		s.EtcdClient = Authority{Cert: files[at.EtcdClient.Cert], Key: files[at.EtcdClient.Key]}
 		if err := s.EtcdClient.belong(at.EtcdClient); err != nil {
 			return Shared{}, fmt.Errorf("read shared keys: %w", err)

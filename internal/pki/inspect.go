@@ -100,7 +100,7 @@ func Explain(have Inspected, want Cert, now time.Time) string {
 func Problems(have Inspected, want Cert, now time.Time) []string {
 	var out []string
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
-	if want.Found {
+	if want.OnlyEnd {
 		if have.IssuedByUs { // else nobody here can issue it again
 			have.ends(now, say)
 		}

@@ -91,7 +91,7 @@ func Leaves(n topology.Node, cl Scene) ([]Cert, error) {
 	// A server at an address of the node, and on loopback.
 	server := func(name string, ca CA, cn string, alsoClient bool) {
 		add(Cert{Name: name, Issuer: ca, CommonName: cn, Server: true, Client: alsoClient,
-			DNS: []string{"localhost", n.Name}, IPs: []string{"127.0.0.1", n.Address}})
+			DNS: []string{"localhost", n.Name}, IPs: []string{layout.Loopback, n.Address}})
 	}
 
 	if n.ControlPlane {
@@ -100,7 +100,7 @@ func Leaves(n topology.Node, cl Scene) ([]Cert, error) {
 			return nil, fmt.Errorf("certificate of the API server on %s: %w", n.Name, err)
 		}
 		add(api)
-		if !cl.Layout.EtcdElsewhere {
+		if !cl.Layout.NoEtcdCAKey {
 			client(APIServerEtcdClient, EtcdCA, "kube-apiserver-etcd-client")
 		}
 		client(APIServerKubeletClient, KubernetesCA, KubeletClientUser)
@@ -125,7 +125,7 @@ func Leaves(n topology.Node, cl Scene) ([]Cert, error) {
 			client(KubeProxyClient, KubernetesCA, "system:kube-proxy")
 		}
 	}
-	if n.Etcd && !cl.Layout.EtcdElsewhere {
+	if n.Etcd && !cl.Layout.NoEtcdCAKey {
 		// A client too: etcd's own gRPC gateway dials the server with the
 		// server's certificate (etcd issue 9785).
 		server(EtcdServer, EtcdCA, n.Name, true)
@@ -144,7 +144,7 @@ func apiServer(n topology.Node, cl Scene) (Cert, error) {
 	domain := cmp.Or(cl.DNSDomain, "cluster.local")
 	c := Cert{Name: APIServer, Issuer: KubernetesCA, CommonName: "kube-apiserver", Server: true,
 		DNS: []string{"kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc." + domain, "localhost"},
-		IPs: []string{"127.0.0.1"}}
+		IPs: []string{layout.Loopback}}
 	sans := append([]string{n.Name, n.Address, hostOf(cl.Endpoint)}, cl.CertSANs...)
 	for _, cp := range cl.ControlPlanes {
 		sans = append(sans, cp.Name, cp.Address)

@@ -62,7 +62,7 @@ func TestEtcdElsewhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	at := lay
-	at.EtcdElsewhere, at.EtcdClient = true, at.Leaf(APIServerEtcdClient)
+	at.NoEtcdCAKey, at.EtcdClient = true, at.Leaf(APIServerEtcdClient)
 	s.EtcdCA.Key, s.EtcdClient = nil, Authority{Cert: cert, Key: key}
 	files := map[string][]byte{}
 	for _, f := range s.Files(at) {

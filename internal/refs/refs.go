@@ -57,14 +57,14 @@ type Mention struct {
 
 // Cluster is what the judge knows of a cluster.
 type Cluster struct {
-	Endpoint string            // host:port of what clients should use; "" when there is none
-	Live     map[string]bool   // names and addresses of its hosts, of its endpoint, and what its certificates may name beside
-	Gone     map[string]string // names and addresses of hosts that are gone, and which host that was
-	Ports    map[string]bool   // of API servers and etcd: an address with one of them means a host of a cluster
-	Networks []netip.Prefix    // of pods and Services
-	Handmade bool              // people issue its certificates
-	CA       []byte            // the certificate of its CA, as DER; nil: not known
-	Own      map[string]bool   // files that quorate writes
+	Endpoint  string            // host:port of what clients should use; "" when there is none
+	Live      map[string]bool   // names and addresses of its hosts, of its endpoint, and what its certificates may name beside
+	Gone      map[string]string // names and addresses of hosts that are gone, and which host that was
+	Ports     map[string]bool   // of API servers and etcd: an address with one of them means a host of a cluster
+	Networks  []netip.Prefix    // of pods and Services
+	NamesStay bool              // people issue its certificates
+	CA        []byte            // the certificate of its CA, as DER; nil: not known
+	Own       map[string]bool   // files that quorate writes
 }
 
 // Ref is a stale reference.
@@ -173,7 +173,7 @@ func (c Cluster) fix(m Mention) string {
 		return "replace the address on one host at a time, since the kubelet restarts the pod; etcd reads --initial-cluster " +
 			"only while it has no data"
 	case Certificate:
-		if c.Handmade {
+		if c.NamesStay {
 			return "reissue it without this name when you issue it next"
 		}
 		return "run quorate apply, or reissue it without this name"

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"quorate.dev/quorate/internal/model"
 )
 
 // Who set an adopted cluster up.
@@ -17,18 +19,13 @@ const (
 // EncryptionNone is the provider of a cluster that does not encrypt secrets.
 const EncryptionNone = "none"
 
-// IsFound says that others have installed a host's components.
-func (c *Cluster) IsFound(name string) bool {
-	return c.Spec.Adopted != nil && slices.Contains(c.Spec.Adopted.Hosts, name)
-}
-
 // AdoptedKeys are the keys that a map of spec.adopted may have.
 func AdoptedKeys(name string) []string { return tagged[Adopted](name, "keys") }
 
 // judgeAdopted checks what the file says of a cluster that others have made.
 func judgeAdopted(r *report, c *Cluster) {
 	a := c.Spec.Adopted
-	if c.Spec.PKI.CAKeyFile != "" && !c.Handmade() {
+	if c.Spec.PKI.CAKeyFile != "" && c.Spec.Origin() != model.FoundUnits {
 		r.bad("spec.pki.caKeyFile", "nothing: the key lies on the control planes", "it is for clusters of hand-written units")
 	}
 	if a == nil {
@@ -45,7 +42,7 @@ func judgeAdopted(r *report, c *Cluster) {
 	}
 	judgeAdoptedHosts(r, c)
 	judgeHandmade(r, c)
-	if kind := c.Spec.LoadBalancer.Kind; c.Handmade() && (kind == BuiltinBalancer || kind == HAProxyBalancer) {
+	if kind := c.Spec.LoadBalancer.Kind; c.Spec.Origin() == model.FoundUnits && (kind == BuiltinBalancer || kind == HAProxyBalancer) {
 		r.bad("spec.loadBalancer.kind", oneOf([]string{NoBalancer, ExternalBalancer, NginxBalancer}),
 			"a cluster of hand-written units cannot get the kind %s yet", kind)
 	}
@@ -73,23 +70,13 @@ func judgeAdopted(r *report, c *Cluster) {
 	})
 }
 
-// EtcdElsewhere says that others run the cluster's etcd, on hosts of its own.
-func (s Spec) EtcdElsewhere() bool { return s.Adopted != nil && s.Etcd.Topology == TopologyExternal }
-
-// TheirEtcd says that a host has an etcd that others run, and nothing else of the cluster.
-func (s Spec) TheirEtcd(host string) bool {
-	return s.EtcdElsewhere() && slices.ContainsFunc(s.Hosts, func(h Host) bool {
-		return h.Name == host && slices.Equal(h.Roles, []string{RoleEtcd})
-	})
-}
-
 // judgeAdoptedFlags: of components that others have set up only the flags of the
 // control plane can be set.
 func judgeAdoptedFlags(r *report, c *Cluster) {
 	for _, name := range sorted(c.Spec.Components) {
 		at, of := child("spec.components", name), c.Spec.Components[name]
 		switch {
-		case c.Handmade():
+		case c.Spec.Origin() == model.FoundUnits:
 			r.bad(at, "none: change them where they are, as before", "flags of hand-written units cannot be changed here yet")
 		case name == "kubelet" || name == "kube-proxy":
 			r.bad(at, "none: change it where it was set, as before", "the %s of an adopted cluster stays as it was found", name)

@@ -111,7 +111,7 @@ func judgeEndpointHost(r *report, c *Cluster, path, host string) {
 	case c.Spec.LoadBalancer.Kind == ExternalBalancer && c.Spec.Adopted == nil && (host == "localhost" || c.hasAddress(host)):
 		r.bad(path, "the name or address of the load balancer, which is no host of spec.hosts",
 			"%s is a machine of the cluster: kind external means a load balancer of somebody else", host)
-	case !local, c.Handmade(): // what its hosts have is not quorate's to choose
+	case !local, c.Spec.Origin() == model.FoundUnits: // what its hosts have is not quorate's to choose
 	case err == nil:
 		r.bad(path, "a name: with a load balancer on every host it leads to 127.0.0.1 there", "%s is an address", host)
 	case host == "localhost" || isHost:
@@ -129,7 +129,7 @@ func judgeEndpointPort(r *report, c *Cluster, path, port string) {
 		judgeHAProxyPort(r, c, path, int(n))
 		return
 	}
-	if !c.Spec.LoadBalancer.OnEveryHost() || c.Handmade() {
+	if !c.Spec.LoadBalancer.OnEveryHost() || c.Spec.Origin() == model.FoundUnits {
 		return
 	}
 	if user, used := usedPorts[int(n)]; used {

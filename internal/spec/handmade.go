@@ -10,14 +10,10 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// Handmade says that the cluster's components are systemd units that people have
-// written.
-func (c *Cluster) Handmade() bool { return c.Spec.Adopted != nil && c.Spec.Adopted.From == FromUnits }
-
 // Runs says whether a component runs on a host. Of kubeadm's hosts their roles say it;
 // in a cluster of hand-written units one that joins is made like those of its role.
 func (c *Cluster) Runs(host string, v model.Component) bool {
-	return !c.Handmade() || slices.ContainsFunc(c.Alike(host), func(name string) bool {
+	return c.Spec.Origin() != model.FoundUnits || slices.ContainsFunc(c.Alike(host), func(name string) bool {
 		return slices.Contains(c.Spec.Adopted.Runs[v.String()], name)
 	})
 }
@@ -71,7 +67,7 @@ func judgeHandmade(r *report, c *Cluster) {
 			r.bad(child("spec.adopted.addresses", name), "the address of a host of spec.adopted.hosts", "%s is none", shown(a.Addresses[name]))
 		}
 	}
-	if !c.Handmade() {
+	if c.Spec.Origin() != model.FoundUnits {
 		if len(a.Runs)+len(a.Certificates) > 0 {
 			r.bad("spec.adopted", "neither runs nor certificates", "it is for clusters of hand-written units that these are")
 		}

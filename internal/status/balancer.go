@@ -106,7 +106,7 @@ func (s *Status) balancer(ob *observe.Observation) {
 		s.Balancer.Why = err.Error()
 		return
 	}
-	if g.Layout.Handmade && on.Kind == spec.NginxBalancer {
+	if g.Layout.Origin.Has(model.HostsAreCopied) && on.Kind == spec.NginxBalancer {
 		s.Balancer.Why = "nginx on the hosts, as others have set it up: how soon clients notice a lost API server is in its configuration, " +
 			"which `quorate doctor lb` judges"
 		return

@@ -217,7 +217,7 @@ func (s *Status) certs(ob *observe.Observation, now time.Time) {
 		for _, want := range ob.Goal.Hosts[id].Certs {
 			c := Certificate{Host: id, Name: want.Name}
 			pem, there := f.Files[want.Path]
-			if want.Found && !there { // another host's
+			if want.OnlyEnd && !there { // another host's
 				continue
 			}
 			found, err := pki.Inspect(pem, issuer(ob, f, want.Issuer))

@@ -44,7 +44,7 @@ func (s *Status) versions(ob *observe.Observation) {
 			}
 			if f := ob.Facts[id]; f.Err == nil && f.Up(v) {
 				is := f.Services[v].Version
-				if is == "" && (ob.Goal.Layout.Handmade || wanted && h.Found) {
+				if is == "" && (ob.Goal.Layout.Origin.Has(model.HostsAreCopied) || wanted && h.Origin.Found()) {
 					continue // what others have set up does not tell
 				}
 				is = cmp.Or(is, "unknown")

@@ -112,12 +112,12 @@ func elsewhere(c model.Cluster) model.Cluster {
 	}
 	found := model.ComponentState{Disk: model.Is(workload.AsFound), Running: model.Is(workload.AsFound)}
 	e := steptest.Bare(model.EtcdHost)
-	e.Found, e.Packages, e.System, e.Binaries, e.Keys = true, model.Is(model.Set[string]{}), model.Valid(workload.AsFound),
+	e.Origin, e.Packages, e.System, e.Binaries, e.Keys = model.FoundPods, model.Is(model.Set[string]{}), model.Valid(workload.AsFound),
 		model.Is(workload.AsFound), model.Is(model.PublicKeys)
 	e.Etcd = model.EtcdState{Data: model.Is(true), Bootstrapped: model.Is(true), Member: model.Is(model.Voter), Healthy: model.Is(true)}
 	e.Components[model.Etcd] = found
 	c.Put("e1", e)
-	c.EtcdElsewhere = true
+	c.EtcdOrigin = model.Elsewhere
 	return c
 }
 

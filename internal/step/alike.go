@@ -27,7 +27,7 @@ func (o on) example(e Env, v model.Component) (model.HostID, host.Host, error) {
 		}
 	}
 	for _, id := range e.Goal.IDs() {
-		if h := e.Goal.Hosts[id]; !h.Found && h.Services[v] != nil && h.Node.ControlPlane == e.Goal.Hosts[o.ID].Node.ControlPlane {
+		if h := e.Goal.Hosts[id]; !h.Origin.Found() && h.Services[v] != nil && h.Node.ControlPlane == e.Goal.Hosts[o.ID].Node.ControlPlane {
 			joined = append(joined, id)
 		}
 	}

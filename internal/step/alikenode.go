@@ -70,7 +70,7 @@ frame x; frame_end`, Args: []string{folder}})
 				taken, has = append(taken, share), true
 			}
 		}
-		if !has && !h.Found && id < of {
+		if !has && !h.Origin.Found() && id < of {
 			before++
 		}
 	}

@@ -26,13 +26,10 @@ const (
 	carryBytes = 1 << 20
 )
 
-// carried are the files that the cluster's own configuration shows to its control plane
+// volumes are the files that the cluster's own configuration shows to its control plane
 // and that a new one lacks, as a control plane that was found has them.
-func (s on) carried(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
-	if e.Goal.File.Spec.Adopted == nil {
-		return nil, nil
-	}
-	if err := s.resolves(ctx, e); err != nil || !h.Node.ControlPlane || e.Goal.Layout.Handmade {
+func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
+	if err := s.resolves(ctx, e); err != nil || !h.Node.ControlPlane {
 		return nil, err
 	}
 	text, err := ownKubeadm(ctx, e)
@@ -97,7 +94,7 @@ func (o on) sibling(e Env) (host.Host, error) {
 		if id == o.ID || !h.Node.ControlPlane || !up.Up() || e.On(id) == nil {
 			continue
 		}
-		if h.Found && !up.Components[model.APIServer].Disk.Is("") { // else it is a worker that becomes one
+		if h.Origin.Found() && !up.Components[model.APIServer].Disk.Is("") { // else it is a worker that becomes one
 			return e.On(id), nil
 		}
 		if joined == nil && up.Runs(model.APIServer) {

@@ -64,7 +64,7 @@ func TestSibling(t *testing.T) {
 	} {
 		g := &goal.Goal{Hosts: map[model.HostID]*goal.Host{"w1": {}}}
 		for _, id := range []model.HostID{"cp1", "cp2", "cp3", "cp4"} {
-			g.Hosts[id] = &goal.Host{Node: topology.Node{ControlPlane: true}, Found: id == "cp1"}
+			g.Hosts[id] = &goal.Host{Node: topology.Node{ControlPlane: true}, Origin: map[model.HostID]model.Origin{"cp1": model.FoundPods}[id]}
 		}
 		have := model.Cluster{Hosts: map[model.HostID]model.Host{"cp1": c.cp1, "cp2": c.cp2, "cp3": c.cp3, "cp4": runs, "w1": runs}}
 		h, err := on{ID: "cp4"}.sibling(Env{Goal: g, Have: have, On: func(id model.HostID) host.Host { return hosttest.New(string(id)) }})

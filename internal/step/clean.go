@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/component"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/model"
 )
 
 //go:embed clean.sh
@@ -25,22 +26,17 @@ var cleanUnitsText string
 // second run waits for the first.
 const cleanUnit = "clean"
 
-// cleanScript is clean.sh for a layout, with what the pod network leaves in the
-// kernel; for a host that others have set up, or for one of quorate's own. All hosts of a
-// cluster of hand-written units are alike.
-func cleanScript(at layout.Layout, found bool) string {
-	if at.Handmade {
-		return at.Script(cleanUnitsText)
-	}
+func cleanOwn() string   { return "found=\n" + cleanWith("") }
+func cleanFound() string { return "found=yes\n" + cleanWith(cleanFoundText) }
+func cleanUnits() string { return cleanUnitsText }
+
+// cleanWith is clean.sh with one more part, and with what the pod network leaves in the kernel.
+func cleanWith(part string) string {
 	var b strings.Builder
 	for _, argv := range component.PodNetworkLeftovers() {
 		fmt.Fprintf(&b, "%s 2>/dev/null\n", strings.Join(argv, " "))
 	}
-	text := strings.Replace(cleanText, "@LEFTOVERS@\n", b.String(), 1)
-	if found {
-		return at.Script("found=yes\n" + strings.Replace(text, "@FOUND@\n", cleanFoundText, 1))
-	}
-	return at.Script("found=\n" + strings.Replace(text, "@FOUND@\n", "", 1))
+	return strings.NewReplacer("@LEFTOVERS@\n", b.String(), "@FOUND@\n", part).Replace(cleanText)
 }
 
 // Swept is what is left of quorate on a host that was cleaned.
@@ -54,17 +50,18 @@ type Swept struct {
 const SweptFiles = "keys, etcd data and configuration"
 
 // Sweep takes everything off a host that quorate put there for a cluster, and off
-// one that others have set up (found) what the cluster did. It can be repeated
+// one that others have set up what the cluster did. It can be repeated
 // after any interruption, and a host of another cluster is refused. What was kept
 // and left is returned beside an error, too.
-func Sweep(ctx context.Context, h host.Host, at layout.Layout, cluster string, found bool) (Swept, error) {
-	return clean(ctx, h, at, cluster, found, "clean")
+func Sweep(ctx context.Context, h host.Host, at layout.Layout, cluster string, of model.Origin) (Swept, error) {
+	return clean(ctx, h, at, cluster, of, "clean")
 }
 
-// clean runs the script. leaves is what the host may not keep: digests of the
+// clean runs the script. mustGo is what the host may not keep: digests of the
 // cluster's files, and the word "data".
-func clean(ctx context.Context, h host.Host, at layout.Layout, cluster string, found bool, mode string, mustGo ...string) (Swept, error) {
-	said, err := host.Output(ctx, h, host.Script{What: mode, Text: cleanScript(at, found), Args: append([]string{cluster, mode}, mustGo...),
+func clean(ctx context.Context, h host.Host, at layout.Layout, cluster string, of model.Origin, mode string, mustGo ...string) (Swept,
+	error) {
+	said, err := host.Output(ctx, h, host.Script{What: mode, Text: cleanScript(at, of), Args: append([]string{cluster, mode}, mustGo...),
 		Unit: cleanUnit})
 	var out Swept
 	for _, l := range strings.Split(said, "\n") {
@@ -99,7 +96,7 @@ func (s Clean) Do(ctx context.Context, e Env) error {
 }
 
 func (o on) sweep(ctx context.Context, e Env, mode string, mustGo ...string) error {
-	swept, err := clean(ctx, e.Host, e.Goal.Layout, e.Goal.Want.Name, e.Have.Hosts[o.ID].Found, mode, mustGo...)
+	swept, err := clean(ctx, e.Host, e.Goal.Layout, e.Goal.Want.Name, e.Have.Hosts[o.ID].Origin, mode, mustGo...)
 	switch {
 	case swept.Kept == "":
 	case len(mustGo) > 0:

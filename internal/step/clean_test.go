@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/host/hosttest"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/model"
 )
 
 var _, _ Action = Stop{}, Clean{}
@@ -30,7 +31,7 @@ func TestSweep(t *testing.T) {
 		}
 		return out, &host.ExitError{Host: "cp1", Args: c.Args, Code: 1, Stderr: "etcd.service does not stop"}
 	}, "sh")
-	swept, err := Sweep(t.Context(), h, layout.Systemd(), "prod", false)
+	swept, err := Sweep(t.Context(), h, layout.Systemd(), "prod", model.OwnUnits)
 	if err == nil || !strings.Contains(err.Error(), "etcd.service does not stop") {
 		t.Errorf("got %v", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/model"
 )
 
 // Off a host that others have set up goes what kubeadm put there: its keys are
@@ -36,7 +37,7 @@ func TestCleanFound(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	text := cleanScript(at, true)
+	text := cleanScript(at, model.FoundPods)
 	_, functions, _ := strings.Cut(text, "# keep PATH")
 	functions, _, _ = strings.Cut(functions, "# private_copies:")
 	vars, _, _ := strings.Cut(text, "set -u")

@@ -167,7 +167,7 @@ func publishes(name string, to *model.Published, want model.Published) {
 func (o on) endpointLeads(c model.Cluster) error {
 	h, serving := c.Hosts[o.ID], c.Serving()
 	if o.Want.NameLeadsTo.Or(model.NoWay) != model.NoWay && (!model.Same(h.NameLeadsTo, o.Want.NameLeadsTo) ||
-		c.Adopted && !model.Same(h.System, o.Want.System)) { // another name may lead there already
+		c.Origin.Found() && !model.Same(h.System, o.Want.System)) { // another name may lead there already
 		return errors.New("its hosts file does not lead the endpoint's name to the load balancer yet")
 	}
 	if !wantsDoor(o.Want) {

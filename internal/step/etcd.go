@@ -38,7 +38,7 @@ var etcdMember = traits{
 // An empty member of a living cluster never starts as the voter it was: it
 // could not know what it has voted for.
 func (s Run) etcdReady(c model.Cluster, h model.Host) error {
-	if c.EtcdElsewhere {
+	if c.EtcdOrigin.Has(model.AskedOnly) {
 		return plan.CauseError{Host: s.ID, What: "its etcd does not answer; others run it, and quorate does not start it: start it there, then " +
 			"apply again"}
 	}

@@ -46,7 +46,7 @@ spec:
 			h.Handle(func(_ context.Context, _ host.Cmd, stdin []byte) (host.Result, error) {
 				return hosttest.Framed(stdin, "output", "")
 			}, "sh")
-			svc := workload.MadeService("kube-apiserver", workload.Pods(at), workload.Made{Flags: c.flags, Loose: true}, nil)
+			svc := workload.MadeService("kube-apiserver", workload.Pods(at), workload.Made{Flags: c.flags, OnlyNamed: true}, nil)
 			e := Env{Host: h, Goal: &goal.Goal{Layout: at}, Keep: func(string, string) {}}
 			done, err := Run{on: on{ID: "cp1"}}.amendFound(t.Context(), e, nil, model.APIServer, &svc)
 			got, _ := h.ReadFile(t.Context(), there)
@@ -66,13 +66,13 @@ func TestStoppedPodOfOthersComesBack(t *testing.T) {
 	h.Handle(func(_ context.Context, _ host.Cmd, stdin []byte) (host.Result, error) {
 		return hosttest.Framed(stdin, "output", "")
 	}, "sh")
-	svc := workload.MadeService("kube-apiserver", workload.Pods(at), workload.Made{Loose: true}, nil)
+	svc := workload.MadeService("kube-apiserver", workload.Pods(at), workload.Made{OnlyNamed: true}, nil)
 	have, want := model.New("t"), &model.Host{}
 	have.Edit("cp1", func(h *model.Host) { h.Components[model.APIServer].Disk = model.Is("") })
 	want.Components[model.APIServer].Disk = model.Is("as found")
 	s := Run{on: on{ID: "cp1", Want: want}, Set: []model.Component{model.APIServer}}
 	e := Env{Host: h, Have: have, Goal: &goal.Goal{Layout: at, File: &spec.Cluster{}}, Keep: func(string, string) {}}
-	if err := s.makePods(t.Context(), e, &goal.Host{Found: true}, []*workload.Service{&svc}); err != nil {
+	if err := s.makePods(t.Context(), e, &goal.Host{Origin: model.FoundPods}, []*workload.Service{&svc}); err != nil {
 		t.Fatal(err)
 	}
 	if got, _ := h.ReadFile(t.Context(), at.Kubelet.Manifests+"/kube-apiserver.yaml"); string(got) != manifest {

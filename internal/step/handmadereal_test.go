@@ -36,10 +36,10 @@ func written(t *testing.T, name string) string {
 func shrinking(h host.Host) (Run, Env) {
 	at := layout.Systemd().With(map[string]string{"loadBalancer": "/data/k8s/kube-nginx/kube-nginx.conf"}, nil,
 		map[string]string{"etcd": "kube-etcd"})
-	at.Handmade = true
+	at.Origin = model.FoundUnits
 	have := model.New("t")
 	for _, id := range []model.HostID{"cp1", "cp2", "cp3"} {
-		have.Put(id, model.Host{Etcd: model.EtcdState{Data: model.Is(true)}, Found: true})
+		have.Put(id, model.Host{Etcd: model.EtcdState{Data: model.Is(true)}, Origin: model.FoundUnits})
 	}
 	e := Env{Host: h, Have: have, Goal: &goal.Goal{Layout: at, Hosts: map[model.HostID]*goal.Host{"cp1": {Node: topology.Node{Name: "cp1"}}}},
 		Say: func(string, ...any) {}, Keep: func(string, string) {},
@@ -141,7 +141,7 @@ func TestLeadsAway(t *testing.T) {
 func TestCleanUnits(t *testing.T) {
 	dir := t.TempDir()
 	at := layout.Systemd().With(nil, nil, map[string]string{"etcd": "kube-etcd"})
-	at.Handmade = true
+	at.Origin = model.FoundUnits
 	at.Own.Kept, at.Own.Config, at.Own.Marker = dir+"/kept", dir+"/quorate", dir+"/quorate/cluster"
 	at.Kubernetes, at.PKI.Dir, at.UnitDir = dir+"/kubernetes", dir+"/kubernetes/cert", dir+"/units"
 	at.Etcd.Data, at.Etcd.Log, at.Kubelet.Kubeconfig = dir+"/etcd/data", dir+"/etcd/wal", dir+"/kubernetes/kubelet.kubeconfig"
@@ -160,7 +160,7 @@ func TestCleanUnits(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	script := strings.Replace(cleanScript(at, true), "PATH=", "PATH="+dir+"/bin:", 1)
+	script := strings.Replace(cleanScript(at, model.FoundUnits), "PATH=", "PATH="+dir+"/bin:", 1)
 	run := func(args ...string) string {
 		cmd := exec.Command("sh", append([]string{"-s"}, args...)...)
 		cmd.Stdin = strings.NewReader(script)

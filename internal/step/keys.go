@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/addon"
+	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
@@ -105,12 +106,13 @@ func (s CopyKeys) Interim(c *model.Cluster) {
 // themselves.
 type Certs struct {
 	on
-	why string
+	why    string
+	byHand bool // people have written the units that read them
 }
 
 func (s Certs) About() plan.About {
 	about := plan.About{Kind: "certs", Host: s.ID, Title: "issue certificates", Why: s.why}
-	if s.byHand() { // controllers and the kubelet restart for it
+	if s.byHand { // controllers and the kubelet restart for it
 		about.Exclusive = "restart of the control plane"
 	}
 	return about
@@ -126,7 +128,7 @@ func (s Certs) Need(c model.Cluster) error {
 	if _, ok := anyone(c, holdsKeys); !ok {
 		return errors.New("no reachable control plane holds the cluster's keys")
 	}
-	if c.Adopted && c.Addons[addon.AddonKubeadm].Not(model.Installed{Digest: workload.AsFound, Valid: true}) {
+	if c.Origin.Has(model.StoredConfigRules) && c.Addons[addon.AddonKubeadm].Not(model.Installed{Digest: workload.AsFound, Valid: true}) {
 		return errors.New("the file's names are not in kubeadm's configuration yet")
 	}
 	return nil
@@ -195,8 +197,8 @@ func (s CopyKeys) Do(ctx context.Context, e Env) error {
 		return ErrNotYet
 	}
 	var carried []host.File
-	if h.Found && h.Node.ControlPlane && e.Have.Hosts[s.ID].Components[model.APIServer].Disk.Is("") { // a worker that becomes one
-		if carried, err = s.carried(ctx, e, h); err != nil {
+	if h.Origin.Found() && h.Node.ControlPlane && e.Have.Hosts[s.ID].Components[model.APIServer].Disk.Is("") { // a worker that becomes one
+		if carried, err = handsOf(e).carry(s.on, ctx, e, h); err != nil {
 			return err
 		}
 	}
@@ -216,9 +218,11 @@ func (s Certs) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	if e.Goal.Layout.Handmade {
-		return s.renew(ctx, e, h)
-	}
+	return handsOf(e).certs(s, ctx, e, h)
+}
+
+// issue makes the certificates that are missing, or not as they must be.
+func (s Certs) issue(ctx context.Context, e Env, h *goal.Host) error {
 	if e.Shared == nil {
 		return ErrNotYet
 	}

@@ -30,7 +30,7 @@ func (s Addon) kubeadmReady(c model.Cluster) error {
 	if !is || !slices.Contains(append(slices.Clone(byKubeadm), addon.AddonCoreDNS), s.Name) {
 		return nil
 	}
-	if c.Adopted { // it has them, and no phase is run
+	if c.Origin.Has(model.StoredConfigRules) { // it has them, and no phase is run
 		return nil
 	}
 	h := c.Hosts[s.ID]
@@ -133,7 +133,7 @@ func (s Run) makePods(ctx context.Context, e Env, h *goal.Host, services []*work
 			continue
 		}
 		// Else there is nothing to look at. A manifest of others may lie aside, from where it comes back.
-		if !e.Have.Hosts[s.ID].Components[v].Disk.Is("") || m.Loose || len(services[i].Files)+len(m.Sources) > 0 {
+		if !e.Have.Hosts[s.ID].Components[v].Disk.Is("") || m.OnlyNamed || len(services[i].Files)+len(m.Sources) > 0 {
 			done, err := s.amend(ctx, e, h, v, services[i])
 			if err != nil {
 				return err
@@ -184,7 +184,7 @@ d=$2/$(date -u +%Y%m%dT%H%M%SZ)${1%/*}; mkdir -p -m 700 "$2" && mkdir -p "$d" &&
 // amend makes ready what the user adds to a pod, and edits a manifest that is
 // there; it says whether that is all.
 func (s Run) amend(ctx context.Context, e Env, h *goal.Host, v model.Component, svc *workload.Service) (bool, error) {
-	if svc.Made.Loose {
+	if svc.Made.OnlyNamed {
 		return s.amendFound(ctx, e, h, v, svc)
 	}
 	if err := s.custom(ctx, e, svc); err != nil {
@@ -244,19 +244,13 @@ func (s Run) edit(ctx context.Context, e Env, svc *workload.Service) (bool, erro
 	return true, write(ctx, e, []host.File{{Path: at, Content: []byte(edited), Mode: 0o600}})
 }
 
-// program is a program on the step's host: quorate's, or where others have
-// installed it.
-func program(e Env, name string) string {
-	if h := e.Goal.Hosts[model.HostID(e.Host.Name())]; h != nil && h.Found {
-		return name
-	}
-	return e.Goal.Layout.Program(name)
-}
+// program is a program on the step's host.
+func program(e Env, name string) string { return e.Goal.Program(model.HostID(e.Host.Name()), name) }
 
 // ownKubeadm is the configuration of kubeadm's that an adopted cluster has: it is
 // the source of what its phases make. nil in other clusters.
 func ownKubeadm(ctx context.Context, e Env) ([]byte, error) {
-	if e.Goal.File.Spec.Adopted == nil {
+	if !e.Goal.File.Spec.Origin().Has(model.StoredConfigRules) {
 		return nil, nil
 	}
 	c, err := e.API(ctx)

@@ -77,7 +77,7 @@ func (s Stop) Need(c model.Cluster) error {
 func (s Stop) onlyServer(c model.Cluster) error {
 	by := model.Way{Kind: model.FixedServer, Backends: model.SetOf(s.ID)}
 	for _, id := range c.IDs() {
-		if h := c.Hosts[id]; id != s.ID && h.Found && stays(h) && h.Up() && h.Via.Is(by) {
+		if h := c.Hosts[id]; id != s.ID && h.Origin.Found() && stays(h) && h.Up() && h.Via.Is(by) {
 			return needsOperator(fmt.Sprintf("%s goes to the API by the address of %s alone. Lead it elsewhere first: without an endpoint, give "+
 				"the cluster one (controlPlaneEndpoint and loadBalancer in the file); if that address is the endpoint, move it to another machine",
 				id, s.ID))
@@ -104,7 +104,7 @@ func (s Stop) Interim(c *model.Cluster) { s.Effect(c) }
 // markedFirst: by its mark a run that was cut short goes on, and takes nothing off a
 // host of another cluster.
 func (o on) markedFirst(c model.Cluster) error {
-	if h := c.Hosts[o.ID]; h.Found && h.Marked.Is(false) {
+	if h := c.Hosts[o.ID]; h.AwaitsMark() {
 		return errors.New("it is not marked as the cluster's yet")
 	}
 	return nil
@@ -116,8 +116,8 @@ func (o on) markedFirst(c model.Cluster) error {
 // they were seen elsewhere; the rest is kept.
 type Clean struct {
 	on
-	Keep  bool // keys and data, too
-	found bool // others have set it up
+	Keep   bool // keys and data, too
+	origin model.Origin
 }
 
 func (s Clean) About() plan.About {
@@ -125,10 +125,7 @@ func (s Clean) About() plan.About {
 	if s.Keep {
 		why = "left the file or its role; moves what it holds, keys included, to "
 	}
-	why += layout.Quorate().Kept
-	if s.found {
-		why += "; leaves its runtime, packages and pod network, and names them"
-	}
+	why += layout.Quorate().Kept + origins[s.origin].left
 	return plan.About{Kind: "clean", Host: s.ID, Title: "clean up", Why: why, Irreversible: true}
 }
 
@@ -138,7 +135,7 @@ func (s Clean) Need(c model.Cluster) error {
 	}
 	h := c.Hosts[s.ID]
 	switch {
-	case s.found && s.Want.Roles != 0: // it would not be bare enough to join as a new one
+	case origins[s.origin].keepsRole && s.Want.Roles != 0:
 		return needsOperator("others have set it up, and its role cannot be changed while it is in the file: take it out and apply, then " +
 			"let it join in its new role with kubeadm, and add it to the file again")
 	case !h.Etcd.Member.Is(model.NoMember):
@@ -186,7 +183,7 @@ func bare(h model.Host) model.Host {
 		KubeletServer: model.Is(""),
 		EtcdSilent:    model.Is(model.HostSet{}), VIPHeld: model.Is(false), Router: model.Is(false), EndpointUp: h.EndpointUp,
 		NameLeadsTo: model.Is(model.NoWay),
-		Node:        noNode, Clean: model.Is(true), Departed: h.Departed, Found: h.Found}
+		Node:        noNode, Clean: model.Is(true), Departed: h.Departed, Origin: h.Origin}
 	if h.Marked.Known() {
 		b.Marked = model.Is(false)
 	}

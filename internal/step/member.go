@@ -106,7 +106,7 @@ func (s RemoveMember) Need(c model.Cluster) error {
 	if c.Conflict != "" {
 		return needsOperator(c.Conflict)
 	}
-	if c.EtcdElsewhere {
+	if c.EtcdOrigin.Has(model.AskedOnly) {
 		return s.theirs(c.Hosts[s.ID])
 	}
 	if !c.Quorum("") {

@@ -78,7 +78,7 @@ func (s DeleteNode) Need(c model.Cluster) error {
 	case s.undrained(h):
 		return errors.New("it has not been drained yet")
 	}
-	if h.Found && c.Addons[goal.ClusterAddon].Is(model.Installed{}) { // its node is all that says where it is
+	if h.Origin.Has(model.MarkedLater) && c.Addons[goal.ClusterAddon].Is(model.Installed{}) { // its node is all that says where it is
 		return errors.New("the cluster does not keep yet that it left")
 	}
 	return nil

@@ -41,14 +41,14 @@ func digest(c model.Cluster) uint64 {
 		maphash.WriteComparable(&h, id)
 	}
 	maphash.WriteComparable(&h, struct {
-		name, conflict    string
-		created           model.Known[bool]
-		published         model.Published
-		keepKeys, adopted bool
-		etcdElsewhere     bool
-		recovery          model.Recovery
-		survivor          model.HostID
-	}{c.Name, c.Conflict, c.CAsCreated, c.Published, c.KeepKeys, c.Adopted, c.EtcdElsewhere, c.Recovery, c.Survivor})
+		name, conflict     string
+		created            model.Known[bool]
+		published          model.Published
+		keepKeys           bool
+		origin, etcdOrigin model.Origin
+		recovery           model.Recovery
+		survivor           model.HostID
+	}{c.Name, c.Conflict, c.CAsCreated, c.Published, c.KeepKeys, c.Origin, c.EtcdOrigin, c.Recovery, c.Survivor})
 	return h.Sum64()
 }
 

@@ -100,7 +100,7 @@ func (o on) outsideLeads(c model.Cluster) error {
 	switch {
 	case !o.leavesOurs(&h):
 		return nil
-	case h.Found:
+	case h.Origin.Found():
 		return needsOperator("others have set it up and its kubelet goes by a load balancer of quorate's: to lead it from there to somebody " +
 			"else's is not built; put loadBalancer.kind back")
 	case len(c.Serving()) == 0:

@@ -93,7 +93,7 @@ func TestOutsideUnreached(t *testing.T) {
 func TestOutsideFound(t *testing.T) {
 	w := steptest.WantBy(steptest.Outside, "cp1 cp2 cp3", "w1")
 	c := start(steptest.Local, "cp1 cp2 cp3", "w1", w)
-	c.Edit("w1", func(h *model.Host) { h.Found = true })
+	c.Edit("w1", func(h *model.Host) { h.Origin = model.FoundPods })
 	p := plan.Make(c, w, step.Rules())
 	if text := p.Text(); len(p.Blocked) == 0 || !strings.Contains(text, "put loadBalancer.kind back") {
 		t.Error(text)

@@ -70,7 +70,8 @@ func addonInTurn(have, want model.Cluster, at on, name string) error {
 	pods := name == addon.AddonKubeProxy || slices.Contains(workloads, name)
 	is, h := have.Addons[name].Or(model.Installed{}).Digest, have.Hosts[at.ID]
 	switch {
-	case is == "" || is == want.Addons[name].Or(model.Installed{}).Digest || want.Adopted || !pods && name != addon.AddonKubeadm:
+	case is == "" || is == want.Addons[name].Or(model.Installed{}).Digest || want.Origin.Has(model.StoredConfigRules) || !pods &&
+		name != addon.AddonKubeadm:
 		return nil
 	case model.Differs(h.Binaries, at.Want.Binaries):
 		return errors.New("its programs are not installed yet")

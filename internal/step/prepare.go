@@ -1,7 +1,6 @@
 package step
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -19,16 +18,13 @@ import (
 // System makes the host's settings: kernel modules, sysctls, names, folders.
 type System struct {
 	on
-	found bool   // others have made all other settings
-	wrong string // which setting is not as it was made; "": nothing is known of one
+	origin model.Origin
+	wrong  string // which setting is not as it was made; "": nothing is known of one
 }
 
 func (s System) About() plan.About {
-	if s.found {
-		return plan.About{Kind: "system", Host: s.ID, Title: "enter the cluster's names into " + goal.HostsPath}
-	}
-	return plan.About{Kind: "system", Host: s.ID, Title: "apply system settings",
-		Why: cmp.Or(s.wrong, "kernel modules, sysctls, names of the cluster")}
+	title, why := origins[s.origin].title(s.wrong)
+	return plan.About{Kind: "system", Host: s.ID, Title: title, Why: why}
 }
 
 func (s System) Need(c model.Cluster) error {
@@ -137,33 +133,39 @@ func (s System) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	var carried []host.File
-	if !h.Found {
-		if carried, err = s.carried(ctx, e, h); err != nil {
-			return err
-		}
-	}
+	return origins[h.Origin].settle(s, ctx, e, h)
+}
+
+// enter writes the host's files and more, and returns its hosts file as it was.
+func (s System) enter(ctx context.Context, e Env, h *goal.Host, more []host.File) (string, error) {
 	old, err := e.Host.ReadFile(ctx, goal.HostsPath)
+	if err != nil {
+		return "", err
+	}
+	names := host.File{Path: goal.HostsPath, Content: []byte(topology.MergeHosts(string(old), h.System.HostsBlock)), Mode: 0o644}
+	if err = write(ctx, e, slices.Concat(h.System.Files, []host.File{names}, more)); err == nil && h.System.CloudInit {
+		_, err = sh(ctx, e, "", e.Goal.Layout.Script(namesScript))
+	}
+	return string(old), err
+}
+
+// names is all that is set where others have made the other settings.
+func (s System) names(ctx context.Context, e Env, h *goal.Host) error {
+	_, err := s.enter(ctx, e, h, s.marks(e))
+	return err
+}
+
+// settings makes all of them.
+func (s System) settings(ctx context.Context, e Env, h *goal.Host) error {
+	carried, err := handsOf(e).carry(s.on, ctx, e, h)
 	if err != nil {
 		return err
 	}
-	files := append(slices.Clone(h.System.Files), host.File{Path: goal.HostsPath,
-		Content: []byte(topology.MergeHosts(string(old), h.System.HostsBlock)), Mode: 0o644})
-	if h.Found {
-		files = append(files, s.marks(e)...)
-	}
-	if err := write(ctx, e, append(files, carried...)); err != nil {
+	old, err := s.enter(ctx, e, h, carried)
+	if err != nil {
 		return err
 	}
-	if h.System.CloudInit {
-		if _, err := sh(ctx, e, "", e.Goal.Layout.Script(namesScript)); err != nil {
-			return err
-		}
-	}
-	if h.Found { // others have made all other settings
-		return nil
-	}
-	if err := s.restartProxy(ctx, e, string(old), h.System.HostsBlock); err != nil {
+	if err := s.restartProxy(ctx, e, old, h.System.HostsBlock); err != nil {
 		return err
 	}
 	s.brought(e, carried)
@@ -179,9 +181,11 @@ func (s Binaries) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	if e.Goal.Layout.Handmade {
-		return s.alike(ctx, e)
-	}
+	return handsOf(e).programs(s, ctx, e, h)
+}
+
+// install brings the programs from the store, and links them.
+func (s Binaries) install(ctx context.Context, e Env, h *goal.Host) error {
 	var files []artifact.File
 	paths := slices.Sorted(maps.Keys(h.Programs))
 	for _, at := range paths {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/edit"
+	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/handover"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
@@ -30,11 +31,7 @@ type programFile struct {
 }
 
 // alike brings the programs that another host of the same role runs, to the same places.
-func (s Binaries) alike(ctx context.Context, e Env) error {
-	h, err := s.goal(e)
-	if err != nil {
-		return err
-	}
+func (s Binaries) alike(ctx context.Context, e Env, h *goal.Host) error {
 	all, from := map[string]programFile{}, map[string]host.Host{}
 	for v, svc := range h.Services {
 		if svc == nil {

@@ -10,16 +10,10 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/workload"
 )
 
 // readOnce are the components that read their kubeconfig at their start only.
 var readOnce = []model.Component{model.ControllerManager, model.Scheduler, model.Kubelet, model.KubeProxy}
-
-// byHand says that the host's components are units that people have written.
-func (s Certs) byHand() bool {
-	return s.Want.Binaries.Is(workload.AsFound) && !hasPods(s.Want)
-}
 
 // renew issues certificates anew that others have made and that end soon. API servers and
 // etcd read theirs again by themselves; what has one in its kubeconfig restarts, and a

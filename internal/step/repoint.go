@@ -86,8 +86,9 @@ func shares(c model.Cluster) bool {
 // kubelet copies whenever it starts the container. Its rules stay while it restarts.
 func (s System) restartProxy(ctx context.Context, e Env, old, block string) error {
 	have := e.Have.Hosts[s.ID]
-	if !e.Goal.Layout.Kubeadm || !have.Runs(model.Kubelet) || topology.LeadsTo(old, e.Goal.File.EndpointHost()) == topology.LeadsTo(block,
-		e.Goal.File.EndpointHost()) {
+	if !e.Goal.Layout.Origin.Has(model.ProxyIsPod) || !have.Runs(model.Kubelet) ||
+		topology.LeadsTo(old, e.Goal.File.EndpointHost()) == topology.LeadsTo(block,
+			e.Goal.File.EndpointHost()) {
 		return nil
 	}
 	socket := e.Goal.LayoutOn(s.ID).Containerd.Endpoint()

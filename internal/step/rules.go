@@ -38,7 +38,7 @@ func prepare(have *model.Host, at on, _ model.Cluster) (out []plan.Step) {
 		out = append(out, Packages{at, have.Packages.Or(model.Set[string]{})})
 	}
 	if !model.Same(have.System, at.Want.System) {
-		out = append(out, System{at, have.Found, have.System.Why()})
+		out = append(out, System{at, have.Origin, have.System.Why()})
 	}
 	if !model.Same(have.Binaries, at.Want.Binaries) {
 		why := ""
@@ -78,16 +78,17 @@ func keys(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
 	if c.CAsCreated.Is(true) && !model.Same(have.Keys, at.Want.Keys) {
 		out = append(out, CopyKeys{at})
 	}
+	byHand := c.Origin.Has(model.HostsAreCopied)
 	if !model.Same(have.Certs, at.Want.Certs) {
-		out = append(out, Certs{at, have.Certs.Why()})
+		out = append(out, Certs{at, have.Certs.Why(), byHand})
 	} else if showsOther(have) {
-		out = append(out, Certs{at, "its API server shows an older one"})
+		out = append(out, Certs{at, "its API server shows an older one", byHand})
 	}
 	return out
 }
 
 func member(have *model.Host, at on, c model.Cluster) []plan.Step {
-	if !at.Want.Roles.Has(model.EtcdHost) || !c.Bootstrapped() || c.EtcdElsewhere {
+	if !at.Want.Roles.Has(model.EtcdHost) || !c.Bootstrapped() || c.EtcdOrigin.Has(model.AskedOnly) {
 		return nil
 	}
 	m, known := have.Etcd.Member.Get()
@@ -184,7 +185,7 @@ func addons(have, want model.Cluster) (out []plan.Step) {
 			out = append(out, RemoveAddon{hostOf(want, id), name})
 		case !off && (!model.Same(have.Addons[name], want.Addons[name]) || misleads(name, have.Published, want.Published)):
 			digest, names := want.Addons[name].Or(model.Installed{}).Digest, want.Published
-			if want.Adopted && !model.Same(have.Addons[name], want.Addons[name]) {
+			if want.Origin.Has(model.StoredConfigRules) && !model.Same(have.Addons[name], want.Addons[name]) {
 				names = model.Published{} // certificates come first: the endpoint is published when they name it
 			}
 			at := hostOf(want, id)
@@ -224,8 +225,8 @@ func leave(have, want model.Cluster) (out []plan.Step) {
 		if wanted && !demoted(&h, &w) || h.Unlisted {
 			continue
 		}
-		if wanted && h.Found {
-			out = append(out, Clean{hostOf(want, id), want.KeepKeys, true})
+		if wanted && origins[h.Origin].keepsRole {
+			out = append(out, Clean{hostOf(want, id), want.KeepKeys, h.Origin})
 			continue
 		}
 		at := on{ID: id, Want: &model.Host{}}
@@ -246,7 +247,7 @@ func leave(have, want model.Cluster) (out []plan.Step) {
 			out = append(out, DeleteNode{at, h.Node.Drained.Is(true) || !h.Node.Registered.Known()})
 		}
 		if !h.Clean.Is(true) {
-			out = append(out, Clean{at, want.KeepKeys, h.Found})
+			out = append(out, Clean{at, want.KeepKeys, h.Origin})
 		}
 	}
 	return out

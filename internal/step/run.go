@@ -8,7 +8,6 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
-	"quorate.dev/quorate/internal/workload"
 )
 
 // Run brings services of one host to the wanted configuration and runs them:
@@ -113,7 +112,7 @@ func differs(have *model.Host, u, w model.ComponentState, t traits) string {
 		return u.Version + " to " + w.Version
 	case u.Running.Is(""):
 		return cmp.Or(u.Running.Why(), "not running")
-	case w.Disk.Is(workload.AsFound) && !disk && u.Disk.Why() != "":
+	case u.Disk.Known() && !disk && u.Disk.Why() != "":
 		return u.Disk.Why()
 	case runs && !disk:
 		return "they differ from the wanted ones, no restart needed"
@@ -142,7 +141,7 @@ func (s Run) Need(c model.Cluster) error {
 		return err
 	}
 	h := c.Hosts[s.ID]
-	if c.Adopted && s.Want.Roles.Has(model.ControlPlane) && h.Keys.Is(model.NoKeys) && s.Want.Keys.Not(model.NoKeys) {
+	if c.Origin.Found() && s.Want.Roles.Has(model.ControlPlane) && h.Keys.Is(model.NoKeys) && s.Want.Keys.Not(model.NoKeys) {
 		return errors.New("it does not have the cluster's keys yet")
 	}
 	for _, v := range s.Set {

@@ -14,15 +14,12 @@ import (
 )
 
 func (s Run) Do(ctx context.Context, e Env) error {
-	if e.Goal.Layout.Handmade {
-		return s.editUnits(ctx, e)
-	}
 	if s.saves {
 		if err := saveBefore(ctx, e); err != nil {
 			return err
 		}
 	}
-	return s.render(ctx, e)
+	return handsOf(e).write(s, ctx, e)
 }
 
 // render checks the files where they do no harm and puts them in place; then each
@@ -123,7 +120,7 @@ func split(services []*workload.Service) (reload, restart []*workload.Service) {
 // laid over them; a command with which a service runs is the user's to set.
 func (s Run) setOverridesAside(ctx context.Context, e Env, services []*workload.Service) error {
 	for i, v := range s.Set {
-		if !e.CrashLooping(v) || services[i].Found {
+		if !e.CrashLooping(v) || services[i].Untouched {
 			continue
 		}
 		moved, err := workload.SetOverridesAside(ctx, e.Host, *services[i])

@@ -4,10 +4,9 @@ import (
 	"net"
 	"slices"
 	"strings"
-)
 
-// Loopback is where an endpoint's name leads on a host with a balancer of its own.
-const Loopback = "127.0.0.1"
+	"quorate.dev/quorate/internal/layout"
+)
 
 const (
 	beginMark = "# BEGIN quorate"
@@ -100,7 +99,7 @@ func LeadsTo(text, name string) string {
 func Led(block, name, shared string) (led, to string) {
 	for l := range strings.Lines(block) {
 		w := strings.Fields(l)
-		if len(w) == 2 && w[0] != "#" && (w[1] == name || w[0] == Loopback || w[0] == shared) {
+		if len(w) == 2 && w[0] != "#" && (w[1] == name || w[0] == layout.Loopback || w[0] == shared) {
 			return w[1], w[0]
 		}
 	}

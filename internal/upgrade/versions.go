@@ -48,7 +48,7 @@ func (l *look) versions() {
 	case to < minor(l.From[0]):
 		l.note(Blocks, "version", "name a newer version", "%s is an older minor than %s", l.To, l.From[0])
 	}
-	if l.ob.Have.Adopted {
+	if l.ob.Have.Origin.Found() {
 		l.note(Blocks, "adopted", "upgrade it with the tool that made it", "quorate cannot change the versions of adopted clusters yet")
 	}
 	var old, others []string

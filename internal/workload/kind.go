@@ -65,7 +65,7 @@ func Apply(ctx context.Context, h host.Host, jobs []Job) error {
 	names := map[Kind][]string{}
 	for _, j := range jobs {
 		k := j.kind()
-		if j.Found {
+		if j.Untouched {
 			continue // whether it starts with the host is not ours to change
 		}
 		if names[k] == nil {

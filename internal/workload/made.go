@@ -36,9 +36,9 @@ type Made struct {
 	Sources []string
 	// Phase are the program's arguments that make it write the manifest.
 	Phase []string
-	// Loose says that others have made it: of a manifest that is there only Flags
+	// OnlyNamed says that others have made it: of a manifest that is there only Flags
 	// are compared, and every other flag, and the image, may be anything.
-	Loose bool
+	OnlyNamed bool
 }
 
 // MadeService is a component whose manifest another program writes.
@@ -50,7 +50,7 @@ func MadeService(name string, kind StaticPods, m Made, certs []string, files ...
 func (m Made) lines(flags map[string]string) []string {
 	var out []string
 	for _, name := range slices.Sorted(maps.Keys(flags)) {
-		if _, wanted := m.Flags[name]; flags[name] != none && (wanted || !m.Loose && !slices.Contains(m.Others, name)) {
+		if _, wanted := m.Flags[name]; flags[name] != none && (wanted || !m.OnlyNamed && !slices.Contains(m.Others, name)) {
 			out = append(out, "--"+name+"="+flags[name])
 		}
 	}
@@ -63,7 +63,7 @@ func (m Made) lines(flags map[string]string) []string {
 // found are the lines of a manifest as it lies there.
 func (m Made) found(c manifest) []string {
 	m.Mark = c.env[StampEnv]
-	if m.Loose {
+	if m.OnlyNamed {
 		m.Mark, c.image = "", ""
 	}
 	out := append(m.lines(c.flags), "image "+c.image)
@@ -184,7 +184,7 @@ func imageVersion(image string) string {
 
 // hasReadMade is HasRead of a service whose manifest another program writes.
 func (s Service) hasReadMade(at State, sums map[string]string) model.Known[bool] {
-	if !s.Made.Loose && at.Version != "" && s.Version != "" && at.Version != s.Version {
+	if !s.Made.OnlyNamed && at.Version != "" && s.Version != "" && at.Version != s.Version {
 		return model.Is(false).Because("its pod has another image")
 	}
 	if at.Read != s.Made.Mark {

@@ -63,9 +63,9 @@ type Service struct {
 	Argv []string
 	// Made is set when another program writes the definition.
 	Made *Made
-	// Found says that others have installed it, and that it stays as it was found:
+	// Untouched says that others have installed it, and that it stays as it was found:
 	// nothing of it is written. It counts as wanted while it is there and runs.
-	Found bool
+	Untouched bool
 	// Once are files that the process reads at its start only, beside those of its stamp.
 	Once []string
 	// Certs are the names (package pki) of the certificates it reads.
@@ -89,7 +89,7 @@ func (s Service) kind() Kind {
 // the unit, every file that is not cold, and its program by version: another
 // build of the same version is the same program.
 func (s Service) Stamp() string {
-	if s.Found {
+	if s.Untouched {
 		return AsFound
 	}
 	if s.Made != nil {
@@ -116,7 +116,7 @@ func (s Service) Rendered() []host.File {
 		f.Content = []byte(strings.ReplaceAll(string(f.Content), StampMark, stamp))
 		out = append(out, f.File)
 	}
-	if s.Made != nil || s.Found {
+	if s.Made != nil || s.Untouched {
 		return out
 	}
 	return append(out, host.File{Path: s.Path(), Content: []byte(s.kind().Stamped(s, stamp)), Mode: 0o600})
@@ -124,7 +124,7 @@ func (s Service) Rendered() []host.File {
 
 // Disk is the digest of the files as they must lie on the disk.
 func (s Service) Disk() string {
-	if s.Found {
+	if s.Untouched {
 		return AsFound
 	}
 	sums := map[string]string{}

@@ -163,7 +163,7 @@ func (k StaticPods) Apply(s Service, c Change) string {
 	if c == Keep {
 		return ""
 	}
-	if c == Restart && s.Made != nil && s.Made.Loose && len(s.Once) > 0 {
+	if c == Restart && s.Made != nil && s.Made.OnlyNamed && len(s.Once) > 0 {
 		return k.signal(s.Name)
 	}
 	find := "p=\n" // what did not run before reads all that there is

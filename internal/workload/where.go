@@ -4,6 +4,7 @@ import (
 	_ "embed"
 
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/model"
 )
 
 //go:embed where.sh
@@ -12,8 +13,8 @@ var whereText string
 // Where is shell text that sets $at_api and $at_etcd: the addresses at which a host
 // asks its own API server and its own member of etcd.
 func Where(at layout.Layout) string {
-	const loopback = "at_api=127.0.0.1 at_etcd=127.0.0.1\n"
-	if !at.Handmade {
+	const loopback = "at_api=" + layout.Loopback + " at_etcd=" + layout.Loopback + "\n"
+	if !at.Origin.Has(model.Guarded) {
 		return loopback
 	}
 	return loopback + whereText

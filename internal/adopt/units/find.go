@@ -15,6 +15,7 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/kubeapi"
+	"quorate.dev/quorate/internal/layout"
 )
 
 // Cluster is all that was seen of one.
@@ -202,7 +203,7 @@ func nodesOf(ctx context.Context, h host.Host, seen Host) (nodes []kubeapi.NodeS
 	}
 	bind, port := seen.flag("kube-apiserver", "bind-address"), seen.flag("kube-apiserver", "secure-port")
 	if ip := net.ParseIP(bind); ip == nil || ip.IsUnspecified() {
-		bind = "127.0.0.1"
+		bind = layout.Loopback
 	}
 	if port == "" {
 		port = "6443"

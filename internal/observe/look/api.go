@@ -69,7 +69,7 @@ func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observ
 		func() error { return addons(ctx, v, c, ob.Goal) },
 		func() error { return kept(ctx, v, c, ob.Goal.File) },
 	}
-	if ob.Goal.Want.Adopted && ob.Goal.Layout.Kubeadm {
+	if ob.Goal.Want.Origin.Has(model.StoredConfigRules) {
 		asks = append(asks, func() (err error) { v.KubeadmConfig, err = c.KubeadmConfiguration(ctx); return err })
 	}
 	if ob.UnheardProxy() {
@@ -153,7 +153,7 @@ func addons(ctx context.Context, v *observe.APIView, c *kubeapi.Client, g *goal.
 // Departed reads the hosts that left the file and are not forgotten yet.
 func Departed(ctx context.Context, c *kubeapi.Client, file *spec.Cluster) ([]kubeapi.Departed, error) {
 	v := observe.APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{}}
-	if file.Spec.Adopted != nil {
+	if file.Spec.Origin().Has(model.MarkedLater) {
 		nodes, err := c.Nodes(ctx)
 		if err != nil {
 			return nil, err
@@ -180,7 +180,7 @@ func documents(g *goal.Goal) map[string]func(context.Context, *kubeapi.Client) (
 	out := map[string]func(context.Context, *kubeapi.Client) (string, error){
 		observe.InClusterInfo: inConfigMap("kube-public", "cluster-info", "kubeconfig", kubeconfig.Server),
 	}
-	if g.Layout.Kubeadm {
+	if g.Layout.Origin.Has(model.SharedConfig) {
 		out[observe.InKubeProxy] = inConfigMap("kube-system", "kube-proxy", observe.ProxyKey, kubeconfig.Server)
 		out[observe.InKubeadmConfig] = inConfigMap("kube-system", "kubeadm-config", "ClusterConfiguration", endpointIn)
 	}

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/host/hosttest"
+	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/observe/observetest"
@@ -28,7 +29,7 @@ const (
 )
 
 // pastHosts is a hosts file in which somebody has written the name, too.
-var pastHosts = "127.0.0.1 localhost\n" + topology.HostsBlock(pastEndpoint, topology.Loopback, nil) + "192.0.2.99 " + pastName + "\n"
+var pastHosts = "127.0.0.1 localhost\n" + topology.HostsBlock(pastEndpoint, layout.Loopback, nil) + "192.0.2.99 " + pastName + "\n"
 
 // The script finds what the hosts file will say, and changes nothing.
 func TestPastScript(t *testing.T) {
@@ -55,7 +56,7 @@ func TestPastScript(t *testing.T) {
 	}
 	mounted := mounts()
 	for name, c := range map[string]struct{ block, want string }{
-		"ours":          {topology.HostsBlock(pastEndpoint, topology.Loopback, nil), topology.Loopback},
+		"ours":          {topology.HostsBlock(pastEndpoint, layout.Loopback, nil), layout.Loopback},
 		"somebody's":    {topology.HostsBlock(pastEndpoint, "", nil), "192.0.2.99"},
 		"with no block": {"", "192.0.2.99"},
 	} {
@@ -86,7 +87,7 @@ func TestPastScript(t *testing.T) {
 func pastObservation(t *testing.T, f probe.Facts) *observe.Observation {
 	t.Helper()
 	if f.HostsBlock == "" {
-		f.HostsBlock = topology.HostsBlock(pastEndpoint, topology.Loopback, nil)
+		f.HostsBlock = topology.HostsBlock(pastEndpoint, layout.Loopback, nil)
 	}
 	f.Addresses = []string{"127.0.0.1", "192.0.2.1"}
 	door := map[model.Component]workload.State{model.Nginx: {Up: true}}
@@ -119,7 +120,7 @@ func TestTryPast(t *testing.T) {
 		"no unshare":   {exit: "unshare is not there; install util-linux", says: "install util-linux", err: true},
 		"DNS is mute":  {leads: "silent\n", says: "its DNS does not answer", err: true},
 		"what is said": {leads: "$(reboot) STREAM\n-f\n", says: "leads nowhere", silent: true},
-		"another name": {facts: probe.Facts{HostsBlock: topology.HostsBlock("old.example:8443", topology.Loopback, nil)},
+		"another name": {facts: probe.Facts{HostsBlock: topology.HostsBlock("old.example:8443", layout.Loopback, nil)},
 			says: "is to take the place of old.example together"},
 		"another port": {facts: probe.Facts{Server: "https://api.prod.example:6444"},
 			says: "is to take the place of api.prod.example:6444 together"},

@@ -132,7 +132,7 @@ func (o *Observer) warm(ctx context.Context, ids []model.HostID) {
 	first := o.facts == nil
 	o.mu.Unlock()
 	for _, id := range ids {
-		if h := o.Hosts[id]; first && h != nil && !o.File.Spec.TheirEtcd(string(id)) {
+		if h := o.Hosts[id]; first && h != nil && o.File.Spec.LogsInTo(string(id)) {
 			host.Warm(ctx, h)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/component"
 	"quorate.dev/quorate/internal/goal"
+	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 )
 
@@ -99,7 +100,7 @@ func (b Balancer) Leads(h *model.Host, g *goal.Goal, nginx bool) {
 // ThroughWay says whether the running API server asks the host's way to etcd.
 func (f Facts) ThroughWay(g *goal.Goal) bool {
 	return slices.ContainsFunc(f.EtcdServers, func(url string) bool {
-		return strings.HasSuffix(url, "//"+net.JoinHostPort("127.0.0.1", g.Layout.Balancer.EtcdPort))
+		return strings.HasSuffix(url, "//"+net.JoinHostPort(layout.Loopback, g.Layout.Balancer.EtcdPort))
 	})
 }
 

@@ -90,12 +90,12 @@ func (f Facts) SupersededIDs() (ids []string) {
 
 // EtcdAddress is where the host reaches its own member of etcd.
 func (f Facts) EtcdAddress(at layout.Layout) string {
-	return net.JoinHostPort(cmp.Or(f.AtEtcd, "127.0.0.1"), at.Etcd.ClientPort)
+	return net.JoinHostPort(cmp.Or(f.AtEtcd, layout.Loopback), at.Etcd.ClientPort)
 }
 
 // APIAddress is where the host reaches its own API server.
 func (f Facts) APIAddress(at layout.Layout) string {
-	return net.JoinHostPort(cmp.Or(f.AtAPI, "127.0.0.1"), at.APIServer.Port)
+	return net.JoinHostPort(cmp.Or(f.AtAPI, layout.Loopback), at.APIServer.Port)
 }
 
 // ConnectedElsewhere is where the kubelet's connections lead if none of them leads where its
@@ -129,7 +129,7 @@ func Loopback(address string) bool {
 // InitialCluster are the peer URLs in --initial-cluster of an etcd whose unit others
 // have written. Its process tells them as they were at its start.
 func (f Facts) InitialCluster(frames map[string]string, at layout.Layout) (out []string) {
-	if !at.Handmade {
+	if !at.Origin.Has(model.HostsAreCopied) {
 		return nil
 	}
 	w := workload.ReadWritten(frames["unit "+at.Service(model.Etcd)], func(p string) (string, bool) {

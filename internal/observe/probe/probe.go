@@ -31,7 +31,7 @@ var probeText string
 // once: in a hundred pieces it would keep sshd busy.
 func script(at layout.Layout) string {
 	written := ""
-	if at.Handmade {
+	if at.Origin.Has(model.HostsAreCopied) {
 		written = workload.UnitFiles + "unit_files $UNIT_ETCD.service\n"
 	}
 	text := strings.Replace(probeText, "# @SERVICES@\n", written+workload.Where(at)+workload.ProbeScript(component.Watched(at), askName), 1)
@@ -62,7 +62,7 @@ func Limit(slowest time.Duration) time.Duration {
 
 // Probe looks at one host, in one round trip, within a time.
 func Probe(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID, limit time.Duration) Facts {
-	if h := g.Host(id); h.Theirs() {
+	if h := g.Host(id); h.Origin.Has(model.AskedOnly) {
 		return theirEtcd(h)
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -78,7 +78,7 @@ func Probe(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID, limi
 	if err != nil {
 		return Facts{Err: host.Errorf(h.Name(), "read the probe: %w", err), Took: f.Took}
 	}
-	if g.Layout.PKI.EtcdElsewhere { // its certificate need not be for loopback
+	if g.Want.EtcdOrigin.Has(model.AskedOnly) { // its certificate need not be for loopback
 		f.AtEtcd = g.Host(id).Node.Address
 	}
 	return f
@@ -96,7 +96,7 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	for p := range g.Host(id).System.Sums() {
 		paths[p] = true
 	}
-	if g.Layout.Handmade {
+	if g.Layout.Origin.Has(model.HostsAreCopied) {
 		paths[g.Layout.Own.Brought] = true
 	}
 	var pems, sysctls, needs []string
@@ -113,7 +113,7 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	if h := g.Host(id); h.Services[model.Etcd] != nil || h.Services[model.APIServer] != nil {
 		for _, n := range g.Base.EtcdMembers {
 			vars["ETCDS"] = append(vars["ETCDS"], g.Layout.Etcd.ClientURL(n.Address))
-			if !g.Layout.PKI.EtcdElsewhere { // there it may be closed to others than members
+			if !g.Want.EtcdOrigin.Has(model.AskedOnly) { // there it may be closed to others than members
 				vars["ETCDS"] = append(vars["ETCDS"], g.Layout.Etcd.PeerURL(n.Address))
 			}
 		}

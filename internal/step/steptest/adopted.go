@@ -19,7 +19,7 @@ func Adopted(c, want model.Cluster) (model.Cluster, model.Cluster) {
 	for _, id := range c.IDs() {
 		c.Edit(id, func(h *model.Host) {
 			if h.Marked = model.Is(false); h.Runs(model.Kubelet) {
-				there[id], h.Found, h.System = true, true, model.Valid("names")
+				there[id], h.Origin, h.System = true, model.FoundPods, model.Valid("names")
 				found(h)
 				if !h.Roles.Has(model.ControlPlane) {
 					h.KubeletServer = c.Published.ClusterInfo
@@ -55,6 +55,6 @@ func Adopted(c, want model.Cluster) (model.Cluster, model.Cluster) {
 	if old := c.Published.KubeadmConfig.Or(""); old != "" { // it goes on beside another one
 		want.Published.Former = model.SetOf(old)
 	}
-	c.Adopted, want.Adopted = true, true
+	c.Origin, want.Origin = model.FoundPods, model.FoundPods
 	return c, want
 }

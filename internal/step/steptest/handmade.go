@@ -49,7 +49,7 @@ func Handmade(c, want model.Cluster) (model.Cluster, model.Cluster) {
 				return
 			}
 			handmade(h, false)
-			h.Found = true
+			h.Origin = model.FoundUnits
 			if h.Roles != 0 && lists != "" {
 				listed(h, lists)
 			}
@@ -61,7 +61,7 @@ func Handmade(c, want model.Cluster) (model.Cluster, model.Cluster) {
 				delete(of.Addons, name)
 			}
 		}
-		of.Adopted = true
+		of.Origin = model.FoundUnits
 	}
 	c.Addons["cluster"], c.Addons["rbac"] = model.NotInstalled(), model.NotInstalled()
 	return c, want

@@ -1,0 +1,62 @@
+package model
+
+// Origin says who wrote the components of a cluster, of a host or of etcd, and in which
+// form. A host that quorate has joined to a cluster of others is of an own origin.
+type Origin uint8
+
+// The origins.
+const (
+	OwnUnits   Origin = iota // quorate writes systemd units
+	OwnPods                  // quorate has kubeadm write static pods
+	FoundPods                // kubeadm wrote them for others: only named values are edited
+	FoundUnits               // people wrote units: only lists of hosts are edited
+	Elsewhere                // an etcd that others run on hosts of its own
+	NumOrigins
+)
+
+// Found says that quorate did not write it.
+func (o Origin) Found() bool { return o >= FoundPods }
+
+// Trait is something that follows from an origin. Code asks for the trait that it depends
+// on, so that another origin is a row here and no case there.
+type Trait uint16
+
+// The traits.
+const (
+	// ProxyIsPod: kube-proxy is a DaemonSet, and no unit.
+	ProxyIsPod Trait = 1 << iota
+	// SharedConfig: the cluster keeps kubeadm's configuration, and one for all kubelets; what is a host's own stands in flags.
+	SharedConfig
+	// StoredConfigRules: that configuration is the source of pods and addons. It is edited, never made anew.
+	StoredConfigRules
+	// EtcdBeside: an API server asks the member on its own host, through no load balancer.
+	EtcdBeside
+	// KnownKubelets: the cluster's CA has signed their certificates, and what they need of a host is known.
+	KnownKubelets
+	// MarkedLater: marks, bindings and the kept file come with the first change.
+	MarkedLater
+	// Guarded: servers may listen on the host's own address only, and answer nobody without a certificate.
+	Guarded
+	// FreeNames: members of etcd need not be called as their hosts.
+	FreeNames
+	// HostsAreCopied: a new host gets the programs, units and certificates of another one; nothing is rendered.
+	HostsAreCopied
+	// AskedOnly: quorate neither starts it, nor changes its members, nor logs in for it.
+	AskedOnly
+	// Recoverable: quorate can bring its etcd back, and take it off its hosts.
+	Recoverable
+)
+
+var traits = [NumOrigins]Trait{
+	OwnUnits:   KnownKubelets | Recoverable,
+	OwnPods:    ProxyIsPod | SharedConfig | EtcdBeside | KnownKubelets | Recoverable,
+	FoundPods:  ProxyIsPod | SharedConfig | EtcdBeside | StoredConfigRules | MarkedLater | Recoverable,
+	FoundUnits: MarkedLater | Guarded | FreeNames | HostsAreCopied,
+	Elsewhere:  AskedOnly,
+}
+
+// Has says whether a trait follows from the origin.
+func (o Origin) Has(t Trait) bool { return traits[o]&t != 0 }
+
+// AwaitsMark says that the host is the cluster's, and does not say so yet.
+func (h Host) AwaitsMark() bool { return h.Origin.Has(MarkedLater) && h.Marked.Is(false) }
