@@ -18,7 +18,7 @@ LDFLAGS := -s -w -X $(STAMP).Version=$(VERSION) -X $(STAMP).Commit=$(COMMIT) -X 
 QUORATE := bin/quorate
 
 .DEFAULT_GOAL := help
-.PHONY: help setup build artifacts image demo demo-down test test-all soak lint bench bench-faults bench-lb bench-vip gates release clean
+.PHONY: help setup build artifacts image demo demo-down test test-all soak lint bench bench-faults bench-lb bench-vip versions release clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -67,8 +67,8 @@ bench-lb: build ## measure quorate-lb beside nginx and haproxy; CHURN=2000000 op
 bench-vip: setup build ## how long a virtual address is away, with quorate-lb and with keepalived; RUNS=5, SATURATE=10m
 	@hack/bench-vip.sh bin/quorate-lb
 
-gates: ## write anew which feature gates each minor of Kubernetes has lost or locked
-	@hack/gates.sh v1.33.13 v1.34.4 v1.35.12 v1.36.8
+versions: ## renew what is known of Kubernetes and etcd: newest patches, feature gates, the set of a new minor
+	@hack/versions.sh
 
 release: ## build dist/: binaries, deb, rpm, container image, SBOM, man pages, checksums; from a clean git tree
 	@cd hack/release && GOGC=400 go run . -repo ../.. -out ../../dist

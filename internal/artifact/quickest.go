@@ -3,12 +3,13 @@ package artifact
 import (
 	"context"
 	"fmt"
-	"maps"
 	"runtime"
 	"slices"
 	"strings"
 
 	"golang.org/x/mod/semver"
+
+	"quorate.dev/quorate/internal/release"
 )
 
 // Choice is a version of Kubernetes, and why it was taken.
@@ -47,7 +48,12 @@ func Quickest(ctx context.Context, store *Store, trust Trust, progress func(Even
 }
 
 func quickest(ctx context.Context, store *Store, u *Upstream, progress func(Event)) (Choice, error) {
-	minors := slices.SortedFunc(maps.Keys(sets), semver.Compare)
+	var minors []string
+	for _, m := range release.Known() {
+		if release.Minor(m) >= release.OldestMade {
+			minors = append(minors, "v"+m)
+		}
+	}
 	have, err := store.kubernetes(minors)
 	if err != nil || have != "" {
 		return Choice{Version: have, Why: "this machine has its programs"}, err

@@ -57,8 +57,8 @@ func NewUpstream(store *Store, trust Trust) (*Upstream, error) {
 		local:  NewModules(store), pause: 2 * time.Second}, nil
 }
 
-// release is where a project publishes a component's programs.
-type release struct {
+// offer is where a project publishes a component's programs.
+type offer struct {
 	component string
 	host      string
 	// url and sums are paths below the host; {v} is the version, {arch} the
@@ -70,7 +70,7 @@ type release struct {
 
 // releases are the components that are published as files. The static build
 // of containerd is taken: it runs on hosts with any C library.
-var releases = []release{
+var releases = []offer{
 	{"kubernetes", "dl.k8s.io", "/release/v{v}/bin/linux/{arch}/{name}", "/release/v{v}/bin/linux/{arch}/{name}.sha256", false},
 	{"etcd", "github.com", "/etcd-io/etcd/releases/download/v{v}/etcd-v{v}-linux-{arch}.tar.gz",
 		"/etcd-io/etcd/releases/download/v{v}/SHA256SUMS", true},
@@ -86,10 +86,10 @@ var releases = []release{
 		"/coredns/coredns/releases/download/v{v}/coredns_{v}_linux_{arch}.tgz.sha256", true},
 }
 
-func releaseOf(component string) (release, bool) {
-	i := slices.IndexFunc(releases, func(r release) bool { return r.component == component })
+func releaseOf(component string) (offer, bool) {
+	i := slices.IndexFunc(releases, func(r offer) bool { return r.component == component })
 	if i < 0 {
-		return release{}, false
+		return offer{}, false
 	}
 	return releases[i], true
 }
@@ -117,7 +117,7 @@ func (u *Upstream) Fetch(ctx context.Context, v Versions, arch string, names []s
 }
 
 // component brings the named programs of one release.
-func (u *Upstream) component(ctx context.Context, r release, version, arch string, names []string,
+func (u *Upstream) component(ctx context.Context, r offer, version, arch string, names []string,
 	progress func(Event)) (map[string]File, error) {
 	tell := teller(r.component, progress)
 	key := Key{Source: "upstream", Component: r.component, Version: version, Arch: arch, Recipe: r.url}
@@ -163,14 +163,14 @@ func (u *Upstream) component(ctx context.Context, r release, version, arch strin
 }
 
 // at is where a program's file is published, host first, and the path of its checksums there.
-func (r release) at(version, arch, program string) (file, sums string) {
+func (r offer) at(version, arch, program string) (file, sums string) {
 	fill := strings.NewReplacer("{v}", version, "{arch}", arch, "{name}", program)
 	return r.host + fill.Replace(r.url), fill.Replace(r.sums)
 }
 
 // take downloads one file of a release and adds what it holds to the store: at
 // least the first of the missing programs. from is the file's digest.
-func (u *Upstream) take(ctx context.Context, r release, version, arch string, missing []string, dir string, tell telling) (made []File,
+func (u *Upstream) take(ctx context.Context, r offer, version, arch string, missing []string, dir string, tell telling) (made []File,
 	from string, err error) {
 	file, sums := r.at(version, arch, missing[0])
 	url := u.bases[r.host] + strings.TrimPrefix(file, r.host)

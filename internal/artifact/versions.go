@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/release"
 )
 
 // Versions is one set of components that belong together. Kubernetes carries
@@ -23,22 +25,7 @@ type Versions struct {
 }
 
 // DefaultKubernetes is the version taken when the user names none.
-const DefaultKubernetes = "v1.36.3"
-
-// sets holds the defaults per Kubernetes minor. Etcd, CoreDNS and pause are
-// what kubeadm of that minor names in its constants.go; the others are the
-// newest that were tried together with it.
-// v1.33 has those of v1.34, so that the way from one to the other leaves etcd alone.
-var sets = map[string]Versions{
-	"v1.33": {Etcd: "3.6.5", Containerd: "2.2.3", Runc: "1.3.4", CNI: "1.9.1", CoreDNS: "1.12.1", Crictl: "1.36.0", Pause: "3.10.1",
-		MetricsServer: "0.9.0"},
-	"v1.34": {Etcd: "3.6.5", Containerd: "2.2.3", Runc: "1.3.4", CNI: "1.9.1", CoreDNS: "1.12.1", Crictl: "1.36.0", Pause: "3.10.1",
-		MetricsServer: "0.9.0"},
-	"v1.35": {Etcd: "3.6.6", Containerd: "2.2.3", Runc: "1.3.4", CNI: "1.9.1", CoreDNS: "1.13.1", Crictl: "1.36.0", Pause: "3.10.1",
-		MetricsServer: "0.9.0"},
-	"v1.36": {Etcd: "3.6.8", Containerd: "2.2.3", Runc: "1.3.4", CNI: "1.9.1", CoreDNS: "1.14.2", Crictl: "1.36.0", Pause: "3.10.2",
-		MetricsServer: "0.9.0"},
-}
+const DefaultKubernetes = release.Default
 
 var (
 	kubernetesForm = regexp.MustCompile(`^(v\d+\.\d+)\.\d+(-[0-9A-Za-z.-]+)?$`)
@@ -56,12 +43,15 @@ func Resolve(kubernetes string, overrides map[string]string) (Versions, error) {
 	if m == nil {
 		return Versions{}, fmt.Errorf("kubernetes version %q: want the form %s", kubernetes, DefaultKubernetes)
 	}
-	v, ok := sets[m[1]]
-	if !ok {
+	set := release.Set(m[1])
+	if set == nil {
 		return Versions{}, fmt.Errorf("kubernetes version %s: no component versions are known for %s; known are %s", kubernetes, m[1],
-			strings.Join(slices.Sorted(maps.Keys(sets)), ", "))
+			"v"+strings.Join(release.Known(), ", v"))
 	}
-	v.Kubernetes = kubernetes
+	v := Versions{Kubernetes: kubernetes}
+	for name, version := range set {
+		*v.field(name) = version
+	}
 	for _, k := range slices.Sorted(maps.Keys(overrides)) { // so that of two mistakes the same one is told each time
 		field := v.field(k)
 		if field == nil || k == "kubernetes" {

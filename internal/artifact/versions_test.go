@@ -3,6 +3,8 @@ package artifact
 import (
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/release"
 )
 
 func TestResolve(t *testing.T) {
@@ -25,7 +27,7 @@ func TestResolveRefuses(t *testing.T) {
 		overrides  map[string]string
 		want       string
 	}{
-		{"v1.20.1", nil, "known are v1.33, v1.34, v1.35, v1.36"},
+		{"v1.20.1", nil, "known are v1.30, v1.31, "},
 		{"latest", nil, "want the form v1.36.3"},
 		{"v1.36", nil, "want the form v1.36.3"},
 		{"v1.36.3", map[string]string{"ectd": "3.6.8"}, `unknown component "ectd"; known are etcd,`},
@@ -39,9 +41,9 @@ func TestResolveRefuses(t *testing.T) {
 }
 
 func TestEveryOverridableHasAVersion(t *testing.T) {
-	for minor, v := range sets {
+	for _, minor := range release.Known() {
 		for _, c := range overridable() {
-			if v.Get(c) == "" {
+			if release.Set(minor)[c] == "" {
 				t.Errorf("%s: no version of %s", minor, c)
 			}
 		}

@@ -3,6 +3,8 @@ package spec
 import (
 	_ "embed"
 	"strings"
+
+	"quorate.dev/quorate/internal/release"
 )
 
 // flags134 and flags136 are the flags of these versions' programs, a line
@@ -30,7 +32,7 @@ func KnownFlags(c *Cluster) map[string][]string {
 	add(flags136, c.Spec.Kubernetes.Version, "v1.36.", false)
 	etcd := c.Spec.Artifacts.Versions["etcd"]
 	if etcd == "" && c.Spec.Adopted == nil {
-		etcd = "3.6." // what quorate brings
+		etcd = release.Set(c.Spec.Kubernetes.Version)["etcd"] // what quorate brings
 	}
 	add(flags136, strings.TrimPrefix(etcd, "v"), "3.6.", true)
 	return known

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/release"
 )
 
 // Init is a commented starter file for a cluster of that name. Without hosts it
@@ -23,7 +25,7 @@ func Init(name string, hosts ...Host) []byte {
 	for _, h := range hosts {
 		list.WriteString("    - " + flow(h) + "\n")
 	}
-	return fmt.Appendf(nil, starter, flow(name), newest, name, list.String(), ranges(hosts))
+	return fmt.Appendf(nil, starter, flow(name), release.Default, name, list.String(), ranges(hosts))
 }
 
 // ranges are the lines of the networks: comments, unless hosts have addresses in the

@@ -53,6 +53,7 @@ type Spec struct {
 	// Fields of KubeProxyConfiguration (kubeproxy.config.k8s.io/v1alpha1), for every kube-proxy.
 	KubeProxyConfiguration map[string]any `json:"kubeProxyConfiguration,omitempty"`
 	Artifacts              Artifacts      `json:"artifacts,omitempty"`
+	Upgrade                Upgrade        `json:"upgrade,omitempty"`
 	// A registry from which hosts pull all images that quorate would else bring, such as registry.example.com/k8s.
 	// They lie there without folders of their own: coredns:v1.14.2, etcd:3.6.8-0.
 	ImageRepository string `json:"imageRepository,omitempty"`

@@ -7,16 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"golang.org/x/mod/semver"
 )
-
-// supported are the Kubernetes versions quorate can build and run: one of each
-// minor, for all of its patches.
-var supported = []string{"v1.33.4", "v1.34.3", "v1.35.4", "v1.36.3"}
-
-// newest is the one for new clusters.
-var newest = supported[len(supported)-1]
 
 var (
 	dnsLabel     = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
@@ -36,7 +27,7 @@ func judge(r *report, c *Cluster) {
 		r.instead("metadata.name", asName(strings.ReplaceAll(name, ".", "-")), "lower-case letters, digits and dashes, 63 at most",
 			"%s is not a DNS label", shown(name))
 	}
-	judgeVersion(r, c.Spec.Kubernetes.Version)
+	judgeVersions(r, c)
 	judgePKI(r, c.Spec.PKI)
 	judgeHosts(r, c)
 	judgeRoles(r, c)
@@ -102,32 +93,6 @@ var alsoCalled = map[string]string{
 	"master": RoleControlPlane, "controller": RoleControlPlane, "server": RoleControlPlane, "manager": RoleControlPlane,
 	"node": RoleWorker, "agent": RoleWorker, "minion": RoleWorker, "compute": RoleWorker,
 	"lb": RoleLoadBalancer, "balancer": RoleLoadBalancer, "haproxy": RoleLoadBalancer,
-}
-
-func judgeVersion(r *report, version string) {
-	const path = "spec.kubernetes.version"
-	m := likeVersion.FindStringSubmatch(version)
-	of := func(v string) bool { return strings.HasPrefix(v, "v"+m[1]+".") }
-	var minors []string
-	for _, v := range supported {
-		minors = append(minors, semver.MajorMinor(v)[1:])
-	}
-	write := func(problem, instead string) {
-		r.note(Issue{Path: path, Problem: shown(version) + " " + problem, Next: "write " + instead})
-	}
-	switch {
-	case version == "":
-		r.bad(path, "a version such as "+newest, "missing")
-	case m == nil:
-		write("is not a version", newest)
-	case !slices.ContainsFunc(supported, of):
-		r.bad(path, "a version of "+oneOf(minors), "%s is not one quorate knows", version)
-	case fullVersion.MatchString(version):
-	case m[2] == "":
-		write("is not a full version", supported[slices.IndexFunc(supported, of)])
-	default:
-		write("is not a full version", "v"+m[1]+m[2])
-	}
 }
 
 func judgePKI(r *report, p PKI) {

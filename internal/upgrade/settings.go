@@ -1,21 +1,15 @@
 package upgrade
 
 import (
-	_ "embed"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
+	"quorate.dev/quorate/internal/release"
 	"quorate.dev/quorate/internal/spec"
 )
-
-// gates has lines "MINOR GATE gone", and "MINOR GATE true" or "false" for one that is locked
-// to that value. hack/gates.sh writes it.
-//
-//go:embed gates.txt
-var gates string
 
 // settings finds what the file gives a program that would keep its new version from starting.
 func (l *look) settings() {
@@ -56,11 +50,10 @@ func (l *look) configuration(place string, fields map[string]any) {
 }
 
 func (l *look) gate(place, name, value string) {
-	_, rest, listed := strings.Cut(gates, fmt.Sprintf("\n1.%d %s ", minor(l.To), name))
-	state, _, _ := strings.Cut(rest, "\n")
+	state := release.Gate(l.To, name)
 	switch on, _ := strconv.ParseBool(value); {
-	case !listed:
-	case state == "gone":
+	case state == "":
+	case state == release.Gone:
 		l.note(Blocks, "gates", "take it out of "+place, "%s has no feature gate %s", l.To, name)
 	case state != strconv.FormatBool(on):
 		l.note(Blocks, "gates", "take it out of "+place, "%s has the feature gate %s locked to %s", l.To, name, state)

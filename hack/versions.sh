@@ -1,0 +1,48 @@
+#!/usr/bin/env bash
+# Renews the data of internal/release from the projects' Go modules: the newest patch of each minor,
+# the feature gates that each minor of Kubernetes has lost or locked, and the set of a minor that is new.
+set -euo pipefail
+export LC_ALL=C
+containerd=2.3 # the long-term release that new sets get
+cd internal/release
+
+# patches NAME MODULE OLDEST PREFIX: the newest of each minor.
+patches() {
+	(cd / && go list -m -versions "$2") | tr ' ' '\n' | grep -E '^v[0-9.]+$' | sort -V |
+		awk -F . -v name="$1" -v oldest="$3" -v v="$4" '$2 >= oldest { last[$1, $2] = substr($0, 2) }
+		END { for (m in last) print name, v last[m] }' | sort -V
+}
+all=$(patches kubernetes k8s.io/kubernetes 30 v | grep ' v1\.' && patches etcd go.etcd.io/etcd/server/v3 5 '' &&
+	patches containerd github.com/containerd/containerd/v2 2 '')
+printf '# Written by make versions.\n%s\n' "$all" >newest.txt
+newest() { grep -F "$1 $2." newest.txt | cut -d ' ' -f 2; }
+
+lists=()
+for v in $(newest kubernetes v1); do
+	dir=$(cd / && go mod download -json "k8s.io/kubernetes@$v" | jq -er .Dir)
+	minor=${v#v} minor=${minor%.*}
+	files=("$dir"/test/*/*/*versioned_feature_list.yaml)
+	[ -e "${files[0]}" ] || files=("$dir/pkg/features/kube_features.go") # before 1.32
+	lists+=("minor=$minor" "${files[@]}")
+	! grep -q "^$minor " sets.txt || continue
+	# etcd's minor, CoreDNS and pause are kubeadm's; the rest stays as the minor before has it.
+	kubeadm() { sed -nE "s/^\s*$1 = \"v?([0-9.]+).*/\1/p" "$dir/cmd/kubeadm/app/constants/constants.go"; }
+	read -r _ _ _ runc cni _ crictl _ metrics < <(tail -n 1 sets.txt)
+	etcd=$(kubeadm DefaultEtcdVersion)
+	echo "$minor $(newest etcd "${etcd%.*}") $(newest containerd $containerd) $runc $cni $(kubeadm CoreDNSVersion) $crictl" \
+		"$(kubeadm PauseVersion) $metrics" >>sets.txt
+done
+
+# Of a gate's entries the last one counts. It is gone after the last minor that lists it.
+awk 'function is(locked) { minors[minor]; last[gate] = minor; state[minor, gate] = locked ? value : "" }
+$2 == "{Default:" { gate = $1; gsub(/.*\.|:/, "", gate); value = $3; sub(/,/, "", value); is(/LockToDefault: true/) }
+FILENAME ~ /\.go$/ { next }
+$2 == "name:" { gate = $3 }
+$2 == "default:" { value = $3 }
+$1 == "lockToDefault:" { is($2 == "true") }
+END {
+	print "# Written by make versions."
+	for (m in minors) for (g in last)
+		if (m + 0 > last[g] + 0) print m, g, "gone"
+		else if (state[m, g] != "") print m, g, state[m, g]
+}' "${lists[@]}" | sort >gates.txt

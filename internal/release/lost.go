@@ -1,0 +1,41 @@
+package release
+
+import (
+	_ "embed"
+	"path"
+	"strings"
+)
+
+var (
+	// gates has lines "MINOR GATE gone", and "MINOR GATE true" or "false" for one that is locked to that value.
+	//
+	//go:embed gates.txt
+	gates string
+	//go:embed flags.txt
+	flags string
+)
+
+// Gone is the state of a feature gate that a version no longer knows.
+const Gone = "gone"
+
+// Gate is Gone, or "true" or "false" for one that is locked to that; else "".
+func Gate(kubernetes, name string) string {
+	_, rest, _ := strings.Cut(gates, "\n"+Series(kubernetes)+" "+name+" ")
+	state, _, _ := strings.Cut(rest, "\n")
+	return state
+}
+
+// Lost says that a program had a flag, and does not start with it in this version.
+func Lost(program, version, flag string) bool {
+	for _, row := range rows(flags) {
+		if row[0] != program || Compare(Series(version), row[1]) < 0 {
+			continue
+		}
+		for _, pattern := range row[2:] {
+			if is, _ := path.Match(pattern, flag); is {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,51 @@
+package release
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// Stop is versions that a whole cluster has before it goes on.
+type Stop struct{ Kubernetes, Etcd string }
+
+func (s Stop) String() string { return "Kubernetes " + s.Kubernetes + ", etcd " + s.Etcd }
+
+// etcdLeaves is the patch that all members need before one gets the next minor, by etcd's guides.
+var etcdLeaves = map[string]string{"3.5": "3.5.32", "3.6": "3.6.11"}
+
+// EtcdLeaves is the oldest patch of a version's minor from which etcd may go to the next minor; ""
+// where that way is not known.
+func EtcdLeaves(version string) string { return etcdLeaves[Series(version)] }
+
+// Way is the stops from what runs to a goal, which is the last: each minor of Kubernetes, then each
+// of etcd. In through are the patches to take for minors between; else it is the newest. What is no
+// known way up is one stop, whose steps say whether they can be taken.
+func Way(from, to Stop, through []string) (out []Stop) {
+	etcd := etcdWay(from.Etcd, to.Etcd)
+	for m := Minor(from.Kubernetes) + 1; m < Minor(to.Kubernetes); m++ {
+		at := Newest("kubernetes", fmt.Sprintf("1.%d", m))
+		if at == "" {
+			return []Stop{to}
+		}
+		if i := slices.IndexFunc(through, func(v string) bool { return Minor(v) == m }); i >= 0 {
+			at = withV(through[i])
+		}
+		out = append(out, Stop{at, etcd[0]})
+	}
+	for _, version := range etcd {
+		out = append(out, Stop{to.Kubernetes, version})
+	}
+	return out
+}
+
+// etcdWay is a patch of each minor from which the next can be reached, and the goal.
+func etcdWay(at, to string) (out []string) {
+	for Compare(Series(at), Series(to)) < 0 && EtcdLeaves(at) != "" {
+		if Compare(at, EtcdLeaves(at)) < 0 {
+			at = cmp.Or(Newest("etcd", at), EtcdLeaves(at))
+		}
+		out, at = append(out, at), fmt.Sprintf("3.%d", Minor(at)+1)
+	}
+	return append(out, to)
+}
