@@ -18,6 +18,7 @@ declare -A long=(
 	[balancers]='Builtin|HAProxy|Kinds|Outside|ProcedureD'
 	[recovery]='Restore|Recover|Hazards|Hostile'
 	[upgrades]='Upgrade'
+	[far]='Far'
 	[trials]='Trials'
 	[kubeadm-trials]='KubeadmTrials'
 )
@@ -80,6 +81,9 @@ run() {
 	scenarios) on_labs ${LONG:+-skip "^Test($(IFS='|' && echo "${long[*]}"))"} ./test/e2e ;;
 	nginx) QUORATE_E2E_LB=nginx on_labs -run '^Test(Create|Change|Replace|Restore|RecoverExternal)$' ./test/e2e ;;
 	older) QUORATE_E2E_KUBERNETES=v1.35.4 on_labs -run '^Test(Kubeadm|Convert|AdoptChange|Change)$' ./test/e2e ;;
+	# A store of its own: other tests take whichever etcd and API server they find in theirs.
+	far) GOCACHE=$(go env GOCACHE) XDG_CACHE_HOME=${XDG_CACHE_HOME:-$HOME/.cache}/quorate-far QUORATE_E2E_KUBERNETES=v1.34.3 \
+		QUORATE_E2E_FAR=1 on_labs -run '^TestFar' ./test/e2e ;;
 	*) on_labs -run "^Test(${long[$1]})" ./test/e2e ;;
 	esac
 }

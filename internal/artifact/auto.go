@@ -3,8 +3,10 @@ package artifact
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"maps"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -139,9 +141,14 @@ func (a *Auto) stored(ctx context.Context, v Versions, arch string, progress fun
 	return look()
 }
 
-// bundle is where the bundle of these versions is looked for.
+// bundle is where the bundle of these versions is looked for. That of a later version may hold the way to it.
 func (a *Auto) bundle(v Versions, arch string) string {
-	return filepath.Join(a.beside, BundleName(v, arch))
+	own := BundleName(v, arch)
+	names, _ := fs.Glob(os.DirFS(a.beside), BundleName(Versions{Kubernetes: "v*"}, arch)) // sorted
+	if n := len(names); n > 0 && names[n-1] > own && !slices.Contains(names, own) {
+		own = names[n-1]
+	}
+	return filepath.Join(a.beside, own)
 }
 
 // get brings programs of one component that the store lacks.

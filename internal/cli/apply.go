@@ -31,16 +31,15 @@ func planCommand() *cobra.Command {
 				return err
 			}
 			defer s.close()
-			p, ob, err := s.plan(cmd)
+			p, ob, err := s.plan(cmd, unready)
 			if err != nil {
 				return err
 			}
-			s.checkUpgrade(cmd.Context(), ob, &p, unready)
 			s.checkNew(cmd, ob, &p, ignored, false)
 			if err := f.print(cmd, p.Text(), "plan", p); err != nil {
 				return err
 			}
-			s.sayMissing(cmd, p)
+			s.sayMissing(cmd)
 			switch {
 			case len(p.Blocked) > 0:
 				return reportedError{engine.BlockedError{Plan: p}}
@@ -77,11 +76,10 @@ interrupted or killed at any time: the next apply continues from what it finds.`
 			defer s.close()
 			s.engine.DrainTime, s.engine.ForceDrain = drainTime, forceDrain
 			s.engine.KeepKeys(keepKeys)
-			p, ob, err := s.plan(cmd)
+			p, ob, err := s.plan(cmd, unready)
 			if err != nil {
 				return err
 			}
-			s.checkUpgrade(cmd.Context(), ob, &p, unready)
 			s.checkNew(cmd, ob, &p, ignored, true)
 			if len(p.Blocked) > 0 {
 				return engine.BlockedError{Plan: p}
@@ -89,7 +87,7 @@ interrupted or killed at any time: the next apply continues from what it finds.`
 			if err := agree(cmd, f, p, yes, outage); err != nil || p.Empty() {
 				return err
 			}
-			if err := s.equip(cmd, &t, p); err != nil {
+			if err := s.equipStops(cmd, &t); err != nil {
 				return err
 			}
 			do := func() error { return s.change(cmd, f, p, ob) }
@@ -115,12 +113,18 @@ interrupted or killed at any time: the next apply continues from what it finds.`
 }
 
 // plan makes a plan, with what a person should know beside it.
-func (s *session) plan(cmd *cobra.Command) (plan.Plan, *observe.Observation, error) {
-	p, ob, err := s.engine.Plan(cmd.Context())
-	if err == nil {
-		p.Notes = ob.Notes()
+func (s *session) plan(cmd *cobra.Command, unready []string) (p plan.Plan, ob *observe.Observation, err error) {
+	ctx := cmd.Context()
+	if ob, err = s.engine.Look(ctx); err != nil {
+		return p, nil, err
 	}
-	return p, ob, err
+	if s.stops, ob, err = s.engine.Stops(ctx, ob); err != nil {
+		return p, nil, err
+	}
+	p, s.unready = engine.Whole(s.stops), unready
+	p.Notes = append(p.Notes, ob.Notes()...)
+	s.checkUpgrade(ctx, ob, &p, s.arts.Versions)
+	return p, ob, nil
 }
 
 // agree shows a plan and asks for consent to it.
@@ -158,7 +162,8 @@ func (s *session) apply(cmd *cobra.Command, f form, p plan.Plan) error {
 		return w.end(cmd.Context(), err)
 	}
 	defer release()
-	if err = s.engine.Apply(ctx, p); err == nil && s.wrongResolv {
+
+	if err = s.applyStops(ctx, p); err == nil && s.wrongResolv {
 		err = s.engine.DNSLasts(ctx, p)
 	}
 	if err := w.end(ctx, err); err != nil {

@@ -16,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/goal"
+	"quorate.dev/quorate/internal/release"
 	"quorate.dev/quorate/internal/spec"
 )
 
@@ -38,11 +39,14 @@ type wanted struct {
 	kubernetes   string
 	source, arch string
 	test         bool
+	from         release.Stop // what runs, for all stops of an upgrade
 }
 
 func (a *wanted) flags(cmd *cobra.Command) {
 	a.versionFlags(cmd)
 	cmd.Flags().StringVar(&a.source, "source", "auto", "where the artefacts come from: auto | modules | upstream")
+	cmd.Flags().StringVar(&a.from.Kubernetes, "from", "", "the version of Kubernetes that runs: also get all that an upgrade stops at")
+	cmd.Flags().StringVar(&a.from.Etcd, "from-etcd", "", "the version of etcd that runs (default: the one that goes with --from)")
 	cmd.Flags().BoolVar(&a.test, "test-image", false, "also pack "+artifact.TestImage+", a small web server for tests")
 }
 
@@ -105,11 +109,20 @@ func (a *wanted) get(cmd *cobra.Command) (v artifact.Versions, files []artifact.
 	if err != nil {
 		return v, nil, err
 	}
+	way, err := a.way(file, v)
+	if err != nil {
+		return v, nil, usageError{err}
+	}
 	programs, sets := a.needed(file)
-	view := artifactProgress(cmd.ErrOrStderr(), v, artifact.Parts(programs, setNames(sets)...))
-	defer view.close()
-	files, err = bring(ctx, src, v, a.arch, programs, sets, view.on)
-	return v, files, err
+	for _, at := range way {
+		view := artifactProgress(cmd.ErrOrStderr(), at, artifact.Parts(programs, setNames(sets)...))
+		more, err := bring(ctx, src, at, a.arch, programs, sets, view.on)
+		if view.close(); err != nil {
+			return v, nil, err
+		}
+		files = append(files, slices.DeleteFunc(more, func(f artifact.File) bool { return slices.Contains(files, f) })...)
+	}
+	return v, files, nil
 }
 
 // bring has a source get programs and sets of images.

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/release"
 	"quorate.dev/quorate/internal/upgrade"
 )
 
@@ -35,7 +36,7 @@ It ends with 0 when nothing was found, else with 1.`,
 				return err
 			}
 			defer s.close()
-			v, err := artifact.Resolve(cmp.Or(to, s.file.Spec.Kubernetes.Version), nil)
+			v, err := artifact.Resolve(cmp.Or(to, s.file.Spec.Kubernetes.Version), s.file.Spec.Artifacts.Versions)
 			if err != nil {
 				return usageError{fmt.Errorf("--to: %w", err)}
 			}
@@ -43,7 +44,7 @@ It ends with 0 when nothing was found, else with 1.`,
 			if err != nil {
 				return err
 			}
-			r := s.lookAtUpgrade(cmd.Context(), ob, v.Kubernetes)
+			r := s.lookAtUpgrade(cmd.Context(), ob, v)
 			if err := cmd.Context().Err(); err != nil {
 				return err
 			}
@@ -56,7 +57,8 @@ It ends with 0 when nothing was found, else with 1.`,
 	return cmd
 }
 
-func (s *session) lookAtUpgrade(ctx context.Context, ob *observe.Observation, to string) upgrade.Report {
+func (s *session) lookAtUpgrade(ctx context.Context, ob *observe.Observation, v artifact.Versions) upgrade.Report {
+	to := release.Stop{Kubernetes: v.Kubernetes, Etcd: v.Etcd}
 	return upgrade.Look(ctx, ob, to, func(ctx context.Context, on model.HostID, path string, params map[string]string) ([]byte, error) {
 		c, err := s.engine.APIOn(ctx, ob, on)
 		if err != nil {
@@ -67,13 +69,13 @@ func (s *session) lookAtUpgrade(ctx context.Context, ob *observe.Observation, to
 }
 
 // checkUpgrade adds to a plan that begins an upgrade what stands in its way.
-func (s *session) checkUpgrade(ctx context.Context, ob *observe.Observation, p *plan.Plan, ignored []string) {
+func (s *session) checkUpgrade(ctx context.Context, ob *observe.Observation, p *plan.Plan, to artifact.Versions) {
 	if len(p.Blocked) > 0 || p.Empty() || !upgrade.Begins(ob) {
 		return
 	}
-	for _, f := range s.lookAtUpgrade(ctx, ob, s.file.Spec.Kubernetes.Version).Findings {
+	for _, f := range s.lookAtUpgrade(ctx, ob, to).Findings {
 		forced := f.Check == upgrade.DrainCheck && s.engine.ForceDrain
-		if f.Level == upgrade.Warns || forced || slices.Contains(ignored, f.Check) || slices.Contains(ignored, "all") {
+		if f.Level == upgrade.Warns || forced || slices.Contains(s.unready, f.Check) || slices.Contains(s.unready, "all") {
 			p.Notes = append(p.Notes, f.Seen+"; "+f.Fix)
 			continue
 		}

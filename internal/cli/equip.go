@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/engine"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/plan"
 )
@@ -24,12 +25,28 @@ func sends(p plan.Plan) bool {
 // equip gets what a plan brings to hosts. A plan that brings nothing goes on
 // without what the store lacks: a repair needs no download.
 func (s *session) equip(cmd *cobra.Command, t *target, p plan.Plan) error {
-	if !sends(p) {
-		if _, err := s.missing(); err != nil {
-			return nil
-		}
+	if !toFetch(engine.Stop{File: s.file, Artifacts: s.arts, Plan: p}) {
+		return nil
 	}
 	return s.fetch(cmd, t)
+}
+
+// equipStops does so for all stops, before the first begins.
+func (s *session) equipStops(cmd *cobra.Command, t *target) (err error) {
+	for i, stop := range s.stops {
+		if err == nil && toFetch(stop) {
+			s.stops[i].Artifacts, err = artifacts(cmd, t, stop.File)
+		}
+	}
+	return err
+}
+
+func toFetch(stop engine.Stop) bool {
+	if sends(stop.Plan) {
+		return true
+	}
+	list, err := missing(stop)
+	return err == nil && len(list) == 0
 }
 
 // fetch gets the file's artefacts, for all looks and steps from now on.
@@ -43,25 +60,25 @@ func (s *session) fetch(cmd *cobra.Command, t *target) error {
 	return nil
 }
 
-// missing are the artefacts that the store lacks, and the error when there are any.
-func (s *session) missing() ([]string, error) {
+// missing are the artefacts of a stop that the store lacks.
+func missing(stop engine.Stop) ([]string, error) {
 	store, err := artifact.OpenStore("")
 	if err != nil {
 		return nil, err
 	}
-	list, err := store.Missing(s.arts.Versions, goal.Needed(s.file))
-	if err == nil && len(list) > 0 {
-		err = fmt.Errorf("not in the store: %s", strings.Join(list, ", "))
-	}
-	return list, err
+	return store.Missing(stop.Artifacts.Versions, goal.Needed(stop.File))
 }
 
 // sayMissing names what an apply of the plan will build or download first.
-func (s *session) sayMissing(cmd *cobra.Command, p plan.Plan) {
-	if !sends(p) {
-		return
+func (s *session) sayMissing(cmd *cobra.Command) {
+	var list []string
+	for _, stop := range s.stops {
+		if sends(stop.Plan) {
+			more, _ := missing(stop)
+			list = append(list, slices.DeleteFunc(more, func(m string) bool { return slices.Contains(list, m) })...)
+		}
 	}
-	if list, _ := s.missing(); len(list) > 0 {
+	if len(list) > 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "note: apply will first download or build what this machine does not have: %s\n", strings.Join(list, ", "))
 	}
 }

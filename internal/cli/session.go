@@ -45,12 +45,14 @@ func (t *target) flags(cmd *cobra.Command) {
 type session struct {
 	wrongResolv bool // a check of the hosts has found a resolv.conf with which CoreDNS may end
 
-	file   *spec.Cluster
-	origin origin
-	arts   goal.Artifacts
-	hosts  map[model.HostID]host.Host
-	engine *engine.Engine
-	errOut io.Writer
+	file    *spec.Cluster
+	origin  origin
+	arts    goal.Artifacts
+	hosts   map[model.HostID]host.Host
+	engine  *engine.Engine
+	stops   []engine.Stop // on the way to the file
+	unready []string      // checks of an upgrade that are ignored
+	errOut  io.Writer
 }
 
 // close ends the connections and says what was found on the way.

@@ -7,9 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/engine"
 	"quorate.dev/quorate/internal/status"
-	"quorate.dev/quorate/internal/step"
 )
 
 // errUnhealthy makes `status` end with 1 when something is down; it says why
@@ -33,7 +32,11 @@ that will soon be renewed, are listed and do not count as down.`,
 				return err
 			}
 			defer s.close()
-			p := plan.Make(ob.Have, ob.Goal.Want, step.Rules())
+			stops, _, err := s.engine.Stops(cmd.Context(), ob)
+			if err != nil {
+				return err
+			}
+			p := engine.Whole(stops)
 			st := status.Of(ob, &p, "", time.Now())
 			text := st.Text()
 			if ob.Have.SeenLost() {

@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/topology"
+	"quorate.dev/quorate/internal/workload"
 )
 
 // MadeByKubeadm are the components whose manifest kubeadm writes.
@@ -129,7 +130,7 @@ func hours(days int) string { return fmt.Sprintf("%dh0m0s", days*24) }
 func hostPart(endpoint string) string { return endpoint[:strings.LastIndex(endpoint, ":")] }
 
 func tagOf(image string) string {
-	_, tag, _ := strings.Cut(image[strings.LastIndex(image, "/")+1:], ":")
+	_, tag := workload.SplitImage(image)
 	return tag
 }
 
@@ -191,6 +192,7 @@ func kubeadmOfOthers(sc Scene, own []byte, state etcd.State, initial string) ([]
 	if err != nil {
 		return nil, err
 	}
+	doc.SetVersions(sc.Spec.Kubernetes.Version, tagOf(sc.ImageEtcd)) // those whose images the host was given
 	if initial != "" {
 		err := errors.Join(doc.SetFlag(model.Etcd.String(), "initial-cluster", initial),
 			doc.SetFlag(model.Etcd.String(), "initial-cluster-state", string(state)))
@@ -206,7 +208,7 @@ func kubeadmOfOthers(sc Scene, own []byte, state etcd.State, initial string) ([]
 	if err != nil {
 		return nil, err
 	}
-	return kubeadm.Write(init, text)
+	return kubeadm.Write(init.For(sc.Spec.Kubernetes.Version), text)
 }
 
 // kubeadmInit is what of the configuration is the host's own.

@@ -37,6 +37,7 @@ type Engine struct {
 	eyes     observer // the observer
 	rules    []plan.Rule
 	run      string
+	underWay bool // it aims at a stop before the versions of the file
 	depot    handover.Depot
 	seen     func(*observe.Observation) // told what an apply sees; nil: nobody
 	id       atomic.Pointer[string]

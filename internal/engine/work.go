@@ -319,6 +319,8 @@ func (w *work) end(ob *observe.Observation) error {
 		return w.gaveUp.err()
 	case len(p.Deferred) > 0:
 		return DeferredError{p.Deferred}
+	case w.underWay:
+		return nil
 	}
 	w.tell(Event{Kind: Finished, Text: "nothing is left to do"})
 	return nil

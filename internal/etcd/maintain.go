@@ -19,6 +19,7 @@ type Status struct {
 	ID          uint64
 	ClusterID   uint64
 	Version     string
+	Storage     string // the version as which it stores its data; etcd before 3.6 does not tell
 	Leader      uint64 // 0 when it knows none: no quorum
 	Learner     bool
 	Term        uint64
@@ -43,7 +44,7 @@ func (c *Client) Status(ctx context.Context) (s Status, err error) {
 			return err
 		}
 		s = Status{
-			ID: r.Header.MemberId, ClusterID: r.Header.ClusterId, Version: r.Version,
+			ID: r.Header.MemberId, ClusterID: r.Header.ClusterId, Version: r.Version, Storage: r.StorageVersion,
 			Leader: r.Leader, Learner: r.IsLearner, Term: r.RaftTerm, Index: r.RaftIndex, Applied: r.RaftAppliedIndex,
 			DBSize: r.DbSize, DBSizeInUse: r.DbSizeInUse, Quota: r.DbSizeQuota, Revision: r.Header.Revision,
 		}

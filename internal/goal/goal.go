@@ -48,6 +48,9 @@ type HostTraits struct {
 	// what others have made.
 	Blank bool
 	Certs map[string][]byte
+	// APIServer and Etcd are the versions that it has, Brought the programs that it was sent.
+	APIServer, Etcd string
+	Brought         []string
 }
 
 // Artifacts are the programs and images of the cluster's versions.
@@ -90,6 +93,9 @@ type Goal struct {
 	// LeftOut are hosts of the file that nothing is done on, and why: what they
 	// claim is another's. The rest goes on.
 	LeftOut map[model.HostID]string
+	// Upgraded says that what others have installed is to have the file's version of Kubernetes,
+	// EtcdChanges that a member has another version than the file's.
+	Upgraded, EtcdChanges bool
 
 	// masters and members are those of the file; Base holds them without the lost.
 	masters, members []topology.Node
@@ -106,7 +112,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 	if err != nil {
 		return nil, err
 	}
-	g.LeftOut = disputed
+	g.LeftOut, g.Upgraded, g.Want.Batch = disputed, g.upgraded(seen), file.Spec.Batch()
 	base, err := g.scene(nodes, seen)
 	if err != nil {
 		return nil, err
@@ -117,6 +123,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", n.Name, err)
 		}
+		g.foundVersions(h, seen[model.HostID(n.Name)])
 		g.Hosts[model.HostID(n.Name)] = h
 		g.Want.Put(model.HostID(n.Name), g.want(h, base))
 	}
@@ -130,7 +137,10 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 	}
 	digests[ClusterAddon] = host.Sum(g.Applied())[:16]
 	if g.Layout.Origin.Has(model.StoredConfigRules) {
-		digests[addon.AddonKubeadm] = workload.AsFound
+		digests[addon.AddonKubeadm] = arts.Versions.Kubernetes + " " + arts.Versions.Etcd
+		if g.Upgraded {
+			digests[ProxyAddon] = arts.Versions.Kubernetes
+		}
 		if file.Spec.LoadBalancer.Ours() {
 			digests[addon.AddonKubeProxy] = workload.AsFound
 		}

@@ -123,8 +123,7 @@ func (d *Document) SetFlag(component, name string, values ...string) error {
 	})
 	for _, value := range values {
 		list.Style = 0
-		list.Content = append(list.Content, &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{scalar("name"), scalar(name),
-			scalar("value"), quoted(value)}})
+		list.Content = append(list.Content, argument(name, value))
 	}
 	return nil
 }

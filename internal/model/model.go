@@ -164,6 +164,8 @@ type Cluster struct {
 	// KeepKeys is wanted beside the file: hosts that leave keep their copies of
 	// the cluster's keys and data.
 	KeepKeys bool
+	// Batch is how many workers may be drained at a time for an upgrade; at least one is.
+	Batch int
 	// Origin is who has made the cluster, EtcdOrigin who runs its etcd.
 	Origin, EtcdOrigin Origin
 	// Recovery and its Survivor are wanted beside what the file wants.

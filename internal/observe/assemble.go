@@ -50,7 +50,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 			seen(&h, g, o, id, f, keys, now)
 		}
 		h.Etcd.Member = o.Etcd.member(id, f)
-		h.Node = o.API.node(g, id, c.CAsCreated)
+		h.Node = o.API.reported(id, o.API.node(g, id, c.CAsCreated), h.Components[model.Kubelet].Version)
 		h.Departed = o.API.noted(id, c.CAsCreated)
 		if h.Unlisted = o.unlisted(g, id); h.Unlisted && f.Err != nil {
 			h = byEtcd(h, o.Etcd.Status[id])
@@ -108,7 +108,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f probe.
 	}
 	h.Ready = model.Is(f.Readyz)
 	for v := range model.NumComponents {
-		h.Components[v] = service(want.Services[v], v, f)
+		h.Components[v] = foundVersion(service(want.Services[v], v, f), want.Services[v])
 	}
 	restartsForCerts(h, want, keys, f, now)
 	keys.generationOf(h, want, id, f)

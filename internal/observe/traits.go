@@ -42,6 +42,7 @@ func Traits(file *spec.Cluster, facts map[model.HostID]probe.Facts,
 			Interface: f.Interfaces[address], PodCIDR: probe.Subnet(f.Conflist), Taken: f.Taken(file), CloudInit: f.CloudInit}
 		n := nodes[model.HostID(h.Name)]
 		s.NodePodCIDR, s.NodeSince = n.PodCIDR, n.Since
+		s.APIServer, s.Etcd, s.Brought = f.Services[model.APIServer].Version, f.Services[model.Etcd].Version, f.Brought
 		s.EtcdCluster = current(f, past)
 		_, asked := facts[model.HostID(h.Name)]
 		s.Blank, s.Certs = asked && (f.Blank() || f.Ours()), f.Files

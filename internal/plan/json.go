@@ -15,6 +15,7 @@ type (
 	stageJSON struct {
 		Risk  Risk     `json:"risk"`
 		Says  []string `json:"says,omitempty"`
+		Stop  string   `json:"stop,omitempty"`
 		Steps []About  `json:"steps"`
 	}
 	refusedJSON struct {
@@ -28,7 +29,7 @@ func (p Plan) MarshalJSON() ([]byte, error) {
 	out := planJSON{Summary: p.Summary(), Risk: p.Risk(), Stages: []stageJSON{},
 		Blocked: refusals(p.Blocked), Deferred: refusals(p.Deferred), Notes: p.Notes}
 	for _, st := range p.Stages {
-		s := stageJSON{Risk: st.Risk, Says: st.Reasons, Steps: []About{}}
+		s := stageJSON{Risk: st.Risk, Says: st.Reasons, Stop: st.Stop, Steps: []About{}}
 		for _, step := range st.Steps {
 			s.Steps = append(s.Steps, step.About())
 		}

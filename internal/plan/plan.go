@@ -144,6 +144,7 @@ type Stage struct {
 	Risk    Risk
 	Reasons []string // what the risk is, in sentences
 	After   model.Cluster
+	Stop    string // the versions that it leads to, in a plan that has several on its way
 }
 
 // Plan is the way from have to want.

@@ -23,6 +23,9 @@ const (
 func (p Plan) Text() string {
 	var b strings.Builder
 	for i, st := range p.Stages {
+		if st.Stop != "" && (i == 0 || st.Stop != p.Stages[i-1].Stop) {
+			fmt.Fprintf(&b, "== To %s\n", st.Stop)
+		}
 		fmt.Fprintf(&b, "Stage %d\n", i+1)
 		st.write(&b)
 	}

@@ -1,7 +1,6 @@
 package release
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 )
@@ -39,11 +38,11 @@ func Way(from, to Stop, through []string) (out []Stop) {
 	return out
 }
 
-// etcdWay is a patch of each minor from which the next can be reached, and the goal.
+// etcdWay is the newest patch of each minor that is left, and the goal.
 func etcdWay(at, to string) (out []string) {
 	for Compare(Series(at), Series(to)) < 0 && EtcdLeaves(at) != "" {
-		if Compare(at, EtcdLeaves(at)) < 0 {
-			at = cmp.Or(Newest("etcd", at), EtcdLeaves(at))
+		if newest := Newest("etcd", at); Compare(at, newest) < 0 {
+			at = newest
 		}
 		out, at = append(out, at), fmt.Sprintf("3.%d", Minor(at)+1)
 	}

@@ -8,14 +8,6 @@ import (
 	"quorate.dev/quorate/internal/release"
 )
 
-// Upgrade is how the cluster goes to another minor of Kubernetes.
-type Upgrade struct {
-	// The patches to stop at on a way over several minors, such as v1.35.4. Of other minors the newest that quorate knows.
-	Through []string `json:"through,omitempty"`
-	// How many workers are drained at a time. Without it one in a hundred, rounded up.
-	MaxUnavailable int `json:"maxUnavailable,omitempty"`
-}
-
 // mostBatches keeps the plan of a large cluster short enough to be made and read.
 const mostBatches = 100
 

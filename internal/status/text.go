@@ -110,6 +110,11 @@ func (s Status) verdict(b *strings.Builder) {
 	for _, n := range s.Notes {
 		fmt.Fprintf(b, "  note: %s\n", n)
 	}
+	for _, v := range s.Versions {
+		if v.Advice != "" && s.Healthy {
+			fmt.Fprintf(b, "  newer: %s\n", v.Advice)
+		}
+	}
 }
 
 func (h Host) row() []string {

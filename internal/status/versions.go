@@ -8,13 +8,15 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/release"
 )
 
 // Version is which versions of a component run, beside the file's.
 type Version struct {
 	Component string    `json:"component"`
 	File      string    `json:"file"`
-	Running   []Running `json:"running"` // one entry for each version; the file's first
+	Running   []Running `json:"running"`          // one entry for each version; the file's first
+	Advice    string    `json:"advice,omitempty"` // what is newer than that, and why to take it
 }
 
 // Running is a version of a component and where it runs.
@@ -60,6 +62,9 @@ func (s *Status) versions(ob *observe.Observation) {
 			}
 			return strings.Compare(a.Version, b.Version)
 		})
+		if len(one.Running) > 0 && one.asFile() {
+			one.Advice = release.Advice(strings.Replace(one.Component, model.APIServer.String(), "kubernetes", 1), one.File)
+		}
 		s.Versions = append(s.Versions, one)
 	}
 }

@@ -103,6 +103,9 @@ func (s Addon) Do(ctx context.Context, e Env) error {
 	if e.Goal.File.Spec.Origin().Has(model.StoredConfigRules) && slices.Contains(byKubeadm, s.Name) {
 		return s.publish(ctx, e, c)
 	}
+	if s.Name == goal.ProxyAddon {
+		return retagProxy(ctx, e, c)
+	}
 	if s.Name != goal.ClusterAddon {
 		phases, err := addon.Phases(e.Goal.Base, s.Name)
 		if err != nil {

@@ -47,6 +47,9 @@ func (s PointKubelet) Need(c model.Cluster) error {
 func (s PointKubelet) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
 		h.Via, h.Components[model.Kubelet].Running = s.Want.Via, s.Want.Components[model.Kubelet].Running
+		if changes(h, s.Want, model.Kubelet) {
+			h.Components[model.Kubelet].Running = model.Is(workload.OtherProgram)
+		}
 		if s.Want.KubeletServer.Known() {
 			h.KubeletServer = s.Want.KubeletServer
 		}
@@ -104,6 +107,15 @@ func (s Addon) otherEndpoint(c model.Cluster) error {
 		"or into formerEndpoints, so that it goes on beside the new one", strings.TrimPrefix(is, "https://")))
 }
 
+// retagProxy gives a kube-proxy that others have deployed the cluster's version.
+func retagProxy(ctx context.Context, e Env, c *kubeapi.Client) error {
+	image, _, err := c.ProxyImage(ctx)
+	if err != nil || image == "" {
+		return err
+	}
+	return c.SetProxyImage(ctx, workload.Retagged(image, e.Goal.Base.ImageKubeProxy))
+}
+
 // publish enters what the file says into documents that others have made. All else of
 // them stays, and so does a document that somebody has done away with.
 func (s Addon) publish(ctx context.Context, e Env, c *kubeapi.Client) error {
@@ -117,6 +129,10 @@ func (s Addon) publish(ctx context.Context, e Env, c *kubeapi.Client) error {
 		doc, err := kubeadm.Parse(old)
 		if err != nil {
 			return nil, err
+		}
+		if e.Goal.Upgraded || e.Goal.EtcdChanges {
+			_, tag := workload.SplitImage(e.Goal.Base.ImageEtcd)
+			doc.SetVersions(e.Goal.Artifacts.Versions.Kubernetes, tag)
 		}
 		doc.AddSANs(e.Goal.File.Spec.SANs()...)
 		for name, of := range e.Goal.File.Spec.Components {

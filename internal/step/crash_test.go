@@ -89,6 +89,8 @@ var changes = []struct {
 	{"outside to builtin", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "w1", false, false, steptest.Outside, steptest.Builtin},
 	{"outside to haproxy", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "lb1 lb2 w1", false, false, steptest.Outside, steptest.HAProxy},
 	{"kubeadm to outside", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "w1", false, false, steptest.Kubeadm, steptest.KubeadmNamed},
+	{"upgrade", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "w1", false, false, "", ""},
+	{adopted + "upgrade", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "w1", false, false, steptest.Kubeadm, steptest.Kubeadm},
 	{"to nginx", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "w1", false, false, steptest.Builtin, ""},
 }
 
@@ -153,6 +155,9 @@ func TestCrashAndDeath(t *testing.T) {
 			}
 			if strings.HasPrefix(ch.name, handmade) {
 				from, w = steptest.Handmade(from, w)
+			}
+			if strings.HasSuffix(ch.name, "upgrade") {
+				upgrades(&from, w, "v1.35.2", "v1.36.3")
 			}
 			if ch.recovered {
 				recovered(&from, "cp1")

@@ -33,6 +33,9 @@ func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Compon
 		return false, err
 	}
 	pod, err := edit.ReadPod(string(text))
+	if err == nil {
+		pod, err = workload.SetImage(pod, workload.Retagged(pod.Image(), svc.Made.Image))
+	}
 	for _, flag := range slices.Sorted(maps.Keys(svc.Made.Flags)) {
 		if err == nil {
 			pod, err = pod.Set(flag, workload.Each(svc.Made.Flags[flag])...)

@@ -21,6 +21,7 @@ type scene struct {
 	was, ways        steptest.Ways // of made, and of file
 	pods             bool          // etcd and the API server are static pods
 	adopted          bool          // others have made the hosts of made
+	batch            int           // workers that are drained at a time
 	handmade         bool          // people have written the units of made
 }
 
@@ -159,6 +160,7 @@ func (s scene) plan() plan.Plan {
 	if s.handmade {
 		c, w = steptest.Handmade(c, w)
 	}
+	w.Batch = s.batch
 	var dead []model.HostID
 	for _, line := range s.then {
 		dead = append(dead, happens(&c, w, strings.Fields(line))...)
@@ -238,7 +240,7 @@ func happens(c *model.Cluster, w model.Cluster, words []string) (dead []model.Ho
 		edit(func(h *model.Host) { h.Etcd.Healthy = model.Is(false) })
 	case "loops":
 		unit(func(_ *model.Host, u *model.ComponentState) { u.Running = model.Is("").Because("is crash-looping") })
-	case "version", "older", "outdated", "ahead":
+	case "version", "older", "outdated", "ahead", "upgrade", "etcd":
 		versioned(c, w, words)
 	case "programs": // of another version are installed, and nothing runs yet
 		edit(func(h *model.Host) { h.Binaries = model.Is("other") })
@@ -303,7 +305,7 @@ func recovered(c *model.Cluster, on model.HostID) {
 }
 
 func TestGolden(t *testing.T) {
-	for _, s := range slices.Concat(scenes, sharedScenes, adoptedScenes, handmadeScenes, outsideScenes, expiredScenes) {
+	for _, s := range slices.Concat(scenes, sharedScenes, adoptedScenes, handmadeScenes, outsideScenes, expiredScenes, upgradeScenes) {
 		t.Run(s.name, func(t *testing.T) {
 			p := s.plan()
 			if p.Risk() > s.risk {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/addon"
+	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
 )
 
@@ -70,6 +71,7 @@ func addonInTurn(have, want model.Cluster, at on, name string) error {
 	pods := name == addon.AddonKubeProxy || slices.Contains(workloads, name)
 	is, h := have.Addons[name].Or(model.Installed{}).Digest, have.Hosts[at.ID]
 	switch {
+	case name == goal.ProxyAddon:
 	case is == "" || is == want.Addons[name].Or(model.Installed{}).Digest || want.Origin.Has(model.StoredConfigRules) || !pods &&
 		name != addon.AddonKubeadm:
 		return nil

@@ -13,7 +13,7 @@ import (
 // said by the steps' own needs.
 func Rules() []plan.Rule {
 	return []plan.Rule{recoverEtcd, unlessRecovering(firstChange(hosts(prepare), createCAs, hosts(keys), unfence, learn, hosts(member),
-		hosts(keyring), hosts(reachEndpoint),
+		hosts(keyring), hosts(reachEndpoint), hosts(wake),
 		uploadedFirst(hosts(run)), makeRoom, hosts(pointAdmin), hosts(pointKubelet), addons, restartProxies, hosts(retire), hosts(retireShared),
 		hosts(configureNode), afterRecovery, leave, forget))}
 }

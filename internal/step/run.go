@@ -37,6 +37,9 @@ func (o on) running(c model.Cluster, have *model.Host, set []model.Component) Ru
 	if s.saves {
 		s.why += "; a snapshot of etcd is saved first"
 	}
+	if o.closesWayBack(c, have, set[0]) {
+		s.why += "; this closes the way back"
+	}
 	if len(s.anew) > 0 {
 		s.why, s.rolls = s.why+"; its static pods restart with it", true
 	}

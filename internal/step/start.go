@@ -14,6 +14,9 @@ import (
 )
 
 func (s Run) Do(ctx context.Context, e Env) error {
+	if err := s.etcdSettled(ctx, e); err != nil {
+		return err
+	}
 	if s.saves {
 		if err := saveBefore(ctx, e); err != nil {
 			return err

@@ -6,13 +6,12 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 
-	"golang.org/x/mod/semver"
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/release"
 	"quorate.dev/quorate/internal/workload"
 )
 
@@ -27,86 +26,34 @@ func changes(have, want *model.Host, v model.Component) bool {
 }
 
 func changesMinor(have, want *model.Host, v model.Component) bool {
-	return changes(have, want, v) && minor(have.Components[v].Version) != minor(want.Components[v].Version)
+	return changes(have, want, v) && !sameMinor(have.Components[v].Version, want.Components[v].Version)
 }
 
-// plain is a version as package semver takes it: etcd's has no "v".
-func plain(version string) string { return "v" + strings.TrimPrefix(version, "v") }
+func sameMinor(a, b string) bool { return release.Series(a) == release.Series(b) }
 
-func minor(version string) string { return semver.MajorMinor(plain(version)) }
+// nextMinor says that a minor is the one after another.
+func nextMinor(is, shall string) bool { return release.Minor(shall) == release.Minor(is)+1 }
 
-// nextMinor says that a minor is the next one, or the same.
-func nextMinor(is, shall string) bool {
-	var major, from, to int
-	if n, _ := fmt.Sscanf(minor(is), "v%d.%d", &major, &from); n != 2 {
-		return false
+// Behind is a cluster on paper as it would be observed for a goal with other versions.
+func Behind(have, want model.Cluster) model.Cluster {
+	have = have.Clone()
+	for id, w := range want.Hosts {
+		have.Edit(id, func(h *model.Host) {
+			for v := range model.NumComponents {
+				if changes(h, &w, v) {
+					h.Components[v].Disk, h.Components[v].Running = model.Is(workload.OtherProgram), model.Is(workload.OtherProgram)
+				}
+			}
+		})
 	}
-	n, _ := fmt.Sscanf(minor(shall), fmt.Sprintf("v%d.%%d", major), &to)
-	return n == 1 && (to == from || to == from+1)
-}
-
-// refusedVersions says why a host's versions are not changed to the file's. "" is nothing.
-func refusedVersions(c model.Cluster, have, want *model.Host) string {
-	var from, to []string
-	why, set := want.Pinned, "set kubernetes.version and artifacts.versions to what runs, then apply again"
-	for v := range model.NumComponents {
-		if !changes(have, want, v) {
-			continue
-		}
-		is, shall := have.Components[v].Version, want.Components[v].Version
-		if f := product(v) + " " + is; !slices.Contains(from, f) {
-			from, to = append(from, f), append(to, product(v)+" "+shall)
-		}
-		switch {
-		case why != "":
-		case minor(is) == minor(shall), goesBack(have, want, v) && wayBack(c, have, want, v):
-		case goesBack(have, want, v):
-			why = "quorate does not go back to an older minor once an upgrade is past the API servers"
-		case v == model.Etcd && minor(is) != minor(shall):
-			why, set = "quorate cannot change etcd's minor yet", "set artifacts.versions.etcd to what runs, then apply again"
-		case product(v) == "Kubernetes" && !nextMinor(is, shall):
-			why, set = "minors are changed one at a time", fmt.Sprintf(
-				"set kubernetes.version to a patch of the next minor after %s, apply, then go on",
-				minor(is))
-		}
-	}
-	if why == "" || len(from) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("it runs %s, and the file says %s: %s; %s", strings.Join(from, ", "), strings.Join(slices.Compact(to), ", "), why, set)
-}
-
-// goesBack says that a component is to become an older minor.
-func goesBack(have, want *model.Host, v model.Component) bool {
-	return changes(have, want, v) && semver.Compare(minor(want.Components[v].Version), minor(have.Components[v].Version)) < 0
-}
-
-// wayBack says that a part of the control plane may return to the minor before. While
-// another API server has that one, all that is stored is fit for it. A lone one may
-// return while it does not serve and nothing has followed it.
-func wayBack(c model.Cluster, have, want *model.Host, v model.Component) bool {
-	shall := want.Components[v].Version
-	if v != model.APIServer && table[v].group != controllers || !nextMinor(shall, have.Components[v].Version) {
-		return false
-	}
-	_, mixed := anyone(c, func(h model.Host) bool { return minor(h.Components[model.APIServer].Version) == minor(shall) })
-	return mixed || have.Ready.Is(false) && minor(have.Components[model.ControllerManager].Version) == minor(shall)
-}
-
-// product is what a component's version is the version of.
-func product(v model.Component) string {
-	switch v {
-	case model.Etcd, model.Containerd:
-		return v.String()
-	}
-	return "Kubernetes"
+	return have
 }
 
 // inTurn is the order in which components may become the wanted version.
 func (o on) inTurn(c model.Cluster, h *model.Host, v model.Component) error {
 	switch v {
 	case model.Etcd:
-		if changes(h, o.Want, v) && h.Runs(v) { // one that is down starts in any case
+		if changes(h, o.Want, v) && h.Runs(v) && (votes(*h) || !goesBack(h, o.Want, v)) { // one that is down starts in any case
 			return allMembersServe(c)
 		}
 	case model.APIServer:
@@ -124,8 +71,11 @@ func (o on) inTurn(c model.Cluster, h *model.Host, v model.Component) error {
 		if err := o.noneTooOld(c, h, o.Want.Components[v].Version, false); err != nil {
 			return err
 		}
+		if changes(h, o.Want, v) && len(pointKubelet(h, o, c)) > 0 {
+			return errors.New("it is led to the endpoint first")
+		}
 		if o.drainsFirst(c, h) {
-			return errors.New("its node is drained first, and nodes are drained one at a time")
+			return errors.New("its node is drained first, when it is its turn")
 		}
 		return o.podsSettled(h)
 	}
@@ -155,7 +105,7 @@ func (o on) noneTooOld(c model.Cluster, h *model.Host, version string, another b
 		case is == version || !other.Roles.Has(model.ControlPlane):
 		case is == "" && !other.Up() && (changes(h, o.Want, model.APIServer) || changes(h, o.Want, model.Kubelet)):
 			return notYet(c, id, fmt.Sprintf("the version of the API server on %s is not known", id))
-		case is == "" || minor(is) == minor(version) || semver.Compare(plain(is), plain(version)) > 0:
+		case is == "" || sameMinor(is, version) || release.Compare(is, version) > 0:
 		case !another || !nextMinor(is, version):
 			return fmt.Errorf("the API server on %s is still %s", id, is)
 		}
@@ -169,24 +119,27 @@ func (o on) drainsFirst(c model.Cluster, h *model.Host) bool {
 	return changesMinor(h, o.Want, model.Kubelet) && o.undrained(*h) && o.othersTakePods(c)
 }
 
-// makeRoom proposes to drain the next node whose kubelet gets another minor, once the one
-// before it takes pods again.
-func makeRoom(have, want model.Cluster) []plan.Step {
-	var next []plan.Step
+// makeRoom proposes to drain the next nodes whose kubelets get another minor, as those before
+// them take pods again: a control plane alone, workers as many as the file allows.
+func makeRoom(have, want model.Cluster) (steps []plan.Step) {
+	var closed, open []model.HostID
 	for _, id := range want.Order() {
-		h, at := have.Hosts[id], on{id, want.At(id)}
-		waits := at.drainsFirst(have, &h)
-		if h.Up() && h.Node.Registered.Is(true) && h.Node.Configured.Is(false) { // it is this one's turn
-			if !waits {
-				return nil
-			}
-			return []plan.Step{Drain{at, true}}
-		}
-		if waits && next == nil {
-			next = []plan.Step{Drain{at, true}}
+		if h := have.Hosts[id]; h.Up() && h.Node.Registered.Is(true) && h.Node.Configured.Is(false) {
+			closed = append(closed, id)
+		} else if hostOf(want, id).drainsFirst(have, &h) {
+			open = append(open, id)
 		}
 	}
-	return next
+	turn := append(closed, open...)
+	for i, id := range turn {
+		if i > 0 && (i >= want.Batch || want.IsCritical(id) || want.IsCritical(turn[0])) {
+			break
+		}
+		if h, at := have.Hosts[id], hostOf(want, id); at.drainsFirst(have, &h) {
+			steps = append(steps, Drain{at, true})
+		}
+	}
+	return steps
 }
 
 // beginsUpgrade says that a step gives the first of the cluster's API servers, or of its
@@ -196,7 +149,7 @@ func beginsUpgrade(c model.Cluster, have, want *model.Host, v model.Component) b
 		return false
 	}
 	_, begun := anyone(c, func(h model.Host) bool { return h.Components[v].Version == want.Components[v].Version })
-	return !begun
+	return !begun && !c.EtcdOrigin.Has(model.AskedOnly)
 }
 
 // saveBefore saves what is left when all other ways back are closed.
@@ -212,6 +165,24 @@ func saveBefore(ctx context.Context, e Env) error {
 	return err
 }
 
+// etcdSettled waits until a member stores its data as its minor does, which it begins some seconds
+// after the last member has got that minor. The next one could not read it before.
+func (s Run) etcdSettled(ctx context.Context, e Env) error {
+	have := e.Have.Hosts[s.ID]
+	if s.Set[0] != model.Etcd || !votes(have) || !changesMinor(&have, s.Want, model.Etcd) || goesBack(&have, s.Want, model.Etcd) {
+		return nil
+	}
+	c, err := e.EtcdOn(ctx, s.ID)
+	if err != nil {
+		return err
+	}
+	is, err := c.Status(ctx)
+	if err == nil && release.Minor(is.Version) >= 6 && !sameMinor(is.Storage, is.Version) {
+		return fmt.Errorf("%w: its etcd %s still stores its data as the minor before does", ErrNotYet, is.Version)
+	}
+	return err
+}
+
 // movePrograms leads the links of the step's components to the wanted versions. The old
 // processes go on with what they are.
 func (s Run) movePrograms(ctx context.Context, e Env, h *goal.Host, have *model.Host) error {
@@ -222,7 +193,7 @@ func (s Run) movePrograms(ctx context.Context, e Env, h *goal.Host, have *model.
 		}
 	}
 	if len(args) == 0 {
-		return nil
+		return s.replaceKubelet(ctx, e, h, have)
 	}
 	_, err := sh(ctx, e, "", linkScript, args...)
 	return err

@@ -1,6 +1,45 @@
 package step_test
 
-import "quorate.dev/quorate/internal/model"
+import (
+	"quorate.dev/quorate/internal/addon"
+	"quorate.dev/quorate/internal/goal"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step"
+	"quorate.dev/quorate/internal/step/steptest"
+	"quorate.dev/quorate/internal/workload"
+)
+
+var upgradeScenes = []scene{
+	{name: "upgrade-batches", made: "cp1 cp2 cp3|w1 w2 w3", file: "cp1 cp2 cp3|w1 w2 w3", batch: 2, then: []string{"upgrade v1.35.2 v1.36.3"}},
+	{name: "upgrade-stopped-kubelet", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|", was: steptest.Kubeadm, ways: steptest.Kubeadm,
+		then: []string{"upgrade v1.35.2 v1.36.3", "stopped cp2 kubelet"}, risk: plan.Exposed},
+	{name: "upgrade-adopted", made: "cp1|w1", file: "cp1|w1", was: steptest.KubeadmFixed, ways: steptest.KubeadmFixed, adopted: true,
+		then: []string{"upgrade v1.30.3 v1.31.4"}, risk: plan.Outage},
+	{name: "etcd-minor", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|", then: []string{"etcd 3.7.5 3.6.18 3.6.18 3.6.18"}, risk: plan.Exposed},
+	{name: "etcd-minor-too-early", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|", then: []string{"etcd 3.7.5 3.6.8 3.6.8 3.6.8"}},
+	{name: "etcd-minor-back", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|", then: []string{"etcd 3.6.18 3.7.5 3.7.5 3.6.18"},
+		risk: plan.Exposed},
+	{name: "etcd-minor-no-way-back", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|", then: []string{"etcd 3.6.18 3.7.5 3.7.5 3.7.5"}},
+}
+
+// upgrades gives all that is of Kubernetes a version, and the goal another.
+func upgrades(c *model.Cluster, w model.Cluster, from, to string) {
+	for _, id := range c.IDs() {
+		for _, v := range []model.Component{model.APIServer, model.ControllerManager, model.Scheduler, model.Kubelet, model.KubeProxy} {
+			if c.Hosts[id].Components[v].Running.Not("") {
+				c.Edit(id, func(h *model.Host) { h.Components[v].Version = from })
+				w.Edit(id, func(h *model.Host) { h.Components[v].Version, h.Binaries = to, model.Is(to) })
+			}
+		}
+	}
+	if c.Hosts["cp1"].Components[model.Kubelet].Disk.Is(workload.AsFound) {
+		for _, name := range []string{addon.AddonKubeadm, goal.ProxyAddon} {
+			c.Addons[name], w.Addons[name] = model.Valid(from), model.Valid(to)
+		}
+	}
+	*c = step.Behind(*c, w)
+}
 
 // versioned is what happens in scenes of upgrades.
 func versioned(c *model.Cluster, w model.Cluster, words []string) {
@@ -27,6 +66,14 @@ func versioned(c *model.Cluster, w model.Cluster, words []string) {
 				w.Put(id, to)
 			})
 		}
+	case "upgrade":
+		upgrades(c, w, words[1], words[2])
+	case "etcd": // the file's version, then each member's
+		for i, cp := range w.Critical() {
+			c.Edit(cp, func(h *model.Host) { h.Components[model.Etcd].Version = words[2+i] })
+			w.Edit(cp, func(h *model.Host) { h.Components[model.Etcd].Version = words[1] })
+		}
+		*c = step.Behind(*c, w)
 	case "outdated":
 		c.Addons[words[1]] = model.Valid("older")
 	case "ahead": // an upgrade has come as far as this control plane, and the file has the old version again

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/release"
 )
 
 // list reads all objects of a kind, page by page.
@@ -105,7 +106,7 @@ func (l *look) deprecated(ctx context.Context, on model.HostID) error {
 		for _, m := range metricLabel.FindAllStringSubmatch(line, -1) {
 			of[m[1]] = m[2]
 		}
-		if gone := minor(of["removed_release"]); gone > 0 && gone <= minor(l.To) {
+		if gone := release.Minor(of["removed_release"]); gone > 0 && gone <= release.Minor(l.To) {
 			l.note(Warns, "apis", "move its clients to a newer version; the audit log marks their calls with k8s.io/removed-release",
 				"%s of %s was called, and is gone in %s", of["resource"], path.Join(of["group"], of["version"]), of["removed_release"])
 		}

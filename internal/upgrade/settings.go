@@ -13,39 +13,40 @@ import (
 
 // settings finds what the file gives a program that would keep its new version from starting.
 func (l *look) settings() {
-	file := *l.ob.Goal.File
-	file.Spec.Kubernetes.Version = l.To
-	known := spec.KnownFlags(&file)
+	file := l.ob.Goal.File.At(release.Stop{Kubernetes: l.To, Etcd: l.etcd})
+	known := spec.KnownFlags(file)
 	for _, name := range slices.Sorted(maps.Keys(file.Spec.Components)) {
-		if name != "etcd" {
-			l.flags("spec.components."+name+".extraArgs", file.Spec.Components[name].ExtraArgs, known[name])
-		}
+		l.flags("spec.components."+name+".extraArgs", name, file.Spec.Components[name].ExtraArgs, known[name])
 	}
 	for i, h := range file.Spec.Hosts {
 		if h.Kubelet != nil {
-			l.flags(fmt.Sprintf("spec.hosts[%d].kubelet.extraArgs", i), h.Kubelet.ExtraArgs, known["kubelet"])
+			l.flags(fmt.Sprintf("spec.hosts[%d].kubelet.extraArgs", i), "kubelet", h.Kubelet.ExtraArgs, known["kubelet"])
 		}
 	}
 	l.configuration("spec.kubeletConfiguration", file.Spec.KubeletConfiguration)
 	l.configuration("spec.kubeProxyConfiguration", file.Spec.KubeProxyConfiguration)
 }
 
-func (l *look) flags(place string, args map[string]spec.Values, known []string) {
+func (l *look) flags(place, program string, args map[string]spec.Values, known []string) {
+	to := l.To
+	if program == "etcd" {
+		to = l.etcd
+	}
 	for _, flag := range slices.Sorted(maps.Keys(args)) {
-		if len(known) > 0 && len(args[flag]) > 0 && !slices.Contains(known, flag) {
-			l.note(Blocks, "flags", "take it out of "+place, "%s has no flag --%s", l.To, flag)
+		if len(args[flag]) > 0 && (release.Lost(program, to, flag) || len(known) > 0 && !slices.Contains(known, flag)) {
+			l.note(Blocks, "flags", "take it out of "+place, "%s %s has no flag --%s", program, to, flag)
 		}
 	}
 	for setting := range strings.SplitSeq(strings.Join(args["feature-gates"], ","), ",") {
 		name, value, _ := strings.Cut(setting, "=")
-		l.gate(place+".feature-gates", strings.TrimPrefix(strings.TrimSpace(name), "kube:"), strings.TrimSpace(value))
+		l.gate("feature-gates in "+place, strings.TrimPrefix(strings.TrimSpace(name), "kube:"), strings.TrimSpace(value))
 	}
 }
 
 func (l *look) configuration(place string, fields map[string]any) {
 	set, _ := fields["featureGates"].(map[string]any)
 	for _, name := range slices.Sorted(maps.Keys(set)) {
-		l.gate(place+".featureGates", name, fmt.Sprint(set[name]))
+		l.gate("featureGates in "+place, name, fmt.Sprint(set[name]))
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/plain"
+	"quorate.dev/quorate/internal/release"
 )
 
 // The levels of findings, the gravest first.
@@ -44,18 +45,22 @@ type Get func(ctx context.Context, on model.HostID, path string, params map[stri
 // look is one in the making.
 type look struct {
 	Report
-	ob  *observe.Observation
-	get Get
+	etcd string // its version at the goal
+	ob   *observe.Observation
+	get  Get
 }
 
 // Look checks a cluster for a version.
-func Look(ctx context.Context, ob *observe.Observation, to string, get Get) Report {
-	l := look{Report{From: apiVersions(ob), To: to, Findings: []Finding{}}, ob, get}
+func Look(ctx context.Context, ob *observe.Observation, to release.Stop, get Get) Report {
+	l := look{Report{From: ob.Versions(model.APIServer), To: to.Kubernetes, Findings: []Finding{}}, to.Etcd, ob, get}
 	l.versions()
 	l.settings()
+	l.found()
 	l.health()
 	if serving := ob.Have.Serving(); len(serving) > 0 {
 		l.unless("drains", l.drains(ctx, serving[0]))
+		l.unless("gates", l.foundProxy(ctx, serving[0]))
+		l.unless("objects", l.unstable(ctx, serving[0]))
 		l.unless("webhooks", l.webhooks(ctx, serving[0]))
 		for _, id := range serving {
 			l.unless("apis", l.deprecated(ctx, id))
@@ -66,11 +71,12 @@ func Look(ctx context.Context, ob *observe.Observation, to string, get Get) Repo
 	return l.Report
 }
 
-// Begins says that the file's version is newer than that of every API server. An upgrade
-// that is under way is not checked again: to go on is what mends most.
+// Begins says that the goal's version is newer than that of every API server, or its minor of etcd than
+// that of every member. An upgrade that is under way is not checked again: to go on is what mends most.
 func Begins(ob *observe.Observation) bool {
-	from := apiVersions(ob)
-	return len(from) > 0 && newer(ob.Goal.File.Spec.Kubernetes.Version, from[len(from)-1])
+	api, etcd, to := ob.Versions(model.APIServer), ob.Versions(model.Etcd), ob.Goal.File.Spec.Kubernetes.Version
+	return len(api) > 0 && release.Compare(to, api[len(api)-1]) > 0 ||
+		len(etcd) > 0 && release.Minor(ob.Goal.Artifacts.Versions.Etcd) > release.Minor(etcd[len(etcd)-1])
 }
 
 func (l *look) note(level, check, fix, format string, args ...any) {

@@ -12,7 +12,10 @@ import (
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/observe/probe"
+	"quorate.dev/quorate/internal/release"
 	"quorate.dev/quorate/internal/spec"
+	"quorate.dev/quorate/internal/workload"
 )
 
 // whole is a control plane and a worker of v1.34.3, with a file that says v1.35.4.
@@ -38,8 +41,8 @@ func (a answers) get(_ context.Context, _ model.HostID, at string, params map[st
 	switch text := a[path.Base(at)]; {
 	case text == "silence":
 		return nil, errors.New("no answer")
-	case at == "/metrics":
-		return []byte(text), nil
+	case params == nil:
+		return []byte(cmp.Or(text, "{}")), nil
 	case params["continue"] == "":
 		return []byte(`{"metadata": {"continue": "more"}}`), nil
 	default:
@@ -72,6 +75,29 @@ func joined(version string) func(*observe.Observation) {
 	return func(ob *observe.Observation) { ob.API.Nodes["old"] = kubeapi.NodeStatus{Name: "old", Version: version} }
 }
 
+// theirs is a component that others have set up on a host with control groups of version 1.
+func theirs(v model.Component, want workload.Service, is workload.State) func(*observe.Observation) {
+	return func(ob *observe.Observation) {
+		is.Installed, is.Up, ob.Goal.Hosts["w1"].Services[v] = true, true, &want
+		ob.Facts = map[model.HostID]probe.Facts{"w1": {CgroupV1: true, Services: map[model.Component]workload.State{v: is}}}
+	}
+}
+
+func kubelet(flag, config string) func(*observe.Observation) {
+	return theirs(model.Kubelet, workload.Service{Untouched: true},
+		workload.State{Version: "v1.34.3", Argv: []string{"kubelet", flag}, Config: config})
+}
+
+func member(image, flag string, told bool) func(*observe.Observation) {
+	return theirs(model.Etcd, workload.Service{Made: &workload.Made{OnlyNamed: true, Image: "a.example/etcd:3.7.1-0"}},
+		workload.State{Told: told, Manifest: "kind: Pod\nspec: {containers: [{image: '" + image + "', command: [etcd, " + flag + "]}]}"})
+}
+
+func alpha(objects string) answers {
+	return answers{"things": objects, "v1alpha1": `{"resources": [{"name": "things", "verbs": ["list"]}]}`, "apiservices": `{
+		"metadata": {"labels": {"kube-aggregator.kubernetes.io/automanaged": "onstart"}}, "spec": {"group": "x", "version": "v1alpha1"}}`}
+}
+
 var findings = map[string]struct {
 	to     string
 	api    answers
@@ -79,13 +105,22 @@ var findings = map[string]struct {
 	want   string // the beginning of the one finding
 }{
 	"ready":                  {},
-	"two minors":             {to: "v1.36.3", want: "blocks: v1.36.3 is more than one minor"},
+	"two minors":             {to: "v1.36.3"},
 	"back":                   {to: "v1.33.4", want: "blocks: v1.33.4 is an older minor"},
 	"node too old":           {change: joined("v1.31.9"), want: "blocks: kubelets would be more than 3 minors behind: old"},
 	"node just not too old":  {change: joined("v1.32.0"), want: "warns: nodes that are not in the file"},
 	"gate gone":              {change: gated("AllBeta=true, PodIndexLabel=true"), want: "blocks: v1.35.4 has no feature gate PodIndexLabel"},
 	"gate locked":            {change: gated("SidecarContainers=false"), want: "blocks: v1.35.4 has the feature gate Sidecar"},
 	"gate as locked":         {change: gated("SidecarContainers=True")},
+	"kubeadm's own flag":     {change: kubelet("--pod-infra-container-image=x", "failCgroupV1: false")},
+	"the owner's flag":       {change: kubelet("--cloud-config=x", "failCgroupV1: false"), want: "blocks: kubelet v1.35.4 has no flag"},
+	"old control groups":     {change: kubelet("--v=2", ""), want: "blocks: w1 has control groups of version 1"},
+	"etcd's flag renamed":    {change: member("a.example/etcd:3.6.5-0", "--experimental-initial-corrupt-check=true", true)},
+	"etcd's flag gone":       {change: member("a.example/etcd:3.6.5-0", "--enable-v2=true", true), want: "blocks: etcd 3.7.1 has no flag"},
+	"other images":           {change: member("b.example/etcd:3.6.5-0", "--name=a", true), want: "blocks: the cluster runs images from b."},
+	"mute runtime":           {change: member("a.example/etcd:3.6.5-0", "--name=a", false), want: "blocks: the runtime of w1 does not tell"},
+	"alpha objects":          {api: alpha("{}"), want: "blocks: there are things of x/v1alpha1"},
+	"alpha without objects":  {api: alpha("")},
 	"naked pod":              {api: answers{"pods": naked}, want: "blocks: no controller would recreate"},
 	"a patch drains nothing": {to: "v1.34.4", api: answers{"pods": naked}},
 	"one replica":            {api: answers{"pods": web}, want: "warns: these pods have no second replica"},
@@ -108,7 +143,7 @@ func TestFindings(t *testing.T) {
 		if c.change != nil {
 			c.change(ob)
 		}
-		r := Look(t.Context(), ob, cmp.Or(c.to, "v1.35.4"), c.api.get)
+		r := Look(t.Context(), ob, release.Stop{Kubernetes: cmp.Or(c.to, "v1.35.4"), Etcd: "3.7.1"}, c.api.get)
 		if len(r.Findings) != min(1, len(c.want)) || !strings.Contains(r.Text(), "\n"+c.want) {
 			t.Errorf("%s: want %q, got\n%s", name, c.want, r.Text())
 		}

@@ -3,57 +3,36 @@ package upgrade
 import (
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
-
-	"golang.org/x/mod/semver"
 
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/release"
 )
 
 // mostBehind is by how many minors a kubelet may be older than an API server.
 const mostBehind = 3
 
-// minor is the 34 of v1.34.3, or of 1.34; 0 of what is no version.
-func minor(version string) int {
-	n, _ := strconv.Atoi(strings.TrimPrefix(semver.MajorMinor("v"+strings.TrimPrefix(version, "v")), "v1."))
-	return n
-}
-
-func newer(a, b string) bool { return semver.Compare(a, b) > 0 }
-
-// apiVersions are those that API servers were seen to have, the oldest first.
-func apiVersions(ob *observe.Observation) []string {
-	out := []string{}
-	for _, id := range ob.Have.Critical() {
-		if v := ob.Have.Hosts[id].Components[model.APIServer].Version; semver.IsValid(v) {
-			out = append(out, v)
-		}
-	}
-	semver.Sort(out)
-	return slices.Compact(out)
-}
-
 // versions holds what runs against Kubernetes' rules of skew: all nodes, also those that
 // the file does not have.
 func (l *look) versions() {
-	to := minor(l.To)
+	to := release.Minor(l.To)
 	switch {
 	case len(l.From) == 0:
 		l.note(Warns, "version", "see `quorate status`", "no API server's version is known")
-	case to > minor(l.From[0])+1:
-		l.note(Blocks, "version", "upgrade to v1."+strconv.Itoa(minor(l.From[0])+1)+" first", "%s is more than one minor after %s", l.To,
-			l.From[0])
-	case to < minor(l.From[0]):
+	case to < release.Minor(l.From[0]):
 		l.note(Blocks, "version", "name a newer version", "%s is an older minor than %s", l.To, l.From[0])
 	}
-	if l.ob.Have.Origin.Found() {
-		l.note(Blocks, "adopted", "upgrade it with the tool that made it", "quorate cannot change the versions of adopted clusters yet")
+	for _, id := range l.ob.Goal.IDs() {
+		if why := l.ob.Goal.Want.Hosts[id].Pinned; why != "" {
+			l.note(Blocks, "adopted", "upgrade it by hand, then write its version into the file", "%s", why)
+		}
 	}
 	var old, others []string
 	for id, n := range l.ob.API.Nodes {
-		if is := minor(n.Version); is > 0 && is < to-mostBehind {
+		meets := to
+		if l.ob.Goal.Hosts[id] != nil && len(l.From) > 0 { // it follows at the first stop
+			meets = min(to, release.Minor(l.From[0])+1)
+		}
+		if is := release.Minor(n.Version); is > 0 && is < meets-mostBehind {
 			old = append(old, n.Name+" ("+n.Version+")")
 		} else if l.ob.Goal.Hosts[id] == nil && n.Version != l.To {
 			others = append(others, n.Name)
@@ -78,6 +57,13 @@ func (l *look) health() {
 		case h.Node.Registered.Is(true) && h.Node.Ready.Is(false):
 			unready = append(unready, string(id))
 		}
+	}
+	if len(l.From) > 0 && len(l.ob.Have.Serving()) == 0 {
+		l.note(Blocks, "hosts", "apply with the version that runs first: that renews certificates, and starts what has stopped",
+			"no API server was seen to serve, so that little can be checked, and no snapshot would be saved")
+	}
+	if l.ob.Have.EtcdOrigin.Has(model.AskedOnly) {
+		l.note(Warns, "etcd", "save one there first", "others run etcd: quorate saves no snapshot of it, and leaves its version")
 	}
 	if len(unasked) > 0 {
 		l.note(Warns, "hosts", "`quorate status` says why", "could not ask %s", some(unasked))

@@ -34,10 +34,8 @@ func (m Made) Edit(name, text string) (string, bool) {
 			return "", false
 		}
 	}
-	if is.image != m.Image {
-		if pod, err = pod.SetImage(m.Image); err != nil {
-			return "", false
-		}
+	if pod, err = SetImage(pod, m.Image); err != nil {
+		return "", false
 	}
 	after := m.found(manifestOf(pod.Text(), name))
 	if !slices.Equal(slices.Sorted(slices.Values(after)), slices.Sorted(slices.Values(m.wanted()))) {

@@ -1,13 +1,13 @@
 package workload
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"golang.org/x/mod/semver"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
@@ -37,7 +37,7 @@ type Made struct {
 	// Phase are the program's arguments that make it write the manifest.
 	Phase []string
 	// OnlyNamed says that others have made it: of a manifest that is there only Flags
-	// are compared, and every other flag, and the image, may be anything.
+	// and the image's version are compared, and every other flag may be anything.
 	OnlyNamed bool
 }
 
@@ -64,7 +64,7 @@ func (m Made) lines(flags map[string]string) []string {
 func (m Made) found(c manifest) []string {
 	m.Mark = c.env[StampEnv]
 	if m.OnlyNamed {
-		m.Mark, c.image = "", ""
+		m.Mark, c.image = "", cmp.Or(ImageVersion(c.image), ImageVersion(m.Image))
 	}
 	out := append(m.lines(c.flags), "image "+c.image)
 	for name := range m.Volumes {
@@ -159,32 +159,9 @@ func (s Service) FoundDisk(at State, sums map[string]string) string {
 	return digest(s.Made.found(manifestOf(at.Manifest, s.Name)))[:16] + "-" + DiskDigest(found)
 }
 
-// versionOf is the version of a static pod: by the image that runs, of those that the
-// runtime has named, or else by the one that its manifest names.
-func versionOf(text, name, running string) string {
-	image := manifestOf(text, name).image
-	repository := image[:strings.LastIndex(image, ":")+1]
-	for word := range strings.SplitSeq(running, `"`) {
-		if strings.HasSuffix(repository, "/"+name+":") && strings.HasPrefix(word, repository) &&
-			semver.IsValid("v"+strings.TrimPrefix(imageVersion(word), "v")) {
-			return imageVersion(word)
-		}
-	}
-	return imageVersion(image)
-}
-
-// imageVersion is an image's tag. etcd's are numbered behind their version (3.6.8-0).
-func imageVersion(image string) string {
-	_, tag, _ := strings.Cut(image[strings.LastIndex(image, "/")+1:], ":")
-	if before, after, is := strings.Cut(tag, "-"); is && strings.Trim(after, "0123456789") == "" {
-		return before
-	}
-	return tag
-}
-
 // hasReadMade is HasRead of a service whose manifest another program writes.
 func (s Service) hasReadMade(at State, sums map[string]string) model.Known[bool] {
-	if !s.Made.OnlyNamed && at.Version != "" && s.Version != "" && at.Version != s.Version {
+	if at.Version != "" && s.Version != "" && at.Version != s.Version {
 		return model.Is(false).Because("its pod has another image")
 	}
 	if at.Read != s.Made.Mark {

@@ -89,7 +89,7 @@ func TestHasReadMade(t *testing.T) {
 func TestVersionOfAManifest(t *testing.T) {
 	for image, want := range map[string]string{"r:5000/etcd:3.6.8-0": "3.6.8", "r/x/kube-apiserver:v1.37.0-rc.1": "v1.37.0-rc.1",
 		"r/kube-apiserver:v1.36.3": "v1.36.3", "r/none": ""} {
-		if got := versionOf("spec: {containers: [{image: '"+image+"'}]}", "", ""); got != want {
+		if got, _ := versionOf("spec: {containers: [{image: '"+image+"'}]}", "", ""); got != want {
 			t.Errorf("%s is of version %q, want %q", image, got, want)
 		}
 	}

@@ -88,6 +88,8 @@ type State struct {
 	Started   time.Time
 	FileTimes map[string]time.Time
 	Manifest  string // its definition, where another program writes that
+	Told      bool   // its runtime has told its version, and not only the manifest
+	Config    string // the configuration of a kubelet that others have installed
 
 	As, Logs string // what it is called there, and the command that shows its log
 }
@@ -123,7 +125,7 @@ func ProbeScript(watched []Watch, more string) string {
 			fmt.Fprintf(&stamps, "frame \"stamp %[1]s\"; is_up %[1]s && %[2]s\n", w.Name, w.Stamp)
 		}
 	}
-	return "SERVICES='" + strings.Join(names, " ") + "'\n" + systemdProbe + staticPodProbe + readStamps +
+	return "SERVICES='" + strings.Join(names, " ") + "'\n" + systemdProbe + staticPodProbe + foundKubeletProbe + readStamps +
 		askProbe + asks.String() + more + "\nask_all\n" + stamps.String()
 }
 
@@ -131,12 +133,15 @@ func ProbeScript(watched []Watch, more string) string {
 // host: which services run as static pods, and the files that are read once and of
 // which no stamp tells.
 func ProbeVars(wanted []*Service) map[string][]string {
-	vars := map[string][]string{"PODS": nil, "ONCE": nil, "MADE": nil}
+	vars := map[string][]string{"PODS": nil, "ONCE": nil, "MADE": nil, "FOUND": nil}
 	for _, s := range wanted {
 		if s == nil {
 			continue
 		}
 		vars["ONCE"] = append(vars["ONCE"], s.Once...)
+		if s.Untouched {
+			vars["FOUND"] = append(vars["FOUND"], s.Name)
+		}
 		if !s.IsPod() {
 			continue
 		}
@@ -179,7 +184,7 @@ func Read(frames map[string]string, watched []Watch) map[string]State {
 			s = p
 			s.Manifest = frames["manifest "+w.Name]
 			if s.Manifest != "" {
-				s.Version = versionOf(s.Manifest, w.Name, frames["podimages"])
+				s.Version, s.Told = versionOf(s.Manifest, w.Name, frames["podimages"])
 			}
 		}
 		s.FileTimes = times

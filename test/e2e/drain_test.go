@@ -37,7 +37,7 @@ spec:
 func (c *cluster) movable(t *testing.T, from, to string) (moved func()) {
 	t.Helper()
 	for _, h := range []string{from, to} {
-		c.on(t, h, `/opt/quorate/bin/ctr -n k8s.io images import --local "$1" >/dev/null`, images)
+		c.on(t, h, `PATH=/opt/quorate/bin:$PATH ctr -n k8s.io images import --local "$1" >/dev/null`, images)
 	}
 	c.create(t, to, strings.NewReplacer("@FROM@", from, "@TO@", to, "@IMAGE@", testImage).Replace(guarded))
 	c.kubectl(t, to, "rollout", "status", "deployment/guarded", "--timeout=55s")

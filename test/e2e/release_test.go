@@ -16,8 +16,8 @@ import (
 // settings, and installs the deb on a host.
 func TestRelease(t *testing.T) {
 	first, second := filepath.Join(t.TempDir(), "a"), filepath.Join(t.TempDir(), "another", "b")
-	release(t, "../..", first, "umask 022; exec make release")
-	release(t, first, second, "umask 077; TZ=Asia/Tokyo exec make release")
+	makeRelease(t, "../..", first, "umask 022; exec make release")
+	makeRelease(t, first, second, "umask 077; TZ=Asia/Tokyo exec make release")
 	sums := file(t, filepath.Join(first, "dist", "SHA256SUMS"))
 	if again := file(t, filepath.Join(second, "dist", "SHA256SUMS")); again != sums {
 		t.Fatalf("two builds of one commit differ:\n%s\n%s", sums, again)
@@ -82,9 +82,9 @@ func fromElsewhere(t *testing.T, c *cluster, repo string) {
 	}
 }
 
-// release clones a repository, so that only what is committed is built, and
+// makeRelease clones a repository, so that only what is committed is built, and
 // makes a release there.
-func release(t *testing.T, from, dir, script string) {
+func makeRelease(t *testing.T, from, dir, script string) {
 	t.Helper()
 	sh(t, from, "git clone -q . "+dir)
 	t.Log(sh(t, dir, script))

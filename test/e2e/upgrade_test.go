@@ -67,11 +67,19 @@ func upgrades(t *testing.T, flavour string) *cluster {
 func (c *cluster) beginUpgrade(t *testing.T) {
 	t.Helper()
 	c.version(t, upgradeTo)
+	c.killedAfter(t, "run-kube-apiserver")
+}
+
+// killedAfter kills an apply once steps of these kinds are done, one after the other.
+func (c *cluster) killedAfter(t *testing.T, kinds ...string) {
+	t.Helper()
 	r := c.begin(t)
-	if !r.until(func(ev engine.Event) bool {
-		return ev.Kind == engine.StepDone && ev.Step != nil && ev.Step.Kind == "run-kube-apiserver"
-	}) {
-		t.Fatalf("no API server was restarted: %s", r.err.String())
+	for _, kind := range kinds {
+		if !r.until(func(ev engine.Event) bool {
+			return ev.Kind == engine.StepDone && ev.Step != nil && ev.Step.Kind == kind
+		}) {
+			t.Fatalf("no step %s was done: exit %d: %s", kind, r.end(), r.err.String())
+		}
 	}
 	r.kill()
 	r.end()

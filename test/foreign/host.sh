@@ -87,3 +87,5 @@ systemctl enable -q kubelet
 [ -n "$images" ] || { echo "the store has no images for kubeadm" >&2; exit 1; }
 until ctr -n k8s.io version >/dev/null 2>&1; do sleep 0.2; done
 ctr -n k8s.io images import --local "$images" >/dev/null
+# An old kubeadm names an older pause than the store has.
+ctr -n k8s.io images ls -q | grep -qxF "$pause" || ctr -n k8s.io images tag "$(ctr -n k8s.io images ls -q | grep -m 1 /pause:)" "$pause" >/dev/null

@@ -36,6 +36,12 @@ if [ -n "${OLD:-}" ]; then # as somebody has it who began years ago
 	pki=/etc/k8s/pki version=v1beta3 args='{event-ttl: 2h}' places='certificatesDir: /etc/k8s/pki
 etcd: {local: {dataDir: /data/etcd}}'
 fi
+gates= since31=
+case $kubernetes in 1.30.*) # its kube-proxy has nftables as an alpha feature; the store has the images of the minor's set
+	version=v1beta3 args='{event-ttl: 2h}' gates='featureGates: {NFTablesProxyMode: true}' since31='# '
+	ignored=$ignored,FileExisting-conntrack places='etcd: {local: {imageTag: 3.5.15-0}}
+dns: {imageTag: v1.12.1}' ;;
+esac
 if [ -n "${ETCD:-}" ]; then # on hosts of its own; control planes get a client's certificate
 	dir=$(mktemp -d)
 	QUORATE=$(realpath "$(command -v "$quorate")") sh "$here/etcd.sh" "$lab" "$dir" $ETCD
@@ -79,13 +85,14 @@ apiServer:
 apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
 cgroupDriver: systemd
-${machine}failCgroupV1: false
+$since31${machine}failCgroupV1: false
 ${machine}oomScoreAdj: 0
 ${machine}evictionHard: {memory.available: 100Mi, nodefs.available: 1%, imagefs.available: 1%}
 ---
 apiVersion: kubeproxy.config.k8s.io/v1alpha1
 kind: KubeProxyConfiguration
 mode: nftables
+$gates
 ${machine}conntrack: {maxPerCore: 0}
 ${machine}oomScoreAdj: 0
 EOF

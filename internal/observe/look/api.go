@@ -147,7 +147,7 @@ func addons(ctx context.Context, v *observe.APIView, c *kubeapi.Client, g *goal.
 			}
 		}
 	}
-	return nil
+	return proxyVersion(ctx, v, c, g)
 }
 
 // Departed reads the hosts that left the file and are not forgotten yet.

@@ -1,0 +1,47 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/release"
+	"quorate.dev/quorate/internal/spec"
+)
+
+// applyStops does what was agreed to. On a way over several stops each is checked as the first was.
+func (s *session) applyStops(ctx context.Context, p plan.Plan) error {
+	if len(s.stops) == 0 {
+		return s.engine.Apply(ctx, p)
+	}
+	return s.engine.ApplyStops(ctx, s.stops, func(ob *observe.Observation, p *plan.Plan) {
+		s.checkUpgrade(ctx, ob, p, ob.Goal.Artifacts.Versions)
+	})
+}
+
+// way is the versions of each stop from those of the flags to the wanted ones.
+func (a *wanted) way(file *spec.Cluster, to artifact.Versions) (out []artifact.Versions, err error) {
+	from := a.from
+	if from.Etcd != "" && release.Series(from.Etcd) == "" {
+		return nil, fmt.Errorf("--from-etcd: %q is not a version; want the form %s", from.Etcd, to.Etcd)
+	}
+	if from.Kubernetes != "" {
+		runs, err := artifact.Resolve(from.Kubernetes, nil)
+		if err != nil {
+			return nil, fmt.Errorf("--from: %w", err)
+		}
+		from.Etcd = cmp.Or(from.Etcd, runs.Etcd)
+	}
+	from.Kubernetes = cmp.Or(from.Kubernetes, to.Kubernetes)
+	for _, stop := range release.Way(from, release.Stop{Kubernetes: to.Kubernetes, Etcd: to.Etcd}, file.Spec.Upgrade.Through) {
+		v, err := artifact.Resolve(stop.Kubernetes, file.At(stop).Spec.Artifacts.Versions)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, v)
+	}
+	return out, nil
+}

@@ -1,0 +1,35 @@
+package goal
+
+import (
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/internal/model"
+)
+
+// A kubelet that was behind when its cluster was adopted stays so until an upgrade, and is not
+// forgotten once that is past the API servers.
+func TestFoundKubeletsFollowAnUpgradeOnly(t *testing.T) {
+	sent := []string{build(t, convertFile, nil).VersionLink("kubelet")}
+	for name, c := range map[string]struct {
+		seen map[model.HostID]HostTraits
+		want string
+	}{
+		"unedited":      {seen: map[model.HostID]HostTraits{"cp1": {APIServer: "v1.36.3"}}},
+		"a host joined": {seen: map[model.HostID]HostTraits{"cp2": {APIServer: "v1.36.3", Brought: sent}}},
+		"etcd alone":    {seen: map[model.HostID]HostTraits{"cp1": {APIServer: "v1.36.3", Etcd: "3.6.5"}}},
+		"edited":        {map[model.HostID]HostTraits{"cp1": {APIServer: "v1.35.4"}}, "v1.36.3"},
+		"cut short":     {map[model.HostID]HostTraits{"cp1": {APIServer: "v1.36.3", Brought: sent}}, "v1.36.3"},
+	} {
+		if got := build(t, convertFile, c.seen).Want.Hosts["w1"].Components[model.Kubelet].Version; got != c.want {
+			t.Errorf("%s: the worker's kubelet is to be %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestStaticPodsOnCRIOKeepTheirVersion(t *testing.T) {
+	g := build(t, strings.Replace(convertFile, "{name: cp2,", "{name: cp2, criSocket: 'unix:///run/crio/crio.sock',", 1), nil)
+	if cp1, cp2 := g.Want.Hosts["cp1"].Pinned, g.Want.Hosts["cp2"].Pinned; cp1 != "" || cp2 == "" {
+		t.Errorf("with containerd %q, with CRI-O %q", cp1, cp2)
+	}
+}

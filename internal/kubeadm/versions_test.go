@@ -1,0 +1,29 @@
+package kubeadm
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestSetVersions(t *testing.T) {
+	const old = "apiVersion: " + mapsVersion + `
+apiServer: {timeoutForControlPlane: 4m0s, extraArgs: {profiling: "false"}}
+etcd: {external: {endpoints: [a]}}
+`
+	for version, form := range map[string]string{"v1.31.4": mapsVersion, "v1.32.3": APIVersion} {
+		doc, err := Parse([]byte(old))
+		if err != nil {
+			t.Fatal(err)
+		}
+		doc.SetVersions(version, "3.5.37-0")
+		text, _ := doc.Text()
+		is, err := Read(text)
+		if err != nil || is.APIVersion != form || is.KubernetesVersion != version || is.Etcd.Local != nil ||
+			!slices.Equal(is.Flag("kube-apiserver", "profiling"), []string{"false"}) ||
+			strings.Contains(string(text), "timeoutFor") != (form == mapsVersion) ||
+			strings.Contains(string(text), "name:") != (form == APIVersion) {
+			t.Errorf("%s: %v\n%s", version, err, text)
+		}
+	}
+}

@@ -1,0 +1,37 @@
+package kubeapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// ProxyPath is where kubeadm has put kube-proxy.
+const ProxyPath = "/apis/apps/v1/namespaces/kube-system/daemonsets/kube-proxy"
+
+// ProxyImage is the image of kubeadm's kube-proxy; "" in a cluster without it. It is unproven while
+// the first pods that were given it are not available: its DaemonSet replaces no more until then.
+func (c *Client) ProxyImage(ctx context.Context) (image string, unproven bool, err error) {
+	var d appsv1.DaemonSet
+	if err := c.get(ctx, ProxyPath, &d); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", false, err
+	}
+	for _, of := range d.Spec.Template.Spec.Containers {
+		if of.Name == "kube-proxy" {
+			image = of.Image
+		}
+	}
+	is := d.Status
+	return image, d.Spec.UpdateStrategy.Type == appsv1.RollingUpdateDaemonSetStrategyType && (is.ObservedGeneration < d.Generation ||
+		is.DesiredNumberScheduled > 0 && is.UpdatedNumberScheduled <= is.NumberUnavailable), nil
+}
+
+// SetProxyImage changes that, and nothing else of its DaemonSet.
+func (c *Client) SetProxyImage(ctx context.Context, image string) error {
+	return c.patch(ctx, ProxyPath, types.StrategicMergePatchType,
+		fmt.Appendf(nil, `{"spec":{"template":{"spec":{"containers":[{"name":"kube-proxy","image":%q}]}}}}`, image))
+}

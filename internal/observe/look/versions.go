@@ -1,0 +1,35 @@
+package look
+
+import (
+	"cmp"
+	"context"
+
+	"quorate.dev/quorate/internal/goal"
+	"quorate.dev/quorate/internal/kubeapi"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/spec"
+	"quorate.dev/quorate/internal/workload"
+)
+
+// Aim sets the file that hosts are compared with from the next look on. No step may run.
+func (o *Observer) Aim(file *spec.Cluster, arts goal.Artifacts) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.File, o.Artifacts = file, arts
+}
+
+// proxyVersion reads that of a kube-proxy that others have deployed. Its pods are not waited for while a node is
+// not Ready: that may be the one whose turn it is.
+func proxyVersion(ctx context.Context, v *observe.APIView, c *kubeapi.Client, g *goal.Goal) error {
+	if !g.Upgraded {
+		return nil
+	}
+	image, unproven, err := c.ProxyImage(ctx)
+	for _, n := range v.Nodes {
+		unproven = unproven && n.Ready
+	}
+	v.Addons[goal.ProxyAddon] = model.Installed{Digest: cmp.Or(workload.ImageVersion(image), g.Artifacts.Versions.Kubernetes),
+		Valid: !unproven}
+	return err
+}

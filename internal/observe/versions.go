@@ -1,0 +1,55 @@
+package observe
+
+import (
+	"slices"
+
+	"quorate.dev/quorate/internal/goal"
+	"quorate.dev/quorate/internal/kubeadm"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/release"
+	"quorate.dev/quorate/internal/workload"
+)
+
+// Versions are those that the control plane was seen to have of a component, the oldest first.
+func (o *Observation) Versions(v model.Component) []string {
+	out := []string{}
+	for _, id := range o.Have.Critical() {
+		if is := o.Have.Hosts[id].Components[v].Version; release.Series(is) != "" {
+			out = append(out, is)
+		}
+	}
+	slices.SortFunc(out, release.Compare)
+	return slices.Compact(out)
+}
+
+// foundVersion compares what others have installed by its version, where one is wanted.
+func foundVersion(is model.ComponentState, want *workload.Service) model.ComponentState {
+	switch {
+	case want == nil || !want.Untouched:
+	case want.Version == "":
+		is.Version = ""
+	case is.Version != "" && is.Version != want.Version && is.Running.Not(""):
+		is.Running = model.Is(workload.OtherProgram)
+	}
+	return is
+}
+
+// reported: a node is not as wanted while what the API server has of it is by the kubelet of the minor before.
+func (v APIView) reported(id model.HostID, node model.NodeState, kubelet string) model.NodeState {
+	if said := v.Nodes[id].Version; node.Configured.Is(true) && said != "" && kubelet != "" && release.Minor(said) != release.Minor(kubelet) {
+		node.Configured = model.Is(false)
+	}
+	return node
+}
+
+// unentered are the versions that change, and that kubeadm's configuration does not have yet.
+func (o *Observation) unentered(g *goal.Goal, cc kubeadm.Stored) (lacks []string) {
+	want := g.Artifacts.Versions
+	if g.Upgraded && cc.KubernetesVersion != want.Kubernetes {
+		lacks = append(lacks, want.Kubernetes)
+	}
+	if g.EtcdChanges && cc.Etcd.External == nil && (cc.Etcd.Local == nil || workload.ImageVersion(":"+cc.Etcd.Local.ImageTag) != want.Etcd) {
+		lacks = append(lacks, "etcd "+want.Etcd)
+	}
+	return lacks
+}

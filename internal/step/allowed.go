@@ -1,0 +1,98 @@
+package step
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/release"
+)
+
+// refusedVersions says why a host's versions are not changed to the file's. "" is nothing.
+func refusedVersions(c model.Cluster, have, want *model.Host) string {
+	var says []string
+	for v := range model.NumComponents {
+		if !changes(have, want, v) {
+			continue
+		}
+		why, key := cmp.Or(want.Pinned, refusedVersion(c, have, want, v)), "artifacts.versions."+v.String()
+		if product(v) == kubernetes {
+			key = "kubernetes.version"
+		}
+		said := fmt.Sprintf("it runs %s %s, and the file says %s: %s; set %s to what runs, then try again", product(v),
+			have.Components[v].Version, want.Components[v].Version, why, key)
+		if why != "" && !slices.Contains(says, said) {
+			says = append(says, said)
+		}
+	}
+	return strings.Join(says, "; ")
+}
+
+// refusedVersion judges the change of one component. An apply makes stops on a longer way;
+// a kubelet may leave minors out, for its node is drained.
+func refusedVersion(c model.Cluster, have, want *model.Host, v model.Component) string {
+	is, shall, back := have.Components[v].Version, want.Components[v].Version, goesBack(have, want, v)
+	switch {
+	case !changesMinor(have, want, v), back && wayBack(c, have, want, v):
+	case back && v == model.Etcd:
+		return "quorate does not go back to an older minor once all members have left it"
+	case back && v == model.Containerd:
+		return "quorate does not go back to an older minor, which may not read what this one has stored"
+	case back:
+		return "quorate does not go back to an older minor once an upgrade is past the API servers"
+	case (v == model.Etcd || v == model.APIServer) && !nextMinor(is, shall):
+		return "a restart goes one minor at most"
+	case v == model.Etcd && release.EtcdLeaves(is) == "":
+		return "quorate does not know the way from that minor to the next"
+	case v == model.Etcd && release.Compare(is, release.EtcdLeaves(is)) < 0:
+		return "the next minor needs " + release.EtcdLeaves(is) + " or newer first"
+	}
+	return ""
+}
+
+// goesBack says that a component is to become an older minor.
+func goesBack(have, want *model.Host, v model.Component) bool {
+	return changesMinor(have, want, v) && release.Compare(want.Components[v].Version, have.Components[v].Version) < 0
+}
+
+// wayBack says that a part of the control plane may return to the minor before. While another
+// API server, or another member of etcd, has that one, all that is stored is fit for it. A lone
+// one may return while it does not serve and nothing has followed it.
+func wayBack(c model.Cluster, have, want *model.Host, v model.Component) bool {
+	shall := want.Components[v].Version
+	mixed := func(of model.Component) bool {
+		_, is := anyone(c, func(h model.Host) bool { return sameMinor(h.Components[of].Version, shall) })
+		return is
+	}
+	switch {
+	case !nextMinor(shall, have.Components[v].Version):
+	case v == model.Etcd:
+		others := slices.ContainsFunc(c.Critical(), func(id model.HostID) bool {
+			return c.Hosts[id].Roles.Has(model.EtcdHost) && c.Hosts[id] != *have
+		})
+		return mixed(v) || !others && !have.Runs(v)
+	case v == model.APIServer || table[v].group == controllers:
+		return mixed(model.APIServer) || have.Ready.Is(false) && sameMinor(have.Components[model.ControllerManager].Version, shall)
+	}
+	return false
+}
+
+// closesWayBack says that a step takes the last API server, or the last member of etcd, out of a minor.
+func (o on) closesWayBack(c model.Cluster, have *model.Host, v model.Component) bool {
+	return (v == model.APIServer || v == model.Etcd) && changesMinor(have, o.Want, v) && !goesBack(have, o.Want, v) &&
+		!slices.ContainsFunc(c.Critical(), func(id model.HostID) bool {
+			return id != o.ID && sameMinor(c.Hosts[id].Components[v].Version, have.Components[v].Version)
+		})
+}
+
+const kubernetes = "Kubernetes"
+
+// product is what a component's version is the version of.
+func product(v model.Component) string {
+	if v == model.Etcd || v == model.Containerd {
+		return v.String()
+	}
+	return kubernetes
+}

@@ -1,0 +1,122 @@
+package upgrade
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	"sigs.k8s.io/yaml"
+
+	"quorate.dev/quorate/internal/edit"
+	"quorate.dev/quorate/internal/kubeapi"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/release"
+	"quorate.dev/quorate/internal/spec"
+	"quorate.dev/quorate/internal/workload"
+)
+
+// found checks what is on the hosts and not in the file: manifests, and kubelets that others have set up.
+func (l *look) found() {
+	for _, id := range l.ob.Goal.IDs() {
+		for v, want := range l.ob.Goal.Hosts[id].Services {
+			v := model.Component(v)
+			switch is := l.ob.Facts[id].Services[v]; {
+			case want == nil || !is.Installed || l.ob.Goal.Want.Hosts[id].Pinned != "":
+			case want.Made != nil && (v != model.Etcd || is.Version != l.etcd):
+				l.pod(id, v, is, want)
+			case want.Untouched && v == model.Kubelet && is.Version != l.To:
+				l.kubelet(id, is)
+			}
+		}
+	}
+}
+
+func (l *look) pod(id model.HostID, v model.Component, is workload.State, want *workload.Service) {
+	if is.Up && !is.Told {
+		l.note(Blocks, "images", "name images by their version, without a digest, and leave containerd's state at its usual place",
+			"the runtime of %s does not tell the version of %s, so that its restart could count as done too early", id, v)
+	}
+	if !want.Made.OnlyNamed {
+		return
+	}
+	pod, err := edit.ReadPod(is.Manifest)
+	if err != nil {
+		l.note(Blocks, "flags", "write it as kubeadm does", "%s on %s cannot be edited: %v", want.Path(), id, err)
+		return
+	}
+	l.image(pod.Image(), want.Made.Image)
+	args := arguments(pod.Flags())
+	for flag := range want.Made.Flags { // the file has the say
+		delete(args, flag)
+	}
+	l.flags(fmt.Sprintf("the manifests, by spec.components.%s.extraArgs ([] removes a flag)", v), v.String(), args, nil)
+}
+
+// image: only the tag of an image changes, and the nodes must have what comes of that.
+func (l *look) image(is, brought string) {
+	name, _ := workload.SplitImage(is)
+	if ours, _ := workload.SplitImage(brought); name != ours {
+		l.note(Blocks, "images", "set spec.imageRepository, so that the nodes pull them beforehand",
+			"the cluster runs images from %s, and the new ones would be those of %s", path.Dir(name), path.Dir(ours))
+	}
+}
+
+// arguments are flags but for those that quorate mends by itself.
+func arguments(flags edit.Flags) map[string]spec.Values {
+	args := map[string]spec.Values{}
+	for _, name := range slices.DeleteFunc(flags.Names(), workload.Mended) {
+		args[name] = flags.Get(name)
+	}
+	return args
+}
+
+func (l *look) kubelet(id model.HostID, is workload.State) {
+	var config map[string]any
+	if is.Version == "" {
+		l.note(Blocks, "nodes", "let its unit start the kubelet itself", "the kubelet of %s did not tell its version, and would keep it", id)
+		return
+	}
+	if len(is.Argv) == 0 || yaml.Unmarshal([]byte(is.Config), &config) != nil {
+		l.unless("flags", fmt.Errorf("the settings of the kubelet on %s could not be read", id))
+		return
+	}
+	flags, f := edit.ReadArguments(is.Argv[1:]), l.ob.Facts[id]
+	place := fmt.Sprintf("%s on %s", flags.One("config"), id)
+	l.flags(fmt.Sprintf("the kubelet's flags on %s, and restart it", id), "kubelet", arguments(flags), nil)
+	l.configuration(place, config)
+	if f.CgroupV1 && release.Minor(l.To) >= 35 && config["failCgroupV1"] != false && flags.One("fail-cgroupv1") != "false" {
+		l.note(Blocks, "cgroups", "boot it with version 2, or set failCgroupV1: false in "+place,
+			"%s has control groups of version 1, with which kubelets do not start from 1.35 on", id)
+	}
+	if f.ReadOnlyUsr && strings.HasPrefix(is.Argv[0], "/usr/") {
+		l.note(Blocks, "nodes", "move it to a folder that can be written", "%s on %s is read-only", is.Argv[0], id)
+	}
+}
+
+// foundProxy checks a kube-proxy that others have deployed with kubeadm.
+func (l *look) foundProxy(ctx context.Context, on model.HostID) error {
+	if !l.ob.Have.Origin.Has(model.StoredConfigRules) {
+		return nil
+	}
+	var set appsv1.DaemonSet
+	var text struct{ Data map[string]string }
+	var config map[string]any
+	err := cmp.Or(l.read(ctx, on, kubeapi.ProxyPath, &set), l.read(ctx, on, "/api/v1/namespaces/kube-system/configmaps/kube-proxy", &text))
+	if errors.Is(err, fs.ErrNotExist) { // another does its work
+		return nil
+	}
+	for _, c := range set.Spec.Template.Spec.Containers {
+		if c.Name == "kube-proxy" {
+			l.image(c.Image, l.ob.Goal.Base.ImageKubeProxy)
+		}
+	}
+	err = cmp.Or(err, yaml.Unmarshal([]byte(text.Data["config.conf"]), &config))
+	l.configuration("the ConfigMap kube-system/kube-proxy", config)
+	return err
+}

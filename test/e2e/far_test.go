@@ -1,0 +1,127 @@
+//go:build lab && long
+
+package e2e
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"quorate.dev/quorate/internal/release"
+	"quorate.dev/quorate/internal/spec"
+)
+
+// far skips a test that would leave other versions in the store of all others.
+func far(t *testing.T) {
+	if os.Getenv("QUORATE_E2E_FAR") == "" {
+		t.Skip("it needs a store of its own: PARTS=far make test-all")
+	}
+}
+
+// forgotten is a cluster that plain kubeadm has made with 1.30.3, adopted.
+func (c *cluster) forgotten(t *testing.T, hosts ...string) (endpoint string) {
+	defer func(was string) { kubernetes = was }(kubernetes)
+	kubernetes = "v1.30.3"
+	run(t, c.dir, "artifacts", "build", "--kubernetes-version", kubernetes).want(t, 0)
+	return c.adopted(t, "", hosts...)
+}
+
+// TestFarForgotten: such a cluster gets an endpoint and two more control planes, and then four
+// minors and etcd's by one edit. That apply is killed between two kubelets.
+func TestFarForgotten(t *testing.T) {
+	far(t)
+	c := newCluster(t, "forgotten", 3, 2)
+	endpoint := c.forgotten(t, "cp1", "w1", "w2")
+	run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, "Kubernetes 1.30 is older than")
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.ControlPlaneEndpoint, f.Spec.LoadBalancer = endpoint, spec.LoadBalancer{Kind: spec.BuiltinBalancer}
+	})
+	c.joins(t, "cp2", spec.RoleControlPlane)
+	c.joins(t, "cp3", spec.RoleControlPlane)
+	c.apply(t).want(t, 0)
+	c.networked(t, c.of("")...)
+	c.config = c.on(t, "cp1", `cat /etc/kubernetes/admin.conf`)
+	moved := c.movable(t, "w2", "w1")
+
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.Kubernetes.Version, f.Spec.Upgrade.Through = upgradeTo, []string{"v1.31.4", "v1.32.3", upgradeFrom}
+	})
+	t.Log(c.plan(t).want(t, 2).says(t, "To Kubernetes v1.32.3, etcd 3.5.", "To Kubernetes "+upgradeTo+", etcd 3.6.5").out)
+	run(t, c.dir, "artifacts", "build", "-f", c.File, "--from", "v1.30.3").want(t, 0)
+	begun := time.Now()
+	c.killedAfter(t, "run-kubelet")
+	c.plan(t).want(t, 2).says(t, "To Kubernetes v1.31.4")
+	if report := c.probed(t); report.Failures > 0 {
+		t.Errorf("%d requests failed", report.Failures)
+	}
+	t.Logf("upgraded in %s", time.Since(begun))
+	moved()
+	c.nothingToDo(t)
+	c.hasVersion(t, upgradeTo)
+	c.voters(t, c.controlPlanes()...)
+	c.stillKubeadms(t, upgradeTo, "3.6.5")
+}
+
+// stillKubeadms: what the owner has set is there, and the host's own kubeadm reads the cluster's configuration.
+func (c *cluster) stillKubeadms(t *testing.T, version, etcd string) {
+	t.Helper()
+	c.byHand(t, "-n", "kube-system", "rollout", "status", "daemonset/kube-proxy", "--timeout=120s")
+	c.byHand(t, "rollout", "status", "deployment/web", "--timeout=120s")
+	c.byHand(t, "-n", "kube-system", "logs", "daemonset/kube-proxy")
+	c.on(t, "cp1", `set -ex; export KUBECONFIG=/etc/kubernetes/admin.conf
+[ "$(kubeadm version -o short)" = "$1" ]
+[ "$(grep -c pod-infra /var/lib/kubelet/kubeadm-flags.env)" = 0 ]
+grep -e --event-ttl=2h /etc/kubernetes/manifests/kube-apiserver.yaml
+kubectl -n kube-system get daemonset kube-proxy -o wide | grep -F ":$1"
+/proc/$(pidof etcd)/exe --version | grep -F "$2"
+kubectl -n kube-system get configmap kubeadm-config -o 'jsonpath={.data.ClusterConfiguration}' >/run/config.yaml
+grep event-ttl /run/config.yaml
+kubeadm config validate --config /run/config.yaml
+[ "$(kubeadm config images list --config /run/config.yaml | grep -cF -e "apiserver:$1" -e "etcd:$2")" = 2 ]`, version, etcd)
+}
+
+// TestFarLone: a lone control plane of others goes two minors of Kubernetes and two of etcd. What
+// its owner has set and the goal lacks is named first, and a kubelet that has stopped is no obstacle.
+func TestFarLone(t *testing.T) {
+	far(t)
+	c := newCluster(t, "lone", 1, 1)
+	c.forgotten(t, "cp1", "w1")
+	c.on(t, "w1", `echo KUBELET_EXTRA_ARGS=--keep-terminated-pod-volumes=false >/etc/default/kubelet
+echo 'featureGates: {PodHostIPs: true}' >>/var/lib/kubelet/config.yaml; systemctl restart kubelet; sleep 3`)
+	etcd := release.Newest("etcd", "3.7")
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.Kubernetes.Version, f.Spec.Upgrade.Through = "v1.32.3", []string{"v1.31.4"}
+		f.Spec.Artifacts.Versions = map[string]string{"etcd": etcd}
+	})
+	c.apply(t, "--accept-outage").want(t, 3).says(t, "no flag --keep-terminated-pod-volumes", "no feature gate PodHostIPs", "config.yaml on w1")
+	c.on(t, "w1", `rm /etc/default/kubelet; sed -i /PodHostIPs/d /var/lib/kubelet/config.yaml; systemctl restart kubelet; sleep 3`)
+	run(t, c.dir, "artifacts", "build", "-f", c.File, "--from", "v1.30.3").want(t, 0)
+	c.on(t, "cp1", `systemctl stop kubelet`)
+	t.Log(c.apply(t, "--accept-outage").want(t, 0).says(t, "in its old version"))
+	c.nothingToDo(t)
+	c.stillKubeadms(t, "v1.32.3", etcd)
+}
+
+// TestFarEtcd: etcd's minor in quorate's own units: to the newest patch, into the next minor, back
+// from the middle, and all the way.
+func TestFarEtcd(t *testing.T) {
+	far(t)
+	c := newCluster(t, "etcdminor", 3, 0)
+	c.apply(t).want(t, 0)
+	wants := func(minor string) {
+		c.edit(t, func(f *spec.Cluster) {
+			f.Spec.Artifacts.Versions = map[string]string{"etcd": release.Newest("etcd", minor)}
+		})
+	}
+	wants("3.7")
+	c.killedAfter(t, "run-etcd", "run-etcd", "run-etcd", "run-etcd")
+	wants("3.6")
+	c.apply(t).want(t, 0).says(t, release.Newest("etcd", "3.7")+" to 3.6")
+	wants("3.7")
+	c.probed(t)
+	c.nothingToDo(t)
+	c.oneEtcd(t, c.controlPlanes()...)
+	run(t, c.dir, "etcd", "snapshot", "save", "-f", c.File).want(t, 0)
+	wants("3.6")
+	c.plan(t).want(t, 3).says(t, "once all members have left it")
+}
