@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/google/go-containerregistry/pkg/v1/remote"
 )
 
 // Images pulls the named images and packs them as published; their layers are
@@ -50,19 +48,10 @@ func (u *Upstream) pull(ctx context.Context, ref, arch string) (v1.Image, error)
 	}
 	host, rest, _ := strings.Cut(ref, "/")
 	rest, _, _ = strings.Cut(rest, ":")
-	var opts []name.Option
-	mirror, insecure := strings.CutPrefix(u.bases[host], "http://")
-	if insecure {
-		opts = append(opts, name.Insecure)
-	}
-	from, err := name.NewDigest(strings.TrimPrefix(mirror, "https://")+"/"+rest+"@"+digest.String(), opts...)
+	from := u.bases[host] + "/" + rest
+	img, err := u.registry(ctx, from).image(digest.String(), arch)
 	if err != nil {
-		return nil, fmt.Errorf("pull %s: %w", ref, err)
-	}
-	img, err := remote.Image(from, remote.WithContext(ctx), remote.WithTransport(u.client.Transport),
-		remote.WithPlatform(v1.Platform{OS: "linux", Architecture: arch}))
-	if err != nil {
-		return nil, fmt.Errorf("pull %s: %w; check the version, and artifacts.baseURLs when a mirror is used", from, err)
+		return nil, fmt.Errorf("pull %s@%s: %w; check the version, and artifacts.baseURLs when a mirror is used", from, digest, err)
 	}
 	return img, nil
 }

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/google/go-containerregistry/pkg/v1/remote"
+
+	"quorate.dev/quorate/internal/artifact/registrytest"
 )
 
 const kubeletAddress = "dl.k8s.io/release/v1.36.3/bin/linux/amd64/kubelet"
@@ -152,13 +152,7 @@ func TestImagesComeByDigest(t *testing.T) {
 		return img
 	}
 	push := func(m *mirror, img v1.Image) {
-		ref, err := name.ParseReference(strings.TrimPrefix(m.URL, "https://") + "/mirrored/pause:3.10.2")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := remote.Write(ref, img, remote.WithTransport(u.client.Transport)); err != nil {
-			t.Fatal(err)
-		}
+		registrytest.Push(t, u.client, m.URL+"/mirrored/pause:3.10.2", img)
 	}
 	good := build("good")
 	push(evil, build("evil"))

@@ -5,9 +5,6 @@ import (
 	"fmt"
 	"path"
 	"strings"
-
-	"github.com/google/go-containerregistry/pkg/name"
-	"github.com/google/go-containerregistry/pkg/v1/remote"
 )
 
 // UnpinnedError is a file or image that must not be downloaded: its checksum is
@@ -69,13 +66,10 @@ func (u *Upstream) published(ctx context.Context, address, sums string) (string,
 // publishedImage is the same of an image's manifest or index.
 func (u *Upstream) publishedImage(ctx context.Context, ref string) (string, error) {
 	host, rest, _ := strings.Cut(ref, "/")
-	at, err := name.ParseReference(strings.TrimPrefix(u.origins[host], "https://") + "/" + rest)
-	if err != nil {
-		return "", fmt.Errorf("find the digest of %s: %w", ref, err)
-	}
-	d, err := remote.Get(at, remote.WithContext(ctx), remote.WithTransport(u.client.Transport))
+	rest, tag, _ := strings.Cut(rest, ":")
+	_, d, err := u.registry(ctx, u.origins[host]+"/"+rest).manifest(tag)
 	if err != nil {
 		return "", fmt.Errorf("find the digest of %s: %w; check the version", ref, err)
 	}
-	return d.Digest.Hex, nil
+	return d.Digest.Encoded(), nil
 }

@@ -20,9 +20,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/registry"
-	"github.com/google/go-containerregistry/pkg/v1/remote"
+
+	"quorate.dev/quorate/internal/artifact/registrytest"
 )
 
 // mirror is a server with the shape of the projects' release servers.
@@ -263,13 +263,7 @@ func TestUpstreamImages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ref, err := name.ParseReference(strings.TrimPrefix(m.URL, "https://") + "/mirrored/pause:3.10.2")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := remote.Write(ref, img, remote.WithTransport(u.client.Transport)); err != nil {
-		t.Fatal(err)
-	}
+	registrytest.Push(t, u.client, m.URL+"/mirrored/pause:3.10.2", img)
 	f, err := u.Images(t.Context(), resolved(t), "amd64", "tests", []string{"pause"}, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -14,11 +14,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/registry"
 	"github.com/google/go-containerregistry/pkg/v1/layout"
-	"github.com/google/go-containerregistry/pkg/v1/remote"
 
+	"quorate.dev/quorate/internal/artifact/registrytest"
 	"quorate.dev/quorate/internal/spec"
 )
 
@@ -104,17 +103,11 @@ func (c *cluster) registry(t *testing.T) string {
 			t.Fatal(err)
 		}
 		for _, m := range list.Manifests {
-			ref, err := name.ParseReference(repository+"/"+path.Base(m.Annotations["io.containerd.image.name"]), name.Insecure)
-			if err != nil {
-				t.Fatal(err)
-			}
 			img, err := index.Image(m.Digest)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := remote.Write(ref, img, remote.WithContext(t.Context())); err != nil {
-				t.Fatal(err)
-			}
+			registrytest.Push(t, http.DefaultClient, "http://"+repository+"/"+path.Base(m.Annotations["io.containerd.image.name"]), img)
 			pushed++
 		}
 	}

@@ -1,0 +1,125 @@
+package artifact
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/partial"
+	"github.com/google/go-containerregistry/pkg/v1/types"
+	oci "github.com/opencontainers/image-spec/specs-go/v1"
+	"oras.land/oras-go/v2"
+	"oras.land/oras-go/v2/content"
+	"oras.land/oras-go/v2/registry"
+	"oras.land/oras-go/v2/registry/remote"
+	"oras.land/oras-go/v2/registry/remote/auth"
+	"oras.land/oras-go/v2/registry/remote/retry"
+)
+
+// repository reads images of one name from a registry, without a login. All that is asked
+// for by a digest is checked against it.
+type repository struct {
+	ctx context.Context // images are read lazily, by calls that take none
+	at  *remote.Repository
+}
+
+func (u *Upstream) registry(ctx context.Context, url string) repository {
+	scheme, rest, _ := strings.Cut(url, "://")
+	host, name, _ := strings.Cut(rest, "/")
+	return repository{ctx, &remote.Repository{Reference: registry.Reference{Registry: host, Repository: name}, PlainHTTP: scheme == "http",
+		Client: &auth.Client{Client: &http.Client{Transport: retry.NewTransport(u.client.Transport)}, Cache: auth.NewCache()}}}
+}
+
+// manifest is that of a tag or a digest; it may be an index.
+func (r repository) manifest(ref string) ([]byte, oci.Descriptor, error) {
+	d, text, err := oras.FetchBytes(r.ctx, r.at, ref, oras.DefaultFetchBytesOptions)
+	return text, d, err
+}
+
+// image is the one of a digest; of an index, the one for a processor.
+func (r repository) image(sum, arch string) (v1.Image, error) {
+	text, d, err := r.manifest(sum)
+	if err != nil {
+		return nil, err
+	}
+	img := pulled{repository: r, text: text, kind: types.MediaType(d.MediaType)}
+	if err := json.Unmarshal(text, &img.says); err != nil {
+		return nil, fmt.Errorf("read its manifest: %w", err)
+	}
+	if !img.kind.IsIndex() {
+		return partial.CompressedToImage(img)
+	}
+	for _, m := range img.says.Manifests {
+		if p := cmp.Or(m.Platform, &oci.Platform{OS: "linux", Architecture: "amd64"}); p.OS == "linux" && p.Architecture == arch {
+			if err := m.Digest.Validate(); err != nil { // else it would be taken for a tag
+				return nil, err
+			}
+			return r.image(m.Digest.String(), arch)
+		}
+	}
+	return nil, fmt.Errorf("it has no image for linux/%s", arch)
+}
+
+// pulled is an image whose layers are still in the registry.
+type pulled struct {
+	repository
+	text []byte
+	kind types.MediaType
+	says struct {
+		Config            oci.Descriptor
+		Layers, Manifests []oci.Descriptor
+	}
+}
+
+func (p pulled) MediaType() (types.MediaType, error) { return p.kind, nil }
+func (p pulled) RawManifest() ([]byte, error)        { return p.text, nil }
+func (p pulled) RawConfigFile() ([]byte, error) {
+	return content.FetchAll(p.ctx, p.at.Blobs(), p.says.Config)
+}
+
+func (p pulled) LayerByDigest(h v1.Hash) (partial.CompressedLayer, error) {
+	for _, l := range p.says.Layers {
+		if l.Digest.String() == h.String() {
+			return pulledLayer{p.repository, l}, nil
+		}
+	}
+	return nil, fmt.Errorf("the image has no layer %s", h)
+}
+
+type pulledLayer struct {
+	repository
+	is oci.Descriptor
+}
+
+func (l pulledLayer) Digest() (v1.Hash, error) { return v1.NewHash(l.is.Digest.String()) }
+func (l pulledLayer) Size() (int64, error)     { return l.is.Size, nil }
+func (l pulledLayer) MediaType() (types.MediaType, error) {
+	return types.MediaType(l.is.MediaType), nil
+}
+
+func (l pulledLayer) Compressed() (io.ReadCloser, error) {
+	body, err := l.at.Blobs().Fetch(l.ctx, l.is)
+	if err != nil {
+		return nil, err
+	}
+	return checkedBlob{content.NewVerifyReader(body, l.is), body}, nil
+}
+
+// checkedBlob ends with an error, and not with io.EOF, when it is not what its digest says.
+type checkedBlob struct {
+	from *content.VerifyReader
+	io.Closer
+}
+
+func (b checkedBlob) Read(p []byte) (int, error) {
+	n, err := b.from.Read(p)
+	if err == io.EOF {
+		err = cmp.Or(b.from.Verify(), err)
+	}
+	return n, err
+}

@@ -1,0 +1,58 @@
+package artifact
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path"
+	"strings"
+	"testing"
+)
+
+// A registry that asks for a token and has an index; whatever it changes on the way is refused.
+func TestRegistryIsChecked(t *testing.T) {
+	blobs, kinds := map[string]string{}, map[string]string{}
+	put := func(kind, text string) (sum, fields string) {
+		sum = fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(text)))
+		blobs[sum], kinds[sum] = text, "application/vnd.oci.image."+kind
+		return sum, fmt.Sprintf(`"mediaType":%q,"digest":%q,"size":%d`, kinds[sum], sum, len(text))
+	}
+	layer, l := put("layer.v1.tar+gzip", "a layer ")
+	config, c := put("config.v1+json", `{"os":"linux","architecture":"amd64"} `)
+	image, i := put("manifest.v1+json", `{"schemaVersion":2,"config":{`+c+`},"layers":[{`+l+`}]} `)
+	_, arm := put("manifest.v1+json", "not for this processor")
+	index, _ := put("index.v1+json", `{"manifests":[{`+arm+`,"platform":{"os":"linux","architecture":"arm64"}},{`+i+
+		`,"platform":{"os":"linux","architecture":"amd64"}}]} `)
+	for name, spoiled := range map[string]string{"nothing": "", "layer": layer, "config": config, "manifest": image, "index": index} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			sum := path.Base(r.URL.Path)
+			switch text := blobs[sum]; {
+			case sum == "token":
+				fmt.Fprint(w, `{"token":"t"}`)
+			case r.Header.Get("Authorization") != "Bearer t":
+				w.Header().Set("WWW-Authenticate", `Bearer realm="http://`+r.Host+`/token"`)
+				w.WriteHeader(http.StatusUnauthorized)
+			default:
+				if sum == spoiled {
+					text = strings.TrimSpace(text) + "\n"
+				}
+				w.Header().Set("Content-Type", kinds[sum])
+				w.Header().Set("Docker-Content-Digest", sum)
+				fmt.Fprint(w, text)
+			}
+		}))
+		defer server.Close()
+		ref, err := ImageRef(resolved(t), "pause")
+		store, err2 := OpenStore(t.TempDir())
+		origin, _, _ := strings.Cut(ref, "/")
+		u, err3 := NewUpstream(store, Trust{BaseURLs: map[string]string{origin: server.URL}, Checksums: map[string]string{ref: index[7:]}})
+		if err := errors.Join(err, err2, err3); err != nil {
+			t.Fatal(err)
+		}
+		if _, err = u.Images(t.Context(), resolved(t), "amd64", "tests", []string{"pause"}, nil); (err == nil) != (spoiled == "") {
+			t.Errorf("%s changed: %v", name, err)
+		}
+	}
+}
