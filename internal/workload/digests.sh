@@ -1,8 +1,10 @@
 # digests FILE...: a line "SHA256 FILE" for each that can be read. What was read
 # is remembered by device, inode, size and ctime: no user can set a ctime, and
-# reading all programs takes seconds. Needs $AT_RUN.
+# reading all programs takes seconds. Needs $AT_RUN. With $digests_for, no file is begun
+# after so many seconds: the next call goes on with it.
 digests() {
 	[ $# -gt 0 ] || return 0
+	IFS=. read -r began _ </proc/uptime
 	seen=$AT_RUN/digests
 	{ [ -f "$seen" ] && [ ! -L "$seen" ]; } || rm -f "$seen" 2>/dev/null
 	[ -w "$seen" ] || (umask 077 && mkdir -p "$AT_RUN" && : >>"$seen") 2>/dev/null || seen=/dev/null
@@ -11,6 +13,8 @@ digests() {
 			{ print ($1 in sum ? sum[$1] : "-"), $0 }' |
 		while read -r sum key file; do
 			if [ "$sum" = - ]; then
+				IFS=. read -r now _ </proc/uptime
+				[ -z "${digests_for:-}" ] || [ $((now - began)) -lt "$digests_for" ] || continue
 				if command -v openssl >/dev/null 2>&1; then sum=$(openssl dgst -sha256 -r <"$file"); else sum=$(sha256sum <"$file"); fi || continue
 				sum=${sum%% *}
 				echo "$key $sum" >>"$seen"

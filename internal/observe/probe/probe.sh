@@ -47,6 +47,7 @@ while read -r f l; do
 done <<END
 $L
 END
+digests_for=10 # after a reboot all are read anew, which takes a slow machine longer than a look may
 frame "programs"; digests "$@"
 frame "brought"; for f in $AT_VERSIONS/*; do [ ! -s "$f" ] || echo "$f"; done # also those that no service uses yet
 frame "stored"; [ $# = 0 ] || { printf '%s\n' "$@"; readlink -f -- "$@"; }
