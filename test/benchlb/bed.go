@@ -112,6 +112,8 @@ func (b *bed) start(name string, o options) error {
 			return err
 		}
 		cmd = exec.Command("haproxy", "-db", "-f", path)
+	case "net":
+		cmd = exec.Command("/proc/self/exe", append([]string{"-plain", address}, b.addresses...)...)
 	case "ours":
 		if err := b.renderOurs(path, address); err != nil {
 			return err

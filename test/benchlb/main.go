@@ -33,7 +33,8 @@ func main() {
 	flag.Float64Var(&o.seconds, "seconds", 2, "how long each measurement lasts")
 	flag.IntVar(&o.idle, "idle", 2000, "idle connections to measure memory with")
 	flag.IntVar(&o.churn, "churn", 0, "open so many connections through quorate-lb, and nothing else")
-	only := flag.String("only", "direct,nginx,haproxy,ours", "what to measure")
+	only := flag.String("only", "direct,nginx,haproxy,ours", "what to measure; net is a bare proxy of Go's net")
+	plain := flag.Bool("plain", false, "be that proxy (for the program's own use)")
 	storms := flag.Bool("endure", false, "hold idle connections beside storms of bad clients, and nothing else")
 	programs := flag.String("etcd", "", "compare writes with and without the way to etcd, with the programs in this `folder`")
 	serve := flag.String("serve", "", "be the backends, with certificates in this `folder` (for the program's own use)")
@@ -41,6 +42,8 @@ func main() {
 	o.only = strings.Split(*only, ",")
 	var err error
 	switch {
+	case *plain:
+		err = plainProxy(flag.Args())
 	case *serve != "":
 		err = serveBackends(*serve)
 	case *programs != "":
