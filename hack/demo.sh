@@ -3,6 +3,7 @@
 # harmless: what is there stays, what is off is switched on, the file is applied.
 set -euo pipefail
 quorate=$(realpath "${1:?usage: demo.sh QUORATE}")
+like=${LIKE:+$(realpath "$LIKE")} # a cluster file whose versions and mirrors are taken
 mkdir -p demo
 cd demo
 
@@ -18,7 +19,7 @@ if [ -n "$hosts" ] && ! [ -e demo.yaml ]; then
 	hosts=
 fi
 if [ -z "$hosts" ]; then
-	show "$quorate" lab up demo --control-planes 3 --workers 2 --quick
+	show "$quorate" lab up demo --control-planes 3 --workers 2 --quick ${like:+--like "$like"}
 else
 	echo "demo: the lab is there already"
 	while read -r host state; do

@@ -68,6 +68,7 @@ func labUp() *cobra.Command {
 	var o lab.Options
 	var form form
 	var quick, noStore bool
+	var like target
 	cmd := &cobra.Command{
 		Use: "up NAME", Example: `  quorate lab up demo --control-planes 3 --workers 2
   quorate lab up old --workers 1 --os debian:13,w1=debian:11`,
@@ -84,8 +85,8 @@ func labUp() *cobra.Command {
 				}
 			}
 			up := lab.Up
-			if quick {
-				up = upQuickly
+			if quick || like.file != "" {
+				up = func(_ context.Context, o lab.Options) (*lab.Lab, error) { return upQuickly(cmd, o, &like) }
 			}
 			l, err := up(cmd.Context(), o)
 			if err != nil {
@@ -101,6 +102,7 @@ func labUp() *cobra.Command {
 	f.IntVar(&o.Etcd, "etcd", 0, "how many hosts for etcd alone")
 	f.IntVar(&o.LoadBalancers, "load-balancers", 0, "how many bare hosts for balancers")
 	f.StringSliceVar(&o.OS, "os", []string{lab.DefaultOS}, "what is on the hosts: debian:11, 12 or 13; with HOST= before it, on that one")
+	f.StringVar(&like.file, "like", "", "as --quick, with the versions, mirrors and checksums of this cluster file")
 	f.BoolVar(&quick, "quick", false, "take the version of Kubernetes that this machine has soonest, and get its "+
 		"programs while the hosts are made")
 	f.BoolVar(&noStore, "no-store", false, "show the hosts no programs of this machine's: apply sends them")

@@ -1,19 +1,22 @@
 package cli
 
 import (
-	"context"
+	"cmp"
 	"fmt"
 
+	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/lab"
+	"quorate.dev/quorate/internal/spec"
 )
 
 // upQuickly makes a lab for the version of Kubernetes that this machine has
-// soonest, and gets what its cluster runs meanwhile.
-func upQuickly(ctx context.Context, o lab.Options) (l *lab.Lab, err error) {
+// soonest, or for the versions and mirrors of a cluster file, and gets
+// what its cluster runs meanwhile.
+func upQuickly(cmd *cobra.Command, o lab.Options, like *target) (l *lab.Lab, err error) {
 	store, err := artifact.OpenStore("")
 	if err != nil {
 		return nil, err
@@ -23,7 +26,13 @@ func upQuickly(ctx context.Context, o lab.Options) (l *lab.Lab, err error) {
 			o.Progress(fmt.Sprintf("programs: %s: %s %s", e.Component, e.What, e.Text))
 		}
 	}
-	choice, err := artifact.Quickest(ctx, store, artifact.Trust{}, tell)
+	ctx, file := cmd.Context(), &spec.Cluster{}
+	var choice artifact.Choice
+	if like.file == "" {
+		choice, err = artifact.Quickest(ctx, store, artifact.Trust{}, tell)
+	} else if file, _, err = like.read(cmd, spec.Check); err == nil {
+		choice = artifact.Choice{Version: file.Spec.Kubernetes.Version, Why: like.file + " says so", Others: file.Spec.Artifacts.Versions}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +42,7 @@ func upQuickly(ctx context.Context, o lab.Options) (l *lab.Lab, err error) {
 	if err != nil {
 		return nil, err
 	}
-	src, err := artifact.NewSource("auto", store, artifact.Trust{}, "")
+	src, err := like.sourceOf(file, cmp.Or(file.Spec.Artifacts.Source, "auto"), store)
 	if err != nil {
 		return nil, err
 	}
