@@ -44,9 +44,10 @@ var rank = map[string]int{
 	"internal/observe": 9, "internal/observe/look": 10,
 	"internal/etcdadmin": 11, "internal/step/steptest": 11,
 	"internal/engine": 11, "internal/status": 11, "internal/cis": 11, "internal/hostcheck": 11, "internal/refs": 11, "internal/upgrade": 11,
+	"internal/artifact/registrytest": 0, "internal/rescue": 12,
 	"internal/adopt/stored": 5, "internal/adopt/units": 8, "internal/adopt": 11,
-	"internal/cli": 12,
-	"cmd/quorate":  13,
+	"internal/cli": 13,
+	"cmd/quorate":  14,
 
 	"internal/balancer/config": 0, "internal/balancer/health": 0, "internal/balancer/wire": 0, "internal/balancer/relay": 0,
 	"internal/balancer/witness": 0,

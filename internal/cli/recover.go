@@ -3,19 +3,15 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/engine"
-	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/plan"
-	"quorate.dev/quorate/internal/status"
+	"quorate.dev/quorate/internal/rescue"
 )
 
 // recovery is what the commands have in common that bring etcd's data back.
@@ -23,9 +19,7 @@ type recovery struct {
 	target target
 	yes    bool
 	output form
-	source string // a snapshot to take: HOST:PATH, or a file on this machine; "": a member's data
-	host   string // on which etcd starts again, with its own data or the snapshot; "": the best
-	whole  bool   // also while etcd has quorum
+	rescue.Request
 }
 
 func recoverCommand() *cobra.Command {
@@ -47,13 +41,14 @@ kept. While etcd has quorum it refuses.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return r.run(cmd) },
 	}
-	cmd.Flags().StringVar(&r.source, "from-snapshot", "", "a snapshot to take instead of a host's data: HOST:PATH, or a file on this machine")
+	cmd.Flags().StringVar(&r.Snapshot, "from-snapshot", "",
+		"a snapshot to take instead of a host's data: HOST:PATH, or a file on this machine")
 	r.flags(cmd)
 	return cmd
 }
 
 func restoreCommand() *cobra.Command {
-	r := recovery{whole: true}
+	r := recovery{Request: rescue.Request{Whole: true}}
 	cmd := &cobra.Command{
 		Use:   "restore SNAPSHOT",
 		Short: "Take the whole cluster back to the state of a snapshot",
@@ -69,7 +64,7 @@ the cluster that it was taken from.`,
   quorate etcd restore -f prod.yaml --host cp2 ./before-upgrade.db`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r.source = args[0]
+			r.Snapshot = args[0]
 			return r.run(cmd)
 		},
 	}
@@ -79,7 +74,7 @@ the cluster that it was taken from.`,
 
 func (r *recovery) flags(cmd *cobra.Command) {
 	r.target.flags(cmd)
-	cmd.Flags().StringVar(&r.host, "host", "", "the host on which etcd starts again: with its own data (default: the host with the best), "+
+	cmd.Flags().StringVar(&r.Host, "host", "", "the host on which etcd starts again: with its own data (default: the host with the best), "+
 		"or with the snapshot (default: the snapshot's host, or the first that answers)")
 	cmd.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask for the cluster's name")
 	r.output.flags(cmd, "(the plan, then one event a line)")
@@ -88,6 +83,7 @@ func (r *recovery) flags(cmd *cobra.Command) {
 
 func (r *recovery) run(cmd *cobra.Command) error {
 	ctx := cmd.Context()
+	r.Command = func(name string) string { return command(cmd, name) }
 	s, err := r.target.open(cmd, named)
 	if err != nil {
 		return err
@@ -101,12 +97,14 @@ func (r *recovery) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	found := survey{ob: ob}
-	if found.data, found.errs = s.engine.Survey(ctx, ob); ctx.Err() != nil {
+	found := rescue.Look(ctx, s.engine, ob, s.hosts)
+	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	do, from, err := r.choose(ctx, cmd, s, found)
-	if err != nil {
+	do, from, err := r.Choose(ctx, found)
+	if errors.As(err, new(rescue.RequestError)) {
+		return usageError{err}
+	} else if err != nil {
 		return err
 	}
 	s.engine.Recover(do)
@@ -120,7 +118,7 @@ func (r *recovery) run(cmd *cobra.Command) error {
 	if r.output.json() {
 		err = emit(cmd, "plan", p)
 	} else {
-		_, err = fmt.Fprint(cmd.OutOrStdout(), found.text(do, from), "\n"+p.Text())
+		_, err = fmt.Fprint(cmd.OutOrStdout(), found.Text(do, from), "\n"+p.Text())
 	}
 	if err != nil {
 		return err
@@ -135,7 +133,7 @@ func (r *recovery) run(cmd *cobra.Command) error {
 	if err := s.equip(cmd, &r.target, p); err != nil {
 		return err
 	}
-	return r.apply(cmd, s, p, fmt.Sprintf("etcd is back on %s: %s; revisions continue above that", do.At, found.before(from)))
+	return r.apply(cmd, s, p, fmt.Sprintf("etcd is back on %s: %s; revisions continue above that", do.At, found.Before(from)))
 }
 
 // look sees whether there is something to recover, before anything is fetched. Hosts that
@@ -145,7 +143,7 @@ func (r *recovery) look(cmd *cobra.Command, s *session) (*observe.Observation, e
 	if err != nil {
 		return nil, err
 	}
-	if err := r.refuse(cmd, ob); err != nil || !ob.Have.Origin.Found() {
+	if err := r.Refuse(ob); err != nil || !ob.Have.Origin.Found() {
 		return ob, err
 	}
 	if err := s.fetch(cmd, &r.target); err != nil {
@@ -154,7 +152,7 @@ func (r *recovery) look(cmd *cobra.Command, s *session) (*observe.Observation, e
 	if ob, err = s.engine.Look(cmd.Context()); err != nil {
 		return nil, err
 	}
-	return ob, r.refuse(cmd, ob)
+	return ob, r.Refuse(ob)
 }
 
 // apply carries the plan out, and says that it is done.
@@ -192,44 +190,6 @@ func awayNext(cmd *cobra.Command) string {
 		"take them out of the file and apply"
 }
 
-func (r *recovery) refuse(cmd *cobra.Command, ob *observe.Observation) error {
-	begun, is := r.begun(ob)
-	var silent []model.HostID
-	for _, id := range slices.Sorted(maps.Keys(ob.Have.Hosts)) {
-		if !ob.Have.Hosts[id].Up() {
-			silent = append(silent, id)
-		}
-	}
-	switch {
-	case ob.Have.Conflict != "":
-		return fmt.Errorf("%w: %s", errRefused, ob.Have.Conflict)
-	case is && ob.Have.Hosts[begun.At].Etcd.Recovery.IsBinding() && ob.Shared != nil:
-		return nil // there is no way back: it goes on
-	case ob.Have.Quorum("") && !r.whole:
-		return fmt.Errorf("%w: etcd has quorum; `%s` repairs what else is wrong; to go back to an older state: %s SNAPSHOT", errRefused,
-			command(cmd, "apply"), command(cmd, "etcd restore"))
-	case !ob.Have.Bootstrapped():
-		return fmt.Errorf("%w: this cluster has no etcd yet; `%s` creates it", errRefused, command(cmd, "apply"))
-	case ob.Shared == nil && len(silent) == len(ob.Have.Hosts):
-		return fmt.Errorf("%w: %s\nnothing is known of etcd; it may be well", errRefused, strings.Join(status.Unasked(ob), "\n"))
-	case ob.Shared == nil:
-		return fmt.Errorf("%w: %s", errRefused,
-			strings.Join(append(status.Unasked(ob), "no reachable control plane holds the cluster's keys"), "\n"))
-	case r.host == "" && len(barred(ob.Have)) > 0:
-		return fmt.Errorf("%w: %s may serve, and could not be asked: `%s` says why; mend that first, or choose a host with --host", errRefused,
-			model.Join(barred(ob.Have), ", "), command(cmd, "status"))
-	case r.host == "" && r.source == "" && !ob.Have.QuorumLost():
-		return fmt.Errorf("%w: most of etcd's members answer with their data: `%s` starts them, and nothing is lost; if they do not "+
-			"start, choose one of them with --host", errRefused, command(cmd, "apply"))
-	}
-	return nil
-}
-
-// barred are the members of etcd that are not silent, and could not be asked.
-func barred(c model.Cluster) []model.HostID {
-	return slices.DeleteFunc(c.SilentMembers(), func(id model.HostID) bool { return c.Hosts[id].Silent })
-}
-
 // wayBack is what to do when etcd's quorum is lost. To go on without the rest of the
 // members is a way only where they were seen to be lost.
 func wayBack(cmd *cobra.Command, c model.Cluster) string {
@@ -241,12 +201,4 @@ func wayBack(cmd *cobra.Command, c model.Cluster) string {
 		return "bring back " + lost + " with its disk: then nothing is lost. If that cannot be: " + command(cmd, "etcd recover")
 	}
 	return command(cmd, "etcd recover")
-}
-
-// snapshotOf is a source as it was given, and what a look at it tells.
-type snapshotOf struct {
-	given string
-	host  model.HostID // "" is this machine
-	path  string
-	is    etcd.Snapshot
 }

@@ -13,6 +13,7 @@ import (
 
 	"quorate.dev/quorate/internal/engine"
 	"quorate.dev/quorate/internal/etcdadmin"
+	"quorate.dev/quorate/internal/rescue"
 	"quorate.dev/quorate/internal/version"
 )
 
@@ -29,8 +30,8 @@ var errChanges = errors.New("changes are pending")
 // errInterrupted is a command that looked only, and was stopped.
 var errInterrupted = errors.New("interrupted")
 
-// errRefused is what a person said no to.
-var errRefused = errors.New("nothing was changed")
+// errRefused is what a person, or a check, said no to.
+var errRefused = rescue.ErrRefused
 
 // Main runs one command and returns its exit code.
 func Main(args []string, in io.Reader, out, errOut io.Writer) int {
