@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"context"
+	"encoding/base64"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -28,6 +29,16 @@ var unused = []string{"e2scrub_reap.service", "e2scrub_all.timer", "fstrim.timer
 // quick are words for the kernel. Emulated, it distrusts the processors' counter and takes a
 // clock of which each reading is a system call and a visit to a device.
 const quick = "tsc=reliable mitigations=off init_on_alloc=0"
+
+// calm is for systemd-tmpfiles in an emulated machine, where a change of process empties the
+// emulator's caches: with the usual thousands a second, kubeadm's control plane fails its probes.
+const calm = `w- /proc/1/timerslack_ns - - - - 10000000
+w- /sys/kernel/debug/sched/features - - - - NO_WAKEUP_PREEMPTION
+w- /sys/kernel/debug/sched/preempt - - - - none
+w- /sys/kernel/debug/sched/min_granularity_ns - - - - 20000000
+w- /sys/kernel/debug/sched/latency_ns - - - - 60000000
+w- /sys/kernel/debug/sched/base_slice_ns - - - - 20000000
+`
 
 // toDisk turns a file system into the disk of machines, and keeps the kernel that
 // boots it beside it.
@@ -82,7 +93,8 @@ func (l *Lab) createMachine(ctx context.Context, h Host, identity []imageFile) e
 func (l *Lab) qemu(ctx context.Context, h Host) ([]string, error) {
 	// Emulated, the widest instructions are the slowest: without them SHA-256 takes half
 	// the time, and ChaCha20 an eighth. With erms memory is copied byte by byte, with la57 page tables are deeper.
-	cpu := []string{"-accel", "tcg,thread=multi", "-cpu", "max,avx=off,avx2=off,f16c=off,fma=off,erms=off,la57=off"}
+	cpu := []string{"-accel", "tcg,thread=multi,tb-size=2000", "-cpu", "max,avx=off,avx2=off,f16c=off,fma=off,erms=off,la57=off",
+		"-smbios", "type=11,value=io.systemd.credential.binary:tmpfiles.extra=" + base64.StdEncoding.EncodeToString([]byte(calm))}
 	fast, err := kvmWorks(ctx, h.Image)
 	if err != nil {
 		return nil, err
