@@ -10,14 +10,19 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/engine"
 	"quorate.dev/quorate/internal/goal"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
 )
 
 // sends says whether a plan brings programs or images to hosts.
 func sends(p plan.Plan) bool {
+	kinds := []string{"spares", "binaries", "images"}
+	if p.Want.Origin.Has(model.HostsAreCopied) {
+		kinds = kinds[:1]
+	}
 	return slices.ContainsFunc(p.Stages, func(st plan.Stage) bool {
 		return slices.ContainsFunc(st.Steps, func(s plan.Step) bool {
-			return slices.Contains([]string{"binaries", "images"}, s.About().Kind)
+			return slices.Contains(kinds, s.About().Kind)
 		})
 	})
 }

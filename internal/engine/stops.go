@@ -44,6 +44,9 @@ func (e *Engine) Stops(ctx context.Context, ob *observe.Observation) (stops []St
 				return nil, nil, err
 			}
 		}
+		if len(ob.Versions(model.Etcd)) == 0 { // it is not quorate's to change
+			s.Etcd = ""
+		}
 		if e.aim(s); len(way) > 1 {
 			if ob, err = e.eyes.Ask(ctx); err != nil {
 				return nil, nil, err

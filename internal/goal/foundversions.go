@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/release"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -15,52 +16,66 @@ import (
 // ProxyAddon is the version of a kube-proxy that others have deployed.
 const ProxyAddon = "kube-proxy-version"
 
-// upgraded says that quorate brings an adopted cluster to the file's version of Kubernetes, or
-// has: an API server has another, or a host that was found was sent that kubelet.
+// upgraded says that quorate brings an adopted cluster to the file's version of Kubernetes, or has: an
+// API server has another, or a host of others was sent that one. Units that somebody has upgraded by
+// hand, past the file, are left alone.
 func (g *Goal) upgraded(seen map[model.HostID]HostTraits) bool {
-	return g.Layout.Origin == model.FoundPods && slices.ContainsFunc(g.File.Spec.Hosts, func(h spec.Host) bool {
+	to, units := g.Artifacts.Versions.Kubernetes, g.Layout.Origin == model.FoundUnits
+	sent := func(is HostTraits, version string) bool {
+		return slices.Contains(is.Brought, path.Join(g.Layout.Own.Versions, "kubectl@"+version))
+	}
+	begun := false
+	for _, h := range g.File.Spec.Hosts {
 		is := seen[model.HostID(h.Name)]
-		return h.Has(spec.RoleControlPlane) && is.APIServer != "" && is.APIServer != g.Artifacts.Versions.Kubernetes ||
-			g.File.IsFound(h.Name) && !is.Blank && slices.Contains(is.Brought, g.VersionLink("kubelet"))
-	})
+		other := h.Has(spec.RoleControlPlane) && is.APIServer != "" && is.APIServer != to
+		if other && units && release.Compare(is.APIServer, to) > 0 && !sent(is, is.APIServer) {
+			return false
+		}
+		begun = begun || other || (units || g.File.IsFound(h.Name) && !is.Blank) && sent(is, to)
+	}
+	return begun && g.Layout.Origin.Found()
 }
 
-// foundVersions adds what a node of others needs for other versions: the images, and the tools
-// that import them and end pods. The programs that will replace theirs lie ready under other
-// names, for a link named kubelet makes a host quorate's own.
+// foundVersions gives programs of others the file's version, and their host the spares for that.
 func (g *Goal) foundVersions(h *Host, seen HostTraits) {
-	sc, kubelet, names := h.Scene, h.Services[model.Kubelet], map[string]string{}
-	etcd := sc.Pods[model.Etcd] != workload.NoPod && seen.Etcd != "" && seen.Etcd != g.Artifacts.Versions.Etcd
-	g.EtcdChanges = g.EtcdChanges || etcd
-	if kubelet == nil || !kubelet.Untouched {
-		return
+	var names []string
+	for v, s := range h.Services {
+		if name, to := model.Component(v).String(), g.Artifacts.Versions; g.Upgraded && s != nil && s.Untouched && to.Of(name) == to.Kubernetes {
+			s.Version, names = to.Kubernetes, append(names, name, "kubeadm", "kubectl")
+		}
 	}
+	for _, f := range g.Artifacts.Programs {
+		if slices.Contains(names, f.Name) {
+			h.Spares = append(h.Spares, f)
+		}
+	}
+	etcd := h.Scene.Pods[model.Etcd] != workload.NoPod && seen.Etcd != "" && seen.Etcd != g.Artifacts.Versions.Etcd
+	if g.EtcdChanges = g.EtcdChanges || etcd; h.Origin == model.FoundPods {
+		g.foundImages(h, etcd || g.Upgraded && h.Node.Etcd && seen.Etcd == "")
+	}
+}
+
+// foundImages adds those that a node of others needs for other versions, and the tools that import them and end pods.
+func (g *Goal) foundImages(h *Host, etcd bool) {
+	sc := h.Scene
 	if g.Upgraded {
-		kubelet.Version = g.Artifacts.Versions.Kubernetes
-		names = map[string]string{"kubelet": "next-kubelet", "kubeadm": "next-kubeadm", "kubectl": "next-kubectl"}
 		if h.Images = []string{sc.ImageKubeProxy}; h.Node.ControlPlane {
 			h.Images = append(h.Images, sc.ImageAPIServer, sc.ImageControllerManager, sc.ImageScheduler)
 		}
 	}
-	if etcd || g.Upgraded && h.Node.Etcd && seen.Etcd == "" {
+	if etcd {
 		h.Images = append(h.Images, sc.ImageEtcd)
 	}
-	if len(h.Images) > 0 {
-		names["ctr"], names["crictl"] = "ctr", "crictl"
-	}
 	for _, f := range g.Artifacts.Programs {
-		if names[f.Name] != "" {
-			h.Programs[path.Join(g.Layout.Bin, names[f.Name])] = f
+		if len(h.Images) > 0 && (f.Name == "ctr" || f.Name == "crictl") {
+			h.Programs[g.Layout.Program(f.Name)] = f
 		}
 	}
 }
 
 // pinned says why the versions of a host cannot be changed; "": they can.
 func (h *Host) pinned() string {
-	switch at := h.Scene.Layout; {
-	case at.Origin == model.FoundUnits:
-		return "quorate cannot change the versions of hand-written units yet"
-	case at.CRIO && h.Scene.Pods[model.APIServer] != workload.NoPod:
+	if h.Scene.Layout.CRIO && h.Scene.Pods[model.APIServer] != workload.NoPod {
 		return "quorate cannot upgrade static pods on CRI-O yet: it would not see when the new one runs"
 	}
 	return ""

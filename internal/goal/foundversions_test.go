@@ -10,7 +10,7 @@ import (
 // A kubelet that was behind when its cluster was adopted stays so until an upgrade, and is not
 // forgotten once that is past the API servers.
 func TestFoundKubeletsFollowAnUpgradeOnly(t *testing.T) {
-	sent := []string{build(t, convertFile, nil).VersionLink("kubelet")}
+	sent := []string{build(t, convertFile, nil).VersionLink("kubectl")}
 	for name, c := range map[string]struct {
 		seen map[model.HostID]HostTraits
 		want string

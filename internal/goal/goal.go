@@ -78,7 +78,8 @@ type Host struct {
 	System   System
 	Programs map[string]artifact.File // by path of the link on the host
 	Images   []string
-	Origin   model.Origin // who has set it up: see found.go
+	Spares   []artifact.File // programs that lie ready to replace those of others
+	Origin   model.Origin    // who has set it up: see found.go
 }
 
 // Goal is what the whole cluster shall be.

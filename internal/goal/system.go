@@ -99,8 +99,9 @@ var runtime = []string{"containerd", "containerd-shim-runc-v2", "runc"}
 
 // Needed are the programs and images that quorate brings to the hosts of a cluster.
 func Needed(file *spec.Cluster) artifact.Needed {
-	if file.Spec.Origin().Has(model.HostsAreCopied) { // hosts get the programs that the others have
-		return artifact.Needed{}
+	if file.Spec.Origin().Has(model.HostsAreCopied) { // hosts get the programs that the others have; these are for upgrades
+		return artifact.Needed{Programs: []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy",
+			"kubectl"}}
 	}
 	n := artifact.Flavour(file.Spec.Kubernetes.Flavour, file.Spec.Addons.MetricsServer)
 	if file.Spec.ImageRepository != "" {

@@ -36,6 +36,9 @@ func (g *Goal) want(h *Host, sc component.Scene) model.Host {
 	if g.File.Spec.Adopted != nil {
 		m.Marked = model.Is(true)
 	}
+	if len(h.Spares) > 0 {
+		m.Spares = g.Artifacts.Versions.Kubernetes
+	}
 	if len(h.Certs) == 0 {
 		m.Certs = model.NotInstalled()
 	}

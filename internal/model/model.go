@@ -115,6 +115,7 @@ type Host struct {
 	Packages     Known[Set[string]] // those missing, by the command that they bring
 	System       Known[Installed]   // OS settings
 	Binaries     Known[string]      // digest of the installed set
+	Spares       string             // the version of the programs that lie ready to replace those of others; "": not the wanted ones
 	Images       Known[Set[string]] // the wanted images that are there
 	Keys         Known[Keys]
 	Keyring      Keyring

@@ -41,6 +41,8 @@ const (
 	FreeNames
 	// HostsAreCopied: a new host gets the programs, units and certificates of another one; nothing is rendered.
 	HostsAreCopied
+	// ControllersRoam: a controller-manager or scheduler may ask the API server of any host.
+	ControllersRoam
 	// AskedOnly: quorate neither starts it, nor changes its members, nor logs in for it.
 	AskedOnly
 	// Recoverable: quorate can bring its etcd back, and take it off its hosts.
@@ -51,7 +53,7 @@ var traits = [NumOrigins]Trait{
 	OwnUnits:   KnownKubelets | Recoverable,
 	OwnPods:    ProxyIsPod | SharedConfig | EtcdBeside | KnownKubelets | Recoverable,
 	FoundPods:  ProxyIsPod | SharedConfig | EtcdBeside | StoredConfigRules | MarkedLater | Recoverable,
-	FoundUnits: MarkedLater | Guarded | FreeNames | HostsAreCopied,
+	FoundUnits: MarkedLater | Guarded | FreeNames | HostsAreCopied | ControllersRoam,
 	Elsewhere:  AskedOnly,
 }
 

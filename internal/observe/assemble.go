@@ -88,6 +88,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f probe.
 	h.Packages = model.Is(model.SetOf(f.Lacks...))
 	h.System = origins[want.Origin].system(want, f)
 	h.Binaries = origins[want.Origin].programs(g, want, f)
+	h.Spares = spares(g, want, f.Brought)
 	h.Images = model.Is(model.SetOf(slices.DeleteFunc(slices.Clone(want.Images),
 		func(i string) bool { return !slices.Contains(f.Images, i) })...))
 	if f.ImagesErr != "" && len(want.Images) > 0 {

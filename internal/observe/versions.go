@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"cmp"
 	"slices"
 
 	"quorate.dev/quorate/internal/goal"
@@ -14,7 +15,7 @@ import (
 func (o *Observation) Versions(v model.Component) []string {
 	out := []string{}
 	for _, id := range o.Have.Critical() {
-		if is := o.Have.Hosts[id].Components[v].Version; release.Series(is) != "" {
+		if is := cmp.Or(o.Have.Hosts[id].Components[v].Version, o.Facts[id].Services[v].Version); release.Series(is) != "" {
 			out = append(out, is)
 		}
 	}
@@ -28,10 +29,22 @@ func foundVersion(is model.ComponentState, want *workload.Service) model.Compone
 	case want == nil || !want.Untouched:
 	case want.Version == "":
 		is.Version = ""
+	case is.Version == "" && is.Disk.Not(""): // what does not tell is left as it is
+		is.Version = want.Version
 	case is.Version != "" && is.Version != want.Version && is.Running.Not(""):
 		is.Running = model.Is(workload.OtherProgram)
 	}
 	return is
+}
+
+// spares is the version of the programs that lie ready, if all that are wanted do.
+func spares(g *goal.Goal, want *goal.Host, brought []string) string {
+	for _, f := range want.Spares {
+		if !slices.Contains(brought, g.VersionLink(f.Name)) {
+			return ""
+		}
+	}
+	return g.Want.Hosts[model.HostID(want.Node.Name)].Spares
 }
 
 // reported: a node is not as wanted while what the API server has of it is by the kubelet of the minor before.

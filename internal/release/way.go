@@ -3,12 +3,15 @@ package release
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // Stop is versions that a whole cluster has before it goes on.
 type Stop struct{ Kubernetes, Etcd string }
 
-func (s Stop) String() string { return "Kubernetes " + s.Kubernetes + ", etcd " + s.Etcd }
+func (s Stop) String() string {
+	return strings.TrimSuffix("Kubernetes "+s.Kubernetes+", etcd "+s.Etcd, ", etcd ")
+}
 
 // etcdLeaves is the patch that all members need before one gets the next minor, by etcd's guides.
 var etcdLeaves = map[string]string{"3.5": "3.5.32", "3.6": "3.6.11"}

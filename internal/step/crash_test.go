@@ -91,6 +91,7 @@ var changes = []struct {
 	{"kubeadm to outside", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "w1", false, false, steptest.Kubeadm, steptest.KubeadmNamed},
 	{"upgrade", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "w1", false, false, "", ""},
 	{adopted + "upgrade", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "w1", false, false, steptest.Kubeadm, steptest.Kubeadm},
+	{handmade + "upgrade", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "w1", false, false, "", ""},
 	{"to nginx", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "w1", false, false, steptest.Builtin, ""},
 }
 

@@ -67,6 +67,9 @@ func (s Drain) Need(c model.Cluster) error {
 	if !s.othersTakePods(c) {
 		return errors.New("there is no other node to take its pods")
 	}
+	if s.upgrades && (h.Spares != s.Want.Spares || model.Differs(h.Binaries, s.Want.Binaries)) {
+		return errors.New("its new programs are not there yet")
+	}
 	if s.upgrades {
 		return s.noneTooOld(c, &h, s.Want.Components[model.Kubelet].Version, false)
 	}

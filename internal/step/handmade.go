@@ -14,18 +14,23 @@ import (
 )
 
 // editUnits is Do in a cluster of hand-written units. Where a component runs already,
-// the lists of hosts in its files change, and nothing else of them; on a host that
+// the lists of hosts in its files and its program change, and nothing else; on a host that
 // joins it is made like that of another host. Then it is started, restarted or
 // reloaded.
 func (s Run) editUnits(ctx context.Context, e Env) error {
 	have := e.Have.Hosts[s.ID]
 	for _, v := range s.Set {
-		var err error
-		switch runs := have.Runs(v); {
-		case have.Components[v].Disk.Is(""):
-			if err = s.makeAlike(ctx, e, v); err == nil {
-				err = s.restart(ctx, e, v)
+		joins := have.Components[v].Disk.Is("")
+		if joins {
+			if err := s.makeAlike(ctx, e, v); err != nil {
+				return err
 			}
+		}
+		err := s.replace(ctx, e, v)
+		switch runs := have.Runs(v); {
+		case err != nil:
+		case joins:
+			err = s.restart(ctx, e, v)
 		case v == model.Nginx && runs:
 			err = s.leadDoor(ctx, e)
 		case v == model.APIServer:

@@ -40,6 +40,9 @@ func prepare(have *model.Host, at on, _ model.Cluster) (out []plan.Step) {
 	if !model.Same(have.System, at.Want.System) {
 		out = append(out, System{at, have.Origin, have.System.Why()})
 	}
+	if at.Want.Spares != "" && have.Spares != at.Want.Spares {
+		out = append(out, Spares{at})
+	}
 	if !model.Same(have.Binaries, at.Want.Binaries) {
 		why := ""
 		if have.Binaries.Known() {

@@ -37,6 +37,9 @@ func (o on) running(c model.Cluster, have *model.Host, set []model.Component) Ru
 	if s.saves {
 		s.why += "; a snapshot of etcd is saved first"
 	}
+	if v := set[0]; c.Origin.Has(model.ControllersRoam) && table[v].group == controllers && changes(have, o.Want, v) {
+		s.rolls = true // all may begin at the same moment
+	}
 	if o.closesWayBack(c, have, set[0]) {
 		s.why += "; this closes the way back"
 	}

@@ -51,6 +51,9 @@ func Behind(have, want model.Cluster) model.Cluster {
 
 // inTurn is the order in which components may become the wanted version.
 func (o on) inTurn(c model.Cluster, h *model.Host, v model.Component) error {
+	if h.Spares != o.Want.Spares && h.Components[v].Version != o.Want.Components[v].Version {
+		return errors.New("its new programs are not there yet")
+	}
 	switch v {
 	case model.Etcd:
 		if changes(h, o.Want, v) && h.Runs(v) && (votes(*h) || !goesBack(h, o.Want, v)) { // one that is down starts in any case
@@ -66,6 +69,9 @@ func (o on) inTurn(c model.Cluster, h *model.Host, v model.Component) error {
 	case model.ControllerManager, model.Scheduler:
 		if changes(h, o.Want, v) && changes(h, o.Want, model.APIServer) && !goesBack(h, o.Want, v) {
 			return errors.New("the API server that it asks gets the new version first")
+		}
+		if changes(h, o.Want, v) && c.Origin.Has(model.ControllersRoam) {
+			return o.noneTooOld(c, h, o.Want.Components[v].Version, false)
 		}
 	case model.Kubelet, model.KubeProxy:
 		if err := o.noneTooOld(c, h, o.Want.Components[v].Version, false); err != nil {
@@ -186,6 +192,11 @@ func (s Run) etcdSettled(ctx context.Context, e Env) error {
 // movePrograms leads the links of the step's components to the wanted versions. The old
 // processes go on with what they are.
 func (s Run) movePrograms(ctx context.Context, e Env, h *goal.Host, have *model.Host) error {
+	for _, v := range s.Set {
+		if err := s.replace(ctx, e, v); err != nil {
+			return err
+		}
+	}
 	var args []string
 	for at, to := range e.Goal.Links(h) {
 		if v, moves := h.MovedBy(path.Base(at)); moves && slices.Contains(s.Set, v) && have.Components[v].Disk.Is(workload.OtherProgram) {
@@ -193,7 +204,7 @@ func (s Run) movePrograms(ctx context.Context, e Env, h *goal.Host, have *model.
 		}
 	}
 	if len(args) == 0 {
-		return s.replaceKubelet(ctx, e, h, have)
+		return nil
 	}
 	_, err := sh(ctx, e, "", linkScript, args...)
 	return err

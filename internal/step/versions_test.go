@@ -7,7 +7,6 @@ import (
 	"quorate.dev/quorate/internal/plan"
 	"quorate.dev/quorate/internal/step"
 	"quorate.dev/quorate/internal/step/steptest"
-	"quorate.dev/quorate/internal/workload"
 )
 
 var upgradeScenes = []scene{
@@ -16,6 +15,7 @@ var upgradeScenes = []scene{
 		then: []string{"upgrade v1.35.2 v1.36.3", "stopped cp2 kubelet"}, risk: plan.Exposed},
 	{name: "upgrade-adopted", made: "cp1|w1", file: "cp1|w1", was: steptest.KubeadmFixed, ways: steptest.KubeadmFixed, adopted: true,
 		then: []string{"upgrade v1.30.3 v1.31.4"}, risk: plan.Outage},
+	{name: "upgrade-handmade", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", handmade: true, then: []string{"upgrade v1.35.2 v1.36.3"}},
 	{name: "etcd-minor", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|", then: []string{"etcd 3.7.5 3.6.18 3.6.18 3.6.18"}, risk: plan.Exposed},
 	{name: "etcd-minor-too-early", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|", then: []string{"etcd 3.7.5 3.6.8 3.6.8 3.6.8"}},
 	{name: "etcd-minor-back", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|", then: []string{"etcd 3.6.18 3.7.5 3.7.5 3.6.18"},
@@ -33,9 +33,14 @@ func upgrades(c *model.Cluster, w model.Cluster, from, to string) {
 			}
 		}
 	}
-	if c.Hosts["cp1"].Components[model.Kubelet].Disk.Is(workload.AsFound) {
+	if c.Origin == model.FoundPods {
 		for _, name := range []string{addon.AddonKubeadm, goal.ProxyAddon} {
 			c.Addons[name], w.Addons[name] = model.Valid(from), model.Valid(to)
+		}
+	}
+	for _, id := range c.IDs() {
+		if is := c.Hosts[id]; is.Origin.Found() {
+			w.Edit(id, func(h *model.Host) { h.Spares, h.Binaries = to, is.Binaries })
 		}
 	}
 	*c = step.Behind(*c, w)

@@ -21,7 +21,7 @@ import (
 	"quorate.dev/quorate/internal/workload"
 )
 
-// found checks what is on the hosts and not in the file: manifests, and kubelets that others have set up.
+// found checks what is on the hosts and not in the file: manifests, and units that others have set up.
 func (l *look) found() {
 	for _, id := range l.ob.Goal.IDs() {
 		for v, want := range l.ob.Goal.Hosts[id].Services {
@@ -30,8 +30,8 @@ func (l *look) found() {
 			case want == nil || !is.Installed || l.ob.Goal.Want.Hosts[id].Pinned != "":
 			case want.Made != nil && (v != model.Etcd || is.Version != l.etcd):
 				l.pod(id, v, is, want)
-			case want.Untouched && v == model.Kubelet && is.Version != l.To:
-				l.kubelet(id, is)
+			case want.Untouched && strings.HasPrefix(v.String(), "kube") && is.Version != l.To:
+				l.unit(id, v, is)
 			}
 		}
 	}
@@ -76,21 +76,22 @@ func arguments(flags edit.Flags) map[string]spec.Values {
 	return args
 }
 
-func (l *look) kubelet(id model.HostID, is workload.State) {
+func (l *look) unit(id model.HostID, v model.Component, is workload.State) {
 	var config map[string]any
 	if is.Version == "" {
-		l.note(Blocks, "nodes", "let its unit start the kubelet itself", "the kubelet of %s did not tell its version, and would keep it", id)
+		l.note(Blocks, "nodes", "let its unit start the program itself", "%s on %s did not tell its version, and would keep it", v, id)
 		return
 	}
 	if len(is.Argv) == 0 || yaml.Unmarshal([]byte(is.Config), &config) != nil {
-		l.unless("flags", fmt.Errorf("the settings of the kubelet on %s could not be read", id))
+		l.unless("flags", fmt.Errorf("the settings of %s on %s could not be read", v, id))
 		return
 	}
 	flags, f := edit.ReadArguments(is.Argv[1:]), l.ob.Facts[id]
 	place := fmt.Sprintf("%s on %s", flags.One("config"), id)
-	l.flags(fmt.Sprintf("the kubelet's flags on %s, and restart it", id), "kubelet", arguments(flags), nil)
+	l.flags(fmt.Sprintf("the flags of %s on %s, and restart it", v, id), v.String(), arguments(flags), nil)
 	l.configuration(place, config)
-	if f.CgroupV1 && release.Minor(l.To) >= 35 && config["failCgroupV1"] != false && flags.One("fail-cgroupv1") != "false" {
+	if v == model.Kubelet && f.CgroupV1 && release.Minor(l.To) >= 35 && config["failCgroupV1"] != false &&
+		flags.One("fail-cgroupv1") != "false" {
 		l.note(Blocks, "cgroups", "boot it with version 2, or set failCgroupV1: false in "+place,
 			"%s has control groups of version 1, with which kubelets do not start from 1.35 on", id)
 	}

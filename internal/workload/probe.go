@@ -89,7 +89,7 @@ type State struct {
 	FileTimes map[string]time.Time
 	Manifest  string // its definition, where another program writes that
 	Told      bool   // its runtime has told its version, and not only the manifest
-	Config    string // the configuration of a kubelet that others have installed
+	Config    string // what --config names, where others have installed it
 
 	As, Logs string // what it is called there, and the command that shows its log
 }
@@ -125,7 +125,7 @@ func ProbeScript(watched []Watch, more string) string {
 			fmt.Fprintf(&stamps, "frame \"stamp %[1]s\"; is_up %[1]s && %[2]s\n", w.Name, w.Stamp)
 		}
 	}
-	return "SERVICES='" + strings.Join(names, " ") + "'\n" + systemdProbe + staticPodProbe + foundKubeletProbe + readStamps +
+	return "SERVICES='" + strings.Join(names, " ") + "'\n" + systemdProbe + staticPodProbe + foundProbe + readStamps +
 		askProbe + asks.String() + more + "\nask_all\n" + stamps.String()
 }
 
@@ -179,7 +179,7 @@ func Read(frames map[string]string, watched []Watch) map[string]State {
 	out := map[string]State{}
 	units, pods, times := systemdStates(frames), podStates(frames), ctimes(frames["ctimes"])
 	for _, w := range watched {
-		s := units[w.Name].state(w)
+		s := units[w.Name].state(w).withFound(frames, w.Name)
 		if p, there := pods[w.Name]; there && !s.Up {
 			s = p
 			s.Manifest = frames["manifest "+w.Name]

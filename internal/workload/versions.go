@@ -9,18 +9,18 @@ import (
 	"quorate.dev/quorate/internal/release"
 )
 
-//go:embed foundkubelet.sh
-var foundKubeletProbe string
+//go:embed foundversions.sh
+var foundProbe string
 
 // PauseFlag is what kubeadm has given every kubelet. It has had no effect since 1.29, and
 // keeps that of 1.35 from starting.
 const PauseFlag = "pod-infra-container-image"
 
-// FoundKubelet adds what the probe has read of a kubelet that others have installed.
-func (s State) FoundKubelet(frames map[string]string) State {
-	if version := versionForm.FindString(frames["kubelet version"]); version != "" && s.Version == "" {
-		s.Version, s.Config = version, frames["kubelet config"]
-		s.Argv = strings.FieldsFunc(frames["kubelet argv"], func(r rune) bool { return r == '\n' })
+// withFound adds what the probe has read of a program that others have installed.
+func (s State) withFound(frames map[string]string, unit string) State {
+	if version := versionForm.FindString(frames["version of "+unit]); version != "" && s.Version == "" {
+		s.Version, s.Config = version, frames["config of "+unit]
+		s.Argv = strings.FieldsFunc(frames["argv of "+unit], func(r rune) bool { return r == '\n' })
 	}
 	return s
 }

@@ -100,6 +100,9 @@ echo 'featureGates: {PodHostIPs: true}' >>/var/lib/kubelet/config.yaml; systemct
 	t.Log(c.apply(t, "--accept-outage").want(t, 0).says(t, "in its old version"))
 	c.nothingToDo(t)
 	c.stillKubeadms(t, "v1.32.3", etcd)
+	c.leaves(t, "w1")
+	c.apply(t).want(t, 0)
+	c.on(t, "w1", `test ! -e /opt/quorate && kubelet --version`)
 }
 
 // TestFarEtcd: etcd's minor in quorate's own units: to the newest patch, into the next minor, back

@@ -42,7 +42,7 @@ var (
 		"taking control planes and workers out: remove them from the file, and leave them in spec.adopted.hosts",
 	}
 	worksNot = []string{
-		"flags, programs and versions on hosts that are there stay yours to change by hand, and so does the certificate authority",
+		"flags, etcd and runtimes on hosts that are there stay yours to change by hand, and so does the certificate authority",
 		"etcd recover and restore, reset, token create",
 	}
 )

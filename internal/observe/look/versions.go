@@ -22,7 +22,7 @@ func (o *Observer) Aim(file *spec.Cluster, arts goal.Artifacts) {
 // proxyVersion reads that of a kube-proxy that others have deployed. Its pods are not waited for while a node is
 // not Ready: that may be the one whose turn it is.
 func proxyVersion(ctx context.Context, v *observe.APIView, c *kubeapi.Client, g *goal.Goal) error {
-	if !g.Upgraded {
+	if _, wanted := g.Want.Addons[goal.ProxyAddon]; !wanted {
 		return nil
 	}
 	image, unproven, err := c.ProxyImage(ctx)

@@ -142,7 +142,6 @@ func parse(answer host.Answer, at layout.Layout) (Facts, error) {
 	for v := range model.NumComponents {
 		f.Services[v] = states[at.Unit(v)]
 	}
-	f.Services[model.Kubelet] = f.Services[model.Kubelet].FoundKubelet(frames)
 	// One that runs goes on from what it has, whatever its log is said to say.
 	f.EtcdDataLost = line("lost") == "yes" && f.Data && !(f.Up(model.Etcd) && f.Services[model.Etcd].Word == "active")
 	f.Peers, f.ProxyPeers = peers(frames["sockets"], f.Services[model.Kubelet].PID), peersOf(frames["sockets"], model.KubeProxy.String())

@@ -1,0 +1,23 @@
+# Programs of Kubernetes that others have installed ($FOUND) leave no stamp. Each file is asked once for its version, with no more rights
+# than its owner has: the one that runs, or else the one that the unit would start.
+for n in kube-apiserver:$UNIT_API_SERVER kube-controller-manager:$UNIT_CONTROLLER_MANAGER kube-scheduler:$UNIT_SCHEDULER \
+	kubelet:$UNIT_KUBELET kube-proxy:$UNIT_KUBE_PROXY; do
+	u=${n#*:} n=${n%%:*} key= v=
+	case " $FOUND " in *" $u "*) ;; *) continue ;; esac
+	p=$(systemctl show -p MainPID --value $u 2>/dev/null)
+	f=/proc/$p/exe
+	case $(readlink "$f" 2>/dev/null) in */$n | */$n" (deleted)") ;; *)
+		f=$(systemctl show -p ExecStart --value $u 2>/dev/null); f=${f#*path=}; f=${f%% *}
+		case $f in */$n) ;; *) f= ;; esac ;;
+	esac
+	frame "version of $u"
+	if k=$(stat -L -c '%u:%g,%d:%i:%s:%.9Z' "$f" 2>/dev/null); then
+		[ ! -f $AT_RUN/version-$n ] || read -r key v <$AT_RUN/version-$n
+		[ "$key" = "$k" ] || { v=$({ timeout 10 chroot --userspec="${k%,*}" / /proc/self/fd/3 --version 3<"$f"; } 2>/dev/null </dev/null) &&
+			(umask 077 && mkdir -p $AT_RUN && echo "$k $v" >$AT_RUN/version-$n) 2>/dev/null; }
+		echo "${v##* }"
+	fi
+	frame "argv of $u"; l=$(tr '\0' '\n' 2>/dev/null <"/proc/$p/cmdline"); printf '%s\n' "$l"
+	frame "config of $u"
+	case $l in *--config[=[:space:]]*) f=${l##*--config[=[:space:]]}; cat "${f%%[[:space:]]*}" 2>/dev/null ;; esac
+done

@@ -1,0 +1,50 @@
+//go:build lab && long
+
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/internal/spec"
+)
+
+// TestUpgradeUnits: hand-written units get another minor in their own folder, back from the middle
+// and then all the way; no unit changes. A worker that joins afterwards has the new version.
+func TestUpgradeUnits(t *testing.T) {
+	c := newCluster(t, "upgradeunits", 3, 3)
+	defer func(was string) { kubernetes = was }(kubernetes)
+	kubernetes = upgradeFrom
+	run(t, c.dir, "artifacts", "build", "--kubernetes-version", kubernetes).want(t, 0)
+	c.foreign(t, "binary.sh", "cp1", "cp2", "cp3", "w1", "w2")
+	c.adopt(t)
+	before := c.units(t, "cp1", "w1")
+	runs := func(version string) {
+		t.Helper()
+		c.nothingToDo(t)
+		for _, h := range c.controlPlanes() {
+			c.on(t, h, `for n in apiserver controller-manager scheduler; do /proc/$(pidof kube-$n)/exe --version | grep -F "$1" || exit; done`,
+				version)
+		}
+		nodes := c.on(t, "cp1", handKubectl, "get", "nodes", "--no-headers")
+		if strings.Count(nodes, version) != strings.Count(nodes, "\n")+1 || strings.Contains(nodes, "Disabled") {
+			t.Errorf("not all nodes are open and of %s:\n%s", version, nodes)
+		}
+	}
+	c.beginUpgrade(t)
+	c.version(t, upgradeFrom)
+	c.apply(t).want(t, 0)
+	runs(upgradeFrom)
+
+	c.version(t, upgradeTo)
+	t.Log(c.plan(t).want(t, 2).out)
+	if r := c.probed(t); r.Failures*100 > r.Requests {
+		t.Errorf("more than one request in a hundred failed: %s", r)
+	}
+	if after := c.units(t, "cp1", "w1"); after != before {
+		t.Errorf("units were changed:\n%s", difference(before, after))
+	}
+	c.joins(t, "w3", spec.RoleWorker)
+	c.apply(t).want(t, 0)
+	runs(upgradeTo)
+}
