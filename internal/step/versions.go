@@ -149,9 +149,9 @@ func makeRoom(have, want model.Cluster) (steps []plan.Step) {
 }
 
 // beginsUpgrade says that a step gives the first of the cluster's API servers, or of its
-// members of etcd, another version. What does not serve waits for no snapshot.
+// members of etcd, another version. An etcd that does not serve waits for no snapshot.
 func beginsUpgrade(c model.Cluster, have, want *model.Host, v model.Component) bool {
-	if !changes(have, want, v) || !(v == model.APIServer && have.Ready.Is(true) || v == model.Etcd && votes(*have)) {
+	if !changes(have, want, v) || !(v == model.APIServer && (have.Ready.Is(true) || votes(*have)) || v == model.Etcd && votes(*have)) {
 		return false
 	}
 	_, begun := anyone(c, func(h model.Host) bool { return h.Components[v].Version == want.Components[v].Version })

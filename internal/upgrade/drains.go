@@ -36,6 +36,7 @@ func (l *look) drains(ctx context.Context, on model.HostID) error {
 	if err != nil {
 		return err
 	}
+	l.volumes(pods)
 	pods = slices.DeleteFunc(pods, func(p corev1.Pod) bool { return !kubeapi.Movable(&p) || p.DeletionTimestamp != nil })
 	replicas := map[types.UID]int{}
 	for _, p := range pods {

@@ -56,10 +56,12 @@ func Look(ctx context.Context, ob *observe.Observation, to release.Stop, get Get
 	l.versions()
 	l.settings()
 	l.found()
+	l.below()
 	l.health()
 	if serving := ob.Have.Serving(); len(serving) > 0 {
 		l.unless("drains", l.drains(ctx, serving[0]))
 		l.unless("gates", l.foundProxy(ctx, serving[0]))
+		l.unless("runtimes", l.runtimes(ctx, serving[0]))
 		l.unless("objects", l.unstable(ctx, serving[0]))
 		l.unless("webhooks", l.webhooks(ctx, serving[0]))
 		for _, id := range serving {

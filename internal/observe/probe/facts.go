@@ -28,6 +28,7 @@ type Facts struct {
 	OS, Arch     string
 	Kernel       string
 	MachineID    string
+	Room         model.Known[int64] // free bytes where programs are stored
 	Swap         bool
 	CgroupV1     bool
 	CloudInit    bool
@@ -103,7 +104,7 @@ func parse(answer host.Answer, at layout.Layout) (Facts, error) {
 	line := func(name string) string { s, _, _ := strings.Cut(frames[name], "\n"); return strings.TrimSpace(s) }
 	f.OS = strings.Trim(workload.Pairs(frames["os"], "=")["PRETTY_NAME"], `"`)
 	f.Arch, f.Kernel, f.MachineID = line("arch"), line("kernel"), line("machine-id")
-	f.Swap = line("swap") != ""
+	f.Swap, f.Room = line("swap") != "", room(line("room"))
 	f.CgroupV1 = line("cgroup") == "v1"
 	f.StreamModule, f.ReadOnlyUsr = line("stream"), line("readonly") == "yes"
 	f.ResolvConf, f.Marker, f.MemberName = line("resolv"), line("marker"), first(cut(namedAs, frames["named"]))
@@ -150,6 +151,15 @@ func parse(answer host.Answer, at layout.Layout) (Facts, error) {
 		f.Offset = time.Duration(sec*float64(time.Second)) - time.Duration(time.Now().UnixNano())
 	}
 	return f, nil
+}
+
+// room reads a number of blocks and their size.
+func room(line string) model.Known[int64] {
+	var blocks, size int64
+	if _, err := fmt.Sscan(line, &blocks, &size); err != nil {
+		return model.Known[int64]{}
+	}
+	return model.Is(blocks * size)
 }
 
 // haproxy reads what HAProxy is told and says, and the interfaces Keepalived may use.

@@ -15,6 +15,7 @@ frame "cgroup"; [ -f /sys/fs/cgroup/cgroup.controllers ] && echo v2 || echo v1
 frame "resolv"; [ -e /run/systemd/resolve/resolv.conf ] && case $(show /etc/resolv.conf) in *127.0.0.53*) echo /run/systemd/resolve/resolv.conf ;; esac
 frame "cloud-init"; [ ! -e /etc/cloud/cloud.cfg ] || echo yes
 frame "readonly"; [ -w /usr ] || echo yes
+frame "room"; stat -f -c '%a %S' $AT_STORE ${AT_STORE%/*/*} 2>/dev/null
 frame "marker"; show $AT_MARKER
 frame "foreign"
 for f in $AT_FOREIGN; do [ -e "$f" ] && echo "$f"; done
