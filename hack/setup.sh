@@ -48,6 +48,7 @@ haproxy haproxy
 openssl openssl
 socat socat
 zstd zstd
+promtool prometheus
 qemu-system-x86_64 qemu-system-x86
 qemu-img qemu-utils
 mke2fs e2fsprogs
@@ -84,6 +85,7 @@ if [ ${#missing[@]} -gt 0 ]; then
 		case $package in
 		haproxy) systemctl disable -q haproxy.service 2>/dev/null || true ;;
 		keepalived) systemctl disable -q keepalived.service 2>/dev/null || true ;;
+		prometheus) systemctl disable -q prometheus.service 2>/dev/null || true ;;
 		nginx-light) systemctl disable -q nginx.service 2>/dev/null || true ;;
 		openssh-server) systemctl disable -q ssh.service 2>/dev/null || true ;;
 		esac

@@ -19,6 +19,7 @@ declare -A long=(
 	[recovery]='Restore|Recover|Hazards|Hostile'
 	[upgrades]='Upgrade'
 	[far]='Far'
+	[longlife]='Keep|Rotate|Doctor'
 	[trials]='Trials'
 	[kubeadm-trials]='KubeadmTrials'
 )

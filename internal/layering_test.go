@@ -33,7 +33,7 @@ var rank = map[string]int{
 	"internal/topology": 2, "internal/layout": 1,
 	"internal/plan": 1, "internal/prober": 1, "internal/kubeconfig": 1, "internal/lab": 1,
 	"internal/lblint": 0, "internal/lbprogram": 1, "internal/edit": 1,
-	"internal/workload": 3,
+	"internal/workload": 3, "internal/s3": 0, "internal/keep": 5,
 	"internal/handover": 3, "internal/pki": 3, "internal/spec": 3, "internal/artifact": 3,
 	"internal/etcd": 4, "internal/kubeapi": 4, "internal/alike": 4, "internal/kubeadm": 1,
 	"internal/component":               5,

@@ -77,7 +77,7 @@ func pack(to io.Writer, dir string, at time.Time) error {
 	return w.Close()
 }
 
-// tarballs packs quorate of each platform with the quorate-lb that it sends to hosts.
+// tarballs packs quorate of each platform with the programs that it sends to hosts.
 func (b *build) tarballs() error {
 	forHosts := program{"quorate-lb", "linux", "amd64"}.file()
 	for _, p := range programs {
@@ -88,8 +88,12 @@ func (b *build) tarballs() error {
 		if err := os.Mkdir(dir, 0o755); err != nil {
 			return err
 		}
-		for _, f := range append(b.legal(), placed{filepath.Join(b.dist, p.file()), p.name, 0o755},
-			placed{filepath.Join(b.dist, forHosts), forHosts, 0o755}) {
+		files := append(b.legal(), placed{filepath.Join(b.dist, p.file()), p.name, 0o755},
+			placed{filepath.Join(b.dist, forHosts), forHosts, 0o755})
+		if keeper := (program{"quorate", "linux", "amd64"}); p != keeper {
+			files = append(files, placed{filepath.Join(b.dist, keeper.file()), keeper.file(), 0o755})
+		}
+		for _, f := range files {
 			content, err := os.ReadFile(f.from)
 			if err != nil {
 				return err

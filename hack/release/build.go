@@ -61,13 +61,13 @@ type placed struct {
 }
 
 // installed are the programs of a package or image. One for another architecture
-// has the quorate-lb for cluster hosts too, which are amd64.
+// has those for cluster hosts too, which are amd64.
 func (b *build) installed(arch string) (all []placed) {
 	for _, name := range []string{"quorate", "quorate-lb"} {
 		all = append(all, placed{filepath.Join(b.dist, program{name, "linux", arch}.file()), "/usr/bin/" + name, 0o755})
-	}
-	if forHosts := (program{"quorate-lb", "linux", "amd64"}); arch != forHosts.arch {
-		all = append(all, placed{filepath.Join(b.dist, forHosts.file()), "/usr/lib/quorate/" + forHosts.file(), 0o755})
+		if forHosts := (program{name, "linux", "amd64"}); arch != forHosts.arch {
+			all = append(all, placed{filepath.Join(b.dist, forHosts.file()), "/usr/lib/quorate/" + forHosts.file(), 0o755})
+		}
 	}
 	return all
 }

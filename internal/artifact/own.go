@@ -18,6 +18,9 @@ import (
 // from the same sources.
 const Balancer = "quorate-lb"
 
+// Keeper is quorate itself, as hosts get it for their timer.
+const Keeper = "quorate"
+
 // own is the key of the programs that quorate brings itself.
 var own = Key{Source: "quorate", Component: Balancer, Version: "own", Arch: "amd64"}
 
@@ -117,6 +120,9 @@ func Own(ctx context.Context, s *Store, name string, progress func(Event)) (File
 // hosts: under its name in a release, where packages for another architecture
 // keep it, or under its plain name.
 func installed(dir, name string) string {
+	if self, err := ourProgram(); err == nil && name == Keeper && runsOnHosts(self) == nil {
+		return self // by whatever name
+	}
 	for _, at := range []string{filepath.Join(dir, name+"-linux-amd64"), filepath.Join(dir, "..", "lib", "quorate", name+"-linux-amd64")} {
 		if _, err := os.Stat(at); err == nil {
 			return at

@@ -16,7 +16,7 @@ import (
 
 // sends says whether a plan brings programs or images to hosts.
 func sends(p plan.Plan) bool {
-	kinds := []string{"spares", "binaries", "images"}
+	kinds := []string{"spares", "binaries", "images", "keep"}
 	if p.Want.Origin.Has(model.HostsAreCopied) {
 		kinds = kinds[:1]
 	}

@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/etcdadmin"
 	"quorate.dev/quorate/internal/hostcheck"
+	"quorate.dev/quorate/internal/keep"
 	"quorate.dev/quorate/internal/lblint"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
@@ -85,6 +86,7 @@ func samples() map[string]any {
 		"error": filled[failure](), "version": filled[version.Info](), "file": filled[fileDoc](), "kubeconfig": filled[kubeconfigDoc](),
 		"token": filled[tokenDoc](), "tokens": filled[tokensDoc](), "tokenDeleted": filled[tokenDeletedDoc](),
 		"forgotten": filled[forgottenDoc](),
+		"keep":      filled[keep.Report](),
 		"adopt":     filled[adoptDoc](),
 		"cis":       filled[cis.Report](), "hosts": filled[hostcheck.Report](), "lb": filled[lblint.Report](), "refs": filled[refs.Report](),
 		"upgrade":      filled[upgrade.Report](),
@@ -143,7 +145,8 @@ func TestGoldenJSON(t *testing.T) {
 
 // Every command takes --output but for those whose output is somebody else's.
 func TestEveryCommandHasJSON(t *testing.T) {
-	raw := map[string]bool{"quorate schema": true, "quorate lab ssh": true, "quorate lab exec": true}
+	raw := map[string]bool{"quorate schema": true, "quorate lab ssh": true, "quorate lab exec": true, "quorate keep rules": true,
+		"quorate keep dashboard": true}
 	var walk func(*cobra.Command)
 	walk = func(c *cobra.Command) {
 		if c.Name() == "completion" || c.Name() == "help" {

@@ -175,20 +175,20 @@ func vrrpPassword(file *spec.Cluster) (string, error) {
 // named are the artefacts by name and version, which is all that a plan takes:
 // nothing is built, downloaded or looked for.
 func named(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
-	return identified(cmd, t, file, func(err error) error { return err })
+	return identified(cmd, t, file, func(_ string, err error) error { return err })
 }
 
 // told are those of status. It tells what works also where quorate-lb is not
 // beside quorate, and says that it could not compare that.
 func told(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
-	return identified(cmd, t, file, func(err error) error {
-		fmt.Fprintf(cmd.ErrOrStderr(), "note: a change to %s below may be none: %v\n", artifact.Balancer, err)
+	return identified(cmd, t, file, func(name string, err error) error {
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: a change to %s below may be none: %v\n", name, err)
 		return nil
 	})
 }
 
-// identified asks without about a quorate-lb that cannot be had.
-func identified(cmd *cobra.Command, t *target, file *spec.Cluster, without func(error) error) (goal.Artifacts, error) {
+// identified asks without about what cannot be had.
+func identified(cmd *cobra.Command, t *target, file *spec.Cluster, without func(string, error) error) (goal.Artifacts, error) {
 	a, err := noArtifacts(cmd, t, file)
 	if err != nil {
 		return a, err
@@ -196,20 +196,23 @@ func identified(cmd *cobra.Command, t *target, file *spec.Cluster, without func(
 	for _, name := range artifact.Flavour(file.Spec.Kubernetes.Flavour, false).Programs {
 		a.Programs = append(a.Programs, artifact.File{Name: name})
 	}
-	if file.Spec.LoadBalancer.Kind == spec.BuiltinBalancer {
+	if a.S3Credentials, err = s3Credentials(file.Spec.Bucket()); err != nil && without("the timer", err) != nil {
+		return a, err
+	}
+	for _, name := range goal.OwnPrograms(file) {
 		store, err := artifact.OpenStore("")
 		if err != nil {
 			return a, err
 		}
-		lb, unbuilt, err := artifact.OwnName(store, artifact.Balancer)
+		own, unbuilt, err := artifact.OwnName(store, name)
 		if err != nil {
-			lb, err = artifact.File{Name: artifact.Balancer}, without(err)
+			own, err = artifact.File{Name: name}, without(name, err)
 		}
 		if err != nil {
 			return a, err
 		}
-		a.Programs = append(a.Programs, lb)
-		sayUnbuilt(cmd, lb, unbuilt)
+		a.Programs = append(a.Programs, own)
+		sayUnbuilt(cmd, own, unbuilt)
 	}
 	return a, ownFiles(file, &a)
 }
@@ -226,19 +229,16 @@ func sayUnbuilt(cmd *cobra.Command, f artifact.File, tree string) {
 	}
 }
 
-// balancer adds quorate-lb when the file wants it. It comes with quorate; its
-// digest is a part of the plan.
-func balancer(ctx context.Context, file *spec.Cluster, a *goal.Artifacts, progress func(artifact.Event)) error {
-	if file.Spec.LoadBalancer.Kind != spec.BuiltinBalancer {
-		return nil
+// ownPrograms adds those that come with quorate; their digests are a part of the plan.
+func ownPrograms(ctx context.Context, store *artifact.Store, file *spec.Cluster, a *goal.Artifacts, progress func(artifact.Event)) error {
+	for _, name := range goal.OwnPrograms(file) {
+		f, err := artifact.Own(ctx, store, name, progress)
+		if err != nil {
+			return err
+		}
+		a.Programs = append(a.Programs, f)
 	}
-	store, err := artifact.OpenStore("")
-	if err != nil {
-		return err
-	}
-	f, err := artifact.Own(ctx, store, artifact.Balancer, progress)
-	a.Programs = append(a.Programs, f)
-	return err
+	return nil
 }
 
 // manifest is the user's own pod network, if any.
@@ -297,7 +297,10 @@ func artifacts(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifact
 	if a.Programs, err = src.Fetch(ctx, a.Versions, goal.Arch, flavour.Programs, progress); err != nil {
 		return a, err
 	}
-	if err := balancer(ctx, file, &a, progress); err != nil {
+	if a.S3Credentials, err = s3Credentials(file.Spec.Bucket()); err != nil {
+		return a, err
+	}
+	if err := ownPrograms(ctx, store, file, &a, progress); err != nil {
 		return a, err
 	}
 	if flavour.Set != "" {

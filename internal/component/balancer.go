@@ -111,6 +111,9 @@ func balancerConfig(sc Scene) (config.File, error) {
 	}
 	f := config.File{Stamp: workload.StampMark, Admin: config.Admin{Listen: net.JoinHostPort(layout.Loopback, sc.Layout.Balancer.HealthPort)},
 		Ways: ways, VIPs: virtualRouter(sc)}.WithDefaults()
+	if sc.Spec.Keep != nil {
+		f.Admin.Textfile = sc.Layout.Own.Keep.Metrics
+	}
 	if err := f.Validate(); err != nil {
 		return f, fmt.Errorf("load balancer of %s: %w", sc.Self.Name, err)
 	}

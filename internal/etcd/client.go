@@ -16,17 +16,12 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
+
+	"quorate.dev/quorate/internal/host"
 )
 
 // callTimeout bounds a call whose context has no deadline of its own.
 const callTimeout = 10 * time.Second
-
-// Dialer is what a Client needs of a host (host.Host is one): etcd is asked
-// from the host's side, so that no port need be open towards the operator.
-type Dialer interface {
-	Name() string
-	Dial(ctx context.Context, network, addr string) (net.Conn, error)
-}
 
 // Client speaks to one member. It never goes to another by itself: whose
 // answer one has is part of the answer.
@@ -40,7 +35,7 @@ type Client struct {
 // Connect prepares a client of the member at endpoint (host:port as seen from
 // h), with pki.EtcdTLS or a configuration of the caller's. No connection is
 // made before the first call, so a dead member shows there.
-func Connect(ctx context.Context, h Dialer, config *tls.Config, endpoint string) (*Client, error) {
+func Connect(ctx context.Context, h host.Dialer, config *tls.Config, endpoint string) (*Client, error) {
 	c := &Client{host: h.Name(), endpoint: endpoint, trouble: &trouble{}}
 	dial := func(ctx context.Context, addr string) (net.Conn, error) {
 		conn, err := h.Dial(ctx, "tcp", addr)

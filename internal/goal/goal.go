@@ -64,6 +64,8 @@ type Artifacts struct {
 	VRRPPassword string
 	// CAKey is what spec.pki.caKeyFile holds.
 	CAKey []byte
+	// S3Credentials is the access key for snapshots.
+	S3Credentials []byte
 	// StaticPods are the components that the kubelet runs, as static pods. Their
 	// images, and the program etcd-gate, must be among the above.
 	StaticPods map[model.Component]workload.PodStyle

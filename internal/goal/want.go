@@ -32,6 +32,7 @@ func (g *Goal) want(h *Host, sc component.Scene) model.Host {
 		Images:   model.Is(model.SetOf(h.Images...)),
 		Keys:     model.Is(model.PublicKeys),
 		Certs:    model.Valid(CertsDigest(h.Certs)),
+		Keeper:   g.keeper(h),
 	}
 	if g.File.Spec.Adopted != nil {
 		m.Marked = model.Is(true)

@@ -44,6 +44,13 @@ type Host interface {
 	Close() error
 }
 
+// Dialer is what a client needs of a Host: servers are asked from the host's side, so that no
+// port need be open towards the operator.
+type Dialer interface {
+	Name() string
+	Dial(ctx context.Context, network, addr string) (net.Conn, error)
+}
+
 // Cmd is one command: an argv (never a shell string), its input and limits.
 type Cmd struct {
 	Args  []string

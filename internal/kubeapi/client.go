@@ -47,7 +47,7 @@ type Client struct {
 // Connect makes a client of the API server at addr as seen from h, such as
 // 127.0.0.1:6443 on a control plane. serverName is what its certificate must
 // be for; "" means addr's own host. Nothing is sent yet.
-func Connect(h host.Host, addr, serverName string, c Credentials) (*Client, error) {
+func Connect(h host.Dialer, addr, serverName string, c Credentials) (*Client, error) {
 	fail := func(err error) (*Client, error) {
 		return nil, fmt.Errorf("%s: connect to the API server at %s: %w", h.Name(), addr, err)
 	}

@@ -97,6 +97,8 @@ type Own struct {
 	Names     string // the script that enters the cluster's names again
 	NamesUnit string // runs it
 	NamesHook string // by which cloud-init's units start that one
+
+	Keep Keep
 }
 
 // Pair is a certificate with its key.

@@ -34,6 +34,9 @@ func (l Layout) vars() []variable {
 		{"AT_STORE", l.Own.Store}, {"AT_SEED", l.Own.Seed}, {"AT_RUN", l.Own.Run}, {"AT_STAGE", l.Own.Stage},
 		{"AT_MODULES", l.Own.Modules}, {"AT_SYSCTLS", l.Own.Sysctls}, {"AT_SYSCTLS_LAST", l.Own.SysctlsLast},
 		{"AT_CRICTL", l.Own.Crictl}, {"AT_NAMES", l.Own.Names}, {"AT_NAMES_UNIT", l.Own.NamesUnit}, {"AT_NAMES_HOOK", l.Own.NamesHook},
+		{"AT_KEEP_PROGRAM", l.Own.Keep.Program}, {"AT_KEEP_SERVICE", l.Own.Keep.Service}, {"AT_KEEP_TIMER", l.Own.Keep.Timer},
+		{"AT_KEEP_CONFIG", l.Own.Keep.Config}, {"AT_KEEP_CREDENTIALS", l.Own.Keep.Credentials}, {"AT_KEEP_EXPORTED", l.Own.Keep.Exported},
+		{"AT_KEEP_REPORT", l.Own.Keep.Report}, {"AT_KEEP_METRICS", l.Own.Keep.Metrics},
 
 		{"AT_BIN", l.Bin}, {"AT_CNI_BIN", l.CNI.Bin}, {"AT_CNI_CONF", l.CNI.Conf}, {"AT_CNI_STATE", l.CNI.State},
 		{"AT_CNI_OTHERS", strings.Join(l.CNI.Others, " ")},

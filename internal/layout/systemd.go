@@ -101,6 +101,7 @@ func Quorate() Own {
 		State: state, Kept: state + "/kept", Snapshots: state + "/snapshots", Restore: state + "/restore.db", Store: state + "/store",
 		Seed:         "/usr/share/quorate/store",
 		HandoverPort: "8450",
+		Keep:         keepIn(config, programs, state),
 		Run:          run, Stage: run + "/stage",
 		Modules: "/etc/modules-load.d/quorate.conf", Sysctls: "/etc/sysctl.d/90-quorate.conf", SysctlsLast: "/etc/sysctl.d/zz-quorate.conf",
 		Crictl: "/etc/crictl.yaml",

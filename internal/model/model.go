@@ -119,6 +119,7 @@ type Host struct {
 	Images       Known[Set[string]] // the wanted images that are there
 	Keys         Known[Keys]
 	Keyring      Keyring
+	Keeper       Installed        // the timer of quorate keep, on a host that answers
 	Certs        Known[Installed] // leaf certificates, by what they must be
 	Components   [NumComponents]ComponentState
 	Etcd         EtcdState

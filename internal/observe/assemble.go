@@ -107,7 +107,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f probe.
 	if f.EtcdMute {
 		h.Etcd.Healthy = model.Unknown[bool]("its etcd did not answer on its own host in time")
 	}
-	h.Ready = model.Is(f.Readyz)
+	h.Ready, h.Keeper = model.Is(f.Readyz), f.Keeper.Timer
 	for v := range model.NumComponents {
 		h.Components[v] = foundVersion(service(want.Services[v], v, f), want.Services[v])
 	}

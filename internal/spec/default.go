@@ -30,6 +30,9 @@ func Default(c *Cluster, dir string) *Cluster {
 	if out.Spec.Network.cniIsFile() {
 		out.Spec.Network.CNI = locate(out.Spec.Network.CNI, dir)
 	}
+	if to := out.Spec.Bucket(); to != nil {
+		to.CredentialsFile = locate(to.CredentialsFile, dir)
+	}
 	out.Spec.PatchesFolder = locate(out.Spec.PatchesFolder, dir)
 	out.Spec.Hosts = slices.Clone(c.Spec.Hosts)
 	for i := range out.Spec.Hosts {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strconv"
@@ -33,6 +34,10 @@ func Marshal(c *Cluster) ([]byte, error) {
 func Redacted(c *Cluster) *Cluster {
 	out := *c
 	out.Spec.SSH, out.Spec.PKI.CAKeyFile = SSH{}, ""
+	if to := c.Spec.Bucket(); to != nil { // its folder is this machine's
+		out.Spec.Keep = new(*c.Spec.Keep)
+		out.Spec.Keep.Snapshots.S3 = &S3{to.URL, to.Region, filepath.Base(to.CredentialsFile)}
+	}
 	out.Spec.Hosts = slices.Clone(c.Spec.Hosts)
 	sharing := map[string]int{}
 	for _, h := range c.Spec.Hosts {

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	_ "embed"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
 	"reflect"
 	"strconv"
 	"strings"
@@ -16,13 +18,18 @@ import (
 //go:embed types.go
 var typesSource string // its comments are the schema's descriptions
 
+//go:embed keep.go
+var keepSource string
+
 // Schema is the JSON Schema of the cluster file, for editors. It is generated
 // from the Go types, their tags and their comments.
 func Schema() ([]byte, error) {
 	docs, err := comments(typesSource)
-	if err != nil {
+	more, errMore := comments(keepSource)
+	if err := errors.Join(err, errMore); err != nil {
 		return nil, fmt.Errorf("read comments of types: %w", err)
 	}
+	maps.Copy(docs, more)
 	top := schemaOf(reflect.TypeFor[Cluster](), docs)
 	top["$schema"] = "https://json-schema.org/draft/2020-12/schema"
 	top["title"] = "quorate cluster file"

@@ -41,6 +41,8 @@ type Spec struct {
 	// baseline and restricted also narrow TLS to ciphers of the CIS benchmark and forbid Services with external IPs.
 	Security string `json:"security,omitempty" enum:"privileged,baseline,restricted" default:"privileged"`
 	Addons   Addons `json:"addons,omitempty"`
+	// A timer on every node that renews certificates, saves snapshots and defragments etcd. {} switches it on.
+	Keep *Keep `json:"keep,omitempty"`
 	// Extra command-line flags, environment and volumes, by component.
 	Components map[string]Component `json:"components,omitempty" keys:"etcd,kube-apiserver,kube-controller-manager,kube-scheduler,kubelet,kube-proxy"`
 	// A folder of patches for the static pods, kubelets and CoreDNS of flavour kubeadm, named as kubeadm wants it:

@@ -40,6 +40,7 @@ func judge(r *report, c *Cluster) {
 	judgeConfigurations(r, c)
 	judgeKubeadm(r, c)
 	judgeAdopted(r, c)
+	judgeKeep(r, c)
 }
 
 // closedSets checks every string whose field has an enum tag.

@@ -48,6 +48,7 @@ type Status struct {
 	Nodes          []Node        `json:"nodes"`
 	Certificates   []Certificate `json:"certificates"`
 	Versions       []Version     `json:"versions"` // of what runs, beside the file's
+	Keep           []Kept        `json:"keep"`
 
 	blind bool // no host of the file could be asked
 }
@@ -139,6 +140,7 @@ func Of(ob *observe.Observation, p *plan.Plan, noPlan string, now time.Time) Sta
 	s.clients(ob)
 	s.certs(ob, now)
 	s.versions(ob)
+	s.keep(ob, now)
 	if p != nil {
 		n := 0
 		for _, c := range changes(p) {

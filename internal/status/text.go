@@ -62,6 +62,7 @@ func (s Status) Text() string {
 	table("Versions that are not the file's", len(versions), "COMPONENT\tRUNS\tFILE", func(i int) []string { return versions[i] })
 	certs := nearest(s.Certificates)
 	table("Certificates", len(certs), "HOST\tFIRST TO EXPIRE\tLEFT\tPROBLEMS", func(i int) []string { return certs[i] })
+	table("Keep", len(s.Keep), "HOST\tLAST ROUND\tNEWEST SNAPSHOT\tDONE LAST", func(i int) []string { return s.Keep[i].row() })
 	return b.String()
 }
 

@@ -36,7 +36,7 @@ func cleanWith(part string) string {
 	for _, argv := range component.PodNetworkLeftovers() {
 		fmt.Fprintf(&b, "%s 2>/dev/null\n", strings.Join(argv, " "))
 	}
-	return strings.NewReplacer("@LEFTOVERS@\n", b.String(), "@FOUND@\n", part).Replace(cleanText)
+	return keeperText + strings.NewReplacer("@LEFTOVERS@\n", b.String(), "@FOUND@\n", part).Replace(cleanText)
 }
 
 // Swept is what is left of quorate on a host that was cleaned.

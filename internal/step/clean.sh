@@ -209,6 +209,8 @@ if [ -z "$owner" ] && [ -z "$(ours)" ]; then
 	exit 0
 fi
 
+[ ! -e $AT_KEEP_CONFIG ] || no_keeper
+
 # Earlier work of quorate that still goes on; this unit's own name is spared.
 for f in /run/systemd/transient/quorate-*.service; do
 	u=$(basename "$f")

@@ -15,7 +15,7 @@ func Rules() []plan.Rule {
 	return []plan.Rule{recoverEtcd, unlessRecovering(firstChange(hosts(prepare), createCAs, hosts(keys), unfence, learn, hosts(member),
 		hosts(keyring), hosts(reachEndpoint), hosts(wake),
 		uploadedFirst(hosts(run)), makeRoom, hosts(pointAdmin), hosts(pointKubelet), addons, restartProxies, hosts(retire), hosts(retireShared),
-		hosts(configureNode), afterRecovery, leave, forget))}
+		hosts(configureNode), hosts(keeper), afterRecovery, leave, forget))}
 }
 
 // hosts makes a rule of what one wanted host needs.

@@ -47,3 +47,11 @@ func (s Service) HasReadOnce(at State) model.Known[bool] {
 func (s Service) cold(path string) bool {
 	return slices.ContainsFunc(s.Files, func(f File) bool { return f.Path == path && f.Cold })
 }
+
+// RestartIfRunning is shell text by which a service reads s.Once again.
+func (s Service) RestartIfRunning() string {
+	if s.IsPod() {
+		return StaticPods{}.signal(s.Name)
+	}
+	return "systemctl try-restart " + s.Name + ".service"
+}

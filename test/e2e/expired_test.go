@@ -132,6 +132,12 @@ func (c *cluster) authority(t *testing.T, stem, cert, key string) tls.Certificat
 // expire ends every certificate of some authorities below some paths, in kubeconfigs too.
 func (c *cluster) expire(t *testing.T, host string, cas []tls.Certificate, paths ...string) {
 	t.Helper()
+	c.redate(t, host, cas, expired, paths...)
+}
+
+// redate gives them other dates.
+func (c *cluster) redate(t *testing.T, host string, cas []tls.Certificate, dates func(*x509.Certificate), paths ...string) {
+	t.Helper()
 	end := func(text string) string {
 		block, _ := pem.Decode([]byte(text))
 		cert, err := x509.ParseCertificate(block.Bytes)
@@ -140,7 +146,7 @@ func (c *cluster) expire(t *testing.T, host string, cas []tls.Certificate, paths
 		}
 		for _, ca := range cas {
 			if !cert.IsCA && cert.CheckSignatureFrom(ca.Leaf) == nil {
-				expired(cert)
+				dates(cert)
 				if block.Bytes, err = x509.CreateCertificate(rand.Reader, cert, ca.Leaf, cert.PublicKey, ca.PrivateKey); err != nil {
 					t.Fatal(err)
 				}

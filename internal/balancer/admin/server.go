@@ -42,7 +42,7 @@ func Serve(c config.Admin, b *balancer.Balancer, vips func() []vip.View, version
 	if err != nil {
 		return nil, err
 	}
-	handler := http.Handler(routes(b, vips, version))
+	handler := http.Handler(routes(b, vips, version, textfile(c.Textfile)))
 	if c.User != "" {
 		password, err := readPassword(c.Password)
 		if err != nil {
@@ -137,13 +137,14 @@ func login(next http.Handler, user, password string) http.Handler {
 	})
 }
 
-func routes(b *balancer.Balancer, vips func() []vip.View, version string) *http.ServeMux {
+func routes(b *balancer.Balancer, vips func() []vip.View, version string, more textfile) *http.ServeMux {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(newCollector(b), routers(vips), collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { healthz(w, b.View(), vips(), version) })
-	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(prometheus.Gatherers{registry, more},
+		promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}))
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) { page(w, b.View(), vips(), version) })
 	return mux
 }

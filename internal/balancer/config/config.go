@@ -42,6 +42,8 @@ type Admin struct {
 	Password    string `yaml:"passwordFile,omitempty"` // path, mode 0600
 	Certificate string `yaml:"certificate,omitempty"`  // path, PEM
 	Key         string `yaml:"key,omitempty"`          // path, PEM
+	// Textfile is the path of metrics that another program writes; /metrics has them too.
+	Textfile string `yaml:"textfile,omitempty"`
 }
 
 // Way leads from listeners to backends.

@@ -91,6 +91,7 @@ type Facts struct {
 	ImagesErr    string // why the images are not known
 	Listeners    []Listener
 	Clients      map[string][]string // whose connections have come to a port, by port
+	Keeper       Keeper
 	Conflist     string
 	Routes       string
 	Files        map[string][]byte // certificates and keys
@@ -132,6 +133,7 @@ func parse(answer host.Answer, at layout.Layout) (Facts, error) {
 	f.Server, f.Resolved = line("server"), resolved(frames["resolved"])
 	f.Images, f.ImagesErr = Lines(frames["images"]), line("imageless")
 	f.Conflist, f.Routes = frames["conflist"], frames["routes"]
+	f.Keeper = readKeeper(frames["keep"], frames["keeps"], frames["kept"])
 	f.Modes = modes(frames["modes"])
 	f.Links, f.Brought = workload.Pairs(frames["links"], " "), Lines(frames["brought"])
 	f.programs(frames)

@@ -155,6 +155,11 @@ done <<END
 $P
 END
 frame "owners"; grep -sHE '^(0::|[0-9]+:name=systemd:)' "$@"
+frame "keep"; set --
+for f in $AT_KEEP_CONFIG $AT_KEEP_SERVICE $AT_KEEP_TIMER $AT_KEEP_EXPORTED $AT_KEEP_CREDENTIALS; do [ ! -f $f ] || set -- "$@" $f; done
+[ $# = 0 ] || sha256sum "$@"
+frame "keeps"; [ ! -x $AT_KEEP_PROGRAM ] || systemctl show --value -p ActiveState,UnitFileState "${AT_KEEP_TIMER##*/}" 2>/dev/null
+frame "kept"; show $AT_KEEP_REPORT
 frame "conflist"; show $AT_CONFLIST
 frame "routes"; show $AT_ROUTES
 # What is read of files, by one process: PART,FROM,TO,FILE… are the lines from one that FROM matches to one that TO

@@ -1,0 +1,74 @@
+package kubeapi
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+
+	certificates "k8s.io/api/certificates/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// Requests for renewals are for a signer of quorate's, and carry the certificate that ends.
+const (
+	renewalSigner = "quorate.dev/keep"
+	renewalOf     = "quorate.dev/renews"
+)
+
+// Renewal is a node's request to issue a certificate again.
+type Renewal struct {
+	User         string // who asks, by the API server's word
+	Old, Request []byte // PEM
+	object       certificates.CertificateSigningRequest
+}
+
+// AskRenewal files a request of a name unless it is there, and returns its certificate: nil
+// while nobody has answered. The cluster deletes old requests by itself.
+func (c *Client) AskRenewal(ctx context.Context, name string, old, request []byte) ([]byte, error) {
+	var r certificates.CertificateSigningRequest
+	err := c.Read(ctx, requestsPath+"/"+name, nil, &r)
+	if !errors.Is(err, fs.ErrNotExist) {
+		return r.Status.Certificate, err
+	}
+	r.ObjectMeta = metav1.ObjectMeta{Name: name, Annotations: map[string]string{renewalOf: string(old)}}
+	r.Spec = certificates.CertificateSigningRequestSpec{Request: request, SignerName: renewalSigner,
+		Usages: []certificates.KeyUsage{certificates.UsageDigitalSignature}}
+	return nil, c.create(ctx, requestsPath, r, nil)
+}
+
+// Renewals are the requests that are neither answered nor denied.
+func (c *Client) Renewals(ctx context.Context) (out []Renewal, err error) {
+	var all certificates.CertificateSigningRequestList
+	if err := c.Read(ctx, requestsPath, map[string]string{"fieldSelector": "spec.signerName=" + renewalSigner}, &all); err != nil {
+		return nil, err
+	}
+	for _, r := range all.Items {
+		if is := r.Status; len(is.Certificate) == 0 && (len(is.Conditions) == 0 || is.Conditions[0].Type == certificates.CertificateApproved) {
+			out = append(out, Renewal{r.Spec.Username, []byte(r.Annotations[renewalOf]), r.Spec.Request, r})
+		}
+	}
+	return out, nil
+}
+
+// Answer approves a request and gives it its certificate.
+func (c *Client) Answer(ctx context.Context, to Renewal, certPEM []byte) error {
+	r, at := to.object, requestsPath+"/"+to.object.Name
+	r.Status.Conditions = []certificates.CertificateSigningRequestCondition{{Type: certificates.CertificateApproved,
+		Status: corev1.ConditionTrue, Reason: "QuorateKeep"}}
+	if err := c.send(ctx, "approve "+at, c.Rest.Put().AbsPath(at+"/approval"), r, &r); err != nil {
+		return err
+	}
+	r.Status.Certificate = certPEM
+	return c.send(ctx, "answer "+at, c.Rest.Put().AbsPath(at+"/status"), r, nil)
+}
+
+// Read decodes the answer to a GET of a path.
+func (c *Client) Read(ctx context.Context, path string, params map[string]string, into any) error {
+	body, err := c.Raw(ctx, path, params)
+	if err != nil {
+		return err
+	}
+	return c.failed("read "+path, json.Unmarshal(body, into))
+}

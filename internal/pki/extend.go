@@ -1,0 +1,77 @@
+package pki
+
+import (
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// First is the first certificate of a PEM file.
+func First(text []byte) (*x509.Certificate, error) {
+	certs, err := parseCerts(text)
+	if err != nil {
+		return nil, err
+	}
+	return certs[0], nil
+}
+
+// PEM is a certificate as a file holds it.
+func PEM(c *x509.Certificate) []byte { return encodePEM("CERTIFICATE", c.Raw) }
+
+// Extend issues a leaf again that one of the authorities has signed, with other dates and
+// nothing else changed. Its key stays, so that one rename puts it in place.
+func (s Shared) Extend(old *x509.Certificate, days int, now time.Time) ([]byte, error) {
+	ca, issuer, err := s.issuerOf(old)
+	if err != nil {
+		return nil, err
+	}
+	key, err := parseKey(ca.Key)
+	if err != nil {
+		return nil, err
+	}
+	next := *old
+	next.SerialNumber, next.NotBefore, next.NotAfter = nil, now.Add(-backdate), now.AddDate(0, 0, days)
+	if next.NotAfter.After(issuer.NotAfter) {
+		next.NotAfter = issuer.NotAfter
+	}
+	switch {
+	case old.IsCA:
+		return nil, errors.New("it is an authority's")
+	case now.Before(issuer.NotBefore) || now.After(issuer.NotAfter):
+		return nil, fmt.Errorf("its authority is valid from %s to %s, and the clock says %s", issuer.NotBefore.Format(time.DateOnly),
+			issuer.NotAfter.Format(time.DateOnly), now.Format(time.DateOnly))
+	case old.NotAfter.Equal(issuer.NotAfter) && now.After(old.NotBefore):
+		return nil, fmt.Errorf("it ends with its authority, on %s", issuer.NotAfter.Format(time.DateOnly))
+	}
+	der, err := x509.CreateCertificate(rand.Reader, &next, issuer, old.PublicKey, key)
+	if err != nil {
+		return nil, err
+	}
+	return encodePEM("CERTIFICATE", der), nil
+}
+
+// Possession is a certificate request that only shows that somebody has a key.
+func Possession(keyPEM []byte) ([]byte, error) {
+	key, err := parseKey(keyPEM)
+	if err != nil {
+		return nil, err
+	}
+	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key)
+	if err != nil {
+		return nil, err
+	}
+	return encodePEM("CERTIFICATE REQUEST", der), nil
+}
+
+// Possesses says that a request was signed with the key of a certificate.
+func Possesses(requestPEM []byte, c *x509.Certificate) bool {
+	block, _ := pem.Decode(requestPEM)
+	if block == nil {
+		return false
+	}
+	r, err := x509.ParseCertificateRequest(block.Bytes)
+	return err == nil && r.CheckSignature() == nil && samePublicKey(r.PublicKey, c.PublicKey)
+}

@@ -1,0 +1,98 @@
+package spec
+
+import (
+	"path"
+	"regexp"
+	"strings"
+)
+
+// Keep is what a timer on every node does between two applies.
+type Keep struct {
+	Snapshots Snapshots `json:"snapshots,omitempty"`
+	// A folder on the hosts that node_exporter's textfile collector reads; quorate.prom is written there.
+	TextfileFolder string `json:"textfileFolder,omitempty"`
+}
+
+// Snapshots are those of etcd that the control planes save in turn.
+type Snapshots struct {
+	// Hours between two snapshots of the cluster.
+	EveryHours int `json:"everyHours,omitempty" default:"6"`
+	// How many stay in each control plane's folder.
+	Count int `json:"count,omitempty" default:"8"`
+	// Older ones are deleted, except for the newest in each folder.
+	Days int `json:"days,omitempty" default:"30"`
+	// Where on the control planes they are saved; by default beside those of quorate etcd snapshot.
+	Folder string `json:"folder,omitempty"`
+	// S3-compatible storage that gets a copy of each.
+	S3 *S3 `json:"s3,omitempty"`
+}
+
+// S3 is a place in S3-compatible storage.
+type S3 struct {
+	// The bucket, and a folder in it, such as https://s3.example.com/backups/prod.
+	URL string `json:"url"`
+	// The region for which requests are signed.
+	Region string `json:"region,omitempty" default:"us-east-1"`
+	// File with the lines aws_access_key_id=… and aws_secret_access_key=…. Every control plane gets the key, so let it only write.
+	CredentialsFile string `json:"credentialsFile"`
+}
+
+var bucketURL = regexp.MustCompile(`^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?(/[A-Za-z0-9_][A-Za-z0-9._-]*)*/?$`)
+
+// Bucket is where snapshots are copied to; nil: nowhere.
+func (s Spec) Bucket() *S3 {
+	if s.Keep == nil {
+		return nil
+	}
+	return s.Keep.Snapshots.S3
+}
+
+// NoKeep names what of a cluster the timer cannot look after; "" when it can.
+func (s Spec) NoKeep() string {
+	switch {
+	case s.Adopted != nil:
+		return "adopted clusters"
+	case s.Etcd.Topology != TopologyStacked:
+		return "etcd on hosts of its own"
+	}
+	return ""
+}
+
+func judgeKeep(r *report, c *Cluster) {
+	k := c.Spec.Keep
+	if k == nil {
+		return
+	}
+	if what := c.Spec.NoKeep(); what != "" {
+		r.note(Issue{Path: "spec.keep", Problem: "the timer cannot look after " + what + " yet", Next: "remove this key"})
+	}
+	const at = "spec.keep.snapshots."
+	number := func(key string, n int) {
+		if n < 1 || n > 10000 {
+			r.bad(at+key, "a number from 1 to 10000", "%d is out of range", n)
+		}
+	}
+	number("everyHours", k.Snapshots.EveryHours)
+	number("count", k.Snapshots.Count)
+	number("days", k.Snapshots.Days)
+	folder := func(key, dir string) {
+		if dir != "" && (!path.IsAbs(dir) || strings.ContainsAny(dir, "\x00\r\n")) {
+			r.bad(key, "a folder on the hosts", "%s is not an absolute path", shown(dir))
+		}
+	}
+	folder(at+"folder", k.Snapshots.Folder)
+	folder("spec.keep.textfileFolder", k.TextfileFolder)
+	to := k.Snapshots.S3
+	if to == nil {
+		return
+	}
+	if !bucketURL.MatchString(to.URL) { // not shown: it may hold a password
+		r.bad(at+"s3.url", "https://HOST/BUCKET/FOLDER, of letters, digits and ._-", "it is not the address of a bucket")
+	}
+	if !dnsLabel.MatchString(strings.ToLower(to.Region)) {
+		r.bad(at+"s3.region", "a name such as eu-central-1", "%s is not a region", shown(to.Region))
+	}
+	if to.CredentialsFile == "" {
+		r.bad(at+"s3.credentialsFile", "a file with an access key", "missing")
+	}
+}

@@ -1,0 +1,145 @@
+//go:build lab && long
+
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"os/exec"
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/internal/etcd"
+	"quorate.dev/quorate/internal/spec"
+)
+
+// beside runs a server on this machine for as long as the test.
+func beside(t *testing.T, argv ...string) {
+	t.Helper()
+	if _, err := exec.LookPath(argv[0]); err != nil {
+		t.Skipf("%s is not on the PATH", argv[0])
+	}
+	cmd := exec.CommandContext(t.Context(), argv[0], argv[1:]...)
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cmd.Wait() })
+}
+
+func secretFile(t *testing.T, path, text string) string {
+	t.Helper()
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// bridge is this machine's address in the lab.
+func (c *cluster) bridge(t *testing.T) string { return strings.TrimSuffix(c.address(t, "cp1"), "1") }
+
+// sendsSnapshots needs weed, of conda-forge's package seaweedfs.
+func (c *cluster) sendsSnapshots(t *testing.T) {
+	dir, ip := t.TempDir(), c.bridge(t)
+	users := secretFile(t, dir+"/s3.json",
+		`{"identities":[{"name":"keep","credentials":[{"accessKey":"id","secretKey":"right/+"}],"actions":["Write:backups"]}]}`)
+	beside(t, "weed", "-logdir="+dir, "server", "-dir="+dir, "-ip="+ip, "-ip.bind="+ip, "-s3", "-s3.config="+users, "-master.volumeSizeLimitMB=64",
+		"-master.telemetry=false")
+	bucket := "http://" + ip + ":8888/buckets/backups/"
+	eventually(t, "there is a bucket", func() error {
+		_, err := output(t.Context(), "curl", "-fsS", "--noproxy", "*", "-X", "POST", bucket)
+		return err
+	})
+	for _, try := range [][2]string{{"wrong", "403 Forbidden"}, {"right/+", "sent a snapshot"}} {
+		key := secretFile(t, c.dir+"/s3.key", "aws_access_key_id=id\naws_secret_access_key="+try[0])
+		c.edit(t, func(f *spec.Cluster) {
+			f.Spec.Keep.Snapshots.S3 = &spec.S3{URL: "http://" + ip + ":8333/backups/prod", CredentialsFile: key}
+		})
+		c.apply(t).want(t, 0)
+		eventually(t, try[1], func() error {
+			c.rounds(t, c.controlPlanes()...)
+			if all := fmt.Sprint(c.kept(t).Keep); strings.Count(all, try[1]) != 2 {
+				return fmt.Errorf("%s", all)
+			}
+			return nil
+		})
+	}
+	c.on(t, "cp1", `[ $(stat -c %a /etc/quorate/keep-s3) = 600 ]`)
+	c.on(t, "w1", `! grep -r aws_secret /etc/quorate`)
+	for _, k := range c.kept(t).Keep {
+		if k.Snapshot.Path != "" {
+			sh(t, dir, `curl -fsS --noproxy '*' -o back.db "$0"`, bucket+"prod/"+path.Base(k.Snapshot.Path))
+			if s, err := etcd.CheckSnapshotFile(dir + "/back.db"); err != nil || s.Problem != "" {
+				t.Errorf("what %s has sent: %v %s", k.Host, err, s.Problem)
+			}
+		}
+	}
+}
+
+// prometheus scrapes each host's quorate-lb, with the rules but without their delays. It returns
+// what gives the labels of a query's results.
+func (c *cluster) prometheus(t *testing.T) func(query string) (string, error) {
+	dir, at := t.TempDir(), net.JoinHostPort(c.bridge(t), "9090")
+	var targets []string
+	for _, h := range c.of("") {
+		agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			text, _ := c.try(r.Context(), h, `curl -s http://127.0.0.1:9440/metrics`)
+			io.WriteString(w, text+"\n")
+		}))
+		t.Cleanup(agent.Close)
+		targets = append(targets, agent.Listener.Addr().String())
+	}
+	secretFile(t, dir+"/rules.yaml", regexp.MustCompile(`for: \d+m`).ReplaceAllString(run(t, dir, "keep", "rules").out, "for: 0m"))
+	config := secretFile(t, dir+"/config.yaml", `{global: {scrape_interval: 3s, evaluation_interval: 1s}, rule_files: [rules.yaml],
+scrape_configs: [{job_name: hosts, static_configs: [{targets: ["`+strings.Join(targets, `","`)+`"]}]}]}`)
+	beside(t, "prometheus", "--config.file="+config, "--storage.tsdb.path="+dir+"/data", "--web.listen-address="+at)
+	return func(query string) (string, error) {
+		out, err := output(t.Context(), "sh", "-c", `curl -fsS --noproxy '*' "$0" | jq -ce '[.data.result[].metric | join(" ")] | sort'`,
+			"http://"+at+"/api/v1/query?query="+url.QueryEscape(query))
+		return strings.TrimSpace(out), err
+	}
+}
+
+func (c *cluster) alerts(t *testing.T) {
+	c.rounds(t, c.of("")...)
+	c.on(t, "w1", `cmp /run/quorate-keep/quorate.prom "$1/quorate.prom"`, textfiles)
+	ask := c.prometheus(t)
+	gives := func(query, want string, hurried ...string) {
+		t.Helper()
+		eventually(t, query+" gives "+want, func() error {
+			c.rounds(t, hurried...)
+			if got, err := ask(query); got != want {
+				return fmt.Errorf("%s, %v", got, err)
+			}
+			return nil
+		})
+	}
+	gives(`count by (host) (quorate_keep_problems)`, `["cp1","cp2","cp3","w1"]`)
+	var board struct {
+		Panels []struct{ Targets []struct{ Expr string } }
+	}
+	if err := json.Unmarshal([]byte(run(t, c.dir, "keep", "dashboard").out), &board); err != nil || len(board.Panels) == 0 {
+		t.Fatalf("no panels: %v", err)
+	}
+	for _, p := range board.Panels {
+		if got, err := ask(strings.ReplaceAll(p.Targets[0].Expr, "$cluster", c.Name)); err != nil || got == "[]" {
+			t.Errorf("%s shows nothing: %v", p.Targets[0].Expr, err)
+		}
+	}
+	const firing = `count by (alertname, name) (ALERTS)`
+	gives(firing, `[]`)
+	c.power(t, "cp3", false)
+	gives(`count by (alertname, name) (ALERTS{alertname!="QuorateNodeNotReady"})`, `["QuorateMemberSilent cp3"]`, "cp1")
+	c.on(t, "cp2", `systemctl stop etcd; systemctl start --no-block quorate-keep`)
+	gives(`count by (alertname) (ALERTS{alertname="QuorateNoQuorum"})`, `["QuorateNoQuorum"]`, "cp1")
+	c.on(t, "cp2", `systemctl start etcd`)
+	c.power(t, "cp3", true)
+	gives(firing+` or absent(quorate_keep_problems{host="cp3"})`, `[]`, "cp1", "cp2") // its timer has started with it
+}
