@@ -146,18 +146,18 @@ func agree(cmd *cobra.Command, f form, p plan.Plan, yes, outage bool) (err error
 // change does what was agreed to, and says what still names hosts that are gone
 // with it.
 func (s *session) change(cmd *cobra.Command, f form, p plan.Plan, ob *observe.Observation) error {
-	if err := s.apply(cmd, f, p); err != nil {
+	if err := s.apply(cmd, f, p, "apply"); err != nil {
 		return s.whyNoPods(cmd, ob, err)
 	}
 	return s.sayStale(cmd, f, s.gone(ob))
 }
 
 // apply does what was agreed to, under the cluster's lock.
-func (s *session) apply(cmd *cobra.Command, f form, p plan.Plan) error {
+func (s *session) apply(cmd *cobra.Command, f form, p plan.Plan, doing string) error {
 	begun := time.Now()
-	w := s.watch(cmd, f, "apply")
+	w := s.watch(cmd, f, doing)
 	defer w.close()
-	ctx, release, err := s.engine.Lock(cmd.Context(), "apply")
+	ctx, release, err := s.engine.Lock(cmd.Context(), doing)
 	if err != nil {
 		return w.end(cmd.Context(), err)
 	}

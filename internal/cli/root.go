@@ -73,7 +73,8 @@ func exitCode(err error) int {
 	case errors.Is(err, errChanges), errors.As(err, new(usageError)):
 		return exitUsage
 	case errors.As(err, new(engine.BlockedError)), errors.As(err, new(engine.NotApprovedError)), errors.As(err, new(engine.Held)),
-		errors.As(err, new(engine.NotForgottenError)), errors.As(err, new(etcdadmin.Refused)), errors.Is(err, errRefused):
+		errors.As(err, new(engine.NotForgottenError)), errors.As(err, new(etcdadmin.Refused)), errors.Is(err, errRefused),
+		errors.As(err, new(engine.NoRotationError)):
 		return exitBlocked
 	}
 	return exitFailed
@@ -101,7 +102,7 @@ what will happen, and what losing a host meanwhile would mean.`,
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(initCommand(), adoptCommand(), validateCommand(), schemaCommand(), planCommand(), applyCommand(), statusCommand(),
 		kubeconfigCommand(), tokenCommand(), resetCommand(), forgetCommand(), etcdCommand(), doctorCommand(), journalCommand(),
-		keepCommand(), artifactsCommand(), versionCommand())
+		keepCommand(), rotateCommand(), artifactsCommand(), versionCommand())
 	root.AddCommand(labCommands()...)
 	root.Args, root.RunE = cobra.ArbitraryArgs, subcommands
 	tellYes(root)

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/keep"
+	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
@@ -132,7 +133,7 @@ func (g *Goal) keepConfig(h *Host) keep.Config {
 func (g *Goal) kept(h *Host, cert pki.Cert) keep.Cert {
 	at, c := g.Layout, keep.Cert{Name: cert.Name, Path: cert.Path, KeyPath: cert.KeyPath}
 	own := func(port string) string { return net.JoinHostPort(h.Node.Address, port) }
-	local := func(port string) string { return net.JoinHostPort("localhost", port) }
+	local := func(port string) string { return net.JoinHostPort(layout.Loopback, port) }
 	c.ShownAt = map[string]string{pki.APIServer: own(at.APIServer.Port), pki.KubeletServer: own(at.Kubelet.Port),
 		pki.EtcdServer: own(at.Etcd.ClientPort), pki.EtcdPeer: own(at.Etcd.PeerPort),
 		pki.ControllerManagerServer: local(at.ControllerManager.Port), pki.SchedulerServer: local(at.Scheduler.Port)}[cert.Name]

@@ -74,3 +74,14 @@ type Keyring struct {
 
 // OlderKeys is what a component has read whose keys have changed since its start.
 func OlderKeys() Known[string] { return Is("older").Because("its keys have changed since its start") }
+
+// HasRead says that a host has the latest generation of a key, and that nothing there was seen
+// to run with an earlier one.
+func (c Cluster) HasRead(h *Host, key Key) bool {
+	for _, v := range key.Readers() {
+		if h.Components[v].Running == OlderKeys() {
+			return false
+		}
+	}
+	return h.Keyring.Generations[key] == c.Generations[key]
+}

@@ -141,6 +141,11 @@ func Of(ob *observe.Observation, p *plan.Plan, noPlan string, now time.Time) Sta
 	s.certs(ob, now)
 	s.versions(ob)
 	s.keep(ob, now)
+	for key := range model.NumKeys {
+		if ob.Have.Generations[key].Phase() != model.OneKey {
+			s.note("the rotation of the %[1]s is not finished, and the old one is still accepted; run quorate rotate %[1]s", key)
+		}
+	}
 	if p != nil {
 		n := 0
 		for _, c := range changes(p) {

@@ -58,6 +58,9 @@ func (s StageData) Do(ctx context.Context, e Env) error {
 		if err != nil {
 			return err
 		}
+		if err := readmit(ctx, e); err != nil {
+			return err
+		}
 		args = append(args, path, r.Snapshot)
 	}
 	out, err := recovering(ctx, e, "etcd-recovery", "make the data of the new etcd cluster", "stage", args...)

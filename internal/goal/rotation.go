@@ -1,0 +1,16 @@
+package goal
+
+import "quorate.dev/quorate/internal/model"
+
+// NoRotation says why the file rules out the rotation of a key; "" when it does not.
+func (g *Goal) NoRotation(key model.Key) string {
+	if g.File.Spec.Adopted != nil {
+		return "quorate cannot rotate the keys of adopted clusters yet"
+	}
+	for _, flag := range []string{"etcd-prefix", "etcd-servers-overrides"} {
+		if _, set := g.File.Spec.Components[model.APIServer.String()].ExtraArgs[flag]; set && key == model.EncryptionKey {
+			return "with --" + flag + " quorate cannot tell where etcd holds Secrets, and so not that none needs the old key"
+		}
+	}
+	return ""
+}

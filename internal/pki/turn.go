@@ -1,0 +1,159 @@
+package pki
+
+import (
+	"bytes"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"sigs.k8s.io/yaml"
+
+	"quorate.dev/quorate/internal/model"
+)
+
+// retiredLine keeps a key that API servers no longer take, for snapshots that need it. So it
+// goes wherever the file goes, and is destroyed with it.
+var retiredLine = regexp.MustCompile(`(?m)^# retired (\S+) (\S+)$`)
+
+func headed(g model.Generation, text []byte) []byte {
+	return fmt.Appendf(nil, "# quorate generation %d\n%s", g, text)
+}
+
+// turned is a list of keys in the next phase. Its first is the one in use.
+func turned[T any](keys []T, to model.Phase, fresh T) (next, dropped []T, err error) {
+	switch {
+	case to == model.AcceptBoth:
+		return slices.Insert(keys, 1, fresh), nil, nil
+	case len(keys) < 2:
+		return nil, nil, errors.New("its file has one key in the middle of a rotation; undo what was changed by hand")
+	case to == model.UseNew:
+		keys[0], keys[1] = keys[1], keys[0]
+		return keys, nil, nil
+	}
+	return keys[:1], keys[1:], nil
+}
+
+// Turn gives the keys with the next generation of one of them.
+func (s Shared) Turn(k model.Key) (Shared, error) {
+	to := s.Generations()[k] + 1
+	if k == model.ServiceAccountKey {
+		return s.turnTokens(to)
+	}
+	r, err := readRing(s.Encryption)
+	if err != nil {
+		return Shared{}, err
+	}
+	secret := make([]byte, 32)
+	rand.Read(secret) // never fails, see its documentation
+	fresh := encryptionKey{"key-" + rand.Text()[:8], base64.StdEncoding.EncodeToString(secret)}
+	next, dropped, err := turned(r.Keys, to.Phase(), fresh)
+	if err != nil {
+		return Shared{}, err
+	}
+	r.Keys, r.retired = next, append(dropped, r.retired...)
+	s.Encryption, err = r.text(to)
+	return s, err
+}
+
+// turnTokens: Kubernetes signs with the first private key of a file, and verifies with all public ones.
+func (s Shared) turnTokens(to model.Generation) (Shared, error) {
+	keys := pemBlocks(s.ServiceAccount.Private)
+	if len(keys) != len(pemBlocks(s.ServiceAccount.Public)) {
+		return Shared{}, errors.New("its files hold more than quorate has written; undo what was changed by hand")
+	}
+	old, err := parseKey(s.ServiceAccount.Private)
+	if err != nil {
+		return Shared{}, err
+	}
+	fresh, err := newKeyPair(algorithmOf(old.Public()))
+	if err != nil {
+		return Shared{}, err
+	}
+	if keys, _, err = turned(keys, to.Phase(), fresh.Private); err != nil {
+		return Shared{}, err
+	}
+	s.ServiceAccount.Private = headed(to, bytes.Join(keys, nil))
+	s.ServiceAccount.Public, err = publicHalves(s.ServiceAccount.Private)
+	return s, err
+}
+
+// Readmit gives the keys with the retired encryption keys accepted again, as in a rotation
+// that is not finished; false when there are none.
+func (s Shared) Readmit() (Shared, bool, error) {
+	if !retiredLine.Match(s.Encryption) {
+		return s, false, nil
+	}
+	r, err := readRing(s.Encryption)
+	if err != nil {
+		return Shared{}, false, err
+	}
+	is, phase := s.Generations()[model.EncryptionKey], model.UseNew
+	if is.Phase() == model.AcceptBoth {
+		phase = model.AcceptBoth
+	}
+	r.Keys, r.retired = append(r.Keys, r.retired...), nil
+	s.Encryption, err = r.text(is.Until(phase))
+	return s, true, err
+}
+
+// StoredPrefix begins every value in etcd that is encrypted with the key in use.
+func (s Shared) StoredPrefix() (string, error) {
+	r, err := readRing(s.Encryption)
+	if err != nil {
+		return "", err
+	}
+	return "k8s:enc:" + r.provider + ":v1:" + r.Keys[0].Name + ":", nil
+}
+
+// NamesKeyInUse says that a service account's token names the key that signs now.
+func (s Shared) NamesKeyInUse(token []byte) bool {
+	head, _, _ := bytes.Cut(token, []byte("."))
+	text, err := base64.RawURLEncoding.DecodeString(string(head))
+	var of struct{ Kid string }
+	key, _ := pem.Decode(s.ServiceAccount.Public)
+	if err != nil || key == nil || json.Unmarshal(text, &of) != nil {
+		return false
+	}
+	sum := sha256.Sum256(key.Bytes)
+	return of.Kid == base64.RawURLEncoding.EncodeToString(sum[:])
+}
+
+// ring is an encryption configuration as newEncryption makes it, with the keys that it has now.
+type ring struct {
+	*encryptionKeys
+	whole    encryptionConfiguration
+	provider string
+	retired  []encryptionKey
+}
+
+func readRing(text []byte) (r ring, err error) {
+	if yaml.UnmarshalStrict(text, &r.whole) == nil && len(r.whole.Resources) == 1 {
+		of := r.whole.Resources[0]
+		if p := of.Providers; slices.Equal(of.Resources, []string{"secrets"}) && len(p) == 2 && p[1].Identity != nil {
+			if r.provider, r.encryptionKeys = "secretbox", p[0].Secretbox; p[0].AESCBC != nil {
+				r.provider, r.encryptionKeys = "aescbc", p[0].AESCBC
+			}
+		}
+	}
+	if r.encryptionKeys == nil || len(r.Keys) == 0 {
+		return ring{}, errors.New("the encryption configuration has other providers or resources than quorate has written")
+	}
+	for _, m := range retiredLine.FindAllSubmatch(text, -1) {
+		r.retired = append(r.retired, encryptionKey{string(m[1]), string(m[2])})
+	}
+	return r, nil
+}
+
+func (r ring) text(g model.Generation) ([]byte, error) {
+	text, err := yaml.Marshal(r.whole)
+	for _, k := range r.retired {
+		text = fmt.Appendf(text, "# retired %s %s\n", k.Name, k.Secret)
+	}
+	return headed(g, text), err
+}
