@@ -42,7 +42,7 @@ var rank = map[string]int{
 	"internal/goal":                    7,
 	"internal/observe/probe":           8, "internal/observe/observetest": 8, "internal/step": 8,
 	"internal/observe": 9, "internal/observe/look": 10,
-	"internal/etcdadmin": 11, "internal/step/steptest": 11,
+	"internal/etcdadmin": 11, "internal/step/steptest": 11, "internal/doctor": 11, "internal/support": 11,
 	"internal/engine": 11, "internal/status": 11, "internal/cis": 11, "internal/hostcheck": 11, "internal/refs": 11, "internal/upgrade": 11,
 	"internal/artifact/registrytest": 0, "internal/rescue": 12,
 	"internal/adopt/stored": 5, "internal/adopt/units": 8, "internal/adopt": 11,

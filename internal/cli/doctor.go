@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"os"
+
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/cis"
@@ -11,11 +13,33 @@ import (
 
 // doctorCommand holds what judges hosts without a plan.
 func doctorCommand() *cobra.Command {
+	var t target
+	var f form
 	cmd := &cobra.Command{
-		Use: "doctor", Example: "  quorate doctor hosts -f prod.yaml\n  quorate doctor lb haproxy.cfg\n  quorate doctor refs -f prod.yaml",
-		Short: "Check hosts, load balancers and references without a plan",
-		Args:  cobra.ArbitraryArgs, RunE: subcommands,
+		Use: "doctor", Example: "  quorate doctor -f prod.yaml\n  quorate doctor hosts -f prod.yaml\n  quorate doctor lb haproxy.cfg",
+		Short: "Name what ails a cluster; check hosts, load balancers and references",
+		Long: `Name the causes of what is wrong with a cluster, each with its fix, the most likely
+first. Nothing is changed. It exits with 1 when something was found or could not
+be asked. For a cluster that others made, write a file first with quorate adopt.`,
+		Args: cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if _, err := os.Stat(t.file); len(args) > 0 || err != nil && cmd.Flags().NFlag() == 0 {
+				return subcommands(cmd, args)
+			}
+			s, ob, err := t.look(cmd, noArtifacts)
+			if err != nil {
+				return err
+			}
+			defer s.close()
+			r := s.diagnose(cmd, ob)
+			if err := cmd.Context().Err(); err != nil {
+				return err
+			}
+			return f.verdict(cmd, r.Text(), "doctor", r, r.Well())
+		},
 	}
+	t.flags(cmd)
+	f.flags(cmd, "")
 	cmd.AddCommand(hostsCommand(), cisCommand(), doctorLBCommand(), doctorRefsCommand(), doctorUpgradeCommand())
 	return cmd
 }

@@ -25,7 +25,7 @@ const (
 	lints    = "`quorate validate` checks the file without the hosts"
 	undoes   = "put the former cluster file back, then `quorate plan`; " + rewinds
 	logins   = "hosts are reached by ssh; `quorate status` names their addresses"
-	releases = "install another release of quorate as you did this one; the cluster does not notice"
+	releases = "install another release of quorate as you did this one; `quorate plan` then shows what hosts get of it"
 	defrags  = "`quorate etcd defrag` gives back the space; API servers compact by themselves"
 	onLinux  = "lab hosts are systemd-nspawn containers: they need quorate on a Linux machine"
 )
@@ -39,7 +39,7 @@ var elsewhere = guesses(map[string]string{
 	resizes:  "scale, add, add-node, join, node, expand, grow, shrink, replace, node add, hosts, workers",
 	leaves: "remove-node, delete-node, delete node, remove node, node remove, node delete, delete host, remove host, evict, decommission, " +
 		"etcd member remove",
-	renews: "renew, rotate, cert, certs, certificate, certificates, pki, ca, etcd renew",
+	renews: "renew, rotate certs, rotate certificates, cert, certs, certificate, certificates, pki, ca, etcd renew",
 	shows: "get, nodes, describe, info, ps, kubectl, list, ls, show, health, healthcheck, cluster-info, top, watch, ping, members list, " +
 		"get nodes, cluster",
 	kubectl: "drain, cordon, uncordon, taint, label, node drain, get pods, pods, apply-manifest, helm, addon, rollout",

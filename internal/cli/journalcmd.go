@@ -40,11 +40,7 @@ file's name it shows the one that had these hosts last, and names the others.`,
 			if f.json() {
 				show = func(l string) string { return l }
 			}
-			var paths []string
-			for _, dir := range dirs {
-				paths = append(paths, filepath.Join(dir, journalName+".1"), filepath.Join(dir, journalName))
-			}
-			lines, err := lastLines(n, show, paths...)
+			lines, err := lastLines(n, show, journalFiles(dirs)...)
 			if err != nil {
 				return err
 			}
@@ -148,4 +144,11 @@ func lastLines(n int, show func(string) string, paths ...string) ([]string, erro
 		}
 	}
 	return out[max(0, len(out)-n):], nil
+}
+
+func journalFiles(dirs []string) (paths []string) {
+	for _, dir := range dirs {
+		paths = append(paths, filepath.Join(dir, journalName+".1"), filepath.Join(dir, journalName))
+	}
+	return paths
 }

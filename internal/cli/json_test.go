@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/cis"
+	"quorate.dev/quorate/internal/doctor"
 	"quorate.dev/quorate/internal/engine"
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/etcdadmin"
@@ -26,6 +27,7 @@ import (
 	"quorate.dev/quorate/internal/refs"
 	"quorate.dev/quorate/internal/status"
 	"quorate.dev/quorate/internal/step"
+	"quorate.dev/quorate/internal/support"
 	"quorate.dev/quorate/internal/upgrade"
 	"quorate.dev/quorate/internal/version"
 )
@@ -86,9 +88,9 @@ func samples() map[string]any {
 		"error": filled[failure](), "version": filled[version.Info](), "file": filled[fileDoc](), "kubeconfig": filled[kubeconfigDoc](),
 		"token": filled[tokenDoc](), "tokens": filled[tokensDoc](), "tokenDeleted": filled[tokenDeletedDoc](),
 		"forgotten": filled[forgottenDoc](),
-		"keep":      filled[keep.Report](),
-		"adopt":     filled[adoptDoc](),
-		"cis":       filled[cis.Report](), "hosts": filled[hostcheck.Report](), "lb": filled[lblint.Report](), "refs": filled[refs.Report](),
+		"keep":      filled[keep.Report](), "doctor": filled[doctor.Report](), "support": filled[support.Bundle](),
+		"adopt": filled[adoptDoc](),
+		"cis":   filled[cis.Report](), "hosts": filled[hostcheck.Report](), "lb": filled[lblint.Report](), "refs": filled[refs.Report](),
 		"upgrade":      filled[upgrade.Report](),
 		"artifacts":    filled[artifactsDoc](),
 		"bundle":       filled[bundleDoc](),

@@ -102,7 +102,7 @@ what will happen, and what losing a host meanwhile would mean.`,
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(initCommand(), adoptCommand(), validateCommand(), schemaCommand(), planCommand(), applyCommand(), statusCommand(),
 		kubeconfigCommand(), tokenCommand(), resetCommand(), forgetCommand(), etcdCommand(), doctorCommand(), journalCommand(),
-		keepCommand(), rotateCommand(), artifactsCommand(), versionCommand())
+		keepCommand(), rotateCommand(), supportCommand(), artifactsCommand(), versionCommand())
 	root.AddCommand(labCommands()...)
 	root.Args, root.RunE = cobra.ArbitraryArgs, subcommands
 	tellYes(root)

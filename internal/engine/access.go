@@ -21,6 +21,15 @@ func (e *Engine) API(ctx context.Context, ob *observe.Observation) (*kubeapi.Cli
 	return e.env(ob, id).API(ctx)
 }
 
+// AnyAPI is API for who can do without: nil when none can be asked.
+func (e *Engine) AnyAPI(ctx context.Context, ob *observe.Observation) *kubeapi.Client {
+	if ob.Shared == nil {
+		return nil
+	}
+	c, _ := e.API(ctx, ob) // status says why
+	return c
+}
+
 // APIOn is a client of one host's API server.
 func (e *Engine) APIOn(ctx context.Context, ob *observe.Observation, id model.HostID) (*kubeapi.Client, error) {
 	return e.env(ob, id).API(ctx)

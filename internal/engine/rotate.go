@@ -79,8 +79,8 @@ func rotationEnd(c model.Cluster, key model.Key, atOnce, pending bool) (until mo
 
 // inTheWay asks the cluster what no plan shows: API servers of others, and who needs old tokens.
 func (e *Engine) inTheWay(ctx context.Context, ob *observe.Observation, key model.Key, dropsTokens bool) (string, error) {
-	api, err := e.API(ctx, ob)
-	if err != nil || ob.Shared == nil {
+	api := e.AnyAPI(ctx, ob)
+	if api == nil {
 		return "no API server could be asked; run quorate apply first", nil
 	}
 	if _, err := ob.Shared.Turn(key); err != nil {

@@ -53,3 +53,10 @@ func (o *Observation) Late() (ids []model.HostID) {
 // Overdue says that the host's answer was not waited for: what is known of it
 // is of a look before.
 func (o *Observation) Overdue(id model.HostID) bool { return o.Silent[id] }
+
+// LoggedIn are the hosts of the file that have answered over SSH, sorted.
+func (o *Observation) LoggedIn() []model.HostID {
+	return slices.DeleteFunc(o.Goal.IDs(), func(id model.HostID) bool {
+		return o.Facts[id].Err != nil || o.Goal.Host(id).Origin.Has(model.AskedOnly)
+	})
+}

@@ -1,0 +1,84 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"quorate.dev/quorate/internal/doctor"
+	"quorate.dev/quorate/internal/localfile"
+	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/status"
+	"quorate.dev/quorate/internal/step"
+	"quorate.dev/quorate/internal/support"
+	"quorate.dev/quorate/internal/version"
+)
+
+func supportCommand() *cobra.Command {
+	var t target
+	var f form
+	var to string
+	cmd := &cobra.Command{
+		Use: "support", Example: "  quorate support -f prod.yaml",
+		Short: "Pack what somebody needs who helps with the cluster into one file",
+		Long: `Pack versions, plan, status, doctor, journal, configuration and the last hour's logs
+around failures into one archive. Keys and Secrets are left out, and what looks
+like a secret is removed; names and addresses stay. Nothing is changed or sent.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if _, err := os.Lstat(to); !errors.Is(err, fs.ErrNotExist) {
+				return usageError{fmt.Errorf("--to %s: %w; name another file", to, cmp.Or(err, fs.ErrExist))}
+			}
+			s, ob, err := t.look(cmd, told)
+			if err != nil {
+				return err
+			}
+			defer s.close()
+			p := plan.Make(ob.Have, ob.Goal.Want, step.Rules())
+			b, packed, err := support.Pack(cmd.Context(), ob, s.hosts, map[string]string{"version.txt": version.Current().String() + "\n",
+				"plan.txt": p.Text(), "status.txt": status.Of(ob, &p, "", time.Now()).Text(), "doctor.txt": s.diagnose(cmd, ob).Text(),
+				"journal.txt": s.journalEnd(cmd)})
+			if err != nil {
+				return err
+			}
+			b.Path = cmp.Or(to, s.file.Metadata.Name+"-support-"+time.Now().UTC().Format("20060102T150405Z")+".tar.gz")
+			if err := localfile.Replace(b.Path, packed, 0o600); err != nil {
+				return err
+			}
+			text := fmt.Sprintf("wrote %s with %d files; look through it before you send it\n", b.Path, b.Files)
+			for _, why := range b.Unasked {
+				text += "it has no logs of " + why + "\n"
+			}
+			return f.print(cmd, text, "support", b)
+		},
+	}
+	t.flags(cmd)
+	cmd.Flags().StringVar(&to, "to", "", "the file to write (default: NAME-support-TIME.tar.gz)")
+	f.flags(cmd, "")
+	return cmd
+}
+
+// journalEnd is the end of this machine's journal, or why that cannot be read.
+func (s *session) journalEnd(cmd *cobra.Command) string {
+	dirs, err := chooseJournal(cmd, aboutCluster(s.file), "")
+	var lines []string
+	if err == nil {
+		lines, err = lastLines(2000, journalText, journalFiles(dirs)...)
+	}
+	if err != nil {
+		return err.Error() + "\n"
+	}
+	return strings.Join(lines, "\n") + "\n"
+}
+
+func (s *session) diagnose(cmd *cobra.Command, ob *observe.Observation) doctor.Report {
+	st, api := status.Of(ob, nil, "", time.Now()), s.engine.AnyAPI(cmd.Context(), ob)
+	return doctor.Look(cmd.Context(), ob, s.hosts, api).Judge(st.Problems, st.Unknown)
+}

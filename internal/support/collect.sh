@@ -1,0 +1,22 @@
+# Read-only. Prints a frame for each file that a helper gets of this host. Arguments: the units of components.
+# No key, kubeconfig, environment, audit log or log of a workload is read.
+export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+frame "system.txt"
+for c in 'date -u' 'uname -a' 'cat /etc/os-release' 'cat /proc/loadavg /proc/meminfo /proc/swaps' 'df -hl -x overlay -x tmpfs' 'ip -br addr' \
+	'ip route' 'ss -ltnp' 'cat /etc/resolv.conf /etc/hosts' 'systemctl --failed --no-pager'; do
+	printf '\n$ %s\n' "$c"; timeout 5 $c 2>&1
+done
+frame "kubelet-config.yaml"; cat $AT_KUBELET_CONFIG 2>/dev/null
+frame "kube-proxy-config.yaml"; cat $AT_KUBE_PROXY_CONFIG 2>/dev/null
+frame "flags.txt"
+for p in $(pidof "$@"); do # one with a network of its own is somebody's workload
+	[ ! "/proc/$p/ns/net" -ef /proc/1/ns/net ] || { tr '\0' '\n' <"/proc/$p/cmdline"; echo; }
+done
+keep=${AT_KEEP_SERVICE##*/}
+for u in "$@" "${keep%.service}"; do
+	all=$(logs "$u" 60 20000 short-iso | cut -c 1-2000)
+	frame "$u.failures.log"; printf '%s\n' "$all" | grep -aiE -C 3 ' [EFW][0-9]{4} |error|fail|fatal|panic|warn|could not' |
+		tac | awk '(n += length) < 200000' | tac
+	frame "$u.last.log"; printf '%s\n' "$all" | tail -n 40
+done
+frame_end
