@@ -131,3 +131,6 @@ func at(m map[string]any, path []string) (any, bool) {
 	inner, _ := v.(map[string]any)
 	return at(inner, path[1:])
 }
+
+// Values is one string, or a list of them.
+type Values []string

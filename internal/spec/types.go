@@ -250,9 +250,6 @@ type Component struct {
 	ExtraVolumes []Volume `json:"extraVolumes,omitempty"`
 }
 
-// Values is one string, or a list of them.
-type Values []string
-
 // Env is an environment variable.
 type Env struct {
 	Name  string `json:"name"`            // of the variable

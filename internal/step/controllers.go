@@ -13,6 +13,9 @@ var (
 
 // besideAPI: both ask the API server of their own host, and no other.
 func (s Run) besideAPI(c model.Cluster, h model.Host) error {
+	if h.Components[model.APIServer].Running == model.OlderKeys() { // they may lose their leases meanwhile
+		return errors.New("its API server restarts first")
+	}
 	if h.Ready.Is(true) && h.Runs(model.APIServer) || s.startsWithAPI(c, h) {
 		return nil
 	}

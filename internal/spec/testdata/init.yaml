@@ -20,6 +20,9 @@ spec:
   #   cni: bridge                    # bridge, none or the path of a manifest
   #   proxyMode: nftables            # nftables, iptables or ipvs
 
+  # A timer on every node renews certificates, and saves a snapshot of etcd every 6 hours.
+  keep: {}
+
   # How the hosts are reached, where your own configuration of ssh does not say it; a host may
   # have an ssh of its own with any of these.
   # ssh:
