@@ -207,7 +207,7 @@ func (m *maker) running() (out []Version) {
 func (m *maker) oddities(r Report) {
 	for i, v := range r.Versions[:max(0, len(r.Versions)-1)] {
 		if next := r.Versions[i+1]; next.Component == v.Component && v.Component != "runtime" {
-			m.note("", "%s runs as %s on %s and as %s on %s", "apply brings the control plane to the file's versions, and "+
+			m.note("", "%s runs as %s on %s and as %s on %s", "apply brings control planes that are behind to the file's versions, and "+
 				"kubelets only with an upgrade; look at the plan first", v.Component, v.Version, strings.Join(v.Hosts, ", "), next.Version,
 				strings.Join(next.Hosts, ", "))
 		}

@@ -1,6 +1,9 @@
 package artifact
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -65,6 +68,22 @@ func TestEveryProgramHasARecipe(t *testing.T) {
 			if componentOf(p) == "" {
 				t.Errorf("image %s: unknown program %s", img.name, p)
 			}
+		}
+	}
+}
+
+// The bundle that was made with --from has the name of the last stop.
+func TestAStopFindsTheBundleOfItsWay(t *testing.T) {
+	a := Auto{beside: t.TempDir()}
+	at := func(version string) string {
+		return filepath.Join(a.beside, BundleName(Versions{Kubernetes: version}, "amd64"))
+	}
+	if err := errors.Join(os.WriteFile(at("v1.33.4"), nil, 0o600), os.WriteFile(at("v1.36.3"), nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for stop, of := range map[string]string{"v1.33.4": "v1.33.4", "v1.34.3": "v1.36.3", "v1.37.3": "v1.37.3"} {
+		if got := a.bundle(Versions{Kubernetes: stop}, "amd64"); got != at(of) {
+			t.Errorf("%s looks for %s", stop, got)
 		}
 	}
 }

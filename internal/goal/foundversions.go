@@ -17,8 +17,8 @@ import (
 const ProxyAddon = "kube-proxy-version"
 
 // upgraded says that quorate brings an adopted cluster to the file's version of Kubernetes, or has: an
-// API server has another, or a host of others was sent that one. Units that somebody has upgraded by
-// hand, past the file, are left alone.
+// API server has another, or a host of others was sent that one. What somebody has upgraded by hand,
+// past the file, is left alone.
 func (g *Goal) upgraded(seen map[model.HostID]HostTraits) bool {
 	to, units := g.Artifacts.Versions.Kubernetes, g.Layout.Origin == model.FoundUnits
 	sent := func(is HostTraits, version string) bool {
@@ -28,7 +28,7 @@ func (g *Goal) upgraded(seen map[model.HostID]HostTraits) bool {
 	for _, h := range g.File.Spec.Hosts {
 		is := seen[model.HostID(h.Name)]
 		other := h.Has(spec.RoleControlPlane) && is.APIServer != "" && is.APIServer != to
-		if other && units && release.Compare(is.APIServer, to) > 0 && !sent(is, is.APIServer) {
+		if other && release.Compare(is.APIServer, to) > 0 && !sent(is, is.APIServer) {
 			return false
 		}
 		begun = begun || other || (units || g.File.IsFound(h.Name) && !is.Blank) && sent(is, to)
@@ -50,6 +50,7 @@ func (g *Goal) foundVersions(h *Host, seen HostTraits) {
 		}
 	}
 	etcd := h.Scene.Pods[model.Etcd] != workload.NoPod && seen.Etcd != "" && seen.Etcd != g.Artifacts.Versions.Etcd
+	h.pinned = g.pinned(h, seen)
 	if g.EtcdChanges = g.EtcdChanges || etcd; h.Origin == model.FoundPods {
 		g.foundImages(h, etcd || g.Upgraded && h.Node.Etcd && seen.Etcd == "")
 	}
@@ -74,8 +75,13 @@ func (g *Goal) foundImages(h *Host, etcd bool) {
 }
 
 // pinned says why the versions of a host cannot be changed; "": they can.
-func (h *Host) pinned() string {
-	if h.Scene.Layout.CRIO && h.Scene.Pods[model.APIServer] != workload.NoPod {
+func (g *Goal) pinned(h *Host, seen HostTraits) string {
+	switch to := g.Artifacts.Versions; {
+	case h.Scene.Pods[model.APIServer] == workload.NoPod:
+	case g.Layout.Origin.Found() && !g.Upgraded && (release.Compare(seen.APIServer, to.Kubernetes) > 0 ||
+		release.Series(seen.Etcd) == release.Series(to.Etcd) && release.Compare(seen.Etcd, to.Etcd) > 0):
+		return "a host is ahead of the file, and quorate does not take back what may have been upgraded by hand"
+	case h.Scene.Layout.CRIO:
 		return "quorate cannot upgrade static pods on CRI-O yet: it would not see when the new one runs"
 	}
 	return ""

@@ -1,6 +1,7 @@
 package goal
 
 import (
+	"path"
 	"strings"
 	"testing"
 
@@ -31,5 +32,14 @@ func TestStaticPodsOnCRIOKeepTheirVersion(t *testing.T) {
 	g := build(t, strings.Replace(convertFile, "{name: cp2,", "{name: cp2, criSocket: 'unix:///run/crio/crio.sock',", 1), nil)
 	if cp1, cp2 := g.Want.Hosts["cp1"].Pinned, g.Want.Hosts["cp2"].Pinned; cp1 != "" || cp2 == "" {
 		t.Errorf("with containerd %q, with CRI-O %q", cp1, cp2)
+	}
+}
+
+func TestOnlyOwnUpgradesAreTakenBack(t *testing.T) {
+	sent := []string{path.Join(build(t, convertFile, nil).Layout.Own.Versions, "kubectl@v1.36.8")}
+	for _, is := range []HostTraits{{APIServer: "v1.36.8"}, {APIServer: "v1.36.3", Etcd: "3.6.9"}, {APIServer: "v1.36.8", Brought: sent}} {
+		if why := build(t, convertFile, map[model.HostID]HostTraits{"cp1": is}).Want.Hosts["cp1"].Pinned; (why == "") != (is.Brought != nil) {
+			t.Errorf("%s, etcd %s, sent %v: %q", is.APIServer, is.Etcd, is.Brought, why)
+		}
 	}
 }

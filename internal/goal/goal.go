@@ -81,6 +81,7 @@ type Host struct {
 	Programs map[string]artifact.File // by path of the link on the host
 	Images   []string
 	Spares   []artifact.File // programs that lie ready to replace those of others
+	pinned   string          // why its versions cannot be changed
 	Origin   model.Origin    // who has set it up: see found.go
 }
 

@@ -122,7 +122,7 @@ func (o on) noneTooOld(c model.Cluster, h *model.Host, version string, another b
 // drainsFirst says that pods are to leave the node before its kubelet gets another
 // minor. Where no other node could take them they stay, and go on.
 func (o on) drainsFirst(c model.Cluster, h *model.Host) bool {
-	return changesMinor(h, o.Want, model.Kubelet) && o.undrained(*h) && o.othersTakePods(c)
+	return changesMinor(h, o.Want, model.Kubelet) && o.undrained(*h) && c.PodsCanMove(o.ID)
 }
 
 // makeRoom proposes to drain the next nodes whose kubelets get another minor, as those before

@@ -23,7 +23,8 @@ func whole() *observe.Observation {
 	ob := &observe.Observation{Have: model.New("prod"), Goal: &goal.Goal{File: &spec.Cluster{}, Hosts: map[model.HostID]*goal.Host{}}}
 	ob.Goal.File.Spec.Kubernetes.Version, ob.API.Nodes = "v1.35.4", map[model.HostID]kubeapi.NodeStatus{}
 	yes, runs := model.Is(true), model.ComponentState{Disk: model.Is("x"), Running: model.Is("x"), Version: "v1.34.3"}
-	cp := model.Host{Roles: model.ControlPlane | model.EtcdHost, Reached: yes, Ready: yes,
+	cp := model.Host{Roles: model.ControlPlane | model.EtcdHost | model.Worker, Reached: yes, Ready: yes,
+		Node:    model.NodeState{Registered: yes},
 		Etcd:    model.EtcdState{Data: yes, Member: model.Is(model.Voter), Healthy: yes},
 		EtcdVia: model.Is(model.Way{Kind: model.EachDirectly, Backends: model.SetOf[model.HostID]("cp1")})}
 	cp.Components[model.APIServer], cp.Components[model.Etcd] = runs, runs
@@ -130,18 +131,21 @@ var findings = map[string]struct {
 		}},
 	"naked pod":              {api: answers{"pods": naked}, want: "blocks: no controller would recreate"},
 	"a patch drains nothing": {to: "v1.34.4", api: answers{"pods": naked}},
-	"one replica":            {api: answers{"pods": web}, want: "warns: these pods have no second replica"},
-	"full budget":            {api: guarded("web", `"currentHealthy": 2`), want: "blocks: the PodDisruptionBudget a/b"},
-	"budget used up":         {api: guarded("web", `"currentHealthy": 1`), want: "warns: the PodDisruptionBudget a/b"},
-	"budget with room":       {api: guarded("web", `"currentHealthy": 2, "disruptionsAllowed": 1`)},
-	"budget of others":       {api: guarded("db", `"currentHealthy": 2`)},
-	"dead webhook":           {api: answers{hooks: hook}, want: "blocks: the validating webhook policy"},
-	"living webhook":         {api: answers{hooks: hook, "endpointslices": ready}},
-	"webhook outside":        {api: answers{hooks: hook, "services": `{"metadata": {"name": "s"}, "spec": {"externalName": "x"}}`}},
-	"webhook fails open":     {api: answers{hooks: strings.Replace(hook, `"Fail"`, `"Ignore"`, 1)}},
-	"unasked is not dead":    {api: answers{hooks: hook, "endpointslices": "silence"}, want: "warns: webhooks could not be checked"},
-	"API goes":               {api: answers{"metrics": call}, want: "warns: things of x.k8s.io/v1beta1 was called"},
-	"API goes later":         {to: "v1.34.4", api: answers{"metrics": call}},
+	"the only worker keeps its pods": {api: answers{"pods": naked}, change: func(ob *observe.Observation) {
+		ob.Have.Edit("cp1", func(h *model.Host) { h.Roles &^= model.Worker })
+	}},
+	"one replica":         {api: answers{"pods": web}, want: "warns: these pods have no second replica"},
+	"full budget":         {api: guarded("web", `"currentHealthy": 2`), want: "blocks: the PodDisruptionBudget a/b"},
+	"budget used up":      {api: guarded("web", `"currentHealthy": 1`), want: "warns: the PodDisruptionBudget a/b"},
+	"budget with room":    {api: guarded("web", `"currentHealthy": 2, "disruptionsAllowed": 1`)},
+	"budget of others":    {api: guarded("db", `"currentHealthy": 2`)},
+	"dead webhook":        {api: answers{hooks: hook}, want: "blocks: the validating webhook policy"},
+	"living webhook":      {api: answers{hooks: hook, "endpointslices": ready}},
+	"webhook outside":     {api: answers{hooks: hook, "services": `{"metadata": {"name": "s"}, "spec": {"externalName": "x"}}`}},
+	"webhook fails open":  {api: answers{hooks: strings.Replace(hook, `"Fail"`, `"Ignore"`, 1)}},
+	"unasked is not dead": {api: answers{hooks: hook, "endpointslices": "silence"}, want: "warns: webhooks could not be checked"},
+	"API goes":            {api: answers{"metrics": call}, want: "warns: things of x.k8s.io/v1beta1 was called"},
+	"API goes later":      {to: "v1.34.4", api: answers{"metrics": call}},
 }
 
 func TestFindings(t *testing.T) {

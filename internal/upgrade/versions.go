@@ -23,7 +23,7 @@ func (l *look) versions() {
 	}
 	for _, id := range l.ob.Goal.IDs() {
 		if why := l.ob.Goal.Want.Hosts[id].Pinned; why != "" {
-			l.note(Blocks, "version", "upgrade it by hand, then write its version into the file", "%s", why)
+			l.note(Blocks, "version", "after a change by hand, write the versions that run into the file", "%s", why)
 		}
 	}
 	var old, others []string

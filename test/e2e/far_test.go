@@ -16,6 +16,9 @@ func far(t *testing.T) {
 	if os.Getenv("QUORATE_E2E_FAR") == "" {
 		t.Skip("it needs a store of its own: PARTS=far make test-all")
 	}
+	was := patience
+	patience *= 5 // one apply makes many upgrades
+	t.Cleanup(func() { patience = was })
 }
 
 // forgotten is a cluster that plain kubeadm has made with 1.30.3, adopted.

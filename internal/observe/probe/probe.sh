@@ -134,6 +134,7 @@ if [ -z "$v" ] || [ "$key" != "$v" ]; then
 		[ -z "$v" ] || why="$UNIT_CONTAINERD is not running"
 	elif ! list=$({ @IMAGES@; } 2>/dev/null); then
 		list= why="$UNIT_CONTAINERD does not say which it has"
+		[ -e $AT_BIN/crictl ] || why="the program that asks for them is not installed yet"
 	elif [ -n "$v" ]; then
 		(umask 077 && mkdir -p $AT_RUN && printf '%s\n' "$v" "$list" >$AT_RUN/images.$$ && mv -f $AT_RUN/images.$$ $AT_RUN/images) 2>/dev/null
 	fi
