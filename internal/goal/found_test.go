@@ -68,8 +68,10 @@ func TestFoundGetsAnEndpoint(t *testing.T) {
 		!cp1.Binaries.Is(workload.AsFound) {
 		t.Error("a host that was found gets other things than a front door")
 	}
-	if !g.Want.Addons["kube-proxy"].Is(model.Installed{Digest: workload.AsFound, Valid: true}) {
-		t.Errorf("kube-proxy: %s", g.Want.Addons["kube-proxy"])
+	for _, name := range []string{"kube-proxy", "kubeadm"} {
+		if !g.Want.Addons[name].Is(model.Installed{Digest: workload.AsFound, Valid: true}) {
+			t.Errorf("%s: %s", name, g.Want.Addons[name])
+		}
 	}
 }
 

@@ -141,7 +141,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 	}
 	digests[ClusterAddon] = host.Sum(g.Applied())[:16]
 	if g.Layout.Origin.Has(model.StoredConfigRules) {
-		digests[addon.AddonKubeadm] = arts.Versions.Kubernetes + " " + arts.Versions.Etcd
+		digests[addon.AddonKubeadm] = workload.AsFound
 		if g.Upgraded {
 			digests[ProxyAddon] = arts.Versions.Kubernetes
 		}

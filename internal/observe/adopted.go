@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/addon"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/kubeadm"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/workload"
 )
 
 // entered says whether kubeadm's configuration has the names and flags of the file. A
@@ -35,7 +35,7 @@ func (o *Observation) entered(g *goal.Goal) model.Known[model.Installed] {
 	if len(lacks) > 0 {
 		return model.Is(model.Installed{Digest: "lacks " + strings.Join(lacks, ", "), Valid: true})
 	}
-	return g.Want.Addons[addon.AddonKubeadm]
+	return model.Valid(workload.AsFound)
 }
 
 // certified says that the certificates of all API servers that were found have a name.

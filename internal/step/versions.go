@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 
+	"quorate.dev/quorate/internal/addon"
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
@@ -37,6 +38,9 @@ func nextMinor(is, shall string) bool { return release.Minor(shall) == release.M
 // Behind is a cluster on paper as it would be observed for a goal with other versions.
 func Behind(have, want model.Cluster) model.Cluster {
 	have = have.Clone()
+	if have.Origin.Has(model.StoredConfigRules) {
+		have.Addons[addon.AddonKubeadm] = model.Valid("lacks the versions")
+	}
 	for id, w := range want.Hosts {
 		have.Edit(id, func(h *model.Host) {
 			for v := range model.NumComponents {

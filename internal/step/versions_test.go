@@ -1,7 +1,6 @@
 package step_test
 
 import (
-	"quorate.dev/quorate/internal/addon"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
@@ -34,9 +33,7 @@ func upgrades(c *model.Cluster, w model.Cluster, from, to string) {
 		}
 	}
 	if c.Origin == model.FoundPods {
-		for _, name := range []string{addon.AddonKubeadm, goal.ProxyAddon} {
-			c.Addons[name], w.Addons[name] = model.Valid(from), model.Valid(to)
-		}
+		c.Addons[goal.ProxyAddon], w.Addons[goal.ProxyAddon] = model.Valid(from), model.Valid(to)
 	}
 	for _, id := range c.IDs() {
 		if is := c.Hosts[id]; is.Origin.Found() {
