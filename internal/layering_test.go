@@ -222,3 +222,15 @@ func tooWide(text []byte) (out []int) {
 	}
 	return out
 }
+
+// What only tests need is in neither program.
+func TestProgramsLinkNoTestTools(t *testing.T) {
+	out, err := exec.Command("go", "list", "-deps", module+"cmd/...").Output()
+	if err != nil || !bytes.Contains(out, []byte(module+"internal/cli")) {
+		t.Fatalf("%v: %s", err, out)
+	}
+	tools := regexp.MustCompile(`(?m)^.*(porcupine|rogpeppe|docker/cli|logrus|quorate/.*test$).*$`)
+	if linked := tools.FindAll(out, -1); linked != nil {
+		t.Errorf("the programs link %s", linked)
+	}
+}

@@ -56,7 +56,7 @@ file's name it shows the one that had these hosts last, and names the others.`,
 	t.flags(cmd)
 	cmd.Flags().Lookup("accept-new").Hidden = true // it asks no host
 	cmd.Flags().IntVarP(&n, "lines", "n", 50, "how many lines, counted from the end")
-	cmd.Flags().StringVar(&id, "id", "", "the cluster to show, by the first digits of its id's SHA-256")
+	cmd.Flags().StringVar(&id, "id", "", "the cluster to show, by the first digits of its id")
 	f.flags(cmd, "(one event a line)")
 	return cmd
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -299,7 +298,7 @@ func hint(cmd *cobra.Command, file *spec.Cluster) {
 		return
 	}
 	first := file.ControlPlanes()[0]
-	address := cmp.Or(first.InternalAddress, first.Address)
+	address := first.Internal()
 	fmt.Fprintf(cmd.ErrOrStderr(), "hint: %s is known on the cluster's hosts only. Here, add a line to /etc/hosts (or to DNS, with "+
 		"every control plane):\n  %s %s\nor use an address instead of the name: %s --host %s\n",
 		name, address, name, command(cmd, "kubeconfig"), first.Name)

@@ -75,12 +75,6 @@ func (p Pod) Text() string { return p.doc.text }
 // Flags are those of its program.
 func (p Pod) Flags() Flags { return p.flags }
 
-// Arguments are the words of its command line that are no flags.
-func (p Pod) Arguments() []string { return p.other }
-
-// Program is what the container runs; "" when its image decides.
-func (p Pod) Program() string { return strings.Join(p.program, " ") }
-
 // Image is that of the container.
 func (p Pod) Image() string { return p.Scalar("spec", "containers", "0", "image") }
 
@@ -138,11 +132,6 @@ func (p Pod) Set(name string, values ...string) (Pod, error) {
 		return Pod{}, err
 	}
 	return out, nil
-}
-
-// SetList gives a flag that is a list these items, in the style it was found in.
-func (p Pod) SetList(name string, items ...string) (Pod, error) {
-	return p.Set(name, listValues(p.flags, name, items)...)
 }
 
 // rest is all of a manifest but its flags.

@@ -191,9 +191,6 @@ func (u Unit) Program() string { return u.program }
 // Flags are those with which it runs.
 func (u Unit) Flags() Flags { return u.flags }
 
-// Arguments are the words of its command line that are no flags.
-func (u Unit) Arguments() []string { return u.other }
-
 // Words are its arguments as the program gets them, flags and others.
 func (u Unit) Words() (out []string) {
 	for _, a := range u.args {

@@ -51,56 +51,61 @@ func (w *work) run(ctx context.Context) error {
 		return BlockedError{p}
 	}
 	w.looked = time.Now()
-	whole := true // ob is of all hosts, with nothing running
-	fresh := true // ob is of all hosts, as they are now
-	for {
-		w.identify(ob)
-		w.told.keep(&ob.Have)
-		if w.seen != nil {
-			w.seen(ob)
-		}
-		if ob, err = w.settle(ctx, ob); err != nil {
+	for sees := atRest; ; {
+		if ob, err = w.takeIn(ctx, ob); err != nil {
 			return err
-		}
-		w.gaveUp.leaveOut(&ob.Have)
-		w.told.keep(&ob.Have)
-		if w.holds(ob.Have) {
-			if ob, err = w.lookAgain(ctx); err != nil {
-				return err
-			}
-			whole, fresh = false, true
-			continue
 		}
 		var next plan.Stage
-		if !w.risky() {
-			next, _ = plan.Next(ob.Have, ob.Goal.Want, w.rules, w.steps())
+		holds := w.holds(ob.Have)
+		if !holds && !w.risky() {
+			next, _ = plan.Next(ob.Have, ob.Goal.Want, w.rules, w.steps()) // what is refused for good is told at the end
 		}
-		if len(next.Steps) == 0 && len(w.active) == 0 {
-			if whole {
-				return w.end(ob)
+		switch idle := len(next.Steps) == 0 && len(w.active) == 0; {
+		case holds:
+			sees = allNow
+			ob, err = w.lookAgain(ctx)
+		case idle && sees == atRest:
+			return w.end(ob)
+		case idle:
+			sees = atRest
+			ob, err = w.Look(ctx)
+		case sees == someNow && delicate(next):
+			sees = allNow
+			ob, err = w.eyes.Glance(ctx, false)
+		default:
+			sees = someNow
+			if err = w.begin(ctx, ob, next); err == nil {
+				ob, err = w.watch(ctx, ob)
 			}
-			if ob, err = w.Look(ctx); err != nil {
-				return err
-			}
-			whole, fresh = true, true
-			continue
 		}
-		if !fresh && delicate(next) {
-			// It was judged by what some hosts were a while ago.
-			if ob, err = w.eyes.Glance(ctx, false); err != nil {
-				return err
-			}
-			fresh = true
-			continue
-		}
-		if err := w.begin(ctx, ob, next); err != nil {
-			return err
-		}
-		whole, fresh = false, false
-		if ob, err = w.watch(ctx, ob); err != nil {
+		if err != nil {
 			return err
 		}
 	}
+}
+
+// sight is how much an observation is worth.
+type sight int
+
+const (
+	someNow sight = iota // other hosts are as they were a while ago
+	allNow
+	atRest // all hosts, while no step ran
+)
+
+// takeIn learns from an observation, and completes it with what this run knows.
+func (w *work) takeIn(ctx context.Context, ob *observe.Observation) (*observe.Observation, error) {
+	w.identify(ob)
+	w.told.keep(&ob.Have)
+	if w.seen != nil {
+		w.seen(ob)
+	}
+	ob, err := w.settle(ctx, ob)
+	if err == nil {
+		w.gaveUp.leaveOut(&ob.Have)
+		w.told.keep(&ob.Have)
+	}
+	return ob, err
 }
 
 // settle takes note of the steps that have ended, and looks again when one has

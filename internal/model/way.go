@@ -101,12 +101,6 @@ func (c Cluster) reaches(id HostID, w Way, serving []HostID, dead HostID) bool {
 	return w.Backends.Any(serving) && c.carried(w, dead)
 }
 
-// Reaches says that the host's way leads to an API server that answers.
-func (c Cluster) Reaches(id HostID) bool {
-	h := c.Hosts[id]
-	return c.reaches(id, h.apiWay(), c.Serving(), "")
-}
-
 // Leads says that a way of this host would lead to an API server that answers,
 // through balancers that others run.
 func (c Cluster) Leads(id HostID, w Way) bool { return c.reaches(id, w, c.Serving(), "") }

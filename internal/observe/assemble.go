@@ -179,7 +179,7 @@ func service(want *workload.Service, v model.Component, f probe.Facts) model.Com
 			out.Disk = model.Is(disk)
 		}
 	} else if u.Installed {
-		out.Disk = model.Is("present")
+		out.Disk = model.Is(model.Unwanted)
 	}
 	out.Pod = u.Pod && u.Installed
 	switch {
@@ -190,10 +190,10 @@ func service(want *workload.Service, v model.Component, f probe.Facts) model.Com
 		// part of the value, or the step that started it would never be done.
 		out.Running = model.Is(want.Stamp())
 		if has := want.HasRead(u, f.Sums); has.Is(false) {
-			out.Running = model.Is("older").Because(has.Why())
+			out.Running = model.Is(model.Older).Because(has.Why())
 		}
 	case u.Up:
-		out.Running = model.Is(cmp.Or(u.Read, "not ours"))
+		out.Running = model.Is(cmp.Or(u.Read, model.Unstamped))
 	case u.CrashLooping:
 		out.Running = out.Running.Because("is crash-looping")
 	case u.Young:

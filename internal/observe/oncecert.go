@@ -13,8 +13,8 @@ import (
 // restartsForCerts marks the components that run with a certificate which is not theirs any more.
 func restartsForCerts(h *model.Host, want *goal.Host, keys Keyring, f probe.Facts, now time.Time) {
 	for v := range model.NumComponents {
-		if why := hasOldCert(want, v, keys, f, now); why != "" && !h.Components[v].Running.Is("older") {
-			h.Components[v].Running = model.Is("older").Because(why)
+		if why := hasOldCert(want, v, keys, f, now); why != "" && !h.Components[v].Running.Is(model.Older) {
+			h.Components[v].Running = model.Is(model.Older).Because(why)
 		}
 	}
 }

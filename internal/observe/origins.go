@@ -78,7 +78,7 @@ func foundSystem(want *goal.Host, f probe.Facts) model.Known[model.Installed] {
 	case want.System.HostsBlock != "":
 		return settings(want, f)
 	case want.Origin == model.FoundUnits && f.HostsBlock != "":
-		return model.Valid("names of hosts that left")
+		return model.Valid(model.Unwanted)
 	}
 	return want.System.AsFound()
 }

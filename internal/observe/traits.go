@@ -37,7 +37,7 @@ func Traits(file *spec.Cluster, facts map[model.HostID]probe.Facts,
 	}
 	for _, h := range file.Spec.Hosts {
 		f := facts[model.HostID(h.Name)]
-		address := cmp.Or(h.InternalAddress, h.Address)
+		address := h.Internal()
 		s := goal.HostTraits{CgroupV1: f.CgroupV1, ReadOnlyUsr: f.ReadOnlyUsr, ResolvConf: f.ResolvConf, StreamModule: f.StreamModule,
 			Interface: f.Interfaces[address], PodCIDR: probe.Subnet(f.Conflist), Taken: f.Taken(file), CloudInit: f.CloudInit}
 		n := nodes[model.HostID(h.Name)]

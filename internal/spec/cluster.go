@@ -107,7 +107,7 @@ func (c *Cluster) Endpoint() string {
 		if a := c.Spec.Adopted; a != nil {
 			port = cmp.Or(a.Ports["apiServer"], apiPort)
 		}
-		return net.JoinHostPort(cmp.Or(masters[0].InternalAddress, masters[0].Address), port)
+		return net.JoinHostPort(masters[0].Internal(), port)
 	}
 	return c.Spec.ControlPlaneEndpoint
 }
@@ -186,3 +186,6 @@ func (c *Cluster) HostSSH(h Host) SSH {
 	}
 	return out
 }
+
+// Internal is the address by which the other hosts reach the host.
+func (h Host) Internal() string { return cmp.Or(h.InternalAddress, h.Address) }

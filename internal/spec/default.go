@@ -37,7 +37,7 @@ func Default(c *Cluster, dir string) *Cluster {
 	out.Spec.Hosts = slices.Clone(c.Spec.Hosts)
 	for i := range out.Spec.Hosts {
 		h := &out.Spec.Hosts[i]
-		h.InternalAddress = cmp.Or(h.InternalAddress, h.Address)
+		h.InternalAddress = h.Internal()
 		if h.SSH != nil {
 			s := located(*h.SSH, dir)
 			h.SSH = &s

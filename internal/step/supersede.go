@@ -113,7 +113,7 @@ func (s StartSurvivor) Effect(c *model.Cluster) {
 		case model.Same(u.Disk, w.Disk):
 			u.Running = w.Running
 		default:
-			u.Running = model.Is("as it is on the disk")
+			u.Running = model.Is(model.AsOnDisk)
 		}
 		h.Etcd.Data, h.Etcd.Bootstrapped, h.Etcd.Healthy, h.Etcd.Member = model.Is(true), model.Is(true), model.Is(true), model.Is(model.Voter)
 	})

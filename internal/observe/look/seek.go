@@ -229,7 +229,7 @@ func (o *Observer) note(id model.HostID, f probe.Facts) {
 	o.facts[id] = f
 }
 
-// Lost says that a host could not be reached just now, by the error of a step. It
+// Disconnected says that a host could not be reached just now, by the error of a step. It
 // counts as unreached at once; whether it is back shows in the background.
 func (o *Observer) Disconnected(ctx context.Context, id model.HostID, err error) {
 	o.mu.Lock()
