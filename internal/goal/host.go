@@ -25,7 +25,7 @@ func (g *Goal) host(base component.Scene, n topology.Node, seen HostTraits) (*Ho
 	sc.OwnRuntime = of.CRISocket != ""
 	sc.Layout, _ = sc.Layout.WithRuntime(of.CRISocket)
 	for v, style := range g.pods() {
-		if component.Table[v].On(sc) {
+		if component.Table[v].On(sc) && (n.ControlPlane || n.Worker) { // a witness has no kubelet
 			sc.Pods[v] = style
 		}
 	}

@@ -15,13 +15,12 @@ import (
 // ControlPlanes are the hosts that run API servers, in the file's order.
 func (c *Cluster) ControlPlanes() []Host { return c.with(RoleControlPlane) }
 
-// EtcdHosts are the hosts that run etcd: the control planes, or those with the
-// role etcd when the topology is external.
+// EtcdHosts are the hosts that run etcd: those with that role, and the control planes
+// unless the topology is external.
 func (c *Cluster) EtcdHosts() []Host {
-	if c.Spec.Etcd.Topology == TopologyExternal {
-		return c.with(RoleEtcd)
-	}
-	return c.ControlPlanes()
+	return c.filter(func(h Host) bool {
+		return h.Has(RoleEtcd) || h.Has(RoleControlPlane) && c.Spec.Etcd.Topology != TopologyExternal
+	})
 }
 
 // Nodes are the hosts that run a kubelet, in the file's order.

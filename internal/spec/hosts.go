@@ -194,8 +194,7 @@ func judgeRoles(r *report, c *Cluster) {
 			}
 			seen[role] = true
 			if role == RoleEtcd && !external {
-				r.note(Issue{Path: item(path, j), Problem: "etcd runs on the control planes when spec.etcd.topology is stacked",
-					Next: "remove the role, or set the topology to external"})
+				judgeWitness(r, c, item(path, j), h)
 			}
 		}
 	}
@@ -207,6 +206,22 @@ func judgeRoles(r *report, c *Cluster) {
 		r.bad("spec.etcd.topology", "hosts with the role etcd", "no host has the role etcd")
 	}
 	warnEven(r, members)
+}
+
+// judgeWitness checks a host with the role etcd beside stacked members. All but one that breaks
+// a tie between control planes is more likely a topology that was forgotten.
+func judgeWitness(r *report, c *Cluster, path string, h Host) {
+	problem, next := "etcd runs on the control planes when spec.etcd.topology is stacked", "remove the role, or set the topology to external"
+	switch {
+	case len(h.Roles) > 1:
+	case c.Spec.Adopted != nil:
+		problem, next = "an adopted cluster cannot have a witness yet", "make it a control plane"
+	case len(c.with(RoleEtcd)) > 1 || len(c.ControlPlanes()) < 2:
+		problem, next = problem+", and on one witness beside two or more of them", "remove the host, or set the topology to external"
+	default:
+		return
+	}
+	r.note(Issue{Path: path, Problem: problem, Next: next})
 }
 
 // warnEven says what an even number of etcd members costs.

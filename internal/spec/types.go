@@ -207,7 +207,7 @@ type PKI struct {
 
 // Etcd is where etcd runs.
 type Etcd struct {
-	// Where etcd runs. stacked: on the control planes; external: on the hosts with the role etcd.
+	// Where etcd runs. stacked: on the control planes, and on a witness if there is one; external: on the hosts with the role etcd.
 	Topology string `json:"topology,omitempty" enum:"stacked,external" default:"stacked"`
 }
 

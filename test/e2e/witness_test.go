@@ -1,0 +1,58 @@
+//go:build lab && long
+
+package e2e
+
+import (
+	"testing"
+
+	"quorate.dev/quorate/internal/spec"
+)
+
+// TestWitness: two control planes and a member of etcd survive the loss of any one.
+func TestWitness(t *testing.T) {
+	c := witnessed(t, "witness", "systemd")
+	c.apply(t).want(t, 0)
+	c.survivesEach(t)
+}
+
+// TestKubeadmWitness: one control plane gets a second one and a witness, on which a snapshot is then restored.
+func TestKubeadmWitness(t *testing.T) {
+	c := witnessed(t, "kwitness", spec.FlavourKubeadm)
+	var all []spec.Host
+	c.edit(t, func(f *spec.Cluster) { all, f.Spec.Hosts = f.Spec.Hosts, f.Spec.Hosts[:1] })
+	c.apply(t).want(t, 0)
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Hosts = all })
+	c.apply(t).want(t, 0)
+	c.survivesEach(t)
+	run(t, c.dir, "etcd", "snapshot", "save", "-f", c.File, "--to", "one.db").want(t, 0)
+	run(t, c.dir, "etcd", "restore", "-f", c.File, "--yes", "--host", "etcd1", "one.db").want(t, 0)
+	c.holds(t, "cp2", "without-etcd1")
+}
+
+func witnessed(t *testing.T, name, flavour string) *cluster {
+	t.Helper()
+	c := newCluster(t, name, 2, 0, "--etcd", "1")
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Kubernetes.Flavour, f.Spec.Etcd.Topology = flavour, spec.TopologyStacked })
+	return c
+}
+
+func (c *cluster) survivesEach(t *testing.T) {
+	t.Helper()
+	c.nothingToDo(t)
+	t.Log(run(t, c.dir, "status", "-f", c.File).want(t, 0).out)
+	for _, pair := range [][2]string{{"cp1", "cp2"}, {"cp2", "cp1"}, {"etcd1", "cp1"}} {
+		lost, asked := pair[0], pair[1]
+		c.power(t, lost, false)
+		eventually(t, "a write without "+lost, func() error {
+			_, err := c.tryKubectl(t, asked, "create", "configmap", "without-"+lost)
+			if err != nil { // it may have been made all the same
+				_, err = c.tryKubectl(t, asked, "get", "configmap", "without-"+lost)
+			}
+			return err
+		})
+		c.power(t, lost, true)
+		c.holds(t, "cp1", "without-"+lost)
+		c.holds(t, "cp2", "without-"+lost)
+	}
+	c.oneEtcd(t, "cp1", "cp2", "etcd1")
+}
