@@ -66,6 +66,8 @@ kind: InitConfiguration
 bootstrapTokens: [{token: $token, ttl: 1h}]
 certificateKey: "$(printf 'ab%.0s' $(seq 32))"
 localAPIEndpoint: {advertiseAddress: $address, bindPort: 6443}
+${machine:+timeouts:
+  controlPlaneComponentHealthCheck: 12m}
 nodeRegistration:
   criSocket: unix:///run/containerd/containerd.sock
   ignorePreflightErrors: [$ignored]
