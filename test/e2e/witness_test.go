@@ -39,7 +39,10 @@ func witnessed(t *testing.T, name, flavour string) *cluster {
 func (c *cluster) survivesEach(t *testing.T) {
 	t.Helper()
 	c.nothingToDo(t)
-	t.Log(run(t, c.dir, "status", "-f", c.File).want(t, 0).out)
+	run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, "tolerates the loss of any one host")
+	for _, h := range c.controlPlanes() { // each gets its kubeconfig while all are there
+		c.kubectl(t, h, "get", "nodes")
+	}
 	for _, pair := range [][2]string{{"cp1", "cp2"}, {"cp2", "cp1"}, {"etcd1", "cp1"}} {
 		lost, asked := pair[0], pair[1]
 		c.power(t, lost, false)
