@@ -64,7 +64,7 @@ func (p Pair) Share(found, all string, taken []string, nth int) (string, error) 
 	is, err := netip.ParsePrefix(found)
 	whole, errAll := netip.ParsePrefix(all)
 	if err != nil || errAll != nil || !is.Addr().Is4() || !whole.Contains(is.Addr()) || is.Bits() < whole.Bits() {
-		return "", fmt.Errorf("its share %q is none of the pod network %q", found, all)
+		return "", fmt.Errorf("its share %q is not within the pod network %q", found, all)
 	}
 	free := func(s netip.Prefix) bool {
 		return whole.Contains(s.Addr()) && !slices.ContainsFunc(taken, func(t string) bool {

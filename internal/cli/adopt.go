@@ -40,7 +40,7 @@ func adoptCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "adopt --host [USER@]ADDRESS[:PORT]...",
 		Short: "Look at a running cluster that quorate did not make, and write its cluster file",
-		Long: `Adopt finds a cluster that was set up by kubeadm or by hand, from one of its control planes. It
+		Long: `Find a cluster that was set up by kubeadm or by hand, from one of its control planes. It
 looks at all hosts that the API server and etcd name, and writes the cluster file
 to stdout or to --output, and a report to stderr. It is strictly read-only: nothing is changed on
 any host or in the cluster.

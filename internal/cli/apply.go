@@ -65,7 +65,7 @@ func applyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "apply", Example: "  quorate apply -f prod.yaml\n  quorate apply -f prod.yaml --yes --probe",
 		Short: "Make the cluster match the file",
-		Long: `Apply shows the plan, asks for confirmation and carries it out. It can be
+		Long: `Show the plan, ask for confirmation and carry it out. Apply can be
 interrupted or killed at any time: the next apply continues from what it finds.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -104,7 +104,7 @@ interrupted or killed at any time: the next apply continues from what it finds.`
 	cmd.Flags().DurationVar(&drainTime, "drain-timeout", engine.DrainTime, "how long draining a host may take")
 	cmd.Flags().BoolVar(&forceDrain, "force-drain", false, "delete pods that no controller recreates, and proceed when the drain times out")
 	cmd.Flags().BoolVar(&keepKeys, "keep-keys", false, "let hosts that leave keep their copies of the cluster's keys and of etcd's data")
-	cmd.Flags().BoolVar(&outage, "accept-outage", false, "accept steps during which the API, etcd or a worker's way to it is down")
+	cmd.Flags().BoolVar(&outage, "accept-outage", false, "allow steps that interrupt the API, etcd, or a worker's connection to the API")
 	ignoreFlag(cmd, &ignored)
 	ignoreUpgradeFlag(cmd, &unready)
 	f.flags(cmd, "(the plan, then one event a line)")

@@ -211,7 +211,7 @@ func artifactsBundle() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "bundle", Example: "  quorate artifacts bundle -f prod.yaml",
 		Short: "Write everything a cluster needs to one file, for a machine without internet access",
-		Long: `Bundle gets what the cluster needs, as build does, and writes it to one tar file.
+		Long: `Get what the cluster needs, as build does, and write it to one tar file.
 Put that beside the cluster file on another machine: with source: auto quorate
 finds it there under the name that this command gives it.`,
 		Args: cobra.NoArgs,

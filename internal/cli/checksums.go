@@ -17,7 +17,7 @@ func artifactsChecksums() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "checksums", Example: "  quorate artifacts checksums -f prod.yaml",
 		Short: "Print the SHA-256 of everything a cluster downloads, to be pasted into its file",
-		Long: `Checksums asks the projects, over HTTPS, for the checksums of everything that the
+		Long: `Ask the projects, over HTTPS, for the checksums of everything that the
 cluster downloads. In the cluster file they are what a download must have: then a
 mirror is enough, and the projects need not be reached.`,
 		Args: cobra.NoArgs,

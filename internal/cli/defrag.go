@@ -21,7 +21,7 @@ func defragCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "defrag", Example: "  quorate etcd defrag -f prod.yaml --host cp2",
 		Short: "Defragment etcd, one member at a time",
-		Long: `Defrag works on one member at a time, followers first; the leader hands over
+		Long: `Defragment one member at a time, followers first; the leader hands over
 leadership before its turn. All members must serve before the next one starts. It
 is refused while a member is down, unless --host names one without which the
 others have a quorum. A database that has reached its quota needs --compact, for
@@ -125,7 +125,7 @@ func alarmDisarmCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "disarm", Example: "  quorate etcd alarm disarm -f prod.yaml",
 		Short: "Disarm all alarms once their cause is gone",
-		Long: `Disarm shows what is raised, and asks. NOSPACE is not disarmed while a database
+		Long: `Show the alarms that are raised, and disarm them once you agree. NOSPACE is not disarmed while a database
 still is as large as its quota, for it would come back with the first write:
 delete what is not needed, then run quorate etcd defrag --compact.`,
 		Args: cobra.NoArgs,

@@ -50,7 +50,7 @@ func cisCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "cis", Example: "  quorate doctor cis -f prod.yaml\n  quorate doctor cis -f prod.yaml -o json",
 		Short: "Check the hosts against the CIS Kubernetes benchmark",
-		Long: `Cis walks sections 1 to 4 of the CIS Kubernetes benchmark, numbered as kube-bench's
+		Long: `Check the hosts against sections 1 to 4 of the CIS Kubernetes benchmark, numbered as kube-bench's
 cis-1.12 numbers it. It changes nothing, and judges what it sees on the hosts:
 processes' arguments, modes and owners of files, configurations. Checks that the
 benchmark leaves to a person are marked; where something can be seen, it is

@@ -23,7 +23,7 @@ func doctorLBCommand() *cobra.Command {
 			"  quorate doctor lb -f prod.yaml haproxy.cfg\n  quorate doctor lb -f prod.yaml --host lb1\n" +
 			"  quorate doctor lb -f prod.yaml --idle 11m",
 		Short: "Check the configuration of nginx, HAProxy or keepalived in front of API servers",
-		Long: `Lb reads configurations that others wrote, and names what in them will hurt the
+		Long: `Check nginx, HAProxy or Keepalived configurations for settings that break the
 clients of API servers, with the line and the fix: connections that are cut while
 they are idle, servers that are not checked or checked too late, an address that
 stays on a host whose load balancer is dead. It changes nothing.

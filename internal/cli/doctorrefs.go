@@ -27,7 +27,7 @@ func doctorRefsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "refs", Example: "  quorate doctor refs -f prod.yaml\n  quorate doctor refs -f prod.yaml --gone cp3,10.0.0.13 --secrets",
 		Short: "List what still names a host or an address that is gone",
-		Long: `Refs looks for hosts that are not in the file any more where people and programs
+		Long: `Look for hosts that are not in the file any more where people and programs
 are told of them: load balancers, kubeconfigs (in homes, too, and on this machine),
 units, static pods, certificates, hosts files, cron jobs and CNI configuration on
 the hosts, etcd's members, nodes, the endpoints of the API, ConfigMaps in

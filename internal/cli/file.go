@@ -104,7 +104,7 @@ func validateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "validate",
 		Short: "Check the cluster file without connecting to any host",
-		Long: `Validate reads the file as every other command does and names each mistake with
+		Long: `Read the file as every other command does, and name each mistake with
 its place. It exits with 0 when the file is valid, with 2 when it is not. Keys and
 passwords that the file names need not be on this machine.`,
 		Example: "  quorate validate -f prod.yaml",

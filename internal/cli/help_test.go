@@ -20,6 +20,9 @@ func TestHelp(t *testing.T) {
 		if !strings.Contains(c.Example, c.CommandPath()) {
 			t.Errorf("%s: the help has no example of it", c.CommandPath())
 		}
+		if regexp.MustCompile(`(?i)^` + c.Name() + ` \w+s `).MatchString(c.Long) {
+			t.Errorf("%s: begin its help in the imperative", c.CommandPath())
+		}
 		if f := c.Flags().ShorthandLookup("o"); f != nil && f.Value.Type() != "form" {
 			t.Errorf("%s: -o is --%s", c.CommandPath(), f.Name)
 		}

@@ -22,7 +22,7 @@ func hostsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "hosts", Example: "  quorate doctor hosts -f prod.yaml\n  quorate doctor hosts -f prod.yaml -o json",
 		Short: "Check whether the machines of the file can be hosts of a cluster",
-		Long: `Hosts shows all that stands in the way on all hosts at once, each with what to do:
+		Long: `Show all that stands in the way on all hosts at once, each with what to do:
 processors, memory, space, how fast etcd's disk keeps a write, names and addresses
 that two machines share, routes, MTU, ports that a filter keeps shut, and what a
 plan would be blocked by. On hosts of etcd it writes a small file and deletes it.

@@ -23,7 +23,7 @@ func journalCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "journal", Example: "  quorate journal -f prod.yaml -n 30\n  quorate journal -f prod.yaml --id 3f9a0c51d2e4",
 		Short: "Show what was done to the cluster from this machine",
-		Long: `Journal shows what quorate did: when, who ran it, from where, with which file.
+		Long: `Show what quorate did: when, who ran it, from where, with which file.
 It asks no host. A cluster is known by its id: of several clusters with the
 file's name it shows the one that had these hosts last, and names the others.`,
 		Args: cobra.NoArgs,

@@ -38,8 +38,8 @@ func kubeconfigCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "kubeconfig",
 		Short: "Create a kubeconfig with a client certificate of your own",
-		Long: `Kubeconfig issues a client certificate with the cluster's CA, which never leaves
-the control planes and this program's memory, and writes a kubeconfig for it: to
+		Long: `Issue a client certificate with the cluster's CA, which never leaves
+the control planes and this program's memory, and write a kubeconfig for it: to
 stdout, to a file, or into the one that kubectl reads. The user belongs to the
 group ` + addon.AdminGroup + `, which may do everything. To limit all such certificates
 at once, bind the ClusterRoleBinding of that name to a lesser role, or delete it.`,

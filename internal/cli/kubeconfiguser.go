@@ -30,8 +30,8 @@ func userCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "user NAME",
 		Short: "Create a kubeconfig for somebody else, with a short life and few rights",
-		Long: `User has the cluster sign a client certificate through its API, as any client
-could ask it to, and writes a kubeconfig with it. What the user may do follows from
+		Long: `Have the cluster sign a client certificate through its API, as any client
+could ask it to, and write a kubeconfig with it. What the user may do follows from
 RBAC: from the groups, and from the role, which is bound to the user in the
 namespace or, without one, in the whole cluster. A certificate cannot be revoked:
 give it a short life.

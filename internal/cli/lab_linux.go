@@ -27,7 +27,7 @@ func labCommands() []*cobra.Command {
 	cmd := &cobra.Command{
 		Use: "lab", Example: "  quorate lab up demo\n  quorate lab cut demo/cp1",
 		Short: "Test hosts on this machine: containers with systemd and SSH on a bridge of their own",
-		Long: `Test hosts on this machine: containers with systemd and SSH on a bridge of their
+		Long: `Make test hosts on this machine: containers with systemd and SSH on a bridge of their
 own, and a cluster file that names them. Needs root, systemd-nspawn and mmdebstrap or debootstrap.
 
 With --vm N the first N hosts, as "lab list" has them, are virtual machines with a

@@ -22,7 +22,7 @@ func resetCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reset [HOST...]",
 		Short: "Remove everything that quorate installed on the hosts, and nothing else",
-		Long: `Reset removes the cluster from all hosts of the file, or from those named, after
+		Long: `Remove the cluster from all hosts of the file, or from those named, after
 you have typed its name. Keys, etcd's data and configuration are not deleted but moved to
 ` + layout.Quorate().Kept + ` on each host. It can be repeated after any interruption;
 afterwards the hosts are ready for a new apply. Hosts of an adopted cluster keep

@@ -36,7 +36,7 @@ func snapshotSaveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "save",
 		Short: "Save a snapshot on a host, or with --to on this machine",
-		Long: `Save takes a snapshot of the leader's data, or of the member named. By default it
+		Long: `Take a snapshot of the leader's data, or of the member named. By default it
 is saved on that host under ` + layout.Quorate().Snapshots + `, where the ten newest
 are kept. With --to it is streamed to a file on this machine, which must not exist
 yet. Either way it is read back before it counts: its checksum and the database.
@@ -102,7 +102,7 @@ func snapshotListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list", Example: "  quorate etcd snapshot list -f prod.yaml",
 		Short: "List the snapshots on the hosts and check them",
-		Long: `List reads every snapshot under ` + layout.Quorate().Snapshots + ` of every host that is or
+		Long: `Read every snapshot under ` + layout.Quorate().Snapshots + ` of every host that is or
 was an etcd member. It exits with 1 when one is broken or a host could not be reached.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -164,7 +164,7 @@ func snapshotVerifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify HOST:PATH | FILE",
 		Short: "Check that a snapshot is complete",
-		Long: `Verify compares the checksum that etcd put at the end, and looks at the database
+		Long: `Compare the checksum that etcd put at the end, and look at the database
 before it: on a host with etcdutl, on this machine (which needs no cluster) that
 all its pages are there. It exits with 1 when the snapshot is broken.`,
 		Example: `  quorate etcd snapshot verify cp1:` + layout.Quorate().Snapshots + `/20261121T060000Z.db

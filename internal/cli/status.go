@@ -21,7 +21,7 @@ func statusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "status", Example: "  quorate status -f prod.yaml\n  quorate status -f prod.yaml -o json",
 		Short: "Show the cluster's health and what losing any one host would do",
-		Long: `Status observes the hosts and changes nothing; it works with hosts down, and says
+		Long: `Observe the hosts, and change nothing. Status works with hosts down, and says
 what could not be reached. It exits with 0 when all is well, and with 1 when
 something is down or could not be reached. Pending changes, and certificates
 that will soon be renewed, are listed and do not count as down.`,

@@ -78,7 +78,7 @@ func tokenCreateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create",
 		Short: "Create a bootstrap token and print the command to join with",
-		Long: `Create prints the kubeadm command with which a node joins, and whoever has that can
+		Long: `Print the kubeadm command with which a node joins. Whoever has that can
 become a node until the token expires. Of a cluster of the systemd flavour, where
 kubeadm does not join nodes, it prints the token alone: with it one may ask for a
 node's certificate, which a person approves (kubectl certificate approve).
@@ -208,7 +208,7 @@ func tokenListCommand() *cobra.Command {
 	var f form
 	cmd := &cobra.Command{
 		Use: "list", Short: "List bootstrap tokens", Example: "  quorate token list -f prod.yaml",
-		Long: `List shows tokens by their id, which is no secret. The rest of a token is shown
+		Long: `Show tokens by their id, which is no secret. The rest of a token is shown
 only by create.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -81,7 +81,7 @@ func gunzip(b []byte) ([]byte, error) {
 	}
 	out, err := io.ReadAll(io.LimitReader(z, maxLog+1))
 	if err == nil && len(out) > maxLog {
-		return nil, fmt.Errorf("a file of etcd's log with more than %d MiB is none", maxLog>>20)
+		return nil, fmt.Errorf("a file of etcd's log cannot have more than %d MiB", maxLog>>20)
 	}
 	return out, err
 }

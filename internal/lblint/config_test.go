@@ -60,7 +60,7 @@ func TestAsTheProgramsReadThem(t *testing.T) {
 			says: "b.cfg: note: this is a part"},
 		"a part alone": {given: files("2.cfg", back+server+checked), says: "give all its files together", not: "for ever"},
 		"later lines win": {given: files("a.cfg", general+front+back+" option tcp-check\n"+server+checked),
-			says: "checks only open a connection"},
+			says: "TCP-only check"},
 		"defaults after defaults": {given: files("a.cfg", "defaults old\n timeout tunnel 1h\n"+general+front+back+server+checked),
 			says: "timeout client: connections that are idle for 30s"},
 		"defaults of defaults": {given: files("a.cfg", strings.Replace(general, "defaults", "defaults base", 1)+

@@ -112,7 +112,7 @@ func haproxyChecks(s section, servers []statement) (out findings) {
 				"inter 1s fall 2")
 		}
 		if at := slices.Index(words, "on-marked-down"); at < 0 || at+1 >= len(words) || words[at+1] != "shutdown-sessions" {
-			out.add(sv.line, sv.arg(1)+": standing connections stay with a server that is marked down, for minutes",
+			out.add(sv.line, sv.arg(1)+": existing connections stay on a server that is marked down, for minutes",
 				"add: on-marked-down shutdown-sessions")
 		} else {
 			ends = true
@@ -126,7 +126,7 @@ func haproxyChecks(s section, servers []statement) (out findings) {
 	case len(servers) == 0:
 	case !asks && s.connectsByTLS("tcp-check") && s.expects("tcp-check"): // it speaks HTTP by hand
 	case !asks:
-		out.add(s.line, "checks only open a connection: a server that hangs or is not ready counts as up",
+		out.add(s.line, "TCP-only check: a hung or unready API server still counts as up",
 			"option httpchk GET /readyz, and check-ssl verify none on each server")
 	case !byTLS:
 		out.add(http.line, "the checks are plain HTTP, which an API server answers with 400: all servers count as down",

@@ -52,7 +52,7 @@ func judgeAdopted(r *report, c *Cluster) {
 	}
 	judgeKeys(r, "Paths", a.Paths, func(value string) (string, string) {
 		if !path.IsAbs(value) || path.Clean(value) != value || strings.ContainsAny(value, " \t\n\"'\\$;") {
-			return "an absolute path without blanks", " is none"
+			return "an absolute path without blanks", " is not valid"
 		}
 		return "", ""
 	})
@@ -64,7 +64,7 @@ func judgeAdopted(r *report, c *Cluster) {
 	})
 	judgeKeys(r, "Units", a.Units, func(value string) (string, string) {
 		if value == "" || strings.HasSuffix(value, ".service") || strings.ContainsAny(value, " /\t\n\"'\\$;") {
-			return "a unit's name without .service", " is none"
+			return "a unit's name without .service", " is not valid"
 		}
 		return "", ""
 	})

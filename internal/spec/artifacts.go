@@ -25,7 +25,8 @@ func judgeRepository(r *report, c *Cluster) {
 	switch s := c.Spec.ImageRepository; {
 	case s == "":
 	case !repositoryName.MatchString(s):
-		r.bad(path, "a registry and a path in it, such as registry.example.com/k8s, without https:// and without a tag", "%s is none", shown(s))
+		r.bad(path, "a registry and a path in it, such as registry.example.com/k8s, without https:// and without a tag", "%s is not valid",
+			shown(s))
 	case c.Spec.Adopted != nil:
 		r.bad(path, "none", "an adopted cluster keeps the images that it was found with")
 	}

@@ -66,14 +66,14 @@ func judgeVIP(r *report, c *Cluster, path string, v *VIP) {
 	case v.Address == "":
 		r.bad(path+".address", "an address with its prefix, such as 10.0.0.100/24", "missing")
 	case err != nil:
-		r.bad(path+".address", "an address with its prefix, such as 10.0.0.100/24", "%s is none", shown(v.Address))
+		r.bad(path+".address", "an address with its prefix, such as 10.0.0.100/24", "%s is not valid", shown(v.Address))
 	case !p.Addr().Is4():
 		r.bad(path+".address", "an IPv4 address", "%s %s", shown(v.Address), ipv4Only)
 	case judgeMember(r, path+".address", p.Addr().String()):
 		judgeVIPAddress(r, c, path+".address", p)
 	}
 	if v.Interface != "" && !interfaceName.MatchString(v.Interface) {
-		r.bad(path+".interface", "the name of a network interface, such as eth0", "%s is none", shown(v.Interface))
+		r.bad(path+".interface", "the name of a network interface, such as eth0", "%s is not valid", shown(v.Interface))
 	}
 	within(r, path+".vrid", v.VRID, 1, 255)
 	slowest := 40_000
@@ -90,7 +90,7 @@ func judgeVIP(r *report, c *Cluster, path string, v *VIP) {
 			v.AdvertMilliseconds)
 	}
 	if v.AdvertMilliseconds%10 != 0 {
-		r.bad(path+".advertMilliseconds", "a multiple of 10", "VRRP counts in hundredths of a second, and %d is none", v.AdvertMilliseconds)
+		r.bad(path+".advertMilliseconds", "a multiple of 10", "VRRP counts in hundredths of a second, and %d is not valid", v.AdvertMilliseconds)
 	}
 }
 

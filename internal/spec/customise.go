@@ -54,7 +54,7 @@ func judgeVolumes(r *report, at, component string, volumes []Volume) {
 	names, mounts := map[string]bool{}, map[string]bool{}
 	absolute := func(where, p string) {
 		if !path.IsAbs(p) || path.Clean(p) != p || p == "/" || strings.ContainsFunc(p, unicode.IsControl) {
-			r.bad(where, "an absolute path, such as /mnt/webhook", "%s is none", shown(p))
+			r.bad(where, "an absolute path, such as /mnt/webhook", "%s is not valid", shown(p))
 		}
 	}
 	for i, v := range volumes {

@@ -310,7 +310,7 @@ func described(n *yaml.Node) string {
 	}
 	value := shown(n.Value)
 	if liesAboutItself(n) {
-		return fmt.Sprintf("%q carries the tag %s and is none", clip(n.Value), n.ShortTag())
+		return fmt.Sprintf("%q carries the tag %s and is not valid", clip(n.Value), n.ShortTag())
 	}
 	v, err := strconv.ParseFloat(n.Value, 64)
 	if err == nil && n.ShortTag() == "!!float" && math.Abs(v) >= 1<<63 && !strings.ContainsAny(n.Value, ".eE") {

@@ -64,7 +64,7 @@ func judgeHandmade(r *report, c *Cluster) {
 	a := c.Spec.Adopted
 	for _, name := range sorted(a.Addresses) {
 		if _, err := netip.ParseAddr(a.Addresses[name]); err != nil || !slices.Contains(a.Hosts, name) {
-			r.bad(child("spec.adopted.addresses", name), "the address of a host of spec.adopted.hosts", "%s is none", shown(a.Addresses[name]))
+			r.bad(child("spec.adopted.addresses", name), "the address of a host of spec.adopted.hosts", "%s is not valid", shown(a.Addresses[name]))
 		}
 	}
 	if c.Spec.Origin() != model.FoundUnits {
@@ -76,7 +76,7 @@ func judgeHandmade(r *report, c *Cluster) {
 	for _, cert := range sorted(a.Certificates) {
 		for _, p := range []string{cert, a.Certificates[cert]} {
 			if !plainPath.MatchString(p) {
-				r.bad(child("spec.adopted.certificates", cert), "absolute paths without blanks", "%s is none", shown(p))
+				r.bad(child("spec.adopted.certificates", cert), "absolute paths without blanks", "%s is not valid", shown(p))
 			}
 		}
 	}
@@ -89,7 +89,7 @@ func judgeHandmade(r *report, c *Cluster) {
 		}
 		for _, name := range a.Runs[v] {
 			if !slices.Contains(a.Hosts, name) {
-				r.bad(child("spec.adopted.runs", v), "hosts of spec.adopted.hosts", "%s is none", shown(name))
+				r.bad(child("spec.adopted.runs", v), "hosts of spec.adopted.hosts", "%s is not valid", shown(name))
 			}
 		}
 	}

@@ -163,9 +163,9 @@ func TestThousandHostsTakeLittleMemory(t *testing.T) {
 // Words that cannot be meant get words that can be understood, and a place.
 func TestHostileValues(t *testing.T) {
 	for _, test := range []struct{ old, new, want string }{
-		{"v1.36.3", `!!int "x"`, `cluster.yaml:5:16: spec.kubernetes.version: "x" carries the tag !!int and is none; expected a string`},
-		{"  hosts", "  pki: {caDays: !!int \"x\"}\n  hosts", `cluster.yaml:7:9: spec.pki.caDays: "x" carries the tag !!int and is none; expected a whole number`},
-		{"  hosts", "  addons: {metricsServer: !!bool \"x\"}\n  hosts", `"x" carries the tag !!bool and is none; expected true or false`},
+		{"v1.36.3", `!!int "x"`, `cluster.yaml:5:16: spec.kubernetes.version: "x" carries the tag !!int and is not valid; expected a string`},
+		{"  hosts", "  pki: {caDays: !!int \"x\"}\n  hosts", `cluster.yaml:7:9: spec.pki.caDays: "x" carries the tag !!int and is not valid; expected a whole number`},
+		{"  hosts", "  addons: {metricsServer: !!bool \"x\"}\n  hosts", `"x" carries the tag !!bool and is not valid; expected true or false`},
 		{"  hosts", "  pki: {caDays: 99999999999999999999}\n  hosts", "99999999999999999999 is too large; expected a whole number"},
 		{"prod}", "\xff}", "cluster.yaml:3:18: byte 0xff is not UTF-8; expected UTF-8 text"},
 		{"prod}", "Grüße\x80}", "cluster.yaml:3:23: byte 0x80 is not UTF-8; expected UTF-8 text"},

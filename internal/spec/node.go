@@ -36,16 +36,16 @@ func judgeNode(r *report, path string, h Host) {
 			continue
 		}
 		if wrong := validation.IsQualifiedName(key); len(wrong) > 0 {
-			r.bad(at, "a label's key, such as example.com/rack", "%s is none: %s", shown(key), strings.Join(wrong, "; "))
+			r.bad(at, "a label's key, such as example.com/rack", "%s is not valid: %s", shown(key), strings.Join(wrong, "; "))
 		}
 		if wrong := validation.IsValidLabelValue(h.Labels[key]); len(wrong) > 0 {
-			r.bad(at, "a label's value, such as r12", "%s is none: %s", shown(h.Labels[key]), strings.Join(wrong, "; "))
+			r.bad(at, "a label's value, such as r12", "%s is not valid: %s", shown(h.Labels[key]), strings.Join(wrong, "; "))
 		}
 	}
 	if k := h.Kubelet; k != nil {
 		judgeArgs(r, path+".kubelet.extraArgs", "kubelet", k.ExtraArgs)
 		if k.ResolvConf != "" && (!filepath.IsAbs(k.ResolvConf) || strings.ContainsFunc(k.ResolvConf, unicode.IsControl)) {
-			r.bad(path+".kubelet.resolvConf", "an absolute path on the host", "%s is none", shown(k.ResolvConf))
+			r.bad(path+".kubelet.resolvConf", "an absolute path on the host", "%s is not valid", shown(k.ResolvConf))
 		}
 	}
 	usual := layout.Systemd()
@@ -57,10 +57,10 @@ func judgeNode(r *report, path string, h Host) {
 	for i, t := range h.Taints {
 		at := item(path+".taints", i)
 		if wrong := validation.IsQualifiedName(t.Key); len(wrong) > 0 {
-			r.bad(at+".key", "a taint's key, such as example.com/gpu", "%s is none: %s", shown(t.Key), strings.Join(wrong, "; "))
+			r.bad(at+".key", "a taint's key, such as example.com/gpu", "%s is not valid: %s", shown(t.Key), strings.Join(wrong, "; "))
 		}
 		if wrong := validation.IsValidLabelValue(t.Value); len(wrong) > 0 {
-			r.bad(at+".value", "a taint's value, such as yes", "%s is none: %s", shown(t.Value), strings.Join(wrong, "; "))
+			r.bad(at+".value", "a taint's value, such as yes", "%s is not valid: %s", shown(t.Value), strings.Join(wrong, "; "))
 		}
 		if t.Key == controlPlaneKey {
 			r.note(Issue{Path: at + ".key", Problem: "the taint is not yours to set: a control plane without the role worker has it",

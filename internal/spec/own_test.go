@@ -10,9 +10,9 @@ func TestOwnThings(t *testing.T) {
 	for _, x := range []struct{ more, host, want string }{
 		{"imageRepository: registry.example.com:5000/k8s/mirror", "", ""},
 		{"imageRepository: 10.0.0.9:5000", "", ""},
-		{"imageRepository: https://registry.example.com/k8s", "", "spec.imageRepository: https://registry.example.com/k8s is none"},
-		{"imageRepository: registry.example.com/k8s/", "", "is none"},
-		{"imageRepository: registry.example.com/k8s/etcd:3.6.8", "", "is none"},
+		{"imageRepository: https://registry.example.com/k8s", "", "spec.imageRepository: https://registry.example.com/k8s is not valid"},
+		{"imageRepository: registry.example.com/k8s/", "", "is not valid"},
+		{"imageRepository: registry.example.com/k8s/etcd:3.6.8", "", "is not valid"},
 		{"certSANs: []", `, criSocket: "unix:///run/containerd/containerd.sock"`, ""},
 		{"certSANs: []", `, criSocket: "unix:///var/run/containerd/containerd.sock"`, ""},
 		{"certSANs: []", `, criSocket: "unix:///var/run/crio/crio.sock"`, ""},

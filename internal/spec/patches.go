@@ -224,7 +224,7 @@ func judgeOperations(d *decoder, top *yaml.Node, p Patch) {
 // judgePointer follows a JSON pointer through the type of what is patched.
 func judgePointer(r *report, at, pointer string, p Patch) {
 	if !strings.HasPrefix(pointer, "/") {
-		r.bad(at, "a path such as /spec/hostNetwork", "%s is none", shown(pointer))
+		r.bad(at, "a path such as /spec/hostNetwork", "%s is not valid", shown(pointer))
 		return
 	}
 	words := strings.Split(pointer[1:], "/")

@@ -51,7 +51,7 @@ func TestPatches(t *testing.T) {
 		{"kube-apiserver.yaml", "metadata: {name: other}", "name and namespace of a static pod are kubeadm's"},
 		{"etcd+json.yaml", "- {op: put, path: /spec}", "unknown operation put"},
 		{"etcd+json.yaml", "- {op: add, path: /spec/hostNetwrk, value: true}", "/spec/hostNetwrk names none; did you mean hostNetwork?"},
-		{"etcd+json.yaml", "- {op: add, path: spec}", "spec is none"},
+		{"etcd+json.yaml", "- {op: add, path: spec}", "spec is not valid"},
 		{"etcd+json.yaml", "- {op: add, path: /spec/volumes/first}", "first is no place in a list"},
 		{"etcd+json.yaml", "- {op: add, path: /spec/hostNetwork/x}", "holds nothing below it"},
 		{"etcd+json.yaml", "- {op: add, path: /spec/containers/0/command/-, value: --x}", "are not patched"},

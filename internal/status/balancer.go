@@ -133,16 +133,16 @@ func (b Balancer) text() string {
 	}
 	writes := "may time out"
 	if b.etcdReset {
-		writes = "may fail then"
+		writes = "may fail"
 	}
-	text := b.noticed() + fmt.Sprintf("; where etcd leads, an election takes up to %.4g s, and writes sent before its end %s",
+	text := b.noticed() + fmt.Sprintf("; if it led etcd, the election takes up to %.4g s, and writes sent meanwhile %s",
 		b.Election, writes)
 	if b.CutOff > 0 {
 		when := "within %.4g s"
 		if !b.told {
 			when = "from %.4g s on, a few at a time"
 		}
-		text += fmt.Sprintf("\n  losing etcd on one API server's host only: connections to it are closed "+when, b.CutOff)
+		text += fmt.Sprintf("\n  if only etcd fails on a host, connections to its API server are closed "+when, b.CutOff)
 	}
 	return text
 }
@@ -175,9 +175,9 @@ func (b Balancer) outsideText() string {
 
 func (b Balancer) noticed() string {
 	if b.Interval == 0 {
-		return fmt.Sprintf("losing an API server's host: the cluster's own clients notice within %.4g s, others by their own time-outs "+
+		return fmt.Sprintf("if an API server's host fails, the cluster's own clients notice within %.4g s, others by their own time-outs "+
 			"(%s has no health checks)", b.Standing, b.Kind)
 	}
-	return fmt.Sprintf("losing an API server's host: front doors should notice within about %.4g s (%s, checks every %.4g s)",
+	return fmt.Sprintf("if an API server's host fails, clients should fail over in about %.4g s (%s, checks every %.4g s)",
 		b.Standing, b.Kind, b.Interval)
 }

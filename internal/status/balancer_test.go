@@ -11,20 +11,20 @@ import (
 
 // What people read comes from the values that configure checks and pings.
 func TestBalancerText(t *testing.T) {
-	const election = "; where etcd leads, an election takes up to 2 s, and writes sent before its end "
+	const election = "; if it led etcd, the election takes up to 2 s, and writes sent meanwhile "
 	for _, c := range []struct {
 		kind, flavour, flag, want string
 	}{
-		{"nginx", "systemd", "", "losing an API server's host: the cluster's own clients notice within 10 s, others by their own " +
+		{"nginx", "systemd", "", "if an API server's host fails, the cluster's own clients notice within 10 s, others by their own " +
 			"time-outs (nginx has no health checks)" + election + "may time out"},
-		{"builtin", "systemd", "", "losing an API server's host: front doors should notice within about 0.75 s (builtin, checks every " +
-			"0.25 s)" + election + "may fail then\n  losing etcd on one API server's host only: connections to it are closed " +
+		{"builtin", "systemd", "", "if an API server's host fails, clients should fail over in about 0.75 s (builtin, checks every " +
+			"0.25 s)" + election + "may fail\n  if only etcd fails on a host, connections to its API server are closed " +
 			"within 1 s"},
-		{"builtin", "systemd", "2s", "losing an API server's host: front doors should notice within about 0.75 s (builtin, checks every " +
-			"0.25 s)" + election + "may fail then\n  losing etcd on one API server's host only: connections to it are closed " +
+		{"builtin", "systemd", "2s", "if an API server's host fails, clients should fail over in about 0.75 s (builtin, checks every " +
+			"0.25 s)" + election + "may fail\n  if only etcd fails on a host, connections to its API server are closed " +
 			"within 1 s"},
-		{"builtin", "kubeadm", "", "losing an API server's host: front doors should notice within about 0.75 s (builtin, checks every " +
-			"0.25 s)" + election + "may time out\n  losing etcd on one API server's host only: connections to it are closed from " +
+		{"builtin", "kubeadm", "", "if an API server's host fails, clients should fail over in about 0.75 s (builtin, checks every " +
+			"0.25 s)" + election + "may time out\n  if only etcd fails on a host, connections to its API server are closed from " +
 			"5.25 s on, a few at a time"},
 	} {
 		file, _, err := spec.Parse("prod.yaml", spec.Init("prod"))

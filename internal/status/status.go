@@ -247,7 +247,7 @@ func (s *Status) only(c model.Cluster) {
 		lost = "so are the keys of the cluster's authority"
 	}
 	s.note("%s is the only control plane. While it is down, pods that run go on, but nothing can be changed, nothing that fails is "+
-		"replaced, and Services stop to follow their pods; if its disk is lost, %s. Three control planes survive the loss of one: add two "+
+		"replaced, and Services stop following their pods; if its disk is lost, %s. Three control planes survive the loss of one: add two "+
 		"to the file (docs/operate.md)", masters[0], lost)
 }
 

@@ -23,7 +23,7 @@ func TestOutside(t *testing.T) {
 	c.edit(t, func(f *spec.Cluster) { f.Spec.LoadBalancer = spec.LoadBalancer{Kind: spec.ExternalBalancer} })
 
 	t.Log("its name leads nowhere")
-	c.plan(t).says(t, "the endpoint api."+c.Name+".lab:8443 has a name that leads nowhere there", cp+" "+c.address(t, cp)+":6443")
+	c.plan(t).says(t, "the endpoint api."+c.Name+".lab:8443 cannot be resolved on that host", cp+" "+c.address(t, cp)+":6443")
 	for _, h := range []string{cp, w} { // as their DNS says
 		c.on(t, h, `echo "$1 api.$2.lab" >>/etc/hosts`, c.address(t, lb), c.Name)
 	}
@@ -76,7 +76,8 @@ func (c *cluster) ignoresHung(t *testing.T, lb string) {
 		"leave out those that fail (now "+hung+")")
 	c.standsOutside(t, lb, careful)
 	eventually(t, "the endpoint leads to no hung server", func() error {
-		if r := run(t, c.dir, "status", "-f", c.File); strings.Contains(r.out, "connections from") || strings.Contains(r.out, "not ready; have it") {
+		if r := run(t, c.dir, "status", "-f", c.File); strings.Contains(r.out, "connections from") ||
+			strings.Contains(r.out, "not ready; have it") {
 			return errors.New(r.out)
 		}
 		return nil

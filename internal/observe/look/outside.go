@@ -29,7 +29,7 @@ const firstTries = 3
 const triedFor = 6 * time.Second
 
 // nowhere is why nothing is heard of a name that nothing knows.
-const nowhere = "has a name that leads nowhere there (neither by DNS nor by /etc/hosts)"
+const nowhere = "cannot be resolved on that host (DNS or /etc/hosts)"
 
 // outside tries the endpoint from each of these hosts that answers, if the balancer
 // is somebody else's.

@@ -99,7 +99,7 @@ func TestNotConnected(t *testing.T) {
 		says   string
 	}{
 		"Connection refused":        {false, "refuses connections"},
-		"Name or service not known": {true, "leads nowhere"},
+		"Name or service not known": {true, "cannot be resolved"},
 		"Connection timed out":      {true, "does not answer"},
 		"No route to host":          {true, "no way to its address"},
 	} {

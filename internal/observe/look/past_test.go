@@ -109,7 +109,7 @@ func TestTryPast(t *testing.T) {
 	}{
 		"it is there":              {leads: "192.0.2.99 STREAM\n192.0.2.99 DGRAM\n", says: "nothing that answers stands behind it"},
 		"of two the first refuses": {leads: "192.0.2.98 STREAM\n192.0.2.99 STREAM\n", says: "refuses connections"},
-		"a name that is nowhere":   {leads: "", says: "leads nowhere", silent: true},
+		"a name that is nowhere":   {leads: "", says: "cannot be resolved", silent: true},
 		"the host itself":          {leads: "192.0.2.1 STREAM\n", says: "would lead to the host itself (192.0.2.1)"},
 		"loopback":                 {leads: "::1 STREAM\n", says: "would lead to the host itself (::1)"},
 		"mapped loopback":          {leads: "::ffff:127.0.1.1 STREAM\n", says: "would lead to the host itself (127.0.1.1)"},
@@ -119,7 +119,7 @@ func TestTryPast(t *testing.T) {
 			says: "the virtual address of quorate's load balancers (192.0.2.100)"},
 		"no unshare":   {exit: "unshare is not there; install util-linux", says: "install util-linux", err: true},
 		"DNS is mute":  {leads: "silent\n", says: "its DNS does not answer", err: true},
-		"what is said": {leads: "$(reboot) STREAM\n-f\n", says: "leads nowhere", silent: true},
+		"what is said": {leads: "$(reboot) STREAM\n-f\n", says: "cannot be resolved", silent: true},
 		"another name": {facts: probe.Facts{HostsBlock: topology.HostsBlock("old.example:8443", layout.Loopback, nil)},
 			says: "is to take the place of old.example together"},
 		"another port": {facts: probe.Facts{Server: "https://api.prod.example:6444"},
