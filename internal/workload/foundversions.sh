@@ -1,5 +1,5 @@
 # Programs of Kubernetes that others have installed ($FOUND) leave no stamp. Each file is asked once for its version, with no more rights
-# than its owner has: the one that runs, or else the one that the unit would start.
+# than its owner has: the one that runs, or else the one that the unit would start. Nothing is remembered on a host without a mark.
 for n in kube-apiserver:$UNIT_API_SERVER kube-controller-manager:$UNIT_CONTROLLER_MANAGER kube-scheduler:$UNIT_SCHEDULER \
 	kubelet:$UNIT_KUBELET kube-proxy:$UNIT_KUBE_PROXY; do
 	u=${n#*:} n=${n%%:*} key= v=
@@ -14,7 +14,7 @@ for n in kube-apiserver:$UNIT_API_SERVER kube-controller-manager:$UNIT_CONTROLLE
 	if k=$(stat -L -c '%u:%g,%d:%i:%s:%.9Z' "$f" 2>/dev/null); then
 		[ ! -f $AT_RUN/version-$n ] || read -r key v <$AT_RUN/version-$n
 		[ "$key" = "$k" ] || { v=$({ timeout 10 chroot --userspec="${k%,*}" / /proc/self/fd/3 --version 3<"$f"; } 2>/dev/null </dev/null) &&
-			(umask 077 && mkdir -p $AT_RUN && echo "$k $v" >$AT_RUN/version-$n) 2>/dev/null; }
+			([ -e $AT_MARKER ] && umask 077 && mkdir -p $AT_RUN && echo "$k $v" >$AT_RUN/version-$n) 2>/dev/null; }
 		echo "${v##* }"
 	fi
 	frame "argv of $u"; l=$(tr '\0' '\n' 2>/dev/null <"/proc/$p/cmdline"); printf '%s\n' "$l"
