@@ -96,6 +96,9 @@ const (
 // takeIn learns from an observation, and completes it with what this run knows.
 func (w *work) takeIn(ctx context.Context, ob *observe.Observation) (*observe.Observation, error) {
 	w.identify(ob)
+	if ob.Recovering() { // it takes the quorum away on purpose
+		clear(w.steady)
+	}
 	w.told.keep(&ob.Have)
 	if w.seen != nil {
 		w.seen(ob)

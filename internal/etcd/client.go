@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
 
 	"quorate.dev/quorate/internal/host"
@@ -52,6 +53,9 @@ func Connect(ctx context.Context, h host.Dialer, config *tls.Config, endpoint st
 		DialOptions: []grpc.DialOption{
 			grpc.WithContextDialer(dial), grpc.WithTransportCredentials(creds),
 			grpc.WithChainUnaryInterceptor(failFast), grpc.WithChainStreamInterceptor(failFastStream),
+			// Until it dials again gRPC answers with its last failure, by default for up to two minutes.
+			grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: 20 * time.Second,
+				Backoff: backoff.Config{BaseDelay: time.Second, Multiplier: 1, MaxDelay: time.Second}}),
 		},
 		Logger:          zap.NewNop(), // nothing below the CLI prints
 		MaxUnaryRetries: 20,           // half a second; who needs more waits himself
