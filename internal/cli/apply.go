@@ -22,7 +22,7 @@ func planCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "plan", Example: "  quorate plan -f prod.yaml",
 		Short: "Show what apply would do, in which order, and what losing a host meanwhile would mean",
-		Long: "Plan observes the hosts and changes nothing. Exit codes: 0 nothing to do, 2 changes are pending, " +
+		Long: "Observe the hosts and show the steps; nothing is changed. Exit codes: 0 nothing to do, 2 changes are pending, " +
 			"3 blocked.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

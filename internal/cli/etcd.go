@@ -20,7 +20,7 @@ func etcdCommand() *cobra.Command {
 
 func etcdStatusCommand() *cobra.Command {
 	return etcdLook("status", "Show every member: leader, database size, raft progress, and what is down",
-		`Status asks every member for itself; one that does not answer is DOWN, with why.
+		`Ask every member for itself; one that does not answer is DOWN, with why.
 It ends with 0 when all is well, and with 1 when something is down, an alarm is
 raised, or etcd could not be reached.`,
 		func(e status.Etcd) (string, bool) { return e.Text(), len(e.Problems()) == 0 })
@@ -28,7 +28,7 @@ raised, or etcd could not be reached.`,
 
 func etcdMembersCommand() *cobra.Command {
 	return etcdLook("members", "List members (quorum read)",
-		`Members shows etcd's own list. It exits with 1 when no quorum agreed to it, so
+		`Show etcd's own list. It exits with 1 when no quorum agreed to it, so
 that it may be old.`,
 		func(e status.Etcd) (string, bool) {
 			if e.Err != "" {

@@ -35,7 +35,7 @@ spec:
 		{"  controlPlaneEndpoint: 127.0.0.1:8443\n  loadBalancer: {kind: nginx}", "  loadBalancer: {kind: none}", ""},
 		{"etcd: cp1", "etdc: cp1", "unknown key"},
 		{"etcd: cp1", "etcd: cp7", "cp7 is not valid"},
-		{"192.0.2.11}\n  hosts", "nowhere}\n  hosts", "nowhere is none"},
+		{"192.0.2.11}\n  hosts", "nowhere}\n  hosts", "nowhere is not valid"},
 		{"v1.36.3}", "v1.36.3, flavour: kubeadm}", "adopted from systemd units"},
 		{"kind: nginx", "kind: builtin", "cannot get the kind builtin yet"},
 		{"roles: [worker]", `roles: [worker], criSocket: "unix:///run/crio/crio.sock"`, "gets the runtime that the others have"},

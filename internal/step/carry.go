@@ -79,8 +79,8 @@ func (s on) resolves(ctx context.Context, e Env) error {
 		return nil
 	}
 	if _, err := sh(ctx, e, "", `getent ahosts "$1" >/dev/null`, name); err != nil {
-		return fmt.Errorf("the endpoint's name %s cannot be resolved on %s; correct its DNS or /etc/hosts, then apply again; nothing was changed "+
-			"there", name, s.ID)
+		return fmt.Errorf("the endpoint's name %s cannot be resolved on %s; correct its DNS or /etc/hosts, then apply again; nothing was "+
+			"changed there", name, s.ID)
 	}
 	return nil
 }
