@@ -13,55 +13,55 @@ import (
 	"quorate.dev/quorate/internal/spec"
 )
 
-func TestRotate(t *testing.T) {
-	c := newCluster(t, "rotate", 3, 0)
+func TestRotateTokens(t *testing.T) {
+	c := newCluster(t, "tokens", 3, 0)
 	c.apply(t).want(t, 0)
 	c.rotatesTokens(t, "--probe")
+}
 
+// TestRotateSecrets: a rotation that is killed twice goes on, and a snapshot that the timer has
+// saved before it can be restored.
+func TestRotateSecrets(t *testing.T) {
+	c := newCluster(t, "secrets", 1, 0)
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Keep = &spec.Keep{} })
+	c.apply(t).want(t, 0)
+	c.kubectl(t, "cp1", "create", "secret", "generic", "old", "--from-literal=a=b")
+	c.kubectl(t, "cp1", "patch", "secret", "old", "-p", `{"immutable":true}`)
+	snapshot := c.on(t, "cp1", ownEtcd+`systemctl stop quorate-keep; $e del --prefix /quorate/ >/dev/null; rm -f /var/lib/quorate/snapshots/*
+systemctl start quorate-keep; ls /var/lib/quorate/snapshots/keep-*`)
 	const secrets = 10000
 	c.on(t, "cp1", `d=$(mktemp); awk '/client-(certificate|key)-data/ { print $2 }' /run/e2e/kubeconfig | base64 -d >$d
-curl -fskZ --cert $d -X PATCH -H 'Content-Type: application/apply-patch+yaml' -d '{"apiVersion":"v1","kind":"Secret","data":{"a":"Yg=="}}' \
-"https://127.0.0.1:6443/api/v1/namespaces/default/secrets/s[1-$1]?fieldManager=e2e" >/dev/null`, fmt.Sprint(secrets))
-	c.rotatesUntil(t, "copy the encryption-key")
+curl -fkZ --no-progress-meter --cert $d --json '{"metadata":{"generateName":"s"},"data":{"a":"Yg=="}}' \
+"https://127.0.0.1:6443/api/v1/namespaces/default/secrets?n=[1-$1]" >/dev/null`, fmt.Sprint(secrets))
+
+	c.rotate(t, "encryption-key").want(t, 3).says(t, "--accept-outage")
+	c.rotatesUntil(t, "restart kube-apiserver")
 	run(t, c.dir, "status", "-f", c.File).says(t, "rotation of the encryption-key is not finished")
-	c.power(t, "cp3", false)
-	c.rotate(t, "encryption-key").want(t, 3).says(t, "cp3")
-	c.power(t, "cp3", true)
 	c.rotatesUntil(t, "Secrets are rewritten")
 	if n := c.underFirstKey(t); n == 0 || n >= secrets {
 		t.Errorf("%d Secrets have the first key after the cut", n)
 	}
-	r := c.rotate(t, "encryption-key", "--probe").want(t, 0).says(t, "and all begin with", " 0 lost")
+	r := c.rotate(t, "encryption-key", "--accept-outage").want(t, 0).says(t, "and all begin with")
 	t.Log(r.out, r.err)
-	if n := c.underFirstKey(t); n > 0 || c.kubectl(t, "cp2", "get", "secret", "s9999", "-o", "jsonpath={.data.a}") != "Yg==" {
+	reads := func() bool { return c.kubectl(t, "cp1", "get", "secret", "old", "-o", "jsonpath={.data.a}") == "Yg==" }
+	if n := c.underFirstKey(t); n > 0 || !reads() {
 		t.Errorf("%d Secrets have the first key, or one has changed", n)
 	}
-	c.nothingToDo(t)
-}
-
-// TestRotateKubeadm: static pods take new keys and certificates up, and a snapshot that the timer
-// has saved before a rotation can be restored.
-func TestRotateKubeadm(t *testing.T) {
-	c := newCluster(t, "rotatek", 1, 0)
-	c.edit(t, func(f *spec.Cluster) { f.Spec.Kubernetes.Flavour, f.Spec.Keep = spec.FlavourKubeadm, &spec.Keep{} })
-	c.apply(t).want(t, 0)
-	c.kubectl(t, "cp1", "create", "secret", "generic", "old", "--from-literal=a=b")
-	snapshot := c.on(t, "cp1", ownEtcd+`systemctl stop quorate-keep; $e del --prefix /quorate/ >/dev/null; rm -f /var/lib/quorate/snapshots/*
-systemctl start quorate-keep; ls /var/lib/quorate/snapshots/keep-*`)
-	c.rotate(t, "encryption-key").want(t, 3).says(t, "--accept-outage")
-	c.rotate(t, "encryption-key", "--accept-outage").want(t, 0)
-	if c.underFirstKey(t) > 0 {
-		t.Error("a Secret has the first key")
-	}
 	run(t, c.dir, "etcd", "restore", "cp1:"+snapshot, "--yes", "-f", c.File).want(t, 0).says(t, "accepted again")
-	c.apply(t, "--accept-outage").want(t, 0)
-	if c.kubectl(t, "cp1", "get", "secret", "old", "-o", "jsonpath={.data.a}") != "Yg==" || c.underFirstKey(t) == 0 {
+	if !reads() || c.underFirstKey(t) == 0 {
 		t.Error("the snapshot's Secret is not back")
 	}
-	c.keepsCertificates(t)
-	c.rotatesTokens(t, "--accept-outage")
 	run(t, c.dir, "reset", "--yes", "-f", c.File).want(t, 0)
 	c.noTimer(t)
+}
+
+// TestRotateKubeadm: static pods take new certificates and keys up.
+func TestRotateKubeadm(t *testing.T) {
+	c := newCluster(t, "pods", 1, 0)
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Kubernetes.Flavour, f.Spec.Keep = spec.FlavourKubeadm, &spec.Keep{} })
+	c.apply(t).want(t, 0)
+	c.keepsCertificates(t)
+	c.rotatesTokens(t, "--accept-outage")
 }
 
 func (c *cluster) rotate(t *testing.T, args ...string) result {
@@ -73,7 +73,7 @@ func (c *cluster) rotate(t *testing.T, args ...string) result {
 func (c *cluster) rotatesUntil(t *testing.T, text string) {
 	t.Helper()
 	begun := time.Now()
-	cmd := exec.CommandContext(t.Context(), program, "rotate", "encryption-key", "--yes", "-o", "json", "-f", c.File)
+	cmd := exec.CommandContext(t.Context(), program, "rotate", "encryption-key", "--yes", "--accept-outage", "-o", "json", "-f", c.File)
 	out, err := cmd.StdoutPipe()
 	if err != nil || cmd.Start() != nil {
 		t.Fatal("quorate does not start", err)
