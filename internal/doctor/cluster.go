@@ -11,6 +11,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 )
@@ -43,7 +44,7 @@ func (s *Seen) plugins(found say) {
 		fix = "quorate apply"
 	}
 	for _, id := range s.nodes() {
-		if n := s.API.Nodes[id]; !n.Ready && strings.Contains(n.Why, "NetworkPluginNotReady") {
+		if n := s.API.Nodes[id]; !n.Ready && n.Why == kubeapi.NoPlugin {
 			found(id, fix, "it has no network plugin, so that its node is not ready and gets no pods")
 		}
 	}

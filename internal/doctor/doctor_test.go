@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
@@ -27,9 +28,11 @@ func TestCausesAndWhatFollows(t *testing.T) {
 		want   string // check@host+what follows
 		a, b   probe.Facts
 		frames []string
+		nodes  map[model.HostID]kubeapi.NodeStatus
 	}{
 		{want: "", frames: []string{"disks", "Avail IUse% Mounted on\n9000000 4% /\n", "slow", "1", "token", "abcdef"}},
 		{want: "", a: probe.Facts{Err: errors.New("no route")}},
+		{want: "network-plugin@b+0", nodes: map[model.HostID]kubeapi.NodeStatus{"b": {Address: "192.0.2.1", Why: kubeapi.NoPlugin}}},
 		{want: "clock@a+0", a: late},
 		{want: "clock@+0", a: late, b: late},
 		{want: "disk@a+2 service@b+1", a: ended(true), b: ended(true), frames: []string{"disks", "12 4% /a disk\n"}},
@@ -45,8 +48,8 @@ func TestCausesAndWhatFollows(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := Seen{hosts: map[model.HostID]host.Answer{"a": answer}, Observation: &observe.Observation{
-			Facts: map[model.HostID]probe.Facts{"a": c.a, "b": c.b},
-			Goal:  &goal.Goal{File: &spec.Cluster{}, Layout: layout.Systemd(), Hosts: map[model.HostID]*goal.Host{"a": h, "b": h}}}}
+			Facts: map[model.HostID]probe.Facts{"a": c.a, "b": c.b}, API: observe.APIView{Nodes: c.nodes},
+			Goal: &goal.Goal{File: &spec.Cluster{}, Layout: layout.Systemd(), Hosts: map[model.HostID]*goal.Host{"a": h, "b": h}}}}
 		var got []string
 		for _, cause := range s.Judge(nil, nil).Causes {
 			got = append(got, fmt.Sprintf("%s@%s+%d", cause.Check, cause.Host, len(cause.Follows)))

@@ -173,6 +173,9 @@ func (s *Seen) services(found say) {
 	for _, id := range s.LoggedIn() {
 		for _, v := range s.down(id) {
 			is := s.Facts[id].Services[v]
+			if is.Young {
+				is.Word = "only just back"
+			}
 			if words, fix := s.ending(id, v); words == "" {
 				found(id, "quorate apply starts it", "%s is %s", v, is.Word)
 			} else if fix == "" {

@@ -77,6 +77,9 @@ func ready(n corev1.Node) bool {
 	})
 }
 
+// NoPlugin is why a node without a network plugin is not ready.
+const NoPlugin = "it has no pod network: there is no CNI configuration on it"
+
 // unready is why a kubelet does not call its node ready. The longest of its reasons is what
 // its runtime says while no CNI configuration is there.
 func unready(n corev1.Node) string {
@@ -84,7 +87,7 @@ func unready(n corev1.Node) string {
 		switch {
 		case c.Type != corev1.NodeReady:
 		case strings.Contains(c.Message, "cni plugin not initialized") || strings.Contains(c.Message, "no CNI configuration"):
-			return "it has no pod network: there is no CNI configuration on it"
+			return NoPlugin
 		case c.Status == corev1.ConditionUnknown:
 			return "its kubelet does not report"
 		default:
