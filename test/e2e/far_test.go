@@ -131,3 +131,23 @@ func TestFarEtcd(t *testing.T) {
 	wants("3.6")
 	c.plan(t).want(t, 3).says(t, "once all members have left it")
 }
+
+// TestFarNewest: to 1.37, which brings another minor of containerd and of etcd. Both are built from modules.
+func TestFarNewest(t *testing.T) {
+	far(t)
+	for _, flavour := range []string{"systemd", spec.FlavourKubeadm} {
+		t.Run(flavour, func(t *testing.T) {
+			c := newCluster(t, "newest", 1, 0)
+			c.edit(t, func(f *spec.Cluster) {
+				f.Spec.Kubernetes = spec.Kubernetes{Version: "v1.36.3", Flavour: flavour}
+				f.Spec.Artifacts.Versions = map[string]string{"coredns": "1.14.6-lab"}
+			})
+			c.apply(t).want(t, 0)
+			c.version(t, "v1.37.3")
+			t.Log(c.apply(t, "--accept-outage").want(t, 0).err)
+			c.nothingToDo(t)
+			c.hasVersion(t, "v1.37.3")
+			run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, "containerd 2.3.", "etcd 3.7.")
+		})
+	}
+}
