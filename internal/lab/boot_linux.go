@@ -191,7 +191,7 @@ func (l *Lab) awaitSSH(ctx context.Context, h Host, config *ssh.ClientConfig) er
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%s: wait for ssh: %w (last: %v); its console: %s", h.Name, ctx.Err(), err, l.ConsoleLog(h.Name))
+			return fmt.Errorf("%s: wait for ssh: %w (last: %v); its console ends with: %s", h.Name, ctx.Err(), err, l.consoleTail(h.Name))
 		case <-time.After(50 * time.Millisecond):
 		}
 	}

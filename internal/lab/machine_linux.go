@@ -28,13 +28,16 @@ var unused = []string{"e2scrub_reap.service", "e2scrub_all.timer", "fstrim.timer
 
 // quick are words for the kernel. Emulated, it distrusts the processors' counter and takes a
 // clock of which each reading is a system call and a visit to a device.
-const quick = "tsc=reliable mitigations=off init_on_alloc=0"
+const quick = "tsc=reliable mitigations=off init_on_alloc=0 preempt=none"
+
+// sturdy has a kernel bear timers that come late, and boot again when it has crashed.
+const sturdy = "no_timer_check oops=panic panic=1"
 
 // calm is for systemd-tmpfiles in an emulated machine, where a change of process empties the
 // emulator's caches: with the usual thousands a second, kubeadm's control plane fails its probes.
+// Nothing here may have the kernel rewrite its code (sched/preempt, sched/features): that can hang the emulator.
 const calm = `w- /proc/1/timerslack_ns - - - - 10000000
-w- /sys/kernel/debug/sched/features - - - - NO_WAKEUP_PREEMPTION
-w- /sys/kernel/debug/sched/preempt - - - - none
+w- /sys/kernel/debug/sched/wakeup_granularity_ns - - - - 30000000
 w- /sys/kernel/debug/sched/min_granularity_ns - - - - 20000000
 w- /sys/kernel/debug/sched/latency_ns - - - - 60000000
 w- /sys/kernel/debug/sched/base_slice_ns - - - - 20000000
@@ -118,7 +121,8 @@ func (l *Lab) qemu(ctx context.Context, h Host) ([]string, error) {
 	return append(append([]string{emulator, "-name", machineName(l.Subnet, h.Name)}, cpu...),
 		"-smp", "2", "-m", "2048", "-nodefaults", "-no-user-config", "-display", "none", "-serial", "stdio",
 		"-kernel", filepath.Join(h.Image, "vmlinuz"), "-initrd", filepath.Join(h.Image, "initrd"),
-		"-append", "root=/dev/vda rw console=ttyS0 quiet 8250.nr_uarts=1 "+quick+" systemd.mask="+strings.Join(unused, " systemd.mask="),
+		"-append", "root=/dev/vda rw console=ttyS0 quiet 8250.nr_uarts=1 "+quick+" "+sturdy+
+			" systemd.mask="+strings.Join(unused, " systemd.mask="),
 		// What the guest has flushed is with this computer's kernel, which outlives it.
 		"-drive", drive("disk", ",format=qcow2,discard=unmap,cache=unsafe"),
 		"-drive", drive("identity", ",format=raw,readonly=on"),

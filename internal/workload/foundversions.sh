@@ -3,6 +3,7 @@
 for n in kube-apiserver:$UNIT_API_SERVER kube-controller-manager:$UNIT_CONTROLLER_MANAGER kube-scheduler:$UNIT_SCHEDULER \
 	kubelet:$UNIT_KUBELET kube-proxy:$UNIT_KUBE_PROXY; do
 	u=${n#*:} n=${n%%:*} key= v=
+	[ -n "$u" ] || continue
 	case " $FOUND " in *" $u "*) ;; *) continue ;; esac
 	p=$(systemctl show -p MainPID --value $u 2>/dev/null)
 	f=/proc/$p/exe

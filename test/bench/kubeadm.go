@@ -325,6 +325,7 @@ kind: KubeletConfiguration
 failCgroupV1: false
 oomScoreAdj: 0
 evictionHard: {memory.available: 100Mi, nodefs.available: 1%%, imagefs.available: 1%%}
+imageGCHighThresholdPercent: 100
 ---
 apiVersion: kubeproxy.config.k8s.io/v1alpha1
 kind: KubeProxyConfiguration

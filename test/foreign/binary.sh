@@ -396,6 +396,7 @@ worker() {
 	failCgroupV1: false
 	oomScoreAdj: 0
 	evictionHard: {memory.available: 100Mi, nodefs.available: 1%}
+	imageGCHighThresholdPercent: 100
 	EOF
 	put "$h" $units/kubelet.service <<-EOF
 	[Unit]

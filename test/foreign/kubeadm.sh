@@ -90,6 +90,7 @@ cgroupDriver: systemd
 $since31${machine}failCgroupV1: false
 ${machine}oomScoreAdj: 0
 ${machine}evictionHard: {memory.available: 100Mi, nodefs.available: 1%, imagefs.available: 1%}
+${machine}imageGCHighThresholdPercent: 100
 ---
 apiVersion: kubeproxy.config.k8s.io/v1alpha1
 kind: KubeProxyConfiguration

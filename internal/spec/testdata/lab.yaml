@@ -17,6 +17,7 @@ spec:
     failCgroupV1: false
     oomScoreAdj: 0
     evictionHard: {memory.available: 100Mi, nodefs.available: 1%, imagefs.available: 1%}
+    imageGCHighThresholdPercent: 100
   kubeProxyConfiguration: {conntrack: {maxPerCore: 0}, oomScoreAdj: 0}
   ssh:
     user: root
