@@ -40,6 +40,7 @@ var rank = map[string]int{
 	"internal/component/componenttest": 6,
 	"internal/addon":                   6,
 	"internal/goal":                    7,
+	"internal/step/need":               7,
 	"internal/observe/probe":           8, "internal/observe/observetest": 8, "internal/step": 8,
 	"internal/observe": 9, "internal/observe/look": 10,
 	"internal/etcdadmin": 11, "internal/step/steptest": 11, "internal/doctor": 11, "internal/support": 11,

@@ -3,9 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -70,19 +68,10 @@ func (s *session) lookAtUpgrade(ctx context.Context, ob *observe.Observation, v 
 
 // checkUpgrade adds to a plan that begins an upgrade what stands in its way.
 func (s *session) checkUpgrade(ctx context.Context, ob *observe.Observation, p *plan.Plan, to artifact.Versions) {
-	if len(p.Blocked) > 0 || p.Empty() || !upgrade.Begins(ob) {
+	if !upgrade.Due(ob, *p) {
 		return
 	}
-	for _, f := range s.lookAtUpgrade(ctx, ob, to).Findings {
-		forced := f.Check == upgrade.DrainCheck && s.engine.ForceDrain
-		if f.Level == upgrade.Warns || forced || slices.Contains(s.unready, f.Check) || slices.Contains(s.unready, "all") {
-			p.Notes = append(p.Notes, f.Seen+"; "+f.Fix)
-			continue
-		}
-		p.Blocked = append(p.Blocked, plan.Refused{
-			Step: plan.About{Kind: "check-upgrade", Host: ob.Goal.Want.Critical()[0], Title: "begin the upgrade"},
-			Err:  errors.New(f.Seen + "; " + f.Fix + " (or pass --ignore-upgrade-checks " + f.Check + ")")})
-	}
+	s.lookAtUpgrade(ctx, ob, to).Hold(p, s.unready, s.engine.ForceDrain)
 }
 
 func ignoreUpgradeFlag(cmd *cobra.Command, into *[]string) {

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // workloads are the addons that run as pods: their step is done when they are
@@ -53,7 +54,7 @@ func (s Addon) About() plan.About {
 }
 
 func (s Addon) Need(c model.Cluster) error {
-	if err := s.through(c); err != nil {
+	if err := s.Through(c); err != nil {
 		return err
 	}
 	if err := cmp.Or(s.otherEndpoint(c), s.kubeadmReady(c), s.early); err != nil {
@@ -70,8 +71,8 @@ func (s Addon) Need(c model.Cluster) error {
 	settled := false
 	for _, id := range c.IDs() {
 		h := c.Hosts[id]
-		if h.Node.Registered.Is(true) && c.Addons[s.Name].Is(model.Installed{Digest: s.Digest}) && !podsRun(h) {
-			return notYet(c, id, fmt.Sprintf("its objects are applied; its pods wait for the node %s", id))
+		if h.Node.Registered.Is(true) && c.Addons[s.Name].Is(model.Installed{Digest: s.Digest}) && !need.PodsRun(h) {
+			return need.NotYet(c, id, fmt.Sprintf("its objects are applied; its pods wait for the node %s", id))
 		}
 		settled = settled || h.Node.Configured.Is(true)
 	}
@@ -79,12 +80,6 @@ func (s Addon) Need(c model.Cluster) error {
 		return errors.New("there is no node yet to run it")
 	}
 	return nil
-}
-
-// podsRun says that the pods on a node can be ready, and be seen so. The kubelet
-// of a control plane speaks to the API server there.
-func podsRun(h model.Host) bool {
-	return h.Up() && h.Node.Ready.Is(true) && (!h.Roles.Has(model.ControlPlane) || h.Runs(model.APIServer) && h.Ready.Is(true))
 }
 
 func (s Addon) Effect(c *model.Cluster) {
@@ -148,7 +143,7 @@ func (s RemoveAddon) About() plan.About {
 	return plan.About{Kind: "remove-addon-" + s.Name, Host: s.ID, Title: "remove " + s.Name, Why: "switched off in the file"}
 }
 
-func (s RemoveAddon) Need(c model.Cluster) error { return s.through(c) }
+func (s RemoveAddon) Need(c model.Cluster) error { return s.Through(c) }
 
 func (s RemoveAddon) Effect(c *model.Cluster) {
 	c.Addons = maps.Clone(c.Addons)
@@ -167,15 +162,4 @@ func (s RemoveAddon) Do(ctx context.Context, e Env) error {
 		return err
 	}
 	return addon.RemoveMetricsServer(ctx, c, e.Goal.Base)
-}
-
-// through is the need of what is done through a host's API server.
-func (o on) through(c model.Cluster) error {
-	if err := o.reach(c); err != nil {
-		return err
-	}
-	if h := c.Hosts[o.ID]; !h.Runs(model.APIServer) || !h.Ready.Is(true) {
-		return noAPI(c, "")
-	}
-	return nil
 }

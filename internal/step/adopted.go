@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/kubeconfig"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 	"quorate.dev/quorate/internal/workload"
 )
 
@@ -29,7 +30,7 @@ func (s PointKubelet) About() plan.About {
 }
 
 func (s PointKubelet) Need(c model.Cluster) error {
-	if err := s.prepared(c); err != nil {
+	if err := s.Prepared(c); err != nil {
 		return err
 	}
 	h := c.Hosts[s.ID]
@@ -41,13 +42,13 @@ func (s PointKubelet) Need(c model.Cluster) error {
 			return errors.New("its load balancer has not read yet where the endpoint is")
 		}
 	}
-	return s.endpointLeads(c)
+	return s.EndpointLeads(c)
 }
 
 func (s PointKubelet) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
 		h.Via, h.Components[model.Kubelet].Running = s.Want.Via, s.Want.Components[model.Kubelet].Running
-		if changes(h, s.Want, model.Kubelet) {
+		if need.Changes(h, s.Want, model.Kubelet) {
 			h.Components[model.Kubelet].Running = model.Is(workload.OtherProgram)
 		}
 		if s.Want.KubeletServer.Known() {
@@ -103,7 +104,7 @@ func (s Addon) otherEndpoint(c model.Cluster) error {
 		!model.Differs(c.Published.KubeadmConfig, s.names.KubeadmConfig) {
 		return nil
 	}
-	return needsOperator(fmt.Sprintf("the cluster's endpoint is %s, and clients use it: write it into controlPlaneEndpoint to keep it, "+
+	return need.Operator(fmt.Sprintf("the cluster's endpoint is %s, and clients use it: write it into controlPlaneEndpoint to keep it, "+
 		"or into formerEndpoints, so that it goes on beside the new one", strings.TrimPrefix(is, "https://")))
 }
 

@@ -3,9 +3,9 @@ package step
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 var apiServer = traits{
@@ -29,22 +29,22 @@ var apiServer = traits{
 }
 
 func (s Run) apiReady(c model.Cluster, h model.Host) error {
-	if err := s.silenced(c, h, model.APIServer, h.Ready.Is(true)); err != nil {
+	if err := s.Silenced(c, h, model.APIServer, h.Ready.Is(true)); err != nil {
 		return err
 	}
 	if !c.Quorum("") {
-		return noQuorum(c, " yet")
+		return need.NoQuorum(c, " yet")
 	}
 	if h.Keyring.Generations != c.Generations {
 		return errors.New("it does not have the cluster's latest keys yet")
 	}
 	running := h.Runs(model.APIServer)
-	if err := s.keptOut(c); err != nil && !running {
+	if err := s.KeptOut(c); err != nil && !running {
 		return err
 	}
 	way := s.Want.EtcdVia.Or(model.Way{})
 	if way.Kind != model.EachDirectly {
-		return balancedReady(c, h, way)
+		return need.BalancedReady(c, h, way)
 	}
 	uses := h.EtcdServers()
 	for _, id := range way.Backends.List() {
@@ -54,33 +54,8 @@ func (s Run) apiReady(c model.Cluster, h model.Host) error {
 			return fmt.Errorf("the etcd member of %s has no vote yet", id)
 		}
 		if running && !uses.Has(id) && !(e.Etcd.Member.Is(model.Voter) && e.Etcd.Healthy.Is(true)) {
-			return notYet(c, id, fmt.Sprintf("the etcd member of %s is not a healthy voter yet", id))
+			return need.NotYet(c, id, fmt.Sprintf("the etcd member of %s is not a healthy voter yet", id))
 		}
 	}
 	return nil
-}
-
-// balancedReady: through a balancer an API server may start as soon as that
-// leads to one voter that serves. Which of the others may be used yet is the
-// balancer's business.
-func balancedReady(c model.Cluster, h model.Host, way model.Way) error {
-	members := way.Backends
-	if way.Kind == model.LocalBalancer {
-		switch {
-		case !h.HasDoor():
-			return errors.New("the balancer that leads it to etcd does not run yet")
-		case h.EtcdStale:
-			return errors.New("its balancer still leads to the etcd cluster that was superseded")
-		}
-		members = h.EtcdBackends.Or(model.HostSet{})
-	}
-	if !slices.ContainsFunc(members.List(), func(id model.HostID) bool { return votes(c.Hosts[id]) }) {
-		return fmt.Errorf("its way to etcd leads to no voter that serves (%s)", members)
-	}
-	return nil
-}
-
-// votes says that the host's etcd is a voter that serves.
-func votes(h model.Host) bool {
-	return h.Up() && h.Etcd.Member.Is(model.Voter) && h.Etcd.Healthy.Is(true)
 }

@@ -2,9 +2,9 @@ package step
 
 import (
 	"cmp"
-	"errors"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 var balancer = traits{
@@ -31,7 +31,7 @@ var balancer = traits{
 		}
 	},
 	stopped: func(h *model.Host) { h.Router = model.Is(false) },
-	turns:   turnsRouter,
+	turns:   need.TurnsRouter,
 	halts: func(have, want *model.Host) (out []model.Component) {
 		if want.Router.Is(true) && have.Runs(model.Keepalived) {
 			out = append(out, model.Keepalived)
@@ -42,22 +42,16 @@ var balancer = traits{
 
 func (s Run) balancerReady(c model.Cluster, h model.Host) error {
 	if !h.Roles.Node() {
-		if err := hasAuthority(h); err != nil {
+		if err := need.HasAuthority(h); err != nil {
 			return err
 		}
 	}
 	if h.Runs(model.Keepalived) && s.Want.Router.Is(true) {
-		if err := s.handsOver(c); err != nil {
+		if err := s.HandsOver(c); err != nil {
 			return err
 		}
 	}
 	return s.doorReady(c, h, true)
-}
-
-// turnsRouter: what a virtual router may do that others may not, a process gets at
-// its start only.
-func turnsRouter(have, want *model.Host) bool {
-	return have.Runs(model.Balancer) && have.Router.Known() && have.Router.Is(true) != want.Router.Is(true)
 }
 
 // endsAPIServer: an API server that has served an etcd cluster which was
@@ -65,34 +59,8 @@ func turnsRouter(have, want *model.Host) bool {
 // one. It ends in order, too, before its only way to etcd restarts.
 func endsAPIServer(have, want *model.Host) []model.Component {
 	through := have.EtcdVia.Or(model.Way{}).Kind == model.LocalBalancer
-	if have.Runs(model.APIServer) && (have.EtcdStale || through && turnsRouter(have, want)) {
+	if have.Runs(model.APIServer) && (have.EtcdStale || through && need.TurnsRouter(have, want)) {
 		return []model.Component{model.APIServer}
-	}
-	return nil
-}
-
-// handsOver is the need of what takes the virtual address's holder on a host out of
-// service: another host can hold it, and no node goes by it.
-func (o on) handsOver(c model.Cluster) error {
-	if err := virtualUnused(c); err != nil {
-		return err
-	}
-	return o.anotherCarries(c)
-}
-
-func (o on) anotherCarries(c model.Cluster) error {
-	others := false
-	for _, id := range c.Critical() {
-		switch h := c.Hosts[id]; {
-		case id == o.ID || !h.Up() || !h.Roles.Has(model.LoadBalancerHost):
-		case h.Shares():
-			return nil
-		default:
-			others = true
-		}
-	}
-	if others {
-		return errors.New("no other load balancer takes part in the virtual address yet")
 	}
 	return nil
 }

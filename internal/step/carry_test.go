@@ -67,7 +67,7 @@ func TestSibling(t *testing.T) {
 			g.Hosts[id] = &goal.Host{Node: topology.Node{ControlPlane: true}, Origin: map[model.HostID]model.Origin{"cp1": model.FoundPods}[id]}
 		}
 		have := model.Cluster{Hosts: map[model.HostID]model.Host{"cp1": c.cp1, "cp2": c.cp2, "cp3": c.cp3, "cp4": runs, "w1": runs}}
-		h, err := on{ID: "cp4"}.sibling(Env{Goal: g, Have: have, On: func(id model.HostID) host.Host { return hosttest.New(string(id)) }})
+		h, err := onHost("cp4", nil).sibling(Env{Goal: g, Have: have, On: func(id model.HostID) host.Host { return hosttest.New(string(id)) }})
 		if (err != nil) != (c.want == "") || err == nil && h.Name() != c.want {
 			t.Errorf("%s: from %v, %v; want %q", c.name, h, err, c.want)
 		}

@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // seenElsewhere is what a host that leaves may not keep, now that it was read on
@@ -44,7 +45,7 @@ func (s Clean) readBack(ctx context.Context, e Env) (shared pki.Shared, at model
 	err = errors.New("no host that stays has them")
 	for _, id := range e.Have.IDs() {
 		other := e.Have.Hosts[id]
-		if id == s.ID || !holdsKeys(other) || other.Roles == 0 || e.On(id) == nil {
+		if id == s.ID || !need.HoldsKeys(other) || other.Roles == 0 || e.On(id) == nil {
 			continue
 		}
 		files := map[string][]byte{}

@@ -129,7 +129,7 @@ func TestKeysAreReadElsewhereFirst(t *testing.T) {
 			Keep: func(string, string) {}, On: func(id model.HostID) host.Host {
 				return map[model.HostID]host.Host{"cp1": cp1, "cp2": cp2}[id]
 			}}
-		err := Clean{on{"cp1", &model.Host{}}, x.keep, model.OwnUnits}.Do(t.Context(), e)
+		err := Clean{onHost("cp1", &model.Host{}), x.keep, model.OwnUnits}.Do(t.Context(), e)
 		if (err == nil) != x.ran || (len(args) > 0) != x.ran || err != nil && !strings.Contains(err.Error(), "--keep-keys") {
 			t.Errorf("%s: ran with %q, %v", name, args, err)
 		}

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // Drain moves the pods of a node that leaves elsewhere: no new ones come, and
@@ -38,22 +39,14 @@ func (s Drain) About() plan.About {
 	return about
 }
 
-// undrained says that pods may run on a leaving host that a kubelet can still
-// end in order, be it that the host does not answer us. Of a dead one, or one whose
-// kubelet does not reach the API, the cluster moves them by itself.
-func (o on) undrained(h model.Host) bool {
-	ends := h.Up() && !h.Node.Ready.Is(false) && h.Runs(model.Kubelet) || !h.Up() && h.Node.Ready.Is(true)
-	return ends && h.Node.Registered.Is(true) && !h.Node.Drained.Is(true)
-}
-
 func (s Drain) Need(c model.Cluster) error {
 	h := c.Hosts[s.ID]
-	if err := s.reach(c); err != nil && (h.Up() || c.Conflict != "" || !s.undrained(h)) { // the API is what ends the pods
+	if err := s.Reach(c); err != nil && (h.Up() || c.Conflict != "" || !s.Undrained(h)) { // the API is what ends the pods
 		return err
 	}
 	switch {
 	case len(c.Serving()) == 0:
-		return noAPI(c, "")
+		return need.NoAPI(c, "")
 	case !h.Node.Registered.Is(true):
 		return errors.New("it is not a node")
 	case h.Up() && !h.Runs(model.Kubelet):
@@ -64,25 +57,16 @@ func (s Drain) Need(c model.Cluster) error {
 			return errors.New("not all nodes that could take its pods are ready yet")
 		}
 	}
-	if !s.othersTakePods(c) {
+	if !s.OthersTakePods(c) {
 		return errors.New("there is no other node to take its pods")
 	}
 	if s.upgrades && (h.Spares != s.Want.Spares || model.Differs(h.Binaries, s.Want.Binaries)) {
 		return errors.New("its new programs are not there yet")
 	}
 	if s.upgrades {
-		return s.noneTooOld(c, &h, s.Want.Components[model.Kubelet].Version, false)
+		return s.NoneTooOld(c, &h, s.Want.Components[model.Kubelet].Version, false)
 	}
 	return nil
-}
-
-func (o on) othersTakePods(c model.Cluster) bool {
-	for id, other := range c.Hosts {
-		if id != o.ID && other.Roles.Node() && other.Node.Registered.Is(true) {
-			return true
-		}
-	}
-	return false
 }
 
 func (s Drain) Effect(c *model.Cluster) {

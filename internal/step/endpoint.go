@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // PointAdmin leads a host's admin kubeconfigs to the endpoint. Only the server in
@@ -24,10 +25,10 @@ func (s PointAdmin) About() plan.About {
 }
 
 func (s PointAdmin) Need(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
-	return s.endpointLeads(c)
+	return s.EndpointLeads(c)
 }
 
 func (s PointAdmin) Effect(c *model.Cluster) {
@@ -82,16 +83,16 @@ func (s RestartProxy) About() plan.About {
 }
 
 func (s RestartProxy) Need(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
 	switch {
 	case len(c.Serving()) == 0:
-		return noAPI(c, "")
+		return need.NoAPI(c, "")
 	case !model.Same(c.Addons[addon.AddonKubeProxy], s.addon) || s.names.Known() && !c.Published.KubeProxy.Is(s.names.Or("")):
 		return errors.New("the configuration of kube-proxy is not changed yet")
 	}
-	return s.endpointLeads(c)
+	return s.EndpointLeads(c)
 }
 
 func (s RestartProxy) Effect(c *model.Cluster) {
@@ -162,31 +163,10 @@ func publishes(name string, to *model.Published, want model.Published) {
 	}
 }
 
-// endpointLeads is the need of all that leads clients to the endpoint: it works
-// on the host, and no API server behind it shows a certificate of another name.
-func (o on) endpointLeads(c model.Cluster) error {
-	h, serving := c.Hosts[o.ID], c.Serving()
-	if o.Want.NameLeadsTo.Or(model.NoWay) != model.NoWay && (!model.Same(h.NameLeadsTo, o.Want.NameLeadsTo) ||
-		c.Origin.Found() && !model.Same(h.System, o.Want.System)) { // another name may lead there already
-		return errors.New("its hosts file does not lead the endpoint's name to the load balancer yet")
-	}
-	if !wantsDoor(o.Want) {
-		if by := (model.Way{Kind: model.SharedAddress}); o.Want.NameLeadsTo.Is(by.Kind) && !c.Leads(o.ID, by) {
-			return errors.New("no load balancer leads to an API server that answers yet")
-		}
-		return namesServed(c, model.SetOf(serving...), serving)
-	}
-	leads := h.Backends.Or(model.HostSet{})
-	if !h.HasDoor() || !leads.Any(serving) {
-		return errors.New("its front door, where the endpoint leads, does not lead to an API server that answers yet")
-	}
-	return namesServed(c, leads, serving)
-}
-
 // everybodyReaches is the need of documents that are read on all nodes: each has
 // its front door. One that does not answer is not waited for.
 func (s Addon) everybodyReaches(c model.Cluster) error {
-	if err := s.endpointLeads(c); err != nil || !wantsDoor(s.Want) {
+	if err := s.EndpointLeads(c); err != nil || !need.WantsDoor(s.Want) {
 		return err
 	}
 	for _, id := range c.IDs() {
@@ -197,42 +177,21 @@ func (s Addon) everybodyReaches(c model.Cluster) error {
 	return nil
 }
 
-// namesServed: clients refuse a server whose certificate does not say the name by which
-// they came.
-func namesServed(c model.Cluster, backends model.HostSet, serving []model.HostID) error {
-	for _, id := range serving {
-		if h := c.Hosts[id]; backends.Has(id) && h.ServesName.Is(false) {
-			return notYet(c, id, fmt.Sprintf("the API server of %s does not show a certificate for the endpoint yet", id))
-		}
-	}
-	return nil
-}
-
 // opens is the need of a host's first front door. Where clients reach the API by
 // another way until now, they come to it at once: what checks no API server waits
 // until all of them answer.
 func (s Run) opens(c model.Cluster, h model.Host, serving []model.HostID, checks bool) error {
-	if !h.Runs(model.Kubelet) || !leavesServer(c, s.ID) {
+	if !h.Runs(model.Kubelet) || !need.LeavesServer(c, s.ID) {
 		return nil
 	}
 	if len(serving) == 0 {
-		return noAPI(c, "")
+		return need.NoAPI(c, "")
 	}
 	wants := s.Want.Backends.Or(model.HostSet{})
 	for _, id := range wants.List() {
 		if b := c.Hosts[id]; !checks && !(b.Up() && b.Ready.Is(true)) {
-			return notYet(c, id, fmt.Sprintf("the API server of %s does not answer yet", id))
+			return need.NotYet(c, id, fmt.Sprintf("the API server of %s does not answer yet", id))
 		}
 	}
-	return namesServed(c, wants, serving)
-}
-
-// leavesServer says that clients are to leave the one API server that they use
-// directly: on a worker its own kubelet, on a control plane anybody's.
-func leavesServer(c model.Cluster, id model.HostID) bool {
-	fixed := func(id model.HostID) bool { h := c.Hosts[id]; return h.Via.Or(model.Way{}).Kind == model.FixedServer }
-	if !c.IsCritical(id) {
-		return fixed(id)
-	}
-	return slices.ContainsFunc(c.IDs(), fixed)
+	return need.NamesServed(c, wants, serving)
 }

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 	"quorate.dev/quorate/internal/topology"
 )
 
@@ -47,7 +48,7 @@ func (s Run) etcdReady(c model.Cluster, h model.Host) error {
 		return fmt.Errorf("could not see whether it has etcd data: %s", h.Etcd.Data.Why())
 	}
 	member := h.Etcd.Member
-	if err := s.silenced(c, h, model.Etcd, h.Etcd.Healthy.Is(true)); err != nil {
+	if err := s.Silenced(c, h, model.Etcd, h.Etcd.Healthy.Is(true)); err != nil {
 		return err
 	}
 	if err := s.listsMembers(c, h); err != nil {
@@ -65,7 +66,7 @@ func (s Run) etcdReady(c model.Cluster, h model.Host) error {
 	case member.Is(model.Unstarted) && h.Etcd.Bootstrapped.Is(false):
 		return nil
 	case !c.Quorum(""):
-		return noQuorum(c, ", and this member has no data: bring another member back, or restore a snapshot")
+		return need.NoQuorum(c, ", and this member has no data: bring another member back, or restore a snapshot")
 	}
 	return errors.New("it joins as a learner first")
 }

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // Unfence lets hosts reach a host's etcd again that were kept out since a
@@ -26,11 +27,11 @@ func (s Unfence) About() plan.About {
 }
 
 func (s Unfence) Need(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
 	for _, id := range s.Who.List() {
-		if !harmless(c, id) {
+		if !need.Harmless(c, id) {
 			return fmt.Errorf("%s may still hold data of the old etcd cluster", id)
 		}
 	}
@@ -123,38 +124,13 @@ func unfence(have, _ model.Cluster) (out []plan.Step) {
 	for _, at := range have.Critical() {
 		var who []model.HostID
 		for _, id := range have.Hosts[at].Etcd.Fenced.List() {
-			if harmless(have, id) {
+			if need.Harmless(have, id) {
 				who = append(who, id)
 			}
 		}
 		if len(who) > 0 && have.Hosts[at].Up() {
-			out = append(out, Unfence{on{at, &model.Host{}}, model.SetOf(who...)})
+			out = append(out, Unfence{onHost(at, &model.Host{}), model.SetOf(who...)})
 		}
 	}
 	return out
-}
-
-// harmless says that nothing of an old etcd cluster is left on a host: no data,
-// nor an API server that asks who has some.
-func harmless(c model.Cluster, id model.HostID) bool {
-	clear := func(id model.HostID) bool {
-		e := c.Hosts[id].Etcd
-		return c.Hosts[id].Up() && (e.Data.Is(false) || e.Member.Is(model.Voter) || e.Member.Is(model.Learner))
-	}
-	h := c.Hosts[id]
-	if h.EtcdStale && h.Runs(model.APIServer) {
-		return false
-	}
-	return clear(id) && (!h.Runs(model.APIServer) || !slices.ContainsFunc(h.EtcdServers().List(),
-		func(e model.HostID) bool { return !clear(e) }))
-}
-
-// keptOut says whose etcd does not let a host in.
-func (o on) keptOut(c model.Cluster) error {
-	for _, id := range c.Critical() {
-		if h := c.Hosts[id]; h.Up() && h.Etcd.Fenced.Has(o.ID) {
-			return fmt.Errorf("%s does not let it reach its etcd yet", id)
-		}
-	}
-	return nil
 }

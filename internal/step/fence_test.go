@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // Who is let in again: nobody with old data, nor who asks one that may have it.
@@ -28,7 +29,7 @@ func TestHarmless(t *testing.T) {
 	c.Put("dead", model.Host{})
 	for id, want := range map[model.HostID]bool{"old": false, "dead": false, "empty": true, "joined": true, "asks-old": false,
 		"asks-dead": false, "asks-new": true, "unheard": false} {
-		if got := harmless(c, id); got != want {
+		if got := need.Harmless(c, id); got != want {
 			t.Errorf("%s: %t", id, got)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // Forget takes a host that was seen clean off the list of those that left.
@@ -25,7 +26,7 @@ func (s Forget) Need(c model.Cluster) error {
 	h := c.Hosts[s.ID]
 	switch {
 	case len(c.Serving()) == 0:
-		return noAPI(c, "")
+		return need.NoAPI(c, "")
 	case !h.Clean.Is(true):
 		return errors.New("it has not been seen clean")
 	case !h.Unlisted && !(h.Node.Registered.Is(false) && h.Etcd.Member.Is(model.NoMember)): // by the list they are known to be the file's
@@ -55,7 +56,7 @@ func forget(have, want model.Cluster) (out []plan.Step) {
 	for _, id := range have.IDs() {
 		_, wanted := want.Hosts[id]
 		if h := have.Hosts[id]; !wanted && h.Clean.Is(true) && h.Departed.Is(true) {
-			out = append(out, Forget{on{ID: id, Want: &model.Host{}}, want.Addons[goal.ClusterAddon]})
+			out = append(out, Forget{onHost(id, &model.Host{}), want.Addons[goal.ClusterAddon]})
 		}
 	}
 	return out

@@ -48,7 +48,7 @@ spec:
 			}, "sh")
 			svc := workload.MadeService("kube-apiserver", workload.Pods(at), workload.Made{Flags: c.flags, OnlyNamed: true}, nil)
 			e := Env{Host: h, Goal: &goal.Goal{Layout: at}, Keep: func(string, string) {}}
-			done, err := Run{on: on{ID: "cp1"}}.amendFound(t.Context(), e, nil, model.APIServer, &svc)
+			done, err := Run{on: onHost("cp1", nil)}.amendFound(t.Context(), e, nil, model.APIServer, &svc)
 			got, _ := h.ReadFile(t.Context(), there)
 			if err != nil || done != (c.want != "") || string(got) != c.want {
 				t.Errorf("%v, done %t:\n%s", err, done, got)
@@ -70,7 +70,7 @@ func TestStoppedPodOfOthersComesBack(t *testing.T) {
 	have, want := model.New("t"), &model.Host{}
 	have.Edit("cp1", func(h *model.Host) { h.Components[model.APIServer].Disk = model.Is("") })
 	want.Components[model.APIServer].Disk = model.Is("as found")
-	s := Run{on: on{ID: "cp1", Want: want}, Set: []model.Component{model.APIServer}}
+	s := Run{on: onHost("cp1", want), Set: []model.Component{model.APIServer}}
 	e := Env{Host: h, Have: have, Goal: &goal.Goal{Layout: at, File: &spec.Cluster{}}, Keep: func(string, string) {}}
 	if err := s.makePods(t.Context(), e, &goal.Host{Origin: model.FoundPods}, []*workload.Service{&svc}); err != nil {
 		t.Fatal(err)

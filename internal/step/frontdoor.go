@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 var frontDoor = traits{
@@ -14,11 +15,11 @@ var frontDoor = traits{
 	reloads:     true,
 	ready:       func(s Run, c model.Cluster, h model.Host) error { return s.doorReady(c, h, false) },
 	fits: func(have, want *model.Host) bool {
-		return model.Same(have.Backends, want.Backends) && (leadsToEtcd(have, want) || model.Same(have.EtcdBackends, want.EtcdBackends))
+		return model.Same(have.Backends, want.Backends) && (need.LeadsToEtcd(have, want) || model.Same(have.EtcdBackends, want.EtcdBackends))
 	},
 	runs: func(h, want *model.Host) {
 		h.Backends = want.Backends
-		if !leadsToEtcd(h, want) {
+		if !need.LeadsToEtcd(h, want) {
 			h.EtcdBackends = want.EtcdBackends
 		}
 	},
@@ -55,18 +56,6 @@ func (s Run) shareAddresses(ctx context.Context, e Env, have model.Host) error {
 	return nil
 }
 
-// wantsDoor says that a host shall have a load balancer of its own.
-func wantsDoor(want *model.Host) bool {
-	return slices.ContainsFunc(model.Doors, func(v model.Component) bool { return want.Components[v].Disk.Or("") != "" })
-}
-
-// leadsToEtcd: until quorate-lb is retired, and as long as an API server asks
-// it that is to ask etcd directly, the way to etcd stays as it is.
-func leadsToEtcd(have, want *model.Host) bool {
-	through := model.Way{Kind: model.LocalBalancer}
-	return have.Runs(model.Balancer) || have.EtcdVia.Is(through) && !want.EtcdVia.Is(through)
-}
-
 // doorReady: who already has a working front door gets a new backend only once
 // that answers, unless the front door checks that by itself.
 func (s Run) doorReady(c model.Cluster, h model.Host, checks bool) error {
@@ -93,10 +82,10 @@ func (s Run) doorReady(c model.Cluster, h model.Host, checks bool) error {
 	for _, id := range wants.List() {
 		b := c.Hosts[id]
 		if loses && b.Up() && b.Runs(model.APIServer) && !b.EtcdVia.Known() {
-			return notYet(c, id, fmt.Sprintf("which etcd the API server of %s uses was not seen", id))
+			return need.NotYet(c, id, fmt.Sprintf("which etcd the API server of %s uses was not seen", id))
 		}
 		if !checks && !has.Has(id) && !(b.Up() && b.Ready.Is(true)) {
-			return notYet(c, id, fmt.Sprintf("the API server of %s does not answer yet", id))
+			return need.NotYet(c, id, fmt.Sprintf("the API server of %s does not answer yet", id))
 		}
 		for _, e := range b.EtcdServers().List() {
 			if loses && b.EtcdVia.Or(model.Way{}).Kind == model.EachDirectly && !c.Hosts[e].Roles.Has(model.EtcdHost) {
@@ -115,7 +104,7 @@ func (s Run) membersReady(c model.Cluster, h model.Host) error {
 		return nil
 	}
 	members := s.Want.EtcdBackends.Or(model.HostSet{})
-	if !slices.ContainsFunc(members.List(), func(id model.HostID) bool { return votes(c.Hosts[id]) }) {
+	if !slices.ContainsFunc(members.List(), func(id model.HostID) bool { return need.Votes(c.Hosts[id]) }) {
 		return fmt.Errorf("none of the etcd members that it should lead to is a voter that serves (%s)", members)
 	}
 	return nil

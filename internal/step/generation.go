@@ -8,11 +8,12 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // keyring proposes what a control plane lacks that has the cluster's keys.
 func keyring(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
-	if !holdsKeys(*have) {
+	if !need.HoldsKeys(*have) {
 		return nil
 	}
 	if have.Keyring.LacksID && !have.Marked.Is(false) {
@@ -33,7 +34,7 @@ func (s RecordID) About() plan.About {
 	return plan.About{Kind: "record-id", Host: s.ID, Title: "record the cluster's id", Why: "it stays the same when keys change"}
 }
 
-func (s RecordID) Need(c model.Cluster) error { return s.reach(c) }
+func (s RecordID) Need(c model.Cluster) error { return s.Reach(c) }
 
 func (s RecordID) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Keyring.LacksID = false })
@@ -62,7 +63,7 @@ func (s TakeKey) About() plan.About {
 		Why: "another control plane has a later generation"}
 }
 
-func (s TakeKey) Need(c model.Cluster) error { return s.reach(c) }
+func (s TakeKey) Need(c model.Cluster) error { return s.Reach(c) }
 
 func (s TakeKey) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {

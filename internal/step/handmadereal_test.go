@@ -53,7 +53,7 @@ func shrinking(h host.Host) (Run, Env) {
 		}}
 	cp1 := model.SetOf[model.HostID]("cp1")
 	want := model.Host{Backends: model.Is(cp1), EtcdVia: model.Is(model.Way{Kind: model.EachDirectly, Backends: cp1})}
-	return Run{on: on{ID: "cp1", Want: &want}}, e
+	return Run{on: onHost("cp1", &want)}, e
 }
 
 // Of a unit only the hosts that leave are taken away; every other byte stays, and so

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // haproxy needs the cluster's CA certificate, by which it knows API servers.
@@ -34,11 +35,11 @@ var keepalived = traits{
 // haproxyReady: who already leads to API servers keeps one that answers. A server
 // that does not answer yet may stand behind it: it is checked, and not used.
 func (s Run) haproxyReady(c model.Cluster, h model.Host) error {
-	if err := hasAuthority(h); err != nil {
+	if err := need.HasAuthority(h); err != nil {
 		return err
 	}
 	if len(insteadOfBalancer(&h, s.Want)) > 0 {
-		if err := s.anotherCarries(c); err != nil {
+		if err := s.AnotherCarries(c); err != nil {
 			return err
 		}
 	}
@@ -66,14 +67,6 @@ func (s Run) keepalivedReady(c model.Cluster, h model.Host) error {
 func insteadOfBalancer(have, want *model.Host) []model.Component {
 	if have.Runs(model.Balancer) && want.Components[model.Balancer].Disk.Or("") == "" && !want.Roles.Node() {
 		return []model.Component{model.Balancer}
-	}
-	return nil
-}
-
-// hasAuthority: a load balancer knows API servers by the cluster's CA.
-func hasAuthority(h model.Host) error {
-	if h.Keys.Or(model.NoKeys) == model.NoKeys || !h.Keys.Known() {
-		return errors.New("it does not have the cluster's CA certificate yet")
 	}
 	return nil
 }

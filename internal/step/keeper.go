@@ -40,7 +40,7 @@ func (s Keeper) About() plan.About {
 }
 
 func (s Keeper) Need(c model.Cluster) error {
-	if err := s.prepared(c); err != nil {
+	if err := s.Prepared(c); err != nil {
 		return err
 	}
 	if h := c.Hosts[s.ID]; s.Want.Keeper.Valid && !h.Runs(model.Kubelet) {

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 	"quorate.dev/quorate/internal/workload"
 )
 
@@ -27,7 +28,7 @@ func (s CreateCAs) About() plan.About {
 }
 
 func (s CreateCAs) Need(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
 	for _, id := range c.IDs() { // with those that leave: one of them may hold the keys
@@ -71,19 +72,19 @@ func (s CopyKeys) About() plan.About {
 }
 
 func (s CopyKeys) Need(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
 	if c.Hosts[s.ID].Keys.Is(model.OtherKeys) {
 		if !s.Want.Roles.Has(model.ControlPlane) { // the others do without it
 			return plan.CauseError{Host: s.ID, What: "it holds keys that are not the cluster's; reset it, or take it out of the file"}
 		}
-		return needsOperator("it holds the keys of another cluster; reset it there, or take it out of the file")
+		return need.Operator("it holds the keys of another cluster; reset it there, or take it out of the file")
 	}
-	if _, ok := anyone(c, holdsKeys); !ok {
+	if _, ok := need.Anyone(c, need.HoldsKeys); !ok {
 		return errors.New("no reachable control plane holds the cluster's keys")
 	}
-	if s.unmarked(c) {
+	if s.Unmarked(c) {
 		return errors.New("it is not marked as joining yet")
 	}
 	return nil
@@ -91,7 +92,7 @@ func (s CopyKeys) Need(c model.Cluster) error {
 
 func (s CopyKeys) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
-		if h.Keys = s.Want.Keys; holdsKeys(*h) {
+		if h.Keys = s.Want.Keys; need.HoldsKeys(*h) {
 			h.Keyring = model.Keyring{Generations: c.Generations}
 		}
 	})
@@ -119,13 +120,13 @@ func (s Certs) About() plan.About {
 }
 
 func (s Certs) Need(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
 	if !model.Same(c.Hosts[s.ID].Keys, s.Want.Keys) {
 		return errors.New("it does not have the cluster's keys yet")
 	}
-	if _, ok := anyone(c, holdsKeys); !ok {
+	if _, ok := need.Anyone(c, need.HoldsKeys); !ok {
 		return errors.New("no reachable control plane holds the cluster's keys")
 	}
 	if c.Origin.Has(model.StoredConfigRules) && c.Addons[addon.AddonKubeadm].Not(model.Installed{Digest: workload.AsFound, Valid: true}) {
@@ -139,19 +140,13 @@ func (s Certs) Need(c model.Cluster) error {
 func (s Certs) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
 		h.Certs = s.Want.Certs
-		if showsOther(h) {
+		if need.ShowsOther(h) {
 			h.ServesName = model.Is(true)
 		}
 		if h.AdminServer.Is("") && s.Want.AdminServer.Known() {
 			h.AdminServer = s.Want.AdminServer
 		}
 	})
-}
-
-// showsOther says that an API server that serves shows a certificate which is not
-// good for the endpoint.
-func showsOther(h *model.Host) bool {
-	return h.Runs(model.APIServer) && h.Ready.Is(true) && h.ServesName.Is(false)
 }
 
 // Interim implements plan.Step: each key and its certificate are replaced one

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
+	"quorate.dev/quorate/internal/step/need"
 	"quorate.dev/quorate/internal/topology"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -37,18 +38,18 @@ func (s Addon) kubeadmReady(c model.Cluster) error {
 	switch {
 	case c.Addons[addon.AddonRBAC].Or(model.Installed{}).Digest == "":
 		return errors.New("the API does not know yet what kubeadm may do")
-	case shares(c) && !wantsDoor(s.Want):
+	case need.Shares(c) && !need.WantsDoor(s.Want):
 		if !c.Leads(s.ID, model.Way{Kind: model.SharedAddress}) {
 			return errors.New("no load balancer, through which kubeadm reaches the API, leads to an API server that answers yet")
 		}
-	case s.outsideReady(&h) != nil:
-		return s.outsideReady(&h)
-	case wantsDoor(s.Want) && !(h.HasDoor() && h.Backends.Or(model.HostSet{}).Any(c.Serving())):
+	case s.OutsideReady(&h) != nil:
+		return s.OutsideReady(&h)
+	case need.WantsDoor(s.Want) && !(h.HasDoor() && h.Backends.Or(model.HostSet{}).Any(c.Serving())):
 		return errors.New("its front door, through which kubeadm reaches the API, leads to no API server that answers yet")
 	case model.Differs(h.AdminServer, s.Want.AdminServer):
 		return errors.New("its admin.conf, by which kubeadm works, does not lead to the endpoint yet")
 	}
-	return s.endpointLeads(c)
+	return s.EndpointLeads(c)
 }
 
 // phases runs phases of kubeadm's on the host, with the host's configuration.

@@ -12,13 +12,14 @@ import (
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 var kubelet = traits{
 	group: nodeAgents,
 	ready: Run.kubeletReady,
 	fits: func(have, want *model.Host) bool {
-		return have.Node.Registered.Is(true) || standsAlone(have, want)
+		return have.Node.Registered.Is(true) || need.StandsAlone(have, want)
 	},
 	wrong: func(have *model.Host) string {
 		if !have.Node.Registered.Known() {
@@ -30,7 +31,7 @@ var kubelet = traits{
 		if !throughOthers(h.Via, want.Via) {
 			h.Via = want.Via
 		}
-		if !standsAlone(h, want) {
+		if !need.StandsAlone(h, want) {
 			h.Node.Registered = model.Is(true)
 		}
 	},
@@ -45,33 +46,26 @@ func throughOthers(is, want model.Known[model.Way]) bool {
 	return want.Or(model.Way{}).Kind == model.SharedBalancer && (kind == model.SharedBalancer || kind == model.FixedServer)
 }
 
-// standsAlone says that the kubelet runs the API server that it is to register with,
-// as a static pod. It tries every few seconds once that serves, and ConfigureNode
-// waits for it; all else goes on.
-func standsAlone(h, want *model.Host) bool {
-	return want.Components[model.APIServer].Pod && !h.Node.Configured.Is(true)
-}
-
 // kubeletReady: a kubelet that runs its own API server starts before any answers; even
 // while images are imported, for until it has pods nobody gives it any.
 func (s Run) kubeletReady(c model.Cluster, h model.Host) error {
-	if s.Want.Components[model.APIServer].Pod && s.Want.Via.Or(model.Way{}).Kind == model.OwnServer && !hasPods(&h) {
-		return containerdRuns(h)
+	if s.Want.Components[model.APIServer].Pod && s.Want.Via.Or(model.Way{}).Kind == model.OwnServer && !need.HasPods(&h) {
+		return need.ContainerdRuns(h)
 	}
-	if hasPods(s.Want) {
-		return s.runtimeReady(h)
+	if need.HasPods(s.Want) {
+		return s.RuntimeReady(h)
 	}
 	return s.nodeReady(c, h)
 }
 
 // nodeReady is what the agents of a node need.
 func (s Run) nodeReady(c model.Cluster, h model.Host) error {
-	if err := s.runtimeReady(h); err != nil {
+	if err := s.RuntimeReady(h); err != nil {
 		return err
 	}
 	serving := c.Serving()
 	if len(serving) == 0 {
-		return noAPI(c, " yet")
+		return need.NoAPI(c, " yet")
 	}
 	if !c.Addons["rbac"].Known() || c.Addons["rbac"].Is(model.Installed{}) {
 		return errors.New("the API does not know yet what a joining node may do")
@@ -90,17 +84,17 @@ func (s Run) nodeReady(c model.Cluster, h model.Host) error {
 		if !way.Backends.Any(serving) {
 			return fmt.Errorf("no API server that it should reach answers (%s)", way)
 		}
-		if s.leavesOurs(&h) {
+		if s.LeavesOurs(&h) {
 			return errors.New("the endpoint's name still leads to a load balancer of quorate's there")
 		}
-		return s.outsideReady(&h)
+		return s.OutsideReady(&h)
 	case !h.HasDoor():
 		return errors.New("its front door is not running yet")
 	case !h.Backends.Or(model.HostSet{}).Any(serving):
 		return errors.New("its front door leads to no API server that answers")
 	}
 	if way.Kind == model.LocalBalancer {
-		return namesServed(c, h.Backends.Or(model.HostSet{}), serving)
+		return need.NamesServed(c, h.Backends.Or(model.HostSet{}), serving)
 	}
 	return nil
 }

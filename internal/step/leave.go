@@ -8,27 +8,11 @@ import (
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // whyLeaving is why a host is taken out.
 const whyLeaving = "removed from the file or its role changed"
-
-// stays says that a host keeps the role in which it serves.
-func stays(h model.Host) bool {
-	return h.Roles.Has(model.ControlPlane) || h.Roles != 0 && !h.Runs(model.APIServer)
-}
-
-// unused says who among the staying API servers still uses the etcd of a host
-// that leaves.
-func (o on) unused(c model.Cluster) error {
-	for _, id := range c.Critical() {
-		if h := c.Hosts[id]; id != o.ID && stays(h) && h.Up() && (h.EtcdServers().Has(o.ID) || !h.EtcdBackends.Known() &&
-			h.EtcdVia.Is(model.Way{Kind: model.LocalBalancer})) {
-			return fmt.Errorf("the API server of %s still uses its etcd", id)
-		}
-	}
-	return nil
-}
 
 // Stop ends the services of a host that leaves. etcd goes on until the member
 // is off the list: a member that stops first counts as a lost one.
@@ -39,7 +23,7 @@ func (s Stop) About() plan.About {
 }
 
 func (s Stop) Need(c model.Cluster) error {
-	if err := cmp.Or(s.reach(c), s.markedFirst(c)); err != nil {
+	if err := cmp.Or(s.Reach(c), s.MarkedFirst(c)); err != nil {
 		return err
 	}
 	if serving := c.Serving(); len(serving) == 0 || len(serving) == 1 && serving[0] == s.ID {
@@ -49,10 +33,10 @@ func (s Stop) Need(c model.Cluster) error {
 		return err
 	}
 	h := c.Hosts[s.ID]
-	if s.undrained(h) {
+	if s.Undrained(h) {
 		return errors.New("it has not been drained yet")
 	}
-	if err := lastShared(c, &h); err != nil {
+	if err := need.LastShared(c, &h); err != nil {
 		return err
 	}
 	if !h.Runs(model.APIServer) {
@@ -63,22 +47,22 @@ func (s Stop) Need(c model.Cluster) error {
 		if h.LeftOut != "" {
 			continue // its front door is not led elsewhere in this run; that it is cut off is judged
 		}
-		if id != s.ID && stays(h) && h.Up() && h.HasDoor() && h.Backends.Or(model.HostSet{}).Has(s.ID) && (first == "" || id < first) {
+		if id != s.ID && need.Stays(h) && h.Up() && h.HasDoor() && h.Backends.Or(model.HostSet{}).Has(s.ID) && (first == "" || id < first) {
 			first = id
 		}
 	}
 	if first != "" {
 		return fmt.Errorf("the front door of %s still leads to it", first)
 	}
-	return s.unused(c)
+	return s.Unused(c)
 }
 
 // onlyServer: who was found stays with the server that it was made to use.
 func (s Stop) onlyServer(c model.Cluster) error {
 	by := model.Way{Kind: model.FixedServer, Backends: model.SetOf(s.ID)}
 	for _, id := range c.IDs() {
-		if h := c.Hosts[id]; id != s.ID && h.Origin.Found() && stays(h) && h.Up() && h.Via.Is(by) {
-			return needsOperator(fmt.Sprintf("%s goes to the API by the address of %s alone. Lead it elsewhere first: without an endpoint, give "+
+		if h := c.Hosts[id]; id != s.ID && h.Origin.Found() && need.Stays(h) && h.Up() && h.Via.Is(by) {
+			return need.Operator(fmt.Sprintf("%s goes to the API by the address of %s alone. Lead it elsewhere first: without an endpoint, give "+
 				"the cluster one (controlPlaneEndpoint and loadBalancer in the file); if that address is the endpoint, move it to another machine",
 				id, s.ID))
 		}
@@ -101,15 +85,6 @@ func (s Stop) Effect(c *model.Cluster) {
 
 func (s Stop) Interim(c *model.Cluster) { s.Effect(c) }
 
-// markedFirst: by its mark a run that was cut short goes on, and takes nothing off a
-// host of another cluster.
-func (o on) markedFirst(c model.Cluster) error {
-	if h := c.Hosts[o.ID]; h.AwaitsMark() {
-		return errors.New("it is not marked as the cluster's yet")
-	}
-	return nil
-}
-
 // Clean takes everything off a host that quorate put there, and off one that was
 // found what the cluster did. Its copies of the
 // cluster's keys, and etcd's data of the living cluster, are destroyed once
@@ -130,13 +105,13 @@ func (s Clean) About() plan.About {
 }
 
 func (s Clean) Need(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
 	h := c.Hosts[s.ID]
 	switch {
 	case origins[s.origin].keepsRole && s.Want.Roles != 0:
-		return needsOperator("others have set it up, and its role cannot be changed while it is in the file: take it out and apply, then " +
+		return need.Operator("others have set it up, and its role cannot be changed while it is in the file: take it out and apply, then " +
 			"let it join in its new role with kubeadm, and add it to the file again")
 	case !h.Etcd.Member.Is(model.NoMember):
 		return errors.New("it is still an etcd member")
@@ -145,14 +120,14 @@ func (s Clean) Need(c model.Cluster) error {
 	case h.Node.Registered.Or(true):
 		return errors.New("it is still a node of the cluster")
 	}
-	if err := cmp.Or(s.markedFirst(c), lastShared(c, &h)); err != nil {
+	if err := cmp.Or(s.MarkedFirst(c), need.LastShared(c, &h)); err != nil {
 		return err
 	}
-	if _, ok := anyone(c, holdsKeys); !ok {
+	if _, ok := need.Anyone(c, need.HoldsKeys); !ok {
 		return errors.New("no reachable control plane holds the cluster's keys")
 	}
 	for _, id := range c.Critical() {
-		if id != s.ID && holdsKeys(c.Hosts[id]) && c.Hosts[id].Roles != 0 {
+		if id != s.ID && need.HoldsKeys(c.Hosts[id]) && c.Hosts[id].Roles != 0 {
 			return nil
 		}
 	}

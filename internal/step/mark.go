@@ -19,7 +19,7 @@ func (s Mark) About() plan.About {
 	return plan.About{Kind: "mark", Host: s.ID, Title: "mark as a host of the cluster", Why: "it was adopted; nothing else is changed by this"}
 }
 
-func (s Mark) Need(c model.Cluster) error { return s.reach(c) }
+func (s Mark) Need(c model.Cluster) error { return s.Reach(c) }
 
 func (s Mark) Effect(c *model.Cluster) {
 	c.Edit(s.ID, marked)
@@ -38,7 +38,9 @@ func (s Mark) Interim(*model.Cluster) {}
 func (s Mark) Do(ctx context.Context, e Env) error { return write(ctx, e, s.marks(e)) }
 
 // MarkHost does the same outside of plans.
-func MarkHost(ctx context.Context, e Env, id model.HostID) error { return Mark{on{ID: id}}.Do(ctx, e) }
+func MarkHost(ctx context.Context, e Env, id model.HostID) error {
+	return Mark{onHost(id, nil)}.Do(ctx, e)
+}
 
 // marks are the files of a host that say so. The mark itself goes last.
 func (o on) marks(e Env) (files []host.File) {

@@ -5,6 +5,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // MarkJoining leaves a mark on a host that joins a living etcd, before it gets the
@@ -18,11 +19,11 @@ func (s MarkJoining) About() plan.About {
 }
 
 func (s MarkJoining) Need(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
 	if !c.Quorum("") { // a mark that is wrong would forbid a founder to begin
-		return noQuorum(c, ", so that it is not certain that there is one to join")
+		return need.NoQuorum(c, ", so that it is not certain that there is one to join")
 	}
 	return s.learned(c)
 }
@@ -33,13 +34,6 @@ func (s MarkJoining) Effect(c *model.Cluster) {
 
 // Interim implements plan.Step: the mark is there or not.
 func (s MarkJoining) Interim(*model.Cluster) {}
-
-// unmarked says that a host does not know yet that it joins a living etcd.
-func (o on) unmarked(c model.Cluster) bool {
-	e := c.Hosts[o.ID].Etcd
-	return o.Want.Roles.Has(model.EtcdHost) && c.Bootstrapped() && !e.Bootstrapped.Is(true) && !e.Data.Is(true) &&
-		e.Member.Or(model.NoMember) == model.NoMember
-}
 
 func (s MarkJoining) Do(ctx context.Context, e Env) error {
 	_, err := sh(ctx, e, "", `install -D -m 0644 /dev/null `+e.Goal.Layout.Own.Bootstrapped)

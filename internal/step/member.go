@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 	"quorate.dev/quorate/internal/workload"
 )
 
@@ -27,30 +28,30 @@ func (s AddLearner) About() plan.About {
 }
 
 func (s AddLearner) Need(c model.Cluster) error {
-	if err := s.prepared(c); err != nil {
+	if err := s.Prepared(c); err != nil {
 		return err
 	}
 	h := c.Hosts[s.ID]
 	switch {
 	case !c.Quorum(""):
-		return noQuorum(c, "")
+		return need.NoQuorum(c, "")
 	case !model.Same(h.Certs, s.Want.Certs):
 		return errors.New("its certificates have not been issued yet")
-	case s.unmarked(c):
+	case s.Unmarked(c):
 		return errors.New("it is not marked as joining yet")
 	case !h.Etcd.Data.Is(false):
 		return errors.New("its old etcd data must be set aside first")
 	}
 	if other, ok := c.Learner(); ok && other != s.ID {
-		return notYet(c, other, fmt.Sprintf("%s is the learner now; etcd has one at a time", other))
+		return need.NotYet(c, other, fmt.Sprintf("%s is the learner now; etcd has one at a time", other))
 	}
 	// etcd adds nobody while a voter is away (etcdserver: mayAddMember, with strict-reconfig-check).
 	for _, id := range c.Critical() {
 		if v := c.Hosts[id]; v.Etcd.Member.Is(model.Voter) && !(v.Up() && v.Etcd.Healthy.Is(true)) {
-			return notYet(c, id, fmt.Sprintf("etcd adds no member while that of %s does not serve", id))
+			return need.NotYet(c, id, fmt.Sprintf("etcd adds no member while that of %s does not serve", id))
 		}
 	}
-	return s.keptOut(c)
+	return s.KeptOut(c)
 }
 
 func (s AddLearner) Effect(c *model.Cluster) {
@@ -71,7 +72,7 @@ func (s Promote) About() plan.About {
 }
 
 func (s Promote) Need(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
 	h := c.Hosts[s.ID]
@@ -81,7 +82,7 @@ func (s Promote) Need(c model.Cluster) error {
 	case !h.Runs(model.Etcd) || !h.Etcd.Healthy.Is(true):
 		return errors.New("it has not caught up yet")
 	case !c.Quorum(""):
-		return noQuorum(c, "")
+		return need.NoQuorum(c, "")
 	}
 	return nil
 }
@@ -104,13 +105,13 @@ func (s RemoveMember) About() plan.About {
 
 func (s RemoveMember) Need(c model.Cluster) error {
 	if c.Conflict != "" {
-		return needsOperator(c.Conflict)
+		return need.Operator(c.Conflict)
 	}
 	if c.EtcdOrigin.Has(model.AskedOnly) {
 		return s.theirs(c.Hosts[s.ID])
 	}
 	if !c.Quorum("") {
-		return noQuorum(c, ", so that its member list cannot change")
+		return need.NoQuorum(c, ", so that its member list cannot change")
 	}
 	after := c.Clone()
 	if s.Effect(&after); !after.Quorum("") {
@@ -120,7 +121,7 @@ func (s RemoveMember) Need(c model.Cluster) error {
 		return errors.New("its API server is still running")
 	}
 	if c.Hosts[s.ID].Up() && s.Want.Roles == 0 {
-		return s.unused(c)
+		return s.Unused(c)
 	}
 	return nil // a dead member serves nobody: the sooner it is off the list, the smaller the quorum
 }
@@ -131,7 +132,7 @@ func (s RemoveMember) theirs(h model.Host) error {
 	const what = "others run its etcd, and quorate does not change the members; if it leaves, remove it there (etcdctl member remove) and " +
 		"from etcd.external.endpoints of kubeadm's configuration; if it stays, run quorate adopt again, which names it in the file"
 	if h.Runs(model.APIServer) {
-		return needsOperator(what)
+		return need.Operator(what)
 	}
 	return plan.CauseError{Host: s.ID, What: what}
 }
@@ -159,7 +160,7 @@ func (s SetAside) About() plan.About {
 }
 
 func (s SetAside) Need(c model.Cluster) error {
-	if err := cmp.Or(s.reach(c), s.markedFirst(c)); err != nil {
+	if err := cmp.Or(s.Reach(c), s.MarkedFirst(c)); err != nil {
 		return err
 	}
 	if !c.Hosts[s.ID].Etcd.Member.Is(model.NoMember) || !c.Quorum("") {

@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // ConfigureNode gives a registered node its pod CIDR and labels, opens it again when
@@ -20,18 +21,18 @@ func (s ConfigureNode) About() plan.About {
 }
 
 func (s ConfigureNode) Need(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
 	h := c.Hosts[s.ID]
 	switch {
-	case !h.Node.Registered.Is(true) && !standsAlone(&h, s.Want):
+	case !h.Node.Registered.Is(true) && !need.StandsAlone(&h, s.Want):
 		return errors.New("it is not registered yet")
 	case len(c.Serving()) == 0:
-		return noAPI(c, "")
+		return need.NoAPI(c, "")
 	case !h.Runs(model.Kubelet):
 		return errors.New("its kubelet is not running")
-	case s.drainsFirst(c, &h), h.Node.Drained.Is(true) && changesMinor(&h, s.Want, model.Kubelet):
+	case s.DrainsFirst(c, &h), h.Node.Drained.Is(true) && need.ChangesMinor(&h, s.Want, model.Kubelet):
 		return errors.New("its kubelet gets another minor first")
 	case h.Roles.Has(model.ControlPlane) && !(h.Runs(model.APIServer) && h.Ready.Is(true)):
 		return errors.New("its own API server, to which its kubelet speaks, does not answer yet")
@@ -69,13 +70,13 @@ func (s DeleteNode) About() plan.About {
 
 func (s DeleteNode) Need(c model.Cluster) error {
 	if len(c.Serving()) == 0 {
-		return noAPI(c, "")
+		return need.NoAPI(c, "")
 	}
 	h := c.Hosts[s.ID]
 	switch {
 	case h.Up() && h.Runs(model.Kubelet):
 		return errors.New("its kubelet is still running")
-	case s.undrained(h):
+	case s.Undrained(h):
 		return errors.New("it has not been drained yet")
 	}
 	if h.Origin.Has(model.MarkedLater) && c.Addons[goal.ClusterAddon].Is(model.Installed{}) { // its node is all that says where it is

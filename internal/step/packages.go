@@ -26,7 +26,7 @@ func (s Packages) About() plan.About {
 	return plan.About{Kind: "packages", Host: s.ID, Title: "install packages", Why: strings.Join(names, ", "), Limit: plan.DownloadLimit}
 }
 
-func (s Packages) Need(c model.Cluster) error { return s.reach(c) }
+func (s Packages) Need(c model.Cluster) error { return s.Reach(c) }
 
 func (s Packages) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Packages = model.Is(model.Set[string]{}) })

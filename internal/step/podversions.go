@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/addon"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // A kubelet knows a static pod by a digest of its whole structure, which grows with the
@@ -18,7 +19,7 @@ import (
 
 // podsAnew are the static pods that restart with a step on some components.
 func podsAnew(have, want *model.Host, set []model.Component) (out []model.Component) {
-	if !slices.Contains(set, model.Kubelet) || !changesMinor(have, want, model.Kubelet) {
+	if !slices.Contains(set, model.Kubelet) || !need.ChangesMinor(have, want, model.Kubelet) {
 		return nil
 	}
 	for v := range model.NumComponents {
@@ -32,7 +33,7 @@ func podsAnew(have, want *model.Host, set []model.Component) (out []model.Compon
 // podsSettled: static pods are as wanted before their kubelet gets another minor. One
 // that does not run waits for none, for they need it.
 func (o on) podsSettled(h *model.Host) error {
-	if !changesMinor(h, o.Want, model.Kubelet) || !h.Runs(model.Kubelet) {
+	if !need.ChangesMinor(h, o.Want, model.Kubelet) || !h.Runs(model.Kubelet) {
 		return nil
 	}
 	for v := range model.NumComponents {
@@ -86,5 +87,5 @@ func addonInTurn(have, want model.Cluster, at on, name string) error {
 			return fmt.Errorf("%s does not have its images yet", id)
 		}
 	}
-	return at.noneTooOld(have, &h, at.Want.Components[model.APIServer].Version, false)
+	return at.NoneTooOld(have, &h, at.Want.Components[model.APIServer].Version, false)
 }

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 	"quorate.dev/quorate/internal/topology"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -28,16 +29,16 @@ func (s System) About() plan.About {
 }
 
 func (s System) Need(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
-	if err := s.equipped(c); err != nil {
+	if err := s.Equipped(c); err != nil {
 		return err
 	}
-	if err := s.outsideLeads(c); err != nil {
+	if err := s.OutsideLeads(c); err != nil {
 		return err
 	}
-	return s.nameReady(c)
+	return s.NameReady(c)
 }
 
 func (s System) Effect(c *model.Cluster) {
@@ -65,10 +66,10 @@ func (s Binaries) About() plan.About {
 }
 
 func (s Binaries) Need(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
-	if h := c.Hosts[s.ID]; !model.Same(h.System, s.Want.System) && !s.repoints(c, &h) {
+	if h := c.Hosts[s.ID]; !model.Same(h.System, s.Want.System) && !s.Repoints(c, &h) {
 		return errors.New("its system settings are not applied yet")
 	}
 	return nil
@@ -97,13 +98,13 @@ func (s Images) About() plan.About {
 }
 
 func (s Images) Need(c model.Cluster) error {
-	if err := s.prepared(c); err != nil {
+	if err := s.Prepared(c); err != nil {
 		return err
 	}
-	if err := containerdRuns(c.Hosts[s.ID]); err != nil {
+	if err := need.ContainerdRuns(c.Hosts[s.ID]); err != nil {
 		return err
 	}
-	return s.afterAPI(c)
+	return s.AfterAPI(c)
 }
 
 func (s Images) Effect(c *model.Cluster) {

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 	"quorate.dev/quorate/internal/workload"
 )
 
@@ -56,7 +57,7 @@ type recovered struct {
 
 // chosen is the need of all that follows the choice.
 func (s recovered) chosen(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
 	h := c.Hosts[s.At]
@@ -87,7 +88,7 @@ func (s recovered) still(c model.Cluster, but model.HostID, services ...model.Co
 			continue
 		}
 		for _, v := range services {
-			if h := c.Hosts[id]; id != but && mayRun(&h, v) {
+			if h := c.Hosts[id]; id != but && need.MayRun(&h, v) {
 				return fmt.Errorf("%s still runs on %s", v, id)
 			}
 		}
@@ -119,7 +120,7 @@ func recoverEtcd(have, want model.Cluster) (out []plan.Step) {
 		if runsControlPlane(&h) {
 			out = append(out, StopControlPlane{step(id)})
 		}
-		if mayRun(&h, model.Etcd) {
+		if need.MayRun(&h, model.Etcd) {
 			out = append(out, StopEtcd{step(id), id == at && h.Etcd.Healthy.Is(true)})
 		}
 	}
@@ -164,7 +165,7 @@ func (s ChooseSurvivor) About() plan.About {
 }
 
 func (s ChooseSurvivor) Need(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
 	if c.Hosts[s.ID].Etcd.Recovery.Aside {
@@ -212,7 +213,7 @@ func (s DropRecovery) About() plan.About {
 }
 
 func (s DropRecovery) Need(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
 	r := c.Hosts[s.ID].Etcd.Recovery
@@ -228,7 +229,7 @@ func (s DropRecovery) Need(c model.Cluster) error {
 		}
 	}
 	if len(c.Serving()) == 0 {
-		return noAPI(c, " yet")
+		return need.NoAPI(c, " yet")
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // StageData makes the data of the new cluster, beside etcd's own: what cannot be
@@ -33,7 +34,7 @@ func (s StageData) Need(c model.Cluster) error {
 	if !s.Recovery.Own {
 		return nil
 	}
-	if h := c.Hosts[s.ID]; mayRun(&h, model.Etcd) {
+	if h := c.Hosts[s.ID]; need.MayRun(&h, model.Etcd) {
 		return errors.New("its etcd still runs")
 	}
 	return s.still(c, "", controlPlane...)
@@ -147,7 +148,7 @@ func (s KeepReplaced) About() plan.About {
 		Limit: plan.CopyLimit}
 }
 
-func (s KeepReplaced) Need(c model.Cluster) error { return s.reach(c) }
+func (s KeepReplaced) Need(c model.Cluster) error { return s.Reach(c) }
 
 func (s KeepReplaced) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Etcd.Recovery.Aside = false })

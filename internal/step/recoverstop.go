@@ -8,13 +8,14 @@ import (
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 	"quorate.dev/quorate/internal/workload"
 )
 
 var controlPlane = []model.Component{model.ControllerManager, model.Scheduler, model.APIServer}
 
 func runsControlPlane(h *model.Host) bool {
-	return slices.ContainsFunc(controlPlane, func(v model.Component) bool { return mayRun(h, v) })
+	return slices.ContainsFunc(controlPlane, func(v model.Component) bool { return need.MayRun(h, v) })
 }
 
 // StopControlPlane stops what writes to etcd on a host; pods go on running.
@@ -59,7 +60,7 @@ func (s StopControlPlane) Do(ctx context.Context, e Env) error {
 func stopServices(ctx context.Context, e Env, services []model.Component) error {
 	var names []string
 	for _, v := range services {
-		if h := e.Have.Hosts[model.HostID(e.Host.Name())]; mayRun(&h, v) || !h.Components[v].Disk.Is("") {
+		if h := e.Have.Hosts[model.HostID(e.Host.Name())]; need.MayRun(&h, v) || !h.Components[v].Disk.Is("") {
 			names = append(names, e.Goal.Layout.Unit(v))
 		}
 	}

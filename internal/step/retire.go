@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // Retire takes a host's load balancer of another kind out of service, once the
@@ -24,14 +25,14 @@ func (s Retire) About() plan.About {
 }
 
 func (s Retire) Need(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
-	if err := s.outsideLeads(c); err != nil {
+	if err := s.OutsideLeads(c); err != nil {
 		return err
 	}
-	if !wantsDoor(s.Want) && !shares(c) && !s.Want.EndpointUp.Is(true) {
-		return needsOperator("the cluster has an endpoint and load balancers that lead to it, which the file does not name any more: quorate " +
+	if !need.WantsDoor(s.Want) && !need.Shares(c) && !s.Want.EndpointUp.Is(true) {
+		return need.Operator("the cluster has an endpoint and load balancers that lead to it, which the file does not name any more: quorate " +
 			"cannot take an endpoint away yet; put controlPlaneEndpoint and loadBalancer back into the file")
 	}
 	h := c.Hosts[s.ID]
@@ -40,7 +41,7 @@ func (s Retire) Need(c model.Cluster) error {
 			return fmt.Errorf("%s does not have its place yet", v)
 		}
 	}
-	if !wantsDoor(s.Want) {
+	if !need.WantsDoor(s.Want) {
 		if err := s.unusedDoor(&h); err != nil {
 			return err
 		}
@@ -61,13 +62,13 @@ func (s Retire) unusedDoor(h *model.Host) error {
 	case s.Want.EndpointUp.Is(true) && h.ProxyServer.Or("") != "" && !model.Same(h.ProxyServer, s.Want.ProxyServer):
 		return errors.New("its kube-proxy still goes through it")
 	}
-	return s.outsideReady(h)
+	return s.OutsideReady(h)
 }
 
 func (s Retire) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
 		h.Components[s.Old] = model.ComponentState{Disk: model.Is(""), Running: model.Is("")}
-		if !wantsDoor(s.Want) {
+		if !need.WantsDoor(s.Want) {
 			h.Backends = s.Want.Backends
 		}
 		if s.Old == model.Balancer {

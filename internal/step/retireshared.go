@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // RetireShared takes a host's HAProxy and Keepalived out of service, once no node
@@ -22,36 +23,13 @@ func (s RetireShared) About() plan.About {
 }
 
 func (s RetireShared) Need(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
-	if h := c.Hosts[s.ID]; wantsDoor(s.Want) && !fits(&h, s.Want, model.Balancer) {
+	if h := c.Hosts[s.ID]; need.WantsDoor(s.Want) && !fits(&h, s.Want, model.Balancer) {
 		return errors.New("quorate-lb does not have its place yet")
 	}
-	return virtualUnused(c)
-}
-
-// lastShared is the need of what takes a HAProxy away where the file has none any more.
-func lastShared(c model.Cluster, h *model.Host) error {
-	if !h.Runs(model.HAProxy) || shares(c) {
-		return nil
-	}
-	return virtualUnused(c)
-}
-
-// virtualUnused: no node may go to the API by the virtual address any more.
-func virtualUnused(c model.Cluster) error {
-	for _, id := range c.IDs() {
-		switch h := c.Hosts[id]; {
-		case h.Roles.Node() && !h.Up():
-			return notYet(c, id, fmt.Sprintf("%s may still go to the API by the virtual address", id))
-		case h.Roles.Node() && h.Via.Is(model.Way{Kind: model.SharedAddress}):
-			return fmt.Errorf("%s still goes to the API by the virtual address", id)
-		case h.Roles.Node() && h.NameLeadsTo.Is(model.SharedAddress):
-			return fmt.Errorf("the endpoint's name still leads to the virtual address on %s", id)
-		}
-	}
-	return nil
+	return need.VirtualUnused(c)
 }
 
 func (s RetireShared) Effect(c *model.Cluster) {
@@ -59,7 +37,7 @@ func (s RetireShared) Effect(c *model.Cluster) {
 		for _, v := range sharedParts {
 			h.Components[v] = model.ComponentState{Disk: model.Is(""), Running: model.Is("")}
 		}
-		if h.Backends = s.Want.Backends; !wantsDoor(s.Want) {
+		if h.Backends = s.Want.Backends; !need.WantsDoor(s.Want) {
 			h.VIPHeld = model.Is(false)
 		}
 	})
@@ -82,7 +60,7 @@ func (s RetireShared) Interim(c *model.Cluster) {
 // address and the port by now, HAProxy waits for its last connection by itself.
 func (s RetireShared) Do(ctx context.Context, e Env) error {
 	at, succeeded := e.Goal.Layout, ""
-	if wantsDoor(s.Want) {
+	if need.WantsDoor(s.Want) {
 		succeeded = "yes"
 	}
 	_, err := sh(ctx, e, "retire", `systemctl disable -q --no-reload "$1" "$2" 2>/dev/null || true

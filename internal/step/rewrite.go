@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 const (
@@ -26,7 +27,7 @@ func rewriteSecrets(ctx context.Context, e Env, on model.HostID) error {
 	if err != nil {
 		return err
 	}
-	voter, found := anyone(e.Have, votes)
+	voter, found := need.Anyone(e.Have, need.Votes)
 	if !found {
 		return ErrNotYet
 	}

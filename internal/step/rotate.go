@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // Rotation is the rule, beside Rules, that takes a key to a generation. Those bring each
@@ -45,7 +46,7 @@ func (s TurnKey) About() plan.About {
 
 // Need implements plan.Step: only neighbouring generations can read each other.
 func (s TurnKey) Need(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
 	for _, id := range c.Critical() {
@@ -53,9 +54,9 @@ func (s TurnKey) Need(c model.Cluster) error {
 		switch {
 		case !h.Roles.Has(model.ControlPlane) && !h.Runs(model.APIServer):
 		case !h.Up():
-			return needsOperator(fmt.Sprintf("%s could not be asked, and every control plane must take part in a rotation; "+
+			return need.Operator(fmt.Sprintf("%s could not be asked, and every control plane must take part in a rotation; "+
 				"bring it back or replace it, then rotate again", id))
-		case !holdsKeys(h) || !c.HasRead(&h, s.key) || !h.Ready.Is(true):
+		case !need.HoldsKeys(h) || !c.HasRead(&h, s.key) || !h.Ready.Is(true):
 			return fmt.Errorf("the API server of %s is not ready with the latest %s yet", id, s.key)
 		}
 	}
@@ -84,7 +85,7 @@ func (s TurnKey) Do(ctx context.Context, e Env) error {
 // readmit lets API servers read a snapshot from before a rotation. One control plane that has
 // the keys is enough: the others follow it.
 func readmit(ctx context.Context, e Env) error {
-	id, found := anyone(e.Have, func(h model.Host) bool { return holdsKeys(h) && h.Roles.Has(model.ControlPlane) })
+	id, found := need.Anyone(e.Have, func(h model.Host) bool { return need.HoldsKeys(h) && h.Roles.Has(model.ControlPlane) })
 	if !found || e.Shared == nil {
 		return nil
 	}

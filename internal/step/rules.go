@@ -7,6 +7,7 @@ import (
 	"quorate.dev/quorate/internal/addon"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // Rules propose the steps, best first. What really must come before what is
@@ -25,8 +26,8 @@ func hosts(one func(have *model.Host, at on, c model.Cluster) []plan.Step) plan.
 		var h model.Host
 		for _, id := range want.Order() {
 			h = have.Hosts[id]
-			if w := want.At(id); !demoted(&h, w) { // who is leaves first
-				out = append(out, one(&h, on{id, w}, have)...)
+			if w := want.At(id); !need.Demoted(&h, w) { // who is leaves first
+				out = append(out, one(&h, onHost(id, w), have)...)
 			}
 		}
 		return out
@@ -84,7 +85,7 @@ func keys(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
 	byHand := c.Origin.Has(model.HostsAreCopied)
 	if !model.Same(have.Certs, at.Want.Certs) {
 		out = append(out, Certs{at, have.Certs.Why(), byHand})
-	} else if showsOther(have) {
+	} else if need.ShowsOther(have) {
 		out = append(out, Certs{at, "its API server shows an older one", byHand})
 	}
 	return out
@@ -209,34 +210,24 @@ func configureNode(have *model.Host, at on, _ model.Cluster) []plan.Step {
 	return []plan.Step{ConfigureNode{at}}
 }
 
-// demoted says that a host has lost a role whose traces it still bears. It
-// leaves as a whole, and comes back as what it is now.
-func demoted(have, want *model.Host) bool {
-	if !want.Roles.Has(model.ControlPlane) && (have.Keys.Is(model.SharedKeys) || have.Runs(model.APIServer) ||
-		have.Components[model.APIServer].Disk.Not("")) {
-		return true
-	}
-	return !want.Roles.Has(model.EtcdHost) && (have.Etcd.Member.Not(model.NoMember) || have.Etcd.Data.Is(true) || have.Runs(model.Etcd))
-}
-
 // leave proposes what takes a host out that the file does not name any more,
 // or not in that role.
 func leave(have, want model.Cluster) (out []plan.Step) {
 	for _, id := range have.IDs() {
 		h := have.Hosts[id]
 		w, wanted := want.Hosts[id]
-		if wanted && !demoted(&h, &w) || h.Unlisted {
+		if wanted && !need.Demoted(&h, &w) || h.Unlisted {
 			continue
 		}
 		if wanted && origins[h.Origin].keepsRole {
 			out = append(out, Clean{hostOf(want, id), want.KeepKeys, h.Origin})
 			continue
 		}
-		at := on{ID: id, Want: &model.Host{}}
+		at := onHost(id, &model.Host{})
 		if h.Etcd.Member.Is(model.NoMember) && h.Etcd.Data.Is(true) && len(stale(h)) > 0 {
 			out = append(out, SetAside{at}) // what its API server serves is old: that ends first
 		}
-		if at.undrained(h) {
+		if at.Undrained(h) {
 			out = append(out, Drain{on: at})
 		}
 		if h.Up() && serves(&h) {

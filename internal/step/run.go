@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // Run brings services of one host to the wanted configuration and runs them:
@@ -33,14 +34,14 @@ type Run struct {
 // running is the step for some components of a host as it is.
 func (o on) running(c model.Cluster, have *model.Host, set []model.Component) Run {
 	s := Run{on: o, Set: set, verb: verbOf(have, o.Want, set), why: why(have, o.Want, set), rolls: rolls(have, o.Want, set),
-		moves: moves(have, o.Want, set), saves: beginsUpgrade(c, have, o.Want, set[0]), anew: podsAnew(have, o.Want, set)}
+		moves: moves(have, o.Want, set), saves: need.BeginsUpgrade(c, have, o.Want, set[0]), anew: podsAnew(have, o.Want, set)}
 	if s.saves {
 		s.why += "; a snapshot of etcd is saved first"
 	}
-	if v := set[0]; c.Origin.Has(model.ControllersRoam) && table[v].group == controllers && changes(have, o.Want, v) {
+	if v := set[0]; c.Origin.Has(model.ControllersRoam) && table[v].group == controllers && need.Changes(have, o.Want, v) {
 		s.rolls = true // all may begin at the same moment
 	}
-	if o.closesWayBack(c, have, set[0]) {
+	if o.ClosesWayBack(c, have, set[0]) {
 		s.why += "; this closes the way back"
 	}
 	if len(s.anew) > 0 {
@@ -143,7 +144,7 @@ func rolls(have, want *model.Host, set []model.Component) bool {
 }
 
 func (s Run) Need(c model.Cluster) error {
-	if err := s.prepared(c); err != nil {
+	if err := s.Prepared(c); err != nil {
 		return err
 	}
 	h := c.Hosts[s.ID]
@@ -162,7 +163,7 @@ func (s Run) Need(c model.Cluster) error {
 			return errors.New("kubeadm's configuration in the cluster does not say so yet")
 		}
 		if s.Want.Components[v].Pod {
-			if err := s.podReady(h); err != nil {
+			if err := s.PodReady(h); err != nil {
 				return err
 			}
 		}

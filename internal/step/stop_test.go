@@ -26,7 +26,7 @@ func TestStoppedWithAReason(t *testing.T) {
 	for v := range h.Components {
 		h.Components[v] = model.ComponentState{Disk: model.Is("d"), Running: model.Is("").Because("is crash-looping")}
 	}
-	on := on{"cp1", &model.Host{}}
+	on := onHost("cp1", &model.Host{})
 	for _, s := range []plan.Step{Stop{on}, StopControlPlane{recovered{on: on}}, StopEtcd{recovered: recovered{on: on}}} {
 		c := model.New("c")
 		c.Put("cp1", h)

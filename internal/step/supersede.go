@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 )
 
 // Supersede makes a host remember that the old etcd cluster is superseded: what
@@ -25,7 +26,7 @@ func (s Supersede) Need(c model.Cluster) error {
 		if err := s.inPlace(c); err != nil {
 			return err
 		}
-		if h := c.Hosts[s.ID]; runsControlPlane(&h) || mayRun(&h, model.Etcd) {
+		if h := c.Hosts[s.ID]; runsControlPlane(&h) || need.MayRun(&h, model.Etcd) {
 			return errors.New("its old etcd or API server still runs")
 		}
 		return nil
@@ -38,7 +39,7 @@ func (s Supersede) Need(c model.Cluster) error {
 
 // inPlace is the need of what follows the swap.
 func (s recovered) inPlace(c model.Cluster) error {
-	if err := s.reach(c); err != nil {
+	if err := s.Reach(c); err != nil {
 		return err
 	}
 	switch h := c.Hosts[s.At]; {
@@ -97,7 +98,7 @@ func (s StartSurvivor) Need(c model.Cluster) error {
 		return errors.New("the hosts of the old cluster could still reach it")
 	}
 	if h := c.Hosts[s.ID]; s.Want.Components[model.Etcd].Pod {
-		if err := s.podReady(h); err != nil {
+		if err := s.PodReady(h); err != nil {
 			return err
 		}
 	}
@@ -150,7 +151,7 @@ func (s LearnSuperseded) About() plan.About {
 	return plan.About{Kind: "learn-superseded", Host: s.ID, Title: "record which etcd clusters are superseded"}
 }
 
-func (s LearnSuperseded) Need(c model.Cluster) error { return s.reach(c) }
+func (s LearnSuperseded) Need(c model.Cluster) error { return s.Reach(c) }
 
 func (s LearnSuperseded) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Etcd.Superseded = h.Etcd.Superseded.With(s.IDs.List()...) })

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/step/need"
 	"quorate.dev/quorate/internal/workload"
 )
 
@@ -33,7 +34,7 @@ func (s Run) listsMembers(c model.Cluster, h model.Host) error {
 		case other.Roles == 0 && !other.Etcd.Member.Is(model.NoMember):
 			return fmt.Errorf("%s is still a member of etcd", id)
 		case other.Roles.Has(model.EtcdHost) && !other.Etcd.Member.Is(model.Voter):
-			return notYet(c, id, fmt.Sprintf("%s is no voter of etcd yet", id))
+			return need.NotYet(c, id, fmt.Sprintf("%s is no voter of etcd yet", id))
 		}
 	}
 	return nil

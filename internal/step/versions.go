@@ -13,27 +13,13 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
 	"quorate.dev/quorate/internal/release"
+	"quorate.dev/quorate/internal/step/need"
 	"quorate.dev/quorate/internal/workload"
 )
 
 // Versions change one component after the other, each in the step that restarts it: API
 // servers first, then what asks them. A kubelet is never newer than an API server, and a
 // node whose kubelet gets another minor is drained before.
-
-// changes says that a component that is there is to become another version.
-func changes(have, want *model.Host, v model.Component) bool {
-	is, shall := have.Components[v].Version, want.Components[v].Version
-	return is != "" && shall != "" && is != shall
-}
-
-func changesMinor(have, want *model.Host, v model.Component) bool {
-	return changes(have, want, v) && !sameMinor(have.Components[v].Version, want.Components[v].Version)
-}
-
-func sameMinor(a, b string) bool { return release.Series(a) == release.Series(b) }
-
-// nextMinor says that a minor is the one after another.
-func nextMinor(is, shall string) bool { return release.Minor(shall) == release.Minor(is)+1 }
 
 // Behind is a cluster on paper as it would be observed for a goal with other versions.
 func Behind(have, want model.Cluster) model.Cluster {
@@ -44,7 +30,7 @@ func Behind(have, want model.Cluster) model.Cluster {
 	for id, w := range want.Hosts {
 		have.Edit(id, func(h *model.Host) {
 			for v := range model.NumComponents {
-				if changes(h, &w, v) {
+				if need.Changes(h, &w, v) {
 					h.Components[v].Disk, h.Components[v].Running = model.Is(workload.OtherProgram), model.Is(workload.OtherProgram)
 				}
 			}
@@ -60,73 +46,36 @@ func (o on) inTurn(c model.Cluster, h *model.Host, v model.Component) error {
 	}
 	switch v {
 	case model.Etcd:
-		if changes(h, o.Want, v) && h.Runs(v) && (votes(*h) || !goesBack(h, o.Want, v)) { // one that is down starts in any case
-			return allMembersServe(c)
+		if need.Changes(h, o.Want, v) && h.Runs(v) && (need.Votes(*h) || !need.GoesBack(h, o.Want, v)) { // one that is down starts in any case
+			return need.AllMembersServe(c)
 		}
 	case model.APIServer:
-		if h.Ready.Is(true) && (goesBack(h, o.Want, model.ControllerManager) || goesBack(h, o.Want, model.Scheduler)) {
+		if h.Ready.Is(true) && (need.GoesBack(h, o.Want, model.ControllerManager) || need.GoesBack(h, o.Want, model.Scheduler)) {
 			return errors.New("the controller-manager and scheduler that ask it go back first")
 		}
-		if changes(h, o.Want, v) {
-			return o.noneTooOld(c, h, o.Want.Components[v].Version, true)
+		if need.Changes(h, o.Want, v) {
+			return o.NoneTooOld(c, h, o.Want.Components[v].Version, true)
 		}
 	case model.ControllerManager, model.Scheduler:
-		if changes(h, o.Want, v) && changes(h, o.Want, model.APIServer) && !goesBack(h, o.Want, v) {
+		if need.Changes(h, o.Want, v) && need.Changes(h, o.Want, model.APIServer) && !need.GoesBack(h, o.Want, v) {
 			return errors.New("the API server that it asks gets the new version first")
 		}
-		if changes(h, o.Want, v) && c.Origin.Has(model.ControllersRoam) {
-			return o.noneTooOld(c, h, o.Want.Components[v].Version, false)
+		if need.Changes(h, o.Want, v) && c.Origin.Has(model.ControllersRoam) {
+			return o.NoneTooOld(c, h, o.Want.Components[v].Version, false)
 		}
 	case model.Kubelet, model.KubeProxy:
-		if err := o.noneTooOld(c, h, o.Want.Components[v].Version, false); err != nil {
+		if err := o.NoneTooOld(c, h, o.Want.Components[v].Version, false); err != nil {
 			return err
 		}
-		if changes(h, o.Want, v) && len(pointKubelet(h, o, c)) > 0 {
+		if need.Changes(h, o.Want, v) && len(pointKubelet(h, o, c)) > 0 {
 			return errors.New("it is led to the endpoint first")
 		}
-		if o.drainsFirst(c, h) {
+		if o.DrainsFirst(c, h) {
 			return errors.New("its node is drained first, when it is its turn")
 		}
 		return o.podsSettled(h)
 	}
 	return nil
-}
-
-// allMembersServe: a member's restart for another version waits for those that are down.
-func allMembersServe(c model.Cluster) error {
-	for _, id := range c.Critical() {
-		if h := c.Hosts[id]; h.Roles.Has(model.EtcdHost) && !votes(h) {
-			return notYet(c, id, fmt.Sprintf("the etcd member of %s does not serve", id))
-		}
-	}
-	return nil
-}
-
-// noneTooOld says that no API server is older than what a program of this version may
-// meet: another API server may be one minor older, the one that a kubelet asks may not.
-func (o on) noneTooOld(c model.Cluster, h *model.Host, version string, another bool) error {
-	if version == "" {
-		return nil
-	}
-	for _, id := range c.Critical() {
-		other := c.Hosts[id]
-		is := other.Components[model.APIServer].Version
-		switch {
-		case is == version || !other.Roles.Has(model.ControlPlane):
-		case is == "" && !other.Up() && (changes(h, o.Want, model.APIServer) || changes(h, o.Want, model.Kubelet)):
-			return notYet(c, id, fmt.Sprintf("the version of the API server on %s is not known", id))
-		case is == "" || sameMinor(is, version) || release.Compare(is, version) > 0:
-		case !another || !nextMinor(is, version):
-			return fmt.Errorf("the API server on %s is still %s", id, is)
-		}
-	}
-	return nil
-}
-
-// drainsFirst says that pods are to leave the node before its kubelet gets another
-// minor. Where no other node could take them they stay, and go on.
-func (o on) drainsFirst(c model.Cluster, h *model.Host) bool {
-	return changesMinor(h, o.Want, model.Kubelet) && o.undrained(*h) && c.PodsCanMove(o.ID)
 }
 
 // makeRoom proposes to drain the next nodes whose kubelets get another minor, as those before
@@ -136,7 +85,7 @@ func makeRoom(have, want model.Cluster) (steps []plan.Step) {
 	for _, id := range want.Order() {
 		if h := have.Hosts[id]; h.Up() && h.Node.Registered.Is(true) && h.Node.Configured.Is(false) {
 			closed = append(closed, id)
-		} else if hostOf(want, id).drainsFirst(have, &h) {
+		} else if hostOf(want, id).DrainsFirst(have, &h) {
 			open = append(open, id)
 		}
 	}
@@ -145,26 +94,16 @@ func makeRoom(have, want model.Cluster) (steps []plan.Step) {
 		if i > 0 && (i >= want.Batch || want.IsCritical(id) || want.IsCritical(turn[0])) {
 			break
 		}
-		if h, at := have.Hosts[id], hostOf(want, id); at.drainsFirst(have, &h) {
+		if h, at := have.Hosts[id], hostOf(want, id); at.DrainsFirst(have, &h) {
 			steps = append(steps, Drain{at, true})
 		}
 	}
 	return steps
 }
 
-// beginsUpgrade says that a step gives the first of the cluster's API servers, or of its
-// members of etcd, another version. An etcd that does not serve waits for no snapshot.
-func beginsUpgrade(c model.Cluster, have, want *model.Host, v model.Component) bool {
-	if !changes(have, want, v) || !(v == model.APIServer && (have.Ready.Is(true) || votes(*have)) || v == model.Etcd && votes(*have)) {
-		return false
-	}
-	_, begun := anyone(c, func(h model.Host) bool { return h.Components[v].Version == want.Components[v].Version })
-	return !begun && !c.EtcdOrigin.Has(model.AskedOnly)
-}
-
 // saveBefore saves what is left when all other ways back are closed.
 func saveBefore(ctx context.Context, e Env) error {
-	on, found := anyone(e.Have, func(h model.Host) bool { return votes(h) && h.Roles.Has(model.EtcdHost) })
+	on, found := need.Anyone(e.Have, func(h model.Host) bool { return need.Votes(h) && h.Roles.Has(model.EtcdHost) })
 	if !found || e.On(on) == nil {
 		return fmt.Errorf("%w: a snapshot comes first, and no member of etcd could be asked for it", ErrNotYet)
 	}
@@ -179,7 +118,8 @@ func saveBefore(ctx context.Context, e Env) error {
 // after the last member has got that minor. The next one could not read it before.
 func (s Run) etcdSettled(ctx context.Context, e Env) error {
 	have := e.Have.Hosts[s.ID]
-	if s.Set[0] != model.Etcd || !votes(have) || !changesMinor(&have, s.Want, model.Etcd) || goesBack(&have, s.Want, model.Etcd) {
+	if s.Set[0] != model.Etcd || !need.Votes(have) || !need.ChangesMinor(&have, s.Want, model.Etcd) ||
+		need.GoesBack(&have, s.Want, model.Etcd) {
 		return nil
 	}
 	c, err := e.EtcdOn(ctx, s.ID)
@@ -187,7 +127,7 @@ func (s Run) etcdSettled(ctx context.Context, e Env) error {
 		return err
 	}
 	is, err := c.Status(ctx)
-	if err == nil && release.Minor(is.Version) >= 6 && !sameMinor(is.Storage, is.Version) {
+	if err == nil && release.Minor(is.Version) >= 6 && !need.SameMinor(is.Storage, is.Version) {
 		return fmt.Errorf("%w: its etcd %s still stores its data as the minor before does", ErrNotYet, is.Version)
 	}
 	return err

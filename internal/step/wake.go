@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/step/need"
 	"quorate.dev/quorate/internal/workload"
 )
 
@@ -17,7 +18,9 @@ func (s Wake) About() plan.About {
 	return plan.About{Kind: "wake-kubelet", Host: s.ID, Title: "start kubelet", Why: "in its old version: its static pods are upgraded first"}
 }
 
-func (s Wake) Need(c model.Cluster) error { return cmp.Or(s.reach(c), containerdRuns(c.Hosts[s.ID])) }
+func (s Wake) Need(c model.Cluster) error {
+	return cmp.Or(s.Reach(c), need.ContainerdRuns(c.Hosts[s.ID]))
+}
 
 func (s Wake) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
@@ -50,8 +53,8 @@ func (s Wake) Diagnose(ctx context.Context, e Env) string { return s.asRun().Dia
 func (s Wake) asRun() Run { return Run{on: s.on, Set: []model.Component{model.Kubelet}} }
 
 func wake(have *model.Host, at on, _ model.Cluster) []plan.Step {
-	if have.Runs(model.Kubelet) || !have.Components[model.APIServer].Pod || !changesMinor(have, at.Want, model.Kubelet) ||
-		!changesMinor(have, at.Want, model.APIServer) {
+	if have.Runs(model.Kubelet) || !have.Components[model.APIServer].Pod || !need.ChangesMinor(have, at.Want, model.Kubelet) ||
+		!need.ChangesMinor(have, at.Want, model.APIServer) {
 		return nil
 	}
 	return []plan.Step{Wake{at}}

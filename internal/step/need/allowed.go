@@ -1,4 +1,4 @@
-package step
+package need
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 func refusedVersions(c model.Cluster, have, want *model.Host) string {
 	var says []string
 	for v := range model.NumComponents {
-		if !changes(have, want, v) {
+		if !Changes(have, want, v) {
 			continue
 		}
 		why, key := cmp.Or(want.Pinned, refusedVersion(c, have, want, v)), "artifacts.versions."+v.String()
@@ -33,9 +33,9 @@ func refusedVersions(c model.Cluster, have, want *model.Host) string {
 // refusedVersion judges the change of one component. An apply makes stops on a longer way;
 // a kubelet may leave minors out, for its node is drained.
 func refusedVersion(c model.Cluster, have, want *model.Host, v model.Component) string {
-	is, shall, back := have.Components[v].Version, want.Components[v].Version, goesBack(have, want, v)
+	is, shall, back := have.Components[v].Version, want.Components[v].Version, GoesBack(have, want, v)
 	switch {
-	case !changesMinor(have, want, v), back && wayBack(c, have, want, v):
+	case !ChangesMinor(have, want, v), back && wayBack(c, have, want, v):
 	case back && v == model.Etcd:
 		return "quorate does not go back to an older minor once all members have left it"
 	case back && v == model.Containerd:
@@ -52,9 +52,9 @@ func refusedVersion(c model.Cluster, have, want *model.Host, v model.Component) 
 	return ""
 }
 
-// goesBack says that a component is to become an older minor.
-func goesBack(have, want *model.Host, v model.Component) bool {
-	return changesMinor(have, want, v) && release.Compare(want.Components[v].Version, have.Components[v].Version) < 0
+// GoesBack says that a component is to become an older minor.
+func GoesBack(have, want *model.Host, v model.Component) bool {
+	return ChangesMinor(have, want, v) && release.Compare(want.Components[v].Version, have.Components[v].Version) < 0
 }
 
 // wayBack says that a part of the control plane may return to the minor before. While another
@@ -63,7 +63,7 @@ func goesBack(have, want *model.Host, v model.Component) bool {
 func wayBack(c model.Cluster, have, want *model.Host, v model.Component) bool {
 	shall := want.Components[v].Version
 	mixed := func(of model.Component) bool {
-		_, is := anyone(c, func(h model.Host) bool { return sameMinor(h.Components[of].Version, shall) })
+		_, is := Anyone(c, func(h model.Host) bool { return SameMinor(h.Components[of].Version, shall) })
 		return is
 	}
 	switch {
@@ -73,17 +73,17 @@ func wayBack(c model.Cluster, have, want *model.Host, v model.Component) bool {
 			return c.Hosts[id].Roles.Has(model.EtcdHost) && c.Hosts[id] != *have
 		})
 		return mixed(v) || !others && !have.Runs(v)
-	case v == model.APIServer || table[v].group == controllers:
-		return mixed(model.APIServer) || have.Ready.Is(false) && sameMinor(have.Components[model.ControllerManager].Version, shall)
+	case v == model.APIServer || v == model.ControllerManager || v == model.Scheduler:
+		return mixed(model.APIServer) || have.Ready.Is(false) && SameMinor(have.Components[model.ControllerManager].Version, shall)
 	}
 	return false
 }
 
-// closesWayBack says that a step takes the last API server, or the last member of etcd, out of a minor.
-func (o on) closesWayBack(c model.Cluster, have *model.Host, v model.Component) bool {
-	return (v == model.APIServer || v == model.Etcd) && changesMinor(have, o.Want, v) && !goesBack(have, o.Want, v) &&
+// ClosesWayBack says that a step takes the last API server, or the last member of etcd, out of a minor.
+func (o Host) ClosesWayBack(c model.Cluster, have *model.Host, v model.Component) bool {
+	return (v == model.APIServer || v == model.Etcd) && ChangesMinor(have, o.Want, v) && !GoesBack(have, o.Want, v) &&
 		!slices.ContainsFunc(c.Critical(), func(id model.HostID) bool {
-			return id != o.ID && sameMinor(c.Hosts[id].Components[v].Version, have.Components[v].Version)
+			return id != o.ID && SameMinor(c.Hosts[id].Components[v].Version, have.Components[v].Version)
 		})
 }
 
