@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/release"
 )
 
 // TestImage is the image that tests run; ask for it by the name "quorate-test".
@@ -70,6 +72,14 @@ type Needed struct {
 	Programs []string
 	Set      string // the name of their set of images; "": none
 	Images   []string
+}
+
+// WorkerImages are those of a set that hosts without a control plane run.
+func (n Needed) WorkerImages() []string {
+	return slices.DeleteFunc(slices.Clone(n.Images), func(name string) bool {
+		return name == "etcd" ||
+			slices.Contains(release.Emulators, name)
+	})
 }
 
 // WithoutImages is the same for hosts that pull them.

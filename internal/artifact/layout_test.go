@@ -111,3 +111,29 @@ func TestLayoutIsDeterministicAndReadsBack(t *testing.T) {
 		t.Errorf("config %+v", config)
 	}
 }
+
+func TestPartHasTheSameImagesAndNoOthers(t *testing.T) {
+	s, v := newStore(t), Versions{Kubernetes: "v1.34.3", Pause: "3.10"}
+	program, _ := makeThing(t, s, "#!/bin/sh\n")
+	imgs, _ := imagesOf([]string{"pause", "kube-apiserver"})
+	whole, err := s.imageSet(t.Context(), imageKey("test", "all", "amd64", v, nil), "all", imgs, v, nil,
+		func(img image, dir string) (v1.Image, error) {
+			return buildImage(img, []File{program}, nil, "amd64", dir)
+		})
+	if err != nil {
+		t.Fatal(err)
+	}
+	part, err := s.Part(t.Context(), whole, v, "amd64", "few", []string{"pause"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ref, _ := ImageRef(v, "pause")
+	got := readLayout(t, part.Path)
+	is, _ := got[ref].Digest()
+	if was, _ := readLayout(t, whole.Path)[ref].Digest(); len(got) != 1 || is != was {
+		t.Errorf("%d images; pause was %s and is %s", len(got), was, is)
+	}
+	if _, err := s.Part(t.Context(), whole, v, "amd64", "few", []string{"etcd"}); err == nil {
+		t.Error("a part has what the whole lacks")
+	}
+}

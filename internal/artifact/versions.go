@@ -1,6 +1,7 @@
 package artifact
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -22,6 +23,8 @@ type Versions struct {
 	Crictl        string
 	Pause         string
 	MetricsServer string
+	// Ahead is the version of the programs that emulate Kubernetes; "": none do. Sources do not read it.
+	Ahead string
 }
 
 // DefaultKubernetes is the version taken when the user names none.
@@ -78,7 +81,18 @@ func (v Versions) Get(component string) string {
 
 // Of returns the version of a program by its name: kubelet, etcdctl, …; "" for
 // one that is no artefact.
-func (v Versions) Of(program string) string { return v.Get(componentOf(program)) }
+func (v Versions) Of(program string) string {
+	if v.Ahead != "" && slices.Contains(release.Emulators, program) {
+		return release.Emulating(v.Ahead, v.Kubernetes)
+	}
+	return v.Get(componentOf(program))
+}
+
+// Next are the versions from which the programs that emulate are taken; v where none do.
+func (v Versions) Next() Versions {
+	v.Kubernetes, v.Ahead = cmp.Or(v.Ahead, v.Kubernetes), ""
+	return v
+}
 
 // field finds a component's place in v.
 func (v *Versions) field(component string) *string {

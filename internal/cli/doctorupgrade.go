@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/plan"
@@ -56,14 +57,14 @@ It ends with 0 when nothing was found, else with 1.`,
 }
 
 func (s *session) lookAtUpgrade(ctx context.Context, ob *observe.Observation, v artifact.Versions) upgrade.Report {
-	to := release.Stop{Kubernetes: v.Kubernetes, Etcd: v.Etcd}
+	to := release.Stop{Kubernetes: v.Next().Kubernetes, Etcd: v.Etcd}
 	return upgrade.Look(ctx, ob, to, func(ctx context.Context, on model.HostID, path string, params map[string]string) ([]byte, error) {
 		c, err := s.engine.APIOn(ctx, ob, on)
 		if err != nil {
 			return nil, err
 		}
 		return c.Raw(ctx, path, params)
-	})
+	}, func(id model.HostID) host.Host { return s.hosts[id] })
 }
 
 // checkUpgrade adds to a plan that begins an upgrade what stands in its way.

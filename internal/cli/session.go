@@ -1,11 +1,9 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -135,7 +133,7 @@ const maxManifest = 4 << 20
 
 // noArtifacts is for commands that look but do not plan.
 func noArtifacts(_ *cobra.Command, _ *target, file *spec.Cluster) (goal.Artifacts, error) {
-	v, err := artifact.Resolve(file.Spec.Kubernetes.Version, file.Spec.Artifacts.Versions)
+	v, err := goal.VersionsOf(file)
 	if err != nil {
 		return goal.Artifacts{}, usageError{err}
 	}
@@ -229,18 +227,6 @@ func sayUnbuilt(cmd *cobra.Command, f artifact.File, tree string) {
 	}
 }
 
-// ownPrograms adds those that come with quorate; their digests are a part of the plan.
-func ownPrograms(ctx context.Context, store *artifact.Store, file *spec.Cluster, a *goal.Artifacts, progress func(artifact.Event)) error {
-	for _, name := range goal.OwnPrograms(file) {
-		f, err := artifact.Own(ctx, store, name, progress)
-		if err != nil {
-			return err
-		}
-		a.Programs = append(a.Programs, f)
-	}
-	return nil
-}
-
 // manifest is the user's own pod network, if any.
 func manifest(file *spec.Cluster) ([]byte, error) {
 	cni := file.Spec.Network.CNI
@@ -255,60 +241,6 @@ func manifest(file *spec.Cluster) ([]byte, error) {
 		return nil, usageError{fmt.Errorf("spec.network.cni: %w", err)}
 	}
 	return text, nil
-}
-
-// sourceOf is where a file's artefacts come from.
-func (t *target) sourceOf(file *spec.Cluster, kind string, store *artifact.Store) (artifact.Source, error) {
-	of := file.Spec.Artifacts
-	beside := ""
-	if t.file != "-" && t.file != "" {
-		beside = filepath.Dir(t.file)
-	}
-	src, err := artifact.NewSource(kind, store, artifact.Trust{BaseURLs: of.BaseURLs, Checksums: of.Checksums}, beside)
-	if err != nil {
-		return nil, usageError{err}
-	}
-	return src, nil
-}
-
-// artifacts brings what the file's versions need into the store.
-func artifacts(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
-	ctx, a := cmd.Context(), goal.Artifacts{}
-	var err error
-	if err := secrets(file, &a); err != nil {
-		return a, err
-	}
-	store, err := artifact.OpenStore("")
-	if err != nil {
-		return a, err
-	}
-	of := file.Spec.Artifacts
-	if a.Versions, err = artifact.Resolve(file.Spec.Kubernetes.Version, of.Versions); err != nil {
-		return a, usageError{err}
-	}
-	src, err := t.sourceOf(file, of.Source, store)
-	if err != nil {
-		return a, err
-	}
-	flavour := goal.Needed(file)
-	view := artifactProgress(cmd.ErrOrStderr(), a.Versions, artifact.Parts(flavour.Programs, flavour.Set))
-	defer view.close()
-	progress := view.on
-	if a.Programs, err = src.Fetch(ctx, a.Versions, goal.Arch, flavour.Programs, progress); err != nil {
-		return a, err
-	}
-	if a.S3Credentials, err = s3Credentials(file.Spec.Bucket()); err != nil {
-		return a, err
-	}
-	if err := ownPrograms(ctx, store, file, &a, progress); err != nil {
-		return a, err
-	}
-	if flavour.Set != "" {
-		if a.Images, err = src.Images(ctx, a.Versions, goal.Arch, flavour.Set, flavour.Images, progress); err != nil {
-			return a, err
-		}
-	}
-	return a, ownFiles(file, &a)
 }
 
 // ownFiles are the user's own files that the cluster file names.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/plan"
 	"quorate.dev/quorate/internal/release"
@@ -43,5 +44,9 @@ func (a *wanted) way(file *spec.Cluster, to artifact.Versions) (out []artifact.V
 		}
 		out = append(out, v)
 	}
-	return out, nil
+	if file.Spec.Emulated() == "" {
+		return out, nil
+	}
+	held, err := goal.VersionsOf(file)
+	return append(out, held, held.Next()), err
 }

@@ -44,6 +44,7 @@ func (e *Engine) Stops(ctx context.Context, ob *observe.Observation) (stops []St
 				return nil, nil, err
 			}
 		}
+		s.Kubernetes = s.Artifacts.Versions.Of(model.APIServer.String())
 		if len(ob.Versions(model.Etcd)) == 0 { // it is not quorate's to change
 			s.Etcd = ""
 		}
@@ -102,7 +103,10 @@ func way(ob *observe.Observation) []release.Stop {
 	from, to := release.Stop{Kubernetes: newest(model.APIServer), Etcd: newest(model.Etcd)}, ob.Goal.Artifacts.Versions
 	way := release.Way(from, release.Stop{Kubernetes: to.Kubernetes, Etcd: to.Etcd}, ob.Goal.File.Spec.Upgrade.Through)
 	at := release.Minor(from.Kubernetes)
-	if at >= release.Minor(to.Kubernetes) || release.Set(from.Kubernetes) == nil {
+	if to.Ahead != "" && at > 0 && at < release.Minor(to.Kubernetes) { // what is emulated runs first
+		way = append(way, way[len(way)-1])
+	}
+	if at >= release.Minor(to.Kubernetes) || release.Set(from.Kubernetes) == nil || release.Program(from.Kubernetes) != from.Kubernetes {
 		return way
 	}
 	for _, h := range ob.Have.Hosts {

@@ -13,8 +13,11 @@ import (
 // What others have installed keeps its version until the file names another than the control
 // plane has: many a cluster is adopted with kubelets that are behind.
 
-// ProxyAddon is the version of a kube-proxy that others have deployed.
-const ProxyAddon = "kube-proxy-version"
+// The versions of a kube-proxy and of a CoreDNS that others have deployed.
+const (
+	ProxyAddon = "kube-proxy-version"
+	DNSAddon   = "coredns-version"
+)
 
 // upgraded says that quorate brings an adopted cluster to the file's version of Kubernetes, or has: an
 // API server has another, or a host of others was sent that one. What somebody has upgraded by hand,
@@ -60,7 +63,7 @@ func (g *Goal) foundVersions(h *Host, seen HostTraits) {
 func (g *Goal) foundImages(h *Host, etcd bool) {
 	sc := h.Scene
 	if g.Upgraded {
-		if h.Images = []string{sc.ImageKubeProxy}; h.Node.ControlPlane {
+		if h.Images = []string{sc.ImageKubeProxy, sc.ImageCoreDNS}; h.Node.ControlPlane {
 			h.Images = append(h.Images, sc.ImageAPIServer, sc.ImageControllerManager, sc.ImageScheduler)
 		}
 	}

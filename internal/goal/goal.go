@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/release"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/topology"
 	"quorate.dev/quorate/internal/workload"
@@ -51,24 +52,6 @@ type HostTraits struct {
 	// APIServer and Etcd are the versions that it has, Brought the programs that it was sent.
 	APIServer, Etcd string
 	Brought         []string
-}
-
-// Artifacts are the programs and images of the cluster's versions.
-type Artifacts struct {
-	Versions artifact.Versions
-	Programs []artifact.File
-	Images   artifact.File // one OCI layout with all images
-	Manifest []byte        // the user's own pod network, if any
-	Patches  []spec.Patch  // the user's own, of manifests that kubeadm writes
-	// VRRPPassword is what spec.loadBalancer.vip.passwordFile holds.
-	VRRPPassword string
-	// CAKey is what spec.pki.caKeyFile holds.
-	CAKey []byte
-	// S3Credentials is the access key for snapshots.
-	S3Credentials []byte
-	// StaticPods are the components that the kubelet runs, as static pods. Their
-	// images, and the program etcd-gate, must be among the above.
-	StaticPods map[model.Component]workload.PodStyle
 }
 
 // Host is what one host must hold.
@@ -143,7 +126,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 	if g.Layout.Origin.Has(model.StoredConfigRules) {
 		digests[addon.AddonKubeadm] = workload.AsFound
 		if g.Upgraded {
-			digests[ProxyAddon] = arts.Versions.Kubernetes
+			digests[ProxyAddon], digests[DNSAddon] = arts.Versions.Kubernetes, arts.Versions.CoreDNS
 		}
 		if file.Spec.LoadBalancer.Ours() {
 			digests[addon.AddonKubeProxy] = workload.AsFound
@@ -192,9 +175,8 @@ func (g *Goal) Applied() []byte {
 }
 
 func (g *Goal) scene(nodes []topology.Node, seen map[model.HostID]HostTraits) (component.Scene, error) {
-	v := g.Artifacts.Versions
 	lost := func(n topology.Node) bool { return seen[model.HostID(n.Name)].MayReturnStale }
-	sc := component.Scene{Cluster: g.File.Metadata.Name, Spec: g.File.Spec, Layout: g.Layout, CNIManifest: g.Artifacts.Manifest,
+	sc := component.Scene{Cluster: g.File.Metadata.Name, Spec: g.File.Spec.Behaving(), Layout: g.Layout, CNIManifest: g.Artifacts.Manifest,
 		Patches: g.Artifacts.Patches, VRRPPassword: g.Artifacts.VRRPPassword}
 	for _, n := range nodes {
 		if n.ControlPlane || n.Worker {
@@ -224,6 +206,10 @@ func (g *Goal) scene(nodes []topology.Node, seen map[model.HostID]HostTraits) (c
 	for name, to := range map[string]*string{"pause": &sc.ImagePause, "coredns": &sc.ImageCoreDNS, "metrics-server": &sc.ImageMetricsServer,
 		"etcd": &sc.ImageEtcd, "kube-apiserver": &sc.ImageAPIServer, "kube-controller-manager": &sc.ImageControllerManager,
 		"kube-scheduler": &sc.ImageScheduler, "kube-proxy": &sc.ImageKubeProxy} {
+		v := g.Artifacts.Versions
+		if slices.Contains(release.Emulators, name) {
+			v = v.Next()
+		}
 		ref, err := artifact.ImageRef(v, name)
 		if err != nil {
 			return sc, err

@@ -25,7 +25,7 @@ func way(sc component.Scene) model.Way {
 // want is a host's goal as the planner sees it.
 func (g *Goal) want(h *Host, sc component.Scene) model.Host {
 	m := model.Host{
-		Roles: g.roles(h.Node), Address: h.Node.Address, PodCIDR: h.Node.PodCIDR, Pinned: h.pinned,
+		Roles: g.roles(h.Node), Address: h.Node.Address, PodCIDR: h.Node.PodCIDR, Pinned: h.pinned, KeepsPods: !g.File.Spec.Upgrade.Drains(),
 		Reached: model.Is(true), Obstacle: model.Is(""), Packages: model.Is(model.Set[string]{}),
 		System:   model.Valid(h.System.Digest()),
 		Binaries: model.Is(g.programsDigest(h)),

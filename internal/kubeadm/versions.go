@@ -66,3 +66,10 @@ func (c InitConfiguration) For(kubernetes string) InitConfiguration {
 	}
 	return c
 }
+
+// MoveDNSTag changes the tag of CoreDNS where the document names one.
+func (d *Document) MoveDNSTag(tag string) {
+	if is := d.find("dns", "imageTag"); is != nil {
+		*is = *scalar(tag)
+	}
+}

@@ -32,6 +32,10 @@ func (c *Client) ProxyImage(ctx context.Context) (image string, unproven bool, e
 
 // SetProxyImage changes that, and nothing else of its DaemonSet.
 func (c *Client) SetProxyImage(ctx context.Context, image string) error {
-	return c.patch(ctx, ProxyPath, types.StrategicMergePatchType,
-		fmt.Appendf(nil, `{"spec":{"template":{"spec":{"containers":[{"name":"kube-proxy","image":%q}]}}}}`, image))
+	return c.setImage(ctx, ProxyPath, "kube-proxy", image)
+}
+
+func (c *Client) setImage(ctx context.Context, path, container, image string) error {
+	return c.patch(ctx, path, types.StrategicMergePatchType,
+		fmt.Appendf(nil, `{"spec":{"template":{"spec":{"containers":[{"name":%q,"image":%q}]}}}}`, container, image))
 }

@@ -155,7 +155,7 @@ func service(want *workload.Service, v model.Component, f probe.Facts) model.Com
 			out.Disk = model.Is(workload.AsFound)
 		}
 	} else if want != nil && want.Made != nil {
-		out.Disk = model.Is(want.FoundDisk(u, f.Sums))
+		out.Disk, out.Version = model.Is(want.FoundDisk(u, f.Sums)), want.MadeVersion(u)
 	} else if want != nil {
 		sums, some := map[string]string{}, false
 		for _, file := range want.Rendered() {

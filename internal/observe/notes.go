@@ -18,7 +18,7 @@ import (
 
 // Notes are what no step of a plan does, and a person should know who reads it.
 func (o *Observation) Notes() []string {
-	return slices.Concat(o.JoinedByOthers(), o.outsideLearns(), o.stayBehind(), o.ExpiredKubeconfigs(time.Now()))
+	return slices.Concat(o.JoinedByOthers(), o.outsideLearns(), o.stayBehind(), o.wayBack(), o.ExpiredKubeconfigs(time.Now()))
 }
 
 // stayBehind says who is told to use a former endpoint where no step leads clients over: a

@@ -2,6 +2,7 @@ package observe
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"quorate.dev/quorate/internal/goal"
@@ -65,4 +66,14 @@ func (o *Observation) unentered(g *goal.Goal, cc kubeadm.Stored) (lacks []string
 		lacks = append(lacks, "etcd "+want.Etcd)
 	}
 	return lacks
+}
+
+// wayBack says until when it is open, where the control plane is to emulate and is not past that.
+func (o *Observation) wayBack() []string {
+	older, runs := o.Goal.File.Spec.Emulated(), o.Versions(model.APIServer)
+	if older == "" || len(runs) > 0 && release.Minor(runs[0]) > release.Minor(older) {
+		return nil
+	}
+	return []string{fmt.Sprintf("the way back stays open while the file has upgrade.emulate. To go back, set kubernetes.version to %s; "+
+		"to finish the upgrade, which closes it, remove upgrade.emulate", older)}
 }

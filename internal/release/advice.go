@@ -17,6 +17,9 @@ func Advice(component, version string) string {
 	}
 	switch oldest := known[len(known)-maintained]; {
 	case Series(version) == "":
+	case Program(version) != version:
+		return fmt.Sprintf("the control plane of %s emulates %s, so the way back is open; to finish the upgrade, remove upgrade.emulate",
+			Program(version), Series(version))
 	case component == "kubernetes" && Compare(Series(version), oldest) < 0:
 		return fmt.Sprintf("Kubernetes %s is older than the minors that its project maintains; see `quorate doctor upgrade --to %s`",
 			Series(version), Newest(component, oldest))

@@ -37,7 +37,7 @@ func rows(table string) (out [][]string) {
 
 // Minor is the 34 of v1.34.3 and of 1.34, the 6 of 3.6.8; 0 of what is no version.
 func Minor(version string) int {
-	_, rest, _ := strings.Cut(version, ".")
+	_, rest, _ := strings.Cut(behaves(version), ".")
 	minor, _, _ := strings.Cut(rest, ".")
 	n, _ := strconv.Atoi(minor)
 	return n
@@ -49,7 +49,7 @@ func Series(version string) string { return strings.TrimPrefix(semver.MajorMinor
 // Compare orders two versions, with or without their "v". What is none comes first.
 func Compare(a, b string) int { return semver.Compare(withV(a), withV(b)) }
 
-func withV(version string) string { return "v" + strings.TrimPrefix(version, "v") }
+func withV(version string) string { return "v" + strings.TrimPrefix(behaves(version), "v") }
 
 // Known are the minors of Kubernetes, such as 1.34, the oldest first.
 func Known() (out []string) {

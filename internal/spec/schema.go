@@ -18,6 +18,9 @@ import (
 //go:embed types.go
 var typesSource string // its comments are the schema's descriptions
 
+//go:embed versions.go
+var versionsSource string
+
 //go:embed keep.go
 var keepSource string
 

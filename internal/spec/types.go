@@ -97,14 +97,6 @@ type Kubernetes struct {
 	Flavour string `json:"flavour,omitempty" enum:"systemd,kubeadm" default:"systemd"`
 }
 
-// Upgrade is how the cluster goes to another minor of Kubernetes.
-type Upgrade struct {
-	// The patches to stop at on a way over several minors, such as v1.35.4. Of other minors the newest that quorate knows.
-	Through []string `json:"through,omitempty"`
-	// How many workers are drained at a time. Without it one in a hundred, rounded up.
-	MaxUnavailable int `json:"maxUnavailable,omitempty"`
-}
-
 // LoadBalancer is what stands in front of the API servers.
 type LoadBalancer struct {
 	// What leads to the API servers. builtin: quorate-lb on every host, which checks them and etcd. nginx: the same without

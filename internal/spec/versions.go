@@ -22,6 +22,7 @@ func (c *Cluster) At(stop release.Stop) *Cluster {
 	at.Spec.Kubernetes.Version, at.Spec.Artifacts.Versions = stop.Kubernetes, map[string]string{}
 	maps.Copy(at.Spec.Artifacts.Versions, c.Spec.Artifacts.Versions)
 	at.Spec.Artifacts.Versions["etcd"] = stop.Etcd
+	at.Spec.Upgrade.Emulate = ""
 	return &at
 }
 
@@ -38,6 +39,7 @@ func judgeVersions(r *report, c *Cluster) {
 			judgeVersion(r, fmt.Sprintf("spec.upgrade.through[%d]", i), stop)
 		}
 	}
+	judgeEmulation(r, c)
 	if least := c.Spec.Batch(); up.MaxUnavailable != 0 && up.MaxUnavailable < least {
 		r.bad("spec.upgrade.maxUnavailable", fmt.Sprintf("%d or more", least), "%d is less than one host in a hundred", up.MaxUnavailable)
 	}
@@ -61,4 +63,21 @@ func judgeVersion(r *report, path, version string) {
 	default:
 		write("is not a full version", "v"+m[1]+m[2])
 	}
+}
+
+// Drains says that nodes are drained for a kubelet of another minor.
+func (u Upgrade) Drains() bool { return u.Drain != "never" }
+
+// Upgrade is how the cluster goes to another minor of Kubernetes.
+type Upgrade struct {
+	// The patches to stop at on a way over several minors, such as v1.35.4. Of other minors the newest that quorate knows.
+	Through []string `json:"through,omitempty"`
+	// How many workers get another kubelet at a time. Without it one in a hundred, rounded up.
+	MaxUnavailable int `json:"maxUnavailable,omitempty"`
+	// When pods leave a node before its kubelet changes. minors: for another minor, as Kubernetes asks, and without this key.
+	// never: they stay, and may be restarted in place.
+	Drain string `json:"drain,omitempty" enum:"minors,never"`
+	// The version that ran before, such as v1.36.3, to keep the way back open: the control plane gets the programs of
+	// kubernetes.version and behaves as this one, at which all else stays. Remove it to finish. Not in adopted clusters.
+	Emulate string `json:"emulate,omitempty"`
 }

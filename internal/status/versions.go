@@ -46,6 +46,9 @@ func (s *Status) versions(ob *observe.Observation) {
 			}
 			if f := ob.Facts[id]; f.Err == nil && f.Up(v) {
 				is := f.Services[v].Version
+				if full := ob.Have.Hosts[id].Components[v].Version; release.Program(full) == is {
+					is = full
+				}
 				if is == "" && (ob.Goal.Layout.Origin.Has(model.HostsAreCopied) || wanted && h.Origin.Found()) {
 					continue // what others have set up does not tell
 				}

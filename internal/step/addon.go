@@ -101,6 +101,9 @@ func (s Addon) Do(ctx context.Context, e Env) error {
 	if s.Name == goal.ProxyAddon {
 		return retagProxy(ctx, e, c)
 	}
+	if s.Name == goal.DNSAddon {
+		return upgradeDNS(ctx, e, c)
+	}
 	if s.Name != goal.ClusterAddon {
 		phases, err := addon.Phases(e.Goal.Base, s.Name)
 		if err != nil {

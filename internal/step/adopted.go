@@ -117,6 +117,38 @@ func retagProxy(ctx context.Context, e Env, c *kubeapi.Client) error {
 	return c.SetProxyImage(ctx, workload.Retagged(image, e.Goal.Base.ImageKubeProxy))
 }
 
+// upgradeDNS gives a CoreDNS that others have deployed the version that goes with the cluster's.
+func upgradeDNS(ctx context.Context, e Env, c *kubeapi.Client) error {
+	image := e.Goal.Base.ImageCoreDNS
+	is, err := c.FoundDNS(ctx)
+	if err != nil || !is.Behind(image) {
+		return err
+	}
+	err = editKubeadm(ctx, c, func(doc *kubeadm.Document) error {
+		_, tag := workload.SplitImage(image)
+		doc.MoveDNSTag(tag)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return c.UpgradeDNS(ctx, is, image)
+}
+
+// editKubeadm changes kubeadm's configuration in the cluster.
+func editKubeadm(ctx context.Context, c *kubeapi.Client, change func(*kubeadm.Document) error) error {
+	return c.EditConfigMap(ctx, "kube-system", "kubeadm-config", "ClusterConfiguration", func(old []byte) ([]byte, error) {
+		doc, err := kubeadm.Parse(old)
+		if err == nil {
+			err = change(doc)
+		}
+		if err != nil {
+			return nil, err
+		}
+		return doc.Text()
+	})
+}
+
 // publish enters what the file says into documents that others have made. All else of
 // them stays, and so does a document that somebody has done away with.
 func (s Addon) publish(ctx context.Context, e Env, c *kubeapi.Client) error {
@@ -126,11 +158,7 @@ func (s Addon) publish(ctx context.Context, e Env, c *kubeapi.Client) error {
 		return c.EditConfigMap(ctx, "kube-system", "kube-proxy", "kubeconfig.conf", lead)
 	}
 	endpoint := e.Goal.File.Spec.ControlPlaneEndpoint
-	err := c.EditConfigMap(ctx, "kube-system", "kubeadm-config", "ClusterConfiguration", func(old []byte) ([]byte, error) {
-		doc, err := kubeadm.Parse(old)
-		if err != nil {
-			return nil, err
-		}
+	err := editKubeadm(ctx, c, func(doc *kubeadm.Document) error {
 		if e.Goal.Upgraded || e.Goal.EtcdChanges {
 			_, tag := workload.SplitImage(e.Goal.Base.ImageEtcd)
 			doc.SetVersions(e.Goal.Artifacts.Versions.Kubernetes, tag)
@@ -139,14 +167,14 @@ func (s Addon) publish(ctx context.Context, e Env, c *kubeapi.Client) error {
 		for name, of := range e.Goal.File.Spec.Components {
 			for _, flag := range slices.Sorted(maps.Keys(of.ExtraArgs)) {
 				if err := doc.SetFlag(name, flag, of.ExtraArgs[flag]...); err != nil {
-					return nil, err
+					return err
 				}
 			}
 		}
 		if s.names.KubeadmConfig.Known() && endpoint != "" {
 			doc.SetEndpoint(endpoint)
 		}
-		return doc.Text()
+		return nil
 	})
 	if err != nil || !s.names.ClusterInfo.Known() {
 		return err

@@ -15,8 +15,16 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/step/need"
 	"quorate.dev/quorate/internal/workload"
 )
+
+// lingerScript ends an API server 5 s after it has closed its port. As kubeadm sets it up it
+// would wait for watches, which never end, until its kubelet kills it after half a minute.
+const lingerScript = `for p in $(pidof $UNIT_API_SERVER); do
+	[ "/proc/$p/ns/net" -ef /proc/1/ns/net ] && ! grep -qsa -e --shutdown- "/proc/$p/cmdline" || continue
+	systemd-run -q --no-block --collect -p RuntimeMaxSec=60 sh -c "while ss -Hltnp | grep -q pid=$p,; do sleep 1; done; sleep 5; kill -9 $p"
+done`
 
 // amendFound brings a manifest that others have made to what is wanted: the one that
 // lies there, or the one that was set aside when quorate stopped its pod. It says no
@@ -49,6 +57,11 @@ func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Compon
 	}
 	if err := write(ctx, e, []host.File{{Path: svc.Path(), Content: []byte(pod.Text()), Mode: 0o600}}); err != nil {
 		return false, err
+	}
+	if have := e.Have.Hosts[s.ID]; v == model.APIServer && s.Want != nil && need.Changes(&have, s.Want, v) && pod.Text() != string(text) {
+		if _, err := sh(ctx, e, "", e.Goal.Layout.Script(lingerScript)); err != nil {
+			return false, err
+		}
 	}
 	// A kubelet that has not heard of its API server since it started never lets go of a
 	// static pod that has ended, and begins no other of that name.

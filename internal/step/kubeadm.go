@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/release"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/step/need"
 	"quorate.dev/quorate/internal/topology"
@@ -163,7 +164,10 @@ func (s Run) makePods(ctx context.Context, e Env, h *goal.Host, services []*work
 		if err != nil {
 			return err
 		}
-		if err := runPhases(ctx, e, config, m.Phase); err != nil {
+		if err = runPhases(ctx, e, config, m.Phase); err == nil && release.Program(services[i].Version) != services[i].Version {
+			_, err = s.edit(ctx, e, services[i]) // kubeadm has named the image of the version that is emulated
+		}
+		if err != nil {
 			return err
 		}
 	}

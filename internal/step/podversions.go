@@ -19,6 +19,10 @@ import (
 
 // podsAnew are the static pods that restart with a step on some components.
 func podsAnew(have, want *model.Host, set []model.Component) (out []model.Component) {
+	if set[0] == model.Etcd && need.Changes(have, want, model.Etcd) && have.Components[model.Etcd].Pod && have.Runs(model.Etcd) &&
+		have.Runs(model.APIServer) { // it asks that member alone, and would leave its clients waiting
+		return []model.Component{model.Etcd, model.APIServer}
+	}
 	if !slices.Contains(set, model.Kubelet) || !need.ChangesMinor(have, want, model.Kubelet) {
 		return nil
 	}
@@ -47,12 +51,28 @@ func (o on) podsSettled(h *model.Host) error {
 // anewScript ends static pods in the order given while no kubelet runs. The kubelet
 // starts again whatever happens.
 const anewScript = `trap 'systemctl daemon-reload; systemctl start --no-block $UNIT_KUBELET' EXIT
+systemctl stop quorate-hold.timer 2>/dev/null || true
 systemctl stop $UNIT_KUBELET
 crictl="$AT_BIN/crictl -r unix://$AT_CONTAINERD_SOCKET -i unix://$AT_CONTAINERD_SOCKET -t 40s"
 for n; do
 	ids=$($crictl ps -q --label io.kubernetes.pod.namespace=kube-system --name "^$n\$")
-	[ -z "$ids" ] || $crictl stop -t 30 $ids >/dev/null
+	t=30 # as kubeadm sets an API server up it takes no more requests at once, and then waits for watches that never end
+	[ "$n" != $UNIT_API_SERVER ] || grep -qsa shutdown-delay "/proc/$(pidof -s "$n")/cmdline" || t=5
+	[ -z "$ids" ] || $crictl stop -t $t $ids >/dev/null
 done`
+
+// holdKubeletScript keeps the kubelet from seeing a new manifest until anewScript has run, a minute at most.
+const holdKubeletScript = `systemctl stop quorate-hold.timer 2>/dev/null || true
+systemd-run -q --collect --unit=quorate-hold --on-active=60 systemctl start $UNIT_KUBELET
+systemctl stop $UNIT_KUBELET`
+
+// holdKubelet runs it before a manifest changes whose pod is not the first to end.
+func (s Run) holdKubelet(ctx context.Context, e Env) (err error) {
+	if len(s.anew) > 0 && !slices.Contains(s.Set, model.Kubelet) {
+		_, err = sh(ctx, e, "", e.Goal.LayoutOn(s.ID).Script(holdKubeletScript))
+	}
+	return err
+}
 
 // restartWithPods starts the kubelet anew, and the static pods with it. Who asks ends
 // before whom it asks. It goes on when quorate is killed.
@@ -72,7 +92,7 @@ func addonInTurn(have, want model.Cluster, at on, name string) error {
 	pods := name == addon.AddonKubeProxy || slices.Contains(workloads, name)
 	is, h := have.Addons[name].Or(model.Installed{}).Digest, have.Hosts[at.ID]
 	switch {
-	case name == goal.ProxyAddon:
+	case name == goal.ProxyAddon, name == goal.DNSAddon:
 	case is == "" || is == want.Addons[name].Or(model.Installed{}).Digest || want.Origin.Has(model.StoredConfigRules) || !pods &&
 		name != addon.AddonKubeadm:
 		return nil

@@ -243,7 +243,15 @@ func (s Images) Do(ctx context.Context, e Env) error {
 	if e.Goal.File.Spec.ImageRepository != "" {
 		return s.pull(ctx, e, h)
 	}
-	f := e.Goal.Artifacts.Images
+	for _, f := range e.Goal.Artifacts.ImagesFor(h.Node) {
+		if err := s.imports(ctx, e, h, f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s Images) imports(ctx context.Context, e Env, h *goal.Host, f artifact.File) error {
 	where, err := place(ctx, e, []artifact.File{f})
 	if err != nil {
 		return err

@@ -60,7 +60,7 @@ func (s Certs) renew(ctx context.Context, e Env, h *goal.Host) error {
 		return err
 	}
 	kubelet := ""
-	if len(others) > 0 && h.Services[model.Kubelet] != nil && !component.KubeletRereads(e.Goal.File.Spec.Kubernetes.Version) {
+	if len(others) > 0 && h.Services[model.Kubelet] != nil && !component.KubeletRereads(e.Goal.Base.Spec.Kubernetes.Version) {
 		kubelet = e.Goal.Layout.Service(model.Kubelet)
 	}
 	for _, f := range confs {

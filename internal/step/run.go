@@ -3,6 +3,7 @@ package step
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -25,9 +26,11 @@ type Run struct {
 	moves bool
 	// unsaid: kubeadm's configuration in the cluster is not the wanted one yet.
 	unsaid bool
+	// behind is the host whose kubelet must run in the new version first.
+	behind model.HostID
 	// saves says that a snapshot of etcd is saved first.
 	saves bool
-	// anew are the static pods that restart with their kubelet.
+	// anew are the static pods that restart with their kubelet, or with their etcd.
 	anew []model.Component
 }
 
@@ -44,7 +47,9 @@ func (o on) running(c model.Cluster, have *model.Host, set []model.Component) Ru
 	if o.ClosesWayBack(c, have, set[0]) {
 		s.why += "; this closes the way back"
 	}
-	if len(s.anew) > 0 {
+	if len(s.anew) > 0 && set[0] == model.Etcd {
+		s.why += "; the API server beside it restarts with it"
+	} else if len(s.anew) > 0 {
 		s.why, s.rolls = s.why+"; its static pods restart with it", true
 	}
 	return s
@@ -172,6 +177,9 @@ func (s Run) Need(c model.Cluster) error {
 				return err
 			}
 		}
+	}
+	if s.behind != "" {
+		return fmt.Errorf("the kubelet of %s gets the new version first", s.behind)
 	}
 	return nil
 }

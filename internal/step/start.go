@@ -68,6 +68,9 @@ func (s Run) render(ctx context.Context, e Env) error {
 	if err := workload.MakeCopies(ctx, e.Host, restart); err != nil {
 		return err
 	}
+	if err := s.holdKubelet(ctx, e); err != nil {
+		return err
+	}
 	if err := s.makePods(ctx, e, h, services); err != nil {
 		return err
 	}
@@ -80,13 +83,13 @@ func (s Run) render(ctx context.Context, e Env) error {
 	return s.start(ctx, e, s.jobs(&have, services))
 }
 
-// start does the jobs, a kubelet's with the static pods that restart with it.
+// start does the jobs, the first with the static pods that restart with it.
 func (s Run) start(ctx context.Context, e Env, jobs []workload.Job) error {
 	if len(s.anew) > 0 {
 		if err := s.restartWithPods(ctx, e); err != nil {
 			return err
 		}
-		jobs[slices.Index(s.Set, model.Kubelet)].Change = workload.Keep
+		jobs[0].Change = workload.Keep
 	}
 	return workload.Apply(ctx, e.Host, jobs)
 }

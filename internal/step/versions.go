@@ -153,3 +153,37 @@ func (s Run) movePrograms(ctx context.Context, e Env, h *goal.Host, have *model.
 	_, err := sh(ctx, e, "", linkScript, args...)
 	return err
 }
+
+// inBatches: kubelets that are not drained for another version get it a few at a time as well,
+// so that one that does not come up stops the rest.
+func inBatches(rule plan.Rule) plan.Rule {
+	return func(have, want model.Cluster) []plan.Step {
+		steps := rule(have, want)
+		var busy []model.HostID
+		var due []int
+		for i, s := range steps {
+			r, is := s.(Run)
+			if !is || table[r.Set[0]].group != nodeAgents {
+				continue
+			}
+			h := have.Hosts[r.ID]
+			down := slices.ContainsFunc(r.Set, func(v model.Component) bool { return h.Components[v].Version != "" && !h.Runs(v) })
+			switch {
+			case !down && !need.Changes(&h, r.Want, r.Set[0]) || r.Need(have) != nil:
+			case down:
+				busy = append(busy, r.ID)
+			case !h.Node.Drained.Is(true):
+				due = append(due, i)
+			}
+		}
+		for _, i := range due {
+			if r := steps[i].(Run); len(busy) < max(want.Batch, 1) {
+				busy = append(busy, r.ID)
+			} else {
+				r.behind = busy[0]
+				steps[i] = r
+			}
+		}
+		return steps
+	}
+}

@@ -15,6 +15,10 @@ var upgradeScenes = []scene{
 	{name: "upgrade-adopted", made: "cp1|w1", file: "cp1|w1", was: steptest.KubeadmFixed, ways: steptest.KubeadmFixed, adopted: true,
 		then: []string{"upgrade v1.30.3 v1.31.4"}, risk: plan.Outage},
 	{name: "upgrade-handmade", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", handmade: true, then: []string{"upgrade v1.35.2 v1.36.3"}},
+	{name: "upgrade-patch", made: "cp1 cp2 cp3|w1 w2", file: "cp1 cp2 cp3|w1 w2", batch: 2, then: []string{"upgrade v1.36.2 v1.36.3"}},
+	{name: "emulate", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", then: []string{"emulate v1.35.2 v1.36.3-as-1.35"}},
+	{name: "emulate-back", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", then: []string{"emulate v1.36.3-as-1.35 v1.35.2"}},
+	{name: "emulate-too-late", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", then: []string{"emulate v1.36.3 v1.36.3-as-1.35"}},
 	{name: "etcd-minor", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|", then: []string{"etcd 3.7.5 3.6.18 3.6.18 3.6.18"}, risk: plan.Exposed},
 	{name: "etcd-minor-too-early", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|", then: []string{"etcd 3.7.5 3.6.8 3.6.8 3.6.8"}},
 	{name: "etcd-minor-back", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|", then: []string{"etcd 3.6.18 3.7.5 3.7.5 3.6.18"},
@@ -70,6 +74,14 @@ func versioned(c *model.Cluster, w model.Cluster, words []string) {
 		}
 	case "upgrade":
 		upgrades(c, w, words[1], words[2])
+	case "emulate": // the version of the control plane, and the wanted one
+		for _, cp := range w.Critical() {
+			for _, v := range []model.Component{model.APIServer, model.ControllerManager, model.Scheduler} {
+				c.Edit(cp, func(h *model.Host) { h.Components[v].Version = words[1] })
+				w.Edit(cp, func(h *model.Host) { h.Components[v].Version = words[2] })
+			}
+		}
+		*c = step.Behind(*c, w)
 	case "etcd": // the file's version, then each member's
 		for i, cp := range w.Critical() {
 			c.Edit(cp, func(h *model.Host) { h.Components[model.Etcd].Version = words[2+i] })

@@ -1,9 +1,11 @@
 package upgrade
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -11,6 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/release"
 )
@@ -108,8 +111,38 @@ func (l *look) deprecated(ctx context.Context, on model.HostID) error {
 		}
 		if gone := release.Minor(of["removed_release"]); gone > 0 && gone <= release.Minor(l.To) {
 			l.note(Warns, "apis", "move its clients to a newer version; the audit log marks their calls with k8s.io/removed-release",
-				"%s of %s was called, and is gone in %s", of["resource"], path.Join(of["group"], of["version"]), of["removed_release"])
+				"%s of %s was called%s, and is gone in %s", of["resource"], path.Join(of["group"], of["version"]), l.callers(ctx, on, of),
+				of["removed_release"])
 		}
 	}
 	return err
+}
+
+// auditScript prints the newest calls of APIs that go from the API server's audit log, if it writes one to a file.
+const auditScript = `p=$(pidof -s kube-apiserver) || exit 0
+f=/proc/$p/root$(tr '\0' '\n' <"/proc/$p/cmdline" | sed -n 's/^--audit-log-path=//p' | tail -n 1)
+[ ! -f "$f" ] || tail -c 100M "$f" | grep -F k8s.io/removed-release | tail -c 1M`
+
+// callers is " by" and who has called an API, as far as the audit log tells.
+func (l *look) callers(ctx context.Context, on model.HostID, api map[string]string) string {
+	h := l.on(on)
+	if h == nil {
+		return ""
+	}
+	r, _ := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", auditScript}}) // the finding holds without names
+	who := map[string]bool{}
+	for line := range bytes.Lines(r.Stdout) {
+		var e struct {
+			User      struct{ Username string }
+			ObjectRef struct{ Resource, APIGroup, APIVersion string }
+		}
+		if of := &e.ObjectRef; json.Unmarshal(line, &e) == nil && of.Resource == api["resource"] && of.APIGroup == api["group"] &&
+			of.APIVersion == api["version"] {
+			who[e.User.Username] = true
+		}
+	}
+	if len(who) == 0 {
+		return ""
+	}
+	return " by " + some(slices.Collect(maps.Keys(who)))
 }

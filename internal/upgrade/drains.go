@@ -27,7 +27,8 @@ type budget struct {
 func (l *look) drained(node string) bool {
 	id := model.HostID(node)
 	n := l.ob.API.Nodes[id]
-	return l.ob.Have.PodsCanMove(id) && l.ob.Goal.Hosts[id] != nil && n.Ready && release.Minor(n.Version) != release.Minor(l.To)
+	return l.ob.Goal.File.Spec.Upgrade.Drains() && l.ob.Have.PodsCanMove(id) && l.ob.Goal.Hosts[id] != nil && n.Ready &&
+		release.Minor(n.Version) != release.Minor(l.To)
 }
 
 // drains finds what would keep one from ending, and who would feel one.

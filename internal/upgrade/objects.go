@@ -9,7 +9,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/release"
 )
 
 // read gets one object.
@@ -28,9 +27,6 @@ type apiService struct {
 
 // unstable finds objects of Kubernetes' own alpha APIs: any minor may be unable to read them.
 func (l *look) unstable(ctx context.Context, on model.HostID) error {
-	if len(l.From) == 0 || release.Minor(l.From[0]) == release.Minor(l.To) {
-		return nil
-	}
 	all, err := list[apiService](ctx, l, on, "/apis/apiregistration.k8s.io/v1/apiservices")
 	for _, api := range all {
 		if api.Metadata.Labels["kube-aggregator.kubernetes.io/automanaged"] != "onstart" || !strings.Contains(api.Spec.Version, "alpha") {

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/plain"
@@ -48,11 +49,12 @@ type look struct {
 	etcd string // its version at the goal
 	ob   *observe.Observation
 	get  Get
+	on   func(model.HostID) host.Host // nil for one that is not connected
 }
 
 // Look checks a cluster for a version.
-func Look(ctx context.Context, ob *observe.Observation, to release.Stop, get Get) Report {
-	l := look{Report{From: ob.Versions(model.APIServer), To: to.Kubernetes, Findings: []Finding{}}, to.Etcd, ob, get}
+func Look(ctx context.Context, ob *observe.Observation, to release.Stop, get Get, on func(model.HostID) host.Host) Report {
+	l := look{Report{From: ob.Versions(model.APIServer), To: to.Kubernetes, Findings: []Finding{}}, to.Etcd, ob, get, on}
 	l.versions()
 	l.settings()
 	l.found()
@@ -62,7 +64,11 @@ func Look(ctx context.Context, ob *observe.Observation, to release.Stop, get Get
 		l.unless("drains", l.drains(ctx, serving[0]))
 		l.unless("gates", l.foundProxy(ctx, serving[0]))
 		l.unless("runtimes", l.runtimes(ctx, serving[0]))
-		l.unless("objects", l.unstable(ctx, serving[0]))
+		l.unless("coredns", l.foundDNS(ctx, serving[0]))
+		if len(l.From) > 0 && release.Minor(l.From[0]) != release.Minor(l.To) {
+			l.unless("objects", cmp.Or(l.unstable(ctx, serving[0]), l.definitions(ctx, serving[0])))
+			l.unless("agents", l.agents(ctx, serving[0]))
+		}
 		l.unless("webhooks", l.webhooks(ctx, serving[0]))
 		for _, id := range serving {
 			l.unless("apis", l.deprecated(ctx, id))
@@ -77,6 +83,9 @@ func Look(ctx context.Context, ob *observe.Observation, to release.Stop, get Get
 // that of every member. An upgrade that is under way is not checked again: to go on is what mends most.
 func Begins(ob *observe.Observation) bool {
 	api, etcd, to := ob.Versions(model.APIServer), ob.Versions(model.Etcd), ob.Goal.File.Spec.Kubernetes.Version
+	if older := ob.Goal.File.Spec.Emulated(); older != "" {
+		to = release.Emulating(to, older)
+	}
 	return len(api) > 0 && release.Compare(to, api[len(api)-1]) > 0 ||
 		len(etcd) > 0 && release.Minor(ob.Goal.Artifacts.Versions.Etcd) > release.Minor(etcd[len(etcd)-1])
 }

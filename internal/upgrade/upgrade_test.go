@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/goal"
+	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/host/hosttest"
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
@@ -49,6 +51,12 @@ func (a answers) get(_ context.Context, _ model.HostID, at string, params map[st
 	default:
 		return []byte(`{"items": [` + text + `]}`), nil
 	}
+}
+
+func (a answers) on(id model.HostID) host.Host {
+	h := hosttest.New(string(id))
+	h.Reply(a["audit"], "sh")
+	return h
 }
 
 const (
@@ -145,7 +153,15 @@ var findings = map[string]struct {
 	"webhook fails open":  {api: answers{hooks: strings.Replace(hook, `"Fail"`, `"Ignore"`, 1)}},
 	"unasked is not dead": {api: answers{hooks: hook, "endpointslices": "silence"}, want: "warns: webhooks could not be checked"},
 	"API goes":            {api: answers{"metrics": call}, want: "warns: things of x.k8s.io/v1beta1 was called"},
-	"API goes later":      {to: "v1.34.4", api: answers{"metrics": call}},
+	"who calls": {want: "warns: things of x.k8s.io/v1beta1 was called by ci, and", api: answers{"metrics": call, "audit": `cut short}
+{"user": {"username": "ci"}, "objectRef": {"resource": "things", "apiGroup": "x.k8s.io", "apiVersion": "v1beta1"}}
+{"user": {"username": "al"}, "objectRef": {"resource": "others", "apiGroup": "x.k8s.io", "apiVersion": "v1beta1"}}`}},
+	"never drained": {api: answers{"pods": naked}, change: func(ob *observe.Observation) { ob.Goal.File.Spec.Upgrade.Drain = "never" }},
+	"network plugin": {want: "warns: these DaemonSets",
+		api: answers{"daemonsets": `{"spec": {"template": {"spec": {"containers": [{"image": "net:1"}]}}}}`}},
+	"stored, not served": {want: "warns: a.example may be stored as v1", api: answers{"customresourcedefinitions": `{
+		"metadata": {"name": "a.example"}, "spec": {"versions": [{"name": "v1"}, {"name": "v2"}]}, "status": {"storedVersions": ["v1"]}}`}},
+	"API goes later": {to: "v1.34.4", api: answers{"metrics": call}},
 }
 
 func TestFindings(t *testing.T) {
@@ -154,7 +170,7 @@ func TestFindings(t *testing.T) {
 		if c.change != nil {
 			c.change(ob)
 		}
-		r := Look(t.Context(), ob, release.Stop{Kubernetes: cmp.Or(c.to, "v1.35.4"), Etcd: "3.7.1"}, c.api.get)
+		r := Look(t.Context(), ob, release.Stop{Kubernetes: cmp.Or(c.to, "v1.35.4"), Etcd: "3.7.1"}, c.api.get, c.api.on)
 		if len(r.Findings) != min(1, len(c.want)) || !strings.Contains(r.Text(), "\n"+c.want) {
 			t.Errorf("%s: want %q, got\n%s", name, c.want, r.Text())
 		}

@@ -13,6 +13,7 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/release"
 )
 
 // Made is a static pod whose manifest another program writes (kubeadm). Of it
@@ -161,7 +162,7 @@ func (s Service) FoundDisk(at State, sums map[string]string) string {
 
 // hasReadMade is HasRead of a service whose manifest another program writes.
 func (s Service) hasReadMade(at State, sums map[string]string) model.Known[bool] {
-	if at.Version != "" && s.Version != "" && at.Version != s.Version {
+	if at.Version != "" && s.Version != "" && at.Version != release.Program(s.Version) {
 		return model.Is(false).Because("its pod has another image")
 	}
 	if at.Read != s.Made.Mark {

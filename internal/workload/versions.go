@@ -100,3 +100,17 @@ func SetImage(pod edit.Pod, image string) (edit.Pod, error) {
 	}
 	return pod, err
 }
+
+// MadeVersion is that of a static pod with what it emulates, unless that is by a flag of the user's.
+func (s Service) MadeVersion(at State) string {
+	flags := flagsOf(at.Argv)
+	if len(at.Argv) == 0 {
+		flags = manifestOf(at.Manifest, s.Name).flags
+	}
+	_, named := s.Made.Flags[release.EmulationFlag]
+	older := flags[release.EmulationFlag]
+	if at.Version == "" || release.Series(older) == "" || s.Made.OnlyNamed || named && release.Program(s.Version) == s.Version {
+		return at.Version
+	}
+	return release.Emulating(at.Version, older)
+}

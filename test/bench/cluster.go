@@ -42,7 +42,7 @@ func (b *bench) lab(ctx context.Context, controlPlanes, workers int) (took time.
 	if err != nil {
 		return 0, func() {}, err
 	}
-	return r.took, down, b.version()
+	return r.took, down, b.version(kubernetes())
 }
 
 // address of a lab host.

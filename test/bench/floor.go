@@ -124,7 +124,7 @@ func floorCommands(dir string) (out []command, err error) {
 		return nil, err
 	}
 	nodes := floorNodes()
-	file := spec.Default(&spec.Cluster{Spec: spec.Spec{Kubernetes: spec.Kubernetes{Version: "v1.36.3"},
+	file := spec.Default(&spec.Cluster{Spec: spec.Spec{Kubernetes: spec.Kubernetes{Version: kubernetes()},
 		ControlPlaneEndpoint: "api.floor.lab:8443"}}, dir)
 	file.Spec.LoadBalancer.Kind = spec.NginxBalancer // with it API servers ask etcd directly
 	at := layout.Systemd()

@@ -23,7 +23,7 @@ var parts = []struct {
 	run  func(context.Context, *bench) error
 }{
 	{"program", program}, {"planner", planner}, {"floor", floor}, {"cluster", cluster}, {"change", change},
-	{"kubeadm", kubeadm}, {"kubeadm-change", kubeadmChange}, {"upload", upload},
+	{"kubeadm", kubeadm}, {"kubeadm-change", kubeadmChange}, {"upload", upload}, {"upgrade", upgrade},
 }
 
 // bench collects the figures.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -136,15 +138,18 @@ func brought(events io.Reader, begun time.Time, steps int) (time.Duration, error
 	return 0, fmt.Errorf("apply ended with %d steps to go: %w", steps, lines.Err())
 }
 
-// version makes the lab's cluster one of the version that QUORATE_E2E_KUBERNETES names, as in test/e2e.
-func (b *bench) version() error {
-	v := os.Getenv("QUORATE_E2E_KUBERNETES")
-	if v == "" {
-		return nil
-	}
+// kubernetes is the version that is measured.
+func kubernetes() string {
+	return cmp.Or(os.Getenv("QUORATE_E2E_KUBERNETES"), artifact.DefaultKubernetes)
+}
+
+var versionKey = regexp.MustCompile(`\{version: v[0-9.]+`)
+
+// version writes one of Kubernetes into the lab's file.
+func (b *bench) version(v string) error {
 	text, err := os.ReadFile(b.file())
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(b.file(), []byte(strings.Replace(string(text), artifact.DefaultKubernetes, v, 1)), 0o600)
+	return os.WriteFile(b.file(), versionKey.ReplaceAllLiteral(text, []byte("{version: "+v)), 0o600)
 }

@@ -56,7 +56,7 @@ func (o Host) NoneTooOld(c model.Cluster, h *model.Host, version string, another
 // DrainsFirst says that pods are to leave the node before its kubelet gets another
 // minor. Where no other node could take them they stay, and go on.
 func (o Host) DrainsFirst(c model.Cluster, h *model.Host) bool {
-	return ChangesMinor(h, o.Want, model.Kubelet) && o.Undrained(*h) && c.PodsCanMove(o.ID)
+	return ChangesMinor(h, o.Want, model.Kubelet) && !o.Want.KeepsPods && o.Undrained(*h) && c.PodsCanMove(o.ID)
 }
 
 // BeginsUpgrade says that a step gives the first of the cluster's API servers, or of its

@@ -1,0 +1,96 @@
+package artifact
+
+import (
+	"archive/tar"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/partial"
+	"github.com/google/go-containerregistry/pkg/v1/types"
+)
+
+// Part is a set of those images of another that have these names: for hosts that run no others.
+func (s *Store) Part(ctx context.Context, whole File, v Versions, arch, set string, names []string) (File, error) {
+	imgs, err := imagesOf(names)
+	if err != nil {
+		return File{}, err
+	}
+	f, err := os.Open(whole.Path)
+	if err != nil {
+		return File{}, err
+	}
+	defer f.Close()
+	key := imageKey("part", set, arch, v, fmt.Append(nil, whole.SHA256, names))
+	return s.imageSet(ctx, key, set, imgs, v, nil, func(img image, _ string) (v1.Image, error) { return imageIn(f, img.ref(v)) })
+}
+
+// tarred is an image in a tar that writeLayout wrote.
+type tarred struct {
+	files map[string]*io.SectionReader
+	v1.Descriptor
+}
+
+func imageIn(f *os.File, ref string) (v1.Image, error) {
+	t, all := tarred{files: map[string]*io.SectionReader{}}, io.NewSectionReader(f, 0, math.MaxInt64)
+	for r := tar.NewReader(all); ; {
+		h, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return nil, fmt.Errorf("read %s: %w", f.Name(), err)
+		}
+		at, _ := all.Seek(0, io.SeekCurrent)
+		t.files[h.Name] = io.NewSectionReader(f, at, h.Size)
+	}
+	index, err := v1.ParseIndexManifest(t.open("index.json"))
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", f.Name(), err)
+	}
+	for _, t.Descriptor = range index.Manifests {
+		if t.Annotations["io.containerd.image.name"] == ref {
+			return partial.CompressedToImage(t)
+		}
+	}
+	return nil, fmt.Errorf("%s has no image %s", f.Name(), ref)
+}
+
+// open gives an empty file for one that is not there.
+func (t tarred) open(name string) *io.SectionReader {
+	if r := t.files[name]; r != nil {
+		return io.NewSectionReader(r, 0, r.Size())
+	}
+	return io.NewSectionReader(nil, 0, 0)
+}
+
+func (t tarred) MediaType() (types.MediaType, error) { return t.Descriptor.MediaType, nil }
+func (t tarred) Manifest() (*v1.Manifest, error)     { return partial.Manifest(t) }
+func (t tarred) RawManifest() ([]byte, error)        { return io.ReadAll(t.open(blobName(t.Digest))) }
+
+func (t tarred) RawConfigFile() ([]byte, error) {
+	m, err := t.Manifest()
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(t.open(blobName(m.Config.Digest)))
+}
+
+func (t tarred) LayerByDigest(h v1.Hash) (partial.CompressedLayer, error) {
+	d, err := partial.BlobDescriptor(t, h)
+	if err != nil {
+		return nil, err
+	}
+	return tarredLayer{tarred{t.files, *d}}, nil
+}
+
+type tarredLayer struct{ tarred }
+
+func (l tarredLayer) Digest() (v1.Hash, error) { return l.Descriptor.Digest, nil }
+func (l tarredLayer) Size() (int64, error)     { return l.Descriptor.Size, nil }
+func (l tarredLayer) Compressed() (io.ReadCloser, error) {
+	return io.NopCloser(l.open(blobName(l.Descriptor.Digest))), nil
+}
