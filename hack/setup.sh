@@ -49,6 +49,7 @@ openssl openssl
 socat socat
 zstd zstd
 promtool prometheus
+strace strace
 qemu-system-x86_64 qemu-system-x86
 qemu-img qemu-utils
 mke2fs e2fsprogs

@@ -8,7 +8,8 @@ quorate=${1:?usage: test.sh QUORATE}
 
 # The long scenarios by part, as beginnings of their names; part "scenarios" has all others.
 declare -A long=(
-	[machines]='Machine'
+	[machines]='Machine($|s$|Year)'
+	[machines-adopted]='MachinesAdopted'
 	[cloud]='Cloud'
 	[systems]='Systems|Sent|Release'
 	[adopted]='Adopt'

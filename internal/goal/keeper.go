@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
+	"quorate.dev/quorate/internal/topology"
 	"quorate.dev/quorate/internal/workload"
 )
 
@@ -70,11 +71,11 @@ func (g *Goal) Keeper() artifact.File {
 
 // KeeperFiles are those of a host's timer, its configuration first; none: it has no timer.
 func (g *Goal) KeeperFiles(h *Host) []host.File {
-	if g.File.Spec.Keep == nil || len(h.Certs) == 0 {
+	if g.File.Spec.Keep == nil || len(h.Certs) == 0 || h.Origin.Has(model.AskedOnly) {
 		return nil
 	}
 	at, minutes := g.Layout.Own.Keep, 5
-	if h.Node.ControlPlane {
+	if h.Node.ControlPlane || h.Node.Etcd {
 		minutes = 1
 	}
 	config, err := json.MarshalIndent(g.keepConfig(h), "", "  ")
@@ -87,7 +88,7 @@ func (g *Goal) KeeperFiles(h *Host) []host.File {
 	if dir := g.File.Spec.Keep.TextfileFolder; dir != "" {
 		files = append(files, host.File{Path: at.Exported, Content: []byte(path.Join(dir, keep.Textfile) + "\n"), Mode: 0o600})
 	}
-	if h.Node.ControlPlane && g.File.Spec.Bucket() != nil {
+	if h.Node.Etcd && g.File.Spec.Bucket() != nil {
 		files = append(files, host.File{Path: at.Credentials, Content: g.Artifacts.S3Credentials, Mode: 0o600, Secret: true})
 	}
 	return files
@@ -107,24 +108,35 @@ func (g *Goal) keeper(h *Host) model.Installed {
 
 func (g *Goal) keepConfig(h *Host) keep.Config {
 	c := keep.Config{Cluster: g.Want.Name, Host: h.Node.Name, Program: g.Keeper().SHA256, ControlPlane: h.Node.ControlPlane,
-		Server: h.Scene.Endpoint(), Days: g.File.Spec.PKI.CertificateDays}
+		Server: h.Scene.Endpoint(), Days: g.File.Spec.PKI.CertificateDays,
+		PKI: g.Layout.PKI, KubeletClient: g.Layout.Kubelet.ClientPEM, EtcdData: g.Layout.Etcd.Data}
 	c.Keep.TextfileFolder = g.File.Spec.Keep.TextfileFolder
 	for _, cert := range h.Certs {
 		c.Certs = append(c.Certs, g.kept(h, cert))
 	}
-	if !c.ControlPlane {
+	member := func(n topology.Node) string { return net.JoinHostPort(n.Address, g.Layout.Etcd.ClientPort) }
+	if c.ControlPlane {
+		c.Server = net.JoinHostPort(h.Node.Address, g.Layout.APIServer.Port)
+		for _, n := range h.Scene.Nodes {
+			c.Nodes = append(c.Nodes, n.Name)
+		}
+		for _, n := range g.members {
+			if !n.ControlPlane && g.File.Spec.LogsInTo(n.Name) {
+				c.Apart = append(c.Apart, member(n))
+			}
+		}
+	}
+	if !h.Node.Etcd {
 		return c
 	}
-	c.Server, c.Member = net.JoinHostPort(h.Node.Address, g.Layout.APIServer.Port), net.JoinHostPort(h.Node.Address, g.Layout.Etcd.ClientPort)
+	c.Member = member(h.Node)
 	c.Keep.Snapshots, c.DefragMin = g.File.Spec.Keep.Snapshots, 1e9
 	if to := g.File.Spec.Bucket(); to != nil {
 		c.Keep.Snapshots.S3 = new(*to)
 		c.Keep.Snapshots.S3.CredentialsFile = g.Layout.Own.Keep.Credentials
 	}
-	for _, n := range h.Scene.Nodes {
-		if c.Nodes = append(c.Nodes, n.Name); n.Etcd {
-			c.Members = append(c.Members, n.Name)
-		}
+	for _, n := range g.members {
+		c.Members = append(c.Members, n.Name)
 	}
 	return c
 }

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"syscall"
 	"time"
 
@@ -98,9 +99,12 @@ func (r *round) renew(ctx context.Context, c Cert) error {
 
 // extend returns the certificate's file as it is afterwards.
 func (r *round) extend(ctx context.Context, c Cert, old *x509.Certificate, file []byte) (next []byte, err error) {
-	if r.ControlPlane {
+	switch {
+	case r.ControlPlane:
 		next, err = r.shared.Extend(old, r.Days, r.now)
-	} else {
+	case r.Member != "" && strings.HasPrefix(c.Path, r.at.PKI.EtcdDir()+"/"):
+		next, err = r.requestInEtcd(ctx, c, old)
+	default:
 		next, err = r.request(ctx, c, old)
 	}
 	if err != nil || next == nil {

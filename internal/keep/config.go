@@ -8,6 +8,7 @@ package keep
 import (
 	"time"
 
+	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/spec"
 )
 
@@ -22,10 +23,16 @@ type Config struct {
 	Certs        []Cert    `json:"certificates"`
 	Keep         spec.Keep `json:"keep"`
 
+	// Where things lie in this cluster.
+	PKI           layout.PKI `json:"pki"`
+	KubeletClient string     `json:"kubeletClient"`
+	EtcdData      string     `json:"etcdData"`
 	// Of control planes:
-	Member    string   `json:"member,omitempty"`          // its own etcd, as host:port
-	Nodes     []string `json:"nodes,omitempty"`           // by the file
-	Members   []string `json:"members,omitempty"`         // of etcd, by the file
+	Nodes []string `json:"nodes,omitempty"` // by the file
+	Apart []string `json:"apart,omitempty"` // members of etcd that are no control planes, as host:port
+	// Of members of etcd:
+	Member    string   `json:"member,omitempty"`          // its own, as host:port
+	Members   []string `json:"members,omitempty"`         // by the file
 	DefragMin int64    `json:"defragFreeBytes,omitempty"` // less is not worth a pause
 }
 

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -35,13 +36,29 @@ type member struct {
 	err    error
 }
 
+// connect is a client of one member: by the cluster's keys on a control plane, else by the host's own.
+func (r *round) connect(ctx context.Context, at string) (*etcd.Client, *tls.Config, error) {
+	keys := r.shared
+	if !r.ControlPlane {
+		var errs [3]error
+		keys.EtcdCA.Cert, errs[0] = os.ReadFile(r.at.PKI.EtcdCA.Cert)
+		keys.EtcdClient.Cert, errs[1] = os.ReadFile(r.at.PKI.EtcdClient.Cert)
+		keys.EtcdClient.Key, errs[2] = os.ReadFile(r.at.PKI.EtcdClient.Key)
+		if err := errors.Join(errs[:]...); err != nil {
+			return nil, nil, err
+		}
+	}
+	config, err := pki.EtcdTLS(keys, r.now)
+	if err != nil {
+		return nil, nil, err
+	}
+	c, err := etcd.Connect(ctx, here(r.Host), config, at)
+	return c, config, err
+}
+
 func (r *round) etcd(ctx context.Context) error {
 	r.metrics.set(quorum, 0)
-	config, err := pki.EtcdTLS(r.shared, r.now)
-	if err != nil {
-		return err
-	}
-	c, err := etcd.Connect(ctx, here(r.Host), config, r.Member)
+	c, config, err := r.connect(ctx, r.Member)
 	if err != nil {
 		return err
 	}

@@ -48,6 +48,7 @@ func Run(ctx context.Context, at layout.Layout, now time.Time, say func(string))
 	if err != nil {
 		return Report{}, fmt.Errorf("read %s: %w", at.Own.Keep.Config, err)
 	}
+	r.at.PKI, r.at.Kubelet.ClientPEM, r.at.Etcd.Data = r.PKI, r.KubeletClient, r.EtcdData
 	alone, err := r.lock("keep.lock")
 	if err != nil {
 		return Report{}, err
@@ -61,6 +62,11 @@ func Run(ctx context.Context, at layout.Layout, now time.Time, say func(string))
 		r.certificates(ctx)
 		if r.ControlPlane {
 			r.try("ask its API server", r.serveNodes(ctx))
+			for _, at := range r.Apart {
+				r.try("see whether etcd at "+at+" asks for certificates", r.serveMember(ctx, at))
+			}
+		}
+		if r.Member != "" {
 			r.try("ask its member of etcd", r.etcd(ctx))
 			r.try("look after its snapshots", r.shelve(ctx))
 		}

@@ -1,6 +1,7 @@
 package keep
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"crypto/x509"
@@ -20,9 +21,8 @@ import (
 // request asks the control planes, as the node, to issue a certificate again. It returns nil
 // until a later round finds the answer.
 func (r *round) request(ctx context.Context, c Cert, old *x509.Certificate) ([]byte, error) {
-	key, errKey := os.ReadFile(c.KeyPath)
-	ca, errCA := os.ReadFile(r.at.PKI.CA.Cert)
-	if err := errors.Join(errKey, errCA); err != nil {
+	key, err := os.ReadFile(c.KeyPath)
+	if err != nil {
 		return nil, err
 	}
 	proof, err := pki.Possession(key)
@@ -40,14 +40,25 @@ func (r *round) request(ctx context.Context, c Cert, old *x509.Certificate) ([]b
 	if err != nil || next == nil {
 		return nil, err
 	}
-	is, err := pki.Inspect(next, ca)
-	if _, mine := pki.KeyOf(key, [][]byte{next}); err != nil || !mine || !is.IssuedByUs {
-		return nil, fmt.Errorf("the answer is no certificate of the cluster for its key; kubectl delete csr %s", name)
-	}
-	if r.now.Before(is.NotBefore) || is.NotAfter.Sub(r.now) < is.NotAfter.Sub(is.NotBefore)/3 {
-		return nil, errors.New("the new one is not valid, or due again, by this host's clock; compare it with the control planes'")
+	if err := r.replaces(next, old, r.at.PKI.CA.Cert); err != nil {
+		return nil, fmt.Errorf("%w (kubectl delete csr %s has it ask again)", err, name)
 	}
 	return next, nil
+}
+
+// replaces says why an answer cannot take a certificate's place.
+func (r *round) replaces(answer []byte, old *x509.Certificate, authority string) error {
+	ca, _, errCA := Cert{Path: authority}.read()
+	is, err := pki.First(answer)
+	switch {
+	case errCA != nil:
+		return errCA
+	case err != nil || is.CheckSignatureFrom(ca) != nil || !bytes.Equal(is.RawSubjectPublicKeyInfo, old.RawSubjectPublicKeyInfo):
+		return errors.New("the answer is no certificate of the cluster for its key")
+	case r.now.Before(is.NotBefore) || due(is, r.now):
+		return errors.New("the new one is not valid, or due again, by this host's clock; compare it with the control planes'")
+	}
+	return nil
 }
 
 // serveNodes answers the requests of workers, and counts the nodes that are missing.

@@ -4,6 +4,8 @@ import (
 	"path"
 	"regexp"
 	"strings"
+
+	"quorate.dev/quorate/internal/model"
 )
 
 // Keep is what a timer on every node does between two applies.
@@ -13,15 +15,15 @@ type Keep struct {
 	TextfileFolder string `json:"textfileFolder,omitempty"`
 }
 
-// Snapshots are those of etcd that the control planes save in turn.
+// Snapshots are those of etcd that its hosts save in turn.
 type Snapshots struct {
 	// Hours between two snapshots of the cluster.
 	EveryHours int `json:"everyHours,omitempty" default:"6"`
-	// How many stay in each control plane's folder.
+	// How many stay in each host's folder.
 	Count int `json:"count,omitempty" default:"8"`
 	// Older ones are deleted, except for the newest in each folder.
 	Days int `json:"days,omitempty" default:"30"`
-	// Where on the control planes they are saved; by default beside those of quorate etcd snapshot.
+	// Where on etcd's hosts they are saved; by default beside those of quorate etcd snapshot.
 	Folder string `json:"folder,omitempty"`
 	// S3-compatible storage that gets a copy of each.
 	S3 *S3 `json:"s3,omitempty"`
@@ -33,7 +35,7 @@ type S3 struct {
 	URL string `json:"url"`
 	// The region for which requests are signed.
 	Region string `json:"region,omitempty" default:"us-east-1"`
-	// File with the lines aws_access_key_id=… and aws_secret_access_key=…. Every control plane gets the key, so let it only write.
+	// File with the lines aws_access_key_id=… and aws_secret_access_key=…. Every host of etcd gets the key, so let it only write.
 	CredentialsFile string `json:"credentialsFile"`
 }
 
@@ -49,11 +51,8 @@ func (s Spec) Bucket() *S3 {
 
 // NoKeep names what of a cluster the timer cannot look after; "" when it can.
 func (s Spec) NoKeep() string {
-	switch {
-	case s.Adopted != nil:
-		return "adopted clusters"
-	case s.Etcd.Topology != TopologyStacked:
-		return "etcd on hosts of its own"
+	if s.Origin().Has(model.HostsAreCopied) {
+		return "hand-written units"
 	}
 	return ""
 }
@@ -85,6 +84,9 @@ func judgeKeep(r *report, c *Cluster) {
 	to := k.Snapshots.S3
 	if to == nil {
 		return
+	}
+	if c.Spec.EtcdOrigin().Has(model.AskedOnly) {
+		r.note(Issue{Path: at + "s3", Problem: "others run etcd, and the timer saves no snapshots of it", Next: "remove this key"})
 	}
 	if !bucketURL.MatchString(to.URL) { // not shown: it may hold a password
 		r.bad(at+"s3.url", "https://HOST/BUCKET/FOLDER, of letters, digits and ._-", "it is not the address of a bucket")

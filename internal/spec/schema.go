@@ -29,10 +29,12 @@ var keepSource string
 func Schema() ([]byte, error) {
 	docs, err := comments(typesSource)
 	more, errMore := comments(keepSource)
-	if err := errors.Join(err, errMore); err != nil {
+	upgrade, errUpgrade := comments(versionsSource)
+	if err := errors.Join(err, errMore, errUpgrade); err != nil {
 		return nil, fmt.Errorf("read comments of types: %w", err)
 	}
 	maps.Copy(docs, more)
+	maps.Copy(docs, upgrade)
 	top := schemaOf(reflect.TypeFor[Cluster](), docs)
 	top["$schema"] = "https://json-schema.org/draft/2020-12/schema"
 	top["title"] = "quorate cluster file"

@@ -3,7 +3,7 @@ package step
 import (
 	"context"
 	_ "embed"
-	"errors"
+	"fmt"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/model"
@@ -43,8 +43,12 @@ func (s Keeper) Need(c model.Cluster) error {
 	if err := s.Prepared(c); err != nil {
 		return err
 	}
-	if h := c.Hosts[s.ID]; s.Want.Keeper.Valid && !h.Runs(model.Kubelet) {
-		return errors.New("its kubelet does not run yet")
+	first := model.Kubelet
+	if !s.Want.Roles.Node() {
+		first = model.Etcd
+	}
+	if h := c.Hosts[s.ID]; s.Want.Keeper.Valid && !h.Runs(first) {
+		return fmt.Errorf("its %s does not run yet", first)
 	}
 	return nil
 }

@@ -3,13 +3,8 @@
 package e2e
 
 import (
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/base64"
-	"encoding/pem"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -110,15 +105,6 @@ func (c *cluster) adoptInto(t *testing.T, says ...string) string {
 	return text
 }
 
-// authorities are those at kubeadm's places.
-func (c *cluster) authorities(t *testing.T) (cas []tls.Certificate) {
-	t.Helper()
-	for _, name := range []string{"ca", "etcd/ca", "front-proxy-ca"} {
-		cas = append(cas, c.authority(t, "/etc/kubernetes/pki/"+name, ".crt", ".key"))
-	}
-	return cas
-}
-
 func (c *cluster) authority(t *testing.T, stem, cert, key string) tls.Certificate {
 	t.Helper()
 	both := []byte(c.on(t, "cp1", `cat "$@"`, stem+cert, stem+key))
@@ -133,40 +119,4 @@ func (c *cluster) authority(t *testing.T, stem, cert, key string) tls.Certificat
 func (c *cluster) expire(t *testing.T, host string, cas []tls.Certificate, paths ...string) {
 	t.Helper()
 	c.redate(t, host, cas, expired, paths...)
-}
-
-// redate gives them other dates.
-func (c *cluster) redate(t *testing.T, host string, cas []tls.Certificate, dates func(*x509.Certificate), paths ...string) {
-	t.Helper()
-	end := func(text string) string {
-		block, _ := pem.Decode([]byte(text))
-		cert, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, ca := range cas {
-			if !cert.IsCA && cert.CheckSignatureFrom(ca.Leaf) == nil {
-				dates(cert)
-				if block.Bytes, err = x509.CreateCertificate(rand.Reader, cert, ca.Leaf, cert.PublicKey, ca.PrivateKey); err != nil {
-					t.Fatal(err)
-				}
-			}
-		}
-		return string(pem.EncodeToMemory(block))
-	}
-	const key = "client-certificate-data: "
-	plain, embedded := regexp.MustCompile(`(?s)-----BEGIN CERTIFICATE.*?END CERTIFICATE-----\n`), regexp.MustCompile(key+`\S+`)
-	for file := range strings.FieldsSeq(c.on(t, host, `grep -rlE 'BEGIN CERTIFICATE|`+key+`' "$@"`, paths...)) {
-		text := plain.ReplaceAllStringFunc(c.on(t, host, `cat "$1"`, file)+"\n", end)
-		text = embedded.ReplaceAllStringFunc(text, func(line string) string {
-			cert, err := base64.StdEncoding.DecodeString(line[len(key):])
-			if err != nil {
-				t.Fatal(err)
-			}
-			return key + base64.StdEncoding.EncodeToString([]byte(end(string(cert))))
-		})
-		if _, err := c.feed(t.Context(), host, text, `cat >"$1"`, file); err != nil {
-			t.Fatal(err)
-		}
-	}
 }

@@ -29,10 +29,11 @@ func (c *cluster) forgotten(t *testing.T, hosts ...string) (endpoint string) {
 	return c.adopted(t, "", hosts...)
 }
 
-// TestFarForgotten: such a cluster gets an endpoint and two more control planes, and then four
-// minors and etcd's by one edit. That apply is killed between two kubelets.
+// TestFarForgotten: such a cluster gets an endpoint and two more control planes, and then seven
+// minors and two of etcd by one edit. That apply is killed between two kubelets.
 func TestFarForgotten(t *testing.T) {
 	far(t)
+	const newest, etcd = "v1.37.3", "3.7.5"
 	c := newCluster(t, "forgotten", 3, 2)
 	endpoint := c.forgotten(t, "cp1", "w1", "w2")
 	run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, "Kubernetes 1.30 is older than")
@@ -47,12 +48,16 @@ func TestFarForgotten(t *testing.T) {
 	moved := c.movable(t, "w2", "w1")
 
 	c.edit(t, func(f *spec.Cluster) {
-		f.Spec.Kubernetes.Version, f.Spec.Upgrade.Through = upgradeTo, []string{"v1.31.4", "v1.32.3", upgradeFrom}
+		f.Spec.Kubernetes.Version, f.Spec.Upgrade.Through = newest, []string{"v1.31.4", "v1.32.3", upgradeFrom, upgradeTo, "v1.35.4", "v1.36.3"}
+		f.Spec.Artifacts.Versions = map[string]string{"coredns": "1.14.6-lab"}
 	})
-	t.Log(c.plan(t).want(t, 2).says(t, "To Kubernetes v1.32.3, etcd 3.5.", "To Kubernetes "+upgradeTo+", etcd 3.6.5").out)
+	for _, h := range []string{"cp1", "w1", "w2"} { // as doctor upgrade asks, where the machine has old control groups
+		c.on(t, h, `echo 'failCgroupV1: false' >>/var/lib/kubelet/config.yaml`)
+	}
+	t.Log(c.plan(t).want(t, 2).says(t, "To Kubernetes v1.32.3, etcd 3.5.", "To Kubernetes "+newest+", etcd "+etcd).out)
 	run(t, c.dir, "artifacts", "build", "-f", c.File, "--from", "v1.30.3").want(t, 0)
 	begun := time.Now()
-	c.killedAfter(t, "run-kubelet")
+	c.begin(t).killedAfter(t, "run-kubelet")
 	c.plan(t).want(t, 2).says(t, "To Kubernetes v1.31.4")
 	if report := c.probed(t); report.Failures > 0 {
 		t.Errorf("%d requests failed", report.Failures)
@@ -60,9 +65,10 @@ func TestFarForgotten(t *testing.T) {
 	t.Logf("upgraded in %s", time.Since(begun))
 	moved()
 	c.nothingToDo(t)
-	c.hasVersion(t, upgradeTo)
+	c.hasVersion(t, newest)
 	c.voters(t, c.controlPlanes()...)
-	c.stillKubeadms(t, upgradeTo, "3.6.5")
+	c.stillKubeadms(t, newest, etcd)
+	c.on(t, "cp1", `kubectl -n kube-system get deployment coredns -o wide | grep "2/2.*v1.14.6"`)
 }
 
 // stillKubeadms: what the owner has set is there, and the host's own kubeadm reads the cluster's configuration.
@@ -96,7 +102,8 @@ echo 'featureGates: {PodHostIPs: true}' >>/var/lib/kubelet/config.yaml; systemct
 		f.Spec.Kubernetes.Version, f.Spec.Upgrade.Through = "v1.32.3", []string{"v1.31.4"}
 		f.Spec.Artifacts.Versions = map[string]string{"etcd": etcd}
 	})
-	c.apply(t, "--accept-outage").want(t, 3).says(t, "no flag --keep-terminated-pod-volumes", "no feature gate PodHostIPs", "config.yaml on w1")
+	c.apply(t, "--accept-outage").want(t, 3).says(t, "no flag --keep-terminated-pod-volumes", "no feature gate PodHostIPs",
+		"config.yaml on w1")
 	c.on(t, "w1", `rm /etc/default/kubelet; sed -i /PodHostIPs/d /var/lib/kubelet/config.yaml; systemctl restart kubelet; sleep 3`)
 	run(t, c.dir, "artifacts", "build", "-f", c.File, "--from", "v1.30.3").want(t, 0)
 	c.on(t, "cp1", `systemctl stop kubelet`)
@@ -120,7 +127,7 @@ func TestFarEtcd(t *testing.T) {
 		})
 	}
 	wants("3.7")
-	c.killedAfter(t, "run-etcd", "run-etcd", "run-etcd", "run-etcd")
+	c.begin(t).killedAfter(t, "run-etcd", "run-etcd", "run-etcd", "run-etcd")
 	wants("3.6")
 	c.apply(t).want(t, 0).says(t, release.Newest("etcd", "3.7")+" to 3.6")
 	wants("3.7")

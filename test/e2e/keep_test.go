@@ -3,19 +3,13 @@
 package e2e
 
 import (
-	"crypto/x509"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"quorate.dev/quorate/internal/spec"
-	"quorate.dev/quorate/internal/status"
 )
-
-// textfiles is a folder whose name a shell would misread.
-const textfiles = "/var/lib/it's $node exporter"
 
 // TestKeep: a cluster gets the timer, and looks after itself.
 func TestKeep(t *testing.T) {
@@ -40,29 +34,50 @@ func TestKeep(t *testing.T) {
 	c.noTimer(t)
 }
 
-func (c *cluster) noTimer(t *testing.T) {
-	t.Helper()
-	for _, h := range c.of("") {
-		if left := c.on(t, h, `find /etc/systemd /etc/quorate /run/quorate-keep "$1" -name 'quorate-keep*' -o -name 'keep*' -o -name '*.prom'
-systemctl list-units -a --no-legend 'quorate-keep*'; grep -rls aws_secret /var/lib/quorate/kept; true`, textfiles); left != "" {
-			t.Errorf("%s still has %s", h, left)
-		}
-	}
+// TestKeepAdopted: what plain kubeadm has made is looked after, too.
+func TestKeepAdopted(t *testing.T) {
+	c := newCluster(t, "kept", 1, 0)
+	c.adopted(t, "", "cp1")
+	c.diagnosed(t, "", "")
+	c.ails(t, "runtime stopped", "cp1")
+	run(t, c.dir, "support", "--to", "s.tar.gz", "-f", c.File).want(t, 0)
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Keep = &spec.Keep{} })
+	c.apply(t).want(t, 0).says(t, "risk: safe")
+	c.keepsCertificates(t)
+	run(t, c.dir, "etcd", "snapshot", "list", "-f", c.File).want(t, 0).says(t, "keep-prod")
 }
 
-// rounds hurries the timers of some hosts.
-func (c *cluster) rounds(t *testing.T, hosts ...string) {
-	for _, h := range hosts {
-		c.on(t, h, `systemctl start quorate-keep || true`)
-	}
+// TestKeepApart: a member of etcd that is no control plane gets its certificates, and saves snapshots.
+func TestKeepApart(t *testing.T) {
+	c := newCluster(t, "apart", 1, 0, "--etcd", "1")
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Keep = &spec.Keep{} })
+	c.apply(t).want(t, 0)
+	c.keepsCertificates(t)
+	run(t, c.dir, "etcd", "snapshot", "list", "-f", c.File).want(t, 0).says(t, "keep-"+c.Name)
 }
 
-func (c *cluster) kept(t *testing.T) (s status.Status) {
-	t.Helper()
-	if err := json.Unmarshal([]byte(run(t, c.dir, "status", "-o", "json", "-f", c.File).out), &s); err != nil {
-		t.Fatal(err)
+// TestMachineYear: a machine whose clock goes on by 400 days serves without an apply.
+func TestMachineYear(t *testing.T) {
+	c := newCluster(t, "year", 1, 0, "--vm", "1")
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Keep = &spec.Keep{} })
+	c.apply(t).want(t, 0)
+	for _, step := range []struct{ days, until string }{
+		{"250", `openssl x509 -checkend 30000000 -in /etc/kubernetes/pki/apiserver.crt`},
+		{"85", `openssl x509 -checkend 30000000 -in /var/lib/kubelet/pki/kubelet-client-current.pem`},
+		{"65", `/opt/quorate/quorate keep && p=/var/lib/kubelet/pki/kubelet-client-current.pem &&
+curl -fsS --cacert /etc/kubernetes/pki/ca.crt --cert $p \
+https://127.0.0.1:6443/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/cp1 |
+grep "renewTime.*$(date -u +%F)"`},
+	} {
+		// A kubelet sleeps until its own renewal, by a clock that cannot be set.
+		c.on(t, "cp1", `timedatectl set-ntp false; date -s "+$1 days" && systemctl restart kubelet`, step.days)
+		eventually(t, step.until, func() error {
+			time.Sleep(3 * time.Second)
+			_, err := c.try(t.Context(), "cp1", step.until)
+			return err
+		})
 	}
-	return s
+	c.diagnosed(t, "clock", "off from")
 }
 
 const ownEtcd = `p=/etc/kubernetes/pki/etcd; e="/opt/quorate/bin/etcdctl --cacert $p/ca.crt --cert $p/peer.crt --key $p/peer.key"; `
@@ -91,43 +106,6 @@ func (c *cluster) keepsSnapshots(t *testing.T) {
 		t.Error(err)
 	}
 	run(t, c.dir, "etcd", "snapshot", "list", "-f", c.File).want(t, 0).says(t, "keep-"+c.Name)
-}
-
-func (c *cluster) keepsCertificates(t *testing.T) {
-	cas := c.authorities(t)
-	const pids = `pidof etcd kube-apiserver`
-	before := c.on(t, "cp1", pids)
-	for _, h := range c.of("") {
-		c.on(t, h, `systemctl stop quorate-keep.timer quorate-keep`)
-		c.redate(t, h, cas, func(x *x509.Certificate) {
-			x.NotBefore, x.NotAfter = time.Now().AddDate(-1, 0, 0), time.Now().AddDate(0, 0, 3)
-		}, "/etc/kubernetes")
-		c.on(t, h, `systemctl restart kubelet; sleep 3
-for s in 0.05 0.08 0.11 0.14 0.2; do timeout -s KILL $s /opt/quorate/quorate keep; done; systemctl start quorate-keep.timer`)
-	}
-	eventually(t, "all certificates are new, and shown", func() error {
-		c.rounds(t, c.of("")...)
-		s := c.kept(t)
-		for _, cert := range s.Certificates {
-			if cert.Days < 360 {
-				return fmt.Errorf("%+v\n%q", cert, s.Notes)
-			}
-		}
-		if notes := strings.Join(s.Notes, "\n"); strings.Contains(notes, "quorate keep") || !s.Healthy {
-			return fmt.Errorf("%s\n%q", notes, s.Problems)
-		}
-		return nil
-	})
-	for _, h := range c.of("") {
-		if end := c.served(t, h, "10250").NotAfter; time.Until(end) < 360*24*time.Hour {
-			t.Errorf("the kubelet of %s shows a certificate that ends at %s", h, end)
-		}
-	}
-	if c.on(t, "cp1", pids) != before {
-		t.Error("etcd or the API server has restarted")
-	}
-	c.nothingToDo(t)
-	t.Log(c.on(t, "cp1", `journalctl -q -u quorate-keep | tail -n 20`), "\n", run(t, c.dir, "status", "-f", c.File).out)
 }
 
 func (c *cluster) keepsEtcdSmall(t *testing.T) {

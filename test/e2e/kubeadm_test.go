@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,6 +17,9 @@ func TestKubeadm(t *testing.T) {
 	c := newCluster(t, "kubeadm", 3, 1)
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Kubernetes.Flavour = spec.FlavourKubeadm
+		if !allChanges { // else TestUpgradeKubeadm upgrades
+			f.Spec.Kubernetes.Version = upgradeFrom
+		}
 		w := &f.Spec.Hosts[len(f.Spec.Hosts)-1]
 		w.Labels, w.Taints = map[string]string{"example.com/rack": "r1"}, []spec.Taint{{Key: "slow", Effect: "PreferNoSchedule"}}
 	})
@@ -54,11 +58,28 @@ func TestKubeadm(t *testing.T) {
 			t.Errorf("%s still has %s", h, left)
 		}
 	}
+	c.Hosts = slices.Delete(c.Hosts, 1, 3)
+	c.livesOn(t)
 	run(t, c.dir, "reset", "--yes", "-f", c.File).want(t, 0)
+	c.noTimer(t)
 	for _, h := range []string{"cp1", "w1"} {
 		if left := c.on(t, h, leftovers+"; ls /usr/local/bin"); left != "" {
 			t.Errorf("%s still has %s", h, left)
 		}
+	}
+}
+
+// livesOn: a lone control plane gets a minor by an apply that is killed, and the timer; doctor finds what ails its worker.
+func (c *cluster) livesOn(t *testing.T) {
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Keep = &spec.Keep{} })
+	if !allChanges {
+		c.beginUpgrade(t, "--accept-outage")
+		defer c.hasVersion(t, upgradeTo)
+	}
+	c.apply(t, "--accept-outage").want(t, 0)
+	c.keepsCertificates(t)
+	for _, name := range []string{"full disk", "runtime blocks", "comma list"} {
+		c.ails(t, name, "w1")
 	}
 }
 

@@ -17,6 +17,7 @@ func TestRotateTokens(t *testing.T) {
 	c := newCluster(t, "tokens", 3, 0)
 	c.apply(t).want(t, 0)
 	c.rotatesTokens(t, "--probe")
+	t.Log(c.rotate(t, "encryption-key", "--probe").want(t, 0).says(t, "and all begin with").out)
 }
 
 // TestRotateSecrets: a rotation that is killed twice goes on, and a snapshot that the timer has
@@ -116,7 +117,8 @@ func (c *cluster) rotatesTokens(t *testing.T, flag string) {
 	fresh := token()
 	gets(old, "200")
 	lasting("after")
-	if r := c.rotate(t, "service-account-key", flag).want(t, 3).says(t, "default/before", "25 hours"); strings.Contains(r.err, "default/after") {
+	if r := c.rotate(t, "service-account-key", flag).want(t, 3).says(t, "default/before", "25 hours"); strings.Contains(r.err,
+		"default/after") {
 		t.Error(r.err)
 	}
 	t.Log(c.rotate(t, "service-account-key", "--now", flag).want(t, 0).out)

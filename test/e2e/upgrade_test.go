@@ -64,16 +64,15 @@ func upgrades(t *testing.T, flavour string) *cluster {
 }
 
 // beginUpgrade kills an apply once one API server has the new version.
-func (c *cluster) beginUpgrade(t *testing.T) {
+func (c *cluster) beginUpgrade(t *testing.T, flags ...string) {
 	t.Helper()
 	c.version(t, upgradeTo)
-	c.killedAfter(t, "run-kube-apiserver")
+	c.begin(t, flags...).killedAfter(t, "run-kube-apiserver")
 }
 
 // killedAfter kills an apply once steps of these kinds are done, one after the other.
-func (c *cluster) killedAfter(t *testing.T, kinds ...string) {
+func (r *running) killedAfter(t *testing.T, kinds ...string) {
 	t.Helper()
-	r := c.begin(t)
 	for _, kind := range kinds {
 		if !r.until(func(ev engine.Event) bool {
 			return ev.Kind == engine.StepDone && ev.Step != nil && ev.Step.Kind == kind

@@ -1,0 +1,87 @@
+//go:build lab
+
+package e2e
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"quorate.dev/quorate/internal/doctor"
+)
+
+// ailmentTools: change FILE SED-SCRIPT, back FILE.
+const ailmentTools = `set -e; k() { /run/e2e/kubectl --kubeconfig /run/e2e/kubeconfig "$@"; }
+change() { cp -p "$1" /root/before; sed "$2" /root/before >/root/after; cat /root/after >"$1"; }; back() { cat /root/before >"$1"; }
+flags=/var/lib/kubelet/kubeadm-flags.env cni=/etc/cni/net.d/10-quorate.conflist pods=/etc/kubernetes/manifests
+again() { systemctl restart kubelet; }
+`
+
+type ailment struct{ name, host, do, undo, check, says string }
+
+// ailments are made on a host and undone; the doctor's first cause must be of the check, and say so.
+var ailments = []ailment{
+	{"full disk", "w1", `mount -t tmpfs -o size=64k full /var/log/pods`, `umount -l /var/log/pods`, "disk", "0 MiB"},
+	{"runtime blocks", "w1", `systemctl kill --kill-who=main -s STOP containerd`,
+		`systemctl kill --kill-who=main -s CONT containerd`, "runtime", "containerd"},
+	{"runtime stopped", "w1", `systemctl stop containerd`, `systemctl start containerd`, "service", "containerd"},
+	{"comma list", "w1", `change $flags 's/--node-ip/--node-labels=a=b, c=d &/'; again`, `back $flags; again`, "settings", "c=d"},
+	{"read-only /usr", "w1", `mount -t tmpfs -o ro ro /usr/libexec; change $flags 's|--node-ip|--cert-dir=/usr/libexec/x --root-dir=/usr/libexec/k &|'; again`,
+		`umount /usr/libexec; back $flags; again`, "settings", "read-only"},
+	{"token ended", "w1", `mv /var/lib/kubelet/pki /root/pki
+sed '/client-key/d; s/client-certificate:.*/token: abcdef.0123456789abcdef/' /etc/kubernetes/kubelet.conf >/etc/kubernetes/bootstrap-kubelet.conf; again`,
+		`systemctl stop kubelet; rm -rf /var/lib/kubelet/pki /etc/kubernetes/bootstrap-kubelet.conf; mv /root/pki /var/lib/kubelet; again`, "token", "abcdef"},
+	{"wrong card", "w1", `ip addr add 192.0.2.15/32 dev lo; change $flags 's/node-ip=[0-9.]*/node-ip=192.0.2.15/'; again`, `back $flags; again`,
+		"address", "192.0.2.15"},
+	{"one address", "cp1", `echo '{"apiVersion":"v1","kind":"Node","metadata":{"name":"twin"},"status":{"addresses":[{"type":"InternalIP","address":"'$1'"}]}}' |
+k create -f -`, `k delete node twin`, "address", "twin, w1"},
+	{"no network plugin", "w1", `mv $cni /root/cni; systemctl restart containerd; again`, `mv /root/cni $cni; again`, "network-plugin", "no network plugin"},
+	{"host port", "w1", `change $cni s/portmap/tuning/
+k run port --image=none --image-pull-policy=Never --override-type=strategic \
+--overrides='{"spec":{"nodeName":"w1","containers":[{"name":"port","ports":[{"containerPort":80,"hostPort":8080}]}]}}'`,
+		`back $cni; until ls /sys/class/net/cni0/brif/veth*; do sleep 1; done`, "host-port", "8080"},
+	{"hairpin", "w1", `for p in $(ls /sys/class/net/cni0/brif); do bridge link set dev $p hairpin off; done`,
+		`for p in $(ls /sys/class/net/cni0/brif); do bridge link set dev $p hairpin on; done`, "hairpin", "cni0"},
+	{"webhook", "cp1", `echo '{"apiVersion":"admissionregistration.k8s.io/v1","kind":"MutatingWebhookConfiguration","metadata":{"name":"gone"},"webhooks":[
+{"name":"a.example.com","sideEffects":"None","admissionReviewVersions":["v1"],"clientConfig":{"service":{"namespace":"gone","name":"hook"}},
+"rules":[{"apiGroups":[""],"apiVersions":["v1"],"operations":["CREATE"],"resources":["pods"]}]}]}' | k create -f -`,
+		`k delete mutatingwebhookconfiguration gone`, "webhook", "gone/hook"},
+	{"DNS loop", "cp1", `k -n kube-system get cm coredns -o yaml | grep -v resourceVersion >/root/dns
+sed 's|/etc/resolv.conf|127.0.0.1|' /root/dns | k replace -f -; k -n kube-system delete pod -l k8s-app=kube-dns --wait=false`,
+		`k replace -f /root/dns; k -n kube-system delete pod -l k8s-app=kube-dns --wait=false`, "dns-loop", "coredns"},
+	{"control plane never comes", "cp1", `change $pods/kube-apiserver.yaml s/--allow-privileged/--allow-privileges/`, `back $pods/kube-apiserver.yaml`,
+		"settings", "--allow-privileges"},
+}
+
+// ails makes an ailment, has it found, and undoes it.
+func (c *cluster) ails(t *testing.T, name, host string) {
+	t.Helper()
+	a := ailments[slices.IndexFunc(ailments, func(a ailment) bool { return a.name == name })]
+	defer c.on(t, host, ailmentTools+a.undo)
+	c.on(t, host, ailmentTools+a.do, c.Hosts[len(c.Hosts)-1].Address.String())
+	c.diagnosed(t, a.check, a.says)
+}
+
+// diagnosed waits until the first cause is of a check; without one, until nothing is wrong.
+func (c *cluster) diagnosed(t *testing.T, check, says string) {
+	t.Helper()
+	for begun := time.Now(); ; time.Sleep(2 * time.Second) {
+		var got doctor.Report
+		r := run(t, c.dir, "doctor", "-o", "json", "-f", c.File)
+		if err := json.Unmarshal([]byte(r.out), &got); err != nil {
+			t.Fatal(err, r.err)
+		}
+		if len(got.Causes) > 0 {
+			t.Logf("%+v", got.Causes[0])
+		}
+		if check == "" && r.code == 0 || r.code == 1 && len(got.Causes) > 0 && got.Causes[0].Check == check &&
+			strings.Contains(got.Causes[0].Seen, says) {
+			return
+		}
+		if time.Since(begun) > patience/3 {
+			t.Fatalf("want the cause %q:\n%s%s", check, got.Text(), r.err)
+		}
+	}
+}
