@@ -66,7 +66,7 @@ func judgeVersion(r *report, path, version string) {
 }
 
 // Drains says that nodes are drained for a kubelet of another minor.
-func (u Upgrade) Drains() bool { return u.Drain != "never" }
+func (u Upgrade) Drains() bool { return u.Drain == nil || *u.Drain }
 
 // Upgrade is how the cluster goes to another minor of Kubernetes.
 type Upgrade struct {
@@ -74,9 +74,8 @@ type Upgrade struct {
 	Through []string `json:"through,omitempty"`
 	// How many workers get another kubelet at a time. Without it one in a hundred, rounded up.
 	MaxUnavailable int `json:"maxUnavailable,omitempty"`
-	// When pods leave a node before its kubelet changes. minors: for another minor, as Kubernetes asks, and without this key.
-	// never: they stay, and may be restarted in place.
-	Drain string `json:"drain,omitempty" enum:"minors,never"`
+	// false: pods stay on a node whose kubelet gets another minor, and may restart there. Without it the node is drained.
+	Drain *bool `json:"drain,omitempty"`
 	// The version that ran before, such as v1.36.3, to keep the way back open: the control plane gets the programs of
 	// kubernetes.version and behaves as this one, at which all else stays. Remove it to finish. Not in adopted clusters.
 	Emulate string `json:"emulate,omitempty"`

@@ -156,7 +156,7 @@ var findings = map[string]struct {
 	"who calls": {want: "warns: things of x.k8s.io/v1beta1 was called by ci, and", api: answers{"metrics": call, "audit": `cut short}
 {"user": {"username": "ci"}, "objectRef": {"resource": "things", "apiGroup": "x.k8s.io", "apiVersion": "v1beta1"}}
 {"user": {"username": "al"}, "objectRef": {"resource": "others", "apiGroup": "x.k8s.io", "apiVersion": "v1beta1"}}`}},
-	"never drained": {api: answers{"pods": naked}, change: func(ob *observe.Observation) { ob.Goal.File.Spec.Upgrade.Drain = "never" }},
+	"never drained": {api: answers{"pods": naked}, change: func(ob *observe.Observation) { ob.Goal.File.Spec.Upgrade.Drain = new(false) }},
 	"network plugin": {want: "warns: these DaemonSets",
 		api: answers{"daemonsets": `{"spec": {"template": {"spec": {"containers": [{"image": "net:1"}]}}}}`}},
 	"stored, not served": {want: "warns: a.example may be stored as v1", api: answers{"customresourcedefinitions": `{

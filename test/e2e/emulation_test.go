@@ -18,7 +18,8 @@ func TestUpgradeEmulated(t *testing.T) {
 			c := newCluster(t, "emulated", controlPlanes, 0)
 			to := func(version, emulate string) result {
 				c.edit(t, func(f *spec.Cluster) {
-					f.Spec.Kubernetes, f.Spec.Upgrade = spec.Kubernetes{Version: version, Flavour: flavour}, spec.Upgrade{Emulate: emulate, Drain: "never"}
+					f.Spec.Kubernetes, f.Spec.Upgrade = spec.Kubernetes{Version: version, Flavour: flavour},
+						spec.Upgrade{Emulate: emulate, Drain: new(false)}
 				})
 				r := c.apply(t, fmt.Sprint("--accept-outage=", controlPlanes == 1)).want(t, 0)
 				c.nothingToDo(t)

@@ -21,8 +21,12 @@ func refusedVersions(c model.Cluster, have, want *model.Host) string {
 		if product(v) == kubernetes {
 			key = "kubernetes.version"
 		}
-		said := fmt.Sprintf("it runs %s %s, and the file says %s: %s; set %s to what runs, then try again", product(v),
-			have.Components[v].Version, want.Components[v].Version, why, key)
+		todo := "set " + key + " to what runs"
+		if shall := want.Components[v].Version; release.Program(shall) != shall {
+			todo += " and remove upgrade.emulate"
+		}
+		said := fmt.Sprintf("it runs %s %s, and the file says %s: %s; %s, then try again", product(v),
+			have.Components[v].Version, want.Components[v].Version, why, todo)
 		if why != "" && !slices.Contains(says, said) {
 			says = append(says, said)
 		}
