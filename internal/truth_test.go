@@ -50,7 +50,7 @@ var concludes = regexp.MustCompile(`(?i)has no quorum|lost its quorum|is down\b|
 func TestEveryConclusionHasItsPlace(t *testing.T) {
 	table, found := tableOf(t, "conclusions.txt"), map[string]bool{}
 	for _, dir := range []string{"adopt", "cli", "engine", "etcdadmin", "hostcheck", "observe", "observe/probe",
-		"observe/look", "plan", "rescue", "status", "step", "upgrade"} {
+		"observe/look", "plan", "rescue", "status", "step", "step/need", "upgrade"} {
 		for _, p := range sources(t, dir) {
 			texts, err := stringLiterals(p)
 			if err != nil {
