@@ -53,7 +53,7 @@ func fillDefaults(v reflect.Value) {
 		switch {
 		case fv.Kind() == reflect.Struct:
 			fillDefaults(fv)
-		case fv.Kind() == reflect.Pointer && !fv.IsNil():
+		case fv.Kind() == reflect.Pointer && fv.Elem().Kind() == reflect.Struct:
 			own := reflect.New(fv.Type().Elem())
 			own.Elem().Set(fv.Elem())
 			fv.Set(own)

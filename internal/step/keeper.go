@@ -3,6 +3,7 @@ package step
 import (
 	"context"
 	_ "embed"
+	"errors"
 	"fmt"
 
 	"quorate.dev/quorate/internal/artifact"
@@ -43,6 +44,9 @@ func (s Keeper) Need(c model.Cluster) error {
 	if err := s.Prepared(c); err != nil {
 		return err
 	}
+	if c.Hosts[s.ID].Marked.Is(false) {
+		return errors.New("it is marked as a host of the cluster first")
+	}
 	first := model.Kubelet
 	if !s.Want.Roles.Node() {
 		first = model.Etcd
@@ -79,7 +83,7 @@ func (s Keeper) Do(ctx context.Context, e Env) error {
 	}
 	// The timer is started last: by that the step counts as done.
 	if err := run(labelScript+`systemctl stop "${AT_KEEP_TIMER##*/}" "${AT_KEEP_SERVICE##*/}" 2>/dev/null || true
-no_extras; ln -sfn "$1" $AT_KEEP_PROGRAM`, where[artifact.Keeper]); err != nil {
+no_extras; (umask 022; mkdir -p "${AT_KEEP_PROGRAM%/*}"); ln -sfn "$1" $AT_KEEP_PROGRAM`, where[artifact.Keeper]); err != nil {
 		return err
 	}
 	if err := write(ctx, e, e.Goal.KeeperFiles(h)); err != nil {
