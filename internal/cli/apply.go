@@ -123,6 +123,9 @@ func (s *session) plan(cmd *cobra.Command, unready []string) (p plan.Plan, ob *o
 	}
 	p, s.unready = engine.Whole(s.stops), unready
 	p.Notes = append(p.Notes, ob.Notes()...)
+	if len(p.Stages) > 0 {
+		p.Notes = append(p.Notes, ob.ChangeNotes()...)
+	}
 	s.checkUpgrade(ctx, ob, &p, s.arts.Versions)
 	return p, ob, nil
 }

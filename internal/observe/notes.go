@@ -18,8 +18,11 @@ import (
 
 // Notes are what no step of a plan does, and a person should know who reads it.
 func (o *Observation) Notes() []string {
-	return slices.Concat(o.JoinedByOthers(), o.outsideLearns(), o.stayBehind(), o.wayBack(), o.ExpiredKubeconfigs(time.Now()))
+	return slices.Concat(o.JoinedByOthers(), o.outsideLearns(), o.stayBehind(), o.ExpiredKubeconfigs(time.Now()))
 }
+
+// ChangeNotes are more of them, for a plan that has steps.
+func (o *Observation) ChangeNotes() []string { return o.wayBack() }
 
 // stayBehind says who is told to use a former endpoint where no step leads clients over: a
 // load balancer of somebody else's, in front of hosts that others have set up.

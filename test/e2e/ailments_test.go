@@ -37,7 +37,7 @@ sed '/client-key/d; s/client-certificate:.*/token: abcdef.0123456789abcdef/' /et
 		"address", "192.0.2.15"},
 	{"one address", "cp1", `echo '{"apiVersion":"v1","kind":"Node","metadata":{"name":"twin"},"status":{"addresses":[{"type":"InternalIP","address":"'$1'"}]}}' |
 k create -f -`, `k delete node twin`, "address", "twin, w1"},
-	{"no network plugin", "w1", `mv $cni /root/cni; systemctl restart containerd; again`, `mv /root/cni $cni; again`, "network-plugin", "no network plugin"},
+	{"no network plugin", "w1", `mv $cni /root/cni; systemctl restart containerd; again`, `cp -p /root/cni $cni; again`, "network-plugin", "no network plugin"},
 	{"host port", "w1", `change $cni s/portmap/tuning/
 k run port --image=none --image-pull-policy=Never --override-type=strategic \
 --overrides='{"spec":{"nodeName":"w1","containers":[{"name":"port","ports":[{"containerPort":80,"hostPort":8080}]}]}}'`,
