@@ -29,7 +29,7 @@ for part in ${PARTS:-}; do
 	[[ " $all " == *" $part "* ]] || { echo "there is no part $part; these are: $all" >&2; exit 2; }
 done
 
-# Labs have the version that this machine has soonest; the long run, the one that is quorate's default.
+# Labs have the version that this machine has soonest; the long run, that of the first release.
 [ -z "${LONG:-}" ] || export QUORATE_E2E_KUBERNETES=${QUORATE_E2E_KUBERNETES:-v1.36.3}
 tmp=$(mktemp -d)
 host_lab=quorate-test-host

@@ -109,6 +109,11 @@ func (a *Auto) Images(ctx context.Context, v Versions, arch, set string, names [
 	if err != nil {
 		return File{}, err
 	}
+	if have != nil && slices.Contains(names, "kube-proxy") && a.store.outdated(have[tar]) {
+		if f, err := packed(ctx, a.store, a.store.fetch, v, arch, set, names, progress); err == nil {
+			return f, nil
+		} // a bundle has the images without their programs, and is taken as it is
+	}
 	if have != nil {
 		teller("images-"+set, progress)("cached", tar, 1, 1)
 		return have[tar], nil

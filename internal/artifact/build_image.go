@@ -101,6 +101,8 @@ func writeBase(w *tar.Writer) error {
 		{"etc/passwd", "root:x:0:0:root:/root:/sbin/nologin\nnobody:x:65534:65534:nobody:/nonexistent:/sbin/nologin\n"},
 		{"etc/group", "root:x:0:\nnogroup:x:65534:\n"},
 		{"etc/nsswitch.conf", "hosts: files dns\n"},
+		// Without it nft lists numbers, and a kube-proxy that restarts deletes the rules of all Services as strangers'.
+		{"etc/protocols", "tcp 6 TCP\nudp 17 UDP\nsctp 132 SCTP\n"},
 	} {
 		if err := w.WriteHeader(&tar.Header{Name: f[0], Mode: 0o644, Size: int64(len(f[1])), ModTime: epoch}); err != nil {
 			return err

@@ -1,20 +1,24 @@
 package artifact
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+
 	"quorate.dev/quorate/internal/host"
 )
 
 // imageFormat is part of an image set's key: raise it when images of the same
 // programs come out differently.
-const imageFormat = 1
+const imageFormat = 2
 
 // Images builds the programs of the named images and packs them.
 func (m *Modules) Images(ctx context.Context, v Versions, arch, set string, names []string, progress func(Event)) (File, error) {
@@ -89,7 +93,7 @@ func (s *Store) imageSet(ctx context.Context, key Key, set string, imgs []image,
 	}
 	start := time.Now()
 	var list []named
-	of := origin{images: map[string]string{}}
+	of := origin{format: imageFormat, images: map[string]string{}}
 	for i, img := range imgs {
 		if err := ctx.Err(); err != nil {
 			return File{}, fmt.Errorf("make %s: %w", name, err)
@@ -130,4 +134,26 @@ func writeTar(path string, list []named, arch string) error {
 		return err
 	}
 	return errors.Join(writeLayout(out, list, arch), out.Close())
+}
+
+// outdated says that a set was packed by a quorate that made images otherwise.
+func (s *Store) outdated(set File) bool {
+	have, _ := s.newest([]string{set.Name}, func(e Entry) bool {
+		r := e.Files[set.Name]
+		return r.SHA256 == set.SHA256 && e.Source == "modules" && r.Format < imageFormat
+	})
+	return have != nil
+}
+
+// fetch is a source of the programs that are in the store already.
+func (s *Store) fetch(_ context.Context, v Versions, arch string, names []string, _ func(Event)) (files []File, _ error) {
+	for _, name := range names {
+		c := componentOf(name)
+		have, err := s.programs(c, strings.TrimPrefix(v.Get(c), "v"), arch, []string{name})
+		if have == nil {
+			return nil, cmp.Or(err, fs.ErrNotExist)
+		}
+		files = append(files, have[name])
+	}
+	return files, nil
 }

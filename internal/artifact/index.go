@@ -53,8 +53,9 @@ type Record struct {
 	Images map[string]string `json:"images,omitempty"`
 	// NFT is the version of nft in its image of kube-proxy, where that was taken from the
 	// machine that made the set.
-	NFT  string    `json:"nft,omitempty"`
-	Made time.Time `json:"made"`
+	NFT    string    `json:"nft,omitempty"`
+	Format int       `json:"format,omitempty"` // of an image set; absent: 1
+	Made   time.Time `json:"made"`
 	// Seconds is how long the making of this file and of those made with it took.
 	Seconds float64 `json:"seconds"`
 }
@@ -107,6 +108,7 @@ type origin struct {
 	from   string            // SHA-256 of the download
 	images map[string]string // digests of an image set's manifests, by name
 	nft    string
+	format int
 }
 
 // record adds files to the entry of key. The caller holds the component's lock.
@@ -121,7 +123,7 @@ func (s *Store) record(key Key, took time.Duration, of origin, files ...File) er
 		e.Files = map[string]Record{}
 	}
 	for _, f := range files {
-		e.Files[f.Name] = Record{SHA256: f.SHA256, Size: f.Size, From: of.from, Images: of.images, NFT: of.nft,
+		e.Files[f.Name] = Record{SHA256: f.SHA256, Size: f.Size, From: of.from, Images: of.images, NFT: of.nft, Format: of.format,
 			Made: time.Now().UTC().Truncate(time.Second), Seconds: took.Round(100 * time.Millisecond).Seconds()}
 	}
 	data, err := json.MarshalIndent(e, "", "  ")

@@ -15,7 +15,7 @@ func (u *Upstream) Images(ctx context.Context, v Versions, arch, set string, nam
 	if err != nil {
 		return File{}, err
 	}
-	recipe := fmt.Appendf(nil, "%d\n", imageFormat)
+	recipe := []byte("1\n")
 	own := map[string][]File{}
 	for _, img := range imgs {
 		recipe = fmt.Appendf(recipe, "%s\n", img.ref(v))

@@ -18,7 +18,7 @@ type Options struct {
 	OS            []string          // what is on the hosts: "debian:13" on all, "cp1=debian:11" on one; the last that fits counts
 	Machines      int               // so many of them, the first, are QEMU machines and no containers
 	Cloud         bool              // the machines are set up as clouds deliver them
-	Kubernetes    string            // its version in the cluster file; default: v1.36.3
+	Kubernetes    string            // its version in the cluster file; default: quorate's
 	Versions      map[string]string // spec.artifacts.versions of the cluster file
 	Dir           string            // where NAME.yaml, NAME.key and NAME.known_hosts are written; default: the working directory
 	Seed          string            // artefact store, shown to containers read-only at SeedPath; empty: none

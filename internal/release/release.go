@@ -13,7 +13,7 @@ import (
 )
 
 // Default is the version of Kubernetes for new clusters.
-const Default = "v1.36.3"
+const Default = "v1.37.3"
 
 // OldestMade is the oldest minor of which quorate makes clusters. Older ones are adopted.
 const OldestMade = 33

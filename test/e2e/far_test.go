@@ -66,6 +66,7 @@ func TestFarForgotten(t *testing.T) {
 	moved()
 	c.nothingToDo(t)
 	c.hasVersion(t, newest)
+	c.servicesWork(t)
 	c.voters(t, c.controlPlanes()...)
 	c.stillKubeadms(t, newest, etcd)
 	c.on(t, "cp1", `kubectl -n kube-system get deployment coredns -o wide | grep "2/2.*v1.14.6"`)

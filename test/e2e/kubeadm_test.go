@@ -77,6 +77,7 @@ func (c *cluster) livesOn(t *testing.T) {
 		defer c.hasVersion(t, upgradeTo)
 	}
 	c.apply(t, "--accept-outage").want(t, 0)
+	c.servicesWork(t)
 	c.keepsCertificates(t)
 	for _, name := range []string{"full disk", "runtime blocks", "comma list"} {
 		c.ails(t, name, "w1")

@@ -5,6 +5,7 @@ package e2e
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"quorate.dev/quorate/internal/engine"
 	"quorate.dev/quorate/internal/spec"
@@ -23,7 +24,7 @@ func TestUpgradeKubeadm(t *testing.T) {
 		t.Skip("only with all changes (make test-all)")
 	}
 	c := upgrades(t, spec.FlavourKubeadm)
-	c.kubectl(t, "cp1", "-n", "kube-system", "rollout", "status", "daemonset/kube-proxy")
+	c.servicesWork(t)
 	if left := c.kubectl(t, "cp1", "-n", "kube-system", "get", "pods,configmaps", "-o", "yaml"); strings.Contains(left, upgradeFrom) {
 		t.Errorf("%s is still named in kube-system", upgradeFrom)
 	}
@@ -132,5 +133,18 @@ func (c *cluster) hasVersion(t *testing.T, version string) {
 		if !strings.Contains(is, `"gitVersion": "`+version+`"`) {
 			t.Errorf("the API server of %s is not %s: %s", h, version, is)
 		}
+	}
+}
+
+// servicesWork: each node reaches a Service after kubeadm's kube-proxy has restarted over the rules of the one before.
+func (c *cluster) servicesWork(t *testing.T) {
+	t.Helper()
+	eventually(t, "kube-proxy is rolled out", func() error {
+		_, err := c.tryKubectl(t, "cp1", "-n", "kube-system", "rollout", "status", "daemonset/kube-proxy", "--timeout=50s")
+		return err
+	})
+	time.Sleep(2 * time.Second) // for its first rules
+	for _, h := range c.of("") {
+		c.on(t, h, `curl -ksS -m 5 --retry 3 https://10.96.0.1/livez`)
 	}
 }

@@ -4,7 +4,7 @@ apiVersion: quorate.dev/v1alpha1
 kind: Cluster
 metadata: {name: demo}
 spec:
-  kubernetes: {version: v1.36.3, flavour: systemd}
+  kubernetes: {version: v1.37.3, flavour: systemd}
   controlPlaneEndpoint: api.demo.lab:8443
   etcd: {topology: external}
   network: {podCIDR: 10.244.0.0/16, serviceCIDR: 10.96.0.0/12, cni: bridge, proxyMode: nftables}
