@@ -19,6 +19,7 @@ declare -A long=(
 	[balancers]='Builtin|HAProxy|Kinds|Outside|ProcedureD'
 	[recovery]='Restore|Recover|Hazards|Hostile'
 	[upgrades]='Upgrade'
+	[networks]='Network'
 	[far]='Far'
 	[longlife]='Keep|Rotate|Doctor'
 	[trials]='Trials'

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/pem"
 	"fmt"
-	"net/netip"
 	"net/url"
 	"os"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/refs"
+	"quorate.dev/quorate/internal/spec"
 )
 
 func doctorRefsCommand() *cobra.Command {
@@ -114,11 +114,7 @@ func (s *session) refsCluster(ob *observe.Observation, gone map[string]string) r
 	for _, n := range names {
 		c.Live[strings.ToLower(n)] = true
 	}
-	for _, cidr := range []string{s.file.Spec.Network.PodCIDR, s.file.Spec.Network.ServiceCIDR} {
-		if p, err := netip.ParsePrefix(cidr); err == nil {
-			c.Networks = append(c.Networks, p)
-		}
-	}
+	c.Networks = append(c.Networks, spec.Ranges(s.file.Spec.Network.PodCIDR+","+s.file.Spec.Network.ServiceCIDR)...)
 	if ob.Shared != nil {
 		if block, _ := pem.Decode(ob.Shared.CA.Cert); block != nil {
 			c.CA = block.Bytes

@@ -107,6 +107,7 @@ func labUp() *cobra.Command {
 		"programs while the hosts are made")
 	f.BoolVar(&noStore, "no-store", false, "show the hosts no programs of this machine's: apply sends them")
 	f.IntVar(&o.Machines, "vm", 0, "how many of the hosts are virtual machines: the first ones (see: quorate lab -h)")
+	f.StringVar(&o.IP, "ip", "4", "the hosts' families of addresses: 4, 6 or dual")
 	f.BoolVar(&o.Cloud, "cloud", false, "set the virtual machines up as clouds do: cloud-init, netplan, systemd-resolved, ufw, sudo")
 	f.StringVar(&o.Dir, "dir", "", "where the cluster file and its key go (default: here)")
 	return cmd

@@ -6,10 +6,12 @@ package component
 
 import (
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 
 	"golang.org/x/mod/semver"
+
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/spec"
@@ -59,8 +61,9 @@ type Scene struct {
 	VRRPPassword string
 
 	// Facts of the host Self.
-	Taken     []string // ports of former endpoints at which others' load balancers listen there
-	Interface string   // the network interface that has its address; "" while that was not seen
+	Taken     []string       // ports of former endpoints at which others' load balancers listen there
+	Interface string         // the network interface that has its address; "" while that was not seen
+	Near      []netip.Prefix // the networks that it reaches without a router; none while that was not seen
 	// OwnRuntime says that its container runtime was there before, and stays as it is.
 	OwnRuntime bool
 	CgroupV1   bool // the host has no unified cgroup hierarchy; a kubelet ≥ 1.35 must be told

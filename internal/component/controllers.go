@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/workload"
 )
 
@@ -57,7 +58,7 @@ func ControllerManager(sc Scene) (workload.Service, error) {
 	}
 	if !sc.bridged() {
 		flags["cluster-cidr"] = sc.Spec.Network.PodCIDR
-		flags["node-cidr-mask-size"] = strconv.Itoa(sc.Spec.Network.NodeCIDRMaskSize)
+		maskSizes(flags, sc.Spec.Network)
 	}
 	return private(workload.UnitService(sc.Layout.Unit(model.ControllerManager), workload.Unit{
 		Cluster:     sc.Cluster,
@@ -131,4 +132,15 @@ func schedulerConfig(sc Scene) (workload.File, error) {
 // reads are the values of flags, and the certificate that a kubeconfig names.
 func reads(flags map[string]string, client layout.Pair) []string {
 	return append(slices.Collect(maps.Values(flags)), client.Cert, client.Key)
+}
+
+// maskSizes adds the sizes of the nodes' shares, which have other flags with dual stack.
+func maskSizes(flags map[string]string, n spec.Network) {
+	for _, p := range spec.Ranges(n.PodCIDR) {
+		name := "node-cidr-mask-size"
+		if n.DualStack() {
+			name += "-ipv" + byFamily(p.Addr(), "4", "6")
+		}
+		flags[name] = strconv.Itoa(n.MaskSize(p))
+	}
 }

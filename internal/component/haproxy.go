@@ -131,10 +131,15 @@ func haproxyConfig(sc Scene) (string, error) {
 	if o.StatsAdmin {
 		admin = "  stats admin if TRUE\n"
 	}
+	bind := "bind :"
+	if sc.anyAddress() == "::" { // it takes IPv4 too
+		bind += "::"
+	}
 	return strings.NewReplacer(
+		"bind :{stats}", bind+strconv.Itoa(o.StatsPort),
 		"{maxconn}", strconv.Itoa(o.MaxConnections), "{run}", sc.Layout.HAProxy.Run, "{connect}", strconv.Itoa(o.ConnectSeconds),
 		"{idle}", strconv.Itoa(o.IdleMinutes), "{queue}", strconv.Itoa(o.QueueSeconds), "{balance}", o.Balance,
-		"{port}", strings.Join(sc.listens(port), "\n  bind :"),
+		"bind :{port}", bind+strings.Join(sc.listens(port), "\n  "+bind),
 		"{expect}", expect, "{ca}", sc.Layout.PKI.CA.Cert, "{inter}", strconv.Itoa(o.CheckMilliseconds), "{slowly}", slowly,
 		"{limits}", limits, "{servers}", strings.Join(servers, "\n"), "{health}", sc.Layout.HAProxy.HealthPort,
 		"{hangs}", strconv.FormatInt(checkHangs.Milliseconds(), 10), "{again}", strconv.FormatInt(checkAgain.Milliseconds(), 10),

@@ -44,8 +44,9 @@ func (c Scene) kubeadmExtra(v model.Component) map[string]string {
 		flags := map[string]string{"cluster-signing-duration": signingDuration(c)}
 		if c.bridged() { // quorate gives the nodes their networks
 			flags["allocate-node-cidrs"] = "false"
-		} else {
-			flags["node-cidr-mask-size"] = strconv.Itoa(c.Spec.Network.NodeCIDRMaskSize)
+		}
+		if !c.bridged() || c.Spec.Network.NodeCIDRMaskSizeIPv6 != 0 { // kubeadm holds them against the ranges in any case
+			maskSizes(flags, c.Spec.Network)
 		}
 		// Up to 1.35 kubeadm shows the folder of FlexVolume drivers to the pod, and makes it.
 		if dir, set := c.Spec.KubeletConfiguration["volumePluginDir"].(string); set && c.before("v1.36") {
@@ -127,7 +128,9 @@ func etcdEndpoints(sc Scene) (out []string) {
 
 func hours(days int) string { return fmt.Sprintf("%dh0m0s", days*24) }
 
-func hostPart(endpoint string) string { return endpoint[:strings.LastIndex(endpoint, ":")] }
+func hostPart(endpoint string) string {
+	return strings.Trim(endpoint[:strings.LastIndex(endpoint, ":")], "[]")
+}
 
 func tagOf(image string) string {
 	_, tag := workload.SplitImage(image)

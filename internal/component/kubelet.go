@@ -46,7 +46,7 @@ func Kubelet(sc Scene) (workload.Service, error) {
 		files = append(files, own...)
 		exec = workload.CommandLine(at.Program("kubelet"), flags, nil) + " \\\n  $" + kubeadmFlags
 	} else {
-		flags["hostname-override"], flags["node-ip"] = sc.Self.Name, sc.Self.Address
+		flags["hostname-override"], flags["node-ip"] = sc.Self.Name, sc.Self.Addresses()
 		exec = workload.CommandLine(at.Program("kubelet"), flags, sc.extra("kubelet"))
 	}
 	after := []string{at.Service(model.Containerd)}
@@ -125,7 +125,7 @@ const kubeadmFlags = "KUBELET_KUBEADM_ARGS"
 // host's own.
 func kubeadmKubeletFiles(sc Scene) ([]workload.File, error) {
 	at, serving := sc.Layout.Kubelet, sc.Layout.PKI.Leaf(pki.KubeletServer)
-	flags := []string{"--hostname-override=" + sc.Self.Name, "--node-ip=" + sc.Self.Address}
+	flags := []string{"--hostname-override=" + sc.Self.Name, "--node-ip=" + sc.Self.Addresses()}
 	if sc.tainted() {
 		flags = append(flags, "--register-with-taints="+controlPlaneTaint.ToString())
 	}

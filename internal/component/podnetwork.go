@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/topology"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -20,7 +21,7 @@ const routeProtocol = "117"
 
 // PodNetwork is the network of pods for spec.network.cni bridge: on every host
 // a bridge with addresses of the host's own pod network, and a route to each
-// other host's. Hosts must share a segment; there is no tunnel. Traffic that
+// other host's. Where a router lies between two, that leads into a tunnel. Traffic that
 // leaves the pod network for the outside takes the host's address.
 //
 // A change of peers is a reload, which takes no route away that stays. Routes
@@ -32,7 +33,8 @@ func PodNetwork(sc Scene) (workload.Service, error) {
 		return workload.Service{}, fmt.Errorf("pod network of %s: %q is no network; give the node its share of spec.network.podCIDR first",
 			sc.Self.Name, sc.Self.PodCIDR)
 	}
-	conflist, err := bridgeConflist(self)
+	shares := sharesOf(sc.Self)
+	conflist, err := bridgeConflist(shares)
 	if err != nil {
 		return workload.Service{}, err
 	}
@@ -41,28 +43,33 @@ func PodNetwork(sc Scene) (workload.Service, error) {
 		return workload.Service{}, err
 	}
 	at := sc.Layout.PodNetwork
-	family := "-4"
-	if self.Addr().Is6() {
-		family = "-6"
+	family, far := byFamily(self.Addr(), "-4", "-6"), sc.Tunnelled()
+	if len(shares) > 1 {
+		family = ""
 	}
-	s := workload.Service{Name: sc.Layout.Unit(model.PodNetwork), Unit: routesUnit(sc, family), Reload: true, Files: []workload.File{
-		{File: host.File{Path: at.Conflist, Content: conflist, Mode: 0o600}},
-		{File: host.File{Path: at.Masquerade, Content: []byte(masquerade(sc, self))}},
-		{File: host.File{Path: at.Routes, Content: []byte(routes)}},
-		{File: host.File{Path: at.Watch, Content: []byte(routesWatch(sc, family))}},
-	}}
+	s := workload.Service{Name: sc.Layout.Unit(model.PodNetwork), Unit: routesUnit(sc, family, tunnelCommands(sc, far)), Reload: true,
+		Files: []workload.File{
+			{File: host.File{Path: at.Conflist, Content: conflist, Mode: 0o600}},
+			{File: host.File{Path: at.Masquerade, Content: []byte(masquerade(sc, shares) + tunnelFilter(sc, far))}},
+			{File: host.File{Path: at.Routes, Content: []byte(routes)}},
+			{File: host.File{Path: at.Watch, Content: []byte(routesWatch(sc, family))}},
+		}}
+	if len(far) > 0 {
+		s.Files = append(s.Files, workload.File{File: host.File{Path: at.Tunnels, Content: tunnelEnds(far)}})
+	}
 	s.Verify = [][]string{s.VerifyUnit(), {"/usr/sbin/nft", "--check", "--file", "{}" + at.Masquerade}}
 	return s, nil
 }
 
 // routesUnit applies routes and masquerading, at its start and at each reload.
-func routesUnit(sc Scene, family string) string {
+func routesUnit(sc Scene, family string, tunnel []string) string {
 	at := sc.Layout.PodNetwork
 	// One bad peer keeps neither the others nor the outside away (-force), but
 	// the service fails, and the copy of the routes stays behind: its first line
 	// tells the stamp, as a oneshot service has no process that could.
 	apply := []string{"/usr/sbin/nft -f " + at.Masquerade, "/sbin/ip " + family + " -force -batch " + at.Routes, "/bin/cp " + at.Routes +
 		" " + at.Applied}
+	apply = slices.Insert(apply, 1, tunnel...)
 	lines := []string{
 		"[Unit]",
 		"Description=Routes to the pods of other hosts",
@@ -108,10 +115,14 @@ func routesUnit(sc Scene, family string) string {
 // either the monitor is started anew, so that a thousand events cost one round.
 func routesWatch(sc Scene, family string) string {
 	routes := sc.Layout.Service(model.PodNetwork)
+	link := "scope link"
+	if sc.Spec.Network.HasIPv6() {
+		link = ""
+	}
 	// The pause lets the monitor listen first.
 	script := fmt.Sprintf("while :; do sh -c 'echo $$; exec ip %[1]s monitor route' | { read monitor; sleep 0.2; "+
-		"grep '^route replace' %[2]s | ip %[1]s -force -batch -; grep -E -m 1 '^Deleted .* proto %[3]s|proto kernel scope link'; "+
-		"kill $monitor; }; done", family, sc.Layout.PodNetwork.Routes, routeProtocol)
+		"grep '^route replace' %[2]s | ip %[1]s -force -batch -; grep -E -m 1 '^Deleted .* proto %[3]s|proto kernel %[4]s'; "+
+		"kill $monitor; }; done", family, sc.Layout.PodNetwork.Routes, routeProtocol, link)
 	return strings.Join(slices.Concat([]string{
 		"[Unit]",
 		"Description=Put back routes to the pods of other hosts",
@@ -137,7 +148,10 @@ func PodNetworkLeftovers() [][]string {
 		{"/sbin/ip", "-6", "route", "flush", "proto", routeProtocol},
 		{"/usr/sbin/nft", "delete", "table", "ip", "quorate-masq"},
 		{"/usr/sbin/nft", "delete", "table", "ip6", "quorate-masq"},
+		{"/usr/sbin/nft", "delete", "table", "ip", "quorate-tunnel"},
+		{"/usr/sbin/nft", "delete", "table", "ip6", "quorate-tunnel"},
 		{"/sbin/ip", "link", "delete", "cni0"},
+		{"/sbin/ip", "link", "delete", tunnelLink},
 	}
 }
 
@@ -145,6 +159,9 @@ func PodNetworkLeftovers() [][]string {
 // One process does both, within a fraction of a millisecond.
 func routeBatch(sc Scene) (string, error) {
 	out := []string{"# @QUORATE_CONFIG@", "route flush proto " + routeProtocol}
+	if sc.Spec.Network.DualStack() { // so ip looks at both families
+		out[1] += " table all"
+	}
 	peers := slices.SortedFunc(slices.Values(slices.Concat(sc.Nodes, sc.Leaving)),
 		func(a, b topology.Node) int { return strings.Compare(a.Name, b.Name) })
 	for _, n := range peers {
@@ -154,7 +171,14 @@ func routeBatch(sc Scene) (string, error) {
 		if _, err := netip.ParsePrefix(n.PodCIDR); err != nil {
 			return "", fmt.Errorf("route from %s to %s: pod network %q: %w", sc.Self.Name, n.Name, n.PodCIDR, err)
 		}
+		if sc.far(n) {
+			out = append(out, tunnelRoutes(n)...)
+			continue
+		}
 		out = append(out, fmt.Sprintf("route replace %s via %s proto %s", n.PodCIDR, n.Address, routeProtocol))
+		if n.SecondPodCIDR != "" {
+			out = append(out, fmt.Sprintf("route replace %s via %s proto %s", n.SecondPodCIDR, n.SecondAddress, routeProtocol))
+		}
 	}
 	return strings.Join(out, "\n") + "\n", nil
 }
@@ -162,13 +186,10 @@ func routeBatch(sc Scene) (string, error) {
 // masquerade gives pods the host's address on their way out of the cluster.
 // Pods are known by their own address on every node, so nothing inside the pod
 // network is touched; the first two lines make the file repeatable.
-func masquerade(sc Scene, self netip.Prefix) string {
-	family := "ip"
-	if self.Addr().Is6() {
-		family = "ip6"
-	}
-	return fmt.Sprintf(`# Written by quorate; changes are overwritten.
-table %[1]s quorate-masq
+func masquerade(sc Scene, shares []netip.Prefix) string {
+	text, all := "# Written by quorate; changes are overwritten.\n", strings.Split(sc.Spec.Network.PodCIDR, ",")
+	for i, self := range shares {
+		text += fmt.Sprintf(`table %[1]s quorate-masq
 delete table %[1]s quorate-masq
 table %[1]s quorate-masq {
   chain postrouting {
@@ -176,16 +197,19 @@ table %[1]s quorate-masq {
     %[1]s saddr %[2]s %[1]s daddr != %[3]s oifname != "cni0" masquerade
   }
 }
-`, family, self.Masked(), sc.Spec.Network.PodCIDR)
+`, byFamily(self.Addr(), "ip", "ip6"), self.Masked(), all[i])
+	}
+	return text
 }
 
 // bridgeConflist is the CNI configuration: the plugins bridge, host-local and
 // portmap (cni.dev/plugins/current).
-func bridgeConflist(self netip.Prefix) ([]byte, error) {
+func bridgeConflist(shares []netip.Prefix) ([]byte, error) {
 	type m = map[string]any
-	dst := "0.0.0.0/0"
-	if self.Addr().Is6() {
-		dst = "::/0"
+	var ranges [][]m
+	var routes []m
+	for _, p := range shares {
+		ranges, routes = append(ranges, []m{{"subnet": p.Masked().String()}}), append(routes, m{"dst": byFamily(p.Addr(), "0.0.0.0/0", "::/0")})
 	}
 	return json.MarshalIndent(m{
 		"cniVersion": "1.0.0",
@@ -193,9 +217,18 @@ func bridgeConflist(self netip.Prefix) ([]byte, error) {
 		"plugins": []m{
 			{
 				"type": "bridge", "bridge": "cni0", "isGateway": true, "hairpinMode": true, "ipMasq": false,
-				"ipam": m{"type": "host-local", "ranges": [][]m{{{"subnet": self.Masked().String()}}}, "routes": []m{{"dst": dst}}},
+				"ipam": m{"type": "host-local", "ranges": ranges, "routes": routes},
 			},
 			{"type": "portmap", "capabilities": m{"portMappings": true}},
 		},
 	}, "", "  ")
+}
+
+func sharesOf(n topology.Node) []netip.Prefix { return spec.Ranges(n.PodCIDR + "," + n.SecondPodCIDR) }
+
+func byFamily(a netip.Addr, four, six string) string {
+	if a.Is6() {
+		return six
+	}
+	return four
 }

@@ -159,7 +159,10 @@ func knownAs(ob *observe.Observation) string {
 			return "kubernetes"
 		}
 	}
-	return ob.Goal.File.EndpointHost()
+	if name := ob.Goal.File.EndpointHost(); !strings.Contains(name, ":") { // it stands in URLs
+		return name
+	}
+	return "kubernetes"
 }
 
 // door is the host from which to ask the endpoint, if the API answers there.

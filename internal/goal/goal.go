@@ -7,6 +7,7 @@ package goal
 import (
 	"fmt"
 	"maps"
+	"net/netip"
 	"path"
 	"slices"
 	"time"
@@ -35,12 +36,14 @@ type HostTraits struct {
 	StreamModule string
 	Interface    string // the network interface that has its internal address
 	// Taken are the ports of former endpoints at which load balancers of others listen.
-	Taken       []string
-	PodCIDR     string // the share of the pod network that it says it has
-	NodePodCIDR string // the share that the API server has given its node
-	NodeSince   time.Time
-	Address     string // of a host that leaves: where its pods are reached until it is clean
-	EtcdCluster EtcdCluster
+	Taken         []string
+	PodCIDR       string // the share of the pod network that it says it has
+	NodePodCIDR   string // the share that the API server has given its node
+	NodeSince     time.Time
+	Address       string         // of a host that leaves: where its pods are reached until it is clean
+	SecondAddress string         // the same in the other family
+	Near          []netip.Prefix // the networks that it reaches without a router
+	EtcdCluster   EtcdCluster
 	// MayReturnStale says that the host does not answer, is no member of etcd, and may
 	// come back with data of a superseded cluster: nobody is led to it.
 	MayReturnStale bool

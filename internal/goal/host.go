@@ -17,7 +17,7 @@ import (
 func (g *Goal) host(base component.Scene, n topology.Node, seen HostTraits) (*Host, error) {
 	sc := base
 	sc.Self, sc.CgroupV1, sc.ResolvConf, sc.StreamModule = n, seen.CgroupV1, seen.ResolvConf, seen.StreamModule
-	sc.Interface, sc.Taken = seen.Interface, seen.Taken
+	sc.Interface, sc.Taken, sc.Near = seen.Interface, seen.Taken, seen.Near
 	if seen.ReadOnlyUsr {
 		sc.Layout.Commands = sc.Layout.OptCommands
 	}

@@ -26,7 +26,11 @@ func leaving(file *spec.Cluster, nodes []topology.Node, seen map[model.HostID]Ho
 		}) {
 			continue
 		}
-		out = append(out, topology.Node{Name: string(id), Address: s.Address, PodCIDR: s.PodCIDR})
+		n := topology.Node{Name: string(id), Address: s.Address, PodCIDR: s.PodCIDR}
+		if second, err := file.Spec.Network.SecondShare(s.PodCIDR); err == nil && s.SecondAddress != "" {
+			n.SecondAddress, n.SecondPodCIDR = s.SecondAddress, second
+		}
+		out = append(out, n)
 	}
 	return out
 }
@@ -63,6 +67,12 @@ func nodesOf(file *spec.Cluster, seen map[model.HostID]HostTraits) (nodes []topo
 					n.PodCIDR = p.String()
 				}
 			}
+		}
+		if strings.Contains(file.Spec.Network.ServiceCIDR, ",") {
+			n.SecondAddress = h.SecondAddress
+		}
+		if n.SecondPodCIDR, err = file.Spec.Network.SecondShare(n.PodCIDR); err != nil {
+			return nil, nil, fmt.Errorf("pod network of %s: %w", h.Name, err)
 		}
 		nodes = append(nodes, n)
 	}
@@ -115,12 +125,9 @@ func shares(file *spec.Cluster, seen map[model.HostID]HostTraits) (held, dispute
 // shareOf is text if that is a share of the pod network, else "".
 func shareOf(file *spec.Cluster, text string) string {
 	n := file.Spec.Network
-	all, err := netip.ParsePrefix(n.PodCIDR)
-	if err != nil {
-		return ""
-	}
+	all := spec.Ranges(n.PodCIDR)
 	p, err := netip.ParsePrefix(text)
-	if err != nil || p != p.Masked() || p.Bits() != n.NodeCIDRMaskSize || !all.Contains(p.Addr()) {
+	if err != nil || p != p.Masked() || p.Bits() != n.MaskSize(p) || len(all) == 0 || !all[0].Contains(p.Addr()) {
 		return ""
 	}
 	return p.String()

@@ -22,6 +22,9 @@ const Arch = "amd64"
 // HostsPath holds a block of quorate's; its digest stands under this name.
 const HostsPath = "/etc/hosts"
 
+// ForwardIPv6 is the setting by which a host routes IPv6.
+const ForwardIPv6 = "net.ipv6.conf.all.forwarding"
+
 // LayoutOn is where everything lies on one host, whose container runtime may be its own.
 func (g *Goal) LayoutOn(id model.HostID) layout.Layout {
 	if h, ok := g.Hosts[id]; ok && h.Scene.Layout.CRIO {
@@ -44,6 +47,9 @@ func system(sc component.Scene) (System, error) {
 		Modules:    []string{"br_netfilter", "overlay"},
 		Sysctls:    map[string]string{"net.ipv4.ip_forward": "1", "net.bridge.bridge-nf-call-iptables": "1"},
 		HostsBlock: topology.HostsBlock(sc.Spec.ControlPlaneEndpoint, sc.EndpointLeadsTo(), sc.Nodes, sc.Former()...),
+	}
+	if n := sc.Spec.Network; strings.Contains(n.PodCIDR+n.ServiceCIDR, ":") {
+		s.Sysctls[ForwardIPv6], s.Sysctls["net.ipv6.conf.default.forwarding"], s.Sysctls["net.bridge.bridge-nf-call-ip6tables"] = "1", "1", "1"
 	}
 	if n := sc.Self; n.LoadBalancer { // it is no node
 		s.Modules, s.Sysctls = nil, nil

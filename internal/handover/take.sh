@@ -13,7 +13,7 @@ for f; do
 	(umask 022 && mkdir -p -- "${f%/*}") || exit 1
 	rm -f -- "$f.handed"
 	until printf 'url = "http://%s/%s/%d"\n' "$from" "$SECRET" $n |
-		curl -qsSK - --noproxy '*' --connect-timeout 3 --speed-limit 1000 --speed-time 20 -o "$f.handed"; do
+		curl -qgsSK - --noproxy '*' --connect-timeout 3 --speed-limit 1000 --speed-time 20 -o "$f.handed"; do
 		code=$?
 		[ $n = 0 ] && [ ! -s "$f.handed" ] || exit 1
 		# It may not listen yet, for a moment.

@@ -111,9 +111,19 @@ func podsOf(g *goal.Goal, h *goal.Host, t Target) (p Pods) {
 		return p
 	}
 	if g.Bridged() {
-		p.Network, p.Share = g.File.Spec.Network.PodCIDR, h.Node.PodCIDR
+		p.Network, p.Share = ipv4(g.File.Spec.Network.PodCIDR), ipv4(h.Node.PodCIDR+","+h.Node.SecondPodCIDR)
 	}
 	_, another := g.File.Spec.KubeletConfiguration["resolvConf"]
 	p.DNS = !g.File.Spec.Addons.OwnDNS && !another
 	return p
+}
+
+// ipv4 is that one of some ranges, or "": remains of other networks are looked for in this family.
+func ipv4(ranges string) string {
+	for _, p := range spec.Ranges(ranges) {
+		if p.Addr().Is4() {
+			return p.String()
+		}
+	}
+	return ""
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/spec"
 )
 
 // opening is something that a host's firewall must let in.
@@ -25,7 +26,9 @@ func openings(t Target, all []Target, o Options) (out []opening) {
 	}
 	add(t.Roles.Has(model.ControlPlane), "", at.APIServer.Port)
 	add(t.Door != "", "", t.Door)
-	add(t.Roles.Node() && o.Pods != "", o.Pods, at.Kubelet.Port)
+	for _, pods := range spec.Ranges(o.Pods) {
+		add(t.Roles.Node(), pods.String(), at.Kubelet.Port)
+	}
 	for _, p := range all {
 		if p.ID == t.ID {
 			continue
@@ -76,8 +79,8 @@ func ufwRules(needed []opening, pods string) (out []string) {
 			out = append(out, fmt.Sprintf("ufw allow from %s to any port %s proto tcp", n.from, n.port))
 		}
 	}
-	if pods != "" {
-		out = append(out, "ufw route allow from "+pods, "ufw route allow to "+pods)
+	for _, p := range spec.Ranges(pods) {
+		out = append(out, "ufw route allow from "+p.String(), "ufw route allow to "+p.String())
 	}
 	return out
 }
@@ -89,10 +92,16 @@ func firewalldRules(needed []opening, pods string) (out []string) {
 		if n.port != "" {
 			what = "port port=" + n.port + " protocol=tcp"
 		}
-		out = append(out, fmt.Sprintf("%s--add-rich-rule='rule family=ipv4 source address=%s %s accept'", add, cmp.Or(n.from, "0.0.0.0/0"), what))
+		from := "family=ipv4 source address=" + cmp.Or(n.from, "0.0.0.0/0") + " "
+		if strings.Contains(n.from, ":") {
+			from = strings.Replace(from, "ipv4", "ipv6", 1)
+		} else if n.from == "" && strings.Contains(pods, ":") {
+			from = ""
+		}
+		out = append(out, fmt.Sprintf("%s--add-rich-rule='rule %s%s accept'", add, from, what))
 	}
-	if pods != "" {
-		out = append(out, add+"--zone=trusted --add-source="+pods)
+	for _, p := range spec.Ranges(pods) {
+		out = append(out, add+"--zone=trusted --add-source="+p.String())
 	}
 	if len(out) == 0 {
 		return nil

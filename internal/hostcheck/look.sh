@@ -12,7 +12,7 @@ frame "container"; systemd-detect-virt --container 2>/dev/null
 frame "uuid"; cat /sys/class/dmi/id/product_uuid 2>/dev/null
 frame "link"; l=$(ip -o addr show 2>/dev/null | grep -F " $ADDRESS/" | head -n 1 | { read -r n l rest; echo "${l%%@*}"; })
 [ -z "$l" ] || echo "$l $(cat "/sys/class/net/$l/address" 2>/dev/null) $(cat "/sys/class/net/$l/mtu" 2>/dev/null)"
-frame "route"; ip -o -4 route show default 2>/dev/null | sed -n 's/^default.* dev \([^ ]*\).*/\1/p'
+frame "route"; case $ADDRESS in *:*) v=-6 ;; *) v=-4 ;; esac; ip -o $v route show default 2>/dev/null | sed -n 's/^default.* dev \([^ ]*\).*/\1/p'
 frame "resolv"; sed -n 's/^nameserver[[:blank:]]//p' "$RESOLV" 2>/dev/null
 # Bridged packets must pass the packet filter: the module is there, built in, or can be loaded.
 frame "bridge"; { [ -e /proc/sys/net/bridge/bridge-nf-call-iptables ] || modprobe -qn br_netfilter 2>/dev/null; } && echo yes || echo no

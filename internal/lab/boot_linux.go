@@ -69,8 +69,14 @@ func networkFile(h Host, l *Lab) string {
 	if h.Machine {
 		match = "Driver=virtio_net" // its name is the kernel's and udev's choice
 	}
-	return fmt.Sprintf("[Match]\n%s\n\n[Network]\nAddress=%s/24\nGateway=%s\nLinkLocalAddressing=no\nIPv6AcceptRA=no\n", match,
-		h.Address, l.Gateway())
+	text := "[Match]\n" + match + "\n\n[Network]\nIPv6AcceptRA=no\n"
+	if h.Address.Is4() {
+		text += fmt.Sprintf("Address=%s/24\nGateway=%s\n", h.Address, l.Gateway())
+	}
+	if !l.hasIPv6() {
+		return text + "LinkLocalAddressing=no\n"
+	}
+	return text + fmt.Sprintf("Address=%s/64\nGateway=%s\nIPv6DuplicateAddressDetection=0\n", cmp.Or(h.Second, h.Address), six(l.Gateway()))
 }
 
 // mount stacks the host's overlay, unless it is there already.

@@ -107,8 +107,7 @@ func removeUnowned(ctx context.Context) (removed []string, err error) {
 		}
 	}
 	for _, n := range orphanRoutes(subnets) {
-		_, err := run(ctx, nil, "ip", "route", "del", "unreachable", subnetPrefix(n).String(), "metric", unreachableMetric)
-		done("route to "+subnetPrefix(n).String(), err)
+		done("route to "+subnetPrefix(n).String(), deleteRoutes(ctx, n))
 	}
 	machines, _ := filepath.Glob("/run/systemd/nspawn/*/q*-*")
 	for _, dir := range machines {

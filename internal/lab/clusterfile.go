@@ -55,13 +55,13 @@ spec:
   kubernetes: {version: %[6]s, flavour: systemd}%[7]s
   controlPlaneEndpoint: api.%[1]s.lab:8443
   etcd: {topology: %[3]s}
-  network: {podCIDR: 10.244.0.0/16, serviceCIDR: 10.96.0.0/12, cni: bridge, proxyMode: nftables}
+  network: {%[10]s, cni: bridge, proxyMode: nftables}
 %[8]s  ssh:
     user: root
     keyFile: %[4]q
     knownHostsFile: %[5]q
   hosts:
-`, l.Name, l.Prefix(), topology, l.KeyFile, l.Known, cmp.Or(l.Kubernetes, release.Default), versions, settings, kinds)
+`, l.Name, l.Prefix(), topology, l.KeyFile, l.Known, cmp.Or(l.Kubernetes, "v1.36.3"), versions, settings, kinds, l.ranges())
 	for _, h := range l.Hosts {
 		if h.Role == RoleLoadBalancer {
 			fmt.Fprintf(&b, "    # %s %s is a bare host, for a balancer of your own.\n", h.Name, h.Address)
@@ -70,6 +70,9 @@ spec:
 		user := ""
 		if h.Cloud {
 			user = ", ssh: {user: " + cloudUser + "}"
+		}
+		if h.Second.IsValid() {
+			user += fmt.Sprintf(", secondAddress: %q", h.Second)
 		}
 		fmt.Fprintf(&b, "    - {name: %s, address: %s, roles: [%s]%s}\n", h.Name, h.Address, h.Role, user)
 	}

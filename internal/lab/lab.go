@@ -18,7 +18,8 @@ type Options struct {
 	OS            []string          // what is on the hosts: "debian:13" on all, "cp1=debian:11" on one; the last that fits counts
 	Machines      int               // so many of them, the first, are QEMU machines and no containers
 	Cloud         bool              // the machines are set up as clouds deliver them
-	Kubernetes    string            // its version in the cluster file; default: quorate's
+	IP            string            // the hosts' families: "4" (also ""), "6" or "dual"
+	Kubernetes    string            // its version in the cluster file; default: v1.36.3
 	Versions      map[string]string // spec.artifacts.versions of the cluster file
 	Dir           string            // where NAME.yaml, NAME.key and NAME.known_hosts are written; default: the working directory
 	Seed          string            // artefact store, shown to containers read-only at SeedPath; empty: none
@@ -68,6 +69,7 @@ type Host struct {
 	Name    string     `json:"name"` // cp1; the hostname inside
 	Role    string     `json:"role"`
 	Address netip.Addr `json:"address"`
+	Second  netip.Addr `json:"second,omitzero"`   // IPv6, where it has both
 	OS      string     `json:"os,omitempty"`      // debian:12
 	Image   string     `json:"image,omitempty"`   // the folder that it starts from
 	Machine bool       `json:"machine,omitempty"` // QEMU, with a kernel of its own; else a container

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -59,7 +60,7 @@ func planHosts(o Options, subnet int) ([]Host, error) {
 	for i := range o.Machines {
 		hosts[i].Machine, hosts[i].Cloud = true, o.Cloud
 	}
-	return hosts, chooseOS(hosts, o.OS)
+	return hosts, cmp.Or(chooseOS(hosts, o.OS), chooseFamilies(hosts, o))
 }
 
 // chooseOS gives each host its release.

@@ -26,13 +26,18 @@ func (l *Lab) plugNetwork(ctx context.Context) error {
 	// A bridge without an address of its own takes on that of a port, and the
 	// hosts would have to learn it anew with each port that comes or goes.
 	mac := fmt.Sprintf("02:71:6c:61:62:%02x", l.Subnet)
-	for _, args := range [][]string{
+	commands := [][]string{
 		{"route", "add", "unreachable", l.Prefix().String(), "metric", unreachableMetric},
 		{"link", "add", bridge, "address", mac, "type", "bridge", "mcast_snooping", "0"},
 		{"address", "add", l.Gateway().String() + "/24", "dev", bridge},
 		{"address", "add", l.backDoor().String() + "/24", "dev", bridge},
 		{"link", "set", bridge, "up"},
-	} {
+	}
+	if l.hasIPv6() {
+		commands = append(commands, []string{"route", "replace", "unreachable", subnetPrefix6(l.Subnet), "metric", unreachableMetric},
+			[]string{"address", "add", six(l.Gateway()).String() + "/64", "dev", bridge, "nodad"})
+	}
+	for _, args := range commands {
 		if _, err := run(ctx, nil, "ip", args...); err != nil {
 			return fmt.Errorf("make bridge %s: %w", bridge, err)
 		}
@@ -58,7 +63,8 @@ table inet %[1]s {
 	}
 	chain input {
 		type filter hook input priority -300; policy accept;
-		iifname %[2]q meta nfproto ipv6 drop
+		iifname %[2]q icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept
+		iifname %[2]q ip6 daddr != %[5]s drop
 		iifname %[2]q ip daddr != { %[3]s, %[4]s } drop
 		iifname %[2]q udp dport 53 reject
 		iifname %[2]q tcp dport 53 reject with tcp reset
@@ -84,7 +90,7 @@ table bridge %[1]s {
 		oifname . tcp sport @cutports drop
 	}
 }
-`, tableName(l.Name), bridgeName(l.Subnet), l.Gateway(), l.backDoor())
+`, tableName(l.Name), bridgeName(l.Subnet), l.Gateway(), l.backDoor(), six(l.Gateway()))
 }
 
 // unplugNetwork removes all of it; what is not there is fine.
@@ -92,8 +98,16 @@ func unplugNetwork(ctx context.Context, name string, subnet int) error {
 	var errs []error
 	errs = append(errs, deleteTables(ctx, tableName(name)))
 	errs = append(errs, deleteLink(ctx, bridgeName(subnet)))
-	run(ctx, nil, "ip", "route", "del", "unreachable", subnetPrefix(subnet).String(), "metric", unreachableMetric)
+	deleteRoutes(ctx, subnet)
 	return errors.Join(errs...)
+}
+
+// deleteRoutes takes the safety routes away, that of IPv4 last: by it they are found.
+func deleteRoutes(ctx context.Context, subnet int) (err error) {
+	for _, to := range []string{subnetPrefix6(subnet), subnetPrefix(subnet).String()} {
+		_, err = run(ctx, nil, "ip", "route", "del", "unreachable", to, "metric", unreachableMetric)
+	}
+	return err
 }
 
 func deleteLink(ctx context.Context, link string) error {

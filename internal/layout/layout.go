@@ -225,6 +225,7 @@ type PodNetwork struct {
 	Conflist   string
 	Routes     string
 	Masquerade string
+	Tunnels    string
 	Run        string
 	Applied    string // a copy of Routes as last applied
 	Watch      string // the unit that puts routes back

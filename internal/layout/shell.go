@@ -62,6 +62,7 @@ func (l Layout) vars() []variable {
 		{"AT_KEEPALIVED_APPLIED", l.Keepalived.Applied},
 		{"AT_FRONT_DOOR_RUN", l.Nginx.Run},
 		{"AT_CONFLIST", l.PodNetwork.Conflist}, {"AT_ROUTES", l.PodNetwork.Routes}, {"AT_MASQUERADE", l.PodNetwork.Masquerade},
+		{"AT_TUNNELS", l.PodNetwork.Tunnels},
 		{"AT_ROUTES_RUN", l.PodNetwork.Run}, {"AT_ROUTES_APPLIED", l.PodNetwork.Applied}, {"AT_ROUTES_WATCH", l.PodNetwork.Watch},
 		{"AT_CONTAINERD_CONFIG", l.Containerd.Config}, {"AT_CONTAINERD_SOCKET", l.Containerd.Socket},
 		{"AT_CONTAINERD_ROOT", l.Containerd.Root}, {"AT_CONTAINERD_STATE", l.Containerd.State}, {"AT_CONTAINERD_OPT", l.Containerd.Opt},

@@ -22,7 +22,7 @@ func (o *Observation) Notes() []string {
 }
 
 // ChangeNotes are more of them, for a plan that has steps.
-func (o *Observation) ChangeNotes() []string { return o.wayBack() }
+func (o *Observation) ChangeNotes() []string { return append(o.wayBack(), o.tunnels()...) }
 
 // stayBehind says who is told to use a former endpoint where no step leads clients over: a
 // load balancer of somebody else's, in front of hosts that others have set up.

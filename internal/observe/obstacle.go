@@ -102,6 +102,9 @@ func inTheWay(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f pro
 			note("it has no address %s (it has %s); correct internalAddress in the file", h.Node.Address, has)
 		}
 	}
+	if why := unfitNetwork(h, f); why != "" {
+		note("%s", why)
+	}
 	if why := noInterface(g, h, f); why != "" {
 		note("%s", why)
 	}

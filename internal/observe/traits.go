@@ -30,7 +30,8 @@ func Traits(file *spec.Cluster, facts map[model.HostID]probe.Facts,
 			// A host that leaves holds its share till it is clean. It is led to while pods may run and answer there.
 			s := goal.HostTraits{PodCIDR: cidr, NodePodCIDR: n.PodCIDR, NodeSince: n.Since}
 			if pods := isNode || len(nodes) == 0 || f.Up(model.Kubelet); pods && f.Err == nil {
-				s.Address = cmp.Or(n.Address, ways[cidr])
+				second, _ := file.Spec.Network.SecondShare(cidr) // else nobody has a route to it
+				s.Address, s.SecondAddress = cmp.Or(n.Address, ways[cidr]), ways[second]
 			}
 			out[id] = s
 		}
@@ -41,7 +42,7 @@ func Traits(file *spec.Cluster, facts map[model.HostID]probe.Facts,
 		s := goal.HostTraits{CgroupV1: f.CgroupV1, ReadOnlyUsr: f.ReadOnlyUsr, ResolvConf: f.ResolvConf, StreamModule: f.StreamModule,
 			Interface: f.Interfaces[address], PodCIDR: probe.Subnet(f.Conflist), Taken: f.Taken(file), CloudInit: f.CloudInit}
 		n := nodes[model.HostID(h.Name)]
-		s.NodePodCIDR, s.NodeSince = n.PodCIDR, n.Since
+		s.NodePodCIDR, s.NodeSince, s.Near = n.PodCIDR, n.Since, f.Near
 		s.APIServer, s.Etcd, s.Brought = f.Services[model.APIServer].Version, f.Services[model.Etcd].Version, f.Brought
 		s.EtcdCluster = current(f, past)
 		_, asked := facts[model.HostID(h.Name)]
@@ -64,6 +65,9 @@ func routesOf(file *spec.Cluster, facts map[model.HostID]probe.Facts) (shares, a
 			w := strings.Fields(l)
 			if len(w) < 5 || w[0] != "route" || w[1] != "replace" {
 				continue
+			}
+			if _, host, tunnelled := strings.Cut(l, " # "); tunnelled {
+				w[4] = host
 			}
 			if _, told := shares[w[4]]; !told {
 				shares[w[4]] = w[2]

@@ -67,8 +67,10 @@ func judgeVIP(r *report, c *Cluster, path string, v *VIP) {
 		r.bad(path+".address", "an address with its prefix, such as 10.0.0.100/24", "missing")
 	case err != nil:
 		r.bad(path+".address", "an address with its prefix, such as 10.0.0.100/24", "%s is not valid", shown(v.Address))
-	case !p.Addr().Is4():
-		r.bad(path+".address", "an IPv4 address", "%s %s", shown(v.Address), ipv4Only)
+	case p.Addr().Is6() != onIPv6(c.Spec.Hosts):
+		r.bad(path+".address", "an address of the hosts' family", "%s is %s", shown(v.Address), family(p.Addr()))
+	case p.Addr().Is6() && v.PasswordFile != "":
+		r.bad(path+".passwordFile", "no password", "VRRP over IPv6 has none")
 	case judgeMember(r, path+".address", p.Addr().String()):
 		judgeVIPAddress(r, c, path+".address", p)
 	}
@@ -107,9 +109,9 @@ func judgeVIPAddress(r *report, c *Cluster, path string, p netip.Prefix) {
 			near = near || p.Contains(a)
 		}
 	}
-	for _, text := range []string{c.Spec.Network.PodCIDR, c.Spec.Network.ServiceCIDR} {
-		if of, err := netip.ParsePrefix(text); err == nil && of.Contains(p.Addr()) {
-			r.bad(path, "an address of the hosts' network", "%s lies in %s, which is for pods and services", p.Addr(), text)
+	for _, of := range Ranges(c.Spec.Network.PodCIDR + "," + c.Spec.Network.ServiceCIDR) {
+		if of.Contains(p.Addr()) {
+			r.bad(path, "an address of the hosts' network", "%s lies in %s, which is for pods and services", p.Addr(), of)
 		}
 	}
 	if !near && slices.ContainsFunc(c.Spec.Hosts, c.holds) {

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 
 	"quorate.dev/quorate/internal/layout"
 )
@@ -130,7 +131,8 @@ func (c *Cluster) EndpointPort() int {
 // DNSIP is the cluster's DNS: the tenth address of serviceCIDR, as with kubeadm
 // (cmd/kubeadm/app/constants: GetDNSIP).
 func (n Network) DNSIP() (string, error) {
-	p, err := netip.ParsePrefix(n.ServiceCIDR)
+	first, _, _ := strings.Cut(n.ServiceCIDR, ",")
+	p, err := netip.ParsePrefix(first)
 	if err != nil {
 		return "", fmt.Errorf("spec.network.serviceCIDR %q: %w; write it like 10.96.0.0/12", n.ServiceCIDR, err)
 	}
@@ -140,16 +142,12 @@ func (n Network) DNSIP() (string, error) {
 // PodCIDRs is the i-th host's share of podCIDR, counted from 0.
 func (c *Cluster) PodCIDRs(i int) (netip.Prefix, error) {
 	n := c.Spec.Network
-	p, err := netip.ParsePrefix(n.PodCIDR)
+	first, _, _ := strings.Cut(n.PodCIDR, ",")
+	p, err := netip.ParsePrefix(first)
 	if err != nil {
 		return netip.Prefix{}, fmt.Errorf("parse podCIDR: %w", err)
 	}
-	shares := n.NodeCIDRMaskSize - p.Bits()
-	if shares < 0 || n.NodeCIDRMaskSize > p.Addr().BitLen() || i < 0 || shares < 62 && i >= 1<<shares {
-		return netip.Prefix{}, fmt.Errorf("podCIDR %s has no share number %d of size /%d", n.PodCIDR, i, n.NodeCIDRMaskSize)
-	}
-	by := new(big.Int).Lsh(big.NewInt(int64(i)), uint(p.Addr().BitLen()-n.NodeCIDRMaskSize))
-	return netip.PrefixFrom(advance(p.Masked().Addr(), by), n.NodeCIDRMaskSize), nil
+	return n.share(p, big.NewInt(int64(i)))
 }
 
 // advance adds by to an address; the zero Addr when it runs over.

@@ -66,7 +66,7 @@ func (d *decoder) structure(n *yaml.Node, v reflect.Value, path string) {
 	}
 	d.pairs(n, path, func(key, value *yaml.Node) {
 		if f, ok := known[key.Value]; ok {
-			d.value(value, v.FieldByIndex(f.index), child(path, f.key))
+			d.value(joined(value, f.Tag.Get("list")), v.FieldByIndex(f.index), child(path, f.key))
 			return
 		}
 		d.unknownKey(path, key.Value, v.Type().Name(), keys)

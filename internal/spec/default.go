@@ -18,6 +18,8 @@ func Default(c *Cluster, dir string) *Cluster {
 	if out.Spec.LoadBalancer.Kind == HAProxyBalancer && out.Spec.LoadBalancer.HAProxy == nil {
 		out.Spec.LoadBalancer.HAProxy = &HAProxy{}
 	}
+	out.Spec.Hosts = slices.Clone(c.Spec.Hosts)
+	out.Spec.canonicalAddresses()
 	fillDefaults(reflect.ValueOf(&out).Elem())
 	if v := "v" + out.Spec.Kubernetes.Version; fullVersion.MatchString(v) {
 		out.Spec.Kubernetes.Version = v
@@ -34,7 +36,6 @@ func Default(c *Cluster, dir string) *Cluster {
 		to.CredentialsFile = locate(to.CredentialsFile, dir)
 	}
 	out.Spec.PatchesFolder = locate(out.Spec.PatchesFolder, dir)
-	out.Spec.Hosts = slices.Clone(c.Spec.Hosts)
 	for i := range out.Spec.Hosts {
 		h := &out.Spec.Hosts[i]
 		h.InternalAddress = h.Internal()

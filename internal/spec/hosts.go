@@ -70,7 +70,7 @@ func judgeName(r *report, path, name string) {
 func judgeAddress(r *report, path string, h Host) bool {
 	address := path + ".address"
 	if h.Address == "" {
-		r.bad(address, "an IPv4 address or a DNS name", "missing")
+		r.bad(address, "an IP address or a DNS name", "missing")
 		return false
 	}
 	if h.InternalAddress != h.Address {
@@ -78,7 +78,7 @@ func judgeAddress(r *report, path string, h Host) bool {
 		return reach && member
 	}
 	if !looksLikeIP(h.Address) && isSubdomain(strings.ToLower(h.Address)) {
-		r.bad(path+".internalAddress", "the IPv4 address for the cluster's members to use, since address is the name "+h.Address, "missing")
+		r.bad(path+".internalAddress", "the IP address for the cluster's members to use, since address is the name "+h.Address, "missing")
 		return false
 	}
 	return judgeMember(r, address, h.Address)
@@ -87,11 +87,11 @@ func judgeAddress(r *report, path string, h Host) bool {
 // judgeReach checks an address that only SSH uses.
 func judgeReach(r *report, path, address string) bool {
 	if looksLikeIP(address) {
-		_, ok := ipv4(r, path, address)
+		_, ok := ipAddress(r, path, address)
 		return ok
 	}
 	if !isSubdomain(strings.ToLower(address)) {
-		r.bad(path, "an IPv4 address or a DNS name", "%s is neither", shown(address))
+		r.bad(path, "an IP address or a DNS name", "%s is neither", shown(address))
 		return false
 	}
 	return true
@@ -99,7 +99,11 @@ func judgeReach(r *report, path, address string) bool {
 
 // judgeMember checks an address that the cluster's members call each other by.
 func judgeMember(r *report, path, address string) bool {
-	a, ok := ipv4(r, path, address)
+	a, ok := ipAddress(r, path, address)
+	if a.Zone() != "" || a.Is6() && a.IsLinkLocalUnicast() {
+		r.bad(path, "an internalAddress that is the same from every host", "%s is an address of one link, which only SSH can use", shown(address))
+		return false
+	}
 	if ok && (a.IsLoopback() || a.IsUnspecified() || a.IsMulticast() || a == netip.AddrFrom4([4]byte{255, 255, 255, 255})) {
 		r.bad(path, "an address that the other hosts reach", "%s does not lead to this host from others", address)
 		return false
@@ -107,17 +111,12 @@ func judgeMember(r *report, path, address string) bool {
 	return ok
 }
 
-const ipv4Only = "is IPv6, and only IPv4 single-stack is supported yet"
-
-func ipv4(r *report, path, s string) (netip.Addr, bool) {
+func ipAddress(r *report, path, s string) (netip.Addr, bool) {
 	a, err := netip.ParseAddr(s)
-	switch {
-	case err != nil:
-		r.instead(path, addressIn(s), "an IPv4 address such as 10.0.0.11", "%s is not an IP address", shown(s))
-	case !a.Is4():
-		r.bad(path, "an IPv4 address", "%s %s", shown(s), ipv4Only)
+	if err != nil {
+		r.instead(path, addressIn(s), "an IP address such as 10.0.0.11 or fd00::11", "%s is not an IP address", shown(s))
 	}
-	return a, err == nil && a.Is4()
+	return a, err == nil
 }
 
 // addressIn is the IPv4 address in something that has more to it, such as a user, a

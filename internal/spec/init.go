@@ -46,6 +46,9 @@ func ranges(hosts []Host) string {
 	if p != pods || s != services {
 		lead = "  "
 	}
+	if onIPv6(hosts) {
+		p, s = pods6, services6
+	}
 	return fmt.Sprintf("%[1]snetwork:\n%[1]s  podCIDR: %-21[2]s # must not contain any host's address\n"+
 		"%[1]s  serviceCIDR: %-17[3]s # nor this", lead, p, s)
 }

@@ -13,26 +13,26 @@ import (
 // enough for the hosts.
 func judgeNetwork(r *report, c *Cluster) {
 	n := c.Spec.Network
-	pods, podsOK := ipv4Range(r, "spec.network.podCIDR", n.PodCIDR)
-	services, servicesOK := ipv4Range(r, "spec.network.serviceCIDR", n.ServiceCIDR)
-	if podsOK && servicesOK && pods.Overlaps(services) {
-		r.bad("spec.network.serviceCIDR", "a range of its own", "%s overlaps podCIDR %s", services, pods)
-	}
-	if servicesOK && (services.Bits() < 12 || services.Bits() > 28) {
-		r.bad("spec.network.serviceCIDR", "a size from /12 to /28", "/%d is too %s for services", services.Bits(), tooBig(services.Bits() < 12))
-	}
-	if podsOK {
-		judgeShares(r, c, pods)
-	}
-	for i, h := range c.Spec.Hosts {
-		for _, a := range addresses(item("spec.hosts", i), h) {
-			if podsOK && pods.Contains(a.addr) {
-				r.bad(a.path, "a podCIDR apart from the hosts' network", "%s lies inside podCIDR %s", a.addr, pods)
-			}
-			if servicesOK && services.Contains(a.addr) {
-				r.bad(a.path, "a serviceCIDR apart from the hosts' network", "%s lies inside serviceCIDR %s", a.addr, services)
-			}
+	pods, services := judgeRanges(r, "spec.network.podCIDR", n.PodCIDR), judgeRanges(r, "spec.network.serviceCIDR", n.ServiceCIDR)
+	for _, p := range services {
+		if i := slices.IndexFunc(pods, p.Overlaps); i >= 0 {
+			r.bad("spec.network.serviceCIDR", "a range of its own", "%s overlaps podCIDR %s", p, pods[i])
 		}
+		if low, high := p.Addr().BitLen()-20, p.Addr().BitLen()-4; p.Bits() < low || p.Bits() > high {
+			r.bad("spec.network.serviceCIDR", fmt.Sprintf("a size from /%d to /%d", low, high), "/%d is too %s for services", p.Bits(),
+				tooBig(p.Bits() < low))
+		}
+	}
+	for _, p := range pods {
+		judgeShares(r, c, p)
+	}
+	judgeApart(r, c, "podCIDR", pods)
+	judgeApart(r, c, "serviceCIDR", services)
+	if pods != nil && services != nil {
+		judgeFamilies(r, c, pods, services)
+	}
+	if n.Tunnel && n.CNI != CNIBridge {
+		r.bad("spec.network.tunnel", "cni: bridge, or no such key", "it is for quorate's own pod network")
 	}
 	if n.CNI != CNIBridge && n.CNI != CNINone && !isManifest(n.CNI) {
 		r.bad("spec.network.cni", "bridge, none or the path of a manifest (.yaml)", "unknown cni %s", shown(n.CNI))
@@ -65,39 +65,58 @@ func addresses(path string, h Host) []hostAddress {
 	if a, err := netip.ParseAddr(h.InternalAddress); err == nil && h.InternalAddress != h.Address {
 		out = append(out, hostAddress{path + ".internalAddress", a})
 	}
+	if a, err := netip.ParseAddr(h.SecondAddress); err == nil {
+		out = append(out, hostAddress{path + ".secondAddress", a})
+	}
 	return out
 }
 
-// ipv4Range reads a range and checks that it is written as one.
-func ipv4Range(r *report, path, s string) (netip.Prefix, bool) {
-	if strings.Contains(s, ",") {
-		r.bad(path, "one IPv4 range", "%s is dual-stack, and only IPv4 single-stack is supported yet", shown(s))
-		return netip.Prefix{}, false
+func judgeApart(r *report, c *Cluster, key string, ranges []netip.Prefix) {
+	for i, h := range c.Spec.Hosts {
+		for _, a := range addresses(item("spec.hosts", i), h) {
+			for _, p := range ranges {
+				if p.Contains(a.addr) {
+					r.bad(a.path, "a "+key+" apart from the hosts' network", "%s lies inside %s %s", a.addr, key, p)
+				}
+			}
+		}
 	}
-	p, err := netip.ParsePrefix(s)
-	switch {
-	case err != nil:
-		r.bad(path, "an IPv4 range such as 10.244.0.0/16", "%s is not a CIDR", shown(s))
-	case !p.Addr().Is4():
-		r.bad(path, "an IPv4 range", "%s %s", s, ipv4Only)
-	case p != p.Masked():
-		r.bad(path, p.Masked().String(), "%s is an address inside its range", s)
-	default:
-		return p, true
+}
+
+// judgeRanges reads one range, or one of each family; nil when that is not what is written.
+func judgeRanges(r *report, path, list string) (out []netip.Prefix) {
+	for s := range strings.SplitSeq(list, ",") {
+		switch p, err := netip.ParsePrefix(s); {
+		case err != nil || p.Addr().Is4In6():
+			r.bad(path, "a range such as 10.244.0.0/16", "%s is not a CIDR", shown(s))
+		case p != p.Masked():
+			r.bad(path, p.Masked().String(), "%s is an address inside its range", s)
+		case strings.Contains(families(out), family(p.Addr())):
+			r.bad(path, "one range of each family at most", "%s is a second %s range", s, family(p.Addr()))
+		default:
+			out = append(out, p)
+			continue
+		}
+		return nil
 	}
-	return netip.Prefix{}, false
+	return out
 }
 
 func judgeShares(r *report, c *Cluster, pods netip.Prefix) {
-	const path = "spec.network.nodeCIDRMaskSize"
-	mask, nodes := c.Spec.Network.NodeCIDRMaskSize, len(c.Nodes())
+	key, most := "nodeCIDRMaskSize", pods.Addr().BitLen()-3
+	if pods.Addr().Is6() {
+		key += "IPv6"
+	}
+	path, mask, nodes := "spec.network."+key, c.Spec.Network.MaskSize(pods), len(c.Nodes())
 	switch {
-	case mask < 8 || mask > 29:
-		r.bad(path, "8 to 29", "/%d is no usable share for one host", mask)
+	case mask < 8 || mask > most:
+		r.bad(path, "8 to "+strconv.Itoa(most), "/%d is no usable share for one host", mask)
+	case pods.Addr().Is6() && mask > pods.Bits()+16 && c.Spec.Adopted == nil:
+		r.bad(path, "at most "+strconv.Itoa(pods.Bits()+16), "/%d makes more shares of %s than Kubernetes can count", mask, pods)
 	case mask < pods.Bits():
 		r.bad(path, "a size from "+strconv.Itoa(pods.Bits())+" on", "/%d does not fit into podCIDR %s", mask, pods)
 	case mask-pods.Bits() < 20 && 1<<(mask-pods.Bits()) < nodes:
-		r.bad("spec.network.podCIDR", "a larger podCIDR or a larger nodeCIDRMaskSize", "%s holds %d shares of size /%d for %d hosts", pods,
+		r.bad("spec.network.podCIDR", "a larger podCIDR or a larger "+key, "%s holds %d shares of size /%d for %d hosts", pods,
 			1<<(mask-pods.Bits()), mask, nodes)
 	}
 }

@@ -2,7 +2,7 @@ package spec
 
 import (
 	"cmp"
-	_ "embed"
+	"embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,26 +15,22 @@ import (
 	"strings"
 )
 
-//go:embed types.go
-var typesSource string // its comments are the schema's descriptions
-
-//go:embed versions.go
-var versionsSource string
-
-//go:embed keep.go
-var keepSource string
+//go:embed types.go families.go keep.go versions.go
+var sources embed.FS // their comments are the schema's descriptions
 
 // Schema is the JSON Schema of the cluster file, for editors. It is generated
 // from the Go types, their tags and their comments.
 func Schema() ([]byte, error) {
-	docs, err := comments(typesSource)
-	more, errMore := comments(keepSource)
-	upgrade, errUpgrade := comments(versionsSource)
-	if err := errors.Join(err, errMore, errUpgrade); err != nil {
-		return nil, fmt.Errorf("read comments of types: %w", err)
+	docs := map[string]string{}
+	files, _ := sources.ReadDir(".") // it is there
+	for _, f := range files {
+		text, errRead := sources.ReadFile(f.Name())
+		more, err := comments(string(text))
+		if err := errors.Join(errRead, err); err != nil {
+			return nil, fmt.Errorf("read comments of types: %w", err)
+		}
+		maps.Copy(docs, more)
 	}
-	maps.Copy(docs, more)
-	maps.Copy(docs, upgrade)
 	top := schemaOf(reflect.TypeFor[Cluster](), docs)
 	top["$schema"] = "https://json-schema.org/draft/2020-12/schema"
 	top["title"] = "quorate cluster file"
@@ -86,6 +82,9 @@ func schemaOf(t reflect.Type, docs map[string]string) object {
 // schemaOfField is a field's type with what its tags and comment add.
 func schemaOfField(owner reflect.Type, f field, docs map[string]string) object {
 	o := schemaOf(f.Type, docs)
+	if f.Tag.Get("list") != "" {
+		o = schemaOf(reflect.TypeFor[Values](), docs)
+	}
 	if text := docs[owner.Name()+"."+f.Name]; text != "" {
 		o["description"] = text
 	} else if text := docs[f.Type.Name()]; text != "" {

@@ -105,3 +105,17 @@ func unquote(n *yaml.Node) {
 		n.Value, n.Tag, n.Style = n.Value[a:len(n.Value)-b], "!!str", yaml.DoubleQuotedStyle
 	}
 }
+
+// joined is a list of words as one text, for a key that takes either.
+func joined(n *yaml.Node, by string) *yaml.Node {
+	if by == "" || n.Kind != yaml.SequenceNode {
+		return n
+	}
+	var words []string
+	for _, c := range n.Content {
+		if words = append(words, c.Value); c.Kind != yaml.ScalarNode {
+			return n
+		}
+	}
+	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: strings.Join(words, by), Line: n.Line, Column: n.Column}
+}

@@ -203,21 +203,6 @@ type Etcd struct {
 	Topology string `json:"topology,omitempty" enum:"stacked,external" default:"stacked"`
 }
 
-// Network is the cluster's addressing and how pods reach each other.
-type Network struct {
-	// Addresses of pods, IPv4. Must not overlap those of services or hosts.
-	PodCIDR string `json:"podCIDR,omitempty" default:"10.244.0.0/16"`
-	// Addresses of services, /12 to /28: the first is the API's, the tenth that of the cluster's DNS.
-	ServiceCIDR      string `json:"serviceCIDR,omitempty" default:"10.96.0.0/12"`
-	NodeCIDRMaskSize int    `json:"nodeCIDRMaskSize,omitempty" default:"24"` // each host's share of podCIDR
-	// How pods reach each other. bridge: a bridge per host and routes between them, for hosts on one segment;
-	// none: yours, later; or the path of a manifest.
-	CNI           string `json:"cni,omitempty" default:"bridge"`
-	ProxyMode     string `json:"proxyMode,omitempty" enum:"nftables,iptables,ipvs" default:"nftables"` // how kube-proxy leads to services
-	DNSDomain     string `json:"dnsDomain,omitempty" default:"cluster.local"`                          // under which services have their names
-	NodePortRange string `json:"nodePortRange,omitempty" default:"30000-32767"`                        // ports of services of type NodePort
-}
-
 // Encryption of secrets at rest.
 type Encryption struct {
 	// How secrets are encrypted in etcd. none: quorate keeps no key for it; in an adopted cluster only.
@@ -293,6 +278,8 @@ type Host struct {
 	Address string `json:"address"`
 	// What the cluster's members call it; by default the address.
 	InternalAddress string `json:"internalAddress,omitempty"`
+	// With dual stack: its address of the other family, for pods and services.
+	SecondAddress string `json:"secondAddress,omitempty"`
 	// A control-plane may be a worker as well. A load-balancer runs what stands in front of the API servers, and nothing else.
 	Roles []string `json:"roles" enum:"control-plane,worker,etcd,load-balancer"`
 	// Labels of the node, beside those that the kubelet sets. One that leaves the file is taken away; those that others set stay.

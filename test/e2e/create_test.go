@@ -19,7 +19,7 @@ import (
 // TestCreate makes a cluster of three control planes and two workers, and
 // looks at it from all sides; then a control plane is lost, and comes back.
 func TestCreate(t *testing.T) {
-	c := newCluster(t, "create", 3, 2)
+	c := newCluster(t, "create", 3, 2, "--ip", "dual")
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Addons.MetricsServer = true })
 	c.apply(t).want(t, 0)
 	through := c.controlPlanes()[0]
@@ -35,7 +35,7 @@ func TestCreate(t *testing.T) {
 		{"again", again}, {"keys", keysWhereTheyBelong}, {"names", servedNames}, {"anonymous", anonymous}, {"doors", doors},
 		{"file", appliedFile}, {"secret", secretsAtRest}, {"cis", benchmark}, {"confinement", confinement},
 		{"routes", func(t *testing.T, c *cluster) { routesReturn(t, c, "w1") }},
-		{"pods", pods}, {"drift", drift}, {"top", top}, {"lost", hostLost},
+		{"pods", pods}, {"IPv6", func(t *testing.T, c *cluster) { c.overIPv6(t) }}, {"drift", drift}, {"top", top}, {"lost", hostLost},
 	} {
 		if !t.Run(s.name, func(t *testing.T) { s.test(t, c) }) && t.Context().Err() != nil {
 			return

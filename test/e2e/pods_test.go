@@ -84,3 +84,16 @@ func (c *cluster) reach(t *testing.T, through string) error {
 	}
 	return err
 }
+
+// overIPv6: with dual stack the pods of that test reach each other by a Service of the second family.
+func (c *cluster) overIPv6(t *testing.T) {
+	c.create(t, "cp1", `{"apiVersion": "v1", "kind": "Service", "metadata": {"name": "six"},
+"spec": {"ipFamilies": ["IPv6"], "selector": {"app": "web"}, "ports": [{"port": 80, "targetPort": 8080}]}}`)
+	eventually(t, "a pod reaches another by IPv6", func() error {
+		out, err := c.tryKubectl(t, "cp1", "exec", "deploy/client", "--", "/quorate-test", "get", "http://six")
+		if err == nil && !strings.Contains(out, " to [fd00:10:244:") {
+			err = fmt.Errorf("the answer is %q", out)
+		}
+		return err
+	})
+}

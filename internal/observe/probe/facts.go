@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"fmt"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
@@ -42,6 +43,8 @@ type Facts struct {
 	Uses         string            // the socket of the host's own container runtime, if it was set up with that
 	Addresses    []string
 	Interfaces   map[string]string // by the address that they have
+	Near         []netip.Prefix    // the networks that it reaches without a router
+	Advertised   []string          // interfaces whose routers it would forget if it forwarded IPv6
 	Data         bool              // etcd has a data folder
 	DataOf       string            // the id of the cluster that the data belongs to
 	Superseded   bool              // that cluster was superseded by a recovery: nothing that its members say counts
@@ -167,6 +170,7 @@ func room(line string) model.Known[int64] {
 // haproxy reads what HAProxy is told and says, and the interfaces Keepalived may use.
 func (f *Facts) haproxy(frames map[string]string) {
 	f.Behind, f.Virtual, f.Interfaces = cut(behind, frames["behind"]), cut(virtual, frames["virtual"]), interfaces(frames["address"])
+	f.Near, f.Advertised = near(frames["near"]), Lines(frames["advertised"])
 	f.Rotation = workload.Pairs(frames["rotation"], " ")
 }
 

@@ -35,6 +35,11 @@ for u in $UNIT_ETCD $UNIT_API_SERVER $UNIT_CONTROLLER_MANAGER $UNIT_SCHEDULER $U
 done
 [ $# = 0 ] || grep -L '^X-Quorate=' "$@" 2>/dev/null
 frame "address"; ip -o addr show 2>/dev/null
+frame "near"; ip -o route show table all type unicast 2>/dev/null | grep -v -e ' via ' -e '^fe80:'
+frame "advertised" # interfaces that would lose their routers if the host forwarded IPv6
+case $SYSCTLS in *ipv6*) ip -o -6 route show proto ra 2>/dev/null | sed -n 's/.* via .* dev \([^ ]*\).*/\1/p' | sort -u | while read -r l; do
+	! grep -qsx 1 "/proc/sys/net/ipv6/conf/$l/accept_ra" || echo "$l"
+done ;; esac
 frame "sums"; sha256sum $PATHS $AT_BALANCER_CONFIG $AT_NAMES $AT_NAMES_UNIT $AT_NAMES_HOOK 2>/dev/null
 frame "modes"; stat -L -c '%a %U:%G %n' $PATHS 2>/dev/null
 # Programs: where they link to; of what digest they are, and where they lie in the end, for their folder is named by

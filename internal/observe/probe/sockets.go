@@ -2,6 +2,7 @@ package probe
 
 import (
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -181,4 +182,20 @@ func serviceOf(path string) string {
 		}
 	}
 	return ""
+}
+
+// near reads the destinations of routes.
+func near(routes string) (out []netip.Prefix) {
+	for _, l := range Lines(routes) {
+		to, _, _ := strings.Cut(l, " ")
+		if to == "default" && strings.Contains(l, " scope link") {
+			to = "0.0.0.0/0"
+		}
+		if p, err := netip.ParsePrefix(to); err == nil {
+			out = append(out, p)
+		} else if a, err := netip.ParseAddr(to); err == nil {
+			out = append(out, netip.PrefixFrom(a, a.BitLen()))
+		}
+	}
+	return out
 }
