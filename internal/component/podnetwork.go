@@ -97,8 +97,12 @@ func routesUnit(sc Scene, family string, tunnel []string) string {
 	for _, c := range apply {
 		lines = append(lines, "ExecReload="+c)
 	}
+	watch := "start"
+	if sc.Spec.Network.DualStack() { // the one that runs may know one family only
+		watch = "restart"
+	}
 	lines = append(lines,
-		"ExecReload=+/bin/systemctl start --no-block "+path.Base(at.Watch), // a reload starts nothing that is wanted
+		"ExecReload=+/bin/systemctl "+watch+" --no-block "+path.Base(at.Watch), // a reload starts nothing that is wanted
 		"Restart=on-failure",
 		"RestartSec=10",
 		"",

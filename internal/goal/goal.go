@@ -265,6 +265,9 @@ func (g *Goal) Paths(id model.HostID) map[model.Component][]string {
 		for _, f := range s.Rendered() {
 			out[model.Component(v)] = append(out[model.Component(v)], f.Path)
 		}
+		if at := g.Layout.PodNetwork.Tunnels; model.Component(v) == model.PodNetwork && !slices.Contains(out[model.PodNetwork], at) {
+			out[model.PodNetwork] = append(out[model.PodNetwork], at) // whether it is wanted shows the same look
+		}
 		for _, c := range s.Copies {
 			out[model.Component(v)] = append(out[model.Component(v)], c.From, c.To)
 		}
