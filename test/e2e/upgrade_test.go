@@ -122,9 +122,10 @@ func (c *cluster) version(t *testing.T, to string) {
 // hasVersion wants each API server and kubelet to say that it is of this version.
 func (c *cluster) hasVersion(t *testing.T, version string) {
 	t.Helper()
-	c.nodesReady(t, "cp1", c.of("")...)
+	nodes := append(c.controlPlanes(), c.workers()...)
+	c.nodesReady(t, "cp1", nodes...)
 	kubelets := c.kubectl(t, "cp1", "get", "nodes", "-o", "jsonpath={.items[*].status.nodeInfo.kubeletVersion}")
-	if want := strings.TrimSpace(strings.Repeat(version+" ", len(c.of("")))); kubelets != want {
+	if want := strings.TrimSpace(strings.Repeat(version+" ", len(nodes))); kubelets != want {
 		t.Errorf("kubelets are %s, not %s", kubelets, version)
 	}
 	for _, h := range c.controlPlanes() {
