@@ -102,7 +102,7 @@ func TestNamesTheCause(t *testing.T) {
 		{"v1.36.3", "latest", "latest is not a version; write v1.36.3"},
 		{"10.7.0.1", "10.7.0.1/24", "cluster.yaml:14:7: spec.hosts[0].address: 10.7.0.1/24 is not an IP address; write 10.7.0.1"},
 		{"10.7.0.1", "root@10.7.0.1:22", "write 10.7.0.1"},
-		{"10.7.0.1", "10.7.0.300", "10.7.0.300 is not an IP address; expected an IPv4 address such as 10.0.0.11"},
+		{"10.7.0.1", "10.7.0.300", "10.7.0.300 is not an IP address; expected an IP address such as 10.0.0.11 or fd00::11"},
 		{"m1", "M1.Shop", "M1.Shop cannot be a node's name; write m1.shop"},
 		{"name: shop", "name: My Shop", "write my-shop"},
 		{"api.shop.internal:8443", "https://API.shop.internal:8443/", "write api.shop.internal:8443"},
