@@ -28,6 +28,7 @@ func TestNetworkIPv6(t *testing.T) {
 			c.nothingToDo(t)
 			pods(t, c)
 			c.on(t, "w1", `curl -gfsS --cacert /etc/kubernetes/pki/ca.crt "https://[$1]:8443/readyz"`, vip)
+			c.kubectl(t, "cp1", "delete", "deployments", "--all") // their pods name their nodes
 			only(c.controlPlanes()...)
 			c.apply(t, "--force-drain").want(t, 0)
 			c.Hosts = c.Hosts[:3]
