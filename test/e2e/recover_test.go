@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"net"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -71,7 +72,7 @@ func (c *cluster) apart(t *testing.T, one string, old ...string) {
 	for _, h := range old {
 		for _, way := range [][2]string{{h, one}, {one, h}} {
 			out, err := c.try(t.Context(), way[0], etcdctl, "endpoint", "health", "--command-timeout=3s", "--endpoints=https://"+
-				c.address(t, way[1])+":2379")
+				net.JoinHostPort(c.address(t, way[1]), "2379"))
 			if err == nil || !strings.Contains(out+err.Error(), "refused") {
 				t.Errorf("%s is not kept from the etcd of %s: %s %v", way[0], way[1], out, err)
 			}
@@ -176,7 +177,8 @@ func TestRestoreCutShort(t *testing.T) {
 // control plane with them. The recovery is killed as each of its steps begins,
 // and goes on. All three come back at once, believing in the old.
 func TestRecoverExternal(t *testing.T) {
-	recoverExternal(t, "external", "systemd", "choose-survivor", "stop-control-plane", "stop-etcd", "stage-data", "fence", "swap-data", "supersede",
+	recoverExternal(t, "external", "systemd", "choose-survivor", "stop-control-plane", "stop-etcd", "stage-data", "fence", "swap-data",
+		"supersede",
 		"start-survivor", "run-kube-apiserver")
 }
 
