@@ -61,7 +61,7 @@ spec:
     keyFile: %[4]q
     knownHostsFile: %[5]q
   hosts:
-`, l.Name, l.Prefix(), topology, l.KeyFile, l.Known, cmp.Or(l.Kubernetes, "v1.36.3"), versions, settings, kinds, l.ranges())
+`, l.Name, l.Prefix(), topology, l.KeyFile, l.Known, cmp.Or(l.Kubernetes, release.Default), versions, settings, kinds, l.ranges())
 	for _, h := range l.Hosts {
 		if h.Role == RoleLoadBalancer {
 			fmt.Fprintf(&b, "    # %s %s is a bare host, for a balancer of your own.\n", h.Name, h.Address)

@@ -19,7 +19,7 @@ type Options struct {
 	Machines      int               // so many of them, the first, are QEMU machines and no containers
 	Cloud         bool              // the machines are set up as clouds deliver them
 	IP            string            // the hosts' families: "4" (also ""), "6" or "dual"
-	Kubernetes    string            // its version in the cluster file; default: v1.36.3
+	Kubernetes    string            // its version in the cluster file; default: quorate's
 	Versions      map[string]string // spec.artifacts.versions of the cluster file
 	Dir           string            // where NAME.yaml, NAME.key and NAME.known_hosts are written; default: the working directory
 	Seed          string            // artefact store, shown to containers read-only at SeedPath; empty: none

@@ -40,8 +40,12 @@ func TestNetworkIPv6(t *testing.T) {
 // TestNetworkBalancers: HAProxy and nginx on IPv6, with etcd on a host of its own.
 func TestNetworkBalancers(t *testing.T) {
 	c := newCluster(t, "sixlb", 1, 1, "--ip", "6", "--etcd", "1", "--load-balancers", "2")
-	c.behindVIP(t, spec.HAProxyBalancer)
-	c.edit(t, func(f *spec.Cluster) { f.Spec.LoadBalancer.VIP.Address = fmt.Sprintf("fd77:%d::100/64", c.Subnet) })
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.LoadBalancer = spec.LoadBalancer{Kind: spec.HAProxyBalancer, VIP: &spec.VIP{Address: fmt.Sprintf("fd77:%d::100/64", c.Subnet)}}
+		for _, name := range []string{"lb1", "lb2"} {
+			f.Spec.Hosts = append(f.Spec.Hosts, spec.Host{Name: name, Address: c.address(t, name), Roles: []string{spec.RoleLoadBalancer}})
+		}
+	})
 	c.apply(t).want(t, 0)
 	c.nothingToDo(t)
 	c.chooser(t)("cp1", "w1", "etcd1")
