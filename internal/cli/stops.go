@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/goal"
@@ -37,7 +38,11 @@ func (a *wanted) way(file *spec.Cluster, to artifact.Versions) (out []artifact.V
 		from.Etcd = cmp.Or(from.Etcd, runs.Etcd)
 	}
 	from.Kubernetes = cmp.Or(from.Kubernetes, to.Kubernetes)
-	for _, stop := range release.Way(from, release.Stop{Kubernetes: to.Kubernetes, Etcd: to.Etcd}, file.Spec.Upgrade.Through) {
+	stops := release.Way(from, release.Stop{Kubernetes: to.Kubernetes, Etcd: to.Etcd}, file.Spec.Upgrade.Through)
+	if a.from.Kubernetes != "" { // for the way back, and for nodes that are behind
+		stops = slices.Insert(stops, 0, release.Stop{Kubernetes: from.Kubernetes, Etcd: stops[0].Etcd})
+	}
+	for _, stop := range stops {
 		v, err := artifact.Resolve(stop.Kubernetes, file.At(stop).Spec.Artifacts.Versions)
 		if err != nil {
 			return nil, err

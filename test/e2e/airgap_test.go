@@ -20,7 +20,8 @@ func TestUpgradeAirGap(t *testing.T) {
 oifname host0 ip daddr != { $1, 10.244.0.0/16, 10.96.0.0/12 } counter drop; }; }"`, c.Prefix().String())
 	}
 	apply := func() string {
-		out, err := output(t.Context(), "env", "-i", "HOME="+t.TempDir(), "XDG_CACHE_HOME="+c.dir, program, "apply", "--yes", "--accept-outage",
+		out, err := output(t.Context(), "env", "-i", "HTTPS_PROXY=http://127.0.0.1:1",
+			"HOME="+t.TempDir(), "XDG_CACHE_HOME="+c.dir, program, "apply", "--yes", "--accept-outage",
 			"-f", c.File)
 		if err != nil {
 			t.Fatal(err, out)
