@@ -26,6 +26,19 @@ var MadeByKubeadm = []model.Component{model.Etcd, model.APIServer, model.Control
 // The flags that quorate adds to kubeadm's own, of every control plane alike.
 // They are in kubeadm's configuration, so that a join by hand has them too.
 func (c Scene) kubeadmExtra(v model.Component) map[string]string {
+	flags, at := c.kubeadmUsual(v), c.Layout.Etcd
+	// On IPv6 hosts kubeadm would have etcd on ::1, where quorate does not ask it.
+	switch ranges := spec.Ranges(c.Spec.Network.ServiceCIDR); {
+	case len(ranges) == 0 || ranges[0].Addr().Is4():
+	case v == model.Etcd:
+		flags["listen-client-urls"], flags["listen-metrics-urls"] = at.ClientURL("::"), local(at.MetricsPort, "")
+	case v == model.APIServer && !c.externalEtcd():
+		flags["etcd-servers"] = at.ClientURL(layout.Loopback)
+	}
+	return flags
+}
+
+func (c Scene) kubeadmUsual(v model.Component) map[string]string {
 	at := c.Layout
 	switch v {
 	case model.Etcd:

@@ -153,6 +153,8 @@ func judgeFamilies(r *report, c *Cluster, pods, services []netip.Prefix) {
 	first, seconds := services[0].Addr(), map[string]string{}
 	if c.Spec.Origin().Has(model.HostsAreCopied) && families(services) != "IPv4" {
 		r.bad("spec.network.serviceCIDR", "an IPv4 range", "quorate cannot adopt hand-written units with IPv6 yet")
+	} else if c.Spec.Adopted != nil && first.Is6() {
+		r.bad("spec.network.serviceCIDR", "an IPv4 range first", "quorate cannot adopt a cluster whose first family is IPv6 yet")
 	}
 	for i, h := range c.Spec.Hosts {
 		path := item("spec.hosts", i)
