@@ -63,6 +63,9 @@ func (s Drain) Need(c model.Cluster) error {
 	if s.upgrades && (h.Spares != s.Want.Spares || model.Differs(h.Binaries, s.Want.Binaries)) {
 		return errors.New("its new programs are not there yet")
 	}
+	if s.upgrades && h.Roles.Has(model.ControlPlane) && !h.Ready.Is(true) {
+		return errors.New("its API server, through which it is drained, comes first")
+	}
 	if s.upgrades {
 		return s.NoneTooOld(c, &h, s.Want.Components[model.Kubelet].Version, false)
 	}

@@ -48,8 +48,9 @@ func TestNetworkBalancers(t *testing.T) {
 	})
 	c.apply(t).want(t, 0)
 	c.nothingToDo(t)
-	c.chooser(t)("cp1", "w1", "etcd1")
-	c.edit(t, func(f *spec.Cluster) { f.Spec.LoadBalancer = spec.LoadBalancer{Kind: "nginx"} })
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.LoadBalancer, f.Spec.Hosts = spec.LoadBalancer{Kind: "nginx"}, f.Spec.Hosts[:3]
+	})
 	c.apply(t).want(t, 0)
 	c.nothingToDo(t)
 }
