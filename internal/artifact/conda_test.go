@@ -66,8 +66,8 @@ func TestAutoTakesWhatCondaForgeHas(t *testing.T) {
 // The store first, then the downloads, then conda-forge, then the modules.
 func TestQuickest(t *testing.T) {
 	project := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/release/stable-1.36.txt" {
-			w.Write([]byte("v1.36.9\n"))
+		if r.URL.Path == "/release/stable-1.37.txt" {
+			w.Write([]byte("v1.37.9\n"))
 		}
 	}))
 	defer project.Close()
@@ -81,10 +81,10 @@ func TestQuickest(t *testing.T) {
 		return c
 	}
 	t.Setenv("PATH", t.TempDir())
-	if c := choose(nowhere); c.Version != DefaultKubernetes || c.Others["coredns"] != "1.14.2-lab" {
+	if c := choose(nowhere); c.Version != DefaultKubernetes || c.Others["coredns"] != "1.14.6-lab" {
 		t.Errorf("with nothing: %+v", c)
 	}
-	if c := choose(project.URL); c.Version != "v1.36.9" || c.Others != nil {
+	if c := choose(project.URL); c.Version != "v1.37.9" || c.Others != nil {
 		t.Errorf("with downloads: %+v", c)
 	}
 	forge(t)

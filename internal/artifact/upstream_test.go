@@ -142,7 +142,7 @@ const (
 
 func resolved(t *testing.T) Versions {
 	t.Helper()
-	v, err := Resolve(DefaultKubernetes, nil)
+	v, err := Resolve("v1.36.3", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,8 +31,8 @@ func TestResolveRefuses(t *testing.T) {
 		want       string
 	}{
 		{"v1.20.1", nil, "known are v1.30, v1.31, "},
-		{"latest", nil, "want the form v1.36.3"},
-		{"v1.36", nil, "want the form v1.36.3"},
+		{"latest", nil, "want the form " + DefaultKubernetes},
+		{"v1.36", nil, "want the form " + DefaultKubernetes},
 		{"v1.36.3", map[string]string{"ectd": "3.6.8"}, `unknown component "ectd"; known are etcd,`},
 		{"v1.36.3", map[string]string{"kubernetes": "v1.35.4"}, "unknown component"},
 		{"v1.36.3", map[string]string{"etcd": "../x"}, "is not a version; want the form 3.6.8"},

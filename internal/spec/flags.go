@@ -7,13 +7,15 @@ import (
 	"quorate.dev/quorate/internal/release"
 )
 
-// flags134 and flags136 are the flags of these versions' programs, a line
+// These are the flags of these versions' programs, a line
 // "COMPONENT FLAG" each; those of etcd 3.6 are in flags136. hack/flags.sh writes them.
 var (
 	//go:embed flags-1.34.txt
 	flags134 string
 	//go:embed flags-1.36.txt
 	flags136 string
+	//go:embed flags-1.37.txt
+	flags137 string
 )
 
 // KnownFlags are the flags that each component takes, for those versions whose
@@ -30,6 +32,7 @@ func KnownFlags(c *Cluster) map[string][]string {
 	}
 	add(flags134, c.Spec.Kubernetes.Version, "v1.34.", false)
 	add(flags136, c.Spec.Kubernetes.Version, "v1.36.", false)
+	add(flags137, c.Spec.Kubernetes.Version, "v1.37.", false)
 	etcd := c.Spec.Artifacts.Versions["etcd"]
 	if etcd == "" && c.Spec.Adopted == nil {
 		etcd = release.Set(c.Spec.Kubernetes.Version)["etcd"] // what quorate brings

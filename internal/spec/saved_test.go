@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 	"unicode/utf16"
+
+	"quorate.dev/quorate/internal/release"
 )
 
 // plainFile is what the files of these tests say, each in its own way.
@@ -99,7 +101,7 @@ func TestNamesTheCause(t *testing.T) {
 		{"v1.36.3", "v1.35", "v1.35 is not a full version; write v1.35."},
 		{"v1.36.3", "v1.36.2+k0s.0", "v1.36.2+k0s.0 is not a full version; write v1.36.2"},
 		{"v1.36.3", "1.20", "1.20 is not one quorate knows; expected a version of 1.3"},
-		{"v1.36.3", "latest", "latest is not a version; write v1.36.3"},
+		{"v1.36.3", "latest", "latest is not a version; write " + release.Default},
 		{"10.7.0.1", "10.7.0.1/24", "cluster.yaml:14:7: spec.hosts[0].address: 10.7.0.1/24 is not an IP address; write 10.7.0.1"},
 		{"10.7.0.1", "root@10.7.0.1:22", "write 10.7.0.1"},
 		{"10.7.0.1", "10.7.0.300", "10.7.0.300 is not an IP address; expected an IP address such as 10.0.0.11 or fd00::11"},

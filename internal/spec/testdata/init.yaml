@@ -6,7 +6,7 @@ metadata:
   name: prod
 spec:
   kubernetes:
-    version: v1.36.3
+    version: v1.37.3
 
   # The name and port under which everything reaches the API servers. On every host it
   # leads to that host's own load balancer; for clients outside, let it resolve to one or
