@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/release"
 )
 
 func mustParse(t *testing.T, name string, data []byte) *Cluster {
@@ -190,7 +192,7 @@ func TestJudge(t *testing.T) {
 	}
 	none := issues(Default(&Cluster{APIVersion: APIVersion, Kind: Kind, Metadata: Metadata{Name: "prod"}}, ""))
 	if len(none) != 3 || none[0].Line != 0 || none[0].String() != "spec.kubernetes.version: missing; expected a version "+
-		"such as v1.36.3" {
+		"such as "+release.Default {
 		t.Errorf("got %v", none)
 	}
 	c := full(t)

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -19,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/release"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -145,7 +147,7 @@ func lose(o *observe.Observation, id model.HostID) {
 // observation is of a cluster that is as its file wants it.
 func observation(t *testing.T) *observe.Observation {
 	t.Helper()
-	file, _, err := spec.Parse("prod.yaml", spec.Init("prod"))
+	file, _, err := spec.Parse("prod.yaml", bytes.Replace(spec.Init("prod"), []byte(release.Default), []byte("v1.36.3"), 1))
 	if err != nil {
 		t.Fatal(err)
 	}
