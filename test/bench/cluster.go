@@ -1,17 +1,22 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"quorate.dev/quorate/internal/artifact"
 )
 
 const (
@@ -142,4 +147,20 @@ func settled(events string, begun time.Time, hosts int) (time.Duration, error) {
 		return 0, fmt.Errorf("the events tell of %v, not of %d nodes and CoreDNS", seen, hosts)
 	}
 	return last.Sub(begun), nil
+}
+
+// kubernetes is the version that is measured.
+func kubernetes() string {
+	return cmp.Or(os.Getenv("QUORATE_E2E_KUBERNETES"), artifact.DefaultKubernetes)
+}
+
+var versionKey = regexp.MustCompile(`\{version: v[0-9.]+`)
+
+// version writes one of Kubernetes into the lab's file.
+func (b *bench) version(v string) error {
+	text, err := os.ReadFile(b.file())
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(b.file(), versionKey.ReplaceAllLiteral(text, []byte("{version: "+v)), 0o600)
 }

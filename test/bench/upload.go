@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -10,12 +9,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/lab"
 )
 
@@ -136,20 +133,4 @@ func brought(events io.Reader, begun time.Time, steps int) (time.Duration, error
 		}
 	}
 	return 0, fmt.Errorf("apply ended with %d steps to go: %w", steps, lines.Err())
-}
-
-// kubernetes is the version that is measured.
-func kubernetes() string {
-	return cmp.Or(os.Getenv("QUORATE_E2E_KUBERNETES"), artifact.DefaultKubernetes)
-}
-
-var versionKey = regexp.MustCompile(`\{version: v[0-9.]+`)
-
-// version writes one of Kubernetes into the lab's file.
-func (b *bench) version(v string) error {
-	text, err := os.ReadFile(b.file())
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(b.file(), versionKey.ReplaceAllLiteral(text, []byte("{version: "+v)), 0o600)
 }

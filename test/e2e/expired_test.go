@@ -105,16 +105,6 @@ func (c *cluster) adoptInto(t *testing.T, says ...string) string {
 	return text
 }
 
-func (c *cluster) authority(t *testing.T, stem, cert, key string) tls.Certificate {
-	t.Helper()
-	both := []byte(c.on(t, "cp1", `cat "$@"`, stem+cert, stem+key))
-	pair, err := tls.X509KeyPair(both, both)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return pair
-}
-
 // expire ends every certificate of some authorities below some paths, in kubeconfigs too.
 func (c *cluster) expire(t *testing.T, host string, cas []tls.Certificate, paths ...string) {
 	t.Helper()

@@ -127,3 +127,13 @@ func (c *cluster) authorities(t *testing.T) (cas []tls.Certificate) {
 	}
 	return cas
 }
+
+func (c *cluster) authority(t *testing.T, stem, cert, key string) tls.Certificate {
+	t.Helper()
+	both := []byte(c.on(t, "cp1", `cat "$@"`, stem+cert, stem+key))
+	pair, err := tls.X509KeyPair(both, both)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return pair
+}
