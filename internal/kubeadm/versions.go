@@ -69,7 +69,7 @@ func (c InitConfiguration) For(kubernetes string) InitConfiguration {
 
 // MoveDNSTag changes the tag of CoreDNS where the document names one.
 func (d *Document) MoveDNSTag(tag string) {
-	if is := d.find("dns", "imageTag"); is != nil {
-		*is = *scalar(tag)
+	if dns := d.find("dns"); dns != nil && slices.ContainsFunc(dns.Content, func(n *yaml.Node) bool { return n.Value == "imageTag" }) {
+		*at(dns, "imageTag", yaml.ScalarNode) = *scalar(tag)
 	}
 }

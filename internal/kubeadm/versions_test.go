@@ -27,3 +27,16 @@ etcd: {external: {endpoints: [a]}}
 		}
 	}
 }
+
+func TestOnlyANamedDNSTagMoves(t *testing.T) {
+	for dns, moves := range map[string]bool{"{imageTag: v1.11.1}": true, "{}": false} {
+		doc, err := Parse([]byte("apiVersion: " + APIVersion + "\ndns: " + dns))
+		if err != nil {
+			t.Fatal(err)
+		}
+		doc.MoveDNSTag("v1.14.6")
+		if text, _ := doc.Text(); strings.Contains(string(text), "v1.14.6") != moves {
+			t.Errorf("%s becomes\n%s", dns, text)
+		}
+	}
+}

@@ -51,6 +51,11 @@ func (l *look) pod(id model.HostID, v model.Component, is workload.State, want *
 		return
 	}
 	l.image(pod.Image(), want.Made.Image)
+	const delay = "shutdown-delay-duration"
+	if v == model.APIServer && len(l.ob.Have.Serving()) > 1 && !pod.Flags().Has(delay) && want.Made.Flags[delay] == "" {
+		l.note(Warns, "flags", "apply "+delay+": 2s and shutdown-watch-termination-grace-period: 1s first, in "+
+			"spec.components.kube-apiserver.extraArgs", "API servers end before load balancers know of it, so that single requests may fail")
+	}
 	args := arguments(pod.Flags())
 	for flag := range want.Made.Flags { // the file has the say
 		delete(args, flag)

@@ -39,6 +39,8 @@ func TestFarForgotten(t *testing.T) {
 	run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, "Kubernetes 1.30 is older than")
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.ControlPlaneEndpoint, f.Spec.LoadBalancer = endpoint, spec.LoadBalancer{Kind: spec.BuiltinBalancer}
+		f.Spec.Components = map[string]spec.Component{"kube-apiserver": {ExtraArgs: map[string]spec.Values{ // as doctor upgrade advises
+			"shutdown-delay-duration": {"2s"}, "shutdown-watch-termination-grace-period": {"1s"}}}}
 	})
 	c.joins(t, "cp2", spec.RoleControlPlane)
 	c.joins(t, "cp3", spec.RoleControlPlane)

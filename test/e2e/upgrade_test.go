@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -130,7 +131,7 @@ func (c *cluster) hasVersion(t *testing.T, version string) {
 	}
 	for _, h := range c.controlPlanes() {
 		is := c.on(t, h, `curl -sS --noproxy '*' --cacert /etc/kubernetes/pki/ca.crt --cert /etc/kubernetes/pki/apiserver-kubelet-client.crt \
-	--key /etc/kubernetes/pki/apiserver-kubelet-client.key https://127.0.0.1:6443/version`)
+	--key /etc/kubernetes/pki/apiserver-kubelet-client.key "https://$1/version"`, net.JoinHostPort(c.address(t, h), "6443"))
 		if !strings.Contains(is, `"gitVersion": "`+version+`"`) {
 			t.Errorf("the API server of %s is not %s: %s", h, version, is)
 		}
