@@ -92,12 +92,19 @@ run() {
 }
 
 "$quorate" lab clean
+timed() {
+	local begun=$SECONDS state=ok
+	echo "== $1"
+	run "$1" || state=FAILED
+	printf '%-16s %-7s %4d s\n' "$1" "$state" $((SECONDS - begun)) >>"$tmp/results"
+}
 for part in ${PARTS:-$all}; do
-	begun=$SECONDS state=ok
-	echo "== $part"
-	run "$part" || state=FAILED
-	printf '%-16s %-7s %4d s\n' "$part" "$state" $((SECONDS - begun)) >>"$tmp/results"
+	case $part in
+	release) (renice -n 19 -p $BASHPID >/dev/null; timed release) & ;; # it only compiles, in the time that labs wait
+	*) timed "$part" ;;
+	esac
 done
+wait
 
 echo
 cat "$tmp/results"

@@ -63,7 +63,7 @@ done`
 
 // holdKubeletScript keeps the kubelet from seeing a new manifest until anewScript has run, a minute at most.
 const holdKubeletScript = `systemctl stop quorate-hold.timer 2>/dev/null || true
-systemd-run -q --collect --unit=quorate-hold --on-active=60 systemctl start $UNIT_KUBELET
+systemd-run -q --collect --unit=quorate-hold --on-active=60 --timer-property=AccuracySec=1s systemctl start $UNIT_KUBELET
 systemctl stop $UNIT_KUBELET`
 
 // holdKubelet runs it before a manifest changes whose pod is not the first to end.

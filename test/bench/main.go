@@ -147,6 +147,7 @@ func main() {
 	only := flag.String("only", strings.Join(names, ","), "which parts")
 	flag.Parse()
 	if err := b.main(strings.Split(*only, ",")); err != nil {
+		b.print() // what was measured before
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}

@@ -8,11 +8,11 @@ import (
 	"quorate.dev/quorate/internal/spec"
 )
 
-// Versions that are quick to have: a patch, the next one, and the next minor.
-const oldPatch, newPatch, nextMinor = "v1.33.2", "v1.33.4", "v1.34.3"
+// Versions that are quick to have: one, the next minor, and a later patch of that.
+const older, nextMinor, nextPatch = "v1.33.4", "v1.34.0", "v1.34.3"
 
 // upgrade takes three control planes and two workers to the next minor: by the steps of
-// kubeadm's documentation, and by quorate in both flavours, there after a patch.
+// kubeadm's documentation, and by quorate in both flavours, there with a patch afterwards.
 func upgrade(ctx context.Context, b *bench) error {
 	for i := range b.runs {
 		b.say("upgrade, run %d of %d", i+1, b.runs)
@@ -36,32 +36,34 @@ func (b *bench) upgradeOnce(ctx context.Context, flavour string, script time.Dur
 		return err
 	}
 	defer down()
-	if err := cmp.Or(b.flavour(flavour), b.version(oldPatch)); err != nil {
+	if err := cmp.Or(b.flavour(flavour), b.version(older)); err != nil {
 		return err
 	}
-	r, err := run(ctx, nil, b.quorate, "apply", "-f", b.file(), "--yes")
-	if err != nil {
+	if _, err := run(ctx, nil, b.quorate, "apply", "-f", b.file(), "--yes"); err != nil {
 		return err
 	}
 	for _, to := range []struct {
 		what, version string
 		limit         float64
-	}{{"patch", newPatch, 90}, {"minor", nextMinor, 150}} {
+	}{{"minor", nextMinor, 150}, {"patch", nextPatch, 90}} {
 		if err := b.version(to.version); err != nil {
 			return err
 		}
 		if _, err := run(ctx, nil, b.quorate, "artifacts", "build", "-f", b.file()); err != nil {
 			return err
 		}
-		if r, err = run(ctx, nil, b.quorate, "apply", "-f", b.file(), "--yes", "--probe", "--output", "json"); err != nil {
+		r, err := run(ctx, nil, b.quorate, "apply", "-f", b.file(), "--yes", "--probe", "--output", "json")
+		if err != nil {
 			return err
 		}
 		b.add(flavour+": upgrade 3+2 by a "+to.what, "s", to.limit, r.took.Seconds())
+		if to.version == nextMinor {
+			b.add("  … "+flavour+": of the script", "×", 0.5, r.took.Seconds()/script.Seconds())
+		}
 		if err := b.noticed(flavour+": version ", to.what, r.out); err != nil {
 			return err
 		}
 	}
-	b.add("  … "+flavour+": of the script", "×", 0.5, r.took.Seconds()/script.Seconds())
 	return nil
 }
 
@@ -72,7 +74,7 @@ func (b *bench) upgradeByScript(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	defer down()
-	s, err := b.script(ctx, newPatch, "cp1", "cp2", "cp3", "w1", "w2")
+	s, err := b.script(ctx, older, "cp1", "cp2", "cp3", "w1", "w2")
 	then := func(do func(context.Context) error) {
 		if err == nil {
 			err = do(ctx)
