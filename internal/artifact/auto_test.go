@@ -180,7 +180,7 @@ func TestBundle(t *testing.T) {
 // What quorate brings itself is not looked for at the projects.
 func TestAutoBuildsItsOwn(t *testing.T) {
 	s, v := stocked(t)
-	if _, err := auto(t, s, "", nowhere, Trust{}).Fetch(t.Context(), v, "amd64", []string{"etcd-gate"}, nil); !errors.Is(err, errNoGo) {
+	if _, err := auto(t, s, "", nowhere, Trust{}).Fetch(t.Context(), v, "amd64", []string{"quorate-test"}, nil); !errors.Is(err, errNoGo) {
 		t.Errorf("%v", err)
 	}
 }

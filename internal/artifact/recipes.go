@@ -15,9 +15,6 @@ var pauseSource string
 //go:embed testimage/main.go
 var testSource string
 
-//go:embed etcdgate/main.go
-var gateSource string
-
 // recipeFormat is part of every build key: raise it when the way recipes are
 // carried out changes what comes out.
 const recipeFormat = 1
@@ -115,7 +112,6 @@ var recipes = []recipe{
 		},
 	},
 	{component: "pause", targets: []target{{name: "pause", pkg: "."}}, source: pauseSource},
-	{component: "etcd-gate", targets: []target{{name: "etcd-gate", pkg: "."}}, source: gateSource},
 	{component: "testimage", targets: []target{{name: "quorate-test", pkg: "."}}, source: testSource},
 }
 
@@ -181,7 +177,7 @@ func recipeOf(component string) (recipe, error) {
 
 // versionOf is a recipe's version without "v". What is ours alone is 1.
 func (r recipe) versionOf(v Versions) string {
-	if r.component == "testimage" || r.component == "etcd-gate" {
+	if r.component == "testimage" {
 		return "1"
 	}
 	return strings.TrimPrefix(v.Get(r.component), "v")

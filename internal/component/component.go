@@ -34,7 +34,7 @@ type Scene struct {
 	LoadBalancers []topology.Node
 
 	// Pods are the components of Self that run as static pods.
-	Pods [model.NumComponents]workload.PodStyle
+	Pods [model.NumComponents]bool
 
 	ImagePause         string
 	ImageEtcd          string // with ImageAPIServer, for static pods

@@ -182,7 +182,7 @@ const (
 // EtcdQuota is how large the database of a host's member may grow, in bytes.
 func EtcdQuota(sc Scene) int64 {
 	own, _ := strconv.ParseInt(sc.extra("etcd")[quotaFlag], 10, 64)
-	if own == 0 && (sc.Pods[model.Etcd] == workload.MadePod || sc.Spec.Adopted != nil) {
+	if own == 0 && (sc.Pods[model.Etcd] || sc.Spec.Adopted != nil) {
 		return defaultQuota
 	}
 	return cmp.Or(own, etcdQuota)

@@ -25,7 +25,7 @@ func kubeadmProd(self string) component.Scene {
 	c.ImageControllerManager, c.ImageScheduler = "registry.k8s.io/kube-controller-manager:v1.36.3", "registry.k8s.io/kube-scheduler:v1.36.3"
 	if c.Self.ControlPlane {
 		for _, v := range component.MadeByKubeadm {
-			c.Pods[v] = workload.MadePod
+			c.Pods[v] = true
 		}
 	}
 	return c
@@ -78,10 +78,7 @@ func TestKubeadmExternalEtcd(t *testing.T) {
 	if !strings.Contains(string(text), want) {
 		t.Errorf("%s", text)
 	}
-	render, err := component.RendererOf(model.APIServer, c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	render := component.RendererOf(model.APIServer, c)
 	svc, err := render(c)
 	if err != nil || svc.Made.Flags["etcd-servers"] != "https://10.0.0.31:2379,https://10.0.0.32:2379" {
 		t.Errorf("%v, %v", svc.Made, err)
@@ -108,10 +105,7 @@ func TestKubeadmServices(t *testing.T) {
 			if !component.Table[v].On(c) {
 				continue
 			}
-			render, err := component.RendererOf(v, c)
-			if err != nil {
-				t.Fatal(err)
-			}
+			render := component.RendererOf(v, c)
 			s, err := render(c)
 			if err != nil {
 				t.Fatal(err)
@@ -139,10 +133,7 @@ func TestKubeadmKubeletFlags(t *testing.T) {
 // mark, so that clusters made before do not restart.
 func TestKubeadmCustomised(t *testing.T) {
 	service := func(c component.Scene) workload.Service {
-		render, err := component.RendererOf(model.APIServer, c)
-		if err != nil {
-			t.Fatal(err)
-		}
+		render := component.RendererOf(model.APIServer, c)
 		s, err := render(c)
 		if err != nil {
 			t.Fatal(err)

@@ -67,12 +67,12 @@ func Kubelet(sc Scene) (workload.Service, error) {
 		// the kubelet runs with other flags than ours, and tells no stamp of ours.
 		lines = append(lines, "Environment="+workload.StampEnv+"=unknown", "EnvironmentFile=-"+at.Kubelet.Flags)
 	}
-	if sc.hasPods() || at.Origin.Has(model.SharedConfig) {
+	if at.Origin.Has(model.SharedConfig) {
 		// A kubelet that finds no folder looks for one every second, and then at what is in
 		// it already only after fileCheckFrequency, 20 s.
 		lines = append(lines, "ExecStartPre=+/bin/mkdir -p -m 0700 "+at.Kubelet.Manifests)
 	}
-	if sc.Pods[model.Etcd] != workload.NoPod { // it starts etcd
+	if sc.Pods[model.Etcd] { // it starts etcd
 		lines = append(lines, "ExecStartPre=+-/bin/sh -c '"+etcd.RaiseFence(at.Own.Fence)+"'")
 	}
 	svc := workload.UnitService(at.Unit(model.Kubelet), workload.Unit{
@@ -193,7 +193,7 @@ func kubeletConfiguration(sc Scene) (kubelet.KubeletConfiguration, error) {
 	if sc.CgroupV1 {
 		c.FailCgroupV1 = new(false)
 	}
-	if sc.hasPods() || sc.Layout.Origin.Has(model.SharedConfig) {
+	if sc.Layout.Origin.Has(model.SharedConfig) {
 		c.StaticPodPath = sc.Layout.Kubelet.Manifests
 	}
 	if sc.ResolvConf != "" {

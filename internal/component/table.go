@@ -15,7 +15,6 @@ type Traits struct {
 	// On says which hosts run it.
 	On     func(Scene) bool
 	Render Renderer
-	Pod    Renderer // as a static pod; nil: it cannot be one
 	Made   Renderer // as a static pod that kubeadm writes; nil: it writes none
 	Watch  workload.Watch
 	// Stamp is a command that prints what it has read, for what has no process
@@ -28,9 +27,9 @@ type Traits struct {
 // Table has an entry for each component.
 var Table = [model.NumComponents]Traits{
 	model.Containerd: {On: onNodes, Render: Containerd},
-	model.Etcd: {On: onMembers, Render: etcdOfHost, Pod: etcdPod, Made: etcdMade, Asks: etcdAsks,
+	model.Etcd: {On: onMembers, Render: etcdOfHost, Made: etcdMade, Asks: etcdAsks,
 		Watch: workload.Watch{ServesStarting: true}},
-	model.APIServer: {On: onControlPlanes, Render: APIServer, Pod: apiServerPod, Made: apiServerMade,
+	model.APIServer: {On: onControlPlanes, Render: APIServer, Made: apiServerMade,
 		Asks: readyz},
 	model.ControllerManager: {On: onControlPlanes, Render: ControllerManager, Made: controllerManagerMade,
 		Watch: workload.Watch{Silent: true}},
@@ -113,4 +112,12 @@ func onControlPlanes(c Scene) bool { return c.Self.ControlPlane }
 func onMembers(c Scene) bool       { return c.Self.Etcd }
 func onLoadBalancers(c Scene) bool {
 	return c.Self.LoadBalancer && c.Spec.LoadBalancer.Kind == spec.HAProxyBalancer
+}
+
+// RendererOf is how a component of the host is rendered.
+func RendererOf(v model.Component, sc Scene) Renderer {
+	if sc.Pods[v] {
+		return Table[v].Made
+	}
+	return Table[v].Render
 }

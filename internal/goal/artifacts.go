@@ -4,10 +4,8 @@ import (
 	"cmp"
 
 	"quorate.dev/quorate/internal/artifact"
-	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/topology"
-	"quorate.dev/quorate/internal/workload"
 )
 
 // Artifacts are the programs and images of the cluster's versions.
@@ -25,9 +23,6 @@ type Artifacts struct {
 	CAKey []byte
 	// S3Credentials is the access key for snapshots.
 	S3Credentials []byte
-	// StaticPods are the components that the kubelet runs, as static pods. Their
-	// images, and the program etcd-gate, must be among the above.
-	StaticPods map[model.Component]workload.PodStyle
 }
 
 // VersionsOf are those that a file means.

@@ -30,7 +30,7 @@ func (h *Host) keepsAsFound(v model.Component) bool {
 	if h.Scene.Layout.Origin.Has(model.HostsAreCopied) { // on a host that joins it is made like another one's
 		return true
 	}
-	return h.Origin.Found() && h.Scene.Pods[v] == workload.NoPod && !slices.Contains(model.Doors, v) && v != model.PodNetwork
+	return h.Origin.Found() && !h.Scene.Pods[v] && !slices.Contains(model.Doors, v) && v != model.PodNetwork
 }
 
 // found is what quorate sets on a host of others: nothing, but for the names by which

@@ -7,7 +7,6 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/release"
 	"quorate.dev/quorate/internal/spec"
-	"quorate.dev/quorate/internal/workload"
 )
 
 // What others have installed keeps its version until the file names another than the control
@@ -52,7 +51,7 @@ func (g *Goal) foundVersions(h *Host, seen HostTraits) {
 			h.Spares = append(h.Spares, f)
 		}
 	}
-	etcd := h.Scene.Pods[model.Etcd] != workload.NoPod && seen.Etcd != "" && seen.Etcd != g.Artifacts.Versions.Etcd
+	etcd := h.Scene.Pods[model.Etcd] && seen.Etcd != "" && seen.Etcd != g.Artifacts.Versions.Etcd
 	h.pinned = g.pinned(h, seen)
 	if g.EtcdChanges = g.EtcdChanges || etcd; h.Origin == model.FoundPods {
 		g.foundImages(h, etcd || g.Upgraded && h.Node.Etcd && seen.Etcd == "")
@@ -80,7 +79,7 @@ func (g *Goal) foundImages(h *Host, etcd bool) {
 // pinned says why the versions of a host cannot be changed; "": they can.
 func (g *Goal) pinned(h *Host, seen HostTraits) string {
 	switch to := g.Artifacts.Versions; {
-	case h.Scene.Pods[model.APIServer] == workload.NoPod:
+	case !h.Scene.Pods[model.APIServer]:
 	case g.Layout.Origin.Found() && !g.Upgraded && (release.Compare(seen.APIServer, to.Kubernetes) > 0 ||
 		release.Series(seen.Etcd) == release.Series(to.Etcd) && release.Compare(seen.Etcd, to.Etcd) > 0):
 		return "a host is ahead of the file, and quorate does not take back what may have been upgraded by hand"

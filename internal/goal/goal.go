@@ -239,7 +239,7 @@ func (g *Goal) ImageNames(sc component.Scene) []string {
 	}
 	for v, image := range map[model.Component]string{model.Etcd: sc.ImageEtcd, model.APIServer: sc.ImageAPIServer,
 		model.ControllerManager: sc.ImageControllerManager, model.Scheduler: sc.ImageScheduler} {
-		if sc.Pods[v] != workload.NoPod {
+		if sc.Pods[v] {
 			out = append(out, image)
 		}
 	}

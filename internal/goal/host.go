@@ -24,10 +24,9 @@ func (g *Goal) host(base component.Scene, n topology.Node, seen HostTraits) (*Ho
 	of, _ := g.File.Host(n.Name)
 	sc.OwnRuntime = of.CRISocket != ""
 	sc.Layout, _ = sc.Layout.WithRuntime(of.CRISocket)
-	for v, style := range g.pods() {
-		if component.Table[v].On(sc) && (n.ControlPlane || n.Worker) { // a witness has no kubelet
-			sc.Pods[v] = style
-		}
+	for _, v := range component.MadeByKubeadm { // a witness has no kubelet, and external members are units
+		sc.Pods[v] = g.Layout.Origin.Has(model.SharedConfig) && component.Table[v].On(sc) && (n.ControlPlane || n.Worker) &&
+			(v != model.Etcd || g.File.Spec.Etcd.Topology == spec.TopologyStacked)
 	}
 	h := &Host{Node: n, Scene: sc, Origin: g.originOf(n.Name, seen)}
 	var err error
@@ -71,10 +70,7 @@ func (g *Goal) services(h *Host) error {
 			h.Services[v] = &workload.Service{Name: sc.Layout.Unit(model.Component(v)), Untouched: true}
 			continue
 		}
-		render, err := component.RendererOf(model.Component(v), sc)
-		if err != nil {
-			return err
-		}
+		render := component.RendererOf(model.Component(v), sc)
 		svc, err := render(sc)
 		if err != nil {
 			return fmt.Errorf("render %s: %w", model.Component(v), err)
@@ -83,20 +79,6 @@ func (g *Goal) services(h *Host) error {
 		h.Services[v] = &svc
 	}
 	return nil
-}
-
-// pods are the components that the kubelet runs, as static pods.
-func (g *Goal) pods() map[model.Component]workload.PodStyle {
-	if !g.Layout.Origin.Has(model.SharedConfig) {
-		return g.Artifacts.StaticPods
-	}
-	out := map[model.Component]workload.PodStyle{}
-	for _, v := range component.MadeByKubeadm {
-		if v != model.Etcd || g.File.Spec.Etcd.Topology == spec.TopologyStacked { // external members are units
-			out[v] = workload.MadePod
-		}
-	}
-	return out
 }
 
 // Host is the goal of a host, or an empty one for a host that leaves.

@@ -145,9 +145,6 @@ func (g *Goal) programs(sc component.Scene) map[string]artifact.File {
 	if n.ControlPlane {
 		put(g.Layout.Bin, "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl")
 	}
-	if p := sc.Pods[model.Etcd]; p == workload.StampedPod || p == workload.PlainPod {
-		put(g.Layout.Bin, "etcd-gate")
-	}
 	if g.Layout.Origin.Has(model.SharedConfig) && (n.ControlPlane || n.Worker) {
 		put(g.Layout.Bin, "kubeadm")
 		put(sc.Layout.Commands, "kubeadm", "kubelet", "crictl") // people call them by name, and kubeadm does
@@ -199,7 +196,7 @@ func (h *Host) MovedBy(program string) (model.Component, bool) {
 		program = model.Containerd.String()
 	}
 	for v, s := range h.Services {
-		if c := model.Component(v); s != nil && !s.Untouched && s.Version != "" && h.Scene.Pods[c] == workload.NoPod && c.String() == program {
+		if c := model.Component(v); s != nil && !s.Untouched && s.Version != "" && !h.Scene.Pods[c] && c.String() == program {
 			return c, true
 		}
 	}

@@ -84,7 +84,7 @@ func (g *Goal) want(h *Host, sc component.Scene) model.Host {
 	for v, s := range h.Services {
 		if s != nil {
 			m.Components[v] = model.ComponentState{Disk: model.Is(s.Disk()), Running: model.Is(s.Stamp()), Version: s.Version,
-				Pod: h.Scene.Pods[v] != workload.NoPod}
+				Pod: h.Scene.Pods[v]}
 		}
 	}
 	return m

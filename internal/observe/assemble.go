@@ -164,9 +164,6 @@ func service(want *workload.Service, v model.Component, f probe.Facts) model.Com
 			if m, known := f.Modes[file.Path]; known && sums[file.Path] != "" && (m.Bits&^file.Perm() != 0 || m.Owner != rootOwns) {
 				sums[file.Path] += " open to others"
 			}
-			if want.Argv != nil && file.Path == want.Path() && sums[file.Path] == host.Sum(file.Content) {
-				out.Version = want.Version // the definition names the image
-			}
 		}
 		for _, c := range want.Copies {
 			sums[c.To] = want.Seen(c, f.Sums, f.Modes)
@@ -185,7 +182,7 @@ func service(want *workload.Service, v model.Component, f probe.Facts) model.Com
 	switch {
 	case u.Up && want != nil && want.Untouched:
 		out.Running = model.Is(workload.AsFound)
-	case u.Up && want != nil && (want.Argv != nil || want.Made != nil):
+	case u.Up && want != nil && want.Made != nil:
 		// Where it cannot be told that is no reason to restart; nor is the reason
 		// part of the value, or the step that started it would never be done.
 		out.Running = model.Is(want.Stamp())

@@ -3,7 +3,6 @@ package workload
 import (
 	"slices"
 
-	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
 )
 
@@ -17,23 +16,7 @@ func (s Service) HasRead(at State, sums map[string]string) model.Known[bool] {
 	if len(at.Argv) == 0 || at.Started.IsZero() {
 		return model.Unknown[bool]("the command line of its process cannot be read")
 	}
-	if s.Made != nil {
-		return s.hasReadMade(at, sums)
-	}
-	if !slices.Equal(at.Argv, s.Argv) {
-		return model.Is(false).Because("its process has another command line")
-	}
-	var paths []string
-	for _, f := range s.Rendered() {
-		definition := f.Path == s.Path()
-		if sums[f.Path] != host.Sum(f.Content) && (definition || !s.cold(f.Path)) {
-			return model.Is(false).Because(f.Path + " is another than wanted")
-		}
-		if !definition && !s.cold(f.Path) { // what of the definition matters is the command line
-			paths = append(paths, f.Path)
-		}
-	}
-	return at.readBefore(paths)
+	return s.hasReadMade(at, sums)
 }
 
 // HasReadOnce says whether a running process has read s.Once as it lies there.

@@ -58,9 +58,6 @@ type Service struct {
 	// Verify are the commands that check the files before they take effect;
 	// "{}" is replaced by the folder under which they are staged.
 	Verify [][]string
-	// Argv is the command line of the running process, for a service whose
-	// process does not tell by a stamp what it has read.
-	Argv []string
 	// Made is set when another program writes the definition.
 	Made *Made
 	// Untouched says that others have installed it, and that it stays as it was found:
@@ -76,7 +73,7 @@ type Service struct {
 func (s Service) Path() string { return s.kind().Path(s.Name) }
 
 // stamped says that its process tells by a stamp what it has read.
-func (s Service) stamped() bool { return s.Argv == nil && s.Made == nil }
+func (s Service) stamped() bool { return s.Made == nil }
 
 func (s Service) kind() Kind {
 	if s.Kind == nil {

@@ -13,22 +13,16 @@ import (
 	"quorate.dev/quorate/internal/layout"
 )
 
-func unstamped(t *testing.T) Service {
-	t.Helper()
-	s, err := PodService("kube-apiserver", Pods(layout.Systemd()),
-		Pod{Cluster: "c", Image: "i:1", Command: []string{"/bin/kube-apiserver", "--a=b c"}, Unstamped: true}, nil,
+func unstamped() Service {
+	return MadeService("kube-apiserver", Pods(layout.Kubeadm()), Made{Flags: map[string]string{"a": "b c"}}, nil,
 		File{File: host.File{Path: "/etc/policy", Content: []byte("p")}},
 		File{File: host.File{Path: "/etc/cold", Content: []byte("c")}, Cold: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
 }
 
 // What a process without a stamp has read: only what is certain is said, and
 // what cannot be told is unknown.
 func TestHasRead(t *testing.T) {
-	s := unstamped(t)
+	s := unstamped()
 	began := time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC)
 	sums := map[string]string{}
 	for _, f := range s.Rendered() {
@@ -45,7 +39,6 @@ func TestHasRead(t *testing.T) {
 		"file changed just then": {func(s *State, _ map[string]string) { s.FileTimes["/etc/policy"] = began }, "unknown"},
 		"file not seen":          {func(s *State, _ map[string]string) { delete(s.FileTimes, "/etc/policy") }, "unknown"},
 		"file is another":        {func(_ *State, sums map[string]string) { sums["/etc/policy"] = "x" }, "no"},
-		"manifest is another":    {func(_ *State, sums map[string]string) { sums[s.Path()] = "x" }, "no"},
 		"cold file is another": {func(s *State, sums map[string]string) {
 			sums["/etc/cold"], s.FileTimes["/etc/cold"] = "x", began.Add(time.Minute)
 		}, ""},
@@ -63,35 +56,6 @@ func TestHasRead(t *testing.T) {
 		if got != at.want || got != "" && has.Why() == "" {
 			t.Errorf("%s: %q (%s), want %q", name, got, has.Why(), at.want)
 		}
-	}
-}
-
-// A manifest is a file of its own with all that the kubelet needs, whatever
-// the flags hold; a stamped one tells stamp and version.
-func TestManifest(t *testing.T) {
-	s, err := PodService("etcd", Pods(layout.Systemd()), Pod{Cluster: "c", Image: "i:1", Launcher: []string{"/gate", "run"},
-		Command: []string{"/bin/etcd", "--name=x"},
-		Mounts:  []Mount{{Path: "/etc/x"}, {Path: "/var/lib/etcd", Write: true, Make: true}}, Grace: 30}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.Version = "3.6.8"
-	files := s.Rendered()
-	if len(files) != 1 || files[0].Path != "/etc/kubernetes/manifests/etcd.yaml" {
-		t.Fatalf("files: %+v", files)
-	}
-	text := string(files[0].Content)
-	for _, want := range []string{"    quorate.dev/cluster: c\n", "value: '" + s.Stamp() + "'", "value: '3.6.8'", "hostNetwork: true",
-		"- /gate\n    - run\n    - /bin/etcd\n", "type: DirectoryOrCreate", "priorityClassName: system-node-critical"} {
-		if !strings.Contains(text, want) {
-			t.Errorf("the manifest lacks %q:\n%s", want, text)
-		}
-	}
-	if strings.Contains(text, "@QUORATE") || strings.Contains(text, "status:") {
-		t.Errorf("the manifest holds what it should not:\n%s", text)
-	}
-	if text := string(unstamped(t).Rendered()[2].Content); strings.Contains(text, StampEnv) {
-		t.Errorf("a plain pod is stamped:\n%s", text)
 	}
 }
 

@@ -24,22 +24,12 @@ import (
 
 // TestSquare goes one step at a time, and holds each step against its paper
 // half: Observe∘Do == Effect∘Observe. A small cluster is created, grows by a
-// control plane and loses it again. Then it is reset, and created anew. Beside
-// it, a host of the same lab is a cluster of static pods.
+// control plane and loses it again. Then it is reset, and created anew.
 func TestSquare(t *testing.T) {
 	if !allChanges {
 		t.Skip("only with all changes (make test-all)")
 	}
-	c := newCluster(t, "square", 3, 1)
-	all, _, err := spec.Load(c.File)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.chooser(t)("cp1", "cp2", "w1")
-	t.Run("on", func(t *testing.T) {
-		t.Run("static pods", func(t *testing.T) { t.Parallel(); staticPods(t, c, all, "cp3") })
-		t.Run("units", func(t *testing.T) { t.Parallel(); units(t, c, "cp1", "cp2", "w1") })
-	})
+	units(t, newCluster(t, "square", 2, 1), "cp1", "cp2", "w1")
 }
 
 // units is the square of a cluster of systemd units: a and w, then b too.

@@ -23,7 +23,6 @@ for f in $AT_MANIFESTS/*.yaml; do
 	n=${f##*/} n=${n%.yaml}
 	[ -e "$f" ] || continue
 	case " $MADE " in *" $n "*) [ ! -e $AT_MARKER ] || continue ;; esac # kubeadm writes no mark of ours
-	case " $PODS " in *" $n "*) ! grep -q '^    quorate.dev/cluster: ' "$f" || continue ;; esac
 	echo "$f"
 done
 set --
