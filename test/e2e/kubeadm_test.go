@@ -78,6 +78,7 @@ func (c *cluster) livesOn(t *testing.T) {
 	}
 	c.apply(t, "--accept-outage").want(t, 0)
 	c.servicesWork(t)
+	c.on(t, "cp1", `KUBECONFIG=/etc/kubernetes/admin.conf kubeadm upgrade plan "$(kubeadm version -o short)" 2>&1`)
 	c.keepsCertificates(t)
 	for _, name := range []string{"full disk", "runtime blocks", "comma list"} {
 		c.ails(t, name, "w1")

@@ -20,7 +20,6 @@ func byHand(t *testing.T, c *cluster) {
 		!strings.Contains(out, "scheduler.conf ") {
 		t.Errorf("kubeadm does not know the certificates:\n%s", out)
 	}
-	c.on(t, "cp2", `KUBECONFIG=/etc/kubernetes/admin.conf kubeadm upgrade plan `+kubernetes+` 2>&1`)
 	c.on(t, "cp3", `KUBECONFIG=/etc/kubernetes/admin.conf kubeadm token create --print-join-command`)
 
 	c.kubeadmReset(t, "w1")
