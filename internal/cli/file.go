@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -172,7 +173,8 @@ func starterHosts(controlPlanes, workers []string) []spec.Host {
 	add := func(prefix, role string, addresses []string) {
 		for i, a := range strings.Fields(strings.Join(addresses, " ")) {
 			h := spec.Host{Name: fmt.Sprintf("%s%d", prefix, i+1), Address: a, Roles: []string{role}}
-			if strings.Trim(a, "0123456789./:@") != "" { // a name, to which the cluster's members need an address
+			ip, _ := netip.ParseAddr(strings.Trim(a, "[]"))
+			if !ip.IsGlobalUnicast() && strings.Trim(a, "0123456789./:@") != "" { // a name, to which the cluster's members need an address
 				h.InternalAddress = toFill
 			}
 			hosts = append(hosts, h)

@@ -13,7 +13,7 @@ func (o *Observation) tunnels() []string {
 	for _, id := range o.Have.Critical() {
 		sc := o.Goal.Host(id).Scene
 		if far := sc.Tunnelled(); len(far) > 0 && !sc.Spec.Network.Tunnel {
-			return []string{fmt.Sprintf("a router lies between hosts such as %s and %s, so their pods speak by VXLAN; let UDP port %s "+
+			return []string{fmt.Sprintf("a router lies between hosts such as %s and %s, so traffic between their pods uses VXLAN; let UDP port %s "+
 				"through between all nodes", id, far[0].Name, component.TunnelPort)}
 		}
 	}

@@ -57,7 +57,7 @@ crictl="$AT_BIN/crictl -r unix://$AT_CONTAINERD_SOCKET -i unix://$AT_CONTAINERD_
 for n; do
 	ids=$($crictl ps -q --label io.kubernetes.pod.namespace=kube-system --name "^$n\$")
 	t=30 # as kubeadm sets an API server up it takes no more requests at once, and then waits for watches that never end
-	[ "$n" != $UNIT_API_SERVER ] || grep -qsa shutdown-delay "/proc/$(pidof -s "$n")/cmdline" || t=5
+	[ "$n" != $UNIT_API_SERVER ] || grep -qsa -e --shutdown- "/proc/$(pidof -s "$n")/cmdline" || t=5
 	[ -z "$ids" ] || $crictl stop -t $t $ids >/dev/null
 done`
 

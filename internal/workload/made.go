@@ -11,9 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
-	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/release"
 )
 
 // Made is a static pod whose manifest another program writes (kubeadm). Of it
@@ -158,29 +156,6 @@ func (s Service) FoundDisk(at State, sums map[string]string) string {
 		found[f.Path] = sums[f.Path]
 	}
 	return digest(s.Made.found(manifestOf(at.Manifest, s.Name)))[:16] + "-" + DiskDigest(found)
-}
-
-// hasReadMade is HasRead of a service whose manifest another program writes.
-func (s Service) hasReadMade(at State, sums map[string]string) model.Known[bool] {
-	if at.Version != "" && s.Version != "" && at.Version != release.Program(s.Version) {
-		return model.Is(false).Because("its pod has another image")
-	}
-	if at.Read != s.Made.Mark {
-		return model.Is(false).Because("its pod has other volumes, environment or patches")
-	}
-	if !slices.Equal(s.Made.lines(flagsOf(at.Argv)), s.Made.lines(s.Made.Flags)) {
-		return model.Is(false).Because("its process has another command line")
-	}
-	var paths []string
-	for _, f := range s.Rendered() {
-		if sums[f.Path] != host.Sum(f.Content) && !s.cold(f.Path) {
-			return model.Is(false).Because(f.Path + " is another than wanted")
-		}
-		if !s.cold(f.Path) {
-			paths = append(paths, f.Path)
-		}
-	}
-	return at.readBefore(slices.Concat(paths, s.Made.Reads))
 }
 
 // readBefore says whether files have changed since the process began.

@@ -151,7 +151,7 @@ func ProbeVars(wanted []*Service) map[string][]string {
 			vars["ONCE"] = append(vars["ONCE"], s.Made.Reads...)
 		}
 		for _, f := range s.Files {
-			if !s.stamped() && !f.Cold {
+			if s.Made != nil && !f.Cold {
 				vars["ONCE"] = append(vars["ONCE"], f.Path)
 			}
 		}

@@ -3,7 +3,9 @@ package workload
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/release"
 )
 
 // HasRead says whether a running process has read what is wanted of a service
@@ -16,7 +18,25 @@ func (s Service) HasRead(at State, sums map[string]string) model.Known[bool] {
 	if len(at.Argv) == 0 || at.Started.IsZero() {
 		return model.Unknown[bool]("the command line of its process cannot be read")
 	}
-	return s.hasReadMade(at, sums)
+	if at.Version != "" && s.Version != "" && at.Version != release.Program(s.Version) {
+		return model.Is(false).Because("its pod has another image")
+	}
+	if at.Read != s.Made.Mark {
+		return model.Is(false).Because("its pod has other volumes, environment or patches")
+	}
+	if !slices.Equal(s.Made.lines(flagsOf(at.Argv)), s.Made.lines(s.Made.Flags)) {
+		return model.Is(false).Because("its process has another command line")
+	}
+	var paths []string
+	for _, f := range s.Rendered() {
+		if sums[f.Path] != host.Sum(f.Content) && !s.cold(f.Path) {
+			return model.Is(false).Because(f.Path + " is another than wanted")
+		}
+		if !s.cold(f.Path) {
+			paths = append(paths, f.Path)
+		}
+	}
+	return at.readBefore(slices.Concat(paths, s.Made.Reads))
 }
 
 // HasReadOnce says whether a running process has read s.Once as it lies there.

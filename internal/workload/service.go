@@ -72,9 +72,6 @@ type Service struct {
 // Path is where the definition lies.
 func (s Service) Path() string { return s.kind().Path(s.Name) }
 
-// stamped says that its process tells by a stamp what it has read.
-func (s Service) stamped() bool { return s.Made == nil }
-
 func (s Service) kind() Kind {
 	if s.Kind == nil {
 		return Systemd{}

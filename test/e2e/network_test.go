@@ -70,7 +70,7 @@ func TestNetworkSegments(t *testing.T) {
 			only("cp1", "w1")
 			c.apply(t).want(t, 0)
 			only("cp1", "w1", "w2")
-			c.apply(t).want(t, 0).says(t, "their pods speak by VXLAN")
+			c.apply(t).want(t, 0).says(t, "uses VXLAN")
 			pods(t, c)
 
 			c.edit(t, func(f *spec.Cluster) { f.Spec.Network = dual })

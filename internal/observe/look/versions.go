@@ -37,10 +37,13 @@ func proxyVersion(ctx context.Context, v *observe.APIView, c *kubeapi.Client, g 
 // dnsVersion: a CoreDNS of others counts as wanted unless it is older and can be upgraded.
 func dnsVersion(ctx context.Context, v *observe.APIView, c *kubeapi.Client, g *goal.Goal) error {
 	dns, err := c.FoundDNS(ctx)
+	if err != nil {
+		return err
+	}
 	is := model.Installed{Digest: g.Artifacts.Versions.CoreDNS, Valid: !dns.Rolling || dns.Image != g.Base.ImageCoreDNS}
 	if _, unfit := dns.CorefileFor(g.Base.ImageCoreDNS); unfit == nil && dns.Behind(g.Base.ImageCoreDNS) {
 		is.Digest = dns.Image
 	}
 	v.Addons[goal.DNSAddon] = is
-	return err
+	return nil
 }
