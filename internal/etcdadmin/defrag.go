@@ -68,7 +68,7 @@ func (g *Guard) Order(only model.HostID, outage bool) ([]model.HostID, error) {
 	if only != "" {
 		return []model.HostID{only}, nil
 	}
-	lead := g.leader()
+	lead := g.Seen.Etcd.Leader()
 	slices.SortStableFunc(all, func(a, b model.HostID) int { return model.Rank(a == lead) - model.Rank(b == lead) })
 	return all, nil
 }
@@ -120,7 +120,7 @@ func (g *Guard) Compact(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	at := g.leader()
+	at := g.Seen.Etcd.Leader()
 	return g.step(at, "compact", "compact etcd's history", func() error {
 		rev, err := c.Compact(ctx)
 		if err == nil {

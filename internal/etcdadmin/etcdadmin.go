@@ -140,17 +140,5 @@ func (g *Guard) unasked() string {
 	return s
 }
 
-// leader is the host whose member leads, as the members said when they were
-// looked at; "" when none knows one.
-func (g *Guard) leader() model.HostID {
-	for _, st := range g.Seen.Etcd.Status {
-		for id, m := range g.Seen.Etcd.Members {
-			if st.Leader != 0 && m.ID == st.Leader {
-				return id
-			}
-		}
-	}
-	return ""
-}
 
 func mib(n int64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }

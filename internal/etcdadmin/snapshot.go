@@ -24,7 +24,7 @@ func (g *Guard) Source(named model.HostID) (model.HostID, error) {
 		return "", err
 	}
 	if named == "" {
-		at := g.leader()
+		at := g.Seen.Etcd.Leader()
 		switch {
 		case at == "":
 			return "", Refused{"etcd has no leader just now, so that it is not known whose data is the newest",

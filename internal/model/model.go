@@ -159,6 +159,8 @@ type Cluster struct {
 	CAsCreated Known[bool]
 	// Generations are the newest of its keys that any control plane holds.
 	Generations Generations
+	// Leader is the host whose member of etcd led when it was asked; "": none said so. Only the order of steps goes by it.
+	Leader HostID
 	// Conflict names what makes the hosts disagree about which cluster this is.
 	Conflict string
 	// Addons are the applied cluster objects, by name of their group.

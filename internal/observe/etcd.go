@@ -110,3 +110,15 @@ func (v EtcdView) member(id model.HostID, f probe.Facts) model.Known[model.Membe
 	}
 	return model.Is(model.Voter)
 }
+
+// Leader is the host whose member leads, as any member says; "": none knows one.
+func (v EtcdView) Leader() model.HostID {
+	for _, st := range v.Status {
+		for id, m := range v.Members {
+			if st.Leader != 0 && m.ID == st.Leader {
+				return id
+			}
+		}
+	}
+	return ""
+}

@@ -15,7 +15,7 @@ import (
 func Rules() []plan.Rule {
 	return []plan.Rule{recoverEtcd, unlessRecovering(firstChange(hosts(prepare), createCAs, hosts(keys), unfence, learn, hosts(member),
 		hosts(keyring), hosts(reachEndpoint), hosts(wake),
-		inBatches(uploadedFirst(hosts(run))), makeRoom, hosts(pointAdmin), hosts(pointKubelet), addons, restartProxies, hosts(retire),
+		leaderLast(inBatches(uploadedFirst(hosts(run)))), makeRoom, hosts(pointAdmin), hosts(pointKubelet), addons, restartProxies, hosts(retire),
 		hosts(retireShared),
 		hosts(configureNode), hosts(keeper), afterRecovery, leave, forget))}
 }

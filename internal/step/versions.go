@@ -89,6 +89,8 @@ func makeRoom(have, want model.Cluster) (steps []plan.Step) {
 			open = append(open, id)
 		}
 	}
+	late := func(id model.HostID) int { return 2*model.Rank(!want.IsCritical(id)) + model.Rank(id == have.Leader) }
+	slices.SortStableFunc(open, func(a, b model.HostID) int { return late(a) - late(b) })
 	turn := append(closed, open...)
 	for i, id := range turn {
 		if i > 0 && (i >= want.Batch || want.IsCritical(id) || want.IsCritical(turn[0])) {
@@ -182,6 +184,20 @@ func inBatches(rule plan.Rule) plan.Rule {
 			} else {
 				r.behind = busy[0]
 				steps[i] = r
+			}
+		}
+		return steps
+	}
+}
+
+// leaderLast: etcd's leader gets another version after the other members, so that the lead moves
+// once. Each move may fail the requests that are under way.
+func leaderLast(rule plan.Rule) plan.Rule {
+	return func(have, want model.Cluster) []plan.Step {
+		steps := rule(have, want)
+		for i, s := range steps {
+			if r, is := s.(Run); is && r.ID == have.Leader && r.Set[0] == model.Etcd && need.Changes(have.At(r.ID), r.Want, model.Etcd) {
+				return append(slices.Delete(steps, i, i+1), s)
 			}
 		}
 		return steps
