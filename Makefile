@@ -18,7 +18,7 @@ LDFLAGS := -s -w -X $(STAMP).Version=$(VERSION) -X $(STAMP).Commit=$(COMMIT) -X 
 QUORATE := bin/quorate
 
 .DEFAULT_GOAL := help
-.PHONY: help setup build artifacts image demo demo-down test test-all soak lint bench bench-faults bench-lb bench-vip versions release clean
+.PHONY: help setup build artifacts image demo demo-down test test-all soak drill lint bench bench-faults bench-lb bench-vip versions release clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -51,6 +51,9 @@ test-all: setup artifacts ## make test with the race detector, the long scenario
 
 soak: setup artifacts ## change, break and heal a lab cluster at random for MINUTES=30, killing quorate and hosts; SEED=N repeats
 	@QUORATE_SOAK_MINUTES=$${MINUTES:-30} QUORATE_SEED=$${SEED:-} go test -tags "lab soak" -timeout 0 -count=1 -run '^TestSoak$$' -v ./test/e2e
+
+drill: setup artifacts ## all drills on a lab, then three times those that have targets, with a table of medians
+	@go test -tags "lab long" -timeout 0 -count=1 -run '^TestDrill(All|Figures)$$' -v ./test/e2e
 
 lint: ## gofmt, go vet, staticcheck, shell syntax, spelling
 	@hack/lint.sh

@@ -50,6 +50,8 @@ socat socat
 zstd zstd
 promtool prometheus
 strace strace
+chromium chromium
+qemu-aarch64-static qemu-user-static
 qemu-system-x86_64 qemu-system-x86
 qemu-img qemu-utils
 mke2fs e2fsprogs

@@ -22,6 +22,9 @@ declare -A long=(
 	[networks]='Network'
 	[far]='Far'
 	[longlife]='Keep|Rotate|Doctor'
+	[drills]='DrillAll'
+	[drills-killed]='DrillKilled'
+	[drills-other]='Drill(Kubeadm|Machine|Timeouts|Figures)'
 	[trials]='Trials'
 	[kubeadm-trials]='KubeadmTrials'
 )

@@ -47,8 +47,9 @@ var rank = map[string]int{
 	"internal/engine": 11, "internal/status": 11, "internal/cis": 11, "internal/hostcheck": 11, "internal/refs": 11, "internal/upgrade": 11,
 	"internal/artifact/registrytest": 0, "internal/rescue": 12,
 	"internal/adopt/stored": 5, "internal/adopt/units": 8, "internal/adopt": 11,
-	"internal/cli": 13,
-	"cmd/quorate":  14,
+	"internal/prober/history": 2, "internal/drill": 12, "internal/drill/rehearse": 12, "internal/page": 13,
+	"internal/cli": 14,
+	"cmd/quorate":  15,
 
 	"internal/balancer/config": 0, "internal/balancer/health": 0, "internal/balancer/wire": 0, "internal/balancer/relay": 0,
 	"internal/balancer/witness": 0,
@@ -230,7 +231,7 @@ func TestProgramsLinkNoTestTools(t *testing.T) {
 	if err != nil || !bytes.Contains(out, []byte(module+"internal/cli")) {
 		t.Fatalf("%v: %s", err, out)
 	}
-	tools := regexp.MustCompile(`(?m)^.*(porcupine|rogpeppe|docker/cli|logrus|quorate/.*test$).*$`)
+	tools := regexp.MustCompile(`(?m)^.*(rogpeppe|docker/cli|logrus|quorate/.*test$).*$`)
 	if linked := tools.FindAll(out, -1); linked != nil {
 		t.Errorf("the programs link %s", linked)
 	}

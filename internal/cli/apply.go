@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/internal/engine"
 	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/page"
 	"quorate.dev/quorate/internal/plan"
 )
 
@@ -19,6 +20,7 @@ func planCommand() *cobra.Command {
 	var t target
 	var f form
 	var ignored, unready []string
+	var html string
 	cmd := &cobra.Command{
 		Use: "plan", Example: "  quorate plan -f prod.yaml",
 		Short: "Show what apply would do, in which order, and what losing a host meanwhile would mean",
@@ -39,6 +41,9 @@ func planCommand() *cobra.Command {
 			if err := f.print(cmd, p.Text(), "plan", p); err != nil {
 				return err
 			}
+			if err := writeIfNamed(html, func() ([]byte, error) { return page.Plan(p) }); err != nil {
+				return err
+			}
 			s.sayMissing(cmd)
 			switch {
 			case len(p.Blocked) > 0:
@@ -51,6 +56,7 @@ func planCommand() *cobra.Command {
 	}
 	t.flags(cmd)
 	f.flags(cmd, "")
+	htmlFlag(cmd, &html, "the plan")
 	ignoreFlag(cmd, &ignored)
 	ignoreUpgradeFlag(cmd, &unready)
 	return cmd
@@ -196,6 +202,9 @@ func (s *session) probed(cmd *cobra.Command, f form, ob *observe.Observation, do
 	case errors.Is(err, engine.ErrNeverAsked):
 		return fmt.Errorf("--probe: %w", err)
 	}
+	j := openJournal(s.file, s.engine.ClusterID, s.origin)
+	j.add(p.Event(s.engine.Run(), report))
+	_ = j.close() // the run has warned of a journal that cannot be written
 	if f.json() {
 		err = errors.Join(err, emit(cmd, "probe", map[string]any{"report": report}))
 	} else {

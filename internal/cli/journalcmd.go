@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/internal/engine"
+	"quorate.dev/quorate/internal/page"
 	"quorate.dev/quorate/internal/spec"
 )
 
@@ -19,7 +22,7 @@ func journalCommand() *cobra.Command {
 	var t target
 	var n int
 	var f form
-	var id string
+	var id, html, run string
 	cmd := &cobra.Command{
 		Use: "journal", Example: "  quorate journal -f prod.yaml -n 30\n  quorate journal -f prod.yaml --id 3f9a0c51d2e4",
 		Short: "Show what was done to the cluster from this machine",
@@ -50,13 +53,15 @@ file's name it shows the one that had these hosts last, and names the others.`,
 			for _, l := range lines {
 				fmt.Fprintln(cmd.OutOrStdout(), l)
 			}
-			return nil
+			return writeIfNamed(html, func() ([]byte, error) { return runPage(journalFiles(dirs), run) })
 		},
 	}
 	t.flags(cmd)
 	cmd.Flags().Lookup("accept-new").Hidden = true // it asks no host
 	cmd.Flags().IntVarP(&n, "lines", "n", 50, "how many lines, counted from the end")
 	cmd.Flags().StringVar(&id, "id", "", "the cluster to show, by the first digits of its id")
+	htmlFlag(cmd, &html, "a timeline of the last run")
+	cmd.Flags().StringVar(&run, "run", "", "the run for --html, as the lines name it")
 	f.flags(cmd, "(one event a line)")
 	return cmd
 }
@@ -151,4 +156,28 @@ func journalFiles(dirs []string) (paths []string) {
 		paths = append(paths, filepath.Join(dir, journalName+".1"), filepath.Join(dir, journalName))
 	}
 	return paths
+}
+
+// runPage is the timeline of a run; "": of the one that began last.
+func runPage(paths []string, run string) ([]byte, error) {
+	var events []engine.Event
+	var by, ended string
+	_, err := lastLines(0, func(line string) string {
+		var e entry
+		if json.Unmarshal([]byte(line), &e) != nil {
+			return ""
+		}
+		if e.Event.Kind == runBegin && (run == "" || strings.EqualFold(run, e.Event.Run)) {
+			events, by, ended = []engine.Event{e.Event}, e.origin.String(), "the journal has no end of this run"
+		} else if len(events) > 0 && e.Event.Run == events[0].Run {
+			if events = append(events, e.Event); e.Event.Kind == runEnd {
+				ended = cmp.Or(e.Event.Err, "done")
+			}
+		}
+		return ""
+	}, paths...)
+	if err != nil || len(events) == 0 {
+		return nil, cmp.Or[error](err, usageError{errors.New("--html: the journal has no such run")})
+	}
+	return page.Run(events, by, ended)
 }

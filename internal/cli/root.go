@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/internal/drill"
 	"quorate.dev/quorate/internal/engine"
 	"quorate.dev/quorate/internal/etcdadmin"
 	"quorate.dev/quorate/internal/rescue"
@@ -70,11 +71,11 @@ func exitCode(err error) int {
 	switch {
 	case err == nil:
 		return 0
-	case errors.Is(err, errChanges), errors.As(err, new(usageError)):
+	case errors.Is(err, errChanges), errors.As(err, new(usageError)), errors.As(err, new(drill.NameError)):
 		return exitUsage
 	case errors.As(err, new(engine.BlockedError)), errors.As(err, new(engine.NotApprovedError)), errors.As(err, new(engine.Held)),
 		errors.As(err, new(engine.NotForgottenError)), errors.As(err, new(etcdadmin.Refused)), errors.Is(err, errRefused),
-		errors.As(err, new(engine.NoRotationError)):
+		errors.As(err, new(engine.NoRotationError)), errors.As(err, new(drill.RefusedError)):
 		return exitBlocked
 	}
 	return exitFailed
@@ -102,7 +103,7 @@ what will happen, and what losing a host meanwhile would mean.`,
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(initCommand(), adoptCommand(), validateCommand(), schemaCommand(), planCommand(), applyCommand(), statusCommand(),
 		kubeconfigCommand(), tokenCommand(), resetCommand(), forgetCommand(), etcdCommand(), doctorCommand(), journalCommand(),
-		keepCommand(), rotateCommand(), supportCommand(), artifactsCommand(), versionCommand())
+		drillCommand(), keepCommand(), rotateCommand(), supportCommand(), artifactsCommand(), versionCommand())
 	root.AddCommand(labCommands()...)
 	root.Args, root.RunE = cobra.ArbitraryArgs, subcommands
 	tellYes(root)

@@ -38,6 +38,11 @@ that will soon be renewed, are listed and do not count as down.`,
 			}
 			p := engine.Whole(stops)
 			st := status.Of(ob, &p, "", time.Now())
+			if api := s.engine.AnyAPI(cmd.Context(), ob); api != nil && ob.API.Err == nil {
+				if st.Drills, err = api.Verdicts(cmd.Context()); err != nil {
+					st.Notes = append(st.Notes, "the verdicts of drills could not be read: "+err.Error())
+				}
+			}
 			text := st.Text()
 			if ob.Have.SeenLost() {
 				text += fmt.Sprintf("\nnext: %s\n", wayBack(cmd, ob.Have))

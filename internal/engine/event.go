@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/prober"
 	"quorate.dev/quorate/internal/seconds"
 	"quorate.dev/quorate/internal/step"
 )
@@ -22,6 +23,7 @@ const (
 	StepFail = "failed"   // a step failed; it is tried again, or the run ends
 	Note     = "note"     // something to know, such as where an old file is kept
 	Progress = "progress" // how far a long step is
+	Probed   = "probed"   // what clients have noticed; in the journal only
 	Finished = "finished" // nothing is left to do
 )
 
@@ -39,6 +41,7 @@ type Event struct {
 	Kept  *step.Kept      `json:"kept,omitempty"`      // of a note about something that was replaced
 	Done  int64           `json:"doneBytes,omitempty"` // of Progress: so much of Total was sent
 	Total int64           `json:"totalBytes,omitempty"`
+	Lanes []prober.Lane   `json:"lanes,omitempty"` // of Probed
 	Err   string          `json:"error,omitempty"`
 }
 

@@ -42,7 +42,7 @@ func (e *Engine) LeaveIdle(ctx context.Context, ob *observe.Observation, wait ti
 	if _, ok := door(ob); !ok {
 		return nil, errors.New("no API server is reached through the endpoint; `quorate status` says why")
 	}
-	config, err := clientOf(ob, "quorate-doctor")
+	config, err := ClientOf(ob, "quorate-doctor")
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +68,7 @@ func (e *Engine) LeaveIdle(ctx context.Context, ob *observe.Observation, wait ti
 				*into = leaveIdle(ctx, dial, config, ob.Goal.File.EndpointHost(), wait)
 			})
 		}
-		leave(wayFrom(ob, id), &through[i])
+		leave(WayFrom(ob, id), &through[i])
 		leave(direct, &past[i])
 	}
 	wg.Wait()

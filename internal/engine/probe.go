@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/prober"
+	"quorate.dev/quorate/internal/seconds"
 	"quorate.dev/quorate/internal/spec"
 )
 
@@ -33,6 +34,18 @@ type Probing struct {
 	asks  *prober.Prober
 	err   error // why it could not begin
 	group sync.WaitGroup
+
+	begun         time.Time
+	took          time.Duration
+	reads, writes prober.Series
+}
+
+const probeEvery = 100 * time.Millisecond
+
+// Event is what a probe that was stopped has seen, for the journal. It is dated at its beginning.
+func (p *Probing) Event(run string, r prober.Report) Event {
+	return Event{At: p.begun.UTC(), Run: run, Kind: Probed, Text: r.String(), Took: seconds.Seconds(p.took),
+		Lanes: []prober.Lane{p.reads.Lane(0, p.took), p.writes.Lane(0, p.took)}}
 }
 
 // ErrNeverAsked says that a probe found no way in while it was to ask.
@@ -43,7 +56,11 @@ var ErrNeverAsked = errors.New("nothing was probed")
 // plane's API server may be restarted. With no way in yet it begins when an apply
 // sees the first one.
 func (e *Engine) Probe(ctx context.Context, ob *observe.Observation) (*Probing, error) {
-	p := &Probing{start: e.startProbe}
+	p := &Probing{reads: prober.Series{Name: "reads", Every: probeEvery}, writes: prober.Series{Name: "writes", Every: probeEvery}}
+	p.start = func(ctx context.Context, ob *observe.Observation, at model.HostID) (*prober.Prober, error) {
+		p.begun = time.Now()
+		return e.startProbe(ctx, ob, at, prober.Recorder(&p.reads, &p.writes))
+	}
 	if at, ok := door(ob); ok {
 		var err error
 		p.asks, err = p.start(ctx, ob, at)
@@ -78,6 +95,7 @@ func (p *Probing) Stop(ctx context.Context) (prober.Report, error) {
 	p.group.Wait()
 	switch {
 	case p.asks != nil:
+		p.took = time.Since(p.begun)
 		return p.asks.Stop(ctx)
 	case p.err != nil:
 		return prober.Report{}, fmt.Errorf("%w: %w", ErrNeverAsked, p.err)
@@ -92,18 +110,18 @@ func (p *Probing) Waits() bool {
 	return p.asks == nil
 }
 
-func (e *Engine) startProbe(ctx context.Context, ob *observe.Observation, at model.HostID) (*prober.Prober, error) {
-	config, err := clientOf(ob, "quorate-probe")
+func (e *Engine) startProbe(ctx context.Context, ob *observe.Observation, at model.HostID, record func(prober.Op)) (*prober.Prober, error) {
+	config, err := ClientOf(ob, "quorate-probe")
 	if err != nil {
 		return nil, err
 	}
-	h, to := e.observer.Hosts[at], wayFrom(ob, at)
+	h, to := e.observer.Hosts[at], WayFrom(ob, at)
 	p, err := prober.Start(ctx, prober.Config{
 		Run: strings.ToLower(e.run),
 		Dial: func(ctx context.Context) (net.Conn, error) {
 			return h.Dial(ctx, "tcp", to)
 		},
-		TLS: config,
+		TLS: config, Every: probeEvery, Record: record,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", at, err)
@@ -112,9 +130,9 @@ func (e *Engine) startProbe(ctx context.Context, ob *observe.Observation, at mod
 	return p, nil
 }
 
-// clientOf is how an administrator with a certificate for a day asks by the
+// ClientOf is how an administrator with a certificate for a day asks by the
 // endpoint's name.
-func clientOf(ob *observe.Observation, name string) (*tls.Config, error) {
+func ClientOf(ob *observe.Observation, name string) (*tls.Config, error) {
 	cert, key, err := pki.AdminClient(*ob.Shared, name, 24*time.Hour, time.Now())
 	if err != nil {
 		return nil, err
@@ -129,8 +147,8 @@ func clientOf(ob *observe.Observation, name string) (*tls.Config, error) {
 		MinVersion: tls.VersionTLS12}, nil
 }
 
-// wayFrom is the address by which a host asks the endpoint.
-func wayFrom(ob *observe.Observation, at model.HostID) string {
+// WayFrom is the address by which a host asks the endpoint.
+func WayFrom(ob *observe.Observation, at model.HostID) string {
 	end, everywhere := ob.Goal.File.Spec.ControlPlaneEndpoint, ob.Goal.File.Spec.LoadBalancer.OnEveryHost()
 	if have := ob.Have.Hosts[at]; end != "" && (!everywhere || !have.HasDoor()) {
 		return end // by what its name means there at the moment

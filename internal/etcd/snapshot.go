@@ -106,11 +106,16 @@ func SnapshotSum(ctx context.Context, h host.Host, file string) (string, error) 
 // Snapshots are those in a host's folder of snapshots, oldest name first. With read
 // each is checked, which reads all of it.
 func Snapshots(ctx context.Context, h host.Host, at layout.Layout, read bool) ([]Snapshot, error) {
+	return SnapshotsIn(ctx, h, at, at.Own.Snapshots, read)
+}
+
+// SnapshotsIn are those of another folder.
+func SnapshotsIn(ctx context.Context, h host.Host, at layout.Layout, dir string, read bool) ([]Snapshot, error) {
 	yes := "no"
 	if read {
 		yes = "yes"
 	}
-	return snapshots(ctx, h, at, "list snapshots of etcd", "", "list", at.Own.Snapshots, yes)
+	return snapshots(ctx, h, at, "list snapshots of etcd", "", "list", dir, yes)
 }
 
 // snapshots runs a verb of the script. Under a unit it outlives the connection.

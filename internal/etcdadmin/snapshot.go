@@ -243,6 +243,12 @@ func (g *Guard) Snapshots(ctx context.Context, read bool) []Listed {
 		if err == nil {
 			all, err = etcd.Snapshots(ctx, g.Hosts[id], g.Seen.Goal.Layout, read)
 		}
+		if keep, at := g.Seen.Goal.File.Spec.Keep, g.Seen.Goal.Layout; err == nil && keep != nil &&
+			cmp.Or(keep.Snapshots.Folder, at.Own.Snapshots) != at.Own.Snapshots {
+			var more []etcd.Snapshot
+			more, err = etcd.SnapshotsIn(ctx, g.Hosts[id], at, keep.Snapshots.Folder, read)
+			all = append(all, more...)
+		}
 		if err != nil {
 			out[i].Err = host.Reason(err, string(id))
 		}

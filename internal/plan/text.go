@@ -144,7 +144,15 @@ func Hosts(hosts []model.HostID) string {
 	return model.Join(hosts, " ") + rest
 }
 
-func (st Stage) write(b *strings.Builder) {
+// Lines are the steps for people: hosts, and what is done on them.
+func (st Stage) Lines() (out [][2]string) {
+	for _, l := range st.lines() {
+		out = append(out, [2]string{Hosts(l.hosts), l.text})
+	}
+	return out
+}
+
+func (st Stage) lines() []line {
 	var lines []line
 	for _, s := range st.Steps {
 		a := s.About()
@@ -157,7 +165,11 @@ func (st Stage) write(b *strings.Builder) {
 		}
 		lines = append(lines, line{hosts: []model.HostID{a.Host}, text: text})
 	}
-	writeLines(b, fold(lines))
+	return fold(lines)
+}
+
+func (st Stage) write(b *strings.Builder) {
+	writeLines(b, st.lines())
 	for _, say := range st.Reasons {
 		fmt.Fprintf(b, "  %s\n", say)
 	}

@@ -2,6 +2,7 @@ package prober
 
 import (
 	"errors"
+	"net/http"
 	"time"
 )
 
@@ -19,6 +20,7 @@ type Op struct {
 	Value        string        // written or, if it went well, read
 	Call, Return time.Duration // since the probe began, by a clock that only goes forward
 	Outcome      Outcome
+	Failed       bool // that a ConfigMap is not there yet is no failure
 }
 
 // Outcome is what the client knows of an operation.
@@ -61,6 +63,7 @@ func (p *Prober) record(op Op, call time.Time, err error) {
 		return
 	}
 	op.Call, op.Return, op.Outcome = call.Sub(p.begun), time.Since(p.begun), outcome(err)
+	op.Failed = err != nil && !is(err, http.StatusNotFound)
 	p.told.Lock()
 	defer p.told.Unlock()
 	p.cfg.Record(op)

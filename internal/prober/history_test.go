@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/prober"
-	"quorate.dev/quorate/test/history"
+	"quorate.dev/quorate/internal/prober/history"
 )
 
 // troubled is an API server that answers too late, refuses, loses its answers,

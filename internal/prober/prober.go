@@ -31,6 +31,12 @@ type Config struct {
 	// Record is told of every read and write, one at a time, as they end; the
 	// last of them during Stop. It may be nil.
 	Record func(Op)
+	// Watched is told of every event of the watch, and when it came. It may be nil.
+	Watched func(at time.Duration)
+	// Epoch is what times count from, for probes that share a clock; default: the start.
+	Epoch time.Time
+	// Standing, made by Handshake, is a connection to use for everything until it breaks, and so the next one.
+	Standing *tls.Conn
 }
 
 // Report is what the cluster's users would have noticed.
@@ -55,8 +61,9 @@ func (r Report) String() string {
 }
 
 const (
-	keepErrors = 5 // as many are told
-	keepBreaks = 2 // of them that a watch broke: requests that fail say more
+	defaultLimit = 5 * time.Second
+	keepErrors   = 5 // as many are told
+	keepBreaks   = 2 // of them that a watch broke: requests that fail say more
 	// Writes go round these many ConfigMaps, so that two that overlap do not
 	// contend for one, and to new ones after so many.
 	slots  = 20
@@ -76,7 +83,8 @@ type Prober struct {
 	cancel context.CancelFunc
 	group  sync.WaitGroup
 	begun  time.Time
-	told   sync.Mutex // one Record at a time
+	kept   *http.Client // of a standing connection
+	told   sync.Mutex   // one Record at a time
 
 	mu     sync.Mutex
 	report Report
@@ -87,8 +95,11 @@ type Prober struct {
 // Start makes the first ConfigMap, which must work, and begins.
 func Start(ctx context.Context, cfg Config) (*Prober, error) {
 	cfg.Every = cmp.Or(cfg.Every, 100*time.Millisecond)
-	cfg.Limit = cmp.Or(cfg.Limit, 5*time.Second)
-	p := &Prober{cfg: cfg, begun: time.Now()}
+	cfg.Limit = cmp.Or(cfg.Limit, defaultLimit)
+	p := &Prober{cfg: cfg, begun: cmp.Or(cfg.Epoch, time.Now())}
+	if cfg.Standing != nil {
+		p.kept = standing(cfg)
+	}
 	if err := p.create(ctx, 0); err != nil {
 		return nil, fmt.Errorf("start probing: %w", err)
 	}
@@ -108,6 +119,10 @@ func (p *Prober) Stop(ctx context.Context) (Report, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.gap(time.Now())
+	if p.kept != nil { // it may lead nowhere by now
+		p.kept.CloseIdleConnections()
+		p.kept = nil
+	}
 	err := p.readBack(ctx)
 	return p.report, err
 }
@@ -134,8 +149,8 @@ func (p *Prober) ticks(ctx context.Context) {
 
 // once is one new connection with one read and one write.
 func (p *Prober) once(ctx context.Context, n int) {
-	client := p.client()
-	defer client.CloseIdleConnections()
+	client, done := p.client()
+	defer done()
 	if !p.note("read", p.read(ctx, client, n)) {
 		return
 	}
@@ -167,22 +182,6 @@ func (p *Prober) note(what string, err error) bool {
 func (p *Prober) gap(now time.Time) {
 	p.report.LongestGap = max(p.report.LongestGap, seconds.Seconds(now.Sub(p.last)))
 	p.last = now
-}
-
-// client has connections of its own, so that each question makes a new one.
-func (p *Prober) client() *http.Client {
-	return &http.Client{Transport: &http.Transport{
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			conn, err := p.cfg.Dial(ctx)
-			if err != nil {
-				return nil, errNotSent{err}
-			}
-			return conn, nil
-		},
-		TLSClientConfig:     p.cfg.TLS.Clone(),
-		TLSHandshakeTimeout: p.cfg.Limit,
-		ForceAttemptHTTP2:   true,
-	}}
 }
 
 // lost are the acknowledged writes that are not among those found.

@@ -14,6 +14,9 @@ import (
 	"time"
 )
 
+// Label is on the ConfigMaps of a probe, with its name.
+const Label = "quorate.dev/probe"
+
 const configMaps = "/api/v1/namespaces/kube-system/configmaps"
 
 func (p *Prober) mapName(i int) string { return fmt.Sprintf("quorate-probe-%s-%d", p.cfg.Run, i) }
@@ -76,10 +79,10 @@ func is(err error, code int) bool {
 func (p *Prober) create(ctx context.Context, i int) error {
 	ctx, cancel := context.WithTimeout(ctx, p.cfg.Limit)
 	defer cancel()
-	client := p.client()
-	defer client.CloseIdleConnections()
+	client, done := p.client()
+	defer done()
 	err := p.do(ctx, client, http.MethodPost, configMaps, "application/json", object{APIVersion: "v1", Kind: "ConfigMap",
-		Metadata: map[string]any{"name": p.mapName(i)}}, nil)
+		Metadata: map[string]any{"name": p.mapName(i), "labels": map[string]string{Label: p.cfg.Run}}}, nil)
 	if is(err, http.StatusConflict) {
 		return nil
 	}
@@ -135,8 +138,8 @@ func (p *Prober) readBack(ctx context.Context) error {
 		maps[slot(n)] = true
 	}
 	found := map[int]bool{}
-	client := p.client()
-	defer client.CloseIdleConnections()
+	client, done := p.client()
+	defer done()
 	for i := range maps {
 		var got object
 		err := retry(ctx, func() (err error) {
@@ -186,8 +189,8 @@ func retry(ctx context.Context, try func() error) error {
 // watches by itself after half an hour at the earliest.
 func (p *Prober) watch(ctx context.Context) {
 	defer p.group.Done()
-	client := p.client()
-	defer client.CloseIdleConnections()
+	client, done := p.client()
+	defer done()
 	for ctx.Err() == nil {
 		began, err := p.watchOnce(ctx, client)
 		if ctx.Err() != nil {
@@ -201,7 +204,7 @@ func (p *Prober) watch(ctx context.Context) {
 			}
 			p.mu.Unlock()
 		}
-		client.CloseIdleConnections()
+		done()
 		select {
 		case <-ctx.Done():
 		case <-time.After(p.cfg.Every):
@@ -211,7 +214,7 @@ func (p *Prober) watch(ctx context.Context) {
 
 func (p *Prober) watchOnce(ctx context.Context, client *http.Client) (began bool, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+p.cfg.TLS.ServerName+configMaps+
-		"?watch=true&fieldSelector=metadata.name="+p.mapName(0), nil)
+		"?watch=true&labelSelector="+Label+"%3D"+p.cfg.Run, nil)
 	if err != nil {
 		return false, err
 	}
@@ -227,6 +230,9 @@ func (p *Prober) watchOnce(ctx context.Context, client *http.Client) (began bool
 	for {
 		if _, err := lines.ReadBytes('\n'); err != nil {
 			return true, err
+		}
+		if p.cfg.Watched != nil {
+			p.cfg.Watched(time.Since(p.begun))
 		}
 	}
 }

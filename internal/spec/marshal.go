@@ -33,7 +33,7 @@ func Marshal(c *Cluster) ([]byte, error) {
 // their ports only, go by their internal addresses there.
 func Redacted(c *Cluster) *Cluster {
 	out := *c
-	out.Spec.SSH, out.Spec.PKI.CAKeyFile = SSH{}, ""
+	out.Spec.SSH, out.Spec.PKI.CAKeyFile, out.Spec.Drills = SSH{}, "", Drills{}
 	if to := c.Spec.Bucket(); to != nil { // its folder is this machine's
 		out.Spec.Keep = new(*c.Spec.Keep)
 		out.Spec.Keep.Snapshots.S3 = &S3{to.URL, to.Region, filepath.Base(to.CredentialsFile)}

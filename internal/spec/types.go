@@ -56,6 +56,7 @@ type Spec struct {
 	KubeProxyConfiguration map[string]any `json:"kubeProxyConfiguration,omitempty"`
 	Artifacts              Artifacts      `json:"artifacts,omitempty"`
 	Upgrade                Upgrade        `json:"upgrade,omitempty"`
+	Drills                 Drills         `json:"drills,omitempty"`
 	// A registry from which hosts pull all images that quorate would else bring, such as registry.example.com/k8s.
 	// They lie there without folders of their own: coredns:v1.14.2, etcd:3.6.8-0.
 	ImageRepository string `json:"imageRepository,omitempty"`

@@ -41,6 +41,7 @@ func judge(r *report, c *Cluster) {
 	judgeKubeadm(r, c)
 	judgeAdopted(r, c)
 	judgeKeep(r, c)
+	judgeDrills(r, c)
 }
 
 // closedSets checks every string whose field has an enum tag.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/plan"
@@ -44,11 +45,12 @@ type Status struct {
 	// LoadBalancers are those on hosts of their own.
 	LoadBalancers []LoadBalancer `json:"loadBalancers"`
 	// VirtualAddress is the one that they share; "": they share none.
-	VirtualAddress string        `json:"virtualAddress,omitempty"`
-	Nodes          []Node        `json:"nodes"`
-	Certificates   []Certificate `json:"certificates"`
-	Versions       []Version     `json:"versions"` // of what runs, beside the file's
-	Keep           []Kept        `json:"keep"`
+	VirtualAddress string            `json:"virtualAddress,omitempty"`
+	Nodes          []Node            `json:"nodes"`
+	Certificates   []Certificate     `json:"certificates"`
+	Versions       []Version         `json:"versions"` // of what runs, beside the file's
+	Keep           []Kept            `json:"keep"`
+	Drills         []kubeapi.Verdict `json:"drills,omitempty"`
 
 	blind bool // no host of the file could be asked
 }

@@ -50,6 +50,9 @@ func (s Status) Text() string {
 	table("Load balancers", len(s.LoadBalancers), "HOST\tSTATE", func(i int) []string {
 		return []string{string(s.LoadBalancers[i].Host), s.LoadBalancers[i].text(s.VirtualAddress)}
 	})
+	table("Drills", len(s.Drills), "NAME\tLAST RUN\tVERDICT", func(i int) []string {
+		return []string{s.Drills[i].Drill, s.Drills[i].At.Local().Format("2006-01-02 15:04"), s.Drills[i].Verdict}
+	})
 	table("Nodes", len(s.Nodes), "NAME\tREADY\tVERSION\tPODS", func(i int) []string {
 		n := s.Nodes[i]
 		why := n.Why

@@ -35,7 +35,8 @@ func TestCreate(t *testing.T) {
 		{"again", again}, {"keys", keysWhereTheyBelong}, {"names", servedNames}, {"anonymous", anonymous}, {"doors", doors},
 		{"file", appliedFile}, {"secret", secretsAtRest}, {"cis", benchmark}, {"confinement", confinement},
 		{"routes", func(t *testing.T, c *cluster) { routesReturn(t, c, "w1") }},
-		{"pods", pods}, {"IPv6", func(t *testing.T, c *cluster) { c.overIPv6(t) }}, {"drift", drift}, {"top", top}, {"lost", hostLost},
+		{"pods", pods}, {"IPv6", func(t *testing.T, c *cluster) { c.overIPv6(t) }}, {"drift", drift}, {"top", top},
+		{"drills", drills}, {"lost", hostLost},
 	} {
 		if !t.Run(s.name, func(t *testing.T) { s.test(t, c) }) && t.Context().Err() != nil {
 			return

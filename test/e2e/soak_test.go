@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/prober"
-	"quorate.dev/quorate/test/history"
+	"quorate.dev/quorate/internal/prober/history"
 )
 
 // TestSoak changes, breaks and heals one cluster at random, for as many minutes

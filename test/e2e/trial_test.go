@@ -19,8 +19,8 @@ import (
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/prober"
+	"quorate.dev/quorate/internal/prober/history"
 	"quorate.dev/quorate/internal/spec"
-	"quorate.dev/quorate/test/history"
 )
 
 // trial is a cluster that is changed again and again, on hosts of which some
@@ -264,7 +264,8 @@ func said(r *running) string {
 	var failures string
 	for _, ev := range r.seen {
 		if ev.Kind == engine.StepFail {
-			failures += fmt.Sprintf("%s failed after %.1f s: %s: %s\n", ev.At.Format(time.TimeOnly), ev.Took.Duration().Seconds(), ev.Step.Key(), ev.Err)
+			failures += fmt.Sprintf("%s failed after %.1f s: %s: %s\n", ev.At.Format(time.TimeOnly), ev.Took.Duration().Seconds(), ev.Step.Key(),
+				ev.Err)
 		}
 	}
 	return failures + strings.Join(slices.DeleteFunc(strings.Split(strings.TrimSpace(r.err.String()), "\n"),

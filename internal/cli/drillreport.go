@@ -1,0 +1,142 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"quorate.dev/quorate/internal/drill"
+	"quorate.dev/quorate/internal/localfile"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/page"
+	"quorate.dev/quorate/internal/spec"
+)
+
+// reportFiles are where a report is written beside what is printed.
+type reportFiles struct{ html, junit string }
+
+func htmlFlag(cmd *cobra.Command, to *string, what string) {
+	cmd.Flags().StringVar(to, "html", "", "also write "+what+" to this file, as a page that needs nothing else")
+}
+
+func (r *reportFiles) flags(cmd *cobra.Command) {
+	htmlFlag(cmd, &r.html, "the report")
+	cmd.Flags().StringVar(&r.junit, "junit", "", "also write the report to this file, as JUnit XML")
+}
+
+// writeIfNamed writes a file that a flag may name.
+func writeIfNamed(path string, render func() ([]byte, error)) error {
+	if path == "" {
+		return nil
+	}
+	text, err := render()
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path, text, 0o644)
+}
+
+// show prints a report and writes its files; its error is also that of a drill that has not passed.
+func (r reportFiles) show(cmd *cobra.Command, f form, report drill.Report, older *drill.Report) (err error) {
+	if f.json() {
+		err = emit(cmd, "drills", report)
+	} else {
+		_, err = fmt.Fprint(cmd.OutOrStdout(), report.Text(older))
+	}
+	err = errors.Join(err, writeIfNamed(r.junit, report.JUnit),
+		writeIfNamed(r.html, func() ([]byte, error) { return page.Drills(report, older) }))
+	if err == nil && !report.Passed() {
+		return errUnhealthy
+	}
+	return err
+}
+
+// keepReport puts it beside the cluster's journal.
+func keepReport(about clusterAbout, report drill.Report) error {
+	dir, err := about.dir()
+	if err != nil {
+		return err
+	}
+	text, err := document("drills", report)
+	if err != nil {
+		return err
+	}
+	return localfile.Replace(filepath.Join(dir, report.At.Format("drills-20060102T150405Z.json")), text, 0o600)
+}
+
+// readReport finds it among the documents that a command has printed.
+func readReport(path string) (*drill.Report, error) {
+	text, err := localfile.Read(path, 64<<20)
+	if err != nil {
+		return nil, usageError{err}
+	}
+	for in := json.NewDecoder(bytes.NewReader(localfile.Text(text))); ; {
+		var doc struct {
+			Kind string
+			drill.Report
+		}
+		if err := in.Decode(&doc); err != nil {
+			return nil, usageError{fmt.Errorf("%s has no report of drills (%w); quorate drill report -o json writes one", path, err)}
+		} else if doc.Kind == "drills" {
+			return &doc.Report, nil
+		}
+	}
+}
+
+// lastReports are the paths of the n newest of a file's cluster, oldest first.
+func (t *target) lastReports(cmd *cobra.Command, n int) (paths []string, err error) {
+	file, _, err := t.read(cmd, spec.Check)
+	if err != nil {
+		return nil, err
+	}
+	dirs, err := chooseJournal(cmd, aboutCluster(file), "")
+	if err != nil {
+		return nil, err
+	}
+	names, _ := fs.Glob(os.DirFS(dirs[0]), "drills-*.json")
+	if len(names) < n {
+		return nil, fmt.Errorf("reports of drills on %s on this machine: %d, and this takes %d; next: quorate drill run", file.Metadata.Name,
+			len(names), n)
+	}
+	for _, name := range names[len(names)-n:] {
+		paths = append(paths, filepath.Join(dirs[0], name))
+	}
+	return paths, nil
+}
+
+func drillReportCommand() *cobra.Command {
+	var t target
+	var f form
+	var to reportFiles
+	var compare bool
+	cmd := &cobra.Command{Use: "report [[OLDER.json] REPORT.json]", Short: "Show what drills have measured, or compare two reports",
+		Example: "  quorate drill report -f prod.yaml --html drills.html\n  quorate drill report before.json after.json",
+		Long:    "Show the last report of this machine, or one that -o json has written. It exits with 1 unless all drills passed.",
+		Args:    cobra.MaximumNArgs(2),
+		RunE: func(cmd *cobra.Command, paths []string) (err error) {
+			if len(paths) == 0 {
+				paths, err = t.lastReports(cmd, 1+model.Rank(compare))
+			}
+			var report, older *drill.Report
+			for i := 0; i < len(paths) && err == nil; i++ {
+				older = report
+				report, err = readReport(paths[i])
+			}
+			if err != nil {
+				return err
+			}
+			return to.show(cmd, f, *report, older)
+		}}
+	t.flags(cmd)
+	cmd.Flags().Lookup("accept-new").Hidden = true // it asks no host
+	cmd.Flags().BoolVar(&compare, "compare", false, "show the last report beside the one before")
+	f.flags(cmd, "")
+	to.flags(cmd)
+	return cmd
+}

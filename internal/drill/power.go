@@ -1,0 +1,83 @@
+package drill
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"time"
+
+	"quorate.dev/quorate/internal/model"
+)
+
+// A host without power can undo nothing. A process of this machine does it, which outlives
+// quorate; and another host has a mark, by which drill undo does it from anywhere.
+
+// powerScript keeps a host off until its input ends. Nobody may be left to read what it says. $1: off, $2: on.
+const powerScript = `trap '' PIPE HUP INT TERM
+if said=$(sh -c "$1" 2>&1 </dev/null); then echo; read -r _; else echo "failed:" $said; fi
+for _ in 1 2 3 4 5 6; do sh -c "$2" </dev/null >/dev/null 2>&1 && exit; sleep 5; done
+exit 1`
+
+func (r *Runner) powerCommand(ctx context.Context, id model.HostID, args ...string) *exec.Cmd {
+	h, _ := r.File.Host(string(id))
+	cmd := exec.CommandContext(ctx, "sh", append([]string{"-c"}, args...)...)
+	cmd.Env, cmd.WaitDelay = append(os.Environ(), "QUORATE_HOST="+h.Name, "QUORATE_ADDRESS="+h.Address), time.Second
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // Ctrl-C and a closed terminal are not for it
+	return cmd
+}
+
+// switchOn runs the file's command for a host, and takes its mark off another.
+func (r *Runner) switchOn(ctx context.Context, id, marked model.HostID) error {
+	power := r.File.Spec.Drills.Power
+	if _, named := r.File.Host(string(id)); power == nil || !named {
+		return fmt.Errorf("%s has a mark that a drill switched %q off, and the file has no command to switch that on", marked, id)
+	}
+	ctx, cancel := context.WithTimeout(ctx, 4*hostLimit)
+	defer cancel()
+	if out, err := r.powerCommand(ctx, id, power.On).CombinedOutput(); err != nil {
+		return fmt.Errorf("spec.drills.power.on failed for %s (%w): %s", id, err, bytes.TrimSpace(out))
+	}
+	_, err := r.sh(ctx, marked, "remove a mark", `rm -f "$AT_RUN/drill/$1"`, string(id))
+	return err
+}
+
+// markOff tries the way back for a host that is to lose its power, and leaves the mark.
+func (r *Runner) markOff(ctx context.Context, id, marked model.HostID) error {
+	if err := r.switchOn(ctx, id, marked); err != nil {
+		return fmt.Errorf("%w; it was not switched off", err)
+	}
+	_, err := r.sh(ctx, marked, "leave a mark", `umask 077; mkdir -p $AT_RUN/drill && : >"$AT_RUN/drill/$1"`, string(id))
+	return err
+}
+
+func (r *Runner) holdOff(ctx context.Context, id model.HostID, made func()) error {
+	power := r.File.Spec.Drills.Power
+	cmd := r.powerCommand(context.WithoutCancel(ctx), id, powerScript, "quorate-drill", power.Off, power.On)
+	in, errIn := cmd.StdinPipe()
+	out, errOut := cmd.StdoutPipe()
+	if err := cmp.Or(errIn, errOut); err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	said, err := bufio.NewReader(out).ReadString('\n')
+	if said == "\n" {
+		made()
+		<-ctx.Done()
+	} else if err == nil {
+		err = fmt.Errorf("for %s, spec.drills.power.off %s", id, strings.TrimSpace(said))
+	}
+	in.Close()
+	if cmd.Wait() != nil {
+		return errors.Join(err, fmt.Errorf("%s may still be off: spec.drills.power.on failed six times; switch it on by hand", id))
+	}
+	return err
+}

@@ -1,0 +1,46 @@
+package kubeapi
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+	"time"
+)
+
+const verdictsPath = "/api/v1/namespaces/kube-system/configmaps/quorate-drills"
+
+// Verdict is how a drill ended last.
+type Verdict struct {
+	Drill   string    `json:"drill"`
+	Verdict string    `json:"verdict"`
+	At      time.Time `json:"at"`
+}
+
+// Verdicts are those of all drills that were run on the cluster, from whichever machine, by name.
+func (c *Client) Verdicts(ctx context.Context) (all []Verdict, err error) {
+	m, err := c.configMap(ctx, verdictsPath)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	_ = json.Unmarshal([]byte(m["verdicts"]), &all) // what was edited beyond reading begins anew
+	return all, err
+}
+
+// PutVerdict keeps one in the place of the same drill's last.
+func (c *Client) PutVerdict(ctx context.Context, v Verdict) error {
+	all, err := c.Verdicts(ctx)
+	if err != nil {
+		return err
+	}
+	all = append(slices.DeleteFunc(all, func(o Verdict) bool { return o.Drill == v.Drill }), v)
+	slices.SortFunc(all, func(a, b Verdict) int { return strings.Compare(a.Drill, b.Drill) })
+	text, err := json.Marshal(all)
+	if err != nil {
+		return err
+	}
+	return c.putConfigMap(ctx, verdictsPath, path.Base(verdictsPath), map[string]string{"verdicts": string(text)})
+}

@@ -1,0 +1,117 @@
+//go:build lab
+
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"quorate.dev/quorate/internal/drill"
+	"quorate.dev/quorate/internal/drill/rehearse"
+	"quorate.dev/quorate/internal/engine"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/spec"
+)
+
+func (c *cluster) drill(t *testing.T, args ...string) result {
+	t.Helper()
+	return run(t, c.dir, append([]string{"drill", "-f", c.File}, args...)...)
+}
+
+// drilled runs drills, whatever their verdicts, and wants that nothing is lost or left.
+func (c *cluster) drilled(t *testing.T, args ...string) (report drill.Report) {
+	t.Helper()
+	r := c.drill(t, append([]string{"run", "--yes", "-o", "json"}, args...)...)
+	for line := range strings.Lines(r.out) {
+		if strings.Contains(line, `"kind":"drills"`) && json.Unmarshal([]byte(line), &report) == nil {
+			t.Log(report.Text(nil))
+		}
+	}
+	if r.want(t, model.Rank(!report.Passed())); len(report.Drills) == 0 {
+		t.Fatalf("no report: %s", r.out)
+	}
+	for _, d := range report.Drills {
+		if w := d.Writes; w == nil || w.Acknowledged == 0 || w.Lost > 0 || w.History != "linearizable" || len(d.Notes) > 0 {
+			t.Errorf("%s: %v %v", d.Name, w, d.Notes)
+		}
+	}
+	if err := c.noFaults(t); err != nil {
+		t.Error(err)
+	}
+	return report
+}
+
+// noFaults looks at the hosts from below.
+func (c *cluster) noFaults(t *testing.T) error {
+	for _, h := range c.of("") {
+		left, err := c.try(t.Context(), h, `ls -d /run/quorate/drill/*/; nft list tables | grep drill; ps -eo stat,comm | grep ^T
+systemctl list-units -q --all --state=inactive,failed 'kube*.service' etcd.service containerd.service quorate-lb.service | grep -v not-found
+for p in $(pidof etcd); do grep 'Max file size  *0' /proc/$p/limits; done; true`)
+		if err != nil || left != "" {
+			return fmt.Errorf("%s has a fault: %s %v", h, left, err)
+		}
+	}
+	return nil
+}
+
+// broken begins a drill, and returns when its fault is made.
+func (c *cluster) broken(t *testing.T, name string) *running {
+	t.Helper()
+	r := c.beginTo(t, "drill", "run", name, "--for", "5m")
+	if !r.until(func(ev engine.Event) bool { return ev.Kind == engine.Note }) {
+		t.Fatalf("%s made no fault: exit %d: %s", name, r.end(), r.err.String())
+	}
+	return r
+}
+
+// drills: one over its budget, one interrupted, one killed, the refusals, and a restore.
+func drills(t *testing.T, c *cluster) {
+	c.drill(t, "list").want(t, 0).says(t, "etcd elects a leader", "shares the clock", "spec.drills.power")
+	c.drill(t, "run", "--yes", "cut@cp1+hang-etcd@cp2").want(t, 3).says(t, "etcd has no quorum", "--accept-outage")
+	c.drill(t, "run", "--yes", "melt").want(t, 2)
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Drills.Budgets = map[string]string{"apiWriteGap": "300ms"} }) // no election is that quick
+	if c.drilled(t, "hang-etcd", "--for", "3s").Passed() {
+		t.Error("the loss of etcd's leader was not felt")
+	}
+	c.drill(t, "report", "--html", "drills.html", "--junit", "drills.xml").want(t, 1).says(t, "over the budget of 300ms")
+	run(t, c.dir, "status", "-f", c.File).says(t, "hang-etcd")
+
+	r := c.broken(t, "hang-kubelet")
+	_ = r.cmd.Process.Signal(syscall.SIGINT)
+	if code, left := r.end(), c.noFaults(t); code != 1 || left != nil {
+		t.Errorf("interrupted: exit %d: %v", code, left)
+	}
+
+	r = c.broken(t, "cut@cp3")
+	r.kill()
+	if r.end(); c.noFaults(t) == nil {
+		t.Error("no fault was there to undo")
+	}
+	c.drill(t, "run", "--yes", "kill-etcd").want(t, 3).says(t, "seen whole")
+	rehearsal(t, c)
+	eventually(t, "the host has undone its fault", func() error { return c.noFaults(t) })
+	c.nothingToDo(t)
+	c.drill(t, "undo").want(t, 0).says(t, "objects of probes")
+	c.drill(t, "undo").want(t, 0).says(t, "nothing of a drill")
+}
+
+func rehearsal(t *testing.T, c *cluster) {
+	eventually(t, "a snapshot with a Secret", func() error {
+		_, _ = c.tryKubectl(t, "cp1", "create", "secret", "generic", "before", "--from-literal=a=b")
+		_, err := c.tryKubectl(t, "cp1", "get", "secret", "before")
+		return err
+	})
+	run(t, c.dir, "etcd", "snapshot", "save", "-f", c.File, "--with-keys", "--host", "cp1").want(t, 0)
+	c.kubectl(t, "cp1", "delete", "secret", "before")
+	c.kubectl(t, "cp1", "create", "configmap", "since")
+	var r rehearse.Result
+	err := json.Unmarshal([]byte(c.drill(t, "restore", "-o", "json").want(t, 0).out), &r)
+	if t.Log(r.Text()); err != nil || !slices.Contains(r.Lost, "configmaps default/since") ||
+		!slices.Contains(r.Returned, "secrets default/before") {
+		t.Error("not what has happened since", err)
+	}
+}

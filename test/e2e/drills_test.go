@@ -1,0 +1,167 @@
+//go:build lab && long
+
+package e2e
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"quorate.dev/quorate/internal/drill"
+	"quorate.dev/quorate/internal/engine"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/seconds"
+	"quorate.dev/quorate/internal/spec"
+)
+
+// drillable is a cluster with a virtual address, whose hosts can be switched.
+func drillable(t *testing.T, flavour string, workers int) *cluster {
+	c := newCluster(t, "drill", 3, workers)
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.Kubernetes.Flavour, f.Spec.LoadBalancer.VIP = flavour, &spec.VIP{Address: fmt.Sprintf("10.77.%d.100/24", c.Subnet)}
+		f.Spec.Drills.Power = &spec.Power{Off: program + " lab power-off --hard " + c.Name + "/$QUORATE_HOST", On: program +
+			" lab power-on " + c.Name + "/$QUORATE_HOST"}
+	})
+	c.apply(t).want(t, 0)
+	return c
+}
+
+func (c *cluster) forecast(t *testing.T, names ...string) []drill.Drill {
+	var list drill.Report
+	if err := json.Unmarshal([]byte(c.drill(t, append([]string{"list", "-o", "json"}, names...)...).want(t, 0).out), &list); err != nil {
+		t.Fatal(err)
+	}
+	return slices.DeleteFunc(list.Drills, func(d drill.Drill) bool { return d.Cannot != "" })
+}
+
+// each runs drills one by one, and says how good the predictions were. Times are the machine's, and fail no test.
+func (c *cluster) each(t *testing.T, names []string, flags ...string) (all []drill.Drill) {
+	figures, within, felt, near := 0, 0, 0, 0
+	for _, name := range names {
+		d := c.drilled(t, append([]string{name, "--accept-outage"}, flags...)...).Drills[0]
+		all = append(all, d)
+		for _, f := range d.Figures {
+			if f.Predicted == 0 || f.Measured == nil || f.Ongoing {
+				continue
+			}
+			if figures, within = figures+1, within+model.Rank(*f.Measured <= f.Predicted); f.Measured.Duration() > 100*time.Millisecond {
+				felt, near = felt+1, near+model.Rank(f.Predicted <= 3**f.Measured)
+			}
+		}
+		if i := slices.IndexFunc(d.Problems, func(p string) bool {
+			return !strings.Contains(p, "budget") &&
+				!strings.Contains(p, "stopped early")
+		}); i >= 0 {
+			t.Errorf("%s: %s", name, d.Problems[i])
+		}
+	}
+	t.Logf("%d drills: %d of %d figures within their prediction (target 95 %%); %d of %d over 100 ms at least a third of it (target 80 %%)",
+		len(all), within, figures, near, felt)
+	return all
+}
+
+func TestDrillAll(t *testing.T) {
+	c := drillable(t, "systemd", 2)
+	var names []string
+	for _, d := range c.forecast(t) {
+		names = append(names, d.Name)
+	}
+	c.each(t, names)
+	c.nothingToDo(t)
+}
+
+func TestDrillFigures(t *testing.T) {
+	c := drillable(t, "systemd", 2)
+	three := func(names ...string) []string { return slices.Repeat(names, 3) }
+	times := map[string][]seconds.Seconds{}
+	for _, d := range append(c.each(t, three("cut@follower", "cut@leader", "kill-apiserver"), "--for", "6s"),
+		c.each(t, three(drill.Triple))...) {
+		for _, f := range d.Figures {
+			if row := fmt.Sprintf("%-15s %-12s", d.Name, f.Measure); f.Measured != nil && !f.Ongoing {
+				times[row] = append(times[row], *f.Measured)
+			}
+		}
+		for _, l := range d.Lanes {
+			if d.Name == "kill-apiserver" && strings.Contains(l.Name, "new") {
+				t.Logf("%s, %s: %d of %d failed", d.Name, l.Name, len(l.Failed), l.Requests)
+			}
+		}
+	}
+	for _, row := range slices.Sorted(maps.Keys(times)) {
+		slices.Sort(times[row])
+		t.Logf("%s median of %d: %s", row, len(times[row]), drill.Short(times[row][len(times[row])/2]))
+	}
+}
+
+func TestDrillKubeadm(t *testing.T) {
+	c := drillable(t, spec.FlavourKubeadm, 1)
+	c.each(t, []string{"hang-etcd", "stop-apiserver", "disk-full", "crash-scheduler"}, "--for", "10s")
+	c.nothingToDo(t)
+}
+
+// TestDrillTimeouts: with another time-out of the cluster, prediction and measurement both move.
+func TestDrillTimeouts(t *testing.T) {
+	c := drillable(t, "systemd", 0)
+	usual := c.forecast(t, "hang-etcd")[0].Figure(drill.Writes)
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.Components = map[string]spec.Component{"etcd": {ExtraArgs: map[string]spec.Values{"election-timeout": {"4000"}}}}
+	})
+	if unapplied := c.forecast(t, "hang-etcd")[0].Figure(drill.Writes); unapplied.Predicted != usual.Predicted {
+		t.Errorf("the file alone has moved the prediction to %s", unapplied.Predicted)
+	}
+	c.apply(t).want(t, 0)
+	slow := c.drilled(t, "hang-etcd").Drills[0].Figure(drill.Writes)
+	if (slow.Predicted-usual.Predicted).Duration() != 6*time.Second || *slow.Measured < usual.Predicted {
+		t.Errorf("predicted %s, then %s; measured %s", usual.Predicted, slow.Predicted, slow.Measured)
+	}
+}
+
+// TestDrillKilled kills quorate at a random moment: before, while and after it makes a fault, or while it undoes it.
+func TestDrillKilled(t *testing.T) {
+	c, random := drillable(t, "systemd", 1), rand.New(rand.NewPCG(seeded(t), 0))
+	names := []string{"cut", "partition", "hang-etcd", "stop-etcd", "disk-full", "hang-apiserver", "crash-scheduler", "stop-kubelet",
+		"hang-containerd", "stop-balancer", "hang-coredns", "power-off@worker"}
+	runs, _ := strconv.Atoi(cmp.Or(os.Getenv("QUORATE_E2E_KILLS"), "100"))
+	for n, found := 1, 0; n <= runs; {
+		name := names[random.IntN(len(names))]
+		r := c.beginTo(t, "drill", "run", name, "--for", "1s")
+		timer := time.AfterFunc(time.Duration(1000+random.IntN(5000))*time.Millisecond, r.kill)
+		if code := r.end(); timer.Stop() && code == 3 {
+			c.drill(t, "undo") // the mark of a host that had no power
+			c.nothingToDo(t)
+			continue
+		}
+		found += model.Rank(c.noFaults(t) != nil)
+		eventually(t, name+" is undone", func() error { return c.noFaults(t) })
+		t.Logf("%d kills, %d of them with a fault in place, none left", n, found)
+		n++
+	}
+	c.nothingToDo(t)
+}
+
+// TestDrillMachine has the faults that containers refuse.
+func TestDrillMachine(t *testing.T) {
+	c := newCluster(t, "drillvm", 1, 0, "--vm", "1")
+	c.apply(t).want(t, 0)
+	const state = `echo "$(( ($1 - $(date +%s) + 30) / 60 )) minutes behind, $(cat /sys/fs/cgroup/system.slice/etcd.service/io.max | grep -c wiops=10) limits"`
+	r := c.beginTo(t, "drill", "run", "clock+disk-slow", "--accept-outage", "--for", "20s")
+	for range 2 {
+		r.until(func(ev engine.Event) bool { return ev.Kind == engine.Note })
+	}
+	during := c.on(t, "cp1", state, fmt.Sprint(time.Now().Unix()))
+	r.end()
+	if after := c.on(t, "cp1", state, fmt.Sprint(time.Now().Unix())); during != "2 minutes behind, 1 limits" ||
+		after != "0 minutes behind, 0 limits" {
+		t.Errorf("during: %s; after: %s\n%s", during, after, r.err.String())
+	}
+	t.Log(c.drill(t, "report").out)
+	c.nothingToDo(t)
+}
