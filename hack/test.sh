@@ -20,6 +20,7 @@ declare -A long=(
 	[recovery]='Restore|Recover|Hazards|Hostile'
 	[upgrades]='Upgrade'
 	[networks]='Network'
+	[arm64]='ARM'
 	[far]='Far'
 	[longlife]='Keep|Rotate|Doctor'
 	[drills]='DrillAll'
@@ -90,6 +91,9 @@ run() {
 	# A store of its own: other tests take whichever etcd and API server they find in theirs.
 	far) GOCACHE=$(go env GOCACHE) XDG_CACHE_HOME=${XDG_CACHE_HOME:-$HOME/.cache}/quorate-far QUORATE_E2E_KUBERNETES=v1.34.3 \
 		QUORATE_E2E_FAR=1 on_labs -run '^TestFar' ./test/e2e ;;
+	arm64) cache=${XDG_CACHE_HOME:-$HOME/.cache}
+		mkdir -p "$cache/quorate-arm64" && cp -aln "$cache/quorate" "$cache/quorate-arm64"
+		GOCACHE=$(go env GOCACHE) XDG_CACHE_HOME=$cache/quorate-arm64 QUORATE_E2E_FAR=1 on_labs -run '^TestARM' ./test/e2e ;;
 	*) on_labs -run "^Test(${long[$1]})" ./test/e2e ;;
 	esac
 }

@@ -79,7 +79,6 @@ func pack(to io.Writer, dir string, at time.Time) error {
 
 // tarballs packs quorate of each platform with the programs that it sends to hosts.
 func (b *build) tarballs() error {
-	forHosts := program{"quorate-lb", "linux", "amd64"}.file()
 	for _, p := range programs {
 		if p.name != "quorate" {
 			continue
@@ -88,10 +87,11 @@ func (b *build) tarballs() error {
 		if err := os.Mkdir(dir, 0o755); err != nil {
 			return err
 		}
-		files := append(b.legal(), placed{filepath.Join(b.dist, p.file()), p.name, 0o755},
-			placed{filepath.Join(b.dist, forHosts), forHosts, 0o755})
-		if keeper := (program{"quorate", "linux", "amd64"}); p != keeper {
-			files = append(files, placed{filepath.Join(b.dist, keeper.file()), keeper.file(), 0o755})
+		files := append(b.legal(), placed{filepath.Join(b.dist, p.file()), p.name, 0o755})
+		for _, forHosts := range programs {
+			if forHosts.os == "linux" && forHosts != p {
+				files = append(files, placed{filepath.Join(b.dist, forHosts.file()), forHosts.file(), 0o755})
+			}
 		}
 		for _, f := range files {
 			content, err := os.ReadFile(f.from)

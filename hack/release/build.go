@@ -60,13 +60,15 @@ type placed struct {
 	mode     fs.FileMode
 }
 
-// installed are the programs of a package or image. One for another architecture
-// has those for cluster hosts too, which are amd64.
+// installed are the programs of a package or image, with those for cluster hosts of the other architecture.
 func (b *build) installed(arch string) (all []placed) {
-	for _, name := range []string{"quorate", "quorate-lb"} {
-		all = append(all, placed{filepath.Join(b.dist, program{name, "linux", arch}.file()), "/usr/bin/" + name, 0o755})
-		if forHosts := (program{name, "linux", "amd64"}); arch != forHosts.arch {
-			all = append(all, placed{filepath.Join(b.dist, forHosts.file()), "/usr/lib/quorate/" + forHosts.file(), 0o755})
+	for _, p := range programs {
+		to := "/usr/lib/quorate/" + p.file()
+		if p.arch == arch {
+			to = "/usr/bin/" + p.name
+		}
+		if p.os == "linux" {
+			all = append(all, placed{filepath.Join(b.dist, p.file()), to, 0o755})
 		}
 	}
 	return all

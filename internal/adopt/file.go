@@ -235,7 +235,7 @@ func portOf(urls string) string {
 func (m *maker) hosts() {
 	s := &m.file.Spec
 	for _, x := range m.Machines {
-		h := spec.Host{Name: x.Name, Address: x.Address, SSH: x.SSH}
+		h := spec.Host{Name: x.Name, Address: x.Address, SSH: x.SSH, Arch: spec.ArchKey(x.Seen.Arch)}
 		if x.Internal != x.Address {
 			h.InternalAddress = x.Internal
 		}

@@ -25,6 +25,7 @@ var lookText string
 type Seen struct {
 	Err          error
 	Hostname, OS string
+	Arch         string
 	Addresses    []string
 	Offset       time.Duration
 	Marker       string // the cluster of quorate's that it belongs to
@@ -115,7 +116,7 @@ func lookAll(ctx context.Context, hosts []host.Host) []Seen {
 var inet = regexp.MustCompile(` inet6? ([^ /]+)`)
 
 func read(a host.Answer, now time.Time) Seen {
-	s := Seen{Hostname: a.Text("hostname"), OS: strings.Trim(a.Text("os"), `"`), Marker: a.Text("marker"),
+	s := Seen{Arch: a.Text("arch"), Hostname: a.Text("hostname"), OS: strings.Trim(a.Text("os"), `"`), Marker: a.Text("marker"),
 		Listeners: a.Text("sockets"), Lacks: strings.Fields(a.Text("needs")), Keys: strings.Fields(a.Text("keys")),
 		Units: map[string]string{}, Files: map[string]string{}, Certs: map[string][]byte{},
 		CNI: map[string]string{}, Balancers: map[string]string{}}

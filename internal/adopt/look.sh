@@ -3,6 +3,7 @@
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 # PROGRAMS are those whose processes are looked at.
 PROGRAMS='kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy etcd containerd crio dockerd cri-dockerd nginx haproxy keepalived'
+frame "arch"; uname -m
 frame "hostname"; cat /proc/sys/kernel/hostname
 frame "os"; sed -n 's/^PRETTY_NAME=//p' /etc/os-release
 frame "address"; ip -o addr show scope global 2>/dev/null

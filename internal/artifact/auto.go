@@ -30,9 +30,9 @@ type Auto struct {
 	// pinned says that the file has checksums: only a download can be held to them.
 	pinned bool
 
-	asked    bool  // whether the downloads answer
-	away     error // why they do not
-	imported bool  // the bundle is in the store
+	asked    bool     // whether the downloads answer
+	away     error    // why they do not
+	imported []string // the bundles that are in the store
 }
 
 // NoSourceError says that artefacts are missing and that there is no way to get them.
@@ -134,11 +134,16 @@ func (a *Auto) stored(ctx context.Context, v Versions, arch string, progress fun
 	if a.pinned {
 		return nil, nil
 	}
+	return a.bundled(ctx, v, arch, progress, look)
+}
+
+func (a *Auto) bundled(ctx context.Context, v Versions, arch string, progress func(Event),
+	look func() (map[string]File, error)) (map[string]File, error) {
 	have, err := look()
-	if err != nil || have != nil || a.imported || a.beside == "" {
+	if err != nil || have != nil || a.beside == "" || slices.Contains(a.imported, a.bundle(v, arch)) {
 		return have, err
 	}
-	a.imported = true
+	a.imported = append(a.imported, a.bundle(v, arch))
 	found, err := a.store.Import(ctx, a.bundle(v, arch), teller("bundle", progress))
 	if err != nil || !found {
 		return nil, err
@@ -149,9 +154,11 @@ func (a *Auto) stored(ctx context.Context, v Versions, arch string, progress fun
 // bundle is where the bundle of these versions is looked for. That of a later version may hold the way to it.
 func (a *Auto) bundle(v Versions, arch string) string {
 	own := BundleName(v, arch)
-	names, _ := fs.Glob(os.DirFS(a.beside), BundleName(Versions{Kubernetes: "v*"}, arch)) // sorted
-	if n := len(names); n > 0 && names[n-1] > own && !slices.Contains(names, own) {
-		own = names[n-1]
+	for _, version := range []string{v.Kubernetes, "v*"} {
+		names, _ := fs.Glob(os.DirFS(a.beside), BundleName(Versions{Kubernetes: version}, "*"+arch+"*")) // sorted; it may be for both
+		if n := len(names); n > 0 && (version == v.Kubernetes || names[n-1] > own) {
+			return filepath.Join(a.beside, names[n-1])
+		}
 	}
 	return filepath.Join(a.beside, own)
 }
@@ -251,16 +258,16 @@ func (s *Store) newest(names []string, serves func(Entry) bool) (map[string]File
 	return best, nil
 }
 
-// Missing names the components and images that the store lacks for amd64 hosts,
+// Missing names the components and images that the store lacks for hosts of a processor,
 // with their versions. It reads the index only.
-func (s *Store) Missing(v Versions, of Needed) (list []string, err error) {
+func (s *Store) Missing(v Versions, arch string, of Needed) (list []string, err error) {
 	order, groups, err := byComponent(of.Programs)
 	if err != nil {
 		return nil, err
 	}
 	for _, c := range order {
 		version := strings.TrimPrefix(v.Get(c), "v")
-		if have, err := s.programs(c, version, "amd64", groups[c]); err != nil {
+		if have, err := s.programs(c, version, arch, groups[c]); err != nil {
 			return nil, err
 		} else if have == nil {
 			list = append(list, c+" "+version)
@@ -281,7 +288,7 @@ func (s *Store) Missing(v Versions, of Needed) (list []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if have, err := s.images(tar, "amd64", refs); err != nil {
+	if have, err := s.images(tar, arch, refs); err != nil {
 		return nil, err
 	} else if have == nil {
 		list = append(list, refs...)

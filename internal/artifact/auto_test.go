@@ -82,7 +82,7 @@ func TestAutoTakesWhatTheStoreHas(t *testing.T) {
 	if _, err := a.Images(t.Context(), v, "amd64", "systemd", SystemdImages(true), nil); !errors.As(err, new(NoSourceError)) {
 		t.Errorf("%v", err)
 	}
-	list, err := s.Missing(v, Needed{[]string{"kubectl", "etcd"}, "systemd", SystemdImages(false)})
+	list, err := s.Missing(v, "amd64", Needed{[]string{"kubectl", "etcd"}, "systemd", SystemdImages(false)})
 	if err != nil || len(list) != 1 || list[0] != "etcd "+v.Etcd {
 		t.Errorf("missing: %q %v", list, err)
 	}

@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"path"
 	"regexp"
 	"strings"
 	"time"
+
+	"quorate.dev/quorate/internal/localfile"
 )
 
 var sumForm = regexp.MustCompile(`^[0-9a-fA-F]{64}$`)
@@ -60,7 +61,7 @@ func (u *Upstream) small(ctx context.Context, url string) ([]byte, error) {
 	case resp.StatusCode != http.StatusOK:
 		return nil, gone{url, resp.Status}
 	}
-	return io.ReadAll(io.LimitReader(resp.Body, 1<<20))
+	return localfile.ReadStream(ctx, url, resp.Body, 8<<20)
 }
 
 // findSum finds the digest of name in a checksum file: lines of "digest name",

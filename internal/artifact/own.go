@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"time"
 )
 
@@ -22,22 +23,24 @@ const Balancer = "quorate-lb"
 const Keeper = "quorate"
 
 // own is the key of the programs that quorate brings itself.
-var own = Key{Source: "quorate", Component: Balancer, Version: "own", Arch: "amd64"}
+func own(arch string) Key {
+	return Key{Source: "quorate", Component: Balancer, Version: "own", Arch: arch}
+}
 
 // OwnName names a program of quorate's own, with its digest, without making it:
 // the digest is that of the one installed with the running quorate, or else of the one
 // that was built last, "" when there is none. unbuilt is the source tree from
 // which Own would build it; "" when it is installed.
-func OwnName(s *Store, name string) (f File, unbuilt string, err error) {
+func OwnName(s *Store, name, arch string) (f File, unbuilt string, err error) {
 	at, err := ourProgram()
 	if err != nil {
 		return File{}, "", err
 	}
 	f.Name = name
-	beside := installed(filepath.Dir(at), name)
+	beside := installed(filepath.Dir(at), name, arch)
 	switch f.SHA256, f.Size, err = digest(beside); {
 	case err == nil:
-		if err := runsOnHosts(beside); err != nil {
+		if err := runsOnHosts(beside, arch); err != nil {
 			return File{}, "", notForHosts(beside, name, err)
 		}
 		return f, "", nil
@@ -48,7 +51,7 @@ func OwnName(s *Store, name string) (f File, unbuilt string, err error) {
 	if tree == "" {
 		return File{}, "", notBeside(beside, name, at)
 	}
-	built, err := s.readEntry(s.entryPath(own))
+	built, err := s.readEntry(s.entryPath(own(arch)))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return File{}, "", err
 	}
@@ -78,10 +81,10 @@ func notBeside(beside, name, at string) error {
 		beside, name, at)
 }
 
-// Own brings a program of quorate's own for linux/amd64 into the store: the one
+// Own brings a program of quorate's own for hosts of a processor into the store: the one
 // that was installed with the running quorate, or one that is built when quorate
 // runs in its own source tree.
-func Own(ctx context.Context, s *Store, name string, progress func(Event)) (File, error) {
+func Own(ctx context.Context, s *Store, name, arch string, progress func(Event)) (File, error) {
 	at, err := ourProgram()
 	if err != nil {
 		return File{}, err
@@ -91,10 +94,10 @@ func Own(ctx context.Context, s *Store, name string, progress func(Event)) (File
 		return File{}, fmt.Errorf("bring %s into the store: %w", name, err)
 	}
 	defer os.RemoveAll(work)
-	beside, fresh, begun := installed(filepath.Dir(at), name), filepath.Join(work, name), time.Now()
+	beside, fresh, begun := installed(filepath.Dir(at), name, arch), filepath.Join(work, name), time.Now()
 	switch err := copyFile(beside, fresh); {
 	case err == nil:
-		if err := runsOnHosts(fresh); err != nil {
+		if err := runsOnHosts(fresh, arch); err != nil {
 			return File{}, notForHosts(beside, name, err)
 		}
 	case !errors.Is(err, fs.ErrNotExist):
@@ -105,7 +108,7 @@ func Own(ctx context.Context, s *Store, name string, progress func(Event)) (File
 			return File{}, notBeside(beside, name, at)
 		}
 		teller(name, progress)("build", "./cmd/"+name, 0, 0)
-		if err := buildOwn(ctx, tree, name, fresh); err != nil {
+		if err := buildOwn(ctx, tree, name, arch, fresh); err != nil {
 			return File{}, err
 		}
 	}
@@ -113,34 +116,37 @@ func Own(ctx context.Context, s *Store, name string, progress func(Event)) (File
 	if err != nil {
 		return File{}, err
 	}
-	return f, s.record(own, time.Since(begun), origin{}, f)
+	return f, s.record(own(arch), time.Since(begun), origin{}, f)
 }
 
 // installed is where a program of quorate's own is installed beside quorate, for
 // hosts: under its name in a release, where packages for another architecture
 // keep it, or under its plain name.
-func installed(dir, name string) string {
-	if self, err := ourProgram(); err == nil && name == Keeper && runsOnHosts(self) == nil {
+func installed(dir, name, arch string) string {
+	if self, err := ourProgram(); err == nil && name == Keeper && runsOnHosts(self, arch) == nil {
 		return self // by whatever name
 	}
-	for _, at := range []string{filepath.Join(dir, name+"-linux-amd64"), filepath.Join(dir, "..", "lib", "quorate", name+"-linux-amd64")} {
+	for _, at := range []string{filepath.Join(dir, name+"-linux-"+arch), filepath.Join(dir, "..", "lib", "quorate", name+"-linux-"+arch)} {
 		if _, err := os.Stat(at); err == nil {
 			return at
 		}
 	}
-	return filepath.Join(dir, name)
+	if plain := filepath.Join(dir, name); arch == runtime.GOARCH || runsOnHosts(plain, arch) == nil {
+		return plain
+	}
+	return filepath.Join(dir, name+"-linux-"+arch)
 }
 
 // runsOnHosts says why a program would not run on a host: it must be for
-// linux/amd64, and need no library of the host's.
-func runsOnHosts(path string) error {
+// Linux and its processor, and need no library of the host's.
+func runsOnHosts(path, arch string) error {
 	f, err := elf.Open(path)
 	if err != nil {
 		return fmt.Errorf("it is not a Linux program: %w", err)
 	}
 	defer f.Close()
-	if f.Machine != elf.EM_X86_64 {
-		return fmt.Errorf("it is for %s, and hosts are amd64", f.Machine)
+	if f.Machine != map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}[arch] {
+		return fmt.Errorf("it is for %s, and hosts are %s", f.Machine, arch)
 	}
 	for _, p := range f.Progs {
 		if p.Type == elf.PT_INTERP {
@@ -174,7 +180,7 @@ func sourceTree(program string) string {
 	return ""
 }
 
-func buildOwn(ctx context.Context, tree, name, to string) error {
+func buildOwn(ctx context.Context, tree, name, arch, to string) error {
 	goTool, err := exec.LookPath("go")
 	if err != nil {
 		return fmt.Errorf("%s is not beside quorate, and there is no Go to build it from %s; next: run make build there, or put go "+
@@ -182,7 +188,7 @@ func buildOwn(ctx context.Context, tree, name, to string) error {
 	}
 	cmd := exec.CommandContext(ctx, goTool, "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", to, "./cmd/"+name)
 	cmd.Dir = tree
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH=amd64")
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("build %s in %s: %w\n%s", name, tree, err, out)
 	}

@@ -14,7 +14,7 @@ func TestOwnIsBuilt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	before, tree, err := OwnName(s, Balancer)
+	before, tree, err := OwnName(s, Balancer, "amd64")
 	if err != nil || before.Name != Balancer || before.SHA256 != "" || tree == "" {
 		t.Errorf("before it is built: %+v from %q, %v", before, tree, err)
 	}
@@ -22,17 +22,17 @@ func TestOwnIsBuilt(t *testing.T) {
 		t.Errorf("naming it has made %+v, %v", made, err)
 	}
 	var said []string
-	f, err := Own(t.Context(), s, Balancer, func(e Event) { said = append(said, e.What) })
+	f, err := Own(t.Context(), s, Balancer, "amd64", func(e Event) { said = append(said, e.What) })
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !intact(f) || f.Mode != 0o755 || strings.Join(said, " ") != "build" {
 		t.Errorf("%+v, said %q", f, said)
 	}
-	if err := runsOnHosts(f.Path); err != nil {
+	if err := runsOnHosts(f.Path, "amd64"); err != nil {
 		t.Error(err)
 	}
-	if after, _, err := OwnName(s, Balancer); err != nil || after.SHA256 != f.SHA256 {
+	if after, _, err := OwnName(s, Balancer, "amd64"); err != nil || after.SHA256 != f.SHA256 {
 		t.Errorf("once it is built: %+v, %v; want %s", after, err, f.SHA256)
 	}
 	listed, err := s.List()
@@ -50,10 +50,10 @@ func TestOwnIsForHosts(t *testing.T) {
 	if err := os.WriteFile(at, []byte("#!/bin/sh\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if err := runsOnHosts(at); err == nil {
+	if err := runsOnHosts(at, "amd64"); err == nil {
 		t.Error("a script is taken for it")
 	}
-	if err := runsOnHosts("/bin/sh"); err == nil || !strings.Contains(err.Error(), "libraries") {
+	if err := runsOnHosts("/bin/sh", "amd64"); err == nil || !strings.Contains(err.Error(), "libraries") {
 		t.Errorf("a program that needs libraries: %v", err)
 	}
 }
@@ -67,7 +67,7 @@ func TestInstalled(t *testing.T) {
 		if err := errors.Join(os.MkdirAll(filepath.Dir(at), 0o755), os.WriteFile(at, nil, 0o755)); err != nil {
 			t.Fatal(err)
 		}
-		if got := installed(bin, "quorate-lb"); got != at {
+		if got := installed(bin, "quorate-lb", "amd64"); got != at {
 			t.Errorf("%s, want %s", got, at)
 		}
 	}

@@ -36,7 +36,7 @@ func Quickest(ctx context.Context, store *Store, trust Trust, progress func(Even
 	if err != nil {
 		return Choice{}, err
 	}
-	lacks, err := store.Missing(v, Needed{Set: "systemd", Images: SystemdImages(false)})
+	lacks, err := store.Missing(v, "amd64", Needed{Set: "systemd", Images: SystemdImages(false)})
 	if err != nil || len(lacks) == 0 || u.reachable(ctx) == nil {
 		return c, err
 	}

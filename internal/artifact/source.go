@@ -3,6 +3,7 @@ package artifact
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -162,7 +163,7 @@ func NewSource(kind string, store *Store, trust Trust, beside string) (Source, e
 			return u, err
 		}
 		return &Auto{store: store, beside: beside, upstream: u, conda: findConda(store), modules: NewModules(store),
-			pinned: len(trust.Checksums) > 0}, nil
+			pinned: slices.ContainsFunc(slices.Collect(maps.Keys(trust.Checksums)), func(of string) bool { return !isManifest(of) })}, nil
 	}
 	return nil, fmt.Errorf("artifacts.source %q: want auto, modules or upstream", kind)
 }

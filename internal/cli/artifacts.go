@@ -35,11 +35,12 @@ func artifactsCommand() *cobra.Command {
 // wanted is which artefacts a command is about: those of a cluster file, or of a
 // Kubernetes version.
 type wanted struct {
-	target       target
-	kubernetes   string
-	source, arch string
-	test         bool
-	from         release.Stop // what runs, for all stops of an upgrade
+	target     target
+	kubernetes string
+	source     string
+	archs      []string
+	test       bool
+	from       release.Stop // what runs, for all stops of an upgrade
 }
 
 func (a *wanted) flags(cmd *cobra.Command) {
@@ -56,7 +57,7 @@ func (a *wanted) versionFlags(cmd *cobra.Command) {
 		"file, if it exists")
 	f.StringVar(&a.kubernetes, "kubernetes-version", artifact.DefaultKubernetes, "version of Kubernetes, from which the others follow; "+
 		"quickest: the one that this machine has soonest")
-	f.StringVar(&a.arch, "arch", goal.Arch, "CPU architecture: amd64 | arm64; hosts of clusters must be amd64")
+	f.StringSliceVar(&a.archs, "arch", nil, "amd64, arm64, or both with a comma (default: those of the file's hosts, or amd64)")
 	cmd.MarkFlagsMutuallyExclusive("file", "kubernetes-version")
 }
 
@@ -76,6 +77,9 @@ func (a *wanted) read(cmd *cobra.Command) (file *spec.Cluster, v artifact.Versio
 		if !cmd.Flags().Changed("source") {
 			a.source = file.Spec.Artifacts.Source
 		}
+	}
+	if len(a.archs) == 0 {
+		a.archs = strings.Fields(cmp.Or(strings.Join(file.Spec.Processors(), " "), spec.AMD64))
 	}
 	if kubernetes == "quickest" {
 		store, err := artifact.OpenStore("")
@@ -113,16 +117,19 @@ func (a *wanted) get(cmd *cobra.Command) (v artifact.Versions, files []artifact.
 	if err != nil {
 		return v, nil, usageError{err}
 	}
-	programs, sets := a.needed(file)
-	for _, at := range way {
-		view := artifactProgress(cmd.ErrOrStderr(), at, artifact.Parts(programs, setNames(sets)...))
-		more, err := bring(ctx, src, at, a.arch, programs, sets, view.on)
-		if view.close(); err != nil {
-			return v, nil, err
+	for _, arch := range a.archs {
+		programs, sets := a.needed(file, arch)
+		for _, at := range way {
+			view := artifactProgress(cmd.ErrOrStderr(), at, artifact.Parts(programs, setNames(sets)...))
+			more, err := bring(ctx, src, at, arch, programs, sets, view.on)
+			if view.close(); err != nil {
+				return v, nil, err
+			}
+			files = append(files, slices.DeleteFunc(more, func(f artifact.File) bool { return slices.Contains(files, f) })...)
 		}
-		files = append(files, slices.DeleteFunc(more, func(f artifact.File) bool { return slices.Contains(files, f) })...)
 	}
-	return v, files, nil
+	more, err := a.target.pluginFiles(ctx, file, v, a.archs)
+	return v, append(files, more...), err
 }
 
 // bring has a source get programs and sets of images.
@@ -146,9 +153,9 @@ func bring(ctx context.Context, src artifact.Source, v artifact.Versions, arch s
 }
 
 // needed is what the file's cluster needs; without a file, clusters of every flavour.
-func (a *wanted) needed(file *spec.Cluster) (programs []string, sets []artifact.Needed) {
+func (a *wanted) needed(file *spec.Cluster, arch string) (programs []string, sets []artifact.Needed) {
 	if a.target.file != "" {
-		sets = append(sets, goal.Needed(file))
+		sets = append(sets, goal.Needed(file, arch))
 	} else {
 		for _, flavour := range []string{"kubeadm", "systemd"} {
 			sets = append(sets, artifact.Flavour(flavour, false), artifact.Flavour(flavour, true))
@@ -220,7 +227,7 @@ finds it there under the name that this command gives it.`,
 			if err != nil {
 				return err
 			}
-			to = cmp.Or(to, artifact.BundleName(v, a.arch))
+			to = cmp.Or(to, artifact.BundleName(v, strings.Join(a.archs, "-")))
 			if err := writeBundle(to, files); err != nil {
 				return err
 			}

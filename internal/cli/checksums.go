@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/release"
 )
 
 func artifactsChecksums() *cobra.Command {
@@ -35,13 +36,21 @@ mirror is enough, and the projects need not be reached.`,
 				return err
 			}
 			all, doc := map[string]string{}, checksumsDoc{Checksums: []checksumDoc{}}
-			_, sets := a.needed(file)
-			for _, of := range sets {
-				sums, err := projects.Checksums(cmd.Context(), v, a.arch, of)
-				if err != nil {
+			for _, arch := range a.archs {
+				_, sets := a.needed(file, arch)
+				for _, of := range sets {
+					sums, err := projects.Checksums(cmd.Context(), v, arch, of)
+					if err != nil {
+						return err
+					}
+					maps.Copy(all, sums)
+				}
+			}
+			if n := file.Spec.Network; n.HasPlugin() {
+				address := release.PluginAddress(n.CNI)
+				if all[address], err = projects.PluginChecksum(cmd.Context(), address); err != nil {
 					return err
 				}
-				maps.Copy(all, sums)
 			}
 			var text strings.Builder
 			text.WriteString("# below spec.artifacts\n    checksums:\n")

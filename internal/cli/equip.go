@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
+	"quorate.dev/quorate/internal/spec"
 )
 
 // sends says whether a plan brings programs or images to hosts.
@@ -71,7 +72,17 @@ func missing(stop engine.Stop) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return store.Missing(stop.Artifacts.Versions, goal.Needed(stop.File))
+	var all []string
+	for _, arch := range stop.File.Spec.Processors() {
+		list, err := store.Missing(stop.Artifacts.Versions, arch, goal.Needed(stop.File, arch))
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range slices.Concat(list, store.MissingOfPlugin(arch, pluginImages(stop.File, stop.Artifacts, arch))) {
+			all = append(all, strings.TrimSuffix(name+" for "+arch, " for "+spec.AMD64))
+		}
+	}
+	return all, nil
 }
 
 // sayMissing names what an apply of the plan will build or download first.

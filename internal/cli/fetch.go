@@ -16,11 +16,7 @@ import (
 // sourceOf is where a file's artefacts come from.
 func (t *target) sourceOf(file *spec.Cluster, kind string, store *artifact.Store) (artifact.Source, error) {
 	of := file.Spec.Artifacts
-	beside := ""
-	if t.file != "-" && t.file != "" {
-		beside = filepath.Dir(t.file)
-	}
-	src, err := artifact.NewSource(kind, store, artifact.Trust{BaseURLs: of.BaseURLs, Checksums: of.Checksums}, beside)
+	src, err := artifact.NewSource(kind, store, artifact.Trust{BaseURLs: of.BaseURLs, Checksums: of.Checksums}, t.folder())
 	if err != nil {
 		return nil, usageError{err}
 	}
@@ -46,58 +42,80 @@ func artifacts(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifact
 	if err != nil {
 		return a, err
 	}
-	flavour := goal.Needed(file)
-	view := artifactProgress(cmd.ErrOrStderr(), a.Versions, artifact.Parts(flavour.Programs, flavour.Set))
-	defer view.close()
-	progress := view.on
-	if a.Programs, err = src.Fetch(ctx, a.Versions, goal.Arch, flavour.Programs, progress); err != nil {
-		return a, err
-	}
 	if a.S3Credentials, err = s3Credentials(file.Spec.Bucket()); err != nil {
 		return a, err
 	}
-	if err := ownPrograms(ctx, store, file, &a, progress); err != nil {
+	if err := t.ownFiles(ctx, file, &a); err != nil {
 		return a, err
 	}
-	if flavour.Set != "" {
-		if a.Images, err = src.Images(ctx, a.Versions, goal.Arch, flavour.Set, flavour.Images, progress); err != nil {
+	for _, arch := range file.Spec.Processors() {
+		n := goal.Needed(file, arch)
+		view := artifactProgress(cmd.ErrOrStderr(), a.Versions, artifact.Parts(n.Programs, n.Set))
+		b := builder{ctx, store, src, a.Versions, arch, a.For(arch), view.on}
+		if err = b.build(n, goal.OwnPrograms(file)); err == nil {
+			b.PluginImages, err = t.pluginSet(ctx, file, a, arch, view.on)
+		}
+		if view.close(); err != nil {
 			return a, err
 		}
 	}
-	if few := flavour.WorkerImages(); len(few) < len(flavour.Images) {
-		if a.WorkerImages, err = store.Part(ctx, a.Images, a.Versions, goal.Arch, "worker", few); err != nil {
-			return a, err
+	return a, nil
+}
+
+// builder gets the artefacts of one processor.
+type builder struct {
+	ctx   context.Context
+	store *artifact.Store
+	src   artifact.Source
+	v     artifact.Versions
+	arch  string
+	*goal.Built
+	progress func(artifact.Event)
+}
+
+func (b builder) build(n artifact.Needed, own []string) (err error) {
+	if b.Programs, err = b.src.Fetch(b.ctx, b.v, b.arch, n.Programs, b.progress); err != nil {
+		return err
+	}
+	for _, name := range own {
+		f, err := artifact.Own(b.ctx, b.store, name, b.arch, b.progress)
+		if err != nil {
+			return err
+		}
+		b.Programs = append(b.Programs, f)
+	}
+	if n.Set != "" {
+		if b.Images, err = b.src.Images(b.ctx, b.v, b.arch, n.Set, n.Images, b.progress); err != nil {
+			return err
 		}
 	}
-	if err := emulators(ctx, src, flavour, &a, progress); err != nil {
-		return a, err
+	if few := n.WorkerImages(); len(few) < len(n.Images) {
+		if b.WorkerImages, err = b.store.Part(b.ctx, b.Images, b.v, b.arch, "worker", few); err != nil {
+			return err
+		}
 	}
-	return a, ownFiles(file, &a)
+	return b.emulators(n)
 }
 
 // emulators brings the programs or images of a control plane that emulates.
-func emulators(ctx context.Context, src artifact.Source, n artifact.Needed, a *goal.Artifacts, progress func(artifact.Event)) (err error) {
+func (b builder) emulators(n artifact.Needed) (err error) {
 	switch first := release.Emulators[0]; {
-	case a.Versions.Ahead == "":
+	case b.v.Ahead == "":
 	case slices.Contains(n.Images, first):
-		a.AheadImages, err = src.Images(ctx, a.Versions.Next(), goal.Arch, n.Set, n.Images, progress)
+		b.AheadImages, err = b.src.Images(b.ctx, b.v.Next(), b.arch, n.Set, n.Images, b.progress)
 	case slices.Contains(n.Programs, first):
 		var ahead []artifact.File
-		ahead, err = src.Fetch(ctx, a.Versions.Next(), goal.Arch, release.Emulators, progress)
-		a.Programs = slices.DeleteFunc(a.Programs, func(f artifact.File) bool { return slices.Contains(release.Emulators, f.Name) })
-		a.Programs = append(a.Programs, ahead...)
+		ahead, err = b.src.Fetch(b.ctx, b.v.Next(), b.arch, release.Emulators, b.progress)
+		b.Programs = slices.DeleteFunc(b.Programs, func(f artifact.File) bool { return slices.Contains(release.Emulators, f.Name) })
+		b.Programs = append(b.Programs, ahead...)
 	}
 	return err
 }
 
-// ownPrograms adds those that come with quorate; their digests are a part of the plan.
-func ownPrograms(ctx context.Context, store *artifact.Store, file *spec.Cluster, a *goal.Artifacts, progress func(artifact.Event)) error {
-	for _, name := range goal.OwnPrograms(file) {
-		f, err := artifact.Own(ctx, store, name, progress)
-		if err != nil {
-			return err
-		}
-		a.Programs = append(a.Programs, f)
+// folder is the cluster file's, where a bundle may lie; "": it has none.
+func (t *target) folder() string {
+	if t.file == "-" || t.file == "" {
+		return ""
 	}
-	return nil
+	return filepath.Dir(t.file)
 }

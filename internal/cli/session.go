@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -191,28 +193,34 @@ func identified(cmd *cobra.Command, t *target, file *spec.Cluster, without func(
 	if err != nil {
 		return a, err
 	}
-	for _, name := range artifact.Flavour(file.Spec.Kubernetes.Flavour, false).Programs {
-		a.Programs = append(a.Programs, artifact.File{Name: name})
-	}
 	if a.S3Credentials, err = s3Credentials(file.Spec.Bucket()); err != nil && without("the timer", err) != nil {
 		return a, err
 	}
-	for _, name := range goal.OwnPrograms(file) {
-		store, err := artifact.OpenStore("")
-		if err != nil {
-			return a, err
+	for _, arch := range file.Spec.Processors() {
+		built := a.For(arch)
+		for _, name := range artifact.Flavour(file.Spec.Kubernetes.Flavour, false).Programs {
+			built.Programs = append(built.Programs, artifact.File{Name: name})
 		}
-		own, unbuilt, err := artifact.OwnName(store, name)
-		if err != nil {
-			own, err = artifact.File{Name: name}, without(name, err)
+		for _, name := range goal.OwnPrograms(file) {
+			store, err := artifact.OpenStore("")
+			if err != nil {
+				return a, err
+			}
+			own, unbuilt, err := artifact.OwnName(store, name, arch)
+			if err != nil {
+				own, err = artifact.File{Name: name}, without(name, err)
+			}
+			if err != nil {
+				return a, err
+			}
+			built.Programs = append(built.Programs, own)
+			sayUnbuilt(cmd, own, unbuilt)
 		}
-		if err != nil {
-			return a, err
-		}
-		a.Programs = append(a.Programs, own)
-		sayUnbuilt(cmd, own, unbuilt)
 	}
-	return a, ownFiles(file, &a)
+	if err = t.ownFiles(cmd.Context(), file, &a); err != nil && !errors.As(err, new(usageError)) {
+		err = without("the network plugin", err)
+	}
+	return a, err
 }
 
 // sayUnbuilt says that apply would build a program of quorate's own first, and
@@ -230,7 +238,7 @@ func sayUnbuilt(cmd *cobra.Command, f artifact.File, tree string) {
 // manifest is the user's own pod network, if any.
 func manifest(file *spec.Cluster) ([]byte, error) {
 	cni := file.Spec.Network.CNI
-	if cni == spec.CNIBridge || cni == spec.CNINone {
+	if cni == spec.CNIBridge || cni == spec.CNINone || file.Spec.Network.HasPlugin() {
 		return nil, nil
 	}
 	text, err := localfile.Read(cni, maxManifest)
@@ -243,13 +251,14 @@ func manifest(file *spec.Cluster) ([]byte, error) {
 	return text, nil
 }
 
-// ownFiles are the user's own files that the cluster file names.
-func ownFiles(file *spec.Cluster, a *goal.Artifacts) (err error) {
+// ownFiles are the user's own files that the cluster file names, and the manifest of its network plugin.
+func (t *target) ownFiles(ctx context.Context, file *spec.Cluster, a *goal.Artifacts) (err error) {
 	if a.Manifest, err = manifest(file); err != nil {
 		return err
 	}
 	if a.Patches, err = spec.LoadPatches(file.Spec.PatchesFolder); err != nil {
 		return usageError{err}
 	}
-	return nil
+	_, err = t.plugin(ctx, file, a)
+	return err
 }

@@ -58,7 +58,11 @@ func Containerd(sc Scene) (workload.Service, error) {
 		return workload.Service{}, fmt.Errorf("containerd of %s: no pause image is known; this is a defect of quorate", sc.Self.Name)
 	}
 	at, l := sc.Layout.Containerd, sc.Layout
-	config := fmt.Sprintf(containerdConfig, at.Socket, sc.ImagePause, l.CNI.Bin, l.CNI.Conf, l.Bin, at.Root, at.State, at.Registries)
+	plugins := l.CNI.Bin
+	if !sc.bridged() { // where network plugins install their programs
+		plugins += "', '" + l.CNI.Others[0]
+	}
+	config := fmt.Sprintf(containerdConfig, at.Socket, sc.ImagePause, plugins, l.CNI.Conf, l.Bin, at.Root, at.State, at.Registries)
 	s := workload.UnitService(l.Unit(model.Containerd), workload.Unit{
 		Cluster:     sc.Cluster,
 		Description: "containerd container runtime",

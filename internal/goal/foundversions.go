@@ -46,7 +46,7 @@ func (g *Goal) foundVersions(h *Host, seen HostTraits) {
 			s.Version, names = to.Kubernetes, append(names, name, "kubeadm", "kubectl")
 		}
 	}
-	for _, f := range g.Artifacts.Programs {
+	for _, f := range h.Built.Programs {
 		if slices.Contains(names, f.Name) {
 			h.Spares = append(h.Spares, f)
 		}
@@ -69,7 +69,7 @@ func (g *Goal) foundImages(h *Host, etcd bool) {
 	if etcd {
 		h.Images = append(h.Images, sc.ImageEtcd)
 	}
-	for _, f := range g.Artifacts.Programs {
+	for _, f := range h.Built.Programs {
 		if len(h.Images) > 0 && (f.Name == "ctr" || f.Name == "crictl") {
 			h.Programs[g.Layout.Program(f.Name)] = f
 		}

@@ -60,6 +60,8 @@ type HostTraits struct {
 // Host is what one host must hold.
 type Host struct {
 	Node     topology.Node
+	Arch     string
+	Built    Built // for its processor
 	Scene    component.Scene
 	Services [model.NumComponents]*workload.Service // nil: not on this host
 	Certs    []pki.Cert
@@ -201,11 +203,6 @@ func (g *Goal) scene(nodes []topology.Node, seen map[model.HostID]HostTraits) (c
 		sc.APIServers, sc.EtcdMembers = g.masters, g.members
 	}
 	sc.EtcdCluster = etcdCluster(sc, seen)
-	for _, f := range g.Artifacts.Programs {
-		if f.Name == artifact.Balancer {
-			sc.BalancerSum = f.SHA256
-		}
-	}
 	for name, to := range map[string]*string{"pause": &sc.ImagePause, "coredns": &sc.ImageCoreDNS, "metrics-server": &sc.ImageMetricsServer,
 		"etcd": &sc.ImageEtcd, "kube-apiserver": &sc.ImageAPIServer, "kube-controller-manager": &sc.ImageControllerManager,
 		"kube-scheduler": &sc.ImageScheduler, "kube-proxy": &sc.ImageKubeProxy} {
@@ -233,7 +230,7 @@ func (g *Goal) ImageNames(sc component.Scene) []string {
 	if !sc.Self.ControlPlane && !sc.Self.Worker {
 		return nil
 	}
-	out := []string{sc.ImagePause, sc.ImageCoreDNS}
+	out := append([]string{sc.ImagePause, sc.ImageCoreDNS}, g.Artifacts.PluginImages...)
 	if g.File.Spec.Addons.MetricsServer {
 		out = append(out, sc.ImageMetricsServer)
 	}

@@ -28,12 +28,14 @@ func (g *Goal) host(base component.Scene, n topology.Node, seen HostTraits) (*Ho
 		sc.Pods[v] = g.Layout.Origin.Has(model.SharedConfig) && component.Table[v].On(sc) && (n.ControlPlane || n.Worker) &&
 			(v != model.Etcd || g.File.Spec.Etcd.Topology == spec.TopologyStacked)
 	}
-	h := &Host{Node: n, Scene: sc, Origin: g.originOf(n.Name, seen)}
+	built := *g.Artifacts.For(of.Processor())
+	sc.BalancerSum = built.Program(artifact.Balancer).SHA256
+	h := &Host{Node: n, Arch: of.Processor(), Built: built, Scene: sc, Origin: g.originOf(n.Name, seen)}
 	var err error
 	if h.System, err = system(sc); err != nil {
 		return nil, err
 	}
-	if h.Programs = g.programs(sc); h.Origin.Found() {
+	if h.Programs = g.programs(sc, built); h.Origin.Found() {
 		h.System = h.System.found(sc, func(n topology.Node) bool { return !g.File.IsFound(n.Name) && g.File.Runs(n.Name, model.Kubelet) })
 		maps.DeleteFunc(h.Programs, func(_ string, f artifact.File) bool { return f.Name != artifact.Balancer })
 	} else if h.Images = g.ImageNames(sc); g.Layout.Origin.Has(model.HostsAreCopied) { // programs and images are those of the other hosts

@@ -61,14 +61,6 @@ func OwnPrograms(file *spec.Cluster) (names []string) {
 	return names
 }
 
-// Keeper is the quorate that hosts get for their timer.
-func (g *Goal) Keeper() artifact.File {
-	if i := slices.IndexFunc(g.Artifacts.Programs, func(f artifact.File) bool { return f.Name == artifact.Keeper }); i >= 0 {
-		return g.Artifacts.Programs[i]
-	}
-	return artifact.File{Name: artifact.Keeper}
-}
-
 // KeeperFiles are those of a host's timer, its configuration first; none: it has no timer.
 func (g *Goal) KeeperFiles(h *Host) []host.File {
 	if g.File.Spec.Keep == nil || len(h.Certs) == 0 || h.Origin.Has(model.AskedOnly) {
@@ -107,8 +99,9 @@ func (g *Goal) keeper(h *Host) model.Installed {
 }
 
 func (g *Goal) keepConfig(h *Host) keep.Config {
-	c := keep.Config{Cluster: g.Want.Name, Host: h.Node.Name, Program: g.Keeper().SHA256, ControlPlane: h.Node.ControlPlane,
-		Server: h.Scene.Endpoint(), Days: g.File.Spec.PKI.CertificateDays,
+	c := keep.Config{Cluster: g.Want.Name, Host: h.Node.Name, Program: h.Built.Program(artifact.Keeper).SHA256,
+		ControlPlane: h.Node.ControlPlane,
+		Server:       h.Scene.Endpoint(), Days: g.File.Spec.PKI.CertificateDays,
 		PKI: g.Layout.PKI, KubeletClient: g.Layout.Kubelet.ClientPEM, EtcdData: g.Layout.Etcd.Data}
 	c.Keep.TextfileFolder = g.File.Spec.Keep.TextfileFolder
 	for _, cert := range h.Certs {

@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/component"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/spec"
 )
 
 // With a registry of the user's all images are named by it, as kubeadm names them,
@@ -26,7 +27,7 @@ func TestImageRepository(t *testing.T) {
 	if err != nil || !strings.Contains(string(shared), "imageRepository: registry.example.com/k8s\n") {
 		t.Errorf("%v\n%s", err, shared)
 	}
-	if n := Needed(g.File); n.Set != "" || len(n.Images) > 0 || len(n.Programs) == 0 {
+	if n := Needed(g.File, spec.AMD64); n.Set != "" || len(n.Images) > 0 || len(n.Programs) == 0 {
 		t.Errorf("brought is %+v", n)
 	}
 }

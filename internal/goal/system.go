@@ -16,9 +16,6 @@ import (
 	"quorate.dev/quorate/internal/workload"
 )
 
-// Arch is the processor the artefacts are for.
-const Arch = "amd64"
-
 // HostsPath holds a block of quorate's; its digest stands under this name.
 const HostsPath = "/etc/hosts"
 
@@ -104,7 +101,12 @@ func (g *Goal) CNIPlugins() []string {
 var runtime = []string{"containerd", "containerd-shim-runc-v2", "runc"}
 
 // Needed are the programs and images that quorate brings to the hosts of a cluster.
-func Needed(file *spec.Cluster) artifact.Needed {
+func Needed(file *spec.Cluster, arch string) artifact.Needed {
+	if slices.Contains(file.Spec.Processors(), arch) && !slices.ContainsFunc(file.Spec.Hosts, func(h spec.Host) bool {
+		return h.Processor() == arch && (h.Has(spec.RoleControlPlane) || h.Has(spec.RoleWorker))
+	}) { // such as a witness
+		return artifact.Needed{Programs: []string{"etcd", "etcdctl", "etcdutl"}}
+	}
 	if file.Spec.Origin().Has(model.HostsAreCopied) { // hosts get the programs that the others have; these are for upgrades
 		return artifact.Needed{Programs: []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy",
 			"kubectl"}}
@@ -117,7 +119,7 @@ func Needed(file *spec.Cluster) artifact.Needed {
 }
 
 // programs are the links that a host must have, by path.
-func (g *Goal) programs(sc component.Scene) map[string]artifact.File {
+func (g *Goal) programs(sc component.Scene, built Built) map[string]artifact.File {
 	n, names := sc.Self, map[string][]string{}
 	put := func(dir string, programs ...string) {
 		for _, p := range programs {
@@ -153,7 +155,7 @@ func (g *Goal) programs(sc component.Scene) map[string]artifact.File {
 		}
 	}
 	out := map[string]artifact.File{}
-	for _, f := range g.Artifacts.Programs {
+	for _, f := range built.Programs {
 		for _, at := range names[f.Name] {
 			out[at] = f
 		}

@@ -99,7 +99,8 @@ func (of Cluster) targets() (out []Target) {
 		if f.Err != nil {
 			c.Away = f.Err.Error()
 		}
-		c.Pods = podsOf(ob.Goal, to, c)
+		c.Pods, c.Translated = podsOf(ob.Goal, to, c), !slices.Contains(f.Addresses, h.Address) || file.HostSSH(h).Jump != ""
+		c.Tunnelled = to.Scene.Tunnelled
 		out = append(out, c)
 	}
 	return out

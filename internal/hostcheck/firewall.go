@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/component"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/spec"
 )
@@ -13,7 +14,14 @@ import (
 // opening is something that a host's firewall must let in.
 type opening struct {
 	from string // an address or a network; "": anybody
-	port string // of TCP; "": VRRP instead
+	port string // "": VRRP instead
+}
+
+func (o opening) protocol() string {
+	if o.port == component.TunnelPort {
+		return "udp"
+	}
+	return "tcp"
 }
 
 // openings are those of a host among all, by what it does.
@@ -28,6 +36,11 @@ func openings(t Target, all []Target, o Options) (out []opening) {
 	add(t.Door != "", "", t.Door)
 	for _, pods := range spec.Ranges(o.Pods) {
 		add(t.Roles.Node(), pods.String(), at.Kubelet.Port)
+	}
+	if t.Tunnelled != nil {
+		for _, n := range t.Tunnelled() {
+			add(true, n.Address, component.TunnelPort)
+		}
 	}
 	for _, p := range all {
 		if p.ID == t.ID {
@@ -76,7 +89,7 @@ func ufwRules(needed []opening, pods string) (out []string) {
 		case n.from == "":
 			out = append(out, "ufw allow "+n.port+"/tcp")
 		default:
-			out = append(out, fmt.Sprintf("ufw allow from %s to any port %s proto tcp", n.from, n.port))
+			out = append(out, fmt.Sprintf("ufw allow from %s to any port %s proto %s", n.from, n.port, n.protocol()))
 		}
 	}
 	for _, p := range spec.Ranges(pods) {
@@ -90,7 +103,7 @@ func firewalldRules(needed []opening, pods string) (out []string) {
 	for _, n := range needed {
 		what := "protocol value=vrrp"
 		if n.port != "" {
-			what = "port port=" + n.port + " protocol=tcp"
+			what = "port port=" + n.port + " protocol=" + n.protocol()
 		}
 		from := "family=ipv4 source address=" + cmp.Or(n.from, "0.0.0.0/0") + " "
 		if strings.Contains(n.from, ":") {

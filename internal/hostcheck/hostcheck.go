@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/topology"
 )
 
 // Target is a host that is to be checked.
@@ -37,6 +38,8 @@ type Target struct {
 	ImageNFT    string   // the version of nft that is in its kube-proxy's image; "": the host's is used, or one that fits all
 	Images      string   // where its container runtime keeps images; "": where the layout says
 	Pods        Pods
+	Translated  bool                   // SSH finds it at an address that is none of its own, or through another host
+	Tunnelled   func() []topology.Node // whose pods it reaches by VXLAN; nil: nobody's
 }
 
 func (t Target) images(at layout.Layout) string { return cmp.Or(t.Images, at.Containerd.Root) }
@@ -92,9 +95,10 @@ func Look(ctx context.Context, targets []Target, o Options) Report {
 	}
 	anyNew := slices.ContainsFunc(targets, func(t Target) bool { return t.New })
 	silent, untried := make([][]string, len(targets)), make([]error, len(targets))
+	from := make([]map[string]string, len(targets))
 	host.Each(targets, func(i int, t Target) {
 		if r.Hosts[i].Reached {
-			silent[i], untried[i] = reach(ctx, t, peers(t, there, anyNew, o))
+			silent[i], from[i], untried[i] = reach(ctx, t, peers(t, there, anyNew, o))
 		}
 	})
 	for i, t := range targets {
@@ -104,8 +108,9 @@ func Look(ctx context.Context, targets []Target, o Options) Report {
 				Fix:  "see that bash is there, and run quorate doctor hosts again"})
 		}
 		if len(silent[i]) > 0 { // on the way between an old host and a new one, whoever sees it
-			r.Findings = append(r.Findings, shut(t, silent[i], there))
+			r.Findings = append(r.Findings, shut(t, slices.Clone(silent[i]), there))
 		}
+		r.Findings = slices.Concat(r.Findings, otherCard(t, from[i], there, o), hidden(t, r.Hosts[i], targets, silent, o))
 		r.Findings = append(r.Findings, firewalls(t, r.Hosts[i], targets, o)...) // an old host must let a new one in
 		if r.Hosts[i].Reached && (t.New || !anyNew) {
 			r.Findings = append(r.Findings, judge(t, r.Hosts[i], o.Layout)...)

@@ -251,7 +251,7 @@ func TestScripts(t *testing.T) {
 	peers = append(peers, closed.Addr().String())
 	closed.Close()
 	defer l.Close()
-	if silent, err := reach(t.Context(), Target{Host: here()}, peers); len(silent) > 0 || err != nil {
+	if silent, _, err := reach(t.Context(), Target{Host: here()}, peers); len(silent) > 0 || err != nil {
 		t.Errorf("silent: %v, %v", silent, err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/workload"
 )
 
 //go:embed look.sh
@@ -154,18 +155,15 @@ func peers(t Target, all []Target, anyNew bool, o Options) (out []string) {
 	return out[:min(len(out), mostPeers)]
 }
 
-// reach is which peers say nothing; nil also when the host has no means to try.
-func reach(ctx context.Context, t Target, peers []string) ([]string, error) {
+// reach is which peers say nothing, and from which of its addresses the host asks each.
+func reach(ctx context.Context, t Target, peers []string) (silent []string, from map[string]string, err error) {
 	if len(peers) == 0 {
-		return nil, nil
+		return nil, nil, nil
 	}
 	a, err := host.Look(ctx, t.Host, host.Script{What: "connect to other hosts",
 		Text: "PEERS='" + strings.Join(peers, " ") + "'\n" + reachText})
-	if err != nil {
-		return nil, err
+	if err == nil && a.Text("tried") != "yes" {
+		return nil, nil, errors.New("it has no bash")
 	}
-	if a.Text("tried") != "yes" {
-		return nil, errors.New("it has no bash")
-	}
-	return strings.Fields(a.Text("silent")), nil
+	return strings.Fields(a.Text("silent")), workload.Pairs(a.Text("from"), " "), err
 }

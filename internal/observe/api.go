@@ -15,11 +15,12 @@ import (
 
 // APIView is what an API server says of the cluster.
 type APIView struct {
-	Err    error // why nobody says anything
-	Nodes  map[model.HostID]kubeapi.NodeStatus
-	Moving map[model.HostID][]kubeapi.Pod // what is still to move off nodes that leave
-	Addons map[string]model.Installed
-	Names  map[string]string // the server that a document names, by the document; "": none
+	Conflict string // what of the file a living cluster cannot become
+	Err      error  // why nobody says anything
+	Nodes    map[model.HostID]kubeapi.NodeStatus
+	Moving   map[model.HostID][]kubeapi.Pod // what is still to move off nodes that leave
+	Addons   map[string]model.Installed
+	Names    map[string]string // the server that a document names, by the document; "": none
 	// Departed are the hosts that left the file, by what the cluster keeps: of
 	// the file applied last, and of those before while they are not clean.
 	Departed []kubeapi.Departed
@@ -76,7 +77,7 @@ func keptHosts(text []byte) ([]kubeapi.Departed, error) {
 // CompareKept compares the file with what the cluster keeps: the text of the file applied
 // last, and the list of those that left a file earlier and are not seen clean.
 func (v *APIView) CompareKept(file *spec.Cluster, text []byte, list []kubeapi.Departed) error {
-	v.applied, v.Masters = nil, nil
+	v.applied, v.Masters, v.Conflict = nil, nil, otherNetwork(text, file.Spec.Network)
 	old, err := keptHosts(text)
 	if err != nil {
 		return fmt.Errorf("kube-system/quorate-cluster: %w", err)

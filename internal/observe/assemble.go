@@ -28,7 +28,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 	if o.Shared, c.Conflict = keys.Shared, keys.conflict; keys.conflict != "" {
 		o.Shared = nil // nothing is issued from either
 	}
-	c.Conflict, c.Leader = cmp.Or(c.Conflict, o.Etcd.Conflict), o.Etcd.Leader()
+	c.Conflict, c.Leader = cmp.Or(c.Conflict, o.Etcd.Conflict, o.API.Conflict), o.Etcd.Leader()
 	c.CAsCreated, c.Generations = keys.minted(g), keys.generations()
 	for id, f := range o.Facts {
 		h := model.Host{}

@@ -2,10 +2,17 @@ package observe
 
 import (
 	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/component"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/observe/probe"
+	"quorate.dev/quorate/internal/release"
+	"quorate.dev/quorate/internal/spec"
 )
 
 // tunnels says that pods cross routers, and what that needs.
@@ -28,6 +35,30 @@ func unfitNetwork(want *goal.Host, f probe.Facts) string {
 	case len(f.Advertised) > 0 && want.System.Sysctls[goal.ForwardIPv6] != "":
 		return fmt.Sprintf("it learns its IPv6 router from advertisements, and would lose it once it forwards for pods; "+
 			"set the sysctl net/ipv6/conf/%s/accept_ra to 2, for later boots too", f.Advertised[0])
+	}
+	return ""
+}
+
+// otherNetwork says what of the network that was applied last the file would take from under Services or pods; "" for nothing.
+func otherNetwork(applied []byte, now spec.Network) string {
+	var last struct {
+		Spec struct {
+			Network struct{ ServiceCIDR, CNI string }
+		}
+	}
+	if yaml.Unmarshal(applied, &last) != nil {
+		return ""
+	}
+	was := last.Spec.Network
+	for _, old := range spec.Ranges(was.ServiceCIDR) {
+		if !slices.ContainsFunc(spec.Ranges(now.ServiceCIDR), func(p netip.Prefix) bool { return p.Addr() == old.Addr() }) {
+			return fmt.Sprintf("its Services have addresses of %s, and cannot move; write that into spec.network.serviceCIDR again", old)
+		}
+	}
+	brought := func(cni string) bool { return cni == spec.CNIBridge || release.PluginAddress(cni) != "" }
+	if name, _, _ := strings.Cut(was.CNI, "@"); brought(was.CNI) && brought(now.CNI) && !strings.HasPrefix(now.CNI, name) {
+		return fmt.Sprintf("its pods use the network %s, and quorate does not move them to another; write that into spec.network.cni again",
+			was.CNI)
 	}
 	return ""
 }

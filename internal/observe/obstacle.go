@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/spec"
 )
 
 // maxOffset is how far a host's clock may be off: certificates are dated back
@@ -87,8 +88,10 @@ func onlyWorker(g *goal.Goal, o *Observation, id model.HostID, f probe.Facts) (f
 // it is named at once.
 func inTheWay(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f probe.Facts) (whys []string) {
 	note := func(format string, args ...any) { whys = append(whys, fmt.Sprintf(format, args...)) }
-	if got := map[string]string{"x86_64": "amd64", "aarch64": "arm64"}[f.Arch]; got != goal.Arch {
-		note("its processor is %s; the artefacts are for %s", f.Arch, goal.Arch)
+	if got := spec.ArchOf(f.Arch); got == "" {
+		note("its processor is %s; hosts must be amd64 or arm64", f.Arch)
+	} else if got != h.Arch {
+		note("its processor is %s, and by the file %s; write arch: %s at this host", f.Arch, h.Arch, got)
 	}
 	if off := f.Offset.Abs(); off > maxOffset {
 		note("its clock is %s off from this machine's; synchronise it (chrony, systemd-timesyncd), then apply again",

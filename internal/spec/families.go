@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/release"
 )
 
 // Network is the cluster's addressing and how pods reach each other.
@@ -23,7 +24,7 @@ type Network struct {
 	// With cni bridge: use VXLAN between all hosts, for a network that drops packets with the addresses of pods.
 	Tunnel bool `json:"tunnel,omitempty"`
 	// How pods reach each other. bridge: a bridge per host and routes between them, across routers by VXLAN;
-	// none: yours, later; or the path of a manifest.
+	// none: yours, later; flannel@VERSION or calico@VERSION, which quorate brings; or the path of a manifest.
 	CNI           string `json:"cni,omitempty" default:"bridge"`
 	ProxyMode     string `json:"proxyMode,omitempty" enum:"nftables,iptables,ipvs" default:"nftables"` // how kube-proxy leads to services
 	DNSDomain     string `json:"dnsDomain,omitempty" default:"cluster.local"`                          // under which services have their names
@@ -45,6 +46,9 @@ func Ranges(list string) (out []netip.Prefix) {
 
 // DualStack says that pods have addresses of both families.
 func (n Network) DualStack() bool { return strings.Contains(n.PodCIDR, ",") }
+
+// HasPlugin says that cni names a plugin that quorate brings.
+func (n Network) HasPlugin() bool { return release.PluginAddress(n.CNI) != "" }
 
 // HasIPv6 says that pods have such an address.
 func (n Network) HasIPv6() bool { return strings.Contains(n.PodCIDR, ":") }
@@ -153,8 +157,6 @@ func judgeFamilies(r *report, c *Cluster, pods, services []netip.Prefix) {
 	first, seconds := services[0].Addr(), map[string]string{}
 	if c.Spec.Origin().Has(model.HostsAreCopied) && families(services) != "IPv4" {
 		r.bad("spec.network.serviceCIDR", "an IPv4 range", "quorate cannot adopt hand-written units with IPv6 yet")
-	} else if c.Spec.Adopted != nil && first.Is6() {
-		r.bad("spec.network.serviceCIDR", "an IPv4 range first", "quorate cannot adopt a cluster whose first family is IPv6 yet")
 	}
 	for i, h := range c.Spec.Hosts {
 		path := item("spec.hosts", i)

@@ -34,8 +34,13 @@ func judgeNetwork(r *report, c *Cluster) {
 	if n.Tunnel && n.CNI != CNIBridge {
 		r.bad("spec.network.tunnel", "cni: bridge, or no such key", "it is for quorate's own pod network")
 	}
-	if n.CNI != CNIBridge && n.CNI != CNINone && !isManifest(n.CNI) {
-		r.bad("spec.network.cni", "bridge, none or the path of a manifest (.yaml)", "unknown cni %s", shown(n.CNI))
+	if n.HasPlugin() && (n.HasIPv6() || c.Spec.Adopted != nil) {
+		r.bad("spec.network.cni", "the path of a manifest that fits the cluster", "%s is brought only to IPv4 clusters that quorate has made",
+			n.CNI)
+	}
+	if n.CNI != CNIBridge && n.CNI != CNINone && !n.HasPlugin() && !isManifest(n.CNI) {
+		r.bad("spec.network.cni", "bridge, none, flannel@VERSION, calico@VERSION or the path of a manifest (.yaml)", "unknown cni %s",
+			shown(n.CNI))
 	}
 	if !isSubdomain(n.DNSDomain) {
 		r.bad("spec.network.dnsDomain", "a DNS name such as cluster.local", "%s is not one", shown(n.DNSDomain))

@@ -281,6 +281,8 @@ type Host struct {
 	InternalAddress string `json:"internalAddress,omitempty"`
 	// With dual stack: its address of the other family, for pods and services.
 	SecondAddress string `json:"secondAddress,omitempty"`
+	// Its processor: amd64, which is the default, or arm64.
+	Arch string `json:"arch,omitempty"`
 	// A control-plane may be a worker as well. A load-balancer runs what stands in front of the API servers, and nothing else.
 	Roles []string `json:"roles" enum:"control-plane,worker,etcd,load-balancer"`
 	// Labels of the node, beside those that the kubelet sets. One that leaves the file is taken away; those that others set stay.

@@ -32,7 +32,7 @@ func (o on) example(e Env, v model.Component) (model.HostID, host.Host, error) {
 		}
 	}
 	for _, id := range append(found, joined...) {
-		if h := e.Have.Hosts[id]; id != o.ID && h.Up() && h.Runs(v) && e.Goal.Hosts[id] != nil && e.On(id) != nil {
+		if h := e.Have.Hosts[id]; id != o.ID && h.Up() && h.Runs(v) && e.Goal.Host(id).Arch == e.Goal.Host(o.ID).Arch && e.On(id) != nil {
 			return id, e.On(id), nil
 		}
 	}

@@ -123,7 +123,7 @@ image=$(sed -nE "s/^ *sandbox(_image)? *= *['\"]([^'\"]+)['\"].*/\2/p" "$2" | he
 		return nil
 	}
 	image, err := from.Run(ctx, host.Cmd{What: "export " + lacks, Args: []string{"sh", "-c", find + `ctr -n k8s.io images export --platform linux/` +
-		`amd64 - "$image"`, "sh", args[0], args[1]}})
+		e.Goal.Host(s.ID).Arch + ` - "$image"`, "sh", args[0], args[1]}})
 	if err != nil || len(image.Stdout) == 0 {
 		e.Say("%s: the image %s could not be copied from %s; no pod starts there until its runtime has pulled it", s.ID, lacks, from.Name())
 		return nil

@@ -89,7 +89,7 @@ func (s Run) begins(ctx context.Context, e Env, h *goal.Host, pod edit.Pod) (edi
 // in an image only, and what reads data that no etcd serves runs on the host.
 func EtcdTools(ctx context.Context, e Env) error {
 	var files []artifact.File
-	for _, f := range e.Goal.Artifacts.Programs {
+	for _, f := range e.Goal.Host(model.HostID(e.Host.Name())).Built.Programs {
 		if slices.Contains([]string{"etcd", "etcdctl", "etcdutl"}, f.Name) {
 			files = append(files, f)
 		}

@@ -77,7 +77,7 @@ func (s Keeper) Do(ctx context.Context, e Env) error {
 	if !s.Want.Keeper.Valid {
 		return run("no_keeper")
 	}
-	where, err := place(ctx, e, []artifact.File{e.Goal.Keeper()})
+	where, err := place(ctx, e, []artifact.File{h.Built.Program(artifact.Keeper)})
 	if err != nil {
 		return err
 	}

@@ -89,7 +89,7 @@ func (s Run) restartWithPods(ctx context.Context, e Env) error {
 // addonInTurn says why an addon that is there is not changed yet: kubeadm must be the
 // wanted one, no pod may be newer than an API server, and nodes pull no images.
 func addonInTurn(have, want model.Cluster, at on, name string) error {
-	pods := name == addon.AddonKubeProxy || slices.Contains(workloads, name)
+	pods := name == addon.AddonKubeProxy || name == addon.AddonCNI || slices.Contains(workloads, name)
 	is, h := have.Addons[name].Or(model.Installed{}).Digest, have.Hosts[at.ID]
 	switch {
 	case name == goal.ProxyAddon, name == goal.DNSAddon:

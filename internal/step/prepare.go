@@ -243,7 +243,7 @@ func (s Images) Do(ctx context.Context, e Env) error {
 	if e.Goal.File.Spec.ImageRepository != "" {
 		return s.pull(ctx, e, h)
 	}
-	for _, f := range e.Goal.Artifacts.ImagesFor(h.Node) {
+	for _, f := range h.Built.ImagesFor(h.Node) {
 		if err := s.imports(ctx, e, h, f); err != nil {
 			return err
 		}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/artifact"
-	"quorate.dev/quorate/internal/goal"
+	"quorate.dev/quorate/internal/spec"
 )
 
 // TestCloud: a machine as clouds deliver it goes on serving, with nobody running apply,
@@ -58,7 +58,7 @@ func (c *cluster) sendTestImage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	set, err := artifact.NewModules(store).Images(t.Context(), v, goal.Arch, "test", []string{"quorate-test"}, nil)
+	set, err := artifact.NewModules(store).Images(t.Context(), v, spec.AMD64, "test", []string{"quorate-test"}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,10 +14,10 @@ import (
 // far skips a test that would leave other versions in the store of all others.
 func far(t *testing.T) {
 	if os.Getenv("QUORATE_E2E_FAR") == "" {
-		t.Skip("it needs a store of its own: PARTS=far make test-all")
+		t.Skip("it needs a store of its own: make test-all gives it one")
 	}
 	was := patience
-	patience *= 5 // one apply makes many upgrades
+	patience *= 5 // one command compiles much, or makes many upgrades
 	t.Cleanup(func() { patience = was })
 }
 

@@ -3,11 +3,14 @@
 package e2e
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"strings"
 	"testing"
+	"time"
 
+	"quorate.dev/quorate/internal/drill"
 	"quorate.dev/quorate/internal/spec"
 )
 
@@ -100,4 +103,91 @@ sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.all.send_redirects=0 net.ipv4.con
 	}
 	c.on(t, "w2", `set -e; ip addr add 192.0.2.22/24 dev host0; ip route add $2 dev host0; ip route replace $1 via 192.0.2.1`,
 		c.Prefix().String(), c.Gateway().String())
+}
+
+// TestNetworkRefused: a control plane whose packets leave by another address, and a worker behind NAT.
+func TestNetworkRefused(t *testing.T) {
+	c := newCluster(t, "nat", 2, 1)
+	c.on(t, "cp2", `ip addr add 192.0.2.12/32 dev host0`)
+	c.on(t, "w1", `set -e; ip addr add 198.51.100.21/32 dev host0`)
+	for _, h := range c.controlPlanes() {
+		c.on(t, h, `ip route add unreachable 198.51.100.0/24; ip route add 192.0.2.0/24 dev host0`)
+	}
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.Hosts[1].InternalAddress = "192.0.2.12"
+		f.Spec.Hosts[2].InternalAddress, f.Spec.Hosts[2].SSH = "198.51.100.21", &spec.SSH{Jump: "root@" + c.address(t, "cp1")}
+	})
+	c.plan(t).want(t, 3).says(t, "etcd takes it only from 192.0.2.12", "as happens behind NAT")
+}
+
+// TestNetworkAdopted: what plain kubeadm has made with IPv6 gets an endpoint and two more control planes.
+func TestNetworkAdopted(t *testing.T) {
+	for _, ip := range []string{"6", "dual"} {
+		t.Run(ip, func(t *testing.T) {
+			c := newCluster(t, "sixfound", 3, 1, "--ip", ip)
+			var more []spec.Host
+			c.edit(t, func(f *spec.Cluster) {
+				more = f.Spec.Hosts[1:3]
+				t.Setenv("PODS", f.Spec.Network.PodCIDR)
+				t.Setenv("SERVICES", f.Spec.Network.ServiceCIDR)
+			})
+			endpoint := c.adopted(t, "", "cp1", "w1")
+			c.edit(t, func(f *spec.Cluster) {
+				f.Spec.ControlPlaneEndpoint, f.Spec.LoadBalancer = endpoint, spec.LoadBalancer{Kind: spec.BuiltinBalancer}
+				f.Spec.Hosts = append(f.Spec.Hosts, more...)
+			})
+			c.apply(t).want(t, 0)
+			c.networked(t, c.of("")...)
+			c.nothingToDo(t)
+			run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, "tolerates the loss of any one host")
+			c.drilled(t, "hang-apiserver@cp1", "--for", "3s")
+		})
+	}
+}
+
+// TestNetworkRatios prints how IPv6 and VXLAN compare. On IPv6 a control plane is replaced as well.
+func TestNetworkRatios(t *testing.T) {
+	var four [3]float64
+	for _, ip := range []string{"4", "dual", "6"} {
+		t.Run(ip, func(t *testing.T) {
+			c := newCluster(t, "ratios", 4, 2, "--ip", ip)
+			only, took := c.chooser(t), [3]float64{}
+			only("cp1", "w1", "w2")
+			took[0] = c.apply(t).want(t, 0).took.Seconds()
+			if ip == "4" {
+				routed := c.throughput(t)
+				c.edit(t, func(f *spec.Cluster) { f.Spec.Network.Tunnel = true })
+				c.apply(t).want(t, 0)
+				t.Logf("pod to pod: %.2f GB/s by routes, %.2f of that by VXLAN (target 0.8)", routed, c.throughput(t)/routed)
+				c.edit(t, func(f *spec.Cluster) { f.Spec.Network.Tunnel = false })
+				c.apply(t).want(t, 0)
+			}
+			only("cp1", "cp2", "cp3", "w1", "w2")
+			took[1] = c.apply(t).want(t, 0).took.Seconds()
+			took[2] = c.drilled(t, "cut", "--for", "3s").Drills[0].Figure(drill.Reads).Measured.Duration().Seconds()
+			for i, what := range []string{"create", "grow", "fail over"} {
+				four[i] = cmp.Or(four[i], took[i])
+				t.Logf("%s: %.2f s, %.2f of IPv4 (target 1.1)", what, took[i], took[i]/four[i])
+			}
+			if ip == "6" {
+				only("cp1", "cp2", "cp4", "w1", "w2")
+				c.probed(t)
+				c.nothingToDo(t)
+			}
+		})
+	}
+}
+
+// throughput is that of one stream between the two pods of CoreDNS, in GB/s: the best of three.
+func (c *cluster) throughput(t *testing.T) (best float64) {
+	const inPod = `nsenter -n -t $(pidof coredns) socat -u -b 262144 `
+	at := strings.Fields(c.kubectl(t, "cp1", "-n", "kube-system", "get", "pods", "-l", "k8s-app=kube-dns", "-o",
+		"jsonpath={..nodeName} {..podIP}"))
+	for range 3 {
+		c.on(t, at[0], `systemd-run -q `+inPod+`TCP-LISTEN:5001,reuseaddr /dev/null; sleep 0.5`)
+		begun := time.Now()
+		c.on(t, at[1], inPod+`/dev/zero,readbytes=2000000000 TCP:$1:5001`, at[2])
+		best = max(best, 2/time.Since(begun).Seconds())
+	}
+	return best
 }

@@ -223,17 +223,17 @@ func stored(t *testing.T, file *spec.Cluster) goal.Artifacts {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if a.Programs, err = source.Fetch(t.Context(), a.Versions, goal.Arch, artifact.SystemdNames(), nil); err != nil {
+	if a.AMD64.Programs, err = source.Fetch(t.Context(), a.Versions, spec.AMD64, artifact.SystemdNames(), nil); err != nil {
 		t.Fatal(err)
 	}
 	if file.Spec.LoadBalancer.Kind == spec.BuiltinBalancer {
-		lb, err := artifact.Own(t.Context(), store, artifact.Balancer, nil)
+		lb, err := artifact.Own(t.Context(), store, artifact.Balancer, spec.AMD64, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		a.Programs = append(a.Programs, lb)
+		a.AMD64.Programs = append(a.AMD64.Programs, lb)
 	}
-	if a.Images, err = source.Images(t.Context(), a.Versions, goal.Arch, "systemd", artifact.SystemdImages(false), nil); err != nil {
+	if a.AMD64.Images, err = source.Images(t.Context(), a.Versions, spec.AMD64, "systemd", artifact.SystemdImages(false), nil); err != nil {
 		t.Fatal(err)
 	}
 	return a

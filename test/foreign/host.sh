@@ -80,6 +80,7 @@ printf 'overlay\nbr_netfilter\n' >/etc/modules-load.d/k8s.conf
 printf 'net.ipv4.ip_forward = 1\nnet.bridge.bridge-nf-call-iptables = 1\n' >/etc/sysctl.d/k8s.conf
 systemd-detect-virt -qc || modprobe br_netfilter
 sysctl -q -w net.ipv4.ip_forward=1
+[ -z "$(ip -6 addr show scope global)" ] || sysctl -q -w net.ipv6.conf.all.forwarding=1 net.ipv6.conf.default.forwarding=1
 mkdir -p /etc/kubernetes/extra && echo 'the platform team keeps something here' >/etc/kubernetes/extra/README
 systemctl daemon-reload
 systemctl enable -q --now containerd

@@ -28,7 +28,8 @@ for h; do
 	pids="$pids $!"
 done
 for p in $pids; do wait "$p"; done
-address=$(on "$first" "ip -4 -o addr show scope global | sed -n 's/.* inet \([^/]*\).*/\1/p' | head -n 1")
+address=$(on "$first" "ip -o addr show scope global | sed -n 's/.* inet6* \([^/]*\).*/\1/p' | head -n 1")
+case $address in *:*) server="[$address]:6443" ;; *) server=$address:6443 ;; esac
 token=abcdef.0123456789abcdef
 endpoint=${ENDPOINT:-}
 pki=/etc/kubernetes/pki version=v1beta4 args='[{name: event-ttl, value: 2h}]' places=
@@ -65,7 +66,7 @@ apiVersion: kubeadm.k8s.io/$version
 kind: InitConfiguration
 bootstrapTokens: [{token: $token, ttl: 1h}]
 certificateKey: "$(printf 'ab%.0s' $(seq 32))"
-localAPIEndpoint: {advertiseAddress: $address, bindPort: 6443}
+localAPIEndpoint: {advertiseAddress: "$address", bindPort: 6443}
 ${machine:+timeouts:
   controlPlaneComponentHealthCheck: 12m}
 nodeRegistration:
@@ -77,7 +78,7 @@ kind: ClusterConfiguration
 kubernetesVersion: v$kubernetes
 ${endpoint:+controlPlaneEndpoint: $endpoint}
 $places
-networking: {podSubnet: 10.244.0.0/16, serviceSubnet: 10.96.0.0/12}
+networking: {podSubnet: "${PODS:-10.244.0.0/16}", serviceSubnet: "${SERVICES:-10.96.0.0/12}"}
 apiServer:
   certSANs: [k8s.example.com, 203.0.113.7]
   extraArgs: $args
@@ -120,7 +121,7 @@ for h; do
 	*) # kubeadm brings it to its own place only
 		[ -z "${OLD:-}" ] || on "$first" "cat $pki/ca.crt" | on "$h" "mkdir -p $pki && cat >$pki/ca.crt" ;;
 	esac
-	on "$h" "kubeadm join ${endpoint:-$address:6443} --token $token --discovery-token-ca-cert-hash sha256:$hash $more \
+	on "$h" "kubeadm join '${endpoint:-$server}' --token $token --discovery-token-ca-cert-hash sha256:$hash $more \
 		--ignore-preflight-errors=$ignored >/root/join.log 2>&1 || { tail -n 20 /root/join.log >&2; exit 1; }"
 done
 sh "$here/network.sh" "$lab" $joined

@@ -6,7 +6,7 @@ quorate=${QUORATE:-quorate}
 on() { h=$1; shift; "$quorate" lab exec "$lab/$h" -- sh -c "$*"; }
 nodes=
 for h; do
-	address=$(on "$h" "ip -4 -o addr show scope global | sed -n 's/.* inet \([^/]*\).*/\1/p' | grep -v '^10\.244\.' | head -n 1")
+	address=$(on "$h" "ip -o addr show scope global | sed -n '/ cni0 /!s/.* inet6* \([^/]*\).*/\1/p' | head -n 1")
 	for i in $(seq 300); do # by its address: a node may have another name than its host
 		cidr=$(on "$1" "kubectl --kubeconfig /etc/kubernetes/admin.conf get node \
 			-o 'jsonpath={.items[?(@.status.addresses[0].address==\"$address\")].spec.podCIDR}' 2>/dev/null" || true)
@@ -24,10 +24,11 @@ ip route replace $cidr via $address"; fi
 	done <<EOF
 $nodes
 EOF
+	case $own in *:*) all=::/0 ;; *) all=0.0.0.0/0 ;; esac
 	on "$h" "cat >/etc/cni/net.d/10-bridge.conflist" <<EOF
 {"cniVersion":"1.0.0","name":"pods","plugins":[
  {"type":"bridge","bridge":"cni0","isGateway":true,"hairpinMode":true,"ipMasq":false,
-  "ipam":{"type":"host-local","ranges":[[{"subnet":"$own"}]],"routes":[{"dst":"0.0.0.0/0"}]}},
+  "ipam":{"type":"host-local","ranges":[[{"subnet":"$own"}]],"routes":[{"dst":"$all"}]}},
  {"type":"portmap","capabilities":{"portMappings":true}}]}
 EOF
 	printf '#!/bin/sh\n# routes to the pods of the other hosts%s\n' "$routes" | on "$h" "cat >/etc/pod-routes.sh && chmod 755 /etc/pod-routes.sh"

@@ -33,6 +33,7 @@ const lookTimeout = 30 * time.Second
 
 // Host is what was seen on one host. Problem says why nothing was.
 type Host struct {
+	arch      string
 	Name      string        `json:"name"`
 	Address   string        `json:"address"`
 	Problem   string        `json:"problem,omitempty"`
@@ -147,7 +148,7 @@ var inet = regexp.MustCompile(` inet6? ([^ /]+)`)
 
 // readUnits reads the answer of units.sh.
 func (h *Host) readUnits(a host.Answer) {
-	h.Name = a.Text("hostname")
+	h.Name, h.arch = a.Text("hostname"), a.Text("arch")
 	for _, m := range inet.FindAllStringSubmatch(a.Text("address"), -1) {
 		h.addresses = append(h.addresses, m[1])
 	}

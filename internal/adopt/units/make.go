@@ -141,7 +141,7 @@ func (m *maker) hosts() {
 	s := &m.file.Spec
 	for _, h := range m.Hosts {
 		name := cmp.Or(m.Nodes[h.Address], strings.ToLower(h.Name))
-		one := spec.Host{Name: name, Address: h.Address}
+		one := spec.Host{Name: name, Address: h.Address, Arch: spec.ArchKey(h.arch)}
 		if of, own := m.Of[h.by]; own {
 			one.SSH = of.SSH
 			if of.Address != h.Address {

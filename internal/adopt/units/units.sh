@@ -1,5 +1,6 @@
 # Read-only: nothing here writes, and no program of the cluster's is run. Prints in which units the cluster's programs run, and what their files say.
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+frame "arch"; uname -m
 frame "hostname"; cat /proc/sys/kernel/hostname
 frame "address"; ip -o addr show scope global 2>/dev/null
 frame "now"; date +%s

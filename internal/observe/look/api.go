@@ -1,7 +1,9 @@
 package look
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -66,7 +68,7 @@ func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observ
 		return err
 	}
 	asks := []func() error{
-		func() error { return addons(ctx, v, c, ob.Goal) },
+		func() error { return cmp.Or(addons(ctx, v, c, ob.Goal), plugin(ctx, v, c, ob, nodes)) },
 		func() error { return kept(ctx, v, c, ob.Goal.File) },
 	}
 	if ob.Goal.Want.Origin.Has(model.StoredConfigRules) {
@@ -148,6 +150,31 @@ func addons(ctx context.Context, v *observe.APIView, c *kubeapi.Client, g *goal.
 		}
 	}
 	return proxyVersion(ctx, v, c, g)
+}
+
+// plugin: a network plugin that quorate brings does its work when its DaemonSets are rolled out. Nodes whose
+// kubelets were not seen to run are not waited for.
+func plugin(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observe.Observation, nodes []kubeapi.NodeStatus) error {
+	is := v.Addons[addon.AddonCNI]
+	if !ob.Goal.File.Spec.Network.HasPlugin() || !is.Valid {
+		return nil
+	}
+	var away int32
+	for _, n := range nodes {
+		away += int32(model.Rank(!ob.Facts[model.HostID(n.Name)].Up(model.Kubelet)))
+	}
+	sets, err := addon.Daemons(ob.Goal.Artifacts.Manifest)
+	for _, d := range sets {
+		text, err := c.Raw(ctx, "/apis/apps/v1/namespaces/"+d.Namespace+"/daemonsets/"+d.Name, nil)
+		if err = cmp.Or(err, json.Unmarshal(text, &d)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		s := d.Status
+		is.Valid = is.Valid && err == nil && s.ObservedGeneration >= d.Generation &&
+			min(s.UpdatedNumberScheduled, s.NumberAvailable) >= max(1, s.DesiredNumberScheduled-away)
+	}
+	v.Addons[addon.AddonCNI] = is
+	return err
 }
 
 // Departed reads the hosts that left the file and are not forgotten yet.

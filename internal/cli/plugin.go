@@ -1,0 +1,78 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+
+	"quorate.dev/quorate/internal/addon"
+	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/goal"
+	"quorate.dev/quorate/internal/release"
+	"quorate.dev/quorate/internal/spec"
+)
+
+// pluginSource is where a network plugin comes from, whatever the file says of programs.
+func (t *target) pluginSource(file *spec.Cluster) (*artifact.Auto, error) {
+	store, err := artifact.OpenStore("")
+	if err != nil {
+		return nil, err
+	}
+	src, err := t.sourceOf(file, "auto", store)
+	auto, _ := src.(*artifact.Auto)
+	return auto, err
+}
+
+// plugin gives the artefacts the manifest of a network plugin that the file names, and returns it as published.
+func (t *target) plugin(ctx context.Context, file *spec.Cluster, a *goal.Artifacts) (f artifact.File, err error) {
+	n := file.Spec.Network
+	if !n.HasPlugin() {
+		return f, nil
+	}
+	src, err := t.pluginSource(file)
+	if err != nil {
+		return f, err
+	}
+	if f, err = src.PluginManifest(ctx, a.Versions, file.Spec.Processors()[0], release.PluginAddress(n.CNI)); err != nil {
+		return f, err
+	}
+	text, err := os.ReadFile(f.Path)
+	if err != nil {
+		return f, err
+	}
+	if a.Manifest, a.PluginImages, err = addon.Plugin(text, n.PodCIDR); err != nil {
+		return f, usageError{fmt.Errorf("spec.network.cni: %s: %w; edit a copy of %s, and name that", n.CNI, err, f.Path)}
+	}
+	return f, nil
+}
+
+// pluginImages are those that quorate brings to hosts of a processor.
+func pluginImages(file *spec.Cluster, a goal.Artifacts, arch string) []string {
+	if goal.Needed(file, arch).Set == "" {
+		return nil
+	}
+	return a.PluginImages
+}
+
+// pluginSet gets them.
+func (t *target) pluginSet(ctx context.Context, file *spec.Cluster, a goal.Artifacts, arch string,
+	progress func(artifact.Event)) (artifact.File, error) {
+	src, err := t.pluginSource(file)
+	if refs := pluginImages(file, a, arch); err == nil && len(refs) > 0 {
+		return src.PluginImages(ctx, a.Versions, arch, refs, progress)
+	}
+	return artifact.File{}, err
+}
+
+// pluginFiles are all of it, for a bundle.
+func (t *target) pluginFiles(ctx context.Context, file *spec.Cluster, v artifact.Versions, archs []string) ([]artifact.File, error) {
+	a := goal.Artifacts{Versions: v}
+	f, err := t.plugin(ctx, file, &a)
+	files := []artifact.File{f}
+	for i := 0; i < len(archs) && err == nil; i++ {
+		f, err = t.pluginSet(ctx, file, a, archs[i], nil)
+		files = append(files, f)
+	}
+	return slices.DeleteFunc(files, func(f artifact.File) bool { return f.Name == "" }), err
+}
