@@ -46,6 +46,9 @@ func (g *Goal) foundVersions(h *Host, seen HostTraits) {
 			s.Version, names = to.Kubernetes, append(names, name, "kubeadm", "kubectl")
 		}
 	}
+	if s := h.Services[model.Etcd]; s != nil && g.Layout.Origin.Has(model.HostsAreCopied) && !g.File.Spec.LeavesEtcd() {
+		s.Version, names = g.Artifacts.Versions.Etcd, append(names, etcdPrograms...)
+	}
 	for _, f := range h.Built.Programs {
 		if slices.Contains(names, f.Name) {
 			h.Spares = append(h.Spares, f)

@@ -98,6 +98,8 @@ func (g *Goal) CNIPlugins() []string {
 	return append(own, "firewall", "ptp")
 }
 
+var etcdPrograms = []string{"etcd", "etcdctl", "etcdutl"}
+
 var runtime = []string{"containerd", "containerd-shim-runc-v2", "runc"}
 
 // Needed are the programs and images that quorate brings to the hosts of a cluster.
@@ -105,11 +107,15 @@ func Needed(file *spec.Cluster, arch string) artifact.Needed {
 	if slices.Contains(file.Spec.Processors(), arch) && !slices.ContainsFunc(file.Spec.Hosts, func(h spec.Host) bool {
 		return h.Processor() == arch && (h.Has(spec.RoleControlPlane) || h.Has(spec.RoleWorker))
 	}) { // such as a witness
-		return artifact.Needed{Programs: []string{"etcd", "etcdctl", "etcdutl"}}
+		return artifact.Needed{Programs: etcdPrograms}
 	}
 	if file.Spec.Origin().Has(model.HostsAreCopied) { // hosts get the programs that the others have; these are for upgrades
-		return artifact.Needed{Programs: []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy",
+		n := artifact.Needed{Programs: []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy",
 			"kubectl"}}
+		if !file.Spec.LeavesEtcd() {
+			n.Programs = append(n.Programs, etcdPrograms...)
+		}
+		return n
 	}
 	n := artifact.Flavour(file.Spec.Kubernetes.Flavour, file.Spec.Addons.MetricsServer)
 	if file.Spec.ImageRepository != "" {
@@ -142,7 +148,7 @@ func (g *Goal) programs(sc component.Scene, built Built) map[string]artifact.Fil
 		put(g.Layout.Bin, artifact.Balancer)
 	}
 	if n.Etcd {
-		put(g.Layout.Bin, "etcd", "etcdctl", "etcdutl")
+		put(g.Layout.Bin, etcdPrograms...)
 	}
 	if n.ControlPlane {
 		put(g.Layout.Bin, "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl")

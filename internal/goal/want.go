@@ -37,9 +37,11 @@ func (g *Goal) want(h *Host, sc component.Scene) model.Host {
 	if g.File.Spec.Adopted != nil {
 		m.Marked = model.Is(true)
 	}
-	if len(h.Spares) > 0 {
-		m.Spares = g.Artifacts.Versions.Kubernetes
+	var spares model.Set[string]
+	for _, f := range h.Spares {
+		spares = spares.With(g.Artifacts.Versions.Of(f.Name))
 	}
+	m.Spares = spares.String()
 	if len(h.Certs) == 0 {
 		m.Certs = model.NotInstalled()
 	}

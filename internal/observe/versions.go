@@ -15,6 +15,9 @@ import (
 // Versions are those that the control plane was seen to have of a component, the oldest first.
 func (o *Observation) Versions(v model.Component) []string {
 	out := []string{}
+	if v == model.Etcd && o.Goal.File.Spec.LeavesEtcd() {
+		return out
+	}
 	for _, id := range o.Have.Critical() {
 		if is := cmp.Or(o.Have.Hosts[id].Components[v].Version, o.Facts[id].Services[v].Version); release.Series(is) != "" {
 			out = append(out, is)

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/release"
 )
 
@@ -21,9 +22,16 @@ func (c *Cluster) At(stop release.Stop) *Cluster {
 	at := *c
 	at.Spec.Kubernetes.Version, at.Spec.Artifacts.Versions = stop.Kubernetes, map[string]string{}
 	maps.Copy(at.Spec.Artifacts.Versions, c.Spec.Artifacts.Versions)
-	at.Spec.Artifacts.Versions["etcd"] = stop.Etcd
+	if !c.Spec.LeavesEtcd() {
+		at.Spec.Artifacts.Versions["etcd"] = stop.Etcd
+	}
 	at.Spec.Upgrade.Emulate = ""
 	return &at
+}
+
+// LeavesEtcd says that etcd stays in whichever version it has: that of hand-written units does, until the file names one.
+func (s Spec) LeavesEtcd() bool {
+	return s.Origin().Has(model.HostsAreCopied) && s.Artifacts.Versions["etcd"] == ""
 }
 
 func judgeVersions(r *report, c *Cluster) {

@@ -58,7 +58,7 @@ done
 systemctl daemon-reload`
 
 // replace gives a component that others have installed the wanted version, where its unit has the
-// program, and kubeadm and kubectl with it. The old process goes on with what it is.
+// program, and its tools with it. The old process goes on with what it is.
 func (s Run) replace(ctx context.Context, e Env, v model.Component) error {
 	shall := s.Want.Components[v].Version
 	if shall == "" || shall == e.Have.Hosts[s.ID].Components[v].Version || !e.Goal.Host(s.ID).Services[v].Untouched {
@@ -83,6 +83,8 @@ func (s Run) replace(ctx context.Context, e Env, v model.Component) error {
 	args := []string{path.Dir(unit.Program())}
 	if v == model.APIServer || v == model.Kubelet {
 		args = append(args, e.Goal.VersionLink("kubeadm"), "kubeadm", e.Goal.VersionLink("kubectl"), "kubectl")
+	} else if v == model.Etcd {
+		args = append(args, e.Goal.VersionLink("etcdctl"), "etcdctl", e.Goal.VersionLink("etcdutl"), "etcdutl")
 	}
 	kept, err := sh(ctx, e, "", e.Goal.Layout.Script(replaceScript), append(args, e.Goal.VersionLink(v.String()), v.String())...)
 	for from, to := range workload.Pairs(kept, " ") {

@@ -1,7 +1,7 @@
-# Programs of Kubernetes that others have installed ($FOUND) leave no stamp. Each file is asked once for its version, with no more rights
+# Programs that others have installed ($FOUND) leave no stamp. Each file is asked once for its version, with no more rights
 # than its owner has: the one that runs, or else the one that the unit would start. Nothing is remembered on a host without a mark.
 for n in kube-apiserver:$UNIT_API_SERVER kube-controller-manager:$UNIT_CONTROLLER_MANAGER kube-scheduler:$UNIT_SCHEDULER \
-	kubelet:$UNIT_KUBELET kube-proxy:$UNIT_KUBE_PROXY; do
+	kubelet:$UNIT_KUBELET kube-proxy:$UNIT_KUBE_PROXY etcd:$UNIT_ETCD; do
 	u=${n#*:} n=${n%%:*} key= v=
 	[ -n "$u" ] || continue
 	case " $FOUND " in *" $u "*) ;; *) continue ;; esac
@@ -16,7 +16,7 @@ for n in kube-apiserver:$UNIT_API_SERVER kube-controller-manager:$UNIT_CONTROLLE
 		[ ! -f $AT_RUN/version-$n ] || read -r key v <$AT_RUN/version-$n
 		[ "$key" = "$k" ] || { v=$({ timeout 10 chroot --userspec="${k%,*}" / /proc/self/fd/3 --version 3<"$f"; } 2>/dev/null </dev/null) &&
 			([ -e $AT_MARKER ] && umask 077 && mkdir -p $AT_RUN && echo "$k $v" >$AT_RUN/version-$n) 2>/dev/null; }
-		echo "${v##* }"
+		echo "$v" | { read -r v; echo "${v##* }"; }
 	fi
 	frame "argv of $u"; l=$(tr '\0' '\n' 2>/dev/null <"/proc/$p/cmdline"); printf '%s\n' "$l"
 	frame "config of $u"

@@ -161,3 +161,28 @@ func TestFarNewest(t *testing.T) {
 		})
 	}
 }
+
+// TestFarOtherEtcds: the newest patch and the next minor for hand-written units, and for members on hosts of their own.
+func TestFarOtherEtcds(t *testing.T) {
+	far(t)
+	upgrade := func(t *testing.T, c *cluster, member string) {
+		to := release.Newest("etcd", "3.7")
+		c.edit(t, func(f *spec.Cluster) { f.Spec.Artifacts.Versions = map[string]string{"etcd": to} })
+		c.begin(t).killedAfter(t, "run-etcd")
+		c.probed(t)
+		c.nothingToDo(t)
+		c.on(t, member, `/proc/$(pidof etcd)/exe --version | grep -F "$1"`, to)
+	}
+	t.Run("external", func(t *testing.T) {
+		c := newCluster(t, "etcds", 1, 0, "--etcd", "3")
+		c.apply(t).want(t, 0)
+		upgrade(t, c, "etcd3")
+	})
+	t.Run("units", func(t *testing.T) {
+		c := newCluster(t, "etcds", 3, 1)
+		t.Setenv("ETCD_VERSION", "3.6.5")
+		c.foreign(t, "binary.sh", c.of("")...)
+		c.adopt(t)
+		upgrade(t, c, "cp3")
+	})
+}

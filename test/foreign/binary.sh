@@ -35,7 +35,8 @@ named() { on "$1" <<<"grep -q 'the cluster' /etc/hosts || printf '%s\n' '# the c
 # --- programs: copies, in a folder of their own
 store=$("$quorate" artifacts list -o json)
 at() { # FILE: where hosts have it
-	jq -re --arg n "$1" '[.files[] | select(.present and .name == $n and (.component != "kubernetes" or .version == "'"$version"'"))][-1].path // empty' <<<"$store" | sed "s,^.*/quorate/store,/usr/share/quorate/store,"
+	jq -re --arg n "$1" --arg etcd "${ETCD_VERSION:-}" '[.files[] | select(.component != "etcd" or (.version | startswith($etcd))) |
+		select(.present and .name == $n and (.component != "kubernetes" or .version == "'"$version"'"))][-1].path // empty' <<<"$store" | sed "s,^.*/quorate/store,/usr/share/quorate/store,"
 }
 programs() {
 	local h=$1 p script="mkdir -p $BIN $DATA/kube-nginx/logs $CERT"
