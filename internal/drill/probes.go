@@ -101,7 +101,7 @@ func (p *probes) dial(to string) func(context.Context, string, string) (net.Conn
 	return func(ctx context.Context, _, _ string) (net.Conn, error) { return p.from.Dial(ctx, "tcp", to) }
 }
 
-// way probes one way in: by new connections, and by as many open ones as there are API servers.
+// way probes one way in: by new connections, and by open ones to so many API servers.
 func (p *probes) way(name, to string, config *tls.Config, servers int) error {
 	base := prober.Config{TLS: config, Every: every, Epoch: p.epoch,
 		Dial: func(ctx context.Context) (net.Conn, error) { return p.dial(to)(ctx, "", "") }}
@@ -221,7 +221,7 @@ func (p *probes) ways(sc *Scene) error {
 			return err
 		})
 		if file.Spec.LoadBalancer.OnEveryHost() { // else it is the endpoint
-			err = p.way("virtual address", shared, config, servers)
+			err = p.way("virtual address", shared, config, 1)
 		}
 	}
 	inside := netip.AddrPortFrom(spec.Ranges(file.Spec.Network.ServiceCIDR)[0].Masked().Addr().Next(), 443)

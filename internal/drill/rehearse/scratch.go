@@ -72,9 +72,11 @@ func (s *scratch) run(ctx context.Context, program artifact.File, in []byte, arg
 }
 
 // noWayOut leads what an API server would ask of the living cluster, such as its webhooks, to a socket that is not there.
-const noWayOut = `{apiVersion: apiserver.k8s.io/v1beta1, kind: EgressSelectorConfiguration, egressSelections: [
-  {name: cluster, connection: {proxyProtocol: HTTPConnect, transport: {uds: {udsName: nowhere}}}},
-  {name: controlplane, connection: {proxyProtocol: HTTPConnect, transport: {uds: {udsName: nowhere}}}}]}`
+const noWayOut = `apiVersion: apiserver.k8s.io/v1beta1
+kind: EgressSelectorConfiguration
+egressSelections:
+- {name: cluster, connection: {proxyProtocol: HTTPConnect, transport: {uds: {udsName: nowhere}}}}
+- {name: controlplane, connection: {proxyProtocol: HTTPConnect, transport: {uds: {udsName: nowhere}}}}`
 
 // serve restores a snapshot with etcdutl, etcd and kube-apiserver. etcd listens in the folder only, the API server
 // takes one certificate, and the cluster's key stays off the disk.
