@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
+	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/prober"
 	"quorate.dev/quorate/internal/seconds"
 	"quorate.dev/quorate/internal/spec"
@@ -86,6 +87,16 @@ func TestPredictionsFollowTimeouts(t *testing.T) {
 	}
 	if d := predicted(t, scene(t, "loadBalancer: {kind: nginx}"), "hang-apiserver", Reads); d < prober.GivesUp {
 		t.Errorf("nginx checks nothing, and is to take %s", d)
+	}
+}
+
+func TestAddressMovesByItsAdverts(t *testing.T) {
+	for more, want := range map[string]time.Duration{"": 400 * time.Millisecond, ", advertMilliseconds: 500": 2 * time.Second} {
+		sc := scene(t, "loadBalancer: {vip: {address: 192.0.2.100/24"+more+"}}")
+		sc.Facts = map[model.HostID]probe.Facts{"cp3": {Addresses: []string{"192.0.2.100"}}}
+		if d := predicted(t, sc, "cut@vip", Address); d != want+slack {
+			t.Errorf("%q: %s", more, d)
+		}
 	}
 }
 

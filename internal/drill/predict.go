@@ -44,13 +44,15 @@ func (m Measure) Title() string {
 // Times that no flag changes.
 const (
 	// slack is allowed on top of every bound: a request's own time, and a new connection.
-	slack = 400 * time.Millisecond
+	slack = 300 * time.Millisecond
 	// An API server stays behind the Service kubernetes for its lease, and until another one tidies up.
 	endpointLease, endpointTidy = 15 * time.Second, 10 * time.Second
 	// proxySync is from a change of endpoints to kube-proxy's rules.
 	proxySync = 2 * time.Second
 	// etcdKeepalive is until an API server gives up a silent member; redial, until it tries again one that refused.
 	etcdKeepalive, redial = 40 * time.Second, 1200 * time.Millisecond
+	// restart is allowed for systemd to have a killed API server serving again.
+	restart = 8 * time.Second
 	// runtimeMissed is until a kubelet says that it has no runtime.
 	runtimeMissed = 45 * time.Second
 	// podStart is allowed for the node's taint, and for a pod to be scheduled, started and ready.
@@ -166,45 +168,50 @@ func (p *forecast) etcd(f Fault) {
 			p.raise(open, "a slow member answers its checks, and stays in use", append(clients, PodAPI)...)
 		case f.silent() && h.EtcdVia.Or(model.Way{}).Kind == model.EachDirectly:
 			p.raise(etcdKeepalive, "API servers ask a silent member until their keepalive ends", append(clients, PodAPI)...)
-		case f.silent() && (id == f.Host || !h.Runs(model.Etcd)):
+		case !f.silent():
+			p.raise(redial, "API servers connect to another member", clients...)
+		case id == f.Host || !h.Runs(model.Etcd):
 			p.raise(p.Door.Standing+p.Door.Interval, "load balancers give up the member", clients...)
 		}
 	}
 }
 
+// apiServer: that of the fault's host is lost itself, or loses its way to etcd.
 func (p *forecast) apiServer(f Fault) {
 	if !slices.Contains(p.Have.Serving(), f.Host) || slices.Contains(p.serving, f.Host) {
 		return
 	}
-	const listed = "the Service kubernetes leads to the server until its lease ends"
-	unready := p.timeout(model.APIServer, "etcd-readycheck-timeout", 2*time.Second) * 3 / 2
-	switch balancer := slices.Contains(model.Balancers, f.Of); {
-	case f.takes(model.APIServer):
-		if f.silent() && p.Door.Interval > 0 {
-			p.raise(p.Door.Standing, "load balancers give up the API server", clients...)
-		} else if f.silent() {
-			p.raise(prober.GivesUp, "clients give up their connections to the API server", clients...)
-		}
-		if f.Action == Stop {
-			p.raise(proxySync, "the server leaves the Service kubernetes", PodAPI)
-			return
-		}
-		if f.Action != Partition || !p.Goal.Layout.Origin.Has(model.EtcdBeside) {
-			break
-		}
-		fallthrough
-	case f.Of == model.Etcd || balancer && f.lasts():
-		if p.Door.Interval == 0 || f.Action == DiskSlow {
-			p.raise(open, "no check of quorate's takes an API server without etcd out of use", clients...)
-		}
-		p.raise(max(p.Door.CutOff, unready)+p.Door.Standing, "the API server finds that it has no etcd, and is given up", clients...)
-	case balancer:
-		p.raise(redial, "the API server connects to etcd again", append(clients, PodAPI)...)
+	itself, balancer := f.takes(model.APIServer), slices.Contains(model.Balancers, f.Of)
+	switch checked := p.Door.Interval > 0; {
+	case itself && !f.silent():
+	case itself && !checked:
+		p.raise(prober.GivesUp, "clients give up their connections to the API server", clients...)
+	case itself && f.Action != Partition, balancer && f.lasts() && !f.silent():
+		p.raise(p.Door.Standing, "load balancers give up the API server", clients...)
+	case balancer && !f.lasts():
+		p.raise(p.Door.Standing, "load balancers give up the API server", append(clients, PodAPI)...)
 		return
+	case !itself && !balancer && f.Of != model.Etcd: // another fault is the cause
+		return
+	case !checked || f.Action == DiskSlow:
+		p.raise(open, "no check of quorate's takes an API server without etcd out of use", clients...)
 	default:
-		return
+		unready := p.timeout(model.APIServer, "etcd-readycheck-timeout", 2*time.Second) * 3 / 2
+		p.raise(max(p.Door.CutOff, unready)+p.Door.Standing, "the API server finds that it has no etcd, and is given up", clients...)
 	}
-	p.raise(endpointLease+endpointTidy+proxySync, listed, PodAPI)
+	switch {
+	case itself && f.Action == Stop:
+		p.raise(proxySync, "the server leaves the Service kubernetes", PodAPI)
+	case p.restarts(f):
+		p.raise(restart, "the API server starts again", PodAPI)
+	default:
+		p.raise(endpointLease+endpointTidy+proxySync, "the Service kubernetes leads to the server until its lease ends", PodAPI)
+	}
+}
+
+// restarts says that what is killed is back at once. A kubelet may back off, and units of others may not restart.
+func (sc *Scene) restarts(f Fault) bool {
+	return f.Action == Kill && !f.Pod && !sc.Goal.Layout.Origin.Has(model.HostsAreCopied)
 }
 
 // address: another router takes over after three adverts and less than one more.
@@ -224,7 +231,8 @@ func (p *forecast) address(f Fault) {
 func (p *forecast) leadership(f Fault) {
 	for _, v := range leased {
 		l := p.Leases[v]
-		if l.Holder != f.Host || !f.takes(v) && slices.Contains(p.serving, f.Host) || slices.Contains(p.leases, v) {
+		if l.Holder != f.Host || !f.takes(v) && (slices.Contains(p.serving, f.Host) || p.restarts(f) && f.Of != model.APIServer) ||
+			slices.Contains(p.leases, v) {
 			continue
 		}
 		p.leases = append(p.leases, v)
@@ -269,10 +277,10 @@ func (p *forecast) pods(f Fault) {
 		p.raise(open, "the node stays ready, and Services lead to it", Service, DNS, PodAPI)
 	case f.takesHost() && f.Action != Partition && len(p.DNS[f.Host]) > 0:
 		p.raise(lost+proxySync, listed, DNS)
-	case f.Of == coreDNS && (f.Action == Hang || f.Action == Stop):
+	case f.Of == coreDNS && f.Action == Hang:
 		p.raise(cmp.Or(p.DNSNoticed, open)+proxySync, "the pod fails its probes", DNS)
 	case f.Of == coreDNS:
-		p.raise(time.Second+proxySync, "the kubelet finds the pod ended", DNS)
+		p.raise(proxySync, "the kubelet finds the pod ended", DNS)
 	}
 	if p.evicts(f) && p.nodes(p.faults) > 0 {
 		p.raise(lost+toleration+podStart, fmt.Sprintf("the node counts as lost, which this pod tolerates for %s", toleration), PodRecovery)

@@ -61,7 +61,7 @@ func (l lane) gap(from, to time.Duration) time.Duration {
 // calm says that all has been well for a time.
 func (l lane) calm(from, to time.Duration) bool {
 	if l.of == Leadership { // a lease is renewed now and then
-		return l.Lane(from, to).Requests > 0
+		return l.Lane(max(from, to-3*time.Second), to).Requests > 0
 	}
 	return l.Spell(from, to) == 0 && l.Wait(from, to) < min(time.Second, (to-from)*2/3)
 }

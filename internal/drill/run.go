@@ -191,7 +191,8 @@ var errInterrupted = errors.New("it was interrupted")
 func (t *trial) watch(ctx context.Context) error {
 	const window = prober.Lull + patience
 	made, least := t.now(), window
-	if slices.ContainsFunc(t.Figures, func(f Figure) bool { return f.Predicted == 0 }) {
+	if slices.ContainsFunc(t.Figures, func(f Figure) bool { return f.Predicted == 0 }) ||
+		slices.ContainsFunc(t.faults, func(f Fault) bool { return f.Action == Stop }) { // a service may take its time to stop
 		least = outageTime
 	}
 	for pause(ctx, every) {

@@ -27,7 +27,7 @@ func Default(c *Cluster, dir string) *Cluster {
 	out.Spec.SSH = located(out.Spec.SSH, dir)
 	if vip := out.Spec.LoadBalancer.VIP; vip != nil {
 		vip.PasswordFile = locate(vip.PasswordFile, dir)
-		vip.AdvertMilliseconds = cmp.Or(vip.AdvertMilliseconds, map[string]int{BuiltinBalancer: 100}[c.Spec.LoadBalancer.Kind], 1000)
+		vip.AdvertMilliseconds = cmp.Or(vip.AdvertMilliseconds, map[string]int{BuiltinBalancer: 100}[out.Spec.LoadBalancer.Kind], 1000)
 	}
 	if out.Spec.Network.cniIsFile() {
 		out.Spec.Network.CNI = locate(out.Spec.Network.CNI, dir)
