@@ -80,7 +80,7 @@ Exit codes: 0 all passed, 1 a budget was broken or a drill failed, 3 refused.`,
 			}
 			return nil
 		}}
-	cmd.Flags().BoolVar(&which.All, "all", false, "run every drill that can be tried here without an outage")
+	cmd.Flags().BoolVar(&which.All, "all", false, "run every drill that is not refused here")
 	cmd.Flags().IntVar(&which.Random, "random", 0, "run so many of them, chosen at random")
 	cmd.Flags().Uint64Var(&which.Seed, "seed", 0, "choose as an earlier --random did")
 	cmd.Flags().DurationVar(&hold, "for", 0, "how long to hold each fault (default: until the cluster has got over it)")

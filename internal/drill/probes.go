@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,6 +22,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/prober"
 	"quorate.dev/quorate/internal/prober/history"
+	"quorate.dev/quorate/internal/seconds"
 	"quorate.dev/quorate/internal/spec"
 )
 
@@ -28,6 +30,8 @@ const (
 	every = 200 * time.Millisecond
 	// patience is after how long a request to a Service has failed.
 	patience = 2 * time.Second
+	// renewal is within how long a lease is renewed as a rule.
+	renewal = 3 * time.Second
 )
 
 // probes ask the cluster from one of its hosts, and go by the clock of this machine alone.
@@ -61,7 +65,7 @@ func (l lane) gap(from, to time.Duration) time.Duration {
 // calm says that all has been well for a time.
 func (l lane) calm(from, to time.Duration) bool {
 	if l.of == Leadership { // a lease is renewed now and then
-		return l.Lane(max(from, to-3*time.Second), to).Requests > 0
+		return l.Lane(max(from, to-renewal), to).Requests > 0
 	}
 	return l.Spell(from, to) == 0 && l.Wait(from, to) < min(time.Second, (to-from)*2/3)
 }
@@ -109,10 +113,10 @@ func (p *probes) way(name, to string, config *tls.Config, servers int) error {
 	if err != nil {
 		return fmt.Errorf("ask %s: %w", to, err)
 	}
-	for i, conn := range append([]*tls.Conn{nil}, conns...) {
+	for _, conn := range append([]*tls.Conn{nil}, conns...) {
 		cfg, kind := base, name+", new connections: "
 		if conn != nil {
-			kind = fmt.Sprintf("%s, connection %d: ", name, i)
+			kind = name + ", open connections: "
 		}
 		record := prober.Recorder(p.lane(Reads, kind+"reads"), p.lane(Writes, kind+"writes"))
 		cfg.Run, cfg.Standing, cfg.Record = strings.ToLower(rand.Text()[:8]), conn, func(op prober.Op) {
@@ -267,4 +271,22 @@ func (p *probes) stop(ctx context.Context) (w WriteCheck, err error) {
 	judged := history.Check(p.ops, hostLimit)
 	w.History, w.Why = judged.Verdict.String(), judged.Why
 	return w, err
+}
+
+// timeline has one lane for all of a name.
+func (p *probes) timeline(from, to time.Duration) (all []prober.Lane) {
+	for _, l := range p.lanes {
+		one := l.Lane(from, to)
+		one.Waits = slices.DeleteFunc(one.Waits, func(w [2]seconds.Seconds) bool {
+			return l.of == Leadership &&
+				(w[1]-w[0]).Duration() < renewal
+		})
+		if i := slices.IndexFunc(all, func(o prober.Lane) bool { return o.Name == one.Name }); i < 0 {
+			all = append(all, one)
+		} else {
+			o := &all[i]
+			o.Requests, o.Failed, o.Waits = o.Requests+one.Requests, append(o.Failed, one.Failed...), append(o.Waits, one.Waits...)
+		}
+	}
+	return all
 }

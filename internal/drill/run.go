@@ -48,6 +48,7 @@ type trial struct {
 	sc     *Scene
 	api    *kubeapi.Client // of a server without a fault, if there is one
 	begun  time.Duration   // the fault, by the probes' clock
+	boots  []Fault         // that were made, and end with a boot
 	undone atomic.Bool
 }
 
@@ -80,9 +81,7 @@ func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 		t.Writes = &check
 	}
 	t.measure(t.begun + t.Took.Duration())
-	for _, l := range t.lanes {
-		t.Lanes = append(t.Lanes, l.Lane(t.begun, t.begun+t.Took.Duration()))
-	}
+	t.Lanes = t.timeline(t.begun, t.begun+t.Took.Duration())
 	err = errors.Join(stopped, unhealed, unread, check.problem())
 	t.judge(err)
 	if unkept := t.api.PutVerdict(after, kubeapi.Verdict{Drill: name, Verdict: t.Verdict, At: t.At}); unkept != nil {
@@ -175,6 +174,11 @@ func (t *trial) breaking(ctx context.Context) error {
 	t.Held = seconds.Seconds(t.now() - t.begun)
 	t.undone.Store(true)
 	holders.Wait()
+	for i, f := range t.faults {
+		if f.endsSSH() && errs[i] == nil {
+			t.boots = append(t.boots, f)
+		}
+	}
 	_, err := t.undo(context.WithoutCancel(ctx), model.SetOf(ids...).List())
 	if err == nil {
 		t.Say("%s: undone after %s; waiting until the cluster is whole", t.Name, Short(t.Held))
@@ -234,8 +238,8 @@ func (t *trial) heal(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		for _, f := range t.faults {
-			if !f.endsSSH() || sc.Natures[f.Host].Boot != t.sc.Natures[f.Host].Boot {
+		for _, f := range t.boots {
+			if sc.Natures[f.Host].Boot != t.sc.Natures[f.Host].Boot {
 				continue
 			} else if f.Action == PowerOff && len(sc.Flaws) == 0 {
 				return fmt.Errorf("%s has not booted: spec.drills.power.off did not switch it off", f.Host)
