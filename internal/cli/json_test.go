@@ -15,6 +15,8 @@ import (
 
 	"quorate.dev/quorate/internal/cis"
 	"quorate.dev/quorate/internal/doctor"
+	"quorate.dev/quorate/internal/drill"
+	"quorate.dev/quorate/internal/drill/rehearse"
 	"quorate.dev/quorate/internal/engine"
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/etcdadmin"
@@ -89,6 +91,7 @@ func samples() map[string]any {
 		"token": filled[tokenDoc](), "tokens": filled[tokensDoc](), "tokenDeleted": filled[tokenDeletedDoc](),
 		"forgotten": filled[forgottenDoc](),
 		"keep":      filled[keep.Report](), "doctor": filled[doctor.Report](), "support": filled[support.Bundle](),
+		"drills": filled[drill.Report](), "rehearsal": filled[rehearse.Result](),
 		"adopt": filled[adoptDoc](),
 		"cis":   filled[cis.Report](), "hosts": filled[hostcheck.Report](), "lb": filled[lblint.Report](), "refs": filled[refs.Report](),
 		"upgrade":      filled[upgrade.Report](),

@@ -44,7 +44,7 @@ func (m Measure) Title() string {
 // Times that no flag changes.
 const (
 	// slack is allowed on top of every bound: a request's own time, and a new connection.
-	slack = 300 * time.Millisecond
+	slack = 450 * time.Millisecond
 	// An API server stays behind the Service kubernetes for its lease, and until another one tidies up.
 	endpointLease, endpointTidy = 15 * time.Second, 10 * time.Second
 	// proxySync is from a change of endpoints to kube-proxy's rules.
@@ -159,7 +159,7 @@ func (p *forecast) etcd(f Fault) {
 	}
 	if f.Host == p.Have.Leader && f.Action != Stop {
 		election := 2 * p.timeout(model.Etcd, "election-timeout", time.Second)
-		p.raise(election, "etcd elects a leader", append(clients, PodAPI)...)
+		p.raise(election+p.Door.Interval, "etcd elects a leader", append(clients, PodAPI)...)
 	}
 	for _, id := range p.serving {
 		switch h := p.Have.Hosts[id]; {

@@ -240,7 +240,7 @@ func happens(c *model.Cluster, w model.Cluster, words []string) (dead []model.Ho
 		edit(func(h *model.Host) { h.Etcd.Healthy = model.Is(false) })
 	case "loops":
 		unit(func(_ *model.Host, u *model.ComponentState) { u.Running = model.Is("").Because("is crash-looping") })
-	case "version", "older", "outdated", "ahead", "upgrade", "etcd", "emulate":
+	case "version", "older", "outdated", "ahead", "upgrade", "etcd", "emulate", "leads":
 		versioned(c, w, words)
 	case "programs": // of another version are installed, and nothing runs yet
 		edit(func(h *model.Host) { h.Binaries = model.Is("other") })

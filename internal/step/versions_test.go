@@ -20,6 +20,8 @@ var upgradeScenes = []scene{
 	{name: "emulate-back", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", then: []string{"emulate v1.36.3-as-1.35 v1.35.2"}},
 	{name: "emulate-too-late", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", then: []string{"emulate v1.36.3 v1.36.3-as-1.35"}},
 	{name: "etcd-minor", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|", then: []string{"etcd 3.7.5 3.6.18 3.6.18 3.6.18"}, risk: plan.Exposed},
+	{name: "etcd-leader-last", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|", then: []string{"etcd 3.6.18 3.6.8 3.6.8 3.6.8", "leads cp1"},
+		risk: plan.Exposed},
 	{name: "etcd-minor-too-early", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|", then: []string{"etcd 3.7.5 3.6.8 3.6.8 3.6.8"}},
 	{name: "etcd-minor-back", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|", then: []string{"etcd 3.6.18 3.7.5 3.7.5 3.6.18"},
 		risk: plan.Exposed},
@@ -88,6 +90,8 @@ func versioned(c *model.Cluster, w model.Cluster, words []string) {
 			w.Edit(cp, func(h *model.Host) { h.Components[model.Etcd].Version = words[1] })
 		}
 		*c = step.Behind(*c, w)
+	case "leads":
+		c.Leader = id
 	case "outdated":
 		c.Addons[words[1]] = model.Valid("older")
 	case "ahead": // an upgrade has come as far as this control plane, and the file has the old version again

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -99,6 +100,7 @@ func TestDrillFigures(t *testing.T) {
 		slices.Sort(times[row])
 		t.Logf("%s median of %d: %s", row, len(times[row]), drill.Short(times[row][len(times[row])/2]))
 	}
+	c.drill(t, "report", "--html", filepath.Join(t.ArtifactDir(), "triple.html")) // go test -artifacts keeps it: docs/drill.png shows it
 }
 
 func TestDrillKubeadm(t *testing.T) {
