@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -118,12 +117,7 @@ func (m *maker) network() {
 	of := m.cc.Networking
 	n.CNI, n.PodCIDR, n.ServiceCIDR, n.DNSDomain = spec.CNINone, of.PodSubnet, of.ServiceSubnet, of.DNSDomain
 	n.NodePortRange = m.first.Seen.Flag("kube-apiserver", "service-node-port-range")
-	n.NodeCIDRMaskSize, _ = strconv.Atoi(cmp.Or(m.first.Seen.Flag("kube-controller-manager", "node-cidr-mask-size"),
-		m.first.Seen.Flag("kube-controller-manager", "node-cidr-mask-size-ipv4")))
-	n.NodeCIDRMaskSizeIPv6, _ = strconv.Atoi(m.first.Seen.Flag("kube-controller-manager", "node-cidr-mask-size-ipv6"))
-	if n.HasIPv6() && !n.DualStack() {
-		n.NodeCIDRMaskSize, n.NodeCIDRMaskSizeIPv6 = 0, cmp.Or(n.NodeCIDRMaskSizeIPv6, n.NodeCIDRMaskSize)
-	}
+	n.ReadMaskSizes(func(flag string) string { return m.first.Seen.Flag("kube-controller-manager", flag) })
 	if n.PodCIDR == "" {
 		m.note("", "kubeadm's configuration names no podSubnet", "the pod network's range is not known; the file has quorate's default, "+
 			"and nothing of quorate's uses it")

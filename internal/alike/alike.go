@@ -6,7 +6,9 @@
 package alike
 
 import (
+	"cmp"
 	"maps"
+	"net/netip"
 	"path"
 	"regexp"
 	"slices"
@@ -17,7 +19,7 @@ import (
 )
 
 // Host is how a host is called in its files.
-type Host struct{ Name, Address string }
+type Host struct{ Name, Address, Second string }
 
 // Pair is a host that has the files, and the one for which they are made.
 type Pair struct {
@@ -64,7 +66,22 @@ func (p Pair) Unit(v model.Component, u edit.Unit) (edit.Unit, error) {
 
 // renamed says the other host's name and address where a text says the first one's.
 func (p Pair) renamed(text string) string {
-	return replaced(replaced(text, p.From.Address, p.To.Address), p.From.Name, p.To.Name)
+	return replaced(readdressed(readdressed(text, p.From.Address, p.To.Address), p.From.Second, p.To.Second), p.From.Name, p.To.Name)
+}
+
+var likeIPv6 = regexp.MustCompile(`[0-9A-Fa-f]*(:[0-9A-Fa-f]*){2,}`)
+
+// readdressed replaces an address; one of IPv6 however it is written.
+func readdressed(text, old, with string) string {
+	if !strings.Contains(old, ":") {
+		return replaced(text, old, cmp.Or(with, old))
+	}
+	return likeIPv6.ReplaceAllStringFunc(text, func(s string) string {
+		if a, err := netip.ParseAddr(s); err == nil && a.String() == old {
+			return cmp.Or(with, s)
+		}
+		return s
+	})
 }
 
 // itself are lines of documents whose value means the host itself. A path, a registry or

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-var pair = Pair{From: Host{"cp1", "10.0.0.11"}, To: Host{"cp2", "10.0.0.12"}}
+var pair = Pair{From: Host{"cp1", "10.0.0.11", ""}, To: Host{"cp2", "10.0.0.12", ""}}
 
 func TestRenamed(t *testing.T) {
 	for text, want := range map[string]string{

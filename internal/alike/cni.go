@@ -1,13 +1,17 @@
 package alike
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/spec"
 )
 
 // plain are network plugins that need nobody beside them on the host. Those of others
@@ -28,11 +32,11 @@ type network struct {
 }
 
 // PodNetwork reads the configuration of a pod network: whether it was written by hand, and
-// the host's share of it; "": it has none of its own.
-func PodNetwork(text []byte) (byHand bool, share string) {
+// the host's shares of it, one for each family that it has.
+func PodNetwork(text []byte) (byHand bool, shares []string) {
 	var n network
 	if json.Unmarshal(text, &n) != nil {
-		return false, ""
+		return false, nil
 	}
 	types, shares := []string{n.Type}, []string{n.IPAM.Subnet}
 	for _, p := range n.Plugins {
@@ -46,15 +50,10 @@ func PodNetwork(text []byte) (byHand bool, share string) {
 	types = slices.DeleteFunc(types, func(t string) bool { return t == "" })
 	for _, t := range types {
 		if !slices.Contains(plain, t) {
-			return false, ""
+			return false, nil
 		}
 	}
-	for _, s := range shares {
-		if s != "" {
-			return true, s
-		}
-	}
-	return len(types) > 0, ""
+	return len(types) > 0, slices.DeleteFunc(shares, func(s string) bool { return s == "" })
 }
 
 // Share is a share of the pod network for the other host: as the one that was found
@@ -62,10 +61,12 @@ func PodNetwork(text []byte) (byHand bool, share string) {
 // hosts; with nth -1 they are not all known, and any other one may be somebody's.
 func (p Pair) Share(found, all string, taken []string, nth int) (string, error) {
 	is, err := netip.ParsePrefix(found)
-	whole, errAll := netip.ParsePrefix(all)
-	if err != nil || errAll != nil || !is.Addr().Is4() || !whole.Contains(is.Addr()) || is.Bits() < whole.Bits() {
+	ranges := spec.Ranges(all)
+	i := slices.IndexFunc(ranges, func(r netip.Prefix) bool { return r.Contains(is.Addr()) && is.Bits() >= r.Bits() })
+	if err != nil || i < 0 {
 		return "", fmt.Errorf("its share %q is not within the pod network %q", found, all)
 	}
+	whole := ranges[i]
 	free := func(s netip.Prefix) bool {
 		return whole.Contains(s.Addr()) && !slices.ContainsFunc(taken, func(t string) bool {
 			other, err := netip.ParsePrefix(t)
@@ -74,9 +75,10 @@ func (p Pair) Share(found, all string, taken []string, nth int) (string, error) 
 	}
 	from, errFrom := netip.ParseAddr(p.From.Address)
 	to, errTo := netip.ParseAddr(p.To.Address)
-	if a := is.Addr().As4(); errFrom == nil && errTo == nil && from.Is4() && to.Is4() && is.Bits() == 24 && a[2] == from.As4()[3] {
+	if a := is.Addr().AsSlice(); errFrom == nil && errTo == nil && len(a) == 4 && from.Is4() && to.Is4() && is.Bits() == 24 &&
+		a[2] == from.As4()[3] {
 		a[2] = to.As4()[3]
-		if s := netip.PrefixFrom(netip.AddrFrom4(a), 24); free(s) {
+		if s := netip.PrefixFrom(netip.AddrFrom4([4]byte(a)), 24); free(s) {
 			return s.String(), nil
 		}
 	}
@@ -97,11 +99,21 @@ func (p Pair) Share(found, all string, taken []string, nth int) (string, error) 
 
 // after is the next prefix of the same size.
 func after(p netip.Prefix) netip.Prefix {
-	a := p.Addr().As4()
-	n := uint32(a[0])<<24 | uint32(a[1])<<16 | uint32(a[2])<<8 | uint32(a[3])
-	n += 1 << (32 - p.Bits())
-	return netip.PrefixFrom(netip.AddrFrom4([4]byte{byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)}), p.Bits())
+	ones, _ := netip.AddrFromSlice(bytes.Repeat([]byte{0xff}, p.Addr().BitLen()/8))
+	return netip.PrefixFrom(moved(ones, p).Next(), p.Bits())
 }
+
+// moved is the address at the same place of another network.
+func moved(a netip.Addr, to netip.Prefix) netip.Addr {
+	b, network := a.AsSlice(), to.Addr().AsSlice()
+	for i, mask := range net.CIDRMask(to.Bits(), a.BitLen()) {
+		b[i] = network[i]&mask | b[i]&^mask
+	}
+	a, _ = netip.AddrFromSlice(b)
+	return a
+}
+
+var quotedAddress = regexp.MustCompile(`"[0-9A-Fa-f:.]+"`)
 
 // WithShare is the configuration of a pod network with another share. The addresses of
 // that in it go with it, such as a gateway's.
@@ -111,14 +123,10 @@ func WithShare(text []byte, was, share string) []byte {
 	if err != nil || errTo != nil {
 		return text
 	}
-	out := strings.ReplaceAll(string(text), `"`+was+`"`, `"`+share+`"`)
-	if old.Bits()%8 != 0 {
-		return []byte(out)
-	}
-	octets := old.Bits() / 8
-	part := func(p netip.Prefix) string {
-		return strings.Join(strings.Split(p.Addr().String(), ".")[:octets], ".") + "."
-	}
-	inside := regexp.MustCompile(`"` + regexp.QuoteMeta(part(old)) + `([0-9.]+)"`)
-	return []byte(inside.ReplaceAllString(out, `"`+part(to)+`$1"`))
+	return []byte(quotedAddress.ReplaceAllStringFunc(strings.ReplaceAll(string(text), `"`+was+`"`, `"`+share+`"`), func(s string) string {
+		if a, err := netip.ParseAddr(strings.Trim(s, `"`)); err == nil && old.Contains(a) {
+			return `"` + moved(a, to).String() + `"`
+		}
+		return s
+	}))
 }

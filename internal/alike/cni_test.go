@@ -1,6 +1,9 @@
 package alike
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 const conflist = `{"cniVersion":"1.0.0","name":"k8s","plugins":[{"type":"bridge","bridge":"cni0","isGateway":true,"ipMasq":true,
  "ipam":{"type":"host-local","ranges":[[{"subnet":"172.30.11.0/24","gateway":"172.30.11.1"}]],"routes":[{"dst":"0.0.0.0/0"}]}}]}`
@@ -17,7 +20,7 @@ func TestPodNetwork(t *testing.T) {
 		`{"plugins":[{"type":"flannel"}]}`:                                   {},
 		`no JSON`:                                                            {}, `{}`: {},
 	} {
-		if byHand, share := PodNetwork([]byte(text)); byHand != want.byHand || share != want.share {
+		if byHand, share := PodNetwork([]byte(text)); byHand != want.byHand || strings.Join(share, ",") != want.share {
 			t.Errorf("%v %q of %s", byHand, share, text)
 		}
 	}
@@ -50,5 +53,18 @@ func TestShare(t *testing.T) {
  "ipam":{"type":"host-local","ranges":[[{"subnet":"172.30.2.0/24","gateway":"172.30.2.1"}]],"routes":[{"dst":"0.0.0.0/0"}]}}]}`
 	if got := string(WithShare([]byte(conflist), "172.30.11.0/24", "172.30.2.0/24")); got != want {
 		t.Error(got)
+	}
+}
+
+func TestDualStack(t *testing.T) {
+	pair := Pair{From: Host{"w1", "10.0.0.21", "fd00::21"}, To: Host{"w2", "10.0.0.22", "fd00::22"}}
+	got := pair.renamed("10.0.0.21,FD00:0::21 https://[fd00::21]:1 fd00::21:5 1:fd00::21")
+	if got != "10.0.0.22,fd00::22 https://[fd00::22]:1 fd00::21:5 1:fd00::21" {
+		t.Error(got)
+	}
+	share, err := pair.Share("fd01::/64", "10.244.0.0/16,fd01::/48", []string{"fd01::/64", "10.244.1.0/24"}, 255)
+	if got := string(WithShare([]byte(`"fd01::/64" "fd01::1" "fd02::1"`), "fd01::/64", share)); err != nil ||
+		got != `"fd01:0:0:100::/64" "fd01:0:0:100::1" "fd02::1"` {
+		t.Error(got, err)
 	}
 }

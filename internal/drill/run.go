@@ -72,6 +72,7 @@ func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 		_, left := t.undo(after, []model.HostID{d.From})
 		return t.Drill, errors.Join(err, left)
 	}
+	r.Say("%s: probing from %s", name, d.From)
 	t.begun, t.At = t.now(), time.Now().UTC()
 	stopped := t.breaking(ctx)
 	unhealed := t.heal(after)

@@ -58,27 +58,6 @@ func (b Balancer) server(pool, address string) (lblint.PoolServer, error) {
 	return found[0], nil
 }
 
-// Down marks a server, so that it gets no new connections. The identity when it
-// is marked.
-func (b Balancer) Down(pool, address string) (Balancer, error) {
-	s, err := b.server(pool, address)
-	if err != nil || s.Down {
-		return b, err
-	}
-	at := s.Words[len(s.Words)-1].To
-	return b.edited(edit{0, at, at, " " + lblint.Mark(b.kind)}, func(all []server) []server { return mark(all, pool, address, true) })
-}
-
-// Up takes the mark away.
-func (b Balancer) Up(pool, address string) (Balancer, error) {
-	s, err := b.server(pool, address)
-	if err != nil || !s.Down {
-		return b, err
-	}
-	i := slices.IndexFunc(s.Words[2:], func(w lblint.Word) bool { return w.Text == lblint.Mark(b.kind) }) + 2
-	return b.edited(edit{0, s.Words[i-1].To, s.Words[i].To, ""}, func(all []server) []server { return mark(all, pool, address, false) })
-}
-
 // Remove takes a server out. The last one stays: neither program starts, or
 // serves, with an empty pool.
 func (b Balancer) Remove(pool, address string) (Balancer, error) {
@@ -170,15 +149,6 @@ func (b Balancer) servers() (out []server) {
 		}
 	}
 	return out
-}
-
-func mark(all []server, pool, address string, down bool) []server {
-	for i := range all {
-		if all[i].pool == pool && all[i].address == address {
-			all[i].down = down
-		}
-	}
-	return all
 }
 
 // edited makes an edit and reads the result back.

@@ -253,8 +253,8 @@ func TestBalancer(t *testing.T) {
 	}
 	for what, f := range map[string]func() (Balancer, error){
 		"last":     func() (Balancer, error) { return b.Remove("k", "10.0.0.1:6443") },
-		"no pool":  func() (Balancer, error) { return b.Down("x", "10.0.0.1:6443") },
-		"unknown":  func() (Balancer, error) { return b.Down("k", "10.0.0.9:6443") },
+		"no pool":  func() (Balancer, error) { return b.Remove("x", "10.0.0.1:6443") },
+		"unknown":  func() (Balancer, error) { return b.Remove("k", "10.0.0.9:6443") },
 		"name":     func() (Balancer, error) { return b.Add("k", "a", "10.0.0.2:6443") },
 		"a blank":  func() (Balancer, error) { return b.Add("k", "c", "10.0.0.2:6443; }") },
 		"no files": func() (Balancer, error) { return ReadBalancer("hello\n") },

@@ -236,11 +236,7 @@ func FuzzBalancerProperty(f *testing.F) {
 				b = got
 			}
 		}
-		check("up", text("", "", ""))(b.Up("apiserver", "10.0.0.11:6443"))
 		check("add", text("", "", ""))(b.Add("apiserver", "cp1", "10.0.0.11:6443"))
-		check("down", text("", "down", ""))(b.Down("apiserver", "10.0.0.11:6443"))
-		check("down again", text("", "down", ""))(b.Down("apiserver", "10.0.0.11:6443"))
-		check("up again", text("", "", ""))(b.Up("apiserver", "10.0.0.11:6443"))
 		if strings.Contains(text("", "", ""), "# why") {
 			return // a comment at a server's end stays when the server goes
 		}

@@ -78,10 +78,6 @@ func FuzzBalancer(f *testing.F) {
 				if !strings.Contains(text[s.From:s.To], "server") && !strings.ContainsAny(text[s.From:s.To], `"'\`) {
 					t.Fatalf("the server stands at %q", text[s.From:s.To])
 				}
-				if down, err := b.Down(p.Name, s.Address); err == nil && s.Down && down.Text() != text {
-					t.Fatalf("%q became %q", text, down.Text())
-				}
-				b.Up(p.Name, s.Address)
 				b.Remove(p.Name, s.Address)
 				b.Add(p.Name, "new", "10.9.9.9:1")
 			}

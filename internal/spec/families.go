@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"math/big"
 	"net/netip"
+	"strconv"
 	"strings"
 
-	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/release"
 )
 
@@ -46,6 +46,15 @@ func Ranges(list string) (out []netip.Prefix) {
 
 // DualStack says that pods have addresses of both families.
 func (n Network) DualStack() bool { return strings.Contains(n.PodCIDR, ",") }
+
+// ReadMaskSizes takes the sizes of the hosts' shares from the flags of a controller-manager.
+func (n *Network) ReadMaskSizes(flag func(name string) string) {
+	n.NodeCIDRMaskSize, _ = strconv.Atoi(cmp.Or(flag("node-cidr-mask-size"), flag("node-cidr-mask-size-ipv4")))
+	n.NodeCIDRMaskSizeIPv6, _ = strconv.Atoi(flag("node-cidr-mask-size-ipv6"))
+	if n.HasIPv6() && !n.DualStack() {
+		n.NodeCIDRMaskSize, n.NodeCIDRMaskSizeIPv6 = 0, cmp.Or(n.NodeCIDRMaskSizeIPv6, n.NodeCIDRMaskSize)
+	}
+}
 
 // HasPlugin says that cni names a plugin that quorate brings.
 func (n Network) HasPlugin() bool { return release.PluginAddress(n.CNI) != "" }
@@ -155,9 +164,6 @@ func judgeFamilies(r *report, c *Cluster, pods, services []netip.Prefix) {
 		return
 	}
 	first, seconds := services[0].Addr(), map[string]string{}
-	if c.Spec.Origin().Has(model.HostsAreCopied) && families(services) != "IPv4" {
-		r.bad("spec.network.serviceCIDR", "an IPv4 range", "quorate cannot adopt hand-written units with IPv6 yet")
-	}
 	for i, h := range c.Spec.Hosts {
 		path := item("spec.hosts", i)
 		if a, err := netip.ParseAddr(h.InternalAddress); err == nil && a.Is6() != first.Is6() {

@@ -41,7 +41,7 @@ func (o on) example(e Env, v model.Component) (model.HostID, host.Host, error) {
 
 func (o on) pair(e Env, from model.HostID) alike.Pair {
 	of := func(id model.HostID) alike.Host {
-		return alike.Host{Name: string(id), Address: e.Goal.Hosts[id].Node.Address}
+		return alike.Host{Name: string(id), Address: e.Goal.Hosts[id].Node.Address, Second: e.Goal.Hosts[id].Node.SecondAddress}
 	}
 	return alike.Pair{From: of(from), To: of(o.ID), Serves: e.Goal.Hosts[o.ID].Node.ControlPlane}
 }

@@ -20,12 +20,12 @@ func (s Run) network(ctx context.Context, e Env, pair alike.Pair, found map[stri
 		if !strings.HasPrefix(p, at) {
 			continue
 		}
-		byHand, share := alike.PodNetwork(f.Text)
+		byHand, shares := alike.PodNetwork(f.Text)
 		switch {
 		case !byHand:
 			delete(found, p)
 			continue
-		case share == "":
+		case len(shares) == 0:
 			continue
 		case has[p] != nil: // brought before it was cut short
 			f.Text = has[p]
@@ -33,13 +33,15 @@ func (s Run) network(ctx context.Context, e Env, pair alike.Pair, found map[stri
 			continue
 		}
 		taken, nth := e.shares(ctx, at, s.ID)
-		own, err := pair.Share(share, e.Goal.File.Spec.Network.PodCIDR, taken, nth)
-		if err != nil {
-			return host.Errorf(pair.From.Name, "%s: %w; put one there for %s by hand, then apply again", p, err, s.ID)
+		for _, share := range shares {
+			own, err := pair.Share(share, e.Goal.File.Spec.Network.PodCIDR, taken, nth)
+			if err != nil {
+				return host.Errorf(pair.From.Name, "%s: %w; put one there for %s by hand, then apply again", p, err, s.ID)
+			}
+			f.Text = alike.WithShare(f.Text, share, own)
+			found[p] = f
+			e.Say("%s: its share of the pod network is %s; routes to it on other hosts, if the network needs them, are yours to add", s.ID, own)
 		}
-		f.Text = alike.WithShare(f.Text, share, own)
-		found[p] = f
-		e.Say("%s: its share of the pod network is %s; routes to it on other hosts, if the network needs them, are yours to add", s.ID, own)
 	}
 	return nil
 }
@@ -66,8 +68,8 @@ frame x; frame_end`, Args: []string{folder}})
 		has := false
 		for _, part := range a.Names() {
 			text, _ := a.Part(part)
-			if _, share := alike.PodNetwork(text); share != "" {
-				taken, has = append(taken, share), true
+			if _, shares := alike.PodNetwork(text); len(shares) > 0 {
+				taken, has = append(taken, shares...), true
 			}
 		}
 		if !has && !h.Origin.Found() && id < of {

@@ -2,7 +2,7 @@
 own=$(ss -Hltn "( sport = :$PORT_API_SERVER or sport = :$PORT_ETCD_CLIENT )" 2>/dev/null)
 while read -r s q b a rest; do
 	case $a in
-	127.* | 0.0.0.0:* | '*:'* | '['*) ;;
+	127.* | 0.0.0.0:* | '*:'* | '[::'*) ;;
 	*:$PORT_API_SERVER) at_api=${a%:*} ;;
 	*:$PORT_ETCD_CLIENT) at_etcd=${a%:*} ;;
 	esac

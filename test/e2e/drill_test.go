@@ -58,11 +58,14 @@ for p in $(pidof etcd); do grep 'Max file size  *0' /proc/$p/limits; done; true`
 	return nil
 }
 
+// isNote: a drill's first is that its probes run; then it has one for each fault that is made.
+func isNote(ev engine.Event) bool { return ev.Kind == engine.Note }
+
 // broken begins a drill, and returns when its fault is made.
 func (c *cluster) broken(t *testing.T, name string) *running {
 	t.Helper()
 	r := c.beginTo(t, "drill", "run", name, "--for", "5m")
-	if !r.until(func(ev engine.Event) bool { return ev.Kind == engine.Note }) {
+	if !r.until(isNote) || !r.until(isNote) {
 		t.Fatalf("%s made no fault: exit %d: %s", name, r.end(), r.err.String())
 	}
 	return r
@@ -81,17 +84,17 @@ func drills(t *testing.T, c *cluster) {
 	run(t, c.dir, "status", "-f", c.File).says(t, "hang-etcd")
 
 	r := c.broken(t, "hang-kubelet")
+	c.drill(t, "run", "--yes", "kill-etcd").want(t, 3).says(t, "seen whole")
 	_ = r.cmd.Process.Signal(syscall.SIGINT)
 	if code, left := r.end(), c.noFaults(t); code != 1 || left != nil {
 		t.Errorf("interrupted: exit %d: %v", code, left)
 	}
 
-	r = c.broken(t, "cut@cp3")
+	r = c.broken(t, "cut@w2+hang-scheduler")
 	r.kill()
 	if r.end(); c.noFaults(t) == nil {
 		t.Error("no fault was there to undo")
 	}
-	c.drill(t, "run", "--yes", "kill-etcd").want(t, 3).says(t, "seen whole")
 	rehearsal(t, c)
 	eventually(t, "the host has undone its fault", func() error { return c.noFaults(t) })
 	c.nothingToDo(t)
@@ -100,11 +103,7 @@ func drills(t *testing.T, c *cluster) {
 }
 
 func rehearsal(t *testing.T, c *cluster) {
-	eventually(t, "a snapshot with a Secret", func() error {
-		_, _ = c.tryKubectl(t, "cp1", "create", "secret", "generic", "before", "--from-literal=a=b")
-		_, err := c.tryKubectl(t, "cp1", "get", "secret", "before")
-		return err
-	})
+	c.kubectl(t, "cp1", "create", "secret", "generic", "before", "--from-literal=a=b")
 	run(t, c.dir, "etcd", "snapshot", "save", "-f", c.File, "--with-keys", "--host", "cp1").want(t, 0)
 	c.kubectl(t, "cp1", "delete", "secret", "before")
 	c.kubectl(t, "cp1", "create", "configmap", "since")

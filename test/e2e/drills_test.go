@@ -3,21 +3,17 @@
 package e2e
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"quorate.dev/quorate/internal/drill"
-	"quorate.dev/quorate/internal/engine"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/seconds"
 	"quorate.dev/quorate/internal/spec"
@@ -131,22 +127,32 @@ func TestDrillKilled(t *testing.T) {
 	c, random := drillable(t, "systemd", 1), rand.New(rand.NewPCG(seeded(t), 0))
 	names := []string{"cut", "partition", "hang-etcd", "stop-etcd", "disk-full", "hang-apiserver", "crash-scheduler", "stop-kubelet",
 		"hang-containerd", "stop-balancer", "hang-coredns", "power-off@worker"}
-	runs, _ := strconv.Atoi(cmp.Or(os.Getenv("QUORATE_E2E_KILLS"), "100"))
-	for n, found := 1, 0; n <= runs; {
+	const runs = 100
+	found := 0
+	for n := 1; n <= runs; n++ {
 		name := names[random.IntN(len(names))]
-		r := c.beginTo(t, "drill", "run", name, "--for", "1s")
-		timer := time.AfterFunc(time.Duration(1000+random.IntN(5000))*time.Millisecond, r.kill)
-		if code := r.end(); timer.Stop() && code == 3 {
-			c.drill(t, "undo") // the mark of a host that had no power
-			c.nothingToDo(t)
-			continue
-		}
+		var r *running
+		eventually(t, "the cluster is whole for "+name, func() error {
+			if r = c.beginTo(t, "drill", "run", name, "--for", "300ms"); r.until(isNote) {
+				return nil
+			}
+			code := r.end()
+			if strings.Contains(r.err.String(), "drill undo") { // the mark of a host that had no power
+				c.drill(t, "undo")
+			}
+			return fmt.Errorf("exit %d: %s", code, r.err.String())
+		})
+		time.Sleep(time.Duration(random.IntN(1200)) * time.Millisecond)
+		r.kill()
+		r.end()
+		time.Sleep(300 * time.Millisecond) // for what was on its way
 		found += model.Rank(c.noFaults(t) != nil)
 		eventually(t, name+" is undone", func() error { return c.noFaults(t) })
 		t.Logf("%d kills, %d of them with a fault in place, none left", n, found)
-		n++
 	}
-	c.nothingToDo(t)
+	if c.nothingToDo(t); found < runs/10 {
+		t.Error("hardly a kill has met a fault")
+	}
 }
 
 // TestDrillMachine has the faults that containers refuse.
@@ -155,8 +161,8 @@ func TestDrillMachine(t *testing.T) {
 	c.apply(t).want(t, 0)
 	const state = `echo "$(( ($1 - $(date +%s) + 30) / 60 )) minutes behind, $(cat /sys/fs/cgroup/system.slice/etcd.service/io.max | grep -c wiops=10) limits"`
 	r := c.beginTo(t, "drill", "run", "clock+disk-slow", "--accept-outage", "--for", "20s")
-	for range 2 {
-		r.until(func(ev engine.Event) bool { return ev.Kind == engine.Note })
+	for range 3 {
+		r.until(isNote)
 	}
 	during := c.on(t, "cp1", state, fmt.Sprint(time.Now().Unix()))
 	r.end()

@@ -191,3 +191,16 @@ func (c *cluster) throughput(t *testing.T) (best float64) {
 	}
 	return best
 }
+
+// TestNetworkUnits: hand-written units with IPv6 get a worker and another control plane, and are drilled.
+func TestNetworkUnits(t *testing.T) {
+	c := newCluster(t, "sixunits", 4, 2, "--ip", "6")
+	c.foreign(t, "binary.sh", "cp1", "cp2", "cp3", "w1")
+	c.adopt(t)
+	c.joins(t, "w2", spec.RoleWorker)
+	c.joins(t, "cp4", spec.RoleControlPlane)
+	c.leaves(t, "cp3")
+	c.apply(t).want(t, 0).says(t, "its share of the pod network is fd00:30::/64")
+	c.nothingToDo(t)
+	t.Log(c.drill(t, "run", "--yes", "stop-apiserver@cp4", "--for", "3s").says(t, "0 lost; history: linearizable").out)
+}

@@ -22,6 +22,8 @@ while read -r n a; do workers+=("$n"); IP[$n]=$a; done < <(hosts worker)
 [ ${#masters[@]} -gt 0 ] || { echo "lab $lab has no control planes" >&2; exit 1; }
 
 BIN=/opt/k8s/bin CERT=/etc/kubernetes/cert DATA=/data/k8s SERVICES=10.254.0.0/16 KUBERNETES_IP=10.254.0.1 PODS=172.30.0.0/16
+SHARE=172.30.%s.0/24 ANYWHERE=0.0.0.0/0 L= R= # the last two stand around an address before a port
+case ${IP[*]} in *:*) SERVICES=fd00:254::/112 KUBERNETES_IP=fd00:254::1 PODS=fd00:30::/48 SHARE=fd00:30:0:%s::/64 ANYWHERE=::/0 L=[ R=] ;; esac
 
 run() { local h=$1; shift; "$quorate" lab exec "$lab/$h" -- "$@"; }
 on() { run "$1" bash -seu; } # a script on standard input
@@ -48,7 +50,7 @@ programs() {
 certificate() { # FILE CN O [SAN...]
 	local file=$1 cn=$2 o=$3; shift 3
 	local san="" s
-	for s in "$@"; do case $s in *[!0-9.]*) san+=",DNS:$s" ;; *) san+=",IP:$s" ;; esac; done
+	for s in "$@"; do case $s in *:*) san+=",IP:$s" ;; *[!0-9.]*) san+=",DNS:$s" ;; *) san+=",IP:$s" ;; esac; done
 	openssl genrsa -traditional -out "pki/$file-key.pem" 2048 2>/dev/null
 	openssl req -new -key "pki/$file-key.pem" -subj "/C=CN/ST=Shang Hai/L=ShangHai/O=$o/OU=System/CN=$cn" -out "pki/$file.csr"
 	printf '%s\n' 'keyUsage=critical,digitalSignature,keyEncipherment' 'extendedKeyUsage=serverAuth,clientAuth' 'basicConstraints=critical,CA:FALSE' \
@@ -94,8 +96,8 @@ kubeconfig() { # NAME USER: with everything in it, by kubectl's own conventions
 	EOF
 }
 
-initial() { local h out=""; for h in "${masters[@]}"; do out+=",${IP[$h]}=https://${IP[$h]}:2380"; done; echo "${out#,}"; }
-servers() { local h out=""; for h in "${masters[@]}"; do out+=",https://${IP[$h]}:2379"; done; echo "${out#,}"; }
+initial() { local h out=""; for h in "${masters[@]}"; do out+=",${IP[$h]}=https://$L${IP[$h]}$R:2380"; done; echo "${out#,}"; }
+servers() { local h out=""; for h in "${masters[@]}"; do out+=",https://$L${IP[$h]}$R:2379"; done; echo "${out#,}"; }
 
 # --- units
 etcd_unit() {
@@ -122,10 +124,10 @@ etcd_unit() {
 	  --peer-trusted-ca-file=$CERT/ca.pem \\
 	  --peer-client-cert-auth \\
 	  --client-cert-auth \\
-	  --listen-peer-urls=https://$1:2380 \\
-	  --initial-advertise-peer-urls=https://$1:2380 \\
-	  --listen-client-urls=https://$1:2379,http://127.0.0.1:2379 \\
-	  --advertise-client-urls=https://$1:2379 \\
+	  --listen-peer-urls=https://$L$1$R:2380 \\
+	  --initial-advertise-peer-urls=https://$L$1$R:2380 \\
+	  --listen-client-urls=https://$L$1$R:2379,http://127.0.0.1:2379 \\
+	  --advertise-client-urls=https://$L$1$R:2379 \\
 	  --initial-cluster-token=etcd-cluster-0 \\
 	  --initial-cluster=$(initial) \\
 	  --initial-cluster-state=new \\
@@ -266,7 +268,7 @@ nginx_conf() {
 	    upstream apiserver {
 	      hash \$remote_addr consistent;
 	EOF
-	local h; for h in "${masters[@]}"; do echo "      server ${IP[$h]}:6443 max_fails=3 fail_timeout=30s;"; done
+	local h; for h in "${masters[@]}"; do echo "      server $L${IP[$h]}$R:6443 max_fails=3 fail_timeout=30s;"; done
 	cat <<-'EOF'
 	    }
 	    server {
@@ -356,7 +358,7 @@ worker() {
 	kubeconfig "kubelet-$h" "system:node:$h" | put "$h" /etc/kubernetes/kubelet.kubeconfig 600
 	put "$h" /etc/cni/net.d/10-bridge.conflist <<-EOF
 	{"cniVersion":"1.0.0","name":"k8s","plugins":[{"type":"bridge","bridge":"cni0","isGateway":true,"ipMasq":true,
-	 "ipam":{"type":"host-local","ranges":[[{"subnet":"172.30.${IP[$h]##*.}.0/24"}]],"routes":[{"dst":"0.0.0.0/0"}]}}]}
+	 "ipam":{"type":"host-local","ranges":[[{"subnet":"$(printf "$SHARE" "${IP[$h]##*[.:]}")"}]],"routes":[{"dst":"$ANYWHERE"}]}}]}
 	EOF
 	put "$h" /etc/containerd/config.toml <<-EOF
 	version = 3

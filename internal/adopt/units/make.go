@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -83,7 +82,7 @@ func (m *maker) compose() {
 	flag := m.first.flag
 	s.Network = spec.Network{CNI: spec.CNINone, PodCIDR: flag("kube-controller-manager", "cluster-cidr"),
 		ServiceCIDR: flag("kube-apiserver", "service-cluster-ip-range"), NodePortRange: flag("kube-apiserver", "service-node-port-range")}
-	s.Network.NodeCIDRMaskSize, _ = strconv.Atoi(flag("kube-controller-manager", "node-cidr-mask-size"))
+	s.Network.ReadMaskSizes(func(name string) string { return flag("kube-controller-manager", name) })
 	s.Adopted = &spec.Adopted{From: spec.FromUnits, Runs: map[string]spec.Values{}, Addresses: map[string]string{}}
 	m.hosts()
 	m.places()
@@ -142,6 +141,7 @@ func (m *maker) hosts() {
 	for _, h := range m.Hosts {
 		name := cmp.Or(m.Nodes[h.Address], strings.ToLower(h.Name))
 		one := spec.Host{Name: name, Address: h.Address, Arch: spec.ArchKey(h.arch)}
+		_, one.SecondAddress, _ = strings.Cut(h.flag("kubelet", "node-ip"), ",")
 		if of, own := m.Of[h.by]; own {
 			one.SSH = of.SSH
 			if of.Address != h.Address {

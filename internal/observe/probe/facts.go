@@ -128,7 +128,7 @@ func parse(answer host.Answer, at layout.Layout) (Facts, error) {
 		}
 	}
 	f.Initial = f.InitialCluster(frames, at)
-	f.AtAPI, f.AtEtcd, _ = strings.Cut(line("own"), " ")
+	f.AtAPI, f.AtEtcd, _ = strings.Cut(strings.NewReplacer("[", "", "]", "").Replace(line("own")), " ")
 	f.Readyz, f.Name, f.EtcdSilent = line("readyz") == "ok", line("name"), Lines(frames["silent"])
 	f.EtcdServers, f.Backends = etcdServers(workload.Flags(frames, "--etcd-servers")), Backends(frames["backends"], at.APIServer.Port)
 	f.Balancer = readBalancer(frames["balancer"], frames["ways"], f.Sums[at.Balancer.Config])
