@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/spec"
@@ -259,7 +260,8 @@ func (m *maker) odditiesOf(x Machine) {
 		m.note(x.Name, "its API server lets nobody ask /readyz without a name", "quorate sees it as not ready, and "+
 			"starts nothing that needs it")
 	}
-	if _, runs := s.Process("etcd"); runs && !strings.Contains(s.Flag("etcd", "listen-metrics-urls"), "http://"+layout.Loopback+":") {
+	if _, runs := s.Process("etcd"); runs && !strings.Contains(s.Flag("etcd", "listen-metrics-urls"),
+		"http://"+goal.LayoutOf(&m.file).Etcd.Local+":") {
 		m.note(x.Name, "its etcd tells its health nowhere on loopback without certificates (--listen-metrics-urls)",
 			"quorate sees it as not healthy")
 	}

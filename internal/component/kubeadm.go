@@ -29,7 +29,7 @@ func (c Scene) kubeadmExtra(v model.Component) map[string]string {
 	flags, at := c.kubeadmUsual(v), c.Layout.Etcd
 	// On IPv6 hosts kubeadm would have etcd on ::1, where quorate does not ask it.
 	switch ranges := spec.Ranges(c.Spec.Network.ServiceCIDR); {
-	case len(ranges) == 0 || ranges[0].Addr().Is4():
+	case len(ranges) == 0 || ranges[0].Addr().Is4() || at.Local == layout.Loopback6:
 	case v == model.Etcd:
 		flags["listen-client-urls"], flags["listen-metrics-urls"] = at.ClientURL("::"), local(at.MetricsPort, "")
 	case v == model.APIServer && !c.externalEtcd():

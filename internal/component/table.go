@@ -55,8 +55,9 @@ func etcdAsks(at layout.Layout) []workload.Ask {
 		return []workload.Ask{{URL: url, Seconds: 2, Client: at.PKI.EtcdClient},
 			{URL: url + "&exclude=CORRUPT&serializable=true", Seconds: 2, Client: at.PKI.EtcdClient}}
 	}
-	return []workload.Ask{{URL: local(at.Etcd.MetricsPort, "/health?exclude=NOSPACE"), Seconds: 2},
-		{URL: local(at.Etcd.MetricsPort, "/health?serializable=true&exclude=NOSPACE&exclude=CORRUPT"), Seconds: 2}}
+	url := "http://" + at.Etcd.Local + ":" + at.Etcd.MetricsPort + "/health?"
+	return []workload.Ask{{URL: url + "exclude=NOSPACE", Seconds: 2},
+		{URL: url + "serializable=true&exclude=NOSPACE&exclude=CORRUPT", Seconds: 2}}
 }
 
 func readyz(at layout.Layout) []workload.Ask {

@@ -82,6 +82,11 @@ func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 		t.Writes = &check
 	}
 	t.measure(t.begun + t.Took.Duration())
+	for i, f := range t.Figures { // it has lasted as long as the fault
+		if f.Measured != nil && f.Predicted > t.Held && (t.Held-*f.Measured).Duration() < time.Second {
+			t.Figures[i].Ongoing = true
+		}
+	}
 	t.Lanes = t.timeline(t.begun, t.begun+t.Took.Duration())
 	err = errors.Join(stopped, unhealed, unread, check.problem())
 	t.judge(err)

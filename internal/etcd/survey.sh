@@ -9,7 +9,7 @@ echo "bytes $(stat -c %s $d/snap/db 2>/dev/null || echo 0)"
 for f in $d/wal/*.wal; do :; done
 [ ! -f "$f" ] || echo "log $f"
 state=$(service_state "$UNIT_ETCD")
-metrics() { curl --noproxy '*' -sf -m 5 "http://$IP_LOOPBACK:$PORT_ETCD_METRICS/metrics"; }
+metrics() { curl --noproxy '*' -sf -m 5 "http://$IP_ETCD:$PORT_ETCD_METRICS/metrics"; }
 # The manifest of a pod does not tell whether it runs: the kubelet may be down.
 [ "$state" != "static pod" ] || metrics >/dev/null || state=inactive
 case $state in

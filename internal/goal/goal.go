@@ -160,6 +160,9 @@ func LayoutOf(file *spec.Cluster) layout.Layout {
 		}
 		at = at.With(a.Paths, a.Ports, a.Units)
 		at.PKI.Unencrypted, at.Origin = file.Spec.Encryption.Provider == spec.EncryptionNone, file.Spec.Origin()
+		if ranges := spec.Ranges(file.Spec.Network.ServiceCIDR); len(ranges) > 0 && ranges[0].Addr().Is6() && at.Origin.Has(model.EtcdBeside) {
+			at.Etcd.Local = layout.Loopback6
+		}
 		at.PKI.KeyElsewhere = file.Spec.PKI.CAKeyFile != ""
 	}
 	return at

@@ -155,6 +155,8 @@ type Etcd struct {
 	Bootstrap string // overrides Initial for one start; a reboot takes it away
 
 	ClientPort, PeerPort, MetricsPort string
+	// Local is the loopback address on which it listens, as URLs have it.
+	Local string
 }
 
 // Member is the folder inside Data that a member makes.
@@ -312,3 +314,6 @@ func https(address, port string) string { return "https://" + net.JoinHostPort(a
 
 // Loopback is the address at which a host reaches itself; in scripts $IP_LOOPBACK.
 const Loopback = "127.0.0.1"
+
+// Loopback6 is where kubeadm has etcd listen on hosts with IPv6.
+const Loopback6 = "[::1]"

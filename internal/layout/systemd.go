@@ -44,7 +44,7 @@ func Systemd() Layout {
 			APIClient:    Pair{pki + "/apiserver-kubelet-client.crt", pki + "/apiserver-kubelet-client.key"},
 		},
 		Etcd: Etcd{Data: etcdData, Log: etcdData + etcdLog, Initial: kubernetes + "/etcd-initial.env", Bootstrap: own.Run + "/etcd-bootstrap.env",
-			ClientPort: "2379", PeerPort: "2380", MetricsPort: "2381"},
+			ClientPort: "2379", PeerPort: "2380", MetricsPort: "2381", Local: Loopback},
 
 		Kubernetes: kubernetes,
 		APIServer: APIServer{AuditPolicy: kubernetes + "/audit-policy.yaml", AuditLog: "/var/log/kubernetes/audit.log",

@@ -13,7 +13,7 @@ var whereText string
 // Where is shell text that sets $at_api and $at_etcd: the addresses at which a host
 // asks its own API server and its own member of etcd.
 func Where(at layout.Layout) string {
-	const loopback = "at_api=" + layout.Loopback + " at_etcd=" + layout.Loopback + "\n"
+	loopback := "at_api=" + layout.Loopback + " at_etcd=" + at.Etcd.Local + "\n"
 	if !at.Origin.Has(model.Guarded) {
 		return loopback
 	}
