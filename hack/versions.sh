@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Renews the data of internal/release from the projects' Go modules: the newest patch of each minor,
-# the feature gates that each minor of Kubernetes has lost or locked, and the set of a minor that is new.
+# the feature gates and kinds that each minor has lost, and the set of a minor that is new.
 set -euo pipefail
 export LC_ALL=C
 containerd=2.3 # the long-term release that new sets get
@@ -17,10 +17,13 @@ all=$(patches kubernetes k8s.io/kubernetes 30 v | grep ' v1\.' && patches etcd g
 printf '# Written by make versions.\n%s\n' "$all" >newest.txt
 newest() { grep -F "$1 $2." newest.txt | cut -d ' ' -f 2; }
 
-lists=()
+module() { (cd / && go mod download -json "$1") | jq -er .Dir; }
+
+lists=() apis=()
 for v in $(newest kubernetes v1); do
-	dir=$(cd / && go mod download -json "k8s.io/kubernetes@$v" | jq -er .Dir)
+	dir=$(module "k8s.io/kubernetes@$v")
 	minor=${v#v} minor=${minor%.*}
+	apis+=("$(module "k8s.io/api@v0.${minor#1.}.0")")
 	files=("$dir"/test/*/*/*versioned_feature_list.yaml)
 	[ -e "${files[0]}" ] || files=("$dir/pkg/features/kube_features.go") # before 1.32
 	lists+=("minor=$minor" "${files[@]}")
@@ -46,3 +49,13 @@ END {
 		if (m + 0 > last[g] + 0) print m, g, "gone"
 		else if (state[m, g] != "") print m, g, state[m, g]
 }' "${lists[@]}" | sort >gates.txt
+
+# A kind's mark says when it goes; the newest source that has it counts.
+awk '$2 == "GroupName" { group = $4; gsub(/"/, "", group); version = FILENAME; sub(/\/register.go$/, "", version); sub(/.*\//, "", version) }
+/APILifecycleRemoved\(\) / { kind = $3; gsub(/[*)]/, "", kind); getline; sub(/,/, ".", $2); if (kind !~ /List$/) gone[group "/" version " " kind] = $2 $3 }
+END {
+	print "# Written by make versions: a beta version, its kind, the first minor that does not serve it."
+	for (k in gone) if (gone[k] + 0 > 1.30) print k, gone[k]
+}' $(for api in "${apis[@]}"; do
+	for marks in "$api"/*/*beta*/zz_generated.prerelease-lifecycle.go; do echo "${marks%/*}/register.go $marks"; done
+done) | sort >kinds.txt

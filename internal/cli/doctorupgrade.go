@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
@@ -58,13 +59,22 @@ It ends with 0 when nothing was found, else with 1.`,
 
 func (s *session) lookAtUpgrade(ctx context.Context, ob *observe.Observation, v artifact.Versions) upgrade.Report {
 	to := release.Stop{Kubernetes: v.Next().Kubernetes, Etcd: v.Etcd}
-	return upgrade.Look(ctx, ob, to, func(ctx context.Context, on model.HostID, path string, params map[string]string) ([]byte, error) {
-		c, err := s.engine.APIOn(ctx, ob, on)
-		if err != nil {
-			return nil, err
-		}
-		return c.Raw(ctx, path, params)
-	}, func(id model.HostID) host.Host { return s.hosts[id] })
+	return upgrade.Look(ctx, ob, to, upgrade.Sources{
+		Get: func(ctx context.Context, on model.HostID, path string, params map[string]string) ([]byte, error) {
+			c, err := s.engine.APIOn(ctx, ob, on)
+			if err != nil {
+				return nil, err
+			}
+			return c.Raw(ctx, path, params)
+		},
+		Hash: func(ctx context.Context, of model.HostID, revision int64) (etcd.Hash, error) {
+			c, err := s.engine.EtcdOn(ctx, ob, of)
+			if err != nil {
+				return etcd.Hash{}, err
+			}
+			return c.Hash(ctx, revision)
+		},
+		On: func(id model.HostID) host.Host { return s.hosts[id] }, Place: s.place})
 }
 
 // checkUpgrade adds to a plan that begins an upgrade what stands in its way.

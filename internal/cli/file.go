@@ -80,7 +80,7 @@ func (t *target) read(cmd *cobra.Command, by reader) (*spec.Cluster, []spec.Warn
 	if err != nil {
 		return nil, nil, usageError{err}
 	}
-	t.sum = host.Sum(data)
+	t.sum, t.place = host.Sum(data), func(path string) string { return spec.Place(name, data, path) }
 	file, warnings, err := by(name, data)
 	if err != nil {
 		return nil, nil, usageError{err}

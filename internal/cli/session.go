@@ -31,7 +31,8 @@ var connect = host.New
 // target is which cluster a command is about, and how its hosts are reached.
 type target struct {
 	file      string
-	sum       string // SHA-256 of the file that was read, in hex
+	sum       string                   // SHA-256 of the file that was read, in hex
+	place     func(path string) string // where a key stands in it
 	acceptNew bool
 	paces     map[string]*host.Pace // by jump host
 }
@@ -46,6 +47,7 @@ type session struct {
 	wrongResolv bool // a check of the hosts has found a resolv.conf with which CoreDNS may end
 
 	file    *spec.Cluster
+	place   func(path string) string
 	origin  origin
 	arts    goal.Artifacts
 	hosts   map[model.HostID]host.Host
@@ -75,7 +77,7 @@ func (t *target) open(cmd *cobra.Command, get getting) (*session, error) {
 		return nil, err
 	}
 	warn(cmd, warnings)
-	s := &session{file: file, origin: originOf(t), hosts: map[model.HostID]host.Host{}, errOut: cmd.ErrOrStderr()}
+	s := &session{file: file, place: t.place, origin: originOf(t), hosts: map[model.HostID]host.Host{}, errOut: cmd.ErrOrStderr()}
 	if s.arts, err = get(cmd, t, file); err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
@@ -33,6 +34,11 @@ func (e *Engine) AnyAPI(ctx context.Context, ob *observe.Observation) *kubeapi.C
 // APIOn is a client of one host's API server.
 func (e *Engine) APIOn(ctx context.Context, ob *observe.Observation, id model.HostID) (*kubeapi.Client, error) {
 	return e.env(ob, id).API(ctx)
+}
+
+// EtcdOn is a client of one host's member of etcd.
+func (e *Engine) EtcdOn(ctx context.Context, ob *observe.Observation, id model.HostID) (*etcd.Client, error) {
+	return e.env(ob, id).EtcdOn(ctx, id)
 }
 
 // serving is a control plane of the file whose API server is ready.

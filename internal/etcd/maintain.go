@@ -61,6 +61,24 @@ func (c *Client) Status(ctx context.Context) (s Status, err error) {
 	return s, err
 }
 
+// Hash stands for a member's keys and values from its last compaction to a revision.
+type Hash struct {
+	Sum       uint32
+	Compacted int64 // sums can be compared only where this is equal
+}
+
+// Hash has the member read its data up to a revision.
+func (c *Client) Hash(ctx context.Context, revision int64) (h Hash, err error) {
+	err = c.call(ctx, "hash etcd's data", func(ctx context.Context) error {
+		r, err := c.Etcd.HashKV(ctx, "https://"+c.endpoint, revision)
+		if err == nil {
+			h = Hash{r.Hash, r.CompactRevision}
+		}
+		return err
+	})
+	return h, err
+}
+
 // Health is nil when the member answers a read that a quorum agreed to, as
 // `etcdctl endpoint health` asks it. A learner answers no such read.
 func (c *Client) Health(ctx context.Context) error {

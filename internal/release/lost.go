@@ -11,6 +11,8 @@ var (
 	//
 	//go:embed gates.txt
 	gates string
+	//go:embed kinds.txt
+	kinds string
 	//go:embed flags.txt
 	flags string
 )
@@ -19,10 +21,16 @@ var (
 const Gone = "gone"
 
 // Gate is Gone, or "true" or "false" for one that is locked to that; else "".
-func Gate(kubernetes, name string) string {
-	_, rest, _ := strings.Cut(gates, "\n"+Series(kubernetes)+" "+name+" ")
-	state, _, _ := strings.Cut(rest, "\n")
-	return state
+func Gate(kubernetes, name string) string { return after(gates, Series(kubernetes), name) }
+
+// Ends is the first minor that does not serve a kind of a beta version, such as storage.k8s.io/v1beta1; "": none is known.
+func Ends(version, kind string) string { return after(kinds, version, kind) }
+
+// after is the rest of the line of a table that begins with two words.
+func after(table, first, second string) string {
+	_, rest, _ := strings.Cut(table, "\n"+first+" "+second+" ")
+	rest, _, _ = strings.Cut(rest, "\n")
+	return rest
 }
 
 // Lost says that a program had a flag, and does not start with it in this version.

@@ -61,6 +61,13 @@ func Parse(name string, data []byte) (*Cluster, []Warning, error) {
 	return read(name, data, func(*report, *Cluster) {})
 }
 
+// Place is "cluster.yaml:12" for a path in the text of a file that was read without mistakes.
+func Place(name string, data []byte, path string) string {
+	var at Issue
+	_, _, _ = read(name, data, func(r *report, _ *Cluster) { at = r.placed(Issue{Path: path}) })
+	return fmt.Sprintf("%s:%d", name, at.Line)
+}
+
 func read(name string, data []byte, also func(*report, *Cluster)) (*Cluster, []Warning, error) {
 	r := newReport(name)
 	top, err := oneDocument(r, data)

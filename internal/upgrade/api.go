@@ -21,7 +21,7 @@ import (
 // list reads all objects of a kind, page by page.
 func list[T any](ctx context.Context, l *look, on model.HostID, path string) (all []T, err error) {
 	for next := ""; ; {
-		text, err := l.get(ctx, on, path, map[string]string{"limit": "500", "continue": next})
+		text, err := l.Get(ctx, on, path, map[string]string{"limit": "500", "continue": next})
 		if err != nil {
 			return nil, err
 		}
@@ -100,7 +100,7 @@ var metricLabel = regexp.MustCompile(`(\w+)="([^"]*)"`)
 
 // deprecated finds calls of APIs that go. Each server knows only those that it has got since its start.
 func (l *look) deprecated(ctx context.Context, on model.HostID) error {
-	text, err := l.get(ctx, on, "/metrics", nil)
+	text, err := l.Get(ctx, on, "/metrics", nil)
 	for line := range strings.Lines(string(text)) {
 		if !strings.HasPrefix(line, "apiserver_requested_deprecated_apis{") {
 			continue
@@ -125,7 +125,7 @@ f=/proc/$p/root$(tr '\0' '\n' <"/proc/$p/cmdline" | sed -n 's/^--audit-log-path=
 
 // callers is " by" and who has called an API, as far as the audit log tells.
 func (l *look) callers(ctx context.Context, on model.HostID, api map[string]string) string {
-	h := l.on(on)
+	h := l.On(on)
 	if h == nil {
 		return ""
 	}

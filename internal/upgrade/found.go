@@ -61,7 +61,7 @@ func (l *look) pod(id model.HostID, v model.Component, is workload.State, want *
 	for flag := range want.Made.Flags { // the file has the say
 		delete(args, flag)
 	}
-	l.flags(fmt.Sprintf("the manifests, by spec.components.%s.extraArgs ([] removes a flag)", v), v.String(), args, nil)
+	l.flags(in("the manifests, by spec.components.%s.extraArgs ([] removes a flag)", v), v.String(), args, nil)
 }
 
 // image: only the tag of an image changes, and the nodes must have what comes of that.
@@ -93,12 +93,12 @@ func (l *look) unit(id model.HostID, v model.Component, is workload.State) {
 		return
 	}
 	flags, f := edit.ReadArguments(is.Argv[1:]), l.ob.Facts[id]
-	place := fmt.Sprintf("%s on %s", flags.One("config"), id)
-	l.flags(fmt.Sprintf("the flags of %s on %s, and restart it", v, id), v.String(), arguments(flags), nil)
-	l.configuration(place, config)
+	file := fmt.Sprintf("%s on %s", flags.One("config"), id)
+	l.flags(in("the flags of %s on %s, and restart it", v, id), v.String(), arguments(flags), nil)
+	l.configuration(in("%s", file), config)
 	if v == model.Kubelet && f.CgroupV1 && release.Minor(l.To) >= 35 && config["failCgroupV1"] != false &&
 		flags.One("fail-cgroupv1") != "false" {
-		l.note(Blocks, "cgroups", "boot it with version 2, or set failCgroupV1: false in "+place,
+		l.note(Blocks, "cgroups", "boot it with version 2, or set failCgroupV1: false in "+file,
 			"%s has control groups of version 1, with which kubelets do not start from 1.35 on", id)
 	}
 	if f.ReadOnlyUsr && strings.HasPrefix(is.Argv[0], "/usr/") {
@@ -124,6 +124,6 @@ func (l *look) foundProxy(ctx context.Context, on model.HostID) error {
 		}
 	}
 	err = cmp.Or(err, yaml.Unmarshal([]byte(text.Data["config.conf"]), &config))
-	l.configuration("the ConfigMap kube-system/kube-proxy", config)
+	l.configuration(in("the ConfigMap kube-system/kube-proxy"), config)
 	return err
 }

@@ -9,11 +9,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/release"
 )
 
 // read gets one object.
 func (l *look) read(ctx context.Context, on model.HostID, path string, into any) error {
-	text, err := l.get(ctx, on, path, nil)
+	text, err := l.Get(ctx, on, path, nil)
 	if err != nil {
 		return err
 	}
@@ -25,11 +26,13 @@ type apiService struct {
 	Spec     struct{ Group, Version string }
 }
 
-// unstable finds objects of Kubernetes' own alpha APIs: any minor may be unable to read them.
+// unstable finds objects of Kubernetes' own APIs that may not last: any minor may be unable to read those of an alpha
+// version, and a beta version ends with a minor that is known.
 func (l *look) unstable(ctx context.Context, on model.HostID) error {
 	all, err := list[apiService](ctx, l, on, "/apis/apiregistration.k8s.io/v1/apiservices")
 	for _, api := range all {
-		if api.Metadata.Labels["kube-aggregator.kubernetes.io/automanaged"] != "onstart" || !strings.Contains(api.Spec.Version, "alpha") {
+		alpha := strings.Contains(api.Spec.Version, "alpha")
+		if api.Metadata.Labels["kube-aggregator.kubernetes.io/automanaged"] != "onstart" || !alpha && !strings.Contains(api.Spec.Version, "beta") {
 			continue
 		}
 		var kinds metav1.APIResourceList
@@ -38,12 +41,24 @@ func (l *look) unstable(ctx context.Context, on model.HostID) error {
 			return err
 		}
 		for _, kind := range kinds.APIResources {
-			if !slices.Contains(kind.Verbs, "list") {
+			ends := release.Ends(name, kind.Kind)
+			if !slices.Contains(kind.Verbs, "list") || !alpha && (ends == "" || release.Minor(ends) > release.Minor(l.To)) {
 				continue
 			}
-			if objects, err := list[struct{}](ctx, l, on, "/apis/"+name+"/"+kind.Name); err != nil {
+			// A kind that has a stable version is served by that, and asking the other would count as a deprecated call.
+			var stable metav1.APIResourceList
+			if !alpha && l.read(ctx, on, "/apis/"+api.Spec.Group+"/v1", &stable) == nil &&
+				slices.ContainsFunc(stable.APIResources, func(r metav1.APIResource) bool { return r.Name == kind.Name }) {
+				continue
+			}
+			switch objects, err := list[struct{}](ctx, l, on, "/apis/"+name+"/"+kind.Name); {
+			case err != nil:
 				return err
-			} else if len(objects) > 0 {
+			case len(objects) == 0:
+			case !alpha:
+				l.note(Warns, "objects", "stop at a minor that serves a newer version of them, and write them anew there",
+					"there are %s of %s, which is not served from %s on", kind.Name, name, ends)
+			default:
 				l.note(Blocks, "objects", "delete them, unless the release notes say that they stay",
 					"there are %s of %s, an alpha API, which another minor may be unable to read", kind.Name, name)
 			}

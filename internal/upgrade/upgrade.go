@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
@@ -40,26 +41,33 @@ type Report struct {
 	Findings []Finding `json:"findings"`
 }
 
-// Get reads a path from the API server of a host.
-type Get func(ctx context.Context, on model.HostID, path string, params map[string]string) ([]byte, error)
+// Sources are what is asked beyond an observation.
+type Sources struct {
+	// Get reads a path from the API server of a host.
+	Get   func(ctx context.Context, on model.HostID, path string, params map[string]string) ([]byte, error)
+	Hash  func(ctx context.Context, of model.HostID, revision int64) (etcd.Hash, error)
+	On    func(model.HostID) host.Host // nil for one that is not connected
+	Place func(path string) string     // file and line of a key of the cluster file
+}
 
 // look is one in the making.
 type look struct {
 	Report
+	Sources
 	etcd string // its version at the goal
 	ob   *observe.Observation
-	get  Get
-	on   func(model.HostID) host.Host // nil for one that is not connected
 }
 
 // Look checks a cluster for a version.
-func Look(ctx context.Context, ob *observe.Observation, to release.Stop, get Get, on func(model.HostID) host.Host) Report {
-	l := look{Report{From: ob.Versions(model.APIServer), To: to.Kubernetes, Findings: []Finding{}}, to.Etcd, ob, get, on}
+func Look(ctx context.Context, ob *observe.Observation, to release.Stop, from Sources) Report {
+	l := look{Report{From: ob.Versions(model.APIServer), To: to.Kubernetes, Findings: []Finding{}}, from, to.Etcd, ob}
 	l.versions()
 	l.settings()
 	l.found()
 	l.below()
 	l.health()
+	l.members(ctx)
+	l.disks(ctx)
 	if serving := ob.Have.Serving(); len(serving) > 0 {
 		l.unless("drains", l.drains(ctx, serving[0]))
 		l.unless("gates", l.foundProxy(ctx, serving[0]))

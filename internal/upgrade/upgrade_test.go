@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"path"
 	"strings"
 	"testing"
 
+	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/host/hosttest"
@@ -55,8 +57,27 @@ func (a answers) get(_ context.Context, _ model.HostID, at string, params map[st
 
 func (a answers) on(id model.HostID) host.Host {
 	h := hosttest.New(string(id))
-	h.Reply(a["audit"], "sh")
+	h.Reply(cmp.Or(a["audit"], a[string(id)]), "sh")
 	return h
+}
+
+// hash is a member's sum and compaction, as "hash HOST" has them.
+func (a answers) hash(_ context.Context, of model.HostID, _ int64) (h etcd.Hash, err error) {
+	_, err = fmt.Sscan(cmp.Or(a["hash "+string(of)], "1 1"), &h.Sum, &h.Compacted)
+	return h, err
+}
+
+// members makes both hosts run etcd.
+func members(version string, learner bool) func(*observe.Observation) {
+	return func(ob *observe.Observation) {
+		ob.Etcd.Status = map[model.HostID]etcd.Status{"cp1": {Version: version, Revision: 9}, "w1": {Version: version, Revision: 8, Learner: learner}}
+	}
+}
+
+func beta(stable string) answers {
+	return answers{"volumeattributesclasses": "{}", "v1": `{"resources": [{"name": "` + stable + `"}]}`,
+		"v1beta1":     `{"resources": [{"name": "volumeattributesclasses", "kind": "VolumeAttributesClass", "verbs": ["list"]}]}`,
+		"apiservices": strings.NewReplacer(`"x"`, `"storage.k8s.io"`, "alpha", "beta").Replace(alpha("")["apiservices"])}
 }
 
 const (
@@ -129,6 +150,18 @@ var findings = map[string]struct {
 	"other images":          {change: member("b.example/etcd:3.6.5-0", "--name=a", true), want: "blocks: the cluster runs images from b."},
 	"mute runtime":          {change: member("a.example/etcd:3.6.5-0", "--name=a", false), want: "blocks: the runtime of w1 does not tell"},
 	"alpha objects":         {api: alpha("{}"), want: "blocks: there are things of x/v1alpha1"},
+	"beta that ends":        {to: "v1.37.3", api: beta(""), want: "warns: there are volumeattributesclasses of storage.k8s.io/v1beta1"},
+	"beta that lasts":       {api: beta("")},
+	"beta with a successor": {to: "v1.37.3", api: beta("volumeattributesclasses")},
+	"members agree":         {change: members("3.6.5", false)},
+	"members differ":        {change: members("3.6.5", false), api: answers{"hash w1": "2 1"}, want: "blocks: etcd's members on cp1 and w1"},
+	"one has compacted":     {change: members("3.6.5", false), api: answers{"hash w1": "2 5"}},
+	"unasked is not unlike": {change: members("3.6.5", false), api: answers{"hash w1": "silence"}, want: "warns: etcd could not be"},
+	"learner":               {change: members("3.6.5", true), want: "warns: etcd's member on w1 is a learner"},
+	"v2 store":              {change: members("3.5.9", false), api: answers{"w1": "v2"}, want: "blocks: etcd on w1 has keys in its v2 store"},
+	"v2 store left behind":  {change: members("3.6.5", false), api: answers{"w1": "v2"}},
+	"the line of a gate": {change: gated("PodIndexLabel=true"), want: "blocks: v1.35.4 has no feature gate PodIndexLabel [gates]\n" +
+		"  fix: take it out of feature-gates in spec.components.kube-apiserver.extraArgs (line of spec.components.kube-apiserver.extraArgs.feature-gates)"},
 	"alpha without objects": {api: alpha("")},
 	"old runtime": {change: theirs(model.Containerd, workload.Service{Untouched: true}, workload.State{}), want: "warns: containerd names",
 		api: answers{"nodes": `{"metadata": {"name": "w1"}, "status": {"nodeInfo": {"containerRuntimeVersion": "containerd://1.6.20~ds1"}}}`}},
@@ -170,7 +203,8 @@ func TestFindings(t *testing.T) {
 		if c.change != nil {
 			c.change(ob)
 		}
-		r := Look(t.Context(), ob, release.Stop{Kubernetes: cmp.Or(c.to, "v1.35.4"), Etcd: "3.7.1"}, c.api.get, c.api.on)
+		r := Look(t.Context(), ob, release.Stop{Kubernetes: cmp.Or(c.to, "v1.35.4"), Etcd: "3.7.1"},
+			Sources{Get: c.api.get, On: c.api.on, Hash: c.api.hash, Place: func(path string) string { return "line of " + path }})
 		if len(r.Findings) != min(1, len(c.want)) || !strings.Contains(r.Text(), "\n"+c.want) {
 			t.Errorf("%s: want %q, got\n%s", name, c.want, r.Text())
 		}

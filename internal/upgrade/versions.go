@@ -1,9 +1,6 @@
 package upgrade
 
 import (
-	"maps"
-	"slices"
-
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/release"
 )
@@ -70,10 +67,5 @@ func (l *look) health() {
 	}
 	if len(unready) > 0 {
 		l.note(Warns, "nodes", "`quorate status` says why", "nodes are not Ready, and are not drained: %s", some(unready))
-	}
-	for _, id := range slices.Sorted(maps.Keys(l.ob.Etcd.Status)) {
-		if len(l.ob.Etcd.Status[id].Alarms) > 0 {
-			l.note(Blocks, "etcd", "see `quorate etcd alarm list`", "etcd has raised an alarm")
-		}
 	}
 }
