@@ -27,7 +27,8 @@ import (
 )
 
 const (
-	every = 200 * time.Millisecond
+	// every is the time between two reads. Probes are few: a drill is no test of load.
+	every = 250 * time.Millisecond
 	// patience is after how long a request to a Service has failed.
 	patience = 2 * time.Second
 	// renewal is within how long a lease is renewed as a rule.
@@ -74,8 +75,11 @@ func (p *probes) now() time.Duration { return time.Since(p.epoch) }
 
 func (p *probes) lane(of Measure, name string) *prober.Series {
 	s := &prober.Series{Name: name, Every: every}
-	if of == Address {
-		s.Every = every / 4
+	switch of {
+	case Address:
+		s.Every = every * 2 / 5
+	case Writes, Watch, Service, Leadership, PodRecovery:
+		s.Every = every * 2
 	}
 	p.lanes = append(p.lanes, lane{s, of})
 	return s
@@ -107,7 +111,7 @@ func (p *probes) dial(to string) func(context.Context, string, string) (net.Conn
 
 // way probes one way in: by new connections, and by open ones to so many API servers.
 func (p *probes) way(name, to string, config *tls.Config, servers int) error {
-	base := prober.Config{TLS: config, Every: every, Epoch: p.epoch,
+	base := prober.Config{TLS: config, Every: every, Light: true, Epoch: p.epoch,
 		Dial: func(ctx context.Context) (net.Conn, error) { return p.dial(to)(ctx, "", "") }}
 	conns, err := spread(p.ctx, base, servers)
 	if err != nil {

@@ -237,9 +237,18 @@ func (t *trial) measure(until time.Duration) {
 	}
 }
 
+// uneasy are the lanes that have not gone well of late.
+func (p *probes) uneasy() []lane {
+	return slices.DeleteFunc(slices.Clone(p.lanes), func(l lane) bool { return l.calm(p.now()-prober.Lull, p.now()) })
+}
+
 // heal waits until the cluster is seen whole, hosts that were to boot have, and all probes go well.
 func (t *trial) heal(ctx context.Context) error {
 	for since, told := time.Now(), time.Now(); ; time.Sleep(2 * time.Second) {
+		// A look at all hosts costs them time, which would be measured: it waits for the probes, but not for ever.
+		for end := time.Now().Add(outageTime); len(t.uneasy()) > 0 && time.Now().Before(end); {
+			time.Sleep(every)
+		}
 		sc, err := t.Survey(ctx)
 		if err != nil {
 			return err
@@ -252,10 +261,8 @@ func (t *trial) heal(ctx context.Context) error {
 			}
 			sc.flaw(fmt.Errorf("%s has not booted yet", f.Host))
 		}
-		for _, l := range t.lanes {
-			if !l.calm(t.now()-prober.Lull, t.now()) {
-				sc.flaw(errors.New(l.of.Title()))
-			}
+		for _, l := range t.uneasy() {
+			sc.flaw(errors.New(l.of.Title()))
 		}
 		switch {
 		case len(sc.Flaws) == 0:

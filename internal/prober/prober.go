@@ -27,6 +27,8 @@ type Config struct {
 	Run   string        // a name for its ConfigMaps, unlike any other's
 	Every time.Duration // default 100ms
 	Limit time.Duration // what takes longer has failed; default 5s
+	// Light writes at every other tick only, and into few ConfigMaps: for probes that run side by side.
+	Light bool
 
 	// Record is told of every read and write, one at a time, as they end; the
 	// last of them during Stop. It may be nil.
@@ -66,16 +68,22 @@ const (
 	keepBreaks   = 2 // of them that a watch broke: requests that fail say more
 	// Writes go round these many ConfigMaps, so that two that overlap do not
 	// contend for one, and to new ones after so many.
-	slots  = 20
-	perSet = 1000
+	slots      = 20
+	lightSlots = 3
+	perSet     = 1000
 )
 
-// slot is the ConfigMap of a write.
-func slot(n int) int { return n/perSet*slots + n%slots }
+// slot is the ConfigMap of a tick's write.
+func (c Config) slot(n int) int {
+	if c.Light {
+		return n/perSet*lightSlots + n/2%lightSlots
+	}
+	return n/perSet*slots + n%slots
+}
 
-// readSlot is the ConfigMap to read before a write: the one that was written a
-// tick ago, so that an old answer shows.
-func readSlot(n int) int { return slot(max(n-1, 0)) }
+// readSlot is the ConfigMap to read before a write: the one that was written
+// last, so that an old answer shows.
+func (c Config) readSlot(n int) int { return c.slot(max(n-1, 0)) }
 
 // Prober is a probe under way.
 type Prober struct {
@@ -151,7 +159,7 @@ func (p *Prober) ticks(ctx context.Context) {
 func (p *Prober) once(ctx context.Context, n int) {
 	client, done := p.client()
 	defer done()
-	if !p.note("read", p.read(ctx, client, n)) {
+	if !p.note("read", p.read(ctx, client, n)) || p.cfg.Light && n%2 == 1 {
 		return
 	}
 	if p.note("write", p.write(ctx, client, n)) {

@@ -92,7 +92,7 @@ func (p *Prober) create(ctx context.Context, i int) error {
 // read reads before the n-th write; that there is no ConfigMap yet is an answer
 // too.
 func (p *Prober) read(ctx context.Context, client *http.Client, n int) error {
-	_, err := p.get(ctx, client, n, readSlot(n))
+	_, err := p.get(ctx, client, n, p.cfg.readSlot(n))
 	if is(err, http.StatusNotFound) {
 		return nil
 	}
@@ -116,7 +116,7 @@ func (p *Prober) write(ctx context.Context, client *http.Client, n int) error {
 	if !is(err, http.StatusNotFound) {
 		return err
 	}
-	if err := p.create(ctx, slot(n)); err != nil {
+	if err := p.create(ctx, p.cfg.slot(n)); err != nil {
 		return err
 	}
 	return p.patch(ctx, client, n)
@@ -124,9 +124,9 @@ func (p *Prober) write(ctx context.Context, client *http.Client, n int) error {
 
 func (p *Prober) patch(ctx context.Context, client *http.Client, n int) error {
 	call, value := time.Now(), strconv.Itoa(n)
-	err := p.do(ctx, client, http.MethodPatch, configMaps+"/"+p.mapName(slot(n)), "application/merge-patch+json",
+	err := p.do(ctx, client, http.MethodPatch, configMaps+"/"+p.mapName(p.cfg.slot(n)), "application/merge-patch+json",
 		object{Data: map[string]string{value: "1", register: value}}, nil)
-	p.record(Op{Client: n, Write: true, Key: p.mapName(slot(n)), Value: value}, call, err)
+	p.record(Op{Client: n, Write: true, Key: p.mapName(p.cfg.slot(n)), Value: value}, call, err)
 	return err
 }
 
@@ -135,7 +135,7 @@ func (p *Prober) patch(ctx context.Context, client *http.Client, n int) error {
 func (p *Prober) readBack(ctx context.Context) error {
 	maps := map[int]bool{0: true}
 	for _, n := range p.acked {
-		maps[slot(n)] = true
+		maps[p.cfg.slot(n)] = true
 	}
 	found := map[int]bool{}
 	client, done := p.client()
