@@ -157,9 +157,17 @@ func (p *forecast) etcd(f Fault) {
 	if !f.takes(model.Etcd) || !p.Have.At(f.Host).Runs(model.Etcd) {
 		return
 	}
-	if f.Host == p.Have.Leader && f.Action != Stop {
-		election := 2 * p.timeout(model.Etcd, "election-timeout", time.Second)
-		p.raise(election+p.Door.Interval, "etcd elects a leader", append(clients, PodAPI)...)
+	if f.Host == p.Have.Leader {
+		change, why := 2*p.timeout(model.Etcd, "election-timeout", time.Second), "etcd elects a leader"
+		if f.Action == Stop {
+			change, why = redial, "etcd's leader hands over"
+		} else {
+			p.raise(change+p.Door.Interval, why, PodAPI)
+		}
+		if p.Door.EtcdReset {
+			change, why = change+redial, why+", and API servers connect anew"
+		}
+		p.raise(change+p.Door.Interval, why, clients...)
 	}
 	for _, id := range p.serving {
 		switch h := p.Have.Hosts[id]; {

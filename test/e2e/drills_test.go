@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/drill"
+	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/seconds"
 	"quorate.dev/quorate/internal/spec"
@@ -24,11 +25,16 @@ func drillable(t *testing.T, flavour string, workers int) *cluster {
 	c := newCluster(t, "drill", 3, workers)
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Kubernetes.Flavour, f.Spec.LoadBalancer.VIP = flavour, &spec.VIP{Address: fmt.Sprintf("10.77.%d.100/24", c.Subnet)}
-		f.Spec.Drills.Power = &spec.Power{Off: program + " lab power-off --hard " + c.Name + "/$QUORATE_HOST", On: program +
-			" lab power-on " + c.Name + "/$QUORATE_HOST"}
+		c.powered(f)
 	})
 	c.apply(t).want(t, 0)
 	return c
+}
+
+// powered gives a file the commands for its hosts' power.
+func (c *cluster) powered(f *spec.Cluster) {
+	which := c.Name + "/$QUORATE_HOST"
+	f.Spec.Drills.Power = &spec.Power{Off: program + " lab power-off --hard " + which, On: program + " lab power-on " + which}
 }
 
 func (c *cluster) forecast(t *testing.T, names ...string) []drill.Drill {
@@ -122,18 +128,30 @@ func TestDrillTimeouts(t *testing.T) {
 	}
 }
 
-// TestDrillKilled kills quorate at a random moment: before, while and after it makes a fault, or while it undoes it.
+// TestDrillKilled kills quorate 100 times, on small labs side by side: most of a run is waiting for a host to undo its fault.
 func TestDrillKilled(t *testing.T) {
-	c, random := drillable(t, "systemd", 1), rand.New(rand.NewPCG(seeded(t), 0))
-	names := []string{"cut", "partition", "hang-etcd", "stop-etcd", "disk-full", "hang-apiserver", "crash-scheduler", "stop-kubelet",
-		"hang-containerd", "stop-balancer", "hang-coredns", "power-off@worker"}
-	const runs = 100
+	const labs, runs = 4, 25
+	clusters, seed := make([]*cluster, labs), seeded(t)
+	for i := range clusters {
+		clusters[i] = newCluster(t, fmt.Sprint("killed", i), 1, 1)
+		clusters[i].edit(t, clusters[i].powered)
+		clusters[i].apply(t).want(t, 0)
+	}
+	host.Each(clusters, func(i int, c *cluster) {
+		t.Run(c.Name, func(t *testing.T) { c.killDrills(t, runs, rand.New(rand.NewPCG(seed, uint64(i)))) })
+	})
+}
+
+// killDrills kills at a random moment: before, while and after quorate makes a fault, or while it undoes it.
+func (c *cluster) killDrills(t *testing.T, runs int, random *rand.Rand) {
+	names := []string{"cut@worker", "partition@worker/cp1", "hang-etcd", "stop-etcd", "disk-full", "hang-apiserver", "crash-scheduler",
+		"stop-kubelet", "hang-containerd", "stop-balancer@worker", "hang-coredns", "power-off@worker"}
 	found := 0
 	for n := 1; n <= runs; n++ {
 		name := names[random.IntN(len(names))]
 		var r *running
 		eventually(t, "the cluster is whole for "+name, func() error {
-			if r = c.beginTo(t, "drill", "run", name, "--for", "300ms"); r.until(isNote) {
+			if r = c.beginTo(t, "drill", "run", name, "--for", "300ms", "--accept-outage"); r.until(isNote) {
 				return nil
 			}
 			code := r.end()
