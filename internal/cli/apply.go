@@ -17,8 +17,6 @@ import (
 )
 
 func planCommand() *cobra.Command {
-	var t target
-	var f form
 	var ignored, unready []string
 	var html string
 	cmd := &cobra.Command{
@@ -27,83 +25,63 @@ func planCommand() *cobra.Command {
 		Long: "Observe the hosts and show the steps; nothing is changed. Exit codes: 0 nothing to do, 2 changes are pending, " +
 			"3 blocked.",
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := t.open(cmd, named)
-			if err != nil {
-				return err
-			}
-			defer s.close()
-			p, ob, err := s.plan(cmd, unready)
-			if err != nil {
-				return err
-			}
-			s.checkNew(cmd, ob, &p, ignored, false)
-			if err := f.print(cmd, p.Text(), "plan", p); err != nil {
-				return err
-			}
-			if err := writeIfNamed(html, func() ([]byte, error) { return page.Plan(p) }); err != nil {
-				return err
-			}
-			s.sayMissing(cmd)
-			switch {
-			case len(p.Blocked) > 0:
-				return reportedError{engine.BlockedError{Plan: p}}
-			case !p.Empty():
-				return errChanges
-			}
-			return nil
-		},
 	}
-	t.flags(cmd)
-	f.flags(cmd, "")
 	htmlFlag(cmd, &html, "the plan")
 	ignoreFlag(cmd, &ignored)
 	ignoreUpgradeFlag(cmd, &unready)
-	return cmd
+	return withSession(cmd, named, func(s *session, f form) error {
+		p, ob, err := s.plan(cmd, unready)
+		if err != nil {
+			return err
+		}
+		s.checkNew(cmd, ob, &p, ignored, false)
+		if err := f.print(cmd, p.Text(), "plan", p); err != nil {
+			return err
+		}
+		if err := writeIfNamed(html, func() ([]byte, error) { return page.Plan(p) }); err != nil {
+			return err
+		}
+		s.sayMissing(cmd)
+		switch {
+		case len(p.Blocked) > 0:
+			return reportedError{engine.BlockedError{Plan: p}}
+		case !p.Empty():
+			return errChanges
+		}
+		return nil
+	})
 }
 
 func applyCommand() *cobra.Command {
-	var t target
 	var ignored, unready []string
 	var yes, outage, probe, forceDrain, keepKeys bool
 	var drainTime time.Duration
-	var f form
 	cmd := &cobra.Command{
 		Use: "apply", Example: "  quorate apply -f prod.yaml\n  quorate apply -f prod.yaml --yes --probe",
 		Short: "Make the cluster match the file",
 		Long: `Show the plan, ask for confirmation and carry it out. Apply can be
 interrupted or killed at any time: the next apply continues from what it finds.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := t.open(cmd, named)
-			if err != nil {
-				return err
-			}
-			defer s.close()
-			s.engine.DrainTime, s.engine.ForceDrain = drainTime, forceDrain
-			s.engine.KeepKeys(keepKeys)
-			p, ob, err := s.plan(cmd, unready)
-			if err != nil {
-				return err
-			}
-			s.checkNew(cmd, ob, &p, ignored, true)
-			if len(p.Blocked) > 0 {
-				return engine.BlockedError{Plan: p}
-			}
-			if err := agree(cmd, f, p, yes, outage); err != nil || p.Empty() {
-				return err
-			}
-			if err := s.equipStops(cmd, &t); err != nil {
-				return err
-			}
-			do := func() error { return s.change(cmd, f, p, ob) }
-			if !probe {
-				return do()
-			}
-			return s.probed(cmd, f, ob, do)
-		},
 	}
-	t.flags(cmd)
+	withSession(cmd, named, func(s *session, f form) error {
+		s.engine.DrainTime, s.engine.ForceDrain = drainTime, forceDrain
+		s.engine.KeepKeys(keepKeys)
+		p, ob, err := s.plan(cmd, unready)
+		if err != nil {
+			return err
+		}
+		s.checkNew(cmd, ob, &p, ignored, true)
+		if len(p.Blocked) > 0 {
+			return engine.BlockedError{Plan: p}
+		}
+		if err := agree(cmd, f, p, yes, outage); err != nil || p.Empty() {
+			return err
+		}
+		if err := s.equipStops(cmd); err != nil {
+			return err
+		}
+		return s.probed(cmd, f, ob, probe, func() error { return s.change(cmd, f, p, ob) })
+	})
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
 	cmd.Flags().BoolVar(&probe, "probe", false, "query the cluster 10 times a second during the change and report what clients would "+
 		"have noticed")
@@ -113,8 +91,7 @@ interrupted or killed at any time: the next apply continues from what it finds.`
 	cmd.Flags().BoolVar(&outage, "accept-outage", false, "allow steps that interrupt the API, etcd, or a worker's connection to the API")
 	ignoreFlag(cmd, &ignored)
 	ignoreUpgradeFlag(cmd, &unready)
-	f.flags(cmd, "(the plan, then one event a line)")
-	verboseFlag(cmd)
+	eventFlags(cmd, "(the plan, then one event a line)")
 	return cmd
 }
 
@@ -137,13 +114,8 @@ func (s *session) plan(cmd *cobra.Command, unready []string) (p plan.Plan, ob *o
 }
 
 // agree shows a plan and asks for consent to it.
-func agree(cmd *cobra.Command, f form, p plan.Plan, yes, outage bool) (err error) {
-	if f.json() {
-		err = emit(cmd, "plan", p)
-	} else {
-		_, err = fmt.Fprint(cmd.OutOrStdout(), p.Text())
-	}
-	if err != nil || p.Empty() {
+func agree(cmd *cobra.Command, f form, p plan.Plan, yes, outage bool) error {
+	if err := f.tell(cmd, p.Text(), "plan", p); err != nil || p.Empty() {
 		return err
 	}
 	if err := acceptable(p, outage); err != nil || yes || len(p.Stages) == 0 {
@@ -185,8 +157,11 @@ func (s *session) apply(cmd *cobra.Command, f form, p plan.Plan, doing string) e
 	return nil
 }
 
-// probed does something to the cluster while it is asked all the time.
-func (s *session) probed(cmd *cobra.Command, f form, ob *observe.Observation, do func() error) error {
+// probed does something to the cluster; with probe that is asked all the time meanwhile.
+func (s *session) probed(cmd *cobra.Command, f form, ob *observe.Observation, probe bool, do func() error) error {
+	if !probe {
+		return do()
+	}
 	p, err := s.engine.Probe(cmd.Context(), ob)
 	if err != nil {
 		return fmt.Errorf("--probe: %w; apply without it", err)

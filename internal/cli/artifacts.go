@@ -23,13 +23,10 @@ import (
 // artifactsCommand is `quorate artifacts`: what clusters are made of, on this
 // machine.
 func artifactsCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return group(&cobra.Command{
 		Use: "artifacts", Example: "  quorate artifacts list",
 		Short: "Build or download the programs and images of a cluster ahead of time",
-		Args:  cobra.ArbitraryArgs, RunE: subcommands,
-	}
-	cmd.AddCommand(artifactsBuild(), artifactsBundle(), artifactsChecksums(), artifactsList(), artifactsVerify())
-	return cmd
+	}, artifactsBuild(), artifactsBundle(), artifactsChecksums(), artifactsList(), artifactsVerify())
 }
 
 // wanted is which artefacts a command is about: those of a cluster file, or of a
@@ -188,32 +185,28 @@ func setNames(sets []artifact.Needed) (out []string) {
 
 func artifactsBuild() *cobra.Command {
 	var a wanted
-	var f form
 	cmd := &cobra.Command{
 		Use: "build", Example: "  quorate artifacts build -f prod.yaml\n  quorate artifacts build --kubernetes-version v1.36.3 --source modules",
 		Short: "Build or download everything a cluster needs into the store",
 		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, files, err := a.get(cmd)
-			if err != nil {
-				return err
-			}
-			text, doc := "", artifactsDoc{Files: []artifactDoc{}}
-			for _, f := range files {
-				text += f.Path + "\n"
-				doc.Files = append(doc.Files, artifactOf(f))
-			}
-			return f.print(cmd, text, "artifacts", doc)
-		},
 	}
 	a.flags(cmd)
-	f.flags(cmd, "")
-	return cmd
+	return withForm(cmd, func(f form, _ []string) error {
+		_, files, err := a.get(cmd)
+		if err != nil {
+			return err
+		}
+		text, doc := "", artifactsDoc{Files: []artifactDoc{}}
+		for _, f := range files {
+			text += f.Path + "\n"
+			doc.Files = append(doc.Files, artifactOf(f))
+		}
+		return f.print(cmd, text, "artifacts", doc)
+	})
 }
 
 func artifactsBundle() *cobra.Command {
 	var a wanted
-	var f form
 	var to string
 	cmd := &cobra.Command{
 		Use: "bundle", Example: "  quorate artifacts bundle -f prod.yaml",
@@ -222,22 +215,20 @@ func artifactsBundle() *cobra.Command {
 Put that beside the cluster file on another machine: with source: auto quorate
 finds it there under the name that this command gives it.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			v, files, err := a.get(cmd)
-			if err != nil {
-				return err
-			}
-			to = cmp.Or(to, artifact.BundleName(v, strings.Join(a.archs, "-")))
-			if err := writeBundle(to, files); err != nil {
-				return err
-			}
-			return f.print(cmd, "wrote "+to+"\n", "bundle", bundleDoc{Path: to, Files: len(files)})
-		},
 	}
 	a.flags(cmd)
-	f.flags(cmd, "")
 	cmd.Flags().StringVar(&to, "to", "", "the file to write (default: quorate-VERSION-ARCH.bundle.tar here)")
-	return cmd
+	return withForm(cmd, func(f form, _ []string) error {
+		v, files, err := a.get(cmd)
+		if err != nil {
+			return err
+		}
+		to = cmp.Or(to, artifact.BundleName(v, strings.Join(a.archs, "-")))
+		if err := writeBundle(to, files); err != nil {
+			return err
+		}
+		return f.print(cmd, "wrote "+to+"\n", "bundle", bundleDoc{Path: to, Files: len(files)})
+	})
 }
 
 // writeBundle writes a bundle whole, or not at all.
@@ -259,73 +250,67 @@ func writeBundle(to string, files []artifact.File) error {
 }
 
 func artifactsList() *cobra.Command {
-	var f form
 	cmd := &cobra.Command{
 		Use: "list", Example: "  quorate artifacts list",
 		Short: "List what the store holds",
 		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			store, err := artifact.OpenStore("")
-			if err != nil {
-				return err
-			}
-			all, err := store.List()
-			if err != nil {
-				return err
-			}
-			var text strings.Builder
-			doc := artifactsDoc{Files: []artifactDoc{}}
-			w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-			fmt.Fprintln(w, "COMPONENT\tVERSION\tARCH\tSOURCE\tNAME\tSIZE\tSHA256")
-			for _, l := range all {
-				size := mib(l.Size)
-				if !l.Present {
-					size = "missing"
-				}
-				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%.12s\n", l.Component, l.Version, l.Arch, l.Source, l.Name, size, l.SHA256)
-				doc.Files = append(doc.Files, artifactDoc{Component: l.Component, Version: l.Version, Arch: l.Arch, Source: l.Source, Name: l.Name,
-					Path: l.Path, Bytes: l.Size, SHA256: l.SHA256, Present: l.Present})
-			}
-			w.Flush()
-			return f.print(cmd, text.String(), "artifacts", doc)
-		},
 	}
-	f.flags(cmd, "")
-	return cmd
+	return withForm(cmd, func(f form, _ []string) error {
+		store, err := artifact.OpenStore("")
+		if err != nil {
+			return err
+		}
+		all, err := store.List()
+		if err != nil {
+			return err
+		}
+		var text strings.Builder
+		doc := artifactsDoc{Files: []artifactDoc{}}
+		w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+		fmt.Fprintln(w, "COMPONENT\tVERSION\tARCH\tSOURCE\tNAME\tSIZE\tSHA256")
+		for _, l := range all {
+			size := mib(l.Size)
+			if !l.Present {
+				size = "missing"
+			}
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%.12s\n", l.Component, l.Version, l.Arch, l.Source, l.Name, size, l.SHA256)
+			doc.Files = append(doc.Files, artifactDoc{Component: l.Component, Version: l.Version, Arch: l.Arch, Source: l.Source, Name: l.Name,
+				Path: l.Path, Bytes: l.Size, SHA256: l.SHA256, Present: l.Present})
+		}
+		w.Flush()
+		return f.print(cmd, text.String(), "artifacts", doc)
+	})
 }
 
 func artifactsVerify() *cobra.Command {
-	var f form
 	cmd := &cobra.Command{
 		Use: "verify", Example: "  quorate artifacts verify",
 		Short: "Check every file in the store against its digest",
 		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			store, err := artifact.OpenStore("")
-			if err != nil {
-				return err
-			}
-			checked, bad, err := store.Verify(cmd.Context())
-			if err != nil {
-				return err
-			}
-			text, doc := "", verificationDoc{Checked: checked, Damaged: []damageDoc{}}
-			for _, d := range bad {
-				text += fmt.Sprintf("%s: %s\n", d.Path, d.Why)
-				doc.Damaged = append(doc.Damaged, damageDoc{d.Path, d.Why})
-			}
-			if len(bad) == 0 {
-				text = fmt.Sprintf("%d files, all match their digests\n", checked)
-			}
-			if err := f.print(cmd, text, "verification", doc); err != nil {
-				return err
-			}
-			if len(bad) > 0 {
-				return reportedError{errors.New("the store is damaged; remove the files named above and run: quorate artifacts build")}
-			}
-			return nil
-		},
 	}
-	f.flags(cmd, "")
-	return cmd
+	return withForm(cmd, func(f form, _ []string) error {
+		store, err := artifact.OpenStore("")
+		if err != nil {
+			return err
+		}
+		checked, bad, err := store.Verify(cmd.Context())
+		if err != nil {
+			return err
+		}
+		text, doc := "", verificationDoc{Checked: checked, Damaged: []damageDoc{}}
+		for _, d := range bad {
+			text += fmt.Sprintf("%s: %s\n", d.Path, d.Why)
+			doc.Damaged = append(doc.Damaged, damageDoc{d.Path, d.Why})
+		}
+		if len(bad) == 0 {
+			text = fmt.Sprintf("%d files, all match their digests\n", checked)
+		}
+		if err := f.print(cmd, text, "verification", doc); err != nil {
+			return err
+		}
+		if len(bad) > 0 {
+			return reportedError{errors.New("the store is damaged; remove the files named above and run: quorate artifacts build")}
+		}
+		return nil
+	})
 }

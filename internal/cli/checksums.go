@@ -14,7 +14,6 @@ import (
 
 func artifactsChecksums() *cobra.Command {
 	var a wanted
-	var f form
 	cmd := &cobra.Command{
 		Use: "checksums", Example: "  quorate artifacts checksums -f prod.yaml",
 		Short: "Print the SHA-256 of everything a cluster downloads, to be pasted into its file",
@@ -22,46 +21,44 @@ func artifactsChecksums() *cobra.Command {
 cluster downloads. In the cluster file they are what a download must have: then a
 mirror is enough, and the projects need not be reached.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			file, v, err := a.read(cmd)
-			if err != nil {
-				return err
-			}
-			store, err := artifact.OpenStore("")
-			if err != nil {
-				return err
-			}
-			projects, err := artifact.NewUpstream(store, artifact.Trust{})
-			if err != nil {
-				return err
-			}
-			all, doc := map[string]string{}, checksumsDoc{Checksums: []checksumDoc{}}
-			for _, arch := range a.archs {
-				_, sets := a.needed(file, arch)
-				for _, of := range sets {
-					sums, err := projects.Checksums(cmd.Context(), v, arch, of)
-					if err != nil {
-						return err
-					}
-					maps.Copy(all, sums)
-				}
-			}
-			if n := file.Spec.Network; n.HasPlugin() {
-				address := release.PluginAddress(n.CNI)
-				if all[address], err = projects.PluginChecksum(cmd.Context(), address); err != nil {
-					return err
-				}
-			}
-			var text strings.Builder
-			text.WriteString("# below spec.artifacts\n    checksums:\n")
-			for _, of := range slices.Sorted(maps.Keys(all)) {
-				fmt.Fprintf(&text, "      %s: %s\n", of, all[of])
-				doc.Checksums = append(doc.Checksums, checksumDoc{of, all[of]})
-			}
-			return f.print(cmd, text.String(), "checksums", doc)
-		},
 	}
 	a.versionFlags(cmd)
-	f.flags(cmd, "")
-	return cmd
+	return withForm(cmd, func(f form, _ []string) error {
+		file, v, err := a.read(cmd)
+		if err != nil {
+			return err
+		}
+		store, err := artifact.OpenStore("")
+		if err != nil {
+			return err
+		}
+		projects, err := artifact.NewUpstream(store, artifact.Trust{})
+		if err != nil {
+			return err
+		}
+		all, doc := map[string]string{}, checksumsDoc{Checksums: []checksumDoc{}}
+		for _, arch := range a.archs {
+			_, sets := a.needed(file, arch)
+			for _, of := range sets {
+				sums, err := projects.Checksums(cmd.Context(), v, arch, of)
+				if err != nil {
+					return err
+				}
+				maps.Copy(all, sums)
+			}
+		}
+		if n := file.Spec.Network; n.HasPlugin() {
+			address := release.PluginAddress(n.CNI)
+			if all[address], err = projects.PluginChecksum(cmd.Context(), address); err != nil {
+				return err
+			}
+		}
+		var text strings.Builder
+		text.WriteString("# below spec.artifacts\n    checksums:\n")
+		for _, of := range slices.Sorted(maps.Keys(all)) {
+			fmt.Fprintf(&text, "      %s: %s\n", of, all[of])
+			doc.Checksums = append(doc.Checksums, checksumDoc{of, all[of]})
+		}
+		return f.print(cmd, text.String(), "checksums", doc)
+	})
 }

@@ -13,8 +13,6 @@ import (
 
 // doctorCommand holds what judges hosts without a plan.
 func doctorCommand() *cobra.Command {
-	var t target
-	var f form
 	cmd := &cobra.Command{
 		Use: "doctor", Example: "  quorate doctor -f prod.yaml\n  quorate doctor hosts -f prod.yaml\n  quorate doctor lb haproxy.cfg",
 		Short: "Name what ails a cluster; check hosts, load balancers and references",
@@ -22,31 +20,23 @@ func doctorCommand() *cobra.Command {
 first. Nothing is changed. It exits with 1 when something was found or could not
 be asked. For a cluster that others made, write a file first with quorate adopt.`,
 		Args: cobra.ArbitraryArgs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if _, err := os.Stat(t.file); len(args) > 0 || err != nil && cmd.Flags().NFlag() == 0 {
-				return subcommands(cmd, args)
-			}
-			s, ob, err := t.look(cmd, noArtifacts)
-			if err != nil {
-				return err
-			}
-			defer s.close()
-			r := s.diagnose(cmd, ob)
-			if err := cmd.Context().Err(); err != nil {
-				return err
-			}
-			return f.verdict(cmd, r.Text(), "doctor", r, r.Well())
-		},
 	}
-	t.flags(cmd)
-	f.flags(cmd, "")
 	cmd.AddCommand(hostsCommand(), cisCommand(), doctorLBCommand(), doctorRefsCommand(), doctorUpgradeCommand())
-	return cmd
+	return withTarget(cmd, func(t *target, f form, args []string) error {
+		if _, err := os.Stat(t.file); len(args) > 0 || err != nil && cmd.Flags().NFlag() == 0 {
+			return subcommands(cmd, args)
+		}
+		s, ob, err := t.look(cmd, noArtifacts)
+		if err != nil {
+			return err
+		}
+		defer s.close()
+		r := s.diagnose(cmd, ob)
+		return f.findings(cmd, r.Text(), "doctor", r, r.Well())
+	})
 }
 
 func cisCommand() *cobra.Command {
-	var t target
-	var f form
 	cmd := &cobra.Command{
 		Use: "cis", Example: "  quorate doctor cis -f prod.yaml\n  quorate doctor cis -f prod.yaml -o json",
 		Short: "Check the hosts against the CIS Kubernetes benchmark",
@@ -58,22 +48,11 @@ judged all the same. docs/security.md argues about those that do not pass.
 It ends with 0 when no automated check fails, else with 1; also when a host could
 not be asked.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := t.open(cmd, noArtifacts)
-			if err != nil {
-				return err
-			}
-			defer s.close()
-			r := cis.Walk(cmd.Context(), goal.LayoutOf(s.file), s.targets())
-			if err := cmd.Context().Err(); err != nil {
-				return err
-			}
-			return f.verdict(cmd, r.Text(), "cis", r, r.Passed())
-		},
 	}
-	t.flags(cmd)
-	f.flags(cmd, "")
-	return cmd
+	return withSession(cmd, noArtifacts, func(s *session, f form) error {
+		r := cis.Walk(cmd.Context(), goal.LayoutOf(s.file), s.targets())
+		return f.findings(cmd, r.Text(), "cis", r, r.Passed())
+	})
 }
 
 func (s *session) targets() (out []cis.Target) {

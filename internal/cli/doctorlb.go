@@ -13,8 +13,6 @@ import (
 )
 
 func doctorLBCommand() *cobra.Command {
-	var t target
-	var f form
 	var on string
 	var idle time.Duration
 	cmd := &cobra.Command{
@@ -41,37 +39,34 @@ three hosts of the cluster file, sends nothing, and says which were cut within t
 time. Ten minutes are what watches need.
 
 It ends with 0 when nothing was found but notes, else with 1.`,
-		RunE: func(cmd *cobra.Command, names []string) error {
-			ways := 0
-			for _, given := range []bool{on != "", len(names) > 0, cmd.Flags().Changed("idle")} {
-				if given {
-					ways++
-				}
-			}
-			if ways != 1 {
-				return usageError{errors.New("give configuration files, or --host with a host of the cluster file, or --idle with a time")}
-			}
-			var r lblint.Report
-			var err error
-			switch {
-			case on != "":
-				r, err = lintHost(cmd, &t, on)
-			case len(names) > 0:
-				r, err = lintFiles(cmd, &t, names)
-			default:
-				r, err = leaveIdle(cmd, &t, idle)
-			}
-			if err != nil {
-				return err
-			}
-			return f.verdict(cmd, r.Text(), "lb", r, r.Passed())
-		},
 	}
-	t.flags(cmd)
 	cmd.Flags().StringVar(&on, "host", "", "read the files on this host")
 	cmd.Flags().DurationVar(&idle, "idle", 0, "leave connections through the endpoint idle for so long, and say which were cut")
-	f.flags(cmd, "")
-	return cmd
+	return withTarget(cmd, func(t *target, f form, names []string) error {
+		ways := 0
+		for _, given := range []bool{on != "", len(names) > 0, cmd.Flags().Changed("idle")} {
+			if given {
+				ways++
+			}
+		}
+		if ways != 1 {
+			return usageError{errors.New("give configuration files, or --host with a host of the cluster file, or --idle with a time")}
+		}
+		var r lblint.Report
+		var err error
+		switch {
+		case on != "":
+			r, err = lintHost(cmd, t, on)
+		case len(names) > 0:
+			r, err = lintFiles(cmd, t, names)
+		default:
+			r, err = leaveIdle(cmd, t, idle)
+		}
+		if err != nil {
+			return err
+		}
+		return f.verdict(cmd, r.Text(), "lb", r, r.Passed())
+	})
 }
 
 // mostIdle bounds how long a connection is left idle.

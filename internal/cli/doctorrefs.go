@@ -20,8 +20,6 @@ import (
 )
 
 func doctorRefsCommand() *cobra.Command {
-	var t target
-	var f form
 	var secrets bool
 	var gone []string
 	cmd := &cobra.Command{
@@ -38,28 +36,17 @@ with a port of an API server or of etcd. Name others with --gone.
 It ends with 0 when nothing was found, else with 1; also when something could not
 be looked at.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, ob, err := t.look(cmd, noArtifacts)
-			if err != nil {
-				return err
-			}
-			defer s.close()
-			left := s.gone(ob)
-			for _, name := range gone {
-				left[strings.ToLower(name)] = strings.ToLower(name)
-			}
-			r := s.stale(cmd.Context(), ob, left, secrets)
-			if err := cmd.Context().Err(); err != nil {
-				return err
-			}
-			return f.verdict(cmd, r.Text(), "refs", r, r.Well())
-		},
 	}
-	t.flags(cmd)
-	f.flags(cmd, "")
 	cmd.Flags().BoolVar(&secrets, "secrets", false, "look into Secrets, too; their content is not shown")
 	cmd.Flags().StringSliceVar(&gone, "gone", nil, "more names and addresses of hosts that are gone")
-	return cmd
+	return withLook(cmd, noArtifacts, func(s *session, ob *observe.Observation, f form) error {
+		left := s.gone(ob)
+		for _, name := range gone {
+			left[strings.ToLower(name)] = strings.ToLower(name)
+		}
+		r := s.stale(cmd.Context(), ob, left, secrets)
+		return f.findings(cmd, r.Text(), "refs", r, r.Well())
+	})
 }
 
 // gone are the names and addresses of hosts that are known and not in the file.

@@ -17,8 +17,6 @@ import (
 )
 
 func doctorUpgradeCommand() *cobra.Command {
-	var t target
-	var f form
 	var to string
 	cmd := &cobra.Command{
 		Use: "upgrade", Example: "  quorate doctor upgrade -f prod.yaml --to " + artifact.DefaultKubernetes,
@@ -29,31 +27,20 @@ that fail closed, calls of APIs that go. Nothing is changed. Plan and apply make
 same checks before an upgrade begins.
 It ends with 0 when nothing was found, else with 1.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := t.open(cmd, noArtifacts)
-			if err != nil {
-				return err
-			}
-			defer s.close()
-			v, err := artifact.Resolve(cmp.Or(to, s.file.Spec.Kubernetes.Version), s.file.Spec.Artifacts.Versions)
-			if err != nil {
-				return usageError{fmt.Errorf("--to: %w", err)}
-			}
-			ob, err := s.engine.Look(cmd.Context())
-			if err != nil {
-				return err
-			}
-			r := s.lookAtUpgrade(cmd.Context(), ob, v)
-			if err := cmd.Context().Err(); err != nil {
-				return err
-			}
-			return f.verdict(cmd, r.Text(), "upgrade", r, len(r.Findings) == 0)
-		},
 	}
-	t.flags(cmd)
-	f.flags(cmd, "")
 	cmd.Flags().StringVar(&to, "to", "", "the version of Kubernetes (default: the file's)")
-	return cmd
+	return withSession(cmd, noArtifacts, func(s *session, f form) error {
+		v, err := artifact.Resolve(cmp.Or(to, s.file.Spec.Kubernetes.Version), s.file.Spec.Artifacts.Versions)
+		if err != nil {
+			return usageError{fmt.Errorf("--to: %w", err)}
+		}
+		ob, err := s.engine.Look(cmd.Context())
+		if err != nil {
+			return err
+		}
+		r := s.lookAtUpgrade(cmd.Context(), ob, v)
+		return f.findings(cmd, r.Text(), "upgrade", r, len(r.Findings) == 0)
+	})
 }
 
 func (s *session) lookAtUpgrade(ctx context.Context, ob *observe.Observation, v artifact.Versions) upgrade.Report {

@@ -116,14 +116,11 @@ func artifactOf(f artifact.File) artifactDoc {
 // reportsDone gives --output to a command that prints nothing: its document only
 // says that it has ended well.
 func reportsDone(cmd *cobra.Command) *cobra.Command {
-	f := new(form)
-	f.flags(cmd, "")
 	run := cmd.RunE
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	return withForm(cmd, func(f form, args []string) error {
 		if err := run(cmd, args); err != nil || !f.json() {
 			return err
 		}
 		return emit(cmd, "done", struct{}{})
-	}
-	return cmd
+	})
 }

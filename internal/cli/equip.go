@@ -30,18 +30,18 @@ func sends(p plan.Plan) bool {
 
 // equip gets what a plan brings to hosts. A plan that brings nothing goes on
 // without what the store lacks: a repair needs no download.
-func (s *session) equip(cmd *cobra.Command, t *target, p plan.Plan) error {
+func (s *session) equip(cmd *cobra.Command, p plan.Plan) error {
 	if !toFetch(engine.Stop{File: s.file, Artifacts: s.arts, Plan: p}) {
 		return nil
 	}
-	return s.fetch(cmd, t)
+	return s.fetch(cmd)
 }
 
 // equipStops does so for all stops, before the first begins.
-func (s *session) equipStops(cmd *cobra.Command, t *target) (err error) {
+func (s *session) equipStops(cmd *cobra.Command) (err error) {
 	for i, stop := range s.stops {
 		if err == nil && toFetch(stop) {
-			s.stops[i].Artifacts, err = artifacts(cmd, t, stop.File)
+			s.stops[i].Artifacts, err = artifacts(cmd, s.target, stop.File)
 		}
 	}
 	return err
@@ -56,8 +56,8 @@ func toFetch(stop engine.Stop) bool {
 }
 
 // fetch gets the file's artefacts, for all looks and steps from now on.
-func (s *session) fetch(cmd *cobra.Command, t *target) error {
-	arts, err := artifacts(cmd, t, s.file)
+func (s *session) fetch(cmd *cobra.Command) error {
+	arts, err := artifacts(cmd, s.target, s.file)
 	if err != nil {
 		return err
 	}

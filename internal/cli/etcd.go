@@ -3,19 +3,17 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/status"
 )
 
 // etcdCommand holds what concerns the cluster's database alone.
 func etcdCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return group(&cobra.Command{
 		Use: "etcd", Example: "  quorate etcd status -f prod.yaml",
 		Short: "Members, snapshots, space and alarms of the cluster's database",
-		Args:  cobra.ArbitraryArgs, RunE: subcommands,
-	}
-	cmd.AddCommand(etcdStatusCommand(), etcdMembersCommand(), snapshotCommand(), defragCommand(), alarmCommand(), recoverCommand(),
+	}, etcdStatusCommand(), etcdMembersCommand(), snapshotCommand(), defragCommand(), alarmCommand(), recoverCommand(),
 		restoreCommand())
-	return cmd
 }
 
 func etcdStatusCommand() *cobra.Command {
@@ -39,22 +37,12 @@ that it may be old.`,
 }
 
 func etcdLook(name, short, long string, show func(status.Etcd) (text string, well bool)) *cobra.Command {
-	var t target
-	var f form
 	cmd := &cobra.Command{
 		Use: name, Short: short, Long: long, Example: "  quorate etcd " + name + " -f prod.yaml", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, ob, err := t.look(cmd, noArtifacts)
-			if err != nil {
-				return err
-			}
-			defer s.close()
-			e := status.EtcdOf(ob)
-			text, well := show(e)
-			return f.verdict(cmd, text, "etcd", e, well)
-		},
 	}
-	t.flags(cmd)
-	f.flags(cmd, "")
-	return cmd
+	return withLook(cmd, noArtifacts, func(s *session, ob *observe.Observation, f form) error {
+		e := status.EtcdOf(ob)
+		text, well := show(e)
+		return f.verdict(cmd, text, "etcd", e, well)
+	})
 }

@@ -19,45 +19,42 @@ import (
 func initCommand() *cobra.Command {
 	var name, output string
 	var controlPlanes, workers []string
-	var form form
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Write a starter cluster file",
 		Example: `  quorate init
   quorate init --name prod --control-plane 10.0.0.11,10.0.0.12,10.0.0.13 --worker 10.0.0.21`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			hosts := starterHosts(controlPlanes, workers)
-			data := spec.Init(name, hosts...)
-			file, warnings, err := spec.Parse(output, data)
-			open := unfilled(err)
-			if err != nil && open == nil {
-				return fmt.Errorf("nothing was written, the file would not be valid:\n%w", err)
-			}
-			if output == "-" { // for this command stdout, as - is stdin for others
-				_, err := cmd.OutOrStdout().Write(data)
-				return err
-			}
-			if err := writeNew(output, data); err != nil {
-				return err
-			}
-			if open != nil {
-				doc := fileDoc{Path: output, Cluster: name, Hosts: len(hosts), Warnings: []string{}, Issues: open}
-				return form.print(cmd, fmt.Sprintf("wrote %s\nnext: write the hosts' addresses in place of %s, then run: quorate plan -f %s\n%v\n",
-					output, toFill, output, err), "file", doc)
-			}
-			warn(cmd, warnings)
-			return form.print(cmd, fmt.Sprintf("wrote %s\nnext: edit it, then run: quorate plan -f %s\n", output, output), "file",
-				fileDocOf(output, file, warnings))
-		},
 	}
 	f := cmd.Flags()
 	f.StringVar(&name, "name", "prod", "the cluster's name")
 	f.StringVarP(&output, "file", "f", "cluster.yaml", "the cluster file to write; - is stdout")
 	f.StringSliceVar(&controlPlanes, "control-plane", nil, "addresses of control planes")
 	f.StringSliceVar(&workers, "worker", nil, "addresses of workers")
-	form.flags(cmd, "")
-	return cmd
+	return withForm(cmd, func(f form, _ []string) error {
+		hosts := starterHosts(controlPlanes, workers)
+		data := spec.Init(name, hosts...)
+		file, warnings, err := spec.Parse(output, data)
+		open := unfilled(err)
+		if err != nil && open == nil {
+			return fmt.Errorf("nothing was written, the file would not be valid:\n%w", err)
+		}
+		if output == "-" { // for this command stdout, as - is stdin for others
+			_, err := cmd.OutOrStdout().Write(data)
+			return err
+		}
+		if err := writeNew(output, data); err != nil {
+			return err
+		}
+		if open != nil {
+			doc := fileDoc{Path: output, Cluster: name, Hosts: len(hosts), Warnings: []string{}, Issues: open}
+			return f.print(cmd, fmt.Sprintf("wrote %s\nnext: write the hosts' addresses in place of %s, then run: quorate plan -f %s\n%v\n",
+				output, toFill, output, err), "file", doc)
+		}
+		warn(cmd, warnings)
+		return f.print(cmd, fmt.Sprintf("wrote %s\nnext: edit it, then run: quorate plan -f %s\n", output, output), "file",
+			fileDocOf(output, file, warnings))
+	})
 }
 
 // reader is how a file's text becomes a cluster: spec.LoadBytes for a command that
@@ -101,7 +98,6 @@ func warn(cmd *cobra.Command, warnings []spec.Warning) {
 
 func validateCommand() *cobra.Command {
 	var t target
-	var f form
 	cmd := &cobra.Command{
 		Use:   "validate",
 		Short: "Check the cluster file without connecting to any host",
@@ -110,19 +106,17 @@ its place. It exits with 0 when the file is valid, with 2 when it is not. Keys a
 passwords that the file names need not be on this machine.`,
 		Example: "  quorate validate -f prod.yaml",
 		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			file, warnings, err := t.read(cmd, spec.Check)
-			if err != nil {
-				return err
-			}
-			warn(cmd, warnings)
-			return f.print(cmd, fmt.Sprintf("%s is valid: cluster %s, %d hosts\n", t.file, file.Metadata.Name, len(file.Spec.Hosts)), "file",
-				fileDocOf(t.file, file, warnings))
-		},
 	}
 	cmd.Flags().StringVarP(&t.file, "file", "f", "cluster.yaml", "the cluster file; - is stdin")
-	f.flags(cmd, "")
-	return cmd
+	return withForm(cmd, func(f form, _ []string) error {
+		file, warnings, err := t.read(cmd, spec.Check)
+		if err != nil {
+			return err
+		}
+		warn(cmd, warnings)
+		return f.print(cmd, fmt.Sprintf("%s is valid: cluster %s, %d hosts\n", t.file, file.Metadata.Name, len(file.Spec.Hosts)), "file",
+			fileDocOf(t.file, file, warnings))
+	})
 }
 
 func fileDocOf(path string, file *spec.Cluster, warnings []spec.Warning) fileDoc {
@@ -154,8 +148,8 @@ const toFill = "IP-ADDRESS"
 
 // unfilled are the places of toFill, when nothing else is wrong with a new file.
 func unfilled(err error) (places []spec.Warning) {
-	var invalid *spec.Invalid
-	if !errors.As(err, &invalid) {
+	invalid, is := errors.AsType[*spec.Invalid](err)
+	if !is {
 		return nil
 	}
 	for _, i := range invalid.Issues {

@@ -13,8 +13,6 @@ import (
 )
 
 func forgetCommand() *cobra.Command {
-	var t target
-	var f form
 	var yes bool
 	cmd := &cobra.Command{
 		Use:   "forget HOST",
@@ -25,19 +23,11 @@ has been seen clean. Forget is for one that never comes back. It changes nothing
 the host, and says what stays there.`,
 		Example: "  quorate forget -f prod.yaml old1",
 		Args:    cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			s, err := t.open(cmd, noArtifacts)
-			if err != nil {
-				return err
-			}
-			defer s.close()
-			return s.forget(cmd, f, model.HostID(args[0]), yes)
-		},
 	}
-	t.flags(cmd)
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for the host's name")
-	f.flags(cmd, "")
-	return cmd
+	return withSession(cmd, noArtifacts, func(s *session, f form) error {
+		return s.forget(cmd, f, model.HostID(cmd.Flags().Arg(0)), yes)
+	})
 }
 
 // forget asks before the lock is taken, and looks again under it.

@@ -98,6 +98,22 @@ func (f form) print(cmd *cobra.Command, text, kind string, v any) error {
 	return err
 }
 
+// tell writes text, or v as a JSON document on a line of its own: events may follow.
+func (f form) tell(cmd *cobra.Command, text, kind string, v any) error {
+	if f.json() {
+		return emit(cmd, kind, v)
+	}
+	return f.print(cmd, text, kind, v)
+}
+
+// findings is the verdict of a search; one that was interrupted has none.
+func (f form) findings(cmd *cobra.Command, text, kind string, v any, well bool) error {
+	if err := cmd.Context().Err(); err != nil {
+		return err
+	}
+	return f.verdict(cmd, text, kind, v, well)
+}
+
 // verdict prints, and is the error of what is not well.
 func (f form) verdict(cmd *cobra.Command, text, kind string, v any, well bool) error {
 	if err := f.print(cmd, text, kind, v); err != nil {

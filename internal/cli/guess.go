@@ -28,8 +28,8 @@ func flagError(cmd *cobra.Command, err error) error {
 // plainFlagError says of a flag's value what was expected, where the flag's own
 // error speaks of Go's parsers.
 func plainFlagError(err error) error {
-	var bad *pflag.InvalidValueError
-	if !errors.As(err, &bad) {
+	bad, is := errors.AsType[*pflag.InvalidValueError](err)
+	if !is {
 		return err
 	}
 	want := map[string]string{"int": "a whole number", "duration": "a duration such as 30s, 10m or 2h", "bool": "true or false"}

@@ -17,8 +17,6 @@ import (
 )
 
 func hostsCommand() *cobra.Command {
-	var t target
-	var f form
 	cmd := &cobra.Command{
 		Use: "hosts", Example: "  quorate doctor hosts -f prod.yaml\n  quorate doctor hosts -f prod.yaml -o json",
 		Short: "Check whether the machines of the file can be hosts of a cluster",
@@ -30,23 +28,12 @@ What blocks keeps a cluster from working; warnings are for a person to judge. Pl
 and apply make the same checks of hosts that are new.
 It ends with 0 when nothing was found, else with 1.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, ob, err := t.look(cmd, noArtifacts)
-			if err != nil {
-				return err
-			}
-			defer s.close()
-			r := s.checked(ob).Look(cmd.Context(), true)
-			if err := cmd.Context().Err(); err != nil {
-				return err
-			}
-			r.Findings = append(hostcheck.Obstacles(ob), r.Findings...)
-			return f.verdict(cmd, r.Text(), "hosts", r, r.Well())
-		},
 	}
-	t.flags(cmd)
-	f.flags(cmd, "")
-	return cmd
+	return withLook(cmd, noArtifacts, func(s *session, ob *observe.Observation, f form) error {
+		r := s.checked(ob).Look(cmd.Context(), true)
+		r.Findings = append(hostcheck.Obstacles(ob), r.Findings...)
+		return f.findings(cmd, r.Text(), "hosts", r, r.Well())
+	})
 }
 
 func (s *session) checked(ob *observe.Observation) hostcheck.Cluster {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/localfile"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/spec"
 )
 
@@ -114,13 +116,7 @@ func (a clusterAbout) journals() ([]keptJournal, error) {
 		out = append(out, k)
 	}
 	slices.SortFunc(out, func(x, y keptJournal) int {
-		if mx, my := a.shares(x.about), a.shares(y.about); mx != my {
-			if mx {
-				return -1
-			}
-			return 1
-		}
-		return y.last.Compare(x.last)
+		return cmp.Or(model.Rank(a.shares(y.about))-model.Rank(a.shares(x.about)), y.last.Compare(x.last))
 	})
 	return out, nil
 }

@@ -17,7 +17,6 @@ import (
 )
 
 func keepCommand() *cobra.Command {
-	var f form
 	cmd := &cobra.Command{
 		Use: "keep", Example: "  quorate keep rules > quorate.rules.yaml\n  quorate keep dashboard > quorate.json",
 		Short: "Renew certificates, save snapshots and defragment etcd, from a timer on each node",
@@ -25,26 +24,24 @@ func keepCommand() *cobra.Command {
 node of a cluster whose file has spec.keep. It exits with 1 when something could
 not be done.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			r, err := keep.Run(cmd.Context(), layout.Systemd(), time.Now(), func(did string) { fmt.Fprintln(cmd.ErrOrStderr(), did) })
-			if errors.Is(err, fs.ErrNotExist) {
-				return usageError{errors.New("this machine is no node with the timer of quorate keep; to give a cluster one, add `keep: {}` " +
-					"to the spec of its file and apply")}
-			}
-			if err != nil {
-				return err
-			}
-			return f.verdict(cmd, strings.Join(append(r.Problems, ""), "\n"), "keep", r, len(r.Problems) == 0)
-		},
 	}
-	f.flags(cmd, "")
 	prints := func(name, short, text string) *cobra.Command {
 		return &cobra.Command{Use: name, Short: short, Example: "  quorate keep " + name, Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return textForm.print(cmd, text, "", nil) }}
 	}
 	cmd.AddCommand(prints("rules", "Print alert rules for Prometheus", keep.Rules),
 		prints("dashboard", "Print a dashboard for Grafana", keep.Dashboard))
-	return cmd
+	return withForm(cmd, func(f form, _ []string) error {
+		r, err := keep.Run(cmd.Context(), layout.Systemd(), time.Now(), func(did string) { fmt.Fprintln(cmd.ErrOrStderr(), did) })
+		if errors.Is(err, fs.ErrNotExist) {
+			return usageError{errors.New("this machine is no node with the timer of quorate keep; to give a cluster one, add `keep: {}` " +
+				"to the spec of its file and apply")}
+		}
+		if err != nil {
+			return err
+		}
+		return f.verdict(cmd, strings.Join(append(r.Problems, ""), "\n"), "keep", r, len(r.Problems) == 0)
+	})
 }
 
 // s3Credentials is the access key that control planes get, and nothing else of its file.

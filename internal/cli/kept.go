@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -12,28 +13,25 @@ import (
 	"quorate.dev/quorate/internal/step"
 )
 
-// verboseFlag adds --verbose to a command that changes hosts.
-func verboseFlag(cmd *cobra.Command) {
+// eventFlags adds --verbose to a command that changes hosts, and a note on what its JSON is to its --output.
+func eventFlags(cmd *cobra.Command, note string) {
+	cmd.Flags().Lookup("output").Usage += " " + note
 	cmd.Flags().Bool("verbose", false, "name each replaced file and where it is kept (the journal has them in any case)")
 }
 
-func isVerbose(cmd *cobra.Command) bool {
-	f := cmd.Flags().Lookup("verbose")
+// isSet says that a command has a flag, and that it is on.
+func isSet(cmd *cobra.Command, flag string) bool {
+	f := cmd.Flags().Lookup(flag)
 	return f != nil && f.Value.String() == "true"
 }
 
 // keptLines says where each host keeps what a run replaced, one line a host.
 func keptLines(kept []step.Kept) (out []string) {
 	by := map[model.HostID][]step.Kept{}
-	var hosts []model.HostID
 	for _, k := range kept {
-		if by[k.Host] == nil {
-			hosts = append(hosts, k.Host)
-		}
 		by[k.Host] = append(by[k.Host], k)
 	}
-	slices.Sort(hosts)
-	for _, h := range hosts {
+	for _, h := range slices.Sorted(maps.Keys(by)) {
 		if len(by[h]) == 1 {
 			out = append(out, by[h][0].String())
 			continue

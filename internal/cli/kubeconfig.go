@@ -120,12 +120,8 @@ func (a access) run(cmd *cobra.Command, s *session) error {
 	if err != nil {
 		return err
 	}
-	text, err := kubeconfig.Write(kubeconfig.Person{Cluster: s.file.Metadata.Name, User: name, Server: server, ServerName: serverName,
-		CA: ob.Shared.CA.Cert, Cert: cert, Key: key})
-	if err != nil {
-		return err
-	}
-	if err := a.deliver(cmd, text); err != nil {
+	if err := a.deliver(cmd, kubeconfig.Person{Cluster: s.file.Metadata.Name, User: name, Server: server, ServerName: serverName,
+		CA: ob.Shared.CA.Cert, Cert: cert, Key: key}); err != nil {
 		return err
 	}
 	if group == pki.MastersGroup {
@@ -134,9 +130,7 @@ func (a access) run(cmd *cobra.Command, s *session) error {
 	} else if unbound && group == addon.AdminGroup {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: the cluster may not know the group %s yet: run %s\n", addon.AdminGroup, command(cmd, "apply"))
 	}
-	if a.server == "" && a.host == "" {
-		hint(cmd, s.file)
-	}
+	a.hint(cmd, s.file)
 	return nil
 }
 
@@ -211,10 +205,13 @@ func noKeys(ob *observe.Observation, file *spec.Cluster) error {
 }
 
 // deliver writes the kubeconfig to where it was asked for.
-func (a access) deliver(cmd *cobra.Command, text []byte) error {
+func (a access) deliver(cmd *cobra.Command, p kubeconfig.Person) error {
+	text, err := kubeconfig.Write(p)
+	if err != nil {
+		return err
+	}
 	path, context := a.to, ""
 	if a.merge {
-		var err error
 		if path, err = kubeconfigPath(); err != nil {
 			return err
 		}
@@ -287,9 +284,9 @@ func replaceFile(path string, text []byte) (kept string, err error) {
 }
 
 // hint tells how a machine outside the cluster finds the endpoint.
-func hint(cmd *cobra.Command, file *spec.Cluster) {
+func (a access) hint(cmd *cobra.Command, file *spec.Cluster) {
 	name := file.EndpointHost()
-	if file.Spec.ControlPlaneEndpoint == "" {
+	if a.server != "" || a.host != "" || file.Spec.ControlPlaneEndpoint == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), 2*time.Second)

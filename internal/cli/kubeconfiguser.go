@@ -102,18 +102,12 @@ func (s *session) createUser(cmd *cobra.Command, a access, o userOptions, ob *ob
 	if err != nil {
 		return err
 	}
-	text, err := kubeconfig.Write(kubeconfig.Person{Cluster: s.file.Metadata.Name, User: a.user, Server: server, ServerName: serverName,
-		Namespace: o.namespace, CA: ob.Shared.CA.Cert, Cert: cert, Key: key})
-	if err != nil {
-		return err
-	}
-	if err := a.deliver(cmd, text); err != nil {
+	if err := a.deliver(cmd, kubeconfig.Person{Cluster: s.file.Metadata.Name, User: a.user, Server: server, ServerName: serverName,
+		Namespace: o.namespace, CA: ob.Shared.CA.Cert, Cert: cert, Key: key}); err != nil {
 		return err
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "%s is valid until %s\n", a.user, ends.UTC().Format(time.RFC3339))
-	if a.server == "" && a.host == "" {
-		hint(cmd, s.file)
-	}
+	a.hint(cmd, s.file)
 	return nil
 }
 

@@ -66,7 +66,6 @@ A HOST is NAME/cp1, or cp1 with --lab NAME or while there is one lab only.`,
 
 func labUp() *cobra.Command {
 	var o lab.Options
-	var form form
 	var quick, noStore bool
 	var like target
 	cmd := &cobra.Command{
@@ -74,28 +73,7 @@ func labUp() *cobra.Command {
   quorate lab up old --workers 1 --os debian:13,w1=debian:11`,
 		Short: "Create hosts, with NAME.yaml and NAME.key for them",
 		Args:  cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if o.Name = args[0]; !noStore {
-				o.Seed = labSeed()
-			}
-			o.Progress = func(line string) { fmt.Fprintln(cmd.ErrOrStderr(), line) }
-			if o.Seed != "" {
-				if err := os.MkdirAll(o.Seed, 0o755); err != nil {
-					return fmt.Errorf("make the artefact store: %w", err)
-				}
-			}
-			up := lab.Up
-			if quick || like.file != "" {
-				up = func(_ context.Context, o lab.Options) (*lab.Lab, error) { return upQuickly(cmd, o, &like) }
-			}
-			l, err := up(cmd.Context(), o)
-			if err != nil {
-				return err
-			}
-			return form.print(cmd, l.File+"\n", "lab", labDoc{Name: l.Name, File: l.File})
-		},
 	}
-	form.flags(cmd, "")
 	f := cmd.Flags()
 	f.IntVar(&o.ControlPlanes, "control-planes", 3, "how many control planes")
 	f.IntVar(&o.Workers, "workers", 0, "how many workers")
@@ -110,43 +88,59 @@ func labUp() *cobra.Command {
 	f.StringVar(&o.IP, "ip", "4", "the hosts' families of addresses: 4, 6 or dual")
 	f.BoolVar(&o.Cloud, "cloud", false, "set the virtual machines up as clouds do: cloud-init, netplan, systemd-resolved, ufw, sudo")
 	f.StringVar(&o.Dir, "dir", "", "where the cluster file and its key go (default: here)")
-	return cmd
+	return withForm(cmd, func(f form, args []string) error {
+		if o.Name = args[0]; !noStore {
+			o.Seed = labSeed()
+		}
+		o.Progress = func(line string) { fmt.Fprintln(cmd.ErrOrStderr(), line) }
+		if o.Seed != "" {
+			if err := os.MkdirAll(o.Seed, 0o755); err != nil {
+				return fmt.Errorf("make the artefact store: %w", err)
+			}
+		}
+		up := lab.Up
+		if quick || like.file != "" {
+			up = func(_ context.Context, o lab.Options) (*lab.Lab, error) { return upQuickly(cmd, o, &like) }
+		}
+		l, err := up(cmd.Context(), o)
+		if err != nil {
+			return err
+		}
+		return f.print(cmd, l.File+"\n", "lab", labDoc{Name: l.Name, File: l.File})
+	})
 }
 
 func labList() *cobra.Command {
-	var f form
 	cmd := &cobra.Command{
 		Use: "list", Example: "  quorate lab list",
 		Short: "Show all labs and their hosts",
 		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			labs, err := lab.List()
-			if err != nil {
-				return err
-			}
-			var text strings.Builder
-			doc := labsDoc{Hosts: []labHostDoc{}, Broken: []string{}}
-			w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-			fmt.Fprintln(w, "HOST\tADDRESS\tROLE\tSTATE")
-			for _, l := range labs {
-				all, err := l.Status(cmd.Context())
-				if err != nil {
-					fmt.Fprintf(w, "%s\t%s\t\t%s or broken; quorate lab clean\n", l.Name, l.Prefix(), l.Phase)
-					doc.Broken = append(doc.Broken, l.Name)
-					continue
-				}
-				for _, s := range all {
-					fmt.Fprintf(w, "%s/%s\t%s\t%s\t%s\n", l.Name, s.Host.Name, s.Host.Address, s.Host.Role, labState(s))
-					doc.Hosts = append(doc.Hosts, labHostDoc{Lab: l.Name, Host: s.Host.Name, Address: s.Host.Address.String(), Role: s.Host.Role,
-						Machine: s.Host.Machine, Running: s.Running, Cut: s.Cut, CutPorts: append([]int{}, s.Ports...)})
-				}
-			}
-			w.Flush()
-			return f.print(cmd, text.String(), "labs", doc)
-		},
 	}
-	f.flags(cmd, "")
-	return cmd
+	return withForm(cmd, func(f form, _ []string) error {
+		labs, err := lab.List()
+		if err != nil {
+			return err
+		}
+		var text strings.Builder
+		doc := labsDoc{Hosts: []labHostDoc{}, Broken: []string{}}
+		w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+		fmt.Fprintln(w, "HOST\tADDRESS\tROLE\tSTATE")
+		for _, l := range labs {
+			all, err := l.Status(cmd.Context())
+			if err != nil {
+				fmt.Fprintf(w, "%s\t%s\t\t%s or broken; quorate lab clean\n", l.Name, l.Prefix(), l.Phase)
+				doc.Broken = append(doc.Broken, l.Name)
+				continue
+			}
+			for _, s := range all {
+				fmt.Fprintf(w, "%s/%s\t%s\t%s\t%s\n", l.Name, s.Host.Name, s.Host.Address, s.Host.Role, labState(s))
+				doc.Hosts = append(doc.Hosts, labHostDoc{Lab: l.Name, Host: s.Host.Name, Address: s.Host.Address.String(), Role: s.Host.Role,
+					Machine: s.Host.Machine, Running: s.Running, Cut: s.Cut, CutPorts: append([]int{}, s.Ports...)})
+			}
+		}
+		w.Flush()
+		return f.print(cmd, text.String(), "labs", doc)
+	})
 }
 
 func labState(s lab.Status) string {
@@ -197,82 +191,67 @@ func labDown() *cobra.Command {
 }
 
 func labClean() *cobra.Command {
-	var f form
 	cmd := &cobra.Command{
 		Use: "clean", Example: "  quorate lab clean",
 		Short: "Remove what killed commands and reboots left behind",
 		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			removed, err := lab.Clean(cmd.Context())
-			text := ""
-			for _, what := range removed {
-				text += "removed " + what + "\n"
-			}
-			return errors.Join(err, f.print(cmd, text, "cleaned", cleanedDoc{append([]string{}, removed...)}))
-		},
 	}
-	f.flags(cmd, "")
-	return cmd
+	return withForm(cmd, func(f form, _ []string) error {
+		removed, err := lab.Clean(cmd.Context())
+		text := ""
+		for _, what := range removed {
+			text += "removed " + what + "\n"
+		}
+		return errors.Join(err, f.print(cmd, text, "cleaned", cleanedDoc{append([]string{}, removed...)}))
+	})
 }
 
 func labSSH(in *string) *cobra.Command {
-	return &cobra.Command{
+	return onLabHost(in, &cobra.Command{
 		Use: "ssh HOST [-- COMMAND...]", Example: "  quorate lab ssh demo/cp1",
 		Short: "Log in to a host over SSH",
 		Args:  cobra.MinimumNArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
-			l, host, err := labHost(*in, args[0])
-			if err != nil {
-				return err
-			}
-			return l.SSH(host, args[1:]...)
-		},
-	}
+	}, func(_ *cobra.Command, l *lab.Lab, host string, args []string) error { return l.SSH(host, args...) })
 }
 
 func labExec(in *string) *cobra.Command {
-	return &cobra.Command{
+	return onLabHost(in, &cobra.Command{
 		Use: "exec HOST -- COMMAND...", Example: "  quorate lab exec demo/cp1 -- systemctl status etcd",
 		Short: "Run a command on a host, also on one that is cut off",
 		Args:  cobra.MinimumNArgs(2),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			l, host, err := labHost(*in, args[0])
-			if err != nil {
-				return err
-			}
-			return l.Exec(cmd.Context(), host, args[1:], cmd.InOrStdin(), unfiltered(cmd.OutOrStdout()), unfiltered(cmd.ErrOrStderr()))
-		},
-	}
+	}, func(cmd *cobra.Command, l *lab.Lab, host string, args []string) error {
+		return l.Exec(cmd.Context(), host, args, cmd.InOrStdin(), unfiltered(cmd.OutOrStdout()), unfiltered(cmd.ErrOrStderr()))
+	})
 }
 
 // labPower is a command that does one thing to one host.
 func labPower(use, short string, in *string, do func(*lab.Lab, context.Context, string) error) *cobra.Command {
-	return reportsDone(&cobra.Command{
+	return reportsDone(onLabHost(in, &cobra.Command{
 		Use: use, Short: short, Example: "  quorate lab " + strings.Fields(use)[0] + " demo/cp1",
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			l, host, err := labHost(*in, args[0])
-			if err != nil {
-				return err
-			}
-			return do(l, cmd.Context(), host)
-		},
-	})
+	}, func(cmd *cobra.Command, l *lab.Lab, host string, _ []string) error { return do(l, cmd.Context(), host) }))
 }
 
 func labHang(in *string) *cobra.Command {
-	return reportsDone(&cobra.Command{
+	return reportsDone(onLabHost(in, &cobra.Command{
 		Use: "hang HOST [SERVICE]", Example: "  quorate lab hang demo/cp1 etcd",
 		Short: "Freeze the processes of a service (SIGSTOP), or all of a virtual machine",
 		Args:  cobra.RangeArgs(1, 2),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			l, host, err := labHost(*in, args[0])
-			if err != nil {
-				return err
-			}
-			return l.Hang(cmd.Context(), host, strings.Join(args[1:], ""))
-		},
-	})
+	}, func(cmd *cobra.Command, l *lab.Lab, host string, args []string) error {
+		return l.Hang(cmd.Context(), host, strings.Join(args, ""))
+	}))
+}
+
+// onLabHost completes a command whose first argument is a host; do gets the others.
+func onLabHost(in *string, cmd *cobra.Command, do func(cmd *cobra.Command, l *lab.Lab, host string, args []string) error) *cobra.Command {
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		l, host, err := labHost(*in, args[0])
+		if err != nil {
+			return err
+		}
+		return do(cmd, l, host, args[1:])
+	}
+	return cmd
 }
 
 // labHost finds the lab of NAME/cp1, or of cp1 when it is clear which.

@@ -44,6 +44,13 @@ func (t *target) guarded(cmd *cobra.Command, do func(*session, *etcdadmin.Guard)
 	return do(s, g)
 }
 
+// withGuard completes such a command.
+func withGuard(cmd *cobra.Command, run func(*session, *etcdadmin.Guard, form) error) *cobra.Command {
+	return withTarget(cmd, func(t *target, f form, _ []string) error {
+		return t.guarded(cmd, func(s *session, g *etcdadmin.Guard) error { return run(s, g, f) })
+	})
+}
+
 // guard looks at the cluster for those who look after its data.
 func (s *session) guard(ctx context.Context) (*etcdadmin.Guard, error) {
 	ob, err := s.engine.Look(ctx)

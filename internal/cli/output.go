@@ -2,7 +2,6 @@ package cli
 
 import (
 	"io"
-	"os"
 	"sync"
 	"unicode/utf8"
 
@@ -64,9 +63,4 @@ func unfiltered(w io.Writer) io.Writer {
 		return p.to
 	}
 	return w
-}
-
-func terminalOf(w io.Writer) (*os.File, bool) {
-	f, ok := unfiltered(w).(*os.File)
-	return f, ok
 }

@@ -54,7 +54,7 @@ func name(a plan.About) string { return fmt.Sprintf("%s: %s", a.Host, a.Title) }
 
 // watch makes the session's events visible until close.
 func (s *session) watch(cmd *cobra.Command, f form, doing string) *watcher {
-	w := &watcher{out: cmd.OutOrStdout(), errOut: cmd.ErrOrStderr(), json: f.json(), verbose: isVerbose(cmd), cmd: cmd,
+	w := &watcher{out: cmd.OutOrStdout(), errOut: cmd.ErrOrStderr(), json: f.json(), verbose: isSet(cmd, "verbose"), cmd: cmd,
 		doing: doing, run: s.engine.Run(),
 		journal: openJournal(s.file, s.engine.ClusterID, s.origin), view: view{begun: time.Now()},
 		screen: screenOf(cmd.ErrOrStderr()), fails: map[string]engine.Event{}}
@@ -128,13 +128,13 @@ func (w *watcher) draw(stay ...string) {
 // end judges how the run ended: a lost lock and an interruption have their own
 // words, and what was done and kept goes with the error.
 func (w *watcher) end(ctx context.Context, err error) error {
-	var lost engine.LockLostError
+	lost, isLost := errors.AsType[engine.LockLostError](context.Cause(ctx))
 	switch {
 	case err == nil:
 		w.note(runEnd, w.doing, nil)
 		w.well = true
 		return nil
-	case errors.As(context.Cause(ctx), &lost):
+	case isLost:
 		err = lost
 	case ctx.Err() != nil:
 		err = errStopped
@@ -142,9 +142,8 @@ func (w *watcher) end(ctx context.Context, err error) error {
 	w.note(runEnd, w.doing, err)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	var failed engine.FailedError
-	var unfinished engine.UnfinishedError
-	if errors.As(err, &failed); errors.As(err, &unfinished) {
+	failed, _ := errors.AsType[engine.FailedError](err)
+	if errors.As(err, new(engine.UnfinishedError)) {
 		return ended{err, w.tally} // it names them all
 	}
 	for key, ev := range w.fails {

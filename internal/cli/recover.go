@@ -77,8 +77,8 @@ func (r *recovery) flags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&r.Host, "host", "", "the host on which etcd starts again: with its own data (default: the host with the best), "+
 		"or with the snapshot (default: the snapshot's host, or the first that answers)")
 	cmd.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask for the cluster's name")
-	r.output.flags(cmd, "(the plan, then one event a line)")
-	verboseFlag(cmd)
+	r.output.flags(cmd, "")
+	eventFlags(cmd, "(the plan, then one event a line)")
 }
 
 func (r *recovery) run(cmd *cobra.Command) error {
@@ -115,12 +115,7 @@ func (r *recovery) run(cmd *cobra.Command) error {
 	if len(p.Blocked) > 0 {
 		return engine.BlockedError{Plan: p}
 	}
-	if r.output.json() {
-		err = emit(cmd, "plan", p)
-	} else {
-		_, err = fmt.Fprint(cmd.OutOrStdout(), found.Text(do, from), "\n"+p.Text())
-	}
-	if err != nil {
+	if err := r.output.tell(cmd, found.Text(do, from)+"\n"+p.Text(), "plan", p); err != nil {
 		return err
 	}
 	if !r.yes {
@@ -130,7 +125,7 @@ func (r *recovery) run(cmd *cobra.Command) error {
 			return err
 		}
 	}
-	if err := s.equip(cmd, &r.target, p); err != nil {
+	if err := s.equip(cmd, p); err != nil {
 		return err
 	}
 	return r.apply(cmd, s, p, fmt.Sprintf("etcd is back on %s: %s; revisions continue above that", do.At, found.Before(from)))
@@ -146,7 +141,7 @@ func (r *recovery) look(cmd *cobra.Command, s *session) (*observe.Observation, e
 	if err := r.Refuse(ob); err != nil || !ob.Have.Origin.Found() {
 		return ob, err
 	}
-	if err := s.fetch(cmd, &r.target); err != nil {
+	if err := s.fetch(cmd); err != nil {
 		return nil, err
 	}
 	if ob, err = s.engine.Look(cmd.Context()); err != nil {
@@ -166,8 +161,7 @@ func (r *recovery) apply(cmd *cobra.Command, s *session, p plan.Plan, done strin
 	defer release()
 	err = s.engine.Apply(locked, p)
 	// Who does not come back is deferred: that is no failure of a recovery.
-	var deferred engine.DeferredError
-	away := errors.As(err, &deferred)
+	deferred, away := errors.AsType[engine.DeferredError](err)
 	if away {
 		err = nil
 	}

@@ -16,9 +16,7 @@ import (
 )
 
 func resetCommand() *cobra.Command {
-	var t target
 	var yes, outage bool
-	var f form
 	cmd := &cobra.Command{
 		Use:   "reset [HOST...]",
 		Short: "Remove everything that quorate installed on the hosts, and nothing else",
@@ -32,50 +30,44 @@ To take one host out of a living cluster, remove it from the file and apply
 instead: that moves its duties elsewhere first.`,
 		Example: `  quorate reset -f prod.yaml
   quorate reset -f prod.yaml w3`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			s, err := t.open(cmd, noArtifacts)
-			if err != nil {
-				return err
-			}
-			defer s.close()
-			if !s.file.Spec.Origin().Has(model.Recoverable) {
-				return fmt.Errorf("%w: reset is not built for clusters of hand-made units; use systemctl disable --now for its units on each "+
-					"host, or take hosts out of the file", errRefused)
-			}
-			ids, err := resetHosts(s.file, args)
-			if err != nil {
-				return err
-			}
-			if ids, err = withoutTheirEtcd(s.file, ids, len(args) > 0); err != nil {
-				return err
-			}
-			if len(args) > 0 {
-				ob, err := s.engine.Look(cmd.Context())
-				if err != nil {
-					return err
-				}
-				fatal, says := lossOf(ob, ids)
-				for _, l := range says {
-					fmt.Fprintln(cmd.ErrOrStderr(), "warning:", l)
-				}
-				if fatal && !outage {
-					return fmt.Errorf("%w: the cluster would stop; to proceed, pass --accept-outage", errRefused)
-				}
-			}
-			if !yes {
-				name := s.file.Metadata.Name
-				if err := typed(cmd, resetOf(s.file, ids)+"Type the cluster's name to confirm: ", name); err != nil {
-					return err
-				}
-			}
-			return s.reset(cmd, f, ids)
-		},
 	}
-	t.flags(cmd)
+	withSession(cmd, noArtifacts, func(s *session, f form) error {
+		args := cmd.Flags().Args()
+		if !s.file.Spec.Origin().Has(model.Recoverable) {
+			return fmt.Errorf("%w: reset is not built for clusters of hand-made units; use systemctl disable --now for its units on each "+
+				"host, or take hosts out of the file", errRefused)
+		}
+		ids, err := resetHosts(s.file, args)
+		if err != nil {
+			return err
+		}
+		if ids, err = withoutTheirEtcd(s.file, ids, len(args) > 0); err != nil {
+			return err
+		}
+		if len(args) > 0 {
+			ob, err := s.engine.Look(cmd.Context())
+			if err != nil {
+				return err
+			}
+			fatal, says := lossOf(ob, ids)
+			for _, l := range says {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", l)
+			}
+			if fatal && !outage {
+				return fmt.Errorf("%w: the cluster would stop; to proceed, pass --accept-outage", errRefused)
+			}
+		}
+		if !yes {
+			name := s.file.Metadata.Name
+			if err := typed(cmd, resetOf(s.file, ids)+"Type the cluster's name to confirm: ", name); err != nil {
+				return err
+			}
+		}
+		return s.reset(cmd, f, ids)
+	})
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for the cluster's name")
 	cmd.Flags().BoolVar(&outage, "accept-outage", false, "accept that the rest of the cluster stops")
-	f.flags(cmd, "(one event a line)")
-	verboseFlag(cmd)
+	eventFlags(cmd, "(one event a line)")
 	return cmd
 }
 

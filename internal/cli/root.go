@@ -104,9 +104,7 @@ what will happen, and what losing a host meanwhile would mean.`,
 	root.AddCommand(initCommand(), adoptCommand(), validateCommand(), schemaCommand(), planCommand(), applyCommand(), statusCommand(),
 		kubeconfigCommand(), tokenCommand(), resetCommand(), forgetCommand(), etcdCommand(), doctorCommand(), journalCommand(),
 		drillCommand(), keepCommand(), rotateCommand(), supportCommand(), artifactsCommand(), versionCommand())
-	root.AddCommand(labCommands()...)
-	root.Args, root.RunE = cobra.ArbitraryArgs, subcommands
-	tellYes(root)
+	tellYes(group(root, labCommands()...))
 	return root
 }
 
@@ -121,11 +119,8 @@ func tellYes(cmd *cobra.Command) {
 }
 
 func versionCommand() *cobra.Command {
-	var f form
-	cmd := &cobra.Command{Use: "version", Example: "  quorate version", Short: "Print version, commit, date and platform", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.print(cmd, "quorate "+version.Current().String()+"\n", "version", version.Current())
-		}}
-	f.flags(cmd, "")
-	return cmd
+	cmd := &cobra.Command{Use: "version", Example: "  quorate version", Short: "Print version, commit, date and platform", Args: cobra.NoArgs}
+	return withForm(cmd, func(f form, _ []string) error {
+		return f.print(cmd, "quorate "+version.Current().String()+"\n", "version", version.Current())
+	})
 }

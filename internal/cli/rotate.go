@@ -8,19 +8,14 @@ import (
 )
 
 func rotateCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return group(&cobra.Command{
 		Use: "rotate", Example: "  quorate rotate encryption-key -f prod.yaml",
 		Short: "Replace a key that has leaked or is old",
-		Args:  cobra.ArbitraryArgs, RunE: subcommands,
-	}
-	cmd.AddCommand(rotateKeyCommand(model.EncryptionKey, "Replace the key that encrypts Secrets in etcd"),
+	}, rotateKeyCommand(model.EncryptionKey, "Replace the key that encrypts Secrets in etcd"),
 		rotateKeyCommand(model.ServiceAccountKey, "Replace the key that signs the tokens of service accounts"))
-	return cmd
 }
 
 func rotateKeyCommand(key model.Key, short string) *cobra.Command {
-	var t target
-	var f form
 	var yes, outage, probe, now bool
 	cmd := &cobra.Command{
 		Use: key.String(), Example: "  quorate rotate " + key.String() + " -f prod.yaml", Short: short,
@@ -29,40 +24,29 @@ API servers first accept both keys, then use the new one, then drop the old one,
 and restart in turn each time. The plan is shown first. If it is interrupted, run
 it again.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := t.open(cmd, named)
-			if err != nil {
-				return err
-			}
-			defer s.close()
-			p, ob, err := s.engine.Rotate(cmd.Context(), key, now)
-			if err != nil {
-				return err
-			}
-			if len(p.Blocked) > 0 {
-				return engine.BlockedError{Plan: p}
-			}
-			if err := agree(cmd, f, p, yes, outage); err != nil {
-				return err
-			}
-			if err := s.equip(cmd, &t, p); err != nil {
-				return err
-			}
-			do := func() error { return s.apply(cmd, f, p, "rotate "+key.String()) }
-			if !probe {
-				return do()
-			}
-			return s.probed(cmd, f, ob, do)
-		},
 	}
-	t.flags(cmd)
+	withSession(cmd, named, func(s *session, f form) error {
+		p, ob, err := s.engine.Rotate(cmd.Context(), key, now)
+		if err != nil {
+			return err
+		}
+		if len(p.Blocked) > 0 {
+			return engine.BlockedError{Plan: p}
+		}
+		if err := agree(cmd, f, p, yes, outage); err != nil {
+			return err
+		}
+		if err := s.equip(cmd, p); err != nil {
+			return err
+		}
+		return s.probed(cmd, f, ob, probe, func() error { return s.apply(cmd, f, p, "rotate "+key.String()) })
+	})
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
 	cmd.Flags().BoolVar(&probe, "probe", false, "query the cluster meanwhile, and report what clients would have noticed")
 	cmd.Flags().BoolVar(&outage, "accept-outage", false, "allow restarts of the only API server")
 	if key == model.ServiceAccountKey {
 		cmd.Flags().BoolVar(&now, "now", false, "drop the old key at once, although its tokens may still be in use")
 	}
-	f.flags(cmd, "(the plan, then one event a line)")
-	verboseFlag(cmd)
+	eventFlags(cmd, "(the plan, then one event a line)")
 	return cmd
 }

@@ -23,7 +23,7 @@ type screen struct {
 }
 
 func screenOf(out io.Writer) screen {
-	if f, ok := terminalOf(out); ok && term.IsTerminal(int(f.Fd())) && os.Getenv("TERM") != "dumb" {
+	if f, ok := unfiltered(out).(*os.File); ok && term.IsTerminal(int(f.Fd())) && os.Getenv("TERM") != "dumb" {
 		return screen{out: out, live: true, fd: int(f.Fd())}
 	}
 	return screen{out: out}

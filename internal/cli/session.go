@@ -45,6 +45,7 @@ func (t *target) flags(cmd *cobra.Command) {
 type session struct {
 	wrongResolv bool // a check of the hosts has found a resolv.conf with which CoreDNS may end
 
+	target  *target
 	file    *spec.Cluster
 	origin  origin
 	arts    goal.Artifacts
@@ -75,7 +76,7 @@ func (t *target) open(cmd *cobra.Command, get getting) (*session, error) {
 		return nil, err
 	}
 	warn(cmd, warnings)
-	s := &session{file: file, origin: originOf(t), hosts: map[model.HostID]host.Host{}, errOut: cmd.ErrOrStderr()}
+	s := &session{target: t, file: file, origin: originOf(t), hosts: map[model.HostID]host.Host{}, errOut: cmd.ErrOrStderr()}
 	if s.arts, err = get(cmd, t, file); err != nil {
 		return nil, err
 	}
@@ -119,7 +120,7 @@ func (t *target) config(cmd *cobra.Command, file *spec.Cluster, h spec.Host) hos
 	c.Pace = t.paces[c.Jump]
 	if t.acceptNew {
 		c.Confirm = func(name, fingerprint string) (bool, error) {
-			if yes := cmd.Flags().Lookup("yes"); yes != nil && yes.Value.String() == "true" {
+			if isSet(cmd, "yes") {
 				fmt.Fprintf(cmd.ErrOrStderr(), "recording the new host key of %s: %s\n", name, fingerprint)
 				return true, nil
 			}
@@ -242,10 +243,10 @@ func manifest(file *spec.Cluster) ([]byte, error) {
 		return nil, nil
 	}
 	text, err := localfile.Read(cni, maxManifest)
-	if err != nil {
-		return nil, usageError{fmt.Errorf("spec.network.cni: %w", err)}
+	if err == nil {
+		text, err = spec.Manifest(cni, text)
 	}
-	if text, err = spec.Manifest(cni, text); err != nil {
+	if err != nil {
 		return nil, usageError{fmt.Errorf("spec.network.cni: %w", err)}
 	}
 	return text, nil

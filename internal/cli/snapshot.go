@@ -22,15 +22,12 @@ import (
 )
 
 func snapshotCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "snapshot", Example: "  quorate etcd snapshot save -f prod.yaml",
-		Short: "Save, list and verify snapshots of etcd", Args: cobra.ArbitraryArgs, RunE: subcommands}
-	cmd.AddCommand(snapshotSaveCommand(), snapshotListCommand(), snapshotVerifyCommand())
-	return cmd
+	return group(&cobra.Command{Use: "snapshot", Example: "  quorate etcd snapshot save -f prod.yaml",
+		Short: "Save, list and verify snapshots of etcd",
+	}, snapshotSaveCommand(), snapshotListCommand(), snapshotVerifyCommand())
 }
 
 func snapshotSaveCommand() *cobra.Command {
-	var t target
-	var f form
 	var from, to string
 	var keys bool
 	cmd := &cobra.Command{
@@ -47,57 +44,52 @@ without it, quorate says where they are. Whoever has both can read everything.`,
 		Example: `  quorate etcd snapshot save
   quorate etcd snapshot save --to prod-before-upgrade.db --with-keys`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if cmd.Flags().Changed("to") && (to == "" || strings.HasSuffix(to, "/")) {
-				return usageError{fmt.Errorf("--to %q: want the name of a file", to)}
-			}
-			s, err := t.openFor(cmd, from)
-			if err != nil {
-				return err
-			}
-			defer s.close()
-			var at model.HostID
-			var snap etcd.Snapshot
-			var holders []model.HostID
-			err = s.maintain(cmd, f, "etcd snapshot save", "snapshot", to == "", func(ctx context.Context, g *etcdadmin.Guard) (any, error) {
-				if at, err = g.Source(model.HostID(from)); err != nil {
-					return nil, err
-				}
-				if holders = g.KeyHosts(); to != "" {
-					snap, err = g.SaveHere(ctx, at, to, keys)
-				} else {
-					snap, err = g.SaveThere(ctx, at, keys)
-				}
-				return snap, err
-			})
-			if err != nil || f.json() {
-				return err
-			}
-			place := snap.Path
-			if to == "" {
-				place = string(at) + ":" + place
-			}
-			fmt.Fprintln(cmd.OutOrStdout(), place)
-			if !keys {
-				keysAt := goal.LayoutOf(s.file).PKI
-				fmt.Fprintf(cmd.ErrOrStderr(), "note: a snapshot can be used only with the cluster's keys, which are under %s on %s: %s. "+
-					"--with-keys saves them beside it\n",
-					keysAt.Dir, model.Join(holders, ", "), strings.ReplaceAll(strings.Join(pki.SharedPaths(keysAt), " "), keysAt.Dir+"/", ""))
-			}
-			return nil
-		},
 	}
-	t.flags(cmd)
-	f.flags(cmd, "")
 	cmd.Flags().StringVar(&from, "host", "", "the host whose member to use (default: the leader)")
 	cmd.Flags().StringVar(&to, "to", "", "a new file on this machine")
 	cmd.Flags().BoolVar(&keys, "with-keys", false, "also save the cluster's keys, which are needed to use it")
-	return cmd
+	return withTarget(cmd, func(t *target, f form, _ []string) error {
+		if cmd.Flags().Changed("to") && (to == "" || strings.HasSuffix(to, "/")) {
+			return usageError{fmt.Errorf("--to %q: want the name of a file", to)}
+		}
+		s, err := t.openFor(cmd, from)
+		if err != nil {
+			return err
+		}
+		defer s.close()
+		var at model.HostID
+		var snap etcd.Snapshot
+		var holders []model.HostID
+		err = s.maintain(cmd, f, "etcd snapshot save", "snapshot", to == "", func(ctx context.Context, g *etcdadmin.Guard) (any, error) {
+			if at, err = g.Source(model.HostID(from)); err != nil {
+				return nil, err
+			}
+			if holders = g.KeyHosts(); to != "" {
+				snap, err = g.SaveHere(ctx, at, to, keys)
+			} else {
+				snap, err = g.SaveThere(ctx, at, keys)
+			}
+			return snap, err
+		})
+		if err != nil || f.json() {
+			return err
+		}
+		place := snap.Path
+		if to == "" {
+			place = string(at) + ":" + place
+		}
+		fmt.Fprintln(cmd.OutOrStdout(), place)
+		if !keys {
+			keysAt := goal.LayoutOf(s.file).PKI
+			fmt.Fprintf(cmd.ErrOrStderr(), "note: a snapshot can be used only with the cluster's keys, which are under %s on %s: %s. "+
+				"--with-keys saves them beside it\n",
+				keysAt.Dir, model.Join(holders, ", "), strings.ReplaceAll(strings.Join(pki.SharedPaths(keysAt), " "), keysAt.Dir+"/", ""))
+		}
+		return nil
+	})
 }
 
 func snapshotListCommand() *cobra.Command {
-	var t target
-	var f form
 	var quick bool
 	cmd := &cobra.Command{
 		Use: "list", Example: "  quorate etcd snapshot list -f prod.yaml",
@@ -105,21 +97,13 @@ func snapshotListCommand() *cobra.Command {
 		Long: `Read every snapshot under ` + layout.Quorate().Snapshots + ` of every host that is or
 was an etcd member. It exits with 1 when one is broken or a host could not be reached.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return t.guarded(cmd, func(_ *session, g *etcdadmin.Guard) error {
-				all := g.Snapshots(cmd.Context(), !quick)
-				if err := cmd.Context().Err(); err != nil {
-					return err
-				}
-				text, well := snapshotTable(all)
-				return f.verdict(cmd, text, "snapshots", map[string]any{"hosts": all}, well)
-			})
-		},
 	}
-	t.flags(cmd)
-	f.flags(cmd, "")
 	cmd.Flags().BoolVar(&quick, "quick", false, "list names and sizes only, without reading the snapshots")
-	return cmd
+	return withGuard(cmd, func(_ *session, g *etcdadmin.Guard, f form) error {
+		all := g.Snapshots(cmd.Context(), !quick)
+		text, well := snapshotTable(all)
+		return f.findings(cmd, text, "snapshots", map[string]any{"hosts": all}, well)
+	})
 }
 
 func snapshotTable(all []etcdadmin.Listed) (text string, well bool) {
@@ -159,8 +143,6 @@ func mib(n int64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
 var onHost = regexp.MustCompile(`^([A-Za-z0-9][A-Za-z0-9.-]*):(/.*)$`)
 
 func snapshotVerifyCommand() *cobra.Command {
-	var t target
-	var f form
 	cmd := &cobra.Command{
 		Use:   "verify HOST:PATH | FILE",
 		Short: "Check that a snapshot is complete",
@@ -170,30 +152,27 @@ all its pages are there. It exits with 1 when the snapshot is broken.`,
 		Example: `  quorate etcd snapshot verify cp1:` + layout.Quorate().Snapshots + `/20261121T060000Z.db
   quorate etcd snapshot verify ./prod.db`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			var s etcd.Snapshot
-			var err error
-			if at := onHost.FindStringSubmatch(args[0]); at != nil {
-				s, err = t.verifyOn(cmd, at[1], at[2])
-			} else {
-				s, err = etcd.CheckSnapshotFile(filepath.Clean(args[0]))
-			}
-			if err != nil {
-				return err
-			}
-			text := fmt.Sprintf("%s is complete: %s\n", args[0], s)
-			if s.Host == "" {
-				text = fmt.Sprintf("%s is complete: %s; revision and entries are shown for snapshots on a host\n", args[0], mib(s.Size))
-			}
-			if s.Problem != "" {
-				text = fmt.Sprintf("%s is BROKEN: %s\n", args[0], s.Problem)
-			}
-			return f.verdict(cmd, text, "snapshot", s, s.Problem == "")
-		},
 	}
-	t.flags(cmd)
-	f.flags(cmd, "")
-	return cmd
+	return withTarget(cmd, func(t *target, f form, args []string) error {
+		var s etcd.Snapshot
+		var err error
+		if at := onHost.FindStringSubmatch(args[0]); at != nil {
+			s, err = t.verifyOn(cmd, at[1], at[2])
+		} else {
+			s, err = etcd.CheckSnapshotFile(filepath.Clean(args[0]))
+		}
+		if err != nil {
+			return err
+		}
+		text := fmt.Sprintf("%s is complete: %s\n", args[0], s)
+		if s.Host == "" {
+			text = fmt.Sprintf("%s is complete: %s; revision and entries are shown for snapshots on a host\n", args[0], mib(s.Size))
+		}
+		if s.Problem != "" {
+			text = fmt.Sprintf("%s is BROKEN: %s\n", args[0], s.Problem)
+		}
+		return f.verdict(cmd, text, "snapshot", s, s.Problem == "")
+	})
 }
 
 func (t *target) verifyOn(cmd *cobra.Command, name, file string) (etcd.Snapshot, error) {

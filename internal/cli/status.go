@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/engine"
+	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/status"
 )
 
@@ -16,8 +17,6 @@ import (
 var errUnhealthy = errors.New("something is down")
 
 func statusCommand() *cobra.Command {
-	var t target
-	var f form
 	cmd := &cobra.Command{
 		Use: "status", Example: "  quorate status -f prod.yaml\n  quorate status -f prod.yaml -o json",
 		Short: "Show the cluster's health and what losing any one host would do",
@@ -26,31 +25,23 @@ what could not be reached. It exits with 0 when all is well, and with 1 when
 something is down or could not be reached. Pending changes, and certificates
 that will soon be renewed, are listed and do not count as down.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, ob, err := t.look(cmd, told)
-			if err != nil {
-				return err
-			}
-			defer s.close()
-			stops, _, err := s.engine.Stops(cmd.Context(), ob)
-			if err != nil {
-				return err
-			}
-			p := engine.Whole(stops)
-			st := status.Of(ob, &p, "", time.Now())
-			if api := s.engine.AnyAPI(cmd.Context(), ob); api != nil && ob.API.Err == nil {
-				if st.Drills, err = api.Verdicts(cmd.Context()); err != nil {
-					st.Notes = append(st.Notes, "the verdicts of drills could not be read: "+err.Error())
-				}
-			}
-			text := st.Text()
-			if ob.Have.SeenLost() {
-				text += fmt.Sprintf("\nnext: %s\n", wayBack(cmd, ob.Have))
-			}
-			return f.verdict(cmd, text, "status", st, st.Healthy)
-		},
 	}
-	t.flags(cmd)
-	f.flags(cmd, "")
-	return cmd
+	return withLook(cmd, told, func(s *session, ob *observe.Observation, f form) error {
+		stops, _, err := s.engine.Stops(cmd.Context(), ob)
+		if err != nil {
+			return err
+		}
+		p := engine.Whole(stops)
+		st := status.Of(ob, &p, "", time.Now())
+		if api := s.engine.AnyAPI(cmd.Context(), ob); api != nil && ob.API.Err == nil {
+			if st.Drills, err = api.Verdicts(cmd.Context()); err != nil {
+				st.Notes = append(st.Notes, "the verdicts of drills could not be read: "+err.Error())
+			}
+		}
+		text := st.Text()
+		if ob.Have.SeenLost() {
+			text += fmt.Sprintf("\nnext: %s\n", wayBack(cmd, ob.Have))
+		}
+		return f.verdict(cmd, text, "status", st, st.Healthy)
+	})
 }

@@ -22,8 +22,6 @@ import (
 )
 
 func supportCommand() *cobra.Command {
-	var t target
-	var f form
 	var to string
 	cmd := &cobra.Command{
 		Use: "support", Example: "  quorate support -f prod.yaml",
@@ -32,37 +30,34 @@ func supportCommand() *cobra.Command {
 around failures into one archive. Keys and Secrets are left out, and what looks
 like a secret is removed; names and addresses stay. Nothing is changed or sent.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if _, err := os.Lstat(to); !errors.Is(err, fs.ErrNotExist) {
-				return usageError{fmt.Errorf("--to %s: %w; name another file", to, cmp.Or(err, fs.ErrExist))}
-			}
-			s, ob, err := t.look(cmd, told)
-			if err != nil {
-				return err
-			}
-			defer s.close()
-			p := plan.Make(ob.Have, ob.Goal.Want, step.Rules())
-			b, packed, err := support.Pack(cmd.Context(), ob, s.hosts, map[string]string{"version.txt": version.Current().String() + "\n",
-				"plan.txt": p.Text(), "status.txt": status.Of(ob, &p, "", time.Now()).Text(), "doctor.txt": s.diagnose(cmd, ob).Text(),
-				"journal.txt": s.journalEnd(cmd)})
-			if err != nil {
-				return err
-			}
-			b.Path = cmp.Or(to, s.file.Metadata.Name+"-support-"+time.Now().UTC().Format("20060102T150405Z")+".tar.gz")
-			if err := localfile.Replace(b.Path, packed, 0o600); err != nil {
-				return err
-			}
-			text := fmt.Sprintf("wrote %s with %d files; look through it before you send it\n", b.Path, b.Files)
-			for _, why := range b.Unasked {
-				text += "it has no logs of " + why + "\n"
-			}
-			return f.print(cmd, text, "support", b)
-		},
 	}
-	t.flags(cmd)
 	cmd.Flags().StringVar(&to, "to", "", "the file to write (default: NAME-support-TIME.tar.gz)")
-	f.flags(cmd, "")
-	return cmd
+	return withTarget(cmd, func(t *target, f form, _ []string) error {
+		if _, err := os.Lstat(to); !errors.Is(err, fs.ErrNotExist) {
+			return usageError{fmt.Errorf("--to %s: %w; name another file", to, cmp.Or(err, fs.ErrExist))}
+		}
+		s, ob, err := t.look(cmd, told)
+		if err != nil {
+			return err
+		}
+		defer s.close()
+		p := plan.Make(ob.Have, ob.Goal.Want, step.Rules())
+		b, packed, err := support.Pack(cmd.Context(), ob, s.hosts, map[string]string{"version.txt": version.Current().String() + "\n",
+			"plan.txt": p.Text(), "status.txt": status.Of(ob, &p, "", time.Now()).Text(), "doctor.txt": s.diagnose(cmd, ob).Text(),
+			"journal.txt": s.journalEnd(cmd)})
+		if err != nil {
+			return err
+		}
+		b.Path = cmp.Or(to, s.file.Metadata.Name+"-support-"+time.Now().UTC().Format("20060102T150405Z")+".tar.gz")
+		if err := localfile.Replace(b.Path, packed, 0o600); err != nil {
+			return err
+		}
+		text := fmt.Sprintf("wrote %s with %d files; look through it before you send it\n", b.Path, b.Files)
+		for _, why := range b.Unasked {
+			text += "it has no logs of " + why + "\n"
+		}
+		return f.print(cmd, text, "support", b)
+	})
 }
 
 // journalEnd is the end of this machine's journal, or why that cannot be read.

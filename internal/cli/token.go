@@ -26,16 +26,13 @@ import (
 const kubeadmNodes = "system:bootstrappers:kubeadm:default-node-token"
 
 func tokenCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return group(&cobra.Command{
 		Use: "token", Example: "  quorate token create -f prod.yaml",
 		Short: "Bootstrap tokens, with which nodes join by hand",
 		Long: `A bootstrap token lets a machine ask for the certificate of a node. Hosts of the
 file need none: apply brings them their certificates. Tokens are for nodes that
 join a kubeadm cluster by hand or by other tools.`,
-		Args: cobra.ArbitraryArgs, RunE: subcommands,
-	}
-	cmd.AddCommand(tokenCreateCommand(), tokenListCommand(), tokenDeleteCommand())
-	return cmd
+	}, tokenCreateCommand(), tokenListCommand(), tokenDeleteCommand())
 }
 
 // withAPI runs a command that looks at the cluster and asks its API; fits may
@@ -72,8 +69,6 @@ type tokenOptions struct {
 }
 
 func tokenCreateCommand() *cobra.Command {
-	var t target
-	var f form
 	var o tokenOptions
 	cmd := &cobra.Command{
 		Use:   "create",
@@ -87,21 +82,18 @@ and the command makes a control plane. kubeadm uploads neither the encryption
 configuration nor the audit policy: the files to copy first are named.`,
 		Example: "  quorate token create -f prod.yaml --for 2h\n  quorate token create -f prod.yaml --control-plane",
 		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if o.life < time.Minute {
-				return usageError{fmt.Errorf("--for %s: must be at least a minute", o.life)}
-			}
-			return t.withAPI(cmd, o.fits, func(s *session, ob *observe.Observation, c *kubeapi.Client) error {
-				return s.createToken(cmd, f, o, ob, c)
-			})
-		},
 	}
-	t.flags(cmd)
-	f.flags(cmd, "")
 	cmd.Flags().DurationVar(&o.life, "for", 24*time.Hour, "how long the token is valid")
 	cmd.Flags().StringVar(&o.description, "description", "created by quorate", "what it is for, as quorate token list shows it")
 	cmd.Flags().BoolVar(&o.controlPlane, "control-plane", false, "the command for a control plane (flavour kubeadm)")
-	return cmd
+	return withTarget(cmd, func(t *target, f form, _ []string) error {
+		if o.life < time.Minute {
+			return usageError{fmt.Errorf("--for %s: must be at least a minute", o.life)}
+		}
+		return t.withAPI(cmd, o.fits, func(s *session, ob *observe.Observation, c *kubeapi.Client) error {
+			return s.createToken(cmd, f, o, ob, c)
+		})
+	})
 }
 
 // fits says whether a cluster takes control planes that join by hand.
@@ -204,26 +196,21 @@ func (d tokenDoc) notes(file *spec.Cluster, at string) string {
 }
 
 func tokenListCommand() *cobra.Command {
-	var t target
-	var f form
 	cmd := &cobra.Command{
 		Use: "list", Short: "List bootstrap tokens", Example: "  quorate token list -f prod.yaml",
 		Long: `Show tokens by their id, which is no secret. The rest of a token is shown
 only by create.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return t.withAPI(cmd, anyFile, func(_ *session, _ *observe.Observation, c *kubeapi.Client) error {
-				list, err := c.Tokens(cmd.Context())
-				if err != nil {
-					return err
-				}
-				return f.print(cmd, tokenTable(list, time.Now()), "tokens", tokensDoc{list})
-			})
-		},
 	}
-	t.flags(cmd)
-	f.flags(cmd, "")
-	return cmd
+	return withTarget(cmd, func(t *target, f form, _ []string) error {
+		return t.withAPI(cmd, anyFile, func(_ *session, _ *observe.Observation, c *kubeapi.Client) error {
+			list, err := c.Tokens(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return f.print(cmd, tokenTable(list, time.Now()), "tokens", tokensDoc{list})
+		})
+	})
 }
 
 func tokenTable(list []kubeapi.Token, now time.Time) string {
@@ -247,25 +234,20 @@ func tokenTable(list []kubeapi.Token, now time.Time) string {
 }
 
 func tokenDeleteCommand() *cobra.Command {
-	var t target
-	var f form
 	cmd := &cobra.Command{
 		Use: "delete ID", Short: "Delete a bootstrap token", Example: "  quorate token delete -f prod.yaml 0a1b2c",
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			id, err := kubeapi.TokenID(args[0])
-			if err != nil {
-				return usageError{err}
-			}
-			return t.withAPI(cmd, anyFile, func(_ *session, _ *observe.Observation, c *kubeapi.Client) error {
-				if err := c.DeleteToken(cmd.Context(), id); err != nil {
-					return err
-				}
-				return f.print(cmd, "token "+id+" is deleted; nodes that joined with it stay\n", "tokenDeleted", tokenDeletedDoc{id})
-			})
-		},
 	}
-	t.flags(cmd)
-	f.flags(cmd, "")
-	return cmd
+	return withTarget(cmd, func(t *target, f form, args []string) error {
+		id, err := kubeapi.TokenID(args[0])
+		if err != nil {
+			return usageError{err}
+		}
+		return t.withAPI(cmd, anyFile, func(_ *session, _ *observe.Observation, c *kubeapi.Client) error {
+			if err := c.DeleteToken(cmd.Context(), id); err != nil {
+				return err
+			}
+			return f.print(cmd, "token "+id+" is deleted; nodes that joined with it stay\n", "tokenDeleted", tokenDeletedDoc{id})
+		})
+	})
 }

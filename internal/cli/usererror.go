@@ -44,10 +44,9 @@ func (e userError) String() string {
 func explain(cmd *cobra.Command, err error) userError {
 	e := userError{what: strings.TrimSpace(err.Error())}
 	again := command(cmd, strings.Join(append([]string{strings.TrimPrefix(cmd.CommandPath(), "quorate ")}, cmd.Flags().Args()...), " "))
-	var blocked engine.BlockedError
+	blocked, isBlocked := errors.AsType[engine.BlockedError](err)
 	var lost engine.QuorumLostError
 	var deferred engine.DeferredError
-	var done ended
 	var refused etcdadmin.Refused
 	switch {
 	case errors.Is(err, errStopped):
@@ -63,11 +62,11 @@ func explain(cmd *cobra.Command, err error) userError {
 		if deferred.Missed() {
 			e.next += ", or take them out of the file"
 		}
-	case errors.As(err, &blocked) && blocked.Plan.Have.SeenLost():
+	case isBlocked && blocked.Plan.Have.SeenLost():
 		e.next = wayBack(cmd, blocked.Plan.Have)
 	case errors.As(err, &lost):
 		e.next = wayBack(cmd, lost.Have)
-	case errors.As(err, &blocked):
+	case isBlocked:
 		e.next = "resolve what is named above, then run " + again
 	case errors.As(err, new(engine.Held)):
 		e.kept = "nothing was changed by this run"
@@ -88,9 +87,9 @@ func explain(cmd *cobra.Command, err error) userError {
 	default:
 		e.what = "quorate: " + e.what
 	}
-	if errors.As(err, &done) && (e.kept == "" || !done.tally.nothing()) {
+	if done, is := errors.AsType[ended](err); is && (e.kept == "" || !done.tally.nothing()) {
 		e.kept = done.tally.String()
-	} else if errors.As(err, &blocked) {
+	} else if isBlocked {
 		e.kept = "nothing was changed"
 	}
 	return e

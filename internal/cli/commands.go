@@ -1,0 +1,52 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"quorate.dev/quorate/internal/observe"
+)
+
+// group is a command that only holds others.
+func group(cmd *cobra.Command, members ...*cobra.Command) *cobra.Command {
+	cmd.Args, cmd.RunE = cobra.ArbitraryArgs, subcommands
+	cmd.AddCommand(members...)
+	return cmd
+}
+
+// withForm completes a command that has --output.
+func withForm(cmd *cobra.Command, run func(f form, args []string) error) *cobra.Command {
+	var f form
+	f.flags(cmd, "")
+	cmd.RunE = func(_ *cobra.Command, args []string) error { return run(f, args) }
+	return cmd
+}
+
+// withTarget completes one that is about the cluster of a file, too.
+func withTarget(cmd *cobra.Command, run func(t *target, f form, args []string) error) *cobra.Command {
+	var t target
+	t.flags(cmd)
+	return withForm(cmd, func(f form, args []string) error { return run(&t, f, args) })
+}
+
+// withSession completes one that begins by opening that cluster.
+func withSession(cmd *cobra.Command, get getting, run func(*session, form) error) *cobra.Command {
+	return withTarget(cmd, func(t *target, f form, _ []string) error {
+		s, err := t.open(cmd, get)
+		if err != nil {
+			return err
+		}
+		defer s.close()
+		return run(s, f)
+	})
+}
+
+// withLook completes one that begins with what is.
+func withLook(cmd *cobra.Command, get getting, run func(*session, *observe.Observation, form) error) *cobra.Command {
+	return withSession(cmd, get, func(s *session, f form) error {
+		ob, err := s.engine.Look(cmd.Context())
+		if err != nil {
+			return err
+		}
+		return run(s, ob, f)
+	})
+}
