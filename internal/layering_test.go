@@ -29,7 +29,7 @@ const module = "quorate.dev/quorate/"
 // package gets its rank here.
 var rank = map[string]int{
 	"internal/model": 0, "internal/localfile": 0, "internal/plain": 0, "internal/seconds": 0, "internal/version": 0,
-	"internal/release": 0, "internal/host": 2, "internal/host/hosttest": 3,
+	"internal/lists": 0, "internal/release": 0, "internal/host": 2, "internal/host/hosttest": 3,
 	"internal/topology": 2, "internal/layout": 1,
 	"internal/plan": 1, "internal/prober": 1, "internal/kubeconfig": 1, "internal/lab": 1,
 	"internal/lblint": 0, "internal/lbprogram": 1, "internal/edit": 1,
