@@ -32,13 +32,7 @@ type changeOf struct {
 // change makes each change while the cluster is asked 10 times a second
 // through the front door of its worker.
 func change(ctx context.Context, b *bench) error {
-	for i := range b.runs {
-		b.say("change, run %d of %d", i+1, b.runs)
-		if err := b.changeOnce(ctx, "", changes); err != nil {
-			return err
-		}
-	}
-	return nil
+	return b.repeat("change", func() error { return b.changeOnce(ctx, "", changes) })
 }
 
 // changeOnce makes changes on a new lab. Before its rows stands the flavour, if it

@@ -26,13 +26,7 @@ const (
 
 // cluster makes a lab and a cluster on it, from nothing each time.
 func cluster(ctx context.Context, b *bench) error {
-	for i := range b.runs {
-		b.say("cluster, run %d of %d", i+1, b.runs)
-		if err := b.clusterOnce(ctx); err != nil {
-			return err
-		}
-	}
-	return nil
+	return b.repeat("cluster", func() error { return b.clusterOnce(ctx) })
 }
 
 func (b *bench) lab(ctx context.Context, controlPlanes, workers int) (took time.Duration, down func(), err error) {
@@ -124,17 +118,20 @@ func (b *bench) clusterOnce(ctx context.Context) error {
 
 func (b *bench) file() string { return filepath.Join(b.dir, labName+".yaml") }
 
+// event is what counts here of one that apply tells.
+type event struct {
+	At   time.Time
+	Kind string
+	Step struct{ Kind string }
+}
+
 // settled is when the last node was Ready and CoreDNS available, by the events
 // of an apply.
 func settled(events string, begun time.Time, hosts int) (time.Duration, error) {
 	var last time.Time
 	seen := map[string]int{}
 	for line := range strings.Lines(events) {
-		var e struct {
-			At   time.Time
-			Kind string
-			Step struct{ Kind string }
-		}
+		var e event
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
 			return 0, fmt.Errorf("read an event of apply: %w: %s", err, line)
 		}

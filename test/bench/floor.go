@@ -28,15 +28,13 @@ const floorRow = "bare floor: 3 etcd + 3 API servers, all /readyz"
 // with the flags that quorate renders, on addresses of the loopback interface,
 // all at once: what no tool that makes such a cluster can be faster than.
 func floor(ctx context.Context, b *bench) error {
-	for i := range b.runs {
-		b.say("floor, run %d of %d", i+1, b.runs)
+	return b.repeat("floor", func() error {
 		took, err := b.floorOnce(ctx)
-		if err != nil {
-			return err
+		if err == nil {
+			b.add(floorRow, "s", 0, took.Seconds())
 		}
-		b.add(floorRow, "s", 0, took.Seconds())
-	}
-	return nil
+		return err
+	})
 }
 
 func (b *bench) floorOnce(ctx context.Context) (time.Duration, error) {
@@ -59,9 +57,7 @@ func (b *bench) floorOnce(ctx context.Context) (time.Duration, error) {
 		if err != nil {
 			return 0, err
 		}
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			defer log.Close()
 			for ctx.Err() == nil { // as systemd would
 				cmd := exec.CommandContext(ctx, argv.args[0], argv.args[1:]...)
@@ -73,7 +69,7 @@ func (b *bench) floorOnce(ctx context.Context) (time.Duration, error) {
 				case <-time.After(time.Second):
 				}
 			}
-		}()
+		})
 	}
 	for _, n := range floorNodes() {
 		if err := ready(ctx, n.Address+":"+layout.Systemd().APIServer.Port); err != nil {

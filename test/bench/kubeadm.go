@@ -22,26 +22,17 @@ var kubeadmChanges = []changeOf{
 // kubeadm makes a kubeadm cluster by quorate, and the same by the steps of kubeadm's
 // documentation on identical hosts.
 func kubeadm(ctx context.Context, b *bench) error {
-	for i := range b.runs {
-		b.say("kubeadm, run %d of %d", i+1, b.runs)
-		for _, part := range []func(context.Context) error{b.kubeadmOnce, b.scriptOnce} {
-			if err := part(ctx); err != nil {
-				return err
-			}
+	return b.repeat("kubeadm", func() error {
+		if err := b.kubeadmOnce(ctx); err != nil {
+			return err
 		}
-	}
-	return nil
+		return b.scriptOnce(ctx)
+	})
 }
 
 // kubeadmChange grows, repairs and shrinks one.
 func kubeadmChange(ctx context.Context, b *bench) error {
-	for i := range b.runs {
-		b.say("changes of a kubeadm cluster, run %d of %d", i+1, b.runs)
-		if err := b.changeOnce(ctx, spec.FlavourKubeadm, kubeadmChanges); err != nil {
-			return err
-		}
-	}
-	return nil
+	return b.repeat("changes of a kubeadm cluster", func() error { return b.changeOnce(ctx, spec.FlavourKubeadm, kubeadmChanges) })
 }
 
 func (b *bench) kubeadmOnce(ctx context.Context) error {

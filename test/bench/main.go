@@ -96,6 +96,17 @@ func (b *bench) say(format string, args ...any) {
 	fmt.Fprintf(os.Stderr, "bench: "+format+"\n", args...)
 }
 
+// repeat measures something as often as was asked for.
+func (b *bench) repeat(what string, once func() error) error {
+	for i := range b.runs {
+		b.say("%s, run %d of %d", what, i+1, b.runs)
+		if err := once(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // print writes the table; it says whether all targets are met.
 func (b *bench) print() bool {
 	if floor, ok := b.median(floorRow); ok {

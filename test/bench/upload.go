@@ -22,8 +22,7 @@ const line = "20mbit"
 // upload measures how fast a program reaches a host, and how long one host and five of them
 // need behind a slow line until all programs and images are there.
 func upload(ctx context.Context, b *bench) error {
-	for i := range b.runs {
-		b.say("hosts behind a line of %s/s, run %d of %d", line, i+1, b.runs)
+	err := b.repeat("hosts behind a line of "+line+"/s", func() error {
 		one, err := b.equipped(ctx, 1, 0)
 		if err != nil {
 			return err
@@ -35,6 +34,10 @@ func upload(ctx context.Context, b *bench) error {
 		b.add("programs and images, 1 host behind 20 Mbit/s", "s", 0, one.Seconds())
 		b.add("programs and images, 5 hosts behind 20 Mbit/s", "s", 0, five.Seconds())
 		b.add("  … of the time of one", "×", 1.3, five.Seconds()/one.Seconds())
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	b.say("upload")
 	return uploadRate(ctx, b)
@@ -118,11 +121,7 @@ func brought(events io.Reader, begun time.Time, steps int) (time.Duration, error
 	lines := bufio.NewScanner(events)
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
-		var e struct {
-			At   time.Time
-			Kind string
-			Step struct{ Kind string }
-		}
+		var e event
 		if err := json.Unmarshal(lines.Bytes(), &e); err != nil {
 			return 0, fmt.Errorf("read an event of apply: %w: %s", err, lines.Text())
 		}

@@ -33,26 +33,26 @@ type bed struct {
 	running   []*exec.Cmd
 }
 
-func newBed(o options) (*bed, error) {
+// withBed has the backends and some ways to them for as long as use takes.
+func withBed(o options, targets []string, use func(*bed) error) error {
 	dir, err := os.MkdirTemp("", "benchlb")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	b := &bed{dir: dir}
-	if b.certs, err = lbtest.NewCertificates(dir); err == nil {
-		err = b.startBackends()
+	defer b.close()
+	if b.certs, err = lbtest.NewCertificates(dir); err != nil {
+		return err
 	}
-	for _, name := range o.only {
-		if err != nil {
-			break
+	if err := b.startBackends(); err != nil {
+		return err
+	}
+	for _, name := range targets {
+		if err := b.start(name, o); err != nil {
+			return err
 		}
-		err = b.start(name, o)
 	}
-	if err != nil {
-		b.close()
-		return nil, err
-	}
-	return b, nil
+	return use(b)
 }
 
 func (b *bed) close() {

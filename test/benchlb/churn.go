@@ -20,14 +20,7 @@ const (
 
 // churn opens connections through quorate-lb, of each of which one byte goes
 // through, half of them reset and half closed in order.
-func churn(o options) error {
-	o.only = []string{"ours"}
-	b, err := newBed(o)
-	if err != nil {
-		return err
-	}
-	defer b.close()
-	t := b.targets[0]
+func churn(o options, t target) error {
 	begun := time.Now()
 	var all atomic.Int64
 	run := func(n int) error {
@@ -86,9 +79,14 @@ func once(address string, reset bool) error {
 	if reset {
 		_ = c.(*net.TCPConn).SetLinger(0)
 	}
+	return echo(c)
+}
+
+// echo sends a byte through a connection, and reads it back.
+func echo(c net.Conn) error {
 	if _, err := c.Write([]byte{'E'}); err != nil {
 		return err
 	}
-	_, err = io.ReadFull(c, make([]byte, 1))
+	_, err := io.ReadFull(c, make([]byte, 1))
 	return err
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"sync"
@@ -23,13 +22,7 @@ const (
 // endure holds as many idle connections as the descriptors allow, 20,000 at most,
 // lets clients of the worst kinds loose beside them, and fails when others notice
 // or anything stays behind.
-func endure(o options) error {
-	o.only = []string{"ours"}
-	b, err := newBed(o)
-	if err != nil {
-		return err
-	}
-	defer b.close()
+func (b *bed) endure() error {
 	t := b.targets[0]
 	var r syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &r); err != nil {
@@ -100,9 +93,7 @@ func (b *bed) hold(address string, n int) (all []net.Conn, err error) {
 				c, derr := net.Dial("tcp", address)
 				if derr == nil {
 					_ = c.SetDeadline(time.Now().Add(time.Minute))
-					if _, derr = c.Write([]byte{'E'}); derr == nil {
-						_, derr = io.ReadFull(c, make([]byte, 1))
-					}
+					derr = echo(c)
 					_ = c.SetDeadline(time.Time{})
 				}
 				mu.Lock()

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 var (
@@ -257,21 +259,16 @@ func (b *bed) idle(t target, n int) (float64, error) {
 			}
 		}
 	}()
-	var wg sync.WaitGroup
-	var failed atomic.Value
+	var g errgroup.Group
 	for w := range 8 {
-		wg.Go(func() {
-			for i := w; i < n; i += 8 {
-				var err error
-				if conns[i], err = b.dial(t.address); err != nil {
-					failed.Store(err)
-					return
-				}
+		g.Go(func() (err error) {
+			for i := w; i < n && err == nil; i += 8 {
+				conns[i], err = b.dial(t.address)
 			}
+			return err
 		})
 	}
-	wg.Wait()
-	if err, is := failed.Load().(error); is {
+	if err := g.Wait(); err != nil {
 		return 0, fmt.Errorf("idle connections: %w", err)
 	}
 	time.Sleep(3 * time.Second)

@@ -39,7 +39,7 @@ func main() {
 	programs := flag.String("etcd", "", "compare writes with and without the way to etcd, with the programs in this `folder`")
 	serve := flag.String("serve", "", "be the backends, with certificates in this `folder` (for the program's own use)")
 	flag.Parse()
-	o.only = strings.Split(*only, ",")
+	ours := []string{"ours"}
 	var err error
 	switch {
 	case *plain:
@@ -49,11 +49,11 @@ func main() {
 	case *programs != "":
 		err = writeLatency(o, *programs)
 	case *storms:
-		err = endure(o)
+		err = withBed(o, ours, (*bed).endure)
 	case o.churn > 0:
-		err = churn(o)
+		err = withBed(o, ours, func(b *bed) error { return churn(o, b.targets[0]) })
 	default:
-		err = bench(o)
+		err = withBed(o, strings.Split(*only, ","), func(b *bed) error { return bench(o, b) })
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "benchlb:", err)
@@ -65,7 +65,6 @@ type options struct {
 	lb                string
 	runs, idle, churn int
 	seconds           float64
-	only              []string
 }
 
 func (o options) duration() time.Duration { return time.Duration(o.seconds * float64(time.Second)) }
@@ -82,12 +81,7 @@ type figures struct {
 	latency                  float64 // µs, median
 }
 
-func bench(o options) error {
-	bed, err := newBed(o)
-	if err != nil {
-		return err
-	}
-	defer bed.close()
+func bench(o options, bed *bed) error {
 	all := map[string][]figures{}
 	for run := range o.runs {
 		for _, t := range bed.targets {

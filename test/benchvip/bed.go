@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -42,8 +43,8 @@ func newBed() (*bed, error) {
 }
 
 func (b *bed) close() {
-	for i := len(b.end) - 1; i >= 0; i-- {
-		b.end[i]()
+	for _, end := range slices.Backward(b.end) {
+		end()
 	}
 }
 
@@ -141,6 +142,28 @@ func (b *bed) quorate(program string, host int, advert time.Duration) (*process,
 	return b.run(b.Command(host, program, "-leaving", path+".leaving", "-config", path))
 }
 
+// pair starts a contender on the hosts 0 and 1.
+func (b *bed) pair(c contender) (pair [2]*process, err error) {
+	if pair[0], err = c.program(b, 0); err == nil {
+		pair[1], err = c.program(b, 1)
+	}
+	return pair, err
+}
+
+// settled says that the first of them has the address, and not the other.
+func (b *bed) settled() bool { return b.Has(0, viptest.VIP4) && !b.Has(1, viptest.VIP4) }
+
+// soon waits a quarter of a minute for something to be so.
+func soon(so func() bool) bool {
+	for range 1500 {
+		if so() {
+			return true
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+	return false
+}
+
 // once makes a fault and returns how long the client had no answer: from the
 // fault to the first question that is answered again.
 func once(c contender, f fault) (time.Duration, error) {
@@ -149,11 +172,9 @@ func once(c contender, f fault) (time.Duration, error) {
 		return 0, err
 	}
 	defer b.close()
-	var pair [2]*process
-	for host := range pair {
-		if pair[host], err = c.program(b, host); err != nil {
-			return 0, err
-		}
+	pair, err := b.pair(c)
+	if err != nil {
+		return 0, err
 	}
 	p, err := b.Ping(2, viptest.VIP4, 2*time.Millisecond)
 	if err != nil {
@@ -161,14 +182,7 @@ func once(c contender, f fault) (time.Duration, error) {
 	}
 	defer p.Close()
 	said := func() string { return fmt.Sprintf("\nhost 0: %s\nhost 1: %s", &pair[0].log, &pair[1].log) }
-	ready := false
-	for range 1500 {
-		if ready = b.Has(0, viptest.VIP4) && !b.Has(1, viptest.VIP4) && p.Answered(); ready {
-			break
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-	if !ready {
+	if !soon(func() bool { return b.settled() && p.Answered() }) {
 		return 0, errors.New("the pair does not settle" + said())
 	}
 	time.Sleep(1200 * time.Millisecond) // Linux ignores a change of what it has learnt within a second

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"quorate.dev/quorate/internal/balancer/viptest"
 )
 
 // busyPerCore is how many processes that do nothing but compute each core gets.
@@ -26,19 +24,11 @@ func saturate(contenders []contender, most time.Duration) error {
 		}
 		defer b.close()
 		b.nice = c.nice
-		var pair [2]*process
-		for host := range pair {
-			if pair[host], err = c.program(b, host); err != nil {
-				return err
-			}
+		pair, err := b.pair(c)
+		if err != nil {
+			return err
 		}
-		for range 1500 {
-			if b.Has(0, viptest.VIP4) && !b.Has(1, viptest.VIP4) {
-				break
-			}
-			time.Sleep(10 * time.Millisecond)
-		}
-		if b.Has(1, viptest.VIP4) || !b.Has(0, viptest.VIP4) {
+		if !soon(b.settled) {
 			return fmt.Errorf("%s at %v does not settle\nhost 0: %s\nhost 1: %s", c.name, c.advert, &pair[0].log, &pair[1].log)
 		}
 		pairs = append(pairs, pair)

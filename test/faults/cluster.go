@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -13,7 +12,10 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/yaml"
+
+	"quorate.dev/quorate/internal/kubeconfig"
 )
 
 const (
@@ -155,36 +157,15 @@ func (c *cluster) credentials(ctx context.Context) error {
 	if _, err := c.command(ctx, nil, c.quorate, "kubeconfig", "-f", c.file, "--host", "cp1", "--to", path); err != nil {
 		return err
 	}
-	text, err := os.ReadFile(path)
+	k, err := clientcmd.LoadFromFile(path)
 	if err != nil {
-		return err
+		return fmt.Errorf("read the kubeconfig of the cluster: %w", err)
 	}
-	var k struct {
-		Clusters []struct {
-			Cluster struct {
-				CA     string `json:"certificate-authority-data"`
-				Server string `json:"tls-server-name"`
-			} `json:"cluster"`
-		} `json:"clusters"`
-		Users []struct {
-			User struct {
-				Cert string `json:"client-certificate-data"`
-				Key  string `json:"client-key-data"`
-			} `json:"user"`
-		} `json:"users"`
+	of, user, whole := kubeconfig.Current(k)
+	if !whole {
+		return fmt.Errorf("read the kubeconfig of the cluster: %s has no whole context", path)
 	}
-	if err := yaml.Unmarshal(text, &k); err != nil || len(k.Clusters) != 1 || len(k.Users) != 1 {
-		return fmt.Errorf("read the kubeconfig of the cluster: %v", err)
-	}
-	c.server = k.Clusters[0].Cluster.Server
-	for _, f := range []struct {
-		to   *[]byte
-		from string
-	}{{&c.ca, k.Clusters[0].Cluster.CA}, {&c.cert, k.Users[0].User.Cert}, {&c.key, k.Users[0].User.Key}} {
-		if *f.to, err = base64.StdEncoding.DecodeString(f.from); err != nil {
-			return err
-		}
-	}
+	c.server, c.ca, c.cert, c.key = of.TLSServerName, of.CertificateAuthorityData, user.ClientCertificateData, user.ClientKeyData
 	return nil
 }
 

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"strings"
 )
 
@@ -67,13 +66,4 @@ func faultNames() (out []string) {
 		out = append(out, f.name)
 	}
 	return out
-}
-
-func find(name string) (fault, error) {
-	for _, f := range known() {
-		if f.name == name {
-			return f, nil
-		}
-	}
-	return fault{}, fmt.Errorf("there is no fault %q; known are %s", name, strings.Join(faultNames(), ", "))
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"text/template"
 )
@@ -43,14 +42,6 @@ func kindNames() (out []string) {
 		out = append(out, k.name)
 	}
 	return out
-}
-
-func findKind(name string) (kind, error) {
-	all := kinds()
-	if i := slices.IndexFunc(all, func(k kind) bool { return k.name == name }); i >= 0 {
-		return all[i], nil
-	}
-	return kind{}, fmt.Errorf("there is no kind %q; known are %s", name, strings.Join(kindNames(), ", "))
 }
 
 // haproxyConf is what careful people write by hand: readiness asked over TLS

@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -55,40 +56,42 @@ func main() {
 
 // flags reads the command line. only says that nothing is to be measured.
 func flags() (b bench, only bool, err error) {
-	var faults, victims, kinds, out, plot string
+	var faults, victims, ofKinds, out, plot string
 	flag.StringVar(&b.quorate, "quorate", "bin/quorate", "the program under test; quorate-lb is beside it")
 	flag.IntVar(&b.runs, "runs", 1, "trials of each fault; the tables have medians")
 	flag.StringVar(&faults, "faults", strings.Join(faultNames(), ","), "which faults")
 	flag.StringVar(&victims, "victims", "follower,leader", "whose host breaks")
-	flag.StringVar(&kinds, "kinds", strings.Join(kindNames(), ","), "which load balancers")
+	flag.StringVar(&ofKinds, "kinds", strings.Join(kindNames(), ","), "which load balancers")
 	flag.Float64Var(&b.wait, "seconds", 0, fmt.Sprintf("how long clients ask; the fault comes after %v (0: 30 s, with nginx 60 s)", before))
 	flag.StringVar(&out, "results", "bin/faults.jsonl",
 		"a `file` for all results, one a line; what it has of these programs is not measured again")
 	flag.StringVar(&plot, "plot", "", "an SVG `file` for the longest gaps")
 	flag.BoolVar(&only, "report", false, "measure nothing, print the tables of the results")
 	flag.Parse()
-	for _, name := range strings.Split(kinds, ",") {
-		k, err := findKind(name)
-		if err != nil {
-			return b, only, err
-		}
-		b.kinds = append(b.kinds, k)
+	if b.kinds, err = chosen("kind", ofKinds, kindNames(), kinds()); err != nil {
+		return b, only, err
 	}
-	for _, name := range strings.Split(faults, ",") {
-		f, err := find(name)
-		if err != nil {
-			return b, only, err
-		}
-		b.faults = append(b.faults, f)
+	if b.faults, err = chosen("fault", faults, faultNames(), known()); err != nil {
+		return b, only, err
 	}
-	for _, v := range strings.Split(victims, ",") {
-		if v != "leader" && v != "follower" {
-			return b, only, fmt.Errorf("there is no victim %q; known are follower, leader", v)
-		}
-		b.victims = append(b.victims, v)
+	roles := []string{"follower", "leader"}
+	if b.victims, err = chosen("victim", victims, roles, roles); err != nil {
+		return b, only, err
 	}
 	b.results, err = openResults(out, plot, b.quorate)
 	return b, only, err
+}
+
+// chosen are those of all that a flag lists by their names.
+func chosen[T any](what, list string, names []string, all []T) (out []T, err error) {
+	for name := range strings.SplitSeq(list, ",") {
+		i := slices.Index(names, name)
+		if i < 0 {
+			return nil, fmt.Errorf("there is no %s %q; known are %s", what, name, strings.Join(names, ", "))
+		}
+		out = append(out, all[i])
+	}
+	return out, nil
 }
 
 func (b *bench) say(format string, args ...any) {

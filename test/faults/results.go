@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 )
 
@@ -82,12 +83,7 @@ func digest(paths ...string) (string, error) {
 }
 
 func (rs *results) has(kind, fault, victim string, run int) bool {
-	for _, r := range rs.all {
-		if r.Kind == kind && r.Fault == fault && r.Victim == victim && r.Run == run {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(rs.all, func(r result) bool { return r.Kind == kind && r.Fault == fault && r.Victim == victim && r.Run == run })
 }
 
 // add keeps a trial, at once.

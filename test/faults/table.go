@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // The ways in, as clients name them.
@@ -20,6 +22,11 @@ const (
 
 // trialKey tells kinds of trials apart.
 type trialKey struct{ fault, victim, kind string }
+
+// of are the trials of one key.
+func (k trialKey) of(results []result) []result {
+	return lists.Where(results, func(r result) bool { return trialKey{r.Fault, r.Victim, r.Kind} == k })
+}
 
 // order sorts by fault and victim as they are listed, so that kinds stand beside
 // each other.
@@ -44,10 +51,7 @@ func order(results []result) []trialKey {
 // some ways and one client.
 func of(results []result, k trialKey, client string, ways []string, f func([]row) float64) float64 {
 	var all []float64
-	for _, r := range results {
-		if r.Fault != k.fault || r.Victim != k.victim || r.Kind != k.kind {
-			continue
-		}
+	for _, r := range k.of(results) {
 		var rows []row
 		for _, w := range r.Rows {
 			if w.Client == client && slices.Contains(ways, w.Way) {
@@ -136,10 +140,7 @@ func table(results []result) string {
 
 // first is a failure, for people.
 func first(results []result, k trialKey, way, client string) string {
-	for _, r := range results {
-		if r.Fault != k.fault || r.Victim != k.victim || r.Kind != k.kind {
-			continue
-		}
+	for _, r := range k.of(results) {
 		for _, w := range r.Rows {
 			if w.Way == way && w.Client == client && w.First != "" {
 				return strings.NewReplacer("|", "/", "\n", " ").Replace(w.First)
