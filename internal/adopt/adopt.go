@@ -7,6 +7,7 @@
 package adopt
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/spec"
 )
 
@@ -69,11 +71,7 @@ type Survey struct {
 // Look finds a cluster from the hosts that a person has named.
 func Look(ctx context.Context, o Options) (Survey, error) {
 	f := Survey{Options: o}
-	hosts := make([]host.Host, len(o.Seeds))
-	for i, s := range o.Seeds {
-		hosts[i] = s.Host
-	}
-	seen := lookAll(ctx, hosts)
+	seen := lookAll(ctx, lists.Map(o.Seeds, func(s Seed) host.Host { return s.Host }))
 	first := slices.IndexFunc(seen, func(s Seen) bool { _, runs := s.Process("kube-apiserver"); return runs })
 	if first < 0 {
 		first = slices.IndexFunc(seen, func(s Seen) bool { _, pod := s.Manifest("kube-apiserver"); return pod || s.Failing != "" })
@@ -172,19 +170,12 @@ func (f *Survey) place(seen []Seen) {
 			return s.Err == nil && (m.Name == s.Hostname || s.has(m.Internal)) || m.Internal == seed.Address
 		})
 		if at < 0 {
-			f.Machines = append(f.Machines, Machine{Name: nameOf(s, seed), Address: seed.Address, Internal: seed.Address})
+			f.Machines = append(f.Machines, Machine{Name: cmp.Or(s.Hostname, seed.Host.Name()), Address: seed.Address, Internal: seed.Address})
 			at = len(f.Machines) - 1
 		}
 		m := &f.Machines[at]
 		m.Address, m.SSH, m.Seen = seed.Address, seed.SSH, s
 	}
-}
-
-func nameOf(s Seen, seed Seed) string {
-	if s.Hostname != "" {
-		return s.Hostname
-	}
-	return seed.Host.Name()
 }
 
 // lookFurther looks at the hosts that only others have named.

@@ -17,6 +17,7 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/kubeapi"
+	"quorate.dev/quorate/internal/kubeconfig"
 	"quorate.dev/quorate/internal/layout"
 )
 
@@ -79,12 +80,11 @@ func connect(ctx context.Context, h host.Host, seen Seen) (*kubeapi.Client, erro
 		if err != nil {
 			return nil, host.Errorf(h.Name(), "read %s: %w", file, err)
 		}
-		current := conf.Contexts[conf.CurrentContext]
-		if current == nil || conf.AuthInfos[current.AuthInfo] == nil || conf.Clusters[current.Cluster] == nil {
+		cluster, user, whole := kubeconfig.Current(conf)
+		if !whole {
 			why = fmt.Errorf("%s has no whole context", file)
 			continue
 		}
-		user, cluster := conf.AuthInfos[current.AuthInfo], conf.Clusters[current.Cluster]
 		// Its certificate need not be for loopback, and is always for this name.
 		c, err := kubeapi.Connect(h, net.JoinHostPort(layout.Loopback, port), "kubernetes",
 			kubeapi.Credentials{CA: cluster.CertificateAuthorityData,
@@ -141,16 +141,9 @@ func (a *API) nodes(ctx context.Context, c *kubeapi.Client) error {
 
 func (a *API) takeNodes(nodes []corev1.Node) {
 	for _, n := range nodes {
-		is := Node{Name: n.Name, Kubelet: n.Status.NodeInfo.KubeletVersion, Runtime: n.Status.NodeInfo.ContainerRuntimeVersion,
-			Cordoned: n.Spec.Unschedulable}
-		for _, address := range n.Status.Addresses {
-			if address.Type == corev1.NodeInternalIP && is.Address == "" {
-				is.Address = address.Address
-			}
-		}
-		for _, cond := range n.Status.Conditions {
-			is.Ready = is.Ready || cond.Type == corev1.NodeReady && cond.Status == corev1.ConditionTrue
-		}
+		s := kubeapi.StatusOf(n)
+		is := Node{Name: s.Name, Address: s.Address, Kubelet: s.Version, Runtime: n.Status.NodeInfo.ContainerRuntimeVersion,
+			Ready: s.Ready, Cordoned: s.Unschedulable}
 		_, is.ControlPlane = n.Labels[kubeapi.ControlPlaneLabel]
 		for _, t := range n.Spec.Taints {
 			is.Tainted = is.Tainted || t.Key == kubeapi.ControlPlaneLabel && t.Effect != corev1.TaintEffectPreferNoSchedule

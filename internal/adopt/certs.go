@@ -9,9 +9,13 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"net"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Certificate is one that was found.
@@ -42,14 +46,8 @@ func parseCert(text []byte) (*x509.Certificate, error) {
 }
 
 func sansOf(c *x509.Certificate) []string {
-	out := append([]string{}, c.DNSNames...)
-	for _, ip := range c.IPAddresses {
-		out = append(out, ip.String())
-	}
-	for _, u := range c.URIs {
-		out = append(out, u.String())
-	}
-	return append(out, c.EmailAddresses...)
+	others := slices.Concat(lists.Map(c.IPAddresses, net.IP.String), lists.Map(c.URIs, (*url.URL).String), c.EmailAddresses)
+	return append(append([]string{}, c.DNSNames...), others...)
 }
 
 // keyKind is a key's kind as the cluster file names it.

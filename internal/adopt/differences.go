@@ -10,8 +10,6 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/component"
-	"quorate.dev/quorate/internal/kubeadm"
-	"quorate.dev/quorate/internal/model"
 )
 
 // volumes are those of kubeadm's manifests (cmd/kubeadm/app/phases/controlplane:
@@ -34,7 +32,6 @@ func (m *maker) differences(x Machine) (out []Difference) {
 		if !there {
 			continue
 		}
-		configured := m.configured(v)
 		var p corev1.Pod
 		if err := yaml.Unmarshal([]byte(text), &p); err != nil || len(p.Spec.Containers) == 0 {
 			note(v.String(), "its manifest cannot be read: %v", err)
@@ -44,7 +41,8 @@ func (m *maker) differences(x Machine) (out []Difference) {
 		flags := flagsOf(slices.Concat(c.Command, c.Args))
 		for _, name := range slices.Sorted(maps.Keys(flags)) {
 			value := strings.Join(flags[name], " and ")
-			switch wanted, is := argument(configured.ExtraArgs, name); {
+			configured := m.cc.Flag(v.String(), name)
+			switch wanted, is := strings.Join(configured, " and "), len(configured) > 0; {
 			case is && wanted == value:
 				note(v.String(), "--%s=%s (in kubeadm's configuration)", name, value)
 			case is:
@@ -53,7 +51,7 @@ func (m *maker) differences(x Machine) (out []Difference) {
 				note(v.String(), "--%s=%s (in the manifest only: kubeadm upgrade would drop it)", name, value)
 			}
 		}
-		for _, arg := range configured.ExtraArgs {
+		for _, arg := range m.cc.Component(v.String()).ExtraArgs {
 			if _, is := flags[arg.Name]; !is {
 				note(v.String(), "--%s is in kubeadm's configuration and not in the manifest", arg.Name)
 			}
@@ -76,31 +74,4 @@ func (m *maker) differences(x Machine) (out []Difference) {
 		}
 	}
 	return out
-}
-
-// configured is what kubeadm's configuration says of a component beside its own.
-func (m *maker) configured(v model.Component) kubeadm.StoredComponent {
-	switch v {
-	case model.APIServer:
-		return m.cc.APIServer.StoredComponent
-	case model.ControllerManager:
-		return m.cc.ControllerManager
-	case model.Scheduler:
-		return m.cc.Scheduler
-	case model.Etcd:
-		if m.cc.Etcd.Local != nil {
-			return m.cc.Etcd.Local.StoredComponent
-		}
-	}
-	return kubeadm.StoredComponent{}
-}
-
-func argument(args kubeadm.StoredArgs, name string) (string, bool) {
-	var values []string
-	for _, a := range args {
-		if a.Name == name {
-			values = append(values, a.Value)
-		}
-	}
-	return strings.Join(values, " and "), len(values) > 0
 }

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/kubeadm"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
 )
@@ -250,14 +251,10 @@ func (m *maker) hosts() {
 			continue
 		}
 		s.Hosts = append(s.Hosts, h)
-		s.Adopted.Hosts = append(s.Adopted.Hosts, x.Name)
 	}
 	rank := func(h spec.Host) int {
 		return slices.Index([]string{spec.RoleControlPlane, spec.RoleEtcd, spec.RoleWorker}, h.Roles[0])
 	}
 	slices.SortStableFunc(s.Hosts, func(a, b spec.Host) int { return cmp.Or(rank(a)-rank(b), strings.Compare(a.Name, b.Name)) })
-	s.Adopted.Hosts = nil
-	for _, h := range s.Hosts {
-		s.Adopted.Hosts = append(s.Adopted.Hosts, h.Name)
-	}
+	s.Adopted.Hosts = lists.Map(s.Hosts, func(h spec.Host) string { return h.Name })
 }

@@ -2,6 +2,7 @@ package adopt
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/host"
@@ -38,9 +39,5 @@ func (f Survey) References(ctx context.Context, open func(Machine) host.Host) []
 			found[i] = append(found[i], Reference{m.Name, at})
 		}
 	})
-	var all []Reference
-	for _, list := range found {
-		all = append(all, list...)
-	}
-	return all
+	return slices.Concat(found...)
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Text is the report for people: what matters most comes first.
@@ -36,23 +38,16 @@ func (r Report) Text() string {
 			fmt.Fprintf(&b, "  %s\n", l)
 		}
 	}
-	var odd, differences, refs []string
-	for _, o := range r.Oddities {
-		odd = append(odd, at(o.Host)+o.What+"\n    so: "+o.Means)
-	}
-	section("To know before anything is changed", odd)
-	for _, d := range r.Differences {
-		differences = append(differences, at(d.Host)+d.Where+": "+d.What)
-	}
-	section("Not as kubeadm makes it by itself", differences)
+	section("To know before anything is changed",
+		lists.Map(r.Oddities, func(o Oddity) string { return at(o.Host) + o.What + "\n    so: " + o.Means }))
+	section("Not as kubeadm makes it by itself",
+		lists.Map(r.Differences, func(d Difference) string { return at(d.Host) + d.Where + ": " + d.What }))
 	section("Pod network", r.CNI)
 	section("Workloads of the cluster itself", r.Workloads)
 	section("Webhooks (an API server asks them)", r.Webhooks)
 	section("API services of others (an API server asks them)", r.APIServices)
-	for _, f := range r.References {
-		refs = append(refs, at(f.Host)+f.Path)
-	}
-	section("Other files that name a control plane's or etcd's address (look at them when that changes)", refs)
+	section("Other files that name a control plane's or etcd's address (look at them when that changes)",
+		lists.Map(r.References, func(f Reference) string { return at(f.Host) + f.Path }))
 	section("Certificates", certLines(r.Certificates))
 	section("Left as found: quorate changes nothing of this", r.Kept)
 	section("Not there yet; it comes with the first change, and the plan shows it", r.Missing)

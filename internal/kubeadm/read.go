@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"sigs.k8s.io/yaml"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Stored is what a cluster's own ClusterConfiguration says, of API version v1beta3
@@ -73,14 +75,18 @@ func (a *StoredArgs) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
+// Component is what is set for one, by the name of its program.
+func (f Stored) Component(name string) StoredComponent {
+	if name == "etcd" && f.Etcd.Local != nil {
+		return f.Etcd.Local.StoredComponent
+	}
+	return map[string]StoredComponent{"kube-apiserver": f.APIServer.StoredComponent, "kube-controller-manager": f.ControllerManager,
+		"kube-scheduler": f.Scheduler}[name]
+}
+
 // Flag is what a component's flag is set to, once for each time that it is given.
 func (f Stored) Flag(component, name string) (values []string) {
-	of := map[string]StoredComponent{"kube-apiserver": f.APIServer.StoredComponent, "kube-controller-manager": f.ControllerManager,
-		"kube-scheduler": f.Scheduler}[component]
-	if component == "etcd" && f.Etcd.Local != nil {
-		of = f.Etcd.Local.StoredComponent
-	}
-	for _, a := range of.ExtraArgs {
+	for _, a := range f.Component(component).ExtraArgs {
 		if a.Name == name {
 			values = append(values, a.Value)
 		}
@@ -113,9 +119,7 @@ func (f Stored) Volumes() (bring, have []string) {
 			}
 		}
 	}
-	slices.Sort(bring)
-	slices.Sort(have)
-	return slices.Compact(bring), slices.Compact(have)
+	return lists.Set(bring), lists.Set(have)
 }
 
 // byKubeadm are the beginnings of what kubeadm itself makes or brings in its folder of

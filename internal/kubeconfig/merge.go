@@ -23,13 +23,12 @@ func MergeKubeconfig(old, add []byte) (merged []byte, context string, err error)
 	if err != nil {
 		return nil, "", fmt.Errorf("read the new kubeconfig: %w", err)
 	}
-	at := from.Contexts[from.CurrentContext]
-	if at == nil || from.Clusters[at.Cluster] == nil || from.AuthInfos[at.AuthInfo] == nil {
+	cluster, user, whole := Current(from)
+	if !whole {
 		return nil, "", fmt.Errorf("the new kubeconfig has no whole context %q", from.CurrentContext)
 	}
-	cluster, user := from.Clusters[at.Cluster], from.AuthInfos[at.AuthInfo]
 	names := func(n int) (context string, to api.Context) {
-		context, to = from.CurrentContext, *at
+		context, to = from.CurrentContext, *from.Contexts[from.CurrentContext]
 		if n > 1 {
 			end := fmt.Sprintf("-%d", n)
 			context, to.Cluster, to.AuthInfo = context+end, to.Cluster+end, to.AuthInfo+end

@@ -5,9 +5,18 @@ import (
 	"regexp"
 
 	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/client-go/tools/clientcmd/api"
 )
 
 var serverLine = regexp.MustCompile(`(?m)^([ \t-]*server:[ \t]*)[^\r\n]*$`)
+
+// Current are the cluster and the user of the current context, and whether both are there.
+func Current(c *api.Config) (cluster *api.Cluster, user *api.AuthInfo, whole bool) {
+	if at := c.Contexts[c.CurrentContext]; at != nil {
+		cluster, user = c.Clusters[at.Cluster], c.AuthInfos[at.AuthInfo]
+	}
+	return cluster, user, cluster != nil && user != nil
+}
 
 // Server is the server that a kubeconfig's current context leads to.
 func Server(text []byte) (string, error) {
@@ -15,8 +24,8 @@ func Server(text []byte) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if at := c.Contexts[c.CurrentContext]; at != nil && c.Clusters[at.Cluster] != nil {
-		return c.Clusters[at.Cluster].Server, nil
+	if cluster, _, _ := Current(c); cluster != nil {
+		return cluster.Server, nil
 	}
 	for _, cluster := range c.Clusters { // one without users, as for those who join
 		if len(c.Clusters) == 1 {

@@ -26,7 +26,6 @@ type Certificate struct {
 	Until   time.Time `json:"until"`
 	CA      bool      `json:"ca"`
 	Problem string    `json:"problem,omitempty"`
-	serial  string
 	text    []byte
 }
 
@@ -43,7 +42,6 @@ func certificate(path string, text []byte) Certificate {
 		return c
 	}
 	c.Subject, c.Issuer, c.Until, c.CA = x.Subject.String(), x.Issuer.String(), x.NotAfter, x.IsCA
-	c.serial = x.SerialNumber.String() + x.Issuer.String()
 	c.Names = append(c.Names, x.DNSNames...)
 	for _, ip := range x.IPAddresses {
 		c.Names = append(c.Names, ip.String())
@@ -72,7 +70,7 @@ func (h *Host) readFiles(a host.Answer) {
 				h.Certs = append(h.Certs, c)
 			}
 		case "conf":
-			h.Confs = append(h.Confs, kubeconfig(p, string(body)))
+			h.Confs = append(h.Confs, readKubeconfig(p, string(body)))
 		case "kubelet":
 			for l := range strings.Lines(string(body)) {
 				if at, is := strings.CutPrefix(strings.TrimSpace(l), "tlsCertFile "); is {
@@ -92,7 +90,7 @@ func (h *Host) readFiles(a host.Answer) {
 	}
 }
 
-func kubeconfig(path, text string) Kubeconfig {
+func readKubeconfig(path, text string) Kubeconfig {
 	k, err := edit.ReadKubeconfig(text)
 	if err != nil {
 		return Kubeconfig{Path: path, Problem: err.Error()}

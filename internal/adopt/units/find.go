@@ -1,6 +1,7 @@
 package units
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,12 +10,12 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 
 	"k8s.io/client-go/tools/clientcmd"
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/kubeapi"
+	"quorate.dev/quorate/internal/kubeconfig"
 	"quorate.dev/quorate/internal/layout"
 )
 
@@ -44,7 +45,7 @@ func Find(ctx context.Context, seeds []host.Host, caKey []byte, connect func(nam
 		var at []string
 		for _, address := range c.named() {
 			if !slices.ContainsFunc(c.Hosts, func(h Host) bool { return h.Address == address || slices.Contains(h.addresses, address) }) {
-				more, at = append(more, connect(c.nameOf(address), address)), append(at, address)
+				more, at = append(more, connect(cmp.Or(c.Nodes[address], address), address)), append(at, address)
 			}
 		}
 		for i, h := range lookAll(ctx, more) {
@@ -75,11 +76,7 @@ func rank(h Host) int {
 
 func lookAll(ctx context.Context, hosts []host.Host) []Host {
 	out := make([]Host, len(hosts))
-	var group sync.WaitGroup
-	for i, h := range hosts {
-		group.Go(func() { out[i] = Look(ctx, h) })
-	}
-	group.Wait()
+	host.Each(hosts, func(i int, h host.Host) { out[i] = Look(ctx, h) })
 	return out
 }
 
@@ -96,22 +93,21 @@ func (h Host) own(named []string) string {
 	return ""
 }
 
-func (c Cluster) nameOf(address string) string {
-	if name := c.Nodes[address]; name != "" {
+// hostOf is the host in a URL, or before a port.
+func hostOf(at string) string {
+	if u, err := url.Parse(at); err == nil && u.Host != "" {
+		at = u.Host
+	}
+	if name, _, err := net.SplitHostPort(at); err == nil {
 		return name
 	}
-	return address
+	return at
 }
 
 // named are the addresses of hosts that something of the cluster names.
 func (c Cluster) named() (out []string) {
 	add := func(at string) {
-		if u, err := url.Parse(at); err == nil && u.Host != "" {
-			at = u.Host
-		}
-		if host, _, err := net.SplitHostPort(at); err == nil {
-			at = host
-		}
+		at = hostOf(at)
 		if ip := net.ParseIP(at); ip != nil && !ip.IsLoopback() && !ip.IsUnspecified() && !slices.Contains(out, at) {
 			out = append(out, at)
 		}
@@ -185,11 +181,10 @@ func nodesOf(ctx context.Context, h host.Host, seen Host) (nodes []kubeapi.NodeS
 	if err != nil {
 		return nil, "", fmt.Errorf("read %s: %w", file, err)
 	}
-	current := conf.Contexts[conf.CurrentContext]
-	if current == nil || conf.AuthInfos[current.AuthInfo] == nil || conf.Clusters[current.Cluster] == nil {
+	cluster, user, whole := kubeconfig.Current(conf)
+	if !whole {
 		return nil, "", fmt.Errorf("%s has no whole context", file)
 	}
-	user, cluster := conf.AuthInfos[current.AuthInfo], conf.Clusters[current.Cluster]
 	for _, f := range []struct {
 		data *[]byte
 		path string
@@ -201,12 +196,9 @@ func nodesOf(ctx context.Context, h host.Host, seen Host) (nodes []kubeapi.NodeS
 			}
 		}
 	}
-	bind, port := seen.flag("kube-apiserver", "bind-address"), seen.flag("kube-apiserver", "secure-port")
+	bind, port := seen.flag("kube-apiserver", "bind-address"), cmp.Or(seen.flag("kube-apiserver", "secure-port"), "6443")
 	if ip := net.ParseIP(bind); ip == nil || ip.IsUnspecified() {
 		bind = layout.Loopback
-	}
-	if port == "" {
-		port = "6443"
 	}
 	client, err := kubeapi.Connect(h, net.JoinHostPort(bind, port), "kubernetes", kubeapi.Credentials{CA: cluster.CertificateAuthorityData,
 		Cert: user.ClientCertificateData, Key: user.ClientKeyData})

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // soon is how long before its end a certificate is worth a word.
@@ -158,15 +160,13 @@ func (c Cluster) keys(g *grouped) {
 			}
 		}
 	}
-	slices.Sort(cas)
-	for _, ca := range slices.Compact(cas) {
+	for _, ca := range lists.Set(cas) {
 		if !found[ca] {
 			g.add(strings.Join(c.masters(), ", "), "the key of "+ca+" was found on no host",
 				"certificates cannot be issued: have it at hand before hosts join or leave, or addresses change")
 		}
 	}
-	slices.Sort(shared)
-	for _, id := range slices.Compact(shared) {
+	for _, id := range lists.Set(shared) {
 		cert, _, _ := strings.Cut(id, " ")
 		if len(at[id]) > 1 {
 			g.add(strings.Join(at[id], ", "), "they share the certificate "+cert+" with its key",
@@ -219,17 +219,7 @@ func (c Cluster) names(g *grouped) {
 // compare says which servers of a list do not run, and which that run are not in
 // it. A list of other servers altogether is nobody's business here.
 func (g *grouped) compare(host, list string, has, runs []string, what string) {
-	var in []string
-	for _, at := range has {
-		if u, err := url.Parse(at); err == nil && u.Host != "" {
-			at = u.Host
-		}
-		name, _, err := net.SplitHostPort(at)
-		if err != nil {
-			name = at
-		}
-		in = append(in, name)
-	}
+	in := lists.Map(has, hostOf)
 	if !slices.ContainsFunc(in, func(at string) bool { return slices.Contains(runs, at) }) {
 		return
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Finding is something that stands in the way of a change, or endangers the
@@ -148,32 +150,29 @@ func (r Report) flags(b *strings.Builder) {
 func (r Report) components() (out []string) {
 	for _, h := range r.Hosts {
 		for _, s := range h.Services {
-			if !slices.Contains(out, s.Component) {
-				out = append(out, s.Component)
-			}
+			out = append(out, s.Component)
 		}
 	}
-	slices.Sort(out)
-	return out
+	return lists.Set(out)
 }
 
-// shared groups what several hosts have alike.
-func shared[T any](hosts []Host, of func(Host) []T, line func(T) string) (lines []string, by map[string][]string) {
-	by = map[string][]string{}
+// section tells once what several hosts have alike.
+func section[T any](b *strings.Builder, title string, hosts []Host, of func(Host) []T, line func(T) string) {
+	var by lists.Groups[string, string]
 	for _, h := range hosts {
 		for _, one := range of(h) {
-			l := line(one)
-			if by[l] == nil {
-				lines = append(lines, l)
-			}
-			by[l] = append(by[l], h.Name)
+			by.Add(line(one), h.Name)
 		}
 	}
-	return lines, by
+	title = "\n" + title + "\n"
+	for l, on := range by.All() {
+		fmt.Fprintf(b, "%s  %s (%s)\n", title, l, strings.Join(on, ", "))
+		title = ""
+	}
 }
 
 func (r Report) certificates(b *strings.Builder) {
-	lines, by := shared(r.Hosts, func(h Host) []Certificate { return h.Certs }, func(c Certificate) string {
+	section(b, "Certificates", r.Hosts, func(h Host) []Certificate { return h.Certs }, func(c Certificate) string {
 		if c.Problem != "" {
 			return fmt.Sprintf("%s: %s", c.Path, c.Problem)
 		}
@@ -185,15 +184,13 @@ func (r Report) certificates(b *strings.Builder) {
 			c.Until.Format(time.DateOnly),
 			cmp.Or(strings.Join(c.Names, " "), "no name"))
 	})
-	section(b, "Certificates", lines, by)
-	lines, by = shared(r.Hosts, func(h Host) []Key { return h.Keys }, func(k Key) string {
+	section(b, "Private keys (what is in them is never shown)", r.Hosts, func(h Host) []Key { return h.Keys }, func(k Key) string {
 		return fmt.Sprintf("%s: mode %s, owner %s", k.Path, k.Mode, k.Owner)
 	})
-	section(b, "Private keys (what is in them is never shown)", lines, by)
 }
 
 func (r Report) balancers(b *strings.Builder) {
-	lines, by := shared(r.Hosts, func(h Host) []Balancer { return h.Balancers }, func(l Balancer) string {
+	section(b, "Load balancers", r.Hosts, func(h Host) []Balancer { return h.Balancers }, func(l Balancer) string {
 		out := fmt.Sprintf("%s: %s, unit %s", l.Path, l.Kind, l.Unit)
 		if l.Problem != "" {
 			return fmt.Sprintf("%s: unit %s: %s", l.Path, l.Unit, l.Problem)
@@ -209,22 +206,10 @@ func (r Report) balancers(b *strings.Builder) {
 		}
 		return out
 	})
-	section(b, "Load balancers", lines, by)
 }
 
 func (r Report) kubeconfigs(b *strings.Builder) {
-	lines, by := shared(r.Hosts, func(h Host) []Kubeconfig { return h.Confs }, func(k Kubeconfig) string {
+	section(b, "Kubeconfigs", r.Hosts, func(h Host) []Kubeconfig { return h.Confs }, func(k Kubeconfig) string {
 		return k.Path + ": " + cmp.Or(k.Problem, k.Server)
 	})
-	section(b, "Kubeconfigs", lines, by)
-}
-
-func section(b *strings.Builder, title string, lines []string, by map[string][]string) {
-	if len(lines) == 0 {
-		return
-	}
-	fmt.Fprintf(b, "\n%s\n", title)
-	for _, l := range lines {
-		fmt.Fprintf(b, "  %s (%s)\n", l, strings.Join(by[l], ", "))
-	}
 }
