@@ -51,14 +51,14 @@ func TestLive(t *testing.T) {
 	})
 	t.Run("addons", func(t *testing.T) { l.addons(ctx, t, c) })
 	t.Run("file", func(t *testing.T) {
-		if _, err := c.Cluster(ctx); !errors.Is(err, fs.ErrNotExist) {
+		if got, _, err := c.Kept(ctx); got != nil || err != nil {
 			t.Errorf("before: %v", err)
 		}
 		for _, text := range []string{"a: 1\n", "b: 2\n"} {
 			if err := c.PutCluster(ctx, []byte(text)); err != nil {
 				t.Fatal(err)
 			}
-			if got, err := c.Cluster(ctx); string(got) != text || err != nil {
+			if got, _, err := c.Kept(ctx); string(got) != text || err != nil {
 				t.Errorf("got %q, %v", got, err)
 			}
 		}
@@ -77,7 +77,7 @@ func TestLive(t *testing.T) {
 				t.Errorf("without %s: %v, %v", name, list, err)
 			}
 		}
-		if got, err := c.Cluster(ctx); string(got) != "b: 2\n" || err != nil {
+		if got, _, err := c.Kept(ctx); string(got) != "b: 2\n" || err != nil {
 			t.Errorf("the file beside it: %q, %v", got, err)
 		}
 	})

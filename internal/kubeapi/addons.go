@@ -3,34 +3,25 @@ package kubeapi
 import (
 	"context"
 
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 )
 
 // NoteAddon writes one addon's digest. Each addon has a field manager of its
 // own, so that two noted at once do not take each other's entry away.
 func (c *Client) NoteAddon(ctx context.Context, name, digest string) error {
-	body, err := ApplyBody(&corev1.ConfigMap{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},
-		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: "quorate-addons"},
-		Data:       map[string]string{name: digest},
-	})
+	return c.applyAs(ctx, addonsPath, fieldManager+"-"+name, map[string]string{name: digest})
+}
+
+// applyAs applies keys of a ConfigMap with a field manager other than the common one.
+func (c *Client) applyAs(ctx context.Context, path, manager string, data map[string]string) error {
+	body, err := configMapBody(path, data)
 	if err != nil {
 		return err
 	}
-	return c.applyAs(ctx, addonsPath, fieldManager+"-"+name, body)
-}
-
-// applyAs applies with a field manager other than the common one.
-func (c *Client) applyAs(ctx context.Context, path, manager string, body []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	err := c.Rest.Patch(types.ApplyPatchType).AbsPath(path).Param("fieldManager", manager).Param("force", "true").Body(body).Do(ctx).Error()
-	if err != nil {
-		return c.failed("apply "+path, err)
-	}
-	return nil
+	r := c.Rest.Patch(types.ApplyPatchType).AbsPath(path).Param("fieldManager", manager).Param("force", "true").Body(body)
+	return c.failed("apply "+path, r.Do(ctx).Error())
 }
 
 // ForgetAddon removes the digest of one addon. A null removes the key, whoever

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -34,19 +36,9 @@ func (c *Client) AddonDigests(ctx context.Context) (map[string]string, error) {
 	return m, err
 }
 
-// Cluster is the applied file as the cluster keeps it; fs.ErrNotExist when
-// there is none.
-func (c *Client) Cluster(ctx context.Context) ([]byte, error) {
-	m, err := c.configMap(ctx, clusterPath)
-	if err != nil {
-		return nil, err
-	}
-	return []byte(m[clusterKey]), nil
-}
-
 // PutCluster keeps the applied file in the cluster. It must hold no secret.
 func (c *Client) PutCluster(ctx context.Context, file []byte) error {
-	return c.putConfigMap(ctx, clusterPath, "quorate-cluster", map[string]string{clusterKey: string(file)})
+	return c.putConfigMap(ctx, clusterPath, map[string]string{clusterKey: string(file)})
 }
 
 func (c *Client) configMap(ctx context.Context, path string) (map[string]string, error) {
@@ -57,12 +49,17 @@ func (c *Client) configMap(ctx context.Context, path string) (map[string]string,
 	return m.Data, nil
 }
 
-func (c *Client) putConfigMap(ctx context.Context, path, name string, data map[string]string) error {
-	body, err := ApplyBody(&corev1.ConfigMap{
+// configMapBody is one of kube-system by its path, to be applied.
+func configMapBody(at string, data map[string]string) ([]byte, error) {
+	return ApplyBody(&corev1.ConfigMap{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},
-		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: name},
+		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: path.Base(at)},
 		Data:       data,
 	})
+}
+
+func (c *Client) putConfigMap(ctx context.Context, path string, data map[string]string) error {
+	body, err := configMapBody(path, data)
 	if err != nil {
 		return err
 	}
@@ -89,8 +86,8 @@ func (c *Client) Apply(ctx context.Context, objects []runtime.Object) error {
 
 // Delete takes objects out of the cluster, last first; absent ones are fine.
 func (c *Client) Delete(ctx context.Context, objects []runtime.Object) error {
-	for i := len(objects) - 1; i >= 0; i-- {
-		path, err := c.path(ctx, objects[i])
+	for _, o := range slices.Backward(objects) {
+		path, err := c.path(ctx, o)
 		if err != nil {
 			return err
 		}

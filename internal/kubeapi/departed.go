@@ -7,9 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // departedKey stands beside the applied file: the hosts that left it and have
@@ -71,13 +68,5 @@ func (c *Client) PutDeparted(ctx context.Context, of []Departed) error {
 	if err != nil {
 		return fmt.Errorf("write the hosts that left: %w", err)
 	}
-	body, err := ApplyBody(&corev1.ConfigMap{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},
-		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: "quorate-cluster"},
-		Data:       map[string]string{departedKey: string(text)},
-	})
-	if err != nil {
-		return err
-	}
-	return c.applyAs(ctx, clusterPath, fieldManager+"-departed", body)
+	return c.applyAs(ctx, clusterPath, fieldManager+"-departed", map[string]string{departedKey: string(text)})
 }

@@ -27,12 +27,10 @@ func hedged(ctx context.Context, send func(context.Context) rest.Result) rest.Re
 			default: // another was first
 			}
 		}()
-		timer := time.NewTimer(wait)
 		select {
 		case r := <-answered:
-			timer.Stop()
 			return r
-		case <-timer.C:
+		case <-time.After(wait):
 		case <-ctx.Done(): // the requests end with it, and say so
 			return <-answered
 		}

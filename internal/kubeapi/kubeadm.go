@@ -15,11 +15,11 @@ const (
 // KubeadmConfiguration is what kubeadm keeps in the cluster; fs.ErrNotExist when
 // there is none.
 func (c *Client) KubeadmConfiguration(ctx context.Context) ([]byte, error) {
-	var m corev1.ConfigMap
-	if err := c.get(ctx, kubeadmPath, &m); err != nil {
+	m, err := c.configMap(ctx, kubeadmPath)
+	if err != nil {
 		return nil, err
 	}
-	return []byte(m.Data[kubeadmKey]), nil
+	return []byte(m[kubeadmKey]), nil
 }
 
 // EditConfigMap changes the text of one key, unless somebody else changes the object

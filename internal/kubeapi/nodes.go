@@ -10,6 +10,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // ControlPlaneLabel marks the nodes of the control plane; the taint of the same
@@ -41,14 +43,11 @@ func (c *Client) Nodes(ctx context.Context) ([]NodeStatus, error) {
 	if err := c.get(ctx, "/api/v1/nodes", &list); err != nil {
 		return nil, err
 	}
-	var out []NodeStatus
-	for _, n := range list.Items {
-		out = append(out, statusOf(n))
-	}
-	return out, nil
+	return lists.Map(list.Items, StatusOf), nil
 }
 
-func statusOf(n corev1.Node) NodeStatus {
+// StatusOf reads a node's object.
+func StatusOf(n corev1.Node) NodeStatus {
 	s := NodeStatus{Name: n.Name, Unschedulable: n.Spec.Unschedulable, PodCIDR: n.Spec.PodCIDR, Since: n.CreationTimestamp.Time,
 		Version: n.Status.NodeInfo.KubeletVersion, Labels: n.Labels, Taints: n.Spec.Taints, settings: n.Annotations[settingsKey]}
 	s.Leaving, s.GivenUp = n.Annotations[leavingKey] != "", n.Annotations[givenUpKey] != ""

@@ -49,7 +49,7 @@ func TestUnready(t *testing.T) {
 	} {
 		n := corev1.Node{Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionFalse,
 			Message: says}}}}
-		if got := statusOf(n); got.Ready || got.Why != want {
+		if got := StatusOf(n); got.Ready || got.Why != want {
 			t.Errorf("%q: %+v", says, got)
 		}
 	}

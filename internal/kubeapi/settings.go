@@ -67,7 +67,7 @@ func (c *Client) configure(ctx context.Context, node string, s NodeSettings) err
 	if err := c.get(ctx, NodePath(node), &n); err != nil {
 		return err
 	}
-	if statusOf(n).Fits(s) {
+	if StatusOf(n).Fits(s) {
 		return nil
 	}
 	labels, before := map[string]any{}, strings.Split(n.Annotations[settingsKey], ",")

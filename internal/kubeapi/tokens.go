@@ -11,6 +11,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
 	bootstrap "k8s.io/cluster-bootstrap/token/api"
 	tokens "k8s.io/cluster-bootstrap/token/util"
 )
@@ -116,7 +117,7 @@ func (c *Client) create(ctx context.Context, path string, object, into any) erro
 	return c.send(ctx, "create "+path, c.Rest.Post().AbsPath(path), object, into)
 }
 
-func (c *Client) send(ctx context.Context, what string, r request, object, into any) error {
+func (c *Client) send(ctx context.Context, what string, r *rest.Request, object, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	body, err := json.Marshal(object)

@@ -3,7 +3,6 @@ package kubeapi
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,11 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/rest"
 )
-
-// request is a call to the API that is being put together.
-type request = *rest.Request
 
 // MinUserLife is the shortest life that the API takes for a certificate
 // (CertificateSigningRequestSpec.expirationSeconds).
@@ -66,12 +61,8 @@ func (c *Client) signed(ctx context.Context, at string) ([]byte, error) {
 	defer cancel()
 	for {
 		var now certificates.CertificateSigningRequest
-		answer, err := c.Rest.Get().AbsPath(at).Do(ctx).Raw()
-		if err == nil {
-			err = json.Unmarshal(answer, &now)
-		}
-		if err != nil {
-			return nil, c.failed("read "+at, err)
+		if err := c.Read(ctx, at, nil, &now); err != nil {
+			return nil, err
 		}
 		if len(now.Status.Certificate) > 0 {
 			return now.Status.Certificate, nil

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -42,5 +41,5 @@ func (c *Client) PutVerdict(ctx context.Context, v Verdict) error {
 	if err != nil {
 		return err
 	}
-	return c.putConfigMap(ctx, verdictsPath, path.Base(verdictsPath), map[string]string{"verdicts": string(text)})
+	return c.putConfigMap(ctx, verdictsPath, map[string]string{"verdicts": string(text)})
 }
