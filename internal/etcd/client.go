@@ -87,12 +87,11 @@ func (c *Client) call(ctx context.Context, doing string, f func(context.Context)
 // explain wraps an error. When the connection itself failed, gRPC may report
 // only a time-out; the connection knows better.
 func (c *Client) explain(doing string, err error) error {
-	var answer rpctypes.EtcdError
 	cause := c.trouble.cause()
 	switch {
 	case err == nil:
 		return nil
-	case cause == nil || errors.As(err, &answer):
+	case cause == nil || errors.As(err, new(rpctypes.EtcdError)):
 		return fmt.Errorf("%s: %s: etcd at %s: %w", c.host, doing, c.endpoint, err)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return fmt.Errorf("%s: %s: etcd at %s cannot be reached: %w (%w)", c.host, doing, c.endpoint, cause, err)

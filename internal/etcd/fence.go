@@ -2,10 +2,10 @@ package etcd
 
 import (
 	"net/netip"
-	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // FenceTable is the nftables table of the fence.
@@ -34,14 +34,12 @@ func DropFence(at layout.Own) string {
 // API server that asks both, on either side, would ruin both. What is no address
 // is left out.
 func Fence(at layout.Etcd, addresses []string) string {
-	addresses = slices.Clone(addresses)
-	slices.Sort(addresses)
 	var b, in, out strings.Builder
 	b.WriteString("# Written by quorate: hosts that may hold data of a superseded etcd cluster.\n")
 	// Named before it is deleted: deleting what is not there is an error.
 	b.WriteString("table " + FenceTable + "\ndelete table " + FenceTable + "\ntable " + FenceTable + " {\n")
 	ports := " tcp dport { " + at.ClientPort + ", " + at.PeerPort + " } reject with tcp reset\n"
-	for _, a := range slices.Compact(addresses) {
+	for _, a := range lists.Set(addresses) {
 		ip, err := netip.ParseAddr(a)
 		if err != nil {
 			continue

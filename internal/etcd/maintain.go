@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"slices"
 
@@ -167,10 +168,7 @@ func (c *Client) snapshot(ctx context.Context, w io.Writer) (int64, error) {
 // TrailingSum hashes all but the last 32 bytes written, and compares those.
 type TrailingSum struct {
 	body []byte // written, not yet known to be before the trailer
-	hash interface {
-		io.Writer
-		Sum([]byte) []byte
-	}
+	hash hash.Hash
 }
 
 func (t *TrailingSum) Write(p []byte) (int, error) {

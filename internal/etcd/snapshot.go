@@ -121,8 +121,7 @@ func SnapshotsIn(ctx context.Context, h host.Host, at layout.Layout, dir string,
 // snapshots runs a verb of the script. Under a unit it outlives the connection.
 func snapshots(ctx context.Context, h host.Host, at layout.Layout, doing, unit, verb string, args ...string) ([]Snapshot, error) {
 	out, err := host.Output(ctx, h, host.Script{What: doing, Text: SnapshotScript(at), Args: append([]string{verb}, args...), Unit: unit})
-	var exit *host.ExitError
-	if errors.As(err, &exit) {
+	if exit, is := errors.AsType[*host.ExitError](err); is {
 		return nil, host.Errorf(h.Name(), "%s: %s", doing, strings.TrimSpace(exit.Stderr))
 	}
 	if err != nil {

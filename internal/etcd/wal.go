@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
@@ -29,13 +30,7 @@ type Position struct {
 // Before says that less comes back from p than from o: by the raft term of the
 // last committed entry, then its index, then what was written behind it.
 func (p Position) Before(o Position) bool {
-	switch {
-	case p.Term != o.Term:
-		return p.Term < o.Term
-	case p.Index != o.Index:
-		return p.Index < o.Index
-	}
-	return p.Last < o.Last
+	return cmp.Or(cmp.Compare(p.Term, o.Term), cmp.Compare(p.Index, o.Index), cmp.Compare(p.Last, o.Last)) < 0
 }
 
 var (

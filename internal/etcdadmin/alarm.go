@@ -1,6 +1,7 @@
 package etcdadmin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -68,7 +69,7 @@ func MayDisarm(alarms []Alarm, seen observe.EtcdView) (says []string, err error)
 			space = true
 		case etcd.Corrupt:
 			says = append(says, fmt.Sprintf("CORRUPT says that the data of %s differs from the others'. Disarming does not repair it: "+
-				"replace that member first, or clients may read wrong data", named(a)))
+				"replace that member first, or clients may read wrong data", cmp.Or(string(a.Host), "member "+a.Member)))
 		}
 	}
 	if !space {
@@ -93,13 +94,6 @@ func MayDisarm(alarms []Alarm, seen observe.EtcdView) (says []string, err error)
 	}
 	slices.Sort(says)
 	return says, nil
-}
-
-func named(a Alarm) string {
-	if a.Host == "" {
-		return "member " + a.Member
-	}
-	return string(a.Host)
 }
 
 // Disarm ends alarms.

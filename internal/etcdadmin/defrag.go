@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/seconds"
 )
@@ -75,14 +76,8 @@ func (g *Guard) Order(only model.HostID, outage bool) ([]model.HostID, error) {
 
 // missing says of members that do not serve whether that was seen.
 func (g *Guard) missing(ids []model.HostID) string {
-	var away, down []model.HostID
-	for _, id := range ids {
-		if g.Seen.Facts[id].Err != nil {
-			away = append(away, id)
-		} else {
-			down = append(down, id)
-		}
-	}
+	away := lists.Where(ids, func(id model.HostID) bool { return g.Seen.Facts[id].Err != nil })
+	down := lists.Without(ids, away)
 	switch {
 	case len(down) == 0:
 		return model.Join(away, ", ") + " could not be asked"

@@ -3,9 +3,7 @@ package etcdadmin
 import (
 	"archive/tar"
 	"bytes"
-	"errors"
 	"strings"
-	"syscall"
 	"time"
 
 	"quorate.dev/quorate/internal/layout"
@@ -45,8 +43,4 @@ func keysTar(s pki.Shared, at layout.PKI, now time.Time) ([]byte, error) {
 		return nil, err
 	}
 	return b.Bytes(), nil
-}
-
-func isFull(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 
 	"quorate.dev/quorate/internal/etcd"
@@ -177,7 +178,7 @@ func free(file string) error {
 
 // full says what to do when this machine's disk is.
 func full(err error) string {
-	if isFull(err) {
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return " (this machine's disk is full; nothing is left of the file: make room, or choose another place)"
 	}
 	return ""

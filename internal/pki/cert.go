@@ -13,6 +13,7 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/kubeconfig"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Cert is what a leaf certificate must be. It is a value: comparing it with
@@ -98,7 +99,7 @@ func issue(s Shared, c Cert, now, notAfter time.Time) (certPEM, keyPEM []byte, e
 	if err != nil {
 		return fail(err)
 	}
-	key, err := newKey(c.Algorithm)
+	key, keyPEM, err := newKey(c.Algorithm)
 	if err != nil {
 		return fail(err)
 	}
@@ -120,9 +121,6 @@ func issue(s Shared, c Cert, now, notAfter time.Time) (certPEM, keyPEM []byte, e
 	if err != nil {
 		return fail(err)
 	}
-	if keyPEM, err = encodeKey(key); err != nil {
-		return fail(err)
-	}
 	return encodePEM("CERTIFICATE", der), keyPEM, nil
 }
 
@@ -140,18 +138,17 @@ type profile struct {
 func (c Cert) profile() profile {
 	p := profile{
 		commonName:    c.CommonName,
-		organizations: sorted(c.Organizations),
-		dns:           sorted(lower(c.DNS)),
-		algorithm:     c.Algorithm,
+		organizations: lists.Set(c.Organizations),
+		dns:           lists.Set(lists.Map(c.DNS, strings.ToLower)),
+		algorithm:     cmp.Or(c.Algorithm, DefaultAlgorithm),
 	}
-	p.algorithm = cmp.Or(p.algorithm, DefaultAlgorithm)
 	for _, ip := range c.IPs {
 		if parsed := net.ParseIP(ip); parsed != nil {
 			ip = parsed.String()
 		}
 		p.ips = append(p.ips, ip)
 	}
-	p.ips = sorted(p.ips)
+	p.ips = lists.Set(p.ips)
 	if c.Client {
 		p.usages = append(p.usages, x509.ExtKeyUsageClientAuth)
 	}
@@ -165,10 +162,7 @@ func (c Cert) profile() profile {
 // String is the canonical line. Every value is quoted, so that no two
 // profiles share one.
 func (p profile) String() string {
-	usages := make([]string, 0, len(p.usages))
-	for _, u := range p.usages {
-		usages = append(usages, usageName(u))
-	}
+	usages := lists.Map(p.usages, usageName)
 	line := fmt.Sprintf("CN=%q O=%q DNS=%q IP=%q usage=%q key=%s", p.commonName, p.organizations, p.dns, p.ips, usages, p.algorithm)
 	if len(p.other) > 0 {
 		line += fmt.Sprintf(" other=%q", p.other)
@@ -196,18 +190,4 @@ func parseIPs(in []string) ([]net.IP, error) {
 		out = append(out, ip)
 	}
 	return out, nil
-}
-
-func sorted(in []string) []string {
-	out := slices.Clone(in)
-	slices.Sort(out)
-	return slices.Compact(out)
-}
-
-func lower(in []string) []string {
-	out := make([]string, 0, len(in))
-	for _, s := range in {
-		out = append(out, strings.ToLower(s))
-	}
-	return out
 }

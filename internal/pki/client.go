@@ -37,11 +37,7 @@ func EtcdTLS(s Shared, now time.Time) (*tls.Config, error) {
 		// server's certificate by etcd's own authority is one.
 		c.InsecureSkipVerify = true
 		c.VerifyConnection = func(is tls.ConnectionState) error {
-			between := x509.NewCertPool()
-			for _, cert := range is.PeerCertificates[1:] {
-				between.AddCert(cert)
-			}
-			_, err := is.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: c.RootCAs, Intermediates: between, CurrentTime: now})
+			_, err := is.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: c.RootCAs, Intermediates: between(is), CurrentTime: now})
 			return err
 		}
 		return c, nil
@@ -72,13 +68,19 @@ func EvenIfExpired(c *tls.Config, name string) *tls.Config {
 	c = c.Clone()
 	c.InsecureSkipVerify = true // the next lines verify
 	c.VerifyConnection = func(is tls.ConnectionState) error {
-		leaf, between := *is.PeerCertificates[0], x509.NewCertPool()
+		leaf := *is.PeerCertificates[0]
 		leaf.NotAfter = time.Now().Add(time.Minute)
-		for _, cert := range is.PeerCertificates[1:] {
-			between.AddCert(cert)
-		}
-		_, err := leaf.Verify(x509.VerifyOptions{Roots: c.RootCAs, Intermediates: between, DNSName: name})
+		_, err := leaf.Verify(x509.VerifyOptions{Roots: c.RootCAs, Intermediates: between(is), DNSName: name})
 		return err
 	}
 	return c
+}
+
+// between are the certificates that a server shows beside its own.
+func between(is tls.ConnectionState) *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, cert := range is.PeerCertificates[1:] {
+		pool.AddCert(cert)
+	}
+	return pool
 }

@@ -4,9 +4,13 @@ import (
 	"crypto/x509"
 	"fmt"
 	"math"
+	"net"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Inspected is a certificate as it lies on a host, judged.
@@ -55,19 +59,13 @@ func Inspect(certPEM, caPEM []byte) (Inspected, error) {
 func profileOf(c *x509.Certificate) profile {
 	p := profile{
 		commonName:    c.Subject.CommonName,
-		organizations: sorted(c.Subject.Organization),
-		dns:           sorted(lower(c.DNSNames)),
+		organizations: lists.Set(c.Subject.Organization),
+		dns:           lists.Set(lists.Map(c.DNSNames, strings.ToLower)),
 		usages:        slices.Clone(c.ExtKeyUsage),
 		algorithm:     algorithmOf(c.PublicKey),
+		ips:           lists.Set(lists.Map(c.IPAddresses, net.IP.String)),
+		other:         lists.Set(append(lists.Map(c.URIs, (*url.URL).String), c.EmailAddresses...)),
 	}
-	for _, ip := range c.IPAddresses {
-		p.ips = append(p.ips, ip.String())
-	}
-	p.ips = sorted(p.ips)
-	for _, u := range c.URIs {
-		p.other = append(p.other, u.String())
-	}
-	p.other = sorted(append(p.other, c.EmailAddresses...))
 	slices.Sort(p.usages)
 	return p
 }
@@ -112,23 +110,23 @@ func Problems(have Inspected, want Cert, now time.Time) []string {
 	h, w := have.profile, want.profile()
 	if have.Spec != w.String() {
 		before := len(out)
-		lists := []struct {
+		parts := []struct {
 			what       string
 			have, want []string
 		}{
 			{"SAN", append(slices.Clone(h.dns), h.ips...), append(slices.Clone(w.dns), w.ips...)},
 			{"SAN", h.other, w.other},
 			{"organization", h.organizations, w.organizations},
-			{"usage", usageNames(h.usages), usageNames(w.usages)},
+			{"usage", lists.Map(h.usages, usageName), lists.Map(w.usages, usageName)},
 		}
 		if h.commonName != w.commonName {
 			say("has common name %q, not %q", h.commonName, w.commonName)
 		}
-		for _, l := range lists {
-			if missing := without(l.want, l.have); len(missing) > 0 {
+		for _, l := range parts {
+			if missing := lists.Without(l.want, l.have); len(missing) > 0 {
 				say("lacks %s %s", l.what, strings.Join(missing, ", "))
 			}
-			if extra := without(l.have, l.want); len(extra) > 0 {
+			if extra := lists.Without(l.have, l.want); len(extra) > 0 {
 				say("has unwanted %s %s", l.what, strings.Join(extra, ", "))
 			}
 		}
@@ -157,24 +155,6 @@ func (f Inspected) ends(now time.Time, say func(string, ...any)) {
 	if now.Before(f.NotBefore) {
 		say("is not valid for another %s: compare the clocks", span(f.NotBefore.Sub(now)))
 	}
-}
-
-func usageNames(in []x509.ExtKeyUsage) []string {
-	var out []string
-	for _, u := range in {
-		out = append(out, usageName(u))
-	}
-	return out
-}
-
-func without(a, b []string) []string {
-	var out []string
-	for _, s := range a {
-		if !slices.Contains(b, s) {
-			out = append(out, s)
-		}
-	}
-	return out
 }
 
 // span tells a duration in the unit a person would use.

@@ -18,19 +18,25 @@ import (
 	"quorate.dev/quorate/internal/host"
 )
 
-// newKey makes a private key of a named algorithm.
-func newKey(algorithm string) (crypto.Signer, error) {
+// newKey makes a private key of a named algorithm, and writes it as PKCS #8, which Go's tls and
+// Kubernetes' keyutil.ParsePrivateKeyPEM both read, for every algorithm.
+func newKey(algorithm string) (key crypto.Signer, keyPEM []byte, err error) {
 	switch algorithm {
 	case "", ECDSAP256:
-		return ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	case RSA2048:
-		return rsa.GenerateKey(rand.Reader, 2048)
-	case RSA3072:
-		return rsa.GenerateKey(rand.Reader, 3072)
-	case RSA4096:
-		return rsa.GenerateKey(rand.Reader, 4096)
+		key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	case RSA2048, RSA3072, RSA4096:
+		key, err = rsa.GenerateKey(rand.Reader, map[string]int{RSA2048: 2048, RSA3072: 3072, RSA4096: 4096}[algorithm])
+	default:
+		err = fmt.Errorf("no key algorithm %q: use %s, %s, %s or %s", algorithm, ECDSAP256, RSA2048, RSA3072, RSA4096)
 	}
-	return nil, fmt.Errorf("no key algorithm %q: use %s, %s, %s or %s", algorithm, ECDSAP256, RSA2048, RSA3072, RSA4096)
+	if err != nil {
+		return nil, nil, err
+	}
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		return nil, nil, fmt.Errorf("encode private key: %w", err)
+	}
+	return key, encodePEM("PRIVATE KEY", der), nil
 }
 
 // algorithmOf names a public key's algorithm as the cluster file does.
@@ -47,25 +53,16 @@ func algorithmOf(pub any) string {
 }
 
 // newKeyPair makes a key and writes both halves as PEM.
-func newKeyPair(algorithm string) (KeyPair, error) {
-	key, err := newKey(algorithm)
-	if err != nil {
-		return KeyPair{}, err
+func newKeyPair(algorithm string) (pair KeyPair, err error) {
+	if _, pair.Private, err = newKey(algorithm); err == nil {
+		pair.Public, err = publicHalves(pair.Private)
 	}
-	private, err := encodeKey(key)
-	if err != nil {
-		return KeyPair{}, err
-	}
-	public, err := x509.MarshalPKIXPublicKey(key.Public())
-	if err != nil {
-		return KeyPair{}, fmt.Errorf("encode public key: %w", err)
-	}
-	return KeyPair{Private: private, Public: encodePEM("PUBLIC KEY", public)}, nil
+	return pair, err
 }
 
 // newAuthority makes a self-signed certificate authority.
 func newAuthority(cn, algorithm string, days int, now time.Time) (Authority, error) {
-	key, err := newKey(algorithm)
+	key, keyPEM, err := newKey(algorithm)
 	if err != nil {
 		return Authority{}, fmt.Errorf("make key of %s: %w", cn, err)
 	}
@@ -84,21 +81,7 @@ func newAuthority(cn, algorithm string, days int, now time.Time) (Authority, err
 	if err != nil {
 		return Authority{}, fmt.Errorf("make %s: %w", cn, err)
 	}
-	keyPEM, err := encodeKey(key)
-	if err != nil {
-		return Authority{}, err
-	}
 	return Authority{Cert: encodePEM("CERTIFICATE", der), Key: keyPEM}, nil
-}
-
-// encodeKey writes a private key as PKCS #8, which Go's tls and Kubernetes'
-// keyutil.ParsePrivateKeyPEM both read, for every algorithm.
-func encodeKey(key crypto.Signer) ([]byte, error) {
-	der, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return nil, fmt.Errorf("encode private key: %w", err)
-	}
-	return encodePEM("PRIVATE KEY", der), nil
 }
 
 func encodePEM(kind string, der []byte) []byte {

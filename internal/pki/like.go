@@ -11,6 +11,8 @@ import (
 	"net"
 	"slices"
 	"time"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Another is a host for which certificates are issued after those of another one.
@@ -63,9 +65,7 @@ func (s Shared) Like(found []byte, of Another, now time.Time) (certPEM, keyPEM [
 	keyPEM = s.ServiceAccount.Private
 	key, err := parseKey(keyPEM)
 	if !s.SignsTokens(found) {
-		if key, err = newKey(algorithmOf(old.PublicKey)); err == nil {
-			keyPEM, err = encodeKey(key)
-		}
+		key, keyPEM, err = newKey(algorithmOf(old.PublicKey))
 	}
 	if err != nil {
 		return nil, nil, err
@@ -100,7 +100,7 @@ func (s Shared) IsLike(certPEM, keyPEM, found []byte, of Another, now time.Time)
 		return false
 	}
 	dns, ips := namesFor(old[0], of)
-	return slices.Equal(sorted(dns), sorted(have[0].DNSNames)) && slices.EqualFunc(ips, have[0].IPAddresses, net.IP.Equal)
+	return slices.Equal(lists.Set(dns), lists.Set(have[0].DNSNames)) && slices.EqualFunc(ips, have[0].IPAddresses, net.IP.Equal)
 }
 
 // SignsTokens says that a PEM file holds the key that signs service accounts' tokens, its

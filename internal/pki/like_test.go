@@ -25,7 +25,7 @@ func handMade(t *testing.T, s Shared, cn string, names ...string) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	key, err := newKey(RSA2048)
+	key, _, err := newKey(RSA2048)
 	if err != nil {
 		t.Fatal(err)
 	}

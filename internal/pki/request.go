@@ -2,29 +2,27 @@ package pki
 
 import (
 	"crypto/rand"
-	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"time"
+
+	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // UserRequest is a certificate signing request for a user of the Kubernetes API,
 // and its key, both PEM.
 func UserRequest(user string, groups []string) (requestPEM, keyPEM []byte, err error) {
-	key, err := newKey(DefaultAlgorithm)
+	key, keyPEM, err := newKey(DefaultAlgorithm)
 	if err != nil {
 		return nil, nil, err
 	}
 	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{
-		Subject: pkix.Name{CommonName: user, Organization: sorted(groups)}}, key)
+		Subject: pkix.Name{CommonName: user, Organization: lists.Set(groups)}}, key)
 	if err != nil {
 		return nil, nil, fmt.Errorf("request a certificate for %s: %w", user, err)
-	}
-	if keyPEM, err = encodeKey(key); err != nil {
-		return nil, nil, err
 	}
 	return encodePEM("CERTIFICATE REQUEST", der), keyPEM, nil
 }
@@ -33,15 +31,11 @@ func UserRequest(user string, groups []string) (requestPEM, keyPEM []byte, err e
 // cluster: SHA-256 of its SubjectPublicKeyInfo.
 // https://kubernetes.io/docs/reference/setup-tools/kubeadm/kubeadm-join/#token-based-discovery-with-ca-pinning
 func DiscoveryHash(caPEM []byte) (string, error) {
-	certs, err := parseCerts(caPEM)
-	if err == nil && len(certs) == 0 {
-		err = errors.New("no certificate")
-	}
+	ca, err := First(caPEM)
 	if err != nil {
 		return "", fmt.Errorf("CA: %w", err)
 	}
-	sum := sha256.Sum256(certs[0].RawSubjectPublicKeyInfo)
-	return "sha256:" + hex.EncodeToString(sum[:]), nil
+	return "sha256:" + host.Sum(ca.RawSubjectPublicKeyInfo), nil
 }
 
 // Expiry is when a certificate (PEM) ends.
