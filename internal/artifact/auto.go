@@ -52,58 +52,36 @@ func (e NoSourceError) Error() string {
 
 // Fetch gets the named programs.
 func (a *Auto) Fetch(ctx context.Context, v Versions, arch string, names []string, progress func(Event)) ([]File, error) {
-	order, groups, err := byComponent(names)
-	if err != nil {
-		return nil, err
-	}
-	all := map[string]File{}
-	for _, c := range order {
+	return eachComponent(names, func(c string, names []string) (map[string]File, error) {
 		if v.Get(c) == "" { // it is quorate's own, and published nowhere
-			files, err := a.modules.Fetch(ctx, v, arch, groups[c], progress)
-			if err != nil {
-				return nil, err
-			}
-			for _, f := range files {
-				all[f.Name] = f
-			}
-			continue
+			return byName(a.modules.Fetch(ctx, v, arch, names, progress))
 		}
 		version := strings.TrimPrefix(v.Get(c), "v")
-		have, err := a.stored(ctx, v, arch, progress, func() (map[string]File, error) {
-			return a.store.programs(c, version, arch, groups[c])
-		})
+		have, err := a.stored(ctx, v, arch, progress, func() (map[string]File, error) { return a.store.programs(c, version, arch, names) })
 		if err != nil {
 			return nil, err
 		}
-		if have != nil {
-			teller(c, progress)("cached", strings.Join(groups[c], " "), len(have), len(have))
-			maps.Copy(all, have)
-			continue
+		if have == nil {
+			return a.get(ctx, c, v, arch, names, progress)
 		}
-		files, err := a.get(ctx, c, v, arch, groups[c], progress)
-		if err != nil {
-			return nil, err
-		}
-		for _, f := range files {
-			all[f.Name] = f
-		}
+		teller(c, progress)("cached", strings.Join(names, " "), len(have), len(have))
+		return have, nil
+	})
+}
+
+func byName(files []File, err error) (map[string]File, error) {
+	out := map[string]File{}
+	for _, f := range files {
+		out[f.Name] = f
 	}
-	return inOrder(names, all), nil
+	return out, err
 }
 
 // Images gets a tar with the named images.
 func (a *Auto) Images(ctx context.Context, v Versions, arch, set string, names []string, progress func(Event)) (File, error) {
-	imgs, err := imagesOf(names)
+	tar, refs, err := setOf(v, set, names)
 	if err != nil {
 		return File{}, err
-	}
-	tar, err := tarName(set)
-	if err != nil {
-		return File{}, err
-	}
-	var refs []string
-	for _, img := range imgs {
-		refs = append(refs, img.ref(v))
 	}
 	have, err := a.stored(ctx, v, arch, progress, func() (map[string]File, error) { return a.store.images(tar, arch, refs) })
 	if err != nil {
@@ -164,22 +142,23 @@ func (a *Auto) bundle(v Versions, arch string) string {
 }
 
 // get brings programs of one component that the store lacks.
-func (a *Auto) get(ctx context.Context, component string, v Versions, arch string, names []string, progress func(Event)) ([]File, error) {
+func (a *Auto) get(ctx context.Context, component string, v Versions, arch string, names []string,
+	progress func(Event)) (map[string]File, error) {
 	if a.reach(ctx) == nil {
-		return a.upstream.Fetch(ctx, v, arch, names, progress)
+		return byName(a.upstream.Fetch(ctx, v, arch, names, progress))
 	}
 	version := strings.TrimPrefix(v.Get(component), "v")
 	if a.conda.has(component, arch) && !a.pinned && ctx.Err() == nil {
 		_, all, err := a.conda.fetch(ctx, component, "=="+version, arch, progress)
 		if err == nil {
-			return inOrder(names, all), nil
+			return all, nil
 		}
 		teller(component, progress)("conda", "conda-forge has no "+component+" "+version+", or does not answer", 0, 0)
 	}
 	if _, err := exec.LookPath("go"); err != nil || a.pinned || ctx.Err() != nil {
 		return nil, a.none(ctx, component+" "+version, v, arch)
 	}
-	return a.modules.Fetch(ctx, v, arch, names, progress)
+	return byName(a.modules.Fetch(ctx, v, arch, names, progress))
 }
 
 // none says that there is no way to get what is missing.
@@ -276,15 +255,7 @@ func (s *Store) Missing(v Versions, arch string, of Needed) (list []string, err 
 	if of.Set == "" {
 		return list, nil
 	}
-	imgs, err := imagesOf(of.Images)
-	if err != nil {
-		return nil, err
-	}
-	var refs []string
-	for _, img := range imgs {
-		refs = append(refs, img.ref(v))
-	}
-	tar, err := tarName(of.Set)
+	tar, refs, err := setOf(v, of.Set, of.Images)
 	if err != nil {
 		return nil, err
 	}

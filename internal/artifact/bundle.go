@@ -15,8 +15,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"quorate.dev/quorate/internal/localfile"
 )
 
 // BundleName is the name of the bundle for one Kubernetes version and processor.
@@ -147,25 +145,19 @@ func (s *Store) Import(ctx context.Context, at string, tell telling) (found bool
 // unpack adds one file of a bundle to the store, if it is what its digest says.
 func (s *Store) unpack(in io.Reader, dir, name, sum string) error {
 	tmp := filepath.Join(dir, name)
-	out, err := os.Create(tmp)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(out, in)
-	if err = errors.Join(err, out.Close()); err != nil {
+	if err := writeFrom(tmp, in); err != nil {
 		return err
 	}
 	if got, _, err := digest(tmp); err != nil || got != sum {
 		return errors.Join(fmt.Errorf("%s is damaged: its SHA-256 is %s, not %s; copy the bundle again", name, got, sum), err)
 	}
-	_, err = s.add(name, tmp)
+	_, err := s.add(name, tmp)
 	return err
 }
 
 // merge adds an entry's files to those that the index has under its key.
 func (s *Store) merge(e Entry) error {
-	at := s.entryPath(e.Key)
-	old, err := s.readEntry(at)
+	old, err := s.readEntry(s.entryPath(e.Key))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -174,9 +166,5 @@ func (s *Store) merge(e Entry) error {
 			e.Files[name] = r
 		}
 	}
-	data, err := json.MarshalIndent(e, "", "  ")
-	if err != nil {
-		return fmt.Errorf("write index of %s: %w", e.Component, err)
-	}
-	return localfile.Replace(at, append(data, '\n'), 0o600)
+	return s.writeEntry(e)
 }

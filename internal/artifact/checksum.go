@@ -28,8 +28,7 @@ func (u *Upstream) checksum(ctx context.Context, url, name string) (string, erro
 			}
 		}
 		text, last = u.small(ctx, url)
-		var definite gone
-		if last == nil || errors.As(last, &definite) || ctx.Err() != nil {
+		if last == nil || errors.As(last, new(gone)) || ctx.Err() != nil {
 			break
 		}
 	}

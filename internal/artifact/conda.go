@@ -69,14 +69,10 @@ func (c condaForge) fetch(ctx context.Context, component, which, arch string, pr
 		return "", nil, err
 	}
 	all = map[string]File{}
-	for _, r := range components {
-		if r.name != component {
-			continue
-		}
-		for _, p := range r.programs {
-			if all[p], err = c.store.add(p, filepath.Join(root, "bin", p)); err != nil {
-				return "", nil, err
-			}
+	r, _ := recipeOf(component) // all of condaPackages have one
+	for _, p := range r.programs() {
+		if all[p], err = c.store.add(p, filepath.Join(root, "bin", p)); err != nil {
+			return "", nil, err
 		}
 	}
 	key := Key{Source: "conda-forge", Component: component, Version: version, Arch: arch}

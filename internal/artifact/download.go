@@ -38,12 +38,11 @@ func (u *Upstream) download(ctx context.Context, url, want, part string, tell te
 			case <-time.After(u.pause):
 			}
 		}
-		var definite gone
 		resumed, err := u.attempt(ctx, url, part, tell)
 		switch {
 		case ctx.Err() != nil:
 			return fmt.Errorf("%s: %w", url, ctx.Err())
-		case errors.As(err, &definite):
+		case errors.As(err, new(gone)):
 			return err
 		case err != nil:
 			last = err

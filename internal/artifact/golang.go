@@ -124,7 +124,7 @@ func (g golang) run(ctx context.Context, line func(string), args ...string) ([]b
 
 // module is what `go mod download -json` tells of one.
 type module struct {
-	Path, Version, Info, GoMod, Sum, Error string
+	Path, Info, GoMod, Sum, Error string
 }
 
 // released reads when a module's version was made.

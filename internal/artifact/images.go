@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/release"
 )
 
@@ -116,7 +117,7 @@ func imageOf(name string) (image, error) {
 // imagesOf finds several images, sorted by name and each once.
 func imagesOf(names []string) ([]image, error) {
 	var out []image
-	for _, n := range slices.Compact(slices.Sorted(slices.Values(names))) {
+	for _, n := range lists.Set(names) {
 		img, err := imageOf(n)
 		if err != nil {
 			return nil, err
@@ -134,4 +135,13 @@ func tarName(set string) (string, error) {
 		return "", fmt.Errorf("image set %q: want one word", set)
 	}
 	return "images-" + set + ".tar", nil
+}
+
+// setOf is the name of a set's tar, and the full names of its images.
+func setOf(v Versions, set string, names []string) (tar string, refs []string, err error) {
+	imgs, err := imagesOf(names)
+	if err == nil {
+		tar, err = tarName(set)
+	}
+	return tar, lists.Map(imgs, func(img image) string { return img.ref(v) }), err
 }

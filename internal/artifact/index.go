@@ -113,8 +113,7 @@ type origin struct {
 
 // record adds files to the entry of key. The caller holds the component's lock.
 func (s *Store) record(key Key, took time.Duration, of origin, files ...File) error {
-	path := s.entryPath(key)
-	e, err := s.readEntry(path)
+	e, err := s.readEntry(s.entryPath(key))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -126,11 +125,15 @@ func (s *Store) record(key Key, took time.Duration, of origin, files ...File) er
 		e.Files[f.Name] = Record{SHA256: f.SHA256, Size: f.Size, From: of.from, Images: of.images, NFT: of.nft, Format: of.format,
 			Made: time.Now().UTC().Truncate(time.Second), Seconds: took.Round(100 * time.Millisecond).Seconds()}
 	}
+	return s.writeEntry(e)
+}
+
+func (s *Store) writeEntry(e Entry) error {
 	data, err := json.MarshalIndent(e, "", "  ")
 	if err != nil {
-		return fmt.Errorf("write index of %s: %w", key.Component, err)
+		return fmt.Errorf("write index of %s: %w", e.Component, err)
 	}
-	return localfile.Replace(path, append(data, '\n'), 0o600)
+	return localfile.Replace(s.entryPath(e.Key), append(data, '\n'), 0o600)
 }
 
 // readEntry reads one index file. One that cannot be parsed counts as absent:

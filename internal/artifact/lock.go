@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -63,4 +64,33 @@ func (w *work) end() {
 	os.RemoveAll(w.dir)
 	syscall.Flock(int(w.lock.Fd()), syscall.LOCK_UN)
 	w.lock.Close()
+}
+
+// complete returns the named files of a key. What lookup misses of them is made under the key's
+// lock, by bring, which adds it to have.
+func (s *Store) complete(ctx context.Context, key Key, names []string, doing string, tell telling,
+	lookup func() (map[string]File, []string, error), bring func(w *work, have map[string]File, missing []string) error,
+) (map[string]File, error) {
+	have, missing, err := lookup()
+	if err != nil {
+		return nil, err
+	}
+	if len(missing) == 0 {
+		tell("cached", strings.Join(names, " "), len(names), len(names))
+		return have, nil
+	}
+	w, err := s.begin(ctx, key.lockName(), func() { tell("wait", "another quorate is "+doing+" it", 0, 0) })
+	if err != nil {
+		return nil, err
+	}
+	defer w.end()
+	// Another process may have made it while we waited.
+	if have, missing, err = lookup(); err == nil && len(missing) > 0 {
+		err = bring(w, have, missing)
+	}
+	if err != nil {
+		return nil, err
+	}
+	tell("done", strings.Join(names, " "), len(names), len(names))
+	return have, nil
 }

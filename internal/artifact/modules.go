@@ -3,7 +3,6 @@ package artifact
 import (
 	"context"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -25,65 +24,39 @@ func NewModules(store *Store) *Modules {
 // Fetch builds what of names is not in the store yet. Components are built one
 // after the other, since each build uses all cores.
 func (m *Modules) Fetch(ctx context.Context, v Versions, arch string, names []string, progress func(Event)) ([]File, error) {
-	order, groups, err := byComponent(names)
-	if err != nil {
-		return nil, err
-	}
 	g, toolchain, err := m.found(ctx)
 	if err != nil {
 		return nil, err
 	}
-	all := map[string]File{}
-	for _, c := range order {
+	return eachComponent(names, func(c string, names []string) (map[string]File, error) {
 		r, err := recipeFor(c, v)
 		if err != nil {
 			return nil, err
 		}
-		files, err := m.component(ctx, g, r, r.key(v, arch, toolchain), groups[c], progress)
+		files, err := m.component(ctx, g, r, r.key(v, arch, toolchain), names, progress)
 		if err != nil {
 			return nil, fmt.Errorf("build %s %s: %w%s", c, r.versionOf(v), err, newerGo(err))
 		}
-		maps.Copy(all, files)
-	}
-	return inOrder(names, all), nil
+		return files, nil
+	})
 }
 
 // component makes the named programs of one recipe.
 func (m *Modules) component(ctx context.Context, g golang, r recipe, key Key, names []string, progress func(Event)) (map[string]File,
 	error) {
 	tell := teller(r.component, progress)
-	have, missing, err := m.store.lookup(key, names, tell)
-	if err != nil {
-		return nil, err
-	}
-	if len(missing) == 0 {
-		tell("cached", strings.Join(names, " "), len(names), len(names))
-		return have, nil
-	}
-	w, err := m.store.begin(ctx, key.lockName(), func() { tell("wait", "another quorate is building it", 0, 0) })
-	if err != nil {
-		return nil, err
-	}
-	defer w.end()
-	// Another process may have made it while we waited.
-	if have, missing, err = m.store.lookup(key, names, tell); err != nil {
-		return nil, err
-	}
-	if len(missing) > 0 {
+	lookup := func() (map[string]File, []string, error) { return m.store.lookup(key, names, tell) }
+	return m.store.complete(ctx, key, names, "building", tell, lookup, func(w *work, have map[string]File, missing []string) error {
 		start := time.Now()
 		made, err := m.build(ctx, g, r, key, missing, w, tell)
 		if err != nil {
-			return nil, err
-		}
-		if err := m.store.record(key, time.Since(start), origin{}, made...); err != nil {
-			return nil, err
+			return err
 		}
 		for _, f := range made {
 			have[f.Name] = f
 		}
-	}
-	tell("done", strings.Join(names, " "), len(names), len(names))
-	return have, nil
+		return m.store.record(key, time.Since(start), origin{}, made...)
+	})
 }
 
 // build compiles the named programs and adds them to the store. Only w's folder

@@ -1,6 +1,7 @@
 package artifact
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,10 +29,7 @@ var pins = map[string]string{}
 
 // pin is the checksum known before, "" when there is none.
 func (u *Upstream) pin(address string) string {
-	if sum := u.pins[address]; sum != "" {
-		return sum
-	}
-	return pins[address]
+	return cmp.Or(u.pins[address], pins[address])
 }
 
 // expected is the SHA-256 that the file at address must have: pinned, or as the

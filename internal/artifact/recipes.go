@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 )
 
 //go:embed pause/main.go
@@ -173,6 +174,11 @@ func recipeOf(component string) (recipe, error) {
 		}
 	}
 	return recipe{}, fmt.Errorf("no recipe to build %s", component)
+}
+
+// programs are those that its component consists of.
+func (r recipe) programs() []string {
+	return lists.Map(r.targets, func(t target) string { return t.name })
 }
 
 // versionOf is a recipe's version without "v". What is ours alone is 1.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // File is one artefact in the store.
@@ -37,45 +38,22 @@ type Source interface {
 	Images(ctx context.Context, v Versions, arch, set string, images []string, progress func(Event)) (File, error)
 }
 
-// components lists which programs each component consists of.
-var components = []struct {
-	name     string
-	programs []string
-}{
-	{"kubernetes", []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl", "kubeadm"}},
-	{"etcd", []string{"etcd", "etcdctl", "etcdutl"}},
-	{"containerd", []string{"containerd", "containerd-shim-runc-v2", "ctr"}},
-	{"runc", []string{"runc"}},
-	{"cni", []string{"bridge", "loopback", "host-local", "portmap", "firewall", "ptp"}},
-	{"crictl", []string{"crictl"}},
-	{"coredns", []string{"coredns"}},
-	{"metrics-server", []string{"metrics-server"}},
-	{"pause", []string{"pause"}},
-	{"testimage", []string{"quorate-test"}},
-}
-
 // SystemdNames lists the programs that hosts of the systemd flavour run.
 func SystemdNames() []string {
-	return []string{
-		"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl",
-		"etcd", "etcdctl", "etcdutl",
-		"containerd", "containerd-shim-runc-v2", "ctr", "runc",
-		"bridge", "loopback", "host-local", "portmap", "firewall", "ptp",
-		"crictl",
-	}
+	return append([]string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy"}, ofAllFlavours...)
+}
+
+var ofAllFlavours = []string{
+	"kubectl", "etcd", "etcdctl", "etcdutl",
+	"containerd", "containerd-shim-runc-v2", "ctr", "runc",
+	"bridge", "loopback", "host-local", "portmap", "firewall", "ptp",
+	"crictl",
 }
 
 // KubeadmNames lists the programs that hosts of the kubeadm flavour have: those
 // of the control plane and kube-proxy are in images there. With etcd's own a
 // recovery reads the log of a member that does not run.
-func KubeadmNames() []string {
-	return []string{
-		"kubeadm", "kubelet", "kubectl", "etcd", "etcdctl", "etcdutl",
-		"containerd", "containerd-shim-runc-v2", "ctr", "runc",
-		"bridge", "loopback", "host-local", "portmap", "firewall", "ptp",
-		"crictl",
-	}
-}
+func KubeadmNames() []string { return append([]string{"kubeadm", "kubelet"}, ofAllFlavours...) }
 
 // byComponent groups names by the component they belong to, in the order the
 // components are first named.
@@ -84,14 +62,13 @@ func byComponent(names []string) (order []string, groups map[string][]string, er
 	for _, n := range names {
 		c := componentOf(n)
 		if c == "" {
-			return nil, nil, fmt.Errorf("artefact %q is unknown; known are %s", n, strings.Join(allNames(), ", "))
+			known := slices.Concat(lists.Map(recipes, recipe.programs)...)
+			return nil, nil, fmt.Errorf("artefact %q is unknown; known are %s", n, strings.Join(known, ", "))
 		}
 		if groups[c] == nil {
 			order = append(order, c)
 		}
-		if !slices.Contains(groups[c], n) {
-			groups[c] = append(groups[c], n)
-		}
+		groups[c] = lists.Add(groups[c], n)
 	}
 	return order, groups, nil
 }
@@ -113,28 +90,25 @@ func Parts(programs []string, sets ...string) int {
 
 // componentOf names the component a program belongs to, "" when unknown.
 func componentOf(program string) string {
-	for _, c := range components {
-		if slices.Contains(c.programs, program) {
-			return c.name
+	r, _ := lists.Find(recipes, func(r recipe) bool { return slices.Contains(r.programs(), program) })
+	return r.component
+}
+
+// eachComponent gives the named programs in their order; get brings those of one component.
+func eachComponent(names []string, get func(component string, names []string) (map[string]File, error)) ([]File, error) {
+	order, groups, err := byComponent(names)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]File{}
+	for _, c := range order {
+		files, err := get(c, groups[c])
+		if err != nil {
+			return nil, err
 		}
+		maps.Copy(all, files)
 	}
-	return ""
-}
-
-func allNames() []string {
-	var out []string
-	for _, c := range components {
-		out = append(out, c.programs...)
-	}
-	return out
-}
-
-func inOrder(names []string, files map[string]File) []File {
-	out := make([]File, 0, len(names))
-	for _, n := range names {
-		out = append(out, files[n])
-	}
-	return out
+	return lists.Map(names, func(n string) File { return all[n] }), nil
 }
 
 // telling makes an event of what happens to one component.

@@ -1,6 +1,7 @@
 package artifact
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -79,16 +80,7 @@ func (s *Store) add(name, from string) (File, error) {
 	if s.present(f) && intact(f) {
 		return f, os.Remove(from)
 	}
-	if err := os.Chmod(from, modeOf(name)); err != nil {
-		return File{}, fmt.Errorf("add %s to the store: %w", name, err)
-	}
-	if err := syncFile(from); err != nil {
-		return File{}, fmt.Errorf("add %s to the store: %w", name, err)
-	}
-	if err := os.MkdirAll(filepath.Dir(f.Path), 0o755); err != nil {
-		return File{}, fmt.Errorf("add %s to the store: %w", name, err)
-	}
-	if err := os.Rename(from, f.Path); err != nil {
+	if err := place(from, f); err != nil {
 		return File{}, fmt.Errorf("add %s to the store: %w", name, err)
 	}
 	return f, nil
@@ -121,12 +113,15 @@ func digest(path string) (string, int64, error) {
 	return hex.EncodeToString(h.Sum(nil)), n, nil
 }
 
-// syncFile brings a file's bytes to the disk before it gets its final name.
-func syncFile(path string) error {
-	f, err := os.Open(path)
+// place brings a file's bytes to the disk before it gets its final name.
+func place(from string, f File) error {
+	r, err := os.Open(from)
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	return f.Sync()
+	defer r.Close()
+	if err := cmp.Or(r.Chmod(modeOf(f.Name)), r.Sync(), os.MkdirAll(filepath.Dir(f.Path), 0o755)); err != nil {
+		return err
+	}
+	return os.Rename(from, f.Path)
 }

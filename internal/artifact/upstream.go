@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Upstream takes the projects' own release files and images, from them or from
@@ -87,33 +89,23 @@ var releases = []offer{
 }
 
 func releaseOf(component string) (offer, bool) {
-	i := slices.IndexFunc(releases, func(r offer) bool { return r.component == component })
-	if i < 0 {
-		return offer{}, false
-	}
-	return releases[i], true
+	return lists.Find(releases, func(r offer) bool { return r.component == component })
 }
 
 // Fetch downloads what of names is not in the store yet.
 func (u *Upstream) Fetch(ctx context.Context, v Versions, arch string, names []string, progress func(Event)) ([]File, error) {
-	order, groups, err := byComponent(names)
-	if err != nil {
-		return nil, err
-	}
-	all := map[string]File{}
-	for _, c := range order {
+	return eachComponent(names, func(c string, names []string) (map[string]File, error) {
 		r, ok := releaseOf(c)
 		if !ok {
 			return nil, fmt.Errorf("%s is not published as a file; ask for its image, or set artifacts.source: modules", c)
 		}
 		version := strings.TrimPrefix(v.Get(c), "v")
-		files, err := u.component(ctx, r, version, arch, groups[c], progress)
+		files, err := u.component(ctx, r, version, arch, names, progress)
 		if err != nil {
 			return nil, fmt.Errorf("download %s %s: %w", c, version, err)
 		}
-		maps.Copy(all, files)
-	}
-	return inOrder(names, all), nil
+		return files, nil
+	})
 }
 
 // component brings the named programs of one release.
@@ -129,37 +121,23 @@ func (u *Upstream) component(ctx context.Context, r offer, version, arch string,
 			return pin == "" || pin == got.From || !r.archive && pin == got.SHA256
 		})
 	}
-	have, missing, err := lookup()
-	if err != nil {
-		return nil, err
-	}
-	if len(missing) == 0 {
-		tell("cached", strings.Join(names, " "), len(names), len(names))
-		return have, nil
-	}
-	w, err := u.store.begin(ctx, key.lockName(), func() { tell("wait", "another quorate is downloading it", 0, 0) })
-	if err != nil {
-		return nil, err
-	}
-	defer w.end()
-	if have, missing, err = lookup(); err != nil {
-		return nil, err
-	}
-	start := time.Now()
-	for len(missing) > 0 {
-		made, from, err := u.take(ctx, r, version, arch, missing, w.dir, tell)
-		if err != nil {
-			return nil, err
+	return u.store.complete(ctx, key, names, "downloading", tell, lookup, func(w *work, have map[string]File, missing []string) error {
+		for start := time.Now(); len(missing) > 0; {
+			made, from, err := u.take(ctx, r, version, arch, missing, w.dir, tell)
+			if err != nil {
+				return err
+			}
+			if err := u.store.record(key, time.Since(start), origin{from: from}, made...); err != nil {
+				return err
+			}
+			var now map[string]File
+			if now, missing, err = lookup(); err != nil {
+				return err
+			}
+			maps.Copy(have, now)
 		}
-		if err := u.store.record(key, time.Since(start), origin{from: from}, made...); err != nil {
-			return nil, err
-		}
-		if have, missing, err = lookup(); err != nil {
-			return nil, err
-		}
-	}
-	tell("done", strings.Join(names, " "), len(names), len(names))
-	return have, nil
+		return nil
+	})
 }
 
 // at is where a program's file is published, host first, and the path of its checksums there.
@@ -187,13 +165,8 @@ func (u *Upstream) take(ctx context.Context, r offer, version, arch string, miss
 		f, err := u.store.add(missing[0], part)
 		return []File{f}, want, err
 	}
-	programs := missing
-	for _, c := range components {
-		if c.name == r.component {
-			programs = c.programs
-		}
-	}
-	found, err := extract(part, programs, dir)
+	of, _ := recipeOf(r.component) // all releases have one
+	found, err := extract(part, of.programs(), dir)
 	if err != nil {
 		return nil, "", fmt.Errorf("unpack %s: %w", url, err)
 	}

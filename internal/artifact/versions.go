@@ -96,27 +96,8 @@ func (v Versions) Next() Versions {
 
 // field finds a component's place in v.
 func (v *Versions) field(component string) *string {
-	switch component {
-	case "kubernetes":
-		return &v.Kubernetes
-	case "etcd":
-		return &v.Etcd
-	case "containerd":
-		return &v.Containerd
-	case "runc":
-		return &v.Runc
-	case "cni":
-		return &v.CNI
-	case "coredns":
-		return &v.CoreDNS
-	case "crictl":
-		return &v.Crictl
-	case "pause":
-		return &v.Pause
-	case "metrics-server":
-		return &v.MetricsServer
-	}
-	return nil
+	return map[string]*string{"kubernetes": &v.Kubernetes, "etcd": &v.Etcd, "containerd": &v.Containerd, "runc": &v.Runc, "cni": &v.CNI,
+		"coredns": &v.CoreDNS, "crictl": &v.Crictl, "pause": &v.Pause, "metrics-server": &v.MetricsServer}[component]
 }
 
 // overridable lists the keys a user may override.

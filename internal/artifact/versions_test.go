@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -54,13 +55,13 @@ func TestEveryOverridableHasAVersion(t *testing.T) {
 }
 
 func TestEveryProgramHasARecipe(t *testing.T) {
-	for _, c := range components {
-		r, err := recipeOf(c.name)
+	for _, program := range slices.Concat(SystemdNames(), KubeadmNames()) {
+		r, err := recipeOf(componentOf(program))
 		if err != nil {
 			t.Error(err)
 		}
-		if got := len(r.pick(c.programs)); got != len(c.programs) || got != len(r.targets) {
-			t.Errorf("%s: %d programs, of which the recipe builds %d of its %d", c.name, len(c.programs), got, len(r.targets))
+		if got := len(r.pick([]string{program})); got != 1 {
+			t.Errorf("%s: the recipe of %s builds it %d times", program, r.component, got)
 		}
 	}
 	for _, img := range images {
