@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // ControlPlanes are the hosts that run API servers, in the file's order.
@@ -19,14 +20,14 @@ func (c *Cluster) ControlPlanes() []Host { return c.with(RoleControlPlane) }
 // EtcdHosts are the hosts that run etcd: those with that role, and the control planes
 // unless the topology is external.
 func (c *Cluster) EtcdHosts() []Host {
-	return c.filter(func(h Host) bool {
+	return lists.Where(c.Spec.Hosts, func(h Host) bool {
 		return h.Has(RoleEtcd) || h.Has(RoleControlPlane) && c.Spec.Etcd.Topology != TopologyExternal
 	})
 }
 
 // Nodes are the hosts that run a kubelet, in the file's order.
 func (c *Cluster) Nodes() []Host {
-	return c.filter(func(h Host) bool { return h.Has(RoleControlPlane) || h.Has(RoleWorker) })
+	return lists.Where(c.Spec.Hosts, func(h Host) bool { return h.Has(RoleControlPlane) || h.Has(RoleWorker) })
 }
 
 // LoadBalancers are the hosts whose role it is to balance, in the file's order.
@@ -46,13 +47,7 @@ func (s Spec) SANs() []string {
 		host, _, _ := net.SplitHostPort(e)
 		more = append(more, host)
 	}
-	out := slices.Clone(s.CertSANs)
-	for _, san := range more {
-		if san != "" && !slices.Contains(out, san) {
-			out = append(out, san)
-		}
-	}
-	return out
+	return lists.Add(slices.Clone(s.CertSANs), lists.Without(more, []string{""})...)
 }
 
 // Prefix is the address with its network; the zero Prefix when it is none.
@@ -73,17 +68,7 @@ func (s Spec) VIPAddress() string {
 }
 
 func (c *Cluster) with(role string) []Host {
-	return c.filter(func(h Host) bool { return h.Has(role) })
-}
-
-func (c *Cluster) filter(keep func(Host) bool) []Host {
-	var out []Host
-	for _, h := range c.Spec.Hosts {
-		if keep(h) {
-			out = append(out, h)
-		}
-	}
-	return out
+	return lists.Where(c.Spec.Hosts, func(h Host) bool { return h.Has(role) })
 }
 
 // Host is the host of that name.
@@ -162,26 +147,18 @@ func advance(a netip.Addr, by *big.Int) netip.Addr {
 
 // HostSSH is how h is reached: its own SSH fields over those of spec.ssh.
 func (c *Cluster) HostSSH(h Host) SSH {
-	out := c.Spec.SSH
-	if h.SSH == nil {
-		return out
+	all := c.Spec.SSH
+	own := cmp.Or(h.SSH, &all)
+	return SSH{
+		User:             cmp.Or(own.User, all.User),
+		Port:             cmp.Or(own.Port, all.Port),
+		KeyFile:          cmp.Or(own.KeyFile, all.KeyFile),
+		PasswordFile:     cmp.Or(own.PasswordFile, all.PasswordFile),
+		KnownHostsFile:   cmp.Or(own.KnownHostsFile, all.KnownHostsFile),
+		Jump:             cmp.Or(own.Jump, all.Jump),
+		JumpPasswordFile: cmp.Or(own.JumpPasswordFile, all.JumpPasswordFile),
+		SudoPasswordFile: cmp.Or(own.SudoPasswordFile, all.SudoPasswordFile),
 	}
-	over := func(field *string, own string) {
-		if own != "" {
-			*field = own
-		}
-	}
-	over(&out.User, h.SSH.User)
-	over(&out.KeyFile, h.SSH.KeyFile)
-	over(&out.PasswordFile, h.SSH.PasswordFile)
-	over(&out.KnownHostsFile, h.SSH.KnownHostsFile)
-	over(&out.Jump, h.SSH.Jump)
-	over(&out.JumpPasswordFile, h.SSH.JumpPasswordFile)
-	over(&out.SudoPasswordFile, h.SSH.SudoPasswordFile)
-	if h.SSH.Port != 0 {
-		out.Port = h.SSH.Port
-	}
-	return out
 }
 
 // Internal is the address by which the other hosts reach the host.

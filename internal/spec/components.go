@@ -111,15 +111,10 @@ func judgeConfiguration(r *report, key string, given map[string]any, into any, a
 	}
 	warnInsecureFields(r, key, given)
 	for _, path := range sorted(ownedFields[key]) {
-		if has(given, strings.Split(path, ".")) {
+		if _, set := at(given, strings.Split(path, ".")); set {
 			r.note(Issue{Path: "spec." + key + "." + path, Problem: "the field is quorate's own: " + ownedFields[key][path], Next: "remove it"})
 		}
 	}
-}
-
-func has(m map[string]any, path []string) bool {
-	_, ok := at(m, path)
-	return ok
 }
 
 // at is the value of a nested key.

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/release"
 )
 
@@ -109,23 +110,16 @@ func canonical(s string) string {
 	return s
 }
 
-func canonicals(list []string) (out []string) {
-	for _, s := range list {
-		out = append(out, canonical(s))
-	}
-	return out
-}
-
 // canonicalAddresses does so for a file whose hosts are its own copy, and chooses ranges of their family.
 func (s *Spec) canonicalAddresses() {
 	for i := range s.Hosts {
 		h := &s.Hosts[i]
 		h.Address, h.InternalAddress, h.SecondAddress = canonical(h.Address), canonical(h.InternalAddress), canonical(h.SecondAddress)
 	}
-	s.ControlPlaneEndpoint, s.FormerEndpoints, s.CertSANs = canonical(s.ControlPlaneEndpoint), canonicals(s.FormerEndpoints),
-		canonicals(s.CertSANs)
+	s.ControlPlaneEndpoint = canonical(s.ControlPlaneEndpoint)
+	s.FormerEndpoints, s.CertSANs = lists.Map(s.FormerEndpoints, canonical), lists.Map(s.CertSANs, canonical)
 	for list, six := range map[*string]string{&s.Network.PodCIDR: pods6, &s.Network.ServiceCIDR: services6} {
-		*list = strings.Join(canonicals(strings.Fields(strings.ReplaceAll(*list, ",", " "))), ",")
+		*list = strings.Join(lists.Map(strings.Fields(strings.ReplaceAll(*list, ",", " ")), canonical), ",")
 		if *list == "" && onIPv6(s.Hosts) {
 			*list = six
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 )
 
@@ -33,12 +34,7 @@ func (c *Cluster) Alike(host string) (out []string) {
 	if !h.Has(RoleWorker) {
 		return out
 	}
-	for _, n := range nodes {
-		if !slices.Contains(planes, n) {
-			out = append(out, n)
-		}
-	}
-	if len(out) == 0 {
+	if out = append(out, lists.Without(nodes, planes)...); len(out) == 0 {
 		return nodes
 	}
 	return out

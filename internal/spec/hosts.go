@@ -148,10 +148,7 @@ func judgeSSH(r *report, path string, s SSH) {
 	if strings.ContainsAny(s.User, " \t\n@:") {
 		r.bad(path+".user", "a user's name", "%s is not one", shown(s.User))
 	}
-	if s.Jump == "" {
-		return
-	}
-	if !isJump(s.Jump) {
+	if s.Jump != "" && !isJump(s.Jump) {
 		r.bad(path+".jump", "[user@]host[:port]", "%s is not a jump host", shown(s.Jump))
 	}
 }

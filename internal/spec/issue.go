@@ -218,13 +218,8 @@ func parent(path string) string {
 // word, cut if it is long.
 func shown(s string) string {
 	s = clip(s)
-	for _, r := range s {
-		if r <= ' ' || r == '"' || r == ';' || !strconv.IsPrint(r) {
-			return strconv.Quote(s)
-		}
-	}
-	if s == "" {
-		return `""`
+	if s == "" || strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r == '"' || r == ';' || !strconv.IsPrint(r) }) {
+		return strconv.Quote(s)
 	}
 	return s
 }

@@ -63,12 +63,16 @@ func Parse(name string, data []byte) (*Cluster, []Warning, error) {
 
 func read(name string, data []byte, also func(*report, *Cluster)) (*Cluster, []Warning, error) {
 	r := newReport(name)
-	top, err := oneDocument(r, data)
-	if err != nil {
-		return nil, nil, err
+	data, ok := r.text(data)
+	if !ok {
+		return nil, nil, r.err()
 	}
-	if i, over := tooManyHosts(top); over {
-		r.misread(i)
+	top, wrong := oneDocument(data)
+	if wrong == nil {
+		wrong = tooManyHosts(top)
+	}
+	if wrong != nil {
+		r.misread(*wrong)
 		return nil, nil, r.err()
 	}
 	c := &Cluster{}
@@ -88,34 +92,19 @@ func read(name string, data []byte, also func(*report, *Cluster)) (*Cluster, []W
 }
 
 // oneDocument is the top node of a file that holds one YAML document.
-func oneDocument(r *report, data []byte) (*yaml.Node, error) {
-	data, ok := r.text(data)
-	if !ok {
-		return nil, r.err()
-	}
+func oneDocument(data []byte) (*yaml.Node, *Issue) {
 	all, err := documents(data)
-	if i, foreign := ofAnotherTool(data, all); foreign {
-		r.misread(i)
-		return nil, r.err()
+	switch i, foreign := ofAnotherTool(data, all); {
+	case foreign:
+		return nil, &i
+	case err != nil:
+		return nil, new(syntaxIssue(data, err))
+	case len(all) == 0:
+		return nil, &Issue{Problem: "the file is empty", Next: "write one with: quorate init"}
+	case len(all) == 2:
+		return nil, &Issue{Line: all[1].Line, Column: all[1].Column, Problem: "a second document follows", Expected: "one cluster per file"}
 	}
-	if err != nil {
-		r.misread(syntaxIssue(data, err))
-		return nil, r.err()
-	}
-	switch len(all) {
-	case 0:
-		r.misread(Issue{Problem: "the file is empty", Next: "write one with: quorate init"})
-		return nil, r.err()
-	case 2:
-		r.misread(Issue{Line: all[1].Line, Column: all[1].Column, Problem: "a second document follows", Expected: "one cluster per file"})
-		return nil, r.err()
-	}
-	top, wrong := plain(all[0], data)
-	if wrong != nil {
-		r.misread(*wrong)
-		return nil, r.err()
-	}
-	return top, nil
+	return plain(all[0], data)
 }
 
 // checkFiles looks whether the files that the cluster file names can be read. Away

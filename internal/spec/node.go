@@ -29,18 +29,19 @@ func judgeNode(r *report, path string, h Host) {
 			}
 		}
 	}
+	valid := func(at, expected, value string, check func(string) []string) {
+		if wrong := check(value); len(wrong) > 0 {
+			r.bad(at, expected, "%s is not valid: %s", shown(value), strings.Join(wrong, "; "))
+		}
+	}
 	for _, key := range sorted(h.Labels) {
 		at := child(path+".labels", key)
 		if why, own := ownLabels[key]; own {
 			r.note(Issue{Path: at, Problem: "the label is not yours to set: " + why, Next: "remove it"})
 			continue
 		}
-		if wrong := validation.IsQualifiedName(key); len(wrong) > 0 {
-			r.bad(at, "a label's key, such as example.com/rack", "%s is not valid: %s", shown(key), strings.Join(wrong, "; "))
-		}
-		if wrong := validation.IsValidLabelValue(h.Labels[key]); len(wrong) > 0 {
-			r.bad(at, "a label's value, such as r12", "%s is not valid: %s", shown(h.Labels[key]), strings.Join(wrong, "; "))
-		}
+		valid(at, "a label's key, such as example.com/rack", key, validation.IsQualifiedName)
+		valid(at, "a label's value, such as r12", h.Labels[key], validation.IsValidLabelValue)
 	}
 	if k := h.Kubelet; k != nil {
 		judgeArgs(r, path+".kubelet.extraArgs", "kubelet", k.ExtraArgs)
@@ -56,12 +57,8 @@ func judgeNode(r *report, path string, h Host) {
 	seen := map[string]bool{}
 	for i, t := range h.Taints {
 		at := item(path+".taints", i)
-		if wrong := validation.IsQualifiedName(t.Key); len(wrong) > 0 {
-			r.bad(at+".key", "a taint's key, such as example.com/gpu", "%s is not valid: %s", shown(t.Key), strings.Join(wrong, "; "))
-		}
-		if wrong := validation.IsValidLabelValue(t.Value); len(wrong) > 0 {
-			r.bad(at+".value", "a taint's value, such as yes", "%s is not valid: %s", shown(t.Value), strings.Join(wrong, "; "))
-		}
+		valid(at+".key", "a taint's key, such as example.com/gpu", t.Key, validation.IsQualifiedName)
+		valid(at+".value", "a taint's value, such as yes", t.Value, validation.IsValidLabelValue)
 		if t.Key == controlPlaneKey {
 			r.note(Issue{Path: at + ".key", Problem: "the taint is not yours to set: a control plane without the role worker has it",
 				Next: "remove it"})

@@ -60,8 +60,7 @@ func readPatches(r *report, folder string) (out []Patch) {
 	const key = "spec.patchesFolder"
 	entries, err := os.ReadDir(folder)
 	if err != nil {
-		var why *os.PathError
-		errors.As(err, &why)
+		why, _ := errors.AsType[*os.PathError](err)
 		r.bad(key, "a folder of patches", "%s cannot be read: %v", shown(folder), why.Err)
 		return nil
 	}

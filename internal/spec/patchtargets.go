@@ -36,7 +36,7 @@ func (p Patch) judge(r *report, top *yaml.Node, patched any) {
 		var given map[string]any
 		if top.Decode(&given) == nil {
 			for _, path := range sorted(ownedFields["kubeletConfiguration"]) {
-				if has(given, strings.Split(path, ".")) {
+				if _, set := at(given, strings.Split(path, ".")); set {
 					notYours(r, path, path)
 				}
 			}

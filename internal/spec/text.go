@@ -15,13 +15,13 @@ import (
 const MaxHosts = 10_000
 
 // tooManyHosts looks at the tree before it is read into values.
-func tooManyHosts(top *yaml.Node) (Issue, bool) {
+func tooManyHosts(top *yaml.Node) *Issue {
 	hosts := under(under(top, "spec"), "hosts")
 	if hosts == nil || hosts.Kind != yaml.SequenceNode || len(hosts.Content) <= MaxHosts {
-		return Issue{}, false
+		return nil
 	}
-	return Issue{Line: hosts.Line, Column: hosts.Column, Path: "spec.hosts", Problem: fmt.Sprintf("%d hosts", len(hosts.Content)),
-		Expected: fmt.Sprintf("%d at most: Kubernetes is made for clusters of up to 5000 nodes", MaxHosts)}, true
+	return &Issue{Line: hosts.Line, Column: hosts.Column, Path: "spec.hosts", Problem: fmt.Sprintf("%d hosts", len(hosts.Content)),
+		Expected: fmt.Sprintf("%d at most: Kubernetes is made for clusters of up to 5000 nodes", MaxHosts)}
 }
 
 // under is the value of a mapping's key, or nil.
