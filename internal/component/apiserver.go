@@ -59,28 +59,25 @@ func apiServerFiles(sc Scene) ([]workload.File, error) {
 	if len(sc.EtcdMembers) == 0 {
 		return nil, fmt.Errorf("kube-apiserver of %s: no etcd member to connect to; bring up etcd first", sc.Self.Name)
 	}
-	audit, err := Render(auditPolicy())
-	if err != nil {
-		return nil, fmt.Errorf("write %s: %w", at.AuditPolicy, err)
+	type document struct {
+		path  string
+		typed any
 	}
-	authentication, err := Render(healthOnly(sc))
-	if err != nil {
-		return nil, fmt.Errorf("write %s: %w", at.Authentication, err)
-	}
-	files := []workload.File{
-		{File: host.File{Path: at.AuditPolicy, Content: audit}},
-		{File: host.File{Path: at.Authentication, Content: authentication}},
-	}
+	all := []document{{at.AuditPolicy, auditPolicy()}, {at.Authentication, healthOnly(sc)}}
 	if sc.Spec.Hardened() {
 		config, err := podSecurity(sc.Spec.Security)
 		if err != nil {
 			return nil, err
 		}
-		admission, err := Render(config)
+		all = append(all, document{at.Admission, config})
+	}
+	var files []workload.File
+	for _, d := range all {
+		text, err := Render(d.typed)
 		if err != nil {
-			return nil, fmt.Errorf("write %s: %w", at.Admission, err)
+			return nil, fmt.Errorf("write %s: %w", d.path, err)
 		}
-		files = append(files, workload.File{File: host.File{Path: at.Admission, Content: admission}})
+		files = append(files, workload.File{File: host.File{Path: d.path, Content: text}})
 	}
 	return files, nil
 }

@@ -160,12 +160,9 @@ func checkers(nodes int) int {
 // refusesAnonymous says that the user's own flags may keep the checks from
 // asking /readyz: then an answer that refuses them shows that the server works.
 func (c Scene) refusesAnonymous() bool {
-	for _, flag := range []string{"anonymous-auth", "authentication-config"} {
-		if _, set := c.extra("kube-apiserver")[flag]; set {
-			return true
-		}
-	}
-	return false
+	_, anonymous := c.extra("kube-apiserver")["anonymous-auth"]
+	_, configured := c.extra("kube-apiserver")["authentication-config"]
+	return anonymous || configured
 }
 
 // Silence is what the clients of a front door feel of an API server that falls

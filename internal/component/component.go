@@ -13,6 +13,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/topology"
@@ -129,9 +130,8 @@ func (c Scene) Former() (out []string) {
 func (c Scene) listens(port string) []string {
 	out := []string{port}
 	for _, e := range c.Former() {
-		if _, p, _ := net.SplitHostPort(e); !slices.Contains(out, p) {
-			out = append(out, p)
-		}
+		_, p, _ := net.SplitHostPort(e)
+		out = lists.Add(out, p)
 	}
 	return out
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -125,8 +126,7 @@ func private(s workload.Service, at layout.Layout, v model.Component, reads ...s
 			s.Files[i].Path = original
 		}
 	}
-	slices.Sort(reads)
-	for _, path := range slices.Compact(reads) {
+	for _, path := range lists.Set(reads) {
 		if original, ok := at.Original(v, path); ok {
 			s.Copies = append(s.Copies, workload.Copy{From: original, To: path})
 		}

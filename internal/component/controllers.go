@@ -29,17 +29,8 @@ func ControllerManager(sc Scene) (workload.Service, error) {
 	if err != nil {
 		return workload.Service{}, err
 	}
-	flags := map[string]string{
+	flags := serving(keys, at.Kubeconfig, pki.ControllerManagerServer, map[string]string{
 		"kubeconfig":                       at.Kubeconfig,
-		"authentication-kubeconfig":        at.Kubeconfig,
-		"authorization-kubeconfig":         at.Kubeconfig,
-		"bind-address":                     layout.Loopback,
-		"client-ca-file":                   keys.CA.Cert,
-		"requestheader-client-ca-file":     keys.FrontProxyCA.Cert,
-		"requestheader-allowed-names":      pki.FrontProxyUser,
-		"tls-cert-file":                    keys.Leaf(pki.ControllerManagerServer).Cert,
-		"tls-private-key-file":             keys.Leaf(pki.ControllerManagerServer).Key,
-		"tls-min-version":                  "VersionTLS12",
 		"cluster-name":                     sc.Cluster,
 		"cluster-signing-cert-file":        keys.CA.Cert,
 		"cluster-signing-key-file":         keys.CA.Key,
@@ -55,7 +46,7 @@ func ControllerManager(sc Scene) (workload.Service, error) {
 		"profiling":           "false",
 		// Pods that have ended are kept for who asks, not without limit.
 		"terminated-pod-gc-threshold": "1000",
-	}
+	})
 	if !sc.bridged() {
 		flags["cluster-cidr"] = sc.Spec.Network.PodCIDR
 		maskSizes(flags, sc.Spec.Network)
@@ -90,18 +81,7 @@ func Scheduler(sc Scene) (workload.Service, error) {
 	if err != nil {
 		return workload.Service{}, err
 	}
-	flags := map[string]string{
-		"config":                       at.Config,
-		"authentication-kubeconfig":    at.Kubeconfig,
-		"authorization-kubeconfig":     at.Kubeconfig,
-		"bind-address":                 layout.Loopback,
-		"client-ca-file":               keys.CA.Cert,
-		"requestheader-client-ca-file": keys.FrontProxyCA.Cert,
-		"requestheader-allowed-names":  pki.FrontProxyUser,
-		"tls-cert-file":                keys.Leaf(pki.SchedulerServer).Cert,
-		"tls-private-key-file":         keys.Leaf(pki.SchedulerServer).Key,
-		"tls-min-version":              "VersionTLS12",
-	}
+	flags := serving(keys, at.Kubeconfig, pki.SchedulerServer, map[string]string{"config": at.Config})
 	return private(workload.UnitService(sc.Layout.Unit(model.Scheduler), workload.Unit{
 		Cluster:     sc.Cluster,
 		Description: "Kubernetes scheduler",
@@ -127,6 +107,23 @@ func schedulerConfig(sc Scene) (workload.File, error) {
 		return workload.File{}, fmt.Errorf("write %s: %w", at.Config, err)
 	}
 	return workload.File{File: host.File{Path: at.Config, Content: text}}, nil
+}
+
+// serving adds to the flags of a controller those of its own server, which shows a certificate and
+// has the API judge its clients.
+func serving(keys layout.PKI, kubeconfig, cert string, flags map[string]string) map[string]string {
+	maps.Copy(flags, map[string]string{
+		"authentication-kubeconfig":    kubeconfig,
+		"authorization-kubeconfig":     kubeconfig,
+		"bind-address":                 layout.Loopback,
+		"client-ca-file":               keys.CA.Cert,
+		"requestheader-client-ca-file": keys.FrontProxyCA.Cert,
+		"requestheader-allowed-names":  pki.FrontProxyUser,
+		"tls-cert-file":                keys.Leaf(cert).Cert,
+		"tls-private-key-file":         keys.Leaf(cert).Key,
+		"tls-min-version":              "VersionTLS12",
+	})
+	return flags
 }
 
 // reads are the values of flags, and the certificate that a kubeconfig names.

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/topology"
@@ -50,7 +51,7 @@ func Etcd(c EtcdConfig) workload.Service {
 	s := workload.Service{
 		Name:  c.Layout.Unit(model.Etcd),
 		Unit:  etcdUnit(c, args),
-		Files: []workload.File{initialEnv(c)},
+		Files: []workload.File{{File: host.File{Path: c.Layout.Etcd.Initial, Content: []byte(EtcdInitialEnv(c)), Mode: 0o644}, Cold: true}},
 		Certs: []string{pki.EtcdServer, pki.EtcdPeer},
 	}
 	s.Verify = [][]string{s.VerifyUnit()}
@@ -64,10 +65,6 @@ func Etcd(c EtcdConfig) workload.Service {
 func etcdOfHost(sc Scene) (workload.Service, error) {
 	return Etcd(EtcdConfig{Layout: sc.Layout, Cluster: sc.Cluster, Self: sc.Self, Members: sc.Members,
 		State: etcd.Existing, ExtraArgs: sc.extra("etcd"), Env: sc.environment("etcd")}), nil
-}
-
-func initialEnv(c EtcdConfig) workload.File {
-	return workload.File{File: host.File{Path: c.Layout.Etcd.Initial, Content: []byte(EtcdInitialEnv(c)), Mode: 0o644}, Cold: true}
 }
 
 // EtcdInitialEnv is what etcd reads only while a member's data folder is empty.
@@ -104,7 +101,7 @@ ExecStartPre=+/bin/sh -c 'test -d ` + at.Member() + ` || test -e ` + at.Bootstra
 		` || { echo "there is no data, and an empty member must not come back as the one it was: run quorate apply" >&2; exit 1; }'
 ExecStartPre=+-/bin/sh -c '` + etcd.RaiseFence(own.Fence) + `'
 ExecStartPre=+/bin/chown -R ` + user + `:` + user + ` ` + at.Data + `
-ExecStart=` + strings.Join(append([]string{c.Layout.Program("etcd")}, quoteAll(args)...), " \\\n  ") + `
+ExecStart=` + strings.Join(append([]string{c.Layout.Program("etcd")}, lists.Map(args, workload.Quote)...), " \\\n  ") + `
 ExecStartPost=+/usr/bin/install -D -m 0644 /dev/null ` + own.Bootstrapped + `
 ExecStartPost=+/bin/rm -f ` + at.Bootstrap + `
 Restart=always
@@ -186,12 +183,4 @@ func EtcdQuota(sc Scene) int64 {
 		return defaultQuota
 	}
 	return cmp.Or(own, etcdQuota)
-}
-
-func quoteAll(in []string) []string {
-	var out []string
-	for _, s := range in {
-		out = append(out, workload.Quote(s))
-	}
-	return out
 }

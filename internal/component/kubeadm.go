@@ -155,6 +155,11 @@ func tagOf(image string) string {
 func KubeadmShared(sc Scene) ([]byte, error) {
 	sc.Self, sc.CgroupV1, sc.ResolvConf = topology.Node{}, false, ""
 	sc.Patches = nil // they are applied on each host
+	return withNodeDocuments(sc, kubeadmCluster(sc))
+}
+
+// withNodeDocuments is a file of kubeadm's documents, and behind them those of kubelet and kube-proxy.
+func withNodeDocuments(sc Scene, docs ...any) ([]byte, error) {
 	kubelet, err := kubeletDocument(sc)
 	if err != nil {
 		return nil, err
@@ -163,7 +168,7 @@ func KubeadmShared(sc Scene) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return kubeadm.Write(kubeadmCluster(sc), kubelet, proxy)
+	return kubeadm.Write(append(docs, kubelet, proxy)...)
 }
 
 // KubeadmProxy is all that kubeadm's kube-proxy is made of.
@@ -191,15 +196,7 @@ func KubeadmConfig(sc Scene, own []byte, state etcd.State, members []topology.No
 	if err != nil {
 		return nil, err
 	}
-	kubelet, err := kubeletDocument(sc)
-	if err != nil {
-		return nil, err
-	}
-	proxy, err := proxyDocument(sc)
-	if err != nil {
-		return nil, err
-	}
-	return kubeadm.Write(init, cluster, kubelet, proxy)
+	return withNodeDocuments(sc, init, cluster)
 }
 
 // kubeadmOfOthers is the same with the configuration that others have made.

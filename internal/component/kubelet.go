@@ -66,8 +66,6 @@ func Kubelet(sc Scene) (workload.Service, error) {
 		// The stamp is in the file of flags: where kubeadm writes that anew by hand,
 		// the kubelet runs with other flags than ours, and tells no stamp of ours.
 		lines = append(lines, "Environment="+workload.StampEnv+"=unknown", "EnvironmentFile=-"+at.Kubelet.Flags)
-	}
-	if at.Origin.Has(model.SharedConfig) {
 		// A kubelet that finds no folder looks for one every second, and then at what is in
 		// it already only after fileCheckFrequency, 20 s.
 		lines = append(lines, "ExecStartPre=+/bin/mkdir -p -m 0700 "+at.Kubelet.Manifests)
@@ -104,10 +102,8 @@ func kubeletDocument(sc Scene) ([]byte, error) {
 	}
 	user := sc.Spec.KubeletConfiguration
 	if own := sc.hostKubelet().ResolvConf; own != "" {
-		user = maps.Clone(user)
-		if user == nil {
-			user = map[string]any{}
-		}
+		user = map[string]any{}
+		maps.Copy(user, sc.Spec.KubeletConfiguration)
 		user["resolvConf"] = own
 	}
 	text, err := renderWith(base, "spec.kubeletConfiguration", user)

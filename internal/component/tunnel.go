@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/topology"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -31,15 +32,10 @@ func (c Scene) far(n topology.Node) bool {
 }
 
 // Tunnelled are the nodes whose pods Self reaches by VXLAN.
-func (c Scene) Tunnelled() (out []topology.Node) {
-	for _, nodes := range [][]topology.Node{c.Nodes, c.Leaving} {
-		for _, n := range nodes {
-			if n.Name != c.Self.Name && n.PodCIDR != "" && c.Self.PodCIDR != "" && c.far(n) {
-				out = append(out, n)
-			}
-		}
-	}
-	return topology.ByName(out)
+func (c Scene) Tunnelled() []topology.Node {
+	return topology.ByName(lists.Where(slices.Concat(c.Nodes, c.Leaving), func(n topology.Node) bool {
+		return n.Name != c.Self.Name && n.PodCIDR != "" && c.Self.PodCIDR != "" && c.far(n)
+	}))
 }
 
 func tunnelMAC(n topology.Node) net.HardwareAddr {

@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Kind is one way to run components on hosts. What it does there it gives as
@@ -68,9 +69,7 @@ func Apply(ctx context.Context, h host.Host, jobs []Job) error {
 		if j.Untouched {
 			continue // whether it starts with the host is not ours to change
 		}
-		if names[k] == nil {
-			kinds = append(kinds, k)
-		}
+		kinds = lists.Add(kinds, k)
 		names[k] = append(names[k], j.Name)
 	}
 	for _, k := range kinds {

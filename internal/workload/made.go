@@ -77,16 +77,10 @@ func (m Made) found(c manifest) []string {
 
 // wanted are the lines of the manifest as it must be.
 func (m Made) wanted() []string {
-	return m.found(manifest{image: m.Image, flags: m.Flags, volumes: m.Volumes, env: withMark(m.Env, m.Mark)})
-}
-
-func withMark(env map[string]string, mark string) map[string]string {
-	out := maps.Clone(env)
-	if out == nil {
-		out = map[string]string{}
-	}
-	out[StampEnv] = mark
-	return out
+	env := map[string]string{}
+	maps.Copy(env, m.Env)
+	env[StampEnv] = m.Mark
+	return m.found(manifest{image: m.Image, flags: m.Flags, volumes: m.Volumes, env: env})
 }
 
 // flagsOf reads a command line. A flag that is repeated has all its values.
