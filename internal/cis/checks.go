@@ -15,8 +15,13 @@ type check struct {
 	id, title string
 	manual    bool // the benchmark leaves it to a person; where something can be seen, it is judged all the same
 	on        func(model.Role) bool
-	judge     judge
-	fix       string
+	rule
+}
+
+// rule is how a check is judged, and how what fails it is repaired.
+type rule struct {
+	judge judge
+	fix   string
 }
 
 // checks are all rows, in the benchmark's order.
@@ -31,8 +36,29 @@ func number(s string) int {
 	return n
 }
 
-// apply repairs what quorate itself decides.
-const apply = "quorate apply"
+// ours is what quorate itself decides, bySecurity what spec.security does, and argued what the manual gives reasons for.
+func ours(j judge) rule { return rule{j, "quorate apply"} }
+func bySecurity(j judge) rule {
+	return rule{j, "set spec.security to baseline or restricted, then quorate apply"}
+}
+func argued(j judge) rule { return rule{j, "see docs/security.md"} }
+
+// private files are closed to all but their owner, and roots belong to root.
+func private(of func(*seen) []file) rule {
+	return rule{closed(0o600, of), "chmod 600 the files that are named; quorate apply"}
+}
+func roots(of func(*seen) []file) rule {
+	return rule{ownedBy("root:root", of), "chown root:root what is named"}
+}
+
+// defaultFlag is good unless the cluster file sets it, and so is a defaultField of kubelets.
+func defaultFlag(c model.Component, name string, good func(string, bool) bool) rule {
+	return rule{flag(c, name, good), "take " + name + " out of spec.components." + c.String() + ".extraArgs, then quorate apply"}
+}
+
+func defaultField(name, field string, good func(string, bool) bool) rule {
+	return rule{setting(model.Kubelet, name, field, good), "take " + field + " out of spec.kubeletConfiguration, then quorate apply"}
+}
 
 // Whom a check is about.
 

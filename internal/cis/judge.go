@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 )
 
@@ -36,13 +37,8 @@ func under(dirs paths, suffix string) func(*seen) []file {
 
 // exactly is the files of these paths that are there.
 func exactly(of paths) func(*seen) []file {
-	return func(s *seen) (out []file) {
-		for _, f := range s.files {
-			if slices.Contains(of(s.at), f.path) {
-				out = append(out, f)
-			}
-		}
-		return out
+	return func(s *seen) []file {
+		return lists.Where(s.files, func(f file) bool { return slices.Contains(of(s.at), f.path) })
 	}
 }
 
@@ -102,14 +98,10 @@ func flag(c model.Component, name string, good func(value string, set bool) bool
 func setting(c model.Component, name, field string, good func(value string, set bool) bool) judge {
 	return func(s *seen) (Result, string) {
 		args, runs := s.args[c]
-		if !runs {
-			return Fail, c.String() + " does not run"
+		if _, set := args[name]; set || !runs {
+			return flag(c, name, good)(s)
 		}
-		value, set := args[name]
-		if set {
-			return verdict(good(value, set)), shown("--"+name, value, set)
-		}
-		value, set = fieldOf(s.configs[c], strings.Split(field, "."))
+		value, set := fieldOf(s.configs[c], strings.Split(field, "."))
 		return verdict(good(value, set)), shown(field, value, set)
 	}
 }
@@ -165,7 +157,7 @@ func equalsOrUnset(want ...string) func(string, bool) bool {
 	return func(v string, set bool) bool { return !set || slices.Contains(want, v) }
 }
 
-func lists(word string) func(string, bool) bool {
+func names(word string) func(string, bool) bool {
 	return func(v string, set bool) bool { return set && slices.Contains(strings.Split(v, ","), word) }
 }
 
@@ -193,9 +185,7 @@ func startsWithOrUnset(prefix string) func(string, bool) bool {
 
 func onlyOf(allowed string) func(string, bool) bool {
 	return func(v string, set bool) bool {
-		return given(v, set) && !slices.ContainsFunc(strings.Split(v, ","), func(e string) bool {
-			return !slices.Contains(strings.Fields(allowed), e)
-		})
+		return given(v, set) && len(lists.Without(strings.Split(v, ","), strings.Fields(allowed))) == 0
 	}
 }
 

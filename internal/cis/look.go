@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -38,15 +40,11 @@ type seen struct {
 }
 
 func look(ctx context.Context, h host.Host, at layout.Layout) (*seen, error) {
-	var names []string
-	for _, c := range judged {
-		names = append(names, at.Unit(c))
-	}
-	vars := map[string][]string{"NAMES": names, "TREES": trees(at),
+	vars := map[string][]string{"NAMES": lists.Map(judged, at.Unit), "TREES": slices.Concat(keys(at), cni(at)),
 		"SUMS":       {at.PKI.CA.Cert, at.PKI.EtcdCA.Cert, at.For(model.Etcd).PKI.EtcdCA.Cert},
 		"ENCRYPTION": {at.PKI.Encryption}}
-	for _, list := range [][]string{kubeconfigs(at), admins(at), {at.Kubelet.Config, at.Etcd.Data, at.PKI.CA.Cert}} {
-		vars["FILES"] = append(vars["FILES"], list...)
+	for _, of := range []paths{schedulerConf, managerConf, kubeletConf, proxyConf, admins, kubeletConfig, etcdData, clientCA} {
+		vars["FILES"] = append(vars["FILES"], of(at)...)
 	}
 	for _, c := range judged {
 		vars["FILES"] = append(vars["FILES"], definitions(at, c)...)
@@ -125,12 +123,4 @@ func definitions(at layout.Layout, c model.Component) []string {
 
 func admins(at layout.Layout) []string {
 	return []string{at.PKI.ConfFile("admin"), at.PKI.ConfFile("super-admin")}
-}
-
-func kubeconfigs(at layout.Layout) []string {
-	return []string{at.Scheduler.Kubeconfig, at.ControllerManager.Kubeconfig, at.Kubelet.Kubeconfig, at.KubeProxy.Kubeconfig}
-}
-
-func trees(at layout.Layout) []string {
-	return []string{at.PKI.Dir, at.CNI.Conf, at.CNI.State + "/networks"}
 }

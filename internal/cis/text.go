@@ -2,10 +2,10 @@ package cis
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"text/tabwriter"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 )
 
@@ -45,19 +45,14 @@ func (r Report) Text() string {
 // explain writes what was seen, hosts that have the same on one line.
 func (c Outcome) explain(b *strings.Builder) {
 	fmt.Fprintf(b, "\n%s %s: %s\n", c.ID, c.Result, c.Title)
-	on := map[string][]model.HostID{}
-	var order []string
+	var on lists.Groups[string, model.HostID]
 	for _, h := range c.On {
-		if h.Result != c.Result {
-			continue
+		if h.Result == c.Result {
+			on.Add(h.Seen, h.Host)
 		}
-		if !slices.Contains(order, h.Seen) {
-			order = append(order, h.Seen)
-		}
-		on[h.Seen] = append(on[h.Seen], h.Host)
 	}
-	for _, what := range order {
-		fmt.Fprintf(b, "  %s: %s\n", model.Join(on[what], " "), what)
+	for what, hosts := range on.All() {
+		fmt.Fprintf(b, "  %s: %s\n", model.Join(hosts, " "), what)
 	}
 	fmt.Fprintf(b, "  fix: %s\n", c.Fix)
 }
