@@ -15,6 +15,7 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/topology"
 )
@@ -127,24 +128,14 @@ func Look(ctx context.Context, targets []Target, o Options) Report {
 // Blocking are the findings that forbid a change, without those of ignored
 // checks; "all" ignores all.
 func (r Report) Blocking(ignored []string) []Finding {
-	return r.only(func(f Finding) bool {
+	return lists.Where(r.Findings, func(f Finding) bool {
 		return f.Level == Blocks && !slices.Contains(ignored, f.Check) && !slices.Contains(ignored, "all")
 	})
 }
 
 // Warnings are all others.
 func (r Report) Warnings(ignored []string) []Finding {
-	blocking := r.Blocking(ignored)
-	return r.only(func(f Finding) bool { return !slices.Contains(blocking, f) })
-}
-
-func (r Report) only(keep func(Finding) bool) (out []Finding) {
-	for _, f := range r.Findings {
-		if keep(f) {
-			out = append(out, f)
-		}
-	}
-	return out
+	return lists.Without(r.Findings, r.Blocking(ignored))
 }
 
 // Well says that every host answered and nothing was found.

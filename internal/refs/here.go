@@ -5,8 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/localfile"
 )
 
@@ -20,8 +20,7 @@ func (c Cluster) OnThisMachine(home, listed, hostsFile string) (out []Mention, n
 	if found, err := filepath.Glob(filepath.Join(home, ".kube", "*")); err == nil && home != "" {
 		paths = append(paths, found...)
 	}
-	slices.Sort(paths)
-	for _, p := range slices.Compact(paths) {
+	for _, p := range lists.Set(paths) {
 		if info, err := os.Stat(p); err != nil || !info.Mode().IsRegular() {
 			continue // a folder of caches, or nothing
 		}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"text/tabwriter"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Text is etcd for people: each member, what is down, and last whether there
@@ -76,16 +78,9 @@ func (m Member) state() string {
 	return "serves"
 }
 
-func (m Member) complaints() (out []string) {
-	for _, a := range m.Alarms {
-		out = append(out, a.String())
-	}
-	return append(out, m.Errors...)
-}
-
 func (m Member) row() []string {
 	state := m.state()
-	if says := m.complaints(); len(says) > 0 {
+	if says := append(lists.Map(m.Alarms, Alarm.String), m.Errors...); len(says) > 0 {
 		state = strings.Join(says, "; ")
 	}
 	if !m.Asked {

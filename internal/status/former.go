@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/observe"
 )
 
@@ -31,8 +32,7 @@ func (s *Status) former(ob *observe.Observation) {
 				users = append(users, from+" at "+string(id))
 			}
 		}
-		slices.Sort(users)
-		users = append(slices.Compact(users), ob.Configured(e)...)
+		users = append(lists.Set(users), ob.Configured(e)...)
 		switch {
 		case len(users) > 0:
 			s.note("the former endpoint %s is still used: %s", e, strings.Join(users, ", "))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/observe/probe"
@@ -38,25 +39,16 @@ func Unasked(ob *observe.Observation) []string {
 
 // unasked are the reasons why some hosts could not be asked, and how many could.
 func unasked(ob *observe.Observation, of func(model.HostID) bool) (says []string, asked int) {
-	var order []string
-	by := map[string][]model.HostID{}
-	for _, id := range ob.IDs() {
-		f := ob.Facts[id]
-		switch {
-		case !of(id):
-			continue
-		case f.Err == nil:
+	var by lists.Groups[string, model.HostID]
+	for _, id := range lists.Where(ob.IDs(), of) {
+		if err := ob.Facts[id].Err; err != nil {
+			by.Add(host.Reason(err, string(id)), id)
+		} else {
 			asked++
-			continue
 		}
-		why := host.Reason(f.Err, string(id))
-		if by[why] == nil {
-			order = append(order, why)
-		}
-		by[why] = append(by[why], id)
 	}
-	for _, why := range order {
-		says = append(says, fmt.Sprintf("%s could not be asked: %s", list(by[why]), why))
+	for why, hosts := range by.All() {
+		says = append(says, fmt.Sprintf("%s could not be asked: %s", list(hosts), why))
 	}
 	return says, asked
 }
@@ -78,13 +70,12 @@ func (s *Status) hosts(ob *observe.Observation, changes map[model.HostID]int) {
 		}
 		wanted, ok := ob.Goal.File.Host(string(id))
 		h.Roles = append(h.Roles, wanted.Roles...)
+		if f.Err != nil {
+			h.Why = host.Reason(f.Err, string(id))
+		}
 		switch {
 		case m.Unlisted && ob.API.Err == nil: // said below
-			if f.Err != nil {
-				h.Why = host.Reason(f.Err, string(id))
-			}
 		case f.Err != nil && !ok:
-			h.Why = host.Reason(f.Err, string(id))
 			if _, left := ob.API.Left(id); left && !m.Silent {
 				s.note("%s was removed from the file and has not been seen clean, for it could not be asked: %s", id, h.Why)
 			} else if left {
@@ -96,7 +87,6 @@ func (s *Status) hosts(ob *observe.Observation, changes map[model.HostID]int) {
 		case !ok && m.Clean.Is(false) && m.Obstacle.Is(""):
 			s.note("%s was removed from the file and is not clean yet: run quorate apply", id)
 		case f.Err != nil: // told first of all
-			h.Why = host.Reason(f.Err, string(id))
 		default:
 			h.Why = cmp.Or(m.Obstacle.Or(""), m.LeftOut)
 			if h.Why != "" {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/kubeapi"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/plan"
@@ -235,12 +236,7 @@ func (s *Status) health(c model.Cluster) {
 
 // only says what the only control plane's loss would mean.
 func (s *Status) only(c model.Cluster) {
-	var masters []model.HostID
-	for _, id := range c.Critical() {
-		if h := c.Hosts[id]; h.Roles.Has(model.ControlPlane) {
-			masters = append(masters, id)
-		}
-	}
+	masters := lists.Where(c.Critical(), func(id model.HostID) bool { return c.Hosts[id].Roles.Has(model.ControlPlane) })
 	if len(masters) != 1 {
 		return
 	}
@@ -263,18 +259,13 @@ func tolerance(c model.Cluster, h model.Health) string {
 	case len(h.Fatal) == 0:
 		return "tolerates the loss of any one host"
 	}
-	by := map[string][]string{}
-	var order []string
+	var by lists.Groups[string, string]
 	for _, id := range h.Fatal {
-		what := loss(c, h, id)
-		if by[what] == nil {
-			order = append(order, what)
-		}
-		by[what] = append(by[what], string(id))
+		by.Add(loss(c, h, id), string(id))
 	}
 	var says []string
-	for _, what := range order {
-		says = append(says, "losing "+either(by[what])+" "+what)
+	for what, hosts := range by.All() {
+		says = append(says, "losing "+either(hosts)+" "+what)
 	}
 	if away := c.Unasked(); len(away) > 0 {
 		says = append(says, list(away)+", which could not be asked, counts as down here")
@@ -292,13 +283,7 @@ func loss(c model.Cluster, h model.Health, id model.HostID) string {
 	if h.API && !end.API {
 		return "leaves no API server"
 	}
-	var cut []string
-	for _, w := range end.Stranded {
-		if w != id && !slices.Contains(h.Stranded, w) {
-			cut = append(cut, string(w))
-		}
-	}
-	return "cuts off " + strings.Join(cut, ", ")
+	return "cuts off " + model.Join(lists.Without(end.Stranded, append([]model.HostID{id}, h.Stranded...)), ", ")
 }
 
 func either(s []string) string {

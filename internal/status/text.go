@@ -3,11 +3,14 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
 
+	"quorate.dev/quorate/internal/kubeapi"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 )
 
@@ -17,18 +20,7 @@ func (s Status) Text() string {
 	fmt.Fprintf(&b, "cluster %s  Kubernetes %s  https://%s\n", s.Cluster, s.Kubernetes, s.Endpoint)
 	s.verdict(&b)
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	table := func(title string, rows int, head string, row func(int) []string) {
-		if rows == 0 {
-			return
-		}
-		fmt.Fprintf(w, "\n%s\n", title)
-		fmt.Fprintln(w, head)
-		for i := range rows {
-			fmt.Fprintln(w, strings.Join(row(i), "\t"))
-		}
-		w.Flush()
-	}
-	table("Hosts", len(s.Hosts), "NAME\tROLES\tADDRESS\tOS\tCLOCK\tSTATE", func(i int) []string { return s.Hosts[i].row() })
+	table(w, "Hosts", "NAME\tROLES\tADDRESS\tOS\tCLOCK\tSTATE", lists.Map(s.Hosts, Host.row))
 	if s.blind {
 		return b.String()
 	}
@@ -39,34 +31,38 @@ func (s Status) Text() string {
 	if !s.Etcd.Agreed {
 		title = "etcd (as one member remembers it; there is no quorum to agree)"
 	}
-	table(title, len(s.Etcd.Members), "MEMBER\tID\tROLE\tSTATE\tTERM\tINDEX\tDATABASE\tVERSION",
-		func(i int) []string { return s.Etcd.Members[i].row() })
-	table("API servers", len(s.APIServers), "HOST\tREADY\tETCD", func(i int) []string {
-		a := s.APIServers[i]
+	table(w, title, "MEMBER\tID\tROLE\tSTATE\tTERM\tINDEX\tDATABASE\tVERSION", lists.Map(s.Etcd.Members, Member.row))
+	table(w, "API servers", "HOST\tREADY\tETCD", lists.Map(s.APIServers, func(a APIServer) []string {
 		return []string{string(a.Host), told(a.Asked, a.Ready, a.Why), list(a.Asks)}
-	})
-	doors := fold(s.FrontDoors)
-	table("Front doors", len(doors), "HOSTS\tLEAD TO", func(i int) []string { return doors[i] })
-	table("Load balancers", len(s.LoadBalancers), "HOST\tSTATE", func(i int) []string {
-		return []string{string(s.LoadBalancers[i].Host), s.LoadBalancers[i].text(s.VirtualAddress)}
-	})
-	table("Drills", len(s.Drills), "NAME\tLAST RUN\tVERDICT", func(i int) []string {
-		return []string{s.Drills[i].Drill, s.Drills[i].At.Local().Format("2006-01-02 15:04"), s.Drills[i].Verdict}
-	})
-	table("Nodes", len(s.Nodes), "NAME\tREADY\tVERSION\tPODS", func(i int) []string {
-		n := s.Nodes[i]
-		why := n.Why
-		if n.Ready && why != "" {
-			return []string{string(n.Name), "yes, " + why, n.Version, n.PodCIDR}
+	}))
+	table(w, "Front doors", "HOSTS\tLEAD TO", fold(s.FrontDoors))
+	table(w, "Load balancers", "HOST\tSTATE", lists.Map(s.LoadBalancers, func(b LoadBalancer) []string {
+		return []string{string(b.Host), b.text(s.VirtualAddress)}
+	}))
+	table(w, "Drills", "NAME\tLAST RUN\tVERDICT", lists.Map(s.Drills, func(d kubeapi.Verdict) []string {
+		return []string{d.Drill, d.At.Local().Format("2006-01-02 15:04"), d.Verdict}
+	}))
+	table(w, "Nodes", "NAME\tREADY\tVERSION\tPODS", lists.Map(s.Nodes, func(n Node) []string {
+		if n.Ready && n.Why != "" {
+			return []string{string(n.Name), "yes, " + n.Why, n.Version, n.PodCIDR}
 		}
-		return []string{string(n.Name), told(n.Asked, n.Ready, why), dash(n.Version), dash(n.PodCIDR)}
-	})
-	versions := s.differing()
-	table("Versions that are not the file's", len(versions), "COMPONENT\tRUNS\tFILE", func(i int) []string { return versions[i] })
-	certs := nearest(s.Certificates)
-	table("Certificates", len(certs), "HOST\tFIRST TO EXPIRE\tLEFT\tPROBLEMS", func(i int) []string { return certs[i] })
-	table("Keep", len(s.Keep), "HOST\tLAST ROUND\tNEWEST SNAPSHOT\tDONE LAST", func(i int) []string { return s.Keep[i].row() })
+		return []string{string(n.Name), told(n.Asked, n.Ready, n.Why), dash(n.Version), dash(n.PodCIDR)}
+	}))
+	table(w, "Versions that are not the file's", "COMPONENT\tRUNS\tFILE", s.differing())
+	table(w, "Certificates", "HOST\tFIRST TO EXPIRE\tLEFT\tPROBLEMS", nearest(s.Certificates))
+	table(w, "Keep", "HOST\tLAST ROUND\tNEWEST SNAPSHOT\tDONE LAST", lists.Map(s.Keep, Kept.row))
 	return b.String()
+}
+
+func table(w *tabwriter.Writer, title, head string, rows [][]string) {
+	if len(rows) == 0 {
+		return
+	}
+	fmt.Fprintf(w, "\n%s\n%s\n", title, head)
+	for _, row := range rows {
+		fmt.Fprintln(w, strings.Join(row, "\t"))
+	}
+	w.Flush()
 }
 
 func (s Status) verdict(b *strings.Builder) {
@@ -78,14 +74,8 @@ func (s Status) verdict(b *strings.Builder) {
 		return
 	}
 	if s.Quorum || len(s.Serving) > 0 {
-		healthy := 0
-		for _, m := range s.Etcd.Members {
-			if m.Healthy && m.Role != RoleLearner {
-				healthy++
-			}
-		}
 		if s.Quorum {
-			fmt.Fprintf(b, "  etcd has quorum: %d of %d voters serve\n", healthy, s.Voters)
+			fmt.Fprintf(b, "  etcd has quorum: %d of %d voters serve\n", s.Etcd.Serving, s.Voters)
 		}
 		fmt.Fprintf(b, "  %d of %d API servers answer\n", len(s.Serving), len(s.APIServers))
 	}
@@ -161,7 +151,6 @@ func size(n int64) string {
 
 // fold joins the front doors that lead to the same API servers.
 func fold(doors []FrontDoor) [][]string {
-	var order []string
 	hosts := map[string][]string{}
 	for _, d := range doors {
 		to := list(d.Backends)
@@ -171,14 +160,10 @@ func fold(doors []FrontDoor) [][]string {
 		case !d.Up:
 			to = "DOWN"
 		}
-		if hosts[to] == nil {
-			order = append(order, to)
-		}
 		hosts[to] = append(hosts[to], string(d.Host))
 	}
-	slices.Sort(order)
 	var out [][]string
-	for _, to := range order {
+	for _, to := range slices.Sorted(maps.Keys(hosts)) {
 		names := hosts[to]
 		if n := len(names); n > 8 {
 			names = append(slices.Clone(names[:6]), fmt.Sprintf("and %d more", n-6))
@@ -195,9 +180,7 @@ func nearest(certs []Certificate) [][]string {
 	wrong := map[model.HostID][]string{}
 	for _, c := range certs {
 		f, seen := first[c.Host]
-		if !seen {
-			order = append(order, c.Host)
-		}
+		order = lists.Add(order, c.Host)
 		if !seen || !c.NotAfter.IsZero() && (f.NotAfter.IsZero() || c.NotAfter.Before(f.NotAfter)) {
 			first[c.Host] = c
 		}

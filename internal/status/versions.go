@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/release"
@@ -60,10 +61,7 @@ func (s *Status) versions(ob *observe.Observation) {
 			one.Running = append(one.Running, Running{is, hosts})
 		}
 		slices.SortFunc(one.Running, func(a, b Running) int {
-			if a.Version == one.File || b.Version == one.File {
-				return model.Rank(b.Version == one.File) - model.Rank(a.Version == one.File)
-			}
-			return strings.Compare(a.Version, b.Version)
+			return cmp.Or(model.Rank(b.Version == one.File)-model.Rank(a.Version == one.File), strings.Compare(a.Version, b.Version))
 		})
 		if len(one.Running) > 0 && one.asFile() {
 			one.Advice = release.Advice(strings.Replace(one.Component, model.APIServer.String(), "kubernetes", 1), one.File)
@@ -86,9 +84,7 @@ func (s Status) agreed() string {
 		if v.Component == model.Etcd.String() || v.Component == model.Containerd.String() {
 			name = v.Component
 		}
-		if l := name + " " + v.File; !slices.Contains(says, l) {
-			says = append(says, l)
-		}
+		says = lists.Add(says, name+" "+v.File)
 	}
 	return strings.Join(says, ", ")
 }

@@ -73,8 +73,7 @@ func clean(ctx context.Context, h host.Host, at layout.Layout, cluster string, o
 			out.Gone = append(out.Gone, what)
 		}
 	}
-	var exit *host.ExitError
-	if errors.As(err, &exit) && strings.TrimSpace(exit.Stderr) != "" {
+	if exit, is := errors.AsType[*host.ExitError](err); is && strings.TrimSpace(exit.Stderr) != "" {
 		err = host.Errorf(h.Name(), "%s", strings.TrimSpace(exit.Stderr)) // the script's own words suffice
 	}
 	return out, err

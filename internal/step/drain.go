@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/kubeapi"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
 	"quorate.dev/quorate/internal/step/need"
@@ -132,11 +133,5 @@ func (s Drain) Do(ctx context.Context, e Env) error {
 }
 
 func named(pods []kubeapi.Pod, which func(kubeapi.Pod) bool) string {
-	var out []string
-	for _, p := range pods {
-		if which(p) {
-			out = append(out, p.String())
-		}
-	}
-	return strings.Join(out, ", ")
+	return strings.Join(lists.Map(lists.Where(pods, which), kubeapi.Pod.String), ", ")
 }
