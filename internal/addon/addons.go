@@ -46,11 +46,10 @@ const (
 // which they are applied. ca is the cluster's CA as PEM; only what is public
 // says it, and no digest depends on it.
 func Addons(sc component.Scene, ca []byte) ([]Addon, error) {
-	base, dns, err := origins[sc.Layout.Origin](sc, ca)
+	out, dns, err := origins[sc.Layout.Origin](sc, ca)
 	if err != nil {
 		return nil, err
 	}
-	out := base
 	if len(sc.CNIManifest) > 0 {
 		cni, err := manifest(sc.CNIManifest)
 		if err != nil {

@@ -40,13 +40,10 @@ func metricsServer(sc component.Scene) []runtime.Object {
 			LivenessProbe: &corev1.Probe{ProbeHandler: httpProbe("/livez", "https", corev1.URISchemeHTTPS), PeriodSeconds: 10, FailureThreshold: 3},
 			ReadinessProbe: &corev1.Probe{ProbeHandler: httpProbe("/readyz", "https", corev1.URISchemeHTTPS), InitialDelaySeconds: 5,
 				PeriodSeconds: 5},
-			SecurityContext: func() *corev1.SecurityContext {
-				s := noPrivileges()
-				s.RunAsNonRoot, s.RunAsUser = new(true), new(int64(1000))
-				return s
-			}(),
+			SecurityContext: noPrivileges(),
 		},
 	}
+	w.container.SecurityContext.RunAsNonRoot, w.container.SecurityContext.RunAsUser = new(true), new(int64(1000))
 	read := []string{"get", "list", "watch"}
 	reader := clusterRole("system:aggregated-metrics-reader",
 		rbacv1.PolicyRule{APIGroups: []string{"metrics.k8s.io"}, Resources: []string{"pods", "nodes"}, Verbs: read})

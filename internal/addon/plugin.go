@@ -9,6 +9,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 var (
@@ -34,8 +36,7 @@ func Plugin(published []byte, pods string) (text []byte, images []string, err er
 			}
 		}
 	}
-	slices.Sort(images)
-	return text, slices.Compact(images), err
+	return text, lists.Set(images), err
 }
 
 // Daemons are the DaemonSets of a manifest.

@@ -205,21 +205,11 @@ func (f *Survey) lookFurther(ctx context.Context) {
 }
 
 // reached are the machines that were seen.
-func (f Survey) reached() (out []Machine) {
-	for _, m := range f.Machines {
-		if m.Seen.Err == nil {
-			out = append(out, m)
-		}
-	}
-	return out
+func (f Survey) reached() []Machine {
+	return lists.Where(f.Machines, func(m Machine) bool { return m.Seen.Err == nil })
 }
 
 // controlPlanes are those that were seen.
-func (f Survey) controlPlanes() (out []Machine) {
-	for _, m := range f.reached() {
-		if m.ControlPlane() {
-			out = append(out, m)
-		}
-	}
-	return out
+func (f Survey) controlPlanes() []Machine {
+	return lists.Where(f.reached(), Machine.ControlPlane)
 }

@@ -15,6 +15,7 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/workload"
 )
 
@@ -76,12 +77,7 @@ func flagsOf(argv []string) map[string][]string {
 
 // Process is the first of a name that runs, and whether there is one.
 func (s Seen) Process(name string) (Process, bool) {
-	for _, p := range s.Processes {
-		if p.Name == name {
-			return p, true
-		}
-	}
-	return Process{}, false
+	return lists.Find(s.Processes, func(p Process) bool { return p.Name == name })
 }
 
 // Flag is the last value of a flag of a process, or while that does not run, of its

@@ -9,13 +9,14 @@ import (
 
 	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/pki"
 )
 
 // Renewed are the files of a host whose certificates end soon, with new ones that say the
 // same. Certs are the certificates by path, with the files of their keys; a kubeconfig
 // holds both.
-func Renewed(found map[string]File, certs map[string]string, shared pki.Shared, now time.Time) (out []host.File, err error) {
+func Renewed(found map[string]File, certs map[string]string, shared pki.Shared, now time.Time) ([]host.File, error) {
 	some, err := shared.Authority(pki.AnyCA)
 	if err != nil {
 		return nil, err
@@ -57,8 +58,5 @@ func Renewed(found map[string]File, certs map[string]string, shared pki.Shared, 
 		}
 		put(at, []byte(conf.Text()))
 	}
-	for _, at := range slices.Sorted(maps.Keys(files)) {
-		out = append(out, files[at])
-	}
-	return out, nil
+	return lists.Map(slices.Sorted(maps.Keys(files)), func(at string) host.File { return files[at] }), nil
 }

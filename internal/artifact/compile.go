@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/localfile"
 )
 
@@ -17,10 +18,7 @@ import (
 // brought, then the packages counted, then compiled.
 func compile(ctx context.Context, g golang, targets []target, tags string, flags []string, out string, fetching func(string),
 	tell telling) error {
-	var pkgs []string
-	for _, t := range targets {
-		pkgs = append(pkgs, t.pkg)
-	}
+	pkgs := lists.Map(targets, func(t target) string { return t.pkg })
 	deps, err := g.run(ctx, fetching, append([]string{"list", "-deps", tags}, pkgs...)...)
 	if err != nil {
 		return err

@@ -127,11 +127,7 @@ func kubeStamps(pkg string) []string {
 
 // under makes targets whose package is prefix + name.
 func under(prefix string, names ...string) []target {
-	var out []target
-	for _, n := range names {
-		out = append(out, target{name: n, pkg: prefix + n})
-	}
-	return out
+	return lists.Map(names, func(n string) target { return target{name: n, pkg: prefix + n} })
 }
 
 // labDNS ends the version of a CoreDNS for labs: it is built from the module with
@@ -196,13 +192,7 @@ func (r recipe) key(v Versions, arch, toolchain string) Key {
 }
 
 func (r recipe) pick(names []string) []target {
-	var out []target
-	for _, t := range r.targets {
-		if slices.Contains(names, t.name) {
-			out = append(out, t)
-		}
-	}
-	return out
+	return lists.Where(r.targets, func(t target) bool { return slices.Contains(names, t.name) })
 }
 
 // stamp fills in the words VERSION, MAJOR, MINOR, SUM (the module's checksum,

@@ -30,6 +30,7 @@ import (
 
 	"quorate.dev/quorate/internal/balancer/config"
 	"quorate.dev/quorate/internal/balancer/witness"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Every is how often rates are counted and backends that left are looked after.
@@ -96,10 +97,8 @@ func (b *Balancer) Apply(f config.File, digest string) error {
 	defer b.applying.Unlock()
 	old := b.snapshot()
 	find := func(name string) *way {
-		if i := slices.IndexFunc(old, func(w *way) bool { return w.name == name }); i >= 0 {
-			return old[i]
-		}
-		return nil
+		w, _ := lists.Find(old, func(w *way) bool { return w.name == name })
+		return w
 	}
 	var ready []prepared
 	for _, c := range f.Ways {
@@ -255,8 +254,6 @@ func (b *Balancer) View() View {
 	}
 	ways := slices.Clone(b.ways)
 	b.mu.Unlock()
-	for _, w := range ways {
-		v.Ways = append(v.Ways, w.view())
-	}
+	v.Ways = lists.Map(ways, (*way).view)
 	return v
 }

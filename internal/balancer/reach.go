@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/balancer/relay"
 	"quorate.dev/quorate/internal/balancer/wire"
+	"quorate.dev/quorate/internal/lists"
 )
 
 const (
@@ -209,7 +210,7 @@ func (w *way) race(s *session, st start, slow *attempt, backends []*backend, tri
 	for len(running) > 0 {
 		select {
 		case o := <-outcomes:
-			running = without(running, o.attempt)
+			running = lists.Without(running, []*attempt{o.attempt})
 			if o.err == nil {
 				return o.attempt
 			}
@@ -254,16 +255,6 @@ func closeLosers(running []*attempt, outcomes chan outcome) {
 			(<-outcomes).drop()
 		}
 	}()
-}
-
-func without(all []*attempt, a *attempt) []*attempt {
-	var rest []*attempt
-	for _, other := range all {
-		if other != a {
-			rest = append(rest, other)
-		}
-	}
-	return rest
 }
 
 // gain and spend keep the budget of hedges.

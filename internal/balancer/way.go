@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/balancer/health"
 	"quorate.dev/quorate/internal/balancer/relay"
 	"quorate.dev/quorate/internal/balancer/witness"
+	"quorate.dev/quorate/internal/lists"
 )
 
 const (
@@ -288,12 +289,8 @@ func (w *way) forget(now time.Time) (plan check.Plan, changed bool) {
 }
 
 func (w *way) byKey(k string) *backend {
-	for _, b := range w.all {
-		if b.key == k {
-			return b
-		}
-	}
-	return nil
+	b, _ := lists.Find(w.all, func(b *backend) bool { return b.key == k })
+	return b
 }
 
 // mostPending is how many connections may wait for their ClientHello. Beyond

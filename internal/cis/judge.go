@@ -119,11 +119,7 @@ func fieldOf(config map[string]any, path []string) (string, bool) {
 		}
 		return "", true
 	case []any:
-		var out []string
-		for _, e := range v {
-			out = append(out, fmt.Sprint(e))
-		}
-		return strings.Join(out, ","), true
+		return strings.Join(lists.Map(v, func(e any) string { return fmt.Sprint(e) }), ","), true
 	case float64:
 		return strconv.FormatFloat(v, 'f', -1, 64), true
 	}

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/engine"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/page"
 	"quorate.dev/quorate/internal/plan"
@@ -203,6 +203,5 @@ func acceptable(p plan.Plan, outage bool) error {
 	if len(says) == 0 {
 		return nil
 	}
-	slices.Sort(says)
-	return fmt.Errorf("%w: %s; to proceed, pass --accept-outage", errRefused, strings.Join(slices.Compact(says), "; "))
+	return fmt.Errorf("%w: %s; to proceed, pass --accept-outage", errRefused, strings.Join(lists.Set(says), "; "))
 }

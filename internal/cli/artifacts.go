@@ -16,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/goal"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/release"
 	"quorate.dev/quorate/internal/spec"
 )
@@ -117,7 +118,8 @@ func (a *wanted) get(cmd *cobra.Command) (v artifact.Versions, files []artifact.
 	for _, arch := range a.archs {
 		programs, sets := a.needed(file, arch)
 		for _, at := range way {
-			view := artifactProgress(cmd.ErrOrStderr(), at, artifact.Parts(programs, setNames(sets)...))
+			names := lists.Map(sets, func(s artifact.Needed) string { return s.Set })
+			view := artifactProgress(cmd.ErrOrStderr(), at, artifact.Parts(programs, names...))
 			more, err := bring(ctx, src, at, arch, programs, sets, view.on)
 			if view.close(); err != nil {
 				return v, nil, err
@@ -159,11 +161,7 @@ func (a *wanted) needed(file *spec.Cluster, arch string) (programs []string, set
 		}
 	}
 	for _, n := range sets {
-		for _, p := range n.Programs {
-			if !slices.Contains(programs, p) {
-				programs = append(programs, p)
-			}
-		}
+		programs = lists.Add(programs, n.Programs...)
 	}
 	if a.test {
 		last := sets[len(sets)-1]
@@ -174,13 +172,6 @@ func (a *wanted) needed(file *spec.Cluster, arch string) (programs []string, set
 		sets = append(sets, last)
 	}
 	return programs, sets
-}
-
-func setNames(sets []artifact.Needed) (out []string) {
-	for _, s := range sets {
-		out = append(out, s.Set)
-	}
-	return out
 }
 
 func artifactsBuild() *cobra.Command {

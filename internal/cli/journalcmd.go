@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/engine"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/page"
 	"quorate.dev/quorate/internal/spec"
 )
@@ -91,9 +92,7 @@ func chooseJournal(cmd *cobra.Command, about clusterAbout, id string) (dirs []st
 		return nil, usageError{fmt.Errorf("--id %s: no journal of such a cluster %s; there are: %s", id, about.Name,
 			strings.Join(others, ", "))}
 	}
-	for _, k := range chosen {
-		dirs = append(dirs, k.dir)
-	}
+	dirs = lists.Map(chosen, func(k keptJournal) string { return k.dir })
 	if id == "" {
 		pending, err := about.dir() // about has no id here
 		if err != nil {

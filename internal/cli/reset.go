@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/engine"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/spec"
@@ -73,12 +74,7 @@ instead: that moves its duties elsewhere first.`,
 
 // resetOf says what a reset takes, and of hosts that others have set up what it leaves.
 func resetOf(file *spec.Cluster, ids []model.HostID) string {
-	var found []model.HostID
-	for _, id := range ids {
-		if file.IsFound(string(id)) {
-			found = append(found, id)
-		}
-	}
+	found := lists.Where(ids, func(id model.HostID) bool { return file.IsFound(string(id)) })
 	text := fmt.Sprintf("This removes the cluster %s from %s.\n", file.Metadata.Name, model.Join(ids, ", "))
 	if len(found) > 0 {
 		text += fmt.Sprintf("Not set up by quorate: %s. Reset ends the cluster's pods there and disables the kubelet. What kubeadm wrote,\n"+

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
@@ -209,11 +210,7 @@ func (c Scene) hostKubelet() spec.HostKubelet {
 
 // environment are lines of a unit with the user's own variables for one component.
 func (c Scene) environment(component string) []string {
-	var out []string
-	for _, e := range c.Spec.Components[component].ExtraEnvs {
-		out = append(out, workload.Environment(e.Name, e.Value))
-	}
-	return out
+	return lists.Map(c.Spec.Components[component].ExtraEnvs, func(e spec.Env) string { return edit.Environment(e.Name, e.Value) })
 }
 
 // anyAddress is the address that listens on all interfaces of Self's family.

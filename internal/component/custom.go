@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/kubeadm"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/workload"
@@ -70,13 +71,8 @@ func (c Scene) mark(v model.Component, patches []spec.Patch) string {
 func (c Scene) PatchesOf(v model.Component) []spec.Patch { return c.PatchesFor(v.String()) }
 
 // PatchesFor are the user's patches of one target.
-func (c Scene) PatchesFor(target string) (out []spec.Patch) {
-	for _, p := range c.Patches {
-		if p.Target == target {
-			out = append(out, p)
-		}
-	}
-	return out
+func (c Scene) PatchesFor(target string) []spec.Patch {
+	return lists.Where(c.Patches, func(p spec.Patch) bool { return p.Target == target })
 }
 
 // patchFiles are the patches as they lie on a host for kubeadm, the one that sets

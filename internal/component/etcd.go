@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
@@ -101,7 +102,7 @@ ExecStartPre=+/bin/sh -c 'test -d ` + at.Member() + ` || test -e ` + at.Bootstra
 		` || { echo "there is no data, and an empty member must not come back as the one it was: run quorate apply" >&2; exit 1; }'
 ExecStartPre=+-/bin/sh -c '` + etcd.RaiseFence(own.Fence) + `'
 ExecStartPre=+/bin/chown -R ` + user + `:` + user + ` ` + at.Data + `
-ExecStart=` + strings.Join(append([]string{c.Layout.Program("etcd")}, lists.Map(args, workload.Quote)...), " \\\n  ") + `
+ExecStart=` + strings.Join(append([]string{c.Layout.Program("etcd")}, lists.Map(args, edit.Quote)...), " \\\n  ") + `
 ExecStartPost=+/usr/bin/install -D -m 0644 /dev/null ` + own.Bootstrapped + `
 ExecStartPost=+/bin/rm -f ` + at.Bootstrap + `
 Restart=always

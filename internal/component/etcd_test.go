@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/component"
 	"quorate.dev/quorate/internal/component/componenttest"
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/topology"
@@ -68,7 +69,7 @@ func TestQuote(t *testing.T) {
 	for in, want := range map[string]string{
 		"--a=b": "--a=b", "": `""`, "a b": `"a b"`, "50%": "50%%", "$HOME": "$$HOME", `a"b\c`: `"a\"b\\c"`, ";": `";"`,
 	} {
-		if got := workload.Quote(in); got != want {
+		if got := edit.Quote(in); got != want {
 			t.Errorf("quote(%q) = %s, not %s", in, got, want)
 		}
 	}

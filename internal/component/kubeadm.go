@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/kubeadm"
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
@@ -132,11 +133,8 @@ func kubeadmEtcd(sc Scene, args []kubeadm.Arg) kubeadm.Etcd {
 func (c Scene) externalEtcd() bool { return c.Spec.Etcd.Topology == spec.TopologyExternal }
 
 // etcdEndpoints are the members in an order that is the same on all hosts.
-func etcdEndpoints(sc Scene) (out []string) {
-	for _, n := range topology.ByName(sc.EtcdMembers) {
-		out = append(out, sc.Layout.Etcd.ClientURL(n.Address))
-	}
-	return out
+func etcdEndpoints(sc Scene) []string {
+	return lists.Map(topology.ByName(sc.EtcdMembers), func(n topology.Node) string { return sc.Layout.Etcd.ClientURL(n.Address) })
 }
 
 func hours(days int) string { return fmt.Sprintf("%dh0m0s", days*24) }

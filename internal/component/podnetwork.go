@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/spec"
@@ -137,7 +138,7 @@ func routesWatch(sc Scene, family string) string {
 		"StartLimitIntervalSec=0",
 		"",
 		"[Service]",
-		"ExecStart=/bin/sh -c " + workload.Quote(script),
+		"ExecStart=/bin/sh -c " + edit.Quote(script),
 		"Restart=always",
 		"TimeoutStopSec=1", // with cgroup v1 systemd may miss that the last process has ended
 		"CapabilityBoundingSet=CAP_NET_ADMIN",

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/topology"
-	"quorate.dev/quorate/internal/workload"
 )
 
 // A router would not know where pods are, so across one their packets go by VXLAN (RFC 7348). Nothing
@@ -50,7 +50,7 @@ func tunnelCommands(sc Scene, far []topology.Node) (out []string) {
 		return nil
 	}
 	out = append(out, fmt.Sprintf("-/sbin/ip link add %s address %s type vxlan id %s dstport %s local %s dev %s nolearning",
-		tunnelLink, tunnelMAC(sc.Self), routeProtocol, TunnelPort, sc.Self.Address, workload.Quote(sc.Interface)))
+		tunnelLink, tunnelMAC(sc.Self), routeProtocol, TunnelPort, sc.Self.Address, edit.Quote(sc.Interface)))
 	for _, p := range sharesOf(sc.Self) {
 		out = append(out, fmt.Sprintf("/sbin/ip address replace %s dev %s%s", p.Addr(), tunnelLink, byFamily(p.Addr(), "", " nodad")))
 	}
@@ -82,10 +82,7 @@ func tunnelFilter(sc Scene, far []topology.Node) (text string) {
 	if len(far) == 0 {
 		return ""
 	}
-	var ends []string
-	for _, n := range far {
-		ends = append(ends, n.Address)
-	}
+	ends := lists.Map(far, func(n topology.Node) string { return n.Address })
 	for i, p := range sharesOf(sc.Self) {
 		family, from := byFamily(p.Addr(), "ip", "ip6"), ""
 		if i == 0 {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lblint"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Balancer is a configuration of nginx (upstreams of its stream block) or HAProxy
@@ -34,7 +35,7 @@ func (b Balancer) Kind() string { return b.kind }
 func (b Balancer) Pools() []lblint.Pool { return b.pools }
 
 func (b Balancer) pool(name string) (lblint.Pool, error) {
-	found := slices.DeleteFunc(slices.Clone(b.pools), func(p lblint.Pool) bool { return p.Name != name })
+	found := lists.Where(b.pools, func(p lblint.Pool) bool { return p.Name == name })
 	if len(found) != 1 {
 		return lblint.Pool{}, fmt.Errorf("it has %d pools called %q; one is expected", len(found), name)
 	}
@@ -46,12 +47,7 @@ func (b Balancer) server(pool, address string) (lblint.PoolServer, error) {
 	if err != nil {
 		return lblint.PoolServer{}, err
 	}
-	var found []lblint.PoolServer
-	for _, s := range p.Servers {
-		if s.Address == address {
-			found = append(found, s)
-		}
-	}
+	found := lists.Where(p.Servers, func(s lblint.PoolServer) bool { return s.Address == address })
 	if len(found) != 1 {
 		return lblint.PoolServer{}, fmt.Errorf("its pool %q has %d servers at %s; one is expected", pool, len(found), address)
 	}

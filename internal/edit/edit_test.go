@@ -124,9 +124,8 @@ func TestUnitVariables(t *testing.T) {
 	if _, err := u.Set("initial-cluster", "a b"); err == nil {
 		t.Error("a value with a blank was written into a variable")
 	}
-	paths, may, err := EnvironmentFilesOf(File{"etcd.service", service})
-	if err != nil || fmt.Sprint(paths) != "[/etc/etcd.env]" || !may["/etc/etcd.env"] {
-		t.Error(paths, may, err)
+	if paths := u.Setting("Service", "EnvironmentFile"); fmt.Sprint(paths) != "[-/etc/etcd.env]" {
+		t.Error(paths)
 	}
 }
 

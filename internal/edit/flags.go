@@ -2,6 +2,7 @@ package edit
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -75,11 +76,15 @@ func (f Flags) Names() (out []string) {
 
 // Equal says whether two command lines say the same, in whatever order the flags
 // stand.
-func (f Flags) Equal(g Flags) bool { return f.without("").equalTo(g.without("")) }
+func (f Flags) Equal(g Flags) bool { return f.equalBut("", g) }
+
+func (f Flags) equalBut(name string, g Flags) bool {
+	return maps.EqualFunc(f.without(name), g.without(name), slices.Equal)
+}
 
 // without are all flags but one, each with its values.
-func (f Flags) without(name string) flagMap {
-	out := flagMap{}
+func (f Flags) without(name string) map[string][]string {
+	out := map[string][]string{}
 	for _, one := range f {
 		if !same(one.Name, name) {
 			key := strings.ReplaceAll(one.Name, "_", "-")
@@ -87,20 +92,6 @@ func (f Flags) without(name string) flagMap {
 		}
 	}
 	return out
-}
-
-type flagMap map[string][]string
-
-func (m flagMap) equalTo(n flagMap) bool {
-	if len(m) != len(n) {
-		return false
-	}
-	for name, values := range m {
-		if other, there := n[name]; !there || !slices.Equal(values, other) {
-			return false
-		}
-	}
-	return true
 }
 
 // ReadArguments reads the arguments of a process, without its program.
@@ -198,7 +189,7 @@ func verified(before, after Flags, name string, values []string) error {
 	switch {
 	case !slices.Equal(after.Get(name), values):
 		return fmt.Errorf("--%s cannot be set to %q here: it would read %q. Change it by hand", name, values, after.Get(name))
-	case !before.without(name).equalTo(after.without(name)):
+	case !before.equalBut(name, after):
 		return fmt.Errorf("--%s cannot be changed here without another flag changing too. Change it by hand", name)
 	}
 	return nil

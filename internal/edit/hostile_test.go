@@ -27,7 +27,7 @@ func FuzzUnitText(f *testing.F) {
 				continue
 			}
 			again, err := ReadUnitEnv("ETCD_", changed.Files()[:1], changed.Files()[1])
-			if err != nil || again.Flags().One(name) != "other" || !again.Flags().without(name).equalTo(u.Flags().without(name)) {
+			if err != nil || again.Flags().One(name) != "other" || !again.Flags().equalBut(name, u.Flags()) {
 				t.Fatalf("--%s: %v\n%q\n%q", name, err, u.Files(), changed.Files())
 			}
 		}

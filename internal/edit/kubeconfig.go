@@ -87,12 +87,7 @@ func (d document) named(list, key, name string) []string {
 func (k Kubeconfig) Text() string { return k.doc.text }
 
 // Get is the value of a knob; "" when it is not there.
-func (k Kubeconfig) Get(f Field) string {
-	if n := k.doc.find(k.path(f)...); n != nil && n.Kind == yaml.ScalarNode {
-		return n.Value
-	}
-	return ""
-}
+func (k Kubeconfig) Get(f Field) string { return k.doc.scalar(k.path(f)...) }
 
 func (k Kubeconfig) path(f Field) []string {
 	return append(slices.Clone(k.in[fields[f].in]), fields[f].key)

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Pod is a static pod manifest as it was found. Its settings are those of its first
@@ -58,10 +60,7 @@ func ReadPod(text string) (Pod, error) {
 			p.words = append(p.words, place{list, i})
 		}
 	}
-	var words []string
-	for _, w := range p.words {
-		words = append(words, w.node().Value)
-	}
+	words := lists.Map(p.words, func(w place) string { return w.node().Value })
 	if len(words) > 0 && !strings.HasPrefix(words[0], "-") {
 		p.program, words, p.words = words[:1], words[1:], p.words[1:]
 	}
@@ -80,12 +79,7 @@ func (p Pod) Image() string { return p.Scalar("spec", "containers", "0", "image"
 
 // Scalar is the value at a path of keys, and numbers of items; "" when there is
 // none.
-func (p Pod) Scalar(path ...string) string {
-	if n := p.doc.find(path...); n != nil && n.Kind == yaml.ScalarNode {
-		return n.Value
-	}
-	return ""
-}
+func (p Pod) Scalar(path ...string) string { return p.doc.scalar(path...) }
 
 // SetImage gives the container an image.
 func (p Pod) SetImage(image string) (Pod, error) {
@@ -211,13 +205,6 @@ func (d document) edited(edits []edit, change func(root *yaml.Node)) (document, 
 
 // sameNodes compares what two documents say, whatever their quotes.
 func sameNodes(a, b *yaml.Node) bool {
-	if a.Kind != b.Kind || a.Value != b.Value || len(a.Content) != len(b.Content) {
-		return false
-	}
-	for i := range a.Content {
-		if !sameNodes(a.Content[i], b.Content[i]) {
-			return false
-		}
-	}
-	return a.Kind != yaml.ScalarNode || a.ShortTag() == b.ShortTag()
+	return a.Kind == b.Kind && a.Value == b.Value && slices.EqualFunc(a.Content, b.Content, sameNodes) &&
+		(a.Kind != yaml.ScalarNode || a.ShortTag() == b.ShortTag())
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Unit is a systemd service as it was found: its unit file, its drop-ins and the
@@ -23,7 +25,7 @@ type Unit struct {
 }
 
 // ReadUnit reads a service: its unit file, then the drop-ins in the order in
-// which systemd reads them, and the environment files (EnvironmentFilesOf).
+// which systemd reads them, and the environment files that they name.
 func ReadUnit(unit []File, env ...File) (Unit, error) { return ReadUnitEnv("", unit, env...) }
 
 // ReadUnitEnv reads a service whose program takes flags from its environment too,
@@ -76,31 +78,8 @@ func (u Unit) effective(section, key string) (out []setting) {
 }
 
 // Setting is what counts for a key of a section, such as User in Service.
-func (u Unit) Setting(section, key string) (out []string) {
-	for _, s := range u.effective(section, key) {
-		out = append(out, s.value)
-	}
-	return out
-}
-
-// EnvironmentFilesOf are the paths that unit files name in EnvironmentFile=, in
-// their order. May says of which it is no fault when they are not there.
-func EnvironmentFilesOf(unit ...File) (paths []string, may map[string]bool, err error) {
-	u := Unit{}
-	for i, f := range unit {
-		found, err := readSettings(i, f.Path, f.Text)
-		if err != nil {
-			return nil, nil, err
-		}
-		u.settings = append(u.settings, found...)
-	}
-	may = map[string]bool{}
-	for _, p := range u.Setting("Service", "EnvironmentFile") {
-		path := strings.TrimPrefix(p, "-")
-		paths = append(paths, path)
-		may[path] = path != p
-	}
-	return paths, may, nil
+func (u Unit) Setting(section, key string) []string {
+	return lists.Map(u.effective(section, key), func(s setting) string { return s.value })
 }
 
 // readVariables reads the environment. What comes later counts, and files count
@@ -112,7 +91,7 @@ func (u *Unit) readVariables() error {
 			return fmt.Errorf("%s: Environment: %w", u.files[s.file].Path, err)
 		}
 		for _, w := range words {
-			eq := slices.IndexFunc(w.bytes, func(d decoded) bool { return d.b == '=' })
+			eq := equals(w)
 			if eq < 0 {
 				continue
 			}
@@ -192,11 +171,8 @@ func (u Unit) Program() string { return u.program }
 func (u Unit) Flags() Flags { return u.flags }
 
 // Words are its arguments as the program gets them, flags and others.
-func (u Unit) Words() (out []string) {
-	for _, a := range u.args {
-		out = append(out, a.text)
-	}
-	return out
+func (u Unit) Words() []string {
+	return lists.Map(u.args, func(a arg) string { return a.text })
 }
 
 // Files are the unit files and environment files, in the order in which they were

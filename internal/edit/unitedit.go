@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // arg is one word that the program gets, and where it comes from.
@@ -29,11 +31,7 @@ func (u Unit) expand(w word, literal bool) ([]arg, error) {
 		if err != nil {
 			return nil, fmt.Errorf("$%s: %w", name, err)
 		}
-		var out []arg
-		for _, one := range words {
-			out = append(out, arg{word: one, text: one.text(), eq: equals(one), inVar: true})
-		}
-		return out, nil
+		return lists.Map(words, func(one word) arg { return arg{word: one, text: one.text(), eq: equals(one), inVar: true} }), nil
 	}
 	a := arg{word: w, eq: equals(w)}
 	var b strings.Builder
@@ -61,13 +59,19 @@ func (u Unit) expand(w word, literal bool) ([]arg, error) {
 
 func equals(w word) int { return slices.IndexFunc(w.bytes, func(d decoded) bool { return d.b == '=' }) }
 
-// quoteWord writes a word of ExecStart so that systemd reads it back unchanged.
-func quoteWord(s string) string {
+// Quote writes one word of ExecStart so that systemd reads it back unchanged
+// (systemd.service(5), "Command lines"; systemd.unit(5), "Specifiers").
+func Quote(s string) string {
 	s = specifiers.Replace(s)
 	if s != "" && !strings.ContainsAny(s, " \t\n\r\"'\\;") {
 		return s
 	}
 	return `"` + escapes.Replace(s) + `"`
+}
+
+// Environment is a line of a unit that sets a variable.
+func Environment(name, value string) string {
+	return `Environment="` + strings.ReplaceAll(escapes.Replace(name+"="+value), "%", "%%") + `"`
 }
 
 var (
@@ -123,7 +127,7 @@ func (u Unit) replaceValue(a arg, value, whole string) ([]edit, error) {
 }
 
 func (u Unit) replaceWord(a arg, whole string) ([]edit, error) {
-	with := quoteWord(whole)
+	with := Quote(whole)
 	if a.inVar {
 		if with = whole; !plainValue.MatchString(whole) {
 			return nil, errInVariable
@@ -237,7 +241,7 @@ func (u Unit) insert(behind *Flag, name, value string) ([]edit, error) {
 			between = " \\\r\n" + text[start:a.from]
 		}
 	}
-	return []edit{{a.file, a.to, a.to, between + quoteWord(flag)}}, nil
+	return []edit{{a.file, a.to, a.to, between + Quote(flag)}}, nil
 }
 
 // lastWord is the last of ExecStart itself.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -60,6 +61,14 @@ func (d document) find(path ...string) *yaml.Node {
 		n = value(n, p)
 	}
 	return n
+}
+
+// scalar is the value at a path; "" when there is none.
+func (d document) scalar(path ...string) string {
+	if n := d.find(path...); n != nil && n.Kind == yaml.ScalarNode {
+		return n.Value
+	}
+	return ""
 }
 
 // offset is where a node begins: yaml counts characters, not bytes.
@@ -119,12 +128,7 @@ func inFlow(root, n *yaml.Node, flow bool) bool {
 	if root == n {
 		return flow
 	}
-	for _, c := range root.Content {
-		if inFlow(c, n, flow || root.Style&yaml.FlowStyle != 0) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(root.Content, func(c *yaml.Node) bool { return inFlow(c, n, flow || root.Style&yaml.FlowStyle != 0) })
 }
 
 // written is a value in the style of the scalar that it replaces.
@@ -149,10 +153,8 @@ func written(old, value string, flow bool) string {
 
 // printable values are those that every style can hold on one line.
 func printable(value string) error {
-	for _, r := range value {
-		if r == utf8.RuneError || !strconv.IsPrint(r) {
-			return errors.New("a value with control characters is not written")
-		}
+	if strings.ContainsFunc(value, func(r rune) bool { return r == utf8.RuneError || !strconv.IsPrint(r) }) {
+		return errors.New("a value with control characters is not written")
 	}
 	return nil
 }

@@ -147,16 +147,16 @@ func (d DeferredError) Error() string {
 // Unreached says that some of it waits for hosts that do not answer.
 func (d DeferredError) Unreached() bool {
 	return slices.ContainsFunc(d.Steps, func(r plan.Refused) bool {
-		var away plan.UnreachedError
-		return errors.As(r.Err, &away) && !away.Barred
+		away, is := errors.AsType[plan.UnreachedError](r.Err)
+		return is && !away.Barred
 	})
 }
 
 // Missed says that all hosts that do not answer were seen to be missing.
 func (d DeferredError) Missed() bool {
 	return !slices.ContainsFunc(d.Steps, func(r plan.Refused) bool {
-		var away plan.UnreachedError
-		return errors.As(r.Err, &away) && !away.Missed
+		away, is := errors.AsType[plan.UnreachedError](r.Err)
+		return is && !away.Missed
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/kubeapi"
@@ -76,10 +77,8 @@ func (e *Engine) Forget(ctx context.Context, ob *observe.Observation, id model.H
 	if err != nil {
 		return err
 	}
-	for _, d := range list {
-		if d.Name == string(id) {
-			return errors.New("it was taken off the list of removed hosts and is on it again: is another quorate running?")
-		}
+	if slices.ContainsFunc(list, func(d kubeapi.Departed) bool { return d.Name == string(id) }) {
+		return errors.New("it was taken off the list of removed hosts and is on it again: is another quorate running?")
 	}
 	return nil
 }

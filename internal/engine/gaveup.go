@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
 	"quorate.dev/quorate/internal/step"
@@ -39,9 +40,6 @@ func (g gaveUp) leaveOut(have *model.Cluster) {
 
 // err is why the hosts were given up; nil when none was.
 func (g gaveUp) err() error {
-	var all []error
-	for _, id := range slices.Sorted(maps.Keys(g)) {
-		all = append(all, g[id])
-	}
+	all := lists.Map(slices.Sorted(maps.Keys(g)), func(id model.HostID) error { return g[id] })
 	return errors.Join(all...)
 }

@@ -172,25 +172,22 @@ func (l *lock) keep(ctx context.Context, first chan<- error, lost context.Cancel
 	begun := time.Now()
 	for ctx.Err() == nil {
 		err := l.hold(ctx, func() { tell(nil) })
-		var held Held
-		if errors.As(err, &held) && held.By.Run != l.run && !told && time.Since(begun) < l.beat/2 {
+		held, taken := errors.AsType[Held](err)
+		if taken && held.By.Run != l.run && !told && time.Since(begun) < l.beat/2 {
 			time.Sleep(l.beat / 20) // a run that was just killed lets go in a moment
 			continue
 		}
-		if errors.As(err, &held) && held.By.Run != l.run {
+		if taken && held.By.Run != l.run {
 			if told {
 				lost(LockLostError{held})
 			}
 			tell(held)
 			return
 		}
-		if !errors.As(err, &held) { // our own, not yet ended there: try again
+		if !taken { // our own, not yet ended there: try again
 			tell(err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(l.beat / 2):
-		}
+		pause(ctx, l.beat/2)
 	}
 	tell(ctx.Err())
 }
@@ -206,8 +203,7 @@ func (l *lock) hold(ctx context.Context, holding func()) error {
 		said, err := host.Ask(context.WithoutCancel(ctx), l.host, host.Script{What: "hold the lock", Text: lockScript,
 			Args: []string{l.dir, l.info, silence}, Stdin: out})
 		out.CloseWithError(io.ErrClosedPipe)
-		var exit *host.ExitError
-		if errors.As(err, &exit) && exit.Code == lockTaken {
+		if exit, is := errors.AsType[*host.ExitError](err); is && exit.Code == lockTaken {
 			held := Held{Host: model.HostID(l.host.Name())}
 			_ = json.Unmarshal([]byte(said.Text("holder")), &held.By) // nothing readable: somebody
 			err = held
@@ -248,14 +244,9 @@ func (l *lock) hold(ctx context.Context, holding func()) error {
 
 // beats shows that the holder lives, until the pipe is closed.
 func (l *lock) beats(ctx context.Context, in *io.PipeWriter) {
-	for {
-		select {
-		case <-ctx.Done():
+	for pause(ctx, l.beat) == nil {
+		if _, err := in.Write([]byte{'.'}); err != nil {
 			return
-		case <-time.After(l.beat):
-			if _, err := in.Write([]byte{'.'}); err != nil {
-				return
-			}
 		}
 	}
 }

@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/model"
@@ -37,18 +36,15 @@ func lostQuorum(c model.Cluster) string {
 
 // lostMembers says what of etcd's members is missing.
 func lostMembers(c model.Cluster) string {
-	var names []string
-	for _, id := range c.SilentMembers() {
-		names = append(names, string(id))
-	}
+	names := c.SilentMembers()
 	switch len(names) {
 	case 0:
 		return "too many of its members have no usable data"
 	case 1:
-		return names[0] + " does not answer"
+		return string(names[0]) + " does not answer"
 	}
 	last := len(names) - 1
-	return strings.Join(names[:last], ", ") + " and " + names[last] + " do not answer"
+	return model.Join(names[:last], ", ") + " and " + string(names[last]) + " do not answer"
 }
 
 // glance looks at all hosts, and lets none that is silent hold up the others.

@@ -3,11 +3,11 @@ package engine
 import (
 	"context"
 	"net/url"
-	"slices"
 	"sync"
 
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/goal"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/step"
@@ -28,8 +28,7 @@ func NewRecovery(ob *observe.Observation, at model.HostID, behind int64) goal.Re
 			r.Supersedes = append(r.Supersedes, of)
 		}
 	}
-	slices.Sort(r.Supersedes)
-	r.Supersedes = slices.Compact(r.Supersedes)
+	r.Supersedes = lists.Set(r.Supersedes)
 	r.Outside = outside(ob, at)
 	r.Others = ob.HostsAt(ob.Goal, r.Outside)
 	return r
@@ -37,23 +36,17 @@ func NewRecovery(ob *observe.Observation, at model.HostID, behind int64) goal.Re
 
 // outside are the addresses of all who had to do with etcd, but of one host.
 func outside(ob *observe.Observation, at model.HostID) (addresses []string) {
-	own := ob.Facts[at].Addresses
-	add := func(a string) {
-		if a != "" && !slices.Contains(own, a) && !slices.Contains(addresses, a) {
-			addresses = append(addresses, a)
-		}
-	}
 	for _, id := range ob.Have.Critical() {
 		if h, named := ob.Goal.Hosts[id]; named {
-			add(h.Node.Address)
+			addresses = lists.Add(addresses, h.Node.Address)
 		}
 		for _, peer := range ob.Etcd.Members[id].PeerURLs {
 			if u, err := url.Parse(peer); err == nil {
-				add(u.Hostname())
+				addresses = lists.Add(addresses, u.Hostname())
 			}
 		}
 	}
-	return addresses
+	return lists.Without(addresses, append([]string{""}, ob.Facts[at].Addresses...))
 }
 
 // Survey says what data of etcd each host has that can be reached. A host that

@@ -75,10 +75,8 @@ func (e *Engine) do(ctx context.Context, r *running) error {
 			return err
 		}
 		r.waits.Store(true)
-		select {
-		case <-ctx.Done():
+		if pause(ctx, pollEvery) != nil {
 			return fmt.Errorf("it was not possible within %s: %w", r.limit, err)
-		case <-time.After(pollEvery):
 		}
 	}
 }

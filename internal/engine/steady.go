@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/seconds"
@@ -76,12 +77,8 @@ func (s steady) late(have model.Cluster, stops func(model.HostID, model.Cluster)
 func (w *work) holds(have model.Cluster) bool {
 	late := w.steady.late(have, w.stops, time.Now())
 	if len(late) > 0 && len(w.active) == 0 && !w.waits {
-		var names []string
-		for _, l := range late {
-			names = append(names, l.String())
-		}
 		w.tell(Event{Kind: Note, Text: fmt.Sprintf("%s stopped answering; waiting up to %s before starting more steps",
-			strings.Join(names, ", "), seconds.Seconds(steadyTime))})
+			strings.Join(lists.Map(late, served.String), ", "), seconds.Seconds(steadyTime))})
 	}
 	w.waits = len(late) > 0 && (w.waits || len(w.active) == 0)
 	return len(late) > 0

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/observe/probe"
@@ -147,11 +148,7 @@ func (w *work) stops(id model.HostID, have model.Cluster) bool {
 }
 
 func (w *work) steps() []plan.Step {
-	var out []plan.Step
-	for _, r := range w.active {
-		out = append(out, r.step)
-	}
-	return out
+	return lists.Map(w.active, func(r *running) plan.Step { return r.step })
 }
 
 // risky says that a step is at work that was not safe: what is seen meanwhile
@@ -308,8 +305,7 @@ func (r *running) ended(f probe.Facts) error {
 
 // away is why the effect of a step is not waited for: its host is lost.
 func away(s plan.Step, have model.Cluster) error {
-	var u plan.UnreachedError
-	if errors.As(s.Need(have), &u) && u.Host == s.About().Host {
+	if u, is := errors.AsType[plan.UnreachedError](s.Need(have)); is && u.Host == s.About().Host {
 		return fmt.Errorf("its host was lost before the effect was seen: %w", u)
 	}
 	return nil

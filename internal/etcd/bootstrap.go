@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/topology"
 )
 
@@ -23,10 +24,7 @@ const (
 
 // InitialCluster is --initial-cluster of these members.
 func InitialCluster(at layout.Etcd, members []topology.Node) string {
-	var urls []string
-	for _, m := range members {
-		urls = append(urls, m.Name+"="+at.PeerURL(m.Address))
-	}
+	urls := lists.Map(members, func(m topology.Node) string { return m.Name + "=" + at.PeerURL(m.Address) })
 	slices.Sort(urls)
 	return strings.Join(urls, ",")
 }

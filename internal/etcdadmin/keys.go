@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 )
@@ -15,13 +16,7 @@ import (
 // what it has of Secrets is encrypted, and tokens and certificates in use are
 // signed. The files are pki.SharedPaths there.
 func (g *Guard) KeyHosts() []model.HostID {
-	var out []model.HostID
-	for _, id := range g.Seen.Have.IDs() {
-		if g.Seen.Have.Hosts[id].Keys.Is(model.SharedKeys) {
-			out = append(out, id)
-		}
-	}
-	return out
+	return lists.Where(g.Seen.Have.IDs(), func(id model.HostID) bool { return g.Seen.Have.Hosts[id].Keys.Is(model.SharedKeys) })
 }
 
 // keysTar are the cluster's keys by their paths on a host; `tar -C / -xpf` puts

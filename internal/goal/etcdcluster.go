@@ -7,7 +7,9 @@ import (
 
 	"quorate.dev/quorate/internal/component"
 	"quorate.dev/quorate/internal/etcd"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/topology"
 )
 
 // EtcdCluster is the id, in hexadecimal, of the etcd cluster that a host belongs
@@ -33,9 +35,6 @@ func etcdCluster(sc component.Scene, seen map[model.HostID]HostTraits) string {
 	if way != "" {
 		return way
 	}
-	var peers []string
-	for _, m := range sc.EtcdMembers {
-		peers = append(peers, sc.Layout.Etcd.PeerURL(m.Address))
-	}
+	peers := lists.Map(sc.EtcdMembers, func(m topology.Node) string { return sc.Layout.Etcd.PeerURL(m.Address) })
 	return etcd.NewClusterID(sc.Cluster, peers...)
 }

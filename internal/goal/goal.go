@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/component"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/release"
@@ -258,18 +259,17 @@ func (g *Goal) Paths(id model.HostID) map[model.Component][]string {
 	if !ok {
 		return out
 	}
-	for v, s := range h.Services {
+	for v := range model.NumComponents {
+		s := h.Services[v]
 		if s == nil {
 			continue
 		}
-		for _, f := range s.Rendered() {
-			out[model.Component(v)] = append(out[model.Component(v)], f.Path)
-		}
-		if at := g.Layout.PodNetwork.Tunnels; model.Component(v) == model.PodNetwork && !slices.Contains(out[model.PodNetwork], at) {
-			out[model.PodNetwork] = append(out[model.PodNetwork], at) // whether it is wanted shows the same look
+		out[v] = lists.Map(s.Rendered(), func(f host.File) string { return f.Path })
+		if v == model.PodNetwork {
+			out[v] = lists.Add(out[v], g.Layout.PodNetwork.Tunnels) // whether it is wanted shows the same look
 		}
 		for _, c := range s.Copies {
-			out[model.Component(v)] = append(out[model.Component(v)], c.From, c.To)
+			out[v] = append(out[v], c.From, c.To)
 		}
 	}
 	return out

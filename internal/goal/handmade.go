@@ -3,6 +3,7 @@ package goal
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 )
 
@@ -79,13 +80,8 @@ func (g *Goal) apart(have model.Cluster) bool {
 }
 
 // joining are the control planes that nobody else has set up.
-func (g *Goal) joining() (out []model.HostID) {
-	for id, h := range g.Hosts {
-		if h.Node.ControlPlane && !h.Origin.Found() {
-			out = append(out, id)
-		}
-	}
-	return out
+func (g *Goal) joining() []model.HostID {
+	return lists.Where(g.IDs(), func(id model.HostID) bool { return g.Hosts[id].Node.ControlPlane && !g.Hosts[id].Origin.Found() })
 }
 
 // staying are hosts without those that leave. Who is not known at all stays: what

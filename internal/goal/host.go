@@ -30,11 +30,7 @@ func (g *Goal) host(base component.Scene, n topology.Node, seen HostTraits) (*Ho
 	}
 	built := *g.Artifacts.For(of.Processor())
 	sc.BalancerSum = built.Program(artifact.Balancer).SHA256
-	h := &Host{Node: n, Arch: of.Processor(), Built: built, Scene: sc, Origin: g.originOf(n.Name, seen)}
-	var err error
-	if h.System, err = system(sc); err != nil {
-		return nil, err
-	}
+	h := &Host{Node: n, Arch: of.Processor(), Built: built, Scene: sc, Origin: g.originOf(n.Name, seen), System: system(sc)}
 	if h.Programs = g.programs(sc, built); h.Origin.Found() {
 		h.System = h.System.found(sc, func(n topology.Node) bool { return !g.File.IsFound(n.Name) && g.File.Runs(n.Name, model.Kubelet) })
 		maps.DeleteFunc(h.Programs, func(_ string, f artifact.File) bool { return f.Name != artifact.Balancer })
@@ -48,6 +44,7 @@ func (g *Goal) host(base component.Scene, n topology.Node, seen HostTraits) (*Ho
 	if g.Layout.Origin.Has(model.SharedConfig) {
 		local = g.Layout.APIServer.URL(n.Address)
 	}
+	var err error
 	h.Certs, err = pki.Leaves(n, pki.Scene{LocalServer: local,
 		Layout: g.Layout.PKI, ControlPlanes: g.masters, Endpoint: base.Endpoint(),
 		CertSANs: g.File.Spec.SANs(), ServiceCIDR: g.File.Spec.Network.ServiceCIDR, DNSDomain: g.File.Spec.Network.DNSDomain,

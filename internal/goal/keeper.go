@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/keep"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
@@ -104,15 +105,12 @@ func (g *Goal) keepConfig(h *Host) keep.Config {
 		Server:       h.Scene.Endpoint(), Days: g.File.Spec.PKI.CertificateDays,
 		PKI: g.Layout.PKI, KubeletClient: g.Layout.Kubelet.ClientPEM, EtcdData: g.Layout.Etcd.Data}
 	c.Keep.TextfileFolder = g.File.Spec.Keep.TextfileFolder
-	for _, cert := range h.Certs {
-		c.Certs = append(c.Certs, g.kept(h, cert))
-	}
+	c.Certs = lists.Map(h.Certs, func(cert pki.Cert) keep.Cert { return g.kept(h, cert) })
+	name := func(n topology.Node) string { return n.Name }
 	member := func(n topology.Node) string { return net.JoinHostPort(n.Address, g.Layout.Etcd.ClientPort) }
 	if c.ControlPlane {
 		c.Server = net.JoinHostPort(h.Node.Address, g.Layout.APIServer.Port)
-		for _, n := range h.Scene.Nodes {
-			c.Nodes = append(c.Nodes, n.Name)
-		}
+		c.Nodes = lists.Map(h.Scene.Nodes, name)
 		for _, n := range g.members {
 			if !n.ControlPlane && g.File.Spec.LogsInTo(n.Name) {
 				c.Apart = append(c.Apart, member(n))
@@ -128,9 +126,7 @@ func (g *Goal) keepConfig(h *Host) keep.Config {
 		c.Keep.Snapshots.S3 = new(*to)
 		c.Keep.Snapshots.S3.CredentialsFile = g.Layout.Own.Keep.Credentials
 	}
-	for _, n := range g.members {
-		c.Members = append(c.Members, n.Name)
-	}
+	c.Members = lists.Map(g.members, name)
 	return c
 }
 

@@ -4,17 +4,17 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/internal/kubeapi"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/spec"
 )
 
 // NodeSettings are the labels and taints that the file gives a host's node.
-func (g *Goal) NodeSettings(id model.HostID) (s kubeapi.NodeSettings) {
+func (g *Goal) NodeSettings(id model.HostID) kubeapi.NodeSettings {
 	h, _ := g.File.Host(string(id))
-	s.Labels = h.Labels
-	for _, t := range h.Taints {
-		s.Taints = append(s.Taints, corev1.Taint{Key: t.Key, Value: t.Value, Effect: corev1.TaintEffect(t.Effect)})
-	}
-	return s
+	return kubeapi.NodeSettings{Labels: h.Labels, Taints: lists.Map(h.Taints, func(t spec.Taint) corev1.Taint {
+		return corev1.Taint{Key: t.Key, Value: t.Value, Effect: corev1.TaintEffect(t.Effect)}
+	})}
 }
 
 // NodeFits says that a node has the pod network, labels and taints that it shall have.

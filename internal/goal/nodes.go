@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/topology"
@@ -45,21 +46,17 @@ func nodesOf(file *spec.Cluster, seen map[model.HostID]HostTraits) (nodes []topo
 	for _, share := range held {
 		taken[share] = true
 	}
-	etcd := map[string]bool{}
-	for _, h := range file.EtcdHosts() {
-		etcd[h.Name] = true
-	}
+	etcd := lists.Map(file.EtcdHosts(), func(h spec.Host) string { return h.Name })
 	next := 0
 	for _, h := range file.Spec.Hosts {
 		n := topology.Node{Name: h.Name, Address: h.InternalAddress, ControlPlane: h.Has(spec.RoleControlPlane),
-			Worker: h.Has(spec.RoleWorker), Etcd: etcd[h.Name], LoadBalancer: h.Has(spec.RoleLoadBalancer)}
+			Worker: h.Has(spec.RoleWorker), Etcd: slices.Contains(etcd, h.Name), LoadBalancer: h.Has(spec.RoleLoadBalancer)}
 		n.Address = cmp.Or(n.Address, h.Address)
 		if file.Spec.Network.CNI == "bridge" && (n.ControlPlane || n.Worker) {
 			n.PodCIDR = held[model.HostID(h.Name)]
 			for n.PodCIDR == "" {
-				var p netip.Prefix
-				var err error
-				if p, err = file.PodCIDRs(next); err != nil {
+				p, err := file.PodCIDRs(next)
+				if err != nil {
 					return nil, nil, fmt.Errorf("pod network of %s: %w", h.Name, err)
 				}
 				next++
@@ -99,12 +96,7 @@ func shares(file *spec.Cluster, seen map[model.HostID]HostTraits) (held, dispute
 			at[model.HostID(h.Name)] += len(file.Spec.Hosts) // workers after control planes
 		}
 	}
-	no := func(b bool) int {
-		if b {
-			return 0
-		}
-		return 1
-	}
+	no := func(b bool) int { return model.Rank(!b) }
 	for share, ids := range hosts {
 		slices.SortFunc(ids, func(a, b model.HostID) int {
 			x, y := seen[a], seen[b]

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/component"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/topology"
@@ -39,7 +40,7 @@ type System struct {
 	CloudInit  bool // the host has it; among Files are those of keepNames
 }
 
-func system(sc component.Scene) (System, error) {
+func system(sc component.Scene) System {
 	s := System{
 		Modules:    []string{"br_netfilter", "overlay"},
 		Sysctls:    map[string]string{"net.ipv4.ip_forward": "1", "net.bridge.bridge-nf-call-iptables": "1"},
@@ -51,10 +52,7 @@ func system(sc component.Scene) (System, error) {
 	if n := sc.Self; n.LoadBalancer { // it is no node
 		s.Modules, s.Sysctls = nil, nil
 	}
-	var sysctls []string
-	for _, k := range slices.Sorted(maps.Keys(s.Sysctls)) {
-		sysctls = append(sysctls, k+" = "+s.Sysctls[k])
-	}
+	sysctls := lists.Map(slices.Sorted(maps.Keys(s.Sysctls)), func(k string) string { return k + " = " + s.Sysctls[k] })
 	text := func(p string, lines []string) host.File { return ownFile(p, strings.Join(lines, "\n")+"\n") }
 	at, socket := sc.Layout.Own, "unix://"+sc.Layout.Containerd.Socket
 	s.Files = []host.File{
@@ -68,7 +66,7 @@ func system(sc component.Scene) (System, error) {
 	if !sc.Self.LoadBalancer && !sc.Layout.Origin.Has(model.HostsAreCopied) { // there it is brought with the runtime
 		s.Files = append(s.Files, text(at.Crictl, []string{"runtime-endpoint: " + socket, "image-endpoint: " + socket}))
 	}
-	return s, nil
+	return s
 }
 
 // ownFile is a file of settings that says who wrote it.
@@ -129,9 +127,7 @@ func (g *Goal) programs(sc component.Scene, built Built) map[string]artifact.Fil
 	n, names := sc.Self, map[string][]string{}
 	put := func(dir string, programs ...string) {
 		for _, p := range programs {
-			if at := path.Join(dir, p); !slices.Contains(names[p], at) {
-				names[p] = append(names[p], at)
-			}
+			names[p] = lists.Add(names[p], path.Join(dir, p))
 		}
 	}
 	if n.ControlPlane || n.Worker {

@@ -2,6 +2,7 @@ package goal
 
 import (
 	"quorate.dev/quorate/internal/component"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
@@ -106,11 +107,7 @@ func (g *Goal) roles(n topology.Node) (r model.Role) {
 }
 
 func set(nodes []topology.Node) model.HostSet {
-	ids := make([]model.HostID, len(nodes))
-	for i, n := range nodes {
-		ids[i] = model.HostID(n.Name)
-	}
-	return model.SetOf(ids...)
+	return model.SetOf(lists.Map(nodes, func(n topology.Node) model.HostID { return model.HostID(n.Name) })...)
 }
 
 // CertsDigest is the fact by which a host's certificates are compared.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 )
 
 //go:embed give.sh
@@ -50,10 +51,7 @@ func hand(ctx context.Context, from, to Peer, port string, paths []string, files
 	defer cancel(nil)
 	took := make(chan error, 1)
 	go func() {
-		var args []string
-		for _, f := range files {
-			args = append(args, fmt.Sprintf("%s %o %s", f.SHA256, host.File{Mode: f.Mode}.Perm(), f.At))
-		}
+		args := lists.Map(files, func(f File) string { return fmt.Sprintf("%s %o %s", f.SHA256, host.File{Mode: f.Mode}.Perm(), f.At) })
 		_, err := host.Output(ctx, to.Host, host.Script{What: "fetch files from " + from.Name(),
 			Text: host.Safe + "SECRET=" + secret + "\n" + takeScript, Args: append([]string{at}, args...)})
 		took <- err

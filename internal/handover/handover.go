@@ -17,6 +17,7 @@ import (
 	"sync"
 
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // File is a file that hosts shall have.
@@ -203,10 +204,7 @@ var errElsewhere = errors.New("not from this host")
 // fetch lets a host fetch files from another one.
 func (d *Depot) fetch(ctx context.Context, from *owner, to Peer, files []File, n Notes) error {
 	d.mu.Lock()
-	var paths []string
-	for _, f := range files {
-		paths = append(paths, from.at[f.SHA256])
-	}
+	paths := lists.Map(files, func(f File) string { return from.at[f.SHA256] })
 	d.mu.Unlock()
 	err := hand(ctx, from.Peer, to, d.Port, paths, files)
 	d.mu.Lock()

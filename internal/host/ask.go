@@ -32,8 +32,7 @@ func Ask(ctx context.Context, h Host, s Script) (Answer, error) {
 		in = io.MultiReader(in, s.Stdin)
 	}
 	res, err := h.Run(ctx, Cmd{Args: evaluated(text, s.Args), Stdin: in, Unit: s.Unit, Secret: s.Secret, What: s.What})
-	var exit *ExitError
-	if errors.As(err, &exit) {
+	if exit, is := errors.AsType[*ExitError](err); is {
 		exit.Args = strings.Fields(s.What)
 	}
 	if err != nil {

@@ -27,11 +27,8 @@ func (u unreachable) Is(target error) bool { return target == ErrUnreachable }
 // says that of none. It may be another than the one that was meant: a step asks
 // others too.
 func Unreachable(err error) string {
-	var u unreachable
-	if errors.As(err, &u) {
-		return u.host
-	}
-	return ""
+	u, _ := errors.AsType[unreachable](err)
+	return u.host
 }
 
 // Error is an error of one host.

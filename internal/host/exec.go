@@ -90,8 +90,8 @@ func (h *sshHost) verdict(c call, res Result, err error) error {
 	if err == nil {
 		return nil
 	}
-	var exit *ssh.ExitError
-	if !errors.As(err, &exit) {
+	exit, is := errors.AsType[*ssh.ExitError](err)
+	if !is {
 		return lost(h.cfg.Name, c.what, err)
 	}
 	e := &ExitError{Host: h.cfg.Name, Args: c.argv, Code: exit.ExitStatus(), Stderr: string(res.Stderr)}
@@ -102,10 +102,7 @@ func (h *sshHost) verdict(c call, res Result, err error) error {
 	return e
 }
 
-func isExit(err error) bool {
-	var exit *ssh.ExitError
-	return errors.As(err, &exit)
-}
+func isExit(err error) bool { return errors.As(err, new(*ssh.ExitError)) }
 
 // script runs shell text of any length: it travels on stdin, before the input,
 // so nothing of it shows in the host's process list. The text prints its answer
@@ -124,8 +121,7 @@ func (h *sshHost) script(ctx context.Context, what, text string, stdin io.Reader
 		stdin:  io.MultiReader(strings.NewReader(text), stdin),
 		stdout: &live.out,
 	})
-	var exit *ExitError
-	if errors.As(err, &exit) {
+	if exit, is := errors.AsType[*ExitError](err); is {
 		exit.Args = strings.Fields(what)
 	}
 	if err != nil {
@@ -213,8 +209,7 @@ func (p *process) feed(in io.Reader) {
 		return
 	}
 	_, err := io.Copy(p.stdin, readErrors{in})
-	var bad readError
-	if errors.As(err, &bad) {
+	if bad, is := errors.AsType[readError](err); is {
 		p.inputErr.Store(&bad)
 	}
 }

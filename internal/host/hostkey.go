@@ -7,12 +7,13 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // asking lets one question about a host key be asked at a time, and one line
@@ -48,10 +49,7 @@ func (k *hostKeys) read() (known, error) {
 		usual, _ := expand(usualKnown)
 		all = append(append(all, k.cfg.own.known...), usual, "/etc/ssh/ssh_known_hosts")
 	}
-	for i, f := range all {
-		if slices.Contains(all[:i], f) {
-			continue
-		}
+	for _, f := range lists.Add(nil, all...) {
 		if _, err := os.Stat(f); err == nil {
 			files = append(files, f)
 		} else if !errors.Is(err, os.ErrNotExist) {
@@ -73,14 +71,8 @@ func (k *hostKeys) algorithms(addr string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	var plain, certified []string
-	for _, a := range ssh.SupportedAlgorithms().HostKeys {
-		if strings.Contains(a, "-cert-v01@") {
-			certified = append(certified, a)
-		} else {
-			plain = append(plain, a)
-		}
-	}
+	all := ssh.SupportedAlgorithms().HostKeys
+	certified := lists.Where(all, func(a string) bool { return strings.Contains(a, "-cert-v01@") })
 	var algos []string
 	signed := false
 	for _, key := range db.HostKeys(addr) {
@@ -93,9 +85,8 @@ func (k *hostKeys) algorithms(addr string) ([]string, error) {
 			algos = append(algos, t)
 		}
 	}
-	slices.Sort(algos)
-	if algos = slices.Compact(algos); len(algos) == 0 {
-		algos = plain
+	if algos = lists.Set(algos); len(algos) == 0 {
+		algos = lists.Without(all, certified)
 	}
 	if signed {
 		algos = append(certified, algos...)

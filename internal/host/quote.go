@@ -1,6 +1,10 @@
 package host
 
-import "strings"
+import (
+	"strings"
+
+	"quorate.dev/quorate/internal/lists"
+)
 
 // quote makes one word of a POSIX shell out of any text without NUL bytes.
 func quote(s string) string {
@@ -21,10 +25,4 @@ func special(r rune) bool {
 }
 
 // quoteAll makes one shell command out of an argv.
-func quoteAll(args []string) string {
-	words := make([]string, len(args))
-	for i, a := range args {
-		words[i] = quote(a)
-	}
-	return strings.Join(words, " ")
-}
+func quoteAll(args []string) string { return strings.Join(lists.Map(args, quote), " ") }

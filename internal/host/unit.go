@@ -68,8 +68,7 @@ func (h *sshHost) unitTimedOut(ctx context.Context, c Cmd, unit string, live *ta
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 	defer cancel()
 	_, serr := h.exec(ctx, call{argv: []string{"systemctl", "stop", unit + ".service"}, what: "stop unit " + unit})
-	var exit *ExitError
-	if errors.As(serr, &exit) && strings.Contains(exit.Stderr, "not loaded") {
+	if exit, is := errors.AsType[*ExitError](serr); is && strings.Contains(exit.Stderr, "not loaded") {
 		serr = nil // RuntimeMaxSec was faster
 	}
 	if serr != nil {

@@ -39,7 +39,7 @@ func (h *sshHost) Upload(ctx context.Context, from Blob, path string) (int64, er
 	if st, err := f.Stat(); err != nil || st.Size() != from.Size {
 		return fail(fmt.Errorf("%s no longer has %d bytes: fetch it again (%v)", from.Path, from.Size, err))
 	}
-	mode, owner := fmt.Sprintf("%04o", File{Mode: from.Mode}.Perm()), quote(h.uploadOwner())
+	mode, owner := fmt.Sprintf("%04o", File{Mode: from.Mode}.Perm()), quote(File{Owner: h.cfg.test.owner}.owner())
 	there, err := h.script(ctx, what, Safe+uploadScript+fmt.Sprintf("frame there; look %s %d %s %s %s; frame_end\n",
 		quote(path), from.Size, quote(from.SHA256), mode, owner), nil, nil)
 	if err != nil {
@@ -73,13 +73,6 @@ func (h *sshHost) Upload(ctx context.Context, from Blob, path string) (int64, er
 		return sent.n.Load(), fmt.Errorf("%w%s", exit, hint(exit.Stderr))
 	}
 	return sent.n.Load(), err
-}
-
-func (h *sshHost) uploadOwner() string {
-	if h.cfg.test.owner != "" {
-		return h.cfg.test.owner
-	}
-	return "root:root"
 }
 
 // resumeAt leaves f where the host's partial file ends: size and digest of

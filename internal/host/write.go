@@ -2,6 +2,7 @@ package host
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	_ "embed"
@@ -13,6 +14,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 //go:embed write.sh
@@ -50,13 +53,9 @@ func (h *sshHost) WriteFiles(ctx context.Context, files []File) ([]string, error
 	case <-ctx.Done():
 		return nil, Errorf(h.cfg.Name, "%s: %w", what, ctx.Err())
 	}
-	contents := make([]io.Reader, len(files))
-	for i, f := range files {
-		contents[i] = bytes.NewReader(f.Content)
-	}
+	contents := lists.Map(files, func(f File) io.Reader { return bytes.NewReader(f.Content) })
 	answer, err := h.script(ctx, what, writeCalls(files, h.cfg.test.root), io.MultiReader(contents...), nil)
-	var exit *ExitError
-	if errors.As(err, &exit) {
+	if exit, is := errors.AsType[*ExitError](err); is {
 		return nil, fmt.Errorf("%w%s", exit, hint(exit.Stderr))
 	}
 	if err != nil {
@@ -82,10 +81,7 @@ func hint(stderr string) string {
 func writeCalls(files []File, root string) string {
 	var b strings.Builder
 	b.WriteString(Safe + writeScript)
-	paths := make([]string, len(files))
-	for i, f := range files {
-		paths[i] = f.Path
-	}
+	paths := lists.Map(files, func(f File) string { return f.Path })
 	all := quoteAll(paths)
 	fmt.Fprintf(&b, "all() { \"$@\" %s; }\ntrap finish EXIT\nlock %s\nall have\n", all, quote(root+folders.Run))
 	var sent strings.Builder
@@ -111,19 +107,9 @@ func writeCalls(files []File, root string) string {
 }
 
 // Perm are the permission bits that it gets.
-func (f File) Perm() uint32 {
-	if f.Mode == 0 {
-		return 0o644
-	}
-	return f.Mode
-}
+func (f File) Perm() uint32 { return cmp.Or(f.Mode, 0o644) }
 
-func (f File) owner() string {
-	if f.Owner == "" {
-		return "root:root"
-	}
-	return f.Owner
-}
+func (f File) owner() string { return cmp.Or(f.Owner, "root:root") }
 
 var ownerForm = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*:[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 

@@ -137,6 +137,5 @@ func (f Stored) InCertificatesDir() (out []string) {
 			}
 		}
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return lists.Set(out)
 }

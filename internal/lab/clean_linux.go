@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -97,9 +98,7 @@ func removeUnowned(ctx context.Context) (removed []string, err error) {
 		done("link "+link, deleteLink(ctx, link))
 	}
 	tables, err := labTables(ctx)
-	if err != nil {
-		errs = append(errs, err)
-	}
+	errs = append(errs, err)
 	for _, t := range tables {
 		if !names[strings.TrimPrefix(t.Name, tablePrefix)] {
 			_, err := run(ctx, nil, "nft", "delete", "table", t.Family, t.Name)
@@ -116,9 +115,7 @@ func removeUnowned(ctx context.Context) (removed []string, err error) {
 		}
 	}
 	mounts, err := mountsBelow(stateRoot)
-	if err != nil {
-		errs = append(errs, err)
-	}
+	errs = append(errs, err)
 	for _, point := range mounts {
 		name, _, _ := strings.Cut(strings.TrimPrefix(point, stateRoot+"/"), "/")
 		if !names[name] {
@@ -138,7 +135,7 @@ func anyTrace(ctx context.Context) bool {
 func orphanLinks(subnets map[int]bool) (links []string) {
 	interfaces, _ := net.Interfaces()
 	for _, i := range interfaces {
-		for _, form := range []matcher{bridgeForm, linkForm} {
+		for _, form := range []*regexp.Regexp{bridgeForm, linkForm} {
 			if n, ok := subnetIn(form, i.Name); ok && !subnets[n] {
 				links = append(links, i.Name)
 			}
@@ -154,9 +151,7 @@ func orphanCgroups(subnets map[int]bool) []string {
 	})
 }
 
-type matcher interface{ FindStringSubmatch(string) []string }
-
-func subnetIn(form matcher, name string) (int, bool) {
+func subnetIn(form *regexp.Regexp, name string) (int, bool) {
 	m := form.FindStringSubmatch(name)
 	if m == nil {
 		return 0, false

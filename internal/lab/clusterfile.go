@@ -28,10 +28,8 @@ const containerSettings = `  # What a container cannot do: its cgroups may be ve
 func (l *Lab) clusterFile() []byte {
 	var b strings.Builder
 	topology := "stacked"
-	for _, h := range l.Hosts {
-		if h.Role == RoleEtcd {
-			topology = "external"
-		}
+	if slices.ContainsFunc(l.Hosts, func(h Host) bool { return h.Role == RoleEtcd }) {
+		topology = "external"
 	}
 	versions := ""
 	for _, c := range slices.Sorted(maps.Keys(l.Versions)) {

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,10 +17,7 @@ import (
 // first. A lab that is not there is no error. The cluster file goes too, unless
 // it was edited.
 func Down(ctx context.Context, name string) error {
-	if err := checkName(name); err != nil {
-		return err
-	}
-	if err := checkRoot(); err != nil {
+	if err := cmp.Or(checkName(name), checkRoot()); err != nil {
 		return err
 	}
 	if _, err := os.Stat(filepath.Join(stateRoot, name)); errors.Is(err, fs.ErrNotExist) {

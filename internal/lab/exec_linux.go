@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Exec runs a command on a host as root. It enters a container from this
@@ -18,10 +20,7 @@ import (
 // works on hosts that are. The error of a command that ran and failed wraps
 // *exec.ExitError.
 func (l *Lab) Exec(ctx context.Context, host string, argv []string, stdin io.Reader, stdout, stderr io.Writer) error {
-	if err := checkRoot(); err != nil {
-		return err
-	}
-	h, err := l.Host(host)
+	h, err := l.hostAsRoot(host)
 	if err != nil {
 		return err
 	}
@@ -61,10 +60,7 @@ func (l *Lab) Exec(ctx context.Context, host string, argv []string, stdin io.Rea
 
 // SSH becomes an interactive ssh to a host: it returns only when that fails.
 func (l *Lab) SSH(host string, argv ...string) error {
-	if err := checkRoot(); err != nil {
-		return err
-	}
-	h, err := l.Host(host)
+	h, err := l.hostAsRoot(host)
 	if err != nil {
 		return err
 	}
@@ -86,9 +82,6 @@ func (l *Lab) sshArgs(h Host, more ...string) []string {
 
 // shellWords makes of words a line that a shell takes for the same ones.
 func shellWords(argv []string) string {
-	words := make([]string, len(argv))
-	for i, w := range argv {
-		words[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
-	}
+	words := lists.Map(argv, func(w string) string { return "'" + strings.ReplaceAll(w, "'", `'\''`) + "'" })
 	return strings.Join(words, " ")
 }

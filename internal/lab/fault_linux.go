@@ -8,6 +8,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Cut drops all packets from and to a host until [Lab.Heal], also across its
@@ -27,10 +31,7 @@ func (l *Lab) CutPorts(ctx context.Context, host, ports string) error {
 		return err
 	}
 	return l.withHost(ctx, host, func(link string) error {
-		var elements []string
-		for _, p := range list {
-			elements = append(elements, fmt.Sprintf("%q . %d", link, p))
-		}
+		elements := lists.Map(list, func(p int) string { return fmt.Sprintf("%q . %d", link, p) })
 		_, err := run(ctx, nil, "nft", "add", "element", "bridge", tableName(l.Name), "cutports", "{", strings.Join(elements, ", "), "}")
 		return err
 	})
@@ -90,13 +91,10 @@ func (l *Lab) Heal(ctx context.Context, host string) error {
 
 // withHost changes what is cut off of a host, by the name of its link.
 func (l *Lab) withHost(ctx context.Context, host string, change func(link string) error) error {
-	if err := checkRoot(); err != nil {
+	if _, err := l.hostAsRoot(host); err != nil {
 		return err
 	}
-	if _, err := l.Host(host); err != nil {
-		return err
-	}
-	held, err := labLock(ctx, l.Name, lockShared)
+	held, err := labLock(ctx, l.Name, unix.LOCK_SH)
 	if err != nil {
 		return fmt.Errorf("lab %s: %w", l.Name, err)
 	}

@@ -100,17 +100,10 @@ func subnetPrefix(subnet int) netip.Prefix {
 // chooseSubnet picks the first N of 10.77.N.0/24 that no lab has and that
 // overlaps none of the machine's own networks.
 func chooseSubnet(labs map[int]bool, taken []netip.Prefix) (int, error) {
-next:
 	for n := 1; n < 255; n++ {
-		if labs[n] {
-			continue
+		if !labs[n] && !slices.ContainsFunc(taken, subnetPrefix(n).Overlaps) {
+			return n, nil
 		}
-		for _, p := range taken {
-			if p.Overlaps(subnetPrefix(n)) {
-				continue next
-			}
-		}
-		return n, nil
 	}
 	return 0, fmt.Errorf("choose subnet: all of 10.77.1.0/24 to 10.77.254.0/24 are in use; remove a lab with `quorate lab down NAME`")
 }

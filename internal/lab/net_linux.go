@@ -95,11 +95,9 @@ table bridge %[1]s {
 
 // unplugNetwork removes all of it; what is not there is fine.
 func unplugNetwork(ctx context.Context, name string, subnet int) error {
-	var errs []error
-	errs = append(errs, deleteTables(ctx, tableName(name)))
-	errs = append(errs, deleteLink(ctx, bridgeName(subnet)))
+	err := errors.Join(deleteTables(ctx, tableName(name)), deleteLink(ctx, bridgeName(subnet)))
 	deleteRoutes(ctx, subnet)
-	return errors.Join(errs...)
+	return err
 }
 
 // deleteRoutes takes the safety routes away, that of IPv4 last: by it they are found.

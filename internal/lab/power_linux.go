@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,14 +16,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const lockShared = unix.LOCK_SH
-
 // Open finds a lab that is up.
 func Open(name string) (*Lab, error) {
-	if err := checkName(name); err != nil {
-		return nil, err
-	}
-	if err := checkRoot(); err != nil {
+	if err := cmp.Or(checkName(name), checkRoot()); err != nil {
 		return nil, err
 	}
 	l, err := readLab(name)
@@ -131,12 +127,17 @@ func (l *Lab) PowerOn(ctx context.Context, host string) error {
 	return l.awaitSSH(ctx, h, config)
 }
 
-func (l *Lab) sshConfig() (*ssh.ClientConfig, error) {
+// signer is the key of root on all hosts.
+func (l *Lab) signer() (ssh.Signer, error) {
 	key, err := os.ReadFile(l.ownFile("key"))
 	if err != nil {
 		return nil, err
 	}
-	signer, err := ssh.ParsePrivateKey(key)
+	return ssh.ParsePrivateKey(key)
+}
+
+func (l *Lab) sshConfig() (*ssh.ClientConfig, error) {
+	signer, err := l.signer()
 	if err != nil {
 		return nil, err
 	}
@@ -144,22 +145,23 @@ func (l *Lab) sshConfig() (*ssh.ClientConfig, error) {
 	if err != nil {
 		return nil, err
 	}
+	return rootLogin(signer, known), nil
+}
+
+func rootLogin(signer ssh.Signer, known ssh.HostKeyCallback) *ssh.ClientConfig {
 	return &ssh.ClientConfig{
 		User: "root", Auth: []ssh.AuthMethod{ssh.PublicKeys(signer)}, HostKeyCallback: known,
 		HostKeyAlgorithms: []string{ssh.KeyAlgoED25519}, Timeout: bootLimit,
-	}, nil
+	}
 }
 
 // holdHost finds a host and takes its lock, and a share of the lab's.
 func (l *Lab) holdHost(ctx context.Context, host string) (Host, *hold, error) {
-	if err := checkRoot(); err != nil {
-		return Host{}, nil, err
-	}
-	h, err := l.Host(host)
+	h, err := l.hostAsRoot(host)
 	if err != nil {
 		return Host{}, nil, err
 	}
-	lab, err := labLock(ctx, l.Name, lockShared)
+	lab, err := labLock(ctx, l.Name, unix.LOCK_SH)
 	if err != nil {
 		return Host{}, nil, fmt.Errorf("lab %s: %w", l.Name, err)
 	}
@@ -204,10 +206,8 @@ func (l *Lab) sweep(ctx context.Context, h Host) error {
 	if p, alive := l.process(h.Name); alive && !waitUntil(10*time.Second, func() bool { return !p.alive() }) {
 		return fmt.Errorf("process %d does not end", p.PID)
 	}
-	if groups := hostCgroups(cgroupName(l.Subnet, h.Name)); len(groups) > 0 {
-		if err := killCgroups(groups); err != nil {
-			return err
-		}
+	if err := killCgroups(hostCgroups(cgroupName(l.Subnet, h.Name))); err != nil {
+		return err
 	}
 	if err := deleteLink(ctx, linkName(l.Subnet, h.Name)); err != nil {
 		return err

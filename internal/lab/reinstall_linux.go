@@ -45,11 +45,7 @@ func (l *Lab) renew(ctx context.Context, host string) error {
 			return err
 		}
 	}
-	text, err := os.ReadFile(l.ownFile("key"))
-	if err != nil {
-		return err
-	}
-	user, err := ssh.ParsePrivateKey(text)
+	user, err := l.signer()
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -11,6 +12,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // tools are the programs a lab needs, and the Debian package of each.
@@ -30,8 +33,7 @@ func checkMachine(o Options) error {
 	if err := checkRoot(); err != nil {
 		return err
 	}
-	var missing []string
-	packages := map[string]bool{}
+	var missing, packages []string
 	wanted := maps.Clone(tools)
 	wanted[installer()] = "mmdebstrap"
 	if o.Machines > 0 {
@@ -42,18 +44,17 @@ func checkMachine(o Options) error {
 	}
 	for tool, pkg := range wanted {
 		if _, err := exec.LookPath(tool); err != nil {
-			missing = append(missing, tool)
-			packages[pkg] = true
+			missing, packages = append(missing, tool), append(packages, pkg)
 		}
 	}
 	if _, err := os.Stat(debianKeyring); err != nil {
-		missing = append(missing, debianKeyring)
-		packages["debian-archive-keyring"] = true
+		missing, packages = append(missing, debianKeyring), append(packages, "debian-archive-keyring")
 	}
 	if len(missing) == 0 {
 		return nil
 	}
-	return fmt.Errorf("this machine lacks %s; next: apt-get install %s", sorted(missing), sorted(keys(packages)))
+	return fmt.Errorf("this machine lacks %s; next: apt-get install %s", strings.Join(lists.Set(missing), " "),
+		strings.Join(lists.Set(packages), " "))
 }
 
 func checkRoot() error {
@@ -72,4 +73,10 @@ func run(ctx context.Context, stdin io.Reader, name string, args ...string) (str
 		return "", fmt.Errorf("run %s %s: %w: %s", filepath.Base(name), strings.Join(args, " "), err, strings.TrimSpace(stderr.String()))
 	}
 	return stdout.String(), nil
+}
+
+// hostAsRoot finds a host, for who may work on it.
+func (l *Lab) hostAsRoot(name string) (Host, error) {
+	h, err := l.Host(name)
+	return h, cmp.Or(checkRoot(), err)
 }

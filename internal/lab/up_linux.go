@@ -190,10 +190,7 @@ func (l *Lab) bootAll(ctx context.Context, o Options) error {
 			return fmt.Errorf("make ssh key of %s: %w", h.Name, err)
 		}
 		fmt.Fprintf(&known, "%s %s", h.Address, ssh.MarshalAuthorizedKey(hostPublic))
-		config := &ssh.ClientConfig{
-			User: "root", Auth: []ssh.AuthMethod{ssh.PublicKeys(signer)}, HostKeyCallback: ssh.FixedHostKey(hostPublic),
-			HostKeyAlgorithms: []string{ssh.KeyAlgoED25519}, Timeout: bootLimit,
-		}
+		config := rootLogin(signer, ssh.FixedHostKey(hostPublic))
 		g.Go(func() error {
 			start := time.Now()
 			if err := l.create(gctx, h, hostPrivate, authorized); err != nil {

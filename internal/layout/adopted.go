@@ -1,6 +1,7 @@
 package layout
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -18,15 +19,11 @@ func (l Layout) With(paths, ports, units map[string]string) Layout {
 		l.Etcd.Data, l.Etcd.Log = data, data+etcdLog
 	}
 	for key, at := range l.named() {
-		if paths[key] != "" {
-			*at = paths[key]
-		}
+		*at = cmp.Or(paths[key], *at)
 	}
 	for key, at := range map[string]*string{"apiServer": &l.APIServer.Port, "etcdClient": &l.Etcd.ClientPort, "etcdPeer": &l.Etcd.PeerPort,
 		"etcdMetrics": &l.Etcd.MetricsPort} {
-		if ports[key] != "" {
-			*at = ports[key]
-		}
+		*at = cmp.Or(ports[key], *at)
 	}
 	for c := range model.NumComponents {
 		if name := units[c.String()]; name != "" {

@@ -140,21 +140,15 @@ func includes(kind string, text []byte) (out []statement) {
 	if kind != "nginx" && kind != "keepalived" {
 		return nil
 	}
-	r := readerOf(kind, text)
-	top, err := r.statements(0)
+	top, err := readerOf(kind, text).statements(0)
 	if err != nil {
 		return nil // which is said when it is judged
 	}
-	var walk func([]statement)
-	walk = func(list []statement) {
-		for _, s := range list {
-			if strings.HasPrefix(s.name(), "include") && len(s.words) == 2 { // keepalived has several of them
-				out = append(out, s)
-			}
-			walk(s.block)
+	for _, s := range nested(top) {
+		if strings.HasPrefix(s.name(), "include") && len(s.words) == 2 { // keepalived has several of them
+			out = append(out, s)
 		}
 	}
-	walk(top)
 	return out
 }
 

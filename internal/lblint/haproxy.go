@@ -177,11 +177,8 @@ func httpPath(s section, check statement) string {
 // has says whether a switch is on: the last word counts, and "no-" turns it off.
 func has(words []string, name string) bool {
 	for _, w := range slices.Backward(words) {
-		if w == name {
-			return true
-		}
-		if w == "no-"+name {
-			return false
+		if w == name || w == "no-"+name {
+			return w == name
 		}
 	}
 	return false

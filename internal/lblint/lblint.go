@@ -135,7 +135,6 @@ func kindOf(text []byte) string {
 type server struct {
 	address, port string
 	line          int
-	down          bool
 }
 
 func serverAt(at string, line int) server {

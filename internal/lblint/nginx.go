@@ -120,11 +120,7 @@ func nginxPool(stream []statement, pass statement) ([]server, statement) {
 
 func nginxServers(block []statement) (out []server) {
 	for _, s := range all(block, "server") {
-		one := serverAt(s.arg(1), s.line)
-		for _, w := range s.words[1:] {
-			one.down = one.down || w == "down"
-		}
-		out = append(out, one)
+		out = append(out, serverAt(s.arg(1), s.line))
 	}
 	return out
 }

@@ -40,6 +40,14 @@ func all(list []statement, name string) (out []statement) {
 	return out
 }
 
+// nested are statements with those in their blocks, in the order of the text.
+func nested(list []statement) (out []statement) {
+	for _, s := range list {
+		out = append(append(out, s), nested(s.block)...)
+	}
+	return out
+}
+
 // last is the last statement of a name, which is the one that counts.
 func last(list []statement, name string) (statement, bool) {
 	found := all(list, name)

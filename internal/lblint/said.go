@@ -105,29 +105,21 @@ func Merge(files []File, asked string, remarks []Finding) []File {
 // that is nothing.
 func (c Config) Code() string {
 	loads := regexp.MustCompile(`^(?:lua-load|lua-prepend|perl|js_|lua_|.*_by_lua)`)
-	var walk func([]statement) string
-	walk = func(list []statement) string {
-		for _, s := range list {
-			own := strings.HasPrefix(s.arg(1), "modules/") || strings.HasPrefix(s.arg(1), "/usr/") && strings.Contains(s.arg(1), "/nginx/modules/")
-			if loads.MatchString(s.name()) || s.name() == "load_module" && (!own || strings.Contains(s.arg(1), "..")) {
-				return s.name() + " " + s.arg(1)
-			}
-			if in := walk(s.block); in != "" {
-				return in
-			}
-		}
-		return ""
-	}
+	var list []statement
 	if c.Kind == "haproxy" {
 		for _, s := range sections(c.Text) {
-			if found := walk(s.block); found != "" {
-				return found
-			}
+			list = append(list, s.block...)
 		}
-		return ""
+	} else {
+		list, _ = readerOf(c.Kind, c.Text).statements(0) // what can be read of it
 	}
-	top, _ := readerOf(c.Kind, c.Text).statements(0) // what can be read of it
-	return walk(top)
+	for _, s := range nested(list) {
+		own := strings.HasPrefix(s.arg(1), "modules/") || strings.HasPrefix(s.arg(1), "/usr/") && strings.Contains(s.arg(1), "/nginx/modules/")
+		if loads.MatchString(s.name()) || s.name() == "load_module" && (!own || strings.Contains(s.arg(1), "..")) {
+			return s.name() + " " + s.arg(1)
+		}
+	}
+	return ""
 }
 
 // Checked is the text that a program may check without leaving anything: nginx would make
@@ -141,19 +133,14 @@ func (c Config) Checked() (text []byte, whole bool) {
 	if err != nil {
 		return text, true
 	}
-	var walk func([]statement)
-	walk = func(list []statement) {
-		for _, s := range list {
-			if slices.Contains([]string{"pid", "lock_file", "error_log", "access_log", "user"}, s.name()) {
-				for i := s.from; i < s.to; i++ {
-					if text[i] != '\n' {
-						text[i] = ' '
-					}
+	for _, s := range nested(top) {
+		if slices.Contains([]string{"pid", "lock_file", "error_log", "access_log", "user"}, s.name()) {
+			for i := s.from; i < s.to; i++ {
+				if text[i] != '\n' {
+					text[i] = ' '
 				}
 			}
-			walk(s.block)
 		}
 	}
-	walk(top)
 	return text, len(all(top, "events")) > 0
 }

@@ -32,9 +32,9 @@ func (h *Host) part(id HostID) part {
 	m, known := h.Etcd.Member.Get()
 	p := part{id: id, up: h.Up(), way: h.etcdWay()}
 	p.votes = known && m != NoMember && m != Learner || !known && h.Roles.Has(EtcdHost)
-	p.etcd = h.Up() && h.runs(Etcd) && h.Etcd.Healthy.Is(true)
+	p.etcd = h.Up() && h.Runs(Etcd) && h.Etcd.Healthy.Is(true)
 	p.voter = p.etcd && m == Voter
-	p.api = h.Up() && h.runs(APIServer) && h.Ready.Is(true)
+	p.api = h.Up() && h.Runs(APIServer) && h.Ready.Is(true)
 	if p.carries = h.Up() && h.Carries(); p.carries {
 		p.behind = h.Backends.Or(HostSet{})
 	}

@@ -194,7 +194,7 @@ func New(name string) Cluster {
 // Put adds or replaces a host.
 func (c *Cluster) Put(id HostID, h Host) {
 	c.Hosts[id], c.frozen = h, nil
-	if h.Roles&(ControlPlane|EtcdHost|LoadBalancerHost) != 0 || h.Etcd.Member.Not(NoMember) || h.runs(APIServer) || h.Carries() {
+	if h.Roles&(ControlPlane|EtcdHost|LoadBalancerHost) != 0 || h.Etcd.Member.Not(NoMember) || h.Runs(APIServer) || h.Carries() {
 		c.addCritical(id)
 	}
 	for _, w := range [...]Way{h.Via.Or(Way{}), h.EtcdVia.Or(Way{})} {
@@ -304,7 +304,7 @@ var Doors = []Component{Nginx, Balancer}
 var Balancers = append([]Component{HAProxy}, Doors...)
 
 // HasDoor says that a load balancer of the host's own runs.
-func (h *Host) HasDoor() bool { return slices.ContainsFunc(Doors, h.runs) }
+func (h *Host) HasDoor() bool { return slices.ContainsFunc(Doors, h.Runs) }
 
 // Carries says that the host can hold the virtual address of the cluster's own
 // load balancers, and balances what arrives there.
@@ -313,16 +313,14 @@ func (h *Host) Carries() bool { return h.Shares() && h.VIPHeld.Is(true) }
 // Shares says that the host takes part in the virtual address, whether or not one
 // holds that now.
 func (h *Host) Shares() bool {
-	return h.runs(HAProxy) && h.runs(Keepalived) || h.runs(Balancer) && h.Router.Is(true)
+	return h.Runs(HAProxy) && h.Runs(Keepalived) || h.Runs(Balancer) && h.Router.Is(true)
 }
 
 // Up says whether the host answered.
 func (h Host) Up() bool { return h.Reached.Is(true) }
 
-func (h *Host) runs(s Component) bool { return h.Components[s].Running.Not("") }
-
 // Runs says whether a service is known to run.
-func (h *Host) Runs(s Component) bool { return h.runs(s) }
+func (h *Host) Runs(s Component) bool { return h.Components[s].Running.Not("") }
 
 // String is the host in one line, for test failures.
 func (h Host) String() string {

@@ -42,10 +42,10 @@ func (c Cluster) SeenQuorum() Known[bool] {
 		case !h.Up():
 			could++
 			unasked = append(unasked, string(p.id))
-		case h.runs(Etcd) && !h.Etcd.Healthy.Known(), p.etcd && !h.Etcd.Member.Known(): // it is slow, or refuses an expired certificate
+		case h.Runs(Etcd) && !h.Etcd.Healthy.Known(), p.etcd && !h.Etcd.Member.Known(): // it is slow, or refuses an expired certificate
 			could++
 			unasked = append(unasked, "the etcd of "+string(p.id))
-		case h.runs(Etcd) && h.Etcd.Healthy.Is(false):
+		case h.Runs(Etcd) && h.Etcd.Healthy.Is(false):
 			return Is(false) // it is asked on its own host, and knows no leader
 		}
 		total++

@@ -108,7 +108,7 @@ func (c Cluster) Leads(id HostID, w Way) bool { return c.reaches(id, w, c.Servin
 // client says that the host depends on the API servers of others. A control
 // plane of whose way nothing is known is taken to use its own.
 func (h *Host) client() bool {
-	if !h.Roles.Node() || !h.Up() || !h.runs(Kubelet) {
+	if !h.Roles.Node() || !h.Up() || !h.Runs(Kubelet) {
 		return false
 	}
 	w, known := h.Via.Get()

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/kubeapi"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/spec"
 )
@@ -116,12 +117,7 @@ func (v APIView) InAppliedFile(id model.HostID) bool { return slices.Contains(v.
 
 // Left is a host that left the file, by what the cluster keeps.
 func (v APIView) Left(id model.HostID) (kubeapi.Departed, bool) {
-	for _, d := range v.Departed {
-		if d.Name == string(id) {
-			return d, true
-		}
-	}
-	return kubeapi.Departed{}, false
+	return lists.Find(v.Departed, func(d kubeapi.Departed) bool { return d.Name == string(id) })
 }
 
 // noted says whether the cluster remembers the host as one that left.

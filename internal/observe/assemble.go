@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/addon"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
@@ -291,11 +292,7 @@ func certs(want *goal.Host, keys Keyring, f probe.Facts, now time.Time) model.Kn
 
 // HostsAt turns addresses, as configurations hold them, into hosts.
 func (o *Observation) HostsAt(g *goal.Goal, addresses []string) model.HostSet {
-	var ids []model.HostID
-	for _, a := range addresses {
-		ids = append(ids, o.at(g, a))
-	}
-	return model.SetOf(ids...)
+	return model.SetOf(lists.Map(addresses, func(a string) model.HostID { return o.at(g, a) })...)
 }
 
 // at is the host with an internal address; an address nobody has is a host of

@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -21,9 +22,7 @@ func runtimeOf(g *goal.Goal, h *goal.Host, id model.HostID, f probe.Facts) strin
 	case f.Marker == "" && !own:
 		return nameOne(g, f)
 	case !own && (f.Uses != "" || there != ""):
-		if f.Uses != "" {
-			wants = f.Uses
-		}
+		wants = cmp.Or(f.Uses, wants)
 		return fmt.Sprintf("it runs with a container runtime of its own, which the file no longer says; restore criSocket: %s, or %s", wants,
 			anew(id, "none"))
 	case !own:

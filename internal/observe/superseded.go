@@ -5,6 +5,7 @@ import (
 
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/goal"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe/probe"
 )
@@ -65,8 +66,7 @@ func (o *Observation) Superseded() []string {
 			all = append(all, f.Recovery.Supersedes...)
 		}
 	}
-	slices.Sort(all)
-	return slices.Compact(all)
+	return lists.Set(all)
 }
 
 // Supersede marks the hosts with data of a superseded etcd cluster. Two of them

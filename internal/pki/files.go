@@ -8,16 +8,14 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/topology"
 )
 
 // SharedPaths are the files of Shared, in the order of Files.
-func SharedPaths(at layout.PKI) (out []string) {
-	for _, f := range (Shared{}).Files(at) {
-		out = append(out, f.Path)
-	}
-	return out
+func SharedPaths(at layout.PKI) []string {
+	return lists.Map((Shared{}).Files(at), func(f host.File) string { return f.Path })
 }
 
 // Files are the shared keys as the files of a control plane. A cluster of others may

@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/engine"
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/goal"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/status"
@@ -40,12 +41,7 @@ type RequestError struct{ error }
 // Refuse says why etcd is not to be recovered now; nil: it may be.
 func (r Request) Refuse(ob *observe.Observation) error {
 	begun, is := r.begun(ob)
-	var silent []model.HostID
-	for _, id := range slices.Sorted(maps.Keys(ob.Have.Hosts)) {
-		if !ob.Have.Hosts[id].Up() {
-			silent = append(silent, id)
-		}
-	}
+	silent := lists.Where(slices.Sorted(maps.Keys(ob.Have.Hosts)), func(id model.HostID) bool { return !ob.Have.Hosts[id].Up() })
 	switch {
 	case ob.Have.Conflict != "":
 		return fmt.Errorf("%w: %s", ErrRefused, ob.Have.Conflict)

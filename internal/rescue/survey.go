@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/internal/engine"
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 )
@@ -34,12 +35,11 @@ func (s Survey) etcdHost(id model.HostID) bool {
 // clusters are the ids of clusters that are not superseded, of which there is data.
 func (s Survey) clusters() (ids []string) {
 	for _, d := range s.data {
-		if d.Cluster != "" && !slices.Contains(s.ob.Superseded(), d.Cluster) && !slices.Contains(ids, d.Cluster) {
+		if d.Cluster != "" && !slices.Contains(s.ob.Superseded(), d.Cluster) {
 			ids = append(ids, d.Cluster)
 		}
 	}
-	slices.Sort(ids)
-	return ids
+	return lists.Set(ids)
 }
 
 // survivor is the host whose data comes back, if no other is asked for.
@@ -59,13 +59,11 @@ func (s Survey) survivor() etcd.Survivor {
 }
 
 // ahead are the hosts whose log goes further than that of the chosen one.
-func (s Survey) ahead(at model.HostID) (ids []model.HostID) {
-	for _, id := range s.ob.Have.Critical() {
-		if d, there := s.data[id]; there && d.There && d.Cluster == s.data[at].Cluster && s.data[at].Before(d.Position) {
-			ids = append(ids, id)
-		}
-	}
-	return ids
+func (s Survey) ahead(at model.HostID) []model.HostID {
+	return lists.Where(s.ob.Have.Critical(), func(id model.HostID) bool {
+		d := s.data[id]
+		return d.There && d.Cluster == s.data[at].Cluster && s.data[at].Before(d.Position)
+	})
 }
 
 // usable is a host on which etcd can go on.

@@ -73,12 +73,7 @@ func (c *Cluster) with(role string) []Host {
 
 // Host is the host of that name.
 func (c *Cluster) Host(name string) (Host, bool) {
-	for _, h := range c.Spec.Hosts {
-		if h.Name == name {
-			return h, true
-		}
-	}
-	return Host{}, false
+	return lists.Find(c.Spec.Hosts, func(h Host) bool { return h.Name == name })
 }
 
 // Has says whether the host has the role.

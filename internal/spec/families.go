@@ -142,11 +142,7 @@ func family(a netip.Addr) string {
 }
 
 func families(ranges []netip.Prefix) string {
-	var names []string
-	for _, p := range ranges {
-		names = append(names, family(p.Addr()))
-	}
-	return strings.Join(names, " and ")
+	return strings.Join(lists.Map(ranges, func(p netip.Prefix) string { return family(p.Addr()) }), " and ")
 }
 
 // judgeFamilies: hosts speak the first family of the ranges with each other, and nodes have the second too.

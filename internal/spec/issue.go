@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Issue is one mistake in the file, or what a Warning is about.
@@ -79,10 +81,7 @@ const (
 
 // Error has one line per issue for the first 50, and a count of the others.
 func (e *Invalid) Error() string {
-	var lines []string
-	for _, issue := range e.Issues[:min(len(e.Issues), maxLines)] {
-		lines = append(lines, issue.String())
-	}
+	lines := lists.Map(e.Issues[:min(len(e.Issues), maxLines)], Issue.String)
 	if n := len(e.Issues) - maxLines; n > 0 {
 		more := Issue{File: e.Issues[0].File, Problem: strconv.Itoa(n) + " more mistakes", Next: "correct these first"}
 		switch {

@@ -13,10 +13,10 @@ import (
 	"strconv"
 	"strings"
 
+	"go.yaml.in/yaml/v3"
 	corev1 "k8s.io/api/core/v1"
 
-	"go.yaml.in/yaml/v3"
-
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/localfile"
 )
 
@@ -240,10 +240,7 @@ func judgePointer(r *report, at, pointer string, p Patch) {
 			fields := fieldsOf(t)
 			n := slices.IndexFunc(fields, func(f field) bool { return f.key == word })
 			if n < 0 {
-				var keys []string
-				for _, f := range fields {
-					keys = append(keys, f.key)
-				}
+				keys := lists.Map(fields, func(f field) string { return f.key })
 				r.bad(at, "a field of "+t.Name(), "/%s names none%s", strings.Join(words[:i+1], "/"), meant(word, keys))
 				return
 			}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/component"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/spec"
@@ -82,13 +83,9 @@ func (s *Status) outside(ob *observe.Observation) {
 
 // notServing are the control planes whose API servers were seen not to serve.
 func (s *Status) notServing(ob *observe.Observation) []model.HostID {
-	var out []model.HostID
-	for _, id := range slices.Sorted(maps.Keys(ob.Goal.Hosts)) {
-		if ob.Goal.Hosts[id].Node.ControlPlane && !slices.Contains(s.Serving, id) && ob.Facts[id].Err == nil {
-			out = append(out, id)
-		}
-	}
-	return out
+	return lists.Where(slices.Sorted(maps.Keys(ob.Goal.Hosts)), func(id model.HostID) bool {
+		return ob.Goal.Hosts[id].Node.ControlPlane && !slices.Contains(s.Serving, id) && ob.Facts[id].Err == nil
+	})
 }
 
 // leaveOut is what somebody else's load balancer has to do about API servers.

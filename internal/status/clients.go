@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/observe"
 )
 
@@ -54,6 +55,5 @@ func endpointAt(ob *observe.Observation) (out []string) {
 			out = append(out, f.Resolved...)
 		}
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return lists.Set(out)
 }

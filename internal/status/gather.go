@@ -107,13 +107,8 @@ func (s *Status) hosts(ob *observe.Observation, changes map[model.HostID]int) {
 }
 
 // unmarkedHosts are those of an adopted cluster that bear no mark of it.
-func unmarkedHosts(c model.Cluster) (ids []model.HostID) {
-	for _, id := range c.IDs() {
-		if c.Hosts[id].Marked.Is(false) && c.Hosts[id].Roles != 0 {
-			ids = append(ids, id)
-		}
-	}
-	return ids
+func unmarkedHosts(c model.Cluster) []model.HostID {
+	return lists.Where(c.IDs(), func(id model.HostID) bool { return c.Hosts[id].Marked.Is(false) && c.Hosts[id].Roles != 0 })
 }
 
 func (s *Status) units(ob *observe.Observation, id model.HostID, h *Host) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 )
@@ -45,10 +46,7 @@ func (s *Status) virtual(ob *observe.Observation) {
 	}
 	switch {
 	case len(holders) == 0 && !unseen && len(s.Serving) > 0:
-		var hosts []string
-		for _, b := range s.LoadBalancers {
-			hosts = append(hosts, string(b.Host))
-		}
+		hosts := lists.Map(s.LoadBalancers, func(b LoadBalancer) string { return string(b.Host) })
 		s.problem("no host holds %s; look at journalctl -u %s on %s", s.VirtualAddress, ob.Goal.Layout.Unit(keeper(ob)),
 			strings.Join(hosts, ", "))
 	case len(holders) > 1:

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/alike"
 	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 )
 
@@ -67,7 +68,7 @@ func (s Run) makeAlike(ctx context.Context, e Env, v model.Component) error {
 		return err
 	}
 	at := slices.Sorted(maps.Keys(found))
-	have, _, err := gather(ctx, e.Host, slices.Concat(at, pathsOf(u.of.Env)))
+	have, _, err := gather(ctx, e.Host, slices.Concat(at, lists.Map(u.of.Env, func(f edit.File) string { return f.Path })))
 	if err != nil {
 		return err
 	}
@@ -138,13 +139,6 @@ func (s Run) needs(e Env, v model.Component, u edit.Unit) []string {
 		if prefix := u.Flags().One("p"); prefix != "" {
 			out = append(out, withFolders+strings.TrimRight(prefix, "/"))
 		}
-	}
-	return out
-}
-
-func pathsOf(files []edit.File) (out []string) {
-	for _, f := range files {
-		out = append(out, f.Path)
 	}
 	return out
 }

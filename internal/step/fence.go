@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
 	"quorate.dev/quorate/internal/step/need"
@@ -122,12 +123,7 @@ func (s PutFence) Do(ctx context.Context, e Env) error {
 // unfence proposes to let those in again that have become harmless.
 func unfence(have, _ model.Cluster) (out []plan.Step) {
 	for _, at := range have.Critical() {
-		var who []model.HostID
-		for _, id := range have.Hosts[at].Etcd.Fenced.List() {
-			if need.Harmless(have, id) {
-				who = append(who, id)
-			}
-		}
+		who := lists.Where(have.Hosts[at].Etcd.Fenced.List(), func(id model.HostID) bool { return need.Harmless(have, id) })
 		if len(who) > 0 && have.Hosts[at].Up() {
 			out = append(out, Unfence{onHost(at, &model.Host{}), model.SetOf(who...)})
 		}

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/step/need"
 	"quorate.dev/quorate/internal/workload"
@@ -88,12 +89,9 @@ func (s Run) begins(ctx context.Context, e Env, h *goal.Host, pod edit.Pod) (edi
 // EtcdTools brings etcd's programs to a host that others have set up: they have them
 // in an image only, and what reads data that no etcd serves runs on the host.
 func EtcdTools(ctx context.Context, e Env) error {
-	var files []artifact.File
-	for _, f := range e.Goal.Host(model.HostID(e.Host.Name())).Built.Programs {
-		if slices.Contains([]string{"etcd", "etcdctl", "etcdutl"}, f.Name) {
-			files = append(files, f)
-		}
-	}
+	files := lists.Where(e.Goal.Host(model.HostID(e.Host.Name())).Built.Programs, func(f artifact.File) bool {
+		return slices.Contains([]string{"etcd", "etcdctl", "etcdutl"}, f.Name)
+	})
 	where, err := place(ctx, e, files)
 	if err != nil {
 		return err

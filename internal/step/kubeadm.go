@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/release"
@@ -114,8 +115,7 @@ func runPhases(ctx context.Context, e Env, config []byte, phases ...[]string) er
 	for _, p := range phases {
 		args := append([]string{program(e, "kubeadm"), "init", "phase"}, p...)
 		if _, err := e.Host.Run(ctx, host.Cmd{Args: append(args, "--config", file), Unit: name}); err != nil {
-			var exit *host.ExitError
-			if errors.As(err, &exit) { // the last line is what is told of it
+			if exit, is := errors.AsType[*host.ExitError](err); is { // the last line is what is told of it
 				exit.Stderr = strings.TrimSuffix(strings.TrimSpace(exit.Stderr), "To see the stack trace of this error execute with --v=5 or higher")
 			}
 			return fmt.Errorf("kubeadm init phase %s: %w", strings.Join(p, " "), err)
@@ -204,10 +204,7 @@ func (s Run) amend(ctx context.Context, e Env, h *goal.Host, v model.Component, 
 // custom looks whether what the user's volumes show is there, and sets patches of
 // the component aside that are not wanted any more: kubeadm takes all that it finds.
 func (s Run) custom(ctx context.Context, e Env, svc *workload.Service) error {
-	var wanted []string
-	for _, f := range svc.Files {
-		wanted = append(wanted, path.Base(f.Path))
-	}
+	wanted := lists.Map(svc.Files, func(f workload.File) string { return path.Base(f.Path) })
 	out, err := sh(ctx, e, "", `cd "$1" 2>/dev/null || exit 0
 for f in "$3"*; do
 	[ -f "$f" ] || continue

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
 )
@@ -19,10 +20,7 @@ type Packages struct {
 }
 
 func (s Packages) About() plan.About {
-	var names []string
-	for _, c := range s.lacks.List() {
-		names = append(names, path.Base(c))
-	}
+	names := lists.Map(s.lacks.List(), path.Base)
 	return plan.About{Kind: "packages", Host: s.ID, Title: "install packages", Why: strings.Join(names, ", "), Limit: plan.DownloadLimit}
 }
 

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/handover"
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -46,12 +47,8 @@ func place(ctx context.Context, e Env, files []artifact.File) (map[string]string
 		return nil, fmt.Errorf("%s: %s is needed now and was not when the run began; next: quorate artifacts build, then apply again",
 			e.Host.Name(), files[i].Name)
 	}
-	args := make([]string, len(files))
-	for i, f := range files {
-		args[i] = inStore(f)
-	}
 	own := e.Goal.Layout.Own
-	out, err := sh(ctx, e, "", e.Goal.Layout.Script(workload.DigestScript+placeScript), args...)
+	out, err := sh(ctx, e, "", e.Goal.Layout.Script(workload.DigestScript+placeScript), lists.Map(files, inStore)...)
 	if err != nil {
 		return nil, err
 	}
@@ -71,9 +68,7 @@ func place(ctx context.Context, e Env, files []artifact.File) (map[string]string
 			e.Depot.Has(to, f.SHA256, p)
 		} else {
 			p = path.Join(own.Store, inStore(f))
-			if one := (handover.File{Blob: f.Blob, At: p}); !slices.Contains(lacks, one) {
-				lacks = append(lacks, one)
-			}
+			lacks = lists.Add(lacks, handover.File{Blob: f.Blob, At: p})
 		}
 		where[f.Name] = p
 	}
@@ -119,10 +114,7 @@ func (e Env) askHolders(ctx context.Context, lacks []handover.File) {
 			continue
 		}
 		asked++
-		var args []string
-		for _, f := range lacks {
-			args = append(args, strings.TrimPrefix(f.At, e.Goal.Layout.Own.Store+"/"))
-		}
+		args := lists.Map(lacks, func(f handover.File) string { return strings.TrimPrefix(f.At, e.Goal.Layout.Own.Store+"/") })
 		out, err := host.Output(ctx, e.On(id), host.Script{What: "see which programs it has", Text: e.Goal.Layout.Script(holdScript), Args: args})
 		if err != nil {
 			continue // then it hands over nothing

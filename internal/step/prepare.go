@@ -1,6 +1,7 @@
 package step
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -9,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
 	"quorate.dev/quorate/internal/step/need"
@@ -29,16 +31,7 @@ func (s System) About() plan.About {
 }
 
 func (s System) Need(c model.Cluster) error {
-	if err := s.Reach(c); err != nil {
-		return err
-	}
-	if err := s.Equipped(c); err != nil {
-		return err
-	}
-	if err := s.OutsideLeads(c); err != nil {
-		return err
-	}
-	return s.NameReady(c)
+	return cmp.Or(s.Reach(c), s.Equipped(c), s.OutsideLeads(c), s.NameReady(c))
 }
 
 func (s System) Effect(c *model.Cluster) {
@@ -98,13 +91,7 @@ func (s Images) About() plan.About {
 }
 
 func (s Images) Need(c model.Cluster) error {
-	if err := s.Prepared(c); err != nil {
-		return err
-	}
-	if err := need.ContainerdRuns(c.Hosts[s.ID]); err != nil {
-		return err
-	}
-	return s.AfterAPI(c)
+	return cmp.Or(s.Prepared(c), need.ContainerdRuns(c.Hosts[s.ID]), s.AfterAPI(c))
 }
 
 func (s Images) Effect(c *model.Cluster) {
@@ -187,12 +174,8 @@ func (s Binaries) Do(ctx context.Context, e Env) error {
 
 // install brings the programs from the store, and links them.
 func (s Binaries) install(ctx context.Context, e Env, h *goal.Host) error {
-	var files []artifact.File
 	paths := slices.Sorted(maps.Keys(h.Programs))
-	for _, at := range paths {
-		files = append(files, h.Programs[at])
-	}
-	where, err := place(ctx, e, files)
+	where, err := place(ctx, e, lists.Map(paths, func(at string) artifact.File { return h.Programs[at] }))
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/plan"
@@ -71,13 +72,8 @@ func (s recovered) chosen(c model.Cluster) error {
 }
 
 // parties are the hosts that have a part in what a recovery ends.
-func parties(c model.Cluster) (ids []model.HostID) {
-	for _, id := range c.Critical() {
-		if h := c.Hosts[id]; h.IsParty() {
-			ids = append(ids, id)
-		}
-	}
-	return ids
+func parties(c model.Cluster) []model.HostID {
+	return lists.Where(c.Critical(), func(id model.HostID) bool { return new(c.Hosts[id]).IsParty() })
 }
 
 // still says who still runs one of some services. Once the new data is in place

@@ -1,6 +1,7 @@
 package step
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,11 +78,11 @@ func snapshotThere(ctx context.Context, e Env) (string, error) {
 	case r.Path != "":
 		return r.Path, nil
 	case r.File != "":
-		size, err := fileSize(r.File)
+		st, err := os.Stat(r.File)
 		if err != nil {
 			return "", err
 		}
-		_, err = e.Host.Upload(ctx, host.Blob{Path: r.File, SHA256: r.Snapshot, Size: size, Mode: 0o600}, e.Goal.Layout.Own.Restore)
+		_, err = e.Host.Upload(ctx, host.Blob{Path: r.File, SHA256: r.Snapshot, Size: st.Size(), Mode: 0o600}, e.Goal.Layout.Own.Restore)
 		return e.Goal.Layout.Own.Restore, err
 	}
 	return "", fmt.Errorf("%s: its data is not ready, and the snapshot %s is needed for it: run the same `quorate etcd restore` again",
@@ -108,10 +109,7 @@ func (s SwapData) Need(c model.Cluster) error {
 	case !s.fenced(e):
 		return errors.New("the hosts of the old cluster could still reach it")
 	}
-	if err := s.still(c, "", controlPlane...); err != nil {
-		return err
-	}
-	return s.still(c, "", model.Etcd)
+	return cmp.Or(s.still(c, "", controlPlane...), s.still(c, "", model.Etcd))
 }
 
 func (s SwapData) Effect(c *model.Cluster) {
@@ -162,12 +160,4 @@ func (s KeepReplaced) Do(ctx context.Context, e Env) error {
 		e.Keep("etcd data", at)
 	}
 	return err
-}
-
-func fileSize(path string) (int64, error) {
-	st, err := os.Stat(path)
-	if err != nil {
-		return 0, err
-	}
-	return st.Size(), nil
 }

@@ -1,6 +1,7 @@
 package step
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -85,10 +86,7 @@ func (s StopEtcd) About() plan.About {
 }
 
 func (s StopEtcd) Need(c model.Cluster) error {
-	if err := s.chosen(c); err != nil {
-		return err
-	}
-	return s.still(c, "", controlPlane...)
+	return cmp.Or(s.chosen(c), s.still(c, "", controlPlane...))
 }
 
 func (s StopEtcd) Effect(c *model.Cluster) {

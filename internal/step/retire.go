@@ -1,6 +1,7 @@
 package step
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,10 +26,7 @@ func (s Retire) About() plan.About {
 }
 
 func (s Retire) Need(c model.Cluster) error {
-	if err := s.Reach(c); err != nil {
-		return err
-	}
-	if err := s.OutsideLeads(c); err != nil {
+	if err := cmp.Or(s.Reach(c), s.OutsideLeads(c)); err != nil {
 		return err
 	}
 	if !need.WantsDoor(s.Want) && !need.Shares(c) && !s.Want.EndpointUp.Is(true) {

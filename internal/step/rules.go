@@ -1,10 +1,12 @@
 package step
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
 	"quorate.dev/quorate/internal/addon"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
 	"quorate.dev/quorate/internal/step/need"
@@ -60,23 +62,12 @@ func createCAs(have, want model.Cluster) []plan.Step {
 	if have.CAsCreated.Is(true) {
 		return nil
 	}
-	var last plan.Step
-	for _, id := range want.Critical() {
-		if !want.Hosts[id].Roles.Has(model.ControlPlane) {
-			continue
-		}
-		s := CreateCAs{hostOf(want, id)}
-		if s.Need(have) == nil {
-			return []plan.Step{s}
-		}
-		if last == nil {
-			last = s
-		}
-	}
-	if last == nil {
+	planes := lists.Where(want.Critical(), func(id model.HostID) bool { return want.Hosts[id].Roles.Has(model.ControlPlane) })
+	if len(planes) == 0 {
 		return nil
 	}
-	return []plan.Step{last}
+	usable, _ := lists.Find(planes, func(id model.HostID) bool { return CreateCAs{hostOf(want, id)}.Need(have) == nil })
+	return []plan.Step{CreateCAs{hostOf(want, cmp.Or(usable, planes[0]))}}
 }
 
 func keys(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
@@ -174,7 +165,7 @@ func uploadedFirst(rule plan.Rule) plan.Rule {
 func addons(have, want model.Cluster) (out []plan.Step) {
 	through := have.Serving()
 	if _, is := want.Addons[addon.AddonKubeadm]; is { // of a host that leaves there is no configuration for kubeadm
-		through = slices.DeleteFunc(slices.Clone(through), func(id model.HostID) bool { return want.Hosts[id].Roles == 0 })
+		through = lists.Where(through, func(id model.HostID) bool { return want.Hosts[id].Roles != 0 })
 	}
 	if len(through) == 0 {
 		through = want.Critical()

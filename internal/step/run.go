@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
 	"quorate.dev/quorate/internal/step/need"
@@ -56,10 +57,7 @@ func (o on) running(c model.Cluster, have *model.Host, set []model.Component) Ru
 }
 
 func (s Run) About() plan.About {
-	var names []string
-	for _, v := range s.Set {
-		names = append(names, v.String())
-	}
+	names := lists.Map(s.Set, model.Component.String)
 	about := plan.About{Kind: "run-" + s.Set[0].String(), Host: s.ID, Title: cmp.Or(s.verb, "start") + " " + strings.Join(names, ", "),
 		Why: s.why}
 	for _, v := range slices.Concat(s.Set, s.anew) {
@@ -102,17 +100,9 @@ func verbOf(have, want *model.Host, set []model.Component) string {
 
 // why says what is to be done about some services of a host.
 func why(have, want *model.Host, set []model.Component) string {
-	var whys, ends []string
-	for _, v := range set {
-		whys = append(whys, differs(have, have.Components[v], want.Components[v], table[v]))
-		if halts := table[v].halts; halts != nil {
-			for _, other := range halts(have, want) {
-				ends = append(ends, other.String()+" stops first")
-			}
-		}
-	}
-	slices.Sort(whys)
-	return strings.Join(append(slices.Compact(whys), slices.Compact(ends)...), "; ")
+	whys := lists.Map(set, func(v model.Component) string { return differs(have, have.Components[v], want.Components[v], table[v]) })
+	ends := lists.Map(halted(have, want, set), func(v model.Component) string { return v.String() + " stops first" })
+	return strings.Join(append(lists.Set(whys), slices.Compact(ends)...), "; ")
 }
 
 func differs(have *model.Host, u, w model.ComponentState, t traits) string {
@@ -229,18 +219,18 @@ func pauses(h *model.Host, v model.Component) {
 	}
 }
 
-// halted are the components that stop before those of the step change.
-func (s Run) halted(have *model.Host) (out []model.Component) {
-	for _, v := range s.Set {
+// halted are the components that stop before some others change.
+func halted(have, want *model.Host, set []model.Component) (out []model.Component) {
+	for _, v := range set {
 		if halts := table[v].halts; halts != nil {
-			out = append(out, halts(have, s.Want)...)
+			out = append(out, halts(have, want)...)
 		}
 	}
 	return out
 }
 
 func (s Run) halt(h *model.Host) {
-	for _, v := range s.halted(h) {
+	for _, v := range halted(h, s.Want, s.Set) {
 		ended(h, v)
 		if stopped := table[v].stopped; stopped != nil {
 			stopped(h)
@@ -250,11 +240,6 @@ func (s Run) halt(h *model.Host) {
 
 // moves says whether a step on these components ends what may hold the virtual address.
 func moves(have, want *model.Host, set []model.Component) bool {
-	return slices.ContainsFunc(set, func(v model.Component) bool {
-		if table[v].halts == nil {
-			return false
-		}
-		ends := table[v].halts(have, want)
-		return slices.Contains(ends, model.Keepalived) || slices.Contains(ends, model.Balancer)
-	})
+	ends := halted(have, want, set)
+	return slices.Contains(ends, model.Keepalived) || slices.Contains(ends, model.Balancer)
 }

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -41,7 +42,7 @@ func (s Run) render(ctx context.Context, e Env) error {
 	}
 	// What reloads is checked with the copies that it reads; none is of a file that
 	// this step writes.
-	reload, restart := split(services)
+	reload := lists.Where(services, func(svc *workload.Service) bool { return svc.Reload })
 	if err := workload.MakeCopies(ctx, e.Host, reload); err != nil {
 		return err
 	}
@@ -56,7 +57,7 @@ func (s Run) render(ctx context.Context, e Env) error {
 		files = append(files, svc.Rendered()...)
 	}
 	have := e.Have.Hosts[s.ID]
-	if err := stopServices(ctx, e, s.halted(&have)); err != nil {
+	if err := stopServices(ctx, e, halted(&have, s.Want, s.Set)); err != nil {
 		return fmt.Errorf("stop what must not run meanwhile: %w", err)
 	}
 	if err := s.movePrograms(ctx, e, h, &have); err != nil {
@@ -65,7 +66,7 @@ func (s Run) render(ctx context.Context, e Env) error {
 	if err := write(ctx, e, files); err != nil {
 		return err
 	}
-	if err := workload.MakeCopies(ctx, e.Host, restart); err != nil {
+	if err := workload.MakeCopies(ctx, e.Host, lists.Without(services, reload)); err != nil {
 		return err
 	}
 	if err := s.holdKubelet(ctx, e); err != nil {
@@ -108,18 +109,6 @@ func (s Run) jobs(have *model.Host, services []*workload.Service) (out []workloa
 		out = append(out, workload.Job{Service: *services[i], Change: change})
 	}
 	return out
-}
-
-// split is services by whether they read their files again.
-func split(services []*workload.Service) (reload, restart []*workload.Service) {
-	for _, svc := range services {
-		if svc.Reload {
-			reload = append(reload, svc)
-		} else {
-			restart = append(restart, svc)
-		}
-	}
-	return reload, restart
 }
 
 // setOverridesAside does so for services that do not live with what others have

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
 )
@@ -138,7 +139,7 @@ func TestRepeatedFlags(t *testing.T) {
 	if got := flagsOf(words)["b"]; got != Repeated([]string{"y", "x"}) {
 		t.Errorf("%q", got)
 	}
-	if got := Environment("A", `50% "$x"\`); got != `Environment="A=50%% \"$x\"\\"` {
+	if got := edit.Environment("A", `50% "$x"\`); got != `Environment="A=50%% \"$x\"\\"` {
 		t.Error(got)
 	}
 }

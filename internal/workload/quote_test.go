@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"quorate.dev/quorate/internal/edit"
 )
 
 // words reads the value of an ExecStart as systemd does (systemd.service(5),
@@ -66,7 +68,7 @@ func FuzzQuote(f *testing.F) {
 		if strings.ContainsRune(one+two, 0) || !utf8.ValidString(one+two) {
 			return // no argument has a NUL; the file is UTF-8 by its own check
 		}
-		line := "/bin/x " + Quote(one) + " \\\n  " + Quote(two)
+		line := "/bin/x " + edit.Quote(one) + " \\\n  " + edit.Quote(two)
 		if strings.Contains(strings.ReplaceAll(line, " \\\n", ""), "\n") {
 			t.Fatalf("%q goes on in another line", line)
 		}

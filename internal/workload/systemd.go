@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Systemd runs each component as a unit of its own.
@@ -29,14 +30,11 @@ func (Systemd) Stamped(s Service, stamp string) string {
 // runs all its generators. Before that it opens the folders on the way to the programs,
 // for services have users of their own, and the folders may be older than the programs.
 func (Systemd) Begin(names []string) string {
-	var units strings.Builder
-	for _, n := range names {
-		units.WriteString(" " + unitOf(n))
-	}
+	units := lists.Map(names, func(n string) string { return " " + unitOf(n) })
 	own := layout.Quorate()
 	return fmt.Sprintf("for d in %[2]s %[3]s %[3]s/*/ %[4]s; do [ ! -d \"$d\" ] || chmod go+rx \"$d\"; done\n"+
 		"systemctl unmask -q --no-reload%[1]s; systemctl enable -q --no-reload%[1]s; systemctl daemon-reload\n",
-		units.String(), own.State, own.Programs, own.Store)
+		strings.Join(units, ""), own.State, own.Programs, own.Store)
 }
 
 // Apply never waits: a member of etcd starts only once its peers do.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/host"
 )
 
@@ -55,8 +56,8 @@ func (s Service) VerifyUnit() []string {
 // Lenient is a check without the option that a systemd before 250 does not know; nil if
 // the check has failed for another reason.
 func Lenient(check []string, failed error) []string {
-	var exit *host.ExitError
-	if !errors.As(failed, &exit) || !slices.Contains(check, strict) || !strings.Contains(exit.Stderr, "option '"+strict) {
+	exit, is := errors.AsType[*host.ExitError](failed)
+	if !is || !slices.Contains(check, strict) || !strings.Contains(exit.Stderr, "option '"+strict) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(check), func(arg string) bool { return arg == strict })
@@ -66,7 +67,7 @@ func Lenient(check []string, failed error) []string {
 func CommandLine(program string, flags, extra map[string]string) string {
 	words := Words(program, flags, extra)
 	for i := range words[1:] {
-		words[i+1] = Quote(words[i+1])
+		words[i+1] = edit.Quote(words[i+1])
 	}
 	return strings.Join(words, " \\\n  ")
 }
@@ -108,23 +109,3 @@ func Each(value string) []string {
 	}
 	return strings.Split(value, between)
 }
-
-// Environment is a line of a unit that sets a variable.
-func Environment(name, value string) string {
-	return `Environment="` + strings.ReplaceAll(escapes.Replace(name+"="+value), "%", "%%") + `"`
-}
-
-// Quote writes one word of ExecStart so that systemd reads it back unchanged
-// (systemd.service(5), "Command lines"; systemd.unit(5), "Specifiers").
-func Quote(word string) string {
-	word = specifiers.Replace(word)
-	if word != "" && !strings.ContainsAny(word, " \t\n\r\"'\\;") {
-		return word
-	}
-	return `"` + escapes.Replace(word) + `"`
-}
-
-var (
-	specifiers = strings.NewReplacer("%", "%%", "$", "$$")
-	escapes    = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\t", `\t`, "\r", `\r`)
-)

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // fault is a way to break a host, and to bring it back.
@@ -61,9 +63,6 @@ func known() []fault {
 	}
 }
 
-func faultNames() (out []string) {
-	for _, f := range known() {
-		out = append(out, f.name)
-	}
-	return out
+func faultNames() []string {
+	return lists.Map(known(), func(f fault) string { return f.name })
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"text/template"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // kind is a cluster under test: how it is made, and where its clients ask.
@@ -37,11 +39,8 @@ func kinds() []kind {
 	}
 }
 
-func kindNames() (out []string) {
-	for _, k := range kinds() {
-		out = append(out, k.name)
-	}
-	return out
+func kindNames() []string {
+	return lists.Map(kinds(), func(k kind) string { return k.name })
 }
 
 // haproxyConf is what careful people write by hand: readiness asked over TLS

@@ -52,12 +52,7 @@ func order(results []result) []trialKey {
 func of(results []result, k trialKey, client string, ways []string, f func([]row) float64) float64 {
 	var all []float64
 	for _, r := range k.of(results) {
-		var rows []row
-		for _, w := range r.Rows {
-			if w.Client == client && slices.Contains(ways, w.Way) {
-				rows = append(rows, w)
-			}
-		}
+		rows := lists.Where(r.Rows, func(w row) bool { return w.Client == client && slices.Contains(ways, w.Way) })
 		all = append(all, f(rows))
 	}
 	return median(all)
@@ -114,8 +109,7 @@ func summary(results []result) string {
 			notReady = append(notReady, fmt.Sprintf("%s, %s of the %s: node %s was not Ready\n", r.Kind, r.Fault, r.Victim, n))
 		}
 	}
-	slices.Sort(notReady)
-	return b.String() + strings.Join(slices.Compact(notReady), "")
+	return b.String() + strings.Join(lists.Set(notReady), "")
 }
 
 // table is every way and client by itself.

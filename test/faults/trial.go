@@ -7,6 +7,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // before is how long clients ask before the fault comes.
@@ -33,12 +35,7 @@ func (c *cluster) trial(ctx context.Context, f fault, victim string) (result, er
 	if err != nil {
 		return result{}, err
 	}
-	var others []string
-	for _, h := range []string{"cp1", "cp2", "cp3"} {
-		if h != leader {
-			others = append(others, h)
-		}
-	}
+	others := lists.Where([]string{"cp1", "cp2", "cp3"}, func(h string) bool { return h != leader })
 	broken, asks := leader, others[0]
 	if victim == "follower" {
 		broken, asks = others[0], others[1]

@@ -7,6 +7,7 @@ import (
 	"html/template"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,10 +34,8 @@ var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{
 		return fmt.Sprintf("%.0f", all[len(all)-1])
 	},
 	"newest": func(all []balancer.Change) []balancer.Change {
-		var turned []balancer.Change
-		for i := len(all) - 1; i >= 0 && len(turned) < 30; i-- {
-			turned = append(turned, all[i])
-		}
+		turned := slices.Clone(all[max(0, len(all)-30):])
+		slices.Reverse(turned)
 		return turned
 	},
 }).Parse(pageText))

@@ -232,8 +232,7 @@ func failure(ctx context.Context, err error) health.Answer {
 
 // short is what people need of a network error: its cause.
 func short(err error) string {
-	var op *net.OpError
-	if errors.As(err, &op) && op.Err != nil {
+	if op, is := errors.AsType[*net.OpError](err); is && op.Err != nil {
 		return op.Op + ": " + op.Err.Error()
 	}
 	return err.Error()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -94,12 +95,7 @@ func (l *link) forget(c net.Conn) {
 	l.open.remove(c)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for i, have := range l.conns {
-		if have == c {
-			l.conns = append(l.conns[:i], l.conns[i+1:]...)
-			return
-		}
-	}
+	l.conns = slices.DeleteFunc(l.conns, func(have net.Conn) bool { return have == c })
 }
 
 // watched notices at once when the other side ends an idle connection, since

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/balancer/config"
 	"quorate.dev/quorate/internal/balancer/health"
+	"quorate.dev/quorate/internal/lists"
 )
 
 const (
@@ -76,10 +77,5 @@ func failedChecks(text string) (names []string) {
 // onlyStorage: nothing but etcd is missing. One that shuts down says so in a check
 // of its own.
 func onlyStorage(failed []string) bool {
-	for _, name := range failed {
-		if name != "etcd" && name != "etcd-readiness" {
-			return false
-		}
-	}
-	return len(failed) > 0
+	return len(failed) > 0 && len(lists.Without(failed, []string{"etcd", "etcd-readiness"})) == 0
 }

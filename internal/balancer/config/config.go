@@ -7,6 +7,7 @@
 package config
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"time"
@@ -123,18 +124,12 @@ func (w Way) Detection() time.Duration { return w.Interval() + w.Check.Timeout.S
 
 // WithDefaults fills in what the file leaves out.
 func (f File) WithDefaults() File {
-	if f.Admin.Listen == "" {
-		f.Admin.Listen = "127.0.0.1:9440"
-	}
+	f.Admin.Listen = cmp.Or(f.Admin.Listen, "127.0.0.1:9440")
 	set(&f.Drain, time.Hour)
 	ways := make([]Way, len(f.Ways))
 	for i, w := range f.Ways {
-		if w.Nodes == 0 {
-			w.Nodes = 1
-		}
-		if w.MaxConnections == 0 {
-			w.MaxConnections = 20000
-		}
+		w.Nodes = cmp.Or(w.Nodes, 1)
+		w.MaxConnections = cmp.Or(w.MaxConnections, 20000)
 		set(&w.SlowStart, 10*time.Second)
 		set(&w.Check.Timeout, 500*time.Millisecond)
 		grace := 3 * time.Second
@@ -146,13 +141,11 @@ func (f File) WithDefaults() File {
 		ways[i] = w
 	}
 	f.Ways = ways
-	vips := make([]VIP, len(f.VIPs))
-	for i, v := range f.VIPs {
-		vips[i] = v.withDefaults(ways)
+	var vips []VIP
+	for _, v := range f.VIPs {
+		vips = append(vips, v.withDefaults(ways))
 	}
-	if f.VIPs = vips; len(vips) == 0 {
-		f.VIPs = nil
-	}
+	f.VIPs = vips
 	return f
 }
 

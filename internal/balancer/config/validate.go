@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -25,7 +26,7 @@ func (p *problems) add(place, format string, args ...any) {
 func (f File) Validate() error {
 	var p problems
 	f.Admin.validate(&p)
-	within(&p, "drain", f.Drain, time.Second, 24*time.Hour)
+	between(&p, "drain", f.Drain.Std(), time.Second, 24*time.Hour)
 	if len(f.Ways) == 0 {
 		p.add("ways", "there must be at least one")
 	}
@@ -79,13 +80,9 @@ func (w Way) validate(p *problems, place string) {
 			p.add(fmt.Sprintf("%s.listen[%d]", place, j), "%v", err)
 		}
 	}
-	if w.Nodes < 1 || w.Nodes > 100000 {
-		p.add(place+".nodes", "%d is not between 1 and 100000", w.Nodes)
-	}
-	if w.MaxConnections < 1 || w.MaxConnections > 1000000 {
-		p.add(place+".maxConnections", "%d is not between 1 and 1000000", w.MaxConnections)
-	}
-	within(p, place+".slowStart", w.SlowStart, time.Millisecond, 10*time.Minute)
+	between(p, place+".nodes", w.Nodes, 1, 100000)
+	between(p, place+".maxConnections", w.MaxConnections, 1, 1000000)
+	between(p, place+".slowStart", w.SlowStart.Std(), time.Millisecond, 10*time.Minute)
 	w.Check.validate(p, place+".check")
 	w.validateBackends(p, place)
 }
@@ -154,9 +151,9 @@ func (c Check) validate(p *problems, place string) {
 	}
 	path(p, place+".ca", c.CA)
 	pair(p, place, c.Certificate, c.Key)
-	within(p, place+".timeout", c.Timeout, 50*time.Millisecond, 10*time.Second)
-	within(p, place+".grace", c.Grace, time.Millisecond, 10*time.Minute)
-	within(p, place+".cutOff", c.CutOff, time.Millisecond, 10*time.Minute)
+	between(p, place+".timeout", c.Timeout.Std(), 50*time.Millisecond, 10*time.Second)
+	between(p, place+".grace", c.Grace.Std(), time.Millisecond, 10*time.Minute)
+	between(p, place+".cutOff", c.CutOff.Std(), time.Millisecond, 10*time.Minute)
 }
 
 func pair(p *problems, place, certificate, key string) {
@@ -173,9 +170,9 @@ func path(p *problems, place, name string) {
 	}
 }
 
-func within(p *problems, place string, d Duration, least, most time.Duration) {
-	if d.Std() < least || d.Std() > most {
-		p.add(place, "%v is not between %v and %v", d.Std(), least, most)
+func between[T cmp.Ordered](p *problems, place string, v, least, most T) {
+	if v < least || v > most {
+		p.add(place, "%v is not between %v and %v", v, least, most)
 	}
 }
 

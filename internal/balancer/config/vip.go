@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -47,12 +48,8 @@ const (
 )
 
 func (v VIP) withDefaults(ways []Way) VIP {
-	if v.Priority == 0 {
-		v.Priority = 100
-	}
-	if v.Checksum == "" {
-		v.Checksum = KeepalivedChecksum
-	}
+	v.Priority = cmp.Or(v.Priority, 100)
+	v.Checksum = cmp.Or(v.Checksum, KeepalivedChecksum)
 	if v.Way == "" && len(ways) > 0 {
 		v.Way = ways[0].Name
 	}
@@ -112,13 +109,11 @@ func (v VIP) validate(p *problems, place string) {
 	if v.Interface == "" || len(v.Interface) > 15 || !printable(v.Interface) {
 		p.add(place+".interface", "%q is not the name of an interface", v.Interface)
 	}
-	if v.VRID < 1 || v.VRID > 255 {
-		p.add(place+".vrid", "%d is not between 1 and 255", v.VRID)
-	}
+	between(p, place+".vrid", v.VRID, 1, 255)
 	if v.Priority < 16 || v.Priority > 255 {
 		p.add(place+".priority", "%d is not between 16 and 255; below that are hosts without a way to a server", v.Priority)
 	}
-	within(p, place+".advert", v.Advert, minAdvert, maxAdvert)
+	between(p, place+".advert", v.Advert.Std(), minAdvert, maxAdvert)
 	if v.Advert.Std()%advertStep != 0 {
 		p.add(place+".advert", "%v is no multiple of %v, in which VRRP counts", v.Advert.Std(), advertStep)
 	}

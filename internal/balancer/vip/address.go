@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"quorate.dev/quorate/internal/balancer/config"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // put sets an address on an interface; one that is there stays. An IPv6 address
@@ -61,20 +62,12 @@ func takeOff(all []netip.Prefix) (there []netip.Prefix, err error) {
 }
 
 // find is where addresses are, on all interfaces and whatever their prefixes.
-func find(all []netip.Prefix) (out []netlink.Addr, err error) {
+func find(all []netip.Prefix) ([]netlink.Addr, error) {
 	if len(all) == 0 {
 		return nil, nil
 	}
 	there, err := list(0, family(all[0].Addr()))
-	if err != nil {
-		return nil, err
-	}
-	for _, a := range there {
-		if among(all, address(a.IP)) {
-			out = append(out, a)
-		}
-	}
-	return out, nil
+	return lists.Where(there, func(a netlink.Addr) bool { return among(all, address(a.IP)) }), err
 }
 
 // onlyAddress says that an interface has no address of the family but these: then

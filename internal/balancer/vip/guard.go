@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/internal/balancer/config"
 	"quorate.dev/quorate/internal/balancer/vrrp"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // order is what a process tells its guard, a line of JSON each. An empty line is
@@ -154,9 +155,4 @@ func (g *guard) fire(why string) {
 		"reason", why, "addresses", there, "error", err)
 }
 
-func plain(all []netip.Prefix) (out []netip.Addr) {
-	for _, p := range all {
-		out = append(out, p.Addr())
-	}
-	return out
-}
+func plain(all []netip.Prefix) []netip.Addr { return lists.Map(all, netip.Prefix.Addr) }

@@ -146,11 +146,10 @@ func (r *router) reconfigure(v config.VIP) {
 		}
 		// The sockets are opened anew, and the router stays what it is.
 		at, err := locate(v)
-		if err != nil {
-			r.fail(err.Error())
-			return
+		if err == nil {
+			err = r.listen(at)
 		}
-		if err := r.listen(at); err != nil {
+		if err != nil {
 			r.fail(err.Error())
 			return
 		}

@@ -17,6 +17,7 @@ import (
 
 	"quorate.dev/quorate/internal/balancer/config"
 	"quorate.dev/quorate/internal/balancer/vrrp"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Fitness says whether this host can serve who comes to a virtual address, by
@@ -47,12 +48,7 @@ func (s *Set) Apply(all []config.VIP, held []config.VIP) {
 	defer s.mu.Unlock()
 	old := s.all
 	s.all = nil
-	var gone []*router
-	for _, r := range old {
-		if !slices.ContainsFunc(all, func(v config.VIP) bool { return v.SameRouter(r.conf) }) {
-			gone = append(gone, r)
-		}
-	}
+	gone := lists.Where(old, func(r *router) bool { return !slices.ContainsFunc(all, r.conf.SameRouter) })
 	stop(gone, "it left the configuration") // first: an address may move to another router
 	for _, h := range held {
 		if !slices.ContainsFunc(all, h.SameRouter) {
@@ -158,11 +154,8 @@ type Counts struct {
 }
 
 // View returns what is now.
-func (s *Set) View() (out []View) {
+func (s *Set) View() []View {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, r := range s.all {
-		out = append(out, *r.view.Load())
-	}
-	return out
+	return lists.Map(s.all, func(r *router) View { return *r.view.Load() })
 }

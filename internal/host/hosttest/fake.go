@@ -20,6 +20,7 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 )
 
 var _ host.Host = (*Fake)(nil)
@@ -103,13 +104,6 @@ func (f *Fake) Put(path, content string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.files[path] = host.File{Path: path, Content: []byte(content), Mode: 0o644, Owner: "root:root"}
-}
-
-// Remove removes a file.
-func (f *Fake) Remove(path string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	delete(f.files, path)
 }
 
 // File is a file as it was written.
@@ -212,10 +206,7 @@ func (f *Fake) ReadFile(ctx context.Context, path string) (b []byte, err error) 
 
 // WriteFiles sets files of the map; old ones are kept below KeptAt.
 func (f *Fake) WriteFiles(ctx context.Context, files []host.File) (kept []string, err error) {
-	paths := make([]string, len(files))
-	for i, file := range files {
-		paths[i] = file.Path
-	}
+	paths := lists.Map(files, func(file host.File) string { return file.Path })
 	err = f.call(ctx, Call{Op: "WriteFiles", Args: paths}, func() error {
 		f.mu.Lock()
 		defer f.mu.Unlock()

@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -322,12 +323,8 @@ func etcdServers(flags []string) (out []string) {
 }
 
 // resolved are the addresses in the answer of getent ahosts, sorted.
-func resolved(answer string) (out []string) {
-	for _, l := range Lines(answer) {
-		out = append(out, strings.Fields(l)[0])
-	}
-	slices.Sort(out)
-	return slices.Compact(out)
+func resolved(answer string) []string {
+	return lists.Set(lists.Map(Lines(answer), func(l string) string { return strings.Fields(l)[0] }))
 }
 
 // modes reads lines like "600 root:root /etc/kubernetes/scheduler.conf".

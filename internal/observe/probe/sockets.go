@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Listener is a process that listens on a TCP port.
@@ -127,8 +129,7 @@ func peersIf(text string, whose func(line string) bool) (out []string) {
 			out = append(out, to)
 		}
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return lists.Set(out)
 }
 
 // owners are the system's services that processes belong to, by lines

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/release"
 )
@@ -27,8 +28,8 @@ func refusedVersions(c model.Cluster, have, want *model.Host) string {
 		}
 		said := fmt.Sprintf("it runs %s %s, and the file says %s: %s; %s, then try again", product(v),
 			have.Components[v].Version, want.Components[v].Version, why, todo)
-		if why != "" && !slices.Contains(says, said) {
-			says = append(says, said)
+		if why != "" {
+			says = lists.Add(says, said)
 		}
 	}
 	return strings.Join(says, "; ")

@@ -3,6 +3,7 @@
 package need
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -99,14 +100,10 @@ func (o Host) Silenced(c model.Cluster, h model.Host, v model.Component, serves 
 
 // Prepared is the need of everything that runs on a host.
 func (o Host) Prepared(c model.Cluster) error {
-	if err := o.Reach(c); err != nil {
+	if err := cmp.Or(o.Reach(c), o.Equipped(c)); err != nil {
 		return err
 	}
-	h := c.Hosts[o.ID]
-	if err := o.Equipped(c); err != nil {
-		return err
-	}
-	switch {
+	switch h := c.Hosts[o.ID]; {
 	case !model.Same(h.System, o.Want.System) && !o.Repoints(c, &h):
 		return errors.New("its system settings are not applied yet")
 	case !model.Same(h.Binaries, o.Want.Binaries):

@@ -1,6 +1,7 @@
 package need
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,12 +18,7 @@ func TurnsRouter(have, want *model.Host) bool {
 
 // HandsOver is the need of what takes the virtual address's holder on a host out of
 // service: another host can hold it, and no node goes by it.
-func (o Host) HandsOver(c model.Cluster) error {
-	if err := VirtualUnused(c); err != nil {
-		return err
-	}
-	return o.AnotherCarries(c)
-}
+func (o Host) HandsOver(c model.Cluster) error { return cmp.Or(VirtualUnused(c), o.AnotherCarries(c)) }
 
 func (o Host) AnotherCarries(c model.Cluster) error {
 	others := false

@@ -90,11 +90,8 @@ func endpointUp(h *model.Host, serving []model.HostID) model.Known[bool] {
 // later while it was away.
 func Back(truth, later model.Cluster, dead model.HostID) model.Cluster {
 	c := later.Clone()
-	for id, h := range truth.Hosts {
-		if id != dead {
-			continue
-		}
-		l := later.Hosts[id]
+	if h, there := truth.Hosts[dead]; there {
+		l := later.Hosts[dead]
 		if m, known := l.Etcd.Member.Get(); known && m != h.Etcd.Member.Or(m) {
 			h.Etcd.Member = l.Etcd.Member
 			if m == model.NoMember {
@@ -110,7 +107,7 @@ func Back(truth, later model.Cluster, dead model.HostID) model.Cluster {
 				h.Node = l.Node
 			}
 		}
-		c.Put(id, h)
+		c.Put(dead, h)
 	}
 	// What nobody could tell meanwhile is what it was.
 	for id, h := range c.Hosts {

@@ -5,6 +5,7 @@ package steptest
 import (
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/plan"
 	"quorate.dev/quorate/internal/step"
@@ -60,11 +61,7 @@ func Want(cps, workers string) model.Cluster {
 
 // Hosts is a set of hosts, of names with blanks between.
 func Hosts(names string) model.HostSet {
-	var ids []model.HostID
-	for _, n := range strings.Fields(names) {
-		ids = append(ids, model.HostID(n))
-	}
-	return model.SetOf(ids...)
+	return model.SetOf(lists.Map(strings.Fields(names), func(n string) model.HostID { return model.HostID(n) })...)
 }
 
 // Bare is a fresh machine.
