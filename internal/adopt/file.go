@@ -86,7 +86,7 @@ func (m *maker) endpoint() string {
 
 // userSANs are the names in the API servers' certificates that neither kubeadm
 // nor quorate would put there by themselves.
-func (m *maker) userSANs() (out []string) {
+func (m *maker) userSANs() []string {
 	own := []string{"kubernetes", "kubernetes.default", "kubernetes.default.svc", "localhost", layout.Loopback, "::1",
 		"kubernetes.default.svc." + cmp.Or(m.cc.Networking.DNSDomain, "cluster.local")}
 	if host, _, err := net.SplitHostPort(m.endpoint()); err == nil {
@@ -105,12 +105,7 @@ func (m *maker) userSANs() (out []string) {
 			sans = append(sans, sansOf(c)...)
 		}
 	}
-	for _, san := range sans {
-		if !slices.Contains(own, san) && !slices.Contains(out, san) {
-			out = append(out, san)
-		}
-	}
-	return out
+	return lists.Add(nil, lists.Without(sans, own)...)
 }
 
 func (m *maker) network() {

@@ -116,9 +116,7 @@ func read(a host.Answer, now time.Time) Seen {
 		Listeners: a.Text("sockets"), Lacks: strings.Fields(a.Text("needs")), Keys: strings.Fields(a.Text("keys")),
 		Units: map[string]string{}, Files: map[string]string{}, Certs: map[string][]byte{},
 		CNI: map[string]string{}, Balancers: map[string]string{}}
-	for _, m := range inet.FindAllStringSubmatch(a.Text("address"), -1) {
-		s.Addresses = append(s.Addresses, m[1])
-	}
+	s.Addresses = lists.Map(inet.FindAllStringSubmatch(a.Text("address"), -1), func(m []string) string { return m[1] })
 	if sec, err := strconv.ParseInt(a.Text("now"), 10, 64); err == nil {
 		s.Offset = time.Unix(sec, 0).Sub(now.Truncate(time.Second))
 	}

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/release"
 )
 
@@ -81,12 +82,7 @@ func (s *Store) kubernetes(minors []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	best, need := "", []string{}
-	for _, p := range SystemdNames() {
-		if componentOf(p) == "kubernetes" {
-			need = append(need, p)
-		}
-	}
+	best, need := "", lists.Where(SystemdNames(), func(p string) bool { return componentOf(p) == "kubernetes" })
 	for _, l := range listed {
 		version := "v" + strings.TrimPrefix(l.Version, "v")
 		if l.Component != "kubernetes" || !slices.Contains(minors, semver.MajorMinor(version)) || semver.Compare(version, best) <= 0 {

@@ -164,10 +164,8 @@ func recipeFor(component string, v Versions) (recipe, error) {
 }
 
 func recipeOf(component string) (recipe, error) {
-	for _, r := range recipes {
-		if r.component == component {
-			return r, nil
-		}
+	if r, found := lists.Find(recipes, func(r recipe) bool { return r.component == component }); found {
+		return r, nil
 	}
 	return recipe{}, fmt.Errorf("no recipe to build %s", component)
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/localfile"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/spec"
@@ -33,9 +34,7 @@ type clusterAbout struct {
 
 func aboutCluster(file *spec.Cluster) clusterAbout {
 	a := clusterAbout{Name: file.Metadata.Name}
-	for _, h := range file.Spec.Hosts {
-		a.Hosts = append(a.Hosts, h.Address)
-	}
+	a.Hosts = lists.Map(file.Spec.Hosts, func(h spec.Host) string { return h.Address })
 	slices.Sort(a.Hosts)
 	return a
 }

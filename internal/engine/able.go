@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/plan"
@@ -26,12 +27,9 @@ func (e *Engine) unable(ctx context.Context, ob *observe.Observation, p plan.Pla
 	if leaves == nil || !ob.Goal.Layout.Origin.Has(model.HostsAreCopied) {
 		return nil
 	}
-	var voters []model.HostID
-	for _, id := range ob.Have.Critical() {
-		if h := ob.Have.Hosts[id]; h.Up() && h.Etcd.Member.Is(model.Voter) && e.observer.Hosts[id] != nil {
-			voters = append(voters, id)
-		}
-	}
+	voters := lists.Where(ob.Have.Critical(), func(id model.HostID) bool {
+		return ob.Have.Hosts[id].Up() && ob.Have.Hosts[id].Etcd.Member.Is(model.Voter) && e.observer.Hosts[id] != nil
+	})
 	errs := make([]error, len(voters))
 	host.Each(voters, func(i int, id model.HostID) { errs[i] = etcd.CanSave(ctx, e.observer.Hosts[id], ob.Goal.Layout) })
 	var out []plan.Refused

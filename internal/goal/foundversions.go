@@ -4,6 +4,8 @@ import (
 	"path"
 	"slices"
 
+	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/release"
 	"quorate.dev/quorate/internal/spec"
@@ -49,11 +51,7 @@ func (g *Goal) foundVersions(h *Host, seen HostTraits) {
 	if s := h.Services[model.Etcd]; s != nil && g.Layout.Origin.Has(model.HostsAreCopied) && !g.File.Spec.LeavesEtcd() {
 		s.Version, names = g.Artifacts.Versions.Etcd, append(names, etcdPrograms...)
 	}
-	for _, f := range h.Built.Programs {
-		if slices.Contains(names, f.Name) {
-			h.Spares = append(h.Spares, f)
-		}
-	}
+	h.Spares = lists.Where(h.Built.Programs, func(f artifact.File) bool { return slices.Contains(names, f.Name) })
 	etcd := h.Scene.Pods[model.Etcd] && seen.Etcd != "" && seen.Etcd != g.Artifacts.Versions.Etcd
 	h.pinned = g.pinned(h, seen)
 	if g.EtcdChanges = g.EtcdChanges || etcd; h.Origin == model.FoundPods {

@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -101,12 +102,12 @@ func (v *APIView) CompareKept(file *spec.Cluster, text []byte, list []kubeapi.De
 func (v *APIView) leftAdopted(file *spec.Cluster, first bool) (out []kubeapi.Departed) {
 	gone := file.FoundAndGone()
 	for _, name := range slices.Sorted(maps.Keys(gone)) {
-		if at := gone[name]; at != "" && first {
-			out = append(out, kubeapi.Departed{Name: name, Address: at, Found: true})
-			continue
+		at := v.Nodes[model.HostID(name)].Address
+		if first {
+			at = cmp.Or(gone[name], at)
 		}
-		if n, there := v.Nodes[model.HostID(name)]; there && n.Address != "" {
-			out = append(out, kubeapi.Departed{Name: name, Address: n.Address, Found: true})
+		if at != "" {
+			out = append(out, kubeapi.Departed{Name: name, Address: at, Found: true})
 		}
 	}
 	return out
@@ -133,16 +134,14 @@ func (v APIView) noted(id model.HostID, minted model.Known[bool]) model.Known[bo
 // and who is in it at another address. A machine that the file has under
 // another name is no leaver: it would be cleaned while it is set up.
 func compare(kept []kubeapi.Departed, file *spec.Cluster) (gone []kubeapi.Departed, elsewhere map[model.HostID]string) {
-	addresses, seen, elsewhere := map[string]bool{}, map[string]bool{}, map[model.HostID]string{}
-	for _, h := range file.Spec.Hosts {
-		addresses[h.Address] = true
-	}
+	addresses := lists.Map(file.Spec.Hosts, func(h spec.Host) string { return h.Address })
+	seen, elsewhere := map[string]bool{}, map[model.HostID]string{}
 	for _, d := range kept {
 		h, stays := file.Host(d.Name)
 		switch {
 		case stays && h.Address != d.Address:
 			elsewhere[model.HostID(d.Name)] = d.Address
-		case !stays && !addresses[d.Address] && !seen[d.Name]:
+		case !stays && !slices.Contains(addresses, d.Address) && !seen[d.Name]:
 			gone = append(gone, d)
 			seen[d.Name] = true
 		}

@@ -32,12 +32,8 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 	c.Conflict, c.Leader = cmp.Or(c.Conflict, o.Etcd.Conflict, o.API.Conflict), o.Etcd.Leader()
 	c.CAsCreated, c.Generations = keys.minted(g), keys.generations()
 	for id, f := range o.Facts {
-		h := model.Host{}
-		if w, wanted := g.Want.Hosts[id]; wanted {
-			h.Roles, h.Address, h.PodCIDR = w.Roles, w.Address, w.PodCIDR
-		}
-		_, wanted := g.Want.Hosts[id]
-		h.Origin = o.originOf(g, id)
+		w, wanted := g.Want.Hosts[id]
+		h := model.Host{Roles: w.Roles, Address: w.Address, PodCIDR: w.PodCIDR, Origin: o.originOf(g, id)}
 		if f.Err != nil {
 			h = unreached(h, host.Reason(f.Err, string(id)))
 			h.Silent = errors.Is(f.Err, host.ErrUnreachable)
@@ -90,8 +86,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f probe.
 	h.System = origins[want.Origin].system(want, f)
 	h.Binaries = origins[want.Origin].programs(g, want, f)
 	h.Spares = spares(g, want, f.Brought)
-	h.Images = model.Is(model.SetOf(slices.DeleteFunc(slices.Clone(want.Images),
-		func(i string) bool { return !slices.Contains(f.Images, i) })...))
+	h.Images = model.Is(model.SetOf(lists.Where(want.Images, func(i string) bool { return slices.Contains(f.Images, i) })...))
 	if f.ImagesErr != "" && len(want.Images) > 0 {
 		h.Images = model.Unknown[model.Set[string]](f.ImagesErr)
 	}

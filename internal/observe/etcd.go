@@ -90,11 +90,8 @@ func (v EtcdView) Orphans(file *spec.Cluster) (out []kubeapi.Departed) {
 // unless etcd has never run anywhere that could be seen, or the host's data is
 // of a superseded cluster.
 func (v EtcdView) member(id model.HostID, f probe.Facts) model.Known[model.Member] {
-	if v.Err != nil && f.Superseded {
-		return model.Is(model.NoMember)
-	}
 	if v.Err != nil {
-		if v.Fresh && f.Err == nil {
+		if f.Superseded || v.Fresh && f.Err == nil {
 			return model.Is(model.NoMember)
 		}
 		return model.Unknown[model.Member](v.Err.Error())

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/internal/kubeapi"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/spec"
 )
@@ -126,9 +127,9 @@ func (o *Observation) DNSEnds() string {
 			nodes = append(nodes, p.Node)
 		}
 	}
-	if slices.Sort(nodes); len(nodes) == 0 {
+	if len(nodes) == 0 {
 		return ""
 	}
 	return fmt.Sprintf("CoreDNS ends again and again on %s; its log says why: kubectl -n kube-system logs -l %s. After a change of the "+
-		"host's resolv.conf delete those pods, which keep the old one", strings.Join(slices.Compact(nodes), ", "), DNSPods)
+		"host's resolv.conf delete those pods, which keep the old one", strings.Join(lists.Set(nodes), ", "), DNSPods)
 }

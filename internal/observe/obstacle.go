@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -11,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/kubeapi"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/pki"
@@ -105,16 +107,8 @@ func inTheWay(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f pro
 			note("it has no address %s (it has %s); correct internalAddress in the file", h.Node.Address, has)
 		}
 	}
-	if why := unfitNetwork(h, f); why != "" {
-		note("%s", why)
-	}
-	if why := noInterface(g, h, f); why != "" {
-		note("%s", why)
-	}
-	if why := heldByOthers(g, h, f); why != "" {
-		note("%s", why)
-	}
-	return slices.Concat(whys, origins[h.Origin].unready(g, o, id, f), taken(g, h, f))
+	network := lists.Without([]string{unfitNetwork(h, f), noInterface(g, h, f), heldByOthers(g, h, f)}, []string{""})
+	return slices.Concat(whys, network, origins[h.Origin].unready(g, o, id, f), taken(g, h, f))
 }
 
 // unready is what would keep a machine from becoming a node.
@@ -124,8 +118,7 @@ func unready(g *goal.Goal, o *Observation, id model.HostID, f probe.Facts) []str
 		swap = "swap is on, which keeps the kubelet from starting; run `swapoff -a` and remove it from /etc/fstab, or set " +
 			"kubeletConfiguration.failSwapOn: false"
 	}
-	return slices.DeleteFunc([]string{unheard(g, o, g.Hosts[id], id, f), swap, twin(g, o, id, f, false)},
-		func(s string) bool { return s == "" })
+	return lists.Without([]string{unheard(g, o, g.Hosts[id], id, f), swap, twin(g, o, id, f, false)}, []string{""})
 }
 
 // noInterface: who may hold the virtual address must be told on which interface it
@@ -197,10 +190,7 @@ func twin(g *goal.Goal, o *Observation, id model.HostID, f probe.Facts, setUp bo
 // machine-id, for a worker may have copied it.
 func before(g *goal.Goal, a, b model.HostID) bool {
 	worker := func(id model.HostID) int { return model.Rank(!g.Want.Hosts[id].Roles.Has(model.ControlPlane)) }
-	if d := worker(a) - worker(b); d != 0 {
-		return d < 0
-	}
-	return a < b
+	return cmp.Or(worker(a)-worker(b), cmp.Compare(a, b)) < 0
 }
 
 // Twins are the hosts that are set up and have one machine-id. They are copies of
@@ -278,9 +268,7 @@ func taken(g *goal.Goal, h *goal.Host, f probe.Facts) (whys []string) {
 					why = fmt.Sprintf("port %s, which %s needs, is in use by %s (pid %d), and clients may reach the API through that: give "+
 						"controlPlaneEndpoint another port, and name the present endpoint in formerEndpoints", l.Port, v, l.Process, l.PID)
 				}
-				if !slices.Contains(whys, why) { // it may listen on several addresses
-					whys = append(whys, why)
-				}
+				whys = lists.Add(whys, why) // it may listen on several addresses
 			}
 		}
 	}

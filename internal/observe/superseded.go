@@ -86,7 +86,6 @@ func (o *Observation) Supersede() {
 	for id, f := range o.Facts {
 		if f.Readyz && f.ThroughWay(o.Goal) && slices.Contains(past, f.Balancer.Cluster) {
 			f.Readyz = false
-			o.Facts[id] = f
 		}
 		if f.Readyz && slices.ContainsFunc(f.EtcdServers, func(a string) bool {
 			who := o.at(o.Goal, a)
@@ -94,8 +93,8 @@ func (o *Observation) Supersede() {
 			return asked.Superseded && asked.Up(model.Etcd) && o.Fence(id)[who] == nil
 		}) {
 			f.Readyz = false
-			o.Facts[id] = f
 		}
+		o.Facts[id] = f
 	}
 }
 

@@ -82,10 +82,8 @@ func routesOf(file *spec.Cluster, facts map[model.HostID]probe.Facts) (shares, a
 
 // trusted is 1 for the control planes of the file, who could do anything anyway.
 func trusted(file *spec.Cluster, id model.HostID) int {
-	if h, there := file.Host(string(id)); there && h.Has(spec.RoleControlPlane) {
-		return 1
-	}
-	return 0
+	h, there := file.Host(string(id))
+	return model.Rank(there && h.Has(spec.RoleControlPlane))
 }
 
 // current is the id of the etcd cluster that a host belongs to, "" when it is

@@ -6,6 +6,7 @@ import (
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/kubeapi"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe/probe"
 	"quorate.dev/quorate/internal/workload"
@@ -44,12 +45,8 @@ func (o *Observation) neverNamed(g *goal.Goal, id model.HostID, f probe.Facts, n
 
 // renamed is the host of the file that has the address of one that the file does not name.
 func (o *Observation) renamed(g *goal.Goal, id model.HostID) (model.HostID, bool) {
-	for _, by := range g.IDs() {
-		if at := g.Hosts[by].Node.Address; at != "" && at == o.knownAt(id) {
-			return by, true
-		}
-	}
-	return "", false
+	at := o.knownAt(id)
+	return lists.Find(g.IDs(), func(by model.HostID) bool { return at != "" && g.Hosts[by].Node.Address == at })
 }
 
 // knownAt is the address by which the API or etcd knows a host.

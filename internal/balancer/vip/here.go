@@ -3,11 +3,13 @@ package vip
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"time"
 
 	"github.com/vishvananda/netlink"
 
 	"quorate.dev/quorate/internal/balancer/vrrp"
+	"quorate.dev/quorate/internal/lists"
 )
 
 func (r *router) linkChanged(u netlink.LinkUpdate) {
@@ -101,10 +103,7 @@ func (r *router) release() {
 func (r *router) take() {
 	all, index := r.conf.Prefixes(), r.place.iface.Index
 	r.background(func() func() {
-		var failed []error
-		for _, p := range all {
-			failed = append(failed, put(index, p))
-		}
+		failed := lists.Map(all, func(p netip.Prefix) error { return put(index, p) })
 		return func() {
 			if err := errors.Join(failed...); err != nil {
 				r.log.Error("the virtual address could not be set", "error", err)

@@ -118,12 +118,7 @@ func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observ
 func together(calls []func() error) error {
 	errs := make([]error, len(calls))
 	host.Each(calls, func(i int, do func() error) { errs[i] = do() })
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(errs...)
 }
 
 // addons reads which addons are applied. A workload's objects may be there while

@@ -57,14 +57,10 @@ func (o *Observer) outside(ctx context.Context, out *observe.Observation, shared
 		}
 		wg.Go(func() {
 			tries := make([]observe.Tried, times)
-			var each sync.WaitGroup
-			for n := range tries { // at once: a balancer that takes turns leads each to another
-				each.Go(func() {
-					tries[n] = tryFrom(ctx, out, h, id, roots)
-					tries[n].Led = out.ServerOf(tries[n].Shown)
-				})
-			}
-			each.Wait()
+			host.Each(tries, func(n int, _ observe.Tried) { // at once: a balancer that takes turns leads each to another
+				tries[n] = tryFrom(ctx, out, h, id, roots)
+				tries[n].Led = out.ServerOf(tries[n].Shown)
+			})
 			got[i] = verdict(tries)
 		})
 	}
@@ -109,11 +105,6 @@ func verdict(tries []observe.Tried) (t observe.Tried) {
 	return t
 }
 
-// try connects to the endpoint from a host, by what its name means there.
-func try(ctx context.Context, h host.Host, g *goal.Goal, roots *x509.CertPool) observe.Tried {
-	return tryAt(ctx, h, g, roots, g.File.Spec.ControlPlaneEndpoint)
-}
-
 // tryAt connects to an address, and asks for an API server by the endpoint's name.
 func tryAt(ctx context.Context, h host.Host, g *goal.Goal, roots *x509.CertPool, to string) observe.Tried {
 	ctx, cancel := context.WithTimeout(ctx, triedFor)
@@ -128,7 +119,6 @@ func tryAt(ctx context.Context, h host.Host, g *goal.Goal, roots *x509.CertPool,
 	}
 	client := tls.Client(conn, &tls.Config{RootCAs: roots, ServerName: g.File.EndpointHost(), MinVersion: tls.VersionTLS12})
 	err = client.HandshakeContext(ctx)
-	var noTLS tls.RecordHeaderError
 	var other *tls.CertificateVerificationError
 	switch {
 	case err == nil:
@@ -137,7 +127,7 @@ func tryAt(ctx context.Context, h host.Host, g *goal.Goal, roots *x509.CertPool,
 		return observe.Tried{Why: "leads to something that is no API server of this cluster: " + other.Err.Error()}
 	case ctx.Err() != nil:
 		return observe.Tried{Silent: true, Why: fmt.Sprintf("takes connections, and nothing answers within %v", triedFor)}
-	case errors.As(err, &noTLS):
+	case errors.As(err, new(tls.RecordHeaderError)):
 		return observe.Tried{Why: "does not speak TLS"}
 	}
 	return observe.Tried{Why: "closes connections at once: nothing that answers stands behind it"}

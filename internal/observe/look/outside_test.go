@@ -56,7 +56,7 @@ func TestOutside(t *testing.T) {
 	} {
 		h := hosttest.New("w1")
 		h.DialTo("tcp", endpoint, "tcp", serving(t, c.does))
-		got := try(t.Context(), h, g, c.roots)
+		got := tryAt(t.Context(), h, g, c.roots, g.File.Spec.ControlPlaneEndpoint)
 		if got.Answers != c.want.Answers || got.Silent || got.Err != nil || !strings.Contains(got.Why, c.says) {
 			t.Errorf("%s: %+v", name, got)
 		}

@@ -31,7 +31,7 @@ const mostAddresses = 8
 func tryFrom(ctx context.Context, o *observe.Observation, h host.Host, id model.HostID, roots *x509.CertPool) observe.Tried {
 	f := o.Facts[id]
 	if o.Goal.NameLeadsTo(f.HostsBlock) == model.NoWay {
-		return try(ctx, h, o.Goal, roots)
+		return tryAt(ctx, h, o.Goal, roots, o.Goal.File.Spec.ControlPlaneEndpoint) // by what its name means there
 	}
 	t := tryPast(ctx, o, h, id, roots)
 	t.Past = true

@@ -36,22 +36,16 @@ var clusterID = regexp.MustCompile(`(?m)^ *clusterID:[^0-9a-f\n]*([0-9a-f]+)`)
 func readBalancer(health, ways, sum string) (b Balancer) {
 	b.Router = model.Is(false)
 	var h struct { // what is needed of balancer/admin's Health
-		Digest   string              `json:"digest"`
-		Backends map[string][]string `json:"backends"`
-		Out      map[string][]string `json:"out"`
+		Digest   string                    `json:"digest"`
+		Backends map[string][]model.HostID `json:"backends"`
+		Out      map[string][]string       `json:"out"`
 		Virtual  []struct {
 			Addresses     []string
 			State, Reason string
 		} `json:"virtual"`
 	}
 	if json.Unmarshal([]byte(health), &h) == nil { // none: it does not run
-		for _, name := range h.Backends[component.DoorWay] {
-			b.Backends = append(b.Backends, model.HostID(name))
-		}
-		b.Out = h.Out[component.DoorWay]
-		for _, name := range h.Backends[component.EtcdWay] {
-			b.Members = append(b.Members, model.HostID(name))
-		}
+		b.Backends, b.Members, b.Out = h.Backends[component.DoorWay], h.Backends[component.EtcdWay], h.Out[component.DoorWay]
 		for _, r := range h.Virtual {
 			b.router(r.Addresses, r.State, r.Reason)
 		}

@@ -13,8 +13,10 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
@@ -81,11 +83,8 @@ func Subnet(conflist string) string {
 	return ""
 }
 
-func (f Facts) SupersededIDs() (ids []string) {
-	for _, s := range f.Past {
-		ids = append(ids, s.ID)
-	}
-	return ids
+func (f Facts) SupersededIDs() []string {
+	return lists.Map(f.Past, func(s etcd.Superseded) string { return s.ID })
 }
 
 // EtcdAddress is where the host reaches its own member of etcd.
@@ -160,10 +159,8 @@ func (f Facts) Proxy(want string) model.Known[string] {
 	if len(f.ProxyPeers) == 0 {
 		return model.Unknown[string]("no connection of a kube-proxy was seen")
 	}
-	for _, p := range f.ProxyPeers {
-		if p != want {
-			return model.Is(p)
-		}
+	if others := lists.Without(f.ProxyPeers, []string{want}); len(others) > 0 {
+		return model.Is(others[0])
 	}
 	return model.Is(want)
 }

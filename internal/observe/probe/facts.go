@@ -224,13 +224,7 @@ func (f Facts) Up(v model.Component) bool { return f.Services[v].Up }
 func (f Facts) CrashLooping(v model.Component) bool { return f.Services[v].CrashLooping }
 
 func Lines(s string) []string {
-	var out []string
-	for _, l := range strings.Split(s, "\n") {
-		if l = strings.TrimSpace(l); l != "" {
-			out = append(out, l)
-		}
-	}
-	return out
+	return lists.Without(lists.Map(strings.Split(s, "\n"), strings.TrimSpace), []string{""})
 }
 
 // What the probe's lines of files and of ip(8) are cut down to.
@@ -315,11 +309,8 @@ func confCert(lines string) (out []byte) {
 	return slices.Concat(bytes.TrimRight(append(out, servers...), "\n"), []byte("\n"))
 }
 
-func etcdServers(flags []string) (out []string) {
-	for _, l := range flags {
-		out = append(out, Lines(strings.ReplaceAll(l, ",", "\n"))...)
-	}
-	return out
+func etcdServers(flags []string) []string {
+	return Lines(strings.ReplaceAll(strings.Join(flags, ","), ",", "\n"))
 }
 
 // resolved are the addresses in the answer of getent ahosts, sorted.

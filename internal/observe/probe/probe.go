@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/workload"
@@ -87,27 +88,12 @@ func Probe(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID, limi
 // preamble sets the variables of the script that depend on the host. All values are paths and names of
 // quorate's own making, without blanks or quotes.
 func preamble(g *goal.Goal, id model.HostID) string {
-	paths := map[string]bool{}
+	paths := slices.Collect(maps.Keys(g.Host(id).System.Sums()))
 	for _, list := range g.Paths(id) {
-		for _, p := range list {
-			paths[p] = true
-		}
-	}
-	for p := range g.Host(id).System.Sums() {
-		paths[p] = true
+		paths = append(paths, list...)
 	}
 	if g.Layout.Origin.Has(model.HostsAreCopied) {
-		paths[g.Layout.Own.Brought] = true
-	}
-	var pems, sysctls, needs []string
-	for _, c := range g.Host(id).Certs {
-		pems = append(pems, c.Path+":"+c.KeyPath)
-	}
-	for k := range g.Host(id).System.Sysctls {
-		sysctls = append(sysctls, k)
-	}
-	for _, n := range g.NeedsOf(id) {
-		needs = append(needs, n.Command)
+		paths = append(paths, g.Layout.Own.Brought)
 	}
 	vars := workload.ProbeVars(g.Host(id).Services[:])
 	if h := g.Host(id); h.Services[model.Etcd] != nil || h.Services[model.APIServer] != nil {
@@ -127,9 +113,11 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	for _, at := range []layout.Layout{g.Layout, g.Layout.WithCRIO()} {
 		vars["RUNTIMES"] = append(vars["RUNTIMES"], at.Unit(model.Containerd)+":"+at.Containerd.Socket)
 	}
-	maps.Copy(vars, map[string][]string{"PATHS": slices.Sorted(maps.Keys(paths)), "PEMS": pems,
-		"KEYS":    append(pki.SharedPaths(g.Layout.PKI), g.Layout.Own.ID),
-		"SYSCTLS": sysctls, "NEEDS": needs})
+	vars["PATHS"] = lists.Set(paths)
+	vars["PEMS"] = lists.Map(g.Host(id).Certs, func(c pki.Cert) string { return c.Path + ":" + c.KeyPath })
+	vars["KEYS"] = append(pki.SharedPaths(g.Layout.PKI), g.Layout.Own.ID)
+	vars["SYSCTLS"] = slices.Collect(maps.Keys(g.Host(id).System.Sysctls))
+	vars["NEEDS"] = lists.Map(g.NeedsOf(id), func(n goal.Need) string { return n.Command })
 	var b strings.Builder
 	for k, v := range vars {
 		fmt.Fprintf(&b, "%s='%s'\n", k, strings.Join(v, " "))
