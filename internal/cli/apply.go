@@ -191,16 +191,13 @@ func (s *session) probed(cmd *cobra.Command, f form, ob *observe.Observation, pr
 // acceptable refuses a plan with an outage that nobody has agreed to, and says
 // what would be down.
 func acceptable(p plan.Plan, outage bool) error {
-	if outage {
-		return nil
-	}
 	var says []string
 	for _, st := range p.Stages {
 		if st.Risk == plan.Outage {
 			says = append(says, st.Reasons...)
 		}
 	}
-	if len(says) == 0 {
+	if outage || len(says) == 0 {
 		return nil
 	}
 	return fmt.Errorf("%w: %s; to proceed, pass --accept-outage", errRefused, strings.Join(lists.Set(says), "; "))

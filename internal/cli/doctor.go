@@ -2,6 +2,7 @@ package cli
 
 import (
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -71,10 +72,8 @@ func (s *session) targets() (out []cis.Target) {
 		if h.Has(spec.RoleLoadBalancer) {
 			t.Roles |= model.LoadBalancerHost
 		}
-		for _, e := range s.file.EtcdHosts() {
-			if e.Name == h.Name {
-				t.Roles |= model.EtcdHost
-			}
+		if slices.ContainsFunc(s.file.EtcdHosts(), func(e spec.Host) bool { return e.Name == h.Name }) {
+			t.Roles |= model.EtcdHost
 		}
 		out = append(out, t)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/goal"
 	"quorate.dev/quorate/internal/lblint"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/spec"
 )
 
@@ -43,13 +44,7 @@ It ends with 0 when nothing was found but notes, else with 1.`,
 	cmd.Flags().StringVar(&on, "host", "", "read the files on this host")
 	cmd.Flags().DurationVar(&idle, "idle", 0, "leave connections through the endpoint idle for so long, and say which were cut")
 	return withTarget(cmd, func(t *target, f form, names []string) error {
-		ways := 0
-		for _, given := range []bool{on != "", len(names) > 0, cmd.Flags().Changed("idle")} {
-			if given {
-				ways++
-			}
-		}
-		if ways != 1 {
+		if model.Rank(on != "")+model.Rank(len(names) > 0)+model.Rank(cmd.Flags().Changed("idle")) != 1 {
 			return usageError{errors.New("give configuration files, or --host with a host of the cluster file, or --idle with a time")}
 		}
 		var r lblint.Report

@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/engine"
-	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/page"
 	"quorate.dev/quorate/internal/spec"
 )
@@ -74,13 +73,11 @@ func chooseJournal(cmd *cobra.Command, about clusterAbout, id string) (dirs []st
 	if err != nil {
 		return nil, fmt.Errorf("read the journal: %w", err)
 	}
-	var chosen []keptJournal
 	var others []string
 	for _, k := range all {
-		switch {
-		case len(chosen) == 0 && (id == "" && k.about.shares(about) || id != "" && strings.HasPrefix(k.about.ID, id)):
-			chosen = append(chosen, k)
-		default:
+		if len(dirs) == 0 && (id == "" && k.about.shares(about) || id != "" && strings.HasPrefix(k.about.ID, id)) {
+			dirs = append(dirs, k.dir)
+		} else {
 			others = append(others, fmt.Sprintf("%s (%s)", k.about.id(), k.last.Local().Format("2006-01-02")))
 		}
 	}
@@ -88,11 +85,10 @@ func chooseJournal(cmd *cobra.Command, about clusterAbout, id string) (dirs []st
 		fmt.Fprintf(cmd.ErrOrStderr(), "note: other clusters named %s have journals here; choose one with --id: %s\n", about.Name,
 			strings.Join(others, ", "))
 	}
-	if id != "" && len(chosen) == 0 {
+	if id != "" && len(dirs) == 0 {
 		return nil, usageError{fmt.Errorf("--id %s: no journal of such a cluster %s; there are: %s", id, about.Name,
 			strings.Join(others, ", "))}
 	}
-	dirs = lists.Map(chosen, func(k keptJournal) string { return k.dir })
 	if id == "" {
 		pending, err := about.dir() // about has no id here
 		if err != nil {

@@ -33,10 +33,9 @@ type clusterAbout struct {
 }
 
 func aboutCluster(file *spec.Cluster) clusterAbout {
-	a := clusterAbout{Name: file.Metadata.Name}
-	a.Hosts = lists.Map(file.Spec.Hosts, func(h spec.Host) string { return h.Address })
-	slices.Sort(a.Hosts)
-	return a
+	hosts := lists.Map(file.Spec.Hosts, func(h spec.Host) string { return h.Address })
+	slices.Sort(hosts)
+	return clusterAbout{Name: file.Metadata.Name, Hosts: hosts}
 }
 
 func journalsDir() (string, error) {

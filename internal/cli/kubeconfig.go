@@ -1,13 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/url"
 	"os"
-	"os/user"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -33,7 +33,6 @@ type access struct {
 }
 
 func kubeconfigCommand() *cobra.Command {
-	var t target
 	var a access
 	cmd := &cobra.Command{
 		Use:   "kubeconfig",
@@ -46,26 +45,19 @@ at once, bind the ClusterRoleBinding of that name to a lesser role, or delete it
 		Example: `  quorate kubeconfig --merge
   quorate kubeconfig --host cp1 --to prod.kubeconfig`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := t.open(cmd, noArtifacts)
-			if err != nil {
-				return err
-			}
-			defer s.close()
-			return a.run(cmd, s)
-		},
 	}
-	t.flags(cmd)
 	a.flags(cmd)
 	cmd.Flags().StringVar(&a.user, "user", "", "the user's name, as it stands in audit logs (default: yours)")
 	cmd.Flags().IntVar(&a.days, "days", 90, "how long the certificate is valid; it cannot be revoked earlier")
 	cmd.AddCommand(userCommand())
-	return cmd
+	return withSession(cmd, noArtifacts, func(s *session, f form) error {
+		a.form = f
+		return a.run(cmd, s)
+	})
 }
 
 // flags are those of every command that writes a kubeconfig.
 func (a *access) flags(cmd *cobra.Command) {
-	a.form.flags(cmd, "")
 	f := cmd.Flags()
 	f.StringVar(&a.to, "to", "", "the file to write (mode 0600); by default stdout")
 	f.BoolVar(&a.merge, "merge", false, "merge it into $KUBECONFIG or ~/.kube/config")
@@ -94,14 +86,7 @@ func (a access) run(cmd *cobra.Command, s *session) error {
 	if err != nil {
 		return usageError{err}
 	}
-	name := a.user
-	if name == "" {
-		if name = "admin"; os.Getenv("USER") != "" {
-			name = os.Getenv("USER")
-		} else if u, err := user.Current(); err == nil {
-			name = u.Username
-		}
-	}
+	name := cmp.Or(a.user, os.Getenv("USER"), loginName(), "admin")
 	ob, err := s.engine.Look(cmd.Context())
 	if err != nil {
 		return err
@@ -242,10 +227,8 @@ func (a access) deliver(cmd *cobra.Command, p kubeconfig.Person) error {
 
 // kubeconfigPath is the file that kubectl writes to.
 func kubeconfigPath() (string, error) {
-	for _, p := range filepath.SplitList(os.Getenv("KUBECONFIG")) {
-		if p != "" {
-			return p, nil
-		}
+	if first := cmp.Or(filepath.SplitList(os.Getenv("KUBECONFIG"))...); first != "" {
+		return first, nil
 	}
 	home, err := os.UserHomeDir()
 	if err != nil {

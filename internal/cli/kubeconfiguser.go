@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -24,7 +25,6 @@ type userOptions struct {
 }
 
 func userCommand() *cobra.Command {
-	var t target
 	var a access
 	var o userOptions
 	cmd := &cobra.Command{
@@ -40,31 +40,26 @@ by that name, it is issued with the cluster's CA directly.`,
 		Example: `  quorate kubeconfig user ann --group developers --for 8h --to ann.kubeconfig
   quorate kubeconfig user ci --role edit --namespace shop --for 1h --to ci.kubeconfig`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			a.user = args[0]
-			if err := o.validate(a.user); err != nil {
-				return usageError{err}
-			}
-			if err := a.validate(); err != nil {
-				return usageError{err}
-			}
-			fits := func(file *spec.Cluster) error {
-				_, _, err := a.address(file)
-				return err
-			}
-			return t.withAPI(cmd, fits, func(s *session, ob *observe.Observation, c *kubeapi.Client) error {
-				return s.createUser(cmd, a, o, ob, c)
-			})
-		},
 	}
-	t.flags(cmd)
 	a.flags(cmd)
 	f := cmd.Flags()
 	f.StringSliceVar(&o.groups, "group", nil, "a group that the user belongs to; may be given again")
 	f.StringVar(&o.role, "role", "", "a Role of the namespace or a ClusterRole to bind to the user")
 	f.StringVar(&o.namespace, "namespace", "", "where the role applies, and the kubeconfig's namespace")
 	f.DurationVar(&o.life, "for", 8*time.Hour, "how long the certificate is valid; it cannot be revoked earlier")
-	return cmd
+	return withTarget(cmd, func(t *target, f form, args []string) error {
+		a.user, a.form = args[0], f
+		if err := cmp.Or(o.validate(a.user), a.validate()); err != nil {
+			return usageError{err}
+		}
+		fits := func(file *spec.Cluster) error {
+			_, _, err := a.address(file)
+			return err
+		}
+		return t.withAPI(cmd, fits, func(s *session, ob *observe.Observation, c *kubeapi.Client) error {
+			return s.createUser(cmd, a, o, ob, c)
+		})
+	})
 }
 
 // validate refuses what the API would refuse later, and what nobody wants.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/user"
@@ -17,14 +18,7 @@ type origin struct {
 }
 
 func originOf(t *target) origin {
-	o := origin{By: os.Getenv("SUDO_USER"), File: t.file, SHA256: t.sum}
-	if o.By == "" {
-		o.By = "unknown"
-		if u, err := user.Current(); err == nil {
-			o.By = u.Username
-		}
-	}
-	o.From = "unknown"
+	o := origin{By: cmp.Or(os.Getenv("SUDO_USER"), loginName(), "unknown"), From: "unknown", File: t.file, SHA256: t.sum}
 	if name, err := os.Hostname(); err == nil {
 		o.From = name
 	}
@@ -46,4 +40,12 @@ func (o origin) String() string {
 		s += " sha256:" + o.SHA256[:12]
 	}
 	return s
+}
+
+// loginName is that of who runs this; "": not known.
+func loginName() string {
+	if u, err := user.Current(); err == nil {
+		return u.Username
+	}
+	return ""
 }

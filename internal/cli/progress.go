@@ -20,12 +20,12 @@ import (
 // lines elsewhere, JSON lines on request), writes the journal, and counts what
 // the message at the end must say.
 type watcher struct {
-	out, errOut io.Writer
-	json        bool
-	verbose     bool // each replaced file is a line
-	cmd         *cobra.Command
-	doing, run  string
-	journal     *journal
+	errOut     io.Writer
+	json       bool
+	verbose    bool // each replaced file is a line
+	cmd        *cobra.Command
+	doing, run string
+	journal    *journal
 
 	mu     sync.Mutex
 	view   view
@@ -54,7 +54,7 @@ func name(a plan.About) string { return fmt.Sprintf("%s: %s", a.Host, a.Title) }
 
 // watch makes the session's events visible until close.
 func (s *session) watch(cmd *cobra.Command, f form, doing string) *watcher {
-	w := &watcher{out: cmd.OutOrStdout(), errOut: cmd.ErrOrStderr(), json: f.json(), verbose: isSet(cmd, "verbose"), cmd: cmd,
+	w := &watcher{errOut: cmd.ErrOrStderr(), json: f.json(), verbose: isSet(cmd, "verbose"), cmd: cmd,
 		doing: doing, run: s.engine.Run(),
 		journal: openJournal(s.file, s.engine.ClusterID, s.origin), view: view{begun: time.Now()},
 		screen: screenOf(cmd.ErrOrStderr()), fails: map[string]engine.Event{}}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -95,9 +94,8 @@ func (s *session) reset(cmd *cobra.Command, f form, ids []model.HostID) error {
 	w := s.watch(cmd, f, "reset")
 	defer w.close()
 	ctx, release, err := s.engine.Lock(cmd.Context(), "reset")
-	var held engine.Held
 	switch {
-	case errors.As(err, &held), cmd.Context().Err() != nil:
+	case errors.As(err, new(engine.Held)), cmd.Context().Err() != nil:
 		return w.end(cmd.Context(), err)
 	case err != nil:
 		ctx, release = cmd.Context(), func() {}
@@ -139,11 +137,8 @@ func withoutTheirEtcd(file *spec.Cluster, ids []model.HostID, named bool) (out [
 func lossOf(ob *observe.Observation, ids []model.HostID) (fatal bool, says []string) {
 	before := ob.Have.Health()
 	after := ob.Have.Clone()
-	var members []string
+	members := lists.Where(ids, func(id model.HostID) bool { return ob.Have.Hosts[id].Etcd.Member.Is(model.Voter) })
 	for _, id := range ids {
-		if ob.Have.Hosts[id].Etcd.Member.Is(model.Voter) {
-			members = append(members, string(id))
-		}
 		after.Edit(id, func(h *model.Host) { h.Reached = model.Unknown[bool]("reset") })
 	}
 	health := after.Health()
@@ -153,15 +148,13 @@ func lossOf(ob *observe.Observation, ids []model.HostID) (fatal bool, says []str
 	if before.API && !health.API {
 		says = append(says, "no API server would answer")
 	}
-	for _, id := range health.Stranded {
-		if !slices.Contains(before.Stranded, id) && !slices.Contains(ids, id) {
-			says = append(says, fmt.Sprintf("%s would reach no API server", id))
-		}
+	for _, id := range lists.Without(health.Stranded, slices.Concat(before.Stranded, ids)) {
+		says = append(says, fmt.Sprintf("%s would reach no API server", id))
 	}
 	fatal = len(says) > 0
 	if len(members) > 0 && !fatal {
 		says = append(says, fmt.Sprintf("%s would stay on etcd's member list as lost; removing it from the file and `quorate apply` is "+
-			"the way without that", strings.Join(members, ", ")))
+			"the way without that", model.Join(members, ", ")))
 	}
 	return fatal, says
 }

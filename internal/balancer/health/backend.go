@@ -1,6 +1,9 @@
 package health
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // asked is a question without an answer so far.
 type asked struct {
@@ -161,22 +164,12 @@ func (b *backend) vouches(d *down, other *backend, now time.Time) bool {
 	if b.state != Ready || b.down != nil {
 		return false
 	}
-	for _, g := range b.goods {
-		if !g.asked.Before(d.since) && (!d.settle || other.ignored(g.came, now)) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(b.goods, func(g good) bool { return !g.asked.Before(d.since) && (!d.settle || other.ignored(g.came, now)) })
 }
 
 // ignored: a question that was asked at since or later has no answer.
 func (b *backend) ignored(since, now time.Time) bool {
-	for _, a := range b.open {
-		if a.at.After(b.alive) && !a.at.Before(since) && now.Sub(a.at) >= settling {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(b.open, func(a asked) bool { return a.at.After(b.alive) && !a.at.Before(since) && now.Sub(a.at) >= settling })
 }
 
 func later(a, b time.Time) time.Time {

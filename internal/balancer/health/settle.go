@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -157,12 +158,7 @@ func (m *Machine) grace(b *backend) time.Duration {
 }
 
 func (m *Machine) othersReady(b *backend) bool {
-	for _, other := range m.backends {
-		if other != b && other.state == Ready && other.down == nil && other.mode == Used {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(m.backends, func(o *backend) bool { return o != b && o.state == Ready && o.down == nil && o.mode == Used })
 }
 
 // next is when something will be due.

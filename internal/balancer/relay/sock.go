@@ -312,8 +312,7 @@ func (s *Sock) Connect(to netip.AddrPort) error {
 		case unix.EALREADY, unix.EINPROGRESS, unix.EINTR:
 			return unix.EAGAIN
 		default:
-			var errno syscall.Errno
-			errors.As(err, &errno)
+			errno, _ := errors.AsType[syscall.Errno](err)
 			return errno
 		}
 	})

@@ -30,9 +30,9 @@ func (n *Net) Keepalived(i int, v config.VIP, dir string) (*exec.Cmd, error) {
 	if v.Preempt {
 		preempt = ""
 	}
-	family := "inet"
+	six := ""
 	if p, err := netip.ParsePrefix(v.Addresses[0]); err == nil && p.Addr().Is6() {
-		family = "inet6"
+		six = "  native_ipv6\n"
 	}
 	text := fmt.Sprintf(`global_defs {
   vrrp_version 3
@@ -41,20 +41,14 @@ func (n *Net) Keepalived(i int, v config.VIP, dir string) (*exec.Cmd, error) {
 vrrp_instance test {
   state BACKUP
 %s%s  interface %s
-  native_ipv6 %s
-  virtual_router_id %d
+%s  virtual_router_id %d
   priority %d
   advert_int %g
   virtual_ipaddress {
     %s
   }
 }
-`, preempt, peers, v.Interface, family, v.VRID, v.Priority, v.Advert.Std().Seconds(), strings.Join(v.Addresses, "\n    "))
-	if family == "inet" {
-		text = strings.Replace(text, "  native_ipv6 inet\n", "", 1)
-	} else {
-		text = strings.Replace(text, "native_ipv6 inet6", "native_ipv6", 1)
-	}
+`, preempt, peers, v.Interface, six, v.VRID, v.Priority, v.Advert.Std().Seconds(), strings.Join(v.Addresses, "\n    "))
 	file := filepath.Join(dir, fmt.Sprintf("keepalived%d.conf", i))
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -87,12 +88,7 @@ func (p *Pinger) receive() {
 func (p *Pinger) Answered() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for i := max(0, len(p.replied)-20); i < len(p.replied); i++ {
-		if p.replied[i] {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(p.replied[max(0, len(p.replied)-20):], true)
 }
 
 // Answering waits until three questions in a row, all asked after a time, were

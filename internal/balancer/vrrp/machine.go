@@ -31,10 +31,6 @@ type Config struct {
 // has one takes over from it, also when it does not preempt.
 const lowest = 15
 
-// MinPriority is the least that a configuration may say, so that an unfit router
-// always comes after a fit one.
-const MinPriority = lowest + 1
-
 // Unfit is the priority of a router that has no way to a server behind it. The
 // order among them stays.
 func Unfit(priority uint8) uint8 { return max(1, min(lowest, priority/16)) }

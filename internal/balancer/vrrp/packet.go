@@ -47,7 +47,6 @@ var (
 	ErrMalformed = errors.New("malformed")
 	ErrVersion   = errors.New("another version")
 	ErrChecksum  = errors.New("checksum")
-	ErrVRID      = errors.New("another virtual router")
 )
 
 // Checksum says over what the checksum of IPv4 packets goes.

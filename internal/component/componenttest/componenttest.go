@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/component"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/topology"
 )
@@ -40,11 +41,7 @@ func Prod(self string) component.Scene {
 		ImageCoreDNS:       "registry.k8s.io/coredns/coredns:v1.14.2",
 		ImageMetricsServer: "registry.k8s.io/metrics-server/metrics-server:v0.9.0",
 	}
-	for _, n := range nodes {
-		if n.Name == self {
-			c.Self = n
-		}
-	}
+	c.Self, _ = lists.Find(nodes, func(n topology.Node) bool { return n.Name == self })
 	return c
 }
 

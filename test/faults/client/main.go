@@ -5,6 +5,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -19,6 +20,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Job is what to ask, and for how long.
@@ -85,9 +88,7 @@ func (t *line) answered(took time.Duration, err error) {
 	if err != nil {
 		t.row.Failed++
 		t.row.Slow++
-		if t.row.First == "" {
-			t.row.First = err.Error()
-		}
+		t.row.First = cmp.Or(t.row.First, err.Error())
 		return
 	}
 	if took > time.Second {
@@ -155,11 +156,7 @@ func run(job Job) ([]Row, error) {
 		}
 	}
 	wg.Wait()
-	var rows []Row
-	for _, t := range tallies {
-		rows = append(rows, t.row)
-	}
-	return rows, nil
+	return lists.Map(tallies, func(t *tally) Row { return t.row }), nil
 }
 
 // transport is HTTP/2 with client-go's health checks: a ping after 30 s without
