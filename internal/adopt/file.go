@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/kubeadm"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
 )
@@ -85,7 +86,7 @@ func (m *maker) endpoint() string {
 
 // userSANs are the names in the API servers' certificates that neither kubeadm
 // nor quorate would put there by themselves.
-func (m *maker) userSANs() (out []string) {
+func (m *maker) userSANs() []string {
 	own := []string{"kubernetes", "kubernetes.default", "kubernetes.default.svc", "localhost", layout.Loopback, "::1",
 		"kubernetes.default.svc." + cmp.Or(m.cc.Networking.DNSDomain, "cluster.local")}
 	if host, _, err := net.SplitHostPort(m.endpoint()); err == nil {
@@ -104,12 +105,7 @@ func (m *maker) userSANs() (out []string) {
 			sans = append(sans, sansOf(c)...)
 		}
 	}
-	for _, san := range sans {
-		if !slices.Contains(own, san) && !slices.Contains(out, san) {
-			out = append(out, san)
-		}
-	}
-	return out
+	return lists.Add(nil, lists.Without(sans, own)...)
 }
 
 func (m *maker) network() {
@@ -250,14 +246,10 @@ func (m *maker) hosts() {
 			continue
 		}
 		s.Hosts = append(s.Hosts, h)
-		s.Adopted.Hosts = append(s.Adopted.Hosts, x.Name)
 	}
 	rank := func(h spec.Host) int {
 		return slices.Index([]string{spec.RoleControlPlane, spec.RoleEtcd, spec.RoleWorker}, h.Roles[0])
 	}
 	slices.SortStableFunc(s.Hosts, func(a, b spec.Host) int { return cmp.Or(rank(a)-rank(b), strings.Compare(a.Name, b.Name)) })
-	s.Adopted.Hosts = nil
-	for _, h := range s.Hosts {
-		s.Adopted.Hosts = append(s.Adopted.Hosts, h.Name)
-	}
+	s.Adopted.Hosts = lists.Map(s.Hosts, func(h spec.Host) string { return h.Name })
 }

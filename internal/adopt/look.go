@@ -15,6 +15,7 @@ import (
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/workload"
 )
 
@@ -76,12 +77,7 @@ func flagsOf(argv []string) map[string][]string {
 
 // Process is the first of a name that runs, and whether there is one.
 func (s Seen) Process(name string) (Process, bool) {
-	for _, p := range s.Processes {
-		if p.Name == name {
-			return p, true
-		}
-	}
-	return Process{}, false
+	return lists.Find(s.Processes, func(p Process) bool { return p.Name == name })
 }
 
 // Flag is the last value of a flag of a process, or while that does not run, of its
@@ -120,9 +116,7 @@ func read(a host.Answer, now time.Time) Seen {
 		Listeners: a.Text("sockets"), Lacks: strings.Fields(a.Text("needs")), Keys: strings.Fields(a.Text("keys")),
 		Units: map[string]string{}, Files: map[string]string{}, Certs: map[string][]byte{},
 		CNI: map[string]string{}, Balancers: map[string]string{}}
-	for _, m := range inet.FindAllStringSubmatch(a.Text("address"), -1) {
-		s.Addresses = append(s.Addresses, m[1])
-	}
+	s.Addresses = lists.Map(inet.FindAllStringSubmatch(a.Text("address"), -1), func(m []string) string { return m[1] })
 	if sec, err := strconv.ParseInt(a.Text("now"), 10, 64); err == nil {
 		s.Offset = time.Unix(sec, 0).Sub(now.Truncate(time.Second))
 	}

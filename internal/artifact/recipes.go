@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/host"
+	"quorate.dev/quorate/internal/lists"
 )
 
 //go:embed pause/main.go
@@ -126,11 +127,7 @@ func kubeStamps(pkg string) []string {
 
 // under makes targets whose package is prefix + name.
 func under(prefix string, names ...string) []target {
-	var out []target
-	for _, n := range names {
-		out = append(out, target{name: n, pkg: prefix + n})
-	}
-	return out
+	return lists.Map(names, func(n string) target { return target{name: n, pkg: prefix + n} })
 }
 
 // labDNS ends the version of a CoreDNS for labs: it is built from the module with
@@ -167,12 +164,15 @@ func recipeFor(component string, v Versions) (recipe, error) {
 }
 
 func recipeOf(component string) (recipe, error) {
-	for _, r := range recipes {
-		if r.component == component {
-			return r, nil
-		}
+	if r, found := lists.Find(recipes, func(r recipe) bool { return r.component == component }); found {
+		return r, nil
 	}
 	return recipe{}, fmt.Errorf("no recipe to build %s", component)
+}
+
+// programs are those that its component consists of.
+func (r recipe) programs() []string {
+	return lists.Map(r.targets, func(t target) string { return t.name })
 }
 
 // versionOf is a recipe's version without "v". What is ours alone is 1.
@@ -190,13 +190,7 @@ func (r recipe) key(v Versions, arch, toolchain string) Key {
 }
 
 func (r recipe) pick(names []string) []target {
-	var out []target
-	for _, t := range r.targets {
-		if slices.Contains(names, t.name) {
-			out = append(out, t)
-		}
-	}
-	return out
+	return lists.Where(r.targets, func(t target) bool { return slices.Contains(names, t.name) })
 }
 
 // stamp fills in the words VERSION, MAJOR, MINOR, SUM (the module's checksum,

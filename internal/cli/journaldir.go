@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -11,7 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/localfile"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/spec"
 )
 
@@ -30,12 +33,9 @@ type clusterAbout struct {
 }
 
 func aboutCluster(file *spec.Cluster) clusterAbout {
-	a := clusterAbout{Name: file.Metadata.Name}
-	for _, h := range file.Spec.Hosts {
-		a.Hosts = append(a.Hosts, h.Address)
-	}
-	slices.Sort(a.Hosts)
-	return a
+	hosts := lists.Map(file.Spec.Hosts, func(h spec.Host) string { return h.Address })
+	slices.Sort(hosts)
+	return clusterAbout{Name: file.Metadata.Name, Hosts: hosts}
 }
 
 func journalsDir() (string, error) {
@@ -114,13 +114,7 @@ func (a clusterAbout) journals() ([]keptJournal, error) {
 		out = append(out, k)
 	}
 	slices.SortFunc(out, func(x, y keptJournal) int {
-		if mx, my := a.shares(x.about), a.shares(y.about); mx != my {
-			if mx {
-				return -1
-			}
-			return 1
-		}
-		return y.last.Compare(x.last)
+		return cmp.Or(model.Rank(a.shares(y.about))-model.Rank(a.shares(x.about)), y.last.Compare(x.last))
 	})
 	return out, nil
 }

@@ -4,21 +4,19 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/engine"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/observe"
 	"quorate.dev/quorate/internal/spec"
 )
 
 func resetCommand() *cobra.Command {
-	var t target
 	var yes, outage bool
-	var f form
 	cmd := &cobra.Command{
 		Use:   "reset [HOST...]",
 		Short: "Remove everything that quorate installed on the hosts, and nothing else",
@@ -32,61 +30,50 @@ To take one host out of a living cluster, remove it from the file and apply
 instead: that moves its duties elsewhere first.`,
 		Example: `  quorate reset -f prod.yaml
   quorate reset -f prod.yaml w3`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			s, err := t.open(cmd, noArtifacts)
-			if err != nil {
-				return err
-			}
-			defer s.close()
-			if !s.file.Spec.Origin().Has(model.Recoverable) {
-				return fmt.Errorf("%w: reset is not built for clusters of hand-made units; use systemctl disable --now for its units on each "+
-					"host, or take hosts out of the file", errRefused)
-			}
-			ids, err := resetHosts(s.file, args)
-			if err != nil {
-				return err
-			}
-			if ids, err = withoutTheirEtcd(s.file, ids, len(args) > 0); err != nil {
-				return err
-			}
-			if len(args) > 0 {
-				ob, err := s.engine.Look(cmd.Context())
-				if err != nil {
-					return err
-				}
-				fatal, says := lossOf(ob, ids)
-				for _, l := range says {
-					fmt.Fprintln(cmd.ErrOrStderr(), "warning:", l)
-				}
-				if fatal && !outage {
-					return fmt.Errorf("%w: the cluster would stop; to proceed, pass --accept-outage", errRefused)
-				}
-			}
-			if !yes {
-				name := s.file.Metadata.Name
-				if err := typed(cmd, resetOf(s.file, ids)+"Type the cluster's name to confirm: ", name); err != nil {
-					return err
-				}
-			}
-			return s.reset(cmd, f, ids)
-		},
 	}
-	t.flags(cmd)
+	withSession(cmd, noArtifacts, func(s *session, f form) error {
+		args := cmd.Flags().Args()
+		if !s.file.Spec.Origin().Has(model.Recoverable) {
+			return fmt.Errorf("%w: reset is not built for clusters of hand-made units; use systemctl disable --now for its units on each "+
+				"host, or take hosts out of the file", errRefused)
+		}
+		ids, err := resetHosts(s.file, args)
+		if err != nil {
+			return err
+		}
+		if ids, err = withoutTheirEtcd(s.file, ids, len(args) > 0); err != nil {
+			return err
+		}
+		if len(args) > 0 {
+			ob, err := s.engine.Look(cmd.Context())
+			if err != nil {
+				return err
+			}
+			fatal, says := lossOf(ob, ids)
+			for _, l := range says {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", l)
+			}
+			if fatal && !outage {
+				return fmt.Errorf("%w: the cluster would stop; to proceed, pass --accept-outage", errRefused)
+			}
+		}
+		if !yes {
+			name := s.file.Metadata.Name
+			if err := typed(cmd, resetOf(s.file, ids)+"Type the cluster's name to confirm: ", name); err != nil {
+				return err
+			}
+		}
+		return s.reset(cmd, f, ids)
+	})
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for the cluster's name")
 	cmd.Flags().BoolVar(&outage, "accept-outage", false, "accept that the rest of the cluster stops")
-	f.flags(cmd, "(one event a line)")
-	verboseFlag(cmd)
+	eventFlags(cmd, "(one event a line)")
 	return cmd
 }
 
 // resetOf says what a reset takes, and of hosts that others have set up what it leaves.
 func resetOf(file *spec.Cluster, ids []model.HostID) string {
-	var found []model.HostID
-	for _, id := range ids {
-		if file.IsFound(string(id)) {
-			found = append(found, id)
-		}
-	}
+	found := lists.Where(ids, func(id model.HostID) bool { return file.IsFound(string(id)) })
 	text := fmt.Sprintf("This removes the cluster %s from %s.\n", file.Metadata.Name, model.Join(ids, ", "))
 	if len(found) > 0 {
 		text += fmt.Sprintf("Not set up by quorate: %s. Reset ends the cluster's pods there and disables the kubelet. What kubeadm wrote,\n"+
@@ -107,9 +94,8 @@ func (s *session) reset(cmd *cobra.Command, f form, ids []model.HostID) error {
 	w := s.watch(cmd, f, "reset")
 	defer w.close()
 	ctx, release, err := s.engine.Lock(cmd.Context(), "reset")
-	var held engine.Held
 	switch {
-	case errors.As(err, &held), cmd.Context().Err() != nil:
+	case errors.As(err, new(engine.Held)), cmd.Context().Err() != nil:
 		return w.end(cmd.Context(), err)
 	case err != nil:
 		ctx, release = cmd.Context(), func() {}
@@ -151,11 +137,8 @@ func withoutTheirEtcd(file *spec.Cluster, ids []model.HostID, named bool) (out [
 func lossOf(ob *observe.Observation, ids []model.HostID) (fatal bool, says []string) {
 	before := ob.Have.Health()
 	after := ob.Have.Clone()
-	var members []string
+	members := lists.Where(ids, func(id model.HostID) bool { return ob.Have.Hosts[id].Etcd.Member.Is(model.Voter) })
 	for _, id := range ids {
-		if ob.Have.Hosts[id].Etcd.Member.Is(model.Voter) {
-			members = append(members, string(id))
-		}
 		after.Edit(id, func(h *model.Host) { h.Reached = model.Unknown[bool]("reset") })
 	}
 	health := after.Health()
@@ -165,15 +148,13 @@ func lossOf(ob *observe.Observation, ids []model.HostID) (fatal bool, says []str
 	if before.API && !health.API {
 		says = append(says, "no API server would answer")
 	}
-	for _, id := range health.Stranded {
-		if !slices.Contains(before.Stranded, id) && !slices.Contains(ids, id) {
-			says = append(says, fmt.Sprintf("%s would reach no API server", id))
-		}
+	for _, id := range lists.Without(health.Stranded, slices.Concat(before.Stranded, ids)) {
+		says = append(says, fmt.Sprintf("%s would reach no API server", id))
 	}
 	fatal = len(says) > 0
 	if len(members) > 0 && !fatal {
 		says = append(says, fmt.Sprintf("%s would stay on etcd's member list as lost; removing it from the file and `quorate apply` is "+
-			"the way without that", strings.Join(members, ", ")))
+			"the way without that", model.Join(members, ", ")))
 	}
 	return fatal, says
 }

@@ -12,7 +12,9 @@ import (
 
 	"golang.org/x/mod/semver"
 
+	"quorate.dev/quorate/internal/edit"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/spec"
 	"quorate.dev/quorate/internal/topology"
@@ -129,9 +131,8 @@ func (c Scene) Former() (out []string) {
 func (c Scene) listens(port string) []string {
 	out := []string{port}
 	for _, e := range c.Former() {
-		if _, p, _ := net.SplitHostPort(e); !slices.Contains(out, p) {
-			out = append(out, p)
-		}
+		_, p, _ := net.SplitHostPort(e)
+		out = lists.Add(out, p)
 	}
 	return out
 }
@@ -209,11 +210,7 @@ func (c Scene) hostKubelet() spec.HostKubelet {
 
 // environment are lines of a unit with the user's own variables for one component.
 func (c Scene) environment(component string) []string {
-	var out []string
-	for _, e := range c.Spec.Components[component].ExtraEnvs {
-		out = append(out, workload.Environment(e.Name, e.Value))
-	}
-	return out
+	return lists.Map(c.Spec.Components[component].ExtraEnvs, func(e spec.Env) string { return edit.Environment(e.Name, e.Value) })
 }
 
 // anyAddress is the address that listens on all interfaces of Self's family.

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/kubeadm"
 	"quorate.dev/quorate/internal/kubeapi"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
@@ -132,11 +133,8 @@ func kubeadmEtcd(sc Scene, args []kubeadm.Arg) kubeadm.Etcd {
 func (c Scene) externalEtcd() bool { return c.Spec.Etcd.Topology == spec.TopologyExternal }
 
 // etcdEndpoints are the members in an order that is the same on all hosts.
-func etcdEndpoints(sc Scene) (out []string) {
-	for _, n := range topology.ByName(sc.EtcdMembers) {
-		out = append(out, sc.Layout.Etcd.ClientURL(n.Address))
-	}
-	return out
+func etcdEndpoints(sc Scene) []string {
+	return lists.Map(topology.ByName(sc.EtcdMembers), func(n topology.Node) string { return sc.Layout.Etcd.ClientURL(n.Address) })
 }
 
 func hours(days int) string { return fmt.Sprintf("%dh0m0s", days*24) }
@@ -155,6 +153,11 @@ func tagOf(image string) string {
 func KubeadmShared(sc Scene) ([]byte, error) {
 	sc.Self, sc.CgroupV1, sc.ResolvConf = topology.Node{}, false, ""
 	sc.Patches = nil // they are applied on each host
+	return withNodeDocuments(sc, kubeadmCluster(sc))
+}
+
+// withNodeDocuments is a file of kubeadm's documents, and behind them those of kubelet and kube-proxy.
+func withNodeDocuments(sc Scene, docs ...any) ([]byte, error) {
 	kubelet, err := kubeletDocument(sc)
 	if err != nil {
 		return nil, err
@@ -163,7 +166,7 @@ func KubeadmShared(sc Scene) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return kubeadm.Write(kubeadmCluster(sc), kubelet, proxy)
+	return kubeadm.Write(append(docs, kubelet, proxy)...)
 }
 
 // KubeadmProxy is all that kubeadm's kube-proxy is made of.
@@ -191,15 +194,7 @@ func KubeadmConfig(sc Scene, own []byte, state etcd.State, members []topology.No
 	if err != nil {
 		return nil, err
 	}
-	kubelet, err := kubeletDocument(sc)
-	if err != nil {
-		return nil, err
-	}
-	proxy, err := proxyDocument(sc)
-	if err != nil {
-		return nil, err
-	}
-	return kubeadm.Write(init, cluster, kubelet, proxy)
+	return withNodeDocuments(sc, init, cluster)
 }
 
 // kubeadmOfOthers is the same with the configuration that others have made.

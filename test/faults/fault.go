@@ -2,8 +2,9 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // fault is a way to break a host, and to bring it back.
@@ -62,18 +63,6 @@ func known() []fault {
 	}
 }
 
-func faultNames() (out []string) {
-	for _, f := range known() {
-		out = append(out, f.name)
-	}
-	return out
-}
-
-func find(name string) (fault, error) {
-	for _, f := range known() {
-		if f.name == name {
-			return f, nil
-		}
-	}
-	return fault{}, fmt.Errorf("there is no fault %q; known are %s", name, strings.Join(faultNames(), ", "))
+func faultNames() []string {
+	return lists.Map(known(), func(f fault) string { return f.name })
 }

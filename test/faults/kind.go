@@ -3,9 +3,10 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"text/template"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // kind is a cluster under test: how it is made, and where its clients ask.
@@ -38,19 +39,8 @@ func kinds() []kind {
 	}
 }
 
-func kindNames() (out []string) {
-	for _, k := range kinds() {
-		out = append(out, k.name)
-	}
-	return out
-}
-
-func findKind(name string) (kind, error) {
-	all := kinds()
-	if i := slices.IndexFunc(all, func(k kind) bool { return k.name == name }); i >= 0 {
-		return all[i], nil
-	}
-	return kind{}, fmt.Errorf("there is no kind %q; known are %s", name, strings.Join(kindNames(), ", "))
+func kindNames() []string {
+	return lists.Map(kinds(), func(k kind) string { return k.name })
 }
 
 // haproxyConf is what careful people write by hand: readiness asked over TLS

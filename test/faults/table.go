@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // The ways in, as clients name them.
@@ -20,6 +22,11 @@ const (
 
 // trialKey tells kinds of trials apart.
 type trialKey struct{ fault, victim, kind string }
+
+// of are the trials of one key.
+func (k trialKey) of(results []result) []result {
+	return lists.Where(results, func(r result) bool { return trialKey{r.Fault, r.Victim, r.Kind} == k })
+}
 
 // order sorts by fault and victim as they are listed, so that kinds stand beside
 // each other.
@@ -44,16 +51,8 @@ func order(results []result) []trialKey {
 // some ways and one client.
 func of(results []result, k trialKey, client string, ways []string, f func([]row) float64) float64 {
 	var all []float64
-	for _, r := range results {
-		if r.Fault != k.fault || r.Victim != k.victim || r.Kind != k.kind {
-			continue
-		}
-		var rows []row
-		for _, w := range r.Rows {
-			if w.Client == client && slices.Contains(ways, w.Way) {
-				rows = append(rows, w)
-			}
-		}
+	for _, r := range k.of(results) {
+		rows := lists.Where(r.Rows, func(w row) bool { return w.Client == client && slices.Contains(ways, w.Way) })
 		all = append(all, f(rows))
 	}
 	return median(all)
@@ -110,8 +109,7 @@ func summary(results []result) string {
 			notReady = append(notReady, fmt.Sprintf("%s, %s of the %s: node %s was not Ready\n", r.Kind, r.Fault, r.Victim, n))
 		}
 	}
-	slices.Sort(notReady)
-	return b.String() + strings.Join(slices.Compact(notReady), "")
+	return b.String() + strings.Join(lists.Set(notReady), "")
 }
 
 // table is every way and client by itself.
@@ -136,10 +134,7 @@ func table(results []result) string {
 
 // first is a failure, for people.
 func first(results []result, k trialKey, way, client string) string {
-	for _, r := range results {
-		if r.Fault != k.fault || r.Victim != k.victim || r.Kind != k.kind {
-			continue
-		}
+	for _, r := range k.of(results) {
 		for _, w := range r.Rows {
 			if w.Way == way && w.Client == client && w.First != "" {
 				return strings.NewReplacer("|", "/", "\n", " ").Replace(w.First)

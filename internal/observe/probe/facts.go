@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/etcd"
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/layout"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/workload"
 )
@@ -223,13 +224,7 @@ func (f Facts) Up(v model.Component) bool { return f.Services[v].Up }
 func (f Facts) CrashLooping(v model.Component) bool { return f.Services[v].CrashLooping }
 
 func Lines(s string) []string {
-	var out []string
-	for _, l := range strings.Split(s, "\n") {
-		if l = strings.TrimSpace(l); l != "" {
-			out = append(out, l)
-		}
-	}
-	return out
+	return lists.Without(lists.Map(strings.Split(s, "\n"), strings.TrimSpace), []string{""})
 }
 
 // What the probe's lines of files and of ip(8) are cut down to.
@@ -314,20 +309,13 @@ func confCert(lines string) (out []byte) {
 	return slices.Concat(bytes.TrimRight(append(out, servers...), "\n"), []byte("\n"))
 }
 
-func etcdServers(flags []string) (out []string) {
-	for _, l := range flags {
-		out = append(out, Lines(strings.ReplaceAll(l, ",", "\n"))...)
-	}
-	return out
+func etcdServers(flags []string) []string {
+	return Lines(strings.ReplaceAll(strings.Join(flags, ","), ",", "\n"))
 }
 
 // resolved are the addresses in the answer of getent ahosts, sorted.
-func resolved(answer string) (out []string) {
-	for _, l := range Lines(answer) {
-		out = append(out, strings.Fields(l)[0])
-	}
-	slices.Sort(out)
-	return slices.Compact(out)
+func resolved(answer string) []string {
+	return lists.Set(lists.Map(Lines(answer), func(l string) string { return strings.Fields(l)[0] }))
 }
 
 // modes reads lines like "600 root:root /etc/kubernetes/scheduler.conf".
