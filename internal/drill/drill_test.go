@@ -143,6 +143,34 @@ func TestStopsWhenFarWorse(t *testing.T) {
 	})
 }
 
+func TestRestartGoesByTheLastStart(t *testing.T) {
+	for started, want := range map[string]time.Duration{"4000000us": 9 * time.Second, "0us": 27 * time.Second, "1h": 27 * time.Second} {
+		sc := scene(t, "")
+		sc.Natures["cp3"].Settings["started"] = started
+		if d := predicted(t, sc, "kill-apiserver@cp3", PodAPI); d != want+slack {
+			t.Errorf("after a start of %s: %s", started, d)
+		}
+	}
+}
+
+// Reads that wait 5 s after the undoing are shown apart, and count against the file's budget only.
+func TestReturnIsMeasuredApart(t *testing.T) {
+	for more, verdict := range map[string]string{"": Passed, "drills: {budgets: {apiReadGap: 4s}}": Failed} {
+		d, _ := scene(t, more).Predict("cut@follower")
+		d.Held, d.Took = seconds.Seconds(10*time.Second), seconds.Seconds(20*time.Second)
+		one := &trial{Drill: d, probes: &probes{}}
+		reads := one.lane(Reads, "reads")
+		for at := time.Duration(0); at < 20*time.Second; at += every {
+			reads.Add(at, at, at <= 12*time.Second || at > 17*time.Second)
+		}
+		one.conclude()
+		one.judge(nil)
+		if f := one.Figure(Reads); *f.Measured != 0 || f.Returning.Duration() != 5*time.Second || one.Verdict != verdict {
+			t.Errorf("%q: %s %s", more, f.Cells(), one.Verdict)
+		}
+	}
+}
+
 func TestBudgets(t *testing.T) {
 	for measured, verdict := range map[time.Duration]string{time.Second: Passed, 1001 * time.Millisecond: Failed, 0: Failed} {
 		d, _ := scene(t, "drills: {budgets: {apiReadGap: 1 s}}").Predict("cut@leader")

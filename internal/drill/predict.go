@@ -51,8 +51,8 @@ const (
 	proxySync = 2 * time.Second
 	// etcdKeepalive is until an API server gives up a silent member; redial, until it tries again one that refused.
 	etcdKeepalive, redial = 40 * time.Second, 1200 * time.Millisecond
-	// restart is allowed for systemd to have a killed API server serving again.
-	restart = 8 * time.Second
+	// respawn is allowed for systemd to start a killed service again.
+	respawn = 3 * time.Second
 	// runtimeMissed is until a kubelet says that it has no runtime.
 	runtimeMissed = 45 * time.Second
 	// podStart is allowed for the node's taint, and for a pod to be scheduled, started and ready.
@@ -207,13 +207,15 @@ func (p *forecast) apiServer(f Fault) {
 		unready := p.timeout(model.APIServer, "etcd-readycheck-timeout", 2*time.Second) * 3 / 2
 		p.raise(max(p.Door.CutOff, unready)+p.Door.Standing, "the API server finds that it has no etcd, and is given up", clients...)
 	}
-	switch {
+	listed := endpointLease + endpointTidy + proxySync
+	started, _ := time.ParseDuration(p.Natures[f.Host].Settings["started"])
+	switch again := respawn + started*3/2; {
 	case itself && f.Action == Stop:
 		p.raise(proxySync, "the server leaves the Service kubernetes", PodAPI)
-	case p.restarts(f):
-		p.raise(restart, "the API server starts again", PodAPI)
+	case p.restarts(f) && started > 0 && again < listed:
+		p.raise(again, "the API server starts again, going by its last start", PodAPI)
 	default:
-		p.raise(endpointLease+endpointTidy+proxySync, "the Service kubernetes leads to the server until its lease ends", PodAPI)
+		p.raise(listed, "the Service kubernetes leads to the server until its lease ends", PodAPI)
 	}
 }
 

@@ -59,6 +59,8 @@ type Figure struct {
 	Budget    seconds.Seconds  `json:"budgetSeconds,omitempty"`    // the file's
 	Measured  *seconds.Seconds `json:"measuredSeconds,omitempty"`
 	Ongoing   bool             `json:"ongoing,omitempty"` // the fault was undone first: it could have lasted longer
+	// Returning is the same measure from the undoing until the cluster was whole. It is not predicted.
+	Returning *seconds.Seconds `json:"returningSeconds,omitempty"`
 }
 
 // WriteCheck is what became of the probes' writes.
@@ -110,9 +112,9 @@ func Short(s seconds.Seconds) string {
 	return fmt.Sprintf("%.1f s", s.Duration().Seconds())
 }
 
-// Cells are predicted, measured and budget for people.
-func (f Figure) Cells() [3]string {
-	cells := [3]string{"until undone", "-", "-"}
+// Cells are predicted, measured, budget and returning for people.
+func (f Figure) Cells() [4]string {
+	cells := [4]string{"until undone", "-", "-", "-"}
 	if f.Predicted > 0 {
 		cells[0] = Short(f.Predicted)
 	}
@@ -123,6 +125,9 @@ func (f Figure) Cells() [3]string {
 	}
 	if f.Limit() > 0 {
 		cells[2] = Short(f.Limit())
+	}
+	if f.Returning != nil {
+		cells[3] = Short(*f.Returning)
 	}
 	return cells
 }
@@ -135,6 +140,9 @@ func (d *Drill) judge(err error) {
 		if f.Broken() {
 			d.Problems = append(d.Problems, fmt.Sprintf("%s for %s, over the budget of %s (%s)", f.Measure.Title(),
 				f.Measured.Duration().Round(time.Millisecond), f.Limit(), f.Measure))
+		} else if f.Budget > 0 && f.Returning != nil && *f.Returning > f.Budget {
+			d.Problems = append(d.Problems, fmt.Sprintf("after the undoing %s for %s, over the budget of %s (%s)", f.Measure.Title(),
+				f.Returning.Duration().Round(time.Millisecond), f.Budget, f.Measure))
 		} else if f.Measured == nil && f.Budget > 0 {
 			d.Problems = append(d.Problems, fmt.Sprintf("%s has a budget, and could not be measured", f.Measure))
 		}
@@ -196,7 +204,7 @@ func (r Report) Forecast() string {
 func (r Report) Text(older *Report) string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	row := func(title string, cells [3]string, before func() string) {
+	row := func(title string, cells [4]string, before func() string) {
 		if fmt.Fprintf(w, "  %s\t%s", title, strings.Join(cells[:], "\t")); older != nil {
 			fmt.Fprintf(w, "\t%s", before())
 		}
@@ -204,7 +212,7 @@ func (r Report) Text(older *Report) string {
 	}
 	for _, d := range r.Drills {
 		fmt.Fprintf(w, "\n%s %s: %s\n", d.Name, d.Verdict, strings.Join(d.Faults, "; "))
-		row("", [3]string{"PREDICTED", "MEASURED", "BUDGET"}, func() string { return "BEFORE" })
+		row("", [4]string{"PREDICTED", "MEASURED", "BUDGET", "ON RETURN"}, func() string { return "BEFORE" })
 		for _, f := range d.Figures {
 			row(f.Measure.Title(), f.Cells(), func() string { return older.Before(d.Name, f.Measure) })
 		}

@@ -81,12 +81,7 @@ func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 	if unread == nil {
 		t.Writes = &check
 	}
-	t.measure(t.begun + t.Took.Duration())
-	for i, f := range t.Figures { // it has lasted as long as the fault
-		if f.Measured != nil && f.Predicted > t.Held && (t.Held-*f.Measured).Duration() < time.Second {
-			t.Figures[i].Ongoing = true
-		}
-	}
+	t.conclude()
 	t.Lanes = t.timeline(t.begun, t.begun+t.Took.Duration())
 	err = errors.Join(stopped, unhealed, unread, check.problem())
 	t.judge(err)
@@ -226,14 +221,34 @@ func (t *trial) watch(ctx context.Context) error {
 	return nil
 }
 
-// measure gives each figure the worst of its lanes.
-func (t *trial) measure(until time.Duration) {
-	worst := map[Measure]time.Duration{}
-	for _, l := range t.lanes {
-		worst[l.of] = max(worst[l.of], l.gap(t.begun, until))
+// worst has for each measure the worst of its lanes in a time.
+func (p *probes) worst(from, to time.Duration) map[Measure]seconds.Seconds {
+	worst := map[Measure]seconds.Seconds{}
+	for _, l := range p.lanes {
+		worst[l.of] = max(worst[l.of], seconds.Seconds(l.gap(from, to)))
 	}
-	for m, gap := range worst {
-		t.Figure(m).Measured = new(seconds.Seconds(gap))
+	return worst
+}
+
+func (t *trial) measure(until time.Duration) {
+	for m, gap := range t.worst(t.begun, until) {
+		t.Figure(m).Measured = &gap
+	}
+}
+
+// conclude keeps what the fault has cost apart from what its end has: starting programs load their hosts, and no time-out
+// bounds that. A reboot is not undone, and counts as a whole.
+func (t *trial) conclude() {
+	undone, end := t.begun+t.Held.Duration(), t.begun+t.Took.Duration()
+	if slices.ContainsFunc(t.faults, func(f Fault) bool { return f.Action == Reboot }) {
+		t.measure(end)
+		return
+	}
+	t.measure(undone)
+	for m, gap := range t.worst(undone, end) {
+		f := t.Figure(m)
+		f.Returning = &gap
+		f.Ongoing = f.Ongoing || f.Predicted > t.Held && (t.Held-*f.Measured).Duration() < time.Second // as long as the fault
 	}
 }
 

@@ -58,6 +58,8 @@ var leased = []model.Component{model.ControllerManager, model.Scheduler}
 const natureScript = `! systemd-detect-virt -qc || echo container=yes
 ! command -v nft >/dev/null || echo nft=yes
 echo "boot=$(cat /proc/sys/kernel/random/boot_id)"; echo "name=$(uname -n)"
+systemctl show -p InactiveExitTimestampMonotonic -p ActiveEnterTimestampMonotonic $UNIT_API_SERVER |
+	awk -F= '{at[$1] = $2} END {printf "started=%.0fus\n", at["ActiveEnterTimestampMonotonic"] - at["InactiveExitTimestampMonotonic"]}'
 for f in $AT_RUN/drill/*; do [ ! -e "$f" ] || echo left=yes; done
 while [ $# -gt 1 ]; do
 	cat "/proc/$2/environ" "/proc/$2/cmdline" 2>/dev/null | tr '\0' ' ' | sed 's/ETCD_ELECTION_TIMEOUT/--election-timeout/' |

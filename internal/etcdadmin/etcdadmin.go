@@ -140,5 +140,4 @@ func (g *Guard) unasked() string {
 	return s
 }
 
-
 func mib(n int64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
