@@ -5,7 +5,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -24,21 +23,7 @@ func churn(o options, t target) error {
 	begun := time.Now()
 	var all atomic.Int64
 	run := func(n int) error {
-		var wg sync.WaitGroup
-		var failed atomic.Value
-		left := int64(n)
-		for range 16 {
-			wg.Go(func() {
-				for atomic.AddInt64(&left, -1) >= 0 && failed.Load() == nil {
-					if err := once(t.address, all.Add(1)%2 == 0); err != nil {
-						failed.Store(err)
-					}
-				}
-			})
-		}
-		wg.Wait()
-		err, _ := failed.Load().(error)
-		return err
+		return crowd(16, times(n), func(int) error { return once(t.address, all.Add(1)%2 == 0) })
 	}
 	look := func() (float64, int) {
 		time.Sleep(3 * time.Second) // what was closed is being put away

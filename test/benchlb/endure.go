@@ -86,32 +86,18 @@ func afterwards(t target, before int) error {
 // hold opens n connections, over each of which a byte has gone both ways.
 func (b *bed) hold(address string, n int) (all []net.Conn, err error) {
 	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for w := range 8 {
-		wg.Go(func() {
-			for i := w; i < n; i += 8 {
-				c, derr := net.Dial("tcp", address)
-				if derr == nil {
-					_ = c.SetDeadline(time.Now().Add(time.Minute))
-					derr = echo(c)
-					_ = c.SetDeadline(time.Time{})
-				}
-				mu.Lock()
-				if c != nil {
-					all = append(all, c)
-				}
-				failed := err != nil || derr != nil
-				if err == nil {
-					err = derr
-				}
-				mu.Unlock()
-				if failed {
-					return
-				}
-			}
-		})
-	}
-	wg.Wait()
+	err = crowd(8, times(n), func(int) error {
+		c, err := net.Dial("tcp", address)
+		if err != nil {
+			return err
+		}
+		mu.Lock()
+		all = append(all, c)
+		mu.Unlock()
+		_ = c.SetDeadline(time.Now().Add(time.Minute))
+		defer c.SetDeadline(time.Time{})
+		return echo(c)
+	})
 	return all, err
 }
 
@@ -119,19 +105,18 @@ func (b *bed) hold(address string, n int) (all []net.Conn, err error) {
 func (b *bed) storm(address string) (asked int, longest time.Duration, err error) {
 	s := &storm{address: address}
 	s.begin()
-	for end := time.Now().Add(storming); time.Now().Before(end) && err == nil; asked++ {
+	defer s.running.Wait()
+	defer s.over.Store(true)
+	for end := time.Now().Add(storming); time.Now().Before(end); asked++ {
 		begun := time.Now()
-		c, derr := b.dial(address)
-		if derr != nil {
-			err = fmt.Errorf("another client noticed: %w", derr)
-			break
+		c, err := b.dial(address)
+		if err != nil {
+			return asked, longest, fmt.Errorf("another client noticed: %w", err)
 		}
 		c.NetConn().Close()
 		longest = max(longest, time.Since(begun))
 	}
-	s.over.Store(true)
-	s.running.Wait()
-	return asked, longest, err
+	return asked, longest, nil
 }
 
 // storm is bad clients.

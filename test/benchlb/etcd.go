@@ -86,17 +86,14 @@ func writeLatency(o options, programs string) (err error) {
 // write creates or changes the object of one of the servers.
 func write(client *http.Client, at, method, value string, i int) error {
 	name := "bench-" + strconv.Itoa(i)
-	path, body := "", fmt.Sprintf(`{"metadata":{"name":%q},"data":{"n":%q}}`, name, value)
+	body := fmt.Sprintf(`{"metadata":{"name":%q},"data":{"n":%q}}`, name, value)
+	path, kind := "", "application/json"
 	if method == http.MethodPatch {
-		path = "/" + name
+		path, kind = "/"+name, "application/merge-patch+json"
 	}
 	req, err := http.NewRequest(method, "https://"+at+"/api/v1/namespaces/default/configmaps"+path, strings.NewReader(body))
 	if err != nil {
 		return err
-	}
-	kind := "application/json"
-	if method == http.MethodPatch {
-		kind = "application/merge-patch+json"
 	}
 	req.Header.Set("Content-Type", kind)
 	resp, err := client.Do(req)

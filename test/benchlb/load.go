@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
@@ -11,7 +12,6 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -135,20 +135,32 @@ func ask(t *tls.Conn) error {
 // often it succeeded.
 func during(d time.Duration, workers int, f func(worker int) error) (int64, error) {
 	var n atomic.Int64
-	var failed atomic.Value
-	var wg sync.WaitGroup
+	end := time.Now().Add(d)
+	err := crowd(workers, func() bool { return time.Now().Before(end) }, func(worker int) error {
+		defer n.Add(1)
+		return f(worker)
+	})
+	return n.Load(), err
+}
+
+// crowd runs f in so many goroutines, again and again while there is more to do and none has failed.
+func crowd(workers int, more func() bool, f func(worker int) error) error {
+	g, ctx := errgroup.WithContext(context.Background())
 	for i := range workers {
-		wg.Go(func() {
-			for end := time.Now().Add(d); time.Now().Before(end) && failed.Load() == nil; n.Add(1) {
-				if err := f(i); err != nil {
-					failed.Store(err)
-				}
+		g.Go(func() (err error) {
+			for err == nil && ctx.Err() == nil && more() {
+				err = f(i)
 			}
+			return err
 		})
 	}
-	wg.Wait()
-	err, _ := failed.Load().(error)
-	return n.Load(), err
+	return g.Wait()
+}
+
+// times is more for so many times.
+func times(n int) (more func() bool) {
+	var begun atomic.Int64
+	return func() bool { return begun.Add(1) <= int64(n) }
 }
 
 func (b *bed) measure(o options, t target) (f figures, err error) {
@@ -251,24 +263,20 @@ func (b *bed) idle(t target, n int) (float64, error) {
 	}
 	time.Sleep(time.Second)
 	before := memory(t.pid)
-	conns := make([]*tls.Conn, n)
+	var conns [8][]*tls.Conn // by worker
 	defer func() {
-		for _, c := range conns {
-			if c != nil {
-				c.NetConn().Close()
-			}
+		for _, c := range slices.Concat(conns[:]...) {
+			c.NetConn().Close()
 		}
 	}()
-	var g errgroup.Group
-	for w := range 8 {
-		g.Go(func() (err error) {
-			for i := w; i < n && err == nil; i += 8 {
-				conns[i], err = b.dial(t.address)
-			}
-			return err
-		})
-	}
-	if err := g.Wait(); err != nil {
+	err := crowd(len(conns), times(n), func(w int) error {
+		c, err := b.dial(t.address)
+		if err == nil {
+			conns[w] = append(conns[w], c)
+		}
+		return err
+	})
+	if err != nil {
 		return 0, fmt.Errorf("idle connections: %w", err)
 	}
 	time.Sleep(3 * time.Second)

@@ -14,13 +14,14 @@
 package main
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 	"time"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // backends is how many servers stand behind each balancer.
@@ -106,25 +107,17 @@ func bench(o options, bed *bed) error {
 
 // median leaves out what was not measured. What is measured in the first run
 // only, on processes that have just begun, is that run's.
-func median(all []figures, of func(figures) float64) float64 {
-	var values []float64
-	for _, f := range all {
-		if v := of(f); v != 0 {
-			values = append(values, v)
-		}
-	}
+func median(all []float64) float64 {
+	values := lists.Without(all, []float64{0})
 	if len(values) == 0 {
 		return 0
 	}
-	slices.SortFunc(values, cmp.Compare[float64])
+	slices.Sort(values)
 	return values[len(values)/2]
 }
 
 func report(o options, b *bed, all map[string][]figures) {
-	var direct float64
-	if len(all["direct"]) > 0 {
-		direct = median(all["direct"], func(f figures) float64 { return f.latency })
-	}
+	direct := median(lists.Map(all["direct"], func(f figures) float64 { return f.latency }))
 	rows := []struct {
 		title, form string
 		of          func(figures) float64
@@ -149,7 +142,7 @@ func report(o options, b *bed, all map[string][]figures) {
 	for _, r := range rows {
 		fmt.Printf("| %s |", r.title)
 		for _, t := range b.targets {
-			v := median(all[t.name], r.of)
+			v := median(lists.Map(all[t.name], r.of))
 			if t.pid == 0 && v == 0 {
 				fmt.Print(" – |")
 				continue
@@ -158,15 +151,15 @@ func report(o options, b *bed, all map[string][]figures) {
 		}
 		if len(all["ours"]) > 0 && len(all["nginx"]) > 0 {
 			// Ratios within a run, so that what slows the machine down counts for both.
-			var ratios []figures
+			var ratios []float64
 			for i := range all["ours"] {
 				a, n := r.of(all["ours"][i]), r.of(all["nginx"][i])
 				if a != 0 && n != 0 {
-					ratios = append(ratios, figures{latency: a / n})
+					ratios = append(ratios, a/n)
 				}
 			}
 			if len(ratios) > 0 {
-				fmt.Printf(" **%.2f** |", median(ratios, func(f figures) float64 { return f.latency }))
+				fmt.Printf(" **%.2f** |", median(ratios))
 			} else {
 				fmt.Print(" – |")
 			}
