@@ -113,7 +113,8 @@ func moved(a netip.Addr, to netip.Prefix) netip.Addr {
 	return a
 }
 
-var quotedAddress = regexp.MustCompile(`"[0-9A-Fa-f:.]+"`)
+// quotedAddress is longer than the ":" between a key and its value.
+var quotedAddress = regexp.MustCompile(`"[0-9A-Fa-f:.]{2,}"`)
 
 // WithShare is the configuration of a pod network with another share. The addresses of
 // that in it go with it, such as a gateway's.

@@ -161,12 +161,12 @@ func leaseOf(ctx context.Context, api *kubeapi.Client, v model.Component) (Lease
 	var l struct {
 		Spec struct {
 			HolderIdentity, RenewTime string
-			LeaseDurationSeconds      time.Duration
+			LeaseDurationSeconds      int
 		}
 	}
 	err := get(ctx, api, "/apis/coordination.k8s.io/v1"+system+"leases/"+v.String(), "", &l)
 	name, _, _ := strings.Cut(l.Spec.HolderIdentity, "_")
-	return Lease{model.HostID(name), l.Spec.LeaseDurationSeconds * time.Second, l.Spec.RenewTime}, err
+	return Lease{model.HostID(name), time.Duration(l.Spec.LeaseDurationSeconds) * time.Second, l.Spec.RenewTime}, err
 }
 
 // podsOf are those of a label in kube-system that neither end nor have ended.

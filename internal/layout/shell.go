@@ -122,6 +122,8 @@ func (l Layout) Validate() error {
 			switch {
 			case kind == "PORT" && !plainPort.MatchString(value):
 				return fmt.Errorf("%s is %q: give a port number", v.name, value)
+			case kind == "IP" && value != Loopback && value != Loopback6:
+				return fmt.Errorf("%s is %q: give a loopback address", v.name, value)
 			case kind == "USER" && !plainUser.MatchString(value):
 				return fmt.Errorf("%s is %q: give a user's name of small letters, digits, _ and -", v.name, value)
 			case kind == "UNIT" && !plainUnit.MatchString(value):

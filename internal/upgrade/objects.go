@@ -32,7 +32,8 @@ func (l *look) unstable(ctx context.Context, on model.HostID) error {
 	all, err := list[apiService](ctx, l, on, "/apis/apiregistration.k8s.io/v1/apiservices")
 	for _, api := range all {
 		alpha := strings.Contains(api.Spec.Version, "alpha")
-		if api.Metadata.Labels["kube-aggregator.kubernetes.io/automanaged"] != "onstart" || !alpha && !strings.Contains(api.Spec.Version, "beta") {
+		own := api.Metadata.Labels["kube-aggregator.kubernetes.io/automanaged"] == "onstart"
+		if !own || !alpha && !strings.Contains(api.Spec.Version, "beta") {
 			continue
 		}
 		var kinds metav1.APIResourceList

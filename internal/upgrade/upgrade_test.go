@@ -70,7 +70,8 @@ func (a answers) hash(_ context.Context, of model.HostID, _ int64) (h etcd.Hash,
 // members makes both hosts run etcd.
 func members(version string, learner bool) func(*observe.Observation) {
 	return func(ob *observe.Observation) {
-		ob.Etcd.Status = map[model.HostID]etcd.Status{"cp1": {Version: version, Revision: 9}, "w1": {Version: version, Revision: 8, Learner: learner}}
+		ob.Etcd.Status = map[model.HostID]etcd.Status{"cp1": {Version: version, Revision: 9},
+			"w1": {Version: version, Revision: 8, Learner: learner}}
 	}
 }
 
@@ -161,7 +162,8 @@ var findings = map[string]struct {
 	"v2 store":              {change: members("3.5.9", false), api: answers{"w1": "v2"}, want: "blocks: etcd on w1 has keys in its v2 store"},
 	"v2 store left behind":  {change: members("3.6.5", false), api: answers{"w1": "v2"}},
 	"the line of a gate": {change: gated("PodIndexLabel=true"), want: "blocks: v1.35.4 has no feature gate PodIndexLabel [gates]\n" +
-		"  fix: take it out of feature-gates in spec.components.kube-apiserver.extraArgs (line of spec.components.kube-apiserver.extraArgs.feature-gates)"},
+		"  fix: take it out of feature-gates in spec.components.kube-apiserver.extraArgs " +
+		"(line of spec.components.kube-apiserver.extraArgs.feature-gates)"},
 	"alpha without objects": {api: alpha("")},
 	"old runtime": {change: theirs(model.Containerd, workload.Service{Untouched: true}, workload.State{}), want: "warns: containerd names",
 		api: answers{"nodes": `{"metadata": {"name": "w1"}, "status": {"nodeInfo": {"containerRuntimeVersion": "containerd://1.6.20~ds1"}}}`}},

@@ -61,12 +61,14 @@ for p in $(pidof etcd); do grep 'Max file size  *0' /proc/$p/limits; done; true`
 // isNote: a drill's first is that its probes run; then it has one for each fault that is made.
 func isNote(ev engine.Event) bool { return ev.Kind == engine.Note }
 
-// broken begins a drill, and returns when its fault is made.
+// broken begins a drill, and returns when its faults are made.
 func (c *cluster) broken(t *testing.T, name string) *running {
 	t.Helper()
 	r := c.beginTo(t, "drill", "run", name, "--for", "5m")
-	if !r.until(isNote) || !r.until(isNote) {
-		t.Fatalf("%s made no fault: exit %d: %s", name, r.end(), r.err.String())
+	for range 2 + strings.Count(name, "+") {
+		if !r.until(isNote) {
+			t.Fatalf("%s made no fault: exit %d: %s", name, r.end(), r.err.String())
+		}
 	}
 	return r
 }
