@@ -47,15 +47,16 @@ func digest(c model.Cluster) uint64 {
 		keepKeys           bool
 		origin, etcdOrigin model.Origin
 		recovery           model.Recovery
-		survivor           model.HostID
+		survivor, leader   model.HostID
 		generations        model.Generations
 		batch              int
-	}{c.Name, c.Conflict, c.CAsCreated, c.Published, c.KeepKeys, c.Origin, c.EtcdOrigin, c.Recovery, c.Survivor, c.Generations, c.Batch})
+	}{c.Name, c.Conflict, c.CAsCreated, c.Published, c.KeepKeys, c.Origin, c.EtcdOrigin, c.Recovery, c.Survivor, c.Leader,
+		c.Generations, c.Batch})
 	return h.Sum64()
 }
 
 func TestDigest(t *testing.T) {
-	if n := reflect.TypeFor[model.Cluster]().NumField(); n != 16 {
+	if n := reflect.TypeFor[model.Cluster]().NumField(); n != 17 {
 		t.Errorf("a cluster has %d fields: digest must know all but its scratch and frozen", n)
 	}
 	c := nothing()
