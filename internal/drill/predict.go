@@ -191,7 +191,9 @@ func (p *forecast) apiServer(f Fault) {
 	}
 	itself, balancer := f.takes(model.APIServer), slices.Contains(model.Balancers, f.Of)
 	switch checked := p.Door.Interval > 0; {
+	case itself && f.Action == Stop:
 	case itself && !f.silent():
+		p.raise(p.Door.Interval, "connections to the API server break, and are made anew", clients...)
 	case itself && !checked:
 		p.raise(prober.GivesUp, "clients give up their connections to the API server", clients...)
 	case itself && f.Action != Partition, balancer && f.lasts() && !f.silent():
