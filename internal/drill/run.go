@@ -29,6 +29,8 @@ type Runner struct {
 	For          time.Duration
 	AcceptOutage bool
 	Say          func(format string, args ...any)
+
+	tried bool // a drill has run
 }
 
 const (
@@ -36,6 +38,8 @@ const (
 	outageTime = 10 * time.Second
 	// healLimit is how long the cluster may take to be whole again: a machine may boot for minutes.
 	healLimit = 10 * time.Minute
+	// aftermath is how long the next drill of a run waits for a whole cluster.
+	aftermath = 2 * time.Minute
 	// calmLimit is how long probes may take to go well before a fault.
 	calmLimit = 30 * time.Second
 )
@@ -56,6 +60,10 @@ type trial struct {
 // error no further drill may follow; the drill has a verdict if a fault may have been made.
 func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 	sc, err := r.Survey(ctx)
+	// What the last drill has done to a pod may show only after the cluster was seen whole.
+	for end := time.Now().Add(aftermath); r.tried && err == nil && len(sc.Flaws) > 0 && time.Now().Before(end) && pause(ctx, 2*time.Second); {
+		sc, err = r.Survey(ctx)
+	}
 	if err != nil {
 		return Drill{}, err
 	}
@@ -63,6 +71,7 @@ func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 	if err != nil {
 		return d, err
 	}
+	r.tried = true
 	d.From = sc.vantage(d.faults)
 	t := &trial{Runner: r, Drill: d, sc: sc, probes: &probes{from: r.Hosts[d.From], epoch: time.Now()}}
 	after := context.WithoutCancel(ctx)

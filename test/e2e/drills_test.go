@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -49,6 +50,12 @@ func (c *cluster) forecast(t *testing.T, names ...string) []drill.Drill {
 func (c *cluster) each(t *testing.T, names []string, flags ...string) (all []drill.Drill) {
 	figures, within, felt, near := 0, 0, 0, 0
 	for _, name := range names {
+		eventually(t, "the cluster is whole", func() error { // as between the drills of one run
+			if r := c.drill(t, "list", name); strings.Contains(r.err, "no drill runs") {
+				return errors.New(r.err)
+			}
+			return nil
+		})
 		d := c.drilled(t, append([]string{name, "--accept-outage"}, flags...)...).Drills[0]
 		all = append(all, d)
 		for _, f := range d.Figures {
