@@ -40,18 +40,18 @@ func SetByKubeadm(v model.Component, flag string) bool { return slices.Contains(
 
 // kubeadmWants are the flags that the cluster file decides, as kubeadm writes them.
 func kubeadmWants(sc Scene, v model.Component) map[string]string {
-	at, self := sc.Layout, sc.Self.Address
+	at, self, loopback := sc.Layout, sc.Self.Address, strings.Trim(sc.Layout.Etcd.Local, "[]")
 	own := map[model.Component]map[string]string{
 		model.Etcd: {
 			"name": sc.Self.Name, "data-dir": at.Etcd.Data,
-			"listen-client-urls":    at.Etcd.ClientURL(layout.Loopback) + "," + at.Etcd.ClientURL(self),
+			"listen-client-urls":    at.Etcd.ClientURL(loopback) + "," + at.Etcd.ClientURL(self),
 			"advertise-client-urls": at.Etcd.ClientURL(self), "listen-peer-urls": at.Etcd.PeerURL(self),
 			"initial-advertise-peer-urls": at.Etcd.PeerURL(self),
-			"listen-metrics-urls":         "http://" + net.JoinHostPort(layout.Loopback, at.Etcd.MetricsPort),
+			"listen-metrics-urls":         "http://" + net.JoinHostPort(loopback, at.Etcd.MetricsPort),
 		},
 		model.APIServer: {
 			"advertise-address": self, "secure-port": at.APIServer.Port, "service-cluster-ip-range": sc.Spec.Network.ServiceCIDR,
-			"service-account-issuer": sc.Issuer(), "etcd-servers": at.Etcd.ClientURL(layout.Loopback),
+			"service-account-issuer": sc.Issuer(), "etcd-servers": at.Etcd.ClientURL(loopback),
 		},
 		model.ControllerManager: {
 			"cluster-name": sc.Cluster, "cluster-cidr": sc.Spec.Network.PodCIDR, "service-cluster-ip-range": sc.Spec.Network.ServiceCIDR,
