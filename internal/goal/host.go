@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/component"
+	"quorate.dev/quorate/internal/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/spec"
@@ -45,7 +46,7 @@ func (g *Goal) host(base component.Scene, n topology.Node, seen HostTraits) (*Ho
 		local = g.Layout.APIServer.URL(n.Address)
 	}
 	var err error
-	h.Certs, err = pki.Leaves(n, pki.Scene{LocalServer: local,
+	h.Certs, err = pki.Leaves(n, pki.Scene{LocalServer: local, Loopback6: g.Layout.Etcd.Local == layout.Loopback6,
 		Layout: g.Layout.PKI, ControlPlanes: g.masters, Endpoint: base.Endpoint(),
 		CertSANs: g.File.Spec.SANs(), ServiceCIDR: g.File.Spec.Network.ServiceCIDR, DNSDomain: g.File.Spec.Network.DNSDomain,
 		Algorithm: g.File.Spec.PKI.KeyAlgorithm, Days: g.File.Spec.PKI.CertificateDays})

@@ -19,13 +19,22 @@ type HostSet = Set[HostID]
 
 // SetOf makes a set; a name that stands twice counts once.
 func SetOf[T ~string](members ...T) Set[T] {
+	if len(members) == 0 {
+		return Set[T]{}
+	}
 	sorted := slices.Clone(members)
 	slices.Sort(sorted)
-	joined := Join(slices.Compact(sorted), ",")
-	if joined == "" {
+	var b strings.Builder
+	for i, m := range slices.Compact(sorted) {
+		if i > 0 {
+			b.WriteByte(',')
+		}
+		b.WriteString(string(m))
+	}
+	if b.Len() == 0 {
 		return Set[T]{} // the empty name alone is no name
 	}
-	return Set[T]{unique.Make(joined)}
+	return Set[T]{unique.Make(b.String())}
 }
 
 func (s Set[T]) text() string {

@@ -63,6 +63,8 @@ type Scene struct {
 	// the cluster has the certificates that kubeadm knows, and those in kubeconfigs
 	// where kubeadm has them.
 	LocalServer string
+	// Loopback6 says that etcd is asked on IPv6's loopback address.
+	Loopback6 bool
 }
 
 // complete says where a certificate lies and what it is made with.
@@ -88,10 +90,14 @@ func Leaves(n topology.Node, cl Scene) ([]Cert, error) {
 	conf := func(name, server, user string, groups ...string) {
 		add(Cert{Name: name, Issuer: KubernetesCA, CommonName: user, Organizations: groups, Client: true, Conf: server})
 	}
+	ips := []string{layout.Loopback, n.Address}
+	if cl.Loopback6 {
+		ips = append(ips, "::1")
+	}
 	// A server at an address of the node, and on loopback.
 	server := func(name string, ca CA, cn string, alsoClient bool) {
 		add(Cert{Name: name, Issuer: ca, CommonName: cn, Server: true, Client: alsoClient,
-			DNS: []string{"localhost", n.Name}, IPs: []string{layout.Loopback, n.Address}})
+			DNS: []string{"localhost", n.Name}, IPs: ips})
 	}
 
 	if n.ControlPlane {
