@@ -3,6 +3,7 @@ package upgrade
 import (
 	"context"
 	"strings"
+	"time"
 
 	"quorate.dev/quorate/internal/host"
 	"quorate.dev/quorate/internal/model"
@@ -22,6 +23,8 @@ const (
 
 // disks finds what lies on the hosts, and would keep a new version from starting.
 func (l *look) disks(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute) // a host that falls silent is a warning, and holds up no plan
+	defer cancel()
 	ids := l.ob.Goal.IDs()
 	said, errs := make([]string, len(ids)), make([]error, len(ids))
 	host.Each(ids, func(i int, id model.HostID) {
