@@ -175,26 +175,26 @@ const holdsCA = `sha256sum </etc/kubernetes/pki/ca.crt 2>/dev/null; true`
 // mintOnce: quorate dies when the keys are on one host only, and so does that
 // host. No second set of keys is made while it is away.
 func mintOnce(t *testing.T, c *cluster) {
+	first, others := c.controlPlanes()[0], c.controlPlanes()[1:]
+	for _, h := range others { // no copy gets there, however late the kill comes
+		c.on(t, h, `mkdir -p /etc/kubernetes/pki && mount -t tmpfs -o ro none /etc/kubernetes/pki`)
+	}
 	r := c.begin(t)
 	if !r.until(func(ev engine.Event) bool { return ev.Kind == engine.StepDone && ev.Step.Kind == "mint" }) {
 		t.Fatalf("apply made no keys: exit %d\n%s", r.end(), r.err.String())
 	}
 	r.kill()
 	r.end()
-	var first, ca string
-	for _, h := range c.controlPlanes() {
-		if sum := c.on(t, h, holdsCA); sum != "" && first != "" {
-			t.Skipf("the keys were on %s and on %s already when the kill came", first, h)
-		} else if sum != "" {
-			first, ca = h, sum
-		}
-	}
-	if first == "" {
-		t.Fatal("the keys were made, and no host has them")
+	ca := c.on(t, first, holdsCA)
+	if ca == "" {
+		t.Fatalf("the keys were made, and %s does not have them", first)
 	}
 	c.power(t, first, false)
+	for _, h := range others {
+		c.on(t, h, `umount --lazy /etc/kubernetes/pki`)
+	}
 	c.apply(t).want(t, 3).says(t, first, "keys")
-	for _, h := range without(c.controlPlanes(), first) {
+	for _, h := range others {
 		if sum := c.on(t, h, holdsCA); sum != "" {
 			t.Fatalf("%s got a CA while %s, who holds one, was away", h, first)
 		}
