@@ -24,3 +24,20 @@ func TestMissing(t *testing.T) {
 		}
 	}
 }
+
+func TestMissingService(t *testing.T) {
+	want := steptest.Made("cp1", "")
+	s := step.Run{Set: []model.Component{model.Scheduler}}
+	s.ID, s.Want = "cp1", want.At("cp1")
+	for said, is := range map[string]model.Known[string]{
+		"kube-scheduler does not run":                                          model.Is(""),
+		"kube-scheduler runs, but not with the files that were written for it": model.Is("older"),
+		"whether kube-scheduler runs is unknown (no answer)":                   model.Unknown[string]("no answer"),
+	} {
+		have := want.Clone()
+		have.Edit("cp1", func(h *model.Host) { h.Components[model.Scheduler].Running = is })
+		if got := missing(s, have); got != said {
+			t.Errorf("%q, want %q", got, said)
+		}
+	}
+}

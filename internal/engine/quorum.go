@@ -61,7 +61,7 @@ func (w *work) quorumLost(have model.Cluster) bool {
 	}
 	paper := have.Clone()
 	for _, id := range paper.IDs() {
-		if w.outside[id] && !paper.Hosts[id].Etcd.Member.Known() {
+		if w.voteless[id] && !paper.Hosts[id].Etcd.Member.Known() {
 			paper.Edit(id, func(h *model.Host) { h.Etcd.Member = model.Is(model.NoMember) })
 		}
 	}
@@ -71,16 +71,16 @@ func (w *work) quorumLost(have model.Cluster) bool {
 	return paper.QuorumLost()
 }
 
-// members remembers who was no member of etcd when that was last known. While
-// etcd is too slow to be asked, a host that is marked as joining looks like a
-// member without data; before it has a vote, the members are read again.
+// members remembers who had no vote in etcd when that was last known. While
+// etcd is too slow to be asked, a learner or a host that is marked as joining looks
+// like a voter without data; before it has a vote, the members are read again.
 func (w *work) members(have model.Cluster) {
-	if w.outside == nil {
-		w.outside = map[model.HostID]bool{}
+	if w.voteless == nil {
+		w.voteless = map[model.HostID]bool{}
 	}
 	for id, h := range have.Hosts {
 		if m, known := h.Etcd.Member.Get(); known {
-			w.outside[id] = m == model.NoMember
+			w.voteless[id] = m == model.NoMember || m == model.Learner
 		}
 	}
 }

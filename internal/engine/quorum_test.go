@@ -46,10 +46,10 @@ func TestQuorumLostForAWhile(t *testing.T) {
 	}
 }
 
-// While the only member is too slow to be asked, hosts that are marked as joining
+// While the only member is too slow to be asked, learners and hosts that are marked as joining
 // and have no data are not taken for members that lost it. Who had a vote is.
 func TestWhoNeverJoinedLostNothing(t *testing.T) {
-	for before, want := range map[model.Member]bool{model.NoMember: false, model.Voter: true} {
+	for before, want := range map[model.Member]bool{model.NoMember: false, model.Learner: false, model.Voter: true} {
 		w := &work{Engine: &Engine{Events: func(Event) {}}}
 		look := func(slow bool) bool {
 			c := model.New("t")

@@ -108,6 +108,19 @@ func missing(s plan.Step, have model.Cluster) string {
 			out = append(out, fmt.Sprintf("%s is %s, not %s", name, is, w))
 		}
 	}
+	for v := range model.NumComponents {
+		switch is, w := have.Hosts[id].Components[v].Running, want.Hosts[id].Components[v].Running; {
+		case model.Same(is, w):
+		case !is.Known():
+			out = append(out, fmt.Sprintf("whether %s runs is %s", v, is))
+		case is.Is(""):
+			out = append(out, v.String()+" does not run")
+		case w.Is(""):
+			out = append(out, v.String()+" still runs")
+		default:
+			out = append(out, v.String()+" runs, but not with the files that were written for it")
+		}
+	}
 	if len(out) > 0 {
 		return strings.Join(out, ", ")
 	}

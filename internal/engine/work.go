@@ -24,23 +24,23 @@ import (
 // beside those that run; there is no waiting for the slowest of a stage.
 type work struct {
 	*Engine
-	agreed  agreement
-	fails   failures
-	done    map[string]int // how often, by step
-	active  []*running
-	stages  int                   // in the plan that was agreed to
-	round   int                   // batches of steps begun so far
-	looked  time.Time             // at all hosts
-	took    time.Duration         // by the last look at some
-	lost    time.Time             // since when etcd's quorum is; zero: it is not
-	outside map[model.HostID]bool // who was no member of etcd when that was last known
-	gaveUp  gaveUp
-	told    told
-	steady  steady
-	waits   bool // for what is late, which was told
-	mu      sync.Mutex
-	group   sync.WaitGroup
-	wake    chan struct{} // some step's Do has returned
+	agreed   agreement
+	fails    failures
+	done     map[string]int // how often, by step
+	active   []*running
+	stages   int                   // in the plan that was agreed to
+	round    int                   // batches of steps begun so far
+	looked   time.Time             // at all hosts
+	took     time.Duration         // by the last look at some
+	lost     time.Time             // since when etcd's quorum is; zero: it is not
+	voteless map[model.HostID]bool // who had no vote in etcd when that was last known
+	gaveUp   gaveUp
+	told     told
+	steady   steady
+	waits    bool // for what is late, which was told
+	mu       sync.Mutex
+	group    sync.WaitGroup
+	wake     chan struct{} // some step's Do has returned
 }
 
 func (w *work) run(ctx context.Context) error {
