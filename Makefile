@@ -70,7 +70,7 @@ bench-lb: build ## measure quorate-lb beside nginx and haproxy; CHURN=2000000 op
 bench-vip: setup build ## how long a virtual address is away, with quorate-lb and with keepalived; RUNS=5, SATURATE=10m
 	@hack/bench-vip.sh bin/quorate-lb
 
-versions: ## renew what is known of Kubernetes and etcd: newest patches, feature gates, kinds that end, the set of a new minor
+versions: ## renew what is known of Kubernetes and etcd: newest patches, lost feature gates, kinds and flags, the set of a new minor
 	@hack/versions.sh
 
 release: ## build dist/: binaries, deb, rpm, container image, SBOM, man pages, checksums; from a clean git tree

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Renews the data of internal/release from the projects' Go modules: the newest patch of each minor,
-# the feature gates and kinds that each minor has lost, and the set of a minor that is new.
+# the feature gates, kinds and flags that each minor has lost, and the set of a minor that is new.
 set -euo pipefail
 export LC_ALL=C
 containerd=2.3 # the long-term release that new sets get
@@ -59,3 +59,39 @@ END {
 }' $(for api in "${apis[@]}"; do
 	for marks in "$api"/*/*beta*/zz_generated.prerelease-lifecycle.go; do echo "${marks%/*}/register.go $marks"; done
 done) | sort >kinds.txt
+
+# sources prints the files that give a program of a version its flags.
+sources() {
+	local own staged=v0.${2#v1.}
+	of() { echo "$(module "k8s.io/$1@$staged")/$2"; }
+	[ "$1" = etcd ] || own=$(module "k8s.io/kubernetes@$2")
+	case $1 in
+	etcd) echo "$(module "go.etcd.io/etcd/server/v3@v$2")"/{embed,etcdmain}/config.go ;;
+	kube-apiserver) echo "$own"/pkg/{kubeapiserver,controlplane/apiserver}/options ;;&
+	kube-controller-manager) of controller-manager options # and of the cloud's options those that it names
+		grep -ohP 'cpoptions\.\K\w+Options' "$own/cmd/$1/app/options/options.go" | sed 's/.*/^type & /' |
+			grep -rlf - "$(of cloud-provider options)" ;;&
+	kube-apiserver | kube-controller-manager | kube-scheduler) of apiserver pkg/server/options/serving.go ;;&
+	kube-apiserver) of apiserver pkg/server/options ;;&
+	*) echo "$own/cmd/$1" ;;
+	esac
+}
+
+# A flag is lost with the first minor in which no source has its name any more, nor --help (hack/flags.sh).
+shown() { grep -soP "^$program \K.*" "../spec/flags-$1.txt" || true; }
+echo '# Written by make versions: a program, a flag, the first minor that does not start with it.' >flags.txt
+for program in etcd kube-apiserver kube-controller-manager kube-proxy kube-scheduler kubelet; do
+	[ $program = etcd ] && versions=$(newest etcd 3) || versions=$(newest kubernetes v1)
+	had=
+	for v in $versions; do
+		minor=${v#v} minor=${minor%.*}
+		text=$(sources $program "$v" | xargs grep -rh --include='*.go' --exclude='*_test.go' --exclude='*_windows.go' -v '^\s*//' | tr _ -)
+		left=$(grep -oP '"\K[a-z0-9-]+(?="[,)])|Flag(Name)? += "\K[a-z0-9-]+' <<<"$text"; shown "$minor")
+		grep -vxFe "$left" <<<"$had" | sed -n "s/..*/$program & $minor/p" || true
+		had=$({
+			grep -xFe "$left" <<<"$had"
+			[ -z "$(shown "1.$((${minor#*.} + 1))")" ] || shown "$minor" # those of libraries, too
+			grep -oP '(\.\w*VarP?\(.*?, |\.Mark(Deprecated|Hidden)\(|register\w*\(global, local, )"\K[a-z0-9-]+(?=")' <<<"$text"
+		} | sort -u)
+	done
+done | sort >>flags.txt

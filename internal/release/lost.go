@@ -2,7 +2,6 @@ package release
 
 import (
 	_ "embed"
-	"path"
 	"strings"
 )
 
@@ -35,15 +34,6 @@ func after(table, first, second string) string {
 
 // Lost says that a program had a flag, and does not start with it in this version.
 func Lost(program, version, flag string) bool {
-	for _, row := range rows(flags) {
-		if row[0] != program || Compare(Series(version), row[1]) < 0 {
-			continue
-		}
-		for _, pattern := range row[2:] {
-			if is, _ := path.Match(pattern, flag); is {
-				return true
-			}
-		}
-	}
-	return false
+	with := after(flags, program, flag)
+	return with != "" && Compare(Series(version), with) >= 0
 }

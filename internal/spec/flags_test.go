@@ -3,6 +3,8 @@ package spec
 import (
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/release"
 )
 
 // A flag that a program does not have would end it at each start. What a version
@@ -27,6 +29,25 @@ func TestUnknownFlags(t *testing.T) {
 			t.Errorf("%s%s: %v", x.version, x.more, err)
 		case x.want != "" && (err == nil || !strings.Contains(err.Error(), x.want)):
 			t.Errorf("%s%s: %v; want %s", x.version, x.more, err, x.want)
+		}
+	}
+}
+
+// Lost flags are read from sources, the known ones from the programs' --help: the two agree.
+func TestLostFlags(t *testing.T) {
+	lists := [][2]string{{"v1.34.3", flags134}, {"v1.36.3", flags136}, {"v1.37.3", flags137}}
+	for i, of := range lists {
+		for _, earlier := range lists[:i+1] {
+			for line := range strings.Lines(earlier[1]) {
+				program, flag, _ := strings.Cut(strings.TrimSpace(line), " ")
+				version, has := of[0], strings.Contains(of[1], line)
+				if program == "etcd" {
+					version, has = "3.6.8", true
+				}
+				if release.Lost(program, version, flag) == has {
+					t.Errorf("%s %s has --%s: %v; make versions says otherwise", program, version, flag, has)
+				}
+			}
 		}
 	}
 }
