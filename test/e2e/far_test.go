@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"os"
 	"testing"
 	"time"
@@ -31,9 +32,11 @@ func (c *cluster) forgotten(t *testing.T, hosts ...string) (endpoint string) {
 
 // TestFarForgotten: such a cluster gets an endpoint and two more control planes, and then seven
 // minors and two of etcd by one edit. That apply is killed between two kubelets.
+// QUORATE_E2E_FAR_TO=v1.34.3 ends the way where no Kubernetes has to be compiled.
 func TestFarForgotten(t *testing.T) {
 	far(t)
-	const newest, etcd = "v1.37.3", "3.7.5"
+	newest := cmp.Or(os.Getenv("QUORATE_E2E_FAR_TO"), "v1.37.3")
+	etcd, dns := release.Set(newest)["etcd"], release.Set(newest)["coredns"]
 	c := newCluster(t, "forgotten", 3, 2)
 	endpoint := c.forgotten(t, "cp1", "w1", "w2")
 	run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, "Kubernetes 1.30 is older than")
@@ -51,7 +54,9 @@ func TestFarForgotten(t *testing.T) {
 
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Kubernetes.Version, f.Spec.Upgrade.Through = newest, []string{"v1.31.4", "v1.32.3", upgradeFrom, upgradeTo, "v1.35.4", "v1.36.3"}
-		f.Spec.Artifacts.Versions = map[string]string{"coredns": "1.14.6-lab"}
+		if dns != release.Set(upgradeTo)["coredns"] { // that is in the store
+			f.Spec.Artifacts.Versions = map[string]string{"coredns": dns + "-lab"}
+		}
 	})
 	for _, h := range []string{"cp1", "w1", "w2"} { // as doctor upgrade asks, where the machine has old control groups
 		c.on(t, h, `echo 'failCgroupV1: false' >>/var/lib/kubelet/config.yaml`)
@@ -71,7 +76,7 @@ func TestFarForgotten(t *testing.T) {
 	c.servicesWork(t)
 	c.voters(t, c.controlPlanes()...)
 	c.stillKubeadms(t, newest, etcd)
-	c.on(t, "cp1", `kubectl -n kube-system get deployment coredns -o wide | grep "2/2.*v1.14.6"`)
+	c.on(t, "cp1", `kubectl -n kube-system get deployment coredns -o wide | grep "2/2.*v$1"`, dns)
 }
 
 // stillKubeadms: what the owner has set is there, and the host's own kubeadm reads the cluster's configuration.
