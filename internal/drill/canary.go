@@ -26,7 +26,7 @@ import (
 )
 
 // The canary is a Deployment that stands for the cluster's workloads. It runs CoreDNS's image, for
-// its page of health: every cluster has that one, for its processors and also without a registry.
+// its page of health: a cluster has that one for its processors, also without a registry.
 const (
 	canaryName = "quorate-drill"
 	// toleration is how long its pods stay on a lost node; Kubernetes' default is 300 s.
@@ -46,6 +46,9 @@ type canary struct {
 
 // placeCanary has its pods ready: one on a worker that a fault takes, and none on other hosts with a fault.
 func placeCanary(ctx context.Context, api *kubeapi.Client, sc *Scene, faults []Fault) (*canary, error) {
+	if sc.DNSImage == "" {
+		return nil, errors.New("no pod of CoreDNS was seen, whose image the drill's pods would run")
+	}
 	on, avoid := model.HostID(""), []model.HostID{"no-such-node"}
 	for _, f := range faults {
 		if on == "" && f.takesNode() && sc.Have.Hosts[f.Host].Roles.Has(model.Worker) {
@@ -60,7 +63,7 @@ func placeCanary(ctx context.Context, api *kubeapi.Client, sc *Scene, faults []F
 	}
 	c := &canary{replicas: min(2, max(1, sc.nodes(faults))), label: "quorate.dev/round=" + round}
 	objects, err := canaryObjects(map[string]any{"Name": canaryName, "Label": prober.Label, "Round": round, "Replicas": c.replicas,
-		"Image": cmp.Or(sc.DNSImage, sc.Goal.Base.ImageCoreDNS), "On": on, "Avoid": avoid, "Toleration": toleration.Seconds()})
+		"Image": sc.DNSImage, "On": on, "Avoid": avoid, "Toleration": toleration.Seconds()})
 	if err == nil {
 		err = api.Apply(ctx, objects)
 	}

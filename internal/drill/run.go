@@ -109,9 +109,9 @@ func (t *trial) prepare(ctx context.Context) error {
 		return err
 	}
 	t.api = api
-	c, err := placeCanary(ctx, api, t.sc, t.faults)
-	if err != nil {
-		t.Notes = append(t.Notes, "workloads were not probed: "+err.Error())
+	c, unplaced := placeCanary(ctx, api, t.sc, t.faults)
+	if unplaced != nil {
+		t.Notes = append(t.Notes, "workloads were not probed: "+unplaced.Error())
 	} else {
 		t.workloads(t.sc, c)
 	}

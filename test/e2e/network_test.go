@@ -202,5 +202,6 @@ func TestNetworkUnits(t *testing.T) {
 	c.leaves(t, "cp3")
 	c.apply(t).want(t, 0).says(t, "its share of the pod network is fd00:30::/64")
 	c.nothingToDo(t)
-	t.Log(c.drill(t, "run", "--yes", "stop-apiserver@cp4", "--for", "3s").says(t, "0 lost; history: linearizable").out)
+	t.Log(c.drill(t, "run", "--yes", "stop-apiserver@cp4", "--for", "3s").
+		says(t, "0 lost; history: linearizable", "workloads were not probed").out)
 }
