@@ -77,3 +77,17 @@ func TestServices(t *testing.T) {
 		}
 	}
 }
+
+// An IPv6 gateway answers the first pod at once. IPv4 leaves the bridge to the plugin, so that its unit stays as it is.
+func TestGatewayIsThereFirst(t *testing.T) {
+	for second, want := range map[string]bool{"": false, "fd00:10:244:3::/64": true} {
+		sc := componenttest.Prod("w1")
+		if sc.Self.SecondPodCIDR = second; want {
+			sc.Spec.Network.PodCIDR += ",fd00:10:244::/48"
+		}
+		s, err := component.PodNetwork(sc)
+		if err != nil || strings.Contains(s.Unit, "cni0") != want || strings.Contains(s.Unit, " fd00:10:244:3::1/64 dev cni0 nodad") != want {
+			t.Errorf("%q: %v\n%s", second, err, s.Unit)
+		}
+	}
+}

@@ -48,7 +48,8 @@ func PodNetwork(sc Scene) (workload.Service, error) {
 	if len(shares) > 1 {
 		family = ""
 	}
-	s := workload.Service{Name: sc.Layout.Unit(model.PodNetwork), Unit: routesUnit(sc, family, tunnelCommands(sc, far)), Reload: true,
+	links := append(gatewayCommands(sc), tunnelCommands(sc, far)...)
+	s := workload.Service{Name: sc.Layout.Unit(model.PodNetwork), Unit: routesUnit(sc, family, links), Reload: true,
 		Files: []workload.File{
 			{File: host.File{Path: at.Conflist, Content: conflist, Mode: 0o600}},
 			{File: host.File{Path: at.Masquerade, Content: []byte(masquerade(sc, shares) + tunnelFilter(sc, far))}},
@@ -62,15 +63,27 @@ func PodNetwork(sc Scene) (workload.Service, error) {
 	return s, nil
 }
 
+// gatewayCommands make the bridge before the plugin does, whose IPv6 address there would answer the first pods only after
+// the kernel's search for a duplicate, up to 2 s. Without a MAC of its own a bridge changes it as pods come and go.
+func gatewayCommands(sc Scene) []string {
+	for _, p := range sharesOf(sc.Self) {
+		if p.Addr().Is6() {
+			return []string{fmt.Sprintf("-/sbin/ip link add cni0 address %s type bridge", macOf(sc.Self)),
+				fmt.Sprintf("/sbin/ip address replace %s/%d dev cni0 nodad", p.Masked().Addr().Next(), p.Bits())}
+		}
+	}
+	return nil
+}
+
 // routesUnit applies routes and masquerading, at its start and at each reload.
-func routesUnit(sc Scene, family string, tunnel []string) string {
+func routesUnit(sc Scene, family string, links []string) string {
 	at := sc.Layout.PodNetwork
 	// One bad peer keeps neither the others nor the outside away (-force), but
 	// the service fails, and the copy of the routes stays behind: its first line
 	// tells the stamp, as a oneshot service has no process that could.
 	apply := []string{"/usr/sbin/nft -f " + at.Masquerade, "/sbin/ip " + family + " -force -batch " + at.Routes, "/bin/cp " + at.Routes +
 		" " + at.Applied}
-	apply = slices.Insert(apply, 1, tunnel...)
+	apply = slices.Insert(apply, 1, links...)
 	lines := []string{
 		"[Unit]",
 		"Description=Routes to the pods of other hosts",

@@ -38,7 +38,7 @@ func (c Scene) Tunnelled() []topology.Node {
 	}))
 }
 
-func tunnelMAC(n topology.Node) net.HardwareAddr {
+func macOf(n topology.Node) net.HardwareAddr {
 	sum := sha256.Sum256([]byte(n.Name))
 	return append(net.HardwareAddr{2}, sum[:5]...)
 }
@@ -50,7 +50,7 @@ func tunnelCommands(sc Scene, far []topology.Node) (out []string) {
 		return nil
 	}
 	out = append(out, fmt.Sprintf("-/sbin/ip link add %s address %s type vxlan id %s dstport %s local %s dev %s nolearning",
-		tunnelLink, tunnelMAC(sc.Self), routeProtocol, TunnelPort, sc.Self.Address, edit.Quote(sc.Interface)))
+		tunnelLink, macOf(sc.Self), routeProtocol, TunnelPort, sc.Self.Address, edit.Quote(sc.Interface)))
 	for _, p := range sharesOf(sc.Self) {
 		out = append(out, fmt.Sprintf("/sbin/ip address replace %s dev %s%s", p.Addr(), tunnelLink, byFamily(p.Addr(), "", " nodad")))
 	}
@@ -60,14 +60,14 @@ func tunnelCommands(sc Scene, far []topology.Node) (out []string) {
 // tunnelEnds is a script of bridge -batch.
 func tunnelEnds(far []topology.Node) (out []byte) {
 	for _, n := range far {
-		out = fmt.Appendf(out, "fdb replace %s dev %s dst %s self permanent\n", tunnelMAC(n), tunnelLink, n.Address)
+		out = fmt.Appendf(out, "fdb replace %s dev %s dst %s self permanent\n", macOf(n), tunnelLink, n.Address)
 	}
 	return out
 }
 
 // tunnelRoutes lead to a node's pods. The comment says whose they are, to the next look.
 func tunnelRoutes(n topology.Node) (out []string) {
-	mac, addresses := tunnelMAC(n), []string{n.Address, n.SecondAddress}
+	mac, addresses := macOf(n), []string{n.Address, n.SecondAddress}
 	for i, p := range sharesOf(n) {
 		hop := byFamily(p.Addr(), p.Addr().String(), fmt.Sprintf("fe80::%x:%x:%x", []byte(mac[:2]), []byte(mac[2:4]), []byte(mac[4:])))
 		out = append(out, fmt.Sprintf("neighbour replace %s lladdr %s dev %s nud permanent", hop, mac, tunnelLink),
