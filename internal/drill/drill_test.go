@@ -201,3 +201,18 @@ func TestPowerComesBack(t *testing.T) {
 		}
 	}
 }
+
+func TestDeposedLeaderIsWaitedFor(t *testing.T) {
+	at := func(holder model.HostID, pid int) *Scene {
+		sc := scene(t, "")
+		facts := sc.Facts["cp1"]
+		facts.Services[model.Scheduler].PID = pid
+		sc.Facts["cp1"], sc.Leases[model.Scheduler] = facts, Lease{Holder: holder}
+		return sc
+	}
+	for now, want := range map[*Scene]int{at("cp1", 7): 0, at("cp2", 7): 1, at("cp2", 8): 0} {
+		if now.deposed(at("cp1", 7)); len(now.Flaws) != want {
+			t.Errorf("%s leads: %q", now.Leases[model.Scheduler].Holder, now.Flaws)
+		}
+	}
+}

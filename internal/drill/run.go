@@ -285,6 +285,9 @@ func (t *trial) heal(ctx context.Context) error {
 			}
 			sc.flaw(fmt.Errorf("%s has not booted yet", f.Host))
 		}
+		if len(sc.Flaws) == 0 && time.Since(since) < aftermath {
+			sc.deposed(t.sc)
+		}
 		for _, l := range t.uneasy() {
 			sc.flaw(errors.New(l.of.Title()))
 		}

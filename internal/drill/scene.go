@@ -116,6 +116,17 @@ func (sc *Scene) flaw(err error) bool {
 	return err != nil
 }
 
+// deposed finds the processes that have lost their lease since an earlier scene. They look well until they notice, and then end.
+func (sc *Scene) deposed(before *Scene) {
+	for _, v := range leased {
+		led := before.Leases[v].Holder
+		if pid := sc.Facts[led].Services[v].PID; pid > 0 && pid == before.Facts[led].Services[v].PID && led != sc.Leases[v].Holder &&
+			sc.Natures[led].Boot == before.Natures[led].Boot {
+			sc.flaw(fmt.Errorf("%s on %s has lost its lease, and has not started again yet", v, led))
+		}
+	}
+}
+
 // ask reads who leads, and where the cluster's DNS runs.
 func (sc *Scene) ask(ctx context.Context, api *kubeapi.Client) error {
 	for _, v := range leased {

@@ -48,7 +48,7 @@ func (c *cluster) forecast(t *testing.T, names ...string) []drill.Drill {
 
 // each runs drills one by one, and says how good the predictions were. Times are the machine's, and fail no test.
 func (c *cluster) each(t *testing.T, names []string, flags ...string) (all []drill.Drill) {
-	figures, within, felt, near := 0, 0, 0, 0
+	bounded, felt, near := 0, 0, 0
 	for _, name := range names {
 		eventually(t, "the cluster is whole", func() error { // as between the drills of one run
 			if r := c.drill(t, "list", name); strings.Contains(r.err, "no drill runs") {
@@ -58,14 +58,16 @@ func (c *cluster) each(t *testing.T, names []string, flags ...string) (all []dri
 		})
 		d := c.drilled(t, append([]string{name, "--accept-outage"}, flags...)...).Drills[0]
 		all = append(all, d)
+		within := true
 		for _, f := range d.Figures {
 			if f.Predicted == 0 || f.Measured == nil || f.Ongoing {
 				continue
 			}
-			if figures, within = figures+1, within+model.Rank(*f.Measured <= f.Predicted); f.Measured.Duration() > 100*time.Millisecond {
+			if within = within && *f.Measured <= f.Predicted; f.Measured.Duration() > 100*time.Millisecond {
 				felt, near = felt+1, near+model.Rank(f.Predicted <= 3**f.Measured)
 			}
 		}
+		bounded += model.Rank(within)
 		if i := slices.IndexFunc(d.Problems, func(p string) bool {
 			return !strings.Contains(p, "budget") &&
 				!strings.Contains(p, "stopped early")
@@ -73,8 +75,8 @@ func (c *cluster) each(t *testing.T, names []string, flags ...string) (all []dri
 			t.Errorf("%s: %s", name, d.Problems[i])
 		}
 	}
-	t.Logf("%d drills: %d of %d figures within their prediction (target 95 %%); %d of %d over 100 ms at least a third of it (target 80 %%)",
-		len(all), within, figures, near, felt)
+	t.Logf("%d of %d drills within all predictions (target 95 %%); %d of %d figures over 100 ms at least a third of theirs (target 80 %%)",
+		bounded, len(all), near, felt)
 	return all
 }
 
