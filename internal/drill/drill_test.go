@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/prober"
 	"quorate.dev/quorate/internal/seconds"
 	"quorate.dev/quorate/internal/spec"
+	"quorate.dev/quorate/internal/workload"
 )
 
 // scene is a whole cluster in which cp1 leads etcd, and cp2 the controllers.
@@ -205,9 +206,8 @@ func TestPowerComesBack(t *testing.T) {
 func TestDeposedLeaderIsWaitedFor(t *testing.T) {
 	at := func(holder model.HostID, pid int) *Scene {
 		sc := scene(t, "")
-		facts := sc.Facts["cp1"]
-		facts.Services[model.Scheduler].PID = pid
-		sc.Facts["cp1"], sc.Leases[model.Scheduler] = facts, Lease{Holder: holder}
+		sc.Facts = map[model.HostID]probe.Facts{"cp1": {Services: map[model.Component]workload.State{model.Scheduler: {PID: pid}}}}
+		sc.Leases[model.Scheduler] = Lease{Holder: holder}
 		return sc
 	}
 	for now, want := range map[*Scene]int{at("cp1", 7): 0, at("cp2", 7): 1, at("cp2", 8): 0} {
