@@ -51,6 +51,8 @@ const (
 	proxySync = 2 * time.Second
 	// etcdKeepalive is until an API server gives up a silent member; redial, until it tries again one that refused.
 	etcdKeepalive, redial = 40 * time.Second, 1200 * time.Millisecond
+	// backOff is until its fourth attempt, after pauses of 1, 1.6, 2.6 and 4.1 s.
+	backOff = 9300 * time.Millisecond
 	// respawn is allowed for systemd to start a killed service again.
 	respawn = 3 * time.Second
 	// runtimeMissed is until a kubelet says that it has no runtime.
@@ -199,7 +201,8 @@ func (p *forecast) apiServer(f Fault) {
 	case itself && f.Action != Partition, balancer && f.lasts() && !f.silent():
 		p.raise(p.Door.Standing, "load balancers give up the API server", clients...)
 	case balancer && !f.lasts():
-		p.raise(p.Door.Standing, "load balancers give up the API server", append(clients, PodAPI)...)
+		p.raise(p.Door.Standing, "load balancers give up the API server", clients...)
+		p.raise(backOff, "the API server connects to etcd anew, with growing pauses", PodAPI)
 		return
 	case !itself && !balancer && f.Of != model.Etcd: // another fault is the cause
 		return
