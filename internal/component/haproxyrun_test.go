@@ -33,7 +33,8 @@ func TestHAProxySessions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sc := twoBalancers(func(lb *spec.LoadBalancer) { lb.HAProxy = &spec.HAProxy{CheckMilliseconds: 100} })
+	// A check's handshake must fit into its interval, also on a busy machine.
+	sc := twoBalancers(func(lb *spec.LoadBalancer) { lb.HAProxy = &spec.HAProxy{CheckMilliseconds: 1000} })
 	sc.LoadBalancers, sc.APIServers = sc.LoadBalancers[1:], sc.APIServers[:2]
 	sc.Layout.HAProxy.Run, sc.Layout.PKI.CA.Cert = dir, certs.CA
 	servers := map[string]*lbtest.Server{}
