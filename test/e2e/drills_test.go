@@ -182,12 +182,15 @@ func (c *cluster) killDrills(t *testing.T, runs int, random *rand.Rand) {
 	}
 }
 
-// TestDrillMachine has the faults that containers refuse.
+// TestDrillMachine has the faults that containers refuse. The machine is a witness: emulated, an API server is too slow for the probes.
 func TestDrillMachine(t *testing.T) {
-	c := newCluster(t, "drillvm", 1, 0, "--vm", "1")
+	c := newCluster(t, "drillvm", 3, 0, "--vm", "1")
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.Etcd.Topology, f.Spec.Hosts[0].Roles = spec.TopologyStacked, []string{spec.RoleEtcd}
+	})
 	c.apply(t).want(t, 0)
 	const state = `echo "$(( ($1 - $(date +%s) + 30) / 60 )) minutes behind, $(cat /sys/fs/cgroup/system.slice/etcd.service/io.max | grep -c wiops=10) limits"`
-	r := c.beginTo(t, "drill", "run", "clock+disk-slow", "--accept-outage", "--for", "20s")
+	r := c.beginTo(t, "drill", "run", "clock@cp1+disk-slow@cp1", "--for", "20s")
 	for range 3 {
 		r.until(isNote)
 	}
