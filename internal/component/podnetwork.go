@@ -63,8 +63,8 @@ func PodNetwork(sc Scene) (workload.Service, error) {
 	return s, nil
 }
 
-// gatewayCommands make the bridge before the plugin does, whose IPv6 address there would answer the first pods only after
-// the kernel's search for a duplicate, up to 2 s. Without a MAC of its own a bridge changes it as pods come and go.
+// gatewayCommands make the bridge with its IPv6 address. Left to the plugin, that address would not answer for up to 2 s,
+// while the kernel looks for a duplicate. The MAC is fixed, or the bridge would change it as pods come and go.
 func gatewayCommands(sc Scene) []string {
 	for _, p := range sharesOf(sc.Self) {
 		if p.Addr().Is6() {

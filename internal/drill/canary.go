@@ -47,7 +47,7 @@ type canary struct {
 // placeCanary has its pods ready: one on a worker that a fault takes, and none on other hosts with a fault.
 func placeCanary(ctx context.Context, api *kubeapi.Client, sc *Scene, faults []Fault) (*canary, error) {
 	if sc.DNSImage == "" {
-		return nil, errors.New("no pod of CoreDNS was seen, whose image the drill's pods would run")
+		return nil, errors.New("the drill's pods run the image of CoreDNS, and no ready pod of CoreDNS was seen")
 	}
 	on, avoid := model.HostID(""), []model.HostID{"no-such-node"}
 	for _, f := range faults {

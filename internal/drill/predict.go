@@ -51,7 +51,7 @@ const (
 	proxySync = 2 * time.Second
 	// etcdKeepalive is until an API server gives up a silent member; redial, until it tries again one that refused.
 	etcdKeepalive, redial = 40 * time.Second, 1200 * time.Millisecond
-	// backOff is until its fourth attempt, after pauses of 1, 1.6, 2.6 and 4.1 s.
+	// backOff is until an API server's fourth attempt to reach etcd, after pauses of 1, 1.6, 2.6 and 4.1 s.
 	backOff = 9300 * time.Millisecond
 	// respawn is allowed for systemd to start a killed service again.
 	respawn = 3 * time.Second
