@@ -211,8 +211,34 @@ func TestDeposedLeaderIsWaitedFor(t *testing.T) {
 		return sc
 	}
 	for now, want := range map[*Scene]int{at("cp1", 7): 0, at("cp2", 7): 1, at("cp2", 8): 0} {
-		if now.deposed(at("cp1", 7)); len(now.Flaws) != want {
-			t.Errorf("%s leads: %q", now.Leases[model.Scheduler].Holder, now.Flaws)
+		if said := now.deposed(at("cp1", 7)); len(said) != want {
+			t.Errorf("%s leads: %q", now.Leases[model.Scheduler].Holder, said)
+		}
+	}
+}
+
+// A missed prediction comes with the host whose programs had to wait, where its kernel tells.
+func TestCrowdedHostIsNamed(t *testing.T) {
+	at := func(boot, up, waited string) *Scene {
+		return &Scene{Natures: map[model.HostID]Nature{"cp1": {Boot: boot, Settings: map[string]string{"up": up, "waited": waited}},
+			"w1": {Settings: map[string]string{"up": up}}}}
+	}
+	slow, before := seconds.Seconds(2*time.Second), at("a", "100.00s", "5000000us")
+	for name, c := range map[string]struct {
+		after     *Scene
+		predicted time.Duration
+		says      bool
+	}{
+		"missed":          {at("a", "110.00s", "12500000us"), time.Second, true},
+		"kept":            {at("a", "110.00s", "12500000us"), 3 * time.Second, false},
+		"hardly waited":   {at("a", "110.00s", "6000000us"), time.Second, false},
+		"has booted":      {at("b", "110.00s", "12500000us"), time.Second, false},
+		"does not tell":   {at("a", "110.00s", ""), time.Second, false},
+		"no time between": {at("a", "100.00s", "12500000us"), time.Second, false},
+	} {
+		d := Drill{Crowded: c.after.crowded(before), Figures: []Figure{{Predicted: seconds.Seconds(c.predicted), Measured: &slow}}}
+		if said := d.Summary(); strings.Contains(said, "processor") != c.says || c.says && !strings.Contains(said, "cp1 waited for a processor 75 %") {
+			t.Errorf("%s: %s", name, said)
 		}
 	}
 }

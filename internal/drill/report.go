@@ -38,11 +38,21 @@ type Drill struct {
 	Held     seconds.Seconds `json:"heldSeconds,omitempty"`
 	Took     seconds.Seconds `json:"tookSeconds,omitempty"` // with the wait for a whole cluster
 	Writes   *WriteCheck     `json:"writes,omitempty"`
+	Crowded  *Crowded        `json:"processorWait,omitempty"`
 	Lanes    []prober.Lane   `json:"lanes,omitempty"`
 
 	faults []Fault
 	leases []model.Component
 }
+
+// Crowded says for how much of a drill's time some program of a host waited for a processor.
+type Crowded struct {
+	Host    model.HostID `json:"host"`
+	Percent int          `json:"percent"`
+}
+
+// crowdedFrom is the percentage from which that is worth telling.
+const crowdedFrom = 25
 
 // The verdicts.
 const (
@@ -103,6 +113,11 @@ func (f Figure) Limit() seconds.Seconds {
 
 // Broken says that it took longer than it may.
 func (f Figure) Broken() bool { return f.Measured != nil && f.Limit() > 0 && *f.Measured > f.Limit() }
+
+// Exceeded says that it took longer than was predicted.
+func (f Figure) Exceeded() bool {
+	return f.Measured != nil && f.Predicted > 0 && *f.Measured > f.Predicted
+}
 
 // Short is a time as figures show it.
 func Short(s seconds.Seconds) string {
@@ -235,6 +250,9 @@ func (d Drill) Summary() string {
 	text := fmt.Sprintf("held for %s; %d of %d reads and writes from %s failed", Short(d.Held), failed, all, d.From)
 	if d.Writes != nil {
 		text += "; " + d.Writes.String()
+	}
+	if c := d.Crowded; c != nil && c.Percent >= crowdedFrom && slices.ContainsFunc(d.Figures, Figure.Exceeded) {
+		text += fmt.Sprintf("; programs on %s waited for a processor %d %% of the time, which predictions leave out", c.Host, c.Percent)
 	}
 	return text
 }

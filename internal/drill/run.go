@@ -285,14 +285,16 @@ func (t *trial) heal(ctx context.Context) error {
 			}
 			sc.flaw(fmt.Errorf("%s has not booted yet", f.Host))
 		}
-		if len(sc.Flaws) == 0 && time.Since(since) < aftermath {
-			sc.deposed(t.sc)
+		deposed := sc.deposed(t.sc)
+		if time.Since(since) < aftermath {
+			sc.Flaws = append(sc.Flaws, deposed...)
 		}
 		for _, l := range t.uneasy() {
 			sc.flaw(errors.New(l.of.Title()))
 		}
 		switch {
 		case len(sc.Flaws) == 0:
+			t.Notes, t.Crowded = append(t.Notes, deposed...), sc.crowded(t.sc)
 			return nil
 		case time.Since(since) > healLimit:
 			return fmt.Errorf("the cluster was not seen whole within %s: %s; next: quorate doctor", seconds.Seconds(healLimit),

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,7 +58,8 @@ var leased = []model.Component{model.ControllerManager, model.Scheduler}
 // natureScript takes pairs of a component and its process.
 const natureScript = `! systemd-detect-virt -qc || echo container=yes
 ! command -v nft >/dev/null || echo nft=yes
-echo "boot=$(cat /proc/sys/kernel/random/boot_id)"; echo "name=$(uname -n)"
+echo "boot=$(cat /proc/sys/kernel/random/boot_id)"; echo "name=$(uname -n)"; echo "up=$(cut -d' ' -f1 /proc/uptime)s"
+sed -n 's/^some .*total=\(.*\)/waited=\1us/p' /proc/pressure/cpu 2>/dev/null || true
 systemctl show -p InactiveExitTimestampMonotonic -p ActiveEnterTimestampMonotonic $UNIT_API_SERVER |
 	awk -F= '{at[$1] = $2} END {printf "started=%.0fus\n", at["ActiveEnterTimestampMonotonic"] - at["InactiveExitTimestampMonotonic"]}'
 for f in $AT_RUN/drill/*; do [ ! -e "$f" ] || echo left=yes; done
@@ -117,14 +119,36 @@ func (sc *Scene) flaw(err error) bool {
 }
 
 // deposed finds the processes that have lost their lease since an earlier scene. They look well until they notice, and then end.
-func (sc *Scene) deposed(before *Scene) {
+func (sc *Scene) deposed(before *Scene) (said []string) {
 	for _, v := range leased {
 		led := before.Leases[v].Holder
 		if pid := sc.Facts[led].Services[v].PID; pid > 0 && pid == before.Facts[led].Services[v].PID && led != sc.Leases[v].Holder &&
 			sc.Natures[led].Boot == before.Natures[led].Boot {
-			sc.flaw(fmt.Errorf("%s on %s has lost its lease, and has not started again yet", v, led))
+			said = append(said, fmt.Sprintf("%s on %s has lost its lease, and has not started again yet", v, led))
 		}
 	}
+	return said
+}
+
+// crowded is the host whose programs have waited longest for a processor since an earlier scene, as far as kernels tell.
+func (sc *Scene) crowded(before *Scene) (most *Crowded) {
+	for _, id := range slices.Sorted(maps.Keys(sc.Natures)) {
+		is, was := sc.Natures[id], before.Natures[id]
+		since := func(key string) time.Duration {
+			to, err := time.ParseDuration(is.Settings[key])
+			from, errFrom := time.ParseDuration(was.Settings[key])
+			if err != nil || errFrom != nil || is.Boot != was.Boot {
+				return 0
+			}
+			return to - from
+		}
+		if up, waited := since("up"), since("waited"); up > 0 && waited > 0 {
+			if percent := min(100, int(100*waited/up)); most == nil || percent > most.Percent {
+				most = &Crowded{id, percent}
+			}
+		}
+	}
+	return most
 }
 
 // ask reads who leads, and where the cluster's DNS runs.
