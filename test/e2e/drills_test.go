@@ -29,6 +29,7 @@ func drillable(t *testing.T, flavour string, workers int) *cluster {
 		c.powered(f)
 	})
 	c.apply(t).want(t, 0)
+	c.requestsFirst(t)
 	return c
 }
 
@@ -63,7 +64,7 @@ func (c *cluster) each(t *testing.T, names []string, flags ...string) (all []dri
 			if f.Predicted == 0 || f.Measured == nil || f.Ongoing {
 				continue
 			}
-			if within = within && *f.Measured <= f.Predicted; f.Measured.Duration() > 100*time.Millisecond {
+			if within = within && !f.Exceeded(); f.Measured.Duration() > 100*time.Millisecond {
 				felt, near = felt+1, near+model.Rank(f.Predicted <= 3**f.Measured)
 			}
 		}

@@ -63,6 +63,7 @@ func TestFarForgotten(t *testing.T) {
 	}
 	t.Log(c.plan(t).want(t, 2).says(t, "To Kubernetes v1.32.3, etcd 3.5.", "To Kubernetes "+newest+", etcd "+etcd).out)
 	run(t, c.dir, "artifacts", "build", "-f", c.File, "--from", "v1.30.3").want(t, 0)
+	c.requestsFirst(t)
 	begun := time.Now()
 	c.begin(t).killedAfter(t, "run-kubelet")
 	c.plan(t).want(t, 2).says(t, "To Kubernetes v1.31.4")

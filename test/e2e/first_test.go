@@ -1,0 +1,75 @@
+//go:build lab && long
+
+package e2e
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// onTheWay are the programs that a request passes.
+var onTheWay = []string{"sshd", "quorate-lb", "kube-apiserver", "etcd"}
+
+// requestsFirst gives those programs and the test's own clients the processors before all else in the lab. Between
+// machines of their own a pod that starts on a worker takes nothing from etcd; between lab hosts it does.
+// Only cgroup v1 can weigh a process apart from its unit. QUORATE_E2E_CROWDED=1 leaves all as it is.
+func (c *cluster) requestsFirst(t *testing.T) {
+	t.Helper()
+	const root = "/sys/fs/cgroup/cpu"
+	if _, err := os.Stat(root + "/cpu.shares"); err != nil || os.Getenv("QUORATE_E2E_CROWDED") != "" {
+		t.Log("requests compete with all else for the machine's processors")
+		return
+	}
+	first := fmt.Sprintf("%s/quorate-e2e-first-%d", root, c.Subnet)
+	// A process may have ended since it was listed.
+	move := func(pid, to string) { _ = os.WriteFile(to+"/cgroup.procs", []byte(pid), 0) }
+	listed := func(group string) []string {
+		text, _ := os.ReadFile(group + "/cgroup.procs")
+		return strings.Fields(string(text))
+	}
+	if err := os.MkdirAll(first, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	var sorter sync.WaitGroup
+	t.Cleanup(func() {
+		sorter.Wait()
+		for range 3 { // one may have made another meanwhile
+			for _, pid := range listed(first) {
+				move(pid, root)
+			}
+		}
+		if err := os.Remove(first); err != nil {
+			t.Error(err)
+		}
+	})
+	if err := os.WriteFile(first+"/cpu.shares", []byte("16384"), 0); err != nil {
+		t.Fatal(err)
+	}
+	move(strconv.Itoa(os.Getpid()), first)
+	sorter.Go(func() {
+		for ; t.Context().Err() == nil; time.Sleep(2 * time.Second) {
+			hosts, _ := filepath.Glob(fmt.Sprintf("%s/quorate-lab-q%d-*", root, c.Subnet))
+			for _, h := range hosts {
+				_ = filepath.WalkDir(h, func(group string, d fs.DirEntry, err error) error {
+					if err != nil || !d.IsDir() {
+						return nil
+					}
+					for _, pid := range listed(group) {
+						if name, _ := os.ReadFile("/proc/" + pid + "/comm"); slices.Contains(onTheWay, strings.TrimSpace(string(name))) {
+							move(pid, first)
+						}
+					}
+					return nil
+				})
+			}
+		}
+	})
+}
