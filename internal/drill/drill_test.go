@@ -91,6 +91,17 @@ func TestPredictionsFollowTimeouts(t *testing.T) {
 	}
 }
 
+func TestSchedulerGivesItsLeaseBack(t *testing.T) {
+	sc := scene(t, "")
+	lease := sc.Leases[model.ControllerManager]
+	sc.Leases[model.Scheduler] = lease
+	for name, waits := range map[string]bool{"stop-scheduler": false, "kill-scheduler": true, "stop-controllers": true} {
+		if d := predicted(t, sc, name, Leadership); d > lease.For != waits {
+			t.Errorf("%s: %s", name, d)
+		}
+	}
+}
+
 func TestAddressMovesByItsAdverts(t *testing.T) {
 	for more, want := range map[string]time.Duration{"": 400 * time.Millisecond, ", advertMilliseconds: 500": 2 * time.Second} {
 		sc := scene(t, "loadBalancer: {vip: {address: 192.0.2.100/24"+more+"}}")

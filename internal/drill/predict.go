@@ -252,7 +252,11 @@ func (p *forecast) leadership(f Fault) {
 		}
 		p.leases = append(p.leases, v)
 		retry := p.timeout(v, "leader-elect-retry-period", 2*time.Second)
-		p.raise(l.For+retry*44/10, "another one leads when the lease has ended", Leadership)
+		if v == model.Scheduler && f.Of == v && f.Action == Stop {
+			p.raise(retry*22/10, "a scheduler that stops gives its lease back", Leadership)
+		} else {
+			p.raise(l.For+retry*44/10, "another one leads when the lease has ended", Leadership)
+		}
 		if p.last(func(id model.HostID) bool { return p.Have.At(id).Runs(v) && !hit(p.faults, id) }) == "" {
 			p.raise(open, "there is no other "+v.String(), Leadership)
 		}

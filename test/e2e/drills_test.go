@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -81,10 +82,11 @@ func (c *cluster) each(t *testing.T, names []string, flags ...string) (all []dri
 	return all
 }
 
+// TestDrillAll runs what is offered, or the drills that QUORATE_E2E_DRILLS lists.
 func TestDrillAll(t *testing.T) {
 	c := drillable(t, "systemd", 2)
 	var names []string
-	for _, d := range c.forecast(t) {
+	for _, d := range c.forecast(t, strings.Fields(os.Getenv("QUORATE_E2E_DRILLS"))...) {
 		names = append(names, d.Name)
 	}
 	c.each(t, names)
