@@ -67,7 +67,7 @@ sources() {
 	[ "$1" = etcd ] || own=$(module "k8s.io/kubernetes@$2")
 	case $1 in
 	etcd) echo "$(module "go.etcd.io/etcd/server/v3@v$2")"/{embed,etcdmain}/config.go ;;
-	kube-apiserver) echo "$own"/pkg/{kubeapiserver,controlplane/apiserver}/options ;;&
+	kube-apiserver) echo "$own"/pkg/{kubeapiserver,controlplane/apiserver}/options "$own"/plugin/pkg/admission ;;&
 	kube-controller-manager) of controller-manager options # and of the cloud's options those that it names
 		grep -ohP 'cpoptions\.\K\w+Options' "$own/cmd/$1/app/options/options.go" | sed 's/.*/^type & /' |
 			grep -rlf - "$(of cloud-provider options)" ;;&
@@ -91,7 +91,7 @@ for program in etcd kube-apiserver kube-controller-manager kube-proxy kube-sched
 		had=$({
 			grep -xFe "$left" <<<"$had"
 			[ -z "$(shown "1.$((${minor#*.} + 1))")" ] || shown "$minor" # those of libraries, too
-			grep -oP '(\.\w*VarP?\(.*?, |\.Mark(Deprecated|Hidden)\(|register\w*\(global, local, )"\K[a-z0-9-]+(?=")' <<<"$text"
+			grep -oP '(\.\w*VarP?\(.*?, |\.Mark(Deprecated|Hidden)\(|register\w*\(global, local, |globalflag\.Register\(\w+, )"\K[a-z0-9-]+(?=")' <<<"$text"
 		} | sort -u)
 	done
 done | sort >>flags.txt

@@ -5,12 +5,23 @@ package e2e
 import (
 	"cmp"
 	"os"
+	"os/exec"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/release"
 	"quorate.dev/quorate/internal/spec"
 )
+
+// The long way: patches that are quick to have, or that other tests need too.
+const farthest = "v1.37.3"
+
+var farStops = []string{"v1.31.4", "v1.32.3", upgradeFrom, upgradeTo, "v1.35.4", "v1.36.3"}
 
 // far skips a test that would leave other versions in the store of all others.
 func far(t *testing.T) {
@@ -35,7 +46,7 @@ func (c *cluster) forgotten(t *testing.T, hosts ...string) (endpoint string) {
 // QUORATE_E2E_FAR_TO=v1.34.3 ends the way where no Kubernetes has to be compiled.
 func TestFarForgotten(t *testing.T) {
 	far(t)
-	newest := cmp.Or(os.Getenv("QUORATE_E2E_FAR_TO"), "v1.37.3")
+	newest := cmp.Or(os.Getenv("QUORATE_E2E_FAR_TO"), farthest)
 	etcd, dns := release.Set(newest)["etcd"], release.Set(newest)["coredns"]
 	c := newCluster(t, "forgotten", 3, 2)
 	endpoint := c.forgotten(t, "cp1", "w1", "w2")
@@ -53,7 +64,7 @@ func TestFarForgotten(t *testing.T) {
 	moved := c.movable(t, "w2", "w1")
 
 	c.edit(t, func(f *spec.Cluster) {
-		f.Spec.Kubernetes.Version, f.Spec.Upgrade.Through = newest, []string{"v1.31.4", "v1.32.3", upgradeFrom, upgradeTo, "v1.35.4", "v1.36.3"}
+		f.Spec.Kubernetes.Version, f.Spec.Upgrade.Through = newest, farStops
 		if dns != release.Set(upgradeTo)["coredns"] { // that is in the store
 			f.Spec.Artifacts.Versions = map[string]string{"coredns": dns + "-lab"}
 		}
@@ -96,6 +107,37 @@ kubectl -n kube-system get configmap kubeadm-config -o 'jsonpath={.data.ClusterC
 grep event-ttl /run/config.yaml
 kubeadm config validate --config /run/config.yaml
 [ "$(kubeadm config images list --config /run/config.yaml | grep -cF -e "apiserver:$1" -e "etcd:$2")" = 2 ]`, version, etcd)
+}
+
+// TestFarLostFlags: an upgrade is blocked for a flag that is listed as lost, so the real program must refuse each.
+func TestFarLostFlags(t *testing.T) {
+	far(t)
+	store, err := artifact.OpenStore("")
+	if err != nil {
+		t.Fatal(err)
+	}
+	source, err := artifact.NewSource("auto", store, artifact.Trust{}, "")
+	table, errTable := os.ReadFile("../../internal/release/flags.txt")
+	if err = cmp.Or(err, errTable); err != nil {
+		t.Fatal(err)
+	}
+	asked := 0
+	for _, version := range slices.Concat(farStops, []string{farthest}) {
+		for _, line := range regexp.MustCompile(`(?m)^(kube\S+) (\S+) `+release.Series(version)+`$`).FindAllStringSubmatch(string(table), -1) {
+			v, _ := artifact.Resolve(version, nil)
+			program, err := source.Fetch(t.Context(), v, runtime.GOARCH, line[1:2], func(artifact.Event) {})
+			if err != nil {
+				t.Fatal(err)
+			}
+			out, _ := exec.Command(program[0].Path, "--"+line[2]+"=x", "--help").CombinedOutput()
+			if asked++; !strings.Contains(string(out), "unknown flag: --"+line[2]) {
+				t.Errorf("%s %s does not call --%s unknown", line[1], version, line[2])
+			}
+		}
+	}
+	if want := strings.Count(string(table), "\nkube"); asked != want {
+		t.Errorf("%d of %d flags were tried", asked, want)
+	}
 }
 
 // TestFarLone: a lone control plane of others goes two minors of Kubernetes and two of etcd. What
