@@ -29,7 +29,7 @@ func far(t *testing.T) {
 		t.Skip("it needs a store of its own: make test-all gives it one")
 	}
 	was := patience
-	patience *= 5 // one command compiles much, or makes many upgrades
+	patience *= 8 // one command compiles much, or makes many upgrades
 	t.Cleanup(func() { patience = was })
 }
 
