@@ -248,7 +248,8 @@ func TestCrowdedHostIsNamed(t *testing.T) {
 		"no time between": {at("a", "100.00s", "12500000us"), time.Second, false},
 	} {
 		d := Drill{Crowded: c.after.crowded(before), Figures: []Figure{{Predicted: seconds.Seconds(c.predicted), Measured: &slow}}}
-		if said := d.Summary(); strings.Contains(said, "processor") != c.says || c.says && !strings.Contains(said, "cp1 waited for a processor 75 %") {
+		said := d.Summary()
+		if strings.Contains(said, "processor") != c.says || c.says && !strings.Contains(said, "cp1 waited for a processor 75 %") {
 			t.Errorf("%s: %s", name, said)
 		}
 	}
