@@ -95,7 +95,8 @@ func TestSchedulerGivesItsLeaseBack(t *testing.T) {
 	sc := scene(t, "")
 	lease := sc.Leases[model.ControllerManager]
 	sc.Leases[model.Scheduler] = lease
-	for name, waits := range map[string]bool{"stop-scheduler": false, "kill-scheduler": true, "stop-controllers": true} {
+	for name, waits := range map[string]bool{"stop-scheduler": false, "kill-scheduler": true, "stop-controllers": true,
+		"stop-scheduler+cut@leader": true} {
 		if d := predicted(t, sc, name, Leadership); d > lease.For != waits {
 			t.Errorf("%s: %s", name, d)
 		}
@@ -221,7 +222,9 @@ func TestDeposedLeaderIsWaitedFor(t *testing.T) {
 		sc.Leases[model.Scheduler] = Lease{Holder: holder}
 		return sc
 	}
-	for now, want := range map[*Scene]int{at("cp1", 7): 0, at("cp2", 7): 1, at("cp2", 8): 0} {
+	unread := at("cp1", 7)
+	clear(unread.Leases)
+	for now, want := range map[*Scene]int{unread: 0, at("cp1", 7): 0, at("cp2", 7): 1, at("cp2", 8): 0} {
 		if said := now.deposed(at("cp1", 7)); len(said) != want {
 			t.Errorf("%s leads: %q", now.Leases[model.Scheduler].Holder, said)
 		}

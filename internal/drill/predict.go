@@ -252,7 +252,7 @@ func (p *forecast) leadership(f Fault) {
 		}
 		p.leases = append(p.leases, v)
 		retry := p.timeout(v, "leader-elect-retry-period", 2*time.Second)
-		if v == model.Scheduler && f.Of == v && f.Action == Stop {
+		if v == model.Scheduler && f.Of == v && f.Action == Stop && len(p.faults) == 1 { // another fault may take its way to the API
 			p.raise(retry*22/10, "a scheduler that stops gives its lease back", Leadership)
 		} else {
 			p.raise(l.For+retry*44/10, "another one leads when the lease has ended", Leadership)

@@ -122,7 +122,8 @@ func (sc *Scene) flaw(err error) bool {
 func (sc *Scene) deposed(before *Scene) (said []string) {
 	for _, v := range leased {
 		led := before.Leases[v].Holder
-		if pid := sc.Facts[led].Services[v].PID; pid > 0 && pid == before.Facts[led].Services[v].PID && led != sc.Leases[v].Holder &&
+		lease, read := sc.Leases[v]
+		if pid := sc.Facts[led].Services[v].PID; read && pid > 0 && pid == before.Facts[led].Services[v].PID && led != lease.Holder &&
 			sc.Natures[led].Boot == before.Natures[led].Boot {
 			said = append(said, fmt.Sprintf("%s on %s has lost its lease, and has not started again yet", v, led))
 		}

@@ -50,10 +50,11 @@ func (c *cluster) requestsFirst(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	if err := os.WriteFile(first+"/cpu.shares", []byte("16384"), 0); err != nil {
-		t.Fatal(err)
+	for file, value := range map[string]int{"cpu.shares": 16384, "cgroup.procs": os.Getpid()} {
+		if err := os.WriteFile(first+"/"+file, []byte(strconv.Itoa(value)), 0); err != nil {
+			t.Fatal(err)
+		}
 	}
-	move(strconv.Itoa(os.Getpid()), first)
 	sorter.Go(func() {
 		for ; t.Context().Err() == nil; time.Sleep(2 * time.Second) {
 			hosts, _ := filepath.Glob(fmt.Sprintf("%s/quorate-lab-q%d-*", root, c.Subnet))
