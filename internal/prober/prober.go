@@ -26,7 +26,7 @@ type Config struct {
 	TLS   *tls.Config   // with a client certificate that may write ConfigMaps
 	Run   string        // a name for its ConfigMaps, unlike any other's
 	Every time.Duration // default 100ms
-	Limit time.Duration // what takes longer has failed; default 5s
+	Limit time.Duration // a read or a write that takes longer has failed; default 5s
 	// Light writes at every other tick only, and into few ConfigMaps: for probes that run side by side.
 	Light bool
 
@@ -145,12 +145,7 @@ func (p *Prober) ticks(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			p.group.Go(func() {
-				// What has begun is finished: an end is no failure.
-				ask, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.cfg.Limit)
-				defer cancel()
-				p.once(ask, n)
-			})
+			p.group.Go(func() { p.once(context.WithoutCancel(ctx), n) }) // what has begun is finished: an end is no failure
 		}
 	}
 }
@@ -159,10 +154,16 @@ func (p *Prober) ticks(ctx context.Context) {
 func (p *Prober) once(ctx context.Context, n int) {
 	client, done := p.client()
 	defer done()
-	if !p.note("read", p.read(ctx, client, n)) || p.cfg.Light && n%2 == 1 {
+	// Each has the whole limit: a slow read must not be counted as a failed write.
+	ask := func(what string, request func(context.Context, *http.Client, int) error) bool {
+		ctx, cancel := context.WithTimeout(ctx, p.cfg.Limit)
+		defer cancel()
+		return p.note(what, request(ctx, client, n))
+	}
+	if !ask("read", p.read) || p.cfg.Light && n%2 == 1 {
 		return
 	}
-	if p.note("write", p.write(ctx, client, n)) {
+	if ask("write", p.write) {
 		p.mu.Lock()
 		p.report.Writes++
 		p.acked = append(p.acked, n)

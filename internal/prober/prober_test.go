@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"errors"
+	"io"
 	"maps"
 	"net"
 	"net/http"
@@ -108,5 +109,24 @@ func TestProber(t *testing.T) {
 	}
 	if len(api.maps) != 0 {
 		t.Errorf("left behind: %v", slices.Collect(maps.Keys(api.maps)))
+	}
+}
+
+// slowly answers everything after a moment, and takes down until when each request would have waited.
+type slowly struct{ deadlines []time.Time }
+
+func (s *slowly) RoundTrip(r *http.Request) (*http.Response, error) {
+	deadline, _ := r.Context().Deadline()
+	s.deadlines = append(s.deadlines, deadline)
+	time.Sleep(time.Millisecond)
+	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader("{}"))}, nil
+}
+
+func TestSlowReadTakesNoTimeFromWrite(t *testing.T) {
+	server := &slowly{}
+	p := &Prober{cfg: Config{Limit: time.Minute, TLS: &tls.Config{ServerName: "example.com"}}, kept: &http.Client{Transport: server}}
+	p.once(t.Context(), 0)
+	if d := server.deadlines; len(d) != 2 || d[0].IsZero() || !d[1].After(d[0]) {
+		t.Errorf("the read and the write have time until %v", d)
 	}
 }

@@ -51,6 +51,7 @@ func upgrades(t *testing.T, flavour string) *cluster {
 		c.hasVersion(t, upgradeFrom)
 		c.beginUpgrade(t)
 	}
+	c.requestsFirst(t)
 	if report := c.probed(t); report.Failures > 0 {
 		t.Errorf("%d requests failed", report.Failures)
 	}
