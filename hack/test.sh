@@ -21,7 +21,8 @@ declare -A long=(
 	[upgrades]='Upgrade'
 	[networks]='Network'
 	[arm64]='ARM'
-	[far]='Far'
+	[far]='Far[^F]'
+	[forgotten]='FarForgotten'
 	[longlife]='Keep|Rotate|Doctor'
 	[drills]='DrillAll'
 	[drills-killed]='DrillKilled'
@@ -89,8 +90,9 @@ run() {
 	nginx) QUORATE_E2E_LB=nginx on_labs -run '^Test(Create|Change|Replace|Restore|RecoverExternal)$' ./test/e2e ;;
 	older) QUORATE_E2E_KUBERNETES=v1.35.4 on_labs -run '^Test(Kubeadm|Convert|AdoptChange|Change)$' ./test/e2e ;;
 	# A store of its own: other tests take whichever etcd and API server they find in theirs.
-	far) GOCACHE=$(go env GOCACHE) XDG_CACHE_HOME=${XDG_CACHE_HOME:-$HOME/.cache}/quorate-far QUORATE_E2E_KUBERNETES=v1.34.3 \
-		QUORATE_E2E_FAR=1 on_labs -run '^TestFar' ./test/e2e ;;
+	# The second hour is for the first run, which compiles three minors.
+	far | forgotten) GOCACHE=$(go env GOCACHE) XDG_CACHE_HOME=${XDG_CACHE_HOME:-$HOME/.cache}/quorate-far QUORATE_E2E_KUBERNETES=v1.34.3 \
+		QUORATE_E2E_FAR=1 on_labs -timeout 2h -run "^Test(${long[$1]})" ./test/e2e ;;
 	arm64) cache=${XDG_CACHE_HOME:-$HOME/.cache}
 		mkdir -p "$cache/quorate-arm64" && cp -aln "$cache/quorate" "$cache/quorate-arm64"
 		GOCACHE=$(go env GOCACHE) XDG_CACHE_HOME=$cache/quorate-arm64 QUORATE_E2E_FAR=1 on_labs -run '^TestARM' ./test/e2e ;;
