@@ -188,7 +188,7 @@ func service(want *workload.Service, v model.Component, f probe.Facts) model.Com
 	case u.Up:
 		out.Running = model.Is(cmp.Or(u.Read, model.Unstamped))
 	case u.CrashLooping:
-		out.Running = out.Running.Because("is crash-looping")
+		out.Running = out.Running.Because(u.Crash())
 	case u.Young:
 		out.Running = out.Running.Because("started a moment ago and may still exit")
 	}

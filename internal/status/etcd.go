@@ -167,7 +167,7 @@ func silent(id model.HostID, f probe.Facts, asked bool) string {
 	case u.Masked:
 		return u.As + " is masked there"
 	case u.Restarting:
-		return fmt.Sprintf("etcd is crash-looping (%d restarts): %s shows why", u.Restarts, u.Logs)
+		return fmt.Sprintf("etcd %s (%d restarts): %s shows why", u.Crash(), u.Restarts, u.Logs)
 	case !u.Up:
 		return u.As + " is " + u.Word + " there"
 	case asked:

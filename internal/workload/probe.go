@@ -94,6 +94,15 @@ type State struct {
 	As, Logs string // what it is called there, and the command that shows its log
 }
 
+// Crash words what has happened to a service that is CrashLooping. One end is no loop: a
+// controller-manager ends once when it loses its lease.
+func (s State) Crash() string {
+	if s.Restarts < 2 {
+		return "has ended by itself"
+	}
+	return "is crash-looping"
+}
+
 // A process that lives for proven has read its configuration; one that was
 // started again, if it lives for restored.
 const (

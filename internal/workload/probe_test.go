@@ -150,3 +150,12 @@ func TestAsksWithoutProxy(t *testing.T) {
 		}
 	}
 }
+
+func TestOneEndIsNoLoop(t *testing.T) {
+	for restarts, loops := range []bool{false, false, true} {
+		s := unitState{load: "loaded", active: "activating", sub: "auto-restart", restarts: restarts}.state(Watch{})
+		if said := s.Crash(); !s.CrashLooping || strings.Contains(said, "loop") != loops {
+			t.Errorf("after %d restarts it %s: %+v", restarts, said, s)
+		}
+	}
+}

@@ -95,6 +95,7 @@ systemctl daemon-reload; systemctl restart --no-block $1`, looping)
 		}
 		return nil
 	})
+	c.on(t, b, `until [ "$(systemctl show -P NRestarts $1)" -ge 2 ]; do sleep 0.5; done`, looping)
 
 	c.plan(t).want(t, 2).says(t, "start kube-scheduler", "is crash-looping", "apiserver: expired", "etcd-peer is missing, or its key",
 		"etcd-peer: expired", "lacks SAN", "its client certificate expired on", "its data is gone", "install binaries", "others have joined ghost")
