@@ -37,8 +37,8 @@ func (s Run) editUnits(ctx context.Context, e Env) error {
 			if err = s.editLists(ctx, e, v); err == nil {
 				err = s.restartGated(ctx, e)
 			}
-		case v == model.Etcd && runs: // it reads that only when it has no data
-			err = s.editLists(ctx, e, v)
+		case v == model.Etcd && runs:
+			err = s.editMember(ctx, e, have.Components[v])
 		case v == model.Etcd && !have.Etcd.Data.Is(true): // by its old list it might found a cluster of its own
 			if err = s.editLists(ctx, e, v); err == nil {
 				err = s.restart(ctx, e, v)
@@ -53,6 +53,19 @@ func (s Run) editUnits(ctx context.Context, e Env) error {
 		if err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// editMember restarts a running member for another program, but not for its list: it reads that only when it has no data.
+func (s Run) editMember(ctx context.Context, e Env, is model.ComponentState) error {
+	if !is.Disk.Is(workload.AsFound) {
+		if err := s.editLists(ctx, e, model.Etcd); err != nil {
+			return err
+		}
+	}
+	if is.Running.Is(workload.OtherProgram) {
+		return s.restart(ctx, e, model.Etcd)
 	}
 	return nil
 }

@@ -109,6 +109,25 @@ func TestEmptyMemberAsksWhoThereIs(t *testing.T) {
 	}
 }
 
+// A running member restarts for another program, and for nothing else.
+func TestMemberRestartsForItsProgram(t *testing.T) {
+	for running, restarts := range map[string]bool{workload.AsFound: false, workload.OtherProgram: true} {
+		h, restarted := hosttest.New("cp1"), false
+		h.Handle(func(_ context.Context, c host.Cmd, stdin []byte) (host.Result, error) {
+			restarted = restarted || strings.Contains(fmt.Sprint(c.Args, string(stdin)), "systemctl restart")
+			return hosttest.Framed(stdin, "output", "")
+		}, "sh")
+		s, e := shrinking(h)
+		s.Set = []model.Component{model.Etcd}
+		e.Have.Edit("cp1", func(h *model.Host) {
+			h.Components[model.Etcd] = model.ComponentState{Disk: model.Is(workload.AsFound), Running: model.Is(running)}
+		})
+		if err := s.editUnits(t.Context(), e); err != nil || restarted != restarts {
+			t.Errorf("running %q: restarted: %t, %v", running, restarted, err)
+		}
+	}
+}
+
 // nginx is asked with the unit's own words whether it takes the new configuration.
 func TestLeadsAway(t *testing.T) {
 	unit, config, args := written(t, "kube-nginx.service"), written(t, "kube-nginx.conf"), []string(nil)
