@@ -98,7 +98,7 @@ type State struct {
 // controller-manager ends once when it loses its lease.
 func (s State) Crash() string {
 	if s.Restarts < 2 {
-		return "has ended by itself"
+		return "has ended unexpectedly"
 	}
 	return "is crash-looping"
 }
