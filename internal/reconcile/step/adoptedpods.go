@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -60,13 +61,9 @@ func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Compon
 	if err != nil {
 		return false, fmt.Errorf("%s of %s: %w", svc.Path(), s.ID, err)
 	}
-	if err := write(ctx, e, []host.File{{Path: svc.Path(), Content: []byte(pod.Text()), Mode: 0o600}}); err != nil {
+	restarts := v == model.APIServer && e.Have.At(s.ID).Runs(v) && pod.Text() != string(text)
+	if err := s.writeManifest(ctx, e, host.File{Path: svc.Path(), Content: []byte(pod.Text()), Mode: 0o600}, restarts); err != nil {
 		return false, err
-	}
-	if have := e.Have.Hosts[s.ID]; v == model.APIServer && have.Runs(v) && pod.Text() != string(text) {
-		if _, err := sh(ctx, e, "", e.Goal.Layout.Script(lingerScript)); err != nil {
-			return false, err
-		}
 	}
 	// A kubelet that has not heard of its API server since it started never lets go of a
 	// static pod that has ended, and begins no other of that name.
@@ -76,6 +73,20 @@ func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Compon
 	}
 	_, err = sh(ctx, e, "", `rm -f "$1"; [ -z "$2" ] || systemctl restart "$2"`, aside, again)
 	return true, err
+}
+
+// writeManifest writes an adopted static pod's manifest. If that restarts an API server, new connections go to the others meanwhile.
+func (s Run) writeManifest(ctx context.Context, e Env, manifest host.File, restartsAPI bool) error {
+	if restartsAPI && len(lists.Without(e.Have.Serving(), []model.HostID{s.ID})) > 0 {
+		if err := s.gated(ctx, e, component.GatePod(e.Goal.Layout)); err != nil {
+			return err
+		}
+	}
+	if err := write(ctx, e, []host.File{manifest}); err != nil || !restartsAPI {
+		return err
+	}
+	_, err := sh(ctx, e, "", e.Goal.Layout.Script(lingerScript+"\n"+component.AwaitGate))
+	return err
 }
 
 // begins tells a member without data, by its flags, with whom it comes to life.

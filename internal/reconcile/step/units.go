@@ -40,7 +40,7 @@ func (s Run) editUnits(ctx context.Context, e Env) error {
 			err = s.leadDoor(ctx, e)
 		case v == model.APIServer:
 			if err = s.editLists(ctx, e, v); err == nil {
-				err = s.restartGated(ctx, e)
+				err = s.gated(ctx, e, component.RestartGated(e.Goal.Layout))
 			}
 		case v == model.Etcd && runs:
 			err = s.editMember(ctx, e, have.Components[v])
@@ -84,10 +84,9 @@ func (s Run) restart(ctx context.Context, e Env, v model.Component) error {
 	return err
 }
 
-// restartGated restarts the host's API server while others answer in its place.
-func (s Run) restartGated(ctx context.Context, e Env) error {
-	said, err := host.Output(ctx, e.Host, host.Script{What: "restart the API server", Text: component.RestartGated(e.Goal.Layout),
-		Unit: "restart-apiserver"})
+// gated runs a script that keeps new connections away from the host's API server while others respond in its place.
+func (s Run) gated(ctx context.Context, e Env, script string) error {
+	said, err := host.Output(ctx, e.Host, host.Script{What: "restart the API server", Text: script, Unit: "restart-apiserver"})
 	if err == nil && said != "" {
 		e.Say("%s: %s", s.ID, said)
 	}
