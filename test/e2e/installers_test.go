@@ -3,12 +3,15 @@
 package e2e
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"quorate.dev/quorate/internal/config/spec"
 )
@@ -19,18 +22,22 @@ type installer struct{ adopted, grown *fixture }
 var kubekey, kubespray = installedBy("kubekey.sh"), installedBy("kubespray.sh")
 
 func installedBy(script string) (i installer) {
-	i.adopted = hosts(4, 2).on(upgradeFrom).then(func(t *testing.T, c *cluster) {
-		c.only(t, "cp1", "w1")
-		c.foreign(t, script, "cp1", "w1")
-		r := run(t, c.dir, "adopt", "--host", "root@"+c.address(t, "cp1"), "--ssh-key", c.KeyFile, "--ssh-known-hosts", c.Known).want(t, 0)
-		c.File = filepath.Join(c.dir, "cluster.yaml")
-		if err := os.WriteFile(c.File, []byte(r.out), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		c.nothingToDo(t)
-	})
+	i.adopted = hosts(4, 2).on(upgradeFrom).then(func(t *testing.T, c *cluster) { c.adoptInstalled(t, script) })
 	i.grown = i.adopted.then(testInstallerGrow)
 	return i
+}
+
+// adoptInstalled has a script create a cluster on cp1 and w1, and adopts that with no flags but those for SSH.
+func (c *cluster) adoptInstalled(t *testing.T, script string) {
+	t.Helper()
+	c.only(t, "cp1", "w1")
+	c.foreign(t, script, "cp1", "w1")
+	r := run(t, c.dir, "adopt", "--host", "root@"+c.address(t, "cp1"), "--ssh-key", c.KeyFile, "--ssh-known-hosts", c.Known).want(t, 0)
+	c.File = filepath.Join(c.dir, "cluster.yaml")
+	if err := os.WriteFile(c.File, []byte(r.out), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	c.nothingToDo(t)
 }
 
 // podsWork checks from a pod on each node that DNS, a Service, the API and the other nodes' pods can be reached.
@@ -171,4 +178,41 @@ func testInstallerUpgrade(t *testing.T, c *cluster) {
 		t.Error("etcd restarted, although the file names no version for it")
 	}
 	c.podsWork(t, "cp1", "w1")
+}
+
+// testInstallerDedicated has etcd on its own hosts and HAProxy on the worker. It grows both tiers, renews and upgrades etcd
+// while apply is killed once, and then loses the first host of each tier.
+func testInstallerDedicated(t *testing.T, c *cluster) {
+	t.Setenv("ETCD_HOSTS", "e1")
+	t.Setenv("HAPROXY", "yes")
+	c.adoptInstalled(t, "kubekey.sh")
+	before := c.workloadOf(t, "cp1", "w1")
+	c.joins(t, "cp2", spec.RoleControlPlane)
+	c.joins(t, "e2", spec.RoleEtcd)
+	c.joins(t, "e3", spec.RoleEtcd)
+	c.begin(t).killedAfter(t, "add-learner")
+	c.probed(t)
+	c.podsWork(t, "cp2", "cp1", "w1")
+
+	const stem, etcd = "/etc/ssl/etcd/ssl/ca", "3.6.5"
+	ca, err := tls.X509KeyPair([]byte(c.on(t, "e1", "cat "+stem+".pem")), []byte(c.on(t, "e1", "cat "+stem+"-key.pem")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	soon := func(cert *x509.Certificate) { cert.NotAfter = time.Now().Add(5 * 24 * time.Hour) }
+	c.redate(t, "e2", []tls.Certificate{ca}, soon, "/etc/ssl/etcd/ssl")
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Artifacts.Versions = map[string]string{"etcd": etcd} })
+	c.plan(t).want(t, 2).says(t, "member-e2.pem: expires in")
+	c.probed(t)
+	for _, h := range []string{"e1", "e2", "e3"} {
+		c.on(t, h, `/proc/$(pidof etcd)/exe --version | grep -F "$1"`, etcd)
+		c.on(t, h, `openssl s_client -connect "$1:2379" </dev/null 2>/dev/null | openssl x509 -noout -checkend 8640000`, c.address(t, h))
+	}
+
+	c.power(t, "e1", false)
+	c.power(t, "cp1", false)
+	c.podsWork(t, "cp2", "w1")
+	if after := c.workloadOf(t, "cp2", "w1"); after != before {
+		t.Errorf("the workload on w1 restarted: %s, was %s", after, before)
+	}
 }

@@ -81,6 +81,7 @@ var scenarios = []scenario{
 	{"kubekey-care", inAll, 70, kubekey.grown, kubekey.grown, testInstallerCare, installers},
 	{"kubekey-replace", inAll, 200, kubekey.grown, nil, testInstallerReplace, installers},
 	{"kubekey-upgrade", inAll, 180, kubekey.adopted, nil, testInstallerUpgrade, installers},
+	{"kubekey-dedicated-etcd", inRelease, 300, hosts(2, 1, "--etcd", "3").on(upgradeFrom), nil, testInstallerDedicated, installers},
 	{"kubespray-grow", inAll, 200, kubespray.adopted, kubespray.grown, testInstallerGrow, installers},
 	{"kubespray-restore", inRelease, 100, kubespray.grown, kubespray.grown, testInstallerRestore, installers},
 	{"kubespray-care", inRelease, 70, kubespray.grown, kubespray.grown, testInstallerCare, installers},
