@@ -113,7 +113,7 @@ func (d *daemon) handOver(conn net.Conn) error {
 	if err != nil && len(held) > 0 {
 		return err // a program that knows no virtual addresses says nothing, and need not
 	}
-	d.vips.LetGo()
+	d.vips.Detach()
 	return nil
 }
 

@@ -27,7 +27,7 @@ func takeAddressesOff(path string) error {
 	if err != nil {
 		return err
 	}
-	there, err := vip.TakeOff(f.VIPs)
+	there, err := vip.RemoveAddresses(f.VIPs)
 	for _, a := range there {
 		fmt.Println("removed:", a)
 	}

@@ -24,7 +24,7 @@ func TestQueriesNameOurMetrics(t *testing.T) {
 
 // TestAlerts: by Prometheus' own tool each fault fires its alert and no other.
 func TestAlerts(t *testing.T) {
-	testenv.Program(t, "promtool")
+	testenv.Binary(t, "promtool")
 	well := map[gauge]int64{lastRound: 3600, problems: 0, certEnd: 1e6, certLife: 3e6, apiAnswers: 1, nodeReady: 1, missing: 0, quorum: 1,
 		alarms: 0, memberAnswers: 1, memberBehind: 3, dbSize: 10, dbQuota: 100, snapshotAt: 3000, snapshotEvery: 600}
 	faults := map[string]struct {

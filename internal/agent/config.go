@@ -11,7 +11,7 @@ import (
 type Config struct {
 	Cluster      string    `json:"cluster"`
 	Host         string    `json:"host"`
-	Program      string    `json:"program"` // SHA-256 of the quorate that it was written for
+	Binary       string    `json:"program"` // SHA-256 of the quorate that it was written for
 	ControlPlane bool      `json:"controlPlane"`
 	Server       string    `json:"server"` // where the host reaches the API, as host:port
 	Days         int       `json:"days"`   // for which certificates are issued
@@ -48,13 +48,13 @@ type Cert struct {
 type Report struct {
 	At       time.Time `json:"at"`
 	Problems []string  `json:"problems"`
-	Did      []Deed    `json:"did"`
+	Did      []Action  `json:"did"`
 	Snapshot Snapshot  `json:"snapshot,omitzero"` // the newest good one in the host's folder
 	Sent     Snapshot  `json:"sent,omitzero"`     // the newest that it has sent; Path is a URL
 }
 
-// Deed is one change.
-type Deed struct {
+// Action is one change.
+type Action struct {
 	At   time.Time `json:"at"`
 	What string    `json:"what"`
 }

@@ -40,7 +40,7 @@ type round struct {
 // Run does what is due on this host, and says each deed. What fails is among the report's
 // problems, and stops nothing else. Without a configuration the error is fs.ErrNotExist.
 func Run(ctx context.Context, at layout.Layout, now time.Time, say func(string)) (Report, error) {
-	r := &round{at: at, now: now, say: say, metrics: metrics{}, report: Report{Did: []Deed{}}}
+	r := &round{at: at, now: now, say: say, metrics: metrics{}, report: Report{Did: []Action{}}}
 	text, err := os.ReadFile(at.Own.Keep.Config)
 	if err == nil {
 		err = json.Unmarshal(text, &r.Config)
@@ -86,7 +86,7 @@ func (r *round) try(what string, err error) bool {
 func (r *round) did(format string, args ...any) {
 	what := fmt.Sprintf(format, args...)
 	r.say(what)
-	all := append(r.report.Did, Deed{r.now.UTC().Truncate(time.Second), what})
+	all := append(r.report.Did, Action{r.now.UTC().Truncate(time.Second), what})
 	r.report.Did = all[max(0, len(all)-deedsKept):]
 }
 

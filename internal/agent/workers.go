@@ -36,7 +36,7 @@ func (r *round) request(ctx context.Context, c Cert, old *x509.Certificate) ([]b
 	defer api.Close()
 	// By the key, so that no other node can take the name first.
 	name := fmt.Sprintf("keep-%s-%s-%.8x", r.Host, c.Name, sha256.Sum256(slices.Concat(old.Raw, key)))
-	next, err := api.AskRenewal(ctx, name, pki.PEM(old), proof)
+	next, err := api.RequestRenewal(ctx, name, pki.PEM(old), proof)
 	if err != nil || next == nil {
 		return nil, err
 	}
@@ -98,7 +98,7 @@ func (r *round) answer(ctx context.Context, api *kubeapi.Client, a kubeapi.Renew
 	if err != nil {
 		return err
 	}
-	if err = api.Answer(ctx, a, next); apierrors.IsConflict(err) {
+	if err = api.Approve(ctx, a, next); apierrors.IsConflict(err) {
 		return nil // another control plane was faster
 	} else if err == nil {
 		r.did("renewed the certificate of %s for %s", old.Subject.CommonName, a.User)

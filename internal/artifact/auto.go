@@ -240,7 +240,7 @@ func (s *Store) newest(names []string, serves func(Entry) bool) (map[string]File
 // Missing names the components and images that the store lacks for hosts of a processor,
 // with their versions. It reads the index only.
 func (s *Store) Missing(v Versions, arch string, of Needed) (list []string, err error) {
-	order, groups, err := byComponent(of.Programs)
+	order, groups, err := byComponent(of.Binaries)
 	if err != nil {
 		return nil, err
 	}

@@ -71,7 +71,7 @@ func KubeadmImages(metricsServer bool) []string {
 
 // Needed is what the clusters of a flavour need.
 type Needed struct {
-	Programs []string
+	Binaries []string
 	Set      string // the name of their set of images; "": none
 	Images   []string
 }
@@ -85,7 +85,7 @@ func (n Needed) WorkerImages() []string {
 }
 
 // WithoutImages is the same for hosts that pull them.
-func (n Needed) WithoutImages() Needed { return Needed{Programs: n.Programs} }
+func (n Needed) WithoutImages() Needed { return Needed{Binaries: n.Binaries} }
 
 // Flavour is what clusters of spec.kubernetes.flavour need.
 func Flavour(name string, metricsServer bool) Needed {

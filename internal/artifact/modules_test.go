@@ -66,7 +66,7 @@ func TestModulesImages(t *testing.T) {
 }
 
 func TestModulesRefuses(t *testing.T) {
-	testenv.Program(t, "go")
+	testenv.Binary(t, "go")
 	m := NewModules(newStore(t))
 	v, _ := Resolve(DefaultKubernetes, nil)
 	if _, err := m.Fetch(t.Context(), v, "amd64", []string{"kubelett"}, nil); err == nil ||
@@ -88,7 +88,7 @@ func TestModulesRefuses(t *testing.T) {
 
 // A failed build must show what the compiler said, and leave nothing.
 func TestModulesBuildFails(t *testing.T) {
-	testenv.Program(t, "go")
+	testenv.Binary(t, "go")
 	s := newStore(t)
 	m := NewModules(s)
 	g, toolchain, err := findGo(t.Context())

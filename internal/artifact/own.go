@@ -18,8 +18,8 @@ import (
 // from the same sources.
 const Balancer = "quorate-lb"
 
-// Keeper is quorate itself, as hosts get it for their timer.
-const Keeper = "quorate"
+// AgentBinary is quorate itself, as hosts get it for their timer.
+const AgentBinary = "quorate"
 
 // own is the key of the programs that quorate brings itself.
 func own(arch string) Key {
@@ -122,7 +122,7 @@ func Own(ctx context.Context, s *Store, name, arch string, progress func(Event))
 // hosts: under its name in a release, where packages for another architecture
 // keep it, or under its plain name.
 func installed(dir, name, arch string) string {
-	if self, err := ourProgram(); err == nil && name == Keeper && runsOnHosts(self, arch) == nil {
+	if self, err := ourProgram(); err == nil && name == AgentBinary && runsOnHosts(self, arch) == nil {
 		return self // by whatever name
 	}
 	for _, at := range []string{filepath.Join(dir, name+"-linux-"+arch), filepath.Join(dir, "..", "lib", "quorate", name+"-linux-"+arch)} {

@@ -12,7 +12,7 @@ import (
 
 // A test runs in the source tree, so the program is built from it.
 func TestOwnIsBuilt(t *testing.T) {
-	testenv.Program(t, "go")
+	testenv.Binary(t, "go")
 	s, err := OpenStore(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

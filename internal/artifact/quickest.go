@@ -74,7 +74,7 @@ func quickest(ctx context.Context, store *Store, u *Upstream, progress func(Even
 func creatableMinors() []string {
 	var minors []string
 	for _, m := range release.Known() {
-		if release.Minor(m) >= release.OldestMade {
+		if release.Minor(m) >= release.OldestCreatable {
 			minors = append(minors, "v"+m)
 		}
 	}

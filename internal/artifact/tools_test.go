@@ -25,7 +25,7 @@ func TestLibraries(t *testing.T) {
 
 // An image with a program of this machine holds it, its loader and its libraries.
 func TestImageWithTools(t *testing.T) {
-	testenv.Program(t, "ldd")
+	testenv.Binary(t, "ldd")
 	files, err := linked(t.Context(), []tool{{"ls", "coreutils"}}, nil, runtime.GOARCH)
 	if err != nil {
 		t.Fatal(err)

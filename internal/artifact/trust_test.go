@@ -48,7 +48,7 @@ func TestChecksums(t *testing.T) {
 	far.files[kubeletPath], project.files[kubeletPath+".sha256"] = []byte("good"), []byte(sumOf([]byte("good")))
 	etcd := archive(t, "etcd", "1")
 	far.files[etcdPath], project.files[etcdSums] = etcd, []byte(sumOf(etcd)+"  etcd-v3.6.8-linux-amd64.tar.gz\n")
-	of := Needed{Programs: []string{"kubelet", "etcd", "etcdctl", "quorate-test"}}
+	of := Needed{Binaries: []string{"kubelet", "etcd", "etcdctl", "quorate-test"}}
 	sums, err := mirrored(t, s, far, project, nil).Checksums(t.Context(), resolved(t), "amd64", of)
 	if err != nil || len(sums) != 2 || sums[kubeletAddress] != sumOf([]byte("good")) {
 		t.Fatalf("%v, %v", sums, err)

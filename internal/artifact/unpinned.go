@@ -32,7 +32,7 @@ func (e UnpinnedError) Unwrap() error { return e.Err }
 // these versions downloads, by the keys of Trust.Checksums.
 func (u *Upstream) Checksums(ctx context.Context, v Versions, arch string, of Needed) (map[string]string, error) {
 	out := map[string]string{}
-	for _, program := range of.Programs {
+	for _, program := range of.Binaries {
 		r, ok := releaseOf(componentOf(program))
 		if !ok {
 			continue // quorate's own

@@ -162,7 +162,7 @@ func (a *wanted) needed(file *spec.Cluster, arch string) (programs []string, set
 		}
 	}
 	for _, n := range sets {
-		programs = lists.Add(programs, n.Programs...)
+		programs = lists.Add(programs, n.Binaries...)
 	}
 	if a.test {
 		last := sets[len(sets)-1]

@@ -33,7 +33,7 @@ For a cluster that quorate did not create, first write a cluster file with quora
 		}
 		defer s.close()
 		r := s.diagnose(cmd, ob)
-		return f.findings(cmd, r.Text(), "doctor", r, r.Well())
+		return f.findings(cmd, r.Text(), "doctor", r, r.OK())
 	})
 }
 
@@ -50,7 +50,7 @@ Exits with 1 if an automated check fails or a host could not be queried, otherwi
 		Args: cobra.NoArgs,
 	}
 	return withSession(cmd, noArtifacts, func(s *session, f form) error {
-		r := cis.Walk(cmd.Context(), goal.LayoutOf(s.file), s.targets())
+		r := cis.Run(cmd.Context(), goal.LayoutOf(s.file), s.targets())
 		return f.findings(cmd, r.Text(), "cis", r, r.Passed())
 	})
 }

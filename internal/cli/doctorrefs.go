@@ -46,7 +46,7 @@ Exits with 1 if it finds a reference or could not check something, otherwise wit
 			left[strings.ToLower(name)] = strings.ToLower(name)
 		}
 		r := s.stale(cmd.Context(), ob, left, secrets)
-		return f.findings(cmd, r.Text(), "refs", r, r.Well())
+		return f.findings(cmd, r.Text(), "refs", r, r.OK())
 	})
 }
 

@@ -33,7 +33,7 @@ Exits with 0 if it finds nothing, otherwise with 1.`,
 			return err
 		}
 		r := s.operation(apply.Operation{}).CheckUpgrade(cmd.Context(), ob, v)
-		return f.findings(cmd, r.Text(), "upgrade", r, r.Well())
+		return f.findings(cmd, r.Text(), "upgrade", r, r.OK())
 	})
 }
 

@@ -133,7 +133,7 @@ func (s *session) drills(cmd *cobra.Command, f form, r *drill.Runner, chosen dri
 			}
 		}
 	}
-	_, left := r.Tidy(context.WithoutCancel(ctx))
+	_, left := r.Cleanup(context.WithoutCancel(ctx))
 	err = errors.Join(err, left, context.Cause(locked))
 	w.note(runEnd, "drill", err)
 	if w.close(); len(report.Drills) == 0 {

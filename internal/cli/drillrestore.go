@@ -27,7 +27,7 @@ The cluster is only read. Exits with 1 if the snapshot is not usable.`,
 			}
 			return t.guarded(cmd, func(s *session, g *etcdadmin.Guard) error {
 				job := rehearse.Job{Guard: g, File: strings.Join(args, ""), Living: s.engine.AnyAPI(cmd.Context(), g.Seen),
-					Programs: func(names ...string) ([]artifact.File, error) {
+					Binaries: func(names ...string) ([]artifact.File, error) {
 						return t.programsHere(cmd, s.file, g.Seen.Goal.Artifacts.Versions, names)
 					}}
 				r, err := job.Run(cmd.Context())

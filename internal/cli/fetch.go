@@ -50,7 +50,7 @@ func artifacts(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifact
 	}
 	for _, arch := range file.Spec.CPUArchs() {
 		n := goal.Needed(file, arch)
-		view := artifactProgress(cmd.ErrOrStderr(), a.Versions, artifact.Parts(n.Programs, n.Set))
+		view := artifactProgress(cmd.ErrOrStderr(), a.Versions, artifact.Parts(n.Binaries, n.Set))
 		b := builder{ctx, store, src, a.Versions, arch, a.For(arch), view.on}
 		if err = b.build(file, n, goal.OwnBinaries(file)); err == nil {
 			b.PluginImages, err = t.pluginSet(ctx, file, a, arch, view.on)
@@ -74,7 +74,7 @@ type builder struct {
 }
 
 func (b builder) build(file *spec.Cluster, n artifact.Needed, own []string) (err error) {
-	if b.Programs, err = b.src.Fetch(b.ctx, b.v, b.arch, n.Programs, b.progress); err != nil {
+	if b.Binaries, err = b.src.Fetch(b.ctx, b.v, b.arch, n.Binaries, b.progress); err != nil {
 		return err
 	}
 	for _, name := range own {
@@ -82,7 +82,7 @@ func (b builder) build(file *spec.Cluster, n artifact.Needed, own []string) (err
 		if err != nil {
 			return err
 		}
-		b.Programs = append(b.Programs, f)
+		b.Binaries = append(b.Binaries, f)
 	}
 	if n.Set != "" {
 		if b.Images, err = b.src.Images(b.ctx, b.v, b.arch, n.Set, n.Images, b.progress); err != nil {
@@ -122,11 +122,11 @@ func (b builder) emulators(n artifact.Needed) (err error) {
 	case b.v.Ahead == "":
 	case slices.Contains(n.Images, first):
 		b.AheadImages, err = b.src.Images(b.ctx, b.v.Next(), b.arch, n.Set, n.Images, b.progress)
-	case slices.Contains(n.Programs, first):
+	case slices.Contains(n.Binaries, first):
 		var ahead []artifact.File
 		ahead, err = b.src.Fetch(b.ctx, b.v.Next(), b.arch, release.Emulators, b.progress)
-		b.Programs = slices.DeleteFunc(b.Programs, func(f artifact.File) bool { return slices.Contains(release.Emulators, f.Name) })
-		b.Programs = append(b.Programs, ahead...)
+		b.Binaries = slices.DeleteFunc(b.Binaries, func(f artifact.File) bool { return slices.Contains(release.Emulators, f.Name) })
+		b.Binaries = append(b.Binaries, ahead...)
 	}
 	return err
 }

@@ -22,8 +22,8 @@ Exits with 0 if it finds nothing, otherwise with 1.`,
 	}
 	return withLook(cmd, noArtifacts, func(s *session, ob *observe.Observation, f form) error {
 		r := s.operation(apply.Operation{}).Preflight(ob).Run(cmd.Context(), true)
-		r.Findings = append(preflight.Obstacles(ob), r.Findings...)
-		return f.findings(cmd, r.Text(), "hosts", r, r.Well())
+		r.Findings = append(preflight.Blockers(ob), r.Findings...)
+		return f.findings(cmd, r.Text(), "hosts", r, r.OK())
 	})
 }
 

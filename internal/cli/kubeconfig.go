@@ -105,7 +105,7 @@ func (a access) run(cmd *cobra.Command, s *session) error {
 	if err != nil {
 		return err
 	}
-	if err := a.deliver(cmd, kubeconfig.Person{Cluster: s.file.Metadata.Name, User: name, Server: server, ServerName: serverName,
+	if err := a.deliver(cmd, kubeconfig.User{Cluster: s.file.Metadata.Name, User: name, Server: server, ServerName: serverName,
 		CA: ob.Shared.CA.Cert, Cert: cert, Key: key}); err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func (s *session) foundAdmins(ctx context.Context, ob *observe.Observation) (str
 	if err != nil {
 		return "", err
 	}
-	bound, err := c.Administers(ctx, pki.KubeadmAdmins)
+	bound, err := c.IsAdminGroup(ctx, pki.KubeadmAdmins)
 	if err != nil || !bound {
 		return pki.MastersGroup, err
 	}
@@ -191,7 +191,7 @@ func noKeys(ob *observe.Observation, file *spec.Cluster) error {
 }
 
 // deliver writes the kubeconfig to where it was asked for.
-func (a access) deliver(cmd *cobra.Command, p kubeconfig.Person) error {
+func (a access) deliver(cmd *cobra.Command, p kubeconfig.User) error {
 	text, err := kubeconfig.Write(p)
 	if err != nil {
 		return err

@@ -96,7 +96,7 @@ func (s *session) createUser(cmd *cobra.Command, a access, o userOptions, ob *ob
 	if err != nil {
 		return err
 	}
-	if err := a.deliver(cmd, kubeconfig.Person{Cluster: s.file.Metadata.Name, User: a.user, Server: server, ServerName: serverName,
+	if err := a.deliver(cmd, kubeconfig.User{Cluster: s.file.Metadata.Name, User: a.user, Server: server, ServerName: serverName,
 		Namespace: o.namespace, CA: ob.Shared.CA.Cert, Cert: cert, Key: key}); err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func upQuickly(cmd *cobra.Command, o lab.Options, like *target) (l *lab.Lab, err
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		need := artifact.Flavour("systemd", false)
-		_, err := bring(ctx, src, v, spec.AMD64, need.Programs, []artifact.Needed{need}, tell)
+		_, err := bring(ctx, src, v, spec.AMD64, need.Binaries, []artifact.Needed{need}, tell)
 		return err
 	})
 	g.Go(func() error {

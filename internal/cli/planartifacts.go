@@ -62,7 +62,7 @@ func (s *session) fetch(cmd *cobra.Command) error {
 		return err
 	}
 	s.arts = arts
-	s.engine.Equip(arts)
+	s.engine.SetArtifacts(arts)
 	return nil
 }
 

@@ -194,7 +194,7 @@ func awayNext(cmd *cobra.Command) string {
 // wayBack is what to do when etcd's quorum is lost. To go on without the rest of the
 // members is a way only where they were seen to be lost.
 func wayBack(cmd *cobra.Command, c model.Cluster) string {
-	lost := model.Join(c.SilentMembers(), " or ")
+	lost := model.Join(c.UnresponsiveMembers(), " or ")
 	switch {
 	case !c.SeenLost():
 		return "bring back " + lost + ", or restore this machine's connection to it, then run " + command(cmd, "status")

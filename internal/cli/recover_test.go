@@ -25,7 +25,7 @@ func three(words string) model.Cluster {
 			h.Etcd.Healthy = model.Is(false)
 		}
 		if w == "dead" {
-			h = model.Host{Roles: h.Roles, Silent: true, Etcd: model.EtcdState{Member: model.Is(model.Voter)}}
+			h = model.Host{Roles: h.Roles, Unresponsive: true, Etcd: model.EtcdState{Member: model.Is(model.Voter)}}
 		}
 		c.Put(model.HostID(rune('a'+i)), h)
 	}

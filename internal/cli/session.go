@@ -196,8 +196,8 @@ func identified(cmd *cobra.Command, t *target, file *spec.Cluster, without func(
 	}
 	for _, arch := range file.Spec.CPUArchs() {
 		built := a.For(arch)
-		for _, name := range artifact.Flavour(file.Spec.Kubernetes.Flavour, false).Programs {
-			built.Programs = append(built.Programs, artifact.File{Name: name})
+		for _, name := range artifact.Flavour(file.Spec.Kubernetes.Flavour, false).Binaries {
+			built.Binaries = append(built.Binaries, artifact.File{Name: name})
 		}
 		for _, name := range goal.OwnBinaries(file) {
 			store, err := artifact.OpenStore("")
@@ -211,7 +211,7 @@ func identified(cmd *cobra.Command, t *target, file *spec.Cluster, without func(
 			if err != nil {
 				return a, err
 			}
-			built.Programs = append(built.Programs, own)
+			built.Binaries = append(built.Binaries, own)
 			sayUnbuilt(cmd, own, unbuilt)
 		}
 	}

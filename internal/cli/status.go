@@ -31,7 +31,7 @@ do not affect the exit code.`,
 		if err != nil {
 			return err
 		}
-		p := engine.Whole(stops)
+		p := engine.CombinedPlan(stops)
 		st := status.Of(ob, &p, "", time.Now())
 		if api := s.engine.AnyAPI(cmd.Context(), ob); api != nil && ob.API.Err == nil {
 			if st.Drills, err = api.Verdicts(cmd.Context()); err != nil {

@@ -116,8 +116,8 @@ func (c Cluster) QuorumLost() bool {
 	return there <= total/2
 }
 
-// SilentMembers returns the unresponsive hosts that are, or may be, etcd members.
-func (c Cluster) SilentMembers() (ids []HostID) {
+// UnresponsiveMembers returns the unresponsive hosts that are, or may be, etcd members.
+func (c Cluster) UnresponsiveMembers() (ids []HostID) {
 	for _, p := range c.parts() {
 		if h := c.Hosts[p.id]; p.votes && !h.Up() {
 			ids = append(ids, p.id)

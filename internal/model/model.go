@@ -108,44 +108,44 @@ type Host struct {
 	Address string // internal address
 	PodCIDR string
 
-	Reached      Known[bool]        // it answered
-	Silent       bool               // it did not, and no connection to it could be made; else it could not be asked for another reason
-	Obstacle     Known[string]      // what forbids to touch it; "" is nothing
-	LeftOut      string             // why nothing is done on it although it answers; the rest goes on
-	Packages     Known[Set[string]] // those missing, by the command that they bring
-	System       Known[Installed]   // OS settings
-	Binaries     Known[string]      // digest of the installed set
-	Spares       string             // the version of the programs that lie ready to replace those of others; "": not the wanted ones
-	Images       Known[Set[string]] // the wanted images that are there
-	Keys         Known[Keys]
-	Keyring      Keyring
-	Keeper       Installed        // the timer of quorate keep, on a host that answers
-	Certs        Known[Installed] // leaf certificates, by what they must be
-	Components   [NumComponents]ComponentState
-	Etcd         EtcdState
-	Ready        Known[bool]      // its API server's /readyz
-	ServesName   Known[bool]      // the certificate that its API server shows is good for the endpoint's name
-	EndpointUp   Known[bool]      // an API server answered at the endpoint, tried from here; only where the balancer is somebody else's
-	NameLeadsTo  Known[RouteKind] // where its hosts file leads the endpoint's name: LocalBalancer, SharedAddress; NoWay leaves it to others
-	AdminServer  Known[string]    // the server that its admin.conf names; "": it has none
-	ProxyServer  Known[string]    // where its kube-proxy, a pod, is connected to, as host:port; "": none runs
-	Via          Known[Route]     // how its kubelet reaches API servers; NoWay while that does not run
-	EtcdVia      Known[Route]     // how its API server reaches etcd; NoWay while that does not run
-	Backends     Known[HostSet]   // API servers behind the load balancer that it runs
-	EtcdBackends Known[HostSet]   // etcd members behind its front door
-	VIPHeld      Known[bool]      // it may hold the virtual address, and a host that may does hold it, or none can yet
-	Router       Known[bool]      // its quorate-lb takes part in the virtual address
-	EtcdStale    bool             // its front door takes only members of an etcd cluster that was superseded
-	EtcdSilent   Known[HostSet]   // hosts whose etcd does not answer it; asked only where something does not serve
-	Node         NodeState
-	Clean        Known[bool] // nothing of quorate is left on it
-	Departed     Known[bool] // the cluster remembers it as a host that left the file
-	Marked       Known[bool] // it bears the cluster's mark; asked in an adopted cluster only
-	Origin       Origin      // who has set it up; of one that does not answer, by its name
-	Pinned       string      // why its versions cannot be changed; "": they can
-	ImageSource  string      // for plans: where its images come from if it first tries to pull them; "" if it does not
-	KeepsPods    bool        // it is not drained for an upgrade
-	Unlisted     bool        // a node or member of etcd that no file was seen to name: others have joined it, and it is theirs
+	Reached          Known[bool]        // it answered
+	Unresponsive     bool               // it did not, and no connection to it could be made; else it could not be asked for another reason
+	Obstacle         Known[string]      // what forbids to touch it; "" is nothing
+	LeftOut          string             // why nothing is done on it although it answers; the rest goes on
+	Packages         Known[Set[string]] // those missing, by the command that they bring
+	System           Known[Installed]   // OS settings
+	Binaries         Known[string]      // digest of the installed set
+	Spares           string             // the version of the programs that lie ready to replace those of others; "": not the wanted ones
+	Images           Known[Set[string]] // the wanted images that are there
+	Keys             Known[Keys]
+	Keyring          Keyring
+	Agent            Installed        // the timer of quorate keep, on a host that answers
+	Certs            Known[Installed] // leaf certificates, by what they must be
+	Components       [NumComponents]ComponentState
+	Etcd             EtcdState
+	Ready            Known[bool]      // its API server's /readyz
+	ServesName       Known[bool]      // the certificate that its API server shows is good for the endpoint's name
+	EndpointUp       Known[bool]      // an API server answered at the endpoint, tried from here; only where the balancer is somebody else's
+	NameResolvesTo   Known[RouteKind] // the endpoint's name in its hosts file: LocalBalancer, SharedAddress, or NoRoute if absent
+	AdminServer      Known[string]    // the server that its admin.conf names; "": it has none
+	ProxyServer      Known[string]    // where its kube-proxy, a pod, is connected to, as host:port; "": none runs
+	Via              Known[Route]     // how its kubelet reaches API servers; NoRoute while that does not run
+	EtcdVia          Known[Route]     // how its API server reaches etcd; NoRoute while that does not run
+	Backends         Known[HostSet]   // API servers behind the load balancer that it runs
+	EtcdBackends     Known[HostSet]   // etcd members behind its front door
+	VIPHeld          Known[bool]      // it may hold the virtual address, and a host that may does hold it, or none can yet
+	Router           Known[bool]      // its quorate-lb takes part in the virtual address
+	EtcdStale        bool             // its front door takes only members of an etcd cluster that was superseded
+	EtcdUnresponsive Known[HostSet]   // hosts whose etcd does not answer it; asked only where something does not serve
+	Node             NodeState
+	Clean            Known[bool] // nothing of quorate is left on it
+	Departed         Known[bool] // the cluster remembers it as a host that left the file
+	Marked           Known[bool] // it bears the cluster's mark; asked in an adopted cluster only
+	Origin           Origin      // who has set it up; of one that does not answer, by its name
+	Pinned           string      // why its versions cannot be changed; "": they can
+	ImageSource      string      // for plans: where its images come from if it first tries to pull them; "" if it does not
+	KeepsPods        bool        // it is not drained for an upgrade
+	Unlisted         bool        // a node or member of etcd that no file was seen to name: others have joined it, and it is theirs
 
 	// KubeletServer is the server in an adopted kubelet's kubeconfig. For a kubelet that quorate installed, the server is part
 	// of its running state.

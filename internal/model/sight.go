@@ -8,9 +8,9 @@ import (
 // What Health judges is prudent: who could not be asked counts as down. What people
 // are told is what was seen, and that is here.
 
-// Unasked returns the hosts that matter to the control plane and could not be queried. They may still be
+// NotQueried returns the hosts that matter to the control plane and could not be queried. They may still be
 // serving.
-func (c Cluster) Unasked() (ids []HostID) {
+func (c Cluster) NotQueried() (ids []HostID) {
 	for _, id := range c.critical {
 		if h := c.Hosts[id]; !h.Up() {
 			ids = append(ids, id)
@@ -80,7 +80,7 @@ func (c Cluster) SeenAPI() Known[bool] {
 		return Is(true)
 	}
 	ready := slices.ContainsFunc(c.critical, func(id HostID) bool { h := c.Hosts[id]; return h.Up() && h.Ready.Is(true) })
-	masters := slices.DeleteFunc(c.Unasked(), func(id HostID) bool {
+	masters := slices.DeleteFunc(c.NotQueried(), func(id HostID) bool {
 		h := c.Hosts[id]
 		return h.Roles != 0 && !h.Roles.Has(ControlPlane)
 	})
@@ -102,15 +102,15 @@ func (h *Host) neverVoted() bool { return !h.Etcd.Member.Known() && h.Etcd.Boots
 // not restore it. Only then should quorate suggest a recovery. A member is not lost if its host accepts
 // connections, or might given an SSH key.
 func (c Cluster) SeenLost() bool {
-	return c.QuorumLost() && c.SeenQuorum().Is(false) && !slices.ContainsFunc(c.SilentMembers(), func(id HostID) bool {
-		return !c.Hosts[id].Silent
+	return c.QuorumLost() && c.SeenQuorum().Is(false) && !slices.ContainsFunc(c.UnresponsiveMembers(), func(id HostID) bool {
+		return !c.Hosts[id].Unresponsive
 	})
 }
 
 // Missed reports whether nothing responds at the host's address and the cluster does not see the host
 // either: it is not a node, or its node is not ready.
 func (h *Host) Missed() bool {
-	return !h.Up() && h.Silent && (h.Node.Registered.Is(false) || h.Node.Ready.Is(false))
+	return !h.Up() && h.Unresponsive && (h.Node.Registered.Is(false) || h.Node.Ready.Is(false))
 }
 
 // SeenStranded reports, for a host that cannot reach any API server, whether that was observed rather than
@@ -118,10 +118,10 @@ func (h *Host) Missed() bool {
 func (c Cluster) SeenStranded(id HostID) bool {
 	h := c.Hosts[id]
 	w := h.apiWay()
-	if !c.SeenAPI().Known() && len(c.Unasked()) == 0 { // only etcd is in doubt
+	if !c.SeenAPI().Known() && len(c.NotQueried()) == 0 { // only etcd is in doubt
 		return false
 	}
-	return c.SeenAPI().Is(false) || !slices.ContainsFunc(c.Unasked(), func(away HostID) bool {
+	return c.SeenAPI().Is(false) || !slices.ContainsFunc(c.NotQueried(), func(away HostID) bool {
 		return w.Kind == SharedAddress || w.Backends.Has(away) || w.Carriers.Has(away)
 	})
 }

@@ -28,7 +28,7 @@ func TestSeen(t *testing.T) {
 	} {
 		c := cluster(words)
 		for _, id := range c.IDs() {
-			c.Edit(id, func(h *model.Host) { h.Silent = !h.Up() && h.Etcd.Member.Known() })
+			c.Edit(id, func(h *model.Host) { h.Unresponsive = !h.Up() && h.Etcd.Member.Known() })
 		}
 		say := func(k model.Known[bool]) string {
 			if is, known := k.Get(); known {

@@ -20,7 +20,7 @@ func (c Cluster) Partitions() (out []Partition) {
 	var pairs []pair
 	for _, seer := range c.critical {
 		h := c.Hosts[seer]
-		for _, seen := range h.EtcdSilent.Or(HostSet{}).List() {
+		for _, seen := range h.EtcdUnresponsive.Or(HostSet{}).List() {
 			s := c.Hosts[seen]
 			apart := h.Etcd.Fenced.Has(seen) || s.Etcd.Fenced.Has(seer) || s.Etcd.Member.Is(NoMember) || h.Roles.Has(EtcdHost) &&
 				h.Etcd.Member.Is(NoMember)

@@ -27,7 +27,7 @@ func TestSilences(t *testing.T) {
 			for _, id := range strings.Split(seen, ",") {
 				set = set.With(model.HostID(id))
 			}
-			c.Edit(model.HostID(seer), func(h *model.Host) { h.EtcdSilent = model.Is(set) })
+			c.Edit(model.HostID(seer), func(h *model.Host) { h.EtcdUnresponsive = model.Is(set) })
 		}
 		said := []string{}
 		for _, s := range c.Partitions() {

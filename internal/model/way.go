@@ -7,7 +7,7 @@ type RouteKind uint8
 
 // The kinds of ways.
 const (
-	NoWay          RouteKind = iota
+	NoRoute        RouteKind = iota
 	OwnServer                // the server of the same host
 	EachDirectly             // every backend is asked; none of them may be one that does not answer as it should
 	LocalBalancer            // the balancer of the same host
@@ -111,7 +111,7 @@ func (h *Host) client() bool {
 		return false
 	}
 	w, known := h.Via.Get()
-	if !known || w.Kind == NoWay {
+	if !known || w.Kind == NoRoute {
 		return !h.Roles.Has(ControlPlane)
 	}
 	return w.Kind != OwnServer

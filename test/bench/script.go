@@ -87,7 +87,7 @@ func (s *script) programs(ctx context.Context, version string) (prepare string, 
 	}
 	quiet := func(artifact.Event) {}
 	needed := artifact.Flavour(spec.FlavourKubeadm, false)
-	files, err := src.Fetch(ctx, v, "amd64", needed.Programs, quiet)
+	files, err := src.Fetch(ctx, v, "amd64", needed.Binaries, quiet)
 	if err != nil {
 		return "", err
 	}

@@ -214,7 +214,7 @@ func stored(t *testing.T, file *spec.Cluster) goal.Artifacts {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if a.AMD64.Programs, err = source.Fetch(t.Context(), a.Versions, spec.AMD64, artifact.SystemdNames(), nil); err != nil {
+	if a.AMD64.Binaries, err = source.Fetch(t.Context(), a.Versions, spec.AMD64, artifact.SystemdNames(), nil); err != nil {
 		t.Fatal(err)
 	}
 	if file.Spec.LoadBalancer.Kind == spec.BuiltinBalancer {
@@ -222,7 +222,7 @@ func stored(t *testing.T, file *spec.Cluster) goal.Artifacts {
 		if err != nil {
 			t.Fatal(err)
 		}
-		a.AMD64.Programs = append(a.AMD64.Programs, lb)
+		a.AMD64.Binaries = append(a.AMD64.Binaries, lb)
 	}
 	if a.AMD64.Images, err = source.Images(t.Context(), a.Versions, spec.AMD64, "systemd", artifact.SystemdImages(false), nil); err != nil {
 		t.Fatal(err)

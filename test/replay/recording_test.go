@@ -50,10 +50,10 @@ func (r recording) load(t *testing.T, text string) (*spec.Cluster, goal.Artifact
 	lb := artifact.File{Name: artifact.Balancer}
 	lb.SHA256 = r.LBDigest
 	arts := goal.Artifacts{Versions: versions}
-	for _, name := range artifact.Flavour(file.Spec.Kubernetes.Flavour, false).Programs {
-		arts.AMD64.Programs = append(arts.AMD64.Programs, artifact.File{Name: name})
+	for _, name := range artifact.Flavour(file.Spec.Kubernetes.Flavour, false).Binaries {
+		arts.AMD64.Binaries = append(arts.AMD64.Binaries, artifact.File{Name: name})
 	}
-	arts.AMD64.Programs = append(arts.AMD64.Programs, lb)
+	arts.AMD64.Binaries = append(arts.AMD64.Binaries, lb)
 	return file, arts
 }
 

@@ -36,10 +36,10 @@ type Target struct {
 
 // Report is the walk over all hosts.
 type Report struct {
-	Benchmark string    `json:"benchmark"`
-	Counts    Counts    `json:"counts"`
-	Hosts     []Asked   `json:"hosts"`
-	Checks    []Outcome `json:"checks"`
+	Benchmark string       `json:"benchmark"`
+	Counts    Counts       `json:"counts"`
+	Hosts     []HostStatus `json:"hosts"`
+	Checks    []Outcome    `json:"checks"`
 }
 
 // Counts are checks by result.
@@ -51,8 +51,8 @@ type Counts struct {
 	NotApplicable int `json:"notApplicable"` // nothing there to judge
 }
 
-// Asked is whether a host could be looked at.
-type Asked struct {
+// HostStatus is whether a host could be looked at.
+type HostStatus struct {
 	Host    model.HostID `json:"host"`
 	Reached bool         `json:"reached"`
 	Why     string       `json:"why,omitempty"` // why not
@@ -77,17 +77,17 @@ type OnHost struct {
 
 // Passed says that every host was seen and no automated check failed.
 func (r Report) Passed() bool {
-	return r.Counts.Fail == 0 && !slices.ContainsFunc(r.Hosts, func(a Asked) bool { return !a.Reached })
+	return r.Counts.Fail == 0 && !slices.ContainsFunc(r.Hosts, func(a HostStatus) bool { return !a.Reached })
 }
 
-// Walk looks at all hosts at once and judges what it saw. A host that could not
+// Run looks at all hosts at once and judges what it saw. A host that could not
 // be asked is part of the report, and of no check.
-func Walk(ctx context.Context, at layout.Layout, targets []Target) Report {
-	r := Report{Benchmark: Benchmark, Hosts: make([]Asked, len(targets))}
+func Run(ctx context.Context, at layout.Layout, targets []Target) Report {
+	r := Report{Benchmark: Benchmark, Hosts: make([]HostStatus, len(targets))}
 	looks := make([]*seen, len(targets))
 	host.Each(targets, func(i int, t Target) {
 		s, err := look(ctx, t.Host, at)
-		r.Hosts[i] = Asked{Host: t.ID, Reached: err == nil}
+		r.Hosts[i] = HostStatus{Host: t.ID, Reached: err == nil}
 		if err != nil {
 			r.Hosts[i].Why = err.Error()
 			return

@@ -54,7 +54,7 @@ func walk(t *testing.T, answer map[string]string) Report {
 		}
 		return hosttest.Framed(stdin, parts...)
 	}, "sh")
-	return Walk(t.Context(), layout.Systemd(), []Target{{ID: "cp1", Host: h, Roles: model.ControlPlane | model.EtcdHost}})
+	return Run(t.Context(), layout.Systemd(), []Target{{ID: "cp1", Host: h, Roles: model.ControlPlane | model.EtcdHost}})
 }
 
 // Each thing that is wrong on a host fails its check, and no other.
@@ -111,7 +111,7 @@ func TestUnknownIsNoPass(t *testing.T) {
 	}
 	down := hosttest.New("cp1")
 	down.Down(errors.New("no route"))
-	r = Walk(t.Context(), layout.Systemd(), []Target{{ID: "cp1", Host: down, Roles: model.ControlPlane}})
+	r = Run(t.Context(), layout.Systemd(), []Target{{ID: "cp1", Host: down, Roles: model.ControlPlane}})
 	if r.Passed() || r.Counts.Pass > 0 || !strings.Contains(r.Text(), "cp1 was not checked: no route") {
 		t.Errorf("a host that does not answer: %+v\n%s", r.Counts, r.Text())
 	}

@@ -83,8 +83,8 @@ func (r *Report) add(c finding.Finding, after []string) {
 	r.Causes = append(r.Causes, c)
 }
 
-// Well reports whether everything was checked and nothing was found.
-func (r Report) Well() bool { return len(r.Causes)+len(r.Symptoms)+len(r.Unknown) == 0 }
+// OK reports whether everything was checked and nothing was found.
+func (r Report) OK() bool { return len(r.Causes)+len(r.Symptoms)+len(r.Unknown) == 0 }
 
 // Text renders the report.
 func (r Report) Text() string {

@@ -42,7 +42,7 @@ func TestCausesAndWhatFollows(t *testing.T) {
 		{want: "service@a+1", a: ended(false), frames: flag},
 	} {
 		h := &goal.Host{}
-		h.Scene.Layout, h.Services[model.Etcd], h.Services[model.APIServer] = layout.Systemd(), &service.Service{}, &service.Service{}
+		h.Inputs.Layout, h.Services[model.Etcd], h.Services[model.APIServer] = layout.Systemd(), &service.Service{}, &service.Service{}
 		frames := host.NewFrames()
 		answer, err := frames.Parse(frames.Print(append(c.frames, "runtime", "1")...))
 		if err != nil {

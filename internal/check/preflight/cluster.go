@@ -60,8 +60,8 @@ func (r Report) AffectingPods() finding.List {
 	return lists.Where(r.Findings, affectsPods)
 }
 
-// Obstacles are what a plan is blocked by, or leaves out.
-func Obstacles(ob *observe.Observation) (out finding.List) {
+// Blockers are what a plan is blocked by, or leaves out.
+func Blockers(ob *observe.Observation) (out finding.List) {
 	for _, id := range ob.IDs() {
 		h := ob.Have.Hosts[id]
 		if what := h.Obstacle.Or(""); what != "" {
@@ -86,23 +86,23 @@ func (of Cluster) targets() (out []Target) {
 		f, to := ob.Facts[id], ob.Goal.Hosts[id]
 		own := !to.Origin.Found()
 		c := Target{ID: id, Host: of.Hosts[id], Roles: ob.Goal.Want.Hosts[id].Roles &^ model.NoNode, Address: to.Node.Address,
-			VRRP: to.Scene.Holds(), OwnPlugins: plugins,
-			New: f.Err == nil && f.Marker == "" && own, Images: to.Scene.Layout.Containerd.Root,
-			EtcdQuota: component.EtcdQuota(to.Scene), Lacks: ob.Have.Hosts[id].Packages.Or(model.Set[string]{}).List()}
+			VRRP: to.Inputs.Holds(), OwnPlugins: plugins,
+			New: f.Err == nil && f.Marker == "" && own, Images: to.Inputs.Layout.Containerd.Root,
+			EtcdQuota: component.EtcdQuota(to.Inputs), Lacks: ob.Have.Hosts[id].Packages.Or(model.Set[string]{}).List()}
 		if c.Roles.Node() && own && file.Spec.Network.ProxyMode == "nftables" {
 			c.Nftables, c.ImageNFT = true, of.ImageNFT
 		}
 		if c.VRRP || lb.OnEveryHost() && to.Node.ControlPlane {
-			c.Door = strconv.Itoa(port)
+			c.EndpointPort = strconv.Itoa(port)
 		}
 		if c.VRRP && lb.Kind == spec.HAProxyBalancer {
-			c.Peers = strconv.Itoa(lb.HAProxy.StatsPort)
+			c.PeerPort = strconv.Itoa(lb.HAProxy.StatsPort)
 		}
 		if f.Err != nil {
 			c.Away = f.Err.Error()
 		}
 		c.Pods, c.Translated = podsOf(ob.Goal, to, c), !slices.Contains(f.Addresses, h.Address) || file.HostSSH(h).Jump != ""
-		c.Tunnelled = to.Scene.Tunnelled
+		c.Tunnelled = to.Inputs.Tunnelled
 		out = append(out, c)
 	}
 	return out

@@ -118,11 +118,11 @@ func peers(t Target, all []Target, anyNew bool, o Options) (out []string) {
 		if p.Roles.Has(model.ControlPlane) && (t.Roles.Node() || t.Roles.Has(model.LoadBalancerHost)) {
 			ports = append(ports, o.Layout.APIServer.Port)
 		}
-		if p.Roles.Has(model.LoadBalancerHost) && t.Roles.Node() && p.Door != "" {
-			ports = append(ports, p.Door)
+		if p.Roles.Has(model.LoadBalancerHost) && t.Roles.Node() && p.EndpointPort != "" {
+			ports = append(ports, p.EndpointPort)
 		}
-		if p.Peers != "" && t.Peers != "" {
-			ports = append(ports, p.Peers)
+		if p.PeerPort != "" && t.PeerPort != "" {
+			ports = append(ports, p.PeerPort)
 		}
 		if p.Roles.Has(model.EtcdHost) && t.Roles.Has(model.EtcdHost) {
 			ports = append(ports, o.Layout.Etcd.PeerPort)

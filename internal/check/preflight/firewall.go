@@ -34,7 +34,7 @@ func openings(t Target, all []Target, o Options) (out []opening) {
 		}
 	}
 	add(t.Roles.Has(model.ControlPlane), "", at.APIServer.Port)
-	add(t.Door != "", "", t.Door)
+	add(t.EndpointPort != "", "", t.EndpointPort)
 	for _, pods := range spec.Ranges(o.Pods) {
 		add(t.Roles.Node(), pods.String(), at.Kubelet.Port)
 	}
@@ -52,7 +52,7 @@ func openings(t Target, all []Target, o Options) (out []opening) {
 		add(t.Roles.Has(model.EtcdHost) && member, p.Address, at.Etcd.PeerPort)
 		// A pod that asks kubelets, as metrics-server does, comes with its node's address.
 		add(t.Roles.Node() && (control || o.Metrics && p.Roles.Node()), p.Address, at.Kubelet.Port)
-		add(t.Peers != "" && p.Peers != "", p.Address, t.Peers)
+		add(t.PeerPort != "" && p.PeerPort != "", p.Address, t.PeerPort)
 		add(t.VRRP && p.VRRP, p.Address, "")
 	}
 	return out

@@ -10,12 +10,12 @@ import (
 )
 
 var behindFirewalls = []Target{
-	{ID: "cp1", Address: "10.0.0.1", Roles: model.ControlPlane, Door: "8443"},
+	{ID: "cp1", Address: "10.0.0.1", Roles: model.ControlPlane, EndpointPort: "8443"},
 	{ID: "w1", Address: "10.0.0.2", Roles: model.Worker},
 	{ID: "etcd1", Address: "10.0.0.3", Roles: model.EtcdHost},
 	{ID: "etcd2", Address: "10.0.0.4", Roles: model.EtcdHost},
-	{ID: "lb1", Address: "10.0.0.5", Roles: model.LoadBalancerHost, Door: "8443", Peers: "8404", VRRP: true},
-	{ID: "lb2", Address: "10.0.0.6", Roles: model.LoadBalancerHost, Door: "8443", Peers: "8404", VRRP: true},
+	{ID: "lb1", Address: "10.0.0.5", Roles: model.LoadBalancerHost, EndpointPort: "8443", PeerPort: "8404", VRRP: true},
+	{ID: "lb2", Address: "10.0.0.6", Roles: model.LoadBalancerHost, EndpointPort: "8443", PeerPort: "8404", VRRP: true},
 }
 
 // A firewall must let in those who have business there, and no others.

@@ -20,19 +20,19 @@ type Target struct {
 	Roles   model.Role
 	New     bool   // nothing of the cluster is on it yet
 	Away    string // why it is not asked; "": it is
-	// Door is the endpoint's port, if others reach the API servers through this host,
+	// EndpointPort is the endpoint's port, if others reach the API servers through this host,
 	// and Peers the port where the other load balancers ask it; "": none.
-	Door, Peers string
-	VRRP        bool     // it takes part in a virtual address
-	OwnPlugins  bool     // the file says where its kubelet looks for volume plugins
-	Lacks       []string // commands that its packages must bring
-	EtcdQuota   int64    // how large its member's database may grow, in bytes
-	Nftables    bool     // its kube-proxy is to use nftables
-	ImageNFT    string   // the version of nft that is in its kube-proxy's image; "": the host's is used, or one that fits all
-	Images      string   // where its container runtime keeps images; "": where the layout says
-	Pods        Pods
-	Translated  bool                   // SSH finds it at an address that is none of its own, or through another host
-	Tunnelled   func() []topology.Node // whose pods it reaches by VXLAN; nil: nobody's
+	EndpointPort, PeerPort string
+	VRRP                   bool     // it takes part in a virtual address
+	OwnPlugins             bool     // the file says where its kubelet looks for volume plugins
+	Lacks                  []string // commands that its packages must bring
+	EtcdQuota              int64    // how large its member's database may grow, in bytes
+	Nftables               bool     // its kube-proxy is to use nftables
+	ImageNFT               string   // the version of nft that is in its kube-proxy's image; "": the host's is used, or one that fits all
+	Images                 string   // where its container runtime keeps images; "": where the layout says
+	Pods                   Pods
+	Translated             bool                   // SSH finds it at an address that is none of its own, or through another host
+	Tunnelled              func() []topology.Node // whose pods it reaches by VXLAN; nil: nobody's
 }
 
 func (t Target) images(at layout.Layout) string { return cmp.Or(t.Images, at.Containerd.Root) }
@@ -98,7 +98,7 @@ func Run(ctx context.Context, targets []Target, o Options) Report {
 	return r
 }
 
-// Well says that every host answered and nothing was found.
-func (r Report) Well() bool {
+// OK says that every host answered and nothing was found.
+func (r Report) OK() bool {
 	return len(r.Findings) == 0 && !slices.ContainsFunc(r.Hosts, func(h Host) bool { return !h.Reached })
 }

@@ -56,7 +56,7 @@ func pair(t *testing.T, role model.Role, change map[string]string) Report {
 }
 
 func TestFindings(t *testing.T) {
-	if r := pair(t, all, nil); !r.Well() {
+	if r := pair(t, all, nil); !r.OK() {
 		t.Fatalf("%+v", r.Findings)
 	}
 	for _, c := range []struct {
@@ -106,8 +106,8 @@ func TestFindings(t *testing.T) {
 // The ways by a load balancer are tried, too.
 func TestPeersOfBalancers(t *testing.T) {
 	o := Options{Layout: layout.Systemd()}
-	lb1, lb2 := Target{ID: "lb1", Address: "10.0.0.31", Roles: model.LoadBalancerHost, Door: "8443", Peers: "8404"},
-		Target{ID: "lb2", Address: "10.0.0.32", Roles: model.LoadBalancerHost, Door: "8443", Peers: "8404"}
+	lb1, lb2 := Target{ID: "lb1", Address: "10.0.0.31", Roles: model.LoadBalancerHost, EndpointPort: "8443", PeerPort: "8404"},
+		Target{ID: "lb2", Address: "10.0.0.32", Roles: model.LoadBalancerHost, EndpointPort: "8443", PeerPort: "8404"}
 	cp, w := Target{ID: "cp1", Address: "10.0.0.11", Roles: model.ControlPlane}, Target{ID: "w1", Address: "10.0.0.21", Roles: model.Worker}
 	all := []Target{lb1, lb2, cp, w}
 	for _, c := range []struct {
@@ -128,19 +128,19 @@ func TestPeersOfBalancers(t *testing.T) {
 func TestUnknownIsNoFinding(t *testing.T) {
 	for frame, answer := range map[string]string{"cpus": "", "memory": "", "uuid": "", "link": "", "resolv": "", "bridge": "", "space": "",
 		"fsync": "", "hostname": "", "selinux": ""} {
-		if r := pair(t, all, map[string]string{frame: answer}); !r.Well() {
+		if r := pair(t, all, map[string]string{frame: answer}); !r.OK() {
 			t.Errorf("without %s: %+v", frame, r.Findings)
 		}
 	}
 	// The machine around a container has one identity for all of them.
-	if r := pair(t, all, map[string]string{"uuid": "u1", "container": "systemd-nspawn"}); !r.Well() {
+	if r := pair(t, all, map[string]string{"uuid": "u1", "container": "systemd-nspawn"}); !r.OK() {
 		t.Errorf("%+v", r.Findings)
 	}
 }
 
 // Room that etcd's data has taken already is not asked for once more.
 func TestGrownEtcd(t *testing.T) {
-	if r := pair(t, all, map[string]string{"space": "/var/lib/etcd 4096 2200000 9000000 90 100", "etcd": "4000000"}); !r.Well() {
+	if r := pair(t, all, map[string]string{"space": "/var/lib/etcd 4096 2200000 9000000 90 100", "etcd": "4000000"}); !r.OK() {
 		t.Errorf("%+v", r.Findings)
 	}
 }
@@ -193,7 +193,7 @@ func TestOldHosts(t *testing.T) {
 	answer["cpus"] = "1"
 	old := Target{ID: "cp1", Host: machine("cp1", answer), Address: "10.0.0.1", Roles: all}
 	fresh := Target{ID: "cp2", Host: machine("cp2", sound(2)), Address: "10.0.0.2", Roles: all, New: true}
-	if r := Run(t.Context(), []Target{old, fresh}, Options{Layout: layout.Systemd()}); !r.Well() {
+	if r := Run(t.Context(), []Target{old, fresh}, Options{Layout: layout.Systemd()}); !r.OK() {
 		t.Errorf("%+v", r.Findings)
 	}
 	r := Run(t.Context(), []Target{old}, Options{Layout: layout.Systemd()})
@@ -202,7 +202,7 @@ func TestOldHosts(t *testing.T) {
 	}
 	old.Away = "it is off"
 	r = Run(t.Context(), []Target{old}, Options{Layout: layout.Systemd()})
-	if r.Well() || !strings.Contains(r.Text(), "cp1 was not checked: it is off") {
+	if r.OK() || !strings.Contains(r.Text(), "cp1 was not checked: it is off") {
 		t.Errorf("%s", r.Text())
 	}
 }
@@ -221,7 +221,7 @@ func here() host.Host {
 
 // The scripts say of this machine what it is, and leave nothing behind.
 func TestScripts(t *testing.T) {
-	testenv.Program(t, "ip")
+	testenv.Binary(t, "ip")
 	dir := t.TempDir()
 	at := layout.Systemd()
 	at.Etcd.Data = dir + "/not/there/yet"

@@ -21,7 +21,7 @@ import (
 var lookText string
 
 // kinds are the words of look.sh.
-var kinds = map[string]Kind{"balancer": FrontDoor, "unit": Unit, "manifest": Manifest, "hosts": HostsFile, "cron": Cron, "cni": CNI,
+var kinds = map[string]Kind{"balancer": LoadBalancer, "unit": Unit, "manifest": Manifest, "hosts": HostsFile, "cron": Cron, "cni": CNI,
 	"settings": Settings, "script": Script, "kubeadm": Kubeadm}
 
 // OnHosts looks at hosts side by side. What could not be looked at is said.

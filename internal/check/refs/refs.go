@@ -13,17 +13,17 @@ type Kind string
 
 // Files that an address in its own right is expected in.
 const (
-	FrontDoor   Kind = "load balancer"
-	Kubeconfig  Kind = "kubeconfig"
-	Unit        Kind = "unit"
-	Manifest    Kind = "static pod"
-	Certificate Kind = "certificate"
-	HostsFile   Kind = "hosts file"
-	Cron        Kind = "cron"
-	CNI         Kind = "CNI"
-	Script      Kind = "script" // run by a unit or a timer
-	Kubeadm     Kind = "kubeadm configuration"
-	Settings    Kind = "settings" // other files under /etc
+	LoadBalancer Kind = "load balancer"
+	Kubeconfig   Kind = "kubeconfig"
+	Unit         Kind = "unit"
+	Manifest     Kind = "static pod"
+	Certificate  Kind = "certificate"
+	HostsFile    Kind = "hosts file"
+	Cron         Kind = "cron"
+	CNI          Kind = "CNI"
+	Script       Kind = "script" // run by a unit or a timer
+	Kubeadm      Kind = "kubeadm configuration"
+	Settings     Kind = "settings" // other files under /etc
 )
 
 // Objects of the cluster.
@@ -84,9 +84,9 @@ type Ref struct {
 
 // Report is all that was found.
 type Report struct {
-	Refs     []Ref    `json:"refs"`
-	More     int      `json:"more"`     // found beside the most that is listed
-	NotAsked []string `json:"notAsked"` // what could not be looked at, and why
+	Refs       []Ref    `json:"refs"`
+	More       int      `json:"more"`     // found beside the most that is listed
+	NotChecked []string `json:"notAsked"` // what could not be looked at, and why
 }
 
 // most is how many references are listed.
@@ -95,7 +95,7 @@ const most = 200
 // Judge says which mentions are stale. What could not be looked at is given
 // beside them, and is a part of the report.
 func Judge(c Cluster, mentions []Mention, notAsked []string) Report {
-	r := Report{Refs: []Ref{}, NotAsked: append([]string{}, notAsked...)}
+	r := Report{Refs: []Ref{}, NotChecked: append([]string{}, notAsked...)}
 	c = c.withInferred(mentions)
 	for _, m := range mentions {
 		if why := cmp.Or(m.Why, c.stale(m)); why != "" {
@@ -113,8 +113,8 @@ func Judge(c Cluster, mentions []Mention, notAsked []string) Report {
 	return r
 }
 
-// Well says that all was looked at and nothing was found.
-func (r Report) Well() bool { return len(r.Refs) == 0 && len(r.NotAsked) == 0 }
+// OK says that all was looked at and nothing was found.
+func (r Report) OK() bool { return len(r.Refs) == 0 && len(r.NotChecked) == 0 }
 
 func (m Mention) named() string {
 	switch {
@@ -172,7 +172,7 @@ func (c Cluster) fix(m Mention) string {
 	switch m.Kind {
 	case Kubeconfig:
 		return "write a new one with quorate kubeconfig, or set its server to " + instead
-	case FrontDoor:
+	case LoadBalancer:
 		return "remove this server and reload the load balancer, or restart its pod"
 	case Workload:
 		return "set KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT to " + instead

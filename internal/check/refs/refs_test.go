@@ -72,7 +72,7 @@ func TestJudge(t *testing.T) {
 	own := m
 	own.Place, own.Host = "/etc/own", "cp1"
 	r := Judge(prod(), []Mention{m, m, {Name: "10.0.0.11"}, own}, []string{"cp2: no answer"})
-	if len(r.Refs) != 2 || r.Refs[0].Host != "cp1" || !strings.Contains(r.Refs[0].Fix, "quorate apply") || r.Well() || r.More != 0 {
+	if len(r.Refs) != 2 || r.Refs[0].Host != "cp1" || !strings.Contains(r.Refs[0].Fix, "quorate apply") || r.OK() || r.More != 0 {
 		t.Fatalf("%+v", r)
 	}
 	text := r.Text()
@@ -82,7 +82,7 @@ func TestJudge(t *testing.T) {
 			t.Errorf("%q is missing in:\n%s", want, text)
 		}
 	}
-	if r = Judge(prod(), nil, nil); !r.Well() || r.Text() != "no problems found\n" {
+	if r = Judge(prod(), nil, nil); !r.OK() || r.Text() != "no problems found\n" {
 		t.Errorf("%+v", r)
 	}
 	var many []Mention
@@ -93,7 +93,7 @@ func TestJudge(t *testing.T) {
 	if r = Judge(prod(), many, nil); len(r.Refs) != most || r.More != 7 || !strings.Contains(r.Text(), "7 more references") {
 		t.Errorf("%d, %d", len(r.Refs), r.More)
 	}
-	for _, k := range []Kind{FrontDoor, Kubeconfig, Unit, Manifest, Certificate, HostsFile, Cron, CNI, Settings, Member, Node, Endpoint,
+	for _, k := range []Kind{LoadBalancer, Kubeconfig, Unit, Manifest, Certificate, HostsFile, Cron, CNI, Settings, Member, Node, Endpoint,
 		ConfigMap, Secret} {
 		if prod().fix(Mention{Kind: k, Place: "kube-system/x key"}) == "" {
 			t.Errorf("%s: what to do?", k)
@@ -186,7 +186,7 @@ func TestObjects(t *testing.T) {
 		t.Errorf("%s", text)
 	}
 	delete(objects, "/api/v1/namespaces/kube-public/configmaps")
-	if _, not = prod().InObjects(t.Context(), objects, false); len(not) != 1 || Judge(prod(), nil, not).Well() {
+	if _, not = prod().InObjects(t.Context(), objects, false); len(not) != 1 || Judge(prod(), nil, not).OK() {
 		t.Errorf("what could not be read is not said: %q", not)
 	}
 }

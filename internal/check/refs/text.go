@@ -16,5 +16,5 @@ func (r Report) Text() string {
 	if r.More > 0 {
 		all = append(all, finding.Finding{Level: finding.Note, Problem: fmt.Sprintf("%d more references are not shown", r.More)})
 	}
-	return finding.Text(all, lists.Map(r.NotAsked, func(why string) string { return "not checked: " + why })...)
+	return finding.Text(all, lists.Map(r.NotChecked, func(why string) string { return "not checked: " + why })...)
 }

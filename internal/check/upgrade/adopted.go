@@ -85,7 +85,7 @@ func (l *checker) image(is, brought string) {
 // arguments are flags but for those that quorate mends by itself.
 func arguments(flags edit.Flags) map[string]spec.Values {
 	args := map[string]spec.Values{}
-	for _, name := range slices.DeleteFunc(flags.Names(), service.Mended) {
+	for _, name := range slices.DeleteFunc(flags.Names(), service.IsMigrated) {
 		args[name] = flags.Get(name)
 	}
 	return args

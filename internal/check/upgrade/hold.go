@@ -27,7 +27,7 @@ func (r Report) Hold(p *plan.Plan, ignored []string, forceDrain bool) {
 	}
 }
 
-// Well reports whether the checks found neither an error nor a warning.
-func (r Report) Well() bool {
+// OK reports whether the checks found neither an error nor a warning.
+func (r Report) OK() bool {
 	return !slices.ContainsFunc(r.Findings, func(f finding.Finding) bool { return f.Level != finding.Note })
 }

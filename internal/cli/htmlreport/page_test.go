@@ -23,7 +23,7 @@ const typed = `<b id="typed">"x" & </title></style><script>y</script>`
 
 // shown is what a browser makes of pages: their text, and each bar with its place and width in per cent of its track.
 func shown(t *testing.T, pages ...[]byte) []string {
-	browser := testenv.Program(t, "chromium")
+	browser := testenv.Binary(t, "chromium")
 	all := `<body onload="document.body.textContent = [...document.querySelectorAll('iframe')].map(f => f.contentDocument).map(d =>
 	d.body.innerText + ' elements: ' + d.querySelectorAll('#typed, script').length + [...d.querySelectorAll('.track i')].map(i =>
 	' ' + i.className + ' ' + [i.offsetLeft, i.offsetWidth].map(x => Math.round(100 * x / i.parentNode.offsetWidth)))).join('~~')">`

@@ -8,9 +8,9 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// Unlike reads all values below a folder. It gives the names there of those that do not begin
+// KeysWithoutPrefix reads all values below a folder. It gives the names there of those that do not begin
 // with a prefix, and how many it has read.
-func (c *Client) Unlike(ctx context.Context, folder, prefix string) (names []string, all int, err error) {
+func (c *Client) KeysWithoutPrefix(ctx context.Context, folder, prefix string) (names []string, all int, err error) {
 	for from := folder; ; {
 		one, cancel := context.WithTimeout(ctx, 2*time.Minute)
 		page, err := c.Etcd.Get(one, from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(folder)), clientv3.WithLimit(200))

@@ -24,9 +24,9 @@ type Renewal struct {
 	object       certificates.CertificateSigningRequest
 }
 
-// AskRenewal files a request of a name unless it is there, and returns its certificate: nil
+// RequestRenewal files a request of a name unless it is there, and returns its certificate: nil
 // while nobody has answered. The cluster deletes old requests by itself.
-func (c *Client) AskRenewal(ctx context.Context, name string, old, request []byte) ([]byte, error) {
+func (c *Client) RequestRenewal(ctx context.Context, name string, old, request []byte) ([]byte, error) {
 	var r certificates.CertificateSigningRequest
 	err := c.Read(ctx, requestsPath+"/"+name, nil, &r)
 	if !errors.Is(err, fs.ErrNotExist) {
@@ -52,8 +52,8 @@ func (c *Client) Renewals(ctx context.Context) (out []Renewal, err error) {
 	return out, nil
 }
 
-// Answer approves a request and gives it its certificate.
-func (c *Client) Answer(ctx context.Context, to Renewal, certPEM []byte) error {
+// Approve approves a request and gives it its certificate.
+func (c *Client) Approve(ctx context.Context, to Renewal, certPEM []byte) error {
 	r, at := to.object, requestsPath+"/"+to.object.Name
 	r.Status.Conditions = []certificates.CertificateSigningRequestCondition{{Type: certificates.CertificateApproved,
 		Status: corev1.ConditionTrue, Reason: "QuorateKeep"}}

@@ -130,9 +130,9 @@ func (c *Client) there(ctx context.Context, path string) error {
 	return c.failed("read "+path, c.Rest.Get().AbsPath(path).Do(ctx).Error())
 }
 
-// Administers says whether the ClusterRoleBinding that is called like a group makes its
+// IsAdminGroup says whether the ClusterRoleBinding that is called like a group makes its
 // members administrators, as kubeadm's kubeadm:cluster-admins does.
-func (c *Client) Administers(ctx context.Context, group string) (bool, error) {
+func (c *Client) IsAdminGroup(ctx context.Context, group string) (bool, error) {
 	var b rbacv1.ClusterRoleBinding
 	err := c.get(ctx, "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/"+group, &b)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -72,17 +72,17 @@ func (s *Series) Wait(from, to time.Duration) (longest time.Duration) {
 	return longest
 }
 
-// Lull is how long nothing may fail for a spell of failures to be over.
-const Lull = 4 * time.Second
+// QuietPeriod is how long nothing may fail for a spell of failures to be over.
+const QuietPeriod = 4 * time.Second
 
-// Spell is the longest time in which requests kept failing, be it only some of them.
-func (s *Series) Spell(from, to time.Duration) (longest time.Duration) {
-	first, last := from, from-2*Lull
+// LongestFailure is the longest time in which requests kept failing, be it only some of them.
+func (s *Series) LongestFailure(from, to time.Duration) (longest time.Duration) {
+	first, last := from, from-2*QuietPeriod
 	for _, r := range s.between(from, to) {
 		if r.ok {
 			continue
 		}
-		if r.call-last > Lull {
+		if r.call-last > QuietPeriod {
 			first = r.call
 		}
 		last, longest = r.call, max(longest, r.call+s.Every-first)

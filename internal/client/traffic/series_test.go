@@ -26,7 +26,7 @@ func TestSeries(t *testing.T) {
 			}
 		}
 		end := time.Duration(len(text)) * time.Second
-		if got := [2]time.Duration{s.Wait(0, end) / time.Second, s.Spell(0, end) / time.Second}; got != want {
+		if got := [2]time.Duration{s.Wait(0, end) / time.Second, s.LongestFailure(0, end) / time.Second}; got != want {
 			t.Errorf("%q: wait and spell are %d, not %d", text, got, want)
 		}
 		if l := s.Lane(0, end); len(l.Failed) != strings.Count(text, "x") || (len(l.Waits) > 0) != (want[0] > 0) {

@@ -41,9 +41,9 @@ type Layout struct {
 	Kubelet           Kubelet
 	KubeProxy         KubeProxy
 
-	// DoorUser is the system user of the hosts' own load balancers: addresses are
+	// LocalLBUser is the system user of the hosts' own load balancers: addresses are
 	// shared only between processes of one user, and they change places.
-	DoorUser string
+	LocalLBUser string
 
 	UnitDir string // where unit files lie
 	Units   [model.NumComponents]string
@@ -67,7 +67,7 @@ type Own struct {
 	Brought      string // lists the programs that came from other hosts of a cluster of hand-written units
 	Stopped      string // folder of links to kept manifests, of static pods that others made and quorate stopped
 
-	Programs  string // its folder of programs
+	BinDir    string // its folder of programs
 	Versions  string // of links that name a program and its version
 	Tools     string // etcd's programs, on a host where others have etcd in an image only
 	State     string // its folder of state that outlives a reboot
@@ -189,7 +189,7 @@ type Scheduler struct{ Kubeconfig, Config, Port string }
 // Nginx is where the node-local load balancer's files lie, and the port on
 // loopback that tells its health.
 type Nginx struct {
-	Program  string
+	Binary   string
 	Stream   string // its stream module
 	Stream64 string // the same on distributions with /usr/lib64 (those with dnf)
 	Config   string
@@ -206,17 +206,17 @@ type Balancer struct{ Config, Leaving, HealthPort, EtcdPort string }
 // HAProxy is where the files of a HAProxy lie, and its port on loopback that tells
 // its health.
 type HAProxy struct {
-	Program string
-	Config  string
-	Login   string // environment with the login of the statistics page
-	Run     string
+	Binary string
+	Config string
+	Login  string // environment with the login of the statistics page
+	Run    string
 
 	HealthPort string
 }
 
 // Keepalived is where the files of a Keepalived lie.
 type Keepalived struct {
-	Program string
+	Binary  string
 	Config  string
 	Run     string
 	Applied string // the digest of what it has read last

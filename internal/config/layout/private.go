@@ -15,7 +15,7 @@ func (l Layout) Private(c model.Component) string { return l.Own.State + "/" + l
 // User is the system user of such a component.
 func (l Layout) User(c model.Component) string {
 	if slices.Contains(model.LocalLBs, c) {
-		return l.DoorUser
+		return l.LocalLBUser
 	}
 	return l.Unit(c)
 }

@@ -28,8 +28,8 @@ func Systemd() Layout {
 	own := Quorate()
 	return Layout{
 		Own: own,
-		Bin: own.Programs + "/bin", Commands: "/usr/local/bin", OptCommands: "/opt/bin",
-		CNI: CNI{Bin: own.Programs + "/cni", Conf: cniConf, State: "/var/lib/cni",
+		Bin: own.BinDir + "/bin", Commands: "/usr/local/bin", OptCommands: "/opt/bin",
+		CNI: CNI{Bin: own.BinDir + "/cni", Conf: cniConf, State: "/var/lib/cni",
 			Others: []string{"/opt/cni/bin", "/usr/lib/cni", "/usr/libexec/cni"}},
 		PKI: PKI{
 			Dir:          pki,
@@ -52,13 +52,13 @@ func Systemd() Layout {
 			Authentication: kubernetes + "/authentication.yaml", Admission: kubernetes + "/admission.yaml", Port: "6443"},
 		ControllerManager: ControllerManager{Kubeconfig: kubernetes + "/controller-manager.conf", Port: "10257"},
 		Scheduler:         Scheduler{Kubeconfig: kubernetes + "/scheduler.conf", Config: kubernetes + "/scheduler.yaml", Port: "10259"},
-		Nginx: Nginx{Program: "/usr/sbin/nginx", Stream: "/usr/lib/nginx/modules/ngx_stream_module.so",
+		Nginx: Nginx{Binary: "/usr/sbin/nginx", Stream: "/usr/lib/nginx/modules/ngx_stream_module.so",
 			Stream64: "/usr/lib64/nginx/modules/ngx_stream_module.so",
 			Config:   own.Config + "/nginx/nginx.conf", Run: nginxRun, HealthPort: "8081"},
 		Balancer: Balancer{Config: own.Config + "/lb.yaml", Leaving: "/run/quorate-lb/leaving", HealthPort: "9440", EtcdPort: "2378"},
-		HAProxy: HAProxy{Program: "/usr/sbin/haproxy", Config: own.Config + "/haproxy/haproxy.cfg", Login: own.Config + "/haproxy/login.env",
+		HAProxy: HAProxy{Binary: "/usr/sbin/haproxy", Config: own.Config + "/haproxy/haproxy.cfg", Login: own.Config + "/haproxy/login.env",
 			Run: haproxyRun, HealthPort: "8405"},
-		Keepalived: Keepalived{Program: "/usr/sbin/keepalived", Config: own.Config + "/keepalived/keepalived.conf", Run: vrrpRun,
+		Keepalived: Keepalived{Binary: "/usr/sbin/keepalived", Config: own.Config + "/keepalived/keepalived.conf", Run: vrrpRun,
 			Applied: vrrpRun + "/applied"},
 		PodNetwork: PodNetwork{Conflist: cniConf + "/10-quorate.conflist", Routes: own.Config + "/routes",
 			Watch:   UnitDir + "/quorate-routes-watch.service",
@@ -75,8 +75,8 @@ func Systemd() Layout {
 		KubeProxy: KubeProxy{Root: kubeProxy, Config: kubeProxy + "/config.yaml", Kubeconfig: kubernetes + "/kube-proxy.conf",
 			HealthPort: "10256", MetricsPort: "10249"},
 
-		DoorUser: "kube-lb",
-		UnitDir:  UnitDir,
+		LocalLBUser: "kube-lb",
+		UnitDir:     UnitDir,
 		Units: [model.NumComponents]string{
 			model.Containerd: "containerd", model.Etcd: "etcd", model.APIServer: "kube-apiserver",
 			model.ControllerManager: "kube-controller-manager", model.Scheduler: "kube-scheduler",
@@ -97,7 +97,7 @@ func Quorate() Own {
 		Bootstrapped: config + "/etcd-bootstrapped", Fence: config + "/etcd-fence.nft", Unfenced: config + "/etcd-unfenced",
 		Recovery: config + "/etcd-recovery.json", Stopped: config + "/stopped",
 		Brought: config + "/programs", ID: config + "/cluster-id",
-		Programs: programs, Versions: programs + "/versions", Tools: programs + "/etcd",
+		BinDir: programs, Versions: programs + "/versions", Tools: programs + "/etcd",
 		State: state, Kept: state + "/kept", Snapshots: state + "/snapshots", Restore: state + "/restore.db", Store: state + "/store",
 		Seed:         "/usr/share/quorate/store",
 		HandoverPort: "8450",

@@ -11,8 +11,8 @@ import (
 // Default is the version of Kubernetes for new clusters.
 const Default = "v1.37.3"
 
-// OldestMade is the oldest minor of which quorate makes clusters. Older ones are adopted.
-const OldestMade = 33
+// OldestCreatable is the oldest minor of which quorate makes clusters. Older ones are adopted.
+const OldestCreatable = 33
 
 var (
 	//go:embed sets.txt

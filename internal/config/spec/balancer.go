@@ -27,7 +27,7 @@ func judgeBalancer(r *report, c *Cluster) {
 	switch {
 	case lb.Kind == HAProxyBalancer && lb.VIP == nil:
 		r.bad(path+".vip", "the address that the load balancers share, such as {address: 10.0.0.100/24}", "missing")
-	case lb.VIP != nil && !lb.SharesAddress():
+	case lb.VIP != nil && !lb.HasVIP():
 		r.bad(path+".vip", "kind builtin or haproxy, or no vip", "kind %s has no virtual IP", lb.Kind)
 	}
 	if lb.Kind != HAProxyBalancer && lb.HAProxy != nil {
@@ -45,7 +45,7 @@ func judgeBalancerRoles(r *report, c *Cluster) {
 		if slices.ContainsFunc(h.Roles, func(role string) bool { return role != RoleLoadBalancer }) {
 			r.bad(path, "dedicated hosts for load balancers", "%s also has other roles", shown(h.Name))
 		}
-		if !lb.SharesAddress() {
+		if !lb.HasVIP() {
 			r.warn(Unused, path, "", "%s would have nothing to balance: only loadBalancer.kind haproxy, or builtin with a vip, uses dedicated hosts",
 				shown(h.Name))
 		}
@@ -55,7 +55,7 @@ func judgeBalancerRoles(r *report, c *Cluster) {
 		r.bad("spec.hosts", "two or more hosts with the role load-balancer, for loadBalancer.kind haproxy", "no host has that role")
 	case n == 1 && lb.Kind == HAProxyBalancer:
 		r.warn(Fragile, "spec.hosts", "two or more load balancers", "losing the only load balancer cuts off every worker")
-	case n == 1 && lb.SharesAddress():
+	case n == 1 && lb.HasVIP():
 		r.warn(Fragile, "spec.hosts", "two or more load balancers", "losing the only load balancer takes down the virtual IP")
 	}
 }

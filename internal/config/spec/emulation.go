@@ -17,8 +17,8 @@ func (s Spec) Emulated() string {
 	return "v" + strings.TrimPrefix(s.Upgrade.Emulate, "v")
 }
 
-// Behaving is what components are rendered from: the emulated version, with the flag that says so.
-func (s Spec) Behaving() Spec {
+// Effective is what components are rendered from: the emulated version, with the flag that says so.
+func (s Spec) Effective() Spec {
 	older := s.Emulated()
 	if older == "" {
 		return s
@@ -46,7 +46,7 @@ func judgeEmulation(r *report, c *Cluster) {
 	case !fullVersion.MatchString(older) || release.Minor(older) != before:
 		r.bad(path, fmt.Sprintf("a version such as v1.%d.3", before), "%q is not a patch release of the minor version before kubernetes.version",
 			c.Spec.Upgrade.Emulate)
-	case before < release.OldestMade:
+	case before < release.OldestCreatable:
 		r.bad(path, "a file without this key", "quorate does not create %s clusters", older)
 	}
 	for _, name := range release.Emulators {

@@ -35,7 +35,7 @@ func TestUpgradeKeys(t *testing.T) {
 		}
 		got := fmt.Sprint(err)
 		if err == nil {
-			s := c.Spec.Behaving()
+			s := c.Spec.Effective()
 			got = fmt.Sprintln(s.Kubernetes.Version, s.Components["kube-scheduler"].ExtraArgs[release.EmulationFlag], s.Upgrade.Drains())
 		}
 		if !strings.Contains(got, want) {

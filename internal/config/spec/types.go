@@ -190,8 +190,8 @@ const (
 	NoBalancer       = "none"     // the only control plane is what everybody uses
 )
 
-// SharesAddress says that several hosts may share a virtual address.
-func (l LoadBalancer) SharesAddress() bool {
+// HasVIP says that several hosts may share a virtual address.
+func (l LoadBalancer) HasVIP() bool {
 	return l.Kind == HAProxyBalancer || l.Kind == BuiltinBalancer && l.VIP != nil
 }
 

@@ -38,8 +38,9 @@ func (s Spec) LeavesEtcd() bool {
 func judgeVersions(r *report, c *Cluster) {
 	const path = "spec.kubernetes.version"
 	version, up := c.Spec.Kubernetes.Version, c.Spec.Upgrade
-	if c.Spec.Adopted == nil && release.Set(version) != nil && release.Minor(version) < release.OldestMade {
-		r.bad(path, fmt.Sprintf("1.%d or newer", release.OldestMade), "quorate can adopt and upgrade %s clusters, but not create them", version)
+	if c.Spec.Adopted == nil && release.Set(version) != nil && release.Minor(version) < release.OldestCreatable {
+		r.bad(path, fmt.Sprintf("1.%d or newer", release.OldestCreatable),
+			"quorate can adopt and upgrade %s clusters, but not create them", version)
 	} else {
 		judgeVersion(r, path, version)
 	}

@@ -61,7 +61,7 @@ func MergeHosts(old, block string) string {
 	if at < 0 {
 		at = len(out)
 	}
-	if _, to := Led(block, "", ""); to != "" {
+	if _, to := ResolvedTo(block, "", ""); to != "" {
 		gives := func(line string) bool { // a name that the block leads there
 			return slices.ContainsFunc(strings.Split(block, "\n"), func(l string) bool {
 				w := strings.Fields(l)
@@ -94,9 +94,9 @@ func Resolve(text, name string) string {
 	return ""
 }
 
-// Led is the name that a block leads to a load balancer of the cluster's own, and the
+// ResolvedTo is the name that a block leads to a load balancer of the cluster's own, and the
 // address: the endpoint's, or another one to this host itself or to that address.
-func Led(block, name, shared string) (led, to string) {
+func ResolvedTo(block, name, shared string) (led, to string) {
 	for l := range strings.Lines(block) {
 		w := strings.Fields(l)
 		if len(w) == 2 && w[0] != "#" && (w[1] == name || w[0] == layout.Loopback || w[0] == shared) {

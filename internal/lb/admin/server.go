@@ -159,13 +159,13 @@ type Health struct {
 	Backends map[string][]string `json:"backends,omitempty"`
 	// Out are those of them that get no connections now.
 	Out     map[string][]string `json:"out,omitempty"`
-	Virtual []Virtual           `json:"virtual,omitempty"`
+	Virtual []Router            `json:"virtual,omitempty"`
 	// Error says why a newer file was not taken.
 	Error string `json:"error,omitempty"`
 }
 
-// Virtual is a virtual router of this host.
-type Virtual struct {
+// Router is a virtual router of this host.
+type Router struct {
 	Addresses []string `json:"addresses"` // with their prefixes
 	State     string   `json:"state"`     // active, backup, off
 	Reason    string   `json:"reason"`    // why it is in this state
@@ -186,7 +186,7 @@ func healthz(w http.ResponseWriter, v balancer.View, routers []vip.View, version
 		}
 	}
 	for _, r := range routers {
-		h.Virtual = append(h.Virtual, Virtual{r.Addresses, r.State, r.Reason})
+		h.Virtual = append(h.Virtual, Router{r.Addresses, r.State, r.Reason})
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")

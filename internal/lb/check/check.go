@@ -22,8 +22,8 @@ import (
 // health draws its conclusions, so that a late answer is still seen as one.
 func GiveUp(c config.Check) time.Duration { return max(2*time.Second, 2*c.Timeout.Std()) }
 
-// An Asker asks one backend. Its methods are safe for concurrent use.
-type Asker interface {
+// A Checker checks one backend. Its methods are safe for concurrent use.
+type Checker interface {
 	Ask(ctx context.Context, q health.Question) health.Answer
 	// Heard is when something last came over one of its connections: from the
 	// backend's host, whose kernel acknowledges what it gets, and from the server.
@@ -31,7 +31,7 @@ type Asker interface {
 	Close()
 }
 
-// Target is what an Asker asks.
+// Target is what a Checker checks.
 type Target struct {
 	Backend config.Backend
 	// Lost is called, from any goroutine, when the kept connection breaks.
@@ -41,7 +41,7 @@ type Target struct {
 }
 
 // Factory makes the Askers of one way.
-type Factory func(Target) Asker
+type Factory func(Target) Checker
 
 // New reads the certificates that c names, and returns the way to ask its kind.
 func New(c config.Check) (Factory, error) {
@@ -60,7 +60,7 @@ func New(c config.Check) (Factory, error) {
 	default:
 		read = readyzReader{c.UnauthorizedIsReady}
 	}
-	return func(t Target) Asker {
+	return func(t Target) Checker {
 		a := &asker{target: t, read: read, tls: secured.Clone(), giveUp: GiveUp(c)}
 		if a.tls.ServerName == "" {
 			if at, err := netip.ParseAddrPort(t.Backend.Address); err == nil {

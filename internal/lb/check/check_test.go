@@ -26,7 +26,7 @@ func certificates(t *testing.T) *lbtest.Certificates {
 	return certs
 }
 
-func asker(t *testing.T, c config.Check, b config.Backend, lost func()) check.Asker {
+func asker(t *testing.T, c config.Check, b config.Backend, lost func()) check.Checker {
 	f, err := check.New(c)
 	if err != nil {
 		t.Fatal(err)
@@ -50,7 +50,7 @@ func TestReadyz(t *testing.T) {
 	lenient := c
 	lenient.UnauthorizedIsReady = true
 	other := asker(t, lenient, b, func() {})
-	ask := func(a check.Asker, q health.Question) health.Answer { return a.Ask(t.Context(), q) }
+	ask := func(a check.Checker, q health.Question) health.Answer { return a.Ask(t.Context(), q) }
 	for code, want := range map[int64]health.Result{200: health.OK, 500: health.NotOK, 401: health.NotOK, 403: health.NotOK,
 		429: health.NotOK} {
 		s.Readyz.Store(code)

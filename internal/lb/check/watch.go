@@ -39,7 +39,7 @@ type Watcher struct {
 	machine *health.Machine
 	ask     Factory
 	plan    map[string]Watched
-	askers  map[string]Asker
+	askers  map[string]Checker
 	heard   map[string]context.CancelFunc // ends the asking of a witness, by address and key
 
 	listened time.Time // when somebody's connections were last looked at
@@ -61,7 +61,7 @@ type answer struct {
 // Watch begins at once. Close ends it.
 func Watch(p Plan, sink Sink) *Watcher {
 	w := &Watcher{
-		sink: sink, machine: health.New(p.Settings), plan: map[string]Watched{}, askers: map[string]Asker{},
+		sink: sink, machine: health.New(p.Settings), plan: map[string]Watched{}, askers: map[string]Checker{},
 		heard: map[string]context.CancelFunc{},
 		calls: make(chan func(time.Time) health.Do, 16), answers: make(chan answer, 64), done: make(chan struct{}),
 	}
@@ -184,7 +184,7 @@ func (w *Watcher) follow(do health.Do) {
 	w.sink.Checked(w.machine.Views(), do, w.machine.Lags())
 }
 
-func (w *Watcher) asker(key string) Asker {
+func (w *Watcher) asker(key string) Checker {
 	if a := w.askers[key]; a != nil {
 		return a
 	}

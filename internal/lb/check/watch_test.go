@@ -94,7 +94,7 @@ func three() (Plan, map[string]*fakeAsker) {
 	p := Plan{
 		Settings: health.Settings{Interval: 250 * time.Millisecond, Timeout: 500 * time.Millisecond, Grace: 3 * time.Second,
 			ShedOver: 5 * time.Second},
-		Ask: func(t Target) Asker {
+		Ask: func(t Target) Checker {
 			askers[t.Backend.Name] = &fakeAsker{takes: 3 * time.Millisecond}
 			return askers[t.Backend.Name]
 		},

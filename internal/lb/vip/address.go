@@ -169,9 +169,9 @@ func prefix(n *net.IPNet) netip.Prefix {
 	return netip.PrefixFrom(address(n.IP), bits)
 }
 
-// TakeOff removes the virtual addresses of a configuration from this host, if
+// RemoveAddresses removes the virtual addresses of a configuration from this host, if
 // they are there: for the end of a service, however it ended.
-func TakeOff(all []config.VIP) ([]netip.Prefix, error) {
+func RemoveAddresses(all []config.VIP) ([]netip.Prefix, error) {
 	var there []netip.Prefix
 	var failed []error
 	for _, v := range all {

@@ -16,7 +16,7 @@ type Drop uint8
 // Reasons, in the order in which they are looked for.
 const (
 	Hops        Drop = iota // TTL or hop limit below 255: it crossed a router
-	Stranger                // not from a peer, or not to the group
+	UnknownPeer             // not from a peer, or not to the group
 	Malformed               // no advertisement
 	Version                 // of another version of VRRP
 	BadChecksum             // altered on its way, or computed otherwise
@@ -66,7 +66,7 @@ func (f *filter) accept(p packet, now time.Time) (heard, bool) {
 		return drop(Hops)
 	}
 	if len(f.peers) > 0 && !slices.Contains(f.peers, p.from) || len(f.peers) == 0 && !p.to.IsMulticast() {
-		return drop(Stranger)
+		return drop(UnknownPeer)
 	}
 	a, err := vrrp.Parse(p.data, p.from, p.to)
 	switch {

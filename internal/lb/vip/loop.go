@@ -62,7 +62,7 @@ func (r *router) run() {
 	}
 }
 
-// end leaves nothing behind but what LetGo wants to stay.
+// end leaves nothing behind but what Detach wants to stay.
 func (r *router) end() {
 	close(r.jobs)
 	for range r.results { // until the last address is off

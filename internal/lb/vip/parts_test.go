@@ -37,8 +37,8 @@ func TestFilter(t *testing.T) {
 		want   Drop
 	}{
 		"crossed a router":  {func(p *packet) { p.hops = 254 }, Hops},
-		"intruder":          {func(p *packet) { *p = packetOf(other, here, 51, 255) }, Stranger},
-		"intruder to group": {func(p *packet) { *p = packetOf(other, vrrp.Group4, 51, 255) }, Stranger},
+		"intruder":          {func(p *packet) { *p = packetOf(other, here, 51, 255) }, UnknownPeer},
+		"intruder to group": {func(p *packet) { *p = packetOf(other, vrrp.Group4, 51, 255) }, UnknownPeer},
 		"cut":               {func(p *packet) { p.data = p.data[:9] }, Malformed},
 		"version 2":         {func(p *packet) { p.data[0] = 0x21 }, Version},
 		"altered":           {func(p *packet) { p.data[2] = 255 }, BadChecksum},

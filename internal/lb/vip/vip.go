@@ -46,7 +46,7 @@ func (s *Set) Apply(all []config.VIP, held []config.VIP) {
 	stop(gone, "it was removed from the configuration") // first: an address may move to another router
 	for _, h := range held {
 		if !slices.ContainsFunc(all, h.SameRouter) {
-			if _, err := TakeOff([]config.VIP{h}); err != nil {
+			if _, err := RemoveAddresses([]config.VIP{h}); err != nil {
 				s.log.Error("could not remove an address that the previous process held", "error", err)
 			}
 		}
@@ -79,7 +79,7 @@ func stop(all []*router, why string) {
 }
 
 // Pause stands still for a process that replaces this one, and returns which of
-// the routers hold their addresses. Then call LetGo, or Resume.
+// the routers hold their addresses. Then call Detach, or Resume.
 func (s *Set) Pause() (held []config.VIP) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,8 +100,8 @@ func (s *Set) Resume() {
 	}
 }
 
-// LetGo ends all routers and leaves the addresses where they are.
-func (s *Set) LetGo() {
+// Detach ends all routers and leaves the addresses where they are.
+func (s *Set) Detach() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range s.all {

@@ -146,7 +146,7 @@ func (b *bed) start(i int, v config.VIP) *router {
 }
 
 func (b *bed) keepalived(i int, v config.VIP) *router {
-	testenv.Program(b.t, "/usr/sbin/keepalived")
+	testenv.Binary(b.t, "/usr/sbin/keepalived")
 	cmd, err := b.Keepalived(i, v, b.dir)
 	if err != nil {
 		b.t.Fatal(err)

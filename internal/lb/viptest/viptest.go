@@ -49,7 +49,7 @@ func Missing() string {
 func Require(t testing.TB) {
 	t.Helper()
 	testenv.Root(t)
-	testenv.Program(t, "nsenter")
+	testenv.Binary(t, "nsenter")
 	testenv.Command(t, "unshare", "--net", "--mount", "ip", "link", "add", "br0", "type", "bridge")
 }
 

@@ -16,7 +16,7 @@ import (
 // systemd names the lines of a unit that it takes for settings of their own and
 // does not know. So it tells which lines go on in the next.
 func TestUnitLinesAsSystemdReadsThem(t *testing.T) {
-	analyze := testenv.Program(t, "systemd-analyze")
+	analyze := testenv.Binary(t, "systemd-analyze")
 	unknown := regexp.MustCompile(`Unknown key(?: name)? '(--[a-z]+)'`)
 	const mark = "\ufeff"
 	for name, text := range map[string]string{
@@ -65,7 +65,7 @@ func TestUnitLinesAsSystemdReadsThem(t *testing.T) {
 // code that reads those of EnvironmentFile=.
 func TestEnvironmentFilesAsSystemdReadsThem(t *testing.T) {
 	const generator = "/usr/lib/systemd/user-environment-generators/30-systemd-environment-d-generator"
-	testenv.Program(t, generator)
+	testenv.Binary(t, generator)
 	for name, text := range map[string]string{
 		"plain":             "A=b\nB=c d\n",
 		"CRLF":              "A=b\r\nB=\"c\"\r\n",

@@ -38,7 +38,7 @@ func echoServer(t *testing.T, network, addr string) string {
 }
 
 func TestDial(t *testing.T) {
-	testenv.Program(t, "socat")
+	testenv.Binary(t, "socat")
 	open, shut := startSSHD(t), startSSHD(t, "AllowTcpForwarding no", "AllowStreamLocalForwarding no")
 	// A host without socat has bash only, and then no way to sockets.
 	only := t.TempDir()

@@ -38,7 +38,7 @@ type sshd struct {
 // startSSHD starts it with extra lines of sshd_config.
 func startSSHD(t testing.TB, extra ...string) *sshd {
 	t.Helper()
-	bin := testenv.Program(t, "sshd")
+	bin := testenv.Binary(t, "sshd")
 	if os.Geteuid() == 0 {
 		os.MkdirAll("/run/sshd", 0o755)
 	}

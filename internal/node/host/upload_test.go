@@ -141,7 +141,7 @@ func TestUploadBrokenOffAndResumed(t *testing.T) {
 // and has the file open that is put in place.
 func TestUploadBesideAnOldOne(t *testing.T) {
 	t.Parallel() // it waits
-	real := testenv.Program(t, "zstd")
+	real := testenv.Binary(t, "zstd")
 	s, dir := startSSHD(t), t.TempDir()
 	cfg := s.config(t)
 	cfg.test.path = dir + ":" + os.Getenv("PATH")

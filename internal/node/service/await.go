@@ -23,8 +23,8 @@ func Await(ctx context.Context, h host.Host, at layout.Layout, started []Watch, 
 	for _, w := range started {
 		if w.Silent {
 			names, young = append(names, w.Name), "yes"
-		} else if len(w.Asks) > 0 {
-			urls = append(urls, w.Asks[0].URL)
+		} else if len(w.Requests) > 0 {
+			urls = append(urls, w.Requests[0].URL)
 		}
 	}
 	if len(urls)+len(names) == 0 {

@@ -51,9 +51,9 @@ type Watch struct {
 	// Stamp is a command that prints what it has read, for what reads its files
 	// again, or has no process.
 	Stamp string
-	// Asks are questions to it while it runs. The answers are those of the shell
+	// Requests are questions to it while it runs. The answers are those of the shell
 	// command `said NAME.1`, `said NAME.2` and so on.
-	Asks []Request
+	Requests []Request
 }
 
 // Request is a question over HTTP. No certificate is verified.
@@ -118,7 +118,7 @@ func young(since time.Duration, restarts int) bool {
 
 // ProbeScript is the part of the probe that looks at services. What comes after
 // it may use the shell functions `is_up NAME`, `is_active NAME` (ready, too),
-// `recent_log NAME`, `said NAME.N` (see Watch.Asks), `unit_file UNIT` and the list $cmdlines of the services' /proc files. It needs
+// `recent_log NAME`, `said NAME.N` (see Watch.Requests), `unit_file UNIT` and the list $cmdlines of the services' /proc files. It needs
 // host.Frames.Shell, the layout's variables, and those that ProbeVars gives. More
 // is shell text that may call ask_named, see ask.sh.
 func ProbeScript(watched []Watch, more string) string {
@@ -126,7 +126,7 @@ func ProbeScript(watched []Watch, more string) string {
 	var asks, stamps strings.Builder
 	for _, w := range watched {
 		names = append(names, w.Name)
-		for i, a := range w.Asks {
+		for i, a := range w.Requests {
 			fmt.Fprintf(&asks, "! is_up %[1]s || ask %[1]s.%[2]d %[3]d \"%[4]s\" %[5]s %[6]s\n", w.Name, i+1, a.Seconds, a.URL, a.Client.Cert,
 				a.Client.Key)
 		}
@@ -168,17 +168,17 @@ func ProbeVars(wanted []*Service) map[string][]string {
 	return vars
 }
 
-// UnaskedError says that a host's service manager gave no answer, so that
+// QueryError says that a host's service manager gave no answer, so that
 // nothing is known of its services.
-type UnaskedError struct{ Said string }
+type QueryError struct{ Said string }
 
-func (e UnaskedError) Error() string { return "systemd does not respond: " + e.Said }
+func (e QueryError) Error() string { return "systemd does not respond: " + e.Said }
 
-// Unasked is an UnaskedError if the frames that ProbeScript printed are of such a host.
-func Unasked(frames map[string]string) error {
+// QueryFailure is a QueryError if the frames that ProbeScript printed are of such a host.
+func QueryFailure(frames map[string]string) error {
 	if said := strings.TrimSpace(frames["unasked"]); said != "" {
 		said, _, _ = strings.Cut(said, "\n")
-		return UnaskedError{plain.Line(said)}
+		return QueryError{plain.Line(said)}
 	}
 	return nil
 }

@@ -72,7 +72,7 @@ func TestProbeScript(t *testing.T) {
 		"LoadState=not-found\\nActiveState=inactive\\nSubState=dead\\n'\n"
 	watched := []Watch{{Name: "etcd", ServesStarting: true}, {Name: "nginx", Stamp: "echo d2"}, {Name: "kubelet", Stamp: "echo none"}}
 	frames := probed(t, dir, show, watched)
-	if err := Unasked(frames); err != nil {
+	if err := QueryFailure(frames); err != nil {
 		t.Error(err)
 	}
 	if strings.TrimSpace(frames["more"]) != "etcd up\nnginx up\nnginx active" {
@@ -87,14 +87,14 @@ func TestProbeScript(t *testing.T) {
 // A systemd that does not answer is no host without services.
 func TestUnasked(t *testing.T) {
 	frames := probed(t, t.TempDir(), "#!/bin/sh\necho 'Failed to connect to bus: Connection refused' >&2; exit 1\n", []Watch{{Name: "etcd"}})
-	if err := Unasked(frames); err == nil || err.Error() != "systemd does not respond: Failed to connect to bus: Connection refused" {
+	if err := QueryFailure(frames); err == nil || err.Error() != "systemd does not respond: Failed to connect to bus: Connection refused" {
 		t.Error(err)
 	}
 	dir := t.TempDir()
 	once := "#!/bin/sh\n[ -e " + dir + "/asked ] || { : >" + dir + "/asked; exit 1; }\n" +
 		"printf 'MainPID=0\nId=etcd.service\nLoadState=loaded\nActiveState=active\nSubState=running\n'\n"
 	frames = probed(t, dir, once, []Watch{{Name: "etcd"}})
-	if err := Unasked(frames); err != nil || !Read(frames, []Watch{{Name: "etcd"}})["etcd"].Installed {
+	if err := QueryFailure(frames); err != nil || !Read(frames, []Watch{{Name: "etcd"}})["etcd"].Installed {
 		t.Errorf("%v: it answered the second time", err)
 	}
 }
@@ -128,7 +128,7 @@ func probed(t *testing.T, dir, systemctl string, watched []Watch) map[string]str
 // sshd gives the proxies of /etc/environment to every command, often without
 // 127.0.0.1 in no_proxy: what runs here is asked here nevertheless.
 func TestAsksWithoutProxy(t *testing.T) {
-	testenv.Program(t, "curl")
+	testenv.Binary(t, "curl")
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok") }))
 	defer server.Close()
 	nobody, err := net.Listen("tcp", "127.0.0.1:0")

@@ -34,7 +34,7 @@ func (Systemd) Begin(names []string) string {
 	own := layout.Quorate()
 	return fmt.Sprintf("for d in %[2]s %[3]s %[3]s/*/ %[4]s; do [ ! -d \"$d\" ] || chmod go+rx \"$d\"; done\n"+
 		"systemctl unmask -q --no-reload%[1]s; systemctl enable -q --no-reload%[1]s; systemctl daemon-reload\n",
-		strings.Join(units, ""), own.State, own.Programs, own.Store)
+		strings.Join(units, ""), own.State, own.BinDir, own.Store)
 }
 
 // Apply never waits: a member of etcd starts only once its peers do.

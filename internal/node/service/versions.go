@@ -72,8 +72,8 @@ const (
 	notifyInterval = "experimental-watch-progress-notify-interval"
 )
 
-// Mended says that a flag is kubeadm's, and is renamed or taken out with the version that has lost it.
-func Mended(flag string) bool {
+// IsMigrated says that a flag is kubeadm's, and is renamed or taken out with the version that has lost it.
+func IsMigrated(flag string) bool {
 	return flag == PauseFlag || flag == corruptCheck || flag == notifyInterval
 }
 

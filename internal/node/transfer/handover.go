@@ -34,8 +34,8 @@ type Notes struct {
 // each other: enough to fill a line, few enough that a file is soon there for the others.
 const streams = 4
 
-// Depot knows who has what during one run.
-type Depot struct {
+// Distributor knows who has what during one run.
+type Distributor struct {
 	// Port is where hosts listen for each other.
 	Port string
 
@@ -59,7 +59,7 @@ func (o *owner) gives(f File, to Peer) bool {
 }
 
 // Has notes that a host has a file with this digest at a path.
-func (d *Depot) Has(p Peer, sum, at string) {
+func (d *Distributor) Has(p Peer, sum, at string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	i := slices.IndexFunc(d.owners, func(o *owner) bool { return o.Name() == p.Name() })
@@ -71,13 +71,13 @@ func (d *Depot) Has(p Peer, sum, at string) {
 }
 
 // Held says whether a host has a file.
-func (d *Depot) Held(f File) bool {
+func (d *Distributor) Held(f File) bool {
 	_, at := d.holder(f)
 	return at != ""
 }
 
 // holder is a host that has a file, and where; "": none.
-func (d *Depot) holder(f File) (from Peer, at string) {
+func (d *Distributor) holder(f File) (from Peer, at string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, o := range d.owners {
@@ -89,15 +89,15 @@ func (d *Depot) holder(f File) (from Peer, at string) {
 }
 
 // wake lets those go on who wait for a change. The lock is held.
-func (d *Depot) wake() {
+func (d *Distributor) wake() {
 	if d.changed != nil {
 		close(d.changed)
 	}
 	d.changed = make(chan struct{})
 }
 
-// Bring brings files to a host, each from another host that has it, or from here.
-func (d *Depot) Bring(ctx context.Context, to Peer, files []File, n Notes) error {
+// Deliver brings files to a host, each from another host that has it, or from here.
+func (d *Distributor) Deliver(ctx context.Context, to Peer, files []File, n Notes) error {
 	left, done, total := slices.Clone(files), int64(0), int64(0)
 	for _, f := range files {
 		total += f.Size
@@ -141,7 +141,7 @@ func (d *Depot) Bring(ctx context.Context, to Peer, files []File, n Notes) error
 
 // next is what to do now: fetch files from another host, send one from here, or wait for a
 // change. What nobody has yet comes first, for the line is what takes long.
-func (d *Depot) next(to Peer, left []File) (from *owner, now []File, changed <-chan struct{}) {
+func (d *Distributor) next(to Peer, left []File) (from *owner, now []File, changed <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.changed == nil {
@@ -170,7 +170,7 @@ func (d *Depot) next(to Peer, left []File) (from *owner, now []File, changed <-c
 }
 
 // send sends a file from here.
-func (d *Depot) send(ctx context.Context, to Peer, f File) (err error) {
+func (d *Distributor) send(ctx context.Context, to Peer, f File) (err error) {
 	defer func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
@@ -194,7 +194,7 @@ func (d *Depot) send(ctx context.Context, to Peer, f File) (err error) {
 var errElsewhere = errors.New("not from this host")
 
 // fetch lets a host fetch files from another one.
-func (d *Depot) fetch(ctx context.Context, from *owner, to Peer, files []File, n Notes) error {
+func (d *Distributor) fetch(ctx context.Context, from *owner, to Peer, files []File, n Notes) error {
 	d.mu.Lock()
 	paths := lists.Map(files, func(f File) string { return from.at[f.SHA256] })
 	d.mu.Unlock()

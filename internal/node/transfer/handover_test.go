@@ -63,7 +63,7 @@ func (m *machine) Upload(_ context.Context, b host.Blob, at string) (int64, erro
 
 // bed has hosts on addresses of loopback, and files to bring to them.
 type bed struct {
-	depot *Depot
+	depot *Distributor
 	hosts []*machine
 	mu    sync.Mutex
 	said  []string
@@ -71,15 +71,15 @@ type bed struct {
 }
 
 func newBed(t *testing.T, hosts, files int) *bed {
-	testenv.Program(t, "systemd-socket-activate")
-	testenv.Program(t, "curl")
+	testenv.Binary(t, "systemd-socket-activate")
+	testenv.Binary(t, "curl")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, port, _ := net.SplitHostPort(l.Addr().String())
 	l.Close()
-	b := &bed{depot: &Depot{Port: port}}
+	b := &bed{depot: &Distributor{Port: port}}
 	for i := range hosts {
 		b.hosts = append(b.hosts, &machine{Fake: hosttest.New(fmt.Sprint("h", i+1)), dir: t.TempDir(), filter: strings.NewReplacer()})
 	}
@@ -101,7 +101,7 @@ func (b *bed) bring(ctx context.Context, i int) error {
 	for _, f := range b.files {
 		files = append(files, File{f, filepath.Join(b.hosts[i].dir, "store", f.SHA256, filepath.Base(f.Path))})
 	}
-	return b.depot.Bring(ctx, b.peer(i), files, Notes{Progress: func(int64, int64) {}, Say: func(format string, args ...any) {
+	return b.depot.Deliver(ctx, b.peer(i), files, Notes{Progress: func(int64, int64) {}, Say: func(format string, args ...any) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.said = append(b.said, fmt.Sprintf(format, args...))
@@ -255,7 +255,7 @@ func TestRelay(t *testing.T) {
 	f.Path = ""
 	b.depot.Has(b.peer(0), f.SHA256, b.files[0].Path)
 	b.depot.apart = map[string]bool{"h2": true}
-	if err := b.depot.Bring(t.Context(), b.peer(1), []File{f}, Notes{}); err != nil || len(b.hosts[1].sent) != 1 {
+	if err := b.depot.Deliver(t.Context(), b.peer(1), []File{f}, Notes{}); err != nil || len(b.hosts[1].sent) != 1 {
 		t.Errorf("%v, sent %q", err, b.hosts[1].sent)
 	}
 	f.SHA256 = "0" + f.SHA256[1:]

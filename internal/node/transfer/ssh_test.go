@@ -17,7 +17,7 @@ import (
 // connect begins an OpenSSH server on loopback and logs in, as root, several times.
 func connect(t *testing.T, port string, names ...string) (out []host.Host) {
 	testenv.Root(t)
-	sshd := testenv.Program(t, "sshd")
+	sshd := testenv.Binary(t, "sshd")
 	dir := t.TempDir()
 	for _, name := range []string{"id", "host"} {
 		if out, err := exec.Command("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", filepath.Join(dir, name)).CombinedOutput(); err != nil {
@@ -75,7 +75,7 @@ func TestOverSSH(t *testing.T) {
 		files = append(files, File{f, filepath.Join(store, f.SHA256)})
 	}
 	say := func(format string, args ...any) { t.Errorf(format, args...) }
-	if err := b.depot.Bring(t.Context(), Peer{hosts[1], "127.0.0.2"}, files, Notes{Say: say}); err != nil {
+	if err := b.depot.Deliver(t.Context(), Peer{hosts[1], "127.0.0.2"}, files, Notes{Say: say}); err != nil {
 		t.Fatal(err)
 	}
 	for _, f := range files {

@@ -17,7 +17,7 @@ import (
 
 // proxy is an nginx or HAProxy on a host.
 type proxy struct {
-	Program  string
+	Binary   string
 	Manifest string   // the path of its static pod manifest, or
 	Unit     string   // its systemd unit
 	Config   string   // the host path of the file that lists the API servers
@@ -54,7 +54,7 @@ func (s Seen) proxies() (out []proxy) {
 	for _, program := range proxyPrograms {
 		for _, file := range slices.Sorted(maps.Keys(pods)) {
 			if c, found := lists.Find(pods[file].Spec.Containers, func(c corev1.Container) bool { return runs(c, program) }); found {
-				p := proxy{Program: program, Manifest: file}
+				p := proxy{Binary: program, Manifest: file}
 				p.files, p.dirs = hostPaths(pods[file], c, proxyConfigs(program, slices.Concat([]string{program}, c.Command, c.Args)))
 				out = append(out, p)
 			}
@@ -62,7 +62,7 @@ func (s Seen) proxies() (out []proxy) {
 		for _, p := range s.Processes {
 			if p.Name == program && p.Unit != "" {
 				files := proxyConfigs(program, p.Argv)
-				out = append(out, proxy{Program: program, Unit: p.Unit, files: files, dirs: files}) // haproxy -f also takes a directory
+				out = append(out, proxy{Binary: program, Unit: p.Unit, files: files, dirs: files}) // haproxy -f also takes a directory
 			}
 		}
 	}
@@ -112,7 +112,7 @@ func (s Seen) apiProxy(port string, isAPIServer func(address string) bool) (prox
 		others := lists.Where(slices.Sorted(maps.Keys(s.Balancers)), func(file string) bool { return slices.Contains(p.dirs, path.Dir(file)) })
 		for _, file := range slices.Concat(p.files, others) {
 			text := s.Balancers[file]
-			if (s.listens(port) == p.Program || listens.MatchString(text)) && slices.ContainsFunc(backends(text), isAPIServer) {
+			if (s.listens(port) == p.Binary || listens.MatchString(text)) && slices.ContainsFunc(backends(text), isAPIServer) {
 				p.Config = file
 				return p, true
 			}
@@ -141,7 +141,7 @@ func (p proxy) String() string {
 	if p.Manifest == "" {
 		started = "unit " + p.Unit
 	}
-	return p.Program + " (" + started + ", " + p.Config + ")"
+	return p.Binary + " (" + started + ", " + p.Config + ")"
 }
 
 // virtualIP returns the program that manages a virtual IP on the host, or "".

@@ -21,7 +21,7 @@ type Report struct {
 	Topology     string        `json:"topology"`
 	Etcd         string        `json:"etcd"`
 	Endpoint     string        `json:"endpoint"`  // kubeadm's; empty if there is none
-	FrontDoor    string        `json:"frontDoor"` // how the nodes reach the API servers
+	LoadBalancer string        `json:"frontDoor"` // how the nodes reach the API servers
 	PodDNS       string        `json:"podDNS"`
 	Versions     []Version     `json:"versions"`
 	Hosts        []HostReport  `json:"hosts"`
@@ -95,7 +95,7 @@ func (f Survey) Make() (text []byte, r Report, err error) {
 func (m *maker) report() Report {
 	r := Report{Cluster: m.file.Metadata.Name, From: m.file.Spec.Adopted.From,
 		Topology: cmp.Or(m.file.Spec.Etcd.Topology, spec.TopologyStacked),
-		Endpoint: m.endpoint(), FrontDoor: m.access, Versions: m.running(), Hosts: []HostReport{},
+		Endpoint: m.endpoint(), LoadBalancer: m.access, Versions: m.running(), Hosts: []HostReport{},
 		Certificates: []Certificate{}, Differences: []Difference{}, Workloads: []string{}, CNI: []string{},
 		Webhooks:    append([]string{}, m.API.Webhooks...),
 		APIServices: append([]string{}, m.API.APIServices...), References: []Reference{}, Kept: leftAsFound, Missing: missing}

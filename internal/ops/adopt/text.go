@@ -48,7 +48,7 @@ func (r Report) Text() string {
 func (r Report) overview(b *strings.Builder, hosts []HostReport) {
 	fmt.Fprintf(b, "Cluster %s: Kubernetes %s, set up by %s\n", r.Cluster, r.Kubernetes, cmp.Or(r.Tool, r.From))
 	fmt.Fprintf(b, "  etcd: %s\n  endpoint: %s\n  API access: %s\n  pod DNS: %s\n\n", r.Etcd, cmp.Or(r.Endpoint, "none"),
-		r.FrontDoor, r.PodDNS)
+		r.LoadBalancer, r.PodDNS)
 	var table plain.Table
 	table.Row("NAME", "ROLES", "ADDRESS", "OS", "RUNTIME", "KUBELET CONNECTS TO")
 	for _, h := range hosts {

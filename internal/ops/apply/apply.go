@@ -53,7 +53,7 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := engine.Whole(targets)
+	p := engine.CombinedPlan(targets)
 	if p.Notes = append(p.Notes, first.Notes()...); len(p.Stages) > 0 {
 		p.Notes = append(p.Notes, first.ChangeNotes()...)
 	}

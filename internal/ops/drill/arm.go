@@ -156,7 +156,7 @@ func (r *Runner) Undo(ctx context.Context) (did []string, err error) {
 		}
 	}
 	did, err = r.undo(ctx, ids)
-	n, left := r.Tidy(ctx)
+	n, left := r.Cleanup(ctx)
 	if n > 0 {
 		did = append(did, fmt.Sprintf("removed %d probe objects", n))
 	}

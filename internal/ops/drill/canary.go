@@ -111,8 +111,8 @@ func (c *canary) readyOn(ctx context.Context, api *kubeapi.Client) (nodes []mode
 	return nodes
 }
 
-// Tidy takes the canary and the ConfigMaps of probes out of the cluster, and counts them.
-func (r *Runner) Tidy(ctx context.Context) (n int, err error) {
+// Cleanup takes the canary and the ConfigMaps of probes out of the cluster, and counts them.
+func (r *Runner) Cleanup(ctx context.Context) (n int, err error) {
 	const left = "probe objects may be left in kube-system: %w; next: quorate drill undo"
 	ob, err := r.Engine.Observe(ctx)
 	if err != nil {

@@ -47,13 +47,13 @@ spec:
 	if err != nil {
 		t.Fatal(err)
 	}
-	sc := &Setup{Observation: &observe.Observation{Goal: g, Have: g.Want.Clone()}, Natures: map[model.HostID]Nature{},
+	sc := &Setup{Observation: &observe.Observation{Goal: g, Have: g.Want.Clone()}, Natures: map[model.HostID]HostInfo{},
 		Leases: map[model.Component]Lease{model.ControllerManager: {Holder: "cp2", For: 15 * time.Second}},
 		DNS:    map[model.HostID][]string{"w1": {"a"}, "w2": {"b"}}}
 	sc.Have.Leader = "cp1"
-	sc.Door, _ = component.OnSilence(g.Base)
+	sc.LocalLB, _ = component.FailoverTimesOf(g.Base)
 	for id := range g.Hosts {
-		sc.Natures[id] = Nature{NFT: true, Container: true, Settings: map[string]string{}}
+		sc.Natures[id] = HostInfo{NFT: true, Container: true, Settings: map[string]string{}}
 	}
 	return sc
 }
@@ -235,7 +235,7 @@ func TestDeposedLeaderIsWaitedFor(t *testing.T) {
 // A missed prediction comes with the host whose programs had to wait, where its kernel tells.
 func TestCrowdedHostIsNamed(t *testing.T) {
 	at := func(boot, up, waited string) *Setup {
-		return &Setup{Natures: map[model.HostID]Nature{"cp1": {Boot: boot, Settings: map[string]string{"up": up, "waited": waited}},
+		return &Setup{Natures: map[model.HostID]HostInfo{"cp1": {Boot: boot, Settings: map[string]string{"up": up, "waited": waited}},
 			"w1": {Settings: map[string]string{"up": up}}}}
 	}
 	slow, before := seconds.Seconds(2*time.Second), at("a", "100.00s", "5000000us")

@@ -164,12 +164,12 @@ func (p *forecast) etcd(f Fault) {
 		if f.Action == Stop {
 			change, why = redial, "the etcd leader transfers leadership"
 		} else {
-			p.raise(change+p.Door.Interval, why, PodAPI)
+			p.raise(change+p.LocalLB.Interval, why, PodAPI)
 		}
-		if p.Door.EtcdReset {
+		if p.LocalLB.EtcdReset {
 			change, why = change+redial, why+", and API servers reconnect"
 		}
-		p.raise(change+p.Door.Interval, why, clients...)
+		p.raise(change+p.LocalLB.Interval, why, clients...)
 	}
 	for _, id := range p.serving {
 		switch h := p.Have.Hosts[id]; {
@@ -181,7 +181,7 @@ func (p *forecast) etcd(f Fault) {
 		case !f.silent():
 			p.raise(redial, "API servers connect to another member", clients...)
 		case id == f.Host || !h.Runs(model.Etcd):
-			p.raise(p.Door.Standing+p.Door.Interval, "load balancers take the member out of rotation", clients...)
+			p.raise(p.LocalLB.Standing+p.LocalLB.Interval, "load balancers take the member out of rotation", clients...)
 		}
 	}
 }
@@ -192,16 +192,16 @@ func (p *forecast) apiServer(f Fault) {
 		return
 	}
 	itself, balancer := f.takes(model.APIServer), slices.Contains(model.Balancers, f.Of)
-	switch checked := p.Door.Interval > 0; {
+	switch checked := p.LocalLB.Interval > 0; {
 	case itself && f.Action == Stop:
 	case itself && !f.silent():
-		p.raise(p.Door.Interval, "connections to the API server break and are reopened", clients...)
+		p.raise(p.LocalLB.Interval, "connections to the API server break and are reopened", clients...)
 	case itself && !checked:
 		p.raise(traffic.GivesUp, "clients time out their connections to the API server", clients...)
 	case itself && f.Action != Partition, balancer && f.lasts() && !f.silent():
-		p.raise(p.Door.Standing, "load balancers take the API server out of rotation", clients...)
+		p.raise(p.LocalLB.Standing, "load balancers take the API server out of rotation", clients...)
 	case balancer && !f.lasts():
-		p.raise(p.Door.Standing, "load balancers take the API server out of rotation", clients...)
+		p.raise(p.LocalLB.Standing, "load balancers take the API server out of rotation", clients...)
 		p.raise(backOff, "the API server reconnects to etcd with backoff", PodAPI)
 		return
 	case !itself && !balancer && f.Of != model.Etcd: // another fault is the cause
@@ -210,7 +210,7 @@ func (p *forecast) apiServer(f Fault) {
 		p.raise(open, "no quorate health check takes an API server without etcd out of rotation", clients...)
 	default:
 		unready := p.timeout(model.APIServer, "etcd-readycheck-timeout", 2*time.Second) * 3 / 2
-		p.raise(max(p.Door.CutOff, unready)+p.Door.Standing, "the API server detects that etcd is unavailable and is taken out of rotation",
+		p.raise(max(p.LocalLB.CutOff, unready)+p.LocalLB.Standing, "the API server detects that etcd is unavailable and is taken out of rotation",
 			clients...)
 	}
 	listed := endpointLease + endpointTidy + proxySync

@@ -56,7 +56,7 @@ type lane struct {
 // gap is the lane's figure. A Service spreads requests, so that there only some of them fail.
 func (l lane) gap(from, to time.Duration) time.Duration {
 	if l.of == PodAPI || l.of == Service || l.of == DNS {
-		return l.Spell(from, to)
+		return l.LongestFailure(from, to)
 	}
 	return l.Wait(from, to)
 }
@@ -66,7 +66,7 @@ func (l lane) calm(from, to time.Duration) bool {
 	if l.of == Leadership { // a lease is renewed now and then
 		return l.Lane(max(from, to-renewal), to).Requests > 0
 	}
-	return l.Spell(from, to) == 0 && l.Wait(from, to) < min(time.Second, (to-from)*2/3)
+	return l.LongestFailure(from, to) == 0 && l.Wait(from, to) < min(time.Second, (to-from)*2/3)
 }
 
 func (p *probes) now() time.Duration { return time.Since(p.epoch) }

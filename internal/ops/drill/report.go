@@ -38,15 +38,15 @@ type Drill struct {
 	Held     seconds.Seconds `json:"heldSeconds,omitempty"`
 	Took     seconds.Seconds `json:"tookSeconds,omitempty"` // with the wait for a whole cluster
 	Writes   *WriteCheck     `json:"writes,omitempty"`
-	Crowded  *Crowded        `json:"processorWait,omitempty"`
+	Crowded  *CPUPressure    `json:"processorWait,omitempty"`
 	Lanes    []traffic.Lane  `json:"lanes,omitempty"`
 
 	faults []Fault
 	leases []model.Component
 }
 
-// Crowded says for how much of a drill's time some program of a host waited for a processor.
-type Crowded struct {
+// CPUPressure says for how much of a drill's time some program of a host waited for a processor.
+type CPUPressure struct {
 	Host    model.HostID `json:"host"`
 	Percent int          `json:"percent"`
 }

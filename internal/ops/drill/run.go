@@ -203,7 +203,7 @@ var errInterrupted = errors.New("it was interrupted")
 
 // watch returns when the faults have been held long enough, or with what is far worse than predicted.
 func (t *trial) watch(ctx context.Context) error {
-	const window = traffic.Lull + patience
+	const window = traffic.QuietPeriod + patience
 	made, least := t.now(), window
 	if slices.ContainsFunc(t.Figures, func(f Figure) bool { return f.Predicted == 0 }) ||
 		slices.ContainsFunc(t.faults, func(f Fault) bool { return f.Action == Stop }) { // a service may take its time to stop
@@ -264,7 +264,7 @@ func (t *trial) conclude() {
 
 // uneasy are the lanes that have not gone well of late.
 func (p *probes) uneasy() []lane {
-	return slices.DeleteFunc(slices.Clone(p.lanes), func(l lane) bool { return l.calm(p.now()-traffic.Lull, p.now()) })
+	return slices.DeleteFunc(slices.Clone(p.lanes), func(l lane) bool { return l.calm(p.now()-traffic.QuietPeriod, p.now()) })
 }
 
 // heal waits until the cluster is seen whole, hosts that were to boot have, and all probes go well.

@@ -28,18 +28,18 @@ import (
 // Setup is an observation with what more a drill must know.
 type Setup struct {
 	*observe.Observation
-	Natures    map[model.HostID]Nature
+	Natures    map[model.HostID]HostInfo
 	Leases     map[model.Component]Lease
 	DNS        map[model.HostID][]string // the UIDs of CoreDNS's pods
 	DNSImage   string
 	DNSNoticed time.Duration // until a pod of it that does not answer is not ready
-	Door       component.Silence
+	LocalLB    component.FailoverTimes
 	// Flaws are what keeps the cluster from being whole.
 	Flaws []string
 }
 
-// Nature is what a host tells of itself.
-type Nature struct {
+// HostInfo is what a host tells of itself.
+type HostInfo struct {
 	Container, NFT bool
 	Boot           string
 	Settings       map[string]string // the time-outs of its running processes: "etcd/election-timeout"
@@ -75,9 +75,9 @@ func (r *Runner) Survey(ctx context.Context) (*Setup, error) {
 	if err != nil {
 		return nil, err
 	}
-	sc := &Setup{Observation: ob, Natures: map[model.HostID]Nature{}, Leases: map[model.Component]Lease{}, DNS: map[model.HostID][]string{},
+	sc := &Setup{Observation: ob, Natures: map[model.HostID]HostInfo{}, Leases: map[model.Component]Lease{}, DNS: map[model.HostID][]string{},
 		Flaws: status.Of(ob, nil, "not planned", time.Now()).Problems}
-	if sc.Door, err = component.OnSilence(ob.Goal.Base); err != nil {
+	if sc.LocalLB, err = component.FailoverTimesOf(ob.Goal.Base); err != nil {
 		return nil, err
 	}
 	var mu sync.Mutex
@@ -95,7 +95,7 @@ func (r *Runner) Survey(ctx context.Context) (*Setup, error) {
 			return
 		}
 		is := service.Pairs(out, "=")
-		sc.Natures[id] = Nature{Container: is["container"] != "", NFT: is["nft"] != "", Boot: is["boot"], Settings: is}
+		sc.Natures[id] = HostInfo{Container: is["container"] != "", NFT: is["nft"] != "", Boot: is["boot"], Settings: is}
 		if is["left"] != "" {
 			sc.flaw(fmt.Errorf("%s has drill state; unless a drill is running, run quorate drill undo", id))
 		}
@@ -132,7 +132,7 @@ func (sc *Setup) deposed(before *Setup) (said []string) {
 }
 
 // crowded is the host whose programs have waited longest for a processor since an earlier scene, as far as kernels tell.
-func (sc *Setup) crowded(before *Setup) (most *Crowded) {
+func (sc *Setup) crowded(before *Setup) (most *CPUPressure) {
 	for _, id := range slices.Sorted(maps.Keys(sc.Natures)) {
 		is, was := sc.Natures[id], before.Natures[id]
 		since := func(key string) time.Duration {
@@ -145,7 +145,7 @@ func (sc *Setup) crowded(before *Setup) (most *Crowded) {
 		}
 		if up, waited := since("up"), since("waited"); up > 0 && waited > 0 {
 			if percent := min(100, int(100*waited/up)); most == nil || percent > most.Percent {
-				most = &Crowded{id, percent}
+				most = &CPUPressure{id, percent}
 			}
 		}
 	}

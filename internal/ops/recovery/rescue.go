@@ -51,10 +51,10 @@ func (r Request) Refuse(ob *observe.Observation) error {
 	case !ob.Have.Bootstrapped():
 		return fmt.Errorf("%w: this cluster has no etcd yet; `%s` creates it", ErrRefused, r.Command("apply"))
 	case ob.Shared == nil && len(silent) == len(ob.Have.Hosts):
-		return fmt.Errorf("%w: %s\netcd's state is unknown; it may be healthy", ErrRefused, strings.Join(status.Unasked(ob), "\n"))
+		return fmt.Errorf("%w: %s\netcd's state is unknown; it may be healthy", ErrRefused, strings.Join(status.QueryFailures(ob), "\n"))
 	case ob.Shared == nil:
 		return fmt.Errorf("%w: %s", ErrRefused,
-			strings.Join(append(status.Unasked(ob), "no reachable control plane node holds the cluster's keys"), "\n"))
+			strings.Join(append(status.QueryFailures(ob), "no reachable control plane node holds the cluster's keys"), "\n"))
 	case r.Host == "" && len(barred(ob.Have)) > 0:
 		return fmt.Errorf("%w: %s could not be queried and may still be serving: `%s` shows why; fix that first, or choose a host with --host",
 			ErrRefused,
@@ -68,7 +68,7 @@ func (r Request) Refuse(ob *observe.Observation) error {
 
 // barred are the members of etcd that are not silent, and could not be asked.
 func barred(c model.Cluster) []model.HostID {
-	return slices.DeleteFunc(c.SilentMembers(), func(id model.HostID) bool { return c.Hosts[id].Silent })
+	return slices.DeleteFunc(c.UnresponsiveMembers(), func(id model.HostID) bool { return c.Hosts[id].Unresponsive })
 }
 
 // begun is the recovery that an earlier run of this command has recorded and

@@ -99,7 +99,7 @@ func leaveOut(dead []model.HostID) string {
 
 func (s *Status) balancer(ob *observe.Observation) {
 	g := ob.Goal
-	on, err := component.OnSilence(g.Base)
+	on, err := component.FailoverTimesOf(g.Base)
 	if err != nil {
 		s.Balancer.Why = err.Error()
 		return

@@ -22,7 +22,7 @@ func (s *Status) clients(ob *observe.Observation) {
 		s.problem("kube-proxy is crash-looping on %s, so Service endpoints are not updated there; check its log: "+
 			"kubectl -n kube-system logs -l k8s-app=kube-proxy --previous", strings.Join(looping, ", "))
 	}
-	if ends := ob.DNSEnds(); ends != "" {
+	if ends := ob.DNSCrashes(); ends != "" {
 		s.problem("%s", ends)
 	}
 	if ob.Goal.File.Spec.VIPAddress() != "" { // said among the load balancers

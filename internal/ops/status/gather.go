@@ -31,8 +31,8 @@ func (s *Status) unasked(ob *observe.Observation) {
 	s.blind = asked == 0 && len(says) > 0
 }
 
-// Unasked says why hosts could not be asked, each reason once.
-func Unasked(ob *observe.Observation) []string {
+// QueryFailures says why hosts could not be asked, each reason once.
+func QueryFailures(ob *observe.Observation) []string {
 	says, _ := unasked(ob, func(model.HostID) bool { return true })
 	return says
 }
@@ -75,7 +75,7 @@ func (s *Status) hosts(ob *observe.Observation, changes map[model.HostID]int) {
 		switch {
 		case m.Unlisted && ob.API.Err == nil: // said below
 		case f.Err != nil && !ok:
-			if _, left := ob.API.Left(id); left && !m.Silent {
+			if _, left := ob.API.Left(id); left && !m.Unresponsive {
 				s.note("%s was removed from the file, and its cleanup is not verified because it could not be queried: %s", id, h.Why)
 			} else if left {
 				s.note("%s was removed from the file, and its cleanup is not verified: %s; bring it back and apply, or run quorate forget %s", id,
@@ -99,7 +99,7 @@ func (s *Status) hosts(ob *observe.Observation, changes map[model.HostID]int) {
 		s.Hosts = append(s.Hosts, h)
 	}
 	s.Notes = slices.Concat(s.Notes, ob.MissingKeys(), ob.JoinedByOthers())
-	for _, twins := range ob.Twins() {
+	for _, twins := range ob.SameMachines() {
 		s.note("%s have the same machine-id, because they are clones of one machine or the ID was copied; "+
 			"generate a new one on all but one of them: %s",
 			list(twins), observe.NewMachineID)
@@ -135,7 +135,7 @@ func (s *Status) units(ob *observe.Observation, id model.HostID, h *Host) {
 }
 
 func (s *Status) api(ob *observe.Observation) {
-	s.APIServers, s.FrontDoors, s.LoadBalancers, s.Nodes = []APIServer{}, []FrontDoor{}, []LoadBalancer{}, []Node{}
+	s.APIServers, s.LocalLBs, s.LoadBalancers, s.Nodes = []APIServer{}, []LocalLB{}, []LoadBalancer{}, []Node{}
 	if ob.Have.CAsCreated.Is(false) {
 		return
 	}
@@ -154,11 +154,11 @@ func (s *Status) api(ob *observe.Observation) {
 			}
 			s.APIServers = append(s.APIServers, a)
 		}
-		if want := ob.Goal.Hosts[id]; h.Runs(model.HAProxy) || want != nil && want.Scene.Holds() {
+		if want := ob.Goal.Hosts[id]; h.Runs(model.HAProxy) || want != nil && want.Inputs.Holds() {
 			s.LoadBalancers = append(s.LoadBalancers, s.shared(ob, id))
 		}
 		if h.Roles.Node() && (ob.Goal.File.Spec.LoadBalancer.OnEveryHost() || h.HasLocalLB()) || h.Roles.Has(model.NoNode) && h.HasLocalLB() {
-			s.FrontDoors = append(s.FrontDoors, FrontDoor{Host: id, Asked: f.Err == nil, Up: h.HasLocalLB(), Backends: ids(h.Backends)})
+			s.LocalLBs = append(s.LocalLBs, LocalLB{Host: id, Asked: f.Err == nil, Up: h.HasLocalLB(), Backends: ids(h.Backends)})
 		}
 		if h.Roles.Node() || h.Node.Registered.Is(true) {
 			s.Nodes = append(s.Nodes, s.node(ob, id))

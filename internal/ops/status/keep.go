@@ -25,7 +25,7 @@ func (s *Status) keep(ob *observe.Observation, now time.Time) {
 	}
 	for _, id := range ob.Goal.IDs() {
 		f := ob.Facts[id]
-		k := f.Keeper
+		k := f.Agent
 		if k.Timer.Digest != "" && !k.Timer.Valid {
 			s.note("%s: the maintenance timer is disabled, or its binary is missing; run quorate apply", id)
 		}

@@ -9,7 +9,7 @@ import (
 func localRoutes(g *goal.Goal) string {
 	count := map[component.Proxy]int{}
 	for _, h := range g.Hosts {
-		count[h.Scene.Proxy]++
+		count[h.Inputs.Proxy]++
 	}
 	const own = "control plane nodes use their own API server"
 	switch adopted, ours := count[component.AdoptedProxy] > 0, count[component.OwnProxy] > 0; {

@@ -29,8 +29,8 @@ func (s *Status) shared(ob *observe.Observation, id model.HostID) LoadBalancer {
 // virtual judges who holds the virtual address. On a host that does not answer it
 // may be, too.
 func (s *Status) virtual(ob *observe.Observation) {
-	s.VirtualAddress = ob.Goal.File.Spec.VIPAddress()
-	if s.VirtualAddress == "" || len(s.LoadBalancers) == 0 {
+	s.VIP = ob.Goal.File.Spec.VIPAddress()
+	if s.VIP == "" || len(s.LoadBalancers) == 0 {
 		return
 	}
 	holders, unseen := []string{}, false
@@ -47,14 +47,14 @@ func (s *Status) virtual(ob *observe.Observation) {
 	switch {
 	case len(holders) == 0 && !unseen && len(s.Serving) > 0:
 		hosts := lists.Map(s.LoadBalancers, func(b LoadBalancer) string { return string(b.Host) })
-		s.problem("no host holds %s; check journalctl -u %s on %s", s.VirtualAddress, ob.Goal.Layout.Unit(keeper(ob)),
+		s.problem("no host holds %s; check journalctl -u %s on %s", s.VIP, ob.Goal.Layout.Unit(keeper(ob)),
 			strings.Join(hosts, ", "))
 	case len(holders) > 1:
 		s.problem("%s hold %s at the same time: they do not receive each other's VRRP advertisements (IP protocol 112); "+
 			"check the firewalls between them",
-			strings.Join(holders, " and "), s.VirtualAddress)
+			strings.Join(holders, " and "), s.VIP)
 	case len(able) == 1 && len(s.LoadBalancers) > 1 && !unseen:
-		s.note("only %s can hold %s: losing it takes down the virtual IP", able[0], s.VirtualAddress)
+		s.note("only %s can hold %s: losing it takes down the virtual IP", able[0], s.VIP)
 	}
 }
 

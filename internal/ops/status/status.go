@@ -39,16 +39,16 @@ type Status struct {
 	Hosts      []Host      `json:"hosts"`
 	Etcd       Etcd        `json:"etcd"`
 	APIServers []APIServer `json:"apiServers"`
-	FrontDoors []FrontDoor `json:"frontDoors"`
+	LocalLBs   []LocalLB   `json:"frontDoors"`
 	// LoadBalancers are those on hosts of their own.
 	LoadBalancers []LoadBalancer `json:"loadBalancers"`
-	// VirtualAddress is the one that they share; "": they share none.
-	VirtualAddress string            `json:"virtualAddress,omitempty"`
-	Nodes          []Node            `json:"nodes"`
-	Certificates   []Certificate     `json:"certificates"`
-	Versions       []Version         `json:"versions"` // of what runs, beside the file's
-	Keep           []Kept            `json:"keep"`
-	Drills         []kubeapi.Verdict `json:"drills,omitempty"`
+	// VIP is the one that they share; "": they share none.
+	VIP          string            `json:"virtualAddress,omitempty"`
+	Nodes        []Node            `json:"nodes"`
+	Certificates []Certificate     `json:"certificates"`
+	Versions     []Version         `json:"versions"` // of what runs, beside the file's
+	Keep         []Kept            `json:"keep"`
+	Drills       []kubeapi.Verdict `json:"drills,omitempty"`
 
 	blind bool // no host of the file could be asked
 }
@@ -84,8 +84,8 @@ type APIServer struct {
 	Why   string         `json:"why,omitempty"`
 }
 
-// FrontDoor is the balancer of one host.
-type FrontDoor struct {
+// LocalLB is the balancer of one host.
+type LocalLB struct {
 	Host     model.HostID   `json:"host"`
 	Asked    bool           `json:"asked"`
 	Up       bool           `json:"up"`
@@ -265,7 +265,7 @@ func tolerance(c model.Cluster, h model.Health) string {
 	for what, hosts := range by.All() {
 		says = append(says, "losing "+either(hosts)+" "+what)
 	}
-	if away := c.Unasked(); len(away) > 0 {
+	if away := c.NotQueried(); len(away) > 0 {
 		says = append(says, list(away)+", which could not be queried, counts as down here")
 	}
 	return strings.Join(says, "; ")

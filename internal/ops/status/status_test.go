@@ -80,7 +80,7 @@ func TestText(t *testing.T) {
 				f.Readyz = false
 				o.Facts[id] = f
 				o.Have.Edit(id, func(h *model.Host) {
-					h.Ready, h.EtcdSilent, h.Etcd.Healthy = model.Is(false), model.Is(silent), model.Is(id != "cp3")
+					h.Ready, h.EtcdUnresponsive, h.Etcd.Healthy = model.Is(false), model.Is(silent), model.Is(id != "cp3")
 				})
 			}
 		},
@@ -139,7 +139,7 @@ func lose(o *observe.Observation, id model.HostID) {
 	o.Facts[id] = inspect.Facts{Err: host.Errorf(string(id), "connect to 10.0.0.12:22: no route to host")}
 	o.Have.Edit(id, func(h *model.Host) {
 		h.Reached, h.Etcd.Healthy, h.Ready = model.Unknown[bool]("no route to host"), model.Is(false), model.Is(false)
-		h.Silent = true
+		h.Unresponsive = true
 	})
 	delete(o.Etcd.Status, id)
 }

@@ -34,9 +34,9 @@ func (s Status) Text() string {
 	table(&b, "API servers", "HOST\tREADY\tETCD", lists.Map(s.APIServers, func(a APIServer) []string {
 		return []string{string(a.Host), told(a.Asked, a.Ready, a.Why), list(a.Asks)}
 	}))
-	table(&b, "Node-local load balancers", "HOSTS\tBACKENDS", fold(s.FrontDoors))
+	table(&b, "Node-local load balancers", "HOSTS\tBACKENDS", fold(s.LocalLBs))
 	table(&b, "Load balancers", "HOST\tSTATE", lists.Map(s.LoadBalancers, func(b LoadBalancer) []string {
-		return []string{string(b.Host), b.text(s.VirtualAddress)}
+		return []string{string(b.Host), b.text(s.VIP)}
 	}))
 	table(&b, "Drills", "NAME\tLAST RUN\tRESULT", lists.Map(s.Drills, func(d kubeapi.Verdict) []string {
 		return []string{d.Drill, d.At.Local().Format("2006-01-02 15:04"), d.Verdict}
@@ -148,7 +148,7 @@ func size(n int64) string {
 }
 
 // fold joins the front doors that lead to the same API servers.
-func fold(doors []FrontDoor) [][]string {
+func fold(doors []LocalLB) [][]string {
 	hosts := map[string][]string{}
 	for _, d := range doors {
 		to := list(d.Backends)

@@ -26,10 +26,10 @@ func (e Entry) Config() *api.Config {
 	return c
 }
 
-// Person is a user with a client certificate. ServerName is the name by which the
+// User is a user with a client certificate. ServerName is the name by which the
 // server's certificate is checked, when it is reached under another; Namespace is
 // where kubectl works unless it is told another.
-type Person struct {
+type User struct {
 	Cluster, User, Server, ServerName, Namespace string
 	CA, Cert, Key                                []byte // PEM
 }
@@ -37,11 +37,11 @@ type Person struct {
 // Kubeconfig is a kubeconfig for people: everything inside, names after the
 // cluster and the user, so that many clusters fit into one file.
 func Kubeconfig(cluster, user, server string, caPEM, certPEM, keyPEM []byte) ([]byte, error) {
-	return Write(Person{Cluster: cluster, User: user, Server: server, CA: caPEM, Cert: certPEM, Key: keyPEM})
+	return Write(User{Cluster: cluster, User: user, Server: server, CA: caPEM, Cert: certPEM, Key: keyPEM})
 }
 
 // Write is Kubeconfig with all that can be said.
-func Write(p Person) ([]byte, error) {
+func Write(p User) ([]byte, error) {
 	name := p.User + "@" + p.Cluster
 	text, err := clientcmd.Write(*Entry{Cluster: p.Cluster, User: name, Context: name, Namespace: p.Namespace, Server: p.Server,
 		serverName: p.ServerName, CA: p.CA, cert: p.Cert, key: p.Key}.Config())

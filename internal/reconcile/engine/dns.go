@@ -41,7 +41,7 @@ func (e *Engine) watchDNS(ctx context.Context, about plan.About) error {
 		if err != nil {
 			return err
 		}
-		if ends := ob.DNSEnds(); ends != "" {
+		if ends := ob.DNSCrashes(); ends != "" {
 			return FailedError{about, errors.New(ends)}
 		}
 	}
@@ -52,10 +52,10 @@ func (e *Engine) watchDNS(ctx context.Context, about plan.About) error {
 // has ended several times since.
 func (r *running) dnsEnded(ob *observe.Observation) error {
 	const often = 3
-	if a, is := r.step.(step.Addon); !is || a.Name != addon.AddonCoreDNS || ob.DNSEnds() == "" || dnsExits(ob) < r.dnsExits+often {
+	if a, is := r.step.(step.Addon); !is || a.Name != addon.AddonCoreDNS || ob.DNSCrashes() == "" || dnsExits(ob) < r.dnsExits+often {
 		return nil
 	}
-	return errors.New(ob.DNSEnds())
+	return errors.New(ob.DNSCrashes())
 }
 
 // dnsExits is how often the pod of CoreDNS has ended that has done so most.

@@ -37,7 +37,7 @@ type Engine struct {
 	rules    []plan.Rule
 	run      string
 	underWay bool // it aims at a stop before the versions of the file
-	depot    transfer.Depot
+	depot    transfer.Distributor
 	seen     func(*observe.Observation) // told what an apply sees; nil: nobody
 	id       atomic.Pointer[string]
 	mu       sync.Mutex
@@ -63,9 +63,9 @@ func New(file *spec.Cluster, arts goal.Artifacts, hosts map[model.HostID]host.Ho
 	return e
 }
 
-// Equip provides the artifacts that Apply uploads to hosts; planning only needs their names. Call it before
+// SetArtifacts provides the artifacts that Apply uploads to hosts; planning only needs their names. Call it before
 // Apply.
-func (e *Engine) Equip(arts goal.Artifacts) { e.observer.Artifacts = arts }
+func (e *Engine) SetArtifacts(arts goal.Artifacts) { e.observer.Artifacts = arts }
 
 // SetConnector sets how to reach hosts that the cluster still tracks but that are no longer in the file.
 func (e *Engine) SetConnector(connect func(kubeapi.Departed) host.Host) { e.observer.Connect = connect }
@@ -100,7 +100,7 @@ func (e *Engine) Observe(ctx context.Context) (*observe.Observation, error) {
 	ob, err := e.eyes.Observe(ctx)
 	if err == nil {
 		e.identify(ob)
-		e.tell(Event{Kind: Looking, Took: seconds.Seconds(time.Since(start)), Text: fmt.Sprintf("observed %d hosts", len(ob.Facts))})
+		e.tell(Event{Kind: Observing, Took: seconds.Seconds(time.Since(start)), Text: fmt.Sprintf("observed %d hosts", len(ob.Facts))})
 	}
 	return ob, err
 }

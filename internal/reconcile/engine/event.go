@@ -13,15 +13,15 @@ import (
 
 // Kinds of events.
 const (
-	Looking  = "looking"  // observing hosts
-	StageRun = "stage"    // a stage begins
-	StepRun  = "step"     // a step begins
-	StepDone = "done"     // a step's effect was seen
-	StepFail = "failed"   // a step failed; it is tried again, or the run ends
-	Note     = "note"     // something to know, such as where an old file is kept
-	Progress = "progress" // how far a long step is
-	Probed   = "probed"   // what clients have noticed; in the journal only
-	Finished = "finished" // nothing is left to do
+	Observing = "looking"  // observing hosts
+	StageRun  = "stage"    // a stage begins
+	StepRun   = "step"     // a step begins
+	StepDone  = "done"     // a step's effect was seen
+	StepFail  = "failed"   // a step failed; it is tried again, or the run ends
+	Note      = "note"     // something to know, such as where an old file is kept
+	Progress  = "progress" // how far a long step is
+	Probed    = "probed"   // what clients have noticed; in the journal only
+	Finished  = "finished" // nothing is left to do
 )
 
 // Event is something that happened. It feeds the progress view, the JSON lines

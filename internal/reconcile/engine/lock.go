@@ -101,7 +101,7 @@ func (e *Engine) lock(ctx context.Context, doing, dir string, beat time.Duration
 	}
 	hosts := e.lockHosts()
 	// Who is lost is not waited for; it is locked when it comes back.
-	waits := slices.DeleteFunc(slices.Clone(hosts), func(h host.Host) bool { return e.observer.Sought(model.HostID(h.Name())) })
+	waits := slices.DeleteFunc(slices.Clone(hosts), func(h host.Host) bool { return e.observer.Reconnecting(model.HostID(h.Name())) })
 	if len(waits) == 0 {
 		waits = hosts
 	}

@@ -239,7 +239,7 @@ func (s sshd) engine(t *testing.T, names ...string) *Engine {
 func startSSHD(t *testing.T) sshd {
 	t.Helper()
 	testenv.Root(t)
-	bin := testenv.Program(t, "sshd")
+	bin := testenv.Binary(t, "sshd")
 	os.MkdirAll("/run/sshd", 0o755)
 	dir := t.TempDir()
 	newKey := func(name string) ssh.PublicKey {

@@ -37,7 +37,7 @@ func lostQuorum(c model.Cluster) string {
 
 // lostMembers says what of etcd's members is missing.
 func lostMembers(c model.Cluster) string {
-	names := c.SilentMembers()
+	names := c.UnresponsiveMembers()
 	switch len(names) {
 	case 0:
 		return "too many of its members have no usable data"

@@ -27,7 +27,7 @@ type Target struct {
 
 // aim makes a stop the goal of all looks and steps from now on.
 func (e *Engine) aim(s Target) {
-	e.observer.Aim(s.File, s.Artifacts)
+	e.observer.SetGoal(s.File, s.Artifacts)
 	e.underWay = !s.Last
 }
 
@@ -120,8 +120,8 @@ func way(ob *observe.Observation) []release.Target {
 	return way
 }
 
-// Whole combines the plans of all targets into one, for approval.
-func Whole(stops []Target) plan.Plan {
+// CombinedPlan combines the plans of all targets into one, for approval.
+func CombinedPlan(stops []Target) plan.Plan {
 	last := stops[len(stops)-1]
 	p := last.Plan
 	if !last.Last {

@@ -23,20 +23,20 @@ import (
 // keepsAsFound says that a component of the host is left as it was found. A load
 // balancer and a pod network are quorate's, where the file wants them.
 func (h *Host) keepsAsFound(v model.Component) bool {
-	if v == model.Containerd && h.Scene.OwnRuntime {
+	if v == model.Containerd && h.Inputs.OwnRuntime {
 		return true
 	}
-	if h.Scene.Layout.Origins.Cloned(v) || v == model.Nginx && h.Scene.Proxy == component.AdoptedProxy {
+	if h.Inputs.Layout.Origins.Cloned(v) || v == model.Nginx && h.Inputs.Proxy == component.AdoptedProxy {
 		return true
 	}
-	return h.Origin.Found() && !h.Scene.Pods[v] && !slices.Contains(model.LocalLBs, v) && v != model.PodNetwork
+	return h.Origin.Found() && !h.Inputs.Pods[v] && !slices.Contains(model.LocalLBs, v) && v != model.PodNetwork
 }
 
 // foundSystem is what quorate sets on a host of others: nothing, but for the names by which
 // its load balancers are reached, and in a cluster of hand-written units those of nodes
 // that join, for an API server calls a kubelet by its name.
 func (h *Host) foundSystem(joins func(topology.Node) bool) System {
-	switch sc := h.Scene; {
+	switch sc := h.Inputs; {
 	case h.repointed:
 		return System{HostsBlock: topology.HostsBlock(sc.Endpoint(), layout.Loopback, nil)}
 	case sc.Layout.Origins.Cloned(model.Kubelet):
@@ -81,7 +81,7 @@ func (g *Goal) certsOf(h *Host, seen HostTraits) (out []pki.Cert) {
 			}
 			if c = as; c.Name == pki.APIServer {
 				c = c.WithSANs(append(g.File.Spec.SANs(), hostOf(g.File.Spec.ControlPlaneEndpoint))...)
-				if h.Scene.Local() {
+				if h.Inputs.Local() {
 					c = c.WithSANs(g.File.EndpointHost())
 				}
 			}
@@ -180,7 +180,7 @@ func (g *Goal) NeedsOf(id model.HostID) []Need {
 		return (&Host{}).needs(g.Layout)
 	case !h.Origin.Found():
 		return h.needs(g.Layout)
-	case !g.File.Spec.LoadBalancer.Ours() && h.Scene.Proxy != component.OwnProxy || g.Layout.Origins.Cloned(model.Kubelet),
+	case !g.File.Spec.LoadBalancer.Ours() && h.Inputs.Proxy != component.OwnProxy || g.Layout.Origins.Cloned(model.Kubelet),
 		h.Origin == model.Elsewhere:
 		return nil
 	}

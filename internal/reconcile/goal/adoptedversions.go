@@ -51,17 +51,17 @@ func (g *Goal) foundVersions(h *Host, seen HostTraits) {
 	if s := h.Services[model.Etcd]; s != nil && g.Layout.Origins.Cloned(model.Etcd) && !g.File.Spec.LeavesEtcd() {
 		s.Version, names = g.Artifacts.Versions.Etcd, append(names, etcdPrograms...)
 	}
-	h.Spares = lists.Where(h.Built.Programs, func(f artifact.File) bool { return slices.Contains(names, f.Name) })
-	etcd := h.Scene.Pods[model.Etcd] && seen.Etcd != "" && seen.Etcd != g.Artifacts.Versions.Etcd
+	h.Spares = lists.Where(h.Built.Binaries, func(f artifact.File) bool { return slices.Contains(names, f.Name) })
+	etcd := h.Inputs.Pods[model.Etcd] && seen.Etcd != "" && seen.Etcd != g.Artifacts.Versions.Etcd
 	h.pinned = g.pinned(h, seen)
 	if g.EtcdChanges = g.EtcdChanges || etcd; h.Origin == model.FoundPods {
-		g.foundImages(h, etcd || g.Upgraded && h.Scene.Pods[model.Etcd] && seen.Etcd == "")
+		g.foundImages(h, etcd || g.Upgraded && h.Inputs.Pods[model.Etcd] && seen.Etcd == "")
 	}
 }
 
 // foundImages adds those that a node of others needs for other versions, and the tools that import them and end pods.
 func (g *Goal) foundImages(h *Host, etcd bool) {
-	sc := h.Scene
+	sc := h.Inputs
 	if g.Upgraded {
 		if h.Images = []string{sc.ImageKubeProxy}; !g.File.Spec.Adopted.PinsDNS() {
 			h.Images = append(h.Images, sc.ImageCoreDNS)
@@ -73,9 +73,9 @@ func (g *Goal) foundImages(h *Host, etcd bool) {
 	if etcd {
 		h.Images = append(h.Images, sc.ImageEtcd)
 	}
-	for _, f := range h.Built.Programs {
+	for _, f := range h.Built.Binaries {
 		if len(h.Images) > 0 && (f.Name == "ctr" || f.Name == "crictl") {
-			h.Programs[g.Layout.Binary(f.Name)] = f
+			h.Binaries[g.Layout.Binary(f.Name)] = f
 		}
 	}
 }
@@ -83,11 +83,11 @@ func (g *Goal) foundImages(h *Host, etcd bool) {
 // pinned says why the versions of a host cannot be changed; "": they can.
 func (g *Goal) pinned(h *Host, seen HostTraits) string {
 	switch to := g.Artifacts.Versions; {
-	case !h.Scene.Pods[model.APIServer]:
+	case !h.Inputs.Pods[model.APIServer]:
 	case g.Layout.Origins.Adopted() && !g.Upgraded && (release.Compare(seen.APIServer, to.Kubernetes) > 0 ||
 		release.Series(seen.Etcd) == release.Series(to.Etcd) && release.Compare(seen.Etcd, to.Etcd) > 0):
 		return "a host runs a newer version than the file specifies, and quorate does not roll back what may be a manual upgrade"
-	case h.Scene.Layout.CRIO:
+	case h.Inputs.Layout.CRIO:
 		return "quorate cannot upgrade static pods on CRI-O yet: it cannot detect when the new pod is running"
 	}
 	return ""

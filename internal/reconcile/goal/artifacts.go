@@ -26,7 +26,7 @@ type Artifacts struct {
 
 // Built are those for one processor.
 type Built struct {
-	Programs []artifact.File
+	Binaries []artifact.File
 	Images   artifact.File // one OCI layout with all images
 	// WorkerImages are those without the control plane's, AheadImages those of a control plane that emulates, PluginImages
 	// those of a network plugin; each may be none.
@@ -47,8 +47,8 @@ func (a *Artifacts) For(arch string) *Built {
 
 // Binary is the one of a name; it has no digest while it is not there.
 func (b Built) Binary(name string) artifact.File {
-	if i := slices.IndexFunc(b.Programs, func(f artifact.File) bool { return f.Name == name }); i >= 0 {
-		return b.Programs[i]
+	if i := slices.IndexFunc(b.Binaries, func(f artifact.File) bool { return f.Name == name }); i >= 0 {
+		return b.Binaries[i]
 	}
 	return artifact.File{Name: name}
 }

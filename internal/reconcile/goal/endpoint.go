@@ -23,7 +23,7 @@ func (g *Goal) endpoint(m *model.Host, h *Host, sc component.Inputs) {
 	if m.Roles.Node() && g.File.Spec.LoadBalancer.Kind == spec.ExternalBalancer {
 		m.EndpointUp = model.Is(true)
 	}
-	m.NameLeadsTo = model.Is(g.ResolvesTo(h.System.HostsBlock))
+	m.NameResolvesTo = model.Is(g.ResolvesTo(h.System.HostsBlock))
 	if !g.Layout.Origins[model.KubeProxy].Pod() || !m.Roles.Node() { // else it is a unit, and tells by its stamp
 		return
 	}
@@ -42,9 +42,9 @@ func (g *Goal) endpoint(m *model.Host, h *Host, sc component.Inputs) {
 
 // ResolvesTo is where a block in a hosts file leads the endpoint's name.
 func (g *Goal) ResolvesTo(block string) model.RouteKind {
-	switch _, to := topology.Led(block, g.File.EndpointHost(), g.File.Spec.VIPAddress()); to {
+	switch _, to := topology.ResolvedTo(block, g.File.EndpointHost(), g.File.Spec.VIPAddress()); to {
 	case "":
-		return model.NoWay
+		return model.NoRoute
 	case layout.Loopback:
 		return model.LocalBalancer
 	}

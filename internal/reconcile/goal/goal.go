@@ -68,11 +68,11 @@ type Host struct {
 	Node      topology.Node
 	Arch      string
 	Built     Built // for its processor
-	Scene     component.Inputs
+	Inputs    component.Inputs
 	Services  [model.NumComponents]*service.Service // nil: not on this host
 	Certs     []pki.Cert
 	System    System
-	Programs  map[string]artifact.File // by path of the link on the host
+	Binaries  map[string]artifact.File // by path of the link on the host
 	Images    []string
 	Spares    []artifact.File // programs that lie ready to replace those of others
 	repointed bool            // quorate maps the endpoint's name to loopback on this adopted host
@@ -201,7 +201,7 @@ func (g *Goal) Applied() []byte {
 
 func (g *Goal) scene(nodes []topology.Node, seen map[model.HostID]HostTraits) (component.Inputs, error) {
 	lost := func(n topology.Node) bool { return seen[model.HostID(n.Name)].MayReturnStale }
-	sc := component.Inputs{Cluster: g.File.Metadata.Name, Spec: g.File.Spec.Behaving(), Layout: g.Layout, CNIManifest: g.Artifacts.Manifest,
+	sc := component.Inputs{Cluster: g.File.Metadata.Name, Spec: g.File.Spec.Effective(), Layout: g.Layout, CNIManifest: g.Artifacts.Manifest,
 		Patches: g.Artifacts.Patches, VRRPPassword: g.Artifacts.VRRPPassword}
 	for _, n := range nodes {
 		if n.ControlPlane || n.Worker {

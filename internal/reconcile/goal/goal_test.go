@@ -44,7 +44,7 @@ func arts(t *testing.T) Artifacts {
 	}
 	a := Artifacts{Versions: v}
 	for _, name := range artifact.SystemdNames() {
-		a.AMD64.Programs = append(a.AMD64.Programs, artifact.File{Name: name, Blob: host.Blob{SHA256: host.Sum([]byte(name))}})
+		a.AMD64.Binaries = append(a.AMD64.Binaries, artifact.File{Name: name, Blob: host.Blob{SHA256: host.Sum([]byte(name))}})
 	}
 	return a
 }
@@ -70,8 +70,8 @@ func TestVersions(t *testing.T) {
 		return g.Want.Hosts["cp1"]
 	}
 	was := want()
-	for i := range a.AMD64.Programs {
-		a.AMD64.Programs[i].SHA256 = host.Sum([]byte("built elsewhere: " + a.AMD64.Programs[i].Name))
+	for i := range a.AMD64.Binaries {
+		a.AMD64.Binaries[i].SHA256 = host.Sum([]byte("built elsewhere: " + a.AMD64.Binaries[i].Name))
 	}
 	if now := want(); now != was {
 		t.Errorf("another build is a change: %s", model.Difference(was, now))
@@ -213,14 +213,14 @@ func TestAllot(t *testing.T) {
 func TestHostsGetTheProgramsOfTheirProcessor(t *testing.T) {
 	f, a := file(t, clusterFile), arts(t)
 	f.Spec.Hosts[3].Arch = "aarch64"
-	a.ARM64.Programs = []artifact.File{{Name: "kubelet", Blob: host.Blob{SHA256: "arm"}},
+	a.ARM64.Binaries = []artifact.File{{Name: "kubelet", Blob: host.Blob{SHA256: "arm"}},
 		{Name: artifact.Balancer, Blob: host.Blob{SHA256: "arm"}}}
 	g, err := Build(f, a, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for id, h := range g.Hosts {
-		for _, sum := range []string{h.Programs[g.Layout.Binary("kubelet")].SHA256, h.Scene.BalancerSum} {
+		for _, sum := range []string{h.Binaries[g.Layout.Binary("kubelet")].SHA256, h.Inputs.BalancerSum} {
 			if (sum == "arm") != (id == "w1") {
 				t.Errorf("%s gets %q", id, sum)
 			}
@@ -229,7 +229,7 @@ func TestHostsGetTheProgramsOfTheirProcessor(t *testing.T) {
 	if Needed(f, spec.ARM64).Set == "" {
 		t.Error("a node needs images")
 	}
-	if f.Spec.Hosts[3].Roles = []string{spec.RoleEtcd}; len(Needed(f, spec.ARM64).Programs) != 3 {
+	if f.Spec.Hosts[3].Roles = []string{spec.RoleEtcd}; len(Needed(f, spec.ARM64).Binaries) != 3 {
 		t.Error("a witness needs etcd alone")
 	}
 }

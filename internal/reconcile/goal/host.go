@@ -33,12 +33,12 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 	h.Joins = !h.Origin.Found() || g.Layout.PKI.EtcdUnit && n.Etcd && seen.NewMember
 	h.repointed, sc.Proxy = g.localRoute(h, seen)
 	sc.ServesAPIPort = seen.ServesAPIPort
-	h.Scene = sc
-	if h.Programs = g.programs(sc, built); h.Origin.Found() {
+	h.Inputs = sc
+	if h.Binaries = g.programs(sc, built); h.Origin.Found() {
 		h.System = h.foundSystem(func(n topology.Node) bool { return !g.File.IsFound(n.Name) && g.File.Runs(n.Name, model.Kubelet) })
-		maps.DeleteFunc(h.Programs, func(_ string, f artifact.File) bool { return f.Name != artifact.Balancer })
+		maps.DeleteFunc(h.Binaries, func(_ string, f artifact.File) bool { return f.Name != artifact.Balancer })
 	} else if h.Images = g.ImageNames(sc); g.Layout.Origins.Cloned(model.Kubelet) { // programs and images are those of the other hosts
-		h.Programs, h.Images = nil, nil
+		h.Binaries, h.Images = nil, nil
 	}
 	if h.System.CloudInit = seen.CloudInit; seen.CloudInit {
 		h.System.Files = append(h.System.Files, keepNames(sc, h.System.HostsBlock)...)
@@ -63,7 +63,7 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 
 // services renders what runs on a host.
 func (g *Goal) services(h *Host) error {
-	sc, n := h.Scene, h.Node
+	sc, n := h.Inputs, h.Node
 	for v, t := range component.Table {
 		if !t.On(sc) || !g.File.Runs(n.Name, model.Component(v)) {
 			continue

@@ -69,7 +69,7 @@ func (g *Goal) imageSource(h *Host) string {
 	}
 	source := "quorate uploads any that the node cannot pull, under the same name"
 	if !h.Origin.Found() && !bringsDNS(g.File, g.Artifacts.Versions) {
-		source += "; the node has to pull " + h.Scene.ImageCoreDNS + " itself to run CoreDNS"
+		source += "; the node has to pull " + h.Inputs.ImageCoreDNS + " itself to run CoreDNS"
 	}
 	return source
 }

@@ -10,7 +10,7 @@ func (h *Host) KeyPaths(v model.Component, key model.Key) (paths []string) {
 	if h.Services[v] == nil {
 		return nil
 	}
-	for _, f := range (pki.Shared{}).KeyFiles(key, h.Scene.Layout.PKI) {
+	for _, f := range (pki.Shared{}).KeyFiles(key, h.Inputs.Layout.PKI) {
 		paths = append(paths, f.Path)
 		for _, c := range h.Services[v].Copies {
 			if c.From == f.Path {

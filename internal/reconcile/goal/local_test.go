@@ -64,8 +64,8 @@ func TestLocalProxies(t *testing.T) {
 		for id, want := range map[model.HostID]component.Proxy{"a": component.NoProxy, "direct": direct, "proxied": component.AdoptedProxy,
 			"new": component.OwnProxy} {
 			h := g.Hosts[id]
-			if h.Scene.Proxy != want || (h.Services[model.Balancer] != nil) != (want == component.OwnProxy) {
-				t.Errorf("%d control plane nodes: %s has the proxy %d, want %d", len(g.masters), id, h.Scene.Proxy, want)
+			if h.Inputs.Proxy != want || (h.Services[model.Balancer] != nil) != (want == component.OwnProxy) {
+				t.Errorf("%d control plane nodes: %s has the proxy %d, want %d", len(g.masters), id, h.Inputs.Proxy, want)
 			}
 			if named := strings.Contains(h.System.HostsBlock, "127.0.0.1 api.example.com"); named != (want == component.OwnProxy) {
 				t.Errorf("%d control plane nodes: %s gets the hosts entries %q", len(g.masters), id, h.System.HostsBlock)
@@ -82,8 +82,8 @@ func TestJoiningMemberIsAUnit(t *testing.T) {
 	if !slices.Equal(paths, []string{"/s/node-a.pem", "/s/member-b.pem"}) {
 		t.Errorf("its etcd certificates are %v", paths)
 	}
-	if b.Scene.Pods[model.Etcd] || !b.Services[model.Etcd].Untouched || !b.Scene.Pods[model.APIServer] {
-		t.Errorf("its static pods are %v", b.Scene.Pods)
+	if b.Inputs.Pods[model.Etcd] || !b.Services[model.Etcd].Untouched || !b.Inputs.Pods[model.APIServer] {
+		t.Errorf("its static pods are %v", b.Inputs.Pods)
 	}
 	gone := func(url string) bool { return strings.Contains(url, "192.0.2.9") }
 	got := g.EtcdEndpoints([]string{"https://192.0.2.9:2379", "https://192.0.2.1:2379"}, gone)

@@ -27,7 +27,7 @@ func TestImageRepository(t *testing.T) {
 	if err != nil || !strings.Contains(string(shared), "imageRepository: registry.example.com/k8s\n") {
 		t.Errorf("%v\n%s", err, shared)
 	}
-	if n := Needed(g.File, spec.AMD64); n.Set != "" || len(n.Images) > 0 || len(n.Programs) == 0 {
+	if n := Needed(g.File, spec.AMD64); n.Set != "" || len(n.Images) > 0 || len(n.Binaries) == 0 {
 		t.Errorf("brought is %+v", n)
 	}
 }
@@ -36,9 +36,9 @@ func TestImageRepository(t *testing.T) {
 func TestReadOnlyUsr(t *testing.T) {
 	text := strings.Replace(clusterFile, "v1.36.3}", "v1.36.3, flavour: kubeadm}", 1)
 	g := build(t, text, map[model.HostID]HostTraits{"w1": {ReadOnlyUsr: true}})
-	_, usual := g.Hosts["cp1"].Programs["/usr/local/bin/crictl"]
-	_, opt := g.Hosts["w1"].Programs["/opt/bin/crictl"]
-	_, both := g.Hosts["w1"].Programs["/usr/local/bin/crictl"]
+	_, usual := g.Hosts["cp1"].Binaries["/usr/local/bin/crictl"]
+	_, opt := g.Hosts["w1"].Binaries["/opt/bin/crictl"]
+	_, both := g.Hosts["w1"].Binaries["/usr/local/bin/crictl"]
 	if !usual || !opt || both {
 		t.Errorf("in /usr/local/bin %v, in /opt/bin %v, in both %v", usual, opt, both)
 	}
@@ -51,7 +51,7 @@ func TestCRIO(t *testing.T) {
 		g := build(t, strings.Replace(text, "  hosts:\n", registry+"  hosts:\n", 1), nil)
 		w1 := g.Hosts["w1"]
 		for _, p := range []string{"containerd", "runc", "ctr"} {
-			if _, brought := w1.Programs[g.Layout.Binary(p)]; brought {
+			if _, brought := w1.Binaries[g.Layout.Binary(p)]; brought {
 				t.Errorf("%s is brought to a host with a CRI-O", p)
 			}
 		}
@@ -97,7 +97,7 @@ func TestProgramsOfRoles(t *testing.T) {
 		"e1":  "etcd etcdctl etcdutl",
 	} {
 		var got []string
-		for at := range build(t, external.Replace(clusterFile), nil).Hosts[id].Programs {
+		for at := range build(t, external.Replace(clusterFile), nil).Hosts[id].Binaries {
 			got = append(got, path.Base(at))
 		}
 		if model.SetOf(got...) != model.SetOf(strings.Fields(want)...) {

@@ -25,7 +25,7 @@ const ForwardIPv6 = "net.ipv6.conf.all.forwarding"
 
 // LayoutOn is where everything lies on one host, whose container runtime may be its own.
 func (g *Goal) LayoutOn(id model.HostID) layout.Layout {
-	if h, ok := g.Hosts[id]; ok && h.Scene.Layout.CRIO {
+	if h, ok := g.Hosts[id]; ok && h.Inputs.Layout.CRIO {
 		return g.Layout.WithCRIO()
 	}
 	return g.Layout
@@ -44,7 +44,7 @@ func system(sc component.Inputs) System {
 	s := System{
 		Modules:    []string{"br_netfilter", "overlay"},
 		Sysctls:    map[string]string{"net.ipv4.ip_forward": "1", "net.bridge.bridge-nf-call-iptables": "1"},
-		HostsBlock: topology.HostsBlock(sc.Spec.ControlPlaneEndpoint, sc.EndpointLeadsTo(), sc.Nodes, sc.Former()...),
+		HostsBlock: topology.HostsBlock(sc.Spec.ControlPlaneEndpoint, sc.EndpointResolvesTo(), sc.Nodes, sc.Former()...),
 	}
 	if n := sc.Spec.Network; strings.Contains(n.PodCIDR+n.ServiceCIDR, ":") {
 		s.Sysctls[ForwardIPv6], s.Sysctls["net.ipv6.conf.default.forwarding"], s.Sysctls["net.bridge.bridge-nf-call-ip6tables"] = "1", "1", "1"
@@ -109,13 +109,13 @@ func Needed(file *spec.Cluster, arch string) artifact.Needed {
 	if slices.Contains(file.Spec.CPUArchs(), arch) && !slices.ContainsFunc(file.Spec.Hosts, func(h spec.Host) bool {
 		return h.CPUArch() == arch && (h.Has(spec.RoleControlPlane) || h.Has(spec.RoleWorker))
 	}) { // such as a witness
-		return artifact.Needed{Programs: etcdPrograms}
+		return artifact.Needed{Binaries: etcdPrograms}
 	}
 	if file.Spec.Origins().Cloned(model.Kubelet) { // hosts get the programs that the others have; these are for upgrades
-		n := artifact.Needed{Programs: []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy",
+		n := artifact.Needed{Binaries: []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy",
 			"kubectl"}}
 		if !file.Spec.LeavesEtcd() {
-			n.Programs = append(n.Programs, etcdPrograms...)
+			n.Binaries = append(n.Binaries, etcdPrograms...)
 		}
 		return n
 	}
@@ -161,7 +161,7 @@ func (g *Goal) programs(sc component.Inputs, built Built) map[string]artifact.Fi
 		}
 	}
 	out := map[string]artifact.File{}
-	for _, f := range built.Programs {
+	for _, f := range built.Binaries {
 		for _, at := range names[f.Name] {
 			out[at] = f
 		}
@@ -180,9 +180,9 @@ func (g *Goal) VersionLink(program string) string {
 // versions.
 func (g *Goal) programsDigest(h *Host) string {
 	switch {
-	case len(h.Programs) == 0 && (h.Origin.Found() || g.Layout.Origins.Cloned(model.Kubelet)):
+	case len(h.Binaries) == 0 && (h.Origin.Found() || g.Layout.Origins.Cloned(model.Kubelet)):
 		return service.AsFound
-	case len(h.Programs) == 0:
+	case len(h.Binaries) == 0:
 		return ""
 	}
 	return service.DiskDigest(g.Links(h))
@@ -191,7 +191,7 @@ func (g *Goal) programsDigest(h *Host) string {
 // Links is where the links to a host's programs shall lead.
 func (g *Goal) Links(h *Host) map[string]string {
 	m := map[string]string{}
-	for at, f := range h.Programs {
+	for at, f := range h.Binaries {
 		m[at] = g.VersionLink(f.Name)
 	}
 	return m
@@ -204,7 +204,7 @@ func (h *Host) MovedBy(program string) (model.Component, bool) {
 		program = model.Containerd.String()
 	}
 	for v, s := range h.Services {
-		if c := model.Component(v); s != nil && !s.Untouched && s.Version != "" && !h.Scene.Pods[c] && c.String() == program {
+		if c := model.Component(v); s != nil && !s.Untouched && s.Version != "" && !h.Inputs.Pods[c] && c.String() == program {
 			return c, true
 		}
 	}
@@ -230,14 +230,14 @@ func (h *Host) needs(at layout.Layout) []Need {
 	if h.Services[model.Nginx] != nil {
 		out = append(out, Need{"nginx", "nginx-light", "nginx"}, Need{at.Nginx.Stream, "libnginx-mod-stream", "nginx-mod-stream"})
 	}
-	if h.Scene.Layout.CRIO && h.Scene.Spec.ImageRepository == "" { // CRI-O itself only pulls
+	if h.Inputs.Layout.CRIO && h.Inputs.Spec.ImageRepository == "" { // CRI-O itself only pulls
 		out = append(out, Need{"skopeo", "skopeo", "skopeo"}, Need{"tar", "tar", "tar"})
 	}
 	if h.Services[model.HAProxy] != nil {
-		out = append(out, Need{at.HAProxy.Program, "haproxy", "haproxy"})
+		out = append(out, Need{at.HAProxy.Binary, "haproxy", "haproxy"})
 	}
 	if h.Services[model.Keepalived] != nil {
-		out = append(out, Need{at.Keepalived.Program, "keepalived", "keepalived"})
+		out = append(out, Need{at.Keepalived.Binary, "keepalived", "keepalived"})
 	}
 	return out
 }

@@ -57,7 +57,7 @@ func OwnBinaries(file *spec.Cluster) (names []string) {
 		names = append(names, artifact.Balancer)
 	}
 	if file.Spec.Keep != nil {
-		names = append(names, artifact.Keeper)
+		names = append(names, artifact.AgentBinary)
 	}
 	return names
 }
@@ -76,7 +76,7 @@ func (g *Goal) AgentFiles(h *Host) []host.File {
 		panic("cannot encode strings and numbers as JSON: " + err.Error())
 	}
 	files := []host.File{{Path: at.Config, Content: config, Mode: 0o600},
-		{Path: at.Service, Content: fmt.Appendf(nil, keepService, g.Want.Name, at.Program), Mode: 0o644},
+		{Path: at.Service, Content: fmt.Appendf(nil, keepService, g.Want.Name, at.Binary), Mode: 0o644},
 		{Path: at.Timer, Content: fmt.Appendf(nil, keepTimer, minutes), Mode: 0o644}}
 	if dir := g.File.Spec.Keep.TextfileFolder; dir != "" {
 		files = append(files, host.File{Path: at.Exported, Content: []byte(path.Join(dir, agent.Textfile) + "\n"), Mode: 0o600})
@@ -100,9 +100,9 @@ func (g *Goal) keeper(h *Host) model.Installed {
 }
 
 func (g *Goal) keepConfig(h *Host) agent.Config {
-	c := agent.Config{Cluster: g.Want.Name, Host: h.Node.Name, Program: h.Built.Binary(artifact.Keeper).SHA256,
+	c := agent.Config{Cluster: g.Want.Name, Host: h.Node.Name, Binary: h.Built.Binary(artifact.AgentBinary).SHA256,
 		ControlPlane: h.Node.ControlPlane,
-		Server:       h.Scene.Endpoint(), Days: g.File.Spec.PKI.CertificateDays,
+		Server:       h.Inputs.Endpoint(), Days: g.File.Spec.PKI.CertificateDays,
 		PKI: g.Layout.PKI, KubeletClient: g.Layout.Kubelet.ClientPEM, EtcdData: g.Layout.Etcd.Data}
 	c.Keep.TextfileFolder = g.File.Spec.Keep.TextfileFolder
 	c.Certs = lists.Map(h.Certs, func(cert pki.Cert) agent.Cert { return g.kept(h, cert) })
@@ -110,7 +110,7 @@ func (g *Goal) keepConfig(h *Host) agent.Config {
 	member := func(n topology.Node) string { return net.JoinHostPort(n.Address, g.Layout.Etcd.ClientPort) }
 	if c.ControlPlane {
 		c.Server = net.JoinHostPort(h.Node.Address, g.Layout.APIServer.Port)
-		c.Nodes = lists.Map(h.Scene.Nodes, name)
+		c.Nodes = lists.Map(h.Inputs.Nodes, name)
 		for _, n := range g.members {
 			if !n.ControlPlane && g.File.Spec.LogsInTo(n.Name) {
 				c.Apart = append(c.Apart, member(n))

@@ -69,7 +69,7 @@ func TestHandmade(t *testing.T) {
 	g.KeepFound(seen)
 	every := model.SetOf[model.HostID]("cp1", "cp2", "cp4")
 	cp4, h := g.Want.Hosts["cp4"], g.Hosts["cp4"]
-	if cp4.Roles.Node() || len(h.Programs)+len(h.Images)+len(h.Certs) > 0 || !h.Services[model.Etcd].Untouched ||
+	if cp4.Roles.Node() || len(h.Binaries)+len(h.Images)+len(h.Certs) > 0 || !h.Services[model.Etcd].Untouched ||
 		h.Services[model.Kubelet] != nil {
 		t.Errorf("cp4 is to hold %+v", h)
 	}

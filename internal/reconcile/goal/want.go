@@ -33,7 +33,7 @@ func (g *Goal) want(h *Host, sc component.Inputs) model.Host {
 		Images:   model.Is(model.SetOf(h.Images...)),
 		Keys:     model.Is(model.PublicKeys),
 		Certs:    model.Valid(CertsDigest(h.Certs)),
-		Keeper:   g.keeper(h),
+		Agent:    g.keeper(h),
 	}
 	if g.File.Spec.Adopted != nil {
 		m.Marked = model.Is(true)
@@ -52,7 +52,7 @@ func (g *Goal) want(h *Host, sc component.Inputs) model.Host {
 	if h.Node.ControlPlane {
 		m.Keys, m.ServesName = model.Is(model.SharedKeys), model.Is(true)
 		m.EtcdVia, m.Ready = model.Is(model.Route{Kind: model.EachDirectly, Backends: set(sc.EtcdMembers)}), model.Is(true)
-		if h.Scene.Pods[model.Etcd] { // an API server of kubeadm's asks the member beside it
+		if h.Inputs.Pods[model.Etcd] { // an API server of kubeadm's asks the member beside it
 			m.EtcdVia = model.Is(model.Route{Kind: model.EachDirectly, Backends: set([]topology.Node{h.Node})})
 		}
 	}
@@ -65,7 +65,7 @@ func (g *Goal) want(h *Host, sc component.Inputs) model.Host {
 			m.Backends = model.Is(set(sc.APIServers))
 		}
 	}
-	m.VIPHeld, m.Router = model.Is(h.Scene.Holds()), model.Is(h.Scene.Holds() && h.Services[model.Balancer] != nil)
+	m.VIPHeld, m.Router = model.Is(h.Inputs.Holds()), model.Is(h.Inputs.Holds() && h.Services[model.Balancer] != nil)
 	if m.Roles.Node() {
 		m.Backends, m.EtcdBackends = model.Is(set(sc.APIServers)), model.Is(model.HostSet{})
 		by := way(sc)
@@ -87,7 +87,7 @@ func (g *Goal) want(h *Host, sc component.Inputs) model.Host {
 	for v, s := range h.Services {
 		if s != nil {
 			m.Components[v] = model.ComponentState{Disk: model.Is(s.Disk()), Running: model.Is(s.Stamp()), Version: s.Version,
-				Pod: h.Scene.Pods[v]}
+				Pod: h.Inputs.Pods[v]}
 		}
 	}
 	return m

@@ -36,7 +36,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 		h := model.Host{Roles: w.Roles, Address: w.Address, PodCIDR: w.PodCIDR, Origin: o.originOf(g, id)}
 		if f.Err != nil {
 			h = unreached(h, host.Reason(f.Err, string(id)))
-			h.Silent = errors.Is(f.Err, host.ErrUnreachable)
+			h.Unresponsive = errors.Is(f.Err, host.ErrUnreachable)
 			if _, left := o.API.Left(id); !wanted && !left {
 				h.Clean = model.Is(true) // a ghost: only others name it, and there is nothing of it to clean
 			}
@@ -105,7 +105,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	if f.EtcdMute {
 		h.Etcd.Healthy = model.Unknown[bool]("its etcd did not respond locally in time")
 	}
-	h.Ready, h.Keeper = model.Is(f.Readyz), f.Keeper.Timer
+	h.Ready, h.Agent = model.Is(f.Readyz), f.Agent.Timer
 	for v := range model.NumComponents {
 		h.Components[v] = foundVersion(componentState(want.Services[v], v, f), want.Services[v])
 	}
@@ -120,12 +120,12 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 		h.Components[model.Kubelet].Running = model.Is("").Because(why)
 	}
 	clientsOf(h, g, id, f)
-	h.NameLeadsTo = model.Is(g.ResolvesTo(f.HostsBlock))
+	h.NameResolvesTo = model.Is(g.ResolvesTo(f.HostsBlock))
 	o.proxied(h, g, id, f)
 	if t, tried := o.Tried[id]; tried && h.Roles.Node() {
 		h.EndpointUp = t.Known()
 	}
-	h.EtcdSilent = model.Is(o.HostsAt(g, o.hushed(g, f.EtcdSilent)))
+	h.EtcdUnresponsive = model.Is(o.HostsAt(g, o.hushed(g, f.EtcdUnresponsive)))
 	o.ways(h, g, id, f)
 	o.handmade(h, g, f)
 	belongs(h, g, want, f)
@@ -221,7 +221,7 @@ func settings(want *goal.Host, f inspect.Facts) model.Known[model.Installed] {
 
 // programs are the versions that are there. What moves with its component may still lead to another one.
 func programs(g *goal.Goal, want *goal.Host, f inspect.Facts) model.Known[string] {
-	if at := want.Scene.Layout; at.Origins.Cloned(model.Kubelet) {
+	if at := want.Inputs.Layout; at.Origins.Cloned(model.Kubelet) {
 		if f.Sums[at.Own.Brought] != "" {
 			return model.Is(service.AsFound)
 		}
@@ -235,7 +235,7 @@ func programs(g *goal.Goal, want *goal.Host, f inspect.Facts) model.Known[string
 		if _, moves := want.MovedBy(path.Base(at)); moves && sums[at] != "" && slices.Contains(f.Brought, to) {
 			sums[at] = to
 		}
-		if sum := f.Programs[at]; sum != "" && f.Stored[at] != "" && sum != path.Base(path.Dir(f.Stored[at])) {
+		if sum := f.Binaries[at]; sum != "" && f.Stored[at] != "" && sum != path.Base(path.Dir(f.Stored[at])) {
 			sums[at] += " changed"
 			changed = append(changed, path.Base(at))
 		}

@@ -76,7 +76,7 @@ func unheardPast(c *model.Cluster) {
 		return
 	}
 	for _, id := range c.IDs() {
-		if h := c.Hosts[id]; h.EndpointUp.Is(false) && h.NameLeadsTo.Not(model.NoWay) {
+		if h := c.Hosts[id]; h.EndpointUp.Is(false) && h.NameResolvesTo.Not(model.NoRoute) {
 			h.EndpointUp = model.Unknown[bool]("no API server responds")
 			c.Put(id, h)
 		}

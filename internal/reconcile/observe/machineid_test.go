@@ -12,7 +12,7 @@ import (
 
 // The advice works where D-Bus has a copy of the old id, as on Debian.
 func TestNewMachineID(t *testing.T) {
-	testenv.Program(t, "systemd-machine-id-setup")
+	testenv.Binary(t, "systemd-machine-id-setup")
 	root := t.TempDir()
 	id := filepath.Join(root, "etc", "machine-id")
 	const old = "00112233445566778899aabbccddeeff\n"

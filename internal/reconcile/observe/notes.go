@@ -120,8 +120,8 @@ func rolesOf(n kubeapi.NodeStatus, member bool) []string {
 
 const DNSPods = "k8s-app=kube-dns"
 
-// DNSEnds says where CoreDNS ends again and again; "": it was not seen to.
-func (o *Observation) DNSEnds() string {
+// DNSCrashes says where CoreDNS ends again and again; "": it was not seen to.
+func (o *Observation) DNSCrashes() string {
 	var nodes []string
 	for _, p := range o.API.DNS {
 		if p.Looping {

@@ -44,7 +44,7 @@ func TestHAProxyKeepsItsPort(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if beside, alone := g.Hosts["cp1"].Scene.Former(), g.Hosts["cp2"].Scene.Former(); len(beside) != 0 || len(alone) != 1 {
+	if beside, alone := g.Hosts["cp1"].Inputs.Former(), g.Hosts["cp2"].Inputs.Former(); len(beside) != 0 || len(alone) != 1 {
 		t.Errorf("served beside HAProxy: %v; elsewhere: %v", beside, alone)
 	}
 	g.Hosts["cp1"].Origin = model.FoundPods

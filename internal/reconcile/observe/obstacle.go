@@ -130,7 +130,7 @@ func unready(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) []s
 func noInterface(g *goal.Goal, h *goal.Host, f inspect.Facts) string {
 	lb, on := g.File.Spec.LoadBalancer, f.Interfaces[h.Node.Address]
 	switch {
-	case !h.Scene.Holds() || lb.VIP.Interface != "" || on != "" && on != "lo",
+	case !h.Inputs.Holds() || lb.VIP.Interface != "" || on != "" && on != "lo",
 		!slices.Contains(f.Addresses, h.Node.Address):
 		return ""
 	case on == "":
@@ -145,7 +145,7 @@ func noInterface(g *goal.Goal, h *goal.Host, f inspect.Facts) string {
 // retired has no unit file any more, and holds it until its last connection ends.
 func heldByOthers(g *goal.Goal, h *goal.Host, f inspect.Facts) string {
 	vip := g.File.Spec.VIPAddress()
-	if !h.Scene.Holds() || !slices.Contains(f.Addresses, vip) || slices.ContainsFunc([]model.Component{model.Balancer, model.Keepalived},
+	if !h.Inputs.Holds() || !slices.Contains(f.Addresses, vip) || slices.ContainsFunc([]model.Component{model.Balancer, model.Keepalived},
 		func(v model.Component) bool { return f.Services[v].Installed || f.Services[v].PID != 0 }) {
 		return ""
 	}
@@ -196,9 +196,9 @@ func before(g *goal.Goal, a, b model.HostID) bool {
 	return cmp.Or(worker(a)-worker(b), cmp.Compare(a, b)) < 0
 }
 
-// Twins are the hosts that are set up and have one machine-id. They are copies of
+// SameMachines are the hosts that are set up and have one machine-id. They are copies of
 // one machine, or one of them lies: that blocks nobody, and is worth a word.
-func (o *Observation) Twins() (sets [][]model.HostID) {
+func (o *Observation) SameMachines() (sets [][]model.HostID) {
 	by := map[string][]model.HostID{}
 	for _, id := range o.IDs() {
 		if f := o.Facts[id]; f.Err == nil && f.Marker != "" && f.MachineID != "" {

@@ -228,7 +228,7 @@ func TestTwins(t *testing.T) {
 	ob := &Observation{Facts: map[model.HostID]inspect.Facts{"cp1": {Marker: "prod", MachineID: "2"}, "cp2": {Marker: "prod", MachineID: "1"},
 		"w1": {Marker: "prod", MachineID: "2"}, "w2": {MachineID: "2"}, "w3": {Marker: "prod"}, "w4": {Marker: "prod"},
 		"w5": {Marker: "prod", MachineID: "1", Err: errors.New("gone")}}}
-	if got := ob.Twins(); len(got) != 1 || !slices.Equal(got[0], []model.HostID{"cp1", "w1"}) {
+	if got := ob.SameMachines(); len(got) != 1 || !slices.Equal(got[0], []model.HostID{"cp1", "w1"}) {
 		t.Errorf("twins are %v", got)
 	}
 }

@@ -84,7 +84,7 @@ func foundSystem(want *goal.Host, f inspect.Facts) model.Known[model.Installed] 
 }
 
 func foundPrograms(g *goal.Goal, want *goal.Host, f inspect.Facts) model.Known[string] {
-	if len(want.Programs) == 0 {
+	if len(want.Binaries) == 0 {
 		return model.Is(service.AsFound)
 	}
 	return programs(g, want, f)

@@ -20,8 +20,8 @@ func TestOutsideFacts(t *testing.T) {
 		ProxyPeers: []string{"127.0.0.1:8443"}})
 	o.Tried = map[model.HostID]Tried{"cp1": {Past: true, Why: "refuses connections"}}
 	c := assemble(o.Goal, o, time.Now())
-	if h := c.Hosts["cp1"]; h.EndpointUp.Known() || !h.NameLeadsTo.Is(model.LocalBalancer) {
-		t.Errorf("the endpoint is told as %v, its name as %v", h.EndpointUp, h.NameLeadsTo)
+	if h := c.Hosts["cp1"]; h.EndpointUp.Known() || !h.NameResolvesTo.Is(model.LocalBalancer) {
+		t.Errorf("the endpoint is told as %v, its name as %v", h.EndpointUp, h.NameResolvesTo)
 	}
 	if got := o.outsideProxy(o.Goal, o.Facts["cp1"]); !got.Is("127.0.0.1:8443") {
 		t.Errorf("kube-proxy: %v", got)

@@ -21,7 +21,7 @@ func TestChangedProgram(t *testing.T) {
 	const other = "4355a46b19d348dc2f57c046f8ef63d4538ebb936000f3c9ee954a27460dd865"
 	at := layout.Systemd()
 	link := at.Binary("runc")
-	want := &goal.Host{Programs: map[string]artifact.File{link: {Name: "runc"}}}
+	want := &goal.Host{Binaries: map[string]artifact.File{link: {Name: "runc"}}}
 	seen := func(is string) inspect.Facts {
 		h := hosttest.New("cp1")
 		h.Handle(observetest.Answers("links", link+" /opt/runc@1\n", "programs", is+" "+link+"\n",
@@ -45,7 +45,7 @@ func TestProgramBroughtBesideTheOld(t *testing.T) {
 	g := &goal.Goal{Layout: layout.Systemd()}
 	g.Artifacts.Versions.Kubernetes = "v1.36.3"
 	at, to := g.Layout.Binary("kubelet"), g.VersionLink("kubelet")
-	want := &goal.Host{Programs: map[string]artifact.File{at: {Name: "kubelet"}}}
+	want := &goal.Host{Binaries: map[string]artifact.File{at: {Name: "kubelet"}}}
 	want.Services[model.Kubelet] = &service.Service{Version: "v1.36.3"}
 	old := map[string]string{at: strings.Replace(to, "v1.36.3", "v1.35.4", 1)}
 	moved := programs(g, want, inspect.Facts{Links: map[string]string{at: to}, Brought: []string{to}})

@@ -14,7 +14,7 @@ import (
 // runtimeOf: a container runtime that is there already is used as it is, once the file
 // says so. It does not become quorate's, nor the other way round.
 func runtimeOf(g *goal.Goal, h *goal.Host, id model.HostID, f inspect.Facts) string {
-	own, at := h.Scene.OwnRuntime, h.Scene.Layout
+	own, at := h.Inputs.OwnRuntime, h.Inputs.Layout
 	wants, there := at.Containerd.Endpoint(), f.Runtimes[at.Unit(model.Containerd)]
 	switch {
 	case !h.Node.ControlPlane && !h.Node.Worker:

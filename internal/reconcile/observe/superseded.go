@@ -84,7 +84,7 @@ func (o *Observation) Supersede() {
 		}
 	}
 	for id, f := range o.Facts {
-		if f.Readyz && f.ThroughWay(o.Goal) && slices.Contains(past, f.Balancer.Cluster) {
+		if f.Readyz && f.UsesEtcdBalancer(o.Goal) && slices.Contains(past, f.Balancer.Cluster) {
 			f.Readyz = false
 		}
 		if f.Readyz && slices.ContainsFunc(f.EtcdServers, func(a string) bool {
@@ -98,9 +98,9 @@ func (o *Observation) Supersede() {
 	}
 }
 
-// LivingEtcd is the id of the etcd cluster that serves, by the data of its
+// LiveEtcd is the id of the etcd cluster that serves, by the data of its
 // voters; "" when none does, or they differ.
-func (o *Observation) LivingEtcd() string {
+func (o *Observation) LiveEtcd() string {
 	living := ""
 	for id, h := range o.Have.Hosts {
 		of := o.Facts[id].DataOf

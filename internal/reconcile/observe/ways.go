@@ -21,7 +21,7 @@ func (o *Observation) ways(h *model.Host, g *goal.Goal, id model.HostID, f inspe
 		h.Backends = model.Is(o.HostsAt(g, f.Backends))
 	}
 	if h.Runs(model.Balancer) {
-		f.Balancer.Leads(h, g, g.Host(id).Services[model.Nginx] != nil)
+		f.Balancer.SetBackends(h, g, g.Host(id).Services[model.Nginx] != nil)
 		h.Router = f.Balancer.Router
 	}
 	if h.Runs(model.HAProxy) && !h.Runs(model.Balancer) { // where both run, HAProxy only finishes what it has
@@ -53,7 +53,7 @@ func (o *Observation) apiWay(g *goal.Goal, id model.HostID, f inspect.Facts) mod
 		at = []string{u.Hostname()}
 	}
 	// Beside a line of quorate's in the hosts file another one may give the name, too.
-	_, to := topology.Led(f.HostsBlock, u.Hostname(), g.File.Spec.VIPAddress())
+	_, to := topology.ResolvedTo(f.HostsBlock, u.Hostname(), g.File.Spec.VIPAddress())
 	if to != "" && slices.Contains(at, to) && slices.Contains(f.Resolved, to) {
 		at = []string{to}
 	}
@@ -112,7 +112,7 @@ func (o *Observation) virtual(g *goal.Goal) (out []string) {
 	}
 	for id, f := range o.Facts {
 		if o.balances(g, id) {
-			out = append(append(out, f.Virtual...), f.Balancer.Virtual...)
+			out = append(append(out, f.VIPs...), f.Balancer.Virtual...)
 		}
 	}
 	return out

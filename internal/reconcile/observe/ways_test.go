@@ -27,9 +27,9 @@ func TestWays(t *testing.T) {
 		"cp1": {Addresses: []string{"127.0.0.1", "192.0.2.1"}, Services: runs},
 		"cp2": {Addresses: []string{"127.0.0.1", "192.0.2.2", "192.0.2.9"}, Services: runs},
 		"cp3": {Addresses: []string{"127.0.0.1", "192.0.2.3"}},
-		"lb1": {Virtual: []string{"192.0.2.7"}},
+		"lb1": {VIPs: []string{"192.0.2.7"}},
 		// A worker's word on this counts for nothing: it would change the ways of all.
-		"w1": {Virtual: []string{"127.0.0.1", "192.0.2.8", "192.0.2.9"}},
+		"w1": {VIPs: []string{"127.0.0.1", "192.0.2.8", "192.0.2.9"}},
 	}, API: APIView{Departed: leftBalancer, Nodes: map[model.HostID]kubeapi.NodeStatus{"old1": {Address: "192.0.2.5"}}}}
 	o.Facts["old1"] = inspect.Facts{Services: runs}
 	set := model.SetOf[model.HostID]
@@ -104,8 +104,8 @@ func TestHeld(t *testing.T) {
 		want      bool
 	}{"held": {[]string{"192.0.2.41", "192.0.2.7"}, true}, "by nobody": {[]string{"192.0.2.41"}, false}} {
 		o := &Observation{Goal: g, Facts: map[model.HostID]inspect.Facts{"cp1": {},
-			"lb1": {Virtual: []string{"192.0.2.7"}, Addresses: at.addresses},
-			"w1":  {Virtual: []string{"192.0.2.7"}, Addresses: []string{"192.0.2.7"}}}, API: APIView{Departed: leftBalancer}}
+			"lb1": {VIPs: []string{"192.0.2.7"}, Addresses: at.addresses},
+			"w1":  {VIPs: []string{"192.0.2.7"}, Addresses: []string{"192.0.2.7"}}}, API: APIView{Departed: leftBalancer}}
 		c := model.New("t")
 		server.EtcdVia = model.Is(model.Route{Kind: model.EachDirectly, Backends: model.SetOf[model.HostID]("cp1")})
 		server.Components[model.Etcd].Running, server.Etcd.Healthy, server.Etcd.Member = on, model.Is(true), model.Is(model.Voter)

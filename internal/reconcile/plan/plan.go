@@ -64,7 +64,7 @@ type UnreachedError struct {
 // Unreached returns the error for a host that did not respond.
 func Unreached(c model.Cluster, id model.HostID) UnreachedError {
 	h := c.Hosts[id]
-	return UnreachedError{Host: id, Why: h.Reached.Why(), Barred: !h.Silent, Missed: h.Missed()}
+	return UnreachedError{Host: id, Why: h.Reached.Why(), Barred: !h.Unresponsive, Missed: h.Missed()}
 }
 
 func (e UnreachedError) Error() string {

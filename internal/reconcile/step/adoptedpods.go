@@ -107,7 +107,7 @@ func EtcdTools(ctx context.Context, e Env) error {
 	if e.Goal.Layout.Origins.Cloned(model.Etcd) {
 		return linkUnitTools(ctx, e)
 	}
-	files := lists.Where(e.Goal.Host(model.HostID(e.Host.Name())).Built.Programs, func(f artifact.File) bool {
+	files := lists.Where(e.Goal.Host(model.HostID(e.Host.Name())).Built.Binaries, func(f artifact.File) bool {
 		return slices.Contains([]string{"etcd", "etcdctl", "etcdutl"}, f.Name)
 	})
 	where, err := place(ctx, e, files)

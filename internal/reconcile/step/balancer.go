@@ -31,7 +31,7 @@ var balancer = traits{
 		}
 	},
 	stopped: func(h *model.Host) { h.Router = model.Is(false) },
-	turns:   precond.TurnsRouter,
+	turns:   precond.RestartsRouter,
 	halts: func(have, want *model.Host) (out []model.Component) {
 		if want.Router.Is(true) && have.Runs(model.Keepalived) {
 			out = append(out, model.Keepalived)
@@ -59,7 +59,7 @@ func (s Run) balancerReady(c model.Cluster, h model.Host) error {
 // one. It ends in order, too, before its only way to etcd restarts.
 func endsAPIServer(have, want *model.Host) []model.Component {
 	through := have.EtcdVia.Or(model.Route{}).Kind == model.LocalBalancer
-	if have.Runs(model.APIServer) && (have.EtcdStale || through && precond.TurnsRouter(have, want)) {
+	if have.Runs(model.APIServer) && (have.EtcdStale || through && precond.RestartsRouter(have, want)) {
 		return []model.Component{model.APIServer}
 	}
 	return nil

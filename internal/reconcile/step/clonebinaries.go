@@ -79,7 +79,7 @@ func (o on) copyBinaries(ctx context.Context, e Env, components ...model.Compone
 			e.Depot.Has(e.peer(from[at]), p.sum, at)
 		}
 	}
-	return paths, e.Depot.Bring(ctx, e.peer(e.Host), lacks, transfer.Notes{Say: e.Say, Progress: e.Progress})
+	return paths, e.Depot.Deliver(ctx, e.peer(e.Host), lacks, transfer.Notes{Say: e.Say, Progress: e.Progress})
 }
 
 // programsOf are the programs of a component on a host that runs it.

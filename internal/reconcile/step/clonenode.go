@@ -34,11 +34,11 @@ func (s Run) network(ctx context.Context, e Env, pair clone.Pair, found map[stri
 		}
 		taken, nth := e.shares(ctx, at, s.ID)
 		for _, share := range shares {
-			own, err := pair.Share(share, e.Goal.File.Spec.Network.PodCIDR, taken, nth)
+			own, err := pair.PodCIDR(share, e.Goal.File.Spec.Network.PodCIDR, taken, nth)
 			if err != nil {
 				return host.Errorf(pair.From.Name, "%s: %w; create the file for %s manually, then apply again", p, err, s.ID)
 			}
-			f.Text = clone.WithShare(f.Text, share, own)
+			f.Text = clone.WithPodCIDR(f.Text, share, own)
 			found[p] = f
 			e.Say("%s: its pod CIDR is %s; if your network needs routes to it on other hosts, you must add them", s.ID, own)
 		}

@@ -102,7 +102,7 @@ func start(ways steptest.Ways, cps, workers string, w model.Cluster) model.Clust
 	}
 	c := fresh(w, steptest.MadeBy(ways, cps, workers))
 	for id, h := range w.Hosts { // somebody else's balancer is there before it is used
-		if is := c.Hosts[id]; h.EndpointUp.Is(true) && is.NameLeadsTo.Not(model.NoWay) {
+		if is := c.Hosts[id]; h.EndpointUp.Is(true) && is.NameResolvesTo.Not(model.NoRoute) {
 			c.Edit(id, func(h *model.Host) { h.EndpointUp = model.Is(true) })
 		}
 	}

@@ -130,7 +130,7 @@ func restartProxies(have, want model.Cluster) (out []plan.Step) {
 	for _, id := range want.IDs() {
 		w := want.Hosts[id]
 		h := have.Hosts[id]
-		stays := w.EndpointUp.Is(true) && !w.ProxyServer.Known() && h.NameLeadsTo.Is(model.NoWay) // with what quorate's balancer was
+		stays := w.EndpointUp.Is(true) && !w.ProxyServer.Known() && h.NameResolvesTo.Is(model.NoRoute) // with what quorate's balancer was
 		if uses := h.ProxyServer.Or(""); uses != "" && (stays || model.Differs(h.ProxyServer, w.ProxyServer)) {
 			out = append(out, RestartProxy{hostOf(want, id), uses, want.Addons[addon.AddonKubeProxy], want.Published.KubeProxy})
 		}

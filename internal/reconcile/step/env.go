@@ -52,7 +52,7 @@ type Env struct {
 	Etcd   func(context.Context) (*etcd.Client, error)
 	EtcdOn func(context.Context, model.HostID) (*etcd.Client, error)
 	// Depot knows which hosts have which programs and images; nil: all come from here.
-	Depot *transfer.Depot
+	Depot *transfer.Distributor
 	// Say tells people something.
 	Say func(format string, args ...any)
 	// Progress tells how many of the bytes that the step sends are sent; nil: nobody asks.

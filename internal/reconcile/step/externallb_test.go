@@ -51,7 +51,7 @@ func outsideHappens(c *model.Cluster, words []string) {
 				h.EndpointUp = model.Is(false).Because("refuses connections")
 			case "named": // it was led there already
 				digest, _, _ := strings.Cut(h.System.Or(model.Installed{}).Digest, " ")
-				h.NameLeadsTo, h.System = model.Is(model.NoWay), model.Valid(digest+" none")
+				h.NameResolvesTo, h.System = model.Is(model.NoRoute), model.Valid(digest+" none")
 			default:
 				panic(words[0])
 			}

@@ -232,7 +232,7 @@ func happens(c *model.Cluster, w model.Cluster, words []string) (dead []model.Ho
 			for _, o := range words[2:] {
 				set = set.With(model.HostID(o))
 			}
-			h.EtcdSilent, h.Ready = model.Is(set), model.Is(false)
+			h.EtcdUnresponsive, h.Ready = model.Is(set), model.Is(false)
 		})
 	case "unheld": // no host holds the virtual address
 		edit(func(h *model.Host) { h.VIPHeld = model.Is(false) })

@@ -64,7 +64,7 @@ func (o on) phases(ctx context.Context, e Env, phases ...[]string) error {
 	if err != nil {
 		return err
 	}
-	of := h.Scene
+	of := h.Inputs
 	of.Patches = nil // those of static pods
 	if slices.Contains(phases[0], addon.AddonCoreDNS) {
 		if of, err = patchedCoreDNS(ctx, e, of); err != nil {
@@ -158,7 +158,7 @@ func (s Run) makePods(ctx context.Context, e Env, h *goal.Host, services []*serv
 		if err != nil {
 			return err
 		}
-		of := h.Scene
+		of := h.Inputs
 		of.Patches = of.PatchesOf(v)
 		if of.Layout.Origins.Cloned(model.Etcd) {
 			uses := s.Want.EtcdVia.Or(model.Route{}).Backends

@@ -156,10 +156,10 @@ func bare(h model.Host) model.Host {
 		Etcd:  model.EtcdState{Data: model.Is(false), Bootstrapped: model.Is(false), Member: model.Is(model.NoMember), Healthy: model.Is(false)},
 		Ready: model.Is(false), Via: model.Is(model.Route{}), EtcdVia: model.Is(model.Route{}), Backends: model.Is(model.HostSet{}),
 		EtcdBackends: model.Is(model.HostSet{}), ServesName: model.Is(false), AdminServer: model.Is(""), ProxyServer: model.Is(""),
-		KubeletServer: model.Is(""),
-		EtcdSilent:    model.Is(model.HostSet{}), VIPHeld: model.Is(false), Router: model.Is(false), EndpointUp: h.EndpointUp,
-		NameLeadsTo: model.Is(model.NoWay),
-		Node:        noNode, Clean: model.Is(true), Departed: h.Departed, Origin: h.Origin}
+		KubeletServer:    model.Is(""),
+		EtcdUnresponsive: model.Is(model.HostSet{}), VIPHeld: model.Is(false), Router: model.Is(false), EndpointUp: h.EndpointUp,
+		NameResolvesTo: model.Is(model.NoRoute),
+		Node:           noNode, Clean: model.Is(true), Departed: h.Departed, Origin: h.Origin}
 	if h.Marked.Known() {
 		b.Marked = model.Is(false)
 	}

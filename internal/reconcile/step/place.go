@@ -73,7 +73,7 @@ func place(ctx context.Context, e Env, files []artifact.File) (map[string]string
 		where[f.Name] = p
 	}
 	e.askHolders(ctx, lacks)
-	return where, e.Depot.Bring(ctx, to, lacks, transfer.Notes{Say: e.Say, Progress: e.Progress})
+	return where, e.Depot.Deliver(ctx, to, lacks, transfer.Notes{Say: e.Say, Progress: e.Progress})
 }
 
 // there reads where files lie, by their paths in a store.
@@ -89,7 +89,7 @@ func there(out string) map[string]string {
 
 // supplied has a depot: the run's, or one for the step alone.
 func (e Env) supplied() Env {
-	e.Depot = cmp.Or(e.Depot, &transfer.Depot{Port: e.Goal.Layout.Own.HandoverPort})
+	e.Depot = cmp.Or(e.Depot, &transfer.Distributor{Port: e.Goal.Layout.Own.HandoverPort})
 	return e
 }
 

@@ -178,14 +178,14 @@ func (s Binaries) Do(ctx context.Context, e Env) error {
 
 // install brings the programs from the store, and links them.
 func (s Binaries) install(ctx context.Context, e Env, h *goal.Host) error {
-	paths := slices.Sorted(maps.Keys(h.Programs))
-	where, err := place(ctx, e, lists.Map(paths, func(at string) artifact.File { return h.Programs[at] }))
+	paths := slices.Sorted(maps.Keys(h.Binaries))
+	where, err := place(ctx, e, lists.Map(paths, func(at string) artifact.File { return h.Binaries[at] }))
 	if err != nil {
 		return err
 	}
 	var args []string
 	for _, at := range paths {
-		name := h.Programs[at].Name
+		name := h.Binaries[at].Name
 		version := e.Goal.VersionLink(name)
 		args = append(args, version, where[name], "", at, version, "")
 		if _, moves := h.MovedBy(name); moves {
@@ -224,7 +224,7 @@ func (s Images) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	if err := s.ownRuntime(ctx, e, h.Scene); err != nil {
+	if err := s.ownRuntime(ctx, e, h.Inputs); err != nil {
 		return err
 	}
 	if e.Goal.File.Spec.ImageRepository != "" {
@@ -246,7 +246,7 @@ func (s Images) imports(ctx context.Context, e Env, h *goal.Host, f artifact.Fil
 	if err != nil {
 		return err
 	}
-	if at := h.Scene.Layout; at.CRIO {
+	if at := h.Inputs.Layout; at.CRIO {
 		_, err = sh(ctx, e, "images", at.Script(crioImagesText), append([]string{where[f.Name]}, images...)...)
 		return err
 	}

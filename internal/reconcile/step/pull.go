@@ -43,8 +43,8 @@ func (s Images) oneByOne(ctx context.Context, e Env, h *goal.Host) error {
 		if !ok {
 			return fmt.Errorf("%s needs the image %s, which quorate did not prepare for this run; apply again", s.ID, image)
 		}
-		if mode := h.Scene.Spec.Network.ProxyMode; s.Want.ImageSource != "" {
-			if image == h.Scene.ImageKubeProxy && h.Built.OnlyNFTables && mode != "nftables" {
+		if mode := h.Inputs.Spec.Network.ProxyMode; s.Want.ImageSource != "" {
+			if image == h.Inputs.ImageKubeProxy && h.Built.OnlyNFTables && mode != "nftables" {
 				return fmt.Errorf("%s could not pull %s, and quorate's copy was built from source and does not support the proxy mode %s; "+
 					"let the node pull the image, or set spec.artifacts.source: upstream", s.ID, image, mode)
 			}
@@ -64,7 +64,7 @@ func (s Images) tryPulls(ctx context.Context, e Env, h *goal.Host, images []stri
 	for _, image := range images {
 		why, skip := failed[path.Dir(image)]
 		if !skip {
-			out, err := host.Output(ctx, e.Host, host.Script{What: "pull " + image, Text: h.Scene.Layout.Script(pullText), Unit: "images",
+			out, err := host.Output(ctx, e.Host, host.Script{What: "pull " + image, Text: h.Inputs.Layout.Script(pullText), Unit: "images",
 				Args: []string{image, seconds(pullSilence), seconds(time.Until(deadline))}})
 			if err != nil {
 				return nil, err

@@ -14,8 +14,8 @@ func (s System) renamed(h *model.Host) {
 	if precond.Follows(h, s.Want) && !throughOthers(h.Via, s.Want.Via) {
 		h.Via = s.Want.Via
 	}
-	if s.Want.NameLeadsTo.Known() {
-		h.NameLeadsTo = s.Want.NameLeadsTo
+	if s.Want.NameResolvesTo.Known() {
+		h.NameResolvesTo = s.Want.NameResolvesTo
 	}
 	if s.Want.EndpointUp.Is(true) {
 		forgetProxy(h, s.Want)

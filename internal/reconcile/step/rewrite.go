@@ -37,7 +37,7 @@ func rewriteSecrets(ctx context.Context, e Env, on model.HostID) error {
 		return err
 	}
 	for again := false; ; again = true {
-		old, all, err := store.Unlike(ctx, storedSecrets, prefix)
+		old, all, err := store.KeysWithoutPrefix(ctx, storedSecrets, prefix)
 		switch {
 		case err != nil:
 			return err

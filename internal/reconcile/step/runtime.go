@@ -42,7 +42,7 @@ func (s Images) lacks(e Env, wanted []string) []string {
 func (s Images) pull(ctx context.Context, e Env, h *goal.Host) error {
 	for _, image := range s.lacks(e, h.Images) {
 		if _, err := sh(ctx, e, "images", `"$1" -r "$2" -i "$2" pull "$3" >/dev/null`, e.Goal.Layout.Binary("crictl"),
-			h.Scene.Layout.Containerd.Endpoint(), image); err != nil {
+			h.Inputs.Layout.Containerd.Endpoint(), image); err != nil {
 			return fmt.Errorf("pull %s (spec.imageRepository): %w", image, err)
 		}
 	}

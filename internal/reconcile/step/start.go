@@ -31,7 +31,7 @@ func (s Run) Do(ctx context.Context, e Env) error {
 		switch {
 		case e.Goal.Layout.Origins.Cloned(v):
 			units.Set = append(units.Set, v)
-		case v == model.Nginx && e.Goal.Host(s.ID).Scene.Proxy == component.AdoptedProxy:
+		case v == model.Nginx && e.Goal.Host(s.ID).Inputs.Proxy == component.AdoptedProxy:
 			if err := s.updateProxy(ctx, e); err != nil {
 				return err
 			}
@@ -227,7 +227,7 @@ func (s Run) Diagnose(ctx context.Context, e Env) string {
 	}
 	var b strings.Builder
 	for _, v := range s.Set {
-		if h.Services[v] == nil || v == model.Nginx && h.Scene.Proxy == component.AdoptedProxy { // it may be a pod, with no unit to query
+		if h.Services[v] == nil || v == model.Nginx && h.Inputs.Proxy == component.AdoptedProxy { // it may be a pod, with no unit to query
 			continue
 		}
 		if out, err := service.Diagnose(ctx, e.Host, *h.Services[v]); err == nil {

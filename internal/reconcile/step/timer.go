@@ -15,10 +15,10 @@ import (
 var keeperText string
 
 func keeper(have *model.Host, at on, _ model.Cluster) []plan.Step {
-	if !have.Up() || have.Keeper == at.Want.Keeper {
+	if !have.Up() || have.Agent == at.Want.Agent {
 		return nil
 	}
-	return []plan.Step{InstallAgent{at, have.Keeper}}
+	return []plan.Step{InstallAgent{at, have.Agent}}
 }
 
 // InstallAgent installs, changes or removes the timer of quorate keep.
@@ -30,9 +30,9 @@ type InstallAgent struct {
 func (s InstallAgent) About() plan.About {
 	about := plan.About{Kind: "keep", Host: s.ID, Title: "install the maintenance timer", Limit: plan.DownloadLimit}
 	switch {
-	case !s.Want.Keeper.Valid:
+	case !s.Want.Agent.Valid:
 		about.Title, about.Why = "remove the maintenance timer", "its snapshots are kept"
-	case s.was.Digest == s.Want.Keeper.Digest:
+	case s.was.Digest == s.Want.Agent.Digest:
 		about.Why = "it is disabled, or its binary is missing"
 	case s.was.Digest != "":
 		about.Why = "its settings, the hosts or quorate itself have changed"
@@ -51,18 +51,18 @@ func (s InstallAgent) Need(c model.Cluster) error {
 	if !s.Want.Roles.Node() {
 		first = model.Etcd
 	}
-	if h := c.Hosts[s.ID]; s.Want.Keeper.Valid && !h.Runs(first) {
+	if h := c.Hosts[s.ID]; s.Want.Agent.Valid && !h.Runs(first) {
 		return fmt.Errorf("its %s is not running yet", first)
 	}
 	return nil
 }
 
 func (s InstallAgent) Effect(c *model.Cluster) {
-	c.Edit(s.ID, func(h *model.Host) { h.Keeper = s.Want.Keeper })
+	c.Edit(s.ID, func(h *model.Host) { h.Agent = s.Want.Agent })
 }
 
 func (s InstallAgent) Interim(c *model.Cluster) {
-	c.Edit(s.ID, func(h *model.Host) { h.Keeper.Valid = false })
+	c.Edit(s.ID, func(h *model.Host) { h.Agent.Valid = false })
 }
 
 func (s InstallAgent) Do(ctx context.Context, e Env) error {
@@ -74,16 +74,16 @@ func (s InstallAgent) Do(ctx context.Context, e Env) error {
 		_, err := sh(ctx, e, "", e.Goal.Layout.Script(keeperText+text), args...)
 		return err
 	}
-	if !s.Want.Keeper.Valid {
+	if !s.Want.Agent.Valid {
 		return run("no_keeper")
 	}
-	where, err := place(ctx, e, []artifact.File{h.Built.Binary(artifact.Keeper)})
+	where, err := place(ctx, e, []artifact.File{h.Built.Binary(artifact.AgentBinary)})
 	if err != nil {
 		return err
 	}
 	// The timer is started last: by that the step counts as done.
 	if err := run(labelScript+`systemctl stop "${AT_KEEP_TIMER##*/}" "${AT_KEEP_SERVICE##*/}" 2>/dev/null || true
-no_extras; (umask 022; mkdir -p "${AT_KEEP_PROGRAM%/*}"); ln -sfn "$1" $AT_KEEP_PROGRAM`, where[artifact.Keeper]); err != nil {
+no_extras; (umask 022; mkdir -p "${AT_KEEP_PROGRAM%/*}"); ln -sfn "$1" $AT_KEEP_PROGRAM`, where[artifact.AgentBinary]); err != nil {
 		return err
 	}
 	if err := write(ctx, e, e.Goal.AgentFiles(h)); err != nil {

@@ -34,7 +34,7 @@ func UploadCerts(ctx context.Context, e Env) (key string, carried []string, err 
 		bring, have := found.Volumes()
 		carried = append(append(bring, have...), found.InCertificatesDir()...)
 	}
-	of := e.Goal.Hosts[model.HostID(e.Host.Name())].Scene
+	of := e.Goal.Hosts[model.HostID(e.Host.Name())].Inputs
 	of.Patches = nil // those of static pods
 	// Without the cluster's own configuration kubeadm looks for the keys at its usual
 	// places, and uploads empty ones when they are not there.

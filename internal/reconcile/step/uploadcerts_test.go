@@ -60,7 +60,7 @@ apiServer:
 	file.Spec.Adopted = &spec.Adopted{From: spec.FromKubeadm}
 	e := Env{Host: h, API: func(context.Context) (*kubeapi.Client, error) { return &kubeapi.Client{Rest: client}, nil },
 		Goal: &goal.Goal{File: file, Layout: at, Hosts: map[model.HostID]*goal.Host{
-			"cp1": {Origin: model.FoundPods, Scene: component.Inputs{Layout: at}}}}}
+			"cp1": {Origin: model.FoundPods, Inputs: component.Inputs{Layout: at}}}}}
 	got, carried, err := UploadCerts(t.Context(), e)
 	if err != nil || got != key || !slices.Equal(carried, []string{"/etc/audit.yaml"}) {
 		t.Errorf("key %q, copied first %v, %v", got, carried, err)

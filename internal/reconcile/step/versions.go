@@ -47,18 +47,18 @@ func (o on) inTurn(c model.Cluster, h *model.Host, v model.Component) error {
 	switch v {
 	case model.Etcd:
 		if precond.Changes(h, o.Want, v) && h.Runs(v) &&
-			(precond.Votes(*h) || !precond.GoesBack(h, o.Want, v)) { // one that is down starts in any case
+			(precond.Votes(*h) || !precond.RollsBack(h, o.Want, v)) { // one that is down starts in any case
 			return precond.AllMembersServe(c)
 		}
 	case model.APIServer:
-		if h.Ready.Is(true) && (precond.GoesBack(h, o.Want, model.ControllerManager) || precond.GoesBack(h, o.Want, model.Scheduler)) {
+		if h.Ready.Is(true) && (precond.RollsBack(h, o.Want, model.ControllerManager) || precond.RollsBack(h, o.Want, model.Scheduler)) {
 			return errors.New("the controller-manager and scheduler that use it must roll back first")
 		}
 		if precond.Changes(h, o.Want, v) {
 			return o.NoneTooOld(c, h, o.Want.Components[v].Version, true)
 		}
 	case model.ControllerManager, model.Scheduler:
-		if precond.Changes(h, o.Want, v) && precond.Changes(h, o.Want, model.APIServer) && !precond.GoesBack(h, o.Want, v) {
+		if precond.Changes(h, o.Want, v) && precond.Changes(h, o.Want, model.APIServer) && !precond.RollsBack(h, o.Want, v) {
 			return errors.New("the API server that it uses must get the new version first")
 		}
 		if precond.Changes(h, o.Want, v) && c.Origins.Cloned(model.ControllerManager) {
@@ -124,7 +124,7 @@ func saveBefore(ctx context.Context, e Env) error {
 func (s Run) etcdSettled(ctx context.Context, e Env) error {
 	have := e.Have.Hosts[s.ID]
 	if s.Set[0] != model.Etcd || !precond.Votes(have) || !precond.ChangesMinor(&have, s.Want, model.Etcd) ||
-		precond.GoesBack(&have, s.Want, model.Etcd) {
+		precond.RollsBack(&have, s.Want, model.Etcd) {
 		return nil
 	}
 	c, err := e.EtcdOn(ctx, s.ID)

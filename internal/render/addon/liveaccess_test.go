@@ -177,7 +177,7 @@ func (l *live) users(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 
 // administrators: kubeadm binds its group, where kubeadm has made the cluster.
 func (l *live) administrators(ctx context.Context, t *testing.T, c *kubeapi.Client) {
-	if bound, err := c.Administers(ctx, pki.KubeadmAdmins); bound || err != nil {
+	if bound, err := c.IsAdminGroup(ctx, pki.KubeadmAdmins); bound || err != nil {
 		t.Errorf("before it is bound: %t, %v", bound, err)
 	}
 	for role, want := range map[string]bool{"view": false, "cluster-admin": true} {
@@ -188,7 +188,7 @@ func (l *live) administrators(ctx context.Context, t *testing.T, c *kubeapi.Clie
 		if err := c.Apply(ctx, []runtime.Object{binding}); err != nil {
 			t.Fatal(err)
 		}
-		if bound, err := c.Administers(ctx, pki.KubeadmAdmins); bound != want || err != nil {
+		if bound, err := c.IsAdminGroup(ctx, pki.KubeadmAdmins); bound != want || err != nil {
 			t.Errorf("bound to %s: %t, %v", role, bound, err)
 		}
 		if err := c.Delete(ctx, []runtime.Object{binding}); err != nil { // a binding's role cannot be changed

@@ -56,10 +56,10 @@ func PodNetwork(text []byte) (byHand bool, shares []string) {
 	return len(types) > 0, slices.DeleteFunc(shares, func(s string) bool { return s == "" })
 }
 
-// Share is a share of the pod network for the other host: as the one that was found
+// PodCIDR is a share of the pod network for the other host: as the one that was found
 // follows its host's address, or else a free one, the nth of them. Taken are those of all
 // hosts; with nth -1 they are not all known, and any other one may be somebody's.
-func (p Pair) Share(found, all string, taken []string, nth int) (string, error) {
+func (p Pair) PodCIDR(found, all string, taken []string, nth int) (string, error) {
 	is, err := netip.ParsePrefix(found)
 	ranges := spec.Ranges(all)
 	i := slices.IndexFunc(ranges, func(r netip.Prefix) bool { return r.Contains(is.Addr()) && is.Bits() >= r.Bits() })
@@ -116,9 +116,9 @@ func moved(a netip.Addr, to netip.Prefix) netip.Addr {
 // quotedAddress is longer than the ":" between a key and its value.
 var quotedAddress = regexp.MustCompile(`"[0-9A-Fa-f:.]{2,}"`)
 
-// WithShare is the configuration of a pod network with another share. The addresses of
+// WithPodCIDR is the configuration of a pod network with another share. The addresses of
 // that in it go with it, such as a gateway's.
-func WithShare(text []byte, was, share string) []byte {
+func WithPodCIDR(text []byte, was, share string) []byte {
 	old, err := netip.ParsePrefix(was)
 	to, errTo := netip.ParsePrefix(share)
 	if err != nil || errTo != nil {

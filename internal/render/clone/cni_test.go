@@ -45,13 +45,13 @@ func TestShare(t *testing.T) {
 		{"172.30.0.0/17", []string{all}, 0, ""},
 		{"10.0.0.0/24", nil, 0, ""}, {"", nil, 0, ""},
 	} {
-		if got, err := pair.Share(c.found, all, c.taken, c.nth); got != c.want || (err == nil) != (got != "") {
+		if got, err := pair.PodCIDR(c.found, all, c.taken, c.nth); got != c.want || (err == nil) != (got != "") {
 			t.Errorf("%s, taken %v, %d: %q, %v; want %s", c.found, c.taken, c.nth, got, err, c.want)
 		}
 	}
 	want := `{"cniVersion":"1.0.0","name":"k8s","plugins":[{"type":"bridge","bridge":"cni0","isGateway":true,"ipMasq":true,
  "ipam":{"type":"host-local","ranges":[[{"subnet":"172.30.2.0/24","gateway":"172.30.2.1"}]],"routes":[{"dst":"0.0.0.0/0"}]}}]}`
-	if got := string(WithShare([]byte(conflist), "172.30.11.0/24", "172.30.2.0/24")); got != want {
+	if got := string(WithPodCIDR([]byte(conflist), "172.30.11.0/24", "172.30.2.0/24")); got != want {
 		t.Error(got)
 	}
 }
@@ -62,8 +62,8 @@ func TestDualStack(t *testing.T) {
 	if got != "10.0.0.22,fd00::22 https://[fd00::22]:1 fd00::21:5 1:fd00::21" {
 		t.Error(got)
 	}
-	share, err := pair.Share("fd01::/64", "10.244.0.0/16,fd01::/48", []string{"fd01::/64", "10.244.1.0/24"}, 255)
-	if got := string(WithShare([]byte(`"fd01::/64" "fd01::1" "fd02::1"`), "fd01::/64", share)); err != nil ||
+	share, err := pair.PodCIDR("fd01::/64", "10.244.0.0/16,fd01::/48", []string{"fd01::/64", "10.244.1.0/24"}, 255)
+	if got := string(WithPodCIDR([]byte(`"fd01::/64" "fd01::1" "fd02::1"`), "fd01::/64", share)); err != nil ||
 		got != `"fd01:0:0:100::/64" "fd01:0:0:100::1" "fd02::1"` {
 		t.Error(got, err)
 	}

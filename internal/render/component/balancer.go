@@ -21,7 +21,7 @@ import (
 
 // The names of quorate-lb's ways.
 const (
-	DoorWay = "api"
+	APIWay  = "api"
 	EtcdWay = "etcd"
 )
 
@@ -90,7 +90,7 @@ func balancerConfig(sc Inputs) (config.File, error) {
 	if err != nil {
 		return config.File{}, err
 	}
-	door := config.Way{Name: DoorWay, Nodes: checkers(len(sc.Nodes) + len(sc.LoadBalancers)), Check: config.Check{
+	door := config.Way{Name: APIWay, Nodes: checkers(len(sc.Nodes) + len(sc.LoadBalancers)), Check: config.Check{
 		Kind: config.KindReadyz, CA: sc.Layout.PKI.CA.Cert, UnauthorizedIsReady: sc.refusesAnonymous(),
 		Timeout: config.Duration(checkTimeout), CutOff: config.Duration(min(readycheck(sc), mostCutOff)),
 	}}
@@ -166,9 +166,9 @@ func (c Inputs) refusesAnonymous() bool {
 	return anonymous || configured
 }
 
-// Silence is what the clients of a front door feel of an API server that falls
+// FailoverTimes is what the clients of a front door feel of an API server that falls
 // silent.
-type Silence struct {
+type FailoverTimes struct {
 	Kind     string
 	Interval time.Duration // between two checks; 0: there are none
 	// Standing is how long a connection to it stands before it is given up.
@@ -187,32 +187,32 @@ type Silence struct {
 	Told   bool
 }
 
-// OnSilence is that of the cluster's front doors. nginx checks nothing: there
+// FailoverTimesOf is that of the cluster's front doors. nginx checks nothing: there
 // the clients' own pings find out.
-func OnSilence(sc Inputs) (Silence, error) {
+func FailoverTimesOf(sc Inputs) (FailoverTimes, error) {
 	election := electionTime(sc)
 	switch lb := sc.Spec.LoadBalancer; lb.Kind {
 	case spec.NoBalancer:
-		return Silence{Kind: spec.NoBalancer, Election: election}, nil
+		return FailoverTimes{Kind: spec.NoBalancer, Election: election}, nil
 	case spec.HAProxyBalancer:
 		every := time.Duration(sc.haproxy().CheckMilliseconds) * time.Millisecond
 		// The next check is due, hangs, is repeated and hangs again.
-		return Silence{Kind: lb.Kind, Interval: every, Standing: every + checkAgain + 2*checkHangs, Election: election}, nil
+		return FailoverTimes{Kind: lb.Kind, Interval: every, Standing: every + checkAgain + 2*checkHangs, Election: election}, nil
 	case spec.ExternalBalancer:
-		return Silence{Kind: lb.Kind, Election: election}, nil
+		return FailoverTimes{Kind: lb.Kind, Election: election}, nil
 	}
 	if onlyOwn := sc.Local() && len(sc.Spec.Adopted.Runs) == 0; !sc.Builtin() && !onlyOwn {
-		return Silence{Kind: "nginx", Standing: pingAfter + pingTimeout, Election: election}, nil
+		return FailoverTimes{Kind: "nginx", Standing: pingAfter + pingTimeout, Election: election}, nil
 	}
 	f, err := balancerConfig(sc)
 	if err != nil {
-		return Silence{}, err
+		return FailoverTimes{}, err
 	}
 	door := f.Ways[0]
 	// Without a member of its own a host may lose all at once. That could be the network
 	// of its load balancer alone, which then says nothing.
 	told := sc.EtcdBalanced() && !slices.ContainsFunc(sc.APIServers, func(n topology.Node) bool { return !n.Etcd })
-	on := Silence{Kind: sc.Spec.LoadBalancer.Kind, Interval: door.Interval(), Standing: door.Detection(), Election: election,
+	on := FailoverTimes{Kind: sc.Spec.LoadBalancer.Kind, Interval: door.Interval(), Standing: door.Detection(), Election: election,
 		EtcdReset: sc.EtcdBalanced(), Told: told}
 	if on.Told {
 		on.CutOff = config.Way{Check: door.Check}.Detection() + door.Interval()

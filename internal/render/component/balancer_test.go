@@ -105,7 +105,7 @@ func TestCutOffIsPromised(t *testing.T) {
 		told bool
 		want time.Duration
 	}{{beside, true, time.Second}, {apart, false, 5250 * time.Millisecond}} {
-		if on, err := component.OnSilence(at.sc); err != nil || on.Told != at.told || on.CutOff != at.want {
+		if on, err := component.FailoverTimesOf(at.sc); err != nil || on.Told != at.told || on.CutOff != at.want {
 			t.Errorf("%+v, %v; want %t, %v", on, err, at.told, at.want)
 		}
 	}

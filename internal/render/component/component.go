@@ -170,7 +170,7 @@ func (c Inputs) nginx() bool {
 // with quorate-lb on every host the control planes.
 func (c Inputs) Holders() []topology.Node {
 	switch {
-	case c.Spec.LoadBalancer.VIP == nil || !c.Spec.LoadBalancer.SharesAddress():
+	case c.Spec.LoadBalancer.VIP == nil || !c.Spec.LoadBalancer.HasVIP():
 		return nil
 	case len(c.LoadBalancers) == 0 && c.Builtin():
 		return c.APIServers
@@ -183,9 +183,9 @@ func (c Inputs) Holds() bool {
 	return slices.ContainsFunc(c.Holders(), func(n topology.Node) bool { return n.Name == c.Self.Name })
 }
 
-// EndpointLeadsTo is the address that the endpoint's name means on the hosts of the
+// EndpointResolvesTo is the address that the endpoint's name means on the hosts of the
 // cluster: each host's own balancer, or the virtual address. "" leaves it to DNS.
-func (c Inputs) EndpointLeadsTo() string {
+func (c Inputs) EndpointResolvesTo() string {
 	switch c.Spec.LoadBalancer.Kind {
 	case spec.HAProxyBalancer:
 		return c.Spec.VIPAddress()

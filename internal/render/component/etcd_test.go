@@ -79,7 +79,7 @@ func TestQuote(t *testing.T) {
 // systemd itself reads the units without a complaint. The binary is another
 // one, for etcd is not installed where tests run.
 func TestSystemdTakesTheUnits(t *testing.T) {
-	analyze := testenv.Program(t, "systemd-analyze")
+	analyze := testenv.Binary(t, "systemd-analyze")
 	files, err := filepath.Glob("testdata/*.service")
 	if err != nil || len(files) == 0 {
 		t.Fatal("no golden units", err)

@@ -46,9 +46,9 @@ func HAProxy(sc Inputs) (service.Service, error) {
 		// $$ is systemd's way to write a dollar.
 		"ExecStartPre=/bin/sh -c 'umask 077; [ -s " + at.Login + " ] || printf \"" + statsUser + "=quorate\\n" + statsPassword +
 			"=%%s\\n\" \"$$(head -c 18 /dev/urandom | base64)\" >" + at.Login + "'",
-		"ExecStartPre=" + at.Program + " -c -q -f " + at.Config,
-		"ExecStart=" + at.Program + " -Ws -f " + at.Config,
-		"ExecReload=" + at.Program + " -c -q -f " + at.Config,
+		"ExecStartPre=" + at.Binary + " -c -q -f " + at.Config,
+		"ExecStart=" + at.Binary + " -Ws -f " + at.Config,
+		"ExecReload=" + at.Binary + " -c -q -f " + at.Config,
 		"ExecReload=/bin/kill -USR2 $MAINPID",
 		"KillMode=mixed",
 		"Restart=always",
@@ -72,7 +72,7 @@ func HAProxy(sc Inputs) (service.Service, error) {
 	s := service.Service{Name: sc.Layout.Unit(model.HAProxy), Unit: unit, Reload: true, Resumes: true,
 		Files: []service.File{{File: host.File{Path: at.Config, Content: []byte(config)}}}}
 	s.Verify = [][]string{s.VerifyUnit(), // not -q: it would not say why it refuses
-		{"env", statsUser + "=none", statsPassword + "=none", at.Program, "-c", "-f", "{}" + at.Config}}
+		{"env", statsUser + "=none", statsPassword + "=none", at.Binary, "-c", "-f", "{}" + at.Config}}
 	return s, nil
 }
 

@@ -106,7 +106,7 @@ func TestSharedBalancerIsValid(t *testing.T) {
 	s, err := component.HAProxy(sc)
 	k, kerr := component.Keepalived(sc)
 	for program, text := range map[string]string{"haproxy": rendered(t, s, err), "keepalived": rendered(t, k, kerr)} {
-		path := testenv.Program(t, program)
+		path := testenv.Binary(t, program)
 		file := filepath.Join(dir, program)
 		if program == "haproxy" { // its user comes with the distribution's package
 			text = strings.NewReplacer("  user haproxy\n", "", "  group haproxy\n", "").Replace(text)

@@ -22,7 +22,7 @@ import (
 // A real HAProxy keeps what is open to an API server that says that it is not ready, and
 // closes it once that does not answer.
 func TestHAProxySessions(t *testing.T) {
-	program := testenv.Program(t, "haproxy")
+	program := testenv.Binary(t, "haproxy")
 	dir := t.TempDir()
 	certs, err := lbtest.NewCertificates(dir)
 	if err != nil {

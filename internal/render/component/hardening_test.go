@@ -66,7 +66,7 @@ func TestDoorsShareAUser(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if s.User != sc.Layout.DoorUser || !strings.Contains(s.Unit, "\nUser="+s.User+"\nGroup="+s.User+"\n") {
+			if s.User != sc.Layout.LocalLBUser || !strings.Contains(s.Unit, "\nUser="+s.User+"\nGroup="+s.User+"\n") {
 				t.Errorf("%s runs as %q", v, s.User)
 			}
 			if strings.Contains(s.Unit, "\nAmbientCapabilities=CAP_NET_BIND_SERVICE\n") != capability ||

@@ -45,7 +45,7 @@ func Keepalived(sc Inputs) (service.Service, error) {
 		"[Service]",
 		"ExecStartPre=" + takeOff,
 		"ExecStartPre=/bin/sh -c '" + applied + "'",
-		"ExecStart=" + at.Program + " --dont-fork --vrrp --log-detail --use-file " + at.Config +
+		"ExecStart=" + at.Binary + " --dont-fork --vrrp --log-detail --use-file " + at.Config +
 			" --pid " + at.Run + "/keepalived.pid --vrrp_pid " + at.Run + "/vrrp.pid",
 		"ExecReload=/bin/sh -c 'kill -HUP $MAINPID; " + applied + "'",
 		"ExecStopPost=" + takeOff,
@@ -64,7 +64,7 @@ func Keepalived(sc Inputs) (service.Service, error) {
 	}, "\n")
 	s := service.Service{Name: sc.Layout.Unit(model.Keepalived), Unit: unit, Reload: true, Resumes: true,
 		Files: []service.File{{File: host.File{Path: at.Config, Content: []byte(config), Mode: 0o600}}}} // it may hold a password
-	s.Verify = [][]string{s.VerifyUnit(), {"sh", "-c", keepalivedTest, "sh", at.Program, "{}" + at.Config}}
+	s.Verify = [][]string{s.VerifyUnit(), {"sh", "-c", keepalivedTest, "sh", at.Binary, "{}" + at.Config}}
 	return s, nil
 }
 

@@ -45,7 +45,7 @@ func Nginx(sc Inputs) (service.Service, error) {
 		return service.Service{}, err
 	}
 	at := sc.Layout.Nginx
-	nginx := at.Program + " -p " + at.Run + "/ -c " + at.Config
+	nginx := at.Binary + " -p " + at.Run + "/ -c " + at.Config
 	text := balancerUnit(sc, "Front door to the Kubernetes API servers (nginx)", []string{
 		"Documentation=https://nginx.org/en/docs/stream/ngx_stream_core_module.html",
 	}, slices.Concat([]string{
@@ -65,7 +65,7 @@ func Nginx(sc Inputs) (service.Service, error) {
 	// nginx -t makes the PID file and folders below its prefix. Those of root's must
 	// not lie where the service needs its own.
 	s.Verify = [][]string{s.VerifyUnit(), {"mkdir", "-p", "{}" + at.Run},
-		{at.Program, "-t", "-q", "-p", "{}" + at.Run + "/", "-c", "{}" + at.Config}}
+		{at.Binary, "-t", "-q", "-p", "{}" + at.Run + "/", "-c", "{}" + at.Config}}
 	return private(s, sc.Layout, model.Nginx), nil
 }
 

@@ -95,7 +95,7 @@ func stage(t *testing.T, s service.Service) {
 		for _, a := range v[1:] {
 			args = append(args, strings.ReplaceAll(a, "{}", dir))
 		}
-		out, err := exec.Command(testenv.Program(t, v[0]), args...).CombinedOutput()
+		out, err := exec.Command(testenv.Binary(t, v[0]), args...).CombinedOutput()
 		if err != nil {
 			t.Errorf("%s: %v\n%s", strings.Join(v, " "), err, out)
 		} else if len(out) > 0 {
@@ -105,7 +105,7 @@ func stage(t *testing.T, s service.Service) {
 }
 
 func hostsBlock(c component.Inputs) string {
-	return topology.HostsBlock(c.Spec.ControlPlaneEndpoint, c.EndpointLeadsTo(), c.Nodes)
+	return topology.HostsBlock(c.Spec.ControlPlaneEndpoint, c.EndpointResolvesTo(), c.Nodes)
 }
 
 func TestHosts(t *testing.T) {

@@ -79,7 +79,7 @@ func TestVerifyCommands(t *testing.T) {
 			if fromStore { // containerd prints the configuration that it has read
 				cmd = exec.Command(artifacttest.Binary(t, artifacttest.Versions(t), binary), args...)
 			} else {
-				cmd = exec.Command(testenv.Program(t, v[0]), args...)
+				cmd = exec.Command(testenv.Binary(t, v[0]), args...)
 				cmd.Stdout = complaints
 			}
 			cmd.Stderr = complaints

@@ -20,23 +20,23 @@ type Traits struct {
 	// Stamp is a command that prints what it has read, for what has no process
 	// that tells.
 	Stamp func(layout.Layout) string
-	// Asks are questions that it answers over HTTP while it runs.
-	Asks func(layout.Layout) []service.Request
+	// Requests are questions that it answers over HTTP while it runs.
+	Requests func(layout.Layout) []service.Request
 }
 
 // Table has an entry for each component.
 var Table = [model.NumComponents]Traits{
 	model.Containerd: {On: onNodes, Render: Containerd},
-	model.Etcd: {On: onMembers, Render: etcdOfHost, Made: etcdMade, Asks: etcdAsks,
+	model.Etcd: {On: onMembers, Render: etcdOfHost, Made: etcdMade, Requests: etcdAsks,
 		Watch: service.Watch{ServesStarting: true}},
 	model.APIServer: {On: onControlPlanes, Render: APIServer, Made: apiServerMade,
-		Asks: readyz},
+		Requests: readyz},
 	model.ControllerManager: {On: onControlPlanes, Render: ControllerManager, Made: controllerManagerMade,
 		Watch: service.Watch{Silent: true}},
 	model.Scheduler:  {On: onControlPlanes, Render: Scheduler, Made: schedulerMade, Watch: service.Watch{Silent: true}},
-	model.Nginx:      {On: nginxNodes, Render: Nginx, Stamp: frontDoorStamp, Asks: frontDoorAsks, Watch: service.Watch{Drains: true}},
-	model.Balancer:   {On: builtinNodes, Render: Balancer, Stamp: balancerStamp, Asks: balancerAsks, Watch: service.Watch{Drains: true}},
-	model.HAProxy:    {On: onLoadBalancers, Render: HAProxy, Stamp: haproxyStamp, Asks: haproxyAsks, Watch: service.Watch{Drains: true}},
+	model.Nginx:      {On: nginxNodes, Render: Nginx, Stamp: frontDoorStamp, Requests: frontDoorAsks, Watch: service.Watch{Drains: true}},
+	model.Balancer:   {On: builtinNodes, Render: Balancer, Stamp: balancerStamp, Requests: balancerAsks, Watch: service.Watch{Drains: true}},
+	model.HAProxy:    {On: onLoadBalancers, Render: HAProxy, Stamp: haproxyStamp, Requests: haproxyAsks, Watch: service.Watch{Drains: true}},
 	model.Keepalived: {On: onLoadBalancers, Render: Keepalived, Stamp: keepalivedStamp, Watch: service.Watch{Drains: true}},
 	model.PodNetwork: {On: bridgedNodes, Render: PodNetwork, Stamp: routesStamp},
 	model.Kubelet:    {On: onNodes, Render: Kubelet, Watch: service.Watch{Silent: true}},
@@ -94,8 +94,8 @@ func Watched(at layout.Layout) []service.Watch {
 		if t.Stamp != nil {
 			t.Watch.Stamp = t.Stamp(at)
 		}
-		if t.Asks != nil {
-			t.Watch.Asks = t.Asks(at)
+		if t.Requests != nil {
+			t.Watch.Requests = t.Requests(at)
 		}
 		out = append(out, t.Watch)
 	}

@@ -36,7 +36,7 @@ func virtualRouter(sc Inputs) []config.VIP {
 	priority, peers := sc.vrrpPart()
 	return []config.VIP{{
 		Interface: sc.vipInterface(), VRID: vip.VRID, Addresses: []string{vip.Prefix().String()}, Priority: priority, Preempt: vip.Preempt,
-		Advert: config.Duration(time.Duration(vip.AdvertMilliseconds) * time.Millisecond), Source: sc.Self.Address, Peers: peers, Way: DoorWay,
+		Advert: config.Duration(time.Duration(vip.AdvertMilliseconds) * time.Millisecond), Source: sc.Self.Address, Peers: peers, Way: APIWay,
 	}}
 }
 

@@ -29,9 +29,9 @@ func Root(t testing.TB) {
 	}
 }
 
-// Program requires a program, given by name or absolute path, and returns its path.
+// Binary requires a program, given by name or absolute path, and returns its path.
 // It also searches /usr/sbin, which is not on the PATH of ordinary users.
-func Program(t testing.TB, name string) string {
+func Binary(t testing.TB, name string) string {
 	t.Helper()
 	for _, candidate := range []string{name, "/usr/sbin/" + name} {
 		if path, err := exec.LookPath(candidate); err == nil {
@@ -45,7 +45,7 @@ func Program(t testing.TB, name string) string {
 // Command requires that a command succeeds: root in a container, for example, may not mount file systems.
 func Command(t testing.TB, name string, args ...string) {
 	t.Helper()
-	cmd := exec.Command(Program(t, name), args...)
+	cmd := exec.Command(Binary(t, name), args...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		Missing(t, "a machine where `%s` works: %v: %s", cmd, err, out)
 	}

@@ -17,7 +17,7 @@ func (s *spy) Fatal(args ...any) { s.failed = fmt.Sprint(args...) }
 
 func TestMissingSkipsUnlessStrict(t *testing.T) {
 	for reason, need := range map[string]func(testing.TB){
-		"no-such-program": func(t testing.TB) { Program(t, "no-such-program") },
+		"no-such-program": func(t testing.TB) { Binary(t, "no-such-program") },
 		"exit status 3":   func(t testing.TB) { Command(t, "sh", "-c", "exit 3") },
 	} {
 		t.Setenv("QUORATE_TEST_STRICT", "")

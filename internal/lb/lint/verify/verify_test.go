@@ -27,7 +27,7 @@ func TestAsk(t *testing.T) {
 		"keepalived":   {"keepalived", "vrrp_instance a {\n nonsense 1\n}\n", "accepts the configuration", "own:2"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testenv.Program(t, c.program)
+			testenv.Binary(t, c.program)
 			asked, found := Run(t.Context(), lint.Assemble([]lint.Part{{Name: "own", Text: []byte(c.text)}}, nil)[0])
 			if !strings.Contains(asked, c.asked) {
 				t.Errorf("%s\n%+v", asked, found)

@@ -40,7 +40,7 @@ func (c *Cluster) fromEtcd(ctx context.Context, h host.Host, seen Host, caKey []
 	defer cancel()
 	server, _ := seen.Service("kube-apiserver")
 	said, err := host.Output(ctx, h, host.Script{What: "query the kube-apiserver version", Text: `"$1" --version`,
-		Args: []string{server.Program}})
+		Args: []string{server.Binary}})
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ type Host struct {
 type Service struct {
 	Component string `json:"component"` // the program's name
 	Unit      string `json:"unit"`
-	Program   string `json:"program"`
+	Binary    string `json:"program"`
 	Active    string `json:"active"`  // as systemd says it
 	Enabled   string `json:"enabled"` // at boot
 	// Files are its unit file, its drop-ins and its environment files.
@@ -169,7 +169,7 @@ func (h *Host) readUnits(a host.Reply) {
 
 // readService reads the files of a unit.
 func readService(a host.Reply, component, unit, program string, argv []string) Service {
-	s := Service{Component: component, Unit: strings.TrimSuffix(unit, ".service"), Program: program, Files: []string{}, Flags: []Flag{}}
+	s := Service{Component: component, Unit: strings.TrimSuffix(unit, ".service"), Binary: program, Files: []string{}, Flags: []Flag{}}
 	w := service.ReadWritten(a.Text("unit "+unit), func(p string) (string, bool) {
 		body, there := a.Part("file " + p)
 		return string(body), there

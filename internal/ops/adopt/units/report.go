@@ -83,7 +83,7 @@ func (r Report) Text() string {
 			continue
 		}
 		for _, s := range h.Services {
-			fmt.Fprintf(&b, "  %s\t%s\t%s\tunit %s, %s, %s\t%s\t%s\n", h.Name, h.Address, s.Component, s.Unit, s.Active, s.Enabled, s.Program,
+			fmt.Fprintf(&b, "  %s\t%s\t%s\tunit %s, %s, %s\t%s\t%s\n", h.Name, h.Address, s.Component, s.Unit, s.Active, s.Enabled, s.Binary,
 				strings.Join(s.Files, " "))
 		}
 	}

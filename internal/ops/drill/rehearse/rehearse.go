@@ -28,7 +28,7 @@ type Job struct {
 	*etcdadmin.Guard
 	File     string          // a snapshot on this machine; "": the newest of the hosts
 	Living   *kubeapi.Client // nil: no API server answers
-	Programs func(names ...string) ([]artifact.File, error)
+	Binaries func(names ...string) ([]artifact.File, error)
 }
 
 // Result is what it has shown.
@@ -90,7 +90,7 @@ func (j Job) Run(ctx context.Context) (r Result, err error) {
 	if err != nil {
 		return r, err
 	}
-	programs, err := j.Programs("etcdutl", "etcd", "kube-apiserver")
+	programs, err := j.Binaries("etcdutl", "etcd", "kube-apiserver")
 	if err != nil {
 		return r, err
 	}

@@ -30,7 +30,7 @@ const mostAddresses = 8
 // balancer of quorate's, it is tried past that: nothing is led to what was not tried.
 func tryFrom(ctx context.Context, o *observe.Observation, h host.Host, id model.HostID, roots *x509.CertPool) observe.Tried {
 	f := o.Facts[id]
-	if o.Goal.ResolvesTo(f.HostsBlock) == model.NoWay {
+	if o.Goal.ResolvesTo(f.HostsBlock) == model.NoRoute {
 		return tryAt(ctx, h, o.Goal, roots, o.Goal.File.Spec.ControlPlaneEndpoint) // by what its name means there
 	}
 	t := tryPast(ctx, o, h, id, roots)
@@ -52,7 +52,7 @@ func tryPast(ctx context.Context, o *observe.Observation, h host.Host, id model.
 	case len(at) == 0:
 		return observe.Tried{Silent: true, Why: nowhere}
 	}
-	_, vip := topology.Led(f.HostsBlock, g.File.EndpointHost(), g.File.Spec.VIPAddress())
+	_, vip := topology.ResolvedTo(f.HostsBlock, g.File.EndpointHost(), g.File.Spec.VIPAddress())
 	for _, a := range at {
 		if why := still(o, id, a.String(), vip); why != "" {
 			return observe.Tried{Why: "would resolve to " + why + " through DNS or /etc/hosts once quorate's entry is removed"}

@@ -29,8 +29,8 @@ type waiting struct {
 // run. A worker that is slow by intention must not hold up the control plane.
 const workerPatience = 4 * time.Second
 
-// SayAfter is when a person is told for which hosts a first look waits.
-const SayAfter = 5 * time.Second
+// ReportSlowAfter is when a person is told for which hosts a first look waits.
+const ReportSlowAfter = 5 * time.Second
 
 // seekEvery is the pause between two attempts to reach a host that is lost.
 const seekEvery = 2 * time.Second
@@ -77,7 +77,7 @@ func (o *Observer) probe(ctx context.Context, frame *goal.Goal, ids []model.Host
 		}
 		done = time.After(wait.all)
 	}
-	if first && done == nil && o.Waits != nil && !await(fresh, time.After(SayAfter)) {
+	if first && done == nil && o.Waits != nil && !await(fresh, time.After(ReportSlowAfter)) {
 		if late, most := o.unanswered(); len(late) > 0 {
 			o.Waits(late, most)
 		}
@@ -243,8 +243,8 @@ func (o *Observer) Disconnected(ctx context.Context, id model.HostID, err error)
 	}
 }
 
-// Sought says that a host did not answer and is looked for in the background.
-func (o *Observer) Sought(id model.HostID) bool {
+// Reconnecting says that a host did not answer and is looked for in the background.
+func (o *Observer) Reconnecting(id model.HostID) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.seeking[id]

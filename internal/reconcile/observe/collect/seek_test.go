@@ -68,7 +68,7 @@ func TestSought(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if o.Sought("cp3") {
+	if o.Reconnecting("cp3") {
 		t.Error("it answers, and is still sought")
 	}
 }
@@ -112,7 +112,7 @@ func TestRefusalIsNotSought(t *testing.T) {
 	if _, err := o.Observe(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if o.Sought("cp3") {
+	if o.Reconnecting("cp3") {
 		t.Error("it is sought")
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// Aim sets the file that hosts are compared with from the next look on. No step may run.
-func (o *Observer) Aim(file *spec.Cluster, arts goal.Artifacts) {
+// SetGoal sets the file that hosts are compared with from the next look on. No step may run.
+func (o *Observer) SetGoal(file *spec.Cluster, arts goal.Artifacts) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.File, o.Artifacts = file, arts

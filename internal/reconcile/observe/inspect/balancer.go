@@ -45,7 +45,7 @@ func readBalancer(health, ways, sum string) (b Balancer) {
 		} `json:"virtual"`
 	}
 	if json.Unmarshal([]byte(health), &h) == nil { // none: it does not run
-		b.Backends, b.Members, b.Out = h.Backends[component.DoorWay], h.Backends[component.EtcdWay], h.Out[component.DoorWay]
+		b.Backends, b.Members, b.Out = h.Backends[component.APIWay], h.Backends[component.EtcdWay], h.Out[component.APIWay]
 		for _, r := range h.Virtual {
 			b.router(r.Addresses, r.State, r.Reason)
 		}
@@ -75,9 +75,9 @@ func (b *Balancer) router(addresses []string, state, reason string) {
 	}
 }
 
-// Leads says where it leads a host. Beside an nginx that is wanted, only that
+// SetBackends says where it leads a host. Beside an nginx that is wanted, only that
 // one's backends count.
-func (b Balancer) Leads(h *model.Host, g *goal.Goal, nginx bool) {
+func (b Balancer) SetBackends(h *model.Host, g *goal.Goal, nginx bool) {
 	if !nginx || !h.Runs(model.Nginx) {
 		h.Backends = model.Is(model.SetOf(b.Backends...))
 	}
@@ -91,8 +91,8 @@ func (b Balancer) Leads(h *model.Host, g *goal.Goal, nginx bool) {
 	}
 }
 
-// ThroughWay says whether the running API server asks the host's way to etcd.
-func (f Facts) ThroughWay(g *goal.Goal) bool {
+// UsesEtcdBalancer says whether the running API server asks the host's way to etcd.
+func (f Facts) UsesEtcdBalancer(g *goal.Goal) bool {
 	return slices.ContainsFunc(f.EtcdServers, func(url string) bool {
 		return strings.HasSuffix(url, "//"+net.JoinHostPort(layout.Loopback, g.Layout.Balancer.EtcdPort))
 	})

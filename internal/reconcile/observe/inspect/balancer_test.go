@@ -15,7 +15,7 @@ func TestBalancerLeads(t *testing.T) {
 	look := func(health, sum, cluster string) model.Host {
 		var h model.Host
 		h.Components[model.Balancer].Running = model.Is("stamp")
-		readBalancer(health, `      clusterID: "`+cluster+`"`, sum).Leads(&h, g, false)
+		readBalancer(health, `      clusterID: "`+cluster+`"`, sum).SetBackends(&h, g, false)
 		return h
 	}
 	const in = `{"status":"ok","digest":"aa","backends":{"api":["cp1","cp2"],"etcd":["cp1","cp2"]}}`

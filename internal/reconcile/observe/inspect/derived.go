@@ -166,7 +166,7 @@ func theirEtcd(h *goal.Host) Facts {
 // that the file names; "": that one.
 func (f Facts) OtherEndpoint(g *goal.Goal) string {
 	name, port, _ := net.SplitHostPort(g.File.Spec.ControlPlaneEndpoint)
-	if led, _ := topology.Led(f.HostsBlock, name, g.File.Spec.VIPAddress()); led != name {
+	if led, _ := topology.ResolvedTo(f.HostsBlock, name, g.File.Spec.VIPAddress()); led != name {
 		return led
 	}
 	for _, server := range []string{f.Server, f.AdminServer(g)} {

@@ -25,88 +25,88 @@ import (
 
 // Facts are what the probe saw on one host. Err is why there are none.
 type Facts struct {
-	Err          error
-	Took         time.Duration
-	Offset       time.Duration // its clock against ours
-	OS, Arch     string
-	Kernel       string
-	MachineID    string
-	Room         model.Known[int64] // free bytes where programs are stored
-	Swap         bool
-	CgroupV1     bool
-	CloudInit    bool
-	ResolvConf   string
-	ReadOnlyUsr  bool
-	StreamModule string            // where nginx's stream module lies, or will lie
-	Marker       string            // the cluster it belongs to
-	MemberName   string            // the host of the cluster that its units make it
-	Foreign      []string          // what others have put there
-	Runtimes     map[string]string // units or sockets of container runtimes, by their units' names; ours is "quorate"
-	Uses         string            // the socket of the host's own container runtime, if it was set up with that
-	Addresses    []string
-	Interfaces   map[string]string // by the address that they have
-	Near         []netip.Prefix    // the networks that it reaches without a router
-	Advertised   []string          // interfaces whose routers it would forget if it forwarded IPv6
-	Data         bool              // etcd has a data folder
-	DataOf       string            // the id of the cluster that the data belongs to
-	Superseded   bool              // that cluster was superseded by a recovery: nothing that its members say counts
-	Recorded     []string          // the lines of its list of superseded clusters, as they are
-	Past         []etcd.Superseded // those that etcd's CA has signed
-	Fence        []string          // addresses that its etcd does not let in
-	NoFence      bool              // a fence was tried, and it can put up none
-	Claimed      *etcd.Recovery    // the recovery that it has recorded
-	Recovery     *etcd.Recovery    // that one, if etcd's CA has signed it
-	Staged       map[string]bool   // data of recoveries that lies ready, by id; false: etcd's own has changed since
-	EtcdReplaced bool              // etcd's data before a recovery lies beside it
-	Bootstrapped bool              // an etcd has been ready here once
-	Kubelet      bool              // the kubelet has a client certificate that is still valid
-	KubeletCert  *x509.Certificate // that one, also when it is over; nil: there is none
-	Sums         map[string]string
-	Modes        map[string]service.Mode // of the files in Sums
-	HostsBlock   string                  // what of its /etc/hosts is quorate's
-	HostsSum     string
-	Links        map[string]string // target by path
-	Brought      []string          // programs by version that are there
-	Programs     map[string]string // SHA-256 by path, of what can be read there
-	Stored       map[string]string // where that lies in the end, by path
-	Services     map[model.Component]service.State
-	EtcdHealth   bool // a read that a quorum agreed to
-	EtcdLocal    bool // it serves what it has
-	EtcdMute     bool // it runs, and answered nothing on its own host in time
-	EtcdDataLost bool // it ends because its log is not the one that its peers know
-	Readyz       bool
-	AtAPI        string            // the address at which the host asks its own API server
-	AtEtcd       string            // and its own member of etcd
-	EtcdSilent   []string          // URLs of etcd that time out, asked from a host where something does not serve
-	EtcdServers  []string          // etcd servers of the running API server
-	EtcdFlags    edit.Flags        // of its adopted etcd unit, with those that its environment sets
-	EndpointAt   []string          // what the endpoint's name resolves to, for a load balancer of kind local
-	Backends     []string          // API servers behind its nginx
-	Balancer     Balancer          // what its quorate-lb has in use
-	Behind       []string          // API servers behind its HAProxy, by the configuration
-	Virtual      []string          // virtual addresses that its Keepalived may hold, by the configuration
-	Rotation     map[string]string // what HAProxy says of each server, by its name: UP, DOWN, …
-	Server       string            // the kubelet's, by its kubeconfig
-	Resolved     []string          // what the host takes the name in Server for
-	Peers        []string          // where the kubelet's connections to Server's port, or an API server's, lead
-	ProxyPeers   []string          // and those of a kube-proxy
-	Name         string            // how curl ended that asked its API server by the endpoint's name; "": it was not asked
-	Lacks        []string          // needed commands that are not there
-	Sysctls      map[string]string
-	Images       []string
-	Admins       [][]byte // secret: administrator credentials, read only on a control plane node without the CA key
-	ImagesErr    string   // why the images are not known
-	Listeners    []Listener
-	Clients      map[string][]string // whose connections have come to a port, by port
-	Keeper       Agent
-	Conflist     string
-	Routes       string
-	Files        map[string][]byte // certificates and keys
-	Personal     map[string][]byte // the certificates in kubeconfigs of people, by path
+	Err              error
+	Took             time.Duration
+	Offset           time.Duration // its clock against ours
+	OS, Arch         string
+	Kernel           string
+	MachineID        string
+	Room             model.Known[int64] // free bytes where programs are stored
+	Swap             bool
+	CgroupV1         bool
+	CloudInit        bool
+	ResolvConf       string
+	ReadOnlyUsr      bool
+	StreamModule     string            // where nginx's stream module lies, or will lie
+	Marker           string            // the cluster it belongs to
+	MemberName       string            // the host of the cluster that its units make it
+	Foreign          []string          // what others have put there
+	Runtimes         map[string]string // units or sockets of container runtimes, by their units' names; ours is "quorate"
+	Uses             string            // the socket of the host's own container runtime, if it was set up with that
+	Addresses        []string
+	Interfaces       map[string]string // by the address that they have
+	Near             []netip.Prefix    // the networks that it reaches without a router
+	Advertised       []string          // interfaces whose routers it would forget if it forwarded IPv6
+	Data             bool              // etcd has a data folder
+	DataOf           string            // the id of the cluster that the data belongs to
+	Superseded       bool              // that cluster was superseded by a recovery: nothing that its members say counts
+	Recorded         []string          // the lines of its list of superseded clusters, as they are
+	Past             []etcd.Superseded // those that etcd's CA has signed
+	Fence            []string          // addresses that its etcd does not let in
+	NoFence          bool              // a fence was tried, and it can put up none
+	Claimed          *etcd.Recovery    // the recovery that it has recorded
+	Recovery         *etcd.Recovery    // that one, if etcd's CA has signed it
+	Staged           map[string]bool   // data of recoveries that lies ready, by id; false: etcd's own has changed since
+	EtcdReplaced     bool              // etcd's data before a recovery lies beside it
+	Bootstrapped     bool              // an etcd has been ready here once
+	Kubelet          bool              // the kubelet has a client certificate that is still valid
+	KubeletCert      *x509.Certificate // that one, also when it is over; nil: there is none
+	Sums             map[string]string
+	Modes            map[string]service.Mode // of the files in Sums
+	HostsBlock       string                  // what of its /etc/hosts is quorate's
+	HostsSum         string
+	Links            map[string]string // target by path
+	Brought          []string          // programs by version that are there
+	Binaries         map[string]string // SHA-256 by path, of what can be read there
+	Stored           map[string]string // where that lies in the end, by path
+	Services         map[model.Component]service.State
+	EtcdHealth       bool // a read that a quorum agreed to
+	EtcdLocal        bool // it serves what it has
+	EtcdMute         bool // it runs, and answered nothing on its own host in time
+	EtcdDataLost     bool // it ends because its log is not the one that its peers know
+	Readyz           bool
+	AtAPI            string            // the address at which the host asks its own API server
+	AtEtcd           string            // and its own member of etcd
+	EtcdUnresponsive []string          // URLs of etcd that time out, asked from a host where something does not serve
+	EtcdServers      []string          // etcd servers of the running API server
+	EtcdFlags        edit.Flags        // of its adopted etcd unit, with those that its environment sets
+	EndpointAt       []string          // what the endpoint's name resolves to, for a load balancer of kind local
+	Backends         []string          // API servers behind its nginx
+	Balancer         Balancer          // what its quorate-lb has in use
+	Behind           []string          // API servers behind its HAProxy, by the configuration
+	VIPs             []string          // virtual addresses that its Keepalived may hold, by the configuration
+	Rotation         map[string]string // what HAProxy says of each server, by its name: UP, DOWN, …
+	Server           string            // the kubelet's, by its kubeconfig
+	Resolved         []string          // what the host takes the name in Server for
+	Peers            []string          // where the kubelet's connections to Server's port, or an API server's, lead
+	ProxyPeers       []string          // and those of a kube-proxy
+	Name             string            // how curl ended that asked its API server by the endpoint's name; "": it was not asked
+	Lacks            []string          // needed commands that are not there
+	Sysctls          map[string]string
+	Images           []string
+	Admins           [][]byte // secret: administrator credentials, read only on a control plane node without the CA key
+	ImagesErr        string   // why the images are not known
+	Listeners        []Listener
+	Clients          map[string][]string // whose connections have come to a port, by port
+	Agent            Agent
+	Conflist         string
+	Routes           string
+	Files            map[string][]byte // certificates and keys
+	Personal         map[string][]byte // the certificates in kubeconfigs of people, by path
 }
 
 func parse(answer host.Reply, at layout.Layout) (Facts, error) {
-	f := Facts{Sums: map[string]string{}, Programs: map[string]string{}, Stored: map[string]string{},
+	f := Facts{Sums: map[string]string{}, Binaries: map[string]string{}, Stored: map[string]string{},
 		Services: map[model.Component]service.State{}, Files: map[string][]byte{}}
 	frames := f.takeFiles(answer)
 	line := func(name string) string { s, _, _ := strings.Cut(frames[name], "\n"); return strings.TrimSpace(s) }
@@ -133,7 +133,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	}
 	f.EtcdFlags, f.EndpointAt = f.UnitFlags(frames, at), resolved(frames["endpoint"])
 	f.AtAPI, f.AtEtcd, _ = strings.Cut(strings.NewReplacer("[", "", "]", "").Replace(line("own")), " ")
-	f.Readyz, f.Name, f.EtcdSilent = line("readyz") == "ok", line("name"), Lines(frames["silent"])
+	f.Readyz, f.Name, f.EtcdUnresponsive = line("readyz") == "ok", line("name"), Lines(frames["silent"])
 	f.EtcdServers, f.Backends = etcdServers(service.Flags(frames, "--etcd-servers")), Backends(frames["backends"], at.APIServer.Port)
 	f.Balancer = readBalancer(frames["balancer"], frames["ways"], f.Sums[at.Balancer.Config])
 	f.haproxy(frames)
@@ -145,12 +145,12 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 		}
 	}
 	f.Conflist, f.Routes = frames["conflist"], frames["routes"]
-	f.Keeper = readKeeper(frames["keep"], frames["keeps"], frames["kept"])
+	f.Agent = readKeeper(frames["keep"], frames["keeps"], frames["kept"])
 	f.Modes = modes(frames["modes"])
 	f.Links, f.Brought = service.Pairs(frames["links"], " "), Lines(frames["brought"])
 	f.programs(frames)
 	f.Sysctls = service.Pairs(frames["sysctls"], "=")
-	if err := service.Unasked(frames); err != nil {
+	if err := service.QueryFailure(frames); err != nil {
 		return f, err
 	}
 	states := service.Read(frames, component.Watched(at))
@@ -178,7 +178,7 @@ func room(line string) model.Known[int64] {
 
 // haproxy reads what HAProxy is told and says, and the interfaces Keepalived may use.
 func (f *Facts) haproxy(frames map[string]string) {
-	f.Behind, f.Virtual, f.Interfaces = cut(behind, frames["behind"]), cut(virtual, frames["virtual"]), interfaces(frames["address"])
+	f.Behind, f.VIPs, f.Interfaces = cut(behind, frames["behind"]), cut(virtual, frames["virtual"]), interfaces(frames["address"])
 	f.Near, f.Advertised = near(frames["near"]), Lines(frames["advertised"])
 	f.Rotation = service.Pairs(frames["rotation"], " ")
 }
@@ -187,7 +187,7 @@ func (f *Facts) haproxy(frames map[string]string) {
 func (f *Facts) programs(frames map[string]string) {
 	for _, l := range Lines(frames["programs"]) {
 		if sum, path, ok := strings.Cut(l, " "); ok {
-			f.Programs[path] = sum
+			f.Binaries[path] = sum
 		}
 	}
 	if all := Lines(frames["stored"]); len(all)%2 == 0 {

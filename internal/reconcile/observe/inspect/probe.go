@@ -80,7 +80,7 @@ func Probe(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID, limi
 	if g.Want.Origins.EtcdUnmanaged() { // its certificate need not be for loopback
 		f.AtEtcd = g.Host(id).Node.Address
 	}
-	if g.Host(id).Scene.Proxy == component.AdoptedProxy {
+	if g.Host(id).Inputs.Proxy == component.AdoptedProxy {
 		f.readProxy(at)
 	} else if g.Base.Local() && g.File.Spec.Adopted.Units[model.Nginx.String()] != "" {
 		f.Services[model.Nginx] = service.State{} // on this host, a unit with the proxy's name has another purpose
@@ -119,7 +119,7 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	vars["PATHS"] = lists.Set(paths)
 	vars["PEMS"] = lists.Map(g.Host(id).Certs, func(c pki.Cert) string { return c.Path + ":" + c.KeyPath })
 	vars["KEYS"] = append(pki.SharedPaths(g.Layout.PKI), g.Layout.Own.ID)
-	if g.Host(id).Scene.Proxy == component.AdoptedProxy {
+	if g.Host(id).Inputs.Proxy == component.AdoptedProxy {
 		vars["KEYS"] = append(vars["KEYS"], g.Layout.Nginx.Config)
 	}
 	if g.Base.Local() && g.File.Spec.ControlPlaneEndpoint != "" {

@@ -38,7 +38,7 @@ func refusedVersions(c model.Cluster, have, want *model.Host) string {
 // refusedVersion judges the change of one component. An apply makes stops on a longer way;
 // a kubelet may leave minors out, for its node is drained.
 func refusedVersion(c model.Cluster, have, want *model.Host, v model.Component) string {
-	is, shall, back := have.Components[v].Version, want.Components[v].Version, GoesBack(have, want, v)
+	is, shall, back := have.Components[v].Version, want.Components[v].Version, RollsBack(have, want, v)
 	switch {
 	case !ChangesMinor(have, want, v), back && wayBack(c, have, want, v):
 	case back && v == model.Etcd:
@@ -57,8 +57,8 @@ func refusedVersion(c model.Cluster, have, want *model.Host, v model.Component) 
 	return ""
 }
 
-// GoesBack says that a component is to become an older minor.
-func GoesBack(have, want *model.Host, v model.Component) bool {
+// RollsBack says that a component is to become an older minor.
+func RollsBack(have, want *model.Host, v model.Component) bool {
 	return ChangesMinor(have, want, v) && release.Compare(want.Components[v].Version, have.Components[v].Version) < 0
 }
 
@@ -86,7 +86,7 @@ func wayBack(c model.Cluster, have, want *model.Host, v model.Component) bool {
 
 // EndsRollback says that a step takes the last API server, or the last member of etcd, out of a minor.
 func (o Host) EndsRollback(c model.Cluster, have *model.Host, v model.Component) bool {
-	return (v == model.APIServer || v == model.Etcd) && ChangesMinor(have, o.Want, v) && !GoesBack(have, o.Want, v) &&
+	return (v == model.APIServer || v == model.Etcd) && ChangesMinor(have, o.Want, v) && !RollsBack(have, o.Want, v) &&
 		!slices.ContainsFunc(c.Critical(), func(id model.HostID) bool {
 			return id != o.ID && SameMinor(c.Hosts[id].Components[v].Version, have.Components[v].Version)
 		})

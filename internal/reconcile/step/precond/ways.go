@@ -10,9 +10,9 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// turnsRouter: what a virtual router may do that others may not, a process gets at
-// its start only.
-func TurnsRouter(have, want *model.Host) bool {
+// RestartsRouter reports whether quorate-lb must restart to gain or lose the virtual IP: a process gets the capabilities for
+// VRRP only when it starts.
+func RestartsRouter(have, want *model.Host) bool {
 	return have.Runs(model.Balancer) && have.Router.Known() && have.Router.Is(true) != want.Router.Is(true)
 }
 
@@ -41,12 +41,12 @@ func (o Host) AnotherCarries(c model.Cluster) error {
 // on the host, and no API server behind it shows a certificate of another name.
 func (o Host) EndpointWorks(c model.Cluster) error {
 	h, serving := c.Hosts[o.ID], c.Serving()
-	if o.Want.NameLeadsTo.Or(model.NoWay) != model.NoWay && (!model.Same(h.NameLeadsTo, o.Want.NameLeadsTo) ||
+	if o.Want.NameResolvesTo.Or(model.NoRoute) != model.NoRoute && (!model.Same(h.NameResolvesTo, o.Want.NameResolvesTo) ||
 		c.Origins.Adopted() && !model.Same(h.System, o.Want.System)) { // another name may lead there already
 		return errors.New("its hosts file does not resolve the endpoint's name to the load balancer yet")
 	}
 	if !WantsLocalLB(o.Want) {
-		if by := (model.Route{Kind: model.SharedAddress}); o.Want.NameLeadsTo.Is(by.Kind) && !c.Reaches(o.ID, by) {
+		if by := (model.Route{Kind: model.SharedAddress}); o.Want.NameResolvesTo.Is(by.Kind) && !c.Reaches(o.ID, by) {
 			return errors.New("no load balancer has a responding API server yet")
 		}
 		return NamesServed(c, model.SetOf(serving...), serving)
@@ -112,7 +112,7 @@ func (o Host) OutsideReady(h *model.Host) error {
 func (o Host) LeavesOurs(h *model.Host) bool { return o.Want.EndpointUp.Is(true) && usesOurs(h) }
 
 func usesOurs(h *model.Host) bool {
-	return h.NameLeadsTo.Or(model.NoWay) != model.NoWay && (h.Runs(model.Kubelet) || h.Node.Registered.Is(true))
+	return h.NameResolvesTo.Or(model.NoRoute) != model.NoRoute && (h.Runs(model.Kubelet) || h.Node.Registered.Is(true))
 }
 
 // BegunLeaving says that the name is led to somebody else's balancer on some nodes
@@ -120,7 +120,7 @@ func usesOurs(h *model.Host) bool {
 func BegunLeaving(c model.Cluster) bool {
 	return slices.ContainsFunc(c.IDs(), func(id model.HostID) bool {
 		h := c.Hosts[id]
-		return h.Roles.Node() && h.Runs(model.Kubelet) && h.NameLeadsTo.Is(model.NoWay)
+		return h.Roles.Node() && h.Runs(model.Kubelet) && h.NameResolvesTo.Is(model.NoRoute)
 	})
 }
 
@@ -193,7 +193,7 @@ func (o Host) NameReady(c model.Cluster) error {
 	h := c.Hosts[o.ID]
 	toDoor := WantsLocalLB(o.Want) && o.Repoints(c, &h)
 	fromDoor := !WantsLocalLB(o.Want) && h.HasLocalLB()
-	toShared := o.Want.NameLeadsTo.Is(model.SharedAddress) && !h.NameLeadsTo.Is(model.SharedAddress)
+	toShared := o.Want.NameResolvesTo.Is(model.SharedAddress) && !h.NameResolvesTo.Is(model.SharedAddress)
 	switch {
 	case !h.Runs(model.Kubelet) || !toDoor && !fromDoor && !toShared: // nobody uses the name yet, or it stays as it is
 		return nil
@@ -240,7 +240,7 @@ func VIPUnused(c model.Cluster) error {
 			return NotYet(c, id, fmt.Sprintf("%s may still reach the API through the virtual IP", id))
 		case h.Roles.Node() && h.Via.Is(model.Route{Kind: model.SharedAddress}):
 			return fmt.Errorf("%s still reaches the API through the virtual IP", id)
-		case h.Roles.Node() && h.NameLeadsTo.Is(model.SharedAddress):
+		case h.Roles.Node() && h.NameResolvesTo.Is(model.SharedAddress):
 			return fmt.Errorf("the endpoint's name still resolves to the virtual IP on %s", id)
 		}
 	}

@@ -35,7 +35,7 @@ func Adopted(c, want model.Cluster) (model.Cluster, model.Cluster) {
 				if h.Components[model.Balancer].Disk.Or("") != "" {
 					h.Binaries = model.Is("quorate-lb")
 				}
-				if !h.HasLocalLB() && !h.NameLeadsTo.Is(model.SharedAddress) { // it stays with what it uses
+				if !h.HasLocalLB() && !h.NameResolvesTo.Is(model.SharedAddress) { // it stays with what it uses
 					h.Via, h.System = c.Hosts[id].Via, model.Valid("names")
 				} else if !h.Roles.Has(model.ControlPlane) {
 					h.KubeletServer = want.Published.ClusterInfo

@@ -70,7 +70,7 @@ func Handmade(c, want model.Cluster) (model.Cluster, model.Cluster) {
 // handmade is a host whose units people have written, as it is or as it is wanted.
 func handmade(h *model.Host, wanted bool) {
 	h.System, h.Binaries, h.Images = model.Valid(service.AsFound), model.Is(service.AsFound), model.Is(model.Set[string]{})
-	h.Certs, h.NameLeadsTo = model.Valid("certificates"), model.Is(model.NoWay)
+	h.Certs, h.NameResolvesTo = model.Valid("certificates"), model.Is(model.NoRoute)
 	plane := h.Etcd.Member.Is(model.Voter)
 	if plane {
 		h.Node, h.Via = model.NodeState{}, model.Is(model.Route{})

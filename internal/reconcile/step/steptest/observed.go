@@ -20,7 +20,7 @@ func Observed(truth model.Cluster, dead ...model.HostID) model.Cluster {
 	for _, id := range dead {
 		c.Edit(id, func(h *model.Host) {
 			*h = model.Host{Roles: h.Roles, Address: h.Address, PodCIDR: h.PodCIDR, Departed: h.Departed, Origin: h.Origin,
-				Reached: model.Unknown[bool](noAnswer), Silent: true,
+				Reached: model.Unknown[bool](noAnswer), Unresponsive: true,
 				Etcd: model.EtcdState{Member: h.Etcd.Member, Healthy: model.Is(false)},
 				Node: model.NodeState{Registered: h.Node.Registered, Ready: model.Is(false), Configured: h.Node.Configured, Drained: h.Node.Drained}}
 		})
@@ -80,7 +80,7 @@ func Observed(truth model.Cluster, dead ...model.HostID) model.Cluster {
 
 // endpointUp: past quorate's own load balancers none answers while none serves.
 func endpointUp(h *model.Host, serving []model.HostID) model.Known[bool] {
-	if len(serving) == 0 && h.EndpointUp.Is(false) && h.NameLeadsTo.Not(model.NoWay) {
+	if len(serving) == 0 && h.EndpointUp.Is(false) && h.NameResolvesTo.Not(model.NoRoute) {
 		return model.Unknown[bool](noAPI)
 	}
 	return h.EndpointUp

@@ -54,7 +54,7 @@ func WantBy(ways Ways, cps, workers string) model.Cluster {
 				detour(h, model.Route{Kind: model.SharedBalancer, Backends: masters, Carriers: Hosts("lb1 lb2")})
 			case Outside:
 				detour(h, model.Route{Kind: model.SharedBalancer, Backends: masters})
-				named(h, model.NoWay, c.Hosts[id])
+				named(h, model.NoRoute, c.Hosts[id])
 				h.EndpointUp = model.Is(true)
 			case HAProxy:
 				detour(h, model.Route{Kind: model.SharedAddress})
@@ -106,7 +106,7 @@ func kubeadms(h *model.Host, id model.HostID, ways Ways, masters model.HostSet, 
 		leads(h, "lb:6443", "lb:6443")
 	case KubeadmNamed:
 		detour(h, model.Route{Kind: model.SharedBalancer, Backends: masters})
-		named(h, model.NoWay, was)
+		named(h, model.NoRoute, was)
 		byKubeadm(h, id)
 		leads(h, "api:8443", "")
 		h.EndpointUp, h.ProxyServer = model.Is(true), model.Known[string]{}
@@ -158,13 +158,13 @@ func loadBalancer(ways Ways, masters model.HostSet) model.Host {
 	h := model.Host{Roles: model.LoadBalancerHost, Reached: model.Is(true), Obstacle: model.Is(""), Packages: model.Is(model.Set[string]{}),
 		System: model.Valid("sys-lb"), Binaries: model.Is(""), Images: model.Is(model.Set[string]{}), Keys: model.Is(model.PublicKeys),
 		Certs: model.NotInstalled(), Backends: model.Is(model.HostSet{}), EtcdBackends: model.Is(model.HostSet{}),
-		NameLeadsTo: model.Is(model.NoWay)}
+		NameResolvesTo: model.Is(model.NoRoute)}
 	if ways == Virtual {
 		h.Backends = model.Is(masters)
 		router(&h, masters)
 	}
 	if ways == HAProxy || ways == KubeadmHAProxy {
-		h.Backends, h.VIPHeld, h.NameLeadsTo = model.Is(masters), model.Is(true), model.Is(model.SharedAddress)
+		h.Backends, h.VIPHeld, h.NameResolvesTo = model.Is(masters), model.Is(true), model.Is(model.SharedAddress)
 		for v, d := range map[model.Component]string{model.HAProxy: "haproxy-" + masters.String(), model.Keepalived: "keepalived"} {
 			h.Components[v] = model.ComponentState{Disk: model.Is(d), Running: model.Is(d)}
 		}
@@ -196,7 +196,7 @@ func byKubeadm(h *model.Host, id model.HostID) {
 // detour takes the front door away, and leads a worker by another way.
 func detour(h *model.Host, w model.Route) {
 	h.Components[model.Nginx] = model.ComponentState{}
-	h.Backends, h.NameLeadsTo = model.Is(model.HostSet{}), model.Is(model.NoWay)
+	h.Backends, h.NameResolvesTo = model.Is(model.HostSet{}), model.Is(model.NoRoute)
 	if h.Roles.Has(model.ControlPlane) {
 		return
 	}
@@ -208,7 +208,7 @@ func detour(h *model.Host, w model.Route) {
 // named leads the endpoint's name elsewhere. The kubelet goes by it, as with a balancer
 // of its own.
 func named(h *model.Host, to model.RouteKind, was model.Host) {
-	h.NameLeadsTo, h.System = model.Is(to), model.Valid(h.System.Or(model.Installed{}).Digest+" "+to.String())
+	h.NameResolvesTo, h.System = model.Is(to), model.Valid(h.System.Or(model.Installed{}).Digest+" "+to.String())
 	h.Components[model.Kubelet] = was.Components[model.Kubelet]
 }
 

@@ -18,7 +18,7 @@ func Want(cps, workers string) model.Cluster {
 		h := model.Host{Roles: roles, Reached: model.Is(true), Obstacle: model.Is(""), Packages: model.Is(model.Set[string]{}),
 			System: model.Valid("sys-" + set), Binaries: model.Is("bin"), Images: model.Is(model.SetOf("img")), Keys: model.Is(model.PublicKeys),
 			Certs: model.Valid("certs"), Via: model.Is(model.Route{Kind: model.LocalBalancer}), Backends: model.Is(masters),
-			EtcdBackends: model.Is(model.HostSet{}), NameLeadsTo: model.Is(model.LocalBalancer),
+			EtcdBackends: model.Is(model.HostSet{}), NameResolvesTo: model.Is(model.LocalBalancer),
 			Node: model.NodeState{Registered: model.Is(true), Ready: model.Is(true), Configured: model.Is(true), Drained: model.Is(false)}}
 		services := []model.Component{model.Containerd, model.Nginx, model.PodNetwork, model.Kubelet, model.KubeProxy}
 		if roles.Has(model.ControlPlane) {
@@ -71,7 +71,7 @@ func Bare(roles model.Role) model.Host {
 		Ready: model.Is(false), Via: model.Is(model.Route{}), EtcdVia: model.Is(model.Route{}), Backends: model.Is(model.HostSet{}),
 		EtcdBackends: model.Is(model.HostSet{}), ServesName: model.Is(false), AdminServer: model.Is(""), ProxyServer: model.Is(""),
 		KubeletServer: model.Is(""),
-		VIPHeld:       model.Is(false), Router: model.Is(false), EndpointUp: model.Is(false), NameLeadsTo: model.Is(model.NoWay),
+		VIPHeld:       model.Is(false), Router: model.Is(false), EndpointUp: model.Is(false), NameResolvesTo: model.Is(model.NoRoute),
 		Node: model.NodeState{Registered: model.Is(false), Ready: model.Is(false), Configured: model.Is(false), Drained: model.Is(false)}}
 	for v := range h.Components {
 		h.Components[v] = model.ComponentState{Disk: model.Is(""), Running: model.Is("")}
