@@ -29,6 +29,9 @@ func lineOf(ev engine.Event) string {
 		return fmt.Sprintf("  %-6s FAILED %s: %s", ev.Step.Host, ev.Step.Title, firstLine(ev.Err))
 	case engine.Progress:
 		return fmt.Sprintf("  %-6s %s: %s", ev.Step.Host, ev.Step.Title, far(ev))
+	case engine.Waiting:
+		line := fmt.Sprintf("  %-6s %s: still waiting after %s: %s", ev.Step.Host, ev.Step.Title, short(ev.Took.Duration()), ev.Text)
+		return strings.Join(append([]string{line}, ev.Evidence...), "\n                  ")
 	case engine.Note:
 		return "  " + ev.Text
 	case runBegin:
@@ -84,7 +87,7 @@ func (v *view) on(ev engine.Event) []string {
 		return nil
 	}
 	if l := lineOf(ev); l != "" && ev.Kind != runBegin && ev.Kind != runEnd {
-		return []string{l}
+		return strings.Split(l, "\n")
 	}
 	return nil
 }

@@ -99,7 +99,8 @@ func CheckSnapshot(ctx context.Context, h host.Host, at layout.Layout, file stri
 
 // SnapshotSum is the SHA-256 of a snapshot on a host, in hexadecimal.
 func SnapshotSum(ctx context.Context, h host.Host, file string) (string, error) {
-	out, err := host.Output(ctx, h, host.Script{What: "sha256sum " + file, Text: `sha256sum <"$1"`, Args: []string{file}})
+	out, err := host.Output(ctx, h, host.Script{What: "sha256sum " + file, Text: `sha256sum <"$1"`, Args: []string{file},
+		Data: []string{file}})
 	sum, _, _ := strings.Cut(out, " ")
 	return sum, err
 }
@@ -121,7 +122,14 @@ func SnapshotsIn(ctx context.Context, h host.Host, at layout.Layout, dir string,
 
 // snapshots runs a verb of the script. Under a unit it outlives the connection.
 func snapshots(ctx context.Context, h host.Host, at layout.Layout, doing, unit, verb string, args ...string) ([]Snapshot, error) {
-	out, err := host.Output(ctx, h, host.Script{What: doing, Text: SnapshotScript(at), Args: append([]string{verb}, args...), Unit: unit})
+	script := host.Script{What: doing, Text: SnapshotScript(at), Args: append([]string{verb}, args...), Unit: unit}
+	switch {
+	case verb == "save":
+		script.Data = []string{at.Etcd.Member()}
+	case verb == "check", verb == "list" && args[1] == "yes":
+		script.Data = args[:1]
+	}
+	out, err := host.Output(ctx, h, script)
 	if exit, is := errors.AsType[*host.ExitError](err); is {
 		return nil, host.Errorf(h.Name(), "%s: %s", doing, strings.TrimSpace(exit.Stderr))
 	}

@@ -46,6 +46,13 @@ func (c *Client) Nodes(ctx context.Context) ([]NodeStatus, error) {
 	return lists.Map(list.Items, StatusOf), nil
 }
 
+// Node is one node of the cluster.
+func (c *Client) Node(ctx context.Context, name string) (NodeStatus, error) {
+	var n corev1.Node
+	err := c.get(ctx, NodePath(name), &n)
+	return StatusOf(n), err
+}
+
 // StatusOf reads a node's object.
 func StatusOf(n corev1.Node) NodeStatus {
 	s := NodeStatus{Name: n.Name, Unschedulable: n.Spec.Unschedulable, PodCIDR: n.Spec.PodCIDR, Since: n.CreationTimestamp.Time,

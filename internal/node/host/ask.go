@@ -12,12 +12,17 @@ import (
 // Script is shell text whose answer comes in frames: it calls `frame NAME`
 // before each part, and `frame_end` after the last.
 type Script struct {
-	What   string   // names it in errors: "probe", "clean"
-	Text   string   // POSIX shell; it travels on stdin and never shows in the process list
-	Args   []string // $1 and on; they do show there
-	Stdin  io.Reader
-	Unit   string // as in Cmd
-	Secret bool   // as in Cmd
+	What  string   // names it in errors: "probe", "clean"
+	Text  string   // POSIX shell; it travels on stdin and never shows in the process list
+	Args  []string // $1 and on; they do show there
+	Stdin io.Reader
+
+	// As in Cmd:
+	Unit   string
+	Secret bool
+	Data   []string
+	Bytes  int64
+	Stream bool
 }
 
 // Query runs a script as root and takes its answer apart. What login shells print
@@ -31,7 +36,8 @@ func Query(ctx context.Context, h Host, s Script) (Reply, error) {
 	if s.Stdin != nil {
 		in = io.MultiReader(in, s.Stdin)
 	}
-	res, err := h.Run(ctx, Cmd{Args: evaluated(text, s.Args), Stdin: in, Unit: s.Unit, Secret: s.Secret, What: s.What})
+	res, err := h.Run(ctx, Cmd{Args: evaluated(text, s.Args), Stdin: in, Unit: s.Unit, Secret: s.Secret, What: s.What,
+		Data: s.Data, Bytes: s.Bytes, Stream: s.Stream})
 	if exit, is := errors.AsType[*ExitError](err); is {
 		exit.Args = strings.Fields(s.What)
 	}

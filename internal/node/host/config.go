@@ -47,12 +47,13 @@ type Config struct {
 
 // testConfig moves what a test cannot have in its usual place.
 type testConfig struct {
-	noSudo   bool   // the login user is good enough
-	useSudo  bool   // even root uses it
-	root     string // before folders.Kept and folders.Run
-	owner    string // of uploads
-	path     string // PATH on the host
-	sessions int    // at once on one connection
+	noSudo   bool          // the login user is good enough
+	useSudo  bool          // even root uses it
+	root     string        // before folders.Kept and folders.Run
+	owner    string        // of uploads
+	path     string        // PATH on the host
+	sessions int           // at once on one connection
+	limit    time.Duration // of a command whose caller has set none
 }
 
 // folders are where replaced files go (in a folder per write named for its time in
@@ -74,6 +75,7 @@ func (c Config) withDefaults() Config {
 	c.DialTimeout = cmp.Or(c.DialTimeout, dialTimeout)
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, 15*time.Second)
 	c.KeepAlive = cmp.Or(c.KeepAlive, 3*time.Second)
+	c.test.limit = cmp.Or(c.test.limit, commandLimit)
 	c.test.path = cmp.Or(c.test.path, hostPath)
 	c.test.sessions = cmp.Or(c.test.sessions, maxSessions)
 	return c

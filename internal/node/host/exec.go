@@ -22,6 +22,7 @@ type call struct {
 	secret bool
 	stdin  io.Reader
 	stdout *buffer // nil: a new one
+	stream bool    // as in Cmd
 }
 
 // exec runs a process as root and waits for its end. A process that outlives
@@ -31,6 +32,9 @@ func (h *sshHost) exec(ctx context.Context, c call) (Result, error) {
 	if err := ctx.Err(); err != nil {
 		return Result{}, cutShort(ctx, h.cfg.Name, c.what, began)
 	}
+	defer announce(ctx, h.cfg.Name, c.what)()
+	ctx, cancel := h.bound(ctx, &c)
+	defer cancel()
 	argv := c.argv
 	if end, ok := ctx.Deadline(); ok {
 		secs := int(time.Until(end).Seconds()) + 3
@@ -120,6 +124,7 @@ func (h *sshHost) script(ctx context.Context, what, text string, stdin io.Reader
 		what:   what,
 		stdin:  io.MultiReader(strings.NewReader(text), stdin),
 		stdout: &live.out,
+		stream: live.stream,
 	})
 	if exit, is := errors.AsType[*ExitError](err); is {
 		exit.Args = strings.Fields(what)
@@ -144,6 +149,7 @@ func evaluated(text string, args []string) []string {
 type talk struct {
 	frames Frames
 	out    buffer
+	stream bool // as in Cmd
 }
 
 func newTalk() *talk { return &talk{frames: NewFrames()} }

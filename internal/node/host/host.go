@@ -56,6 +56,12 @@ type Cmd struct {
 	Secret bool
 	// What names the command in errors; "" means by its arguments.
 	What string
+	// Data names the files and directories on the host that the command processes in full, and Bytes counts any other
+	// data. Each MiB adds a second to the time limit, unless the context has a deadline.
+	Data  []string
+	Bytes int64
+	// Stream is for a command that exits at the end of Stdin. It may run as long as it keeps reading. Not with Unit.
+	Stream bool
 }
 
 // label names the command in an error.

@@ -25,10 +25,15 @@ func (h *sshHost) run(ctx context.Context, c Cmd) (Result, error) {
 			return Result{}, Errorf(h.cfg.Name, "run %s: an argument has a NUL byte", c.label())
 		}
 	}
+	if !c.Stream {
+		var cancel context.CancelFunc
+		ctx, cancel = h.withDeadline(ctx, c.Bytes+h.size(ctx, c.Data))
+		defer cancel()
+	}
 	if c.Unit != "" {
 		return h.runUnit(ctx, c)
 	}
-	return h.exec(ctx, call{argv: c.Args, what: c.label(), secret: c.Secret, stdin: c.Stdin})
+	return h.exec(ctx, call{argv: c.Args, what: c.label(), secret: c.Secret, stdin: c.Stdin, stream: c.Stream})
 }
 
 // ReadFile returns a file's bytes.

@@ -60,11 +60,11 @@ func (h *sshHost) Upload(ctx context.Context, from Blob, path string) (int64, er
 	if start > 0 {
 		fresh = "no"
 	}
-	packed := pack(&watched{f, start, progressOf(ctx)}, answer[0])
+	packed := pack(&watched{f, start, func(done int64) { Progressed(ctx); progressOf(ctx)(done) }}, answer[0])
 	defer packed.Close()
 	sent := &counter{Reader: packed}
 	_, err = h.script(ctx, what, Safe+uploadScript+fmt.Sprintf("frame taken; take %s %s %s %s %s %s; frame_end\n",
-		quote(path), fresh, quote(from.SHA256), mode, owner, answer[0]), sent, nil)
+		quote(path), fresh, quote(from.SHA256), mode, owner, answer[0]), sent, &talk{frames: NewFrames(), stream: true})
 	var exit *ExitError
 	switch {
 	case errors.As(err, &exit) && strings.Contains(exit.Stderr, "wrong digest"):

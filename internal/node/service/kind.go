@@ -2,6 +2,8 @@ package service
 
 import (
 	"context"
+	"regexp"
+	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
@@ -102,6 +104,20 @@ func SetOverridesAside(ctx context.Context, h host.Host, s Service) (moved []Mov
 func Diagnose(ctx context.Context, h host.Host, s Service) (string, error) {
 	return sh(ctx, h, s.kind().Diagnose(s.Name))
 }
+
+// LastLogLine is the last line of a diagnosis that the service wrote itself, or else its state.
+func LastLogLine(diagnosis string) string {
+	log, _, _ := strings.Cut(diagnosis, "SELinux is enforcing")
+	lines := strings.Split(strings.TrimSpace(log), "\n")
+	for _, line := range slices.Backward(lines) {
+		if !bySystemd.MatchString(line) {
+			return line
+		}
+	}
+	return lines[len(lines)-1]
+}
+
+var bySystemd = regexp.MustCompile(`^(\S+\.service: |(Started|Starting|Stopped|Stopping|Failed to start) \S+\.service|DropInPaths=)`)
 
 // sh runs shell text on the host, which ends at the first command that fails.
 func sh(ctx context.Context, h host.Host, text string) (string, error) {

@@ -43,7 +43,7 @@ func hand(ctx context.Context, from, to Peer, port string, paths []string, files
 	go func() {
 		// Not ctx: it ends by the end of its input.
 		_, err := host.Query(context.WithoutCancel(ctx), from.Host, host.Script{What: "serve files on " + at,
-			Text: "export SECRET=" + secret + "\n" + giveScript, Args: append([]string{at, silence}, paths...), Stdin: out})
+			Text: "export SECRET=" + secret + "\n" + giveScript, Args: append([]string{at, silence}, paths...), Stdin: out, Stream: true})
 		out.CloseWithError(io.ErrClosedPipe)
 		gave <- err
 	}()
@@ -52,7 +52,11 @@ func hand(ctx context.Context, from, to Peer, port string, paths []string, files
 	took := make(chan error, 1)
 	go func() {
 		args := lists.Map(files, func(f File) string { return fmt.Sprintf("%s %o %s", f.SHA256, host.File{Mode: f.Mode}.Perm(), f.At) })
-		_, err := host.Output(ctx, to.Host, host.Script{What: "fetch files from " + from.Name(),
+		var size int64
+		for _, f := range files {
+			size += f.Size
+		}
+		_, err := host.Output(ctx, to.Host, host.Script{What: "fetch files from " + from.Name(), Bytes: size,
 			Text: host.Safe + "SECRET=" + secret + "\n" + takeScript, Args: append([]string{at}, args...)})
 		took <- err
 	}()

@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"sync"
+	"time"
 
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/lists"
@@ -119,6 +120,8 @@ func (d *Distributor) Deliver(ctx context.Context, to Peer, files []File, n Note
 		default:
 			select {
 			case <-changed:
+			case <-time.After(beat):
+				host.Progressed(ctx) // the transfer that this one waits for has its own limit
 			case <-ctx.Done():
 				return host.Errorf(to.Name(), "wait for another host that is receiving the same files: %w", ctx.Err())
 			}

@@ -29,6 +29,7 @@ func relay(ctx context.Context, from, to host.Host, at string, f File) error {
 		if err != nil {
 			return err
 		}
+		host.Progressed(ctx)
 		if _, err := io.MultiWriter(here, sum).Write(part.Stdout); err != nil {
 			return err
 		}

@@ -270,7 +270,7 @@ func (f FailedError) Unwrap() error { return f.Err }
 func (f failures) note(about plan.About, err error) error {
 	key := about.Key()
 	f[key]++
-	if f[key] >= maxFailures || errors.Is(err, context.Canceled) || errors.Is(err, step.ErrHeld) {
+	if f[key] >= maxFailures || errors.Is(err, context.Canceled) || errors.Is(err, step.ErrHeld) || errors.As(err, new(finalError)) {
 		return FailedError{about, err}
 	}
 	return nil

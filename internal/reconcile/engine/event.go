@@ -21,6 +21,7 @@ const (
 	Note      = "note"     // something to know, such as where an old file is kept
 	Progress  = "progress" // how far a long step is
 	Probed    = "probed"   // what clients have noticed; in the journal only
+	Waiting   = "waiting"  // what a slow step is waiting for
 	Finished  = "finished" // nothing is left to do
 )
 
@@ -40,6 +41,8 @@ type Event struct {
 	Total int64           `json:"totalBytes,omitempty"`
 	Lanes []traffic.Lane  `json:"lanes,omitempty"` // of Probed
 	Err   string          `json:"error,omitempty"`
+
+	Evidence []string `json:"evidence,omitempty"` // of Waiting: pod events and log lines
 }
 
 // kept is a note that something was replaced, and where the old one is.
@@ -52,12 +55,13 @@ func kept(host model.HostID, path, at string) Event {
 const progressEvery = time.Second
 
 // progress tells how far a step is, not too often.
-func (e *Engine) progress(about plan.About) func(done, total int64) {
+func (e *Engine) progress(r *running) func(done, total int64) {
 	var last atomic.Int64
 	return func(done, total int64) {
 		now, before := time.Now().UnixNano(), last.Load()
 		if now-before >= int64(progressEvery) && last.CompareAndSwap(before, now) {
-			e.tell(Event{Kind: Progress, Step: &about, Done: done, Total: total})
+			r.wait.update(func() { r.wait.sent = time.Now() })
+			e.tell(Event{Kind: Progress, Step: &r.about, Done: done, Total: total})
 		}
 	}
 }

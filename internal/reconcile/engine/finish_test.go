@@ -24,7 +24,7 @@ func TestDoneAgainAndAgain(t *testing.T) {
 	ob := &observe.Observation{Have: model.New("t")}
 	about := plan.About{Kind: "run-kube-scheduler", Host: "cp1", Title: "run kube-scheduler"}
 	for i := 1; ; i++ {
-		w.active = []*running{{step: deed{paper{about}}, about: about, did: true}}
+		w.active = []*running{{step: deed{paper{about}}, about: about, did: true, quiet: func() {}}}
 		_, err := w.finish(t.Context(), ob)
 		var f FailedError
 		switch {

@@ -201,7 +201,7 @@ func (l *lock) hold(ctx context.Context, holding func()) error {
 	go func() {
 		// Not ctx: it ends by the end of its input, and takes the info away.
 		said, err := host.Query(context.WithoutCancel(ctx), l.host, host.Script{What: "hold the lock", Text: lockScript,
-			Args: []string{l.dir, l.info, silence}, Stdin: out})
+			Args: []string{l.dir, l.info, silence}, Stdin: out, Stream: true})
 		out.CloseWithError(io.ErrClosedPipe)
 		if exit, is := errors.AsType[*host.ExitError](err); is && exit.Code == lockTaken {
 			held := Held{Host: model.HostID(l.host.Name())}

@@ -61,8 +61,11 @@ func (e *Engine) Reset(ctx context.Context, ids ...model.HostID) error {
 		e.tell(Event{Kind: StepRun, Step: &about, Text: about.Title})
 		begun := time.Now()
 		wg.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, longTime)
+			ctx, cancel := host.WithLimit(ctx, longTime)
 			defer cancel()
+			r := &running{about: about, begun: begun}
+			r.wait.command = func() string { return host.Running(ctx) }
+			wg.Go(func() { e.report(ctx, r) })
 			err := e.sweep(ctx, ob, id)
 			if err == nil {
 				e.tell(Event{Kind: StepDone, Step: &about, Took: seconds.Seconds(time.Since(begun))})

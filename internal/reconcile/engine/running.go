@@ -18,7 +18,6 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/collect"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
-	"quorate.dev/quorate/internal/util/seconds"
 )
 
 const (
@@ -26,7 +25,7 @@ const (
 	// pollMost is the longest pause between two looks: a host that needs long to
 	// answer is left alone for as long, for it has work to do.
 	pollMost = 10 * time.Second
-	// stepTime bounds a step: its work and the wait for its effect.
+	// stepTime bounds a step's work, and then the wait for its effect.
 	stepTime     = 3 * time.Minute
 	downloadTime = 10 * time.Minute
 	copyTime     = 15 * time.Minute
@@ -42,13 +41,15 @@ type running struct {
 	about    plan.About
 	risk     plan.Risk // as judged before it began
 	begun    time.Time
-	limit    time.Duration            // of its work and the wait for its effect
+	limit    time.Duration            // of its work
 	waits    atomic.Bool              // Do has said that it is too early
 	drop     context.CancelCauseFunc  // ends it, with why
 	exits    [model.NumComponents]int // how often services of its host had ended before it began
 	dnsExits int                      // and CoreDNS
 	did      bool                     // Do has returned well; the effect is waited for
 	err      error                    // it failed
+	wait     wait
+	quiet    context.CancelFunc // ends its Waiting events
 }
 
 // inVainError is why a step that waits until it is possible is not waited for.
@@ -63,22 +64,6 @@ func (e *Engine) Do(ctx context.Context, ob *observe.Observation, s plan.Step) e
 		return fmt.Errorf("%s: %s: this step can be planned but is not implemented yet", s.About().Host, s.About().Title)
 	}
 	return e.do(ctx, &running{step: a, about: s.About(), env: e.env(ob, s.About().Host), limit: e.limit(s.About())})
-}
-
-// do calls the real half, again while it says that it is too early.
-func (e *Engine) do(ctx context.Context, r *running) error {
-	ctx, cancel := context.WithTimeout(ctx, r.limit)
-	defer cancel()
-	for {
-		err := r.step.Do(ctx, r.env)
-		if !errors.Is(err, step.ErrNotYet) {
-			return err
-		}
-		r.waits.Store(true)
-		if pause(ctx, pollEvery) != nil {
-			return fmt.Errorf("could not be completed within %s: %w", seconds.Seconds(r.limit), err)
-		}
-	}
 }
 
 func (e *Engine) limit(a plan.About) time.Duration {
@@ -103,7 +88,7 @@ func missing(s plan.Step, have model.Cluster) string {
 		switch is, w := have.Addons[name], want.Addons[name]; {
 		case model.Same(is, w):
 		case is.Or(model.Installed{}).Digest == w.Or(model.Installed{}).Digest:
-			out = append(out, name+" is applied, but not all of its pods are ready; see `kubectl -n kube-system describe pods`")
+			out = append(out, name+" is applied, but not all of its pods are ready")
 		default:
 			out = append(out, fmt.Sprintf("%s is %s, not %s", name, is, w))
 		}
@@ -124,14 +109,34 @@ func missing(s plan.Step, have model.Cluster) string {
 	if len(out) > 0 {
 		return strings.Join(out, ", ")
 	}
-	return model.Difference(have.Hosts[id], want.Hosts[id])
+	return notServing(have.Hosts[id], want.Hosts[id])
+}
+
+// notServing tells what is missing on a host whose components all run.
+func notServing(is, want model.Host) string {
+	for _, c := range []struct {
+		is, want model.Known[bool]
+		text     string
+	}{
+		{is.Etcd.Healthy, want.Etcd.Healthy, "etcd is running, but is not healthy"},
+		{is.Ready, want.Ready, "kube-apiserver is running, but is not ready"},
+		{is.Node.Registered, want.Node.Registered, "the kubelet has not registered its node"},
+		{is.Node.Ready, want.Node.Ready, "the node is not Ready"},
+	} {
+		if c.is.Is(false) && c.want.Is(true) {
+			return c.text
+		}
+	}
+	return model.Difference(is, want)
+}
+
+type diagnoser interface {
+	Diagnose(context.Context, step.Env) string
 }
 
 // explain adds to a failure what the host itself says of it.
 func (r *running) explain(ctx context.Context) {
-	d, ok := r.step.(interface {
-		Diagnose(context.Context, step.Env) string
-	})
+	d, ok := r.step.(diagnoser)
 	if !ok || ctx.Err() != nil || errors.Is(r.err, host.ErrUnreachable) {
 		return
 	}

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -178,7 +179,10 @@ func (w *work) begin(ctx context.Context, ob *observe.Observation, st plan.Stage
 			r.exits[v] = is.Restarts
 		}
 		r.dnsExits = dnsExits(ob)
-		r.env.Progress = w.progress(r.about)
+		r.env.Progress = w.progress(r)
+		reports, quiet := context.WithCancel(ctx)
+		r.quiet = quiet
+		w.group.Go(func() { w.report(reports, r) })
 		ctx, drop := context.WithCancelCause(ctx)
 		r.drop = drop
 		w.active = append(w.active, r)
@@ -187,6 +191,7 @@ func (w *work) begin(ctx context.Context, ob *observe.Observation, st plan.Stage
 			defer drop(nil)
 			err := w.do(ctx, r)
 			if err == nil {
+				r.wait.update(func() { r.wait.applied, r.wait.reason = time.Now(), "the change is made, but has not taken effect yet" })
 				r.await(ctx)
 			}
 			if why := (inVainError{}); err != nil && errors.As(context.Cause(ctx), &why) {
@@ -238,6 +243,7 @@ func (w *work) finish(ctx context.Context, ob *observe.Observation) (failed bool
 		switch {
 		case r.did && plan.Done(r.step, ob.Have):
 			if w.done[r.about.Key()]++; w.done[r.about.Key()] <= maxDone {
+				r.quiet()
 				w.tell(Event{Kind: StepDone, Step: &r.about, Took: seconds.Seconds(took)})
 				continue
 			}
@@ -245,13 +251,8 @@ func (w *work) finish(ctx context.Context, ob *observe.Observation) (failed bool
 			w.fails[r.about.Key()] = maxFailures // a further time would not help
 		case r.did && r.dnsEnded(ob) != nil:
 			r.err, w.fails[r.about.Key()] = r.dnsEnded(ob), maxFailures
-		case r.did && took > r.limit:
-			// A timeout is an error.
-			r.err = fmt.Errorf("timed out after %s waiting for it to take effect: %s", seconds.Seconds(r.limit), missing(r.step, ob.Have))
 		case r.did:
-			if r.err = away(r.step, ob.Have); r.err == nil {
-				r.err = r.ended(ob.Facts[r.about.Host])
-			}
+			r.err = cmp.Or(away(r.step, ob.Have), r.ended(ob.Facts[r.about.Host]), r.giveUp(missing(r.step, ob.Have)))
 		case r.err == nil && r.waits.Load():
 			// A host that it needs was lost: without it the way may be another.
 			if err := r.step.Need(ob.Have); errors.As(err, new(plan.UnreachedError)) {
@@ -263,6 +264,7 @@ func (w *work) finish(ctx context.Context, ob *observe.Observation) (failed bool
 			continue
 		}
 		failed = true
+		r.quiet()
 		if at := model.HostID(host.Unreachable(r.err)); at != "" {
 			w.eyes.Disconnected(ctx, at, r.err)
 		}

@@ -21,7 +21,7 @@ type About struct {
 	Seconds int `json:"downSeconds,omitempty"`
 	// Exclusive names a resource that only one step at a time may change.
 	Exclusive string `json:"-"`
-	// Limit is the timeout for the step, including the wait for its effect.
+	// Limit is the timeout for the step's work.
 	Limit Limit `json:"-"`
 }
 

@@ -65,7 +65,7 @@ func Sweep(ctx context.Context, h host.Host, at layout.Layout, cluster string, o
 func clean(ctx context.Context, h host.Host, at layout.Layout, cluster string, of model.Origin, mode string, mustGo ...string) (Swept,
 	error) {
 	said, err := host.Output(ctx, h, host.Script{What: mode, Text: cleanScript(at, of), Args: append([]string{cluster, mode}, mustGo...),
-		Unit: cleanUnit})
+		Unit: cleanUnit, Data: []string{at.Etcd.Data}})
 	var out Swept
 	for _, l := range strings.Split(said, "\n") {
 		if place, ok := strings.CutPrefix(l, "kept "); ok {

@@ -64,7 +64,7 @@ func (o on) pair(e Env, from model.HostID, v model.Component) clone.Pair {
 // is seen to be there.
 func (s Run) makeAlike(ctx context.Context, e Env, v model.Component) error {
 	if e.Shared == nil {
-		return ErrNotYet
+		return errNoKeys
 	}
 	id, from, err := s.example(e, v)
 	if err != nil {

@@ -72,8 +72,11 @@ func (k Kept) String() string {
 	return fmt.Sprintf("%s: backed up the old %s to %s", k.Host, k.Path, k.At)
 }
 
-// ErrNotYet is what Do returns when it must be called again a little later.
+// ErrNotYet is what Do returns when it must be called again a little later. It gets the same Env again, so
+// this is never the answer to something that is missing there.
 var ErrNotYet = errors.New("not yet")
+
+var errNoKeys = errors.New("the cluster's keys could not be read from any control plane node")
 
 // goal is what the file wants of a host.
 func (o on) goal(e Env) (*goal.Host, error) {

@@ -45,7 +45,7 @@ func (s RecordID) Interim(*model.Cluster) {}
 
 func (s RecordID) Do(ctx context.Context, e Env) error {
 	if e.Shared == nil {
-		return ErrNotYet
+		return errNoKeys
 	}
 	return write(ctx, e, []host.File{e.Shared.IDFile(e.Goal.Layout.Own)})
 }
@@ -84,7 +84,7 @@ func (s TakeKey) Interim(*model.Cluster) {}
 
 func (s TakeKey) Do(ctx context.Context, e Env) error {
 	if e.Shared == nil {
-		return ErrNotYet
+		return errNoKeys
 	}
 	return s.put(ctx, e, *e.Shared)
 }

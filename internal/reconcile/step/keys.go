@@ -193,7 +193,7 @@ func (s CopyKeys) Do(ctx context.Context, e Env) error {
 		return err
 	}
 	if e.Shared == nil {
-		return ErrNotYet
+		return errNoKeys
 	}
 	var carried []host.File
 	if h.Origin.Found() && h.Node.ControlPlane && e.Have.Hosts[s.ID].Components[model.APIServer].Disk.Is("") { // a worker that becomes one
@@ -226,7 +226,7 @@ func (s Certs) Do(ctx context.Context, e Env) error {
 // issue makes the certificates that are missing, or not as they must be.
 func (s Certs) issue(ctx context.Context, e Env, h *goal.Host) error {
 	if e.Shared == nil {
-		return ErrNotYet
+		return errNoKeys
 	}
 	now := time.Now()
 	var files []host.File

@@ -39,6 +39,13 @@ var kubelet = traits{
 	once:    Run.firstCertificate,
 }
 
+// unregistered reports a kubelet that runs as desired, but whose Node does not exist. A kubelet registers only when it starts,
+// so after its Node was deleted, or lost in a restore, it has to be restarted.
+func unregistered(have, want *model.Host, v model.Component) bool {
+	return v == model.Kubelet && have.Runs(v) && model.Same(have.Components[v].Running, want.Components[v].Running) &&
+		have.Node.Registered.Is(false) && !precond.StandsAlone(have, want)
+}
+
 // throughOthers says that a kubelet uses the balancer of somebody else that it is to
 // use: where that leads (by a name, an address, straight to a server) is theirs.
 func throughOthers(is, want model.Known[model.Route]) bool {
@@ -107,7 +114,7 @@ func (s Run) firstCertificate(ctx context.Context, e Env, h *goal.Host) ([]host.
 		return nil, nil
 	}
 	if e.Shared == nil {
-		return nil, ErrNotYet
+		return nil, errNoKeys
 	}
 	const lifetime = 365 * 24 * time.Hour
 	cert, key, err := pki.UserClient(*e.Shared, "system:node:"+h.Node.Name, []string{"system:nodes"}, lifetime, time.Now())

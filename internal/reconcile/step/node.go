@@ -3,6 +3,7 @@ package step
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
@@ -17,7 +18,11 @@ import (
 type ConfigureNode struct{ on }
 
 func (s ConfigureNode) About() plan.About {
-	return plan.About{Kind: "settle", Host: s.ID, Title: "configure the node", Why: "pod CIDR, labels, Ready"}
+	about := plan.About{Kind: "settle", Host: s.ID, Title: "configure the node", Why: "pod CIDR, labels, Ready"}
+	if !s.Want.Node.Ready.Known() { // it depends on a network plugin, which comes later
+		about.Why = "pod CIDR, labels"
+	}
+	return about
 }
 
 func (s ConfigureNode) Need(c model.Cluster) error {
@@ -106,7 +111,7 @@ func (s ConfigureNode) Do(ctx context.Context, e Env) error {
 	if err := register(ctx, e); err != nil {
 		return err
 	}
-	return ErrNotYet
+	return fmt.Errorf("%w: the kubelet has not registered its node", ErrNotYet)
 }
 
 // register lets the host's kubelet register its node now. One that began before its

@@ -64,6 +64,7 @@ func (s Images) tryPulls(ctx context.Context, e Env, h *goal.Host, images []stri
 	for _, image := range images {
 		why, skip := failed[path.Dir(image)]
 		if !skip {
+			host.Progressed(ctx) // each image has the whole time limit
 			out, err := host.Output(ctx, e.Host, host.Script{What: "pull " + image, Text: h.Inputs.Layout.Script(pullText), Unit: "images",
 				Args: []string{image, seconds(pullSilence), seconds(time.Until(deadline))}})
 			if err != nil {

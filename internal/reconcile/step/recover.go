@@ -1,6 +1,7 @@
 package step
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"encoding/json"
@@ -33,8 +34,11 @@ func recovering(ctx context.Context, e Env, unit, doing, verb string, args ...st
 		text = `SERVER_CERT=$1 SERVER_KEY=$2 PEER_CERT=$1 PEER_KEY=$2; shift 2` + "\n" + text
 		args = append([]string{u.Flags().One("cert-file"), u.Flags().One("key-file")}, args...)
 	}
-	out, err := host.Output(ctx, e.Host, host.Script{What: doing, Text: recoverVerbs(e.Goal.Layout, text),
-		Args: args, Unit: unit})
+	script := host.Script{What: doing, Text: recoverVerbs(e.Goal.Layout, text), Args: args, Unit: unit}
+	if verb == "stage" || verb == "keep" {
+		script.Data = []string{e.Goal.Layout.Etcd.Data, cmp.Or(e.Recovery.Path, e.Goal.Layout.Own.Restore)}
+	}
+	out, err := host.Output(ctx, e.Host, script)
 	return out, said(e.Host, doing, err)
 }
 

@@ -29,7 +29,7 @@ func rewriteSecrets(ctx context.Context, e Env, on model.HostID) error {
 	}
 	voter, found := precond.Anyone(e.Have, precond.Votes)
 	if !found {
-		return ErrNotYet
+		return errors.New("no healthy etcd member could be queried")
 	}
 	store, errEtcd := e.EtcdOn(ctx, voter)
 	api, errAPI := e.API(ctx)

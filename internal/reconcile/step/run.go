@@ -88,7 +88,7 @@ func verbOf(have, want *model.Host, set []model.Component) string {
 			n = 1
 		case !runs && table[v].reloads && !turns(have, want, v):
 			n = 2
-		case !runs || turns(have, want, v):
+		case !runs || turns(have, want, v) || unregistered(have, want, v):
 			n = 0
 		case !model.Same(h.Disk, w.Disk):
 			n = 3

@@ -24,6 +24,11 @@ func (s Run) Do(ctx context.Context, e Env) error {
 			return err
 		}
 	}
+	if have := e.Have.Hosts[s.ID]; slices.Contains(s.Set, model.Kubelet) && unregistered(&have, s.Want, model.Kubelet) {
+		if err := register(ctx, e); err != nil {
+			return err
+		}
+	}
 	// Each component is written in the way of its origin.
 	units, rendered := s, s
 	units.Set, rendered.Set = nil, nil
@@ -221,18 +226,22 @@ func (s Run) once(ctx context.Context, e Env, h *goal.Host) ([]host.File, error)
 
 // Diagnose collects what the host itself says of services that do not come up.
 func (s Run) Diagnose(ctx context.Context, e Env) string {
+	var b strings.Builder
+	s.eachDiagnosis(ctx, e, func(v model.Component, text string) { fmt.Fprintf(&b, "%s on %s: %s\n", v, s.ID, text) })
+	return b.String()
+}
+
+func (s Run) eachDiagnosis(ctx context.Context, e Env, use func(model.Component, string)) {
 	h, err := s.goal(e)
 	if err != nil {
-		return ""
+		return
 	}
-	var b strings.Builder
 	for _, v := range s.Set {
 		if h.Services[v] == nil || v == model.Nginx && h.Inputs.Proxy == component.AdoptedProxy { // it may be a pod, with no unit to query
 			continue
 		}
 		if out, err := service.Diagnose(ctx, e.Host, *h.Services[v]); err == nil {
-			fmt.Fprintf(&b, "%s on %s: %s\n", v, s.ID, out)
+			use(v, out)
 		}
 	}
-	return b.String()
 }

@@ -110,7 +110,7 @@ func makeRoom(have, want model.Cluster) (steps []plan.Step) {
 func saveBefore(ctx context.Context, e Env) error {
 	on, found := precond.Anyone(e.Have, func(h model.Host) bool { return precond.Votes(h) && h.Roles.Has(model.EtcdHost) })
 	if !found || e.On(on) == nil {
-		return fmt.Errorf("%w: a snapshot is required first, and no etcd member could be queried for one", ErrNotYet)
+		return errors.New("a snapshot is required first, and no etcd member could be queried for one")
 	}
 	snap, err := etcd.SaveSnapshot(ctx, e.On(on), e.Goal.Layout)
 	if err == nil {

@@ -13,9 +13,18 @@ type Seconds time.Duration
 // Duration is s for arithmetic and for text.
 func (s Seconds) Duration() time.Duration { return time.Duration(s) }
 
-// String is s as people write it: 3m, not 3m0s.
+// String is s as people write it: 3m, not 3m0s, and 38.5s, not 38.540745272s.
 func (s Seconds) String() string {
-	text := time.Duration(s).String()
+	d := time.Duration(s)
+	switch {
+	case d.Abs() >= time.Minute:
+		d = d.Round(time.Second)
+	case d.Abs() >= 10*time.Second:
+		d = d.Round(100 * time.Millisecond)
+	case d.Abs() >= time.Millisecond:
+		d = d.Round(time.Millisecond)
+	}
+	text := d.String()
 	if short, whole := strings.CutSuffix(text, "m0s"); whole {
 		return short + "m"
 	}

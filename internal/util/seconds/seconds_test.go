@@ -20,3 +20,12 @@ func TestSeconds(t *testing.T) {
 		t.Error("a string is taken")
 	}
 }
+
+func TestString(t *testing.T) {
+	for d, want := range map[time.Duration]string{38540745272: "38.5s", 3 * time.Minute: "3m", 179999 * time.Millisecond: "3m",
+		1234567890: "1.235s", 250 * time.Millisecond: "250ms"} {
+		if got := Seconds(d).String(); got != want {
+			t.Errorf("%d: got %s, want %s", d, got, want)
+		}
+	}
+}

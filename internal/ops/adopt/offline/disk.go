@@ -61,7 +61,8 @@ func (s Source) onDisk(ctx context.Context, prefixes []string) (content, error) 
 func fetch(ctx context.Context, h host.Host, file string, to io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, copyTime)
 	defer cancel()
-	said, err := host.Output(ctx, h, host.Script{What: "read " + file, Text: `wc -c <"$1" && sha256sum <"$1"`, Args: []string{file}})
+	said, err := host.Output(ctx, h, host.Script{What: "read " + file, Text: `wc -c <"$1" && sha256sum <"$1"`, Args: []string{file},
+		Data: []string{file}})
 	if err != nil {
 		return err
 	}

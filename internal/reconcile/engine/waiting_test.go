@@ -1,0 +1,86 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/step"
+)
+
+// stalling is a step whose effect never appears.
+type stalling struct {
+	do       func(context.Context) error
+	evidence step.Evidence
+}
+
+func (stalling) About() plan.About {
+	return plan.About{Kind: "addon-cni", Host: "cp1", Title: "apply cni"}
+}
+func (stalling) Need(model.Cluster) error { return nil }
+func (stalling) Interim(*model.Cluster)   {}
+func (stalling) Effect(c *model.Cluster) {
+	c.Edit("cp1", func(h *model.Host) { h.Binaries = model.Is("never") })
+}
+func (s stalling) Do(ctx context.Context, _ step.Env) error                    { return s.do(ctx) }
+func (s stalling) Evidence(context.Context, step.Env, time.Time) step.Evidence { return s.evidence }
+
+func TestNoSilentOrEndlessWait(t *testing.T) {
+	applied := func(context.Context) error { return nil }
+	lines := []string{"pod net/agent: ContainerCreating; event: FailedMount"}
+	for name, c := range map[string]struct {
+		step     stalling
+		attempts int
+		within   time.Duration
+		says     string // while it waits, and in the error
+	}{
+		"stuck":      {stalling{applied, step.Evidence{Lines: lines, Stuck: errors.New("cannot start")}}, 1, 20 * time.Second, "FailedMount"},
+		"unchanging": {stalling{applied, step.Evidence{Lines: lines, Settled: true}}, 1, 4 * time.Minute, "FailedMount"},
+		"pulling":    {stalling{applied, step.Evidence{Lines: []string{"event: Pulling"}}}, 3, 10 * time.Minute, "Pulling"},
+		"too early": {stalling{do: func(context.Context) error { return fmt.Errorf("%w: pods remaining: a/b", step.ErrNotYet) }},
+			3, 10 * time.Minute, "pods remaining: a/b"},
+		"hanging": {stalling{do: func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }}, 3, 10 * time.Minute, ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			begun, attempts, said := time.Now(), 0, ""
+			last := begun
+			e := &Engine{eyes: simulated(1, "cp1", "cp1"), rules: []plan.Rule{func(_, _ model.Cluster) []plan.Step { return []plan.Step{c.step} }}}
+			e.Events = func(ev Event) {
+				if gap := time.Since(last); gap > remindEvery || ev.Kind == Waiting && said == "" && ev.Took.Duration() > patience {
+					t.Errorf("%s: silent for %s", name, gap)
+				}
+				last, attempts = time.Now(), attempts+model.Ordinal(ev.Kind == StepRun)
+				if ev.Kind == Waiting {
+					said = ev.Text + strings.Join(ev.Evidence, "")
+				}
+			}
+			err := e.Apply(t.Context(), plan.Plan{})
+			if err == nil || attempts != c.attempts || time.Since(begun) > c.within || said == "" || !strings.Contains(said, c.says) ||
+				!strings.Contains(err.Error(), c.says) {
+				t.Errorf("%s: %d attempts in %s; said %q; %v", name, attempts, time.Since(begun), said, err)
+			}
+		})
+	}
+}
+
+func TestUploadOutlastsTheStepLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		upload := stalling{do: func(ctx context.Context) error {
+			for range 60 {
+				time.Sleep(time.Minute)
+				host.Progressed(ctx)
+			}
+			return ctx.Err()
+		}}
+		if err := new(Engine).do(t.Context(), &running{step: upload, limit: stepTime}); err != nil {
+			t.Error(err)
+		}
+	})
+}

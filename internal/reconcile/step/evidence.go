@@ -1,0 +1,108 @@
+package step
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/render/addon"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// Evidence is what the host or the cluster reports while a step waits for its effect.
+type Evidence struct {
+	Lines []string
+	// Stuck is set if waiting cannot help, and says what to do instead.
+	Stuck error
+	// Settled is set if repeating the step would change nothing, and nothing is known to be in progress.
+	Settled bool
+}
+
+// Explainer is a step that can collect evidence. since is when it started.
+type Explainer interface {
+	Evidence(ctx context.Context, e Env, since time.Time) Evidence
+}
+
+// fewPods is how many pods of a workload are explained.
+const fewPods = 3
+
+// Evidence is the last log line of each component.
+func (s Run) Evidence(ctx context.Context, e Env, _ time.Time) (ev Evidence) {
+	s.eachDiagnosis(ctx, e, func(v model.Component, text string) {
+		if line := service.LastLogLine(text); line != "" {
+			ev.Lines = append(ev.Lines, fmt.Sprintf("%s: %s", v, line))
+		}
+	})
+	return ev
+}
+
+func (s Wake) Evidence(ctx context.Context, e Env, since time.Time) Evidence {
+	return s.asRun().Evidence(ctx, e, since)
+}
+
+func (s StartSurvivor) Evidence(ctx context.Context, e Env, since time.Time) Evidence {
+	return Run{on: s.on, Set: []model.Component{model.Etcd}}.Evidence(ctx, e, since)
+}
+
+// Evidence is why the node is not Ready, and the last line of its kubelet's log.
+func (s ConfigureNode) Evidence(ctx context.Context, e Env, since time.Time) Evidence {
+	ev := Run{on: s.on, Set: []model.Component{model.Kubelet}}.Evidence(ctx, e, since)
+	if c, err := e.API(ctx); err == nil {
+		if n, err := c.Node(ctx, string(s.ID)); err == nil && n.Why != "" {
+			ev.Lines = append([]string{fmt.Sprintf("node %s: %s", s.ID, n.Why)}, ev.Lines...)
+		}
+	}
+	return ev
+}
+
+// Evidence explains the addon's pods that are not ready.
+func (s Addon) Evidence(ctx context.Context, e Env, since time.Time) (ev Evidence) {
+	selected := s.pods(e)
+	if len(selected) == 0 {
+		return ev
+	}
+	c, err := e.API(ctx)
+	if err != nil {
+		return Evidence{Lines: []string{"its pods could not be queried: " + err.Error()}}
+	}
+	var pods []kubeapi.UnreadyPod
+	for _, of := range selected {
+		some, err := kubeapi.UnreadyPods(ctx, c.Raw, "/api/v1/namespaces/"+of.namespace+"/pods", map[string]string{"labelSelector": of.labels},
+			since, fewPods)
+		if pods = append(pods, some...); err != nil {
+			ev.Lines = append(ev.Lines, "its pods could not be queried: "+err.Error())
+		}
+	}
+	ev.Settled = len(ev.Lines) == 0 && len(pods) > 0
+	for _, p := range pods {
+		ev.Lines = append(ev.Lines, p.String())
+		ev.Settled = ev.Settled && !strings.HasPrefix(p.Event, "Pulling")
+	}
+	if p, found := lists.Find(pods, func(p kubeapi.UnreadyPod) bool { return p.Stuck }); found {
+		ev.Stuck = fmt.Errorf("the pod %s/%s cannot start (%s); for details, run: %s", p.Namespace, p.Name, p.State, p.Describe())
+	}
+	return ev
+}
+
+type podSelector struct{ namespace, labels string }
+
+func (s Addon) pods(e Env) (all []podSelector) {
+	switch s.Name {
+	case addon.AddonCoreDNS:
+		return []podSelector{{"kube-system", "k8s-app=kube-dns"}}
+	case addon.AddonMetricsServer:
+		return []podSelector{{"kube-system", "k8s-app=metrics-server"}}
+	case addon.AddonCNI:
+		sets, _ := addon.Daemons(e.Goal.Artifacts.Manifest) // Do has applied it
+		for _, d := range sets {
+			all = append(all, podSelector{d.Namespace, metav1.FormatLabelSelector(d.Spec.Selector)})
+		}
+	}
+	return all
+}

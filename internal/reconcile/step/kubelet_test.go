@@ -1,0 +1,37 @@
+package step_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/host/hosttest"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/steptest"
+)
+
+// After a restore of a snapshot that is older than a node, only a restart makes its kubelet register.
+func TestKubeletWithoutANodeIsRestarted(t *testing.T) {
+	have := steptest.Observed(steptest.Made("cp1", "w1"))
+	have.Edit("w1", func(h *model.Host) {
+		h.Node.Registered, h.Node.Ready, h.Node.Configured = model.Is(false), model.Is(false), model.Is(false)
+	})
+	p := plan.Make(have, steptest.Want("cp1", "w1"), step.Rules())
+	first := p.Stages[0].Steps[0].(step.Run)
+	if first.About().Title != "restart kubelet" {
+		t.Errorf("plan:\n%s", p.Text())
+	}
+	w1, restarted := hosttest.New("w1"), false
+	w1.Handle(func(_ context.Context, _ host.Cmd, script []byte) (host.Result, error) {
+		restarted = restarted || strings.Contains(string(script), "systemctl restart")
+		return hosttest.Framed(script, "output", "")
+	})
+	_ = first.Do(t.Context(), step.Env{Host: w1, Have: have, Goal: &goal.Goal{}}) // it then fails for lack of files to render
+	if !restarted {
+		t.Error("the kubelet was not restarted")
+	}
+}
