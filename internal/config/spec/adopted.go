@@ -22,35 +22,26 @@ const EncryptionNone = "none"
 // AdoptedKeys are the keys that a map of spec.adopted may have.
 func AdoptedKeys(name string) []string { return tagged[Adopted](name, "keys") }
 
-// judgeAdopted checks what the file says of a cluster that others have made.
+// judgeAdopted checks what holds for all adopted clusters.
 func judgeAdopted(r *report, c *Cluster) {
 	a := c.Spec.Adopted
-	if c.Spec.PKI.CAKeyFile != "" && a == nil {
-		r.bad("spec.pki.caKeyFile", "no value: the key is stored on the control plane nodes", "this only applies to adopted clusters")
-	}
-	if a == nil {
-		if c.Spec.Encryption.Provider == EncryptionNone {
-			r.bad("spec.encryption.provider", "secretbox or aescbc", "only an adopted cluster can run without encryption")
-		}
-		return
-	}
-	if a.From == FromKubeadm && c.Spec.Kubernetes.Flavour != FlavourKubeadm {
-		r.bad("spec.kubernetes.flavour", FlavourKubeadm, "the cluster was adopted from kubeadm")
-	}
 	if len(a.Hosts) == 0 {
 		r.bad("spec.adopted.hosts", "the adopted hosts", "missing; removed hosts stay on this list")
 	}
-	judgeAdoptedEtcd(r, c)
 	judgeAdoptedHosts(r, c)
-	judgeHandmade(r, c)
-	if kind := c.Spec.LoadBalancer.Kind; c.Spec.Origin() == model.FoundUnits && (kind == BuiltinBalancer || kind == HAProxyBalancer) {
-		r.bad("spec.loadBalancer.kind", oneOf([]string{NoBalancer, ExternalBalancer, NginxBalancer}),
-			"a cluster with hand-written units cannot use the kind %s yet", kind)
-	}
-	judgeAdoptedFlags(r, c)
+	judgeAdoptedLists(r, a)
 	judgeAdoptedImages(r, c)
 	if c.Spec.Network.CNI == CNIBridge {
 		r.bad("spec.network.cni", "none, or the path of a manifest", "the pod network of an adopted cluster cannot be changed")
+	}
+	if c.Spec.Network.HasPlugin() {
+		noPlugin(r, c.Spec.Network.CNI)
+	}
+	if c.Spec.ImageRepository != "" {
+		r.bad("spec.imageRepository", "spec.adopted.imageRepository instead", "an adopted cluster keeps its existing image names")
+	}
+	if c.Spec.Emulated() != "" {
+		r.bad("spec.upgrade.emulate", "a file without this key", "quorate does not support version emulation for adopted clusters")
 	}
 	judgeKeys(r, "Paths", a.Paths, func(value string) (string, string) {
 		if !path.IsAbs(value) || path.Clean(value) != value || strings.ContainsAny(value, " \t\n\"'\\$;") {
@@ -72,20 +63,27 @@ func judgeAdopted(r *report, c *Cluster) {
 	})
 }
 
-// judgeAdoptedEtcd checks that the file says where the keys of an etcd unit are.
-func judgeAdoptedEtcd(r *report, c *Cluster) {
+// judgeFromKubeadm checks a cluster that was adopted from kubeadm.
+func judgeFromKubeadm(r *report, c *Cluster) {
+	judgeAdopted(r, c)
 	a := c.Spec.Adopted
-	if !a.EtcdUnit {
-		return
+	if a.From == FromKubeadm && c.Spec.Kubernetes.Flavour != FlavourKubeadm { // an unknown value is reported elsewhere
+		r.bad("spec.kubernetes.flavour", FlavourKubeadm, "the cluster was adopted from kubeadm")
 	}
-	if a.From != FromKubeadm {
-		r.bad("spec.adopted.etcdUnit", "none", "this only applies to clusters adopted from kubeadm")
-	}
-	for _, key := range []string{"etcdCA", "etcdCAKey", "etcdClient", "etcdClientKey"} {
-		if a.From == FromKubeadm && a.Paths[key] == "" {
-			r.bad(child("spec.adopted.paths", key), "the path of that file on the hosts", "missing")
+	if a.EtcdUnit {
+		for _, key := range []string{"etcdCA", "etcdCAKey", "etcdClient", "etcdClientKey"} {
+			if a.Paths[key] == "" {
+				r.bad(child("spec.adopted.paths", key), "the path of that file on the hosts", "missing")
+			}
 		}
+	} else if len(a.Certificates) > 0 {
+		r.bad("spec.adopted.certificates", "none", "this only applies to components that run as systemd units")
 	}
+	if _, proxies := a.Runs[model.Nginx.String()]; len(a.Runs) > model.Ordinal(proxies) {
+		r.bad("spec.adopted.runs", "only "+model.Nginx.String(), "the other keys only apply to clusters with hand-written units")
+	}
+	judgeAdoptedFlags(r, c)
+	judgeLocal(r, c)
 }
 
 // judgeAdoptedFlags: of components that others have set up only the flags of the
@@ -94,11 +92,9 @@ func judgeAdoptedFlags(r *report, c *Cluster) {
 	for _, name := range sorted(c.Spec.Components) {
 		at, of := child("spec.components", name), c.Spec.Components[name]
 		switch {
-		case c.Spec.Origin() == model.FoundUnits:
-			r.bad(at, "none: change them in the units, as before", "flags of hand-written units cannot be changed here yet")
 		case name == "kubelet" || name == "kube-proxy":
 			r.bad(at, "none: change it where it was set, as before", "the %s of an adopted cluster keeps its existing configuration", name)
-		case name == "etcd" && c.Spec.EtcdOrigin() != model.FoundPods:
+		case name == "etcd" && !c.Spec.Origins()[model.Etcd].Pod():
 			r.bad(at, "none: change it where it was set, as before", "quorate does not set the flags of an adopted etcd that runs outside kubeadm")
 		case len(of.ExtraEnvs)+len(of.ExtraVolumes) > 0:
 			r.bad(at, "only extraArgs", "environment and volumes of an adopted control plane cannot be changed here")
@@ -111,7 +107,7 @@ func judgeAdoptedFlags(r *report, c *Cluster) {
 func judgeAdoptedHosts(r *report, c *Cluster) {
 	a := c.Spec.Adopted
 	for i, h := range c.Spec.Hosts {
-		if !slices.Contains(a.Hosts, h.Name) && c.Spec.EtcdOrigin() == model.Elsewhere && h.Has(RoleEtcd) {
+		if !slices.Contains(a.Hosts, h.Name) && c.Spec.Origins().EtcdUnmanaged() && h.Has(RoleEtcd) {
 			r.bad(fmt.Sprintf("spec.hosts[%d].roles", i), "control-plane, worker or both",
 				"%s would become a member of an unmanaged etcd cluster; add it the same way as the other members, and to etcd.external.endpoints in "+
 					"the kubeadm configuration, then run adopt again", shown(h.Name))

@@ -3,8 +3,6 @@ package spec
 import (
 	"slices"
 	"strings"
-
-	"quorate.dev/quorate/internal/model"
 )
 
 // The processors that hosts may have.
@@ -34,16 +32,8 @@ func (s Spec) CPUArchs() (all []string) {
 	return all
 }
 
-func judgeArch(r *report, c *Cluster, path string, h Host) {
+func judgeArch(r *report, path string, h Host) {
 	if h.CPUArch() == "" {
 		r.bad(path, "amd64 or arm64", "there are no binaries for %s", shown(h.Arch))
-	} else if c.Spec.Origins().Cloned(model.Kubelet) && len(c.Spec.CPUArchs()) > 1 &&
-		!slices.ContainsFunc(c.Templates(h.Name), func(name string) bool {
-			like, there := c.Host(name)
-			return !there || like.CPUArch() == h.CPUArch()
-		}) {
-		r.bad(path, "the architecture of an existing host with the same role",
-			"a new host gets its binaries from an existing one, and none of those is %s",
-			h.CPUArch())
 	}
 }

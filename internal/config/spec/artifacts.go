@@ -21,14 +21,9 @@ func ArtifactKeys() (hosts, components []string) {
 var repositoryName = regexp.MustCompile(`^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:[0-9]{1,5})?(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$`)
 
 func judgeRepository(r *report, c *Cluster) {
-	const path = "spec.imageRepository"
-	switch s := c.Spec.ImageRepository; {
-	case s == "":
-	case !repositoryName.MatchString(s):
-		r.bad(path, "a registry and a path in it, such as registry.example.com/k8s, without https:// and without a tag", "%s is not valid",
-			shown(s))
-	case c.Spec.Adopted != nil:
-		r.bad(path, "spec.adopted.imageRepository instead", "an adopted cluster keeps its existing image names")
+	if s := c.Spec.ImageRepository; s != "" && !repositoryName.MatchString(s) {
+		r.bad("spec.imageRepository", "a registry and a path in it, such as registry.example.com/k8s, without https:// and without a tag",
+			"%s is not valid", shown(s))
 	}
 }
 

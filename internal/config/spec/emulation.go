@@ -41,8 +41,6 @@ func judgeEmulation(r *report, c *Cluster) {
 	switch {
 	case older == "":
 		return
-	case c.Spec.Adopted != nil:
-		r.bad(path, "a file without this key", "quorate does not support version emulation for adopted clusters")
 	case !fullVersion.MatchString(older) || release.Minor(older) != before:
 		r.bad(path, fmt.Sprintf("a version such as v1.%d.3", before), "%q is not a patch release of the minor version before kubernetes.version",
 			c.Spec.Upgrade.Emulate)

@@ -47,8 +47,8 @@ func judgeEndpoint(r *report, c *Cluster) {
 	default:
 		judgeEndpointHost(r, c, path, host)
 		judgeEndpointPort(r, c, path, port)
+		judgeLoopbackEndpoint(r, c, path, host, port)
 	}
-	judgeLocal(r, c)
 	judgeFormer(r, c)
 	for i, san := range c.Spec.CertSANs {
 		name := strings.TrimPrefix(san, "*.")
@@ -101,7 +101,7 @@ func judgeNoBalancer(r *report, c *Cluster) {
 
 func judgeEndpointHost(r *report, c *Cluster, path, host string) {
 	_, err := netip.ParseAddr(host)
-	local, vip := c.Spec.LoadBalancer.OnEveryHost(), c.Spec.VIPAddress()
+	vip := c.Spec.VIPAddress()
 	_, isHost := c.Host(host)
 	switch {
 	case host == "" || err != nil && (looksLikeIP(host) || !isSubdomain(host)):
@@ -110,16 +110,6 @@ func judgeEndpointHost(r *report, c *Cluster, path, host string) {
 		r.bad(path, "a name, or loadBalancer.vip.address", "%s is a different address", host)
 	case c.Spec.LoadBalancer.Kind == HAProxyBalancer && (host == "localhost" || isHost):
 		r.bad(path, "a dedicated name: on each host it resolves to loadBalancer.vip.address", "%s is already the name of a machine", host)
-	case c.Spec.LoadBalancer.Kind == ExternalBalancer && c.Spec.Adopted == nil && (host == "localhost" || c.hasAddress(host)):
-		r.bad(path, "the name or address of the load balancer, which must not be in spec.hosts",
-			"%s is a host of the cluster, but kind external means a load balancer that quorate does not manage", host)
-	case !local, c.Spec.Origin() == model.FoundUnits: // what its hosts have is not quorate's to choose
-	case err == nil:
-		r.bad(path, "a name: with a node-local load balancer it resolves to 127.0.0.1 on every host", "%s is an address", host)
-	case host == "localhost" || isHost:
-		r.bad(path, "a dedicated name: with a node-local load balancer it resolves to 127.0.0.1 on every host",
-			"%s is already the name of a machine",
-			host)
 	}
 }
 
@@ -131,16 +121,27 @@ func judgeEndpointPort(r *report, c *Cluster, path, port string) {
 	}
 	if c.Spec.LoadBalancer.Kind == HAProxyBalancer {
 		judgeHAProxyPort(r, c, path, int(n))
+	}
+}
+
+// judgeLoopbackEndpoint checks the endpoint of a node-local load balancer that quorate installs.
+func judgeLoopbackEndpoint(r *report, c *Cluster, path, host, port string) {
+	if !c.Spec.LoadBalancer.OnEveryHost() || c.Spec.Origins().Cloned(model.Nginx) {
 		return
 	}
-	if !c.Spec.LoadBalancer.OnEveryHost() || c.Spec.Origin() == model.FoundUnits {
-		return
+	_, isHost := c.Host(host)
+	if _, err := netip.ParseAddr(host); err == nil {
+		r.bad(path, "a name: with a node-local load balancer it resolves to 127.0.0.1 on every host", "%s is an address", host)
+	} else if host == "localhost" || isHost {
+		r.bad(path, "a dedicated name: with a node-local load balancer it resolves to 127.0.0.1 on every host",
+			"%s is already the name of a machine", host)
 	}
-	if user, used := usedPorts[int(n)]; used {
+	n, _ := strconv.Atoi(port)
+	if user, used := usedPorts[n]; used {
 		r.bad(path, "another port, such as 8443", "port %d is used by %s on the same host", n, user)
 	}
 	low, high, ok := portRange(c.Spec.Network.NodePortRange)
-	if ok && low <= int(n) && int(n) <= high {
+	if ok && low <= n && n <= high {
 		r.bad(path, "another port, such as 8443", "port %d is inside nodePortRange %s", n, c.Spec.Network.NodePortRange)
 	}
 }

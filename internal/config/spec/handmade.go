@@ -14,7 +14,7 @@ import (
 // Runs says whether a component runs on a host. Of kubeadm's hosts their roles say it;
 // in a cluster of hand-written units one that joins is made like those of its role.
 func (c *Cluster) Runs(host string, v model.Component) bool {
-	return c.Spec.Origin() != model.FoundUnits || slices.ContainsFunc(c.Templates(host), func(name string) bool {
+	return !c.Spec.Origins().Cloned(model.Kubelet) || slices.ContainsFunc(c.Templates(host), func(name string) bool {
 		return slices.Contains(c.Spec.Adopted.Runs[v.String()], name)
 	})
 }
@@ -43,11 +43,9 @@ func (c *Cluster) Templates(host string) (out []string) {
 // FoundAt is the host that was found at an address and is no node; "" when it is
 // nobody's.
 func (c *Cluster) FoundAt(address string) string {
-	if c.Spec.Adopted != nil {
-		for name, at := range c.Spec.Adopted.Addresses {
-			if at == address {
-				return name
-			}
+	for name, at := range c.Spec.adopted().Addresses {
+		if at == address {
+			return name
 		}
 	}
 	return ""
@@ -55,9 +53,8 @@ func (c *Cluster) FoundAt(address string) string {
 
 var plainPath = regexp.MustCompile(`^(/[A-Za-z0-9_.@+-]+)+$`)
 
-// judgeHandmade checks what only a cluster of hand-written units has, or cannot have.
-func judgeHandmade(r *report, c *Cluster) {
-	a := c.Spec.Adopted
+// judgeAdoptedLists checks the addresses, certificates and components of the adopted hosts.
+func judgeAdoptedLists(r *report, a *Adopted) {
 	for _, name := range sorted(a.Addresses) {
 		if _, err := netip.ParseAddr(a.Addresses[name]); err != nil || !slices.Contains(a.Hosts, name) {
 			r.bad(child("spec.adopted.addresses", name), "the address of a host in spec.adopted.hosts", "%s is not valid", shown(a.Addresses[name]))
@@ -80,14 +77,30 @@ func judgeHandmade(r *report, c *Cluster) {
 			}
 		}
 	}
-	if c.Spec.Origin() != model.FoundUnits {
-		if len(a.Certificates) > 0 && !a.EtcdUnit {
-			r.bad("spec.adopted.certificates", "none", "this only applies to components that run as systemd units")
-		}
-		if _, proxies := a.Runs[model.Nginx.String()]; len(a.Runs) > model.Ordinal(proxies) {
-			r.bad("spec.adopted.runs", "only "+model.Nginx.String(), "the other keys only apply to clusters with hand-written units")
-		}
-		return
+}
+
+// judgeHandmade checks a cluster of hand-written units.
+func judgeHandmade(r *report, c *Cluster) {
+	judgeAdopted(r, c)
+	switch kind := c.Spec.LoadBalancer.Kind; kind {
+	case BuiltinBalancer, HAProxyBalancer:
+		r.bad("spec.loadBalancer.kind", oneOf([]string{NoBalancer, ExternalBalancer, NginxBalancer}),
+			"a cluster with hand-written units cannot use the kind %s yet", kind)
+	case LocalBalancer:
+		noLocal(r)
+	}
+	if c.Spec.Adopted.EtcdUnit {
+		r.bad("spec.adopted.etcdUnit", "none", "this only applies to clusters adopted from kubeadm")
+	}
+	if c.Spec.Adopted.OwnImages() {
+		r.bad("spec.adopted", "no imageRepository, dnsImage or etcdImage", "image names apply only to clusters adopted from kubeadm")
+	}
+	if c.Spec.Keep != nil {
+		r.note(Issue{Path: "spec.keep", Problem: "the maintenance timer does not support hand-written units yet", Next: "remove this key"})
+	}
+	for _, name := range sorted(c.Spec.Components) {
+		r.bad(child("spec.components", name), "none: change them in the units, as before",
+			"flags of hand-written units cannot be changed here yet")
 	}
 	if c.Spec.Kubernetes.Flavour == FlavourKubeadm {
 		r.bad("spec.kubernetes.flavour", "systemd", "the cluster was adopted from systemd units")
@@ -101,6 +114,13 @@ func judgeJoining(r *report, c *Cluster) {
 		at := fmt.Sprintf("spec.hosts[%d]", i)
 		if l, works := layout.Systemd().WithRuntime(h.CRISocket); works && l.CRIO {
 			r.bad(at+".criSocket", "none", "in a cluster with hand-written units, a new host gets the same runtime as the others")
+		}
+		if h.CPUArch() != "" && len(c.Spec.CPUArchs()) > 1 && !slices.ContainsFunc(c.Templates(h.Name), func(name string) bool {
+			like, there := c.Host(name)
+			return !there || like.CPUArch() == h.CPUArch()
+		}) {
+			r.bad(at+".arch", "the architecture of an existing host with the same role",
+				"a new host gets its binaries from an existing one, and none of those is %s", h.CPUArch())
 		}
 		switch {
 		case c.IsFound(h.Name):

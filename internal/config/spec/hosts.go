@@ -30,7 +30,7 @@ func judgeHosts(r *report, c *Cluster) {
 			}
 		}
 		judgeNode(r, path, h)
-		judgeArch(r, c, path+".arch", h)
+		judgeArch(r, path+".arch", h)
 		if h.SSH != nil {
 			judgeSSH(r, path+".ssh", *h.SSH)
 		}

@@ -3,8 +3,6 @@ package spec
 import (
 	"regexp"
 	"strings"
-
-	"quorate.dev/quorate/internal/model"
 )
 
 // OwnImages reports whether an adopted cluster names any image differently from kubeadm's default. The receiver may be nil.
@@ -19,9 +17,6 @@ var imageTag = regexp.MustCompile(`:\w[\w.-]{0,127}$`)
 
 func judgeAdoptedImages(r *report, c *Cluster) {
 	a := c.Spec.Adopted
-	if a.OwnImages() && c.Spec.Origin() != model.FoundPods {
-		r.bad("spec.adopted", "no imageRepository, dnsImage or etcdImage", "image names apply only to clusters adopted from kubeadm")
-	}
 	if s := a.ImageRepository; s != "" && !repositoryName.MatchString(s) {
 		r.bad("spec.adopted.imageRepository", "kubeadm's imageRepository, such as registry.example.com/k8s", "%s is not valid", shown(s))
 	}

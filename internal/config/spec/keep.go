@@ -4,8 +4,6 @@ import (
 	"path"
 	"regexp"
 	"strings"
-
-	"quorate.dev/quorate/internal/model"
 )
 
 // Keep configures the maintenance timer, which runs on every node between applies.
@@ -50,21 +48,10 @@ func (s Spec) Bucket() *S3 {
 	return s.Keep.Snapshots.S3
 }
 
-// NoKeep names what of a cluster the timer cannot look after; "" when it can.
-func (s Spec) NoKeep() string {
-	if s.Origins().Cloned(model.Kubelet) {
-		return "hand-written units"
-	}
-	return ""
-}
-
 func judgeKeep(r *report, c *Cluster) {
 	k := c.Spec.Keep
 	if k == nil {
 		return
-	}
-	if what := c.Spec.NoKeep(); what != "" {
-		r.note(Issue{Path: "spec.keep", Problem: "the maintenance timer does not support " + what + " yet", Next: "remove this key"})
 	}
 	const at = "spec.keep.snapshots."
 	number := func(key string, n int) {

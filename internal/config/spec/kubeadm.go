@@ -14,11 +14,6 @@ func judgeKubeadm(r *report, c *Cluster) {
 		}
 		return
 	}
-	if mode := c.Spec.Network.ProxyMode; mode != "nftables" && c.Spec.Adopted == nil && c.Spec.Artifacts.Source != "upstream" &&
-		c.Spec.ImageRepository == "" {
-		r.bad("spec.network.proxyMode", "nftables, or artifacts.source: upstream, or an imageRepository",
-			"a kube-proxy image built from Go modules lacks the binaries for %s", shown(mode))
-	}
 	if c.Spec.Hardened() {
 		r.bad("spec.security", SecurityPrivileged+", or flavour systemd", "%s is not supported yet with flavour %s", shown(c.Spec.Security),
 			FlavourKubeadm)

@@ -11,25 +11,18 @@ import (
 
 // HasProxy reports whether an adopted worker has a proxy of its own in front of the API servers, which quorate keeps up to date.
 func (s Spec) HasProxy(host string) bool {
-	return s.LoadBalancer.Kind == LocalBalancer && s.Adopted != nil && slices.Contains(s.Adopted.Runs[model.Nginx.String()], host)
+	return s.LoadBalancer.Kind == LocalBalancer && slices.Contains(s.adopted().Runs[model.Nginx.String()], host)
 }
 
 // apiPort is the port on which the cluster's API servers listen.
 func (s Spec) apiPort() string {
-	if s.Adopted == nil {
-		return apiPort
-	}
-	return cmp.Or(s.Adopted.Ports["apiServer"], apiPort)
+	return cmp.Or(s.adopted().Ports["apiServer"], apiPort)
 }
 
 // judgeLocal checks a cluster whose nodes reach the API on their own loopback.
 func judgeLocal(r *report, c *Cluster) {
 	s := c.Spec
 	if s.LoadBalancer.Kind != LocalBalancer {
-		return
-	}
-	if s.Origin() != model.FoundPods {
-		r.bad("spec.loadBalancer.kind", BuiltinBalancer, "kind local is for clusters adopted from kubeadm")
 		return
 	}
 	if len(s.Adopted.Runs[model.Nginx.String()]) > 0 && s.Adopted.Paths["loadBalancer"] == "" {
@@ -55,4 +48,8 @@ func judgeLocal(r *report, c *Cluster) {
 		r.bad("spec.controlPlaneEndpoint", "port "+s.apiPort()+", or loadBalancer.kind builtin", "with kind local, control plane nodes "+
 			"have no load balancer, so nothing would listen on port %s there", port)
 	}
+}
+
+func noLocal(r *report) {
+	r.bad("spec.loadBalancer.kind", BuiltinBalancer, "kind local is for clusters adopted from kubeadm")
 }

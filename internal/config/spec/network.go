@@ -34,11 +34,6 @@ func judgeNetwork(r *report, c *Cluster) {
 	if n.Tunnel && n.CNI != CNIBridge {
 		r.bad("spec.network.tunnel", "cni: bridge, or remove this key", "this only applies to quorate's built-in pod network")
 	}
-	if n.HasPlugin() && (n.HasIPv6() || c.Spec.Adopted != nil) {
-		r.bad("spec.network.cni", "the path of a manifest that suits the cluster", "%s can only be installed on IPv4 clusters that "+
-			"quorate created",
-			n.CNI)
-	}
 	if n.CNI != CNIBridge && n.CNI != CNINone && !n.HasPlugin() && !isManifest(n.CNI) {
 		r.bad("spec.network.cni", "bridge, none, flannel@VERSION, calico@VERSION or the path of a manifest (.yaml)", "unknown cni %s",
 			shown(n.CNI))
@@ -154,3 +149,8 @@ func portRange(s string) (low, high int, ok bool) {
 }
 
 func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+
+func noPlugin(r *report, cni string) {
+	r.bad("spec.network.cni", "the path of a manifest that suits the cluster",
+		"%s can only be installed on IPv4 clusters that quorate created", cni)
+}

@@ -35,11 +35,10 @@ func judge(r *report, c *Cluster) {
 	judgeEndpoint(r, c)
 	judgeBalancer(r, c)
 	judgeArtifacts(r, c.Spec.Artifacts)
-	judgeRepository(r, c)
 	judgeFlags(r, c.Spec.Components)
 	judgeConfigurations(r, c)
 	judgeKubeadm(r, c)
-	judgeAdopted(r, c)
+	judgeOrigin(r, c)
 	judgeKeep(r, c)
 	judgeDrills(r, c)
 }

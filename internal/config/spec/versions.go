@@ -32,7 +32,7 @@ func (c *Cluster) At(stop release.Target) *Cluster {
 // LeavesEtcd reports whether etcd keeps the version that it has: an external one always does, an adopted unit until the file
 // names a version.
 func (s Spec) LeavesEtcd() bool {
-	return s.EtcdOrigin() == model.Elsewhere || s.Origins().Cloned(model.Etcd) && s.Artifacts.Versions["etcd"] == ""
+	return s.Origins().EtcdUnmanaged() || s.Origins().Cloned(model.Etcd) && s.Artifacts.Versions["etcd"] == ""
 }
 
 func judgeVersions(r *report, c *Cluster) {
@@ -49,7 +49,6 @@ func judgeVersions(r *report, c *Cluster) {
 			judgeVersion(r, fmt.Sprintf("spec.upgrade.through[%d]", i), stop)
 		}
 	}
-	judgeEmulation(r, c)
 	if least := c.Spec.Batch(); up.MaxUnavailable != 0 && up.MaxUnavailable < least {
 		r.bad("spec.upgrade.maxUnavailable", fmt.Sprintf("%d or more", least), "%d is less than 1%% of the hosts", up.MaxUnavailable)
 	}

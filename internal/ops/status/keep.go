@@ -19,7 +19,8 @@ type Kept struct {
 
 func (s *Status) keep(ob *observe.Observation, now time.Time) {
 	s.Keep = []Kept{}
-	if of := ob.Goal.File.Spec; of.Keep == nil && of.NoKeep() == "" && !of.Origins().EtcdUnmanaged() && len(s.Serving) > 0 {
+	if of := ob.Goal.File.Spec; of.Keep == nil && len(s.Serving) > 0 &&
+		!of.Origins().Cloned(model.Kubelet) && !of.Origins().EtcdUnmanaged() {
 		s.note("quorate only renews certificates and saves snapshots when you run it; to have the maintenance timer do both, add `keep: " +
 			"{}` under spec in the file (docs/maintenance.md)")
 	}

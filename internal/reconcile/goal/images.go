@@ -8,7 +8,6 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
-	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
 )
 
@@ -39,7 +38,7 @@ func ImageRef(file *spec.Cluster, v artifact.Versions, image string) (string, er
 // SingleImages returns the images that quorate can bring to an adopted cluster one by one, each with the cluster's name for it.
 // It is empty where nodes import whole sets.
 func SingleImages(file *spec.Cluster, v artifact.Versions, set []string) (map[string]string, error) {
-	unusedEtcd := file.Spec.Origin() == model.FoundPods && file.Spec.Etcd.Topology != spec.TopologyStacked
+	unusedEtcd := file.Spec.Origins().AdoptedKubeadm() && file.Spec.Etcd.Topology != spec.TopologyStacked
 	if !file.Spec.Adopted.OwnImages() && !unusedEtcd {
 		return nil, nil
 	}

@@ -1,0 +1,32 @@
+package spec
+
+import "net"
+
+// judgeCreated checks a cluster that quorate creates.
+func judgeCreated(r *report, c *Cluster) {
+	s := c.Spec
+	if s.PKI.CAKeyFile != "" {
+		r.bad("spec.pki.caKeyFile", "no value: the key is stored on the control plane nodes", "this only applies to adopted clusters")
+	}
+	if s.Encryption.Provider == EncryptionNone {
+		r.bad("spec.encryption.provider", "secretbox or aescbc", "only an adopted cluster can run without encryption")
+	}
+	if s.LoadBalancer.Kind == LocalBalancer {
+		noLocal(r)
+	}
+	if host, _, _ := net.SplitHostPort(s.ControlPlaneEndpoint); s.LoadBalancer.Kind == ExternalBalancer && host != "" &&
+		(host == "localhost" || c.hasAddress(host)) {
+		r.bad("spec.controlPlaneEndpoint", "the name or address of the load balancer, which must not be in spec.hosts",
+			"%s is a host of the cluster, but kind external means a load balancer that quorate does not manage", host)
+	}
+	if mode := s.Network.ProxyMode; s.Kubernetes.Flavour == FlavourKubeadm && mode != "nftables" && s.Artifacts.Source != "upstream" &&
+		s.ImageRepository == "" {
+		r.bad("spec.network.proxyMode", "nftables, or artifacts.source: upstream, or an imageRepository",
+			"a kube-proxy image built from Go modules lacks the binaries for %s", shown(mode))
+	}
+	if s.Network.HasPlugin() && s.Network.HasIPv6() {
+		noPlugin(r, s.Network.CNI)
+	}
+	judgeRepository(r, c)
+	judgeEmulation(r, c)
+}
