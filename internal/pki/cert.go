@@ -36,6 +36,8 @@ type Cert struct {
 	// OnlyEnd says that others have issued it: what it says is theirs, and only its end
 	// counts. Where it is not there nothing needs it.
 	OnlyEnd bool
+	// KeepOwner means that a service which is not root may read its files, so new ones get the owner of the old.
+	KeepOwner bool
 }
 
 // Spec is one canonical line of all that the certificate must say: subject,

@@ -135,7 +135,10 @@ func Leaves(n topology.Node, cl Inputs) ([]Cert, error) {
 			client(KubeProxyClient, KubernetesCA, "system:kube-proxy")
 		}
 	}
-	if n.Etcd && !cl.Layout.NoEtcdCAKey && !cl.Layout.EtcdUnit {
+	if !n.Etcd || cl.Layout.NoEtcdCAKey {
+		return out, nil
+	}
+	if !cl.Layout.EtcdUnit {
 		// A client too: etcd's own gRPC gateway dials the server with the
 		// server's certificate (etcd issue 9785).
 		server(EtcdServer, EtcdCA, n.Name, true)
@@ -143,7 +146,7 @@ func Leaves(n topology.Node, cl Inputs) ([]Cert, error) {
 		// guide, "notes for TLS authentication").
 		server(EtcdPeer, EtcdCA, n.Name, true)
 	}
-	if n.Etcd && !cl.Layout.NoEtcdCAKey && !(cl.Layout.EtcdUnit && n.ControlPlane) { // there it is the API server's
+	if !n.ControlPlane || cl.Layout.Leaf(EtcdHealthcheckClient) != cl.Layout.Leaf(APIServerEtcdClient) { // else the two share one file
 		client(EtcdHealthcheckClient, EtcdCA, "kube-etcd-healthcheck-client")
 	}
 	return out, nil

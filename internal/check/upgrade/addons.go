@@ -20,9 +20,6 @@ import (
 
 // foundDNS says when a CoreDNS that others have deployed will stay as it is.
 func (l *checker) foundDNS(ctx context.Context, on model.HostID) error {
-	if !l.ob.Have.Origins.AdoptedKubeadm() {
-		return nil
-	}
 	if l.ob.Goal.File.Spec.Adopted.PinsDNS() {
 		l.note(finding.Note, "coredns", "upgrade it manually if you want to",
 			"CoreDNS keeps its version, because spec.adopted.dnsImage has a tag")

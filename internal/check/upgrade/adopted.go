@@ -118,9 +118,6 @@ func (l *checker) unit(id model.HostID, v model.Component, is service.State) {
 
 // foundProxy checks a kube-proxy that others have deployed with kubeadm.
 func (l *checker) foundProxy(ctx context.Context, on model.HostID) error {
-	if !l.ob.Have.Origins.AdoptedKubeadm() {
-		return nil
-	}
 	var set appsv1.DaemonSet
 	var text struct{ Data map[string]string }
 	var config map[string]any

@@ -1,10 +1,12 @@
 package goal
 
 import (
+	"maps"
 	"net"
 	"net/url"
 	"slices"
 
+	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/config/topology"
@@ -12,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // A host that others have set up keeps its programs, its settings, its runtime and
@@ -32,50 +35,57 @@ func (h *Host) keepsAsFound(v model.Component) bool {
 	return h.Origin.Found() && !h.Inputs.Pods[v] && !slices.Contains(model.LocalLBs, v) && v != model.PodNetwork
 }
 
-// foundSystem is what quorate sets on a host of others: nothing, but for the names by which
-// its load balancers are reached, and in a cluster of hand-written units those of nodes
-// that join, for an API server calls a kubelet by its name.
-func (h *Host) foundSystem(joins func(topology.Node) bool) System {
-	switch sc := h.Inputs; {
-	case h.repointed:
-		return System{HostsBlock: topology.HostsBlock(sc.Endpoint(), layout.Loopback, nil)}
-	case sc.Layout.Origins.Cloned(model.Kubelet):
-		nodes := slices.DeleteFunc(slices.Clone(sc.Nodes), func(n topology.Node) bool { return !joins(n) })
-		if !sc.Self.ControlPlane || len(nodes) == 0 {
-			return System{}
-		}
-		return System{HostsBlock: topology.HostsBlock("", "", nodes)}
-	case !sc.Spec.LoadBalancer.Ours(), !sc.Spec.LogsInTo(sc.Self.Name):
-		return System{}
-	}
-	return System{HostsBlock: h.System.HostsBlock}
+// addedToKubeadm completes a host that quorate adds to an adopted kubeadm cluster.
+func (g *Goal) addedToKubeadm(h *Host, seen HostTraits) {
+	g.ownHost(h, seen)
+	g.adoptCerts(h, seen, func(c pki.Cert) bool { return c.KeepOwner }) // it is cloned along with the etcd unit
+	g.foundVersions(h, seen)
 }
 
-// AsFound is the state of settings that others have made.
-func (s System) AsFound() model.Known[model.Installed] {
+// adoptedFromKubeadm completes a host that kubeadm has set up. It gets nothing but what quorate's load balancers need.
+func (g *Goal) adoptedFromKubeadm(h *Host, seen HostTraits) {
+	h.Joins, h.NoBinaries = g.Layout.PKI.EtcdUnit && h.Node.Etcd && seen.NewMember, service.AsFound
+	maps.DeleteFunc(h.Binaries, func(_ string, f artifact.File) bool { return f.Name != artifact.Balancer })
+	if seen.Certs[g.Layout.PKI.Leaf(pki.APIServer).Cert] != nil { // a control plane node: admin.conf is only missing on purpose
+		h.Certs = slices.DeleteFunc(h.Certs, func(c pki.Cert) bool { return c.Name == pki.AdminConf && seen.Certs[c.Path] == nil })
+	}
+	g.adoptCerts(h, seen, func(pki.Cert) bool { return true })
+	g.foundVersions(h, seen)
+	block, needs := h.System.HostsBlock, h.needs
+	h.System, h.needs = System{}, nil
+	if h.Origin == model.Elsewhere {
+		return
+	}
+	ours := g.File.Spec.LoadBalancer.Ours()
+	if h.repointed {
+		h.System.HostsBlock = topology.HostsBlock(h.Inputs.Endpoint(), layout.Loopback, nil)
+	} else if ours {
+		h.System.HostsBlock = block
+	}
+	if ours || h.Inputs.Proxy == component.OwnProxy {
+		h.needs = lists.Where(needs, func(n Need) bool { return slices.Contains([]string{"curl", "nginx", g.Layout.Nginx.Stream}, n.Command) })
+	}
+	g.foundImages(h, g.otherEtcd(h, seen) || g.Upgraded && h.Inputs.Pods[model.Etcd] && seen.Etcd == "")
+}
+
+// State is the value by which a host's settings are compared. Without a block in the hosts file, quorate sets nothing.
+func (s System) State() model.Known[model.Installed] {
 	if s.HostsBlock == "" {
 		return model.Valid(service.AsFound)
 	}
 	return model.Valid(s.Digest())
 }
 
-// certsOf are the certificates of a host of an adopted cluster. What a certificate
-// says that was found is what it shall say, and the names of the file besides. A
-// kubelet signs its serving certificate itself there, and who has taken admin.conf
-// off a host has had a reason.
-func (g *Goal) certsOf(h *Host, seen HostTraits) (out []pki.Cert) {
-	if g.Layout.Origins.Cloned(model.Kubelet) {
-		return endOnly(g.File.Spec.Adopted.Certificates)
-	}
-	was := seen.Certs[g.Layout.PKI.Leaf(pki.APIServer).Cert] != nil // a control plane; else it is to become one
+// adoptCerts completes the certificates of a host in an adopted kubeadm cluster. One that is kept goes on saying what it says,
+// and gains the names of the file. Kubelets sign their own serving certificates there.
+func (g *Goal) adoptCerts(h *Host, seen HostTraits, kept func(pki.Cert) bool) {
+	var out []pki.Cert
 	for _, c := range h.Certs {
-		found := seen.Certs[c.Path]
-		if c.Name == pki.KubeletServer || h.Origin.Found() && c.Name == pki.AdminConf && found == nil && was {
+		if c.Name == pki.KubeletServer {
 			continue
 		}
-		// The etcd unit may use the client certificate as its own, and then a host that joins gets a clone of it.
-		kept := h.Origin.Found() || g.Layout.PKI.EtcdUnit && c.Path == g.Layout.PKI.EtcdClient.Cert
-		if as, err := pki.AsFound(c, found); kept && err == nil {
+		c.KeepOwner = g.Layout.PKI.EtcdUnit && c.Path == g.Layout.PKI.EtcdClient.Cert // the etcd unit may use it as its own
+		if as, err := pki.AsFound(c, seen.Certs[c.Path]); kept(c) && err == nil {
 			if g.File.Spec.LoadBalancer.Ours() { // a kubeconfig leads to the endpoint
 				as.Conf = c.Conf
 			}
@@ -88,7 +98,7 @@ func (g *Goal) certsOf(h *Host, seen HostTraits) (out []pki.Cert) {
 		}
 		out = append(out, c)
 	}
-	return append(out, g.memberCerts(h)...)
+	h.Certs = append(out, g.memberCerts(h)...)
 }
 
 func hostOf(endpoint string) string {
@@ -106,13 +116,14 @@ func (g *Goal) KeepFound(have model.Cluster) {
 	if g.File.Spec.Adopted == nil {
 		return
 	}
+	route := policyOf(g.File).route
 	for id, h := range g.Hosts {
 		is, seen := have.Hosts[id]
 		if !seen {
 			continue
 		}
 		g.Want.Edit(id, func(want *model.Host) {
-			g.keepRoute(h, is, want)
+			route(g, h, is, want)
 			if g.Layout.Origins.Cloned(model.Etcd) {
 				g.keepEtcdServers(h, is, want, have)
 			} else if h.Origin.Found() && leads(is.EtcdVia) {
@@ -129,28 +140,18 @@ func (g *Goal) KeepFound(have model.Cluster) {
 	}
 }
 
-// keepRoute completes the route by which a host's kubelet is to reach the API.
+// keepRoute completes the route of a kubelet in an adopted kubeadm cluster. Adopted kubelets move to quorate's load balancers,
+// except on a control plane node that uses its own API server by address.
 func (g *Goal) keepRoute(h *Host, is model.Host, want *model.Host) {
-	switch {
-	case g.Layout.Origins.Cloned(model.Kubelet):
-		keepHandmade(h, is, want)
-	case h.repointed, !h.Origin.Found() && g.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer:
-	case g.comes(h, is):
+	u, err := url.Parse(is.KubeletServer.Or(""))
+	byName := err == nil && u.Hostname() != "" && net.ParseIP(u.Hostname()) == nil
+	switch lb := g.File.Spec.LoadBalancer; {
+	case h.repointed, !h.Origin.Found() && lb.Kind != spec.ExternalBalancer:
+	case lb.Ours() && (byName || !h.Node.ControlPlane):
 		want.Via, want.KubeletServer = model.Is(way(g.Base)), model.Is("https://"+g.Base.Endpoint())
 	case leads(is.Via):
 		want.Via = is.Via
 	}
-}
-
-// comes says that a kubelet that others have set up is to go by quorate's load
-// balancers: a worker's, and that of a control plane which goes by a name. One that uses
-// the server beside it by its address stays with that.
-func (g *Goal) comes(h *Host, is model.Host) bool {
-	if !g.File.Spec.LoadBalancer.Ours() || !h.Origin.Found() || !h.Node.ControlPlane {
-		return g.File.Spec.LoadBalancer.Ours() && h.Origin.Found()
-	}
-	u, err := url.Parse(is.KubeletServer.Or(""))
-	return err == nil && u.Hostname() != "" && net.ParseIP(u.Hostname()) == nil
 }
 
 // keepOutside: where somebody else's load balancer leads (by a name, an address,
@@ -170,34 +171,6 @@ func (g *Goal) keepOutside(have model.Cluster) {
 
 // leads says that a way was seen.
 func leads(w model.Known[model.Route]) bool { return w.Or(model.Route{}) != (model.Route{}) }
-
-// NeedsOf are the packages that a host needs: of one that was found, those of
-// quorate's load balancer.
-func (g *Goal) NeedsOf(id model.HostID) []Need {
-	h := g.Hosts[id]
-	switch {
-	case h == nil:
-		return (&Host{}).needs(g.Layout)
-	case !h.Origin.Found():
-		return h.needs(g.Layout)
-	case !g.File.Spec.LoadBalancer.Ours() && h.Inputs.Proxy != component.OwnProxy || g.Layout.Origins.Cloned(model.Kubelet),
-		h.Origin == model.Elsewhere:
-		return nil
-	}
-	wants := []string{"curl", "nginx", g.Layout.Nginx.Stream}
-	return slices.DeleteFunc(h.needs(g.Layout), func(n Need) bool { return !slices.Contains(wants, n.Command) })
-}
-
-// originOf is who has set a host up. A blank machine may have the name of one that was found.
-func (g *Goal) originOf(name string, seen HostTraits) model.Origin {
-	switch {
-	case !g.File.Spec.LogsInTo(name):
-		return model.Elsewhere
-	case g.File.IsFound(name) && !seen.Blank:
-		return g.Layout.Origins[model.Kubelet]
-	}
-	return g.File.Spec.OwnOrigin()
-}
 
 // Binary is a program on a host: quorate's, or where others have installed it.
 func (g *Goal) Binary(id model.HostID, name string) string {

@@ -24,7 +24,7 @@ const (
 // API server has another, or a host of others was sent that one. What somebody has upgraded by hand,
 // past the file, is left alone.
 func (g *Goal) upgraded(seen map[model.HostID]HostTraits) bool {
-	to, units := g.Artifacts.Versions.Kubernetes, g.Layout.Origins[model.Kubelet] == model.FoundUnits
+	to := g.Artifacts.Versions.Kubernetes
 	sent := func(is HostTraits, version string) bool {
 		return slices.Contains(is.Brought, path.Join(g.Layout.Own.Versions, "kubectl@"+version))
 	}
@@ -35,7 +35,7 @@ func (g *Goal) upgraded(seen map[model.HostID]HostTraits) bool {
 		if other && release.Compare(is.APIServer, to) > 0 && !sent(is, is.APIServer) {
 			return false
 		}
-		begun = begun || other || (units || g.File.IsFound(h.Name) && !is.Blank) && sent(is, to)
+		begun = begun || other || sent(is, to) && (g.originOf(h.Name, is).Found() || g.Layout.Origins.Cloned(model.Kubelet))
 	}
 	return begun && g.Layout.Origins.Adopted()
 }
@@ -52,11 +52,15 @@ func (g *Goal) foundVersions(h *Host, seen HostTraits) {
 		s.Version, names = g.Artifacts.Versions.Etcd, append(names, etcdPrograms...)
 	}
 	h.Spares = lists.Where(h.Built.Binaries, func(f artifact.File) bool { return slices.Contains(names, f.Name) })
-	etcd := h.Inputs.Pods[model.Etcd] && seen.Etcd != "" && seen.Etcd != g.Artifacts.Versions.Etcd
-	h.pinned = g.pinned(h, seen)
-	if g.EtcdChanges = g.EtcdChanges || etcd; h.Origin == model.FoundPods {
-		g.foundImages(h, etcd || g.Upgraded && h.Inputs.Pods[model.Etcd] && seen.Etcd == "")
+	if to := g.Artifacts.Versions; h.Inputs.Pods[model.APIServer] && !g.Upgraded && (release.Compare(seen.APIServer, to.Kubernetes) > 0 ||
+		release.Series(seen.Etcd) == release.Series(to.Etcd) && release.Compare(seen.Etcd, to.Etcd) > 0) {
+		h.pinned = "a host runs a newer version than the file specifies, and quorate does not roll back what may be a manual upgrade"
 	}
+}
+
+// otherEtcd reports whether a host's etcd pod has another version than the file specifies.
+func (g *Goal) otherEtcd(h *Host, seen HostTraits) bool {
+	return h.Inputs.Pods[model.Etcd] && seen.Etcd != "" && seen.Etcd != g.Artifacts.Versions.Etcd
 }
 
 // foundImages adds those that a node of others needs for other versions, and the tools that import them and end pods.
@@ -78,17 +82,4 @@ func (g *Goal) foundImages(h *Host, etcd bool) {
 			h.Binaries[g.Layout.Binary(f.Name)] = f
 		}
 	}
-}
-
-// pinned says why the versions of a host cannot be changed; "": they can.
-func (g *Goal) pinned(h *Host, seen HostTraits) string {
-	switch to := g.Artifacts.Versions; {
-	case !h.Inputs.Pods[model.APIServer]:
-	case g.Layout.Origins.Adopted() && !g.Upgraded && (release.Compare(seen.APIServer, to.Kubernetes) > 0 ||
-		release.Series(seen.Etcd) == release.Series(to.Etcd) && release.Compare(seen.Etcd, to.Etcd) > 0):
-		return "a host runs a newer version than the file specifies, and quorate does not roll back what may be a manual upgrade"
-	case h.Inputs.Layout.CRIO:
-		return "quorate cannot upgrade static pods on CRI-O yet: it cannot detect when the new pod is running"
-	}
-	return ""
 }

@@ -77,8 +77,13 @@ type Host struct {
 	Spares    []artifact.File // programs that lie ready to replace those of others
 	repointed bool            // quorate maps the endpoint's name to loopback on this adopted host
 	Joins     bool            // quorate adds it to the cluster, or adds it to an adopted etcd unit's members
-	pinned    string          // why its versions cannot be changed
-	Origin    model.Origin    // who has set it up: see adopted.go
+	needs     []Need
+	// CopiedList is the file that lists the binaries it gets from other hosts; "" if it gets none.
+	CopiedList string
+	// NoBinaries is the digest of its binaries when Binaries is empty.
+	NoBinaries string
+	pinned     string       // why its versions cannot be changed
+	Origin     model.Origin // who has set it up: see origins.go
 }
 
 // Goal is what the whole cluster shall be.
@@ -123,7 +128,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", n.Name, err)
 		}
-		g.foundVersions(h, seen[model.HostID(n.Name)])
+		g.EtcdChanges = g.EtcdChanges || g.otherEtcd(h, seen[model.HostID(n.Name)])
 		g.Hosts[model.HostID(n.Name)] = h
 		g.Want.Put(model.HostID(n.Name), g.want(h, base))
 	}
@@ -173,14 +178,14 @@ func LayoutOf(file *spec.Cluster) layout.Layout {
 		}
 		at = at.With(a.Paths, a.Ports, a.Units)
 		at.PKI.Unencrypted = file.Spec.Encryption.Provider == spec.EncryptionNone
+		at.PKI.EtcdUnit, at.PKI.KeyElsewhere = a.EtcdUnit, file.Spec.PKI.CAKeyFile != ""
 		if ranges := spec.Ranges(file.Spec.Network.ServiceCIDR); len(ranges) > 0 && ranges[0].Addr().Is6() &&
 			a.From == spec.FromKubeadm && !a.EtcdUnit {
 			at.Etcd.Local = layout.Loopback6
 		}
-		if at.PKI.EtcdUnit = a.EtcdUnit; a.From == spec.FromKubeadm && file.Spec.LoadBalancer.Kind != spec.LocalBalancer {
+		if a.From == spec.FromKubeadm && file.Spec.LoadBalancer.Kind != spec.LocalBalancer {
 			at.Nginx, at.Units[model.Nginx] = nginx, nginxUnit // an adopted proxy is never overwritten or retired as quorate's own nginx
 		}
-		at.PKI.KeyElsewhere = file.Spec.PKI.CAKeyFile != ""
 	}
 	return at
 }

@@ -2,7 +2,6 @@ package goal
 
 import (
 	"fmt"
-	"maps"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/layout"
@@ -29,20 +28,10 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 	}
 	built := *g.Artifacts.For(of.CPUArch())
 	sc.BalancerSum = built.Binary(artifact.Balancer).SHA256
-	h := &Host{Node: n, Arch: of.CPUArch(), Built: built, Origin: g.originOf(n.Name, seen), System: system(sc)}
-	h.Joins = !h.Origin.Found() || g.Layout.PKI.EtcdUnit && n.Etcd && seen.NewMember
+	h := &Host{Node: n, Arch: of.CPUArch(), Built: built, Origin: g.originOf(n.Name, seen)}
 	h.repointed, sc.Proxy = g.localRoute(h, seen)
 	sc.ServesAPIPort = seen.ServesAPIPort
 	h.Inputs = sc
-	if h.Binaries = g.programs(sc, built); h.Origin.Found() {
-		h.System = h.foundSystem(func(n topology.Node) bool { return !g.File.IsFound(n.Name) && g.File.Runs(n.Name, model.Kubelet) })
-		maps.DeleteFunc(h.Binaries, func(_ string, f artifact.File) bool { return f.Name != artifact.Balancer })
-	} else if h.Images = g.ImageNames(sc); g.Layout.Origins.Cloned(model.Kubelet) { // programs and images are those of the other hosts
-		h.Binaries, h.Images = nil, nil
-	}
-	if h.System.CloudInit = seen.CloudInit; seen.CloudInit {
-		h.System.Files = append(h.System.Files, keepNames(sc, h.System.HostsBlock)...)
-	}
 	local := ""
 	if g.Layout.Origins.Kubeadm() {
 		local = g.Layout.APIServer.URL(n.Address)
@@ -55,10 +44,31 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 	if err != nil {
 		return nil, err
 	}
-	if g.File.Spec.Adopted != nil {
-		h.Certs = g.certsOf(h, seen)
+	if err := g.services(h); err != nil {
+		return nil, err
 	}
-	return h, g.services(h)
+	h.System, h.Binaries, h.needs = system(sc), g.programs(sc, built), h.packages(g.Layout)
+	if sc.Pods[model.APIServer] && sc.Layout.CRIO {
+		h.pinned = "quorate cannot upgrade static pods on CRI-O yet: it cannot detect when the new pod is running"
+	}
+	if p := policyOf(g.File); h.Origin.Found() {
+		p.adopted(g, h, seen)
+	} else {
+		p.added(g, h, seen)
+	}
+	if h.System.CloudInit = seen.CloudInit; seen.CloudInit {
+		h.System.Files = append(h.System.Files, keepNames(sc, h.System.HostsBlock)...)
+	}
+	return h, nil
+}
+
+// ownHost completes a host on which quorate installs everything.
+func (g *Goal) ownHost(h *Host, _ HostTraits) {
+	h.Joins, h.Images = true, g.ImageNames(h.Inputs)
+	if !h.Node.LoadBalancer {
+		socket := h.Inputs.Layout.Containerd.Endpoint()
+		h.System.Files = append(h.System.Files, ownFile(g.Layout.Own.Crictl, "runtime-endpoint: "+socket+"\nimage-endpoint: "+socket+"\n"))
+	}
 }
 
 // services renders what runs on a host.

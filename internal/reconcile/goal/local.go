@@ -17,18 +17,22 @@ func (g *Goal) localRoute(h *Host, seen HostTraits) (repointed bool, proxy compo
 	if g.File.Spec.LoadBalancer.Kind != spec.LocalBalancer || !n.ControlPlane && !n.Worker {
 		return false, component.NoProxy
 	}
+	if !n.ControlPlane {
+		proxy = component.OwnProxy
+	}
+	if !h.Origin.Found() {
+		return false, proxy
+	}
 	elsewhere := slices.ContainsFunc(seen.EndpointAt, func(address string) bool {
 		ip, err := netip.ParseAddr(address)
 		lone := len(g.masters) == 1 && address == g.masters[0].Address
 		return err == nil && !ip.IsLoopback() && !lone && !(n.ControlPlane && address == n.Address)
 	})
-	repointed = h.Origin.Found() && (elsewhere || seen.NamesLoopback)
-	switch {
-	case n.ControlPlane:
-	case h.Origin.Found() && g.File.Spec.HasProxy(n.Name):
+	repointed = elsewhere || seen.NamesLoopback
+	if !n.ControlPlane && g.File.Spec.HasProxy(n.Name) {
 		proxy = component.AdoptedProxy
-	case repointed || !h.Origin.Found():
-		proxy = component.OwnProxy
+	} else if !repointed {
+		proxy = component.NoProxy
 	}
 	return repointed, proxy
 }

@@ -67,9 +67,6 @@ func system(sc component.Inputs) System {
 	if sc.OwnRuntime {
 		s.Files = append(s.Files, text(at.Runtime, []string{socket}))
 	}
-	if !sc.Self.LoadBalancer && !sc.Layout.Origins.Cloned(model.Kubelet) { // there it is brought with the runtime
-		s.Files = append(s.Files, text(at.Crictl, []string{"runtime-endpoint: " + socket, "image-endpoint: " + socket}))
-	}
 	return s
 }
 
@@ -111,14 +108,11 @@ func Needed(file *spec.Cluster, arch string) artifact.Needed {
 	}) { // such as a witness
 		return artifact.Needed{Binaries: etcdPrograms}
 	}
-	if file.Spec.Origins().Cloned(model.Kubelet) { // hosts get the programs that the others have; these are for upgrades
-		n := artifact.Needed{Binaries: []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy",
-			"kubectl"}}
-		if !file.Spec.LeavesEtcd() {
-			n.Binaries = append(n.Binaries, etcdPrograms...)
-		}
-		return n
-	}
+	return policyOf(file).needed(file)
+}
+
+// flavourArtifacts are those of nodes on which quorate installs everything.
+func flavourArtifacts(file *spec.Cluster) artifact.Needed {
 	n := artifact.Flavour(file.Spec.Kubernetes.Flavour, file.Spec.Addons.MetricsServer)
 	if file.Spec.ImageRepository != "" {
 		return n.WithoutImages()
@@ -179,11 +173,8 @@ func (g *Goal) VersionLink(program string) string {
 // programsDigest is the fact by which a host's programs are compared: their
 // versions.
 func (g *Goal) programsDigest(h *Host) string {
-	switch {
-	case len(h.Binaries) == 0 && (h.Origin.Found() || g.Layout.Origins.Cloned(model.Kubelet)):
-		return service.AsFound
-	case len(h.Binaries) == 0:
-		return ""
+	if len(h.Binaries) == 0 {
+		return h.NoBinaries
 	}
 	return service.DiskDigest(g.Links(h))
 }
@@ -217,8 +208,16 @@ type Need struct {
 	Command, Debian, RedHat string
 }
 
-// needs are the packages of what runs on the host, and of what looks at it.
-func (h *Host) needs(at layout.Layout) []Need {
+// NeedsOf are the packages that a host needs.
+func (g *Goal) NeedsOf(id model.HostID) []Need {
+	if h, wanted := g.Hosts[id]; wanted {
+		return h.needs
+	}
+	return (&Host{}).packages(g.Layout)
+}
+
+// packages are those of what runs on the host, and of what looks at it.
+func (h *Host) packages(at layout.Layout) []Need {
 	out := []Need{{"curl", "curl", "curl"}, {"ip", "iproute2", "iproute"}, {"ss", "iproute2", "iproute"}}
 	node := h.Node.ControlPlane || h.Node.Worker
 	if node || h.Node.Etcd {

@@ -3,13 +3,47 @@ package goal
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
+// clonedHost completes a host that joins a cluster of hand-written units. Binaries, images and certificates are cloned.
+func (g *Goal) clonedHost(h *Host, seen HostTraits) {
+	h.Joins, h.CopiedList = true, g.Layout.Own.Brought
+	g.unitsHost(h, seen)
+}
+
+func (g *Goal) unitsHost(h *Host, seen HostTraits) {
+	h.Binaries, h.NoBinaries, h.Certs = nil, service.AsFound, endOnly(g.File.Spec.Adopted.Certificates)
+	g.foundVersions(h, seen)
+}
+
+// handmadeHost completes an adopted host with hand-written units. A control plane node gets the names of the nodes that join,
+// because an API server connects to a kubelet by name.
+func (g *Goal) handmadeHost(h *Host, seen HostTraits) {
+	g.unitsHost(h, seen)
+	h.System, h.needs = System{}, nil
+	nodes := lists.Where(h.Inputs.Nodes, func(n topology.Node) bool { return !g.File.IsFound(n.Name) && g.File.Runs(n.Name, model.Kubelet) })
+	if h.Node.ControlPlane && len(nodes) > 0 {
+		h.System.HostsBlock = topology.HostsBlock("", "", nodes)
+	}
+}
+
+// upgradeArtifacts are the binaries that replace those of hand-written units in an upgrade.
+func upgradeArtifacts(file *spec.Cluster) artifact.Needed {
+	n := artifact.Needed{Binaries: []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl"}}
+	if !file.Spec.LeavesEtcd() {
+		n.Binaries = append(n.Binaries, etcdPrograms...)
+	}
+	return n
+}
+
 // keepHandmade completes the goal of a host whose units were written by hand: it keeps its keys and its route.
-func keepHandmade(h *Host, is model.Host, want *model.Host) {
+func (*Goal) keepHandmade(h *Host, is model.Host, want *model.Host) {
 	if !h.Origin.Found() {
 		want.EtcdBackends = model.Is(model.HostSet{}) // its nginx does not proxy etcd
 		return

@@ -28,7 +28,7 @@ func (g *Goal) want(h *Host, sc component.Inputs) model.Host {
 	m := model.Host{
 		Roles: g.roles(h.Node), Address: h.Node.Address, PodCIDR: h.Node.PodCIDR, Pinned: h.pinned, KeepsPods: !g.File.Spec.Upgrade.Drains(),
 		Reached: model.Is(true), Obstacle: model.Is(""), Packages: model.Is(model.Set[string]{}),
-		System:   model.Valid(h.System.Digest()),
+		System:   h.System.State(),
 		Binaries: model.Is(g.programsDigest(h)),
 		Images:   model.Is(model.SetOf(h.Images...)),
 		Keys:     model.Is(model.PublicKeys),
@@ -45,9 +45,6 @@ func (g *Goal) want(h *Host, sc component.Inputs) model.Host {
 	m.Spares, m.ImageSource = spares.String(), g.imageSource(h)
 	if len(h.Certs) == 0 {
 		m.Certs = model.NotInstalled()
-	}
-	if h.Origin.Found() {
-		m.System = h.System.AsFound()
 	}
 	if h.Node.ControlPlane {
 		m.Keys, m.ServesName = model.Is(model.SharedKeys), model.Is(true)

@@ -61,16 +61,18 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 	unheardPast(&c)
 	for name := range g.Want.Addons {
 		switch {
-		case o.API.Err == nil && c.Origins.AdoptedKubeadm() && name == addon.AddonKubeadm:
-			c.Addons[name] = o.entered(g)
-		case o.API.Err == nil && c.Origins.AdoptedKubeadm() && name == addon.AddonKubeProxy: // of it only the server is compared
-			c.Addons[name] = model.Valid(service.AsFound)
 		case o.API.Err == nil && o.API.Addons != nil:
 			c.Addons[name] = model.Is(o.API.Addons[name])
 		case c.CAsCreated.Is(false):
 			c.Addons[name] = model.NotInstalled()
 		default:
 			c.Addons[name] = model.Unknown[model.Installed]("no API server responds")
+		}
+	}
+	if o.API.Err == nil && c.Origins.AdoptedKubeadm() {
+		c.Addons[addon.AddonKubeadm] = o.entered(g)
+		if _, wanted := g.Want.Addons[addon.AddonKubeProxy]; wanted { // only its server is compared
+			c.Addons[addon.AddonKubeProxy] = model.Valid(service.AsFound)
 		}
 	}
 	return c
@@ -86,7 +88,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	h.Obstacle, h.LeftOut = model.Is(what), left
 	h.Packages = model.Is(model.SetOf(f.Lacks...))
 	h.System = origins[want.Origin].system(want, f)
-	h.Binaries = origins[want.Origin].programs(g, want, f)
+	h.Binaries = programs(g, want, f)
 	h.Spares = spares(g, want, f.Brought)
 	h.Images = model.Is(model.SetOf(lists.Where(want.Images, func(i string) bool { return slices.Contains(f.Images, i) })...))
 	if f.ImagesErr != "" && len(want.Images) > 0 {
@@ -221,11 +223,8 @@ func settings(want *goal.Host, f inspect.Facts) model.Known[model.Installed] {
 
 // programs are the versions that are there. What moves with its component may still lead to another one.
 func programs(g *goal.Goal, want *goal.Host, f inspect.Facts) model.Known[string] {
-	if at := want.Inputs.Layout; at.Origins.Cloned(model.Kubelet) {
-		if f.Sums[at.Own.Brought] != "" {
-			return model.Is(service.AsFound)
-		}
-		return model.Is("")
+	if len(want.Binaries) == 0 && (want.CopiedList == "" || f.Sums[want.CopiedList] != "") {
+		return model.Is(want.NoBinaries)
 	}
 	sums, some := map[string]string{}, false
 	var changed []string

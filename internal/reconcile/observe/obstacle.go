@@ -77,9 +77,10 @@ func onlyWorker(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) 
 	_, was := n.Labels[kubeapi.ControlPlaneLabel]
 	_, member := o.Etcd.Members[id]
 	switch {
-	case there && !was && !member && !g.Layout.Origins.Cloned(model.Kubelet):
+	case g.Layout.Origins.Cloned(model.Kubelet): // such a worker cannot be promoted
+	case there && !was && !member:
 		return "", ""
-	case o.API.Err != nil && !g.Layout.Origins.Cloned(model.Kubelet) && slices.ContainsFunc(g.IDs(), func(other model.HostID) bool {
+	case o.API.Err != nil && slices.ContainsFunc(g.IDs(), func(other model.HostID) bool {
 		return g.Hosts[other].Node.ControlPlane && len(o.Facts[other].Files[at.CA.Key])+len(o.Facts[other].Files[at.SAKey]) > 0
 	}):
 		return "", "the file lists it as a control plane node, and no API server responds to confirm whether it has been one"

@@ -2,15 +2,13 @@ package observe
 
 import (
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
 // reading is what facts of a host mean, by who has set it up.
 type reading struct {
-	system   func(*goal.Host, inspect.Facts) model.Known[model.Installed]
-	programs func(*goal.Goal, *goal.Host, inspect.Facts) model.Known[string]
+	system func(*goal.Host, inspect.Facts) model.Known[model.Installed]
 	// unfit forbids to touch the host, leftOut lets the rest go on; unready must be put right first.
 	unfit, leftOut func(*goal.Goal, *Observation, model.HostID, inspect.Facts) string
 	unready        func(*goal.Goal, *Observation, model.HostID, inspect.Facts) []string
@@ -21,7 +19,7 @@ var origins = [model.NumOrigins]reading{
 	model.OwnUnits: ofOwn, model.OwnPods: ofOwn, model.FoundPods: ofFound, model.FoundUnits: ofFound, model.Elsewhere: ofFound,
 }
 
-var ofOwn = reading{system: system, programs: programs, unfit: occupied, unready: unready,
+var ofOwn = reading{system: system, unfit: occupied, unready: unready,
 	leftOut: func(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
 		return twin(g, o, id, f, true)
 	},
@@ -29,7 +27,7 @@ var ofOwn = reading{system: system, programs: programs, unfit: occupied, unready
 }
 
 // ofFound: what others have put there is what was adopted.
-var ofFound = reading{system: foundSystem, programs: foundPrograms, complete: foundHost,
+var ofFound = reading{system: foundSystem, complete: foundHost,
 	unfit: func(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
 		firm, _ := onlyWorker(g, o, id, f)
 		return firm
@@ -80,21 +78,14 @@ func foundSystem(want *goal.Host, f inspect.Facts) model.Known[model.Installed] 
 	case want.Origin == model.FoundUnits && f.HostsBlock != "":
 		return model.Valid(model.Unwanted)
 	}
-	return want.System.AsFound()
-}
-
-func foundPrograms(g *goal.Goal, want *goal.Host, f inspect.Facts) model.Known[string] {
-	if len(want.Binaries) == 0 {
-		return model.Is(service.AsFound)
-	}
-	return programs(g, want, f)
+	return want.System.State()
 }
 
 func foundHost(h *model.Host, want *goal.Host, f inspect.Facts) {
 	if h.KubeletServer = model.Is(f.Server); f.Data && f.EtcdFlags != nil { // quorate never bootstraps an adopted unit
 		h.Etcd.Bootstrapped = model.Is(true)
 	}
-	if want.Origin.Found() {
+	if h.Roles != 0 {
 		return
 	}
 	if f.Server != "" { // it left the file with others' components on it

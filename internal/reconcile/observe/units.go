@@ -30,9 +30,6 @@ func (o *Observation) handmade(h *model.Host, g *goal.Goal, f inspect.Facts) {
 // unlike: what others have written is as it shall be, unless it names a host that leaves
 // or lacks one that joins.
 func (o *Observation) unlike(c *model.Cluster, g *goal.Goal) {
-	if g.File.Spec.Adopted == nil {
-		return
-	}
 	for id, want := range g.Want.Hosts {
 		h := c.Hosts[id]
 		if !h.Up() {

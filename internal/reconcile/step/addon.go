@@ -34,6 +34,19 @@ type Addon struct {
 	early  error           // why it is not its turn
 }
 
+// addonStep is the step that brings an addon to its desired state, through the API server of a host.
+func addonStep(have, want model.Cluster, at on, name string) plan.Step {
+	digest := want.Addons[name].Or(model.Installed{}).Digest
+	s := Addon{at, name, digest, whyAddon(have.Addons[name], digest), want.Published, addonInTurn(have, want, at, name)}
+	if !want.Origins.AdoptedKubeadm() || !slices.Contains(byKubeadm, name) {
+		return s
+	}
+	if !model.Same(have.Addons[name], want.Addons[name]) {
+		s.names = model.Published{} // certificates come first: the endpoint is published when they name it
+	}
+	return EditAddon{s}
+}
+
 // whyAddon is why an addon is applied; "" when it is not there yet.
 func whyAddon(have model.Known[model.Installed], digest string) string {
 	switch is := have.Or(model.Installed{}); {
@@ -54,11 +67,13 @@ func (s Addon) About() plan.About {
 }
 
 func (s Addon) Need(c model.Cluster) error {
-	if err := s.Through(c); err != nil {
-		return err
-	}
-	if err := cmp.Or(s.otherEndpoint(c), s.kubeadmReady(c), s.early); err != nil {
-		return err
+	return cmp.Or(s.Through(c), s.kubeadmReady(c), s.ready(c))
+}
+
+// ready checks that it is the addon's turn, and that the nodes are ready for it.
+func (s Addon) ready(c model.Cluster) error {
+	if s.early != nil {
+		return s.early
 	}
 	if misleads(s.Name, c.Published, s.names) {
 		if err := s.everybodyReaches(c); err != nil {
@@ -94,9 +109,6 @@ func (s Addon) Do(ctx context.Context, e Env) error {
 	c, err := e.API(ctx)
 	if err != nil {
 		return err
-	}
-	if e.Goal.File.Spec.Origins().AdoptedKubeadm() && slices.Contains(byKubeadm, s.Name) {
-		return s.publish(ctx, e, c)
 	}
 	if s.Name == goal.ProxyAddon {
 		return retagProxy(ctx, e, c)

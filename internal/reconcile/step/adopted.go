@@ -1,6 +1,7 @@
 package step
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -96,12 +97,19 @@ func pointKubelet(have *model.Host, at on, c model.Cluster) []plan.Step {
 	return nil
 }
 
+// EditAddon changes the ConfigMaps of an adopted kubeadm cluster in place, where Addon would run kubeadm's phases.
+type EditAddon struct{ Addon }
+
+func (s EditAddon) Need(c model.Cluster) error {
+	return cmp.Or(s.Through(c), s.otherEndpoint(c), s.ready(c))
+}
+
 // otherEndpoint is the need of what changes documents that others have made: an
 // endpoint that the cluster has already goes on beside the new one, or nobody but its
 // owner changes it.
-func (s Addon) otherEndpoint(c model.Cluster) error {
+func (s EditAddon) otherEndpoint(c model.Cluster) error {
 	is, known := c.Published.KubeadmConfig.Get()
-	if !c.Origins.AdoptedKubeadm() || s.Name != addon.AddonKubeadm || !known || is == "" || s.names.Former.Has(is) ||
+	if s.Name != addon.AddonKubeadm || !known || is == "" || s.names.Former.Has(is) ||
 		!model.Differs(c.Published.KubeadmConfig, s.names.KubeadmConfig) {
 		return nil
 	}
@@ -150,9 +158,13 @@ func editKubeadm(ctx context.Context, c *kubeapi.Client, change func(*kubeadm.Do
 	})
 }
 
-// publish enters what the file says into documents that others have made. All else of
+// Do enters what the file says into documents that others have made. All else of
 // them stays, and so does a document that somebody has done away with.
-func (s Addon) publish(ctx context.Context, e Env, c *kubeapi.Client) error {
+func (s EditAddon) Do(ctx context.Context, e Env) error {
+	c, err := e.API(ctx)
+	if err != nil {
+		return err
+	}
 	point := func(namespace, name, key string, server model.Known[string]) error {
 		if !server.Known() {
 			return nil
@@ -162,7 +174,7 @@ func (s Addon) publish(ctx context.Context, e Env, c *kubeapi.Client) error {
 	if s.Name == addon.AddonKubeProxy {
 		return point("kube-system", "kube-proxy", "kubeconfig.conf", s.names.KubeProxy)
 	}
-	err := editKubeadm(ctx, c, func(doc *kubeadm.Document) error {
+	err = editKubeadm(ctx, c, func(doc *kubeadm.Document) error {
 		if e.Goal.Upgraded || e.Goal.EtcdChanges {
 			_, tag := service.SplitImage(e.Goal.Base.ImageEtcd)
 			doc.SetVersions(e.Goal.Artifacts.Versions.Kubernetes, tag)

@@ -246,8 +246,8 @@ func (s Certs) issue(ctx context.Context, e Env, h *goal.Host) error {
 			return fmt.Errorf("issue %s: %w", c.Name, err)
 		}
 		both, err := c.Files(e.Goal.Want.Name, *e.Shared, cert, key)
-		if at := e.Goal.Layout.PKI; err == nil && at.EtcdUnit && c.Path == at.EtcdClient.Cert {
-			err = keepOwners(ctx, e.Host, both) // the etcd unit may read this pair, and not as root
+		if err == nil && c.KeepOwner {
+			err = keepOwners(ctx, e.Host, both)
 		}
 		if err != nil {
 			return err

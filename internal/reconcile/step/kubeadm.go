@@ -33,9 +33,6 @@ func (s Addon) kubeadmReady(c model.Cluster) error {
 	if !is || !slices.Contains(append(slices.Clone(byKubeadm), addon.AddonCoreDNS), s.Name) {
 		return nil
 	}
-	if c.Origins.AdoptedKubeadm() { // it has them, and no phase is run
-		return nil
-	}
 	h := c.Hosts[s.ID]
 	switch {
 	case c.Addons[addon.AddonRBAC].Or(model.Installed{}).Digest == "":

@@ -180,12 +180,7 @@ func addons(have, want model.Cluster) (out []plan.Step) {
 		case off && have.Addons[name].Not(model.Installed{}): // while it is unknown, nothing says that it is there
 			out = append(out, RemoveAddon{hostOf(want, id), name})
 		case !off && (!model.Same(have.Addons[name], want.Addons[name]) || misleads(name, have.Published, want.Published)):
-			digest, names := want.Addons[name].Or(model.Installed{}).Digest, want.Published
-			if want.Origins.AdoptedKubeadm() && !model.Same(have.Addons[name], want.Addons[name]) {
-				names = model.Published{} // certificates come first: the endpoint is published when they name it
-			}
-			at := hostOf(want, id)
-			out = append(out, Addon{at, name, digest, whyAddon(have.Addons[name], digest), names, addonInTurn(have, want, at, name)})
+			out = append(out, addonStep(have, want, hostOf(want, id), name))
 		default:
 			continue
 		}

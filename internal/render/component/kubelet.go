@@ -12,6 +12,7 @@ import (
 	kubelet "k8s.io/kubelet/config/v1beta1"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
@@ -37,18 +38,6 @@ func Kubelet(sc Inputs) (service.Service, error) {
 		"bootstrap-kubeconfig": at.Kubelet.Bootstrap,
 		"kubeconfig":           at.Kubelet.Kubeconfig,
 	}
-	exec := ""
-	if at.Origins.Kubeadm() {
-		var own []service.File
-		if own, err = kubeadmKubeletFiles(sc); err != nil {
-			return service.Service{}, err
-		}
-		files = append(files, own...)
-		exec = service.CommandLine(at.Binary("kubelet"), flags, nil) + " \\\n  $" + kubeadmFlags
-	} else {
-		flags["hostname-override"], flags["node-ip"] = sc.Self.Name, sc.Self.Addresses()
-		exec = service.CommandLine(at.Binary("kubelet"), flags, sc.extra("kubelet"))
-	}
 	after := []string{at.Service(model.Containerd)}
 	if sc.bridged() {
 		after = append(after, at.Service(model.PodNetwork))
@@ -59,16 +48,27 @@ func Kubelet(sc Inputs) (service.Service, error) {
 		"MemoryAccounting=yes",
 		service.StateDirectory(at.Kubelet.Root),
 	}
-	if !sc.Spec.Origins()[model.Kubelet].Found() { // others' volumes and helpers may need more
+	var once, serving []string
+	if !sc.Spec.Origins()[model.Kubelet].Found() { // in an adopted cluster, volumes may need more, and kubelets sign their own certificates
 		lines = append(lines, kubeletBounds...)
+		pair := at.PKI.Leaf(pki.KubeletServer)
+		serving = []string{"--tls-cert-file=" + pair.Cert, "--tls-private-key-file=" + pair.Key}
+		if !KubeletRereads(sc.Spec.Kubernetes.Version) {
+			once = []string{pair.Cert}
+		}
 	}
+	var exec string
 	if at.Origins.Kubeadm() {
-		// The stamp is in the file of flags: where kubeadm writes that anew by hand,
-		// the kubelet runs with other flags than ours, and tells no stamp of ours.
-		lines = append(lines, "Environment="+service.StampEnv+"=unknown", "EnvironmentFile=-"+at.Kubelet.Flags)
-		// A kubelet that finds no folder looks for one every second, and then at what is in
-		// it already only after fileCheckFrequency, 20 s.
-		lines = append(lines, "ExecStartPre=+/bin/mkdir -p -m 0700 "+at.Kubelet.Manifests)
+		own, err := kubeadmKubeletFiles(sc, serving)
+		if err != nil {
+			return service.Service{}, err
+		}
+		files = append(files, own...)
+		exec = service.CommandLine(at.Binary("kubelet"), flags, nil) + " \\\n  $" + kubeadmFlags
+		lines = append(lines, kubeadmKubeletLines(at.Kubelet)...)
+	} else {
+		flags["hostname-override"], flags["node-ip"] = sc.Self.Name, sc.Self.Addresses()
+		exec = service.CommandLine(at.Binary("kubelet"), flags, sc.extra("kubelet"))
 	}
 	if sc.Pods[model.Etcd] { // it starts etcd
 		lines = append(lines, "ExecStartPre=+-/bin/sh -c '"+etcd.RaiseFence(at.Own.Fence)+"'")
@@ -81,10 +81,20 @@ func Kubelet(sc Inputs) (service.Service, error) {
 		Exec:        exec,
 		Service:     slices.Concat(lines, pings, sc.environment("kubelet")),
 	}, []string{pki.KubeletServer}, files...)
-	if !sc.Spec.Origins()[model.Kubelet].Found() && !KubeletRereads(sc.Spec.Kubernetes.Version) {
-		svc.Once = []string{at.PKI.Leaf(pki.KubeletServer).Cert}
-	}
+	svc.Once = once
 	return svc, nil
+}
+
+// kubeadmKubeletLines are the settings of a kubelet unit that kubeadm can configure.
+func kubeadmKubeletLines(at layout.Kubelet) []string {
+	return []string{
+		// The stamp is in the file of flags: where kubeadm writes that anew by hand,
+		// the kubelet runs with other flags than ours, and tells no stamp of ours.
+		"Environment=" + service.StampEnv + "=unknown", "EnvironmentFile=-" + at.Flags,
+		// A kubelet that finds no folder looks for one every second, and then at what is in
+		// it already only after fileCheckFrequency, 20 s.
+		"ExecStartPre=+/bin/mkdir -p -m 0700 " + at.Manifests,
+	}
 }
 
 // KubeletRereads says whether a kubelet shows a renewed serving certificate to clients
@@ -119,15 +129,13 @@ const kubeadmFlags = "KUBELET_KUBEADM_ARGS"
 // kubeadmKubeletFiles are the two files that kubeadm writes for a kubelet beside
 // its configuration: the flags of the host, and what of the configuration is the
 // host's own.
-func kubeadmKubeletFiles(sc Inputs) ([]service.File, error) {
-	at, serving := sc.Layout.Kubelet, sc.Layout.PKI.Leaf(pki.KubeletServer)
+func kubeadmKubeletFiles(sc Inputs, serving []string) ([]service.File, error) {
+	at := sc.Layout.Kubelet
 	flags := []string{"--hostname-override=" + sc.Self.Name, "--node-ip=" + sc.Self.Addresses()}
 	if sc.tainted() {
 		flags = append(flags, "--register-with-taints="+controlPlaneTaint.ToString())
 	}
-	if !sc.Spec.Origins()[model.Kubelet].Found() { // else it signs one itself, as all others there
-		flags = append(flags, "--tls-cert-file="+serving.Cert, "--tls-private-key-file="+serving.Key)
-	}
+	flags = append(flags, serving...)
 	extra := sc.extra("kubelet")
 	for _, name := range slices.Sorted(maps.Keys(extra)) {
 		for _, value := range service.Each(extra[name]) {
@@ -177,11 +185,16 @@ func kubeletConfiguration(sc Inputs) (kubelet.KubeletConfiguration, error) {
 		SerializeImagePulls:      new(false),
 		MaxParallelImagePulls:    new(int32(3)),
 	}
-	if !sc.Layout.Origins.Kubeadm() { // else in its flags, and its own settings
+	if sc.Layout.Origins.Kubeadm() { // the rest is in its flags, and its own settings
+		c.StaticPodPath = sc.Layout.Kubelet.Manifests
+	} else {
 		c.PodPidsLimit = new(int64(4096)) // a fork bomb ends at its pod
 		c.SeccompDefault = new(true)      // the runtime's profile where a pod names none
 		serving := sc.Layout.PKI.Leaf(pki.KubeletServer)
 		c.TLSCertFile, c.TLSPrivateKeyFile = serving.Cert, serving.Key
+		if sc.tainted() {
+			c.RegisterWithTaints = []corev1.Taint{controlPlaneTaint}
+		}
 	}
 	if sc.Spec.KubeletConfiguration["serializeImagePulls"] == true { // the kubelet refuses that with a higher limit
 		c.MaxParallelImagePulls = nil
@@ -192,14 +205,8 @@ func kubeletConfiguration(sc Inputs) (kubelet.KubeletConfiguration, error) {
 	if sc.CgroupV1 {
 		c.FailCgroupV1 = new(false)
 	}
-	if sc.Layout.Origins.Kubeadm() {
-		c.StaticPodPath = sc.Layout.Kubelet.Manifests
-	}
 	if sc.ResolvConf != "" {
 		c.ResolverConfig = new(sc.ResolvConf)
-	}
-	if sc.tainted() && !sc.Layout.Origins.Kubeadm() {
-		c.RegisterWithTaints = []corev1.Taint{controlPlaneTaint}
 	}
 	return c, nil
 }

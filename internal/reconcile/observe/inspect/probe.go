@@ -95,8 +95,8 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	for _, list := range g.Paths(id) {
 		paths = append(paths, list...)
 	}
-	if g.Layout.Origins.Cloned(model.Kubelet) {
-		paths = append(paths, g.Layout.Own.Brought)
+	if list := g.Host(id).CopiedList; list != "" {
+		paths = append(paths, list)
 	}
 	vars := service.ProbeVars(g.Host(id).Services[:])
 	if h := g.Host(id); h.Services[model.Etcd] != nil || h.Services[model.APIServer] != nil {
