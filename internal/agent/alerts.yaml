@@ -56,6 +56,28 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The certificate {{ $labels.certificate }} on {{ $labels.host }} expires soon or has expired. Run quorate status."
+      - alert: QuorateCertificateNotRenewed
+        expr: >-
+          min by (cluster, host, certificate) (
+            0.08 <= (quorate_certificate_end_timestamp_seconds{certificate!~"ca|kubelet-client|kubelet-server-current"} - time())
+              / quorate_certificate_life_seconds < 0.25
+            and quorate_certificate_end_timestamp_seconds - time() < 90 * 86400)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate {{ $labels.certificate }} on {{ $labels.host }} expires within 90 days and was not renewed. Run quorate doctor."
+      - alert: QuorateCAExpires
+        expr: 30 <= (min by (cluster, ca) (quorate_ca_end_timestamp_seconds) - time()) / 86400 < 180
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate {{ $labels.ca }} of {{ $labels.cluster }} expires within 180 days, and nothing renews it. Run quorate doctor."
+      - alert: QuorateCAExpiresSoon
+        expr: (min by (cluster, ca) (quorate_ca_end_timestamp_seconds) - time()) / 86400 < 30
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "The certificate {{ $labels.ca }} of {{ $labels.cluster }} expires within 30 days or has expired. Run quorate doctor."
       - alert: QuorateSnapshotOld
         expr: time() - max by (cluster, place) (quorate_snapshot_timestamp_seconds) > on (cluster) group_left 2 * max by (cluster) (quorate_snapshot_interval_seconds)
         for: 15m

@@ -56,9 +56,9 @@ func (r *round) certificates(ctx context.Context) {
 		}
 		r.try("renew the certificate "+c.Name, err)
 	}
-	others := []Cert{{Name: "kubelet-client", Path: r.at.Kubelet.ClientPEM}, {Name: "ca", Path: r.at.PKI.CA.Cert}}
+	r.measureCAs()
 	until := time.Now().Add(takeUpTime)
-	for _, c := range append(others, r.Certs...) {
+	for _, c := range append(r.unrenewed(), r.Certs...) {
 		cert, _, err := c.read()
 		if err != nil {
 			continue

@@ -35,6 +35,7 @@ var (
 	certEnd   = newGauge("certificate_end_timestamp_seconds",
 		"When a certificate expires; for a server, the certificate that it presents.")
 	certLife      = newGauge("certificate_life_seconds", "The total lifetime of a certificate.")
+	caEnd         = newGauge("ca_end_timestamp_seconds", "When a CA certificate expires, or an outdated copy of it in a kubeconfig.")
 	apiAnswers    = newGauge("api_answers", "Whether this host's API server listed the nodes.")
 	nodeReady     = newGauge("node_ready", "Whether a node in the cluster file is Ready.")
 	missing       = newGauge("host_missing", "Whether a host in the cluster file is missing from the cluster, as a node or as an etcd voter.")

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/s3"
 	"quorate.dev/quorate/internal/util/disk"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 const (
@@ -26,6 +27,16 @@ const (
 	sendTime  = 10 * time.Minute
 	stamp     = "20060102T150405Z"
 )
+
+// The tasks whose failure means that there is no new backup.
+const saving, uploading = "save a snapshot", "upload"
+
+// BackupFailures are the problems that kept a snapshot from being saved or uploaded.
+func (r Report) BackupFailures() []string {
+	return lists.Where(r.Problems, func(p string) bool {
+		return strings.HasPrefix(p, "could not "+saving) || strings.HasPrefix(p, "could not "+uploading)
+	})
+}
 
 type last struct {
 	Host string    `json:"host"`
@@ -59,8 +70,8 @@ func (r *round) snapshot(ctx context.Context, c *etcd.Client, members int) error
 		fresh := len(mine) > 0 && r.now.Sub(mine[0].At).Abs() < r.every()/2
 		return err == nil && !fresh && l.over(r.every(), r.Host, members, r.now), err
 	}
-	if is, err := over(); !is {
-		return err
+	if is, err := over(); !r.try("check whether a snapshot is due", err) || !is {
+		return nil
 	}
 	return inTurn(ctx, c, func(ctx context.Context) error {
 		if is, err := over(); !is {
@@ -136,7 +147,7 @@ func (r *round) shelve(ctx context.Context) error {
 	r.metrics.set(snapshotAt, max(0, r.report.Snapshot.At.Unix()), "place", "folder")
 	if of.S3 != nil {
 		if len(all) > 0 {
-			r.try("upload "+all[0].Path, r.send(ctx, all[0]))
+			r.try(uploading+" "+all[0].Path, r.send(ctx, all[0]))
 		}
 		r.metrics.set(snapshotAt, max(0, r.report.Sent.At.Unix()), "place", "s3")
 	}

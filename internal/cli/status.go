@@ -22,8 +22,9 @@ func statusCommand() *cobra.Command {
 		Short: "Show the cluster's health and what losing any one host would do",
 		Long: `Observe the hosts without changing anything. Status works while hosts are down, and reports
 what it could not reach. Exits with 0 if everything is healthy, and with 1 if something is
-down or unreachable. Pending changes and certificates that are due for renewal are listed, but
-do not affect the exit code.`,
+down or unreachable, backups are failing, or a certificate that apply does not renew, such as a
+CA, expires within 30 days. Pending changes and certificates that are due for renewal are listed,
+but do not affect the exit code.`,
 		Args: cobra.NoArgs,
 	}
 	return withLook(cmd, told, func(s *session, ob *observe.Observation, f form) error {

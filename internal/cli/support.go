@@ -75,5 +75,5 @@ func (s *session) journalEnd(cmd *cobra.Command) string {
 
 func (s *session) diagnose(cmd *cobra.Command, ob *observe.Observation) doctor.Report {
 	st, api := status.Of(ob, nil, "", time.Now()), s.engine.AnyAPI(cmd.Context(), ob)
-	return doctor.Gather(cmd.Context(), ob, s.hosts, api).Judge(st.Problems, st.Unknown)
+	return doctor.Gather(cmd.Context(), ob, s.hosts, api).Judge(st.Failures(), st.Unknown)
 }

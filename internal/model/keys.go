@@ -85,6 +85,12 @@ func (c Cluster) HasRead(h *Host, key Key) bool {
 	return h.Keyring.Generations[key] == c.Generations[key]
 }
 
+// ExpiredCA describes a CA of the cluster that has expired. The zero value is none.
+type ExpiredCA struct {
+	Essential bool   // no component can start without it
+	Why       string // which one, since when, and what to do
+}
+
 // MissingKeys describes CA keys that no reachable control plane node has. The zero value is none.
 type MissingKeys struct {
 	CA  bool   // the key of the Kubernetes CA is among them

@@ -168,6 +168,7 @@ type Cluster struct {
 	Addons      map[string]Known[Installed]
 	Published   Published
 	MissingKeys MissingKeys
+	ExpiredCA   ExpiredCA
 	// Fixed are the clients that depend on one address, and FixedUnknown is why there may be more. No step changes them.
 	Fixed        []FixedClient
 	FixedUnknown string

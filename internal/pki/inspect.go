@@ -80,8 +80,12 @@ func (f Inspected) Due(now time.Time) bool {
 	if f.IssuedByUs && !f.NotAfter.Before(f.CANotAfter) {
 		return false
 	}
-	margin := min(f.NotAfter.Sub(f.NotBefore)*3/10, 30*24*time.Hour)
-	return f.NotAfter.Sub(now) < margin
+	return now.After(f.DueAt())
+}
+
+// DueAt is when it becomes due, unless it expires with its CA.
+func (f Inspected) DueAt() time.Time {
+	return f.NotAfter.Add(-min(f.NotAfter.Sub(f.NotBefore)*3/10, 30*24*time.Hour))
 }
 
 // Current says whether what lies there is what is wanted, now and for a while.
@@ -148,17 +152,17 @@ func Problems(have Inspected, want Cert, now time.Time) []string {
 func (f Inspected) ends(now time.Time, say func(string, ...any)) {
 	switch {
 	case now.After(f.NotAfter):
-		say("expired %s ago", span(now.Sub(f.NotAfter)))
+		say("expired %s ago", Span(now.Sub(f.NotAfter)))
 	case f.Due(now):
-		say("expires in %s", span(f.NotAfter.Sub(now)))
+		say("expires in %s", Span(f.NotAfter.Sub(now)))
 	}
 	if now.Before(f.NotBefore) {
-		say("is not valid for another %s: compare the clocks", span(f.NotBefore.Sub(now)))
+		say("is not valid for another %s: compare the clocks", Span(f.NotBefore.Sub(now)))
 	}
 }
 
-// span tells a duration in the unit a person would use.
-func span(d time.Duration) string {
+// Span tells a duration in the unit a person would use.
+func Span(d time.Duration) string {
 	n, unit := math.Round(d.Hours()/24), "day"
 	if d < 48*time.Hour {
 		n, unit = math.Round(d.Hours()), "hour"

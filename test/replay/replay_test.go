@@ -46,7 +46,11 @@ type outcome struct {
 }
 
 // replay replays a snapshot at the time of its recording, with lines added to the spec of the cluster file.
-func replay(t *testing.T, state, addedSpec string) (o outcome) {
+func replay(t *testing.T, state, addedSpec string) outcome {
+	return replayLater(t, state, addedSpec, 0)
+}
+
+func replayLater(t *testing.T, state, addedSpec string, after time.Duration) (o outcome) {
 	t.Setenv("KUBECONFIG", os.DevNull)
 	r, rekey := read(t), rekeyer(t)
 	s := r.Snapshots[state]
@@ -56,7 +60,7 @@ func replay(t *testing.T, state, addedSpec string) (o outcome) {
 		inspected[id], diagnosed[id] = responding(id, h.Inspect, h.Err, rekey), responding(id, h.Doctor, h.Err, rekey)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(s.At))
+		time.Sleep(time.Until(s.At) + after)
 		ob := &observe.Observation{Facts: map[model.HostID]inspect.Facts{}, Etcd: s.Etcd.EtcdView, API: s.API.APIView}
 		ob.Etcd.Err, ob.API.Err = failure(s.Etcd.Err), failure(s.API.Err)
 		g, err := goal.Build(file, arts, nil)
@@ -71,7 +75,7 @@ func replay(t *testing.T, state, addedSpec string) (o outcome) {
 		ob.Assemble(time.Now())
 		o.plan = plan.Make(ob.Have, ob.Goal.Want, step.Rules())
 		o.status = status.Of(ob, &o.plan, "", time.Now())
-		o.doctor = doctor.Gather(t.Context(), ob, diagnosed, nil).Judge(o.status.Problems, o.status.Unknown)
+		o.doctor = doctor.Gather(t.Context(), ob, diagnosed, nil).Judge(o.status.Failures(), o.status.Unknown)
 	})
 	t.Logf("plan:\n%s\nstatus:\n%s\ndoctor:\n%s", o.plan.Text(), o.status.Text(), o.doctor.Text())
 	return o

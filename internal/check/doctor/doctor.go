@@ -44,10 +44,11 @@ var checks = []struct {
 }{
 	{"clock", (*Seen).clocks, ""},
 	{"disk", (*Seen).disks, ""},
-	{"certificates", (*Seen).certificates, "clock"},
+	{"ca", risks("ca"), "clock"},
+	{"certificates", risks("certificates"), "clock"},
 	{"runtime", (*Seen).runtimes, "disk"},
 	{"token", (*Seen).expiredTokens, ""},
-	{"kubelet-certificate", (*Seen).kubeletCertificates, "clock certificates token"},
+	{"kubelet-certificate", risks("kubelet-certificate"), "clock certificates token"},
 	{"settings", (*Seen).settings, "disk"},
 	{"slow-disk", (*Seen).slowDisks, "disk"},
 	{"etcd", (*Seen).etcd, "disk slow-disk"},
@@ -59,6 +60,8 @@ var checks = []struct {
 	{"host-port", (*Seen).hostPorts, ""},
 	{"hairpin", (*Seen).hairpins, ""},
 	{"kubeconfig", (*Seen).oldKubeconfig, ""},
+	{"timer", risks("timer"), "clock disk"},
+	{"backup", risks("backup"), "disk timer"},
 	{"pod", (*Seen).failingPods, "clock disk certificates runtime settings slow-disk service address network-plugin"},
 }
 

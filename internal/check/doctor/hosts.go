@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/util/disk"
 )
@@ -46,20 +45,6 @@ func (s *Seen) disks(found say) {
 	}
 }
 
-func (s *Seen) certificates(found say) {
-	for _, id := range s.LoggedIn() {
-		var over []string
-		for _, c := range s.Goal.Host(id).Certs {
-			if end, err := pki.Expiry(s.Facts[id].Files[c.Path]); err == nil && end.Before(s.now) {
-				over = append(over, c.Name)
-			}
-		}
-		if len(over) > 0 {
-			found(id, "quorate apply", "certificates have expired: %s", strings.Join(over, ", "))
-		}
-	}
-}
-
 func (s *Seen) runtimes(found say) {
 	for _, id := range s.LoggedIn() {
 		if unit := s.Goal.LayoutOn(id).Unit(model.Containerd); s.hosts[id].Text("runtime") == "28" {
@@ -73,21 +58,6 @@ func (s *Seen) expiredTokens(found say) {
 		if token := s.hosts[id].Text("token"); token != "" && s.Facts[id].KubeletCert == nil && s.tokens != nil && !s.tokens[token] {
 			found(id, "run quorate apply, which needs no token, or join again with a new token from quorate token create",
 				"the kubelet has no certificate yet, and its bootstrap token %s has expired or was deleted", token)
-		}
-	}
-}
-
-// kubeletCertificates: a kubelet renews its own before 90 % of its life are over.
-func (s *Seen) kubeletCertificates(found say) {
-	for _, id := range s.LoggedIn() {
-		switch c := s.Facts[id].KubeletCert; {
-		case c == nil:
-		case c.NotAfter.Before(s.now):
-			found(id, "quorate apply", "the kubelet's client certificate expired on %s, and the kubelet cannot request a new one without it",
-				c.NotAfter.Format(time.DateOnly))
-		case c.NotAfter.Sub(s.now) < c.NotAfter.Sub(c.NotBefore)/12:
-			found(id, "find its CSR (kubectl get csr) and approve it; if there is none, enable rotateCertificates",
-				"the kubelet should have renewed its client certificate by now; it expires on %s", c.NotAfter.Format(time.DateOnly))
 		}
 	}
 }

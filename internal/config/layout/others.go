@@ -1,5 +1,12 @@
 package layout
 
+import "path"
+
+// ServerPEM is the kubelet's link to its newest serving certificate, which exists only with serverTLSBootstrap.
+func (k Kubelet) ServerPEM() string {
+	return path.Join(path.Dir(k.ClientPEM), "kubelet-server-current.pem")
+}
+
 // BalancerConfigs are where distributions put the configuration of load
 // balancers, as patterns of the shell. Those that quorate wrote are
 // Layout.BalancerConfigs.

@@ -212,7 +212,7 @@ func (s *Status) certs(ob *observe.Observation, now time.Time) {
 			case err != nil:
 				c.Problem = err.Error()
 			default:
-				c.NotAfter, c.Days, c.Due = found.NotAfter, int(found.NotAfter.Sub(now).Hours()/24), found.Due(now)
+				c.NotAfter, c.Days, c.Due = found.NotAfter, daysLeft(found.NotAfter, now), found.Due(now)
 				c.Problem = pki.Explain(found, want, now)
 			}
 			switch {

@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// Status is the state of one cluster. Problems are what is down or could not be
-// asked; with none of them it is Healthy.
+// Status is the state of one cluster. Problems are what is down, is at risk or could not be
+// queried; with none of them it is Healthy.
 type Status struct {
 	Cluster    string    `json:"cluster"`
 	Endpoint   string    `json:"endpoint"`
@@ -24,6 +24,7 @@ type Status struct {
 	Healthy    bool      `json:"healthy"`
 	Problems   []string  `json:"problems"`
 	Unknown    []string  `json:"unknown"` // those of the problems that say what could not be asked: it may be well
+	AtRisk     []string  `json:"atRisk"`  // those of the problems where nothing is down yet: an expiry date is near, or backups fail
 	Notes      []string  `json:"notes"`   // what will matter, though nothing is down
 
 	Quorum    bool           `json:"quorum"`
@@ -49,6 +50,8 @@ type Status struct {
 	Versions     []Version         `json:"versions"` // of what runs, beside the file's
 	Keep         []Kept            `json:"keep"`
 	Drills       []kubeapi.Verdict `json:"drills,omitempty"`
+	// OtherCertificates are those that apply does not renew: CAs, the kubelets' own, and those in users' kubeconfigs.
+	OtherCertificates []OtherCertificate `json:"otherCertificates"`
 
 	blind bool // no host of the file could be asked
 }
@@ -129,7 +132,7 @@ func Of(ob *observe.Observation, p *plan.Plan, noPlan string, now time.Time) Sta
 	file := ob.Goal.File
 	s := Status{Cluster: file.Metadata.Name, Endpoint: file.Endpoint(), Kubernetes: file.Spec.Kubernetes.Version,
 		At:       now.UTC().Truncate(time.Second),
-		Problems: []string{}, Unknown: []string{}, Notes: []string{}, ChangeWhy: noPlan}
+		Problems: []string{}, Unknown: []string{}, AtRisk: []string{}, Notes: []string{}, ChangeWhy: noPlan}
 	s.unasked(ob)
 	s.health(ob.Have)
 	s.balancer(ob)
@@ -140,7 +143,8 @@ func Of(ob *observe.Observation, p *plan.Plan, noPlan string, now time.Time) Sta
 	s.clients(ob)
 	s.certs(ob, now)
 	s.versions(ob)
-	s.keep(ob, now)
+	s.keep(ob)
+	s.risks(ob, now)
 	for key := range model.NumKeys {
 		if ob.Have.Generations[key].Phase() != model.OneKey {
 			s.note("the rotation of the %[1]s is not finished, and the old key is still accepted; run quorate rotate %[1]s", key)

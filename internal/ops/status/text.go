@@ -48,7 +48,8 @@ func (s Status) Text() string {
 		return []string{string(n.Name), told(n.Asked, n.Ready, n.Why), dash(n.Version), dash(n.PodCIDR)}
 	}))
 	table(&b, "Versions that differ from the file", "COMPONENT\tRUNS\tFILE", s.differing())
-	table(&b, "Certificates", "HOST\tFIRST TO EXPIRE\tLEFT\tPROBLEMS", nearest(s.Certificates))
+	table(&b, "Certificates", "HOST\tFIRST TO EXPIRE\tLEFT\tPROBLEMS", nearest(s.watched()))
+	table(&b, "Certificate authorities", "NAME\tEXPIRES\tLEFT", s.caRows())
 	table(&b, "Keep", "HOST\tLAST RUN\tNEWEST SNAPSHOT\tLAST ACTION", lists.Map(s.Keep, Kept.row))
 	return b.String()
 }
@@ -95,7 +96,9 @@ func (s Status) verdict(b *plain.Table) {
 		fmt.Fprintf(b, "  runs the file's versions: %s\n", runs)
 	}
 	for _, p := range s.Problems {
-		if !slices.Contains(s.Unknown, p) {
+		if slices.Contains(s.AtRisk, p) {
+			fmt.Fprintf(b, "  AT RISK: %s\n", p)
+		} else if !slices.Contains(s.Unknown, p) {
 			fmt.Fprintf(b, "  DOWN: %s\n", p)
 		}
 	}

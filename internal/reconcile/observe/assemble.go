@@ -54,7 +54,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 		}
 		c.Put(id, h)
 	}
-	c.MissingKeys = missingKeys(g, o.Shared)
+	c.MissingKeys, c.ExpiredCA = missingKeys(g, o.Shared), expiredCA(o.Shared, now)
 	c.Published = o.API.published(c.CAsCreated)
 	o.held(g, &c)
 	o.fixedClients(g, &c)

@@ -21,29 +21,32 @@ func (o *Observation) ExpiredKubeconfigs(now time.Time) (notes []string) {
 	on := map[string][]model.HostID{}
 	for _, id := range o.IDs() {
 		for at, certs := range o.Facts[id].Personal {
-			if end := lastEnd(certs, o.Shared.CA.Cert); !end.IsZero() && now.After(end) {
+			if c := lastSigned(certs, o.Shared.CA.Cert); c != nil && now.After(c.NotAfter) {
 				on[at] = append(on[at], id)
 			}
 		}
 	}
 	for _, at := range slices.Sorted(maps.Keys(on)) {
-		how := "replace it with the output of quorate kubeconfig"
-		if at == o.Goal.Layout.PKI.ConfFile(pki.SuperAdminConf) {
-			how = "run kubeadm certs renew super-admin.conf there"
-		}
 		notes = append(notes, fmt.Sprintf("%s on %s has expired, and apply does not change users' kubeconfigs: %s", at,
-			model.Join(on[at], ", "), how))
+			model.Join(on[at], ", "), o.renewKubeconfig(at)))
 	}
 	return notes
 }
 
-// lastEnd is when the last of the certificates ends that an authority has signed; zero: it
-// has signed none.
-func lastEnd(certs, authority []byte) (end time.Time) {
+// renewKubeconfig says how to renew a user's kubeconfig on a host.
+func (o *Observation) renewKubeconfig(at string) string {
+	if at == o.Goal.Layout.PKI.ConfFile(pki.SuperAdminConf) {
+		return "run kubeadm certs renew super-admin.conf there"
+	}
+	return "replace it with the output of quorate kubeconfig"
+}
+
+// lastSigned is the last to expire of the certificates that a CA has signed, or nil if it has signed none.
+func lastSigned(certs, ca []byte) (last *x509.Certificate) {
 	for block, rest := pem.Decode(certs); block != nil; block, rest = pem.Decode(rest) {
-		if c, err := x509.ParseCertificate(block.Bytes); err == nil && signed(c, authority) && c.NotAfter.After(end) {
-			end = c.NotAfter
+		if c, err := x509.ParseCertificate(block.Bytes); err == nil && signed(c, ca) && (last == nil || c.NotAfter.After(last.NotAfter)) {
+			last = c
 		}
 	}
-	return end
+	return last
 }

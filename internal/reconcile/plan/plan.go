@@ -218,7 +218,11 @@ func Make(have, want model.Cluster, rules []Rule) Plan {
 // file wants it.
 func conflict(c model.Cluster) (Refused, bool) {
 	about := About{Kind: "conflict", Host: model.HostID(c.Name), Title: "any change"}
-	return Refused{about, OperatorError{errors.New(c.Conflict)}}, c.Conflict != ""
+	why := c.Conflict
+	if why == "" && c.ExpiredCA.Essential { // whatever restarts would not come back
+		why = c.ExpiredCA.Why
+	}
+	return Refused{about, OperatorError{errors.New(why)}}, why != ""
 }
 
 // propose asks the rules, and drops what is done already.

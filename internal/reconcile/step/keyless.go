@@ -19,6 +19,9 @@ func (o on) canJoin(c model.Cluster) error {
 
 // canIssue defers the certificates of a node while the CA key is missing; the rest of the plan goes on.
 func (o on) canIssue(c model.Cluster) error {
+	if why := c.ExpiredCA.Why; why != "" && o.Want.Roles.Has(model.ControlPlane) {
+		return precond.Operator("its certificates cannot be issued: " + why)
+	}
 	if err := o.canJoin(c); err != nil || !c.MissingKeys.CA || !o.Want.Roles.Node() && !o.Want.Roles.Has(model.ControlPlane) {
 		return err
 	}

@@ -3,12 +3,10 @@ package inspect
 import (
 	"bytes"
 	"crypto/x509"
-	"encoding/base64"
 	"encoding/hex"
 	"fmt"
 	"net/netip"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -103,6 +101,9 @@ type Facts struct {
 	Routes           string
 	Files            map[string][]byte // certificates and keys
 	Personal         map[string][]byte // the certificates in kubeconfigs of people, by path
+	Trusted          map[string][]byte // the CA certificates in the components' kubeconfigs, by path
+	KubeletEmbedded  []byte            // a client certificate in the kubelet's kubeconfig, which rotation does not replace
+	KubeletServing   []byte            // the serving certificate that it requested with serverTLSBootstrap
 }
 
 func parse(answer host.Reply, at layout.Layout) (Facts, error) {
@@ -145,7 +146,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 		}
 	}
 	f.Conflist, f.Routes = frames["conflist"], frames["routes"]
-	f.Agent = readKeeper(frames["keep"], frames["keeps"], frames["kept"])
+	f.Agent = readKeeper(frames["keep"], frames["keeps"], frames["kept"], line("keep-since"))
 	f.Modes = modes(frames["modes"])
 	f.Links, f.Brought = service.Pairs(frames["links"], " "), Lines(frames["brought"])
 	f.programs(frames)
@@ -280,41 +281,6 @@ func wholeLines(s string) []byte {
 		s += "\n"
 	}
 	return []byte(s)
-}
-
-// takeFiles takes what of an answer is of a file, and returns the rest.
-func (f *Facts) takeFiles(answer host.Reply) map[string]string {
-	frames := map[string]string{}
-	f.Personal = map[string][]byte{}
-	for _, name := range answer.Names() {
-		body, _ := answer.Part(name)
-		if path, ok := strings.CutPrefix(name, "conf "); ok {
-			f.Files[path] = confCert(string(body))
-		} else if path, ok := strings.CutPrefix(name, "personal "); ok {
-			f.Personal[path] = confCert(string(body))
-		} else if path, ok := strings.CutPrefix(name, "file "); ok {
-			f.Files[path] = slices.Concat(bytes.TrimRight(body, "\n"), []byte("\n"))
-		} else {
-			frames[name] = strings.TrimSuffix(string(body), "\n")
-		}
-	}
-	return frames
-}
-
-// confCert is the certificate of a kubeconfig, and a line "# server URL", of the
-// Lines that were read of it.
-func confCert(lines string) (out []byte) {
-	servers := ""
-	for l := range strings.Lines(lines) {
-		key, value, _ := strings.Cut(strings.TrimSpace(l), ":")
-		value = strings.TrimSpace(value)
-		if key == "server" {
-			servers += "# server " + value + "\n"
-		} else if cert, err := base64.StdEncoding.DecodeString(value); err == nil {
-			out = append(out, cert...)
-		}
-	}
-	return slices.Concat(bytes.TrimRight(append(out, servers...), "\n"), []byte("\n"))
 }
 
 func etcdServers(flags []string) []string {

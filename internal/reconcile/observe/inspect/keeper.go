@@ -2,7 +2,9 @@ package inspect
 
 import (
 	"encoding/json"
+	"strconv"
 	"strings"
+	"time"
 
 	"quorate.dev/quorate/internal/agent"
 	"quorate.dev/quorate/internal/model"
@@ -13,9 +15,11 @@ import (
 type Agent struct {
 	Timer  model.Installed // its files; valid while it is switched on
 	Report agent.Report    // zero: no round has left one
+	// Installed is when the timer was written; only known while there is no report.
+	Installed time.Time
 }
 
-func readKeeper(files, state, report string) (k Agent) {
+func readKeeper(files, state, report, installed string) (k Agent) {
 	sums := map[string]string{}
 	for sum, path := range service.Pairs(files, "  ") {
 		sums[path] = sum
@@ -25,6 +29,9 @@ func readKeeper(files, state, report string) (k Agent) {
 	}
 	if json.Unmarshal([]byte(report), &k.Report) != nil {
 		k.Report = agent.Report{}
+	}
+	if seconds, err := strconv.ParseInt(installed, 10, 64); err == nil {
+		k.Installed = time.Unix(seconds, 0)
 	}
 	return k
 }

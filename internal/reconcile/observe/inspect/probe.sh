@@ -166,6 +166,7 @@ for f in $AT_KEEP_CONFIG $AT_KEEP_SERVICE $AT_KEEP_TIMER $AT_KEEP_EXPORTED $AT_K
 [ $# = 0 ] || sha256sum "$@"
 frame "keeps"; [ ! -x $AT_KEEP_PROGRAM ] || systemctl show --value -p ActiveState,UnitFileState "${AT_KEEP_TIMER##*/}" 2>/dev/null
 frame "kept"; show $AT_KEEP_REPORT
+frame "keep-since"; [ -s $AT_KEEP_REPORT ] || [ ! -f $AT_KEEP_TIMER ] || stat -c %Y $AT_KEEP_TIMER
 frame "conflist"; show $AT_CONFLIST
 frame "routes"; show $AT_ROUTES
 # What is read of files, by one process: PART,FROM,TO,FILE… are the lines from one that FROM matches to one that TO
@@ -186,6 +187,14 @@ for f in $PEMS; do
 	[ -s "${f#*:}" ] && [ -f "${f%%:*}" ] && set -- "$@" "file ${f%%:*},BEGIN CERTIFICATE,END CERTIFICATE,${f%%:*}"
 done
 for f in $AT_CONF/super-admin.conf /root/.kube/config; do [ ! -f $f ] || set -- "$@" "personal $f,^ *client-certificate-data:,^,$f"; done
+# Expiry dates that are easily missed: copies of the CA in kubeconfigs, and the kubelet's other certificates.
+set -- "$@" "embedded,^ *client-certificate-data:,^,$AT_KUBELET_CONF" \
+	"serving,BEGIN CERTIFICATE,END CERTIFICATE,${AT_KUBELET_CLIENT%/*}/kubelet-server-current.pem"
+k=
+for f in $AT_KUBELET_CONF $AT_KUBE_PROXY_CONF $AT_CONTROLLER_MANAGER_CONF $AT_SCHEDULER_CONF $AT_CONF/admin.conf $AT_CONF/super-admin.conf $PEMS; do
+	[ "${f%%:*}" = "${f#*:}" ] && f=${f%%:*} && [ -f "$f" ] || continue
+	case "$k " in *" $f "*) ;; *) k="$k $f"; set -- "$@" "trusts $f,^[- ]*certificate-authority-data:,^,$f" ;; esac
+done
 # Without the CA key, quorate can query the API only with a client certificate that exists.
 if [ ! -s $AT_CA_KEY ] && [ -s $AT_SA_KEY ]; then
 	for n in admin.conf super-admin.conf; do set -- "$@" "admin $n,^ *client-(certificate|key)-data:,^,$AT_CONF/$n"; done

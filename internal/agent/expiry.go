@@ -1,0 +1,45 @@
+package agent
+
+import (
+	"encoding/base64"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"quorate.dev/quorate/internal/pki"
+)
+
+var embeddedCA = regexp.MustCompile(`certificate-authority-data: *(\S+)`)
+
+// unrenewed are the certificates that the timer only measures. A host need not have them.
+func (r *round) unrenewed() []Cert {
+	all := []Cert{{Name: "kubelet-client", Path: r.at.Kubelet.ClientPEM}, {Name: "kubelet-server-current", Path: r.at.Kubelet.ServerPEM()},
+		{Name: "kubelet.conf", Path: r.at.Kubelet.Kubeconfig}, {Name: "ca", Path: r.at.PKI.CA.Cert},
+		{Name: pki.SuperAdminConf, Path: r.at.PKI.ConfFile(pki.SuperAdminConf)}}
+	if r.at.PKI.NoEtcdCAKey {
+		all = append(all, Cert{Name: "etcd-client", Path: r.at.PKI.EtcdClient.Cert})
+	}
+	return all
+}
+
+// measureCAs exports when the host's CA certificates expire, and the copies of the Kubernetes CA in its kubeconfigs.
+func (r *round) measureCAs() {
+	for _, ca := range pki.CAs {
+		text, _ := os.ReadFile(ca.Path(r.at.PKI)) // a host only has the CAs that it needs
+		if end, err := pki.CAExpiry(text); err == nil {
+			r.metrics.set(caEnd, end.Unix(), "ca", ca.Name())
+		}
+	}
+	ca, _ := os.ReadFile(r.at.PKI.CA.Cert)
+	for _, c := range slices.Concat(r.unrenewed(), r.Certs, []Cert{{Path: r.at.KubeProxy.Kubeconfig},
+		{Path: r.at.ControllerManager.Kubeconfig}, {Path: r.at.Scheduler.Kubeconfig}}) {
+		text, _ := os.ReadFile(c.Path)
+		if m := embeddedCA.FindSubmatch(text); m != nil {
+			trusted, _ := base64.StdEncoding.DecodeString(string(m[1]))
+			if end := pki.CopyExpiry(trusted, ca); !end.IsZero() && end.Before(pki.CopyExpiry(ca, ca)) {
+				r.metrics.set(caEnd, end.Unix(), "ca", "ca in "+filepath.Base(c.Path))
+			}
+		}
+	}
+}

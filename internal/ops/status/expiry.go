@@ -1,0 +1,80 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// OtherCertificate is a certificate that apply does not renew.
+type OtherCertificate struct {
+	Certificate
+	Kind observe.ExpiryKind `json:"kind"`
+	Path string             `json:"path"`
+}
+
+// Failures are the problems other than risks: what is down, or could not be queried.
+func (s Status) Failures() []string { return lists.Without(s.Problems, s.AtRisk) }
+
+// risks reports what expires, a maintenance timer that has stopped, and backups that fail.
+func (s *Status) risks(ob *observe.Observation, now time.Time) {
+	s.OtherCertificates = []OtherCertificate{}
+	for _, e := range ob.Expiries(now) {
+		if e.Kind == observe.ManagedExpiry {
+			continue
+		}
+		c := Certificate{Host: e.Host, Name: e.Name, NotAfter: e.NotAfter, Days: daysLeft(e.NotAfter, now), Due: e.Soon}
+		if e.Soon {
+			c.Problem = e.When(now)
+		}
+		s.OtherCertificates = append(s.OtherCertificates, OtherCertificate{c, e.Kind, e.Path})
+	}
+	var down, atRisk, notes finding.List // a list names all hosts that have the same finding at once
+	for _, r := range ob.Risks(now) {
+		switch {
+		case r.Kind == observe.ManagedExpiry && s.due(r.Host), r.Kind == observe.UserExpiry && r.Expired: // certs has reported it
+		case r.Expired:
+			down.Add(r.Finding)
+		case r.Urgent:
+			atRisk.Add(r.Finding)
+		default:
+			notes.Add(r.Finding)
+		}
+	}
+	s.AtRisk = append(s.AtRisk, lists.Map(atRisk, finding.Finding.Summary)...)
+	s.Problems = append(append(s.Problems, lists.Map(down, finding.Finding.Summary)...), s.AtRisk...)
+	s.Notes = append(s.Notes, lists.Map(notes, finding.Finding.Summary)...)
+}
+
+// due reports whether apply would renew a certificate on a host now.
+func (s *Status) due(host string) bool {
+	return slices.ContainsFunc(s.Certificates, func(c Certificate) bool { return c.Due && string(c.Host) == host })
+}
+
+func daysLeft(notAfter, now time.Time) int { return int(notAfter.Sub(now).Hours() / 24) }
+
+// watched are the certificates that count for a host's row: those that a kubelet rotates only when it is late.
+func (s Status) watched() []Certificate {
+	all := slices.Clone(s.Certificates)
+	for _, c := range s.OtherCertificates {
+		if c.Due || c.Kind == observe.CAExpiry || c.Kind == observe.ManualExpiry {
+			all = append(all, c.Certificate)
+		}
+	}
+	return all
+}
+
+// caRows has one row for each CA, and one more for each copy of it that expires on another day.
+func (s Status) caRows() (rows [][]string) {
+	for _, c := range s.OtherCertificates {
+		row := []string{c.Name, c.NotAfter.UTC().Format(time.DateOnly), fmt.Sprintf("%d days", c.Days)}
+		if c.Kind == observe.CAExpiry && !slices.ContainsFunc(rows, func(old []string) bool { return slices.Equal(old, row) }) {
+			rows = append(rows, row)
+		}
+	}
+	return rows
+}
