@@ -26,7 +26,8 @@ type Config struct {
 	Text   []byte
 	Given, // the files that a person named
 	Missing []string // included, and not to be had
-	at []place // of each line of the text
+	at     []place  // of each line of the text
+	others []router // the keepalived instances of the other configurations, which are other hosts'
 }
 
 type place struct {
@@ -76,7 +77,24 @@ func Assemble(given []Part, find Finder) (out []Config) {
 			whole[p.file] = whole[p.file] || !slices.Contains(c.Given, p.file)
 		}
 	}
-	return slices.DeleteFunc(out, func(c Config) bool { return len(c.Given) == 1 && used[c.Given[0]] && whole[c.Given[0]] })
+	return relate(slices.DeleteFunc(out, func(c Config) bool { return len(c.Given) == 1 && used[c.Given[0]] && whole[c.Given[0]] }))
+}
+
+// relate joins the parts of an nginx configuration that share an upstream, and tells keepalived's about each other.
+func relate(configs []Config) (out []Config) {
+	for i, c := range configs {
+		for k, other := range configs {
+			if k != i && c.Kind == "keepalived" && other.Kind == c.Kind && other.Given[0] != c.Given[0] {
+				c.others = append(c.others, other.routers()...)
+			}
+		}
+		if at := slices.IndexFunc(out, func(o Config) bool { return o.usesUpstreamOf(c) || c.usesUpstreamOf(o) }); at >= 0 {
+			out[at].join(c)
+		} else {
+			out = append(out, c)
+		}
+	}
+	return out
 }
 
 // included says whether a pattern of an include means a file, which may be a copy: the
@@ -242,7 +260,7 @@ func (c Config) judge(known Known) (out Findings, leads bool, err error) {
 	case "haproxy":
 		out, leads = haproxy(c.Text, known)
 	case "keepalived":
-		out, err = keepalived(c.Text, c.Missing)
+		out, err = keepalived(c.Text, c.Missing, c.others)
 	default:
 		err = errors.New("not an nginx, HAProxy or keepalived configuration: it has none of their sections")
 	}

@@ -20,8 +20,9 @@ func haproxy(text []byte, known Known) (out Findings, leads bool) {
 		}
 		servers := haproxyServers(s.block)
 		var pool []server
+		entries := binds(frontends(list, s))
 		for _, sv := range servers {
-			pool = append(pool, haproxyServer(sv))
+			pool = append(pool, withClientPort(haproxyServer(sv), entries, known.port()))
 		}
 		if !known.leadsToAPI(pool) {
 			continue
@@ -29,6 +30,7 @@ func haproxy(text []byte, known Known) (out Findings, leads bool) {
 		leads = true
 		out = append(out, known.compare(pool, s.line)...)
 		out = append(out, haproxyMode(s)...)
+		out = append(out, haproxyTLS(s, entries)...)
 		out = append(out, haproxyIdle(s, frontends(list, s))...)
 		if !lastResort(list, s) {
 			out = append(out, haproxyChecks(s, servers)...)

@@ -8,7 +8,7 @@ import (
 )
 
 // keepalived judges the instances of VRRP, by keepalived.conf(5) and RFC 9568.
-func keepalived(text []byte, missing []string) (Findings, error) {
+func keepalived(text []byte, missing []string, others []router) (Findings, error) {
 	top, err := readerOf("keepalived", text).statements(0)
 	if err != nil {
 		return nil, err
@@ -38,7 +38,8 @@ func keepalived(text []byte, missing []string) (Findings, error) {
 		}
 		taken[key] = in
 		addresses = append(addresses, virtual(in)...)
-		out = append(out, keepalivedInstance(top, in)...)
+		r := router{statement: in, top: top}
+		out = slices.Concat(out, keepalivedInstance(top, in), r.weights(r.sharing(others)), r.agreement(r.sharing(others)))
 	}
 	for _, script := range all(top, "vrrp_script") {
 		out = append(out, keepalivedScript(script, addresses)...)
@@ -72,8 +73,9 @@ func virtual(in statement) (out []string) {
 
 func keepalivedInstance(top []statement, in statement) (out Findings) {
 	tracked := false
+	group, _ := router{statement: in, top: top}.group()
 	for _, name := range []string{"track_script", "track_process", "track_file"} {
-		for _, track := range all(in.block, name) {
+		for _, track := range all(slices.Concat(in.block, group.block), name) {
 			for _, t := range track.block {
 				tracked = true
 				if name == "track_script" && !slices.ContainsFunc(all(top, "vrrp_script"), func(s statement) bool { return s.arg(1) == t.name() }) {
@@ -105,10 +107,7 @@ func keepalivedInstance(top []statement, in statement) (out Findings) {
 				"advert_int 1; with vrrp_version 3, 0.1")
 		}
 	}
-	globals, _ := last(top, "global_defs")
-	version, _ := last(append(slices.Clone(globals.block), in.block...), "vrrp_version")
-	version2, _ := last(in.block, "version")
-	if auth, there := last(in.block, "authentication"); there && (version.arg(1) == "3" || version2.arg(1) == "3") {
+	if auth, there := last(in.block, "authentication"); there && version3(top, in) {
 		out.note(auth.line, "authentication is ignored with VRRP version 3",
 			"remove it; restrict access with unicast_peer and a firewall")
 	}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -106,6 +107,9 @@ func Idled(name string, carried time.Duration, cut bool) File {
 	return f
 }
 
+// nginxLine opens a block that only nginx has, or is its listen directive: HAProxy has a section of that name.
+var nginxLine = regexp.MustCompile(`^\s*(server\s*(\{|#|$)|(map|location)\s[^#]*\{|listen\s[^#]*;)`)
+
 // kindOf tells a configuration by the first words of its lines.
 func kindOf(text []byte) string {
 	for line := range strings.Lines(string(text)) {
@@ -113,12 +117,15 @@ func kindOf(text []byte) string {
 		if len(words) == 0 || strings.ContainsAny(words[0][:1], "#!") {
 			continue
 		}
+		if nginxLine.MatchString(line) {
+			return "nginx"
+		}
 		switch words[0] {
 		case "events", "stream", "http", "upstream", "worker_processes", "load_module":
 			return "nginx"
 		case "frontend", "backend", "listen", "defaults", "global":
 			return "haproxy"
-		case "vrrp_instance", "vrrp_script", "global_defs", "virtual_server":
+		case "vrrp_instance", "vrrp_script", "vrrp_sync_group", "vrrp_track_process", "global_defs", "virtual_server":
 			return "keepalived"
 		}
 	}

@@ -20,7 +20,7 @@ func nginx(text []byte, missing []string, known Known) (out Findings, leads bool
 			if !proxies {
 				continue
 			}
-			for _, to := range targets(stream, pass) {
+			for _, to := range targets(slices.Concat(stream, s.block), pass) {
 				pool, place := nginxPool(stream, to)
 				if !known.leadsToAPI(pool) {
 					continue
@@ -31,14 +31,9 @@ func nginx(text []byte, missing []string, known Known) (out Findings, leads bool
 			}
 		}
 	}
-	for _, http := range all(top, "http") {
-		for _, at := range httpProxies(http.block) {
-			if known.leadsToAPI(at.pool) {
-				leads = true
-				out.add(at.line, "API servers behind an HTTP proxy: it terminates TLS, so client certificates do not reach them",
-					"proxy them in a stream block, which passes TLS through")
-			}
-		}
+	for _, http := range httpBlocks(top) {
+		found := nginxHTTP(http, known)
+		out, leads = append(out, found...), leads || len(found) > 0
 	}
 	if leads {
 		out = append(out, nginxReload(top)...)
@@ -69,10 +64,15 @@ func otherFile(missing []string) string {
 }
 
 // targets are where a proxy_pass leads: with a variable, as with ssl_preread, all that its
-// map names.
+// map or a set directive names.
 func targets(stream []statement, pass statement) (out []statement) {
 	if !strings.HasPrefix(pass.arg(1), "$") {
 		return []statement{pass}
+	}
+	for _, set := range all(stream, "set") {
+		if set.arg(1) == pass.arg(1) {
+			out = append(out, statement{words: set.words[1:], line: set.line})
+		}
 	}
 	for _, m := range all(stream, "map") {
 		if m.arg(2) != pass.arg(1) {
@@ -87,31 +87,10 @@ func targets(stream []statement, pass statement) (out []statement) {
 	return out
 }
 
-// proxied is a place in an http block that leads to servers.
-type proxied struct {
-	pool []server
-	line int
-}
-
-func httpProxies(block []statement) (out []proxied) {
-	for _, s := range block {
-		switch _, to, is := strings.Cut(s.arg(1), "://"); {
-		case s.name() == "upstream":
-			out = append(out, proxied{nginxServers(s.block), s.line})
-		case s.name() == "proxy_pass" && is:
-			at, _, _ := strings.Cut(to, "/")
-			out = append(out, proxied{[]server{serverAt(at, s.line)}, s.line})
-		default:
-			out = append(out, httpProxies(s.block)...)
-		}
-	}
-	return out
-}
-
 // nginxPool are the servers that a proxy_pass leads to, and where that stands.
 func nginxPool(stream []statement, pass statement) ([]server, statement) {
 	for _, up := range all(stream, "upstream") {
-		if up.arg(1) == pass.arg(1) {
+		if strings.EqualFold(up.arg(1), pass.arg(1)) {
 			return nginxServers(up.block), up
 		}
 	}
@@ -144,10 +123,15 @@ func nginxServer(stream []statement, s, pool statement) (out Findings) {
 			fmt.Sprintf("proxy_connect_timeout: a new connection waits %v for an unresponsive server before it tries another", d),
 			"proxy_connect_timeout 1s;")
 	}
-	if p, there := last(s.block, "proxy_protocol"); there && p.arg(1) == "on" {
+	for _, listen := range all(s.block, "listen") {
+		if slices.Contains(listen.words[1:], "ssl") {
+			out.add(listen.line, "nginx terminates TLS, so client certificates do not reach the API servers", "remove ssl, and proxy_ssl")
+		}
+	}
+	if p, there := last(slices.Concat(stream, s.block), "proxy_protocol"); there && p.arg(1) == "on" {
 		out.add(p.line, "proxy_protocol: API servers do not understand it and close the connection", "proxy_protocol off;")
 	}
-	if next, there := last(s.block, "proxy_next_upstream"); there && next.arg(1) == "off" {
+	if next, there := last(slices.Concat(stream, s.block), "proxy_next_upstream"); there && next.arg(1) == "off" {
 		out.add(next.line, "proxy_next_upstream off: a connection to a failed server is not retried on another",
 			"remove it: on is the default")
 	}

@@ -198,6 +198,11 @@ func (r *reader) word() string {
 			}
 			r.text = r.text[2:]
 			continue
+		case c == '$' && !r.flat && variable.Match(r.text): // its braces do not open a block
+			name := variable.Find(r.text)
+			b.Write(name)
+			r.text = r.text[len(name):]
+			continue
 		case quote != 0 && c == quote:
 			quote = 0
 		case quote == 0 && (c == '"' || c == '\'') && b.Len() == 0:
@@ -216,9 +221,10 @@ func (r *reader) word() string {
 }
 
 var (
-	parts = regexp.MustCompile(`^(?:\d+(?:us|ms|s|m|h|d)?)+$`)
-	part  = regexp.MustCompile(`(\d+)(us|ms|s|m|h|d)?`)
-	units = map[string]time.Duration{"us": time.Microsecond, "ms": time.Millisecond, "s": time.Second, "m": time.Minute, "h": time.Hour,
+	variable = regexp.MustCompile(`^\$\{\w+\}`)
+	parts    = regexp.MustCompile(`^(?:\d+(?:us|ms|s|m|h|d)?)+$`)
+	part     = regexp.MustCompile(`(\d+)(us|ms|s|m|h|d)?`)
+	units    = map[string]time.Duration{"us": time.Microsecond, "ms": time.Millisecond, "s": time.Second, "m": time.Minute, "h": time.Hour,
 		"d": 24 * time.Hour}
 )
 
