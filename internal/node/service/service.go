@@ -44,6 +44,8 @@ type Service struct {
 	// root's that it reads.
 	User   string
 	Copies []Copy
+	// OOMScore is the unit's OOMScoreAdjust. It is not part of the stamp, because it changes without a restart.
+	OOMScore int
 	// Reload says that a change of Files, the unit being the same, needs only
 	// a reload (nginx).
 	Reload bool

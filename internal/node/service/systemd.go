@@ -14,7 +14,7 @@ type Systemd struct{}
 // Path of the unit file.
 func (Systemd) Path(name string) string { return layout.UnitDir + "/" + unitOf(name) }
 
-// Stamped puts the stamp into the process's environment.
+// Stamped puts the stamp into the process's environment, and adds the settings that the stamp does not cover.
 func (Systemd) Stamped(s Service, stamp string) string {
 	if s.Reload { // its environment would tell what it was started with
 		return s.Unit
@@ -22,6 +22,9 @@ func (Systemd) Stamped(s Service, stamp string) string {
 	env := fmt.Sprintf("[Service]\nEnvironment=%s=%s\n", StampEnv, stamp)
 	if s.Version != "" {
 		env += fmt.Sprintf("Environment=%s=%s\n", VersionEnv, s.Version)
+	}
+	if s.OOMScore != 0 {
+		env += fmt.Sprintf("OOMScoreAdjust=%d\n", s.OOMScore)
 	}
 	return strings.Replace(s.Unit, "[Service]\n", env, 1)
 }

@@ -26,6 +26,7 @@ type HostTraits struct {
 	CgroupV1   bool
 	ResolvConf string
 	CloudInit  bool
+	SELinux    bool
 	// ReadOnlyUsr says that nothing can be put below /usr.
 	ReadOnlyUsr bool
 	// StreamModule is where nginx's stream module lies; "" for the layout's.

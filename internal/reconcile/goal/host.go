@@ -16,7 +16,7 @@ import (
 func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*Host, error) {
 	sc := base
 	sc.Self, sc.CgroupV1, sc.ResolvConf, sc.StreamModule = n, seen.CgroupV1, seen.ResolvConf, seen.StreamModule
-	sc.Interface, sc.Taken, sc.Near = seen.Interface, seen.Taken, seen.Near
+	sc.Interface, sc.Taken, sc.Near, sc.SELinux = seen.Interface, seen.Taken, seen.Near, seen.SELinux
 	if seen.ReadOnlyUsr {
 		sc.Layout.Commands = sc.Layout.OptCommands
 	}

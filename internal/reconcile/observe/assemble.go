@@ -174,6 +174,9 @@ func componentState(want *service.Service, v model.Component, f inspect.Facts) m
 				disk += "-" + u.Boot
 			}
 			out.Disk = model.Is(disk)
+			if want.LacksOnlyOOMScore(sums) {
+				out.Disk = out.Disk.Because("not protected from the OOM killer yet, no restart needed")
+			}
 		}
 	} else if u.Installed {
 		out.Disk = model.Is(model.Unwanted)

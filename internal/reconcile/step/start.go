@@ -87,6 +87,10 @@ func (s Run) render(ctx context.Context, e Env) error {
 	if err := s.movePrograms(ctx, e, h, &have); err != nil {
 		return err
 	}
+	// Before the units are written, because nothing would propose this step again after that.
+	if err := service.AdjustOOMScores(ctx, e.Host, h.Inputs.Layout, s.outdated(&have, services)); err != nil {
+		return err
+	}
 	if err := write(ctx, e, files); err != nil {
 		return err
 	}
@@ -131,6 +135,16 @@ func (s Run) jobs(have *model.Host, services []*service.Service) (out []service.
 			change = service.Restart
 		}
 		out = append(out, service.Job{Service: *services[i], Change: change})
+	}
+	return out
+}
+
+// outdated are the running services whose files differ from the desired ones.
+func (s Run) outdated(have *model.Host, services []*service.Service) (out []*service.Service) {
+	for i, v := range s.Set {
+		if have.Runs(v) && !model.Same(have.Components[v].Disk, s.Want.Components[v].Disk) {
+			out = append(out, services[i])
+		}
 	}
 	return out
 }

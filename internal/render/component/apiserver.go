@@ -28,7 +28,7 @@ func APIServer(sc Inputs) (service.Service, error) {
 	if err != nil {
 		return service.Service{}, err
 	}
-	return private(service.UnitService(sc.Layout.Unit(model.APIServer), service.Unit{
+	s := service.UnitService(sc.Layout.Unit(model.APIServer), service.Unit{
 		Cluster:     sc.Cluster,
 		Description: "Kubernetes API server",
 		After:       afterWay(sc),
@@ -48,7 +48,9 @@ func APIServer(sc Inputs) (service.Service, error) {
 		}, slices.Concat(onlyReady(at.Port), confined, []string{
 			"SystemCallFilter=@chown", // lumberjack, where it begins a new audit log
 		}, sc.environment("kube-apiserver"))...),
-	}, apiServerCerts, files...), root, model.APIServer, slices.Collect(maps.Values(flags))...), nil
+	}, apiServerCerts, files...)
+	s.OOMScore = criticalOOMScore
+	return private(s, root, model.APIServer, slices.Collect(maps.Values(flags))...), nil
 }
 
 var apiServerCerts = []string{pki.APIServer, pki.APIServerEtcdClient, pki.APIServerKubeletClient, pki.FrontProxyClient}

@@ -71,6 +71,7 @@ type Inputs struct {
 	// OwnRuntime says that its container runtime was there before, and stays as it is.
 	OwnRuntime bool
 	CgroupV1   bool // the host has no unified cgroup hierarchy; a kubelet ≥ 1.35 must be told
+	SELinux    bool // it is enabled, whether enforcing or permissive
 	// ResolvConf is the kubelet's resolv.conf; "" means /etc/resolv.conf. With
 	// systemd-resolved it is /run/systemd/resolve/resolv.conf, or pods would be
 	// sent to a loopback resolver.

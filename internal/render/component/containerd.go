@@ -81,6 +81,7 @@ func Containerd(sc Inputs) (service.Service, error) {
 			"TasksMax=infinity",
 		},
 	}, nil, service.File{File: host.File{Path: at.Config, Content: []byte(config)}})
+	s.OOMScore = runtimeOOMScore
 	s.Verify = append(s.Verify, []string{l.Binary("containerd"), "--config", "{}" + at.Config, "config", "dump"})
 	return s, nil
 }

@@ -55,6 +55,7 @@ func Etcd(c EtcdConfig) service.Service {
 		Files: []service.File{{File: host.File{Path: c.Layout.Etcd.Initial, Content: []byte(EtcdInitialEnv(c)), Mode: 0o644}, Cold: true}},
 		Certs: []string{pki.EtcdServer, pki.EtcdPeer},
 	}
+	s.OOMScore = criticalOOMScore
 	s.Verify = [][]string{s.VerifyUnit()}
 	return private(s, root, model.Etcd, reads...)
 }
@@ -82,8 +83,7 @@ func EtcdInitialEnv(c EtcdConfig) string {
 // not know any more; and a lone founder would found a second, empty cluster. Only
 // a bootstrap that quorate has prepared begins without data. The data is made
 // its user's at each start: a recovery is root's work, and a start that was cut
-// short is repeated. No negative OOM score: where CAP_SYS_RESOURCE is missing
-// (containers) the start would fail.
+// short is repeated.
 func etcdUnit(c EtcdConfig, args []string) string {
 	at, own, user := c.Layout.Etcd, c.Layout.Own, c.Layout.Unit(model.Etcd)
 	return `[Unit]

@@ -13,6 +13,12 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
+// OOM scores. systemd ignores them on a host that may not lower scores, such as a container.
+const (
+	runtimeOOMScore  = -999 // as in containerd's own unit; restrict_oom_score_adj makes it the lower limit for containers
+	criticalOOMScore = -997 // as the kubelet gives to kubeadm's static pods
+)
+
 // confined is the hardening of the components that only compute and speak over
 // the network.
 var confined = append([]string{"CapabilityBoundingSet="}, sandbox...)
@@ -45,6 +51,17 @@ var sandbox = []string{
 	"SystemCallErrorNumber=EPERM",
 	"SystemCallFilter=@system-service",
 	"SystemCallFilter=~@privileged @resources",
+}
+
+// sandboxed is a command line by which a unit with the sandbox runs one of the host's tools. SELinux gives nft, ip and
+// the shell domains of their own, which systemd may not enter with NoNewPrivileges. It may run env, which is labelled
+// bin_t like quorate's binaries, and the tool then stays in the domain of env.
+func (c Inputs) sandboxed(command string) string {
+	if !c.SELinux {
+		return command
+	}
+	tool := strings.TrimPrefix(command, "-")
+	return strings.TrimSuffix(command, tool) + "/usr/bin/env " + tool
 }
 
 // hostwide is the hardening of services that work on the whole host as root: no

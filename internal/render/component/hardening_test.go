@@ -127,3 +127,23 @@ func TestKubeletMounts(t *testing.T) {
 		t.Errorf("ours:\n%s\nin an adopted cluster:\n%s", ours.Unit, theirs.Unit)
 	}
 }
+
+// Under SELinux, no tool of the pod network is started directly from within the sandbox.
+func TestPodNetworkWithSELinux(t *testing.T) {
+	sc := componenttest.Prod("w1")
+	sc.SELinux, sc.Spec.Network.Tunnel, sc.Interface = true, true, "eth0"
+	s, err := component.PodNetwork(sc)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := dump(s)
+	for line := range strings.Lines(text) {
+		key, command, _ := strings.Cut(line, "=")
+		if strings.HasPrefix(key, "Exec") && command[0] != '+' && !strings.HasPrefix(strings.TrimPrefix(command, "-"), "/usr/bin/env /") {
+			t.Error(line)
+		}
+	}
+	if !strings.Contains(text, "ExecStart=-/usr/bin/env /sbin/ip link add") || strings.Count(text, "NoNewPrivileges=yes") != 2 {
+		t.Errorf("a command may no longer fail, or a sandbox is gone:\n%s", text)
+	}
+}

@@ -106,10 +106,10 @@ func routesUnit(sc Inputs, family string, links []string) string {
 	}
 	lines = append(lines, sandbox...)
 	for _, c := range apply {
-		lines = append(lines, "ExecStart="+c)
+		lines = append(lines, "ExecStart="+sc.sandboxed(c))
 	}
 	for _, c := range apply {
-		lines = append(lines, "ExecReload="+c)
+		lines = append(lines, "ExecReload="+sc.sandboxed(c))
 	}
 	watch := "start"
 	if sc.Spec.Network.DualStack() { // the one that runs may know one family only
@@ -151,7 +151,7 @@ func routesWatch(sc Inputs, family string) string {
 		"StartLimitIntervalSec=0",
 		"",
 		"[Service]",
-		"ExecStart=/bin/sh -c " + edit.Quote(script),
+		"ExecStart=" + sc.sandboxed("/bin/sh -c "+edit.Quote(script)),
 		"Restart=always",
 		"TimeoutStopSec=1", // with cgroup v1 systemd may miss that the last process has ended
 		"CapabilityBoundingSet=CAP_NET_ADMIN",

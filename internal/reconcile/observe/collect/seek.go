@@ -221,7 +221,7 @@ func (o *Observer) seek(ctx context.Context, h host.Host, frame *goal.Goal, id m
 // stays as it was seen before: what others shall be depends on it.
 func (o *Observer) note(id model.HostID, f inspect.Facts) {
 	if was := o.facts[id]; f.Err != nil {
-		f.Files, f.Links = was.Files, was.Links
+		f.Files, f.Links, f.SELinux = was.Files, was.Links, was.SELinux
 		f.CgroupV1, f.ReadOnlyUsr, f.ResolvConf, f.Conflist = was.CgroupV1, was.ReadOnlyUsr, was.ResolvConf, was.Conflist
 	} else if h, named := o.File.Host(string(id)); named && h.Has(spec.RoleControlPlane) { // no worker holds up the others
 		o.slowest = max(o.slowest, f.Took, time.Nanosecond) // zero: none has answered

@@ -32,6 +32,7 @@ type Facts struct {
 	Room             model.Known[int64] // free bytes where programs are stored
 	Swap             bool
 	CgroupV1         bool
+	SELinux          bool // it is enabled, whether enforcing or permissive
 	CloudInit        bool
 	ResolvConf       string
 	ReadOnlyUsr      bool
@@ -114,7 +115,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	f.OS = strings.Trim(service.Pairs(frames["os"], "=")["PRETTY_NAME"], `"`)
 	f.Arch, f.Kernel, f.MachineID = line("arch"), line("kernel"), line("machine-id")
 	f.Swap, f.Room = line("swap") != "", room(line("room"))
-	f.CgroupV1 = line("cgroup") == "v1"
+	f.CgroupV1, f.SELinux = line("cgroup") == "v1", line("selinux") == "yes"
 	f.StreamModule, f.ReadOnlyUsr = line("stream"), line("readonly") == "yes"
 	f.ResolvConf, f.Marker, f.MemberName = line("resolv"), line("marker"), first(cut(namedAs, frames["named"]))
 	f.Bootstrapped, f.Data = line("bootstrapped") == "yes", line("data") == "yes"

@@ -14,6 +14,7 @@ frame "swap"; [ ! -f /proc/swaps ] || { read -r l; while read -r l; do echo "$l"
 frame "cgroup"; [ -f /sys/fs/cgroup/cgroup.controllers ] && echo v2 || echo v1
 frame "resolv"; [ -e /run/systemd/resolve/resolv.conf ] && case $(show /etc/resolv.conf) in *127.0.0.53*) echo /run/systemd/resolve/resolv.conf ;; esac
 frame "cloud-init"; [ ! -e /etc/cloud/cloud.cfg ] || echo yes
+frame "selinux"; [ ! -e /sys/fs/selinux/enforce ] || echo yes
 frame "readonly"; [ -w /usr ] || echo yes
 frame "room"; stat -f -c '%a %S' $AT_STORE ${AT_STORE%/*/*} 2>/dev/null
 frame "marker"; show $AT_MARKER
