@@ -55,7 +55,13 @@ func (o on) pair(e Env, from model.HostID, v model.Component) clone.Pair {
 		}
 		return clone.Host{Name: string(id), Address: n.Address, Second: n.SecondAddress}
 	}
-	return clone.Pair{From: of(from), To: of(o.ID), Serves: e.Goal.Hosts[o.ID].Node.ControlPlane,
+	var members []string
+	for id, m := range e.Listed {
+		if id != o.ID {
+			members = append(members, m.Name)
+		}
+	}
+	return clone.Pair{Members: members, From: of(from), To: of(o.ID), Serves: e.Goal.Hosts[o.ID].Node.ControlPlane,
 		InNames: v == model.Etcd && e.Goal.Layout.PKI.EtcdUnit}
 }
 
@@ -162,13 +168,20 @@ func (s Run) needs(e Env, v model.Component, u edit.Unit) []string {
 }
 
 // unitAlike are the files of the unit itself. An environment file that several units read
-// is there already once the first of them is.
+// is there already once the first of them is; one that an earlier etcd left behind is replaced.
 func (s Run) unitAlike(ctx context.Context, e Env, v model.Component, pair clone.Pair, u foundUnit,
 	has map[string][]byte) ([]host.File, error) {
 	of := u.of
 	of.Env = slices.Clone(of.Env)
 	for i, f := range of.Env {
-		if text, there := has[f.Path]; there {
+		text, reuse := has[f.Path]
+		if reuse && v == model.Etcd && strings.Contains(strings.ToLower(f.Path+f.Text), "etcd") {
+			var err error
+			if reuse, err = sharedEnvironment(ctx, e, f.Path); err != nil {
+				return nil, err
+			}
+		}
+		if reuse {
 			of.Env[i].Text = string(text)
 		}
 	}

@@ -3,6 +3,7 @@ package step
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -145,4 +146,16 @@ func (f foundUnit) files(to edit.Unit, all bool) (out []host.File) {
 		}
 	}
 	return out
+}
+
+// sharedEnvironment reports whether the unit of a component other than etcd reads an environment file on the host.
+func sharedEnvironment(ctx context.Context, e Env, file string) (bool, error) {
+	var units []string
+	for v := range model.NumComponents {
+		if v != model.Etcd {
+			units = append(units, e.Goal.Layout.Service(v))
+		}
+	}
+	files, err := sh(ctx, e, "", `systemctl show -p EnvironmentFiles --value "$@"`, units...)
+	return slices.Contains(strings.Fields(files), file), err
 }

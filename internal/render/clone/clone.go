@@ -7,6 +7,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"quorate.dev/quorate/internal/model"
@@ -23,6 +24,8 @@ type Pair struct {
 	Serves bool
 	// InNames means that the host's name may be part of the names of its files and certificates, as in member-cp1.pem.
 	InNames bool
+	// Members are the names of the other etcd members.
+	Members []string
 }
 
 // own are the flags whose value means the host itself. In all others the address of a
@@ -47,12 +50,7 @@ func (p Pair) Unit(v model.Component, u edit.Unit) (edit.Unit, error) {
 		}
 	}
 	if v == model.Etcd {
-		if n := u.Flags().One("name"); p.renamed(n) == n && !strings.Contains(n, p.To.Address) {
-			if set["name"] = []string{inName(n, p.From.Name, p.To.Name)}; set["name"][0] == n {
-				set["name"] = []string{p.To.Name}
-			}
-		}
-		set["initial-cluster-state"] = []string{"existing"}
+		set["name"], set["initial-cluster-state"] = []string{p.memberName(u.Flags().One("name"))}, []string{"existing"}
 	}
 	for _, name := range slices.Sorted(maps.Keys(set)) {
 		var err error
@@ -61,6 +59,21 @@ func (p Pair) Unit(v model.Component, u edit.Unit) (edit.Unit, error) {
 		}
 	}
 	return u, nil
+}
+
+// memberName is the name of the new etcd member, in the style of the original's if that refers to its host.
+func (p Pair) memberName(original string) string {
+	name := p.renamed(original)
+	if name == original && !strings.Contains(name, p.To.Address) {
+		if name = inName(original, p.From.Name, p.To.Name); name == original {
+			name = p.To.Name
+		}
+	}
+	free := name
+	for n := 2; slices.Contains(p.Members, free); n++ {
+		free = name + "-" + strconv.Itoa(n)
+	}
+	return free
 }
 
 // renamed says the other host's name and address where a text says the first one's.
