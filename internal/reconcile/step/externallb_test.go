@@ -99,3 +99,23 @@ func TestOutsideFound(t *testing.T) {
 		t.Error(text)
 	}
 }
+
+func TestRestartingKubeletKeepsItsExternalRoute(t *testing.T) {
+	want := steptest.WantBy(steptest.Outside, "cp1 cp2 cp3", "w1")
+	have := want.Clone()
+	have.Edit("w1", func(h *model.Host) {
+		h.Via = model.Is(model.Route{Kind: model.FixedServer, Backends: model.SetOf[model.HostID]("cp1")})
+		h.Components[model.Kubelet].Running = model.Is("older")
+	})
+	for _, st := range plan.Make(have, want, step.Rules()).Stages {
+		for _, s := range st.Steps {
+			if s.About().Kind == "run-kubelet" {
+				if err := honest(s, have); err != nil {
+					t.Error(err)
+				}
+				return
+			}
+		}
+	}
+	t.Error("the plan does not restart the kubelet")
+}

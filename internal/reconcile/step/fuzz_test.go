@@ -214,8 +214,7 @@ func mastersOnly(c, before model.Cluster, stranded []model.HostID) model.Cluster
 	return out
 }
 
-// TestRandomStarts has fixed seeds, because a few random states are known to fail: Run.Interim forgets the route of a kubelet
-// behind an external load balancer, while Run.Effect keeps it. FuzzPlan with 1656466312 and 1 is such a state.
+// TestRandomStarts has fixed seeds; FuzzPlan tries others.
 func TestRandomStarts(t *testing.T) {
 	each := uint64(250)
 	if testenv.Long {
@@ -237,6 +236,7 @@ func TestRandomStarts(t *testing.T) {
 
 func FuzzPlan(f *testing.F) {
 	f.Add(uint64(1), uint64(1))
+	f.Add(uint64(1656466312), uint64(1)) // a kubelet restarts behind an external load balancer
 	f.Fuzz(func(t *testing.T, a, b uint64) {
 		r := rand.New(rand.NewPCG(a, b))
 		have, w := chaos(r)

@@ -196,6 +196,9 @@ func (s Run) Effect(c *model.Cluster) {
 
 func (s Run) Interim(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
+		if via := h.Via; throughOthers(via, s.Want.Via) {
+			defer func() { h.Via = via }() // as in Effect: no step changes where an external load balancer leads
+		}
 		s.halt(h)
 		for _, v := range s.Set {
 			h.Components[v].Disk = model.Unknown[string]("being written")
