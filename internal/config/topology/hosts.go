@@ -2,6 +2,7 @@ package topology
 
 import (
 	"net"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -72,6 +73,7 @@ func MergeHosts(old, block string) string {
 			at = i
 		}
 	}
+	at = outsideBlocks(out, at)
 	var text strings.Builder
 	for _, l := range out[:at] {
 		text.WriteString(l + "\n")
@@ -81,6 +83,26 @@ func MergeHosts(old, block string) string {
 		text.WriteString(l + "\n")
 	}
 	return text.String()
+}
+
+var blockMark = regexp.MustCompile(`(?i)^\s*#.*\b(begin|end)\b`)
+
+// outsideBlocks moves a position to the start of the block that it is in, if any: a tool that marks its lines with the comments
+// BEGIN and END replaces everything between them.
+func outsideBlocks(lines []string, at int) int {
+	begin := -1
+	for i, l := range lines {
+		switch m := blockMark.FindStringSubmatch(l); {
+		case m == nil:
+		case strings.EqualFold(m[1], "begin"):
+			begin = i
+		case begin >= 0 && begin < at && at <= i:
+			return begin
+		default:
+			begin = -1
+		}
+	}
+	return at
 }
 
 // Resolve is the address that a hosts file gives a name first, "" if none.

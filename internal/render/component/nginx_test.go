@@ -115,7 +115,12 @@ func TestHosts(t *testing.T) {
 		t.Errorf("block:\n%s", block)
 	}
 	mine := "127.0.0.1 localhost\n# mine\n"
+	const begin, named, end = "# kubekey hosts BEGIN\n10.0.0.11 cp1\n", "10.0.0.11 api.prod.internal\n", "# kubekey hosts END\n"
 	for _, c := range []struct{ name, old, block, want string }{
+		{"named in another tool's block", mine + begin + named + end, block, mine + block + begin + named + end},
+		{"inside another tool's block", mine + begin + block + named + end, block, mine + block + begin + named + end},
+		{"after another tool's block", begin + end + named + begin + end, block, begin + end + block + named + begin + end},
+		{"after a mark without an end", begin + named, block, begin + block + named},
 		{"new file", "", block, block},
 		{"added", mine, block, mine + block},
 		{"no final newline", "127.0.0.1 localhost", block, "127.0.0.1 localhost\n" + block},
