@@ -172,6 +172,8 @@ type Cluster struct {
 	// Fixed are the clients that depend on one address, and FixedUnknown is why there may be more. No step changes them.
 	Fixed        []FixedClient
 	FixedUnknown string
+	// DNSNodes are the nodes with a ready pod of the cluster's DNS, as observed; empty if they are not known.
+	DNSNodes HostSet
 	// KeepKeys is requested in addition to the file: removed hosts keep their copies of the cluster's keys and data.
 	KeepKeys bool
 	// Batch is how many workers may be drained at a time for an upgrade; at least one is.

@@ -2,6 +2,7 @@ package kubeapi
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -57,11 +58,32 @@ func (c *Client) Readers(ctx context.Context, namespace, label, configMap, key s
 	if err := c.get(ctx, "/api/v1/namespaces/"+namespace+"/configmaps/"+configMap, &m); err != nil {
 		return nil, err
 	}
+	pods, err := c.labelled(ctx, namespace, label)
+	return readers(pods, changedAt(&m, key)), err
+}
+
+// ReadyOn lists the node of each ready pod with a label.
+func (c *Client) ReadyOn(ctx context.Context, namespace, label string) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	pods, err := c.labelled(ctx, namespace, label)
+	var nodes []string
+	for _, p := range pods {
+		if p.DeletionTimestamp == nil && slices.ContainsFunc(p.Status.Conditions, func(is corev1.PodCondition) bool {
+			return is.Type == corev1.PodReady && is.Status == corev1.ConditionTrue
+		}) {
+			nodes = append(nodes, p.Spec.NodeName)
+		}
+	}
+	return nodes, err
+}
+
+func (c *Client) labelled(ctx context.Context, namespace, label string) ([]corev1.Pod, error) {
 	var list corev1.PodList
 	if err := c.Rest.Get().AbsPath("/api/v1/namespaces/"+namespace+"/pods").Param("labelSelector", label).Do(ctx).Into(&list); err != nil {
 		return nil, c.failed("list the pods "+label, err)
 	}
-	return readers(list.Items, changedAt(&m, key)), nil
+	return list.Items, nil
 }
 
 func readers(pods []corev1.Pod, changed time.Time) (out []Reader) {

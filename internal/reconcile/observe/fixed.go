@@ -21,6 +21,8 @@ import (
 type Workloads struct {
 	Fixed []kubeapi.FixedServer
 	Err   error // why the search is incomplete
+	// DNSNodes has the node of each ready pod of the cluster's DNS.
+	DNSNodes []string
 }
 
 // appliedEndpoints are the current and former endpoints in the file that was applied last.
@@ -46,6 +48,9 @@ func (o *Observation) fixedClients(g *goal.Goal, c *model.Cluster) {
 	}
 	if err := cmp.Or(o.API.Err, o.API.Workloads.Err); err != nil && c.Bootstrapped() {
 		c.FixedUnknown = err.Error()
+	}
+	for _, node := range o.API.Workloads.DNSNodes {
+		c.DNSNodes = c.DNSNodes.With(model.HostID(node))
 	}
 	for _, w := range o.API.Workloads.Fixed {
 		server := net.JoinHostPort(strings.Trim(w.Host, "[]"), cmp.Or(w.Port, "443"))

@@ -79,6 +79,10 @@ func (p Plan) caveats(end model.Cluster, health model.Health) (out []string) {
 			out = append(out, fmt.Sprintf("%s: no API server on %s is known to work at %s", client.Name, client.Host, client.Server))
 		}
 	}
+	if on := end.DNSNodes.List(); len(on) == 1 && len(p.Want.Hosts) > 1 && p.Want.Hosts[on[0]].Roles.Node() {
+		out = append(out, fmt.Sprintf("cluster DNS currently has ready pods only on %s; unless they are spread, losing that node interrupts "+
+			"DNS until they are rescheduled", on[0]))
+	}
 	if end.UsesExternalLB() {
 		out = append(out, "the external load balancer is assumed to be highly available and to route to every API server")
 	}

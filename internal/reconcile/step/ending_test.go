@@ -20,6 +20,14 @@ func planWith(from, to string, fixed ...model.FixedClient) plan.Plan {
 	return plan.Make(have, want, step.Rules())
 }
 
+// withDNSOn is the plan that replaces cp3 in a cluster whose DNS pods run on some nodes.
+func withDNSOn(nodes ...model.HostID) plan.Plan {
+	want := steptest.Want("cp1 cp2 cp4", "w1")
+	have := steptest.Fresh(want, steptest.Made("cp1 cp2 cp3", "w1"))
+	have.DNSNodes = model.SetOf(nodes...)
+	return plan.Make(have, want, step.Rules())
+}
+
 // replacingDead is the plan that replaces cp1, which is down and whose address a workload uses.
 func replacingDead() plan.Plan {
 	want := steptest.Want("cp2 cp3 cp4", "w1")
@@ -58,8 +66,11 @@ func TestEnding(t *testing.T) {
 		"replace": {planWith("cp1 cp2", "cp1 cp3"), []string{"losing cp1 or cp3 leaves"}, "warning"},
 		"unmanaged etcd": {onOneEtcd(model.Elsewhere), []string{"losing cp1 leaves etcd without quorum",
 			"adding cp2, cp3 does not make the cluster fault tolerant: all API servers use a single etcd member, on cp1", "adopt again"}, tolerates},
-		"etcd unit": {onOneEtcd(model.FoundUnits), []string{"Give three hosts the role etcd"}, tolerates},
-		"endpoint":  {planWith("cp1", three, endpoint), []string{"the endpoint 192.0.2.11:6443 is the address of cp1"}, tolerates},
+		"DNS on one node":  {withDNSOn("cp1"), []string{"cluster DNS currently has ready pods only on cp1"}, "Blocked"},
+		"DNS on two nodes": {withDNSOn("cp1", "w1"), []string{tolerates}, "cluster DNS"},
+		"DNS node leaves":  {withDNSOn("cp3"), []string{tolerates}, "cluster DNS"},
+		"etcd unit":        {onOneEtcd(model.FoundUnits), []string{"Give three hosts the role etcd"}, tolerates},
+		"endpoint":         {planWith("cp1", three, endpoint), []string{"the endpoint 192.0.2.11:6443 is the address of cp1"}, tolerates},
 		"workload": {planWith("cp1", three, cilium), []string{"losing cp1 cuts off DaemonSet kube-system/cilium", "the address of cp1; edit it"},
 			tolerates},
 		"workload's node leaves": {planWith(three, "cp2 cp3 cp4", cilium), []string{"Blocked", "address of cp1; first edit it"}, "Afterwards"},

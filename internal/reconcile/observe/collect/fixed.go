@@ -22,6 +22,7 @@ func (o *Observer) workloads(ctx context.Context, c *kubeapi.Client) observe.Wor
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
 	last.Fixed, last.Err = c.FixedServers(ctx)
+	last.DNSNodes, _ = c.ReadyOn(ctx, "kube-system", observe.DNSPods) // if they cannot be listed, a plan says nothing about them
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.searched, o.searchedAt = last, time.Now()
