@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/disk"
 	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 const (
@@ -69,6 +70,14 @@ func (l *checker) runtimes(ctx context.Context, on model.HostID) error {
 			"containerd recommends %s or newer for Kubernetes %s; these nodes run an older version: %s", oldest, release.Series(l.To), some(old))
 	}
 	return err
+}
+
+// docker finds the nodes that cannot be upgraded because of their container runtime.
+func (l *checker) docker() {
+	if ids := lists.Where(l.ob.OnDocker(), func(id model.HostID) bool { return l.ob.Goal.Hosts[id] != nil }); len(ids) > 0 {
+		l.note(finding.Error, "runtimes", "migrate them to containerd first",
+			"quorate cannot import images or stop pods on Docker (cri-dockerd), which these nodes use: %s", model.Join(ids, ", "))
+	}
 }
 
 // volumes finds pods that no kubelet would start any more.

@@ -61,6 +61,7 @@ func Run(ctx context.Context, ob *observe.Observation, to release.Target, from S
 	l.settings()
 	l.found()
 	l.below()
+	l.docker()
 	l.health()
 	l.members(ctx)
 	l.disks(ctx)

@@ -40,6 +40,7 @@ type RequestError struct{ error }
 func (r Request) Refuse(ob *observe.Observation) error {
 	begun, is := r.begun(ob)
 	silent := lists.Where(slices.Sorted(maps.Keys(ob.Have.Hosts)), func(id model.HostID) bool { return !ob.Have.Hosts[id].Up() })
+	docker := lists.Where(ob.OnDocker(), ob.Have.IsCritical)
 	switch {
 	case ob.Have.Conflict != "":
 		return fmt.Errorf("%w: %s", ErrRefused, ob.Have.Conflict)
@@ -50,6 +51,9 @@ func (r Request) Refuse(ob *observe.Observation) error {
 			r.Command("apply"), r.Command("etcd restore"))
 	case !ob.Have.Bootstrapped():
 		return fmt.Errorf("%w: this cluster has no etcd yet; `%s` creates it", ErrRefused, r.Command("apply"))
+	case len(docker) > 0:
+		return fmt.Errorf("%w: quorate cannot stop the control plane on Docker (cri-dockerd), which runs it on %s; migrate to containerd, or "+
+			"use etcdutl as described at https://etcd.io/docs/v3.6/op-guide/recovery/", ErrRefused, model.Join(docker, ", "))
 	case ob.Shared == nil && len(silent) == len(ob.Have.Hosts):
 		return fmt.Errorf("%w: %s\netcd's state is unknown; it may be healthy", ErrRefused, strings.Join(status.QueryFailures(ob), "\n"))
 	case ob.Shared == nil:

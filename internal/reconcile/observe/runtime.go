@@ -3,12 +3,15 @@ package observe
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // runtimeOf: a container runtime that is there already is used as it is, once the file
@@ -65,4 +68,9 @@ func nameOne(g *goal.Goal, f inspect.Facts) string {
 	}
 	return fmt.Sprintf("it has two container runtimes that quorate did not install (%s); choose one for this host in the file with "+
 		"criSocket: %s", strings.Join(found, ", "), strings.Join(sockets, " or criSocket: "))
+}
+
+// OnDocker are the hosts whose kubelet uses Docker through cri-dockerd. quorate can neither import images nor stop pods there.
+func (o *Observation) OnDocker() []model.HostID {
+	return lists.Where(slices.Sorted(maps.Keys(o.Facts)), func(id model.HostID) bool { return o.Facts[id].Runtimes["cri-dockerd"] != "" })
 }

@@ -45,6 +45,12 @@ end() {
 	systemctl stop "$@" || die "one of these units did not stop: $*"
 }
 
+# end_retired UNIT...: stops load balancers that are still draining after their unit files were removed. A unit that has a
+# file, such as that of a package with the same name, is not one of them.
+end_retired() {
+	for u; do [ -e "$(systemctl show -p FragmentPath --value "$u.service")" ] || systemctl stop "$u" 2>/dev/null; done
+}
+
 # mounts DIR: what is mounted strictly below, deepest first.
 mounts() {
 	awk -v d="$1/" '{ gsub(/\\040/, " ", $5); if (index($5, d) == 1) print $5 }' /proc/self/mountinfo | sort -r
@@ -238,8 +244,7 @@ end_pods
 
 end $late
 end_etcd_unit
-# A load balancer of another kind, without its unit file, may still finish what it has begun.
-for u in $UNIT_FRONT_DOOR $UNIT_BALANCER $UNIT_HAPROXY $UNIT_KEEPALIVED; do [ -e "$AT_UNITS/$u.service" ] || systemctl stop "$u" 2>/dev/null; done
+end_retired $UNIT_FRONT_DOOR $UNIT_BALANCER $UNIT_HAPROXY $UNIT_KEEPALIVED
 for d in $AT_KUBELET/pods $AT_KUBELET/plugins; do release $d; done
 [ -n "$found$theirs" ] || { release $AT_CONTAINERD_STATE; release $AT_CONTAINERD_ROOT; }
 systemctl stop kubepods.slice 2>/dev/null

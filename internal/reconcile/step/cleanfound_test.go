@@ -107,3 +107,45 @@ end() { echo "stopped $1"; }
 		}
 	}
 }
+
+// shellFunction is the definition of one function in a script.
+func shellFunction(t *testing.T, script, name string) string {
+	t.Helper()
+	_, rest, found := strings.Cut(script, "\n"+name+"() {\n")
+	body, _, _ := strings.Cut(rest, "\n}\n")
+	if !found {
+		t.Fatalf("no function %s", name)
+	}
+	return name + "() {\n" + body + "\n}\n"
+}
+
+func TestPackagedUnitWithTheProxysNameIsLeftAlone(t *testing.T) {
+	out, err := exec.Command("sh", "-uc", `systemctl() {
+	case $* in
+	show*haproxy.service) echo /dev/null ;;
+	show*not-reloaded.service) echo /missing/not-reloaded.service ;;
+	stop*) echo "$2" ;;
+	esac
+}
+`+shellFunction(t, cleanText, "end_retired")+"end_retired haproxy retired not-reloaded").CombinedOutput()
+	if err != nil || string(out) != "retired\nnot-reloaded\n" {
+		t.Errorf("%v: stopped %q", err, out)
+	}
+}
+
+func TestCleanSaysWhyNotOnDocker(t *testing.T) {
+	for _, c := range []struct{ socket, pods, want string }{
+		{"cri-dockerd", "7", "run on Docker"}, {"cri-dockerd", "", "able"}, {"containerd", "7", "able"},
+	} {
+		dir := t.TempDir()
+		plant(t, dir, map[string]string{"flags": "--container-runtime-endpoint=unix:///run/" + c.socket + ".sock"})
+		out, _ := exec.Command("sh", "-uc", `AT_KUBELET_FLAGS=$1/flags AT_KUBELET_INSTANCE=$1/none AT_KUBELET_CONFIG=$1/none
+mode=stop crictl=true sock=s running=$2
+pods() { echo "$running"; }
+die() { echo "$1"; exit 1; }
+`+shellFunction(t, cleanFoundText, "able")+"able && echo able", "sh", dir, c.pods).CombinedOutput()
+		if !strings.Contains(string(out), c.want) {
+			t.Errorf("%+v: %s", c, out)
+		}
+	}
+}
