@@ -44,7 +44,9 @@ func digest(c model.Cluster) uint64 {
 		maphash.WriteComparable(&h, client)
 	}
 	maphash.WriteComparable(&h, c.FixedUnknown)
+	maphash.WriteComparable(&h, c.DNSNodes)
 	maphash.WriteComparable(&h, c.MissingKeys)
+	maphash.WriteComparable(&h, c.ExpiredCA)
 	maphash.WriteComparable(&h, struct {
 		name, conflict   string
 		created          model.Known[bool]
@@ -61,7 +63,7 @@ func digest(c model.Cluster) uint64 {
 }
 
 func TestDigest(t *testing.T) {
-	if n := reflect.TypeFor[model.Cluster]().NumField(); n != 19 {
+	if n := reflect.TypeFor[model.Cluster]().NumField(); n != 21 {
 		t.Errorf("a cluster has %d fields: digest must know all but its scratch and frozen", n)
 	}
 	c := nothing()
