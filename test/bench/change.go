@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/client/traffic"
+	"quorate.dev/quorate/test/benchlab"
 )
 
 // changes are what is done to a living cluster, one after the other: what the
@@ -32,58 +32,54 @@ type changeOf struct {
 // change makes each change while the cluster is asked 10 times a second
 // through the front door of its worker.
 func change(ctx context.Context, b *bench) error {
-	return b.repeat("change", func() error { return b.changeOnce(ctx, "", changes) })
+	return b.change(ctx, "systemd", changes)
 }
 
-// changeOnce makes changes on a new lab. Before its rows stands the flavour, if it
-// is not the default one.
-func (b *bench) changeOnce(ctx context.Context, flavour string, changes []changeOf) error {
-	_, down, err := b.lab(ctx, 4, 1)
+func (b *bench) change(ctx context.Context, flavour string, changes []changeOf) error {
+	return b.repeat(flavour+" changes", func() error {
+		return b.onLab(ctx, 4, 1, func(ctx context.Context, l *benchlab.Lab) error { return b.changeOnce(ctx, l, flavour, changes) })
+	})
+}
+
+func (b *bench) changeOnce(ctx context.Context, l *benchlab.Lab, flavour string, changes []changeOf) error {
+	if err := l.Set("flavour", flavour); err != nil {
+		return err
+	}
+	whole, err := os.ReadFile(l.File)
 	if err != nil {
 		return err
 	}
-	defer down()
-	if err := b.flavour(flavour); err != nil {
+	prefix := flavour + ": "
+	if err := writeHosts(l.File, whole, []string{"cp1", "w1"}); err != nil {
 		return err
 	}
-	whole, err := os.ReadFile(b.file())
-	if err != nil {
-		return err
-	}
-	prefix := ""
-	if flavour != "" {
-		prefix = flavour + ": "
-	}
-	if err := b.name(whole, []string{"cp1", "w1"}); err != nil {
-		return err
-	}
-	if _, err := run(ctx, nil, b.quorate, "apply", "-f", b.file(), "--yes"); err != nil {
+	if _, err := l.Apply(ctx); err != nil {
 		return err
 	}
 	for _, c := range changes {
 		if c.dead != "" {
-			if _, err := run(ctx, nil, b.quorate, "lab", "power-off", "--hard", "--lab", labName, c.dead); err != nil {
+			if err := l.PowerOff(ctx, c.dead, true); err != nil {
 				return err
 			}
 		}
-		if err := b.name(whole, c.hosts); err != nil {
+		if err := writeHosts(l.File, whole, c.hosts); err != nil {
 			return err
 		}
-		r, err := run(ctx, nil, b.quorate, "apply", "-f", b.file(), "--yes", "--probe", "--output", "json")
-		if err != nil && (c.dead == "" || r.code != 1) { // 1: cleaning the dead one waits for it
+		r, err := l.Apply(ctx, "--probe")
+		if err != nil && (c.dead == "" || r.Code != 1) { // 1: cleaning the dead one waits for it
 			return err
 		}
-		if err := b.noticed(prefix, prefix+c.row, r.out); err != nil {
+		if err := b.noticed(prefix, prefix+c.row, r.Out); err != nil {
 			return err
 		}
-		b.add(prefix+c.row, "s", c.limit, r.took.Seconds())
+		b.add(prefix+c.row, "s", c.limit, r.Took.Seconds())
 		if c.dead == "" {
 			continue
 		}
-		if _, err := run(ctx, nil, b.quorate, "lab", "power-on", "--lab", labName, c.dead); err != nil {
+		if err := l.PowerOn(ctx, c.dead); err != nil {
 			return err
 		}
-		if _, err := run(ctx, nil, b.quorate, "apply", "-f", b.file(), "--yes"); err != nil {
+		if _, err := l.Apply(ctx); err != nil {
 			return err
 		}
 	}
@@ -105,7 +101,7 @@ func (b *bench) noticed(prefix, change, events string) error {
 		}
 	}
 	for _, e := range last.Report.Errors {
-		b.say("%s: %s", change, e)
+		benchlab.Logf("%s: %s", change, e)
 	}
 	b.never("  … "+prefix+"changes: failed requests", "", 0, float64(last.Report.Failures))
 	b.never("  … "+prefix+"changes: longest gap", "s", 1, last.Report.LongestGap.Duration().Seconds())
@@ -115,22 +111,13 @@ func (b *bench) noticed(prefix, change, events string) error {
 
 var hostLine = regexp.MustCompile(`\bname: (\w+), address:`)
 
-// name writes the cluster file with some of the lab's hosts only.
-func (b *bench) name(whole []byte, hosts []string) error {
+// writeHosts writes the cluster file with some of the lab's hosts only.
+func writeHosts(path string, whole []byte, hosts []string) error {
 	var out []string
 	for line := range strings.Lines(string(whole)) {
 		if m := hostLine.FindStringSubmatch(line); m == nil || slices.Contains(hosts, m[1]) {
 			out = append(out, line)
 		}
 	}
-	return os.WriteFile(b.file(), []byte(strings.Join(out, "")), 0o644)
-}
-
-// flavour writes another flavour into the lab's file; "" leaves it.
-func (b *bench) flavour(name string) error {
-	text, err := os.ReadFile(b.file())
-	if err != nil || name == "" {
-		return err
-	}
-	return os.WriteFile(b.file(), bytes.Replace(text, []byte("flavour: systemd"), []byte("flavour: "+name), 1), 0o644)
+	return os.WriteFile(path, []byte(strings.Join(out, "")), 0o644)
 }

@@ -1,81 +1,36 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/test/benchlab"
 )
 
-const (
-	labName  = "bench"
-	readyRow = "apply 3+2: all /readyz, through each front door too"
-)
+const readyRow = "apply 3+2: all /readyz, also through each load balancer"
 
 // cluster makes a lab and a cluster on it, from nothing each time.
 func cluster(ctx context.Context, b *bench) error {
-	return b.repeat("cluster", func() error { return b.clusterOnce(ctx) })
+	return b.repeat("cluster", func() error { return b.onLab(ctx, 3, 2, b.clusterOnce) })
 }
 
-func (b *bench) lab(ctx context.Context, controlPlanes, workers int) (took time.Duration, down func(), err error) {
-	down = func() {
-		// Not ctx: what was made goes away also when the run was stopped.
-		if _, err := run(context.WithoutCancel(ctx), nil, b.quorate, "lab", "down", labName); err != nil {
-			b.say("%v", err)
-		}
-	}
-	r, err := run(ctx, nil, b.quorate, "lab", "up", labName, "--control-planes", strconv.Itoa(controlPlanes),
-		"--workers", strconv.Itoa(workers), "--dir", b.dir)
-	if err != nil {
-		return 0, func() {}, err
-	}
-	return r.took, down, b.version(kubernetes())
-}
-
-// address of a lab host.
-func (b *bench) addresses(ctx context.Context, prefix string) (out []string, err error) {
-	r, err := run(ctx, nil, b.quorate, "lab", "list")
-	for line := range strings.Lines(r.out) {
-		if f := strings.Fields(line); len(f) > 1 && strings.HasPrefix(f[0], labName+"/"+prefix) {
-			out = append(out, f[1])
-		}
-	}
-	if err == nil && len(out) == 0 {
-		err = errors.New("the lab has no such hosts")
-	}
-	return out, err
-}
-
-func (b *bench) clusterOnce(ctx context.Context) error {
-	took, down, err := b.lab(ctx, 3, 2)
-	if err != nil {
-		return err
-	}
-	defer down()
-	b.add("lab up, 5 hosts", "s", 10, took.Seconds())
-	controlPlanes, err := b.addresses(ctx, "cp")
-	if err != nil {
-		return err
-	}
+func (b *bench) clusterOnce(ctx context.Context, l *benchlab.Lab) error {
+	b.add("lab up, 5 hosts", "s", 10, l.Startup.Seconds())
+	controlPlanes := []string{l.Address("cp1"), l.Address("cp2"), l.Address("cp3")}
 
 	begun := time.Now()
-	var apply ran
+	var apply benchlab.Result
 	var served time.Duration
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() (err error) {
-		apply, err = run(gctx, nil, b.quorate, "apply", "-f", b.file(), "--yes", "--output", "json")
+		apply, err = l.Apply(gctx)
 		return err
 	})
 	g.Go(func() error {
@@ -96,27 +51,25 @@ func (b *bench) clusterOnce(ctx context.Context) error {
 		return err
 	}
 	b.add(readyRow, "s", 0, served.Seconds())
-	nodes, err := settled(apply.out, begun, 5)
+	nodes, err := settled(apply.Out, begun, 5)
 	if err != nil {
 		return err
 	}
 	b.add("apply 3+2: all nodes Ready and CoreDNS answers", "s", 60, nodes.Seconds())
-	b.add("apply 3+2: the whole command", "s", 0, apply.took.Seconds())
-	b.add("apply 3+2: memory at most", "MiB", 100, float64(apply.rss)/mib)
+	b.add("apply 3+2: the whole command", "s", 0, apply.Took.Seconds())
+	b.add("apply 3+2: memory at most", "MiB", 100, float64(apply.RSS)/mib)
 
 	for _, again := range []struct{ row, verb, more string }{
 		{"apply with nothing to do, 5 hosts", "apply", "--yes"}, {"plan, 5 hosts", "plan", "--output=text"},
 	} {
-		r, err := run(ctx, nil, b.quorate, again.verb, "-f", b.file(), again.more)
+		r, err := l.Quorate(ctx, again.verb, again.more)
 		if err != nil {
 			return fmt.Errorf("there was something left to do: %w", err)
 		}
-		b.add(again.row, "s", 2, r.took.Seconds())
+		b.add(again.row, "s", 2, r.Took.Seconds())
 	}
 	return nil
 }
-
-func (b *bench) file() string { return filepath.Join(b.dir, labName+".yaml") }
 
 // event is what counts here of one that apply tells.
 type event struct {
@@ -144,20 +97,4 @@ func settled(events string, begun time.Time, hosts int) (time.Duration, error) {
 		return 0, fmt.Errorf("the events tell of %v, not of %d nodes and CoreDNS", seen, hosts)
 	}
 	return last.Sub(begun), nil
-}
-
-// kubernetes is the version that is measured.
-func kubernetes() string {
-	return cmp.Or(os.Getenv("QUORATE_E2E_KUBERNETES"), artifact.DefaultKubernetes)
-}
-
-var versionKey = regexp.MustCompile(`\{version: v[0-9.]+`)
-
-// version writes one of Kubernetes into the lab's file.
-func (b *bench) version(v string) error {
-	text, err := os.ReadFile(b.file())
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(b.file(), versionKey.ReplaceAllLiteral(text, []byte("{version: "+v)), 0o600)
 }

@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/test/benchlab"
 )
 
 const floorRow = "bare floor: 3 etcd + 3 API servers, all /readyz"
@@ -74,7 +75,7 @@ func (b *bench) floorOnce(ctx context.Context) (time.Duration, error) {
 	for _, n := range floorNodes() {
 		if err := ready(ctx, n.Address+":"+layout.Systemd().APIServer.Port); err != nil {
 			text, _ := os.ReadFile(filepath.Join(dir, n.Name, "kube-apiserver.log"))
-			return 0, fmt.Errorf("%w\n%s", err, tail(string(text)))
+			return 0, fmt.Errorf("%w\n%s", err, benchlab.Tail(string(text)))
 		}
 	}
 	return time.Since(begun), nil
@@ -120,7 +121,7 @@ func floorCommands(dir string) (out []command, err error) {
 		return nil, err
 	}
 	nodes := floorNodes()
-	file := spec.Default(&spec.Cluster{Spec: spec.Spec{Kubernetes: spec.Kubernetes{Version: kubernetes()},
+	file := spec.Default(&spec.Cluster{Spec: spec.Spec{Kubernetes: spec.Kubernetes{Version: benchlab.Kubernetes()},
 		ControlPlaneEndpoint: "api.floor.lab:8443"}}, dir)
 	file.Spec.LoadBalancer.Kind = spec.NginxBalancer // with it API servers ask etcd directly
 	at := layout.Systemd()

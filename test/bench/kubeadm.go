@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/test/benchlab"
 )
 
 const (
@@ -23,43 +24,38 @@ var kubeadmChanges = []changeOf{
 // documentation on identical hosts.
 func kubeadm(ctx context.Context, b *bench) error {
 	return b.repeat("kubeadm", func() error {
-		if err := b.kubeadmOnce(ctx); err != nil {
+		if err := b.onLab(ctx, 3, 1, b.kubeadmOnce); err != nil {
 			return err
 		}
-		return b.scriptOnce(ctx)
+		return b.onLab(ctx, 3, 1, b.scriptOnce)
 	})
 }
 
 // kubeadmChange grows, repairs and shrinks one.
 func kubeadmChange(ctx context.Context, b *bench) error {
-	return b.repeat("changes of a kubeadm cluster", func() error { return b.changeOnce(ctx, spec.FlavourKubeadm, kubeadmChanges) })
+	return b.change(ctx, spec.FlavourKubeadm, kubeadmChanges)
 }
 
-func (b *bench) kubeadmOnce(ctx context.Context) error {
-	_, down, err := b.lab(ctx, 3, 1)
-	if err != nil {
-		return err
-	}
-	defer down()
-	if err := b.flavour(spec.FlavourKubeadm); err != nil {
+func (b *bench) kubeadmOnce(ctx context.Context, l *benchlab.Lab) error {
+	if err := l.Set("flavour", spec.FlavourKubeadm); err != nil {
 		return err
 	}
 	begun := time.Now()
-	apply, err := run(ctx, nil, b.quorate, "apply", "-f", b.file(), "--yes", "--output", "json")
+	apply, err := l.Apply(ctx)
 	if err != nil {
 		return err
 	}
-	nodes, err := settled(apply.out, begun, 4)
+	nodes, err := settled(apply.Out, begun, 4)
 	if err != nil {
 		return err
 	}
 	b.add(kubeadmRow, "s", 0, nodes.Seconds())
-	b.add("kubeadm: apply 3+1: the whole command", "s", 0, apply.took.Seconds())
-	r, err := run(ctx, nil, b.quorate, "apply", "-f", b.file(), "--yes")
+	b.add("kubeadm: apply 3+1: the whole command", "s", 0, apply.Took.Seconds())
+	r, err := l.Apply(ctx)
 	if err != nil {
 		return err
 	}
-	b.add("kubeadm: apply with nothing to do, 4 hosts", "s", 2, r.took.Seconds())
+	b.add("kubeadm: apply with nothing to do, 4 hosts", "s", 2, r.Took.Seconds())
 	return nil
 }
 
@@ -68,13 +64,8 @@ func (b *bench) kubeadmOnce(ctx context.Context) error {
 // hosts at once, as quorate does within its clock, too; init; each control plane
 // joins in turn, then the worker; a bridge is the pod network. It has no load
 // balancer: the endpoint is the first host.
-func (b *bench) scriptOnce(ctx context.Context) error {
-	_, down, err := b.lab(ctx, 3, 1)
-	if err != nil {
-		return err
-	}
-	defer down()
-	s, err := b.script(ctx, kubernetes(), "cp1", "cp2", "cp3", "w1")
+func (b *bench) scriptOnce(ctx context.Context, l *benchlab.Lab) error {
+	s, err := newScript(ctx, l, benchlab.Kubernetes())
 	if err != nil {
 		return err
 	}

@@ -6,16 +6,14 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
-	"os"
-	"os/signal"
-	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"quorate.dev/quorate/internal/util/plain"
+	"quorate.dev/quorate/test/benchlab"
 )
 
 // parts are what can be measured, in order.
@@ -71,13 +69,7 @@ func (b *bench) median(name string) (float64, bool) {
 	return 0, false
 }
 
-func (r *row) median() float64 {
-	v := slices.Sorted(slices.Values(r.values))
-	if n := len(v); n%2 == 0 {
-		return (v[n/2-1] + v[n/2]) / 2
-	}
-	return v[len(v)/2]
-}
+func (r *row) median() float64 { return benchlab.Median(r.values) }
 
 func (r *row) verdict() string {
 	value := r.median()
@@ -93,14 +85,10 @@ func (r *row) verdict() string {
 	return "MISSED"
 }
 
-func (b *bench) say(format string, args ...any) {
-	fmt.Fprintf(os.Stderr, "bench: "+format+"\n", args...)
-}
-
 // repeat measures something as often as was asked for.
 func (b *bench) repeat(what string, once func() error) error {
 	for i := range b.runs {
-		b.say("%s, run %d of %d", what, i+1, b.runs)
+		benchlab.Logf("%s, run %d of %d", what, i+1, b.runs)
 		if err := once(); err != nil {
 			return err
 		}
@@ -158,26 +146,17 @@ func main() {
 	flag.IntVar(&b.runs, "runs", 5, "how often each thing is measured")
 	only := flag.String("only", strings.Join(names, ","), "which parts")
 	flag.Parse()
-	if err := b.main(strings.Split(*only, ",")); err != nil {
-		b.print() // what was measured before
-		fmt.Fprintln(os.Stderr, "bench:", err)
-		os.Exit(1)
-	}
-	if !b.print() {
-		os.Exit(1)
-	}
+	benchlab.Main(func(ctx context.Context, dir string) error {
+		b.dir = dir
+		err := b.run(ctx, strings.Split(*only, ","))
+		if !b.print() && err == nil { // after an error, this prints what was measured before it
+			err = errors.New("a target was missed")
+		}
+		return err
+	})
 }
 
-func (b *bench) main(only []string) (err error) {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	if b.quorate, err = filepath.Abs(b.quorate); err != nil {
-		return err
-	}
-	if b.dir, err = os.MkdirTemp("", "quorate-bench-"); err != nil {
-		return err
-	}
-	defer os.RemoveAll(b.dir)
+func (b *bench) run(ctx context.Context, only []string) error {
 	for _, p := range parts {
 		if slices.Contains(only, p.name) {
 			if err := p.run(ctx, b); err != nil {
@@ -186,4 +165,9 @@ func (b *bench) main(only []string) (err error) {
 		}
 	}
 	return ctx.Err()
+}
+
+// onLab calls use with a new lab.
+func (b *bench) onLab(ctx context.Context, controlPlanes, workers int, use func(context.Context, *benchlab.Lab) error) error {
+	return benchlab.With(ctx, b.quorate, b.dir, controlPlanes, workers, func(l *benchlab.Lab) error { return use(ctx, l) })
 }

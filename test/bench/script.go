@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -14,28 +13,22 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/lab"
+	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/test/benchlab"
 )
 
 // script runs shell text on lab hosts.
 type script struct {
-	b     *bench
+	lab   *benchlab.Lab
 	names []string
-	at    map[string]string // addresses by name
 	// The version of Kubernetes, and where the hosts see what belongs to it.
 	version, images string
 	files, refs     map[string]string // programs and images, by name
 }
 
-// script prepares the lab's hosts for one.
-func (b *bench) script(ctx context.Context, version string, names ...string) (*script, error) {
-	s := &script{b: b, names: names, at: map[string]string{}}
-	for _, name := range names {
-		hosts, err := b.addresses(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		s.at[name] = hosts[0]
-	}
+// newScript prepares the lab's hosts for a manual installation.
+func newScript(ctx context.Context, l *benchlab.Lab, version string) (*script, error) {
+	s := &script{lab: l, names: lists.Map(l.Hosts, func(h lab.Host) string { return h.Name })}
 	prepare, err := s.programs(ctx, version)
 	if err != nil {
 		return nil, err
@@ -53,13 +46,12 @@ ctr -n k8s.io images tag %s "$(%s config images list --kubernetes-version %s | g
 }
 
 func (s *script) on(ctx context.Context, name, text string) (string, error) {
-	files := filepath.Join(s.b.dir, labName)
-	r, err := run(ctx, nil, "ssh", "-q", "-i", files+".key", "-o", "UserKnownHostsFile="+files+".known_hosts", "-o", "BatchMode=yes",
-		"root@"+s.at[name], "set -eu\n"+text)
+	r, err := benchlab.Run(ctx, nil, "ssh", "-q", "-i", s.lab.KeyFile, "-o", "UserKnownHostsFile="+s.lab.Known, "-o", "BatchMode=yes",
+		"root@"+s.lab.Address(name), "set -eu\n"+text)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", name, err)
 	}
-	return strings.TrimSpace(r.out), nil
+	return strings.TrimSpace(r.Out), nil
 }
 
 func (s *script) everywhere(ctx context.Context, text func(name string) string) error {
@@ -112,7 +104,7 @@ func (s *script) programs(ctx context.Context, version string) (prepare string, 
 		}
 		fmt.Fprintf(&b, "ln -sf %s %s%s\n", shown(f.Path), dir, f.Name)
 	}
-	fmt.Fprintf(&b, hostFiles, s.refs["pause"], s.at["cp1"])
+	fmt.Fprintf(&b, hostFiles, s.refs["pause"], s.lab.Address("cp1"))
 	s.images = shown(set.Path)
 	return b.String(), nil
 }
@@ -126,7 +118,7 @@ func (s *script) steps(ctx context.Context) error {
 	const ignored = " --ignore-preflight-errors=SystemVerification"
 	_, etcd, _ := strings.Cut(path.Base(s.refs["etcd"]), ":")
 	_, dns, _ := strings.Cut(path.Base(s.refs["coredns"]), ":")
-	config := fmt.Sprintf(initFile, s.at["cp1"], s.version, etcd, dns)
+	config := fmt.Sprintf(initFile, s.lab.Address("cp1"), s.version, etcd, dns)
 	if _, err := s.on(ctx, "cp1", "cat >/root/init.yaml <<'E'\n"+config+"E\n"+
 		"kubeadm init --upload-certs --config /root/init.yaml 2>&1"); err != nil {
 		return err
@@ -163,7 +155,7 @@ func (s *script) steps(ctx context.Context) error {
 		text := fmt.Sprintf("cat >/etc/cni/net.d/10-bench.conflist <<'E'\n"+conflist+"E\n", nets[name])
 		for _, other := range s.names {
 			if other != name {
-				text += "ip route replace " + nets[other] + " via " + s.at[other] + "\n"
+				text += "ip route replace " + nets[other] + " via " + s.lab.Address(other) + "\n"
 			}
 		}
 		return text

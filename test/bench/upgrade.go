@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/test/benchlab"
 )
 
 // Versions that are quick to have: one, the next minor, and a later patch of that.
@@ -14,53 +15,52 @@ const older, nextMinor, nextPatch = "v1.33.4", "v1.34.0", "v1.34.3"
 // upgrade takes three control planes and two workers to the next minor: by the steps of
 // kubeadm's documentation, and by quorate in both flavours, there with a patch afterwards.
 func upgrade(ctx context.Context, b *bench) error {
-	for i := range b.runs {
-		b.say("upgrade, run %d of %d", i+1, b.runs)
-		script, err := b.upgradeByScript(ctx)
+	return b.repeat("upgrade", func() error {
+		var script time.Duration
+		err := b.onLab(ctx, 3, 2, func(ctx context.Context, l *benchlab.Lab) (err error) {
+			script, err = upgradeByScript(ctx, l)
+			return err
+		})
 		if err != nil {
 			return err
 		}
 		b.add("upgrade 3+2 by a minor: the script of kubeadm's documented steps", "s", 0, script.Seconds())
 		for _, flavour := range []string{"systemd", spec.FlavourKubeadm} {
-			if err := b.upgradeOnce(ctx, flavour, script); err != nil {
-				return err
+			err = b.onLab(ctx, 3, 2, func(ctx context.Context, l *benchlab.Lab) error { return b.upgradeOnce(ctx, l, flavour, script) })
+			if err != nil {
+				break
 			}
 		}
-	}
-	return nil
+		return err
+	})
 }
 
-func (b *bench) upgradeOnce(ctx context.Context, flavour string, script time.Duration) error {
-	_, down, err := b.lab(ctx, 3, 2)
-	if err != nil {
+func (b *bench) upgradeOnce(ctx context.Context, l *benchlab.Lab, flavour string, script time.Duration) error {
+	if err := cmp.Or(l.Set("flavour", flavour), l.Set("version", older)); err != nil {
 		return err
 	}
-	defer down()
-	if err := cmp.Or(b.flavour(flavour), b.version(older)); err != nil {
-		return err
-	}
-	if _, err := run(ctx, nil, b.quorate, "apply", "-f", b.file(), "--yes"); err != nil {
+	if _, err := l.Apply(ctx); err != nil {
 		return err
 	}
 	for _, to := range []struct {
 		what, version string
 		limit         float64
 	}{{"minor", nextMinor, 150}, {"patch", nextPatch, 90}} {
-		if err := b.version(to.version); err != nil {
+		if err := l.Set("version", to.version); err != nil {
 			return err
 		}
-		if _, err := run(ctx, nil, b.quorate, "artifacts", "build", "-f", b.file()); err != nil {
+		if _, err := l.Quorate(ctx, "artifacts", "build"); err != nil {
 			return err
 		}
-		r, err := run(ctx, nil, b.quorate, "apply", "-f", b.file(), "--yes", "--probe", "--output", "json")
+		r, err := l.Apply(ctx, "--probe")
 		if err != nil {
 			return err
 		}
-		b.add(flavour+": upgrade 3+2 by a "+to.what, "s", to.limit, r.took.Seconds())
+		b.add(flavour+": upgrade 3+2 by a "+to.what, "s", to.limit, r.Took.Seconds())
 		if to.version == nextMinor {
-			b.add("  … "+flavour+": of the script", "×", 0.5, r.took.Seconds()/script.Seconds())
+			b.add("  … "+flavour+": of the script", "×", 0.5, r.Took.Seconds()/script.Seconds())
 		}
-		if err := b.noticed(flavour+": version ", to.what, r.out); err != nil {
+		if err := b.noticed(flavour+": version ", to.what, r.Out); err != nil {
 			return err
 		}
 	}
@@ -68,13 +68,8 @@ func (b *bench) upgradeOnce(ctx context.Context, flavour string, script time.Dur
 }
 
 // upgradeByScript takes no time for packages. Images are imported on all hosts at once, as quorate does.
-func (b *bench) upgradeByScript(ctx context.Context) (time.Duration, error) {
-	_, down, err := b.lab(ctx, 3, 2)
-	if err != nil {
-		return 0, err
-	}
-	defer down()
-	s, err := b.script(ctx, older, "cp1", "cp2", "cp3", "w1", "w2")
+func upgradeByScript(ctx context.Context, l *benchlab.Lab) (time.Duration, error) {
+	s, err := newScript(ctx, l, older)
 	then := func(do func(context.Context) error) {
 		if err == nil {
 			err = do(ctx)

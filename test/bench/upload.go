@@ -8,12 +8,12 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/lab"
+	"quorate.dev/quorate/test/benchlab"
 )
 
 // line is how fast the operator's line is; hosts reach each other as fast as they can.
@@ -23,12 +23,11 @@ const line = "20mbit"
 // need behind a slow line until all programs and images are there.
 func upload(ctx context.Context, b *bench) error {
 	err := b.repeat("hosts behind a line of "+line+"/s", func() error {
-		one, err := b.equipped(ctx, 1, 0)
-		if err != nil {
+		var one, five time.Duration
+		if err := b.onLab(ctx, 1, 0, timeUploads(&one)); err != nil {
 			return err
 		}
-		five, err := b.equipped(ctx, 3, 2)
-		if err != nil {
+		if err := b.onLab(ctx, 3, 2, timeUploads(&five)); err != nil {
 			return err
 		}
 		b.add("programs and images, 1 host behind 20 Mbit/s", "s", 0, one.Seconds())
@@ -39,57 +38,37 @@ func upload(ctx context.Context, b *bench) error {
 	if err != nil {
 		return err
 	}
-	b.say("upload")
-	return uploadRate(ctx, b)
+	benchlab.Logf("upload")
+	return b.onLab(ctx, 1, 0, b.uploadRate)
 }
 
-func uploadRate(ctx context.Context, b *bench) error {
-	_, down, err := b.lab(ctx, 1, 0)
-	if err != nil {
-		return err
-	}
-	defer down()
-	hosts, err := b.addresses(ctx, "cp1")
-	if err != nil {
-		return err
-	}
-	at := filepath.Join(b.dir, labName)
-	env := []string{"QUORATE_TEST_HOST=root@" + hosts[0] + ":22", "QUORATE_TEST_KEY=" + at + ".key", "QUORATE_TEST_KNOWN=" + at +
-		".known_hosts"}
+func (b *bench) uploadRate(ctx context.Context, l *benchlab.Lab) error {
+	env := []string{"QUORATE_TEST_HOST=root@" + l.Address("cp1") + ":22", "QUORATE_TEST_KEY=" + l.KeyFile, "QUORATE_TEST_KNOWN=" + l.Known}
 	return goBench(ctx, env, []string{"-tags", "lab", "-bench", "^BenchmarkLabUpload$", "-count", strconv.Itoa(b.runs),
 		"./internal/node/host"},
 		func(_ string, _, mbs float64) { b.add("upload to a host", "MB/s", 0, mbs) })
 }
 
-// equipped is how long an apply needs until all hosts have their programs and images. It is
-// ended then.
-func (b *bench) equipped(ctx context.Context, controlPlanes, workers int) (time.Duration, error) {
-	_, down, err := b.lab(ctx, controlPlanes, workers)
-	if err != nil {
+func timeUploads(took *time.Duration) func(context.Context, *benchlab.Lab) error {
+	return func(ctx context.Context, l *benchlab.Lab) (err error) {
+		*took, err = uploadTime(ctx, l)
+		return err
+	}
+}
+
+// uploadTime runs apply until all hosts have their binaries and images, and interrupts it then.
+func uploadTime(ctx context.Context, l *benchlab.Lab) (time.Duration, error) {
+	if err := throttle(ctx, l.Address("cp1")); err != nil {
 		return 0, err
 	}
-	defer down()
-	hosts, err := b.addresses(ctx, "")
-	if err != nil {
-		return 0, err
-	}
-	if err := b.slow(ctx, hosts[0]); err != nil {
-		return 0, err
-	}
-	r, err := run(ctx, nil, b.quorate, "lab", "list")
-	if err != nil {
-		return 0, err
-	}
-	for l := range strings.Lines(r.out) { // they see the store of this machine
-		if f := strings.Fields(l); len(f) > 0 && strings.HasPrefix(f[0], labName+"/") {
-			if _, err := run(ctx, nil, b.quorate, "lab", "exec", f[0], "--", "umount", lab.SeedPath); err != nil {
-				return 0, err
-			}
+	for _, h := range l.Hosts { // hide this machine's store from the hosts
+		if err := l.Shell(ctx, h.Name, "umount "+lab.SeedPath); err != nil {
+			return 0, err
 		}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, b.quorate, "apply", "-f", b.file(), "--yes", "--output", "json")
+	cmd := exec.CommandContext(ctx, l.Binary, "apply", "-f", l.File, "--yes", "--output", "json")
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
@@ -102,18 +81,18 @@ func (b *bench) equipped(ctx context.Context, controlPlanes, workers int) (time.
 	}
 	defer cmd.Wait()
 	defer cancel()
-	return brought(out, begun, 2*len(hosts))
+	return brought(out, begun, 2*len(l.Hosts))
 }
 
-// slow makes the line from this machine to the lab's hosts slow; that between them stays as it is.
-func (b *bench) slow(ctx context.Context, address string) error {
-	r, err := run(ctx, nil, "ip", "-o", "route", "get", address)
+// throttle makes the line from this machine to the lab's hosts slow; that between them stays as it is.
+func throttle(ctx context.Context, address string) error {
+	r, err := benchlab.Run(ctx, nil, "ip", "-o", "route", "get", address)
 	if err != nil {
 		return err
 	}
-	_, rest, _ := strings.Cut(r.out, " dev ")
+	_, rest, _ := strings.Cut(r.Out, " dev ")
 	bridge, _, _ := strings.Cut(rest, " ")
-	_, err = run(ctx, nil, "tc", "qdisc", "add", "dev", bridge, "root", "tbf", "rate", line, "burst", "64kb", "latency", "200ms")
+	_, err = benchlab.Run(ctx, nil, "tc", "qdisc", "add", "dev", bridge, "root", "tbf", "rate", line, "burst", "64kb", "latency", "200ms")
 	return err
 }
 

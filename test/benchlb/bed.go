@@ -16,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/internal/lb/config"
 	"quorate.dev/quorate/internal/lb/lbtest"
+	"quorate.dev/quorate/test/benchlab"
 )
 
 // target is a way to the backends.
@@ -99,53 +100,58 @@ func (b *bed) start(name string, o options) error {
 	if err != nil {
 		return err
 	}
-	var cmd *exec.Cmd
+	var argv []string
 	path := filepath.Join(b.dir, name+".conf")
 	switch name {
 	case "nginx":
-		if err := b.render(path, nginxConf, address); err != nil {
-			return err
-		}
-		cmd = exec.Command("nginx", "-p", b.dir, "-c", path, "-g", "daemon off;", "-e", filepath.Join(b.dir, "nginx.log"))
+		err = b.render(path, nginxConf, address)
+		argv = []string{"nginx", "-p", b.dir, "-c", path, "-g", "daemon off;", "-e", filepath.Join(b.dir, "nginx.log")}
 	case "haproxy":
-		if err := b.render(path, haproxyConf, address); err != nil {
-			return err
-		}
-		cmd = exec.Command("haproxy", "-db", "-f", path)
+		argv, err = []string{"haproxy", "-db", "-f", path}, b.render(path, haproxyConf, address)
 	case "net":
-		cmd = exec.Command("/proc/self/exe", append([]string{"-plain", address}, b.addresses...)...)
+		argv = append([]string{"/proc/self/exe", "-plain", address}, b.addresses...)
 	case "ours":
-		if err := b.renderOurs(path, address); err != nil {
-			return err
-		}
-		program, err := filepath.Abs(o.lb)
-		if err != nil {
-			return err
-		}
-		cmd = exec.Command(program, "-config", path)
+		argv, err = []string{o.lb, "-config", path}, b.renderOurs(path, address)
 	default:
-		return fmt.Errorf("there is no target %q", name)
+		err = fmt.Errorf("unknown target %q", name)
 	}
-	log, err := os.Create(filepath.Join(b.dir, name+".out"))
+	if err != nil {
+		return err
+	}
+	err = b.launch(5*time.Second, func() error {
+		c, err := b.dial(address)
+		if err == nil {
+			c.Close()
+		}
+		return err
+	}, argv[0], argv[1:]...)
+	if err != nil {
+		return fmt.Errorf("%w\nnext: install %s, or leave it out with -only", err, name)
+	}
+	b.targets = append(b.targets, target{name, address, b.running[len(b.running)-1].Process.Pid})
+	return nil
+}
+
+// launch starts a process and waits until it is ready. The error includes the process's output.
+func (b *bed) launch(limit time.Duration, ready func() error, binary string, args ...string) error {
+	log, err := os.CreateTemp(b.dir, "log")
 	if err != nil {
 		return err
 	}
 	defer log.Close()
-	cmd.Stderr, cmd.Stdout = log, log
+	cmd := exec.Command(binary, args...)
+	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("%s: %w; next: install it, or leave it out with -only", name, err)
+		return err
 	}
 	b.running = append(b.running, cmd)
-	b.targets = append(b.targets, target{name, address, cmd.Process.Pid})
-	for range 100 {
-		if c, err := b.dial(address); err == nil {
-			c.Close()
+	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		if err = ready(); err == nil {
 			return nil
 		}
-		time.Sleep(50 * time.Millisecond)
 	}
 	text, _ := os.ReadFile(log.Name())
-	return fmt.Errorf("%s does not answer on %s:\n%s", name, address, text)
+	return fmt.Errorf("%s is not ready: %w:\n%s", filepath.Base(binary), err, benchlab.Tail(string(text)))
 }
 
 func (b *bed) render(path, text, address string) error {

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"quorate.dev/quorate/test/benchlab"
 )
 
 var (
@@ -217,8 +219,7 @@ func latency(c *tls.Conn, d time.Duration) (float64, error) {
 		}
 		all = append(all, time.Since(begun))
 	}
-	slices.Sort(all)
-	return micros(all[len(all)/2]), nil
+	return micros(benchlab.Median(all)), nil
 }
 
 // seldom is the balancer's CPU for a request where there are a hundred a second, in

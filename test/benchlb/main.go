@@ -17,11 +17,11 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/test/benchlab"
 )
 
 // backends is how many servers stand behind each balancer.
@@ -48,7 +48,7 @@ func main() {
 	case *serve != "":
 		err = serveBackends(*serve)
 	case *programs != "":
-		err = writeLatency(o, *programs)
+		err = withBed(o, nil, func(b *bed) error { return b.writeLatency(o, *programs) })
 	case *storms:
 		err = withBed(o, ours, (*bed).endure)
 	case o.churn > 0:
@@ -105,16 +105,8 @@ func bench(o options, bed *bed) error {
 	return nil
 }
 
-// median leaves out what was not measured. What is measured in the first run
-// only, on processes that have just begun, is that run's.
-func median(all []float64) float64 {
-	values := lists.Without(all, []float64{0})
-	if len(values) == 0 {
-		return 0
-	}
-	slices.Sort(values)
-	return values[len(values)/2]
-}
+// median ignores zeros, which stand for figures that a run did not measure.
+func median(all []float64) float64 { return benchlab.Median(lists.Without(all, []float64{0})) }
 
 func report(o options, b *bed, all map[string][]figures) {
 	direct := median(lists.Map(all["direct"], func(f figures) float64 { return f.latency }))

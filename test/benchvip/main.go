@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lb/viptest"
+	"quorate.dev/quorate/test/benchlab"
 )
 
 func main() {
@@ -110,7 +111,7 @@ func bench(lb string, runs int, busy time.Duration) error {
 
 func print(c contender, f fault, all []time.Duration) {
 	slices.Sort(all)
-	median := all[len(all)/2]
+	median := benchlab.Median(all)
 	goal := ""
 	if c.name == "quorate-lb" {
 		most := f.goal(c)

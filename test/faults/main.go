@@ -1,9 +1,8 @@
-// Command faults measures what users of a cluster feel in faults: `make
-// bench-faults`. On a lab of three control planes and a worker it breaks one
-// control plane at a time, in several ways, while clients ask through every way
-// in at once. Each trial is written to a file when it has ended, and not done
-// again by a later call with the same programs; tables and a plot are made of
-// the file. It needs root and the artefact store.
+// Command faults measures how a failing control plane node affects clients: `make bench-faults`. In a lab of three control plane nodes
+// and a worker, it injects one fault at a time while clients use every path to the API. Unlike a drill, it also blocks single ports
+// and compares load balancers that quorate does not manage.
+//
+// Each trial is saved when it ends, and a later call with the same binaries does not repeat it. It needs root and the artifact store.
 package main
 
 import (
@@ -12,140 +11,95 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/signal"
-	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
+
+	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/test/benchlab"
 )
 
-type bench struct {
-	quorate, dir string
-	kind         kind
-	wait         float64 // seconds that clients ask; 0: as the kind wants
-	runs         int
-	kinds        []kind
-	faults       []fault
-	victims      []string
-	results      *results
-}
+var (
+	quorate     = flag.String("quorate", "bin/quorate", "the binary under test; quorate-lb must be next to it")
+	runs        = flag.Int("runs", 1, "trials of each fault; the tables have medians")
+	seconds     = flag.Float64("seconds", 0, fmt.Sprintf("length of a trial; the fault starts after %v (0: 30 s, with nginx 60 s)", before))
+	resultsFile = flag.String("results", "bin/faults.jsonl", "the `file` for all results; trials of the same binaries are not repeated")
+	plotFile    = flag.String("plot", "", "an SVG `file` for the longest gaps")
+	reportOnly  = flag.Bool("report", false, "measure nothing, and print the tables of the saved results")
 
-func (b *bench) seconds() float64 {
-	if b.wait > 0 {
-		return b.wait
-	}
-	return b.kind.seconds
+	chosenKinds   = choice("kinds", "load balancers", kinds, func(k kind) string { return k.name })
+	chosenFaults  = choice("faults", "faults", faults, func(f fault) string { return f.name })
+	chosenVictims = choice("victims", "etcd roles of the broken host", []string{"follower", "leader"}, func(s string) string { return s })
+)
+
+// choice defines a flag that selects values by name. The default is all of them.
+func choice[T any](flagName, usage string, all []T, name func(T) string) *[]T {
+	chosen, names := all, lists.Map(all, name)
+	flag.Func(flagName, usage+": some of "+strings.Join(names, ","), func(list string) error {
+		chosen = nil
+		for one := range strings.SplitSeq(list, ",") {
+			i := slices.Index(names, one)
+			if i < 0 {
+				return fmt.Errorf("unknown name %q", one)
+			}
+			chosen = append(chosen, all[i])
+		}
+		return nil
+	})
+	return &chosen
 }
 
 func main() {
-	b, only, err := flags()
-	if err == nil && !only {
-		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-		defer stop()
-		err = b.run(ctx)
-	}
-	if b.results != nil {
-		err = errors.Join(err, b.results.report(os.Stdout))
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "faults:", err)
-		os.Exit(1)
-	}
-}
-
-// flags reads the command line. only says that nothing is to be measured.
-func flags() (b bench, only bool, err error) {
-	var faults, victims, ofKinds, out, plot string
-	flag.StringVar(&b.quorate, "quorate", "bin/quorate", "the binary under test; quorate-lb must be next to it")
-	flag.IntVar(&b.runs, "runs", 1, "trials of each fault; the tables have medians")
-	flag.StringVar(&faults, "faults", strings.Join(faultNames(), ","), "which faults")
-	flag.StringVar(&victims, "victims", "follower,leader", "whose host breaks")
-	flag.StringVar(&ofKinds, "kinds", strings.Join(kindNames(), ","), "which load balancers")
-	flag.Float64Var(&b.wait, "seconds", 0, fmt.Sprintf("how long clients ask; the fault comes after %v (0: 30 s, with nginx 60 s)", before))
-	flag.StringVar(&out, "results", "bin/faults.jsonl",
-		"a `file` for all results, one a line; what it has of these programs is not measured again")
-	flag.StringVar(&plot, "plot", "", "an SVG `file` for the longest gaps")
-	flag.BoolVar(&only, "report", false, "measure nothing, print the tables of the results")
 	flag.Parse()
-	if b.kinds, err = chosen("kind", ofKinds, kindNames(), kinds()); err != nil {
-		return b, only, err
-	}
-	if b.faults, err = chosen("fault", faults, faultNames(), known()); err != nil {
-		return b, only, err
-	}
-	roles := []string{"follower", "leader"}
-	if b.victims, err = chosen("victim", victims, roles, roles); err != nil {
-		return b, only, err
-	}
-	b.results, err = openResults(out, plot, b.quorate)
-	return b, only, err
-}
-
-// chosen are those of all that a flag lists by their names.
-func chosen[T any](what, list string, names []string, all []T) (out []T, err error) {
-	for name := range strings.SplitSeq(list, ",") {
-		i := slices.Index(names, name)
-		if i < 0 {
-			return nil, fmt.Errorf("there is no %s %q; known are %s", what, name, strings.Join(names, ", "))
+	benchlab.Main(func(ctx context.Context, dir string) error {
+		rs, err := openResults(*resultsFile, *plotFile, *quorate)
+		if err != nil {
+			return err
 		}
-		out = append(out, all[i])
-	}
-	return out, nil
-}
-
-func (b *bench) say(format string, args ...any) {
-	fmt.Fprintf(os.Stderr, time.Now().Format("15:04:05 ")+format+"\n", args...)
-}
-
-func (b *bench) run(ctx context.Context) (err error) {
-	if b.dir, err = os.MkdirTemp("", "quorate-faults-"); err != nil {
-		return err
-	}
-	defer os.RemoveAll(b.dir)
-	client := filepath.Join(b.dir, "client")
-	if _, err := b.command(ctx, nil, "go", "build", "-o", client, "./test/faults/client"); err != nil {
-		return err
-	}
-	for _, b.kind = range b.kinds {
-		if kerr := b.trials(ctx, client); kerr != nil {
-			err = errors.Join(err, fmt.Errorf("%s: %w", b.kind.name, kerr))
+		for _, k := range *chosenKinds {
+			if *seconds > 0 {
+				k.duration = time.Duration(*seconds * float64(time.Second))
+			}
+			if todo := pending(rs, k); len(todo) > 0 && !*reportOnly {
+				err = errors.Join(err, benchlab.With(ctx, *quorate, dir, 3, 1, func(l *benchlab.Lab) error {
+					return (&cluster{Lab: l, kind: k}).trials(ctx, todo, rs)
+				}))
+			}
 		}
-	}
-	return err
+		return errors.Join(err, rs.report(os.Stdout))
+	})
 }
 
-// trials does those of one kind that the file does not have. A trial that could
-// not be done, or whose cluster did not come back, ends the kind: what follows
-// would begin with a broken cluster. The next call goes on from there.
-func (b *bench) trials(ctx context.Context, client string) error {
-	var c *cluster
-	for run := range b.runs {
-		for _, f := range b.faults {
-			for _, victim := range b.victims {
-				if b.results.has(b.kind.name, f.title, victim, run) {
-					continue
-				}
-				if c == nil {
-					made, err := b.cluster(ctx, client)
-					if err != nil {
-						return err
-					}
-					c = made
-					defer c.down(context.WithoutCancel(ctx))
-				}
-				r, err := c.trial(ctx, f, victim)
-				if err == nil {
-					r.Run = run
-					err = b.results.add(r)
-				}
-				if err == nil {
-					err = c.converge(ctx)
-				}
-				if err != nil {
-					return fmt.Errorf("%s of the %s, trial %d: %w", f.title, victim, run+1, err)
+// pending returns the trials of a kind that have no result yet.
+func pending(rs *results, k kind) (todo []trial) {
+	for run := range *runs {
+		for _, f := range *chosenFaults {
+			for _, victim := range *chosenVictims {
+				if !rs.has(k.name, f.title, victim, run) {
+					todo = append(todo, trial{f, victim, run})
 				}
 			}
+		}
+	}
+	return todo
+}
+
+// trials creates the cluster and runs trials. It stops at the first error, because the next trial would start with a broken cluster.
+func (c *cluster) trials(ctx context.Context, todo []trial, rs *results) error {
+	benchlab.Logf("%s: creating the cluster", c.kind.name)
+	if err := c.create(ctx); err != nil {
+		return fmt.Errorf("%s: %w", c.kind.name, err)
+	}
+	for _, t := range todo {
+		r, err := c.run(ctx, t)
+		if err == nil {
+			err = rs.add(r)
+		}
+		if err == nil {
+			err = c.converge(ctx)
+		}
+		if err != nil {
+			return fmt.Errorf("%s, %s, %s, trial %d: %w", c.kind.name, t.title, t.victim, t.run+1, err)
 		}
 	}
 	return nil

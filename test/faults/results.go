@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bufio"
-	"crypto/sha256"
-	"encoding/hex"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,6 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"quorate.dev/quorate/internal/node/host"
 )
 
 // result is one trial.
@@ -26,12 +26,12 @@ type result struct {
 	NotReady            []string // nodes other than the victim's that were not Ready at any time
 }
 
-// row is a client's, as it reports it.
+// row is what one client experienced.
 type row struct {
-	Way, Client            string
-	Requests, Failed, Slow int
-	Longest, Gap, GapAt    float64
-	First                  string
+	Path, Client           string
+	Requests, Failed, Slow int     // Slow: succeeded after more than a second
+	Longest, Gap, GapAt    float64 // seconds
+	First                  string  // the first failure
 }
 
 // results are all trials of the programs under test, in a file that keeps those
@@ -42,44 +42,23 @@ type results struct {
 }
 
 func openResults(path, plot, quorate string) (*results, error) {
-	build, err := digest(quorate, filepath.Join(filepath.Dir(quorate), "quorate-lb"))
-	if err != nil {
+	binary, err := os.ReadFile(quorate)
+	lb, lbErr := os.ReadFile(filepath.Join(filepath.Dir(quorate), "quorate-lb"))
+	if err := errors.Join(err, lbErr); err != nil {
 		return nil, err
 	}
-	rs := &results{path: path, plot: plot, build: build}
-	f, err := os.Open(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return rs, nil
-	} else if err != nil {
+	rs := &results{path: path, plot: plot, build: host.Sum(append(binary, lb...))[:12]}
+	text, err := os.ReadFile(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	defer f.Close()
-	lines := bufio.NewScanner(f)
-	lines.Buffer(nil, 4<<20)
-	for lines.Scan() {
+	for line := range bytes.Lines(text) {
 		var r result
-		// A line that was cut short is a trial that is done again.
-		if json.Unmarshal(lines.Bytes(), &r) == nil && r.Build == build {
+		if json.Unmarshal(line, &r) == nil && r.Build == rs.build { // the trial of a truncated line is repeated
 			rs.all = append(rs.all, r)
 		}
 	}
-	return rs, lines.Err()
-}
-
-func digest(paths ...string) (string, error) {
-	sum := sha256.New()
-	for _, p := range paths {
-		f, err := os.Open(p)
-		if err != nil {
-			return "", err
-		}
-		_, err = io.Copy(sum, f)
-		f.Close()
-		if err != nil {
-			return "", err
-		}
-	}
-	return hex.EncodeToString(sum.Sum(nil))[:12], nil
+	return rs, nil
 }
 
 func (rs *results) has(kind, fault, victim string, run int) bool {

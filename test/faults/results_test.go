@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// TestGoesOn: trials are kept as they come, and those of the same programs are
+// TestResumes: trials are kept as they come, and those of the same programs are
 // not done again.
-func TestGoesOn(t *testing.T) {
+func TestResumes(t *testing.T) {
 	dir := t.TempDir()
 	program := filepath.Join(dir, "quorate")
 	write := func(path, text string) {
@@ -28,11 +28,11 @@ func TestGoesOn(t *testing.T) {
 		}
 		return rs
 	}
-	f := known()[0]
+	f := faults[0]
 	rs := open()
 	for i, gap := range []float64{0.5, 1.5} {
 		r := result{Kind: "builtin", Fault: f.title, Victim: "leader", Run: i, Rows: []row{
-			{Way: ownDoor, Client: "standing reads", Gap: gap, Failed: 1}, {Way: workerDoor, Client: "standing reads", Gap: gap + 1, Failed: 2}}}
+			{Path: controlPlaneLB, Client: reads, Gap: gap, Failed: 1}, {Path: workerLB, Client: reads, Gap: gap + 1, Failed: 2}}}
 		if err := rs.add(r); err != nil {
 			t.Fatal(err)
 		}
@@ -52,7 +52,7 @@ func TestGoesOn(t *testing.T) {
 	if err := rs.report(&out); err != nil {
 		t.Fatal(err)
 	}
-	// Two doors: failures add up, the longer gap counts; the median of two trials.
+	// Two load balancers: failures add up, the longer gap counts; the median of two trials.
 	if want := "| " + f.title + " | leader | builtin | 0 / 0 | 3 | 2.0 |"; !strings.Contains(out.String(), want) {
 		t.Errorf("no %q in\n%s", want, out.String())
 	}

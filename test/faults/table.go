@@ -3,167 +3,111 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/plain"
+	"quorate.dev/quorate/test/benchlab"
 )
 
-// The ways in, as clients name them.
+// The paths to the API, and the clients on each.
 const (
-	ownDoor    = "control plane's door"
-	workerDoor = "worker's door"
-	itself     = "API server itself"
-	pods       = "pod (kubernetes.default)"
+	controlPlaneLB, workerLB, direct, pods = "control plane node's LB", "worker's LB", "direct", "kubernetes Service"
+	newConnections, reads, writes, watch   = "new connections", "reads", "writes", "watch"
 )
 
-// trialKey tells kinds of trials apart.
-type trialKey struct{ fault, victim, kind string }
+var (
+	paths   = []string{controlPlaneLB, workerLB, direct, pods}
+	lbPaths = paths[:2]
+)
 
-// of are the trials of one key.
-func (k trialKey) of(results []result) []result {
-	return lists.Where(results, func(r result) bool { return trialKey{r.Fault, r.Victim, r.Kind} == k })
+// group is the repeated trials of one fault, victim and kind.
+type group []result
+
+// groups sorts by fault and victim first, so that the kinds are adjacent.
+func groups(results []result) (out []group) {
+	for _, f := range faults {
+		for _, victim := range []string{"follower", "leader"} {
+			for _, k := range kinds {
+				if g := lists.Where(results, func(r result) bool { return r.Fault == f.title && r.Victim == victim && r.Kind == k.name }); g != nil {
+					out = append(out, g)
+				}
+			}
+		}
+	}
+	return out
 }
 
-// order sorts by fault and victim as they are listed, so that kinds stand beside
-// each other.
-func order(results []result) []trialKey {
-	seen := map[trialKey]bool{}
-	for _, r := range results {
-		seen[trialKey{r.Fault, r.Victim, r.Kind}] = true
-	}
-	rank := map[string]int{}
-	for i, f := range known() {
-		rank[f.title] = i
-	}
-	for i, name := range kindNames() {
-		rank[name] = i
-	}
-	return slices.SortedFunc(maps.Keys(seen), func(a, b trialKey) int {
-		return cmp.Or(cmp.Compare(rank[a.fault], rank[b.fault]), cmp.Compare(a.victim, b.victim), cmp.Compare(rank[a.kind], rank[b.kind]))
-	})
+// totals are medians over a group's trials: of the sums of counts, and of the longest times.
+type totals struct {
+	failed, slow, longest, gap float64
+	first                      string
 }
 
-// of is the median over the trials of one key of what f makes of the rows of
-// some ways and one client.
-func of(results []result, k trialKey, client string, ways []string, f func([]row) float64) float64 {
-	var all []float64
-	for _, r := range k.of(results) {
-		rows := lists.Where(r.Rows, func(w row) bool { return w.Client == client && slices.Contains(ways, w.Way) })
-		all = append(all, f(rows))
+func (g group) totals(client string, paths ...string) (t totals) {
+	n := len(g)
+	failed, slow, longest, gap := make([]float64, n), make([]float64, n), make([]float64, n), make([]float64, n)
+	for i, trial := range g {
+		for _, r := range trial.Rows {
+			if r.Client == client && slices.Contains(paths, r.Path) {
+				failed[i], slow[i] = failed[i]+float64(r.Failed), slow[i]+float64(r.Slow)
+				longest[i], gap[i], t.first = max(longest[i], r.Longest), max(gap[i], r.Gap), cmp.Or(t.first, r.First)
+			}
+		}
 	}
-	return median(all)
+	return totals{benchlab.Median(failed), benchlab.Median(slow), benchlab.Median(longest), benchlab.Median(gap), t.first}
 }
 
-func failed(rows []row) (n float64) {
-	for _, r := range rows {
-		n += float64(r.Failed)
-	}
-	return n
-}
-
-func slow(rows []row) (n float64) {
-	for _, r := range rows {
-		n += float64(r.Slow)
-	}
-	return n
-}
-
-func gap(rows []row) (longest float64) {
-	for _, r := range rows {
-		longest = max(longest, r.Gap)
-	}
-	return longest
-}
-
-func longestAnswer(rows []row) (longest float64) {
-	for _, r := range rows {
-		longest = max(longest, r.Longest)
-	}
-	return longest
-}
-
-// summary is a line a fault, victim and kind: sums, and for gaps the longest, of
-// the front doors of a surviving control plane and of the worker.
+// summary has a line for each group, for the load balancers of a surviving control plane node and of the worker together.
 func summary(results []result) string {
-	doors := []string{ownDoor, workerDoor}
 	var b strings.Builder
 	b.WriteString("| fault | host | balancer | new: failed / over 1 s | reads: failed | gap, s | writes: failed | gap, s | watch: gap, s " +
 		"| direct: reads' gap, s | pods: new failed |\n|---|---|---|--:|--:|--:|--:|--:|--:|--:|--:|\n")
-	for _, k := range order(results) {
-		at := func(client string, f func([]row) float64, ways ...string) float64 {
-			return of(results, k, client, ways, f)
-		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %.0f / %.0f | %.0f | %.1f | %.0f | %.1f | %.1f | %.1f | %.0f |\n", k.fault, k.victim, k.kind,
-			at("new", failed, doors...), at("new", slow, doors...)-at("new", failed, doors...),
-			at("standing reads", failed, doors...), at("standing reads", gap, doors...),
-			at("standing writes", failed, doors...), at("standing writes", gap, doors...),
-			at("watch", gap, doors...), at("standing reads", gap, itself), at("new", failed, pods))
+	for _, g := range groups(results) {
+		n, r, w := g.totals(newConnections, lbPaths...), g.totals(reads, lbPaths...), g.totals(writes, lbPaths...)
+		fmt.Fprintf(&b, "| %s | %s | %s | %.0f / %.0f | %.0f | %.1f | %.0f | %.1f | %.1f | %.1f | %.0f |\n", g[0].Fault, g[0].Victim, g[0].Kind,
+			n.failed, n.slow, r.failed, r.gap, w.failed, w.gap,
+			g.totals(watch, lbPaths...).gap, g.totals(reads, direct).gap, g.totals(newConnections, pods).failed)
 	}
 	var notReady []string
 	for _, r := range results {
 		for _, n := range r.NotReady {
-			notReady = append(notReady, fmt.Sprintf("%s, %s of the %s: node %s was not Ready\n", r.Kind, r.Fault, r.Victim, n))
+			notReady = append(notReady, fmt.Sprintf("%s, %s, %s: node %s was not Ready\n", r.Kind, r.Fault, r.Victim, n))
 		}
 	}
 	return b.String() + strings.Join(lists.Set(notReady), "")
 }
 
-// table is every way and client by itself.
+// table has a line for each path and client.
 func table(results []result) string {
 	var b plain.Table
-	fmt.Fprintln(&b, "| fault\t| host\t| balancer\t| way\t| client\t| failed\t| failed or > 1 s\t| longest, s\t| gap, s\t| first failure\t|")
-	fmt.Fprintln(&b, "|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|")
-	for _, k := range order(results) {
-		for _, way := range []string{ownDoor, workerDoor, itself, pods} {
-			for _, client := range []string{"new", "standing reads", "standing writes", "watch"} {
-				at := func(f func([]row) float64) float64 { return of(results, k, client, []string{way}, f) }
-				longest := at(longestAnswer)
-				fmt.Fprintf(&b, "| %s\t| %s\t| %s\t| %s\t| %s\t| %.0f\t| %.0f\t| %.2f\t| %.2f\t| %s\t|\n", k.fault, k.victim, k.kind, way, client,
-					at(failed), at(slow), longest, at(gap), first(results, k, way, client))
+	fmt.Fprintln(&b, "| fault\t| host\t| balancer\t| path\t| client\t| failed\t| over 1 s\t| longest, s\t| gap, s\t| first failure\t|")
+	fmt.Fprintln(&b, strings.Repeat("|---\t", 10)+"|")
+	for _, g := range groups(results) {
+		for _, path := range paths {
+			for _, client := range []string{newConnections, reads, writes, watch} {
+				t := g.totals(client, path)
+				fmt.Fprintf(&b, "| %s\t| %s\t| %s\t| %s\t| %s\t| %.0f\t| %.0f\t| %.2f\t| %.2f\t| %s\t|\n", g[0].Fault, g[0].Victim, g[0].Kind,
+					path, client, t.failed, t.slow, t.longest, t.gap, strings.ReplaceAll(plain.Line(t.first), "|", "/"))
 			}
 		}
 	}
 	return b.String()
 }
 
-// first is a failure, for people.
-func first(results []result, k trialKey, way, client string) string {
-	for _, r := range k.of(results) {
-		for _, w := range r.Rows {
-			if w.Way == way && w.Client == client && w.First != "" {
-				return strings.NewReplacer("|", "/", "\n", " ").Replace(w.First)
-			}
-		}
-	}
-	return ""
-}
-
-func median(v []float64) float64 {
-	v = slices.Sorted(slices.Values(v))
-	if len(v) == 0 {
-		return 0
-	}
-	if n := len(v); n%2 == 0 {
-		return (v[n/2-1] + v[n/2]) / 2
-	}
-	return v[len(v)/2]
-}
-
 // plot draws the longest gaps of connections that read, on a square-root scale.
 func plot(results []result) string {
 	const left, width, line = 330, 440, 20
 	colours := map[string]string{"builtin": "#2a7", "nginx": "#999"}
-	keys := order(results)
-	bottom := 30 + line*len(keys)
+	all := groups(results)
+	bottom := 30 + line*len(all)
 	at := func(seconds float64) float64 { return width * math.Sqrt(seconds/60) }
 	var b strings.Builder
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" font-size="12">
 <rect width="%d" height="%d" fill="#fff"/>
-<text x="10" y="18" font-size="13">Longest gap of an open connection that reads through a front door, seconds (square-root scale)</text>
+<text x="10" y="18" font-size="13">Longest gap of an open connection that reads through a load balancer, seconds (square-root scale)</text>
 `, left+width+50, bottom+24, left+width+50, bottom+24)
 	for _, s := range []float64{1, 5, 10, 20, 30, 45, 60} {
 		colour := "#ddd"
@@ -173,11 +117,11 @@ func plot(results []result) string {
 		fmt.Fprintf(&b, `<line x1="%.0f" x2="%.0f" y1="30" y2="%d" stroke="%s"/><text x="%.0f" y="%d" text-anchor="middle" fill="#555">%.0f</text>`+"\n",
 			left+at(s), left+at(s), bottom, colour, left+at(s), bottom+16, s)
 	}
-	for i, k := range keys {
-		longest, y := of(results, k, "standing reads", []string{ownDoor, workerDoor}, gap), 36+line*i
+	for i, g := range all {
+		k, longest, y := g[0], g.totals(reads, lbPaths...).gap, 36+line*i
 		fmt.Fprintf(&b, `<text x="%d" y="%d" text-anchor="end">%s, %s, %s</text><rect x="%d" y="%d" width="%.0f" height="14" fill="%s"/>`+
-			`<text x="%.0f" y="%d">%.1f</text>`+"\n", left-8, y+11, k.fault, k.victim, k.kind, left, y, at(longest),
-			cmp.Or(colours[k.kind], "#57a"), left+at(longest)+4, y+11, longest)
+			`<text x="%.0f" y="%d">%.1f</text>`+"\n", left-8, y+11, k.Fault, k.Victim, k.Kind, left, y, at(longest),
+			cmp.Or(colours[k.Kind], "#57a"), left+at(longest)+4, y+11, longest)
 	}
 	return b.String() + "</svg>\n"
 }
