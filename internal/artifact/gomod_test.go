@@ -1,13 +1,12 @@
 package artifact
 
 import (
-	"flag"
 	"os"
 	"strings"
 	"testing"
-)
 
-var update = flag.Bool("update", false, "write golden files")
+	"quorate.dev/quorate/internal/util/goldentest"
+)
 
 func TestGoModOfKubernetes(t *testing.T) {
 	upstream, err := os.ReadFile("testdata/kubernetes.mod")
@@ -22,19 +21,7 @@ func TestGoModOfKubernetes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const golden = "testdata/kubernetes.golden"
-	if *update {
-		if err := os.WriteFile(golden, got, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(golden)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if string(got) != string(want) {
-		t.Errorf("go.mod is\n%s\nwant\n%s", got, want)
-	}
+	goldentest.Check(t, "testdata/kubernetes.golden", string(got))
 }
 
 // An old module must keep the GODEBUG settings of its own Go version, though

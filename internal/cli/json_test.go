@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
-	"flag"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -32,10 +31,9 @@ import (
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/util/goldentest"
 	"quorate.dev/quorate/internal/util/version"
 )
-
-var update = flag.Bool("update", false, "write the golden files anew")
 
 // fill gives each field of v a value that is not its zero, so that a golden file
 // has every field that there is.
@@ -124,16 +122,7 @@ func TestGoldenJSON(t *testing.T) {
 			t.Fatalf("%s: %v", kind, err)
 		}
 		got.WriteByte('\n')
-		path := filepath.Join("testdata", "json", kind+".json")
-		if *update {
-			if err := os.WriteFile(path, got.Bytes(), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-		want, err := os.ReadFile(path)
-		if err != nil || !bytes.Equal(got.Bytes(), want) {
-			t.Errorf("%s differs from %s (go test ./internal/cli -run TestGoldenJSON -update): %v\n%s", kind, path, err, got.String())
-		}
+		goldentest.Check(t, filepath.Join("testdata", "json", kind+".json"), got.String())
 		var fields map[string]any
 		if err := json.Unmarshal(doc, &fields); err != nil {
 			t.Errorf("%s: %v", kind, err)

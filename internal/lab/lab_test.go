@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/goldentest"
 )
 
 func TestPlanHosts(t *testing.T) {
@@ -150,7 +151,7 @@ func TestClusterFile(t *testing.T) {
 	if len(c.Spec.Hosts) != 7 { // the balancer is not the cluster's
 		t.Errorf("%d hosts", len(c.Spec.Hosts))
 	}
-	golden(t, "testdata/demo.yaml", l.clusterFile())
+	goldentest.Check(t, "testdata/demo.yaml", string(l.clusterFile()))
 
 	// A machine needs no setting that others do not; a container beside it does.
 	for i := range l.Hosts {
@@ -165,26 +166,6 @@ func TestClusterFile(t *testing.T) {
 		if (len(c.Spec.KubeletConfiguration)+len(c.Spec.KubeProxyConfiguration) > 0) != containers {
 			t.Errorf("containers among the hosts: %v, and the file is\n%s", containers, l.clusterFile())
 		}
-	}
-}
-
-// golden compares with a file, and writes it when UPDATE is set.
-func golden(t *testing.T, path string, got []byte) {
-	t.Helper()
-	if os.Getenv("UPDATE") != "" {
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, got, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if string(want) != string(got) {
-		t.Errorf("differs from %s (UPDATE=1 writes it):\n%s", path, got)
 	}
 }
 

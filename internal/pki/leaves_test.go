@@ -1,17 +1,13 @@
 package pki
 
 import (
-	"flag"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"quorate.dev/quorate/internal/config/topology"
+	"quorate.dev/quorate/internal/util/goldentest"
 )
-
-var update = flag.Bool("update", false, "write the golden files anew")
 
 func TestLeavesGolden(t *testing.T) {
 	var b strings.Builder
@@ -48,20 +44,5 @@ func TestEndpointIsASAN(t *testing.T) {
 
 func golden(t *testing.T, name, got string) {
 	t.Helper()
-	path := filepath.Join("testdata", name)
-	if *update {
-		if err := os.MkdirAll("testdata", 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatalf("%v: run go test -update", err)
-	}
-	if got != string(want) {
-		t.Errorf("%s differs: compare, then run go test -update\n%s", path, got)
-	}
+	goldentest.Check(t, "testdata/"+name, got)
 }

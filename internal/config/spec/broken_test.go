@@ -1,32 +1,15 @@
 package spec
 
 import (
-	"flag"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/goldentest"
 )
 
-var update = flag.Bool("update", false, "write golden files anew")
-
-// golden compares got with a committed file.
-func golden(t *testing.T, path, got string) {
-	t.Helper()
-	if *update {
-		if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got != string(want) {
-		t.Errorf("%s differs; run go test -update and look at the difference. Got:\n%s", path, got)
-	}
-}
+var golden = goldentest.Check
 
 // Every file of testdata/broken gives exactly the text beside it.
 func TestBroken(t *testing.T) {

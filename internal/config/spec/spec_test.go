@@ -174,13 +174,7 @@ func TestSchemaIsCommitted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	path := "../../../docs/cluster.schema.json"
-	if *update {
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
-	golden(t, path, string(got))
+	golden(t, "../../../docs/cluster.schema.json", string(got))
 }
 
 // A cluster made in Go is judged like one from a file, without positions.

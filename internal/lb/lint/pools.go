@@ -9,7 +9,6 @@ import (
 // backend or listen section of HAProxy.
 type Pool struct {
 	Name    string
-	Line    int
 	Servers []PoolServer
 }
 
@@ -18,7 +17,6 @@ type PoolServer struct {
 	Name    string // HAProxy's name for it
 	Address string // with its port
 	Down    bool   // marked down, or disabled
-	Line    int
 	// From and To enclose its statement, with the semicolon that ends it.
 	From, To int
 	// Words are those of the statement, each with its place.
@@ -67,12 +65,12 @@ func Pools(text []byte) (kind string, pools []Pool, err error) {
 
 // poolOf makes a pool of a block, whose servers have their address in this word.
 func poolOf(kind, name string, in statement, address int) Pool {
-	p := Pool{Name: name, Line: in.line}
+	p := Pool{Name: name}
 	for _, s := range all(in.block, "server") {
 		if len(s.words) <= address {
 			continue
 		}
-		one := PoolServer{Address: s.arg(address), Line: s.line, From: s.from, To: s.to}
+		one := PoolServer{Address: s.arg(address), From: s.from, To: s.to}
 		if kind == "haproxy" {
 			one.Name = s.arg(1)
 		}

@@ -160,8 +160,7 @@ func (r *router) reconfigure(v config.VIP) {
 
 func (r *router) config() vrrp.Config {
 	return vrrp.Config{
-		VRID: uint8(r.conf.VRID), Priority: uint8(r.conf.Priority), Preempt: r.conf.Preempt, Interval: r.conf.Advert.Std(),
-		Local: r.place.local, Addresses: plain(r.conf.Prefixes()),
+		Priority: uint8(r.conf.Priority), Preempt: r.conf.Preempt, Interval: r.conf.Advert.Std(), Local: r.place.local,
 	}
 }
 

@@ -19,12 +19,10 @@ func (s State) String() string { return [...]string{"off", "backup", "active"}[s
 
 // Config is one virtual router on this host.
 type Config struct {
-	VRID      uint8
-	Priority  uint8 // 16 to 254; 255: the owner
-	Preempt   bool  // take over from a router of lower priority that works
-	Interval  time.Duration
-	Local     netip.Addr // the address that adverts come from; of two equals the higher one stays active
-	Addresses []netip.Addr
+	Priority uint8 // 16 to 254; 255: the owner
+	Preempt  bool  // take over from a router of lower priority that works
+	Interval time.Duration
+	Local    netip.Addr // the address that adverts come from; of two equals the higher one stays active
 }
 
 // lowest: up to this priority a router has no way to a server behind it. Whoever
@@ -49,7 +47,6 @@ type Do struct {
 type Change struct {
 	From, To State
 	Reason   string
-	At       time.Time
 }
 
 // Machine is one router: section 6.4 of the RFC, and what this balancer adds to
@@ -278,7 +275,7 @@ func (m *Machine) become(to State, now time.Time, why string) *Change {
 	if to == m.state {
 		return nil
 	}
-	c := &Change{From: m.state, To: to, Reason: why, At: now}
+	c := &Change{From: m.state, To: to, Reason: why}
 	m.state, m.since, m.reason = to, now, why
 	return c
 }

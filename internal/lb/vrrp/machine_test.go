@@ -31,7 +31,6 @@ type segment struct {
 func newSegment(t *testing.T, configs ...Config) *segment {
 	s := &segment{t: t, now: begin, cut: map[int]bool{}, frozen: map[int]bool{}}
 	for i, c := range configs {
-		c.VRID, c.Addresses = 51, []netip.Addr{vip}
 		c.Local = netip.AddrFrom4([4]byte{10, 0, 0, byte(41 + i)})
 		if c.Interval == 0 {
 			c.Interval = 100 * ms

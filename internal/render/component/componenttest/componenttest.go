@@ -1,19 +1,15 @@
 package componenttest
 
 import (
-	"flag"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/util/goldentest"
 	"quorate.dev/quorate/internal/util/lists"
 )
-
-var update = flag.Bool("update", false, "write the golden files anew")
 
 // Prod is a cluster of three control planes and a worker, seen from self.
 func Prod(self string) component.Inputs {
@@ -46,17 +42,5 @@ func Prod(self string) component.Inputs {
 // Golden compares with a file of testdata, or writes it with -update.
 func Golden(t *testing.T, name, got string) {
 	t.Helper()
-	path := filepath.Join("testdata", name)
-	if *update {
-		if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got != string(want) {
-		t.Errorf("%s differs (go test -update writes it anew); got\n%s", path, got)
-	}
+	goldentest.Check(t, "testdata/"+name, got)
 }
