@@ -167,6 +167,8 @@ func (s schema) kind() string {
 		return "`" + strings.Join(s.Enum, "`, `") + "`"
 	case s.Items != nil:
 		return "list of " + s.Items.kind()
+	case s.OneOf != nil && s.OneOf[0].Type == "integer":
+		return "integer or percentage"
 	case s.OneOf != nil:
 		return "string or list"
 	case s.Type == "object" && s.PropertyNames != nil:

@@ -198,6 +198,8 @@ func wayBack(cmd *cobra.Command, c model.Cluster) string {
 	switch {
 	case !c.SeenLost():
 		return "bring back " + lost + ", or restore this machine's connection to it, then run " + command(cmd, "status")
+	case c.OnlyDamagedData():
+		return "find a snapshot with " + command(cmd, "etcd snapshot list") + ", then run " + command(cmd, "etcd restore") + " SNAPSHOT"
 	case lost != "":
 		return "bring back " + lost + " with its disk, so that nothing is lost. If that is not possible, run: " + command(cmd, "etcd recover")
 	}

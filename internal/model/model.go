@@ -88,6 +88,7 @@ type EtcdState struct {
 	Member       Known[Member] // by the member list of those who have quorum
 	Healthy      Known[bool]   // this member serves (a learner: it is caught up)
 	DataLost     bool          // its data was seen to be none with which it can go on
+	Damaged      bool          // DataLost, and it cannot even be recovered from
 	Fenced       HostSet       // hosts that this member has nothing to do with since a recovery
 	Superseded   Set[string]   // ids of superseded clusters that this host knows
 	Recovery     RecoveryState // a recovery whose survivor this host is
@@ -174,6 +175,8 @@ type Cluster struct {
 	FixedUnknown string
 	// DNSNodes are the nodes with a ready pod of the cluster's DNS, as observed; empty if they are not known.
 	DNSNodes HostSet
+	// JoinedWorkers have a kubelet with a certificate of this cluster, which proves that its etcd once existed.
+	JoinedWorkers []HostID
 	// KeepKeys is requested in addition to the file: removed hosts keep their copies of the cluster's keys and data.
 	KeepKeys bool
 	// Batch is how many workers may be drained at a time for an upgrade; at least one is.

@@ -12,7 +12,7 @@ import (
 // testUpgradeAirGap: a machine with an empty store and one bundle creates a cluster with an external etcd,
 // and upgrades it, two workers at a time. No host sends a packet out of the lab.
 func testUpgradeAirGap(t *testing.T, c *cluster) {
-	c.edit(t, func(f *spec.Cluster) { f.Spec.Kubernetes.Version, f.Spec.Upgrade.MaxUnavailable = upgradeTo, 2 })
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Kubernetes.Version, f.Spec.Upgrade.MaxUnavailable = upgradeTo, "2" })
 	run(t, c.dir, "artifacts", "bundle", "-f", c.File, "--from", upgradeFrom).want(t, 0)
 	for _, h := range c.of("") {
 		c.on(t, h, `nft "table ip gap { chain out { type filter hook postrouting priority 500;

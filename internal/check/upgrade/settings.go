@@ -9,6 +9,8 @@ import (
 
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/util/finding"
 )
 
@@ -72,5 +74,19 @@ func (l *checker) gate(at place, list, name, value string) {
 		l.note(finding.Error, "gates", "remove it from "+list+" in "+at(list), "%s has no feature gate %s", l.To, name)
 	case state != strconv.FormatBool(on):
 		l.note(finding.Error, "gates", "remove it from "+list+" in "+at(list), "%s has the feature gate %s locked to %s", l.To, name, state)
+	}
+}
+
+// overrides finds files that would keep components from getting their new definitions.
+func (l *checker) overrides() {
+	for _, id := range l.ob.IDs() {
+		for _, f := range observe.SecondManifests(l.ob.Goal.Host(id), l.ob.Facts[id]) {
+			l.note(finding.Error, "overrides", f.Fix, "%s: %s", id, f.Problem)
+		}
+		for _, v := range []model.Component{model.APIServer, model.ControllerManager, model.Scheduler, model.Kubelet, model.KubeProxy} {
+			if f, is := l.ob.ReplacedCommand(id, v); is {
+				l.note(finding.Error, "overrides", f.Fix, "%s: %s", id, f.Problem)
+			}
+		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -44,6 +45,8 @@ type Sources struct {
 	Hash  func(ctx context.Context, of model.HostID, revision int64) (etcd.Hash, error)
 	On    func(model.HostID) host.Host // nil for one that is not connected
 	Place func(path string) string     // file and line of a key of the cluster file
+
+	DryRunEviction func(ctx context.Context, on model.HostID, p kubeapi.Pod) (kubeapi.Refusal, error)
 }
 
 // checker holds the state of one run.
@@ -62,6 +65,7 @@ func Run(ctx context.Context, ob *observe.Observation, to release.Target, from S
 	l.found()
 	l.below()
 	l.docker()
+	l.overrides()
 	l.health()
 	l.members(ctx)
 	l.disks(ctx)

@@ -61,6 +61,11 @@ func (a answers) on(id model.HostID) host.Host {
 	return h
 }
 
+// evict refuses with the text of "refused" for good, or with that of "postponed" for now.
+func (a answers) evict(context.Context, model.HostID, kubeapi.Pod) (kubeapi.Refusal, error) {
+	return kubeapi.Refusal{Reason: a["refused"] + a["postponed"], Temporary: a["refused"] == ""}, nil
+}
+
 // hash is a member's sum and compaction, as "hash HOST" has them.
 func (a answers) hash(_ context.Context, of model.HostID, _ int64) (h etcd.Hash, err error) {
 	_, err = fmt.Sscan(cmp.Or(a["hash "+string(of)], "1 1"), &h.Sum, &h.Compacted)
@@ -91,9 +96,11 @@ const (
 	call  = `apiserver_requested_deprecated_apis{group="x.k8s.io",removed_release="1.35",resource="things",version="v1beta1"} 1`
 )
 
-func guarded(app, status string) answers {
-	return answers{"pods": web + "," + web, "poddisruptionbudgets": `{"metadata": {"namespace": "a", "name": "b"},
-		"spec": {"selector": {"matchLabels": {"app": "` + app + `"}}}, "status": {"expectedPods": 2, ` + status + `}}`}
+const byBudget = "Cannot evict pod. The disruption budget b needs 2 healthy pods"
+
+func guarded(response, status string) answers {
+	return answers{"pods": web + "," + web, "postponed": response, "poddisruptionbudgets": `{"metadata": {"namespace": "a", "name": "b"},
+		"status": {"expectedPods": 2, ` + status + `}}`}
 }
 
 func gated(value string) func(*observe.Observation) {
@@ -181,11 +188,14 @@ var findings = map[string]struct {
 	"the only worker keeps its pods": {api: answers{"pods": naked}, change: func(ob *observe.Observation) {
 		ob.Have.Edit("cp1", func(h *model.Host) { h.Roles &^= model.Worker })
 	}},
-	"one replica":         {api: answers{"pods": web}, want: "warning: these pods have no second replica"},
-	"full budget":         {api: guarded("web", `"currentHealthy": 2`), want: "error: the PodDisruptionBudget a/b"},
-	"budget used up":      {api: guarded("web", `"currentHealthy": 1`), want: "warning: the PodDisruptionBudget a/b"},
-	"budget with room":    {api: guarded("web", `"currentHealthy": 2, "disruptionsAllowed": 1`)},
-	"budget of others":    {api: guarded("db", `"currentHealthy": 2`)},
+	"one replica":      {api: answers{"pods": web}, want: "warning: these pods have no second replica"},
+	"full budget":      {api: guarded(byBudget, `"currentHealthy": 2`), want: "error: the PodDisruptionBudget a/b"},
+	"budget used up":   {api: guarded(byBudget, `"currentHealthy": 1`), want: "warning: the PodDisruptionBudget a/b"},
+	"budget with room": {api: guarded("", `"currentHealthy": 2, "disruptionsAllowed": 1`)},
+	"budget of others": {api: guarded("", `"currentHealthy": 2`)},
+	"two budgets": {api: answers{"pods": web + "," + web, "refused": "more than one"},
+		want: "error: the API server refuses to evict a/web"},
+	"eviction postponed":  {api: guarded("migrating", `"currentHealthy": 2`), want: "warning: the API server does not evict a/web now"},
 	"dead webhook":        {api: answers{hooks: hook}, want: "error: the validating webhook policy"},
 	"living webhook":      {api: answers{hooks: hook, "endpointslices": ready}},
 	"webhook outside":     {api: answers{hooks: hook, "services": `{"metadata": {"name": "s"}, "spec": {"externalName": "x"}}`}},
@@ -210,7 +220,8 @@ func TestFindings(t *testing.T) {
 			c.change(ob)
 		}
 		r := Run(t.Context(), ob, release.Target{Kubernetes: cmp.Or(c.to, "v1.35.4"), Etcd: "3.7.1"},
-			Sources{Get: c.api.get, On: c.api.on, Hash: c.api.hash, Place: func(path string) string { return "line of " + path }})
+			Sources{DryRunEviction: c.api.evict, Get: c.api.get,
+				On: c.api.on, Hash: c.api.hash, Place: func(path string) string { return "line of " + path }})
 		if len(r.Findings) != min(1, len(c.want)) || !strings.Contains(r.Text(), "\n"+c.want) {
 			t.Errorf("%s: want %q, got\n%s", name, c.want, r.Text())
 		}

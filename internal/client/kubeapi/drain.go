@@ -6,12 +6,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // A node that leaves says so in annotations. The first also says whose the
@@ -108,30 +111,55 @@ func (c *Client) GiveUpDrain(ctx context.Context, node string) error {
 // Evict asks for a pod to end, as its disruption budgets allow it; held is why
 // they do not allow it now. That it is gone is fine.
 func (c *Client) Evict(ctx context.Context, p Pod) (held string, err error) {
+	refusal, err := c.evict(ctx, p, nil)
+	return refusal.Reason, err
+}
+
+// Refusal is why the API server does not evict a pod. It is zero if it does.
+type Refusal struct {
+	Reason    string
+	Temporary bool // the server suggests to try again
+}
+
+// DryRunEviction asks whether the API server would evict a pod now. It changes nothing.
+func (c *Client) DryRunEviction(ctx context.Context, p Pod) (Refusal, error) {
+	return c.evict(ctx, p, &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}})
+}
+
+func (c *Client) evict(ctx context.Context, p Pod, options *metav1.DeleteOptions) (Refusal, error) {
 	body, err := json.Marshal(&policyv1.Eviction{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "policy/v1", Kind: "Eviction"},
-		ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name},
+		TypeMeta:      metav1.TypeMeta{APIVersion: "policy/v1", Kind: "Eviction"},
+		ObjectMeta:    metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name},
+		DeleteOptions: options,
 	})
 	if err != nil {
-		return "", fmt.Errorf("write the eviction of %s: %w", p, err)
+		return Refusal{}, fmt.Errorf("write the eviction of %s: %w", p, err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	// No retries of the client's: "too many" is an answer here.
-	err = c.Rest.Post().AbsPath("/api/v1/namespaces/" + p.Namespace + "/pods/" + p.Name + "/eviction").MaxRetries(0).Body(body).Do(ctx).Error()
-	var status *apierrors.StatusError
+	request := c.Rest.Post().AbsPath("/api/v1/namespaces/" + p.Namespace + "/pods/" + p.Name + "/eviction").MaxRetries(0).Body(body)
+	if options != nil {
+		request.Param("dryRun", metav1.DryRunAll) // admission webhooks see only this one
+	}
+	err = request.Do(ctx).Error()
+	status, answered := errors.AsType[*apierrors.StatusError](err)
 	switch {
 	case err == nil, apierrors.IsNotFound(err):
-		return "", nil
-	case errors.As(err, &status) && (apierrors.IsTooManyRequests(err) || apierrors.IsForbidden(err) || apierrors.IsInternalError(err)):
-		// Also several budgets for one pod (500), and a namespace that ends (403).
-		why := []string{status.ErrStatus.Message}
-		if d := status.ErrStatus.Details; d != nil {
-			for _, cause := range d.Causes {
-				why = append(why, cause.Message)
-			}
-		}
-		return strings.Join(why, " "), nil
+		return Refusal{}, nil
+	case !answered || !slices.Contains(refusals, status.ErrStatus.Code):
+		return Refusal{}, c.failed("evict "+p.String(), err)
 	}
-	return "", c.failed("evict "+p.String(), err)
+	why := []string{status.ErrStatus.Message}
+	if d := status.ErrStatus.Details; d != nil {
+		for _, cause := range d.Causes {
+			why = lists.Add(why, cause.Message)
+		}
+	}
+	return Refusal{Reason: strings.Join(why, " "),
+		Temporary: apierrors.IsTooManyRequests(err) || apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause)}, nil
 }
+
+// refusals are the status codes of a webhook (400), a terminating namespace (403), an admission policy (422), a budget (429),
+// and of several budgets for one pod (500).
+var refusals = []int32{400, 403, 422, 429, 500}

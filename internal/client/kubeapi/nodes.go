@@ -32,6 +32,7 @@ type NodeStatus struct {
 	Labels        map[string]string
 	Taints        []corev1.Taint
 	Leaving       bool // quorate has cordoned it, since it leaves
+	Cordoned      bool // somebody else has, so it stays unschedulable
 	GivenUp       bool // its drain was given up
 
 	Settings string // its annotation; see NodeSettings
@@ -58,6 +59,7 @@ func StatusOf(n corev1.Node) NodeStatus {
 	s := NodeStatus{Name: n.Name, Unschedulable: n.Spec.Unschedulable, PodCIDR: n.Spec.PodCIDR, Since: n.CreationTimestamp.Time,
 		Version: n.Status.NodeInfo.KubeletVersion, Labels: n.Labels, Taints: n.Spec.Taints, Settings: n.Annotations[settingsKey]}
 	s.Leaving, s.GivenUp = n.Annotations[leavingKey] != "", n.Annotations[givenUpKey] != ""
+	s.Cordoned = s.Unschedulable && n.Annotations[leavingKey] != byUs
 	if s.Ready = ready(n); !s.Ready {
 		s.Why = unready(n)
 	}

@@ -89,6 +89,9 @@ func toNode(v reflect.Value) *yaml.Node {
 		}
 		return n
 	case reflect.String:
+		if n, is := IntOrPercent(v.String()).number(); is && v.Type() == reflect.TypeFor[IntOrPercent]() {
+			return scalar("!!int", strconv.Itoa(n))
+		}
 		return scalar("!!str", v.String())
 	case reflect.Bool:
 		return scalar("!!bool", strconv.FormatBool(v.Bool()))

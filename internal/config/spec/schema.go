@@ -71,6 +71,10 @@ func schemaOf(t reflect.Type, docs map[string]string) object {
 			return object{"oneOf": []object{{"type": "string"}, {"type": "array", "items": object{"type": "string"}}}}
 		}
 		return object{"type": "array", "items": schemaOf(t.Elem(), docs)}
+	case reflect.String:
+		if t == reflect.TypeFor[IntOrPercent]() {
+			return object{"oneOf": []object{{"type": "integer"}, {"type": "string", "pattern": "^[0-9]+%$"}}}
+		}
 	case reflect.Bool:
 		return object{"type": "boolean"}
 	case reflect.Int:

@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // mostBatches keeps the plan of a large cluster short enough to be made and read.
@@ -14,7 +15,13 @@ const mostBatches = 100
 
 // Batch is how many workers are drained at a time for an upgrade.
 func (s Spec) Batch() int {
-	return max(s.Upgrade.MaxUnavailable, (len(s.Hosts)+mostBatches-1)/mostBatches)
+	n, _ := s.maxUnavailable()
+	return max(n, (len(s.Hosts)+mostBatches-1)/mostBatches)
+}
+
+func (s Spec) maxUnavailable() (n int, valid bool) {
+	workers := lists.Where(s.Hosts, func(h Host) bool { return slices.Contains(h.Roles, RoleWorker) })
+	return s.Upgrade.MaxUnavailable.of(len(workers))
 }
 
 // At is the file with the versions of a stop on the way to its own.
@@ -49,8 +56,11 @@ func judgeVersions(r *report, c *Cluster) {
 			judgeVersion(r, fmt.Sprintf("spec.upgrade.through[%d]", i), stop)
 		}
 	}
-	if least := c.Spec.Batch(); up.MaxUnavailable != 0 && up.MaxUnavailable < least {
-		r.bad("spec.upgrade.maxUnavailable", fmt.Sprintf("%d or more", least), "%d is less than 1%% of the hosts", up.MaxUnavailable)
+	const key = "spec.upgrade.maxUnavailable"
+	if n, valid := c.Spec.maxUnavailable(); !valid {
+		r.bad(key, "a whole number, or a percentage from 1% to 100%", "%s is neither", shown(string(up.MaxUnavailable)))
+	} else if least := c.Spec.Batch(); n != 0 && n < least {
+		r.bad(key, fmt.Sprintf("%d or more", least), "%d is less than 1%% of the hosts", n)
 	}
 }
 
@@ -82,8 +92,8 @@ type Upgrade struct {
 	// The intermediate versions for an upgrade across several minor versions, such as v1.35.4. For a minor version that is not
 	// listed, quorate uses the newest patch release that it knows.
 	Through []string `json:"through,omitempty"`
-	// How many workers have their kubelet upgraded at a time. By default 1% of them, rounded up.
-	MaxUnavailable int `json:"maxUnavailable,omitempty"`
+	// How many workers have their kubelet upgraded at a time: a number, or a percentage such as 20%, rounded up. By default 1%.
+	MaxUnavailable IntOrPercent `json:"maxUnavailable,omitempty"`
 	// Whether to drain a node before its kubelet changes minor version. With false, pods stay on the node and may restart
 	// there.
 	Drain *bool `json:"drain,omitempty" default:"true"`

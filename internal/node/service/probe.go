@@ -19,6 +19,11 @@ var (
 	askProbe string
 )
 
+// OverridesScript prints the files that may override the definitions of services. It follows ProbeScript.
+//
+//go:embed overrides.sh
+var OverridesScript string
+
 // readStamps prints the stamps of the processes that both have found, and the
 // members of etcd that API servers ask.
 const readStamps = `frame "stamps"; [ -n "$environs$cmdlines" ] &&

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/check/upgrade"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/recovery"
@@ -64,7 +65,11 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 
 // Check runs the safety checks on a plan that leads to some versions. Errors block the plan.
 func (o Operation) Check(ctx context.Context, ob *observe.Observation, p plan.Plan, to artifact.Versions) *Change {
+	p.Blocked = append(p.Blocked, overridden(ob, p)...)
 	o.holdUpgrade(ctx, ob, &p, to)
+	if len(p.Blocked) == 0 && len(p.Stages) > 0 {
+		upgrade.PlannedDrains(ctx, ob, &p, o.sources(ob), o.Engine.ForceDrain)
+	}
 	r, warnings := o.Preflight(ob).Before(ctx, &p, o.IgnoreHostChecks, o.MeasureDisks)
 	return &Change{Seen: ob, Warnings: warnings, op: o, plan: p,
 		watchDNS: slices.ContainsFunc(r.Findings, func(f finding.Finding) bool { return f.Check == "resolv" })}

@@ -7,6 +7,7 @@ import (
 	"quorate.dev/quorate/internal/check/preflight"
 	"quorate.dev/quorate/internal/check/upgrade"
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -26,7 +27,18 @@ func (o Operation) Preflight(ob *observe.Observation) preflight.Cluster {
 // CheckUpgrade runs the pre-upgrade checks for some versions.
 func (o Operation) CheckUpgrade(ctx context.Context, ob *observe.Observation, v artifact.Versions) upgrade.Report {
 	to := release.Target{Kubernetes: v.Next().Kubernetes, Etcd: v.Etcd}
-	return upgrade.Run(ctx, ob, to, upgrade.Sources{
+	return upgrade.Run(ctx, ob, to, o.sources(ob))
+}
+
+func (o Operation) sources(ob *observe.Observation) upgrade.Sources {
+	return upgrade.Sources{
+		DryRunEviction: func(ctx context.Context, on model.HostID, p kubeapi.Pod) (kubeapi.Refusal, error) {
+			c, err := o.Engine.APIOn(ctx, ob, on)
+			if err != nil {
+				return kubeapi.Refusal{}, err
+			}
+			return c.DryRunEviction(ctx, p)
+		},
 		Get: func(ctx context.Context, on model.HostID, path string, params map[string]string) ([]byte, error) {
 			c, err := o.Engine.APIOn(ctx, ob, on)
 			if err != nil {
@@ -41,7 +53,7 @@ func (o Operation) CheckUpgrade(ctx context.Context, ob *observe.Observation, v 
 			}
 			return c.Hash(ctx, revision)
 		},
-		On: func(id model.HostID) host.Host { return o.Hosts[id] }, Place: o.Place})
+		On: func(id model.HostID) host.Host { return o.Hosts[id] }, Place: o.Place}
 }
 
 // holdUpgrade adds the findings of the pre-upgrade checks to a plan that starts an upgrade.

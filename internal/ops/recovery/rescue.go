@@ -49,6 +49,11 @@ func (r Request) Refuse(ob *observe.Observation) error {
 	case ob.Have.Quorum("") && !r.Whole:
 		return fmt.Errorf("%w: etcd has quorum; `%s` repairs other problems; to restore an earlier state, run: %s SNAPSHOT", ErrRefused,
 			r.Command("apply"), r.Command("etcd restore"))
+	case ob.Have.ControlPlaneLost() != nil:
+		return fmt.Errorf("%w: %w", ErrRefused, ob.Have.ControlPlaneLost())
+	case !ob.Have.Bootstrapped() && (r.Snapshot != "" || ob.Have.CAsCreated.Is(true)):
+		return fmt.Errorf("%w: etcd has never run on these hosts, and quorate cannot yet restore a snapshot onto new or reinstalled hosts; "+
+			"put a control plane node that still has its disk back in the file", ErrRefused)
 	case !ob.Have.Bootstrapped():
 		return fmt.Errorf("%w: this cluster has no etcd yet; `%s` creates it", ErrRefused, r.Command("apply"))
 	case len(docker) > 0:
@@ -63,6 +68,8 @@ func (r Request) Refuse(ob *observe.Observation) error {
 		return fmt.Errorf("%w: %s could not be queried and may still be serving: `%s` shows why; fix that first, or choose a host with --host",
 			ErrRefused,
 			model.Join(barred(ob.Have), ", "), r.Command("status"))
+	case r.Snapshot == "" && ob.Have.OnlyDamagedData():
+		return fmt.Errorf("%w: etcd's data is damaged on every host that has any; %s", ErrRefused, ob.RestoreAdvice(r.Command))
 	case r.Host == "" && r.Snapshot == "" && !ob.Have.QuorumLost():
 		return fmt.Errorf("%w: a majority of etcd members are reachable and have their data: `%s` starts them without losing anything; "+
 			"if they do not start, choose one of them with --host", ErrRefused, r.Command("apply"))
@@ -130,6 +137,9 @@ func (r Request) chooseMember(found Survey) (do goal.Recovery, err error) {
 	case r.Host == "" && len(found.clusters()) > 1:
 		return do, fmt.Errorf("%w: the hosts hold data from different etcd clusters (%s); check `%s`, and choose one with --host",
 			ErrRefused, strings.Join(found.clusters(), ", "), r.Command("status"))
+	case found.damage(at) != "":
+		return do, fmt.Errorf("%w: etcd's data on %s is damaged (%s); choose another host with --host, or %s", ErrRefused, at,
+			found.damage(at), found.ob.RestoreAdvice(r.Command))
 	case !ok:
 		return do, fmt.Errorf("%w: no reachable host has etcd data: bring one back, or run `%s --from-snapshot HOST:PATH` (snapshots are "+
 			"stored in %s)",
@@ -158,6 +168,9 @@ func (r Request) chooseSnapshot(ctx context.Context, found Survey) (do goal.Reco
 	}
 	if name == "" {
 		for _, id := range found.ob.Have.Critical() {
+			if name == "" && found.etcdHost(id) {
+				name = string(id) // if none is usable, the error says why this one is not
+			}
 			if _, err := found.usable(string(id)); err == nil {
 				name = string(id)
 				break

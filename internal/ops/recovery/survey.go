@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -24,7 +25,19 @@ type Survey struct {
 // Inspect reads what lies on the disks of the hosts that answered.
 func Inspect(ctx context.Context, e *engine.Engine, ob *observe.Observation, hosts map[model.HostID]host.Host) Survey {
 	data, errs := e.Survey(ctx, ob)
+	for id, d := range data {
+		d.Problem = cmp.Or(ob.Facts[id].EtcdDamage, d.Problem)
+		data[id] = d
+	}
 	return Survey{ob, data, errs, hosts}
+}
+
+// damage is the evidence that a host's database is corrupt; "" if there is none. A corrupt log is not: the database is then used alone.
+func (s Survey) damage(id model.HostID) string {
+	if damage := etcd.Damage(s.data[id].Problem); !etcd.OfLog(damage) {
+		return damage
+	}
+	return ""
 }
 
 func (s Survey) etcdHost(id model.HostID) bool {

@@ -210,6 +210,9 @@ func (s *Status) health(c model.Cluster) {
 		s.Tolerance = "nothing is running yet"
 		return
 	}
+	if err := c.ControlPlaneLost(); err != nil {
+		s.problem("%v", err)
+	}
 	for _, cause := range c.Partitions() {
 		s.problem("%s: %s", cause.Host, cause)
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
@@ -55,6 +56,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 		c.Put(id, h)
 	}
 	c.MissingKeys, c.ExpiredCA = missingKeys(g, o.Shared), expiredCA(o.Shared, now)
+	c.JoinedWorkers = o.joinedWorkers(g)
 	c.Published = o.API.published(c.CAsCreated)
 	o.held(g, &c)
 	o.fixedClients(g, &c)
@@ -97,10 +99,11 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	h.Keys = model.Is(keys.state(want.Node, id, f))
 	h.Certs = certs(want, keys, f, now)
 	h.Etcd.Data, h.Etcd.Bootstrapped = model.Is(f.Data), model.Is(f.Bootstrapped) // data alone: it may be a bootstrap that was cut short
-	if etcd := want.Services[model.Etcd]; etcd != nil && etcd.Made != nil && (f.EtcdHealth || f.Services[model.APIServer].Manifest != "") {
+	if s := want.Services[model.Etcd]; s != nil && s.Made != nil && (f.EtcdHealth || f.Services[model.APIServer].Manifest != "") {
 		h.Etcd.Bootstrapped = model.Is(true) // an API server is installed only once etcd has quorum
 	}
-	h.Etcd.DataLost = f.EtcdDataLost && f.Data
+	damaged := f.EtcdDamage != "" && !o.recoveryState(id, f).InPlace
+	h.Etcd.DataLost, h.Etcd.Damaged = f.EtcdDataLost && f.Data || damaged, damaged && !etcd.OfLog(f.EtcdDamage)
 	h.Etcd.Fenced, h.Etcd.Superseded = o.HostsAt(g, f.Fence), model.SetOf(f.SupersededIDs()...)
 	h.Etcd.Recovery = o.recoveryState(id, f)
 	h.Etcd.Healthy = model.Is(f.EtcdHealth || f.EtcdLocal && o.Etcd.Learners[id])

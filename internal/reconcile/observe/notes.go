@@ -23,7 +23,9 @@ func (o *Observation) Notes() []string {
 }
 
 // ChangeNotes are more of them, for a plan that has steps.
-func (o *Observation) ChangeNotes() []string { return append(o.wayBack(), o.tunnels()...) }
+func (o *Observation) ChangeNotes() []string {
+	return slices.Concat(o.wayBack(), o.tunnels(), o.emptyEtcd())
+}
 
 // stayBehind says who is told to use a former endpoint where no step leads clients over: a
 // load balancer of somebody else's, in front of hosts that others have set up.

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/util/finding"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -42,7 +43,7 @@ func obstacle(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) st
 }
 
 // occupied is what others have put on a machine that quorate is to set up.
-func occupied(g *goal.Goal, _ *Observation, id model.HostID, f inspect.Facts) string {
+func occupied(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
 	if g.Layout.Origins.Cloned(model.Kubelet) && f.Marker != "" { // what is on it came from the cluster's other hosts
 		return ""
 	}
@@ -53,7 +54,7 @@ func occupied(g *goal.Goal, _ *Observation, id model.HostID, f inspect.Facts) st
 		return fmt.Sprintf("it has components that quorate did not install: %s; remove them first, or choose another host",
 			strings.Join(f.Foreign, ", "))
 	}
-	if why := runtimeOf(g, g.Hosts[id], id, f); why != "" {
+	if why := runtimeOf(g, o, g.Hosts[id], id, f); why != "" {
 		return why
 	}
 	if f.Marker == "" && f.Data {
@@ -105,14 +106,15 @@ func inTheWay(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f ins
 	}
 	if a, err := netip.ParseAddr(h.Node.Address); err == nil && !slices.Contains(f.Addresses, a.String()) {
 		if has := strings.Join(f.Addresses, ", "); f.Marker != "" {
-			note("it was set up with the address %s, which it no longer has (it has %s); restore that address, or %s", h.Node.Address, has,
-				anew(id, "its new address"))
+			note("it was set up with the address %s, which it no longer has (it has %s); restore that address%s", h.Node.Address, has,
+				orReplace(o, id, f, "with its new address"))
 		} else {
 			note("it does not have the address %s (it has %s); correct internalAddress in the file", h.Node.Address, has)
 		}
 	}
 	network := lists.Without([]string{unfitNetwork(h, f), noInterface(g, h, f), heldByOthers(g, h, f)}, []string{""})
-	return slices.Concat(whys, network, origins[h.Origin].unready(g, o, id, f), taken(g, h, f))
+	return slices.Concat(whys, network, origins[h.Origin].unready(g, o, id, f), taken(g, h, f),
+		lists.Map(SecondManifests(h, f), finding.Finding.Summary))
 }
 
 // unready is what would keep a machine from becoming a node.
@@ -122,7 +124,8 @@ func unready(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) []s
 		swap = "swap is on, which prevents the kubelet from starting; run `swapoff -a` and remove it from /etc/fstab, or set " +
 			"kubeletConfiguration.failSwapOn: false"
 	}
-	return lists.Without([]string{unheard(g, o, g.Hosts[id], id, f), swap, twin(g, o, id, f, false)}, []string{""})
+	return lists.Without([]string{stoppedMemberMoved(g, o, id, f), unheard(g, o, g.Hosts[id], id, f), swap, twin(g, o, id, f, false)},
+		[]string{""})
 }
 
 // noInterface: who may hold the virtual address must be told on which interface it
@@ -214,17 +217,12 @@ func (o *Observation) SameMachines() (sets [][]model.HostID) {
 	return sets
 }
 
-// anew is how a host changes what cannot be changed in place.
-func anew(id model.HostID, with string) string {
-	return fmt.Sprintf("remove %s from the file and apply, then add it with %s and apply again", id, with)
-}
-
 // stranger finds that a machine is set up as another host of the cluster, or
 // that the cluster knows its name as another machine's.
 func stranger(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
 	if f.MemberName != "" && f.MemberName != string(id) && !g.Layout.Origins.Cloned(model.Etcd) {
-		return fmt.Sprintf("it was set up as %s, and a host cannot be renamed: restore the name %s in the file, or remove it from the file and "+
-			"apply to clean it up, then add it as %s and apply again", f.MemberName, f.MemberName, id)
+		return fmt.Sprintf("it was set up as %s, and a host cannot be renamed: restore the name %s in the file%s", f.MemberName,
+			f.MemberName, orReplace(o, id, f, "as "+string(id)))
 	}
 	if old, other := o.API.Elsewhere[id]; other && f.Marker == "" {
 		return fmt.Sprintf("the cluster knows %s as the machine at %s, but this is a different machine: remove %s from the file and apply to "+
@@ -233,9 +231,7 @@ func stranger(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) st
 	}
 	at, address := peerAddress(o.Etcd.Members[id]), g.Hosts[id].Node.Address
 	if f.Data && at != "" && at != address {
-		return fmt.Sprintf("etcd has it at the address %s, but the file specifies %s, and a member's address cannot change; restore %s, or %s",
-			at,
-			address, at, anew(id, "its new address"))
+		return movedMember(o, id, f, at, address)
 	}
 	return ""
 }

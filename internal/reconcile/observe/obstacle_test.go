@@ -57,8 +57,9 @@ func TestObstacle(t *testing.T) {
 		"somebody's data where none should be": {bare, func(f *inspect.Facts, _ *Observation) { f.Data = true }, []string{"/var/lib/etcd"}},
 	} {
 		f := at.of
-		ob := &Observation{Facts: map[model.HostID]inspect.Facts{}, Etcd: EtcdView{Members: map[model.HostID]etcd.Member{}},
-			API: APIView{Elsewhere: map[model.HostID]string{}}}
+		ob := &Observation{Facts: map[model.HostID]inspect.Facts{"cp3": {EtcdHealth: true}},
+			Etcd: EtcdView{Members: map[model.HostID]etcd.Member{}},
+			API:  APIView{Elsewhere: map[model.HostID]string{}}}
 		if at.change != nil {
 			at.change(&f, ob)
 		}

@@ -16,7 +16,7 @@ import (
 
 // runtimeOf: a container runtime that is there already is used as it is, once the file
 // says so. It does not become quorate's, nor the other way round.
-func runtimeOf(g *goal.Goal, h *goal.Host, id model.HostID, f inspect.Facts) string {
+func runtimeOf(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f inspect.Facts) string {
 	own, at := h.Inputs.OwnRuntime, h.Inputs.Layout
 	wants, there := at.Containerd.Endpoint(), f.Runtimes[at.Unit(model.Containerd)]
 	switch {
@@ -26,15 +26,16 @@ func runtimeOf(g *goal.Goal, h *goal.Host, id model.HostID, f inspect.Facts) str
 		return nameOne(g, f)
 	case !own && (f.Uses != "" || there != ""):
 		wants = cmp.Or(f.Uses, wants)
-		return fmt.Sprintf("it uses its own container runtime, which the file no longer specifies; restore criSocket: %s, or %s", wants,
-			anew(id, "none"))
+		return fmt.Sprintf("it uses its own container runtime, which the file no longer specifies; restore criSocket: %s%s", wants,
+			orReplace(o, id, f, "with none"))
 	case !own:
 		return ""
 	case f.Runtimes["quorate"] != "":
-		return "quorate installed its container runtime, but the file says the host provides one; remove criSocket, or " +
-			anew(id, "its own runtime")
+		return "quorate installed its container runtime, but the file says the host provides one; remove criSocket" +
+			orReplace(o, id, f, "with its own runtime")
 	case f.Uses != "" && f.Uses != wants:
-		return fmt.Sprintf("it uses the container runtime at %s; restore criSocket: %s, or %s", f.Uses, f.Uses, anew(id, "the other runtime"))
+		return fmt.Sprintf("it uses the container runtime at %s; restore criSocket: %s%s", f.Uses, f.Uses,
+			orReplace(o, id, f, "with the other runtime"))
 	case !strings.HasSuffix(there, ".service"): // a socket alone does not tell who runs it
 		unit := at.Unit(model.Containerd)
 		return fmt.Sprintf("the file says it has a container runtime (criSocket: %s), but there is no %s.service; "+

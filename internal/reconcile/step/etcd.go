@@ -55,6 +55,8 @@ func (s Run) etcdReady(c model.Cluster, h model.Host) error {
 		return err
 	}
 	switch {
+	case h.Etcd.Damaged:
+		return errors.New("its etcd data is damaged, so etcd cannot start from it")
 	case h.Etcd.DataLost:
 		return errors.New("part of its write-ahead log is lost, so it cannot restart from its data")
 	case data && member.Is(model.NoMember) && c.Bootstrapped():
@@ -74,6 +76,9 @@ func (s Run) etcdReady(c model.Cluster, h model.Host) error {
 // bootstrapReady: the first members start together, as many of them as can be reached;
 // who comes later is on the list already.
 func (s Run) bootstrapReady(c model.Cluster) error {
+	if err := c.ControlPlaneLost(); err != nil {
+		return plan.OperatorError{Err: err}
+	}
 	total, there := 0, 0
 	var missing []string
 	for _, id := range c.Critical() {

@@ -83,6 +83,9 @@ func (s CopyKeys) Need(c model.Cluster) error {
 		return precond.Operator("it holds the keys of another cluster; reset it with that cluster's file, or remove it from the file")
 	}
 	if _, ok := precond.Anyone(c, precond.HoldsKeys); !ok {
+		if err := c.ControlPlaneLost(); err != nil {
+			return plan.OperatorError{Err: err}
+		}
 		return errors.New("no reachable control plane node holds the cluster's keys")
 	}
 	if err := s.canJoin(c); err != nil {

@@ -176,6 +176,7 @@ func (s SetAside) Effect(c *model.Cluster) {
 			h.Components[model.Etcd].Running = model.Is("") // why it failed goes with its data
 		}
 		h.Etcd.Data, h.Etcd.Bootstrapped, h.Etcd.Healthy, h.Etcd.DataLost = model.Is(false), model.Is(true), model.Is(false), false
+		h.Etcd.Damaged = false
 		stopStale(h)
 	})
 }

@@ -45,6 +45,7 @@ func digest(c model.Cluster) uint64 {
 	}
 	maphash.WriteComparable(&h, c.FixedUnknown)
 	maphash.WriteComparable(&h, c.DNSNodes)
+	maphash.WriteComparable(&h, model.SetOf(c.JoinedWorkers...))
 	maphash.WriteComparable(&h, c.MissingKeys)
 	maphash.WriteComparable(&h, c.ExpiredCA)
 	maphash.WriteComparable(&h, struct {
@@ -63,7 +64,7 @@ func digest(c model.Cluster) uint64 {
 }
 
 func TestDigest(t *testing.T) {
-	if n := reflect.TypeFor[model.Cluster]().NumField(); n != 21 {
+	if n := reflect.TypeFor[model.Cluster]().NumField(); n != 22 {
 		t.Errorf("a cluster has %d fields: digest must know all but its scratch and frozen", n)
 	}
 	c := nothing()

@@ -74,18 +74,19 @@ replay() {
 	$bin/etcd --name "$1" --data-dir $new --force-new-cluster --listen-client-urls https://$IP_LOOPBACK:23790 --advertise-client-urls https://$IP_LOOPBACK:23790 \
 		--listen-peer-urls https://$IP_LOOPBACK:23800 --initial-advertise-peer-urls https://$IP_LOOPBACK:23800 --initial-cluster "$1=https://$IP_LOOPBACK:23800" \
 		--quota-backend-bytes 8589934592 $tls >$new/log 2>&1 &
-	pid=$! i=0
+	pid=$! up=yes left=$((120 + $(stat -c %s $data/member/snap/db) / 4194304)) # a large database takes longer to open
 	until $ctl endpoint health >/dev/null 2>&1; do
-		i=$((i + 1))
-		if ! kill -0 $pid 2>/dev/null || [ $i -gt 120 ]; then break; fi
+		left=$((left - 1))
+		if ! kill -0 $pid 2>/dev/null || [ $left -lt 0 ]; then up= && break; fi
 		sleep 0.5
 	done
-	if $ctl snapshot save "$2" >/dev/null 2>&1 && [ "$(revision "$2")" -ge "$(revision $data/member/snap/db)" ]; then echo snapshot; else
+	# Without a server, etcdctl snapshot save would wait for ever.
+	if [ -n "$up" ] && $ctl snapshot save "$2" >/dev/null 2>&1 && [ "$(revision "$2")" -ge "$(revision $data/member/snap/db)" ]; then echo snapshot; else
 		rm -f "$2"
 		cp $data/member/snap/db "$2"
 		echo bare
 	fi
-	kill $pid 2>/dev/null || true
+	kill -9 $pid 2>/dev/null || true
 	wait $pid 2>/dev/null || true
 	rm -rf $new
 }
@@ -102,6 +103,9 @@ stage() {
 		etcd_stopped
 		from=$copy
 		[ "$(replay "$name" $copy)" = snapshot ] || { skip=--skip-hash-check && echo bare; }
+	fi
+	if [ -n "$skip" ] && ! says=$($bin/etcdutl snapshot status "$from" 2>&1); then
+		die "etcd's database is damaged, so restore a snapshot with quorate etcd restore: $(echo "$says" | grep -v '^{' | head -n 1)"
 	fi
 	mkdir -p $data
 	room $data $(($(stat -c %s "$from") * 2))

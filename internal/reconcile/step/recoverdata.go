@@ -122,6 +122,7 @@ func (s SwapData) Effect(c *model.Cluster) {
 		r.Aside = r.Aside || h.Etcd.Data.Is(true)
 		r.InPlace, r.Staged = true, false
 		h.Etcd.Data, h.Etcd.Bootstrapped, h.Etcd.DataLost = model.Is(true), model.Is(true), false
+		h.Etcd.Damaged = false
 	})
 }
 

@@ -94,6 +94,8 @@ func member(have *model.Host, at on, c model.Cluster) []plan.Step {
 		return nil
 	case m == model.Voter && !data, m == model.Unstarted && !data && have.Etcd.Bootstrapped.Is(true):
 		return []plan.Step{RemoveMember{at, "its data is gone; an empty member must rejoin as a learner"}}
+	case m != model.NoMember && have.Etcd.Damaged:
+		return []plan.Step{RemoveMember{at, "its data is damaged; it rejoins as a learner"}}
 	case m != model.NoMember && have.Etcd.DataLost:
 		return []plan.Step{RemoveMember{at, "part of its write-ahead log is lost; it rejoins as a learner"}}
 	case m == model.NoMember && data:

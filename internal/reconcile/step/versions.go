@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/addon"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Versions change one component after the other, each in the step that restarts it: API
@@ -94,9 +95,13 @@ func makeRoom(have, want model.Cluster) (steps []plan.Step) {
 		return 2*model.Ordinal(!want.IsCritical(id)) + model.Ordinal(id == have.Leader)
 	}
 	slices.SortStableFunc(open, func(a, b model.HostID) int { return late(a) - late(b) })
+	workers := lists.Where(want.Order(), func(id model.HostID) bool {
+		return have.Hosts[id].Roles.Has(model.Worker) && have.Hosts[id].Node.Registered.Is(true)
+	})
+	batch := min(want.Batch, len(workers)-1) // one is left to take the pods
 	turn := append(closed, open...)
 	for i, id := range turn {
-		if i > 0 && (i >= want.Batch || want.IsCritical(id) || want.IsCritical(turn[0])) {
+		if i > 0 && (i >= batch || want.IsCritical(id) || want.IsCritical(turn[0])) {
 			break
 		}
 		if h, at := have.Hosts[id], hostOf(want, id); at.DrainsFirst(have, &h) {

@@ -10,6 +10,8 @@ import (
 
 var upgradeScenes = []scene{
 	{name: "upgrade-batches", made: "cp1 cp2 cp3|w1 w2 w3", file: "cp1 cp2 cp3|w1 w2 w3", batch: 2, then: []string{"upgrade v1.35.2 v1.36.3"}},
+	{name: "upgrade-leaves-one-worker", made: "cp1 cp2 cp3|w1 w2", file: "cp1 cp2 cp3|w1 w2", batch: 2,
+		then: []string{"upgrade v1.35.2 v1.36.3"}},
 	{name: "upgrade-stopped-kubelet", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|", was: steptest.Kubeadm, ways: steptest.Kubeadm,
 		then: []string{"upgrade v1.35.2 v1.36.3", "stopped cp2 kubelet"}, risk: plan.Exposed},
 	{name: "upgrade-adopted", made: "cp1|w1", file: "cp1|w1", was: steptest.KubeadmFixed, ways: steptest.KubeadmFixed, adopted: true,

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
 	"quorate.dev/quorate/internal/client/kubeapi"
 )
 
@@ -57,12 +58,19 @@ func (l *live) drain(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 		}
 		return err
 	})
+	dryRuns(ctx, t, c, web, objects[3].(*policyv1.PodDisruptionBudget))
 	held, err := c.Evict(ctx, web)
 	if err != nil || !strings.Contains(held, "disruption budget") {
 		t.Errorf("held by %q, %v", held, err)
 	}
 	if err := c.Delete(ctx, objects[3:]); err != nil {
 		t.Fatal(err)
+	}
+	if r, err := c.DryRunEviction(ctx, web); err != nil || r.Reason != "" {
+		t.Errorf("a dry run without a budget: %+v, %v", r, err)
+	}
+	if pods, err = c.PodsOn(ctx, "w1"); err != nil || len(pods) != 1 || pods[0].Ending {
+		t.Errorf("after a dry run: %v, %v", pods, err)
 	}
 	l.eventually(t, "the pod may end", func() error {
 		if held, err = c.Evict(ctx, web); err == nil && held != "" {
@@ -120,5 +128,23 @@ func (l *live) cordons(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 		if n := state(); n.Leaving || n.GivenUp || n.Unschedulable != (by == "somebody") {
 			t.Errorf("cordoned by %s, then not leaving: %+v", by, n)
 		}
+	}
+}
+
+// dryRuns: one budget refuses an eviction for now and is named, two refuse it for good.
+func dryRuns(ctx context.Context, t *testing.T, c *kubeapi.Client, pod kubeapi.Pod, budget *policyv1.PodDisruptionBudget) {
+	if r, err := c.DryRunEviction(ctx, pod); err != nil || !r.Temporary || !strings.Contains(r.Reason, "The disruption budget web ") {
+		t.Errorf("one budget: %+v, %v", r, err)
+	}
+	second := budget.DeepCopy()
+	second.Name = "second"
+	if err := c.Apply(ctx, []runtime.Object{second}); err != nil {
+		t.Fatal(err)
+	}
+	if r, err := c.DryRunEviction(ctx, pod); err != nil || r.Temporary || !strings.Contains(r.Reason, "more than one") {
+		t.Errorf("two budgets: %+v, %v", r, err)
+	}
+	if err := c.Delete(ctx, []runtime.Object{second}); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -35,6 +35,7 @@ func (o *Observer) elsewhere(ctx context.Context, out *observe.Observation, shar
 		mu.Lock()
 		defer mu.Unlock()
 		f := out.Facts[id]
+		f.EtcdDamage = ""
 		f.Data, f.Bootstrapped, f.EtcdDataLost = true, true, false // where its data lies is its owner's business
 		f.EtcdLocal, f.EtcdHealth = local, agreed
 		services := map[model.Component]service.State{}

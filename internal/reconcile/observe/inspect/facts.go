@@ -69,10 +69,13 @@ type Facts struct {
 	Binaries         map[string]string // SHA-256 by path, of what can be read there
 	Stored           map[string]string // where that lies in the end, by path
 	Services         map[model.Component]service.State
-	EtcdHealth       bool // a read that a quorum agreed to
-	EtcdLocal        bool // it serves what it has
-	EtcdMute         bool // it runs, and answered nothing on its own host in time
-	EtcdDataLost     bool // it ends because its log is not the one that its peers know
+	EtcdHealth       bool   // a read that a quorum agreed to
+	EtcdLocal        bool   // it serves what it has
+	EtcdMute         bool   // it runs, and answered nothing on its own host in time
+	EtcdDataLost     bool   // it ends because its log is not the one that its peers know
+	EtcdDamage       string // the log line with which it keeps exiting because its data is damaged
+	EtcdSnapshot     string // the newest snapshot on the host; read only while etcd is not running
+	Overrides        [model.NumComponents]Overrides
 	Readyz           bool
 	AtAPI            string            // the address at which the host asks its own API server
 	AtEtcd           string            // and its own member of etcd
@@ -159,8 +162,8 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	for v := range model.NumComponents {
 		f.Services[v] = states[at.Unit(v)]
 	}
-	// One that runs goes on from what it has, whatever its log is said to say.
-	f.EtcdDataLost = line("lost") == "yes" && f.Data && !(f.Up(model.Etcd) && f.Services[model.Etcd].Word == "active")
+	f.dataLoss(line)
+	f.Overrides = readOverrides(frames, at)
 	f.Peers, f.ProxyPeers = peers(frames["sockets"], f.Services[model.Kubelet].PID), peersOf(frames["sockets"], model.KubeProxy.String())
 	f.Listeners, f.Clients = listeners(frames["sockets"], owners(frames["owners"])), clients(frames["sockets"])
 	if sec, err := strconv.ParseFloat(line("now"), 64); err == nil {

@@ -34,6 +34,7 @@ func script(at layout.Layout) string {
 		written = service.UnitFiles + "unit_files $UNIT_ETCD.service\n"
 	}
 	text := strings.Replace(probeText, "# @SERVICES@\n", written+service.Where(at)+service.ProbeScript(component.Watched(at), askName), 1)
+	text = strings.Replace(text, "# @OVERRIDES@\n", service.OverridesScript, 1)
 	text = strings.Replace(text, "@ROTATION@", component.HAProxyServers(at), 1)
 	text = strings.Replace(text, "@IMAGES@", component.ListImages(at), 1)
 	text = service.DigestScript + text

@@ -58,6 +58,7 @@ frame "programs"; digests "$@"
 frame "brought"; for f in $AT_VERSIONS/*; do [ ! -s "$f" ] || echo "$f"; done # also those that no service uses yet
 frame "stored"; [ $# = 0 ] || { printf '%s\n' "$@"; readlink -f -- "$@"; }
 # @SERVICES@
+# @OVERRIDES@
 # Container runtimes ($RUNTIMES: UNIT:SOCKET), by their units, or by their sockets where nothing is ours. One beside ours counts only
 # while it listens. Some name their socket by the older path.
 frame "runtimes"; k=; [ -e $AT_MARKER ] || k=$(ss -Hxl 2>/dev/null)
@@ -98,6 +99,17 @@ frame "replaced"; [ -d $AT_ETCD_DATA/.quorate-old/member ] && echo yes
 # The member cannot go on from what it has: its log is not the one that its peers know.
 frame "lost"
 is_active $UNIT_ETCD || { [ -d $AT_ETCD_DATA/member ] && recent_log $UNIT_ETCD | grep -qF 'Was the raft log corrupted, truncated, or lost' && echo yes; }
+# The last fatal line since etcd last opened its database, and the newest snapshot.
+if ! is_active $UNIT_ETCD && [ -d $AT_ETCD_DATA/member ]; then
+	frame "etcd-fatal"
+	if [ -e "$AT_MANIFESTS/$UNIT_ETCD.yaml" ]; then
+		ls -t $AT_POD_LOGS/kube-system_$UNIT_ETCD-*/*/*.log | head -n 1 | xargs -r tail -n 1000 | cut -d ' ' -f 4-
+	else
+		timeout 5 journalctl -q -u $UNIT_ETCD -n 1000 -o cat --no-pager
+	fi 2>/dev/null | awk '/"msg":"starting etcd server"/ { l = "" }
+		/^(panic: |unexpected fault address|flag provided)|"level":"(fatal|panic)"/ { l = $0 } END { print substr(l, 1, 1000) }'
+	frame "etcd-snapshot"; ls -t $AT_SNAPSHOTS/*.db 2>/dev/null | head -n 1
+fi
 R=
 frame "readyz"; is_up $UNIT_API_SERVER && { R=$(said $UNIT_API_SERVER.1); echo "$R"; [ "$R" = ok ] || ! is_active $UNIT_API_SERVER || serves=; }
 # The certificate that it shows: is it good for the endpoint's name?

@@ -1,0 +1,110 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/klog/v2"
+
+	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/plain"
+)
+
+// PlannedDrains checks the drains of a plan against the pods in the cluster. A stage that evicts pods which no other node
+// can run is an outage. The removal of a node whose pods cannot be evicted is blocked, unless drains are forced; for an
+// upgrade, Run has checked that.
+func PlannedDrains(ctx context.Context, ob *observe.Observation, p *plan.Plan, from Sources, force bool) {
+	serving := ob.Have.Serving()
+	if len(serving) == 0 || !slices.ContainsFunc(p.Stages, func(st plan.Stage) bool { return len(drainsOf(st)) > 0 }) {
+		return
+	}
+	l := &checker{Sources: from, ob: ob}
+	pods, err := kubeapi.List(ctx, l.from(serving[0]), "/api/v1/pods", nil, func(p corev1.Pod) bool {
+		return kubeapi.Movable(&p) && p.DeletionTimestamp == nil
+	})
+	var removed []corev1.Pod
+	var removal plan.About
+	for i := range p.Stages {
+		st := &p.Stages[i]
+		for _, drain := range drainsOf(*st) {
+			evicted := lists.Where(pods, func(p corev1.Pod) bool { return p.Spec.NodeName == string(drain.Host) })
+			if why := stranded(ob, st.After, evicted); why != "" {
+				st.Risk, st.Reasons = plan.Outage, append(slices.Clone(st.Reasons), fmt.Sprintf("OUTAGE: once %s is drained, %s", drain.Host, why))
+			}
+			if p.Last().Hosts[drain.Host].Roles == 0 && ob.API.Nodes[drain.Host].Ready {
+				removed, removal = append(removed, evicted...), drain
+			}
+		}
+	}
+	if err == nil && len(removed) > 0 {
+		err = l.evictions(ctx, serving[0], removed)
+	}
+	l.unless(DrainCheck, err)
+	for _, f := range l.Findings {
+		if f.Blocks(nil) && !force {
+			p.Blocked = append(p.Blocked, plan.Refused{Step: removal, Err: errors.New(f.Summary())})
+		} else {
+			p.Notes = append(p.Notes, f.Summary())
+		}
+	}
+}
+
+func drainsOf(st plan.Stage) []plan.About {
+	return lists.Where(lists.Map(st.Steps, plan.Step.About), func(a plan.About) bool { return a.Kind == "drain" })
+}
+
+// stranded names the pods that no node of the cluster would accept, and why; "" if there are none.
+func stranded(ob *observe.Observation, c model.Cluster, pods []corev1.Pod) string {
+	var names, reasons []string
+	ids := c.IDs()
+	for _, p := range pods {
+		if slices.ContainsFunc(ids, func(id model.HostID) bool { return c.Hosts[id].Node.Registered.Is(true) && rejects(ob, c, id, p) == "" }) {
+			continue
+		}
+		if names = append(names, p.Namespace+"/"+p.Name); reasons != nil {
+			continue
+		}
+		for _, id := range lists.Where(ids, func(id model.HostID) bool { return c.Hosts[id].Node.Registered.Is(true) }) {
+			reasons = append(reasons, string(id)+" "+rejects(ob, c, id, p))
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return plain.Line(fmt.Sprintf("no node can run %s (%s)", some(names), some(reasons)))
+}
+
+// rejects says why a node would not accept a pod in a planned state. Resources and affinities are not considered.
+func rejects(ob *observe.Observation, c model.Cluster, id model.HostID, p corev1.Pod) string {
+	h := c.Hosts[id]
+	n, exists := ob.API.Nodes[id]
+	switch {
+	case h.Node.Drained.Is(true) || h.Roles == 0 && !h.Unlisted:
+		return "is being drained"
+	case n.Cordoned:
+		return "is cordoned"
+	case exists && !h.Node.Ready.Is(true):
+		return "is not Ready"
+	}
+	taints := n.Taints
+	if !exists {
+		if taints = ob.Goal.NodeSettings(id).Taints; !h.Roles.Has(model.Worker) {
+			taints = append(taints, corev1.Taint{Key: kubeapi.ControlPlaneLabel, Effect: corev1.TaintEffectNoSchedule})
+		}
+	}
+	for _, t := range taints {
+		judged := t.Key == corev1.TaintNodeUnschedulable || t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable
+		tolerates := func(by corev1.Toleration) bool { return by.ToleratesTaint(klog.Background(), &t, true) }
+		if !judged && t.Effect != corev1.TaintEffectPreferNoSchedule && !slices.ContainsFunc(p.Spec.Tolerations, tolerates) {
+			return "has the taint " + t.ToString()
+		}
+	}
+	return ""
+}

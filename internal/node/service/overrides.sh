@@ -1,0 +1,17 @@
+# What may override the definitions of $SERVICES. The kubelet reads every file whose name does not start with a dot.
+i=0
+for f in "$AT_MANIFESTS"/*; do
+	[ -f "$f" ] || continue
+	n=${f##*/}
+	case " $SERVICES " in *" ${n%.yaml} "*) [ "$n" = "${n%.yaml}" ] || continue ;; esac
+	i=$((i + 1))
+	frame "other-manifest $i"; echo "$f"; head -c 262144 "$f"
+done
+# Drop-ins in systemd's order of precedence, each with the number of its ExecStart lines.
+frame "drop-ins"; set --
+for n in $SERVICES; do
+	for d in "${AT_UNITS%/systemd/system}" /run /usr/local/lib /usr/lib /lib; do
+		for f in "$d/systemd/system/$n.service.d"/*.conf; do [ ! -e "$f" ] || set -- "$@" "$f"; done
+	done
+done
+[ $# = 0 ] || grep -Hcs '^[[:space:]]*ExecStart[[:space:]]*=' "$@"

@@ -1,0 +1,38 @@
+package observe
+
+import (
+	"fmt"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// joinedWorkers leaves out hosts whose kubelet may start before etcd does.
+func (o *Observation) joinedWorkers(g *goal.Goal) []model.HostID {
+	return lists.Where(o.IDs(), func(id model.HostID) bool {
+		f := o.Facts[id]
+		return g.Want.Hosts[id].Roles == model.Worker && f.Marker == g.Want.Name && f.KubeletCert != nil
+	})
+}
+
+// emptyEtcd warns of a bootstrap with existing keys. That is either a resumed creation, or keys that were copied from a backup.
+func (o *Observation) emptyEtcd() []string {
+	if o.Shared == nil || o.Have.Bootstrapped() || o.Have.ControlPlaneLost() != nil {
+		return nil
+	}
+	return []string{"the hosts have a cluster's keys, but no etcd data, so this plan creates an EMPTY cluster with those keys. " +
+		"That is expected after an interrupted creation; it does not restore a cluster that was lost"}
+}
+
+// RestoreAdvice is how to restore a snapshot, with the newest that a host with damaged data has. command spells a command.
+func (o *Observation) RestoreAdvice(command func(string) string) string {
+	for _, id := range o.IDs() {
+		if f := o.Facts[id]; f.EtcdDamage != "" && f.EtcdSnapshot != "" {
+			return fmt.Sprintf("restore a snapshot: `%s %s:%s` (`%s` shows others)", command("etcd restore"), id, f.EtcdSnapshot,
+				command("etcd snapshot list"))
+		}
+	}
+	return fmt.Sprintf("restore a snapshot: `%s SNAPSHOT` (`%s` shows those on the hosts)", command("etcd restore"),
+		command("etcd snapshot list"))
+}
