@@ -10,14 +10,18 @@ import (
 )
 
 // asksOrigin finds a line that depends on who set up a cluster, a host or a component, however it asks.
-var asksOrigin = regexp.MustCompile(`\.Origins\b(\(\))?[.[]|\.(Found|IsFound|AdoptedNode|Origin|EtcdOrigin)\(|\.Adopted [!=]= nil|\.EtcdUnit\b|` +
-	`\.Is\(service\.AsFound|model\.(OwnUnits|OwnPods|FoundPods|FoundUnits|Elsewhere)\b`)
+var asksOrigin = regexp.MustCompile(strings.Join([]string{
+	`\.Origins\b(\(\))?[.[]|model\.(OwnUnits|OwnPods|FoundPods|FoundUnits|Elsewhere)\b|\.Adopted( [!=]= nil|; )`,
+	// Methods, fields and constants that stand for an origin.
+	`\.(IsFound|AdoptedNode|OwnOrigin|LogsInTo|LeavesEtcd|AwaitsMark)\(|\.(Found|EtcdUnit|NoEtcdCAKey|Untouched|removes)\b`,
+	`[!=]= (\w+\.)?(FromKubeadm|FromUnits|FlavourKubeadm|AdoptedProxy)\b|\.[A-Z]\w*\.Is\(service\.AsFound`,
+}, "|"))
 
 // knowsOrigins are the packages that read an origin off a cluster, and the tests' model of one.
 var knowsOrigins = regexp.MustCompile(`^internal/(ops/adopt|reconcile/step/steptest)/`)
 
 // mostAsks may fall, and never rise.
-const mostAsks = 280
+const mostAsks = 278
 
 func TestFewAskWhoMadeIt(t *testing.T) {
 	var asks []string

@@ -56,10 +56,7 @@ Exits with 1 if an automated check fails or a host could not be queried, otherwi
 }
 
 func (s *session) targets() (out []cis.Target) {
-	for _, h := range s.file.Spec.Hosts {
-		if !s.file.Spec.LogsInTo(h.Name) { // nobody logs in there
-			continue
-		}
+	for _, h := range s.file.Spec.SSHHosts() {
 		id := model.HostID(h.Name)
 		t := cis.Target{ID: id, Host: s.hosts[id]}
 		if h.Has(spec.RoleControlPlane) {

@@ -127,10 +127,7 @@ func (s *session) stale(ctx context.Context, ob *observe.Observation, gone map[s
 		all, notAsked = append(all, seen...), append(notAsked, not...)
 	}
 	var hosts []host.Host
-	for _, h := range s.file.Spec.Hosts {
-		if !s.file.Spec.LogsInTo(h.Name) {
-			continue
-		}
+	for _, h := range s.file.Spec.SSHHosts() {
 		if err := ob.Facts[model.HostID(h.Name)].Err; err != nil {
 			notAsked = append(notAsked, err.Error())
 			continue

@@ -78,10 +78,7 @@ func (of Cluster) targets() (out []Target) {
 	ob, file := of.Seen, of.Seen.Goal.File
 	lb, port := file.Spec.LoadBalancer, file.EndpointPort()
 	_, plugins := file.Spec.KubeletConfiguration["volumePluginDir"]
-	for _, h := range file.Spec.Hosts {
-		if !file.Spec.LogsInTo(h.Name) {
-			continue
-		}
+	for _, h := range file.Spec.SSHHosts() {
 		id := model.HostID(h.Name)
 		f, to := ob.Facts[id], ob.Goal.Hosts[id]
 		own := !to.Origin.Found()

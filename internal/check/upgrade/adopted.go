@@ -31,8 +31,8 @@ func (l *checker) found() {
 			case want == nil || !is.Installed || l.ob.Goal.Want.Hosts[id].Pinned != "":
 			case want.Made != nil && (v != model.Etcd || is.Version != l.etcd):
 				l.pod(id, v, is, want)
-			case want.Untouched && strings.HasPrefix(v.String(), "kube") && is.Version != l.To,
-				want.Untouched && v == model.Etcd && want.Version != "" && is.Version != l.etcd:
+			case !want.Untouched:
+			case strings.HasPrefix(v.String(), "kube") && is.Version != l.To, v == model.Etcd && want.Version != "" && is.Version != l.etcd:
 				l.unit(id, v, is)
 			}
 		}

@@ -12,9 +12,11 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 //go:embed fault.sh
@@ -149,13 +151,7 @@ func (r *Runner) undo(ctx context.Context, ids []model.HostID) (did []string, er
 
 // Undo ends what any drill has left on hosts and in the cluster, and says what it found.
 func (r *Runner) Undo(ctx context.Context) (did []string, err error) {
-	var ids []model.HostID
-	for _, h := range r.File.Spec.Hosts {
-		if r.File.Spec.LogsInTo(h.Name) {
-			ids = append(ids, model.HostID(h.Name))
-		}
-	}
-	did, err = r.undo(ctx, ids)
+	did, err = r.undo(ctx, lists.Map(r.File.Spec.SSHHosts(), func(h spec.Host) model.HostID { return model.HostID(h.Name) }))
 	n, left := r.Cleanup(ctx)
 	if n > 0 {
 		did = append(did, fmt.Sprintf("removed %d probe objects", n))

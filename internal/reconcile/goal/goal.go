@@ -172,23 +172,7 @@ func LayoutOf(file *spec.Cluster) layout.Layout {
 		at = layout.Kubeadm()
 	}
 	at.Origins = file.Spec.Origins()
-	if a := file.Spec.Adopted; a != nil {
-		nginx, nginxUnit := at.Nginx, at.Units[model.Nginx]
-		if file.Spec.Origins().EtcdUnmanaged() {
-			at.PKI.NoEtcdCAKey, at.PKI.EtcdClient = true, at.PKI.Leaf(pki.APIServerEtcdClient)
-		}
-		at = at.With(a.Paths, a.Ports, a.Units)
-		at.PKI.Unencrypted = file.Spec.Encryption.Provider == spec.EncryptionNone
-		at.PKI.EtcdUnit, at.PKI.KeyElsewhere = a.EtcdUnit, file.Spec.PKI.CAKeyFile != ""
-		if ranges := spec.Ranges(file.Spec.Network.ServiceCIDR); len(ranges) > 0 && ranges[0].Addr().Is6() &&
-			a.From == spec.FromKubeadm && !a.EtcdUnit {
-			at.Etcd.Local = layout.Loopback6
-		}
-		if a.From == spec.FromKubeadm && file.Spec.LoadBalancer.Kind != spec.LocalBalancer {
-			at.Nginx, at.Units[model.Nginx] = nginx, nginxUnit // an adopted proxy is never overwritten or retired as quorate's own nginx
-		}
-	}
-	return at
+	return policyOf(file).layout(file, at)
 }
 
 // ClusterAddon is the applied file, kept in the cluster so that any machine

@@ -2,12 +2,16 @@ package goal
 
 import (
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/pki"
 )
 
 // policy is the part of a goal that differs with the origin of the cluster.
 type policy struct {
+	// layout adapts the flavour's layout to the cluster.
+	layout func(*spec.Cluster, layout.Layout) layout.Layout
 	// added and adopted complete a host whose services are rendered: one that quorate sets up, and one that it took over.
 	added, adopted func(*Goal, *Host, HostTraits)
 	// route completes the route by which a host's kubelet is to reach the API, once the host is observed.
@@ -17,12 +21,39 @@ type policy struct {
 }
 
 func policyOf(file *spec.Cluster) policy {
-	created := policy{added: (*Goal).ownHost, needed: flavourArtifacts}
-	kubeadm := policy{(*Goal).addedToKubeadm, (*Goal).adoptedFromKubeadm, (*Goal).keepRoute, flavourArtifacts}
-	units := policy{(*Goal).clonedHost, (*Goal).handmadeHost, (*Goal).keepHandmade, upgradeArtifacts}
+	created := policy{layout: flavourLayout, added: (*Goal).ownHost, needed: flavourArtifacts}
+	kubeadm := policy{kubeadmLayout, (*Goal).addedToKubeadm, (*Goal).adoptedFromKubeadm, (*Goal).keepRoute, flavourArtifacts}
+	units := policy{adoptedLayout, (*Goal).clonedHost, (*Goal).handmadeHost, (*Goal).keepHandmade, upgradeArtifacts}
 	return [model.NumOrigins]policy{
 		model.OwnUnits: created, model.OwnPods: created, model.FoundPods: kubeadm, model.FoundUnits: units,
 	}[file.Spec.Origins()[model.Kubelet]]
+}
+
+func flavourLayout(_ *spec.Cluster, at layout.Layout) layout.Layout { return at }
+
+// adoptedLayout has the paths, ports and unit names of spec.adopted.
+func adoptedLayout(file *spec.Cluster, at layout.Layout) layout.Layout {
+	if at.Origins.EtcdUnmanaged() {
+		at.PKI.NoEtcdCAKey, at.PKI.EtcdClient = true, at.PKI.Leaf(pki.APIServerEtcdClient)
+	}
+	a := file.Spec.Adopted
+	at = at.With(a.Paths, a.Ports, a.Units)
+	at.PKI.Unencrypted, at.PKI.KeyElsewhere = file.Spec.Encryption.Provider == spec.EncryptionNone, file.Spec.PKI.CAKeyFile != ""
+	return at
+}
+
+// kubeadmLayout is that of an adopted kubeadm cluster.
+func kubeadmLayout(file *spec.Cluster, own layout.Layout) layout.Layout {
+	at, ranges := adoptedLayout(file, own), spec.Ranges(file.Spec.Network.ServiceCIDR)
+	if file.Spec.Adopted.EtcdUnit {
+		at.PKI.EtcdUnit = true
+	} else if len(ranges) > 0 && ranges[0].Addr().Is6() {
+		at.Etcd.Local = layout.Loopback6
+	}
+	if file.Spec.LoadBalancer.Kind != spec.LocalBalancer { // an adopted proxy is never overwritten or retired as quorate's own nginx
+		at.Nginx, at.Units[model.Nginx] = own.Nginx, own.Units[model.Nginx]
+	}
+	return at
 }
 
 // originOf is who has set a host up. A blank machine may have the name of an adopted host.

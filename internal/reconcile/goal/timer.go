@@ -64,7 +64,7 @@ func OwnBinaries(file *spec.Cluster) (names []string) {
 
 // AgentFiles are those of a host's timer, its configuration first; none: it has no timer.
 func (g *Goal) AgentFiles(h *Host) []host.File {
-	if g.File.Spec.Keep == nil || len(h.Certs) == 0 || h.Origin == model.Elsewhere {
+	if g.File.Spec.Keep == nil || len(h.Certs) == 0 {
 		return nil
 	}
 	at, minutes := g.Layout.Own.Keep, 5

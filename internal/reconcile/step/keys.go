@@ -114,16 +114,12 @@ func (s CopyKeys) Interim(c *model.Cluster) {
 // themselves.
 type Certs struct {
 	on
-	why    string
-	byHand bool // people have written the units that read them
+	why       string
+	exclusive string // see plan.About
 }
 
 func (s Certs) About() plan.About {
-	about := plan.About{Kind: "certs", Host: s.ID, Title: "issue certificates", Why: s.why}
-	if s.byHand { // controllers and the kubelet restart for it
-		about.Exclusive = "restart of the control plane"
-	}
-	return about
+	return plan.About{Kind: "certs", Host: s.ID, Title: "issue certificates", Why: s.why, Exclusive: s.exclusive}
 }
 
 func (s Certs) Need(c model.Cluster) error {

@@ -74,11 +74,14 @@ func keys(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
 	if c.CAsCreated.Is(true) && !model.Same(have.Keys, at.Want.Keys) {
 		out = append(out, CopyKeys{at})
 	}
-	byHand := c.Origins.Cloned(model.Kubelet)
+	exclusive := ""
+	if c.Origins.Cloned(model.Kubelet) { // controllers and the kubelet restart for new certificates
+		exclusive = "restart of the control plane"
+	}
 	if !model.Same(have.Certs, at.Want.Certs) {
-		out = append(out, Certs{at, have.Certs.Why(), byHand})
+		out = append(out, Certs{at, have.Certs.Why(), exclusive})
 	} else if precond.ShowsOther(have) {
-		out = append(out, Certs{at, "its API server presents an older one", byHand})
+		out = append(out, Certs{at, "its API server presents an older one", exclusive})
 	}
 	return out
 }

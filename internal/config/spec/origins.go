@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // OwnOrigin is that of the hosts that quorate sets up.
@@ -49,6 +50,11 @@ func (s Spec) LogsInTo(host string) bool {
 	return !s.Origins().EtcdUnmanaged() || !slices.ContainsFunc(s.Hosts, func(h Host) bool {
 		return h.Name == host && slices.Equal(h.Roles, []string{RoleEtcd})
 	})
+}
+
+// SSHHosts are the hosts that quorate logs in to.
+func (s Spec) SSHHosts() []Host {
+	return lists.Where(s.Hosts, func(h Host) bool { return s.LogsInTo(h.Name) })
 }
 
 // IsFound says that others have installed a host's components.
