@@ -2,6 +2,7 @@ package step
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -52,10 +53,10 @@ func (s Certs) renew(ctx context.Context, e Env, h *goal.Host) error {
 	if err := write(ctx, e, others); err != nil {
 		return err
 	}
-	kubelet := ""
-	if len(others) > 0 && h.Services[model.Kubelet] != nil && e.Goal.Layout.Origins.Cloned(model.Kubelet) &&
-		!component.KubeletRereads(e.Goal.Base.Spec.Kubernetes.Version) {
-		kubelet = e.Goal.Layout.Service(model.Kubelet)
+	kubelet := e.Goal.Layout.Service(model.Kubelet)
+	if len(others) == 0 || component.KubeletRereads(e.Goal.Base.Spec.Kubernetes.Version) ||
+		!slices.Contains(slices.Concat(slices.Collect(maps.Values(readers))...), kubelet) {
+		kubelet = ""
 	}
 	for _, f := range confs {
 		if err := s.exchange(ctx, e, f, readers[f.Path]); err != nil {
