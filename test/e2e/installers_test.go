@@ -183,33 +183,33 @@ func testInstallerUpgrade(t *testing.T, c *cluster) {
 // testInstallerDedicated has etcd on its own hosts and HAProxy on the worker. It grows both tiers, renews and upgrades etcd
 // while apply is killed once, and then loses the first host of each tier.
 func testInstallerDedicated(t *testing.T, c *cluster) {
-	t.Setenv("ETCD_HOSTS", "e1")
+	t.Setenv("ETCD_HOSTS", "etcd1")
 	t.Setenv("HAPROXY", "yes")
 	c.adoptInstalled(t, "kubekey.sh")
 	before := c.workloadOf(t, "cp1", "w1")
 	c.joins(t, "cp2", spec.RoleControlPlane)
-	c.joins(t, "e2", spec.RoleEtcd)
-	c.joins(t, "e3", spec.RoleEtcd)
+	c.joins(t, "etcd2", spec.RoleEtcd)
+	c.joins(t, "etcd3", spec.RoleEtcd)
 	c.begin(t).killedAfter(t, "add-learner")
 	c.probed(t)
 	c.podsWork(t, "cp2", "cp1", "w1")
 
 	const stem, etcd = "/etc/ssl/etcd/ssl/ca", "3.6.5"
-	ca, err := tls.X509KeyPair([]byte(c.on(t, "e1", "cat "+stem+".pem")), []byte(c.on(t, "e1", "cat "+stem+"-key.pem")))
+	ca, err := tls.X509KeyPair([]byte(c.on(t, "etcd1", "cat "+stem+".pem")), []byte(c.on(t, "etcd1", "cat "+stem+"-key.pem")))
 	if err != nil {
 		t.Fatal(err)
 	}
 	soon := func(cert *x509.Certificate) { cert.NotAfter = time.Now().Add(5 * 24 * time.Hour) }
-	c.redate(t, "e2", []tls.Certificate{ca}, soon, "/etc/ssl/etcd/ssl")
+	c.redate(t, "etcd2", []tls.Certificate{ca}, soon, "/etc/ssl/etcd/ssl")
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Artifacts.Versions = map[string]string{"etcd": etcd} })
-	c.plan(t).want(t, 2).says(t, "member-e2.pem: expires in")
+	c.plan(t).want(t, 2).says(t, "member-etcd2.pem: expires in")
 	c.probed(t)
-	for _, h := range []string{"e1", "e2", "e3"} {
+	for _, h := range []string{"etcd1", "etcd2", "etcd3"} {
 		c.on(t, h, `/proc/$(pidof etcd)/exe --version | grep -F "$1"`, etcd)
 		c.on(t, h, `openssl s_client -connect "$1:2379" </dev/null 2>/dev/null | openssl x509 -noout -checkend 8640000`, c.address(t, h))
 	}
 
-	c.power(t, "e1", false)
+	c.power(t, "etcd1", false)
 	c.power(t, "cp1", false)
 	c.podsWork(t, "cp2", "w1")
 	if after := c.workloadOf(t, "cp2", "w1"); after != before {
