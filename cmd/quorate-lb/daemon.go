@@ -15,10 +15,10 @@ import (
 	"quorate.dev/quorate/internal/util/version"
 )
 
-// daemon is the process: its file, its balancer, its admin listener.
+// daemon is the state of the process: its configuration file, balancer and admin listener.
 type daemon struct {
 	path     string
-	leaving  string // file with backends that leave for a while
+	leaving  string // file that lists temporarily drained backends
 	leave    map[[2]string]bool
 	log      *slog.Logger
 	balancer *balancer.Balancer
@@ -26,10 +26,10 @@ type daemon struct {
 	admin    *admin.Server
 	vips     *vip.Set
 	seen     stamp
-	replaced bool // a new process has taken over and speaks to systemd
+	replaced bool // a new process has taken over, including systemd notifications
 }
 
-// stamp tells whether a file may have changed.
+// stamp changes when a file may have changed.
 type stamp struct {
 	modified time.Time
 	size     int64
@@ -48,7 +48,7 @@ func (d *daemon) changed() bool {
 	return d.stamp() != d.seen || !maps.Equal(d.leave, readLeaving(d.leaving, time.Now()))
 }
 
-// load reads the file and takes it into use, or changes nothing.
+// load reads and applies the configuration. On error, nothing changes.
 func (d *daemon) load() error {
 	d.seen, d.leave = d.stamp(), readLeaving(d.leaving, time.Now())
 	text, err := os.ReadFile(d.path)
@@ -83,7 +83,7 @@ func (d *daemon) load() error {
 	return nil
 }
 
-// reload keeps the old configuration in use when the new one is not valid.
+// reload keeps the old configuration if the new one is invalid.
 func (d *daemon) reload() {
 	d.send(notify.Reloading())
 	if err := d.load(); err != nil {

@@ -7,14 +7,12 @@ import (
 	"time"
 )
 
-// readLeaving reads which backends leave for a while: a line each with the way,
-// the backend, and until when in Unix seconds. After that a line means nothing,
-// so that whoever wrote it and was killed leaves nothing behind. A line that is
-// not so is none.
+// readLeaving reads the temporarily drained backends. Each line has a way, a backend and an expiry in Unix seconds, so a writer
+// that is killed leaves no lasting effect. Malformed lines are ignored.
 func readLeaving(path string, now time.Time) map[[2]string]bool {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return nil // mostly it is not there
+		return nil // usually the file does not exist
 	}
 	var out map[[2]string]bool
 	for line := range strings.Lines(string(text)) {

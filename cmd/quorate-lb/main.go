@@ -66,7 +66,7 @@ func main() {
 		}
 		return
 	}
-	// The relay's loops hold their processors for a moment while they wait.
+	// The relay's loops hold on to their Ps briefly while they wait.
 	runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + relay.Loops)
 	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
 	if err := run(*path, *leaving, log); err != nil {
@@ -128,10 +128,10 @@ func run(path, leaving string, log *slog.Logger) error {
 			}
 		case <-quiet.C:
 			if d.sessions() < 100 {
-				debug.FreeOSMemory() // what a busy time took goes back; nobody waits for it
+				debug.FreeOSMemory() // return the memory of a load peak, in the background
 			}
 		case <-watchdog.C:
-			b.View() // asks every way: a deadlock would not answer
+			b.View() // takes every way's lock, so a deadlock stops the heartbeat
 			d.send(notify.Alive)
 		case s := <-signals:
 			switch s {
@@ -144,7 +144,7 @@ func run(path, leaving string, log *slog.Logger) error {
 			case syscall.SIGINT:
 				return d.end()
 			default:
-				// Not STOPPING=1: systemd would end it after TimeoutStopSec.
+				// Not STOPPING=1, because systemd would kill the process after TimeoutStopSec.
 				d.send(notify.Status("draining: no longer accepting connections"))
 				return d.drain(signals, watchdog.C)
 			}
@@ -159,11 +159,11 @@ func orForever(d time.Duration) time.Duration {
 	return d
 }
 
-// drain ends with the last session, at the time limit, or at another signal.
+// drain returns when the last session ends, the time limit expires, or another signal arrives.
 func (d *daemon) drain(signals <-chan os.Signal, watchdog <-chan time.Time) error {
 	d.log.Info("draining: no longer accepting connections", "most", d.file.Drain.Std(), "sessions", d.sessions())
-	d.vips.Stop("this process is exiting") // first: others wait for the addresses
-	d.admin.Close()                        // the address is the new process's
+	d.vips.Stop("this process is exiting") // first, because peers are waiting to take over
+	d.admin.Close()                        // the new process serves this address
 	ctx, cancel := context.WithTimeout(context.Background(), d.file.Drain.Std())
 	defer cancel()
 	drained := make(chan struct{})

@@ -21,21 +21,20 @@ import (
 	"quorate.dev/quorate/internal/lb/config"
 )
 
-// readyFD names, in the environment, the descriptor on which a new process
-// tells the old one that it accepts connections. The old one then stands still
-// and answers with a line: the virtual addresses that it has here, as JSON. The
-// new one takes them over and says so by another byte.
+// readyFD is the environment variable with the descriptor on which a new process reports that it accepts connections. The old
+// process then pauses and replies with a JSON line that lists its virtual IPs. The new one takes them over and confirms with one
+// more byte.
 const readyFD = "QUORATE_LB_READY_FD"
 
 const (
-	// upgradeTimeout is how long a new process may take until it accepts.
+	// upgradeTimeout is how long a new process may take to start accepting.
 	upgradeTimeout = 30 * time.Second
-	// handOverTimeout is how long virtual addresses may be between two processes.
+	// handOverTimeout limits the handover of virtual IPs between two processes.
 	handOverTimeout = 3 * time.Second
 )
 
-// upgrade starts the program file anew, with the same arguments, and returns
-// whether the new process accepts connections. This one is then to drain.
+// upgrade starts the binary again with the same arguments, and reports whether the new process accepts connections. If so, this
+// one should drain.
 func (d *daemon) upgrade() bool {
 	cmd, conn, err := d.successor()
 	if err != nil {
@@ -84,7 +83,7 @@ func (d *daemon) successor() (*exec.Cmd, net.Conn, error) {
 	cmd := exec.Command(program, os.Args[1:]...)
 	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = os.Stdout, os.Stderr, []*os.File{theirs}
 	for _, e := range os.Environ() {
-		// systemd's watchdog follows the main process, so its pid must go.
+		// systemd's watchdog follows the main process, so drop the old PID.
 		if !strings.HasPrefix(e, readyFD+"=") && !strings.HasPrefix(e, "WATCHDOG_PID=") {
 			cmd.Env = append(cmd.Env, e)
 		}
@@ -97,8 +96,7 @@ func (d *daemon) successor() (*exec.Cmd, net.Conn, error) {
 	return cmd, conn, nil
 }
 
-// handOver gives the virtual addresses to the new process, without a moment in
-// which nobody has them or two fight for them.
+// handOver passes the virtual IPs to the new process, so that exactly one process manages them at any time.
 func (d *daemon) handOver(conn net.Conn) error {
 	held := d.vips.Pause()
 	text, err := json.Marshal(held)
@@ -111,17 +109,17 @@ func (d *daemon) handOver(conn net.Conn) error {
 		_, err = io.ReadFull(conn, make([]byte, 1))
 	}
 	if err != nil && len(held) > 0 {
-		return err // a program that knows no virtual addresses says nothing, and need not
+		return err // a version without virtual IP support does not reply
 	}
 	d.vips.Detach()
 	return nil
 }
 
-// predecessor is the process that is replaced. The zero value is none.
+// predecessor is the process being replaced. The zero value means that there is none.
 type predecessor struct{ conn net.Conn }
 
-// tellParent tells the process that is replaced, if there is one, that this one
-// accepts connections, and returns the virtual addresses which that one has here.
+// tellParent notifies the process being replaced, if any, that this one accepts connections. It returns the virtual IPs which that
+// process holds.
 func tellParent(log *slog.Logger) (p predecessor, held []config.VIP) {
 	fd, err := strconv.Atoi(os.Getenv(readyFD))
 	if err != nil {
@@ -135,7 +133,7 @@ func tellParent(log *slog.Logger) (p predecessor, held []config.VIP) {
 		return p, nil
 	}
 	if p.conn, err = net.FileConn(file); err != nil {
-		return predecessor{}, nil // a pipe, of a version that has no virtual addresses
+		return predecessor{}, nil // a pipe, from a version without virtual IP support
 	}
 	_ = p.conn.SetDeadline(time.Now().Add(handOverTimeout))
 	text, err := bufio.NewReader(p.conn).ReadBytes('\n')
@@ -148,7 +146,7 @@ func tellParent(log *slog.Logger) (p predecessor, held []config.VIP) {
 	return p, held
 }
 
-// took tells it that the virtual addresses are looked after.
+// took confirms that this process now manages the virtual IPs.
 func (p predecessor) took() {
 	if p.conn != nil {
 		_, _ = p.conn.Write([]byte{1})

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/lb/vip"
 )
 
-// runGuard is the watchdog process. It ends with the process that it watches and
-// not before: a service manager's signals go to both.
+// runGuard is the watchdog process. It ignores signals and exits only after the watched process, because a service manager signals
+// both.
 func runGuard() {
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGUSR2, syscall.SIGPIPE)
 	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
@@ -21,7 +21,7 @@ func runGuard() {
 	}
 }
 
-// takeAddressesOff is for the end of a service, however that ended.
+// takeAddressesOff removes the virtual IPs after the service has stopped, for any reason.
 func takeAddressesOff(path string) error {
 	f, err := readFile(path)
 	if err != nil {

@@ -9,8 +9,7 @@ import (
 
 const prefix = "quorate_lb_"
 
-// collector reads the balancer when it is asked, so that counting costs the
-// data plane nothing but its own counters.
+// collector reads the balancer at scrape time, so that the data plane only has to update its counters.
 type collector struct {
 	b    *balancer.Balancer
 	info []metric[balancer.View]
@@ -118,7 +117,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 		for _, b := range w.Backends {
 			name := b.Name
 			if b.Draining {
-				name += "@" + b.Address // another one may have its name by now
+				name += "@" + b.Address // a new backend may have taken its name
 			}
 			for _, m := range c.back {
 				to <- prometheus.MustNewConstMetric(m.desc, m.kind, m.of(b), w.Name, name)

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/internal/lb/vip"
 )
 
-// routers are the metrics of the virtual addresses.
+// routers collects the virtual IP metrics.
 type routers func() []vip.View
 
 var (

@@ -26,12 +26,12 @@ import (
 	"quorate.dev/quorate/internal/lb/vip"
 )
 
-// Server is one listener. The zero Server listens nowhere.
+// Server is the admin listener. The zero value is not listening.
 type Server struct {
 	http *http.Server
 }
 
-// Serve listens as c says and answers from b and vips. version is shown on the page.
+// Serve listens as configured in c, and reports on b and vips. The page shows version.
 func Serve(c config.Admin, b *balancer.Balancer, vips func() []vip.View, version string) (*Server, error) {
 	if c.Listen == "off" {
 		return &Server{}, nil
@@ -54,7 +54,7 @@ func Serve(c config.Admin, b *balancer.Balancer, vips func() []vip.View, version
 			return nil, err
 		}
 	}
-	// The process that is replaced and the one that replaces it share the port.
+	// The old and the new process share the port during an upgrade.
 	lc := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
 		var failed error
 		err := raw.Control(func(fd uintptr) {
@@ -77,7 +77,7 @@ func Serve(c config.Admin, b *balancer.Balancer, vips func() []vip.View, version
 	return s, nil
 }
 
-// Close stops listening; answers on their way may end for a second.
+// Close stops listening, and gives responses in flight a second to finish.
 func (s *Server) Close() {
 	if s == nil || s.http == nil {
 		return
@@ -118,15 +118,14 @@ func readPassword(path string) (string, error) {
 	return password, nil
 }
 
-// login asks for user and password, but not on /healthz, which tells no secret
-// and which other balancers ask.
+// login requires a user and password, except on /healthz, which has no secrets and is checked by other load balancers.
 func login(next http.Handler, user, password string) http.Handler {
 	want := sha256.Sum256([]byte(user + "\x00" + password))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		u, p, _ := r.BasicAuth()
 		got := sha256.Sum256([]byte(u + "\x00" + p))
 		if r.URL.Path != "/healthz" && subtle.ConstantTimeCompare(want[:], got[:]) != 1 {
-			time.Sleep(200 * time.Millisecond) // guessing takes its time
+			time.Sleep(200 * time.Millisecond) // slow down password guessing
 			w.Header().Set("WWW-Authenticate", `Basic realm="quorate-lb"`)
 			http.Error(w, "user name and password required", http.StatusUnauthorized)
 			return
@@ -147,20 +146,20 @@ func routes(b *balancer.Balancer, vips func() []vip.View, version string, more t
 	return mux
 }
 
-// Health is the answer of /healthz.
+// Health is the response of /healthz.
 type Health struct {
-	Status  string `json:"status"` // ok; draining, with code 503
+	Status  string `json:"status"` // "ok", or "draining" with status 503
 	Version string `json:"version"`
 	// Digest is the SHA-256 of the configuration file in use, Stamp its stamp.
 	Digest string `json:"digest"`
 	Stamp  string `json:"stamp,omitempty"`
 	Loaded string `json:"loaded"` // RFC 3339
-	// Backends are the names of those in use, by way.
+	// Backends are the names of the configured backends, by way.
 	Backends map[string][]string `json:"backends,omitempty"`
-	// Out are those of them that get no connections now.
+	// Out are the backends that are currently out of rotation.
 	Out     map[string][]string `json:"out,omitempty"`
 	Virtual []Router            `json:"virtual,omitempty"`
-	// Error says why a newer file was not taken.
+	// Error explains why a newer configuration was rejected.
 	Error string `json:"error,omitempty"`
 }
 

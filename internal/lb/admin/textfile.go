@@ -12,8 +12,7 @@ import (
 	"github.com/prometheus/common/model"
 )
 
-// textfile is the path of metrics that another program writes. While it is not there, there
-// are none.
+// textfile is the path of a metrics file that another process writes. A missing file yields no metrics.
 type textfile string
 
 // Gather implements prometheus.Gatherer.

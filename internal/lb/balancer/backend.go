@@ -11,16 +11,15 @@ import (
 	"quorate.dev/quorate/internal/lb/health"
 )
 
-// backend is one server with its sessions. It lives as long as one of them
-// does, also when it has left the configuration.
+// backend is one server and its sessions. It outlives its removal from the configuration until the last session ends.
 type backend struct {
 	key  string
 	at   netip.AddrPort
-	left time.Time // when it left the configuration; guarded by way.mu
+	left time.Time // when it was removed from the configuration; guarded by way.mu
 
 	conf  atomic.Pointer[config.Backend]
 	tier  atomic.Int32
-	back  atomic.Int64 // when it came back from a fault, Unix nanoseconds; 0 never
+	back  atomic.Int64 // when it last recovered, in Unix nanoseconds; 0 if never
 	view  atomic.Pointer[health.View]
 	tries atomic.Int64 // attempts and sessions
 
@@ -44,8 +43,7 @@ func (b *backend) watched(mode health.Mode) check.Watched {
 	return check.Watched{Backend: *b.conf.Load(), Key: b.key, Mode: mode}
 }
 
-// tierOf is where a backend stands in the choice. Strict ways use nobody who
-// has not said what it is.
+// tierOf ranks a backend for selection. Strict ways never use a backend that has not identified itself.
 func tierOf(v health.View, preferred, strict bool) int32 {
 	switch {
 	case v.State == health.Barred || v.Mode == health.Left || strict && !v.Known:
@@ -64,16 +62,15 @@ func tierOf(v health.View, preferred, strict bool) int32 {
 	return tierReady
 }
 
-// list is the sessions of a backend, or those that wait for their ClientHello;
-// oldest first. A session is in one list at a time.
+// list holds a backend's sessions, or the sessions that are waiting for a ClientHello, oldest first. A session is in one list at a
+// time.
 type list struct {
 	mu          sync.Mutex
 	first, last *session
 	n           int
 }
 
-// add returns the session that has to give way when there are more than most;
-// 0 is no limit.
+// add returns the session to evict if the list now has more than most; 0 means no limit.
 func (l *list) add(s *session, most int) (oldest *session) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -92,7 +89,7 @@ func (l *list) add(s *session, most int) (oldest *session) {
 	return oldest
 }
 
-// remove says whether s was still in the list.
+// remove reports whether s was still in the list.
 func (l *list) remove(s *session) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -124,7 +121,7 @@ func (l *list) len() int {
 	return l.n
 }
 
-// oldest returns one over share of the sessions, rounded up.
+// oldest returns the oldest 1/share of the sessions, rounded up.
 func (l *list) oldest(share int) []*session {
 	l.mu.Lock()
 	defer l.mu.Unlock()

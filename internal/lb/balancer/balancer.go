@@ -17,10 +17,10 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Every is how often rates are counted and backends that left are looked after.
+// Every is how often rates are sampled and removed backends are cleaned up.
 const Every = time.Second
 
-// Balancer is all ways of one process.
+// Balancer runs all ways of one process.
 type Balancer struct {
 	log *slog.Logger
 
@@ -30,7 +30,7 @@ type Balancer struct {
 	file     config.File
 	digest   string
 	loaded   time.Time
-	invalid  string // what is wrong with a newer file that was not taken
+	invalid  string // why a newer configuration was rejected
 	refused  int64
 	changes  []Change
 	draining bool
@@ -67,12 +67,11 @@ func (b *Balancer) snapshot() []*way {
 	return slices.Clone(b.ways)
 }
 
-// ErrDraining is returned by Apply when the process is on its way out.
+// ErrDraining is returned by Apply when the process is shutting down.
 var ErrDraining = errors.New("this process is draining and accepts no new configuration")
 
-// Apply takes a valid configuration into use, and returns when new listeners
-// accept. On an error nothing has changed. digest identifies the file for those
-// who ask.
+// Apply activates a valid configuration, and returns once new listeners are accepting. On error, nothing changes. digest
+// identifies the file in status reports.
 func (b *Balancer) Apply(f config.File, digest string) error {
 	if b.View().Draining {
 		return ErrDraining
@@ -124,7 +123,7 @@ func (b *Balancer) Apply(f config.File, digest string) error {
 	return nil
 }
 
-// retire lets a way that left the configuration run out.
+// retire drains a way that was removed from the configuration.
 func (w *way) retire(most time.Duration) {
 	w.stopAccepting(settleTime)
 	for end := time.Now().Add(most); w.live.Load() > 0 && time.Now().Before(end); {
@@ -133,8 +132,7 @@ func (w *way) retire(most time.Duration) {
 	w.close()
 }
 
-// limits keeps the ways' limits within the descriptors that the process may
-// have: two for each connection, and some for everything else.
+// limits fits the ways' connection limits to the file descriptor limit: two per connection, plus a reserve.
 func (b *Balancer) limits(f config.File) []int64 {
 	const others = 256
 	var wanted int64
@@ -158,7 +156,7 @@ func (b *Balancer) limits(f config.File) []int64 {
 	return limits
 }
 
-// Invalid notes that a newer configuration was not taken, and why.
+// Invalid records why a newer configuration was rejected.
 func (b *Balancer) Invalid(err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -205,7 +203,7 @@ func (b *Balancer) live() (n int64) {
 	return n
 }
 
-// Close ends everything at once, sessions too.
+// Close stops immediately and closes all sessions.
 func (b *Balancer) Close() {
 	b.applying.Lock()
 	defer b.applying.Unlock()
@@ -218,18 +216,18 @@ func (b *Balancer) Close() {
 	closing.Wait()
 }
 
-// View is the whole balancer as people and metrics see it.
+// View is a snapshot of the balancer, for the statistics page and metrics.
 type View struct {
 	Started, Loaded time.Time
 	Digest, Stamp   string
-	Invalid         string // why a newer configuration was not taken
+	Invalid         string // why a newer configuration was rejected
 	RefusedFiles    int64
 	Draining        bool
 	Ways            []WayView
 	Changes         []Change // oldest first
 }
 
-// View returns what is now.
+// View returns the current state.
 func (b *Balancer) View() View {
 	b.mu.Lock()
 	v := View{

@@ -6,15 +6,13 @@ const (
 	// homeAfter is how long a preferred backend must have been ready before
 	// sessions with others are moved to it.
 	homeAfter = 10 * time.Second
-	// homeShare: one over this share of the others' sessions is moved a second.
+	// homeShare is the inverse of the fraction of those sessions that is moved per second.
 	homeShare = 10
 )
 
-// goHome closes sessions with other backends, a few at a time, once a preferred
-// one has been ready for a while. An API server that stayed with another host's
-// etcd would be hurt by a fault of that host. Only sessions over which nothing
-// went since the last call, a second ago, are closed: as far as can be seen from
-// outside they have no request in flight.
+// goHome gradually closes sessions with other backends once a preferred one has been ready for a while. Otherwise an API server
+// that stays on another host's etcd would be affected by a failure of that host. It closes only sessions that have been idle since
+// the last call, a second ago, and so appear to have no request in flight.
 func (w *way) goHome(now time.Time) {
 	w.homing.Lock()
 	defer w.homing.Unlock()
@@ -33,8 +31,7 @@ func (w *way) goHome(now time.Time) {
 	}
 }
 
-// strangers are the sessions with backends that are not preferred, while one
-// that is has been ready for homeAfter.
+// strangers returns the sessions with non-preferred backends, if a preferred one has been ready for homeAfter.
 func (w *way) strangers(now time.Time) (out []*session) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

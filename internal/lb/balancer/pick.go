@@ -2,11 +2,11 @@ package balancer
 
 import "time"
 
-// candidate is a backend as the choice sees it.
+// candidate is a backend's input to selection.
 type candidate struct {
 	tier     int // lower first
 	sessions int64
-	share    float64 // of new connections while it starts slowly; 1 is all
+	share    float64 // its fraction of new connections during slow start; 1 afterwards
 }
 
 // Tiers, best first. A way whose checks are strict stops at tierNotReady.
@@ -20,11 +20,11 @@ const (
 	tierNever
 )
 
-// leastShare is what a backend gets of new connections when it has just come
-// back: enough to warm up, too few to hurt.
+// leastShare is the fraction of new connections for a backend that has just recovered: enough to warm it up without overloading
+// it.
 const leastShare = 0.1
 
-// rampUp is a backend's share of new connections so long after it came back.
+// rampUp returns a backend's fraction of new connections at a given time after it recovered.
 func rampUp(since, slowStart time.Duration) float64 {
 	if since >= slowStart {
 		return 1
@@ -32,10 +32,9 @@ func rampUp(since, slowStart time.Duration) float64 {
 	return leastShare + (1-leastShare)*float64(since)/float64(slowStart)
 }
 
-// pick chooses among candidates: of the best tier the one with the fewest
-// sessions. One that starts slowly takes part only in its share of choices,
-// unless nobody else would be left. draw is a random number in [0, 1) for each.
-// It returns -1 when all are of tierNever.
+// pick selects the candidate with the fewest sessions in the best tier. A backend in slow start takes part in only its fraction of
+// selections, unless it is the only one left. draw gives a random number in [0, 1) for each. pick returns -1 if all candidates are
+// in tierNever.
 func pick(candidates []candidate, draw func() float64) int {
 	best, late := -1, -1
 	var ties int

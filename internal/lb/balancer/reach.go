@@ -13,15 +13,14 @@ import (
 )
 
 const (
-	// hedgeDial and hedgeAnswer: a backend that has not taken a connection, or
-	// not answered a ClientHello, for this long gets a rival.
+	// hedgeDial and hedgeAnswer are how long a backend may take to accept a connection and to respond to a ClientHello before a
+	// second attempt starts in parallel.
 	hedgeDial   = 150 * time.Millisecond
 	hedgeAnswer = 300 * time.Millisecond
 	// lastTimeout replaces reachTimeout when no backend is known to be healthy.
 	lastTimeout = time.Second
-	// Rivals of slow backends cost from a budget, so that backends which are
-	// all slow do not get twice the load: a tenth of the connections, and 100
-	// at once.
+	// Hedged attempts have a budget, so that the load does not double when all backends are slow: a tenth of the connections, with
+	// a burst of 100.
 	hedgeCost, hedgeGain, hedgeMost = 10, 1, 1000
 )
 
@@ -34,14 +33,13 @@ var errEnded = errors.New("the server closed the connection without responding")
 type attempt struct {
 	backend *backend
 	sock    *relay.Sock
-	text    []byte // what the server gets first; nil until the attempt may write
-	rest    []byte // what of it is not written
+	text    []byte // the first bytes to send; nil until the attempt may write
+	rest    []byte // the part not yet written
 	first   []byte // the server's first bytes, pooled
 }
 
-// goOn continues until the server has answered the ClientHello, or, for a
-// start that cannot be repeated, has taken the connection. When the deadline
-// of a stage is over it returns os.ErrDeadlineExceeded and may be called again.
+// goOn continues until the server has responded to the ClientHello or, if the first bytes cannot be replayed, has accepted the
+// connection. When a stage times out, it returns os.ErrDeadlineExceeded and may be called again.
 func (a *attempt) goOn(s *session, st start, stage func(time.Duration) time.Time) error {
 	if !st.replay {
 		a.sock.SetDeadline(stage(hedgeDial))
@@ -51,7 +49,7 @@ func (a *attempt) goOn(s *session, st start, stage func(time.Duration) time.Time
 		a.prepare(s, st)
 	}
 	if len(a.rest) > 0 {
-		// Writing waits for the connection, and fails as it does.
+		// The write waits for the connection, and fails if that fails.
 		a.sock.SetDeadline(stage(hedgeDial))
 		n, err := a.sock.Write(a.rest)
 		a.rest = a.rest[n:]
@@ -68,7 +66,7 @@ func (a *attempt) goOn(s *session, st start, stage func(time.Duration) time.Time
 	return err
 }
 
-// prepare puts a PROXY header of its own before the start when that is wanted.
+// prepare prepends a PROXY header, if configured.
 func (a *attempt) prepare(s *session, st start) {
 	a.text = st.bytes
 	if s.way.proxy.Load() {
@@ -86,8 +84,7 @@ func (a *attempt) drop() {
 	a.backend.tries.Add(-1)
 }
 
-// reach finds a server for a session. Nearly always the first one answers in
-// time, and no goroutine or channel is needed.
+// reach connects a session to a server. The first attempt nearly always succeeds in time, and needs no goroutine or channel.
 func (w *way) reach(s *session, st start) *attempt {
 	backends := *w.backends.Load()
 	tried := make([]bool, len(backends))
@@ -107,7 +104,7 @@ func (w *way) reach(s *session, st start) *attempt {
 			err = nil
 		}
 		if err == nil && !st.replay {
-			// From here on the bytes belong to this server.
+			// From here on, the bytes cannot be replayed to another server.
 			a.prepare(s, st)
 			a.sock.SetDeadline(time.Now().Add(reachTimeout))
 			if _, err := a.sock.Write(a.rest); err != nil {
@@ -128,8 +125,8 @@ func (w *way) failed(a *attempt) {
 	a.drop()
 }
 
-// attempt begins a connection to the best backend that was not tried and is of
-// a tier before the given one. down says that none is known to be well.
+// attempt starts a connection to the best untried backend in a tier better than the given one. down reports that no backend is
+// known to be healthy.
 func (w *way) attempt(s *session, backends []*backend, tried []bool, before int) (a *attempt, down bool) {
 	for {
 		var space [16]candidate
@@ -170,8 +167,7 @@ type outcome struct {
 	err error
 }
 
-// race: the first attempt is slow. Others begin beside it, one after another,
-// and whoever answers first wins.
+// race starts further attempts, one after another, beside a slow first one. The first to respond wins.
 func (w *way) race(s *session, st start, slow *attempt, backends []*backend, tried []bool, down bool) *attempt {
 	patience := reachTimeout
 	if down {
@@ -190,8 +186,7 @@ func (w *way) race(s *session, st start, slow *attempt, backends []*backend, tri
 			outcomes <- outcome{a, a.goOn(s, st, func(time.Duration) time.Time { return limit })}
 		}()
 	}
-	// Beside an attempt that may yet win only good backends begin: one that is
-	// not ready may well be the faster, and of no use.
+	// While an attempt may still win, hedge only with healthy backends: an unready one might respond sooner, but be useless.
 	hedge := func() {
 		if !w.spend() {
 			return
@@ -232,9 +227,8 @@ func (w *way) race(s *session, st start, slow *attempt, backends []*backend, tri
 	return nil
 }
 
-// outlive gives the attempts of a race a copy of the session's bytes: a loser
-// may still write when the session has its answer and its buffer has gone to
-// another one.
+// outlive gives the racing attempts a copy of the session's bytes, because a loser may still be writing after the session's buffer
+// has been reused.
 func (st *start) outlive(slow *attempt) {
 	st.bytes = bytes.Clone(st.bytes)
 	if len(slow.text) == len(st.bytes) { // without a PROXY header
@@ -242,8 +236,7 @@ func (st *start) outlive(slow *attempt) {
 	}
 }
 
-// closeLosers ends the attempts that still run. Their goroutines own the
-// buffers, so they are waited for elsewhere.
+// closeLosers cancels the remaining attempts. Their goroutines own the buffers, so it waits for them in the background.
 func closeLosers(running []*attempt, outcomes chan outcome) {
 	if len(running) == 0 {
 		return
@@ -258,7 +251,7 @@ func closeLosers(running []*attempt, outcomes chan outcome) {
 	}()
 }
 
-// gain and spend keep the budget of hedges.
+// gain and spend maintain the hedging budget.
 func (w *way) gain() {
 	if w.budget.Load() < hedgeMost {
 		w.budget.Add(hedgeGain)

@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Serving says whether a way leads to a backend that answers well, and why not.
-// One that is kept in use since no other is better does not count.
+// Serving reports whether a way has a healthy backend, and if not, why. A backend that is in rotation only as a last resort does
+// not count.
 func (b *Balancer) Serving(name string) (bool, string) {
 	w, found := lists.Find(b.snapshot(), func(w *way) bool { return w.name == name })
 	if !found {

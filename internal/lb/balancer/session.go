@@ -17,7 +17,7 @@ type session struct {
 	relay.Pair
 	way           *way
 	backend       *backend
-	before, after *session // in the list that it is in
+	before, after *session // neighbors in its current list
 }
 
 var errNoHello = errors.New("the client closed the connection before its first message was complete")
@@ -43,7 +43,7 @@ func (w *way) serve(c *relay.Sock) {
 	c.SetDeadline(time.Now().Add(helloTimeout))
 	start, pooled, err := s.start()
 	if !w.pending.remove(s) && err == nil {
-		err = errNoHello // it had to give way
+		err = errNoHello // it was evicted
 	}
 	if err != nil {
 		w.counts.Incomplete.Add(1)
@@ -65,15 +65,14 @@ func (w *way) serve(c *relay.Sock) {
 	s.begin(a)
 }
 
-// start is the first bytes of a connection, and whether another server may get
-// them too.
+// start is the first bytes of a connection, and whether they can be replayed to another server.
 type start struct {
 	bytes  []byte
 	replay bool
 }
 
-// start holds a ClientHello back until it is whole; anything else it returns
-// at once. pooled is a buffer to give back when the bytes are not needed more.
+// start buffers a ClientHello until it is complete, and returns anything else immediately. pooled is a buffer to release when the
+// bytes are no longer needed.
 func (s *session) start() (st start, pooled []byte, err error) {
 	b, err := s.Client.ReadPooled()
 	if err != nil || b == nil {
@@ -83,7 +82,7 @@ func (s *session) start() (st start, pooled []byte, err error) {
 	if verdict != wire.More {
 		return start{b, verdict == wire.Whole}, b, nil
 	}
-	// It comes in pieces. A copy of its own size waits for the rest.
+	// It is fragmented. Wait for the rest with a small copy, not a pooled buffer.
 	all := append([]byte(nil), b...)
 	relay.Give(b)
 	for verdict == wire.More {
@@ -104,7 +103,7 @@ func (s *session) refuse(pooled []byte) {
 	s.way.live.Add(-1)
 }
 
-// begin passes the first answer on and lets the bytes flow.
+// begin forwards the first response and starts relaying.
 func (s *session) begin(a *attempt) {
 	s.backend, s.Server = a.backend, a.sock
 	s.FromClient, s.ToClient = &a.backend.counts.FromClient, &a.backend.counts.ToClient

@@ -6,30 +6,29 @@ import (
 )
 
 const (
-	// pause is how long nothing may go over a session that is closed between two
-	// requests.
+	// pause is how long a session must be idle to count as between two requests.
 	pause = 15 * time.Millisecond
-	// waits is after how long without an answer a client is not kept waiting longer.
+	// waits is how long a client may wait for a response before its session is closed anyway.
 	waits = 300 * time.Millisecond
-	// busiest is how long sessions are spared that do not pause.
+	// busiest is how long sessions that are never idle are spared.
 	busiest = 3 * time.Second
 )
 
-// shedding is what is known of the sessions of a backend that is not ready.
+// shedding tracks the sessions of an unready backend.
 type shedding struct {
 	mu        sync.Mutex
 	last      map[*session]still
-	begun, at time.Time // the first and the last call of shed in a row
-	owed      int       // sessions that were to be closed, and did not pause
+	begun, at time.Time // the first and last of consecutive calls of shed
+	owed      int       // sessions that were due to be closed, but were busy
 }
 
-// still is how much has gone over a session, and since when it is no more.
+// still is a session's byte count, and when it last changed.
 type still struct {
 	bytes int64
 	since time.Time
 }
 
-// note takes down how much has gone over sessions. Others are forgotten.
+// note records the byte counts of these sessions, and forgets all others.
 func (d *shedding) note(all []*session, now time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -55,14 +54,13 @@ func (d *shedding) forget() {
 	d.last = nil
 }
 
-// shed closes one over share of the sessions, oldest first. A server that ends in
-// order still answers, and requests in flight shall get their answers. So only
-// sessions are closed that pause after an answer, or whose client waits in vain, and
-// others later. A way to etcd, where one connection carries everything, has no pauses.
+// shed closes 1/share of the sessions, oldest first. A server that shuts down gracefully still responds, and requests in flight
+// should complete. So it first closes only sessions that are idle after a response, or whose client has waited too long.
+// Connections to etcd multiplex everything and are never idle.
 func (b *backend) shed(share int, etcd bool, now time.Time) {
 	d := &b.shedding
 	if !d.mu.TryLock() {
-		return // the call before is not done
+		return // the previous call is still running
 	}
 	defer d.mu.Unlock()
 	if now.Sub(d.at) > time.Second {

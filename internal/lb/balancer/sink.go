@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/internal/lb/health"
 )
 
-// retier derives each backend's place in the choice. The caller holds w.mu.
+// retier recomputes each backend's tier. The caller holds w.mu.
 func (w *way) retier() {
 	strict := w.conf.Check.Kind == config.KindEtcd
 	for _, b := range w.all {
@@ -22,7 +22,7 @@ func (w *way) retier() {
 	}
 }
 
-// Checked takes the checks' view into use.
+// Checked applies the results of the health checks.
 func (w *way) Checked(views []health.View, do health.Do, lags int) {
 	w.mu.Lock()
 	asked := true
@@ -84,7 +84,7 @@ func (w *way) backend(k string) *backend {
 	return w.byKey(k)
 }
 
-// Answered keeps how long the checks take.
+// Answered records a check's latency.
 func (w *way) Answered(k string, a health.Answer, took time.Duration) {
 	if b := w.backend(k); b != nil {
 		b.checks.add(took, a.Result == health.OK)

@@ -10,16 +10,16 @@ import (
 	"quorate.dev/quorate/internal/lb/relay"
 )
 
-// Counts of one backend or way. They only grow.
+// Counts are the monotonic counters of a backend or way.
 type Counts struct {
-	Connections atomic.Int64 // accepted; at a backend: won by it
-	Refused     atomic.Int64 // reset since no backend took them
+	Connections atomic.Int64 // accepted; for a backend, routed to it
+	Refused     atomic.Int64 // reset because no backend accepted them
 	Limited     atomic.Int64 // reset at a limit
-	Incomplete  atomic.Int64 // ended before a whole ClientHello came
-	DialFailed  atomic.Int64 // attempts that failed; the connection may have gone elsewhere
+	Incomplete  atomic.Int64 // closed before the ClientHello was complete
+	DialFailed  atomic.Int64 // failed attempts; another backend may have succeeded
 	Hedged      atomic.Int64 // second attempts beside a slow one
-	Reset       atomic.Int64 // sessions that were reset since the backend was gone
-	Shed        atomic.Int64 // sessions that were closed since it was not ready
+	Reset       atomic.Int64 // sessions reset because the backend was down
+	Shed        atomic.Int64 // sessions closed because the backend was not ready
 	FromClient  relay.Counter
 	ToClient    relay.Counter
 }
@@ -30,7 +30,7 @@ const (
 	keptRates     = 120
 )
 
-// checks is what the questions to one backend took.
+// checks records the latencies of one backend's health checks.
 type checks struct {
 	mu     sync.Mutex
 	recent [keptLatencies]time.Duration
@@ -50,8 +50,7 @@ func (c *checks) add(took time.Duration, ok bool) {
 	c.n++
 }
 
-// Checks of one backend: the last good answer's latency, median and maximum of
-// the last 64, and how many there were.
+// Checks summarizes a backend's health checks: the last successful latency, the median and maximum of the last 64, and the count.
 type Checks struct {
 	Last, Median, Max time.Duration
 	OK, Failed        int64
@@ -68,7 +67,7 @@ func (c *checks) view() Checks {
 	return v
 }
 
-// WayView is one way as people and metrics see it.
+// WayView is a snapshot of one way, for the statistics page and metrics.
 type WayView struct {
 	Name     string
 	Listen   []string
@@ -79,12 +78,11 @@ type WayView struct {
 	Pending  int64
 	Lags     int
 	Counts   *Counts
-	Rates    []float64 // new connections a second, oldest first, one each Every
+	Rates    []float64 // new connections per second, oldest first, sampled at Every
 	Backends []BackendView
 }
 
-// BackendView is one backend. Draining ones left the configuration and keep
-// their sessions until those end.
+// BackendView is a snapshot of one backend. A draining backend was removed from the configuration but still has sessions.
 type BackendView struct {
 	health.View
 	Address   string
@@ -95,13 +93,13 @@ type BackendView struct {
 	Counts    *Counts
 }
 
-// Change is a backend's, with its way.
+// Change is a backend's state change, and its way.
 type Change struct {
 	Way string
 	health.Change
 }
 
-// rates are new connections a second, for the last minutes.
+// rates holds the new connections per second of the last few minutes.
 type rates struct {
 	mu     sync.Mutex
 	last   int64

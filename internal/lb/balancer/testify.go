@@ -8,8 +8,7 @@ import (
 	"quorate.dev/quorate/internal/lb/witness"
 )
 
-// testify tells another balancer about the way to etcd, until that one has enough or
-// nothing more is accepted here.
+// testify reports etcd's reachability to a peer, until the peer disconnects or this way stops accepting.
 func (w *way) testify(c *relay.Sock, beat time.Duration) {
 	w.witness.Tell(beat, w.closing, func(b []byte) error {
 		c.SetDeadline(time.Now().Add(helloTimeout))
@@ -20,9 +19,8 @@ func (w *way) testify(c *relay.Sock, beat time.Duration) {
 	w.live.Add(-1)
 }
 
-// storage is what others are told of a way to etcd: whether most members answer from
-// here. Whether they have a leader does not matter: in an election nobody's host is cut
-// off. Who has never served is no member yet, and who leaves and is gone none any more.
+// storage returns what peers are told: whether most etcd members respond to this host. Having a leader is irrelevant, because an
+// election does not isolate any host. A backend counts as a member once it has served, and until it is both leaving and down.
 func storage(views []health.View) witness.State {
 	members, gone := 0, 0
 	for _, v := range views {
@@ -40,8 +38,7 @@ func storage(views []health.View) witness.State {
 	return witness.Connected
 }
 
-// noteStorage is called with each look at the members. A way that is on its way out
-// speaks for nobody.
+// noteStorage is called after each check of the members. A way that is shutting down reports nothing.
 func (w *way) noteStorage(views []health.View) {
 	select {
 	case <-w.closing:

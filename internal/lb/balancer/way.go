@@ -24,7 +24,7 @@ const (
 	settleTime = time.Second
 )
 
-// way leads from listeners to backends.
+// way routes connections from listeners to backends.
 type way struct {
 	name    string
 	log     *slog.Logger
@@ -44,20 +44,20 @@ type way struct {
 	rates     rates
 	watcher   *check.Watcher
 	witness   *witness.Hub
-	closing   chan struct{} // closed when nothing more is accepted
+	closing   chan struct{} // closed when it stops accepting
 	closed    sync.Once
 
 	mu        sync.Mutex
 	conf      config.Way
 	ask       check.Factory
 	drain     time.Duration
-	all       []*backend // those that left and still have sessions, too
+	all       []*backend // including removed ones that still have sessions
 	listeners map[string][]*relay.Listener
-	firstLook chan struct{} // closed when every backend was asked
+	firstLook chan struct{} // closed once every backend has been checked
 	looked    bool          // used by Checked only
 
 	homing sync.Mutex
-	moved  map[*session]int64 // bytes of the sessions that goHome has seen
+	moved  map[*session]int64 // byte counts of the sessions that goHome has seen
 }
 
 func newWay(name string, log *slog.Logger, tells *witness.Hub, changed func(Change)) *way {
@@ -70,21 +70,20 @@ func newWay(name string, log *slog.Logger, tells *witness.Hub, changed func(Chan
 	return w
 }
 
-// prepared is a way's new configuration, with all that can fail done.
+// prepared is a way's new configuration, after every step that can fail.
 type prepared struct {
 	conf      config.Way
 	ask       check.Factory
 	listeners map[string][]*relay.Listener // new ones
 }
 
-// prepare reads certificates, which is what fails most.
+// prepare reads the certificates, which is the most likely step to fail.
 func prepare(c config.Way) (prepared, error) {
 	ask, err := check.New(c.Check)
 	return prepared{conf: c, ask: ask, listeners: map[string][]*relay.Listener{}}, err
 }
 
-// listen opens the addresses that old does not have. From then on the kernel
-// may lead connections here.
+// listen opens the addresses that old does not have. From then on, the kernel may queue connections for them.
 func (p prepared) listen(old *way, virtual []netip.Addr) error {
 	for _, address := range p.conf.Listen {
 		if old != nil && old.listens(address) {
@@ -120,7 +119,7 @@ func (w *way) listens(address string) bool {
 	return w.listeners[address] != nil
 }
 
-// commit takes the new configuration into use. limit is the most connections.
+// commit activates the new configuration. limit is the maximum number of connections.
 func (w *way) commit(p prepared, limit int64, drain time.Duration) {
 	plan := w.take(p, limit, drain)
 	if w.watcher == nil {
@@ -133,8 +132,7 @@ func (w *way) commit(p prepared, limit int64, drain time.Duration) {
 	w.relisten(p)
 }
 
-// take changes the values. The watcher, which calls back, gets to know them
-// when the lock is free.
+// take stores the new values. The watcher calls back, so it is told only after the lock is released.
 func (w *way) take(p prepared, limit int64, drain time.Duration) check.Plan {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -164,8 +162,8 @@ func (w *way) take(p prepared, limit int64, drain time.Duration) check.Plan {
 	return w.plan()
 }
 
-// plan is what is watched: current backends, and those that left. An etcd member
-// that left is about to be removed, so that nobody may stay with it.
+// plan lists the backends to check, both current and removed. A removed etcd member is about to leave the cluster, so no session
+// may stay on it.
 func (w *way) plan() check.Plan {
 	shedOver := 5 * time.Second
 	if w.conf.Check.Kind == config.KindEtcd {
@@ -187,8 +185,7 @@ func (w *way) plan() check.Plan {
 	return p
 }
 
-// relisten closes addresses that are no longer wanted, and begins to accept on
-// new ones once every backend was asked.
+// relisten closes addresses that are no longer configured, and starts accepting on new ones once every backend has been checked.
 func (w *way) relisten(p prepared) {
 	for address, all := range w.listeners {
 		if !slices.Contains(p.conf.Listen, address) {
@@ -208,10 +205,10 @@ func (w *way) relisten(p prepared) {
 	}
 }
 
-// patience is how long the first answers are waited for.
+// patience is how long to wait for the first check results.
 func (w *way) patience() time.Duration { return 2 * w.conf.Check.Timeout.Std() }
 
-// look returns when every backend was asked once.
+// look returns once every backend has been checked.
 func (w *way) look(patience time.Duration) {
 	select {
 	case <-w.firstLook:
@@ -219,8 +216,7 @@ func (w *way) look(patience time.Duration) {
 	}
 }
 
-// closeListeners closes those of one address, after the handshakes in flight
-// had their time and were accepted.
+// closeListeners closes the listeners of one address, after handshakes in flight have had time to complete and be accepted.
 func closeListeners(all []*relay.Listener, settle time.Duration) {
 	if settle > 0 {
 		all[0].Yield(len(all))
@@ -228,7 +224,7 @@ func closeListeners(all []*relay.Listener, settle time.Duration) {
 	}
 	for _, l := range all {
 		for end := time.Now().Add(5 * settle); l.Waiting() > 0 && time.Now().Before(end); {
-			time.Sleep(5 * time.Millisecond) // we are slow to accept
+			time.Sleep(5 * time.Millisecond) // accepting is lagging behind
 		}
 		l.Close()
 	}
@@ -247,7 +243,7 @@ func (w *way) stopAccepting(settle time.Duration) {
 	closing.Wait()
 }
 
-// close ends everything, also what still stands.
+// close stops the way and closes its remaining sessions.
 func (w *way) close() {
 	w.stopAccepting(0)
 	w.watcher.Close()
@@ -260,8 +256,7 @@ func (w *way) close() {
 	}
 }
 
-// tidy forgets backends that left and whose sessions have ended or had their
-// time, and has sessions go home.
+// tidy drops removed backends whose sessions have ended or timed out, and moves sessions back to preferred backends.
 func (w *way) tidy(now time.Time) {
 	w.rates.add(w.counts.Connections.Load())
 	if plan, changed := w.forget(now); changed {
@@ -293,11 +288,11 @@ func (w *way) byKey(k string) *backend {
 	return b
 }
 
-// mostPending is how many connections may wait for their ClientHello. Beyond
-// it the oldest gives way, so that clients which never speak keep nobody out.
+// mostPending limits the connections that are waiting for a ClientHello. Beyond it the oldest is evicted, so that clients which
+// send nothing cannot lock others out.
 func (w *way) mostPending() int { return int(max(16, min(1024, w.limit.Load()/4))) }
 
-// sayLimited logs at most once a second that connections are turned away.
+// sayLimited logs rejected connections, at most once a second.
 func (w *way) sayLimited(err error) {
 	now, last := time.Now().Unix(), w.said.Load()
 	if now == last || !w.said.CompareAndSwap(last, now) {

@@ -18,15 +18,13 @@ import (
 	"quorate.dev/quorate/internal/lb/health"
 )
 
-// GiveUp is how long a check may take: longer than the time-out after which
-// health draws its conclusions, so that a late answer is still seen as one.
+// GiveUp is the time limit of a check. It exceeds the timeout in package health, so that a late response is still recorded.
 func GiveUp(c config.Check) time.Duration { return max(2*time.Second, 2*c.Timeout.Std()) }
 
 // A Checker checks one backend. Its methods are safe for concurrent use.
 type Checker interface {
 	Ask(ctx context.Context, q health.Question) health.Answer
-	// Heard is when something last came over one of its connections: from the
-	// backend's host, whose kernel acknowledges what it gets, and from the server.
+	// Heard returns when data last arrived on one of its connections: an ACK from the backend's kernel, and bytes from the server.
 	Heard() (host, server time.Time)
 	Close()
 }
@@ -34,16 +32,16 @@ type Checker interface {
 // Target is what a Checker checks.
 type Target struct {
 	Backend config.Backend
-	// Lost is called, from any goroutine, when the kept connection breaks.
+	// Lost is called, from any goroutine, when the persistent connection breaks.
 	Lost func()
-	// Interval is the time between two questions.
+	// Interval is the time between two checks.
 	Interval time.Duration
 }
 
-// Factory makes the Askers of one way.
+// Factory creates the Checkers of one way.
 type Factory func(Target) Checker
 
-// New reads the certificates that c names, and returns the way to ask its kind.
+// New reads the certificates that c names, and returns a factory for its kind of check.
 func New(c config.Check) (Factory, error) {
 	secured, err := trust(c)
 	if err != nil {
@@ -82,8 +80,7 @@ func trust(c config.Check) (*tls.Config, error) {
 	}
 	secured := &tls.Config{
 		RootCAs: pool, ServerName: c.ServerName, MinVersion: tls.VersionTLS12,
-		// Nothing here must stay secret for decades, so both sides are spared the
-		// hybrid key exchange that Go prefers.
+		// Health checks need no long-term secrecy, so skip Go's more expensive default, the hybrid key exchange.
 		CurvePreferences: []tls.CurveID{tls.X25519, tls.CurveP256, tls.CurveP384, tls.CurveP521},
 	}
 	if c.Certificate == "" {
@@ -92,7 +89,7 @@ func trust(c config.Check) (*tls.Config, error) {
 	if _, err := tls.LoadX509KeyPair(c.Certificate, c.Key); err != nil {
 		return nil, fmt.Errorf("check.certificate: %w", err)
 	}
-	// Read anew for each connection: certificates are renewed in place.
+	// Read for each connection, because certificates are renewed in place.
 	secured.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		pair, err := tls.LoadX509KeyPair(c.Certificate, c.Key)
 		return &pair, err
@@ -100,14 +97,14 @@ func trust(c config.Check) (*tls.Config, error) {
 	return secured, nil
 }
 
-// reader is what differs between kinds of backends.
+// reader is the part of a check that depends on the kind of backend.
 type reader interface {
-	http2() bool // which it asks over
+	http2() bool // whether checks use HTTP/2
 	request(ctx context.Context, base string, alive bool) (*http.Request, error)
 	read(resp *http.Response, b config.Backend) health.Answer
 }
 
-// asker keeps one connection to a backend.
+// asker checks a backend over a persistent connection.
 type asker struct {
 	target Target
 	read   reader
@@ -155,8 +152,8 @@ func (a *asker) Ask(ctx context.Context, q health.Question) health.Answer {
 	return answer
 }
 
-// link returns the kept connection, or a new one, which is then the kept one
-// unless it was only to show that the server lives.
+// link returns the persistent connection or a new one. A new one becomes the persistent one, unless it is only for a liveness
+// check.
 func (a *asker) link(q health.Question) *link {
 	if q.Alive {
 		return newLink(a, func() {})
@@ -176,8 +173,7 @@ func (a *asker) link(q health.Question) *link {
 	return a.kept
 }
 
-// outrun: others get a new link. What still runs over this one may be answered
-// yet.
+// outrun makes later checks use a new link. Checks in flight on this one may still complete.
 func (a *asker) outrun(l *link) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -187,8 +183,7 @@ func (a *asker) outrun(l *link) {
 	}
 }
 
-// drop gives up a link that failed, and says whether it was closed before: then
-// what failed since says nothing of the backend.
+// drop discards a failed link, and reports whether it was already closed. If so, the failure says nothing about the backend.
 func (l *link) drop(a *asker) (closed bool) {
 	a.mu.Lock()
 	if a.kept == l {
@@ -208,7 +203,7 @@ func (a *asker) Close() {
 	}
 }
 
-// failure tells the ways in which no answer came apart.
+// failure classifies a check that got no response.
 func failure(ctx context.Context, err error) health.Answer {
 	answer := health.Answer{Result: health.Broken, Reason: short(err)}
 	var timeout net.Error
@@ -227,7 +222,7 @@ func failure(ctx context.Context, err error) health.Answer {
 	return answer
 }
 
-// short is what people need of a network error: its cause.
+// short reduces a network error to its cause.
 func short(err error) string {
 	if op, is := errors.AsType[*net.OpError](err); is && op.Err != nil {
 		return op.Op + ": " + op.Err.Error()

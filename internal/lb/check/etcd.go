@@ -18,18 +18,16 @@ import (
 
 const (
 	statusPath = "/etcdserverpb.Maintenance/Status"
-	// versionPath answers on a member that has no leader, and on learners.
+	// versionPath responds even on learners and on members without a leader.
 	versionPath = "/version"
 	mostStatus  = 64 << 10
 )
 
-// etcdReader judges etcd members. It speaks gRPC's framing over net/http's
-// HTTP/2 itself: one unary call does not need a gRPC client, which would make
-// the program half as large again
-// (https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md).
+// etcdReader checks etcd members. It implements gRPC's framing over net/http's HTTP/2 itself, because a gRPC client would make the
+// binary 50% larger for one unary call (https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md).
 type etcdReader struct{ cluster uint64 }
 
-func (etcdReader) http2() bool { return true } // gRPC is over nothing else
+func (etcdReader) http2() bool { return true } // gRPC requires it
 
 func (etcdReader) request(ctx context.Context, base string, alive bool) (*http.Request, error) {
 	if alive {
@@ -84,7 +82,7 @@ func (r etcdReader) judge(s status, b config.Backend) health.Answer {
 	return answer
 }
 
-// status is what is read of etcdserverpb.StatusResponse.
+// status is the subset of etcdserverpb.StatusResponse that the check uses.
 type status struct {
 	cluster, member, leader uint64
 	learner                 bool

@@ -30,8 +30,8 @@ func (s *conns) remove(c net.Conn) {
 	delete(s.all, c)
 }
 
-// heard is when the kernel last got an acknowledgement, and data, over one of
-// them. So what this process has not had time to read counts, too.
+// heard returns when the kernel last received an ACK, and data, on any of them. That includes data which this process has not read
+// yet.
 func (s *conns) heard(now time.Time) (host, server time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -47,7 +47,7 @@ func (s *conns) heard(now time.Time) (host, server time.Time) {
 		if at := now.Add(-ms(info.Last_ack_recv)); at.After(host) {
 			host = at
 		}
-		// Of a connection without data the kernel tells when it was made.
+		// For a connection without data, the kernel reports when it was established.
 		if at := now.Add(-ms(info.Last_data_recv)); info.Bytes_received > 0 && at.After(server) {
 			server = at
 		}

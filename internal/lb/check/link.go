@@ -13,8 +13,7 @@ import (
 // mostKept bounds the idle connections of a link.
 const mostKept = 4
 
-// link is a transport of one question or of a row of them, with the
-// connections that it opened.
+// link is a transport for one check or a series of checks, and the connections that it opened.
 type link struct {
 	transport *http.Transport
 	lost      atomic.Pointer[func()]
@@ -31,15 +30,14 @@ func newLink(a *asker, lost func()) *link {
 	dialer := &net.Dialer{Timeout: a.giveUp}
 	dialer.SetMultipathTCP(false)
 	if a.target.Interval > time.Second {
-		// Questions are rare, so the kernel asks in between: a silent host
-		// breaks the kept connection after two seconds. That only brings the
-		// next question, so one lost packet does no harm.
+		// TCP keepalives cover the time between checks: an unreachable host breaks the connection after two seconds. That only
+		// triggers the next check, so a lost packet does no harm.
 		dialer.KeepAliveConfig = net.KeepAliveConfig{Enable: true, Idle: time.Second, Interval: time.Second, Count: 1}
 	}
 	l.transport = &http.Transport{
 		TLSClientConfig: a.tls.Clone(), ForceAttemptHTTP2: a.read.http2(), DisableCompression: true,
-		// Where an answer takes longer than it does until the next question, that one
-		// needs a connection of its own; it is kept, for a handshake is dear to both.
+		// If a response takes longer than the interval, the next check needs its own connection. Keep it, because handshakes are
+		// expensive for both sides.
 		MaxIdleConnsPerHost: mostKept, MaxResponseHeaderBytes: 16 << 10, ReadBufferSize: 2 << 10, WriteBufferSize: 2 << 10,
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			c, err := dialer.DialContext(ctx, network, address)
@@ -64,19 +62,19 @@ func (l *link) add(c net.Conn) (net.Conn, error) {
 	return &watched{Conn: c, link: l}, nil
 }
 
-// retire: nobody wants to hear any more when this link breaks.
+// retire stops reporting when this link breaks.
 func (l *link) retire() {
 	l.lost.Store(nil)
 	l.transport.CloseIdleConnections()
 }
 
-// outrun retires it, and closes it when all that runs over it has ended.
+// outrun retires the link, and closes it once its checks have finished.
 func (l *link) outrun(giveUp time.Duration) {
 	time.AfterFunc(giveUp, func() { l.close() })
 	l.retire()
 }
 
-// close says whether it was closed before.
+// close reports whether the link was already closed.
 func (l *link) close() (before bool) {
 	l.retire()
 	l.mu.Lock()
@@ -98,9 +96,8 @@ func (l *link) forget(c net.Conn) {
 	l.conns = slices.DeleteFunc(l.conns, func(have net.Conn) bool { return have == c })
 }
 
-// watched notices at once when the other side ends an idle connection, since
-// the transport always has a read waiting. An end that TLS announces reaches
-// the transport without an error here; it then closes the connection.
+// watched detects immediately when the peer closes an idle connection, because the transport always has a read pending. A TLS
+// close_notify causes no error here; the transport then closes the connection itself.
 type watched struct {
 	net.Conn
 	link *link

@@ -14,21 +14,19 @@ import (
 
 const (
 	readyzPath = "/readyz"
-	// livezPath answers without asking etcd: while etcd elects a leader or
-	// hangs, /readyz may take two seconds. The path itself is open to anonymous
-	// requests and exempt from priority and fairness
+	// livezPath responds without querying etcd, whereas /readyz may take two seconds while etcd elects a leader or hangs. It
+	// allows anonymous requests and is exempt from priority and fairness
 	// (https://kubernetes.io/docs/reference/using-api/health-checks/).
 	livezPath = "/livez?exclude=etcd"
-	// mostBody is how much of an answer is read, in bytes.
+	// mostBody limits the bytes that are read of a response.
 	mostBody = 8 << 10
 )
 
-// readyzReader judges Kubernetes API servers.
+// readyzReader checks Kubernetes API servers.
 type readyzReader struct{ unauthorizedIsReady bool }
 
-// http2: an API server ends an HTTP/2 connection after each request without a
-// name (UnauthenticatedHTTP2DOSMitigation, CVE-2023-44487), so that each check
-// would cost both sides a handshake.
+// http2 is false because an API server closes an HTTP/2 connection after each anonymous request
+// (UnauthenticatedHTTP2DOSMitigation, CVE-2023-44487), so every check would cost a handshake.
 func (readyzReader) http2() bool { return false }
 
 func (readyzReader) request(ctx context.Context, base string, alive bool) (*http.Request, error) {
@@ -74,8 +72,7 @@ func failedChecks(text string) (names []string) {
 	return names
 }
 
-// onlyStorage: nothing but etcd is missing. One that shuts down says so in a check
-// of its own.
+// onlyStorage reports whether only the etcd checks failed. A server that is shutting down fails a separate check.
 func onlyStorage(failed []string) bool {
 	return len(failed) > 0 && len(lists.Without(failed, []string{"etcd", "etcd-readiness"})) == 0
 }

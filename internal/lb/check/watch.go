@@ -9,12 +9,11 @@ import (
 	"quorate.dev/quorate/internal/lb/health"
 )
 
-// Sink takes what the checks of a way find. Its methods are called from one
-// goroutine and must not block.
+// Sink receives the results of a way's checks. Its methods are called from one goroutine and must not block.
 type Sink interface {
-	// Checked: the state of all backends, and what has to be done now.
+	// Checked receives the state of all backends, and the actions to take.
 	Checked(views []health.View, do health.Do, lags int)
-	// Answered: one question was answered, or given up.
+	// Answered is called when a check has completed or timed out.
 	Answered(key string, a health.Answer, took time.Duration)
 }
 
@@ -25,24 +24,23 @@ type Plan struct {
 	Backends []Watched
 }
 
-// Watched is one backend. Its key tells it from others, also from one that had
-// its name before.
+// Watched is one backend. Its key is unique, even if an earlier backend had the same name.
 type Watched struct {
 	config.Backend
 	Key  string
 	Mode health.Mode
 }
 
-// Watcher asks the backends of one way, for ever.
+// Watcher continuously checks the backends of one way.
 type Watcher struct {
 	sink    Sink
 	machine *health.Machine
 	ask     Factory
 	plan    map[string]Watched
 	askers  map[string]Checker
-	heard   map[string]context.CancelFunc // ends the asking of a witness, by address and key
+	heard   map[string]context.CancelFunc // unsubscribes from peer reports, by address and key
 
-	listened time.Time // when somebody's connections were last looked at
+	listened time.Time // when connection activity was last sampled
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -58,7 +56,7 @@ type answer struct {
 	took     time.Duration
 }
 
-// Watch begins at once. Close ends it.
+// Watch starts checking immediately. Close stops it.
 func Watch(p Plan, sink Sink) *Watcher {
 	w := &Watcher{
 		sink: sink, machine: health.New(p.Settings), plan: map[string]Watched{}, askers: map[string]Checker{},
@@ -71,8 +69,7 @@ func Watch(p Plan, sink Sink) *Watcher {
 	return w
 }
 
-// Set changes what is watched. Backends that stay keep their state, and are
-// asked over new connections.
+// Set changes the backends. Those that remain keep their state, and are checked over new connections.
 func (w *Watcher) Set(p Plan) {
 	w.call(func(now time.Time) health.Do {
 		w.ask = p.Ask
@@ -90,8 +87,7 @@ func (w *Watcher) Set(p Plan) {
 	})
 }
 
-// Suspect has a backend asked at once. It never blocks; when much is waiting
-// the hint is dropped.
+// Suspect triggers an immediate check of a backend. It never blocks; if the queue is full, the hint is dropped.
 func (w *Watcher) Suspect(key string) {
 	select {
 	case w.calls <- func(now time.Time) health.Do { return w.machine.Suspect(key, now) }:
@@ -99,7 +95,7 @@ func (w *Watcher) Suspect(key string) {
 	}
 }
 
-// Close ends all checks and returns when they have ended.
+// Close cancels all checks and waits for them.
 func (w *Watcher) Close() {
 	w.cancel()
 	<-w.done
@@ -130,7 +126,7 @@ func (w *Watcher) run() {
 		case a := <-w.answers:
 			w.take(a)
 		case <-timer.C:
-			// Answers that are already here count before the time does.
+			// Process the queued results before any timeout.
 			for range len(w.answers) {
 				w.take(<-w.answers)
 			}
@@ -147,12 +143,10 @@ func (w *Watcher) take(a answer) {
 	w.follow(w.machine.Answer(a.question.ID, a.answer, time.Now()))
 }
 
-// listenEvery bounds how often the kernel is asked, which costs a system call for
-// each connection.
+// listenEvery limits how often connection activity is sampled, which costs a system call per connection.
 const listenEvery = 20 * time.Millisecond
 
-// listen tells the machine who has given a sign of life, of those that it
-// waits for.
+// listen reports signs of life from overdue backends to the state machine.
 func (w *Watcher) listen() {
 	now := time.Now()
 	if now.Sub(w.listened) < listenEvery {

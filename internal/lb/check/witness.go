@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/internal/lb/witness"
 )
 
-// hear asks the witnesses of the plan, and no others. Those that stay go on.
+// hear subscribes to the peer reports in the plan and cancels all others. Existing subscriptions continue.
 func (w *Watcher) hear(beat time.Duration) {
 	wanted := map[string]bool{}
 	for key, b := range w.plan {

@@ -9,22 +9,21 @@ import (
 
 // Kinds of checks.
 const (
-	// KindReadyz asks GET /readyz over TLS, as Kubernetes API servers answer it.
+	// KindReadyz checks a Kubernetes API server with GET /readyz over TLS.
 	KindReadyz = "readyz"
-	// KindEtcd asks etcd's Maintenance.Status over gRPC.
+	// KindEtcd calls etcd's Maintenance.Status over gRPC.
 	KindEtcd = "etcd"
 )
 
 // File is the whole configuration of one process.
 type File struct {
-	// Stamp is the writer's own mark; /healthz repeats it and nothing reads it.
+	// Stamp is an opaque value from the file's author, which /healthz echoes.
 	Stamp string `yaml:"stamp,omitempty"`
 	Admin Admin  `yaml:"admin,omitempty"`
-	// Drain is how long a process that was replaced, or a backend that left the
-	// file, may keep its sessions. Default 1h.
+	// Drain is how long a replaced process or a removed backend may keep its sessions. Default 1h.
 	Drain Duration `yaml:"drain,omitempty"`
 	Ways  []Way    `yaml:"ways"`
-	// VIPs are addresses that one of several hosts holds, by VRRP.
+	// VIPs are virtual IPs, which VRRP assigns to one of several hosts.
 	VIPs []VIP `yaml:"vips,omitempty"`
 }
 
@@ -37,11 +36,11 @@ type Admin struct {
 	Password    string `yaml:"passwordFile,omitempty"` // path, mode 0600
 	Certificate string `yaml:"certificate,omitempty"`  // path, PEM
 	Key         string `yaml:"key,omitempty"`          // path, PEM
-	// Textfile is the path of metrics that another program writes; /metrics has them too.
+	// Textfile is the path of a metrics file that another process writes. /metrics includes it.
 	Textfile string `yaml:"textfile,omitempty"`
 }
 
-// Way leads from listeners to backends.
+// Way is a set of listeners, and the backends to which they route.
 type Way struct {
 	Name   string   `yaml:"name"`   // lower case letters, digits and "-"
 	Listen []string `yaml:"listen"` // IP and port; ":6443" for every address
@@ -55,25 +54,21 @@ type Way struct {
 	Backends       []Backend `yaml:"backends"`
 }
 
-// Check says how the backends of a way are asked.
+// Check configures the health checks of a way.
 type Check struct {
 	Kind        string `yaml:"kind"`                  // readyz or etcd
 	CA          string `yaml:"ca"`                    // path, PEM
 	Certificate string `yaml:"certificate,omitempty"` // path, PEM; needed for etcd
 	Key         string `yaml:"key,omitempty"`         // path, PEM
-	// ServerName is looked for in the backends' certificates; default: the host
-	// part of each backend's address.
+	// ServerName is the name to verify in the backends' certificates; default: the host part of each backend's address.
 	ServerName string   `yaml:"serverName,omitempty"`
 	Timeout    Duration `yaml:"timeout,omitempty"` // default 500ms
-	// Grace is how long sessions stay on a backend that answers but is not
-	// ready. Default 3s, for etcd 1s.
+	// Grace is how long sessions stay on a backend that responds but is not ready. Default 3s, for etcd 1s.
 	Grace Duration `yaml:"grace,omitempty"`
-	// CutOff is the same for an API server that lacks nothing but etcd while all
-	// others have it. It should be the API servers' --etcd-readycheck-timeout at
-	// least. Default 2s.
+	// CutOff replaces Grace for an API server that has lost only etcd while all others have it. It should be at least the API
+	// servers' --etcd-readycheck-timeout. Default 2s.
 	CutOff Duration `yaml:"cutOff,omitempty"`
-	// UnauthorizedIsReady takes 401 and 403 on /readyz for an answer that means
-	// ready, for clusters that refuse anonymous requests.
+	// UnauthorizedIsReady treats 401 and 403 from /readyz as ready, for clusters that refuse anonymous requests.
 	UnauthorizedIsReady bool `yaml:"unauthorizedIsReady,omitempty"`
 	// ClusterID is etcd's, in hexadecimal as etcdctl prints it. Members of
 	// another cluster are never used.
@@ -89,11 +84,10 @@ type Backend struct {
 	// Leaving backends get no new connections while another backend is ready,
 	// and their sessions are closed a few at a time.
 	Leaving bool `yaml:"leaving,omitempty"`
-	// Member is etcd's member id in hexadecimal; "" takes any voter.
+	// Member is etcd's member ID in hexadecimal; "" accepts any voter.
 	Member string `yaml:"member,omitempty"`
-	// Witness is the IP and port of a way of the quorate-lb that leads this API
-	// server to etcd. It is asked whether it still can, and knows that seconds before
-	// the API server does.
+	// Witness is the IP and port of the quorate-lb through which this API server reaches etcd. It reports the loss of etcd seconds
+	// before the API server does.
 	Witness string `yaml:"witness,omitempty"`
 }
 
@@ -103,17 +97,14 @@ const (
 	IntervalPerNode = 5 * time.Millisecond
 )
 
-// Interval is the time between two checks of one backend. It grows with the
-// number of balancers, so that an API server gets at most 200 checks a second
-// however many nodes ask it.
+// Interval is the time between two checks of one backend. It grows with the number of load balancers, so that an API server gets
+// at most 200 checks per second.
 func (w Way) Interval() time.Duration {
 	return max(MinInterval, time.Duration(w.Nodes)*IntervalPerNode)
 }
 
-// Detection is the longest time until a backend whose host falls silent is
-// marked as gone: just after a check, one interval passes until the next, and
-// that one must stay unanswered for the time-out. A server that hangs while its
-// host works takes a little longer (package health).
+// Detection is the longest time until a backend on an unreachable host is marked as down: one interval until the next check, plus
+// that check's timeout. A server that hangs on a working host takes slightly longer (see package health).
 func (w Way) Detection() time.Duration { return w.Interval() + w.Check.Timeout.Std() }
 
 // WithDefaults fills in what the file leaves out.

@@ -14,7 +14,7 @@ import (
 // MaxSize bounds a configuration file, in bytes.
 const MaxSize = 1 << 20
 
-// Duration is written as Go writes it: "500ms", "1h30m".
+// Duration is written in Go's syntax: "500ms", "1h30m".
 type Duration time.Duration
 
 // Std is d as the standard library's type.
@@ -31,8 +31,7 @@ func (d *Duration) UnmarshalYAML(n *yaml.Node) error {
 	return nil
 }
 
-// Parse reads a file strictly: unknown and repeated keys are errors, which say
-// the line. The result has its defaults filled in and is valid.
+// Parse reads a file strictly: unknown and repeated keys are errors, with line numbers. The result is valid and has its defaults.
 func Parse(text []byte) (File, error) {
 	if len(text) > MaxSize {
 		return File{}, fmt.Errorf("the file has %d bytes; the limit is %d", len(text), MaxSize)
@@ -52,7 +51,7 @@ func Parse(text []byte) (File, error) {
 	return f, f.Validate()
 }
 
-// withCause adds what editors and browsers leave in a text, of which the parser names none.
+// withCause adds a hint about characters that editors and browsers insert, which the parser does not mention.
 func withCause(text []byte, err error) error {
 	for i, line := range strings.Split(string(text), "\n") {
 		line, _, _ = strings.Cut(strings.TrimLeft(line, " "), "#")

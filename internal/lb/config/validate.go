@@ -14,15 +14,14 @@ import (
 
 var nameForm = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 
-// problems collects what is wrong, each with its place in the file.
+// problems collects validation errors and their locations.
 type problems []error
 
 func (p *problems) add(place, format string, args ...any) {
 	*p = append(*p, fmt.Errorf("%s: %s", place, fmt.Sprintf(format, args...)))
 }
 
-// Validate says everything that is wrong with f, one line each with its place.
-// Call it on a File with defaults.
+// Validate reports every problem in f, one per line with its location. Apply the defaults first.
 func (f File) Validate() error {
 	var p problems
 	f.Admin.validate(&p)
@@ -176,8 +175,7 @@ func between[T cmp.Ordered](p *problems, place string, v, least, most T) {
 	}
 }
 
-// ListenAddress reads "IP:port" or ":port"; the latter gives the unspecified
-// IPv6 address, which takes IPv4 too.
+// ListenAddress parses "IP:port" or ":port". The latter yields the unspecified IPv6 address, which also accepts IPv4.
 func ListenAddress(s string) (netip.AddrPort, error) {
 	if strings.HasPrefix(s, ":") {
 		s = "[::]" + s
@@ -189,7 +187,7 @@ func ListenAddress(s string) (netip.AddrPort, error) {
 	return a, nil
 }
 
-// ID reads one of etcd's identifiers.
+// ID parses an etcd cluster or member ID.
 func ID(s string) (uint64, error) {
 	id, err := strconv.ParseUint(s, 16, 64)
 	if err != nil || id == 0 {

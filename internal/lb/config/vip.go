@@ -11,32 +11,32 @@ import (
 // Checksums of VRRP over IPv4.
 const (
 	KeepalivedChecksum = "keepalived" // with the pseudo-header of RFC 5798
-	RFCChecksum        = "rfc"        // without, as RFC 9568 wants it
+	RFCChecksum        = "rfc"        // without it, as in RFC 9568
 )
 
-// VIP is a virtual router: addresses that one of several hosts holds.
+// VIP is a virtual router: a set of addresses that one of several hosts holds.
 type VIP struct {
 	Interface string `yaml:"interface"`
 	VRID      int    `yaml:"vrid"` // 1 to 255, one for each address family of a network
 	// Addresses with their prefixes, all of one family.
 	Addresses []string `yaml:"addresses"`
-	// Priority: the highest holds the addresses. 16 to 254, 255 is the owner of
-	// the address; default 100. Without a way to a server it falls below 16.
+	// Priority decides who holds the addresses: 16 to 254, or 255 for their owner; default 100. Without a healthy backend it drops
+	// below 16.
 	Priority int `yaml:"priority,omitempty"`
 	// Preempt takes the addresses back from a router of lower priority.
 	Preempt bool `yaml:"preempt,omitempty"`
 	// Advert is the time between two advertisements: 10 ms to 1 s in steps of
 	// 10 ms; default 100ms.
 	Advert Duration `yaml:"advert,omitempty"`
-	// Source is the address that they come from; default: the interface's first,
-	// for IPv6 by multicast its link-local one.
+	// Source is the source address of advertisements; default: the interface's first address, or its link-local one for IPv6
+	// multicast.
 	Source string `yaml:"source,omitempty"`
-	// Peers are the other routers' sources. Without any, adverts are multicast
-	// and anybody on the network is believed.
+	// Peers are the other routers' source addresses. Without any, advertisements are multicast and accepted from anyone on the
+	// network.
 	Peers []string `yaml:"peers,omitempty"`
-	// Checksum of adverts over IPv4: keepalived (default) or rfc. Both are taken.
+	// Checksum selects the IPv4 checksum to send: keepalived (default) or rfc. Both are accepted.
 	Checksum string `yaml:"checksum,omitempty"`
-	// Way names the way whose backends make this host fit; default: the first.
+	// Way names the way whose backends decide whether this host is healthy; default: the first.
 	Way string `yaml:"way,omitempty"`
 }
 
@@ -44,7 +44,7 @@ const (
 	minAdvert  = 10 * time.Millisecond
 	maxAdvert  = time.Second
 	advertStep = 10 * time.Millisecond
-	maxVIPs    = 20 // keepalived sends so many at most
+	maxVIPs    = 20 // Keepalived's limit
 )
 
 func (v VIP) withDefaults(ways []Way) VIP {
@@ -67,7 +67,7 @@ func (v VIP) Prefixes() (out []netip.Prefix) {
 	return out
 }
 
-// VirtualAddresses are those of all virtual routers.
+// VirtualAddresses returns the addresses of all virtual routers.
 func (f File) VirtualAddresses() (out []netip.Addr) {
 	for _, v := range f.VIPs {
 		for _, p := range v.Prefixes() {
@@ -77,8 +77,7 @@ func (f File) VirtualAddresses() (out []netip.Addr) {
 	return out
 }
 
-// SameRouter says that both are the same virtual router on the same interface
-// with the same addresses, so that one can go on as the other.
+// SameRouter reports whether both have the same ID, interface and addresses, so that one can replace the other without a failover.
 func (v VIP) SameRouter(o VIP) bool {
 	return v.Interface == o.Interface && v.VRID == o.VRID && slices.Equal(v.Prefixes(), o.Prefixes())
 }

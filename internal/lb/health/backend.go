@@ -5,26 +5,26 @@ import (
 	"time"
 )
 
-// asked is a question without an answer so far.
+// asked is a check in flight.
 type asked struct {
 	Question
 	at time.Time
 }
 
-// good is one good answer: when it was asked for, and when it came.
+// good is a successful check: when it was sent, and when the response arrived.
 type good struct{ asked, came time.Time }
 
-// down is a verdict that waits for evidence that others are well.
+// down is a pending verdict, which waits for evidence that other backends are healthy.
 type down struct {
 	to     State
 	reason string
-	since  time.Time // another backend must have answered a question of then or later
-	settle bool      // it may be our own network, see vouches
-	stands bool      // its sessions may go on: it refuses or breaks new connections only
-	ends   bool      // its sessions end now, although it is only not ready
+	since  time.Time // another backend must have passed a check sent at or after this time
+	settle bool      // the cause may be our own network; see vouches
+	stands bool      // only new connections fail, so its sessions may continue
+	ends   bool      // reset its sessions now, although it is merely unready
 }
 
-// backend is one server of the machine.
+// backend is the state of one server.
 type backend struct {
 	name string
 	mode Mode
@@ -35,30 +35,30 @@ type backend struct {
 	down   *down
 
 	open    []asked       // oldest first
-	alive   time.Time     // when the newest answered question was asked
-	heard   time.Time     // when the last sign of life of the server came
-	reached time.Time     // the same for its host, which may take connections for a server that hangs
-	slowest time.Duration // how long answers over kept connections take at most, decaying: a handshake takes longer
-	ready   time.Time     // the same for questions about readiness
-	goods   []good        // newest last; empty after a bad answer
-	broken  int           // connections in a row that broke
-	count   int           // questions asked
-	next    time.Time     // when to ask again
-	stands  bool          // Gone, but its sessions may go on
-	cutOff  bool          // its newest answer was that it lacks its storage
-	doubted time.Time     // until then it is not believed that it is ready, for
+	alive   time.Time     // when the latest check that got a response was sent
+	heard   time.Time     // the server's last sign of life
+	reached time.Time     // the same for its host, which may accept connections for a hung server
+	slowest time.Duration // decaying maximum latency on persistent connections, without handshakes
+	ready   time.Time     // the same for readiness checks
+	goods   []good        // newest last; cleared by a failed check
+	broken  int           // consecutive broken connections
+	count   int           // checks sent
+	next    time.Time     // when the next check is due
+	stands  bool          // Gone, but its sessions may continue
+	cutOff  bool          // its latest response was that it has lost etcd
+	doubted time.Time     // until then, ignore that it reports ready, because of
 	doubt   string        // this reason
 
-	self, leader string    // what it last said of itself and of who leads
-	known        bool      // it said what it is since it was last gone
+	self, leader string    // the member ID and leader that it last reported
+	known        bool      // it has identified itself since it was last Gone
 	changed      time.Time // last state change or step of shedding
-	silent       time.Time // a question of then got no answer, and was given up
+	silent       time.Time // when a check that timed out was sent
 	hung         time.Time // the same for readiness
 
-	renewed   time.Time    // when readiness was last asked for over a new connection
-	lost      time.Time    // what was asked before may have been lost on the way
-	suspected time.Time    // when it was last asked on suspicion
-	confirmed [2]time.Time // when it was last asked for a sign of life, newest last
+	renewed   time.Time    // when readiness was last checked on a new connection
+	lost      time.Time    // checks sent before this may have been lost in transit
+	suspected time.Time    // when Suspect last triggered a check
+	confirmed [2]time.Time // the latest liveness checks, newest last
 }
 
 const keptGoods = 8
@@ -73,9 +73,8 @@ func (b *backend) take(id uint64) (asked, bool) {
 	return asked{}, false
 }
 
-// answered: b gave some answer to a. When nothing at all had come for a while,
-// what was asked meanwhile may have been lost on the way: it does not count as
-// hanging, and readiness is asked for anew.
+// answered records any response from b to a. After a period without any, checks sent in that period may have been lost in transit:
+// they do not count as hung, and readiness is checked again.
 func (b *backend) answered(a asked, now time.Time) {
 	if since, _ := b.unansweredSince(); now.Sub(since) >= 2*confirm && !since.IsZero() && a.Alive {
 		b.hung, b.lost, b.next = time.Time{}, now, now
@@ -96,8 +95,7 @@ func (b *backend) answered(a asked, now time.Time) {
 	}
 }
 
-// unansweredSince is when the oldest question was asked that no answer has
-// followed; zero when there is none.
+// unansweredSince returns when the oldest check since the last response was sent, or zero if there is none.
 func (b *backend) unansweredSince() (since time.Time, n int) {
 	since = b.silent
 	if !since.IsZero() {
@@ -112,10 +110,9 @@ func (b *backend) unansweredSince() (since time.Time, n int) {
 	return since, n
 }
 
-// silentFor is for how long nothing has come that answers what was asked at
-// since or later: from the server, and from its host. The host counts as silent
-// only while it owes something to a connection that was tried: a question over
-// the kept one may wait for a handshake, and so ask the host for nothing.
+// silentFor returns how long the server, and its host, have not responded to checks sent at or after since. The host counts as
+// unresponsive only while a new connection is pending: a check on the persistent connection may be waiting for a handshake, and so
+// have sent nothing.
 func (b *backend) silentFor(since, now time.Time) (server, host time.Duration) {
 	heard := later(since, b.heard)
 	if tried := b.triedSince(); !tried.IsZero() {
@@ -124,8 +121,7 @@ func (b *backend) silentFor(since, now time.Time) (server, host time.Duration) {
 	return now.Sub(heard), host
 }
 
-// triedSince is when the oldest new connection was tried since the host last
-// gave a sign; zero when there is none.
+// triedSince returns the time of the oldest connection attempt since the host's last sign of life, or zero if there is none.
 func (b *backend) triedSince() (since time.Time) {
 	for _, a := range b.open {
 		if a.Alive && a.at.After(b.reached) {
@@ -135,14 +131,14 @@ func (b *backend) triedSince() (since time.Time) {
 	return since
 }
 
-// stuck: it lives, but an older question has no answer. The connection that
-// went over may be broken, if it is still the one that is used.
+// stuck reports that the server is alive but an older check has no response. That check's connection may be broken, if it is still
+// in use.
 func (b *backend) stuck() bool {
 	since, n := b.hangingSince()
 	return n > 0 && b.alive.After(since) && !since.Before(b.renewed)
 }
 
-// hangingSince is unansweredSince for questions about readiness.
+// hangingSince is unansweredSince for readiness checks.
 func (b *backend) hangingSince() (since time.Time, n int) {
 	since = b.hung
 	if !since.IsZero() {
@@ -157,9 +153,8 @@ func (b *backend) hangingSince() (since time.Time, n int) {
 	return since, n
 }
 
-// vouches: b has answered well a question that was asked when other's trouble
-// had begun. Where that could be our own network, other must since have left
-// another question unanswered, so that it does not go while all come back.
+// vouches reports whether b has passed a check that was sent after other started failing. If the cause could be our own network,
+// other must also have missed a later check, so that it is not removed just as all backends recover.
 func (b *backend) vouches(d *down, other *backend, now time.Time) bool {
 	if b.state != Ready || b.down != nil {
 		return false
@@ -167,7 +162,7 @@ func (b *backend) vouches(d *down, other *backend, now time.Time) bool {
 	return slices.ContainsFunc(b.goods, func(g good) bool { return !g.asked.Before(d.since) && (!d.settle || other.ignored(g.came, now)) })
 }
 
-// ignored: a question that was asked at since or later has no answer.
+// ignored reports whether a check sent at or after since has no response.
 func (b *backend) ignored(since, now time.Time) bool {
 	return slices.ContainsFunc(b.open, func(a asked) bool { return a.at.After(b.alive) && !a.at.Before(since) && now.Sub(a.at) >= settling })
 }

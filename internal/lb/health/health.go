@@ -6,18 +6,18 @@ import "time"
 type State int
 
 const (
-	Unknown  State = iota // not answered yet
+	Unknown  State = iota // no response yet
 	Ready                 // takes connections
-	NotReady              // answers, but asks for no new connections
-	Gone                  // no TCP, TLS or HTTP answer in time, or it refuses connections
-	Barred                // must never be used: a learner, or of another cluster
+	NotReady              // responds, but wants no new connections
+	Gone                  // no TCP, TLS or HTTP response in time, or it refuses connections
+	Barred                // must never be used: a learner, or a member of another cluster
 )
 
 func (s State) String() string {
 	return [...]string{"unknown", "ready", "not ready", "gone", "barred"}[s]
 }
 
-// Mode is what the configuration wants of a backend.
+// Mode is a backend's configured role.
 type Mode int
 
 const (
@@ -28,53 +28,49 @@ const (
 
 // Settings of one way.
 type Settings struct {
-	Interval time.Duration // between two questions to one backend
-	Timeout  time.Duration // an answer later than this is none
+	Interval time.Duration // between two checks of one backend
+	Timeout  time.Duration // a later response counts as none
 	Grace    time.Duration // how long sessions stay on a backend that is NotReady
-	CutOff   time.Duration // the same for one that is cut off from its storage while all others are not
-	ShedOver time.Duration // in which time they are then closed
+	CutOff   time.Duration // the same for one that alone has lost etcd
+	ShedOver time.Duration // the period over which they are then closed
 }
 
 const (
-	// confirm: a question that is unanswered for this long brings another one,
-	// over a new connection, that any living server can answer.
-	// One that has been slow has half as long again as it took, up to slowPace.
+	// confirm is how long a check may be outstanding before a liveness check is sent on a new connection. A backend that has been
+	// slow gets 1.5 times its latency, up to slowPace.
 	confirm = 100 * time.Millisecond
-	// settling: a question unanswered for this long is ignored, as long as others
-	// answer theirs.
+	// settling is how long a check must be outstanding to count as ignored, while other backends respond to theirs.
 	settling = 300 * time.Millisecond
-	// hungAfter: a server whose host takes connections has this much longer than
-	// Timeout to give a sign of life, and slowFactor times the slowest of its
-	// recent answers over kept connections, slowMost at most: a host that runs out of CPU answers later
-	// and later.
+	// hungAfter is the extra time, beyond Timeout, for a server whose host accepts connections to show a sign of life. It also
+	// gets slowFactor times its worst recent latency on persistent connections, up to slowMost, because a host that is short of
+	// CPU responds ever more slowly.
 	hungAfter  = 100 * time.Millisecond
 	slowFactor = 4
 	slowMost   = 2 * time.Second
-	// slowPace: who answers later than Interval is asked as often as it answers,
-	// this often at least. Checks must not add to what makes it slow.
+	// slowPace is the longest interval. A backend that responds more slowly than Interval is checked only as often as it responds,
+	// so that checks do not add to its load.
 	slowPace = time.Second
-	// lag: when we are later than this, what looks overdue may have been
-	// answered, and the time is not counted.
+	// lag is how late this process may be. Beyond it, responses may be waiting to be read, so the delay is not counted.
 	lag = 100 * time.Millisecond
-	// rise: so many good answers bring a backend back.
+	// rise is how many successful checks bring a backend back.
 	rise = 2
-	// fresh: every so many questions one goes over a new connection.
+	// fresh is the number of checks after which one uses a new connection.
 	fresh = 20
-	// hanging: so many unanswered questions are enough for one backend.
+	// hanging is the number of outstanding checks that is enough for one backend.
 	hanging = 3
-	// mostOpen bounds the unanswered questions of one backend.
+	// mostOpen limits the outstanding checks of one backend.
 	mostOpen = 24
-	// suspectEvery bounds the questions that failed client dials bring.
+	// suspectEvery limits the rate of checks that failed client connections trigger.
 	suspectEvery = 200 * time.Millisecond
-	// shedEvery: sessions are closed in steps of this.
+	// shedEvery is the time between two batches of closed sessions.
 	shedEvery = 100 * time.Millisecond
 )
 
-// Question is one check to be made.
+// Question is a check to send.
 type Question struct {
 	ID      uint64
 	Backend string
-	Alive   bool // anything that a living server can answer, whatever its state
+	Alive   bool // a liveness check, to which any running server responds
 	Fresh   bool // over a new connection
 }
 
@@ -83,23 +79,22 @@ type Result int
 
 const (
 	OK          Result = iota
-	NotOK              // an answer, but not ready
-	Bar                // an answer that bars the backend
-	Refused            // the host answers that nobody listens
+	NotOK              // it responded, but is not ready
+	Bar                // the response disqualifies the backend
+	Refused            // the connection was refused
 	Broken             // the connection broke, or TLS failed
-	Unreachable        // the network says that it does not get to the host
-	Silence            // no answer in time
-	OurFault           // the check could not be made; it says nothing
+	Unreachable        // the network reports that the host is unreachable
+	Silence            // no response in time
+	OurFault           // the check could not be sent, which says nothing about the backend
 )
 
-// Answer to a question.
+// Answer is the result of a Question.
 type Answer struct {
 	Result Result
 	Reason string
-	// CutOff, with NotOK: it serves, and lacks nothing but its storage.
+	// CutOff, with NotOK, means that only its etcd checks failed.
 	CutOff bool
-	// Self and Leader, with OK: which member it is of a group with a leader, and
-	// who leads. "" where there is no such thing.
+	// Self and Leader, with OK, are an etcd member's ID and its leader's. They are empty for other backends.
 	Self, Leader string
 }
 
@@ -111,22 +106,22 @@ type Change struct {
 	At       time.Time
 }
 
-// Do is what the caller has to do next.
+// Do lists the actions for the caller.
 type Do struct {
 	Ask     []Question
 	Changes []Change
-	Reset   []string       // backends whose sessions all end now
-	Shed    map[string]int // backends and one over the share of sessions to close now
+	Reset   []string       // backends whose sessions to reset now
+	Shed    map[string]int // by backend, n to close 1/n of its sessions now
 }
 
-// View is a backend's state for the data plane and for people.
+// View is a backend's state, for the data plane and the statistics page.
 type View struct {
 	Name   string
 	State  State
 	Since  time.Time
 	Reason string
-	Held   string // why it is kept in use although it does not answer well
+	Held   string // why it stays in rotation despite failing checks
 	Mode   Mode
-	Known  bool // it has said what it is since it was last gone
-	Votes  bool // it has served as a member of a group with a leader
+	Known  bool // it has identified itself since it was last Gone
+	Votes  bool // it has served as a member of a cluster with a leader
 }

@@ -1,11 +1,9 @@
 package health
 
-// led notes who leads, as b says. A member hands writes on to the leader that it
-// knows. If that one falls silent they are lost, and etcd answers them after its
-// own time-out only (7 s with its defaults). So once b follows another leader
-// while the old one is gone, its sessions are reset: clients get an error now, and
-// send anew. A leader that handed over and is well got everything, so nothing is
-// reset then; nor when who led is not known.
+// led records the leader that b reports. A member forwards writes to its leader. If that becomes unreachable, the writes are lost
+// and etcd fails them only after its own timeout (7 s by default). So once b follows a new leader while the old one is Gone, its
+// sessions are reset, and clients get an error now and retry. Nothing is reset if the old leader is unknown, or is healthy and so
+// received everything.
 func (m *Machine) led(b *backend, a Answer) {
 	before := b.leader
 	b.self, b.leader = a.Self, a.Leader

@@ -5,31 +5,30 @@ import (
 	"time"
 )
 
-// Machine is the checks of one way. It is not safe for concurrent use.
+// Machine schedules and interprets the checks of one way. It is not safe for concurrent use.
 type Machine struct {
 	settings Settings
 	backends []*backend
 	lastID   uint64
 	do       Do
-	askAll   bool      // a backend looks bad: the others are asked at once
-	due      time.Time // when we meant to look again
+	askAll   bool      // a backend is failing, so check the others immediately
+	due      time.Time // when the next Tick was due
 	lags     int
 }
 
 // New returns a machine without backends.
 func New(s Settings) *Machine { return &Machine{settings: s} }
 
-// Lags is how often our own delay was noticed.
+// Lags counts how often this process was late.
 func (m *Machine) Lags() int { return m.lags }
 
-// Interval is the time between two questions to one backend.
+// Interval is the time between two checks of one backend.
 func (m *Machine) Interval() time.Duration { return m.settings.Interval }
 
-// Due is when Tick wants to be called.
+// Due returns when to call Tick next.
 func (m *Machine) Due() time.Time { return m.due }
 
-// Set changes settings and backends. Backends that stay keep their state.
-// modes names those that are not to be used like others.
+// Set changes the settings and backends. Backends that remain keep their state. modes lists those that are not in normal use.
 func (m *Machine) Set(s Settings, names []string, modes map[string]Mode, now time.Time) Do {
 	m.lag(now)
 	m.settings = s
@@ -50,15 +49,14 @@ func (m *Machine) Set(s Settings, names []string, modes map[string]Mode, now tim
 	return m.flush(now)
 }
 
-// Tick looks at what is due now.
+// Tick handles everything that is due.
 func (m *Machine) Tick(now time.Time) Do {
 	m.lag(now)
 	return m.flush(now)
 }
 
-// lag notices that we are late ourselves: stopped, starved of CPU, or the
-// machine slept. Answers may be waiting for us, so the delay does not count
-// against the backends.
+// lag detects that this process is late: it was stopped or starved of CPU, or the machine slept. Responses may be waiting, so the
+// delay does not count against the backends.
 func (m *Machine) lag(now time.Time) {
 	late := now.Sub(m.due)
 	if m.due.IsZero() || late <= lag {
@@ -78,8 +76,7 @@ func (m *Machine) lag(now time.Time) {
 	m.due = now
 }
 
-// Suspect: somebody failed to reach the backend, or its standing connection
-// broke. It is asked at once.
+// Suspect checks a backend immediately, because a client failed to reach it or its persistent connection broke.
 func (m *Machine) Suspect(name string, now time.Time) Do {
 	m.lag(now)
 	if b := m.find(name); b != nil && b.state == Ready && !now.Before(b.suspected.Add(suspectEvery)) {
@@ -91,8 +88,7 @@ func (m *Machine) Suspect(name string, now time.Time) Do {
 	return m.flush(now)
 }
 
-// Overdue says whether a backend owes an answer for so long that it matters when
-// it last gave a sign of life.
+// Overdue reports whether a backend's response is so late that its last sign of life matters.
 func (m *Machine) Overdue(name string, now time.Time) bool {
 	b := m.find(name)
 	if b == nil {
@@ -102,9 +98,8 @@ func (m *Machine) Overdue(name string, now time.Time) bool {
 	return !since.IsZero() && now.Sub(since) >= confirm
 }
 
-// Heard takes when the last sign of life came from a backend's host (its kernel
-// acknowledged something) and from the server (it sent bytes). Zero times are
-// none. What follows from it, the next call returns.
+// Heard records the last sign of life from a backend's host (an ACK) and from the server (data). A zero time means none. The next
+// call returns any resulting actions.
 func (m *Machine) Heard(name string, host, server time.Time) {
 	b := m.find(name)
 	if b == nil || !host.After(b.reached) && !server.After(b.heard) {
@@ -112,11 +107,11 @@ func (m *Machine) Heard(name string, host, server time.Time) {
 	}
 	b.reached, b.heard = later(b.reached, host), later(b.heard, server)
 	if b.down != nil && b.down.settle {
-		b.down = nil // judged anew
+		b.down = nil // reassess it
 	}
 }
 
-// Answer takes what came of a question.
+// Answer records the result of a check.
 func (m *Machine) Answer(id uint64, a Answer, now time.Time) Do {
 	m.lag(now)
 	for _, b := range m.backends {
@@ -182,11 +177,10 @@ func (m *Machine) good(b *backend, q asked, a Answer, now time.Time) {
 	b.next = earlier(b.next, now.Add(m.settings.Interval))
 }
 
-// broken: the first broken connection is asked about again at once, since a
-// server may close one that was idle. A refusal needs no second look.
+// broken retries immediately after the first broken connection, because a server may close an idle one. A refusal needs no retry.
 func (m *Machine) broken(b *backend, q asked, a Answer, now time.Time) {
 	if q.at.Before(b.alive) {
-		return // a newer question was answered since
+		return // a newer check has completed since
 	}
 	b.broken++
 	if a.Result != Refused && b.broken < 2 {
@@ -195,14 +189,13 @@ func (m *Machine) broken(b *backend, q asked, a Answer, now time.Time) {
 	}
 	d := &down{to: Gone, reason: a.Reason, since: q.at, stands: a.Result != Unreachable}
 	if a.Result == Refused {
-		// A refusal comes from the other host, so our network works: an answer
-		// that another backend gave lately is evidence enough.
+		// A refusal comes from the other host, so our network works: a recent response from another backend is evidence enough.
 		d.since = q.at.Add(-m.settings.Interval - confirm)
 	}
 	m.bad(b, d)
 }
 
-// bad notes a verdict. It takes effect in settle.
+// bad records a verdict, which takes effect in settle.
 func (m *Machine) bad(b *backend, d *down) {
 	b.goods = nil
 	if b.down == nil || b.down.to != d.to {

@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// flush asks what is due, judges what is overdue, lets verdicts take effect
-// whose evidence is there, and returns what is to be done.
+// flush sends due checks, fails overdue ones, applies the verdicts that have their evidence, and returns the actions.
 func (m *Machine) flush(now time.Time) Do {
 	for _, b := range m.backends {
 		m.overdue(b, now)
@@ -68,37 +67,36 @@ func (m *Machine) overdue(b *backend, now time.Time) {
 	}
 }
 
-// lone says that there is one backend only. It stays in use whatever comes of a question, so
-// that it is not pressed for answers: the handshakes would keep a slow one from recovering.
+// lone reports whether there is only one backend. That stays in rotation whatever the result, so it gets no extra checks: the
+// handshakes would keep a slow server from recovering.
 func (m *Machine) lone() bool { return len(m.backends) == 1 }
 
-// confirmAt is when a backend that owes an answer since then is asked for a sign
-// of life: soon, twice, and then as rarely as it is asked anyway, since each is a
-// TLS handshake for a server that may be starved.
+// confirmAt returns when to send a liveness check to a backend whose response has been outstanding since the given time: twice
+// soon, then at the normal interval, because each is a TLS handshake for a server that may be starved.
 func (m *Machine) confirmAt(b *backend, since time.Time) time.Time {
 	at := since.Add(min(max(confirm, b.slowest*3/2), slowPace))
 	return later(at, later(b.confirmed[1].Add(confirm), b.confirmed[0].Add(confirm+m.pace(b))))
 }
 
-// pace is the time between two questions to a backend.
+// pace returns the time between two checks of a backend.
 func (m *Machine) pace(b *backend) time.Duration {
 	return max(m.settings.Interval, min(b.slowest, slowPace))
 }
 
-// patience is how long a server may be silent whose host takes connections.
+// patience returns how long a server may be unresponsive while its host accepts connections.
 func (m *Machine) patience(b *backend) time.Duration {
 	return m.settings.Timeout + hungAfter + min(slowFactor*b.slowest, slowMost)
 }
 
-// settle lets a verdict take effect when another backend vouches.
+// settle applies a verdict once another backend is shown to be healthy.
 func (m *Machine) settle(b *backend, now time.Time) {
 	d := b.down
 	if d == nil {
 		return
 	}
-	falls := b.stands && d.to == Gone && !d.stands // it refused, and now it is silent
+	falls := b.stands && d.to == Gone && !d.stands // it refused connections, and now does not respond
 	if b.state == d.to && !falls || b.state == Gone && d.to == NotReady || b.state == Barred {
-		// It cannot get new connections as it is: no evidence is needed.
+		// It gets no new connections anyway, so no evidence is needed.
 		m.change(b, d.to, d.reason, now)
 		return
 	}
@@ -113,8 +111,7 @@ func (m *Machine) settle(b *backend, now time.Time) {
 	}
 }
 
-// shed closes the sessions of a backend that is not ready, refuses new ones or
-// leaves, a few at a time, while another one is ready.
+// shed gradually closes the sessions of a backend that is unready, refusing connections or leaving, while another one is ready.
 func (m *Machine) shed(b *backend, now time.Time) {
 	from := b.since.Add(m.grace(b))
 	if b.mode == Leaving && b.state == Ready {
@@ -132,10 +129,9 @@ func (m *Machine) shed(b *backend, now time.Time) {
 	b.changed = now
 }
 
-// grace is how long sessions stay. An election, too, takes an API server's
-// storage away, but everybody's: their own checks of it are up to one and a half
-// time-outs old (k8s.io/apiserver caches them), so CutOff is such a time-out, and
-// all others must have said that they are ready to a question of its second half.
+// grace returns how long sessions stay. An election also makes an API server lose etcd, but it affects all of them. Their etcd
+// checks are cached for up to 1.5 timeouts (k8s.io/apiserver), so CutOff is one such timeout, and all other servers must have
+// passed a check sent in its second half.
 func (m *Machine) grace(b *backend) time.Duration {
 	if b.state != NotReady || !b.cutOff || m.settings.CutOff >= m.settings.Grace {
 		return m.settings.Grace
@@ -161,7 +157,7 @@ func (m *Machine) othersReady(b *backend) bool {
 	return slices.ContainsFunc(m.backends, func(o *backend) bool { return o != b && o.state == Ready && o.down == nil && o.mode == Used })
 }
 
-// next is when something will be due.
+// next returns when the next action is due.
 func (m *Machine) next(now time.Time) time.Time {
 	next := now.Add(m.settings.Interval)
 	sooner := func(t time.Time) {

@@ -2,15 +2,13 @@ package health
 
 import "time"
 
-// agreeing is how much later than a backend was reported to be cut off another one
-// must have been asked to vouch: if all have lost their storage, all are reported
-// within this time, and the last one stays.
+// agreeing is how long after a backend was reported as isolated another one must pass a check, to count as evidence. If all have
+// lost etcd, all are reported within this time, and the last one stays in rotation.
 const agreeing = 100 * time.Millisecond
 
-// CutOff: somebody who knows says that a backend has lost its storage. The backend
-// itself says so later, after one and a half time-outs of its own checks. Until that
-// time is over it is not believed that it is ready, and from then on it is believed
-// again, whoever was right. Its sessions end at once, if another one is well.
+// CutOff records a peer's report that a backend has lost etcd. The backend itself reports that only after 1.5 timeouts of its own
+// checks, so until then its ready responses are ignored; afterwards they count again. Its sessions are reset immediately if
+// another backend is healthy.
 func (m *Machine) CutOff(name, reason string, now time.Time) Do {
 	m.lag(now)
 	b := m.find(name)

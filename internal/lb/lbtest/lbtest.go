@@ -23,8 +23,7 @@ import (
 	"time"
 )
 
-// FreePort is an address of 127.0.0.1 that nobody listens on. It is not of the
-// range that the kernel takes for outgoing connections, so it stays free.
+// FreePort returns an unused address on 127.0.0.1. The port is outside the kernel's ephemeral range, so it stays free.
 func FreePort() (string, error) {
 	for range 100 {
 		address := fmt.Sprintf("127.0.0.1:%d", 20000+mathrand.IntN(12000))
@@ -35,12 +34,11 @@ func FreePort() (string, error) {
 	return "", errors.New("no free port between 20000 and 32000")
 }
 
-// Certificates are an authority and one certificate for 127.0.0.1, good for
-// servers and clients.
+// Certificates are a CA and one server and client certificate for 127.0.0.1.
 type Certificates struct {
 	Pool        *x509.CertPool
 	Certificate tls.Certificate
-	CA          string // path of the authority
+	CA          string // path of the CA certificate
 	Cert, Key   string // paths of the certificate
 }
 
@@ -79,14 +77,14 @@ func NewCertificates(dir string) (*Certificates, error) {
 	return c, err
 }
 
-// Server is a backend. /readyz and /livez answer with the code that was set,
-// /who with its name, /slow with it after 100 ms, /bytes?n=N with N bytes; POST /echo repeats the body.
+// Server is a backend. /readyz and /livez respond with the configured status, /who with its name, /slow with its name after 100
+// ms, and /bytes?n=N with N bytes. POST /echo returns the body.
 type Server struct {
 	Name    string
 	Address string
 	Readyz  atomic.Int64 // HTTP code; 0 hangs
 	Seen    atomic.Int64 // connections accepted
-	Cut     atomic.Int64 // requests for /slow whose connection ended before their answer
+	Cut     atomic.Int64 // requests for /slow whose connection closed before the response
 
 	certificates *Certificates
 	gate         gate
@@ -94,8 +92,7 @@ type Server struct {
 	http         *http.Server
 }
 
-// NewServer starts a server on a free port of 127.0.0.1. h, when it is not
-// nil, answers what is not a check.
+// NewServer starts a server on a free port of 127.0.0.1. h, if not nil, handles everything but the checks.
 func NewServer(name string, c *Certificates, h http.Handler) (*Server, error) {
 	s := &Server{Name: name, certificates: c, Address: "127.0.0.1:0"}
 	s.gate.open = make(chan struct{})
@@ -104,7 +101,7 @@ func NewServer(name string, c *Certificates, h http.Handler) (*Server, error) {
 	return s, s.Start(h)
 }
 
-// Start listens on the address that the server had before.
+// Start listens again on the server's previous address.
 func (s *Server) Start(h http.Handler) error {
 	l, err := net.Listen("tcp", s.Address)
 	if err != nil {
@@ -114,7 +111,7 @@ func (s *Server) Start(h http.Handler) error {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/readyz", func(w http.ResponseWriter, r *http.Request) {
 		if r.ProtoMajor == 2 {
-			// As API servers do to who gives no name, see check.readyzReader.
+			// API servers do this for anonymous requests; see check.readyzReader.
 			w.Header().Set("Connection", "close")
 		}
 		code := int(s.Readyz.Load())
@@ -152,7 +149,7 @@ func (s *Server) Start(h http.Handler) error {
 	return nil
 }
 
-// Stop ends the listener and all connections, as when the process is killed.
+// Stop closes the listener and all connections, as if the process were killed.
 func (s *Server) Stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -160,8 +157,7 @@ func (s *Server) Stop() {
 	s.http.Close()
 }
 
-// Hang makes the server accept connections and do nothing with any, as a
-// process that was stopped does; Wake ends that.
+// Hang makes the server accept connections but not serve them, like a stopped process, until Wake.
 func (s *Server) Hang() { s.gate.set(false) }
 func (s *Server) Wake() { s.gate.set(true) }
 
@@ -169,7 +165,7 @@ type zeros struct{}
 
 func (zeros) Read(b []byte) (int, error) { return len(b), nil }
 
-// gate holds all reading and writing up while it is shut.
+// gate blocks all reads and writes while it is closed.
 type gate struct {
 	mu   sync.Mutex
 	open chan struct{}

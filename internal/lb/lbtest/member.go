@@ -8,8 +8,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// Member answers like an etcd member: Maintenance.Status over HTTP/2. Without a
-// Status it answers with a gRPC error.
+// Member responds like an etcd member to Maintenance.Status over HTTP/2. Without a Status, it returns a gRPC error.
 type Member struct {
 	Status atomic.Pointer[etcdserverpb.StatusResponse]
 }

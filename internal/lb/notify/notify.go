@@ -16,8 +16,7 @@ const (
 	Alive = "WATCHDOG=1"
 )
 
-// Reloading announces a reload; Ready ends it. systemd wants the monotonic
-// clock with it (Type=notify-reload).
+// Reloading announces a reload, which Ready completes. Type=notify-reload requires the monotonic time with it.
 func Reloading() string {
 	var now unix.Timespec
 	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &now)
@@ -27,10 +26,10 @@ func Reloading() string {
 // Status is a line for systemctl status.
 func Status(line string) string { return "STATUS=" + line }
 
-// MainPID says that this process is the service now.
+// MainPID announces that this is now the service's main process.
 func MainPID() string { return fmt.Sprintf("MAINPID=%d", os.Getpid()) }
 
-// Send tells systemd; without systemd it does nothing.
+// Send notifies systemd. Without systemd it does nothing.
 func Send(states ...string) error {
 	name := os.Getenv("NOTIFY_SOCKET")
 	if name == "" {
@@ -49,8 +48,7 @@ func Send(states ...string) error {
 	return err
 }
 
-// Watchdog is how often Alive must be sent: half of what systemd waits; 0 when
-// it does not watch this process.
+// Watchdog returns how often to send Alive: half of systemd's timeout, or 0 if the watchdog is off.
 func Watchdog() time.Duration {
 	usec, err := strconv.ParseInt(os.Getenv("WATCHDOG_USEC"), 10, 64)
 	if pid := os.Getenv("WATCHDOG_PID"); err != nil || usec <= 0 || pid != "" && pid != strconv.Itoa(os.Getpid()) {

@@ -7,9 +7,9 @@ import (
 )
 
 const (
-	// streaming: so many full reads in a row make a stream, which is spliced.
+	// streaming is the number of consecutive full reads after which data is spliced.
 	streaming = 4
-	// trickle: so many small pieces in a row end that.
+	// trickle is the number of consecutive small reads after which splicing stops.
 	trickle      = 8
 	trickleBytes = 16 << 10
 )
@@ -21,12 +21,12 @@ type half struct {
 
 	edge
 	writable bool // as far as is known
-	ended    bool // the end of the stream was read
-	shut     bool // and passed on, or need not be
+	ended    bool // EOF was read
+	shut     bool // EOF was forwarded, or need not be
 
 	full, little uint8
 	buf          []byte // nil while nothing waits to be written
-	rest         []byte // what of it is not written yet
+	rest         []byte // the part not yet written
 	pipe         *pipe
 	piped        int   // bytes in the pipe
 	moved        int64 // bytes passed on
@@ -41,8 +41,7 @@ func (h *half) on(s *Sock, event uint32) {
 	}
 }
 
-// move passes on what there is. more says that there is more than is fair. other
-// is the other direction.
+// move forwards the available data. more reports that data is left after this pair's turn. other is the opposite direction.
 func (h *half) move(other *half) (more bool, errno syscall.Errno) {
 	for range turn {
 		if h.writable && (len(h.rest) > 0 || h.piped > 0) {
@@ -70,8 +69,7 @@ func (h *half) move(other *half) (more bool, errno syscall.Errno) {
 	return true, 0
 }
 
-// read takes a buffer or a pipe. They are given back when there is nothing to
-// read, so that idle connections hold none.
+// read reads into a pooled buffer or pipe, and releases it when there is no data, so that idle connections hold neither.
 func (h *half) read() syscall.Errno {
 	if h.full >= streaming {
 		if h.pipe == nil {
@@ -124,7 +122,7 @@ func (h *half) pull() syscall.Errno {
 	return 0
 }
 
-// write writes what was read, as far as the socket takes it.
+// write writes as much of the pending data as the socket accepts.
 func (h *half) write() syscall.Errno {
 	fd := uintptr(h.to.fd)
 	for len(h.rest) > 0 {

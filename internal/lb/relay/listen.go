@@ -13,24 +13,21 @@ import (
 
 const (
 	backlog = 4096
-	// The kernel lowers these to its limits. A client that vanished is noticed
-	// after a minute, whether it was idle or owed us an answer.
+	// The kernel caps these at its limits. A vanished client is detected after a minute, whether or not data was unacknowledged.
 	keepIdle, keepInterval, keepCount = 30, 10, 3
 	userTimeout                       = time.Minute
 )
 
-// Listener is one of several sockets that share an address (SO_REUSEPORT).
-// What is set on it holds for the connections too, so accepting one costs a
-// single system call.
+// Listener is one of several sockets that share an address (SO_REUSEPORT). Connections inherit its options, so accepting one costs
+// a single system call.
 type Listener struct {
 	file  *os.File
 	raw   syscall.RawConn
-	spare int // a descriptor to accept with when there is no other
+	spare int // a reserve descriptor, for accepting when none are left
 }
 
-// Listen opens a listener. The unspecified IPv6 address takes IPv4 as well,
-// where the host has IPv6 at all. An absent address need not be the host's yet: a
-// virtual one comes and goes (ip(7): IP_FREEBIND).
+// Listen opens a listener. The unspecified IPv6 address also accepts IPv4, and works on hosts without IPv6. With absent, the
+// address need not be assigned yet, as with a virtual IP (ip(7): IP_FREEBIND).
 func Listen(at netip.AddrPort, absent bool) (*Listener, error) {
 	both := at.Addr() == netip.IPv6Unspecified()
 	fd, err := open(at, both, absent)
@@ -94,9 +91,8 @@ func spareFd() int {
 	return fd
 }
 
-// Accept calls take for each connection until the listener is closed. A
-// connection that no descriptor is left for is reset at once and not left to
-// hang in the queue; full is then called.
+// Accept calls take for each connection until the listener is closed. If no descriptor is left, the connection is reset rather
+// than left in the queue, and full is called.
 func (l *Listener) Accept(take func(*Sock), full func(error)) error {
 	var failed error
 	for {
@@ -111,13 +107,13 @@ func (l *Listener) Accept(take func(*Sock), full func(error)) error {
 			full(failed)
 			l.refuse()
 		default:
-			// Out of memory, or a fault of the network on one connection.
+			// Out of memory, or a network error on one connection.
 			time.Sleep(5 * time.Millisecond)
 		}
 	}
 }
 
-// drain accepts until nothing waits (nil) or accept fails.
+// drain accepts until the queue is empty, which returns nil, or accept fails.
 func (l *Listener) drain(fd int, take func(*Sock)) error {
 	for {
 		n, _, errno := unix.RawSyscall6(unix.SYS_ACCEPT4, uintptr(fd), 0, 0, unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0, 0)
@@ -159,11 +155,9 @@ func (l *Listener) refuse() {
 	l.spare = spareFd()
 }
 
-// Yield sends new connections to the listeners of another process on the same
-// address, if there are any. own is how many listeners this process has there;
-// they are the first of the kernel's group, being the oldest. A classic BPF
-// program chooses the listener after them; where there is none, the kernel
-// falls back to all.
+// Yield steers new connections to another process's listeners on the same address, if there are any. own is the number of this
+// process's listeners there, which are the oldest and so come first in the kernel's group. A classic BPF filter selects the next
+// listener; if there is none, the kernel falls back to all.
 func (l *Listener) Yield(own int) {
 	program := []unix.SockFilter{{Code: unix.BPF_RET | unix.BPF_K, K: uint32(own)}}
 	_ = l.raw.Control(func(fd uintptr) {
@@ -172,7 +166,7 @@ func (l *Listener) Yield(own int) {
 	})
 }
 
-// Address is where it listens.
+// Address returns the listening address.
 func (l *Listener) Address() (at netip.AddrPort) {
 	_ = l.raw.Control(func(fd uintptr) {
 		if sa, err := unix.Getsockname(int(fd)); err == nil {
@@ -182,10 +176,10 @@ func (l *Listener) Address() (at netip.AddrPort) {
 	return at
 }
 
-// Waiting is how many connections nobody has accepted yet.
+// Waiting returns the length of the accept queue.
 func (l *Listener) Waiting() (n int) {
 	_ = l.raw.Control(func(fd uintptr) {
-		// Of a listener the kernel gives the length of its queue here.
+		// For a listener, the kernel reports the queue length in this field.
 		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
 			n = int(info.Unacked)
 		}
@@ -193,14 +187,14 @@ func (l *Listener) Waiting() (n int) {
 	return n
 }
 
-// Claim undoes a Yield that an earlier process left with the address.
+// Claim undoes an earlier process's Yield on the address.
 func (l *Listener) Claim() {
 	_ = l.raw.Control(func(fd uintptr) {
 		_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_DETACH_REUSEPORT_BPF, 0)
 	})
 }
 
-// Close stops listening. Connections that nobody accepted are reset.
+// Close stops listening. Queued connections are reset.
 func (l *Listener) Close() {
 	l.file.Close()
 	if l.spare >= 0 {

@@ -12,41 +12,40 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Loops is how many goroutines move the bytes.
+// Loops is the number of goroutines that relay data.
 const Loops = 2 // as many as listeners share an address
 
 const (
-	mostReady = 128 // events in one answer of the kernel
-	moment    = 1   // of waiting, in milliseconds
+	mostReady = 128 // maximum events per epoll_wait
+	moment    = 1   // epoll timeout, in milliseconds
 
-	// A loop is busy if in so long it waited more often than once in seldom.
+	// A loop is busy if, over the period count, it waited more often than once per seldom.
 	count, seldom = 10 * time.Millisecond, 500 * time.Microsecond
 
-	// edges are what is waited for. EPOLLOUT only joins them once a write found no
-	// room: nearly every new socket has room, and would say so.
+	// edges are the events to wait for. EPOLLOUT is added only after a write would block, because nearly every new socket would
+	// report it.
 	edges = unix.EPOLLIN | unix.EPOLLRDHUP | unix.EPOLLET
 	broke = unix.EPOLLHUP | unix.EPOLLERR
 )
 
-// loop waits for the events of many sockets with an epoll of its own, and moves
-// the bytes of their pairs itself. With Go's netpoll each event would wake a
+// loop waits for many sockets on its own epoll instance, and relays their data itself. With Go's netpoll, each event would wake a
 // goroutine.
 type loop struct {
 	epoll int
 
-	// bell is an epoll that Go's netpoll waits for: while rung, it is ready when epoll is.
+	// bell is an epoll instance that Go's netpoll watches. While rung is set, it is ready whenever epoll is.
 	bell   int
 	poller syscall.RawConn // the same
-	rung   bool            // used by run only, as what follows
+	rung   bool            // this and the following are used only by run
 
-	since time.Time // the waits were counted since then
+	since time.Time // start of the period in which waits are counted
 	waits int
-	many  bool // there were many before that
+	many  bool // the previous period was busy
 
 	mu    sync.Mutex
 	socks []*Sock // by descriptor
 
-	again []*Pair // had more to move than is fair; used by run only
+	again []*Pair // pairs with data left after their turn; used only by run
 }
 
 var (
@@ -75,7 +74,7 @@ func newLoop() (*loop, error) {
 	return l, err
 }
 
-// someLoop takes the loops in turn.
+// someLoop selects a loop, round robin.
 func someLoop() (*loop, error) {
 	begin.Do(func() {
 		for i := range all {
@@ -103,7 +102,7 @@ func (l *loop) add(s *Sock) error {
 	return err
 }
 
-// remove comes before the descriptor is closed, which ends the watching.
+// remove must be called before the descriptor is closed, which removes it from epoll.
 func (l *loop) remove(s *Sock) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -122,7 +121,7 @@ func (l *loop) run() {
 		l.mu.Unlock()
 		woken := false
 		for i, s := range socks[:n] {
-			// An event of a descriptor's previous socket does no harm.
+			// A stale event for a reused descriptor is harmless.
 			if s == nil {
 				continue
 			}
@@ -144,13 +143,11 @@ func (l *loop) run() {
 	}
 }
 
-// wait parks the goroutine until there are events, and asks the kernel itself while
-// they come fast.
+// wait parks the goroutine until there are events, or calls epoll_wait directly while they are frequent.
 //
-// A thread that sits in the kernel for long makes the scheduler's monitor poll for its
-// processor: at a hundred requests a second that was most of the cost. Parking costs
-// more where there are many: Go's netpoll is woken for each event. So it is told of
-// them only while the loop is not busy.
+// A thread that blocks in the kernel for long makes the scheduler's monitor poll for its P, which was most of the cost at 100
+// requests per second. Parking costs more at high rates, because each event wakes Go's netpoll. So netpoll is notified only while
+// the loop is not busy.
 func (l *loop) wait(events []unix.EpollEvent) int {
 	if len(l.again) > 0 {
 		return epollWait(l.epoll, events, 0)
@@ -174,7 +171,7 @@ func (l *loop) wait(events []unix.EpollEvent) int {
 	return n
 }
 
-// busy counts a wait, and says whether there were many lately.
+// busy counts a wait, and reports whether there have been many recently.
 func (l *loop) busy() bool {
 	l.waits++
 	if now := time.Now(); now.Sub(l.since) > count {
@@ -184,8 +181,7 @@ func (l *loop) busy() bool {
 	return l.many
 }
 
-// ring chooses whether Go's netpoll is told of events. An event that is already there
-// rings as well.
+// ring sets whether Go's netpoll is notified of events, including those already pending.
 func (l *loop) ring(on bool) {
 	if l.rung == on {
 		return

@@ -9,17 +9,16 @@ import (
 )
 
 const (
-	// halfClosed is how long the other direction may be silent once one has
-	// ended. Kubernetes' clients close both.
+	// halfClosed is how long the other direction may be idle after one has ended. Kubernetes clients close both.
 	halfClosed = 30 * time.Second
-	// turn is how many reads of one pair are done before others have theirs.
+	// turn is the number of reads that one pair gets before the others have their turn.
 	turn = 16
 )
 
 // Counter counts bytes. It may be shared by many pairs.
 type Counter = atomic.Int64
 
-// Pair is two sockets and the bytes between them.
+// Pair relays data between two sockets.
 type Pair struct {
 	Client, Server       *Sock
 	FromClient, ToClient *Counter
@@ -30,13 +29,12 @@ type Pair struct {
 	asks  bool // the last bytes came from the client
 	ended bool
 	done  func()
-	again bool        // the loop has it in its list of those
+	again bool        // it is in the loop's again list
 	quiet *time.Timer // runs when one direction has ended
 	moved int64       // when quiet was set
 }
 
-// Run moves bytes both ways until both directions have ended, one has failed,
-// or Reset was called; then it calls done, once. It returns at once.
+// Run relays in the background until both directions have ended, one has failed, or Reset is called. It then calls done, once.
 func (p *Pair) Run(done func()) {
 	p.mu.Lock()
 	p.done = done
@@ -54,22 +52,22 @@ func (p *Pair) Run(done func()) {
 	}
 }
 
-// Moved is how many bytes have gone either way, and whether the last of them came
-// from the client, which may be waiting for an answer then.
+// Moved returns the bytes relayed in both directions, and whether the last came from the client, which may then be waiting for a
+// response.
 func (p *Pair) Moved() (bytes int64, asks bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.up.moved + p.down.moved, p.asks
 }
 
-// Reset ends both connections at once.
+// Reset aborts both connections.
 func (p *Pair) Reset() { p.finish(true) }
 
-// Close ends both connections in order.
+// Close closes both connections gracefully.
 func (p *Pair) Close() { p.finish(false) }
 
-// CloseAt is Close, unless more than these bytes have gone over the pair or the
-// client has sent some that still wait to be read: what it has asked is not cut off.
+// CloseAt is Close, unless the byte count has changed or data from the client is waiting to be read. It therefore never interrupts
+// a new request.
 func (p *Pair) CloseAt(moved int64) (closed bool) {
 	p.mu.Lock()
 	if p.ended || p.up.moved+p.down.moved != moved || p.Client.unread() {
@@ -93,7 +91,7 @@ func (p *Pair) finish(reset bool) {
 	}
 }
 
-// endLocked returns what is to be called once p is unlocked.
+// endLocked returns a function to call after p is unlocked.
 func (p *Pair) endLocked(reset bool) (done func()) {
 	if p.ended {
 		return nil
@@ -109,8 +107,7 @@ func (p *Pair) endLocked(reset bool) (done func()) {
 	return p.done
 }
 
-// on takes an event of one of the sockets up, and says whether there is more to
-// move than one turn allows.
+// on handles an event on one of the sockets, and reports whether data is left after this turn.
 func (p *Pair) on(s *Sock, event uint32) (more bool) {
 	p.mu.Lock()
 	if p.ended {
@@ -147,8 +144,7 @@ func (p *Pair) on(s *Sock, event uint32) (more bool) {
 	return more
 }
 
-// silent: one direction has ended, and halfClosed is over. A direction that
-// still moves bytes may go on.
+// silent is called halfClosed after one direction has ended. If the other is still active, it may continue.
 func (p *Pair) silent() {
 	p.mu.Lock()
 	if moved := p.up.moved + p.down.moved; moved != p.moved && !p.ended {

@@ -10,10 +10,10 @@ import (
 const (
 	large = 64 << 10
 	small = 4 << 10
-	// mostLarge bounds the large buffers in use, and with them the memory that
-	// clients which do not read can take: beyond it, buffers are small.
+	// mostLarge limits the large buffers in use, and so the memory that clients which do not read can consume. Beyond it, buffers
+	// are small.
 	mostLarge = 512
-	// pipeSize is what a pipe of a stream holds; mostPipes of them may exist.
+	// pipeSize is the capacity of a splice pipe. At most mostPipes exist.
 	pipeSize  = 256 << 10
 	mostPipes = 64
 )
@@ -51,7 +51,7 @@ var pipes struct {
 	all  int
 }
 
-// takePipe returns nil when there are enough; bytes are then copied.
+// takePipe returns nil if the limit is reached; data is then copied instead.
 func takePipe() *pipe {
 	pipes.Lock()
 	defer pipes.Unlock()
@@ -75,7 +75,7 @@ func takePipe() *pipe {
 	return p
 }
 
-// givePipe takes a pipe back; one that still holds bytes is closed.
+// givePipe returns a pipe to the pool, or closes it if it is not empty.
 func givePipe(p *pipe, empty bool) {
 	pipes.Lock()
 	defer pipes.Unlock()

@@ -20,16 +20,16 @@ type Sock struct {
 
 	mu     sync.Mutex
 	fd     int     // -1 when it is closed
-	pair   *Pair   // moves its bytes, once it has one
+	pair   *Pair   // relays its data, once it is paired
 	waiter *waiter // for the next event
 	edge           // until it has a pair
 	out    bool    // EPOLLOUT is among its events
 }
 
-// edge is what the kernel tells of a socket once, when it changes.
+// edge holds a socket's edge-triggered state.
 type edge struct {
 	readable bool // as far as is known
-	last     bool // the end of the stream, or an error, waits to be read
+	last     bool // EOF or an error is waiting to be read
 }
 
 func (e *edge) on(event uint32) {
@@ -37,9 +37,8 @@ func (e *edge) on(event uint32) {
 	e.last = e.last || event&gone != 0
 }
 
-// read takes the result of reading into a buffer of most bytes. A short read has
-// emptied the socket (epoll(7), question 9): more bytes are a new event, but an
-// end that came with these is not.
+// read records the result of a read into a buffer of most bytes. A short read has drained the socket (epoll(7), question 9):
+// further data raises a new event, but an EOF that arrived with this data does not.
 func (e *edge) read(n, most int, errno syscall.Errno) {
 	switch {
 	case errno == unix.EAGAIN:
@@ -61,7 +60,7 @@ var waiters = sync.Pool{New: func() any {
 	return w
 }}
 
-// newSock takes the descriptor over, which must be non-blocking.
+// newSock takes ownership of a non-blocking descriptor.
 func newSock(fd int, on *loop) (*Sock, error) {
 	s := &Sock{fd: fd, loop: on}
 	if err := on.add(s); err != nil {
@@ -71,13 +70,13 @@ func newSock(fd int, on *loop) (*Sock, error) {
 	return s, nil
 }
 
-// Close ends the connection in order: what was written is still delivered.
+// Close closes the connection gracefully: written data is still delivered.
 func (s *Sock) Close() { s.close(false) }
 
-// Reset ends it at once; the other side sees that it broke.
+// Reset aborts the connection with RST.
 func (s *Sock) Reset() { s.close(true) }
 
-// unread says that bytes have come that nobody has read.
+// unread reports whether received data is waiting to be read.
 func (s *Sock) unread() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -103,8 +102,7 @@ func (s *Sock) close(reset bool) {
 	s.wakeLocked()
 }
 
-// again makes an event of the socket's state as it is now, and from now on one of
-// room to write, too.
+// again rearms the socket, so that its current state raises an event, and adds EPOLLOUT.
 func (s *Sock) again() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -118,20 +116,19 @@ func (s *Sock) againLocked() {
 	}
 }
 
-// full: a write found no room.
+// full records that a write would block.
 func (s *Sock) full() {
 	if !s.out {
 		s.again()
 	}
 }
 
-// resetFd makes the coming close send RST.
+// resetFd makes the next close send RST.
 func resetFd(fd int) {
 	_ = unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
 }
 
-// event notes what the kernel tells, unless a pair moves the bytes. waits says
-// that a goroutine waited for it.
+// event records an epoll event, unless the socket is paired. waits reports that a goroutine was waiting for it.
 func (s *Sock) event(event uint32) (p *Pair, waits bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -142,7 +139,7 @@ func (s *Sock) event(event uint32) (p *Pair, waits bool) {
 	return nil, s.wakeLocked()
 }
 
-// join leaves the socket to a pair, which gets what is known of it.
+// join hands the socket and its state to a pair.
 func (s *Sock) join(p *Pair) edge {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -160,8 +157,7 @@ func (s *Sock) wakeLocked() bool {
 	return true
 }
 
-// do calls try, which must not block, until it returns something else than
-// EAGAIN or the deadline is over. write says that it writes.
+// do calls the non-blocking try until it returns something other than EAGAIN, or the deadline passes. write selects the direction.
 func (s *Sock) do(write bool, try func(fd uintptr) syscall.Errno) error {
 	var w *waiter
 	defer func() {
@@ -189,7 +185,7 @@ func (s *Sock) do(write bool, try func(fd uintptr) syscall.Errno) error {
 		if w == nil {
 			w = waiters.Get().(*waiter)
 		}
-		// An event from here on finds the waiter.
+		// From here on, an event wakes the waiter.
 		s.waiter = w
 		s.mu.Unlock()
 		if err := s.wait(w); err != nil {
@@ -213,17 +209,17 @@ func (s *Sock) wait(w *waiter) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.waiter != w {
-		<-w.event // it came just now
+		<-w.event // it has just arrived
 		return nil
 	}
 	s.waiter = nil
 	return os.ErrDeadlineExceeded
 }
 
-// SetDeadline bounds reading and writing; the zero time takes the bound away.
+// SetDeadline sets the deadline for reads and writes. The zero time removes it.
 func (s *Sock) SetDeadline(t time.Time) { s.deadline = t }
 
-// Addresses are the remote and the local end.
+// Addresses returns the remote and local addresses.
 func (s *Sock) Addresses() (remote, local netip.AddrPort) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -236,8 +232,7 @@ func (s *Sock) Addresses() (remote, local netip.AddrPort) {
 	return remote, local
 }
 
-// ReadPooled reads once, into a buffer that is taken when there is something
-// to read; the caller calls Give with it. At the end of the stream it is nil.
+// ReadPooled reads once, and takes a pooled buffer only when there is data. The caller releases it with Give. It is nil at EOF.
 func (s *Sock) ReadPooled() (b []byte, err error) {
 	err = s.do(false, func(fd uintptr) syscall.Errno {
 		if !s.readable {
@@ -257,15 +252,15 @@ func (s *Sock) ReadPooled() (b []byte, err error) {
 	return b, err
 }
 
-// Give returns a buffer of ReadPooled; nil is none.
+// Give releases a buffer from ReadPooled. It ignores nil.
 func Give(b []byte) {
 	if b != nil {
 		give(b)
 	}
 }
 
-// Write writes all of b, and says how much of it when it fails. On a socket
-// whose connection does not stand yet it waits for that, or fails as that does.
+// Write writes all of b, or returns how much it wrote before an error. On a socket that is still connecting, it waits for the
+// connection and fails if that fails.
 func (s *Sock) Write(b []byte) (written int, err error) {
 	err = s.do(true, func(fd uintptr) syscall.Errno {
 		for written < len(b) {
@@ -280,8 +275,7 @@ func (s *Sock) Write(b []byte) (written int, err error) {
 	return written, err
 }
 
-// Dial begins a connection beside another, with which it may become a Pair.
-// Connect waits for it.
+// Dial starts a connection that can be paired with the given socket. Connect waits for it.
 func Dial(to netip.AddrPort, beside *Sock) (*Sock, error) {
 	sa, family := sockaddr(to)
 	fd, err := unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, unix.IPPROTO_TCP)
@@ -296,8 +290,7 @@ func Dial(to netip.AddrPort, beside *Sock) (*Sock, error) {
 	return newSock(fd, beside.loop)
 }
 
-// Connect waits until the connection stands or has failed, or the deadline is
-// over; after that it may be called again.
+// Connect waits until the connection is established or has failed. If the deadline passes first, it may be called again.
 func (s *Sock) Connect(to netip.AddrPort) error {
 	sa, _ := sockaddr(to)
 	return s.do(true, func(fd uintptr) syscall.Errno {

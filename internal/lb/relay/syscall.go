@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// These calls are made on non-blocking descriptors, so the scheduler need not
-// be told about them (RawSyscall): that is a tenth of a small request's cost.
+// These calls use non-blocking descriptors, so they can bypass the scheduler (RawSyscall). That saves a tenth of a small request's
+// cost.
 
 func read(fd uintptr, b []byte) (int, syscall.Errno) {
 	for {
@@ -42,7 +42,7 @@ func splice(from, to uintptr, n int) (int, syscall.Errno) {
 
 func closeFd(fd int) { _, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(fd), 0, 0) }
 
-// epollWait blocks a processor of Go's scheduler for as long.
+// epollWait holds on to its P while it waits.
 func epollWait(fd int, events []unix.EpollEvent, milliseconds int) int {
 	n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(events))), uintptr(len(events)),
 		uintptr(milliseconds), 0, 0)

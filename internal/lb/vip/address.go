@@ -16,9 +16,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// put sets an address on an interface; one that is there stays. An IPv6 address
-// is not asked for on the network by the kernel (the probe and VRRP do that), and
-// is deprecated: it takes connections, and the host's own never come from it.
+// put adds an address to an interface, unless it is there. An IPv6 address skips duplicate address detection, which the probe and
+// VRRP replace, and is deprecated: it accepts connections but is never the source of the host's own.
 func put(index int, p netip.Prefix) error {
 	a := &netlink.Addr{IPNet: ipNet(p)}
 	if p.Addr().Is6() {
@@ -31,8 +30,7 @@ func put(index int, p netip.Prefix) error {
 	return nil
 }
 
-// takeOff removes addresses from whatever interface has them, with the connections
-// through them, and returns those that were there.
+// takeOff removes addresses from any interface, resets their connections, and returns those that were present.
 func takeOff(all []netip.Prefix) (there []netip.Prefix, err error) {
 	found, err := find(all)
 	if err != nil {
@@ -61,7 +59,7 @@ func takeOff(all []netip.Prefix) (there []netip.Prefix, err error) {
 	return there, errors.Join(failed...)
 }
 
-// find is where addresses are, on all interfaces and whatever their prefixes.
+// find locates addresses on all interfaces, whatever their prefix length.
 func find(all []netip.Prefix) ([]netlink.Addr, error) {
 	if len(all) == 0 {
 		return nil, nil
@@ -70,8 +68,8 @@ func find(all []netip.Prefix) ([]netlink.Addr, error) {
 	return lists.Where(there, func(a netlink.Addr) bool { return among(all, address(a.IP)) }), err
 }
 
-// onlyAddress says that an interface has no address of the family but these: then
-// one of them is the host's own, and without it nobody would reach the host.
+// onlyAddress reports whether an interface has no other address of the family. One of these is then the host's own, and removing
+// it would make the host unreachable.
 func onlyAddress(a netlink.Addr, virtual []netip.Prefix) (bool, error) {
 	all, err := list(a.LinkIndex, family(address(a.IP)))
 	return err == nil && !slices.ContainsFunc(all, func(o netlink.Addr) bool { return !among(virtual, address(o.IP)) }), err
@@ -81,8 +79,7 @@ func among(all []netip.Prefix, a netip.Addr) bool {
 	return slices.ContainsFunc(all, func(p netip.Prefix) bool { return p.Addr() == a })
 }
 
-// list is the addresses of an interface, or of all for 0. A list that changed
-// while it was read is read again.
+// list returns the addresses of an interface, or of all interfaces for 0. It retries if they change during the dump.
 func list(index, family int) (all []netlink.Addr, err error) {
 	var link netlink.Link
 	if index != 0 {
@@ -99,16 +96,16 @@ func list(index, family int) (all []netlink.Addr, err error) {
 	return all, nil
 }
 
-// place is where a virtual router works.
+// place is a virtual router's interface and source address.
 type place struct {
 	iface *net.Interface
 	local netip.Addr
 }
 
-// errNotReady says that the interface is not usable now.
+// errNotReady means that the interface is currently unusable.
 var errNotReady = errors.New("not ready")
 
-// locate finds the interface and the address that adverts come from.
+// locate finds the interface and the source address for advertisements.
 func locate(v config.VIP) (place, error) {
 	iface, err := net.InterfaceByName(v.Interface)
 	if err != nil {
@@ -142,7 +139,7 @@ func locate(v config.VIP) (place, error) {
 	return place{iface, local}, nil
 }
 
-// suits says that adverts may come from an address of the interface.
+// suits reports whether an address of the interface can be the source of advertisements.
 func suits(v config.VIP, a netip.Addr) bool {
 	if v.Source != "" {
 		return a.String() == v.Source
@@ -169,8 +166,8 @@ func prefix(n *net.IPNet) netip.Prefix {
 	return netip.PrefixFrom(address(n.IP), bits)
 }
 
-// RemoveAddresses removes the virtual addresses of a configuration from this host, if
-// they are there: for the end of a service, however it ended.
+// RemoveAddresses removes a configuration's virtual IPs from this host, if present. It runs after the service has stopped, for any
+// reason.
 func RemoveAddresses(all []config.VIP) ([]netip.Prefix, error) {
 	var there []netip.Prefix
 	var failed []error

@@ -9,16 +9,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mostCut is how long the addresses wait for connections to be cut.
+// mostCut is how long removing an address waits for its connections to be reset.
 const mostCut = 100 * time.Millisecond
 
-// States of TCP connections that nothing can be done about (include/net/tcp_states.h).
+// TCP states in which a socket cannot be reset (include/net/tcp_states.h).
 const tcpTimeWait, tcpListen = 6, 10
 
-// cut resets the TCP connections through addresses that are about to leave this host
-// (sock_diag(7): SOCK_DESTROY). Else a client that waits for an answer would wait until
-// its own time-out: it has nothing to send that the next host could refuse. What the
-// kernel does not do stays undone: the addresses leave anyway. IPv4 only.
+// cut resets the TCP connections on addresses that are about to be removed (sock_diag(7): SOCK_DESTROY). Otherwise a client that
+// is waiting for a response would wait until its own timeout, because it sends nothing that the next holder could reject. This is
+// best effort, and for IPv4 only.
 func cut(all []netip.Prefix) (n int) {
 	end := time.Now().Add(mostCut)
 	sockets, err := netlink.SocketDiagTCP(unix.AF_INET)

@@ -13,15 +13,15 @@ import (
 // Drop is why a packet was dropped.
 type Drop uint8
 
-// Reasons, in the order in which they are looked for.
+// The reasons, in the order in which they are checked.
 const (
 	Hops        Drop = iota // TTL or hop limit below 255: it crossed a router
 	UnknownPeer             // not from a peer, or not to the group
 	Malformed               // no advertisement
-	Version                 // of another version of VRRP
-	BadChecksum             // altered on its way, or computed otherwise
-	OtherRouter             // of another virtual router; usual where several share a network
-	Flood                   // more than its sender can have to say
+	Version                 // another VRRP version
+	BadChecksum             // corrupted, or computed differently
+	OtherRouter             // for another virtual router, which is normal on a shared network
+	Flood                   // its sender exceeded the rate limit
 	NumDrops
 )
 
@@ -29,21 +29,21 @@ func (d Drop) String() string {
 	return [...]string{"hop_limit", "stranger", "malformed", "version", "checksum", "other_router", "flood"}[d]
 }
 
-// packet is what came from the network.
+// packet is a received packet.
 type packet struct {
 	from, to netip.Addr
 	hops     int
 	data     []byte
 }
 
-// heard is an advert that counts.
+// heard is an accepted advertisement.
 type heard struct {
 	from   netip.Addr
 	advert vrrp.Advert
 	at     time.Time
 }
 
-// filter decides which packets count. It is used by one goroutine.
+// filter decides which packets are accepted. It is used by one goroutine.
 type filter struct {
 	vrid    uint8
 	local   netip.Addr
@@ -53,14 +53,14 @@ type filter struct {
 	drops   *[NumDrops]atomic.Int64
 }
 
-// accept returns the advert of a packet that counts.
+// accept returns a packet's advertisement, if it passes the filter.
 func (f *filter) accept(p packet, now time.Time) (heard, bool) {
 	drop := func(d Drop) (heard, bool) {
 		f.drops[d].Add(1)
 		return heard{}, false
 	}
 	if p.from == f.local {
-		return heard{}, false // our own, or that of the process which this one replaces
+		return heard{}, false // our own, or from the process being replaced
 	}
 	if p.hops != vrrp.Hops {
 		return drop(Hops)
@@ -84,7 +84,7 @@ func (f *filter) accept(p packet, now time.Time) (heard, bool) {
 	return heard{p.from, a, now}, true
 }
 
-// mostSenders bounds what is kept of senders where anybody may be one.
+// mostSenders limits the senders that are tracked when any sender is allowed.
 const mostSenders = 64
 
 func (f *filter) bucket(from netip.Addr, now time.Time) *bucket {
@@ -99,8 +99,8 @@ func (f *filter) bucket(from netip.Addr, now time.Time) *bucket {
 	return b
 }
 
-// A sender may send burst adverts at once, and in the long run perInterval in
-// each interval: it sends one, and some more when it changes its mind.
+// A sender may send burst advertisements at once, and perInterval per interval on average. It normally sends one, and a few more
+// on a state change.
 const burst, perInterval = 20, 4
 
 type bucket struct {

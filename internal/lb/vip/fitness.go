@@ -6,20 +6,20 @@ import (
 )
 
 const (
-	// askFitness is how often the caller is asked.
+	// askFitness is how often the health callback is polled.
 	askFitness = 100 * time.Millisecond
-	// unfitAfter and fitAfter: a state must last so long before it counts.
+	// unfitAfter and fitAfter are how long a state must last to take effect.
 	unfitAfter = 500 * time.Millisecond
 	fitAfter   = time.Second
-	// silentAfter: a caller that does not answer for so long hangs.
+	// silentAfter is how long the callback may block before it counts as hung.
 	silentAfter = 2 * time.Second
 )
 
-// steady is fitness without short changes. The first good answer counts at once.
+// steady debounces the health state. The first healthy result takes effect immediately.
 type steady struct {
 	fit, ever bool
 	why       string
-	since     time.Time // since when the answers differ from fit
+	since     time.Time // since when the results have differed from fit
 	answered  time.Time
 }
 
@@ -40,7 +40,7 @@ func (s *steady) answer(now time.Time, fit bool, why string) {
 	}
 }
 
-// state is what counts now.
+// state returns the debounced state.
 func (s *steady) state(now time.Time) (bool, string) {
 	switch {
 	case s.answered.IsZero():
@@ -53,7 +53,7 @@ func (s *steady) state(now time.Time) (bool, string) {
 	return false, s.why
 }
 
-// fitness asks the caller from a goroutine of its own, which may hang.
+// fitness polls the callback in a separate goroutine, because it may hang.
 type fitness struct {
 	changed chan struct{}
 	done    chan struct{}

@@ -7,8 +7,7 @@ import (
 	"net/netip"
 )
 
-// The frames that tell a network who has an address, and ask who has it: ARP
-// (RFC 826, RFC 5227) for IPv4, neighbour discovery (RFC 4861) for IPv6.
+// The frames that announce and query addresses: ARP (RFC 826, RFC 5227) for IPv4, and neighbor discovery (RFC 4861) for IPv6.
 
 var (
 	broadcast = net.HardwareAddr{0xff, 0xff, 0xff, 0xff, 0xff, 0xff}
@@ -23,17 +22,17 @@ const (
 	ipv6Size, neighbourSize = 40, 24
 )
 
-// announcement says to all on the network that an address is at mac.
+// announcement builds a broadcast that an address is at mac.
 func announcement(a netip.Addr, mac net.HardwareAddr) []byte {
 	if a.Is4() {
 		return arp(mac, a, a)
 	}
-	// To all nodes, with the override flag: entries that exist are changed.
+	// To all nodes, with the override flag, so that existing cache entries are updated.
 	m := neighbour(advertise, a, 0x20000000, append([]byte{2, 1}, mac...))
 	return ethernet6(mac, a, netip.MustParseAddr("ff02::1"), m)
 }
 
-// question asks who has an address, in the name of nobody.
+// question builds a probe for an address, with an unspecified sender address.
 func question(a netip.Addr, mac net.HardwareAddr) []byte {
 	if a.Is4() {
 		return arp(mac, netip.IPv4Unspecified(), a)
@@ -78,13 +77,13 @@ func icmpSum(from, to netip.Addr, message []byte) uint16 {
 	return ^uint16(sum)
 }
 
-// claim is somebody's word that an address is theirs.
+// claim is another host's assertion that it has an address.
 type claim struct {
 	address netip.Addr
 	mac     string
 }
 
-// claimIn reads a frame. One that claims nothing, or is ours, is none.
+// claimIn parses a frame. It ignores our own, and those that claim nothing.
 func claimIn(frame []byte, own net.HardwareAddr) (claim, bool) {
 	if len(frame) < ethernetSize {
 		return claim{}, false

@@ -15,14 +15,13 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// order is what a process tells its guard, a line of JSON each. An empty line is
-// a heartbeat.
+// order is a message from a process to its watchdog, as a line of JSON. An empty line is a heartbeat.
 type order struct {
-	Hold *duty `json:"hold,omitempty"` // from now on these addresses may be here
-	Free bool  `json:"free,omitempty"` // they are not, or somebody else looks after them
+	Hold *duty `json:"hold,omitempty"` // these addresses may be assigned from now on
+	Free bool  `json:"free,omitempty"` // they are released, or another process manages them
 }
 
-// duty is what a guard does when its process is gone or hangs.
+// duty is what the watchdog does if its process exits or hangs.
 type duty struct {
 	VIP      config.VIP `json:"vip"`
 	Index    int        `json:"index"`
@@ -30,20 +29,18 @@ type duty struct {
 	Patience int64      `json:"patience"` // milliseconds without a heartbeat
 }
 
-// patience is how long a process may be away until its guard takes the addresses
-// off. Others take over after a little more than three intervals anyway; with
-// long intervals that would be late, and with very short ones a busy processor
-// would look like a hung process.
+// patience returns how long a process may miss heartbeats before its watchdog removes the addresses. Peers take over after just
+// over three intervals anyway. With long intervals that would be too late, and with very short ones a busy CPU would look like a
+// hang.
 func patience(interval time.Duration) time.Duration {
 	return min(max(interval*5/2, 150*time.Millisecond), time.Second)
 }
 
-// fired is what a guard tells when it has taken the addresses off.
+// fired is the watchdog's notice that it has removed the addresses.
 const fired = "fired\n"
 
-// guard is the watchdog process: it does nothing until its process ends without
-// a word or is silent for too long, and then takes the addresses off this host
-// and tells the other routers.
+// guard is the watchdog process. If its process exits without notice or misses heartbeats for too long, it removes the addresses
+// from this host and notifies the other routers.
 type guard struct {
 	log    *slog.Logger
 	conn   net.Conn
@@ -51,8 +48,7 @@ type guard struct {
 	socket *socket
 }
 
-// Guard runs a watchdog on a connection to the process that it watches, until
-// that ends.
+// Guard runs the watchdog until the connection to the watched process closes.
 func Guard(log *slog.Logger, conn *os.File) error {
 	c, err := net.FileConn(conn)
 	if err != nil {
@@ -80,8 +76,7 @@ func Guard(log *slog.Logger, conn *os.File) error {
 	}
 }
 
-// read waits as long as the process may be silent. When this process itself was
-// late, what has come meanwhile counts.
+// read waits until the heartbeat timeout. If the watchdog itself was late, anything that arrived meanwhile counts.
 func (g *guard) read(b []byte) (int, error) {
 	if g.duty == nil {
 		_ = g.conn.SetReadDeadline(time.Time{})
@@ -98,7 +93,7 @@ func (g *guard) read(b []byte) (int, error) {
 
 func (g *guard) patience() time.Duration { return time.Duration(g.duty.Patience) * time.Millisecond }
 
-// obey follows whole lines and returns the rest.
+// obey executes the complete lines and returns the rest.
 func (g *guard) obey(text []byte) ([]byte, error) {
 	for i := 0; i < len(text); {
 		if text[i] != '\n' {
@@ -131,8 +126,7 @@ func (g *guard) follow(o order) {
 	}
 }
 
-// fire takes the addresses off. It tells the others first: they are as quick as
-// this host, and what both have for a moment does no harm.
+// fire removes the addresses. It notifies the peers first, so that they take over in parallel; a brief overlap is harmless.
 func (g *guard) fire(why string) {
 	if g.duty == nil {
 		return

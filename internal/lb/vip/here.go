@@ -22,9 +22,8 @@ func (r *router) linkChanged(u netlink.LinkUpdate) {
 	r.look(time.Now())
 }
 
-// look has the interface and the addresses looked at, in the background: the
-// kernel may let a process wait for seconds while others change interfaces, and
-// adverts must not.
+// look checks the interface and addresses in the background. The kernel can block for seconds while other processes change
+// interfaces, and advertisements must not wait for that.
 func (r *router) look(now time.Time) {
 	if r.paused || r.looking {
 		return
@@ -43,8 +42,8 @@ func (r *router) look(now time.Time) {
 	})
 }
 
-// seen takes part when the interface is usable and leaves when it is not, and
-// puts addresses back that somebody removed.
+// seen joins or leaves the virtual router as the interface becomes usable or not, and restores addresses that something else
+// removed.
 func (r *router) seen(at place, err error, incomplete bool) {
 	now := time.Now()
 	if r.fault != "" {
@@ -66,8 +65,7 @@ func (r *router) seen(at place, err error, incomplete bool) {
 	}
 }
 
-// background does something that may wait, in order, and then in the router's
-// goroutine what it returns.
+// background runs jobs that may block, in order, and then runs the function that each returns in the router's goroutine.
 func (r *router) background(f func() func()) { r.jobs <- f }
 
 func (r *router) work() {
@@ -82,7 +80,7 @@ func (r *router) active() bool {
 	return state == vrrp.Active
 }
 
-// release takes the addresses off.
+// release removes the addresses.
 func (r *router) release() {
 	r.holds = false
 	all := r.conf.Prefixes()
@@ -93,13 +91,13 @@ func (r *router) release() {
 				r.log.Error("the virtual IP could not be removed", "error", err)
 			}
 			if !r.active() {
-				r.hold() // the guard need not look after it any more
+				r.hold() // the watchdog no longer needs to remove them
 			}
 		}
 	})
 }
 
-// take puts the addresses on the interface and announces them.
+// take adds the addresses to the interface and announces them.
 func (r *router) take() {
 	all, index := r.conf.Prefixes(), r.place.iface.Index
 	r.background(func() func() {

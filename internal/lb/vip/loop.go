@@ -62,10 +62,10 @@ func (r *router) run() {
 	}
 }
 
-// end leaves nothing behind but what Detach wants to stay.
+// end cleans up everything but what Detach leaves in place.
 func (r *router) end() {
 	close(r.jobs)
-	for range r.results { // until the last address is off
+	for range r.results { // until the last address is removed
 	}
 	r.close()
 	r.fitness.stop()
@@ -74,8 +74,8 @@ func (r *router) end() {
 	}
 }
 
-// beat tells the guard that this process works. One that was away for so long
-// that the guard has acted, or others have, must not go on as if nothing was.
+// beat sends a heartbeat to the watchdog. If this process was paused for so long that the watchdog or a peer has acted, it must
+// not continue as active.
 func (r *router) beat() {
 	now := time.Now()
 	if r.active() && !r.beaten.IsZero() && now.Sub(r.beaten) > r.patience {
@@ -101,7 +101,7 @@ func (r *router) beat() {
 	}
 }
 
-// hold tells the guard what to take off, if there is something.
+// hold tells the watchdog which addresses to remove, if any.
 func (r *router) hold() {
 	if r.guard == nil {
 		return
@@ -117,7 +117,7 @@ func (r *router) hold() {
 
 func (r *router) lost(why string) {
 	if r.paused {
-		return // the process that replaces this one looks after the addresses
+		return // the new process manages the addresses
 	}
 	if r.active() {
 		r.counts.Lost.Add(1)
@@ -136,8 +136,7 @@ func (r *router) heard(h heard) {
 				"from", h.from, "addresses", h.advert.Addresses)
 		}
 	}
-	// Not when it came: after a pause of this process that is long ago, and what
-	// came since waits behind it.
+	// Do not use its arrival time: after a pause that is long ago, and newer advertisements are queued behind it.
 	r.postponed = 0
 	r.do(r.machine.Heard(time.Now(), h.advert, h.from))
 }
@@ -164,9 +163,8 @@ func (r *router) tick(now time.Time) {
 	}
 }
 
-// late says that this process was away when the silence of the active router was
-// to be judged: then adverts may wait to be read, and it listens a little longer.
-// Waiting for the answer to a probe is not being away.
+// late reports whether this process was paused when the active router timed out. Advertisements may then be waiting to be read, so
+// it listens a little longer. Waiting for a probe's response is not a pause.
 func (r *router) late(now time.Time) bool {
 	due := r.machine.Deadline()
 	if answered := r.probing.Add(probeTime); !r.met && !r.probing.IsZero() && answered.After(due) {
@@ -181,14 +179,13 @@ func (r *router) late(now time.Time) bool {
 	return true
 }
 
-// probed says that nobody has the addresses, before they are taken for the first
-// time without another router having been heard: its adverts may be filtered, or
-// the address be somebody's by mistake.
+// probed reports whether a probe found the addresses unused. It runs before the first takeover if no other router has been heard,
+// because advertisements may be filtered, or another host may have the address by mistake.
 func (r *router) probed(now time.Time) bool {
 	switch {
 	case r.met:
 		return true
-	case r.probing.IsZero() || now.Sub(r.probing) > 2*probeTime: // not asked, or this process was away
+	case r.probing.IsZero() || now.Sub(r.probing) > 2*probeTime: // not probed yet, or this process was paused
 		r.probing = now
 		for _, p := range r.conf.Prefixes() {
 			_ = r.segment.ask(p.Addr())
@@ -196,7 +193,7 @@ func (r *router) probed(now time.Time) bool {
 		return false
 	}
 	select {
-	case c := <-r.claims: // it may have come while this process was late
+	case c := <-r.claims: // it may have arrived while this process was late
 		r.claimed(c)
 		return false
 	default:
@@ -204,7 +201,7 @@ func (r *router) probed(now time.Time) bool {
 	}
 }
 
-// claimed: somebody says that an address is his.
+// claimed handles another host's claim to an address.
 func (r *router) claimed(c claim) {
 	now := time.Now()
 	if r.paused || !slices.Contains(plain(r.conf.Prefixes()), c.address) {
@@ -218,7 +215,7 @@ func (r *router) claimed(c claim) {
 		r.do(r.machine.Hold(now, why))
 	case state == vrrp.Active:
 		if r.counts.Conflicts.Add(1); now.Sub(r.conflictAt) > time.Second {
-			// Who learnt the wrong one learns the right one again.
+			// Correct the caches that the claim has poisoned.
 			r.announceAt = now
 			if now.Sub(r.tookAt) > settled {
 				r.log.Warn("another host claims a virtual IP that this host holds", "address", c.address, "at", c.mac)
@@ -228,7 +225,7 @@ func (r *router) claimed(c claim) {
 	}
 }
 
-// do does what the machine says.
+// do executes the state machine's actions.
 func (r *router) do(d vrrp.Do) {
 	now := time.Now()
 	if d.Change != nil {
@@ -236,7 +233,7 @@ func (r *router) do(d vrrp.Do) {
 		r.log.Info("virtual router", "from", d.Change.From.String(), "to", d.Change.To.String(), "reason", d.Change.Reason)
 	}
 	if d.Take {
-		r.hold() // before there is something to take off
+		r.hold() // before the addresses are added
 	}
 	if d.Release {
 		r.release()
@@ -265,7 +262,7 @@ func (r *router) send(priority uint8) {
 	r.counts.Sent.Add(1)
 }
 
-// next is when something is due.
+// next returns when the next action is due.
 func (r *router) next() time.Time {
 	next := r.looked.Add(lookAgain)
 	sooner := func(t time.Time) {

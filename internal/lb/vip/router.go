@@ -13,18 +13,16 @@ import (
 )
 
 const (
-	// lookAgain is how often an interface that is not usable is looked at, and
-	// whether the addresses are still where they should be.
+	// lookAgain is how often an unusable interface is rechecked, and the addresses are verified.
 	lookAgain = time.Second
-	// probeTime is how long somebody may take to say that an address is his.
+	// probeTime is how long to wait for another host to claim an address.
 	probeTime = 200 * time.Millisecond
-	// settled: what others claim just after a takeover is from before it.
+	// settled is how long after a takeover claims are ignored as stale.
 	settled = time.Second
 )
 
-// announceAt is when addresses are announced after a takeover: often at first,
-// since one frame may be lost, and later for hosts that ignore a change of what
-// they have just learnt (Linux: a second). After that once a minute.
+// announceAt is the schedule of announcements after a takeover: frequent at first, because a frame may be lost, and later for
+// hosts that ignore updates to a fresh cache entry (Linux: for a second). After that, once a minute.
 var announceAt = []time.Duration{50 * time.Millisecond, 200 * time.Millisecond, 1100 * time.Millisecond, 2500 * time.Millisecond,
 	5 * time.Second}
 
@@ -40,7 +38,7 @@ type router struct {
 	ops    chan func()
 	ended  chan struct{}
 	over   bool
-	// jobs are what may wait for the kernel; their results come back here.
+	// jobs may block in the kernel; their results come back to the router's goroutine.
 	jobs    chan func() func()
 	results chan func()
 	looking bool
@@ -54,15 +52,15 @@ type router struct {
 	machine  vrrp.Machine
 	fitness  *fitness
 	guard    *watched
-	guardAt  time.Time // when another guard may be started
+	guardAt  time.Time // when the watchdog may be restarted
 	patience time.Duration
-	beaten   time.Time // when the guard last got a heartbeat
+	beaten   time.Time // the last heartbeat to the watchdog
 	paused   bool
 	inherit  bool
 
-	fault      string // why it does not take part
+	fault      string // why it is not participating
 	looked     time.Time
-	met        bool // another router was heard, or this one has been active: no probe is needed
+	met        bool // another router was heard, or this one has been active, so no probe is needed
 	probing    time.Time
 	tookAt     time.Time
 	announced  int
@@ -77,7 +75,7 @@ func (s *Set) startRouter(v config.VIP, inherit bool) *router {
 		output: s.output, log: s.log.With("vrid", v.VRID, "interface", v.Interface), conf: v, ops: make(chan func()), ended: make(chan struct{}),
 		adverts: make(chan heard, 32), claims: make(chan claim, 32), fitness: watchFitness(s.fit, v.Way), inherit: inherit,
 		patience: patience(v.Advert.Std()), machine: vrrp.New(vrrp.Config{}, time.Now()),
-		// Room for all that can be asked while one of them waits.
+		// Large enough for all jobs that can be queued while one blocks.
 		jobs: make(chan func() func(), 64), results: make(chan func(), 64),
 	}
 	go r.work()
@@ -134,7 +132,7 @@ func (r *router) letGo() {
 	<-r.ended
 }
 
-// reconfigure takes into use what may change while the router goes on.
+// reconfigure applies the settings that can change without a failover.
 func (r *router) reconfigure(v config.VIP) {
 	r.op(func() {
 		old := r.conf
@@ -144,7 +142,7 @@ func (r *router) reconfigure(v config.VIP) {
 			old.Advert == v.Advert && old.Source == v.Source && old.Checksum == v.Checksum {
 			return
 		}
-		// The sockets are opened anew, and the router stays what it is.
+		// Reopen the sockets, and keep the router's state.
 		at, err := locate(v)
 		if err == nil {
 			err = r.listen(at)
@@ -164,7 +162,7 @@ func (r *router) config() vrrp.Config {
 	}
 }
 
-// open begins to take part, if the interface is usable.
+// open joins the virtual router, if the interface is usable.
 func (r *router) open(now time.Time, at place, err error) {
 	r.looked = now
 	if err == nil {
@@ -217,7 +215,7 @@ func (r *router) close() {
 	r.socket, r.segment = nil, nil
 }
 
-// hear passes on the adverts that count, until the socket is closed.
+// hear forwards accepted advertisements until the socket is closed.
 func hear(s *socket, f *filter, to chan<- heard, counts *Counts) {
 	b := make([]byte, 2048)
 	for {
@@ -270,7 +268,7 @@ func (r *router) fail(why string) {
 	r.close()
 }
 
-// show makes the state visible.
+// show publishes the state for View.
 func (r *router) show() {
 	state, since, reason := r.machine.State()
 	if r.fault != "" {

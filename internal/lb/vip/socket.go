@@ -17,8 +17,7 @@ import (
 	"quorate.dev/quorate/internal/lb/vrrp"
 )
 
-// socket sends and receives adverts on one interface. It is bound to the
-// interface, so that what comes over others is not heard.
+// socket sends and receives advertisements. It is bound to one interface, and ignores packets from others.
 type socket struct {
 	four  *ipv4.PacketConn
 	six   *ipv6.PacketConn
@@ -29,7 +28,7 @@ type socket struct {
 	sum   vrrp.Checksum
 }
 
-// openSocket opens it on an interface. Adverts come from local.
+// openSocket opens a socket on an interface, with local as its source address.
 func openSocket(index int, v config.VIP, local netip.Addr) (*socket, error) {
 	s := &socket{index: index, local: local}
 	group, network, wildcard := vrrp.Group4, "ip4:112", "0.0.0.0"
@@ -66,7 +65,7 @@ func openSocket(index int, v config.VIP, local netip.Addr) (*socket, error) {
 	return s, nil
 }
 
-// use takes to whom and how adverts are sent.
+// use sets the destinations and the format of advertisements.
 func (s *socket) use(v config.VIP, group netip.Addr) {
 	s.to, s.sum = []netip.Addr{group}, vrrp.WithPseudoHeader
 	if v.Checksum == config.RFCChecksum {
@@ -77,7 +76,7 @@ func (s *socket) use(v config.VIP, group netip.Addr) {
 	}
 }
 
-// send sends an advert to all who shall hear it.
+// send sends an advertisement to all destinations.
 func (s *socket) send(a vrrp.Advert) error {
 	var failed []error
 	for _, to := range s.to {

@@ -14,36 +14,34 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Fitness says whether this host can serve who comes to a virtual address, by
-// the way of that name, and why not.
+// Fitness reports whether the named way can serve clients of a virtual IP, and if not, why.
 type Fitness func(way string) (fit bool, why string)
 
 // Set is the virtual routers of one process.
 type Set struct {
 	log *slog.Logger
 	fit Fitness
-	// output is where guards write what they log.
+	// output receives the watchdogs' logs.
 	output *os.File
 
 	mu  sync.Mutex
 	all []*router
 }
 
-// New returns a set without virtual routers. Guards log to output.
+// New returns an empty set. Watchdogs log to output.
 func New(log *slog.Logger, fit Fitness, output *os.File) *Set {
 	return &Set{log: log, fit: fit, output: output}
 }
 
-// Apply takes a configuration into use. A router whose interface, number or
-// addresses changed gives up in order and begins anew; others go on. Those of
-// held have their addresses here already, from a process that this one replaces.
+// Apply activates a configuration. A router whose interface, ID or addresses changed resigns and restarts; the others continue.
+// The routers in held inherit their addresses from the process being replaced.
 func (s *Set) Apply(all []config.VIP, held []config.VIP) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	old := s.all
 	s.all = nil
 	gone := lists.Where(old, func(r *router) bool { return !slices.ContainsFunc(all, r.conf.SameRouter) })
-	stop(gone, "it was removed from the configuration") // first: an address may move to another router
+	stop(gone, "it was removed from the configuration") // first, because an address may move to another router
 	for _, h := range held {
 		if !slices.ContainsFunc(all, h.SameRouter) {
 			if _, err := RemoveAddresses([]config.VIP{h}); err != nil {
@@ -62,7 +60,7 @@ func (s *Set) Apply(all []config.VIP, held []config.VIP) {
 	}
 }
 
-// Stop gives all addresses up in order, and returns when that is done.
+// Stop releases all addresses gracefully, and waits until that is done.
 func (s *Set) Stop(why string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,8 +76,8 @@ func stop(all []*router, why string) {
 	stopping.Wait()
 }
 
-// Pause stands still for a process that replaces this one, and returns which of
-// the routers hold their addresses. Then call Detach, or Resume.
+// Pause suspends the routers for a handover to a new process, and returns those that hold their addresses. Call Detach or Resume
+// next.
 func (s *Set) Pause() (held []config.VIP) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -91,7 +89,7 @@ func (s *Set) Pause() (held []config.VIP) {
 	return held
 }
 
-// Resume goes on after Pause.
+// Resume continues after Pause.
 func (s *Set) Resume() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,7 +98,7 @@ func (s *Set) Resume() {
 	}
 }
 
-// Detach ends all routers and leaves the addresses where they are.
+// Detach stops all routers and leaves the addresses assigned.
 func (s *Set) Detach() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -110,7 +108,7 @@ func (s *Set) Detach() {
 	s.all = nil
 }
 
-// View is one virtual router as people and metrics see it.
+// View is a snapshot of one virtual router, for the statistics page and metrics.
 type View struct {
 	Interface string
 	VRID      int
@@ -118,36 +116,36 @@ type View struct {
 	State     string // active, backup, off
 	Since     time.Time
 	Reason    string // why it is in this state
-	Priority  int    // that it has now
+	Priority  int    // the effective priority
 	Interval  time.Duration
 	Fit       bool
-	Unfit     string     // why it is not fit
-	Peer      netip.Addr // who is active, if that is another one
+	Unfit     string     // why the host is unhealthy
+	Peer      netip.Addr // the active router, if it is another host
 	PeerHeard time.Time
 	Local     netip.Addr
-	Guarded   bool   // the watchdog process is there
-	Conflict  string // who else answers for an address that is here
+	Guarded   bool   // the watchdog is running
+	Conflict  string // another host that claims one of its addresses
 	Counts    *Counts
 }
 
-// States are those that a View tells.
+// States are the possible states in a View.
 var States = []string{vrrp.Initialize.String(), vrrp.Backup.String(), vrrp.Active.String()}
 
-// Active says that it holds its addresses.
+// Active reports whether the router holds its addresses.
 func (v View) Active() bool { return v.State == vrrp.Active.String() }
 
-// Counts of one virtual router. They only grow.
+// Counts are the monotonic counters of one virtual router.
 type Counts struct {
 	Sent, Received, SendFailed atomic.Int64
 	Transitions                atomic.Int64 // changes of the state
-	Lost                       atomic.Int64 // times that this process was away, or its guard acted
-	Restored                   atomic.Int64 // addresses that somebody else had removed
-	Conflicts                  atomic.Int64 // claims of others for an address that is here
-	OtherAddresses             atomic.Int64 // adverts that name other addresses than this host's file
+	Lost                       atomic.Int64 // times that this process was paused, or its watchdog acted
+	Restored                   atomic.Int64 // addresses that something else had removed
+	Conflicts                  atomic.Int64 // other hosts' claims to an address held here
+	OtherAddresses             atomic.Int64 // advertisements whose addresses differ from this host's configuration
 	Dropped                    [NumDrops]atomic.Int64
 }
 
-// View returns what is now.
+// View returns the current state.
 func (s *Set) View() []View {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,23 +12,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// GuardFlag is the argument with which the program becomes a guard. Its
-// connection is descriptor GuardFD.
+// GuardFlag is the argument that runs the binary as a watchdog. Its connection is descriptor GuardFD.
 const (
 	GuardFlag = "-guard"
 	GuardFD   = 3
 )
 
-// watched is this process as its guard sees it.
+// watched is this process's connection to its watchdog.
 type watched struct {
 	cmd   *exec.Cmd
 	conn  net.Conn
-	fired chan struct{} // the guard has taken the addresses off
-	gone  chan struct{} // closed when the guard has ended
+	fired chan struct{} // the watchdog has removed the addresses
+	gone  chan struct{} // closed when the watchdog has exited
 }
 
-// startGuard starts a guard: this program, from the same file also when that was
-// replaced meanwhile.
+// startGuard starts a watchdog from this process's own binary, even if the file has since been replaced.
 func startGuard(output *os.File) (*watched, error) {
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
 	if err != nil {
@@ -70,7 +68,7 @@ func (w *watched) listen() {
 	close(w.gone)
 }
 
-// tell writes without waiting: a guard that does not read hangs, and is ended.
+// tell writes without blocking. A watchdog that does not read is hung, and is killed.
 func (w *watched) tell(text []byte) error {
 	_ = w.conn.SetWriteDeadline(time.Now().Add(20 * time.Millisecond))
 	_, err := w.conn.Write(text)
@@ -90,7 +88,7 @@ func (w *watched) order(o order) error {
 	return w.tell(append(text, '\n'))
 }
 
-// dismiss ends the guard, which takes nothing off.
+// dismiss stops the watchdog without removing the addresses.
 func (w *watched) dismiss() {
 	_ = w.order(order{Free: true})
 	w.conn.Close()

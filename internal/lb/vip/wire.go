@@ -10,13 +10,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// segment is the network behind an interface, as frames.
+// segment is a link-layer socket on an interface.
 type segment struct {
 	mac  net.HardwareAddr
 	file *os.File
 }
 
-// openSegment opens it for ARP, or for neighbour discovery.
+// openSegment opens a socket for ARP or neighbor discovery.
 func openSegment(iface *net.Interface, six bool) (*segment, error) {
 	if len(iface.HardwareAddr) != 6 {
 		return nil, fmt.Errorf("%s is not an Ethernet interface", iface.Name)
@@ -30,7 +30,7 @@ func openSegment(iface *net.Interface, six bool) (*segment, error) {
 		return nil, fmt.Errorf("open a packet socket: %w; next: give the process CAP_NET_RAW", err)
 	}
 	if six {
-		// All of IPv6 passes by; only neighbour advertisements are of interest.
+		// The socket sees all IPv6 traffic, but only neighbor advertisements matter.
 		err = unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, advertisements())
 	}
 	err = errors.Join(err, unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: kind>>8 | kind<<8, Ifindex: iface.Index}))
@@ -41,7 +41,7 @@ func openSegment(iface *net.Interface, six bool) (*segment, error) {
 	return &segment{iface.HardwareAddr, os.NewFile(uintptr(fd), "packets of "+iface.Name)}, nil
 }
 
-// advertisements lets through what claimIn reads of IPv6.
+// advertisements is a filter for the IPv6 frames that claimIn parses.
 func advertisements() *unix.SockFprog {
 	load := func(at uint32) unix.SockFilter {
 		return unix.SockFilter{Code: unix.BPF_LD | unix.BPF_B | unix.BPF_ABS, K: at}
@@ -68,7 +68,7 @@ func (s *segment) ask(a netip.Addr) error {
 	return err
 }
 
-// receive waits for a claim of somebody else.
+// receive waits for another host's claim.
 func (s *segment) receive(b []byte) (claim, error) {
 	for {
 		n, err := s.file.Read(b)

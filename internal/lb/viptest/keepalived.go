@@ -13,8 +13,7 @@ import (
 
 const keepalived = "/usr/sbin/keepalived"
 
-// Keepalived is a keepalived that is v on a host, in the foreground. Its files are
-// in dir.
+// Keepalived returns a foreground Keepalived command that runs v on a host. Its files are in dir.
 func (n *Net) Keepalived(i int, v config.VIP, dir string) (*exec.Cmd, error) {
 	var peers string
 	if len(v.Peers) > 0 {

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/net/ipv4"
 )
 
-// Pinger asks an address all the while and keeps when it answered.
+// Pinger pings an address continuously and records the replies.
 type Pinger struct {
 	conn  *icmp.PacketConn
 	every time.Duration
@@ -24,7 +24,7 @@ type Pinger struct {
 	replied []bool
 }
 
-// Ping asks an IPv4 address from a host, once in every.
+// Ping starts pinging an IPv4 address from a host, at the interval every.
 func (n *Net) Ping(from int, address string, every time.Duration) (*Pinger, error) {
 	to, err := netip.ParsePrefix(address)
 	if err != nil {
@@ -84,18 +84,17 @@ func (p *Pinger) receive() {
 	}
 }
 
-// Answered says that the address answered one of the last few questions.
+// Answered reports whether one of the last few pings got a reply.
 func (p *Pinger) Answered() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Contains(p.replied[max(0, len(p.replied)-20):], true)
 }
 
-// Answering waits until three questions in a row, all asked after a time, were
-// answered, and returns when the first of them was asked. Zero: it took longer
-// than most.
+// Answering waits for replies to three consecutive pings that were sent after the given time, and returns when the first was sent.
+// It returns zero if that takes longer than most.
 func (p *Pinger) Answering(after time.Time, most time.Duration) time.Time {
-	for range most / (5 * time.Millisecond) { // turns, and not the time: the machine may stand still
+	for range most / (5 * time.Millisecond) { // count iterations, not time, because the machine may pause
 		p.mu.Lock()
 		row := 0
 		var first time.Time
@@ -121,8 +120,7 @@ func (p *Pinger) Answering(after time.Time, most time.Duration) time.Time {
 	return time.Time{}
 }
 
-// Longest is the longest time since then between two questions that were answered,
-// and for how long answers have come after it.
+// Longest returns the longest gap between successful pings since the given time, and how long pings have succeeded after it.
 func (p *Pinger) Longest(since time.Time) (gap, after time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -142,7 +140,7 @@ func (p *Pinger) Longest(since time.Time) (gap, after time.Duration) {
 	return gap, last.Sub(end)
 }
 
-// Close stops asking.
+// Close stops pinging.
 func (p *Pinger) Close() {
 	close(p.done)
 	p.ended.Wait()

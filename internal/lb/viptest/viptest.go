@@ -32,7 +32,7 @@ type Net struct {
 
 var made atomic.Int64
 
-// Missing says what this process lacks for New; "" for nothing.
+// Missing returns what this process lacks for New, or "".
 func Missing() string {
 	if os.Geteuid() != 0 {
 		return "it needs root"
@@ -45,7 +45,7 @@ func Missing() string {
 	return ""
 }
 
-// Require ends a test that cannot make a network on this machine.
+// Require skips or fails a test that cannot create a network on this machine.
 func Require(t testing.TB) {
 	t.Helper()
 	testenv.Root(t)
@@ -55,7 +55,7 @@ func Require(t testing.TB) {
 
 // New makes a network of n hosts.
 func New(n int) (*Net, error) {
-	id := lab.VIPNetwork(os.Getpid(), made.Add(1)) // what a killed process leaves, lab.Clean takes away
+	id := lab.VIPNetwork(os.Getpid(), made.Add(1)) // lab.Clean removes what a killed process leaves behind
 	net := &Net{bridge: id + "br"}
 	for i := range n {
 		net.hosts = append(net.hosts, fmt.Sprint(id, i))
@@ -78,7 +78,7 @@ func (n *Net) build() error {
 		if err := ip("netns", "add", h); err != nil {
 			return err
 		}
-		// Without it an address is of no use for its first second.
+		// Otherwise an address is unusable for its first second.
 		err := n.In(i, func() error { return os.WriteFile("/proc/sys/net/ipv6/conf/default/accept_dad", []byte("0"), 0o644) })
 		for _, args := range []string{
 			"-n BRIDGE link add PORT type veth peer name eth0 netns HOST",
@@ -109,8 +109,8 @@ func (n *Net) Address(i int) netip.Addr { return netip.AddrFrom4([4]byte{10, 88,
 // Address6 is its IPv6 address.
 func (n *Net) Address6(i int) netip.Addr { return netip.MustParseAddr(fmt.Sprintf("fd88::%d", 41+i)) }
 
-// Command is a program that runs on a host, before all others: a test machine may
-// be so busy that protocols with short times make no sense on it.
+// Command returns a command that runs on a host at the highest priority, because a test machine may be too busy for a protocol
+// with short timers.
 func (n *Net) Command(i int, args ...string) *exec.Cmd {
 	return exec.Command("nice", append([]string{"-n", "-40", "nsenter", "--net=/run/netns/" + n.hosts[i]}, args...)...)
 }
@@ -120,15 +120,14 @@ func (n *Net) IP(i int, args ...string) error {
 	return ip(append([]string{"-n", n.hosts[i]}, args...)...)
 }
 
-// Has says that a host has an address, with or without its prefix.
+// Has reports whether a host has an address, given with or without its prefix.
 func (n *Net) Has(i int, address string) bool {
 	out, err := exec.Command("ip", "-n", n.hosts[i], "-o", "addr", "show").Output()
 	a, _, _ := strings.Cut(address, "/")
 	return err == nil && strings.Contains(string(out), " "+a+"/")
 }
 
-// Unplug takes a host off the network. Its own interface stays up unless carrier
-// is to be lost, too.
+// Unplug disconnects a host. Its interface stays up unless it should also lose carrier.
 func (n *Net) Unplug(i int, carrier bool) error {
 	if carrier {
 		return ip("-n", n.bridge, "link", "set", port(i), "down")
@@ -141,8 +140,7 @@ func (n *Net) Plug(i int) error {
 	return ip("-n", n.bridge, "link", "set", port(i), "up", "master", "br0")
 }
 
-// In runs f in a host's namespace. Sockets that it opens stay there, and so do
-// the goroutines that it does not start.
+// In runs f in a host's network namespace. Sockets that f opens stay there, but goroutines that it starts do not run there.
 func (n *Net) In(i int, f func() error) error {
 	target, err := os.Open("/run/netns/" + n.hosts[i])
 	if err != nil {
@@ -151,7 +149,7 @@ func (n *Net) In(i int, f func() error) error {
 	defer target.Close()
 	done := make(chan error, 1)
 	go func() {
-		// The thread ends with the goroutine, and is never anybody else's.
+		// The thread exits with the goroutine, and is never reused.
 		runtime.LockOSThread()
 		if err := unix.Setns(int(target.Fd()), unix.CLONE_NEWNET); err != nil {
 			done <- fmt.Errorf("enter the network of host %d: %w", i, err)
@@ -162,7 +160,7 @@ func (n *Net) In(i int, f func() error) error {
 	return <-done
 }
 
-// Close removes the network. End what runs on its hosts first.
+// Close removes the network. Stop the processes on its hosts first.
 func (n *Net) Close() error {
 	var failed []error
 	for _, h := range append([]string{n.bridge}, n.hosts...) {

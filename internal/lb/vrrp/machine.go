@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// State of a router. The RFC calls Active what was called Master before.
+// State is a router's state. Earlier RFCs called Active Master.
 type State uint8
 
 const (
-	Initialize State = iota // does not take part
+	Initialize State = iota // not participating
 	Backup
 	Active // holds the addresses
 )
@@ -20,25 +20,24 @@ func (s State) String() string { return [...]string{"off", "backup", "active"}[s
 // Config is one virtual router on this host.
 type Config struct {
 	Priority uint8 // 16 to 254; 255: the owner
-	Preempt  bool  // take over from a router of lower priority that works
+	Preempt  bool  // take over from a healthy router with a lower priority
 	Interval time.Duration
-	Local    netip.Addr // the address that adverts come from; of two equals the higher one stays active
+	Local    netip.Addr // the source of advertisements; the higher address breaks a tie
 }
 
-// lowest: up to this priority a router has no way to a server behind it. Whoever
-// has one takes over from it, also when it does not preempt.
+// lowest is the highest priority of a router without a healthy backend. A healthy router takes over from it, even without
+// preemption.
 const lowest = 15
 
-// Unfit is the priority of a router that has no way to a server behind it. The
-// order among them stays.
+// Unfit returns the priority of a router without a healthy backend. It preserves the order among such routers.
 func Unfit(priority uint8) uint8 { return max(1, min(lowest, priority/16)) }
 
-// Do is what the caller has to do next, in this order.
+// Do lists the actions for the caller, in order.
 type Do struct {
-	Release bool    // take the addresses off this host
-	Send    []uint8 // adverts to send, by their priorities
-	Take    bool    // put the addresses on this host, and announce them
-	// Announce: the addresses are here, and somebody may have been told otherwise.
+	Release bool    // remove the addresses from this host
+	Send    []uint8 // the priorities of the advertisements to send
+	Take    bool    // add the addresses to this host, and announce them
+	// Announce repeats the announcement, because another host may have claimed the addresses.
 	Announce bool
 	Change   *Change
 }
@@ -49,10 +48,8 @@ type Change struct {
 	Reason   string
 }
 
-// Machine is one router: section 6.4 of the RFC, and what this balancer adds to
-// it: a router that is not fit, since it has no way to a server, gives up and
-// comes after all others. Nothing waits in it: call Tick at Deadline. A copy of
-// it is another machine in the same state.
+// Machine is one router, as in section 6.4 of the RFC, with one extension: a router without a healthy backend resigns and ranks
+// below all others. It never blocks; call Tick at Deadline. A copy is an independent machine in the same state.
 type Machine struct {
 	conf     Config
 	state    State
@@ -61,7 +58,7 @@ type Machine struct {
 	reason   string
 	deadline time.Time     // the RFC's Adver_Timer or Active_Down_Timer
 	theirs   time.Duration // Active_Adver_Interval
-	active   netip.Addr    // who sent the last advert that counted
+	active   netip.Addr    // the sender of the last accepted advertisement
 	heard    time.Time
 }
 
@@ -70,16 +67,16 @@ func New(c Config, now time.Time) Machine {
 	return Machine{conf: c, theirs: c.Interval, since: now, reason: "not started"}
 }
 
-// State, since when and why.
+// State returns the state, when it was entered, and why.
 func (m *Machine) State() (State, time.Time, string) { return m.state, m.since, m.reason }
 
-// Deadline is when Tick must be called; zero: not at all.
+// Deadline returns when to call Tick, or zero for never.
 func (m *Machine) Deadline() time.Time { return m.deadline }
 
-// Peer is who was active when it was last heard, and when that was.
+// Peer returns the last active router that was heard, and when.
 func (m *Machine) Peer() (netip.Addr, time.Time) { return m.active, m.heard }
 
-// Priority is what adverts say now.
+// Priority returns the priority that is currently advertised.
 func (m *Machine) Priority() uint8 {
 	if m.fit {
 		return m.conf.Priority
@@ -92,10 +89,10 @@ func (m *Machine) Skew() time.Duration {
 	return time.Duration(256-int(m.Priority())) * m.theirs / 256
 }
 
-// DownInterval is after which silence this router takes over.
+// DownInterval is how long this router waits without an advertisement before it takes over.
 func (m *Machine) DownInterval() time.Duration { return 3*m.theirs + m.Skew() }
 
-// Start begins to take part.
+// Start joins the virtual router.
 func (m *Machine) Start(now time.Time, fit bool) Do {
 	if m.state != Initialize {
 		return Do{}
@@ -107,13 +104,13 @@ func (m *Machine) Start(now time.Time, fit bool) Do {
 	return m.backUp(now, "started")
 }
 
-// Inherit goes on from a process that is replaced and holds the addresses.
+// Inherit continues as active, from a process being replaced that holds the addresses.
 func (m *Machine) Inherit(now time.Time, fit bool) Do {
 	m.fit = fit
 	return m.takeOver(now, "inherited from the previous process")
 }
 
-// Stop gives up in order.
+// Stop resigns gracefully.
 func (m *Machine) Stop(now time.Time, why string) (do Do) {
 	if m.state == Active {
 		do.Release, do.Send = true, []uint8{0}
@@ -123,8 +120,8 @@ func (m *Machine) Stop(now time.Time, why string) (do Do) {
 	return do
 }
 
-// Lost says that the addresses may be gone from this host, or that it was away
-// for so long that others have taken over: it goes back to waiting.
+// Lost returns to the backup state, because the addresses may have been removed, or this host was paused for long enough that a
+// peer has taken over.
 func (m *Machine) Lost(now time.Time, why string) Do {
 	if m.state != Active {
 		return Do{}
@@ -153,8 +150,7 @@ func (m *Machine) Tick(now time.Time) Do {
 	return m.takeOver(now, why)
 }
 
-// Hold puts a takeover off, since the address is in use on the network by who
-// sends no adverts.
+// Hold delays a takeover, because a host that sends no advertisements is using the address.
 func (m *Machine) Hold(now time.Time, why string) Do {
 	if m.state != Backup {
 		return Do{}
@@ -163,14 +159,14 @@ func (m *Machine) Hold(now time.Time, why string) Do {
 	return Do{}
 }
 
-// Postpone puts the judgement on the active router's silence off.
+// Postpone extends the active router's timeout.
 func (m *Machine) Postpone(to time.Time) {
 	if m.state == Backup {
 		m.deadline = to
 	}
 }
 
-// Heard is an advert of another router of the same VRID.
+// Heard handles an advertisement from another router with the same VRID.
 func (m *Machine) Heard(now time.Time, a Advert, from netip.Addr) Do {
 	switch m.state {
 	case Backup:
@@ -188,7 +184,7 @@ func (m *Machine) heardAsBackup(now time.Time, a Advert, from netip.Addr) Do {
 		m.deadline = now.Add(m.Skew())
 		return Do{}
 	}
-	worse := a.Priority <= lowest && own > lowest // it has no way to a server, and this one has
+	worse := a.Priority <= lowest && own > lowest // it has no healthy backend, and this one has
 	if a.Priority >= own || !m.conf.Preempt && !worse {
 		m.active, m.heard, m.theirs = from, now, a.Interval
 		m.deadline = now.Add(m.DownInterval())
@@ -210,15 +206,13 @@ func (m *Machine) heardAsActive(now time.Time, a Advert, from netip.Addr) Do {
 		m.deadline = now.Add(m.conf.Interval)
 		return Do{Send: []uint8{own}}
 	}
-	// The other one believes itself active: it must learn of this one at once,
-	// and so must those who heard its announcement.
+	// The other router also considers itself active. Correct it immediately, and the hosts that saw its announcement.
 	m.deadline = now.Add(m.conf.Interval)
 	return Do{Send: []uint8{own}, Announce: true}
 }
 
-// Fit says whether this host has a way to a server. An active router that has
-// none gives up: whoever has one takes over, and if nobody has, it comes back
-// and stays, so that clients are refused and do not wait.
+// Fit sets whether this host has a healthy backend. An active router without one resigns, so that a healthy router takes over. If
+// there is none, it becomes active again and stays so, which makes clients fail fast instead of waiting.
 func (m *Machine) Fit(now time.Time, fit bool, why string) Do {
 	if m.fit == fit {
 		return Do{}
@@ -241,7 +235,7 @@ func (m *Machine) Fit(now time.Time, fit bool, why string) Do {
 	return do
 }
 
-// Reconfigure takes another priority, interval or preemption into use.
+// Reconfigure applies a new priority, interval or preemption setting.
 func (m *Machine) Reconfigure(now time.Time, c Config) Do {
 	m.conf = c
 	switch m.state {

@@ -8,14 +8,13 @@ import (
 	"time"
 )
 
-// What the RFC fixes.
+// Constants from the RFC.
 const (
 	Protocol = 112 // of IP
-	Hops     = 255 // TTL or hop limit of every packet: it has crossed no router
-	// Owner is the priority of the router whose own address it is.
+	Hops     = 255 // TTL or hop limit of every packet, which proves that it crossed no router
+	// Owner is the priority of the router that owns the address.
 	Owner = 255
-	// MaxAddresses bounds what a packet may name. The RFC's field goes to 255;
-	// keepalived sends 20 at most.
+	// MaxAddresses limits the addresses in a packet. The RFC allows 255; Keepalived sends at most 20.
 	MaxAddresses = 32
 
 	version       = 3
@@ -32,8 +31,8 @@ var (
 // Advert is an advertisement.
 type Advert struct {
 	VRID     uint8
-	Priority uint8 // 0: its sender gives up
-	// Interval is the time between two of them, in steps of 10 ms up to 40.95 s.
+	Priority uint8 // 0 means that the sender resigns
+	// Interval is the time between two advertisements, in steps of 10 ms up to 40.95 s.
 	Interval  time.Duration
 	Addresses []netip.Addr
 }
@@ -46,7 +45,7 @@ var (
 	ErrChecksum  = errors.New("checksum")
 )
 
-// Checksum says over what the checksum of IPv4 packets goes.
+// Checksum selects what the checksum of an IPv4 packet covers.
 type Checksum uint8
 
 const (
@@ -56,8 +55,7 @@ const (
 	MessageOnly
 )
 
-// Marshal writes the packet that goes from one address to another. For IPv6 the
-// checksum always has the pseudo-header.
+// Marshal encodes a packet from one address to another. For IPv6, the checksum always includes the pseudo-header.
 func (a Advert) Marshal(from, to netip.Addr, sum Checksum) []byte {
 	b := make([]byte, headerSize, headerSize+len(a.Addresses)*16)
 	b[0], b[1], b[2], b[3] = version<<4|advertisement, a.VRID, a.Priority, byte(len(a.Addresses))
@@ -69,8 +67,7 @@ func (a Advert) Marshal(from, to netip.Addr, sum Checksum) []byte {
 	return b
 }
 
-// Parse reads a packet that came from one address to another. IPv4 checksums
-// are taken with and without the pseudo-header.
+// Parse decodes a packet from one address to another. It accepts IPv4 checksums with and without the pseudo-header.
 func Parse(b []byte, from, to netip.Addr) (Advert, error) {
 	if len(b) < headerSize {
 		return Advert{}, fmt.Errorf("%w: %d bytes", ErrMalformed, len(b))
@@ -100,7 +97,7 @@ func Parse(b []byte, from, to netip.Addr) (Advert, error) {
 	return a, nil
 }
 
-// checksum is the Internet checksum; 0 over a packet that holds the right one.
+// checksum is the Internet checksum. It is 0 for a packet with a correct checksum.
 func checksum(b []byte, from, to netip.Addr, pseudo bool) uint16 {
 	var sum uint32
 	add := func(b []byte) {

@@ -12,28 +12,25 @@ const (
 	smallestFragment = 64
 )
 
-// MaxHello is the longest start of a connection that is held back, in bytes:
-// 16 KiB of ClientHello and the headers of the records that it comes in.
+// MaxHello is the most bytes that are buffered at the start of a connection: a ClientHello of 16 KiB and its record headers.
 const MaxHello = maxHelloBytes + recordHeader*(maxHelloBytes/smallestFragment)
 
 // Verdict on the first bytes of a connection.
 type Verdict int
 
 const (
-	// More: a ClientHello so far, not yet whole.
+	// More means an incomplete ClientHello.
 	More Verdict = iota
-	// Whole: exactly a ClientHello, which may be sent again to another server.
+	// Whole means exactly one ClientHello, which can be replayed to another server.
 	Whole
-	// Other: something else, or too long. It must be passed on at once, and to
-	// one server only.
+	// Other means anything else, or too much. It must be forwarded immediately, and to one server only.
 	Other
 )
 
-// Hello judges the first bytes that a client sent. A ClientHello may come in
-// several handshake records (RFC 8446, 5.1); bytes that follow it (early data)
-// make the start impossible to repeat, so they are Other.
+// Hello classifies a client's first bytes. A ClientHello may span several handshake records (RFC 8446, 5.1). Bytes after it (early
+// data) cannot be replayed, so they yield Other.
 func Hello(b []byte) Verdict {
-	var message, need int // bytes of the handshake message seen, and in all
+	var message, need int // bytes of the handshake message: seen, and total
 	for rest := b; ; {
 		if len(rest) == 0 {
 			return More
@@ -55,8 +52,7 @@ func Hello(b []byte) Verdict {
 		whole := len(body) >= size
 		body = body[:min(size, len(body))]
 		if message == 0 && len(body) > 0 {
-			// The header is not split in practice; a client that does is not
-			// worth holding back.
+			// Clients do not split the header in practice, so one that does is not worth buffering.
 			if body[0] != clientHello || size < handshakeHeader {
 				return Other
 			}

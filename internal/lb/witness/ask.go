@@ -10,21 +10,20 @@ import (
 )
 
 const (
-	// patience is how much later than a beat a witness may be: its host may be busy.
+	// patience is how late a peer's heartbeat may be, because its host may be busy.
 	patience = 2 * time.Second
-	// dialTimeout bounds the connection to a witness, and its first word.
+	// dialTimeout limits connecting to a peer and reading its first report.
 	dialTimeout = time.Second
-	// again is when one is asked anew that does not answer, or has nothing to say.
+	// again is the retry interval for a peer that does not respond or has nothing to report.
 	again = 10 * time.Second
-	// soon is the same for one that has answered before.
+	// soon is the retry interval for a peer that has responded before.
 	soon = 250 * time.Millisecond
 )
 
-// Ask asks the witness at an address until ctx is done, and reports each change of
-// what it says. One that never answered is no evidence, so None is reported and not
-// Lost: a firewall may be before it, or another program behind its port. One that
-// ended its connection without a word and does not take a new one is Lost. Where
-// something else answers by now, or nobody is let in, nothing is known either.
+// Ask subscribes to the peer at an address until ctx is done, and reports each change of state. A peer that has never responded is
+// no evidence, so it is reported as None and not Lost: a firewall may be in the way, or another process may have the port. A peer
+// that disconnects without notice and does not accept a new connection is Lost. If another process responds by then, or
+// connections are rejected, the state is unknown again.
 func Ask(ctx context.Context, address string, beat time.Duration, report func(State)) {
 	last := None
 	tell := func(s State) {
@@ -39,14 +38,14 @@ func Ask(ctx context.Context, address string, beat time.Duration, report func(St
 		spoke, err = listen(ctx, address, beat, tell)
 		pause := soon
 		switch {
-		case ctx.Err() != nil: // so nothing that failed says anything
+		case ctx.Err() != nil: // so the failure is no evidence
 		case last == None:
 			pause = again
 		case errors.Is(err, errBye), errors.Is(err, errOther) && errors.Is(before, errOther):
 			tell(None)
-		case errors.Is(err, errOther): // or a process that was just ending
+		case errors.Is(err, errOther): // or a process that was exiting
 		case spoke && !errors.Is(err, os.ErrDeadlineExceeded):
-			continue // another process may take the connection
+			continue // a new process may accept the connection
 		default:
 			tell(Lost)
 		}
@@ -62,7 +61,7 @@ var (
 	errOther = errors.New("no peer health service responds there")
 )
 
-// listen reads what one connection says. spoke: it said something.
+// listen reads the reports of one connection. spoke reports whether there were any.
 func listen(ctx context.Context, address string, beat time.Duration, tell func(State)) (spoke bool, err error) {
 	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", address)
 	if err != nil {
@@ -93,8 +92,8 @@ func listen(ctx context.Context, address string, beat time.Duration, tell func(S
 	}
 }
 
-// hear waits for one byte, in two halves: the first may be over because this process
-// stood still, and what came meanwhile is read in the second.
+// hear waits for one byte in two halves: the first may expire because this process was paused, and the second then reads what
+// arrived meanwhile.
 func hear(conn net.Conn, wait time.Duration) (byte, error) {
 	word := make([]byte, 1)
 	var err error

@@ -7,15 +7,15 @@ import (
 	"time"
 )
 
-// State of a host's way to etcd.
+// State is whether a host can reach etcd.
 type State byte
 
-// The states are what goes over the wire.
+// The states, as they are sent on the wire.
 const (
-	None      State = '-' // this balancer leads nobody to etcd, or ends in order
+	None      State = '-' // it does not balance etcd, or is shutting down gracefully
 	Connected State = '+'
-	CutOff    State = '!' // most members of etcd do not answer from here
-	Lost      State = 0   // the balancer itself is gone, and the way with it; never sent
+	CutOff    State = '!' // most etcd members do not respond to this host
+	Lost      State = 0   // the load balancer itself is down; never sent
 )
 
 const (
@@ -24,8 +24,7 @@ const (
 	mostBeat  = 10 * time.Second
 )
 
-// Asked says whether a connection that begins with b asks a witness, and how
-// often it wants to hear of it.
+// Asked reports whether a connection that starts with b subscribes to reports, and its heartbeat interval.
 func Asked(b []byte) (beat time.Duration, ok bool) {
 	rest, ok := strings.CutPrefix(string(b), greeting)
 	if !ok {
@@ -37,17 +36,17 @@ func Asked(b []byte) (beat time.Duration, ok bool) {
 
 func greet(beat time.Duration) []byte { return fmt.Appendf(nil, "%s%v\n", greeting, beat) }
 
-// Hub is what one balancer tells. Use New.
+// Hub publishes one load balancer's state. Create it with New.
 type Hub struct {
 	mu      sync.Mutex
 	state   State
-	changed chan struct{} // closed at a change
+	changed chan struct{} // closed on each change
 }
 
-// New returns a Hub that tells None.
+// New returns a Hub in the state None.
 func New() *Hub { return &Hub{state: None, changed: make(chan struct{})} }
 
-// Set changes what is told. Lost is the last word.
+// Set changes the published state. Lost is final.
 func (h *Hub) Set(s State) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -64,9 +63,8 @@ func (h *Hub) now() State {
 	return h.state
 }
 
-// Tell writes until that fails, or until the state is Lost: a process that ends at
-// once says nothing more. When done is closed it says None, for then another process
-// goes on here.
+// Tell sends reports until a write fails or the state is Lost, because a process that aborts reports nothing more. When done is
+// closed it sends None, because another process is taking over.
 func (h *Hub) Tell(beat time.Duration, done <-chan struct{}, write func([]byte) error) {
 	ticks := time.NewTicker(beat)
 	defer ticks.Stop()
