@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// archive packs a folder into a file of the release, gzipped if its name says so.
+// archive packs a directory into a release file, with gzip if the name says so.
 func (b *build) archive(name, dir string) (err error) {
 	f, err := os.Create(filepath.Join(b.dist, name))
 	if err != nil {
@@ -38,8 +38,8 @@ func (b *build) archive(name, dir string) (err error) {
 	return pack(to, dir, b.time)
 }
 
-// pack writes a folder as a tar archive in the order of names, with one time, and
-// without owners or the builder's umask.
+// pack writes a directory as a reproducible tar archive: sorted by name, with one timestamp, and without owners or the builder's
+// umask.
 func pack(to io.Writer, dir string, at time.Time) error {
 	w := tar.NewWriter(to)
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -77,7 +77,7 @@ func pack(to io.Writer, dir string, at time.Time) error {
 	return w.Close()
 }
 
-// tarballs packs quorate of each platform with the programs that it sends to hosts.
+// tarballs packs quorate for each platform, with the binaries that it uploads to hosts.
 func (b *build) tarballs() error {
 	for _, p := range programs {
 		if p.name != "quorate" {
@@ -109,7 +109,7 @@ func (b *build) tarballs() error {
 	return nil
 }
 
-// checksums writes SHA256SUMS, as sha256sum -c reads it, of all that is released.
+// checksums writes SHA256SUMS for all release files, in the format of sha256sum -c.
 func (b *build) checksums() error {
 	files, err := os.ReadDir(b.dist)
 	if err != nil {

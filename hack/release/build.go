@@ -9,7 +9,7 @@ import (
 	"slices"
 )
 
-// build is a release in the making.
+// build is a release being built.
 type build struct {
 	source
 	dist    string // what is released
@@ -17,27 +17,27 @@ type build struct {
 	modules []dependency
 }
 
-// program is one program for one platform.
+// program is one binary for one platform.
 type program struct{ name, os, arch string }
 
 // file is its name in a release.
 func (p program) file() string { return p.name + "-" + p.os + "-" + p.arch }
 
-// programs are all that a release has. quorate-lb runs on Linux only.
+// programs are all binaries in a release. quorate-lb runs only on Linux.
 var programs = []program{
 	{"quorate", "linux", "amd64"}, {"quorate-lb", "linux", "amd64"},
 	{"quorate", "linux", "arm64"}, {"quorate-lb", "linux", "arm64"},
 	{"quorate", "darwin", "arm64"},
 }
 
-// settings are Go's defaults, said once more, so that neither the environment nor
-// `go env -w` of whoever builds changes the bytes. What debuggers need is stripped anyway.
+// settings repeat Go's defaults, so that neither the builder's environment nor `go env -w` changes the output. Debug information
+// is stripped anyway.
 func settings(more ...string) []string {
 	return slices.Concat(os.Environ(), []string{"CGO_ENABLED=0", "GOFLAGS=-mod=readonly -gcflags=all=-dwarf=false", "GOAMD64=v1",
 		"GOARM64=v8.0", "GOFIPS140=off", "GOEXPERIMENT=", "GOWORK=off"}, more)
 }
 
-// binaries builds them, static, without the folder's path and git's state in them.
+// binaries builds static binaries, without the build path or git state.
 func (b *build) binaries() error {
 	const stamp = "quorate.dev/quorate/internal/util/version."
 	flags := fmt.Sprintf("-s -w -X %sVersion=%s -X %sCommit=%s -X %sDate=%s", stamp, b.version, stamp, b.commit, stamp,
@@ -60,7 +60,7 @@ type placed struct {
 	mode     fs.FileMode
 }
 
-// installed are the programs of a package or image, with those for cluster hosts of the other architecture.
+// installed returns the binaries of a package or image, including those for cluster hosts of the other architecture.
 func (b *build) installed(arch string) (all []placed) {
 	for _, p := range programs {
 		to := "/usr/lib/quorate/" + p.file()
@@ -74,7 +74,7 @@ func (b *build) installed(arch string) (all []placed) {
 	return all
 }
 
-// legal is what goes along with the programs wherever they are installed.
+// legal returns the licence files that are installed with the binaries.
 func (b *build) legal() []placed {
 	const doc = "/usr/share/doc/quorate/"
 	return []placed{{filepath.Join(b.dir, "LICENSE"), doc + "copyright", 0o644},

@@ -27,8 +27,7 @@ var completions = map[string]func(*cobra.Command, *bytes.Buffer) error{
 	"fish/vendor_completions.d/quorate.fish": func(c *cobra.Command, w *bytes.Buffer) error { return c.GenFishCompletion(w, true) },
 }
 
-// docs writes the man pages and completions of the commands that quorate has,
-// and an archive of them for those who take a binary only.
+// docs writes quorate's man pages and shell completions, and an archive of them for users of the bare binary.
 func (b *build) docs() error {
 	root := cli.Command()
 	root.InitDefaultCompletionCmd()
@@ -55,7 +54,7 @@ func (b *build) docs() error {
 	return b.archive("quorate-docs.tar.gz", b.share)
 }
 
-// manPages writes a page for a command and for each below it.
+// manPages writes a page for a command and each of its subcommands.
 func manPages(c *cobra.Command, header doc.GenManHeader, dir string) error {
 	if !c.IsAvailableCommand() && c.HasParent() || c.IsAdditionalHelpTopicCommand() {
 		return nil
@@ -74,8 +73,7 @@ func manPages(c *cobra.Command, header doc.GenManHeader, dir string) error {
 	return compressed(filepath.Join(dir, name+".1.gz"), text.Bytes())
 }
 
-// compressed writes a man page as distributions want it: gzip at its best, without
-// a name or time.
+// compressed writes a man page as distributions require: gzip -9, without a name or timestamp.
 func compressed(path string, text []byte) error {
 	var out bytes.Buffer
 	w, err := gzip.NewWriterLevel(&out, gzip.BestCompression)

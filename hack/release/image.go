@@ -20,12 +20,12 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
-// imageUser runs in the container unless another is asked for. Its home is the
-// working folder, so that one volume has file, keys, journal and artefacts.
+// imageUser is the container's default user. Its home is the working directory, so that one volume holds the cluster file, keys,
+// journal and artifacts.
 const imageUser, imageHome = 65532, "/quorate"
 
-// image writes a container image for both architectures, as an OCI layout in a
-// tar archive. It holds the programs, their licences and Mozilla's CA certificates.
+// image writes a container image for both architectures, as an OCI layout in a tar archive. It holds the binaries, their licences
+// and Mozilla's CA certificates.
 func (b *build) image() error {
 	index := mutate.IndexMediaType(empty.Index, types.OCIImageIndex)
 	for _, arch := range []string{"amd64", "arm64"} {
@@ -80,7 +80,7 @@ func (b *build) imageFor(arch string) (v1.Image, error) {
 	return mutate.ConfigFile(img, config)
 }
 
-// entry is a file of the image, or a folder if its name ends in a slash.
+// entry is a file in the image, or a directory if its name ends in a slash.
 type entry struct {
 	name string
 	mode int64
@@ -91,7 +91,7 @@ type entry struct {
 func (b *build) imageFiles(arch string) ([]byte, error) {
 	entries := []entry{
 		{"tmp/", 0o1777, nil},
-		{strings.TrimPrefix(imageHome, "/") + "/", 0o1777, nil}, // any user may be asked for
+		{strings.TrimPrefix(imageHome, "/") + "/", 0o1777, nil}, // the container may run as any user
 		{"etc/passwd", 0o644, fmt.Appendf(nil, "quorate:x:%d:%[1]d:quorate:%s:/sbin/nologin\n", imageUser, imageHome)},
 		{"etc/ssl/certs/ca-certificates.crt", 0o644, roots()},
 	}
@@ -126,8 +126,8 @@ func (b *build) imageFiles(arch string) ([]byte, error) {
 func roots() []byte {
 	var out bytes.Buffer
 	for root := range bundle.Roots() {
-		if root.Constraint == nil { // a plain list cannot say how far the others are trusted
-			_ = pem.Encode(&out, &pem.Block{Type: "CERTIFICATE", Bytes: root.Certificate}) // a buffer takes everything
+		if root.Constraint == nil { // a plain bundle cannot express trust constraints
+			_ = pem.Encode(&out, &pem.Block{Type: "CERTIFICATE", Bytes: root.Certificate}) // writing to a buffer cannot fail
 		}
 	}
 	return out.Bytes()

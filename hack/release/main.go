@@ -23,7 +23,7 @@ func main() {
 	}
 }
 
-// release builds into a folder beside out, which it replaces when all is there.
+// release builds into a directory next to out, and replaces out on success.
 func release(repo, out string) error {
 	src, err := open(repo)
 	if err != nil {

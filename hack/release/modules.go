@@ -17,11 +17,10 @@ import (
 	"github.com/google/licensecheck"
 )
 
-// licensesFile has the licence texts of everything that the programs contain:
-// most of them must go along with binaries.
+// licensesFile has the licence texts of everything in the binaries. Most licences require that they accompany binaries.
 const licensesFile = "third-party-licenses.txt"
 
-// dependency is a Go module, or Go's standard library, that programs contain.
+// dependency is a Go module, or the standard library, that is linked into the binaries.
 type dependency struct {
 	path, version string
 	license       string   // SPDX expression of all that its texts name, or NOASSERTION
@@ -29,7 +28,7 @@ type dependency struct {
 	users         []string // files of the release
 }
 
-// dependencies are read from the programs themselves, sorted by path.
+// dependencies reads the dependencies from the binaries themselves, sorted by path.
 func (b *build) dependencies() error {
 	found := map[string]*dependency{}
 	use := func(path, version, user string) {
@@ -65,7 +64,7 @@ func (b *build) dependencies() error {
 	return nil
 }
 
-// folders are where the sources of the product's modules lie, by path.
+// folders returns the source directories of the product's modules, by path.
 func (b *build) folders() (map[string]string, error) {
 	cmd := exec.Command("go", "list", "-m", "-json=Path,Dir", "all")
 	cmd.Dir, cmd.Env = b.dir, settings()
@@ -89,8 +88,7 @@ func (b *build) folders() (map[string]string, error) {
 	}
 }
 
-// readLicense reads the texts in the module's folder, and what licence they are
-// by Google's licensecheck.
+// readLicense reads the licence texts in the module's directory, and identifies them with Google's licensecheck.
 func (d *dependency) readLicense(dir string) error {
 	d.license = "NOASSERTION"
 	files, err := os.ReadDir(dir)

@@ -73,7 +73,7 @@ func (b *build) contents(format, arch string) (files.Contents, error) {
 			return err
 		}
 		name, err := filepath.Rel(b.share, path)
-		if format == "rpm" { // each family of distributions has its own folder for zsh
+		if format == "rpm" { // each family of distributions has its own directory for zsh
 			name = strings.Replace(name, "zsh/vendor-completions", "zsh/site-functions", 1)
 		}
 		add(placed{path, "/usr/share/" + name, 0o644})

@@ -61,8 +61,7 @@ var notInID = regexp.MustCompile(`[^a-zA-Z0-9.-]+`)
 
 func spdxID(name string) string { return "SPDXRef-" + notInID.ReplaceAllString(name, "-") }
 
-// sbom writes what is in the programs: one package for each, and one for each
-// module that they contain.
+// sbom describes the binaries: one package for each, and one for each module in them.
 func (b *build) sbom() error {
 	doc := spdxDocument{
 		Version: "SPDX-2.3", License: "CC0-1.0", ID: "SPDXRef-DOCUMENT", Name: "quorate-" + b.version,

@@ -17,11 +17,10 @@ type source struct {
 	dir     string
 	commit  string
 	time    time.Time // of the commit, UTC: every date in a release is this one
-	version string    // its tag, or a pseudo-version as Go makes them
+	version string    // its tag, or a Go pseudo-version
 }
 
-// open reads the commit of a repository. What is not committed cannot be built
-// again by others, so it is refused.
+// open reads a repository's commit. It refuses uncommitted changes, because nobody else could reproduce the build.
 func open(dir string) (source, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {

@@ -16,33 +16,29 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Cert is what a leaf certificate must be. It is a value: comparing it with
-// what lies on a host is comparing two Specs.
+// Cert specifies a leaf certificate. To compare it with the certificate on a host, compare their Specs.
 type Cert struct {
 	Name          string // one of the names of this package, as in unit.Service.Certs
-	Path, KeyPath string // where they lie on the host
+	Path, KeyPath string // their locations on the host
 	Issuer        CA
 	CommonName    string
 	Organizations []string
 	DNS           []string
 	IPs           []string
-	Client        bool   // may be shown by a client
-	Server        bool   // may be shown by a server
+	Client        bool   // valid for client authentication
+	Server        bool   // valid for server authentication
 	Algorithm     string // default ECDSA-P256
-	Days          int    // validity; default 365; no part of Spec
-	// Conf is the server to which the kubeconfig leads that holds certificate and
-	// key; "": they are files of their own.
+	Days          int    // validity; default 365; not part of Spec
+	// Conf is the server in the kubeconfig that embeds the certificate and key; "" if they are separate files.
 	Conf string
-	// OnlyEnd says that others have issued it: what it says is theirs, and only its end
-	// counts. Where it is not there nothing needs it.
+	// OnlyEnd marks an adopted certificate, of which only the expiry is checked. If it is absent, it is not needed.
 	OnlyEnd bool
 	// KeepOwner means that a service which is not root may read its files, so new ones get the owner of the old.
 	KeepOwner bool
 }
 
-// Spec is one canonical line of all that the certificate must say: subject,
-// names sorted, usages, key algorithm. Inspect gives the same line of a
-// certificate that exists.
+// Spec returns one canonical line with everything that the certificate must contain: subject, sorted names, usages and key
+// algorithm. Inspect returns the same line for an existing certificate.
 func (c Cert) Spec() string {
 	if c.OnlyEnd {
 		return "as found"
@@ -53,7 +49,7 @@ func (c Cert) Spec() string {
 	return c.profile().String()
 }
 
-// Files are an issued certificate and its key as the files of a host of a cluster.
+// Files returns an issued certificate and its key as files for a host.
 func (c Cert) Files(cluster string, s Shared, certPEM, keyPEM []byte) ([]host.File, error) {
 	if c.Conf == "" {
 		return []host.File{secret(c.KeyPath, keyPEM), public(c.Path, certPEM)}, nil
@@ -126,8 +122,8 @@ func issue(s Shared, c Cert, now, notAfter time.Time) (certPEM, keyPEM []byte, e
 	return encodePEM("CERTIFICATE", der), keyPEM, nil
 }
 
-// profile is what a certificate says, in one canonical form for wanted and
-// found ones: names lower-case, lists sorted and without doubles.
+// profile is a certificate's contents in canonical form, for both desired and observed ones: names in lower case, lists sorted and
+// without duplicates.
 type profile struct {
 	commonName    string
 	organizations []string

@@ -10,10 +10,9 @@ import (
 // MastersGroup may do everything, whatever RBAC says.
 const MastersGroup = "system:masters"
 
-// AdminClient makes a certificate of system:masters for the program itself.
-// That group is above RBAC and cannot be revoked, and it works before any
-// binding exists: so the certificate lives for a short time and in memory
-// only. People get UserClient with a group that RBAC binds.
+// AdminClient issues a system:masters certificate for quorate itself. That group works before any binding exists, but bypasses
+// RBAC and cannot be revoked, so the certificate is short-lived and stays in memory. People get a UserClient certificate with a
+// group that RBAC binds.
 func AdminClient(s Shared, user string, validity time.Duration, now time.Time) (certPEM, keyPEM []byte, err error) {
 	if s.CA.Missing != "" {
 		return s.existingAdmin()
@@ -27,17 +26,16 @@ func UserClient(s Shared, user string, groups []string, validity time.Duration, 
 	return issue(s, c, now, now.Add(validity))
 }
 
-// EtcdTLS is the configuration of a client of this cluster's etcd, with a
-// certificate made for the occasion, in memory only; or with that of the API servers,
-// where others keep etcd's authority.
+// EtcdTLS returns a client configuration for this cluster's etcd, with a new certificate that stays in memory. If the etcd CA is
+// external, it uses the API servers' certificate.
 func EtcdTLS(s Shared, now time.Time) (*tls.Config, error) {
 	if len(s.EtcdCA.Key) == 0 {
 		c, err := clientTLS(s.EtcdCA, s.EtcdClient.Cert, s.EtcdClient.Key)
 		if err != nil {
 			return nil, err
 		}
-		// API servers may know the members by names that quorate does not: whoever shows a
-		// server's certificate by etcd's own authority is one.
+		// API servers may reach the members by names that quorate does not know, so accept any server certificate from the etcd
+		// CA.
 		c.InsecureSkipVerify = true
 		c.VerifyConnection = func(is tls.ConnectionState) error {
 			_, err := is.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: c.RootCAs, Intermediates: between(is), CurrentTime: now})
@@ -65,8 +63,8 @@ func clientTLS(ca Signer, certPEM, keyPEM []byte) (*tls.Config, error) {
 	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: roots, MinVersion: tls.VersionTLS12}, nil
 }
 
-// EvenIfExpired is a client's configuration that checks all of the certificate of a named
-// server but its end: who is to renew it must be able to ask the server first.
+// EvenIfExpired returns a client configuration that verifies everything in a server's certificate but its expiry, because quorate
+// must be able to query the server in order to renew it.
 func EvenIfExpired(c *tls.Config, name string) *tls.Config {
 	c = c.Clone()
 	c.InsecureSkipVerify = true // the next lines verify
@@ -79,7 +77,7 @@ func EvenIfExpired(c *tls.Config, name string) *tls.Config {
 	return c
 }
 
-// between are the certificates that a server shows beside its own.
+// between returns the intermediate certificates that a server presents.
 func between(is tls.ConnectionState) *x509.CertPool {
 	pool := x509.NewCertPool()
 	for _, cert := range is.PeerCertificates[1:] {

@@ -9,10 +9,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// encryptionConfiguration is the part of apiserver.config.k8s.io/v1
-// EncryptionConfiguration that is needed here. k8s.io/apiserver has the whole
-// type, but linking an API server's library for four fields is too dear:
-// https://kubernetes.io/docs/reference/config-api/apiserver-config.v1/
+// encryptionConfiguration is the subset of apiserver.config.k8s.io/v1 EncryptionConfiguration that is needed here. Importing
+// k8s.io/apiserver for four fields would be too expensive: https://kubernetes.io/docs/reference/config-api/apiserver-config.v1/
 type encryptionConfiguration struct {
 	APIVersion string               `json:"apiVersion"`
 	Kind       string               `json:"kind"`
@@ -41,9 +39,8 @@ type encryptionKey struct {
 	Secret string `json:"secret"`
 }
 
-// newEncryption makes an EncryptionConfiguration for secrets with a fresh key.
-// The identity provider comes last: what was written in the clear stays
-// readable, nothing new is.
+// newEncryption creates an EncryptionConfiguration for Secrets with a new key. The identity provider comes last, so that existing
+// plaintext stays readable and everything new is encrypted.
 func newEncryption(provider string) ([]byte, error) {
 	secret := make([]byte, 32)
 	rand.Read(secret) // never fails, see its documentation
@@ -67,8 +64,8 @@ func newEncryption(provider string) ([]byte, error) {
 	})
 }
 
-// checkEncryption says whether a file is an EncryptionConfiguration with a
-// provider that encrypts. Its errors hold no content: the file is secret.
+// checkEncryption verifies that a file is an EncryptionConfiguration with an encrypting provider. Its errors do not quote the
+// file, which is secret.
 func checkEncryption(b []byte) error {
 	var c encryptionConfiguration
 	if yaml.Unmarshal(b, &c) != nil {

@@ -19,11 +19,11 @@ func First(text []byte) (*x509.Certificate, error) {
 	return certs[0], nil
 }
 
-// PEM is a certificate as a file holds it.
+// PEM encodes a certificate.
 func PEM(c *x509.Certificate) []byte { return encodePEM("CERTIFICATE", c.Raw) }
 
-// Extend issues a leaf again that one of the authorities has signed, with other dates and
-// nothing else changed. Its key stays, so that one rename puts it in place.
+// Extend reissues a leaf from one of the CAs with new dates and no other change. The key stays the same, so one rename installs
+// it.
 func (s Shared) Extend(old *x509.Certificate, days int, now time.Time) ([]byte, error) {
 	ca, issuer, err := s.issuerOf(old)
 	if err = cmp.Or(err, ca.usable()); err != nil {
@@ -54,7 +54,7 @@ func (s Shared) Extend(old *x509.Certificate, days int, now time.Time) ([]byte, 
 	return encodePEM("CERTIFICATE", der), nil
 }
 
-// Possession is a certificate request that only shows that somebody has a key.
+// Possession returns a certificate request whose only purpose is to prove possession of a key.
 func Possession(keyPEM []byte) ([]byte, error) {
 	key, err := parseKey(keyPEM)
 	if err != nil {
@@ -67,7 +67,7 @@ func Possession(keyPEM []byte) ([]byte, error) {
 	return encodePEM("CERTIFICATE REQUEST", der), nil
 }
 
-// Possesses says that a request was signed with the key of a certificate.
+// Possesses reports whether a request was signed with a certificate's key.
 func Possesses(requestPEM []byte, c *x509.Certificate) bool {
 	block, _ := pem.Decode(requestPEM)
 	if block == nil {

@@ -18,8 +18,7 @@ func SharedPaths(at layout.PKI) []string {
 	return lists.Map((Shared{}).Files(at), func(f host.File) string { return f.Path })
 }
 
-// Files are the shared keys as the files of a control plane. A cluster of others may
-// have one authority for everything, which is one file.
+// Files returns the shared keys as files for a control plane node. An adopted cluster may use one CA, in one file, for everything.
 func (s Shared) Files(at layout.PKI) (files []host.File) {
 	for _, f := range s.files(at) {
 		if at.KeyElsewhere && f.Path == at.CA.Key || slices.Contains(s.MissingKeys(), f.Path) {
@@ -53,9 +52,8 @@ func (s Shared) files(at layout.PKI) []host.File {
 	return append(files, secret(at.Encryption, s.Encryption))
 }
 
-// PublicFiles are the shared files of a host that is no control plane: a
-// worker or a load balancer trusts the cluster's CA, a host of external etcd trusts
-// etcd's. No key is among them.
+// PublicFiles returns the shared files for any other host: the cluster CA's certificate for a worker or load balancer, and the
+// etcd CA's for a dedicated etcd host. They include no private key.
 func (s Shared) PublicFiles(n topology.Node, at layout.PKI) []host.File {
 	var out []host.File
 	if n.Worker || n.LoadBalancer {
@@ -67,8 +65,7 @@ func (s Shared) PublicFiles(n topology.Node, at layout.PKI) []host.File {
 	return out
 }
 
-// FilesFor are the shared files a host must have: all on a control plane, the
-// public ones it needs elsewhere.
+// FilesFor returns the shared files that a host needs: all on a control plane node, and only the relevant public ones elsewhere.
 func (s Shared) FilesFor(n topology.Node, at layout.PKI) []host.File {
 	if n.ControlPlane {
 		return s.Files(at)
@@ -76,10 +73,8 @@ func (s Shared) FilesFor(n topology.Node, at layout.PKI) []host.File {
 	return s.PublicFiles(n, at)
 }
 
-// ParseShared reads the shared keys from the files of one control plane, by
-// path. A missing file is an error that is fs.ErrNotExist; a file that cannot
-// be read, or a key that does not belong to its certificate, is another. Each
-// names the path.
+// ParseShared parses the shared keys from one control plane node's files, by path. A missing file yields fs.ErrNotExist; an
+// invalid file or a mismatched key yields another error. Each error names the path.
 func ParseShared(files map[string][]byte, at layout.PKI) (Shared, error) {
 	return parseShared(files, at, nil)
 }
@@ -137,7 +132,7 @@ func parseShared(files map[string][]byte, at layout.PKI, missing []string) (Shar
 	return s, nil
 }
 
-// check says whether it is an authority, and its key belongs to its certificate.
+// check verifies that the certificate is a CA and that the key matches it.
 func (a Signer) check(at layout.Pair) error {
 	certs, err := parseCerts(a.Cert)
 	if err != nil {
@@ -152,7 +147,7 @@ func (a Signer) check(at layout.Pair) error {
 	return a.belong(at)
 }
 
-// belong says whether certificate and key can be read and belong together.
+// belong verifies that a certificate and key can be parsed and match.
 func (a Signer) belong(at layout.Pair) error {
 	certs, err := parseCerts(a.Cert)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// AsFound is the certificate as it was found: the same subject, names, usages and
-// key algorithm, at the same place. What this package cannot make again is an error.
+// AsFound describes an existing certificate: its subject, names, usages, key algorithm and path. It fails for anything that this
+// package cannot reproduce.
 func AsFound(c Cert, found []byte) (Cert, error) {
 	certs, err := parseCerts(found)
 	if err != nil {
@@ -27,11 +27,10 @@ func AsFound(c Cert, found []byte) (Cert, error) {
 	return c, nil
 }
 
-// serverLine begins the line, beside the certificate of a kubeconfig, that names
-// the server.
+// serverLine starts the line that names the server, next to a kubeconfig's certificate.
 const serverLine = "# server "
 
-// WithSANs is the certificate with more names and addresses; "" is none.
+// WithSANs returns the certificate with additional names and addresses, ignoring "".
 func (c Cert) WithSANs(sans ...string) Cert {
 	c.DNS, c.IPs = slices.Clone(c.DNS), slices.Clone(c.IPs)
 	for _, san := range sans {

@@ -15,15 +15,15 @@ import (
 
 var (
 	validID = regexp.MustCompile(`^[0-9a-f]{64}$`)
-	// generationLine stands in the file of the key itself, so that one rename changes both.
+	// generationLine is stored in the key's own file, so that one rename changes both.
 	generationLine = regexp.MustCompile(`(?m)^# quorate generation (\d+)$`)
 )
 
-// ParseID reads a cluster's id as a host has recorded it; "" when that is none.
+// ParseID parses the cluster ID that a host has recorded, and returns "" if it is invalid.
 func ParseID(text []byte) string { return string(validID.Find(bytes.TrimSpace(text))) }
 
-// ClusterID tells clusters apart, and stays when keys change. Until one is recorded it is
-// the SHA-256 of the CA's certificate: so all who record one, record the same.
+// ClusterID identifies a cluster, even after its keys change. Until one is recorded, it is the SHA-256 of the CA certificate, so
+// all hosts record the same.
 func (s Shared) ClusterID() string {
 	if block, _ := pem.Decode(s.CA.Cert); s.ID == "" && block != nil {
 		return host.Sum(block.Bytes)
@@ -34,7 +34,7 @@ func (s Shared) ClusterID() string {
 // IDFile records the cluster's id on a host.
 func (s Shared) IDFile(at layout.Own) host.File { return public(at.ID, []byte(s.ClusterID()+"\n")) }
 
-// text is the file that holds a key with its generation.
+// text returns the contents of a key file, with its generation.
 func (s *Shared) text(k model.Key) *[]byte {
 	if k == model.EncryptionKey {
 		return &s.Encryption
@@ -42,7 +42,7 @@ func (s *Shared) text(k model.Key) *[]byte {
 	return &s.ServiceAccount.Private
 }
 
-// KeyFiles are the files of one key, that with its generation first.
+// KeyFiles returns the files of one key, starting with the one that has its generation.
 func (s Shared) KeyFiles(k model.Key, at layout.PKI) []host.File {
 	if k == model.EncryptionKey {
 		return []host.File{secret(at.Encryption, s.Encryption)}
@@ -50,7 +50,7 @@ func (s Shared) KeyFiles(k model.Key, at layout.PKI) []host.File {
 	return []host.File{secret(at.SAKey, s.ServiceAccount.Private), public(at.SAPub, s.ServiceAccount.Public)}
 }
 
-// Generations are those of the keys.
+// Generations returns the generation of each key.
 func (s Shared) Generations() (out model.Generations) {
 	for k := range model.NumKeys {
 		if m := generationLine.FindSubmatch(*s.text(k)); m != nil {
@@ -62,7 +62,7 @@ func (s Shared) Generations() (out model.Generations) {
 	return out
 }
 
-// Supersedes says that each key of old is the same as here, or of an earlier generation.
+// Supersedes reports whether each key in old is the same as here, or from an earlier generation.
 func (s Shared) Supersedes(old Shared) bool {
 	is, was := s.Generations(), old.Generations()
 	if is[model.EncryptionKey] > was[model.EncryptionKey] {
@@ -74,7 +74,7 @@ func (s Shared) Supersedes(old Shared) bool {
 	return old.Generations() == is && old.Digest() == s.Digest()
 }
 
-// pemBlocks are the blocks of a file, each as PEM.
+// pemBlocks splits a file into its PEM blocks.
 func pemBlocks(text []byte) (out [][]byte) {
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		out = append(out, pem.EncodeToMemory(block))
@@ -82,7 +82,7 @@ func pemBlocks(text []byte) (out [][]byte) {
 	return out
 }
 
-// publicHalves are those of all private keys in a file.
+// publicHalves returns the public keys of all private keys in a file.
 func publicHalves(private []byte) (out []byte, err error) {
 	for _, block := range pemBlocks(private) {
 		key, err := parseKey(block)

@@ -13,16 +13,15 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Inspected is a certificate as it lies on a host, judged.
+// Inspected describes a certificate on a host.
 type Inspected struct {
 	Spec       string // the same line as Cert.Spec, from the certificate itself
-	IssuedByUs bool   // the given CA's signature is on it
+	IssuedByUs bool   // the given CA has signed it
 	NotBefore  time.Time
 	NotAfter   time.Time
-	// CANotAfter is when the CA that signed it ends; zero when it is not ours.
+	// CANotAfter is when the signing CA expires; zero for another CA.
 	CANotAfter time.Time
-	// Conf is the server that its kubeconfig names: a line "# server URL" beside
-	// the certificate says so.
+	// Conf is the server in its kubeconfig, from a line "# server URL" next to the certificate.
 	Conf string
 
 	profile profile
@@ -55,7 +54,7 @@ func Inspect(certPEM, caPEM []byte) (Inspected, error) {
 	return f, nil
 }
 
-// profileOf reads from a certificate what Cert.profile says of a wanted one.
+// profileOf is Cert.profile for an existing certificate.
 func profileOf(c *x509.Certificate) profile {
 	p := profile{
 		commonName:    c.Subject.CommonName,
@@ -70,9 +69,8 @@ func profileOf(c *x509.Certificate) profile {
 	return p
 }
 
-// Due says whether it is time to renew: less than 30% of the validity or 30
-// days remain, whichever is smaller. A certificate that ends with its CA is
-// not due before that end, for a new one would end then too.
+// Due reports whether it is time to renew: less than 30% of the validity or 30 days remain, whichever is shorter. A certificate
+// that expires with its CA is not due before then, because a new one would expire at the same time.
 func (f Inspected) Due(now time.Time) bool {
 	if now.After(f.NotAfter) {
 		return true
@@ -88,7 +86,7 @@ func (f Inspected) DueAt() time.Time {
 	return f.NotAfter.Add(-min(f.NotAfter.Sub(f.NotBefore)*3/10, 30*24*time.Hour))
 }
 
-// Current says whether what lies there is what is wanted, now and for a while.
+// Current reports whether the certificate matches the desired one and is not due for renewal.
 func Current(have Inspected, want Cert, now time.Time) bool {
 	return len(Problems(have, want, now)) == 0
 }
@@ -98,12 +96,12 @@ func Explain(have Inspected, want Cert, now time.Time) string {
 	return strings.Join(Problems(have, want, now), "; ")
 }
 
-// Problems are the reasons, for people, why a certificate must be made anew.
+// Problems lists the reasons why a certificate must be reissued.
 func Problems(have Inspected, want Cert, now time.Time) []string {
 	var out []string
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	if want.OnlyEnd {
-		if have.IssuedByUs { // else nobody here can issue it again
+		if have.IssuedByUs { // otherwise quorate cannot reissue it
 			have.ends(now, say)
 		}
 		return out
@@ -137,18 +135,18 @@ func Problems(have Inspected, want Cert, now time.Time) []string {
 		if h.algorithm != w.algorithm {
 			say("has key algorithm %s, not %s", h.algorithm, w.algorithm)
 		}
-		if len(out) == before { // the same words in other places
+		if len(out) == before { // the same values in different fields
 			say("is %s, not %s", have.Spec, w)
 		}
 	}
-	if have.Conf != want.Conf && want.Name != AdminConf { // where that leads is no matter of its certificate
+	if have.Conf != want.Conf && want.Name != AdminConf { // its server does not affect its certificate
 		say("points to %s, not to %s", have.Conf, want.Conf)
 	}
 	have.ends(now, say)
 	return out
 }
 
-// ends says what is wrong with the time in which a certificate is valid.
+// ends describes any problem with a certificate's validity period.
 func (f Inspected) ends(now time.Time, say func(string, ...any)) {
 	switch {
 	case now.After(f.NotAfter):
@@ -161,7 +159,7 @@ func (f Inspected) ends(now time.Time, say func(string, ...any)) {
 	}
 }
 
-// Span tells a duration in the unit a person would use.
+// Span formats a duration in a natural unit.
 func Span(d time.Duration) string {
 	n, unit := math.Round(d.Hours()/24), "day"
 	if d < 48*time.Hour {

@@ -18,8 +18,8 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// newKey makes a private key of a named algorithm, and writes it as PKCS #8, which Go's tls and
-// Kubernetes' keyutil.ParsePrivateKeyPEM both read, for every algorithm.
+// newKey generates a private key and encodes it as PKCS #8, which both Go's tls and Kubernetes' keyutil.ParsePrivateKeyPEM accept
+// for every algorithm.
 func newKey(algorithm string) (key crypto.Signer, keyPEM []byte, err error) {
 	switch algorithm {
 	case "", ECDSAP256:
@@ -52,7 +52,7 @@ func algorithmOf(pub any) string {
 	return fmt.Sprintf("%T", pub)
 }
 
-// newKeyPair makes a key and writes both halves as PEM.
+// newKeyPair generates a key pair, as PEM.
 func newKeyPair(algorithm string) (pair KeyPair, err error) {
 	if _, pair.Private, err = newKey(algorithm); err == nil {
 		pair.Public, err = publicHalves(pair.Private)
@@ -60,7 +60,7 @@ func newKeyPair(algorithm string) (pair KeyPair, err error) {
 	return pair, err
 }
 
-// newAuthority makes a self-signed certificate authority.
+// newAuthority creates a self-signed CA.
 func newAuthority(cn, algorithm string, days int, now time.Time) (Signer, error) {
 	key, keyPEM, err := newKey(algorithm)
 	if err != nil {
@@ -115,8 +115,7 @@ func parseKey(b []byte) (crypto.Signer, error) {
 	return nil, errors.New("it contains no PEM private key")
 }
 
-// parsePublicKey reads a PEM public key: itself, or as an API server takes it too,
-// from a certificate or the private key.
+// parsePublicKey reads a public key from PEM. Like an API server, it also accepts a certificate or a private key.
 func parsePublicKey(b []byte) (crypto.PublicKey, error) {
 	if block, _ := pem.Decode(b); block != nil && block.Type == "PUBLIC KEY" {
 		return x509.ParsePKIXPublicKey(block.Bytes)
@@ -154,8 +153,7 @@ func samePublicKey(a, b any) bool {
 	return ok && k.Equal(b)
 }
 
-// pemDigest is a digest over the contents of a PEM file's blocks, whatever
-// stands around them; of anything else it is the digest of the bytes.
+// pemDigest hashes the contents of a file's PEM blocks, ignoring any text around them. Other files are hashed as they are.
 func pemDigest(b []byte) string {
 	var all bytes.Buffer
 	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {

@@ -33,7 +33,7 @@ const (
 	AdminConf             = "admin"
 	ControllerManagerConf = "controller-manager"
 	SchedulerConf         = "scheduler"
-	SuperAdminConf        = "super-admin" // by which kubeadm init works before there are rights; quorate writes none
+	SuperAdminConf        = "super-admin" // kubeadm init uses it before RBAC is set up; quorate writes none
 )
 
 // KubeadmAdmins is the group of kubeadm's admin.conf.
@@ -41,15 +41,14 @@ const KubeadmAdmins = "kubeadm:cluster-admins"
 
 // Users that RBAC rules must name.
 const (
-	// KubeletClientUser is the API server towards the kubelets. It has no
-	// group: bind ClusterRole system:kubelet-api-admin to it, or logs and exec
-	// fail.
+	// KubeletClientUser is the API server's identity toward kubelets. It has no group, so bind the ClusterRole
+	// system:kubelet-api-admin to it, or logs and exec fail.
 	KubeletClientUser = "kube-apiserver-kubelet-client"
 	// FrontProxyUser is what --requestheader-allowed-names must hold.
 	FrontProxyUser = "front-proxy-client"
 )
 
-// Inputs is what the certificates of one node need to know of the cluster.
+// Inputs is the cluster information that a node's certificates depend on.
 type Inputs struct {
 	Layout        layout.PKI
 	ControlPlanes []topology.Node // all of them
@@ -59,15 +58,14 @@ type Inputs struct {
 	DNSDomain     string          // default cluster.local
 	Algorithm     string          // default ECDSA-P256
 	Days          int             // default 365
-	// LocalServer is the API server of the node itself, as a URL. When it is set,
-	// the cluster has the certificates that kubeadm knows, and those in kubeconfigs
-	// where kubeadm has them.
+	// LocalServer is the URL of the node's own API server. If it is set, the cluster has kubeadm's set of certificates, embedded
+	// in kubeconfigs where kubeadm does so.
 	LocalServer string
-	// Loopback6 says that etcd is asked on IPv6's loopback address.
+	// Loopback6 means that etcd is reached on the IPv6 loopback address.
 	Loopback6 bool
 }
 
-// complete says where a certificate lies and what it is made with.
+// complete fills in a certificate's paths and options.
 func (cl Inputs) complete(c Cert) Cert {
 	at := cl.Layout.Leaf(c.Name)
 	c.Path, c.KeyPath = at.Cert, at.Key
@@ -79,7 +77,7 @@ func (cl Inputs) complete(c Cert) Cert {
 	return c
 }
 
-// addressesOf are those at which a node's servers listen.
+// addressesOf returns the addresses on which a node's servers listen.
 func (cl Inputs) addressesOf(n topology.Node) []string {
 	if cl.Loopback6 {
 		return []string{layout.Loopback, n.Address, "::1"}
@@ -87,8 +85,7 @@ func (cl Inputs) addressesOf(n topology.Node) []string {
 	return []string{layout.Loopback, n.Address}
 }
 
-// Leaves are the certificates a node must have, by its roles: a control plane,
-// any host with a kubelet, an etcd member.
+// Leaves returns the certificates that a node needs for its roles: control plane, kubelet and etcd member.
 func Leaves(n topology.Node, cl Inputs) ([]Cert, error) {
 	var out []Cert
 	add := func(c Cert) { out = append(out, cl.complete(c)) }
@@ -127,8 +124,7 @@ func Leaves(n topology.Node, cl Inputs) ([]Cert, error) {
 		}
 	}
 	if n.ControlPlane || n.Worker {
-		// Serving only: the same subject on a client certificate would be the
-		// node itself, and that one the kubelet renews by itself.
+		// Serving only. A client certificate with this subject would be the node's identity, which the kubelet renews itself.
 		add(Cert{Name: KubeletServer, Issuer: KubernetesCA, CommonName: "system:node:" + n.Name,
 			Organizations: []string{"system:nodes"}, Server: true, DNS: []string{n.Name}, IPs: []string{n.Address}})
 		if cl.LocalServer == "" { // else its pods use their service account
@@ -152,9 +148,8 @@ func Leaves(n topology.Node, cl Inputs) ([]Cert, error) {
 	return out, nil
 }
 
-// apiServer is the serving certificate of one API server. It names every
-// control plane, so that a client which was given one server's address keeps
-// its trust when the balancer, a name or a replaced host leads it to another.
+// apiServer returns the serving certificate of one API server. It names every control plane node, so that a client with one
+// server's address still trusts another to which a load balancer, a DNS name or a replacement routes it.
 func apiServer(n topology.Node, cl Inputs) (Cert, error) {
 	domain := cmp.Or(cl.DNSDomain, "cluster.local")
 	c := Cert{Name: APIServer, Issuer: KubernetesCA, CommonName: "kube-apiserver", Server: true,
@@ -182,7 +177,7 @@ func hostOf(endpoint string) string {
 	return strings.Trim(endpoint, "[]")
 }
 
-// firstAddress is the service address of the API: the first of the range.
+// firstAddress returns the API's Service address, the first in the range.
 func firstAddress(cidr string) (string, error) {
 	p, err := netip.ParsePrefix(strings.TrimSpace(cidr))
 	if err != nil {

@@ -15,29 +15,26 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Another is a host for which certificates are issued after those of another one.
+// Another describes a host whose certificates are cloned from those of an existing one.
 type Another struct {
-	// CommonName is what stands in the place of a common name.
+	// CommonName maps a common name to its replacement.
 	CommonName func(string) string
-	// Names are what stands in the place of one DNS name or address.
+	// Names maps a DNS name or address to its replacements.
 	Names func(string) []string
 }
 
-// Same is the host itself: its certificates say what they said.
+// Same keeps all names, for reissuing on the same host.
 var Same = Another{CommonName: func(cn string) string { return cn }, Names: func(n string) []string { return []string{n} }}
 
-// WrongCAError is a certificate that none of the cluster's authorities has
-// issued whose keys are at hand.
+// WrongCAError means that a certificate was not issued by any CA whose key is available.
 type WrongCAError struct{ Issuer string }
 
 func (e WrongCAError) Error() string {
 	return fmt.Sprintf("it was issued by %s, whose key is not on any control plane node", e.Issuer)
 }
 
-// Like issues a certificate after one that was found: the same subject in the same
-// order, names, usages, kind of key and length of validity, by the same authority. Its key
-// is new, but where it is the one that signs service accounts' tokens: all control planes
-// have that.
+// Like clones a certificate: the same subject in the same order, names, usages, key type, validity period and CA. The key is new,
+// unless it also signs service account tokens, in which case all control plane nodes share it.
 func (s Shared) Like(found []byte, of Another, now time.Time) (certPEM, keyPEM []byte, err error) {
 	certs, err := parseCerts(found)
 	if err != nil {
@@ -75,14 +72,13 @@ func (s Shared) Like(found []byte, of Another, now time.Time) (certPEM, keyPEM [
 		return nil, nil, err
 	}
 	certPEM = encodePEM("CERTIFICATE", der)
-	for _, c := range certs[1:] { // the way to its authority
+	for _, c := range certs[1:] { // the intermediate certificates
 		certPEM = append(certPEM, encodePEM("CERTIFICATE", c.Raw)...)
 	}
 	return certPEM, keyPEM, nil
 }
 
-// IsLike says that a certificate with its key is what Like would issue: it need not be
-// issued again.
+// IsLike reports whether a certificate and key are what Like would issue, so that they need not be reissued.
 func (s Shared) IsLike(certPEM, keyPEM, found []byte, of Another, now time.Time) bool {
 	have, err := parseCerts(certPEM)
 	old, errOld := parseCerts(found)
@@ -91,7 +87,7 @@ func (s Shared) IsLike(certPEM, keyPEM, found []byte, of Another, now time.Time)
 		samePublicKey(have[0].PublicKey, old[0].PublicKey) != s.SignsTokens(found) || !bytes.Equal(have[0].RawIssuer, old[0].RawIssuer) {
 		return false
 	}
-	if _, _, err := s.issuerOf(old[0]); err != nil { // nobody here can issue it: who has put it there knows
+	if _, _, err := s.issuerOf(old[0]); err != nil { // quorate cannot issue it, so trust whoever installed it
 		return now.Before(have[0].NotAfter)
 	}
 	_, _, err = s.issuerOf(have[0])
@@ -103,15 +99,15 @@ func (s Shared) IsLike(certPEM, keyPEM, found []byte, of Another, now time.Time)
 	return slices.Equal(lists.Set(dns), lists.Set(have[0].DNSNames)) && slices.EqualFunc(ips, have[0].IPAddresses, net.IP.Equal)
 }
 
-// SignsTokens says that a PEM file holds the key that signs service accounts' tokens, its
-// public half, or a certificate for it, as some guides have one.
+// SignsTokens reports whether a PEM file holds the service account signing key, its public key, or a certificate for it, which
+// some guides use.
 func (s Shared) SignsTokens(text []byte) bool {
 	is, err := parsePublicKey(text)
 	own, errOwn := parsePublicKey(s.ServiceAccount.Private)
 	return errors.Join(err, errOwn) == nil && samePublicKey(is, own)
 }
 
-// issuerOf is the authority that has signed a certificate.
+// issuerOf returns the CA that signed a certificate.
 func (s Shared) issuerOf(c *x509.Certificate) (Signer, *x509.Certificate, error) {
 	for _, a := range []Signer{s.CA, s.EtcdCA, s.FrontProxyCA} {
 		cas, err := parseCerts(a.Cert)
@@ -145,8 +141,7 @@ func namesFor(old *x509.Certificate, of Another) (dns []string, ips []net.IP) {
 // oidCommonName is id-at-commonName (RFC 5280, appendix A.1).
 var oidCommonName = asn1.ObjectIdentifier{2, 5, 4, 3}
 
-// renamed is a subject with another common name. All else of it keeps its order and
-// form.
+// renamed returns a subject with another common name, and preserves the order and encoding of the rest.
 func renamed(raw []byte, to func(string) string) ([]byte, error) {
 	var subject pkix.RDNSequence
 	if _, err := asn1.Unmarshal(raw, &subject); err != nil {
@@ -166,8 +161,7 @@ func renamed(raw []byte, to func(string) string) ([]byte, error) {
 	return asn1.Marshal(subject)
 }
 
-// KeyOf finds the certificate whose private key a file holds; false when it is that of
-// none of them.
+// KeyOf finds the certificate that matches the private key in a file, and reports whether there is one.
 func KeyOf(keyPEM []byte, certs [][]byte) (int, bool) {
 	key, err := parseKey(keyPEM)
 	if err != nil {
@@ -180,13 +174,13 @@ func KeyOf(keyPEM []byte, certs [][]byte) (int, bool) {
 	return i, i >= 0
 }
 
-// IsLeaf says that a file begins with a certificate that is no authority's.
+// IsLeaf reports whether a file starts with a certificate that is not a CA.
 func IsLeaf(text []byte) bool {
 	certs, err := parseCerts(text)
 	return err == nil && !certs[0].IsCA
 }
 
-// HasKey says that a file holds a private key.
+// HasKey reports whether a file holds a private key.
 func HasKey(text []byte) bool {
 	_, err := parseKey(text)
 	return err == nil

@@ -27,8 +27,7 @@ func UserRequest(user string, groups []string) (requestPEM, keyPEM []byte, err e
 	return encodePEM("CERTIFICATE REQUEST", der), keyPEM, nil
 }
 
-// DiscoveryHash is that of a CA's public key, by which `kubeadm join` knows the
-// cluster: SHA-256 of its SubjectPublicKeyInfo.
+// DiscoveryHash returns the SHA-256 of a CA's SubjectPublicKeyInfo, which `kubeadm join` uses to verify the cluster.
 // https://kubernetes.io/docs/reference/setup-tools/kubeadm/kubeadm-join/#token-based-discovery-with-ca-pinning
 func DiscoveryHash(caPEM []byte) (string, error) {
 	ca, err := First(caPEM)
@@ -38,7 +37,7 @@ func DiscoveryHash(caPEM []byte) (string, error) {
 	return "sha256:" + host.Sum(ca.RawSubjectPublicKeyInfo), nil
 }
 
-// Expiry is when a certificate (PEM) ends.
+// Expiry returns when a certificate (PEM) expires.
 func Expiry(certPEM []byte) (time.Time, error) {
 	certs, err := parseCerts(certPEM)
 	if err != nil || len(certs) == 0 {

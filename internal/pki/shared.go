@@ -11,9 +11,8 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// CA names one of the cluster's three certificate authorities. They are three
-// so that a client certificate of one (etcd's, say) opens no door of another:
-// https://kubernetes.io/docs/setup/best-practices/certificates/
+// CA names one of the cluster's three CAs. They are separate so that a client certificate from one, such as etcd's, grants no
+// access to the others' servers: https://kubernetes.io/docs/setup/best-practices/certificates/
 type CA string
 
 // The certificate authorities.
@@ -21,11 +20,11 @@ const (
 	KubernetesCA CA = "kubernetes"
 	EtcdCA       CA = "etcd"
 	FrontProxyCA CA = "front-proxy"
-	// AnyCA is whichever of them has issued a certificate that others have made.
+	// AnyCA stands for whichever CA issued an adopted certificate.
 	AnyCA CA = "any"
 )
 
-// Path is where a host keeps the authority's certificate.
+// Path returns the location of the CA certificate on a host.
 func (ca CA) Path(at layout.PKI) string {
 	switch ca {
 	case EtcdCA:
@@ -64,7 +63,7 @@ type Signer struct {
 // KeyPair is a private key and its public half, both PEM.
 type KeyPair struct{ Private, Public []byte }
 
-// Shared are the keys that every control plane holds alike.
+// Shared are the keys that are identical on every control plane node.
 type Shared struct {
 	// ID is the cluster's, as it is recorded beside the keys; see ClusterID.
 	ID string
@@ -72,14 +71,13 @@ type Shared struct {
 	CA, EtcdCA, FrontProxyCA Signer
 	ServiceAccount           KeyPair
 	Encryption               []byte // an EncryptionConfiguration as YAML, with its key
-	// EtcdClient is the certificate with its key by which API servers ask an etcd of
-	// others. EtcdCA has no key then.
+	// EtcdClient is the API servers' certificate and key for an unmanaged etcd. EtcdCA then has no key.
 	EtcdClient Signer
 
 	admin Signer // see WithAdmin
 }
 
-// Options say how shared keys are made. The zero value means the defaults.
+// Options configure new shared keys. The zero value selects the defaults.
 type Options struct {
 	KeyAlgorithm       string // default ECDSA-P256
 	CADays             int    // default 3650
@@ -87,8 +85,8 @@ type Options struct {
 	Now                func() time.Time
 }
 
-// NewShared makes the keys of a new cluster. Call it only when every control
-// plane has been seen and none has any: a second set splits the cluster.
+// NewShared generates the keys for a new cluster. Call it only after every control plane node has been checked and none has keys,
+// because a second set would split the cluster.
 func NewShared(o Options) (Shared, error) {
 	o.KeyAlgorithm = cmp.Or(o.KeyAlgorithm, DefaultAlgorithm)
 	o.CADays = cmp.Or(o.CADays, DefaultCADays)
@@ -118,7 +116,7 @@ func NewShared(o Options) (Shared, error) {
 	return s, nil
 }
 
-// Signer returns one of the three.
+// Signer returns one of the three CAs.
 func (s Shared) Signer(ca CA) (Signer, error) {
 	switch ca {
 	case KubernetesCA:
@@ -133,10 +131,8 @@ func (s Shared) Signer(ca CA) (Signer, error) {
 	return Signer{}, fmt.Errorf("unknown CA %q: use %s, %s or %s", ca, KubernetesCA, EtcdCA, FrontProxyCA)
 }
 
-// Digest tells whether two hosts hold the same keys. It is taken over
-// the CA certificates, the service-account public key and a hash of the
-// encryption configuration (whose key has 256 random bits, so that the hash
-// tells nothing). How a PEM file is laid out takes no part in it.
+// Digest is equal for hosts with the same keys, whatever the layout of their PEM files. It covers the CA certificates, the service
+// account public key and a hash of the encryption configuration, which reveals nothing because its key has 256 random bits.
 func (s Shared) Digest() string {
 	var b strings.Builder
 	for _, part := range [][]byte{s.CA.Cert, s.EtcdCA.Cert, s.FrontProxyCA.Cert, s.ServiceAccount.Public} {
@@ -146,7 +142,7 @@ func (s Shared) Digest() string {
 	return host.Sum([]byte(b.String()))
 }
 
-// String tells only the digest, so that no log shows a key by accident.
+// String returns only the digest, so that keys cannot leak into logs.
 func (s Shared) String() string { return "pki.Shared(" + s.Digest()[:16] + ")" }
 
 // GoString is String, for %#v.

@@ -11,8 +11,8 @@ import (
 	"fmt"
 )
 
-// Sign signs a message with an authority's key. The message must begin with what
-// it is for, in words, so that it can be no certificate.
+// Sign signs a message with a CA's key. The message must start with its purpose in plain text, so that it cannot be mistaken for a
+// certificate.
 func (a Signer) Sign(message []byte) ([]byte, error) {
 	key, err := parseKey(a.Key)
 	if err != nil {
@@ -25,8 +25,7 @@ func (a Signer) Sign(message []byte) ([]byte, error) {
 	return key.Sign(rand.Reader, sum[:], crypto.SHA256)
 }
 
-// HasSigned says whether the authority of a certificate, in PEM, has signed a
-// message.
+// HasSigned reports whether a CA, given by its certificate in PEM, has signed a message.
 func HasSigned(caPEM, message, signature []byte) bool {
 	certs, err := parseCerts(caPEM)
 	if err != nil || len(certs) == 0 {

@@ -17,15 +17,15 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// retiredLine keeps a key that API servers no longer take, for snapshots that need it. So it
-// goes wherever the file goes, and is destroyed with it.
+// retiredLine holds a key that API servers no longer accept, for snapshots that need it. It is in the same file, so it is copied
+// and destroyed with it.
 var retiredLine = regexp.MustCompile(`(?m)^# retired (\S+) (\S+)$`)
 
 func headed(g model.Generation, text []byte) []byte {
 	return fmt.Appendf(nil, "# quorate generation %d\n%s", g, text)
 }
 
-// turned is a list of keys in the next phase. Its first is the one in use.
+// turned returns a list of keys in the next rotation phase. The first is the one in use.
 func turned[T any](keys []T, to model.Phase, fresh T) (next, dropped []T, err error) {
 	switch {
 	case to == model.AcceptBoth:
@@ -39,7 +39,7 @@ func turned[T any](keys []T, to model.Phase, fresh T) (next, dropped []T, err er
 	return keys[:1], keys[1:], nil
 }
 
-// Rotate gives the keys with the next generation of one of them.
+// Rotate returns the keys with one of them advanced to its next generation.
 func (s Shared) Rotate(k model.Key) (Shared, error) {
 	to := s.Generations()[k] + 1
 	if k == model.ServiceAccountKey {
@@ -61,7 +61,8 @@ func (s Shared) Rotate(k model.Key) (Shared, error) {
 	return s, err
 }
 
-// turnTokens: Kubernetes signs with the first private key of a file, and verifies with all public ones.
+// turnTokens rotates the service account key. Kubernetes signs with the first private key in a file, and verifies with all public
+// keys.
 func (s Shared) turnTokens(to model.Generation) (Shared, error) {
 	keys := pemBlocks(s.ServiceAccount.Private)
 	if len(keys) != len(pemBlocks(s.ServiceAccount.Public)) {
@@ -83,8 +84,8 @@ func (s Shared) turnTokens(to model.Generation) (Shared, error) {
 	return s, err
 }
 
-// Readmit gives the keys with the retired encryption keys accepted again, as in a rotation
-// that is not finished; false when there are none.
+// Readmit returns the keys with the retired encryption keys accepted again, as in an unfinished rotation. It returns false if
+// there are none.
 func (s Shared) Readmit() (Shared, bool, error) {
 	if !retiredLine.Match(s.Encryption) {
 		return s, false, nil
@@ -102,7 +103,7 @@ func (s Shared) Readmit() (Shared, bool, error) {
 	return s, true, err
 }
 
-// StoredPrefix begins every value in etcd that is encrypted with the key in use.
+// StoredPrefix returns the prefix of every etcd value that is encrypted with the current key.
 func (s Shared) StoredPrefix() (string, error) {
 	r, err := readRing(s.Encryption)
 	if err != nil {
@@ -111,7 +112,7 @@ func (s Shared) StoredPrefix() (string, error) {
 	return "k8s:enc:" + r.provider + ":v1:" + r.Keys[0].Name + ":", nil
 }
 
-// NamesKeyInUse says that a service account's token names the key that signs now.
+// NamesKeyInUse reports whether a service account token names the current signing key.
 func (s Shared) NamesKeyInUse(token []byte) bool {
 	head, _, _ := bytes.Cut(token, []byte("."))
 	text, err := base64.RawURLEncoding.DecodeString(string(head))
@@ -124,7 +125,7 @@ func (s Shared) NamesKeyInUse(token []byte) bool {
 	return of.Kid == base64.RawURLEncoding.EncodeToString(sum[:])
 }
 
-// ring is an encryption configuration as newEncryption makes it, with the keys that it has now.
+// ring is an encryption configuration in newEncryption's format, with its current keys.
 type ring struct {
 	*encryptionKeys
 	whole    encryptionConfiguration

@@ -13,8 +13,7 @@ import (
 	"quorate.dev/quorate/test/benchlab"
 )
 
-// changes are what is done to a living cluster, one after the other: what the
-// file names in the end, and what a careful operator may expect of it.
+// changes are applied to a running cluster in order. Each lists the hosts afterwards, and a target duration.
 var changes = []changeOf{
 	{"grow 1 to 3", []string{"cp1", "cp2", "cp3", "w1"}, "", 40},
 	{"replace a living one of 3", []string{"cp1", "cp3", "cp4", "w1"}, "", 0},
@@ -25,12 +24,11 @@ var changes = []changeOf{
 type changeOf struct {
 	row   string
 	hosts []string
-	dead  string  // loses its power before, and never comes back
+	dead  string  // powered off before the change
 	limit float64 // seconds
 }
 
-// change makes each change while the cluster is asked 10 times a second
-// through the front door of its worker.
+// change applies each change while clients send 10 requests per second through the worker's load balancer.
 func change(ctx context.Context, b *bench) error {
 	return b.change(ctx, "systemd", changes)
 }
@@ -66,7 +64,7 @@ func (b *bench) changeOnce(ctx context.Context, l *benchlab.Lab, flavour string,
 			return err
 		}
 		r, err := l.Apply(ctx, "--probe")
-		if err != nil && (c.dead == "" || r.Code != 1) { // 1: cleaning the dead one waits for it
+		if err != nil && (c.dead == "" || r.Code != 1) { // 1: the failed host's cleanup is deferred
 			return err
 		}
 		if err := b.noticed(prefix, prefix+c.row, r.Out); err != nil {

@@ -16,7 +16,7 @@ import (
 
 const readyRow = "apply 3+2: all /readyz, also through each load balancer"
 
-// cluster makes a lab and a cluster on it, from nothing each time.
+// cluster creates a new lab and cluster in each run.
 func cluster(ctx context.Context, b *bench) error {
 	return b.repeat("cluster", func() error { return b.onLab(ctx, 3, 2, b.clusterOnce) })
 }
@@ -71,15 +71,14 @@ func (b *bench) clusterOnce(ctx context.Context, l *benchlab.Lab) error {
 	return nil
 }
 
-// event is what counts here of one that apply tells.
+// event is the relevant part of an event from apply.
 type event struct {
 	At   time.Time
 	Kind string
 	Step struct{ Kind string }
 }
 
-// settled is when the last node was Ready and CoreDNS available, by the events
-// of an apply.
+// settled returns when the last node was Ready and CoreDNS was available, according to apply's events.
 func settled(events string, begun time.Time, hosts int) (time.Duration, error) {
 	var last time.Time
 	seen := map[string]int{}

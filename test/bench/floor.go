@@ -25,9 +25,8 @@ import (
 
 const floorRow = "bare floor: 3 etcd + 3 API servers, all /readyz"
 
-// floor starts three etcd members and three API servers as plain processes,
-// with the flags that quorate renders, on addresses of the loopback interface,
-// all at once: what no tool that makes such a cluster can be faster than.
+// floor starts three etcd members and three API servers at once, as plain processes on loopback addresses with the flags that
+// quorate renders. That is the lower bound for any tool that creates such a cluster.
 func floor(ctx context.Context, b *bench) error {
 	return b.repeat("floor", func() error {
 		took, err := b.floorOnce(ctx)
@@ -81,7 +80,7 @@ func (b *bench) floorOnce(ctx context.Context) (time.Duration, error) {
 	return time.Since(begun), nil
 }
 
-// ready waits until an API server answers "ok".
+// ready waits until an API server is ready.
 func ready(ctx context.Context, address string) error {
 	c := &http.Client{Timeout: 2 * time.Second, Transport: &http.Transport{DisableKeepAlives: true,
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
@@ -109,7 +108,7 @@ func floorNodes() (out []topology.Node) {
 	return out
 }
 
-// command is a program with all it needs.
+// command is a process to start.
 type command struct {
 	args, env []string
 	log       string
@@ -123,11 +122,11 @@ func floorCommands(dir string) (out []command, err error) {
 	nodes := floorNodes()
 	file := spec.Default(&spec.Cluster{Spec: spec.Spec{Kubernetes: spec.Kubernetes{Version: benchlab.Kubernetes()},
 		ControlPlaneEndpoint: "api.floor.lab:8443"}}, dir)
-	file.Spec.LoadBalancer.Kind = spec.NginxBalancer // with it API servers ask etcd directly
+	file.Spec.LoadBalancer.Kind = spec.NginxBalancer // API servers then connect to etcd directly
 	at := layout.Systemd()
 	for _, n := range nodes {
 		home := filepath.Join(dir, n.Name)
-		keys := home + at.Kubernetes // all runs as who calls this
+		keys := home + at.Kubernetes // everything runs as the current user
 		here := strings.NewReplacer(at.Private(model.Etcd), keys, at.Private(model.APIServer), keys, at.Kubernetes, keys,
 			"/var/log/", home+"/var/log/")
 		put := func(path string, content []byte) error {
@@ -199,7 +198,7 @@ func floorCerts(n topology.Node, nodes []topology.Node, file *spec.Cluster, shar
 	return nil
 }
 
-// execLine is the command of a unit, with the program from the artefact store.
+// execLine returns a unit's command, with the binary from the artifact store.
 func execLine(text string) ([]string, error) {
 	_, line, _ := strings.Cut(text, "\nExecStart=")
 	line = strings.ReplaceAll(line, "\\\n", " ")

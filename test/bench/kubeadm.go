@@ -20,8 +20,7 @@ var kubeadmChanges = []changeOf{
 	{"shrink 3 to 1", []string{"cp1", "w1"}, "", 30},
 }
 
-// kubeadm makes a kubeadm cluster by quorate, and the same by the steps of kubeadm's
-// documentation on identical hosts.
+// kubeadm creates a kubeadm cluster with quorate, and again on identical hosts with the steps in kubeadm's documentation.
 func kubeadm(ctx context.Context, b *bench) error {
 	return b.repeat("kubeadm", func() error {
 		if err := b.onLab(ctx, 3, 1, b.kubeadmOnce); err != nil {
@@ -59,11 +58,9 @@ func (b *bench) kubeadmOnce(ctx context.Context, l *benchlab.Lab) error {
 	return nil
 }
 
-// scriptOnce is what a person does with kubeadm's documentation: programs and
-// runtime are there before the clock begins; then images are imported on all
-// hosts at once, as quorate does within its clock, too; init; each control plane
-// joins in turn, then the worker; a bridge is the pod network. It has no load
-// balancer: the endpoint is the first host.
+// scriptOnce follows kubeadm's documentation. Binaries and the runtime are installed before the clock starts. It imports images on
+// all hosts in parallel, which quorate's time includes too, runs init, and joins each control plane node in turn and then the
+// worker. The pod network is a bridge, and the endpoint is the first host, without a load balancer.
 func (b *bench) scriptOnce(ctx context.Context, l *benchlab.Lab) error {
 	s, err := newScript(ctx, l, benchlab.Kubernetes())
 	if err != nil {

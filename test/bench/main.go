@@ -1,7 +1,6 @@
-// Command bench times what quorate has targets for, each several times in one
-// run, and prints the medians in one table: `make bench`. It needs root and
-// the artefact store. Ratios are between figures of the same run, on the same
-// machine; absolute ones mean little elsewhere.
+// Command bench measures everything for which quorate has a target, several times each, and prints a table of medians: `make
+// bench`. It needs root and the artifact store. Ratios compare figures from the same run; absolute figures mean little on another
+// machine.
 package main
 
 import (
@@ -41,12 +40,12 @@ type row struct {
 	always     bool    // the target is for each run, and may be 0
 }
 
-// add notes one measurement.
+// add records one measurement.
 func (b *bench) add(name, unit string, target, value float64) {
 	b.note(row{name: name, unit: unit, target: target}, value)
 }
 
-// never notes one measurement of what must never be more than the target.
+// never records a measurement that must meet the target in every run.
 func (b *bench) never(name, unit string, target, value float64) {
 	b.note(row{name: name, unit: unit, target: target, always: true}, value)
 }
@@ -85,7 +84,7 @@ func (r *row) verdict() string {
 	return "MISSED"
 }
 
-// repeat measures something as often as was asked for.
+// repeat runs a measurement the requested number of times.
 func (b *bench) repeat(what string, once func() error) error {
 	for i := range b.runs {
 		benchlab.Logf("%s, run %d of %d", what, i+1, b.runs)
@@ -96,7 +95,7 @@ func (b *bench) repeat(what string, once func() error) error {
 	return nil
 }
 
-// print writes the table; it says whether all targets are met.
+// print writes the table, and reports whether all targets are met.
 func (b *bench) print() bool {
 	if floor, ok := b.median(floorRow); ok {
 		if apply, ok := b.median(readyRow); ok {

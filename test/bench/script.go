@@ -21,9 +21,9 @@ import (
 type script struct {
 	lab   *benchlab.Lab
 	names []string
-	// The version of Kubernetes, and where the hosts see what belongs to it.
+	// The Kubernetes version, and the path of its images on the hosts.
 	version, images string
-	files, refs     map[string]string // programs and images, by name
+	files, refs     map[string]string // binaries and images, by name
 }
 
 // newScript prepares the lab's hosts for a manual installation.
@@ -62,8 +62,7 @@ func (s *script) everywhere(ctx context.Context, text func(name string) string) 
 	return g.Wait()
 }
 
-// programs is what prepares a host, as the packages of a distribution would:
-// the lab shows the store to its hosts.
+// programs returns a script that prepares a host as distribution packages would, from the store that the lab mounts on it.
 func (s *script) programs(ctx context.Context, version string) (prepare string, err error) {
 	store, err := artifact.OpenStore("")
 	if err != nil {
@@ -167,7 +166,7 @@ func (s *script) steps(ctx context.Context) error {
 	return err
 }
 
-// hostFiles make a host what the packages of kubeadm and containerd make it.
+// hostFiles configures a host as the kubeadm and containerd packages do.
 const hostFiles = `cat >/etc/containerd/config.toml <<'E'
 version = 3
 disabled_plugins = ['io.containerd.snapshotter.v1.blockfile', 'io.containerd.snapshotter.v1.devmapper', 'io.containerd.snapshotter.v1.erofs',

@@ -9,11 +9,11 @@ import (
 	"quorate.dev/quorate/test/benchlab"
 )
 
-// Versions that are quick to have: one, the next minor, and a later patch of that.
+// Versions that are quick to fetch: a base, the next minor version, and a later patch of that.
 const older, nextMinor, nextPatch = "v1.33.4", "v1.34.0", "v1.34.3"
 
-// upgrade takes three control planes and two workers to the next minor: by the steps of
-// kubeadm's documentation, and by quorate in both flavours, there with a patch afterwards.
+// upgrade upgrades three control plane nodes and two workers to the next minor version: with the steps in kubeadm's documentation,
+// and with quorate in both flavours, followed by a patch upgrade.
 func upgrade(ctx context.Context, b *bench) error {
 	return b.repeat("upgrade", func() error {
 		var script time.Duration
@@ -67,7 +67,7 @@ func (b *bench) upgradeOnce(ctx context.Context, l *benchlab.Lab, flavour string
 	return nil
 }
 
-// upgradeByScript takes no time for packages. Images are imported on all hosts at once, as quorate does.
+// upgradeByScript excludes the time for installing packages. It imports images on all hosts in parallel, as quorate does.
 func upgradeByScript(ctx context.Context, l *benchlab.Lab) (time.Duration, error) {
 	s, err := newScript(ctx, l, older)
 	then := func(do func(context.Context) error) {

@@ -16,11 +16,11 @@ import (
 	"quorate.dev/quorate/test/benchlab"
 )
 
-// line is how fast the operator's line is; hosts reach each other as fast as they can.
+// line is the operator's upload bandwidth. Traffic between hosts is not limited.
 const line = "20mbit"
 
-// upload measures how fast a program reaches a host, and how long one host and five of them
-// need behind a slow line until all programs and images are there.
+// upload measures the upload rate to a host, and how long it takes to get all binaries and images to one host and to five over a
+// slow link.
 func upload(ctx context.Context, b *bench) error {
 	err := b.repeat("hosts behind a line of "+line+"/s", func() error {
 		var one, five time.Duration
@@ -84,7 +84,7 @@ func uploadTime(ctx context.Context, l *benchlab.Lab) (time.Duration, error) {
 	return brought(out, begun, 2*len(l.Hosts))
 }
 
-// throttle makes the line from this machine to the lab's hosts slow; that between them stays as it is.
+// throttle limits the bandwidth from this machine to the lab's hosts, but not between them.
 func throttle(ctx context.Context, address string) error {
 	r, err := benchlab.Run(ctx, nil, "ip", "-o", "route", "get", address)
 	if err != nil {
@@ -96,7 +96,7 @@ func throttle(ctx context.Context, address string) error {
 	return err
 }
 
-// brought reads an apply's events until so many steps that bring programs or images are done.
+// brought reads apply's events until the given number of steps that upload binaries or images are done.
 func brought(events io.Reader, begun time.Time, steps int) (time.Duration, error) {
 	lines := bufio.NewScanner(events)
 	lines.Buffer(nil, 1<<20)

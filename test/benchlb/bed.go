@@ -19,11 +19,11 @@ import (
 	"quorate.dev/quorate/test/benchlab"
 )
 
-// target is a way to the backends.
+// target is a route to the backends.
 type target struct {
 	name    string
 	address string
-	pid     int // of the balancer, with whose children CPU and memory are counted
+	pid     int // of the load balancer; CPU and memory include its children
 }
 
 type bed struct {
@@ -34,7 +34,7 @@ type bed struct {
 	running   []*exec.Cmd
 }
 
-// withBed has the backends and some ways to them for as long as use takes.
+// withBed runs the backends and the given targets while it calls use.
 func withBed(o options, targets []string, use func(*bed) error) error {
 	dir, err := os.MkdirTemp("", "benchlb")
 	if err != nil {
@@ -165,8 +165,7 @@ func (b *bed) render(path, text, address string) error {
 	})
 }
 
-// mostConnections is what the descriptors suffice for, two a connection:
-// haproxy refuses to start with more.
+// mostConnections is what the descriptor limit allows, at two per connection. HAProxy refuses to start with more.
 func mostConnections() int {
 	var r syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &r) != nil {
@@ -192,7 +191,7 @@ func (b *bed) renderOurs(path, address string) error {
 	return os.WriteFile(path, text, 0o600)
 }
 
-// As quorate's front door has it, without the health server.
+// As quorate configures nginx, without the health endpoint.
 const nginxConf = `
 load_module /usr/lib/nginx/modules/ngx_stream_module.so;
 worker_processes auto;
@@ -227,7 +226,7 @@ backend b
 {{range $i, $a := .Backends}}  server s{{$i}} {{$a}}
 {{end}}`
 
-// family is a process and its children: nginx works in those.
+// family returns a process and its descendants, which include nginx's workers.
 func family(pid int) []int {
 	all := []int{pid}
 	tasks, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
@@ -242,7 +241,7 @@ func family(pid int) []int {
 	return all
 }
 
-// cpu is the time that a balancer has worked: user and system.
+// cpu returns a load balancer's user and system time.
 func cpu(pid int) (total time.Duration) {
 	if pid == 0 {
 		return 0

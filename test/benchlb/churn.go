@@ -17,8 +17,8 @@ const (
 	moreDescriptors = 40
 )
 
-// churn opens connections through quorate-lb, of each of which one byte goes
-// through, half of them reset and half closed in order.
+// churn opens connections through quorate-lb and echoes one byte on each. It resets half of them, and closes the others
+// gracefully.
 func churn(o options, t target) error {
 	begun := time.Now()
 	var all atomic.Int64
@@ -26,7 +26,7 @@ func churn(o options, t target) error {
 		return crowd(16, times(n), func(int) error { return once(t.address, all.Add(1)%2 == 0) })
 	}
 	look := func() (float64, int) {
-		time.Sleep(3 * time.Second) // what was closed is being put away
+		time.Sleep(3 * time.Second) // let it release the closed connections
 		m, d := memory(t.pid), descriptors(t.pid)
 		fmt.Fprintf(os.Stderr, "%8d connections, %6.0f s: %.1f MiB, %d descriptors\n", all.Load(), time.Since(begun).Seconds(), m/(1<<20), d)
 		return m, d

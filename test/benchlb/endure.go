@@ -19,9 +19,8 @@ const (
 	storming = 20 * time.Second
 )
 
-// endure holds as many idle connections as the descriptors allow, 20,000 at most,
-// lets clients of the worst kinds loose beside them, and fails when others notice
-// or anything stays behind.
+// endure holds up to 20,000 idle connections, as the descriptor limit allows, and adds hostile clients. It fails if normal clients
+// are affected or anything leaks.
 func (b *bed) endure() error {
 	t := b.targets[0]
 	var r syscall.Rlimit
@@ -66,8 +65,7 @@ func (b *bed) endure() error {
 	return afterwards(t, descriptorsBefore)
 }
 
-// afterwards: clients that never spoke are let go after 10 s, half-closed ones
-// after 30 s, and nothing stays.
+// afterwards checks for leaks. Clients that send nothing are dropped after 10 s, and half-closed ones after 30 s.
 func afterwards(t target, before int) error {
 	var left int
 	for range 60 {
@@ -101,7 +99,7 @@ func (b *bed) hold(address string, n int) (all []net.Conn, err error) {
 	return all, err
 }
 
-// storm lets bad clients loose, and asks as a good one meanwhile.
+// storm runs hostile clients, and sends normal requests meanwhile.
 func (b *bed) storm(address string) (asked int, longest time.Duration, err error) {
 	s := &storm{address: address}
 	s.begin()
@@ -119,7 +117,7 @@ func (b *bed) storm(address string) (asked int, longest time.Duration, err error
 	return asked, longest, nil
 }
 
-// storm is bad clients.
+// storm is a set of hostile clients.
 type storm struct {
 	address string
 	over    atomic.Bool
@@ -135,7 +133,7 @@ func (s *storm) begin() {
 			time.Sleep(200 * time.Millisecond)
 		}
 	})
-	s.clients(silent, func(c *net.TCPConn) { // more than may wait without a word
+	s.clients(silent, func(c *net.TCPConn) { // more than may wait for a ClientHello
 		s.rest(c)
 		time.Sleep(2 * time.Second)
 	})
@@ -160,7 +158,7 @@ func (s *storm) begin() {
 	})
 }
 
-// clients connect again and again until all is over.
+// clients starts clients that reconnect until the storm is over.
 func (s *storm) clients(n int, f func(*net.TCPConn)) {
 	for range n {
 		s.running.Go(func() {
@@ -177,7 +175,7 @@ func (s *storm) clients(n int, f func(*net.TCPConn)) {
 	}
 }
 
-// rest returns when the connection is ended, or all is over.
+// rest returns when the connection is closed or the storm is over.
 func (s *storm) rest(c *net.TCPConn) {
 	for !s.over.Load() {
 		_ = c.SetReadDeadline(time.Now().Add(time.Second))

@@ -27,9 +27,8 @@ const (
 	configMaps = "/api/v1/namespaces/default/configmaps"
 )
 
-// writeLatency compares writes to two API servers on this machine, of which one
-// asks an etcd directly and the other through quorate-lb. programs is a folder
-// with etcd and kube-apiserver. They are written to in turn.
+// writeLatency compares alternating writes to two local API servers, one of which reaches etcd directly and the other through
+// quorate-lb. programs is a directory with etcd and kube-apiserver.
 func (b *bed) writeLatency(o options, programs string) error {
 	direct, err := b.startEtcd(filepath.Join(programs, "etcd"))
 	if err != nil {
@@ -87,7 +86,7 @@ func (b *bed) startEtcd(program string) (at string, err error) {
 		"--cert-file="+b.certs.Cert, "--key-file="+b.certs.Key, "--trusted-ca-file="+b.certs.CA, "--client-cert-auth")
 }
 
-// etcd asks an etcd whether it is well, and has f use it.
+// etcd checks that etcd is healthy, and calls f with the client.
 func (b *bed) etcd(at string, f func(*clientv3.Client) error) error {
 	c, err := clientv3.New(clientv3.Config{Endpoints: []string{"https://" + at}, TLS: b.tls(), Logger: zap.NewNop()})
 	if err != nil {

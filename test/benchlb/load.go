@@ -25,9 +25,8 @@ var (
 	answer  = []byte("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
 )
 
-// serveBackends answers TLS with small HTTP answers. A connection that begins
-// with 'B' and eight bytes of a number gets so many bytes, not encrypted; one
-// that begins with 'E' is answered with its first byte and left open.
+// serveBackends serves small HTTP responses over TLS. A connection that starts with 'B' and an 8-byte number gets that many
+// unencrypted bytes. One that starts with 'E' gets that byte back and stays open.
 func serveBackends(dir string) error {
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key"))
 	if err != nil {
@@ -133,8 +132,7 @@ func ask(t *tls.Conn) error {
 	return err
 }
 
-// during runs f in so many goroutines until the time is over, and returns how
-// often it succeeded.
+// during runs f repeatedly in the given number of goroutines for a duration, and returns the number of calls.
 func during(d time.Duration, workers int, f func(worker int) error) (int64, error) {
 	var n atomic.Int64
 	end := time.Now().Add(d)
@@ -145,7 +143,7 @@ func during(d time.Duration, workers int, f func(worker int) error) (int64, erro
 	return n.Load(), err
 }
 
-// crowd runs f in so many goroutines, again and again while there is more to do and none has failed.
+// crowd runs f repeatedly in the given number of goroutines, until more returns false or a call fails.
 func crowd(workers int, more func() bool, f func(worker int) error) error {
 	g, ctx := errgroup.WithContext(context.Background())
 	for i := range workers {
@@ -159,7 +157,7 @@ func crowd(workers int, more func() bool, f func(worker int) error) error {
 	return g.Wait()
 }
 
-// times is more for so many times.
+// times returns a function that is true n times.
 func times(n int) (more func() bool) {
 	var begun atomic.Int64
 	return func() bool { return begun.Add(1) <= int64(n) }
@@ -222,8 +220,8 @@ func latency(c *tls.Conn, d time.Duration) (float64, error) {
 	return micros(benchlab.Median(all)), nil
 }
 
-// seldom is the balancer's CPU for a request where there are a hundred a second, in
-// µs: a cluster is idle for most of its life. The checks of that time are in it.
+// seldom returns the load balancer's CPU time per request in µs, including health checks, at 100 requests per second. A cluster is
+// idle most of the time.
 func seldom(t target, conns []*tls.Conn, d time.Duration) (float64, error) {
 	const pause = 10 * time.Millisecond
 	n, worked := 0, cpu(t.pid)

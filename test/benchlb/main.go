@@ -24,7 +24,7 @@ import (
 	"quorate.dev/quorate/test/benchlab"
 )
 
-// backends is how many servers stand behind each balancer.
+// backends is the number of servers behind each load balancer.
 const backends = 3
 
 func main() {
@@ -74,7 +74,7 @@ func (o options) duration() time.Duration { return time.Duration(o.seconds * flo
 type figures struct {
 	handshakes, requests     float64 // a second
 	cpuHandshake, cpuRequest float64 // of the balancer, µs
-	cpuSeldom                float64 // the same for a request where there are few
+	cpuSeldom                float64 // the same at a low request rate
 	cpuGB                    float64 // of the balancer, s
 	rate                     float64 // GB/s
 	idle                     float64 // KiB a connection

@@ -5,8 +5,8 @@ import (
 	"net"
 )
 
-// plainProxy is the least that Go's net can do, which splices: no checks, no counters, no
-// second try. The first address is its own.
+// plainProxy is the simplest proxy with package net, which uses splice: no checks, counters or retries. It listens on the first
+// address.
 func plainProxy(addresses []string) error {
 	l, err := net.Listen("tcp", addresses[0])
 	if err != nil {

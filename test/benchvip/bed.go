@@ -21,7 +21,7 @@ type bed struct {
 	*viptest.Net
 	dir   string
 	certs *lbtest.Certificates
-	nice  string // of what it runs; "": before all others
+	nice  string // of its processes; "" is the highest priority
 	end   []func()
 }
 
@@ -59,7 +59,7 @@ type process struct {
 func (b *bed) run(cmd *exec.Cmd) (*process, error) {
 	p := &process{cmd: cmd}
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &p.log, &p.log, time.Second
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // as services of their own
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // like separate services
 	if b.nice != "" {
 		cmd.Args[2] = b.nice // viptest.Net.Command
 	}
@@ -70,8 +70,8 @@ func (b *bed) run(cmd *exec.Cmd) (*process, error) {
 	return p, nil
 }
 
-// hang stops the process that speaks VRRP: quorate-lb itself and not its guard;
-// with keepalived all of its processes, for who speaks is a child.
+// hang stops the process that runs VRRP: quorate-lb but not its watchdog, or all of Keepalived's processes, because a child runs
+// VRRP.
 func (p *process) hang() error {
 	p.hung = []int{p.cmd.Process.Pid}
 	if filepath.Base(p.cmd.Args[len(p.cmd.Args)-1]) != "lb.yaml" {
@@ -80,13 +80,12 @@ func (p *process) hang() error {
 	return syscall.Kill(p.hung[0], syscall.SIGSTOP)
 }
 
-// silence keeps a host's kernel from answering: its balancer hangs, and an answer
-// of the kernel serves nobody.
+// silence stops a host's kernel from replying to pings, which would hide that its load balancer is hung.
 func (b *bed) silence(host int) error {
 	return b.In(host, func() error { return os.WriteFile("/proc/sys/net/ipv4/icmp_echo_ignore_all", []byte("1"), 0o644) })
 }
 
-// stop is a clean stop, as a service manager asks for it. It does not wait.
+// stop requests a graceful stop, as a service manager does, without waiting.
 func (p *process) stop() error { return p.cmd.Process.Signal(syscall.SIGTERM) }
 
 func (p *process) kill() {
@@ -113,7 +112,7 @@ func (b *bed) keepalived(host int, advert time.Duration) (*process, error) {
 	return b.run(cmd)
 }
 
-// quorate is quorate-lb before a server on the same host, as an API server is.
+// quorate starts quorate-lb in front of a server on the same host, as on a control plane node.
 func (b *bed) quorate(program string, host int, advert time.Duration) (*process, error) {
 	var server *lbtest.Server
 	if err := b.In(host, func() (err error) {
@@ -150,10 +149,10 @@ func (b *bed) pair(c contender) (pair [2]*process, err error) {
 	return pair, err
 }
 
-// settled says that the first of them has the address, and not the other.
+// settled reports whether only the first host has the address.
 func (b *bed) settled() bool { return b.Has(0, viptest.VIP4) && !b.Has(1, viptest.VIP4) }
 
-// soon waits a quarter of a minute for something to be so.
+// soon waits up to 15 seconds for a condition.
 func soon(so func() bool) bool {
 	for range 1500 {
 		if so() {
@@ -164,8 +163,7 @@ func soon(so func() bool) bool {
 	return false
 }
 
-// once makes a fault and returns how long the client had no answer: from the
-// fault to the first question that is answered again.
+// once injects a fault and returns the time from then until a ping succeeds again.
 func once(c contender, f fault) (time.Duration, error) {
 	b, err := newBed()
 	if err != nil {
@@ -185,7 +183,7 @@ func once(c contender, f fault) (time.Duration, error) {
 	if !soon(func() bool { return b.settled() && p.Answered() }) {
 		return 0, errors.New("the pair does not settle" + said())
 	}
-	time.Sleep(1200 * time.Millisecond) // Linux ignores a change of what it has learnt within a second
+	time.Sleep(1200 * time.Millisecond) // Linux ignores updates to an ARP entry that is less than a second old
 	at := time.Now()
 	if err := f.make(b, pair[0]); err != nil {
 		return 0, err
@@ -197,11 +195,11 @@ func once(c contender, f fault) (time.Duration, error) {
 	return took, nil
 }
 
-// outage is the longest time after the fault without an answer. When nothing was
-// ever missed (the old host still answers) it is how long two answers were apart.
+// outage returns the longest time without a reply after the fault. If no ping was lost, because the old host still replies, that
+// is the time between two replies.
 func outage(p *viptest.Pinger, at time.Time) time.Duration {
 	for end := time.Now().Add(most); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		// A second of answers after the longest gap: that was it.
+		// It is over after a second of replies following the longest gap.
 		if gap, over := p.Longest(at); over > time.Second && time.Since(at) > 1500*time.Millisecond && (gap > 20*time.Millisecond ||
 			time.Since(at) > 5*time.Second) {
 			return gap

@@ -1,9 +1,8 @@
-// Command benchvip measures how long a virtual address is away: with quorate-lb,
-// and with keepalived in the same run, on hosts that are network namespaces. Each
-// row is the median of some runs, in which the active router's host falls silent,
-// its process hangs, or it is stopped in order.
+// Command benchvip measures virtual IP failover time with quorate-lb and with Keepalived, on hosts that are network namespaces.
+// Each row is the median of several runs in which the active router's host is disconnected, or its process hangs or stops
+// gracefully.
 //
-// It needs root, iproute2 and keepalived; see hack/bench-vip.sh.
+// It needs root, iproute2 and Keepalived; see hack/bench-vip.sh.
 package main
 
 import (
@@ -52,8 +51,7 @@ func (c contender) floor() time.Duration {
 	return 3*c.advert + c.advert*(256-backupPriority)/256
 }
 
-// fault is how the active router ends. undo makes its host well again, apart from
-// its process, which is killed then.
+// fault makes the active router fail. undo repairs its host, but not its process, which is then killed.
 type fault struct {
 	name string
 	make func(b *bed, p *process) error
@@ -123,7 +121,7 @@ func print(c contender, f fault, all []time.Duration) {
 		show(all[0]), show(all[len(all)-1]), median.Seconds()/c.floor().Seconds(), goal)
 }
 
-// most is what an outage is waited for; one that is longer has no end.
+// most is how long to wait for an outage to end.
 const most = 10 * time.Second
 
 func show(d time.Duration) string {

@@ -10,11 +10,10 @@ import (
 	"time"
 )
 
-// busyPerCore is how many processes that do nothing but compute each core gets.
+// busyPerCore is the number of CPU-bound processes per core.
 const busyPerCore = 2
 
-// saturate keeps all cores busy for a while and counts how often the addresses of the
-// contenders moved, side by side.
+// saturate keeps all cores busy, and counts the failovers of all contenders side by side.
 func saturate(contenders []contender, most time.Duration) error {
 	var pairs [][2]*process
 	for _, c := range contenders {
@@ -36,7 +35,7 @@ func saturate(contenders []contender, most time.Duration) error {
 	time.Sleep(2 * time.Second)
 	for range busyPerCore * runtime.NumCPU() {
 		cmd := exec.Command("sh", "-c", "while :; do :; done")
-		cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL} // as services of their own
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL} // like separate services
 		if err := cmd.Start(); err != nil {
 			return err
 		}
@@ -56,12 +55,12 @@ func saturate(contenders []contender, most time.Duration) error {
 			p.kill()
 			moves += took(p.log.String())
 		}
-		fmt.Printf("| %s | %v | %s | %d |\n", c.name, c.advert, c.nice, moves-1) // the first is how it began
+		fmt.Printf("| %s | %v | %s | %d |\n", c.name, c.advert, c.nice, moves-1) // the first takeover is the start
 	}
 	return nil
 }
 
-// took is how often a router says that it took the address.
+// took counts the takeovers in a router's log.
 func took(log string) int {
 	return strings.Count(log, "to=active") + strings.Count(log, "Entering MASTER STATE")
 }

@@ -17,7 +17,7 @@ import (
 
 // result is one trial.
 type result struct {
-	Build               string // of the programs under test
+	Build               string // digest of the binaries under test
 	At                  time.Time
 	Load                string // the machine's, when the trial ended
 	Kind, Fault, Victim string
@@ -34,8 +34,7 @@ type row struct {
 	First                  string  // the first failure
 }
 
-// results are all trials of the programs under test, in a file that keeps those
-// of others, too.
+// results are all trials of the binaries under test. The file also keeps those of other binaries.
 type results struct {
 	path, plot, build string
 	all               []result
@@ -65,7 +64,7 @@ func (rs *results) has(kind, fault, victim string, run int) bool {
 	return slices.ContainsFunc(rs.all, func(r result) bool { return r.Kind == kind && r.Fault == fault && r.Victim == victim && r.Run == run })
 }
 
-// add keeps a trial, at once.
+// add saves a trial immediately.
 func (rs *results) add(r result) error {
 	load, _ := os.ReadFile("/proc/loadavg")
 	r.Build, r.At, r.Load = rs.build, time.Now().UTC(), string(load[:min(len(load), 14)])
@@ -81,7 +80,7 @@ func (rs *results) add(r result) error {
 	if err != nil {
 		return err
 	}
-	// A line of its own, also after one that was cut short.
+	// Start a new line, in case the last one was truncated.
 	_, err = f.Write(append(append([]byte("\n"), text...), '\n'))
 	fmt.Fprint(os.Stderr, summary([]result{r}))
 	return errors.Join(err, f.Close())

@@ -21,8 +21,7 @@ import (
 // callTimeout bounds a call whose context has no deadline of its own.
 const callTimeout = 10 * time.Second
 
-// Client speaks to one member. It never goes to another by itself: whose
-// answer one has is part of the answer.
+// Client is connected to one member. It never fails over, because callers need to know which member responded.
 type Client struct {
 	host     string
 	endpoint string
@@ -30,9 +29,8 @@ type Client struct {
 	trouble  *trouble
 }
 
-// Connect prepares a client of the member at endpoint (host:port as seen from
-// h), with pki.EtcdTLS or a configuration of the caller's. No connection is
-// made before the first call, so a dead member shows there.
+// Connect returns a client for the member at endpoint (host:port as seen from h), with pki.EtcdTLS or the caller's own
+// configuration. It connects on the first call, so that is where a failed member shows.
 func Connect(ctx context.Context, h host.Dialer, config *tls.Config, endpoint string) (*Client, error) {
 	c := &Client{host: h.Name(), endpoint: endpoint, trouble: &trouble{}}
 	dial := func(ctx context.Context, addr string) (net.Conn, error) {
@@ -50,13 +48,13 @@ func Connect(ctx context.Context, h host.Dialer, config *tls.Config, endpoint st
 		DialOptions: []grpc.DialOption{
 			grpc.WithContextDialer(dial), grpc.WithTransportCredentials(creds),
 			grpc.WithChainUnaryInterceptor(failFast), grpc.WithChainStreamInterceptor(failFastStream),
-			// Until it dials again gRPC answers with its last failure, by default for up to two minutes.
+			// Until it redials, gRPC returns its last failure, by default for up to two minutes.
 			grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: 20 * time.Second,
 				Backoff: backoff.Config{BaseDelay: time.Second, Multiplier: 1, MaxDelay: time.Second}}),
 		},
 		Logger:          zap.NewNop(), // nothing below the CLI prints
-		MaxUnaryRetries: 20,           // half a second; who needs more waits himself
-		// Through SSH a dead host looks like silence; notice it.
+		MaxUnaryRetries: 20,           // half a second; callers that need longer retry themselves
+		// Through SSH, a failed host causes no error. Keepalives detect it.
 		DialKeepAliveTime:    10 * time.Second,
 		DialKeepAliveTimeout: 5 * time.Second,
 	})
@@ -70,8 +68,7 @@ func Connect(ctx context.Context, h host.Dialer, config *tls.Config, endpoint st
 // Close ends the connection.
 func (c *Client) Close() error { return c.Etcd.Close() }
 
-// call runs one request with a deadline and names host, place and cause when
-// it fails.
+// call runs one request with a deadline. Its error names the host, the endpoint and the cause.
 func (c *Client) call(ctx context.Context, doing string, f func(context.Context) error) error {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
@@ -81,8 +78,7 @@ func (c *Client) call(ctx context.Context, doing string, f func(context.Context)
 	return c.explain(doing, f(ctx))
 }
 
-// explain wraps an error. When the connection itself failed, gRPC may report
-// only a time-out; the connection knows better.
+// explain wraps an error. If the connection failed, gRPC may report only a timeout, so the connection's own error is preferred.
 func (c *Client) explain(doing string, err error) error {
 	cause := c.trouble.cause()
 	switch {
@@ -96,8 +92,7 @@ func (c *Client) explain(doing string, err error) error {
 	return fmt.Errorf("%s: %s: etcd at %s is unreachable: %w", c.host, doing, c.endpoint, cause)
 }
 
-// failFast undoes clientv3's WaitForReady: a refused connection is told at
-// once, and not when the time is up.
+// failFast overrides clientv3's WaitForReady, so that a refused connection fails immediately instead of timing out.
 func failFast(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker,
 	opts ...grpc.CallOption) error {
 	return invoke(ctx, method, req, reply, cc, append(opts, grpc.WaitForReady(false))...)

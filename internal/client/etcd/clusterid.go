@@ -6,11 +6,9 @@ import (
 	"slices"
 )
 
-// NewClusterID is the id, in hexadecimal, that a new cluster gets whose members
-// have these peer URLs. etcd derives it from what the members are started with: a member's id from its peer URL
-// and the initial-cluster-token, the cluster's id from those
-// (go.etcd.io/etcd/server/v3/etcdserver/api/membership: computeMemberID,
-// RaftCluster.genID). It never changes, whoever joins or leaves later.
+// NewClusterID returns the hexadecimal ID that a new cluster with these peer URLs will get. etcd derives each member ID from the
+// peer URL and initial-cluster-token, and the cluster ID from those (go.etcd.io/etcd/server/v3/etcdserver/api/membership:
+// computeMemberID, RaftCluster.genID). Later membership changes do not affect it.
 func NewClusterID(token string, peerURLs ...string) string {
 	var ids []uint64
 	for _, link := range peerURLs {

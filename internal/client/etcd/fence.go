@@ -11,32 +11,28 @@ import (
 // FenceTable is the nftables table of the fence.
 const FenceTable = "inet quorate_etcd"
 
-// PutFence is a shell script that makes its standard input the fence at a path,
-// in force at once; RaiseFence puts in force what lies there, DropFence ends it.
+// PutFence returns a shell script that stores its standard input as the fence at a path, and loads it.
 func PutFence(path string) string {
 	return `f=` + path + `; mkdir -p "${f%/*}"; rm -f "$f.new"; cat >"$f.new"; nft -c -f "$f.new"; sync "$f.new"; mv -T "$f.new" "$f"; sync "${f%/*}"; nft -f "$f"
 `
 }
 
-// RaiseFence is a shell command that puts in force the fence at a path.
+// RaiseFence returns a shell command that loads the fence at a path.
 func RaiseFence(path string) string { return `test ! -e ` + path + ` || nft -f ` + path }
 
-// DropFence is a shell script that ends a host's fence, and forgets that it had
-// to do without.
+// DropFence returns a shell script that removes a host's fence, and any record that it could not be loaded.
 func DropFence(at layout.Own) string {
 	return `rm -f ` + at.Fence + ` ` + at.Unfenced + `; nft delete table ` + FenceTable + ` 2>/dev/null || true
 `
 }
 
-// Fence is an nftables script that keeps some addresses out of a host's etcd:
-// hosts that a member has nothing to do with. After a recovery those may hold
-// data of the old cluster, and certificates that are good for the new one; an
-// API server that asks both, on either side, would ruin both. What is no address
-// is left out.
+// Fence returns an nftables script that blocks some addresses from a host's etcd. After a recovery, those hosts may have data from
+// the old cluster and certificates that are valid for the new one, and an API server that used both clusters would corrupt both.
+// Invalid addresses are skipped.
 func Fence(at layout.Etcd, addresses []string) string {
 	var b, in, out strings.Builder
 	b.WriteString("# Written by quorate: hosts that may hold data of a superseded etcd cluster.\n")
-	// Named before it is deleted: deleting what is not there is an error.
+	// Declare the table first, because deleting a missing one is an error.
 	b.WriteString("table " + FenceTable + "\ndelete table " + FenceTable + "\ntable " + FenceTable + " {\n")
 	ports := " tcp dport { " + at.ClientPort + ", " + at.PeerPort + " } reject with tcp reset\n"
 	for _, a := range lists.Set(addresses) {

@@ -15,29 +15,29 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// Status is how one member is doing, by its own account.
+// Status is a member's own report of its state.
 type Status struct {
 	ID          uint64
 	ClusterID   uint64
 	Version     string
-	Storage     string // the version as which it stores its data; etcd before 3.6 does not tell
-	Leader      uint64 // 0 when it knows none: no quorum
+	Storage     string // its storage version; not reported before etcd 3.6
+	Leader      uint64 // 0 if it knows none, which means no quorum
 	Learner     bool
 	Term        uint64
 	Index       uint64 // last entry it has
 	Applied     uint64 // last entry it has applied
 	DBSize      int64
 	DBSizeInUse int64
-	Quota       int64    // bytes that DBSize must stay below; 0: etcd before 3.6 does not tell
+	Quota       int64    // the limit for DBSize, in bytes; 0 before etcd 3.6
 	Revision    int64    // of the data it has applied
-	Alarms      []Alarm  // raised, of all members
-	Errors      []string // other trouble: "no leader"
+	Alarms      []Alarm  // the active alarms of all members
+	Errors      []string // other problems, such as "no leader"
 }
 
-// IsLeader says whether the member asked is the leader.
+// IsLeader reports whether the queried member is the leader.
 func (s Status) IsLeader() bool { return s.Leader != 0 && s.Leader == s.ID }
 
-// Status asks the member how it is doing. It needs no quorum.
+// Status queries the member's state. It needs no quorum.
 func (c *Client) Status(ctx context.Context) (s Status, err error) {
 	err = c.call(ctx, "read etcd status", func(ctx context.Context) error {
 		r, err := c.Etcd.Status(ctx, "https://"+c.endpoint)
@@ -62,13 +62,13 @@ func (c *Client) Status(ctx context.Context) (s Status, err error) {
 	return s, err
 }
 
-// Hash stands for a member's keys and values from its last compaction to a revision.
+// Hash is a checksum of a member's keys and values, from its last compaction to a revision.
 type Hash struct {
 	Sum       uint32
-	Compacted int64 // sums can be compared only where this is equal
+	Compacted int64 // checksums are comparable only if this is equal
 }
 
-// Hash has the member read its data up to a revision.
+// Hash makes the member hash its data up to a revision.
 func (c *Client) Hash(ctx context.Context, revision int64) (h Hash, err error) {
 	err = c.call(ctx, "hash etcd's data", func(ctx context.Context) error {
 		r, err := c.Etcd.HashKV(ctx, "https://"+c.endpoint, revision)
@@ -80,13 +80,12 @@ func (c *Client) Hash(ctx context.Context, revision int64) (h Hash, err error) {
 	return h, err
 }
 
-// Health is nil when the member answers a read that a quorum agreed to, as
-// `etcdctl endpoint health` asks it. A learner answers no such read.
+// Health returns nil if the member serves a linearizable read, like `etcdctl endpoint health`. Learners do not serve such reads.
 func (c *Client) Health(ctx context.Context) error {
 	return c.call(ctx, "check etcd's health", func(ctx context.Context) error {
 		_, err := c.Etcd.Get(ctx, "health")
 		if errors.Is(err, rpctypes.ErrPermissionDenied) {
-			return nil // a quorum decided that, too
+			return nil // that decision also needed a quorum
 		}
 		return err
 	})
@@ -94,18 +93,17 @@ func (c *Client) Health(ctx context.Context) error {
 
 // Kinds of alarms.
 const (
-	NoSpace = "NOSPACE" // the database has reached the quota: nobody writes
-	Corrupt = "CORRUPT" // a member's data differs from the others': nobody reads or writes
+	NoSpace = "NOSPACE" // the database has reached its quota, so writes fail
+	Corrupt = "CORRUPT" // a member's data differs from the others', so reads and writes fail
 )
 
-// Alarm is a state of emergency that a member has raised. It lasts until it is
-// disarmed, also when its cause is gone.
+// Alarm is an alarm that a member has raised. It stays active until it is disarmed, even if the cause is gone.
 type Alarm struct {
 	Member uint64
 	Kind   string // NOSPACE | CORRUPT
 }
 
-// Alarms are the alarms raised, of all members; it needs a quorum.
+// Alarms returns the active alarms of all members. It needs a quorum.
 func (c *Client) Alarms(ctx context.Context) (out []Alarm, err error) {
 	err = c.call(ctx, "list alarms", func(ctx context.Context) error {
 		r, err := c.Etcd.AlarmList(ctx)
@@ -120,7 +118,7 @@ func (c *Client) Alarms(ctx context.Context) (out []Alarm, err error) {
 	return out, err
 }
 
-// Disarm ends one alarm; nothing when it is not raised. It needs a quorum.
+// Disarm clears one alarm, if it is active. It needs a quorum.
 func (c *Client) Disarm(ctx context.Context, a Alarm) error {
 	return c.call(ctx, fmt.Sprintf("disarm %s of member %x", a.Kind, a.Member), func(ctx context.Context) error {
 		kind, ok := etcdserverpb.AlarmType_value[a.Kind]
@@ -132,8 +130,7 @@ func (c *Client) Disarm(ctx context.Context, a Alarm) error {
 	})
 }
 
-// Compact forgets the history before the revision that a quorum has now, and
-// returns that revision. It comes back when the space is free for new data.
+// Compact discards the history before the current revision, and returns that revision once the space can be reused.
 func (c *Client) Compact(ctx context.Context) (revision int64, err error) {
 	err = c.call(ctx, "compact", func(ctx context.Context) error {
 		r, err := c.Etcd.Get(ctx, "health")
@@ -150,17 +147,15 @@ func (c *Client) Compact(ctx context.Context) (revision int64, err error) {
 	return revision, err
 }
 
-// Defragment gives the space of deleted entries back to the disk. The member
-// answers nothing meanwhile, for about a second per 100 MB; so it has no
-// deadline but the context's, and never two members at once.
+// Defragment returns the space of deleted entries to the file system. The member does not respond meanwhile, for about a second
+// per 100 MB, so never defragment two at once. It has no deadline other than the context's.
 func (c *Client) Defragment(ctx context.Context) error {
 	_, err := c.Etcd.Defragment(ctx, "https://"+c.endpoint)
 	return c.explain("defragment", err)
 }
 
-// Snapshot writes the member's database to w and returns its size. etcd puts a
-// SHA-256 of it at the end, which is checked on the way; what an error leaves
-// in w is no snapshot. It has no deadline but the context's.
+// Snapshot writes the member's database to w and returns its size. It verifies the SHA-256 that etcd appends; after an error, w
+// does not hold a valid snapshot. It has no deadline other than the context's.
 func (c *Client) Snapshot(ctx context.Context, w io.Writer) (int64, error) {
 	n, err := c.snapshot(ctx, w)
 	return n, c.explain("take a snapshot", err)
@@ -177,15 +172,15 @@ func (c *Client) snapshot(ctx context.Context, w io.Writer) (int64, error) {
 	if err != nil {
 		return n, err
 	}
-	if n%512 != sha256.Size { // the database is whole pages, the sum comes after
+	if n%512 != sha256.Size { // the database is whole pages, followed by the checksum
 		return n, fmt.Errorf("the snapshot was truncated after %d bytes: take it again", n)
 	}
 	return n, check.Err()
 }
 
-// TrailingSum hashes all but the last 32 bytes written, and compares those.
+// TrailingSum hashes all but the last 32 bytes written, and compares the hash with those.
 type TrailingSum struct {
-	body []byte // written, not yet known to be before the trailer
+	body []byte // the last bytes written, which may be the checksum
 	hash hash.Hash
 }
 

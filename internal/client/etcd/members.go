@@ -13,13 +13,11 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// ErrNotCaughtUp says that a learner is not yet in step with the leader and
-// cannot be promoted: ask again later.
+// ErrNotCaughtUp means that a learner is too far behind the leader to be promoted. Retry later.
 var ErrNotCaughtUp = errors.New("the learner has not caught up with the leader yet")
 
-// ErrNotSettled says that etcd refuses a change of members because it has not
-// been connected to all of them, or to enough, for five seconds: ask again, or
-// repair the member that is down (etcd's --strict-reconfig-check).
+// ErrNotSettled means that etcd refuses a membership change because it has not been connected to all members, or enough of them,
+// for five seconds (--strict-reconfig-check). Retry, or repair the member that is down.
 var ErrNotSettled = errors.New("etcd refuses the change until its members have been connected for five seconds")
 
 // settled turns etcd's refusals into ErrNotSettled.
@@ -30,7 +28,7 @@ func settled(err error) error {
 	return err
 }
 
-// Member is one member as etcd's own list has it.
+// Member is an entry in etcd's member list.
 type Member struct {
 	ID         uint64
 	Name       string // empty until it has started for the first time
@@ -39,20 +37,18 @@ type Member struct {
 	Learner    bool
 }
 
-// Started says whether the member was ever up. One that was added and never
-// started counts for the quorum all the same, unless it is a learner.
+// Started reports whether the member has ever run. One that never started still counts toward quorum, unless it is a learner.
 func (m Member) Started() bool { return m.Name != "" }
 
-// HexID is the id as etcdctl and etcd's log write it.
+// HexID returns the ID as etcdctl and etcd's log print it.
 func (m Member) HexID() string { return fmt.Sprintf("%x", m.ID) }
 
-// Members is the member list, agreed upon by a quorum.
+// Members returns the member list by a linearizable read.
 func (c *Client) Members(ctx context.Context) ([]Member, error) {
 	return c.members(ctx, "list members")
 }
 
-// MembersLocal is the member list as this one member has it: possibly stale,
-// but answered without a quorum.
+// MembersLocal returns this member's own list, which may be stale but needs no quorum.
 func (c *Client) MembersLocal(ctx context.Context) ([]Member, error) {
 	return c.members(ctx, "list members from this member's local view", clientv3.WithSerializable())
 }
@@ -68,9 +64,8 @@ func (c *Client) members(ctx context.Context, doing string, opts ...clientv3.OpO
 	return out, err
 }
 
-// AddLearner adds a member that does not vote, by its peer URL. A member that
-// is there already is returned as it is (see Learner: it may be a voter), so
-// that the call can be repeated. ErrNotSettled right after another change.
+// AddLearner adds a non-voting member by its peer URL. It is idempotent: an existing member is returned unchanged, and may be a
+// voter. Right after another change, it returns ErrNotSettled.
 func (c *Client) AddLearner(ctx context.Context, peerURL string) (m Member, err error) {
 	err = c.call(ctx, "add learner "+peerURL, func(ctx context.Context) error {
 		resp, err := c.Etcd.MemberAddAsLearner(ctx, []string{peerURL})
@@ -96,10 +91,9 @@ func (c *Client) AddLearner(ctx context.Context, peerURL string) (m Member, err 
 	return m, err
 }
 
-// Promote makes a learner a voter; nothing when it is one. ErrNotCaughtUp
-// while it has less than nine tenths of the leader's log: etcd asks for no
-// more, so compare Status.Applied of both for the rest. Best asked of the
-// leader, for another member forwards it and hides what went wrong.
+// Promote makes a learner a voter, and does nothing for a voter. It returns ErrNotCaughtUp while the learner has less than 90% of
+// the leader's log. etcd requires no more, so compare Status.Applied for the rest. Call it on the leader if possible, because
+// other members forward the request and hide the cause of a failure.
 func (c *Client) Promote(ctx context.Context, id uint64) error {
 	return c.call(ctx, fmt.Sprintf("promote member %x", id), func(ctx context.Context) error {
 		_, err := c.Etcd.MemberPromote(ctx, id)
@@ -109,8 +103,7 @@ func (c *Client) Promote(ctx context.Context, id uint64) error {
 		case !errors.Is(err, rpctypes.ErrMemberLearnerNotReady):
 			return settled(err)
 		}
-		// etcd says so of a voter that lags, too (isLearnerReady asks for
-		// progress before it asks what the member is).
+		// etcd also returns this for a lagging voter, because isLearnerReady checks progress before the member's type.
 		list, err := c.Etcd.MemberList(ctx)
 		if err != nil {
 			return err
@@ -124,8 +117,7 @@ func (c *Client) Promote(ctx context.Context, id uint64) error {
 	})
 }
 
-// Remove takes a member out; nothing when it is out. etcd itself refuses what
-// would leave too few started members (--strict-reconfig-check).
+// Remove removes a member, if it exists. etcd refuses if too few started members would remain (--strict-reconfig-check).
 func (c *Client) Remove(ctx context.Context, id uint64) error {
 	return c.call(ctx, fmt.Sprintf("remove member %x", id), func(ctx context.Context) error {
 		_, err := c.Etcd.MemberRemove(ctx, id)
@@ -136,8 +128,7 @@ func (c *Client) Remove(ctx context.Context, id uint64) error {
 	})
 }
 
-// MoveLeader makes another member the leader. Only the leader itself can be
-// asked, so c must be a client of it.
+// MoveLeader transfers leadership to another member. c must be a client of the current leader.
 func (c *Client) MoveLeader(ctx context.Context, to uint64) error {
 	return c.call(ctx, fmt.Sprintf("move leader to %x", to), func(ctx context.Context) error {
 		_, err := c.Etcd.MoveLeader(ctx, to)

@@ -8,22 +8,21 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// Recovery is what a survivor records, from before the first change until all
-// others that answer have joined: all that a second run needs to end at the same
-// place.
+// Recovery is the record that the survivor keeps, from before the first change until all reachable members have rejoined. It has
+// everything that a second run needs to reach the same result.
 type Recovery struct {
 	ID         string   `json:"id"`                 // of the new etcd cluster, in hexadecimal
-	Token      string   `json:"token"`              // as no cluster had before: the id comes of it
-	From       string   `json:"from,omitempty"`     // a snapshot, as it was given; "": the data of the survivor's own member
+	Token      string   `json:"token"`              // unique, because the ID is derived from it
+	From       string   `json:"from,omitempty"`     // the snapshot as given, or "" for the survivor's own data
 	Snapshot   string   `json:"snapshot,omitempty"` // SHA-256 of that
-	Bump       int64    `json:"bump"`               // by how much revisions go up
-	Supersedes []string `json:"supersedes"`         // ids of the clusters that end
-	Outside    []string `json:"outside"`            // addresses from which the new etcd is fenced
+	Bump       int64    `json:"bump"`               // the amount added to revisions
+	Supersedes []string `json:"supersedes"`         // IDs of the clusters that it replaces
+	Outside    []string `json:"outside"`            // addresses that are blocked from the new etcd
 	Host       string   `json:"host"`               // the survivor
-	Signature  []byte   `json:"signature"`          // of the rest, by etcd's CA
+	Signature  []byte   `json:"signature"`          // of the other fields, by the etcd CA
 }
 
-// signed is what the signature is of.
+// signed returns the signed message.
 func (r Recovery) signed() []byte {
 	r.Signature = nil
 	text, err := json.Marshal(r)
@@ -33,7 +32,7 @@ func (r Recovery) signed() []byte {
 	return append([]byte("quorate: recovery of etcd "), text...)
 }
 
-// Sign makes it the record of a host.
+// Sign signs the record for a host.
 func (r Recovery) Sign(ca pki.Signer, host string) (Recovery, error) {
 	r.Host = host
 	var err error
@@ -41,17 +40,16 @@ func (r Recovery) Sign(ca pki.Signer, host string) (Recovery, error) {
 	return r, err
 }
 
-// IsSigned says that etcd's CA, in PEM, has signed it for that host.
+// IsSigned reports whether the etcd CA, in PEM, has signed the record for that host.
 func (r Recovery) IsSigned(ca []byte, host string) bool {
 	return r.Host == host && pki.HasSigned(ca, r.signed(), r.Signature)
 }
 
-// bump is by how much revisions go up in a recovery, above the highest that was
-// known: more than what hosts that are silent can have written beyond it.
+// bump is added to the highest known revision in a recovery. It exceeds anything that unreachable hosts can have written since.
 const bump = 1_000_000_000
 
-// NewRecovery is the choice of a survivor, by the URL of its peers: behind is by how much the data's
-// revision is below the highest that was known.
+// NewRecovery creates the record for a survivor with the given peer URL. behind is how far its revision is below the highest known
+// one.
 func NewRecovery(cluster, peerURL string, behind int64) Recovery {
 	token := cluster + "-" + strings.ToLower(rand.Text())
 	return Recovery{ID: NewClusterID(token, peerURL), Token: token, Bump: bump + max(0, behind)}

@@ -11,9 +11,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// CheckSnapshotFile reads a snapshot on this machine to its end: etcd's
-// checksum, and that what it is of is a whole database. Revision and keys of
-// it only etcdutl can tell, on a host.
+// CheckSnapshotFile verifies a local snapshot: etcd's checksum, and that the database is complete. Its revision and key count
+// require etcdutl, on a host.
 func CheckSnapshotFile(file string) (Snapshot, error) {
 	f, err := os.Open(file)
 	if err != nil {
@@ -33,14 +32,14 @@ func CheckSnapshotFile(file string) (Snapshot, error) {
 	if err := wholeSnapshot(f, s.Size); err != nil {
 		s.Problem = err.Error()
 		if errors.As(err, new(*os.PathError)) {
-			return s, err // not read, so not judged
+			return s, err // a read error says nothing about the snapshot
 		}
 	}
 	s.Checked = true
 	return s, nil
 }
 
-// wholeSnapshot judges n bytes.
+// wholeSnapshot verifies a snapshot of n bytes.
 func wholeSnapshot(f *os.File, n int64) error {
 	if n%512 != sha256.Size {
 		return errors.New("it has no trailing checksum: it is truncated, or is not a snapshot taken from etcd")
@@ -55,8 +54,7 @@ func wholeSnapshot(f *os.File, n int64) error {
 	return wholeDatabase(f.Name(), n-sha256.Size)
 }
 
-// wholeDatabase says what is wrong with a database of n bytes at the beginning
-// of a file. No page is read before it is certain that all of them are there.
+// wholeDatabase verifies a database of n bytes at the start of a file. It reads no page until it knows that all are present.
 func wholeDatabase(file string, n int64) error {
 	db, err := bbolt.Open(file, 0, &bbolt.Options{ReadOnly: true, Timeout: time.Second})
 	if err != nil {

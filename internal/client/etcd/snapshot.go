@@ -17,38 +17,37 @@ import (
 )
 
 const (
-	// KeysSuffix makes a snapshot's name the name of the keys beside it.
+	// KeysSuffix is appended to a snapshot's name for the archive of keys next to it.
 	KeysSuffix = ".keys.tar"
-	// keepSnapshots is how many of our own stay on a host.
+	// keepSnapshots is how many of quorate's own snapshots are kept on a host.
 	keepSnapshots = 10
 )
 
 //go:embed snapshot.sh
 var snapshotText string
 
-// SnapshotScript makes, checks and lists snapshots on a host. Its arguments are
-// a verb and the verb's own.
+// SnapshotScript saves, verifies and lists snapshots on a host. It takes a verb and that verb's arguments.
 func SnapshotScript(at layout.Layout) string {
 	return at.Script(service.Where(at) + snapshotText)
 }
 
-// Snapshot is a snapshot of etcd as a file on a host.
+// Snapshot is an etcd snapshot file on a host.
 type Snapshot struct {
 	Host     string    `json:"host,omitempty"`
 	Path     string    `json:"path"`
 	Size     int64     `json:"sizeBytes"`
 	Time     time.Time `json:"time"`
-	WithKeys bool      `json:"withKeys"` // the keys that its data needs lie beside it
-	Checked  bool      `json:"checked"`  // it was read to its end
+	WithKeys bool      `json:"withKeys"` // the keys that its data needs are stored next to it
+	Checked  bool      `json:"checked"`  // it was verified
 	Problem  string    `json:"problem,omitempty"`
-	// By etcdutl, when Checked and without Problem:
+	// From etcdutl, if Checked and without a Problem:
 	Hash     uint32 `json:"hash,omitempty"` // of all keys and values
 	Revision int64  `json:"revision,omitempty"`
 	Keys     int    `json:"keys,omitempty"`
 	Version  string `json:"version,omitempty"` // of the storage: 3.6.0
 }
 
-// String is what is known of its content, in a few words.
+// String summarizes what is known of the contents.
 func (s Snapshot) String() string {
 	switch {
 	case s.Problem != "":
@@ -61,9 +60,8 @@ func (s Snapshot) String() string {
 	return fmt.Sprintf("%.1f MiB, revision %d, %d keys, hash %08x", float64(s.Size)/(1<<20), s.Revision, s.Keys, s.Hash)
 }
 
-// SaveSnapshot saves the data of the member on a host in its folder of snapshots,
-// and reads it back: its checksum and the database inside. Of our own older
-// ones ten stay. It fails before etcd's own disk is full.
+// SaveSnapshot saves a member's data in its host's snapshot directory, and verifies the checksum and the database. It keeps ten of
+// quorate's older snapshots, and fails rather than fill etcd's disk.
 func SaveSnapshot(ctx context.Context, h host.Host, at layout.Layout) (Snapshot, error) {
 	const doing = "save an etcd snapshot"
 	all, err := snapshots(ctx, h, at, doing, "snapshot", "save", at.Own.Snapshots, strconv.Itoa(keepSnapshots),
@@ -77,15 +75,14 @@ func SaveSnapshot(ctx context.Context, h host.Host, at layout.Layout) (Snapshot,
 	return all[0], nil
 }
 
-// CanSave says why no snapshot can be saved on a host: others may have installed etcd
-// without its tools.
+// CanSave returns an error if a host cannot save snapshots, because an adopted etcd may have been installed without its tools.
 func CanSave(ctx context.Context, h host.Host, at layout.Layout) error {
 	_, err := snapshots(ctx, h, at, "check whether an etcd snapshot can be saved", "", "able")
 	return err
 }
 
-// CheckSnapshot reads a snapshot on a host: its checksum, then the database by
-// etcdutl. That it is broken or missing is its Problem, not an error.
+// CheckSnapshot verifies a snapshot on a host: its checksum, then the database with etcdutl. A broken or missing snapshot is
+// reported in Problem, not as an error.
 func CheckSnapshot(ctx context.Context, h host.Host, at layout.Layout, file string) (Snapshot, error) {
 	all, err := snapshots(ctx, h, at, "check "+file, "", "check", file)
 	if err != nil {
@@ -105,13 +102,12 @@ func SnapshotSum(ctx context.Context, h host.Host, file string) (string, error) 
 	return sum, err
 }
 
-// Snapshots are those in a host's folder of snapshots, oldest name first. With read
-// each is checked, which reads all of it.
+// Snapshots lists a host's snapshot directory, oldest name first. With read, it verifies each snapshot, which reads all of it.
 func Snapshots(ctx context.Context, h host.Host, at layout.Layout, read bool) ([]Snapshot, error) {
 	return SnapshotsIn(ctx, h, at, at.Own.Snapshots, read)
 }
 
-// SnapshotsIn are those of another folder.
+// SnapshotsIn is Snapshots for another directory.
 func SnapshotsIn(ctx context.Context, h host.Host, at layout.Layout, dir string, read bool) ([]Snapshot, error) {
 	yes := "no"
 	if read {
@@ -120,7 +116,7 @@ func SnapshotsIn(ctx context.Context, h host.Host, at layout.Layout, dir string,
 	return snapshots(ctx, h, at, "list etcd snapshots", "", "list", dir, yes)
 }
 
-// snapshots runs a verb of the script. Under a unit it outlives the connection.
+// snapshots runs a verb of the script. With a unit, it survives the loss of the connection.
 func snapshots(ctx context.Context, h host.Host, at layout.Layout, doing, unit, verb string, args ...string) ([]Snapshot, error) {
 	script := host.Script{What: doing, Text: SnapshotScript(at), Args: append([]string{verb}, args...), Unit: unit}
 	switch {
@@ -146,7 +142,7 @@ func snapshots(ctx context.Context, h host.Host, at layout.Layout, doing, unit, 
 	return all, nil
 }
 
-// ParseSnapshots reads what the script tells.
+// ParseSnapshots parses the script's output.
 func ParseSnapshots(out string) ([]Snapshot, error) {
 	lines := strings.Split(strings.TrimRight(out, "\n"), "\n")
 	if out == "" {

@@ -9,11 +9,9 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// RecordSuperseded is a shell script that adds the lines in its arguments to the
-// list of superseded clusters at a path: after a recovery or a restore the data
-// goes on under a new cluster id, and whoever comes back with data of one of
-// these is a member no more. A line takes the place of one for the same cluster.
-// A power cut leaves the old list or the new one.
+// RecordSuperseded returns a shell script that atomically adds its arguments to the list of superseded clusters at a path,
+// replacing any line for the same cluster. After a recovery or restore, the data has a new cluster ID, and a host that returns
+// with data from a listed cluster is no longer a member.
 func RecordSuperseded(path string) string {
 	return `if [ $# -gt 0 ]; then
 	superseded=` + path + `; mkdir -p "${superseded%/*}"
@@ -30,18 +28,18 @@ fi
 `
 }
 
-// Superseded is what a host knows of an etcd cluster that has ended.
+// Superseded is a host's record of an etcd cluster that was replaced.
 type Superseded struct {
-	ID   string // of the cluster that has ended, in hexadecimal
-	Line string // as it is recorded: both ids, when, and a signature by etcd's CA
+	ID   string // of the replaced cluster, in hexadecimal
+	Line string // as stored: both IDs, the time, and a signature by the etcd CA
 }
 
-// superseded is what is signed.
+// superseded returns the signed message.
 func superseded(old, by, at string) []byte {
 	return fmt.Appendf(nil, "quorate: etcd cluster %s is superseded by %s at %s\n", old, by, at)
 }
 
-// SignSuperseded records that a cluster has ended, and which one goes on.
+// SignSuperseded creates the record that one cluster has replaced another.
 func SignSuperseded(ca pki.Signer, old, by string, at time.Time) (Superseded, error) {
 	when := at.UTC().Format(time.RFC3339)
 	signature, err := ca.Sign(superseded(old, by, when))
@@ -51,8 +49,8 @@ func SignSuperseded(ca pki.Signer, old, by string, at time.Time) (Superseded, er
 	return Superseded{old, strings.Join([]string{old, by, when, base64.StdEncoding.EncodeToString(signature)}, " ")}, nil
 }
 
-// ReadSuperseded reads a line of the list. False: etcd's CA, in PEM, has not
-// signed it, so that it counts for nothing.
+// ReadSuperseded parses a line of the list. It returns false, and the line must be ignored, unless the etcd CA (in PEM) has signed
+// it.
 func ReadSuperseded(line string, ca []byte) (Superseded, bool) {
 	w := strings.Fields(line)
 	if len(w) != 4 {
@@ -65,5 +63,5 @@ func ReadSuperseded(line string, ca []byte) (Superseded, bool) {
 	return Superseded{w[0], strings.Join(w, " ")}, true
 }
 
-// HexCluster is a cluster's id as etcd's own tools write it.
+// HexCluster formats a cluster ID as etcd's tools do.
 func HexCluster(id uint64) string { return fmt.Sprintf("%x", id) }

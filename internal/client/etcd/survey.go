@@ -20,20 +20,20 @@ import (
 //go:embed survey.sh
 var surveyScript string
 
-// DiskData is what of etcd's data lies on a host's disk.
+// DiskData describes the etcd data on a host's disk.
 type DiskData struct {
 	There    bool
-	Running  string // the state of etcd when it is not stopped: systemd's word, or "static pod"
-	Cluster  string // id of the cluster it belongs to
-	Revision int64  // of the database; 0: not known. A member that does not run may have more in its log.
-	Position        // of its log; zero: not known
+	Running  string // unless etcd is stopped: its systemd state, or "static pod"
+	Cluster  string // the ID of its cluster
+	Revision int64  // of the database, or 0 if unknown; a stopped member may have more in its WAL
+	Position        // of its WAL; zero if unknown
 	Bytes    int64
-	Problem  string // why the database or the log cannot be read
-	log      string // the last file of the log
+	Problem  string // why the database or the WAL cannot be read
+	log      string // the last WAL file
 }
 
-// SurveyDisk says what data there is on a host. It changes nothing. The last file of the
-// log is brought here and read: 64 MiB at most, most of it zeros or text.
+// SurveyDisk describes the data on a host, without changing anything. It downloads and parses the last WAL file: at most 64 MiB,
+// mostly zeros or text.
 func SurveyDisk(ctx context.Context, h host.Host, at layout.Layout) (DiskData, error) {
 	wrap := func(err error) error { return host.Errorf(h.Name(), "inspect etcd's data: %w", err) }
 	said, err := host.Output(ctx, h, host.Script{What: "survey etcd's data", Text: service.Script(at, service.Where(at)+surveyScript)})
@@ -47,7 +47,7 @@ func SurveyDisk(ctx context.Context, h host.Host, at layout.Layout) (DiskData, e
 	if d.log == "" {
 		return d, nil
 	}
-	// Not the file itself: etcd writes to it.
+	// Use a copy, because etcd writes to the file.
 	answer, err := host.Query(ctx, h, host.Script{What: "read etcd's log", Text: `frame log; cat -- "$1" | gzip -1 || exit; frame_end`,
 		Args: []string{d.log}})
 	if err != nil {
@@ -61,7 +61,7 @@ func SurveyDisk(ctx context.Context, h host.Host, at layout.Layout) (DiskData, e
 	return d.withLog(log), nil
 }
 
-// withLog adds what the last file of the log says.
+// withLog adds the information from the last WAL file.
 func (d DiskData) withLog(log []byte) DiskData {
 	_, cluster, err := Identity(bytes.NewReader(log))
 	if err == nil {
@@ -86,8 +86,7 @@ func gunzip(b []byte) ([]byte, error) {
 	return out, err
 }
 
-// maxLog bounds a file of the log: etcd begins a new one at 64 MB, and a record
-// may go beyond that.
+// maxLog limits the size of a WAL file. etcd starts a new one at 64 MB, and the last record may exceed that.
 const maxLog = 128 << 20
 
 func parseSurvey(out string) (d DiskData, err error) {

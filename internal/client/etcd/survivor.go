@@ -6,32 +6,31 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// Candidate is a host with whose data etcd might go on.
+// Candidate is a host from whose data etcd could be recovered.
 type Candidate struct {
 	Host model.HostID
 	Data DiskData
-	// Unseen says that it did not answer, so that Data says nothing.
+	// Unseen means that the host did not respond, so Data is empty.
 	Unseen bool
-	// Unusable says that it answers and cannot be the survivor.
+	// Unusable means that it responded, but cannot be the survivor.
 	Unusable bool
-	// Superseded says that its data is of a cluster that an earlier recovery has superseded.
+	// Superseded means that its data is from a cluster that an earlier recovery replaced.
 	Superseded bool
-	// Recorded says that an earlier run has chosen it and was cut short.
+	// Recorded means that an earlier, interrupted run chose it.
 	Recorded bool
 }
 
-// Survivor is the host with whose data etcd goes on.
+// Survivor is the host from whose data etcd is recovered.
 type Survivor struct {
-	Host model.HostID // "": there is none
-	// MayHoldMore are the hosts that were not seen, or not read whole: what they
-	// acknowledged beyond the survivor's data is lost with them.
+	Host model.HostID // "" if there is none
+	// MayHoldMore are the hosts that could not be queried or fully read. Any writes that they acknowledged beyond the survivor's
+	// data are lost.
 	MayHoldMore []model.HostID
 }
 
-// ChooseSurvivor finds the host from whose disk most comes back. What an earlier
-// run has recorded stands. Otherwise data that was not superseded comes first,
-// then data that can be read whole, then the further position of the log; the
-// revision and the name decide between equals, so that all runs choose alike.
+// ChooseSurvivor picks the host with the most recoverable data. An earlier run's recorded choice takes precedence. Otherwise it
+// prefers data that is not superseded, then data that is fully readable, then the later WAL position. Revision and name break
+// ties, so every run makes the same choice.
 func ChooseSurvivor(all []Candidate) (s Survivor) {
 	best := Candidate{}
 	for _, c := range all {
@@ -48,7 +47,7 @@ func ChooseSurvivor(all []Candidate) (s Survivor) {
 	return s
 }
 
-// better says that a is to be chosen rather than b.
+// better reports whether a is preferred to b.
 func better(a, b Candidate) bool {
 	whole := func(c Candidate) bool { return c.Data.Problem == "" }
 	switch {

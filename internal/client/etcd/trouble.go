@@ -12,17 +12,15 @@ import (
 	"google.golang.org/grpc/credentials"
 )
 
-// trouble is why the connection last failed; nil once an answer was read. gRPC retries
-// in silence and ends in "context deadline exceeded", which helps nobody who
-// has a wrong certificate.
+// trouble is the connection's last failure, or nil once a response has been read. gRPC retries silently and then reports "context
+// deadline exceeded", which would hide a wrong certificate.
 type trouble struct {
 	mu  sync.Mutex
 	err error
 }
 
-// note keeps how a dial, a handshake or a first read ended. A connection that
-// was merely cut tells less than what came before it; what gRPC closed or
-// cancelled itself tells nothing.
+// note records the result of a dial, handshake or first read. A mere disconnect is less informative than an earlier error, and
+// errors from gRPC's own close or cancellation are ignored.
 func (t *trouble) note(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -40,7 +38,7 @@ func (t *trouble) cause() error {
 	return t.err
 }
 
-// recording are TLS credentials that note how handshakes end.
+// recording wraps TLS credentials to record the results of handshakes.
 type recording struct {
 	credentials.TransportCredentials
 	trouble *trouble
@@ -59,8 +57,8 @@ func (r recording) Clone() credentials.TransportCredentials {
 	return recording{r.TransportCredentials.Clone(), r.trouble}
 }
 
-// firstRead notes how the first read ends: in TLS 1.3 the server refuses a
-// client's certificate only after the client thinks that all is well.
+// firstRead records the result of the first read, because in TLS 1.3 the server rejects a client certificate only after the client
+// has completed the handshake.
 type firstRead struct {
 	net.Conn
 	trouble *trouble
@@ -73,7 +71,7 @@ func (f *firstRead) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write: when it fails before anything was read, the server may have said why.
+// Write checks for the server's reason if it fails before anything was read.
 func (f *firstRead) Write(b []byte) (int, error) {
 	n, err := f.Conn.Write(b)
 	if err != nil {

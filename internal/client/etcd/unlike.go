@@ -8,8 +8,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// KeysWithoutPrefix reads all values below a folder. It gives the names there of those that do not begin
-// with a prefix, and how many it has read.
+// KeysWithoutPrefix reads all values under a key prefix. It returns the relative names of those whose value does not start with
+// prefix, and the number read.
 func (c *Client) KeysWithoutPrefix(ctx context.Context, folder, prefix string) (names []string, all int, err error) {
 	for from := folder; ; {
 		one, cancel := context.WithTimeout(ctx, 2*time.Minute)

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Kinds of a log's records (etcd: server/storage/wal/wal.go).
+// WAL record types (etcd: server/storage/wal/wal.go).
 const (
 	walMetadata = 1
 	walEntry    = 2
@@ -18,17 +18,16 @@ const (
 	walCRC      = 4
 )
 
-// Position is how far a member's log on its disk goes. Term and Index are of the
-// last entry that the member knew to be committed: what lies behind it,
-// --force-new-cluster discards (etcd: bootstrappedWAL.CommitedEntries).
+// Position is the end of a member's WAL. Term and Index identify the last entry that the member knew to be committed;
+// --force-new-cluster discards later ones (etcd: bootstrappedWAL.CommitedEntries).
 type Position struct {
 	Term  uint64
 	Index uint64
 	Last  uint64 // index of the last entry, committed or not
 }
 
-// Before says that less comes back from p than from o: by the raft term of the
-// last committed entry, then its index, then what was written behind it.
+// Before reports whether less can be recovered from p than from o. It compares the Raft term of the last committed entry, then its
+// index, then the uncommitted entries.
 func (p Position) Before(o Position) bool {
 	return cmp.Or(cmp.Compare(p.Term, o.Term), cmp.Compare(p.Index, o.Index), cmp.Compare(p.Last, o.Last)) < 0
 }
@@ -40,7 +39,7 @@ var (
 	castagnoli  = crc32.MakeTable(crc32.Castagnoli)
 )
 
-// maxRecord bounds a record: more than etcd takes in one request.
+// maxRecord limits the size of a record. It exceeds etcd's largest request.
 const maxRecord = 64 << 20
 
 // walRecord is one record (walpb.Record).
@@ -50,8 +49,7 @@ type walRecord struct {
 	data []byte
 }
 
-// nextRecord reads a record. io.EOF is the end of the log: of the file, or of
-// what was written into it.
+// nextRecord reads a record. It returns io.EOF at the end of the file, or of its written part.
 func nextRecord(r io.Reader) (rec walRecord, err error) {
 	var head [8]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -86,9 +84,8 @@ func nextRecord(r io.Reader) (rec walRecord, err error) {
 	return rec, err
 }
 
-// ReadPosition reads a file of a member's log, the last one: each begins with
-// the state that was known when it was begun. A torn end, as a power cut leaves
-// it, is no error; a log that holds no state is.
+// ReadPosition parses a member's last WAL file; each file starts with the state at its creation. A torn tail, as after a power
+// failure, is not an error, but a WAL without any state is.
 func ReadPosition(r io.Reader) (Position, error) {
 	var p Position
 	var commit, term, first, sum uint64
@@ -117,7 +114,7 @@ func ReadPosition(r io.Reader) (Position, error) {
 			if len(terms) == 0 || n[3] < first {
 				first, terms = n[3], nil
 			}
-			// One with the index of an earlier one replaces that and all behind it.
+			// An entry with an earlier index replaces that entry and all later ones.
 			terms = append(terms[:min(n[3]-first, uint64(len(terms)))], n[2])
 		}
 	}
@@ -126,8 +123,7 @@ func ReadPosition(r io.Reader) (Position, error) {
 	}
 	p = Position{Term: term, Index: commit, Last: commit}
 	if len(terms) > 0 {
-		// The entry itself may lie in the file before: within one cluster the
-		// index alone gives the same order then.
+		// The entry may be in the previous file. Within one cluster, the index alone then gives the same order.
 		p.Term = terms[0]
 		if commit >= first {
 			p.Term = terms[min(commit-first, uint64(len(terms))-1)]
@@ -137,10 +133,8 @@ func ReadPosition(r io.Reader) (Position, error) {
 	return p, nil
 }
 
-// Identity reads off the beginning of any file of a member's log to which
-// cluster the data belongs, and as which member: what a member that does not
-// run cannot be asked. Each file begins with a checksum record and one of
-// metadata (etcd: server/storage/wal/wal.go, saveCrc and cut; walpb.Record,
+// Identity reads the cluster and member IDs from the start of any WAL file, which works for a stopped member. Each file starts
+// with a checksum record and a metadata record (etcd: server/storage/wal/wal.go, saveCrc and cut; walpb.Record,
 // etcdserverpb.Metadata).
 func Identity(r io.Reader) (member, cluster uint64, err error) {
 	for range 2 {
@@ -160,7 +154,7 @@ func Identity(r io.Reader) (member, cluster uint64, err error) {
 	return 0, 0, errNoLog
 }
 
-// numbers are the fields 1 to 3 of a message that are numbers.
+// numbers returns the varint fields 1 to 3 of a message.
 func numbers(b []byte) (n [4]uint64, err error) {
 	err = fields(b, func(number protowire.Number, v uint64, data []byte) {
 		if data == nil && number < 4 {
@@ -170,7 +164,7 @@ func numbers(b []byte) (n [4]uint64, err error) {
 	return n, err
 }
 
-// fields walks over a protobuf message of numbers and bytes.
+// fields iterates over the varint and length-delimited fields of a protobuf message.
 func fields(b []byte, each func(number protowire.Number, v uint64, data []byte)) error {
 	for len(b) > 0 {
 		number, kind, n := protowire.ConsumeTag(b)

@@ -6,8 +6,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// NoteAddon writes one addon's digest. Each addon has a field manager of its
-// own, so that two noted at once do not take each other's entry away.
+// NoteAddon records one addon's digest. Each addon has its own field manager, so that concurrent writes do not remove each other's
+// entries.
 func (c *Client) NoteAddon(ctx context.Context, name, digest string) error {
 	return c.applyAs(ctx, addonsPath, fieldManager+"-"+name, map[string]string{name: digest})
 }
@@ -30,5 +30,5 @@ func (c *Client) ForgetAddon(ctx context.Context, name string) error {
 	return c.MergeInto(ctx, addonsPath, map[string]any{"data": map[string]any{name: nil}})
 }
 
-// CA is the certificate authority, as PEM, by which the server was verified.
+// CA returns the CA certificate, as PEM, with which the server was verified.
 func (c *Client) CA() []byte { return c.ca }

@@ -20,14 +20,13 @@ import (
 const (
 	fieldManager = "quorate"
 
-	// The digests of all addons lie in one ConfigMap, the applied file in another.
+	// One ConfigMap holds the digests of all addons, and another the applied file.
 	addonsPath  = "/api/v1/namespaces/kube-system/configmaps/quorate-addons"
 	clusterPath = "/api/v1/namespaces/kube-system/configmaps/quorate-cluster"
 	clusterKey  = "cluster.yaml"
 )
 
-// AddonDigests are the digests of the addons as last applied, by name; none
-// before the first time. What people changed since is not seen.
+// AddonDigests returns the addons' digests as last applied, by name. They do not reflect later manual changes.
 func (c *Client) AddonDigests(ctx context.Context) (map[string]string, error) {
 	m, err := c.configMap(ctx, addonsPath)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -36,7 +35,7 @@ func (c *Client) AddonDigests(ctx context.Context) (map[string]string, error) {
 	return m, err
 }
 
-// PutCluster keeps the applied file in the cluster. It must hold no secret.
+// PutCluster stores the applied file in the cluster. It must not contain secrets.
 func (c *Client) PutCluster(ctx context.Context, file []byte) error {
 	return c.putConfigMap(ctx, clusterPath, map[string]string{clusterKey: string(file)})
 }
@@ -49,7 +48,7 @@ func (c *Client) configMap(ctx context.Context, path string) (map[string]string,
 	return m.Data, nil
 }
 
-// configMapBody is one of kube-system by its path, to be applied.
+// configMapBody builds the apply body for a ConfigMap in kube-system, from its path.
 func configMapBody(at string, data map[string]string) ([]byte, error) {
 	return ApplyBody(&corev1.ConfigMap{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},
@@ -66,7 +65,7 @@ func (c *Client) putConfigMap(ctx context.Context, path string, data map[string]
 	return c.patch(ctx, path, types.ApplyPatchType, body)
 }
 
-// Apply brings objects into the cluster by server-side apply, in their order.
+// Apply applies objects in order, with server-side apply.
 func (c *Client) Apply(ctx context.Context, objects []runtime.Object) error {
 	for _, o := range objects {
 		path, err := c.path(ctx, o)
@@ -84,7 +83,7 @@ func (c *Client) Apply(ctx context.Context, objects []runtime.Object) error {
 	return nil
 }
 
-// Delete takes objects out of the cluster, last first; absent ones are fine.
+// Delete deletes objects in reverse order, and ignores those that do not exist.
 func (c *Client) Delete(ctx context.Context, objects []runtime.Object) error {
 	for _, o := range slices.Backward(objects) {
 		path, err := c.path(ctx, o)
@@ -98,7 +97,7 @@ func (c *Client) Delete(ctx context.Context, objects []runtime.Object) error {
 	return nil
 }
 
-// ApplyBody is an object without what we do not decide: an empty status.
+// ApplyBody encodes an object without its empty status, which quorate does not own.
 func ApplyBody(o runtime.Object) ([]byte, error) {
 	m, err := runtime.DefaultUnstructuredConverter.ToUnstructured(o)
 	if err != nil {
@@ -108,12 +107,11 @@ func ApplyBody(o runtime.Object) ([]byte, error) {
 	return json.Marshal(m)
 }
 
-// resources are the kinds of one group and version: their resource's name, and
-// whether it lives in a namespace.
+// resources maps the kinds of one group version to their resource name and scope.
 type resources map[string]metav1.APIResource
 
-// path is where an object lives. The server is asked once for each group and
-// version, so that kinds of a user's own manifest are known as well.
+// path returns an object's URL path. It uses discovery, once per group version, so that it also knows the kinds in a user's
+// manifest.
 func (c *Client) path(ctx context.Context, o runtime.Object) (string, error) {
 	m, err := runtime.DefaultUnstructuredConverter.ToUnstructured(o)
 	if err != nil {
@@ -132,7 +130,7 @@ func (c *Client) path(ctx context.Context, o runtime.Object) (string, error) {
 		}
 		kinds = resources{}
 		for _, r := range list.APIResources {
-			if _, sub := kinds[r.Kind]; !sub { // subresources follow, with kinds of their own or the same
+			if _, sub := kinds[r.Kind]; !sub { // subresources come later, and may have the same kind
 				kinds[r.Kind] = r
 			}
 		}
@@ -140,7 +138,7 @@ func (c *Client) path(ctx context.Context, o runtime.Object) (string, error) {
 	}
 	r, ok := kinds[u.GetKind()]
 	if !ok {
-		delete(c.resources, root) // it may come with a custom resource definition
+		delete(c.resources, root) // a CustomResourceDefinition may add it
 		return "", c.failed("find kind "+u.GetKind(), fmt.Errorf("%s has no such kind (yet); apply again", root))
 	}
 	if !r.Namespaced {

@@ -23,27 +23,26 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// callTimeout bounds one call to an API server, all its retries included.
+// callTimeout limits one call to an API server, including its retries.
 const callTimeout = 30 * time.Second
 
-// Credentials are how we show ourselves to an API server and know it; all PEM.
+// Credentials authenticate the client and verify the server. All are PEM.
 type Credentials struct {
 	CA, Cert, Key []byte
-	EvenIfExpired bool // the server's certificate may have
+	EvenIfExpired bool // accept an expired server certificate
 }
 
-// Client speaks to one API server through a host. Every error names both.
+// Client is connected to one API server through a host. Every error names both.
 type Client struct {
 	host, addr string
 	ca         []byte
 	Rest       *rest.RESTClient
 	transport  *http.Transport
-	resources  map[string]resources // by group and version, once asked
+	resources  map[string]resources // discovery cache, by group version
 }
 
-// Connect makes a client of the API server at addr as seen from h, such as
-// 127.0.0.1:6443 on a control plane. serverName is what its certificate must
-// be for; "" means addr's own host. Nothing is sent yet.
+// Connect returns a client for the API server at addr as seen from h, such as 127.0.0.1:6443 on a control plane node. serverName
+// is the name to verify in its certificate; "" means addr's host. It sends nothing yet.
 func Connect(h host.Dialer, addr, serverName string, c Credentials) (*Client, error) {
 	fail := func(err error) (*Client, error) {
 		return nil, fmt.Errorf("%s: connect to the API server at %s: %w", h.Name(), addr, err)
@@ -61,15 +60,14 @@ func Connect(h host.Dialer, addr, serverName string, c Credentials) (*Client, er
 			return fail(err)
 		}
 	}
-	// A transport of our own instead of rest.Config's: that one is cached for
-	// the life of the process, and with it the host's connection.
+	// rest.Config's transport is cached for the life of the process, which would keep the host's connection open.
 	tr := &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return h.Dial(ctx, "tcp", addr) },
 		TLSClientConfig: &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}, ServerName: serverName,
 			MinVersion: tls.VersionTLS12},
 		TLSHandshakeTimeout: 10 * time.Second,
 		ForceAttemptHTTP2:   true,
-		// A server that died silently is noticed by a ping.
+		// Pings detect a server that fails without closing the connection.
 		HTTP2: &http.HTTP2Config{SendPingTimeout: 10 * time.Second, PingTimeout: 5 * time.Second},
 	}
 	if c.EvenIfExpired {
@@ -92,7 +90,7 @@ func restClient(url string, tr http.RoundTripper) (*rest.RESTClient, error) {
 	return rest.UnversionedRESTClientForConfigAndClient(&rest.Config{
 		Host:          url,
 		UserAgent:     "quorate",
-		QPS:           -1, // no limit of ours: the server has one
+		QPS:           -1, // the server does the rate limiting
 		ContentConfig: rest.ContentConfig{NegotiatedSerializer: serializer.NewCodecFactory(scheme).WithoutConversion()},
 	}, &http.Client{Transport: tr})
 }
@@ -100,8 +98,7 @@ func restClient(url string, tr http.RoundTripper) (*rest.RESTClient, error) {
 // Close ends the client's connections; the host stays open.
 func (c *Client) Close() { c.transport.CloseIdleConnections() }
 
-// Deployment tells how many replicas of a Deployment are ready, and how many
-// there should be; fs.ErrNotExist when there is none.
+// Deployment returns a Deployment's ready and desired replicas, or fs.ErrNotExist.
 func (c *Client) Deployment(ctx context.Context, namespace, name string) (ready, want int, err error) {
 	var d appsv1.Deployment
 	if err := c.get(ctx, "/apis/apps/v1/namespaces/"+namespace+"/deployments/"+name, &d); err != nil {
@@ -112,7 +109,7 @@ func (c *Client) Deployment(ctx context.Context, namespace, name string) (ready,
 		want = int(*d.Spec.Replicas)
 	}
 	if d.Status.ObservedGeneration < d.Generation {
-		return 0, want, nil // the controller has not seen the newest yet
+		return 0, want, nil // the controller has not seen the latest generation
 	}
 	return int(d.Status.ReadyReplicas), want, nil
 }
@@ -123,7 +120,7 @@ func (c *Client) get(ctx context.Context, path string, into runtime.Object) erro
 	return c.failed("read "+path, hedged(ctx, func(ctx context.Context) rest.Result { return c.Rest.Get().AbsPath(path).Do(ctx) }).Into(into))
 }
 
-// Raw is the answer to a GET of a path, as the API server gives it.
+// Raw returns the response body of a GET.
 func (c *Client) Raw(ctx context.Context, path string, params map[string]string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -145,7 +142,7 @@ func (c *Client) patch(ctx context.Context, path string, kind types.PatchType, b
 	return c.failed("write "+path, r.Do(ctx).Error())
 }
 
-// remove deletes an object; that it is not there is fine.
+// remove deletes an object, if it exists.
 func (c *Client) remove(ctx context.Context, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -156,8 +153,7 @@ func (c *Client) remove(ctx context.Context, path string) error {
 	return c.failed("delete "+path, err)
 }
 
-// failed gives an error its place. An object that the server says it does not
-// have is also fs.ErrNotExist; a server that did not answer never is.
+// failed adds the host and server to an error. A NotFound response is also fs.ErrNotExist; an unresponsive server never is.
 func (c *Client) failed(what string, err error) error {
 	if err == nil {
 		return nil

@@ -9,28 +9,27 @@ import (
 	"slices"
 )
 
-// departedKey stands beside the applied file: the hosts that left it and have
-// not been seen clean.
+// departedKey is stored next to the applied file. It lists the removed hosts that are not yet verified as cleaned up.
 const departedKey = "departed.json"
 
-// Departed is a host that left the file.
+// Departed is a host that was removed from the file.
 type Departed struct {
 	Name    string `json:"name"`
 	Address string `json:"address"` // for SSH
-	// Roles are those that it had in the file; none: not known.
+	// Roles are its former roles; empty if unknown.
 	Roles []string `json:"roles,omitempty"`
-	// Found says that others have set it up.
+	// Found means that it was adopted.
 	Found bool `json:"found,omitempty"`
 }
 
-// Departed are the hosts that left the file and have not been seen clean.
+// Departed returns the removed hosts that are not yet verified as cleaned up.
 func (c *Client) Departed(ctx context.Context) ([]Departed, error) {
 	_, left, err := c.Kept(ctx)
 	return left, err
 }
 
-// Kept is what the cluster keeps about itself: the applied file, and the hosts
-// that left it and have not been seen clean. Both are empty before the first apply.
+// Kept returns the state that is stored in the cluster: the applied file, and the removed hosts that are not yet verified as
+// cleaned up. Both are empty before the first apply.
 func (c *Client) Kept(ctx context.Context) (file []byte, left []Departed, err error) {
 	m, err := c.configMap(ctx, clusterPath)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -47,8 +46,7 @@ func (c *Client) Kept(ctx context.Context) (file []byte, left []Departed, err er
 	return []byte(m[clusterKey]), left, nil
 }
 
-// DropDeparted forgets one of the hosts that left; that it is not among them is
-// fine. One caller at a time: the list is written as a whole.
+// DropDeparted forgets a removed host, if it is listed. It rewrites the whole list, so it must not be called concurrently.
 func (c *Client) DropDeparted(ctx context.Context, name string) error {
 	list, err := c.Departed(ctx)
 	if err != nil {
@@ -58,8 +56,7 @@ func (c *Client) DropDeparted(ctx context.Context, name string) error {
 	return c.PutDeparted(ctx, rest)
 }
 
-// PutDeparted notes the hosts that left. It has a field manager of its own, so
-// that the file and the list are written apart.
+// PutDeparted stores the removed hosts. It has its own field manager, so that the file and the list are written independently.
 func (c *Client) PutDeparted(ctx context.Context, of []Departed) error {
 	if of == nil {
 		of = []Departed{}

@@ -24,14 +24,14 @@ const (
 	corefilePath = "/api/v1/namespaces/kube-system/configmaps/coredns"
 )
 
-// FoundDNS is a CoreDNS that others have deployed.
+// FoundDNS is an adopted CoreDNS.
 type FoundDNS struct {
-	Image    string // "": there is none
+	Image    string // "" if there is none
 	Corefile string
-	Rolling  bool // pods of before are left
+	Rolling  bool // old pods remain
 }
 
-// ReadDNS reads it by a function that gets one object.
+// ReadDNS reads the CoreDNS deployment with a function that gets one object.
 func ReadDNS(get func(path string, into runtime.Object) error) (is FoundDNS, err error) {
 	var d appsv1.Deployment
 	var m corev1.ConfigMap
@@ -55,13 +55,13 @@ func (c *Client) FoundDNS(ctx context.Context) (FoundDNS, error) {
 
 func dnsVersion(image string) string { return strings.TrimPrefix(service.ImageVersion(image), "v") }
 
-// Behind says that an image is of a newer version.
+// Behind reports whether the given image is a newer version.
 func (d FoundDNS) Behind(image string) bool {
 	return d.Image != "" && release.Compare(dnsVersion(d.Image), dnsVersion(image)) < 0
 }
 
-// CorefileFor is its Corefile as a newer image takes it, or why it cannot be given that image. The
-// text stays as it was written unless something in it is gone.
+// CorefileFor migrates the Corefile for a newer image, or returns why that is impossible. The text is unchanged unless it uses
+// something that was removed.
 func (d FoundDNS) CorefileFor(image string) (string, error) {
 	is, _ := service.SplitImage(d.Image)
 	if ours, _ := service.SplitImage(image); !service.SameRepository(is, ours) {
@@ -82,7 +82,7 @@ func (d FoundDNS) CorefileFor(image string) (string, error) {
 	return migration.Migrate(from, to, d.Corefile, false)
 }
 
-// UpgradeDNS gives it a newer image. A Corefile that has to change is kept beside the new one.
+// UpgradeDNS sets a newer image. If the Corefile has to change, the old one is kept next to it.
 func (c *Client) UpgradeDNS(ctx context.Context, is FoundDNS, image string) error {
 	text, err := is.CorefileFor(image)
 	if err == nil && text != is.Corefile {

@@ -7,14 +7,11 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// patience is how long an answer to a read is waited for before it is asked for
-// once more; each time twice as long. An API server that asks all etcd members
-// in turn hangs with every third request when the host of one falls silent, and
-// answers the next.
+// patience is how long to wait for a read before sending it again; it doubles each time. When an etcd host is unreachable, an API
+// server that uses all three members in turn hangs on every third request, but serves the next.
 const patience = 500 * time.Millisecond
 
-// hedged sends a read until one of those sent is answered, which is the result.
-// The others are given up.
+// hedged repeats a read until any attempt gets a response, and cancels the others.
 func hedged(ctx context.Context, send func(context.Context) rest.Result) rest.Result {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -31,7 +28,7 @@ func hedged(ctx context.Context, send func(context.Context) rest.Result) rest.Re
 		case r := <-answered:
 			return r
 		case <-time.After(wait):
-		case <-ctx.Done(): // the requests end with it, and say so
+		case <-ctx.Done(): // this cancels the requests, which then report it
 			return <-answered
 		}
 	}

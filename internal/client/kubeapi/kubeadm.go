@@ -12,8 +12,7 @@ const (
 	kubeadmKey  = "ClusterConfiguration"
 )
 
-// KubeadmConfiguration is what kubeadm keeps in the cluster; fs.ErrNotExist when
-// there is none.
+// KubeadmConfiguration returns the configuration that kubeadm stores in the cluster, or fs.ErrNotExist.
 func (c *Client) KubeadmConfiguration(ctx context.Context) ([]byte, error) {
 	m, err := c.configMap(ctx, kubeadmPath)
 	if err != nil {
@@ -22,8 +21,8 @@ func (c *Client) KubeadmConfiguration(ctx context.Context) ([]byte, error) {
 	return []byte(m[kubeadmKey]), nil
 }
 
-// EditConfigMap changes the text of one key, unless somebody else changes the object
-// meanwhile; fs.ErrNotExist when there is none.
+// EditConfigMap changes one key, unless the object is modified concurrently. It returns fs.ErrNotExist if there is no such
+// ConfigMap.
 func (c *Client) EditConfigMap(ctx context.Context, namespace, name, key string, edit func(old []byte) ([]byte, error)) error {
 	path := "/api/v1/namespaces/" + namespace + "/configmaps/" + name
 	var m corev1.ConfigMap

@@ -10,8 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// RestartPods deletes the pods of a label on a node, which their controller makes
-// anew.
+// RestartPods deletes the pods with a label on a node, so that their controller recreates them.
 func (c *Client) RestartPods(ctx context.Context, namespace, label, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -32,25 +31,23 @@ func (c *Client) RestartPods(ctx context.Context, namespace, label, node string)
 	return nil
 }
 
-// ConfigMap is the text of a ConfigMap by its keys; fs.ErrNotExist when there is
-// none.
+// ConfigMap returns a ConfigMap's data, or fs.ErrNotExist.
 func (c *Client) ConfigMap(ctx context.Context, namespace, name string) (map[string]string, error) {
 	return c.configMap(ctx, "/api/v1/namespaces/"+namespace+"/configmaps/"+name)
 }
 
-// mounted is how long it takes at most until a ConfigMap that changes is new in the pods
-// that mount it, by the kubelet's default.
+// mounted is the longest time until a ConfigMap change reaches the pods that mount it, with the kubelet's defaults.
 const mounted = 2 * time.Minute
 
-// Reader is a pod that reads a ConfigMap when it begins.
+// Reader is a pod that reads a ConfigMap at startup.
 type Reader struct {
 	Node     string
-	Older    bool // it has begun before the ConfigMap was changed last
+	Older    bool // it started before the ConfigMap last changed
 	Restarts int
-	Looping  bool // it ends again and again
+	Looping  bool // it is crash-looping
 }
 
-// Readers are the pods of a label, by what they have read of a key of a ConfigMap.
+// Readers returns the pods with a label, and whether each has read the current value of a ConfigMap key.
 func (c *Client) Readers(ctx context.Context, namespace, label, configMap, key string) ([]Reader, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -101,7 +98,7 @@ func readers(pods []corev1.Pod, changed time.Time) (out []Reader) {
 	return out
 }
 
-// changedAt is when a key was changed last; zero: nobody has noted that.
+// changedAt returns when a key last changed, or zero if that was not recorded.
 func changedAt(m *corev1.ConfigMap, key string) (at time.Time) {
 	for _, f := range m.ManagedFields {
 		if f.FieldsV1 != nil && f.Time != nil && f.Time.After(at) && strings.Contains(f.FieldsV1.GetRawString(), strconv.Quote("f:"+key)) {
@@ -111,7 +108,7 @@ func changedAt(m *corev1.ConfigMap, key string) (at time.Time) {
 	return at
 }
 
-// began is when the youngest container of a pod began.
+// began returns when a pod's most recent container started.
 func began(p *corev1.Pod) (at time.Time) {
 	for _, s := range p.Status.ContainerStatuses {
 		if r := s.State.Running; r != nil && r.StartedAt.After(at) {

@@ -13,8 +13,8 @@ import (
 // ProxyPath is where kubeadm has put kube-proxy.
 const ProxyPath = "/apis/apps/v1/namespaces/kube-system/daemonsets/kube-proxy"
 
-// ProxyImage is the image of kubeadm's kube-proxy; "" in a cluster without it. It is unproven while
-// the first pods that were given it are not available: its DaemonSet replaces no more until then.
+// ProxyImage returns the image of kubeadm's kube-proxy, or "" if there is none. The image is unproven until the first pods with it
+// are available, because the DaemonSet replaces no others until then.
 func (c *Client) ProxyImage(ctx context.Context) (image string, unproven bool, err error) {
 	var d appsv1.DaemonSet
 	if err := c.get(ctx, ProxyPath, &d); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -30,7 +30,7 @@ func (c *Client) ProxyImage(ctx context.Context) (image string, unproven bool, e
 		is.DesiredNumberScheduled > 0 && is.UpdatedNumberScheduled <= is.NumberUnavailable), nil
 }
 
-// SetProxyImage changes that, and nothing else of its DaemonSet.
+// SetProxyImage changes only the image in the DaemonSet.
 func (c *Client) SetProxyImage(ctx context.Context, image string) error {
 	return c.setImage(ctx, ProxyPath, "kube-proxy", image)
 }

@@ -11,21 +11,21 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Requests for renewals are for a signer of quorate's, and carry the certificate that ends.
+// Renewal requests name quorate's own signer, and carry the expiring certificate.
 const (
 	renewalSigner = "quorate.dev/keep"
 	renewalOf     = "quorate.dev/renews"
 )
 
-// Renewal is a node's request to issue a certificate again.
+// Renewal is a node's request to reissue a certificate.
 type Renewal struct {
-	User         string // who asks, by the API server's word
+	User         string // the requester, as authenticated by the API server
 	Old, Request []byte // PEM
 	object       certificates.CertificateSigningRequest
 }
 
-// RequestRenewal files a request of a name unless it is there, and returns its certificate: nil
-// while nobody has answered. The cluster deletes old requests by itself.
+// RequestRenewal creates the named request unless it exists, and returns its certificate, or nil while it is pending. The cluster
+// deletes old requests by itself.
 func (c *Client) RequestRenewal(ctx context.Context, name string, old, request []byte) ([]byte, error) {
 	var r certificates.CertificateSigningRequest
 	err := c.Read(ctx, requestsPath+"/"+name, nil, &r)
@@ -38,7 +38,7 @@ func (c *Client) RequestRenewal(ctx context.Context, name string, old, request [
 	return nil, c.create(ctx, requestsPath, r, nil)
 }
 
-// Renewals are the requests that are neither answered nor denied.
+// Renewals returns the pending requests.
 func (c *Client) Renewals(ctx context.Context) (out []Renewal, err error) {
 	var all certificates.CertificateSigningRequestList
 	if err := c.Read(ctx, requestsPath, map[string]string{"fieldSelector": "spec.signerName=" + renewalSigner}, &all); err != nil {
@@ -64,7 +64,7 @@ func (c *Client) Approve(ctx context.Context, to Renewal, certPEM []byte) error 
 	return c.send(ctx, "answer "+at, c.Rest.Put().AbsPath(at+"/status"), r, nil)
 }
 
-// Read decodes the answer to a GET of a path.
+// Read decodes the response to a GET.
 func (c *Client) Read(ctx context.Context, path string, params map[string]string, into any) error {
 	body, err := c.Raw(ctx, path, params)
 	if err != nil {

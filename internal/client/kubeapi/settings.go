@@ -15,8 +15,8 @@ type NodeSettings struct {
 	Taints []corev1.Taint
 }
 
-// settingsKey annotates a node with the names of the labels and taints that come
-// from the file, so that one that leaves the file is known to have come from it.
+// settingsKey is the annotation that lists a node's labels and taints from the file, so that they can be removed when they leave
+// the file.
 const settingsKey = "quorate.dev/settings"
 
 const (
@@ -26,7 +26,7 @@ const (
 
 func taintName(t corev1.Taint) string { return t.Key + ":" + string(t.Effect) }
 
-// mark is the value of the annotation; "" is none.
+// mark returns the annotation's value, or "" for none.
 func (s NodeSettings) mark() string {
 	var names []string
 	for key := range s.Labels {
@@ -39,8 +39,7 @@ func (s NodeSettings) mark() string {
 	return strings.Join(names, ",")
 }
 
-// Fits says that a node has the settings, and none that the file gave it before.
-// What others have set beside them does not count.
+// Fits reports whether a node has these settings, and no stale ones from the file. It ignores settings from other sources.
 func (n NodeStatus) Fits(s NodeSettings) bool {
 	for key, value := range s.Labels {
 		if got, there := n.Labels[key]; !there || got != value {
@@ -55,9 +54,8 @@ func (n NodeStatus) Fits(s NodeSettings) bool {
 	return n.Settings == s.mark()
 }
 
-// Configure gives a node its settings, and takes away those that the file gave it
-// before and does not any more. The node may change meanwhile, its kubelet and
-// the controllers write to it: then it is read again.
+// Configure applies a node's settings, and removes those that are no longer in the file. It retries if the kubelet or a controller
+// changes the node meanwhile.
 func (c *Client) Configure(ctx context.Context, node string, s NodeSettings) error {
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error { return c.configure(ctx, node, s) })
 }
@@ -83,12 +81,12 @@ func (c *Client) configure(ctx context.Context, node string, s NodeSettings) err
 		return slices.Contains(before, taintMark+taintName(t)) ||
 			slices.ContainsFunc(s.Taints, func(o corev1.Taint) bool { return taintName(o) == taintName(t) })
 	})
-	var mark any // null takes the annotation away
+	var mark any // null removes the annotation
 	if m := s.mark(); m != "" {
 		mark = m
 	}
 	return c.MergeInto(ctx, NodePath(node), map[string]any{
-		// Taints are replaced as a whole: not over what somebody has set meanwhile.
+		// Taints are replaced as a whole, so guard against concurrent changes.
 		"metadata": map[string]any{"resourceVersion": n.ResourceVersion, "labels": labels, "annotations": map[string]any{settingsKey: mark}},
 		"spec":     map[string]any{"taints": append(taints, s.Taints...)},
 	})

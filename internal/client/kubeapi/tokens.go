@@ -28,7 +28,7 @@ type Token struct {
 
 const secretsPath = "/api/v1/namespaces/" + metav1.NamespaceSystem + "/secrets"
 
-// tokenTime is how the expiry of a token is written.
+// tokenTime is the format of a token's expiry.
 const tokenTime = time.RFC3339
 
 // Tokens lists the cluster's bootstrap tokens by id.
@@ -65,8 +65,7 @@ func parseToken(s corev1.Secret) Token {
 	return t
 }
 
-// CreateToken makes a bootstrap token of an id and a secret of its own, with the
-// rest as given, and returns it whole.
+// CreateToken creates a bootstrap token with a new ID and secret and the given settings, and returns the full token.
 func (c *Client) CreateToken(ctx context.Context, t Token) (Token, string, error) {
 	whole, err := tokens.GenerateBootstrapToken()
 	if err != nil {
@@ -91,7 +90,7 @@ func (c *Client) CreateToken(ctx context.Context, t Token) (Token, string, error
 		Type:       bootstrap.SecretTypeBootstrapToken, StringData: data}, nil)
 }
 
-// TokenID is the id of what a person calls a token: its id, or all of it.
+// TokenID returns the ID from either a token ID or a full token.
 func TokenID(s string) (string, error) {
 	id, _, _ := strings.Cut(s, ".")
 	if !tokens.IsValidBootstrapTokenID(id) || id != s && !tokens.IsValidBootstrapToken(s) {
@@ -100,7 +99,7 @@ func TokenID(s string) (string, error) {
 	return id, nil
 }
 
-// DeleteToken deletes a token by its id; fs.ErrNotExist when there is none.
+// DeleteToken deletes a token by its ID, or returns fs.ErrNotExist.
 func (c *Client) DeleteToken(ctx context.Context, id string) error {
 	list, err := c.Tokens(ctx)
 	if err != nil {
@@ -112,7 +111,7 @@ func (c *Client) DeleteToken(ctx context.Context, id string) error {
 	return c.remove(ctx, secretsPath+"/"+tokens.BootstrapTokenSecretName(id))
 }
 
-// create makes an object; into, when not nil, gets what the server made of it.
+// create creates an object. into, if not nil, receives the server's response.
 func (c *Client) create(ctx context.Context, path string, object, into any) error {
 	return c.send(ctx, "create "+path, c.Rest.Post().AbsPath(path), object, into)
 }

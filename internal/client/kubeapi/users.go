@@ -18,8 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// MinUserLife is the shortest life that the API takes for a certificate
-// (CertificateSigningRequestSpec.expirationSeconds).
+// MinUserLife is the shortest certificate lifetime that the API accepts (CertificateSigningRequestSpec.expirationSeconds).
 const MinUserLife = 10 * time.Minute
 
 // signTime is how long the controller-manager may take to sign.
@@ -27,8 +26,7 @@ const signTime = time.Minute
 
 const requestsPath = "/apis/certificates.k8s.io/v1/certificatesigningrequests"
 
-// SignClient has the cluster sign a request (PEM) for a client certificate, and
-// approves that itself. The request is deleted in the end.
+// SignClient submits and approves a request (PEM) for a client certificate, and deletes the request afterwards.
 func (c *Client) SignClient(ctx context.Context, requestPEM []byte, life time.Duration) (certPEM []byte, err error) {
 	seconds := int32(life.Seconds())
 	made := certificates.CertificateSigningRequest{
@@ -80,9 +78,8 @@ func (c *Client) signed(ctx context.Context, at string) ([]byte, error) {
 	}
 }
 
-// Grant lets a user do what a role says: in a namespace, or in the whole cluster
-// when that is "". A Role of the namespace comes before a ClusterRole of the same
-// name. It says what was bound.
+// Grant binds a role to a user in a namespace, or cluster-wide if that is "". A Role in the namespace takes precedence over a
+// ClusterRole of the same name. It returns what was bound.
 func (c *Client) Grant(ctx context.Context, user, role, namespace string) (string, error) {
 	for _, name := range []string{user, role, namespace} {
 		if wrong := content.IsPathSegmentName(name); len(wrong) > 0 {
@@ -106,7 +103,7 @@ func (c *Client) Grant(ctx context.Context, user, role, namespace string) (strin
 	return "RoleBinding " + namespace + "/" + meta.Name, c.Apply(ctx, []runtime.Object{binding})
 }
 
-// role finds a role by its name. A binding to none would grant nothing, silently.
+// role finds a role by name, because a binding to a missing role would silently grant nothing.
 func (c *Client) role(ctx context.Context, name, namespace string) (rbacv1.RoleRef, error) {
 	const root = "/apis/rbac.authorization.k8s.io/v1/"
 	ref := rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: name}
@@ -123,15 +120,15 @@ func (c *Client) role(ctx context.Context, name, namespace string) (rbacv1.RoleR
 	return ref, c.there(ctx, root+"clusterroles/"+name)
 }
 
-// there is an error unless an object is there.
+// there returns an error unless an object exists.
 func (c *Client) there(ctx context.Context, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	return c.failed("read "+path, c.Rest.Get().AbsPath(path).Do(ctx).Error())
 }
 
-// IsAdminGroup says whether the ClusterRoleBinding that is called like a group makes its
-// members administrators, as kubeadm's kubeadm:cluster-admins does.
+// IsAdminGroup reports whether the ClusterRoleBinding named after a group makes its members administrators, like
+// kubeadm:cluster-admins.
 func (c *Client) IsAdminGroup(ctx context.Context, group string) (bool, error) {
 	var b rbacv1.ClusterRoleBinding
 	err := c.get(ctx, "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/"+group, &b)

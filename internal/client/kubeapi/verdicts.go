@@ -12,24 +12,24 @@ import (
 
 const verdictsPath = "/api/v1/namespaces/kube-system/configmaps/quorate-drills"
 
-// Verdict is how a drill ended last.
+// Verdict is a drill's latest result.
 type Verdict struct {
 	Drill   string    `json:"drill"`
 	Verdict string    `json:"verdict"`
 	At      time.Time `json:"at"`
 }
 
-// Verdicts are those of all drills that were run on the cluster, from whichever machine, by name.
+// Verdicts returns the latest result of each drill that was run on the cluster from any machine, by name.
 func (c *Client) Verdicts(ctx context.Context) (all []Verdict, err error) {
 	m, err := c.configMap(ctx, verdictsPath)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	_ = json.Unmarshal([]byte(m["verdicts"]), &all) // what was edited beyond reading begins anew
+	_ = json.Unmarshal([]byte(m["verdicts"]), &all) // start over if it was edited into invalid JSON
 	return all, err
 }
 
-// PutVerdict keeps one in the place of the same drill's last.
+// PutVerdict replaces a drill's previous result.
 func (c *Client) PutVerdict(ctx context.Context, v Verdict) error {
 	all, err := c.Verdicts(ctx)
 	if err != nil {

@@ -20,8 +20,8 @@ import (
 // Credentials are an access key.
 type Credentials struct{ ID, Secret string }
 
-// ParseCredentials reads one access key, as AWS's tools keep it in a file or in the
-// environment. Its errors hold no content.
+// ParseCredentials parses one access key, in the format of an AWS credentials file or environment variables. Its errors contain no
+// secrets.
 func ParseCredentials(text []byte) (c Credentials, err error) {
 	for line := range strings.Lines(string(text)) {
 		name, value, _ := strings.Cut(strings.TrimPrefix(line, "export "), "=")
@@ -45,22 +45,22 @@ func ParseCredentials(text []byte) (c Credentials, err error) {
 	return c, nil
 }
 
-// Text is what ParseCredentials reads.
+// Text returns the credentials in a format that ParseCredentials accepts.
 func (c Credentials) Text() []byte {
 	return fmt.Appendf(nil, "aws_access_key_id=%s\naws_secret_access_key=%s\n", c.ID, c.Secret)
 }
 
-// client follows no redirect, which would turn the request into one that reads.
+// client does not follow redirects, which would turn the PUT into a GET.
 var client = http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
-// Put stores a file at a URL whose path needs no escapes. The server checks its digests.
+// Put uploads a file to a URL whose path needs no escaping. The server verifies its digests.
 func Put(ctx context.Context, c Credentials, region, url, file string) error {
 	f, err := os.Open(file)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	sum, short := sha256.New(), md5.New() // buckets with locked objects demand the second
+	sum, short := sha256.New(), md5.New() // buckets with object lock require MD5
 	size, err := io.Copy(io.MultiWriter(sum, short), f)
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func Put(ctx context.Context, c Credentials, region, url, file string) error {
 		return err
 	}
 	r.ContentLength = size
-	r.Header.Set("Expect", "100-continue") // who refuses does so before the file is sent
+	r.Header.Set("Expect", "100-continue") // lets the server refuse before the file is sent
 	r.Header.Set("Content-MD5", base64.StdEncoding.EncodeToString(short.Sum(nil)))
 	c.sign(r, region, hex.EncodeToString(sum.Sum(nil)), time.Now().UTC())
 	answer, err := client.Do(r)

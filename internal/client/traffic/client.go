@@ -16,11 +16,11 @@ import (
 	"time"
 )
 
-// A standing connection is given up as client-go does it by default.
+// A long-lived connection times out as with client-go's defaults.
 const (
 	pingAfter   = 30 * time.Second
 	pingTimeout = 15 * time.Second
-	// GivesUp is after how long a silence.
+	// GivesUp is the total time without a response.
 	GivesUp = pingAfter + pingTimeout
 )
 

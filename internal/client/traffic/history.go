@@ -6,21 +6,18 @@ import (
 	"time"
 )
 
-// Op is one operation on a register: a key that holds the value last written to
-// it, and "" before. Values are written once each, so that a value that is read
-// tells which write it came from. Reads ask for no resourceVersion, which an
-// API server answers from etcd, not from its cache (CacheDelegator.Get of
-// k8s.io/apiserver), so that they must see every write that was acknowledged
-// before they began. A write is one merge patch: the API server repeats it
-// until nothing came between its own read and its write.
+// Op is one operation on a register: a key that holds the last value written, initially "". Each value is written once, so a read
+// identifies its write. Reads specify no resourceVersion, so the API server serves them from etcd and not its cache
+// (CacheDelegator.Get in k8s.io/apiserver), and they must see every write that was acknowledged before they started. A write is
+// one merge patch, which the API server retries internally on conflict.
 type Op struct {
 	Client       int // each has one operation at a time
 	Write        bool
 	Key          string
-	Value        string        // written or, if it went well, read
-	Call, Return time.Duration // since the probe began, by a clock that only goes forward
+	Value        string        // the value written, or successfully read
+	Call, Return time.Duration // since the probe started, by the monotonic clock
 	Outcome      Outcome
-	Failed       bool // that a ConfigMap is not there yet is no failure
+	Failed       bool // a ConfigMap that does not exist yet is not a failure
 }
 
 // Outcome is what the client knows of an operation.
@@ -28,23 +25,22 @@ type Outcome int
 
 // What a client can know.
 const (
-	Unknown Outcome = iota // no answer, or one that says nothing: a write may have had its effect, or have it later
+	Unknown Outcome = iota // no conclusive response: a write may have taken effect, or may still do so
 	Done                   // acknowledged
 	Refused                // it had no effect, and will have none
 )
 
 func (o Outcome) String() string { return [...]string{"unknown", "done", "refused"}[o] }
 
-// register is the entry of a ConfigMap that is written again and again.
+// register is the ConfigMap key that is overwritten repeatedly.
 const register = "last"
 
-// errNotSent is why a request did not even leave.
+// errNotSent is the error of a request that was never sent.
 type errNotSent struct{ error }
 
 func (e errNotSent) Unwrap() error { return e.error }
 
-// outcome judges an answer. After an answer of 5xx the API server itself may
-// not know what etcd did.
+// outcome classifies a response. After a 5xx, even the API server may not know what etcd did.
 func outcome(err error) Outcome {
 	var s *status
 	var unsent errNotSent
@@ -57,7 +53,7 @@ func outcome(err error) Outcome {
 	return Unknown
 }
 
-// record tells of an operation that began at call and has just ended.
+// record reports an operation that started at call and has just ended.
 func (p *Prober) record(op Op, call time.Time, err error) {
 	if p.cfg.Record == nil {
 		return

@@ -14,25 +14,24 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// Config says whom to ask, and how.
+// Config specifies where and how to send requests.
 type Config struct {
-	// Dial opens a connection to the endpoint, such as a host's front door.
+	// Dial opens a connection to the endpoint, such as a node-local load balancer.
 	Dial  func(context.Context) (net.Conn, error)
 	TLS   *tls.Config   // with a client certificate that may write ConfigMaps
-	Run   string        // a name for its ConfigMaps, unlike any other's
+	Run   string        // a unique name for its ConfigMaps
 	Every time.Duration // default 100ms
 	Limit time.Duration // a read or a write that takes longer has failed; default 5s
-	// Light writes at every other tick only, and into few ConfigMaps: for probes that run side by side.
+	// Light writes only on every other tick, and to few ConfigMaps. It is for probes that run side by side.
 	Light bool
 
-	// Record is told of every read and write, one at a time, as they end; the
-	// last of them during Stop. It may be nil.
+	// Record, if not nil, is called serially with each completed read and write, the last ones during Stop.
 	Record func(Op)
-	// Watched is told of every event of the watch, and when it came. It may be nil.
+	// Watched, if not nil, is called with the time of each watch event.
 	Watched func(at time.Duration)
 	// Epoch is what times count from, for probes that share a clock; default: the start.
 	Epoch time.Time
-	// Standing, made by Handshake, is a connection to use for everything until it breaks, and so the next one.
+	// Standing, from Handshake, is a connection to use for all requests. If it breaks, its replacement is used likewise.
 	Standing *tls.Conn
 }
 
@@ -40,9 +39,9 @@ type Config struct {
 type Report struct {
 	Requests    int             `json:"requests"`
 	Failures    int             `json:"failures"`
-	LongestGap  seconds.Seconds `json:"longestGapSeconds"` // without an answer
+	LongestGap  seconds.Seconds `json:"longestGapSeconds"` // without a response
 	Writes      int             `json:"writes"`            // acknowledged ones
-	Lost        []int           `json:"lost"`              // acknowledged, and not there at the end
+	Lost        []int           `json:"lost"`              // acknowledged, but missing at the end
 	WatchBreaks int             `json:"watchBreaks"`
 	Errors      []string        `json:"errors,omitempty"` // the first few, and the first of each class
 	// Classes counts every failure by its cause.
@@ -64,10 +63,9 @@ func (r Report) String() string {
 
 const (
 	defaultLimit = 5 * time.Second
-	keepErrors   = 5 // as many are told
-	keepBreaks   = 2 // of them that a watch broke: requests that fail say more
-	// Writes go round these many ConfigMaps, so that two that overlap do not
-	// contend for one, and to new ones after so many.
+	keepErrors   = 5 // how many errors are reported
+	keepBreaks   = 2 // how many of them may be watch errors; failed requests matter more
+	// Writes rotate through this many ConfigMaps, so that overlapping ones do not conflict, and move to a new set after perSet.
 	slots      = 20
 	lightSlots = 3
 	perSet     = 1000
@@ -81,26 +79,25 @@ func (c Config) slot(n int) int {
 	return n/perSet*slots + n%slots
 }
 
-// readSlot is the ConfigMap to read before a write: the one that was written
-// last, so that an old answer shows.
+// readSlot is the ConfigMap to read before a write. It is the one written last, so that a stale response is detected.
 func (c Config) readSlot(n int) int { return c.slot(max(n-1, 0)) }
 
-// Prober is a probe under way.
+// Prober is a running probe.
 type Prober struct {
 	cfg    Config
 	cancel context.CancelFunc
 	group  sync.WaitGroup
 	begun  time.Time
-	kept   *Client    // of a standing connection
+	kept   *Client    // for a long-lived connection
 	told   sync.Mutex // one Record at a time
 
 	mu     sync.Mutex
 	report Report
-	last   time.Time // of the last answer
+	last   time.Time // of the last response
 	acked  []int
 }
 
-// Start makes the first ConfigMap, which must work, and begins.
+// Start creates the first ConfigMap, which must succeed, and starts probing.
 func Start(ctx context.Context, cfg Config) (*Prober, error) {
 	cfg.Every = cmp.Or(cfg.Every, 100*time.Millisecond)
 	cfg.Limit = cmp.Or(cfg.Limit, defaultLimit)
@@ -118,15 +115,14 @@ func Start(ctx context.Context, cfg Config) (*Prober, error) {
 	return p, nil
 }
 
-// Stop ends the probe, reads every acknowledged write back, and takes the
-// ConfigMaps away.
+// Stop ends the probe, verifies every acknowledged write, and deletes the ConfigMaps.
 func (p *Prober) Stop(ctx context.Context) (Report, error) {
 	p.cancel()
 	p.group.Wait()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.gap(time.Now())
-	if p.kept != nil { // it may lead nowhere by now
+	if p.kept != nil { // its server may be gone by now
 		p.kept.Close()
 		p.kept = nil
 	}
@@ -155,7 +151,7 @@ func (p *Prober) once(ctx context.Context, n int) {
 	}
 }
 
-// note counts an answer, or its absence.
+// note counts a response or a failure.
 func (p *Prober) note(what string, err error) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -182,7 +178,7 @@ func (p *Prober) gap(now time.Time) {
 	p.last = now
 }
 
-// lost are the acknowledged writes that are not among those found.
+// lost returns the acknowledged writes that were not found.
 func lost(acked []int, found map[int]bool) []int {
 	var out []int
 	for _, n := range acked {

@@ -49,8 +49,7 @@ func (p *Prober) create(ctx context.Context, i int) error {
 	return err
 }
 
-// read reads before the n-th write; that there is no ConfigMap yet is an answer
-// too.
+// read reads before the n-th write. NotFound counts as a response.
 func (p *Prober) read(ctx context.Context, client *Client, n int) error {
 	_, err := p.get(ctx, client, n, p.cfg.readSlot(n))
 	if is(err, http.StatusNotFound) {
@@ -70,7 +69,7 @@ func (p *Prober) get(ctx context.Context, client *Client, as, i int) (got object
 	return got, err
 }
 
-// write writes, and makes the ConfigMap first where there is none.
+// write writes, and creates the ConfigMap first if necessary.
 func (p *Prober) write(ctx context.Context, client *Client, n int) error {
 	err := p.patch(ctx, client, n)
 	if !is(err, http.StatusNotFound) {
@@ -90,8 +89,7 @@ func (p *Prober) patch(ctx context.Context, client *Client, n int) error {
 	return err
 }
 
-// readBack finds the acknowledged writes again. It waits for a cluster that
-// cannot answer at once.
+// readBack verifies the acknowledged writes. It waits for a cluster that does not respond immediately.
 func (p *Prober) readBack(ctx context.Context) error {
 	maps := map[int]bool{0: true}
 	for _, n := range p.acked {
@@ -126,7 +124,7 @@ func (p *Prober) readBack(ctx context.Context) error {
 	return nil
 }
 
-// retry tries for half a minute; an answer of the server's is final.
+// retry retries for 30 seconds. A client error other than 429 is final.
 func retry(ctx context.Context, try func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

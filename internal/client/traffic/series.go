@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// Series are requests of one kind that begin at a fixed interval, whether or not earlier ones have ended.
+// Series is a sequence of requests that start at a fixed interval, whether or not earlier ones have ended.
 type Series struct {
 	Name   string
 	Every  time.Duration
@@ -26,7 +26,7 @@ type request struct {
 	err       error
 }
 
-// Add takes down a request that has ended.
+// Add records a completed request.
 func (s *Series) Add(call, end time.Duration, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -44,7 +44,7 @@ func Recorder(reads, writes *Series) func(Op) {
 	}
 }
 
-// between are the requests that began in a time, in that order.
+// between returns the requests that started in a period, in order.
 func (s *Series) between(from, to time.Duration) []request {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -53,7 +53,7 @@ func (s *Series) between(from, to time.Duration) []request {
 	return out
 }
 
-// waits are the times from a request's turn until it, or a later one, was answered; the latest first.
+// waits returns the intervals from each request's turn until it or a later one succeeded, latest first.
 func (s *Series) waits(from, to time.Duration) (out [][2]time.Duration) {
 	answer := to
 	for _, r := range slices.Backward(s.between(from, to)) {
@@ -64,7 +64,7 @@ func (s *Series) waits(from, to time.Duration) (out [][2]time.Duration) {
 	return append(out, [2]time.Duration{from + s.Every, answer})
 }
 
-// Wait is how long a client that asks again and again had to wait for an answer, at most.
+// Wait returns the longest time that a client which keeps retrying had to wait for a response.
 func (s *Series) Wait(from, to time.Duration) (longest time.Duration) {
 	for _, w := range s.waits(from, to) {
 		longest = max(longest, w[1]-w[0])
@@ -72,10 +72,10 @@ func (s *Series) Wait(from, to time.Duration) (longest time.Duration) {
 	return longest
 }
 
-// QuietPeriod is how long nothing may fail for a spell of failures to be over.
+// QuietPeriod is how long no request may fail for a period of failures to be over.
 const QuietPeriod = 4 * time.Second
 
-// LongestFailure is the longest time in which requests kept failing, be it only some of them.
+// LongestFailure returns the longest period in which at least some requests kept failing.
 func (s *Series) LongestFailure(from, to time.Duration) (longest time.Duration) {
 	first, last := from, from-2*QuietPeriod
 	for _, r := range s.between(from, to) {
@@ -90,18 +90,18 @@ func (s *Series) LongestFailure(from, to time.Duration) (longest time.Duration) 
 	return longest
 }
 
-// Lane is a series in short, for a timeline.
+// Lane is a summary of a series, for a timeline.
 type Lane struct {
 	Name     string               `json:"name"`
 	Requests int                  `json:"requests"`
-	Failed   []seconds.Seconds    `json:"failedAtSeconds"` // when those began that failed
-	Waits    [][2]seconds.Seconds `json:"waitsSeconds"`    // from and to, of those that were noticeable
+	Failed   []seconds.Seconds    `json:"failedAtSeconds"` // start times of the failed requests
+	Waits    [][2]seconds.Seconds `json:"waitsSeconds"`    // start and end of each noticeable wait
 }
 
-// noticeable is the shortest wait that a lane has.
+// noticeable is the shortest wait that a lane shows.
 const noticeable = 250 * time.Millisecond
 
-// Lane has the requests of a time, which it counts from its beginning.
+// Lane summarizes the requests of a period, with times relative to its start.
 func (s *Series) Lane(from, to time.Duration) Lane {
 	l := Lane{Name: s.Name, Failed: []seconds.Seconds{}, Waits: [][2]seconds.Seconds{}}
 	for _, r := range s.between(from, to) {

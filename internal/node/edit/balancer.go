@@ -11,15 +11,14 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Balancer is a configuration of nginx (upstreams of its stream block) or HAProxy
-// (backend and listen sections) as it was found.
+// Balancer is an existing configuration of nginx (the upstreams in its stream block) or HAProxy (its backend and listen sections).
 type Balancer struct {
 	text  string
 	kind  string
 	pools []lint.Pool
 }
 
-// ReadBalancer reads a configuration. Files that it includes are not followed.
+// ReadBalancer parses a configuration, without following includes.
 func ReadBalancer(text string) (Balancer, error) {
 	kind, pools, err := lint.Pools([]byte(text))
 	return Balancer{text, kind, pools}, err
@@ -31,7 +30,7 @@ func (b Balancer) Text() string { return b.text }
 // Kind is nginx or haproxy.
 func (b Balancer) Kind() string { return b.kind }
 
-// Pools are its groups of servers.
+// Pools returns its groups of servers.
 func (b Balancer) Pools() []lint.Pool { return b.pools }
 
 func (b Balancer) pool(name string) (lint.Pool, error) {
@@ -54,8 +53,7 @@ func (b Balancer) server(pool, address string) (lint.PoolServer, error) {
 	return found[0], nil
 }
 
-// Remove takes a server out. The last one stays: neither program starts, or
-// serves, with an empty pool.
+// Remove removes a server, unless it is the last: neither nginx nor HAProxy works with an empty pool.
 func (b Balancer) Remove(pool, address string) (Balancer, error) {
 	s, err := b.server(pool, address)
 	if err != nil {
@@ -71,14 +69,13 @@ func (b Balancer) Remove(pool, address string) (Balancer, error) {
 
 var (
 	balancerWord = regexp.MustCompile(`^[A-Za-z0-9_.:\[\]-]+$`)
-	// ownWords of a server are not handed on to another: marks, and HAProxy's
-	// options whose value only one server may have.
+	// ownWords are not copied from one server to another: state flags, and HAProxy options whose value must be unique.
 	ownWords  = []string{"down", "disabled", "backup"}
 	ownValues = []string{"id", "cookie", "weight"}
 )
 
-// Add puts a server behind the last of a pool, with the settings of one that is
-// there. Name is HAProxy's name for it. The identity when it is there.
+// Add appends a server to a pool, with the settings of an existing one. Name is its name in HAProxy. It changes nothing if the
+// server is present.
 func (b Balancer) Add(pool, name, address string) (Balancer, error) {
 	p, err := b.pool(pool)
 	if err != nil {
@@ -132,7 +129,7 @@ func (b Balancer) Add(pool, name, address string) (Balancer, error) {
 	})
 }
 
-// server is what of one is compared after an edit.
+// server is the part of a server that is verified after an edit.
 type server struct {
 	pool, address string
 	down          bool
@@ -147,7 +144,7 @@ func (b Balancer) servers() (out []server) {
 	return out
 }
 
-// edited makes an edit and reads the result back.
+// edited applies an edit and parses the result.
 func (b Balancer) edited(e edit, want func([]server) []server) (Balancer, error) {
 	files, err := apply([]File{{Text: b.text}}, []edit{e})
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// File is a text as it was found, and where.
+// File is an existing file's path and text.
 type File struct {
 	Path, Text string
 }
@@ -18,8 +18,7 @@ type edit struct {
 	with           string
 }
 
-// apply makes edits, which must not overlap. Of those at one place the first
-// comes first.
+// apply applies edits, which must not overlap. Edits at the same offset keep their order.
 func apply(files []File, edits []edit) ([]File, error) {
 	out := slices.Clone(files)
 	edits = slices.Clone(edits)
@@ -34,7 +33,7 @@ func apply(files []File, edits []edit) ([]File, error) {
 	return out, nil
 }
 
-// lineOf is the number of the line in which an offset lies.
+// lineOf returns the line number of an offset.
 func lineOf(text string, at int) int { return 1 + strings.Count(text[:min(at, len(text))], "\n") }
 
 // lineStart is where the line of an offset begins.
@@ -48,8 +47,7 @@ func lineEnd(text string, at int) int {
 	return len(text)
 }
 
-// lineBreak is where the line of an offset ends, and where the next begins, as
-// systemd has it: \n, \r\n and \r end a line.
+// lineBreak returns where the line of an offset ends and the next begins. As in systemd, \n, \r\n and \r end a line.
 func lineBreak(text string, at int) (end, next int) {
 	i := strings.IndexAny(text[at:], "\r\n")
 	if i < 0 {
@@ -62,20 +60,19 @@ func lineBreak(text string, at int) (end, next int) {
 	return end, end + 1
 }
 
-// indentOf are the blanks at the begin of the line of an offset.
+// indentOf returns the indentation of the line of an offset.
 func indentOf(text string, at int) string {
 	line := text[lineStart(text, at):at]
 	return line[:len(line)-len(strings.TrimLeft(line, " \t"))]
 }
 
-// removeLine is the edit that takes away a piece, with its line when nothing else
-// stands on that. A comment behind it stays.
+// removeLine returns the edit that removes a span, and its line if that has nothing else. A trailing comment stays.
 func removeLine(file int, text string, from, to int) edit {
 	start, end := lineStart(text, from), lineEnd(text, to)
 	if strings.TrimSpace(text[start:from]) == "" && strings.TrimSpace(text[to:end]) == "" {
 		return edit{file: file, from: start, to: min(end+1, len(text))}
 	}
-	if strings.TrimSpace(text[start:from]) != "" { // something stands before it: its blanks go with it
+	if strings.TrimSpace(text[start:from]) != "" { // something precedes it, so remove the whitespace in between
 		from = start + len(strings.TrimRight(text[start:from], " \t"))
 	}
 	return edit{file: file, from: from, to: to}

@@ -11,11 +11,11 @@ import (
 type variable struct {
 	name     string
 	file     int
-	from, to int    // its value as it stands there, with quotes
+	from, to int    // the span of its value, including quotes
 	chars    []char // its value
-	escaped  bool   // something in the value is written in another way than it reads
-	inWord   *word  // the word of Environment= that it is
-	unsure   bool   // versions of systemd differ about whether it counts
+	escaped  bool   // the value contains escapes
+	inWord   *word  // its word in Environment=
+	unsure   bool   // systemd versions disagree on whether it takes effect
 }
 
 // readEnvironment reads a file of EnvironmentFile= by the rules of systemd.exec(5).
@@ -49,15 +49,15 @@ func readEnvironment(file int, text string) (out []variable) {
 	return out
 }
 
-// readValue reads from an offset and tells where it ended.
+// readValue parses a value from an offset, and returns where it ends.
 func (v *variable) readValue(text string, at int) int {
 	for at < len(text) && strings.IndexByte(" \t", text[at]) >= 0 {
 		at++
 	}
 	v.from, v.to = at, at
 	var quote byte
-	before := true // no unquoted text has begun: a quote opens
-	solid := 0     // so many bytes are kept at the end, whatever they are
+	before := true // no unquoted text yet, so a quote opens a string
+	solid := 0     // this many bytes are exempt from trimming
 	for ; at < len(text); at++ {
 		b := text[at]
 		if (b == '\n' || b == '\r') && quote == 0 {
@@ -86,7 +86,7 @@ func (v *variable) readValue(text string, at int) int {
 	return at
 }
 
-// escape reads a backslash and what it protects.
+// escape parses a backslash and the character that it escapes.
 func (v *variable) escape(text string, at int, quote byte) {
 	v.escaped = true
 	next := text[at+1]
@@ -99,8 +99,8 @@ func (v *variable) escape(text string, at int, quote byte) {
 	v.chars = append(v.chars, char{next, at + 1})
 }
 
-// certain is an error where a variable that the command uses counts for some versions of
-// systemd only: before 254 a comment goes on behind a backslash.
+// certain returns an error if the command uses a variable that only some systemd versions see: before 254, a backslash continues a
+// comment.
 func (u Unit) certain() error {
 	for _, v := range u.vars {
 		used := u.prefix != "" && strings.HasPrefix(v.name, u.prefix) ||
@@ -116,7 +116,7 @@ func (u Unit) certain() error {
 
 var plainValue = regexp.MustCompile(`^[A-Za-z0-9_./:,=@+\[\]*~-]*$`)
 
-// set is the edit that gives a variable a value. Its quotes stay.
+// set returns the edit that assigns a value to a variable, and keeps its quotes.
 func (v variable) set(text, value string) (edit, error) {
 	if !plainValue.MatchString(value) {
 		return edit{}, fmt.Errorf("%s: quorate does not write a value with spaces, quotes or dollar signs into a variable; set it manually",

@@ -7,24 +7,24 @@ import (
 	"strings"
 )
 
-// Flag is one flag of a command line as it stands there.
+// Flag is one occurrence of a flag on a command line.
 type Flag struct {
 	Name, Value string
-	Bare        bool // it has no value, as a switch that is on
+	Bare        bool // a boolean flag without a value
 
 	separate bool // --name value
 	at       int  // its word
 }
 
-// Flags is a command line in its normal form: the flags in their order.
+// Flags is a normalized command line: its flags, in order.
 type Flags []Flag
 
-// same are names that Kubernetes' programs take for one.
+// same lists flag names that Kubernetes components treat as equivalent.
 func same(a, b string) bool {
 	return strings.ReplaceAll(a, "_", "-") == strings.ReplaceAll(b, "_", "-")
 }
 
-// value of a flag; a switch that is on is true.
+// value returns a flag's value, which is true for a bare flag.
 func (f Flag) value() string {
 	if f.Bare {
 		return "true"
@@ -32,7 +32,7 @@ func (f Flag) value() string {
 	return f.Value
 }
 
-// Get is what a flag says, once for each time it stands there.
+// Get returns the value of each occurrence of a flag.
 func (f Flags) Get(name string) (out []string) {
 	for _, one := range f {
 		if same(one.Name, name) {
@@ -42,11 +42,10 @@ func (f Flags) Get(name string) (out []string) {
 	return out
 }
 
-// Has says whether a flag is there.
+// Has reports whether a flag is present.
 func (f Flags) Has(name string) bool { return len(f.Get(name)) > 0 }
 
-// One is the value that counts for a flag that has one: the last. "" when there
-// is none.
+// One returns the effective value of a single-valued flag, which is the last, or "".
 func (f Flags) One(name string) string {
 	if all := f.Get(name); len(all) > 0 {
 		return all[len(all)-1]
@@ -54,7 +53,7 @@ func (f Flags) One(name string) string {
 	return ""
 }
 
-// List are the items of a flag that is a list: with commas, repeated, or both.
+// List returns the items of a list flag, which may be comma-separated, repeated, or both.
 func (f Flags) List(name string) (out []string) {
 	for _, value := range f.Get(name) {
 		if value != "" {
@@ -64,7 +63,7 @@ func (f Flags) List(name string) (out []string) {
 	return out
 }
 
-// Names are the flags that are there, each once, in their order.
+// Names returns the distinct flag names, in order.
 func (f Flags) Names() (out []string) {
 	for _, one := range f {
 		if !slices.ContainsFunc(out, func(n string) bool { return same(n, one.Name) }) {
@@ -74,15 +73,14 @@ func (f Flags) Names() (out []string) {
 	return out
 }
 
-// Equal says whether two command lines say the same, in whatever order the flags
-// stand.
+// Equal reports whether two command lines are equivalent, ignoring the order of flags.
 func (f Flags) Equal(g Flags) bool { return f.equalBut("", g) }
 
 func (f Flags) equalBut(name string, g Flags) bool {
 	return maps.EqualFunc(f.without(name), g.without(name), slices.Equal)
 }
 
-// without are all flags but one, each with its values.
+// without returns all flags but one, with their values.
 func (f Flags) without(name string) map[string][]string {
 	out := map[string][]string{}
 	for _, one := range f {
@@ -94,14 +92,13 @@ func (f Flags) without(name string) map[string][]string {
 	return out
 }
 
-// ReadArguments reads the arguments of a process, without its program.
+// ReadArguments parses the arguments of a process, without the binary.
 func ReadArguments(words []string) Flags {
 	flags, _ := readFlags(words)
 	return flags
 }
 
-// readFlags reads the words behind the program. Other are the words that are no
-// flags.
+// readFlags parses the words after the binary. Other are the words that are not flags.
 func readFlags(words []string) (out Flags, other []string) {
 	for i := 0; i < len(words); i++ {
 		w := words[i]
@@ -130,12 +127,11 @@ func readFlags(words []string) (out Flags, other []string) {
 type commandLine interface {
 	setValue(f Flag, value string) ([]edit, error)
 	remove(f Flag) ([]edit, error)
-	// insert adds a flag behind another, or at the end.
+	// insert adds a flag after another, or at the end.
 	insert(behind *Flag, name, value string) ([]edit, error)
 }
 
-// setFlag gives a flag these values; no values take it away. No edits: it has
-// them.
+// setFlag returns the edits that give a flag these values, or remove it if there are none. It returns no edits if nothing changes.
 func setFlag(c commandLine, flags Flags, name string, values []string) (edits []edit, err error) {
 	if slices.Equal(flags.Get(name), values) {
 		return nil, nil
@@ -169,8 +165,7 @@ func setFlag(c commandLine, flags Flags, name string, values []string) (edits []
 	return edits, nil
 }
 
-// listValues are the values of a list flag for some items, in the style that it
-// has: repeated, or with commas.
+// listValues formats items for a list flag in its existing style: repeated, or comma-separated.
 func listValues(flags Flags, name string, items []string) []string {
 	found := flags.Get(name)
 	switch {
@@ -184,7 +179,7 @@ func listValues(flags Flags, name string, items []string) []string {
 	return []string{strings.Join(items, ",")}
 }
 
-// verified says whether an edit did what it should and nothing else.
+// verified checks that an edit made the intended change and no other.
 func verified(before, after Flags, name string, values []string) error {
 	switch {
 	case !slices.Equal(after.Get(name), values):

@@ -8,10 +8,10 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Field is a knob of a kubeconfig.
+// Field is a setting in a kubeconfig.
 type Field int
 
-// The settings are those of the context in use.
+// The fields refer to the current context.
 const (
 	Server Field = iota
 	TLSServerName
@@ -32,10 +32,10 @@ var fields = map[Field]struct{ in, key string }{
 
 func (f Field) String() string { return fields[f].key }
 
-// Kubeconfig is one as it was found.
+// Kubeconfig is an existing kubeconfig.
 type Kubeconfig struct {
 	doc document
-	// in leads to the cluster and to the user of the context in use.
+	// in returns the paths to the cluster and user of the current context.
 	in map[string][]string
 }
 
@@ -69,7 +69,7 @@ func ReadKubeconfig(text string) (Kubeconfig, error) {
 	return k, nil
 }
 
-// named is the path to what an item of a list has under a key, by its name.
+// named returns the path to a key of a named list item.
 func (d document) named(list, key, name string) []string {
 	n := d.find(list)
 	if n == nil || n.Kind != yaml.SequenceNode {
@@ -86,15 +86,14 @@ func (d document) named(list, key, name string) []string {
 // Text is the kubeconfig.
 func (k Kubeconfig) Text() string { return k.doc.text }
 
-// Get is the value of a knob; "" when it is not there.
+// Get returns a field's value, or "".
 func (k Kubeconfig) Get(f Field) string { return k.doc.scalar(k.path(f)...) }
 
 func (k Kubeconfig) path(f Field) []string {
 	return append(slices.Clone(k.in[fields[f].in]), fields[f].key)
 }
 
-// Set changes a knob, which must be there; the server's name for TLS is added
-// when it is not.
+// Set changes a field, which must exist. Only the TLS server name is added if it is missing.
 func (k Kubeconfig) Set(f Field, to string) (Kubeconfig, error) {
 	path := k.path(f)
 	parent := path[:len(path)-1]

@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Pod is a static pod manifest as it was found. Its settings are those of its first
-// container, which is the only one in control planes' manifests.
+// Pod is an existing static pod manifest. Its settings are those of the first container, which is the only one in control plane
+// manifests.
 type Pod struct {
 	doc     document
 	program []string
@@ -71,22 +71,21 @@ func ReadPod(text string) (Pod, error) {
 // Text is the manifest.
 func (p Pod) Text() string { return p.doc.text }
 
-// Flags are those of its program.
+// Flags returns the flags of its command.
 func (p Pod) Flags() Flags { return p.flags }
 
-// Image is that of the container.
+// Image returns the container's image.
 func (p Pod) Image() string { return p.Scalar("spec", "containers", "0", "image") }
 
-// Scalar is the value at a path of keys, and numbers of items; "" when there is
-// none.
+// Scalar returns the value at a path of keys and list indexes, or "".
 func (p Pod) Scalar(path ...string) string { return p.doc.scalar(path...) }
 
-// SetImage gives the container an image.
+// SetImage sets the container's image.
 func (p Pod) SetImage(image string) (Pod, error) {
 	return p.SetScalar(image, "spec", "containers", "0", "image")
 }
 
-// SetScalar changes the value at a path, which must be there.
+// SetScalar changes the value at a path, which must exist.
 func (p Pod) SetScalar(value string, path ...string) (Pod, error) {
 	where := strings.Join(path, ".")
 	n := p.doc.find(path...)
@@ -104,8 +103,7 @@ func (p Pod) SetScalar(value string, path ...string) (Pod, error) {
 	return ReadPod(d.text)
 }
 
-// Set gives a flag these values, one for each time it stands on the command line;
-// no values take it away.
+// Set gives a flag these values, one per occurrence. With no values, it removes the flag.
 func (p Pod) Set(name string, values ...string) (Pod, error) {
 	edits, err := setFlag(p, p.flags, name, values)
 	if err != nil || len(edits) == 0 {
@@ -128,7 +126,7 @@ func (p Pod) Set(name string, values ...string) (Pod, error) {
 	return out, nil
 }
 
-// rest is all of a manifest but its flags.
+// rest returns the manifest without its flags.
 func (p Pod) rest() any {
 	var all map[string]any
 	if p.doc.root.Decode(&all) != nil {
@@ -179,7 +177,7 @@ func (p Pod) insert(behind *Flag, name, value string) ([]edit, error) {
 	return p.doc.insertItem(at.list, at.i, "--"+name+"="+value)
 }
 
-// edited makes edits and compares the result with the same change of the value.
+// edited applies edits, and verifies the result against the same change to the parsed value.
 func (d document) edited(edits []edit, change func(root *yaml.Node)) (document, error) {
 	if len(edits) == 0 {
 		return d, nil
@@ -203,7 +201,7 @@ func (d document) edited(edits []edit, change func(root *yaml.Node)) (document, 
 	return out, nil
 }
 
-// sameNodes compares what two documents say, whatever their quotes.
+// sameNodes compares two documents, ignoring quoting.
 func sameNodes(a, b *yaml.Node) bool {
 	return a.Kind == b.Kind && a.Value == b.Value && slices.EqualFunc(a.Content, b.Content, sameNodes) &&
 		(a.Kind != yaml.ScalarNode || a.ShortTag() == b.ShortTag())

@@ -9,11 +9,10 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Unit is a systemd service as it was found: its unit file, its drop-ins and the
-// environment files that it names.
+// Unit is an existing systemd service: its unit file, drop-ins and environment files.
 type Unit struct {
 	files    []File
-	units    int // so many of the files are unit files
+	units    int // how many of the files are unit files
 	prefix   string
 	settings []setting
 	exec     setting
@@ -28,9 +27,8 @@ type Unit struct {
 // which systemd reads them, and the environment files that they name.
 func ReadUnit(unit []File, env ...File) (Unit, error) { return ReadUnitEnv("", unit, env...) }
 
-// ReadUnitEnv reads a service whose program takes flags from its environment too,
-// in variables with this prefix, as etcd does with ETCD_. On its command line a
-// flag counts more.
+// ReadUnitEnv reads a service that also takes flags from environment variables with this prefix, as etcd does with ETCD_. The
+// command line takes precedence.
 func ReadUnitEnv(prefix string, unit []File, env ...File) (Unit, error) {
 	u := Unit{files: slices.Concat(unit, env), units: len(unit), prefix: prefix}
 	for i, f := range unit {
@@ -64,7 +62,7 @@ func (u Unit) name() string {
 	return u.files[0].Path
 }
 
-// effective are the settings that count: an empty one takes back those before.
+// effective returns the settings in effect. An empty one resets those before it.
 func (u Unit) effective(section, key string) (out []setting) {
 	for _, s := range u.settings {
 		if s.section != section || s.key != key {
@@ -77,13 +75,12 @@ func (u Unit) effective(section, key string) (out []setting) {
 	return out
 }
 
-// Setting is what counts for a key of a section, such as User in Service.
+// Setting returns the effective value of a key in a section, such as User in Service.
 func (u Unit) Setting(section, key string) []string {
 	return lists.Map(u.effective(section, key), func(s setting) string { return s.value })
 }
 
-// readVariables reads the environment. What comes later counts, and files count
-// more than Environment=.
+// readVariables reads the environment. Later assignments win, and files take precedence over Environment=.
 func (u *Unit) readVariables() error {
 	for _, s := range u.effective("Service", "Environment") {
 		words, err := splitWords(s.file, s.chars, true)
@@ -109,7 +106,7 @@ func (u *Unit) readVariables() error {
 	return nil
 }
 
-// lookup is the assignment of a variable that counts.
+// lookup returns the effective assignment of a variable.
 func (u Unit) lookup(name string) (variable, bool) {
 	for _, v := range slices.Backward(u.vars) {
 		if v.name == name {
@@ -119,7 +116,7 @@ func (u Unit) lookup(name string) (variable, bool) {
 	return variable{}, false
 }
 
-// readCommand takes ExecStart apart, with the variables in it.
+// readCommand splits ExecStart and expands its variables.
 func (u *Unit) readCommand() error {
 	words, err := splitWords(u.exec.file, u.exec.chars, true)
 	if err != nil {
@@ -148,7 +145,7 @@ func (u *Unit) readCommand() error {
 	return nil
 }
 
-// addEnvironmentFlags takes in the variables that are flags.
+// addEnvironmentFlags adds the variables that stand for flags.
 func (u *Unit) addEnvironmentFlags() {
 	if u.prefix == "" {
 		return
@@ -167,10 +164,10 @@ func (u *Unit) addEnvironmentFlags() {
 // Binary is what the service runs.
 func (u Unit) Binary() string { return u.program }
 
-// Flags are those with which it runs.
+// Flags returns the service's effective flags.
 func (u Unit) Flags() Flags { return u.flags }
 
-// Words are its arguments as the program gets them, flags and others.
+// Words returns all arguments, as the process receives them.
 func (u Unit) Words() []string {
 	return lists.Map(u.args, func(a arg) string { return a.text })
 }
@@ -179,9 +176,8 @@ func (u Unit) Words() []string {
 // given.
 func (u Unit) Files() []File { return slices.Clone(u.files) }
 
-// Set gives a flag these values, one for each time it stands on the command line;
-// no values take it away. Another unit that reads the same environment file must
-// be read again with the new one, to see that it is left alone.
+// Set gives a flag these values, one per occurrence. With no values, it removes the flag. If another unit shares the environment
+// file, parse that unit again with the new file to verify that it is unaffected.
 func (u Unit) Set(name string, values ...string) (Unit, error) {
 	edits, err := setFlag(u, u.flags, name, values)
 	if err != nil {
@@ -207,8 +203,7 @@ func (u Unit) Set(name string, values ...string) (Unit, error) {
 	return out, nil
 }
 
-// SetList gives a flag that is a list these items, repeated or with commas as it
-// was found.
+// SetList sets the items of a list flag in its existing style: repeated, or comma-separated.
 func (u Unit) SetList(name string, items ...string) (Unit, error) {
 	return u.Set(name, listValues(u.flags, name, items)...)
 }

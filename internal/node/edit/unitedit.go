@@ -9,13 +9,13 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// arg is one word that the program gets, and where it comes from.
+// arg is one argument of the process, and its source.
 type arg struct {
 	word
 	text     string
-	eq       int    // the place of = among the bytes of the word, -1 when there is none
-	variable string // its value is nothing but this variable
-	inVar    bool   // the word stands in a variable's value
+	eq       int    // the index of = in the word, or -1
+	variable string // its value consists only of this variable
+	inVar    bool   // the word is part of a variable's value
 }
 
 // expand replaces variables and specifiers in a word. A whole word $NAME becomes
@@ -82,7 +82,7 @@ var (
 var errInVariable = errors.New("it is set in a variable, and quorate does not write values with spaces, quotes or dollar signs there. " +
 	"Set it manually")
 
-// setValue changes a flag where its value stands.
+// setValue changes a flag's value in place.
 func (u Unit) setValue(f Flag, value string) ([]edit, error) {
 	if f.at < 0 {
 		return u.setVariable(u.vars[-1-f.at], value)
@@ -106,8 +106,7 @@ func (u Unit) setValue(f Flag, value string) ([]edit, error) {
 	return u.replaceValue(a, value, whole)
 }
 
-// replaceValue writes what stands behind = and leaves the rest of a word. When
-// quotes make that impossible, the whole word is written anew.
+// replaceValue replaces the part of a word after =. If quotes make that impossible, it rewrites the whole word.
 func (u Unit) replaceValue(a arg, value, whole string) ([]edit, error) {
 	text := u.files[a.file].Text
 	from, to, quote := a.from, a.to, byte(0)
@@ -137,7 +136,7 @@ func (u Unit) replaceWord(a arg, whole string) ([]edit, error) {
 	return []edit{{a.file, a.from, a.to, with}}, nil
 }
 
-// used counts where the unit files name a variable.
+// used counts the references to a variable in the unit files.
 func (u Unit) used(name string) (n int) {
 	for _, f := range u.files[:u.units] {
 		n += strings.Count(f.Text, "${"+name+"}") + strings.Count(f.Text, "$"+name)
@@ -157,7 +156,7 @@ func (u Unit) setVariable(v variable, value string) ([]edit, error) {
 	return u.replaceValue(a, value, v.name+"="+value)
 }
 
-// remove takes a flag away, with the blanks or the line break before it.
+// remove removes a flag, with the whitespace or line break before it.
 func (u Unit) remove(f Flag) ([]edit, error) {
 	if f.at < 0 {
 		return u.removeVariable(u.vars[-1-f.at])
@@ -175,7 +174,7 @@ func (u Unit) remove(f Flag) ([]edit, error) {
 		for from > 0 && (text[from-1] == ' ' || text[from-1] == '\t') {
 			from--
 		}
-		if from == first.from { // the first of the value: the blanks behind it
+		if from == first.from { // it is the first word, so remove the whitespace after it
 			for to < len(text) && (text[to] == ' ' || text[to] == '\t') {
 				to++
 			}
@@ -186,8 +185,8 @@ func (u Unit) remove(f Flag) ([]edit, error) {
 	return []edit{{first.file, from, to, ""}}, nil
 }
 
-// gap is what goes with the words from one offset to another: the blanks before
-// them, so that their line goes on as before. A comment line in between stays.
+// gap returns the span to remove with the words between two offsets. It includes the preceding whitespace, so that the line
+// continues as before, but not a comment line in between.
 func gap(text string, from, to int) (int, int) {
 	start := from
 	for start > 0 && (blank(text[start-1]) || text[start-1] == '\\' && endsLine(text, start)) {
@@ -200,10 +199,10 @@ func gap(text string, from, to int) (int, int) {
 	if end := lineEnd(text, to); strings.TrimSpace(text[to:end]) == `\` {
 		return lineStart(text, from), min(end+1, len(text))
 	}
-	return from, to // the last one: an empty line ends the command as well
+	return from, to // the last one: an empty line also ends the command
 }
 
-// endsLine says whether a line ends at an offset.
+// endsLine reports whether a line ends at an offset.
 func endsLine(text string, at int) bool {
 	end, _ := lineBreak(text, at)
 	return end == at
@@ -217,8 +216,7 @@ func (u Unit) removeVariable(v variable) ([]edit, error) {
 	return []edit{removeLine(v.file, text, lineStart(text, v.from), v.to)}, nil
 }
 
-// insert adds a flag behind another, or behind the last word of ExecStart, in a
-// line of its own where the words have lines of their own.
+// insert adds a flag after another, or at the end of ExecStart. If the other flags have their own lines, so does this one.
 func (u Unit) insert(behind *Flag, name, value string) ([]edit, error) {
 	a := u.lastWord()
 	if behind != nil && behind.at >= 0 {
@@ -245,7 +243,7 @@ func (u Unit) insert(behind *Flag, name, value string) ([]edit, error) {
 	return []edit{{a.file, a.to, a.to, between + Quote(flag)}}, nil
 }
 
-// lastWord is the last of ExecStart itself.
+// lastWord returns the last word of ExecStart itself.
 func (u Unit) lastWord() arg {
 	chars := u.exec.chars
 	w := word{file: u.exec.file, from: chars[len(chars)-1].at, to: chars[len(chars)-1].at + 1}

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// char is one byte of a setting's value, and where in its file it stands.
+// char is one byte of a setting's value, and its offset in the file.
 type char struct {
 	b  byte
 	at int
@@ -19,14 +19,13 @@ type setting struct {
 	chars               []char // the value with its continuation lines
 }
 
-// continued says whether a line goes on in the next: an odd number of backslashes
-// ends it.
+// continued reports whether a line ends in an odd number of backslashes, and so continues on the next.
 func continued(line string) bool {
 	return (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1
 }
 
-// readSettings reads a unit file as systemd.syntax(7) says: comment lines between
-// continuation lines are left out, a line break in a value is a blank.
+// readSettings parses a unit file as in systemd.syntax(7): comments between continuation lines are skipped, and a line break in a
+// value becomes a space.
 func readSettings(file int, path, text string) (out []setting, err error) {
 	section := ""
 	for at := len(text) - len(strings.TrimPrefix(text, byteOrderMark)); at < len(text); {
@@ -50,11 +49,10 @@ func readSettings(file int, path, text string) (out []setting, err error) {
 	return out, nil
 }
 
-// byteOrderMark is what editors of Windows put before a text; systemd leaves it out.
+// byteOrderMark is what Windows editors put at the start of a file. systemd ignores it.
 const byteOrderMark = "\ufeff"
 
-// logicalLine is the line at an offset with those in which it goes on, and where
-// the next begins.
+// logicalLine returns the line at an offset with its continuation lines, and the start of the next.
 func logicalLine(text string, at int) (chars []char, next int, err error) {
 	for first := true; ; first = false {
 		end, after := lineBreak(text, at)
@@ -112,10 +110,10 @@ func trim(chars []char) []char {
 type decoded struct {
 	b        byte
 	from, to int  // the bytes of the file that it came from
-	quote    byte // the quotes in which it stands, or 0
+	quote    byte // the enclosing quote character, or 0
 }
 
-// word is one of a command line, as it stands in its file.
+// word is one word of a command line, as written in its file.
 type word struct {
 	file     int
 	from, to int // with its quotes
@@ -132,8 +130,8 @@ func (w word) text() string {
 
 var cEscapes = map[byte]byte{'n': '\n', 't': '\t', 'r': '\r', 's': ' ', '\\': '\\', '"': '"', '\'': '\'', 'a': 7, 'b': 8, 'f': 12, 'v': 11}
 
-// splitWords takes a value apart as systemd does: quotes may stand anywhere in a
-// word. C says that escapes are those of C; else a backslash protects the next.
+// splitWords splits a value as systemd does: quotes may appear anywhere in a word. C selects C-style escapes; otherwise a
+// backslash escapes the next character.
 func splitWords(file int, chars []char, c bool) (out []word, err error) {
 	for i := 0; ; {
 		for i < len(chars) && blank(chars[i].b) {

@@ -12,7 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// document is a YAML (or JSON) document whose scalars are edited where they stand.
+// document is a YAML or JSON document whose scalars are edited in place.
 type document struct {
 	text string
 	root *yaml.Node
@@ -33,7 +33,7 @@ func readDocument(text string) (document, error) {
 	return document{text: text, root: n.Content[0]}, nil
 }
 
-// value is what a mapping has for a key; nil when it has none, or is no mapping.
+// value returns a mapping's value for a key, or nil if there is none or the node is not a mapping.
 func value(n *yaml.Node, key string) *yaml.Node {
 	if n == nil || n.Kind != yaml.MappingNode {
 		return nil
@@ -46,7 +46,7 @@ func value(n *yaml.Node, key string) *yaml.Node {
 	return nil
 }
 
-// find follows keys, and numbers of items, into a document.
+// find follows a path of keys and list indexes.
 func (d document) find(path ...string) *yaml.Node {
 	n := d.root
 	for _, p := range path {
@@ -63,7 +63,7 @@ func (d document) find(path ...string) *yaml.Node {
 	return n
 }
 
-// scalar is the value at a path; "" when there is none.
+// scalar returns the value at a path, or "".
 func (d document) scalar(path ...string) string {
 	if n := d.find(path...); n != nil && n.Kind == yaml.ScalarNode {
 		return n.Value
@@ -93,7 +93,7 @@ func (d document) offset(n *yaml.Node) int {
 
 var errScalar = errors.New("it spans several lines or has an anchor or tag, so quorate cannot edit it in place. Change it manually")
 
-// span is where a scalar stands, with its quotes.
+// span returns a scalar's location, including its quotes.
 func (d document) span(n *yaml.Node) (from, to int, err error) {
 	from = d.offset(n)
 	if n.Kind != yaml.ScalarNode || n.Anchor != "" || n.Style&yaml.TaggedStyle != 0 || from >= len(d.text) {
@@ -122,7 +122,7 @@ var (
 	plainScalar = regexp.MustCompile(`^[A-Za-z0-9_./:=+@,\[\]-]+$`)
 )
 
-// inFlow says whether a node stands in brackets or braces.
+// inFlow reports whether a node is inside brackets or braces.
 func inFlow(root, n *yaml.Node, flow bool) bool {
 	if root == n {
 		return flow
@@ -130,7 +130,7 @@ func inFlow(root, n *yaml.Node, flow bool) bool {
 	return slices.ContainsFunc(root.Content, func(c *yaml.Node) bool { return inFlow(c, n, flow || root.Style&yaml.FlowStyle != 0) })
 }
 
-// written is a value in the style of the scalar that it replaces.
+// written formats a value in the style of the scalar that it replaces.
 func written(old, value string, flow bool) string {
 	if old != "" && old[0] == '\'' {
 		return "'" + strings.ReplaceAll(value, "'", "''") + "'"
@@ -147,7 +147,7 @@ func written(old, value string, flow bool) string {
 			}
 		}
 	}
-	return strconv.Quote(value) // what is printable is written alike in YAML
+	return strconv.Quote(value) // Go and YAML quote printable text in the same way
 }
 
 // printable values are those that every style can hold on one line.
@@ -173,7 +173,7 @@ func (d document) setScalar(n *yaml.Node, value string) ([]edit, error) {
 	return []edit{{0, from, to, written(d.text[from:to], value, inFlow(d.root, n, false))}}, nil
 }
 
-// removeItem takes an item out of a sequence.
+// removeItem removes an item from a sequence.
 func (d document) removeItem(list *yaml.Node, i int) ([]edit, error) {
 	from, to, err := d.span(list.Content[i])
 	if err != nil {
@@ -193,7 +193,7 @@ func (d document) removeItem(list *yaml.Node, i int) ([]edit, error) {
 	return nil, errors.New("it is the first item of an inline list. Remove it manually")
 }
 
-// insertItem adds an item behind another of a sequence, in the style of that.
+// insertItem adds an item after another in a sequence, in the same style.
 func (d document) insertItem(list *yaml.Node, behind int, value string) ([]edit, error) {
 	if err := printable(value); err != nil {
 		return nil, err
@@ -214,8 +214,7 @@ func (d document) insertItem(list *yaml.Node, behind int, value string) ([]edit,
 	return []edit{{0, end, end, "\n" + d.text[start:from] + item}}, nil
 }
 
-// setKey gives a mapping's key a scalar value; where the key is not there, it is
-// written behind another.
+// setKey sets a mapping's key to a scalar. A missing key is inserted after another.
 func (d document) setKey(in *yaml.Node, key, behind, to string) ([]edit, error) {
 	if n := value(in, key); n != nil {
 		return d.setScalar(n, to)

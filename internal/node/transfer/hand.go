@@ -22,26 +22,25 @@ var giveScript string
 var takeScript string
 
 const (
-	// beat is how often the session shows that it lives; a host that hears nothing for
-	// silence ends what listens there.
+	// beat is the session's heartbeat interval. A host that gets none for the duration of silence stops its listener.
 	beat    = 5 * time.Second
 	silence = "20"
 	// shut is take.sh's exit status when it cannot connect.
 	shut = 7
 )
 
-// apartError says that one host does not reach another.
+// apartError means that one host cannot reach another.
 type apartError struct{ error }
 
 func (a apartError) Unwrap() error { return a.error }
 
-// hand lets one host fetch files from another, which has them at these paths.
+// hand makes one host fetch files from another, which has them at these paths.
 func hand(ctx context.Context, from, to Peer, port string, paths []string, files []File) error {
 	at, secret := net.JoinHostPort(from.Address, port), rand.Text()
 	out, in := io.Pipe()
 	gave := make(chan error, 1)
 	go func() {
-		// Not ctx: it ends by the end of its input.
+		// Not ctx: it exits when its input is closed.
 		_, err := host.Query(context.WithoutCancel(ctx), from.Host, host.Script{What: "serve files on " + at,
 			Text: "export SECRET=" + secret + "\n" + giveScript, Args: append([]string{at, silence}, paths...), Stdin: out, Stream: true})
 		out.CloseWithError(io.ErrClosedPipe)
@@ -64,7 +63,7 @@ func hand(ctx context.Context, from, to Peer, port string, paths []string, files
 		in.Close()
 		select {
 		case <-gave:
-		case <-time.After(2 * time.Second): // it ends by itself
+		case <-time.After(2 * time.Second): // it will exit by itself
 		}
 	}()
 	for {
@@ -74,7 +73,7 @@ func hand(ctx context.Context, from, to Peer, port string, paths []string, files
 				return apartError{host.Errorf(to.Name(), "it cannot reach %s at %s: is that port blocked by a firewall?", from.Name(), at)}
 			}
 			return err
-		case err := <-gave: // it ended too early
+		case err := <-gave: // it exited too early
 			gave <- err
 			cancel(err)
 			<-took

@@ -13,53 +13,53 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// File is a file that hosts shall have.
+// File is a file to distribute to hosts.
 type File struct {
-	host.Blob        // as it lies here; without a path only hosts have it
-	At        string // where it shall lie on the host
+	host.Blob        // the local copy; without a path, only hosts have it
+	At        string // its destination on the host
 }
 
-// Peer is a host, and the address by which the others call it.
+// Peer is a host, and the address at which other hosts reach it.
 type Peer struct {
 	host.Host
 	Address string
 }
 
-// Notes are told to who brings something.
+// Notes are the callbacks of a delivery.
 type Notes struct {
 	Say      func(format string, args ...any)
-	Progress func(done, total int64) // nil: nobody asks
+	Progress func(done, total int64) // may be nil
 }
 
-// streams is how many files are sent from here at once, to hosts that could get them from
-// each other: enough to fill a line, few enough that a file is soon there for the others.
+// streams limits the concurrent uploads to hosts that could copy from each other: enough to saturate the link, but few enough that
+// each file soon becomes available to the others.
 const streams = 4
 
-// Distributor knows who has what during one run.
+// Distributor tracks which host has which file during one run.
 type Distributor struct {
 	// Port is where hosts listen for each other.
 	Port string
 
 	mu      sync.Mutex
 	owners  []*owner
-	sending map[string]int  // digests of what is on its way from here, and to how many
-	apart   map[string]bool // hosts that do not reach the others
+	sending map[string]int  // the number of uploads in progress, by digest
+	apart   map[string]bool // hosts that cannot reach the others
 	changed chan struct{}   // closed when any of this has changed
 }
 
 // owner is a host that has some files.
 type owner struct {
 	Peer
-	at   map[string]string // where they lie, by digest
+	at   map[string]string // their paths, by digest
 	busy bool
-	mute bool // it handed nothing over when it should, and is not asked again
+	mute bool // a transfer from it failed, so it is not used again
 }
 
 func (o *owner) gives(f File, to Peer) bool {
 	return o.at[f.SHA256] != "" && !o.mute && o.Name() != to.Name()
 }
 
-// Has notes that a host has a file with this digest at a path.
+// Has records that a host has a file with this digest at a path.
 func (d *Distributor) Has(p Peer, sum, at string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -71,13 +71,13 @@ func (d *Distributor) Has(p Peer, sum, at string) {
 	d.wake()
 }
 
-// Held says whether a host has a file.
+// Held reports whether a host has a file.
 func (d *Distributor) Held(f File) bool {
 	_, at := d.holder(f)
 	return at != ""
 }
 
-// holder is a host that has a file, and where; "": none.
+// holder returns a host that has a file, and the path; "" if there is none.
 func (d *Distributor) holder(f File) (from Peer, at string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -89,7 +89,7 @@ func (d *Distributor) holder(f File) (from Peer, at string) {
 	return Peer{}, ""
 }
 
-// wake lets those go on who wait for a change. The lock is held.
+// wake wakes the goroutines that are waiting for a change. The caller holds the lock.
 func (d *Distributor) wake() {
 	if d.changed != nil {
 		close(d.changed)
@@ -97,7 +97,7 @@ func (d *Distributor) wake() {
 	d.changed = make(chan struct{})
 }
 
-// Deliver brings files to a host, each from another host that has it, or from here.
+// Deliver copies files to a host, each from another host that has it, or from this machine.
 func (d *Distributor) Deliver(ctx context.Context, to Peer, files []File, n Notes) error {
 	left, done, total := slices.Clone(files), int64(0), int64(0)
 	for _, f := range files {
@@ -142,8 +142,8 @@ func (d *Distributor) Deliver(ctx context.Context, to Peer, files []File, n Note
 	return nil
 }
 
-// next is what to do now: fetch files from another host, send one from here, or wait for a
-// change. What nobody has yet comes first, for the line is what takes long.
+// next decides whether to fetch files from another host, upload one, or wait for a change. Files that no host has come first,
+// because uploads are the bottleneck.
 func (d *Distributor) next(to Peer, left []File) (from *owner, now []File, changed <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -172,7 +172,7 @@ func (d *Distributor) next(to Peer, left []File) (from *owner, now []File, chang
 	return from, now, d.changed
 }
 
-// send sends a file from here.
+// send uploads a file from this machine.
 func (d *Distributor) send(ctx context.Context, to Peer, f File) (err error) {
 	defer func() {
 		d.mu.Lock()
@@ -193,10 +193,10 @@ func (d *Distributor) send(ctx context.Context, to Peer, f File) (err error) {
 	return nil
 }
 
-// errElsewhere says that files did not come from another host, and must come in another way.
+// errElsewhere means that copying from another host failed, and another method is needed.
 var errElsewhere = errors.New("not from this host")
 
-// fetch lets a host fetch files from another one.
+// fetch makes a host fetch files from another.
 func (d *Distributor) fetch(ctx context.Context, from *owner, to Peer, files []File, n Notes) error {
 	d.mu.Lock()
 	paths := lists.Map(files, func(f File) string { return from.at[f.SHA256] })
@@ -217,7 +217,7 @@ func (d *Distributor) fetch(ctx context.Context, from *owner, to Peer, files []F
 		}
 		d.apart[to.Name()] = true
 		n.Say("%v Files that other hosts have are uploaded from this machine instead, which takes longer", err)
-	default: // it may be lost, or its file be damaged
+	default: // the host may be down, or its file damaged
 		from.mute = true
 		n.Say("%s could not fetch files from %s: %v", to.Name(), from.Name(), err)
 	}

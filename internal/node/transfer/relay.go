@@ -14,7 +14,7 @@ import (
 // piece is how much of a file is read at once.
 const piece = 16 << 20
 
-// relay brings a file from one host to another by way of this machine.
+// relay copies a file from one host to another through this machine.
 func relay(ctx context.Context, from, to host.Host, at string, f File) error {
 	here, err := os.CreateTemp("", "quorate-")
 	if err != nil {

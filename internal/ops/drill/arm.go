@@ -23,14 +23,14 @@ import (
 var faultScript string
 
 const (
-	// beat is how often hosts hear that quorate lives; after silence without that they undo their faults.
+	// beat is the interval of quorate's heartbeats to hosts. After the duration of silence without one, they undo their faults.
 	beat, silence = 2 * time.Second, 10 * time.Second
-	// longest is how long a fault is held at most.
+	// longest is the maximum duration of a fault.
 	longest   = 10 * time.Minute
 	hostLimit = 30 * time.Second
 )
 
-// armScript starts the unit of a fault, and waits until that is made. $1: its id, $2: its script, $3: seconds at most.
+// armScript starts a fault's unit, and waits until the fault is active. $1: its ID, $2: its script, $3: its time limit in seconds.
 const armScript = `set -e; umask 077; d=$AT_RUN/drill/$1
 rm -f $AT_RUN/drill.said; mkdir -p "$d"; printf '%s' "$2" >"$d/new"; mv "$d/new" "$d/fault"
 systemd-run -q --collect --unit "quorate-drill-$1" -p "RuntimeMaxSec=$3" -p "ExecStopPost=/bin/sh $d/fault undo" /bin/sh "$d/fault" hold
@@ -41,7 +41,7 @@ for _ in $(seq 1000); do
 done
 echo "it was not made in time" >&2; exit 1`
 
-// undoScript ends all faults of a host, and names them. Marks of hosts without power stay.
+// undoScript undoes and lists all faults on a host. It keeps the marker files for powered-off hosts.
 const undoScript = `for d in $AT_RUN/drill/*; do
 	[ -e "$d" ] || continue
 	if [ -f "$d" ]; then echo "off ${d##*/}"; continue; fi
@@ -57,7 +57,7 @@ func (r *Runner) sh(ctx context.Context, id model.HostID, what, text string, arg
 	return host.Output(ctx, r.Hosts[id], host.Script{What: what, Text: goal.LayoutOf(r.File).Script(text), Args: args})
 }
 
-// script is a fault's own, as it lies on its host.
+// script returns a fault's script, as it is stored on the host.
 func (sc *Setup) script(f Fault, id string) string {
 	at, facts := sc.Goal.LayoutOn(f.Host), sc.Facts[f.Host]
 	set := map[string][]string{"ACTION": {string(f.Action)}, "ID": {id}, "SILENCE": {fmt.Sprint(silence.Seconds())},
@@ -93,9 +93,9 @@ func (sc *Setup) script(f Fault, id string) string {
 	return b.String() + at.Script(faultScript)
 }
 
-// hold makes a fault, says so, and keeps it until ctx ends. Its error is why the fault is not there, or may not be.
+// hold injects a fault, reports that, and keeps it active until ctx ends. After an error, the fault may not be active.
 func (r *Runner) hold(ctx context.Context, sc *Setup, f Fault, made func()) error {
-	whole := context.WithoutCancel(ctx) // what is cut short here could begin after its undoing
+	whole := context.WithoutCancel(ctx) // a cancelled injection could take effect after its undo
 	switch f.Action {
 	case PowerOff:
 		return r.holdOff(ctx, f.Host, made)
@@ -121,7 +121,7 @@ func (r *Runner) hold(ctx context.Context, sc *Setup, f Fault, made func()) erro
 	return nil
 }
 
-// pause waits, and says whether ctx has lasted.
+// pause sleeps, and reports whether ctx is still active.
 func pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
@@ -130,7 +130,7 @@ func pause(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// undo ends the faults of some hosts, and switches on those hosts of which they have a mark.
+// undo undoes the faults on some hosts, and powers on the hosts for which they have a marker file.
 func (r *Runner) undo(ctx context.Context, ids []model.HostID) (did []string, err error) {
 	said, errs := make([]string, len(ids)), make([]error, len(ids))
 	host.Each(ids, func(i int, id model.HostID) { said[i], errs[i] = r.sh(ctx, id, "undo faults", undoScript) })
@@ -142,14 +142,14 @@ func (r *Runner) undo(ctx context.Context, ids []model.HostID) (did []string, er
 			} else if err := r.switchOn(ctx, model.HostID(what), id); err != nil {
 				errs[i] = err
 			} else if did = append(did, what+": ran the power-on command"); slices.Contains(ids, model.HostID(what)) {
-				errs[slices.Index(ids, model.HostID(what))] = nil // it has no fault that outlives a boot
+				errs[slices.Index(ids, model.HostID(what))] = nil // no fault survives a boot
 			}
 		}
 	}
 	return did, errors.Join(errs...)
 }
 
-// Undo ends what any drill has left on hosts and in the cluster, and says what it found.
+// Undo removes everything that any drill has left on the hosts and in the cluster, and reports what it found.
 func (r *Runner) Undo(ctx context.Context) (did []string, err error) {
 	did, err = r.undo(ctx, lists.Map(r.File.Spec.SSHHosts(), func(h spec.Host) model.HostID { return model.HostID(h.Name) }))
 	n, left := r.Cleanup(ctx)

@@ -25,8 +25,8 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// The canary is a Deployment that stands for the cluster's workloads. It runs CoreDNS's image, for
-// its page of health: a cluster has that one for its processors, also without a registry.
+// The canary is a Deployment that represents the cluster's workloads. It serves the health endpoint of the CoreDNS image, which a
+// cluster already has for its architectures, even without a registry.
 const (
 	canaryName = "quorate-drill"
 	// toleration is how long its pods stay on a lost node; Kubernetes' default is 300 s.
@@ -37,14 +37,14 @@ const (
 //go:embed canary.yaml
 var canaryText string
 
-// canary is how it is reached.
+// canary describes how to reach it.
 type canary struct {
 	clusterIP, nodePort string
 	replicas            int
 	label               string // of its pods in this drill
 }
 
-// placeCanary has its pods ready: one on a worker that a fault takes, and none on other hosts with a fault.
+// placeCanary waits until the canary's pods are ready: one on a worker that a fault takes down, and none on other affected hosts.
 func placeCanary(ctx context.Context, api *kubeapi.Client, sc *Setup, faults []Fault) (*canary, error) {
 	if sc.DNSImage == "" {
 		return nil, errors.New("the drill's pods use the CoreDNS image, and no ready CoreDNS pod was found")
@@ -100,7 +100,7 @@ func canaryObjects(values map[string]any) (objects []runtime.Object, err error) 
 	return objects, nil
 }
 
-// readyOn are the nodes on which a pod of it is seen ready.
+// readyOn returns the nodes with a ready canary pod.
 func (c *canary) readyOn(ctx context.Context, api *kubeapi.Client) (nodes []model.HostID) {
 	pods, _ := podsOf(ctx, api, c.label)
 	for _, p := range pods {
@@ -111,7 +111,7 @@ func (c *canary) readyOn(ctx context.Context, api *kubeapi.Client) (nodes []mode
 	return nodes
 }
 
-// Cleanup takes the canary and the ConfigMaps of probes out of the cluster, and counts them.
+// Cleanup deletes the canary and the probes' ConfigMaps, and returns how many objects it deleted.
 func (r *Runner) Cleanup(ctx context.Context) (n int, err error) {
 	const left = "probe objects may be left in kube-system: %w; next: quorate drill undo"
 	ob, err := r.Engine.Observe(ctx)

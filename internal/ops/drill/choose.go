@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// List predicts the drills of some names, or all that are offered.
+// List predicts the named drills, or all available ones.
 func (sc *Setup) List(names []string) (Report, error) {
 	list := Report{Cluster: sc.Have.Name, At: time.Now().UTC()}
 	if len(names) == 0 {
@@ -31,7 +31,7 @@ func (sc *Setup) List(names []string) (Report, error) {
 	return list, nil
 }
 
-// Choice is which drills are to run: those named, or all or some of those that are admitted.
+// Choice selects the drills to run: the named ones, or all or some of the permitted ones.
 type Choice struct {
 	Names  []string
 	All    bool
@@ -39,7 +39,7 @@ type Choice struct {
 	Seed   uint64
 }
 
-// Choose predicts the drills of a choice, and refuses it if one that is named is not admitted.
+// Choose predicts the chosen drills, and refuses if a named one is not permitted.
 func (r *Runner) Choose(ctx context.Context, c Choice) (Report, error) {
 	sc, err := r.Survey(ctx)
 	if err != nil {
@@ -67,10 +67,10 @@ func (r *Runner) choose(sc *Setup, c Choice) (Report, error) {
 	return list, nil
 }
 
-// RefusedError says why a drill was not begun.
+// RefusedError says why a drill was not started.
 type RefusedError struct{ error }
 
-// admit predicts a drill, and refuses it on a cluster that is not whole, or that it would stop unasked.
+// admit predicts a drill. It refuses if the cluster is unhealthy, or if the drill would cause an outage that was not accepted.
 func (r *Runner) admit(sc *Setup, name string) (Drill, error) {
 	d, err := sc.Predict(name)
 	switch {

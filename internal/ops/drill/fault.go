@@ -40,8 +40,8 @@ var (
 // breakable is a service that a drill can break.
 type breakable struct {
 	name       string
-	components []model.Component // it is the first of them that runs on the host; none: CoreDNS
-	on         string            // the role of the host where none is named
+	components []model.Component // the first of these that runs on the host; empty for CoreDNS
+	on         string            // the default role of the host
 }
 
 var services = []breakable{
@@ -55,7 +55,7 @@ var services = []breakable{
 	{"coredns", nil, "coredns"},
 }
 
-// What a fault may be of beside the model's components.
+// Targets of a fault other than the model's components.
 const (
 	wholeHost = model.NumComponents + iota
 	coreDNS
@@ -84,22 +84,22 @@ func (f Fault) String() string {
 
 func (f Fault) holdsKubelet() bool { return f.Pod && f.Action == Stop }
 
-// takesHost says that others lose the host. Of a partition the worst is assumed.
+// takesHost reports whether other hosts lose this one. For a partition, it assumes the worst.
 func (f Fault) takesHost() bool { return f.Of == wholeHost && f.Action != Clock }
 
-// endsSSH says that the host cannot be asked meanwhile.
+// endsSSH reports whether the host is unreachable by SSH during the fault.
 func (f Fault) endsSSH() bool { return f.Action == Reboot || f.Action == PowerOff }
 
-// takes says that a component of the host stops serving.
+// takes reports whether a component on the host stops serving.
 func (f Fault) takes(v model.Component) bool { return f.Of == v || f.takesHost() }
 
-// silent says that clients get no refusal, and must find out by waiting.
+// silent reports whether clients get no error, and have to time out.
 func (f Fault) silent() bool { return f.Action == Hang || f.Action == DiskSlow || f.takesHost() }
 
-// lasts says that it does not heal by itself.
+// lasts reports whether the fault persists until it is undone.
 func (f Fault) lasts() bool { return f.Action != Kill && f.Action != Reboot }
 
-// Interim is the cluster while the fault lasts, as that of a step.
+// Interim applies the fault to the model, like a step's Interim.
 func (f Fault) Interim(c *model.Cluster) {
 	c.Edit(f.Host, func(h *model.Host) {
 		if f.takesHost() {
@@ -110,7 +110,7 @@ func (f Fault) Interim(c *model.Cluster) {
 	})
 }
 
-// NameError is a name that means no drill on any cluster.
+// NameError means that a name is not a valid drill on any cluster.
 type NameError struct{ Name string }
 
 func (e NameError) Error() string {
@@ -120,7 +120,7 @@ func (e NameError) Error() string {
 // Triple names the loss of a load balancer, a control plane and a worker at once.
 const Triple = "triple"
 
-// Names are the drills that are offered; any host can be named in them, and any can be joined by +.
+// Names lists the available drills. Each can name any host, and any can be combined with +.
 func Names() (names []string) {
 	for _, s := range services {
 		for _, a := range onService {
@@ -155,7 +155,7 @@ func (sc *Setup) Resolve(name string) (faults []Fault, err error) {
 	return faults, nil
 }
 
-// triple takes the worst three hosts; two, where the load balancer is a control plane's own.
+// triple picks the worst three hosts, or two if the load balancer runs on a control plane node.
 func (sc *Setup) triple() string {
 	how := string(Cut) + "@"
 	if sc.Goal.File.Spec.Drills.Power != nil {
@@ -211,7 +211,7 @@ func (sc *Setup) resolve(name string) (f Fault, err error) {
 	return f, sc.possible(f)
 }
 
-// possible says why a fault cannot be made, or not be undone.
+// possible returns an error if a fault cannot be injected or undone.
 func (sc *Setup) possible(f Fault) error {
 	is, asked := sc.Natures[f.Host]
 	switch {

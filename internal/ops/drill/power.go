@@ -16,10 +16,10 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// A host without power can undo nothing. A process of this machine does it, which outlives
-// quorate; and another host has a mark, by which drill undo does it from anywhere.
+// A powered-off host cannot undo its fault. A local process that outlives quorate does so instead, and a marker file on another
+// host lets drill undo do it from any machine.
 
-// powerScript keeps a host off until its input ends. Nobody may be left to read what it says. $1: off, $2: on.
+// powerScript keeps a host off until its input is closed. Its output may have no reader by then. $1: off, $2: on.
 const powerScript = `trap '' PIPE HUP INT TERM
 if said=$(sh -c "$1" 2>&1 </dev/null); then echo; read -r _; else echo "failed:" $said; fi
 for _ in 1 2 3 4 5 6; do sh -c "$2" </dev/null >/dev/null 2>&1 && exit; sleep 5; done
@@ -29,11 +29,11 @@ func (r *Runner) powerCommand(ctx context.Context, id model.HostID, args ...stri
 	h, _ := r.File.Host(string(id))
 	cmd := exec.CommandContext(ctx, "sh", append([]string{"-c"}, args...)...)
 	cmd.Env, cmd.WaitDelay = append(os.Environ(), "QUORATE_HOST="+h.Name, "QUORATE_ADDRESS="+h.Address), time.Second
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // Ctrl-C and a closed terminal are not for it
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // it must survive Ctrl-C and a closed terminal
 	return cmd
 }
 
-// switchOn runs the file's command for a host, and takes its mark off another.
+// switchOn runs the power-on command for a host, and removes its marker file from another.
 func (r *Runner) switchOn(ctx context.Context, id, marked model.HostID) error {
 	power := r.File.Spec.Drills.Power
 	if _, named := r.File.Host(string(id)); power == nil || !named {
@@ -48,7 +48,7 @@ func (r *Runner) switchOn(ctx context.Context, id, marked model.HostID) error {
 	return err
 }
 
-// markOff tries the way back for a host that is to lose its power, and leaves the mark.
+// markOff tests the power-on command for a host that is about to be powered off, and writes the marker file.
 func (r *Runner) markOff(ctx context.Context, id, marked model.HostID) error {
 	if err := r.switchOn(ctx, id, marked); err != nil {
 		return fmt.Errorf("%w; it was not powered off", err)

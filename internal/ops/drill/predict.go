@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// Measure is something that users feel, by its key in the file's budgets.
+// Measure is an impact on users, named by its key in the file's budgets.
 type Measure string
 
 // The measures.
@@ -33,7 +33,7 @@ const (
 
 var measures = []Measure{Reads, Writes, Watch, Address, PodAPI, Service, DNS, Leadership, PodRecovery}
 
-// Title says who notices what.
+// Title describes who is affected, and how.
 func (m Measure) Title() string {
 	return cmp.Or(map[Measure]string{Reads: "reads stall", Writes: "writes stall", Watch: "watches stall",
 		Address: "the virtual IP is unreachable",
@@ -41,37 +41,38 @@ func (m Measure) Title() string {
 		Leadership: "no controller or scheduler leader", PodRecovery: "a pod is missing"}[m], string(m))
 }
 
-// Times that no flag changes.
+// Durations that no flag changes.
 const (
-	// slack is allowed on top of every bound: a request's own time, and a new connection.
+	// slack is added to every bound, for the request itself and a new connection.
 	slack = 450 * time.Millisecond
-	// An API server stays behind the Service kubernetes for its lease, and until another one tidies up.
+	// An API server stays in the kubernetes Service until its lease expires and another server reconciles the endpoints.
 	endpointLease, endpointTidy = 15 * time.Second, 10 * time.Second
-	// proxySync is from a change of endpoints to kube-proxy's rules.
+	// proxySync is the time from an endpoint change to kube-proxy's rules.
 	proxySync = 2 * time.Second
-	// etcdKeepalive is until an API server gives up a silent member; redial, until it tries again one that refused.
+	// etcdKeepalive is how long an API server waits for an unresponsive member, and redial how long before it retries one that
+	// refused.
 	etcdKeepalive, redial = 40 * time.Second, 1200 * time.Millisecond
-	// backOff is until an API server's fourth attempt to reach etcd, after pauses of 1, 1.6, 2.6 and 4.1 s.
+	// backOff is the time until an API server's fourth attempt to reach etcd, after pauses of 1, 1.6, 2.6 and 4.1 s.
 	backOff = 9300 * time.Millisecond
 	// respawn is allowed for systemd to start a killed service again.
 	respawn = 3 * time.Second
-	// runtimeMissed is until a kubelet says that it has no runtime.
+	// runtimeMissed is the time until a kubelet reports that its runtime is down.
 	runtimeMissed = 45 * time.Second
 	// podStart is allowed for the node's taint, and for a pod to be scheduled, started and ready.
 	podStart = 10 * time.Second
-	// keepalivedChecks is until Keepalived gives up a HAProxy.
+	// keepalivedChecks is the time until Keepalived considers HAProxy failed.
 	keepalivedChecks = 3 * time.Second
-	// open is the bound of what lasts as long as the fault does.
+	// open is the bound of an impact that lasts as long as the fault.
 	open = 1000 * time.Hour
 )
 
-// bound is how long something is disturbed at most.
+// bound is the maximum duration of an impact.
 type bound struct {
 	most time.Duration
 	why  string
 }
 
-// forecast works out the bounds of some faults.
+// forecast computes the bounds for a set of faults.
 type forecast struct {
 	*Setup
 	faults  []Fault
@@ -90,10 +91,10 @@ func (p *forecast) raise(most time.Duration, why string, of ...Measure) {
 	}
 }
 
-// clients are the measures of all who use the endpoint.
+// clients are the measures for clients of the endpoint.
 var clients = []Measure{Reads, Writes, Watch}
 
-// Predict says what the drill of a name would cost now.
+// Predict returns the impact that the named drill would have now.
 func (sc *Setup) Predict(name string) (Drill, error) {
 	faults, err := sc.Resolve(name)
 	if err != nil {
@@ -133,7 +134,7 @@ func (p *forecast) outages(then model.Cluster) {
 		p.raise(open, what, of...)
 	}
 	health := then.Health()
-	all := slices.Concat(clients, []Measure{PodAPI, Address}, slices.Collect(maps.Keys(p.bounds))) // nothing is mended without the API
+	all := slices.Concat(clients, []Measure{PodAPI, Address}, slices.Collect(maps.Keys(p.bounds))) // nothing recovers without the API
 	from := p.vantage(p.faults)
 	stranded := slices.DeleteFunc(health.Stranded, func(id model.HostID) bool { return hit(p.faults, id) && id != from })
 	switch {
@@ -154,7 +155,7 @@ func (p *forecast) outages(then model.Cluster) {
 	}
 }
 
-// etcd: a follower calls an election between one and two time-outs after it last heard of the leader.
+// etcd predicts elections: a follower starts one between one and two timeouts after it last heard from the leader.
 func (p *forecast) etcd(f Fault) {
 	if !f.takes(model.Etcd) || !p.Have.At(f.Host).Runs(model.Etcd) {
 		return
@@ -186,7 +187,7 @@ func (p *forecast) etcd(f Fault) {
 	}
 }
 
-// apiServer: that of the fault's host is lost itself, or loses its way to etcd.
+// apiServer predicts the impact when the host's API server fails, or loses etcd.
 func (p *forecast) apiServer(f Fault) {
 	if !slices.Contains(p.Have.Serving(), f.Host) || slices.Contains(p.serving, f.Host) {
 		return
@@ -225,12 +226,13 @@ func (p *forecast) apiServer(f Fault) {
 	}
 }
 
-// restarts says that what is killed is back at once. A kubelet may back off, and units of others may not restart.
+// restarts reports whether a killed process restarts immediately. A kubelet may back off, and adopted units may not restart at
+// all.
 func (sc *Setup) restarts(f Fault) bool {
 	return f.Action == Kill && !f.Pod && !sc.Goal.Layout.Origins.Cloned(model.Kubelet)
 }
 
-// address: another router takes over after three adverts and less than one more.
+// address predicts virtual IP failover, which takes between three and four advertisement intervals.
 func (p *forecast) address(f Fault) {
 	if f.Host != p.holder() || !slices.ContainsFunc(model.Balancers, f.takes) {
 		return
@@ -243,7 +245,8 @@ func (p *forecast) address(f Fault) {
 	p.raise(2*away, "connections to the virtual IP are reset by its new holder when they retransmit", clients...)
 }
 
-// leadership: others look at a lease every 1 to 2.2 retry periods, to see its last renewal and its end.
+// leadership predicts leader elections: candidates poll a lease every 1 to 2.2 retry periods, to see both its last renewal and its
+// expiry.
 func (p *forecast) leadership(f Fault) {
 	for _, v := range leased {
 		l := p.Leases[v]
@@ -253,7 +256,7 @@ func (p *forecast) leadership(f Fault) {
 		}
 		p.leases = append(p.leases, v)
 		retry := p.timeout(v, "leader-elect-retry-period", 2*time.Second)
-		if v == model.Scheduler && f.Of == v && f.Action == Stop && len(p.faults) == 1 { // another fault may take its way to the API
+		if v == model.Scheduler && f.Of == v && f.Action == Stop && len(p.faults) == 1 { // another fault may cut it off from the API
 			p.raise(retry*22/10, "a stopping scheduler releases its lease", Leadership)
 		} else {
 			p.raise(l.For+retry*44/10, "another instance takes over when the lease expires", Leadership)
@@ -264,12 +267,12 @@ func (p *forecast) leadership(f Fault) {
 	}
 }
 
-// takesNode says that the node is not ready if the fault lasts.
+// takesNode reports whether the node becomes NotReady if the fault lasts.
 func (f Fault) takesNode() bool {
 	return f.Action != Partition && f.Action != Kill && (f.takes(model.Kubelet) || f.takes(model.Containerd))
 }
 
-// evicts says that the fault is held until a pod of the node runs elsewhere.
+// evicts reports whether the fault is held until one of the node's pods runs elsewhere.
 func (sc *Setup) evicts(f Fault) bool {
 	return f.takesNode() && f.lasts() && f.Action != Crash && (f.Action != Hang || f.Of != model.Containerd) &&
 		sc.Have.Hosts[f.Host].Roles.Has(model.Worker)
@@ -285,7 +288,7 @@ func (p *forecast) pods(f Fault) {
 	if f.Of == model.Containerd {
 		lost = runtimeMissed
 	}
-	if slices.Contains(p.leases, model.ControllerManager) { // the next one counts anew
+	if slices.Contains(p.leases, model.ControllerManager) { // the next leader restarts the timeout
 		lost += p.bounds[Leadership].most
 	}
 	const listed = "Services route to the node's pods until it is marked unreachable"
@@ -307,7 +310,7 @@ func (p *forecast) pods(f Fault) {
 	}
 }
 
-// nodes counts those that no fault is on.
+// nodes counts the nodes without a fault.
 func (sc *Setup) nodes(faults []Fault) (n int) {
 	for id, h := range sc.Have.Hosts {
 		n += model.Ordinal(h.Roles.Node() && !hit(faults, id))

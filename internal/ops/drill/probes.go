@@ -25,15 +25,15 @@ import (
 )
 
 const (
-	// every is the time between two reads. Probes are few: a drill is no test of load.
+	// every is the time between two reads. The rate is low, because a drill is not a load test.
 	every = 250 * time.Millisecond
-	// patience is after how long a request to a Service has failed.
+	// patience is the timeout of a request to a Service.
 	patience = 2 * time.Second
-	// renewal is within how long a lease is renewed as a rule.
+	// renewal is the time within which a lease is normally renewed.
 	renewal = 3 * time.Second
 )
 
-// probes ask the cluster from one of its hosts, and go by the clock of this machine alone.
+// probes send requests from one of the cluster's hosts, and use only this machine's clock.
 type probes struct {
 	from  host.Host
 	epoch time.Time
@@ -53,7 +53,7 @@ type lane struct {
 	of Measure
 }
 
-// gap is the lane's figure. A Service spreads requests, so that there only some of them fail.
+// gap returns the lane's measurement. A Service spreads its requests, so only some of those fail.
 func (l lane) gap(from, to time.Duration) time.Duration {
 	if l.of == PodAPI || l.of == Service || l.of == DNS {
 		return l.LongestFailure(from, to)
@@ -61,9 +61,9 @@ func (l lane) gap(from, to time.Duration) time.Duration {
 	return l.Wait(from, to)
 }
 
-// calm says that all has been well for a time.
+// calm reports whether a period had no failures or long waits.
 func (l lane) calm(from, to time.Duration) bool {
-	if l.of == Leadership { // a lease is renewed now and then
+	if l.of == Leadership { // a lease is renewed only periodically
 		return l.Lane(max(from, to-renewal), to).Requests > 0
 	}
 	return l.LongestFailure(from, to) == 0 && l.Wait(from, to) < min(time.Second, (to-from)*2/3)
@@ -97,7 +97,7 @@ func (p *probes) to(address string, config *tls.Config) traffic.Config {
 	}}
 }
 
-// way probes one way in: by new connections, and by open ones to so many API servers.
+// way probes one route to the API, with new connections and with open ones to the given number of API servers.
 func (p *probes) way(name, to string, config *tls.Config, servers int) error {
 	base := traffic.Config{TLS: config, Every: every, Light: true, Epoch: p.epoch, Dial: p.to(to, nil).Dial}
 	conns, err := spread(p.ctx, base, servers)
@@ -155,7 +155,7 @@ func spread(ctx context.Context, cfg traffic.Config, n int) (chosen []*tls.Conn,
 	return chosen, nil
 }
 
-// lookUp asks one server for a name, once: a resolver would hide a failure by asking again.
+// lookUp queries one DNS server once, because a resolver would hide a failure by retrying.
 func (p *probes) lookUp(server, name, is string) func(context.Context) error {
 	family := "ip4"
 	if strings.Contains(is, ":") {
@@ -173,7 +173,7 @@ func (p *probes) lookUp(server, name, is string) func(context.Context) error {
 	}
 }
 
-// ways begins the probes through every way to the API.
+// ways starts the probes for every route to the API.
 func (p *probes) ways(sc *Setup) error {
 	config, err := engine.ClientOf(sc.Observation, "quorate-drill")
 	if err != nil {
@@ -199,7 +199,7 @@ func (p *probes) ways(sc *Setup) error {
 	return err
 }
 
-// workloads begins those of the canary.
+// workloads starts the canary's probes.
 func (p *probes) workloads(sc *Setup, c *canary) {
 	p.repeat(Service, "ClusterIP", p.to(net.JoinHostPort(c.clusterIP, "80"), nil).Get("/health"))
 	p.repeat(Service, "NodePort", p.to(net.JoinHostPort(sc.Have.Hosts[model.HostID(p.from.Name())].Address, c.nodePort), nil).Get("/health"))
@@ -209,7 +209,7 @@ func (p *probes) workloads(sc *Setup, c *canary) {
 	}
 }
 
-// renewals has an answer whenever a lease was renewed.
+// renewals records a response whenever a lease is renewed.
 func (p *probes) renewals(api *kubeapi.Client, v model.Component) {
 	var seen sync.Map
 	p.repeat(Leadership, v.String()+" lease", func(ctx context.Context) error {
@@ -221,7 +221,7 @@ func (p *probes) renewals(api *kubeapi.Client, v model.Component) {
 	})
 }
 
-// stop reads every acknowledged write back, and judges the history.
+// stop verifies every acknowledged write, and checks the history for linearizability.
 func (p *probes) stop(ctx context.Context) (w WriteCheck, err error) {
 	p.cancel()
 	p.group.Wait()
@@ -238,7 +238,7 @@ func (p *probes) stop(ctx context.Context) (w WriteCheck, err error) {
 	return w, err
 }
 
-// timeline has one lane for all of a name.
+// timeline merges the lanes that have the same name.
 func (p *probes) timeline(from, to time.Duration) (all []traffic.Lane) {
 	for _, l := range p.lanes {
 		one := l.Lane(from, to)

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// Report is what one command has tried.
+// Report has the drills of one command.
 type Report struct {
 	Cluster string    `json:"cluster"`
 	At      time.Time `json:"at"`
@@ -25,7 +25,7 @@ type Report struct {
 // Drill is a prediction, and once it has run, what was measured.
 type Drill struct {
 	Name    string   `json:"name"`
-	Cannot  string   `json:"cannot,omitempty"` // why it cannot be tried here
+	Cannot  string   `json:"cannot,omitempty"` // why it cannot run on this cluster
 	Faults  []string `json:"faults,omitempty"`
 	Outage  string   `json:"outage,omitempty"` // what stops
 	Figures []Figure `json:"figures,omitempty"`
@@ -36,7 +36,7 @@ type Drill struct {
 	At       time.Time       `json:"at,omitzero"`
 	From     model.HostID    `json:"probedFrom,omitempty"`
 	Held     seconds.Seconds `json:"heldSeconds,omitempty"`
-	Took     seconds.Seconds `json:"tookSeconds,omitempty"` // with the wait for a whole cluster
+	Took     seconds.Seconds `json:"tookSeconds,omitempty"` // including the wait for recovery
 	Writes   *WriteCheck     `json:"writes,omitempty"`
 	Crowded  *CPUPressure    `json:"processorWait,omitempty"`
 	Lanes    []traffic.Lane  `json:"lanes,omitempty"`
@@ -45,13 +45,13 @@ type Drill struct {
 	leases []model.Component
 }
 
-// CPUPressure says for how much of a drill's time some program of a host waited for a processor.
+// CPUPressure is the share of a drill's duration in which some process on a host was waiting for CPU.
 type CPUPressure struct {
 	Host    model.HostID `json:"host"`
 	Percent int          `json:"percent"`
 }
 
-// crowdedFrom is the percentage from which that is worth telling.
+// crowdedFrom is the percentage from which CPU pressure is reported.
 const crowdedFrom = 25
 
 // The verdicts.
@@ -65,15 +65,15 @@ const (
 type Figure struct {
 	Measure   Measure          `json:"measure"`
 	Predicted seconds.Seconds  `json:"predictedSeconds,omitempty"` // 0: as long as the fault lasts
-	Why       string           `json:"why,omitempty"`              // "": nothing is expected
+	Why       string           `json:"why,omitempty"`              // "" if no impact is expected
 	Budget    seconds.Seconds  `json:"budgetSeconds,omitempty"`    // the file's
 	Measured  *seconds.Seconds `json:"measuredSeconds,omitempty"`
 	Ongoing   bool             `json:"ongoing,omitempty"` // the fault was undone first: it could have lasted longer
-	// Returning is the same measure from the undoing until the cluster was whole. It is not predicted.
+	// Returning is the same measure from the undo until the cluster was healthy. It is not predicted.
 	Returning *seconds.Seconds `json:"returningSeconds,omitempty"`
 }
 
-// WriteCheck is what became of the probes' writes.
+// WriteCheck is the result of verifying the probes' writes.
 type WriteCheck struct {
 	Acknowledged int    `json:"acknowledged"`
 	Lost         int    `json:"lost"`
@@ -92,7 +92,7 @@ func (w WriteCheck) problem() error {
 	return errors.New(strings.TrimSpace(w.String() + "\n" + w.Why))
 }
 
-// Figure is that of a measure; nil: the drill has none.
+// Figure returns the figure for a measure, or nil.
 func (d *Drill) Figure(m Measure) *Figure {
 	if i := slices.IndexFunc(d.Figures, func(f Figure) bool { return f.Measure == m }); i >= 0 {
 		return &d.Figures[i]
@@ -100,10 +100,10 @@ func (d *Drill) Figure(m Measure) *Figure {
 	return nil
 }
 
-// stopsAt is where a drill is given up. A busy machine's hiccup is no reason.
+// stopsAt is the value at which a drill is aborted. It allows for a brief stall on a busy machine.
 func (f Figure) stopsAt() seconds.Seconds { return max(3*f.Predicted, seconds.Seconds(3*time.Second)) }
 
-// Limit is what the figure is held against; 0: nothing.
+// Limit returns the figure's limit, or 0 for none.
 func (f Figure) Limit() seconds.Seconds {
 	if f.Budget > 0 || f.Predicted == 0 {
 		return f.Budget
@@ -111,15 +111,15 @@ func (f Figure) Limit() seconds.Seconds {
 	return f.stopsAt()
 }
 
-// Broken says that it took longer than it may.
+// Broken reports whether the figure exceeds its limit.
 func (f Figure) Broken() bool { return f.Measured != nil && f.Limit() > 0 && *f.Measured > f.Limit() }
 
-// Exceeded says that it took longer than was predicted.
+// Exceeded reports whether the figure exceeds its prediction.
 func (f Figure) Exceeded() bool {
 	return f.Measured != nil && f.Predicted > 0 && *f.Measured > f.Predicted
 }
 
-// Short is a time as figures show it.
+// Short formats a duration for a figure.
 func Short(s seconds.Seconds) string {
 	if s.Duration() >= 10*time.Second {
 		return fmt.Sprintf("%.0f s", s.Duration().Seconds())
@@ -127,7 +127,7 @@ func Short(s seconds.Seconds) string {
 	return fmt.Sprintf("%.1f s", s.Duration().Seconds())
 }
 
-// Cells are predicted, measured, budget and returning for people.
+// Cells formats the predicted, measured, budget and returning values.
 func (f Figure) Cells() [4]string {
 	cells := [4]string{"until undone", "-", "-", "-"}
 	if f.Predicted > 0 {
@@ -172,12 +172,12 @@ func (d *Drill) judge(err error) {
 	}
 }
 
-// Passed says that all drills have.
+// Passed reports whether all drills passed.
 func (r Report) Passed() bool {
 	return !slices.ContainsFunc(r.Drills, func(d Drill) bool { return d.Verdict != Passed })
 }
 
-// Before is what this report has measured of a drill, for a comparison.
+// Before returns this report's measurement for a drill, for comparison.
 func (r Report) Before(name string, m Measure) string {
 	for _, d := range slices.Backward(r.Drills) {
 		if f := d.Figure(m); d.Name == name && f != nil {
@@ -187,7 +187,7 @@ func (r Report) Before(name string, m Measure) string {
 	return "-"
 }
 
-// Forecast is the predictions for people.
+// Forecast formats the predictions.
 func (r Report) Forecast() string {
 	var b plain.Table
 	for _, d := range r.Drills {
@@ -213,7 +213,7 @@ func (r Report) Forecast() string {
 	return b.String()
 }
 
-// Text is the results for people, beside those of an older report if there is one.
+// Text formats the results, next to those of an older report if there is one.
 func (r Report) Text(older *Report) string {
 	var b plain.Table
 	row := func(title string, cells [4]string, before func() string) {
@@ -235,7 +235,7 @@ func (r Report) Text(older *Report) string {
 	return b.String()
 }
 
-// Summary is what the figures do not say.
+// Summary describes what the figures do not show.
 func (d Drill) Summary() string {
 	all, failed := 0, 0
 	for _, l := range d.Lanes {
@@ -253,7 +253,7 @@ func (d Drill) Summary() string {
 	return text
 }
 
-// JUnit is the report as CI servers read it.
+// JUnit formats the report for CI servers.
 func (r Report) JUnit() ([]byte, error) {
 	type failure struct {
 		Message string `xml:"message,attr"`

@@ -25,7 +25,7 @@ type Runner struct {
 	Engine *engine.Engine
 	File   *spec.Cluster
 	Hosts  map[model.HostID]host.Host
-	// For is how long a fault is held; 0: until the cluster has got over it.
+	// For is how long a fault is held; 0 means until the cluster has recovered.
 	For          time.Duration
 	AcceptOutage bool
 	Say          func(format string, args ...any)
@@ -34,33 +34,33 @@ type Runner struct {
 }
 
 const (
-	// outageTime is how long a fault is held that the cluster cannot get over.
+	// outageTime is how long to hold a fault from which the cluster cannot recover.
 	outageTime = 10 * time.Second
-	// healLimit is how long the cluster may take to be whole again: a machine may boot for minutes.
+	// healLimit is how long the cluster may take to become healthy again. A machine may take minutes to boot.
 	healLimit = 10 * time.Minute
-	// aftermath is how long the next drill of a run waits for a whole cluster.
+	// aftermath is how long the next drill of a run waits for a healthy cluster.
 	aftermath = 2 * time.Minute
-	// calmLimit is how long probes may take to go well before a fault.
+	// calmLimit is how long the probes may take to stabilize before a fault.
 	calmLimit = 30 * time.Second
 )
 
-// trial is one drill under way.
+// trial is a running drill.
 type trial struct {
 	*Runner
 	*probes
 	Drill
 	sc     *Setup
 	api    *kubeapi.Client // of a server without a fault, if there is one
-	begun  time.Duration   // the fault, by the probes' clock
-	boots  []Fault         // that were made, and end with a boot
+	begun  time.Duration   // the start of the fault, by the probes' clock
+	boots  []Fault         // injected faults that end with a boot
 	undone atomic.Bool
 }
 
-// Run tries one drill. When ctx ends the fault is undone at once, and the cluster is waited for all the same. With an
-// error no further drill may follow; the drill has a verdict if a fault may have been made.
+// Run runs one drill. If ctx ends, it undoes the fault immediately, but still waits for the cluster to recover. After an error, no
+// further drill may run. The drill has a verdict if a fault may have been injected.
 func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 	sc, err := r.Survey(ctx)
-	// What the last drill has done to a pod may show only after the cluster was seen whole.
+	// The previous drill's effect on a pod may appear only after the cluster was observed healthy.
 	for end := time.Now().Add(aftermath); r.tried && err == nil && len(sc.Flaws) > 0 && time.Now().Before(end) && pause(ctx, 2*time.Second); {
 		sc, err = r.Survey(ctx)
 	}
@@ -100,7 +100,7 @@ func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 	return t.Drill, err
 }
 
-// prepare has all probes running, and going well.
+// prepare starts all probes and waits until they succeed.
 func (t *trial) prepare(ctx context.Context) error {
 	serving := t.sc.Have.Serving()
 	api, err := t.Engine.APIOn(ctx, t.sc.Observation, serving[max(0,
@@ -141,7 +141,8 @@ func (t *trial) prepare(ctx context.Context) error {
 	return cmp.Or(err, ctx.Err())
 }
 
-// settle waits until all probes go well. A way to a Service that never does may be closed to hosts, and is left out.
+// settle waits until all probes succeed. A Service probe that never does is dropped, because hosts may have no access to that
+// Service.
 func (t *trial) settle(ctx context.Context) error {
 	since := t.now()
 	uneasy := func(l lane) bool { return !l.calm(max(since, t.now()-patience-time.Second), t.now()) }
@@ -159,7 +160,7 @@ func (t *trial) settle(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// breaking makes the faults, watches, and undoes them.
+// breaking injects the faults, monitors the probes, and undoes the faults.
 func (t *trial) breaking(ctx context.Context) error {
 	held, release := context.WithCancel(ctx)
 	var holders sync.WaitGroup
@@ -201,7 +202,7 @@ func (t *trial) breaking(ctx context.Context) error {
 
 var errInterrupted = errors.New("it was interrupted")
 
-// watch returns when the faults have been held long enough, or with what is far worse than predicted.
+// watch returns when the faults have been held long enough, or with an error if an impact far exceeds its prediction.
 func (t *trial) watch(ctx context.Context) error {
 	const window = traffic.QuietPeriod + patience
 	made, least := t.now(), window
@@ -231,7 +232,7 @@ func (t *trial) watch(ctx context.Context) error {
 	return nil
 }
 
-// worst has for each measure the worst of its lanes in a time.
+// worst returns the worst lane of each measure in a period.
 func (p *probes) worst(from, to time.Duration) map[Measure]seconds.Seconds {
 	worst := map[Measure]seconds.Seconds{}
 	for _, l := range p.lanes {
@@ -246,8 +247,8 @@ func (t *trial) measure(until time.Duration) {
 	}
 }
 
-// conclude keeps what the fault has cost apart from what its end has: starting programs load their hosts, and no time-out
-// bounds that. A reboot is not undone, and counts as a whole.
+// conclude separates the impact of the fault from that of undoing it: starting processes load their hosts, and no timeout bounds
+// that. A reboot is not undone, and counts as a whole.
 func (t *trial) conclude() {
 	undone, end := t.begun+t.Held.Duration(), t.begun+t.Took.Duration()
 	if slices.ContainsFunc(t.faults, func(f Fault) bool { return f.Action == Reboot }) {
@@ -262,15 +263,15 @@ func (t *trial) conclude() {
 	}
 }
 
-// uneasy are the lanes that have not gone well of late.
+// uneasy returns the lanes with recent failures or long waits.
 func (p *probes) uneasy() []lane {
 	return slices.DeleteFunc(slices.Clone(p.lanes), func(l lane) bool { return l.calm(p.now()-traffic.QuietPeriod, p.now()) })
 }
 
-// heal waits until the cluster is seen whole, hosts that were to boot have, and all probes go well.
+// heal waits until the cluster is healthy, the affected hosts have booted, and all probes succeed.
 func (t *trial) heal(ctx context.Context) error {
 	for since, told := time.Now(), time.Now(); ; time.Sleep(2 * time.Second) {
-		// A look at all hosts costs them time, which would be measured: it waits for the probes, but not for ever.
+		// Observing loads the hosts and would distort the measurement, so wait for the probes first, up to a limit.
 		for end := time.Now().Add(outageTime); len(t.uneasy()) > 0 && time.Now().Before(end); {
 			time.Sleep(every)
 		}

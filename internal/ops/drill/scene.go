@@ -25,34 +25,34 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// Setup is an observation with what more a drill must know.
+// Setup is an observation, plus the other facts that a drill needs.
 type Setup struct {
 	*observe.Observation
 	Natures    map[model.HostID]HostInfo
 	Leases     map[model.Component]Lease
 	DNS        map[model.HostID][]string // the UIDs of CoreDNS's pods
 	DNSImage   string
-	DNSNoticed time.Duration // until a pod of it that does not answer is not ready
+	DNSNoticed time.Duration // the time until an unresponsive CoreDNS pod becomes unready
 	LocalLB    component.FailoverTimes
-	// Flaws are what keeps the cluster from being whole.
+	// Flaws are the reasons why the cluster is not healthy.
 	Flaws []string
 }
 
-// HostInfo is what a host tells of itself.
+// HostInfo is what a host reports about itself.
 type HostInfo struct {
 	Container, NFT bool
 	Boot           string
 	Settings       map[string]string // the time-outs of its running processes: "etcd/election-timeout"
 }
 
-// Lease is by what one of several controller-managers or schedulers leads.
+// Lease is the leader election lease of the controller manager or scheduler.
 type Lease struct {
 	Holder  model.HostID
 	For     time.Duration
 	renewed string
 }
 
-// leased are the components of which one leads.
+// leased are the components that elect a leader.
 var leased = []model.Component{model.ControllerManager, model.Scheduler}
 
 // natureScript takes pairs of a component and its process.
@@ -69,7 +69,7 @@ while [ $# -gt 1 ]; do
 	shift 2
 done`
 
-// Survey looks at the cluster.
+// Survey observes the cluster.
 func (r *Runner) Survey(ctx context.Context) (*Setup, error) {
 	ob, err := r.Engine.Observe(ctx)
 	if err != nil {
@@ -118,7 +118,8 @@ func (sc *Setup) flaw(err error) bool {
 	return err != nil
 }
 
-// deposed finds the processes that have lost their lease since an earlier scene. They look well until they notice, and then end.
+// deposed finds the processes that have lost their lease since an earlier observation. They look healthy until they notice, and
+// then exit.
 func (sc *Setup) deposed(before *Setup) (said []string) {
 	for _, v := range leased {
 		led := before.Leases[v].Holder
@@ -131,7 +132,7 @@ func (sc *Setup) deposed(before *Setup) (said []string) {
 	return said
 }
 
-// crowded is the host whose programs have waited longest for a processor since an earlier scene, as far as kernels tell.
+// crowded returns the host with the highest CPU pressure since an earlier observation, among those whose kernel reports it.
 func (sc *Setup) crowded(before *Setup) (most *CPUPressure) {
 	for _, id := range slices.Sorted(maps.Keys(sc.Natures)) {
 		is, was := sc.Natures[id], before.Natures[id]
@@ -152,11 +153,11 @@ func (sc *Setup) crowded(before *Setup) (most *CPUPressure) {
 	return most
 }
 
-// ask reads who leads, and where the cluster's DNS runs.
+// ask queries the current leaders, and where CoreDNS runs.
 func (sc *Setup) ask(ctx context.Context, api *kubeapi.Client) error {
 	for _, v := range leased {
 		l, err := leaseOf(ctx, api, v)
-		if errors.Is(err, fs.ErrNotExist) { // it does not elect
+		if errors.Is(err, fs.ErrNotExist) { // leader election is off
 			continue
 		} else if err != nil {
 			return err
@@ -205,7 +206,7 @@ func leaseOf(ctx context.Context, api *kubeapi.Client, v model.Component) (Lease
 	return Lease{model.HostID(name), time.Duration(l.Spec.LeaseDurationSeconds) * time.Second, l.Spec.RenewTime}, err
 }
 
-// podsOf are those of a label in kube-system that neither end nor have ended.
+// podsOf returns the pods with a label in kube-system that are neither terminating nor completed.
 func podsOf(ctx context.Context, api *kubeapi.Client, label string) ([]corev1.Pod, error) {
 	var list corev1.PodList
 	err := get(ctx, api, "/api/v1"+system+"pods", label, &list)
@@ -220,7 +221,7 @@ func ready(p corev1.Pod) bool {
 	})
 }
 
-// timeout is the longest that any process of a component has for a flag. A bare number is etcd's, in milliseconds.
+// timeout returns the longest value of a flag among a component's processes. A bare number is in milliseconds, as in etcd.
 func (sc *Setup) timeout(v model.Component, flag string, unset time.Duration) (longest time.Duration) {
 	for id, is := range sc.Natures {
 		if text := is.Settings[v.String()+"/"+flag]; sc.Have.At(id).Runs(v) {
@@ -242,7 +243,7 @@ const (
 	vip      = "vip"
 )
 
-// hostOf is the host of a name or role, or of the usual role where there is none.
+// hostOf resolves a host name or role, or the default role if none is given.
 func (sc *Setup) hostOf(name, usual string) (model.HostID, error) {
 	if sc.Goal.Hosts[model.HostID(name)] != nil {
 		return model.HostID(name), nil
@@ -271,7 +272,7 @@ func (sc *Setup) hostOf(name, usual string) (model.HostID, error) {
 	return role.id, nil
 }
 
-// last is the last host of the file of which something holds; "": none.
+// last returns the last host in the file that satisfies a predicate, or "".
 func (sc *Setup) last(is func(model.HostID) bool) model.HostID {
 	for _, id := range slices.Backward(sc.Goal.IDs()) {
 		if is(id) {
@@ -281,14 +282,14 @@ func (sc *Setup) last(is func(model.HostID) bool) model.HostID {
 	return ""
 }
 
-// holder has the virtual address.
+// holder returns the host that holds the virtual IP.
 func (sc *Setup) holder() model.HostID {
 	return sc.last(func(id model.HostID) bool {
 		return slices.Contains(sc.Facts[id].Addresses, sc.Goal.File.Spec.VIPAddress())
 	})
 }
 
-// vantage is the host from which the cluster is asked: at best a worker that no fault is on.
+// vantage picks the host to probe from, preferably a worker without a fault.
 func (sc *Setup) vantage(faults []Fault) model.HostID {
 	unfit := func(id model.HostID) int {
 		roles := sc.Have.Hosts[id].Roles

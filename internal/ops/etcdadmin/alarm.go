@@ -14,13 +14,13 @@ import (
 
 // Alarm is an alarm with the member that raised it.
 type Alarm struct {
-	Host   model.HostID `json:"host"` // "" when it is on no member list any more
+	Host   model.HostID `json:"host"` // "" if it is no longer a member
 	Member string       `json:"member"`
 	Kind   string       `json:"kind"` // NOSPACE | CORRUPT
 	raised etcd.Alarm
 }
 
-// Alarms are those raised, by a quorum's word.
+// Alarms returns the active alarms, by a linearizable read.
 func (g *Guard) Alarms(ctx context.Context) ([]Alarm, error) {
 	c, err := g.anyone(ctx)
 	if err != nil {
@@ -43,7 +43,7 @@ func (g *Guard) Alarms(ctx context.Context) ([]Alarm, error) {
 	return out, nil
 }
 
-// anyone is a client of a voter that answers, rather of one with a quorum.
+// anyone returns a client of a responsive voter, preferably one with quorum.
 func (g *Guard) anyone(ctx context.Context) (*etcd.Client, error) {
 	if err := g.certain(); err != nil {
 		return nil, err
@@ -58,9 +58,8 @@ func (g *Guard) anyone(ctx context.Context) (*etcd.Client, error) {
 	return nil, fmt.Errorf("no etcd member responded%s", g.unasked())
 }
 
-// MayDisarm refuses what would not last: NOSPACE comes back with the first
-// write while a database is not smaller than its quota. What a person should
-// know before agreeing is returned.
+// MayDisarm refuses if the alarm would return: the first write raises NOSPACE again while a database is at its quota. It returns
+// the warnings to show before confirmation.
 func MayDisarm(alarms []Alarm, seen observe.EtcdView) (says []string, err error) {
 	space := false
 	for _, a := range alarms {

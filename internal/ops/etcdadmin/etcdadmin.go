@@ -14,12 +14,11 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// Guard works on the etcd of one cluster.
+// Guard performs maintenance on one cluster's etcd.
 type Guard struct {
 	Hosts map[model.HostID]host.Host
 	Seen  *observe.Observation
-	// Say tells people what was done. Step, when set, is told what begins on
-	// which host; it calls do, and may give its error a frame.
+	// Say reports what was done. Step, if set, is called for each action on a host; it calls do, and may wrap its error.
 	Say  func(format string, args ...any)
 	Step func(id model.HostID, kind, title string, do func() error) error
 
@@ -31,7 +30,7 @@ type Refused = etcd.RefusedError
 
 func refused(why, next string) error { return Refused{Why: why, Next: next} }
 
-// Close ends the connections to etcd, not those to the hosts.
+// Close closes the connections to etcd, but not those to the hosts.
 func (g *Guard) Close() {
 	for _, c := range g.clients {
 		_ = c.Close()
@@ -86,13 +85,13 @@ func (g *Guard) step(id model.HostID, kind, title string, do func() error) error
 	return g.Step(id, kind, title, do)
 }
 
-// healthy says that a host's member serves.
+// healthy reports whether a host's member is serving.
 func (g *Guard) healthy(id model.HostID) bool {
 	h := g.Seen.Have.Hosts[id]
 	return h.Up() && h.Etcd.Healthy.Is(true)
 }
 
-// voters are the hosts whose members vote, and those of them that are down.
+// voters returns the hosts with voting members, and those that are down.
 func (g *Guard) voters() (all, down []model.HostID) {
 	for id, m := range g.Seen.Etcd.Members {
 		if m.Learner {
@@ -108,8 +107,7 @@ func (g *Guard) voters() (all, down []model.HostID) {
 	return all, down
 }
 
-// certain refuses to touch anything while it is not certain which cluster this
-// is, or what its members are.
+// certain refuses any change while the cluster's identity or membership is uncertain.
 func (g *Guard) certain() error {
 	switch {
 	case g.Seen.Have.Conflict != "":
@@ -122,7 +120,7 @@ func (g *Guard) certain() error {
 	return nil
 }
 
-// unasked are the reasons why hosts could not be reached, a line each.
+// unasked returns why hosts could not be reached, one line each.
 func (g *Guard) unasked() string {
 	s := ""
 	for _, id := range g.Seen.IDs() {

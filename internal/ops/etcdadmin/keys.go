@@ -12,15 +12,13 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// KeyHosts are the hosts that hold all keys which a snapshot needs elsewhere:
-// what it has of Secrets is encrypted, and tokens and certificates in use are
-// signed. The files are pki.SharedPaths there.
+// KeyHosts returns the hosts that have all the keys needed to restore a snapshot elsewhere: those that encrypt its Secrets, and
+// those that signed the tokens and certificates in use. The files are pki.SharedPaths.
 func (g *Guard) KeyHosts() []model.HostID {
 	return lists.Where(g.Seen.Have.IDs(), func(id model.HostID) bool { return g.Seen.Have.Hosts[id].Keys.Is(model.SharedKeys) })
 }
 
-// keysTar are the cluster's keys by their paths on a host; `tar -C / -xpf` puts
-// them back.
+// keysTar archives the cluster's keys under their paths on a host, so that `tar -C / -xpf` restores them.
 func keysTar(s pki.Shared, at layout.PKI, now time.Time) ([]byte, error) {
 	var b bytes.Buffer
 	w := tar.NewWriter(&b)

@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// Source is the host whose member a snapshot is taken from: the one named, or
-// the leader's. Without a quorum one must be named, for its data may be old.
+// Source returns the host to take a snapshot from: the named one, or the leader. Without quorum a host must be named, because its
+// data may be stale.
 func (g *Guard) Source(named model.HostID) (model.HostID, error) {
 	if err := g.certain(); err != nil {
 		return "", err
@@ -54,7 +54,7 @@ func (g *Guard) Source(named model.HostID) (model.HostID, error) {
 	return named, nil
 }
 
-// corrupt says that CORRUPT is raised of a host's member.
+// corrupt reports whether a host's member has the CORRUPT alarm.
 func (g *Guard) corrupt(id model.HostID) bool {
 	is := etcd.Alarm{Member: g.Seen.Etcd.Members[id].ID, Kind: etcd.Corrupt}
 	for _, st := range g.Seen.Etcd.Status {
@@ -65,8 +65,7 @@ func (g *Guard) corrupt(id model.HostID) bool {
 	return false
 }
 
-// SaveThere saves a snapshot on the host whose member it is of; with keys, what
-// it needs elsewhere is put beside it.
+// SaveThere saves a snapshot on the member's own host. With keys, it also saves the keys that are needed to restore it elsewhere.
 func (g *Guard) SaveThere(ctx context.Context, at model.HostID, keys bool) (s etcd.Snapshot, err error) {
 	h, _ := g.Seen.Goal.File.Host(string(at))
 	if keys && !h.Has(spec.RoleControlPlane) {
@@ -108,8 +107,8 @@ func (g *Guard) saveKeys(at model.HostID, write func(text []byte) error) error {
 	})
 }
 
-// SaveHere streams a snapshot through SSH into a file on this machine. The file
-// appears whole and checked, or not at all, and replaces none.
+// SaveHere streams a snapshot through SSH into a local file. The file appears only once it is complete and verified, and never
+// replaces another.
 func (g *Guard) SaveHere(ctx context.Context, at model.HostID, file string, keys bool) (s etcd.Snapshot, err error) {
 	for _, f := range []string{file, file + etcd.KeysSuffix} {
 		if err := etcd.Unused(f); err != nil {
@@ -145,15 +144,14 @@ func (g *Guard) stream(ctx context.Context, at model.HostID, file string) (s etc
 	return s, nil
 }
 
-// Listed are the snapshots of one host, or why they are not known.
+// Listed holds one host's snapshots, or why they could not be listed.
 type Listed struct {
 	Host      model.HostID    `json:"host"`
 	Err       string          `json:"error,omitempty"`
 	Snapshots []etcd.Snapshot `json:"snapshots"`
 }
 
-// Snapshots lists those on every host that is or was a member; read checks
-// each, which reads all of it.
+// Snapshots lists the snapshots on every current or former etcd host. With read, it verifies each, which reads all of it.
 func (g *Guard) Snapshots(ctx context.Context, read bool) []Listed {
 	var ids []model.HostID
 	for id, f := range g.Seen.Facts {

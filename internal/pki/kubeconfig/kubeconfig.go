@@ -10,7 +10,7 @@ import (
 // Entry is the one cluster, user and context of a kubeconfig we write.
 type Entry struct {
 	Cluster, User, Context, Namespace string
-	Server, serverName                string // serverName: what its certificate must say instead
+	Server, serverName                string // serverName, if set, is verified instead of the server's host
 	CAPath, CertPath, KeyPath         string
 	CA, cert, key                     []byte
 }
@@ -26,21 +26,20 @@ func (e Entry) Config() *api.Config {
 	return c
 }
 
-// User is a user with a client certificate. ServerName is the name by which the
-// server's certificate is checked, when it is reached under another; Namespace is
-// where kubectl works unless it is told another.
+// User is a user with a client certificate. ServerName is the name to verify in the server's certificate, if it differs from the
+// address. Namespace is kubectl's default namespace.
 type User struct {
 	Cluster, User, Server, ServerName, Namespace string
 	CA, Cert, Key                                []byte // PEM
 }
 
-// Kubeconfig is a kubeconfig for people: everything inside, names after the
-// cluster and the user, so that many clusters fit into one file.
+// Kubeconfig returns a self-contained kubeconfig for a person. Entries are named after the cluster and the user, so that many
+// clusters can share a file.
 func Kubeconfig(cluster, user, server string, caPEM, certPEM, keyPEM []byte) ([]byte, error) {
 	return Write(User{Cluster: cluster, User: user, Server: server, CA: caPEM, Cert: certPEM, Key: keyPEM})
 }
 
-// Write is Kubeconfig with all that can be said.
+// Write is Kubeconfig with all options.
 func Write(p User) ([]byte, error) {
 	name := p.User + "@" + p.Cluster
 	text, err := clientcmd.Write(*Entry{Cluster: p.Cluster, User: name, Context: name, Namespace: p.Namespace, Server: p.Server,

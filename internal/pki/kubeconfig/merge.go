@@ -10,10 +10,9 @@ import (
 	api "k8s.io/client-go/tools/clientcmd/api"
 )
 
-// MergeKubeconfig adds the one entry of add to old and makes its context the
-// current one, whose name it tells. What old has of the same cluster under the same
-// names is replaced, all else stays: where another cluster has the names, the new
-// entry gets a number. An empty old is a new file.
+// MergeKubeconfig adds the single entry in add to old, makes its context current, and returns the context's name. It replaces
+// entries with the same names for the same cluster, and keeps everything else. If another cluster has those names, the new entry
+// is numbered. old may be empty.
 func MergeKubeconfig(old, add []byte) (merged []byte, context string, err error) {
 	into, err := clientcmd.Load(old)
 	if err != nil {
@@ -46,7 +45,7 @@ func MergeKubeconfig(old, add []byte) (merged []byte, context string, err error)
 	return merged, context, err
 }
 
-// taken says that one of the names is in use for another cluster.
+// taken reports whether another cluster uses one of the names.
 func taken(c *api.Config, context string, names api.Context, cluster *api.Cluster) bool {
 	others := func(name string) bool {
 		found := c.Clusters[name]
@@ -63,9 +62,8 @@ func taken(c *api.Config, context string, names api.Context, cluster *api.Cluste
 	return false
 }
 
-// same says that two entries are of one cluster: they trust the same authority, or
-// have the same address. A cluster that was made anew has another authority; behind
-// an address of this machine there may be a tunnel to any.
+// same reports whether two entries are for one cluster: they trust the same CA, or have the same address, because a recreated
+// cluster has a new CA. A local address does not count, because it may be a tunnel to any cluster.
 func same(a, b *api.Cluster) bool {
 	ca := bytes.TrimSpace(a.CertificateAuthorityData)
 	if len(ca) > 0 && bytes.Equal(ca, bytes.TrimSpace(b.CertificateAuthorityData)) {

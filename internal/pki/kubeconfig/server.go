@@ -10,7 +10,7 @@ import (
 
 var serverLine = regexp.MustCompile(`(?m)^([ \t-]*server:[ \t]*)[^\r\n]*$`)
 
-// Current are the cluster and the user of the current context, and whether both are there.
+// Current returns the cluster and user of the current context, and whether both exist.
 func Current(c *api.Config) (cluster *api.Cluster, user *api.AuthInfo, whole bool) {
 	if at := c.Contexts[c.CurrentContext]; at != nil {
 		cluster, user = c.Clusters[at.Cluster], c.AuthInfos[at.AuthInfo]
@@ -18,7 +18,7 @@ func Current(c *api.Config) (cluster *api.Cluster, user *api.AuthInfo, whole boo
 	return cluster, user, cluster != nil && user != nil
 }
 
-// Server is the server that a kubeconfig's current context leads to.
+// Server returns the server of a kubeconfig's current context.
 func Server(text []byte) (string, error) {
 	c, err := clientcmd.Load(text)
 	if err != nil {
@@ -27,7 +27,7 @@ func Server(text []byte) (string, error) {
 	if cluster, _, _ := Current(c); cluster != nil {
 		return cluster.Server, nil
 	}
-	for _, cluster := range c.Clusters { // one without users, as for those who join
+	for _, cluster := range c.Clusters { // a discovery kubeconfig has no users
 		if len(c.Clusters) == 1 {
 			return cluster.Server, nil
 		}
@@ -35,8 +35,7 @@ func Server(text []byte) (string, error) {
 	return "", errors.New("it has no current context; set one with kubectl config use-context")
 }
 
-// SetServer leads a kubeconfig of one cluster to another server. Every other byte
-// stays.
+// SetServer changes the server in a single-cluster kubeconfig, and preserves every other byte.
 func SetServer(text []byte, server string) ([]byte, error) {
 	if n := len(serverLine.FindAllIndex(text, -1)); n != 1 {
 		return nil, errors.New(`it does not have exactly one "server:" line; change the server in it manually`)

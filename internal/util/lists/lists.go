@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Map is what f makes of each.
+// Map returns the result of f for each element.
 func Map[T, U any](all []T, f func(T) U) (out []U) {
 	for _, one := range all {
 		out = append(out, f(one))
@@ -14,7 +14,7 @@ func Map[T, U any](all []T, f func(T) U) (out []U) {
 	return out
 }
 
-// Where are those of which something is so.
+// Where returns the elements that satisfy a predicate.
 func Where[T any](all []T, so func(T) bool) (out []T) {
 	for _, one := range all {
 		if so(one) {
@@ -24,7 +24,7 @@ func Where[T any](all []T, so func(T) bool) (out []T) {
 	return out
 }
 
-// Find is the first of which something is so, and whether there is one.
+// Find returns the first element that satisfies a predicate, and whether there is one.
 func Find[T any](all []T, so func(T) bool) (one T, found bool) {
 	if i := slices.IndexFunc(all, so); i >= 0 {
 		return all[i], true
@@ -32,7 +32,7 @@ func Find[T any](all []T, so func(T) bool) (one T, found bool) {
 	return one, false
 }
 
-// Add appends those that are not among them yet.
+// Add appends the elements that are not yet present.
 func Add[T comparable](all []T, more ...T) []T {
 	for _, one := range more {
 		if !slices.Contains(all, one) {
@@ -42,15 +42,15 @@ func Add[T comparable](all []T, more ...T) []T {
 	return all
 }
 
-// Set is sorted, and has each once.
+// Set returns the elements sorted and without duplicates.
 func Set[T cmp.Ordered](all []T) []T { return slices.Compact(slices.Sorted(slices.Values(all))) }
 
-// Without are those that are not among some others.
+// Without returns the elements that are not in others.
 func Without[T comparable](all, others []T) []T {
 	return Where(all, func(one T) bool { return !slices.Contains(others, one) })
 }
 
-// Groups are lists by a key. The zero value has none.
+// Groups collects lists by key. The zero value is ready to use.
 type Groups[K comparable, T any] struct {
 	order []K
 	by    map[K][]T
@@ -67,7 +67,7 @@ func (g *Groups[K, T]) Add(key K, one T) {
 	g.by[key] = append(g.by[key], one)
 }
 
-// All are the groups, in the order in which their keys came first.
+// All iterates over the groups, in the order in which their keys were first added.
 func (g *Groups[K, T]) All() iter.Seq2[K, []T] {
 	return func(yield func(K, []T) bool) {
 		for _, key := range g.order {

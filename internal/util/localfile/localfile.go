@@ -11,7 +11,7 @@ import (
 	"syscall"
 )
 
-// TooLargeError is a file or an input that is larger than its reader takes.
+// TooLargeError means that a file or input exceeds the size limit.
 type TooLargeError struct {
 	Path string
 	Most int64 // bytes
@@ -21,7 +21,7 @@ func (e TooLargeError) Error() string {
 	return fmt.Sprintf("%s is larger than the limit of %s", e.Path, size(e.Most))
 }
 
-// IrregularError is a path that leads to something that is not a regular file.
+// IrregularError means that a path is not a regular file.
 type IrregularError struct {
 	Path string
 	Mode fs.FileMode
@@ -29,7 +29,7 @@ type IrregularError struct {
 
 func (e IrregularError) Error() string { return e.Path + " is " + kind(e.Mode) + ", not a file" }
 
-// OpenSecretError is a secret that others may read.
+// OpenSecretError means that other users can read a secret.
 type OpenSecretError struct {
 	Path string
 	Mode fs.FileMode
@@ -39,7 +39,7 @@ func (e OpenSecretError) Error() string {
 	return fmt.Sprintf("%s has mode %04o, so others can read it; run: chmod 600 %s", e.Path, e.Mode.Perm(), e.Path)
 }
 
-// Read returns a regular file of at most most bytes; a link to one will do.
+// Read reads a regular file of up to most bytes. It follows symbolic links.
 func Read(path string, most int64) ([]byte, error) {
 	f, _, err := open(path)
 	if err != nil {
@@ -49,7 +49,7 @@ func Read(path string, most int64) ([]byte, error) {
 	return readAll(path, f, most)
 }
 
-// Check says why Read would fail, its size apart.
+// Check returns the error that Read would, except for the size limit.
 func Check(path string) error {
 	f, _, err := open(path)
 	if err != nil {
@@ -58,12 +58,11 @@ func Check(path string) error {
 	return f.Close()
 }
 
-// maxSecret is far more than any password has.
+// maxSecret is far larger than any password.
 const maxSecret = 64 << 10
 
-// ReadSecret is Read for a secret. Its mode is judged as ssh(1) judges that of
-// a private key: our own file must be closed to group and others. Another's
-// may be open to a group, since that is how we can read it, but not to all.
+// ReadSecret is Read for a secret, with a permission check like that of ssh(1) for private keys. Our own file must be inaccessible
+// to group and others. Another user's may be readable by a group, because that is how we can read it, but not by everyone.
 func ReadSecret(path string) ([]byte, error) {
 	f, info, err := open(path)
 	if err != nil {
@@ -76,7 +75,7 @@ func ReadSecret(path string) ([]byte, error) {
 	return readAll(path, f, maxSecret)
 }
 
-// CheckSecret says why ReadSecret would fail, its size apart.
+// CheckSecret returns the error that ReadSecret would, except for the size limit.
 func CheckSecret(path string) error {
 	f, info, err := open(path)
 	if err != nil {
@@ -97,8 +96,7 @@ func judgeMode(path string, info fs.FileInfo) error {
 	return nil
 }
 
-// ReadStream is Read for an input that is open already, such as stdin. It
-// returns when ctx ends, whether or not the writer has.
+// ReadStream is Read for an open input, such as stdin. It returns when ctx ends, even if the writer has not finished.
 func ReadStream(ctx context.Context, name string, r io.Reader, most int64) ([]byte, error) {
 	type result struct {
 		data []byte
@@ -117,9 +115,8 @@ func ReadStream(ctx context.Context, name string, r io.Reader, most int64) ([]by
 	}
 }
 
-// open opens a regular file. It looks before, since opening a device can have
-// effects, and after, since the path may lead elsewhere by then; and it never
-// waits for a pipe's writer.
+// open opens a regular file. It checks the type before, because opening a device can have side effects, and after, because the
+// path may have changed. It never blocks on a pipe.
 func open(path string) (*os.File, fs.FileInfo, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -141,8 +138,7 @@ func open(path string) (*os.File, fs.FileInfo, error) {
 	return f, info, nil
 }
 
-// readAll trusts no size that was told before: files of /proc tell none, and
-// others grow.
+// readAll does not rely on the reported size, because files in /proc report none and others grow.
 func readAll(name string, r io.Reader, most int64) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, most+1))
 	if err != nil {
@@ -175,13 +171,13 @@ func size(n int64) string {
 	return fmt.Sprintf("%d KiB", n>>10)
 }
 
-// Replace writes a file as a whole or not at all.
+// Replace writes a file atomically.
 func Replace(path string, text []byte, mode fs.FileMode) error {
 	tmp, err := os.CreateTemp(filepath.Dir(path), ".new-*")
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
-	defer os.Remove(tmp.Name()) // gone already when all went well
+	defer os.Remove(tmp.Name()) // already renamed on success
 	_, err = tmp.Write(text)
 	if err = errors.Join(err, tmp.Chmod(mode), tmp.Sync(), tmp.Close()); err == nil {
 		err = os.Rename(tmp.Name(), path)

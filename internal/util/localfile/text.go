@@ -6,8 +6,8 @@ import (
 	"unicode/utf16"
 )
 
-// Text is what editors and shells of Windows save as Unicode, as UTF-8; any other text
-// stays. The mark at the beginning that says so is gone.
+// Text converts what Windows editors and shells save as Unicode to UTF-8, and removes the byte order mark. Other text is
+// unchanged.
 func Text(data []byte) []byte {
 	var order binary.ByteOrder
 	switch {

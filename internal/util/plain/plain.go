@@ -8,13 +8,12 @@ import (
 	"unicode/utf8"
 )
 
-// Text keeps line breaks and tabs and writes out all else that does not print:
-// control characters (C0, DEL, C1), bidirectional overrides, zero-width and
-// other invisible ones, and bytes that are not UTF-8. Inside a JSON string the
-// escapes of characters mean what they replace.
+// Text escapes everything unprintable but line breaks and tabs: control characters (C0, DEL, C1), bidirectional overrides,
+// zero-width and other invisible characters, and invalid UTF-8. Inside a JSON string, the escapes of characters are equivalent to
+// the originals.
 func Text(s string) string { return written(s, "\n\t") }
 
-// Line is Text for what must stay on one line: breaks and tabs are written out too.
+// Line is like Text, but also escapes line breaks and tabs.
 func Line(s string) string { return written(s, "") }
 
 func written(s, kept string) string {

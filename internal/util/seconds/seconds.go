@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// Seconds is a duration; in JSON a number of seconds, to the millisecond.
+// Seconds is a duration that JSON encodes as a number of seconds, to the millisecond.
 type Seconds time.Duration
 
-// Duration is s for arithmetic and for text.
+// Duration converts s to a time.Duration.
 func (s Seconds) Duration() time.Duration { return time.Duration(s) }
 
-// String is s as people write it: 3m, not 3m0s, and 38.5s, not 38.540745272s.
+// String formats s briefly: 3m, not 3m0s, and 38.5s, not 38.540745272s.
 func (s Seconds) String() string {
 	d := time.Duration(s)
 	switch {

@@ -5,14 +5,14 @@ import (
 	"runtime"
 )
 
-// What the build sets (-ldflags -X): see the Makefile and hack/release.
+// Set at build time with -ldflags -X; see the Makefile and hack/release.
 var (
-	Version = "dev" // such as v1.2.3, or git describe's words
+	Version = "dev" // such as v1.2.3, or the output of git describe
 	Commit  = ""    // in full
 	Date    = ""    // of the commit, RFC 3339 in UTC
 )
 
-// Info is a build.
+// Info describes a build.
 type Info struct {
 	Version  string `json:"version"`
 	Commit   string `json:"commit,omitempty"`
@@ -21,12 +21,12 @@ type Info struct {
 	Platform string `json:"platform"`
 }
 
-// Current is the build that runs.
+// Current returns the running build.
 func Current() Info {
 	return Info{Version: Version, Commit: Commit, Date: Date, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 }
 
-// String is the build in a line, without the program's name.
+// String describes the build in one line, without the binary's name.
 func (i Info) String() string {
 	if i.Commit == "" {
 		return fmt.Sprintf("%s (%s, %s)", i.Version, i.Go, i.Platform)

@@ -13,26 +13,26 @@ import (
 	"quorate.dev/quorate/internal/client/traffic"
 )
 
-// Verdict is what can be said of a history.
+// Verdict is the result of checking a history.
 type Verdict int
 
 // Verdicts. Only Linearizable is good.
 const (
-	Undecided Verdict = iota // not within the time
+	Undecided Verdict = iota // the check timed out
 	Linearizable
 	Violated
 )
 
 func (v Verdict) String() string { return [...]string{"undecided", "linearizable", "VIOLATED"}[v] }
 
-// Result is a verdict and what it rests on.
+// Result is a verdict and its evidence.
 type Result struct {
 	Verdict Verdict
 	Ops     int // that took part
-	Open    int // of them writes that nobody knows the end of, and that were seen
+	Open    int // writes with an unknown outcome whose value was read
 	Keys    int
 	Took    time.Duration
-	Why     string // of a verdict that is not good: the operations to look at
+	Why     string // for a bad verdict, the operations to examine
 }
 
 func (r Result) String() string {
@@ -44,7 +44,7 @@ func (r Result) String() string {
 	return s
 }
 
-// Check judges the operations of one probe, key by key, within a time limit.
+// Check verifies the operations of one probe, key by key, within a time limit.
 func Check(ops []traffic.Op, limit time.Duration) Result {
 	begun := time.Now()
 	keys := map[string][]traffic.Op{}
@@ -60,7 +60,7 @@ func Check(ops []traffic.Op, limit time.Duration) Result {
 				r.Open++
 			}
 		}
-		// A violation of a later key outweighs what could not be decided of this one.
+		// A violation on a later key outweighs an undecided result for this one.
 		switch check(part, limit-time.Since(begun)) {
 		case porcupine.Illegal:
 			r.Verdict, r.Why, r.Took = Violated, "key "+key+":\n"+explain(part, limit), time.Since(begun)
@@ -73,10 +73,8 @@ func Check(ops []traffic.Op, limit time.Duration) Result {
 	return r
 }
 
-// partaking are the operations that say something. A read without an answer
-// says nothing, nor does a write that had no effect. A write without an answer
-// that no read found may have happened after all of them, so that any order of
-// the others is an order with it too: values are written once.
+// partaking returns the operations that carry information, which excludes failed reads and writes without effect. It also excludes
+// a write with an unknown outcome that no read saw: values are unique, so that write can be ordered after all others.
 func partaking(ops []traffic.Op) []traffic.Op {
 	seen := map[string]bool{}
 	for _, op := range ops {
@@ -121,8 +119,7 @@ func check(ops []traffic.Op, limit time.Duration) porcupine.CheckResult {
 	return porcupine.CheckOperationsTimeout(model, all, limit)
 }
 
-// explain finds the answer at which it became impossible, and tells what came
-// before it.
+// explain finds the response that made the history non-linearizable, and describes what preceded it.
 func explain(ops []traffic.Op, limit time.Duration) string {
 	var ends []time.Duration
 	for _, op := range ops {

@@ -19,7 +19,7 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 )
 
-// passing are kinds that change all the time, or that an API server writes for itself.
+// passing are kinds that change constantly, or that an API server writes for itself.
 var passing = []string{"events", "leases", "componentstatuses", "apiservices", "ipaddresses"}
 
 func get(ctx context.Context, api *kubeapi.Client, path string, params map[string]string, into any) error {
@@ -30,7 +30,7 @@ func get(ctx context.Context, api *kubeapi.Client, path string, params map[strin
 	return json.Unmarshal(text, into)
 }
 
-// kinds are the paths at which all stored objects are listed. What an aggregated server has is not in etcd.
+// kinds returns the paths that list all stored objects. Objects of aggregated API servers are not in etcd.
 func kinds(ctx context.Context, api *kubeapi.Client) (paths []string, err error) {
 	var groups metav1.APIGroupList
 	if err := get(ctx, api, "/apis", nil, &groups); err != nil {
@@ -58,7 +58,7 @@ func kinds(ctx context.Context, api *kubeapi.Client) (paths []string, err error)
 	return paths, nil
 }
 
-// objects are those of a kind by their names, each with its resource version. Their content stays with the server.
+// objects returns the resource version of each object of a kind, by name. It does not fetch their contents.
 func objects(ctx context.Context, api *kubeapi.Client, kind string) (map[string]string, error) {
 	all := map[string]string{}
 	for next := ""; ; {
@@ -80,7 +80,7 @@ func objects(ctx context.Context, api *kubeapi.Client, kind string) (map[string]
 	}
 }
 
-// compare reads everything back, and beside it what the living cluster has.
+// compare reads all restored objects, and compares them with the live cluster.
 func (r *Result) compare(ctx context.Context, restored, living *kubeapi.Client) error {
 	all, err := kinds(ctx, restored)
 	if r.Compared = living != nil; err == nil && r.Compared {

@@ -27,15 +27,15 @@ import (
 type Job struct {
 	*etcdadmin.Guard
 	File     string          // a snapshot on this machine; "": the newest of the hosts
-	Living   *kubeapi.Client // nil: no API server answers
+	Living   *kubeapi.Client // nil if no API server responds
 	Binaries func(names ...string) ([]artifact.File, error)
 }
 
-// Result is what it has shown.
+// Result is the outcome of a rehearsal.
 type Result struct {
 	Snapshot etcd.Snapshot   `json:"snapshot"`
 	Age      seconds.Seconds `json:"ageSeconds"`
-	Took     seconds.Seconds `json:"tookSeconds"` // from the file to an API server that answers
+	Took     seconds.Seconds `json:"tookSeconds"` // from the file to a responding API server
 	Objects  int             `json:"objects"`
 	Secrets  int             `json:"secrets"`
 	Compared bool            `json:"compared"`
@@ -46,7 +46,7 @@ type Result struct {
 	Problems []string        `json:"problems"`
 }
 
-// Text is the result for people.
+// Text formats the result.
 func (r Result) Text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s is %s old\nrestored in %.1f s: %d objects read back, including %d Secrets\n",
@@ -73,7 +73,7 @@ func (r Result) Text() string {
 	return b.String()
 }
 
-// Run rehearses. Its error is that the snapshot could not be had, or not be served.
+// Run rehearses a restore. It fails if the snapshot cannot be fetched or served.
 func (j Job) Run(ctx context.Context) (r Result, err error) {
 	r = Result{Lost: []string{}, Changed: []string{}, Returned: []string{}, Notes: []string{}, Problems: []string{}}
 	s, err := newScratch()
@@ -103,7 +103,7 @@ func (j Job) Run(ctx context.Context) (r Result, err error) {
 	return r, r.compare(ctx, api, j.Living)
 }
 
-// snapshot has one on this machine, whole.
+// snapshot fetches a verified snapshot to this machine.
 func (j Job) snapshot(ctx context.Context, r *Result, dir string) (file string, err error) {
 	if file = j.File; file == "" {
 		for _, l := range j.Snapshots(ctx, false) {
@@ -135,7 +135,7 @@ func (j Job) snapshot(ctx context.Context, r *Result, dir string) (file string, 
 	return file, err
 }
 
-// download goes in parts, each of which fits an answer.
+// download fetches a file in parts that each fit the output limit.
 func download(ctx context.Context, h host.Host, s etcd.Snapshot, to string) error {
 	f, err := os.Create(to)
 	if err != nil {
@@ -153,7 +153,7 @@ func download(ctx context.Context, h host.Host, s etcd.Snapshot, to string) erro
 	return errors.Join(err, f.Close())
 }
 
-// encryption is the configuration with which Secrets are read: the one beside the snapshot, or the cluster's.
+// encryption returns the configuration for decrypting Secrets: the one next to the snapshot, or the cluster's.
 func (j Job) encryption(ctx context.Context, r *Result) (text []byte, err error) {
 	beside := r.Snapshot.Path + etcd.KeysSuffix
 	if j.File == "" {

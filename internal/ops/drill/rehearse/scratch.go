@@ -28,7 +28,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// scratch is a folder and a group of processes. Its guard takes both away when quorate ends, however that ends.
+// scratch is a directory and a process group. Its watchdog removes both when quorate exits, for any reason.
 type scratch struct {
 	dir   string
 	guard *exec.Cmd
@@ -59,7 +59,7 @@ func (s *scratch) close() {
 	_ = s.guard.Wait() // it kills itself with the others
 }
 
-// run is a program in the group; its error has what it said last.
+// run starts a process in the group. Its error includes the last output.
 func (s *scratch) run(ctx context.Context, program artifact.File, in []byte, args ...string) error {
 	cmd := exec.CommandContext(ctx, program.Path, args...)
 	cmd.Dir, cmd.Env, cmd.Stdin = s.dir, []string{}, bytes.NewReader(in)
@@ -71,15 +71,16 @@ func (s *scratch) run(ctx context.Context, program artifact.File, in []byte, arg
 	return nil
 }
 
-// noWayOut leads what an API server would ask of the living cluster, such as its webhooks, to a socket that is not there.
+// noWayOut routes the API server's outbound requests, such as webhooks, to a nonexistent socket, so that they cannot reach the
+// live cluster.
 const noWayOut = `apiVersion: apiserver.k8s.io/v1beta1
 kind: EgressSelectorConfiguration
 egressSelections:
 - {name: cluster, connection: {proxyProtocol: HTTPConnect, transport: {uds: {udsName: nowhere}}}}
 - {name: controlplane, connection: {proxyProtocol: HTTPConnect, transport: {uds: {udsName: nowhere}}}}`
 
-// serve restores a snapshot with etcdutl, etcd and kube-apiserver. etcd listens in the folder only, the API server
-// takes one certificate, and the cluster's key stays off the disk.
+// serve restores a snapshot with etcdutl, etcd and kube-apiserver. etcd listens only on a socket in the directory, the API server
+// accepts one certificate, and the cluster's key is never written to disk.
 func (s *scratch) serve(ctx context.Context, programs []artifact.File, snapshot string, encryption []byte,
 	services string) (*kubeapi.Client, error) {
 	const client, peer = "unix://client:0", "unix://peer:0"
@@ -109,7 +110,7 @@ func (s *scratch) serve(ctx context.Context, programs []artifact.File, snapshot 
 	}
 	go func() { s.ended <- s.run(ctx, programs[2], encryption, flags...) }()
 	for late := time.After(3 * time.Minute); ; {
-		if _, err = api.Raw(ctx, "/livez", nil); err == nil { // it is not ready with Secrets that it cannot read
+		if _, err = api.Raw(ctx, "/livez", nil); err == nil { // not /readyz, which fails if Secrets cannot be decrypted
 			return api, nil
 		}
 		select {
