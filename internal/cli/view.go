@@ -51,11 +51,10 @@ func far(ev engine.Event) string { return fmt.Sprintf("sent %d of %d MiB", ev.Do
 // view is the state of a run as the terminal shows it. It draws nothing: on
 // returns the lines that stay, frame those that are drawn anew each time.
 type view struct {
-	begun     time.Time
-	stage, of int
-	steps     int // done so far
-	running   []task
-	done      []task // not told yet
+	begun   time.Time
+	steps   int // done so far
+	running []task
+	done    []task // not told yet
 }
 
 type task struct {
@@ -67,8 +66,6 @@ type task struct {
 
 func (v *view) on(ev engine.Event) []string {
 	switch ev.Kind {
-	case engine.StageRun:
-		v.stage, v.of = ev.Stage, ev.Of
 	case engine.StepRun:
 		v.running = append(v.running, task{about: *ev.Step, since: ev.At})
 	case engine.StepDone:
@@ -152,8 +149,7 @@ func (v *view) frame(now time.Time, width, height int) []string {
 	if n := len(v.running) - len(list); n > 0 {
 		out = append(out, fmt.Sprintf("  … and %d more", n))
 	}
-	out = append(out, fmt.Sprintf("  stage %d of %d, %d steps done, %d running, %s", v.stage, v.of, v.steps, len(v.running),
-		short(now.Sub(v.begun))))
+	out = append(out, fmt.Sprintf("  %d steps done, %d running, %s", v.steps, len(v.running), short(now.Sub(v.begun))))
 	for i := range out {
 		out[i] = cut(out[i], width)
 	}

@@ -55,7 +55,7 @@ func TestView(t *testing.T) {
 		t.Errorf("lines that stay:\n%s", strings.Join(stay, "\n"))
 	}
 	frame := strings.Join(v.frame(at.Add(65*time.Second), 80, 24), "\n")
-	if want := "  cp1  … run etcd  1m02s\n  w1   … run containerd, front-door  1m01s\n  stage 2 of 4, 2 steps done, 2 " +
+	if want := "  cp1  … run etcd  1m02s\n  w1   … run containerd, front-door  1m01s\n  2 steps done, 2 " +
 		"running, 1m05s"; frame != want {
 		t.Errorf("frame:\n%s", frame)
 	}

@@ -157,11 +157,11 @@ func (d DeferredError) Unreached() bool {
 	})
 }
 
-// Missed reports whether the cluster also sees all the unreachable hosts as missing.
+// Missed reports whether the cluster also sees all the unreachable hosts as missing, and they are still in the file.
 func (d DeferredError) Missed() bool {
 	return !slices.ContainsFunc(d.Steps, func(r plan.Refused) bool {
 		away, is := errors.AsType[plan.UnreachedError](r.Err)
-		return is && !away.Missed
+		return is && (!away.Missed || away.Left)
 	})
 }
 

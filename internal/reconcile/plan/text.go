@@ -46,7 +46,7 @@ func awaited(refused []Refused) string {
 		var away UnreachedError
 		switch {
 		case !errors.As(r.Err, &away) || away.Barred:
-		case !away.Missed:
+		case !away.Missed || away.Left:
 			return ". Bring the host back and apply again:"
 		default:
 			says = ". Bring the host back and apply again, or remove it from the file:"
