@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Measures quorate-lb ($1) beside nginx stream and haproxy. CHURN=N opens N
-# connections through quorate-lb instead; ENDURE=1 holds up to 20,000 idle ones
-# beside storms of bad clients; ETCD=FOLDER, with etcd and
-# kube-apiserver in it, compares writes with and without the way to etcd.
+# Compares quorate-lb ($1) with nginx and HAProxy. Instead of that:
+#   CHURN=N         opens N connections through quorate-lb
+#   ENDURE=1        holds up to 20,000 idle connections next to hostile clients
+#   ETCD=DIRECTORY  compares API writes with and without quorate-lb in front of etcd, using the etcd and kube-apiserver there
 # RUNS=5, SECONDS_EACH=2, IDLE=2000.
 set -euo pipefail
 lb=$1
@@ -28,7 +28,7 @@ command -v nginx >/dev/null || missing+=(nginx-light)
 command -v haproxy >/dev/null || missing+=(haproxy)
 if [ ${#missing[@]} -gt 0 ]; then
 	echo "bench-lb: installing ${missing[*]}"
-	# Programs are wanted, not services: nothing that is installed may start.
+	# Only the binaries are needed, so do not let the packages start services.
 	policy=/usr/sbin/policy-rc.d
 	if [ ! -e $policy ]; then
 		printf '#!/bin/sh\nexit 101\n' >$policy

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Measures how long a virtual address is away with quorate-lb ($1), beside
-# keepalived. RUNS=5. SATURATE=10m: instead, how often it moves while all cores are busy.
+# Measures virtual IP failover time with quorate-lb ($1) and with Keepalived. RUNS=5.
+# SATURATE=10m counts spurious failovers while all cores are busy instead.
 set -euo pipefail
 lb=$1
 export PATH=$PATH:/usr/sbin:/sbin

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Takes the demo away.
+# Removes the demo.
 set -euo pipefail
 quorate=${1:?usage: demo-down.sh QUORATE}
 [ -x "$quorate" ] || { echo "demo: $quorate does not exist; next: make build demo-down" >&2; exit 1; }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A cluster of three control planes and two workers on this machine. Again is
-# harmless: what is there stays, what is off is switched on, the file is applied.
+# Creates a cluster of three control plane nodes and two workers on this machine. It is safe to run again:
+# it keeps existing hosts, powers on stopped ones, and applies the file.
 set -euo pipefail
 quorate=$(realpath "${1:?usage: demo.sh QUORATE}")
 like=${LIKE:+$(realpath "$LIKE")} # a cluster file whose versions and mirrors are taken

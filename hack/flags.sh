@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Writes internal/config/spec/flags-MINOR.txt: the flags that the programs of a Kubernetes
+# Writes internal/config/spec/flags-MINOR.txt: the flags that the components of a Kubernetes
 # version take, from their own --help and, for those that it hides (deprecated ones),
 # from their source. Usage: hack/flags.sh 1.36 STORE
 set -euo pipefail

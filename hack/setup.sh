@@ -17,8 +17,7 @@ go1.2[6-9]* | go1.[3-9][0-9]* | devel*) ;;
 *) die "this is $version, and quorate needs go1.26 or newer; next: https://go.dev/dl/" ;;
 esac
 
-# What is looked for, and the Debian package that has it: a program, or a file
-# by its path.
+# Each command or file path to check, and the Debian package that provides it.
 needs="
 mmdebstrap mmdebstrap
 systemd-nspawn systemd-container
@@ -73,7 +72,7 @@ if [ ${#missing[@]} -gt 0 ]; then
 	command -v apt-get >/dev/null || die "this machine lacks ${missing[*]} (Debian package names) and has no apt-get; next: install them manually"
 	echo "setup: installing ${missing[*]}"
 	export DEBIAN_FRONTEND=noninteractive
-	# Programs are wanted, not services: nothing that is installed may start.
+	# Only the binaries are needed, so do not let the packages start services.
 	policy=/usr/sbin/policy-rc.d
 	if [ ! -e $policy ]; then
 		printf '#!/bin/sh\nexit 101\n' >$policy
@@ -97,7 +96,7 @@ if [ ${#missing[@]} -gt 0 ]; then
 fi
 mkdir -p /run/sshd # sshd does not start without it
 
-# What no package can give.
+# Requirements that no package can provide.
 unshare --mount --pid --fork true 2>/dev/null ||
 	die "this machine does not let root create namespaces, which labs need (is it an unprivileged container?); next: use a physical or virtual machine, or a privileged container"
 grep -qw overlay /proc/filesystems || modprobe -q overlay 2>/dev/null || die "the kernel has no overlay file system, which lab hosts need"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Renews the data of internal/config/release from the projects' Go modules: the newest patch of each minor,
-# the feature gates, kinds and flags that each minor has lost, and the set of a minor that is new.
+# Updates the data of internal/config/release from the projects' Go modules: the newest patch of each minor,
+# the feature gates, kinds and flags that each minor has removed, and the components of a new minor.
 set -euo pipefail
 export LC_ALL=C
 containerd=2.3 # the long-term release that new sets get
@@ -36,7 +36,7 @@ for v in $(newest kubernetes v1); do
 		"$(kubeadm PauseVersion) $metrics" >>sets.txt
 done
 
-# Of a gate's entries the last one counts. It is gone after the last minor that lists it.
+# A gate's last entry counts. The gate is removed after the last minor that lists it.
 awk 'function is(locked) { minors[minor]; last[gate] = minor; state[minor, gate] = locked ? value : "" }
 $2 == "{Default:" { gate = $1; gsub(/.*\.|:/, "", gate); value = $3; sub(/,/, "", value); is(/LockToDefault: true/) }
 FILENAME ~ /\.go$/ { next }
@@ -50,7 +50,7 @@ END {
 		else if (state[m, g] != "") print m, g, state[m, g]
 }' "${lists[@]}" | sort >gates.txt
 
-# A kind's mark says when it goes; the newest source that has it counts.
+# A kind's lifecycle tag says when it is removed; the newest source that has it counts.
 # shellcheck disable=SC2046 # two arguments for each API group
 awk '$2 == "GroupName" { group = $4; gsub(/"/, "", group); version = FILENAME; sub(/\/register.go$/, "", version); sub(/.*\//, "", version) }
 /APILifecycleRemoved\(\) / { kind = $3; gsub(/[*)]/, "", kind); getline; sub(/,/, ".", $2); if (kind !~ /List$/) gone[group "/" version " " kind] = $2 $3 }
@@ -61,7 +61,7 @@ END {
 	for marks in "$api"/*/*beta*/zz_generated.prerelease-lifecycle.go; do echo "${marks%/*}/register.go $marks"; done
 done) | sort >kinds.txt
 
-# sources prints the files that give a program of a version its flags.
+# sources prints the files that define the flags of a component at a version.
 sources() {
 	local own staged=v0.${2#v1.}
 	of() { echo "$(module "k8s.io/$1@$staged")/$2"; }
@@ -78,7 +78,7 @@ sources() {
 	esac
 }
 
-# A flag is lost with the first minor in which no source has its name any more, nor --help (hack/flags.sh).
+# A flag counts as removed in the first minor whose sources and --help no longer name it (hack/flags.sh).
 shown() { grep -soP "^$program \K.*" "../spec/flags-$1.txt" || true; }
 echo '# Written by make versions: a program, a flag, the first minor that does not start with it.' >flags.txt
 for program in etcd kube-apiserver kube-controller-manager kube-proxy kube-scheduler kubelet; do

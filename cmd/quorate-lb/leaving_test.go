@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// TestLeaving: a backend leaves for a while, and comes back by itself.
+// TestLeaving checks that a temporarily drained backend returns by itself.
 func TestLeaving(t *testing.T) {
 	t.Parallel() // it waits
 	p := start(t)

@@ -23,8 +23,7 @@ import (
 	"quorate.dev/quorate/internal/lb/lbtest"
 )
 
-// TestMain lets the test program be quorate-lb: the tests start it as such, and
-// it starts itself on SIGUSR2.
+// TestMain lets the test binary act as quorate-lb: the tests start it that way, and it restarts itself on SIGUSR2.
 func TestMain(m *testing.M) {
 	if os.Getenv("QUORATE_LB_TEST") != "" {
 		main()
@@ -33,7 +32,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// process is a running quorate-lb before two servers.
+// process is a running quorate-lb in front of two servers.
 type process struct {
 	t       *testing.T
 	file    config.File
@@ -55,7 +54,7 @@ func start(t *testing.T) *process {
 	p := &process{t: t, path: filepath.Join(dir, "lb.yaml"), certs: certs, said: make(chan string, 100), ended: make(chan error, 1)}
 	p.address = p.port()
 	w := config.Way{Name: "api", Listen: []string{p.address}, Check: config.Check{
-		Kind: config.KindReadyz, CA: certs.CA, Timeout: config.Duration(3 * time.Second), // starving is not silence
+		Kind: config.KindReadyz, CA: certs.CA, Timeout: config.Duration(3 * time.Second), // tolerate a starved server
 	}}
 	for _, name := range []string{"cp1", "cp2"} {
 		s, err := lbtest.NewServer(name, certs, nil)
@@ -79,7 +78,7 @@ func start(t *testing.T) *process {
 	}
 	p.cmd = exec.Command(self, "-config", p.path, "-leaving", p.path+".leaving")
 	p.cmd.Env = append(os.Environ(), "QUORATE_LB_TEST=1", "NOTIFY_SOCKET="+socket, "WATCHDOG_USEC=200000")
-	log, err := os.Create(filepath.Join(dir, "log")) // a pipe would be open as long as its successor lives
+	log, err := os.Create(filepath.Join(dir, "log")) // its successor would keep a pipe open
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +106,7 @@ func (p *process) port() string {
 	return a
 }
 
-// write replaces the file as quorate does: whole, by a new inode.
+// write replaces the file atomically, as quorate does.
 func (p *process) write() {
 	text, err := p.file.Marshal()
 	if err != nil {
@@ -138,7 +137,7 @@ func (p *process) listen() {
 	}
 }
 
-// hear waits until systemd would have been told what begins so.
+// hear waits for a systemd notification with the given prefix.
 func (p *process) hear(what string) string {
 	p.t.Helper()
 	for limit := time.After(30 * time.Second); ; {
@@ -177,7 +176,7 @@ func (p *process) until(what string, f func() bool) {
 	p.t.Fatalf("%s did not happen", what)
 }
 
-// conn is a standing connection to one server.
+// conn is a long-lived connection to one server.
 type conn struct{ *tls.Conn }
 
 func (p *process) dial() (conn, error) {
@@ -217,7 +216,7 @@ func TestReload(t *testing.T) {
 	}
 	p.hear("WATCHDOG=1")
 
-	p.writeText([]byte("ways: 7\n")) // seen without a signal
+	p.writeText([]byte("ways: 7\n")) // detected without a signal
 	p.until("the error is served", func() bool { return p.health().Error != "" })
 	if h := p.health(); h.Stamp != "first" || !strings.Contains(h.Error, "line 1") {
 		t.Errorf("%+v", h)
@@ -239,8 +238,8 @@ func TestReload(t *testing.T) {
 	}
 }
 
-// TestUpgrade starts the program anew while clients work: no connection fails,
-// standing ones stay, and the old process ends with the last of them.
+// TestUpgrade restarts the binary under load: no connection fails, open ones survive, and the old process exits with the last of
+// them.
 func TestUpgrade(t *testing.T) {
 	t.Parallel() // it waits
 	p := start(t)

@@ -15,9 +15,7 @@ import (
 	"quorate.dev/quorate/internal/lb/viptest"
 )
 
-// The whole program with a virtual address: it takes it, hands it to the process
-// that replaces it without a moment without it, and leaves nothing behind when
-// that one is killed.
+// The binary takes a virtual IP, hands it to its successor without a gap, and leaves nothing behind when the successor is killed.
 func TestVirtualAddress(t *testing.T) {
 	t.Parallel() // it waits
 	viptest.Require(t)
@@ -93,7 +91,7 @@ func TestVirtualAddress(t *testing.T) {
 	if !n.Has(0, viptest.VIP4) {
 		t.Fatalf("the old process took the address with it\n%s", said())
 	}
-	// Kill the new process only: its guard is what is tested.
+	// Kill only the new process, to test its watchdog.
 	out, err := exec.Command("pgrep", "-f", "-g", strconv.Itoa(cmd.Process.Pid), "--", "-config "+path).Output()
 	if err != nil {
 		t.Fatalf("the new process: %v\n%s", err, said())

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// An archive is the same whatever the umask was and the clock said.
+// An archive does not depend on the umask or the clock.
 func TestPackIsTheSame(t *testing.T) {
 	at, archives := time.Unix(1e9, 0), [2]bytes.Buffer{}
 	for i, mode := range []os.FileMode{0o600, 0o666} {

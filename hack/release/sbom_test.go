@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// What the document refers to is in it, under identifiers that SPDX allows.
+// The document contains everything that it refers to, with valid SPDX identifiers.
 func TestSBOM(t *testing.T) {
 	b := &build{source: source{version: "v1.2.3", commit: "c0ffee", time: time.Unix(1e9, 0).UTC()}, dist: t.TempDir()}
 	for _, p := range programs {

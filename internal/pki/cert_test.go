@@ -73,7 +73,7 @@ func TestEveryLeafVerifies(t *testing.T) {
 		s := newShared(t, Options{KeyAlgorithm: algorithm})
 		nodes := []topology.Node{cp1, w1, e1}
 		if algorithm == RSA2048 {
-			nodes = nodes[:1] // its keys take long to make
+			nodes = nodes[:1] // its keys are slow to generate
 		}
 		for _, n := range nodes {
 			for _, c := range leaves(t, n, testContext(algorithm)) {
@@ -129,8 +129,7 @@ func verifyLeaf(t *testing.T, s Shared, c Cert, certPEM []byte) {
 	}
 }
 
-// What is issued from a Cert is read back as the same line, whatever is in it
-// and in whatever order.
+// An issued certificate has the same Spec as its Cert, whatever the contents and their order.
 func TestSpecSurvivesTheCertificate(t *testing.T) {
 	s := newShared(t, Options{})
 	r := rand.New(rand.NewSource(int64(testenv.Seed(t))))

@@ -25,7 +25,7 @@ func TestKubeadmLeavesGolden(t *testing.T) {
 	golden(t, "leaves-kubeadm.txt", b.String())
 }
 
-// A certificate in a kubeconfig is judged with the server that it leads to.
+// A certificate in a kubeconfig is checked together with its server.
 func TestCertificateInAKubeconfig(t *testing.T) {
 	s, err := NewShared(Options{})
 	if err != nil {

@@ -56,8 +56,7 @@ func handMade(t *testing.T, s Shared, cn string, names ...string) []byte {
 	return encodePEM("CERTIFICATE", der)
 }
 
-// What is issued for another host differs from what was found in its names and its key
-// only.
+// A cloned certificate differs from the original only in its names and key.
 func TestLike(t *testing.T) {
 	s := newShared(t, Options{})
 	of := Another{CommonName: func(cn string) string { return strings.ReplaceAll(cn, "w1", "w2") },
@@ -108,7 +107,7 @@ func TestLike(t *testing.T) {
 	}
 }
 
-// A file that people have made need not end with a line's end.
+// A handwritten file need not end with a newline.
 func TestAnyAuthority(t *testing.T) {
 	s, err := NewShared(Options{})
 	if err != nil {

@@ -52,8 +52,8 @@ func TestSharedSurvivesTheDisk(t *testing.T) {
 	}
 }
 
-// With an etcd of others control planes have its authority's certificate without the key,
-// and share a client's: by that etcd is asked, and none is issued.
+// With an unmanaged etcd, control plane nodes have its CA certificate without the key, and share one client certificate. quorate
+// uses that and issues none.
 func TestEtcdElsewhere(t *testing.T) {
 	made := newShared(t, Options{})
 	s := made

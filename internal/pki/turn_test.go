@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// accepted are the keys that a file lets a server take, the one in use first.
+// accepted returns the keys that a file lets a server accept, starting with the one in use.
 func accepted(t *testing.T, s Shared, k model.Key) (keys []string) {
 	if k == model.ServiceAccountKey {
 		for _, b := range pemBlocks(s.ServiceAccount.Public) {

@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// TestResumes: trials are kept as they come, and those of the same programs are
-// not done again.
+// TestResumes checks that trials are saved as they end, and not repeated for the same binaries.
 func TestResumes(t *testing.T) {
 	dir := t.TempDir()
 	program := filepath.Join(dir, "quorate")

@@ -16,8 +16,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// One member grows to three through learners, loses its leader on purpose, and
-// shrinks again.
+// One member grows to three through learners, transfers leadership, and shrinks again.
 func TestGrowAndShrink(t *testing.T) {
 	t.Parallel() // it waits
 	c := newTestCluster(t, 3)
@@ -86,7 +85,7 @@ func TestGrowAndShrink(t *testing.T) {
 	}
 
 	for _, gone := range members[2:] {
-		for range 2 { // the second time it is out already
+		for range 2 { // the second time, it is already removed
 			eventually(t, "remove "+gone.Name, func(ctx context.Context) error { return one.Remove(ctx, gone.ID) })
 		}
 	}
@@ -95,8 +94,7 @@ func TestGrowAndShrink(t *testing.T) {
 	}
 }
 
-// Three members are founded at once. None is ready without a quorum, and when
-// the quorum is lost, only the local answers remain.
+// Three members bootstrap together. None is ready without quorum, and once quorum is lost, only local queries work.
 func TestFoundAndLoseQuorum(t *testing.T) {
 	t.Parallel() // it waits
 	c := newTestCluster(t, 3)
@@ -148,8 +146,7 @@ func TestFoundAndLoseQuorum(t *testing.T) {
 	eventually(t, "two of three are healthy again", one.Health)
 }
 
-// A member's data is gone and New was not left behind: it refuses to come up
-// as an empty cluster.
+// A member that lost its data, and is not started as New, refuses to start as an empty cluster.
 func TestALoneMemberWithoutDataRefuses(t *testing.T) {
 	c := newTestCluster(t, 1)
 	m := c.start(c.nodes[0], etcd.Existing, c.nodes[0])
@@ -221,7 +218,7 @@ func TestOtherClientsAreRefused(t *testing.T) {
 	}
 }
 
-// A dialer that fails says why, whatever gRPC makes of it.
+// A dial error is reported, however gRPC wraps it.
 func TestDialErrorsSurvive(t *testing.T) {
 	shared, err := pki.NewShared(pki.Options{})
 	if err != nil {

@@ -26,9 +26,8 @@ var lay = layout.Systemd()
 
 func endpoint(n topology.Node) string { return net.JoinHostPort(n.Address, lay.Etcd.ClientPort) }
 
-// testCluster runs real members on loopback, with the flags, the environment
-// and the certificates that hosts get; only the folders differ, and the
-// listeners on 127.0.0.1, which all would share.
+// testCluster runs real members on loopback, with the flags, environment and certificates that hosts get. Only the directories
+// differ, and the listeners on 127.0.0.1, which would conflict.
 type testCluster struct {
 	t      *testing.T
 	binary string
@@ -61,7 +60,7 @@ type member struct {
 	node topology.Node
 	cmd  *exec.Cmd
 	log  string
-	// notify is where systemd would hear "ready".
+	// notify is the socket that stands in for systemd.
 	notify *net.UnixConn
 }
 
@@ -130,7 +129,7 @@ func (c *testCluster) start(node topology.Node, state etcd.State, members ...top
 	return m
 }
 
-// kill ends the member as a power cut would.
+// kill stops the member as a power failure would.
 func (m *member) kill() {
 	if m.cmd.ProcessState == nil {
 		m.cmd.Process.Kill()
@@ -143,7 +142,7 @@ func (m *member) kill() {
 	}
 }
 
-// ready says whether etcd tells systemd that it is ready within d.
+// ready reports whether etcd notifies systemd that it is ready within d.
 func (m *member) ready(d time.Duration) bool {
 	m.notify.SetReadDeadline(time.Now().Add(d))
 	buf := make([]byte, 4096)
@@ -158,7 +157,7 @@ func (m *member) ready(d time.Duration) bool {
 	}
 }
 
-// client connects as the program does, with a host that dials from here.
+// client connects as quorate does, through a host that dials locally.
 func (m *member) client() *etcd.Client {
 	m.c.t.Helper()
 	tls, err := pki.EtcdTLS(m.c.shared, time.Now())
@@ -173,7 +172,7 @@ func (m *member) client() *etcd.Client {
 	return client
 }
 
-// here is a host whose side is ours.
+// here is a host that dials from this machine.
 type here string
 
 func (h here) Name() string { return string(h) }

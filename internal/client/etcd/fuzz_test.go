@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// FuzzSurvey: what a host says of etcd's data is read or refused.
+// FuzzSurvey checks that a host's description of etcd's data is either parsed or rejected.
 func FuzzSurvey(f *testing.F) {
 	f.Add("bytes 100\nlog /w/1.wal\nrunning active\nrevision 1e9", []byte("log"))
 	f.Add("bytes -1\nstatus {\nbroken x", []byte{})
@@ -20,8 +20,7 @@ func FuzzSurvey(f *testing.F) {
 	})
 }
 
-// FuzzSnapshots: a list of snapshots is read or refused, and none of it is made
-// up.
+// FuzzSnapshots checks that a list of snapshots is either parsed or rejected, and that nothing is invented.
 func FuzzSnapshots(f *testing.F) {
 	f.Add("4128 1000 no ok /x/a b.db\n{\"hash\":7}\n")
 	f.Add("1 9223372036854775807 yes bad /x\n\n")
@@ -36,7 +35,7 @@ func FuzzSnapshots(f *testing.F) {
 	})
 }
 
-// FuzzIdentity: a log of etcd, or what a host gives for one, is read or refused.
+// FuzzIdentity checks that any input is either parsed as a WAL or rejected.
 func FuzzIdentity(f *testing.F) {
 	f.Add([]byte{8, 0, 0, 0, 0, 0, 0, 0, 8, 4, 16, 0, 0, 0, 0, 0})
 	f.Add(bytes.Repeat([]byte{0xff}, 64))

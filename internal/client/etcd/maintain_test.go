@@ -8,8 +8,7 @@ import (
 	"quorate.dev/quorate/internal/client/etcd"
 )
 
-// An alarm is told by every member's status until it is disarmed; history is
-// forgotten once.
+// Every member's status reports an alarm until it is disarmed. Compacting twice is harmless.
 func TestAlarmsAndCompaction(t *testing.T) {
 	c := newTestCluster(t, 1)
 	one := c.start(c.nodes[0], etcd.New, c.nodes[0]).client()
@@ -34,7 +33,7 @@ func TestAlarmsAndCompaction(t *testing.T) {
 			t.Errorf("%+v is disarmed, which etcd takes as all", none)
 		}
 	}
-	for range 2 { // the second time it is not raised
+	for range 2 { // the second time, it is not active
 		if err := one.Disarm(ctx, raised); err != nil {
 			t.Error(err)
 		}

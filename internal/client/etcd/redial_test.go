@@ -20,7 +20,7 @@ func (r *refusing) Dial(context.Context, string, string) (net.Conn, error) {
 	return nil, errors.New("connection refused")
 }
 
-// A member that was away for long is not called away for long after it is back.
+// After a long outage, a member is reachable again soon after it returns.
 func TestDialsAgainSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var h refusing

@@ -17,8 +17,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 )
 
-// What may become of a snapshot on the way, and what is none: a real one is
-// judged by us, and by the script with the real etcdutl.
+// Damaged snapshots and other files are rejected, both locally and by the script with the real etcdutl.
 func TestBrokenSnapshots(t *testing.T) {
 	c := newTestCluster(t, 1)
 	m := c.start(c.nodes[0], etcd.New, c.nodes[0])
@@ -105,7 +104,7 @@ func TestBrokenSnapshots(t *testing.T) {
 	}
 }
 
-// script runs the hosts' script here.
+// script runs the host script locally.
 func script(t *testing.T, args ...string) []etcd.Snapshot {
 	t.Helper()
 	etcdutl := artifacttest.Binary(t, artifacttest.Versions(t), "etcdutl")
@@ -120,7 +119,7 @@ func script(t *testing.T, args ...string) []etcd.Snapshot {
 	return all
 }
 
-// verb runs the script with programs in bin and etcd's data in data.
+// verb runs the script with the binaries in bin and etcd's data in data.
 func verb(bin, data string, args ...string) (stdout string, err error) {
 	at := layout.Systemd()
 	at.Bin, at.Etcd.Data = bin, data
@@ -134,7 +133,7 @@ func verb(bin, data string, args ...string) (stdout string, err error) {
 	return string(out), err
 }
 
-// Guides install etcd without etcdutl: a snapshot is saved all the same, and its checksum read.
+// Some guides install etcd without etcdutl. A snapshot is still saved, and its checksum verified.
 func TestSaveWithoutEtcdutl(t *testing.T) {
 	bin, snaps := t.TempDir(), t.TempDir()
 	page := strings.Repeat("x", 512)
@@ -156,8 +155,8 @@ func TestSaveWithoutEtcdutl(t *testing.T) {
 	}
 }
 
-// A save that would leave etcd no room on its disk is not begun; one that fails
-// leaves nothing, and of those that stand only our own oldest make room.
+// A save that would fill etcd's disk does not start, a failed one leaves nothing behind, and only quorate's own oldest snapshots
+// are pruned.
 func TestSaveLeavesRoom(t *testing.T) {
 	dir := t.TempDir()
 	bin, data, snaps := filepath.Join(dir, "bin"), filepath.Join(dir, "etcd"), filepath.Join(dir, "snapshots")
@@ -179,7 +178,7 @@ func TestSaveLeavesRoom(t *testing.T) {
 	put(filepath.Join(snaps, "20261120T000000Z.db.part"), "of one that was killed")
 	there := func() int { all, _ := filepath.Glob(filepath.Join(snaps, "*")); return len(all) }
 
-	// Else the programs of an etcd that runs on this machine are taken.
+	// Otherwise the binaries of an etcd running on this machine would be used.
 	put(filepath.Join(bin, "etcdutl"), "#!/bin/sh\necho '{\"hash\":1,\"revision\":7}'\n")
 	put(filepath.Join(bin, "etcdctl"), "#!/bin/sh\nfor f; do :; done\necho half >\"$f\"; echo more >\"$f.part\"\necho "+
 		"'{\"level\":\"info\"}' >&2; echo 'Error: cut off' >&2; exit 1\n")
@@ -190,7 +189,7 @@ func TestSaveLeavesRoom(t *testing.T) {
 		t.Errorf("%d files after a save that failed, want 13", n)
 	}
 
-	if err := os.Truncate(db, 1<<43); err != nil { // a hole, which no disk has room for
+	if err := os.Truncate(db, 1<<43); err != nil { // a sparse file that no disk has room for
 		t.Fatal(err)
 	}
 	if _, err := verb(bin, data, "save", snaps, "10", "262144"); err == nil || !strings.Contains(err.Error(), "no space left") {
@@ -218,7 +217,7 @@ func TestSaveLeavesRoom(t *testing.T) {
 	}
 }
 
-// Half an answer is none.
+// Truncated output is an error.
 func TestParseSnapshots(t *testing.T) {
 	const one = "4128 1000 no ok /x/a b.db\n" + `{"hash":7,"revision":3,"totalKey":2}` + "\n"
 	if s, err := etcd.ParseSnapshots(one); err != nil || len(s) != 1 || s[0].Path != "/x/a b.db" || s[0].Revision != 3 {

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/client/etcd"
 )
 
-// TestRecordSuperseded runs the script itself, in a folder of its own.
+// TestRecordSuperseded runs the real script in a temporary directory.
 func TestRecordSuperseded(t *testing.T) {
 	at := filepath.Join(t.TempDir(), "etc", "superseded")
 	script := etcd.RecordSuperseded(at)

@@ -49,8 +49,7 @@ func TestChooseSurvivor(t *testing.T) {
 	}
 }
 
-// In whatever order hosts answer, the choice is the same, and nobody who was seen
-// holds more.
+// The choice does not depend on the order of the hosts, and no observed host has more data.
 func TestChooseSurvivorInAnyOrder(t *testing.T) {
 	for _, seed := range testenv.Seeds(t, 2000, 10000) {
 		r := rand.New(rand.NewPCG(seed, 1))

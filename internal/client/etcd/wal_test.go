@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/client/etcd"
 )
 
-// TestIdentity reads the log of a member that runs, and asks it.
+// TestIdentity compares a running member's WAL with what the member reports.
 func TestIdentity(t *testing.T) {
 	c := newTestCluster(t, 1)
 	m := c.start(c.nodes[0], etcd.New, c.nodes[0])
@@ -45,8 +45,7 @@ func TestIdentity(t *testing.T) {
 	}
 }
 
-// TestReadPosition reads the log of a real member after each write, then with a
-// torn end, as a power cut leaves it.
+// TestReadPosition reads a real member's WAL after each write, and then with a torn tail, as after a power failure.
 func TestReadPosition(t *testing.T) {
 	c := newTestCluster(t, 1)
 	m := c.start(c.nodes[0], etcd.New, c.nodes[0])
@@ -78,7 +77,7 @@ func TestReadPosition(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// What is committed is told with the write after it.
+	// The commit index is recorded with the next write.
 	if after.Term != st.Term || after.Last < before.Last+20 || after.Index+1 < after.Last || !before.Before(after) || after.Before(before) {
 		t.Errorf("from %+v to %+v; it says term %d", before, after, st.Term)
 	}

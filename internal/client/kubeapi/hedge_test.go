@@ -12,7 +12,7 @@ import (
 
 func TestHedged(t *testing.T) {
 	for name, c := range map[string]struct {
-		answers []time.Duration // of the requests in turn; the rest is never answered
+		answers []time.Duration // per request; later ones get no response
 		limit   time.Duration
 		sent    int
 		took    time.Duration

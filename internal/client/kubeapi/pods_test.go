@@ -8,7 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// A pod that reads a ConfigMap once is told from one that began after its last change.
+// A pod that started before the ConfigMap's last change is distinguished from one that started after it.
 func TestReaders(t *testing.T) {
 	changed := time.Date(2026, 12, 1, 10, 0, 0, 0, time.UTC)
 	at := func(d time.Duration) *metav1.Time { return &metav1.Time{Time: changed.Add(d)} }
@@ -40,7 +40,7 @@ func TestReaders(t *testing.T) {
 	}
 }
 
-// A node that is not ready says why in words that help.
+// An unready node gives a useful reason.
 func TestUnready(t *testing.T) {
 	for says, want := range map[string]string{
 		"container runtime network not ready: NetworkReady=false reason:NetworkPluginNotReady message:Network plugin returns error: " +

@@ -13,8 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// A node that somebody changes between reading and writing is read again: what
-// the other has written stays, and a conflict without end is the caller's error.
+// A node that changes between the read and the write is read again: the other change is preserved, and an endless conflict is an
+// error.
 func TestConfigureOverAnothersChange(t *testing.T) {
 	theirs := corev1.Taint{Key: "theirs", Effect: corev1.TaintEffectNoSchedule}
 	for _, c := range []struct {

@@ -20,14 +20,13 @@ import (
 	"quorate.dev/quorate/internal/client/traffic/history"
 )
 
-// troubled is an API server that answers too late, refuses, loses its answers,
-// and, when it is told to, its mind.
+// troubled is an API server that responds late, refuses requests, drops responses and, on request, serves stale reads.
 type troubled struct {
 	mu    sync.Mutex
 	maps  map[string]map[string]string
-	took  map[string]bool // values of the register that had their effect
+	took  map[string]bool // the values that took effect
 	asked int
-	stale bool // from now on reads find what was there when it was set
+	stale bool // reads return the value from when this was set
 	old   map[string]string
 }
 

@@ -20,8 +20,7 @@ import (
 	"time"
 )
 
-// apiServer keeps ConfigMaps as an API server does, and can be told to lose
-// what it acknowledges.
+// apiServer stores ConfigMaps like an API server, and can be told to lose an acknowledged write.
 type apiServer struct {
 	mu     sync.Mutex
 	maps   map[string]map[string]string
@@ -115,7 +114,7 @@ func TestProber(t *testing.T) {
 	}
 }
 
-// slowly answers everything after a moment, and takes down until when each request would have waited.
+// slowly responds after a delay, and records each request's deadline.
 type slowly struct{ deadlines []time.Time }
 
 func (s *slowly) RoundTrip(r *http.Request) (*http.Response, error) {

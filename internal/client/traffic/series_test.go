@@ -7,11 +7,11 @@ import (
 )
 
 func TestSeries(t *testing.T) {
-	// A request a second: "." is answered at once, "x" fails, a digit is answered after so many seconds, " " never ends.
+	// One request per second: "." succeeds immediately, "x" fails, a digit succeeds after that many seconds, " " never ends.
 	for text, want := range map[string][2]time.Duration{
 		"......":         {0, 0},
 		".321..":         {3, 0},
-		".9....":         {1, 0}, // the next one is answered
+		".9....":         {1, 0}, // the next one succeeds
 		".xxx..":         {3, 3},
 		".x.x.x.":        {1, 5},
 		".x......x.x...": {1, 3},

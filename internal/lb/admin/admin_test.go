@@ -69,7 +69,7 @@ func TestLogin(t *testing.T) {
 	}
 }
 
-// Backends that only finish what they have are not in use.
+// Draining backends are not listed.
 func TestHealthzBackends(t *testing.T) {
 	w := recorder{http.Header{}, new(strings.Builder)}
 	routers := []vip.View{{State: "backup", Reason: "it began", Addresses: []string{"10.0.0.9/24"}}}
@@ -84,7 +84,7 @@ func TestHealthzBackends(t *testing.T) {
 	}
 }
 
-// TestPageIsEscaped: a name or a server's words are text and never markup.
+// TestPageIsEscaped checks that names and server responses are never interpreted as markup.
 func TestPageIsEscaped(t *testing.T) {
 	w := recorder{http.Header{}, new(strings.Builder)}
 	page(w, balancer.View{Invalid: `<script>alert(1)</script>`}, nil, "test")

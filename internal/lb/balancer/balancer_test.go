@@ -20,7 +20,7 @@ import (
 	"quorate.dev/quorate/internal/lb/lbtest"
 )
 
-// bed is a balancer before real TLS servers on loopback.
+// bed is a balancer in front of real TLS servers on loopback.
 type bed struct {
 	t       *testing.T
 	certs   *lbtest.Certificates
@@ -36,8 +36,7 @@ func newBed(t *testing.T, servers int, change func(*config.File)) *bed {
 		t.Fatal(err)
 	}
 	bed := &bed{t: t, certs: certs, address: freePort(t), b: balancer.New(slog.New(slog.NewTextHandler(t.Output(), nil)))}
-	// The time-out is long, so that servers which starve on a busy machine are
-	// not taken for silent.
+	// The timeout is long, so that starved servers on a busy machine do not count as unresponsive.
 	way := config.Way{Name: "api", Listen: []string{bed.address}, Check: config.Check{
 		Kind: config.KindReadyz, CA: certs.CA, Timeout: config.Duration(3 * time.Second),
 	}}
@@ -107,7 +106,7 @@ func (b *bed) client() *http.Client {
 	return &http.Client{Transport: t, Timeout: time.Minute}
 }
 
-// who asks over a new connection, or over that of c.
+// who sends a request on a new connection, or on c's.
 func (b *bed) who(c *http.Client) (string, error) {
 	if c == nil {
 		c = b.client()
@@ -141,7 +140,7 @@ func (b *bed) hedged() (n int64) {
 	return n
 }
 
-// spread makes a client for every server, each with a standing connection.
+// spread creates a client with a long-lived connection for every server.
 func (b *bed) spread() map[string]*http.Client {
 	b.t.Helper()
 	all := map[string]*http.Client{}
@@ -183,8 +182,8 @@ func TestBytesArriveWhole(t *testing.T) {
 	wg.Wait()
 }
 
-// TestHungServer: it takes connections and is silent. New connections do not
-// notice, and standing ones are reset.
+// TestHungServer uses a server that accepts connections but does not respond. New connections are unaffected, and open ones are
+// reset.
 func TestHungServer(t *testing.T) {
 	t.Parallel() // it waits
 	bed := newBed(t, 3, nil)
@@ -248,8 +247,7 @@ func TestNotReadyServer(t *testing.T) {
 	}
 }
 
-// TestShedsBetweenRequests: what goes to a server that still answers is closed while
-// no request is in flight.
+// TestShedsBetweenRequests checks that sessions with a responsive server are closed only between requests.
 func TestShedsBetweenRequests(t *testing.T) {
 	bed := newBed(t, 2, func(f *config.File) { f.Ways[0].Check.Grace = config.Duration(300 * time.Millisecond) })
 	var all []*http.Client
@@ -312,8 +310,8 @@ func TestKilledServerEndsItsSessionsOnly(t *testing.T) {
 	}
 }
 
-// TestLastBackendHangs: it stays in use, but a connection that it does not
-// answer is reset without waiting for reachTimeout.
+// TestLastBackendHangs checks that the backend stays in rotation, but a connection to it is reset without waiting for
+// reachTimeout.
 func TestLastBackendHangs(t *testing.T) {
 	t.Parallel() // it waits
 	bed := newBed(t, 1, nil)
@@ -327,8 +325,7 @@ func TestLastBackendHangs(t *testing.T) {
 	}
 }
 
-// TestSlowServerIsNotLeftForOneThatIsNotReady: a server that is slow to answer
-// is waited for when the only other one is not ready.
+// TestSlowServerIsNotLeftForOneThatIsNotReady checks that the balancer waits for a slow server if the only other one is not ready.
 func TestSlowServerIsNotLeftForOneThatIsNotReady(t *testing.T) {
 	bed := newBed(t, 2, nil)
 	bed.servers[1].Readyz.Store(500)

@@ -2,7 +2,7 @@ package balancer
 
 import "time"
 
-// GoHome is what is done once a second.
+// GoHome exports the task that runs once a second.
 func (b *Balancer) GoHome(now time.Time) {
 	for _, w := range b.snapshot() {
 		w.goHome(now)

@@ -30,8 +30,7 @@ func (b *bed) dial() *net.TCPConn {
 	return c.(*net.TCPConn)
 }
 
-// TestClientsThatNeverSpeak fill the place for them; others get through, and
-// the oldest silent one gives way.
+// TestClientsThatNeverSpeak fills the pending list. Other clients get through, and the oldest idle one is evicted.
 func TestClientsThatNeverSpeak(t *testing.T) {
 	bed := newBed(t, 2, func(f *config.File) { f.Ways[0].MaxConnections = 100 }) // 25 may wait
 	first := bed.dial()
@@ -67,7 +66,7 @@ func TestLimitResetsAtOnce(t *testing.T) {
 	}
 }
 
-// TestHelloByteByByte: a ClientHello that dribbles in is put together.
+// TestHelloByteByByte checks that a fragmented ClientHello is reassembled.
 func TestHelloByteByByte(t *testing.T) {
 	bed := newBed(t, 2, nil)
 	c := tls.Client(dribble{bed.dial()}, &tls.Config{RootCAs: bed.certs.Pool, ServerName: "127.0.0.1"})
@@ -87,7 +86,7 @@ func (d dribble) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// TestHelloOver16KiB is passed on at once; the server answers with its alert.
+// TestHelloOver16KiB checks that it is forwarded immediately, and the server responds with an alert.
 func TestHelloOver16KiB(t *testing.T) {
 	bed := newBed(t, 1, nil)
 	c := bed.dial()
@@ -102,8 +101,7 @@ func TestHelloOver16KiB(t *testing.T) {
 	}
 }
 
-// TestPlainHTTP gets the server's own answer, and a client that half closes
-// still gets it.
+// TestPlainHTTP checks that the client gets the server's response, even after a half-close.
 func TestPlainHTTP(t *testing.T) {
 	bed := newBed(t, 2, nil)
 	c := bed.dial()
@@ -117,8 +115,7 @@ func TestPlainHTTP(t *testing.T) {
 	}
 }
 
-// TestStormsLeaveNothingBehind: clients that reset, half close, or go away in
-// the middle leave no session, goroutine or descriptor.
+// TestStormsLeaveNothingBehind checks that clients which reset, half-close or vanish leak no session, goroutine or descriptor.
 func TestStormsLeaveNothingBehind(t *testing.T) {
 	bed := newBed(t, 2, nil)
 	if _, err := bed.who(nil); err != nil {
@@ -156,8 +153,7 @@ func TestStormsLeaveNothingBehind(t *testing.T) {
 	bed.until("all goroutines end", func() bool { return runtime.NumGoroutine() <= before+4 })
 }
 
-// TestProxyProtocol: each backend that a connection is tried on gets a header
-// of its own, with the client's address.
+// TestProxyProtocol checks that each attempted backend gets its own header with the client's address.
 func TestProxyProtocol(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -220,8 +216,7 @@ func TestPreferredAndLeaving(t *testing.T) {
 	})
 }
 
-// TestGoesHome: a session that came about while the preferred backend was down
-// is closed when that has been ready for a while.
+// TestGoesHome checks that a session opened while the preferred backend was down is closed once that has been ready for a while.
 func TestGoesHome(t *testing.T) {
 	bed := newBed(t, 2, func(f *config.File) { f.Ways[0].Backends[1].Preferred = true })
 	bed.servers[1].Stop()

@@ -11,7 +11,7 @@ import (
 )
 
 func TestPick(t *testing.T) {
-	never := func() float64 { return 0.99 } // a backend that starts slowly is passed over
+	never := func() float64 { return 0.99 } // a backend in slow start is skipped
 	always := func() float64 { return 0 }
 	c := func(tier int, sessions int64, share float64) candidate { return candidate{tier, sessions, share} }
 	for _, x := range []struct {
@@ -44,7 +44,7 @@ func TestRampUp(t *testing.T) {
 	}
 }
 
-// TestStrictTiers: on the way to etcd only who has said what it is may be used.
+// TestStrictTiers checks that only etcd members which have identified themselves are used.
 func TestStrictTiers(t *testing.T) {
 	for _, x := range []struct {
 		v      health.View
@@ -67,8 +67,7 @@ func TestStrictTiers(t *testing.T) {
 	}
 }
 
-// A member that left the file is about to be removed: its sessions go at once.
-// An API server that left may finish what it has.
+// A removed etcd member's sessions are closed immediately. A removed API server may finish its sessions.
 func TestModeOfABackendThatLeft(t *testing.T) {
 	for kind, want := range map[string]health.Mode{config.KindReadyz: health.Left, config.KindEtcd: health.Leaving} {
 		w := newWay(kind, slog.New(slog.DiscardHandler), witness.New(), func(Change) {})

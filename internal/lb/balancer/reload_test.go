@@ -15,8 +15,7 @@ import (
 	"quorate.dev/quorate/internal/lb/config"
 )
 
-// TestReloadUnderLoad adds and removes backends while clients work; nobody
-// notices.
+// TestReloadUnderLoad adds and removes backends under load, without affecting clients.
 func TestReloadUnderLoad(t *testing.T) {
 	bed := newBed(t, 3, nil)
 	ctx, stop := context.WithCancel(context.Background())
@@ -98,8 +97,7 @@ func TestChangedListenersAndTakenPort(t *testing.T) {
 	})
 }
 
-// TestHandOver runs two balancers on one address, as while a program is
-// replaced: no connection fails.
+// TestHandOver runs two balancers on one address, as during an upgrade. No connection fails.
 func TestHandOver(t *testing.T) {
 	bed := newBed(t, 2, nil)
 	ctx, stop := context.WithCancel(context.Background())

@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/internal/lb/lbtest"
 )
 
-// members are those of an etcd cluster as the balancer of one control plane sees them,
-// which listens at the address for others. change may end some before they are asked.
+// members sets up etcd members behind one control plane node's balancer, which reports to peers at the address. change may stop
+// some before they are checked.
 func members(t *testing.T, certs *lbtest.Certificates, api *lbtest.Server, change func(*config.Way, []*lbtest.Server)) (
 	all []*lbtest.Server, b *balancer.Balancer, address string) {
 	const cluster = 0xc1
@@ -49,14 +49,13 @@ func members(t *testing.T, certs *lbtest.Certificates, api *lbtest.Server, chang
 	return all, b, address
 }
 
-// An API server whose host has lost its way to etcd says for seconds that it is ready.
-// The balancer of that host knows better, and others believe it.
+// An API server that has lost etcd still reports ready for seconds. The balancer on its host knows better, and its peers trust it.
 func TestCutOffIsTold(t *testing.T) {
 	bed := newBed(t, 3, nil)
 	etcd, there, address := members(t, bed.certs, bed.servers[0], func(*config.Way, []*lbtest.Server) {})
 	defer there.Close()
 	bed.file.Ways[0].Backends[0].Witness = address
-	bed.file.Ways[0].Check.CutOff = config.Duration(time.Minute) // it never finds out by itself
+	bed.file.Ways[0].Check.CutOff = config.Duration(time.Minute) // it never notices by itself
 	bed.file.Ways[0].Check.Grace = config.Duration(time.Minute)
 	bed.apply()
 	bed.until("the witness is heard", func() bool { return there.View().Ways[0].Sessions > 0 })
@@ -79,8 +78,7 @@ func TestCutOffIsTold(t *testing.T) {
 	}
 }
 
-// Members that have not come yet, and one that is spared for a while, leave the others
-// their quorum.
+// Members that have not started yet, and one that is temporarily drained, do not count against quorum.
 func TestMembersThatDoNotCount(t *testing.T) {
 	for name, change := range map[string]func(*config.Way, []*lbtest.Server){
 		"grows from one": func(_ *config.Way, all []*lbtest.Server) { all[1].Stop(); all[2].Stop() },

@@ -67,7 +67,7 @@ func TestReadyz(t *testing.T) {
 	if n := s.Seen.Load(); n != 2 {
 		t.Errorf("%d connections for 10 questions, want one each", n)
 	}
-	s.Readyz.Store(0) // hangs, and yet it lives
+	s.Readyz.Store(0) // hung, but alive
 	late := make(chan health.Answer, 2)
 	for range 2 {
 		go func() { late <- a.Ask(t.Context(), health.Question{}) }()
@@ -80,7 +80,7 @@ func TestReadyz(t *testing.T) {
 	if got := ask(a, health.Question{Fresh: true}); got.Result != health.OK {
 		t.Errorf("over a new connection: %+v", got)
 	}
-	for range 2 { // the first to be given up does not take the other one along
+	for range 2 { // the first timeout must not cancel the other check
 		if got := <-late; got.Result != health.Silence {
 			t.Errorf("a question that hung: %+v", got)
 		}
@@ -123,7 +123,7 @@ func TestSilence(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer l.Close() // it never accepts, so TLS gets no answer
+	defer l.Close() // it never accepts, so TLS gets no response
 	a := asker(t, config.Check{Kind: config.KindReadyz, CA: certificates(t).CA}, config.Backend{Address: l.Addr().String()}, func() {})
 	late := make(chan health.Answer, 1)
 	go func() { late <- a.Ask(t.Context(), health.Question{}) }()

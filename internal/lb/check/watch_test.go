@@ -11,11 +11,11 @@ import (
 	"quorate.dev/quorate/internal/lb/health"
 )
 
-// fakeAsker answers in fake time.
+// fakeAsker responds in virtual time.
 type fakeAsker struct {
 	mu     sync.Mutex
 	silent bool
-	hung   bool // silent, but its host takes connections
+	hung   bool // unresponsive, but its host accepts connections
 	takes  time.Duration
 	acked  time.Time // by its host's kernel
 	closed bool
@@ -88,7 +88,7 @@ func (l *log) resetAt(key string) time.Time {
 	return l.reset[key]
 }
 
-// three is a plan of three backends, and who asks them.
+// three returns a plan with three backends, and their checkers.
 func three() (Plan, map[string]*fakeAsker) {
 	askers := map[string]*fakeAsker{}
 	p := Plan{
@@ -143,8 +143,8 @@ func TestWatcher(t *testing.T) {
 	})
 }
 
-// A hung server is found like a silent host, a little later. One that is
-// starved of CPU answers late, and keeps its sessions.
+// A hung server is detected slightly later than an unreachable host. One that is starved of CPU responds late, and keeps its
+// sessions.
 func TestHungAndStarved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, askers := three()

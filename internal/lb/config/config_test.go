@@ -125,8 +125,7 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// FuzzParse: whatever is in the file, Parse returns; and what it takes for
-// valid is written and read back as the same.
+// FuzzParse checks that Parse terminates on any input, and that valid input survives a round trip.
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(good))
 	f.Add([]byte("ways: [{name: a, listen: [:1], check: {kind: readyz, ca: /c}, backends: [{name: a, address: 1.1.1.1:1}]}]"))

@@ -5,11 +5,10 @@ import (
 	"time"
 )
 
-// lost is what an API server without a way to etcd says.
+// lost is the response of an API server that cannot reach etcd.
 var lost = Answer{Result: NotOK, Reason: "/readyz: 500 (etcd-readiness)", CutOff: true}
 
-// firstShed is how long after its state last changed sessions of a backend were
-// first closed; 0 is never.
+// firstShed returns how long after its last state change a backend's sessions were first closed; 0 if never.
 func (w *world) firstShed(name string, most time.Duration) time.Duration {
 	for end := w.now.Add(most); w.now.Before(end); w.run(10 * time.Millisecond) {
 		if len(w.shed[name]) > 0 {
@@ -31,7 +30,7 @@ func TestCutOffFromStorage(t *testing.T) {
 	}
 }
 
-// A third that is gone says nothing about an election; one that answers well does.
+// A third server that is down is no evidence about an election; a healthy one is.
 func TestCutOffBesideAGoneOne(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.run(3 * time.Second)
@@ -44,7 +43,7 @@ func TestCutOffBesideAGoneOne(t *testing.T) {
 	}
 }
 
-// Whoever shuts down, or whose checks hang, finishes what it has.
+// A server that is shutting down, or whose checks hang, may finish its sessions.
 func TestNotReadyForAnotherReasonKeepsGrace(t *testing.T) {
 	for _, s := range []server{{answer: Answer{Result: NotOK, Reason: "/readyz: 500 (shutdown)"}}, {hangs: true}} {
 		w := newWorld(t, "a", "b", "c")
@@ -58,9 +57,8 @@ func TestNotReadyForAnotherReasonKeepsGrace(t *testing.T) {
 	}
 }
 
-// An election takes etcd from all. Each API server knows by its own checks, which
-// are up to one and a half time-outs old: one says so early, another answers 200
-// from what it kept for as long.
+// An election makes all API servers lose etcd. Their own checks are up to 1.5 timeouts old, so one reports it early, while another
+// still returns a cached 200.
 func TestElectionClosesNothing(t *testing.T) {
 	for election := 500 * time.Millisecond; election <= 2500*time.Millisecond; election += 100 * time.Millisecond {
 		for skew := time.Duration(0); skew < settings.CutOff/2; skew += 90 * time.Millisecond {
@@ -84,16 +82,15 @@ func TestElectionClosesNothing(t *testing.T) {
 	}
 }
 
-// cached is what an API server's check of etcd says at a time after etcd's leader
-// was lost. It asks at phase and then every half time-out, one question at a time
-// as far as what it says goes: the last one that ended.
+// cached returns an API server's etcd check result at a time after the leader was lost. It checks at phase and then every half
+// timeout, and reports the last check that completed.
 func cached(at, phase, election time.Duration) bool {
 	said := true
 	for asked := phase; asked <= at; asked += settings.CutOff / 2 {
 		ends, ok := asked, true
 		switch {
 		case asked < election && election-asked < settings.CutOff:
-			ends = election // it waits, and then it has its answer
+			ends = election // it blocks until the election ends
 		case asked < election:
 			ends, ok = asked+settings.CutOff, false
 		}
@@ -104,8 +101,7 @@ func cached(at, phase, election time.Duration) bool {
 	return said
 }
 
-// With many nodes questions are rare: what the others said before it was cut off
-// says nothing.
+// With many nodes, checks are rare. Other servers' results from before the isolation are no evidence.
 func TestOldAnswersAreNoEvidence(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	rare := settings

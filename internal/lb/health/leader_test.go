@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// lead makes one of the members the leader, as those say who answer.
+// lead makes the responsive members report one of them as the leader.
 func (w *world) lead(leader string, names ...string) {
 	for _, n := range names {
 		w.servers[n].answer = Answer{Result: OK, Self: n, Leader: leader}
@@ -61,7 +61,7 @@ func TestLostLeaderResetsFollowers(t *testing.T) {
 	w.wantResets()
 }
 
-// A leader that stops hands over first, and is refused later.
+// A leader that stops transfers leadership first, and refuses connections later.
 func TestHandOverResetsNobody(t *testing.T) {
 	w := newMembers(t)
 	w.lead("b", "a", "b", "c")
@@ -79,8 +79,7 @@ func TestLostFollowerResetsNobodyElse(t *testing.T) {
 	w.wantResets("c")
 }
 
-// An election while all are well, as when a disk was slow, loses nothing that
-// could not be answered.
+// An election among healthy members, as after a slow disk write, loses no request.
 func TestElectionOfTheLivingResetsNobody(t *testing.T) {
 	w := newMembers(t)
 	w.lead("c", "a", "b", "c")

@@ -50,7 +50,7 @@ func TestTheLastBackendStays(t *testing.T) {
 	if v := w.state("b"); v.Held != "refused" {
 		t.Errorf("held for %q", v.Held)
 	}
-	// The other one comes back: now b goes at once, without a second fault.
+	// The other one recovers, so b is now removed immediately, without a second fault.
 	w.servers["a"].silentFrom = time.Time{}
 	w.run(time.Second)
 	w.want("a", Ready)
@@ -84,7 +84,7 @@ func TestWeWereStopped(t *testing.T) {
 		}
 		w.run(260 * time.Millisecond)
 		seen := len(w.changes)
-		w.now = w.now.Add(5 * time.Second) // and the mail lies unread
+		w.now = w.now.Add(5 * time.Second) // with responses waiting to be read
 		w.follow(w.m.Tick(w.now))
 		w.run(5 * time.Second)
 		if len(w.changes) != seen || w.m.Lags() == 0 {
@@ -206,9 +206,8 @@ func TestFailedDialsDoNotFlood(t *testing.T) {
 	}
 }
 
-// TestNobodyLeftOut runs random faults and checks what must hold at any time:
-// while some backend has answered well all the time, one is in use; and faults
-// of all at once take out nobody who was ready before.
+// TestNobodyLeftOut injects random faults and checks two invariants: while some backend has always been healthy, one is in
+// rotation; and a simultaneous failure of all removes none that was ready.
 func TestNobodyLeftOut(t *testing.T) {
 	for _, seed := range testenv.Seeds(t, 60, 300) {
 		r := rand.New(rand.NewPCG(seed, 1))
@@ -231,7 +230,7 @@ func TestNobodyLeftOut(t *testing.T) {
 				t.Fatalf("seed %d: nobody is in use: %+v", seed, w.m.Views())
 			}
 		}
-		// All well again: everybody is back soon, and for good.
+		// After recovery, all backends return soon, and stay.
 		for _, s := range w.servers {
 			*s = server{takes: time.Millisecond}
 		}

@@ -16,7 +16,7 @@ func TestRefusedIsGoneAtOnce(t *testing.T) {
 	if took := w.state("b").Since.Sub(cut); took > 10*time.Millisecond {
 		t.Errorf("it took %v", took)
 	}
-	// Its process may be ending in good order: what stands is not reset.
+	// Its process may be shutting down gracefully, so open sessions are not reset.
 	w.run(2800 * time.Millisecond)
 	if len(w.resets)+len(w.shed) != 0 {
 		t.Errorf("resets %v, closed %v", w.resets, w.shed)

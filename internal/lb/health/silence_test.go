@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// stall stops a server whose host goes on: what it is asked meanwhile it answers
-// afterwards.
+// stall pauses a server on a working host. It responds to the queued checks afterwards.
 func (w *world) stall(name string, d time.Duration) {
 	s := w.servers[name]
 	s.stalledUntil = w.now.Add(d)
@@ -36,8 +35,7 @@ func TestHungServerIsGoneSoon(t *testing.T) {
 	}
 }
 
-// A server whose host has no CPU to spare answers later and later, beyond the
-// time-out. That is not silence.
+// A server on a host that is short of CPU responds ever later, beyond the timeout. It is not unresponsive.
 func TestStarvedServerIsNotGone(t *testing.T) {
 	for offset := time.Duration(0); offset < 300*time.Millisecond; offset += 29 * time.Millisecond {
 		w := newWorld(t, "a", "b", "c")
@@ -53,7 +51,7 @@ func TestStarvedServerIsNotGone(t *testing.T) {
 	}
 }
 
-// One that was slow already may be silent for longer.
+// A server that was already slow may be unresponsive for longer.
 func TestStallOfASlowServerIsNotGone(t *testing.T) {
 	for offset := time.Duration(0); offset < 300*time.Millisecond; offset += 29 * time.Millisecond {
 		w := newWorld(t, "a", "b", "c")
@@ -68,7 +66,7 @@ func TestStallOfASlowServerIsNotGone(t *testing.T) {
 	}
 }
 
-// No CPU at all for longer than the time-out, and then it goes on.
+// It gets no CPU for longer than the timeout, and then continues.
 func TestShortStallIsNotGone(t *testing.T) {
 	for offset := time.Duration(0); offset < 300*time.Millisecond; offset += 29 * time.Millisecond {
 		w := newWorld(t, "a", "b", "c")
@@ -95,8 +93,8 @@ func TestHangingIsAskedOverOneNewConnection(t *testing.T) {
 	}
 }
 
-// Checks must not add to what makes a server slow: it is asked as often as it
-// answers, and soon as often as before once it is fast again.
+// Checks must not add to a slow server's load: it is checked only as often as it responds, and at the normal rate soon after it
+// recovers.
 func TestSlowServerIsAskedLess(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.run(3 * time.Second)

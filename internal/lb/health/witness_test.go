@@ -11,8 +11,7 @@ func (w *world) cutOff(names ...string) {
 	}
 }
 
-// A server that still says that it is ready loses its sessions at once, and gets new
-// ones when it has had time to find out itself.
+// A server that still reports ready loses its sessions immediately, and gets new ones once it has had time to notice.
 func TestReportedCutOff(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.run(3 * time.Second)
@@ -32,7 +31,7 @@ func TestReportedCutOff(t *testing.T) {
 	}
 }
 
-// It finds out: it stays out for as long as it says so.
+// It notices, and stays out of rotation for as long as it reports that.
 func TestReportedCutOffConfirmed(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.run(3 * time.Second)
@@ -46,7 +45,7 @@ func TestReportedCutOffConfirmed(t *testing.T) {
 	w.want("b", Ready)
 }
 
-// etcd has lost its quorum: all are reported, within a moment. Nobody is better off elsewhere.
+// etcd has lost quorum, so all servers are reported almost at once. Moving sessions would not help.
 func TestAllReportedCutOff(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.run(3 * time.Second)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// world answers a machine's questions in a time that passes only here.
+// world responds to a machine's checks in virtual time.
 type world struct {
 	t       *testing.T
 	m       *Machine
@@ -17,14 +17,14 @@ type world struct {
 	resets  map[string]time.Time // when sessions were last reset
 	shed    map[string][]int
 	asked   map[string]int
-	renewed map[string]int // questions about readiness over a new connection
+	renewed map[string]int // readiness checks on a new connection
 }
 
 type server struct {
-	silentFrom   time.Time // no answer to questions asked from then on
-	hangs        bool      // /readyz hangs, all else is answered
-	reachable    bool      // when silent: its host takes connections
-	stalledUntil time.Time // no answer before that, but its host takes connections
+	silentFrom   time.Time // checks sent from then on get no response
+	hangs        bool      // only /readyz hangs
+	reachable    bool      // while unresponsive, its host accepts connections
+	stalledUntil time.Time // no response until then, but its host accepts connections
 	answer       Answer
 	takes        time.Duration
 }

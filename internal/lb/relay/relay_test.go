@@ -135,7 +135,7 @@ func TestBothWays(t *testing.T) {
 	poolsAreFull(t)
 }
 
-// poolsAreFull: no buffer and no pipe is in use.
+// poolsAreFull checks that no buffer or pipe is in use.
 func poolsAreFull(t *testing.T) {
 	t.Helper()
 	for range 1000 {
@@ -152,7 +152,7 @@ func poolsAreFull(t *testing.T) {
 
 func TestResetReachesBothSides(t *testing.T) {
 	l := newLink(t)
-	// Bytes are on their way while it happens.
+	// Data is in transit when it happens.
 	wrote := make(chan error, 1)
 	go func() {
 		_, err := l.server.Write(bytes.Repeat([]byte("x"), 64<<20))

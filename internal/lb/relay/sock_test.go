@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// TestEndsBeforeRun: what both sides sent, and that they ended, is known before
-// the pair runs, so that no event comes for it.
+// TestEndsBeforeRun has both sides send and close before the pair runs, so that no event follows.
 func TestEndsBeforeRun(t *testing.T) {
 	l := unjoined(t)
 	for _, c := range []io.Writer{l.client, l.server} {
@@ -53,7 +52,7 @@ func TestResetBeforeRun(t *testing.T) {
 	<-l.done
 }
 
-// TestDeadline: a socket whose deadline was over can be read later.
+// TestDeadline checks that a socket can still be read after a timeout.
 func TestDeadline(t *testing.T) {
 	l := unjoined(t)
 	s := l.pair.Client
@@ -73,7 +72,7 @@ func TestDeadline(t *testing.T) {
 	l.pair.Reset()
 }
 
-// TestCloseWakes: who waits for a socket that somebody closes waits no longer.
+// TestCloseWakes checks that closing a socket wakes its waiter.
 func TestCloseWakes(t *testing.T) {
 	l := unjoined(t)
 	read := make(chan error, 1)

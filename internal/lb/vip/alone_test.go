@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/internal/lb/viptest"
 )
 
-// A router that hears no other asks for the address and takes it, whatever its interval.
+// A router that hears no other probes for the address and takes it, whatever its interval.
 func TestAlone(t *testing.T) {
 	t.Parallel()
 	for _, advert := range []time.Duration{50, 150, 250, 300, 390, 400, 1000} {

@@ -11,8 +11,7 @@ import (
 	"quorate.dev/quorate/internal/lb/viptest"
 )
 
-// A client that waits for an answer through an address that leaves is told at once, one
-// through the host's own address is left alone.
+// A client that is waiting on a removed address is reset immediately. One on the host's own address is unaffected.
 func TestConnectionsThroughAnAddressThatLeaves(t *testing.T) {
 	viptest.Require(t)
 	n, err := viptest.New(2)

@@ -11,9 +11,8 @@ import (
 	"quorate.dev/quorate/internal/lb/viptest"
 )
 
-// One pair through all ways in which an active router ends. Each time the other
-// one gets the address, a third host finds it there, and the address is off the
-// host that lost it, as far as that is still a host.
+// One pair goes through every kind of failure of the active router. Each time the other takes the address, a third host reaches it
+// there, and the failed host releases it if it still can.
 func TestFailover(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, 3)
@@ -38,15 +37,14 @@ func TestFailover(t *testing.T) {
 	b.holds(0, viptest.VIP4)
 	b.answers(p)
 
-	// Killed: its guard takes the address off.
+	// Killed: its watchdog removes the address.
 	r0.end(syscall.SIGKILL)
 	b.holds(1, viptest.VIP4)
 	b.answers(p)
 	r0 = b.start(0, b.vip(0, 150))
 	b.holds(0, viptest.VIP4)
 
-	// Hung: the guard takes it off, and when the process goes on it does not have
-	// it beside the other one.
+	// Hung: the watchdog removes it, and the process does not reclaim it when it resumes.
 	r0.signal(syscall.SIGSTOP)
 	b.holds(1, viptest.VIP4)
 	b.answers(p)
@@ -54,7 +52,7 @@ func TestFailover(t *testing.T) {
 	b.until("the pause is noticed", func() bool { return strings.Contains(r0.log.String(), "stalled for") })
 	b.holds(0, viptest.VIP4) // it preempts
 
-	// No way to a server.
+	// No healthy backend.
 	if err := os.WriteFile(r0.path+".unfit", nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +65,7 @@ func TestFailover(t *testing.T) {
 	}
 	b.holds(0, viptest.VIP4)
 
-	// Cut off without noticing: both have it, until they hear each other again.
+	// Partitioned: both hold it until they hear each other again.
 	if err := b.Unplug(0, false); err != nil {
 		t.Fatal(err)
 	}
@@ -101,8 +99,8 @@ func TestFailover(t *testing.T) {
 	_ = r1
 }
 
-// Everything is killed at once, guard and all: the next start removes what was
-// left, also where another router has the address by now.
+// The process and its watchdog are killed together. The next start removes the leftover address, even if another router has it by
+// then.
 func TestLeftOver(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, 3)
@@ -114,7 +112,7 @@ func TestLeftOver(t *testing.T) {
 	b.holds(1, viptest.VIP4)
 }
 
-// A host's only address is never taken for a virtual one.
+// A host's only address is never treated as a virtual IP.
 func TestOnlyAddressStays(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, 2)
@@ -128,7 +126,7 @@ func TestOnlyAddressStays(t *testing.T) {
 	}
 }
 
-// An address that somebody has who speaks no VRRP is not taken.
+// An address that a host without VRRP is using is not taken.
 func TestProbe(t *testing.T) {
 	t.Parallel()
 	for _, family := range []string{"IPv4", "IPv6"} {

@@ -9,9 +9,8 @@ import (
 	"quorate.dev/quorate/internal/lb/viptest"
 )
 
-// Beside Debian's keepalived on the same virtual router, both ways: each hears
-// the other, yields to the higher priority and takes over when the other ends.
-// So a pair can be changed over host by host.
+// quorate-lb and Debian's Keepalived share a virtual router. Each hears the other, yields to a higher priority and takes over when
+// the other stops, so a pair can be migrated host by host.
 func TestBesideKeepalived(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, 3)

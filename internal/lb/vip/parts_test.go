@@ -28,8 +28,7 @@ func newFilter(peers ...netip.Addr) *filter {
 		drops: new([NumDrops]atomic.Int64)}
 }
 
-// What does not count is dropped and counted, each under its own name; above all
-// a higher priority from who is no peer.
+// Invalid packets are dropped and counted by reason, in particular a higher priority from an unknown peer.
 func TestFilter(t *testing.T) {
 	good := packetOf(peer, here, 51, 150)
 	for name, c := range map[string]struct {
@@ -66,8 +65,7 @@ func TestFilter(t *testing.T) {
 	}
 }
 
-// A flood is dropped, and some of it still counts, so that a peer whose adverts
-// come with it is not taken for silent.
+// A flood is dropped, but some of it is accepted, so that the peer does not appear to be down.
 func TestFlood(t *testing.T) {
 	f, counted := newFilter(peer), 0
 	for i := range 10000 { // ten seconds
@@ -81,7 +79,7 @@ func TestFlood(t *testing.T) {
 	if dropped := f.drops[Flood].Load(); dropped != int64(10000-counted) {
 		t.Errorf("%d are counted as flood", dropped)
 	}
-	// Its regular adverts are none.
+	// Its regular advertisements are not a flood.
 	f = newFilter(peer)
 	for i := range 1000 {
 		if _, ok := f.accept(packetOf(peer, here, 51, 150), start.Add(time.Duration(i)*100*time.Millisecond)); !ok {
@@ -105,7 +103,7 @@ func TestFrames(t *testing.T) {
 	}
 }
 
-// FuzzFrame: whatever comes over the network, it is read within bounds.
+// FuzzFrame checks that no frame causes an out-of-bounds read.
 func FuzzFrame(f *testing.F) {
 	f.Add(announcement(other, mac))
 	f.Add(announcement(netip.MustParseAddr("fd00::100"), mac))
@@ -117,8 +115,7 @@ func FuzzFrame(f *testing.F) {
 	})
 }
 
-// FuzzAccept: whatever comes over the network, only adverts of this virtual
-// router that crossed no router and came from a peer count.
+// FuzzAccept checks that only advertisements for this virtual router, from a peer on the same link, are accepted.
 func FuzzAccept(f *testing.F) {
 	f.Add(packetOf(peer, here, 51, 150).data, 255, true)
 	f.Add([]byte{0x31, 51}, 255, true)
@@ -148,7 +145,7 @@ func TestSteady(t *testing.T) {
 	}
 	want(false)
 	say(true, 0)
-	want(true) // the first answer counts at once
+	want(true) // the first result takes effect immediately
 	say(false, time.Second)
 	want(true)
 	say(true, 100*time.Millisecond)
@@ -165,8 +162,7 @@ func TestSteady(t *testing.T) {
 	want(false) // the balancer hangs
 }
 
-// A guard waits less than the other routers with usual intervals, and not so
-// short that a busy processor looks like a hung process.
+// With usual intervals, the watchdog acts before the other routers do, but not so soon that a busy CPU looks like a hang.
 func TestPatience(t *testing.T) {
 	for interval, want := range map[time.Duration]time.Duration{
 		10 * time.Millisecond: 150 * time.Millisecond, 100 * time.Millisecond: 250 * time.Millisecond, time.Second: time.Second,

@@ -20,8 +20,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// TestMain lets the test program be a balancer that has virtual addresses and
-// nothing else, and its guard.
+// TestMain lets the test binary act as a process that only holds virtual IPs, and as its watchdog.
 func TestMain(m *testing.M) {
 	switch {
 	case len(os.Args) > 1 && os.Args[1] == vip.GuardFlag:
@@ -36,8 +35,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// holder is fit unless the file beside its configuration says otherwise, and
-// keeps its view in another one.
+// holder is healthy unless a file next to its configuration says otherwise, and writes its view to another file.
 func holder(path string) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -99,7 +97,7 @@ func (b *bed) vip(i, priority int) config.VIP {
 	}
 }
 
-// router is a program on a host.
+// router is a process on a host.
 type router struct {
 	b    *bed
 	host int
@@ -172,7 +170,7 @@ func (b *bed) run(i int, cmd *exec.Cmd, path string) *router {
 
 func (r *router) signal(s syscall.Signal) { _ = r.cmd.Process.Signal(s) }
 
-// end ends it and waits until it has.
+// end signals the process and waits for it to exit.
 func (r *router) end(s syscall.Signal) {
 	r.once.Do(func() {
 		r.signal(s)
@@ -190,9 +188,8 @@ func (r *router) view() (v vip.View) {
 	return v
 }
 
-// until waits for what must come; how long it takes is not judged here. The turns
-// are counted and not the time, so that a machine that stands still now and then
-// gets as many.
+// until waits for a condition, without judging how long that takes. It counts iterations and not time, to allow for a machine that
+// pauses.
 func (b *bed) until(what string, f func() bool) {
 	b.t.Helper()
 	for range 1000 {
@@ -219,8 +216,7 @@ func (b *bed) ping() *viptest.Pinger {
 	return p
 }
 
-// answers waits until a third host gets answers to what it asks from now on: it
-// has learnt where the address is.
+// answers waits until a third host's new pings succeed, which shows that it has learned where the address is.
 func (b *bed) answers(p *viptest.Pinger) {
 	b.t.Helper()
 	if p.Answering(time.Now(), 20*time.Second).IsZero() {

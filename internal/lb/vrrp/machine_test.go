@@ -16,8 +16,7 @@ const ms = time.Millisecond
 
 var begin = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// segment is a network on paper: routers, a clock, and what they send to each
-// other at once.
+// segment is a simulated network: routers, a clock, and instant delivery.
 type segment struct {
 	t       *testing.T
 	now     time.Time
@@ -47,7 +46,7 @@ func (s *segment) start(fit bool) {
 	}
 }
 
-// do is what the network does with what a router sends: all others hear it.
+// do delivers what a router sends to all others.
 func (s *segment) do(from int, d Do) {
 	if d.Change != nil {
 		s.log = append(s.log, fmt.Sprintf("%d ms: %d %s", s.now.Sub(begin).Milliseconds(), from, d.Change.To))
@@ -166,8 +165,7 @@ func TestOwner(t *testing.T) {
 	s.want(0)
 }
 
-// Two that could not hear each other: the better one stays, whoever preempts;
-// of equals the one of the higher address.
+// After a partition, the higher priority stays active regardless of preemption, and the higher address breaks a tie.
 func TestTwoActive(t *testing.T) {
 	for _, c := range []struct{ p0, p1, stays int }{{150, 100, 0}, {100, 150, 1}, {100, 100, 1}} {
 		s := newSegment(t, Config{Priority: uint8(c.p0)}, Config{Priority: uint8(c.p1)})
@@ -181,8 +179,8 @@ func TestTwoActive(t *testing.T) {
 	}
 }
 
-// A router without a way to a server gives up at once, one that has a way takes
-// over from it, also without preemption, and it stays there.
+// A router without a healthy backend resigns immediately. A healthy one takes over, even without preemption, and keeps the
+// address.
 func TestFitness(t *testing.T) {
 	s := pair(t, false)
 	s.do(0, s.routers[0].Fit(s.now, false, "no API server answers"))
@@ -193,7 +191,7 @@ func TestFitness(t *testing.T) {
 	s.run(2 * time.Second)
 	s.want(1)
 
-	// Nobody has a way: somebody holds the address all the same, and does not change.
+	// No router is healthy: one still holds the address, without flapping.
 	s = pair(t, false)
 	s.do(1, s.routers[1].Fit(s.now, false, "none"))
 	s.do(0, s.routers[0].Fit(s.now, false, "none"))
@@ -214,7 +212,7 @@ func TestFitness(t *testing.T) {
 	s.want(other)
 }
 
-// A process that was frozen does not come back as the active one beside another.
+// A process that was frozen does not resume as a second active router.
 func TestLost(t *testing.T) {
 	s := pair(t, false)
 	s.frozen[0] = true
@@ -241,8 +239,7 @@ func TestHold(t *testing.T) {
 	s.want(0)
 }
 
-// The interval of the active router counts, as in the RFC: a pair with unequal
-// ones does not quarrel.
+// The active router's interval applies, as in the RFC, so a pair with different intervals does not flap.
 func TestOtherInterval(t *testing.T) {
 	s := newSegment(t, Config{Priority: 150, Interval: time.Second}, Config{Priority: 100, Interval: 100 * ms})
 	s.do(0, s.routers[0].Start(s.now, true))
@@ -252,8 +249,7 @@ func TestOtherInterval(t *testing.T) {
 	s.want(0)
 }
 
-// Whatever happens to a segment: a second after it calms down one router is
-// active, the best of those that are fit when all preempt.
+// A second after any sequence of faults, exactly one router is active. If all preempt, it is the best healthy one.
 func TestRandomFaults(t *testing.T) {
 	for _, seed := range testenv.Seeds(t, 300, 1500) {
 		r := rand.New(rand.NewPCG(seed, 1))

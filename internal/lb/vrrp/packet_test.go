@@ -45,7 +45,7 @@ func TestPacketThereAndBack(t *testing.T) {
 			t.Errorf("%s with another priority: %v", c.name, err)
 		}
 	}
-	// Who changes the sender of an IPv6 packet breaks its checksum.
+	// Changing the source of an IPv6 packet breaks its checksum.
 	b := advert(100).Marshal(a1, Group4, WithPseudoHeader)
 	if _, err := Parse(b, a2, Group4); !errors.Is(err, ErrChecksum) {
 		t.Errorf("from somebody else: %v", err)
@@ -79,8 +79,7 @@ func TestPacketRefused(t *testing.T) {
 	}
 }
 
-// FuzzPacket: whatever comes in, Parse returns; and what it takes is written
-// and read back as the same.
+// FuzzPacket checks that Parse terminates on any input, and that valid input survives a round trip.
 func FuzzPacket(f *testing.F) {
 	f.Add(advert(100).Marshal(a1, a2, WithPseudoHeader), false)
 	f.Add(advert(0).Marshal(a1, a2, MessageOnly), false)

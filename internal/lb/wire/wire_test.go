@@ -81,8 +81,7 @@ func TestLongestHelloIsHeld(t *testing.T) {
 	}
 }
 
-// FuzzHello: more bytes never take a verdict back, and nothing is held beyond
-// the limit.
+// FuzzHello checks that more bytes never change a verdict, and that nothing is buffered beyond the limit.
 func FuzzHello(f *testing.F) {
 	f.Add(realHello(f))
 	f.Add([]byte("GET /"))

@@ -12,7 +12,7 @@ import (
 
 const beat = 100 * time.Millisecond
 
-// host answers those who ask on a port, until stop.
+// host serves reports on a port, until stop.
 type host struct {
 	t        *testing.T
 	address  string
@@ -48,7 +48,7 @@ func (h *host) start() {
 	}(h.done)
 }
 
-// killed ends it without a word.
+// killed stops it without notice.
 func (h *host) killed() {
 	h.listener.Close()
 	for len(h.conns) > 0 {
@@ -94,7 +94,7 @@ func TestTells(t *testing.T) {
 	hears(witness.Lost)
 	h.start()
 	hears(witness.Connected)
-	// It ends in order, and another process takes its place.
+	// It shuts down gracefully, and another process takes its place.
 	h.listener.Close()
 	close(h.done)
 	hears(witness.None)
@@ -104,7 +104,7 @@ func TestTells(t *testing.T) {
 	hears(witness.Lost)
 }
 
-// Where no witness answers, nothing is known: it is no fault.
+// If no peer responds, the state is unknown, which is not a fault.
 func TestNoWitness(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -136,8 +136,8 @@ func TestNoWitness(t *testing.T) {
 	}
 }
 
-// Another program has taken the port, or the balancer there is full: what the witness
-// said before is no evidence any more, and neither is its silence.
+// Another process has taken the port, or the balancer there is full. Neither its earlier reports nor their absence are evidence
+// any more.
 func TestWitnessReplaced(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -162,8 +162,7 @@ func TestWitnessReplaced(t *testing.T) {
 	hears(witness.None)
 }
 
-// When this process stands still for longer than a witness may be silent, that is
-// not the witness' fault.
+// A pause of this process that exceeds the timeout does not count against the peer.
 func TestStandsStill(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -192,7 +191,7 @@ func TestStandsStill(t *testing.T) {
 	hears(witness.CutOff)
 }
 
-// A process that ends at once says nothing, though it accepts nothing more either.
+// A process that aborts sends no report, although it also stops accepting.
 func TestEndsWithoutAWord(t *testing.T) {
 	for range 100 {
 		hub, done := witness.New(), make(chan struct{})
@@ -202,7 +201,7 @@ func TestEndsWithoutAWord(t *testing.T) {
 			said = append(said, b...)
 			if len(said) == 1 {
 				hub.Set(witness.Lost)
-				hub.Set(witness.Connected) // by a last look at etcd
+				hub.Set(witness.Connected) // from a last check of etcd
 				close(done)
 			}
 			return nil

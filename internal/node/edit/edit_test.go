@@ -271,8 +271,8 @@ func TestBalancer(t *testing.T) {
 	}
 }
 
-// A comment that ends in a backslash takes the next line along before systemd 254. Whoever
-// uses that line is told; all others are read.
+// Before systemd 254, a comment that ends in a backslash swallows the next line. That is an error only for a command that uses the
+// line.
 func TestCommentsThatMayGoOn(t *testing.T) {
 	const exec = "[Service]\nExecStart=/bin/etcd --name $NAME\n"
 	for text, refused := range map[string]bool{

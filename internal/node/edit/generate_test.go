@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// The generated texts are made of a value that is written in one place, so that
-// what an edit must give is known to the byte: the text made of the other value.
+// Each generated text contains a value in one place, so the exact result of an edit is known: the text generated from the new
+// value.
 
 type gen struct{ *rand.Rand }
 
@@ -21,13 +21,12 @@ func (g gen) maybe(s string) string { return g.pick("", s) }
 var flagValues = []string{"10.0.0.11", "https://10.0.0.11:2379,https://10.0.0.12:2379", "/etc/kubernetes/cert/kubernetes.pem", "2",
 	"cp1=https://10.0.0.11:2380", "Node,RBAC", "api/all=true", "X-Remote-Extra-", ""}
 
-// line is one flag in a way to write it; %s is its value.
+// line is one style of writing a flag; %s is its value.
 func (g gen) line(name string) string {
 	return g.pick("--"+name+"=%s", "--"+name+"=%s", "-"+name+"=%s", "--"+name+`="%s"`, `"--`+name+`=%s"`, "--"+name+`='%s'`)
 }
 
-// unitOf writes a unit around a flag, in one of its places, and gives the text
-// for a value of it.
+// unitOf generates a unit with a flag in one of its possible places, as a function of the flag's value.
 func (g gen) unitOf(name string) func(value string) []File {
 	between := g.pick(" ", "  ", " \\\n  ", " \\\n\t", " \\\n    ")
 	comment := ""
@@ -240,7 +239,7 @@ func FuzzBalancerProperty(f *testing.F) {
 		}
 		check("add", text("", "", ""))(b.Add("apiserver", "cp1", "10.0.0.11:6443"))
 		if strings.Contains(text("", "", ""), "# why") {
-			return // a comment at a server's end stays when the server goes
+			return // a trailing comment stays when its server is removed
 		}
 		check("remove", text("", "", "gone"))(b.Remove("apiserver", "10.0.0.12:6443"))
 		check("add again", text("", "", ""))(b.Add("apiserver", "cp2", "10.0.0.12:6443"))

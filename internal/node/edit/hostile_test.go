@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Whatever a text holds, reading it ends, and an edit to what was found changes no
-// byte; one to something else changes that flag and no other, or is refused.
+// Parsing any text terminates. Setting the existing value changes no byte, and setting another changes only that flag or is
+// refused.
 func FuzzUnitText(f *testing.F) {
 	f.Add(procedureE, "ETCD_A=1\nB='x y'\n")
 	f.Add("[Service]\nExecStart=/a $B --c=${B} --d \\\n# x\n \"--e=1\" --e 2\n", "B=\"--f=\\\"1\\\" \\\n--g='2'\"\n")

@@ -13,8 +13,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// systemd names the lines of a unit that it takes for settings of their own and
-// does not know. So it tells which lines go on in the next.
+// systemd reports each line that it parses as an unknown setting, which shows which lines it treats as continuations.
 func TestUnitLinesAsSystemdReadsThem(t *testing.T) {
 	analyze := testenv.Binary(t, "systemd-analyze")
 	unknown := regexp.MustCompile(`Unknown key(?: name)? '(--[a-z]+)'`)
@@ -37,7 +36,7 @@ func TestUnitLinesAsSystemdReadsThem(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		out, _ := exec.Command(analyze, "verify", "--man=no", path).CombinedOutput() // its exit code tells of more than this file
+		out, _ := exec.Command(analyze, "verify", "--man=no", path).CombinedOutput() // its exit code also reflects other files
 		var theirs, ours []string
 		for _, m := range unknown.FindAllStringSubmatch(string(out), -1) {
 			theirs = append(theirs, m[1])
@@ -61,8 +60,7 @@ func TestUnitLinesAsSystemdReadsThem(t *testing.T) {
 	}
 }
 
-// The generator of systemd's own environment reads the files of environment.d by the
-// code that reads those of EnvironmentFile=.
+// systemd's environment generator parses environment.d with the same code as EnvironmentFile=.
 func TestEnvironmentFilesAsSystemdReadsThem(t *testing.T) {
 	const generator = "/usr/lib/systemd/user-environment-generators/30-systemd-environment-d-generator"
 	testenv.Binary(t, generator)

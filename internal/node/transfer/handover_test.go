@@ -20,14 +20,14 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// machine is a host that runs commands on this machine, and has a folder of its own.
+// machine is a host that runs commands locally, in its own directory.
 type machine struct {
 	*hosttest.Fake
 	dir    string
-	filter *strings.Replacer // of what commands are told
+	filter *strings.Replacer // applied to the commands' input
 	mu     sync.Mutex
 	sent   []string  // names of what was uploaded
-	dies   chan bool // when there: uploads begin, wait for a second word, and fail
+	dies   chan bool // if set, uploads start, wait for a second signal, and fail
 }
 
 func (m *machine) Run(ctx context.Context, c host.Cmd) (host.Result, error) {
@@ -61,7 +61,7 @@ func (m *machine) Upload(_ context.Context, b host.Blob, at string) (int64, erro
 	return b.Size, errors.Join(err, os.WriteFile(at, text, os.FileMode(b.Mode)))
 }
 
-// bed has hosts on addresses of loopback, and files to bring to them.
+// bed has hosts on loopback addresses, and files to deliver to them.
 type bed struct {
 	depot *Distributor
 	hosts []*machine
@@ -108,7 +108,7 @@ func (b *bed) bring(ctx context.Context, i int) error {
 	}})
 }
 
-// sent is how many files came from here.
+// sent returns the number of uploads.
 func (b *bed) sent() (n int) {
 	for _, h := range b.hosts {
 		n += len(h.sent)
@@ -132,7 +132,7 @@ func (b *bed) has(t *testing.T, i int) {
 	}
 }
 
-// listens says whether anything answers where hosts hand things over.
+// listens reports whether anything is listening on the transfer port.
 func (b *bed) listens(i int) bool {
 	c, err := net.Dial("tcp", net.JoinHostPort(b.peer(i).Address, b.depot.Port))
 	if err == nil {
@@ -163,7 +163,7 @@ func TestEachFileIsSentOnce(t *testing.T) {
 	}
 }
 
-// A host that dies while it is sent something leaves that to the others.
+// If a host fails during an upload, the other hosts still get the file.
 func TestDeadHostHoldsNobodyUp(t *testing.T) {
 	b := newBed(t, 3, 3)
 	b.hosts[0].dies = make(chan bool)
@@ -187,7 +187,7 @@ func TestDeadHostHoldsNobodyUp(t *testing.T) {
 	}
 }
 
-// Behind a firewall, and where a host's file is not what it was, files come from here.
+// Files are uploaded if a firewall is in the way, or a host's copy has changed.
 func TestOtherWay(t *testing.T) {
 	b := newBed(t, 3, 2)
 	if err := b.bring(t.Context(), 0); err != nil {
@@ -207,7 +207,7 @@ func TestOtherWay(t *testing.T) {
 		t.Errorf("of a changed file: %q", b.said)
 	}
 
-	// What listens is not where the other looks, as behind a firewall that refuses.
+	// The peer connects to a port where nothing listens, as if a firewall rejected it.
 	b.hosts[2].filter = strings.NewReplacer("127.0.0.2:", "127.0.0.9:")
 	if err := b.bring(t.Context(), 2); err != nil {
 		t.Fatal(err)
@@ -218,7 +218,7 @@ func TestOtherWay(t *testing.T) {
 	}
 }
 
-// Without the secret nobody gets anything, and nothing listens after its session has ended.
+// Nothing is served without the secret, and the listener stops with its session.
 func TestStrangersGetNothing(t *testing.T) {
 	b := newBed(t, 1, 1)
 	at := net.JoinHostPort(b.peer(0).Address, b.depot.Port)
@@ -248,7 +248,7 @@ func TestStrangersGetNothing(t *testing.T) {
 	}
 }
 
-// What only a host has comes by way of this machine where the other does not reach it.
+// A file that only a host has is relayed through this machine if the other host cannot reach it.
 func TestRelay(t *testing.T) {
 	b := newBed(t, 2, 1)
 	f := File{b.files[0], filepath.Join(b.hosts[1].dir, "x")}

@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// connect begins an OpenSSH server on loopback and logs in, as root, several times.
+// connect starts an OpenSSH server on loopback, and logs in as root several times.
 func connect(t *testing.T, port string, names ...string) (out []host.Host) {
 	testenv.Root(t)
 	sshd := testenv.Binary(t, "sshd")
@@ -61,8 +61,7 @@ func freePort(t *testing.T) string {
 	return port
 }
 
-// Over real sessions a host hands a file to another; when quorate's connection is gone
-// nothing listens any more.
+// A host copies a file to another over real sessions. The listener stops when quorate disconnects.
 func TestOverSSH(t *testing.T) {
 	b := newBed(t, 1, 2)
 	hosts := connect(t, freePort(t), "h1", "h2")
@@ -110,7 +109,7 @@ func TestOverSSH(t *testing.T) {
 	}
 }
 
-// neverEnding is the input of a quorate that lives.
+// neverEnding is the input from a quorate that keeps running.
 type neverEnding struct{}
 
 func (neverEnding) Read(p []byte) (int, error) {

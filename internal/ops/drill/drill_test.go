@@ -23,7 +23,7 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// scene is a whole cluster in which cp1 leads etcd, and cp2 the controllers.
+// scene returns a healthy cluster in which cp1 leads etcd, and cp2 the controllers.
 func scene(t *testing.T, more string) *Setup {
 	t.Helper()
 	file, _, err := spec.Parse("t.yaml", []byte(`apiVersion: quorate.dev/v1alpha1
@@ -75,7 +75,7 @@ func TestPredictionsFollowTimeouts(t *testing.T) {
 	}{
 		{"cut@leader", "etcd/election-timeout", "2500", Writes, 3 * time.Second},
 		{"cut@follower", "etcd/election-timeout", "2500", Writes, 0},
-		{"stop-etcd", "etcd/election-timeout", "2500", Writes, 0}, // it hands the lead over
+		{"stop-etcd", "etcd/election-timeout", "2500", Writes, 0}, // it transfers leadership
 		{"cut@worker", "kube-controller-manager/node-monitor-grace-period", "1m20s", PodRecovery, 30 * time.Second},
 		{"hang-controllers", "kube-controller-manager/leader-elect-retry-period", "7s", Leadership, 22 * time.Second},
 	} {
@@ -166,7 +166,7 @@ func TestRestartGoesByTheLastStart(t *testing.T) {
 	}
 }
 
-// Reads that wait 5 s after the undoing are shown apart, and count against the file's budget only.
+// Reads that wait 5 s after the undo are shown separately, and count only against the file's budget.
 func TestReturnIsMeasuredApart(t *testing.T) {
 	for more, verdict := range map[string]string{"": Passed, "drills: {budgets: {apiReadGap: 4s}}": Failed} {
 		d, _ := scene(t, more).Predict("cut@follower")
@@ -202,7 +202,7 @@ func TestBudgets(t *testing.T) {
 	}
 }
 
-// The power comes back also where switching it off has failed half way.
+// Power is restored even if the power-off command failed halfway.
 func TestPowerComesBack(t *testing.T) {
 	for _, exit := range []string{"0", "1"} {
 		log := filepath.Join(t.TempDir(), "log")
@@ -232,7 +232,7 @@ func TestDeposedLeaderIsWaitedFor(t *testing.T) {
 	}
 }
 
-// A missed prediction comes with the host whose programs had to wait, where its kernel tells.
+// A missed prediction names the host with CPU pressure, if its kernel reports that.
 func TestCrowdedHostIsNamed(t *testing.T) {
 	at := func(boot, up, waited string) *Setup {
 		return &Setup{Natures: map[model.HostID]HostInfo{"cp1": {Boot: boot, Settings: map[string]string{"up": up, "waited": waited}},

@@ -24,7 +24,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// guarded is a cluster of n control planes that is well; cp2 leads, or cp1 alone.
+// guarded returns a healthy cluster of n control plane nodes. cp2 leads, or cp1 if it is alone.
 func guarded(t *testing.T, n int) *Guard {
 	t.Helper()
 	file, _, err := spec.Parse("prod.yaml", spec.Init("prod"))
@@ -164,7 +164,7 @@ func TestSource(t *testing.T) {
 		t.Errorf("from a leader whose data is corrupt: %s", at)
 	}
 	g = guarded(t, 3)
-	g.lose("cp2") // who led, by the others' word
+	g.lose("cp2") // the leader, according to the others
 	if at, err := g.Source(""); err == nil {
 		t.Errorf("from a leader that cannot be reached: %s", at)
 	}
@@ -217,7 +217,7 @@ func TestMayDisarm(t *testing.T) {
 	}
 }
 
-// The keys that are saved make the same cluster again, and nothing shows them.
+// The saved keys restore the same cluster, and are never printed.
 func TestKeysTar(t *testing.T) {
 	s, err := pki.NewShared(pki.Options{})
 	if err != nil {

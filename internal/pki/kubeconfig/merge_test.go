@@ -21,7 +21,7 @@ func TestMergeLeavesOtherClusters(t *testing.T) {
 	for _, test := range []struct {
 		name        string
 		old, add    []byte
-		want, leads string // the new context; where the old one leads
+		want, leads string // the new context, and the old one's server
 		clusters    int
 	}{
 		{"a new file", nil, entry("prod", "eva", here, "A"), "eva@prod", "", 1},
@@ -66,7 +66,7 @@ func TestMergeLeavesOtherClusters(t *testing.T) {
 	}
 }
 
-// cert is the certificate with which a context's user comes.
+// cert returns the client certificate of a context's user.
 func cert(c *api.Config, at *api.Context) string {
 	return string(c.AuthInfos[at.AuthInfo].ClientCertificateData)
 }

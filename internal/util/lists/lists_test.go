@@ -35,7 +35,7 @@ func TestLists(t *testing.T) {
 	}
 }
 
-// JSON tells an empty list from none, and callers rely on which they get.
+// JSON distinguishes an empty list from nil, and callers rely on which they get.
 func TestEmptyIsNil(t *testing.T) {
 	none := []int{}
 	if Map(none, strconv.Itoa) != nil || Without([]int{1}, []int{1}) != nil || Set(none) != nil {

@@ -15,8 +15,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// What is no regular file is refused at once: a pipe without a writer would
-// hold us up for ever, a device may have no end.
+// Anything but a regular file is refused immediately: a pipe without a writer would block forever, and a device may never end.
 func TestReadRefusesWhatIsNoFile(t *testing.T) {
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
@@ -110,7 +109,7 @@ func TestReadSecretWantsAClosedFile(t *testing.T) {
 	}
 }
 
-// Another user's file that only a group may read is how a team shares one.
+// A team can share a secret as another user's file that only a group may read.
 func TestReadSecretOfAnother(t *testing.T) {
 	testenv.Root(t)
 	path := filepath.Join(t.TempDir(), "password")

@@ -34,7 +34,7 @@ func TestText(t *testing.T) {
 	}
 }
 
-// JSON that passed through means the same.
+// Escaping does not change the meaning of JSON.
 func TestTextKeepsJSON(t *testing.T) {
 	in := "x\u0085y\u202e\U000e0041\x1b\u00a0"
 	data, err := json.Marshal(in)

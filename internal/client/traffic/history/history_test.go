@@ -35,7 +35,7 @@ func TestCheck(t *testing.T) {
 		name string
 		ops  []traffic.Op
 		want Verdict
-		says string // of what is violated: the answer that cannot be
+		says string // for a violation, the impossible response
 	}{
 		{"nothing", nil, Linearizable, ""},
 		{"one after the other", []traffic.Op{read(1, 0, 1, ""), write(2, 2, 3, "a"), read(3, 4, 5, "a"), write(4, 6, 7, "b"),
@@ -69,7 +69,7 @@ func TestCheck(t *testing.T) {
 			on("z", read(4, 2, 3, ""))}, Violated, "key z"},
 	} {
 		t.Run(strings.ReplaceAll(c.name, " ", "-"), func(t *testing.T) {
-			slices.Reverse(c.ops) // operations are told of as they end, in any order of their calls
+			slices.Reverse(c.ops) // operations are recorded as they end, not in call order
 			r := Check(c.ops, time.Minute)
 			if r.Verdict != c.want {
 				t.Fatalf("%s, want %s", r, c.want)
@@ -90,7 +90,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// TestUndecided: out of time is not good.
+// TestUndecided checks that a timeout does not pass.
 func TestUndecided(t *testing.T) {
 	if r := Check([]traffic.Op{write(1, 0, 1, "a"), read(2, 2, 3, "a")}, 0); r.Verdict != Undecided || r.Why == "" {
 		t.Errorf("without any time: %s", r)
@@ -101,15 +101,15 @@ func TestUndecided(t *testing.T) {
 	}
 }
 
-// TestMany makes histories from a register with effects at random moments, and
-// breaks one answer in each: the whole passes, the broken does not.
+// TestMany generates histories from a register with effects at random times. Each passes, and fails once one response is
+// corrupted.
 func TestMany(t *testing.T) {
 	for _, seed := range testenv.Seeds(t, 30, 150) {
 		ops := simulate(rand.New(rand.NewPCG(seed, 1)), 400)
 		if r := Check(ops, time.Minute); r.Verdict != Linearizable {
 			t.Fatalf("seed %d: %s", seed, r)
 		}
-		// The last of a key's reads finds nothing any more.
+		// A key's last read finds nothing.
 		i := -1
 		for j, op := range ops {
 			if !op.Write && op.Outcome == traffic.Done && op.Value != "" && (i < 0 || op.Call > ops[i].Call) {
@@ -123,8 +123,7 @@ func TestMany(t *testing.T) {
 	}
 }
 
-// simulate runs a register per key: operations overlap, each has its effect at
-// a moment in between, and some get no answer.
+// simulate runs a register per key: operations overlap, each takes effect at some point in its interval, and some get no response.
 func simulate(random *rand.Rand, n int) []traffic.Op {
 	type moment struct {
 		at time.Duration
@@ -140,7 +139,7 @@ func simulate(random *rand.Rand, n int) []traffic.Op {
 		effect := call + time.Duration(random.Int64N(int64(took)))
 		if random.IntN(20) == 0 {
 			op.Outcome = traffic.Unknown
-			effect += time.Duration(random.Int64N(int64(20 * time.Second))) // perhaps after it was given up
+			effect += time.Duration(random.Int64N(int64(20 * time.Second))) // possibly after its timeout
 		}
 		ops, moments = append(ops, op), append(moments, moment{effect, i})
 	}
