@@ -51,7 +51,7 @@ func main() {
 		runGuard()
 		return
 	case *takeOff:
-		if err := takeAddressesOff(*path); err != nil {
+		if err := removeVIPs(*path); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -108,7 +108,7 @@ func run(path, leaving string, log *slog.Logger) error {
 	}
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGHUP, syscall.SIGTERM, syscall.SIGINT, syscall.SIGUSR2)
-	before, held := tellParent(log)
+	before, held := notifyParent(log)
 	d.vips.Apply(d.file.VIPs, held)
 	before.took()
 	d.send(notify.MainPID(), notify.Ready, notify.Status(d.status()))

@@ -118,9 +118,9 @@ func (d *daemon) handOver(conn net.Conn) error {
 // predecessor is the process being replaced. The zero value means that there is none.
 type predecessor struct{ conn net.Conn }
 
-// tellParent notifies the process being replaced, if any, that this one accepts connections. It returns the virtual IPs which that
+// notifyParent notifies the process being replaced, if any, that this one accepts connections. It returns the virtual IPs which that
 // process holds.
-func tellParent(log *slog.Logger) (p predecessor, held []config.VIP) {
+func notifyParent(log *slog.Logger) (p predecessor, held []config.VIP) {
 	fd, err := strconv.Atoi(os.Getenv(readyFD))
 	if err != nil {
 		return p, nil

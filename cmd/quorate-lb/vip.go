@@ -21,8 +21,8 @@ func runGuard() {
 	}
 }
 
-// takeAddressesOff removes the virtual IPs after the service has stopped, for any reason.
-func takeAddressesOff(path string) error {
+// removeVIPs removes the virtual IPs after the service has stopped, for any reason.
+func removeVIPs(path string) error {
 	f, err := readFile(path)
 	if err != nil {
 		return err

@@ -16,7 +16,7 @@ import (
 )
 
 // The binary takes a virtual IP, hands it to its successor without a gap, and leaves nothing behind when the successor is killed.
-func TestVirtualAddress(t *testing.T) {
+func TestVirtualIP(t *testing.T) {
 	t.Parallel() // it waits
 	viptest.Require(t)
 	n, err := viptest.New(1)

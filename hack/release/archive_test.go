@@ -9,7 +9,7 @@ import (
 )
 
 // An archive does not depend on the umask or the clock.
-func TestPackIsTheSame(t *testing.T) {
+func TestPackIsReproducible(t *testing.T) {
 	at, archives := time.Unix(1e9, 0), [2]bytes.Buffer{}
 	for i, mode := range []os.FileMode{0o600, 0o666} {
 		dir := t.TempDir()

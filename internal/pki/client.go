@@ -38,7 +38,7 @@ func EtcdTLS(s Shared, now time.Time) (*tls.Config, error) {
 		// CA.
 		c.InsecureSkipVerify = true
 		c.VerifyConnection = func(is tls.ConnectionState) error {
-			_, err := is.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: c.RootCAs, Intermediates: between(is), CurrentTime: now})
+			_, err := is.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: c.RootCAs, Intermediates: intermediates(is), CurrentTime: now})
 			return err
 		}
 		return c, nil
@@ -71,14 +71,14 @@ func EvenIfExpired(c *tls.Config, name string) *tls.Config {
 	c.VerifyConnection = func(is tls.ConnectionState) error {
 		leaf := *is.PeerCertificates[0]
 		leaf.NotAfter = time.Now().Add(time.Minute)
-		_, err := leaf.Verify(x509.VerifyOptions{Roots: c.RootCAs, Intermediates: between(is), DNSName: name})
+		_, err := leaf.Verify(x509.VerifyOptions{Roots: c.RootCAs, Intermediates: intermediates(is), DNSName: name})
 		return err
 	}
 	return c
 }
 
-// between returns the intermediate certificates that a server presents.
-func between(is tls.ConnectionState) *x509.CertPool {
+// intermediates returns the intermediate certificates that a server presents.
+func intermediates(is tls.ConnectionState) *x509.CertPool {
 	pool := x509.NewCertPool()
 	for _, cert := range is.PeerCertificates[1:] {
 		pool.AddCert(cert)

@@ -101,7 +101,7 @@ func parseShared(files map[string][]byte, at layout.PKI, missing []string) (Shar
 	}
 	if s.Generations()[model.ServiceAccountKey] > 0 { // its second file may be one rename behind
 		var err error
-		if s.ServiceAccount.Public, err = publicHalves(s.ServiceAccount.Private); err != nil {
+		if s.ServiceAccount.Public, err = publicKeys(s.ServiceAccount.Private); err != nil {
 			return Shared{}, fmt.Errorf("read shared keys: %s: %w", at.SAKey, err)
 		}
 	}
@@ -112,7 +112,7 @@ func parseShared(files map[string][]byte, at layout.PKI, missing []string) (Shar
 	all := []authority{{s.CA, at.CA}, {s.FrontProxyCA, at.FrontProxyCA}}
 	if at.NoEtcdCAKey {
 		s.EtcdClient = Signer{Cert: files[at.EtcdClient.Cert], Key: files[at.EtcdClient.Key]}
-		if err := s.EtcdClient.belong(at.EtcdClient); err != nil {
+		if err := s.EtcdClient.checkPair(at.EtcdClient); err != nil {
 			return Shared{}, fmt.Errorf("read shared keys: %w", err)
 		}
 	} else {
@@ -144,11 +144,11 @@ func (a Signer) check(at layout.Pair) error {
 	if a.Missing != "" {
 		return nil
 	}
-	return a.belong(at)
+	return a.checkPair(at)
 }
 
-// belong verifies that a certificate and key can be parsed and match.
-func (a Signer) belong(at layout.Pair) error {
+// checkPair verifies that a certificate and key can be parsed and match.
+func (a Signer) checkPair(at layout.Pair) error {
 	certs, err := parseCerts(a.Cert)
 	if err != nil {
 		return fmt.Errorf("%s: %w", at.Cert, err)

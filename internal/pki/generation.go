@@ -82,8 +82,8 @@ func pemBlocks(text []byte) (out [][]byte) {
 	return out
 }
 
-// publicHalves returns the public keys of all private keys in a file.
-func publicHalves(private []byte) (out []byte, err error) {
+// publicKeys returns the public keys of all private keys in a file.
+func publicKeys(private []byte) (out []byte, err error) {
 	for _, block := range pemBlocks(private) {
 		key, err := parseKey(block)
 		if err != nil {

@@ -102,7 +102,7 @@ func Problems(have Inspected, want Cert, now time.Time) []string {
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	if want.OnlyEnd {
 		if have.IssuedByUs { // otherwise quorate cannot reissue it
-			have.ends(now, say)
+			have.validityProblem(now, say)
 		}
 		return out
 	}
@@ -142,12 +142,12 @@ func Problems(have Inspected, want Cert, now time.Time) []string {
 	if have.Conf != want.Conf && want.Name != AdminConf { // its server does not affect its certificate
 		say("points to %s, not to %s", have.Conf, want.Conf)
 	}
-	have.ends(now, say)
+	have.validityProblem(now, say)
 	return out
 }
 
-// ends describes any problem with a certificate's validity period.
-func (f Inspected) ends(now time.Time, say func(string, ...any)) {
+// validityProblem describes any problem with a certificate's validity period.
+func (f Inspected) validityProblem(now time.Time, say func(string, ...any)) {
 	switch {
 	case now.After(f.NotAfter):
 		say("expired %s ago", Span(now.Sub(f.NotAfter)))

@@ -55,13 +55,13 @@ func algorithmOf(pub any) string {
 // newKeyPair generates a key pair, as PEM.
 func newKeyPair(algorithm string) (pair KeyPair, err error) {
 	if _, pair.Private, err = newKey(algorithm); err == nil {
-		pair.Public, err = publicHalves(pair.Private)
+		pair.Public, err = publicKeys(pair.Private)
 	}
 	return pair, err
 }
 
-// newAuthority creates a self-signed CA.
-func newAuthority(cn, algorithm string, days int, now time.Time) (Signer, error) {
+// newCA creates a self-signed CA.
+func newCA(cn, algorithm string, days int, now time.Time) (Signer, error) {
 	key, keyPEM, err := newKey(algorithm)
 	if err != nil {
 		return Signer{}, fmt.Errorf("generate the key for %s: %w", cn, err)

@@ -103,7 +103,7 @@ func NewShared(o Options) (Shared, error) {
 		{&s.EtcdCA, "etcd-ca"},
 		{&s.FrontProxyCA, "kubernetes-front-proxy-ca"},
 	} {
-		if *ca.to, err = newAuthority(ca.cn, o.KeyAlgorithm, o.CADays, o.Now()); err != nil {
+		if *ca.to, err = newCA(ca.cn, o.KeyAlgorithm, o.CADays, o.Now()); err != nil {
 			return Shared{}, err
 		}
 	}

@@ -54,7 +54,7 @@ func TestSharedSurvivesTheDisk(t *testing.T) {
 
 // With an unmanaged etcd, control plane nodes have its CA certificate without the key, and share one client certificate. quorate
 // uses that and issues none.
-func TestEtcdElsewhere(t *testing.T) {
+func TestUnmanagedEtcd(t *testing.T) {
 	made := newShared(t, Options{})
 	s := made
 	cert, key, err := Issue(s, Cert{Name: "client", Issuer: EtcdCA, CommonName: "kube-apiserver-etcd-client", Client: true, Days: 30}, epoch)

@@ -81,7 +81,7 @@ func uploadTime(ctx context.Context, l *benchlab.Lab) (time.Duration, error) {
 	}
 	defer cmd.Wait()
 	defer cancel()
-	return brought(out, begun, 2*len(l.Hosts))
+	return uploadsDone(out, begun, 2*len(l.Hosts))
 }
 
 // throttle limits the bandwidth from this machine to the lab's hosts, but not between them.
@@ -96,8 +96,8 @@ func throttle(ctx context.Context, address string) error {
 	return err
 }
 
-// brought reads apply's events until the given number of steps that upload binaries or images are done.
-func brought(events io.Reader, begun time.Time, steps int) (time.Duration, error) {
+// uploadsDone reads apply's events until the given number of steps that upload binaries or images are done.
+func uploadsDone(events io.Reader, begun time.Time, steps int) (time.Duration, error) {
 	lines := bufio.NewScanner(events)
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {

@@ -161,12 +161,12 @@ func (b *bed) render(path, text, address string) error {
 	}
 	defer f.Close()
 	return template.Must(template.New("").Parse(text)).Execute(f, map[string]any{
-		"Dir": b.dir, "Address": address, "Backends": b.addresses, "CA": b.certs.CA, "Connections": mostConnections(),
+		"Dir": b.dir, "Address": address, "Backends": b.addresses, "CA": b.certs.CA, "Connections": maxConnections(),
 	})
 }
 
-// mostConnections is what the descriptor limit allows, at two per connection. HAProxy refuses to start with more.
-func mostConnections() int {
+// maxConnections is what the descriptor limit allows, at two per connection. HAProxy refuses to start with more.
+func maxConnections() int {
 	var r syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &r) != nil {
 		return 1000

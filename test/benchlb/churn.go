@@ -23,7 +23,7 @@ func churn(o options, t target) error {
 	begun := time.Now()
 	var all atomic.Int64
 	run := func(n int) error {
-		return crowd(16, times(n), func(int) error { return once(t.address, all.Add(1)%2 == 0) })
+		return parallel(16, times(n), func(int) error { return once(t.address, all.Add(1)%2 == 0) })
 	}
 	look := func() (float64, int) {
 		time.Sleep(3 * time.Second) // let it release the closed connections

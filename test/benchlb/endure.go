@@ -84,7 +84,7 @@ func afterwards(t target, before int) error {
 // hold opens n connections, over each of which a byte has gone both ways.
 func (b *bed) hold(address string, n int) (all []net.Conn, err error) {
 	var mu sync.Mutex
-	err = crowd(8, times(n), func(int) error {
+	err = parallel(8, times(n), func(int) error {
 		c, err := net.Dial("tcp", address)
 		if err != nil {
 			return err

@@ -136,15 +136,15 @@ func ask(t *tls.Conn) error {
 func during(d time.Duration, workers int, f func(worker int) error) (int64, error) {
 	var n atomic.Int64
 	end := time.Now().Add(d)
-	err := crowd(workers, func() bool { return time.Now().Before(end) }, func(worker int) error {
+	err := parallel(workers, func() bool { return time.Now().Before(end) }, func(worker int) error {
 		defer n.Add(1)
 		return f(worker)
 	})
 	return n.Load(), err
 }
 
-// crowd runs f repeatedly in the given number of goroutines, until more returns false or a call fails.
-func crowd(workers int, more func() bool, f func(worker int) error) error {
+// parallel runs f repeatedly in the given number of goroutines, until more returns false or a call fails.
+func parallel(workers int, more func() bool, f func(worker int) error) error {
 	g, ctx := errgroup.WithContext(context.Background())
 	for i := range workers {
 		g.Go(func() (err error) {
@@ -196,7 +196,7 @@ func (b *bed) measure(o options, t target) (f figures, err error) {
 	if f.latency, err = latency(conns[0], d); err != nil {
 		return f, err
 	}
-	if f.cpuSeldom, err = seldom(t, conns, d); err != nil {
+	if f.cpuSeldom, err = lowRateCPU(t, conns, d); err != nil {
 		return f, err
 	}
 	if err := b.bulk(t, &f); err != nil {
@@ -220,9 +220,9 @@ func latency(c *tls.Conn, d time.Duration) (float64, error) {
 	return micros(benchlab.Median(all)), nil
 }
 
-// seldom returns the load balancer's CPU time per request in µs, including health checks, at 100 requests per second. A cluster is
+// lowRateCPU returns the load balancer's CPU time per request in µs, including health checks, at 100 requests per second. A cluster is
 // idle most of the time.
-func seldom(t target, conns []*tls.Conn, d time.Duration) (float64, error) {
+func lowRateCPU(t target, conns []*tls.Conn, d time.Duration) (float64, error) {
 	const pause = 10 * time.Millisecond
 	n, worked := 0, cpu(t.pid)
 	for end := time.Now().Add(max(d, 5*time.Second)); time.Now().Before(end); n++ {
@@ -268,7 +268,7 @@ func (b *bed) idle(t target, n int) (float64, error) {
 			c.NetConn().Close()
 		}
 	}()
-	err := crowd(len(conns), times(n), func(w int) error {
+	err := parallel(len(conns), times(n), func(w int) error {
 		c, err := b.dial(t.address)
 		if err == nil {
 			conns[w] = append(conns[w], c)

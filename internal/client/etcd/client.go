@@ -26,13 +26,13 @@ type Client struct {
 	host     string
 	endpoint string
 	Etcd     *clientv3.Client
-	trouble  *trouble
+	trouble  *connError
 }
 
 // Connect returns a client for the member at endpoint (host:port as seen from h), with pki.EtcdTLS or the caller's own
 // configuration. It connects on the first call, so that is where a failed member shows.
 func Connect(ctx context.Context, h host.Dialer, config *tls.Config, endpoint string) (*Client, error) {
-	c := &Client{host: h.Name(), endpoint: endpoint, trouble: &trouble{}}
+	c := &Client{host: h.Name(), endpoint: endpoint, trouble: &connError{}}
 	dial := func(ctx context.Context, addr string) (net.Conn, error) {
 		conn, err := h.Dial(ctx, "tcp", addr)
 		if err != nil {

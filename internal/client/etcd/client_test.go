@@ -147,7 +147,7 @@ func TestFoundAndLoseQuorum(t *testing.T) {
 }
 
 // A member that lost its data, and is not started as New, refuses to start as an empty cluster.
-func TestALoneMemberWithoutDataRefuses(t *testing.T) {
+func TestSingleMemberWithoutDataRefusesToStart(t *testing.T) {
 	c := newTestCluster(t, 1)
 	m := c.start(c.nodes[0], etcd.Existing, c.nodes[0])
 	if err := m.cmd.Wait(); err == nil {
@@ -250,7 +250,7 @@ func (broken) Name() string { return "cp1" }
 
 func (broken) Dial(context.Context, string, string) (net.Conn, error) { return nil, errBroken }
 
-func TestACutSnapshotIsAnError(t *testing.T) {
+func TestTruncatedSnapshot(t *testing.T) {
 	var sum etcd.TrailingSum
 	for _, part := range []string{"some", " bytes that are", strings.Repeat("x", 40)} {
 		fmt.Fprint(&sum, part)

@@ -21,7 +21,7 @@ func (r *refusing) Dial(context.Context, string, string) (net.Conn, error) {
 }
 
 // After a long outage, a member is reachable again soon after it returns.
-func TestDialsAgainSoon(t *testing.T) {
+func TestRedialsSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var h refusing
 		c, err := Connect(t.Context(), &h, &tls.Config{MinVersion: tls.VersionTLS12}, "192.0.2.1:2379")

@@ -29,7 +29,7 @@ func CheckSnapshotFile(file string) (Snapshot, error) {
 	s := Snapshot{Path: file, Size: st.Size(), Time: st.ModTime().UTC()}
 	_, err = os.Stat(file + KeysSuffix)
 	s.WithKeys = err == nil
-	if err := wholeSnapshot(f, s.Size); err != nil {
+	if err := verifySnapshot(f, s.Size); err != nil {
 		s.Problem = err.Error()
 		if errors.As(err, new(*os.PathError)) {
 			return s, err // a read error says nothing about the snapshot
@@ -39,8 +39,8 @@ func CheckSnapshotFile(file string) (Snapshot, error) {
 	return s, nil
 }
 
-// wholeSnapshot verifies a snapshot of n bytes.
-func wholeSnapshot(f *os.File, n int64) error {
+// verifySnapshot verifies a snapshot of n bytes.
+func verifySnapshot(f *os.File, n int64) error {
 	if n%512 != sha256.Size {
 		return errors.New("it has no trailing checksum: it is truncated, or is not a snapshot taken from etcd")
 	}
@@ -51,11 +51,11 @@ func wholeSnapshot(f *os.File, n int64) error {
 	if sum.Err() != nil {
 		return errors.New("it does not match its checksum: it was modified or corrupted after it was taken")
 	}
-	return wholeDatabase(f.Name(), n-sha256.Size)
+	return verifyDatabase(f.Name(), n-sha256.Size)
 }
 
-// wholeDatabase verifies a database of n bytes at the start of a file. It reads no page until it knows that all are present.
-func wholeDatabase(file string, n int64) error {
+// verifyDatabase verifies a database of n bytes at the start of a file. It reads no page until it knows that all are present.
+func verifyDatabase(file string, n int64) error {
 	db, err := bbolt.Open(file, 0, &bbolt.Options{ReadOnly: true, Timeout: time.Second})
 	if err != nil {
 		return fmt.Errorf("its checksum is correct, but it is not an etcd database: %w", err)

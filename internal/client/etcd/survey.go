@@ -79,15 +79,15 @@ func gunzip(b []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, err := io.ReadAll(io.LimitReader(z, maxLog+1))
-	if err == nil && len(out) > maxLog {
-		return nil, fmt.Errorf("an etcd WAL file cannot be larger than %d MiB", maxLog>>20)
+	out, err := io.ReadAll(io.LimitReader(z, maxWAL+1))
+	if err == nil && len(out) > maxWAL {
+		return nil, fmt.Errorf("an etcd WAL file cannot be larger than %d MiB", maxWAL>>20)
 	}
 	return out, err
 }
 
-// maxLog limits the size of a WAL file. etcd starts a new one at 64 MB, and the last record may exceed that.
-const maxLog = 128 << 20
+// maxWAL limits the size of a WAL file. etcd starts a new one at 64 MB, and the last record may exceed that.
+const maxWAL = 128 << 20
 
 func parseSurvey(out string) (d DiskData, err error) {
 	lines := bufio.NewScanner(strings.NewReader(out))

@@ -24,7 +24,7 @@ func TestParseSurvey(t *testing.T) {
 	}
 }
 
-func TestLogOfNoEtcd(t *testing.T) {
+func TestInvalidWAL(t *testing.T) {
 	if d := (DiskData{There: true}).withLog([]byte("no log")); d.Problem == "" || d.Position != (Position{}) {
 		t.Errorf("a file that is no log: %+v", d)
 	}

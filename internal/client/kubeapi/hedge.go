@@ -7,16 +7,16 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// patience is how long to wait for a read before sending it again; it doubles each time. When an etcd host is unreachable, an API
+// hedgeDelay is how long to wait for a read before sending it again; it doubles each time. When an etcd host is unreachable, an API
 // server that uses all three members in turn hangs on every third request, but serves the next.
-const patience = 500 * time.Millisecond
+const hedgeDelay = 500 * time.Millisecond
 
 // hedged repeats a read until any attempt gets a response, and cancels the others.
 func hedged(ctx context.Context, send func(context.Context) rest.Result) rest.Result {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answered := make(chan rest.Result, 1)
-	for wait := patience; ; wait *= 2 {
+	for wait := hedgeDelay; ; wait *= 2 {
 		go func() {
 			r := send(ctx)
 			select {

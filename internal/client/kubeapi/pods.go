@@ -36,8 +36,8 @@ func (c *Client) ConfigMap(ctx context.Context, namespace, name string) (map[str
 	return c.configMap(ctx, "/api/v1/namespaces/"+namespace+"/configmaps/"+name)
 }
 
-// mounted is the longest time until a ConfigMap change reaches the pods that mount it, with the kubelet's defaults.
-const mounted = 2 * time.Minute
+// mountDelay is the longest time until a ConfigMap change reaches the pods that mount it, with the kubelet's defaults.
+const mountDelay = 2 * time.Minute
 
 // Reader is a pod that reads a ConfigMap at startup.
 type Reader struct {
@@ -86,7 +86,7 @@ func (c *Client) labelled(ctx context.Context, namespace, label string) ([]corev
 func readers(pods []corev1.Pod, changed time.Time) (out []Reader) {
 	for i := range pods {
 		p := &pods[i]
-		r := Reader{Node: p.Spec.NodeName, Older: p.CreationTimestamp.Time.Before(changed) && began(p).Before(changed.Add(mounted))}
+		r := Reader{Node: p.Spec.NodeName, Older: p.CreationTimestamp.Time.Before(changed) && startedAt(p).Before(changed.Add(mountDelay))}
 		for _, s := range p.Status.ContainerStatuses {
 			r.Restarts += int(s.RestartCount)
 			r.Looping = r.Looping || s.State.Waiting != nil && s.State.Waiting.Reason == "CrashLoopBackOff" ||
@@ -108,8 +108,8 @@ func changedAt(m *corev1.ConfigMap, key string) (at time.Time) {
 	return at
 }
 
-// began returns when a pod's most recent container started.
-func began(p *corev1.Pod) (at time.Time) {
+// startedAt returns when a pod's most recent container started.
+func startedAt(p *corev1.Pod) (at time.Time) {
 	for _, s := range p.Status.ContainerStatuses {
 		if r := s.State.Running; r != nil && r.StartedAt.After(at) {
 			at = r.StartedAt.Time

@@ -15,7 +15,7 @@ import (
 
 // A node that changes between the read and the write is read again: the other change is preserved, and an endless conflict is an
 // error.
-func TestConfigureOverAnothersChange(t *testing.T) {
+func TestConfigureRetriesOnConflict(t *testing.T) {
 	theirs := corev1.Taint{Key: "theirs", Effect: corev1.TaintEffectNoSchedule}
 	for _, c := range []struct {
 		name      string

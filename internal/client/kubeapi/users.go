@@ -108,20 +108,20 @@ func (c *Client) role(ctx context.Context, name, namespace string) (rbacv1.RoleR
 	const root = "/apis/rbac.authorization.k8s.io/v1/"
 	ref := rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: name}
 	if namespace != "" {
-		err := c.there(ctx, root+"namespaces/"+namespace+"/roles/"+name)
+		err := c.exists(ctx, root+"namespaces/"+namespace+"/roles/"+name)
 		if err == nil || !errors.Is(err, fs.ErrNotExist) {
 			return ref, err
 		}
-		if err := c.there(ctx, "/api/v1/namespaces/"+namespace); err != nil {
+		if err := c.exists(ctx, "/api/v1/namespaces/"+namespace); err != nil {
 			return ref, err
 		}
 	}
 	ref.Kind = "ClusterRole"
-	return ref, c.there(ctx, root+"clusterroles/"+name)
+	return ref, c.exists(ctx, root+"clusterroles/"+name)
 }
 
-// there returns an error unless an object exists.
-func (c *Client) there(ctx context.Context, path string) error {
+// exists returns an error unless an object exists.
+func (c *Client) exists(ctx context.Context, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	return c.failed("read "+path, c.Rest.Get().AbsPath(path).Do(ctx).Error())

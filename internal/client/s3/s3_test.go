@@ -17,7 +17,7 @@ func TestParseCredentials(t *testing.T) {
 }
 
 // A real server checks the signature in test/e2e.
-func TestWebServerIsNoStorage(t *testing.T) {
+func TestPlainWebServerIsRejected(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/moved":

@@ -42,11 +42,11 @@ type Balancer struct {
 // New returns a balancer without ways.
 func New(log *slog.Logger) *Balancer {
 	b := &Balancer{log: log, started: time.Now(), stop: make(chan struct{}), witness: witness.New()}
-	go b.tidy()
+	go b.cleanup()
 	return b
 }
 
-func (b *Balancer) tidy() {
+func (b *Balancer) cleanup() {
 	ticks := time.NewTicker(Every)
 	defer ticks.Stop()
 	for {
@@ -55,7 +55,7 @@ func (b *Balancer) tidy() {
 			return
 		case now := <-ticks.C:
 			for _, w := range b.snapshot() {
-				w.tidy(now)
+				w.cleanup(now)
 			}
 		}
 	}
@@ -115,7 +115,7 @@ func (b *Balancer) Apply(f config.File, digest string) error {
 		}
 	}
 	for _, w := range ways {
-		w.look(w.patience())
+		w.awaitFirstChecks(w.firstCheckTimeout())
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()

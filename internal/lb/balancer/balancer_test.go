@@ -161,7 +161,7 @@ func (b *bed) spread() map[string]*http.Client {
 
 func TestSpreadsOverAll(t *testing.T) { newBed(t, 3, nil).spread() }
 
-func TestBytesArriveWhole(t *testing.T) {
+func TestBytesArriveIntact(t *testing.T) {
 	bed := newBed(t, 2, nil)
 	c := bed.client()
 	var wg sync.WaitGroup

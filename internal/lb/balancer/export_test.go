@@ -5,7 +5,7 @@ import "time"
 // GoHome exports the task that runs once a second.
 func (b *Balancer) GoHome(now time.Time) {
 	for _, w := range b.snapshot() {
-		w.goHome(now)
+		w.moveToPreferred(now)
 	}
 }
 

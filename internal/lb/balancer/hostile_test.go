@@ -30,8 +30,8 @@ func (b *bed) dial() *net.TCPConn {
 	return c.(*net.TCPConn)
 }
 
-// TestClientsThatNeverSpeak fills the pending list. Other clients get through, and the oldest idle one is evicted.
-func TestClientsThatNeverSpeak(t *testing.T) {
+// TestIdleClientsAreEvicted fills the pending list. Other clients get through, and the oldest idle one is evicted.
+func TestIdleClientsAreEvicted(t *testing.T) {
 	bed := newBed(t, 2, func(f *config.File) { f.Ways[0].MaxConnections = 100 }) // 25 may wait
 	first := bed.dial()
 	for range 60 {
@@ -115,8 +115,8 @@ func TestPlainHTTP(t *testing.T) {
 	}
 }
 
-// TestStormsLeaveNothingBehind checks that clients which reset, half-close or vanish leak no session, goroutine or descriptor.
-func TestStormsLeaveNothingBehind(t *testing.T) {
+// TestHostileClientsLeakNothing checks that clients which reset, half-close or vanish leak no session, goroutine or descriptor.
+func TestHostileClientsLeakNothing(t *testing.T) {
 	bed := newBed(t, 2, nil)
 	if _, err := bed.who(nil); err != nil {
 		t.Fatal(err)
@@ -216,8 +216,8 @@ func TestPreferredAndLeaving(t *testing.T) {
 	})
 }
 
-// TestGoesHome checks that a session opened while the preferred backend was down is closed once that has been ready for a while.
-func TestGoesHome(t *testing.T) {
+// TestReturnsToPreferredBackend checks that a session opened while the preferred backend was down is closed once that has been ready for a while.
+func TestReturnsToPreferredBackend(t *testing.T) {
 	bed := newBed(t, 2, func(f *config.File) { f.Ways[0].Backends[1].Preferred = true })
 	bed.servers[1].Stop()
 	bed.until("it is gone", func() bool { return bed.state(1) == health.Gone })

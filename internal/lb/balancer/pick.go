@@ -20,16 +20,16 @@ const (
 	tierNever
 )
 
-// leastShare is the fraction of new connections for a backend that has just recovered: enough to warm it up without overloading
+// minShare is the fraction of new connections for a backend that has just recovered: enough to warm it up without overloading
 // it.
-const leastShare = 0.1
+const minShare = 0.1
 
 // rampUp returns a backend's fraction of new connections at a given time after it recovered.
 func rampUp(since, slowStart time.Duration) float64 {
 	if since >= slowStart {
 		return 1
 	}
-	return leastShare + (1-leastShare)*float64(since)/float64(slowStart)
+	return minShare + (1-minShare)*float64(since)/float64(slowStart)
 }
 
 // pick selects the candidate with the fewest sessions in the best tier. A backend in slow start takes part in only its fraction of

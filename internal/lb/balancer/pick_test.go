@@ -68,7 +68,7 @@ func TestStrictTiers(t *testing.T) {
 }
 
 // A removed etcd member's sessions are closed immediately. A removed API server may finish its sessions.
-func TestModeOfABackendThatLeft(t *testing.T) {
+func TestModeOfRemovedBackend(t *testing.T) {
 	for kind, want := range map[string]health.Mode{config.KindReadyz: health.Left, config.KindEtcd: health.Leaving} {
 		w := newWay(kind, slog.New(slog.DiscardHandler), witness.New(), func(Change) {})
 		conf := config.Way{Name: kind, Check: config.Check{Kind: kind}, Backends: []config.Backend{

@@ -21,7 +21,7 @@ const (
 	lastTimeout = time.Second
 	// Hedged attempts have a budget, so that the load does not double when all backends are slow: a tenth of the connections, with
 	// a burst of 100.
-	hedgeCost, hedgeGain, hedgeMost = 10, 1, 1000
+	hedgeCost, hedgeGain, hedgeBurst = 10, 1, 1000
 )
 
 // reachTimeout limits all attempts of one connection together. Tests raise it.
@@ -38,9 +38,9 @@ type attempt struct {
 	first   []byte // the server's first bytes, pooled
 }
 
-// goOn continues until the server has responded to the ClientHello or, if the first bytes cannot be replayed, has accepted the
+// resume continues until the server has responded to the ClientHello or, if the first bytes cannot be replayed, has accepted the
 // connection. When a stage times out, it returns os.ErrDeadlineExceeded and may be called again.
-func (a *attempt) goOn(s *session, st start, stage func(time.Duration) time.Time) error {
+func (a *attempt) resume(s *session, st start, stage func(time.Duration) time.Time) error {
 	if !st.replay {
 		a.sock.SetDeadline(stage(hedgeDial))
 		return a.sock.Connect(a.backend.at)
@@ -94,7 +94,7 @@ func (w *way) reach(s *session, st start) *attempt {
 		if a == nil {
 			return nil
 		}
-		err := a.goOn(s, st, func(d time.Duration) time.Time { return time.Now().Add(d) })
+		err := a.resume(s, st, func(d time.Duration) time.Time { return time.Now().Add(d) })
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			w.watcher.Suspect(a.backend.key)
 			a = w.race(s, st, a, backends, tried, down)
@@ -183,7 +183,7 @@ func (w *way) race(s *session, st start, slow *attempt, backends []*backend, tri
 	run := func(a *attempt) {
 		running = append(running, a)
 		go func() {
-			outcomes <- outcome{a, a.goOn(s, st, func(time.Duration) time.Time { return limit })}
+			outcomes <- outcome{a, a.resume(s, st, func(time.Duration) time.Time { return limit })}
 		}()
 	}
 	// While an attempt may still win, hedge only with healthy backends: an unready one might respond sooner, but be useless.
@@ -200,7 +200,7 @@ func (w *way) race(s *session, st start, slow *attempt, backends []*backend, tri
 		run(a)
 	}
 	defer func() { closeLosers(running, outcomes) }()
-	st.outlive(slow)
+	st.detach(slow)
 	run(slow)
 	hedge()
 	for len(running) > 0 {
@@ -227,9 +227,9 @@ func (w *way) race(s *session, st start, slow *attempt, backends []*backend, tri
 	return nil
 }
 
-// outlive gives the racing attempts a copy of the session's bytes, because a loser may still be writing after the session's buffer
+// detach gives the racing attempts a copy of the session's bytes, because a loser may still be writing after the session's buffer
 // has been reused.
-func (st *start) outlive(slow *attempt) {
+func (st *start) detach(slow *attempt) {
 	st.bytes = bytes.Clone(st.bytes)
 	if len(slow.text) == len(st.bytes) { // without a PROXY header
 		slow.rest = st.bytes[len(st.bytes)-len(slow.rest):]
@@ -253,7 +253,7 @@ func closeLosers(running []*attempt, outcomes chan outcome) {
 
 // gain and spend maintain the hedging budget.
 func (w *way) gain() {
-	if w.budget.Load() < hedgeMost {
+	if w.budget.Load() < hedgeBurst {
 		w.budget.Add(hedgeGain)
 	}
 }

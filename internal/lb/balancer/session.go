@@ -29,7 +29,7 @@ func (w *way) accept(c *relay.Sock) {
 		w.live.Add(-1)
 		w.counts.Limited.Add(1)
 		c.Reset()
-		w.sayLimited(nil)
+		w.logLimited(nil)
 		return
 	}
 	go w.serve(c)
@@ -37,7 +37,7 @@ func (w *way) accept(c *relay.Sock) {
 
 func (w *way) serve(c *relay.Sock) {
 	s := &session{Pair: relay.Pair{Client: c}, way: w}
-	if oldest := w.pending.add(s, w.mostPending()); oldest != nil {
+	if oldest := w.pending.add(s, w.maxPending()); oldest != nil {
 		oldest.Client.Reset()
 	}
 	c.SetDeadline(time.Now().Add(helloTimeout))
@@ -52,7 +52,7 @@ func (w *way) serve(c *relay.Sock) {
 	}
 	if beat, ok := witness.Asked(start.bytes); ok {
 		relay.Give(pooled)
-		w.testify(c, beat)
+		w.reportToPeer(c, beat)
 		return
 	}
 	a := w.reach(s, start)

@@ -8,22 +8,22 @@ import (
 const (
 	// pause is how long a session must be idle to count as between two requests.
 	pause = 15 * time.Millisecond
-	// waits is how long a client may wait for a response before its session is closed anyway.
-	waits = 300 * time.Millisecond
-	// busiest is how long sessions that are never idle are spared.
-	busiest = 3 * time.Second
+	// maxWait is how long a client may wait for a response before its session is closed anyway.
+	maxWait = 300 * time.Millisecond
+	// maxBusy is how long sessions that are never idle are spared.
+	maxBusy = 3 * time.Second
 )
 
 // shedding tracks the sessions of an unready backend.
 type shedding struct {
 	mu        sync.Mutex
-	last      map[*session]still
+	last      map[*session]activity
 	begun, at time.Time // the first and last of consecutive calls of shed
 	owed      int       // sessions that were due to be closed, but were busy
 }
 
-// still is a session's byte count, and when it last changed.
-type still struct {
+// activity is a session's byte count, and when it last changed.
+type activity struct {
 	bytes int64
 	since time.Time
 }
@@ -36,13 +36,13 @@ func (d *shedding) note(all []*session, now time.Time) {
 }
 
 func (d *shedding) noteLocked(all []*session, now time.Time) {
-	next := make(map[*session]still, len(all))
+	next := make(map[*session]activity, len(all))
 	for _, s := range all {
 		n, _ := s.Moved()
 		if was, known := d.last[s]; known && was.bytes == n {
 			next[s] = was
 		} else {
-			next[s] = still{n, now}
+			next[s] = activity{n, now}
 		}
 	}
 	d.last = next
@@ -80,10 +80,10 @@ func (b *backend) shed(share int, etcd bool, now time.Time) {
 		}
 		_, asks := s.Moved()
 		was := d.last[s]
-		rests := !asks || now.Sub(was.since) >= waits
+		rests := !asks || now.Sub(was.since) >= maxWait
 		switch {
 		case !etcd && rests && s.CloseAt(was.bytes):
-		case etcd || now.Sub(d.begun) >= busiest:
+		case etcd || now.Sub(d.begun) >= maxBusy:
 			s.Close()
 		default:
 			continue

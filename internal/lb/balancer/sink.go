@@ -47,7 +47,7 @@ func (w *way) Checked(views []health.View, do health.Do, lags int) {
 	w.mu.Unlock()
 	w.lags.Store(int64(lags))
 	if w.strict.Load() {
-		w.noteStorage(views)
+		w.publishEtcdState(views)
 	}
 	for _, k := range do.Reset {
 		w.end(k)
@@ -60,9 +60,9 @@ func (w *way) Checked(views []health.View, do health.Do, lags int) {
 	for _, c := range do.Changes {
 		w.changed(Change{Way: w.name, Change: c})
 	}
-	if asked && !w.looked {
-		w.looked = true
-		close(w.firstLook)
+	if asked && !w.checked {
+		w.checked = true
+		close(w.firstChecks)
 	}
 }
 

@@ -30,43 +30,43 @@ type way struct {
 	log     *slog.Logger
 	changed func(Change)
 
-	backends  atomic.Pointer[[]*backend] // to choose from
-	limit     atomic.Int64
-	slowStart atomic.Int64
-	strict    atomic.Bool
-	proxy     atomic.Bool
-	live      atomic.Int64
-	budget    atomic.Int64
-	lags      atomic.Int64
-	said      atomic.Int64 // when a limit was last logged, Unix seconds
-	pending   list
-	counts    Counts
-	rates     rates
-	watcher   *check.Watcher
-	witness   *witness.Hub
-	closing   chan struct{} // closed when it stops accepting
-	closed    sync.Once
+	backends    atomic.Pointer[[]*backend] // to choose from
+	limit       atomic.Int64
+	slowStart   atomic.Int64
+	strict      atomic.Bool
+	proxy       atomic.Bool
+	live        atomic.Int64
+	budget      atomic.Int64
+	lags        atomic.Int64
+	limitLogged atomic.Int64 // when a limit was last logged, Unix seconds
+	pending     list
+	counts      Counts
+	rates       rates
+	watcher     *check.Watcher
+	witness     *witness.Hub
+	closing     chan struct{} // closed when it stops accepting
+	closed      sync.Once
 
-	mu        sync.Mutex
-	conf      config.Way
-	ask       check.Factory
-	drain     time.Duration
-	all       []*backend // including removed ones that still have sessions
-	listeners map[string][]*relay.Listener
-	firstLook chan struct{} // closed once every backend has been checked
-	looked    bool          // used by Checked only
+	mu          sync.Mutex
+	conf        config.Way
+	ask         check.Factory
+	drain       time.Duration
+	all         []*backend // including removed ones that still have sessions
+	listeners   map[string][]*relay.Listener
+	firstChecks chan struct{} // closed once every backend has been checked
+	checked     bool          // used by Checked only
 
 	homing sync.Mutex
-	moved  map[*session]int64 // byte counts of the sessions that goHome has seen
+	moved  map[*session]int64 // byte counts of the sessions that moveToPreferred has seen
 }
 
 func newWay(name string, log *slog.Logger, tells *witness.Hub, changed func(Change)) *way {
 	w := &way{
 		name: name, log: log.With("way", name), changed: changed, witness: tells,
-		listeners: map[string][]*relay.Listener{}, firstLook: make(chan struct{}), closing: make(chan struct{}),
+		listeners: map[string][]*relay.Listener{}, firstChecks: make(chan struct{}), closing: make(chan struct{}),
 	}
 	w.backends.Store(&[]*backend{})
-	w.budget.Store(hedgeMost)
+	w.budget.Store(hedgeBurst)
 	return w
 }
 
@@ -193,25 +193,25 @@ func (w *way) relisten(p prepared) {
 			go closeListeners(all, settleTime)
 		}
 	}
-	patience := w.patience()
+	patience := w.firstCheckTimeout()
 	for address, all := range p.listeners {
 		w.listeners[address] = all
 		for _, l := range all {
 			go func() {
-				w.look(patience)
-				_ = l.Accept(w.accept, w.sayLimited) // until it is closed
+				w.awaitFirstChecks(patience)
+				_ = l.Accept(w.accept, w.logLimited) // until it is closed
 			}()
 		}
 	}
 }
 
-// patience is how long to wait for the first check results.
-func (w *way) patience() time.Duration { return 2 * w.conf.Check.Timeout.Std() }
+// firstCheckTimeout is how long to wait for the first check results.
+func (w *way) firstCheckTimeout() time.Duration { return 2 * w.conf.Check.Timeout.Std() }
 
-// look returns once every backend has been checked.
-func (w *way) look(patience time.Duration) {
+// awaitFirstChecks returns once every backend has been checked.
+func (w *way) awaitFirstChecks(patience time.Duration) {
 	select {
-	case <-w.firstLook:
+	case <-w.firstChecks:
 	case <-time.After(patience):
 	}
 }
@@ -256,13 +256,13 @@ func (w *way) close() {
 	}
 }
 
-// tidy drops removed backends whose sessions have ended or timed out, and moves sessions back to preferred backends.
-func (w *way) tidy(now time.Time) {
+// cleanup drops removed backends whose sessions have ended or timed out, and moves sessions back to preferred backends.
+func (w *way) cleanup(now time.Time) {
 	w.rates.add(w.counts.Connections.Load())
 	if plan, changed := w.forget(now); changed {
 		w.watcher.Set(plan)
 	}
-	w.goHome(now)
+	w.moveToPreferred(now)
 }
 
 func (w *way) forget(now time.Time) (plan check.Plan, changed bool) {
@@ -288,14 +288,14 @@ func (w *way) byKey(k string) *backend {
 	return b
 }
 
-// mostPending limits the connections that are waiting for a ClientHello. Beyond it the oldest is evicted, so that clients which
+// maxPending limits the connections that are waiting for a ClientHello. Beyond it the oldest is evicted, so that clients which
 // send nothing cannot lock others out.
-func (w *way) mostPending() int { return int(max(16, min(1024, w.limit.Load()/4))) }
+func (w *way) maxPending() int { return int(max(16, min(1024, w.limit.Load()/4))) }
 
-// sayLimited logs rejected connections, at most once a second.
-func (w *way) sayLimited(err error) {
-	now, last := time.Now().Unix(), w.said.Load()
-	if now == last || !w.said.CompareAndSwap(last, now) {
+// logLimited logs rejected connections, at most once a second.
+func (w *way) logLimited(err error) {
+	now, last := time.Now().Unix(), w.limitLogged.Load()
+	if now == last || !w.limitLogged.CompareAndSwap(last, now) {
 		return
 	}
 	if err != nil {

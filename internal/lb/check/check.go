@@ -59,7 +59,7 @@ func New(c config.Check) (Factory, error) {
 		read = readyzReader{c.UnauthorizedIsReady}
 	}
 	return func(t Target) Checker {
-		a := &asker{target: t, read: read, tls: secured.Clone(), giveUp: GiveUp(c)}
+		a := &checker{target: t, read: read, tls: secured.Clone(), giveUp: GiveUp(c)}
 		if a.tls.ServerName == "" {
 			if at, err := netip.ParseAddrPort(t.Backend.Address); err == nil {
 				a.tls.ServerName = at.Addr().String()
@@ -104,8 +104,8 @@ type reader interface {
 	read(resp *http.Response, b config.Backend) health.Answer
 }
 
-// asker checks a backend over a persistent connection.
-type asker struct {
+// checker checks a backend over a persistent connection.
+type checker struct {
 	target Target
 	read   reader
 	tls    *tls.Config
@@ -118,9 +118,9 @@ type asker struct {
 	closed bool
 }
 
-func (a *asker) Heard() (host, server time.Time) { return a.conns.heard(time.Now()) }
+func (a *checker) Heard() (host, server time.Time) { return a.conns.heard(time.Now()) }
 
-func (a *asker) Ask(ctx context.Context, q health.Question) health.Answer {
+func (a *checker) Ask(ctx context.Context, q health.Question) health.Answer {
 	ctx, cancel := context.WithTimeout(ctx, a.giveUp)
 	defer cancel()
 	l := a.link(q)
@@ -135,7 +135,7 @@ func (a *asker) Ask(ctx context.Context, q health.Question) health.Answer {
 	if err != nil {
 		answer := failure(ctx, err)
 		if answer.Result == health.Silence {
-			a.outrun(l)
+			a.supersede(l)
 		} else if l.drop(a) {
 			answer = health.Answer{Result: health.OurFault, Reason: "its connection was closed locally"}
 		}
@@ -154,7 +154,7 @@ func (a *asker) Ask(ctx context.Context, q health.Question) health.Answer {
 
 // link returns the persistent connection or a new one. A new one becomes the persistent one, unless it is only for a liveness
 // check.
-func (a *asker) link(q health.Question) *link {
+func (a *checker) link(q health.Question) *link {
 	if q.Alive {
 		return newLink(a, func() {})
 	}
@@ -164,7 +164,7 @@ func (a *asker) link(q health.Question) *link {
 		return a.kept
 	}
 	if a.kept != nil {
-		a.kept.outrun(a.giveUp)
+		a.kept.supersede(a.giveUp)
 	}
 	a.kept = newLink(a, a.target.Lost)
 	if a.closed {
@@ -173,18 +173,18 @@ func (a *asker) link(q health.Question) *link {
 	return a.kept
 }
 
-// outrun makes later checks use a new link. Checks in flight on this one may still complete.
-func (a *asker) outrun(l *link) {
+// supersede makes later checks use a new link. Checks in flight on this one may still complete.
+func (a *checker) supersede(l *link) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.kept == l {
 		a.kept = nil
-		l.outrun(a.giveUp)
+		l.supersede(a.giveUp)
 	}
 }
 
 // drop discards a failed link, and reports whether it was already closed. If so, the failure says nothing about the backend.
-func (l *link) drop(a *asker) (closed bool) {
+func (l *link) drop(a *checker) (closed bool) {
 	a.mu.Lock()
 	if a.kept == l {
 		a.kept = nil
@@ -193,7 +193,7 @@ func (l *link) drop(a *asker) (closed bool) {
 	return l.close()
 }
 
-func (a *asker) Close() {
+func (a *checker) Close() {
 	a.mu.Lock()
 	l := a.kept
 	a.kept, a.closed = nil, true

@@ -106,7 +106,7 @@ func TestReadyz(t *testing.T) {
 	}
 }
 
-func TestForeignCertificateIsNoAnswer(t *testing.T) {
+func TestUntrustedCertificateFails(t *testing.T) {
 	s, err := lbtest.NewServer("cp1", certificates(t), nil)
 	if err != nil {
 		t.Fatal(err)

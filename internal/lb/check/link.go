@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// mostKept bounds the idle connections of a link.
-const mostKept = 4
+// maxIdle bounds the idle connections of a link.
+const maxIdle = 4
 
 // link is a transport for one check or a series of checks, and the connections that it opened.
 type link struct {
@@ -24,7 +24,7 @@ type link struct {
 	closed bool
 }
 
-func newLink(a *asker, lost func()) *link {
+func newLink(a *checker, lost func()) *link {
 	l := &link{open: &a.conns}
 	l.lost.Store(&lost)
 	dialer := &net.Dialer{Timeout: a.giveUp}
@@ -38,7 +38,7 @@ func newLink(a *asker, lost func()) *link {
 		TLSClientConfig: a.tls.Clone(), ForceAttemptHTTP2: a.read.http2(), DisableCompression: true,
 		// If a response takes longer than the interval, the next check needs its own connection. Keep it, because handshakes are
 		// expensive for both sides.
-		MaxIdleConnsPerHost: mostKept, MaxResponseHeaderBytes: 16 << 10, ReadBufferSize: 2 << 10, WriteBufferSize: 2 << 10,
+		MaxIdleConnsPerHost: maxIdle, MaxResponseHeaderBytes: 16 << 10, ReadBufferSize: 2 << 10, WriteBufferSize: 2 << 10,
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			c, err := dialer.DialContext(ctx, network, address)
 			if err != nil {
@@ -68,8 +68,8 @@ func (l *link) retire() {
 	l.transport.CloseIdleConnections()
 }
 
-// outrun retires the link, and closes it once its checks have finished.
-func (l *link) outrun(giveUp time.Duration) {
+// supersede retires the link, and closes it once its checks have finished.
+func (l *link) supersede(giveUp time.Duration) {
 	time.AfterFunc(giveUp, func() { l.close() })
 	l.retire()
 }

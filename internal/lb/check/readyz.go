@@ -18,8 +18,8 @@ const (
 	// allows anonymous requests and is exempt from priority and fairness
 	// (https://kubernetes.io/docs/reference/using-api/health-checks/).
 	livezPath = "/livez?exclude=etcd"
-	// mostBody limits the bytes that are read of a response.
-	mostBody = 8 << 10
+	// maxBody limits the bytes that are read of a response.
+	maxBody = 8 << 10
 )
 
 // readyzReader checks Kubernetes API servers.
@@ -42,7 +42,7 @@ func (readyzReader) request(ctx context.Context, base string, alive bool) (*http
 }
 
 func (r readyzReader) read(resp *http.Response, _ config.Backend) health.Answer {
-	text, err := io.ReadAll(io.LimitReader(resp.Body, mostBody))
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxBody))
 	switch code := resp.StatusCode; {
 	case code == http.StatusOK:
 		return health.Answer{Result: health.OK, Reason: "/readyz: 200"}
@@ -52,7 +52,7 @@ func (r readyzReader) read(resp *http.Response, _ config.Backend) health.Answer 
 		return health.Answer{Result: health.NotOK, Reason: fmt.Sprintf("/readyz: %d", code)}
 	default:
 		failed := failedChecks(string(text))
-		answer := health.Answer{Result: health.NotOK, Reason: fmt.Sprintf("/readyz: %d", code), CutOff: onlyStorage(failed)}
+		answer := health.Answer{Result: health.NotOK, Reason: fmt.Sprintf("/readyz: %d", code), CutOff: onlyEtcd(failed)}
 		if len(failed) > 0 {
 			answer.Reason += " (" + strings.Join(failed[:min(len(failed), 4)], ", ") + ")"
 		}
@@ -72,7 +72,7 @@ func failedChecks(text string) (names []string) {
 	return names
 }
 
-// onlyStorage reports whether only the etcd checks failed. A server that is shutting down fails a separate check.
-func onlyStorage(failed []string) bool {
+// onlyEtcd reports whether only the etcd checks failed. A server that is shutting down fails a separate check.
+func onlyEtcd(failed []string) bool {
 	return len(failed) > 0 && len(lists.Without(failed, []string{"etcd", "etcd-readiness"})) == 0
 }

@@ -82,7 +82,7 @@ func (w *Watcher) Set(p Plan) {
 		for i, b := range p.Backends {
 			w.plan[b.Key], keys[i], modes[b.Key] = b, b.Key, b.Mode
 		}
-		w.hear(p.Settings.Interval)
+		w.subscribe(p.Settings.Interval)
 		return w.machine.Set(p.Settings, keys, modes, now)
 	})
 }
@@ -164,7 +164,7 @@ func (w *Watcher) listen() {
 
 func (w *Watcher) follow(do health.Do) {
 	for _, q := range do.Ask {
-		a := w.asker(q.Backend)
+		a := w.checker(q.Backend)
 		w.running.Go(func() {
 			begun := time.Now()
 			got := answer{question: q, answer: a.Ask(w.ctx, q)}
@@ -178,7 +178,7 @@ func (w *Watcher) follow(do health.Do) {
 	w.sink.Checked(w.machine.Views(), do, w.machine.Lags())
 }
 
-func (w *Watcher) asker(key string) Checker {
+func (w *Watcher) checker(key string) Checker {
 	if a := w.askers[key]; a != nil {
 		return a
 	}

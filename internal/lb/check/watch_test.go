@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/internal/lb/health"
 )
 
-// fakeAsker responds in virtual time.
-type fakeAsker struct {
+// fakeChecker responds in virtual time.
+type fakeChecker struct {
 	mu     sync.Mutex
 	silent bool
 	hung   bool // unresponsive, but its host accepts connections
@@ -21,7 +21,7 @@ type fakeAsker struct {
 	closed bool
 }
 
-func (f *fakeAsker) Ask(ctx context.Context, _ health.Question) health.Answer {
+func (f *fakeChecker) Ask(ctx context.Context, _ health.Question) health.Answer {
 	f.mu.Lock()
 	silent, takes := f.silent || f.hung, f.takes
 	if !f.silent {
@@ -42,19 +42,19 @@ func (f *fakeAsker) Ask(ctx context.Context, _ health.Question) health.Answer {
 	return health.Answer{Result: health.OK}
 }
 
-func (f *fakeAsker) Heard() (host, server time.Time) {
+func (f *fakeChecker) Heard() (host, server time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.acked, time.Time{}
 }
 
-func (f *fakeAsker) Close() {
+func (f *fakeChecker) Close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.closed = true
 }
 
-func (f *fakeAsker) become(silent, hung bool, takes time.Duration) {
+func (f *fakeChecker) become(silent, hung bool, takes time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.silent, f.hung, f.takes = silent, hung, takes
@@ -89,13 +89,13 @@ func (l *log) resetAt(key string) time.Time {
 }
 
 // three returns a plan with three backends, and their checkers.
-func three() (Plan, map[string]*fakeAsker) {
-	askers := map[string]*fakeAsker{}
+func three() (Plan, map[string]*fakeChecker) {
+	askers := map[string]*fakeChecker{}
 	p := Plan{
 		Settings: health.Settings{Interval: 250 * time.Millisecond, Timeout: 500 * time.Millisecond, Grace: 3 * time.Second,
 			ShedOver: 5 * time.Second},
 		Ask: func(t Target) Checker {
-			askers[t.Backend.Name] = &fakeAsker{takes: 3 * time.Millisecond}
+			askers[t.Backend.Name] = &fakeChecker{takes: 3 * time.Millisecond}
 			return askers[t.Backend.Name]
 		},
 	}

@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/internal/lb/witness"
 )
 
-// hear subscribes to the peer reports in the plan and cancels all others. Existing subscriptions continue.
-func (w *Watcher) hear(beat time.Duration) {
+// subscribe subscribes to the peer reports in the plan and cancels all others. Existing subscriptions continue.
+func (w *Watcher) subscribe(beat time.Duration) {
 	wanted := map[string]bool{}
 	for key, b := range w.plan {
 		if b.Witness == "" {

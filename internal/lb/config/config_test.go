@@ -53,7 +53,7 @@ func TestJSON(t *testing.T) {
 	}
 }
 
-func TestMarshalAndBack(t *testing.T) {
+func TestMarshalRoundTrip(t *testing.T) {
 	f, err := Parse([]byte(good))
 	if err != nil {
 		t.Fatal(err)

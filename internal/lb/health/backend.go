@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// asked is a check in flight.
-type asked struct {
+// pending is a check in flight.
+type pending struct {
 	Question
 	at time.Time
 }
@@ -19,7 +19,7 @@ type down struct {
 	to     State
 	reason string
 	since  time.Time // another backend must have passed a check sent at or after this time
-	settle bool      // the cause may be our own network; see vouches
+	settle bool      // the cause may be our own network; see provesNetwork
 	stands bool      // only new connections fail, so its sessions may continue
 	ends   bool      // reset its sessions now, although it is merely unready
 }
@@ -34,7 +34,7 @@ type backend struct {
 	reason string
 	down   *down
 
-	open    []asked       // oldest first
+	open    []pending     // oldest first
 	alive   time.Time     // when the latest check that got a response was sent
 	heard   time.Time     // the server's last sign of life
 	reached time.Time     // the same for its host, which may accept connections for a hung server
@@ -63,20 +63,20 @@ type backend struct {
 
 const keptGoods = 8
 
-func (b *backend) take(id uint64) (asked, bool) {
+func (b *backend) take(id uint64) (pending, bool) {
 	for i, a := range b.open {
 		if a.ID == id {
 			b.open = append(b.open[:i:i], b.open[i+1:]...)
 			return a, true
 		}
 	}
-	return asked{}, false
+	return pending{}, false
 }
 
 // answered records any response from b to a. After a period without any, checks sent in that period may have been lost in transit:
 // they do not count as hung, and readiness is checked again.
-func (b *backend) answered(a asked, now time.Time) {
-	if since, _ := b.unansweredSince(); now.Sub(since) >= 2*confirm && !since.IsZero() && a.Alive {
+func (b *backend) answered(a pending, now time.Time) {
+	if since, _ := b.pendingSince(); now.Sub(since) >= 2*confirm && !since.IsZero() && a.Alive {
 		b.hung, b.lost, b.next = time.Time{}, now, now
 	}
 	b.alive, b.heard = later(b.alive, a.at), now
@@ -95,8 +95,8 @@ func (b *backend) answered(a asked, now time.Time) {
 	}
 }
 
-// unansweredSince returns when the oldest check since the last response was sent, or zero if there is none.
-func (b *backend) unansweredSince() (since time.Time, n int) {
+// pendingSince returns when the oldest check since the last response was sent, or zero if there is none.
+func (b *backend) pendingSince() (since time.Time, n int) {
 	since = b.silent
 	if !since.IsZero() {
 		n++
@@ -110,10 +110,10 @@ func (b *backend) unansweredSince() (since time.Time, n int) {
 	return since, n
 }
 
-// silentFor returns how long the server, and its host, have not responded to checks sent at or after since. The host counts as
+// unresponsiveFor returns how long the server, and its host, have not responded to checks sent at or after since. The host counts as
 // unresponsive only while a new connection is pending: a check on the persistent connection may be waiting for a handshake, and so
 // have sent nothing.
-func (b *backend) silentFor(since, now time.Time) (server, host time.Duration) {
+func (b *backend) unresponsiveFor(since, now time.Time) (server, host time.Duration) {
 	heard := later(since, b.heard)
 	if tried := b.triedSince(); !tried.IsZero() {
 		host = min(now.Sub(later(heard, b.reached)), now.Sub(tried)+2*confirm)
@@ -138,7 +138,7 @@ func (b *backend) stuck() bool {
 	return n > 0 && b.alive.After(since) && !since.Before(b.renewed)
 }
 
-// hangingSince is unansweredSince for readiness checks.
+// hangingSince is pendingSince for readiness checks.
 func (b *backend) hangingSince() (since time.Time, n int) {
 	since = b.hung
 	if !since.IsZero() {
@@ -153,9 +153,9 @@ func (b *backend) hangingSince() (since time.Time, n int) {
 	return since, n
 }
 
-// vouches reports whether b has passed a check that was sent after other started failing. If the cause could be our own network,
+// provesNetwork reports whether b has passed a check that was sent after other started failing. If the cause could be our own network,
 // other must also have missed a later check, so that it is not removed just as all backends recover.
-func (b *backend) vouches(d *down, other *backend, now time.Time) bool {
+func (b *backend) provesNetwork(d *down, other *backend, now time.Time) bool {
 	if b.state != Ready || b.down != nil {
 		return false
 	}
@@ -164,7 +164,7 @@ func (b *backend) vouches(d *down, other *backend, now time.Time) bool {
 
 // ignored reports whether a check sent at or after since has no response.
 func (b *backend) ignored(since, now time.Time) bool {
-	return slices.ContainsFunc(b.open, func(a asked) bool { return a.at.After(b.alive) && !a.at.Before(since) && now.Sub(a.at) >= settling })
+	return slices.ContainsFunc(b.open, func(a pending) bool { return a.at.After(b.alive) && !a.at.Before(since) && now.Sub(a.at) >= settling })
 }
 
 func later(a, b time.Time) time.Time {

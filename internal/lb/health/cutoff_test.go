@@ -19,7 +19,7 @@ func (w *world) firstShed(name string, most time.Duration) time.Duration {
 }
 
 // One server has lost etcd and the others have it: no election.
-func TestCutOffFromStorage(t *testing.T) {
+func TestOneServerLosesEtcd(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.run(3 * time.Second)
 	w.servers["b"].answer = lost
@@ -31,7 +31,7 @@ func TestCutOffFromStorage(t *testing.T) {
 }
 
 // A third server that is down is no evidence about an election; a healthy one is.
-func TestCutOffBesideAGoneOne(t *testing.T) {
+func TestEtcdLossWithAnotherServerDown(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.run(3 * time.Second)
 	w.silence("c")
@@ -102,7 +102,7 @@ func cached(at, phase, election time.Duration) bool {
 }
 
 // With many nodes, checks are rare. Other servers' results from before the isolation are no evidence.
-func TestOldAnswersAreNoEvidence(t *testing.T) {
+func TestStaleResultsAreIgnored(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	rare := settings
 	rare.Interval = 5 * time.Second

@@ -42,11 +42,11 @@ const (
 	// settling is how long a check must be outstanding to count as ignored, while other backends respond to theirs.
 	settling = 300 * time.Millisecond
 	// hungAfter is the extra time, beyond Timeout, for a server whose host accepts connections to show a sign of life. It also
-	// gets slowFactor times its worst recent latency on persistent connections, up to slowMost, because a host that is short of
+	// gets slowFactor times its worst recent latency on persistent connections, up to maxSlow, because a host that is short of
 	// CPU responds ever more slowly.
 	hungAfter  = 100 * time.Millisecond
 	slowFactor = 4
-	slowMost   = 2 * time.Second
+	maxSlow    = 2 * time.Second
 	// slowPace is the longest interval. A backend that responds more slowly than Interval is checked only as often as it responds,
 	// so that checks do not add to its load.
 	slowPace = time.Second
@@ -58,8 +58,8 @@ const (
 	fresh = 20
 	// hanging is the number of outstanding checks that is enough for one backend.
 	hanging = 3
-	// mostOpen limits the outstanding checks of one backend.
-	mostOpen = 24
+	// maxPending limits the outstanding checks of one backend.
+	maxPending = 24
 	// suspectEvery limits the rate of checks that failed client connections trigger.
 	suspectEvery = 200 * time.Millisecond
 	// shedEvery is the time between two batches of closed sessions.

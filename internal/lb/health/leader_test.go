@@ -80,7 +80,7 @@ func TestLostFollowerResetsNobodyElse(t *testing.T) {
 }
 
 // An election among healthy members, as after a slow disk write, loses no request.
-func TestElectionOfTheLivingResetsNobody(t *testing.T) {
+func TestElectionAmongHealthyMembersResetsNothing(t *testing.T) {
 	w := newMembers(t)
 	w.lead("c", "a", "b", "c")
 	w.run(5 * time.Second)

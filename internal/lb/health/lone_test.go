@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestLoneBackendIsNotPressed(t *testing.T) {
+func TestSingleBackendGetsNoExtraChecks(t *testing.T) {
 	w := newWorld(t, "a")
 	w.run(time.Second)
 	w.servers["a"].reachable, w.asked["a"] = true, 0

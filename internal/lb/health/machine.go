@@ -80,9 +80,9 @@ func (m *Machine) lag(now time.Time) {
 func (m *Machine) Suspect(name string, now time.Time) Do {
 	m.lag(now)
 	if b := m.find(name); b != nil && b.state == Ready && !now.Before(b.suspected.Add(suspectEvery)) {
-		if since, _ := b.unansweredSince(); since.IsZero() {
+		if since, _ := b.pendingSince(); since.IsZero() {
 			b.suspected = now
-			m.ask(b, Question{Fresh: true}, now)
+			m.sendCheck(b, Question{Fresh: true}, now)
 		}
 	}
 	return m.flush(now)
@@ -94,7 +94,7 @@ func (m *Machine) Overdue(name string, now time.Time) bool {
 	if b == nil {
 		return false
 	}
-	since, _ := b.unansweredSince()
+	since, _ := b.pendingSince()
 	return !since.IsZero() && now.Sub(since) >= confirm
 }
 
@@ -123,7 +123,7 @@ func (m *Machine) Answer(id uint64, a Answer, now time.Time) Do {
 	return m.flush(now)
 }
 
-func (m *Machine) answer(b *backend, q asked, a Answer, now time.Time) {
+func (m *Machine) answer(b *backend, q pending, a Answer, now time.Time) {
 	switch a.Result {
 	case OurFault:
 		return
@@ -152,7 +152,7 @@ func (m *Machine) answer(b *backend, q asked, a Answer, now time.Time) {
 		m.bad(b, &down{to: NotReady, reason: b.doubt, since: q.at})
 	case a.Result == OK:
 		b.known, b.cutOff = true, false
-		m.led(b, a)
+		m.noteLeader(b, a)
 		m.good(b, q, a, now)
 	case a.Result == Bar:
 		b.goods, b.down, b.known = nil, nil, false
@@ -163,7 +163,7 @@ func (m *Machine) answer(b *backend, q asked, a Answer, now time.Time) {
 	}
 }
 
-func (m *Machine) good(b *backend, q asked, a Answer, now time.Time) {
+func (m *Machine) good(b *backend, q pending, a Answer, now time.Time) {
 	b.down = nil
 	b.goods = append(b.goods, good{q.at, now})
 	b.goods = b.goods[max(0, len(b.goods)-keptGoods):]
@@ -178,13 +178,13 @@ func (m *Machine) good(b *backend, q asked, a Answer, now time.Time) {
 }
 
 // broken retries immediately after the first broken connection, because a server may close an idle one. A refusal needs no retry.
-func (m *Machine) broken(b *backend, q asked, a Answer, now time.Time) {
+func (m *Machine) broken(b *backend, q pending, a Answer, now time.Time) {
 	if q.at.Before(b.alive) {
 		return // a newer check has completed since
 	}
 	b.broken++
 	if a.Result != Refused && b.broken < 2 {
-		m.ask(b, Question{Fresh: true}, now)
+		m.sendCheck(b, Question{Fresh: true}, now)
 		return
 	}
 	d := &down{to: Gone, reason: a.Reason, since: q.at, stands: a.Result != Unreachable}
@@ -218,13 +218,13 @@ func (m *Machine) find(name string) *backend {
 	return nil
 }
 
-func (m *Machine) ask(b *backend, q Question, now time.Time) {
+func (m *Machine) sendCheck(b *backend, q Question, now time.Time) {
 	m.lastID++
 	q.ID, q.Backend = m.lastID, b.name
 	if q.Fresh && !q.Alive {
 		b.renewed = now
 	}
-	b.open = append(b.open, asked{q, now})
+	b.open = append(b.open, pending{q, now})
 	m.do.Ask = append(m.do.Ask, q)
 }
 

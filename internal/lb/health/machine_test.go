@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-func TestSilentBackendIsGoneWithinASecond(t *testing.T) {
+func TestUnresponsiveBackendIsGoneWithinASecond(t *testing.T) {
 	for offset := time.Duration(0); offset < 300*time.Millisecond; offset += 7 * time.Millisecond {
 		w := newWorld(t, "a", "b", "c")
 		w.run(3*time.Second + offset)
@@ -28,7 +28,7 @@ func TestSilentBackendIsGoneWithinASecond(t *testing.T) {
 	}
 }
 
-func TestTwoOfThreeSilentAtOnce(t *testing.T) {
+func TestTwoOfThreeUnresponsive(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.run(3100 * time.Millisecond)
 	w.silence("a", "b")
@@ -129,7 +129,7 @@ func TestNotReadyWithoutAnotherKeepsItsSessions(t *testing.T) {
 	}
 }
 
-func TestHangingReadyzIsNotSilence(t *testing.T) {
+func TestHungReadyzIsNotUnresponsive(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.run(3100 * time.Millisecond)
 	w.servers["b"].hangs = true
@@ -146,7 +146,7 @@ func TestHangingReadyzIsNotSilence(t *testing.T) {
 	w.want("b", Ready)
 }
 
-func TestOneBrokenConnectionIsAskedAboutAgain(t *testing.T) {
+func TestBrokenConnectionIsRetried(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.run(3100 * time.Millisecond)
 	seen := len(w.changes)

@@ -38,7 +38,7 @@ func TestUnreachableIsReset(t *testing.T) {
 	}
 }
 
-func TestRefusedAndThenSilent(t *testing.T) {
+func TestRefusedThenUnresponsive(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.run(3100 * time.Millisecond)
 	w.servers["b"].answer = Answer{Result: Refused, Reason: "refused"}

@@ -15,7 +15,7 @@ func (m *Machine) flush(now time.Time) Do {
 		m.askAll = false
 		for _, b := range m.backends {
 			if b.state == Ready && b.down == nil && len(b.open) == 0 {
-				m.ask(b, Question{}, now)
+				m.sendCheck(b, Question{}, now)
 			}
 		}
 	}
@@ -26,8 +26,8 @@ func (m *Machine) flush(now time.Time) Do {
 		b.next = now.Add(m.pace(b))
 		_, n := b.hangingSince()
 		b.count++
-		if (n < hanging || b.state != Ready && !m.lone()) && len(b.open) < mostOpen {
-			m.ask(b, Question{Fresh: b.stuck() || b.count%fresh == 0}, now)
+		if (n < hanging || b.state != Ready && !m.singleBackend()) && len(b.open) < maxPending {
+			m.sendCheck(b, Question{Fresh: b.stuck() || b.count%fresh == 0}, now)
 		}
 	}
 	for _, b := range m.backends {
@@ -41,23 +41,23 @@ func (m *Machine) flush(now time.Time) Do {
 }
 
 func (m *Machine) overdue(b *backend, now time.Time) {
-	since, n := b.unansweredSince()
+	since, n := b.pendingSince()
 	if !since.IsZero() {
-		if !now.Before(m.confirmAt(b, since)) && b.state != Gone && len(b.open) < mostOpen && !m.lone() {
+		if !now.Before(m.confirmAt(b, since)) && b.state != Gone && len(b.open) < maxPending && !m.singleBackend() {
 			b.confirmed = [2]time.Time{b.confirmed[1], now}
-			m.ask(b, Question{Alive: true, Fresh: true}, now)
+			m.sendCheck(b, Question{Alive: true, Fresh: true}, now)
 			m.askAll = m.askAll || b.state == Ready
 		}
-		server, host := b.silentFor(since, now)
+		server, host := b.unresponsiveFor(since, now)
 		switch {
 		case n < 2:
 		case host >= m.settings.Timeout:
 			m.bad(b, &down{to: Gone, since: since, settle: true,
 				reason: fmt.Sprintf("its host has not responded for %v", m.settings.Timeout)})
 			return
-		case server >= m.patience(b):
+		case server >= m.hangTimeout(b):
 			m.bad(b, &down{to: Gone, since: since, settle: true,
-				reason: fmt.Sprintf("its host accepts connections, but has sent nothing for %v", m.patience(b).Round(time.Millisecond))})
+				reason: fmt.Sprintf("its host accepts connections, but has sent nothing for %v", m.hangTimeout(b).Round(time.Millisecond))})
 			return
 		}
 	}
@@ -67,9 +67,9 @@ func (m *Machine) overdue(b *backend, now time.Time) {
 	}
 }
 
-// lone reports whether there is only one backend. That stays in rotation whatever the result, so it gets no extra checks: the
+// singleBackend reports whether there is only one backend. That stays in rotation whatever the result, so it gets no extra checks: the
 // handshakes would keep a slow server from recovering.
-func (m *Machine) lone() bool { return len(m.backends) == 1 }
+func (m *Machine) singleBackend() bool { return len(m.backends) == 1 }
 
 // confirmAt returns when to send a liveness check to a backend whose response has been outstanding since the given time: twice
 // soon, then at the normal interval, because each is a TLS handshake for a server that may be starved.
@@ -83,9 +83,9 @@ func (m *Machine) pace(b *backend) time.Duration {
 	return max(m.settings.Interval, min(b.slowest, slowPace))
 }
 
-// patience returns how long a server may be unresponsive while its host accepts connections.
-func (m *Machine) patience(b *backend) time.Duration {
-	return m.settings.Timeout + hungAfter + min(slowFactor*b.slowest, slowMost)
+// hangTimeout returns how long a server may be unresponsive while its host accepts connections.
+func (m *Machine) hangTimeout(b *backend) time.Duration {
+	return m.settings.Timeout + hungAfter + min(slowFactor*b.slowest, maxSlow)
 }
 
 // settle applies a verdict once another backend is shown to be healthy.
@@ -101,7 +101,7 @@ func (m *Machine) settle(b *backend, now time.Time) {
 		return
 	}
 	for _, other := range m.backends {
-		if other != b && other.mode == Used && other.vouches(d, b, now) {
+		if other != b && other.mode == Used && other.provesNetwork(d, b, now) {
 			m.change(b, d.to, d.reason, now)
 			return
 		}
@@ -171,10 +171,10 @@ func (m *Machine) next(now time.Time) time.Time {
 			sooner(a.at.Add(confirm))
 			sooner(a.at.Add(m.settings.Timeout))
 		}
-		if since, _ := b.unansweredSince(); !since.IsZero() && b.state != Gone {
+		if since, _ := b.pendingSince(); !since.IsZero() && b.state != Gone {
 			sooner(m.confirmAt(b, since))
 			heard := later(since, b.heard)
-			sooner(heard.Add(m.patience(b)))
+			sooner(heard.Add(m.hangTimeout(b)))
 			sooner(later(heard, b.reached).Add(m.settings.Timeout))
 			sooner(b.triedSince().Add(m.settings.Timeout - 2*confirm))
 			for _, a := range b.open {

@@ -82,7 +82,7 @@ func TestShortStallIsNotGone(t *testing.T) {
 
 // Where readiness hangs, one new connection shows whether the old one was the reason:
 // each costs the server a handshake.
-func TestHangingIsAskedOverOneNewConnection(t *testing.T) {
+func TestHungCheckIsRetriedOnOneNewConnection(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.run(3 * time.Second)
 	before := w.renewed["b"]
@@ -95,7 +95,7 @@ func TestHangingIsAskedOverOneNewConnection(t *testing.T) {
 
 // Checks must not add to a slow server's load: it is checked only as often as it responds, and at the normal rate soon after it
 // recovers.
-func TestSlowServerIsAskedLess(t *testing.T) {
+func TestSlowServerIsCheckedLessOften(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.run(3 * time.Second)
 	asked := func(d time.Duration) int {

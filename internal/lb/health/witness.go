@@ -2,9 +2,9 @@ package health
 
 import "time"
 
-// agreeing is how long after a backend was reported as isolated another one must pass a check, to count as evidence. If all have
+// reportWindow is how long after a backend was reported as isolated another one must pass a check, to count as evidence. If all have
 // lost etcd, all are reported within this time, and the last one stays in rotation.
-const agreeing = 100 * time.Millisecond
+const reportWindow = 100 * time.Millisecond
 
 // CutOff records a peer's report that a backend has lost etcd. The backend itself reports that only after 1.5 timeouts of its own
 // checks, so until then its ready responses are ignored; afterwards they count again. Its sessions are reset immediately if
@@ -16,7 +16,7 @@ func (m *Machine) CutOff(name, reason string, now time.Time) Do {
 		return m.flush(now)
 	}
 	b.doubted, b.doubt = now.Add(2*m.settings.CutOff), reason
-	d := &down{to: NotReady, reason: reason, since: now.Add(agreeing), ends: true}
+	d := &down{to: NotReady, reason: reason, since: now.Add(reportWindow), ends: true}
 	m.bad(b, d)
 	for _, other := range m.backends {
 		if other != b && other.state == Ready {

@@ -19,7 +19,7 @@ func TestReportedCutOff(t *testing.T) {
 	w.cutOff("b")
 	w.run(500 * time.Millisecond)
 	w.want("b", NotReady)
-	if took := w.resets["b"].Sub(begun); took < agreeing || took > agreeing+10*time.Millisecond {
+	if took := w.resets["b"].Sub(begun); took < reportWindow || took > reportWindow+10*time.Millisecond {
 		t.Errorf("its sessions were reset after %v", took)
 	}
 	w.run(2*settings.CutOff - 510*time.Millisecond)
@@ -50,9 +50,9 @@ func TestAllReportedCutOff(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.run(3 * time.Second)
 	w.cutOff("a")
-	w.run(agreeing / 3)
+	w.run(reportWindow / 3)
 	w.cutOff("b")
-	w.run(agreeing / 3)
+	w.run(reportWindow / 3)
 	w.cutOff("c")
 	w.run(time.Second)
 	if len(w.resets) > 0 {

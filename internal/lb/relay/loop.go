@@ -16,7 +16,7 @@ import (
 const Loops = 2 // as many as listeners share an address
 
 const (
-	mostReady = 128 // maximum events per epoll_wait
+	maxEvents = 128 // maximum events per epoll_wait
 	moment    = 1   // epoll timeout, in milliseconds
 
 	// A loop is busy if, over the period count, it waited more often than once per seldom.
@@ -110,8 +110,8 @@ func (l *loop) remove(s *Sock) {
 }
 
 func (l *loop) run() {
-	var events [mostReady]unix.EpollEvent
-	var socks [mostReady]*Sock
+	var events [maxEvents]unix.EpollEvent
+	var socks [maxEvents]*Sock
 	for {
 		n := l.wait(events[:])
 		l.mu.Lock()

@@ -47,8 +47,8 @@ func (p *Pair) Run(done func()) {
 	p.down = half{from: p.Server, to: p.Client, count: p.ToClient, edge: p.Server.join(p), writable: true}
 	p.mu.Unlock()
 	if p.on(nil, 0) {
-		p.Client.again()
-		p.Server.again()
+		p.Client.rearm()
+		p.Server.rearm()
 	}
 }
 
@@ -134,7 +134,7 @@ func (p *Pair) on(s *Sock, event uint32) (more bool) {
 		done = p.endLocked(false)
 	case (p.up.shut || p.down.shut) && p.quiet == nil:
 		p.moved = p.up.moved + p.down.moved
-		p.quiet = time.AfterFunc(halfClosed, p.silent)
+		p.quiet = time.AfterFunc(halfClosed, p.halfCloseExpired)
 	}
 	more = (up || down) && !p.ended
 	p.mu.Unlock()
@@ -144,8 +144,8 @@ func (p *Pair) on(s *Sock, event uint32) (more bool) {
 	return more
 }
 
-// silent is called halfClosed after one direction has ended. If the other is still active, it may continue.
-func (p *Pair) silent() {
+// halfCloseExpired is called halfClosed after one direction has ended. If the other is still active, it may continue.
+func (p *Pair) halfCloseExpired() {
 	p.mu.Lock()
 	if moved := p.up.moved + p.down.moved; moved != p.moved && !p.ended {
 		p.moved = moved

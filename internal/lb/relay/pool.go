@@ -10,12 +10,12 @@ import (
 const (
 	large = 64 << 10
 	small = 4 << 10
-	// mostLarge limits the large buffers in use, and so the memory that clients which do not read can consume. Beyond it, buffers
+	// maxLarge limits the large buffers in use, and so the memory that clients which do not read can consume. Beyond it, buffers
 	// are small.
-	mostLarge = 512
-	// pipeSize is the capacity of a splice pipe. At most mostPipes exist.
-	pipeSize  = 256 << 10
-	mostPipes = 64
+	maxLarge = 512
+	// pipeSize is the capacity of a splice pipe. At most maxPipes exist.
+	pipeSize = 256 << 10
+	maxPipes = 64
 )
 
 var (
@@ -26,7 +26,7 @@ var (
 
 // take gets a buffer; give takes it back.
 func take() []byte {
-	if largeInUse.Add(1) > mostLarge {
+	if largeInUse.Add(1) > maxLarge {
 		largeInUse.Add(-1)
 		return smalls.Get().(*[small]byte)[:]
 	}
@@ -60,7 +60,7 @@ func takePipe() *pipe {
 		pipes.idle = pipes.idle[:n-1]
 		return p
 	}
-	if pipes.all >= mostPipes {
+	if pipes.all >= maxPipes {
 		return nil
 	}
 	var fds [2]int
@@ -79,7 +79,7 @@ func takePipe() *pipe {
 func givePipe(p *pipe, empty bool) {
 	pipes.Lock()
 	defer pipes.Unlock()
-	if empty && len(pipes.idle) < mostPipes/4 {
+	if empty && len(pipes.idle) < maxPipes/4 {
 		pipes.idle = append(pipes.idle, p)
 		return
 	}

@@ -208,7 +208,7 @@ func TestRefusedDial(t *testing.T) {
 
 // TestManySlowReaders: beyond the bound buffers are small, and nothing is lost.
 func TestManySlowReaders(t *testing.T) {
-	largeInUse.Add(mostLarge)
+	largeInUse.Add(maxLarge)
 	b := take()
 	if len(b) != small {
 		t.Errorf("a buffer of %d bytes beyond the bound", len(b))
@@ -223,7 +223,7 @@ func TestManySlowReaders(t *testing.T) {
 	if got != <-sent {
 		t.Error("other bytes arrived than were sent")
 	}
-	largeInUse.Add(-mostLarge)
+	largeInUse.Add(-maxLarge)
 	poolsAreFull(t)
 }
 

@@ -102,14 +102,14 @@ func (s *Sock) close(reset bool) {
 	s.wakeLocked()
 }
 
-// again rearms the socket, so that its current state raises an event, and adds EPOLLOUT.
-func (s *Sock) again() {
+// rearm rearms the socket, so that its current state raises an event, and adds EPOLLOUT.
+func (s *Sock) rearm() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.againLocked()
+	s.rearmLocked()
 }
 
-func (s *Sock) againLocked() {
+func (s *Sock) rearmLocked() {
 	s.out = true
 	if s.fd >= 0 {
 		_ = unix.EpollCtl(s.loop.epoll, unix.EPOLL_CTL_MOD, s.fd, &unix.EpollEvent{Events: edges | unix.EPOLLOUT, Fd: int32(s.fd)})
@@ -119,7 +119,7 @@ func (s *Sock) againLocked() {
 // full records that a write would block.
 func (s *Sock) full() {
 	if !s.out {
-		s.again()
+		s.rearm()
 	}
 }
 
@@ -180,7 +180,7 @@ func (s *Sock) do(write bool, try func(fd uintptr) syscall.Errno) error {
 			return nil
 		}
 		if write && !s.out {
-			s.againLocked()
+			s.rearmLocked()
 		}
 		if w == nil {
 			w = waiters.Get().(*waiter)

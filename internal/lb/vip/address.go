@@ -30,8 +30,8 @@ func put(index int, p netip.Prefix) error {
 	return nil
 }
 
-// takeOff removes addresses from any interface, resets their connections, and returns those that were present.
-func takeOff(all []netip.Prefix) (there []netip.Prefix, err error) {
+// removeAddresses removes addresses from any interface, resets their connections, and returns those that were present.
+func removeAddresses(all []netip.Prefix) (there []netip.Prefix, err error) {
 	found, err := find(all)
 	if err != nil {
 		return nil, err
@@ -172,7 +172,7 @@ func RemoveAddresses(all []config.VIP) ([]netip.Prefix, error) {
 	var there []netip.Prefix
 	var failed []error
 	for _, v := range all {
-		t, err := takeOff(v.Prefixes())
+		t, err := removeAddresses(v.Prefixes())
 		there, failed = append(there, t...), append(failed, err)
 	}
 	if err := errors.Join(failed...); err != nil {

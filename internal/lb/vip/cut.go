@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mostCut is how long removing an address waits for its connections to be reset.
-const mostCut = 100 * time.Millisecond
+// resetTimeout is how long removing an address waits for its connections to be reset.
+const resetTimeout = 100 * time.Millisecond
 
 // TCP states in which a socket cannot be reset (include/net/tcp_states.h).
 const tcpTimeWait, tcpListen = 6, 10
@@ -19,7 +19,7 @@ const tcpTimeWait, tcpListen = 6, 10
 // is waiting for a response would wait until its own timeout, because it sends nothing that the next holder could reject. This is
 // best effort, and for IPv4 only.
 func cut(all []netip.Prefix) (n int) {
-	end := time.Now().Add(mostCut)
+	end := time.Now().Add(resetTimeout)
 	sockets, err := netlink.SocketDiagTCP(unix.AF_INET)
 	if err != nil {
 		return 0

@@ -12,7 +12,7 @@ import (
 )
 
 // A client that is waiting on a removed address is reset immediately. One on the host's own address is unaffected.
-func TestConnectionsThroughAnAddressThatLeaves(t *testing.T) {
+func TestConnectionsOnRemovedAddressAreReset(t *testing.T) {
 	viptest.Require(t)
 	n, err := viptest.New(2)
 	if err != nil {
@@ -42,7 +42,7 @@ func TestConnectionsThroughAnAddressThatLeaves(t *testing.T) {
 	}
 	through, own := dial(virtual.Addr()), dial(n.Address(0))
 	if err := n.In(0, func() error {
-		there, err := takeOff([]netip.Prefix{virtual})
+		there, err := removeAddresses([]netip.Prefix{virtual})
 		if len(there) != 1 {
 			t.Errorf("taken off: %v", there)
 		}

@@ -84,13 +84,13 @@ func (f *filter) accept(p packet, now time.Time) (heard, bool) {
 	return heard{p.from, a, now}, true
 }
 
-// mostSenders limits the senders that are tracked when any sender is allowed.
-const mostSenders = 64
+// maxSenders limits the senders that are tracked when any sender is allowed.
+const maxSenders = 64
 
 func (f *filter) bucket(from netip.Addr, now time.Time) *bucket {
 	b := f.buckets[from]
 	if b == nil {
-		if len(f.buckets) >= mostSenders {
+		if len(f.buckets) >= maxSenders {
 			clear(f.buckets)
 		}
 		b = &bucket{tokens: burst, at: now}

@@ -6,24 +6,24 @@ import (
 )
 
 const (
-	// askFitness is how often the health callback is polled.
-	askFitness = 100 * time.Millisecond
+	// healthInterval is how often the health callback is polled.
+	healthInterval = 100 * time.Millisecond
 	// unfitAfter and fitAfter are how long a state must last to take effect.
 	unfitAfter = 500 * time.Millisecond
 	fitAfter   = time.Second
-	// silentAfter is how long the callback may block before it counts as hung.
-	silentAfter = 2 * time.Second
+	// healthTimeout is how long the callback may block before it counts as hung.
+	healthTimeout = 2 * time.Second
 )
 
-// steady debounces the health state. The first healthy result takes effect immediately.
-type steady struct {
+// debouncer debounces the health state. The first healthy result takes effect immediately.
+type debouncer struct {
 	fit, ever bool
 	why       string
 	since     time.Time // since when the results have differed from fit
 	answered  time.Time
 }
 
-func (s *steady) answer(now time.Time, fit bool, why string) {
+func (s *debouncer) answer(now time.Time, fit bool, why string) {
 	s.answered = now
 	if !fit {
 		s.why = why
@@ -41,11 +41,11 @@ func (s *steady) answer(now time.Time, fit bool, why string) {
 }
 
 // state returns the debounced state.
-func (s *steady) state(now time.Time) (bool, string) {
+func (s *debouncer) state(now time.Time) (bool, string) {
 	switch {
 	case s.answered.IsZero():
 		return false, "not checked yet"
-	case now.Sub(s.answered) > silentAfter:
+	case now.Sub(s.answered) > healthTimeout:
 		return false, "the load balancer has not responded for " + now.Sub(s.answered).Round(time.Second).String()
 	case s.fit:
 		return true, ""
@@ -60,7 +60,7 @@ type fitness struct {
 
 	mu     sync.Mutex
 	way    string
-	steady steady
+	steady debouncer
 }
 
 func watchFitness(ask Fitness, way string) *fitness {
@@ -71,7 +71,7 @@ func watchFitness(ask Fitness, way string) *fitness {
 }
 
 func (f *fitness) run(ask Fitness) {
-	ticks := time.NewTicker(askFitness)
+	ticks := time.NewTicker(healthInterval)
 	defer ticks.Stop()
 	for {
 		select {

@@ -32,8 +32,8 @@ func announcement(a netip.Addr, mac net.HardwareAddr) []byte {
 	return ethernet6(mac, a, netip.MustParseAddr("ff02::1"), m)
 }
 
-// question builds a probe for an address, with an unspecified sender address.
-func question(a netip.Addr, mac net.HardwareAddr) []byte {
+// probeFrame builds a probe for an address, with an unspecified sender address.
+func probeFrame(a netip.Addr, mac net.HardwareAddr) []byte {
 	if a.Is4() {
 		return arp(mac, netip.IPv4Unspecified(), a)
 	}

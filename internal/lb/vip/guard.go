@@ -29,10 +29,10 @@ type duty struct {
 	Patience int64      `json:"patience"` // milliseconds without a heartbeat
 }
 
-// patience returns how long a process may miss heartbeats before its watchdog removes the addresses. Peers take over after just
+// heartbeatTimeout returns how long a process may miss heartbeats before its watchdog removes the addresses. Peers take over after just
 // over three intervals anyway. With long intervals that would be too late, and with very short ones a busy CPU would look like a
 // hang.
-func patience(interval time.Duration) time.Duration {
+func heartbeatTimeout(interval time.Duration) time.Duration {
 	return min(max(interval*5/2, 150*time.Millisecond), time.Second)
 }
 
@@ -62,14 +62,14 @@ func Guard(log *slog.Logger, conn *os.File) error {
 		n, err := g.read(buffer)
 		switch {
 		case errors.Is(err, os.ErrDeadlineExceeded):
-			g.fire("it sent no heartbeat for " + g.patience().String())
+			g.fire("it sent no heartbeat for " + g.timeout().String())
 			_, _ = io.WriteString(g.conn, fired)
 			continue
 		case err != nil:
 			g.fire("it is gone")
 			return nil
 		}
-		if pending, err = g.obey(append(pending, buffer[:n]...)); err != nil {
+		if pending, err = g.execute(append(pending, buffer[:n]...)); err != nil {
 			g.fire(err.Error())
 			return err
 		}
@@ -82,7 +82,7 @@ func (g *guard) read(b []byte) (int, error) {
 		_ = g.conn.SetReadDeadline(time.Time{})
 		return g.conn.Read(b)
 	}
-	_ = g.conn.SetReadDeadline(time.Now().Add(g.patience()))
+	_ = g.conn.SetReadDeadline(time.Now().Add(g.timeout()))
 	n, err := g.conn.Read(b)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		_ = g.conn.SetReadDeadline(time.Now().Add(time.Millisecond))
@@ -91,10 +91,10 @@ func (g *guard) read(b []byte) (int, error) {
 	return n, err
 }
 
-func (g *guard) patience() time.Duration { return time.Duration(g.duty.Patience) * time.Millisecond }
+func (g *guard) timeout() time.Duration { return time.Duration(g.duty.Patience) * time.Millisecond }
 
-// obey executes the complete lines and returns the rest.
-func (g *guard) obey(text []byte) ([]byte, error) {
+// execute executes the complete lines and returns the rest.
+func (g *guard) execute(text []byte) ([]byte, error) {
 	for i := 0; i < len(text); {
 		if text[i] != '\n' {
 			i++
@@ -136,13 +136,13 @@ func (g *guard) fire(why string) {
 		_ = g.socket.send(vrrp.Advert{VRID: uint8(v.VRID), Interval: v.Advert.Std(), Addresses: plain(v.Prefixes())})
 		g.socket.close()
 	}
-	there, err := takeOff(g.duty.VIP.Prefixes())
+	there, err := removeAddresses(g.duty.VIP.Prefixes())
 	for range 10 {
 		if err == nil {
 			break
 		}
 		time.Sleep(50 * time.Millisecond)
-		_, err = takeOff(g.duty.VIP.Prefixes())
+		_, err = removeAddresses(g.duty.VIP.Prefixes())
 	}
 	g.duty, g.socket = nil, nil
 	g.log.Warn("the watchdog removed the virtual IPs because the process that it watches failed",

@@ -146,8 +146,8 @@ func (r *router) tick(now time.Time) {
 	if r.paused || r.over {
 		return
 	}
-	if now.Sub(r.looked) >= lookAgain {
-		r.look(now)
+	if now.Sub(r.looked) >= recheckInterval {
+		r.inspect(now)
 	}
 	if r.fault != "" {
 		return
@@ -188,7 +188,7 @@ func (r *router) probed(now time.Time) bool {
 	case r.probing.IsZero() || now.Sub(r.probing) > 2*probeTime: // not probed yet, or this process was paused
 		r.probing = now
 		for _, p := range r.conf.Prefixes() {
-			_ = r.segment.ask(p.Addr())
+			_ = r.segment.probe(p.Addr())
 		}
 		return false
 	}
@@ -264,7 +264,7 @@ func (r *router) send(priority uint8) {
 
 // next returns when the next action is due.
 func (r *router) next() time.Time {
-	next := r.looked.Add(lookAgain)
+	next := r.looked.Add(recheckInterval)
 	sooner := func(t time.Time) {
 		if t.Before(next) {
 			next = t

@@ -97,7 +97,7 @@ func TestFrames(t *testing.T) {
 		if _, is := claimIn(announcement(a, mac), mac); is {
 			t.Errorf("%s: our own announcement is a claim", a)
 		}
-		if _, is := claimIn(question(a, mac), nobody); is {
+		if _, is := claimIn(probeFrame(a, mac), nobody); is {
 			t.Errorf("%s: a question is a claim", a)
 		}
 	}
@@ -107,7 +107,7 @@ func TestFrames(t *testing.T) {
 func FuzzFrame(f *testing.F) {
 	f.Add(announcement(other, mac))
 	f.Add(announcement(netip.MustParseAddr("fd00::100"), mac))
-	f.Add(question(other, mac))
+	f.Add(probeFrame(other, mac))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if c, is := claimIn(b, mac); is && (!c.address.IsValid() || c.mac == mac.String()) {
 			t.Fatalf("%x is read as %+v", b, c)
@@ -131,7 +131,7 @@ func FuzzAccept(f *testing.F) {
 }
 
 func TestSteady(t *testing.T) {
-	var s steady
+	var s debouncer
 	at := start
 	say := func(fit bool, after time.Duration) {
 		at = at.Add(after)
@@ -167,7 +167,7 @@ func TestPatience(t *testing.T) {
 	for interval, want := range map[time.Duration]time.Duration{
 		10 * time.Millisecond: 150 * time.Millisecond, 100 * time.Millisecond: 250 * time.Millisecond, time.Second: time.Second,
 	} {
-		if got := patience(interval); got != want {
+		if got := heartbeatTimeout(interval); got != want {
 			t.Errorf("%v: %v, want %v", interval, got, want)
 		}
 	}

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// lookAgain is how often an unusable interface is rechecked, and the addresses are verified.
-	lookAgain = time.Second
+	// recheckInterval is how often an unusable interface is rechecked, and the addresses are verified.
+	recheckInterval = time.Second
 	// probeTime is how long to wait for another host to claim an address.
 	probeTime = 200 * time.Millisecond
 	// settled is how long after a takeover claims are ignored as stale.
@@ -74,13 +74,13 @@ func (s *Set) startRouter(v config.VIP, inherit bool) *router {
 	r := &router{
 		output: s.output, log: s.log.With("vrid", v.VRID, "interface", v.Interface), conf: v, ops: make(chan func()), ended: make(chan struct{}),
 		adverts: make(chan heard, 32), claims: make(chan claim, 32), fitness: watchFitness(s.fit, v.Way), inherit: inherit,
-		patience: patience(v.Advert.Std()), machine: vrrp.New(vrrp.Config{}, time.Now()),
+		patience: heartbeatTimeout(v.Advert.Std()), machine: vrrp.New(vrrp.Config{}, time.Now()),
 		// Large enough for all jobs that can be queued while one blocks.
 		jobs: make(chan func() func(), 64), results: make(chan func(), 64),
 	}
 	go r.work()
 	if !inherit {
-		r.leftOver()
+		r.removeLeftovers()
 	}
 	at, err := locate(v)
 	r.open(time.Now(), at, err)
@@ -89,9 +89,9 @@ func (s *Set) startRouter(v config.VIP, inherit bool) *router {
 	return r
 }
 
-// leftOver removes addresses that an earlier process could not remove.
-func (r *router) leftOver() {
-	there, err := takeOff(r.conf.Prefixes())
+// removeLeftovers removes addresses that an earlier process could not remove.
+func (r *router) removeLeftovers() {
+	there, err := removeAddresses(r.conf.Prefixes())
 	if err != nil {
 		r.log.Error("could not remove addresses that may be left over", "error", err)
 	} else if len(there) > 0 {
@@ -127,7 +127,7 @@ func (r *router) pause() (active bool) {
 
 func (r *router) resume() { r.op(func() { r.paused = false }) }
 
-func (r *router) letGo() {
+func (r *router) detach() {
 	r.op(func() { r.over = true })
 	<-r.ended
 }
@@ -136,7 +136,7 @@ func (r *router) letGo() {
 func (r *router) reconfigure(v config.VIP) {
 	r.op(func() {
 		old := r.conf
-		r.conf, r.patience = v, patience(v.Advert.Std())
+		r.conf, r.patience = v, heartbeatTimeout(v.Advert.Std())
 		r.fitness.use(v.Way)
 		if r.socket == nil || slices.Equal(old.Peers, v.Peers) && old.Priority == v.Priority && old.Preempt == v.Preempt &&
 			old.Advert == v.Advert && old.Source == v.Source && old.Checksum == v.Checksum {

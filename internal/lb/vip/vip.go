@@ -103,7 +103,7 @@ func (s *Set) Detach() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range s.all {
-		r.letGo()
+		r.detach()
 	}
 	s.all = nil
 }

@@ -63,8 +63,8 @@ func (s *segment) announce(a netip.Addr) error {
 	return err
 }
 
-func (s *segment) ask(a netip.Addr) error {
-	_, err := s.file.Write(question(a, s.mac))
+func (s *segment) probe(a netip.Addr) error {
+	_, err := s.file.Write(probeFrame(a, s.mac))
 	return err
 }
 

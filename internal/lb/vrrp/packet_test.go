@@ -21,7 +21,7 @@ func advert(priority uint8) Advert {
 	return Advert{VRID: 51, Priority: priority, Interval: 100 * time.Millisecond, Addresses: []netip.Addr{vip}}
 }
 
-func TestPacketThereAndBack(t *testing.T) {
+func TestPacketRoundTrip(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		from, to netip.Addr

@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// patience is how late a peer's heartbeat may be, because its host may be busy.
-	patience = 2 * time.Second
+	// heartbeatSlack is how late a peer's heartbeat may be, because its host may be busy.
+	heartbeatSlack = 2 * time.Second
 	// dialTimeout limits connecting to a peer and reading its first report.
 	dialTimeout = time.Second
-	// again is the retry interval for a peer that does not respond or has nothing to report.
-	again = 10 * time.Second
-	// soon is the retry interval for a peer that has responded before.
-	soon = 250 * time.Millisecond
+	// retryInterval is the retry interval for a peer that does not respond or has nothing to report.
+	retryInterval = 10 * time.Second
+	// quickRetry is the retry interval for a peer that has responded before.
+	quickRetry = 250 * time.Millisecond
 )
 
 // Ask subscribes to the peer at an address until ctx is done, and reports each change of state. A peer that has never responded is
@@ -36,11 +36,11 @@ func Ask(ctx context.Context, address string, beat time.Duration, report func(St
 	var err, before error
 	for ; ctx.Err() == nil; before = err {
 		spoke, err = listen(ctx, address, beat, tell)
-		pause := soon
+		pause := quickRetry
 		switch {
 		case ctx.Err() != nil: // so the failure is no evidence
 		case last == None:
-			pause = again
+			pause = retryInterval
 		case errors.Is(err, errBye), errors.Is(err, errOther) && errors.Is(before, errOther):
 			tell(None)
 		case errors.Is(err, errOther): // or a process that was exiting
@@ -72,7 +72,7 @@ func listen(ctx context.Context, address string, beat time.Duration, tell func(S
 	if _, err := conn.Write(greet(beat)); err != nil {
 		return false, err
 	}
-	for wait := dialTimeout; ; wait = beat + patience {
+	for wait := dialTimeout; ; wait = beat + heartbeatSlack {
 		word, err := hear(conn, wait)
 		switch {
 		case err != nil && !spoke && !errors.Is(err, os.ErrDeadlineExceeded):

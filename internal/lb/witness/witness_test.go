@@ -163,7 +163,7 @@ func TestWitnessReplaced(t *testing.T) {
 }
 
 // A pause of this process that exceeds the timeout does not count against the peer.
-func TestStandsStill(t *testing.T) {
+func TestSubscriberIsPaused(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -192,7 +192,7 @@ func TestStandsStill(t *testing.T) {
 }
 
 // A process that aborts sends no report, although it also stops accepting.
-func TestEndsWithoutAWord(t *testing.T) {
+func TestAbortSendsNoReport(t *testing.T) {
 	for range 100 {
 		hub, done := witness.New(), make(chan struct{})
 		hub.Set(witness.Connected)

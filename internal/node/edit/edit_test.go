@@ -273,7 +273,7 @@ func TestBalancer(t *testing.T) {
 
 // Before systemd 254, a comment that ends in a backslash swallows the next line. That is an error only for a command that uses the
 // line.
-func TestCommentsThatMayGoOn(t *testing.T) {
+func TestCommentContinuation(t *testing.T) {
 	const exec = "[Service]\nExecStart=/bin/etcd --name $NAME\n"
 	for text, refused := range map[string]bool{
 		"# old \\\nNAME=a\n":        true,

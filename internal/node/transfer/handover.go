@@ -201,7 +201,7 @@ func (d *Distributor) fetch(ctx context.Context, from *owner, to Peer, files []F
 	d.mu.Lock()
 	paths := lists.Map(files, func(f File) string { return from.at[f.SHA256] })
 	d.mu.Unlock()
-	err := hand(ctx, from.Peer, to, d.Port, paths, files)
+	err := copyBetween(ctx, from.Peer, to, d.Port, paths, files)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	from.busy = false
@@ -211,7 +211,7 @@ func (d *Distributor) fetch(ctx context.Context, from *owner, to Peer, files []F
 		return nil
 	case ctx.Err() != nil, host.Unreachable(err) == to.Name():
 		return err
-	case errors.As(err, new(apartError)):
+	case errors.As(err, new(unreachableError)):
 		if d.apart == nil {
 			d.apart = map[string]bool{}
 		}

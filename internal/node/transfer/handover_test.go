@@ -164,7 +164,7 @@ func TestEachFileIsSentOnce(t *testing.T) {
 }
 
 // If a host fails during an upload, the other hosts still get the file.
-func TestDeadHostHoldsNobodyUp(t *testing.T) {
+func TestFailedHostDelaysNoOther(t *testing.T) {
 	b := newBed(t, 3, 3)
 	b.hosts[0].dies = make(chan bool)
 	var all sync.WaitGroup
@@ -188,7 +188,7 @@ func TestDeadHostHoldsNobodyUp(t *testing.T) {
 }
 
 // Files are uploaded if a firewall is in the way, or a host's copy has changed.
-func TestOtherWay(t *testing.T) {
+func TestFallsBackToUpload(t *testing.T) {
 	b := newBed(t, 3, 2)
 	if err := b.bring(t.Context(), 0); err != nil {
 		t.Fatal(err)
@@ -219,7 +219,7 @@ func TestOtherWay(t *testing.T) {
 }
 
 // Nothing is served without the secret, and the listener stops with its session.
-func TestStrangersGetNothing(t *testing.T) {
+func TestSecretIsRequired(t *testing.T) {
 	b := newBed(t, 1, 1)
 	at := net.JoinHostPort(b.peer(0).Address, b.depot.Port)
 	out, in := io.Pipe()

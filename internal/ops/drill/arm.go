@@ -139,7 +139,7 @@ func (r *Runner) undo(ctx context.Context, ids []model.HostID) (did []string, er
 			word, what, _ := strings.Cut(strings.TrimSpace(line), " ")
 			if word == "undid" {
 				did = append(did, fmt.Sprintf("%s: undid %s", id, what))
-			} else if err := r.switchOn(ctx, model.HostID(what), id); err != nil {
+			} else if err := r.powerOn(ctx, model.HostID(what), id); err != nil {
 				errs[i] = err
 			} else if did = append(did, what+": ran the power-on command"); slices.Contains(ids, model.HostID(what)) {
 				errs[slices.Index(ids, model.HostID(what))] = nil // no fault survives a boot

@@ -47,13 +47,13 @@ spec:
 	if err != nil {
 		t.Fatal(err)
 	}
-	sc := &Setup{Observation: &observe.Observation{Goal: g, Have: g.Want.Clone()}, Natures: map[model.HostID]HostInfo{},
+	sc := &Setup{Observation: &observe.Observation{Goal: g, Have: g.Want.Clone()}, HostInfos: map[model.HostID]HostInfo{},
 		Leases: map[model.Component]Lease{model.ControllerManager: {Holder: "cp2", For: 15 * time.Second}},
 		DNS:    map[model.HostID][]string{"w1": {"a"}, "w2": {"b"}}}
 	sc.Have.Leader = "cp1"
 	sc.LocalLB, _ = component.FailoverTimesOf(g.Base)
 	for id := range g.Hosts {
-		sc.Natures[id] = HostInfo{NFT: true, Container: true, Settings: map[string]string{}}
+		sc.HostInfos[id] = HostInfo{NFT: true, Container: true, Settings: map[string]string{}}
 	}
 	return sc
 }
@@ -81,7 +81,7 @@ func TestPredictionsFollowTimeouts(t *testing.T) {
 	} {
 		sc := scene(t, "")
 		usual := predicted(t, sc, c.name, c.of)
-		sc.Natures["cp3"].Settings[c.setting] = c.value
+		sc.HostInfos["cp3"].Settings[c.setting] = c.value
 		if by := predicted(t, sc, c.name, c.of) - usual; by != c.by {
 			t.Errorf("%s moves %s by %s, not %s", c.setting, c.name, by, c.by)
 		}
@@ -91,7 +91,7 @@ func TestPredictionsFollowTimeouts(t *testing.T) {
 	}
 }
 
-func TestSchedulerGivesItsLeaseBack(t *testing.T) {
+func TestSchedulerReleasesItsLease(t *testing.T) {
 	sc := scene(t, "")
 	lease := sc.Leases[model.ControllerManager]
 	sc.Leases[model.Scheduler] = lease
@@ -103,7 +103,7 @@ func TestSchedulerGivesItsLeaseBack(t *testing.T) {
 	}
 }
 
-func TestAddressMovesByItsAdverts(t *testing.T) {
+func TestVIPFailoverFollowsAdvertInterval(t *testing.T) {
 	for more, want := range map[string]time.Duration{"": 400 * time.Millisecond, ", advertMilliseconds: 500": 2 * time.Second} {
 		sc := scene(t, "loadBalancer: {vip: {address: 192.0.2.100/24"+more+"}}")
 		sc.Facts = map[model.HostID]inspect.Facts{"cp3": {Addresses: []string{"192.0.2.100"}}}
@@ -131,7 +131,7 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-func TestSeedChoosesAgain(t *testing.T) {
+func TestSeedRepeatsTheChoice(t *testing.T) {
 	chosen := func(seed uint64) string {
 		r, err := new(Runner).choose(scene(t, ""), Choice{Random: 4, Seed: seed})
 		if err != nil || len(r.Drills) != 4 {
@@ -156,10 +156,10 @@ func TestStopsWhenFarWorse(t *testing.T) {
 	})
 }
 
-func TestRestartGoesByTheLastStart(t *testing.T) {
+func TestRestartDependsOnLastStart(t *testing.T) {
 	for started, want := range map[string]time.Duration{"4000000us": 9 * time.Second, "0us": 27 * time.Second, "1h": 27 * time.Second} {
 		sc := scene(t, "")
-		sc.Natures["cp3"].Settings["started"] = started
+		sc.HostInfos["cp3"].Settings["started"] = started
 		if d := predicted(t, sc, "kill-apiserver@cp3", PodAPI); d != want+slack {
 			t.Errorf("after a start of %s: %s", started, d)
 		}
@@ -167,7 +167,7 @@ func TestRestartGoesByTheLastStart(t *testing.T) {
 }
 
 // Reads that wait 5 s after the undo are shown separately, and count only against the file's budget.
-func TestReturnIsMeasuredApart(t *testing.T) {
+func TestRecoveryIsMeasuredSeparately(t *testing.T) {
 	for more, verdict := range map[string]string{"": Passed, "drills: {budgets: {apiReadGap: 4s}}": Failed} {
 		d, _ := scene(t, more).Predict("cut@follower")
 		d.Held, d.Took = seconds.Seconds(10*time.Second), seconds.Seconds(20*time.Second)
@@ -233,9 +233,9 @@ func TestDeposedLeaderIsWaitedFor(t *testing.T) {
 }
 
 // A missed prediction names the host with CPU pressure, if its kernel reports that.
-func TestCrowdedHostIsNamed(t *testing.T) {
+func TestHostWithCPUPressureIsNamed(t *testing.T) {
 	at := func(boot, up, waited string) *Setup {
-		return &Setup{Natures: map[model.HostID]HostInfo{"cp1": {Boot: boot, Settings: map[string]string{"up": up, "waited": waited}},
+		return &Setup{HostInfos: map[model.HostID]HostInfo{"cp1": {Boot: boot, Settings: map[string]string{"up": up, "waited": waited}},
 			"w1": {Settings: map[string]string{"up": up}}}}
 	}
 	slow, before := seconds.Seconds(2*time.Second), at("a", "100.00s", "5000000us")
@@ -251,7 +251,7 @@ func TestCrowdedHostIsNamed(t *testing.T) {
 		"does not tell":   {at("a", "110.00s", ""), time.Second, false},
 		"no time between": {at("a", "100.00s", "12500000us"), time.Second, false},
 	} {
-		d := Drill{Crowded: c.after.crowded(before), Figures: []Figure{{Predicted: seconds.Seconds(c.predicted), Measured: &slow}}}
+		d := Drill{Crowded: c.after.cpuPressure(before), Figures: []Figure{{Predicted: seconds.Seconds(c.predicted), Measured: &slow}}}
 		said := d.Summary()
 		if strings.Contains(said, "CPU") != c.says || c.says && !strings.Contains(said, "cp1 waited for CPU 75 %") {
 			t.Errorf("%s: %s", name, said)

@@ -213,7 +213,7 @@ func (sc *Setup) resolve(name string) (f Fault, err error) {
 
 // possible returns an error if a fault cannot be injected or undone.
 func (sc *Setup) possible(f Fault) error {
-	is, asked := sc.Natures[f.Host]
+	is, asked := sc.HostInfos[f.Host]
 	switch {
 	case !asked:
 		return fmt.Errorf("%s was not queried: quorate does not log in to it, or could not", f.Host)

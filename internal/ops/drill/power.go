@@ -33,8 +33,8 @@ func (r *Runner) powerCommand(ctx context.Context, id model.HostID, args ...stri
 	return cmd
 }
 
-// switchOn runs the power-on command for a host, and removes its marker file from another.
-func (r *Runner) switchOn(ctx context.Context, id, marked model.HostID) error {
+// powerOn runs the power-on command for a host, and removes its marker file from another.
+func (r *Runner) powerOn(ctx context.Context, id, marked model.HostID) error {
 	power := r.File.Spec.Drills.Power
 	if _, named := r.File.Host(string(id)); power == nil || !named {
 		return fmt.Errorf("a marker file on %s shows that a drill powered off %q, and the cluster file has no command to power it on", marked, id)
@@ -50,7 +50,7 @@ func (r *Runner) switchOn(ctx context.Context, id, marked model.HostID) error {
 
 // markOff tests the power-on command for a host that is about to be powered off, and writes the marker file.
 func (r *Runner) markOff(ctx context.Context, id, marked model.HostID) error {
-	if err := r.switchOn(ctx, id, marked); err != nil {
+	if err := r.powerOn(ctx, id, marked); err != nil {
 		return fmt.Errorf("%w; it was not powered off", err)
 	}
 	_, err := r.sh(ctx, marked, "write a marker file", `umask 077; mkdir -p $AT_RUN/drill && : >"$AT_RUN/drill/$1"`, string(id))

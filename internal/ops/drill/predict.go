@@ -135,7 +135,7 @@ func (p *forecast) outages(then model.Cluster) {
 	}
 	health := then.Health()
 	all := slices.Concat(clients, []Measure{PodAPI, Address}, slices.Collect(maps.Keys(p.bounds))) // nothing recovers without the API
-	from := p.vantage(p.faults)
+	from := p.probeHost(p.faults)
 	stranded := slices.DeleteFunc(health.Stranded, func(id model.HostID) bool { return hit(p.faults, id) && id != from })
 	switch {
 	case !health.Etcd:
@@ -215,7 +215,7 @@ func (p *forecast) apiServer(f Fault) {
 			clients...)
 	}
 	listed := endpointLease + endpointTidy + proxySync
-	started, _ := time.ParseDuration(p.Natures[f.Host].Settings["started"])
+	started, _ := time.ParseDuration(p.HostInfos[f.Host].Settings["started"])
 	switch again := respawn + started*3/2; {
 	case itself && f.Action == Stop:
 		p.raise(proxySync, "the server leaves the kubernetes Service", PodAPI)
@@ -296,7 +296,7 @@ func (p *forecast) pods(f Fault) {
 		p.raise(lost+proxySync, listed, Service)
 	}
 	switch {
-	case f.Action == Partition && slices.Contains(f.From, p.vantage(p.faults)):
+	case f.Action == Partition && slices.Contains(f.From, p.probeHost(p.faults)):
 		p.raise(open, "the node stays ready, and Services route to it", Service, DNS, PodAPI)
 	case f.takesHost() && f.Action != Partition && len(p.DNS[f.Host]) > 0:
 		p.raise(lost+proxySync, listed, DNS)

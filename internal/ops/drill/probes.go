@@ -27,8 +27,8 @@ import (
 const (
 	// every is the time between two reads. The rate is low, because a drill is not a load test.
 	every = 250 * time.Millisecond
-	// patience is the timeout of a request to a Service.
-	patience = 2 * time.Second
+	// serviceTimeout is the timeout of a request to a Service.
+	serviceTimeout = 2 * time.Second
 	// renewal is the time within which a lease is normally renewed.
 	renewal = 3 * time.Second
 )
@@ -61,8 +61,8 @@ func (l lane) gap(from, to time.Duration) time.Duration {
 	return l.Wait(from, to)
 }
 
-// calm reports whether a period had no failures or long waits.
-func (l lane) calm(from, to time.Duration) bool {
+// stable reports whether a period had no failures or long waits.
+func (l lane) stable(from, to time.Duration) bool {
 	if l.of == Leadership { // a lease is renewed only periodically
 		return l.Lane(max(from, to-renewal), to).Requests > 0
 	}
@@ -86,19 +86,19 @@ func (p *probes) lane(of Measure, name string) *traffic.Series {
 // repeat sends a request at every tick, even while earlier ones are in flight.
 func (p *probes) repeat(of Measure, name string, request traffic.Request) {
 	s := p.lane(of, name)
-	p.group.Go(func() { s.Send(p.ctx, patience, request) })
+	p.group.Go(func() { s.Send(p.ctx, serviceTimeout, request) })
 }
 
 // to configures requests to an address. Without config they use plain HTTP.
 func (p *probes) to(address string, config *tls.Config) traffic.Config {
-	return traffic.Config{TLS: config, Limit: patience, Dial: func(ctx context.Context) (net.Conn, error) {
+	return traffic.Config{TLS: config, Limit: serviceTimeout, Dial: func(ctx context.Context) (net.Conn, error) {
 		return p.from.Dial(ctx, "tcp",
 			address)
 	}}
 }
 
-// way probes one route to the API, with new connections and with open ones to the given number of API servers.
-func (p *probes) way(name, to string, config *tls.Config, servers int) error {
+// route probes one route to the API, with new connections and with open ones to the given number of API servers.
+func (p *probes) route(name, to string, config *tls.Config, servers int) error {
 	base := traffic.Config{TLS: config, Every: every, Light: true, Epoch: p.epoch, Dial: p.to(to, nil).Dial}
 	conns, err := spread(p.ctx, base, servers)
 	if err != nil {
@@ -173,8 +173,8 @@ func (p *probes) lookUp(server, name, is string) func(context.Context) error {
 	}
 }
 
-// ways starts the probes for every route to the API.
-func (p *probes) ways(sc *Setup) error {
+// routes starts the probes for every route to the API.
+func (p *probes) routes(sc *Setup) error {
 	config, err := engine.ClientOf(sc.Observation, "quorate-drill")
 	if err != nil {
 		return err
@@ -184,14 +184,14 @@ func (p *probes) ways(sc *Setup) error {
 	if file.Spec.ControlPlaneEndpoint == "" {
 		to = file.Endpoint()
 	}
-	if err := p.way("endpoint", to, config, servers); err != nil {
+	if err := p.route("endpoint", to, config, servers); err != nil {
 		return err
 	}
 	if sc.holder() != "" {
 		shared := net.JoinHostPort(file.Spec.VIPAddress(), fmt.Sprint(file.EndpointPort()))
 		p.repeat(Address, "virtual IP", p.to(shared, nil).Connect)
 		if file.Spec.LoadBalancer.OnEveryHost() { // else it is the endpoint
-			err = p.way("virtual IP", shared, config, 1)
+			err = p.route("virtual IP", shared, config, 1)
 		}
 	}
 	inside := netip.AddrPortFrom(spec.Ranges(file.Spec.Network.ServiceCIDR)[0].Masked().Addr().Next(), 443)

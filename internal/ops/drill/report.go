@@ -51,8 +51,8 @@ type CPUPressure struct {
 	Percent int          `json:"percent"`
 }
 
-// crowdedFrom is the percentage from which CPU pressure is reported.
-const crowdedFrom = 25
+// pressureThreshold is the percentage from which CPU pressure is reported.
+const pressureThreshold = 25
 
 // The verdicts.
 const (
@@ -247,7 +247,7 @@ func (d Drill) Summary() string {
 	if d.Writes != nil {
 		text += "; " + d.Writes.String()
 	}
-	if c := d.Crowded; c != nil && c.Percent >= crowdedFrom && slices.ContainsFunc(d.Figures, Figure.Exceeded) {
+	if c := d.Crowded; c != nil && c.Percent >= pressureThreshold && slices.ContainsFunc(d.Figures, Figure.Exceeded) {
 		text += fmt.Sprintf("; processes on %s waited for CPU %d %% of the time, which predictions do not account for", c.Host, c.Percent)
 	}
 	return text

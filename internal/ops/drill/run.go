@@ -40,8 +40,8 @@ const (
 	healLimit = 10 * time.Minute
 	// aftermath is how long the next drill of a run waits for a healthy cluster.
 	aftermath = 2 * time.Minute
-	// calmLimit is how long the probes may take to stabilize before a fault.
-	calmLimit = 30 * time.Second
+	// settleLimit is how long the probes may take to stabilize before a fault.
+	settleLimit = 30 * time.Second
 )
 
 // trial is a running drill.
@@ -72,7 +72,7 @@ func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 		return d, err
 	}
 	r.tried = true
-	d.From = sc.vantage(d.faults)
+	d.From = sc.probeHost(d.faults)
 	t := &trial{Runner: r, Drill: d, sc: sc, probes: &probes{from: r.Hosts[d.From], epoch: time.Now()}}
 	after := context.WithoutCancel(ctx)
 	t.ctx, t.cancel = context.WithCancel(after)
@@ -83,7 +83,7 @@ func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 	}
 	r.Say("%s: probing from %s", name, d.From)
 	t.begun, t.At = t.now(), time.Now().UTC()
-	stopped := t.breaking(ctx)
+	stopped := t.inject(ctx)
 	unhealed := t.heal(after)
 	t.Took = seconds.Seconds(t.now() - t.begun)
 	check, unread := t.stop(after)
@@ -115,7 +115,7 @@ func (t *trial) prepare(ctx context.Context) error {
 	} else {
 		t.workloads(t.sc, c)
 	}
-	if err := t.ways(t.sc); err != nil {
+	if err := t.routes(t.sc); err != nil {
 		return err
 	}
 	if err := t.settle(ctx); err != nil {
@@ -145,11 +145,11 @@ func (t *trial) prepare(ctx context.Context) error {
 // Service.
 func (t *trial) settle(ctx context.Context) error {
 	since := t.now()
-	uneasy := func(l lane) bool { return !l.calm(max(since, t.now()-patience-time.Second), t.now()) }
-	for pause(ctx, time.Second) && slices.ContainsFunc(t.lanes, uneasy) && t.now()-since < calmLimit {
+	uneasy := func(l lane) bool { return !l.stable(max(since, t.now()-serviceTimeout-time.Second), t.now()) }
+	for pause(ctx, time.Second) && slices.ContainsFunc(t.lanes, uneasy) && t.now()-since < settleLimit {
 	}
 	for i, l := range slices.Backward(t.lanes) {
-		if t.now()-since < calmLimit || !uneasy(l) {
+		if t.now()-since < settleLimit || !uneasy(l) {
 			continue
 		} else if slices.Contains(clients, l.of) {
 			return RefusedError{fmt.Errorf("requests from %s fail or are slow even without a fault (%s); next: quorate doctor", t.From, l.Name)}
@@ -160,8 +160,8 @@ func (t *trial) settle(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// breaking injects the faults, monitors the probes, and undoes the faults.
-func (t *trial) breaking(ctx context.Context) error {
+// inject injects the faults, monitors the probes, and undoes the faults.
+func (t *trial) inject(ctx context.Context) error {
 	held, release := context.WithCancel(ctx)
 	var holders sync.WaitGroup
 	var made atomic.Int32
@@ -204,7 +204,7 @@ var errInterrupted = errors.New("it was interrupted")
 
 // watch returns when the faults have been held long enough, or with an error if an impact far exceeds its prediction.
 func (t *trial) watch(ctx context.Context) error {
-	const window = traffic.QuietPeriod + patience
+	const window = traffic.QuietPeriod + serviceTimeout
 	made, least := t.now(), window
 	if slices.ContainsFunc(t.Figures, func(f Figure) bool { return f.Predicted == 0 }) ||
 		slices.ContainsFunc(t.faults, func(f Fault) bool { return f.Action == Stop }) { // a service may take its time to stop
@@ -219,7 +219,7 @@ func (t *trial) watch(ctx context.Context) error {
 					f.Measure.Title(), Short(*f.Measured), Short(f.Predicted))
 			}
 		}
-		uneasy := slices.DeleteFunc(slices.Clone(t.lanes), func(l lane) bool { return l.calm(max(made+time.Second, now-window), now) })
+		uneasy := slices.DeleteFunc(slices.Clone(t.lanes), func(l lane) bool { return l.stable(max(made+time.Second, now-window), now) })
 		over := now-made > least && !slices.ContainsFunc(uneasy, func(l lane) bool { return t.Figure(l.of).Predicted > 0 })
 		if now-made >= cmp.Or(t.For, longest) || t.For == 0 && over {
 			for _, l := range uneasy {
@@ -263,16 +263,16 @@ func (t *trial) conclude() {
 	}
 }
 
-// uneasy returns the lanes with recent failures or long waits.
-func (p *probes) uneasy() []lane {
-	return slices.DeleteFunc(slices.Clone(p.lanes), func(l lane) bool { return l.calm(p.now()-traffic.QuietPeriod, p.now()) })
+// unstable returns the lanes with recent failures or long waits.
+func (p *probes) unstable() []lane {
+	return slices.DeleteFunc(slices.Clone(p.lanes), func(l lane) bool { return l.stable(p.now()-traffic.QuietPeriod, p.now()) })
 }
 
 // heal waits until the cluster is healthy, the affected hosts have booted, and all probes succeed.
 func (t *trial) heal(ctx context.Context) error {
 	for since, told := time.Now(), time.Now(); ; time.Sleep(2 * time.Second) {
 		// Observing loads the hosts and would distort the measurement, so wait for the probes first, up to a limit.
-		for end := time.Now().Add(outageTime); len(t.uneasy()) > 0 && time.Now().Before(end); {
+		for end := time.Now().Add(outageTime); len(t.unstable()) > 0 && time.Now().Before(end); {
 			time.Sleep(every)
 		}
 		sc, err := t.Survey(ctx)
@@ -280,7 +280,7 @@ func (t *trial) heal(ctx context.Context) error {
 			return err
 		}
 		for _, f := range t.boots {
-			if sc.Natures[f.Host].Boot != t.sc.Natures[f.Host].Boot {
+			if sc.HostInfos[f.Host].Boot != t.sc.HostInfos[f.Host].Boot {
 				continue
 			} else if f.Action == PowerOff && len(sc.Flaws) == 0 {
 				return fmt.Errorf("%s has not rebooted: spec.drills.power.off did not power it off", f.Host)
@@ -291,12 +291,12 @@ func (t *trial) heal(ctx context.Context) error {
 		if time.Since(since) < aftermath {
 			sc.Flaws = append(sc.Flaws, deposed...)
 		}
-		for _, l := range t.uneasy() {
+		for _, l := range t.unstable() {
 			sc.flaw(errors.New(l.of.Title()))
 		}
 		switch {
 		case len(sc.Flaws) == 0:
-			t.Notes, t.Crowded = append(t.Notes, deposed...), sc.crowded(t.sc)
+			t.Notes, t.Crowded = append(t.Notes, deposed...), sc.cpuPressure(t.sc)
 			return nil
 		case time.Since(since) > healLimit:
 			return fmt.Errorf("the cluster was not observed healthy within %s: %s; next: quorate doctor", seconds.Seconds(healLimit),

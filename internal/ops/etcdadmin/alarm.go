@@ -22,7 +22,7 @@ type Alarm struct {
 
 // Alarms returns the active alarms, by a linearizable read.
 func (g *Guard) Alarms(ctx context.Context) ([]Alarm, error) {
-	c, err := g.anyone(ctx)
+	c, err := g.anyVoter(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -43,9 +43,9 @@ func (g *Guard) Alarms(ctx context.Context) ([]Alarm, error) {
 	return out, nil
 }
 
-// anyone returns a client of a responsive voter, preferably one with quorum.
-func (g *Guard) anyone(ctx context.Context) (*etcd.Client, error) {
-	if err := g.certain(); err != nil {
+// anyVoter returns a client of a responsive voter, preferably one with quorum.
+func (g *Guard) anyVoter(ctx context.Context) (*etcd.Client, error) {
+	if err := g.requireIdentity(); err != nil {
 		return nil, err
 	}
 	all, down := g.voters()
@@ -55,7 +55,7 @@ func (g *Guard) anyone(ctx context.Context) (*etcd.Client, error) {
 			return g.client(ctx, id)
 		}
 	}
-	return nil, fmt.Errorf("no etcd member responded%s", g.unasked())
+	return nil, fmt.Errorf("no etcd member responded%s", g.queryFailures())
 }
 
 // MayDisarm refuses if the alarm would return: the first write raises NOSPACE again while a database is at its quota. It returns
@@ -98,7 +98,7 @@ func MayDisarm(alarms []Alarm, seen observe.EtcdView) (says []string, err error)
 
 // Disarm ends alarms.
 func (g *Guard) Disarm(ctx context.Context, alarms []Alarm) error {
-	c, err := g.anyone(ctx)
+	c, err := g.anyVoter(ctx)
 	if err != nil {
 		return err
 	}

@@ -32,7 +32,7 @@ func (g *Guard) members() (all defrag.Members) {
 
 // Order returns the hosts to defragment, the leader last, or refuses. With only set, that is the one host.
 func (g *Guard) Order(only model.HostID, outage bool) ([]model.HostID, error) {
-	if err := g.certain(); err != nil {
+	if err := g.requireIdentity(); err != nil {
 		return nil, err
 	}
 	if !g.Seen.Have.Quorum("") || !g.Seen.Etcd.Agreed {
@@ -95,7 +95,7 @@ func (g *Guard) Defrag(ctx context.Context, only model.HostID, outage, compact b
 // compact discards the history before the current revision. The API server does that every five minutes, but not while NOSPACE
 // is raised. Watches that are further behind must restart.
 func (g *Guard) compact(ctx context.Context) error {
-	c, err := g.anyone(ctx)
+	c, err := g.anyVoter(ctx)
 	if err != nil {
 		return err
 	}

@@ -107,21 +107,21 @@ func (g *Guard) voters() (all, down []model.HostID) {
 	return all, down
 }
 
-// certain refuses any change while the cluster's identity or membership is uncertain.
-func (g *Guard) certain() error {
+// requireIdentity refuses any change while the cluster's identity or membership is uncertain.
+func (g *Guard) requireIdentity() error {
 	switch {
 	case g.Seen.Have.Conflict != "":
 		return refused(g.Seen.Have.Conflict, "")
 	case g.Seen.Have.CAsCreated.Is(false):
 		return refused("there is no cluster on these hosts yet", "quorate apply")
 	case g.Seen.Etcd.Err != nil:
-		return fmt.Errorf("etcd's members are unknown: %w; run quorate etcd status for details%s", g.Seen.Etcd.Err, g.unasked())
+		return fmt.Errorf("etcd's members are unknown: %w; run quorate etcd status for details%s", g.Seen.Etcd.Err, g.queryFailures())
 	}
 	return nil
 }
 
-// unasked returns why hosts could not be reached, one line each.
-func (g *Guard) unasked() string {
+// queryFailures returns why hosts could not be reached, one line each.
+func (g *Guard) queryFailures() string {
 	s := ""
 	for _, id := range g.Seen.IDs() {
 		if f := g.Seen.Facts[id]; f.Err != nil {

@@ -17,7 +17,7 @@ import (
 // Source returns the host to take a snapshot from: the named one, or the leader. Without quorum a host must be named, because its
 // data may be stale.
 func (g *Guard) Source(named model.HostID) (model.HostID, error) {
-	if err := g.certain(); err != nil {
+	if err := g.requireIdentity(); err != nil {
 		return "", err
 	}
 	if named == "" {

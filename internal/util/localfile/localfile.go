@@ -69,7 +69,7 @@ func ReadSecret(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	if err := judgeMode(path, info); err != nil {
+	if err := checkMode(path, info); err != nil {
 		return nil, err
 	}
 	return readAll(path, f, maxSecret)
@@ -82,10 +82,10 @@ func CheckSecret(path string) error {
 		return err
 	}
 	defer f.Close()
-	return judgeMode(path, info)
+	return checkMode(path, info)
 }
 
-func judgeMode(path string, info fs.FileInfo) error {
+func checkMode(path string, info fs.FileInfo) error {
 	open := info.Mode().Perm() & 0o007
 	if st, ok := info.Sys().(*syscall.Stat_t); ok && int(st.Uid) == os.Geteuid() {
 		open = info.Mode().Perm() & 0o077

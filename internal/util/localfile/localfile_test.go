@@ -16,7 +16,7 @@ import (
 )
 
 // Anything but a regular file is refused immediately: a pipe without a writer would block forever, and a device may never end.
-func TestReadRefusesWhatIsNoFile(t *testing.T) {
+func TestReadRefusesIrregularFiles(t *testing.T) {
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
 	if err := syscall.Mkfifo(at("fifo"), 0o600); err != nil {
@@ -86,7 +86,7 @@ func TestReadStream(t *testing.T) {
 	}
 }
 
-func TestReadSecretWantsAClosedFile(t *testing.T) {
+func TestReadSecretChecksPermissions(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "password")
 	for mode, ok := range map[fs.FileMode]bool{
 		0o600: true, 0o400: true, 0o700: true, 0o640: false, 0o604: false, 0o644: false, 0o660: false, 0o610: false,
@@ -110,7 +110,7 @@ func TestReadSecretWantsAClosedFile(t *testing.T) {
 }
 
 // A team can share a secret as another user's file that only a group may read.
-func TestReadSecretOfAnother(t *testing.T) {
+func TestReadSecretOfAnotherUser(t *testing.T) {
 	testenv.Root(t)
 	path := filepath.Join(t.TempDir(), "password")
 	if err := os.WriteFile(path, nil, 0o640); err != nil {

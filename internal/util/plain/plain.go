@@ -11,13 +11,13 @@ import (
 // Text escapes everything unprintable but line breaks and tabs: control characters (C0, DEL, C1), bidirectional overrides,
 // zero-width and other invisible characters, and invalid UTF-8. Inside a JSON string, the escapes of characters are equivalent to
 // the originals.
-func Text(s string) string { return written(s, "\n\t") }
+func Text(s string) string { return escape(s, "\n\t") }
 
 // Line is like Text, but also escapes line breaks and tabs.
-func Line(s string) string { return written(s, "") }
+func Line(s string) string { return escape(s, "") }
 
-func written(s, kept string) string {
-	at := strings.IndexFunc(s, func(r rune) bool { return !prints(r, kept) })
+func escape(s, kept string) string {
+	at := strings.IndexFunc(s, func(r rune) bool { return !printable(r, kept) })
 	if at < 0 {
 		return s
 	}
@@ -28,7 +28,7 @@ func written(s, kept string) string {
 		switch {
 		case r == utf8.RuneError && n == 1:
 			fmt.Fprintf(&b, `\x%02x`, s[0])
-		case prints(r, kept):
+		case printable(r, kept):
 			b.WriteString(s[:n])
 		default:
 			for _, u := range utf16.Encode([]rune{r}) {
@@ -40,6 +40,6 @@ func written(s, kept string) string {
 	return b.String()
 }
 
-func prints(r rune, kept string) bool {
+func printable(r rune, kept string) bool {
 	return r != utf8.RuneError && strconv.IsPrint(r) || strings.ContainsRune(kept, r)
 }

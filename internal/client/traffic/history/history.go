@@ -53,7 +53,7 @@ func Check(ops []traffic.Op, limit time.Duration) Result {
 	}
 	r := Result{Verdict: Linearizable, Keys: len(keys)}
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		part := partaking(keys[key])
+		part := informative(keys[key])
 		r.Ops += len(part)
 		for _, op := range part {
 			if op.Outcome == traffic.Unknown {
@@ -73,9 +73,9 @@ func Check(ops []traffic.Op, limit time.Duration) Result {
 	return r
 }
 
-// partaking returns the operations that carry information, which excludes failed reads and writes without effect. It also excludes
+// informative returns the operations that carry information, which excludes failed reads and writes without effect. It also excludes
 // a write with an unknown outcome that no read saw: values are unique, so that write can be ordered after all others.
-func partaking(ops []traffic.Op) []traffic.Op {
+func informative(ops []traffic.Op) []traffic.Op {
 	seen := map[string]bool{}
 	for _, op := range ops {
 		if !op.Write && op.Outcome == traffic.Done {
@@ -166,5 +166,5 @@ func until(ops []traffic.Op, end time.Duration) []traffic.Op {
 		}
 		out = append(out, op)
 	}
-	return partaking(out)
+	return informative(out)
 }

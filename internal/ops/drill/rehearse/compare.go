@@ -19,8 +19,8 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 )
 
-// passing are kinds that change constantly, or that an API server writes for itself.
-var passing = []string{"events", "leases", "componentstatuses", "apiservices", "ipaddresses"}
+// volatile are kinds that change constantly, or that an API server writes for itself.
+var volatile = []string{"events", "leases", "componentstatuses", "apiservices", "ipaddresses"}
 
 func get(ctx context.Context, api *kubeapi.Client, path string, params map[string]string, into any) error {
 	text, err := api.Raw(ctx, path, params)
@@ -50,7 +50,7 @@ func kinds(ctx context.Context, api *kubeapi.Client) (paths []string, err error)
 			return nil, err
 		}
 		for _, r := range list.APIResources {
-			if slices.Contains(r.Verbs, "list") && !slices.Contains(passing, r.Name) {
+			if slices.Contains(r.Verbs, "list") && !slices.Contains(volatile, r.Name) {
 				paths = append(paths, root+"/"+r.Name)
 			}
 		}

@@ -71,9 +71,9 @@ func (s *scratch) run(ctx context.Context, program artifact.File, in []byte, arg
 	return nil
 }
 
-// noWayOut routes the API server's outbound requests, such as webhooks, to a nonexistent socket, so that they cannot reach the
+// noEgress routes the API server's outbound requests, such as webhooks, to a nonexistent socket, so that they cannot reach the
 // live cluster.
-const noWayOut = `apiVersion: apiserver.k8s.io/v1beta1
+const noEgress = `apiVersion: apiserver.k8s.io/v1beta1
 kind: EgressSelectorConfiguration
 egressSelections:
 - {name: cluster, connection: {proxyProtocol: HTTPConnect, transport: {uds: {udsName: nowhere}}}}
@@ -141,7 +141,7 @@ func (s *scratch) prepare() (api *kubeapi.Client, port string, err error) {
 	cert = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})
 	private = pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: private})
 	for name, text := range map[string][]byte{"own.pem": slices.Concat(cert, private), "tokens.pem": private,
-		"egress.yaml": []byte(noWayOut)} {
+		"egress.yaml": []byte(noEgress)} {
 		if err := os.WriteFile(filepath.Join(s.dir, name), text, 0o600); err != nil {
 			return nil, "", err
 		}

@@ -25,8 +25,8 @@ func headed(g model.Generation, text []byte) []byte {
 	return fmt.Appendf(nil, "# quorate generation %d\n%s", g, text)
 }
 
-// turned returns a list of keys in the next rotation phase. The first is the one in use.
-func turned[T any](keys []T, to model.Phase, fresh T) (next, dropped []T, err error) {
+// rotated returns a list of keys in the next rotation phase. The first is the one in use.
+func rotated[T any](keys []T, to model.Phase, fresh T) (next, dropped []T, err error) {
 	switch {
 	case to == model.AcceptBoth:
 		return slices.Insert(keys, 1, fresh), nil, nil
@@ -43,7 +43,7 @@ func turned[T any](keys []T, to model.Phase, fresh T) (next, dropped []T, err er
 func (s Shared) Rotate(k model.Key) (Shared, error) {
 	to := s.Generations()[k] + 1
 	if k == model.ServiceAccountKey {
-		return s.turnTokens(to)
+		return s.rotateTokenKey(to)
 	}
 	r, err := readRing(s.Encryption)
 	if err != nil {
@@ -52,7 +52,7 @@ func (s Shared) Rotate(k model.Key) (Shared, error) {
 	secret := make([]byte, 32)
 	rand.Read(secret) // never fails, see its documentation
 	fresh := encryptionKey{"key-" + rand.Text()[:8], base64.StdEncoding.EncodeToString(secret)}
-	next, dropped, err := turned(r.Keys, to.Phase(), fresh)
+	next, dropped, err := rotated(r.Keys, to.Phase(), fresh)
 	if err != nil {
 		return Shared{}, err
 	}
@@ -61,9 +61,9 @@ func (s Shared) Rotate(k model.Key) (Shared, error) {
 	return s, err
 }
 
-// turnTokens rotates the service account key. Kubernetes signs with the first private key in a file, and verifies with all public
+// rotateTokenKey rotates the service account key. Kubernetes signs with the first private key in a file, and verifies with all public
 // keys.
-func (s Shared) turnTokens(to model.Generation) (Shared, error) {
+func (s Shared) rotateTokenKey(to model.Generation) (Shared, error) {
 	keys := pemBlocks(s.ServiceAccount.Private)
 	if len(keys) != len(pemBlocks(s.ServiceAccount.Public)) {
 		return Shared{}, errors.New("its files contain more than quorate wrote; undo any manual changes")
@@ -76,11 +76,11 @@ func (s Shared) turnTokens(to model.Generation) (Shared, error) {
 	if err != nil {
 		return Shared{}, err
 	}
-	if keys, _, err = turned(keys, to.Phase(), fresh.Private); err != nil {
+	if keys, _, err = rotated(keys, to.Phase(), fresh.Private); err != nil {
 		return Shared{}, err
 	}
 	s.ServiceAccount.Private = headed(to, bytes.Join(keys, nil))
-	s.ServiceAccount.Public, err = publicHalves(s.ServiceAccount.Private)
+	s.ServiceAccount.Public, err = publicKeys(s.ServiceAccount.Private)
 	return s, err
 }
 

@@ -50,7 +50,7 @@ func members(t *testing.T, certs *lbtest.Certificates, api *lbtest.Server, chang
 }
 
 // An API server that has lost etcd still reports ready for seconds. The balancer on its host knows better, and its peers trust it.
-func TestCutOffIsTold(t *testing.T) {
+func TestEtcdLossIsReportedToPeers(t *testing.T) {
 	bed := newBed(t, 3, nil)
 	etcd, there, address := members(t, bed.certs, bed.servers[0], func(*config.Way, []*lbtest.Server) {})
 	defer there.Close()

@@ -29,13 +29,13 @@ const (
 	shut = 7
 )
 
-// apartError means that one host cannot reach another.
-type apartError struct{ error }
+// unreachableError means that one host cannot reach another.
+type unreachableError struct{ error }
 
-func (a apartError) Unwrap() error { return a.error }
+func (a unreachableError) Unwrap() error { return a.error }
 
-// hand makes one host fetch files from another, which has them at these paths.
-func hand(ctx context.Context, from, to Peer, port string, paths []string, files []File) error {
+// copyBetween makes one host fetch files from another, which has them at these paths.
+func copyBetween(ctx context.Context, from, to Peer, port string, paths []string, files []File) error {
 	at, secret := net.JoinHostPort(from.Address, port), rand.Text()
 	out, in := io.Pipe()
 	gave := make(chan error, 1)
@@ -70,7 +70,7 @@ func hand(ctx context.Context, from, to Peer, port string, paths []string, files
 		select {
 		case err := <-took:
 			if exit := (*host.ExitError)(nil); errors.As(err, &exit) && exit.Code == shut {
-				return apartError{host.Errorf(to.Name(), "it cannot reach %s at %s: is that port blocked by a firewall?", from.Name(), at)}
+				return unreachableError{host.Errorf(to.Name(), "it cannot reach %s at %s: is that port blocked by a firewall?", from.Name(), at)}
 			}
 			return err
 		case err := <-gave: // it exited too early

@@ -19,12 +19,12 @@ func (r *router) linkChanged(u netlink.LinkUpdate) {
 			return
 		}
 	}
-	r.look(time.Now())
+	r.inspect(time.Now())
 }
 
-// look checks the interface and addresses in the background. The kernel can block for seconds while other processes change
+// inspect checks the interface and addresses in the background. The kernel can block for seconds while other processes change
 // interfaces, and advertisements must not wait for that.
-func (r *router) look(now time.Time) {
+func (r *router) inspect(now time.Time) {
 	if r.paused || r.looking {
 		return
 	}
@@ -85,7 +85,7 @@ func (r *router) release() {
 	r.holds = false
 	all := r.conf.Prefixes()
 	r.background(func() func() {
-		_, err := takeOff(all)
+		_, err := removeAddresses(all)
 		return func() {
 			if err != nil {
 				r.log.Error("the virtual IP could not be removed", "error", err)

@@ -12,16 +12,16 @@ import (
 	"google.golang.org/grpc/credentials"
 )
 
-// trouble is the connection's last failure, or nil once a response has been read. gRPC retries silently and then reports "context
+// connError is the connection's last failure, or nil once a response has been read. gRPC retries silently and then reports "context
 // deadline exceeded", which would hide a wrong certificate.
-type trouble struct {
+type connError struct {
 	mu  sync.Mutex
 	err error
 }
 
 // note records the result of a dial, handshake or first read. A mere disconnect is less informative than an earlier error, and
 // errors from gRPC's own close or cancellation are ignored.
-func (t *trouble) note(err error) {
+func (t *connError) note(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	cut := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
@@ -32,7 +32,7 @@ func (t *trouble) note(err error) {
 	t.err = err
 }
 
-func (t *trouble) cause() error {
+func (t *connError) cause() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.err
@@ -41,7 +41,7 @@ func (t *trouble) cause() error {
 // recording wraps TLS credentials to record the results of handshakes.
 type recording struct {
 	credentials.TransportCredentials
-	trouble *trouble
+	trouble *connError
 }
 
 func (r recording) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
@@ -61,7 +61,7 @@ func (r recording) Clone() credentials.TransportCredentials {
 // has completed the handshake.
 type firstRead struct {
 	net.Conn
-	trouble *trouble
+	trouble *connError
 	once    sync.Once
 }
 

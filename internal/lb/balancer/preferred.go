@@ -3,23 +3,23 @@ package balancer
 import "time"
 
 const (
-	// homeAfter is how long a preferred backend must have been ready before
+	// preferAfter is how long a preferred backend must have been ready before
 	// sessions with others are moved to it.
-	homeAfter = 10 * time.Second
-	// homeShare is the inverse of the fraction of those sessions that is moved per second.
-	homeShare = 10
+	preferAfter = 10 * time.Second
+	// preferShare is the inverse of the fraction of those sessions that is moved per second.
+	preferShare = 10
 )
 
-// goHome gradually closes sessions with other backends once a preferred one has been ready for a while. Otherwise an API server
+// moveToPreferred gradually closes sessions with other backends once a preferred one has been ready for a while. Otherwise an API server
 // that stays on another host's etcd would be affected by a failure of that host. It closes only sessions that have been idle since
 // the last call, a second ago, and so appear to have no request in flight.
-func (w *way) goHome(now time.Time) {
+func (w *way) moveToPreferred(now time.Time) {
 	w.homing.Lock()
 	defer w.homing.Unlock()
-	strangers := w.strangers(now)
+	strangers := w.nonPreferred(now)
 	before := w.moved
 	w.moved = map[*session]int64{}
-	left := (len(strangers) + homeShare - 1) / homeShare
+	left := (len(strangers) + preferShare - 1) / preferShare
 	for _, s := range strangers {
 		n, _ := s.Moved()
 		if then, known := before[s]; known && left > 0 && s.CloseAt(then) {
@@ -31,13 +31,13 @@ func (w *way) goHome(now time.Time) {
 	}
 }
 
-// strangers returns the sessions with non-preferred backends, if a preferred one has been ready for homeAfter.
-func (w *way) strangers(now time.Time) (out []*session) {
+// nonPreferred returns the sessions with non-preferred backends, if a preferred one has been ready for preferAfter.
+func (w *way) nonPreferred(now time.Time) (out []*session) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	home := false
 	for _, b := range w.all {
-		home = home || b.tier.Load() == tierPreferred && now.Sub(b.view.Load().Since) >= homeAfter
+		home = home || b.tier.Load() == tierPreferred && now.Sub(b.view.Load().Since) >= preferAfter
 	}
 	if !home {
 		return nil

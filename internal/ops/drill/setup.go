@@ -28,7 +28,7 @@ import (
 // Setup is an observation, plus the other facts that a drill needs.
 type Setup struct {
 	*observe.Observation
-	Natures    map[model.HostID]HostInfo
+	HostInfos  map[model.HostID]HostInfo
 	Leases     map[model.Component]Lease
 	DNS        map[model.HostID][]string // the UIDs of CoreDNS's pods
 	DNSImage   string
@@ -55,8 +55,8 @@ type Lease struct {
 // leased are the components that elect a leader.
 var leased = []model.Component{model.ControllerManager, model.Scheduler}
 
-// natureScript takes pairs of a component and its process.
-const natureScript = `! systemd-detect-virt -qc || echo container=yes
+// hostInfoScript takes pairs of a component and its process.
+const hostInfoScript = `! systemd-detect-virt -qc || echo container=yes
 ! command -v nft >/dev/null || echo nft=yes
 echo "boot=$(cat /proc/sys/kernel/random/boot_id)"; echo "name=$(uname -n)"; echo "up=$(cut -d' ' -f1 /proc/uptime)s"
 sed -n 's/^some .*total=\(.*\)/waited=\1us/p' /proc/pressure/cpu 2>/dev/null || true
@@ -75,7 +75,7 @@ func (r *Runner) Survey(ctx context.Context) (*Setup, error) {
 	if err != nil {
 		return nil, err
 	}
-	sc := &Setup{Observation: ob, Natures: map[model.HostID]HostInfo{}, Leases: map[model.Component]Lease{}, DNS: map[model.HostID][]string{},
+	sc := &Setup{Observation: ob, HostInfos: map[model.HostID]HostInfo{}, Leases: map[model.Component]Lease{}, DNS: map[model.HostID][]string{},
 		Flaws: status.Of(ob, nil, "not planned", time.Now()).Failures()}
 	if sc.LocalLB, err = component.FailoverTimesOf(ob.Goal.Base); err != nil {
 		return nil, err
@@ -88,14 +88,14 @@ func (r *Runner) Survey(ctx context.Context) (*Setup, error) {
 				args = append(args, v.String(), strconv.Itoa(pid))
 			}
 		}
-		out, err := r.sh(ctx, id, "read its timeouts", natureScript, args...)
+		out, err := r.sh(ctx, id, "read its timeouts", hostInfoScript, args...)
 		mu.Lock()
 		defer mu.Unlock()
 		if sc.flaw(err) {
 			return
 		}
 		is := service.Pairs(out, "=")
-		sc.Natures[id] = HostInfo{Container: is["container"] != "", NFT: is["nft"] != "", Boot: is["boot"], Settings: is}
+		sc.HostInfos[id] = HostInfo{Container: is["container"] != "", NFT: is["nft"] != "", Boot: is["boot"], Settings: is}
 		if is["left"] != "" {
 			sc.flaw(fmt.Errorf("%s has drill state; unless a drill is running, run quorate drill undo", id))
 		}
@@ -106,7 +106,7 @@ func (r *Runner) Survey(ctx context.Context) (*Setup, error) {
 	if api := r.Engine.AnyAPI(ctx, ob); api == nil {
 		sc.flaw(errors.New("no API server could be queried"))
 	} else {
-		sc.flaw(sc.ask(ctx, api))
+		sc.flaw(sc.queryLeaders(ctx, api))
 	}
 	return sc, ctx.Err()
 }
@@ -125,17 +125,17 @@ func (sc *Setup) deposed(before *Setup) (said []string) {
 		led := before.Leases[v].Holder
 		lease, read := sc.Leases[v]
 		if pid := sc.Facts[led].Services[v].PID; read && pid > 0 && pid == before.Facts[led].Services[v].PID && led != lease.Holder &&
-			sc.Natures[led].Boot == before.Natures[led].Boot {
+			sc.HostInfos[led].Boot == before.HostInfos[led].Boot {
 			said = append(said, fmt.Sprintf("%s on %s has lost its lease and has not restarted yet", v, led))
 		}
 	}
 	return said
 }
 
-// crowded returns the host with the highest CPU pressure since an earlier observation, among those whose kernel reports it.
-func (sc *Setup) crowded(before *Setup) (most *CPUPressure) {
-	for _, id := range slices.Sorted(maps.Keys(sc.Natures)) {
-		is, was := sc.Natures[id], before.Natures[id]
+// cpuPressure returns the host with the highest CPU pressure since an earlier observation, among those whose kernel reports it.
+func (sc *Setup) cpuPressure(before *Setup) (most *CPUPressure) {
+	for _, id := range slices.Sorted(maps.Keys(sc.HostInfos)) {
+		is, was := sc.HostInfos[id], before.HostInfos[id]
 		since := func(key string) time.Duration {
 			to, err := time.ParseDuration(is.Settings[key])
 			from, errFrom := time.ParseDuration(was.Settings[key])
@@ -153,8 +153,8 @@ func (sc *Setup) crowded(before *Setup) (most *CPUPressure) {
 	return most
 }
 
-// ask queries the current leaders, and where CoreDNS runs.
-func (sc *Setup) ask(ctx context.Context, api *kubeapi.Client) error {
+// queryLeaders queries the current leaders, and where CoreDNS runs.
+func (sc *Setup) queryLeaders(ctx context.Context, api *kubeapi.Client) error {
 	for _, v := range leased {
 		l, err := leaseOf(ctx, api, v)
 		if errors.Is(err, fs.ErrNotExist) { // leader election is off
@@ -162,7 +162,7 @@ func (sc *Setup) ask(ctx context.Context, api *kubeapi.Client) error {
 		} else if err != nil {
 			return err
 		}
-		for id, is := range sc.Natures { // a lease has the machine's name, which need not be the node's
+		for id, is := range sc.HostInfos { // a lease has the machine's name, which need not be the node's
 			if is.Settings["name"] == string(l.Holder) {
 				l.Holder = id
 				break
@@ -223,7 +223,7 @@ func ready(p corev1.Pod) bool {
 
 // timeout returns the longest value of a flag among a component's processes. A bare number is in milliseconds, as in etcd.
 func (sc *Setup) timeout(v model.Component, flag string, unset time.Duration) (longest time.Duration) {
-	for id, is := range sc.Natures {
+	for id, is := range sc.HostInfos {
 		if text := is.Settings[v.String()+"/"+flag]; sc.Have.At(id).Runs(v) {
 			d, err := time.ParseDuration(text)
 			if err != nil {
@@ -289,8 +289,8 @@ func (sc *Setup) holder() model.HostID {
 	})
 }
 
-// vantage picks the host to probe from, preferably a worker without a fault.
-func (sc *Setup) vantage(faults []Fault) model.HostID {
+// probeHost picks the host to probe from, preferably a worker without a fault.
+func (sc *Setup) probeHost(faults []Fault) model.HostID {
 	unfit := func(id model.HostID) int {
 		roles := sc.Have.Hosts[id].Roles
 		return 4*model.Ordinal(!roles.Node()) + 2*model.Ordinal(hit(faults, id)) + model.Ordinal(roles != model.Worker)

@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/internal/lb/witness"
 )
 
-// testify reports etcd's reachability to a peer, until the peer disconnects or this way stops accepting.
-func (w *way) testify(c *relay.Sock, beat time.Duration) {
+// reportToPeer reports etcd's reachability to a peer, until the peer disconnects or this way stops accepting.
+func (w *way) reportToPeer(c *relay.Sock, beat time.Duration) {
 	w.witness.Tell(beat, w.closing, func(b []byte) error {
 		c.SetDeadline(time.Now().Add(helloTimeout))
 		_, err := c.Write(b)
@@ -19,9 +19,9 @@ func (w *way) testify(c *relay.Sock, beat time.Duration) {
 	w.live.Add(-1)
 }
 
-// storage returns what peers are told: whether most etcd members respond to this host. Having a leader is irrelevant, because an
+// etcdState returns what peers are told: whether most etcd members respond to this host. Having a leader is irrelevant, because an
 // election does not isolate any host. A backend counts as a member once it has served, and until it is both leaving and down.
-func storage(views []health.View) witness.State {
+func etcdState(views []health.View) witness.State {
 	members, gone := 0, 0
 	for _, v := range views {
 		switch {
@@ -38,12 +38,12 @@ func storage(views []health.View) witness.State {
 	return witness.Connected
 }
 
-// noteStorage is called after each check of the members. A way that is shutting down reports nothing.
-func (w *way) noteStorage(views []health.View) {
+// publishEtcdState is called after each check of the members. A way that is shutting down reports nothing.
+func (w *way) publishEtcdState(views []health.View) {
 	select {
 	case <-w.closing:
 		w.witness.Set(witness.None)
 	default:
-		w.witness.Set(storage(views))
+		w.witness.Set(etcdState(views))
 	}
 }

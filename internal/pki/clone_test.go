@@ -108,7 +108,7 @@ func TestLike(t *testing.T) {
 }
 
 // A handwritten file need not end with a newline.
-func TestAnyAuthority(t *testing.T) {
+func TestAnyCA(t *testing.T) {
 	s, err := NewShared(Options{})
 	if err != nil {
 		t.Fatal(err)
