@@ -216,7 +216,7 @@ func TestPreferredAndLeaving(t *testing.T) {
 	})
 }
 
-// TestReturnsToPreferredBackend checks that a session opened while the preferred backend was down is closed once that has been ready for a while.
+// A session opened while the preferred backend was down is closed once that has been ready for a while.
 func TestReturnsToPreferredBackend(t *testing.T) {
 	bed := newBed(t, 2, func(f *config.File) { f.Ways[0].Backends[1].Preferred = true })
 	bed.servers[1].Stop()
