@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/cli/htmlreport"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
@@ -69,11 +71,13 @@ at any time: the next apply continues from the current state.`,
 		if err != nil {
 			return err
 		}
-		if err := agree(cmd, f, c, yes); err != nil || c.Plan().Empty() {
+		if err := agree(cmd, f, c, yes); err != nil || c.Empty() {
 			return err
 		}
-		if err := s.equipStops(cmd, c.Targets); err != nil {
-			return err
+		if !c.Plan().Empty() {
+			if err := s.equipStops(cmd, c.Targets); err != nil {
+				return err
+			}
 		}
 		return s.probed(cmd, f, c.Seen, probe, func() error {
 			if err := s.apply(cmd, f, c, "apply"); err != nil {
@@ -116,7 +120,12 @@ func agree(cmd *cobra.Command, f form, c *apply.Change, yes bool) error {
 	if len(p.Blocked) > 0 {
 		return c.Refusal()
 	}
-	if err := f.tell(cmd, p.Text(), "plan", p); err != nil || p.Empty() {
+	text := p.Text()
+	if p.Empty() && !c.Empty() {
+		text = strings.TrimSuffix(text, p.Summary()+"\n") + "the hosts match the file, but the pod network is not verified yet on " +
+			model.Join(c.Unverified, ", ") + "\n"
+	}
+	if err := f.tell(cmd, text, "plan", p); err != nil || p.Empty() {
 		return err
 	}
 	if err := c.Refusal(); err != nil || yes || len(p.Stages) == 0 {

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
 	"quorate.dev/quorate/internal/reconcile/engine"
 )
@@ -51,7 +52,7 @@ func explain(cmd *cobra.Command, err error) userError {
 	switch {
 	case errors.Is(err, errStopped):
 		e.next = again + " to continue"
-	case errors.As(err, new(engine.FailedError)), errors.As(err, new(failedStepError)):
+	case errors.As(err, new(engine.FailedError)), errors.As(err, new(failedStepError)), errors.As(err, new(apply.PodNetworkError)):
 		e.next = "fix the cause, then run " + again + "; completed steps are skipped"
 	case errors.As(err, new(engine.NotApprovedError)):
 		e.next = command(cmd, "plan") + ", then " + command(cmd, "apply")

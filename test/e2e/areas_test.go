@@ -15,7 +15,7 @@ var (
 	drilling    = area{"internal/ops/drill/", "internal/client/traffic/"}
 	maintenance = area{"internal/agent/", "internal/client/s3/"}
 	keyMaterial = area{"internal/pki/"}
-	diagnosis   = area{"internal/check/doctor/", "internal/check/support/"}
+	diagnosis   = area{"internal/check/doctor/", "internal/check/podnetwork/", "internal/check/support/"}
 	hostChecks  = area{"internal/check/preflight/"}
 	artifacts   = area{"internal/artifact/"}
 	sshClient   = area{"internal/node/host/"}

@@ -36,6 +36,7 @@ var scenarios = []scenario{
 	{"adopt-grow", inQuick, 40, adoptedKubeadm, nil, testAdoptGrow, adoption},
 
 	// More of systemd clusters.
+	{"pod-network", inAll, 35, threeNodes, threeNodes, testPodNetwork, diagnosis},
 	{"builtin-lb", inAll, 200, threeNodes, threeNodes, testBuiltin, balancing},
 	{"rotate-keys", inAll, 180, threeNodes, threeNodes, testRotateTokens, keyMaterial},
 	{"restore-cut-short", inAll, 100, threeNodes, nil, testRestoreCutShort, recovering},
@@ -111,6 +112,7 @@ var scenarios = []scenario{
 	{"kubeadm-recover", inRelease, 220, hosts(3, 0).kubeadm(), nil, testKubeadmRecover, recovering},
 	{"adopt-change", inRelease, 480, hosts(4, 2), nil, testAdoptChange, adoption},
 	{"race", inRelease, 1200, nil, nil, testRace, nil},
+	{"reported-faults", inRelease, 120, threeNodes, threeNodes, testReportedFaults, diagnosis},
 	{"keep-s3", inRelease, 150, threeNodes, nil, testKeepS3, maintenance},
 	{"upgrade-emulated", inRelease, 240, hosts(3, 0), nil, testUpgradeEmulated, upgrading},
 	{"kubeadm-custom", inRelease, 270, hosts(3, 0).kubeadm(), nil, testKubeadmCustom, staticPods},

@@ -51,6 +51,14 @@ func (s *Seen) plugins(found say) {
 	}
 }
 
+func (s *Seen) podNetwork(found say) {
+	for _, r := range s.network {
+		for _, f := range r.Problems {
+			found(r.Node, f.Fix, "%s", f.Problem)
+		}
+	}
+}
+
 const loopSign = "plugin/loop: Loop"
 
 func (s *Seen) dnsLoop(found say) {

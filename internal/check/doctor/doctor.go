@@ -5,8 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/check/podnetwork"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Report is the diagnosis.
@@ -14,6 +16,8 @@ type Report struct {
 	Causes   Causes   `json:"causes"`
 	Symptoms []string `json:"symptoms"` // the problems that status reports
 	Unknown  []string `json:"unknown"`  // what could not be checked
+	// Skipped is what cannot be checked without changing the cluster, such as the pod network of a node without pods.
+	Skipped []string `json:"skipped"`
 }
 
 // Causes are findings that no earlier finding explains.
@@ -65,13 +69,18 @@ var checks = []struct {
 	{"kubeconfig", (*Seen).oldKubeconfig, ""},
 	{"timer", risks("timer"), "clock disk"},
 	{"backup", risks("backup"), "disk timer"},
+	{podnetwork.Check, (*Seen).podNetwork, "clock disk certificates runtime settings service address dns-loop pod-network"},
 	{"pod", (*Seen).failingPods, "clock disk certificates runtime settings slow-disk service address network-plugin"},
+	{"api-service", (*Seen).aggregatedAPIs, ""},
+	{"controller", (*Seen).controllers, ""},
 }
 
 // Judge names the causes. problems and unknown are those of status.
 func (s *Seen) Judge(problems, unknown []string) Report {
 	r := Report{Unknown: append(append([]string{}, unknown...), s.unknown...),
 		Symptoms: slices.DeleteFunc(append([]string{}, problems...), func(p string) bool { return slices.Contains(unknown, p) })}
+	r.Unknown = append(r.Unknown, podnetwork.Omissions(s.network, func(r podnetwork.Result) []string { return r.Unknown })...)
+	r.Skipped = append([]string{}, podnetwork.Omissions(s.network, func(r podnetwork.Result) []string { return r.Skipped })...)
 	for _, c := range checks {
 		c.find(s, func(on model.HostID, fix, format string, args ...any) {
 			r.add(finding.Finding{Level: finding.Error, Check: c.name, Host: string(on), Problem: fmt.Sprintf(format, args...), Fix: fix},
@@ -89,18 +98,22 @@ func (r *Report) add(c finding.Finding, after []string) {
 	r.Causes = append(r.Causes, c)
 }
 
-// OK reports whether everything was checked and nothing was found.
+// OK reports whether every query succeeded and nothing was found.
 func (r Report) OK() bool { return len(r.Causes)+len(r.Symptoms)+len(r.Unknown) == 0 }
 
 // Text renders the report.
 func (r Report) Text() string {
-	if len(r.Symptoms) == 0 {
-		return finding.Text(r.Causes, r.Unknown...)
+	skipped := strings.Join(lists.Map(r.Skipped, func(s string) string { return "note: " + s + "\n" }), "")
+	switch {
+	case r.OK() && skipped != "":
+		return skipped + finding.Incomplete
+	case len(r.Symptoms) == 0:
+		return finding.Text(r.Causes, r.Unknown...) + skipped
 	}
 	causes := r.Causes
 	if len(causes) == 0 {
 		causes = Causes{{Level: finding.Note, Problem: "no cause was found for the symptoms below",
 			Fix: "run quorate plan, or collect a support bundle with quorate support"}}
 	}
-	return finding.Text(causes, r.Unknown...) + "symptoms:\n  " + strings.Join(r.Symptoms, "\n  ") + "\n"
+	return finding.Text(causes, r.Unknown...) + skipped + "symptoms:\n  " + strings.Join(r.Symptoms, "\n  ") + "\n"
 }

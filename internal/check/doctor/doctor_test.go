@@ -23,6 +23,9 @@ func TestCausesAndWhatFollows(t *testing.T) {
 		is := service.State{Installed: true, CrashLooping: looping}
 		return inspect.Facts{Services: map[model.Component]service.State{model.Etcd: is, model.APIServer: is}}
 	}
+	stopped := func(v model.Component) inspect.Facts {
+		return inspect.Facts{Services: map[model.Component]service.State{v: {Installed: true}}}
+	}
 	late, flag := inspect.Facts{Offset: -time.Hour}, []string{"log etcd", "flag provided but not defined: -x\nUsage:\n"}
 	for _, c := range []struct {
 		want   string // check@host+what follows
@@ -40,9 +43,11 @@ func TestCausesAndWhatFollows(t *testing.T) {
 		{want: "slow-disk@a+2", a: ended(true), frames: []string{"slow", "7"}},
 		{want: "settings@a+1", a: ended(true), frames: flag},
 		{want: "service@a+1", a: ended(false), frames: flag},
+		{want: "service@b+0 service@a+0", a: stopped(model.Scheduler), b: stopped(model.Etcd)},
 	} {
 		h := &goal.Host{}
 		h.Inputs.Layout, h.Services[model.Etcd], h.Services[model.APIServer] = layout.Systemd(), &service.Service{}, &service.Service{}
+		h.Services[model.Scheduler] = &service.Service{}
 		frames := host.NewFrames()
 		answer, err := frames.Parse(frames.Print(append(c.frames, "runtime", "1")...))
 		if err != nil {

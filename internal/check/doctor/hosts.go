@@ -137,18 +137,28 @@ func (s *Seen) settings(found say) {
 	}
 }
 
+// services goes by component and then by host, because a scheduler also exits when etcd has stopped on other hosts.
 func (s *Seen) services(found say) {
+	type instance struct {
+		id model.HostID
+		v  model.Component
+	}
+	var all []instance
 	for _, id := range s.LoggedIn() {
 		for _, v := range s.down(id) {
-			is := s.Facts[id].Services[v]
-			if is.Young {
-				is.Word = "starting again"
-			}
-			if words, fix := s.ending(id, v); words == "" {
-				found(id, "run quorate apply to start it", "%s is %s", v, is.Word)
-			} else if fix == "" {
-				found(id, "run quorate plan, and on the host: "+is.Logs, "%s is %s; from its log: %s", v, is.Word, words)
-			}
+			all = append(all, instance{id, v})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b instance) int { return s.rank(a.id, a.v) - s.rank(b.id, b.v) })
+	for _, i := range all {
+		is := s.Facts[i.id].Services[i.v]
+		if is.Young {
+			is.Word = "starting again"
+		}
+		if words, fix := s.ending(i.id, i.v); words == "" {
+			found(i.id, "run quorate apply to start it", "%s is %s", i.v, is.Word)
+		} else if fix == "" {
+			found(i.id, "run quorate plan, and on the host: "+is.Logs, "%s is %s; from its log: %s", i.v, is.Word, words)
 		}
 	}
 }

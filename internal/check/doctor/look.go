@@ -12,6 +12,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientapi "k8s.io/client-go/tools/clientcmd/api"
 
+	"quorate.dev/quorate/internal/check/podnetwork"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -37,6 +38,10 @@ type Seen struct {
 	podLogs  map[string]string // of failing pods of kube-system, by name
 	webhooks []kubeapi.Webhook // that fail closed, and whose Service has no ready endpoint
 	tokens   map[string]bool   // ids of bootstrap tokens that are valid; nil: not known
+
+	network     []podnetwork.Result
+	apiServices []object // that are unavailable
+	unprocessed []object // by their controllers
 }
 
 // Gather queries the hosts, and an API server unless that is nil.
@@ -70,6 +75,12 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 	if api != nil {
 		ask("pods", func() error { return s.readPods(ctx, api) })
 		ask("webhooks", func() (err error) { s.webhooks, err = kubeapi.UnavailableWebhooks(ctx, api.Raw); return err })
+		ask("the pod network", func() (err error) {
+			s.network, err = podnetwork.Cluster{Seen: ob, Hosts: hosts, API: api}.Inspect(ctx)
+			return err
+		})
+		ask("APIServices", func() (err error) { s.apiServices, err = unavailableAPIs(ctx, api.Raw); return err })
+		ask("controllers", func() (err error) { s.unprocessed, err = unprocessedWorkloads(ctx, api.Raw); return err })
 		ask("tokens", func() error { return s.readTokens(ctx, api) })
 	}
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
@@ -91,17 +102,26 @@ func (s *Seen) down(id model.HostID) (out []model.Component) {
 			out = append(out, v)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b model.Component) int {
-		return model.Ordinal(f.Services[a].Pod) - model.Ordinal(f.Services[b].Pod)
-	})
+	slices.SortFunc(out, func(a, b model.Component) int { return s.rank(id, a) - s.rank(id, b) })
 	return out
+}
+
+// rank orders components so that each comes after those that it needs. Static pods need the kubelet.
+func (s *Seen) rank(id model.HostID, v model.Component) int {
+	order := []model.Component{model.Containerd, model.Etcd, model.APIServer, model.Nginx, model.Balancer, model.HAProxy, model.Keepalived}
+	if is := s.Facts[id].Services; v == model.Kubelet && (is[model.Etcd].Pod || is[model.APIServer].Pod) {
+		return 1
+	} else if i := slices.Index(order, v); i >= 0 {
+		return 2 * i
+	}
+	return 2*len(order) + int(v)
 }
 
 // failing is the container of a pod that has failed, or cannot begin, and the kubelet's word for it.
 func failing(p corev1.Pod) (container, word string) {
 	for _, c := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
 		switch is := c.State; {
-		case p.Namespace != "kube-system" || p.DeletionTimestamp != nil:
+		case p.Namespace != "kube-system" || p.DeletionTimestamp != nil || podnetwork.IsTestPod(p):
 		case is.Waiting != nil && is.Waiting.Reason != "ContainerCreating" && is.Waiting.Reason != "PodInitializing":
 			return c.Name, is.Waiting.Reason
 		case is.Terminated != nil && is.Terminated.ExitCode != 0:

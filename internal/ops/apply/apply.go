@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/check/podnetwork"
 	"quorate.dev/quorate/internal/check/upgrade"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -37,6 +38,8 @@ type Change struct {
 	Seen     *observe.Observation
 	Targets  []engine.Target // one for each version on the upgrade path; the caller may fill in their artifacts
 	Warnings finding.List    // from the preflight checks
+	// Unverified are the nodes that an earlier apply changed without verifying their pods. Apply checks them even if the plan is empty.
+	Unverified []model.HostID
 
 	op       Operation
 	plan     plan.Plan
@@ -59,7 +62,7 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 		p.Notes = append(p.Notes, first.ChangeNotes()...)
 	}
 	c := o.Check(ctx, first, p, versions)
-	c.Targets = targets
+	c.Targets, c.Unverified = targets, podnetwork.Pending(ctx, first, o.Hosts, podnetwork.Nodes(first))
 	return c, nil
 }
 
@@ -113,21 +116,30 @@ func (c *Change) Apply(ctx context.Context, command string, end func(context.Con
 	}
 	defer release()
 	if len(c.Targets) == 0 {
-		err = c.op.Engine.Apply(locked, c.plan)
-	} else {
-		err = c.op.Engine.ApplyTargets(locked, c.Targets, func(ob *observe.Observation, p *plan.Plan) {
-			c.op.holdUpgrade(locked, ob, p, ob.Goal.Artifacts.Versions)
-		})
+		return end(locked, c.op.Engine.Apply(locked, c.plan))
 	}
-	if err == nil && c.watchDNS {
-		err = c.op.Engine.DNSLasts(locked, c.plan)
-	}
-	return end(locked, err)
+	return end(locked, c.verified(locked, func() error { return c.applyTargets(locked) }))
 }
+
+func (c *Change) applyTargets(ctx context.Context) error {
+	if c.plan.Empty() { // only the pod network is left to check, and no step was approved
+		return nil
+	}
+	err := c.op.Engine.ApplyTargets(ctx, c.Targets, func(ob *observe.Observation, p *plan.Plan) {
+		c.op.holdUpgrade(ctx, ob, p, ob.Goal.Artifacts.Versions)
+	})
+	if err == nil && c.watchDNS {
+		err = c.op.Engine.DNSLasts(ctx, c.plan)
+	}
+	return err
+}
+
+// Empty reports whether there is nothing to change and nothing to verify.
+func (c *Change) Empty() bool { return c.plan.Empty() && len(c.Unverified) == 0 }
 
 // Explain adds likely causes on the hosts to the error of a change that waited for pods in vain.
 func (c *Change) Explain(ctx context.Context, err error) error {
-	if f, failed := errors.AsType[engine.FailedError](err); failed && step.WaitsForPods(f.Step) {
+	if f, failed := errors.AsType[engine.FailedError](err); failed && step.WaitsForPods(f.Step) || errors.As(err, new(PodNetworkError)) {
 		for _, l := range c.op.Preflight(c.Seen).Run(ctx, false).AffectingPods() {
 			err = fmt.Errorf("%w\npossible cause: %s", err, l.Summary())
 		}

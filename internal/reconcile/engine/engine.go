@@ -40,6 +40,7 @@ type Engine struct {
 	depot    transfer.Distributor
 	seen     func(*observe.Observation) // told what an apply sees; nil: nobody
 	id       atomic.Pointer[string]
+	last     atomic.Pointer[observe.Observation]
 	mu       sync.Mutex
 }
 
@@ -100,10 +101,14 @@ func (e *Engine) Observe(ctx context.Context) (*observe.Observation, error) {
 	ob, err := e.eyes.Observe(ctx)
 	if err == nil {
 		e.identify(ob)
+		e.last.Store(ob)
 		e.tell(Event{Kind: Observing, Took: seconds.Seconds(time.Since(start)), Text: fmt.Sprintf("observed %d hosts", len(ob.Facts))})
 	}
 	return ob, err
 }
+
+// LastObserved returns the latest result of Observe. After a successful Apply, that is the final state of all hosts.
+func (e *Engine) LastObserved() *observe.Observation { return e.last.Load() }
 
 // Plan observes the hosts and plans the changes that make them match the file.
 func (e *Engine) Plan(ctx context.Context) (plan.Plan, *observe.Observation, error) {

@@ -102,6 +102,9 @@ func (l List) Sort() {
 	})
 }
 
+// Incomplete ends a report without findings if something was not checked.
+const Incomplete = "nothing was found in what could be checked\n"
+
 // Text renders findings, followed by what could not be checked. Without findings it says so, but never calls an incomplete
 // check clean.
 func Text(all []Finding, unchecked ...string) string {
@@ -115,7 +118,7 @@ func Text(all []Finding, unchecked ...string) string {
 	switch {
 	case len(all) > 0:
 	case len(unchecked) > 0:
-		b.WriteString("nothing was found in what could be checked\n")
+		b.WriteString(Incomplete)
 	default:
 		b.WriteString("no problems found\n")
 	}

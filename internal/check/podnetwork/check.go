@@ -1,0 +1,113 @@
+package podnetwork
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/plain"
+)
+
+// Check is the name of this check in findings, and in --ignore-host-checks.
+const Check = "pod-network"
+
+// Cluster is an observed cluster, and the connections to it.
+type Cluster struct {
+	Seen  *observe.Observation
+	Hosts map[model.HostID]host.Host
+	API   *kubeapi.Client
+}
+
+// Result is what the check found on one node.
+type Result struct {
+	Node model.HostID
+	// Problems has causes first. Errors fail apply; warnings are faults that no change to the node would repair.
+	Problems finding.List
+	// Unknown are checks that were attempted and gave no verdict. Skipped are those that the cluster offers no means for.
+	Unknown, Skipped []string
+
+	permanent   bool // waiting cannot help
+	starting    bool // the node or its test pod is not ready yet
+	unreachable bool // the host could not be queried
+}
+
+// Failed reports whether the node has an error.
+func (r Result) Failed() bool {
+	return slices.ContainsFunc(r.Problems, func(f finding.Finding) bool { return f.Level == finding.Error })
+}
+
+// Settled reports whether a later apply has no reason to check the node again.
+func (r Result) Settled() bool { return !r.Failed() && !r.unreachable }
+
+func (r *Result) add(level finding.Level, fix, format string, args ...any) {
+	r.Problems = append(r.Problems, finding.Finding{Host: string(r.Node), Check: Check, Level: level, Fix: fix,
+		Problem: plain.Line(fmt.Sprintf(format, args...))})
+}
+
+// Inspect checks all nodes and changes nothing.
+func (c Cluster) Inspect(ctx context.Context) (results []Result, err error) {
+	o, err := read(ctx, c.API.Raw)
+	if err != nil {
+		return nil, err
+	}
+	var nodes []*node
+	for _, object := range o.nodes {
+		switch id, status := model.HostID(object.Name), kubeapi.StatusOf(object); {
+		case c.Seen.Goal.Hosts[id] == nil:
+			results = append(results, Result{Node: id, Skipped: []string{"pod networking, because the node is not in the cluster file"}})
+		case !c.reachable(id): // status reports that
+		case !status.Ready:
+			results = append(results, Result{Node: id, Unknown: []string{"pod networking, because the node is NotReady"}})
+		default:
+			nodes = append(nodes, &node{id: id, object: object, candidates: o.sources(id)})
+		}
+	}
+	results = append(results, c.check(ctx, o, nodes)...)
+	withoutPod := lists.Where(nodes, func(n *node) bool { return n.pod == nil && n.err == nil })
+	pending := Pending(ctx, c.Seen, c.Hosts, lists.Map(withoutPod, func(n *node) model.HostID { return n.id }))
+	for i, r := range results {
+		if slices.Contains(pending, r.Node) {
+			results[i].Unknown = append(r.Unknown, "new pods, which the last apply did not verify either; run quorate apply")
+		}
+	}
+	// A broken node can fail some requests of the others, so the node with the most problems comes first.
+	slices.SortStableFunc(results, func(a, b Result) int { return len(b.Problems) - len(a.Problems) })
+	return results, nil
+}
+
+func (c Cluster) reachable(id model.HostID) bool { return slices.Contains(c.Seen.LoggedIn(), id) }
+
+// check sends requests between some nodes, and returns a result for each in the same order.
+func (c Cluster) check(ctx context.Context, o *objects, nodes []*node) []Result {
+	host.Each(nodes, func(_ int, n *node) { c.locate(ctx, n) })
+	host.Each(nodes, func(i int, n *node) {
+		if n.err != nil || n.fresh && n.pod == nil {
+			return
+		}
+		n.requests = o.requestsOf(nodes, i)
+		if n.err = n.send(ctx, c.Hosts[n.id], o.apiService()); n.err != nil {
+			n.requests = nil
+		}
+	})
+	return lists.Map(nodes, judge{c.Seen, o, nodes}.node)
+}
+
+// Omissions has one note for each reason why something was not checked, with all the nodes that it applies to.
+func Omissions(results []Result, of func(Result) []string) (notes []string) {
+	var nodes lists.Groups[string, model.HostID]
+	for _, r := range results {
+		for _, what := range of(r) {
+			nodes.Add(what, r.Node)
+		}
+	}
+	for what, ids := range nodes.All() {
+		notes = append(notes, "not verified on "+model.Join(ids, ", ")+": "+plain.Line(what))
+	}
+	return notes
+}

@@ -1,0 +1,167 @@
+package podnetwork
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+//go:embed locate.sh
+var locateText string
+
+const (
+	// startWait is how long a host waits for a new pod before the API is asked what holds it up.
+	startWait   = 5 * time.Second
+	kubeletWait = 5 * time.Second
+)
+
+// node is a Ready node under test.
+type node struct {
+	id         model.HostID
+	object     corev1.Node
+	candidates []corev1.Pod
+	fresh      bool // its one candidate is a test pod
+
+	err       error       // the host could not be queried
+	settings  host.Reply  // of locate.sh
+	pod       *corev1.Pod // where requests are sent from; nil: the host's network
+	addresses []netip.Addr
+
+	resolvers  []resolver // that of the pod, and that which the kubelet gives to new pods
+	noResolver bool       // the kubelet was seen to give pods no cluster DNS
+	kubeletErr error
+	requests   []request
+}
+
+// resolver is a pod's first name server, and the cluster domain in its search list.
+type resolver struct {
+	address netip.Addr
+	domain  string
+}
+
+// locate finds a pod to send requests from, and how pods on the node resolve names.
+func (c Cluster) locate(ctx context.Context, n *node) {
+	args := []string{strconv.Itoa(model.Ordinal(n.fresh) * int(startWait.Seconds()))}
+	n.settings, n.err = host.Inspect(ctx, c.Hosts[n.id], host.Script{What: "find a pod's network namespace",
+		Text: c.Seen.Goal.LayoutOn(n.id).Script(locateText), Args: append(args, lists.Map(n.candidates, cgroupUID)...)})
+	if tool := n.settings.Text("missing"); tool != "" {
+		n.err = fmt.Errorf("%s is not installed", tool)
+	}
+	if n.err != nil {
+		return
+	}
+	if p, found := lists.Find(n.candidates, func(p corev1.Pod) bool { return cgroupUID(p) == n.settings.Text("uid") }); found {
+		n.pod, n.addresses = &p, podAddresses(p)
+		if n.fresh { // the API learns them a second later
+			n.addresses = parseAddresses(n.settings.Text("addresses"))
+		}
+	}
+	text := n.settings.Text("resolv")
+	if r, ok := parseResolver(text); ok && n.pod != nil && n.pod.Spec.DNSPolicy == corev1.DNSClusterFirst {
+		n.resolvers = []resolver{r}
+	}
+	switch {
+	case n.fresh && n.pod == nil:
+	case n.fresh && text != "":
+		n.noResolver = len(n.resolvers) == 0
+	default:
+		n.kubeletErr = c.askKubelet(ctx, n)
+	}
+}
+
+// cgroupUID is the UID by which the kubelet knows a pod. That of a static pod differs from its mirror pod's.
+func cgroupUID(p corev1.Pod) string {
+	return cmp.Or(p.Annotations[kubeapi.MirrorPodKey], string(p.UID))
+}
+
+// askKubelet reads the DNS settings that the kubelet runs with, wherever they came from.
+func (c Cluster) askKubelet(ctx context.Context, n *node) error {
+	ctx, cancel := context.WithTimeout(ctx, kubeletWait)
+	defer cancel()
+	text, err := c.API.Raw(ctx, kubeapi.NodePath(string(n.id))+"/proxy/configz", nil)
+	if apierrors.IsMethodNotSupported(err) { // enableDebuggingHandlers is off
+		return nil
+	} else if ctx.Err() != nil && err != nil {
+		return fmt.Errorf("no response within %s", kubeletWait)
+	} else if err != nil {
+		return err
+	}
+	var live struct {
+		KubeletConfig struct {
+			ClusterDNS    []string
+			ClusterDomain string
+		}
+	}
+	if err := json.Unmarshal(text, &live); err != nil {
+		return err
+	}
+	servers := parseAddresses(strings.Join(live.KubeletConfig.ClusterDNS, " "))
+	if n.noResolver = len(servers) == 0; !n.noResolver {
+		domain := cmp.Or(strings.TrimSuffix(live.KubeletConfig.ClusterDomain, "."), c.Seen.Goal.File.Spec.Network.DNSDomain)
+		n.resolvers = lists.Add(n.resolvers, resolver{servers[0], domain})
+	}
+	return nil
+}
+
+// parseResolver reads a resolv.conf, and reports whether it is one for cluster DNS.
+func parseResolver(text string) (r resolver, ok bool) {
+	for line := range strings.Lines(text) {
+		switch words := strings.Fields(line); {
+		case len(words) < 2:
+		case words[0] == "nameserver" && !r.address.IsValid():
+			r.address, _ = netip.ParseAddr(words[1])
+		case words[0] == "search" && len(words) > 2 && strings.HasPrefix(words[2], "svc."):
+			r.domain = strings.TrimSuffix(strings.TrimPrefix(words[2], "svc."), ".")
+		}
+	}
+	return r, r.address.IsValid() && r.address.Zone() == "" && r.domain != ""
+}
+
+// parseAddresses reads addresses, with or without a prefix length, and skips anything else.
+func parseAddresses(text string) (all []netip.Addr) {
+	for word := range strings.FieldsSeq(text) {
+		word, _, _ = strings.Cut(word, "/")
+		if a, err := netip.ParseAddr(word); err == nil && a.Zone() == "" {
+			all = append(all, a)
+		}
+	}
+	return all
+}
+
+func podAddresses(p corev1.Pod) []netip.Addr {
+	return parseAddresses(strings.Join(lists.Map(p.Status.PodIPs, func(ip corev1.PodIP) string { return ip.IP }), " "))
+}
+
+// hasFamily reports whether the source of requests has an address in the same IP family as another.
+func (n *node) hasFamily(other netip.Addr) bool {
+	own := n.addresses
+	if n.pod == nil {
+		own = parseAddresses(kubeapi.StatusOf(n.object).Address)
+	}
+	return slices.ContainsFunc(own, func(a netip.Addr) bool { return a.Is6() == other.Is6() })
+}
+
+// mtu is that of the pod's interface, or 0 without a pod.
+func (n *node) mtu() int {
+	mtu, _ := strconv.Atoi(n.settings.Text("mtu"))
+	return mtu
+}
+
+func (n *node) usesPlugin(name string) bool {
+	return strings.Contains(n.settings.Text("cni"), strconv.Quote(name))
+}

@@ -1,0 +1,156 @@
+package podnetwork
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"net/netip"
+	"path"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	networking "k8s.io/api/networking/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// objects are what the check needs to know from the API.
+type objects struct {
+	nodes    []corev1.Node
+	pods     []corev1.Pod
+	services []corev1.Service
+	policies []networking.NetworkPolicy
+	// pluginPolicies is a kind of policy that exists in the cluster and that only the network plugin can evaluate.
+	pluginPolicies string
+}
+
+func read(ctx context.Context, get kubeapi.Getter) (*objects, error) {
+	o := &objects{}
+	var g errgroup.Group
+	g.Go(func() error { return list(ctx, get, "/api/v1/nodes", &o.nodes) })
+	g.Go(func() error { return list(ctx, get, "/api/v1/pods", &o.pods) })
+	g.Go(func() error { return list(ctx, get, "/api/v1/services", &o.services) })
+	g.Go(func() error { return list(ctx, get, "/apis/networking.k8s.io/v1/networkpolicies", &o.policies) })
+	g.Go(func() (err error) { o.pluginPolicies, err = pluginPolicies(ctx, get); return err })
+	return o, g.Wait()
+}
+
+func list[T any](ctx context.Context, get kubeapi.Getter, collection string, into *[]T) (err error) {
+	*into, err = kubeapi.List[T](ctx, get, collection, nil, nil)
+	return err
+}
+
+func pluginPolicies(ctx context.Context, get kubeapi.Getter) (string, error) {
+	for _, kind := range []string{"crd.projectcalico.org/v1/globalnetworkpolicies", "crd.projectcalico.org/v1/networkpolicies",
+		"cilium.io/v2/ciliumclusterwidenetworkpolicies", "cilium.io/v2/ciliumnetworkpolicies",
+		"policy.networking.k8s.io/v1alpha1/adminnetworkpolicies", "policy.networking.k8s.io/v1alpha1/baselineadminnetworkpolicies"} {
+		var all []struct{}
+		if err := list(ctx, get, "/apis/"+kind, &all); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return "", err
+		} else if len(all) > 0 {
+			return kind, nil
+		}
+	}
+	return "", nil
+}
+
+func (o *objects) node(id model.HostID) (corev1.Node, bool) {
+	return lists.Find(o.nodes, func(n corev1.Node) bool { return n.Name == string(id) })
+}
+
+// apiService is the address of the Service through which pods reach the API.
+func (o *objects) apiService() netip.Addr {
+	s, _ := lists.Find(o.services, func(s corev1.Service) bool { return s.Namespace == metav1.NamespaceDefault && s.Name == "kubernetes" })
+	return clusterIP(s)
+}
+
+// dnsService is the Service of the cluster's DNS, whatever its installer has named it.
+func (o *objects) dnsService() (corev1.Service, bool) {
+	all := lists.Where(o.services, func(s corev1.Service) bool {
+		return s.Namespace == metav1.NamespaceSystem && clusterIP(s).IsValid() && hasDNSPort(s, corev1.ProtocolUDP)
+	})
+	if s, found := lists.Find(all, func(s corev1.Service) bool { return s.Name == "kube-dns" || s.Name == "coredns" }); found {
+		return s, true
+	}
+	return lists.Find(all, func(corev1.Service) bool { return true })
+}
+
+func hasDNSPort(s corev1.Service, protocol corev1.Protocol) bool {
+	return slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == dnsPort && p.Protocol == protocol })
+}
+
+func clusterIP(s corev1.Service) netip.Addr {
+	a, _ := netip.ParseAddr(s.Spec.ClusterIP) // a headless Service has none
+	return a
+}
+
+func (o *objects) isService(a netip.Addr) bool {
+	return slices.ContainsFunc(o.services, func(s corev1.Service) bool { return slices.Contains(s.Spec.ClusterIPs, a.String()) })
+}
+
+func (o *objects) dnsPods() []corev1.Pod {
+	s, _ := o.dnsService()
+	return lists.Where(o.pods, func(p corev1.Pod) bool {
+		return len(s.Spec.Selector) > 0 && p.Namespace == s.Namespace && labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(p.Labels))
+	})
+}
+
+// hasPluginPods reports whether pods set up the pod network, so that it extends to new nodes by itself.
+func (o *objects) hasPluginPods() bool {
+	return slices.ContainsFunc(o.pods, func(p corev1.Pod) bool {
+		return p.Spec.HostNetwork && slices.ContainsFunc(p.Spec.Volumes, func(v corev1.Volume) bool {
+			return v.HostPath != nil && strings.HasPrefix(v.HostPath.Path, path.Dir(layout.Kubeadm().CNI.Conf))
+		})
+	})
+}
+
+// running are the pods of a node that have an address on the pod network.
+func (o *objects) running(id model.HostID) []corev1.Pod {
+	return lists.Where(o.pods, func(p corev1.Pod) bool {
+		return p.Spec.NodeName == string(id) && !p.Spec.HostNetwork && p.Status.Phase == corev1.PodRunning && p.Status.PodIP != "" &&
+			p.DeletionTimestamp == nil && !IsTestPod(p)
+	})
+}
+
+// sources are a few running pods to send requests from. Those that also accept requests come first, then those of kube-system, which
+// rarely have a sidecar that intercepts connections. A pod with a runtime class may have its network stack in a virtual machine.
+func (o *objects) sources(id model.HostID) []corev1.Pod {
+	all := lists.Where(o.running(id), func(p corev1.Pod) bool {
+		return p.Spec.RuntimeClassName == nil && o.restriction(p, networking.PolicyTypeEgress) == ""
+	})
+	rank := func(p corev1.Pod) int {
+		return 2*model.Ordinal(o.restriction(p, networking.PolicyTypeIngress) != "") + model.Ordinal(p.Namespace != metav1.NamespaceSystem)
+	}
+	slices.SortStableFunc(all, func(a, b corev1.Pod) int { return rank(a) - rank(b) })
+	return all[:min(len(all), 3)]
+}
+
+// restriction names a NetworkPolicy that restricts a pod's traffic in one direction, unless another one allows all of it.
+func (o *objects) restriction(p corev1.Pod, direction networking.PolicyType) (name string) {
+	for _, policy := range o.policies {
+		selector, err := metav1.LabelSelectorAsSelector(&policy.Spec.PodSelector)
+		if err != nil || policy.Namespace != p.Namespace || !selector.Matches(labels.Set(p.Labels)) ||
+			!slices.Contains(policy.Spec.PolicyTypes, direction) {
+			continue
+		}
+		open := slices.ContainsFunc(policy.Spec.Egress, func(r networking.NetworkPolicyEgressRule) bool { return len(r.To)+len(r.Ports) == 0 })
+		if direction == networking.PolicyTypeIngress {
+			open = slices.ContainsFunc(policy.Spec.Ingress, func(r networking.NetworkPolicyIngressRule) bool {
+				return len(r.From)+len(r.Ports) == 0
+			})
+		}
+		if open {
+			return ""
+		}
+		name = cmp.Or(name, "the NetworkPolicy "+policy.Namespace+"/"+policy.Name)
+	}
+	return name
+}

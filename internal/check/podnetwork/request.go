@@ -1,0 +1,138 @@
+package podnetwork
+
+import (
+	"context"
+	_ "embed"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/net/dns/dnsmessage"
+	corev1 "k8s.io/api/core/v1"
+	networking "k8s.io/api/networking/v1"
+
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+//go:embed request.sh
+var requestText string
+
+// The kinds of request, which are functions in request.sh.
+const (
+	toDNS     = "dns"
+	toService = "tcp"
+	toAPI     = "api"
+	toPeer    = "peer"
+)
+
+const (
+	dnsPort     = 53
+	apiPort     = 443
+	discardPort = 9
+	// mostPeers is how many other nodes each node tries, so that the work grows with the cluster and not with its square.
+	mostPeers = 4
+	// udpHeaders is the size of the IPv6 and UDP headers.
+	udpHeaders = 48
+)
+
+// request is one attempt to reach something from a node, and its result.
+type request struct {
+	kind string
+	to   netip.AddrPort
+	data string // the last argument in request.sh
+	what string // the destination, for people
+	peer *node
+
+	failure    string // "": it succeeded
+	dropsLarge bool
+}
+
+func (r request) argument() string {
+	return fmt.Sprintf("%s %s %d %s", r.kind, r.to.Addr(), r.to.Port(), r.data)
+}
+
+// requestsOf lists what the i-th of some nodes has to reach. Its peers are the nodes that follow it.
+func (o *objects) requestsOf(nodes []*node, i int) (all []request) {
+	n, api := nodes[i], o.apiService()
+	for _, r := range n.resolvers {
+		all = append(all, request{kind: toDNS, to: netip.AddrPortFrom(r.address, dnsPort), data: query(r.domain, api),
+			what: "cluster DNS at " + r.address.String()})
+	}
+	if s, found := o.dnsService(); found && hasDNSPort(s, corev1.ProtocolTCP) {
+		all = append(all, request{kind: toService, to: netip.AddrPortFrom(clusterIP(s), dnsPort), data: "-",
+			what: "the Service " + s.Namespace + "/" + s.Name})
+	}
+	all = append(all, request{kind: toAPI, to: netip.AddrPortFrom(api, apiPort), data: "-", what: "the API at " + api.String()})
+	peers := lists.Where(slices.Concat(nodes[i+1:], nodes[:i]), func(p *node) bool {
+		return p.pod != nil && (p.fresh || o.restriction(*p.pod, networking.PolicyTypeIngress) == "")
+	})
+	for _, p := range peers[:min(len(peers), mostPeers)] {
+		for _, a := range lists.Where(p.addresses, n.hasFamily) {
+			all = append(all, request{kind: toPeer, to: netip.AddrPortFrom(a, discardPort), peer: p,
+				data: strconv.Itoa(max(0, min(n.mtu(), p.mtu())-udpHeaders)), what: fmt.Sprintf("the pod %s on %s", a, p.id)})
+		}
+	}
+	return all
+}
+
+// send sends a node's requests and records the results. api is the address that DNS should return.
+func (n *node) send(ctx context.Context, h host.Host, api netip.Addr) error {
+	reply, err := host.Inspect(ctx, h, host.Script{What: "send requests from a pod", Text: requestText,
+		Args: append([]string{n.settings.Text("pid")}, lists.Set(lists.Map(n.requests, request.argument))...)})
+	if err != nil {
+		return err
+	}
+	for i := range n.requests {
+		r := &n.requests[i]
+		result := reply.Text(r.argument())
+		switch response, ok := strings.CutPrefix(result, "ok"); {
+		case result == "gone":
+			return errors.New("the pod's network namespace could not be entered")
+		case result == "":
+			return errors.New("there is no result for " + r.what)
+		case !ok:
+			r.failure = result
+		case r.kind == toDNS:
+			r.failure = wrongAnswer(strings.TrimSpace(response), api)
+		default:
+			r.dropsLarge = response == " small"
+		}
+	}
+	return nil
+}
+
+// query asks for the address of the API's Service, in the escapes of printf.
+func query(domain string, api netip.Addr) string {
+	name, _ := dnsmessage.NewName("kubernetes.default.svc." + domain + ".") // an invalid domain gives a query that fails
+	q := dnsmessage.Question{Name: name, Type: dnsmessage.TypeA, Class: dnsmessage.ClassINET}
+	if api.Is6() {
+		q.Type = dnsmessage.TypeAAAA
+	}
+	packed, _ := (&dnsmessage.Message{Header: dnsmessage.Header{ID: 1, RecursionDesired: true}, Questions: []dnsmessage.Question{q}}).Pack()
+	if len(packed) == 0 {
+		return "-"
+	}
+	return strings.Join(lists.Map(packed, func(b byte) string { return fmt.Sprintf(`\x%02x`, b) }), "")
+}
+
+// wrongAnswer says what is wrong with the response to query, or "".
+func wrongAnswer(encoded string, want netip.Addr) string {
+	var m dnsmessage.Message
+	if packed, err := base64.StdEncoding.DecodeString(encoded); err != nil || m.Unpack(packed) != nil || len(m.Questions) == 0 {
+		return "the response is not valid DNS"
+	}
+	for _, answer := range m.Answers {
+		if a, is := answer.Body.(*dnsmessage.AResource); is && netip.AddrFrom4(a.A) == want {
+			return ""
+		}
+		if a, is := answer.Body.(*dnsmessage.AAAAResource); is && netip.AddrFrom16(a.AAAA) == want {
+			return ""
+		}
+	}
+	return fmt.Sprintf("it does not resolve %s to %s", strings.TrimSuffix(m.Questions[0].Name.String(), "."), want)
+}

@@ -1,0 +1,216 @@
+package podnetwork
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+const (
+	// requestLimit outlasts the minute in which Services still route to a node that has just failed.
+	requestLimit = 90 * time.Second
+	// startLimit leaves a network plugin time to pull its images on a new node.
+	startLimit = 3 * time.Minute
+	// peerLimit is how long a pod on an unchanged node is waited for.
+	peerLimit   = 20 * time.Second
+	reportEvery = 10 * time.Second
+)
+
+// verification is a run of Verify.
+type verification struct {
+	Cluster
+	pods    map[model.HostID]corev1.Pod
+	refused map[model.HostID]string // why a node cannot have a test pod
+}
+
+// Verify starts a pod on each of some nodes, and on others as peers, and checks until the nodes pass or time runs out. It tells
+// waiting what it is waiting for; if that is nil, it retries nothing but the start of the pods. The pods are deleted at the end.
+func (c Cluster) Verify(ctx context.Context, ids []model.HostID, waiting func(what string)) (_ []Result, err error) {
+	defer func() { err = errors.Join(err, c.removeTestObjects(ctx)) }()
+	v := verification{c, map[model.HostID]corev1.Pod{}, map[model.HostID]string{}}
+	var done []Result
+	for begun, told := time.Now(), time.Now(); ; {
+		results, err := v.round(ctx, ids)
+		elapsed := time.Since(begun)
+		again := func(r Result) bool { return r.worthRetrying(elapsed, waiting != nil) }
+		switch {
+		case ctx.Err() != nil:
+			return nil, context.Cause(ctx)
+		case err != nil && (elapsed > requestLimit || waiting == nil):
+			return nil, err
+		case err != nil:
+		case !slices.ContainsFunc(results, again):
+			done = append(done, results...)
+			slices.SortFunc(done, func(a, b Result) int { return strings.Compare(string(a.Node), string(b.Node)) })
+			return done, nil
+		default:
+			done = append(done, lists.Where(results, func(r Result) bool { return !again(r) })...)
+			results = lists.Where(results, again)
+			ids = lists.Map(results, func(r Result) model.HostID { return r.Node })
+		}
+		if waiting != nil && time.Since(told) > reportEvery {
+			waiting(obstacle(results, err))
+			told = time.Now()
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(min(elapsed/10, 3*time.Second)):
+		}
+	}
+}
+
+func (r Result) worthRetrying(elapsed time.Duration, patient bool) bool {
+	switch {
+	case r.permanent:
+		return false
+	case !patient:
+		return r.starting && elapsed < peerLimit
+	case r.Failed() && r.starting:
+		return elapsed < startLimit
+	case r.Failed():
+		return elapsed < requestLimit
+	}
+	return (r.starting || len(r.Unknown) > 0 && !r.unreachable) && elapsed < peerLimit
+}
+
+func obstacle(results []Result, err error) string {
+	if err != nil {
+		return err.Error()
+	}
+	for _, r := range results {
+		if len(r.Problems) > 0 {
+			return string(r.Node) + ": " + r.Problems[0].Problem
+		}
+	}
+	return string(results[0].Node) + ": " + strings.Join(slices.Concat(results[0].Unknown, results[0].Skipped), "; ")
+}
+
+// round checks some nodes once.
+func (v verification) round(ctx context.Context, ids []model.HostID) (results []Result, err error) {
+	o, err := read(ctx, v.API.Raw)
+	if err != nil {
+		return nil, err
+	}
+	var nodes []*node
+	for _, id := range ids {
+		if object, r := v.admit(o, id); r != nil {
+			results = append(results, *r)
+		} else {
+			nodes = append(nodes, &node{id: id, object: object})
+		}
+	}
+	wanted := len(nodes)
+	if wanted == 0 {
+		return results, nil
+	}
+	for _, id := range lists.Without(Nodes(v.Seen), ids) { // with two peers, a fault can be traced to one end
+		if object, r := v.admit(o, id); r == nil && len(nodes) < 3 {
+			nodes = append(nodes, &node{id: id, object: object})
+		}
+	}
+	if err := v.providePods(ctx, o, nodes); err != nil {
+		return nil, err
+	}
+	checked := v.check(ctx, o, nodes)
+	peerStarting := slices.ContainsFunc(nodes, func(n *node) bool { return n.fresh && n.pod == nil })
+	for i, r := range checked[:wanted] {
+		r.starting = peerStarting && slices.Contains(r.Skipped, noPeer)
+		if n := nodes[i]; n.fresh && n.pod == nil && n.err == nil {
+			v.explainMissingPod(ctx, &r)
+		} else if why := v.refused[n.id]; why != "" {
+			r.Skipped = append(r.Skipped, "new pods, because the test pod was rejected: "+why)
+		}
+		results = append(results, r)
+	}
+	return results, nil
+}
+
+// admit returns a node that can be tested now, or else the result for it.
+func (v verification) admit(o *objects, id model.HostID) (corev1.Node, *Result) {
+	object, registered := o.node(id)
+	r := &Result{Node: id}
+	switch status := kubeapi.StatusOf(object); {
+	case !v.reachable(id):
+		r.Unknown, r.unreachable = []string{"pod networking, because the host could not be queried"}, true
+	case status.Ready:
+		return object, nil
+	case status.Why == kubeapi.NoPlugin && (judge{seen: v.Seen, objects: o}).manual():
+		r.Skipped = []string{"pod addresses, DNS, Services and traffic between nodes, because no network plugin is installed; " +
+			"install one, then run quorate doctor"}
+	case !registered:
+		r.add(finding.Error, "run quorate doctor", "the node is not registered")
+	default:
+		r.add(finding.Error, "run quorate doctor", "the node is NotReady: %s", status.Why)
+		r.starting = true
+	}
+	return object, r
+}
+
+// providePods gives each node a test pod. If the cluster does not admit one, the node is checked with the pods that it has.
+func (v verification) providePods(ctx context.Context, o *objects, nodes []*node) error {
+	if err := v.exemptTestPods(ctx, o); err != nil {
+		return err
+	}
+	for id, old := range maps.Clone(v.pods) {
+		switch p, exists := lists.Find(o.pods, func(p corev1.Pod) bool { return p.UID == old.UID }); {
+		case !exists:
+			delete(v.pods, id)
+		case strings.HasPrefix(p.Status.Reason, "OutOf"): // the node is full
+			v.refused[id] = p.Status.Message
+		default:
+			v.pods[id] = p
+		}
+	}
+	without := lists.Where(nodes, func(n *node) bool { return v.pods[n.id].UID == "" && v.refused[n.id] == "" })
+	pods, errs := make([]corev1.Pod, len(without)), make([]error, len(without))
+	host.Each(without, func(i int, n *node) { pods[i], errs[i] = v.createPod(ctx, n.object) })
+	var failed error
+	for i, n := range without {
+		switch err := errs[i]; {
+		case err == nil:
+			v.pods[n.id] = pods[i]
+		case rejected(err):
+			v.refused[n.id] = err.Error()
+		default:
+			failed = errors.Join(errors.New("could not create a pod in kube-system"), err)
+		}
+	}
+	for _, n := range nodes {
+		if n.candidates, n.fresh = []corev1.Pod{v.pods[n.id]}, v.refused[n.id] == ""; !n.fresh {
+			n.candidates = o.sources(n.id)
+		}
+	}
+	return failed
+}
+
+// rejected reports whether admission control has refused a pod. In a new cluster, the ServiceAccount appears a moment later.
+func rejected(err error) bool {
+	return strings.Contains(err.Error(), "webhook") || apierrors.IsInvalid(err) ||
+		apierrors.IsForbidden(err) && !strings.Contains(err.Error(), "service account")
+}
+
+func (v verification) explainMissingPod(ctx context.Context, r *Result) {
+	p := v.pods[r.Node]
+	if p.Status.PodIP != "" && p.Status.Phase != corev1.PodFailed {
+		r.Unknown = append(r.Unknown, "DNS, Services and traffic between nodes: the test pod got an address, but none of its processes was found")
+		return
+	}
+	r.add(finding.Error, "check the logs of the kubelet, the container runtime and the network plugin on this node",
+		"a new pod does not start: %s", v.explain(ctx, p))
+	r.starting = true
+	if p.Status.Phase == corev1.PodFailed { // the next round tries another
+		delete(v.pods, r.Node)
+	}
+}

@@ -1,0 +1,134 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"quorate.dev/quorate/internal/check/podnetwork"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/engine"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/render/addon"
+	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// PodNetworkError means that the hosts were changed as planned, but pods do not work on some of them.
+type PodNetworkError struct{ Problems finding.List }
+
+func (e PodNetworkError) Error() string {
+	return "the pod network check failed:\n" + finding.Text(e.Problems) +
+		"To accept these nodes as they are, pass --ignore-host-checks " + podnetwork.Check
+}
+
+// affected returns the nodes whose pods a step may affect.
+func affected(a plan.About, nodes []model.HostID) []model.HostID {
+	name, isAddon := strings.CutPrefix(a.Kind, "addon-")
+	if isAddon && slices.Contains([]string{addon.AddonCNI, addon.AddonCoreDNS, addon.AddonKubeProxy}, name) {
+		return nodes
+	}
+	return lists.Where(nodes, func(id model.HostID) bool { return id == a.Host })
+}
+
+// verified makes a change, and then checks pods on the nodes that it, or an earlier apply, has left unverified.
+func (c *Change) verified(ctx context.Context, change func() error) error {
+	e, nodes, changed := c.op.Engine, podnetwork.Nodes(c.Seen), slices.Clone(c.Unverified)
+	for _, st := range c.plan.Stages {
+		for _, s := range st.Steps {
+			changed = lists.Add(changed, affected(s.About(), nodes)...)
+		}
+	}
+	podnetwork.Mark(ctx, c.Seen, c.op.Hosts, changed)
+	marked, events := slices.Clone(changed), e.Events
+	tell := func(ev engine.Event) {
+		if ev.At, ev.Run = time.Now().UTC(), e.RunID(); events != nil {
+			events(ev)
+		}
+	}
+	var finished []engine.Event // held back, because readers of the events take it for success
+	e.Events = func(ev engine.Event) {
+		if ev.Kind == engine.StepRun { // the engine may take steps that were not in the plan
+			changed = lists.Add(changed, affected(*ev.Step, nodes)...)
+		}
+		if ev.Kind == engine.Finished {
+			finished = append(finished, ev)
+		} else {
+			tell(ev)
+		}
+	}
+	err := change()
+	e.Events = events
+	podnetwork.Mark(ctx, c.Seen, c.op.Hosts, lists.Without(changed, marked))
+	deferred, isDeferred := errors.AsType[engine.DeferredError](err)
+	if err != nil && !isDeferred {
+		return err
+	}
+	for _, r := range deferred.Steps { // a node that cannot finish joining yet is left to the next apply
+		if !e.LastObserved().API.Nodes[r.Step.Host].Ready {
+			changed = lists.Without(changed, []model.HostID{r.Step.Host})
+		}
+	}
+	note := func(text string) { tell(engine.Event{Kind: engine.Note, Text: text}) }
+	if failed := c.verify(ctx, lists.Set(changed), note); failed != nil {
+		return errors.Join(failed, err)
+	}
+	for _, ev := range finished {
+		tell(ev)
+	}
+	return err
+}
+
+func (c *Change) verify(ctx context.Context, ids []model.HostID, note func(string)) error {
+	if len(ids) == 0 {
+		return nil
+	}
+	begun, ob := time.Now(), c.op.Engine.LastObserved()
+	ignored := !finding.Finding{Level: finding.Error, Check: podnetwork.Check}.Blocks(c.op.IgnoreHostChecks)
+	waiting := func(what string) { note("waiting for the pod network: " + what) }
+	if ignored {
+		waiting = nil
+	}
+	var results []podnetwork.Result
+	api, err := c.op.Engine.API(ctx, ob)
+	if err == nil {
+		results, err = podnetwork.Cluster{Seen: ob, Hosts: c.op.Hosts, API: api}.Verify(ctx, ids, waiting)
+	}
+	if err != nil && ignored && ctx.Err() == nil {
+		note("warning: could not check the pod network: " + err.Error())
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("could not check the pod network: %w", err)
+	}
+	var failed PodNetworkError
+	var settled, passed []model.HostID
+	for _, r := range results {
+		if r.Failed() && !ignored {
+			failed.Problems = append(failed.Problems, r.Problems...)
+			continue
+		}
+		for _, f := range r.Problems {
+			note("warning: " + f.Summary())
+		}
+		if r.Settled() || ignored {
+			settled = append(settled, r.Node)
+		}
+		if len(r.Problems)+len(r.Unknown)+len(r.Skipped) == 0 {
+			passed = append(passed, r.Node)
+		}
+	}
+	podnetwork.Unmark(ctx, ob, c.op.Hosts, settled)
+	for _, text := range podnetwork.Omissions(results, func(r podnetwork.Result) []string { return slices.Concat(r.Unknown, r.Skipped) }) {
+		note(text)
+	}
+	if len(passed) > 0 {
+		note(fmt.Sprintf("verified the pod network on %s in %s", model.Join(passed, ", "), time.Since(begun).Round(100*time.Millisecond)))
+	}
+	if len(failed.Problems) > 0 {
+		return failed
+	}
+	return nil
+}

@@ -1,0 +1,105 @@
+//go:build lab
+
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/internal/config/spec"
+)
+
+// testPodNetwork: apply fails for as long as a node's pods have no DNS, even with an empty plan, and cleans up after a killed run.
+func testPodNetwork(t *testing.T, c *cluster) {
+	const leftovers = "--selector=quorate.dev/network-check"
+	c.create(t, "cp1", `{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy",
+"metadata": {"name": "deny", "namespace": "kube-system"}, "spec": {"podSelector": {}, "policyTypes": ["Egress"]}}`)
+	c.kubectl(t, "cp1", "taint", "node", "w1", "dedicated=yes:NoSchedule")
+	before := c.load(t).Spec.KubeletConfiguration
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.KubeletConfiguration = map[string]any{"clusterDNS": []string{"10.96.0.3"}}
+	})
+	const cause = "w1: pods get the name server 10.96.0.3, but the Service kube-system/kube-dns has the address 10.96.0.10"
+	c.apply(t).want(t, 1).says(t, cause)
+	c.nothingToDo(t)
+	if r := c.apply(t).want(t, 1).says(t, cause); strings.Contains(r.out, "nothing to do") {
+		t.Errorf("apply says that there is nothing to do:\n%s", r.out)
+	}
+	run(t, c.dir, "doctor", "-f", c.File).want(t, 1).says(t, cause)
+
+	c.edit(t, func(f *spec.Cluster) { f.Spec.KubeletConfiguration = before })
+	c.kubectl(t, "cp1", "-n", "kube-system", "run", "left", "--image=none", "--image-pull-policy=Never",
+		"--labels=quorate.dev/network-check=true")
+	t.Log(c.apply(t).want(t, 0).says(t, "verified the pod network on cp1, cp2, cp3, w1").err)
+	if left := c.kubectl(t, "cp1", "get", "pods,networkpolicies", "-A", leftovers, "-o", "name"); left != "" {
+		t.Errorf("apply has left %s", left)
+	}
+	c.apply(t).want(t, 0).says(t, "nothing to do")
+	c.kubectl(t, "cp1", "-n", "kube-system", "delete", "networkpolicy", "deny")
+	c.kubectl(t, "cp1", "taint", "node", "w1", "dedicated-")
+}
+
+// reportedFaults were chosen from public bug reports, without regard to what doctor checks. Each script returns when its fault has
+// taken effect. save backs up an object for restore.
+var reportedFaults = []struct{ name, host, do, undo string }{
+	// Azure/acs-engine#3394
+	{"forwarding off", "w1", `sysctl -w net.ipv4.ip_forward=0`, `sysctl -w net.ipv4.ip_forward=1`},
+	// kubernetes/kubernetes#39823
+	{"forwarded packets dropped", "w1", `filter forward drop`, `unfilter`},
+	// projectcalico/calico#8953
+	{"large packets dropped", "w1", `filter forward meta length gt 1400 drop`, `unfilter`},
+	// kubesphere/ks-installer#2242
+	{"kubelet port filtered", "w1", `filter input tcp dport 10250 drop`, `unfilter`},
+	// volcano-sh/volcano#3734
+	{"webhook without pods", "cp1", `echo '{"apiVersion":"admissionregistration.k8s.io/v1","kind":"ValidatingWebhookConfiguration",
+"metadata":{"name":"gone"},"webhooks":[{"name":"a.example.com","sideEffects":"None","admissionReviewVersions":["v1"],
+"clientConfig":{"service":{"namespace":"gone","name":"hook"}},
+"rules":[{"apiGroups":[""],"apiVersions":["v1"],"operations":["CREATE"],"resources":["pods"]}]}]}' | k create -f -`,
+		`k delete validatingwebhookconfiguration gone`},
+	// kubernetes/kubernetes#75788
+	{"aggregated API without pods", "cp1", `echo '{"apiVersion":"apiregistration.k8s.io/v1","kind":"APIService",
+"metadata":{"name":"v1.gone.example.com"},"spec":{"group":"gone.example.com","version":"v1","groupPriorityMinimum":100,
+"versionPriority":100,"insecureSkipTLSVerify":true,"service":{"namespace":"gone","name":"api"}}}' | k create -f -
+k wait apiservice v1.gone.example.com --for=condition=Available=false`, `k delete apiservice v1.gone.example.com`},
+	// rancher/rancher#27901
+	{"DNS Service recreated", "cp1", `save -n kube-system service kube-dns; sed 's/10.96.0.10/10.96.0.99/' /root/saved | k replace --force -f -
+while timeout 1 bash -c ': </dev/tcp/10.96.0.10/53'; do sleep 0.2; done`, `restore`},
+	// ivanfioravanti/kubernetes-the-hard-way-on-azure#54
+	{"role of CoreDNS deleted", "cp1", `save clusterrole system:coredns; k delete -f /root/saved; recreate_dns`,
+		`restore; recreate_dns; k -n kube-system wait pod -l k8s-app=kube-dns --for=condition=Ready`},
+	// kubernetes/kubernetes#88250
+	{"role binding of a controller deleted", "cp1", `save clusterrolebinding system:controller:replicaset-controller; k delete -f /root/saved
+k create deployment late --image=none; until k get replicasets -l app=late -o name | grep -q .; do sleep 0.2; done`,
+		`restore; k delete deployment late; until [ -z "$(k get replicasets -l app=late -o name)" ]; do sleep 0.2; done`},
+	// flannel-io/flannel#2039
+	{"CNI configuration removed", "w1", `mv $cni /root/cni; k wait node w1 --for=condition=Ready=false`,
+		`cp -p /root/cni $cni; k wait node w1 --for=condition=Ready`},
+}
+
+const faultTools = ailmentTools + `
+filter() { nft add table inet fault; nft add chain inet fault c "{ type filter hook $1 priority -10; }"; shift; nft add rule inet fault c "$@"; }
+unfilter() { nft delete table inet fault; }
+save() { k get "$@" -o yaml --show-managed-fields | grep -v -e '^  resourceVersion:' -e '^  uid:' >/root/saved; }
+restore() { k replace --force -f /root/saved; }
+recreate_dns() { k -n kube-system delete pod -l k8s-app=kube-dns --now; until k -n kube-system get pod -l k8s-app=kube-dns -o name | grep -q .; do sleep 0.2; done; }
+`
+
+// testReportedFaults: doctor need not name the cause of each fault, but a single run must never pass.
+func testReportedFaults(t *testing.T, c *cluster) {
+	image := c.on(t, "w1", `/opt/quorate/bin/ctr -n k8s.io images ls -q | grep /pause: | head -n 1`)
+	for _, node := range []string{"cp1", "w1"} {
+		c.kubectl(t, node, "run", node, "--image="+image, `--overrides={"spec": {"nodeName": "`+node+`"}}`)
+	}
+	c.kubectl(t, "cp1", "wait", "pod", "cp1", "w1", "--for=condition=Ready")
+	c.diagnosed(t, "", "")
+	t.Log(run(t, c.dir, "doctor", "-f", c.File).want(t, 0).out)
+	for _, f := range reportedFaults {
+		t.Run(f.name, func(t *testing.T) {
+			defer c.on(t, f.host, faultTools+f.undo)
+			c.on(t, f.host, faultTools+f.do)
+			t.Log(run(t, c.dir, "doctor", "-f", c.File).want(t, 1).out)
+		})
+		c.diagnosed(t, "", "")
+	}
+	c.nothingToDo(t)
+}
