@@ -41,6 +41,13 @@ func (l *Lab) create(ctx context.Context, h Host, hostKey, authorized string) er
 	if h.Cloud {
 		identity = l.cloudSeed(h, hostKey, authorized)
 	}
+	if !h.Machine && len(h.Packages) > 0 {
+		// A package may bring pam_systemd. With cgroup v1, a user manager in a container can hang while it stops, and logins wait for it.
+		identity = append(identity, imageFile{"/etc/systemd/system/user@.service", "", 0o644}) // an empty unit is masked
+	}
+	if h.SELinux {
+		identity = append(identity, l.connectionFile(h))
+	}
 	if h.Machine {
 		return l.createMachine(ctx, h, identity)
 	}

@@ -114,7 +114,7 @@ func (r recipe) build(ctx context.Context, root string, o Options) error {
 		}
 	}
 	for _, line := range r.Run {
-		if _, err := run(ctx, nil, "unshare", "--net", "chroot", root, "sh", "-ec", line); err != nil {
+		if _, err := run(ctx, nil, "unshare", "--net", "--mount", "chroot", root, "sh", "-ec", line); err != nil {
 			return err
 		}
 	}

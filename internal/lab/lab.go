@@ -18,6 +18,8 @@ type Options struct {
 	OS            []string          // what is on the hosts: "debian:13" on all, "cp1=debian:11" on one; the last that fits counts
 	Machines      int               // so many of them, the first, are QEMU machines and no containers
 	Cloud         bool              // the machines are set up as clouds deliver them
+	SELinux       bool              // the machines have SELinux, firewalld and NetworkManager
+	Packages      []string          // more Debian packages for all hosts
 	IP            string            // the hosts' families: "4" (also ""), "6" or "dual"
 	Kubernetes    string            // its version in the cluster file; default: quorate's
 	Versions      map[string]string // spec.artifacts.versions of the cluster file
@@ -74,6 +76,9 @@ type Host struct {
 	Image   string     `json:"image,omitempty"`   // the folder that it starts from
 	Machine bool       `json:"machine,omitempty"` // QEMU, with a kernel of its own; else a container
 	Cloud   bool       `json:"cloud,omitempty"`   // a machine that cloud-init sets up
+	SELinux bool       `json:"selinux,omitempty"` // a machine with SELinux, firewalld and NetworkManager
+	// Packages are installed in addition to those of its kind.
+	Packages []string `json:"packages,omitempty"`
 }
 
 // Status is what can be seen of a host from outside.

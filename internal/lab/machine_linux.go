@@ -114,14 +114,17 @@ func (l *Lab) qemu(ctx context.Context, h Host) ([]string, error) {
 			return nil, fmt.Errorf("connect its network interface: %w", err)
 		}
 	}
-	address := h.Address.As4()
+	address, security := h.Address.As4(), ""
+	if h.SELinux {
+		security = " security=selinux"
+	}
 	drive := func(file, more string) string {
 		return "if=virtio,file=" + strings.ReplaceAll(filepath.Join(l.hostDir(h.Name), file), ",", ",,") + more
 	}
 	return append(append([]string{emulator, "-name", machineName(l.Subnet, h.Name)}, cpu...),
 		"-smp", "2", "-m", "2048", "-nodefaults", "-no-user-config", "-display", "none", "-serial", "stdio",
 		"-kernel", filepath.Join(h.Image, "vmlinuz"), "-initrd", filepath.Join(h.Image, "initrd"),
-		"-append", "root=/dev/vda rw console=ttyS0 quiet 8250.nr_uarts=1 "+quick+" "+sturdy+
+		"-append", "root=/dev/vda rw console=ttyS0 quiet 8250.nr_uarts=1 "+quick+" "+sturdy+security+
 			" systemd.mask="+strings.Join(unused, " systemd.mask="),
 		// What the guest has flushed is with this computer's kernel, which outlives it.
 		"-drive", drive("disk", ",format=qcow2,discard=unmap,cache=unsafe"),

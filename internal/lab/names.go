@@ -57,8 +57,14 @@ func planHosts(o Options, subnet int) ([]Host, error) {
 	if o.Cloud && o.Machines == 0 {
 		return nil, fmt.Errorf("lab %s: only virtual machines can be set up like cloud instances; next: add --vm 1", o.Name)
 	}
+	if o.SELinux && (o.Machines == 0 || o.Cloud || o.IP != "" && o.IP != "4") {
+		return nil, fmt.Errorf("lab %s: --selinux needs --vm, and works neither with --cloud nor with IPv6", o.Name)
+	}
+	for i := range hosts {
+		hosts[i].Packages = o.Packages
+	}
 	for i := range o.Machines {
-		hosts[i].Machine, hosts[i].Cloud = true, o.Cloud
+		hosts[i].Machine, hosts[i].Cloud, hosts[i].SELinux = true, o.Cloud, o.SELinux
 	}
 	return hosts, cmp.Or(chooseOS(hosts, o.OS), chooseFamilies(hosts, o))
 }

@@ -113,13 +113,17 @@ func machineRecipe(release string) recipe {
 
 // recipe is that of what a host starts from.
 func (h Host) recipe() recipe {
-	if h.Cloud {
-		return cloudRecipe(h.OS)
+	r := imageRecipe(h.OS)
+	switch {
+	case h.Cloud:
+		r = cloudRecipe(h.OS)
+	case h.SELinux:
+		r = selinuxRecipe(h.OS)
+	case h.Machine:
+		r = machineRecipe(h.OS)
 	}
-	if h.Machine {
-		return machineRecipe(h.OS)
-	}
-	return imageRecipe(h.OS)
+	r.Packages = append(r.Packages, h.Packages...)
+	return r
 }
 
 // digest is short: it is part of a folder's name.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golang.org/x/crypto/ssh"
+
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
