@@ -145,6 +145,8 @@ type CNI struct {
 	State string // what the plugins remember
 	// Others are the folders where runtimes of others look for plugins.
 	Others []string
+	// Flannel and Calico are where these plugins store what they know about their node.
+	Flannel, Calico string
 }
 
 // Etcd is where a member lies, and the ports it listens on.

@@ -39,7 +39,7 @@ func (l Layout) vars() []variable {
 		{"AT_KEEP_REPORT", l.Own.Keep.Report}, {"AT_KEEP_METRICS", l.Own.Keep.Metrics},
 
 		{"AT_BIN", l.Bin}, {"AT_CNI_BIN", l.CNI.Bin}, {"AT_CNI_CONF", l.CNI.Conf}, {"AT_CNI_STATE", l.CNI.State},
-		{"AT_CNI_OTHERS", strings.Join(l.CNI.Others, " ")},
+		{"AT_CNI_OTHERS", strings.Join(l.CNI.Others, " ")}, {"AT_FLANNEL", l.CNI.Flannel}, {"AT_CALICO", l.CNI.Calico},
 		{"AT_KUBERNETES", l.Kubernetes}, {"AT_PKI", l.PKI.Dir},
 		{"AT_CA_CERT", l.PKI.CA.Cert}, {"AT_CA_KEY", l.PKI.CA.Key}, {"AT_SA_KEY", l.PKI.SAKey}, {"AT_SA_PUB", l.PKI.SAPub},
 		{"AT_ETCD_CA_CERT", l.PKI.EtcdCA.Cert}, {"AT_ETCD_CA_KEY", l.PKI.EtcdCA.Key},

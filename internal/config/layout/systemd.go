@@ -29,7 +29,7 @@ func Systemd() Layout {
 	return Layout{
 		Own: own,
 		Bin: own.BinDir + "/bin", Commands: "/usr/local/bin", OptCommands: "/opt/bin",
-		CNI: CNI{Bin: own.BinDir + "/cni", Conf: cniConf, State: "/var/lib/cni",
+		CNI: CNI{Bin: own.BinDir + "/cni", Conf: cniConf, State: "/var/lib/cni", Flannel: "/run/flannel", Calico: "/var/lib/calico",
 			Others: []string{"/opt/cni/bin", "/usr/lib/cni", "/usr/libexec/cni"}},
 		PKI: PKI{
 			Dir:          pki,

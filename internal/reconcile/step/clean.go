@@ -22,6 +22,9 @@ var cleanFoundText string
 //go:embed cleanetcd.sh
 var cleanEtcdText string
 
+//go:embed cleanplugin.sh
+var cleanPluginText string
+
 //go:embed cleanunits.sh
 var cleanUnitsText string
 
@@ -39,7 +42,7 @@ func cleanWith(part string) string {
 	for _, argv := range component.PodNetworkLeftovers() {
 		fmt.Fprintf(&b, "%s 2>/dev/null\n", strings.Join(argv, " "))
 	}
-	return keeperText + strings.NewReplacer("@LEFTOVERS@\n", b.String(), "@FOUND@\n", part).Replace(cleanText)
+	return keeperText + strings.NewReplacer("@LEFTOVERS@\n", b.String(), "@FOUND@\n", cleanPluginText+part).Replace(cleanText)
 }
 
 // Swept is what is left of quorate on a host that was cleaned.

@@ -195,14 +195,14 @@ end_pods() {
 	die "pod processes did not exit: $(pods | tr '\n' ' ')"
 }
 
-# chains TOOL: what a kubelet and an older kube-proxy leave in iptables.
+# chains TOOL: what a kubelet, an older kube-proxy, flannel and Calico leave in iptables.
 chains() {
 	command -v "$1" >/dev/null || return 0
-	for t in mangle nat filter; do
+	for t in raw mangle nat filter; do
 		rules=$("$1" -w 5 -t $t -S 2>/dev/null) || continue
-		echo "$rules" | sed -n 's/^-A \(.* -j KUBE-.*\)/-D \1/p' | xargs -r -L 1 "$1" -w 5 -t $t 2>/dev/null
+		echo "$rules" | sed -nE '/^-A cali-/d; s/^-A (.* -j (KUBE|FLANNEL|cali)-.*)/-D \1/p' | xargs -r -L 1 "$1" -w 5 -t $t 2>/dev/null
 		for verb in -F -X; do
-			echo "$rules" | sed -n 's/^-N \(KUBE-[^ ]*\)$/\1/p' | while read -r c; do "$1" -w 5 -t $t $verb "$c" 2>/dev/null; done
+			echo "$rules" | sed -nE 's/^-N ((KUBE|FLANNEL|cali)-[^ ]*)$/\1/p' | while read -r c; do "$1" -w 5 -t $t $verb "$c" 2>/dev/null; done
 		done
 	done
 	return 0
@@ -257,6 +257,7 @@ done
 # The kernel's tables.
 [ ! -x $bin/kube-proxy ] || timeout 30 $bin/kube-proxy --cleanup >/dev/null 2>&1
 for f in 'ip kube-proxy' 'ip6 kube-proxy' 'inet quorate_apiserver' 'inet quorate_etcd'; do nft delete table $f 2>/dev/null; done
+plugin_links
 chains iptables
 chains ip6tables
 if [ -z "$found" ]; then
@@ -279,6 +280,7 @@ esac
 if [ -n "$found" ]; then keep $kubeadms; else keep $AT_KUBERNETES; fi
 keep $AT_ETCD_DATA/member $AT_ETCD_DATA/.quorate-old
 keep_etcd_unit
+plugin_files
 private_copies
 rm -rf $AT_ETCD_DATA/.quorate-new $AT_ETCD_DATA/.quorate-recovery-* $AT_RESTORE
 bare $AT_ETCD_DATA
@@ -306,6 +308,7 @@ if [ -n "$found" ]; then
 else
 	for d in $AT_CNI_STATE/networks $AT_CNI_STATE/results $AT_CNI_STATE/cache $AT_CNI_STATE \
 		$AT_CONTAINERD_OPT/bin $AT_CONTAINERD_OPT/lib $AT_CONTAINERD_OPT; do rmdir "$d" 2>/dev/null; done
+	name_cni
 	prune $AT_CNI_CONF 2
 	prune $AT_VOLUME_PLUGINS 4
 	[ -e $AT_RUNTIME ] || written $AT_CONTAINERD_CONFIG

@@ -1,5 +1,5 @@
 # What cleaning means on a host that others have set up with kubeadm. $found is set
-# there. Its runtime, packages, pod network and whatever else stands on it are left,
+# there. Its runtime, packages and whatever else stands on it are left,
 # and named; of the cluster goes what `kubeadm reset` takes away, and what a kubelet and
 # a kube-proxy have made in the kernel.
 
@@ -73,7 +73,7 @@ name_left() {
 		echo "left $f, which kubeadm did not create$([ -z "$(private "$f")" ] || echo "; it contains private keys")"
 	done
 	case $leaves in *[0-9a-f]*) [ -z "$kept" ] || private "$kept$AT_PKI" | sed 's/^/left /; s/$/, a key that kubeadm did not make/' ;; esac
-	for f in "$AT_CNI_CONF"/*; do [ ! -e "$f" ] || echo "left $f, part of the pod network: remove it before the host joins another cluster"; done
+	name_cni
 	links=$(ip -o link show 2>/dev/null | sed -nE 's/^[0-9]+: (cni[0-9]+|flannel[.0-9]+|vxlan\.calico|tunl0|cilium_[a-z]+|weave|kube-bridge|kube-ipvs0|nodelocaldns)[@:].*/\1/p')
 	[ -z "$links" ] || echo "left the network interfaces" $links "(a restart of the host removes them)"
 	if [ -e /proc/net/ip_vs ] && [ "$(wc -l </proc/net/ip_vs)" -gt 3 ]; then

@@ -45,7 +45,7 @@ func TestCleanFound(t *testing.T) {
 leaves=" $* " kept= kubelet=kubelet.service
 systemctl() { :; }
 die() { echo "$1" >&2; exit 1; }
-#` + functions + cleanFoundText + "name_manifests\ndestroy_keys\nkeep $kubeadms\nname_left\n"
+#` + functions + cleanPluginText + cleanFoundText + "name_manifests\ndestroy_keys\nkeep $kubeadms\nname_left\n"
 	for i, want := range []string{"destroyed 4 files with keys", "left " + dir + "/kubernetes/audit.yaml, which"} {
 		cmd := exec.Command("sh", "-s", fmt.Sprintf("%x", sha256.Sum256([]byte(pem+"ca"))))
 		cmd.Stdin = strings.NewReader(script)

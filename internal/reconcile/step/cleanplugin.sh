@@ -1,0 +1,36 @@
+# What a network plugin leaves on a node. A plugin writes all of it again when the host joins a cluster. If it stayed, pods
+# that start before the plugin would get addresses from the node's former pod CIDR.
+
+# plugin_files: backs up the CNI configuration of known plugins, and removes their state and credentials.
+plugin_files() {
+	for f in "$AT_CNI_CONF"/*.conf "$AT_CNI_CONF"/*.conflist; do
+		grep -qsE '"type": *"(flannel|calico|cilium-cni|weave-net|antrea)"' "$f" || continue
+		# Address allocations are stored under the network's name.
+		for n in $(sed -nE 's/.*"name": *"([[:alnum:]][[:alnum:]._-]*)".*/\1/p' "$f"); do
+			rm -rf "${AT_CNI_STATE:?}/networks/$n" "$AT_CNI_STATE/results/$n"-*
+		done
+		keep "$f"
+	done
+	rm -rf "$AT_CNI_CONF/calico-kubeconfig" "${AT_CNI_STATE:?}/flannel" "$AT_FLANNEL" "$AT_CALICO/nodename"
+}
+
+# plugin_links: removes the interfaces and routes of flannel and Calico. Their configuration tells whether they were in use.
+plugin_links() {
+	if grep -qsE '"type": *"flannel"' "$AT_CNI_CONF"/*; then
+		for l in cni0 flannel.1 flannel-v6.1 flannel-wg flannel-wg-v6; do ip link delete $l; done
+		for f in 'ip flannel-ipv4' 'ip6 flannel-ipv6'; do nft delete table $f; done
+	fi
+	if grep -qsE '"type": *"calico"' "$AT_CNI_CONF"/*; then
+		for l in vxlan.calico vxlan-v6.calico wireguard.cali; do ip link delete $l; done
+		ip route flush dev tunl0
+		ip address flush dev tunl0
+		for p in bird 80; do ip route flush type blackhole proto $p; done # the node's address blocks
+		for f in 'ip calico' 'ip6 calico'; do nft delete table $f; done
+	fi
+	return 0
+} 2>/dev/null
+
+# name_cni: the CNI configuration that remains.
+name_cni() {
+	for f in "$AT_CNI_CONF"/*; do [ ! -e "$f" ] || echo "left $f, part of the pod network: remove it before the host joins another cluster"; done
+}
