@@ -6,6 +6,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -60,29 +61,45 @@ func (a *Auto) PluginManifest(ctx context.Context, v Versions, arch, address str
 	return f, a.store.record(key, time.Since(begun), origin{}, f)
 }
 
-// PluginChecksum is that of a manifest as its project serves it now.
-func (u *Upstream) PluginChecksum(ctx context.Context, address string) (string, error) {
+// PluginChecksums queries a plugin's project for the SHA-256 of its manifest and of the images that imagesOf finds in it.
+func (u *Upstream) PluginChecksums(ctx context.Context, address string,
+	imagesOf func([]byte) ([]string, error)) (map[string]string, error) {
 	project, rest, _ := strings.Cut(address, "/")
 	text, err := u.small(ctx, u.origins[project]+"/"+rest)
-	return host.Sum(text), err
+	if err != nil {
+		return nil, err
+	}
+	refs, err := imagesOf(text)
+	sums := map[string]string{address: host.Sum(text)}
+	for i := 0; i < len(refs) && err == nil; i++ {
+		sums[refs[i]], err = u.publishedImage(ctx, refs[i])
+	}
+	return sums, err
 }
 
-// PluginImages gets a tar of images, each from the registry that its name begins with.
+// PluginImages gets a tar of images, each from the registry that its name begins with or from that registry's mirror.
 func (a *Auto) PluginImages(ctx context.Context, v Versions, arch string, refs []string, progress func(Event)) (File, error) {
-	have, err := a.bundled(ctx, v, arch, progress, func() (map[string]File, error) { return a.store.images(pluginTar, arch, refs) })
+	var imgs []image
+	pins := ""
+	for _, ref := range refs {
+		imgs = append(imgs, image{name: ref, ref: func(Versions) string { return ref }})
+		pins += a.upstream.pin(ref)
+	}
+	key := imageKey("upstream", pluginSet, arch, v, fmt.Append(nil, refs, pins))
+	have, err := a.bundled(ctx, v, arch, progress, func() (map[string]File, error) {
+		if pins == "" {
+			return a.store.images(pluginTar, arch, refs)
+		}
+		return a.store.newest([]string{pluginTar}, func(e Entry) bool { return e.Recipe == key.Recipe && e.Arch == arch })
+	})
 	if err != nil || have != nil {
 		return have[pluginTar], err
 	}
-	var imgs []image
-	for _, ref := range refs {
-		imgs = append(imgs, image{name: ref, ref: func(Versions) string { return ref }})
-	}
-	key := imageKey("upstream", pluginSet, arch, v, fmt.Append(nil, refs))
 	return a.store.imageSet(ctx, key, pluginSet, imgs, v, progress, func(img image, _ string) (v1.Image, error) {
-		tag := strings.LastIndex(img.name, ":")
-		got, err := a.upstream.registry(ctx, "https://"+img.name[:tag]).image(img.name[tag+1:], arch)
+		got, err := a.upstream.pull(ctx, img.name, arch)
 		if err != nil {
-			return nil, fmt.Errorf("pull %s, an image of the network plugin: %w; if the registry is unreachable, provide a bundle", img.name, err)
+			return nil, fmt.Errorf("get an image of the network plugin: %w; if its registry is unreachable, provide a bundle, or a mirror "+
+				"in artifacts.baseURLs with the output of quorate artifacts checksums", err)
 		}
 		return got, nil
 	})
@@ -96,7 +113,8 @@ func (s *Store) MissingOfPlugin(arch string, refs []string) []string {
 	return refs
 }
 
-// isManifest says that a checksum is a plugin's, which says nothing of where programs come from.
-func isManifest(address string) bool {
-	return path.Ext(address) == ".yaml" || path.Ext(address) == ".yml"
+// ofPlugin reports whether a checksum is for a plugin's manifest or image, which says nothing about where binaries come from.
+func ofPlugin(address string) bool {
+	from, _, _ := strings.Cut(address, "/")
+	return path.Ext(address) == ".yaml" || path.Ext(address) == ".yml" || slices.Contains([]string{"docker.io", "ghcr.io", "quay.io"}, from)
 }

@@ -1,6 +1,7 @@
 package artifact
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -48,7 +49,7 @@ func (u *Upstream) pull(ctx context.Context, ref, arch string) (v1.Image, error)
 	}
 	host, rest, _ := strings.Cut(ref, "/")
 	rest, _, _ = strings.Cut(rest, ":")
-	from := u.bases[host] + "/" + rest
+	from := cmp.Or(u.bases[host], "https://"+host) + "/" + rest
 	img, err := u.registry(ctx, from).image(digest.String(), arch)
 	if err != nil {
 		return nil, fmt.Errorf("pull %s@%s: %w; check the version, and artifacts.baseURLs if you use a mirror", from, digest, err)

@@ -137,7 +137,7 @@ func NewSource(kind string, store *Store, trust Trust, beside string) (Source, e
 			return u, err
 		}
 		return &Auto{store: store, beside: beside, upstream: u, conda: findConda(store), modules: NewModules(store),
-			pinned: slices.ContainsFunc(slices.Collect(maps.Keys(trust.Checksums)), func(of string) bool { return !isManifest(of) })}, nil
+			pinned: slices.ContainsFunc(slices.Collect(maps.Keys(trust.Checksums)), func(of string) bool { return !ofPlugin(of) })}, nil
 	}
 	return nil, fmt.Errorf("artifacts.source %q: expected auto, modules or upstream", kind)
 }

@@ -1,10 +1,14 @@
 package artifact
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"strings"
+
+	"oras.land/oras-go/v2/errdef"
 )
 
 // UnpinnedError is a file or image that must not be downloaded: its checksum is
@@ -69,7 +73,12 @@ func (u *Upstream) published(ctx context.Context, address, sums string) (string,
 func (u *Upstream) publishedImage(ctx context.Context, ref string) (string, error) {
 	host, rest, _ := strings.Cut(ref, "/")
 	rest, tag, _ := strings.Cut(rest, ":")
-	_, d, err := u.registry(ctx, u.origins[host]+"/"+rest).manifest(tag)
+	from := u.registry(ctx, cmp.Or(u.origins[host], "https://"+host)+"/"+rest)
+	_, d, err := from.manifest(tag)
+	// kubeadm's name for etcd's image, 3.6.8-0, is added by hand after each release, and may be missing.
+	if version, ok := strings.CutSuffix(tag, "-0"); ok && rest == "etcd" && errors.Is(err, errdef.ErrNotFound) {
+		_, d, err = from.manifest("v" + version)
+	}
 	if err != nil {
 		return "", fmt.Errorf("find the digest of %s: %w; check the version", ref, err)
 	}

@@ -34,6 +34,9 @@ var upstreamBases = map[string]string{
 	"dl.k8s.io":       "https://dl.k8s.io",
 	"github.com":      "https://github.com",
 	"registry.k8s.io": "https://registry.k8s.io",
+	"docker.io":       "https://docker.io",
+	"ghcr.io":         "https://ghcr.io",
+	"quay.io":         "https://quay.io",
 }
 
 // NewUpstream makes a source that downloads into store as trust says

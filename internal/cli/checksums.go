@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/artifact"
-	"quorate.dev/quorate/internal/config/release"
 )
 
 func artifactsChecksums() *cobra.Command {
@@ -47,12 +46,11 @@ mirror is enough and the upstream sites do not need to be reachable.`,
 				maps.Copy(all, sums)
 			}
 		}
-		if n := file.Spec.Network; n.HasPlugin() {
-			address := release.PluginAddress(n.CNI)
-			if all[address], err = projects.PluginChecksum(cmd.Context(), address); err != nil {
-				return err
-			}
+		sums, err := pluginChecksums(cmd.Context(), file, projects)
+		if err != nil {
+			return err
 		}
+		maps.Copy(all, sums)
 		var text strings.Builder
 		text.WriteString("# under spec.artifacts\n    checksums:\n")
 		for _, of := range slices.Sorted(maps.Keys(all)) {

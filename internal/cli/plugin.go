@@ -41,7 +41,7 @@ func (t *target) plugin(ctx context.Context, file *spec.Cluster, a *goal.Artifac
 	if err != nil {
 		return f, err
 	}
-	if a.Manifest, a.PluginImages, err = addon.Plugin(text, n.PodCIDR); err != nil {
+	if a.Manifest, a.PluginImages, err = addon.Plugin(text, n.PodCIDR, file.Spec.ImageRepository); err != nil {
 		return f, usageError{fmt.Errorf("spec.network.cni: %s: %w; edit a copy of %s and specify its path instead", n.CNI, err, f.Path)}
 	}
 	return f, nil
@@ -75,4 +75,18 @@ func (t *target) pluginFiles(ctx context.Context, file *spec.Cluster, v artifact
 		files = append(files, f)
 	}
 	return slices.DeleteFunc(files, func(f artifact.File) bool { return f.Name == "" }), err
+}
+
+// pluginChecksums are those of its manifest, and of the images that quorate downloads.
+func pluginChecksums(ctx context.Context, file *spec.Cluster, projects *artifact.Upstream) (map[string]string, error) {
+	n := file.Spec.Network
+	if !n.HasPlugin() {
+		return nil, nil
+	}
+	return projects.PluginChecksums(ctx, release.PluginAddress(n.CNI), func(manifest []byte) (images []string, err error) {
+		if file.Spec.ImageRepository == "" {
+			_, images, err = addon.Plugin(manifest, n.PodCIDR, "")
+		}
+		return images, err
+	})
 }

@@ -39,7 +39,7 @@ spec:
       tolerations: [{operator: Exists}]
       volumes: [{name: host, hostPath: {path: /}}]
       containers:
-      - name: net
+      - name: kube-flannel
         image: IMAGE
         volumeMounts:
         - {name: host, mountPath: /bin, subPath: usr/bin}

@@ -65,7 +65,7 @@ func judge(t Target, h Host, at layout.Layout) (out finding.List) {
 	}
 	out = slices.Concat(out, versions(t, h), network(h), disks(t, h, at))
 	if h.selinux == "1" {
-		fix := "set it to permissive, or be prepared to write policy: quorate is untested with SELinux enforcing"
+		fix := "set it to permissive, or be prepared to write policy: quorate is untested with the SELinux policies of RHEL and Fedora"
 		if t.PeerPort != "" { // haproxy_selinux(8)
 			fix += "; HAProxy needs `setsebool -P haproxy_connect_any 1`"
 		}

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/finding"
 	"quorate.dev/quorate/internal/util/lists"
@@ -28,7 +29,10 @@ type Cluster struct {
 // Run checks the hosts that answered.
 func (of Cluster) Run(ctx context.Context, measure bool) Report {
 	g := of.Seen.Goal
-	return Run(ctx, of.targets(), Options{Layout: g.Layout, Measure: measure, Pods: g.File.Spec.Network.PodCIDR,
+	network := g.File.Spec.Network
+	daemons, _ := addon.Daemons(g.Artifacts.Manifest) // planning reports a manifest that cannot be read
+	return Run(ctx, of.targets(), Options{Layout: g.Layout, Measure: measure, Pods: network.PodCIDR,
+		Plugin:  Plugin{CNI: network.CNI, ProxyMode: network.ProxyMode, Daemons: daemons},
 		Metrics: g.File.Spec.Addons.MetricsServer, Resolv: func(id model.HostID) string { return of.Seen.Facts[id].ResolvConf }})
 }
 
@@ -100,6 +104,11 @@ func (of Cluster) targets() (out []Target) {
 		}
 		c.Pods, c.Translated = podsOf(ob.Goal, to, c), !slices.Contains(f.Addresses, h.Address) || file.HostSSH(h).Jump != ""
 		c.Tunnelled = to.Inputs.Tunnelled
+		for v, s := range to.Services {
+			if s != nil && !s.Untouched {
+				c.Ports = append(c.Ports, ob.Goal.Layout.Ports(model.Component(v))...)
+			}
+		}
 		out = append(out, c)
 	}
 	return out

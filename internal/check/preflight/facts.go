@@ -44,6 +44,7 @@ type Host struct {
 	bridge, installer, selinux, readonly string
 	kernel, systemd, nft                 string // versions
 	ufw                                  string // its rules, as the commands that made them
+	zone, firewalld                      string // the zone of its interface ("": the default); that zone's rich rules and the trusted sources
 	etcdTakes                            int64  // bytes, of etcd's data that is there
 
 	pods forPods
@@ -84,7 +85,7 @@ func read(id model.HostID, a host.Reply) Host {
 		Space:       disk.Parse(a.Text("space")),
 		nameservers: strings.Fields(a.Text("resolv")), runtimes: strings.Fields(a.Text("runtimes")),
 		firewalls: strings.Fields(a.Text("active")), bridge: a.Text("bridge"), installer: a.Text("installer"), selinux: a.Text("selinux"),
-		readonly: a.Text("readonly"), ufw: a.Text("ufw"),
+		readonly: a.Text("readonly"), ufw: a.Text("ufw"), zone: a.Text("zone"), firewalld: a.Text("firewalld"),
 		kernel: versionIn(a.Text("kernel")), systemd: versionIn(a.Text("systemd")), nft: versionIn(a.Text("nft"))}
 	h.CPUs, _ = strconv.Atoi(a.Text("cpus"))
 	if c := a.Text("container"); c == "" || c == "none" {

@@ -23,7 +23,12 @@ frame "nft"; nft --version 2>/dev/null || apt-cache policy nftables 2>/dev/null 
 frame "runtimes"; for s in $SOCKETS; do [ ! -S "$s" ] || echo "$s"; done
 # The unit of ufw is active also while ufw is switched off.
 ufw=; ! command -v ufw >/dev/null || [ "$(ufw status 2>/dev/null | head -n 1)" != "Status: active" ] || ufw=ufw
-frame "active"; echo $ufw; [ "$(systemctl is-active firewalld 2>/dev/null)" != active ] || echo firewalld
+firewalld=; [ "$(systemctl is-active firewalld 2>/dev/null)" != active ] || firewalld=firewalld
+frame "active"; echo $ufw $firewalld
+# Rules count only in the zone of the cluster's interface. An interface without one is in the default zone.
+zone=; [ -z "$firewalld" ] || zone=$(firewall-cmd --get-zone-of-interface="$l" 2>/dev/null) || zone=
+frame "zone"; echo "$zone"
+frame "firewalld"; [ -z "$firewalld" ] || { firewall-cmd ${zone:+--zone="$zone"} --list-rich-rules; firewall-cmd --zone=trusted --list-sources; } 2>/dev/null
 frame "ufw"; [ -z "$ufw" ] || ufw show added 2>/dev/null
 frame "selinux"; cat /sys/fs/selinux/enforce 2>/dev/null
 frame "readonly"; [ -w /usr ] || echo /usr

@@ -3,6 +3,7 @@ package preflight
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,25 +15,20 @@ import (
 
 // opening is something that a host's firewall must let in.
 type opening struct {
-	from string // an address or a network; "": anybody
-	port string // "": VRRP instead
-}
-
-func (o opening) protocol() string {
-	if o.port == component.TunnelPort {
-		return "udp"
-	}
-	return "tcp"
+	from     string // an address or a network; "": anybody
+	port     string // "": the protocol has none
+	protocol string
 }
 
 // openings are those of a host among all, by what it does.
 func openings(t Target, all []Target, o Options) (out []opening) {
 	at := o.Layout
-	add := func(needed bool, from, port string) {
-		if one := (opening{from, port}); needed && !slices.Contains(out, one) {
+	allow := func(needed bool, from, port, protocol string) {
+		if one := (opening{from, port, protocol}); needed && !slices.Contains(out, one) {
 			out = append(out, one)
 		}
 	}
+	add := func(needed bool, from, port string) { allow(needed, from, port, "tcp") }
 	add(t.Roles.Has(model.ControlPlane), "", at.APIServer.Port)
 	add(t.EndpointPort != "", "", t.EndpointPort)
 	for _, pods := range spec.Ranges(o.Pods) {
@@ -40,7 +36,7 @@ func openings(t Target, all []Target, o Options) (out []opening) {
 	}
 	if t.Tunnelled != nil {
 		for _, n := range t.Tunnelled() {
-			add(true, n.Address, component.TunnelPort)
+			allow(true, n.Address, component.TunnelPort, "udp")
 		}
 	}
 	for _, p := range all {
@@ -53,7 +49,10 @@ func openings(t Target, all []Target, o Options) (out []opening) {
 		// A pod that asks kubelets, as metrics-server does, comes with its node's address.
 		add(t.Roles.Node() && (control || o.Metrics && p.Roles.Node()), p.Address, at.Kubelet.Port)
 		add(t.PeerPort != "" && p.PeerPort != "", p.Address, t.PeerPort)
-		add(t.VRRP && p.VRRP, p.Address, "")
+		allow(t.VRRP && p.VRRP, p.Address, "", "vrrp")
+		for _, traffic := range pluginTraffic[o.Plugin.name()] {
+			allow(t.Roles.Node() && p.Roles.Node(), p.Address, traffic.port, traffic.protocol)
+		}
 	}
 	return out
 }
@@ -61,10 +60,13 @@ func openings(t Target, all []Target, o Options) (out []opening) {
 // firewalls gives the commands by which a host's firewall lets the cluster through. They
 // are a person's to run: quorate changes no firewall.
 func firewalls(t Target, h Host, all []Target, o Options) (out finding.List) {
+	advice := "unless other rules already allow this traffic, run on the host as root: "
+	if t.Roles.Node() && o.Plugin.external() && o.Plugin.name() == "" {
+		advice = "allow your network plugin's traffic between the nodes, as its documentation describes; also, " + advice
+	}
 	note := func(seen string, commands []string) {
 		if len(commands) > 0 {
-			out.Addf(finding.Warning, "firewall",
-				"unless other rules already allow this traffic, run on the host as root: "+strings.Join(commands, "; "), "%s", seen)
+			out.Addf(finding.Warning, "firewall", advice+strings.Join(commands, "; "), "%s", seen)
 		}
 	}
 	if !t.Roles.Node() {
@@ -76,7 +78,7 @@ func firewalls(t Target, h Host, all []Target, o Options) (out finding.List) {
 		}))
 	}
 	if slices.Contains(h.firewalls, "firewalld") {
-		note("firewalld is active", firewalldRules(openings(t, all, o), o.Pods))
+		note("firewalld is active", firewalldRules(h, openings(t, all, o), o.Pods))
 	}
 	return out
 }
@@ -85,12 +87,12 @@ func firewalls(t Target, h Host, all []Target, o Options) (out finding.List) {
 func ufwRules(needed []opening, pods string) (out []string) {
 	for _, n := range needed {
 		switch {
-		case n.port == "": // only the newest ufw knows the protocol
+		case n.port == "": // ufw does not know IP-in-IP, and only the newest knows VRRP
 			out = append(out, "ufw allow from "+n.from)
 		case n.from == "":
 			out = append(out, "ufw allow "+n.port+"/tcp")
 		default:
-			out = append(out, fmt.Sprintf("ufw allow from %s to any port %s proto %s", n.from, n.port, n.protocol()))
+			out = append(out, fmt.Sprintf("ufw allow from %s to any port %s proto %s", n.from, n.port, n.protocol))
 		}
 	}
 	for _, p := range spec.Ranges(pods) {
@@ -99,12 +101,19 @@ func ufwRules(needed []opening, pods string) (out []string) {
 	return out
 }
 
-func firewalldRules(needed []opening, pods string) (out []string) {
+var zoneName = regexp.MustCompile(`^[\w-]+$`)
+
+// firewalldRules leaves out what is already in effect.
+func firewalldRules(h Host, needed []opening, pods string) (out []string) {
 	const add = "firewall-cmd --permanent "
+	inEffect, zone := strings.ReplaceAll(h.firewalld, `"`, ""), ""
+	if zoneName.MatchString(h.zone) { // the operator will run this, so a host must not be able to add commands
+		zone = "--zone=" + h.zone + " "
+	}
 	for _, n := range needed {
-		what := "protocol value=vrrp"
+		what := "protocol value=" + n.protocol
 		if n.port != "" {
-			what = "port port=" + n.port + " protocol=" + n.protocol()
+			what = "port port=" + n.port + " protocol=" + n.protocol
 		}
 		from := "family=ipv4 source address=" + cmp.Or(n.from, "0.0.0.0/0") + " "
 		if strings.Contains(n.from, ":") {
@@ -112,10 +121,14 @@ func firewalldRules(needed []opening, pods string) (out []string) {
 		} else if n.from == "" && strings.Contains(pods, ":") {
 			from = ""
 		}
-		out = append(out, fmt.Sprintf("%s--add-rich-rule='rule %s%s accept'", add, from, what))
+		if rule := "rule " + from + what + " accept"; !strings.Contains(inEffect, rule) {
+			out = append(out, add+zone+"--add-rich-rule='"+rule+"'")
+		}
 	}
 	for _, p := range spec.Ranges(pods) {
-		out = append(out, add+"--zone=trusted --add-source="+p.String())
+		if !slices.Contains(strings.Fields(inEffect), p.String()) {
+			out = append(out, add+"--zone=trusted --add-source="+p.String())
+		}
 	}
 	if len(out) == 0 {
 		return nil

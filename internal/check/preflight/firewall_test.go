@@ -22,10 +22,10 @@ var behindFirewalls = []Target{
 func TestOpenings(t *testing.T) {
 	const pods = "10.244.0.0/16"
 	for i, want := range map[int][]opening{
-		0: {{"", "6443"}, {"", "8443"}, {pods, "10250"}},
-		1: {{pods, "10250"}, {"10.0.0.1", "10250"}},
-		2: {{"10.0.0.1", "2379"}, {"10.0.0.4", "2379"}, {"10.0.0.4", "2380"}},
-		4: {{"", "8443"}, {"10.0.0.6", "8404"}, {"10.0.0.6", ""}},
+		0: {{"", "6443", "tcp"}, {"", "8443", "tcp"}, {pods, "10250", "tcp"}},
+		1: {{pods, "10250", "tcp"}, {"10.0.0.1", "10250", "tcp"}},
+		2: {{"10.0.0.1", "2379", "tcp"}, {"10.0.0.4", "2379", "tcp"}, {"10.0.0.4", "2380", "tcp"}},
+		4: {{"", "8443", "tcp"}, {"10.0.0.6", "8404", "tcp"}, {"10.0.0.6", "", "vrrp"}},
 	} {
 		if got := openings(behindFirewalls[i], behindFirewalls, Options{Layout: layout.Systemd(), Pods: pods}); !slices.Equal(got, want) {
 			t.Errorf("%s: %v, want %v", behindFirewalls[i].ID, got, want)
@@ -44,6 +44,24 @@ ufw route allow from 10.244.0.0/16`}
 		t.Errorf("%+v", got)
 	}
 	h.ufw += "\n" + missing
+	if got := firewalls(behindFirewalls[1], h, behindFirewalls, o); len(got) != 0 {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestOnlyMissingRulesOfFirewalldAreNamed(t *testing.T) {
+	o := Options{Layout: layout.Systemd(), Pods: "10.244.0.0/16"}
+	h := Host{firewalls: []string{"firewalld"}, zone: "internal",
+		firewalld: `rule family="ipv4" source address="10.244.0.0/16" port port="10250" protocol="tcp" accept`}
+	const missing = "as root: firewall-cmd --permanent --zone=internal " +
+		"--add-rich-rule='rule family=ipv4 source address=10.0.0.1 port port=10250 protocol=tcp accept'; " +
+		"firewall-cmd --permanent --zone=trusted --add-source=10.244.0.0/16; firewall-cmd --reload"
+	if got := firewalls(behindFirewalls[1], h, behindFirewalls, o); len(got) != 1 || !strings.HasSuffix(got[0].Fix, missing) {
+		t.Errorf("%+v", got)
+	}
+	h.firewalld += `
+rule family="ipv4" source address="10.0.0.1" port port="10250" protocol="tcp" accept
+192.0.2.0/24 10.244.0.0/16`
 	if got := firewalls(behindFirewalls[1], h, behindFirewalls, o); len(got) != 0 {
 		t.Errorf("%+v", got)
 	}

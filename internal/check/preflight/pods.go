@@ -15,7 +15,7 @@ import (
 //go:embed pods.sh
 var podsText string
 
-func podsScript(at layout.Layout) string { return "CNI='" + at.CNI.Conf + "'\n" + podsText }
+func podsScript(at layout.Layout) string { return "CNI='" + at.CNI.Conf + "'\n" + at.Script(podsText) }
 
 // Pods is what quorate sets up for the pods of a host.
 type Pods struct {
@@ -27,6 +27,8 @@ type Pods struct {
 type forPods struct {
 	configs, bridge []string          // CNI's files, sorted; the addresses of cni0
 	filters         map[string]string // the policy FORWARD and the rules that accept, by the command
+	state           string            // the file from which flannel takes the node's pod CIDR, if it exists
+	networkManager  string            // empty unless it is active; its settings for unmanaged devices
 	resolvRead      bool
 	nameservers     []string
 }
@@ -36,7 +38,8 @@ var filterCommands = []string{"iptables", "iptables-legacy", "iptables-nft"}
 func readPods(a host.Reply) forPods {
 	servers, read := strings.CutSuffix(a.Text("nameservers"), "end")
 	p := forPods{configs: strings.FieldsFunc(a.Text("cni"), func(r rune) bool { return r == '\n' }), bridge: strings.Fields(a.Text("cni0")),
-		filters: map[string]string{}, resolvRead: read, nameservers: strings.Fields(servers)}
+		filters: map[string]string{}, resolvRead: read, nameservers: strings.Fields(servers),
+		state: a.Text("plugin-state"), networkManager: a.Text("networkmanager")}
 	for _, c := range filterCommands {
 		p.filters[c] = a.Text(c)
 	}

@@ -30,6 +30,7 @@ type Target struct {
 	Nftables               bool     // its kube-proxy is to use nftables
 	ImageNFT               string   // the version of nft that is in its kube-proxy's image; "": the host's is used, or one that fits all
 	Images                 string   // where its container runtime keeps images; "": where the layout says
+	Ports                  []string // on which quorate's services listen there
 	Pods                   Pods
 	Translated             bool                   // SSH finds it at an address that is none of its own, or through another host
 	Tunnelled              func() []topology.Node // whose pods it reaches by VXLAN; nil: nobody's
@@ -47,7 +48,8 @@ type Report struct {
 type Options struct {
 	Layout layout.Layout
 	// Pods is the cluster's network of pods; "": not known.
-	Pods string
+	Pods   string
+	Plugin Plugin
 	// Metrics says that the cluster runs metrics-server.
 	Metrics bool
 	// Measure writes a file to see how fast etcd's disk is.
@@ -68,6 +70,7 @@ func Run(ctx context.Context, targets []Target, o Options) Report {
 		}
 	}
 	anyNew := slices.ContainsFunc(targets, func(t Target) bool { return t.New })
+	newCluster := !slices.ContainsFunc(targets, func(t Target) bool { return !t.New })
 	silent, untried := make([][]string, len(targets)), make([]error, len(targets))
 	from := make([]map[string]string, len(targets))
 	host.Each(targets, func(i int, t Target) {
@@ -87,7 +90,8 @@ func Run(ctx context.Context, targets []Target, o Options) Report {
 		found = slices.Concat(found, wrongSource(t, from[i], there, o), behindNAT(t, r.Hosts[i], targets, silent, o),
 			firewalls(t, r.Hosts[i], targets, o)) // an existing host must admit a new one
 		if r.Hosts[i].Reached && (t.New || !anyNew) {
-			found = slices.Concat(found, judge(t, r.Hosts[i], o.Layout), pods(t, r.Hosts[i].pods, o.Layout), duplicates(targets, r.Hosts, i))
+			found = slices.Concat(found, judge(t, r.Hosts[i], o.Layout), pods(t, r.Hosts[i].pods, o.Layout), duplicates(targets, r.Hosts, i),
+				plugin(t, r.Hosts[i], o.Plugin, newCluster))
 		}
 		for _, f := range found {
 			f.Host = string(t.ID)

@@ -27,7 +27,7 @@ func judgeRepository(r *report, c *Cluster) {
 	}
 }
 
-func judgeArtifacts(r *report, a Artifacts) {
+func judgeArtifacts(r *report, a Artifacts, plugin bool) {
 	const path = "spec.artifacts"
 	hosts, components := ArtifactKeys()
 	for _, host := range sorted(a.BaseURLs) {
@@ -62,7 +62,7 @@ func judgeArtifacts(r *report, a Artifacts) {
 			r.bad(here, "64 hexadecimal digits (0-9, a-f)", "%s is not a SHA-256", shown(sum))
 		}
 	}
-	if a.Source == "modules" {
+	if a.Source == "modules" && !plugin { // a network plugin is always downloaded
 		unused := map[string]int{"baseURLs": len(a.BaseURLs), "checksums": len(a.Checksums)}
 		for _, key := range sorted(unused) {
 			if unused[key] > 0 {

@@ -140,3 +140,13 @@ func TestLoadChecksFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestWarnsOfOldCalicoWithNFTables(t *testing.T) {
+	for network, want := range map[string]int{"cni: calico@v3.31.3": 1, "cni: calico@3.32.0": 1, "cni: calico@v3.32.1": 0,
+		"cni: calico@v3.31.3, proxyMode: iptables": 0, "cni: flannel@v0.28.4": 0} {
+		_, warnings, err := Parse("cluster.yaml", []byte(strings.Replace(good, "  hosts", "  network: {"+network+"}\n  hosts", 1)))
+		if err != nil || len(warnings) != want || want > 0 && !strings.Contains(warnings[0].String(), "proxyMode: iptables") {
+			t.Errorf("%s: %v %v", network, warnings, err)
+		}
+	}
+}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"quorate.dev/quorate/internal/config/release"
 )
 
 // judgeNetwork checks the ranges, that they are apart, and that they are large
@@ -33,6 +35,9 @@ func judgeNetwork(r *report, c *Cluster) {
 	}
 	if n.Tunnel && n.CNI != CNIBridge {
 		r.bad("spec.network.tunnel", "cni: bridge, or remove this key", "this only applies to quorate's built-in pod network")
+	}
+	if problem, instead := release.ProxyModeConflict(n.CNI, n.ProxyMode); problem != "" {
+		r.warn(Fragile, "spec.network.cni", instead, "%s", problem)
 	}
 	if n.CNI != CNIBridge && n.CNI != CNINone && !n.HasPlugin() && !isManifest(n.CNI) {
 		r.bad("spec.network.cni", "bridge, none, flannel@VERSION, calico@VERSION or the path of a manifest (.yaml)", "unknown cni %s",

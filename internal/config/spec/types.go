@@ -264,8 +264,9 @@ type Artifacts struct {
 	// responds within 3 s, then conda-forge's Kubernetes if micromamba, mamba or conda is installed, then modules; modules:
 	// built on this machine from Go modules; upstream: the projects' own downloads.
 	Source string `json:"source,omitempty" enum:"auto,modules,upstream" default:"auto"`
-	// Mirror URLs, by the host they replace. Do not include credentials or a query: the file is copied into the cluster.
-	BaseURLs map[string]string `json:"baseURLs,omitempty" keys:"dl.k8s.io,github.com,registry.k8s.io"`
+	// Mirror URLs, by the host they replace; docker.io, ghcr.io and quay.io serve the images of network plugins.
+	// Do not include credentials or a query: the file is copied into the cluster.
+	BaseURLs map[string]string `json:"baseURLs,omitempty" keys:"dl.k8s.io,github.com,registry.k8s.io,docker.io,ghcr.io,quay.io"`
 	// Version overrides for individual components.
 	Versions map[string]string `json:"versions,omitempty" keys:"etcd,containerd,runc,cni,coredns,crictl,pause,metrics-server"`
 	// SHA-256 checksums in hex. For a download, the key is its upstream URL without https://, such as

@@ -34,7 +34,7 @@ func judge(r *report, c *Cluster) {
 	judgeNetwork(r, c)
 	judgeEndpoint(r, c)
 	judgeBalancer(r, c)
-	judgeArtifacts(r, c.Spec.Artifacts)
+	judgeArtifacts(r, c.Spec.Artifacts, c.Spec.Network.HasPlugin())
 	judgeFlags(r, c.Spec.Components)
 	judgeConfigurations(r, c)
 	judgeKubeadm(r, c)
