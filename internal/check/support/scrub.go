@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"go.yaml.in/yaml/v3"
+
 	"quorate.dev/quorate/internal/client/s3"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/reconcile/goal"
@@ -16,6 +18,17 @@ const (
 	shortest = 6
 )
 
+// credential matches the end of the name of a field or flag that holds one. It covers the fields that Kubernetes tags with
+// datapolicy, and the flags that set them.
+const credential = `(?:password|passwd|secret|token|(?:access|api|certificate)[_-]?key|key[_-]?(?:data|pem)|url[_-]?header|request[_-]?headers|` +
+	`ca[_-]?cert[_-]?hash(?:es)?)`
+
+var (
+	credentialName = regexp.MustCompile(`(?i)` + credential + `$`)
+	// credentialKey is a line of YAML or JSON that starts such a field: its indentation, and its value.
+	credentialKey = regexp.MustCompile(`(?i)^([ \t-]*)["']?[\w.-]*` + credential + `["']?[ \t]*:(\s.*)?\s*$`)
+)
+
 // forms are those of secrets. The first group of each stays.
 var forms = []*regexp.Regexp{
 	regexp.MustCompile(`(?s)()-----BEGIN [A-Z ]*PRIVATE KEY-----.*?-----END [A-Z ]*PRIVATE KEY-----`),
@@ -23,13 +36,15 @@ var forms = []*regexp.Regexp{
 	regexp.MustCompile(`\b([a-z0-9]{6}\.)[a-z0-9]{16}\b`), // a bootstrap token
 	regexp.MustCompile(`(://)[^/\s]+@`),                   // a login in a URL
 	regexp.MustCompile(`(?i)\b((?:bearer|basic) )[\w.~+/=-]{8,}`),
-	regexp.MustCompile(`(?i)((?:password|passwd|secret|token|(?:access|api|certificate)[_-]?key|key-data)\\?["']?[ \t]*[=:][ \t]*).+`),
+	regexp.MustCompile(`(?i)(` + credential + `\\?["']?[ \t]*[=:][ \t]*).+`),
+	regexp.MustCompile(`(?i)(--[\w-]*` + credential + `\s+)[^\s-].*`), // a flag whose value is the next argument
 }
 
 var encoded = regexp.MustCompile(`[A-Za-z0-9+/]{40,}=*`)
 
 // scrub removes known secrets from a text, and what looks like one.
 func scrub(text string, known []string) string {
+	text = joinValues(text)
 	for _, form := range forms {
 		text = form.ReplaceAllString(text, "${1}"+removed)
 	}
@@ -47,6 +62,55 @@ func scrub(text string, known []string) string {
 	})
 }
 
+// joinValues puts a credential field whose value spans several lines on one line, where the forms find all of it.
+func joinValues(text string) string {
+	var b strings.Builder
+	indent, inList := -1, false // of the field whose value is being read; YAML need not indent a list
+	for line := range strings.Lines(text) {
+		rest := strings.TrimLeft(line, " \t")
+		depth := len(line) - len(rest)
+		if indent >= 0 && (depth > indent || strings.TrimSpace(rest) == "" || inList && depth == indent && strings.HasPrefix(rest, "- ")) {
+			b.WriteString(" " + strings.TrimSpace(rest))
+			continue
+		}
+		if indent >= 0 {
+			b.WriteString("\n")
+		}
+		indent = -1
+		if m := credentialKey.FindStringSubmatch(line); m != nil {
+			indent, inList, line = len(m[1]), strings.TrimSpace(m[2]) == "", strings.TrimRight(line, "\r\n")
+		}
+		b.WriteString(line)
+	}
+	if indent >= 0 && strings.HasSuffix(text, "\n") {
+		b.WriteString("\n")
+	}
+	return b.String()
+}
+
+// credentialsIn are the strings in a decoded YAML value that are at or below a credential's name.
+func credentialsIn(value any, below bool) (out []string) {
+	switch value := value.(type) {
+	case map[string]any:
+		for key, one := range value {
+			out = append(out, credentialsIn(one, below || credentialName.MatchString(key))...)
+		}
+	case []any:
+		for _, one := range value {
+			out = append(out, credentialsIn(one, below)...)
+		}
+	case string:
+		if below {
+			out = append(out, value)
+			for header := range strings.SplitSeq(value, ",") { // as in --manifest-url-header=name:value,name:value
+				_, secret, _ := strings.Cut(header, ":")
+				out = append(out, strings.TrimSpace(secret))
+			}
+		}
+	}
+	return out
+}
+
 // withoutSecrets is the cluster file without logins and environments, and the secrets that have
 // no form by which they would be found.
 func withoutSecrets(g *goal.Goal) (file *spec.Cluster, known []string) {
@@ -59,6 +123,10 @@ func withoutSecrets(g *goal.Goal) (file *spec.Cluster, known []string) {
 			known, c.ExtraEnvs[i].Value = append(known, env.Value), removed
 		}
 		file.Spec.Components[name] = c
+	}
+	var tree any
+	if text, err := spec.Marshal(file); err == nil && yaml.Unmarshal(text, &tree) == nil { // Pack reports an error
+		known = append(known, credentialsIn(tree, false)...)
 	}
 	return file, known
 }
