@@ -11,13 +11,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
 func initCommand() *cobra.Command {
-	var name, output string
+	var name, output, kubernetes string
 	var controlPlanes, workers []string
 	cmd := &cobra.Command{
 		Use:   "init",
@@ -29,11 +30,12 @@ func initCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&name, "name", "prod", "the cluster's name")
 	f.StringVarP(&output, "file", "f", "cluster.yaml", "the cluster file to write; - is stdout")
+	f.StringVar(&kubernetes, "kubernetes", release.Default, "the Kubernetes version; 1.35 means the newest known patch of 1.35")
 	f.StringSliceVar(&controlPlanes, "control-plane", nil, "addresses of control plane nodes")
 	f.StringSliceVar(&workers, "worker", nil, "addresses of workers")
 	return withForm(cmd, func(f form, _ []string) error {
 		hosts := starterHosts(controlPlanes, workers)
-		data := spec.Init(name, hosts...)
+		data := spec.InitVersion(name, kubernetes, hosts...)
 		file, warnings, err := spec.Parse(output, data)
 		open := unfilled(err)
 		if err != nil && open == nil {

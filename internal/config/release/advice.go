@@ -8,6 +8,11 @@ const maintained = 3
 // etcdMended is the first patch of each minor that unfinished TLS handshakes do not exhaust.
 var etcdMended = map[string]string{"3.5": "3.5.33", "3.6": "3.6.14", "3.7": "3.7.1"}
 
+// Flawed reports whether a version has a known vulnerability, which Advice then names.
+func Flawed(component, version string) bool {
+	return component == "etcd" && Series(version) != "" && Compare(version, etcdMended[Series(version)]) < 0
+}
+
 // Advice says what is newer than a version that runs, and why to take it; "" where nothing is known to be.
 func Advice(component, version string) string {
 	known, patch := Known(), Newest(component, version)
@@ -23,7 +28,7 @@ func Advice(component, version string) string {
 	case component == "kubernetes" && Compare(Series(version), oldest) < 0:
 		return fmt.Sprintf("Kubernetes %s is no longer maintained upstream; see `quorate doctor upgrade --to %s`",
 			Series(version), Newest(component, oldest))
-	case component == "etcd" && Compare(version, etcdMended[Series(version)]) < 0:
+	case Flawed(component, version):
 		return fmt.Sprintf("etcd %s can run out of resources because of unfinished TLS handshakes; %s: %s fixes that", version, key, patch)
 	case Compare(version, patch) < 0:
 		return fmt.Sprintf("%s %s has a newer patch release; to use it, set %s: %s", name, version, key, patch)

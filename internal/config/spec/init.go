@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"reflect"
@@ -14,7 +15,22 @@ import (
 
 // Init is a commented starter file for a cluster of that name. Without hosts it
 // has three control planes and a worker at made-up addresses.
-func Init(name string, hosts ...Host) []byte {
+func Init(name string, hosts ...Host) []byte { return InitVersion(name, release.Default, hosts...) }
+
+// InitVersion is Init for a version of Kubernetes; a minor version means its newest known patch. The file names the newest
+// known patches of etcd and containerd, because the defaults of a minor version never change.
+func InitVersion(name, version string, hosts ...Host) []byte {
+	version = "v" + strings.TrimPrefix(version, "v")
+	if version == "v"+release.Series(version) {
+		version = cmp.Or(release.Newest("kubernetes", version), version)
+	}
+	set := release.Set(version)
+	if set == nil { // validation reports the version
+		set = release.Set(release.Default)
+	}
+	newest := func(component string) string {
+		return cmp.Or(release.Newest(component, set[component]), set[component])
+	}
 	if len(hosts) == 0 {
 		for i, a := range []string{"10.0.0.11", "10.0.0.12", "10.0.0.13"} {
 			hosts = append(hosts, Host{Name: fmt.Sprintf("cp%d", i+1), Address: a, Roles: []string{RoleControlPlane}})
@@ -25,7 +41,7 @@ func Init(name string, hosts ...Host) []byte {
 	for _, h := range hosts {
 		list.WriteString("    - " + flow(h) + "\n")
 	}
-	return fmt.Appendf(nil, starter, flow(name), release.Default, name, list.String(), ranges(hosts))
+	return fmt.Appendf(nil, starter, flow(name), flow(version), name, list.String(), ranges(hosts), newest("etcd"), newest("containerd"))
 }
 
 // ranges are the lines of the networks: comments, unless hosts have addresses in the
@@ -73,6 +89,11 @@ metadata:
 spec:
   kubernetes:
     version: %[2]s
+
+  # The newest patch releases that quorate knew when it wrote this file; quorate status reports
+  # newer ones. Components that are listed here keep their version when you upgrade Kubernetes.
+  artifacts:
+    versions: {etcd: %[6]s, containerd: %[7]s}
 
   # The name and port that all clients use to reach the API servers. On every host it resolves
   # to the node-local load balancer; for external clients, point it to one or more control

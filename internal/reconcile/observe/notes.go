@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/lists"
@@ -24,7 +25,15 @@ func (o *Observation) Notes() []string {
 
 // ChangeNotes are more of them, for a plan that has steps.
 func (o *Observation) ChangeNotes() []string {
-	return slices.Concat(o.wayBack(), o.tunnels(), o.emptyEtcd())
+	return slices.Concat(o.wayBack(), o.tunnels(), o.emptyEtcd(), o.knownFlaws())
+}
+
+// knownFlaws warns before a cluster is created with a vulnerable component.
+func (o *Observation) knownFlaws() []string {
+	if etcd := o.Goal.Artifacts.Versions.Etcd; o.Have.CAsCreated.Is(false) && release.Flawed("etcd", etcd) {
+		return []string{release.Advice("etcd", etcd)}
+	}
+	return nil
 }
 
 // stayBehind says who is told to use a former endpoint where no step leads clients over: a

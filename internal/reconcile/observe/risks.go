@@ -79,7 +79,11 @@ func (e Expiry) When(now time.Time) string {
 	if now.After(e.NotAfter) {
 		return "expired on " + date
 	}
-	return fmt.Sprintf("expires on %s (in %s)", date, pki.Span(e.NotAfter.Sub(now)))
+	left := e.NotAfter.Sub(now)
+	if left > 2*day {
+		left = left.Truncate(day) // as status counts them
+	}
+	return fmt.Sprintf("expires on %s (in %s)", date, pki.Span(left))
 }
 
 // expiredCA explains which of the cluster's CAs can no longer sign anything.
@@ -151,7 +155,7 @@ func (o *Observation) backupRisks(now time.Time) (risks []Risk) {
 	every := time.Duration(keep.Snapshots.EveryHours) * time.Hour
 	switch {
 	case !allReported: // an unreachable host may have a newer snapshot
-	case newest.IsZero() && len(failures) > 0:
+	case newest.IsZero() && len(failures) > 0 && len(risks) == 0:
 		risks = append(risks, maintenanceRisk("backup", "", fix, "no etcd host reports a scheduled snapshot (%s)", failures[0]))
 	case !newest.IsZero() && now.Sub(newest) > every+lateRun:
 		risks = append(risks, maintenanceRisk("backup", "", fix, "the newest scheduled snapshot is from %s, but one is due every %d h",

@@ -8,6 +8,11 @@ spec:
   kubernetes:
     version: v1.37.3
 
+  # The newest patch releases that quorate knew when it wrote this file; quorate status reports
+  # newer ones. Components that are listed here keep their version when you upgrade Kubernetes.
+  artifacts:
+    versions: {etcd: 3.7.5, containerd: 2.3.8}
+
   # The name and port that all clients use to reach the API servers. On every host it resolves
   # to the node-local load balancer; for external clients, point it to one or more control
   # plane nodes in DNS. Do not use port 6443: the API server itself listens on it.
