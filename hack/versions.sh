@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Updates the data of internal/config/release from the projects' Go modules: the newest patch of each minor,
+# Updates the data of internal/config/release from the projects' Go modules: the newest patch of each minor, the types of flags,
 # the feature gates, kinds and flags that each minor has removed, and the components of a new minor.
 set -euo pipefail
 export LC_ALL=C
@@ -96,3 +96,47 @@ for program in etcd kube-apiserver kube-controller-manager kube-proxy kube-sched
 		} | sort -u)
 	done
 done | sort >>flags.txt
+
+# declared prints "FLAG TYPE" for each flag that some Go files or directories declare. Names with two types get "other".
+declared() {
+	xargs grep -rh --include='*.go' --exclude='*_test.go' --exclude='*_windows.go' -v '^\s*//' | perl -0ne '
+		%constants = /\b(\w+)\s+= "([\w-]+)"/g;
+		s/^(.*Var\(.*)fmt\.Sprintf\("audit-%s(-[\w-]+)", \w+\)/$1"audit-log$2",)\n$1"audit-webhook$2"/mg;
+		while (/\.(\w*)VarP?\(\s*((?:[^"(),]|\((?:[^()]|\([^()]*\))*\))+),\s*(?:"([\w-]+)"|(\w+)),/g) {
+			($type, $value, $flag) = ($1, $2, $3 || $constants{$4} || next);
+			$type ||= $value =~ /New(MapStringBool|MapStringString|Uint32)(Value)?\(|\b(IP|IPPort)Var\{/ ? $1 || $3 : "other";
+			$flag =~ tr/_/-/;
+			$types{$flag} = $types{$flag} && $types{$flag} ne lc $type ? "other" : lc $type;
+		}
+		$types{$2} ||= lc $1 while /\bflag\.(Bool|Duration|Int64|Int|String)\("([a-z-]+)"/g;
+		print "$_ $types{$_}\n" for sort keys %types'
+}
+
+# A line is written when a flag first appears, and when its type changes. A library's flags count if --help lists them.
+echo '# Written by make versions: a program, a flag, and its type from a minor on.' >flagtypes.txt
+for program in etcd kube-apiserver kube-controller-manager kube-proxy kube-scheduler kubelet; do
+	[ $program = etcd ] && versions=$(newest etcd 3) || versions=$(newest kubernetes v1)
+	listed=$(grep -hoP "^$program \K.*" ../spec/flags-*.txt | sed 's/.*/^& /' | sort -u)
+	for v in $versions; do
+		minor=${v#v} minor=${minor%.*}
+		{
+			sources $program "$v" | declared
+			[ $program = etcd ] || for library in component-base apiserver controller-manager; do
+				find "$(module "k8s.io/$library@v0.${v#v1.}")" -name '*.go' -path '*options*'
+			done | declared | grep -e "$listed"
+		} | awk -v at="$program" -v minor="$minor" '!seen[$1]++ { print at, $1, $2, minor }'
+	done | awk 'type[$2] != $3 { print } { type[$2] = $3 }'
+done | sort -s -k 1,2 >>flagtypes.txt
+
+# The feature gates and admission plugins that any of these minors has, and the fields in which the kubelet replaces 0.
+echo '# Written by make versions.' >names.txt
+for v in $(newest kubernetes v1); do
+	own=$(module "k8s.io/kubernetes@$v")
+	staged() { for library; do module "k8s.io/$library@v0.${v#v1.}"; done; }
+	grep -sohP '^- name: \K\w+' "$own"/test/*/*/*versioned_feature_list.yaml | sed 's/^/gate /' || true
+	{ echo "$own/pkg/features"; staged apiserver client-go component-base controller-manager; } |
+		xargs grep -rohP --include='*.go' --exclude='*_test.go' '^\s*(const )?\w+ (featuregate\.)?Feature += "\K\w+' | sed 's/^/gate /'
+	{ echo "$own/plugin/pkg/admission"; staged apiserver; } |
+		xargs grep -rohP --include='*.go' --exclude='*_test.go' '\bPluginName += "\K[A-Z]\w+' | sed 's/^/admission /'
+	grep -oP '^\tif obj\.\K\w+(?= == (0|zeroDuration) \{)' "$own/pkg/kubelet/apis/config/v1beta1/defaults.go" | sed 's/^/defaulted /'
+done | sort -u >>names.txt

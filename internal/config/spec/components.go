@@ -33,6 +33,7 @@ func judgeFlags(r *report, components map[string]Component) {
 		judgeEnvs(r, path+".extraEnvs", name, components[name].ExtraEnvs)
 		judgeVolumes(r, path+".extraVolumes", name, components[name].ExtraVolumes)
 	}
+	judgeEtcdTimes(r, components["etcd"].ExtraArgs)
 }
 
 func judgeArgs(r *report, at, component string, args map[string]Values) {
@@ -44,16 +45,20 @@ func judgeArgs(r *report, at, component string, args map[string]Values) {
 			r.bad(here, "a value, or a list of values", "it has no value")
 		}
 		for i, value := range values {
+			path := here
 			if len(values) > 1 {
-				judgeFlag(r, item(here, i), component, flag, value)
-			} else {
-				judgeFlag(r, here, component, flag, value)
+				path = item(here, i)
+			}
+			if judgeFlag(r, path, component, flag, value) {
+				judgeValue(r, path, component, flag, value)
 			}
 		}
+		warnRepeated(r, here, component, flag, values)
 	}
 }
 
-func judgeFlag(r *report, path, component, flag, value string) {
+// judgeFlag reports whether the file may set the flag.
+func judgeFlag(r *report, path, component, flag, value string) bool {
 	bare := strings.TrimLeft(flag, "-")
 	reason, isOwned := owned[component][bare]
 	switch {
@@ -73,7 +78,9 @@ func judgeFlag(r *report, path, component, flag, value string) {
 			meant(flag, r.flags[component]))
 	default:
 		warnInsecure(r, path, component, flag, value)
+		return true
 	}
+	return false
 }
 
 func firstControl(s string) rune {
@@ -92,8 +99,9 @@ func meant(word string, candidates []string) string {
 // judgeConfigurations reads the configurations strictly into Kubernetes'
 // own types.
 func judgeConfigurations(r *report, c *Cluster) {
-	judgeConfiguration(r, "kubeletConfiguration", c.Spec.KubeletConfiguration, &kubelet.KubeletConfiguration{},
-		kubelet.SchemeGroupVersion.String())
+	var k kubelet.KubeletConfiguration
+	judgeConfiguration(r, "kubeletConfiguration", c.Spec.KubeletConfiguration, &k, kubelet.SchemeGroupVersion.String())
+	judgeKubelet(r, c, &k)
 	for i, server := range c.Spec.clusterDNS() {
 		if _, err := netip.ParseAddr(server); err != nil {
 			r.bad(item("spec.kubeletConfiguration.clusterDNS", i), "an IP address", "%s is not valid", shown(server))
@@ -117,6 +125,7 @@ func judgeConfiguration(r *report, key string, given map[string]any, into any, a
 			r.bad("spec."+key+"."+must[0], must[1], "does not match the type of this configuration")
 		}
 	}
+	judgeFields(r, key, given)
 	warnInsecureFields(r, key, given)
 	for _, path := range sorted(ownedFields[key]) {
 		if _, set := at(given, strings.Split(path, ".")); set {

@@ -10,6 +10,9 @@ import (
 
 var envName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
+// memoryLimit is what the Go runtime accepts in GOMEMLIMIT.
+var memoryLimit = regexp.MustCompile(`^(off|\d+(B|[KMGT]iB)?)?$`)
+
 // ownEnv says why a variable is not the user's to set, or "".
 func ownEnv(component, name string) string {
 	switch {
@@ -38,6 +41,12 @@ func judgeEnvs(r *report, at, component string, envs []Env) {
 			r.note(Issue{Path: here + ".name", Problem: shown(e.Name) + " is given twice", Next: "remove one"})
 		case strings.ContainsFunc(e.Value, unicode.IsControl):
 			r.bad(here+".value", "text on one line", "%U in its value", firstControl(e.Value))
+		case e.Name == "GOMEMLIMIT" && !memoryLimit.MatchString(e.Value):
+			right := binarySize(e.Value)
+			if right != "" {
+				right += "B"
+			}
+			r.instead(here+".value", right, "a whole number with B, KiB, MiB, GiB or TiB", "%s is not a valid memory limit", shown(e.Value))
 		}
 		seen[e.Name] = true
 	}

@@ -67,6 +67,7 @@ func (d *decoder) structure(n *yaml.Node, v reflect.Value, path string) {
 	d.pairs(n, path, func(key, value *yaml.Node) {
 		if f, ok := known[key.Value]; ok {
 			d.value(joined(value, f.Tag.Get("list")), v.FieldByIndex(f.index), child(path, f.key))
+			d.explicitZero(value, f, v.FieldByIndex(f.index), child(path, f.key))
 			return
 		}
 		d.unknownKey(path, key.Value, v.Type().Name(), keys)
@@ -177,6 +178,7 @@ func (d *decoder) mark(path string, n *yaml.Node) {
 
 func (d *decoder) scalar(n *yaml.Node, v reflect.Value, path string) {
 	typed, tag := n, ""
+	d.strayQuote(n, path)
 	if d.forgiving {
 		n = fitting(n, v.Kind())
 	}
@@ -262,12 +264,14 @@ func (d *decoder) anything(n *yaml.Node, path string) any {
 		return l
 	case yaml.ScalarNode:
 		var v any
+		d.strayQuote(n, path)
 		switch n.ShortTag() {
 		case "!!null":
 			return nil
 		case "!!str", "!!timestamp":
 			return n.Value
 		case "!!int", "!!float", "!!bool":
+			d.octalNumber(n, path)
 			if err := n.Decode(&v); err == nil && !notJSON(v) {
 				return v
 			}

@@ -2,9 +2,12 @@ package spec
 
 import (
 	_ "embed"
+	"maps"
+	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // These are the flags of these versions' programs, a line
@@ -18,25 +21,49 @@ var (
 	flags137 string
 )
 
-// KnownFlags are the flags that each component takes, for those versions whose
-// flags are known. The programs end at once with any other.
+// KnownFlags are the flags that each component accepts, for the versions whose flags are known. A component exits on any other.
 func KnownFlags(c *Cluster) map[string][]string {
 	known := map[string][]string{}
-	add := func(list, version, of string, etcd bool) {
-		for l := range strings.Lines(list) {
-			component, flag, _ := strings.Cut(strings.TrimSpace(l), " ")
-			if strings.HasPrefix(version, of) && (component == "etcd") == etcd {
-				known[component] = append(known[component], flag)
-			}
-		}
+	for _, name := range ComponentNames() {
+		known[name] = knownFlags(name, c.versionOf(name))
 	}
-	add(flags134, c.Spec.Kubernetes.Version, "v1.34.", false)
-	add(flags136, c.Spec.Kubernetes.Version, "v1.36.", false)
-	add(flags137, c.Spec.Kubernetes.Version, "v1.37.", false)
+	return known
+}
+
+// versionOf is the version of a component's binary; "" if the file does not determine it.
+func (c *Cluster) versionOf(component string) string {
+	if component != "etcd" {
+		return c.Spec.Kubernetes.Version
+	}
 	etcd := c.Spec.Artifacts.Versions["etcd"]
 	if etcd == "" && c.Spec.Adopted == nil {
 		etcd = release.Set(c.Spec.Kubernetes.Version)["etcd"] // what quorate brings
 	}
-	add(flags136, strings.TrimPrefix(etcd, "v"), "3.6.", true)
-	return known
+	return etcd
+}
+
+// knownFlags come from a version's --help. For a version without such a list, they come from its source and from a neighboring
+// list, which adds the flags of libraries.
+func knownFlags(component, version string) []string {
+	listed := func(list string) (flags []string) {
+		for l := range strings.Lines(list) {
+			if flag, is := strings.CutPrefix(strings.TrimSpace(l), component+" "); is {
+				flags = append(flags, flag)
+			}
+		}
+		return flags
+	}
+	series := release.Series(version)
+	if (component == "etcd") != strings.HasPrefix(series, "3.") {
+		return nil
+	}
+	if list := map[string]string{"1.34": flags134, "1.36": flags136, "1.37": flags137, "3.6": flags136}[series]; list != "" {
+		return listed(list)
+	}
+	neighbor, known := map[string]string{"1.33": flags134, "1.35": flags134 + flags136, "3.5": "", "3.7": flags136}[series]
+	if !known {
+		return nil
+	}
+	all := slices.AppendSeq(append(listed(neighbor), "version"), maps.Keys(release.FlagTypes(component, version)))
+	return lists.Where(lists.Set(all), func(flag string) bool { return !release.Lost(component, version, flag) })
 }

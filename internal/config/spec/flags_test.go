@@ -20,7 +20,9 @@ func TestUnknownFlags(t *testing.T) {
 		{version, "components: {etcd: {extraArgs: {enable-v2: 'false'}}}", "etcd has no flag enable-v2"},
 		{version, "components: {etcd: {extraArgs: {quota-backend-bytes: '4294967296'}}}", ""},
 		{version, "artifacts: {versions: {etcd: 3.5.21}}\n  components: {etcd: {extraArgs: {enable-v2: 'false'}}}", ""},
-		{strings.Replace(version, "1.36.3", "1.35.2", 1), "components: {kube-apiserver: {extraArgs: {event-tll: 2h}}}", ""},
+		{strings.Replace(version, "1.36.3", "1.35.2", 1), "components: {kube-apiserver: {extraArgs: {event-tll: 2h}}}", "no flag event-tll"},
+		{version, "artifacts: {versions: {etcd: 3.7.5}}\n  components: {etcd: {extraArgs: {feature-gates: A=true, enable-v2: 'false'}}}",
+			"etcd has no flag enable-v2"},
 	} {
 		text := strings.Replace(strings.Replace(good, version, x.version, 1), "  hosts", "  "+x.more+"\n  hosts", 1)
 		_, _, err := Parse("cluster.yaml", []byte(text))

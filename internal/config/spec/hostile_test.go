@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -213,7 +214,8 @@ func TestExtraArgsStayOnOneLine(t *testing.T) {
 		`"a	c"`: "U+0009", `"a b ü"`: "", `"a\\nb"`: "",
 	} {
 		for _, component := range ComponentNames() {
-			text := strings.Replace(good, "  hosts", "  components: {"+component+": {extraArgs: {feature-gates: "+value+"}}}\n  hosts", 1)
+			flag := cmp.Or(map[string]string{"etcd": "log-outputs"}[component], "vmodule")
+			text := strings.Replace(good, "  hosts", "  components: {"+component+": {extraArgs: {"+flag+": "+value+"}}}\n  hosts", 1)
 			_, _, err := Parse("cluster.yaml", []byte(text))
 			if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want+" in its value") ||
 				!strings.Contains(err.Error(), "cluster.yaml:7:")) {

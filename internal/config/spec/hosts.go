@@ -33,6 +33,7 @@ func judgeHosts(r *report, c *Cluster) {
 		judgeArch(r, path+".arch", h)
 		if h.SSH != nil {
 			judgeSSH(r, path+".ssh", *h.SSH)
+			judgeEmptyOverrides(r, path+".ssh", c.Spec.SSH)
 		}
 	}
 }
@@ -146,7 +147,7 @@ func judgeSSH(r *report, path string, s SSH) {
 	if s.Port < 0 || s.Port > 65535 {
 		r.bad(path+".port", "1 to 65535", "%d is not a port", s.Port)
 	}
-	if strings.ContainsAny(s.User, " \t\n@:") {
+	if strings.ContainsAny(s.User, " \t\n@:"+opening) {
 		r.bad(path+".user", "a user name", "%s is not valid", shown(s.User))
 	}
 	if s.Jump != "" && !isJump(s.Jump) {

@@ -30,6 +30,7 @@ const (
 	Insecure WarningKind = "insecure" // opens what is closed by default
 	Unused   WarningKind = "unused"   // has no effect
 	Absent   WarningKind = "absent"   // a secret that this machine lacks
+	Misread  WarningKind = "misread"  // is read as something other than what was typed
 )
 
 // Warning is a choice that works, and what it costs. It stops nothing.
@@ -107,12 +108,15 @@ type report struct {
 	warnings []Warning
 	partial  bool // the file was not read to its end
 
-	flags   map[string][]string // that components take, where it is known
-	removes bool                // a flag without a value is taken away
+	flags      map[string][]string          // that components take, where it is known
+	flagTypes  map[string]map[string]string // by component and flag
+	kubernetes string                       // the version whose feature gates count
+	empty      map[string]bool              // paths at which the file has an empty value or 0
+	removes    bool                         // a flag without a value is taken away
 }
 
 func newReport(file string) *report {
-	return &report{file: file, at: map[string]position{}, unread: map[string]bool{}}
+	return &report{file: file, at: map[string]position{}, unread: map[string]bool{}, empty: map[string]bool{}}
 }
 
 // bad notes a mistake at path, unless the value there could not even be read.

@@ -74,7 +74,7 @@ func read(name string, data []byte, also func(*report, *Cluster)) (*Cluster, []W
 	if !ok {
 		return nil, nil, r.err()
 	}
-	top, wrong := oneDocument(data)
+	top, wrong := oneDocument(r, data)
 	if wrong == nil {
 		wrong = tooManyHosts(top)
 	}
@@ -99,7 +99,7 @@ func read(name string, data []byte, also func(*report, *Cluster)) (*Cluster, []W
 }
 
 // oneDocument is the top node of a file that holds one YAML document.
-func oneDocument(data []byte) (*yaml.Node, *Issue) {
+func oneDocument(r *report, data []byte) (*yaml.Node, *Issue) {
 	all, err := documents(data)
 	switch i, foreign := ofAnotherTool(data, all); {
 	case foreign:
@@ -111,7 +111,11 @@ func oneDocument(data []byte) (*yaml.Node, *Issue) {
 	case len(all) == 2:
 		return nil, &Issue{Line: all[1].Line, Column: all[1].Column, Problem: "a second document follows", Expected: "one cluster per file"}
 	}
-	return plain(all[0], data)
+	return plain(all[0], data, func(i Issue) {
+		if len(r.warnings) < maxLines {
+			r.warnings = append(r.warnings, Warning{Misread, r.placed(i)})
+		}
+	})
 }
 
 // checkFiles looks whether the files that the cluster file names can be read. Away

@@ -19,9 +19,14 @@ var ownLabels = map[string]string{
 	controlPlaneKey:          "it comes from the role control-plane",
 }
 
-// judgeNode checks what the API would refuse of a node's labels and taints.
+// judgeNode checks what the API would refuse of a node's name, labels and taints.
 func judgeNode(r *report, path string, h Host) {
-	if isNode := slices.Contains(h.Roles, RoleControlPlane) || slices.Contains(h.Roles, RoleWorker); !isNode && len(h.Roles) > 0 {
+	isNode := slices.Contains(h.Roles, RoleControlPlane) || slices.Contains(h.Roles, RoleWorker)
+	if isNode && len(h.Name) > validation.LabelValueMaxLength && isSubdomain(h.Name) {
+		r.bad(path+".name", "at most 63 characters", "a node with a name of %d characters cannot register: the name is also the value of the "+
+			"label kubernetes.io/hostname", len(h.Name))
+	}
+	if !isNode && len(h.Roles) > 0 {
 		for key, set := range map[string]bool{"labels": len(h.Labels) > 0, "taints": len(h.Taints) > 0, "kubelet": h.Kubelet != nil,
 			"criSocket": h.CRISocket != ""} {
 			if set {

@@ -126,7 +126,7 @@ func judgePatch(r *report, p Patch) {
 			r.misread(syntaxIssue(p.Content, err))
 			return
 		}
-		top, wrong := plain(doc.Content[0], p.Content)
+		top, wrong := plain(doc.Content[0], p.Content, nil)
 		if wrong != nil {
 			r.misread(*wrong)
 			return

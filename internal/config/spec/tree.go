@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -15,14 +16,15 @@ import (
 type tree struct {
 	size  map[*yaml.Node]int // of what lies below a node, aliases written out
 	wrong *Issue             // the first mistake
+	warn  func(Issue)        // of typographic quotes; may be nil
 }
 
 // plain is the tree of a text without aliases, or why it cannot be had.
-func plain(top *yaml.Node, text []byte) (*yaml.Node, *Issue) {
+func plain(top *yaml.Node, text []byte, warn func(Issue)) (*yaml.Node, *Issue) {
 	if !bytes.ContainsAny(text, "&"+opening) && !bytes.Contains(text, []byte("<<")) {
 		return top, nil
 	}
-	t := tree{size: map[*yaml.Node]int{}}
+	t := tree{size: map[*yaml.Node]int{}, warn: warn}
 	top = t.plain(top)
 	if t.wrong == nil && t.size[top] > mostWritten {
 		t.wrong = &Issue{Line: top.Line, Column: top.Column, Problem: fmt.Sprintf("with its aliases expanded, the file exceeds the limit "+
@@ -44,7 +46,10 @@ func (t *tree) plain(n *yaml.Node) *yaml.Node {
 		}
 		return n.Alias
 	}
-	unquote(n)
+	if unquote(n) && t.warn != nil {
+		t.warn(Issue{Line: n.Line, Column: n.Column, Problem: "typographic quotes were read as straight quotes",
+			Next: "write " + strconv.Quote(clip(n.Value))})
+	}
 	for i, c := range n.Content {
 		n.Content[i] = t.plain(c)
 	}
@@ -95,15 +100,16 @@ func noMapping(n *yaml.Node) bool { return n.Kind != yaml.MappingNode }
 const opening, closing = "“”„‟«»‘’‚", "“”‟«»‘’"
 
 // unquote takes typographic quotes around a value for what they were typed as.
-func unquote(n *yaml.Node) {
+func unquote(n *yaml.Node) (changed bool) {
 	if n.Kind != yaml.ScalarNode || n.Style != 0 || len(n.Value) < 2 {
-		return
+		return false
 	}
 	first, a := utf8.DecodeRuneInString(n.Value)
 	last, b := utf8.DecodeLastRuneInString(n.Value)
 	if strings.ContainsRune(opening, first) && strings.ContainsRune(closing, last) && a+b <= len(n.Value) {
 		n.Value, n.Tag, n.Style = n.Value[a:len(n.Value)-b], "!!str", yaml.DoubleQuotedStyle
 	}
+	return n.Style != 0
 }
 
 // joined is a list of words as one text, for a key that takes either.

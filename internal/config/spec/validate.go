@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/config/release"
 )
 
 var (
@@ -19,6 +21,10 @@ var (
 // judge finds all mistakes of a cluster whose defaults are applied. It opens no file.
 func judge(r *report, c *Cluster) {
 	r.flags, r.removes = KnownFlags(c), c.Spec.Adopted != nil
+	r.kubernetes, r.flagTypes = cmp.Or(c.Spec.Emulated(), c.Spec.Kubernetes.Version), map[string]map[string]string{}
+	for _, name := range ComponentNames() {
+		r.flagTypes[name] = release.FlagTypes(name, c.versionOf(name))
+	}
 	closedSets(r, reflect.ValueOf(*c), "")
 	switch name := c.Metadata.Name; {
 	case name == "":

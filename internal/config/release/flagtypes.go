@@ -1,0 +1,46 @@
+package release
+
+import (
+	_ "embed"
+	"sync"
+)
+
+var (
+	//go:embed flagtypes.txt
+	flagTypes string
+	//go:embed names.txt
+	names string
+
+	flagRows = sync.OnceValue(func() [][]string { return rows(flagTypes) })
+	nameRows = sync.OnceValue(func() [][]string { return rows(names) })
+)
+
+// FlagTypes maps the flags that a program has had up to a version to their types: pflag's names in lower case, such as
+// int32 or stringslice, or "other". Without a version, it has the flags of all versions. Flags of some libraries are missing.
+func FlagTypes(program, version string) map[string]string {
+	types := map[string]string{}
+	for _, row := range flagRows() {
+		if row[0] == program && (version == "" || Compare(row[3], Series(version)) <= 0) {
+			types[row[1]] = row[2]
+		}
+	}
+	return types
+}
+
+// Gates are the feature gates that any known minor version of Kubernetes has.
+func Gates() []string { return named("gate") }
+
+// AdmissionPlugins are those that any known minor version has.
+func AdmissionPlugins() []string { return named("admission") }
+
+// DefaultedFields are the Go names of the fields of KubeletConfiguration in which the kubelet replaces 0 with a default.
+func DefaultedFields() []string { return named("defaulted") }
+
+func named(kind string) (out []string) {
+	for _, row := range nameRows() {
+		if row[0] == kind {
+			out = append(out, row[1])
+		}
+	}
+	return out
+}

@@ -1,0 +1,64 @@
+package spec
+
+import (
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// This file keeps a value in the file from silently becoming another.
+
+// unlimitedAtZero are the numbers for which 0 means the same as an absent key.
+var unlimitedAtZero = []string{"serverMaxConnections", "serverMaxQueue"}
+
+// explicitZero refuses a 0 or "" that would be taken for an absent key, and so be replaced with a default.
+func (d *decoder) explicitZero(n *yaml.Node, f field, v reflect.Value, path string) {
+	if !d.forgiving || n.Kind != yaml.ScalarNode || n.ShortTag() == "!!null" || !v.IsZero() || !f.optional {
+		return
+	}
+	d.empty[path] = true
+	usual, next := f.Tag.Get("default"), "remove the key to use the default"
+	if usual != "" {
+		next += ", " + usual
+	}
+	if v.Kind() == reflect.String && usual != "" || v.CanInt() && !slices.Contains(unlimitedAtZero, f.key) {
+		d.note(Issue{Path: path, Problem: shown(n.Value) + " is not a valid value", Next: "choose another, or " + next})
+		d.unread[path] = true
+	}
+}
+
+// judgeEmptyOverrides refuses an empty value in a host's ssh section that would be replaced with the one in spec.ssh.
+func judgeEmptyOverrides(r *report, path string, all SSH) {
+	for _, f := range fieldsOf(reflect.TypeOf(all)) {
+		here := child(path, f.key)
+		if r.empty[here] && !reflect.ValueOf(all).FieldByIndex(f.index).IsZero() {
+			r.note(Issue{Path: here, Problem: "an empty value does not override spec.ssh." + f.key,
+				Next: "remove it, or move spec.ssh." + f.key + " to the hosts that need it"})
+		}
+	}
+}
+
+// octalNumber refuses a number with a leading zero in a component's configuration, which YAML would read as octal.
+// In a patch it may be a file mode.
+func (d *decoder) octalNumber(n *yaml.Node, path string) {
+	if value, err := strconv.ParseInt(n.Value, 0, 64); d.forgiving && err == nil && octal.MatchString(n.Value) {
+		d.misread(Issue{Path: path, Problem: n.Value + " is an octal number in YAML, which is " + strconv.FormatInt(value, 10),
+			Next: "remove the leading zero"})
+	}
+}
+
+// strayQuote refuses a value that has a typographic quote at one end only, as when a comma has split it. A final
+// apostrophe is none.
+func (d *decoder) strayQuote(n *yaml.Node, path string) {
+	first, _ := utf8.DecodeRuneInString(n.Value)
+	last, _ := utf8.DecodeLastRuneInString(n.Value)
+	isQuote := func(r rune) bool { return strings.ContainsRune(opening, r) }
+	single := strings.IndexFunc(n.Value, isQuote) == strings.LastIndexFunc(n.Value, isQuote)
+	if d.forgiving && n.Style == 0 && single && (isQuote(first) || isQuote(last) && last != '’') {
+		d.misread(Issue{Path: path, Problem: shown(n.Value) + " has an unmatched typographic quote", Next: `use straight quotes (")`})
+	}
+}

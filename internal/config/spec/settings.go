@@ -1,0 +1,205 @@
+package spec
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/util/validation"
+	kubelet "k8s.io/kubelet/config/v1beta1"
+	kubeletapis "k8s.io/kubelet/pkg/apis"
+
+	"quorate.dev/quorate/internal/config/release"
+)
+
+// This file checks what the types of the configurations leave open. The components' own validation is not importable.
+
+var (
+	count   = between(0, math.MaxInt64)
+	port    = between(0, 65535)
+	percent = between(0, 100)
+	signal  = among("eviction signal", "memory.available", "allocatableMemory.available", "nodefs.available", "nodefs.inodesFree",
+		"imagefs.available", "imagefs.inodesFree", "containerfs.available", "containerfs.inodesFree", "pid.available")
+)
+
+// fieldRules check a field, or each item of a list, by configuration and path.
+var fieldRules = map[string]map[string]rule{
+	"kubeletConfiguration": {
+		"containerLogMaxSize": logSize, "reservedSystemCPUs": cpuList, "logging.format": logFormat,
+		"tlsMinVersion": tlsVersion, "tlsCipherSuites": cipher, "healthzPort": port, "readOnlyPort": port,
+		"imageGCHighThresholdPercent": percent, "imageGCLowThresholdPercent": percent, "oomScoreAdj": between(-1000, 1000),
+		"maxPods": count, "podsPerCore": count, "maxOpenFiles": count, "eventBurst": count, "eventRecordQPS": count, "kubeAPIBurst": count,
+		"kubeAPIQPS": count, "registryBurst": count, "registryPullQPS": count, "nodeLeaseDurationSeconds": count,
+		"maxParallelImagePulls": between(1, math.MaxInt32), "containerLogMaxWorkers": between(1, math.MaxInt32),
+		"containerLogMaxFiles": between(2, math.MaxInt32), "containerLogMonitorInterval": atLeast(3 * time.Second),
+		"imageMaximumGCAge":       atLeast(0),
+		"authorization.mode":      among("mode", "AlwaysAllow", "Webhook"),
+		"cpuManagerPolicy":        among("policy", "none", "static"),
+		"memoryManagerPolicy":     among("policy", "None", "Static"),
+		"topologyManagerPolicy":   among("policy", "none", "best-effort", "restricted", "single-numa-node"),
+		"topologyManagerScope":    among("scope", "container", "pod"),
+		"hairpinMode":             among("mode", "promiscuous-bridge", "hairpin-veth", "none"),
+		"memorySwap.swapBehavior": among("behavior", "NoSwap", "LimitedSwap"),
+		"enforceNodeAllocatable": among("level", "none", "pods", "system-reserved", "kube-reserved", "system-reserved-compressible",
+			"kube-reserved-compressible"),
+	},
+	"kubeProxyConfiguration": {
+		"bindAddress": ip, "oomScoreAdj": between(-1000, 1000), "logging.format": logFormat, "configSyncPeriod": atLeast(0),
+		"conntrack.maxPerCore": count, "conntrack.min": count, "conntrack.tcpEstablishedTimeout": atLeast(0),
+		"conntrack.tcpCloseWaitTimeout": atLeast(0), "conntrack.udpTimeout": atLeast(0), "conntrack.udpStreamTimeout": atLeast(0),
+		"nodePortAddresses": func(value string) Issue {
+			if !strings.ContainsAny(value, ".:") { // a keyword, such as primary
+				return Issue{}
+			}
+			return cidr(value)
+		},
+	},
+	"kubeSchedulerConfiguration": {"percentageOfNodesToScore": percent, "parallelism": between(1, math.MaxInt32)},
+}
+
+// kubeletMaps check the entries of the kubelet's maps.
+var kubeletMaps = map[string]entryRule{"kubeReserved": reservation, "systemReserved": reservation, "evictionHard": threshold,
+	"evictionSoft": threshold, "evictionSoftGracePeriod": gracePeriod, "evictionMinimumReclaim": reclaim}
+
+// judgeFields applies the rules to the fields that a configuration sets.
+func judgeFields(r *report, key string, given map[string]any) {
+	for _, field := range sorted(fieldRules[key]) {
+		path, by := "spec."+key+"."+field, fieldRules[key][field]
+		switch value, _ := at(given, strings.Split(field, ".")); value := value.(type) {
+		case nil:
+		case []any:
+			for i, one := range value {
+				r.check(item(path, i), by, fmt.Sprint(one))
+			}
+		case float64:
+			r.check(path, by, strconv.FormatFloat(value, 'f', -1, 64))
+		default:
+			r.check(path, by, fmt.Sprint(value))
+		}
+	}
+	gate := r.featureGate
+	if r.removes { // adopt copies these from running kubelets, which may be a vendor's build with gates of its own
+		gate = r.gateState
+	}
+	judgeEntries(r, "spec."+key+".featureGates", gate, given["featureGates"])
+}
+
+func judgeEntries(r *report, path string, by entryRule, given any) {
+	m, _ := given.(map[string]any)
+	for _, key := range sorted(m) {
+		if m[key] != nil {
+			r.check(child(path, key), func(value string) Issue { return by(key, value) }, fmt.Sprint(m[key]))
+		}
+	}
+}
+
+// judgeKubelet checks the kubelet's maps, the zeros that it ignores, and the fields that depend on each other.
+func judgeKubelet(r *report, c *Cluster, k *kubelet.KubeletConfiguration) {
+	const path = "spec.kubeletConfiguration."
+	given := c.Spec.KubeletConfiguration
+	for _, field := range sorted(kubeletMaps) {
+		judgeEntries(r, path+field, kubeletMaps[field], given[field])
+	}
+	v := reflect.ValueOf(*k)
+	for _, f := range fieldsOf(v.Type()) {
+		if given[f.key] != nil && v.FieldByIndex(f.index).IsZero() && !r.wasUnread(path+f.key) &&
+			slices.Contains(release.DefaultedFields(), f.Name) {
+			r.warn(Unused, path+f.key, "", "has no effect: the kubelet uses its default instead of %v", given[f.key])
+		}
+	}
+	if r.removes || c.Spec.PatchesFolder != "" || c.hasKubeletFlag("eviction-soft", "image-gc-") {
+		return // the other field may be set there
+	}
+	for _, name := range sorted(k.EvictionSoft) {
+		if _, has := k.EvictionSoftGracePeriod[name]; !has && k.EvictionSoft[name] != "0%" && k.EvictionSoft[name] != "100%" {
+			r.bad(child(path+"evictionSoft", name), "the same key in evictionSoftGracePeriod", "a soft threshold needs a grace period")
+		}
+	}
+	high, low := *cmp.Or(k.ImageGCHighThresholdPercent, new(int32(85))), *cmp.Or(k.ImageGCLowThresholdPercent, new(int32(80)))
+	if low >= high && !r.wasUnread(path+"imageGCLowThresholdPercent") {
+		r.bad(path+"imageGCHighThresholdPercent", "a lower imageGCLowThresholdPercent", "%d is not above the low threshold of %d", high, low)
+	}
+	if all, critical := k.ShutdownGracePeriod.Duration, k.ShutdownGracePeriodCriticalPods.Duration; critical > all &&
+		!r.wasUnread(path+"shutdownGracePeriod") {
+		r.bad(path+"shutdownGracePeriodCriticalPods", "a part of shutdownGracePeriod", "%v is more than the total of %v", critical, all)
+	}
+}
+
+// hasKubeletFlag reports whether any kubelet has a flag with one of the prefixes.
+func (c *Cluster) hasKubeletFlag(prefixes ...string) bool {
+	flags := sorted(c.Spec.Components["kubelet"].ExtraArgs)
+	for _, h := range c.Spec.Hosts {
+		if h.Kubelet != nil {
+			flags = append(flags, sorted(h.Kubelet.ExtraArgs)...)
+		}
+	}
+	return slices.ContainsFunc(flags, func(flag string) bool {
+		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(flag, prefix) })
+	})
+}
+
+// logSize may be negative, which turns log rotation off.
+func logSize(value string) Issue { return quantity(strings.TrimPrefix(cmp.Or(value, "0"), "-")) }
+
+func atLeast(least time.Duration) rule {
+	return func(value string) Issue {
+		if d, err := time.ParseDuration(value); err == nil && d < least {
+			return mistake(value, "is too short", "", "at least "+least.String())
+		}
+		return duration(value)
+	}
+}
+
+var cpus = regexp.MustCompile(`^(\d+(-\d+)?(,\d+(-\d+)?)*)?$`)
+
+func cpuList(value string) Issue {
+	if !cpus.MatchString(value) {
+		return mistake(value, "is not a list of CPUs", "", "a list such as 0-1,4")
+	}
+	return Issue{}
+}
+
+func reservation(name, value string) Issue {
+	return cmp.Or(among("resource", "cpu", "memory", "ephemeral-storage", "pid")(name), quantity(value))
+}
+
+func gracePeriod(name, value string) Issue { return cmp.Or(signal(name), atLeast(0)(value)) }
+
+// reclaim is a quantity or a percentage.
+func reclaim(name, value string) Issue {
+	if !strings.HasSuffix(value, "%") {
+		return cmp.Or(signal(name), quantity(value))
+	}
+	if n, err := strconv.ParseFloat(strings.TrimRight(value, "%"), 32); err != nil || n < 0 || n > 100 {
+		return mistake(value, "is not a percentage", "", "0% to 100%")
+	}
+	return signal(name)
+}
+
+// threshold is the same, except that only a percentage can be 0.
+func threshold(name, value string) Issue {
+	if q, err := resource.ParseQuantity(value); err == nil && q.IsZero() {
+		return mistake(value, "is not a valid threshold", `"0%" to disable it`, "")
+	}
+	return reclaim(name, value)
+}
+
+// kubeletLabel checks a label that a kubelet is to give its own node.
+func kubeletLabel(key, value string) Issue {
+	if wrong := append(validation.IsQualifiedName(key), validation.IsValidLabelValue(value)...); len(wrong) > 0 {
+		return mistake(key+"="+value, "is not a valid label: "+wrong[0], "", "")
+	}
+	if reservedLabel.MatchString(key) && !kubeletapis.IsKubeletLabel(key) {
+		return Issue{Problem: "a kubelet may not set the label " + key, Next: "move it to the host's labels"}
+	}
+	return Issue{}
+}
+
+var reservedLabel = regexp.MustCompile(`^([^/]*\.)?(kubernetes|k8s)\.io/`)

@@ -1,0 +1,141 @@
+package spec
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// outcome is the errors of a file with one more line in its spec, or else its warnings.
+func outcome(version, line string) string {
+	text := strings.Replace(strings.Replace(good, "v1.36.3", version, 1), "  hosts", "  "+line+"\n  hosts", 1)
+	_, warnings, err := Parse("cluster.yaml", []byte(text))
+	if err != nil {
+		return "error: " + err.Error()
+	}
+	out := ""
+	for _, w := range warnings {
+		if w.Kind == Misread || w.Kind == Unused {
+			out += "warning: " + w.String()
+		}
+	}
+	return out
+}
+
+// expectOutcomes reads lines of "INPUT => TEXT". TEXT is part of an error, or of a warning after "warning"; without it the file is fine.
+func expectOutcomes(t *testing.T, version, format, table string) {
+	t.Helper()
+	for line := range strings.Lines(strings.TrimSpace(table)) {
+		input, want, _ := strings.Cut(strings.TrimSpace(line), " => ")
+		want, warns := strings.CutPrefix(want, "warning ")
+		got := outcome(version, fmt.Sprintf(format, input))
+		if !strings.Contains(got, want) || want == "" && got != "" || strings.HasPrefix(got, "warning") != warns ||
+			got != "" && !strings.Contains(got, "cluster.yaml:7:") {
+			t.Errorf("%s %s:\n got %s\nwant %s", version, input, got, want)
+		}
+	}
+}
+
+func TestFlagValues(t *testing.T) {
+	for _, version := range []string{"v1.33.4", "v1.34.3", "v1.35.2", "v1.36.3", "v1.37.3"} {
+		expectOutcomes(t, version, "components: {etcd: {extraArgs: {%s}}}", `
+			quota-backend-bytes: 4GB => 4GB is not a valid int64; write 4294967296
+			max-request-bytes: 1.5Mi => write 1572864
+			election-timeout: 2s => write 2000
+			snapshot-count: -1 => not a valid uint64
+			heartbeat-interval: 300 => an election-timeout of at least 1500
+			heartbeat-interval: 300, election-timeout: 1500, auto-compaction-retention: 8, log-level: warn
+			auto-compaction-retention: 2d => write 48h
+			log-level: verbose => unknown log level
+			tls-min-version: VersionTLS12 => expected TLS1.2 or TLS1.3
+			cipher-suites: [TLS_AES_128_GCM_SHA256, TLS_AES_256_GCM_SHA384] => warning only the last`)
+		expectOutcomes(t, version, "components: {kube-apiserver: {extraArgs: {%s}}}", `
+			enable-aggregator-routing: on => write "true"
+			watch-cache: "" => not a boolean
+			watch-cache: False, event-ttl: 0, goaway-chance: .001, v: 4, audit-log-maxage: 0, oidc-required-claim: [a=b, c=d]
+			event-ttl: 3600 => not a duration
+			audit-log-maxsize: 100M => a whole number without a unit
+			audit-log-batch-max-wait: 5 => not a duration
+			audit-log-maxage: 030 => warning an octal number, which is 24
+			goaway-chance: 1% => not a number
+			enable-admission-plugins: "NodeRestriction, AlwaysPullImages" => unknown admission plugin " AlwaysPullImages"
+			enable-admission-plugins: PodSecurityPolicy => unknown admission plugin
+			authorization-mode: "Node,rbac" => unknown mode rbac
+			tls-cipher-suites: ECDHE-RSA-AES128-GCM-SHA256 => unknown cipher suite
+			feature-gates: "kube:AllBeta=false, UserNamespacesSupport=true"
+			feature-gates: UserNamespaceSupport=true => did you mean UserNamespacesSupport?
+			feature-gates: UserNamespacesSupport => has no =
+			feature-gates: PodHostIPs=true => no longer has the feature gate`)
+		expectOutcomes(t, version, "components: {%s}", `
+			kube-controller-manager: {extraArgs: {cluster-signing-duration: 365d}} => write 8760h
+			kube-scheduler: {extraArgs: {leader-elect-lease-duration: 15}} => not a duration
+			kube-proxy: {extraArgs: {masquerade-all: yes}} => write "true"
+			kubelet: {extraArgs: {max-pods: 3000000000}} => not a valid int32
+			kubelet: {extraArgs: {kube-reserved: "cpu=1,memory=2GB"}} => write 2Gi
+			kubelet: {extraArgs: {eviction-hard: "memory.available=5%"}} => has no <
+			kubelet: {extraArgs: {eviction-hard: "memory.available<5%", node-labels: "a=b,node.kubernetes.io/c="}}
+			kubelet: {extraArgs: {node-labels: node-role.kubernetes.io/worker=}} => may not set the label
+			etcd: {extraEnvs: [{name: GOMEMLIMIT, value: 2G}]} => write 2GiB`)
+	}
+}
+
+func TestConfigurationValues(t *testing.T) {
+	expectOutcomes(t, "v1.36.3", "kubeletConfiguration: {%s}", `
+		systemReserved: {memory: 512MB} => systemReserved.memory: 512MB is not a quantity; write 512Mi
+		kubeReserved: {disk: 1Gi} => unknown resource disk
+		containerLogMaxSize: 50 MiB => write 50Mi
+		containerLogMaxSize: "-1", evictionHard: {nodefs.available: 0%, memory.available: 1.5Gi}, readOnlyPort: 0, maxOpenFiles: 1e6
+		evictionHard: {memory.free: 5%} => unknown eviction signal
+		evictionHard: {nodefs.available: "0"} => "0%" to disable it
+		evictionSoft: {memory.available: 1Gi} => needs a grace period
+		evictionSoft: {memory.available: 1Gi}, evictionSoftGracePeriod: {memory.available: "90"} => not a duration
+		imageGCHighThresholdPercent: 70 => not above the low threshold of 80
+		imageGCHighThresholdPercent: 70, imageGCLowThresholdPercent: 0
+		imageMaximumGCAge: 7d => not a Duration
+		shutdownGracePeriodCriticalPods: 10s => more than the total
+		cpuManagerPolicy: Static => expected none or static
+		featureGates: {NoSuchThing: true} => unknown feature gate
+		maxPods: 0250 => octal number in YAML, which is 168
+		streamingConnectionIdleTimeout: 0s => warning the kubelet uses its default instead of 0s`)
+	expectOutcomes(t, "v1.36.3", "kubeProxyConfiguration: {%s}", `
+		conntrack: {maxPerCore: 0, tcpCloseWaitTimeout: 0s}, nodePortAddresses: [primary]
+		conntrack: {tcpEstablishedTimeout: 86400} => not a Duration
+		conntrack: {min: -1} => out of range
+		nodePortAddresses: [10.0.0.1] => not a CIDR`)
+}
+
+func TestNoValueChangesSilently(t *testing.T) {
+	expectOutcomes(t, "v1.36.3", "%s", `
+		keep: {snapshots: {everyHours: 0}} => 0 is not a valid value; choose another, or remove the key to use the default, 6
+		keep: {snapshots: {everyHours: }}
+		pki: {certificateDays: "0"} => certificateDays
+		network: {cni: ""} => remove the key to use the default, bridge
+		ssh: {port: 0} => not a valid value
+		upgrade: {maxUnavailable: 0} => maxUnavailable
+		ssh: {keyFile: ""}
+		ssh: {user: “ops”} => warning typographic quotes were read as straight quotes; write "ops"
+		ssh: {user: “ops} => unmatched typographic quote
+		certSANs: [“a.example, b.example”] => certSANs
+		components: {etcd: {extraEnvs: [{name: A, value: users’}]}}`)
+	for text, want := range map[string]any{"upgrade: {drain: false}": false, "ssh: {port: 0122}": 122} {
+		c := mustParse(t, "cluster.yaml", []byte(strings.Replace(good, "  hosts", "  "+text+"\n  hosts", 1)))
+		if want != c.Spec.Upgrade.Drains() && want != c.Spec.SSH.Port {
+			t.Errorf("%s was not read as %v", text, want)
+		}
+	}
+}
+
+func TestHostValues(t *testing.T) {
+	long := strings.Repeat("a.", 31) + "bc"
+	for host, want := range map[string]string{
+		"name: " + long[:63]:          "",
+		"name: " + long:               "a node with a name of 64 characters cannot register",
+		`name: n, ssh: {jump: ""}`:    "an empty value does not override spec.ssh.jump",
+		`name: n, ssh: {keyFile: ""}`: "",
+	} {
+		text := strings.Replace(good, "  hosts:\n", "  ssh: {jump: gate}\n  hosts:\n    - {address: 10.9.9.9, roles: [worker], "+host+"}\n", 1)
+		if _, _, err := Parse("cluster.yaml", []byte(text)); (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: %v; want %q", host, err, want)
+		}
+	}
+}
