@@ -10,7 +10,8 @@ import (
 func TestCAsExpire(t *testing.T) {
 	const day = 24 * time.Hour
 	o := replayLater(t, "healthy", "", 3550*day)
-	expect(t, "doctor names the CA", strings.Contains(o.doctor.Text(), "the etcd CA (/etc/kubernetes/pki/etcd/ca.crt) expires on"), "true")
+	const warning = "warning: the etcd CA (/etc/kubernetes/pki/etcd/ca.crt) expires on"
+	expect(t, "doctor names the CA", strings.Contains(o.doctor.Text(), warning), "true")
 	expect(t, "blocked steps before", len(o.plan.Blocked), "0")
 
 	o = replayLater(t, "healthy", "", 3651*day)

@@ -87,6 +87,7 @@ func (s *Seen) Judge(problems, unknown []string) Report {
 				strings.Fields(c.after))
 		})
 	}
+	s.setRiskLevels(r.Causes)
 	return r
 }
 

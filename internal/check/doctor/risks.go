@@ -14,3 +14,14 @@ func risks(check string) func(*Seen, say) {
 		}
 	}
 }
+
+// setRiskLevels makes warnings of the causes that have not broken anything yet.
+func (s *Seen) setRiskLevels(causes Causes) {
+	for _, r := range s.Risks(s.now) {
+		for i, c := range causes {
+			if c.Problem == r.Problem && c.Host == r.Host {
+				causes[i].Level = r.Level
+			}
+		}
+	}
+}
