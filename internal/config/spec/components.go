@@ -33,7 +33,6 @@ func judgeFlags(r *report, components map[string]Component) {
 		judgeEnvs(r, path+".extraEnvs", name, components[name].ExtraEnvs)
 		judgeVolumes(r, path+".extraVolumes", name, components[name].ExtraVolumes)
 	}
-	judgeEtcdTimes(r, components["etcd"].ExtraArgs)
 }
 
 func judgeArgs(r *report, at, component string, args map[string]Values) {

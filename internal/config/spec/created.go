@@ -4,6 +4,7 @@ import "net"
 
 // judgeCreated checks a cluster that quorate creates.
 func judgeCreated(r *report, c *Cluster) {
+	judgeComplete(r, c)
 	s := c.Spec
 	if s.PKI.CAKeyFile != "" {
 		r.bad("spec.pki.caKeyFile", "no value: the key is stored on the control plane nodes", "this only applies to adopted clusters")

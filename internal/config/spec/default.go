@@ -24,9 +24,6 @@ func Default(c *Cluster, dir string) *Cluster {
 	if v := "v" + out.Spec.Kubernetes.Version; fullVersion.MatchString(v) {
 		out.Spec.Kubernetes.Version = v
 	}
-	if n, is := out.Spec.Upgrade.MaxUnavailable.number(); is && n == 0 {
-		out.Spec.Upgrade.MaxUnavailable = ""
-	}
 	out.Spec.SSH = located(out.Spec.SSH, dir)
 	if vip := out.Spec.LoadBalancer.VIP; vip != nil {
 		vip.PasswordFile = locate(vip.PasswordFile, dir)

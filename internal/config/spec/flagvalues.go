@@ -125,7 +125,11 @@ func withoutUnit(component, flag, value string) string {
 // featureGate checks one feature gate of Kubernetes. The control plane's flags may prefix it with a component's name.
 func (r *report) featureGate(name, value string) Issue {
 	name = strings.TrimSpace(strings.TrimPrefix(strings.TrimPrefix(name, "kube:"), ":"))
-	return cmp.Or(r.gateState(name, value), among("feature gate", append(release.Gates(), "AllAlpha", "AllBeta")...)(name))
+	return cmp.Or(r.gateState(name, value), gateName(name))
+}
+
+func gateName(name string) Issue {
+	return among("feature gate", append(release.Gates(), "AllAlpha", "AllBeta")...)(name)
 }
 
 // gateState checks that this version has not removed a feature gate, or locked it to another value.
@@ -151,7 +155,7 @@ func warnRepeated(r *report, path, component, flag string, values Values) {
 	}
 }
 
-// judgeEtcdTimes checks that an election takes at least five heartbeats. An adopted etcd may set either outside the file.
+// judgeEtcdTimes checks that an election takes at least five heartbeats.
 func judgeEtcdTimes(r *report, args map[string]Values) {
 	const path = "spec.components.etcd.extraArgs."
 	ms := func(flag string, usual int64) (n int64, known bool) {
@@ -159,7 +163,7 @@ func judgeEtcdTimes(r *report, args map[string]Values) {
 			n, err := strconv.ParseInt(values[len(values)-1], 0, 32)
 			return n, err == nil && n > 0
 		}
-		return usual, !r.removes
+		return usual, true
 	}
 	heartbeat, ok1 := ms("heartbeat-interval", 100)
 	election, ok2 := ms("election-timeout", 1000)

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	kubelet "k8s.io/kubelet/config/v1beta1"
+
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -108,11 +110,12 @@ type report struct {
 	warnings []Warning
 	partial  bool // the file was not read to its end
 
-	flags      map[string][]string          // that components take, where it is known
-	flagTypes  map[string]map[string]string // by component and flag
-	kubernetes string                       // the version whose feature gates count
-	empty      map[string]bool              // paths at which the file has an empty value or 0
-	removes    bool                         // a flag without a value is taken away
+	flags      map[string][]string           // that components take, where it is known
+	flagTypes  map[string]map[string]string  // by component and flag
+	kubernetes string                        // the version whose feature gates count
+	empty      map[string]bool               // paths at which the file has an empty value or 0
+	kubelet    *kubelet.KubeletConfiguration // as far as it could be read
+	removes    bool                          // a flag without a value is taken away
 }
 
 func newReport(file string) *report {

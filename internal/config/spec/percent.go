@@ -20,7 +20,7 @@ func (p IntOrPercent) of(total int) (n int, valid bool) {
 	digits, percent := strings.CutSuffix(string(p), "%")
 	n, valid = IntOrPercent(digits).number()
 	if !percent {
-		return n, valid || p == ""
+		return n, valid && n != 0 || p == ""
 	}
 	if !valid || n < 1 || n > 100 {
 		return 0, false

@@ -15,7 +15,7 @@ func TestMaxUnavailable(t *testing.T) {
 	for value, want := range map[string]struct {
 		batch  int // 0: invalid
 		stored string
-	}{"20%": {3, "20%"}, "100%": {11, "100%"}, "4": {4, "4"}, `"4"`: {4, "4"}, "0": {1, ""}, "0%": {}, "120%": {}, "half": {}, "-1": {}} {
+	}{"20%": {3, "20%"}, "100%": {11, "100%"}, "4": {4, "4"}, `"4"`: {4, "4"}, "0": {}, "0%": {}, "120%": {}, "half": {}, "-1": {}} {
 		c, _, err := Parse("t.yaml", []byte(text+"  upgrade: {maxUnavailable: "+value+"}\n"))
 		if (err != nil) != (want.batch == 0) {
 			t.Errorf("%s: %v", value, err)

@@ -84,11 +84,7 @@ func judgeFields(r *report, key string, given map[string]any) {
 			r.check(path, by, fmt.Sprint(value))
 		}
 	}
-	gate := r.featureGate
-	if r.removes { // adopt copies these from running kubelets, which may be a vendor's build with gates of its own
-		gate = r.gateState
-	}
-	judgeEntries(r, "spec."+key+".featureGates", gate, given["featureGates"])
+	judgeEntries(r, "spec."+key+".featureGates", r.gateState, given["featureGates"])
 }
 
 func judgeEntries(r *report, path string, by entryRule, given any) {
@@ -100,7 +96,7 @@ func judgeEntries(r *report, path string, by entryRule, given any) {
 	}
 }
 
-// judgeKubelet checks the kubelet's maps, the zeros that it ignores, and the fields that depend on each other.
+// judgeKubelet checks the kubelet's maps, and the zeros that it ignores.
 func judgeKubelet(r *report, c *Cluster, k *kubelet.KubeletConfiguration) {
 	const path = "spec.kubeletConfiguration."
 	given := c.Spec.KubeletConfiguration
@@ -114,7 +110,18 @@ func judgeKubelet(r *report, c *Cluster, k *kubelet.KubeletConfiguration) {
 			r.warn(Unused, path+f.key, "", "has no effect: the kubelet uses its default instead of %v", given[f.key])
 		}
 	}
-	if r.removes || c.Spec.PatchesFolder != "" || c.hasKubeletFlag("eviction-soft", "image-gc-") {
+	r.kubelet = k
+}
+
+// judgeComplete checks what can only be checked if the file holds all settings, and the binaries are upstream's.
+func judgeComplete(r *report, c *Cluster) {
+	judgeEtcdTimes(r, c.Spec.Components["etcd"].ExtraArgs)
+	known := func(name, _ string) Issue { return gateName(name) }
+	judgeEntries(r, "spec.kubeletConfiguration.featureGates", known, c.Spec.KubeletConfiguration["featureGates"])
+	judgeEntries(r, "spec.kubeProxyConfiguration.featureGates", known, c.Spec.KubeProxyConfiguration["featureGates"])
+	const path = "spec.kubeletConfiguration."
+	k := r.kubelet
+	if c.Spec.PatchesFolder != "" || c.hasKubeletFlag("eviction-soft", "image-gc-") {
 		return // the other field may be set there
 	}
 	for _, name := range sorted(k.EvictionSoft) {

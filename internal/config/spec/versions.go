@@ -58,7 +58,7 @@ func judgeVersions(r *report, c *Cluster) {
 	}
 	const key = "spec.upgrade.maxUnavailable"
 	if n, valid := c.Spec.maxUnavailable(); !valid {
-		r.bad(key, "a whole number, or a percentage from 1% to 100%", "%s is neither", shown(string(up.MaxUnavailable)))
+		r.bad(key, "a whole number from 1, or a percentage from 1% to 100%", "%s is neither", shown(string(up.MaxUnavailable)))
 	} else if least := c.Spec.Batch(); n != 0 && n < least {
 		r.bad(key, fmt.Sprintf("%d or more", least), "%d is less than 1%% of the hosts", n)
 	}
