@@ -1,10 +1,13 @@
 package spec
 
 import (
+	"bytes"
+	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
@@ -60,5 +63,22 @@ func (d *decoder) strayQuote(n *yaml.Node, path string) {
 	single := strings.IndexFunc(n.Value, isQuote) == strings.LastIndexFunc(n.Value, isQuote)
 	if d.forgiving && n.Style == 0 && single && (isQuote(first) || isQuote(last) && last != '’') {
 		d.misread(Issue{Path: path, Problem: shown(n.Value) + " has an unmatched typographic quote", Next: `use straight quotes (")`})
+	}
+}
+
+// warnInvisible warns of the first character outside a comment that asTyped replaces or removes.
+func (r *report) warnInvisible(text []byte) {
+	offset := 0
+	for line := range bytes.Lines(text) {
+		code, _, _ := bytes.Cut(line, []byte("# "))
+		if at := bytes.IndexFunc(code, func(c rune) bool { return c >= utf8Only && unicode.In(c, unicode.Zs, unicode.Cf) }); at >= 0 {
+			c, _ := utf8.DecodeRune(code[at:])
+			i := placeOf(text, offset+at, fmt.Sprintf("special spaces were read as plain spaces, and invisible characters were ignored, "+
+				"starting with this %U", c), "")
+			i.Next = "retype it, or write it as an escape in double quotes if it is meant"
+			r.warnings = append(r.warnings, Warning{Misread, r.placed(i)})
+			return
+		}
+		offset += len(line)
 	}
 }

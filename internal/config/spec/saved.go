@@ -22,6 +22,7 @@ func (r *report) text(data []byte) (text []byte, ok bool) {
 		r.misread(i)
 		return nil, false
 	}
+	r.warnInvisible(data)
 	return asTyped(data), true
 }
 

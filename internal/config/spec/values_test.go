@@ -117,6 +117,7 @@ func TestNoValueChangesSilently(t *testing.T) {
 		ssh: {user: “ops} => unmatched typographic quote
 		certSANs: [“a.example, b.example”] => certSANs
 		components: {etcd: {extraEnvs: [{name: A, value: users’}]}}`)
+	expectOutcomes(t, "v1.36.3", "%s", "ssh: {user: o\u200bps} => warning U+200B\nssh: {user: ops} # a\u00a0comment")
 	for text, want := range map[string]any{"upgrade: {drain: false}": false, "ssh: {port: 0122}": 122} {
 		c := mustParse(t, "cluster.yaml", []byte(strings.Replace(good, "  hosts", "  "+text+"\n  hosts", 1)))
 		if want != c.Spec.Upgrade.Drains() && want != c.Spec.SSH.Port {
