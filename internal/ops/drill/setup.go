@@ -76,7 +76,7 @@ func (r *Runner) Survey(ctx context.Context) (*Setup, error) {
 		return nil, err
 	}
 	sc := &Setup{Observation: ob, HostInfos: map[model.HostID]HostInfo{}, Leases: map[model.Component]Lease{},
-		DNS: map[model.HostID][]string{},
+		DNS:   map[model.HostID][]string{},
 		Flaws: status.Of(ob, nil, "not planned", time.Now()).Failures()}
 	if sc.LocalLB, err = component.FailoverTimesOf(ob.Goal.Base); err != nil {
 		return nil, err
