@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
 )
 
@@ -194,12 +195,14 @@ func testInstallerDedicated(t *testing.T, c *cluster) {
 	c.probed(t)
 	c.podsWork(t, "cp2", "cp1", "w1")
 
-	const stem, etcd = "/etc/ssl/etcd/ssl/ca", "3.6.5"
+	stem, etcd := "/etc/ssl/etcd/ssl/ca", release.Newest("etcd", "3.5")
 	ca, err := tls.X509KeyPair([]byte(c.on(t, "etcd1", "cat "+stem+".pem")), []byte(c.on(t, "etcd1", "cat "+stem+"-key.pem")))
 	if err != nil {
 		t.Fatal(err)
 	}
-	soon := func(cert *x509.Certificate) { cert.NotAfter = time.Now().Add(5 * 24 * time.Hour) }
+	soon := func(cert *x509.Certificate) {
+		cert.NotBefore, cert.NotAfter = time.Now().AddDate(-1, 0, 0), time.Now().AddDate(0, 0, 5)
+	}
 	c.redate(t, "etcd2", []tls.Certificate{ca}, soon, "/etc/ssl/etcd/ssl")
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Artifacts.Versions = map[string]string{"etcd": etcd} })
 	c.plan(t).want(t, 2).says(t, "member-etcd2.pem: expires in")
