@@ -110,7 +110,7 @@ func TestOtherExpiry(t *testing.T) {
 
 func TestUnmanagedEtcdClientExpiry(t *testing.T) {
 	o := observation(t)
-	o.Goal.Layout.PKI.NoEtcdCAKey, o.Goal.Layout.PKI.EtcdClient.Cert = true, "/etc/etcd/client.pem"
+	o.Goal.Layout.PKI.EtcdClient.Cert = "/etc/etcd/client.pem"
 	o.Facts["cp2"].Files["/etc/etcd/client.pem"] = leaf(shared, 3650, 60)
 	expect(t, Of(o, nil, "", now), "note: cp2: the API server's client certificate for etcd (/etc/etcd/client.pem) expires on 2027-01-20")
 }

@@ -167,8 +167,8 @@ func (h *hostExpiries) manual() {
 			Fix: "in that file, replace client-certificate-data and client-key-data with client-certificate and client-key, both set to " +
 				at.Kubelet.ClientPEM + " (which exists if rotateCertificates is on), and restart the kubelet"}, c, h.lifetime())
 	}
-	client := at.PKI.EtcdClient.Cert
-	if c, err := pki.First(h.facts.Files[client]); err == nil && at.PKI.NoEtcdCAKey {
+	client := at.PKI.EtcdClient.Cert // already listed, unless etcd is unmanaged
+	if c, err := pki.First(h.facts.Files[client]); err == nil {
 		h.leaf(Expiry{Kind: ManualExpiry, Name: "etcd-client", Path: client,
 			What: "the API server's client certificate for etcd (" + client + ")",
 			Fix:  "have etcd's CA renew it, and replace it on every control plane node: quorate does not have that CA's key"}, c, h.lifetime())
