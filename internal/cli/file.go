@@ -103,7 +103,7 @@ func validateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "validate",
 		Short: "Check the cluster file without connecting to any host",
-		Long: `Read the file as every other command does, and report each error with its location. Exits
+		Long: `Read the cluster file and report each error with its location. Exits
 with 0 if the file is valid and with 2 if it is not. The keys and passwords that the file
 refers to do not need to be on this machine.`,
 		Example: "  quorate validate -f prod.yaml",
@@ -111,7 +111,7 @@ refers to do not need to be on this machine.`,
 	}
 	cmd.Flags().StringVarP(&t.file, "file", "f", "cluster.yaml", "the cluster file; - is stdin")
 	return withForm(cmd, func(f form, _ []string) error {
-		file, warnings, err := t.read(cmd, spec.Check)
+		file, warnings, err := t.read(cmd, spec.CheckStrictly)
 		if err != nil {
 			return err
 		}

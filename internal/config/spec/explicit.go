@@ -15,10 +15,22 @@ import (
 
 // This file keeps a value in the file from silently becoming another.
 
+// replaced reports a value that released versions read as another. Such files still load, with a warning that says what is
+// used; only a strict reading refuses them.
+func (r *report) replaced(i Issue, effect string) {
+	if r.strict {
+		r.note(i)
+		r.unread[i.Path] = true
+		return
+	}
+	i.Problem += effect
+	r.warnings = append(r.warnings, Warning{Misread, r.placed(i)})
+}
+
 // unlimitedAtZero are the numbers for which 0 means the same as an absent key.
 var unlimitedAtZero = []string{"serverMaxConnections", "serverMaxQueue"}
 
-// explicitZero refuses a 0 or "" that would be taken for an absent key, and so be replaced with a default.
+// explicitZero reports a 0 or "" that would be taken for an absent key, and so be replaced with a default.
 func (d *decoder) explicitZero(n *yaml.Node, f field, v reflect.Value, path string) {
 	if !d.forgiving || n.Kind != yaml.ScalarNode || n.ShortTag() == "!!null" || !v.IsZero() || !f.optional {
 		return
@@ -29,28 +41,27 @@ func (d *decoder) explicitZero(n *yaml.Node, f field, v reflect.Value, path stri
 		next += ", " + usual
 	}
 	if v.Kind() == reflect.String && usual != "" || v.CanInt() && !slices.Contains(unlimitedAtZero, f.key) {
-		d.note(Issue{Path: path, Problem: shown(n.Value) + " is not a valid value", Next: "choose another, or " + next})
-		d.unread[path] = true
+		d.replaced(Issue{Path: path, Problem: shown(n.Value) + " is not a valid value", Next: "choose another, or " + next}, ", and is ignored")
 	}
 }
 
-// judgeEmptyOverrides refuses an empty value in a host's ssh section that would be replaced with the one in spec.ssh.
+// judgeEmptyOverrides reports an empty value in a host's ssh section that would be replaced with the one in spec.ssh.
 func judgeEmptyOverrides(r *report, path string, all SSH) {
 	for _, f := range fieldsOf(reflect.TypeOf(all)) {
 		here := child(path, f.key)
 		if r.empty[here] && !reflect.ValueOf(all).FieldByIndex(f.index).IsZero() {
-			r.note(Issue{Path: here, Problem: "an empty value does not override spec.ssh." + f.key,
-				Next: "remove it, or move spec.ssh." + f.key + " to the hosts that need it"})
+			r.replaced(Issue{Path: here, Problem: "an empty value does not override spec.ssh." + f.key,
+				Next: "remove it, or move spec.ssh." + f.key + " to the hosts that need it"}, "")
 		}
 	}
 }
 
-// octalNumber refuses a number with a leading zero in a component's configuration, which YAML would read as octal.
+// octalNumber reports a number with a leading zero in a component's configuration, which YAML would read as octal.
 // In a patch it may be a file mode.
 func (d *decoder) octalNumber(n *yaml.Node, path string) {
 	if value, err := strconv.ParseInt(n.Value, 0, 64); d.forgiving && err == nil && octal.MatchString(n.Value) {
-		d.misread(Issue{Path: path, Problem: n.Value + " is an octal number in YAML, which is " + strconv.FormatInt(value, 10),
-			Next: "remove the leading zero"})
+		d.replaced(Issue{Path: path, Problem: n.Value + " is an octal number in YAML, which is " + strconv.FormatInt(value, 10),
+			Next: "remove the leading zero"}, "")
 	}
 }
 

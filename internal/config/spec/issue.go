@@ -109,6 +109,7 @@ type report struct {
 	issues   []Issue
 	warnings []Warning
 	partial  bool // the file was not read to its end
+	strict   bool // see replaced
 
 	flags      map[string][]string           // that components take, where it is known
 	flagTypes  map[string]map[string]string  // by component and flag

@@ -45,31 +45,42 @@ func ReadFile(path string) ([]byte, error) {
 // LoadBytes is Load for a file already read: name is what messages call it, and
 // relative paths in it start in name's folder.
 func LoadBytes(name string, data []byte) (*Cluster, []Warning, error) {
-	return read(name, data, func(r *report, c *Cluster) { checkFiles(r, c, (*report).note) })
+	return read(newReport(name), data, func(r *report, c *Cluster) { checkFiles(r, c, (*report).note) })
 }
 
-// Check is LoadBytes for who reaches no host: keys and passwords need not be on
-// this machine, which is a warning.
+// Check is LoadBytes for a command that connects to no host: a key or password that is not on this machine is only a warning.
 func Check(name string, data []byte) (*Cluster, []Warning, error) {
-	return read(name, data, func(r *report, c *Cluster) {
-		checkFiles(r, c, func(r *report, i Issue) { r.warnings = append(r.warnings, Warning{Absent, r.placed(i)}) })
-	})
+	return read(newReport(name), data, warnOfAbsentFiles)
 }
 
-// Parse is LoadBytes without a look at the files that the file names.
+// CheckStrictly is Check, and also refuses a value that would be replaced with another.
+func CheckStrictly(name string, data []byte) (*Cluster, []Warning, error) {
+	return read(strictReport(name), data, warnOfAbsentFiles)
+}
+
+// Parse is CheckStrictly without looking for the files that the file refers to.
 func Parse(name string, data []byte) (*Cluster, []Warning, error) {
-	return read(name, data, func(*report, *Cluster) {})
+	return read(strictReport(name), data, func(*report, *Cluster) {})
+}
+
+func strictReport(name string) *report {
+	r := newReport(name)
+	r.strict = true
+	return r
+}
+
+func warnOfAbsentFiles(r *report, c *Cluster) {
+	checkFiles(r, c, func(r *report, i Issue) { r.warnings = append(r.warnings, Warning{Absent, r.placed(i)}) })
 }
 
 // Place is "cluster.yaml:12" for a path in the text of a file that was read without mistakes.
 func Place(name string, data []byte, path string) string {
 	var at Issue
-	_, _, _ = read(name, data, func(r *report, _ *Cluster) { at = r.placed(Issue{Path: path}) })
+	_, _, _ = read(newReport(name), data, func(r *report, _ *Cluster) { at = r.placed(Issue{Path: path}) })
 	return fmt.Sprintf("%s:%d", name, at.Line)
 }
 
-func read(name string, data []byte, also func(*report, *Cluster)) (*Cluster, []Warning, error) {
-	r := newReport(name)
+func read(r *report, data []byte, also func(*report, *Cluster)) (*Cluster, []Warning, error) {
 	data, ok := r.text(data)
 	if !ok {
 		return nil, nil, r.err()
@@ -86,7 +97,7 @@ func read(name string, data []byte, also func(*report, *Cluster)) (*Cluster, []W
 	d := &decoder{report: r, root: reflect.TypeFor[Cluster](), forgiving: true}
 	d.mark("", top)
 	d.value(top, reflect.ValueOf(c).Elem(), "")
-	c = Default(c, filepath.Dir(name))
+	c = Default(c, filepath.Dir(r.file))
 	if r.partial = r.isFull(); !r.partial {
 		judge(r, c)
 		also(r, c)

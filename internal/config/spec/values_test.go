@@ -2,6 +2,7 @@ package spec
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -137,6 +138,21 @@ func TestHostValues(t *testing.T) {
 		text := strings.Replace(good, "  hosts:\n", "  ssh: {jump: gate}\n  hosts:\n    - {address: 10.9.9.9, roles: [worker], "+host+"}\n", 1)
 		if _, _, err := Parse("cluster.yaml", []byte(text)); (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v; want %q", host, err, want)
+		}
+	}
+}
+
+// Released versions accepted these, so every command but validate still does, and says what it makes of them.
+func TestReplacedValuesStillLoad(t *testing.T) {
+	for _, line := range []string{"ssh: {port: 0}", "upgrade: {maxUnavailable: 0}", "keep: {snapshots: {everyHours: 0}}", `security: ""`,
+		"kubeletConfiguration: {maxPods: 0250}"} {
+		text := []byte(strings.Replace(good, "  hosts", "  "+line+"\n  hosts", 1))
+		_, warnings, err := Check("cluster.yaml", text)
+		if err != nil || !slices.ContainsFunc(warnings, func(w Warning) bool { return w.Kind == Misread && w.Line == 7 }) {
+			t.Errorf("%s: %v, %v", line, warnings, err)
+		}
+		if _, _, err := CheckStrictly("cluster.yaml", text); err == nil {
+			t.Errorf("%s is valid", line)
 		}
 	}
 }

@@ -57,7 +57,9 @@ func judgeVersions(r *report, c *Cluster) {
 		}
 	}
 	const key = "spec.upgrade.maxUnavailable"
-	if n, valid := c.Spec.maxUnavailable(); !valid {
+	if n, is := up.MaxUnavailable.number(); is && n == 0 {
+		r.replaced(Issue{Path: key, Problem: "0 is not a valid value", Next: "choose another, or remove the key"}, ", and is ignored")
+	} else if n, valid := c.Spec.maxUnavailable(); !valid {
 		r.bad(key, "a whole number from 1, or a percentage from 1% to 100%", "%s is neither", shown(string(up.MaxUnavailable)))
 	} else if least := c.Spec.Batch(); n != 0 && n < least {
 		r.bad(key, fmt.Sprintf("%d or more", least), "%d is less than 1%% of the hosts", n)
