@@ -18,6 +18,7 @@ var (
 	diagnosis   = area{"internal/check/doctor/", "internal/check/podnetwork/", "internal/check/support/"}
 	hostChecks  = area{"internal/check/preflight/"}
 	artifacts   = area{"internal/artifact/"}
+	cniPlugins  = area{"internal/render/addon/plugin", "internal/artifact/plugin", "internal/reconcile/step/clean"}
 	sshClient   = area{"internal/node/host/"}
 	labs        = area{"internal/lab/"}
 	packaging   = area{"hack/release/"}

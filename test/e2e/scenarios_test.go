@@ -97,10 +97,9 @@ var scenarios = []scenario{
 	{"ipv6", inAll, 180, ipv6, nil, testNetworkIPv6, nil},
 	{"routed-worker", inAll, 120, routed, nil, testNetworkSegments, nil},
 	{"nat-refused", inAll, 15, hosts(2, 1), nil, testNetworkRefused, hostChecks},
-	{"cni-plugin", inAll, 80, hosts(1, 0), nil, testNetworkPlugin, nil},
+	{"flannel", inAll, 200, hosts(1, 1, "--packages", "ufw,firewalld").nginx(), nil, testFlannel, cniPlugins},
 
 	// Hosts, and the slow tests of other packages.
-	{"mixed-debian", inAll, 150, hosts(3, 1, "--os", "debian:13,cp2=debian:11,cp3=debian:12,w1=debian:11"), nil, testSystems, hostChecks},
 	{"vm", inAll, 300, hosts(1, 0, "--vm", "1"), nil, testMachine, labs},
 	{"ssh", inAll, 60, hosts(1, 0), nil, testSSH, sshClient},
 	{"lab", inAll, 90, nil, nil, testLab, labs},
@@ -125,6 +124,8 @@ var scenarios = []scenario{
 	{"adopt-old-layout", inRelease, 480, hosts(3, 1), nil, testAdoptOld, adoption},
 	{"adopt-behind-haproxy", inRelease, 200, hosts(2, 1), nil, testAdoptBehindHAProxy, adoption},
 	{"vm-cloud", inRelease, 1200, hosts(1, 1, "--vm", "1", "--cloud"), nil, testCloud, nil},
+	{"vm-selinux", inRelease, 600, hosts(1, 1, "--vm", "1", "--selinux"), nil, testSELinux, hostChecks},
+	{"cni-plugin", inRelease, 80, hosts(1, 0), nil, testNetworkPlugin, cniPlugins},
 	{"vm-year", inRelease, 900, hosts(1, 0, "--vm", "1"), nil, testMachineYear, maintenance},
 	{"vm-drill", inRelease, 360, hosts(3, 0, "--vm", "1"), nil, testDrillMachine, drilling},
 	{"release-install", inRelease, 600, hosts(1, 0), nil, testRelease, packaging},
@@ -143,6 +144,7 @@ var scenarios = []scenario{
 	{"kubeadm-drills", inRelease, 330, hosts(3, 1).kubeadm().then(forDrills).created(), nil, testDrillKubeadm, drilling},
 	{"kubeadm-ipv6", inRelease, 300, ipv6.kubeadm(), nil, testNetworkIPv6, nil},
 	{"kubeadm-routed-worker", inRelease, 240, routed.kubeadm(), nil, testNetworkSegments, nil},
+	{"mixed-debian", inRelease, 150, hosts(3, 1, "--os", "debian:13,cp2=debian:11,cp3=debian:12,w1=debian:11"), nil, testSystems, hostChecks},
 	{"kubeadm-mixed-debian", inRelease, 240, hosts(3, 1, "--os", "debian:12,cp1=debian:13").kubeadm(), nil, testSystems, hostChecks},
 	{"adopt-behind-dead-haproxy", inRelease, 200, hosts(2, 1), nil, testAdoptBehindDeadHAProxy, adoption},
 	{"adopt-mixed-debian", inRelease, 150, hosts(2, 1, "--os", "cp1=debian:11,cp2=debian:13"), nil, testSystemsAdopted, adoption},
