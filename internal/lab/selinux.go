@@ -10,7 +10,11 @@ func selinuxRecipe(release string) recipe {
 	r.Files = append(r.Files, imageFile{"/etc/systemd/system/quorate-lab-identity.service.d/labels.conf",
 		"[Service]\nExecStart=restorecon -R /etc /root\n", 0o644})
 	r.Enable = []string{"quorate-lab-identity.service", "NetworkManager.service", "firewalld.service", "ssh.service"}
-	r.Run = []string{"mount -t proc proc /proc; setfiles -F -e /proc /etc/selinux/default/contexts/files/file_contexts /"}
+	// Debian 12's policy denies firewalld its replies to firewall-cmd, among other things.
+	r.Files = append(r.Files, imageFile{"/etc/selinux/quorate-lab.cil",
+		"(allow firewalld_t unconfined_t (dbus (send_msg)))\n(typepermissive firewalld_t)\n", 0o644})
+	r.Run = []string{"semodule -n -i /etc/selinux/quorate-lab.cil",
+		"mount -t proc proc /proc; setfiles -F -e /proc /etc/selinux/default/contexts/files/file_contexts /"}
 	return r
 }
 

@@ -26,10 +26,14 @@ ufw=; ! command -v ufw >/dev/null || [ "$(ufw status 2>/dev/null | head -n 1)" !
 firewalld=; [ "$(systemctl is-active firewalld 2>/dev/null)" != active ] || firewalld=firewalld
 frame "active"; echo $ufw $firewalld
 # Rules count only in the zone of the cluster's interface. An interface without one is in the default zone.
-zone=; [ -z "$firewalld" ] || zone=$(firewall-cmd --get-zone-of-interface="$l" 2>/dev/null) || zone=
+# firewall-cmd hangs if the daemon does not respond. Then all rules count as missing.
+zone=; [ -z "$firewalld" ] || zone=$(timeout 8 firewall-cmd --get-zone-of-interface="$l" 2>/dev/null) || { [ $? != 124 ] || firewalld=; zone=; }
 frame "zone"; echo "$zone"
-frame "firewalld"; [ -z "$firewalld" ] || { firewall-cmd ${zone:+--zone="$zone"} --list-rich-rules; firewall-cmd --zone=trusted --list-sources; } 2>/dev/null
-frame "ufw"; [ -z "$ufw" ] || ufw show added 2>/dev/null
+frame "firewalld"; [ -z "$firewalld" ] || {
+	timeout 8 firewall-cmd --zone=trusted --list-sources &
+	timeout 8 firewall-cmd ${zone:+--zone="$zone"} --list-rich-rules
+	wait
+} 2>/dev/null
 frame "selinux"; cat /sys/fs/selinux/enforce 2>/dev/null
 frame "readonly"; [ -w /usr ] || echo /usr
 # Of each folder, or the nearest one above it: free and all KiB, free and all inodes.
