@@ -105,7 +105,7 @@ func (of Cluster) targets() (out []Target) {
 		c.Pods, c.Translated = podsOf(ob.Goal, to, c), !slices.Contains(f.Addresses, h.Address) || file.HostSSH(h).Jump != ""
 		c.Tunnelled = to.Inputs.Tunnelled
 		for v, s := range to.Services {
-			if s != nil && !s.Untouched {
+			if s != nil {
 				c.Ports = append(c.Ports, ob.Goal.Layout.Ports(model.Component(v))...)
 			}
 		}

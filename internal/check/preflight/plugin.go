@@ -50,7 +50,7 @@ func plugin(t Target, h Host, p Plugin, newCluster bool) (out finding.List) {
 		for _, port := range hostPorts(d.Spec.Template.Spec) {
 			if slices.Contains(t.Ports, port) {
 				out.Addf(finding.Error, "cni", "change the port in "+p.CNI,
-					"the DaemonSet %s uses port %s of the host, which one of quorate's services needs", d.Name, port)
+					"the DaemonSet %s uses port %s of the host, which a component of the cluster needs", d.Name, port)
 			}
 		}
 	}

@@ -30,7 +30,7 @@ type Target struct {
 	Nftables               bool     // its kube-proxy is to use nftables
 	ImageNFT               string   // the version of nft that is in its kube-proxy's image; "": the host's is used, or one that fits all
 	Images                 string   // where its container runtime keeps images; "": where the layout says
-	Ports                  []string // on which quorate's services listen there
+	Ports                  []string // on which the cluster's components listen there
 	Pods                   Pods
 	Translated             bool                   // SSH finds it at an address that is none of its own, or through another host
 	Tunnelled              func() []topology.Node // whose pods it reaches by VXLAN; nil: nobody's
