@@ -57,8 +57,10 @@ var checks = []struct {
 	{"slow-disk", (*Seen).slowDisks, "disk"},
 	{"etcd", (*Seen).etcd, "disk slow-disk"},
 	{"etcd-data", (*Seen).damagedData, ""},
-	{"service", (*Seen).services, "etcd-data clock disk certificates runtime token kubelet-certificate slow-disk etcd settings service"},
-	{"override", (*Seen).overrides, ""},
+	{"manifest", (*Seen).secondManifests, ""},
+	{"service", (*Seen).services, "manifest etcd-data " +
+		"clock disk certificates runtime token kubelet-certificate slow-disk etcd settings service"},
+	{"drop-in", (*Seen).dropIns, ""},
 	{"registration", (*Seen).unregisteredNodes, "clock certificates runtime token kubelet-certificate service"},
 	{"address", (*Seen).addresses, ""},
 	{"network-plugin", (*Seen).plugins, "runtime"},
