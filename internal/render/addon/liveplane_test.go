@@ -53,7 +53,8 @@ func startLive(t *testing.T) *live {
 	l.sc.Spec.Kubernetes.Version = l.versions.Kubernetes
 	l.sc.Spec.Security = "baseline"
 	l.sc.Spec.Components = map[string]spec.Component{
-		"kube-apiserver":          {ExtraArgs: map[string]spec.Values{"bind-address": {liveAddress}, "shutdown-delay-duration": {"0s"}}},
+		"kube-apiserver": {ExtraArgs: map[string]spec.Values{"bind-address": {liveAddress}, "shutdown-delay-duration": {"0s"},
+			"endpoint-reconciler-type": {"none"}}}, // otherwise 1.37 refuses to advertise a loopback address
 		"kube-controller-manager": {ExtraArgs: map[string]spec.Values{"bind-address": {liveAddress}}},
 		"kube-scheduler":          {ExtraArgs: map[string]spec.Values{"bind-address": {liveAddress}}},
 	}
