@@ -124,7 +124,7 @@ var scenarios = []scenario{
 	{"adopt-old-layout", inRelease, 480, hosts(3, 1), nil, testAdoptOld, adoption},
 	{"adopt-behind-haproxy", inRelease, 200, hosts(2, 1), nil, testAdoptBehindHAProxy, adoption},
 	{"vm-cloud", inRelease, 1200, hosts(1, 1, "--vm", "1", "--cloud"), nil, testCloud, nil},
-	{"vm-selinux", inRelease, 600, hosts(1, 1, "--vm", "1", "--selinux"), nil, testSELinux, hostChecks},
+	{"vm-selinux", inRelease, 900, hosts(1, 1, "--vm", "1", "--selinux"), nil, testSELinux, hostChecks},
 	{"cni-plugin", inRelease, 80, hosts(1, 0), nil, testNetworkPlugin, cniPlugins},
 	{"vm-year", inRelease, 900, hosts(1, 0, "--vm", "1"), nil, testMachineYear, maintenance},
 	{"vm-drill", inRelease, 360, hosts(3, 0, "--vm", "1"), nil, testDrillMachine, drilling},

@@ -32,5 +32,5 @@ plugin_links() {
 
 # name_cni: the CNI configuration that remains.
 name_cni() {
-	for f in "$AT_CNI_CONF"/*; do [ ! -e "$f" ] || echo "left $f, part of the pod network: remove it before the host joins another cluster"; done
+	for f in "$AT_CNI_CONF"/*; do [ ! -e "$f" ] || echo "left $f, which configures a container network: unless something else uses it, remove it before the host joins a cluster"; done
 }
