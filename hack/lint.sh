@@ -71,7 +71,7 @@ darwin() {
 shells() {
 	local status=0 shellcheck=(xargs shellcheck --format gcc --severity warning --exclude SC1007)
 	command -v shellcheck >/dev/null || { echo "shellcheck is not installed; next: make setup"; return 1; }
-	git ls-files '*.sh' .ci/run ':!internal' | "${shellcheck[@]}" || status=1
+	{ git ls-files '*.sh' .ci/run ':!internal'; git ls-files '*.bash'; } | "${shellcheck[@]}" || status=1
 	git grep -l -e '^#!/bin/sh' internal/lab/image | "${shellcheck[@]}" || status=1
 	git ls-files 'internal/*.sh' | "${shellcheck[@]}" --shell sh --exclude SC2034,SC2154,SC2174,SC3013 || status=1
 	return $status

@@ -73,6 +73,7 @@ func testNetworkSegments(t *testing.T, c *cluster) {
 		c.kubectl(t, "cp1", "exec", "deploy/client", "--", "/quorate-test", "get", full)
 		c.on(t, "w2", `curl -gfsS -m 5 "$1"`, full)
 	}
+	c.diagnosed(t, "", "")
 	run(t, c.dir, "reset", "--yes", "-f", c.File).want(t, 0)
 	if left := c.on(t, "w2", `(ip link; nft list tables) | grep quorate || true`); left != "" {
 		t.Errorf("w2 still has %s", left)

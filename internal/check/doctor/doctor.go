@@ -110,6 +110,8 @@ func (r Report) Text() string {
 	switch {
 	case r.OK() && skipped != "":
 		return skipped + finding.Incomplete
+	case len(r.Causes)+len(r.Symptoms) == 0:
+		return skipped + finding.Text(nil, r.Unknown...)
 	case len(r.Symptoms) == 0:
 		return finding.Text(r.Causes, r.Unknown...) + skipped
 	}

@@ -53,6 +53,9 @@ func (r *Result) add(level finding.Level, fix, format string, args ...any) {
 // Inspect checks all nodes and changes nothing.
 func (c Cluster) Inspect(ctx context.Context) (results []Result, err error) {
 	o, err := read(ctx, c.API.Raw)
+	if err == nil {
+		err = o.readSandboxErrors(ctx, c.API.Raw)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -95,6 +98,9 @@ func (c Cluster) check(ctx context.Context, o *objects, nodes []*node) []Result 
 			n.requests = nil
 		}
 	})
+	if slices.ContainsFunc(nodes, (*node).failed) {
+		o.pluginPolicies = pluginPolicies(ctx, c.API.Raw)
+	}
 	return lists.Map(nodes, judge{c.Seen, o, nodes}.node)
 }
 
@@ -107,7 +113,7 @@ func Omissions(results []Result, of func(Result) []string) (notes []string) {
 		}
 	}
 	for what, ids := range nodes.All() {
-		notes = append(notes, "not verified on "+model.Join(ids, ", ")+": "+plain.Line(what))
+		notes = append(notes, "not verified on "+model.Join(lists.Set(ids), ", ")+": "+plain.Line(what))
 	}
 	return notes
 }

@@ -35,6 +35,9 @@ func (j judge) node(n *node) Result {
 		return r
 	}
 	j.addresses(n, &r)
+	if e, found := lists.Find(j.sandboxErrors, func(e corev1.Event) bool { return e.Source.Host == string(n.id) }); found {
+		r.add(finding.Error, fixStart, "the pod %s/%s gets no address: %s", e.InvolvedObject.Namespace, e.InvolvedObject.Name, e.Message)
+	}
 	j.kernel(n, &r)
 	j.nameServers(n, &r)
 	j.failures(n, &r)
@@ -90,15 +93,14 @@ func (j judge) kernel(n *node, r *Result) {
 			needed = append(needed, key)
 		}
 	}
-	failed := slices.ContainsFunc(n.requests, func(q request) bool { return q.failure != "" })
-	if !failed && n.pod != nil { // the plugin does without them
+	if !n.failed() && n.pod != nil { // the plugin does without them
 		return
 	}
-	if failed && n.settings.Text("bridge") != "" {
+	if n.failed() && n.settings.Text("bridge") != "" {
 		needed = append(needed, "net.bridge.bridge-nf-call-iptables")
 	}
 	for _, key := range needed {
-		if n.settings.Text(key) == "0" {
+		if n.settings.Text(strings.ReplaceAll(key, ".", "/")) == "0" {
 			r.add(finding.Error, "run sysctl -w "+key+"=1, and correct any sysctl configuration file that turns it off",
 				"%s is 0, but pod traffic needs it", key)
 		}
@@ -126,6 +128,8 @@ func (j judge) nameServers(n *node, r *Result) {
 		}
 	}
 }
+
+const fixStart = "check the logs of the kubelet, the container runtime and the network plugin on this node"
 
 var fixes = map[string]string{
 	toPeer: "check the routes and firewalls between the nodes, and the network plugin's pod on this node",

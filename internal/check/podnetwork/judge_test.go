@@ -75,7 +75,7 @@ func TestVerdicts(t *testing.T) {
 		"one node cut off":  {fails: cutOff, want: "a: b: c:EE", says: "its pods cannot be reached from a, b"},
 		"one missing route": {fails: "a>c", want: "a:E b: c:", says: "the pod 10.244.2.2 on c (timed out)"},
 		"no Services":       {fails: "c>dns c>api", want: "a: b: c:E", says: "kube-proxy"},
-		"forwarding off": {func(j judge) { j.tested[2].settings = settings("net.ipv4.ip_forward", "0") }, cutOff, "a: b: c:EEE",
+		"forwarding off": {func(j judge) { j.tested[2].settings = settings("net/ipv4/ip_forward", "0") }, cutOff, "a: b: c:EEE",
 			"c: net.ipv4.ip_forward is 0"},
 		"wrong name server": {func(j judge) { j.tested[2].resolvers[0].address = netip.MustParseAddr("10.96.0.10") }, "c>dns", "a: b: c:EE",
 			"kube-system/coredns has the address 10.96.0.3"},

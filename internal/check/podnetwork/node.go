@@ -25,8 +25,8 @@ import (
 var locateText string
 
 const (
-	// startWait is how long a host waits for a new pod before the API is asked what holds it up.
-	startWait   = 5 * time.Second
+	// startTries is how often a host looks for a new pod, over 5 seconds, before the API is asked what holds it up.
+	startTries  = 25
 	kubeletWait = 5 * time.Second
 )
 
@@ -56,16 +56,16 @@ type resolver struct {
 
 // locate finds a pod to send requests from, and how pods on the node resolve names.
 func (c Cluster) locate(ctx context.Context, n *node) {
-	args := []string{strconv.Itoa(model.Ordinal(n.fresh) * int(startWait.Seconds()))}
+	args := []string{strconv.Itoa(model.Ordinal(n.fresh) * startTries)}
 	n.settings, n.err = host.Inspect(ctx, c.Hosts[n.id], host.Script{What: "find a pod's network namespace",
-		Text: c.Seen.Goal.LayoutOn(n.id).Script(locateText), Args: append(args, lists.Map(n.candidates, cgroupUID)...)})
+		Text: c.Seen.Goal.LayoutOn(n.id).Script(locateText), Args: append(args, lists.Map(n.candidates, cgroup)...)})
 	if tool := n.settings.Text("missing"); tool != "" {
 		n.err = fmt.Errorf("%s is not installed", tool)
 	}
 	if n.err != nil {
 		return
 	}
-	if p, found := lists.Find(n.candidates, func(p corev1.Pod) bool { return cgroupUID(p) == n.settings.Text("uid") }); found {
+	if p, found := lists.Find(n.candidates, func(p corev1.Pod) bool { return cgroup(p) == n.settings.Text("cgroup") }); found {
 		n.pod, n.addresses = &p, podAddresses(p)
 		if n.fresh { // the API learns them a second later
 			n.addresses = parseAddresses(n.settings.Text("addresses"))
@@ -84,9 +84,10 @@ func (c Cluster) locate(ctx context.Context, n *node) {
 	}
 }
 
-// cgroupUID is the UID by which the kubelet knows a pod. That of a static pod differs from its mirror pod's.
-func cgroupUID(p corev1.Pod) string {
-	return cmp.Or(p.Annotations[kubeapi.MirrorPodKey], string(p.UID))
+// cgroup is a pattern for the name of a pod's cgroup. The systemd driver writes dashes as underscores, and the kubelet knows a static
+// pod by another UID than the API does.
+func cgroup(p corev1.Pod) string {
+	return "pod" + strings.ReplaceAll(cmp.Or(p.Annotations[kubeapi.MirrorPodKey], string(p.UID)), "-", ".")
 }
 
 // askKubelet reads the DNS settings that the kubelet runs with, wherever they came from.

@@ -3,8 +3,6 @@ package podnetwork
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io/fs"
 	"net/netip"
 	"path"
 	"slices"
@@ -30,6 +28,7 @@ type objects struct {
 	policies []networking.NetworkPolicy
 	// pluginPolicies is a kind of policy that exists in the cluster and that only the network plugin can evaluate.
 	pluginPolicies string
+	sandboxErrors  []corev1.Event // of pods that are still waiting for an address
 }
 
 func read(ctx context.Context, get kubeapi.Getter) (*objects, error) {
@@ -39,7 +38,6 @@ func read(ctx context.Context, get kubeapi.Getter) (*objects, error) {
 	g.Go(func() error { return list(ctx, get, "/api/v1/pods", &o.pods) })
 	g.Go(func() error { return list(ctx, get, "/api/v1/services", &o.services) })
 	g.Go(func() error { return list(ctx, get, "/apis/networking.k8s.io/v1/networkpolicies", &o.policies) })
-	g.Go(func() (err error) { o.pluginPolicies, err = pluginPolicies(ctx, get); return err })
 	return o, g.Wait()
 }
 
@@ -48,18 +46,31 @@ func list[T any](ctx context.Context, get kubeapi.Getter, collection string, int
 	return err
 }
 
-func pluginPolicies(ctx context.Context, get kubeapi.Getter) (string, error) {
+// pluginPolicies is only needed after a request has failed. If policies cannot be listed, the failure stands.
+func pluginPolicies(ctx context.Context, get kubeapi.Getter) string {
 	for _, kind := range []string{"crd.projectcalico.org/v1/globalnetworkpolicies", "crd.projectcalico.org/v1/networkpolicies",
 		"cilium.io/v2/ciliumclusterwidenetworkpolicies", "cilium.io/v2/ciliumnetworkpolicies",
 		"policy.networking.k8s.io/v1alpha1/adminnetworkpolicies", "policy.networking.k8s.io/v1alpha1/baselineadminnetworkpolicies"} {
 		var all []struct{}
-		if err := list(ctx, get, "/apis/"+kind, &all); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return "", err
-		} else if len(all) > 0 {
-			return kind, nil
+		if list(ctx, get, "/apis/"+kind, &all) == nil && len(all) > 0 {
+			return kind
 		}
 	}
-	return "", nil
+	return ""
+}
+
+// readSandboxErrors finds out why pods get no address. Pods that run cannot show that.
+func (o *objects) readSandboxErrors(ctx context.Context, get kubeapi.Getter) (err error) {
+	waiting := lists.Where(o.pods, func(p corev1.Pod) bool {
+		return p.Spec.NodeName != "" && p.Status.Phase == corev1.PodPending && p.Status.PodIP == "" && p.DeletionTimestamp == nil
+	})
+	if len(waiting) > 0 {
+		o.sandboxErrors, err = kubeapi.List(ctx, get, "/api/v1/events", map[string]string{"fieldSelector": "reason=FailedCreatePodSandBox"},
+			func(e corev1.Event) bool {
+				return slices.ContainsFunc(waiting, func(p corev1.Pod) bool { return p.UID == e.InvolvedObject.UID })
+			})
+	}
+	return err
 }
 
 func (o *objects) node(id model.HostID) (corev1.Node, bool) {

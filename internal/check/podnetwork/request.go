@@ -19,10 +19,15 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-//go:embed request.sh
+//go:embed request.bash
 var requestText string
 
-// The kinds of request, which are functions in request.sh.
+// enterText runs its standard input in the network namespace of process $1, or in the host's if that is empty.
+const enterText = `export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+pid=${1:-$$}; shift
+frame results; nsenter -t "$pid" -n bash -s -- "$@" && frame_end`
+
+// The kinds of request, as request.bash names them.
 const (
 	toDNS     = "dns"
 	toService = "tcp"
@@ -44,7 +49,7 @@ const (
 type request struct {
 	kind string
 	to   netip.AddrPort
-	data string // the last argument in request.sh
+	data string // the last argument in request.bash
 	what string // the destination, for people
 	peer *node
 
@@ -82,17 +87,21 @@ func (o *objects) requestsOf(nodes []*node, i int) (all []request) {
 
 // send sends a node's requests and records the results. api is the address that DNS should return.
 func (n *node) send(ctx context.Context, h host.Host, api netip.Addr) error {
-	reply, err := host.Inspect(ctx, h, host.Script{What: "send requests from a pod", Text: requestText,
-		Args: append([]string{n.settings.Text("pid")}, lists.Set(lists.Map(n.requests, request.argument))...)})
+	reply, err := host.Inspect(ctx, h, host.Script{What: "send requests from a pod", Text: enterText,
+		Stdin: strings.NewReader(requestText),
+		Args:  append([]string{n.settings.Text("pid")}, lists.Set(lists.Map(n.requests, request.argument))...)})
 	if err != nil {
 		return err
 	}
+	results := map[string]string{}
+	for line := range strings.Lines(reply.Text("results")) {
+		request, result, _ := strings.Cut(strings.TrimSpace(line), "|")
+		results[request] = result
+	}
 	for i := range n.requests {
 		r := &n.requests[i]
-		result := reply.Text(r.argument())
+		result := results[r.argument()]
 		switch response, ok := strings.CutPrefix(result, "ok"); {
-		case result == "gone":
-			return errors.New("the pod's network namespace could not be entered")
 		case result == "":
 			return errors.New("there is no result for " + r.what)
 		case !ok:
@@ -135,4 +144,8 @@ func wrongAnswer(encoded string, want netip.Addr) string {
 		}
 	}
 	return fmt.Sprintf("it does not resolve %s to %s", strings.TrimSuffix(m.Questions[0].Name.String(), "."), want)
+}
+
+func (n *node) failed() bool {
+	return slices.ContainsFunc(n.requests, func(r request) bool { return r.failure != "" })
 }

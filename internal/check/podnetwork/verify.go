@@ -207,8 +207,7 @@ func (v verification) explainMissingPod(ctx context.Context, r *Result) {
 		r.Unknown = append(r.Unknown, "DNS, Services and traffic between nodes: the test pod got an address, but none of its processes was found")
 		return
 	}
-	r.add(finding.Error, "check the logs of the kubelet, the container runtime and the network plugin on this node",
-		"a new pod does not start: %s", v.explain(ctx, p))
+	r.add(finding.Error, fixStart, "a new pod does not start: %s", v.explain(ctx, p))
 	r.starting = true
 	if p.Status.Phase == corev1.PodFailed { // the next round tries another
 		delete(v.pods, r.Node)
