@@ -25,6 +25,7 @@ frame "runtimes"; for s in $SOCKETS; do [ ! -S "$s" ] || echo "$s"; done
 ufw=; ! command -v ufw >/dev/null || [ "$(ufw status 2>/dev/null | head -n 1)" != "Status: active" ] || ufw=ufw
 firewalld=; [ "$(systemctl is-active firewalld 2>/dev/null)" != active ] || firewalld=firewalld
 frame "active"; echo $ufw $firewalld
+frame "ufw"; [ -z "$ufw" ] || ufw show added 2>/dev/null
 # Rules count only in the zone of the cluster's interface. An interface without one is in the default zone.
 # firewall-cmd hangs if the daemon does not respond. Then all rules count as missing.
 zone=; [ -z "$firewalld" ] || zone=$(timeout 8 firewall-cmd --get-zone-of-interface="$l" 2>/dev/null) || { [ $? != 124 ] || firewalld=; zone=; }

@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -64,5 +65,20 @@ rule family="ipv4" source address="10.0.0.1" port port="10250" protocol="tcp" ac
 192.0.2.0/24 10.244.0.0/16`
 	if got := firewalls(behindFirewalls[1], h, behindFirewalls, o); len(got) != 0 {
 		t.Errorf("%+v", got)
+	}
+}
+
+// The real script reports what the firewalls' own commands print.
+func TestFirewallsAreQueried(t *testing.T) {
+	const commands = `ufw() { if [ "$1" = status ]; then echo 'Status: active'; else echo 'ufw allow 22/tcp'; fi; }
+systemctl() { [ "$2" = firewalld ] && echo active; }
+timeout() { case $3 in --get-zone*) echo internal ;; --zone=internal) echo 'rule accept' ;; esac; }
+frame() { echo "<$1>"; }
+frame_end() { :; }
+`
+	out, err := exec.Command("sh", "-c", commands+lookText).Output()
+	const want = "<active>\nufw firewalld\n<ufw>\nufw allow 22/tcp\n<zone>\ninternal\n<firewalld>\nrule accept\n"
+	if err != nil || !strings.Contains(string(out), want) {
+		t.Errorf("%v:\n%s", err, out)
 	}
 }
