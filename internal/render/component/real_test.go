@@ -83,9 +83,12 @@ func TestVerifyCommands(t *testing.T) {
 				cmd.Stdout = complaints
 			}
 			cmd.Stderr = complaints
-			if err := cmd.Run(); err != nil || complaints.Len() > 0 {
+			if err := cmd.Run(); err != nil || migrated.ReplaceAllString(complaints.String(), "") != "" {
 				t.Errorf("%s: %s: %v\n%s", name, strings.Join(v, " "), err, complaints)
 			}
 		}
 	}
 }
+
+// migrated is how containerd 2.3 acknowledges version 3 of its configuration, the one that every containerd 2 reads.
+var migrated = regexp.MustCompile(`(?m)^.* msg="Configuration migrated from version 3,.*\n`)
