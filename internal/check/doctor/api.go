@@ -19,7 +19,8 @@ type object struct {
 	metav1.ObjectMeta `json:"metadata"`
 	Status            struct {
 		ObservedGeneration int64
-		Conditions         []struct{ Type, Status, Message string }
+		AvailableReplicas  int
+		Conditions         []struct{ Type, Status, Reason, Message string }
 	}
 	resource string
 }

@@ -75,6 +75,8 @@ var checks = []struct {
 	{"pod", (*Seen).failingPods, "clock disk certificates runtime settings slow-disk service address network-plugin"},
 	{"api-service", (*Seen).aggregatedAPIs, ""},
 	{"controller", (*Seen).controllers, ""},
+	{"pod-creation", (*Seen).rejectedPods, ""},
+	{"taints", (*Seen).taints, ""},
 }
 
 // Judge names the causes. problems and unknown are those of status.

@@ -40,8 +40,10 @@ type Seen struct {
 	tokens   map[string]bool   // ids of bootstrap tokens that are valid; nil: not known
 
 	network     []podnetwork.Result
-	apiServices []object // that are unavailable
-	unprocessed []object // by their controllers
+	apiServices []object     // that are unavailable
+	unprocessed []object     // by their controllers
+	rejected    []object     // Deployments that are down and cannot create pods
+	repelled    []corev1.Pod // by the taints of every node
 }
 
 // Gather queries the hosts, and an API server unless that is nil.
@@ -81,6 +83,8 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 		})
 		ask("APIServices", func() (err error) { s.apiServices, err = unavailableAPIs(ctx, api.Raw); return err })
 		ask("controllers", func() (err error) { s.unprocessed, err = unprocessedWorkloads(ctx, api.Raw); return err })
+		ask("Deployments", func() (err error) { s.rejected, err = rejectedDeployments(ctx, api.Raw); return err })
+		ask("taints", func() (err error) { s.repelled, err = repelledPods(ctx, api.Raw); return err })
 		ask("tokens", func() error { return s.readTokens(ctx, api) })
 	}
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()

@@ -94,16 +94,22 @@ func (j judge) kernel(n *node, r *Result) {
 		}
 	}
 	if !n.failed() && n.pod != nil { // the plugin does without them
-		return
+		needed = nil
 	}
-	if n.failed() && n.settings.Text("bridge") != "" {
-		needed = append(needed, "net.bridge.bridge-nf-call-iptables")
+	const bridgeFilter = "net.bridge.bridge-nf-call-iptables"
+	off := func(key string) bool { return n.settings.Text(strings.ReplaceAll(key, ".", "/")) == "0" }
+	fix := func(key string) string {
+		return "run sysctl -w " + key + "=1, and correct any sysctl configuration file that turns it off"
 	}
-	for _, key := range needed {
-		if n.settings.Text(strings.ReplaceAll(key, ".", "/")) == "0" {
-			r.add(finding.Error, "run sysctl -w "+key+"=1, and correct any sysctl configuration file that turns it off",
-				"%s is 0, but pod traffic needs it", key)
-		}
+	switch bridge := parseAddresses(n.settings.Text("bridge")); {
+	case n.failed() && len(bridge) > 0:
+		needed = append(needed, bridgeFilter)
+	// Requests miss this unless a DNS pod runs on the same node. An unmanaged plugin may implement Services without netfilter.
+	case off(bridgeFilter) && slices.ContainsFunc(bridge, netip.Addr.Is4) && j.seen.Goal.File.Spec.Network.CNI != spec.CNINone:
+		r.add(finding.Warning, fix(bridgeFilter), "%s is 0, but pods need it to reach pods on the same node through a Service", bridgeFilter)
+	}
+	for _, key := range lists.Where(needed, off) {
+		r.add(finding.Error, fix(key), "%s is 0, but pod traffic needs it", key)
 	}
 }
 

@@ -51,6 +51,10 @@ func settings(parts ...string) host.Reply {
 	return frames.Partial(frames.Print(parts...))
 }
 
+func bridgeFilter(address, value string) host.Reply {
+	return settings("bridge", address, "net/bridge/bridge-nf-call-iptables", value)
+}
+
 func withPlugin(j judge, name string) {
 	j.seen.Goal.File.Spec.Network.CNI = spec.CNINone
 	j.pods = append(j.pods, corev1.Pod{Spec: corev1.PodSpec{HostNetwork: true,
@@ -77,6 +81,13 @@ func TestVerdicts(t *testing.T) {
 		"no Services":       {fails: "c>dns c>api", want: "a: b: c:E", says: "kube-proxy"},
 		"forwarding off": {func(j judge) { j.tested[2].settings = settings("net/ipv4/ip_forward", "0") }, cutOff, "a: b: c:EEE",
 			"c: net.ipv4.ip_forward is 0"},
+		"bridge netfilter off": {func(j judge) { j.tested[2].settings = bridgeFilter("10.244.2.1/24", "0") }, "", "a: b: c:W", "same node"},
+		"bridge netfilter off, and no DNS": {func(j judge) { j.tested[2].settings = bridgeFilter("10.244.2.1/24", "0") }, "c>dns",
+			"a: b: c:EE", "bridge-nf-call-iptables is 0"},
+		"bridge netfilter on": {func(j judge) { j.tested[2].settings = bridgeFilter("10.244.2.1/24", "1") }, "", "a: b: c:", ""},
+		"no bridge to filter": {func(j judge) { j.tested[2].settings = bridgeFilter("", "0") }, "", "a: b: c:", ""},
+		"unmanaged bridge": {func(j judge) { withPlugin(j, "bridge"); j.tested[2].settings = bridgeFilter("10.244.2.1/24", "0") }, "",
+			"a: b: c:", ""},
 		"wrong name server": {func(j judge) { j.tested[2].resolvers[0].address = netip.MustParseAddr("10.96.0.10") }, "c>dns", "a: b: c:EE",
 			"kube-system/coredns has the address 10.96.0.3"},
 		"no name server": {func(j judge) { j.tested[2].resolvers, j.tested[2].noResolver = nil, true }, "", "a: b: c:E", "no cluster DNS"},
