@@ -44,7 +44,7 @@ k run port --image=none --image-pull-policy=Never --override-type=strategic \
 		`back $cni; until ls /sys/class/net/cni0/brif/veth*; do sleep 1; done`, "host-port", "8080"},
 	{"no pod address", "w1", `change $cni s/host-local/missing/; sleep 1
 k run stuck --image=none --image-pull-policy=Never --overrides='{"spec":{"nodeName":"w1"}}'`,
-		`back $cni; k delete pod stuck --now`, "pod-network", "default/stuck gets no address"},
+		`back $cni; k delete pod stuck --now`, "pod-network", "default/stuck cannot start"},
 	{"hairpin", "w1", `for p in $(ls /sys/class/net/cni0/brif); do bridge link set dev $p hairpin off; done`,
 		`for p in $(ls /sys/class/net/cni0/brif); do bridge link set dev $p hairpin on; done`, "hairpin", "cni0"},
 	{"webhook", "cp1", `echo '{"apiVersion":"admissionregistration.k8s.io/v1","kind":"MutatingWebhookConfiguration","metadata":{"name":"gone"},"webhooks":[

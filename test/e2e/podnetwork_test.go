@@ -39,7 +39,7 @@ func testPodNetwork(t *testing.T, c *cluster) {
 	c.kubectl(t, "cp1", "taint", "node", "w1", "dedicated-")
 }
 
-// reportedFaults were chosen from public bug reports, without regard to what doctor checks. Each script returns when its fault has
+// reportedFaults were chosen from public reports, without regard to what doctor checked. Each script returns when its fault has
 // taken effect. save backs up an object for restore.
 var reportedFaults = []struct{ name, host, do, undo string }{
 	// Azure/acs-engine#3394
@@ -74,6 +74,12 @@ k create deployment late --image=none; until k get replicasets -l app=late -o na
 	// flannel-io/flannel#2039
 	{"CNI configuration removed", "w1", `mv $cni /root/cni; k wait node w1 --for=condition=Ready=false`,
 		`cp -p /root/cni $cni; k wait node w1 --for=condition=Ready`},
+	// coreos/bugs#1743
+	{"bridge netfilter off", "w1", `sysctl -w net.bridge.bridge-nf-call-iptables=0`, `sysctl -w net.bridge.bridge-nf-call-iptables=1`},
+	{"quota used up", "cp1", `k create quota full --hard=pods=1; k wait quota full --for=jsonpath='{.status.used.pods}'
+k create deployment late --image=none; k wait deployment late --for=condition=ReplicaFailure`, `k delete deployment/late quota/full`},
+	{"all nodes tainted", "cp1", `k taint nodes --all maintenance=true:NoSchedule; k run late --image=none
+k wait pod late --for=condition=PodScheduled=false`, `k delete pod late --now; k taint nodes --all maintenance-`},
 }
 
 const faultTools = ailmentTools + `

@@ -59,7 +59,7 @@ func pluginPolicies(ctx context.Context, get kubeapi.Getter) string {
 	return ""
 }
 
-// readSandboxErrors finds out why pods get no address. Pods that run cannot show that.
+// readSandboxErrors finds out why pods get no sandbox. Pods that run cannot show that.
 func (o *objects) readSandboxErrors(ctx context.Context, get kubeapi.Getter) (err error) {
 	waiting := lists.Where(o.pods, func(p corev1.Pod) bool {
 		return p.Spec.NodeName != "" && p.Status.Phase == corev1.PodPending && p.Status.PodIP == "" && p.DeletionTimestamp == nil
