@@ -130,6 +130,7 @@ var scenarios = []scenario{
 	{"vm-drill", inRelease, 360, hosts(3, 0, "--vm", "1"), nil, testDrillMachine, drilling},
 	{"release-install", inRelease, 600, hosts(1, 0), nil, testRelease, packaging},
 	{"first-release", inRelease, 360, hosts(3, 1).on("v1.36.3"), nil, testUpgradeOfQuorate, nil},
+	{"second-release", inRelease, 180, hosts(1, 1), nil, testSecondRelease, nil},
 	{"arm64", inRelease, 900, hosts(2, 1, "--etcd", "1").isolated("arm64"), nil, testARM, artifacts},
 
 	// Before a release: other combinations of flavour, load balancer, network and version.

@@ -1,0 +1,61 @@
+//go:build lab
+
+package e2e
+
+import (
+	"testing"
+
+	"quorate.dev/quorate/internal/config/spec"
+)
+
+// The commits whose clusters and files every later quorate takes over.
+const firstRelease, secondRelease = "b3f34eb", "3b2ba04"
+
+// buildRelease builds a commit, and returns the directory that holds its bin/quorate.
+func buildRelease(t *testing.T, commit string) string {
+	dir := t.TempDir()
+	sh(t, "../..", `git archive "$1" | tar -x -C "$0"; CGO_ENABLED=0 go build -C "$0" -o bin/ ./cmd/...`, dir, commit)
+	return dir
+}
+
+// testSecondRelease: a cluster of the second release gets its OOM protection in a step that is shown, and nothing restarts.
+func testSecondRelease(t *testing.T, c *cluster) {
+	sh(t, c.dir, `"$0"/bin/quorate apply --yes -f "$1"`, buildRelease(t, secondRelease), c.File)
+	const processes = `for name in containerd etcd kube-apiserver kubelet; do pidof $name; done`
+	before := c.on(t, "cp1", processes)
+	t.Log(c.plan(t).want(t, 2).says(t, "risk: safe", "OOM killer").out)
+	c.probed(t)
+	if after := c.on(t, "cp1", processes); after != before {
+		t.Errorf("the processes were %q and are %q", before, after)
+	}
+	c.on(t, "cp1", `for name in containerd etcd kube-apiserver; do systemctl show -p OOMScoreAdjust $name | grep -e =-99; done`)
+	run(t, c.dir, "doctor", "-f", c.File).want(t, 0)
+}
+
+// testUpgradeOfQuorate: what the first release has made is taken over in a plan without
+// risk, and changed.
+func testUpgradeOfQuorate(t *testing.T, c *cluster) {
+	old := buildRelease(t, firstRelease)
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.Artifacts.Versions = map[string]string{"etcd": "3.6.5", "coredns": "1.12.1"} // other tests have built these
+	})
+	sh(t, c.dir, `"$0"/bin/quorate apply --yes -f "$1"; "$0"/bin/quorate etcd snapshot save --to old.db --with-keys -f "$1"`, old, c.File)
+	ca := c.oneCA(t)
+
+	t.Log(c.plan(t).want(t, 2).says(t, "risk: safe", "record the cluster ID").out)
+	c.probed(t)
+	id := c.keys(t, "cp1").ClusterID()
+	for _, h := range c.controlPlanes() {
+		if got := c.on(t, h, `cat /etc/quorate/cluster-id`); got != id {
+			t.Errorf("%s has recorded the id %q, want %q", h, got, id)
+		}
+	}
+	run(t, c.dir, "journal", "-f", c.File, "--id", id[:12], "-n", "2000").want(t, 0).says(t, "create the cluster's keys", "record the "+
+		"cluster ID")
+	routesReturn(t, c, "w1")
+	c.servesAnotherName(t)
+	if c.oneCA(t) != ca {
+		t.Error("the cluster has another CA")
+	}
+	run(t, c.dir, "etcd", "snapshot", "verify", "old.db").want(t, 0)
+}
