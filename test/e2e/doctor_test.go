@@ -27,8 +27,12 @@ func testDoctor(t *testing.T, c *cluster) {
 	c.apply(t).want(t, 0)
 	c.kubectl(t, "w1", "version")
 	t.Setenv("KUBECONFIG", c.dir+"/config")
-	c.diagnosed(t, "", "")
+	c.diagnosed(t, "backup", "could not upload") // nothing serves the bucket
 	t.Run("support", func(t *testing.T) { c.supportKeepsSecrets(t, hush, "hush-of-the-bucket") })
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Keep.Snapshots.S3 = nil })
+	c.apply(t).want(t, 0)
+	c.on(t, "cp1", `systemctl start quorate-keep`) // as doctor advises
+	c.diagnosed(t, "", "")
 	t.Run("old kubeconfig", func(t *testing.T) {
 		keys := c.keys(t, "cp1")
 		trusts := func(ca pki.Signer) {

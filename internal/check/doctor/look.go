@@ -92,7 +92,11 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 	s.kubeconfig, _ = rules.Load() // kubectl says what is wrong with one that cannot be read
 	wg.Wait()
 	if api == nil {
-		s.unknown = append(s.unknown, "nodes, pods and webhooks could not be checked without an API server")
+		why := "no API server could be queried"
+		if keys := ob.Have.MissingKeys; keys.CA {
+			why += ", and " + keys.Why
+		}
+		s.unknown = append(s.unknown, "nodes, pods and webhooks could not be checked: "+why)
 	}
 	slices.Sort(s.unknown)
 	return s
