@@ -76,7 +76,7 @@ func (c Cluster) Inspect(ctx context.Context) (results []Result, err error) {
 	pending := Pending(ctx, c.Seen, c.Hosts, lists.Map(withoutPod, func(n *node) model.HostID { return n.id }))
 	for i, r := range results {
 		if slices.Contains(pending, r.Node) {
-			results[i].Unknown = append(r.Unknown, "new pods, which the last apply did not verify either; run quorate apply")
+			results[i].Unknown = append(r.Unknown, "new pods, which the last apply may not have verified either; run quorate apply")
 		}
 	}
 	// A broken node can fail some requests of the others, so the node with the most problems comes first.

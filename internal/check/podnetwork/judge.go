@@ -174,9 +174,9 @@ func (j judge) failures(n *node, r *Result) {
 		case usesDNSPods && !slices.ContainsFunc(j.dnsPods(), func(p corev1.Pod) bool { return kubeapi.PodReady(&p) }):
 			r.add(level, fix, "%s cannot reach %s, and no DNS pod is ready", source, what)
 		case policy != "" && n.pod == nil:
-			r.Skipped = append(r.Skipped, fmt.Sprintf("%s, which %s may close to the host", q.what, policy))
+			r.Skipped = append(r.Skipped, fmt.Sprintf("%s, because %s may block requests from the host", q.what, policy))
 		case policy != "":
-			r.Unknown = append(r.Unknown, fmt.Sprintf("%s: the request failed (%s), which %s may intend", q.what, q.failure, policy))
+			r.Unknown = append(r.Unknown, fmt.Sprintf("%s: the request failed (%s), possibly because of %s", q.what, q.failure, policy))
 		default:
 			certain = append(certain, what)
 		}

@@ -19,9 +19,10 @@ func Nodes(ob *observe.Observation) []model.HostID {
 	return lists.Where(ob.Goal.IDs(), func(id model.HostID) bool { return ob.Goal.Want.Hosts[id].Roles.Node() && ob.Goal.LeftOut[id] == "" })
 }
 
-// Pending returns those of some nodes that still have to be verified, as far as they can be queried.
+// Pending returns those of some reachable nodes that still have to be verified. That includes a node on which the query fails.
 func Pending(ctx context.Context, ob *observe.Observation, hosts map[model.HostID]host.Host, ids []model.HostID) []model.HostID {
-	return succeedsOn(ctx, ob, hosts, ids, "test -e "+marker)
+	ids = lists.Where(ids, func(id model.HostID) bool { return slices.Contains(ob.LoggedIn(), id) })
+	return lists.Without(ids, succeedsOn(ctx, ob, hosts, ids, "test ! -e "+marker))
 }
 
 // Mark records that nodes have to be verified. A host on which that fails, perhaps with a full disk, may still be repaired and checked.

@@ -9,7 +9,7 @@ import (
 // check its readiness go elsewhere at once. Root on the host is let in, because the API server connects to itself; a load
 // balancer on the host runs as another user.
 const (
-	gateNeedsNft = `nft=$(command -v nft) || echo "nft is not on this host: new connections may meet its API server before it is ready"
+	gateNeedsNft = `nft=$(command -v nft) || echo "nft is not installed, so new connections may reach the API server before it is ready"
 `
 	closeGate = `refuse="tcp dport $PORT_API_SERVER tcp flags & (syn | ack) == syn reject with tcp reset"
 nft "add table ` + refusal + `; flush table ` + refusal + `;
