@@ -144,6 +144,9 @@ func (r *running) explain(ctx context.Context) {
 	defer cancel()
 	if text := strings.TrimSpace(d.Diagnose(ctx, r.env)); text != "" {
 		r.err = fmt.Errorf("%w\n%s", r.err, text)
+		if errors.Is(r.err, errCrashLoop) && strings.Contains(text, "no space left on device") {
+			r.err = finalError{r.err}
+		}
 	}
 }
 

@@ -84,3 +84,29 @@ func TestUploadOutlastsTheStepLimit(t *testing.T) {
 		}
 	})
 }
+
+type logging struct {
+	stalling
+	log string
+}
+
+func (l logging) Diagnose(context.Context, step.Env) string { return l.log }
+
+func TestFullDiskIsNotRetried(t *testing.T) {
+	const full = `{"msg":"failed to create WAL","error":"no space left on device"}`
+	for _, c := range []struct {
+		err   error
+		log   string
+		final bool
+	}{
+		{errCrashLoop, full, true},
+		{errCrashLoop, "connection refused", false},
+		{errors.New("timed out"), full, false}, // the line may be from an earlier run
+	} {
+		r := &running{step: logging{log: c.log}, err: c.err}
+		r.explain(t.Context())
+		if ended := (failures{}).note(plan.About{}, r.err) != nil; ended != c.final {
+			t.Errorf("%v: ends the run: %t", r.err, ended)
+		}
+	}
+}

@@ -286,6 +286,8 @@ func (w *work) finish(ctx context.Context, ob *observe.Observation) (failed bool
 // failed. An API server may end once or twice while others come up.
 const maxRestarts = 6
 
+var errCrashLoop = errors.New("has exited")
+
 // ended is why the effect of a step is not waited for: what it began ends again
 // and again. Exits from before the step are what it is there to mend.
 func (r *running) ended(f inspect.Facts) error {
@@ -298,7 +300,7 @@ func (r *running) ended(f inspect.Facts) error {
 			r.exits[v] = 0
 		}
 		if n := f.Services[v].Restarts - r.exits[v]; n >= maxRestarts && f.CrashLooping(v) {
-			return fmt.Errorf("%s has exited %d times", v, n)
+			return fmt.Errorf("%s %w %d times", v, errCrashLoop, n)
 		}
 	}
 	return nil
