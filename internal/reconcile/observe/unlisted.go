@@ -30,10 +30,11 @@ func (o *Observation) unlisted(g *goal.Goal, id model.HostID) bool {
 }
 
 func (o *Observation) neverNamed(g *goal.Goal, id model.HostID, f inspect.Facts, n kubeapi.NodeStatus) bool {
-	if by, other := o.renamed(g, id); other { // a new machine can have the address of one that left
-		return n.Ready || o.Facts[by].MemberName == string(id)
-	}
 	d, left := o.API.Left(id)
+	if by, other := o.renamed(g, id); other { // a new machine can have the address of one that left
+		gone := (left || o.API.InAppliedFile(id)) && reinstalled(o.Facts[by], by) // its Node stays Ready for almost a minute
+		return n.Ready && !gone || o.Facts[by].MemberName == string(id)
+	}
 	if left && !d.Found && f.Err == nil && n.Ready { // without a mark: another machine, which somebody has joined by an old name
 		return true
 	}
@@ -41,6 +42,12 @@ func (o *Observation) neverNamed(g *goal.Goal, id model.HostID, f inspect.Facts,
 		return false
 	}
 	return g.Want.Origins.Adopted() || len(o.API.Applied) > 0 // before it keeps a file, all in it is quorate's
+}
+
+// reinstalled reports whether a machine is seen to run no node other than name: it is empty, or was set up under that name.
+func reinstalled(f inspect.Facts, name model.HostID) bool {
+	empty := f.KubeletCert == nil && !f.Up(model.Kubelet) && len(f.Foreign) == 0
+	return f.Err == nil && (empty || f.MemberName == string(name))
 }
 
 // renamed is the host of the file that has the address of one that the file does not name.

@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"crypto/x509"
 	"errors"
 	"os"
 	"path/filepath"
@@ -23,6 +24,11 @@ import (
 // Who has left the file is told from who was never in it, by what clusters keep and mark.
 func TestUnlisted(t *testing.T) {
 	node := func(address string) kubeapi.NodeStatus { return kubeapi.NodeStatus{Address: address, Ready: true} }
+	takesAddress := func(cp2 inspect.Facts) func(*Observation) {
+		return func(o *Observation) {
+			o.API.Nodes["w9"], o.API.Applied, o.Facts["cp2"] = node("192.0.2.2"), append(o.API.Applied, "w9"), cp2
+		}
+	}
 	for name, at := range map[string]struct {
 		change func(*Observation)
 		kept   bool
@@ -48,6 +54,11 @@ func TestUnlisted(t *testing.T) {
 		"the machine has another name":   {func(o *Observation) { o.API.Nodes["w9"] = node("192.0.2.2") }, true},
 		"another machine has its place":  {func(o *Observation) { o.API.Nodes["w9"] = kubeapi.NodeStatus{Address: "192.0.2.2"} }, false},
 		"others run etcd: theirs anyway": {func(o *Observation) { o.Goal.Want.Origins[model.Etcd] = model.Elsewhere }, false},
+
+		"just reinstalled and renamed":    {takesAddress(inspect.Facts{}), false},
+		"set up again under the new name": {takesAddress(inspect.Facts{MemberName: "cp2", KubeletCert: new(x509.Certificate)}), false},
+		"renamed in the file only":        {takesAddress(inspect.Facts{KubeletCert: new(x509.Certificate)}), true},
+		"renamed, and unreachable":        {takesAddress(inspect.Facts{Err: errors.New("timeout")}), true},
 	} {
 		ob := observetest.Three(t) // cp1 to cp3 at 192.0.2.1 to 3
 		g, err := goal.Build(ob.File, ob.Artifacts, nil)
