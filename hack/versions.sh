@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Updates the data of internal/config/release from the projects' Go modules: the newest patch of each minor, the types of flags,
-# the feature gates, kinds and flags that each minor has removed, and the components of a new minor.
+# Updates the data of internal/config/release from the projects' Go modules: the newest patch of each minor, the types of flags
+# and of configuration fields, the feature gates, kinds and flags that each minor has removed, and the components of a new minor.
 set -euo pipefail
 export LC_ALL=C
 containerd=2.3 # the long-term release that new sets get
@@ -140,3 +140,17 @@ for v in $(newest kubernetes v1); do
 		xargs grep -rohP --include='*.go' --exclude='*_test.go' '\bPluginName += "\K[A-Z]\w+' | sed 's/^/admission /'
 	grep -oP '^\tif obj\.\K\w+(?= == (0|zeroDuration) \{)' "$own/pkg/kubelet/apis/config/v1beta1/defaults.go" | sed 's/^/defaulted /'
 done | sort -u >>names.txt
+
+# The fields of the kubelet's and kube-proxy's files. A line is written when a field first appears, and when its type or limits change.
+echo '# Written by make versions: a program, a minor, and from then on a field, its type, and the values it refuses (< <= >) or takes (=).' >fields.txt
+for v in $(newest kubernetes v1); do
+	own=$(module "k8s.io/kubernetes@$v")
+	minor=${v#v} minor=${minor%.*}
+	while read -r program api root package function; do
+		go run ../../../hack/fields "$(module "k8s.io/$program@v0.${minor#1.}.0")/config/$api/types.go" "$root" \
+			"$own/pkg/$package/apis/config/validation/validation.go" "$function" | sed "s/^/$program $minor /"
+	done <<-END
+		kubelet v1beta1 KubeletConfiguration kubelet ValidateKubeletConfiguration
+		kube-proxy v1alpha1 KubeProxyConfiguration proxy Validate
+	END
+done | awk '{ line = $0; $2 = "" } last[$1, $3] != $0 { print line } { last[$1, $3] = $0 }' | sort -s -k 1,1 -k 3,3 >>fields.txt

@@ -108,8 +108,9 @@ func judgeConfigurations(r *report, c *Cluster) {
 	}
 	judgeConfiguration(r, "kubeSchedulerConfiguration", c.Spec.KubeSchedulerConfiguration, &scheduler.KubeSchedulerConfiguration{},
 		scheduler.SchemeGroupVersion.String())
-	judgeConfiguration(r, "kubeProxyConfiguration", c.Spec.KubeProxyConfiguration, &kubeproxy.KubeProxyConfiguration{},
-		kubeproxy.SchemeGroupVersion.String())
+	var p kubeproxy.KubeProxyConfiguration
+	judgeConfiguration(r, "kubeProxyConfiguration", c.Spec.KubeProxyConfiguration, &p, kubeproxy.SchemeGroupVersion.String())
+	judgeSyncPeriods(r, string(c.Spec.Network.ProxyMode), &p)
 }
 
 func judgeConfiguration(r *report, key string, given map[string]any, into any, apiVersion string) {
@@ -118,13 +119,14 @@ func judgeConfiguration(r *report, key string, given map[string]any, into any, a
 	}
 	v := reflect.ValueOf(into).Elem()
 	d := &decoder{report: r, root: reflect.TypeFor[struct{}]()}
-	d.value(toNode(reflect.ValueOf(given)), v, "spec."+key)
+	d.value(toNode(reflect.ValueOf(readNewer(d, key, given))), v, "spec."+key)
 	for _, must := range [][2]string{{"apiVersion", apiVersion}, {"kind", v.Type().Name()}} {
 		if got, there := given[must[0]]; there && got != must[1] {
 			r.bad("spec."+key+"."+must[0], must[1], "does not match the type of this configuration")
 		}
 	}
 	judgeFields(r, key, given)
+	warnTooNew(r, key, given)
 	warnInsecureFields(r, key, given)
 	for _, path := range sorted(ownedFields[key]) {
 		if _, set := at(given, strings.Split(path, ".")); set {

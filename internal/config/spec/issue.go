@@ -9,6 +9,7 @@ import (
 
 	kubelet "k8s.io/kubelet/config/v1beta1"
 
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -111,12 +112,13 @@ type report struct {
 	partial  bool // the file was not read to its end
 	strict   bool // see replaced
 
-	flags      map[string][]string           // that components take, where it is known
-	flagTypes  map[string]map[string]string  // by component and flag
-	kubernetes string                        // the version whose feature gates count
-	empty      map[string]bool               // paths at which the file has an empty value or 0
-	kubelet    *kubelet.KubeletConfiguration // as far as it could be read
-	removes    bool                          // a flag without a value is taken away
+	flags      map[string][]string                 // that components take, where it is known
+	flagTypes  map[string]map[string]string        // by component and flag
+	fields     map[string]map[string]release.Field // by configuration and path
+	kubernetes string                              // the version whose feature gates count
+	empty      map[string]bool                     // paths at which the file has an empty value or 0
+	kubelet    *kubelet.KubeletConfiguration       // as far as it could be read
+	removes    bool                                // a flag without a value is taken away
 }
 
 func newReport(file string) *report {

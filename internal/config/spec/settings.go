@@ -3,6 +3,7 @@ package spec
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"reflect"
 	"regexp"
@@ -12,48 +13,36 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
+	kubeproxy "k8s.io/kube-proxy/config/v1alpha1"
 	kubelet "k8s.io/kubelet/config/v1beta1"
 	kubeletapis "k8s.io/kubelet/pkg/apis"
 
 	"quorate.dev/quorate/internal/config/release"
 )
 
-// This file checks what the types of the configurations leave open. The components' own validation is not importable.
+// This file checks what neither the types of the configurations nor their generated limits (limits.go) cover.
 
-var (
-	count   = between(0, math.MaxInt64)
-	port    = between(0, 65535)
-	percent = between(0, 100)
-	signal  = among("eviction signal", "memory.available", "allocatableMemory.available", "nodefs.available", "nodefs.inodesFree",
-		"imagefs.available", "imagefs.inodesFree", "containerfs.available", "containerfs.inodesFree", "pid.available")
-)
+var signal = among("eviction signal", "memory.available", "allocatableMemory.available", "nodefs.available", "nodefs.inodesFree",
+	"imagefs.available", "imagefs.inodesFree", "containerfs.available", "containerfs.inodesFree", "pid.available")
 
-// fieldRules check a field, or each item of a list, by configuration and path.
+// fieldRules check a field, or each item of a list, by configuration and path. For the kubelet and kube-proxy they cannot be
+// generated: these fields are plain strings in Kubernetes' types, and only the code that later uses them knows their syntax.
 var fieldRules = map[string]map[string]rule{
 	"kubeletConfiguration": {
 		"containerLogMaxSize": logSize, "reservedSystemCPUs": cpuList, "logging.format": logFormat,
-		"tlsMinVersion": tlsVersion, "tlsCipherSuites": cipher, "healthzPort": port, "readOnlyPort": port,
-		"imageGCHighThresholdPercent": percent, "imageGCLowThresholdPercent": percent, "oomScoreAdj": between(-1000, 1000),
-		"maxPods": count, "podsPerCore": count, "maxOpenFiles": count, "eventBurst": count, "eventRecordQPS": count, "kubeAPIBurst": count,
-		"kubeAPIQPS": count, "registryBurst": count, "registryPullQPS": count, "nodeLeaseDurationSeconds": count,
-		"maxParallelImagePulls": between(1, math.MaxInt32), "containerLogMaxWorkers": between(1, math.MaxInt32),
-		"containerLogMaxFiles": between(2, math.MaxInt32), "containerLogMonitorInterval": atLeast(3 * time.Second),
-		"imageMaximumGCAge":       atLeast(0),
+		"tlsMinVersion": tlsVersion, "tlsCipherSuites": cipher,
+		"containerLogMaxFiles":    between(2, math.MaxInt32), // before 1.33, only the log manager refuses less
 		"authorization.mode":      among("mode", "AlwaysAllow", "Webhook"),
 		"cpuManagerPolicy":        among("policy", "none", "static"),
 		"memoryManagerPolicy":     among("policy", "None", "Static"),
-		"topologyManagerPolicy":   among("policy", "none", "best-effort", "restricted", "single-numa-node"),
-		"topologyManagerScope":    among("scope", "container", "pod"),
-		"hairpinMode":             among("mode", "promiscuous-bridge", "hairpin-veth", "none"),
 		"memorySwap.swapBehavior": among("behavior", "NoSwap", "LimitedSwap"),
 		"enforceNodeAllocatable": among("level", "none", "pods", "system-reserved", "kube-reserved", "system-reserved-compressible",
 			"kube-reserved-compressible"),
 	},
 	"kubeProxyConfiguration": {
-		"bindAddress": ip, "oomScoreAdj": between(-1000, 1000), "logging.format": logFormat, "configSyncPeriod": atLeast(0),
-		"conntrack.maxPerCore": count, "conntrack.min": count, "conntrack.tcpEstablishedTimeout": atLeast(0),
-		"conntrack.tcpCloseWaitTimeout": atLeast(0), "conntrack.udpTimeout": atLeast(0), "conntrack.udpStreamTimeout": atLeast(0),
+		"bindAddress": ip, "logging.format": logFormat,
 		"nodePortAddresses": func(value string) Issue {
 			if !strings.ContainsAny(value, ".:") { // a keyword, such as primary
 				return Issue{}
@@ -61,17 +50,24 @@ var fieldRules = map[string]map[string]rule{
 			return cidr(value)
 		},
 	},
-	"kubeSchedulerConfiguration": {"percentageOfNodesToScore": percent, "parallelism": between(1, math.MaxInt32)},
+	"kubeSchedulerConfiguration": {"percentageOfNodesToScore": between(0, 100), "parallelism": between(1, math.MaxInt32)},
 }
 
-// kubeletMaps check the entries of the kubelet's maps.
+// kubeletMaps check the entries of the kubelet's maps, which are strings in its types too.
 var kubeletMaps = map[string]entryRule{"kubeReserved": reservation, "systemReserved": reservation, "evictionHard": threshold,
 	"evictionSoft": threshold, "evictionSoftGracePeriod": gracePeriod, "evictionMinimumReclaim": reclaim}
 
 // judgeFields applies the rules to the fields that a configuration sets.
 func judgeFields(r *report, key string, given map[string]any) {
-	for _, field := range sorted(fieldRules[key]) {
-		path, by := "spec."+key+"."+field, fieldRules[key][field]
+	rules := map[string]rule{}
+	for name, f := range r.fields[key] {
+		if len(f.Limits) > 0 {
+			rules[name] = withinLimits(f)
+		}
+	}
+	maps.Copy(rules, fieldRules[key])
+	for _, field := range sorted(rules) {
+		path, by := "spec."+key+"."+field, rules[field]
 		switch value, _ := at(given, strings.Split(field, ".")); value := value.(type) {
 		case nil:
 		case []any:
@@ -137,6 +133,28 @@ func judgeComplete(r *report, c *Cluster) {
 		!r.wasUnread(path+"shutdownGracePeriod") {
 		r.bad(path+"shutdownGracePeriodCriticalPods", "a part of shutdownGracePeriod", "%v is more than the total of %v", critical, all)
 	}
+	if most, least := k.ImageMaximumGCAge.Duration, cmp.Or(k.ImageMinimumGCAge.Duration, 2*time.Minute); most > 0 && most <= least &&
+		!c.hasKubeletFlag("minimum-image-ttl") {
+		r.bad(path+"imageMaximumGCAge", "a lower imageMinimumGCAge", "%v is not above the minimum age of %v", most, least)
+	}
+	for kind, cgroup := range map[string]string{"system": k.SystemReservedCgroup, "kube": k.KubeReservedCgroup} {
+		i := slices.IndexFunc(k.EnforceNodeAllocatable, func(level string) bool { return strings.HasPrefix(level, kind+"-reserved") })
+		if i >= 0 && cgroup == "" && !c.hasKubeletFlag(kind+"-reserved-cgroup", "enforce-node-allocatable") {
+			r.bad(item(path+"enforceNodeAllocatable", i), kind+"ReservedCgroup as well", "%s needs a cgroup", k.EnforceNodeAllocatable[i])
+		}
+	}
+}
+
+// judgeSyncPeriods checks kube-proxy's periods. It reads only those of the mode that it runs in.
+func judgeSyncPeriods(r *report, mode string, p *kubeproxy.KubeProxyConfiguration) {
+	periods := map[string][2]metav1.Duration{"iptables": {p.IPTables.MinSyncPeriod, p.IPTables.SyncPeriod},
+		"ipvs": {p.IPVS.MinSyncPeriod, p.IPVS.SyncPeriod}, "nftables": {p.NFTables.MinSyncPeriod, p.NFTables.SyncPeriod}}[mode]
+	path, least, most := "spec.kubeProxyConfiguration."+mode, periods[0].Duration, cmp.Or(periods[1].Duration, 30*time.Second)
+	if most < 0 {
+		r.bad(path+".syncPeriod", "more than 0s", "%v is out of range", most)
+	} else if (least < 0 || least > most) && !r.wasUnread(path+".syncPeriod") {
+		r.bad(path+".minSyncPeriod", fmt.Sprintf("0s to the syncPeriod of %v", most), "%v is out of range", least)
+	}
 }
 
 // hasKubeletFlag reports whether any kubelet has a flag with one of the prefixes.
@@ -155,15 +173,6 @@ func (c *Cluster) hasKubeletFlag(prefixes ...string) bool {
 // logSize may be negative, which turns log rotation off.
 func logSize(value string) Issue { return quantity(strings.TrimPrefix(cmp.Or(value, "0"), "-")) }
 
-func atLeast(least time.Duration) rule {
-	return func(value string) Issue {
-		if d, err := time.ParseDuration(value); err == nil && d < least {
-			return mistake(value, "is too short", "", "at least "+least.String())
-		}
-		return duration(value)
-	}
-}
-
 var cpus = regexp.MustCompile(`^(\d+(-\d+)?(,\d+(-\d+)?)*)?$`)
 
 func cpuList(value string) Issue {
@@ -177,7 +186,9 @@ func reservation(name, value string) Issue {
 	return cmp.Or(among("resource", "cpu", "memory", "ephemeral-storage", "pid")(name), quantity(value))
 }
 
-func gracePeriod(name, value string) Issue { return cmp.Or(signal(name), atLeast(0)(value)) }
+func gracePeriod(name, value string) Issue {
+	return cmp.Or(signal(name), duration(value), withinLimits(release.Field{Type: "Duration", Limits: []string{"<0"}})(value))
+}
 
 // reclaim is a quantity or a percentage.
 func reclaim(name, value string) Issue {

@@ -25,6 +25,8 @@ func judge(r *report, c *Cluster) {
 	for _, name := range ComponentNames() {
 		r.flagTypes[name] = release.FlagTypes(name, c.versionOf(name))
 	}
+	r.fields = map[string]map[string]release.Field{"kubeletConfiguration": release.Fields("kubelet", c.versionOf("kubelet")),
+		"kubeProxyConfiguration": release.Fields("kube-proxy", c.versionOf("kube-proxy"))}
 	closedSets(r, reflect.ValueOf(*c), "")
 	switch name := c.Metadata.Name; {
 	case name == "":

@@ -105,6 +105,46 @@ func TestConfigurationValues(t *testing.T) {
 		nodePortAddresses: [10.0.0.1] => not a CIDR`)
 }
 
+func TestGeneratedLimits(t *testing.T) {
+	for _, version := range []string{"v1.33.4", "v1.34.3", "v1.35.2", "v1.36.3", "v1.37.3"} {
+		expectOutcomes(t, version, "kubeletConfiguration: {%s}", `
+			healthzPort: 0, nodeStatusMaxImages: -1, containerLogMonitorInterval: 3s, memoryThrottlingFactor: 1, hairpinMode: none
+			healthzPort: 65536 => at most 65535
+			nodeStatusMaxImages: -2 => at least -1
+			containerLogMonitorInterval: 2999ms => at least 3s
+			memoryThrottlingFactor: 0 => more than 0
+			memoryThrottlingFactor: 80 => at most 1.0
+			maxParallelImagePulls: 0 => at least 1
+			nodeLeaseDurationSeconds: 0 => warning uses its default
+			topologyManagerScope: node => expected container or pod
+			evictionSoftGracePeriod: {memory.available: -1m} => at least 0s
+			imageMaximumGCAge: 1m => not above the minimum age of 2m0s
+			imageMaximumGCAge: 1m, imageMinimumGCAge: 30s
+			enforceNodeAllocatable: [pods, system-reserved] => systemReservedCgroup
+			enforceNodeAllocatable: [pods, kube-reserved], kubeReservedCgroup: /kube.slice`)
+		expectOutcomes(t, version, "kubeProxyConfiguration: {%s}", `
+			configSyncPeriod: 0s, oomScoreAdj: -1000, ipvs: {minSyncPeriod: 1m}, nftables: {minSyncPeriod: 1m, syncPeriod: 2m}
+			configSyncPeriod: -1s => more than 0s
+			oomScoreAdj: -1001 => at least -1000
+			iptables: {masqueradeBit: 32} => at most 31
+			nftables: {minSyncPeriod: 1m} => the syncPeriod of 30s`)
+	}
+}
+
+func TestFieldsFollowTheVersion(t *testing.T) {
+	expectOutcomes(t, "v1.35.2", "kubeletConfiguration: {%s}", `
+		imageMinimumGCAge: -1s
+		memoryReservationPolicy: None => warning only later versions`)
+	expectOutcomes(t, "v1.36.3", "kubeletConfiguration: {%s}", `
+		imageMinimumGCAge: -1s => at least 0s
+		memoryReservationPolicy: None
+		defaultPodSysctls: {net.core.somaxconn: "1024"} => unknown key`)
+	expectOutcomes(t, "v1.37.3", "kubeletConfiguration: {%s}", `
+		defaultPodSysctls: {net.core.somaxconn: "1024"}, featureGates: {DefaultPodSysctls: true}
+		defaultPodSysctls: null
+		defaultPodSysctls: {net.core.somaxconn: 1024} => write "1024"`)
+}
+
 func TestNoValueChangesSilently(t *testing.T) {
 	expectOutcomes(t, "v1.36.3", "%s", `
 		keep: {snapshots: {everyHours: 0}} => 0 is not a valid value; choose another, or remove the key to use the default, 6

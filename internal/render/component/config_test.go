@@ -1,6 +1,7 @@
 package component_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -123,6 +124,19 @@ func TestKubeletReadsOnce(t *testing.T) {
 		s, err := component.Kubelet(sc)
 		if err != nil || len(s.Once) != once {
 			t.Errorf("%s: %q, %v", version, s.Once, err)
+		}
+	}
+}
+
+func TestKubeletFieldNewerThanOurTypes(t *testing.T) {
+	for field, known := range map[string]bool{"defaultPodSysctls": true, "defaultPodLimits": false} {
+		sc := componenttest.Prod("cp1")
+		sc.Spec.KubeletConfiguration = map[string]any{field: map[string]any{"net.core.somaxconn": "1024"}}
+		s, err := component.Kubelet(sc)
+		if (err == nil) != known || known && !slices.ContainsFunc(s.Files, func(f service.File) bool {
+			return strings.Contains(string(f.Content), field)
+		}) {
+			t.Errorf("%s: %v", field, err)
 		}
 	}
 }

@@ -1,0 +1,92 @@
+package spec
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	kubelet "k8s.io/kubelet/config/v1beta1"
+
+	"quorate.dev/quorate/internal/config/release"
+)
+
+// This file applies what `make versions` reads from the sources of the kubelet and kube-proxy.
+
+// withinLimits checks a value against the limits of its field. A value of the wrong type is the decoder's to report.
+func withinLimits(f release.Field) rule {
+	if strings.HasPrefix(f.Limits[0], "=") {
+		return among("value", strings.Split(strings.Join(f.Limits, "")[1:], "=")...)
+	}
+	return func(value string) Issue {
+		n, err := strconv.ParseFloat(value, 64)
+		unit := ""
+		if strings.HasSuffix(f.Type, "Duration") {
+			var d time.Duration
+			d, err = time.ParseDuration(value)
+			n, unit = d.Seconds(), "s"
+		}
+		if err != nil || n == 0 && !strings.HasPrefix(f.Type, "*") { // the component cannot tell this 0 from an absent field
+			return Issue{}
+		}
+		for _, limit := range f.Limits {
+			text := strings.TrimLeft(limit, "<=>")
+			switch bound, _ := strconv.ParseFloat(text, 64); {
+			case limit == "<"+text && n < bound:
+				return mistake(value, "is out of range", "", "at least "+text+unit)
+			case limit == "<="+text && n <= bound:
+				return mistake(value, "is out of range", "", "more than "+text+unit)
+			case limit == ">"+text && n > bound:
+				return mistake(value, "is out of range", "", "at most "+text+unit)
+			}
+		}
+		return Issue{}
+	}
+}
+
+// warnTooNew warns of fields that only a later version has. The component logs them and starts.
+func warnTooNew(r *report, key string, given map[string]any) {
+	fields := r.fields[key]
+	for _, name := range sorted(fields) {
+		outer, nested := fields[parent(name)]
+		value, _ := at(given, strings.Split(name, "."))
+		if path := "spec." + key + "." + name; value != nil && fields[name].Type == "" && (!nested || outer.Type != "") && !r.wasUnread(path) {
+			r.warn(Unused, path, "", "has no effect: only later versions of Kubernetes have this field")
+		}
+	}
+}
+
+// plainTypes are the types of fields that can be read without Kubernetes' own declarations.
+var plainTypes = []any{"", false, int32(0), int64(0), []string{}, map[string]string{}}
+
+var newerKubeletFields = sync.OnceValue(func() map[string]release.Field {
+	newer := release.Fields("kubelet", release.Default)
+	maps.DeleteFunc(newer, func(name string, _ release.Field) bool { return strings.Contains(name, ".") })
+	for _, f := range fieldsOf(reflect.TypeFor[kubelet.KubeletConfiguration]()) {
+		delete(newer, f.key)
+	}
+	return newer
+})
+
+// IsNewerKubeletField reports whether Kubernetes added a top-level field after the version of the types in this binary.
+func IsNewerKubeletField(name string) bool {
+	_, is := newerKubeletFields()[name]
+	return is
+}
+
+// readNewer checks the types of such fields, if the cluster's version has them, and returns the other fields.
+func readNewer(d *decoder, key string, given map[string]any) map[string]any {
+	others := maps.Clone(given)
+	for _, name := range sorted(given) {
+		kind := strings.TrimPrefix(d.fields[key][name].Type, "*")
+		i := slices.IndexFunc(plainTypes, func(v any) bool { return reflect.TypeOf(v).String() == kind })
+		if i >= 0 && IsNewerKubeletField(name) {
+			d.value(toNode(reflect.ValueOf(given[name])), reflect.New(reflect.TypeOf(plainTypes[i])).Elem(), "spec."+key+"."+name)
+			delete(others, name)
+		}
+	}
+	return others
+}
