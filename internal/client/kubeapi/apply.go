@@ -83,6 +83,22 @@ func (c *Client) Apply(ctx context.Context, objects []runtime.Object) error {
 	return nil
 }
 
+// Replace overwrites an existing object. Unlike Apply, it also removes the fields that another client has set.
+func (c *Client) Replace(ctx context.Context, o runtime.Object) error {
+	path, err := c.path(ctx, o)
+	if err != nil {
+		return err
+	}
+	body, err := ApplyBody(o)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	put := c.Rest.Put().AbsPath(path).Param("fieldManager", fieldManager).SetHeader("Content-Type", runtime.ContentTypeJSON).Body(body)
+	return c.failed("write "+path, put.Do(ctx).Error())
+}
+
 // Delete deletes objects in reverse order, and ignores those that do not exist.
 func (c *Client) Delete(ctx context.Context, objects []runtime.Object) error {
 	for _, o := range slices.Backward(objects) {

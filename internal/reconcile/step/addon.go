@@ -124,7 +124,8 @@ func (s Addon) Do(ctx context.Context, e Env) error {
 		if phases == nil {
 			return addon.Apply(ctx, c, e.Goal.Base, s.Name)
 		}
-		if err := s.phases(ctx, e, phases...); err != nil {
+		run := func(phases ...[]string) ([]byte, error) { return s.phases(ctx, e, phases...) }
+		if err := addon.RunPhases(ctx, c, e.Goal.Base, run, phases); err != nil {
 			return err
 		}
 		if err := s.restartProxies(ctx, e); err != nil {

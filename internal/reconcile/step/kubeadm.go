@@ -51,26 +51,26 @@ func (s Addon) kubeadmReady(c model.Cluster) error {
 	return s.EndpointWorks(c)
 }
 
-// phases runs phases of kubeadm's on the host, with the host's configuration.
-func (o on) phases(ctx context.Context, e Env, phases ...[]string) error {
+// phases runs kubeadm phases on the host, with the host's configuration, and returns the output of the last one.
+func (o on) phases(ctx context.Context, e Env, phases ...[]string) ([]byte, error) {
 	h, err := o.goal(e)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	own, err := ownKubeadm(ctx, e)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	of := h.Inputs
 	of.Patches = nil // those of static pods
 	if slices.Contains(phases[0], addon.AddonCoreDNS) {
 		if of, err = patchedCoreDNS(ctx, e, of); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	config, err := component.KubeadmConfig(of, own, "", nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	return runPhases(ctx, e, config, phases...)
 }
@@ -103,23 +103,25 @@ func (s Addon) restartProxies(ctx context.Context, e Env) error {
 
 // runPhases runs `kubeadm init phase …`. The configuration lies where a reboot
 // takes it away, and only while they run.
-func runPhases(ctx context.Context, e Env, config []byte, phases ...[]string) error {
+func runPhases(ctx context.Context, e Env, config []byte, phases ...[]string) ([]byte, error) {
 	name := "kubeadm-" + strings.Join(phases[0][:min(2, len(phases[0]))], "-") // phases of several steps run side by side
 	file := path.Join(e.Goal.Layout.Own.Stage, name+".yaml")
 	if _, err := e.Host.WriteFiles(ctx, []host.File{{Path: file, Content: config, Mode: 0o600}}); err != nil {
-		return err
+		return nil, err
 	}
+	var last host.Result
+	var err error
 	for _, p := range phases {
 		args := append([]string{program(e, "kubeadm"), "init", "phase"}, p...)
-		if _, err := e.Host.Run(ctx, host.Cmd{Args: append(args, "--config", file), Unit: name}); err != nil {
+		if last, err = e.Host.Run(ctx, host.Cmd{Args: append(args, "--config", file), Unit: name}); err != nil {
 			if exit, is := errors.AsType[*host.ExitError](err); is { // the last line is what is told of it
 				exit.Stderr = strings.TrimSuffix(strings.TrimSpace(exit.Stderr), "To see the stack trace of this error execute with --v=5 or higher")
 			}
-			return fmt.Errorf("kubeadm init phase %s: %w", strings.Join(p, " "), err)
+			return nil, fmt.Errorf("kubeadm init phase %s: %w", strings.Join(p, " "), err)
 		}
 	}
-	_, err := sh(ctx, e, "", `rm -f "$1"`, file)
-	return err
+	_, err = sh(ctx, e, "", `rm -f "$1"`, file)
+	return last.Stdout, err
 }
 
 // makePods brings manifests of kubeadm's to what is wanted. One that is there is
@@ -165,7 +167,7 @@ func (s Run) makePods(ctx context.Context, e Env, h *goal.Host, services []*serv
 		if err != nil {
 			return err
 		}
-		if err = runPhases(ctx, e, config, m.Phase); err == nil && release.Binary(services[i].Version) != services[i].Version {
+		if _, err = runPhases(ctx, e, config, m.Phase); err == nil && release.Binary(services[i].Version) != services[i].Version {
 			_, err = s.edit(ctx, e, services[i]) // kubeadm has named the image of the version that is emulated
 		}
 		if err != nil {

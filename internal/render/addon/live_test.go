@@ -81,6 +81,7 @@ func TestLive(t *testing.T) {
 			t.Errorf("the file beside it: %q, %v", got, err)
 		}
 	})
+	t.Run("kubeadm CoreDNS", func(t *testing.T) { l.kubeadmCoreDNS(ctx, t, c) })
 	t.Run("fixed servers", func(t *testing.T) { fixedServers(ctx, t, c) })
 	t.Run("tokens", func(t *testing.T) { l.tokens(ctx, t, c) })
 	t.Run("kubelets", func(t *testing.T) { l.kubelets(ctx, t, c) })
