@@ -1,6 +1,7 @@
 package spec_test
 
 import (
+	"cmp"
 	"fmt"
 	"os/exec"
 	"regexp"
@@ -34,6 +35,8 @@ var (
 func TestFlagsAgreeWithHelp(t *testing.T) {
 	v := artifacttest.Versions(t)
 	valid := map[string]string{"": "true", "duration": "1m", "int": "1", "int32": "1", "float": "0.5", "float32": "0.5", "ip": "::1"}
+	inRange := map[string]string{"goaway-chance": "0.01", "service-account-max-token-expiration": "2h", "container-log-max-files": "2",
+		"leader-elect-renew-deadline": "12s", "leader-elect-retry-period": "3s"}
 	for _, component := range spec.ComponentNames()[1:] {
 		out, _ := exec.Command(artifacttest.Binary(t, v, component), "--help").CombinedOutput()
 		accepts := func(flag, value string) {
@@ -51,7 +54,7 @@ func TestFlagsAgreeWithHelp(t *testing.T) {
 			ofLibrary := m[1] == "help" || m[1] == "housekeeping-interval" ||
 				strings.Contains(m[3], "cadvisor flag") // only their names are known
 			if typed {
-				accepts(m[1], value)
+				accepts(m[1], cmp.Or(inRange[m[1]], value))
 			}
 			if tried && (strings.Contains(why, "has no flag") || typed && why == "" && !ofLibrary) {
 				t.Errorf("%s --%s has the type %q, and validation says %q of a word", component, m[1], m[2], why)

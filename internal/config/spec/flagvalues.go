@@ -22,11 +22,12 @@ var typeRules = map[string]rule{
 }
 
 var (
-	tlsVersion = among("TLS version", "VersionTLS10", "VersionTLS11", "VersionTLS12", "VersionTLS13")
-	etcdTLS    = among("TLS version", "TLS1.2", "TLS1.3")
-	cipher     = among("cipher suite", cipherSuites()...)
-	logFormat  = among("log format", "text", "json")
-	auditMode  = among("audit mode", "batch", "blocking", "blocking-strict")
+	tlsVersion  = among("TLS version", "VersionTLS10", "VersionTLS11", "VersionTLS12", "VersionTLS13")
+	etcdTLS     = among("TLS version", "TLS1.2", "TLS1.3")
+	cipher      = among("cipher suite", cipherSuites()...)
+	logFormat   = among("log format", "text", "json")
+	notNegative = numberOutside("<0")
+	auditMode   = among("audit mode", "batch", "blocking", "blocking-strict")
 )
 
 // flagRules are for flags whose type does not say enough, by "component flag", or by the flag alone for all of Kubernetes.
@@ -54,11 +55,31 @@ var flagRules = map[string]rule{
 	"kube-apiserver disable-admission-plugins": each(admissionPlugin),
 	"kube-apiserver audit-log-mode":            auditMode, "kube-apiserver audit-webhook-mode": auditMode,
 
+	"kube-apiserver audit-log-format": among("log format", "json", "legacy"),
+	"kube-apiserver audit-log-maxage": notNegative, "kube-apiserver audit-log-maxbackup": notNegative,
+	"kube-apiserver audit-log-maxsize": notNegative, "kube-apiserver min-request-timeout": notNegative,
+	"kube-apiserver max-requests-inflight": notNegative, "kube-apiserver max-mutating-requests-inflight": notNegative,
+	"kube-apiserver goaway-chance":                        numberOutside("<0", ">0.02"),
+	"kube-apiserver service-account-max-token-expiration": durationOutside("<3600"),
+	"kube-apiserver oidc-issuer-url": func(value string) Issue {
+		if value != "" && !strings.HasPrefix(strings.ToLower(value), "https://") {
+			return mistake(value, "is not an HTTPS URL", "", "a URL such as https://id.example.com")
+		}
+		return Issue{}
+	},
+	"kube-apiserver runtime-config": each(func(entry string) Issue {
+		key, value, _ := strings.Cut(entry, "=")
+		if !strings.HasPrefix(key, "api/") { // entries for unknown API groups are ignored
+			return Issue{}
+		}
+		return boolean(cmp.Or(strings.TrimSpace(value), "true"))
+	}),
+
 	"kubelet node-labels":   entries("=", kubeletLabel),
 	"kubelet kube-reserved": entries("=", reservation), "kubelet system-reserved": entries("=", reservation),
 	"kubelet eviction-hard": entries("<", threshold), "kubelet eviction-soft": entries("<", threshold),
 	"kubelet eviction-soft-grace-period": entries("=", gracePeriod), "kubelet eviction-minimum-reclaim": entries("=", reclaim),
-	"kubelet container-log-max-size": logSize, "kubelet reserved-cpus": cpuList,
+	"kubelet qos-reserved": entries("=", qosReservation),
 }
 
 // maxElection is etcd's limit for its election timeout, in milliseconds.
@@ -105,6 +126,8 @@ func judgeValue(r *report, path, component, flag, value string) {
 		by = entries("=", r.featureGate)
 	case flagRules[flag] != nil:
 		by = flagRules[flag]
+	case component == "kubelet" && r.kubeletFlagRule(flag) != nil:
+		by = r.kubeletFlagRule(flag)
 	default:
 		return
 	}

@@ -47,6 +47,51 @@ func withinLimits(f release.Field) rule {
 	}
 }
 
+// renamedFlags are the kubelet's flags whose field is not just the flag's name in camel case.
+var renamedFlags = map[string]string{"pod-manifest-path": "staticPodPath", "pod-max-pids": "podPidsLimit",
+	"registry-qps": "registryPullQPS", "event-qps": "eventRecordQPS", "minimum-image-ttl-duration": "imageMinimumGCAge",
+	"image-gc-high-threshold": "imageGCHighThresholdPercent", "image-gc-low-threshold": "imageGCLowThresholdPercent",
+	"rotate-server-certificates": "serverTLSBootstrap", "reserved-cpus": "reservedSystemCPUs", "kube-api-content-type": "contentType"}
+
+// SetsKubeletField reports whether a kubelet flag overrides a top-level field of its configuration.
+func SetsKubeletField(flag, field string) bool {
+	return field == renamedFlags[flag] && field != "" || strings.EqualFold(field, strings.ReplaceAll(flag, "-", ""))
+}
+
+// kubeletFlagRule is the rule of the field that a flag overrides, or nil.
+func (r *report) kubeletFlagRule(flag string) rule {
+	for name, by := range r.rulesOf("kubeletConfiguration") {
+		if !SetsKubeletField(flag, name) {
+			continue
+		}
+		if strings.HasPrefix(r.fields["kubeletConfiguration"][name].Type, "[]") {
+			return each(by)
+		}
+		return by
+	}
+	return nil
+}
+
+// rulesOf returns the generated and the hand-written rules of a configuration, by path.
+func (r *report) rulesOf(key string) map[string]rule {
+	rules := map[string]rule{}
+	for name, f := range r.fields[key] {
+		if len(f.Limits) > 0 {
+			rules[name] = withinLimits(f)
+		}
+	}
+	maps.Copy(rules, fieldRules[key])
+	return rules
+}
+
+// numberOutside refuses the numbers that match one of the limits, such as <0.
+func numberOutside(limits ...string) rule { return withinLimits(release.Field{Limits: limits}) }
+
+// durationOutside is the same for durations, with limits in seconds. It accepts 0.
+func durationOutside(limits ...string) rule {
+	return withinLimits(release.Field{Type: "Duration", Limits: limits})
+}
+
 // warnTooNew warns of fields that only a later version has. The component logs them and starts.
 func warnTooNew(r *report, key string, given map[string]any) {
 	fields := r.fields[key]

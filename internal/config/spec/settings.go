@@ -3,8 +3,8 @@ package spec
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
+	"net"
 	"reflect"
 	"regexp"
 	"slices"
@@ -40,9 +40,13 @@ var fieldRules = map[string]map[string]rule{
 		"memorySwap.swapBehavior": among("behavior", "NoSwap", "LimitedSwap"),
 		"enforceNodeAllocatable": among("level", "none", "pods", "system-reserved", "kube-reserved", "system-reserved-compressible",
 			"kube-reserved-compressible"),
+
+		// The kubelet checks these behind feature gates, where the generator does not look.
+		"shutdownGracePeriod": durationOutside("<1"), "shutdownGracePeriodCriticalPods": durationOutside("<1"),
+		"crashLoopBackOff.maxContainerRestartPeriod": durationOutside("<1", ">300"),
 	},
 	"kubeProxyConfiguration": {
-		"bindAddress": ip, "logging.format": logFormat,
+		"bindAddress": ip, "healthzBindAddress": listenAddress, "metricsBindAddress": listenAddress, "logging.format": logFormat,
 		"nodePortAddresses": func(value string) Issue {
 			if !strings.ContainsAny(value, ".:") { // a keyword, such as primary
 				return Issue{}
@@ -55,17 +59,11 @@ var fieldRules = map[string]map[string]rule{
 
 // kubeletMaps check the entries of the kubelet's maps, which are strings in its types too.
 var kubeletMaps = map[string]entryRule{"kubeReserved": reservation, "systemReserved": reservation, "evictionHard": threshold,
-	"evictionSoft": threshold, "evictionSoftGracePeriod": gracePeriod, "evictionMinimumReclaim": reclaim}
+	"evictionSoft": threshold, "evictionSoftGracePeriod": gracePeriod, "evictionMinimumReclaim": reclaim, "qosReserved": qosReservation}
 
 // judgeFields applies the rules to the fields that a configuration sets.
 func judgeFields(r *report, key string, given map[string]any) {
-	rules := map[string]rule{}
-	for name, f := range r.fields[key] {
-		if len(f.Limits) > 0 {
-			rules[name] = withinLimits(f)
-		}
-	}
-	maps.Copy(rules, fieldRules[key])
+	rules := r.rulesOf(key)
 	for _, field := range sorted(rules) {
 		path, by := "spec."+key+"."+field, rules[field]
 		switch value, _ := at(given, strings.Split(field, ".")); value := value.(type) {
@@ -112,6 +110,12 @@ func judgeKubelet(r *report, c *Cluster, k *kubelet.KubeletConfiguration) {
 // judgeComplete checks what can only be checked if the file holds all settings, and the binaries are upstream's.
 func judgeComplete(r *report, c *Cluster) {
 	judgeEtcdTimes(r, c.Spec.Components["etcd"].ExtraArgs)
+	judgeOIDC(r, c.Spec)
+	if c.Spec.PatchesFolder == "" {
+		for _, name := range []string{"kube-controller-manager", "kube-scheduler"} {
+			judgeLeaderElection(r, name, c.Spec.Components[name].ExtraArgs)
+		}
+	}
 	known := func(name, _ string) Issue { return gateName(name) }
 	judgeEntries(r, "spec.kubeletConfiguration.featureGates", known, c.Spec.KubeletConfiguration["featureGates"])
 	judgeEntries(r, "spec.kubeProxyConfiguration.featureGates", known, c.Spec.KubeProxyConfiguration["featureGates"])
@@ -136,6 +140,10 @@ func judgeComplete(r *report, c *Cluster) {
 	if most, least := k.ImageMaximumGCAge.Duration, cmp.Or(k.ImageMinimumGCAge.Duration, 2*time.Minute); most > 0 && most <= least &&
 		!c.hasKubeletFlag("minimum-image-ttl") {
 		r.bad(path+"imageMaximumGCAge", "a lower imageMinimumGCAge", "%v is not above the minimum age of %v", most, least)
+	}
+	if serial, most := k.SerializeImagePulls, k.MaxParallelImagePulls; serial != nil && *serial && most != nil && *most > 1 &&
+		!c.hasKubeletFlag("serialize-image-pulls") {
+		r.bad(path+"maxParallelImagePulls", "1, or serializeImagePulls: false", "%d conflicts with serializeImagePulls", *most)
 	}
 	for kind, cgroup := range map[string]string{"system": k.SystemReservedCgroup, "kube": k.KubeReservedCgroup} {
 		i := slices.IndexFunc(k.EnforceNodeAllocatable, func(level string) bool { return strings.HasPrefix(level, kind+"-reserved") })
@@ -187,7 +195,24 @@ func reservation(name, value string) Issue {
 }
 
 func gracePeriod(name, value string) Issue {
-	return cmp.Or(signal(name), duration(value), withinLimits(release.Field{Type: "Duration", Limits: []string{"<0"}})(value))
+	return cmp.Or(signal(name), duration(value), durationOutside("<0")(value))
+}
+
+var wholePercent = regexp.MustCompile(`^\+?0*(100|\d\d?)%+$`)
+
+func qosReservation(name, value string) Issue {
+	if !wholePercent.MatchString(value) {
+		return mistake(value, "is not a whole percentage", "", "0% to 100%")
+	}
+	return among("resource", "memory")(name)
+}
+
+// listenAddress is an IP address with or without a port.
+func listenAddress(value string) Issue {
+	if host, port, err := net.SplitHostPort(value); err == nil && host != "" {
+		return cmp.Or(ip(host), between(1, 65535)(strings.TrimLeft(port, "0")))
+	}
+	return ip(value)
 }
 
 // reclaim is a quantity or a percentage.

@@ -235,7 +235,7 @@ type Addons struct {
 
 // Component holds a component's settings in addition to those that quorate sets.
 type Component struct {
-	// Flags by name, without dashes. To repeat a flag, give a list of values: oidc-required-claim: [a=b, c=d].
+	// Flags by name, without dashes. To repeat a flag, give a list of values: api-audiences: [a, b].
 	ExtraArgs map[string]Values `json:"extraArgs,omitempty"`
 	// Extra environment variables for the process.
 	ExtraEnvs []Env `json:"extraEnvs,omitempty"`

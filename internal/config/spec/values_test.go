@@ -53,7 +53,12 @@ func TestFlagValues(t *testing.T) {
 		expectOutcomes(t, version, "components: {kube-apiserver: {extraArgs: {%s}}}", `
 			enable-aggregator-routing: on => write "true"
 			watch-cache: "" => not a boolean
-			watch-cache: False, event-ttl: 0, goaway-chance: .001, v: 4, audit-log-maxage: 0, oidc-required-claim: [a=b, c=d]
+			watch-cache: False, event-ttl: 0, goaway-chance: .001, v: 4, audit-log-maxage: 0, runtime-config: "api/beta=false,x/v1"
+			oidc-issuer-url: "https://id.test", oidc-client-id: k8s => which the systemd flavour sets
+			runtime-config: api/alpha=on => write "true"
+			goaway-chance: 0.1 => at most 0.02
+			audit-log-maxbackup: -1 => at least 0
+			service-account-max-token-expiration: 30m => at least 3600s
 			event-ttl: 3600 => not a duration
 			audit-log-maxsize: 100M => a whole number without a unit
 			audit-log-batch-max-wait: 5 => not a duration
@@ -70,6 +75,13 @@ func TestFlagValues(t *testing.T) {
 		expectOutcomes(t, version, "components: {%s}", `
 			kube-controller-manager: {extraArgs: {cluster-signing-duration: 365d}} => write 8760h
 			kube-scheduler: {extraArgs: {leader-elect-lease-duration: 15}} => not a duration
+			kube-scheduler: {extraArgs: {leader-elect-lease-duration: 10s}} => must be longer than leader-elect-renew-deadline (10s)
+			kube-scheduler: {extraArgs: {leader-elect-lease-duration: 4s, leader-elect-renew-deadline: 3s}}
+			kube-controller-manager: {extraArgs: {leader-elect-retry-period: 9s}} => longer than 1.2 times
+			kubelet: {extraArgs: {image-gc-high-threshold: 101}} => at most 100
+			kubelet: {extraArgs: {topology-manager-policy: strict}} => unknown value strict
+			kubelet: {extraArgs: {container-log-max-size: 5MB}} => write 5Mi
+			kubelet: {extraArgs: {reserved-cpus: "0,2-3", enforce-node-allocatable: "pods,kube-reserved", read-only-port: 0}}
 			kube-proxy: {extraArgs: {masquerade-all: yes}} => write "true"
 			kubelet: {extraArgs: {max-pods: 3000000000}} => not a valid int32
 			kubelet: {extraArgs: {kube-reserved: "cpu=1,memory=2GB"}} => write 2Gi
@@ -78,6 +90,13 @@ func TestFlagValues(t *testing.T) {
 			kubelet: {extraArgs: {node-labels: node-role.kubernetes.io/worker=}} => may not set the label
 			etcd: {extraEnvs: [{name: GOMEMLIMIT, value: 2G}]} => write 2GiB`)
 	}
+}
+
+func TestOIDCFlags(t *testing.T) {
+	expectOutcomes(t, "v1.36.3, flavour: kubeadm", "components: {kube-apiserver: {extraArgs: {%s}}}", `
+		oidc-issuer-url: "https://id.test", oidc-client-id: k8s, oidc-required-claim: [a=b, c=d]
+		oidc-issuer-url: "https://id.test", oidc-groups-claim: groups => both oidc-issuer-url and oidc-client-id
+		oidc-issuer-url: "http://id.test", oidc-client-id: k8s => not an HTTPS URL`)
 }
 
 func TestConfigurationValues(t *testing.T) {
@@ -118,12 +137,19 @@ func TestGeneratedLimits(t *testing.T) {
 			nodeLeaseDurationSeconds: 0 => warning uses its default
 			topologyManagerScope: node => expected container or pod
 			evictionSoftGracePeriod: {memory.available: -1m} => at least 0s
+			qosReserved: {memory: 2Gi} => not a whole percentage
+			qosReserved: {memory: 50%}, shutdownGracePeriod: 1s
+			shutdownGracePeriod: 900ms => at least 1s
+			crashLoopBackOff: {maxContainerRestartPeriod: 6m} => at most 300s
+			serializeImagePulls: true, maxParallelImagePulls: 2 => conflicts with serializeImagePulls
 			imageMaximumGCAge: 1m => not above the minimum age of 2m0s
 			imageMaximumGCAge: 1m, imageMinimumGCAge: 30s
 			enforceNodeAllocatable: [pods, system-reserved] => systemReservedCgroup
 			enforceNodeAllocatable: [pods, kube-reserved], kubeReservedCgroup: /kube.slice`)
 		expectOutcomes(t, version, "kubeProxyConfiguration: {%s}", `
 			configSyncPeriod: 0s, oomScoreAdj: -1000, ipvs: {minSyncPeriod: 1m}, nftables: {minSyncPeriod: 1m, syncPeriod: 2m}
+			metricsBindAddress: 0.0.0.0, healthzBindAddress: "[::]:10256"
+			metricsBindAddress: "localhost:10249" => not an IP address
 			configSyncPeriod: -1s => more than 0s
 			oomScoreAdj: -1001 => at least -1000
 			iptables: {masqueradeBit: 32} => at most 31

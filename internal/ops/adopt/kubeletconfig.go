@@ -7,6 +7,8 @@ import (
 
 	kubelet "k8s.io/kubelet/config/v1beta1"
 	"sigs.k8s.io/yaml"
+
+	"quorate.dev/quorate/internal/config/spec"
 )
 
 // effectiveKubelet merges a kubelet's configuration file, its drop-ins and its flags, in the kubelet's order of precedence.
@@ -52,16 +54,10 @@ func merge(into, from map[string]any) {
 	}
 }
 
-// renamedFlags are the kubelet's flags whose field is not just the flag's name in camel case.
-var renamedFlags = map[string]string{"pod-manifest-path": "staticPodPath", "pod-max-pids": "podPidsLimit",
-	"registry-qps": "registryPullQPS", "event-qps": "eventRecordQPS", "minimum-image-ttl-duration": "imageMinimumGCAge",
-	"image-gc-high-threshold": "imageGCHighThresholdPercent", "image-gc-low-threshold": "imageGCLowThresholdPercent",
-	"rotate-server-certificates": "serverTLSBootstrap", "reserved-cpus": "reservedSystemCPUs", "kube-api-content-type": "contentType"}
-
 // kubeletField returns the configuration field that a flag sets. Flags for lists of objects have none here.
 func kubeletField(flag string) (reflect.StructField, bool) {
 	for field := range reflect.TypeFor[kubelet.KubeletConfiguration]().Fields() {
-		if key := jsonKey(field); key == renamedFlags[flag] && key != "" || strings.EqualFold(key, strings.ReplaceAll(flag, "-", "")) {
+		if spec.SetsKubeletField(flag, jsonKey(field)) {
 			return field, field.Type.Kind() != reflect.Slice || field.Type.Elem().Kind() == reflect.String
 		}
 	}

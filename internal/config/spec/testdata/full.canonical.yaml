@@ -38,10 +38,10 @@ spec:
         heartbeat-interval: "200"
     kube-apiserver:
       extraArgs:
+        api-audiences:
+          - a
+          - b
         event-ttl: 2h
-        oidc-required-claim:
-          - a=b
-          - c=d
         v: "2"
       extraEnvs:
         - name: GOMEMLIMIT

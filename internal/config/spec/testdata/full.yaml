@@ -13,7 +13,7 @@ spec:
   addons: {metricsServer: true}
   components:
     kube-apiserver:
-      extraArgs: {event-ttl: 2h, v: "2", oidc-required-claim: [a=b, c=d]}
+      extraArgs: {event-ttl: 2h, v: "2", api-audiences: [a, b]}
       extraEnvs: [{name: GOMEMLIMIT, value: 3GiB}]
     etcd: {extraArgs: {heartbeat-interval: "200"}}
   kubeletConfiguration:

@@ -1,0 +1,47 @@
+package spec
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// This file checks flags that are only valid together.
+
+// judgeOIDC checks that the API server can start with the OIDC flags in the file.
+func judgeOIDC(r *report, s Spec) {
+	args := s.Components["kube-apiserver"].ExtraArgs
+	flags := sorted(args)
+	i := slices.IndexFunc(flags, func(flag string) bool { return strings.HasPrefix(flag, "oidc-") })
+	if i < 0 {
+		return
+	}
+	switch path := "spec.components.kube-apiserver.extraArgs." + flags[i]; {
+	case s.Kubernetes.Flavour != FlavourKubeadm:
+		r.note(Issue{Path: path, Problem: "kube-apiserver does not start with both OIDC flags and --authentication-config, which the " +
+			"systemd flavour sets", Next: "remove the oidc-* flags, or create the cluster with flavour: kubeadm"})
+	case s.PatchesFolder == "" && (args["oidc-issuer-url"] == nil || args["oidc-client-id"] == nil):
+		r.bad(path, "both oidc-issuer-url and oidc-client-id", "kube-apiserver does not start with incomplete OIDC flags")
+	}
+}
+
+// judgeLeaderElection checks that a leader gives up before its lease ends, and has time to retry before that.
+func judgeLeaderElection(r *report, component string, args map[string]Values) {
+	flags := [3]string{"leader-elect-lease-duration", "leader-elect-renew-deadline", "leader-elect-retry-period"}
+	times := [3]time.Duration{15 * time.Second, 10 * time.Second, 2 * time.Second}
+	path := ""
+	for i, flag := range flags {
+		if values := args[flag]; len(values) > 0 {
+			var err error
+			if times[i], err = time.ParseDuration(values[len(values)-1]); err != nil {
+				return // reported for that flag
+			}
+			path = "spec.components." + component + ".extraArgs." + flag
+		}
+	}
+	if times[0] <= times[1] {
+		r.bad(path, "", "%s (%v) must be longer than %s (%v)", flags[0], times[0], flags[1], times[1])
+	} else if times[1] <= times[2]*12/10 {
+		r.bad(path, "", "%s (%v) must be longer than 1.2 times %s (%v)", flags[1], times[1], flags[2], times[2])
+	}
+}
