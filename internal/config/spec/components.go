@@ -125,7 +125,8 @@ func judgeConfiguration(r *report, key string, given map[string]any, into any, a
 			r.bad("spec."+key+"."+must[0], must[1], "does not match the type of this configuration")
 		}
 	}
-	judgeFields(r, key, given)
+	judgeFields(r, "spec."+key+".", rulesOf(key, r.fields[key]), given)
+	judgeEntries(r, "spec."+key+".featureGates", r.gateState, given["featureGates"])
 	warnTooNew(r, key, given)
 	warnInsecureFields(r, key, given)
 	for _, path := range sorted(ownedFields[key]) {

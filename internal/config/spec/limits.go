@@ -60,11 +60,12 @@ func SetsKubeletField(flag, field string) bool {
 
 // kubeletFlagRule is the rule of the field that a flag overrides, or nil.
 func (r *report) kubeletFlagRule(flag string) rule {
-	for name, by := range r.rulesOf("kubeletConfiguration") {
+	fields := r.fields["kubeletConfiguration"]
+	for name, by := range rulesOf("kubeletConfiguration", fields) {
 		if !SetsKubeletField(flag, name) {
 			continue
 		}
-		if strings.HasPrefix(r.fields["kubeletConfiguration"][name].Type, "[]") {
+		if strings.HasPrefix(fields[name].Type, "[]") {
 			return each(by)
 		}
 		return by
@@ -73,9 +74,9 @@ func (r *report) kubeletFlagRule(flag string) rule {
 }
 
 // rulesOf returns the generated and the hand-written rules of a configuration, by path.
-func (r *report) rulesOf(key string) map[string]rule {
+func rulesOf(key string, fields map[string]release.Field) map[string]rule {
 	rules := map[string]rule{}
-	for name, f := range r.fields[key] {
+	for name, f := range fields {
 		if len(f.Limits) > 0 {
 			rules[name] = withinLimits(f)
 		}

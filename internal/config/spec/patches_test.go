@@ -28,6 +28,9 @@ func TestPatches(t *testing.T) {
 		{"corednsdeployment+json.yaml", "- {op: replace, path: /spec/replicas, value: 3}", ""},
 
 		{"kubeletconfiguration.yaml", "maxPod: 50", "maxPod: unknown key; did you mean maxPods?"},
+		{"kubeletconfiguration.yaml", "kubeReserved: {memory: 1GB}", ":1:16: kubeReserved.memory: 1GB is not a quantity; write 1Gi"},
+		{"kubeletconfiguration.yaml", "containerLogMonitorInterval: 1s", "at least 3s"},
+		{"kubeletconfiguration+merge.yaml", "evictionHard: {nodefs.available: null}\nmaxPods: null", ""},
 		{"kubeletconfiguration.yaml", "clusterDomain: x", "quorate manages the field clusterDomain: it is set by spec.network.dnsDomain"},
 		{"kubeletconfiguration.yaml", "authentication: {x509: {clientCAFile: /x}}", "quorate manages the field authentication.x509.clientCAFile"},
 		{"kubeletconfiguration+json.yaml", "- {op: remove, path: /authentication}", "quorate manages the field authentication.x509.clientCAFile"},

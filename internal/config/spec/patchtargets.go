@@ -8,6 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	kubelet "k8s.io/kubelet/config/v1beta1"
 
+	"quorate.dev/quorate/internal/config/release"
+
 	"go.yaml.in/yaml/v3"
 )
 
@@ -35,6 +37,9 @@ func (p Patch) judge(r *report, top *yaml.Node, patched any) {
 	case *kubelet.KubeletConfiguration:
 		var given map[string]any
 		if top.Decode(&given) == nil {
+			// A patch is read without the cluster's version, so only the oldest version's limits apply.
+			judgeFields(r, "", rulesOf("kubeletConfiguration", release.Fields("kubelet", release.Known()[0])), given)
+			judgeKubeletMaps(r, "", given)
 			for _, path := range sorted(ownedFields["kubeletConfiguration"]) {
 				if _, set := at(given, strings.Split(path, ".")); set {
 					notYours(r, path, path)

@@ -61,11 +61,10 @@ var fieldRules = map[string]map[string]rule{
 var kubeletMaps = map[string]entryRule{"kubeReserved": reservation, "systemReserved": reservation, "evictionHard": threshold,
 	"evictionSoft": threshold, "evictionSoftGracePeriod": gracePeriod, "evictionMinimumReclaim": reclaim, "qosReserved": qosReservation}
 
-// judgeFields applies the rules to the fields that a configuration sets.
-func judgeFields(r *report, key string, given map[string]any) {
-	rules := r.rulesOf(key)
+// judgeFields applies rules to the fields that a configuration sets. The prefix starts their paths in the file.
+func judgeFields(r *report, prefix string, rules map[string]rule, given map[string]any) {
 	for _, field := range sorted(rules) {
-		path, by := "spec."+key+"."+field, rules[field]
+		path, by := prefix+field, rules[field]
 		switch value, _ := at(given, strings.Split(field, ".")); value := value.(type) {
 		case nil:
 		case []any:
@@ -78,7 +77,12 @@ func judgeFields(r *report, key string, given map[string]any) {
 			r.check(path, by, fmt.Sprint(value))
 		}
 	}
-	judgeEntries(r, "spec."+key+".featureGates", r.gateState, given["featureGates"])
+}
+
+func judgeKubeletMaps(r *report, prefix string, given map[string]any) {
+	for _, field := range sorted(kubeletMaps) {
+		judgeEntries(r, prefix+field, kubeletMaps[field], given[field])
+	}
 }
 
 func judgeEntries(r *report, path string, by entryRule, given any) {
@@ -94,9 +98,7 @@ func judgeEntries(r *report, path string, by entryRule, given any) {
 func judgeKubelet(r *report, c *Cluster, k *kubelet.KubeletConfiguration) {
 	const path = "spec.kubeletConfiguration."
 	given := c.Spec.KubeletConfiguration
-	for _, field := range sorted(kubeletMaps) {
-		judgeEntries(r, path+field, kubeletMaps[field], given[field])
-	}
+	judgeKubeletMaps(r, path, given)
 	v := reflect.ValueOf(*k)
 	for _, f := range fieldsOf(v.Type()) {
 		if given[f.key] != nil && v.FieldByIndex(f.index).IsZero() && !r.wasUnread(path+f.key) &&
