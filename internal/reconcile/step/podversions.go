@@ -101,6 +101,12 @@ func addonInTurn(have, want model.Cluster, at on, name string) error {
 	case !pods:
 		return nil
 	}
+	// A node that is down never gets its new pod, and counts against the DaemonSet's maxUnavailable, so the rollout would stall.
+	for _, id := range have.IDs() {
+		if n := have.Hosts[id]; name == addon.AddonCNI && n.Node.Registered.Is(true) && !n.Up() && !n.Unlisted {
+			return precond.NotYet(have, id, "the network plugin is updated only while all nodes are reachable")
+		}
+	}
 	for _, id := range want.Order() {
 		if n := have.Hosts[id]; n.LeftOut == "" && n.Node.Registered.Is(true) && n.Images.Known() &&
 			!model.Same(n.Images, want.Hosts[id].Images) {
