@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/cli/htmlreport"
-	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
@@ -22,7 +20,7 @@ func planCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "plan", Example: "  quorate plan -f prod.yaml",
 		Short: "Show what apply would do, in what order, and the effect of losing a host along the way",
-		Long: "Observe the hosts and show the steps; nothing is changed. Exit codes: 0 nothing to do, 2 changes are pending, " +
+		Long: "Observe the hosts and show the steps; nothing is changed. Exit codes: 0 no changes, 2 changes are pending, " +
 			"3 blocked.",
 		Args: cobra.NoArgs,
 	}
@@ -36,7 +34,7 @@ func planCommand() *cobra.Command {
 		}
 		warnOf(cmd, c)
 		p := c.Plan()
-		if err := f.print(cmd, p.Text(), "plan", p); err != nil {
+		if err := f.print(cmd, c.Text(), "plan", p); err != nil {
 			return err
 		}
 		if err := writeIfNamed(html, func() ([]byte, error) { return htmlreport.Plan(p) }); err != nil {
@@ -120,12 +118,7 @@ func agree(cmd *cobra.Command, f form, c *apply.Change, yes bool) error {
 	if len(p.Blocked) > 0 {
 		return c.Refusal()
 	}
-	text := p.Text()
-	if p.Empty() && !c.Empty() {
-		text = strings.TrimSuffix(text, p.Summary()+"\n") + "the hosts match the file, but the pod network is not verified yet on " +
-			model.Join(c.Unverified, ", ") + "\n"
-	}
-	if err := f.tell(cmd, text, "plan", p); err != nil || p.Empty() {
+	if err := f.tell(cmd, c.Text(), "plan", p); err != nil || p.Empty() {
 		return err
 	}
 	if err := c.Refusal(); err != nil || yes || len(p.Stages) == 0 {

@@ -63,6 +63,9 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 	}
 	c := o.Check(ctx, first, p, versions)
 	c.Targets, c.Unverified = targets, podnetwork.Pending(ctx, first, o.Hosts, podnetwork.Nodes(first))
+	if len(c.Unverified) > 0 && len(c.plan.Blocked) == 0 {
+		c.plan.Notes = append(c.plan.Notes, "the pod network is not verified yet on "+model.Join(c.Unverified, ", "))
+	}
 	return c, nil
 }
 
@@ -136,6 +139,15 @@ func (c *Change) applyTargets(ctx context.Context) error {
 
 // Empty reports whether there is nothing to change and nothing to verify.
 func (c *Change) Empty() bool { return c.plan.Empty() && len(c.Unverified) == 0 }
+
+// Text formats the plan. It does not end with "nothing to do" while nodes are left to verify.
+func (c *Change) Text() string {
+	if !c.plan.Empty() || c.Empty() {
+		return c.plan.Text()
+	}
+	return strings.TrimSuffix(c.plan.Text(), c.plan.Summary()+"\n") + "no changes; apply will check the pod network on " +
+		model.Join(c.Unverified, ", ") + "\n"
+}
 
 // Explain adds likely causes on the hosts to the error of a change that waited for pods in vain.
 func (c *Change) Explain(ctx context.Context, err error) error {
