@@ -73,6 +73,7 @@ var checks = []struct {
 	{"backup", risks("backup"), "disk timer"},
 	{podnetwork.Check, (*Seen).podNetwork, "clock disk certificates runtime settings service address dns-loop pod-network"},
 	{"pod", (*Seen).failingPods, "clock disk certificates runtime settings slow-disk service address network-plugin"},
+	{"kube-proxy", (*Seen).kubeProxies, "clock disk certificates runtime settings service pod"},
 	{"api-service", (*Seen).aggregatedAPIs, ""},
 	{"controller", (*Seen).controllers, ""},
 	{"pod-creation", (*Seen).rejectedPods, ""},

@@ -39,11 +39,12 @@ type Seen struct {
 	webhooks []kubeapi.Webhook // that fail closed, and whose Service has no ready endpoint
 	tokens   map[string]bool   // ids of bootstrap tokens that are valid; nil: not known
 
-	network     []podnetwork.Result
-	apiServices []object     // that are unavailable
-	unprocessed []object     // by their controllers
-	rejected    []object     // Deployments that are down and cannot create pods
-	repelled    []corev1.Pod // by the taints of every node
+	network       []podnetwork.Result
+	newestService corev1.Service
+	apiServices   []object     // that are unavailable
+	unprocessed   []object     // by their controllers
+	rejected      []object     // Deployments that are down and cannot create pods
+	repelled      []corev1.Pod // by the taints of every node
 }
 
 // Gather queries the hosts, and an API server unless that is nil.
@@ -81,6 +82,7 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 			s.network, err = podnetwork.Cluster{Seen: ob, Hosts: hosts, API: api}.Inspect(ctx)
 			return err
 		})
+		ask("Services", func() (err error) { s.newestService, err = newestService(ctx, api.Raw, s.now); return err })
 		ask("APIServices", func() (err error) { s.apiServices, err = unavailableAPIs(ctx, api.Raw); return err })
 		ask("controllers", func() (err error) { s.unprocessed, err = unprocessedWorkloads(ctx, api.Raw); return err })
 		ask("Deployments", func() (err error) { s.rejected, err = rejectedDeployments(ctx, api.Raw); return err })

@@ -13,5 +13,19 @@ done
 # A bridge that takes all packets (flag 256) needs no hairpin mode.
 frame "hairpin"; b=/sys/class/net/cni0
 [ ! -d $b ] || [ $(($(cat $b/flags) & 256)) != 0 ] || grep -lsx 0 $b/brif/veth*/hairpin_mode
+frame "proxy"; proxy=
+for f in $(grep -lsx kube-proxy /proc/[0-9]*/comm); do
+	[ "$(readlink "${f%/*}/ns/net")" != "$(readlink /proc/self/ns/net)" ] || proxy=${f%/*}
+done
+if [ -z "$proxy" ]; then
+	{ timeout 3 nft list tables; timeout 3 iptables-save; } 2>/dev/null | grep -q -e ' kube-proxy$' -e '^:KUBE-SERVICES ' && echo gone
+elif grep -qs '^State:.T' "$proxy/status"; then
+	echo stopped
+else
+	# Unlike /healthz, /livez does not fail while the node is being deleted.
+	curl -qs --noproxy '*' -m 3 -o /dev/null -w '%{http_code}' "http://localhost:$PORT_KUBE_PROXY_HEALTH/livez"; echo " $?"
+	frame "proxy metrics"; curl -qs --noproxy '*' -m 2 "http://localhost:$PORT_KUBE_PROXY_METRICS/metrics" |
+		grep -e '^process_start_time_seconds' -e '^kubeproxy_sync_proxy_rules_last_queued_timestamp_seconds'
+fi
 for u; do frame "log $u"; logs "$u" 10 400 cat | cut -c 1-1000; done
 frame_end

@@ -1,0 +1,67 @@
+package doctor
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/model"
+)
+
+// proxyLag is how far kube-proxy may be behind the API. It covers clocks that differ, and a watch that is backing off.
+const proxyLag = 90 * time.Second
+
+// newestService is the last Service that every kube-proxy must have received by now.
+func newestService(ctx context.Context, get kubeapi.Getter, now time.Time) (newest corev1.Service, err error) {
+	all, err := kubeapi.List(ctx, get, "/api/v1/services",
+		map[string]string{"labelSelector": "!service.kubernetes.io/service-proxy-name,!" + corev1.IsHeadlessService},
+		func(s corev1.Service) bool {
+			return s.Spec.ClusterIP != "" && s.Spec.ClusterIP != corev1.ClusterIPNone && now.Sub(s.CreationTimestamp.Time) > proxyLag
+		})
+	for _, s := range all {
+		if s.CreationTimestamp.After(newest.CreationTimestamp.Time) {
+			newest = s
+		}
+	}
+	return newest, err
+}
+
+// lastProxyUpdate is the latest of some timestamp metrics: when kube-proxy started, and when it last received a change.
+func lastProxyUpdate(metrics string) (last time.Time, known bool) {
+	for line := range strings.Lines(metrics) {
+		seconds, err := strconv.ParseFloat(strings.TrimSpace(line[strings.LastIndex(line, " ")+1:]), 64)
+		if at := time.Unix(int64(seconds), 0); err == nil && at.After(last) {
+			last = at
+		}
+	}
+	return last, strings.Contains(metrics, "process_start_time_seconds") && strings.Contains(metrics, "last_queued")
+}
+
+// kubeProxies finds a kube-proxy that no longer updates its rules. Requests cannot show that, because the old rules keep working.
+func (s *Seen) kubeProxies(found say) {
+	const effect = "so this node does not follow changes to Services"
+	for _, id := range s.LoggedIn() {
+		last, known := lastProxyUpdate(s.hosts[id].Text("proxy metrics"))
+		switch state, newest := s.hosts[id].Text("proxy"), s.newestService; {
+		case slices.Contains(s.down(id), model.KubeProxy) || !s.Goal.Want.Hosts[id].Roles.Node():
+		case state == "gone":
+			found(id, "check kube-proxy's DaemonSet or unit; if the network plugin has replaced it, reboot the node to remove the rules",
+				"kube-proxy is not running, but its rules are still in place and are no longer updated")
+		case state == "stopped":
+			found(id, "restart kube-proxy on this node", "the kube-proxy process is stopped by a signal, %s", effect)
+		case state == "000 28":
+			found(id, "if this persists, restart kube-proxy on this node", "kube-proxy did not respond to its health check within 3 s")
+		case state == "503 0":
+			found(id, "check kube-proxy's log for errors from iptables, nft or IPVS",
+				"kube-proxy reports that it has not applied pending changes to its rules, %s", effect)
+		case known && newest.CreationTimestamp.Sub(last.Add(-s.Facts[id].Offset)) > proxyLag:
+			found(id, "check kube-proxy's log, its credentials and the API server address that it uses; then restart it",
+				"kube-proxy has received no change since before the Service %s/%s was created, %s", newest.Namespace, newest.Name, effect)
+		}
+	}
+}

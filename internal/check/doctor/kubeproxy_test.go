@@ -1,0 +1,59 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+)
+
+func TestStaleKubeProxy(t *testing.T) {
+	now := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+	newest, err := newestService(t.Context(), func(context.Context, string, map[string]string) ([]byte, error) {
+		return []byte(`{"items": [
+{"metadata": {"name": "web", "creationTimestamp": "2026-01-01T11:00:00Z"}, "spec": {"clusterIP": "10.96.0.5"}},
+{"metadata": {"name": "old", "creationTimestamp": "2026-01-01T01:00:00Z"}, "spec": {"clusterIP": "10.96.0.6"}},
+{"metadata": {"name": "headless", "creationTimestamp": "2026-01-01T11:30:00Z"}, "spec": {"clusterIP": "None"}},
+{"metadata": {"name": "too-new", "creationTimestamp": "2026-01-01T11:59:58Z"}, "spec": {"clusterIP": "10.96.0.7"}}]}`), nil
+	}, now)
+	if err != nil || newest.Name != "web" {
+		t.Fatal(newest.Name, err)
+	}
+	metrics := func(started, queued time.Duration) string {
+		return fmt.Sprintf("kubeproxy_sync_proxy_rules_last_queued_timestamp_seconds{ip_family=\"IPv4\"} %g\nprocess_start_time_seconds %g\n",
+			float64(now.Add(-queued).Unix()), float64(now.Add(-started).Unix()))
+	}
+	for name, c := range map[string]struct {
+		state, metrics, says string
+		offset               time.Duration
+	}{
+		"healthy":         {state: "200 0", metrics: metrics(5*time.Hour, time.Hour)},
+		"restarted since": {state: "200 0", metrics: metrics(time.Minute, 5*time.Hour)},
+		"slow clock":      {state: "200 0", metrics: metrics(5*time.Hour, 2*time.Hour), offset: -time.Hour},
+		"other ports":     {state: "000 7"},
+		"never installed": {},
+		"lost its watch":  {state: "200 0", metrics: metrics(5*time.Hour, 2*time.Hour), says: "/web was created"},
+		"cannot sync":     {state: "503 0", says: "has not applied"},
+		"hung":            {state: "000 28", says: "did not respond"},
+		"stopped":         {state: "stopped", says: "stopped"},
+		"gone":            {state: "gone", says: "not running"},
+	} {
+		frames, got := host.NewFrames(), ""
+		s := Seen{newestService: newest,
+			hosts: map[model.HostID]host.Reply{"a": frames.Partial(frames.Print("proxy", c.state, "proxy metrics", c.metrics))},
+			Observation: &observe.Observation{Facts: map[model.HostID]inspect.Facts{"a": {Offset: c.offset}},
+				Goal: &goal.Goal{Hosts: map[model.HostID]*goal.Host{"a": {}},
+					Want: model.Cluster{Hosts: map[model.HostID]model.Host{"a": {Roles: model.Worker}}}}}}
+		s.kubeProxies(func(_ model.HostID, _, format string, args ...any) { got += fmt.Sprintf(format, args...) })
+		if (got == "") != (c.says == "") || !strings.Contains(got, c.says) {
+			t.Errorf("%s: got %q, want %q", name, got, c.says)
+		}
+	}
+}
