@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/reconcile/engine"
 )
 
-// testPodNetwork: apply fails for as long as a node's pods have no DNS, even with an empty plan, and cleans up after a killed run.
+// testPodNetwork: apply fails for as long as a node's pods have no DNS, even with an empty plan. It names an endpoint that
+// cannot be reached, and cleans up after a killed run.
 func testPodNetwork(t *testing.T, c *cluster) {
 	const leftovers = "--selector=quorate.dev/network-check"
 	c.create(t, "cp1", `{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy",
@@ -21,15 +23,29 @@ func testPodNetwork(t *testing.T, c *cluster) {
 	})
 	const cause = "w1: pods get the name server 10.96.0.3, but the Service kube-system/kube-dns has the address 10.96.0.10"
 	c.apply(t).want(t, 1).says(t, cause)
-	c.nothingToDo(t)
+	c.plan(t).want(t, 0).says(t, "no changes; apply will check the pod network on cp1, cp2, cp3, w1")
 	if r := c.apply(t).want(t, 1).says(t, cause); strings.Contains(r.out, "nothing to do") {
 		t.Errorf("apply says that there is nothing to do:\n%s", r.out)
 	}
 	run(t, c.dir, "doctor", "-f", c.File).want(t, 1).says(t, cause)
 
 	c.edit(t, func(f *spec.Cluster) { f.Spec.KubeletConfiguration = before })
-	c.kubectl(t, "cp1", "-n", "kube-system", "run", "left", "--image=none", "--image-pull-policy=Never",
-		"--labels=quorate.dev/network-check=true")
+	// With one endpoint blocked, apply keeps its test pods while it retries, and is killed then.
+	api := c.address(t, "cp2")
+	c.on(t, "w1", faultTools+"filter forward ip daddr "+api+" tcp dport 6443 reject")
+	blocked := "the API endpoint " + api + ":6443 on cp2"
+	r := c.begin(t)
+	if !r.until(func(ev engine.Event) bool {
+		return strings.Contains(ev.Text, "w1: ") && strings.Contains(ev.Text, blocked)
+	}) {
+		t.Fatalf("apply exits with %d and does not report %s:\n%s%s", r.end(), blocked, timeline(r.seen), &r.err)
+	}
+	r.kill()
+	r.end()
+	if c.kubectl(t, "cp1", "get", "pods", "-A", leftovers, "-o", "name") == "" {
+		t.Error("apply had no test pods when it was killed")
+	}
+	c.on(t, "w1", faultTools+"unfilter")
 	t.Log(c.apply(t).want(t, 0).says(t, "verified the pod network on cp1, cp2, cp3, w1").err)
 	if left := c.kubectl(t, "cp1", "get", "pods,networkpolicies", "-A", leftovers, "-o", "name"); left != "" {
 		t.Errorf("apply has left %s", left)
@@ -37,6 +53,21 @@ func testPodNetwork(t *testing.T, c *cluster) {
 	c.apply(t).want(t, 0).says(t, "nothing to do")
 	c.kubectl(t, "cp1", "-n", "kube-system", "delete", "networkpolicy", "deny")
 	c.kubectl(t, "cp1", "taint", "node", "w1", "dedicated-")
+
+	// doctor finds a blocked endpoint too, and a kube-proxy whose rules still work. The lab has no upstream DNS server.
+	run(t, c.dir, "doctor", "-f", c.File).want(t, 0).says(t, "names outside the cluster")
+	if metrics := c.on(t, "w1", "curl -s localhost:10249/metrics"); !strings.Contains(metrics, "\nprocess_start_time_seconds") ||
+		!strings.Contains(metrics, "\nkubeproxy_sync_proxy_rules_last_queued_timestamp_seconds") {
+		t.Error("kube-proxy lacks a metric that doctor reads")
+	}
+	dns := strings.Fields(c.kubectl(t, "cp1", "-n", "kube-system", "get", "pods", "-l", "k8s-app=kube-dns", "-o",
+		"jsonpath={.items[0].status.podIP} {.items[0].spec.nodeName} {.items[1].spec.nodeName}"))
+	c.on(t, dns[2], faultTools+"filter forward ip daddr "+dns[0]+" udp dport 53 reject")
+	c.on(t, "w1", "systemctl kill -s STOP kube-proxy")
+	t.Log(run(t, c.dir, "doctor", "-f", c.File).want(t, 1).says(t, "the DNS endpoint "+dns[0]+":53 on "+dns[1]).
+		says(t, "the kube-proxy process is stopped").out)
+	c.on(t, "w1", "systemctl kill -s CONT kube-proxy")
+	c.on(t, dns[2], faultTools+"unfilter")
 }
 
 // reportedFaults were chosen from public reports, without regard to what doctor checked. Each script returns when its fault has

@@ -68,7 +68,7 @@ func (c Cluster) Inspect(ctx context.Context) (results []Result, err error) {
 		case !status.Ready:
 			results = append(results, Result{Node: id, Unknown: []string{"pod networking, because the node is NotReady"}})
 		default:
-			nodes = append(nodes, &node{id: id, object: object, candidates: o.sources(id)})
+			nodes = append(nodes, &node{id: id, object: object, candidates: o.sources(id), askUpstream: true})
 		}
 	}
 	results = append(results, c.check(ctx, o, nodes)...)
@@ -93,13 +93,22 @@ func (c Cluster) check(ctx context.Context, o *objects, nodes []*node) []Result 
 		if n.err != nil || n.fresh && n.pod == nil {
 			return
 		}
-		n.requests = o.requestsOf(nodes, i)
+		n.requests = append(o.requestsOf(nodes, i), o.endpointRequests(c.Seen, n)...)
+		if n.askUpstream && len(n.resolvers) > 0 {
+			n.requests = append(n.requests, upstreamRequest(n.resolvers[0]))
+		}
 		if n.err = n.send(ctx, c.Hosts[n.id], o.apiService()); n.err != nil {
 			n.requests = nil
 		}
 	})
 	if slices.ContainsFunc(nodes, (*node).failed) {
 		o.pluginPolicies = pluginPolicies(ctx, c.API.Raw)
+		if now, err := readEndpointSlices(ctx, c.API.Raw); err == nil { // otherwise the failures stand
+			o.endpointSlices = now
+			for _, n := range nodes {
+				o.dropFormerEndpoints(c.Seen, n)
+			}
+		}
 	}
 	return lists.Map(nodes, judge{c.Seen, o, nodes}.node)
 }

@@ -124,7 +124,7 @@ func (j judge) nameServers(n *node, r *Result) {
 		a := q.to.Addr()
 		inRange := slices.ContainsFunc(spec.Ranges(j.seen.Goal.File.Spec.Network.ServiceCIDR), func(p netip.Prefix) bool { return p.Contains(a) })
 		switch {
-		case q.kind != toDNS || q.failure == "" || j.isService(a):
+		case q.kind != toDNS || q.failure == "" || q.endpoint != nil || j.isService(a):
 		case !exists && inRange:
 			r.add(finding.Warning, "install cluster DNS, or restore its Service", "pods get the name server %s, but there is no DNS Service", a)
 		case inRange:
@@ -155,10 +155,15 @@ func (j judge) failures(n *node, r *Result) {
 	} else if has(toAPI) {
 		fix = fixes[toAPI]
 	}
+	// A Service that fails along with one of its endpoints is no sign of a fault in kube-proxy.
+	if q, found := lists.Find(failed, func(q request) bool { return q.endpoint != nil }); found && !has(toPeer) {
+		fix = j.endpointFix(q)
+	}
+	remote := has(toPeer) || slices.ContainsFunc(failed, func(q request) bool { return q.endpoint != nil && q.endpoint.node != n.id })
 	if n.pod == nil {
 		source = "pods on the host network"
 	}
-	if _, hasDNS := j.dnsService(); j.manual() && (has(toPeer) || !hasDNS) {
+	if _, hasDNS := j.dnsService(); j.manual() && (remote || !hasDNS) {
 		level, fix = finding.Warning, "quorate does not manage this pod network; add any routes and Service proxy that the node needs"
 	}
 	var certain []string
@@ -166,7 +171,7 @@ func (j judge) failures(n *node, r *Result) {
 		what := fmt.Sprintf("%s (%s)", q.what, q.failure)
 		usesDNSPods := q.kind == toService || q.kind == toDNS
 		switch policy := j.policyFor(q); {
-		case n.pod == nil && q.kind != toPeer && q.failure == "network is unreachable":
+		case n.pod == nil && q.kind != toPeer && q.endpoint == nil && q.failure == "network is unreachable":
 			r.Skipped = lists.Add(r.Skipped, "Services, because the host itself has no route to them")
 		case usesDNSPods && !j.dnsScheduled():
 			r.add(finding.Warning, "make sure that cluster DNS is installed and has a node to run on",
@@ -200,7 +205,7 @@ func (j judge) dnsScheduled() bool {
 
 // policyFor names a policy that may block a request. Sources and peers are chosen so that no NetworkPolicy restricts them.
 func (j judge) policyFor(q request) (name string) {
-	if q.kind == toService || q.kind == toDNS && j.isService(q.to.Addr()) {
+	if q.kind == toService || q.kind == toDNS && (q.endpoint != nil || j.isService(q.to.Addr())) {
 		for _, p := range j.dnsPods() {
 			name = cmp.Or(name, j.restriction(p, networking.PolicyTypeIngress))
 		}
@@ -264,6 +269,11 @@ func (j judge) omissions(n *node, r *Result) {
 		r.Skipped = append(r.Skipped, "cluster DNS, because the cluster has none")
 	} else if len(n.resolvers) == 0 && !n.noResolver {
 		r.Skipped = append(r.Skipped, "cluster DNS, because the kubelet's settings could not be read")
+	}
+	// An air-gapped cluster has no upstream server, and nothing tells it apart from one whose upstream has failed.
+	if n.upstreamFailure != "" && !n.failed() {
+		r.Skipped = append(r.Skipped, "names outside the cluster, because a query for the root zone failed ("+n.upstreamFailure+
+			"); unless the cluster is air-gapped, check the upstream servers of cluster DNS")
 	}
 	if len(j.nodes) > 1 && !slices.ContainsFunc(n.requests, func(q request) bool {
 		return q.peer != nil && (q.failure == "" || !j.peersFault(n, q))

@@ -119,10 +119,12 @@ func TestVerdicts(t *testing.T) {
 
 func verdicts(j judge, fails string) (summary, text string) {
 	for i, n := range j.tested {
-		n.requests = j.requestsOf(j.tested, i)
+		n.requests = append(j.requestsOf(j.tested, i), j.endpointRequests(j.seen, n)...)
 		for k, q := range n.requests {
 			if q.peer != nil {
 				q.kind = string(q.peer.id)
+			} else if q.endpoint != nil {
+				q.kind = q.to.Addr().String()
 			}
 			if strings.Contains(fails+" ", string(n.id)+">"+q.kind+" ") {
 				n.requests[k].failure = "timed out"

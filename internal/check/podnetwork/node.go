@@ -46,6 +46,9 @@ type node struct {
 	noResolver bool       // the kubelet was seen to give pods no cluster DNS
 	kubeletErr error
 	requests   []request
+
+	askUpstream     bool // also test whether cluster DNS forwards queries
+	upstreamFailure string
 }
 
 // resolver is a pod's first name server, and the cluster domain in its search list.

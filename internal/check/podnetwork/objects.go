@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
+	discovery "k8s.io/api/discovery/v1"
 	networking "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -26,6 +27,8 @@ type objects struct {
 	pods     []corev1.Pod
 	services []corev1.Service
 	policies []networking.NetworkPolicy
+	// endpointSlices include those of the API and of cluster DNS.
+	endpointSlices []discovery.EndpointSlice
 	// pluginPolicies is a kind of policy that exists in the cluster and that only the network plugin can evaluate.
 	pluginPolicies string
 	sandboxErrors  []corev1.Event // of pods that are still waiting for an address
@@ -38,6 +41,7 @@ func read(ctx context.Context, get kubeapi.Getter) (*objects, error) {
 	g.Go(func() error { return list(ctx, get, "/api/v1/pods", &o.pods) })
 	g.Go(func() error { return list(ctx, get, "/api/v1/services", &o.services) })
 	g.Go(func() error { return list(ctx, get, "/apis/networking.k8s.io/v1/networkpolicies", &o.policies) })
+	g.Go(func() (err error) { o.endpointSlices, err = readEndpointSlices(ctx, get); return err })
 	return o, g.Wait()
 }
 
@@ -77,10 +81,14 @@ func (o *objects) node(id model.HostID) (corev1.Node, bool) {
 	return lists.Find(o.nodes, func(n corev1.Node) bool { return n.Name == string(id) })
 }
 
+func (o *objects) service(namespace, name string) corev1.Service {
+	s, _ := lists.Find(o.services, func(s corev1.Service) bool { return s.Namespace == namespace && s.Name == name })
+	return s
+}
+
 // apiService is the address of the Service through which pods reach the API.
 func (o *objects) apiService() netip.Addr {
-	s, _ := lists.Find(o.services, func(s corev1.Service) bool { return s.Namespace == metav1.NamespaceDefault && s.Name == "kubernetes" })
-	return clusterIP(s)
+	return clusterIP(o.service(metav1.NamespaceDefault, apiName))
 }
 
 // dnsService is the Service of the cluster's DNS, whatever its installer has named it.

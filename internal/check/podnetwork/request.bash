@@ -26,6 +26,10 @@ dns() {
 		response=$(timeout 3 dd bs=512 count=1 status=none <&3 | base64 -w0) && echo "ok $response"
 }
 
+upstream() { dns "$@"; }
+
+apiserver() { tcp "$@"; }
+
 # Any HTTP response will do, so no credentials are sent and the certificate does not matter.
 api() {
 	local address=$1
@@ -72,7 +76,8 @@ attempt() {
 		limited "${1/peer/tcp}" "${@:2}"
 		# Nothing listens on a peer's port: a reset shows that the pod was reached.
 		[[ $1 != peer || $result != "connection refused" ]] || result=ok
-		[[ $result != ok* ]] || break
+		# Without an upstream server, more attempts would only delay the report.
+		[[ $result != ok* && $1 != upstream ]] || break
 	done
 	printf '%s|%s\n' "$*" "$result"
 }

@@ -29,13 +29,16 @@ frame results; nsenter -t "$pid" -n bash -s -- "$@" && frame_end`
 
 // The kinds of request, as request.bash names them.
 const (
-	toDNS     = "dns"
-	toService = "tcp"
-	toAPI     = "api"
-	toPeer    = "peer"
+	toDNS       = "dns"
+	toService   = "tcp"
+	toAPI       = "api"
+	toPeer      = "peer"
+	toAPIServer = "apiserver" // one endpoint of the API
+	toUpstream  = "upstream"  // a query that cluster DNS has to forward
 )
 
 const (
+	apiName     = "kubernetes"
 	dnsPort     = 53
 	apiPort     = 443
 	discardPort = 9
@@ -47,11 +50,12 @@ const (
 
 // request is one attempt to reach something from a node, and its result.
 type request struct {
-	kind string
-	to   netip.AddrPort
-	data string // the last argument in request.bash
-	what string // the destination, for people
-	peer *node
+	kind     string
+	to       netip.AddrPort
+	data     string // the last argument in request.bash
+	what     string // the destination, for people
+	peer     *node
+	endpoint *endpoint
 
 	failure    string // "": it succeeded
 	dropsLarge bool
@@ -104,6 +108,8 @@ func (n *node) send(ctx context.Context, h host.Host, api netip.Addr) error {
 		switch response, ok := strings.CutPrefix(result, "ok"); {
 		case result == "":
 			return errors.New("there is no result for " + r.what)
+		case r.kind == toUpstream:
+			n.upstreamFailure = upstreamFailure(result)
 		case !ok:
 			r.failure = result
 		case r.kind == toDNS:
@@ -122,6 +128,10 @@ func query(domain string, api netip.Addr) string {
 	if api.Is6() {
 		q.Type = dnsmessage.TypeAAAA
 	}
+	return pack(q)
+}
+
+func pack(q dnsmessage.Question) string {
 	packed, _ := (&dnsmessage.Message{Header: dnsmessage.Header{ID: 1, RecursionDesired: true}, Questions: []dnsmessage.Question{q}}).Pack()
 	if len(packed) == 0 {
 		return "-"
@@ -144,6 +154,30 @@ func wrongAnswer(encoded string, want netip.Addr) string {
 		}
 	}
 	return fmt.Sprintf("it does not resolve %s to %s", strings.TrimSuffix(m.Questions[0].Name.String(), "."), want)
+}
+
+// upstreamRequest asks for the name servers of the root zone, which reveals no name and is in every resolver's cache.
+func upstreamRequest(r resolver) request {
+	return request{kind: toUpstream, to: netip.AddrPortFrom(r.address, dnsPort), what: "upstream DNS",
+		data: pack(dnsmessage.Question{Name: dnsmessage.MustNewName("."), Type: dnsmessage.TypeNS, Class: dnsmessage.ClassINET})}
+}
+
+// upstreamFailure says why the result of upstreamRequest does not show that an upstream server works, or "".
+func upstreamFailure(result string) string {
+	encoded, ok := strings.CutPrefix(result, "ok")
+	if !ok {
+		return result
+	}
+	packed, _ := base64.StdEncoding.DecodeString(strings.TrimSpace(encoded))
+	switch header, err := new(dnsmessage.Parser).Start(packed); {
+	case err != nil:
+		return "the response is not valid DNS"
+	case header.RCode == dnsmessage.RCodeServerFailure:
+		return "SERVFAIL"
+	case header.RCode == dnsmessage.RCodeRefused:
+		return "REFUSED"
+	}
+	return ""
 }
 
 func (n *node) failed() bool {
