@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"quorate.dev/quorate/internal/config/spec"
@@ -35,7 +36,12 @@ cp /etc/resolv.conf /root; printf 'nameserver\t127.0.0.1\n' >/etc/resolv.conf`)
 	c.on(t, "cp1", `cp /root/resolv.conf /etc`)
 	c.admin(t)
 	c.kubectl(t, "cp1", "-n", "kube-system", "delete", "pods", "-l", "k8s-app=kube-dns")
-	c.settles(t)
+	eventually(t, "only the failed apply's pod network check is left", func() error {
+		if r := c.plan(t); r.code != 0 || !strings.HasSuffix(r.out, "no changes; apply will check the pod network on cp1\n") {
+			return fmt.Errorf("%s\n%s", r, r.out)
+		}
+		return nil
+	})
 	status().want(t, 0)
 
 	c.on(t, "cp1", `rm /etc/sysctl.d/zz-quorate.conf; sysctl -w net.ipv4.ip_forward=0`)

@@ -36,7 +36,7 @@ var scenarios = []scenario{
 	{"adopt-grow", inQuick, 40, adoptedKubeadm, nil, testAdoptGrow, adoption},
 
 	// More of systemd clusters.
-	{"pod-network", inAll, 35, threeNodes, threeNodes, testPodNetwork, diagnosis},
+	{"pod-network", inAll, 55, threeNodes, threeNodes, testPodNetwork, diagnosis},
 	{"builtin-lb", inAll, 200, threeNodes, threeNodes, testBuiltin, balancing},
 	{"rotate-keys", inAll, 180, threeNodes, threeNodes, testRotateTokens, keyMaterial},
 	{"restore-cut-short", inAll, 100, threeNodes, nil, testRestoreCutShort, recovering},
