@@ -111,6 +111,37 @@ k create deployment late --image=none; until k get replicasets -l app=late -o na
 k create deployment late --image=none; k wait deployment late --for=condition=ReplicaFailure`, `k delete deployment/late quota/full`},
 	{"all nodes tainted", "cp1", `k taint nodes --all maintenance=true:NoSchedule; k run late --image=none
 k wait pod late --for=condition=PodScheduled=false`, `k delete pod late --now; k taint nodes --all maintenance-`},
+	// kubernetes/kubernetes#73208. The host's /run is a tmpfs of its own, and is shrunk to what it holds.
+	{"runtime directory full", "w1", `df -k --output=size /run | tail -n 1 >/root/size
+mount -o remount,size=$(($(df -k --output=used /run | tail -n 1) + 64))k /run`, `mount -o remount,size=$(($(cat /root/size)))k /run`},
+	// kubernetes/kubernetes#21109
+	{"read-only file system", "w1", `mount --bind /var/lib/kubelet/pods /var/lib/kubelet/pods; mount -o remount,bind,ro /var/lib/kubelet/pods`,
+		`umount /var/lib/kubelet/pods`},
+	// kubernetes/kubernetes#56797
+	{"masquerading removed", "w1", `nft delete table ip quorate-masq`, `systemctl reload-or-restart quorate-routes`},
+	// kubernetes/kubernetes#85418
+	{"streaming port blocked", "w1", `filter output oif lo tcp dport "$(ss -Hltnp | awk '/"containerd"/ { sub(/.*:/, "", $4); print $4 }')" drop`,
+		`unfilter`},
+	// kubernetes/kubernetes#130887
+	{"admission policy without its parameters", "cp1", `k create -f - <<END
+{"apiVersion":"admissionregistration.k8s.io/v1","kind":"ValidatingAdmissionPolicy","metadata":{"name":"limits"},
+"spec":{"paramKind":{"apiVersion":"v1","kind":"ConfigMap"},"validations":[{"expression":"object.spec.replicas <= int(params.data.max)"}],
+"matchConstraints":{"resourceRules":[{"apiGroups":["apps"],"apiVersions":["v1"],"operations":["CREATE"],"resources":["deployments"]}]}}}
+{"apiVersion":"admissionregistration.k8s.io/v1","kind":"ValidatingAdmissionPolicyBinding","metadata":{"name":"limits"},
+"spec":{"policyName":"limits","validationActions":["Deny"],"paramRef":{"name":"gone","namespace":"default","parameterNotFoundAction":"Deny"}}}
+END
+while k create deployment late --image=none --dry-run=server; do sleep 0.2; done; sleep 2`,
+		`k delete validatingadmissionpolicybinding/limits validatingadmissionpolicy/limits`},
+	// kubernetes/kubernetes#110720
+	{"conversion webhook without pods", "cp1", `schema='"served":true,"schema":{"openAPIV3Schema":{"type":"object"}}'; k create -f - <<END
+{"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomResourceDefinition","metadata":{"name":"widgets.example.com"},
+"spec":{"group":"example.com","scope":"Cluster","names":{"plural":"widgets","kind":"Widget"},
+"versions":[{"name":"v1","storage":true,$schema},{"name":"v2","storage":false,$schema}],"conversion":{"strategy":"Webhook",
+"webhook":{"conversionReviewVersions":["v1"],"clientConfig":{"service":{"namespace":"gone","name":"hook"}}}}}}
+END
+until echo '{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"a"}}' | k create --raw /apis/example.com/v1/widgets -f -
+do sleep 0.5; done`, `k patch crd widgets.example.com --type=merge -p '{"spec":{"conversion":{"strategy":"None","webhook":null}}}'
+k delete crd widgets.example.com`},
 }
 
 const faultTools = ailmentTools + `

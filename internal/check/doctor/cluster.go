@@ -122,6 +122,15 @@ func (s *Seen) hairpins(found say) {
 	}
 }
 
+func (s *Seen) masquerading(found say) {
+	for _, id := range s.LoggedIn() {
+		if table, _, _ := strings.Cut(s.hosts[id].Text("masquerade"), "\n"); table != "" && s.Goal.Bridged() {
+			found(id, "run systemctl reload-or-restart "+s.Goal.LayoutOn(id).Unit(model.PodNetwork)+", and find out what flushes nftables",
+				"the rule in the nftables table %s is gone, so traffic from pods to addresses outside the cluster is not masqueraded", table)
+		}
+	}
+}
+
 // oldKubeconfig judges the context that kubectl would use here, if that leads to this cluster.
 func (s *Seen) oldKubeconfig(found say) {
 	k := s.kubeconfig

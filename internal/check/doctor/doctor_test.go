@@ -31,6 +31,7 @@ func TestCausesAndWhatFollows(t *testing.T) {
 		want   string // check@host+what follows
 		a, b   inspect.Facts
 		frames []string
+		cni    string
 		nodes  map[model.HostID]kubeapi.NodeStatus
 	}{
 		{want: "", frames: []string{"disks", "/ 1024 9000000 10000000 96 100\n", "slow", "1", "token", "abcdef"}},
@@ -40,6 +41,12 @@ func TestCausesAndWhatFollows(t *testing.T) {
 		{want: "clock@+0", a: late, b: late},
 		{want: "disk@a+2 service@b+1", a: ended(true), b: ended(true), frames: []string{"disks", "/a disk 1024 12 1000 96 100\n"}},
 		{want: "disk@a+0", frames: []string{"disks", "/ 1024 9000000 10000000 9 1000\n"}},
+		{want: "", frames: []string{"run", "/run 1024 45000 47000 96 100\n"}}, // that of a small machine
+		{want: "disk@a+0", frames: []string{"run", "/run 1024 64 47000 96 100\n"}},
+		{want: "disk@a+2", a: ended(true), frames: []string{"read-only", "/var/lib/etcd\n"}},
+		{want: "runtime@a+0", frames: []string{"blocked", "127.0.0.1:34113\n"}},
+		{want: "masquerade@a+0", cni: "bridge", frames: []string{"masquerade", "ip quorate-masq\n"}},
+		{want: "", cni: "flannel", frames: []string{"masquerade", "ip quorate-masq\n"}},
 		{want: "slow-disk@a+2", a: ended(true), frames: []string{"slow", "7"}},
 		{want: "settings@a+1", a: ended(true), frames: flag},
 		{want: "service@a+1", a: ended(false), frames: flag},
@@ -56,6 +63,7 @@ func TestCausesAndWhatFollows(t *testing.T) {
 		s := Seen{hosts: map[model.HostID]host.Reply{"a": answer}, Observation: &observe.Observation{
 			Facts: map[model.HostID]inspect.Facts{"a": c.a, "b": c.b}, API: observe.APIView{Nodes: c.nodes},
 			Goal: &goal.Goal{File: &spec.Cluster{}, Layout: layout.Systemd(), Hosts: map[model.HostID]*goal.Host{"a": h, "b": h}}}}
+		s.Goal.File.Spec.Network.CNI = c.cni
 		var got []string
 		for _, cause := range s.Judge(nil, nil).Causes {
 			got = append(got, fmt.Sprintf("%s@%s+%d", cause.Check, cause.Host, len(cause.Symptoms)))

@@ -39,6 +39,10 @@ type Seen struct {
 	webhooks []kubeapi.Webhook // that fail closed, and whose Service has no ready endpoint
 	tokens   map[string]bool   // ids of bootstrap tokens that are valid; nil: not known
 
+	admission   string   // why a dry run could not be evaluated
+	conversions []string // why custom resources cannot be read
+	fullCIDRs   []string // of Services
+
 	network       []podnetwork.Result
 	newestService corev1.Service
 	apiServices   []object     // that are unavailable
@@ -76,18 +80,7 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 		})
 	}
 	if api != nil {
-		ask("pods", func() error { return s.readPods(ctx, api) })
-		ask("webhooks", func() (err error) { s.webhooks, err = kubeapi.UnavailableWebhooks(ctx, api.Raw); return err })
-		ask("the pod network", func() (err error) {
-			s.network, err = podnetwork.Cluster{Seen: ob, Hosts: hosts, API: api}.Inspect(ctx)
-			return err
-		})
-		ask("Services", func() (err error) { s.newestService, err = newestService(ctx, api.Raw, s.now); return err })
-		ask("APIServices", func() (err error) { s.apiServices, err = unavailableAPIs(ctx, api.Raw); return err })
-		ask("controllers", func() (err error) { s.unprocessed, err = unprocessedWorkloads(ctx, api.Raw); return err })
-		ask("Deployments", func() (err error) { s.rejected, err = rejectedDeployments(ctx, api.Raw); return err })
-		ask("taints", func() (err error) { s.repelled, err = repelledPods(ctx, api.Raw); return err })
-		ask("tokens", func() error { return s.readTokens(ctx, api) })
+		s.queryAPI(ctx, hosts, api, ask)
 	}
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.MigrationRules = nil     // they would write
@@ -102,6 +95,28 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 	}
 	slices.Sort(s.unknown)
 	return s
+}
+
+// queryAPI hands each query of the API server to ask, which runs them concurrently.
+func (s *Seen) queryAPI(ctx context.Context, hosts map[model.HostID]host.Host, api *kubeapi.Client, ask func(string, func() error)) {
+	ask("pods", func() error { return s.readPods(ctx, api) })
+	ask("webhooks", func() (err error) { s.webhooks, err = kubeapi.UnavailableWebhooks(ctx, api.Raw); return err })
+	ask("the pod network", func() (err error) {
+		s.network, err = podnetwork.Cluster{Seen: s.Observation, Hosts: hosts, API: api}.Inspect(ctx)
+		return err
+	})
+	ask("Services", func() (err error) { s.newestService, err = newestService(ctx, api.Raw, s.now); return err })
+	ask("APIServices", func() (err error) { s.apiServices, err = unavailableAPIs(ctx, api.Raw); return err })
+	ask("controllers", func() (err error) { s.unprocessed, err = unprocessedWorkloads(ctx, api.Raw); return err })
+	ask("Deployments", func() (err error) { s.rejected, err = rejectedDeployments(ctx, api.Raw); return err })
+	ask("taints", func() (err error) { s.repelled, err = repelledPods(ctx, api.Raw); return err })
+	ask("admission", func() (err error) { s.admission, err = admissionFailure(ctx, api.Raw, api.DryRunCreate); return err })
+	ask("custom resources", func() (err error) { s.conversions, err = conversionFailures(ctx, api.Raw); return err })
+	ask("Service CIDRs", func() (err error) {
+		s.fullCIDRs, err = fullCIDRs(ctx, api.Raw, s.Goal.File.Spec.Network.ServiceCIDR)
+		return err
+	})
+	ask("tokens", func() error { return s.readTokens(ctx, api) })
 }
 
 // down are the components that a host should run and does not, those first that others need.

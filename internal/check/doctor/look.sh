@@ -2,6 +2,22 @@
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 frame "disks"; timeout 3 df --output=target $AT_KUBERNETES $AT_ETCD_DATA $AT_KUBELET $AT_CONTAINERD_ROOT $AT_POD_LOGS 2>/dev/null | sed 1d | sort -u |
 	timeout 3 xargs -r -d '\n' stat -f -c '%n %S %a %b %d %c'
+frame "run"; stat -f -c '%n %S %a %b %d %c' /run
+frame "read-only"; timeout 3 find -H $AT_ETCD_DATA $AT_KUBELET $AT_KUBELET/pods $AT_CONTAINERD_ROOT $AT_POD_LOGS -maxdepth 0 ! -writable 2>/dev/null
+frame "blocked"
+for a in $(timeout 3 ss -Hltnp 2>/dev/null | awk '/\("containerd",/ && $4 ~ /^(127\.0\.0\.1|\[::1\]):/ { print $4 }'); do
+	case $(curl -qgs --noproxy '*' -m 2 -o /dev/null -w '%{time_connect}' "http://$a/"; echo " $?") in
+	*" 7" | "0.000000 28") echo "$a" ;;
+	esac
+done
+frame "masquerade"
+[ ! -f $AT_ROUTES_APPLIED ] || sed -n 's/^table \(.*\) {$/\1/p' $AT_MASQUERADE 2>/dev/null | while read -r family table; do
+	case $table in *-masq) ;; *) continue ;; esac
+	case $(timeout 3 nft list table "$family" "$table" 2>&1) in
+	*" masquerade"*) ;;
+	table* | "Error: No such file"*) echo "$family $table" ;;
+	esac
+done
 # It speaks gRPC, and ends any other talk at once. curl: 28 is a time-out.
 frame "runtime"; curl -qs --noproxy '*' -m 2 -o /dev/null --unix-socket $AT_CONTAINERD_SOCKET http://runtime/; echo $?
 frame "slow"; [ ! -d $AT_ETCD_DATA/member ] || logs $UNIT_ETCD 10 1000 cat | grep -c 'slow fdatasync'

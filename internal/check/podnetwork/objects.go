@@ -69,9 +69,10 @@ func (o *objects) readSandboxErrors(ctx context.Context, get kubeapi.Getter) (er
 		return p.Spec.NodeName != "" && p.Status.Phase == corev1.PodPending && p.Status.PodIP == "" && p.DeletionTimestamp == nil
 	})
 	if len(waiting) > 0 {
-		o.sandboxErrors, err = kubeapi.List(ctx, get, "/api/v1/events", map[string]string{"fieldSelector": "reason=FailedCreatePodSandBox"},
+		o.sandboxErrors, err = kubeapi.List(ctx, get, "/api/v1/events", map[string]string{"fieldSelector": "type=Warning"},
 			func(e corev1.Event) bool {
-				return slices.ContainsFunc(waiting, func(p corev1.Pod) bool { return p.UID == e.InvolvedObject.UID })
+				return (e.Reason == "FailedCreatePodSandBox" || e.Reason == "FailedCreatePodContainer") && // the latter is the pod's cgroup
+					slices.ContainsFunc(waiting, func(p corev1.Pod) bool { return p.UID == e.InvolvedObject.UID })
 			})
 	}
 	return err

@@ -14,6 +14,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/apimachinery/pkg/types"
@@ -130,6 +131,15 @@ func (c *Client) Raw(ctx context.Context, path string, params map[string]string)
 	}
 	body, err := r.Do(ctx).Raw()
 	return body, c.failed("read "+path, err)
+}
+
+// DryRunCreate submits an object in JSON to admission without storing it. Like Raw, it returns the response body even on failure.
+func (c *Client) DryRunCreate(ctx context.Context, collection, object string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	body, err := c.Rest.Post().AbsPath(collection).Param("dryRun", metav1.DryRunAll).SetHeader("Content-Type", runtime.ContentTypeJSON).
+		Body([]byte(object)).Do(ctx).Raw()
+	return body, c.failed("dry run in "+collection, err)
 }
 
 func (c *Client) patch(ctx context.Context, path string, kind types.PatchType, body []byte) error {
