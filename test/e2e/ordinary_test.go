@@ -33,7 +33,9 @@ cp /etc/resolv.conf /root; printf 'nameserver\t127.0.0.1\n' >/etc/resolv.conf`)
 	c.on(t, "cp1", `rm /etc/cni/net.d/10-flannel.conflist; ip link delete cni0`)
 	t.Log(c.apply(t).want(t, 1).says(t, "warning: cp1: the FORWARD policy of iptables", "CoreDNS is crash-looping on cp1",
 		"possible cause: cp1: resolv.conf points to the loopback address 127.0.0.1").err)
-	c.on(t, "cp1", `cp /root/resolv.conf /etc`)
+	const allowPods = "iptables -A FORWARD -s 10.244.0.0/16 -j ACCEPT; iptables -A FORWARD -d 10.244.0.0/16 -j ACCEPT"
+	run(t, c.dir, "doctor", "hosts", "-f", c.File).says(t, allowPods)
+	c.on(t, "cp1", `cp /root/resolv.conf /etc; `+allowPods)
 	c.admin(t)
 	c.kubectl(t, "cp1", "-n", "kube-system", "delete", "pods", "-l", "k8s-app=kube-dns")
 	eventually(t, "only the failed apply's pod network check is left", func() error {
