@@ -62,13 +62,21 @@ func (k StaticPods) Apply(s Service, c Change) string {
 	if c == Restart {
 		find = k.free(s.Name) + fmt.Sprintf("p=$(%s ps -q --name '^%s$' 2>/dev/null | head -n 1)\n", k.Crictl, s.Name)
 	}
-	return find + fmt.Sprintf(`if [ -n "$p" ] && started=$(%[1]s inspect -o go-template --template '{{.info.pid}}' "$p" 2>/dev/null) && [ -d "/proc/$started" ]; then
-	began=$(( $(date +%%s) - $(cut -d. -f1 /proc/uptime) + $(sed 's/.*) //' "/proc/$started/stat" | cut -d' ' -f20) / 100 ))
-	[ "$(stat -c %%Y %[3]s)" -ge "$began" ] || systemd-run -q --no-block --collect %[1]s stop -t 30 "$p"
+	return changedSince + find + fmt.Sprintf(`if [ -n "$p" ] && started=$(%[1]s inspect -o go-template --template '{{.info.pid}}' "$p" 2>/dev/null) && [ -d "/proc/$started" ]; then
+	changed_since "$started" %[3]s || systemd-run -q --no-block --collect %[1]s stop -t 30 "$p"
 elif ! pidof %[2]s >/dev/null && [ "$(stat -c %%Y %[3]s)" -lt $(($(date +%%s) - 60)) ]; then systemctl restart %[4]s
 fi
 `, k.Crictl, s.Name, k.Path(s.Name), k.Kubelet)
 }
+
+// changedSince defines changed_since PID FILE, which succeeds if the file was modified after the process started. It counts in
+// hundredths of a second, because a kubelet starts a pod within a second of seeing its manifest.
+const changedSince = `changed_since() {
+	read -r booted _ </proc/uptime
+	age=$(( ($(date +%s%N) - $(date -r "$2" +%s%N)) / 10000000 ))
+	[ "$age" -ge 0 ] && [ "$age" -le $(( ${booted%.*}${booted#*.} - $(sed 's/.*) //' "/proc/$1/stat" | cut -d' ' -f20) )) ]
+}
+`
 
 // signal ends a controller where others have made the cluster, whose hosts need have no
 // crictl; the kubelet starts it again. One with a network of its own is somebody's workload.

@@ -1,10 +1,13 @@
 package service
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -143,6 +146,32 @@ func TestContained(t *testing.T) {
 		}
 		if got := exec.Command("sh", "-c", text, "sh", file).Run() == nil; got != want {
 			t.Errorf("%s: %v", group, got)
+		}
+	}
+}
+
+func TestChangedSinceWithinASecond(t *testing.T) {
+	process := exec.CommandContext(t.Context(), "sleep", "60")
+	before := time.Now()
+	if err := process.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer process.Wait()         //nolint:errcheck // it is killed
+	defer process.Process.Kill() //nolint:errcheck // it is running
+	time.Sleep(300 * time.Millisecond)
+	manifest := filepath.Join(t.TempDir(), "manifest")
+	for at, want := range map[time.Time]bool{
+		before.Add(-200 * time.Millisecond): false,
+		time.Now():                          true,
+		time.Now().Add(time.Hour):           false, // the clock was set back
+	} {
+		if err := errors.Join(os.WriteFile(manifest, nil, 0o600), os.Chtimes(manifest, at, at)); err != nil {
+			t.Fatal(err)
+		}
+		out, err := exec.CommandContext(t.Context(), "sh", "-c", changedSince+`changed_since "$@"`, "sh",
+			strconv.Itoa(process.Process.Pid), manifest).CombinedOutput()
+		if (err == nil) != want || len(out) > 0 {
+			t.Errorf("modified %s after the start: %v %s", at.Sub(before), err, out)
 		}
 	}
 }
