@@ -18,6 +18,8 @@ type Report struct {
 	Unknown  []string `json:"unknown"`  // what could not be checked
 	// Skipped is what cannot be checked without changing the cluster, such as the pod network of a node without pods.
 	Skipped []string `json:"skipped"`
+	// Events are recent Warning events. They are no findings: what caused them may be over, or concern only one workload.
+	Events []string `json:"events"`
 }
 
 // Causes are findings that no earlier finding explains.
@@ -90,6 +92,7 @@ func (s *Seen) Judge(problems, unknown []string) Report {
 		Symptoms: slices.DeleteFunc(append([]string{}, problems...), func(p string) bool { return slices.Contains(unknown, p) })}
 	r.Unknown = append(r.Unknown, podnetwork.Omissions(s.network, func(r podnetwork.Result) []string { return r.Unknown })...)
 	r.Skipped = append([]string{}, podnetwork.Omissions(s.network, func(r podnetwork.Result) []string { return r.Skipped })...)
+	r.Events = append([]string{}, s.events...)
 	for _, c := range checks {
 		c.find(s, func(on model.HostID, fix, format string, args ...any) {
 			r.add(finding.Finding{Level: finding.Error, Check: c.name, Host: string(on), Problem: fmt.Sprintf(format, args...), Fix: fix},
@@ -115,8 +118,8 @@ func (r Report) OK() bool { return len(r.Causes)+len(r.Symptoms)+len(r.Unknown) 
 func (r Report) Text() string {
 	skipped := strings.Join(lists.Map(r.Skipped, func(s string) string { return "note: " + s + "\n" }), "")
 	switch {
-	case r.OK() && skipped != "":
-		return skipped + finding.Incomplete
+	case r.OK():
+		return skipped + r.allPassed()
 	case len(r.Causes)+len(r.Symptoms) == 0:
 		return skipped + finding.Text(nil, r.Unknown...)
 	case len(r.Symptoms) == 0:

@@ -42,6 +42,7 @@ type Seen struct {
 	admission   string   // why a dry run could not be evaluated
 	conversions []string // why custom resources cannot be read
 	fullCIDRs   []string // of Services
+	events      []string
 
 	network       []podnetwork.Result
 	newestService corev1.Service
@@ -116,6 +117,7 @@ func (s *Seen) queryAPI(ctx context.Context, hosts map[model.HostID]host.Host, a
 		s.fullCIDRs, err = fullCIDRs(ctx, api.Raw, s.Goal.File.Spec.Network.ServiceCIDR)
 		return err
 	})
+	ask("events", func() (err error) { s.events, err = recentWarnings(ctx, api.Raw, s.now); return err })
 	ask("tokens", func() error { return s.readTokens(ctx, api) })
 }
 
