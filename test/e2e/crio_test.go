@@ -57,9 +57,9 @@ systemctl daemon-reload
 systemctl enable -q --now crio`
 
 // crioPause is what quorate asks for where the host reaches no registry.
-const crioPause = `cat >/etc/crio/crio.conf.d/20-pause.conf <<'E'
+const crioPause = `cat >/etc/crio/crio.conf.d/20-pause.conf <<E
 [crio.image]
-pause_image = "registry.k8s.io/pause:3.10.2"
+pause_image = "$1"
 E
 systemctl restart crio`
 
@@ -86,8 +86,8 @@ func testKubeadmCRIO(t *testing.T, c *cluster) {
 
 	t.Log("the file names it")
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Hosts[0].CRISocket = "unix:///var/run/crio/crio.sock" })
-	c.apply(t).want(t, 1).says(t, "set pause_image to registry.k8s.io/pause:3.10.2")
-	c.on(t, "cp1", crioPause)
+	c.apply(t).want(t, 1).says(t, "set pause_image to "+pauseImage())
+	c.on(t, "cp1", crioPause, pauseImage())
 	was := c.on(t, "cp1", crioState)
 	c.apply(t).want(t, 0)
 	c.nothingToDo(t)

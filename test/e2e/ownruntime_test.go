@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/lab"
 )
@@ -33,17 +34,17 @@ TasksMax=infinity
 WantedBy=multi-user.target
 E
 containerd config default | sed "s/SystemdCgroup = false/SystemdCgroup = true/; s/restrict_oom_score_adj = false/restrict_oom_score_adj = true/
-s|sandbox = .*|sandbox = 'registry.k8s.io/pause:3.10.2'|" >/etc/containerd/config.toml
+s|sandbox = .*|sandbox = '$3'|" >/etc/containerd/config.toml
 systemctl daemon-reload
 systemctl enable -q --now containerd
 ctr images import "$2" >/dev/null`
 
 // debianSettings are what kubeadm's documentation asks of Debian's containerd, and
 // what lab hosts need.
-const debianSettings = `cat >/etc/containerd/config.toml <<'E'
+const debianSettings = `cat >/etc/containerd/config.toml <<E
 version = 2
 [plugins."io.containerd.grpc.v1.cri"]
-  sandbox_image = "registry.k8s.io/pause:3.10.2"
+  sandbox_image = "$1"
   restrict_oom_score_adj = true
   [plugins."io.containerd.grpc.v1.cri".cni]
     bin_dir = "/usr/lib/cni"
@@ -55,10 +56,13 @@ version = 2
 E
 systemctl restart containerd`
 
+// pauseImage is the one that quorate provides with the lab's version of Kubernetes.
+func pauseImage() string { return "registry.k8s.io/pause:" + release.Set(kubernetes)["pause"] }
+
 // testOwnRuntime: hosts have a containerd already, one by its project's
 // instructions, one by Debian's package. They are used as they are, and stay.
 func testOwnRuntime(t *testing.T, c *cluster) {
-	c.on(t, "cp1", upstreamRuntime, lab.SeedPath, images)
+	c.on(t, "cp1", upstreamRuntime, lab.SeedPath, images, pauseImage())
 	c.debian(t, "w1", "runc", "containerd")
 	c.plan(t).want(t, 3).says(t, "/usr/local/lib/systemd/system/containerd.service", "criSocket: unix:///run/containerd/containerd.sock")
 
@@ -69,7 +73,7 @@ func testOwnRuntime(t *testing.T, c *cluster) {
 		}
 	})
 	c.apply(t).want(t, 1).says(t, "set SystemdCgroup = true") // of w1: Debian's configuration
-	c.on(t, "w1", debianSettings)
+	c.on(t, "w1", debianSettings, pauseImage())
 	was := c.on(t, "cp1", `systemctl show -p MainPID containerd`)
 	c.apply(t).want(t, 0)
 	c.nothingToDo(t)

@@ -103,7 +103,10 @@ func (c *cluster) registry(t *testing.T) string {
 			if err != nil {
 				t.Fatal(err)
 			}
-			registrytest.Push(t, http.DefaultClient, "http://"+repository+"/"+path.Base(m.Annotations["io.containerd.image.name"]), img)
+			name := path.Base(m.Annotations["io.containerd.image.name"])
+			for _, name := range []string{name, strings.TrimSuffix(name, "-lab")} { // the store may have only the CoreDNS for labs
+				registrytest.Push(t, http.DefaultClient, "http://"+repository+"/"+name, img)
+			}
 			pushed++
 		}
 	}

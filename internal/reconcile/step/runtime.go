@@ -29,7 +29,7 @@ func (s Images) ownRuntime(ctx context.Context, e Env, of component.Inputs) erro
 		bridged = "yes"
 	}
 	_, err := sh(ctx, e, "runtime", of.Layout.Script(runtimeText), of.ImagePause, bridged, strings.Join(e.Goal.CNIPlugins(), " "))
-	return err
+	return said(e.Host, "check the container runtime", err)
 }
 
 // lacks are the images that the host has not, as far as is known.
