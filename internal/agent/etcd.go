@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"quorate.dev/quorate/internal/client/etcd"
@@ -25,7 +26,7 @@ import (
 const (
 	// turnKey is held in etcd by the one host that saves a snapshot or defragments.
 	turnKey = "/quorate/keep/turn"
-	// turnTime is the most that either may take. A host that dies meanwhile has the turn as long.
+	// turnTime is the most that either may take. A host that loses power meanwhile holds the lock as long.
 	turnTime = 10 * time.Minute
 )
 
@@ -70,7 +71,7 @@ func (r *round) etcd(ctx context.Context) error {
 	r.try(saving, r.snapshot(ctx, c, len(all)))
 	if worthDefrag(own, r.DefragMin) && len(all) >= 3 { // a smaller cluster needs an operator's consent
 		r.try("defragment its etcd member", r.changing("defragment etcd", func() error {
-			return inTurn(ctx, c, func(ctx context.Context) error { return r.defragment(ctx, c, config, own.ID) })
+			return r.inTurn(ctx, c, func(ctx context.Context) error { return r.defragment(ctx, c, config, own.ID) })
 		}))
 	}
 	return nil
@@ -132,7 +133,7 @@ func (r *round) measure(own etcd.Status, all defrag.Members) {
 
 // inTurn does something while no other host does. The lease is not renewed, for a member that
 // defragments could not pass that on.
-func inTurn(ctx context.Context, c *etcd.Client, do func(context.Context) error) error {
+func (r *round) inTurn(ctx context.Context, c *etcd.Client, do func(context.Context) error) error {
 	ask, cancel := context.WithTimeout(ctx, 2*askTime)
 	defer cancel()
 	session, err := concurrency.NewSession(c.Etcd, concurrency.WithContext(ask), concurrency.WithTTL(int(turnTime.Seconds())))
@@ -145,6 +146,9 @@ func inTurn(ctx context.Context, c *etcd.Client, do func(context.Context) error)
 		defer cancel()
 		_, _ = c.Etcd.Revoke(end, session.Lease()) // else it ends by itself
 	}()
+	if err := r.claimTurn(ask, c, session.Lease()); err != nil {
+		return fmt.Errorf("acquire the maintenance lock: %w", err)
+	}
 	if err := concurrency.NewMutex(session, turnKey).TryLock(ask); errors.Is(err, concurrency.ErrLocked) {
 		return errBusy
 	} else if err != nil {
@@ -153,6 +157,22 @@ func inTurn(ctx context.Context, c *etcd.Client, do func(context.Context) error)
 	work, stop := context.WithTimeout(ctx, turnTime)
 	defer stop()
 	return do(work)
+}
+
+// claimTurn writes the host's name into the key that the mutex will use, and releases the lock if a killed run of this host
+// still holds it. Only one run at a time is active on a host.
+func (r *round) claimTurn(ctx context.Context, c *etcd.Client, lease clientv3.LeaseID) error {
+	claims, err := c.Etcd.Get(ctx, turnKey+"/", clientv3.WithPrefix())
+	if err != nil {
+		return err
+	}
+	for _, claim := range claims.Kvs {
+		if string(claim.Value) == r.Host {
+			_, _ = c.Etcd.Revoke(ctx, clientv3.LeaseID(claim.Lease)) // otherwise the lock is busy until the lease expires
+		}
+	}
+	_, err = c.Etcd.Put(ctx, fmt.Sprintf("%s/%x", turnKey, lease), r.Host, clientv3.WithLease(lease))
+	return err
 }
 
 func worthDefrag(s etcd.Status, least int64) bool {

@@ -73,7 +73,7 @@ func (r *round) snapshot(ctx context.Context, c *etcd.Client, members int) error
 	if is, err := over(); !r.try("check whether a snapshot is due", err) || !is {
 		return nil
 	}
-	return inTurn(ctx, c, func(ctx context.Context) error {
+	return r.inTurn(ctx, c, func(ctx context.Context) error {
 		if is, err := over(); !is {
 			return err
 		}
