@@ -309,7 +309,7 @@ else
 	for d in $AT_CNI_STATE/networks $AT_CNI_STATE/results $AT_CNI_STATE/cache $AT_CNI_STATE \
 		$AT_CONTAINERD_OPT/bin $AT_CONTAINERD_OPT/lib $AT_CONTAINERD_OPT; do rmdir "$d" 2>/dev/null; done
 	name_cni
-	prune $AT_CNI_CONF 2
+	[ -n "$theirs" ] || prune $AT_CNI_CONF 2 # containerd exits when the directory that it watches is removed
 	prune $AT_VOLUME_PLUGINS 4
 	[ -e $AT_RUNTIME ] || written $AT_CONTAINERD_CONFIG
 	written $AT_MODULES $AT_SYSCTLS $AT_SYSCTLS_LAST $AT_CRICTL
