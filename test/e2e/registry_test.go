@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/registry"
 	"github.com/google/go-containerregistry/pkg/v1/layout"
+	"golang.org/x/mod/semver"
 
 	"quorate.dev/quorate/internal/artifact/registrytest"
 	"quorate.dev/quorate/internal/config/spec"
@@ -32,6 +33,11 @@ func testImageRepository(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Kubernetes.Flavour, f.Spec.ImageRepository = spec.FlavourKubeadm, repository
 	})
+	if semver.Compare(kubernetes, "v1.36") < 0 {
+		const dir = "/var/lib/kubelet/volume-plugins"
+		c.apply(t).want(t, 3).says(t, "kube-controller-manager would not start", "volumePluginDir to a writable directory such as "+dir)
+		c.edit(t, func(f *spec.Cluster) { f.Spec.KubeletConfiguration = map[string]any{"volumePluginDir": dir} })
+	}
 	c.apply(t).want(t, 0)
 	c.nothingToDo(t)
 	c.nodesReady(t, "cp1", "cp1")

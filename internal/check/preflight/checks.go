@@ -71,15 +71,24 @@ func judge(t Target, h Host, at layout.Layout) (out finding.List) {
 		}
 		out.Addf(finding.Warning, "selinux", fix, "SELinux is enforcing")
 	}
-	if h.readonly != "" && !t.OwnPlugins {
-		out.Addf(finding.Warning, "usr",
-			"if you use FlexVolume drivers, set spec.kubeletConfiguration.volumePluginDir to a writable directory "+
-				"such as "+at.Kubelet.Root+"/volume-plugins", "%s is read-only", h.readonly)
-	}
+	out = append(out, volumePlugins(t, h, at)...)
 	if !control && !t.Roles.Has(model.EtcdHost) {
 		for i := range out {
 			out[i].Level = finding.Warning
 		}
+	}
+	return out
+}
+
+// volumePlugins checks the default directory of volume plugins, which is below /usr.
+func volumePlugins(t Target, h Host, at layout.Layout) (out finding.List) {
+	fix := "set spec.kubeletConfiguration.volumePluginDir to a writable directory such as " + at.Kubelet.Root + "/volume-plugins"
+	switch {
+	case t.OwnPlugins:
+	case h.noPluginDir && t.MountsPlugins:
+		out.Addf(finding.Error, "usr", fix, "kube-controller-manager would not start: its directory for volume plugins cannot be created in /usr")
+	case h.readonly != "":
+		out.Addf(finding.Warning, "usr", "if you use FlexVolume drivers, "+fix, "%s is read-only", h.readonly)
 	}
 	return out
 }

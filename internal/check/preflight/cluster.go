@@ -87,7 +87,7 @@ func (of Cluster) targets() (out []Target) {
 		f, to := ob.Facts[id], ob.Goal.Hosts[id]
 		own := !to.Origin.Found()
 		c := Target{ID: id, Host: of.Hosts[id], Roles: ob.Goal.Want.Hosts[id].Roles &^ model.NoNode, Address: to.Node.Address,
-			VRRP: to.Inputs.Holds(), OwnPlugins: plugins,
+			VRRP: to.Inputs.Holds(), OwnPlugins: plugins, MountsPlugins: to.Inputs.MountsVolumePlugins(),
 			New: f.Err == nil && f.Marker == "" && own, Images: to.Inputs.Layout.Containerd.Root,
 			EtcdQuota: component.EtcdQuota(to.Inputs), Lacks: ob.Have.Hosts[id].Packages.Or(model.Set[string]{}).List()}
 		if c.Roles.Node() && own && file.Spec.Network.ProxyMode == "nftables" {

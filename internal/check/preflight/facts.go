@@ -42,6 +42,7 @@ type Host struct {
 
 	nameservers, runtimes, firewalls     []string
 	bridge, installer, selinux, readonly string
+	noPluginDir                          bool   // the default directory of volume plugins is missing, and cannot be created
 	kernel, systemd, nft                 string // versions
 	ufw                                  string // its rules, as the commands that made them
 	zone, firewalld                      string // the zone of its interface ("": the default); that zone's rich rules and the trusted sources
@@ -72,7 +73,7 @@ func look(ctx context.Context, t Target, o Options) Host {
 	}
 	vars := fmt.Sprintf("ADDRESS='%s' DATA='%s %s' ETCD='%s' MEASURE='%s' RESOLV='%s' SOCKETS='%s'\n", t.Address, t.images(at),
 		at.Kubelet.Root, etcd, measure, resolv, sockets)
-	a, err := host.Inspect(ctx, t.Host, host.Script{What: "check the host", Text: vars + podsScript(at) + lookText})
+	a, err := host.Inspect(ctx, t.Host, host.Script{What: "check the host", Text: vars + podsScript(at) + at.Script(lookText)})
 	if err != nil {
 		away.Why = err.Error()
 		return away
@@ -85,7 +86,8 @@ func read(id model.HostID, a host.Reply) Host {
 		Space:       disk.Parse(a.Text("space")),
 		nameservers: strings.Fields(a.Text("resolv")), runtimes: strings.Fields(a.Text("runtimes")),
 		firewalls: strings.Fields(a.Text("active")), bridge: a.Text("bridge"), installer: a.Text("installer"), selinux: a.Text("selinux"),
-		readonly: a.Text("readonly"), ufw: a.Text("ufw"), zone: a.Text("zone"), firewalld: a.Text("firewalld"),
+		noPluginDir: a.Text("noplugindir") != "",
+		readonly:    a.Text("readonly"), ufw: a.Text("ufw"), zone: a.Text("zone"), firewalld: a.Text("firewalld"),
 		kernel: versionIn(a.Text("kernel")), systemd: versionIn(a.Text("systemd")), nft: versionIn(a.Text("nft"))}
 	h.CPUs, _ = strconv.Atoi(a.Text("cpus"))
 	if c := a.Text("container"); c == "" || c == "none" {

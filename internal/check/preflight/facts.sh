@@ -37,6 +37,7 @@ frame "firewalld"; [ -z "$firewalld" ] || {
 } 2>/dev/null
 frame "selinux"; cat /sys/fs/selinux/enforce 2>/dev/null
 frame "readonly"; [ -w /usr ] || echo /usr
+frame "noplugindir"; d=$AT_VOLUME_PLUGINS; until [ -d "$d/" ]; do d=${d%/*}; done; [ "$d" = "$AT_VOLUME_PLUGINS" ] || [ -w "$d/" ] || echo yes
 # Of each folder, or the nearest one above it: free and all KiB, free and all inodes.
 above() { d=$1; while [ ! -d "$d" ]; do d=${d%/*}; d=${d:-/}; done; echo "$d"; }
 frame "space"; for d in $DATA $ETCD; do stat -f -c "$d %S %a %b %d %c" "$(above "$d")" 2>/dev/null; done

@@ -25,6 +25,7 @@ type Target struct {
 	EndpointPort, PeerPort string
 	VRRP                   bool     // it takes part in a virtual address
 	OwnPlugins             bool     // the file says where its kubelet looks for volume plugins
+	MountsPlugins          bool     // a static pod mounts that directory
 	Lacks                  []string // commands that its packages must bring
 	EtcdQuota              int64    // how large its member's database may grow, in bytes
 	Nftables               bool     // its kube-proxy is to use nftables

@@ -62,8 +62,7 @@ func (c Inputs) kubeadmUsual(v model.Component) map[string]string {
 		if !c.bridged() || c.Spec.Network.NodeCIDRMaskSizeIPv6 != 0 { // kubeadm holds them against the ranges in any case
 			maskSizes(flags, c.Spec.Network)
 		}
-		// Up to 1.35 kubeadm shows the folder of FlexVolume drivers to the pod, and makes it.
-		if dir, set := c.Spec.KubeletConfiguration["volumePluginDir"].(string); set && c.before("v1.36") {
+		if dir, set := c.Spec.KubeletConfiguration["volumePluginDir"].(string); set && c.before(noFlexVolume) {
 			flags["flex-volume-plugin-dir"] = dir
 		}
 		return flags
@@ -252,3 +251,11 @@ var controlPlaneTaint = corev1.Taint{Key: kubeapi.ControlPlaneLabel, Effect: cor
 
 // tainted says that only what tolerates it runs on the host.
 func (c Inputs) tainted() bool { return c.Self.ControlPlane && !c.Self.Worker }
+
+// noFlexVolume is the first version whose kubeadm does not mount the directory of FlexVolume drivers into the controller manager.
+const noFlexVolume = "v1.36"
+
+// MountsVolumePlugins reports whether the host's controller manager needs that directory to start.
+func (c Inputs) MountsVolumePlugins() bool {
+	return c.Pods[model.ControllerManager] && c.before(noFlexVolume)
+}
