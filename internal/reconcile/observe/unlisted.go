@@ -32,7 +32,8 @@ func (o *Observation) unlisted(g *goal.Goal, id model.HostID) bool {
 func (o *Observation) neverNamed(g *goal.Goal, id model.HostID, f inspect.Facts, n kubeapi.NodeStatus) bool {
 	d, left := o.API.Left(id)
 	if by, other := o.renamed(g, id); other { // a new machine can have the address of one that left
-		gone := (left || o.API.InAppliedFile(id)) && reinstalled(o.Facts[by], by) // its Node stays Ready for almost a minute
+		ours := left || o.API.InAppliedFile(id) || o.Facts[by].Marker != "" // apply replaces the stored file before it deletes the Node
+		gone := ours && reinstalled(o.Facts[by], by)                        // its Node stays Ready for almost a minute
 		return n.Ready && !gone || o.Facts[by].MemberName == string(id)
 	}
 	if left && !d.Found && f.Err == nil && n.Ready { // without a mark: another machine, which somebody has joined by an old name

@@ -57,8 +57,11 @@ func TestUnlisted(t *testing.T) {
 
 		"just reinstalled and renamed":    {takesAddress(inspect.Facts{}), false},
 		"set up again under the new name": {takesAddress(inspect.Facts{MemberName: "cp2", KubeletCert: new(x509.Certificate)}), false},
-		"renamed in the file only":        {takesAddress(inspect.Facts{KubeletCert: new(x509.Certificate)}), true},
-		"renamed, and unreachable":        {takesAddress(inspect.Facts{Err: errors.New("timeout")}), true},
+		"being set up, and no longer in the stored file": {func(o *Observation) {
+			o.API.Nodes["w9"], o.Facts["cp2"] = node("192.0.2.2"), inspect.Facts{Marker: "prod"}
+		}, false},
+		"renamed in the file only": {takesAddress(inspect.Facts{KubeletCert: new(x509.Certificate)}), true},
+		"renamed, and unreachable": {takesAddress(inspect.Facts{Err: errors.New("timeout")}), true},
 	} {
 		ob := observetest.Three(t) // cp1 to cp3 at 192.0.2.1 to 3
 		g, err := goal.Build(ob.File, ob.Artifacts, nil)
