@@ -141,6 +141,26 @@ for v in $(newest kubernetes v1); do
 	grep -oP '^\tif obj\.\K\w+(?= == (0|zeroDuration) \{)' "$own/pkg/kubelet/apis/config/v1beta1/defaults.go" | sed 's/^/defaulted /'
 done | sort -u >>names.txt
 
+# The controller manager's controllers with their aliases, and etcd's feature gates, each with the first and last minor that has it.
+{
+	for v in $(newest kubernetes v1); do
+		own=$(module "k8s.io/kubernetes@$v")/cmd/kube-controller-manager minor=${v#v}
+		code=$(grep -rh --include='*.go' --exclude='*_test.go' '' "$own/app")
+		{
+			grep -oP '\baliases: +\[\]string\{\K[^}]+' <<<"$code" | grep -oP '[\w-]+'
+			grep -rohP '^\s*\w+ += "\K[\w-]+' "$own/names"
+			for constant in $(grep -oP '\bname: +cpnames\.\K\w+' <<<"$code"); do
+				grep -rohP "\b$constant += \"\K[\w-]+" "$(module "k8s.io/cloud-provider@v0.${v#v1.}")/names"
+			done
+		} | sed "s/.*/controller & ${minor%.*}/"
+	done
+	for v in $(newest etcd 3 | grep -v '^3\.5\.'); do
+		grep -rohP --include='*.go' '^\s*\w+ featuregate\.Feature = "\K\w+' "$(module "go.etcd.io/etcd/server/v3@v$v")/features" |
+			sed "s/.*/etcd-gate & ${v%.*}/"
+	done
+} | awk '{ name = $1 " " $2; last[name] = $3 } !(name in first) { first[name] = $3 }
+END { for (name in first) print name, first[name], last[name] }' | sort >>names.txt
+
 # The fields of the kubelet's and kube-proxy's files. A line is written when a field first appears, and when its type or limits change.
 echo '# Written by make versions: a program, a minor, and from then on a field, its type, and the values it refuses (< <= >) or takes (=).' >fields.txt
 for v in $(newest kubernetes v1); do

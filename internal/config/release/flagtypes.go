@@ -44,3 +44,19 @@ func named(kind string) (out []string) {
 	}
 	return out
 }
+
+// Controllers are the names and aliases that a version of kube-controller-manager accepts; nil if its minor is not known.
+func Controllers(version string) []string { return namedIn("controller", version) }
+
+// EtcdGates are the feature gates of a version of etcd; nil if its minor is not known, or has none.
+func EtcdGates(version string) []string { return namedIn("etcd-gate", version) }
+
+func namedIn(kind, version string) (out []string) {
+	series := Series(version)
+	for _, row := range nameRows() {
+		if row[0] == kind && Compare(row[2], series) <= 0 && Compare(series, row[3]) <= 0 {
+			out = append(out, row[1])
+		}
+	}
+	return out
+}

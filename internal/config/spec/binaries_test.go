@@ -26,9 +26,10 @@ components: {%s: {extraArgs: {%s: %q}}}, hosts: [{name: a, address: 192.0.2.1, r
 }
 
 var (
-	helpFlag  = regexp.MustCompile(`(?m)^ +(?:-\w, )?--([\w-]+)(?: (\S+))?(?:  +(.*))?$`)
-	helpGate  = regexp.MustCompile(`(?m)^\s+(?:kube:)?(\w+)=true\|false .*default=(\w+)`)
-	admission = regexp.MustCompile(`Comma-delimited list of admission plugins: ([\w, ]+)\.`)
+	helpFlag    = regexp.MustCompile(`(?m)^ +(?:-\w, )?--([\w-]+)(?: (\S+))?(?:  +(.*))?$`)
+	helpGate    = regexp.MustCompile(`(?m)^\s+(?:kube:)?(\w+)=true\|false .*default=(\w+)`)
+	controllers = regexp.MustCompile(`All controllers: ([\w, -]+)`)
+	admission   = regexp.MustCompile(`Comma-delimited list of admission plugins: ([\w, ]+)\.`)
 )
 
 // The data comes from source code. Whatever a real binary's --help offers is accepted, and a word is refused where it wants another type.
@@ -64,6 +65,9 @@ func TestFlagsAgreeWithHelp(t *testing.T) {
 			accepts("feature-gates", m[1]+"=true")
 			accepts("feature-gates", m[1]+"=false")
 		}
+		if component == "kube-controller-manager" {
+			accepts("controllers", strings.ReplaceAll(controllers.FindStringSubmatch(string(out))[1], " ", ""))
+		}
 		if m := admission.FindStringSubmatch(string(out)); m != nil {
 			accepts("enable-admission-plugins", strings.ReplaceAll(m[1], " ", ""))
 		}
@@ -74,8 +78,9 @@ func TestFlagsAgreeWithHelp(t *testing.T) {
 func TestFlagsAgreeWithEtcd(t *testing.T) {
 	v := artifacttest.Versions(t)
 	etcd := artifacttest.Binary(t, v, "etcd")
-	for _, flag := range strings.Fields("quota-backend-bytes max-txn-ops grpc-keepalive-timeout pre-vote max-concurrent-streams no-such") {
-		for _, value := range []string{"1", "-1", "0x10", "5s", "2G", "no", ""} {
+	for _, flag := range strings.Fields("quota-backend-bytes max-txn-ops grpc-keepalive-timeout pre-vote max-concurrent-streams no-such " +
+		"feature-gates") {
+		for _, value := range []string{"1", "-1", "0x10", "5s", "2G", "no", "", "Foo=true", "CompactHashCheck=true", "AllBeta=false"} {
 			why, _ := refusal(v, "etcd", flag, value)
 			if err := exec.Command(etcd, "--"+flag+"="+value, "--version").Run(); (err == nil) != (why == "") {
 				t.Errorf("--%s=%s: etcd says %v, and validation %q", flag, value, err, why)

@@ -162,3 +162,11 @@ func at(m map[string]any, path []string) (any, bool) {
 
 // Values is one string, or a list of them.
 type Values []string
+
+// Last is the value that counts for a flag that takes only one; "" if there is none.
+func (v Values) Last() string {
+	if len(v) == 0 {
+		return ""
+	}
+	return v[len(v)-1]
+}

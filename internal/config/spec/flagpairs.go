@@ -1,29 +1,10 @@
 package spec
 
 import (
-	"slices"
-	"strings"
 	"time"
 )
 
 // This file checks flags that are only valid together.
-
-// judgeOIDC checks that the API server can start with the OIDC flags in the file.
-func judgeOIDC(r *report, s Spec) {
-	args := s.Components["kube-apiserver"].ExtraArgs
-	flags := sorted(args)
-	i := slices.IndexFunc(flags, func(flag string) bool { return strings.HasPrefix(flag, "oidc-") })
-	if i < 0 {
-		return
-	}
-	switch path := "spec.components.kube-apiserver.extraArgs." + flags[i]; {
-	case s.Kubernetes.Flavour != FlavourKubeadm:
-		r.note(Issue{Path: path, Problem: "kube-apiserver does not start with both OIDC flags and --authentication-config, which the " +
-			"systemd flavour sets", Next: "remove the oidc-* flags, or create the cluster with flavour: kubeadm"})
-	case s.PatchesFolder == "" && (args["oidc-issuer-url"] == nil || args["oidc-client-id"] == nil):
-		r.bad(path, "both oidc-issuer-url and oidc-client-id", "kube-apiserver does not start with incomplete OIDC flags")
-	}
-}
 
 // judgeLeaderElection checks that a leader gives up before its lease ends, and has time to retry before that.
 func judgeLeaderElection(r *report, component string, args map[string]Values) {

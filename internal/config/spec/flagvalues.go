@@ -18,7 +18,7 @@ import (
 var typeRules = map[string]rule{
 	"bool": boolean, "duration": duration, "float32": decimal, "float64": decimal, "ip": ip, "int32slice": each(integer("int32")),
 	"int": integer("int"), "int32": integer("int32"), "int64": integer("int64"),
-	"uint": integer("uint"), "uint32": integer("uint32"), "uint64": integer("uint64"),
+	"uint": integer("uint"), "uint32": integer("uint32"), "uint64": integer("uint64"), "ipport": ipPort,
 }
 
 var (
@@ -39,6 +39,12 @@ var flagRules = map[string]rule{
 	"etcd heartbeat-interval": between(1, maxElection/5), "etcd election-timeout": between(5, maxElection),
 	"etcd log-format":           among("log format", "json", "console"),
 	"etcd auto-compaction-mode": among("mode", "periodic", "revision"),
+	"etcd logger": func(value string) Issue {
+		if value != "zap" {
+			return mistake(value, "is not a logger that etcd supports", "zap", "")
+		}
+		return Issue{}
+	},
 	"etcd log-level": func(value string) Issue {
 		return among("log level", "debug", "info", "warn", "error", "dpanic", "panic", "fatal")(
 			strings.Replace(strings.ToLower(value), "warning", "warn", 1))
@@ -61,12 +67,7 @@ var flagRules = map[string]rule{
 	"kube-apiserver max-requests-inflight": notNegative, "kube-apiserver max-mutating-requests-inflight": notNegative,
 	"kube-apiserver goaway-chance":                        numberOutside("<0", ">0.02"),
 	"kube-apiserver service-account-max-token-expiration": durationOutside("<3600"),
-	"kube-apiserver oidc-issuer-url": func(value string) Issue {
-		if value != "" && !strings.HasPrefix(strings.ToLower(value), "https://") {
-			return mistake(value, "is not an HTTPS URL", "", "a URL such as https://id.example.com")
-		}
-		return Issue{}
-	},
+	"kube-apiserver oidc-issuer-url":                      issuerURL, "kube-apiserver oidc-required-claim": requiredClaim,
 	"kube-apiserver runtime-config": each(func(entry string) Issue {
 		key, value, _ := strings.Cut(entry, "=")
 		if !strings.HasPrefix(key, "api/") { // entries for unknown API groups are ignored
@@ -79,7 +80,7 @@ var flagRules = map[string]rule{
 	"kubelet kube-reserved": entries("=", reservation), "kubelet system-reserved": entries("=", reservation),
 	"kubelet eviction-hard": entries("<", threshold), "kubelet eviction-soft": entries("<", threshold),
 	"kubelet eviction-soft-grace-period": entries("=", gracePeriod), "kubelet eviction-minimum-reclaim": entries("=", reclaim),
-	"kubelet qos-reserved": entries("=", qosReservation),
+	"kubelet qos-reserved": entries("=", qosReservation), "kubelet register-with-taints": taintList,
 }
 
 // maxElection is etcd's limit for its election timeout, in milliseconds.
@@ -118,6 +119,10 @@ func judgeValue(r *report, path, component, flag, value string) {
 	by := flagRules[component+" "+flag]
 	switch {
 	case by != nil:
+	case component == "etcd" && flag == "feature-gates":
+		by = entries("=", r.etcdGate)
+	case component == "kube-controller-manager" && flag == "controllers":
+		by = each(r.controller)
 	case component == "etcd":
 		return
 	case flag == "feature-gates" && component == "kube-proxy": // it is parsed, but the configuration file replaces it
@@ -153,6 +158,24 @@ func (r *report) featureGate(name, value string) Issue {
 
 func gateName(name string) Issue {
 	return among("feature gate", append(release.Gates(), "AllAlpha", "AllBeta")...)(name)
+}
+
+func (r *report) etcdGate(name, value string) Issue {
+	gates := release.EtcdGates(r.versionOf("etcd"))
+	if gates == nil {
+		return boolean(value)
+	}
+	return cmp.Or(among("feature gate", append(gates, "AllAlpha", "AllBeta")...)(name), boolean(value))
+}
+
+// controller checks one item of --controllers: *, a name, or a name after a minus sign.
+func (r *report) controller(item string) Issue {
+	version, name := r.versionOf("kube-controller-manager"), cmp.Or(strings.TrimPrefix(item, "-"), item)
+	known := release.Controllers(version)
+	if item == "*" || known == nil || slices.Contains(known, name) {
+		return Issue{}
+	}
+	return Issue{Problem: "Kubernetes " + release.Series(version) + " has no controller " + shown(name) + meant(name, known)}
 }
 
 // gateState checks that this version has not removed a feature gate, or locked it to another value.

@@ -112,7 +112,8 @@ type report struct {
 	partial  bool // the file was not read to its end
 	strict   bool // see replaced
 
-	flags      map[string][]string                 // that components take, where it is known
+	flags      map[string][]string // that components take, where it is known
+	versionOf  func(component string) string
 	flagTypes  map[string]map[string]string        // by component and flag
 	fields     map[string]map[string]release.Field // by configuration and path
 	kubernetes string                              // the version whose feature gates count

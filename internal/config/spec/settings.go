@@ -99,6 +99,7 @@ func judgeKubelet(r *report, c *Cluster, k *kubelet.KubeletConfiguration) {
 	const path = "spec.kubeletConfiguration."
 	given := c.Spec.KubeletConfiguration
 	judgeKubeletMaps(r, path, given)
+	judgeTaints(r, path+"registerWithTaints", k.RegisterWithTaints)
 	v := reflect.ValueOf(*k)
 	for _, f := range fieldsOf(v.Type()) {
 		if given[f.key] != nil && v.FieldByIndex(f.index).IsZero() && !r.wasUnread(path+f.key) &&

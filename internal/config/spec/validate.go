@@ -20,7 +20,7 @@ var (
 
 // judge finds all mistakes of a cluster whose defaults are applied. It opens no file.
 func judge(r *report, c *Cluster) {
-	r.flags, r.removes = KnownFlags(c), c.Spec.Adopted != nil
+	r.flags, r.removes, r.versionOf = KnownFlags(c), c.Spec.Adopted != nil, c.versionOf
 	r.kubernetes, r.flagTypes = cmp.Or(c.Spec.Emulated(), c.Spec.Kubernetes.Version), map[string]map[string]string{}
 	for _, name := range ComponentNames() {
 		r.flagTypes[name] = release.FlagTypes(name, c.versionOf(name))

@@ -3,6 +3,7 @@ package spec
 import (
 	"cmp"
 	"fmt"
+	"net"
 	"regexp"
 	"slices"
 	"strconv"
@@ -111,6 +112,20 @@ func quantity(value string) Issue {
 func ip(value string) Issue {
 	if value != "" && netutils.ParseIPSloppy(strings.TrimSpace(value)) == nil {
 		return mistake(value, "is not an IP address", "", "an address such as 0.0.0.0")
+	}
+	return Issue{}
+}
+
+// ipPort is a flag's IP address with or without a port, which may be 0.
+func ipPort(value string) Issue {
+	address := value
+	if host, port, err := net.SplitHostPort(value); err == nil {
+		if _, err := netutils.ParsePort(port, true); err == nil {
+			address = host
+		}
+	}
+	if value != "" && netutils.ParseIPSloppy(address) == nil {
+		return mistake(value, "is not an IP address with an optional port", "", "an address such as 0.0.0.0:10249")
 	}
 	return Issue{}
 }

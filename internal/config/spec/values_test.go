@@ -54,7 +54,6 @@ func TestFlagValues(t *testing.T) {
 			enable-aggregator-routing: on => write "true"
 			watch-cache: "" => not a boolean
 			watch-cache: False, event-ttl: 0, goaway-chance: .001, v: 4, audit-log-maxage: 0, runtime-config: "api/beta=false,x/v1"
-			oidc-issuer-url: "https://id.test", oidc-client-id: k8s => which the systemd flavour sets
 			runtime-config: api/alpha=on => write "true"
 			goaway-chance: 0.1 => at most 0.02
 			audit-log-maxbackup: -1 => at least 0
@@ -96,7 +95,53 @@ func TestOIDCFlags(t *testing.T) {
 	expectOutcomes(t, "v1.36.3, flavour: kubeadm", "components: {kube-apiserver: {extraArgs: {%s}}}", `
 		oidc-issuer-url: "https://id.test", oidc-client-id: k8s, oidc-required-claim: [a=b, c=d]
 		oidc-issuer-url: "https://id.test", oidc-groups-claim: groups => both oidc-issuer-url and oidc-client-id
-		oidc-issuer-url: "http://id.test", oidc-client-id: k8s => not an HTTPS URL`)
+		oidc-issuer-url: "http://id.test", oidc-client-id: k8s => not an HTTPS URL
+		oidc-issuer-url: "https://id.test", oidc-client-id: k8s, oidc-ca-file: /etc/ca.crt, oidc-signing-algs: ES256`)
+	expectOutcomes(t, "v1.36.3", `components: {kube-apiserver: {extraArgs: {oidc-issuer-url: "https://id.test%s}}}`, `
+		", oidc-client-id: k8s, oidc-username-claim: email, oidc-required-claim: [a=b, "c=d,e"]
+		", oidc-client-id: "" => both oidc-issuer-url and oidc-client-id
+		?a=b", oidc-client-id: k8s => cannot have a user name, a query
+		", oidc-client-id: k8s, oidc-username-claim: "" => an empty claim
+		", oidc-client-id: k8s, oidc-required-claim: team => expected claim=value
+		", oidc-client-id: k8s, oidc-ca-file: /etc/ca.crt => trust store
+		", oidc-client-id: k8s, oidc-signing-algs: ES256 => all asymmetric`)
+	expectOutcomes(t, "v1.36.3", "components: {kube-apiserver: {%s}}", "extraEnvs: [{name: SSL_CERT_FILE, value: /etc/ssl/id.crt}]")
+}
+
+func TestNamesAndAddressesInFlags(t *testing.T) {
+	for _, version := range []string{"v1.33.4", "v1.34.3", "v1.35.2", "v1.36.3", "v1.37.3"} {
+		expectOutcomes(t, version, "components: {kube-controller-manager: {extraArgs: {controllers: %q}}}", `
+			*,bootstrapsigner,tokencleaner,-node-ipam-controller,-serviceaccount-token-controller
+			*,-nosuch => has no controller nosuch
+			*,tokencleanr => did you mean tokencleaner?
+			*, -ttl => has no controller
+			-* => has no controller`)
+		expectOutcomes(t, version, "components: {kubelet: {extraArgs: {register-with-taints: %q}}}", `
+			a=b:NoSchedule,a:NoExecute,example.com/c=:PreferNoSchedule,d-,a:NoExecute-
+			a=b => such as key=value:NoSchedule
+			a=b- => such as key=value:NoSchedule
+			a:NoSchedule, => such as key=value:NoSchedule
+			a=b:noschedule => unknown taint effect
+			a=b=c:NoSchedule => not a taint value
+			a:NoSchedule, b:NoSchedule => not a taint key
+			a=b:NoSchedule,a=c:NoSchedule => given twice`)
+		expectOutcomes(t, version, "kubeletConfiguration: {registerWithTaints: [{%s}]}", `
+			key: a, value: b, effect: NoExecute
+			key: a, effect: Never => unknown taint effect`)
+		expectOutcomes(t, version, "components: {kube-proxy: {extraArgs: {%s}}}", `
+			metrics-bind-address: "[::]:0", healthz-bind-address: "::1"
+			metrics-bind-address: "", healthz-bind-address: "0.0.0.0:10256"
+			metrics-bind-address: "all:10249" => not an IP address
+			metrics-bind-address: ":10249" => not an IP address
+			healthz-bind-address: "0.0.0.0:65536" => not an IP address`)
+	}
+	expectOutcomes(t, "v1.36.3", "components: {etcd: {extraArgs: {%s}}}", `
+		logger: zap, feature-gates: "AllAlpha=false, CompactHashCheck=true"
+		logger: capnslog => write zap
+		feature-gates: Foo=true => unknown feature gate Foo
+		feature-gates: CompactHashCheck=on => not a boolean
+		feature-gates: PriorityRequest=true => unknown feature gate`)
+	expectOutcomes(t, "v1.37.3", "components: {etcd: {extraArgs: {%s}}}", "feature-gates: PriorityRequest=true")
 }
 
 func TestConfigurationValues(t *testing.T) {

@@ -49,6 +49,7 @@ func TestLive(t *testing.T) {
 			}
 		}
 	})
+	t.Run("OIDC", l.oidc)
 	t.Run("addons", func(t *testing.T) { l.addons(ctx, t, c) })
 	t.Run("file", func(t *testing.T) {
 		if got, _, err := c.Kept(ctx); got != nil || err != nil {
@@ -212,6 +213,7 @@ type live struct {
 	sc       component.Inputs
 	shared   pki.Shared
 	host     *hosttest.Fake
+	issuer   issuer
 }
 
 func (l *live) client(t *testing.T) *kubeapi.Client {

@@ -58,6 +58,7 @@ func startLive(t *testing.T) *live {
 		"kube-controller-manager": {ExtraArgs: map[string]spec.Values{"bind-address": {liveAddress}}},
 		"kube-scheduler":          {ExtraArgs: map[string]spec.Values{"bind-address": {liveAddress}}},
 	}
+	l.startIssuer(t)
 	var err error
 	if l.shared, err = pki.NewShared(pki.Options{}); err != nil {
 		t.Fatal(err)

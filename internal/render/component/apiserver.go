@@ -11,6 +11,7 @@ import (
 	apiserver "k8s.io/apiserver/pkg/apis/apiserver/v1"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
@@ -28,12 +29,14 @@ func APIServer(sc Inputs) (service.Service, error) {
 	if err != nil {
 		return service.Service{}, err
 	}
+	extra := sc.extra("kube-apiserver")
+	maps.DeleteFunc(extra, func(flag, _ string) bool { return spec.IsOIDCFlag(flag) }) // see jwtAuthenticators
 	s := service.UnitService(sc.Layout.Unit(model.APIServer), service.Unit{
 		Cluster:     sc.Cluster,
 		Description: "Kubernetes API server",
 		After:       afterWay(sc),
 		Docs:        "https://kubernetes.io/docs/reference/command-line-tools-reference/kube-apiserver/",
-		Exec:        service.CommandLine(sc.Layout.Binary("kube-apiserver"), flags, sc.extra("kube-apiserver")),
+		Exec:        service.CommandLine(sc.Layout.Binary("kube-apiserver"), flags, extra),
 		Service: append([]string{
 			// Ready once it serves (k8s.io/apiserver: SdNotify). Without etcd it
 			// waits, and gives up by itself.
@@ -76,6 +79,10 @@ func apiServerFiles(sc Inputs) ([]service.File, error) {
 	var files []service.File
 	for _, d := range all {
 		text, err := Render(d.typed)
+		if jwt := jwtAuthenticators(sc.Spec.Components["kube-apiserver"].ExtraArgs); jwt != nil && d.path == at.Authentication {
+			// As the user's fields, because Render drops empty strings and the API server requires even an empty prefix.
+			text, err = renderWith(healthOnly(sc), "spec.components.kube-apiserver.extraArgs", map[string]any{"jwt": jwt})
+		}
 		if err != nil {
 			return nil, fmt.Errorf("write %s: %w", d.path, err)
 		}

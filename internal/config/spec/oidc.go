@@ -1,0 +1,60 @@
+package spec
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// IsOIDCFlag reports whether a flag of kube-apiserver configures OpenID Connect.
+func IsOIDCFlag(flag string) bool { return strings.HasPrefix(flag, "oidc-") }
+
+// untranslatable are the OIDC flags that the systemd flavour cannot write into its AuthenticationConfiguration.
+var untranslatable = map[string]Issue{
+	"oidc-ca-file": {Problem: "the systemd flavour configures OIDC in an AuthenticationConfiguration, which cannot refer to a CA file",
+		Next: "remove it, and add the CA to the trust store of every control plane node, or set SSL_CERT_FILE in extraEnvs"},
+	"oidc-signing-algs": {Problem: "the systemd flavour configures OIDC in an AuthenticationConfiguration, " +
+		"with which kube-apiserver accepts all asymmetric signing algorithms", Next: "remove it"},
+}
+
+// judgeOIDC checks that the API server can start with the OIDC flags in the file.
+func judgeOIDC(r *report, s Spec) {
+	const path = "spec.components.kube-apiserver.extraArgs."
+	args := s.Components["kube-apiserver"].ExtraArgs
+	flags := sorted(args)
+	first := slices.IndexFunc(flags, IsOIDCFlag)
+	if first < 0 {
+		return
+	}
+	for _, flag := range flags {
+		if i, is := untranslatable[flag]; is && s.Kubernetes.Flavour != FlavourKubeadm {
+			i.Path = path + flag
+			r.note(i)
+		}
+	}
+	switch {
+	case s.PatchesFolder != "": // a patch may set the others
+	case args["oidc-issuer-url"].Last() == "" || args["oidc-client-id"].Last() == "":
+		r.bad(path+flags[first], "both oidc-issuer-url and oidc-client-id", "kube-apiserver does not start with incomplete OIDC flags")
+	case len(args["oidc-username-claim"]) > 0 && args["oidc-username-claim"].Last() == "":
+		r.bad(path+"oidc-username-claim", "a claim such as email", "kube-apiserver does not start with an empty claim")
+	}
+}
+
+func issuerURL(value string) Issue {
+	switch u, err := url.Parse(value); {
+	case value == "":
+	case err != nil || u.Scheme != "https":
+		return mistake(value, "is not an HTTPS URL", "", "a URL such as https://id.example.com")
+	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
+		return Issue{Problem: "an issuer URL cannot have a user name, a query or a fragment", Expected: "a URL such as https://id.example.com"}
+	}
+	return Issue{}
+}
+
+func requiredClaim(value string) Issue {
+	if claim, _, found := strings.Cut(value, "="); !found || strings.TrimSpace(claim) == "" {
+		return mistake(value, "is not a claim with a value", "", "claim=value")
+	}
+	return Issue{}
+}
