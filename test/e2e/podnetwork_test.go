@@ -142,6 +142,16 @@ END
 until echo '{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"a"}}' | k create --raw /apis/example.com/v1/widgets -f -
 do sleep 0.5; done`, `k patch crd widgets.example.com --type=merge -p '{"spec":{"conversion":{"strategy":"None","webhook":null}}}'
 k delete crd widgets.example.com`},
+	// coreos/tectonic-forum#183
+	{"pod logs deleted", "w1", `mkdir /var/log/gone; mv /var/log/pods/* /var/log/gone`,
+		`cp -alf /var/log/gone/. /var/log/pods; rm -r /var/log/gone`},
+	// openshift/origin#17316
+	{"wildcard search domain", "w1", `record='\1answer "{{ .Name }} 5 IN A 192.0.2.1"'
+corefile 's/^\( *\)ready$/&\n\1template IN A wild.test {\n'"$record"'\n\1}/'
+change /etc/resolv.conf '$a search wild.test'`, `back; restore; restart_dns`},
+	// coredns/coredns#2514. The upstream server answers the query of the loop plugin, which CoreDNS sends when it starts, and no other.
+	{"upstream DNS fails", "cp1", `answer='\1template ANY HINFO {\n\1rcode NXDOMAIN\n\1}\n\1template ANY ANY {\n\1rcode SERVFAIL\n\1}'
+corefile 's,/etc/resolv.conf,127.0.0.1:5353,; s/^\( *\)\.:53 {/\1.:5353 {\n'"$answer"'\n\1}\n&/'`, `restore; restart_dns`},
 }
 
 const faultTools = ailmentTools + `
@@ -150,6 +160,9 @@ unfilter() { nft delete table inet fault; }
 save() { k get "$@" -o yaml --show-managed-fields | grep -v -e '^  resourceVersion:' -e '^  uid:' >/root/saved; }
 restore() { k replace --force -f /root/saved; }
 recreate_dns() { k -n kube-system delete pod -l k8s-app=kube-dns --now; until k -n kube-system get pod -l k8s-app=kube-dns -o name | grep -q .; do sleep 0.2; done; }
+restart_dns() { recreate_dns; k -n kube-system rollout status deployment/coredns
+k -n kube-system wait pod -l k8s-app=kube-dns --for=condition=Ready; }
+corefile() { save -n kube-system configmap coredns; sed "$1" /root/saved | k replace --force -f -; restart_dns; }
 `
 
 // testReportedFaults: doctor need not name the cause of each fault, but a single run must never pass.

@@ -111,7 +111,7 @@ var scenarios = []scenario{
 	{"kubeadm-recover", inRelease, 220, hosts(3, 0).kubeadm(), nil, testKubeadmRecover, recovering},
 	{"adopt-change", inRelease, 480, hosts(4, 2), nil, testAdoptChange, adoption},
 	{"race", inRelease, 1200, nil, nil, testRace, nil},
-	{"reported-faults", inRelease, 150, threeNodes, threeNodes, testReportedFaults, diagnosis},
+	{"reported-faults", inRelease, 190, threeNodes, threeNodes, testReportedFaults, diagnosis},
 	{"keep-s3", inRelease, 150, threeNodes, nil, testKeepS3, maintenance},
 	{"upgrade-emulated", inRelease, 240, hosts(3, 0), nil, testUpgradeEmulated, upgrading},
 	{"kubeadm-custom", inRelease, 270, hosts(3, 0).kubeadm(), nil, testKubeadmCustom, staticPods},

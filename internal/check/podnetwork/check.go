@@ -68,7 +68,7 @@ func (c Cluster) Inspect(ctx context.Context) (results []Result, err error) {
 		case !status.Ready:
 			results = append(results, Result{Node: id, Unknown: []string{"pod networking, because the node is NotReady"}})
 		default:
-			nodes = append(nodes, &node{id: id, object: object, candidates: o.sources(id), askUpstream: true})
+			nodes = append(nodes, &node{id: id, object: object, candidates: o.sources(id), thorough: true})
 		}
 	}
 	results = append(results, c.check(ctx, o, nodes)...)
@@ -94,13 +94,19 @@ func (c Cluster) check(ctx context.Context, o *objects, nodes []*node) []Result 
 			return
 		}
 		n.requests = append(o.requestsOf(nodes, i), o.endpointRequests(c.Seen, n)...)
-		if n.askUpstream && len(n.resolvers) > 0 {
-			n.requests = append(n.requests, upstreamRequest(n.resolvers[0]))
+		if n.thorough && len(n.resolvers) > 0 {
+			n.requests = append(n.requests, n.upstreamRequests()...)
+		}
+		if n.thorough && n.kubeletErr == nil {
+			n.logFailure = o.logFailure(ctx, c.API.Raw, n.id)
 		}
 		if n.err = n.send(ctx, c.Hosts[n.id], o.apiService()); n.err != nil {
 			n.requests = nil
 		}
 	})
+	if slices.ContainsFunc(nodes, func(n *node) bool { return n.upstream.down() && !n.failed() }) {
+		o.hadUpstream = o.upstreamHasAnswered(ctx, c.API.Raw)
+	}
 	if slices.ContainsFunc(nodes, (*node).failed) {
 		o.pluginPolicies = pluginPolicies(ctx, c.API.Raw)
 		if now, err := readEndpointSlices(ctx, c.API.Raw); err == nil { // otherwise the failures stand

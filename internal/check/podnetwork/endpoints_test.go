@@ -1,13 +1,11 @@
 package podnetwork
 
 import (
-	"encoding/base64"
 	"fmt"
 	"net/netip"
 	"strings"
 	"testing"
 
-	"golang.org/x/net/dns/dnsmessage"
 	corev1 "k8s.io/api/core/v1"
 	discovery "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -112,20 +110,5 @@ func TestEndpointRemovedDuringTheCheck(t *testing.T) {
 	j.endpointSlices[1].Endpoints[1].Conditions.Ready = new(false)
 	if j.dropFormerEndpoints(j.seen, c); c.failed() {
 		t.Error("the failure of a former endpoint was kept")
-	}
-}
-
-func TestFailedUpstreamIsOnlyANote(t *testing.T) {
-	response := func(code dnsmessage.RCode) string {
-		packed, _ := (&dnsmessage.Message{Header: dnsmessage.Header{Response: true, RCode: code}}).Pack()
-		return "ok " + base64.StdEncoding.EncodeToString(packed)
-	}
-	for result, want := range map[string]string{response(dnsmessage.RCodeSuccess): "", response(dnsmessage.RCodeNameError): "",
-		response(dnsmessage.RCodeServerFailure): "S", response(dnsmessage.RCodeRefused): "S", "timed out": "S"} {
-		j := healthy()
-		j.tested[2].upstreamFailure = upstreamFailure(result)
-		if got, text := verdicts(j, ""); got != "a: b: c:"+want {
-			t.Errorf("%s: %s\n%s", result, got, text)
-		}
 	}
 }

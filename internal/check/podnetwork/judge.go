@@ -50,7 +50,11 @@ func (j judge) node(n *node) Result {
 		r.add(finding.Warning, "allow the control plane nodes to reach the kubelet's port, and check its serving certificate",
 			"the API server could not query the kubelet, which kubectl logs and exec depend on: %v", n.kubeletErr)
 	}
+	if n.logFailure != "" {
+		r.add(finding.Warning, "recreate the node's pods if their log files were deleted; otherwise check the kubelet's log", "%s", n.logFailure)
+	}
 	j.omissions(n, &r)
+	j.externalNames(n, &r)
 	return r
 }
 
@@ -270,10 +274,9 @@ func (j judge) omissions(n *node, r *Result) {
 	} else if len(n.resolvers) == 0 && !n.noResolver {
 		r.Skipped = append(r.Skipped, "cluster DNS, because the kubelet's settings could not be read")
 	}
-	// An air-gapped cluster has no upstream server, and nothing tells it apart from one whose upstream has failed.
-	if n.upstreamFailure != "" && !n.failed() {
-		r.Skipped = append(r.Skipped, "names outside the cluster, because a query for the root zone failed ("+n.upstreamFailure+
-			"); unless the cluster is air-gapped, check the upstream servers of cluster DNS")
+	// A connection would reach the user's application, and a firewall may block it on purpose.
+	if n.thorough && slices.ContainsFunc(j.services, hasNodePort) {
+		r.Skipped = append(r.Skipped, "node ports, because doctor does not connect to applications; test them from outside the cluster")
 	}
 	if len(j.nodes) > 1 && !slices.ContainsFunc(n.requests, func(q request) bool {
 		return q.peer != nil && (q.failure == "" || !j.peersFault(n, q))

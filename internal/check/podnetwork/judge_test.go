@@ -105,7 +105,8 @@ func TestVerdicts(t *testing.T) {
 		"no pod":                  {func(j judge) { j.tested[2].pod, j.tested[2].fresh = nil, false }, "", "a: b: c:S", "no running pod"},
 		"no pod and no Services": {func(j judge) { j.tested[2].pod, j.tested[2].fresh = nil, false }, "c>api", "a: b: c:ES",
 			"pods on the host network cannot reach the API"},
-		"host lost": {func(j judge) { j.tested[2].pod, j.tested[2].err = nil, host.ErrUnreachable }, "", "a: b: c:U", ""},
+		"node ports": {func(j judge) { j.tested[2].thorough, j.services[1].Spec.Ports[0].NodePort = true, 30053 }, "", "a: b: c:S", "node ports"},
+		"host lost":  {func(j judge) { j.tested[2].pod, j.tested[2].err = nil, host.ErrUnreachable }, "", "a: b: c:U", ""},
 	} {
 		j := healthy()
 		if c.change != nil {

@@ -37,6 +37,9 @@ frame "cni"
 for f in "$AT_CNI_CONF"/*; do
 	case $f in *.conf | *.conflist | *.json) grep -o '"type" *: *"[^"]*"' "$f"; break ;; esac
 done
+for f in /etc/resolv.conf /run/systemd/resolve/resolv.conf; do
+	frame $f; sed -n 's/^search[[:space:]]//p' $f 2>/dev/null | tail -n 1
+done
 frame "bridge"; ip -o address show dev cni0 scope global 2>/dev/null | awk '{ print $4 }'
 for key in net/ipv4/ip_forward net/ipv6/conf/all/forwarding net/bridge/bridge-nf-call-iptables; do
 	frame $key; cat /proc/sys/$key 2>/dev/null

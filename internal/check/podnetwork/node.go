@@ -47,8 +47,10 @@ type node struct {
 	kubeletErr error
 	requests   []request
 
-	askUpstream     bool // also test whether cluster DNS forwards queries
-	upstreamFailure string
+	thorough   bool   // also test what no change to the cluster file repairs: names outside the cluster, and logs
+	resolvConf string // the file from which the kubelet takes search domains
+	upstream   upstream
+	logFailure string
 }
 
 // resolver is a pod's first name server, and the cluster domain in its search list.
@@ -109,11 +111,13 @@ func (c Cluster) askKubelet(ctx context.Context, n *node) error {
 		KubeletConfig struct {
 			ClusterDNS    []string
 			ClusterDomain string
+			ResolvConf    string
 		}
 	}
 	if err := json.Unmarshal(text, &live); err != nil {
 		return err
 	}
+	n.resolvConf = live.KubeletConfig.ResolvConf
 	servers := parseAddresses(strings.Join(live.KubeletConfig.ClusterDNS, " "))
 	if n.noResolver = len(servers) == 0; !n.noResolver {
 		domain := cmp.Or(strings.TrimSuffix(live.KubeletConfig.ClusterDomain, "."), c.Seen.Goal.File.Spec.Network.DNSDomain)

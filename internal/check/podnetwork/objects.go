@@ -32,6 +32,7 @@ type objects struct {
 	// pluginPolicies is a kind of policy that exists in the cluster and that only the network plugin can evaluate.
 	pluginPolicies string
 	sandboxErrors  []corev1.Event // of pods that are still waiting for an address
+	hadUpstream    bool           // cluster DNS was seen to have had answers from an upstream server
 }
 
 func read(ctx context.Context, get kubeapi.Getter) (*objects, error) {
@@ -105,6 +106,10 @@ func (o *objects) dnsService() (corev1.Service, bool) {
 
 func hasDNSPort(s corev1.Service, protocol corev1.Protocol) bool {
 	return slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == dnsPort && p.Protocol == protocol })
+}
+
+func hasNodePort(s corev1.Service) bool {
+	return slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort != 0 })
 }
 
 func clusterIP(s corev1.Service) netip.Addr {

@@ -109,7 +109,7 @@ func (n *node) send(ctx context.Context, h host.Host, api netip.Addr) error {
 		case result == "":
 			return errors.New("there is no result for " + r.what)
 		case r.kind == toUpstream:
-			n.upstreamFailure = upstreamFailure(result)
+			n.upstream.record(r.what, result)
 		case !ok:
 			r.failure = result
 		case r.kind == toDNS:
@@ -154,30 +154,6 @@ func wrongAnswer(encoded string, want netip.Addr) string {
 		}
 	}
 	return fmt.Sprintf("it does not resolve %s to %s", strings.TrimSuffix(m.Questions[0].Name.String(), "."), want)
-}
-
-// upstreamRequest asks for the name servers of the root zone, which reveals no name and is in every resolver's cache.
-func upstreamRequest(r resolver) request {
-	return request{kind: toUpstream, to: netip.AddrPortFrom(r.address, dnsPort), what: "upstream DNS",
-		data: pack(dnsmessage.Question{Name: dnsmessage.MustNewName("."), Type: dnsmessage.TypeNS, Class: dnsmessage.ClassINET})}
-}
-
-// upstreamFailure says why the result of upstreamRequest does not show that an upstream server works, or "".
-func upstreamFailure(result string) string {
-	encoded, ok := strings.CutPrefix(result, "ok")
-	if !ok {
-		return result
-	}
-	packed, _ := base64.StdEncoding.DecodeString(strings.TrimSpace(encoded))
-	switch header, err := new(dnsmessage.Parser).Start(packed); {
-	case err != nil:
-		return "the response is not valid DNS"
-	case header.RCode == dnsmessage.RCodeServerFailure:
-		return "SERVFAIL"
-	case header.RCode == dnsmessage.RCodeRefused:
-		return "REFUSED"
-	}
-	return ""
 }
 
 func (n *node) failed() bool {
