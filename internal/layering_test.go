@@ -25,8 +25,8 @@ import (
 const module = "quorate.dev/quorate/"
 
 // groups are the directories of internal/, from the bottom up. A package imports only from its own group and from those before it.
-var groups = []string{"util", "model", "config", "lab", "lb", "node", "pki", "artifact", "client", "render", "agent", "reconcile",
-	"check", "ops", "cli"}
+var groups = []string{"util", "model", "config", "lab", "lb", "node", "pki", "artifact", "client", "backup", "render", "agent",
+	"reconcile", "check", "ops", "cli"}
 
 // groupOf returns the group of a package or import path, or "" if the path is outside internal/.
 func groupOf(path string) string {
