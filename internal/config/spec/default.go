@@ -32,9 +32,7 @@ func Default(c *Cluster, dir string) *Cluster {
 	if out.Spec.Network.cniIsFile() {
 		out.Spec.Network.CNI = locate(out.Spec.Network.CNI, dir)
 	}
-	if to := out.Spec.Bucket(); to != nil {
-		to.CredentialsFile = locate(to.CredentialsFile, dir)
-	}
+	out.Spec.Keep = out.Spec.Keep.withFiles(func(path string) string { return locate(path, dir) })
 	out.Spec.PatchesFolder = locate(out.Spec.PatchesFolder, dir)
 	for i := range out.Spec.Hosts {
 		h := &out.Spec.Hosts[i]

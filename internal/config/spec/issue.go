@@ -235,6 +235,9 @@ func shown(s string) string {
 }
 
 func clip(s string) string {
+	if privateKey.MatchString(s) {
+		return "<private-key>"
+	}
 	if r := []rune(s); len(r) > 80 {
 		return string(r[:80]) + "…"
 	}

@@ -9,6 +9,10 @@ import (
 // Keep configures the maintenance timer, which runs on every node between applies.
 type Keep struct {
 	Snapshots Snapshots `json:"snapshots,omitempty"`
+	// Complete, encrypted backups outside the cluster.
+	Backup *Backup `json:"backup,omitempty"`
+	// Records every change to etcd, for point-in-time recovery and undo. {} turns it on with the defaults.
+	History *History `json:"history,omitempty"`
 	// A directory on the hosts that node_exporter's textfile collector reads; quorate.prom is written there.
 	TextfileFolder string `json:"textfileFolder,omitempty"`
 }
@@ -33,9 +37,13 @@ type S3 struct {
 	URL string `json:"url"`
 	// The region for which requests are signed.
 	Region string `json:"region,omitempty" default:"us-east-1"`
-	// A file with the lines aws_access_key_id=… and aws_secret_access_key=…. Every etcd host gets the key, so make it
+	// A file with the lines aws_access_key_id=… and aws_secret_access_key=…. The hosts that upload get the key, so make it
 	// write-only.
 	CredentialsFile string `json:"credentialsFile"`
+	// The profile to use, if that file has several.
+	Profile string `json:"profile,omitempty"`
+	// A PEM file with the CA of the server's certificate, if that is a private CA.
+	CAFile string `json:"caFile,omitempty"`
 }
 
 var bucketURL = regexp.MustCompile(`^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?(/[A-Za-z0-9_][A-Za-z0-9._-]*)*/?$`)
@@ -54,36 +62,54 @@ func judgeKeep(r *report, c *Cluster) {
 		return
 	}
 	const at = "spec.keep.snapshots."
-	number := func(key string, n int) {
-		if n < 1 || n > 10000 {
-			r.bad(at+key, "a number from 1 to 10000", "%d is out of range", n)
+	judgeCount(r, at+"everyHours", k.Snapshots.EveryHours)
+	judgeCount(r, at+"count", k.Snapshots.Count)
+	judgeCount(r, at+"days", k.Snapshots.Days)
+	judgeDirectory(r, at+"folder", k.Snapshots.Folder)
+	judgeDirectory(r, "spec.keep.textfileFolder", k.TextfileFolder)
+	unmanaged := c.Spec.Origins().EtcdUnmanaged()
+	needsEtcd := func(key string) {
+		if unmanaged {
+			r.note(Issue{Path: key, Problem: "etcd is not managed by quorate, so the maintenance timer takes no snapshots of it",
+				Next: "remove this key"})
 		}
 	}
-	number("everyHours", k.Snapshots.EveryHours)
-	number("count", k.Snapshots.Count)
-	number("days", k.Snapshots.Days)
-	folder := func(key, dir string) {
-		if dir != "" && (!path.IsAbs(dir) || strings.ContainsAny(dir, "\x00\r\n")) {
-			r.bad(key, "a directory on the hosts", "%s is not an absolute path", shown(dir))
-		}
+	if k.Snapshots.S3 != nil {
+		needsEtcd(at + "s3")
+		judgeBucket(r, at+"s3", k.Snapshots.S3)
 	}
-	folder(at+"folder", k.Snapshots.Folder)
-	folder("spec.keep.textfileFolder", k.TextfileFolder)
-	to := k.Snapshots.S3
-	if to == nil {
-		return
+	if k.Backup != nil {
+		needsEtcd("spec.keep.backup")
+		judgeBackup(r, k.Backup)
 	}
-	if c.Spec.Origins().EtcdUnmanaged() {
-		r.note(Issue{Path: at + "s3", Problem: "etcd is not managed by quorate, so the maintenance timer takes no snapshots of it",
-			Next: "remove this key"})
+	if k.History != nil {
+		needsEtcd("spec.keep.history")
+		judgeHistory(r, k)
 	}
+}
+
+func judgeCount(r *report, at string, n int) {
+	if n < 1 || n > 10000 {
+		r.bad(at, "a number from 1 to 10000", "%d is out of range", n)
+	}
+}
+
+func judgeDirectory(r *report, at, dir string) {
+	if dir != "" && (!path.IsAbs(dir) || strings.ContainsAny(dir, "\x00\r\n")) {
+		r.bad(at, "a directory on the hosts", "%s is not an absolute path", shown(dir))
+	}
+}
+
+func judgeBucket(r *report, at string, to *S3) {
 	if !bucketURL.MatchString(to.URL) { // not shown: it may hold a password
-		r.bad(at+"s3.url", "https://HOST/BUCKET/PREFIX, using letters, digits and ._-", "it is not a bucket URL")
+		r.bad(at+".url", "https://HOST/BUCKET/PREFIX, using letters, digits and ._-", "it is not a bucket URL")
+	} else if to.CAFile != "" && strings.HasPrefix(to.URL, "http:") {
+		r.bad(at+".caFile", "a url that starts with https", "a CA has no effect on a connection without TLS")
 	}
 	if !dnsLabel.MatchString(strings.ToLower(to.Region)) {
-		r.bad(at+"s3.region", "a name such as eu-central-1", "%s is not a region", shown(to.Region))
+		r.bad(at+".region", "a name such as eu-central-1", "%s is not a region", shown(to.Region))
 	}
 	if to.CredentialsFile == "" {
-		r.bad(at+"s3.credentialsFile", "a file with an access key", "missing")
+		r.bad(at+".credentialsFile", "a file with an access key", "missing")
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strconv"
@@ -34,10 +33,7 @@ func Marshal(c *Cluster) ([]byte, error) {
 func Redacted(c *Cluster) *Cluster {
 	out := *c
 	out.Spec.SSH, out.Spec.PKI.CAKeyFile, out.Spec.Drills = SSH{}, "", Drills{}
-	if to := c.Spec.Bucket(); to != nil { // its folder is this machine's
-		out.Spec.Keep = new(*c.Spec.Keep)
-		out.Spec.Keep.Snapshots.S3 = &S3{to.URL, to.Region, filepath.Base(to.CredentialsFile)}
-	}
+	out.Spec.Keep = c.Spec.Keep.withFiles(baseName) // their directories are this machine's
 	out.Spec.Hosts = slices.Clone(c.Spec.Hosts)
 	sharing := map[string]int{}
 	for _, h := range c.Spec.Hosts {
