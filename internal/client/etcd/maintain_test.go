@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"quorate.dev/quorate/internal/client/etcd"
 )
 

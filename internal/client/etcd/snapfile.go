@@ -6,13 +6,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"time"
-
-	"go.etcd.io/bbolt"
 )
 
-// CheckSnapshotFile verifies a local snapshot: etcd's checksum, and that the database is complete. Its revision and key count
-// require etcdutl, on a host.
+// CheckSnapshotFile verifies a local snapshot: etcd's checksum, and every page of the database. It reads the revision.
 func CheckSnapshotFile(file string) (Snapshot, error) {
 	f, err := os.Open(file)
 	if err != nil {
@@ -29,42 +25,48 @@ func CheckSnapshotFile(file string) (Snapshot, error) {
 	s := Snapshot{Path: file, Size: st.Size(), Time: st.ModTime().UTC()}
 	_, err = os.Stat(file + KeysSuffix)
 	s.WithKeys = err == nil
-	if err := verifySnapshot(f, s.Size); err != nil {
-		s.Problem = err.Error()
-		if errors.As(err, new(*os.PathError)) {
-			return s, err // a read error says nothing about the snapshot
-		}
+	s.Revision, err = verifySnapshot(f, s.Size)
+	if damage, is := errors.AsType[DamagedError](err); is {
+		s.Problem = damage.Error()
+	} else if err != nil {
+		return s, err // a read error says nothing about the snapshot
 	}
 	s.Checked = true
 	return s, nil
 }
 
-// verifySnapshot verifies a snapshot of n bytes.
-func verifySnapshot(f *os.File, n int64) error {
-	if n%512 != sha256.Size {
-		return errors.New("it has no trailing checksum: it is truncated, or is not a snapshot taken from etcd")
+// verifySnapshot verifies a snapshot of n bytes, and returns its revision.
+func verifySnapshot(f *os.File, n int64) (int64, error) {
+	if !HasChecksum(n) {
+		return 0, damaged("it has no trailing checksum: it is truncated, or is not a snapshot taken from etcd")
 	}
 	var sum TrailingSum
 	if _, err := io.Copy(&sum, io.NewSectionReader(f, 0, n)); err != nil {
-		return err
+		return 0, err
 	}
 	if sum.Err() != nil {
-		return errors.New("it does not match its checksum: it was modified or corrupted after it was taken")
+		return 0, damaged("it does not match its checksum: it was modified or corrupted after it was taken")
 	}
-	return verifyDatabase(f.Name(), n-sha256.Size)
-}
-
-// verifyDatabase verifies a database of n bytes at the start of a file. It reads no page until it knows that all are present.
-func verifyDatabase(file string, n int64) error {
-	db, err := bbolt.Open(file, 0, &bbolt.Options{ReadOnly: true, Timeout: time.Second})
+	db, err := OpenDatabase(f.Name())
 	if err != nil {
-		return fmt.Errorf("its checksum is correct, but it is not an etcd database: %w", err)
+		return 0, err
 	}
 	defer db.Close()
-	return db.View(func(tx *bbolt.Tx) error {
-		if tx.Size() > n {
-			return fmt.Errorf("it should have %d bytes but has %d: it is truncated", tx.Size(), n)
-		}
-		return nil
-	})
+	return db.Revision, nil
+}
+
+// HasChecksum reports whether a file of n bytes can be a database followed by its SHA-256. etcdutl decides it the same way.
+func HasChecksum(n int64) bool { return n%512 == sha256.Size }
+
+// AppendChecksum turns a database file into a snapshot.
+func AppendChecksum(file string) error {
+	f, err := os.OpenFile(file, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	sum := sha256.New()
+	if _, err = io.Copy(sum, f); err == nil {
+		_, err = f.Write(sum.Sum(nil))
+	}
+	return errors.Join(err, f.Close())
 }

@@ -56,6 +56,8 @@ func (s Snapshot) String() string {
 		return "not read"
 	case s.Version == "" && s.Revision == 0:
 		return fmt.Sprintf("%.1f MiB, checksum verified; etcdutl was not available to read more", float64(s.Size)/(1<<20))
+	case s.Host == "" && s.Keys == 0:
+		return fmt.Sprintf("%.1f MiB, revision %d", float64(s.Size)/(1<<20), s.Revision)
 	}
 	return fmt.Sprintf("%.1f MiB, revision %d, %d keys, hash %08x", float64(s.Size)/(1<<20), s.Revision, s.Keys, s.Hash)
 }

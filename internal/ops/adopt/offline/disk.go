@@ -12,12 +12,10 @@ import (
 	"io"
 	"os"
 	"path"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
 
-	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"quorate.dev/quorate/internal/client/etcd"
@@ -93,43 +91,23 @@ func fetch(ctx context.Context, h host.Host, file string, to io.Writer) error {
 	return nil
 }
 
-// database reads etcd's buckets: "members" has one in JSON by its id, and "key" every
-// revision of every key, the oldest first. A "t" behind a revision's 17 bytes marks a deletion.
+// database reads the members, which a bucket holds as JSON, and the values of the keys with the prefixes.
 func database(f *os.File, prefixes []string) (c content, err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if p := recover(); p != nil { // how bbolt meets a damaged page
-			err = fmt.Errorf("it is corrupt: %v", p)
-		}
-	}()
-	db, err := bbolt.Open(f.Name(), 0, &bbolt.Options{ReadOnly: true,
-		OpenFile: func(string, int, os.FileMode) (*os.File, error) { return f, nil }})
+	db, err := etcd.ReadDatabase(f)
 	if err != nil {
 		return c, err
 	}
-	defer db.Close()
 	c.values = map[string][]byte{}
-	err = db.View(func(tx *bbolt.Tx) error {
-		members, keys := tx.Bucket([]byte("members")), tx.Bucket([]byte("key"))
-		if members == nil || keys == nil {
-			return errors.New("it is not an etcd database")
+	err = errors.Join(db.Each("members", func(_, text []byte) error {
+		var m etcd.Member
+		err := json.Unmarshal(text, &m)
+		c.members = append(c.members, m)
+		return err
+	}), db.Live("", func(kv *mvccpb.KeyValue) error {
+		if key := string(kv.Key); slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(key, p) }) {
+			c.values[key] = kv.Value
 		}
-		return errors.Join(members.ForEach(func(_, text []byte) error {
-			var m etcd.Member
-			err := json.Unmarshal(text, &m)
-			c.members = append(c.members, m)
-			return err
-		}), keys.ForEach(func(revision, value []byte) error {
-			var kv mvccpb.KeyValue
-			err := kv.Unmarshal(value)
-			switch key := string(kv.Key); {
-			case len(revision) == 18 && revision[17] == 't':
-				delete(c.values, key)
-			case slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(key, p) }):
-				c.values[key] = kv.Value
-			}
-			return err
-		}))
-	})
+		return nil
+	}))
 	return c, err
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/binary"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +17,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/pki"
@@ -40,12 +40,14 @@ func stopped(t *testing.T, after func(db string), history ...string) Source {
 	defer db.Close()
 	must(0, db.Update(func(tx *bbolt.Tx) error {
 		keys := must(tx.CreateBucket([]byte("key")))
+		must(tx.CreateBucket([]byte("meta")))
 		for i := 0; i < len(history); i += 2 {
-			revision := append(binary.BigEndian.AppendUint64(nil, uint64(i)), "_\x00\x00\x00\x00\x00\x00\x00\x00"...)
+			revision := etcd.RevisionKey(int64(i), 0)
 			if history[i+1] == "" {
 				revision = append(revision, 't')
 			}
-			must(0, keys.Put(revision, must((&mvccpb.KeyValue{Key: []byte(history[i]), Value: []byte(history[i+1])}).Marshal())))
+			kv := mvccpb.KeyValue{Key: []byte(history[i]), Value: []byte(history[i+1]), ModRevision: int64(i)}
+			must(0, keys.Put(revision, must(kv.Marshal())))
 		}
 		return must(tx.CreateBucket([]byte("members"))).Put([]byte("7"), []byte(`{"id":7,"peerURLs":["https://192.0.2.1:2380"],"name":"cp1"}`))
 	}))
