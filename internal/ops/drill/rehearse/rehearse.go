@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
+	"quorate.dev/quorate/internal/ops/scratch"
 	"quorate.dev/quorate/internal/util/localfile"
 	"quorate.dev/quorate/internal/util/seconds"
 )
@@ -76,12 +77,12 @@ func (r Result) Text() string {
 // Run rehearses a restore. It fails if the snapshot cannot be fetched or served.
 func (j Job) Run(ctx context.Context) (r Result, err error) {
 	r = Result{Lost: []string{}, Changed: []string{}, Returned: []string{}, Notes: []string{}, Problems: []string{}}
-	s, err := newScratch()
+	s, err := scratch.New()
 	if err != nil {
 		return r, err
 	}
-	defer s.close()
-	file, err := j.snapshot(ctx, &r, s.dir)
+	defer s.Close()
+	file, err := j.snapshot(ctx, &r, s.Dir)
 	if err != nil {
 		return r, err
 	}
@@ -90,12 +91,12 @@ func (j Job) Run(ctx context.Context) (r Result, err error) {
 	if err != nil {
 		return r, err
 	}
-	programs, err := j.Binaries("etcdutl", "etcd", "kube-apiserver")
+	programs, err := j.Binaries(scratch.Programs...)
 	if err != nil {
 		return r, err
 	}
 	begun := time.Now()
-	api, err := s.serve(ctx, programs, file, key, j.Seen.Goal.File.Spec.Network.ServiceCIDR)
+	api, err := s.Serve(ctx, programs, file, key, scratch.OptionsOf(j.Seen.Goal.File))
 	if err != nil {
 		return r, fmt.Errorf("restore %s: %w", r.Snapshot.Path, err)
 	}

@@ -1,4 +1,4 @@
-package rehearse
+package scratch
 
 import (
 	"bytes"
@@ -25,12 +25,14 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/layout"
-	"quorate.dev/quorate/internal/config/spec"
 )
 
-// scratch is a directory and a process group. Its watchdog removes both when quorate exits, for any reason.
-type scratch struct {
-	dir   string
+// Programs are the binaries that Serve needs, in this order.
+var Programs = []string{"etcdutl", "etcd", "kube-apiserver"}
+
+// Server is a directory and a process group. Its watchdog removes both when quorate exits, for any reason.
+type Server struct {
+	Dir   string // private; the caller may add files
 	guard *exec.Cmd
 	alive io.Closer
 	ended chan error
@@ -38,31 +40,33 @@ type scratch struct {
 
 const guardScript = `trap '' TERM; read -r _; kill -TERM 0; rm -rf "$1"; sleep 0.3; rm -rf "$1"; kill -KILL 0`
 
-func newScratch() (s *scratch, err error) {
-	s = &scratch{ended: make(chan error, 2)}
-	if s.dir, err = os.MkdirTemp("", "quorate-restore-"); err != nil {
+// New creates the directory, and starts nothing but the watchdog.
+func New() (s *Server, err error) {
+	s = &Server{ended: make(chan error, 2)}
+	if s.Dir, err = os.MkdirTemp("", "quorate-restore-"); err != nil {
 		return nil, err
 	}
-	s.guard = exec.Command("sh", "-c", guardScript, "quorate-restore", s.dir)
+	s.guard = exec.Command("sh", "-c", guardScript, "quorate-restore", s.Dir)
 	s.guard.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if s.alive, err = s.guard.StdinPipe(); err == nil {
 		err = s.guard.Start()
 	}
 	if err != nil {
-		return nil, errors.Join(err, os.Remove(s.dir))
+		return nil, errors.Join(err, os.Remove(s.Dir))
 	}
 	return s, nil
 }
 
-func (s *scratch) close() {
+// Close stops the processes and removes the directory.
+func (s *Server) Close() {
 	s.alive.Close()
 	_ = s.guard.Wait() // it kills itself with the others
 }
 
 // run starts a process in the group. Its error includes the last output.
-func (s *scratch) run(ctx context.Context, program artifact.File, in []byte, args ...string) error {
+func (s *Server) run(ctx context.Context, program artifact.File, in []byte, args ...string) error {
 	cmd := exec.CommandContext(ctx, program.Path, args...)
-	cmd.Dir, cmd.Env, cmd.Stdin = s.dir, []string{}, bytes.NewReader(in)
+	cmd.Dir, cmd.Env, cmd.Stdin = s.Dir, []string{}, bytes.NewReader(in)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: s.guard.Process.Pid}
 	out, err := cmd.CombinedOutput()
 	if out = bytes.TrimSpace(out); err != nil {
@@ -79,12 +83,15 @@ egressSelections:
 - {name: cluster, connection: {proxyProtocol: HTTPConnect, transport: {uds: {udsName: nowhere}}}}
 - {name: controlplane, connection: {proxyProtocol: HTTPConnect, transport: {uds: {udsName: nowhere}}}}`
 
-// serve restores a snapshot with etcdutl, etcd and kube-apiserver. etcd listens only on a socket in the directory, the API server
+// Serve restores a snapshot with etcdutl, etcd and kube-apiserver. etcd listens only on a socket in the directory, the API server
 // accepts one certificate, and the cluster's key is never written to disk.
-func (s *scratch) serve(ctx context.Context, programs []artifact.File, snapshot string, encryption []byte,
-	services string) (*kubeapi.Client, error) {
+func (s *Server) Serve(ctx context.Context, programs []artifact.File, snapshot string, encryption []byte,
+	o Options) (*kubeapi.Client, error) {
 	const client, peer = "unix://client:0", "unix://peer:0"
-	snapshot, err := filepath.Abs(snapshot)
+	flags, err := o.flags(snapshot)
+	if err == nil {
+		snapshot, err = filepath.Abs(snapshot)
+	}
 	if err == nil {
 		err = s.run(ctx, programs[0], nil, "snapshot", "restore", snapshot, "--data-dir=data")
 	}
@@ -99,12 +106,12 @@ func (s *scratch) serve(ctx context.Context, programs []artifact.File, snapshot 
 		s.ended <- s.run(ctx, programs[1], nil, "--data-dir=data", "--listen-client-urls="+client, "--advertise-client-urls="+client,
 			"--listen-peer-urls="+peer, "--quota-backend-bytes=-1", "--log-level=error")
 	}()
-	flags := []string{"--etcd-servers=" + client, "--bind-address=" + layout.Loopback, "--secure-port=" + port,
-		"--advertise-address=" + spec.Ranges(services)[0].Addr().Next().String(), "--endpoint-reconciler-type=none",
+	flags = append(flags, "--etcd-servers="+client, "--bind-address="+layout.Loopback, "--secure-port="+port,
+		"--endpoint-reconciler-type=none",
 		"--tls-cert-file=own.pem", "--tls-private-key-file=own.pem", "--client-ca-file=own.pem", "--anonymous-auth=false",
 		"--service-account-issuer=rehearsal", "--service-account-key-file=tokens.pem", "--service-account-signing-key-file=tokens.pem",
-		"--service-cluster-ip-range=" + services, "--egress-selector-config-file=egress.yaml", "--watch-cache=false",
-		"--disable-admission-plugins=MutatingAdmissionWebhook,ValidatingAdmissionWebhook,ServiceAccount"}
+		"--egress-selector-config-file=egress.yaml", "--watch-cache=false",
+		"--disable-admission-plugins=MutatingAdmissionWebhook,ValidatingAdmissionWebhook,ServiceAccount")
 	if len(encryption) > 0 {
 		flags = append(flags, "--encryption-provider-config=/dev/stdin")
 	}
@@ -124,7 +131,7 @@ func (s *scratch) serve(ctx context.Context, programs []artifact.File, snapshot 
 }
 
 // prepare writes the API server's files, with one certificate for itself and its client.
-func (s *scratch) prepare() (api *kubeapi.Client, port string, err error) {
+func (s *Server) prepare() (api *kubeapi.Client, port string, err error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, "", err
@@ -142,7 +149,7 @@ func (s *scratch) prepare() (api *kubeapi.Client, port string, err error) {
 	private = pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: private})
 	for name, text := range map[string][]byte{"own.pem": slices.Concat(cert, private), "tokens.pem": private,
 		"egress.yaml": []byte(noEgress)} {
-		if err := os.WriteFile(filepath.Join(s.dir, name), text, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(s.Dir, name), text, 0o600); err != nil {
 			return nil, "", err
 		}
 	}

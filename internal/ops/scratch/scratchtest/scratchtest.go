@@ -1,0 +1,94 @@
+// Package scratchtest gives tests a real API server, and snapshots of what they store in it.
+package scratchtest
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"go.etcd.io/bbolt"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/artifact/artifacttest"
+	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/ops/scratch"
+	"quorate.dev/quorate/internal/util/testenv"
+)
+
+// Cluster is an API server with its etcd.
+type Cluster struct {
+	API *kubeapi.Client
+	*scratch.Server
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Programs returns scratch.Programs from the artifact store.
+func Programs(t testing.TB) (all []artifact.File) {
+	for _, name := range scratch.Programs {
+		f := artifact.File{Name: name}
+		f.Path = artifacttest.Binary(t, artifacttest.Versions(t), name)
+		all = append(all, f)
+	}
+	return all
+}
+
+// Serve serves a snapshot until the test ends; with "", an empty cluster.
+func Serve(t testing.TB, snapshot string, encryption []byte, o scratch.Options) Cluster {
+	t.Helper()
+	testenv.Slow(t, "starts an API server")
+	if snapshot == "" {
+		snapshot = empty(t)
+	}
+	s, err := scratch.New()
+	check(t, err)
+	t.Cleanup(s.Close)
+	api, err := s.Serve(t.Context(), Programs(t), snapshot, encryption, o)
+	check(t, err)
+	return Cluster{api, s}
+}
+
+func empty(t testing.TB) string {
+	file := filepath.Join(t.TempDir(), "empty.db")
+	db, err := bbolt.Open(file, 0o600, &bbolt.Options{NoSync: true})
+	check(t, err)
+	for _, name := range []string{etcd.KeyBucket, "meta", "members", "members_removed", "cluster"} {
+		check(t, db.Update(func(tx *bbolt.Tx) error { _, err := tx.CreateBucket([]byte(name)); return err }))
+	}
+	check(t, db.Close())
+	check(t, etcd.AppendChecksum(file))
+	return file
+}
+
+// Create creates an object, given as JSON, in a collection such as /api/v1/namespaces.
+func (c Cluster) Create(t testing.TB, collection, object string) {
+	t.Helper()
+	check(t, c.API.Rest.Post().AbsPath(collection).SetHeader("Content-Type", "application/json").Body([]byte(object)).Do(t.Context()).Error())
+}
+
+// Etcd returns a client of the cluster's etcd.
+func (c Cluster) Etcd(t testing.TB) *clientv3.Client {
+	t.Helper()
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{"unix://" + filepath.Join(c.Dir, "client:0")}})
+	check(t, err)
+	t.Cleanup(func() { client.Close() })
+	return client
+}
+
+// Snapshot saves a snapshot in a new directory.
+func (c Cluster) Snapshot(t testing.TB) string {
+	t.Helper()
+	stream, err := c.Etcd(t).SnapshotWithVersion(t.Context())
+	check(t, err)
+	defer stream.Snapshot.Close()
+	file := filepath.Join(t.TempDir(), "snapshot.db")
+	check(t, etcd.WriteNew(file, func(f *os.File) error { _, err := f.ReadFrom(stream.Snapshot); return err }))
+	return file
+}
