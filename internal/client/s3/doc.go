@@ -1,3 +1,3 @@
-// Package s3 uploads a file to S3-compatible storage with one signed request. It never reads, lists or deletes, so
-// write-only credentials are sufficient.
+// Package s3 puts, gets and lists objects in S3-compatible storage. It never deletes, and putting needs only the permission
+// s3:PutObject. Credentials come from files, the environment or a command, never from an instance metadata service.
 package s3

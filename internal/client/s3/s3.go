@@ -1,109 +1,168 @@
 package s3
 
 import (
+	"bytes"
+	"cmp"
 	"context"
-	"crypto/hmac"
-	"crypto/md5"
-	"crypto/sha256"
-	"encoding/base64"
-	"encoding/hex"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
+
+	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// Credentials are an access key.
-type Credentials struct{ ID, Secret string }
+// Config says where objects are, and how to reach them.
+type Config struct {
+	// URL is https://HOST/BUCKET/PREFIX or https://BUCKET.HOST/PREFIX. Neither its path nor the names of objects may need escaping.
+	URL         string
+	Region      string // default us-east-1
+	CA          []byte // certificates in PEM that are trusted in addition to the system's
+	Credentials func(context.Context) (Credentials, error)
+}
 
-// ParseCredentials parses one access key, in the format of an AWS credentials file or environment variables. Its errors contain no
-// secrets.
-func ParseCredentials(text []byte) (c Credentials, err error) {
-	for line := range strings.Lines(string(text)) {
-		name, value, _ := strings.Cut(strings.TrimPrefix(line, "export "), "=")
-		to := new("")
-		switch strings.ToLower(strings.TrimSpace(name)) {
-		case "aws_access_key_id":
-			to = &c.ID
-		case "aws_secret_access_key":
-			to = &c.Secret
-		case "aws_session_token":
-			return Credentials{}, errors.New("it contains a session token, which expires; use a long-lived access key")
-		}
-		if *to != "" {
-			return Credentials{}, errors.New("it contains several access keys; use a file with only the one for snapshots")
-		}
-		*to = strings.Trim(value, " \t\r\n\"'")
+// Client accesses the objects below one URL. It is safe for concurrent use.
+type Client struct {
+	base        *url.URL
+	credentials func(context.Context) (Credentials, error)
+	http        *http.Client
+	region      atomic.Value
+	pauses      []time.Duration // before each retry
+	timeout     time.Duration   // of one attempt; 0: none
+}
+
+// New returns a client. It sends no request.
+func New(cfg Config) (*Client, error) {
+	base, err := url.Parse(strings.TrimRight(cfg.URL, "/"))
+	if err != nil || base.Host == "" || base.User != nil || base.RawQuery != "" || base.Scheme != "https" && base.Scheme != "http" {
+		return nil, errors.New("not a bucket URL; expected https://HOST/BUCKET/PREFIX") // not shown: it may hold a password
 	}
-	if c.ID == "" || c.Secret == "" {
-		return Credentials{}, errors.New("it contains no access key; add the lines aws_access_key_id=… and aws_secret_access_key=…")
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport.MaxIdleConnsPerHost, transport.DisableCompression = 32, true
+	if len(cfg.CA) > 0 {
+		roots, err := x509.SystemCertPool()
+		if err != nil {
+			roots = x509.NewCertPool()
+		}
+		if !roots.AppendCertsFromPEM(cfg.CA) {
+			return nil, errors.New("the CA file of the S3 server contains no certificate in PEM format")
+		}
+		transport.TLSClientConfig = &tls.Config{RootCAs: roots}
 	}
+	c := &Client{base: base, credentials: cfg.Credentials, timeout: 5 * time.Minute,
+		pauses: []time.Duration{200 * time.Millisecond, time.Second, 3 * time.Second},
+		// A redirect would turn a PUT into a GET, and could send a session token to another host.
+		http: &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
+	c.region.Store(cmp.Or(cfg.Region, "us-east-1"))
 	return c, nil
 }
 
-// Text returns the credentials in a format that ParseCredentials accepts.
-func (c Credentials) Text() []byte {
-	return fmt.Appendf(nil, "aws_access_key_id=%s\naws_secret_access_key=%s\n", c.ID, c.Secret)
-}
+// String returns the URL.
+func (c *Client) String() string { return c.base.String() }
 
-// client does not follow redirects, which would turn the PUT into a GET.
-var client = http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-
-// Put uploads a file to a URL whose path needs no escaping. The server verifies its digests.
-func Put(ctx context.Context, c Credentials, region, url, file string) error {
+// Put uploads a file to a URL in one attempt, which only ctx limits.
+func Put(ctx context.Context, key Credentials, region, url, file string) error {
+	c, err := New(Config{URL: url, Region: region, Credentials: key.Static()})
+	if err != nil {
+		return err
+	}
+	defer c.http.CloseIdleConnections()
 	f, err := os.Open(file)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	sum, short := sha256.New(), md5.New() // buckets with object lock require MD5
-	size, err := io.Copy(io.MultiWriter(sum, short), f)
-	if err != nil {
-		return err
-	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPut, url, io.NewSectionReader(f, 0, size))
-	if err != nil {
-		return err
-	}
-	r.ContentLength = size
-	r.Header.Set("Expect", "100-continue") // lets the server refuse before the file is sent
-	r.Header.Set("Content-MD5", base64.StdEncoding.EncodeToString(short.Sum(nil)))
-	c.sign(r, region, hex.EncodeToString(sum.Sum(nil)), time.Now().UTC())
-	answer, err := client.Do(r)
-	if err != nil {
-		return err
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		var why struct{ Code string }
-		_ = xml.NewDecoder(io.LimitReader(answer.Body, 1<<12)).Decode(&why) // the status says enough
-		return fmt.Errorf("%s returned %s", r.URL.Host, strings.TrimSpace(answer.Status+" "+why.Code))
-	}
-	if answer.Header.Get("ETag") == "" {
-		return fmt.Errorf("%s returned 200 without an ETag, so it may not be an S3 server", r.URL.Host)
-	}
-	return nil
+	c.pauses, c.timeout = nil, 0
+	return c.put(ctx, c.base.Path, f)
 }
 
-// sign adds a signature of version 4:
-// https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html
-func (c Credentials) sign(r *http.Request, region, payload string, now time.Time) {
-	const algorithm, signed = "AWS4-HMAC-SHA256", "content-md5;host;x-amz-content-sha256;x-amz-date"
-	stamp := now.Format("20060102T150405Z")
-	scope := stamp[:8] + "/" + region + "/s3/aws4_request"
-	request := sha256.Sum256([]byte(strings.Join([]string{r.Method, r.URL.EscapedPath(), "", "content-md5:" + r.Header.Get("Content-MD5"),
-		"host:" + r.URL.Host, "x-amz-content-sha256:" + payload, "x-amz-date:" + stamp, "", signed, payload}, "\n")))
-	key := []byte("AWS4" + c.Secret)
-	for _, part := range append(strings.Split(scope, "/"), fmt.Sprintf("%s\n%s\n%s\n%x", algorithm, stamp, scope, request)) {
-		mac := hmac.New(sha256.New, key)
-		mac.Write([]byte(part))
-		key = mac.Sum(nil)
+// Put stores an object. The server verifies its digests.
+func (c *Client) Put(ctx context.Context, name string, data []byte) error {
+	return c.put(ctx, c.base.Path+"/"+name, bytes.NewReader(data))
+}
+
+func (c *Client) put(ctx context.Context, path string, body io.ReaderAt) error {
+	return c.do(ctx, request{method: http.MethodPut, path: path, body: body}, func(r *http.Response) error {
+		if r.Header.Get("ETag") == "" {
+			return finalError{fmt.Errorf("%s returned 200 without an ETag, so it may not be an S3 server", c.base.Host)}
+		}
+		return nil
+	})
+}
+
+// Get returns an object of up to limit bytes. The error is fs.ErrNotExist if there is none, and a localfile.TooLargeError if it is larger.
+func (c *Client) Get(ctx context.Context, name string, limit int64) (data []byte, err error) {
+	err = c.do(ctx, request{method: http.MethodGet, path: c.base.Path + "/" + name}, func(r *http.Response) error {
+		b := bytes.NewBuffer(make([]byte, 0, min(max(r.ContentLength, 0), limit)+bytes.MinRead))
+		n, err := b.ReadFrom(io.LimitReader(r.Body, limit+1))
+		if n > limit {
+			return finalError{localfile.TooLargeError{Path: name, Most: limit}}
+		}
+		data = b.Bytes()
+		return err
+	})
+	return data, err
+}
+
+// Object is an entry of a listing. Its name is relative to the client's URL.
+type Object struct {
+	Name string `xml:"Key"`
+	Size int64
+}
+
+// List returns the objects whose names start with prefix.
+func (c *Client) List(ctx context.Context, prefix string) ([]Object, error) {
+	path := strings.TrimPrefix(c.base.Path+"/", "/")
+	bucket, below, _ := strings.Cut(path, "/")
+	all, err := c.list(ctx, "/"+bucket, below, prefix)
+	if status, ok := errors.AsType[*StatusError](err); ok && status.Status/100 == 4 && bucket != "" {
+		// A URL does not show whether the bucket is in its path or in its host name.
+		if all, err := c.list(ctx, "/", path, prefix); err == nil {
+			return all, nil
+		}
 	}
-	r.Header.Set("X-Amz-Content-Sha256", payload)
-	r.Header.Set("X-Amz-Date", stamp)
-	r.Header.Set("Authorization", fmt.Sprintf("%s Credential=%s/%s, SignedHeaders=%s, Signature=%x", algorithm, c.ID, scope, signed, key))
+	return all, err
+}
+
+func (c *Client) list(ctx context.Context, bucket, below, prefix string) (all []Object, err error) {
+	query, seen := url.Values{"list-type": {"2"}, "prefix": {below + prefix}}, map[string]bool{"": true}
+	for {
+		var page struct {
+			XMLName               xml.Name `xml:"ListBucketResult"`
+			Contents              []Object
+			IsTruncated           bool
+			NextContinuationToken string
+		}
+		err := c.do(ctx, request{method: http.MethodGet, path: bucket, query: query}, func(r *http.Response) error {
+			text, err := io.ReadAll(io.LimitReader(r.Body, 16<<20))
+			if err == nil && xml.Unmarshal(text, &page) != nil {
+				return finalError{fmt.Errorf("%s did not return a list of objects; check that the URL names a bucket", c.base.Host)}
+			}
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range page.Contents {
+			if strings.HasPrefix(o.Name, below+prefix) {
+				all = append(all, Object{o.Name[len(below):], o.Size})
+			}
+		}
+		if !page.IsTruncated {
+			return all, nil
+		}
+		if seen[page.NextContinuationToken] {
+			return nil, fmt.Errorf("%s returned an incomplete list of objects, and no token for its next page", c.base.Host)
+		}
+		seen[page.NextContinuationToken] = true
+		query.Set("continuation-token", page.NextContinuationToken)
+	}
 }

@@ -10,7 +10,7 @@ func TestParseCredentials(t *testing.T) {
 	const plain = "[default]\r\naws_access_key_id = a\r\naws_secret_access_key = b=\r\n"
 	for text, good := range map[string]bool{plain: true, "export AWS_ACCESS_KEY_ID='a'\nAWS_SECRET_ACCESS_KEY=\"b=\"": true,
 		plain + plain: false, plain + "aws_session_token=c": false, "a:b": false} {
-		if c, err := ParseCredentials([]byte(text)); (err == nil) != good || good && c != (Credentials{"a", "b="}) {
+		if c, err := ParseCredentials([]byte(text)); (err == nil) != good || good && c != (Credentials{ID: "a", Secret: "b="}) {
 			t.Errorf("%q: %v, %v", text, c, err)
 		}
 	}
