@@ -57,7 +57,7 @@ func (s *session) guard(ctx context.Context) (*etcdadmin.Guard, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &etcdadmin.Guard{Hosts: s.hosts, Seen: ob, Say: func(string, ...any) {}}, nil
+	return &etcdadmin.Guard{Hosts: s.hosts, Seen: ob, API: s.engine.API, Say: func(string, ...any) {}}, nil
 }
 
 // maintain runs what changes something, watched and journalled like an apply. With

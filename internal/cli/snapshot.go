@@ -39,8 +39,9 @@ is streamed to a new file on this machine. Either way, its checksum and database
 before the command succeeds.
 
 A snapshot alone cannot be used elsewhere, because its Secrets are encrypted. With --with-keys
-the cluster's keys are saved next to it (mode 0600, as SNAPSHOT` + etcd.KeysSuffix + `); otherwise quorate
-tells you where they are. Anyone who has both can read everything.`,
+the cluster's keys are saved next to it (mode 0600, as SNAPSHOT` + etcd.KeysSuffix + `), together with
+the cluster file and the control plane's configuration files; otherwise quorate tells you where
+the keys are. Anyone who has both can read everything.`,
 		Example: `  quorate etcd snapshot save
   quorate etcd snapshot save --to prod-before-upgrade.db --with-keys`,
 		Args: cobra.NoArgs,

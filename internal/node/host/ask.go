@@ -29,7 +29,7 @@ type Script struct {
 // is skipped, and can be had by Noise. Errors are those of Host.Run, and an
 // *AnswerError for an answer that is incomplete or has a part twice. What a
 // script answered before it failed is returned beside an *ExitError.
-func Query(ctx context.Context, h Host, s Script) (Reply, error) {
+func Query(ctx context.Context, h Runner, s Script) (Reply, error) {
 	frames := NewFrames()
 	text := frames.Shell() + s.Text
 	in := io.Reader(strings.NewReader(text))
@@ -75,7 +75,7 @@ func Each[T any](list []T, do func(int, T)) {
 
 // Output runs shell text that prints one answer, without frames of its own, and
 // returns that without the white space around it. The errors are those of Ask.
-func Output(ctx context.Context, h Host, s Script) (string, error) {
+func Output(ctx context.Context, h Runner, s Script) (string, error) {
 	s.Text = "frame output\n(\n" + s.Text + "\n)\nquorate_exit=$?; [ $quorate_exit = 0 ] || exit $quorate_exit; frame_end\n"
 	a, err := Query(ctx, h, s)
 	return a.Text("output"), err

@@ -42,6 +42,12 @@ type Dialer interface {
 	Dial(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
+// Runner is what a script needs of a Host.
+type Runner interface {
+	Name() string
+	Run(context.Context, Cmd) (Result, error)
+}
+
 // Cmd is one command: an argv (never a shell string), its input and limits.
 type Cmd struct {
 	Args  []string

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
@@ -21,6 +22,8 @@ type Guard struct {
 	// Say reports what was done. Step, if set, is called for each action on a host; it calls do, and may wrap its error.
 	Say  func(format string, args ...any)
 	Step func(id model.HostID, kind, title string, do func() error) error
+	// API, if set, returns a client for an API server that is serving.
+	API func(context.Context, *observe.Observation) (*kubeapi.Client, error)
 
 	clients map[model.HostID]*etcd.Client
 }

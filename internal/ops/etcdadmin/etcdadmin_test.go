@@ -1,24 +1,18 @@
 package etcdadmin
 
 import (
-	"archive/tar"
-	"bytes"
 	"context"
 	"errors"
-	"io"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/client/etcd"
-	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
-	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
@@ -214,38 +208,5 @@ func TestMayDisarm(t *testing.T) {
 	g.lose("cp3")
 	if says, err := MayDisarm([]Alarm{space}, g.Seen.Etcd); err != nil || len(says) != 1 || !strings.Contains(says[0], "cp3") {
 		t.Errorf("a member that could not be reached: %q, %v", says, err)
-	}
-}
-
-// The saved keys restore the same cluster, and are never printed.
-func TestKeysTar(t *testing.T) {
-	s, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, err := keysTar(s, layout.Systemd().PKI, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	files := map[string][]byte{}
-	for r := tar.NewReader(bytes.NewReader(text)); ; {
-		h, err := r.Next()
-		if err == io.EOF {
-			break
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		secret := !bytes.Contains([]byte(h.Name), []byte(".crt")) && !strings.HasSuffix(h.Name, ".pub")
-		if secret != (h.Mode == 0o600) {
-			t.Errorf("%s has mode %o", h.Name, h.Mode)
-		}
-		if files["/"+h.Name], err = io.ReadAll(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	back, err := pki.ParseShared(files, layout.Systemd().PKI)
-	if err != nil || back.Digest() != s.Digest() {
-		t.Errorf("%v, %v", back, err)
 	}
 }

@@ -85,7 +85,7 @@ func (g *Guard) SaveThere(ctx context.Context, at model.HostID, keys bool) (s et
 	if err != nil || !keys {
 		return s, err
 	}
-	err = g.saveKeys(at, func(text []byte) error {
+	err = g.saveKeys(ctx, at, func(text []byte) error {
 		_, err := g.Hosts[at].WriteFiles(ctx, []host.File{{Path: s.Path + etcd.KeysSuffix, Content: text, Mode: 0o600, Secret: true}})
 		return err
 	})
@@ -93,15 +93,19 @@ func (g *Guard) SaveThere(ctx context.Context, at model.HostID, keys bool) (s et
 	return s, err
 }
 
-// saveKeys packs the cluster's keys and writes them beside a snapshot.
-func (g *Guard) saveKeys(at model.HostID, write func(text []byte) error) error {
+// saveKeys packs the cluster's keys and configuration files, and writes them beside a snapshot.
+func (g *Guard) saveKeys(ctx context.Context, at model.HostID, write func(text []byte) error) error {
 	return g.step(at, "snapshot-keys", "save the cluster's keys next to the snapshot", func() error {
-		if err := g.noKeys(); err != nil {
-			return err
-		}
-		text, err := keysTar(*g.Seen.Shared, g.Seen.Goal.Layout.PKI, time.Now())
+		b, err := g.Bundle(ctx)
 		if err != nil {
 			return err
+		}
+		text, err := b.Tar(time.Now())
+		if err != nil {
+			return err
+		}
+		for _, what := range b.Missing {
+			g.Say("not saved, but needed for a restore onto new machines: %s", what)
 		}
 		return write(text)
 	})
@@ -122,7 +126,7 @@ func (g *Guard) SaveHere(ctx context.Context, at model.HostID, file string, keys
 	if err != nil || !keys {
 		return s, err
 	}
-	err = g.saveKeys(at, func(text []byte) error {
+	err = g.saveKeys(ctx, at, func(text []byte) error {
 		return etcd.WriteNew(file+etcd.KeysSuffix, func(f *os.File) error { _, err := f.Write(text); return err })
 	})
 	if s.WithKeys = err == nil; s.WithKeys {

@@ -189,6 +189,19 @@ func (g *Goal) Applied() []byte {
 	return text
 }
 
+// Attachments returns the files on this machine that the cluster file names and that a backup includes: the pod network's
+// manifest as cni.yaml, and the patches below patches/. Credentials are left out.
+func (g *Goal) Attachments() map[string][]byte {
+	all := map[string][]byte{}
+	if g.Artifacts.Manifest != nil && !g.File.Spec.Network.HasPlugin() {
+		all["cni.yaml"] = g.Artifacts.Manifest
+	}
+	for _, p := range g.Artifacts.Patches {
+		all["patches/"+p.Name] = p.Content
+	}
+	return all
+}
+
 func (g *Goal) scene(nodes []topology.Node, seen map[model.HostID]HostTraits) (component.Inputs, error) {
 	lost := func(n topology.Node) bool { return seen[model.HostID(n.Name)].MayReturnStale }
 	sc := component.Inputs{Cluster: g.File.Metadata.Name, Spec: g.File.Spec.Effective(), Layout: g.Layout, CNIManifest: g.Artifacts.Manifest,

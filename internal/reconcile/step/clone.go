@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 	"time"
 
+	backup "quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
@@ -147,10 +147,10 @@ func (s Run) leadAlike(e Env, v model.Component, files []host.File) error {
 // needs are the paths that a component needs on its host beside its program.
 func (s Run) needs(e Env, v model.Component, u edit.Unit) []string {
 	at := e.Goal.Layout
-	out := clone.PathsIn(u)
+	out := backup.PathsIn(u)
 	if at.PKI.EtcdUnit { // the client certificate is issued with the host's others
 		for _, f := range u.Files() {
-			out = append(out, clone.NamedIn([]byte(f.Text))...) // such as those for etcdctl
+			out = append(out, backup.NamedIn([]byte(f.Text))...) // such as those for etcdctl
 		}
 		return append(out, at.PKI.EtcdCA.Key)
 	}
@@ -158,10 +158,10 @@ func (s Run) needs(e Env, v model.Component, u edit.Unit) []string {
 	case model.Etcd, model.APIServer: // by these the host asks them
 		out = append(out, at.PKI.EtcdClient.Cert, at.PKI.EtcdClient.Key, at.PKI.APIClient.Cert, at.PKI.APIClient.Key)
 	case model.Containerd:
-		out = append(out, at.Containerd.Config, withFiles+at.Containerd.Registries, withFiles+at.CNI.Conf, at.Own.Crictl)
+		out = append(out, at.Containerd.Config, backup.WithFiles+at.Containerd.Registries, backup.WithFiles+at.CNI.Conf, at.Own.Crictl)
 	case model.Nginx:
 		if prefix := u.Flags().One("p"); prefix != "" {
-			out = append(out, withFolders+strings.TrimRight(prefix, "/"))
+			out = append(out, backup.WithDirs+strings.TrimRight(prefix, "/"))
 		}
 	}
 	return out
@@ -199,77 +199,26 @@ func (s Run) unitAlike(ctx context.Context, e Env, v model.Component, pair clone
 	return files, err
 }
 
-// How gather takes a folder: with all files in it, or with the folders in it. By itself
-// it is only made.
-const withFiles, withFolders = "+", "="
-
-const gatherScript = `frame begin
-for p; do
-	f=${p#[+=]}
-	case $p in
-	+*) [ ! -d "$f" ] || find -L "$f" -xdev -type f | head -n 65 ;;
-	=*) [ ! -d "$f" ] || find -L "$f" -xdev -maxdepth 1 -type d ;;
-	*) [ ! -e "$f" ] || echo "$f" ;;
-	esac
-done | sort -u | while IFS= read -r f; do
-	if [ -d "$f" ]; then
-		frame "folder $f"; stat -L -c '%a %U:%G' "$f"
-	elif [ -f "$f" ] && [ "$(stat -L -c %s "$f")" -gt 1048576 ]; then
-		frame "big $f"
-	elif [ -f "$f" ]; then
-		frame "mode $f"; stat -L -c '%a %U:%G' "$f"
-		frame "file $f"; cat "$f"
-	fi
-done
-frame_end`
-
-// gather reads files from a host, and those of its configuration that they name.
-func gather(ctx context.Context, from host.Host, paths []string) (files map[string]clone.File, folders map[string]host.File, err error) {
-	files, folders = map[string]clone.File{}, map[string]host.File{}
-	asked, total := map[string]bool{}, 0
-	for range 4 { // a flag names a kubeconfig, that a certificate
-		paths = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(paths))), func(p string) bool { return asked[p] })
-		if len(paths) == 0 {
-			return files, folders, nil
-		}
-		a, err := host.Query(ctx, from, host.Script{What: "read configuration", Text: gatherScript, Args: paths, Secret: true})
-		if err != nil {
-			return nil, nil, err
-		}
-		for _, p := range paths {
-			asked[p] = true
-		}
-		paths = nil
-		for _, part := range a.Names() {
-			kind, p, _ := strings.Cut(part, " ")
-			switch kind {
-			case "big":
-				return nil, nil, tooMuch(from, p)
-			case "folder":
-				if folders[p], err = modeOf(p, a.Text(part)); err != nil {
-					return nil, nil, host.Errorf(from.Name(), "%w", err)
-				}
-			case "file":
-				as, err := modeOf(p, a.Text("mode "+p))
-				if err != nil {
-					return nil, nil, host.Errorf(from.Name(), "%w", err)
-				}
-				text, _ := a.Part(part)
-				if total += len(text); total > carryBytes || len(files) == carryFiles {
-					return nil, nil, tooMuch(from, p)
-				}
-				files[p], asked[p] = clone.File{Mode: as.Mode, Owner: as.Owner, Text: text}, true
-				paths = append(append(paths, clone.NamedIn(text)...), path.Dir(p)) // who reads it must get there
-			}
-		}
+// gather reads files from a host, and the configuration files that they name.
+func gather(ctx context.Context, from host.Runner, paths []string) (found map[string]clone.File, folders map[string]host.File, err error) {
+	tree, err := backup.Gather(ctx, from, paths, backup.Limit{Files: carryFiles, Bytes: carryBytes})
+	if err != nil {
+		return nil, nil, err
 	}
-	return files, folders, nil
+	if len(tree.TooLarge) > 0 {
+		return nil, nil, host.Errorf(from.Name(), "%s and the files referenced with it exceed %d files or %d bytes, which is too much to copy "+
+			"as configuration", tree.TooLarge[0], carryFiles, carryBytes)
+	}
+	return tree.Files, directories(tree), nil
 }
 
-func tooMuch(from host.Host, path string) error {
-	return host.Errorf(from.Name(), "%s and the files referenced with it exceed %d files or %d bytes, which is too much to copy as "+
-		"configuration", path,
-		carryFiles, carryBytes)
+// directories returns the directories of a tree in the form that furnish takes.
+func directories(tree backup.Tree) map[string]host.File {
+	out := map[string]host.File{}
+	for p, d := range tree.Dirs {
+		out[p] = d.At(p)
+	}
+	return out
 }
 
 // furnish makes the users and folders that files need which come from another host.

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	backup "quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -58,8 +59,8 @@ func TestGather(t *testing.T) {
 	plant(t, dir, map[string]string{"config.yaml": "kubeconfig: " + dir + "/conf.kubeconfig\n",
 		"conf.kubeconfig": "certificate-authority: " + dir + "/ca.pem", "ca.pem": "x", "data/member/db": "secret",
 		"net.d/10.conflist": "{}", "nginx/logs/error.log": "", "nginx/logs/old/x": "", "other": ""})
-	files, folders, err := gather(t.Context(), here("cp1"), []string{dir + "/config.yaml", dir + "/data", withFiles + dir + "/net.d",
-		withFolders + dir + "/nginx", dir + "/nginx", dir + "/absent", withFiles + dir + "/absent"})
+	files, folders, err := gather(t.Context(), here("cp1"), []string{dir + "/config.yaml", dir + "/data", backup.WithFiles + dir + "/net.d",
+		backup.WithDirs + dir + "/nginx", dir + "/nginx", dir + "/absent", backup.WithFiles + dir + "/absent"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,11 +2,10 @@ package step
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
+	backup "quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
@@ -103,36 +102,24 @@ type foundUnit struct {
 }
 
 // readUnit reads the unit of a component.
-func readUnit(ctx context.Context, h host.Host, unit string, v model.Component) (foundUnit, error) {
-	a, err := host.Query(ctx, h, host.Script{What: "read the unit " + unit, Secret: true, Text: service.UnitFiles + "unit_files " + unit +
-		"\nfor f in $files; do frame \"mode $f\"; stat -L -c '%a %U:%G' \"$f\"; done\nframe_end\n"})
+func readUnit(ctx context.Context, h host.Runner, unit string, v model.Component) (foundUnit, error) {
+	of, err := backup.ReadUnits(ctx, h, unit)
 	if err != nil {
 		return foundUnit{}, err
 	}
-	f := foundUnit{program: v.String(), as: map[string]host.File{}}
-	f.of = service.ReadWritten(a.Text("unit "+unit), func(p string) (string, bool) {
-		text, there := a.Part("file " + p)
-		return string(text), there
-	})
-	if f.Unit, err = f.of.Unit(f.program); err != nil {
-		return f, host.Errorf(h.Name(), "%w", err)
-	}
-	for _, file := range f.Files() {
-		if f.as[file.Path], err = modeOf(file.Path, a.Text("mode "+file.Path)); err != nil {
-			return f, host.Errorf(h.Name(), "%w", err)
-		}
-	}
-	return f, nil
+	return unitOf(of, unit, v)
 }
 
-// modeOf reads what `stat -c '%a %U:%G'` says of a file.
-func modeOf(path, said string) (host.File, error) {
-	bits, owner, _ := strings.Cut(strings.TrimSpace(said), " ")
-	mode, err := strconv.ParseUint(bits, 8, 12)
-	if err != nil {
-		return host.File{}, fmt.Errorf("read the mode of %s: %w", path, err)
+// unitOf parses the unit of a component from a host's files.
+func unitOf(of backup.Host, unit string, v model.Component) (f foundUnit, err error) {
+	f = foundUnit{program: v.String(), of: of.Unit(unit), as: map[string]host.File{}}
+	if f.Unit, err = f.of.Unit(f.program); err != nil {
+		return f, host.Errorf(of.Name, "%w", err)
 	}
-	return host.File{Path: path, Mode: uint32(mode), Owner: owner, Secret: true}, nil
+	for _, file := range f.Files() {
+		f.as[file.Path] = of.Files[file.Path].At(file.Path)
+	}
+	return f, nil
 }
 
 // files are those of the unit with the texts of another one, as they lie there; of equal

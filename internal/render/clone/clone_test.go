@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/pki"
@@ -87,7 +88,7 @@ ExecStart=/opt/kube-apiserver --tls-cert-file=/etc/k/a.pem --audit-log-path=/dat
 		t.Fatal(err)
 	}
 	want := []string{"/etc/k/a.pem", "/data/logs", "/etc/k/b.pem", "/etc/k/b.key", "/root/conf", "/data/k8s"}
-	if got := PathsIn(u); !slices.Equal(got, want) {
+	if got := files.PathsIn(u); !slices.Equal(got, want) {
 		t.Errorf("the unit names %q", got)
 	}
 	const doc = `authentication: {x509: {clientCAFile: /etc/k/ca.pem}}
@@ -95,7 +96,7 @@ staticPodPath: /etc/k/manifests
 url: https://x/a.yaml
 resolvConf: /run/r.conf
 `
-	if got := NamedIn([]byte(doc)); !slices.Equal(got, []string{"/etc/k/ca.pem"}) {
+	if got := files.NamedIn([]byte(doc)); !slices.Equal(got, []string{"/etc/k/ca.pem"}) {
 		t.Errorf("the document names %q", got)
 	}
 }

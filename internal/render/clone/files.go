@@ -10,18 +10,15 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
 )
 
-// File is one as it lies on a host.
-type File struct {
-	Mode  uint32
-	Owner string // user:group
-	Text  []byte
-}
+// File is a file of a host.
+type File = files.File
 
 // maker makes the files of one component.
 type maker struct {
@@ -85,7 +82,7 @@ func (m *maker) file(path string, text []byte, leaves [][]byte, at []string, i i
 		}
 		return text, nil // somebody else's, that is trusted
 	}
-	if pki.HasKey(text) || !isText(text) || strings.Contains(string(text), "-----BEGIN ") {
+	if pki.HasKey(text) || !files.IsText(text) || strings.Contains(string(text), "-----BEGIN ") {
 		return text, nil // what all hosts have alike
 	}
 	if conf, err := edit.ReadKubeconfig(replaced(string(text), node+m.From.Name, node+m.To.Name)); err == nil {

@@ -3,6 +3,8 @@ package clone
 import (
 	"path"
 	"regexp"
+
+	"quorate.dev/quorate/internal/backup/files"
 )
 
 // inName replaces a host's name where it is a whole part of a longer name: cp1 is in member-cp1-key.pem, and not in cp10.pem.
@@ -38,8 +40,8 @@ func (p Pair) Path(file string) string {
 
 // Paths renames the files that the text of a unit or of its environment names.
 func (p Pair) Paths(text []byte) []byte {
-	return anyPath.ReplaceAllFunc(text, func(match []byte) []byte {
-		at := anyPath.FindSubmatchIndex(match)[2]
+	return files.AnyPath.ReplaceAllFunc(text, func(match []byte) []byte {
+		at := files.AnyPath.FindSubmatchIndex(match)[2]
 		return append(match[:at:at], p.Path(string(match[at:]))...)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 )
@@ -38,7 +39,7 @@ func TestMemberWithEnvironmentFile(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if paths := PathsIn(u); len(paths) != 1 || paths[0] != "/etc/ssl/db/member-a.pem" {
+		if paths := files.PathsIn(u); len(paths) != 1 || paths[0] != "/etc/ssl/db/member-a.pem" {
 			t.Errorf("it needs %v", paths)
 		}
 		if u, err = p.Unit(model.Etcd, u); err != nil {
@@ -57,7 +58,7 @@ func TestMemberWithCertificatesInSystemDirectories(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := PathsIn(u); !slices.Equal(got, []string{"/etc/ssl/certs/db.pem", "/etc/pki/tls/private/db.key"}) {
+	if got := files.PathsIn(u); !slices.Equal(got, []string{"/etc/ssl/certs/db.pem", "/etc/pki/tls/private/db.key"}) {
 		t.Errorf("it needs %v", got)
 	}
 }
