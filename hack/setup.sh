@@ -47,6 +47,7 @@ haproxy haproxy
 openssl openssl
 socat socat
 zstd zstd
+age age
 promtool prometheus
 strace strace
 shellcheck shellcheck
