@@ -169,11 +169,11 @@ func TestWhoMaySign(t *testing.T) {
 }
 
 func TestNames(t *testing.T) {
-	const good = "segments/prod/20261121T051644Z-ab-3-9-0123abcd"
-	if m, ok := archive.ParseName(good); !ok || m.Kind != archive.Segment || m.FirstRevision != 3 || m.Revision != 9 || m.EtcdClusterID != 0xab {
+	const good = "segments/prod/20261121T051644.250Z_ab-17_9_3_20261121T051624.000Z_0123abcd"
+	if m, ok := archive.ParseName(good); !ok || m.Timeline != "ab-17" || m.FirstRevision != 3 || m.Revision != 9 || m.EtcdClusterID != 0xab {
 		t.Errorf("%+v", m)
 	}
-	for _, edit := range [][2]string{{"prod", ".."}, {"prod", "a/b"}, {"prod", "a\x1b"}, {"1121", "1341"}, {"-3-", "-03-"}, {"ts/", "t/"}} {
+	for _, edit := range [][2]string{{"prod", ".."}, {"prod", "a/b"}, {"prod", "a\x1b"}, {"1121", "1341"}, {"_3_", "_03_"}, {"ts/", "t/"}} {
 		if _, ok := archive.ParseName(strings.Replace(good, edit[0], edit[1], 1)); ok {
 			t.Errorf("%q is accepted", edit[1])
 		}

@@ -37,8 +37,10 @@ type Manifest struct {
 	Host    string `json:"host"`    // the one that wrote the archive
 	// Time is when the snapshot was taken, the keys were collected, or the segment ends.
 	Time time.Time `json:"time"`
-	// EtcdClusterID identifies the timeline: a recovery starts a new one. Snapshots and segments need it.
+	// EtcdClusterID changes with every recovery. Snapshots and segments need it.
 	EtcdClusterID uint64 `json:"etcdClusterID,string,omitempty"`
+	// Timeline is that of a segment. By default it is EtcdClusterID in hexadecimal.
+	Timeline string `json:"timeline,omitempty"`
 	// Revision is that of a snapshot, as read from the file, or the last of a segment.
 	Revision int64 `json:"revision,omitempty"`
 	// FirstRevision and FirstTime say where a segment starts.
@@ -85,16 +87,27 @@ const ManifestSuffix = ".json"
 // PartName returns the name of the object that holds part i, counted from 0.
 func (m Manifest) PartName(i int) string { return fmt.Sprintf("%s.%05d.zst.age", m.Name, i+1) }
 
-const stamp = "20060102T150405Z"
+const (
+	stamp      = "20060102T150405Z"
+	exactStamp = "20060102T150405.000Z"
+)
 
-// name returns the name of an archive. The random suffix keeps a repeated upload from overwriting the parts of a complete one.
+// name returns the name of an archive, from which a listing shows what can be restored. The random suffix keeps a repeated upload
+// from overwriting the parts of a complete one.
 func (m Manifest) name(random string) string {
-	return fmt.Sprintf("%s%s/%s-%x-%d-%d-%s", m.Kind.Prefix(), m.Cluster, m.Time.UTC().Format(stamp), m.EtcdClusterID,
-		m.FirstRevision, m.Revision, random)
+	about := m.Time.UTC().Format(stamp)
+	switch m.Kind {
+	case Snapshot:
+		about += fmt.Sprintf("_%x_%d", m.EtcdClusterID, m.Revision)
+	case Segment:
+		about = fmt.Sprintf("%s_%s_%d_%d_%s", m.Time.UTC().Format(exactStamp), m.Timeline, m.Revision, m.FirstRevision,
+			m.FirstTime.UTC().Format(exactStamp))
+	}
+	return m.Kind.Prefix() + m.Cluster + "/" + about + "_" + random
 }
 
-var namePattern = regexp.MustCompile(
-	`^(keys|snapshot|segment)s?/([A-Za-z0-9][A-Za-z0-9._-]{0,252})/(\d{8}T\d{6}Z)-([0-9a-f]{1,16})-(\d{1,18})-(\d{1,18})-([0-9a-f]{8})$`)
+var namePattern = regexp.MustCompile(`^(keys|snapshot|segment)s?/([A-Za-z0-9][A-Za-z0-9._-]{0,252})/([0-9TZ.]+)` +
+	`(?:_(([0-9a-f]{1,16})(?:-\d{1,19})?)_(\d{1,18})(?:_(\d{1,18})_([0-9TZ.]+))?)?_([0-9a-f]{8})$`)
 
 // ParseName returns what the name of an archive claims. Only its signed manifest can confirm that.
 func ParseName(name string) (m Manifest, ok bool) {
@@ -102,12 +115,13 @@ func ParseName(name string) (m Manifest, ok bool) {
 	if f == nil {
 		return m, false
 	}
-	m = Manifest{Name: name, Kind: Kind(f[1]), Cluster: f[2]}
+	m = Manifest{Name: name, Kind: Kind(f[1]), Cluster: f[2], Timeline: f[4]}
 	m.Time, _ = time.Parse(stamp, f[3]) // the comparison below catches all errors
-	m.EtcdClusterID, _ = strconv.ParseUint(f[4], 16, 64)
-	m.FirstRevision, _ = strconv.ParseInt(f[5], 10, 64)
+	m.EtcdClusterID, _ = strconv.ParseUint(f[5], 16, 64)
 	m.Revision, _ = strconv.ParseInt(f[6], 10, 64)
-	return m, m.name(f[7]) == name
+	m.FirstRevision, _ = strconv.ParseInt(f[7], 10, 64)
+	m.FirstTime, _ = time.Parse(stamp, f[8])
+	return m, m.name(f[9]) == name
 }
 
 // named reports whether the manifest's name is valid and agrees with its other fields.

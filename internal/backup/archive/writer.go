@@ -64,6 +64,9 @@ func (w Writer) Write(ctx context.Context, m Manifest, content io.Reader) (Manif
 	if err != nil {
 		return m, err
 	}
+	if m.Kind == Segment && m.Timeline == "" {
+		m.Timeline = fmt.Sprintf("%x", m.EtcdClusterID)
+	}
 	var random [4]byte
 	rand.Read(random[:])
 	m.Format, m.Name, m.Time, m.Recipients, m.Size, m.Parts = Format, m.name(hex.EncodeToString(random[:])), m.Time.UTC(), w.Recipients, 0, nil
