@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/ops/recovery"
@@ -60,8 +61,9 @@ removed from the cluster; etcd's current data is saved to a snapshot first, if a
 provide one. The API is unavailable during the restore. Running pods keep running unless the
 restored data says otherwise.
 
-The snapshot must come from this cluster, because its Secrets are encrypted with the keys of
-the cluster that it was taken from.`,
+If the control plane is lost, list new or reinstalled hosts in the file. The restore sets them
+up with the keys in SNAPSHOT.keys.tar, and points the surviving workers at them. A snapshot or
+keys from another cluster are refused.`,
 		Example: `  quorate etcd restore -f prod.yaml cp1:` + layout.Quorate().Snapshots + `/20261121T051644Z.db
   quorate etcd restore -f prod.yaml --host cp2 ./before-upgrade.db`,
 		Args: cobra.ExactArgs(1),
@@ -78,6 +80,8 @@ func (r *recoveryCmd) flags(cmd *cobra.Command) {
 	r.target.flags(cmd)
 	cmd.Flags().StringVar(&r.Host, "host", "", "the host on which etcd restarts: from its own data (default: "+
 		"the host with the most recent data), or from the snapshot (default: the snapshot's host, or the first that responds)")
+	cmd.Flags().StringVar(&r.Keys, "keys", "", "the archive with the snapshot's keys, for a restore onto new hosts (default: SNAPSHOT"+
+		etcd.KeysSuffix+")")
 	cmd.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask for the cluster's name")
 	r.output.flags(cmd, "")
 	eventFlags(cmd, "(the plan, then one event per line)")
@@ -99,6 +103,11 @@ func (r *recoveryCmd) run(cmd *cobra.Command) error {
 	if at.Origins.EtcdUnmanaged() || at.Origins.Cloned(model.APIServer) {
 		return fmt.Errorf("%w: recovering an unmanaged etcd that runs outside kubeadm is not supported; use etcdutl on its hosts, as described "+
 			"at https://etcd.io/docs/v3.6/op-guide/recovery/", errRefused)
+	}
+	if err := r.OpenBackup(s.engine, at); errors.As(err, new(recovery.RequestError)) {
+		return usageError{err}
+	} else if err != nil {
+		return err
 	}
 	ob, err := r.look(cmd, s)
 	if err != nil {
@@ -196,6 +205,8 @@ func awayNext(cmd *cobra.Command) string {
 func wayBack(cmd *cobra.Command, c model.Cluster) string {
 	lost := model.Join(c.UnresponsiveMembers(), " or ")
 	switch {
+	case c.ControlPlaneLost() != nil:
+		return command(cmd, "etcd restore") + " SNAPSHOT"
 	case !c.SeenLost():
 		return "bring back " + lost + ", or restore this machine's connection to it, then run " + command(cmd, "status")
 	case c.OnlyDamagedData():

@@ -177,6 +177,8 @@ type Cluster struct {
 	DNSNodes HostSet
 	// JoinedWorkers have a kubelet with a certificate of this cluster, which proves that its etcd once existed.
 	JoinedWorkers []HostID
+	// KeysUnpacked is set if the cluster's keys exist only on hosts that quorate has not touched: they come from a backup.
+	KeysUnpacked bool
 	// KeepKeys is requested in addition to the file: removed hosts keep their copies of the cluster's keys and data.
 	KeepKeys bool
 	// Batch is how many workers may be drained at a time for an upgrade; at least one is.

@@ -7,6 +7,9 @@ type Recovery struct {
 	Own        bool        // with the data of the survivor's own member; else with a snapshot
 	Supersedes Set[string] // ids of the clusters that end with it
 	Others     HostSet     // hosts that had to do with those: a fence keeps them from the new etcd
+	// NewHosts are the control plane nodes and etcd hosts that a restore sets up from nothing. It is empty unless the restore
+	// needs one of them, as its survivor or to hold the cluster's keys.
+	NewHosts HostSet
 }
 
 // RecoveryState is the progress of a recovery on its survivor.
@@ -16,6 +19,7 @@ type RecoveryState struct {
 	InPlace  bool     // etcd's data is of the new cluster
 	Aside    bool     // what etcd held before lies beside it, not yet where it is kept
 	Unfenced bool     // the host can put up no fence; that was tried
+	Pruned   bool     // after a restore onto new hosts: the lost hosts were removed from the restored data
 }
 
 // IsBinding reports whether the recovery can no longer be abandoned, because etcd's data has been moved
@@ -48,4 +52,14 @@ func (h *Host) recovered(r Recovery) bool {
 func (h *Host) IsParty() bool {
 	k, known := h.Keys.Get()
 	return h.Up() && known && (k == SharedKeys || k == PublicKeys || k == PartialKeys)
+}
+
+// Restoring returns the survivor of a restore onto new hosts, from the swap until its record is removed.
+func (c Cluster) Restoring() (HostID, bool) {
+	for _, id := range c.critical {
+		if r := c.Hosts[id].Etcd.Recovery; r.InPlace && !r.Chosen.NewHosts.IsEmpty() {
+			return id, true
+		}
+	}
+	return "", false
 }

@@ -20,6 +20,10 @@ type Recovery struct {
 	Outside    []string `json:"outside"`            // addresses that are blocked from the new etcd
 	Host       string   `json:"host"`               // the survivor
 	Signature  []byte   `json:"signature"`          // of the other fields, by the etcd CA
+
+	// For a restore onto new hosts: their names, and whether the lost hosts were removed from the restored data.
+	NewHosts []string `json:"newHosts,omitempty"`
+	Pruned   bool     `json:"pruned,omitempty"`
 }
 
 // signed returns the signed message.

@@ -38,9 +38,16 @@ func (c *Client) Kept(ctx context.Context) (file []byte, left []Departed, err er
 	if err != nil {
 		return nil, nil, err
 	}
+	if file, left, err = keptIn(m); err != nil {
+		err = c.failed("read the list of removed hosts", err)
+	}
+	return file, left, err
+}
+
+func keptIn(m map[string]string) (file []byte, left []Departed, err error) {
 	if text := m[departedKey]; text != "" {
 		if err := json.Unmarshal([]byte(text), &left); err != nil {
-			return nil, nil, c.failed("read the list of removed hosts", fmt.Errorf("kube-system/quorate-cluster: %w", err))
+			return nil, nil, fmt.Errorf("kube-system/quorate-cluster: %w", err)
 		}
 	}
 	return []byte(m[clusterKey]), left, nil

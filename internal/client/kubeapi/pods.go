@@ -8,7 +8,25 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
+
+// DeletePodsOn deletes the pods of a node that is gone without waiting for its kubelet, as the pod garbage collector would later.
+func (c *Client) DeletePodsOn(ctx context.Context, node string) error {
+	ctx, cancel := context.WithTimeout(ctx, 4*callTimeout)
+	defer cancel()
+	var list corev1.PodList
+	if err := c.Rest.Get().AbsPath("/api/v1/pods").Param("fieldSelector", "spec.nodeName="+node).Do(ctx).Into(&list); err != nil {
+		return c.failed("list the pods on "+node, err)
+	}
+	for _, p := range list.Items {
+		err := c.Rest.Delete().AbsPath("/api/v1/namespaces", p.Namespace, "pods", p.Name).Param("gracePeriodSeconds", "0").Do(ctx).Error()
+		if err != nil && !apierrors.IsNotFound(err) {
+			return c.failed("delete the pod "+p.Namespace+"/"+p.Name, err)
+		}
+	}
+	return nil
+}
 
 // RestartPods deletes the pods with a label on a node, so that their controller recreates them.
 func (c *Client) RestartPods(ctx context.Context, namespace, label, node string) error {

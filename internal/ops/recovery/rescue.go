@@ -26,8 +26,12 @@ type Request struct {
 	Snapshot string // HOST:PATH, or a file on this machine; "": a member's data
 	Host     string // on which etcd starts again, with its own data or the snapshot; "": the best
 	Whole    bool   // also while etcd has quorum
+	Keys     string // the archive with the snapshot's keys; "": the one beside it, if any
+	Origin   Origin // optional
 	// Command is how that person would type another command.
 	Command func(name string) string
+
+	noBackup error // why OpenBackup found no keys
 }
 
 // ErrRefused is a request that the state of the cluster speaks against.
@@ -49,21 +53,18 @@ func (r Request) Refuse(ob *observe.Observation) error {
 	case ob.Have.Quorum("") && !r.Whole:
 		return fmt.Errorf("%w: etcd has quorum; `%s` repairs other problems; to restore an earlier state, run: %s SNAPSHOT", ErrRefused,
 			r.Command("apply"), r.Command("etcd restore"))
-	case ob.Have.ControlPlaneLost() != nil:
+	case r.Snapshot == "" && ob.Have.ControlPlaneLost() != nil:
 		return fmt.Errorf("%w: %w", ErrRefused, ob.Have.ControlPlaneLost())
-	case !ob.Have.Bootstrapped() && (r.Snapshot != "" || ob.Have.CAsCreated.Is(true)):
-		return fmt.Errorf("%w: etcd has never run on these hosts, and quorate cannot yet restore a snapshot onto new or reinstalled hosts; "+
-			"put a control plane node that still has its disk back in the file", ErrRefused)
-	case !ob.Have.Bootstrapped():
-		return fmt.Errorf("%w: this cluster has no etcd yet; `%s` creates it", ErrRefused, r.Command("apply"))
+	case r.Snapshot == "" && !ob.Have.Bootstrapped():
+		return fmt.Errorf("%w: etcd has never run on these hosts, so they have no data to recover; to bring back a lost cluster on them, "+
+			"run: %s SNAPSHOT", ErrRefused, r.Command("etcd restore"))
 	case len(docker) > 0:
 		return fmt.Errorf("%w: quorate cannot stop the control plane on Docker (cri-dockerd), which runs it on %s; migrate to containerd, or "+
 			"use etcdutl as described at https://etcd.io/docs/v3.6/op-guide/recovery/", ErrRefused, model.Join(docker, ", "))
-	case ob.Shared == nil && len(silent) == len(ob.Have.Hosts):
+	case len(silent) == len(ob.Have.Hosts):
 		return fmt.Errorf("%w: %s\netcd's state is unknown; it may be healthy", ErrRefused, strings.Join(status.QueryFailures(ob), "\n"))
 	case ob.Shared == nil:
-		return fmt.Errorf("%w: %s", ErrRefused,
-			strings.Join(append(status.QueryFailures(ob), "no reachable control plane node holds the cluster's keys"), "\n"))
+		return fmt.Errorf("%w: %s", ErrRefused, strings.Join(append(status.QueryFailures(ob), r.noKeys()), "\n"))
 	case r.Host == "" && len(barred(ob.Have)) > 0:
 		return fmt.Errorf("%w: %s could not be queried and may still be serving: `%s` shows why; fix that first, or choose a host with --host",
 			ErrRefused,
@@ -116,11 +117,18 @@ func (r Request) Choose(ctx context.Context, found Survey) (do goal.Recovery, fr
 		return do, nil, err
 	}
 	do, from, err = r.chooseSnapshot(ctx, found)
-	if err == nil && is && begun.At == do.At && begun.Snapshot == do.Snapshot {
+	if err != nil {
+		return do, nil, err
+	}
+	if err := r.complete(ctx, found, &do, from); err != nil {
+		return do, nil, err
+	}
+	// The same snapshot under another name continues a restore onto new hosts, too: a backup is fetched into a new directory each time.
+	if begun, recorded := found.ob.Recorded(do.At); recorded && begun.Snapshot == do.Snapshot && (is || len(begun.NewHosts) > 0) {
 		begun.File, begun.Path = do.File, do.Path
 		do = begun
 	}
-	return do, from, err
+	return do, from, nil
 }
 
 // chooseMember is the recovery from a host's own data.
@@ -154,6 +162,7 @@ type Source struct {
 	host  model.HostID // "" is this machine
 	path  string
 	is    etcd.Snapshot
+	notes []string // what else is lost
 }
 
 // chooseSnapshot is the recovery from a snapshot.
@@ -167,7 +176,7 @@ func (r Request) chooseSnapshot(ctx context.Context, found Survey) (do goal.Reco
 		name = string(from.host)
 	}
 	if name == "" {
-		for _, id := range found.ob.Have.Critical() {
+		for _, id := range found.byPreference() {
 			if name == "" && found.etcdHost(id) {
 				name = string(id) // if none is usable, the error says why this one is not
 			}
@@ -187,6 +196,9 @@ func (r Request) chooseSnapshot(ctx context.Context, found Survey) (do goal.Reco
 		if from.is, err = etcd.CheckSnapshotFile(from.path); err == nil {
 			sum, err = fileSum(from.path)
 		}
+	case isNew(found.ob, from.host):
+		return do, nil, RequestError{fmt.Errorf("%s cannot verify a snapshot, because it is not set up yet: copy %s to this machine first",
+			from.host, from.path)}
 	case from.host != at:
 		return do, nil, RequestError{fmt.Errorf("%s is stored on %s: copy it to this machine first, or restore it there with --host %s",
 			from.path,

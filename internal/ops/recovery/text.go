@@ -15,6 +15,12 @@ import (
 // Before is the newest revision known of what was, and that of the snapshot.
 func (s Survey) Before(from *Source) string {
 	text := fmt.Sprintf("the newest revision found was %d", s.newest())
+	if s.newest() == 0 {
+		text = "no host had etcd data"
+		if len(s.errs) > 0 || slices.ContainsFunc(s.ob.IDs(), func(id model.HostID) bool { return s.data[id].There }) {
+			text = "no host's revision could be read"
+		}
+	}
 	if from != nil && from.is.Revision > 0 {
 		text += fmt.Sprintf(", the snapshot's is %d", from.is.Revision)
 	}
@@ -35,11 +41,17 @@ func (s Survey) Text(do goal.Recovery, from *Source) string {
 		fmt.Fprintf(&b, "\netcd will be recovered on %s from that member's data (revision %s or slightly later).\n", do.At,
 			number(uint64(s.data[do.At].Revision)))
 	}
+	if len(do.NewHosts) > 0 {
+		fmt.Fprintf(&b, "New hosts that will be set up with the cluster's keys: %s.\n", strings.Join(do.NewHosts, ", "))
+	}
 	b.WriteString("\nWhat will be lost:\n")
 	more := slices.DeleteFunc(s.survivor().MayHoldMore, func(id model.HostID) bool { return id == do.At })
 	switch {
 	case from != nil:
 		fmt.Fprintf(&b, "  Everything written after the snapshot (%s).\n", s.Before(from))
+		for _, note := range from.notes {
+			fmt.Fprintf(&b, "  %s\n", note)
+		}
 	case len(more) > 0:
 		fmt.Fprintf(&b, "  Any writes that %s acknowledged after revision %s, if they were ahead: they could not be observed, or their data "+
 			"cannot be read.\n",

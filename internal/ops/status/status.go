@@ -205,7 +205,7 @@ func (s *Status) health(c model.Cluster) {
 			s.Voters++
 		}
 	}
-	if c.CAsCreated.Is(false) {
+	if c.CAsCreated.Is(false) && c.ControlPlaneLost() == nil {
 		s.problem("no cluster on these hosts yet: run quorate apply")
 		s.Tolerance = "nothing is running yet"
 		return

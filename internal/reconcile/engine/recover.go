@@ -16,6 +16,9 @@ import (
 // Recover adds a recovery to the file's goal for everything that is planned and applied from now on.
 func (e *Engine) Recover(r goal.Recovery) { e.observer.Recovery = &r }
 
+// UseBackup provides the keys and files of a backup to everything that is observed, planned and applied from now on.
+func (e *Engine) UseBackup(b *goal.Backup) { e.observer.Backup = b }
+
 // NewRecovery returns a recovery onto a host that supersedes every observed etcd cluster. behind is how far
 // the revision of its data is below the highest known revision.
 func NewRecovery(ob *observe.Observation, at model.HostID, behind int64) goal.Recovery {
@@ -60,6 +63,12 @@ func (e *Engine) Survey(ctx context.Context, ob *observe.Observation) (map[model
 		}
 		if f := ob.Facts[id]; f.Err != nil {
 			errs[id] = f.Err
+			continue
+		}
+		if h.Etcd.Data.Is(false) && h.Components[model.Etcd].Disk.Is("") { // a new host has neither data nor the tools to read it
+			mu.Lock()
+			data[id] = etcd.DiskData{}
+			mu.Unlock()
 			continue
 		}
 		wg.Go(func() {

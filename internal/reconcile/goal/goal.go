@@ -96,6 +96,7 @@ type Goal struct {
 	Base      component.Inputs // the cluster, for what belongs to no host
 	Want      model.Cluster
 	Recovery  *Recovery // wanted beside the file; nil: none
+	Backup    *Backup   // what a restore brings along; nil: nothing
 	// LeftOut are hosts of the file that nothing is done on, and why: what they
 	// claim is another's. The rest goes on.
 	LeftOut map[model.HostID]string

@@ -1,8 +1,14 @@
 package goal
 
 import (
+	"slices"
+
+	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Recovery is a goal beside the file's: this survivor, this data.
@@ -14,9 +20,16 @@ type Recovery struct {
 	Others model.HostSet // whose the addresses outside are
 }
 
+// Backup is what a restore brings along besides the snapshot, for hosts that have nothing.
+type Backup struct {
+	Keys   pki.Shared    // they count only while no host has the cluster's keys
+	Bundle *files.Bundle // everything else, such as the configuration of adopted hosts
+}
+
 // Model is the recovery as the planner sees it.
 func (r Recovery) Model() model.Recovery {
-	return model.Recovery{ID: r.ID, Own: r.From == "", Supersedes: model.SetOf(r.Supersedes...), Others: r.Others}
+	return model.Recovery{ID: r.ID, Own: r.From == "", Supersedes: model.SetOf(r.Supersedes...), Others: r.Others,
+		NewHosts: model.SetOf(lists.Map(r.NewHosts, func(name string) model.HostID { return model.HostID(name) })...)}
 }
 
 // Recovering completes what was seen while a recovery is under way. Who does not
@@ -43,5 +56,17 @@ func Recovering(have *model.Cluster, want model.Cluster) {
 		if !a.Known() {
 			have.Addons[name] = want.Addons[name]
 		}
+	}
+}
+
+// Lost returns a test for the Nodes that a restore onto new hosts deletes: those whose name or address a new host reuses, and those
+// of departed hosts, which the restored data lists and the file does not, unless they respond.
+func (g *Goal) Lost(newHosts []string, departed []kubeapi.Departed, responds func(model.HostID) bool) func(kubeapi.NodeStatus) bool {
+	return func(n kubeapi.NodeStatus) bool {
+		reuses := func(name string) bool {
+			return name == n.Name || n.Address != "" && g.Host(model.HostID(name)).Node.Address == n.Address
+		}
+		left := slices.ContainsFunc(departed, func(d kubeapi.Departed) bool { return d.Name == n.Name })
+		return slices.ContainsFunc(newHosts, reuses) || left && !responds(model.HostID(n.Name))
 	}
 }

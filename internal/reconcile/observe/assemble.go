@@ -56,7 +56,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 		c.Put(id, h)
 	}
 	c.MissingKeys, c.ExpiredCA = missingKeys(g, o.Shared), expiredCA(o.Shared, now)
-	c.JoinedWorkers = o.joinedWorkers(g)
+	c.JoinedWorkers, c.KeysUnpacked = o.joinedWorkers(g), keys.unpacked(g)
 	c.Published = o.API.published(c.CAsCreated)
 	o.held(g, &c)
 	o.fixedClients(g, &c)

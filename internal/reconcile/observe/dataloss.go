@@ -16,13 +16,24 @@ func (o *Observation) joinedWorkers(g *goal.Goal) []model.HostID {
 	})
 }
 
+// unpacked reports whether the keys lie only on hosts without a marker file or a cluster ID. Whenever quorate creates or copies
+// keys, it writes the ID with them.
+func (k Keyring) unpacked(g *goal.Goal) bool {
+	for id := range k.held {
+		if f := k.facts[id]; f.Marker != "" || f.Files[g.Layout.Own.ID] != nil {
+			return false
+		}
+	}
+	return len(k.held) > 0
+}
+
 // emptyEtcd warns of a bootstrap with existing keys. That is either a resumed creation, or keys that were copied from a backup.
 func (o *Observation) emptyEtcd() []string {
 	if o.Shared == nil || o.Have.Bootstrapped() || o.Have.ControlPlaneLost() != nil {
 		return nil
 	}
 	return []string{"the hosts have a cluster's keys, but no etcd data, so this plan creates an EMPTY cluster with those keys. " +
-		"That is expected after an interrupted creation; it does not restore a cluster that was lost"}
+		"That is expected after an interrupted creation; to bring back a cluster that was lost, run `quorate etcd restore SNAPSHOT` instead"}
 }
 
 // RestoreAdvice is how to restore a snapshot, with the newest that a host with damaged data has. command spells a command.

@@ -70,7 +70,9 @@ func ReadKeys(g *goal.Goal, facts map[model.HostID]inspect.Facts, former []model
 	if len(k.held) == 0 {
 		k.withoutCAKeys(g, keyless)
 	}
-	k.Shared, k.conflict = newest(k.held)
+	if k.Shared, k.conflict = newest(k.held); len(k.held) == 0 && g.Backup != nil {
+		k.Shared = &g.Backup.Keys
+	}
 	for id, s := range k.Claimed {
 		if k.Shared != nil && follows(*k.Shared, s) {
 			k.held[id] = s // a control plane that becomes a worker

@@ -36,7 +36,7 @@ func (o *Observation) Recorded(id model.HostID) (goal.Recovery, bool) {
 func (o *Observation) recoveryState(id model.HostID, f inspect.Facts) model.RecoveryState {
 	s := model.RecoveryState{Aside: f.EtcdReplaced, Unfenced: f.NoFence}
 	if r, there := o.Recorded(id); there {
-		s.Chosen = r.Model()
+		s.Chosen, s.Pruned = r.Model(), r.Pruned
 	}
 	if r, there := o.RecoveryOn(id); there {
 		fresh, staged := f.Staged[r.ID]

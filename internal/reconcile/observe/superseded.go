@@ -28,6 +28,7 @@ func Verify(g *goal.Goal, facts map[model.HostID]inspect.Facts, former []model.H
 		}
 		facts[id] = f
 	}
+	nameLostClusters(facts)
 }
 
 // etcdCAs are the certificates of etcd's CA: the one that belongs to the

@@ -63,6 +63,8 @@ func (s Run) etcdReady(c model.Cluster, h model.Host) error {
 		return errors.New("it has the data of a removed member, which must be moved aside first")
 	case data, member.Is(model.Learner):
 		return nil
+	case c.ControlPlaneLost() != nil:
+		return plan.OperatorError{Err: c.ControlPlaneLost()}
 	case !c.Bootstrapped():
 		return s.bootstrapReady(c)
 	case member.Is(model.Unstarted) && h.Etcd.Bootstrapped.Is(false):
@@ -76,9 +78,6 @@ func (s Run) etcdReady(c model.Cluster, h model.Host) error {
 // bootstrapReady: the first members start together, as many of them as can be reached;
 // who comes later is on the list already.
 func (s Run) bootstrapReady(c model.Cluster) error {
-	if err := c.ControlPlaneLost(); err != nil {
-		return plan.OperatorError{Err: err}
-	}
 	total, there := 0, 0
 	var missing []string
 	for _, id := range c.Critical() {

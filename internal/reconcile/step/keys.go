@@ -32,6 +32,9 @@ func (s CreateCAs) Need(c model.Cluster) error {
 	if err := s.Reach(c); err != nil {
 		return err
 	}
+	if err := c.ControlPlaneLost(); err != nil {
+		return plan.OperatorError{Err: err}
+	}
 	for _, id := range c.IDs() { // with those that leave: one of them may hold the keys
 		h := c.Hosts[id]
 		if h.Roles != 0 && !h.Roles.Has(model.ControlPlane) {

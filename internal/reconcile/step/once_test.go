@@ -46,6 +46,7 @@ func digest(c model.Cluster) uint64 {
 	maphash.WriteComparable(&h, c.FixedUnknown)
 	maphash.WriteComparable(&h, c.DNSNodes)
 	maphash.WriteComparable(&h, model.SetOf(c.JoinedWorkers...))
+	maphash.WriteComparable(&h, c.KeysUnpacked)
 	maphash.WriteComparable(&h, c.MissingKeys)
 	maphash.WriteComparable(&h, c.ExpiredCA)
 	maphash.WriteComparable(&h, struct {

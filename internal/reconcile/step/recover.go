@@ -121,6 +121,7 @@ func recoverEtcd(have, want model.Cluster) (out []plan.Step) {
 	if e.Recovery.Chosen.ID != r.ID && !e.Recovery.InPlace {
 		out = append(out, ChooseSurvivor{step(at)})
 	}
+	out = append(out, setUpNewHosts(have, want, step(at))...)
 	for _, id := range parties(have) {
 		h := have.Hosts[id]
 		if id == at && e.Recovery.InPlace {
@@ -180,13 +181,13 @@ func (s ChooseSurvivor) Need(c model.Cluster) error {
 	if c.Hosts[s.ID].Etcd.Recovery.Aside {
 		return errors.New("the data that an earlier recovery replaced is not backed up yet")
 	}
-	return nil
+	return s.allMarked(c)
 }
 
 func (s ChooseSurvivor) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
 		if r := &h.Etcd.Recovery; r.Chosen.ID != s.Recovery.ID {
-			r.Chosen, r.Staged = s.Recovery, false
+			r.Chosen, r.Staged, r.Pruned = s.Recovery, false, false
 		}
 	})
 }
@@ -194,11 +195,14 @@ func (s ChooseSurvivor) Effect(c *model.Cluster) {
 // Interim implements plan.Step: the record is there or not.
 func (s ChooseSurvivor) Interim(*model.Cluster) {}
 
-func (s ChooseSurvivor) Do(ctx context.Context, e Env) error {
+func (s ChooseSurvivor) Do(ctx context.Context, e Env) error { return recordRecovery(ctx, e) }
+
+// recordRecovery signs e.Recovery and stores it on the survivor.
+func recordRecovery(ctx context.Context, e Env) error {
 	if e.Shared == nil {
 		return errNoSigner
 	}
-	record, err := e.Recovery.Sign(e.Shared.EtcdCA, string(s.ID))
+	record, err := e.Recovery.Sign(e.Shared.EtcdCA, e.Host.Name())
 	if err != nil {
 		return err
 	}
@@ -214,7 +218,10 @@ func (s ChooseSurvivor) Do(ctx context.Context, e Env) error {
 
 // DropRecovery ends a recovery's record: all who answer have joined, or it was
 // given up while nothing had been replaced.
-type DropRecovery struct{ on }
+type DropRecovery struct {
+	on
+	held error // why the record is still needed
+}
 
 func (s DropRecovery) About() plan.About {
 	return plan.About{Kind: "drop-recovery", Host: s.ID, Title: "remove the recovery record",
@@ -240,7 +247,7 @@ func (s DropRecovery) Need(c model.Cluster) error {
 	if len(c.Serving()) == 0 {
 		return precond.NoAPI(c, " yet")
 	}
-	return nil
+	return s.held
 }
 
 // Effect implements plan.Step. A fence that no earlier recovery can have put up goes with it.
@@ -251,7 +258,7 @@ func (s DropRecovery) Effect(c *model.Cluster) {
 			h.Etcd.Fenced, r.Unfenced = model.HostSet{}, false
 		}
 		if !r.Aside {
-			r.Chosen, r.Staged = model.Recovery{}, false
+			r.Chosen, r.Staged, r.Pruned = model.Recovery{}, false, false
 		}
 	})
 }
@@ -281,7 +288,7 @@ func afterRecovery(have, want model.Cluster) (out []plan.Step) {
 			out = append(out, KeepReplaced{hostOf(want, id)})
 		}
 		if h.Etcd.Recovery.Chosen.ID != "" {
-			out = append(out, DropRecovery{hostOf(want, id)})
+			out = append(out, DropRecovery{on: hostOf(want, id)})
 		}
 	}
 	return out

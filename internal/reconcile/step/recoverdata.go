@@ -33,7 +33,7 @@ func (s StageData) Need(c model.Cluster) error {
 		return err
 	}
 	if !s.Recovery.Own {
-		return nil
+		return s.setUp(c)
 	}
 	if h := c.Hosts[s.ID]; precond.MayRun(&h, model.Etcd) {
 		return errors.New("its etcd is still running")
@@ -94,6 +94,9 @@ func snapshotThere(ctx context.Context, e Env) (string, error) {
 type SwapData struct{ recovered }
 
 func (s SwapData) About() plan.About {
+	if s.Recovery.NewHosts.Has(s.ID) {
+		return plan.About{Kind: "swap-data", Host: s.ID, Title: "make the new data etcd's data", Irreversible: true}
+	}
 	return plan.About{Kind: "swap-data", Host: s.ID, Title: "replace etcd's data with the new data",
 		Why: "the current data is backed up under " +
 			layout.Quorate().Kept, Irreversible: true}
@@ -110,7 +113,7 @@ func (s SwapData) Need(c model.Cluster) error {
 	case !s.fenced(e):
 		return errors.New("the hosts of the old cluster could still reach it")
 	}
-	return cmp.Or(s.still(c, "", controlPlane...), s.still(c, "", model.Etcd))
+	return cmp.Or(s.setUp(c), s.still(c, "", controlPlane...), s.still(c, "", model.Etcd))
 }
 
 func (s SwapData) Effect(c *model.Cluster) {

@@ -15,11 +15,12 @@ import (
 // Rules propose the steps, best first. What really must come before what is
 // said by the steps' own needs.
 func Rules() []plan.Rule {
-	return []plan.Rule{recoverEtcd, unlessRecovering(firstChange(hosts(prepare), createCAs, hosts(keys), unfence, learn, hosts(member),
+	return []plan.Rule{recoverEtcd, unlessRecovering(afterRestore(firstChange(hosts(prepare), createCAs, hosts(keys), unfence, learn,
+		hosts(member),
 		hosts(keyring), hosts(reachEndpoint), hosts(wake),
 		leaderLast(inBatches(uploadedFirst(hosts(run)))), makeRoom, hosts(pointAdmin), hosts(pointKubelet), addons, restartProxies, hosts(retire),
 		hosts(retireShared),
-		hosts(configureNode), hosts(keeper), afterRecovery, leave, forget))}
+		hosts(configureNode), hosts(keeper), afterRecovery, leave, forget)))}
 }
 
 // hosts makes a rule of what one wanted host needs.

@@ -29,6 +29,8 @@ type Run struct {
 	unsaid bool
 	// behind is the host whose kubelet must run in the new version first.
 	behind model.HostID
+	// held is why it must wait after a restore onto new hosts.
+	held error
 	// saves says that a snapshot of etcd is saved first.
 	saves bool
 	// anew are the static pods that restart with their kubelet, or with their etcd.
@@ -171,7 +173,7 @@ func (s Run) Need(c model.Cluster) error {
 	if s.behind != "" {
 		return fmt.Errorf("the kubelet on %s must get the new version first", s.behind)
 	}
-	return nil
+	return s.held
 }
 
 func (s Run) Effect(c *model.Cluster) {

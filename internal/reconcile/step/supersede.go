@@ -83,7 +83,7 @@ func (s Supersede) Do(ctx context.Context, e Env) error {
 }
 
 // StartSurvivor starts etcd as the only member of the new cluster: with the unit
-// that is there, or as a static pod with the wanted manifest.
+// that is there, or as the file wants it if it is a static pod or the host is new.
 type StartSurvivor struct{ recovered }
 
 func (s StartSurvivor) About() plan.About {
@@ -97,6 +97,9 @@ func (s StartSurvivor) Need(c model.Cluster) error {
 	if !s.fenced(c.Hosts[s.ID].Etcd) {
 		return errors.New("the hosts of the old cluster could still reach it")
 	}
+	if err := s.setUp(c); err != nil {
+		return err
+	}
 	if h := c.Hosts[s.ID]; s.Want.Components[model.Etcd].Pod {
 		if err := s.PodReady(h); err != nil {
 			return err
@@ -109,7 +112,7 @@ func (s StartSurvivor) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
 		switch u, w := &h.Components[model.Etcd], s.Want.Components[model.Etcd]; {
 		case u.Running.Not(""):
-		case w.Pod:
+		case w.Pod, s.Recovery.NewHosts.Has(s.ID):
 			*u = w
 		case model.Same(u.Disk, w.Disk):
 			u.Running = w.Running
@@ -127,7 +130,7 @@ func (s StartSurvivor) Interim(c *model.Cluster) {
 }
 
 func (s StartSurvivor) Do(ctx context.Context, e Env) error {
-	if s.Want.Components[model.Etcd].Pod {
+	if s.Want.Components[model.Etcd].Pod || s.Recovery.NewHosts.Has(s.ID) {
 		return Run{on: s.on, Set: []model.Component{model.Etcd}}.Do(ctx, e)
 	}
 	_, err := sh(ctx, e, "", `systemctl unmask -q --no-reload "$1"; systemctl enable -q --no-reload "$1"; systemctl daemon-reload

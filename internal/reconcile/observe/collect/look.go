@@ -29,6 +29,8 @@ type Observer struct {
 	Connect func(kubeapi.Departed) host.Host
 	// Recovery is wanted beside the file; nil: none.
 	Recovery *goal.Recovery
+	// Backup is what a restore brings along; nil: nothing.
+	Backup *goal.Backup
 	// Waits is told, at most once, which hosts keep the first look waiting, and how
 	// long each may take; nil: nobody asks.
 	Waits func(hosts []model.HostID, most time.Duration)
@@ -160,6 +162,7 @@ func (o *Observer) gather(ctx context.Context, ids []model.HostID, wait waiting)
 	if keys.Shared == nil && keys.Err != nil {
 		out.Etcd.Err = fmt.Errorf("etcd cannot be queried without the cluster's keys: %w", keys.Err)
 	}
+	out.HideLost()
 	out.Identify(o.addressesOf(out.API))
 	o.join(out.Etcd)
 	o.recall(out)
@@ -285,6 +288,7 @@ func (o *Observer) goal(lost ...model.HostID) (*goal.Goal, error) {
 	if err != nil {
 		return nil, err
 	}
+	g.Backup = o.Backup
 	if g.Want.KeepKeys = o.KeepKeys; o.Recovery != nil {
 		g.Recovery = o.Recovery
 		g.Want.Recovery, g.Want.Survivor = o.Recovery.Model(), o.Recovery.At

@@ -1,0 +1,39 @@
+package kubeapi
+
+import (
+	"bytes"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+)
+
+// KeptKey is the key in etcd of what Kept returns, below the API server's prefix.
+const KeptKey = "/configmaps/kube-system/quorate-cluster"
+
+// decodeStored parses a built-in object as the API server stores it without encryption.
+func decodeStored(value []byte, into interface{ Unmarshal([]byte) error }) error {
+	var envelope runtime.Unknown
+	if err := envelope.Unmarshal(bytes.TrimPrefix(value, []byte("k8s\x00"))); err != nil {
+		return err
+	}
+	return into.Unmarshal(envelope.Raw)
+}
+
+// DecodeKept is Kept for the value of KeptKey.
+func DecodeKept(value []byte) (file []byte, left []Departed, err error) {
+	var m corev1.ConfigMap
+	if err := decodeStored(value, &m); err != nil {
+		return nil, nil, err
+	}
+	return keptIn(m.Data)
+}
+
+// StoredUID returns the UID of a built-in object in etcd, or "" if it cannot be read.
+func StoredUID(value []byte) string {
+	var object metav1.PartialObjectMetadata
+	if decodeStored(value, &object) != nil {
+		return ""
+	}
+	return string(object.UID)
+}

@@ -1,0 +1,172 @@
+package recovery
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// contents is what a restore needs to know of a snapshot beforehand.
+type contents struct {
+	pods      map[string]string // UIDs by namespace/name; "" if the pod is encrypted
+	departed  []model.HostID    // hosts that it lists and the file does not
+	addresses []string          // of its etcd members and control plane nodes
+}
+
+const rootCAKey = "/configmaps/kube-system/kube-root-ca.crt"
+
+// readContents reads a snapshot, and verifies that the cluster's keys and file can serve it.
+func readContents(file string, ob *observe.Observation) (contents, error) {
+	c := contents{pods: map[string]string{}}
+	db, err := etcd.OpenDatabase(file)
+	if err != nil {
+		return c, err
+	}
+	defer db.Close()
+	config := encryptionOf(ob)
+	tried := map[string]bool{} // one value for each key is enough
+	err = db.Live("", func(kv *mvccpb.KeyValue) error {
+		key := string(kv.Key)
+		name := encryptedWith(kv.Value)
+		if name != "" && config != nil && !tried[name] && !pki.Decrypts(config, kv.Key, kv.Value) {
+			return fmt.Errorf("the cluster's keys cannot decrypt it (%s is encrypted with the key %s): it belongs to another cluster, or is "+
+				"newer than the keys. Use the keys that were saved with it, or later ones", key, name)
+		}
+		tried[name] = true
+		if _, pod, is := strings.Cut(key, "/pods/"); is && strings.Count(key, "/pods/") == 1 && strings.Count(pod, "/") == 1 {
+			c.pods[pod] = kubeapi.StoredUID(kv.Value)
+		}
+		switch {
+		case name != "":
+		case strings.HasSuffix(key, rootCAKey) && !trusts(kv.Value, ob.Shared.CA.Cert):
+			return errors.New("it belongs to another cluster than the keys: its CA certificate differs")
+		case strings.HasSuffix(key, kubeapi.KeptKey):
+			return c.compare(kv.Value, ob.Goal.File)
+		}
+		return nil
+	})
+	if err != nil {
+		return c, err
+	}
+	peers, err := db.PeerAddresses()
+	c.addresses = append(c.addresses, peers...)
+	return c, err
+}
+
+// encryptionOf returns the encryption configuration that will serve a snapshot; nil if quorate does not know it.
+func encryptionOf(ob *observe.Observation) []byte {
+	if len(ob.Shared.Encryption) > 0 {
+		return ob.Shared.Encryption
+	}
+	if b := ob.Goal.Backup; b != nil && ob.Shared == &b.Keys {
+		return b.Bundle.Encryption(ob.Goal.Layout.PKI)
+	}
+	return nil
+}
+
+// encryptedWith returns the provider and key of a stored value, or "".
+func encryptedWith(value []byte) string {
+	if part := bytes.SplitN(value, []byte(":"), 6); bytes.HasPrefix(value, []byte("k8s:enc:")) && len(part) == 6 {
+		return fmt.Sprintf("%s of %s", part[4], part[2])
+	}
+	return ""
+}
+
+// trusts reports whether a stored ConfigMap has a certificate with the public key of a CA. The certificate itself may have been
+// renewed since.
+func trusts(configMap, ca []byte) bool {
+	want, err := pki.First(ca)
+	const begin = "-----BEGIN CERTIFICATE-----"
+	certs := bytes.Split(configMap, []byte(begin))[1:]
+	return err != nil || len(certs) == 0 || slices.ContainsFunc(certs, func(rest []byte) bool {
+		const end = "-----END CERTIFICATE-----"
+		body, _, _ := bytes.Cut(rest, []byte(end))
+		cert, err := pki.First([]byte(begin + string(body) + end + "\n"))
+		return err == nil && bytes.Equal(cert.RawSubjectPublicKeyInfo, want.RawSubjectPublicKeyInfo)
+	})
+}
+
+// compare compares the cluster file with the one that is stored in the snapshot, as the first observation after the restore will.
+func (c *contents) compare(stored []byte, file *spec.Cluster) error {
+	text, departed, err := kubeapi.DecodeKept(stored)
+	if err != nil {
+		return fmt.Errorf("read the cluster file that is stored in it: %w", err)
+	}
+	var v observe.APIView
+	if err := v.CompareKept(file, text, departed); err != nil {
+		return err
+	}
+	if v.Conflict != "" {
+		return errors.New(v.Conflict)
+	}
+	for _, d := range v.Departed {
+		c.departed = append(c.departed, model.HostID(d.Name))
+		if slices.Contains(d.Roles, spec.RoleControlPlane) {
+			c.addresses = append(c.addresses, d.Address)
+		}
+	}
+	return nil
+}
+
+// runningPods prints NAMESPACE_NAME_UID for each pod that has a process. Static pods are left out: their UIDs have no dashes.
+const runningPods = `frame pods
+for uid in $(cat /proc/[0-9]*/cgroup 2>/dev/null | grep -oE 'pod[0-9a-f]{8}[-_][0-9a-f_-]{27}' | cut -c 4- | tr _ - | sort -u); do
+	for dir in $AT_POD_LOGS/*_"$uid"; do [ ! -d "$dir" ] || echo "${dir##*/}"; done
+done
+frame_end`
+
+// stoppedPods describes the pods that run on the nodes and are not in the snapshot. Their kubelets will stop them.
+func (s Survey) stoppedPods(ctx context.Context, old contents) (notes []string) {
+	var stopped []string
+	var mu sync.Mutex
+	nodes := lists.Where(s.ob.LoggedIn(), func(id model.HostID) bool { return s.ob.Have.Hosts[id].Roles.Node() })
+	host.Each(nodes, func(_ int, id model.HostID) {
+		out, err := host.Query(ctx, s.hosts[id], host.Script{What: "list the running pods", Text: s.ob.Goal.Layout.Script(runningPods)})
+		mu.Lock()
+		defer mu.Unlock()
+		if err != nil {
+			notes = append(notes, fmt.Sprintf("Any pods on %s that are not in the snapshot; they could not be listed: %s", id,
+				host.Reason(err, string(id))))
+			return
+		}
+		for _, pod := range old.lacks(strings.Fields(out.Text("pods"))) {
+			stopped = append(stopped, fmt.Sprintf("  %s on %s", pod, id))
+		}
+	})
+	slices.Sort(notes)
+	slices.Sort(stopped)
+	if len(stopped) == 0 {
+		return notes
+	}
+	return slices.Concat(notes, []string{"These running pods are not in the snapshot, so their kubelets will stop them:"}, stopped)
+}
+
+// lacks returns those of the running pods, each NAMESPACE_NAME_UID, that the snapshot does not have.
+func (c contents) lacks(running []string) (pods []string) {
+	for _, dir := range running {
+		part := strings.Split(dir, "_")
+		if len(part) != 3 {
+			continue
+		}
+		name := part[0] + "/" + part[1]
+		if uid, found := c.pods[name]; !found || uid != "" && uid != part[2] {
+			pods = append(pods, name)
+		}
+	}
+	return pods
+}

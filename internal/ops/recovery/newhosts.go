@@ -1,0 +1,204 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"slices"
+	"time"
+
+	"quorate.dev/quorate/internal/node/host"
+
+	"quorate.dev/quorate/internal/backup/files"
+	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/engine"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// Origin is what a backup knows about the cluster that its snapshot came from.
+type Origin struct {
+	EtcdClusters []string // IDs, in hexadecimal
+	Addresses    []string // of its etcd members and control plane nodes
+	Revision     int64    // the highest that is known, also from after the snapshot
+}
+
+// OpenBackup gives the engine the keys that belong to the snapshot. Call it before the first observation. Unless they were named
+// explicitly, keys that cannot be read matter only if no host has them either; Refuse then says why.
+func (r *Request) OpenBackup(e *engine.Engine, at layout.Layout) error {
+	if r.Snapshot == "" {
+		if r.Keys != "" {
+			return RequestError{errors.New("--keys requires --from-snapshot")}
+		}
+		return nil
+	}
+	path := cmp.Or(r.Keys, r.Snapshot+etcd.KeysSuffix)
+	backup, err := readBackup(path, at)
+	switch {
+	case err == nil:
+		e.UseBackup(backup)
+	case errors.Is(err, fs.ErrNotExist) && !exists(path):
+		r.noBackup = fmt.Errorf("%s does not exist on this machine", path)
+	default:
+		r.noBackup = fmt.Errorf("%s does not hold a complete set of keys for this cluster file: %w", path, err)
+	}
+	if r.Keys != "" && r.noBackup != nil {
+		return fmt.Errorf("%w: %w", ErrRefused, r.noBackup)
+	}
+	return nil
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+func readBackup(path string, at layout.Layout) (*goal.Backup, error) {
+	bundle, err := files.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	keys, err := bundle.Shared(at.PKI)
+	return &goal.Backup{Keys: keys, Bundle: bundle}, err
+}
+
+func (r Request) noKeys() string {
+	const none = "no reachable control plane node holds the cluster's keys"
+	if r.noBackup == nil {
+		return none
+	}
+	return fmt.Sprintf("%s, and %v. Name the archive that `quorate etcd snapshot save --with-keys` wrote with --keys, or bring back a "+
+		"control plane node: a snapshot cannot be restored without its keys", none, r.noBackup)
+}
+
+// isNew reports whether a host is to run etcd or an API server, and has neither installed.
+func isNew(ob *observe.Observation, id model.HostID) bool {
+	h := ob.Have.Hosts[id]
+	return h.Up() && (h.Roles.Has(model.ControlPlane) || h.Roles.Has(model.EtcdHost)) && h.Components[model.Etcd].Disk.Is("") &&
+		h.Components[model.APIServer].Disk.Is("")
+}
+
+// byPreference are the hosts that may receive a snapshot, with the new ones last.
+func (s Survey) byPreference() []model.HostID {
+	ids := slices.Clone(s.ob.Have.Critical())
+	slices.SortStableFunc(ids, func(a, b model.HostID) int { return model.Ordinal(isNew(s.ob, a)) - model.Ordinal(isNew(s.ob, b)) })
+	return ids
+}
+
+// newHosts returns etcd.Recovery.NewHosts for a survivor. Those of an unfinished restore stay new, because their Nodes are not in
+// any snapshot.
+func (s Survey) newHosts(at model.HostID) (names []string) {
+	begun, _ := s.ob.Recorded(at)
+	if _, keys := precond.Anyone(s.ob.Have, precond.HoldsKeys); keys && !isNew(s.ob, at) && len(begun.NewHosts) == 0 {
+		return nil
+	}
+	for _, id := range s.ob.Have.Critical() {
+		if isNew(s.ob, id) || slices.Contains(begun.NewHosts, string(id)) {
+			names = append(names, string(id))
+		}
+	}
+	return names
+}
+
+// complete checks that a snapshot, the keys and the hosts belong together, and adds what a restore onto new hosts needs.
+func (r Request) complete(ctx context.Context, found Survey, do *goal.Recovery, from *Source) error {
+	ob := found.ob
+	do.NewHosts = found.newHosts(do.At)
+	if err := found.sameCluster(*do); err != nil {
+		return fmt.Errorf("%w: %w", ErrRefused, err)
+	}
+	var old contents
+	if do.File != "" {
+		var err error
+		if old, err = readContents(do.File, ob); err != nil {
+			return fmt.Errorf("%w: %s: %w", ErrRefused, from.given, err)
+		}
+		from.notes = found.stoppedPods(ctx, old)
+	}
+	do.Supersedes = lists.Set(append(do.Supersedes, r.Origin.EtcdClusters...))
+	highest := max(found.newest(), r.Origin.Revision, from.is.Revision)
+	if len(do.NewHosts) > 0 {
+		// No host tells how far revisions had come, and earlier restores have raised them too. The time in microseconds exceeds all
+		// of that, and is still exact as a JSON number.
+		highest = max(highest, time.Now().UnixMicro())
+		do.Supersedes = lists.Add(do.Supersedes, etcd.LostCluster)
+		lost := lists.Where(slices.Concat(r.Origin.Addresses, old.addresses), func(address string) bool {
+			ip := net.ParseIP(address) // a firewall rule takes no names
+			return ip != nil && !ip.IsLoopback() && !slices.Contains(ob.Facts[do.At].Addresses, address)
+		})
+		do.Outside = lists.Set(append(do.Outside, lost...))
+		if err := found.stillServing(ctx, do.Outside); err != nil {
+			return err
+		}
+		do.Others = ob.HostsAt(ob.Goal, do.Outside)
+		from.notes = append(from.notes, found.lostHosts(old)...)
+	}
+	do.Bump += highest - max(found.newest(), from.is.Revision)
+	return nil
+}
+
+// sameCluster refuses a restore onto new hosts with keys that the surviving nodes do not trust.
+func (s Survey) sameCluster(do goal.Recovery) error {
+	if len(do.NewHosts) == 0 {
+		return nil
+	}
+	have := s.ob.Have
+	if others := lists.Where(have.IDs(), func(id model.HostID) bool { return have.Hosts[id].Keys.Is(model.OtherKeys) }); len(others) > 0 {
+		return fmt.Errorf("the keys belong to another cluster than %s: the CA certificates differ. Use the snapshot and keys of that cluster, "+
+			"or remove those hosts from the file", model.Join(others, ", "))
+	}
+	return nil
+}
+
+// stillServing refuses to take surviving workers away from an API server that is running at an address outside the file.
+func (s Survey) stillServing(ctx context.Context, addresses []string) error {
+	if len(s.ob.Have.JoinedWorkers) == 0 {
+		return nil
+	}
+	worker := s.ob.Have.JoinedWorkers[0]
+	config := &tls.Config{ServerName: "kubernetes", RootCAs: x509.NewCertPool()}
+	config.RootCAs.AppendCertsFromPEM(s.ob.Shared.CA.Cert)
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	errs := make([]error, len(addresses))
+	host.Each(addresses, func(i int, address string) {
+		if _, known := s.ob.Facts[s.ob.HostAt(address)]; known {
+			return
+		}
+		conn, err := s.hosts[worker].Dial(ctx, "tcp", net.JoinHostPort(address, s.ob.Goal.Layout.APIServer.Port))
+		if err != nil {
+			return
+		}
+		defer conn.Close()
+		if tls.Client(conn, config).HandshakeContext(ctx) == nil {
+			errs[i] = fmt.Errorf("%w: %s still reaches an API server of this cluster at %s, which is not in the file. Put that host back in "+
+				"the file, or power it off", ErrRefused, worker, address)
+		}
+	})
+	return cmp.Or(errs...)
+}
+
+// lostHosts describes the hosts that a restore onto new hosts gives up, or cannot point at the new control plane.
+func (s Survey) lostHosts(old contents) (notes []string) {
+	have := s.ob.Have
+	if gone := lists.Where(old.departed, func(id model.HostID) bool { return !have.Hosts[id].Up() }); len(gone) > 0 {
+		notes = append(notes, fmt.Sprintf("The hosts that are in the snapshot but not in the file (%s): their Nodes are deleted, without a drain.",
+			model.Join(gone, ", ")))
+	}
+	away := lists.Where(have.IDs(), func(id model.HostID) bool { h := have.Hosts[id]; return !h.Up() && h.Roles == model.Worker })
+	if len(away) > 0 {
+		notes = append(notes, fmt.Sprintf("The pods on %s, which could not be queried: nodes that do not reach the new control plane have "+
+			"their pods evicted.", model.Join(away, ", ")))
+	}
+	return notes
+}

@@ -1,0 +1,56 @@
+package observe
+
+import (
+	"maps"
+	"slices"
+
+	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// nameLostClusters extends each record of etcd.LostCluster to the clusters that hosts are seen to belong to, except those that a
+// recovery created. It does so only while a host has the data of one of the latter: if all members were restored by hand since,
+// their cluster is not the lost one.
+func nameLostClusters(facts map[model.HostID]inspect.Facts) {
+	var recovered, seen, stored []string
+	for _, f := range facts {
+		recovered = append(recovered, lists.Map(f.Past, func(s etcd.Superseded) string { return s.By })...)
+		if f.Recovery != nil {
+			recovered = append(recovered, f.Recovery.ID)
+		}
+		seen, stored = append(seen, f.DataOf, f.Balancer.Cluster), append(stored, f.DataOf)
+	}
+	if !slices.ContainsFunc(stored, func(id string) bool { return slices.Contains(recovered, id) }) {
+		return
+	}
+	lost := lists.Without(lists.Set(seen), append(recovered, ""))
+	for at, f := range facts {
+		record, found := lists.Find(f.Past, func(s etcd.Superseded) bool { return s.ID == etcd.LostCluster })
+		if !found {
+			continue
+		}
+		for _, id := range lists.Without(lost, f.SupersededIDs()) {
+			f.Past = append(f.Past, etcd.Superseded{ID: id, By: record.By, Line: record.Line})
+		}
+		facts[at] = f
+	}
+}
+
+// HideLost removes the lost hosts from what the API server reports after a restore onto new hosts, until a step has removed them
+// from the restored data. Their Nodes are still Ready there, and have addresses and pod CIDRs that new hosts may need.
+func (o *Observation) HideLost() {
+	for _, f := range o.Facts {
+		r := f.Recovery
+		if r == nil || len(r.NewHosts) == 0 || r.Pruned || f.DataOf != r.ID {
+			continue
+		}
+		responds := func(id model.HostID) bool { f, queried := o.Facts[id]; return queried && f.Err == nil }
+		lost := o.Goal.Lost(r.NewHosts, o.API.Departed, responds)
+		o.API.Departed = lists.Where(o.API.Departed, func(d kubeapi.Departed) bool { return responds(model.HostID(d.Name)) })
+		o.API.Elsewhere = nil
+		maps.DeleteFunc(o.API.Nodes, func(_ model.HostID, n kubeapi.NodeStatus) bool { return lost(n) })
+	}
+}

@@ -1,0 +1,140 @@
+package step
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/step/precond"
+)
+
+// setUpNewHosts proposes what the new hosts of a restore need before etcd can start. Apart from the marker files and the first
+// copy of the keys, these are the steps that set up any host.
+func setUpNewHosts(have, want model.Cluster, s recovered) (out []plan.Step) {
+	for _, id := range s.Recovery.NewHosts.List() {
+		h, at := have.Hosts[id], hostOf(want, id)
+		if !h.Up() || at.Want.Roles == 0 {
+			continue
+		}
+		out = append(out, MarkRestoring{at})
+		if s.chosen(have) != nil {
+			continue
+		}
+		out = append(out, prepare(&h, at, have)...)
+		if !model.Same(h.Keys, at.Want.Keys) {
+			out = append(out, RestoreKeys{recovered{at, s.Recovery, s.At}})
+		} else {
+			out = append(out, keys(&h, at, have)...)
+		}
+		if id == s.At && at.Want.Components[model.Etcd].Pod {
+			out = append(out, runsPods(have, at)...)
+		}
+	}
+	return out
+}
+
+// runsPods proposes what a host needs to run static pods.
+func runsPods(have model.Cluster, at on) (out []plan.Step) {
+	h := have.Hosts[at.ID]
+	if !model.Same(h.Images, at.Want.Images) {
+		out = append(out, Images{on: at})
+	}
+	for _, v := range []model.Component{model.Containerd, model.Kubelet} {
+		if at.Want.Components[v].Disk.Not("") && !fits(&h, at.Want, v) {
+			out = append(out, at.running(have, &h, []model.Component{v}))
+		}
+	}
+	return out
+}
+
+// allMarked is the precondition of recording a restore: every new host that responds has its marker files.
+func (s recovered) allMarked(c model.Cluster) error {
+	for _, id := range s.Recovery.NewHosts.List() {
+		if h := c.Hosts[id]; h.Up() && h.Roles != 0 && !h.Etcd.Bootstrapped.Is(true) {
+			return fmt.Errorf("%s is not marked as part of an existing cluster yet", id)
+		}
+	}
+	return nil
+}
+
+// setUp is the precondition of restoring data onto new hosts. Once it holds, the backup's keys are no longer needed, so apply can
+// finish a restore that is interrupted after the swap.
+func (s recovered) setUp(c model.Cluster) error {
+	if s.Recovery.NewHosts.IsEmpty() {
+		return nil
+	}
+	if _, ok := precond.Anyone(c, precond.HoldsKeys); !ok {
+		return errors.New("no control plane node has the cluster's keys yet")
+	}
+	if !s.Recovery.NewHosts.Has(s.ID) {
+		return nil
+	}
+	if h := c.Hosts[s.ID]; !model.Same(h.Keys, s.Want.Keys) || !model.Same(h.Certs, s.Want.Certs) {
+		return errors.New("its certificates have not been issued yet")
+	}
+	return s.Prepared(c)
+}
+
+// MarkRestoring is the first change of a restore onto new hosts. A host with the cluster's keys and without the marker could be
+// taken for one whose creation was interrupted, and would bootstrap an empty etcd that the surviving kubelets trust.
+type MarkRestoring struct{ on }
+
+func (s MarkRestoring) About() plan.About {
+	return plan.About{Kind: "mark-restoring", Host: s.ID, Title: "mark as part of an existing cluster",
+		Why: "so that it never bootstraps an empty etcd"}
+}
+
+func (s MarkRestoring) Need(c model.Cluster) error { return s.Reach(c) }
+
+func (s MarkRestoring) Effect(c *model.Cluster) {
+	c.Edit(s.ID, func(h *model.Host) {
+		h.Etcd.Bootstrapped, h.Clean = model.Is(true), model.Is(false)
+		if h.Marked.Known() {
+			marked(h)
+		}
+	})
+}
+
+// Interim implements plan.Step: of the two files, the one that forbids a bootstrap is written first.
+func (s MarkRestoring) Interim(c *model.Cluster) {
+	c.Edit(s.ID, func(h *model.Host) { h.Etcd.Bootstrapped = model.Is(true) })
+}
+
+// Do implements Action. The cluster's marker file lets quorate reset undo a restore that is given up.
+func (s MarkRestoring) Do(ctx context.Context, e Env) error {
+	own := e.Goal.Layout.Own
+	return write(ctx, e, []host.File{{Path: own.Bootstrapped, Mode: 0o644}, {Path: own.Marker, Content: []byte(e.Goal.Want.Name + "\n"),
+		Mode: 0o644}})
+}
+
+// RestoreKeys is CopyKeys for the new hosts of a restore. Its source is the backup (goal.Backup) while no host has the keys.
+type RestoreKeys struct{ recovered }
+
+func (s RestoreKeys) About() plan.About {
+	about := CopyKeys{s.on}.About()
+	about.Kind = "restore-keys"
+	return about
+}
+
+func (s RestoreKeys) Need(c model.Cluster) error {
+	if c.Hosts[s.ID].Keys.Is(model.OtherKeys) {
+		return CopyKeys{s.on}.Need(c)
+	}
+	if !c.Hosts[s.ID].Etcd.Bootstrapped.Is(true) {
+		return errors.New("it is not marked as part of an existing cluster yet")
+	}
+	return cmp.Or(s.chosen(c), s.canJoin(c))
+}
+
+func (s RestoreKeys) Effect(c *model.Cluster) {
+	c.CAsCreated = model.Is(true)
+	CopyKeys{s.on}.Effect(c)
+}
+
+func (s RestoreKeys) Interim(c *model.Cluster) { CopyKeys{s.on}.Interim(c) }
+
+func (s RestoreKeys) Do(ctx context.Context, e Env) error { return CopyKeys{s.on}.Do(ctx, e) }
