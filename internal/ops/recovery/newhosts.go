@@ -192,8 +192,8 @@ func (s Survey) stillServing(ctx context.Context, addresses []string) error {
 func (s Survey) lostHosts(old contents) (notes []string) {
 	have := s.ob.Have
 	if gone := lists.Where(old.departed, func(id model.HostID) bool { return !have.Hosts[id].Up() }); len(gone) > 0 {
-		notes = append(notes, fmt.Sprintf("The hosts that are in the snapshot but not in the file (%s): their Nodes are deleted, without a drain.",
-			model.Join(gone, ", ")))
+		notes = append(notes, fmt.Sprintf("The hosts that are in the snapshot but not in the file (%s): their Nodes are deleted, "+
+			"without a drain.", model.Join(gone, ", ")))
 	}
 	away := lists.Where(have.IDs(), func(id model.HostID) bool { h := have.Hosts[id]; return !h.Up() && h.Roles == model.Worker })
 	if len(away) > 0 {

@@ -141,7 +141,7 @@ func honest(s plan.Step, c model.Cluster) error {
 			return fmt.Errorf("%s reads other hosts", name)
 		}
 		all.Put(id, c.Hosts[id])
-		all.CAsCreated, all.Conflict, all.Addons = c.CAsCreated, c.Conflict, c.Addons
+		all.CAsCreated, all.Conflict, all.Addons, all.Published = c.CAsCreated, c.Conflict, c.Addons, c.Published
 		if !all.Equal(c) {
 			return fmt.Errorf("%s writes other hosts", name)
 		}

@@ -65,7 +65,7 @@ func digest(c model.Cluster) uint64 {
 }
 
 func TestDigest(t *testing.T) {
-	if n := reflect.TypeFor[model.Cluster]().NumField(); n != 22 {
+	if n := reflect.TypeFor[model.Cluster]().NumField(); n != 23 {
 		t.Errorf("a cluster has %d fields: digest must know all but its scratch and frozen", n)
 	}
 	c := nothing()

@@ -148,7 +148,7 @@ func completes(p plan.Plan, file model.Cluster) error {
 		}
 		before = st.After
 	}
-	end := p.Last().Clone()
+	end := p.Last()
 	if len(p.Blocked)+len(p.Deferred) > 0 || !satisfied(end, file) || p.Risk() == plan.Outage {
 		return fmt.Errorf("it lacks %q:\n%s", missing(end, file), p.Text())
 	}
