@@ -48,6 +48,9 @@ openssl openssl
 socat socat
 zstd zstd
 age age
+bzip2 bzip2
+xz xz-utils
+zip zip
 promtool prometheus
 strace strace
 shellcheck shellcheck

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/internal/backup/snapfile"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
@@ -145,47 +146,67 @@ func snapshotVerifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify HOST:PATH | FILE",
 		Short: "Check that a snapshot is complete",
-		Long: `Verify the checksum that etcd appends to a snapshot, and check the database: on a host with
-etcdutl, or on this machine (which needs no cluster) by confirming that all its pages are
-present. Exits with 1 if the snapshot is broken.`,
+		Long: `Verify the checksum that etcd appends to a snapshot, and its database. A file on this machine
+needs no cluster. The snapshot may be compressed (gzip, zstd, bzip2, xz), in a tar or zip
+archive, a copy of member/snap/db, or an etcd data directory.
+
+Exits with 1 if the snapshot is broken, and then names the newest intact one if it finds any.`,
 		Example: `  quorate etcd snapshot verify cp1:` + layout.Quorate().Snapshots + `/20261121T060000Z.db
-  quorate etcd snapshot verify ./prod.db`,
+  quorate etcd snapshot verify ./prod.db.gz`,
 		Args: cobra.ExactArgs(1),
 	}
 	return withTarget(cmd, func(t *target, f form, args []string) error {
-		var s etcd.Snapshot
-		var err error
 		if at := onHost.FindStringSubmatch(args[0]); at != nil {
-			s, err = t.verifyOn(cmd, at[1], at[2])
-		} else {
-			s, err = etcd.CheckSnapshotFile(filepath.Clean(args[0]))
+			return t.verifyOn(cmd, f, at[1], at[2])
 		}
+		snap, err := snapfile.Open(cmd.Context(), filepath.Clean(args[0]))
 		if err != nil {
 			return err
 		}
-		text := fmt.Sprintf("%s is complete: %s\n", args[0], s)
-		if s.Host == "" {
-			text = fmt.Sprintf("%s is complete: %s; revision and entries are shown for snapshots on a host\n", args[0], mib(s.Size))
-		}
-		if s.Problem != "" {
-			text = fmt.Sprintf("%s is BROKEN: %s\n", args[0], s.Problem)
-		}
-		return f.verdict(cmd, text, "snapshot", s, s.Problem == "")
+		return f.verified(cmd, args[0], snap, func() *snapfile.File { return snapfile.Beside(cmd.Context(), snap.Path) })
 	})
 }
 
-func (t *target) verifyOn(cmd *cobra.Command, name, file string) (etcd.Snapshot, error) {
-	if path.Clean(file) != file || strings.ContainsAny(file, "\n\r") {
-		return etcd.Snapshot{}, usageError{fmt.Errorf("%q is not a clean path", file)}
+// verified prints the verdict on a snapshot, and closes it. other finds a replacement.
+func (f form) verified(cmd *cobra.Command, given string, snap *snapfile.File, other func() *snapfile.File) error {
+	snap.Close()
+	text := fmt.Sprintf("%s is complete: %s", given, snap.Snapshot)
+	if snap.Copied {
+		text = fmt.Sprintf("%s can be restored: %s", given, snap.Snapshot)
+	}
+	if snap.Packed != "" {
+		text += fmt.Sprintf(" (%s)", strings.TrimSuffix(snap.Packed+": "+snap.Entry, ": "))
+	}
+	for _, note := range snap.Notes() {
+		text += "\nnote: " + note
+	}
+	if snap.Problem != "" && !f.json() {
+		text = fmt.Sprintf("%s is BROKEN: %s%s", given, snap.Problem, other().Offer())
+	}
+	return f.verdict(cmd, text+"\n", "snapshot", snap.Snapshot, snap.Problem == "")
+}
+
+func (t *target) verifyOn(cmd *cobra.Command, f form, name, file string) error {
+	if path.Clean(file) != strings.TrimSuffix(file, "/") || strings.ContainsAny(file, "\n\r") {
+		return usageError{fmt.Errorf("%q is not a clean path", file)}
 	}
 	s, err := t.openFor(cmd, name)
 	if err != nil {
-		return etcd.Snapshot{}, err
+		return err
 	}
 	defer s.close()
-	snap, err := etcd.CheckSnapshot(cmd.Context(), s.hosts[model.HostID(name)], goal.LayoutOf(s.file), file)
+	snap, err := snapfile.Check(cmd.Context(), s.hosts[model.HostID(name)], goal.LayoutOf(s.file), file)
 	if errors.Is(err, host.ErrUnreachable) {
-		err = fmt.Errorf("%s: %w", name, err)
+		return fmt.Errorf("%s: %w", name, err)
+	} else if err != nil {
+		return err
 	}
-	return snap, err
+	return f.verified(cmd, snap.Name(), snap, func() *snapfile.File {
+		g, err := s.guard(cmd.Context())
+		if err != nil {
+			return nil // it is only a suggestion
+		}
+		defer g.Close()
+		return g.Replacement(cmd.Context(), snap)
+	})
 }

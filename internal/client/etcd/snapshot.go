@@ -40,7 +40,10 @@ type Snapshot struct {
 	WithKeys bool      `json:"withKeys"` // the keys that its data needs are stored next to it
 	Checked  bool      `json:"checked"`  // it was verified
 	Problem  string    `json:"problem,omitempty"`
-	// From etcdutl, if Checked and without a Problem:
+	Packed   string    `json:"packed,omitempty"` // the formats around it, outermost first: "gzip, tar"
+	Entry    string    `json:"entry,omitempty"`  // its path in an archive
+	Copied   bool      `json:"copied,omitempty"` // it is a member's database file, without a checksum
+	// If Checked and without a Problem; all but Revision are from etcdutl:
 	Hash     uint32 `json:"hash,omitempty"` // of all keys and values
 	Revision int64  `json:"revision,omitempty"`
 	Keys     int    `json:"keys,omitempty"`
@@ -56,7 +59,7 @@ func (s Snapshot) String() string {
 		return "not read"
 	case s.Version == "" && s.Revision == 0:
 		return fmt.Sprintf("%.1f MiB, checksum verified; etcdutl was not available to read more", float64(s.Size)/(1<<20))
-	case s.Host == "" && s.Keys == 0:
+	case s.Keys == 0 && s.Hash == 0:
 		return fmt.Sprintf("%.1f MiB, revision %d", float64(s.Size)/(1<<20), s.Revision)
 	}
 	return fmt.Sprintf("%.1f MiB, revision %d, %d keys, hash %08x", float64(s.Size)/(1<<20), s.Revision, s.Keys, s.Hash)

@@ -5,13 +5,16 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path"
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/backup/snapfile"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Source returns the host to take a snapshot from: the named one, or the leader. Without quorum a host must be named, because its
@@ -183,4 +186,27 @@ func (g *Guard) Snapshots(ctx context.Context, read bool) []Listed {
 		out[i].Snapshots = append(out[i].Snapshots, all...)
 	})
 	return out
+}
+
+// Replacement returns the newest intact snapshot in place of a damaged one: next to it, or else on the hosts. It is nil if none
+// was found.
+func (g *Guard) Replacement(ctx context.Context, damaged *snapfile.File) *snapfile.File {
+	if damaged.Host == "" {
+		if f := snapfile.Beside(ctx, damaged.Path); f != nil || g == nil {
+			return f
+		}
+	}
+	var all []etcd.Snapshot
+	for _, l := range g.Snapshots(ctx, false) {
+		all = append(all, l.Snapshots...)
+	}
+	if h := g.Hosts[model.HostID(damaged.Host)]; h != nil {
+		beside, _ := etcd.SnapshotsIn(ctx, h, g.Seen.Goal.Layout, path.Dir(damaged.Path), false) // it is only a suggestion
+		all = append(all, lists.Where(beside, func(s etcd.Snapshot) bool { return !slices.Contains(all, s) })...)
+	}
+	all = lists.Where(all, func(s etcd.Snapshot) bool { return s.Host != damaged.Host || s.Path != damaged.Path })
+	return snapfile.NewestIntact(ctx, all, func(s etcd.Snapshot) (*snapfile.File, error) {
+		checked, err := etcd.CheckSnapshot(ctx, g.Hosts[model.HostID(s.Host)], g.Seen.Goal.Layout, s.Path)
+		return &snapfile.File{Snapshot: checked}, err
+	})
 }

@@ -10,64 +10,47 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
-	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"syscall"
 	"time"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/util/tempdir"
 )
 
 // Programs are the binaries that Serve needs, in this order.
 var Programs = []string{"etcdutl", "etcd", "kube-apiserver"}
 
-// Server is a directory and a process group. Its watchdog removes both when quorate exits, for any reason.
+// Server is a temporary etcd and API server.
 type Server struct {
-	Dir   string // private; the caller may add files
-	guard *exec.Cmd
-	alive io.Closer
+	Dir string // private; the caller may add files
+
+	temp  *tempdir.Dir
 	ended chan error
 }
 
-const guardScript = `trap '' TERM; read -r _; kill -TERM 0; rm -rf "$1"; sleep 0.3; rm -rf "$1"; kill -KILL 0`
-
-// New creates the directory, and starts nothing but the watchdog.
-func New() (s *Server, err error) {
-	s = &Server{ended: make(chan error, 2)}
-	if s.Dir, err = os.MkdirTemp("", "quorate-restore-"); err != nil {
+// New creates the server's directory.
+func New() (*Server, error) {
+	temp, err := tempdir.New()
+	if err != nil {
 		return nil, err
 	}
-	s.guard = exec.Command("sh", "-c", guardScript, "quorate-restore", s.Dir)
-	s.guard.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if s.alive, err = s.guard.StdinPipe(); err == nil {
-		err = s.guard.Start()
-	}
-	if err != nil {
-		return nil, errors.Join(err, os.Remove(s.Dir))
-	}
-	return s, nil
+	return &Server{Dir: temp.Path, temp: temp, ended: make(chan error, 2)}, nil
 }
 
-// Close stops the processes and removes the directory.
-func (s *Server) Close() {
-	s.alive.Close()
-	_ = s.guard.Wait() // it kills itself with the others
-}
+// Close stops the processes and removes the directory. That also happens if quorate is killed.
+func (s *Server) Close() { s.temp.Close() }
 
 // run starts a process in the group. Its error includes the last output.
 func (s *Server) run(ctx context.Context, program artifact.File, in []byte, args ...string) error {
-	cmd := exec.CommandContext(ctx, program.Path, args...)
-	cmd.Dir, cmd.Env, cmd.Stdin = s.Dir, []string{}, bytes.NewReader(in)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: s.guard.Process.Pid}
+	cmd := s.temp.Command(ctx, program.Path, args...)
+	cmd.Env, cmd.Stdin = []string{}, bytes.NewReader(in)
 	out, err := cmd.CombinedOutput()
 	if out = bytes.TrimSpace(out); err != nil {
 		return fmt.Errorf("%s exited (%w): %s", program.Name, err, out[bytes.LastIndexByte(out, '\n')+1:])

@@ -74,7 +74,7 @@ func TestFromDisk(t *testing.T) {
 			t.Errorf("a kill would leave %v", left)
 		}
 	}, "/registry/configmaps/a/b", config("old"), "/registry/minions/gone", `{"metadata":{"name":"gone"}}`,
-		"/registry/secrets/a/large", strings.Repeat("x", piece), "/registry/minions/w1", `{"metadata":{"name":"w1"}}`,
+		"/registry/secrets/a/large", strings.Repeat("x", host.DownloadPart), "/registry/minions/w1", `{"metadata":{"name":"w1"}}`,
 		"/registry/minions/gone", "", "/registry/configmaps/a/b", config("new"), "/registry/configmaps/a/bc", "k8s:enc:aescbc")
 	c, err := Read(t.Context(), s, "a/b")
 	if err != nil || len(c.Nodes) != 1 || c.Nodes[0].Name != "w1" || c.ConfigMaps["a/b"]["k"] != "new" ||
