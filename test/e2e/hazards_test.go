@@ -188,6 +188,10 @@ func quorumLost(t *testing.T, c *cluster) {
 	c.only(t, "cp1", "cp2", "cp4", "w1") // a replacement is what one would try
 	c.power(t, "cp2", false)
 	c.power(t, "cp3", false)
+	eventually(t, "cp1 notices that it has no leader", func() error { // until then, quorate can only say what it could not query
+		_, err := c.try(t.Context(), "cp1", `curl -s -m 5 http://127.0.0.1:2381/metrics | grep -x 'etcd_server_has_leader 0'`)
+		return err
+	})
 	c.plan(t).want(t, 3).says(t, "etcd has no quorum", "cp2", "cp3")
 	c.apply(t).want(t, 3).says(t, "nothing was changed")
 	if made := c.on(t, "cp4", `ls -d /etc/quorate /etc/kubernetes 2>/dev/null; true`); made != "" {

@@ -116,7 +116,7 @@ k wait pod late --for=condition=PodScheduled=false`, `k delete pod late --now; k
 mount -o remount,size=$(($(df -k --output=used /run | tail -n 1) + 64))k /run`, `mount -o remount,size=$(($(cat /root/size)))k /run`},
 	// kubernetes/kubernetes#21109
 	{"read-only file system", "w1", `mount --bind /var/lib/kubelet/pods /var/lib/kubelet/pods; mount -o remount,bind,ro /var/lib/kubelet/pods`,
-		`umount /var/lib/kubelet/pods`},
+		`umount --lazy /var/lib/kubelet/pods`},
 	// kubernetes/kubernetes#56797
 	{"masquerading removed", "w1", `nft delete table ip quorate-masq`, `systemctl reload-or-restart quorate-routes`},
 	// kubernetes/kubernetes#85418
