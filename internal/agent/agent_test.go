@@ -171,7 +171,7 @@ func TestShelve(t *testing.T) {
 }
 
 func TestAnotherHostSavesTheNext(t *testing.T) {
-	l := last{"cp1", time.Now()}
+	l := last{Host: "cp1", At: time.Now()}
 	then := l.At.Add(time.Hour)
 	if l.over(time.Hour, "cp1", 3, then) || !l.over(time.Hour, "cp2", 3, then) || !l.over(time.Hour, "cp1", 3, then.Add(yieldTime)) {
 		t.Error("the same host must wait, and only a while")

@@ -84,6 +84,30 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "No host of {{ $labels.cluster }} reports a recent snapshot in {{ $labels.place }}. Run quorate status."
+      - alert: QuorateBackupFails
+        expr: max by (cluster, host) (quorate_backup_failures) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.host }} cannot save or upload a backup. Run quorate status."
+      - alert: QuorateBackupKeysOld
+        expr: time() - max by (cluster) (quorate_backup_keys_timestamp_seconds) > 2 * max by (cluster) (quorate_snapshot_interval_seconds)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "No host of {{ $labels.cluster }} has uploaded the cluster's keys recently. Run quorate status."
+      - alert: QuorateRecorderDown
+        expr: min by (cluster, host) (quorate_history_recorder_up) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The history recorder is not running on {{ $labels.host }}. Run quorate status."
+      - alert: QuorateHistoryBehind
+        expr: max by (cluster, host, place) (quorate_history_lag_seconds) > 120
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.host }} has recent changes to etcd that are not in the history in {{ $labels.place }}. Run quorate status."
       - alert: QuorateKeepFails
         expr: max by (cluster, host) (quorate_keep_problems) > 0
         for: 30m

@@ -27,14 +27,16 @@ func TestAlerts(t *testing.T) {
 	testenv.Binary(t, "promtool")
 	well := map[gauge]int64{lastRound: 3600, problems: 0, certEnd: 1e6, certLife: 3e6, caEnd: 1e8,
 		apiAnswers: 1, nodeReady: 1, missing: 0, quorum: 1,
-		alarms: 0, memberAnswers: 1, memberBehind: 3, dbSize: 10, dbQuota: 100, snapshotAt: 3000, snapshotEvery: 600}
+		alarms: 0, memberAnswers: 1, memberBehind: 3, dbSize: 10, dbQuota: 100, snapshotAt: 3000, snapshotEvery: 600,
+		backupFails: 0, keysAt: 3000, recorderUp: 1, historyLag: 25}
 	faults := map[string]struct {
 		gauge
 		value int64
 	}{"NoQuorum": {quorum, 0}, "MemberSilent": {memberAnswers, 0}, "MemberBehind": {memberBehind, 5000}, "EtcdAlarm": {alarms, 1},
 		"DatabaseNearQuota": {dbSize, 90}, "APIServerSilent": {apiAnswers, 0}, "HostMissing": {missing, 1}, "NodeNotReady": {nodeReady, 0},
 		"CertificateEnds": {certEnd, 1e5}, "CertificateNotRenewed": {certEnd, 6e5}, "CAExpires": {caEnd, 1e7}, "CAExpiresSoon": {caEnd, 1e6},
-		"SnapshotOld": {snapshotAt, 0}, "KeepFails": {problems, 1}, "KeepSilent": {lastRound, 60}}
+		"SnapshotOld": {snapshotAt, 0}, "KeepFails": {problems, 1}, "KeepSilent": {lastRound, 60},
+		"BackupFails": {backupFails, 1}, "BackupKeysOld": {keysAt, 0}, "RecorderDown": {recorderUp, 0}, "HistoryBehind": {historyLag, 300}}
 	if n := strings.Count(Rules, "- alert:"); n != len(faults) {
 		t.Errorf("%d alerts, and %d are tried", n, len(faults))
 	}

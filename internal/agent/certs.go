@@ -51,7 +51,7 @@ func (r *round) certificates(ctx context.Context) {
 		if c.Optional && errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		if err == nil && (due(cert, r.now) || len(c.behind(file)) > 0 || exists(r.unread(c))) {
+		if err == nil && !r.ApplyRenews && (due(cert, r.now) || len(c.behind(file)) > 0 || exists(r.unread(c))) {
 			err = r.changing("renew certificates", func() error { return r.renew(ctx, c) })
 		}
 		r.try("renew the certificate "+c.Name, err)

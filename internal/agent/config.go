@@ -17,6 +17,10 @@ type Config struct {
 	Days         int       `json:"days"`   // for which certificates are issued
 	Certs        []Cert    `json:"certificates"`
 	Keep         spec.Keep `json:"keep"`
+	// ApplyRenews means that the timer only measures the certificates.
+	ApplyRenews bool `json:"applyRenews,omitempty"`
+	// Kubernetes is the cluster's version, which backups name.
+	Kubernetes string `json:"kubernetes,omitempty"`
 
 	// Where things lie in this cluster.
 	PKI           layout.PKI `json:"pki"`
@@ -51,6 +55,24 @@ type Report struct {
 	Did      []Action  `json:"did"`
 	Snapshot Snapshot  `json:"snapshot,omitzero"` // the newest good one in the host's folder
 	Sent     Snapshot  `json:"sent,omitzero"`     // the newest that it has sent; Path is a URL
+	Backup   Uploaded  `json:"backup,omitzero"`
+}
+
+// Uploaded is a host's share of the complete backups in a location.
+type Uploaded struct {
+	Location string    `json:"location"`
+	Snapshot time.Time `json:"snapshot,omitzero"` // when the newest snapshot that it has uploaded was taken
+	Keys     time.Time `json:"keys,omitzero"`     // when it last uploaded the keys
+	Missing  []string  `json:"missing,omitempty"` // what a restore needs and backups cannot hold
+}
+
+// KeysConfig is what a control plane node needs to know to back up the cluster's keys and configuration.
+type KeysConfig struct {
+	ClusterFile   string            `json:"clusterFile"`
+	Attachments   map[string][]byte `json:"attachments,omitempty"` // the files that it names, by relative path
+	Layout        layout.Layout     `json:"layout"`
+	Address       string            `json:"address"`
+	SecondAddress string            `json:"secondAddress,omitempty"`
 }
 
 // Action is one change.

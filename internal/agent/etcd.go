@@ -28,6 +28,8 @@ const (
 	turnKey = "/quorate/keep/turn"
 	// turnTime is the most that either may take. A host that loses power meanwhile holds the lock as long.
 	turnTime = 10 * time.Minute
+	// recoveryLeap is more revisions than etcd makes in turnTime, and fewer than every recovery adds.
+	recoveryLeap = 100_000_000
 )
 
 // connect is a client of one member: by the cluster's keys on a control plane, else by the host's own.
@@ -68,7 +70,7 @@ func (r *round) etcd(ctx context.Context) error {
 	all, done := r.members(ctx, list, config)
 	defer done()
 	r.measure(own, all.Poll(ctx))
-	r.try(saving, r.snapshot(ctx, c, len(all)))
+	r.try(saving, r.snapshot(ctx, c, list))
 	if worthDefrag(own, r.DefragMin) && len(all) >= 3 { // a smaller cluster needs an operator's consent
 		r.try("defragment its etcd member", r.changing("defragment etcd", func() error {
 			return r.inTurn(ctx, c, func(ctx context.Context) error { return r.defragment(ctx, c, config, own.ID) })
@@ -160,15 +162,18 @@ func (r *round) inTurn(ctx context.Context, c *etcd.Client, do func(context.Cont
 }
 
 // claimTurn writes the host's name into the key that the mutex will use, and releases the lock if a killed run of this host
-// still holds it. Only one run at a time is active on a host.
+// still holds it: only one run at a time is active on a host. It also releases a lock that was restored, because every
+// scheduled snapshot contains the lock under which it was taken.
 func (r *round) claimTurn(ctx context.Context, c *etcd.Client, lease clientv3.LeaseID) error {
 	claims, err := c.Etcd.Get(ctx, turnKey+"/", clientv3.WithPrefix())
 	if err != nil {
 		return err
 	}
 	for _, claim := range claims.Kvs {
-		if string(claim.Value) == r.Host {
-			_, _ = c.Etcd.Revoke(ctx, clientv3.LeaseID(claim.Lease)) // otherwise the lock is busy until the lease expires
+		if string(claim.Value) == r.Host || claims.Header.Revision-claim.ModRevision >= recoveryLeap {
+			if _, err := c.Etcd.Delete(ctx, string(claim.Key)); err != nil {
+				return err
+			}
 		}
 	}
 	_, err = c.Etcd.Put(ctx, fmt.Sprintf("%s/%x", turnKey, lease), r.Host, clientv3.WithLease(lease))

@@ -49,6 +49,11 @@ var (
 	snapshotAt    = newGauge("snapshot_timestamp_seconds",
 		"When this host took its newest verified snapshot in a location; 0 if there is none.")
 	snapshotEvery = newGauge("snapshot_interval_seconds", "The configured interval between snapshots.")
+	keysAt        = newGauge("backup_keys_timestamp_seconds", "When this host last uploaded the cluster's keys; 0 if it has not.")
+	backupFails   = newGauge("backup_failures", "The number of snapshots and uploads that failed in the last run of the timer.")
+	historyLag    = newGauge("history_lag_seconds",
+		"How far the recorded history in a location was behind this host's etcd member in the last run of the timer.")
+	recorderUp = newGauge("history_recorder_up", "Whether the history recorder on this host was running in the last run of the timer.")
 )
 
 // metrics are the ends of each gauge's lines: labels of its own, and the value.

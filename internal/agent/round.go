@@ -33,6 +33,7 @@ type round struct {
 	now     time.Time
 	say     func(string)
 	shared  pki.Shared // on a control plane
+	uploads uploads
 	report  Report
 	metrics metrics
 }
@@ -40,23 +41,17 @@ type round struct {
 // Run does what is due on this host, and says each deed. What fails is among the report's
 // problems, and stops nothing else. Without a configuration the error is fs.ErrNotExist.
 func Run(ctx context.Context, at layout.Layout, now time.Time, say func(string)) (Report, error) {
-	r := &round{at: at, now: now, say: say, metrics: metrics{}, report: Report{Did: []Action{}}}
-	text, err := os.ReadFile(at.Own.Keep.Config)
-	if err == nil {
-		err = json.Unmarshal(text, &r.Config)
-	}
+	r, err := load(at, now, say)
 	if err != nil {
-		return Report{}, fmt.Errorf("read %s: %w", at.Own.Keep.Config, err)
+		return Report{}, err
 	}
-	r.at.PKI, r.at.Kubelet.ClientPEM, r.at.Etcd.Data = r.PKI, r.KubeletClient, r.EtcdData
 	alone, err := r.lock("keep.lock")
 	if err != nil {
 		return Report{}, err
 	}
 	defer alone.Close()
-	if text, err := os.ReadFile(at.Own.Keep.Report); err == nil {
-		_ = json.Unmarshal(text, &r.report) // without it the newest snapshot is sent once more
-	}
+	_ = readJSON(at.Own.Keep.Report, &r.report)   // without it the newest snapshot is sent once more
+	_ = readJSON(at.Own.Keep.Uploads, &r.uploads) // without it the keys are
 	r.report.Problems = []string{}
 	if !r.ControlPlane || r.try("read the cluster's keys", r.readKeys()) {
 		r.certificates(ctx)
@@ -68,11 +63,41 @@ func Run(ctx context.Context, at layout.Layout, now time.Time, say func(string))
 		}
 		if r.Member != "" {
 			r.try("query its etcd member", r.etcd(ctx))
+		}
+		r.backUp(ctx)
+		if r.Member != "" {
 			r.try("prune its snapshots", r.shelve(ctx))
 		}
 	}
+	r.measureHistory()
 	r.publish()
 	return r.report, nil
+}
+
+// load reads the configuration that apply has written.
+func load(at layout.Layout, now time.Time, say func(string)) (*round, error) {
+	r := &round{at: at, now: now, say: say, metrics: metrics{}, report: Report{Did: []Action{}}}
+	if err := readJSON(at.Own.Keep.Config, &r.Config); err != nil {
+		return nil, fmt.Errorf("read %s: %w", at.Own.Keep.Config, err)
+	}
+	r.at.PKI, r.at.Kubelet.ClientPEM, r.at.Etcd.Data = r.PKI, r.KubeletClient, r.EtcdData
+	return r, nil
+}
+
+func readJSON(path string, v any) error {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, v)
+}
+
+func writeJSON(path string, v any) error {
+	text, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	return localfile.Replace(path, text, 0o600)
 }
 
 // try notes what has failed.
@@ -103,6 +128,9 @@ func (r *round) readKeys() (err error) {
 func (r *round) publish() {
 	r.report.At = r.now.UTC().Truncate(time.Second)
 	r.metrics.set(lastRound, r.now.Unix())
+	if r.Member != "" || r.Keep.Backup != nil {
+		r.metrics.set(backupFails, int64(len(r.report.BackupFailures())))
+	}
 	r.metrics.set(problems, int64(len(r.report.Problems)))
 	put := func(path string, text []byte, mode os.FileMode) {
 		err := os.MkdirAll(filepath.Dir(path), 0o755)

@@ -3,7 +3,6 @@ package agent
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -20,12 +19,8 @@ import (
 )
 
 const (
-	// lastKey says in etcd who has saved the last snapshot, and when.
-	lastKey = "/quorate/keep/snapshot"
-	// yieldTime is how long that host leaves the next one to the others.
-	yieldTime = 3 * time.Minute
-	sendTime  = 10 * time.Minute
-	stamp     = "20060102T150405Z"
+	sendTime = 10 * time.Minute
+	stamp    = "20060102T150405Z"
 )
 
 // The tasks whose failure means that there is no new backup.
@@ -38,81 +33,52 @@ func (r Report) BackupFailures() []string {
 	})
 }
 
-type last struct {
-	Host string    `json:"host"`
-	At   time.Time `json:"at"`
-}
-
-// over says that a host is to save the next snapshot. A time far ahead is a wrong clock's.
-func (l last) over(every time.Duration, host string, members int, now time.Time) bool {
-	if l.Host == host && members > 1 {
-		every += yieldTime
-	}
-	return now.Sub(l.At).Abs() >= every
-}
-
 func (r *round) folder() string       { return cmp.Or(r.Keep.Snapshots.Folder, r.at.Own.Snapshots) }
 func (r *round) prefix() string       { return "keep-" + r.Cluster + "-" }
 func (r *round) every() time.Duration { return time.Duration(r.Keep.Snapshots.EveryHours) * time.Hour }
 
-// snapshot saves one if the cluster's last is old enough.
-func (r *round) snapshot(ctx context.Context, c *etcd.Client, members int) error {
-	over := func() (bool, error) {
-		ctx, cancel := context.WithTimeout(ctx, askTime)
-		defer cancel()
-		got, err := c.Etcd.Get(ctx, lastKey)
-		var l last
-		if err == nil && len(got.Kvs) > 0 {
-			_ = json.Unmarshal(got.Kvs[0].Value, &l) // else there was none
-		}
-		// Two hosts whose clocks disagree would else take turns without end, and push out all older ones.
-		mine, _ := r.saved() // shelve tells
-		fresh := len(mine) > 0 && r.now.Sub(mine[0].At).Abs() < r.every()/2
-		return err == nil && !fresh && l.over(r.every(), r.Host, members, r.now), err
-	}
-	if is, err := over(); !r.try("check whether a snapshot is due", err) || !is {
+// snapshot saves one if it is due.
+func (r *round) snapshot(ctx context.Context, c *etcd.Client, members []etcd.Member) error {
+	if is, err := r.snapshotDue(ctx, c, len(members)); !r.try("check whether a snapshot is due", err) || !is {
 		return nil
 	}
 	return r.inTurn(ctx, c, func(ctx context.Context) error {
-		if is, err := over(); !is {
+		if is, err := r.snapshotDue(ctx, c, len(members)); !is {
 			return err
 		}
-		if err := r.save(ctx, c); err != nil {
+		s, st, err := r.save(ctx, c)
+		if err != nil {
 			return err
 		}
-		text, err := json.Marshal(last{r.Host, r.now})
-		if err == nil {
-			_, err = c.Etcd.Put(ctx, lastKey, string(text))
-		}
-		return err
+		mark := last{Host: r.Host, At: r.now, EtcdCluster: st.ClusterID, Revision: s.Revision, Target: r.target()}
+		return errors.Join(r.enqueue(s.Path, mark, st, members), putJSON(ctx, c, lastKey, mark))
 	})
 }
 
-func (r *round) save(ctx context.Context, c *etcd.Client) error {
+func (r *round) save(ctx context.Context, c *etcd.Client) (s etcd.Snapshot, st etcd.Status, err error) {
 	if err := os.MkdirAll(r.folder(), 0o700); err != nil {
-		return err
+		return s, st, err
 	}
 	// No other host of this cluster is saving now, so partial files are those of killed runs.
 	partial, _ := filepath.Glob(filepath.Join(r.folder(), "."+r.prefix()+"????????T??????Z.db.partial-*"))
 	for _, path := range append(partial, filepath.Join(r.folder(), "."+r.prefix()+r.Host+".part")) { // as earlier releases named it
 		_ = os.Remove(path)
 	}
-	st, err := c.Status(ctx)
-	if err != nil {
-		return err
+	if st, err = c.Status(ctx); err != nil {
+		return s, st, err
 	}
 	space, err := disk.Local(r.folder())
 	if err != nil {
-		return err
+		return s, st, err
 	}
 	if err := space.Require(st.DBSize + etcd.SpareDisk); err != nil {
-		return fmt.Errorf("%w; free up space, or choose another directory", err)
+		return s, st, fmt.Errorf("%w; free up space, or choose another directory", err)
 	}
-	s, err := c.SaveFile(ctx, filepath.Join(r.folder(), r.prefix()+r.now.UTC().Format(stamp)+".db"))
+	s, err = c.SaveFile(ctx, filepath.Join(r.folder(), r.prefix()+r.now.UTC().Format(stamp)+".db"))
 	if err == nil {
 		r.did("saved the snapshot %s (%.1f MiB)", s.Path, float64(s.Size)/(1<<20))
 	}
-	return err
+	return s, st, err
 }
 
 // saved are this cluster's in the folder, the newest first. One that a wrong clock has named
@@ -161,17 +127,14 @@ func (r *round) send(ctx context.Context, s Snapshot) error {
 	if r.report.Sent.Path == url {
 		return nil
 	}
-	text, err := os.ReadFile(to.CredentialsFile)
+	config, err := bucket(to)
 	if err != nil {
 		return err
 	}
-	key, err := s3.ParseCredentials(text)
-	if err != nil {
-		return fmt.Errorf("%s: %w", to.CredentialsFile, err)
-	}
+	config.URL = url
 	ctx, cancel := context.WithTimeout(ctx, sendTime)
 	defer cancel()
-	if err := s3.Put(ctx, key, to.Region, url, s.Path); err != nil {
+	if err := s3.Put(ctx, config, s.Path); err != nil {
 		return err
 	}
 	r.report.Sent = Snapshot{url, s.At}

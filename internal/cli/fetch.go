@@ -42,7 +42,7 @@ func artifacts(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifact
 	if err != nil {
 		return a, err
 	}
-	if a.S3Credentials, err = s3Credentials(file.Spec.Bucket()); err != nil {
+	if err = readBuckets(file, &a); err != nil {
 		return a, err
 	}
 	if err := t.ownFiles(ctx, file, &a); err != nil {

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/client/s3"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
@@ -30,7 +33,13 @@ not be completed.`,
 			RunE: func(cmd *cobra.Command, _ []string) error { return textForm.print(cmd, text, "", nil) }}
 	}
 	cmd.AddCommand(prints("rules", "Print Prometheus alerting rules", agent.Rules),
-		prints("dashboard", "Print a Grafana dashboard", agent.Dashboard))
+		prints("dashboard", "Print a Grafana dashboard", agent.Dashboard),
+		keepService("record", "Record the history of this host's etcd member", func(cmd *cobra.Command) error {
+			return agent.Record(cmd.Context(), layout.Systemd(), func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), text) })
+		}),
+		keepService("upload-keys", "Upload the cluster's keys from this host to the backup location", func(cmd *cobra.Command) error {
+			return agent.UploadKeys(cmd.Context(), layout.Systemd())
+		}))
 	return withForm(cmd, func(f form, _ []string) error {
 		r, err := agent.Run(cmd.Context(), layout.Systemd(), time.Now(), func(did string) { fmt.Fprintln(cmd.ErrOrStderr(), did) })
 		if errors.Is(err, fs.ErrNotExist) {
@@ -44,18 +53,62 @@ not be completed.`,
 	})
 }
 
-// s3Credentials is the access key that control planes get, and nothing else of its file.
-func s3Credentials(to *spec.S3) ([]byte, error) {
-	if to == nil {
-		return nil, nil
+// keepService is a command that only units and steps run on the hosts.
+func keepService(name, short string, run func(*cobra.Command) error) *cobra.Command {
+	return &cobra.Command{Use: name, Short: short, Example: "  quorate keep " + name, Args: cobra.NoArgs, Hidden: true,
+		RunE: func(cmd *cobra.Command, _ []string) error { return run(cmd) }}
+}
+
+// readBuckets reads what the hosts need to upload to S3.
+func readBuckets(file *spec.Cluster, a *goal.Artifacts) (err error) {
+	if a.SnapshotBucket, err = readBucket("spec.keep.snapshots.s3", file.Spec.Bucket()); err != nil {
+		return err
 	}
-	var key s3.Credentials
-	text, err := localfile.ReadSecret(to.CredentialsFile)
-	if err == nil {
-		key, err = s3.ParseCredentials(localfile.Text(text))
+	a.BackupBucket, err = readBucket("spec.keep.backup.s3", file.Spec.BackupBucket())
+	return err
+}
+
+// readBucket takes one access key and the CA's certificates, and nothing else of their files.
+func readBucket(at string, to *spec.S3) (b goal.BucketFiles, err error) {
+	if to == nil {
+		return b, nil
+	}
+	key, err := readAccessKey(to)
+	if err != nil {
+		return b, usageError{fmt.Errorf("%s.credentialsFile: %w", at, err)}
+	}
+	if b.Credentials = key.Text(); to.CAFile == "" {
+		return b, nil
+	}
+	text, err := localfile.Read(to.CAFile, 1<<20)
+	for block, rest := pem.Decode(localfile.Text(text)); block != nil; block, rest = pem.Decode(rest) {
+		if _, err := x509.ParseCertificate(block.Bytes); err == nil {
+			b.CA = append(b.CA, pem.EncodeToMemory(block)...)
+		}
+	}
+	if err == nil && b.CA == nil {
+		err = fmt.Errorf("%s contains no certificate in PEM format", to.CAFile)
 	}
 	if err != nil {
-		return nil, usageError{fmt.Errorf("spec.keep.snapshots.s3.credentialsFile: %w", err)}
+		return b, usageError{fmt.Errorf("%s.caFile: %w", at, err)}
 	}
-	return key.Text(), nil
+	return b, nil
+}
+
+func readAccessKey(to *spec.S3) (s3.Credentials, error) {
+	text, err := localfile.ReadSecret(to.CredentialsFile)
+	if err != nil {
+		return s3.Credentials{}, err
+	}
+	if text = localfile.Text(text); to.Profile != "" {
+		keys := s3.ParseProfile(text, to.Profile)
+		if len(keys) == 0 {
+			return s3.Credentials{}, fmt.Errorf("%s has no profile %q", to.CredentialsFile, to.Profile)
+		}
+		text = nil
+		for name, value := range keys {
+			text = fmt.Appendf(text, "%s=%s\n", name, value)
+		}
+	}
+	return s3.ParseCredentials(text)
 }

@@ -191,7 +191,7 @@ func identified(cmd *cobra.Command, t *target, file *spec.Cluster, without func(
 	if err != nil {
 		return a, err
 	}
-	if a.S3Credentials, err = s3Credentials(file.Spec.Bucket()); err != nil && without("the maintenance timer", err) != nil {
+	if err = readBuckets(file, &a); err != nil && without("the maintenance timer", err) != nil {
 		return a, err
 	}
 	for _, arch := range file.Spec.CPUArchs() {

@@ -121,6 +121,8 @@ type Host struct {
 	Keys             Known[Keys]
 	Keyring          Keyring
 	Agent            Installed        // the timer of quorate keep, on a host that answers
+	Recorder         Installed        // the service that records the history of etcd, likewise
+	BackupTo         string           // only in a goal: the location to which the timer uploads complete backups
 	Certs            Known[Installed] // leaf certificates, by what they must be
 	Components       [NumComponents]ComponentState
 	Etcd             EtcdState

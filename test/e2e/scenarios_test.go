@@ -116,6 +116,8 @@ var scenarios = []scenario{
 	{"race", inRelease, 1200, nil, nil, testRace, nil},
 	{"reported-faults", inRelease, 190, threeNodes, threeNodes, testReportedFaults, diagnosis},
 	{"keep-s3", inRelease, 150, threeNodes, nil, testKeepS3, maintenance},
+	{"backup-hosts", inRelease, 240, hosts(1, 0, "--etcd", "1"), nil, testBackupHosts, backups},
+	{"backup-units", inRelease, 120, hosts(1, 1), nil, testBackupUnits, backups},
 	{"upgrade-emulated", inRelease, 240, hosts(3, 0), nil, testUpgradeEmulated, upgrading},
 	{"kubeadm-custom", inRelease, 270, hosts(3, 0).kubeadm(), nil, testKubeadmCustom, staticPods},
 	{"drill-timeouts", inRelease, 150, hosts(3, 0).then(forDrills).created(), nil, testDrillTimeouts, drilling},

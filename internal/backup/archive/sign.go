@@ -27,6 +27,12 @@ type envelope struct {
 // purpose precedes what is signed. It is longer than the 32 bytes that a TLS client can make a server sign with the same key.
 const purpose = "quorate backup manifest, signed by a host of the cluster\n"
 
+// Check returns an error if the certificate cannot sign archives of a kind.
+func (s Signer) Check(kind Kind) error {
+	_, err := s.chain(kind)
+	return err
+}
+
 // chain returns the certificates from the signer to its CA.
 func (s Signer) chain(kind Kind) ([]*x509.Certificate, error) {
 	own, cas := certificates(s.Cert), certificates(s.CA)

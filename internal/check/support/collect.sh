@@ -13,7 +13,8 @@ for p in $(pidof "$@"); do # one with a network of its own is somebody's workloa
 	[ ! "/proc/$p/ns/net" -ef /proc/1/ns/net ] || { tr '\0' '\n' <"/proc/$p/cmdline"; echo; }
 done
 keep=${AT_KEEP_SERVICE##*/}
-for u in "$@" "${keep%.service}"; do
+recorder=; [ ! -f $AT_HISTORY_UNIT ] || recorder=$(basename $AT_HISTORY_UNIT .service)
+for u in "$@" "${keep%.service}" $recorder; do
 	all=$(logs "$u" 60 20000 short-iso | cut -c 1-2000)
 	frame "$u.failures.log"; printf '%s\n' "$all" | grep -aiE -C 3 ' [EFW][0-9]{4} |error|fail|fatal|panic|warn|could not' |
 		tac | awk '(n += length) < 200000' | tac

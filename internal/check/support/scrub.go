@@ -114,8 +114,11 @@ func credentialsIn(value any, below bool) (out []string) {
 // withoutSecrets is the cluster file without logins and environments, and the secrets that have
 // no form by which they would be found.
 func withoutSecrets(g *goal.Goal) (file *spec.Cluster, known []string) {
-	key, _ := s3.ParseCredentials(g.Artifacts.S3Credentials) // empty without one
-	file, known = spec.Redacted(g.File), []string{g.Artifacts.VRRPPassword, key.Secret}
+	file, known = spec.Redacted(g.File), []string{g.Artifacts.VRRPPassword}
+	for _, bucket := range []goal.BucketFiles{g.Artifacts.SnapshotBucket, g.Artifacts.BackupBucket} {
+		key, _ := s3.ParseCredentials(bucket.Credentials) // empty without one
+		known = append(known, key.Secret)
+	}
 	file.Spec.Components = map[string]spec.Component{}
 	for name, c := range g.File.Spec.Components {
 		c.ExtraEnvs = slices.Clone(c.ExtraEnvs)

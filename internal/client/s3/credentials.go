@@ -39,7 +39,7 @@ func ParseCredentials(text []byte) (c Credentials, err error) {
 			return Credentials{}, errors.New("it contains a session token, which expires; use a long-lived access key")
 		}
 		if *to != "" {
-			return Credentials{}, errors.New("it contains several access keys; use a file with only the one for snapshots")
+			return Credentials{}, errors.New("it contains several access keys; name one with the key profile, or use a file with only one")
 		}
 		*to = strings.Trim(value, " \t\r\n\"'")
 	}

@@ -68,13 +68,16 @@ func New(cfg Config) (*Client, error) {
 // String returns the URL.
 func (c *Client) String() string { return c.base.String() }
 
-// Put uploads a file to a URL in one attempt, which only ctx limits.
-func Put(ctx context.Context, key Credentials, region, url, file string) error {
-	c, err := New(Config{URL: url, Region: region, Credentials: key.Static()})
+// Close closes the connections that are not in use.
+func (c *Client) Close() { c.http.CloseIdleConnections() }
+
+// Put uploads a file to the URL of cfg in one attempt, which only ctx limits.
+func Put(ctx context.Context, cfg Config, file string) error {
+	c, err := New(cfg)
 	if err != nil {
 		return err
 	}
-	defer c.http.CloseIdleConnections()
+	defer c.Close()
 	f, err := os.Open(file)
 	if err != nil {
 		return err

@@ -28,7 +28,7 @@ func TestPlainWebServerIsRejected(t *testing.T) {
 	}))
 	defer s.Close()
 	for _, path := range []string{"/", "/moved"} {
-		if Put(t.Context(), Credentials{}, "r", s.URL+path, "s3.go") == nil {
+		if Put(t.Context(), Config{URL: s.URL + path, Credentials: Credentials{}.Static()}, "s3.go") == nil {
 			t.Errorf("%s counts as stored", path)
 		}
 	}

@@ -36,7 +36,10 @@ func (l Layout) vars() []variable {
 		{"AT_CRICTL", l.Own.Crictl}, {"AT_NAMES", l.Own.Names}, {"AT_NAMES_UNIT", l.Own.NamesUnit}, {"AT_NAMES_HOOK", l.Own.NamesHook},
 		{"AT_KEEP_PROGRAM", l.Own.Keep.Binary}, {"AT_KEEP_SERVICE", l.Own.Keep.Service}, {"AT_KEEP_TIMER", l.Own.Keep.Timer},
 		{"AT_KEEP_CONFIG", l.Own.Keep.Config}, {"AT_KEEP_CREDENTIALS", l.Own.Keep.Credentials}, {"AT_KEEP_EXPORTED", l.Own.Keep.Exported},
-		{"AT_KEEP_REPORT", l.Own.Keep.Report}, {"AT_KEEP_METRICS", l.Own.Keep.Metrics},
+		{"AT_KEEP_REPORT", l.Own.Keep.Report}, {"AT_KEEP_METRICS", l.Own.Keep.Metrics}, {"AT_KEEP_CA", l.Own.Keep.CA},
+		{"AT_BACKUP_CREDENTIALS", l.Own.Keep.BackupCredentials}, {"AT_BACKUP_CA", l.Own.Keep.BackupCA},
+		{"AT_BACKUP_CLUSTER_FILE", l.Own.Keep.ClusterFile}, {"AT_BACKUP_UPLOADS", l.Own.Keep.Uploads},
+		{"AT_HISTORY_UNIT", l.Own.Keep.Recorder}, {"AT_HISTORY_DIR", l.Own.Keep.History}, {"AT_HISTORY_REPORT", l.Own.Keep.Recorded},
 
 		{"AT_BIN", l.Bin}, {"AT_CNI_BIN", l.CNI.Bin}, {"AT_CNI_CONF", l.CNI.Conf}, {"AT_CNI_STATE", l.CNI.State},
 		{"AT_CNI_OTHERS", strings.Join(l.CNI.Others, " ")}, {"AT_FLANNEL", l.CNI.Flannel}, {"AT_CALICO", l.CNI.Calico},

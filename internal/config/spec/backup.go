@@ -6,7 +6,8 @@ import (
 	"regexp"
 	"strings"
 
-	"golang.org/x/crypto/ssh"
+	"filippo.io/age"
+	"filippo.io/age/agessh"
 )
 
 // Backup configures complete, encrypted backups outside the cluster: every scheduled snapshot, the cluster's keys and
@@ -91,8 +92,6 @@ func baseName(path string) string {
 // privateKey matches age and PEM private keys, which no message may repeat.
 var privateKey = regexp.MustCompile(`(?i)AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY-----`)
 
-var ageRecipient = regexp.MustCompile(`^age1[a-z0-9]{58,}$`)
-
 func judgeBackup(r *report, b *Backup) {
 	const at = "spec.keep.backup"
 	switch {
@@ -129,8 +128,10 @@ func judgeRecipient(r *report, at, key string) {
 }
 
 func isRecipient(key string) bool {
-	_, _, _, _, err := ssh.ParseAuthorizedKey([]byte(key))
-	return ageRecipient.MatchString(key) || err == nil
+	_, errSSH := agessh.ParseRecipient(key)
+	_, errClassic := age.ParseX25519Recipient(key)
+	_, errHybrid := age.ParseHybridRecipient(key)
+	return errSSH == nil && strings.HasPrefix(key, "ssh-") || errClassic == nil || errHybrid == nil
 }
 
 func judgeHistory(r *report, k *Keep) {

@@ -19,7 +19,7 @@ func TestBackupKeys(t *testing.T) {
 		s3: {url: "s3://b", credentialsFile: k} => not a bucket URL`)
 	expectOutcomes(t, "v1.36.3", "keep: {%s}", `
 		backup: {directory: /b, recipients: []} => recipients
-		backup: {directory: /b, recipients: [age1short]} => not a public key
+		backup: {directory: /b, recipients: [age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8q]} => not a public key
 		history: {}
 		history: {hours: 2} => at least 6
 		history: {maxMiB: 1} => from 64`)

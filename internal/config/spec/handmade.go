@@ -95,9 +95,6 @@ func judgeHandmade(r *report, c *Cluster) {
 	if c.Spec.Adopted.OwnImages() {
 		r.bad("spec.adopted", "no imageRepository, dnsImage or etcdImage", "image names apply only to clusters adopted from kubeadm")
 	}
-	if c.Spec.Keep != nil {
-		r.note(Issue{Path: "spec.keep", Problem: "the maintenance timer does not support hand-written units yet", Next: "remove this key"})
-	}
 	for _, name := range sorted(c.Spec.Components) {
 		r.bad(child("spec.components", name), "none: change them in the units, as before",
 			"flags of hand-written units cannot be changed here yet")

@@ -51,6 +51,7 @@ func (s Status) Text() string {
 	table(&b, "Certificates", "HOST\tFIRST TO EXPIRE\tLEFT\tPROBLEMS", nearest(s.watched()))
 	table(&b, "Certificate authorities", "NAME\tEXPIRES\tLEFT", s.caRows())
 	table(&b, "Keep", "HOST\tLAST RUN\tNEWEST SNAPSHOT\tLAST ACTION", lists.Map(s.Keep, Kept.row))
+	table(&b, "Backups", "HOST\tSNAPSHOT UPLOADED\tKEYS UPLOADED\tHISTORY RECORDED\tHISTORY UPLOADED", backupRows(s.Keep))
 	return b.String()
 }
 

@@ -20,9 +20,12 @@ type Artifacts struct {
 	VRRPPassword string
 	// CAKey is what spec.pki.caKeyFile holds.
 	CAKey []byte
-	// S3Credentials is the access key for snapshots.
-	S3Credentials []byte
+	// SnapshotBucket is for spec.keep.snapshots.s3, and BackupBucket for spec.keep.backup.s3.
+	SnapshotBucket, BackupBucket BucketFiles
 }
+
+// BucketFiles are what a host needs to upload to S3: the access key, and the server's CA if that is private.
+type BucketFiles struct{ Credentials, CA []byte }
 
 // Built are those for one processor.
 type Built struct {

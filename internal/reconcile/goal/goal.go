@@ -182,8 +182,10 @@ const ClusterAddon = "cluster"
 
 // Applied is the file as it is kept in the cluster: without what concerns only
 // the machine it was applied from.
-func (g *Goal) Applied() []byte {
-	text, err := spec.Marshal(spec.Redacted(g.File))
+func (g *Goal) Applied() []byte { return marshal(spec.Redacted(g.File)) }
+
+func marshal(file *spec.Cluster) []byte {
+	text, err := spec.Marshal(file)
 	if err != nil {
 		panic("cannot serialize a parsed cluster file: " + err.Error())
 	}

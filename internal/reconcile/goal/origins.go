@@ -18,12 +18,14 @@ type policy struct {
 	route func(g *Goal, h *Host, is model.Host, want *model.Host)
 	// needed are the binaries and images that quorate uploads to nodes.
 	needed func(*spec.Cluster) artifact.Needed
+	// applyRenews leaves certificates to apply: the timer cannot tell which hand-written unit must restart for a new one.
+	applyRenews bool
 }
 
 func policyOf(file *spec.Cluster) policy {
 	created := policy{layout: flavourLayout, added: (*Goal).ownHost, needed: flavourArtifacts}
-	kubeadm := policy{kubeadmLayout, (*Goal).addedToKubeadm, (*Goal).adoptedFromKubeadm, (*Goal).keepRoute, flavourArtifacts}
-	units := policy{adoptedLayout, (*Goal).clonedHost, (*Goal).handmadeHost, (*Goal).keepHandmade, upgradeArtifacts}
+	kubeadm := policy{kubeadmLayout, (*Goal).addedToKubeadm, (*Goal).adoptedFromKubeadm, (*Goal).keepRoute, flavourArtifacts, false}
+	units := policy{adoptedLayout, (*Goal).clonedHost, (*Goal).handmadeHost, (*Goal).keepHandmade, upgradeArtifacts, true}
 	return [model.NumOrigins]policy{
 		model.OwnUnits: created, model.OwnPods: created, model.FoundPods: kubeadm, model.FoundUnits: units,
 	}[file.Spec.Origins()[model.Kubelet]]

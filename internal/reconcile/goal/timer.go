@@ -64,33 +64,102 @@ func OwnBinaries(file *spec.Cluster) (names []string) {
 
 // AgentFiles are those of a host's timer, its configuration first; none: it has no timer.
 func (g *Goal) AgentFiles(h *Host) []host.File {
-	if g.File.Spec.Keep == nil || len(h.Certs) == 0 {
+	if g.File.Spec.Keep == nil || !g.hasTimer(h) {
 		return nil
 	}
 	at, minutes := g.Layout.Own.Keep, 5
 	if h.Node.ControlPlane || h.Node.Etcd {
 		minutes = 1
 	}
-	config, err := json.MarshalIndent(g.keepConfig(h), "", "  ")
-	if err != nil {
-		panic("cannot encode strings and numbers as JSON: " + err.Error())
-	}
-	files := []host.File{{Path: at.Config, Content: config, Mode: 0o600},
+	files := []host.File{{Path: at.Config, Content: asJSON(g.keepConfig(h)), Mode: 0o600},
 		{Path: at.Service, Content: fmt.Appendf(nil, keepService, g.Want.Name, at.Binary), Mode: 0o644},
 		{Path: at.Timer, Content: fmt.Appendf(nil, keepTimer, minutes), Mode: 0o644}}
 	if dir := g.File.Spec.Keep.TextfileFolder; dir != "" {
 		files = append(files, host.File{Path: at.Exported, Content: []byte(path.Join(dir, agent.Textfile) + "\n"), Mode: 0o600})
 	}
-	if h.Node.Etcd && g.File.Spec.Bucket() != nil {
-		files = append(files, host.File{Path: at.Credentials, Content: g.Artifacts.S3Credentials, Mode: 0o600, Secret: true})
+	if h.Node.Etcd {
+		files = append(files, g.Artifacts.SnapshotBucket.files(g.File.Spec.Bucket(), at.Credentials, at.CA)...)
+	}
+	if g.backupTo(h) != "" {
+		files = append(files, g.Artifacts.BackupBucket.files(g.File.Spec.BackupBucket(), at.BackupCredentials, at.BackupCA)...)
+	}
+	if h.Node.ControlPlane && g.File.Spec.Backup() != nil {
+		files = append(files, host.File{Path: at.ClusterFile, Content: asJSON(g.keysConfig(h)), Mode: 0o600, Secret: true})
 	}
 	return files
 }
 
-// keeper is the state of a host's timer that is wanted.
-func (g *Goal) keeper(h *Host) model.Installed {
+// backupTo is the location to which a host uploads complete backups; empty if it uploads none.
+func (g *Goal) backupTo(h *Host) string {
+	if b := g.File.Spec.Backup(); b != nil && (h.Node.ControlPlane || h.Node.Etcd) {
+		return b.Location()
+	}
+	return ""
+}
+
+// keysConfig includes the hosts' write-only keys for S3, so that a restored cluster goes on with its backups.
+func (g *Goal) keysConfig(h *Host) agent.KeysConfig {
+	file, attachments := spec.Redacted(g.File), g.Attachments()
+	attach := func(to *spec.S3, b BucketFiles, name string) *spec.S3 {
+		for _, f := range b.files(to, name+".key", name+"-ca.crt") {
+			attachments[f.Path] = f.Content
+		}
+		return onHost(to, name+".key", name+"-ca.crt")
+	}
+	keep := file.Spec.Keep
+	keep.Snapshots.S3 = attach(keep.Snapshots.S3, g.Artifacts.SnapshotBucket, "snapshots-s3")
+	keep.Backup.S3 = attach(keep.Backup.S3, g.Artifacts.BackupBucket, "backup-s3")
+	return agent.KeysConfig{ClusterFile: string(marshal(file)), Attachments: attachments, Layout: h.Inputs.Layout,
+		Address: h.Node.Address, SecondAddress: h.Node.SecondAddress}
+}
+
+// hasTimer reports whether the timer has anything to do on a host.
+func (g *Goal) hasTimer(h *Host) bool {
+	if policyOf(g.File).applyRenews {
+		return h.Node.ControlPlane || slices.Contains(g.dedicatedMembers(), h.Node)
+	}
+	return len(h.Certs) > 0
+}
+
+// dedicatedMembers are the etcd hosts that are not control plane nodes, if quorate manages them.
+func (g *Goal) dedicatedMembers() []topology.Node {
+	return lists.Where(g.members, func(n topology.Node) bool { return !n.ControlPlane && g.File.Spec.LogsInTo(n.Name) })
+}
+
+func (b BucketFiles) files(to *spec.S3, credentials, ca string) []host.File {
+	if to == nil {
+		return nil
+	}
+	files := []host.File{{Path: credentials, Content: b.Credentials, Mode: 0o600, Secret: true}}
+	if to.CAFile != "" {
+		files = append(files, host.File{Path: ca, Content: b.CA, Mode: 0o600})
+	}
+	return files
+}
+
+// onHost is a location with the paths that its files have on a host, which gets only the chosen profile.
+func onHost(to *spec.S3, credentials, ca string) *spec.S3 {
+	if to == nil {
+		return nil
+	}
+	if to.CAFile == "" {
+		ca = ""
+	}
+	return &spec.S3{URL: to.URL, Region: to.Region, CredentialsFile: credentials, CAFile: ca}
+}
+
+func asJSON(v any) []byte {
+	text, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		panic("cannot encode strings and numbers as JSON: " + err.Error())
+	}
+	return text
+}
+
+// installed is the wanted state of a unit that consists of these files.
+func installed(files []host.File) model.Installed {
 	sums := map[string]string{}
-	for _, f := range g.AgentFiles(h) {
+	for _, f := range files {
 		sums[f.Path] = host.Sum(f.Content)
 	}
 	if len(sums) == 0 {
@@ -104,28 +173,26 @@ func (g *Goal) keepConfig(h *Host) agent.Config {
 		ControlPlane: h.Node.ControlPlane,
 		Server:       h.Inputs.Endpoint(), Days: g.File.Spec.PKI.CertificateDays,
 		PKI: g.Layout.PKI, KubeletClient: g.Layout.Kubelet.ClientPEM, EtcdData: g.Layout.Etcd.Data}
-	c.Keep.TextfileFolder = g.File.Spec.Keep.TextfileFolder
+	at := g.Layout.Own.Keep
+	c.Keep.TextfileFolder, c.ApplyRenews = g.File.Spec.Keep.TextfileFolder, policyOf(g.File).applyRenews
+	if b := g.File.Spec.Backup(); g.backupTo(h) != "" {
+		c.Keep.Backup = &spec.Backup{Recipients: b.Recipients, Directory: b.Directory, S3: onHost(b.S3, at.BackupCredentials, at.BackupCA)}
+		c.Keep.Snapshots.EveryHours, c.Kubernetes = g.File.Spec.Keep.Snapshots.EveryHours, g.Artifacts.Versions.Kubernetes
+	}
 	c.Certs = lists.Map(h.Certs, func(cert pki.Cert) agent.Cert { return g.kept(h, cert) })
 	name := func(n topology.Node) string { return n.Name }
 	member := func(n topology.Node) string { return net.JoinHostPort(n.Address, g.Layout.Etcd.ClientPort) }
 	if c.ControlPlane {
 		c.Server = net.JoinHostPort(h.Node.Address, g.Layout.APIServer.Port)
 		c.Nodes = lists.Map(h.Inputs.Nodes, name)
-		for _, n := range g.members {
-			if !n.ControlPlane && g.File.Spec.LogsInTo(n.Name) {
-				c.Apart = append(c.Apart, member(n))
-			}
-		}
+		c.Apart = lists.Map(g.dedicatedMembers(), member)
 	}
 	if !h.Node.Etcd {
 		return c
 	}
 	c.Member = member(h.Node)
 	c.Keep.Snapshots, c.DefragMin = g.File.Spec.Keep.Snapshots, 1e9
-	if to := g.File.Spec.Bucket(); to != nil {
-		c.Keep.Snapshots.S3 = new(*to)
-		c.Keep.Snapshots.S3.CredentialsFile = g.Layout.Own.Keep.Credentials
-	}
+	c.Keep.Snapshots.S3, c.Keep.History = onHost(g.File.Spec.Bucket(), at.Credentials, at.CA), g.File.Spec.History()
 	c.Members, c.Peers = lists.Map(g.members, name), map[string]string{}
 	for _, n := range g.members {
 		c.Peers[n.Name] = n.Address

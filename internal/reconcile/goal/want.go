@@ -33,7 +33,9 @@ func (g *Goal) want(h *Host, sc component.Inputs) model.Host {
 		Images:   model.Is(model.SetOf(h.Images...)),
 		Keys:     model.Is(model.PublicKeys),
 		Certs:    model.Valid(CertsDigest(h.Certs)),
-		Agent:    g.keeper(h),
+		Agent:    installed(g.AgentFiles(h)),
+		Recorder: installed(g.RecorderFiles(h)),
+		BackupTo: g.backupTo(h),
 	}
 	if g.File.Spec.Adopted != nil {
 		m.Marked = model.Is(true)

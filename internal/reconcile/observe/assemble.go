@@ -110,7 +110,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	if f.EtcdMute {
 		h.Etcd.Healthy = model.Unknown[bool]("its etcd did not respond locally in time")
 	}
-	h.Ready, h.Agent = model.Is(f.Readyz), f.Agent.Timer
+	h.Ready, h.Agent, h.Recorder = model.Is(f.Readyz), f.Agent.Timer, f.Agent.Recorder
 	for v := range model.NumComponents {
 		h.Components[v] = foundVersion(componentState(want.Services[v], v, f), want.Services[v])
 	}

@@ -31,7 +31,7 @@ type Risk struct {
 
 // Risks are what status and doctor report about expiry dates, the maintenance timer and backups.
 func (o *Observation) Risks(now time.Time) []Risk {
-	return slices.Concat(o.expiring(now), o.timerRisks(now), o.backupRisks(now))
+	return slices.Concat(o.expiring(now), o.timerRisks(now), o.backupRisks(now), o.uploadRisks(now), o.historyRisks(now))
 }
 
 // expiring has one entry for a CA, whichever hosts have it, and one for the certificates of a host that were issued together.
@@ -143,10 +143,7 @@ func (o *Observation) backupRisks(now time.Time) (risks []Risk) {
 		if at := report.Snapshot.At.Add(-f.Offset); !report.Snapshot.At.IsZero() && at.After(newest) {
 			newest = at
 		}
-		for _, p := range report.BackupFailures() {
-			risks = append(risks, maintenanceRisk("backup", id, "fix the cause, then retry on that host: systemctl start quorate-keep",
-				"the maintenance timer %s", p))
-		}
+		risks = append(risks, failedBackups(id, report)...)
 		for _, p := range lists.Without(report.Problems, report.BackupFailures()) {
 			failures = append(failures, fmt.Sprintf("%s %s", id, p))
 		}

@@ -34,7 +34,7 @@ const cleanUnit = "clean"
 
 func cleanOwn() string   { return "found=\n" + cleanWith("") }
 func cleanFound() string { return "found=yes\n" + cleanWith(cleanFoundText) }
-func cleanUnits() string { return cleanUnitsText }
+func cleanUnits() string { return keeperText + cleanUnitsText }
 
 // cleanWith is clean.sh with one more part, and with what the pod network leaves in the kernel.
 func cleanWith(part string) string {

@@ -274,11 +274,12 @@ case $leaves in *" data "*)
 		rm -rf $AT_ETCD_DATA/member || die "$AT_ETCD_DATA/member cannot be destroyed"
 		echo "destroyed etcd's data"
 	fi
+	destroy_history || die "$AT_HISTORY_DIR cannot be destroyed"
 	;;
 esac
 [ ! -d $AT_ETCD_DATA ] || chown -R root:root $AT_ETCD_DATA # its user goes
 if [ -n "$found" ]; then keep $kubeadms; else keep $AT_KUBERNETES; fi
-keep $AT_ETCD_DATA/member $AT_ETCD_DATA/.quorate-old
+keep $AT_ETCD_DATA/member $AT_ETCD_DATA/.quorate-old $AT_HISTORY_DIR
 keep_etcd_unit
 plugin_files
 private_copies

@@ -40,6 +40,7 @@ owner=$(cat $AT_MARKER 2>/dev/null)
 [ -z "$owner" ] || [ "$owner" = "$cluster" ] || die "this host belongs to the cluster \"$owner\" and not to \"$cluster\"; nothing was changed"
 [ -n "$owner" ] || { echo "left everything: the host has no marker file for this cluster"; exit 0; }
 
+[ ! -e $AT_KEEP_CONFIG ] || no_keeper
 end $UNIT_CONTROLLER_MANAGER $UNIT_SCHEDULER $UNIT_API_SERVER $UNIT_KUBELET $UNIT_KUBE_PROXY $UNIT_FRONT_DOOR
 [ "$mode" = clean ] || exit 0
 end $UNIT_ETCD
@@ -63,10 +64,11 @@ case $leaves in *" data "*)
 		rm -rf $AT_ETCD_DATA/member || die "$AT_ETCD_DATA/member cannot be destroyed"
 		echo "destroyed etcd's data"
 	fi
+	destroy_history || die "$AT_HISTORY_DIR cannot be destroyed"
 	;;
 esac
 for f in $AT_ETCD_LOG/*.wal; do keep "$f"; done
-keep $AT_ETCD_DATA/member
+keep $AT_ETCD_DATA/member $AT_HISTORY_DIR
 
 # What would start it again, and what opens the cluster.
 for u in $UNIT_CONTROLLER_MANAGER $UNIT_SCHEDULER $UNIT_API_SERVER $UNIT_KUBELET $UNIT_KUBE_PROXY $UNIT_ETCD $UNIT_FRONT_DOOR; do

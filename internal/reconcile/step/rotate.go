@@ -78,6 +78,12 @@ func (s RotateKey) Do(ctx context.Context, e Env) error {
 	if err == nil && s.rewrites() {
 		err = rewriteSecrets(ctx, e, s.ID)
 	}
+	if err == nil && s.to.Phase() == model.UseNew && s.Want.BackupTo != "" {
+		if err = backUpKeys(ctx, e); err != nil {
+			err = fmt.Errorf("the new %s is not used yet, because backups could not be restored without it; "+
+				"fix the upload to %s and rotate again: %w", s.key, s.Want.BackupTo, err)
+		}
+	}
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ func Rules() []plan.Rule {
 		hosts(keyring), hosts(reachEndpoint), hosts(wake),
 		leaderLast(inBatches(uploadedFirst(hosts(run)))), makeRoom, hosts(pointAdmin), hosts(pointKubelet), addons, restartProxies, hosts(retire),
 		hosts(retireShared),
-		hosts(configureNode), hosts(keeper), afterRecovery, leave, forget)))}
+		hosts(configureNode), hosts(keeper), hosts(recorder), afterRecovery, leave, forget)))}
 }
 
 // hosts makes a rule of what one wanted host needs.

@@ -3,9 +3,11 @@ package step
 import (
 	"context"
 	_ "embed"
+	"encoding/json"
 	"errors"
 	"fmt"
 
+	"quorate.dev/quorate/internal/agent"
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
@@ -34,8 +36,13 @@ func (s InstallAgent) About() plan.About {
 		about.Title, about.Why = "remove the maintenance timer", "its snapshots are kept"
 	case s.was.Digest == s.Want.Agent.Digest:
 		about.Why = "it is disabled, or its binary is missing"
+	case s.was.Digest != "" && s.Want.BackupTo != "":
+		about.Why = "the cluster file or quorate itself has changed"
 	case s.was.Digest != "":
 		about.Why = "its settings, the hosts or quorate itself have changed"
+	}
+	if s.Want.Agent.Valid && s.Want.BackupTo != "" {
+		about.Title += ", and back up to " + s.Want.BackupTo
 	}
 	return about
 }
@@ -47,12 +54,35 @@ func (s InstallAgent) Need(c model.Cluster) error {
 	if c.Hosts[s.ID].Marked.Is(false) {
 		return errors.New("its marker file must be written first")
 	}
-	first := model.Kubelet
-	if !s.Want.Roles.Node() {
+	h, first := c.Hosts[s.ID], model.Kubelet
+	switch roles := s.Want.Roles; {
+	case !s.Want.Agent.Valid && h.Recorder.Digest != "":
+		return errors.New("its history recorder must be removed first")
+	case !s.Want.Agent.Valid:
+		return nil
+	case !roles.Node() && roles.Has(model.EtcdHost):
 		first = model.Etcd
+	case !roles.Node():
+		first = model.APIServer
 	}
-	if h := c.Hosts[s.ID]; s.Want.Agent.Valid && !h.Runs(first) {
+	if !h.Runs(first) {
 		return fmt.Errorf("its %s is not running yet", first)
+	}
+	if s.Want.BackupTo != "" {
+		return s.canBackUp(c)
+	}
+	return nil
+}
+
+// canBackUp is nil once a run of the timer on the host would save a working cluster.
+func (o on) canBackUp(c model.Cluster) error {
+	switch h := c.Hosts[o.ID]; {
+	case o.Want.Roles.Has(model.EtcdHost) && (!h.Runs(model.Etcd) || !h.Etcd.Member.Is(model.Voter)):
+		return errors.New("its etcd member is not a running voter yet")
+	case o.Want.Roles.Has(model.ControlPlane) && !h.Runs(model.APIServer):
+		return errors.New("its API server is not running yet")
+	case len(c.Serving()) == 0:
+		return errors.New(c.NoAPI())
 	}
 	return nil
 }
@@ -89,5 +119,36 @@ no_extras; (umask 022; mkdir -p "${AT_KEEP_PROGRAM%/*}"); ln -sfn "$1" $AT_KEEP_
 	if err := write(ctx, e, e.Goal.AgentFiles(h)); err != nil {
 		return err
 	}
+	// If the recorder is about to start, its step takes the snapshot: history can only be replayed onto a later one.
+	if s.Want.BackupTo != "" && (!s.Want.Recorder.Valid || e.Have.Hosts[s.ID].Recorder == s.Want.Recorder) {
+		if err := runTimer(ctx, e); err != nil {
+			return err
+		}
+	}
 	return run(`systemctl enable -q --now "${AT_KEEP_TIMER##*/}"`)
+}
+
+// runTimer runs the timer's service once. A backup that fails does not fail the step, because a location that is down must not
+// stop a change to the cluster; the timer tries again, and status reports it until then.
+func runTimer(ctx context.Context, e Env) error {
+	text, err := sh(ctx, e, "", e.Goal.Layout.Script(`systemctl daemon-reload
+status=0; timeout 300 systemctl start "${AT_KEEP_SERVICE##*/}" 2>/dev/null || status=$?
+[ $status = 124 ] || cat $AT_KEEP_REPORT 2>/dev/null || true`))
+	if err != nil {
+		return err
+	}
+	var report agent.Report
+	if json.Unmarshal([]byte(text), &report) != nil {
+		e.Say("%s: the maintenance timer has not reported a backup yet; check it later with quorate status", e.Host.Name())
+	}
+	for _, problem := range report.BackupFailures() {
+		e.Say("warning: %s: the maintenance timer %s; it tries again every minute", e.Host.Name(), problem)
+	}
+	return nil
+}
+
+// backUpKeys uploads a control plane node's keys, if its timer is set up for complete backups.
+func backUpKeys(ctx context.Context, e Env) error {
+	_, err := sh(ctx, e, "", e.Goal.Layout.Script(`[ ! -f $AT_BACKUP_CLUSTER_FILE ] || $AT_KEEP_PROGRAM keep upload-keys`))
+	return err
 }

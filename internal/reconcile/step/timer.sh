@@ -1,15 +1,29 @@
-# no_keeper: the timer of quorate keep goes with all that it has written, but for snapshots. Its configuration goes last.
+# no_keeper: the timer of quorate keep goes with all that it has written, but for snapshots and history. Its configuration goes last.
 no_keeper() {
+	[ ! -f $AT_HISTORY_UNIT ] || no_recorder
 	systemctl disable -q --now "${AT_KEEP_TIMER##*/}" 2>/dev/null || true
 	systemctl stop "${AT_KEEP_SERVICE##*/}" 2>/dev/null || true
 	systemctl reset-failed "${AT_KEEP_SERVICE##*/}" 2>/dev/null || true
 	no_extras
-	rm -f $AT_KEEP_TIMER $AT_KEEP_SERVICE $AT_KEEP_PROGRAM $AT_KEEP_REPORT $AT_KEEP_METRICS $AT_KEEP_CONFIG
+	rm -f $AT_KEEP_TIMER $AT_KEEP_SERVICE $AT_KEEP_PROGRAM $AT_KEEP_REPORT $AT_KEEP_METRICS $AT_BACKUP_UPLOADS $AT_KEEP_CONFIG
 	rmdir "${AT_KEEP_METRICS%/*}" 2>/dev/null || true
 	systemctl daemon-reload
 }
 # no_extras: metrics in somebody else's folder would grow old there, and of an access key no copy is to be kept.
 no_extras() {
 	[ ! -f $AT_KEEP_EXPORTED ] || rm -f -- "$(cat $AT_KEEP_EXPORTED)"
-	rm -f $AT_KEEP_EXPORTED $AT_KEEP_CREDENTIALS
+	rm -f $AT_KEEP_EXPORTED $AT_KEEP_CREDENTIALS $AT_KEEP_CA $AT_BACKUP_CREDENTIALS $AT_BACKUP_CA $AT_BACKUP_CLUSTER_FILE
+}
+# no_recorder: the history recorder goes, and its segments stay.
+no_recorder() {
+	systemctl disable -q --now "${AT_HISTORY_UNIT##*/}" 2>/dev/null || true
+	systemctl reset-failed "${AT_HISTORY_UNIT##*/}" 2>/dev/null || true
+	rm -f $AT_HISTORY_UNIT
+	systemctl daemon-reload
+}
+# destroy_history: the segments hold what etcd's data holds.
+destroy_history() {
+	[ -d $AT_HISTORY_DIR ] || return 0
+	find $AT_HISTORY_DIR -xdev -type f -exec shred -n 1 -u -- {} + 2>/dev/null
+	rm -rf $AT_HISTORY_DIR && echo "destroyed the recorded history of etcd"
 }

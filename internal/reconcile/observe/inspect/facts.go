@@ -150,7 +150,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 		}
 	}
 	f.Conflist, f.Routes = frames["conflist"], frames["routes"]
-	f.Agent = readKeeper(frames["keep"], frames["keeps"], frames["kept"], line("keep-since"))
+	f.Agent = readAgent(frames)
 	f.Modes = modes(frames["modes"])
 	f.Links, f.Brought = service.Pairs(frames["links"], " "), Lines(frames["brought"])
 	f.programs(frames)

@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"encoding/json"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,21 +18,35 @@ type Agent struct {
 	Report agent.Report    // zero: no round has left one
 	// Installed is when the timer was written; only known while there is no report.
 	Installed time.Time
+	Recorder  model.Installed // its unit; valid while it is enabled and systemd runs or restarts it
+	Recording agent.Recording // zero: the recorder is not running, or has just started
 }
 
-func readKeeper(files, state, report, installed string) (k Agent) {
-	sums := map[string]string{}
-	for sum, path := range service.Pairs(files, "  ") {
-		sums[path] = sum
-	}
-	if len(sums) > 0 {
-		k.Timer = model.Installed{Digest: service.DiskDigest(sums), Valid: strings.Join(strings.Fields(state), " ") == "active enabled"}
-	}
-	if json.Unmarshal([]byte(report), &k.Report) != nil {
+func readAgent(frames map[string]string) (k Agent) {
+	k.Timer = readUnit(frames["keep"], frames["keeps"], "active enabled")
+	k.Recorder = readUnit(frames["recorder"], frames["recorder-state"], "active enabled", "activating enabled")
+	if json.Unmarshal([]byte(frames["kept"]), &k.Report) != nil {
 		k.Report = agent.Report{}
 	}
-	if seconds, err := strconv.ParseInt(installed, 10, 64); err == nil {
+	if json.Unmarshal([]byte(frames["recorder-report"]), &k.Recording) != nil {
+		k.Recording = agent.Recording{}
+	}
+	if seconds, err := strconv.ParseInt(strings.TrimSpace(frames["keep-since"]), 10, 64); err == nil {
 		k.Installed = time.Unix(seconds, 0)
 	}
 	return k
+}
+
+// readUnit takes the output of sha256sum for the files of a unit, its state, and the states in which it counts as on.
+func readUnit(files, state string, on ...string) model.Installed {
+	sums := map[string]string{}
+	for _, line := range Lines(files) { // two files may have the same content
+		if sum, path, ok := strings.Cut(line, "  "); ok {
+			sums[path] = sum
+		}
+	}
+	if len(sums) == 0 {
+		return model.Installed{}
+	}
+	return model.Installed{Digest: service.DiskDigest(sums), Valid: slices.Contains(on, strings.Join(strings.Fields(state), " "))}
 }

@@ -1,0 +1,98 @@
+package agent
+
+import (
+	"encoding/pem"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"quorate.dev/quorate/internal/backup/history"
+	"quorate.dev/quorate/internal/client/s3"
+	"quorate.dev/quorate/internal/config/spec"
+)
+
+func TestWhenASnapshotIsTakenEarly(t *testing.T) {
+	r := newRound(t)
+	r.Keep = spec.Keep{Snapshots: spec.Snapshots{EveryHours: 6}, Backup: &spec.Backup{Directory: "/b", Recipients: []string{"a"}}}
+	good := last{Host: "cp2", At: r.now.Add(-time.Hour), EtcdCluster: 7, Revision: 100, Target: r.target(), Uploaded: true}
+	file := put(t, t.TempDir()+"/s.db", nil)
+	for name, c := range map[string]struct {
+		change func(*last)
+		start  int64 // of the history
+		own    int   // snapshots on this host, like the good one
+		want   bool
+	}{
+		"all is well":            {func(*last) {}, 100, 0, false},
+		"after a recovery":       {func(l *last) { l.EtcdCluster = 6 }, 0, 0, true},
+		"by an older timer":      {func(l *last) { *l = last{Host: l.Host, At: l.At} }, 0, 0, true},
+		"for another location":   {func(l *last) { l.Target = "other" }, 0, 0, true},
+		"hosts disagree on that": {func(l *last) { l.Target = "other" }, 0, 1, false},
+		"being uploaded":         {func(l *last) { l.Uploaded, l.At = false, r.now }, 0, 0, false},
+		"never uploaded":         {func(l *last) { l.Uploaded = false }, 0, 0, true},
+		"nor was its own":        {func(l *last) { l.Uploaded = false }, 0, 1, false},
+		"after a gap":            {func(*last) {}, 101, 1, true},
+		"after many gaps":        {func(*last) {}, 101, mostInInterval, false},
+	} {
+		l := good
+		c.change(&l)
+		r.uploads.Snapshots = nil
+		for range c.own {
+			r.uploads.Snapshots = append(r.uploads.Snapshots, queued{Path: file, Mark: good})
+		}
+		if r.lacksBase(l, 7, c.start) != c.want {
+			t.Errorf("%s: want %t", name, c.want)
+		}
+	}
+	if r.Keep.Backup = nil; r.lacksBase(last{}, 7, 0) {
+		t.Error("the schedule has changed for a file without the new keys")
+	}
+}
+
+func TestUploadedRangeNeverSpansAGap(t *testing.T) {
+	of := func(host string, first, last int64) uploadedRange { return uploadedRange{host, "t", "a1", first, last} }
+	for _, c := range [][3]uploadedRange{
+		{{}, of("a", 1, 9), of("a", 1, 9)},
+		{of("a", 1, 9), of("b", 10, 20), of("b", 1, 20)},
+		{of("a", 1, 9), of("a", 11, 20), of("a", 11, 20)},
+		{of("a", 11, 20), of("b", 5, 12), of("a", 5, 20)},
+		{of("a", 11, 20), of("b", 5, 9), of("a", 11, 20)},
+		{{"a", "t", "older", 1, 99}, of("b", 5, 9), of("b", 5, 9)},
+		{{"a", "other", "a1", 1, 99}, of("b", 5, 9), of("b", 5, 9)},
+	} {
+		if got := c[0].with(c[1]); got != c[2] || c[0].covers(c[1]) {
+			t.Errorf("%v with %v: %v, covered: %t", c[0], c[1], got, c[0].covers(c[1]))
+		}
+	}
+}
+
+func TestRecorderLag(t *testing.T) {
+	now := time.Now()
+	ago := func(minutes time.Duration) time.Time { return now.Add(-minutes * time.Minute) }
+	for want, r := range map[time.Duration]Recording{
+		0:  {Started: now, Status: history.Status{Recorded: ago(60)}},
+		5:  {Started: ago(5)},
+		10: {Started: ago(20), Status: history.Status{Recorded: ago(10)}},
+		60: {Started: now, Status: history.Status{Recorded: ago(60), Problem: "the disk is full"}},
+	} {
+		if r.At = now; r.RecordLag() != want*time.Minute || r.UploadLag() != 0 {
+			t.Errorf("%+v: %s and %s, want %d minutes", r, r.RecordLag(), r.UploadLag(), want)
+		}
+	}
+}
+
+func TestSnapshotCopyTrustsAPrivateCA(t *testing.T) {
+	r, dir := newRound(t), t.TempDir()
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("ETag", "x") }))
+	defer server.Close()
+	r.Keep.Snapshots.S3 = &spec.S3{URL: server.URL + "/b", CredentialsFile: put(t, dir+"/key", s3.Credentials{ID: "a", Secret: "b"}.Text())}
+	s := Snapshot{Path: put(t, filepath.Join(dir, "s.db"), []byte("x"))}
+	if r.send(t.Context(), s) == nil {
+		t.Error("an unknown CA was trusted")
+	}
+	r.Keep.Snapshots.S3.CAFile = put(t, dir+"/ca", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
+	if err := r.send(t.Context(), s); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,107 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"quorate.dev/quorate/internal/backup/archive"
+	"quorate.dev/quorate/internal/backup/store"
+	"quorate.dev/quorate/internal/client/s3"
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/version"
+)
+
+// target is a digest of the location and the recipients of backups; empty without backups. When it changes, what was
+// uploaded before no longer counts.
+func (c Config) target() string {
+	b := c.Keep.Backup
+	if b == nil {
+		return ""
+	}
+	return host.Sum([]byte(b.Location() + "\n" + strings.Join(b.Recipients, "\n")))[:16]
+}
+
+// bucket reads the files that apply has put on the host for a location.
+func bucket(to *spec.S3) (config s3.Config, err error) {
+	text, err := os.ReadFile(to.CredentialsFile)
+	if err != nil {
+		return config, err
+	}
+	key, err := s3.ParseCredentials(text)
+	if err != nil {
+		return config, fmt.Errorf("%s: %w", to.CredentialsFile, err)
+	}
+	config = s3.Config{URL: to.URL, Region: to.Region, Credentials: key.Static()}
+	if to.CAFile != "" {
+		config.CA, err = os.ReadFile(to.CAFile)
+	}
+	return config, err
+}
+
+// upload writes one archive to the backup location.
+func (c Config) upload(ctx context.Context, m archive.Manifest, content io.Reader) (err error) {
+	b := c.Keep.Backup
+	w := archive.Writer{Store: store.Dir(b.Directory), Recipients: b.Recipients}
+	if w.Signer, err = c.signer(m.Kind); err != nil {
+		return err
+	}
+	if b.S3 != nil {
+		config, err := bucket(b.S3)
+		if err != nil {
+			return err
+		}
+		client, err := s3.New(config)
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		w.Store = client
+	}
+	m.Cluster, m.Host, m.Versions.Kubernetes, m.Versions.Quorate = c.Cluster, c.Host, c.Kubernetes, version.Current().Version
+	_, err = w.Write(ctx, m, content)
+	return err
+}
+
+func (c Config) uploadFile(ctx context.Context, m archive.Manifest, path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return c.upload(ctx, m, f)
+}
+
+// signer returns a certificate of this host that may sign an archive. Adopted units name theirs as they like.
+func (c Config) signer(kind archive.Kind) (s archive.Signer, err error) {
+	ca, pairs := c.PKI.EtcdCA.Cert, []layout.Pair{c.PKI.Leaf(pki.EtcdPeer)}
+	if kind == archive.Keys {
+		ca, pairs = c.PKI.CA.Cert, []layout.Pair{c.PKI.Leaf(pki.APIServer)}
+	}
+	if s.CA, err = os.ReadFile(ca); err != nil {
+		return s, err
+	}
+	for _, cert := range c.Certs {
+		pairs = append(pairs, layout.Pair{Cert: cert.Path, Key: cert.KeyPath})
+	}
+	var first error
+	for _, pair := range pairs {
+		if s.Cert, err = os.ReadFile(pair.Cert); err == nil {
+			s.Key, err = os.ReadFile(pair.Key)
+		}
+		if err == nil {
+			err = s.Check(kind)
+		}
+		if err == nil {
+			return s, nil
+		}
+		first = cmp.Or(first, err)
+	}
+	return s, fmt.Errorf("no certificate on this host can sign it: %w", first)
+}

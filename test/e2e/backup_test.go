@@ -1,0 +1,99 @@
+//go:build lab
+
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/internal/backup/archive"
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/ops/status"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// testBackupHosts follows the hosts' side of backups on cp1 and a dedicated etcd host, starting with a location that refuses them.
+func testBackupHosts(t *testing.T, c *cluster) {
+	b := c.startBucket(t)
+	check := func() result { return run(t, c.dir, "status", "-f", c.File) }
+	c.backUpTo(t, b, "wrong")
+	c.apply(t).want(t, 0).says(t, "back up to "+b.url, "install the history recorder", "403 Forbidden")
+	c.nothingToDo(t)
+	check().want(t, 1).says(t, "could not upload the cluster's keys", "could not upload /var/lib/quorate/snapshots/")
+	run(t, c.dir, "doctor", "-f", c.File).want(t, 1).says(t, "403 Forbidden")
+
+	c.backUpTo(t, b, "write/+")
+	c.apply(t).want(t, 0)
+	b.awaitHistory(t, b.hasBackup(t))
+	t.Log(check().want(t, 0).says(t, "Backups").out)
+	c.on(t, "etcd1", `grep 'quorate_history_recorder_up.* 1$' /run/quorate-keep/quorate.prom && ! grep -r other /etc/quorate/backup-s3`)
+
+	// A rotation does not use a key that the location lacks.
+	rotate := func() result { return run(t, c.dir, "rotate", "encryption-key", "--yes", "--accept-outage", "-f", c.File) }
+	c.on(t, "cp1", `nft add table inet e2e && nft add chain inet e2e out '{ type filter hook output priority 0; }' &&
+nft add rule inet e2e out tcp dport 8333 reject with tcp reset`)
+	rotate().want(t, 1).says(t, "is not used yet")
+	c.on(t, "cp1", `nft delete table inet e2e`)
+	before := len(b.archives(t, archive.Keys))
+	rotate().want(t, 0)
+	if len(b.archives(t, archive.Keys)) == before {
+		t.Error("the keys were not uploaded during the rotation")
+	}
+
+	// A recorder that was stopped while etcd compacted leaves a gap, and so needs a new snapshot.
+	old := b.hasBackup(t)
+	c.on(t, "etcd1", `systemctl stop quorate-history; `+ownEtcd+`$e put gap 1; $e put gap 2
+$e compact $($e del gap -w fields | awk '/"Revision"/ { print $3 }')`)
+	check().want(t, 1).says(t, "the history recorder is stopped")
+	c.apply(t).want(t, 0).says(t, "start the history recorder")
+	eventually(t, "there is a new snapshot", func() error {
+		if b.hasBackup(t).Revision == old.Revision {
+			return fmt.Errorf("the newest is %s", old.Name)
+		}
+		return nil
+	})
+
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Keep = &spec.Keep{} })
+	c.apply(t).want(t, 0).says(t, "remove the history recorder")
+	c.nothingToDo(t)
+	c.noBackups(t, "cp1", "etcd1")
+	c.backUpTo(t, b, "write/+")
+	c.apply(t).want(t, 0)
+	run(t, c.dir, "reset", "--yes", "-f", c.File).want(t, 0)
+	c.noBackups(t, "cp1", "etcd1")
+	c.on(t, "etcd1", `[ ! -e /var/lib/quorate/history ] && ls /var/lib/quorate/kept/*/var/lib/quorate/history/*.seg`)
+}
+
+func (c *cluster) noBackups(t *testing.T, hosts ...string) {
+	t.Helper()
+	for _, h := range hosts {
+		if left := c.on(t, h, `find /etc/systemd /etc/quorate /run/quorate-history -name 'quorate-history*' -o -name 'backup*' 2>/dev/null
+systemctl list-units -a --no-legend 'quorate-history*'; grep -rls aws_secret /etc/quorate /var/lib/quorate/kept; true`); left != "" {
+			t.Errorf("%s still has %s", h, left)
+		}
+	}
+}
+
+// testBackupUnits: the timer backs up a cluster of hand-written units, and restarts none of them.
+func testBackupUnits(t *testing.T, c *cluster) {
+	c.foreign(t, "binary.sh")
+	c.adopt(t)
+	const pids = `pidof etcd kube-apiserver`
+	b, before := c.startBucket(t), c.on(t, "cp1", pids)
+	c.backUpTo(t, b, "write/+")
+	c.apply(t).want(t, 0).says(t, "risk: safe")
+	c.nothingToDo(t)
+	b.awaitHistory(t, b.hasBackup(t))
+	for _, k := range c.kept(t).Keep {
+		if len(k.Problems) > 0 {
+			t.Errorf("%s: %s", k.Host, strings.Join(k.Problems, "; "))
+		}
+	}
+	if hosts := lists.Map(c.kept(t).Keep, func(k status.Kept) string { return string(k.Host) }); !same(hosts, []string{"cp1"}) {
+		t.Errorf("%q have a timer", hosts)
+	}
+	if c.on(t, "cp1", pids) != before {
+		t.Error("etcd or the API server was restarted")
+	}
+}
