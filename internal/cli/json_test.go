@@ -138,10 +138,10 @@ func TestGoldenJSON(t *testing.T) {
 	}
 }
 
-// Every command takes --output but for those whose output is somebody else's.
+// Every command takes --output but for those whose output is somebody else's, and the hidden ones for hosts, which have none.
 func TestEveryCommandHasJSON(t *testing.T) {
 	raw := map[string]bool{"quorate schema": true, "quorate lab ssh": true, "quorate lab exec": true, "quorate keep rules": true,
-		"quorate keep dashboard": true}
+		"quorate keep dashboard": true, "quorate keep record": true, "quorate keep upload-keys": true}
 	var walk func(*cobra.Command)
 	walk = func(c *cobra.Command) {
 		if c.Name() == "completion" || c.Name() == "help" {
