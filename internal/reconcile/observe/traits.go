@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
@@ -59,7 +60,27 @@ func Traits(file *spec.Cluster, facts map[model.HostID]inspect.Facts,
 		s.PodCIDR = cmp.Or(s.PodCIDR, routes[address])
 		out[model.HostID(h.Name)] = s
 	}
+	if slices.Contains(past, etcd.LostCluster) {
+		reserveLost(file, routes, out)
+	}
 	return out
+}
+
+// reserveLost keeps the new hosts of a restore from taking the pod CIDRs that surviving nodes still route to the lost ones, so that
+// those can rejoin if they come back. In a pod network that is too small for both, the new hosts come first.
+func reserveLost(file *spec.Cluster, routes map[string]string, traits map[model.HostID]goal.HostTraits) {
+	if _, err := file.PodCIDRs(len(file.Spec.Hosts) + len(routes)); err != nil {
+		return
+	}
+	held := map[string]bool{}
+	for _, t := range traits {
+		held[t.PodCIDR], held[t.NodePodCIDR] = true, true
+	}
+	for address, cidr := range routes {
+		if !held[cidr] {
+			traits[model.HostID(address)] = goal.HostTraits{PodCIDR: cidr}
+		}
+	}
 }
 
 // routesOf are the shares of the pod network by address, and the other way round,
