@@ -104,7 +104,8 @@ func (r *recoveryCmd) run(cmd *cobra.Command) error {
 		return fmt.Errorf("%w: recovering an unmanaged etcd that runs outside kubeadm is not supported; use etcdutl on its hosts, as described "+
 			"at https://etcd.io/docs/v3.6/op-guide/recovery/", errRefused)
 	}
-	if err := r.OpenBackup(s.engine, at); errors.As(err, new(recovery.RequestError)) {
+	defer r.Close()
+	if err := r.OpenBackup(ctx, s.engine, at, s.hosts); errors.As(err, new(recovery.RequestError)) {
 		return usageError{err}
 	} else if err != nil {
 		return err
@@ -151,6 +152,9 @@ func (r *recoveryCmd) run(cmd *cobra.Command) error {
 // others have set up have etcd in an image only: to read their data takes its programs.
 func (r *recoveryCmd) look(cmd *cobra.Command, s *session) (*observe.Observation, error) {
 	ob, err := s.engine.Observe(cmd.Context())
+	if err == nil && r.FetchKeys(cmd.Context(), s.engine, ob) {
+		ob, err = s.engine.Observe(cmd.Context())
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -177,8 +177,8 @@ func (f form) verified(cmd *cobra.Command, given string, snap *snapfile.File, ot
 	if snap.Packed != "" {
 		text += fmt.Sprintf(" (%s)", strings.TrimSuffix(snap.Packed+": "+snap.Entry, ": "))
 	}
-	for _, note := range snap.Notes() {
-		text += "\nnote: " + note
+	if snap.Copied {
+		text += "\nnote: " + snapfile.CopyWarning
 	}
 	if snap.Problem != "" && !f.json() {
 		text = fmt.Sprintf("%s is BROKEN: %s%s", given, snap.Problem, other().Offer())

@@ -1,7 +1,6 @@
 package snapfile
 
 import (
-	"archive/tar"
 	"bytes"
 	"errors"
 	"fmt"
@@ -11,7 +10,9 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
+	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/pki"
@@ -19,13 +20,25 @@ import (
 )
 
 // maxKeys bounds the memory for keys.
-const maxKeys = 96 << 20
+const maxKeys = 2 * files.MaxSize
+
+// Bundle returns the keys of a snapshot that is WithKeys.
+func (f *File) Bundle() (*files.Bundle, error) {
+	if f.keysErr != nil {
+		return nil, f.keysErr
+	}
+	b, err := files.Read(bytes.NewReader(f.keys))
+	if err != nil {
+		return nil, fmt.Errorf("read the archive of keys for %s: %w", f.Name(), err)
+	}
+	return b, nil
+}
 
 // keysBeside reads the keys next to the snapshot. Those of x.db.gz may be x.db.gz.keys.tar, x.db.keys.tar or x.db.keys.tar.gz.
 func (f *File) keysBeside(read func(name string) ([]byte, error)) {
 	file := strings.TrimSuffix(f.Path, "/")
 	names := []string{file + etcd.KeysSuffix}
-	if ext := path.Ext(file); f.Packed != "" && f.KeyArchive == nil && ext != "" {
+	if ext := path.Ext(file); f.Packed != "" && f.keys == nil && ext != "" {
 		unpacked := strings.TrimSuffix(file, ext) + etcd.KeysSuffix
 		names = append(names, unpacked, unpacked+ext)
 	}
@@ -41,8 +54,8 @@ func (f *File) keysBeside(read func(name string) ([]byte, error)) {
 				r.Close()
 			}
 		}
-		if f.KeyArchive = append([]byte{}, text...); err != nil {
-			f.KeyArchive, f.KeysErr = nil, fmt.Errorf("read %s: %w", name, err)
+		if f.keys = append([]byte{}, text...); err != nil {
+			f.keys, f.keysErr = nil, fmt.Errorf("read %s: %w", name, err)
 		}
 		return
 	}
@@ -93,23 +106,15 @@ func (k packedKeys) archive() ([]byte, error) {
 		return nil, nil
 	}
 	configs := lists.Where(names, func(name string) bool { return isEncryption(k[name]) })
-	var out bytes.Buffer
-	w := tar.NewWriter(&out)
+	b := files.Bundle{Keys: map[string]files.File{}}
 	for _, f := range (pki.Shared{}).Files(usual) {
 		text, has := k[path.Join(path.Dir(signers[0]), strings.TrimPrefix(f.Path, usual.Dir))]
 		if !has && f.Path == usual.Encryption && len(configs) == 1 {
 			text, has = k[configs[0]], true
 		}
-		if !has {
-			continue
-		}
-		if err := w.WriteHeader(&tar.Header{Name: f.Path[1:], Mode: int64(f.Mode), Size: int64(len(text))}); err != nil {
-			return nil, err
-		}
-		if _, err := w.Write(text); err != nil {
-			return nil, err
+		if has {
+			b.Keys[f.Path] = files.File{Mode: f.Mode, Text: text}
 		}
 	}
-	err := w.Close()
-	return out.Bytes(), err
+	return b.Tar(time.Unix(0, 0))
 }

@@ -22,10 +22,10 @@ import (
 type File struct {
 	etcd.Snapshot        // describes what was given
 	Plain         string // an ordinary snapshot on this machine, until Close
-	KeyArchive    []byte // the keys that were next to it or packed with it; nil if there are none
-	KeysErr       error  // why the keys next to it could not be read
 
-	dir *tempdir.Dir
+	keys    []byte // the archive that was next to it or packed with it
+	keysErr error
+	dir     *tempdir.Dir
 }
 
 // Close removes the temporary files. A nil File can be closed.
@@ -39,14 +39,9 @@ func (f *File) Close() {
 // Name is the snapshot as it is given to a command.
 func (f *File) Name() string { return strings.TrimPrefix(f.Host+":"+f.Path, ":") }
 
-// Notes are what somebody who restores the snapshot should know.
-func (f *File) Notes() []string {
-	if !f.Copied {
-		return nil
-	}
-	return []string{"this is a copy of a member's database file (member/snap/db), not a snapshot: it may lack the last writes, which " +
-		"only the write-ahead log has. It has no checksum, so its structure was verified, but not its values"}
-}
+// CopyWarning is what somebody who restores a snapshot that is Copied should know.
+const CopyWarning = "it is a copy of a member's database file (member/snap/db), which may lack writes that only the write-ahead log has. " +
+	"It has no checksum, so its structure was verified, but not its values"
 
 // databaseFiles are the paths of the database in a data directory and its subdirectories.
 var databaseFiles = []string{"member/snap/db", "snap/db", "db"}
@@ -60,9 +55,8 @@ func Open(ctx context.Context, path string) (*File, error) {
 		return nil, err
 	}
 	f.Size, f.Time = st.Size(), st.ModTime().UTC()
-	if err = f.load(ctx, file); err == nil {
-		f.keysBeside(func(name string) ([]byte, error) { return localfile.Read(name, maxKeys) })
-	}
+	err = f.load(ctx, file)
+	f.keysBeside(func(name string) ([]byte, error) { return localfile.Read(name, maxKeys) })
 	return f.finish(err)
 }
 
@@ -94,7 +88,7 @@ func inUse(name string) error {
 
 // finish records the outcome of reading.
 func (f *File) finish(err error) (*File, error) {
-	f.Checked, f.WithKeys = true, f.KeyArchive != nil || f.KeysErr != nil
+	f.Checked, f.WithKeys = true, f.keys != nil || f.keysErr != nil
 	if err == nil {
 		return f, nil
 	}

@@ -3,14 +3,15 @@ package snapfile_test
 import (
 	"archive/tar"
 	"bytes"
-	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
+	"maps"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,7 +22,6 @@ import (
 	"quorate.dev/quorate/internal/backup/snapfile"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
-	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -70,18 +70,6 @@ func sh(t *testing.T, script string) {
 	}
 }
 
-// thisMachine is a host whose commands run here.
-func thisMachine() host.Host {
-	h := hosttest.New("cp2")
-	h.Handle(func(ctx context.Context, c host.Cmd, in []byte) (host.Result, error) {
-		cmd := exec.CommandContext(ctx, c.Args[0], c.Args[1:]...)
-		cmd.Stdin = bytes.NewReader(in)
-		out, err := cmd.Output()
-		return host.Result{Stdout: out}, err
-	})
-	return h
-}
-
 // packings write the file x with the tools that people use.
 var packings = []struct {
 	tool, script, packed string
@@ -112,7 +100,7 @@ func TestEveryPackingGivesTheSameSnapshot(t *testing.T) {
 			sh(t, p.script+"; tar c x >before")
 			var first []byte
 			for _, f := range []*snapfile.File{must(snapfile.Open(t.Context(), "x")),
-				must(snapfile.Fetch(t.Context(), thisMachine(), must(filepath.Abs("x"))))} {
+				must(snapfile.Fetch(t.Context(), hosttest.Local("cp2"), must(filepath.Abs("x"))))} {
 				defer f.Close()
 				if f.Problem != "" || f.Revision != revision || f.Packed != p.packed || f.Copied != p.copied || f.WithKeys {
 					t.Fatalf("%+v", f.Snapshot)
@@ -180,7 +168,7 @@ func TestRefusals(t *testing.T) {
 	open := func(want string) {
 		t.Helper()
 		_, here := snapfile.Open(t.Context(), "x")
-		_, there := snapfile.Check(t.Context(), thisMachine(), layout.Systemd(), must(filepath.Abs("x")))
+		_, there := snapfile.Check(t.Context(), hosttest.Local("cp2"), layout.Systemd(), must(filepath.Abs("x")))
 		for _, err := range []error{here, there} {
 			if refused, is := errors.AsType[etcd.RefusedError](err); !is || !strings.Contains(refused.Why+"; "+refused.Next, want) {
 				t.Errorf("%v, want %q", err, want)
@@ -210,9 +198,8 @@ func TestKeys(t *testing.T) {
 		packed + "gzip s.db":                               "k=4",
 		packed + "gzip s.db s.db.keys.tar":                 "k=4",
 		packed + "tar czf a s.db*; rm s.db*; mv a s.db.gz": "k=4",
-		loose + "tar czf s.db.gz b s.db": "etc/kubernetes/pki/etcd/ca.crt=2 etc/kubernetes/pki/sa.key=1 " +
-			"etc/kubernetes/pki/encryption.yaml=kind: EncryptionConfiguration",
-		loose + "cp -r b c; tar czf s.db.gz b c s.db": "",
+		loose + "tar czf s.db.gz b s.db":                   "encryption.yaml=kind: EncryptionConfiguration ca.crt=2 sa.key=1",
+		loose + "cp -r b c; tar czf s.db.gz b c s.db":      "",
 	} {
 		t.Run("", func(t *testing.T) {
 			fixture(t)
@@ -220,9 +207,10 @@ func TestKeys(t *testing.T) {
 			f := must(snapfile.Open(t.Context(), "s.db.gz"))
 			defer f.Close()
 			var got []string
-			in := tar.NewReader(bytes.NewReader(f.KeyArchive))
-			for h, err := in.Next(); err == nil; h, err = in.Next() {
-				got = append(got, h.Name+"="+strings.TrimSpace(string(must(io.ReadAll(in)))))
+			if b, err := f.Bundle(); err == nil {
+				for _, name := range slices.Sorted(maps.Keys(b.Keys)) {
+					got = append(got, path.Base(name)+"="+strings.TrimSpace(string(b.Keys[name].Text)))
+				}
 			}
 			if strings.Join(got, " ") != want || f.WithKeys != (want != "") {
 				t.Errorf("%s: %q, want %q", script, got, want)

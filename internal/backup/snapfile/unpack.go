@@ -46,11 +46,11 @@ type unpacker struct {
 	ctx        context.Context
 	databases  []string
 	unreadable error // for the first entry in a format that quorate does not read
-	keys       packedKeys
+	packed     packedKeys
 }
 
 func (f *File) unpack(ctx context.Context, in *os.File) error {
-	u := &unpacker{File: f, ctx: ctx, keys: packedKeys{}}
+	u := &unpacker{File: f, ctx: ctx, packed: packedKeys{}}
 	if err := u.read(in, entry{time: f.Time, size: f.Size}); err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (f *File) unpack(ctx context.Context, in *os.File) error {
 		return cmp.Or(u.unreadable, error(etcd.DamagedError("it contains no etcd snapshot or database")))
 	}
 	var err error
-	f.KeyArchive, err = u.keys.archive()
+	f.keys, err = u.packed.archive()
 	return err
 }
 
@@ -81,8 +81,8 @@ func (u *unpacker) read(from io.Reader, e entry) error {
 		return nil
 	case kind.decompress != nil:
 		return u.blame(kind.name, e, u.decompress(kind, r, e))
-	case u.keys.wants(e.name, head) && kind.name != database:
-		return u.keys.add(e.name, r)
+	case u.packed.wants(e.name, head) && kind.name != database:
+		return u.packed.add(e.name, r)
 	case kind.name == tarArchive:
 		return u.blame(kind.name, e, u.untar(r, e))
 	case kind.name == zipArchive:

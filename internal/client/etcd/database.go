@@ -3,6 +3,7 @@ package etcd
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"maps"
 	"os"
 	"regexp"
@@ -163,17 +164,12 @@ func (d *Database) Live(prefix string, visit func(*mvccpb.KeyValue) error) error
 	})
 }
 
-var encrypted = regexp.MustCompile(`^k8s:enc:\w+:v\d+:[^:]*:`)
+var encrypted = regexp.MustCompile(`^k8s:enc:(\w+):v\d+:([^:]*):`)
 
-// EncryptionKeys returns the distinct prefixes of the existing values that the API server encrypted, sorted. Each names a provider
-// and a key: "k8s:enc:aescbc:v1:key1:".
-func (d *Database) EncryptionKeys() ([]string, error) {
-	found := map[string]bool{}
-	err := d.Live("", func(kv *mvccpb.KeyValue) error {
-		if prefix := encrypted.Find(kv.Value); prefix != nil {
-			found[string(prefix)] = true
-		}
-		return nil
-	})
-	return slices.Sorted(maps.Keys(found)), err
+// EncryptedWith names the key and provider with which an API server encrypted a value: "key1 of aescbc". It is "" for a plain value.
+func EncryptedWith(value []byte) string {
+	if m := encrypted.FindSubmatch(value); m != nil {
+		return fmt.Sprintf("%s of %s", m[2], m[1])
+	}
+	return ""
 }

@@ -73,8 +73,9 @@ func TestDatabaseAgreesWithEtcd(t *testing.T) {
 		if err != nil || !maps.Equal(got, want) || db.Revision != served.Header.Revision {
 			t.Errorf("%d keys at revision %d, want %d at %d: %v", len(got), db.Revision, len(want), served.Header.Revision, err)
 		}
-		keys, err := db.EncryptionKeys()
-		if err != nil || !slices.Equal(keys, []string{"k8s:enc:kms:v2:vault:", "k8s:enc:secretbox:v1:new:"}) {
+		var keys []string
+		err = db.Live("/s/", func(kv *mvccpb.KeyValue) error { keys = append(keys, etcd.EncryptedWith(kv.Value)); return nil })
+		if err != nil || !slices.Equal(keys, []string{"vault of kms", "new of secretbox"}) {
 			t.Error(keys, err)
 		}
 		if compact {

@@ -189,7 +189,7 @@ func (g *Guard) Snapshots(ctx context.Context, read bool) []Listed {
 }
 
 // Replacement returns the newest intact snapshot in place of a damaged one: next to it, or else on the hosts. It is nil if none
-// was found.
+// was found. Without a cluster, g is nil.
 func (g *Guard) Replacement(ctx context.Context, damaged *snapfile.File) *snapfile.File {
 	if damaged.Host == "" {
 		if f := snapfile.Beside(ctx, damaged.Path); f != nil || g == nil {

@@ -42,7 +42,7 @@ func readContents(file string, ob *observe.Observation) (contents, error) {
 	tried := map[string]bool{} // one value for each key is enough
 	err = db.Live("", func(kv *mvccpb.KeyValue) error {
 		key := string(kv.Key)
-		name := encryptedWith(kv.Value)
+		name := etcd.EncryptedWith(kv.Value)
 		if name != "" && config != nil && !tried[name] && !pki.Decrypts(config, kv.Key, kv.Value) {
 			return fmt.Errorf("the cluster's keys cannot decrypt it (%s is encrypted with the key %s): it belongs to another cluster, or is "+
 				"newer than the keys. Use the keys that were saved with it, or later ones", key, name)
@@ -77,14 +77,6 @@ func encryptionOf(ob *observe.Observation) []byte {
 		return b.Bundle.Encryption(ob.Goal.Layout.PKI)
 	}
 	return nil
-}
-
-// encryptedWith returns the provider and key of a stored value, or "".
-func encryptedWith(value []byte) string {
-	if part := bytes.SplitN(value, []byte(":"), 6); bytes.HasPrefix(value, []byte("k8s:enc:")) && len(part) == 6 {
-		return fmt.Sprintf("%s of %s", part[4], part[2])
-	}
-	return ""
 }
 
 // trusts reports whether a stored ConfigMap has a certificate with the public key of a CA. The certificate itself may have been

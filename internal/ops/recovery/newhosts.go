@@ -5,21 +5,15 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
-	"io/fs"
 	"net"
-	"os"
 	"slices"
 	"time"
 
 	"quorate.dev/quorate/internal/node/host"
 
-	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/client/etcd"
-	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
@@ -31,45 +25,6 @@ type Origin struct {
 	EtcdClusters []string // IDs, in hexadecimal
 	Addresses    []string // of its etcd members and control plane nodes
 	Revision     int64    // the highest that is known, also from after the snapshot
-}
-
-// OpenBackup gives the engine the keys that belong to the snapshot. Call it before the first observation. Unless they were named
-// explicitly, keys that cannot be read matter only if no host has them either; Refuse then says why.
-func (r *Request) OpenBackup(e *engine.Engine, at layout.Layout) error {
-	if r.Snapshot == "" {
-		if r.Keys != "" {
-			return RequestError{errors.New("--keys requires --from-snapshot")}
-		}
-		return nil
-	}
-	path := cmp.Or(r.Keys, r.Snapshot+etcd.KeysSuffix)
-	backup, err := readBackup(path, at)
-	switch {
-	case err == nil:
-		e.UseBackup(backup)
-	case errors.Is(err, fs.ErrNotExist) && !exists(path):
-		r.noBackup = fmt.Errorf("%s does not exist on this machine", path)
-	default:
-		r.noBackup = fmt.Errorf("%s does not hold a complete set of keys for this cluster file: %w", path, err)
-	}
-	if r.Keys != "" && r.noBackup != nil {
-		return fmt.Errorf("%w: %w", ErrRefused, r.noBackup)
-	}
-	return nil
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
-}
-
-func readBackup(path string, at layout.Layout) (*goal.Backup, error) {
-	bundle, err := files.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	keys, err := bundle.Shared(at.PKI)
-	return &goal.Backup{Keys: keys, Bundle: bundle}, err
 }
 
 func (r Request) noKeys() string {
@@ -123,7 +78,7 @@ func (r Request) complete(ctx context.Context, found Survey, do *goal.Recovery, 
 		if old, err = readContents(do.File, ob); err != nil {
 			return fmt.Errorf("%w: %s: %w", ErrRefused, from.given, err)
 		}
-		from.notes = found.stoppedPods(ctx, old)
+		from.notes = append(from.notes, found.stoppedPods(ctx, old)...)
 	}
 	do.Supersedes = lists.Set(append(do.Supersedes, r.Origin.EtcdClusters...))
 	highest := max(found.newest(), r.Origin.Revision, from.is.Revision)

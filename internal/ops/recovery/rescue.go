@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -12,7 +13,6 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/ops/status"
 	"quorate.dev/quorate/internal/reconcile/engine"
@@ -31,6 +31,7 @@ type Request struct {
 	// Command is how that person would type another command.
 	Command func(name string) string
 
+	source   *Source
 	noBackup error // why OpenBackup found no keys
 }
 
@@ -156,21 +157,9 @@ func (r Request) chooseMember(found Survey) (do goal.Recovery, err error) {
 	return engine.NewRecovery(found.ob, at, found.newest()-found.data[at].Revision), nil
 }
 
-// Source is a source as it was given, and what a look at it tells.
-type Source struct {
-	given string
-	host  model.HostID // "" is this machine
-	path  string
-	is    etcd.Snapshot
-	notes []string // what else is lost
-}
-
 // chooseSnapshot is the recovery from a snapshot.
 func (r Request) chooseSnapshot(ctx context.Context, found Survey) (do goal.Recovery, from *Source, err error) {
-	from = &Source{given: r.Snapshot, path: r.Snapshot}
-	if name, path, is := strings.Cut(r.Snapshot, ":"); is && found.ob.Goal.Hosts[model.HostID(name)] != nil {
-		from.host, from.path = model.HostID(name), path
-	}
+	from = cmp.Or(r.source, newSource(r.Snapshot, found.hosts))
 	name := r.Host
 	if name == "" && from.host != "" && found.etcdHost(from.host) {
 		name = string(from.host)
@@ -190,33 +179,13 @@ func (r Request) chooseSnapshot(ctx context.Context, found Survey) (do goal.Reco
 	if err != nil {
 		return do, nil, err
 	}
-	sum := ""
-	switch {
-	case from.host == "":
-		if from.is, err = etcd.CheckSnapshotFile(from.path); err == nil {
-			sum, err = fileSum(from.path)
-		}
-	case isNew(found.ob, from.host):
-		return do, nil, RequestError{fmt.Errorf("%s cannot verify a snapshot, because it is not set up yet: copy %s to this machine first",
-			from.host, from.path)}
-	case from.host != at:
-		return do, nil, RequestError{fmt.Errorf("%s is stored on %s: copy it to this machine first, or restore it there with --host %s",
-			from.path,
-			from.host, from.host)}
-	default:
-		if from.is, err = etcd.CheckSnapshot(ctx, found.hosts[from.host], found.ob.Goal.Layout, from.path); err == nil && from.is.Problem == "" {
-			sum, err = etcd.SnapshotSum(ctx, found.hosts[from.host], from.path)
-		}
-	}
-	switch {
-	case err != nil:
+	sum, err := from.read(ctx, found, at)
+	if err != nil {
 		return do, nil, err
-	case from.is.Problem != "":
-		return do, nil, fmt.Errorf("%w: %s: %s", ErrRefused, from.given, from.is.Problem)
 	}
 	do = engine.NewRecovery(found.ob, at, found.newest()-from.is.Revision)
-	if do.From, do.Snapshot, do.Path = from.given, sum, from.path; from.host == "" {
-		do.File, do.Path = from.path, ""
+	if do.From, do.Snapshot, do.File = from.given, sum, from.file.Plain; do.File == "" {
+		do.Path = from.path
 	}
 	return do, from, nil
 }

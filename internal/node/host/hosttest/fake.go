@@ -1,6 +1,7 @@
 package hosttest
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"maps"
 	"net"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -271,4 +273,16 @@ func (f *Fake) Dial(ctx context.Context, network, addr string) (c net.Conn, err 
 		c = nil
 	}
 	return c, err
+}
+
+// Local returns a fake host whose commands run on this machine. Its files are not this machine's.
+func Local(name string) *Fake {
+	f := New(name)
+	f.Handle(func(ctx context.Context, c host.Cmd, in []byte) (host.Result, error) {
+		cmd := exec.CommandContext(ctx, c.Args[0], c.Args[1:]...)
+		cmd.Stdin = bytes.NewReader(in)
+		out, err := cmd.Output()
+		return host.Result{Stdout: out}, err
+	})
+	return f
 }

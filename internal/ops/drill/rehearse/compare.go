@@ -87,8 +87,6 @@ func (r *Result) compare(ctx context.Context, restored, living *kubeapi.Client) 
 		var more []string
 		more, err = kinds(ctx, living)
 		all = slices.Compact(slices.Sorted(slices.Values(append(all, more...))))
-	} else {
-		r.Notes = append(r.Notes, "cannot tell what would be lost: none of the cluster's API servers could be queried")
 	}
 	if err != nil {
 		return err

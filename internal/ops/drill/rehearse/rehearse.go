@@ -1,35 +1,30 @@
 package rehearse
 
 import (
-	"archive/tar"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/backup/snapfile"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
 	"quorate.dev/quorate/internal/ops/scratch"
-	"quorate.dev/quorate/internal/util/localfile"
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
 // Job is one rehearsal.
 type Job struct {
-	*etcdadmin.Guard
-	File     string          // a snapshot on this machine; "": the newest of the hosts
-	Living   *kubeapi.Client // nil if no API server responds
-	Binaries func(names ...string) ([]artifact.File, error)
+	Cluster  *etcdadmin.Guard // nil without a cluster file
+	Living   *kubeapi.Client  // nil if no API server responds
+	File     string           // a snapshot on this machine, or HOST:PATH; "": the newest on the hosts
+	Name     string           // with Time, describes a File that was made from a backup
+	Time     time.Time
+	Binaries func(artifact.Versions) ([]artifact.File, error) // returns scratch.Programs
 }
 
 // Result is the outcome of a rehearsal.
@@ -77,107 +72,78 @@ func (r Result) Text() string {
 // Run rehearses a restore. It fails if the snapshot cannot be fetched or served.
 func (j Job) Run(ctx context.Context) (r Result, err error) {
 	r = Result{Lost: []string{}, Changed: []string{}, Returned: []string{}, Notes: []string{}, Problems: []string{}}
+	snap, err := j.snapshot(ctx, &r)
+	if err != nil {
+		return r, err
+	}
+	defer snap.Close()
+	if r.Snapshot = snap.Snapshot; j.Name != "" {
+		r.Snapshot.Path, r.Snapshot.Time = j.Name, j.Time
+	}
+	if r.Age = seconds.Seconds(time.Since(r.Snapshot.Time).Round(time.Second)); snap.Copied {
+		r.Notes = append(r.Notes, snapfile.CopyWarning)
+	}
+	with, err := j.setup(ctx, snap, &r)
+	if err != nil {
+		return r, err
+	}
+	if r.Problems, err = undecryptable(snap.Plain, with.encryption); err != nil {
+		return r, err
+	}
+	programs, err := j.Binaries(with.versions)
+	if err != nil {
+		return r, err
+	}
 	s, err := scratch.New()
 	if err != nil {
 		return r, err
 	}
 	defer s.Close()
-	file, err := j.snapshot(ctx, &r, s.Dir)
-	if err != nil {
-		return r, err
-	}
-	r.Age = seconds.Seconds(time.Since(r.Snapshot.Time).Round(time.Second))
-	key, err := j.encryption(ctx, &r)
-	if err != nil {
-		return r, err
-	}
-	programs, err := j.Binaries(scratch.Programs...)
-	if err != nil {
-		return r, err
-	}
 	begun := time.Now()
-	api, err := s.Serve(ctx, programs, file, key, scratch.OptionsOf(j.Seen.Goal.File))
+	api, err := s.Serve(ctx, programs, snap.Plain, with.encryption, with.Options)
 	if err != nil {
 		return r, fmt.Errorf("restore %s: %w", r.Snapshot.Path, err)
 	}
-	r.Took = seconds.Seconds(time.Since(begun))
+	if r.Took = seconds.Seconds(time.Since(begun)); j.Cluster == nil {
+		r.Notes = append(r.Notes, "to see what a restore would lose, name the cluster file with -f")
+	} else if j.Living == nil {
+		r.Notes = append(r.Notes, "cannot tell what would be lost: none of the cluster's API servers could be queried")
+	}
 	return r, r.compare(ctx, api, j.Living)
 }
 
-// snapshot fetches a verified snapshot to this machine.
-func (j Job) snapshot(ctx context.Context, r *Result, dir string) (file string, err error) {
-	if file = j.File; file == "" {
-		for _, l := range j.Snapshots(ctx, false) {
-			if l.Err != "" {
-				r.Notes = append(r.Notes, fmt.Sprintf("%s could not be queried and may have a newer snapshot: %s", l.Host, l.Err))
-			}
-			for _, s := range l.Snapshots {
-				if s.Time.After(r.Snapshot.Time) {
-					r.Snapshot = s
-				}
-			}
-		}
-		if r.Snapshot.Path == "" {
-			return "", errors.New("no host that could be queried has a snapshot; next: quorate etcd snapshot save, and set spec.keep for regular " +
-				"snapshots")
-		}
-		file = filepath.Join(dir, "snapshot.db")
-		if err := download(ctx, j.Hosts[model.HostID(r.Snapshot.Host)], r.Snapshot, file); err != nil {
-			return "", fmt.Errorf("fetch %s: %w", r.Snapshot.Path, err)
-		}
-	}
-	read, err := etcd.CheckSnapshotFile(file)
-	if j.File != "" {
-		r.Snapshot = read
-	}
-	if r.Snapshot.Checked = true; err == nil && read.Problem != "" {
-		err = fmt.Errorf("%s is BROKEN: %s", r.Snapshot.Path, read.Problem)
-	}
-	return file, err
-}
-
-// download fetches a file in parts that each fit the output limit.
-func download(ctx context.Context, h host.Host, s etcd.Snapshot, to string) error {
-	f, err := os.Create(to)
-	if err != nil {
-		return err
-	}
-	const mib = 8
-	for at := int64(0); at<<20 < s.Size && err == nil; at += mib {
-		var a host.Reply
-		a, err = host.Query(ctx, h, host.Script{What: "read a snapshot", Args: []string{s.Path, fmt.Sprint(at), fmt.Sprint(mib)},
-			Text: `frame part; dd "if=$1" bs=1048576 "skip=$2" "count=$3" || exit; frame_end`})
-		if part, _ := a.Part("part"); err == nil {
-			_, err = f.Write(part)
-		}
-	}
-	return errors.Join(err, f.Close())
-}
-
-// encryption returns the configuration for decrypting Secrets: the one next to the snapshot, or the cluster's.
-func (j Job) encryption(ctx context.Context, r *Result) (text []byte, err error) {
-	beside := r.Snapshot.Path + etcd.KeysSuffix
+// snapshot brings a verified snapshot to this machine.
+func (j Job) snapshot(ctx context.Context, r *Result) (snap *snapfile.File, err error) {
+	name, file, remote := strings.Cut(j.File, ":")
 	if j.File == "" {
-		text, err = j.Hosts[model.HostID(r.Snapshot.Host)].ReadFile(ctx, beside)
-	} else {
-		text, err = localfile.Read(beside, 1<<20)
-	}
-	switch r.Snapshot.WithKeys = err == nil; {
-	case errors.Is(err, fs.ErrNotExist) && j.Seen.Shared != nil:
-		r.Notes = append(r.Notes, "no keys are stored with the snapshot, so the cluster's were used: keep a copy of them (etcd snapshot save "+
-			"--with-keys)")
-		return j.Seen.Shared.Encryption, nil
-	case err != nil:
-		return nil, fmt.Errorf("read the snapshot's keys: %w", err)
-	}
-	for in := tar.NewReader(bytes.NewReader(text)); ; {
-		switch h, err := in.Next(); {
-		case errors.Is(err, io.EOF):
-			return nil, nil // its Secrets are not encrypted
-		case err != nil:
-			return nil, fmt.Errorf("read %s: %w", beside, err)
-		case "/"+h.Name == j.Seen.Goal.Layout.PKI.Encryption:
-			return io.ReadAll(in)
+		newest := j.newest(ctx, r)
+		if name, file, remote = newest.Host, newest.Path, true; file == "" {
+			return nil, errors.New("no host that could be queried has a snapshot; next: quorate etcd snapshot save, and set spec.keep for " +
+				"regular snapshots")
 		}
 	}
+	if remote && j.Cluster != nil && j.Cluster.Hosts[model.HostID(name)] != nil {
+		snap, err = snapfile.Fetch(ctx, j.Cluster.Hosts[model.HostID(name)], file)
+	} else {
+		snap, err = snapfile.Open(ctx, j.File)
+	}
+	if err == nil && snap.Problem != "" {
+		return nil, fmt.Errorf("%s is BROKEN: %s%s", snap.Name(), snap.Problem, j.Cluster.Replacement(ctx, snap).Offer())
+	}
+	return snap, err
+}
+
+// newest returns the newest snapshot on the hosts, if there is one.
+func (j Job) newest(ctx context.Context, r *Result) (newest etcd.Snapshot) {
+	for _, l := range j.Cluster.Snapshots(ctx, false) {
+		if l.Err != "" {
+			r.Notes = append(r.Notes, fmt.Sprintf("%s could not be queried and may have a newer snapshot: %s", l.Host, l.Err))
+		}
+		for _, s := range l.Snapshots {
+			if s.Time.After(newest.Time) {
+				newest = s
+			}
+		}
+	}
+	return newest
 }

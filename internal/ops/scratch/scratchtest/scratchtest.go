@@ -8,6 +8,7 @@ import (
 
 	"go.etcd.io/bbolt"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/artifact/artifacttest"
@@ -45,7 +46,7 @@ func Serve(t testing.TB, snapshot string, encryption []byte, o scratch.Options) 
 	t.Helper()
 	testenv.Slow(t, "starts an API server")
 	if snapshot == "" {
-		snapshot = empty(t)
+		snapshot = Empty(t)
 	}
 	s, err := scratch.New()
 	check(t, err)
@@ -55,7 +56,8 @@ func Serve(t testing.TB, snapshot string, encryption []byte, o scratch.Options) 
 	return Cluster{api, s}
 }
 
-func empty(t testing.TB) string {
+// Empty returns a snapshot without keys, in a new directory.
+func Empty(t testing.TB) string {
 	file := filepath.Join(t.TempDir(), "empty.db")
 	db, err := bbolt.Open(file, 0o600, &bbolt.Options{NoSync: true})
 	check(t, err)
@@ -76,7 +78,7 @@ func (c Cluster) Create(t testing.TB, collection, object string) {
 // Etcd returns a client of the cluster's etcd.
 func (c Cluster) Etcd(t testing.TB) *clientv3.Client {
 	t.Helper()
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{"unix://" + filepath.Join(c.Dir, "client:0")}})
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{"unix://" + filepath.Join(c.Dir, "client:0")}, Logger: zap.NewNop()})
 	check(t, err)
 	t.Cleanup(func() { client.Close() })
 	return client

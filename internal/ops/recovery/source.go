@@ -1,0 +1,132 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"quorate.dev/quorate/internal/backup/files"
+	"quorate.dev/quorate/internal/backup/snapfile"
+	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/ops/etcdadmin"
+	"quorate.dev/quorate/internal/reconcile/engine"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/observe"
+)
+
+// Source is the snapshot of a request.
+type Source struct {
+	given string
+	host  model.HostID // "" is this machine
+	path  string
+	on    host.Host
+	file  *snapfile.File // nil until it is read
+	err   error          // why it cannot be read; a restore that has staged its data does not need it
+	is    etcd.Snapshot
+	notes []string // what else is lost
+}
+
+func newSource(given string, hosts map[model.HostID]host.Host) *Source {
+	if name, path, is := strings.Cut(given, ":"); is && hosts[model.HostID(name)] != nil {
+		return &Source{given: given, host: model.HostID(name), path: path, on: hosts[model.HostID(name)]}
+	}
+	return &Source{given: given, path: given}
+}
+
+// OpenBackup reads a snapshot on this machine, and gives the engine the keys that belong to it. Call it before the first
+// observation, and Close afterwards. Unless they were named explicitly, keys that cannot be read matter only if no host has them
+// either; Refuse then says why.
+func (r *Request) OpenBackup(ctx context.Context, e *engine.Engine, at layout.Layout, hosts map[model.HostID]host.Host) error {
+	if r.Snapshot == "" {
+		if r.Keys != "" {
+			return RequestError{errors.New("--keys requires --from-snapshot")}
+		}
+		return nil
+	}
+	if r.source = newSource(r.Snapshot, hosts); r.source.host == "" {
+		r.source.file, r.source.err = snapfile.Open(ctx, r.Snapshot)
+	}
+	if r.noBackup = r.useKeys(e, at); r.Keys != "" && r.noBackup != nil {
+		return fmt.Errorf("%w: %w", ErrRefused, r.noBackup)
+	}
+	return ctx.Err()
+}
+
+// FetchKeys fetches a snapshot from its host if a restore onto new hosts needs the keys that are stored with it. It reports whether
+// there were any, so that the hosts must be observed again.
+func (r *Request) FetchKeys(ctx context.Context, e *engine.Engine, ob *observe.Observation) bool {
+	begun, _ := r.begun(ob)
+	if r.source == nil || r.source.host == "" || r.Keys != "" || ob.Shared != nil && len(begun.NewHosts) == 0 {
+		return false
+	}
+	r.source.file, r.source.err = snapfile.Fetch(ctx, r.source.on, r.source.path)
+	r.noBackup = r.useKeys(e, ob.Goal.Layout)
+	return r.noBackup == nil
+}
+
+// Close removes the temporary copy of the snapshot.
+func (r *Request) Close() {
+	if r.source != nil {
+		r.source.file.Close()
+	}
+}
+
+// useKeys gives the engine the snapshot's keys, or says why it cannot.
+func (r *Request) useKeys(e *engine.Engine, at layout.Layout) error {
+	bundle, err := r.bundle()
+	if err != nil {
+		return err
+	}
+	keys, err := bundle.Shared(at.PKI)
+	if err != nil {
+		return fmt.Errorf("the keys of %s are not a complete set for this cluster file: %w", r.Snapshot, err)
+	}
+	e.UseBackup(&goal.Backup{Keys: keys, Bundle: bundle})
+	return nil
+}
+
+func (r *Request) bundle() (*files.Bundle, error) {
+	switch s := r.source; {
+	case r.Keys != "":
+		return files.ReadFile(r.Keys)
+	case s.err != nil:
+		return nil, s.err
+	case s.file != nil && s.file.WithKeys:
+		return s.file.Bundle()
+	case s.file != nil && s.file.Problem != "":
+		return nil, fmt.Errorf("%s cannot be used: %s", s.given, s.file.Problem)
+	}
+	return nil, fmt.Errorf("%s does not exist", r.Snapshot+etcd.KeysSuffix)
+}
+
+// read verifies the snapshot for a restore on a host, and returns its SHA-256. Only an ordinary snapshot that is already on that
+// host is not read on this machine.
+func (s *Source) read(ctx context.Context, found Survey, at model.HostID) (sum string, err error) {
+	switch {
+	case s.file != nil || s.err != nil:
+	case s.host == "":
+		s.file, s.err = snapfile.Open(ctx, s.path)
+	case s.host == at && !isNew(found.ob, at):
+		s.file, s.err = snapfile.Check(ctx, s.on, found.ob.Goal.Layout, s.path)
+	default:
+		s.file, s.err = snapfile.Fetch(ctx, s.on, s.path)
+	}
+	if s.err != nil {
+		return "", s.err
+	}
+	if s.file.Copied {
+		s.notes = []string{"Possibly the last writes before that, too: " + snapfile.CopyWarning + "."}
+	}
+	switch s.is = s.file.Snapshot; {
+	case s.is.Problem != "":
+		other := (&etcdadmin.Guard{Hosts: found.hosts, Seen: found.ob}).Replacement(ctx, s.file)
+		return "", fmt.Errorf("%w: %s: %s%s", ErrRefused, s.given, s.is.Problem, other.Offer())
+	case s.file.Plain == "":
+		return etcd.SnapshotSum(ctx, s.on, s.path)
+	}
+	return fileSum(s.file.Plain)
+}
