@@ -13,7 +13,7 @@ func etcdCommand() *cobra.Command {
 		Use: "etcd", Example: "  quorate etcd status -f prod.yaml",
 		Short: "Manage etcd: members, snapshots, disk space and alarms",
 	}, etcdStatusCommand(), etcdMembersCommand(), snapshotCommand(), defragCommand(), alarmCommand(), recoverCommand(),
-		restoreCommand())
+		restoreCommand(), etcdHistoryCommand())
 }
 
 func etcdStatusCommand() *cobra.Command {

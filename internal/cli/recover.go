@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
@@ -22,6 +23,7 @@ type recoveryCmd struct {
 	target target
 	yes    bool
 	output form
+	point  *history.Point // of --at
 	recovery.Request
 }
 
@@ -52,9 +54,10 @@ while etcd has quorum.`,
 
 func restoreCommand() *cobra.Command {
 	r := recoveryCmd{Request: recovery.Request{Whole: true}}
+	var at string
 	cmd := &cobra.Command{
-		Use:   "restore SNAPSHOT",
-		Short: "Restore the whole cluster from a snapshot",
+		Use:   "restore SNAPSHOT | --at TIME",
+		Short: "Restore the whole cluster from a snapshot, or to a point in time",
 		Long: `Create a new single-member etcd cluster from a snapshot (HOST:PATH, or a file on this
 machine), and have all other hosts join it. Everything written after the snapshot was taken is
 removed from the cluster; etcd's current data is saved to a snapshot first, if any member can
@@ -63,15 +66,22 @@ restored data says otherwise.
 
 If the control plane is lost, list new or reinstalled hosts in the file. The restore sets them
 up with the keys in SNAPSHOT.keys.tar, and points the surviving workers at them. A snapshot or
-keys from another cluster are refused.`,
+keys from another cluster are refused.
+
+With --at, the snapshot is first rebuilt from the changes that the hosts have recorded
+(spec.keep.history). etcd history lists the times that are available.`,
 		Example: `  quorate etcd restore -f prod.yaml cp1:` + layout.Quorate().Snapshots + `/20261121T051644Z.db
-  quorate etcd restore -f prod.yaml --host cp2 ./before-upgrade.db`,
-		Args: cobra.ExactArgs(1),
+  quorate etcd restore -f prod.yaml --host cp2 ./before-upgrade.db
+  quorate etcd restore -f prod.yaml --at "10m ago"`,
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r.Snapshot = args[0]
+			if err := r.restoreSource(args, at); err != nil {
+				return err
+			}
 			return r.run(cmd)
 		},
 	}
+	cmd.Flags().StringVar(&at, "at", "", "the moment to restore instead of a snapshot: "+history.PointHelp)
 	r.flags(cmd)
 	return cmd
 }
@@ -103,6 +113,11 @@ func (r *recoveryCmd) run(cmd *cobra.Command) error {
 	if at.Origins.EtcdUnmanaged() || at.Origins.Cloned(model.APIServer) {
 		return fmt.Errorf("%w: recovering an unmanaged etcd that runs outside kubeadm is not supported; use etcdutl on its hosts, as described "+
 			"at https://etcd.io/docs/v3.6/op-guide/recovery/", errRefused)
+	}
+	remove, err := r.rebuild(cmd, s)
+	defer remove()
+	if err != nil {
+		return err
 	}
 	defer r.Close()
 	if err := r.OpenBackup(ctx, s.engine, at, s.hosts); errors.As(err, new(recovery.RequestError)) {

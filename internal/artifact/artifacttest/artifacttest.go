@@ -5,10 +5,12 @@ package artifacttest
 import (
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -60,4 +62,30 @@ func store(t testing.TB) *artifact.Store {
 		testenv.Missing(t, "the artifact store: %v", err)
 	}
 	return s
+}
+
+// EtcdMinors returns the newest patch in the store of each minor version of etcd, oldest first.
+func EtcdMinors(t testing.TB) []artifact.Versions {
+	t.Helper()
+	files, err := store(t).List()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var versions []string
+	for _, f := range files {
+		if f.Present && f.Name == "etcd" && f.Arch == runtime.GOARCH {
+			versions = append(versions, f.Version)
+		}
+	}
+	if len(versions) == 0 {
+		testenv.Missing(t, "etcd in the artifact store: run `make artifacts`")
+	}
+	slices.SortFunc(versions, release.Compare)
+	var all []artifact.Versions
+	for i, version := range versions {
+		if i+1 == len(versions) || release.Series(versions[i+1]) != release.Series(version) {
+			all = append(all, artifact.Versions{Etcd: version})
+		}
+	}
+	return all
 }

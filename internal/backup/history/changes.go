@@ -3,12 +3,12 @@ package history
 import (
 	"context"
 	"encoding/binary"
-	"os"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/util/tempdir"
 )
 
 // Change is one write to one key.
@@ -35,13 +35,13 @@ func changeOf(number int64, kv *mvccpb.KeyValue, deleted bool) Change {
 
 // Changes visits the recorded changes after a revision (0: all) to the keys that match, in order. It needs no base.
 func (r Range) Changes(ctx context.Context, after int64, match func(key string) bool, visit func(Change) error) error {
-	dir, err := os.MkdirTemp("", "quorate-history-")
+	dir, err := tempdir.New()
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
+	defer dir.Close()
 	first := max(after, r.First) + 1
-	local, err := r.download(ctx, dir, first, r.Last)
+	local, err := r.download(ctx, dir.Path, first, r.Last)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -152,7 +153,7 @@ func (o *output) reach(revision int64) error {
 }
 
 // finish turns the database into a snapshot, and moves it to its place.
-func (o *output) finish(file string) error {
+func (o *output) finish(file string, modified time.Time) error {
 	path, size := o.db.Path(), int64(0)
 	if err := errors.Join(o.flush(), o.db.View(func(tx *bbolt.Tx) error { size = tx.Size(); return nil }), o.db.Close()); err != nil {
 		return err
@@ -160,7 +161,7 @@ func (o *output) finish(file string) error {
 	if err := os.Truncate(path, size); err != nil {
 		return err
 	}
-	if err := etcd.AppendChecksum(path); err != nil {
+	if err := cmp.Or(etcd.AppendChecksum(path), os.Chtimes(path, modified, modified)); err != nil {
 		return err
 	}
 	return os.Rename(path, file)

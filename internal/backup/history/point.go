@@ -32,7 +32,7 @@ func (p Point) String() string {
 	return FormatTime(p.Time)
 }
 
-var agoUnits = regexp.MustCompile(`(\d+)(days?|d|hours?|minutes?|mins?|seconds?|secs?)`)
+var agoUnits = regexp.MustCompile(`([\d.]+)(days?|d|hours?|minutes?|mins?|seconds?|secs?)`)
 
 // ParsePoint reads a time or a revision as people type it. A time without a zone is in the zone of now, and one without a date is
 // its most recent occurrence.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
@@ -18,6 +19,7 @@ import (
 type Result struct {
 	Base     Base // with the revision that its file has
 	Revision int64
+	Time     time.Time // the moment that it shows, which is also the file's modification time
 	Keys     int
 	Dropped  int      // Events, the API servers' addresses and the maintenance timer's keys
 	Warnings []string // about bases and segments that were unusable, and for which others were used
@@ -88,7 +90,8 @@ func replayFrom(ctx context.Context, p Plan, base Base, file string) (Result, er
 		return Result{}, err
 	}
 	defer os.RemoveAll(dir)
-	r := &replay{Result: Result{Base: base, Revision: p.Revision}, changed: map[keyID]keyState{}, leases: map[int64]int64{}}
+	r := &replay{changed: map[keyID]keyState{}, leases: map[int64]int64{}}
+	r.Result = Result{Base: base, Revision: p.Revision, Time: base.Time}
 	path, err := base.Open(ctx, dir)
 	if err == nil {
 		r.db, err = etcd.OpenDatabase(path)
@@ -121,7 +124,10 @@ func replayFrom(ctx context.Context, p Plan, base Base, file string) (Result, er
 			return Result{}, err
 		}
 	}
-	return r.Result, r.out.finish(file)
+	if !p.Time.IsZero() {
+		r.Time = p.Time
+	}
+	return r.Result, r.out.finish(file, r.Time)
 }
 
 func (r *replay) unusable(err error) error {
@@ -131,6 +137,7 @@ func (r *replay) unusable(err error) error {
 // events visits the changes from a revision up to the target.
 func (r *replay) events(ctx context.Context, first int64, visit func(number int64, ev *mvccpb.Event, ttl int64) error) error {
 	return r.segments.each(ctx, first, r.Revision, func(rev *revision) error {
+		r.Time = rev.latest
 		for _, e := range rev.events {
 			ev, err := e.decode()
 			if err == nil {

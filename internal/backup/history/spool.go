@@ -116,8 +116,8 @@ func (s *spool) discard() {
 	s.file = nil
 }
 
-// makeRoom deletes the segments that are too old or too many, but never the newest. It returns an error while the disk is too full
-// for another.
+// makeRoom deletes the segments that are too old or too many. Age counts from the newest, so nothing expires while etcd is down,
+// which is when the history is needed. It returns an error while the disk is too full for another segment.
 func (r *recorder) makeRoom() error {
 	all, err := List(r.Dir)
 	if err != nil {
@@ -128,7 +128,7 @@ func (r *recorder) makeRoom() error {
 		total += s.Size
 	}
 	for _, s := range all[:max(0, len(all)-1)] {
-		if (r.MaxBytes == 0 || total <= r.MaxBytes) && (r.MaxAge == 0 || time.Since(s.To) <= r.MaxAge) {
+		if (r.MaxBytes == 0 || total <= r.MaxBytes) && (r.MaxAge == 0 || all[len(all)-1].To.Sub(s.To) <= r.MaxAge) {
 			break
 		}
 		if err := os.Remove(r.spool.path(s.Name())); err != nil {
