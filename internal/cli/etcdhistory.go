@@ -53,12 +53,12 @@ Exits with 1 if nothing can be recovered, or if a host or a snapshot could not b
 
 // restoreSource takes what to restore from the argument or from --at.
 func (r *recoveryCmd) restoreSource(args []string, at string) error {
-	if (len(args) == 0) == (at == "") {
-		return usageError{errors.New("give either a snapshot or --at")}
-	}
 	if at == "" {
 		r.Snapshot = args[0]
 		return nil
+	}
+	if len(args) > 0 {
+		return usageError{errors.New("give either a snapshot or --at, which chooses the snapshot itself")}
 	}
 	point, err := history.ParsePoint(at, time.Now())
 	if err != nil {
@@ -104,7 +104,7 @@ func (r *recoveryCmd) replay(cmd *cobra.Command, found backup.Hosted, dir string
 	if err != nil {
 		return err
 	}
-	r.Snapshot = filepath.Join(dir, fmt.Sprintf("revision-%d.db", p.Revision))
+	r.Snapshot, r.Name = filepath.Join(dir, "history.db"), fmt.Sprintf("the history at revision %d", p.Revision)
 	result, err := history.Replay(ctx, p, r.Snapshot)
 	if err != nil {
 		return err

@@ -73,7 +73,12 @@ With --at, the snapshot is first rebuilt from the changes that the hosts have re
 		Example: `  quorate etcd restore -f prod.yaml cp1:` + layout.Quorate().Snapshots + `/20261121T051644Z.db
   quorate etcd restore -f prod.yaml --host cp2 ./before-upgrade.db
   quorate etcd restore -f prod.yaml --at "10m ago"`,
-		Args: cobra.MaximumNArgs(1),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if at != "" {
+				return nil
+			}
+			return cobra.ExactArgs(1)(cmd, args)
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := r.restoreSource(args, at); err != nil {
 				return err

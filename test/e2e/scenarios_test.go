@@ -117,6 +117,7 @@ var scenarios = []scenario{
 	{"reported-faults", inRelease, 190, threeNodes, threeNodes, testReportedFaults, diagnosis},
 	{"keep-s3", inRelease, 150, threeNodes, nil, testKeepS3, maintenance},
 	{"backup-hosts", inRelease, 240, hosts(1, 0, "--etcd", "1"), nil, testBackupHosts, backups},
+	{"restore-at", inRelease, 200, hosts(1, 0), nil, testRestoreAt, backups},
 	{"backup-units", inRelease, 120, hosts(1, 1), nil, testBackupUnits, backups},
 	{"upgrade-emulated", inRelease, 240, hosts(3, 0), nil, testUpgradeEmulated, upgrading},
 	{"kubeadm-custom", inRelease, 270, hosts(3, 0).kubeadm(), nil, testKubeadmCustom, staticPods},

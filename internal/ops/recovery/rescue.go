@@ -24,6 +24,7 @@ import (
 // Request is what a person asks for.
 type Request struct {
 	Snapshot string // HOST:PATH, or a file on this machine; "": a member's data
+	Name     string // stands for a temporary Snapshot in the record and in messages, so that a second run recognizes it
 	Host     string // on which etcd starts again, with its own data or the snapshot; "": the best
 	Whole    bool   // also while etcd has quorum
 	Keys     string // the archive with the snapshot's keys; "": the one beside it, if any
@@ -94,7 +95,7 @@ func (r Request) begun(ob *observe.Observation) (goal.Recovery, bool) {
 		binding := ob.Have.Hosts[id].Etcd.Recovery.IsBinding()
 		switch {
 		case !recorded || r.Host != "" && r.Host != string(id):
-		case binding && r.Snapshot == "", is.From == r.Snapshot:
+		case binding && r.Snapshot == "", is.From == cmp.Or(r.Name, r.Snapshot):
 			if found.At == "" || binding {
 				found = is
 			}
@@ -120,6 +121,9 @@ func (r Request) Choose(ctx context.Context, found Survey) (do goal.Recovery, fr
 	do, from, err = r.chooseSnapshot(ctx, found)
 	if err != nil {
 		return do, nil, err
+	}
+	if r.Name != "" {
+		do.From, from.given = r.Name, r.Name
 	}
 	if err := r.complete(ctx, found, &do, from); err != nil {
 		return do, nil, err
