@@ -84,7 +84,8 @@ func samples() map[string]any {
 	return map[string]any{
 		"plan": p, "event": filled[engine.Event](), "journal": filled[entry](), "status": filled[status.Status](),
 		"etcd": filled[status.Etcd](), "alarms": alarmsDoc(filled[[]etcdadmin.Alarm]()),
-		"snapshot": filled[etcd.Snapshot](), "snapshots": map[string]any{"hosts": filled[[]etcdadmin.Listed]()},
+		"etcdHistory": filled[hostedHistory](),
+		"snapshot":    filled[etcd.Snapshot](), "snapshots": map[string]any{"hosts": filled[[]etcdadmin.Listed]()},
 		"defrag": map[string]any{"members": filled[[]defrag.Result]()}, "probe": map[string]any{"report": filled[traffic.Report]()},
 		"error": filled[failure](), "version": filled[version.Info](), "file": filled[fileDoc](), "kubeconfig": filled[kubeconfigDoc](),
 		"token": filled[tokenDoc](), "tokens": filled[tokensDoc](), "tokenDeleted": filled[tokenDeletedDoc](),

@@ -111,13 +111,8 @@ func (r *recoveryCmd) run(cmd *cobra.Command) error {
 	}
 	defer s.close()
 	at := goal.LayoutOf(s.file)
-	if !strings.HasPrefix(at.Etcd.Log, at.Etcd.Member()+"/") {
-		return fmt.Errorf("%w: etcd keeps its write-ahead log outside its data directory (%s), which quorate cannot recover; use etcdutl, as "+
-			"https://etcd.io/docs/v3.6/op-guide/recovery/ describes", errRefused, at.Etcd.Log)
-	}
-	if at.Origins.EtcdUnmanaged() || at.Origins.Cloned(model.APIServer) {
-		return fmt.Errorf("%w: recovering an unmanaged etcd that runs outside kubeadm is not supported; use etcdutl on its hosts, as described "+
-			"at https://etcd.io/docs/v3.6/op-guide/recovery/", errRefused)
+	if err := canRecover(at); err != nil {
+		return err
 	}
 	remove, err := r.rebuild(cmd, s)
 	defer remove()
@@ -166,6 +161,19 @@ func (r *recoveryCmd) run(cmd *cobra.Command) error {
 		return err
 	}
 	return r.apply(cmd, s, p, fmt.Sprintf("etcd is back on %s: %s; revisions continue above that", do.At, found.Before(from)))
+}
+
+// canRecover refuses the ways of running etcd that quorate cannot recover.
+func canRecover(at layout.Layout) error {
+	if !strings.HasPrefix(at.Etcd.Log, at.Etcd.Member()+"/") {
+		return fmt.Errorf("%w: etcd keeps its write-ahead log outside its data directory (%s), which quorate cannot recover; use etcdutl, as "+
+			"https://etcd.io/docs/v3.6/op-guide/recovery/ describes", errRefused, at.Etcd.Log)
+	}
+	if at.Origins.EtcdUnmanaged() || at.Origins.Cloned(model.APIServer) {
+		return fmt.Errorf("%w: recovering an unmanaged etcd that runs outside kubeadm is not supported; use etcdutl on its hosts, as described "+
+			"at https://etcd.io/docs/v3.6/op-guide/recovery/", errRefused)
+	}
+	return nil
 }
 
 // look sees whether there is something to recover, before anything is fetched. Hosts that

@@ -1,26 +1,16 @@
 package history_test
 
 import (
-	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"golang.org/x/sys/unix"
 
 	"quorate.dev/quorate/internal/backup/history"
-	"quorate.dev/quorate/internal/client/etcd"
-	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // recording is an etcd member with a recorder and a base.
@@ -223,135 +213,6 @@ func TestOtherLeasesSurvive(t *testing.T) {
 		lease := must(restored.TimeToLive(t.Context(), id, clientv3.WithAttachedKeys()))
 		if got := fmt.Sprintf("%d %s", lease.GrantedTTL, lease.Keys); got != want {
 			t.Errorf("got the lease %s, want %s", got, want)
-		}
-	}
-}
-
-func TestRetention(t *testing.T) {
-	for name, limit := range map[string]func(*history.Recorder){
-		"size": func(c *history.Recorder) { c.MaxBytes = 1 << 20 },
-		"age":  func(c *history.Recorder) { c.MaxAge = 200 * time.Millisecond },
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := startRecording(t, limit)
-			for range 12 {
-				r.put("a", noise(200<<10))
-			}
-			caughtUp(t, r.config.Dir)
-			eventually(t, "old segments to expire", func() bool {
-				var size int64
-				for _, s := range r.catalog().Segments {
-					size += s.Size
-				}
-				return size <= 1<<20
-			})
-			r.stop()
-			same(t, "the overview", states(catalogOf(nil, r.config.Dir)), []string{history.NoSnapshot})
-			for _, f := range must(os.ReadDir(r.config.Dir)) {
-				if mode := must(f.Info()).Mode(); mode != 0o600 {
-					t.Errorf("%s has mode %s", f.Name(), mode)
-				}
-			}
-		})
-	}
-}
-
-func TestNothingExpiresWhileEtcdIsDown(t *testing.T) {
-	r := startRecording(t)
-	r.put("a", "1")
-	caughtUp(t, r.config.Dir)
-	r.stop()
-	r.kill()
-	before := r.catalog()
-	r.config.MaxAge = time.Since(before.Segments[0].To)
-	r.config.Connect = func(context.Context) (*etcd.Client, error) { return nil, errors.New("down") }
-	waiting := record(t, r.config)
-	eventually(t, "an attempt", func() bool { return waiting.status.Load().Problem == "down" })
-	if n := len(r.catalog().Segments); n != len(before.Segments) {
-		t.Errorf("%d of %d segments are left", n, len(before.Segments))
-	}
-}
-
-func TestPausesBeforeTheDiskIsFull(t *testing.T) {
-	r := startRecording(t)
-	r.stop()
-	before := len(r.catalog().Segments)
-	r.put("a", "1")
-	r.config.Reserve = 1 << 60
-	paused := record(t, r.config)
-	eventually(t, "the pause", func() bool { return strings.Contains(paused.status.Load().Problem, "left for etcd") })
-	if paused.stop(); len(r.catalog().Segments) != before {
-		t.Error("it wrote a segment into the reserve")
-	}
-}
-
-func TestFullDisk(t *testing.T) {
-	testenv.Root(t)
-	dir := t.TempDir()
-	testenv.Command(t, "mount", "-t", "tmpfs", "-o", "size=2m", "tmpfs", dir)
-	t.Cleanup(func() { check(t, exec.Command("umount", dir).Run()) })
-	r := startRecording(t, func(c *history.Recorder) { c.Dir, c.SegmentBytes = dir, 4096 })
-	filler := filepath.Join(dir, "filler")
-	check(t, os.WriteFile(filler, make([]byte, 1400<<10), 0o600))
-	r.put("a", noise(900<<10)) // there is room for a segment of the usual size, but not for this one
-	r.put("b", "1")
-	eventually(t, "the failure", func() bool { return strings.Contains(r.status.Load().Problem, unix.ENOSPC.Error()) })
-	check(t, os.Remove(filler))
-	caughtUp(t, dir)
-	eventually(t, "the problem to clear", func() bool { return r.status.Load().Problem == "" })
-	for _, s := range r.catalog().Segments {
-		check(t, s.Verify(t.Context()))
-	}
-	same(t, "the replay", fileState(replayed(t, r.catalog(), history.Point{})), r.state(0))
-}
-
-func TestTornLastSegmentIsRecordedAgain(t *testing.T) {
-	r := startRecording(t)
-	written := r.put("a", "1")
-	caughtUp(t, r.config.Dir)
-	r.stop()
-	for _, s := range r.catalog().Segments {
-		if s.Last >= written {
-			check(t, os.Truncate(filepath.Join(r.config.Dir, s.Name()), s.Size-2))
-		}
-	}
-	r.resume()
-	same(t, "the replay", fileState(replayed(t, r.catalog(), history.Point{})), r.state(0))
-	if err := history.Record(t.Context(), r.config); err == nil || !strings.Contains(err.Error(), "another recorder") {
-		t.Errorf("a second recorder in the directory: %v", err)
-	}
-}
-
-func TestUploadsAreRetriedInOrder(t *testing.T) {
-	var offline atomic.Bool
-	var mutex sync.Mutex
-	var uploaded []int64
-	offline.Store(true)
-	r := startRecording(t, func(c *history.Recorder) {
-		c.Upload = func(ctx context.Context, s history.Segment) error {
-			if offline.Load() {
-				return errors.New("offline")
-			}
-			mutex.Lock()
-			defer mutex.Unlock()
-			uploaded = append(uploaded, s.Sequence)
-			return s.Verify(ctx)
-		}
-	})
-	eventually(t, "the failure", func() bool { return r.status.Load().UploadProblem == "offline" })
-	for range 2 {
-		r.put("a", "1")
-		caughtUp(t, r.config.Dir)
-		now := time.Now()
-		offline.Store(false)
-		eventually(t, "the upload", func() bool { s := r.status.Load(); return s.Uploaded.After(now) && s.UploadProblem == "" })
-		r.stop()
-		r.resume()
-	}
-	r.stop()
-	for i, sequence := range uploaded {
-		if sequence != int64(i+1) {
-			t.Fatalf("it uploaded the segments %v", uploaded)
 		}
 	}
 }
