@@ -181,9 +181,9 @@ func starterHosts(controlPlanes, workers []string) []spec.Host {
 	return hosts
 }
 
-// writeNew writes a file that must not be there yet.
+// writeNew writes a cluster file that must not be there yet.
 func writeNew(path string, data []byte) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	err := createFile(path, data, 0o644)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("write %s: the file exists and was left unchanged; next: choose another name with --file, or move %s away", path,
 			filepath.Base(path))
@@ -191,10 +191,18 @@ func writeNew(path string, data []byte) error {
 	if err != nil {
 		return fmt.Errorf("write cluster file: %w", err)
 	}
+	return nil
+}
+
+// createFile fails with fs.ErrExist rather than replace a file.
+func createFile(path string, data []byte, mode fs.FileMode) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
+		return err
+	}
 	_, err = f.Write(data)
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		os.Remove(path) // half a file would only be in the way
-		return fmt.Errorf("write cluster file: %w", err)
 	}
-	return nil
+	return err
 }

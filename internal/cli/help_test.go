@@ -62,7 +62,7 @@ func TestGuessesAreAnswered(t *testing.T) {
 		"add-node 10.0.0.9":                      "add or remove hosts in the cluster file",
 		"get nodes -A":                           "quorate status",
 		"nodes":                                  "quorate status",
-		"backup":                                 "quorate etcd snapshot save",
+		"backup create":                          "quorate etcd snapshot save",
 		"restore x.db":                           "quorate etcd restore",
 		"members":                                "did you mean quorate etcd members?",
 		"recover":                                "did you mean quorate etcd recover?",

@@ -24,6 +24,7 @@ import (
 	"quorate.dev/quorate/internal/client/traffic"
 	"quorate.dev/quorate/internal/lb/lint"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/ops/backup"
 	"quorate.dev/quorate/internal/ops/drill"
 	"quorate.dev/quorate/internal/ops/drill/rehearse"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
@@ -92,8 +93,10 @@ func samples() map[string]any {
 		"forgotten": filled[forgottenDoc](),
 		"keep":      filled[agent.Report](), "doctor": filled[doctor.Report](), "support": filled[support.Bundle](),
 		"drills": filled[drill.Report](), "rehearsal": filled[rehearse.Result](),
-		"adopt": filled[adoptDoc](),
-		"cis":   filled[cis.Report](), "hosts": filled[preflight.Report](), "lb": filled[lint.Report](), "refs": filled[refs.Report](),
+		"backupKey": filled[backupKeyDoc](), "backups": filled[backup.Listing](), "backup": filled[backup.Fetched](),
+		"backupVerification": filled[backup.Verification](),
+		"adopt":              filled[adoptDoc](),
+		"cis":                filled[cis.Report](), "hosts": filled[preflight.Report](), "lb": filled[lint.Report](), "refs": filled[refs.Report](),
 		"upgrade":      filled[upgrade.Report](),
 		"artifacts":    filled[artifactsDoc](),
 		"bundle":       filled[bundleDoc](),

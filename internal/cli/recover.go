@@ -25,6 +25,8 @@ type recoveryCmd struct {
 	output form
 	point  *history.Point // of --at
 	recovery.Request
+	// prepare, if set, completes the request once the hosts can be reached.
+	prepare func(*session) error
 }
 
 func recoverCommand() *cobra.Command {
@@ -118,6 +120,11 @@ func (r *recoveryCmd) run(cmd *cobra.Command) error {
 	defer remove()
 	if err != nil {
 		return err
+	}
+	if r.prepare != nil {
+		if err := r.prepare(s); err != nil {
+			return err
+		}
 	}
 	defer r.Close()
 	if err := r.OpenBackup(ctx, s.engine, at, s.hosts); errors.As(err, new(recovery.RequestError)) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/internal/ops/backup"
 	"quorate.dev/quorate/internal/ops/drill"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
 	"quorate.dev/quorate/internal/ops/recovery"
@@ -76,7 +77,7 @@ func exitCode(err error) int {
 		return exitUsage
 	case errors.As(err, new(engine.BlockedError)), errors.As(err, new(engine.NotApprovedError)), errors.As(err, new(engine.Held)),
 		errors.As(err, new(engine.NotForgottenError)), errors.As(err, new(etcdadmin.Refused)), errors.Is(err, errRefused),
-		errors.As(err, new(rotate.RefusedError)), errors.As(err, new(drill.RefusedError)):
+		errors.As(err, new(rotate.RefusedError)), errors.As(err, new(drill.RefusedError)), errors.As(err, new(backup.RefusedError)):
 		return exitBlocked
 	}
 	return exitFailed
@@ -104,7 +105,7 @@ happen and what losing a host along the way would mean.`,
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(initCommand(), adoptCommand(), validateCommand(), schemaCommand(), planCommand(), applyCommand(), statusCommand(),
 		kubeconfigCommand(), tokenCommand(), resetCommand(), forgetCommand(), etcdCommand(), doctorCommand(), journalCommand(),
-		drillCommand(), keepCommand(), rotateCommand(), supportCommand(), artifactsCommand(), versionCommand())
+		backupCommand(), drillCommand(), keepCommand(), rotateCommand(), supportCommand(), artifactsCommand(), versionCommand())
 	tellYes(group(root, labCommands()...))
 	return root
 }

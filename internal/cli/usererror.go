@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/apply"
+	"quorate.dev/quorate/internal/ops/backup"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
 	"quorate.dev/quorate/internal/reconcile/engine"
 )
@@ -45,10 +46,12 @@ func (e userError) String() string {
 func explain(cmd *cobra.Command, err error) userError {
 	e := userError{what: strings.TrimSpace(err.Error())}
 	again := command(cmd, strings.Join(append([]string{strings.TrimPrefix(cmd.CommandPath(), "quorate ")}, cmd.Flags().Args()...), " "))
+	again += repeatedFlags(cmd)
 	blocked, isBlocked := errors.AsType[engine.BlockedError](err)
 	var lost engine.QuorumLostError
 	var deferred engine.DeferredError
 	var refused etcdadmin.Refused
+	var unusable backup.RefusedError
 	switch {
 	case errors.Is(err, errStopped):
 		e.next = again + " to continue"
@@ -78,6 +81,8 @@ func explain(cmd *cobra.Command, err error) userError {
 		e.next = again + "; it is safe to repeat"
 	case errors.As(err, &refused):
 		e.kept, e.next = "nothing was changed", refused.Next
+	case errors.As(err, &unusable):
+		e.kept, e.next = "nothing was changed", unusable.Next
 	case errors.As(err, new(usageError)):
 		e.what = "quorate: " + e.what
 	case errors.As(err, new(artifact.UnpinnedError)):

@@ -1,11 +1,13 @@
 // Package archive defines the format of backups in a location. An archive holds a snapshot, the keys or a segment of history. It consists
-// of parts, each compressed with zstd and then encrypted with age, and a signed manifest, which is written last.
+// of parts, each compressed with zstd and then encrypted with age, and a signed manifest, which is written last. docs/backups.md
+// describes the format for users.
 package archive
 
 import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -128,4 +130,14 @@ func ParseName(name string) (m Manifest, ok bool) {
 func (m Manifest) named() bool {
 	_, ok := ParseName(m.Name)
 	return ok && m.name(m.Name[len(m.Name)-8:]) == m.Name
+}
+
+var partSuffix = regexp.MustCompile(`\.\d{5,}\.zst\.age$`)
+
+// Owner returns the name of the archive to which an object would belong, and whether the object is its manifest.
+func Owner(object string) (name string, isManifest bool) {
+	if at := partSuffix.FindStringIndex(object); at != nil {
+		return object[:at[0]], false
+	}
+	return strings.CutSuffix(object, ManifestSuffix)
 }

@@ -37,8 +37,11 @@ type WrongKeyError struct {
 	Recipients []string
 }
 
-func (e *WrongKeyError) Error() string {
-	return fmt.Sprintf("the private key does not decrypt %s, which is encrypted to %s", e.Name, plain.Line(strings.Join(e.Recipients, ", ")))
+func (e *WrongKeyError) Error() string { return e.Name + ": " + e.Reason() }
+
+// Reason is the error without the archive's name.
+func (e *WrongKeyError) Reason() string {
+	return "wrong private key: it is encrypted to " + plain.Line(strings.Join(e.Recipients, ", "))
 }
 
 const (

@@ -24,5 +24,8 @@ func special(r rune) bool {
 	return !strings.ContainsRune("-_./:,@+", r)
 }
 
+// Quote is quote, for commands that are shown to the user.
+func Quote(s string) string { return quote(s) }
+
 // quoteAll makes one shell command out of an argv.
 func quoteAll(args []string) string { return strings.Join(lists.Map(args, quote), " ") }

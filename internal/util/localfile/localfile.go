@@ -1,6 +1,7 @@
 package localfile
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -173,12 +174,32 @@ func size(n int64) string {
 
 // Replace writes a file atomically.
 func Replace(path string, text []byte, mode fs.FileMode) error {
+	return replace(path, bytes.NewReader(text), mode)
+}
+
+// Move moves a private file atomically, also to another file system.
+func Move(from, to string) error {
+	if os.Rename(from, to) == nil {
+		return nil
+	}
+	f, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := replace(to, f, 0o600); err != nil {
+		return err
+	}
+	return os.Remove(from)
+}
+
+func replace(path string, content io.Reader, mode fs.FileMode) error {
 	tmp, err := os.CreateTemp(filepath.Dir(path), ".new-*")
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	defer os.Remove(tmp.Name()) // already renamed on success
-	_, err = tmp.Write(text)
+	_, err = io.Copy(tmp, content)
 	if err = errors.Join(err, tmp.Chmod(mode), tmp.Sync(), tmp.Close()); err == nil {
 		err = os.Rename(tmp.Name(), path)
 	}

@@ -1,0 +1,169 @@
+package backup_test
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"quorate.dev/quorate/internal/backup/archive"
+	"quorate.dev/quorate/internal/backup/archive/archivetest"
+	"quorate.dev/quorate/internal/backup/history"
+	"quorate.dev/quorate/internal/backup/store"
+	"quorate.dev/quorate/internal/cli"
+	"quorate.dev/quorate/internal/ops/backup"
+	"quorate.dev/quorate/internal/pki/kubeconfig"
+)
+
+// cases each get their own copy of one location.
+var cases = map[string]func(*testing.T, operator, *uploads){
+	"intact": intact, "wrong key": wrongKey, "damaged": damaged, "gap": gap, "planted": planted, "clusters": clusters,
+	"timelines": timelines, "untrusted names": untrustedNames,
+}
+
+func TestDirectory(t *testing.T) {
+	original := t.TempDir()
+	written := upload(t, store.Dir(original))
+	for name, test := range cases {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			must(0, os.CopyFS(dir, os.DirFS(original)))
+			u := written.in(store.Dir(dir))
+			test(t, newOperator(t, u, dir), u)
+		})
+	}
+}
+
+func (u uploads) in(s store.Store) *uploads {
+	c := *u.Cluster
+	c.Store, u.Cluster = s, &c
+	return &u
+}
+
+func (u *uploads) put(t *testing.T, name, text string) {
+	must(0, u.Store.Put(t.Context(), name, []byte(text)))
+}
+
+func intact(t *testing.T, o operator, u *uploads) {
+	o.run("list", 0, "Cluster prod, CA "+u.hash(), "2 to 6", "recoverable")
+	o.run("verify --all", 0, "revision 6", "warning: nothing confirms")
+	o.restores("", 6, u.snapshots[1].Name, "quorate etcd restore out/prod-6.db -f out/cluster.yaml")
+	o.restores("--at 3", 3, u.snapshots[0].Name)
+	o.restores("--at "+u.at5.Format(time.RFC3339Nano), 5)
+	o.run("restore --at 7", 3, "the history ends before that")
+	o.run("restore --at 5", 0, "--at 5 --identity backup.key -f prod-restore/cluster.yaml")
+	if all := must(filepath.Glob("prod-restore/*")); fmt.Sprint(all) != "[prod-restore/backup-s3.key prod-restore/cluster.yaml]" {
+		t.Errorf("wrote %v", all)
+	}
+	must(0, os.WriteFile("prod-restore/cluster.yaml", []byte("edited"), 0o600))
+	o.run("restore", 0, "left unchanged")
+	if got := must(os.ReadFile("prod-restore/cluster.yaml")); string(got) != "edited" {
+		t.Errorf("the edited cluster file became %q", got)
+	}
+}
+
+func wrongKey(t *testing.T, o operator, u *uploads) {
+	var recipient bytes.Buffer
+	for _, want := range []int{0, 3} { // it never replaces a key
+		if got := cli.Main([]string{"backup", "keygen", "new.key"}, nil, &recipient, new(bytes.Buffer)); got != want {
+			t.Errorf("keygen: exit code %d, want %d", got, want)
+		}
+	}
+	o.run("restore -i new.key --to-dir out", 3, u.keys[1].Name+": wrong private key", u.Recipient)
+	o.run("verify -i new.key", 1, "wrong private key")
+	u.Recipient = strings.TrimSpace(recipient.String())
+	m := writeKeys(t, u.Cluster, time.Now(), "# for the new key")
+	o.run("restore", 3, m.Name+": wrong private key", "The newest good backup is "+u.keys[1].Name)
+	o.run("restore -i new.key", 0, m.Name)
+}
+
+func damaged(t *testing.T, o operator, u *uploads) {
+	u.put(t, u.segments[3].PartName(0), "x")
+	o.run("verify", 0) // the newest backup does not need it
+	o.run("verify --all", 1, u.segments[3].Name)
+	u.put(t, u.segments[6].PartName(0), "x")
+	o.run("restore --to-dir out", 3, u.segments[6].Name+": part 1 of 1 is truncated", "The newest good backup is revision 5")
+	o.restores("--skip-invalid", 5, u.segments[6].Name)
+	o.restores("--at 5", 5)
+	u.put(t, u.snapshots[1].PartName(0), "x")
+	o.run("restore --to-dir out", 3, u.snapshots[1].Name+": part 1 of 1 is truncated", "The newest good backup is revision 2")
+	o.run("restore --to-dir out --at 5", 3, u.snapshots[1].Name, "cannot recover revision 5")
+	u.put(t, u.snapshots[0].PartName(0), "x")
+	o.run("restore --to-dir out --skip-invalid", 3, u.snapshots[0].Name, "there is no snapshot")
+}
+
+func gap(t *testing.T, o operator, u *uploads) {
+	later := u.segments[6]
+	later.FirstRevision, later.Revision, later.FirstTime, later.Time = 9, 9, time.Now(), time.Now()
+	u.Write(t, later, nil)
+	o.run("list", 0, "gap")
+	o.restores("", 6, "cannot be recovered")
+}
+
+func planted(t *testing.T, o operator, u *uploads) {
+	stranger := archivetest.New(t, "prod", u.Store)
+	stranger.Recipient = u.Recipient
+	data := u.snapshots[1]
+	data.Time, data.Revision = time.Now(), 9
+	data = stranger.Write(t, data, nil)
+	o.run("restore --to-dir out", 3, data.Name+": it is signed by another CA", "The newest good backup is revision 6")
+
+	keys := writeKeys(t, stranger, time.Now(), "# planted")
+	o.run("restore", 3, "different CAs", u.hash(), keys.Name)
+	o.run("restore --ca-cert-hash "+u.hash(), 3, keys.Name+": it is signed by another CA")
+	o.run("verify --ca-cert-hash sha256:"+strings.Repeat("0", 64), 3, "signed by a trusted CA")
+	o.restores("--skip-invalid --ca-cert-hash "+u.hash(), 6)
+	must(0, os.WriteFile("config", must(kubeconfig.Kubeconfig("prod", "admin", "https://192.0.2.1", u.Keys.CA.Cert, []byte("c"), []byte("k"))),
+		0o600))
+	o.restores("--skip-invalid --kubeconfig config", 6)
+	must(0, os.WriteFile("backup.key", fmt.Appendf(u.Identity, "# ca-cert-hash: %s\n", u.hash()), 0o600))
+	o.restores("--skip-invalid", 6)
+
+	// Keys that claim the real CA must not pass for it when a restore compares them with the surviving hosts.
+	mixed := *stranger
+	mixed.Name = "mixed"
+	keys = mixed.Write(t, archive.Manifest{Kind: archive.Keys, Time: time.Now()}, keysTar(u.Cluster, ""))
+	o.run("restore --cluster mixed --ca-cert-hash "+archive.Hashes(stranger.Keys.CA.Cert)[0], 3, keys.Name+": it holds the keys of another CA")
+}
+
+func clusters(t *testing.T, o operator, u *uploads) {
+	writeKeys(t, archivetest.New(t, "staging", u.Store), time.Now(), "")
+	o.run("list", 0, "Cluster prod", "Cluster staging", "cannot be restored")
+	o.run("restore", 3, "several clusters", "--cluster")
+	o.run("list --cluster test", 3, "no backup of the cluster test")
+	o.restores("--cluster prod", 6)
+	o.restores("--ca-cert-hash "+u.hash(), 6)
+}
+
+// A restore to revision 2 has started a new timeline.
+func timelines(t *testing.T, o operator, u *uploads) {
+	var old bytes.Buffer
+	identities := must(archive.ParseIdentity(u.Identity, nil)).Keys
+	must(0, u.snapshots[0].Extract(t.Context(), u.Store, identities, &old))
+	m := u.snapshots[0]
+	m.EtcdClusterID, m.Time, m.Members = 0xabc, time.Now(), []archive.Member{{PeerURLs: []string{"https://[2001:db8::1]:2380"}}}
+	m = u.Write(t, m, old.Bytes())
+	o.run("list", 0, "new timeline")
+	o.restores("", 2, m.Name)
+	o.restores("--at 5", 5)
+
+	c := must(must(backup.Open(t.Context(), u.Store)).Choose(t.Context(), backup.Choice{}, identities))
+	got := must(c.Fetch(t.Context(), backup.Request{At: history.Point{Revision: 6}}, t.TempDir())).Origin
+	if want := fmt.Sprintf("{[%x abc] [192.0.2.1 2001:db8::1] 6}", u.snapshots[0].EtcdClusterID); fmt.Sprint(got) != want {
+		t.Errorf("a restore is told %v, want %s", got, want)
+	}
+}
+
+func untrustedNames(t *testing.T, o operator, u *uploads) {
+	u.put(t, "snapshots/prod/20991231T000000Z_1_99_00000000.00001.zst.age", "an upload without a manifest")
+	u.put(t, "snapshots/prod/notes.json", "{}")
+	o.run("list", 0, "are ignored: 1")
+	o.restores("", 6)
+	// A segment that is not verified until it is needed claims to continue the history.
+	name := fmt.Sprintf("segments/prod/20000101T000000.000Z_%s_9_7_20000101T000000.000Z_00000000", u.segments[6].Timeline)
+	u.put(t, name+".json", "{}")
+	o.restores("", 6, name)
+}
