@@ -182,7 +182,8 @@ func (b *backupSource) supply(cmd *cobra.Command, s *session, r *recoveryCmd, lo
 		return err
 	}
 	r.Snapshot, r.Keys, r.Origin = got.Snapshot, got.Snapshot+etcd.KeysSuffix, got.Origin
-	got.Snapshot = ""
+	// The name depends only on the command, so a second run continues even if the restored cluster has uploaded backups by then.
+	r.Name, got.Snapshot = fmt.Sprintf("the backup of %s (--at %s)", got.Cluster, host.Quote(b.at)), ""
 	return r.output.tell(cmd, got.Text(), "backup", got)
 }
 

@@ -88,11 +88,7 @@ func (f *Fetched) String() string {
 	if f.Base == "" {
 		return f.Keys
 	}
-	moment := fmt.Sprintf("revision %d", f.Revision)
-	if !f.Time.IsZero() {
-		moment += " (" + history.FormatTime(f.Time) + ")"
-	}
-	return fmt.Sprintf("%s, from %s and %s", moment, f.Base, f.Keys)
+	return fmt.Sprintf("revision %d (%s), from %s and %s", f.Revision, history.FormatTime(f.Time), f.Base, f.Keys)
 }
 
 // fetchKeys takes the newest keys, also for an older moment: surviving pods hold tokens that the newest key has signed.
@@ -150,7 +146,7 @@ func (c *Cluster) replay(ctx context.Context, f *Fetched, at history.Point, dir 
 	if err != nil {
 		return err
 	}
-	f.Snapshot, f.Base, f.Revision, f.Time = path, result.Base.Name, result.Revision, plan.Time
+	f.Snapshot, f.Base, f.Revision, f.Time = path, result.Base.Name, result.Revision, result.Time
 	f.Warnings = slices.Concat(plan.Warnings, result.Warnings)
 	f.base, _ = lists.Find(c.usable(archive.Snapshot), func(m archive.Manifest) bool { return m.Name == f.Base })
 	if f.base.Versions != (archive.Versions{}) {

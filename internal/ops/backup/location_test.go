@@ -53,7 +53,7 @@ func intact(t *testing.T, o operator, u *uploads) {
 	o.restores("", 6, u.snapshots[1].Name, "quorate etcd restore out/prod-6.db -f out/cluster.yaml")
 	o.restores("--at 3", 3, u.snapshots[0].Name)
 	o.restores("--at "+u.at5.Format(time.RFC3339Nano), 5)
-	o.run("restore --at 7", 3, "the history ends before that")
+	o.run("restore --to-dir out --at 7", 3, "the history ends before that")
 	o.run("restore --at 5", 0, "--at 5 --identity backup.key -f prod-restore/cluster.yaml")
 	if all := must(filepath.Glob("prod-restore/*")); fmt.Sprint(all) != "[prod-restore/backup-s3.key prod-restore/cluster.yaml]" {
 		t.Errorf("wrote %v", all)
