@@ -132,6 +132,12 @@ func (r *recoveryCmd) run(cmd *cobra.Command) error {
 	} else if err != nil {
 		return err
 	}
+	return r.recover(cmd, s)
+}
+
+// recover shows the plan for a complete request, asks, and applies it.
+func (r *recoveryCmd) recover(cmd *cobra.Command, s *session) error {
+	ctx := cmd.Context()
 	ob, err := r.look(cmd, s)
 	if err != nil {
 		return err

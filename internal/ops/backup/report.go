@@ -112,7 +112,7 @@ func (l Listing) Text() string {
 func (f *Fetched) Text() string {
 	lines := []string{fmt.Sprintf("Backup of %s: %s", f.Cluster, f)}
 	if v := f.Versions.Kubernetes; v != "" {
-		lines = append(lines, fmt.Sprintf("It was taken with Kubernetes %s; restore it with that version, and upgrade afterwards.", plain.Line(v)))
+		lines = append(lines, "It was taken with Kubernetes "+plain.Line(v)+"; restore it with that version, and upgrade afterwards.")
 	}
 	for _, what := range f.Missing {
 		lines = append(lines, "Not in the backup: "+what)
