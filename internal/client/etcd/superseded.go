@@ -36,6 +36,7 @@ const LostCluster = "lost"
 type Superseded struct {
 	ID   string // of the replaced cluster, in hexadecimal
 	By   string // the cluster that replaced it
+	At   string // when, as RFC 3339 in UTC
 	Line string // as stored: both IDs, the time, and a signature by the etcd CA
 }
 
@@ -51,7 +52,7 @@ func SignSuperseded(ca pki.Signer, old, by string, at time.Time) (Superseded, er
 	if err != nil {
 		return Superseded{}, fmt.Errorf("record that etcd cluster %s is superseded: %w", old, err)
 	}
-	return Superseded{old, by, strings.Join([]string{old, by, when, base64.StdEncoding.EncodeToString(signature)}, " ")}, nil
+	return Superseded{old, by, when, strings.Join([]string{old, by, when, base64.StdEncoding.EncodeToString(signature)}, " ")}, nil
 }
 
 // ReadSuperseded parses a line of the list. It returns false, and the line must be ignored, unless the etcd CA (in PEM) has signed
@@ -65,7 +66,7 @@ func ReadSuperseded(line string, ca []byte) (Superseded, bool) {
 	if err != nil || !pki.HasSigned(ca, superseded(w[0], w[1], w[2]), signature) {
 		return Superseded{}, false
 	}
-	return Superseded{w[0], w[1], strings.Join(w, " ")}, true
+	return Superseded{w[0], w[1], w[2], strings.Join(w, " ")}, true
 }
 
 // HexCluster formats a cluster ID as etcd's tools do.

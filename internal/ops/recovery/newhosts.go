@@ -150,10 +150,13 @@ func (s Survey) lostHosts(old contents) (notes []string) {
 		notes = append(notes, fmt.Sprintf("The hosts that are in the snapshot but not in the file (%s): their Nodes are deleted, "+
 			"without a drain.", model.Join(gone, ", ")))
 	}
-	away := lists.Where(have.IDs(), func(id model.HostID) bool { h := have.Hosts[id]; return !h.Up() && h.Roles == model.Worker })
+	away := lists.Where(have.IDs(), func(id model.HostID) bool {
+		h := have.Hosts[id]
+		return h.Roles == model.Worker && (!h.Up() || h.LeftOut != "")
+	})
 	if len(away) > 0 {
-		notes = append(notes, fmt.Sprintf("The pods on %s, which could not be queried: nodes that do not reach the new control plane have "+
-			"their pods evicted.", model.Join(away, ", ")))
+		notes = append(notes, fmt.Sprintf("The pods on %s, which this restore has to leave out: nodes that do not reach the new control "+
+			"plane have their pods evicted.", model.Join(away, ", ")))
 	}
 	return notes
 }

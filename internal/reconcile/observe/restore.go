@@ -11,13 +11,25 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// nameLostClusters extends each record of etcd.LostCluster to the clusters that hosts are seen to belong to, except those that a
-// recovery created. It does so only while a host has the data of one of the latter: if all members were restored by hand since,
-// their cluster is not the lost one.
+// nameLostClusters extends each record of etcd.LostCluster to the clusters that hosts are seen to belong to, except those that
+// the latest such restore or a later recovery created. It does so only while a host has the data of one of the latter: if all
+// members were restored by hand since, their cluster is not the lost one.
 func nameLostClusters(facts map[model.HostID]inspect.Facts) {
 	var recovered, seen, stored []string
+	latest := ""
 	for _, f := range facts {
-		recovered = append(recovered, lists.Map(f.Past, func(s etcd.Superseded) string { return s.By })...)
+		for _, s := range f.Past {
+			if s.ID == etcd.LostCluster {
+				latest = max(latest, s.At)
+			}
+		}
+	}
+	for _, f := range facts {
+		for _, s := range f.Past {
+			if s.At >= latest {
+				recovered = append(recovered, s.By)
+			}
+		}
 		if f.Recovery != nil {
 			recovered = append(recovered, f.Recovery.ID)
 		}
@@ -33,7 +45,7 @@ func nameLostClusters(facts map[model.HostID]inspect.Facts) {
 			continue
 		}
 		for _, id := range lists.Without(lost, f.SupersededIDs()) {
-			f.Past = append(f.Past, etcd.Superseded{ID: id, By: record.By, Line: record.Line})
+			f.Past = append(f.Past, etcd.Superseded{ID: id, By: record.By, At: record.At, Line: record.Line})
 		}
 		facts[at] = f
 	}

@@ -29,3 +29,15 @@ func TestLostClusters(t *testing.T) {
 		}
 	}
 }
+
+// A host that returns after a second restore onto new hosts has the data, and the record, of the first.
+func TestLostTwice(t *testing.T) {
+	facts := map[model.HostID]inspect.Facts{
+		"cp2": {DataOf: "b", Past: []etcd.Superseded{{ID: etcd.LostCluster, By: "b", At: "2026-01-01T00:00:00Z"}}},
+		"cp3": {DataOf: "c", Past: []etcd.Superseded{{ID: etcd.LostCluster, By: "c", At: "2026-02-01T00:00:00Z"}}},
+	}
+	nameLostClusters(facts)
+	if got := (&Observation{Facts: facts}).Superseded(); !slices.Equal(got, []string{"b", "lost"}) {
+		t.Errorf("superseded are %v", got)
+	}
+}
