@@ -9,79 +9,86 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/ops/drill/rehearse"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
 	"quorate.dev/quorate/internal/ops/scratch"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 func drillRestoreCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "restore [FILE | HOST:PATH | LOCATION]", Args: cobra.MaximumNArgs(1),
+	var b backupSource
+	var from string
+	cmd := &cobra.Command{Use: "restore [FILE | HOST:PATH]", Args: cobra.MaximumNArgs(1),
 		Short: "Rehearse a restore on this machine and report what would be lost",
-		Long: `Restore the newest snapshot on the hosts, or the one you name, into a temporary etcd and API
-server on this machine. Read all objects back, including Secrets, and compare them with the
-cluster's. The cluster is only read. A file with its keys needs no cluster and no cluster file.
-With --identity, the argument is a backup location, as for quorate backup restore. Exits with 1
-if the snapshot is not usable.`,
+		Long: `Restore the newest snapshot on the hosts, the one you name, or a backup off the cluster into a
+temporary etcd and API server on this machine. Read all objects back, including Secrets, and
+compare them with the cluster's. The cluster is only read.
+
+A backup, or a file with its keys, needs no cluster and no cluster file. With --from, the
+cluster is used only if you pass --file. Exits with 1 if the snapshot is not usable.`,
 		Example: `  quorate drill restore -f prod.yaml
   quorate drill restore nightly.db.gz
-  quorate drill restore ` + exampleLocation + ` -i backup.key`}
-	var b backupSource
+  quorate drill restore --from ` + exampleLocation + ` -i backup.key --at 14:05`}
 	b.flags(cmd)
+	var backupFlags []*pflag.Flag
+	cmd.Flags().VisitAll(func(flag *pflag.Flag) { backupFlags = append(backupFlags, flag) })
+	cmd.Flags().StringVar(&from, "from", "", "the location of a backup, as for quorate backup restore")
 	return withTarget(cmd, func(t *target, f form, args []string) error {
-		if runtime.GOOS != "linux" {
+		job := rehearse.Job{File: strings.Join(args, "")}
+		switch stray, given := lists.Find(backupFlags, func(flag *pflag.Flag) bool { return flag.Changed }); {
+		case from == "" && cmd.Flags().Changed("from"):
+			return usageError{errors.New("--from: expected a URL or a directory")}
+		case from == "" && given:
+			return usageError{fmt.Errorf("--%s requires --from", stray.Name)}
+		case from != "" && job.File != "":
+			return usageError{errors.New("give either a snapshot or --from")}
+		case runtime.GOOS != "linux":
 			return fmt.Errorf("%w: the API server only runs on Linux; run this on a Linux machine", errRefused)
+		case from != "":
+			return b.inPrivate(cmd, func(dir string) error { return t.rehearseBackup(cmd, f, &b, from, dir) })
 		}
-		source := strings.Join(args, "")
-		if repeatedFlags(cmd) == "" && !strings.Contains(source, "://") {
-			return t.drillRestore(cmd, f, source, func(*session) (string, error) { return source, nil })
-		} else if source == "" {
-			return usageError{errors.New("the flags for backups need a location: quorate drill restore LOCATION -i KEY")}
+		_, missing := os.Stat(t.file)
+		if job.File != "" && !onHost.MatchString(job.File) && !cmd.Flags().Changed("file") && errors.Is(missing, fs.ErrNotExist) {
+			return t.rehearse(cmd, f, job, nil)
 		}
-		return b.inPrivate(cmd, func(dir string) error {
-			return t.drillRestore(cmd, f, dir, func(s *session) (string, error) { return b.snapshot(cmd, s, source, dir) })
+		return t.guarded(cmd, func(s *session, g *etcdadmin.Guard) error {
+			job.Cluster = g
+			return t.rehearse(cmd, f, job, s)
 		})
 	})
 }
 
-// drillRestore rehearses with the file that snapshot returns. That gets no session if the source needs no cluster, and there is none.
-func (t *target) drillRestore(cmd *cobra.Command, f form, source string, snapshot func(*session) (string, error)) error {
-	_, missing := os.Stat(t.file)
-	if source != "" && !onHost.MatchString(source) && !cmd.Flags().Changed("file") && errors.Is(missing, fs.ErrNotExist) {
-		file, err := snapshot(nil)
+// rehearseBackup rehearses with a backup, which it rebuilds in dir.
+func (t *target) rehearseBackup(cmd *cobra.Command, f form, b *backupSource, location, dir string) error {
+	run := func(s *session, g *etcdadmin.Guard) error {
+		got, err := b.fetch(cmd, location, dir, false)
 		if err != nil {
 			return err
 		}
-		return t.rehearse(cmd, f, rehearse.Job{File: file}, &spec.Cluster{})
+		return t.rehearse(cmd, f, rehearse.Job{Cluster: g, File: got.Snapshot, Time: got.Time, Name: location,
+			Notes: append([]string{"this is " + got.String()}, got.Warnings...)}, s)
+	}
+	if !cmd.Flags().Changed("file") {
+		return run(nil, nil)
 	}
 	return t.guarded(cmd, func(s *session, g *etcdadmin.Guard) error {
-		file, err := snapshot(s)
-		if err != nil {
+		if err := b.trustCluster(cmd, s); err != nil {
 			return err
 		}
-		return t.rehearse(cmd, f, rehearse.Job{File: file, Cluster: g, Living: s.engine.AnyAPI(cmd.Context(), g.Seen)}, s.file)
+		return run(s, g)
 	})
 }
 
-// snapshot fetches a backup for a rehearsal, and returns its path.
-func (b *backupSource) snapshot(cmd *cobra.Command, s *session, location, dir string) (string, error) {
+// rehearse runs a job; s is nil without a cluster file. The one in a backup never decides where binaries come from.
+func (t *target) rehearse(cmd *cobra.Command, f form, job rehearse.Job, s *session) error {
+	file := &spec.Cluster{}
 	if s != nil {
-		if err := b.trustCluster(cmd, s); err != nil {
-			return "", err
-		}
+		file, job.Living = s.file, s.engine.AnyAPI(cmd.Context(), job.Cluster.Seen)
 	}
-	got, err := b.fetch(cmd, location, dir, false)
-	if err != nil {
-		return "", err
-	}
-	fmt.Fprint(cmd.ErrOrStderr(), got.Text())
-	return got.Snapshot, nil
-}
-
-// rehearse runs a job with binaries from the sources in file. A cluster file from a backup never decides where they come from.
-func (t *target) rehearse(cmd *cobra.Command, f form, job rehearse.Job, file *spec.Cluster) error {
 	job.Binaries = func(v artifact.Versions) ([]artifact.File, error) {
 		return t.programsHere(cmd, file, v, scratch.Programs)
 	}

@@ -3,6 +3,7 @@ package snapfile
 import (
 	"bytes"
 	"compress/bzip2"
+	"errors"
 	"io"
 
 	"github.com/klauspost/compress/gzip"
@@ -30,7 +31,7 @@ type format struct {
 var formats = []format{
 	{name: tarArchive, offset: 257, magic: "ustar"}, // first, because a tar archive starts with any file's name
 	{name: zipArchive, magic: "PK\x03\x04"},
-	{name: "gzip", magic: "\x1f\x8b\x08", decompress: func(r io.Reader) (io.ReadCloser, error) { return gzip.NewReader(r) }},
+	{name: "gzip", magic: "\x1f\x8b\x08", decompress: gunzip},
 	{name: "zstd", magic: "\x28\xb5\x2f\xfd", decompress: unzstd},
 	{name: "zstd", offset: 1, magic: "\x2a\x4d\x18", decompress: unzstd}, // pzstd starts with a skippable frame
 	{name: "bzip2", magic: "BZh", decompress: func(r io.Reader) (io.ReadCloser, error) { return io.NopCloser(bzip2.NewReader(r)), nil }},
@@ -45,6 +46,22 @@ var formats = []format{
 	{name: "OpenPGP", magic: "-----BEGIN PGP MESSAGE", advice: "decrypt it with gpg -d"},
 	{name: "OpenPGP", magic: "\x8c\x0d\x04", advice: "decrypt it with gpg -d"},
 	{name: "OpenSSL", magic: "Salted__", advice: "decrypt it with openssl enc -d"},
+}
+
+func gunzip(r io.Reader) (io.ReadCloser, error) {
+	out, err := gzip.NewReader(r)
+	return padded{out}, err
+}
+
+// padded ignores what follows the last gzip stream, as gzip does. BSD tar pads its output with zeros.
+type padded struct{ io.ReadCloser }
+
+func (p padded) Read(b []byte) (int, error) {
+	n, err := p.ReadCloser.Read(b)
+	if errors.Is(err, gzip.ErrHeader) {
+		err = io.EOF
+	}
+	return n, err
 }
 
 func unzstd(r io.Reader) (io.ReadCloser, error) {

@@ -46,12 +46,9 @@ func (f *File) Offer() string {
 	if f == nil {
 		return ""
 	}
-	where, about := "on the hosts that responded", "written "+f.Time.Local().Format(time.DateTime)
-	if f.Host == "" {
-		where = "in that directory"
-	}
+	about := "written " + f.Time.Local().Format(time.DateTime)
 	if f.Revision > 0 {
 		about += fmt.Sprintf(", revision %d", f.Revision)
 	}
-	return fmt.Sprintf("\nthe newest intact snapshot %s is %s (%s)", where, f.Name(), about)
+	return fmt.Sprintf("\nthe newest intact snapshot that was found is %s (%s)", f.Name(), about)
 }

@@ -153,6 +153,9 @@ func (f *File) verify(isDatabase bool) error {
 	if err != nil {
 		return err
 	}
-	f.Revision, f.Copied = db.Revision, true
-	return errors.Join(db.Close(), os.Truncate(f.Plain, db.Size), etcd.AppendChecksum(f.Plain))
+	defer db.Close()
+	if f.Revision, f.Copied = db.Revision, true; f.Revision == 1 {
+		return etcd.DamagedError("it is the database of an empty etcd, or of a member that has not received the cluster's data yet")
+	}
+	return errors.Join(os.Truncate(f.Plain, db.Size), etcd.AppendChecksum(f.Plain))
 }

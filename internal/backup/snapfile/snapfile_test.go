@@ -78,6 +78,7 @@ var packings = []struct {
 	{"cp", "cp s.db x", "", false},
 	{"gzip", "gzip <s.db >x", "gzip", false},
 	{"gzip", "{ head -c 9000 s.db | gzip; tail -c +9001 s.db | gzip; } >x", "gzip", false},
+	{"gzip", "{ gzip <s.db; head -c 512 /dev/zero; } >x", "gzip", false},
 	{"zstd", "zstd <s.db >x", "zstd", false},
 	{"bzip2", "bzip2 <s.db >x", "bzip2", false},
 	{"xz", "xz <s.db >x", "xz", false},
@@ -188,6 +189,21 @@ func TestRefusals(t *testing.T) {
 	must(0, tar.NewWriter(&huge).WriteHeader(&tar.Header{Name: "db", Size: 1 << 50}))
 	must(0, os.WriteFile("x", append(huge.Bytes(), must(os.ReadFile("s.db"))...), 0o600))
 	open("set TMPDIR")
+}
+
+// Restoring the data directory of a reinstalled member would replace the cluster with an empty one.
+func TestEmptyDatabase(t *testing.T) {
+	fixture(t)
+	db := must(bbolt.Open("etcd/member/snap/db", 0o600, nil))
+	must(0, db.Update(func(tx *bbolt.Tx) error {
+		must(0, tx.DeleteBucket([]byte(etcd.KeyBucket)))
+		_, err := tx.CreateBucket([]byte(etcd.KeyBucket))
+		return err
+	}))
+	must(0, db.Close())
+	if f := must(snapfile.Open(t.Context(), "etcd")); !strings.Contains(f.Problem, "empty etcd") {
+		t.Errorf("%+v", f.Snapshot)
+	}
 }
 
 func TestKeys(t *testing.T) {

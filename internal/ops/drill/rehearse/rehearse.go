@@ -22,8 +22,9 @@ type Job struct {
 	Cluster  *etcdadmin.Guard // nil without a cluster file
 	Living   *kubeapi.Client  // nil if no API server responds
 	File     string           // a snapshot on this machine, or HOST:PATH; "": the newest on the hosts
-	Name     string           // with Time, describes a File that was made from a backup
+	Name     string           // with Time and Notes, describes a File that was made from a backup
 	Time     time.Time
+	Notes    []string
 	Binaries func(artifact.Versions) ([]artifact.File, error) // returns scratch.Programs
 }
 
@@ -45,8 +46,11 @@ type Result struct {
 // Text formats the result.
 func (r Result) Text() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s is %s old\nrestored in %.1f s: %d objects read back, including %d Secrets\n",
-		strings.TrimPrefix(r.Snapshot.Host+":"+r.Snapshot.Path, ":"), r.Age, r.Took.Duration().Seconds(), r.Objects, r.Secrets)
+	b.WriteString(strings.TrimPrefix(r.Snapshot.Host+":"+r.Snapshot.Path, ":"))
+	if !r.Snapshot.Time.IsZero() {
+		fmt.Fprintf(&b, " is %s old", r.Age)
+	}
+	fmt.Fprintf(&b, "\nrestored in %.1f s: %d objects read back, including %d Secrets\n", r.Took.Duration().Seconds(), r.Objects, r.Secrets)
 	if r.Compared {
 		b.WriteString("a restore now would\n")
 		for i, names := range [][]string{r.Lost, r.Changed, r.Returned} {
@@ -71,16 +75,19 @@ func (r Result) Text() string {
 
 // Run rehearses a restore. It fails if the snapshot cannot be fetched or served.
 func (j Job) Run(ctx context.Context) (r Result, err error) {
-	r = Result{Lost: []string{}, Changed: []string{}, Returned: []string{}, Notes: []string{}, Problems: []string{}}
+	r = Result{Lost: []string{}, Changed: []string{}, Returned: []string{}, Notes: append([]string{}, j.Notes...), Problems: []string{}}
 	snap, err := j.snapshot(ctx, &r)
 	if err != nil {
 		return r, err
 	}
 	defer snap.Close()
 	if r.Snapshot = snap.Snapshot; j.Name != "" {
-		r.Snapshot.Path, r.Snapshot.Time = j.Name, j.Time
+		r.Snapshot.Path, r.Snapshot.Time = j.Name, j.Time.UTC()
 	}
-	if r.Age = seconds.Seconds(time.Since(r.Snapshot.Time).Round(time.Second)); snap.Copied {
+	if !r.Snapshot.Time.IsZero() {
+		r.Age = seconds.Seconds(time.Since(r.Snapshot.Time).Round(time.Second))
+	}
+	if snap.Copied {
 		r.Notes = append(r.Notes, snapfile.CopyWarning)
 	}
 	with, err := j.setup(ctx, snap, &r)
