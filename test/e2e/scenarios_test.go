@@ -119,6 +119,8 @@ var scenarios = []scenario{
 	{"backup-hosts", inRelease, 240, hosts(1, 0, "--etcd", "1"), nil, testBackupHosts, backups},
 	{"restore-at", inRelease, 200, hosts(1, 0), nil, testRestoreAt, backups},
 	{"backup-units", inRelease, 120, hosts(1, 1), nil, testBackupUnits, backups},
+	{"backup-disaster-single", inRelease, 180, withSpares(1), nil, testBackupDisaster, backups},
+	{"backup-disaster", inRelease, 300, withSpares(3), nil, testBackupDisaster, backups},
 	{"upgrade-emulated", inRelease, 240, hosts(3, 0), nil, testUpgradeEmulated, upgrading},
 	{"kubeadm-custom", inRelease, 270, hosts(3, 0).kubeadm(), nil, testKubeadmCustom, staticPods},
 	{"drill-timeouts", inRelease, 150, hosts(3, 0).then(forDrills).created(), nil, testDrillTimeouts, drilling},
@@ -200,5 +202,6 @@ var scenarios = []scenario{
 	{"bench-lb-kinds", benchmark, 300, hosts(3, 1, "--load-balancers", "2"), nil, testKinds, nil},
 	{"bench-drill-all", benchmark, 2700, drillable, nil, testDrillAll, nil},
 	{"bench-drills", benchmark, 1000, drillable, nil, testDrillFigures, nil},
+	{"bench-backup-disaster", benchmark, 420, withSpares(3), nil, testBackupDisaster, nil},
 	{"bench-networks", benchmark, 600, nil, nil, testNetworkRatios, nil},
 }
