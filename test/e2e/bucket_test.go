@@ -30,18 +30,20 @@ const bucketUsers = `{"identities": [
 {"name": "hosts", "credentials": [{"accessKey": "hosts", "secretKey": "write/+"}], "actions": ["Write:backups"]},
 {"name": "operator", "credentials": [{"accessKey": "operator", "secretKey": "read/+"}], "actions": ["Read:backups", "List:backups"]}]}`
 
-// startBucket needs weed, of conda-forge's package seaweedfs.
-func (c *cluster) startBucket(t *testing.T) *bucket {
+func (c *cluster) startBucket(t *testing.T) *bucket { return serveBucket(t, c.bridge(t)) }
+
+// serveBucket needs weed, of conda-forge's package seaweedfs.
+func serveBucket(t *testing.T, ip string) *bucket {
 	if _, err := exec.LookPath("weed"); err != nil {
 		testenv.Missing(t, "weed, the SeaweedFS server")
 	}
-	data, ip := t.TempDir(), c.bridge(t)
+	data := t.TempDir()
 	b := &bucket{url: "https://" + ip + ":8333/backups", dir: t.TempDir()}
 	sh(t, data, `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=s3 -addext "subjectAltName=IP:$0" \
--keyout tls.key -out "$1/ca.crt" 2>&1`, ip, b.dir)
+-keyout tls.key -out tls.crt 2>&1; cp tls.crt "$1/ca.crt"`, ip, b.dir)
 	beside(t, "weed", "-logdir="+data, "server", "-dir="+data, "-ip="+ip, "-ip.bind="+ip, "-master.telemetry=false", "-volume.max=64",
 		"-master.volumeSizeLimitMB=256", "-s3", "-s3.ip.bind="+ip, "-s3.config="+secretFile(t, data+"/s3.json", bucketUsers),
-		"-s3.cert.file="+b.dir+"/ca.crt", "-s3.key.file="+data+"/tls.key")
+		"-s3.port.iceberg=0", "-s3.cert.file="+data+"/tls.crt", "-s3.key.file="+data+"/tls.key")
 	secretFile(t, b.dir+"/read.key", "aws_access_key_id=operator\naws_secret_access_key=read/+\n")
 	b.recipient = newIdentity(t, b.dir+"/identity.txt")
 	eventually(t, "the bucket accepts objects", func() error {
