@@ -65,6 +65,14 @@ func Record(ctx context.Context, at layout.Layout, say func(string)) error {
 	defer func() { cancel(); helpers.Wait(); segments.disconnect() }()
 	helpers.Go(func() { writeReports(ctx, at, statuses, say) })
 	helpers.Go(func() { startTimer(ctx, at, needBase, say) })
+	if b := r.Keep.Backup; b != nil && b.Directory != "" && !exists(b.Directory) {
+		helpers.Go(func() { // systemd makes only what exists at the start writable, and starts the service again
+			for !exists(b.Directory) && ctx.Err() == nil {
+				time.Sleep(time.Second)
+			}
+			cancel()
+		})
+	}
 	return history.Record(ctx, history.Recorder{Dir: at.Own.Keep.History, Every: segmentTime, Say: say, Upload: segments.upload,
 		MaxAge: time.Duration(r.Keep.History.Hours) * time.Hour, MaxBytes: int64(r.Keep.History.MaxMiB) << 20,
 		Connect:  func(ctx context.Context) (*etcd.Client, error) { return connectOwn(ctx, at) },

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 
@@ -66,7 +67,7 @@ func (r *round) historyStart(etcdCluster uint64) int64 {
 }
 
 // lacksBase reports whether backups or history need a snapshot before the next scheduled one: after a recovery, for a new location
-// or new recipients, if another host does not upload its snapshot, or if the history does not reach back to the last one.
+// or new recipients, or if the last one is not uploaded, has left with its host, or is older than the history.
 func (r *round) lacksBase(l last, etcdCluster uint64, historyStart int64) bool {
 	if r.Keep.Backup == nil && r.Keep.History == nil {
 		return false
@@ -79,7 +80,8 @@ func (r *round) lacksBase(l last, etcdCluster uint64, historyStart int64) bool {
 		return false
 	}
 	stuck := r.Keep.Backup != nil && !l.Uploaded && r.now.Sub(l.At) > uploadGrace
-	return !current(l) || stuck || l.Revision < historyStart
+	gone := !slices.Contains(r.Members, l.Host) || l.Host == r.Host && len(own) == 0
+	return !current(l) || stuck || gone || l.Revision < historyStart
 }
 
 // getJSON leaves v as it is if the key is missing or malformed. It returns etcd's cluster ID.

@@ -58,11 +58,24 @@ $e compact $($e del gap -w fields | awk '/"Revision"/ { print $3 }')`)
 	c.apply(t).want(t, 0).says(t, "remove the history recorder")
 	c.nothingToDo(t)
 	c.noBackups(t, "cp1", "etcd1")
-	c.backUpTo(t, b, "write/+")
-	c.apply(t).want(t, 0)
+	c.backsUpToDirectory(t, b.recipient)
 	run(t, c.dir, "reset", "--yes", "-f", c.File).want(t, 0)
 	c.noBackups(t, "cp1", "etcd1")
 	c.on(t, "etcd1", `[ ! -e /var/lib/quorate/history ] && ls /var/lib/quorate/kept/*/var/lib/quorate/history/*.seg`)
+}
+
+// backsUpToDirectory names one that does not exist yet, with characters that a unit file or a shell would misread.
+func (c *cluster) backsUpToDirectory(t *testing.T, recipient string) {
+	const dir = `/mnt/it's 100% "$safe"`
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.Keep = &spec.Keep{History: &spec.History{}, Backup: &spec.Backup{Recipients: []string{recipient}, Directory: dir}}
+	})
+	c.apply(t).want(t, 0).says(t, "could not open the backup directory")
+	c.on(t, "etcd1", `mkdir -p "$1"; systemctl start quorate-keep; ls "$1"/snapshots/*/*.json`, dir)
+	eventually(t, "the recorder writes to the directory", func() error {
+		_, err := c.try(t.Context(), "etcd1", `cat /run/quorate-history/report.json; ls "$1"/segments/*/*.json`, dir)
+		return err
+	})
 }
 
 func (c *cluster) noBackups(t *testing.T, hosts ...string) {

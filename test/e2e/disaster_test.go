@@ -52,6 +52,7 @@ func testBackupDisaster(t *testing.T, c *cluster) {
 	containers := []string{c.containerOf(t, "w1", "in-snapshot"), c.containerOf(t, "w1", "in-history")}
 	b.awaitChangesUntil(t, time.Now())
 	run(t, c.dir, "status", "-f", c.File).want(t, 0)
+	t.Log("the recorder's memory:", c.on(t, "cp1", `grep -E 'VmHWM|RssAnon' /proc/$(systemctl show --value -p MainPID quorate-history)/status`))
 	time.Sleep(10 * time.Second) // into the next segment
 	for _, h := range lost {
 		c.power(t, h, false)
