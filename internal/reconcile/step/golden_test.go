@@ -23,6 +23,7 @@ type scene struct {
 	adopted          bool          // others have made the hosts of made
 	batch            int           // workers that are drained at a time
 	handmade         bool          // people have written the units of made
+	backups          bool          // the file turns on the timer, complete backups and history
 }
 
 var scenes = []scene{
@@ -160,7 +161,9 @@ func (s scene) plan() plan.Plan {
 	if s.handmade {
 		c, w = steptest.Handmade(c, w)
 	}
-	w.Batch = s.batch
+	if w.Batch = s.batch; s.backups {
+		w = withBackups(w)
+	}
 	var dead []model.HostID
 	for _, line := range s.then {
 		dead = append(dead, happens(&c, w, strings.Fields(line))...)
