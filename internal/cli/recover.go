@@ -183,8 +183,9 @@ func canRecover(at layout.Layout) error {
 			"https://etcd.io/docs/v3.6/op-guide/recovery/ describes", errRefused, at.Etcd.Log)
 	}
 	if at.Origins.EtcdUnmanaged() || at.Origins.Cloned(model.APIServer) {
-		return fmt.Errorf("%w: recovering an unmanaged etcd that runs outside kubeadm is not supported; use etcdutl on its hosts, as described "+
-			"at https://etcd.io/docs/v3.6/op-guide/recovery/", errRefused)
+		return fmt.Errorf("%w: quorate cannot recover or restore an unmanaged etcd, or the etcd of a cluster of hand-written units; use "+
+			"etcdutl on its hosts, as described at https://etcd.io/docs/v3.6/op-guide/recovery/. If hosts are lost, rebuild them first: the "+
+			"archive from `etcd snapshot save --with-keys` has the keys, and one control plane node's units and configuration files", errRefused)
 	}
 	return nil
 }

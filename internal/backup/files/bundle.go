@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 	"time"
 
 	"sigs.k8s.io/yaml"
@@ -46,9 +47,9 @@ func Collect(keys pki.Shared, at layout.Layout, hosts ...Host) *Bundle {
 	for _, p := range lists.Set(absent) {
 		b.Missing = append(b.Missing, "the CA key "+p+", which is kept outside the cluster")
 	}
-	for _, name := range kmsProviders(b.Encryption(at.PKI)) {
+	for _, kms := range kmsProviders(b.Encryption(at.PKI)) {
 		b.Missing = append(b.Missing, fmt.Sprintf("the key of the KMS provider %q and its plugin, without which Secrets cannot be decrypted",
-			name))
+			kms.Name))
 	}
 	for _, h := range hosts {
 		for _, p := range h.TooLarge {
@@ -120,11 +121,13 @@ func (b *Bundle) String() string {
 	return fmt.Sprintf("files.Bundle(%d keys, %d hosts)", len(b.Keys), len(b.Hosts))
 }
 
-// kmsProviders returns the names of the KMS providers in an encryption configuration.
-func kmsProviders(config []byte) (names []string) {
+type kmsProvider struct{ Name, Endpoint string }
+
+// kmsProviders returns the KMS providers in an encryption configuration.
+func kmsProviders(config []byte) (all []kmsProvider) {
 	var c struct {
 		Resources []struct {
-			Providers []struct{ KMS *struct{ Name string } }
+			Providers []struct{ KMS *kmsProvider }
 		}
 	}
 	if yaml.Unmarshal(config, &c) != nil {
@@ -132,10 +135,20 @@ func kmsProviders(config []byte) (names []string) {
 	}
 	for _, r := range c.Resources {
 		for _, p := range r.Providers {
-			if p.KMS != nil {
-				names = append(names, p.KMS.Name)
+			if p.KMS != nil && !slices.Contains(all, *p.KMS) {
+				all = append(all, *p.KMS)
 			}
 		}
 	}
-	return lists.Set(names)
+	return all
+}
+
+// KMSSockets returns the paths at which an encryption configuration expects KMS plugins. Abstract sockets have none.
+func KMSSockets(config []byte) (paths []string) {
+	for _, kms := range kmsProviders(config) {
+		if p := strings.TrimPrefix(kms.Endpoint, "unix://"); strings.HasPrefix(p, "/") && !strings.HasPrefix(p, "/@") {
+			paths = lists.Add(paths, p)
+		}
+	}
+	return paths
 }

@@ -14,3 +14,14 @@ func (d *Database) PeerAddresses() (addresses []string, err error) {
 	})
 	return addresses, err
 }
+
+// ClusterVersion returns the version of the cluster that the database came from, such as 3.5.0, or "" if it is not recorded.
+func (d *Database) ClusterVersion() (version string) {
+	_ = d.Each("cluster", func(key, value []byte) error {
+		if string(key) == "clusterVersion" {
+			version = string(value)
+		}
+		return nil
+	})
+	return version
+}

@@ -37,3 +37,24 @@ func StoredUID(value []byte) string {
 	}
 	return string(object.UID)
 }
+
+// KubeadmKey is the key in etcd of what KubeadmConfiguration returns, below the API server's prefix.
+const KubeadmKey = "/configmaps/kube-system/kubeadm-config"
+
+// DecodeKubeadm is KubeadmConfiguration for the value of KubeadmKey. It returns nil if the value cannot be read.
+func DecodeKubeadm(value []byte) []byte {
+	var m corev1.ConfigMap
+	if decodeStored(value, &m) != nil || m.Data[kubeadmKey] == "" {
+		return nil
+	}
+	return []byte(m.Data[kubeadmKey])
+}
+
+// DecodeNode reads a Node in etcd. The result is empty if the value cannot be read.
+func DecodeNode(value []byte) NodeStatus {
+	var n corev1.Node
+	if decodeStored(value, &n) != nil {
+		return NodeStatus{}
+	}
+	return StatusOf(n)
+}

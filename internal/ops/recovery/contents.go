@@ -26,6 +26,10 @@ type contents struct {
 	pods      map[string]string // UIDs by namespace/name; "" if the pod is encrypted
 	departed  []model.HostID    // hosts that it lists and the file does not
 	addresses []string          // of its etcd members and control plane nodes
+
+	kubeadm     []byte // kubeadm's ClusterConfiguration, if it has one that is not encrypted
+	encrypted   string // the key of an encrypted value, if it has any
+	etcdVersion string
 }
 
 const rootCAKey = "/configmaps/kube-system/kube-root-ca.crt"
@@ -53,6 +57,11 @@ func readContents(file string, ob *observe.Observation) (contents, error) {
 		}
 		switch {
 		case name != "":
+			c.encrypted = key
+		case strings.HasSuffix(key, kubeapi.KubeadmKey):
+			c.kubeadm = kubeapi.DecodeKubeadm(kv.Value)
+		case strings.Contains(key, "/minions/"):
+			c.addNode(kv.Value, ob.Goal.File)
 		case strings.HasSuffix(key, rootCAKey) && !trusts(kv.Value, ob.Shared.CA.Cert):
 			return errors.New("it belongs to another cluster than the keys: its CA certificate differs")
 		case strings.HasSuffix(key, kubeapi.KeptKey):
@@ -63,9 +72,21 @@ func readContents(file string, ob *observe.Observation) (contents, error) {
 	if err != nil {
 		return c, err
 	}
+	c.etcdVersion = db.ClusterVersion()
 	peers, err := db.PeerAddresses()
 	c.addresses = append(c.addresses, peers...)
 	return c, err
+}
+
+// addNode notes a stored Node. An adopted cluster stores no cluster file until its first change, so its Nodes tell which hosts it had.
+func (c *contents) addNode(stored []byte, file *spec.Cluster) {
+	n := kubeapi.DecodeNode(stored)
+	if _, labelled := n.Labels[kubeapi.ControlPlaneLabel]; labelled {
+		c.addresses = append(c.addresses, n.Address)
+	}
+	if _, gone := file.FoundAndGone()[n.Name]; gone {
+		c.departed = lists.Add(c.departed, model.HostID(n.Name))
+	}
 }
 
 // encryptionOf returns the encryption configuration that will serve a snapshot; nil if quorate does not know it.
@@ -107,7 +128,7 @@ func (c *contents) compare(stored []byte, file *spec.Cluster) error {
 		return errors.New(v.Conflict)
 	}
 	for _, d := range v.Departed {
-		c.departed = append(c.departed, model.HostID(d.Name))
+		c.departed = lists.Add(c.departed, model.HostID(d.Name))
 		if slices.Contains(d.Roles, spec.RoleControlPlane) {
 			c.addresses = append(c.addresses, d.Address)
 		}

@@ -96,7 +96,11 @@ func (r Request) complete(ctx context.Context, found Survey, do *goal.Recovery, 
 			return err
 		}
 		do.Others = ob.HostsAt(ob.Goal, do.Outside)
-		from.notes = append(from.notes, found.lostHosts(old)...)
+		notes, err := found.checkFiles(ctx, do, old)
+		if err != nil {
+			return err
+		}
+		from.notes = slices.Concat(from.notes, found.lostHosts(old), notes)
 	}
 	do.Bump += highest - max(found.newest(), from.is.Revision)
 	return nil

@@ -147,7 +147,7 @@ func (g *Goal) keepRoute(h *Host, is model.Host, want *model.Host) {
 	byName := err == nil && u.Hostname() != "" && net.ParseIP(u.Hostname()) == nil
 	switch lb := g.File.Spec.LoadBalancer; {
 	case h.repointed, !h.Origin.Found() && lb.Kind != spec.ExternalBalancer:
-	case lb.Ours() && (byName || !h.Node.ControlPlane):
+	case lb.Ours() && (byName || !h.Node.ControlPlane), g.movedServer() && !byName && !h.Node.ControlPlane:
 		want.Via, want.KubeletServer = model.Is(way(g.Base)), model.Is("https://"+g.Base.Endpoint())
 	case leads(is.Via):
 		want.Via = is.Via

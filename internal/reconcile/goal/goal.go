@@ -62,6 +62,9 @@ type HostTraits struct {
 	NamesLoopback bool
 	// ServesAPIPort means that its quorate-lb listens on the API servers' port.
 	ServesAPIPort bool
+	// Restored means that it took part in a restore onto new hosts. Lost are the addresses that it has blocked since then.
+	Restored bool
+	Lost     []string
 }
 
 // Host is what one host must hold.
@@ -106,6 +109,9 @@ type Goal struct {
 
 	// masters and members are those of the file; Base holds them without the lost.
 	masters, members []topology.Node
+	// restored and lost are HostTraits.Restored and Lost of all hosts.
+	restored bool
+	lost     []string
 }
 
 // Build makes the goal. Hosts that were not seen get the nature of a common
@@ -120,6 +126,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 		return nil, err
 	}
 	g.LeftOut, g.Upgraded, g.Want.Batch = disputed, g.upgraded(seen), file.Spec.Batch()
+	g.learnRestored(seen)
 	base, err := g.scene(nodes, seen)
 	if err != nil {
 		return nil, err
@@ -151,7 +158,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 		if g.Upgraded && !file.Spec.Adopted.PinsDNS() {
 			digests[DNSAddon] = arts.Versions.CoreDNS
 		}
-		if file.Spec.LoadBalancer.Ours() || base.Local() {
+		if file.Spec.LoadBalancer.Ours() || base.Local() || g.movedServer() {
 			digests[addon.AddonKubeProxy] = service.AsFound
 		}
 	}

@@ -18,6 +18,8 @@ type Recovery struct {
 	Path string // or on the survivor
 	etcd.Recovery
 	Others model.HostSet // whose the addresses outside are
+	// Kubeadm is the kubeadm configuration of the snapshot, if the restore is onto new hosts and there is one.
+	Kubeadm []byte
 }
 
 // Backup is what a restore brings along besides the snapshot, for hosts that have nothing.
@@ -37,6 +39,9 @@ func (r Recovery) Model() model.Recovery {
 // taken to be as the data will say, as far as one can see.
 func Recovering(have *model.Cluster, want model.Cluster) {
 	_, at, ok := have.Recovering(want)
+	if _, restoring := have.Restoring(); (restoring || !want.Recovery.NewHosts.IsEmpty()) && len(have.Serving()) == 0 {
+		have.Published.KubeProxy = want.Published.KubeProxy // so that the restart of kube-proxy can be planned
+	}
 	if !ok {
 		return
 	}

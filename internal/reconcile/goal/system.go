@@ -120,6 +120,9 @@ func flavourArtifacts(file *spec.Cluster) artifact.Needed {
 	return n
 }
 
+// InstallsEtcd reports whether etcd's binaries are among those that quorate installs on a new etcd host.
+func (g *Goal) InstallsEtcd() bool { return !g.Layout.Origins.Cloned(model.Etcd) }
+
 // programs are the links that a host must have, by path.
 func (g *Goal) programs(sc component.Inputs, built Built) map[string]artifact.File {
 	n, names := sc.Self, map[string][]string{}
@@ -141,7 +144,7 @@ func (g *Goal) programs(sc component.Inputs, built Built) map[string]artifact.Fi
 	if component.Table[model.Balancer].On(sc) {
 		put(g.Layout.Bin, artifact.Balancer)
 	}
-	if n.Etcd && !g.Layout.Origins.Cloned(model.Etcd) {
+	if n.Etcd && g.InstallsEtcd() {
 		put(g.Layout.Bin, etcdPrograms...)
 	}
 	if n.ControlPlane {

@@ -154,7 +154,7 @@ func (g *Goal) staying(set model.HostSet, have model.Cluster) model.HostSet {
 }
 
 // Departs says that a host is or was one of the cluster's, and that the file does not
-// name it: one that was seen, or that was found when the cluster was adopted.
+// name it: one that was seen, that was found when the cluster was adopted, or whose address was lost before a restore.
 func (g *Goal) Departs(id model.HostID, seen bool) bool {
-	return g.Hosts[id] == nil && (seen || g.File != nil && g.File.IsFound(string(id)))
+	return g.Hosts[id] == nil && (seen || g.IsLost(string(id)) || g.File != nil && g.File.IsFound(string(id)))
 }

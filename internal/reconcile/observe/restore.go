@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/util/lists"
@@ -65,4 +66,16 @@ func (o *Observation) HideLost() {
 		o.API.Elsewhere = nil
 		maps.DeleteFunc(o.API.Nodes, func(_ model.HostID, n kubeapi.NodeStatus) bool { return lost(n) })
 	}
+}
+
+// restoredOn reports whether an etcd host has taken part in a restore onto new hosts, and the addresses that it blocks.
+func restoredOn(h spec.Host, f inspect.Facts) (restored bool, lost []string) {
+	switch r := f.Recovery; {
+	case !h.Has(spec.RoleControlPlane) && !h.Has(spec.RoleEtcd):
+	case r != nil && len(r.NewHosts) > 0:
+		return true, slices.Concat(f.Fence, r.Outside)
+	case slices.Contains(f.SupersededIDs(), etcd.LostCluster):
+		return true, f.Fence
+	}
+	return false, nil
 }

@@ -58,6 +58,7 @@ func Traits(file *spec.Cluster, facts map[model.HostID]inspect.Facts,
 		s.NewMember = asked && f.Err == nil && (f.Bootstrapped || !f.Data && f.EtcdFlags == nil)
 		s.Blank, s.Certs = asked && (f.Blank() || f.Ours()), f.Files
 		s.PodCIDR = cmp.Or(s.PodCIDR, routes[address])
+		s.Restored, s.Lost = restoredOn(h, f)
 		out[model.HostID(h.Name)] = s
 	}
 	if slices.Contains(past, etcd.LostCluster) {

@@ -75,6 +75,8 @@ func (o *Observation) apiWay(g *goal.Goal, id model.HostID, f inspect.Facts) mod
 		return model.Is(model.Route{Kind: model.OwnServer})
 	case len(at) == 1 && f.Has(at[0]):
 		return model.Is(model.Route{Kind: model.LocalBalancer})
+	case len(at) == 1 && own && g.IsLost(at[0]):
+		return model.Is(model.Route{Kind: model.FixedServer, Backends: model.SetOf(model.HostID(at[0]))})
 	case len(at) == 1:
 		host, known := o.resident(g, at[0])
 		if known && own && (g.Host(host).Node.ControlPlane || o.Facts[host].Up(model.APIServer)) {

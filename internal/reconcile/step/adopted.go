@@ -43,6 +43,9 @@ func (s PointKubelet) Need(c model.Cluster) error {
 			return errors.New("its load balancer has not loaded the endpoint's address yet")
 		}
 	}
+	if way := s.Want.Via.Or(model.Route{}); way.Kind == model.FixedServer && !way.Backends.Any(c.Serving()) {
+		return precond.NoAPI(c, " yet")
+	}
 	return s.EndpointWorks(c)
 }
 
@@ -87,6 +90,7 @@ func pointKubelet(have *model.Host, at on, c model.Cluster) []plan.Step {
 	to := at.Want.Via.Or(model.Route{}).Kind
 	by := have.Via.Or(model.Route{}).Kind
 	moves := to == model.LocalBalancer || to == model.SharedAddress ||
+		to == model.FixedServer && model.Differs(have.KubeletServer, at.Want.KubeletServer) ||
 		to == model.OwnServer && by == model.FixedServer && !c.Origins.Cloned(model.Kubelet) // a clone keeps its original's server
 	if !at.Want.Components[model.Kubelet].Disk.Is(service.AsFound) || !moves || !have.Runs(model.Kubelet) {
 		return nil

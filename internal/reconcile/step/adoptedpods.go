@@ -107,9 +107,19 @@ func EtcdTools(ctx context.Context, e Env) error {
 	if e.Goal.Layout.Origins.Cloned(model.Etcd) {
 		return linkUnitTools(ctx, e)
 	}
-	files := lists.Where(e.Goal.Host(model.HostID(e.Host.Name())).Built.Binaries, func(f artifact.File) bool {
+	return linkEtcdTools(ctx, e)
+}
+
+// etcdBinaries are quorate's own etcd binaries for the step's host.
+func etcdBinaries(e Env) []artifact.File {
+	return lists.Where(e.Goal.Host(model.HostID(e.Host.Name())).Built.Binaries, func(f artifact.File) bool {
 		return slices.Contains([]string{"etcd", "etcdctl", "etcdutl"}, f.Name)
 	})
+}
+
+// linkEtcdTools installs them as the host's tools.
+func linkEtcdTools(ctx context.Context, e Env) error {
+	files := etcdBinaries(e)
 	where, err := place(ctx, e, files)
 	if err != nil {
 		return err

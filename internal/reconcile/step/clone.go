@@ -65,6 +65,31 @@ func (o on) pair(e Env, from model.HostID, v model.Component) clone.Pair {
 		InNames: v == model.Etcd && e.Goal.Layout.PKI.EtcdUnit}
 }
 
+// original is a component that is to be cloned.
+type original struct {
+	host  host.Host // nil if it comes from a backup
+	pair  clone.Pair
+	unit  foundUnit
+	files map[string]clone.File
+	dirs  map[string]host.File
+}
+
+func (s Run) original(ctx context.Context, e Env, v model.Component) (o original, err error) {
+	if v == model.Etcd && s.firstMember(e) {
+		return s.savedOriginal(e)
+	}
+	var id model.HostID
+	if id, o.host, err = s.example(e, v); err != nil {
+		return o, err
+	}
+	o.pair = s.pair(e, id, v)
+	if o.unit, err = readUnit(ctx, o.host, e.Goal.Layout.Service(v), v); err != nil {
+		return o, err
+	}
+	o.files, o.dirs, err = gather(ctx, o.host, s.needs(e, v, o.unit.Unit))
+	return o, err
+}
+
 // makeAlike brings a component to a host that joins as it is on another one: its unit,
 // all files that this names, certificates of its own. The unit comes last, for by that it
 // is seen to be there.
@@ -72,19 +97,11 @@ func (s Run) makeAlike(ctx context.Context, e Env, v model.Component) error {
 	if e.Shared == nil {
 		return errNoKeys
 	}
-	id, from, err := s.example(e, v)
+	from, err := s.original(ctx, e, v)
 	if err != nil {
 		return err
 	}
-	pair, unit := s.pair(e, id, v), e.Goal.Layout.Service(v)
-	u, err := readUnit(ctx, from, unit, v)
-	if err != nil {
-		return err
-	}
-	found, folders, err := gather(ctx, from, s.needs(e, v, u.Unit))
-	if err != nil {
-		return err
-	}
+	pair, unit, u, found := from.pair, e.Goal.Layout.Service(v), from.unit, from.files
 	at := lists.Map(slices.Sorted(maps.Keys(found)), pair.Path)
 	have, _, err := gather(ctx, e.Host, slices.Concat(at, lists.Map(u.of.Env, func(f edit.File) string { return f.Path })))
 	if err != nil {
@@ -99,28 +116,31 @@ func (s Run) makeAlike(ctx context.Context, e Env, v model.Component) error {
 	}
 	files, err := pair.Files(v, found, has, *e.Shared, time.Now())
 	if err != nil {
-		return host.Errorf(from.Name(), "%w", err)
+		return host.Errorf(pair.From.Name, "%w", err)
 	}
 	files = slices.DeleteFunc(files, func(f host.File) bool { // the distribution's own
 		return strings.HasPrefix(f.Path, "/usr/") && has[f.Path] != nil
 	})
 	if err := s.leadAlike(e, v, files); err != nil {
-		return host.Errorf(from.Name(), "%w", err)
+		return host.Errorf(pair.From.Name, "%w", err)
 	}
 	units, err := s.unitAlike(ctx, e, v, pair, u, has)
 	if err != nil {
 		return err
 	}
-	if err := furnish(ctx, e, folders, slices.Concat(files, units)); err != nil {
+	if err := furnish(ctx, e, from.dirs, slices.Concat(files, units)); err != nil {
 		return err
 	}
 	if err := writeLinked(ctx, e, files); err != nil {
 		return err
 	}
 	if v == model.Kubelet {
-		if err := s.sandbox(ctx, e, from); err != nil {
-			return err
-		}
+		err = s.sandbox(ctx, e, from.host)
+	} else if from.host == nil {
+		err = handOverData(ctx, e, u.Unit)
+	}
+	if err != nil {
+		return err
 	}
 	if err := write(ctx, e, units); err != nil {
 		return err

@@ -260,6 +260,9 @@ func ownKubeadm(ctx context.Context, e Env) ([]byte, error) {
 	}
 	c, err := e.API(ctx)
 	if err != nil {
+		if text, err := restoredKubeadm(ctx, e); err == nil {
+			return text, nil
+		}
 		return nil, fmt.Errorf("read the kubeadm configuration from the cluster: %w", err)
 	}
 	return c.KubeadmConfiguration(ctx)

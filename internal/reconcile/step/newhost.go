@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -45,11 +46,10 @@ func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, erro
 	if len(bring)+len(have) == 0 {
 		return nil, nil
 	}
-	missing, err := sh(ctx, e, "", `for p; do [ -e "$p" ] || echo "$p"; done`, append(slices.Clone(bring), have...)...)
+	lacks, err := Absent(ctx, e.Host, slices.Concat(bring, have))
 	if err != nil {
 		return nil, err
 	}
-	lacks := strings.Split(missing, "\n")
 	if i := slices.IndexFunc(have, func(p string) bool { return slices.Contains(lacks, p) }); i >= 0 {
 		return nil, fmt.Errorf("%s does not exist on %s, but the cluster's configuration mounts it into the control plane; "+
 			"create it, then apply again; nothing was changed on that host", have[i], s.ID)
@@ -68,7 +68,9 @@ func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, erro
 // brought tells of such files.
 func (s on) brought(e Env, files []host.File) {
 	for _, f := range files {
-		e.Say("%s: copied %s, which the cluster's configuration mounts into the control plane", s.ID, f.Path)
+		if path.Dir(f.Path) != e.Goal.Layout.Own.Stopped { // manifests are reported when their pods start
+			e.Say("%s: copied %s, which the control plane uses", s.ID, f.Path)
+		}
 	}
 }
 

@@ -149,7 +149,7 @@ func (s System) names(ctx context.Context, e Env, h *goal.Host) error {
 
 // settings makes all of them.
 func (s System) settings(ctx context.Context, e Env, h *goal.Host) error {
-	carried, err := handsOf(e).carry(s.on, ctx, e, h)
+	carried, err := s.carried(ctx, e, h)
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ var recoverScript string
 // connection is lost, and who repeats it waits for its end.
 func recovering(ctx context.Context, e Env, unit, doing, verb string, args ...string) (string, error) {
 	text, args := recoverScript, append([]string{verb}, args...)
-	if verb == "stage" && e.Goal.Layout.Origins.Cloned(model.Etcd) { // the unit names its own certificates
+	if verb == "stage" && e.Recovery.From == "" && e.Goal.Layout.Origins.Cloned(model.Etcd) { // the unit names its own certificates
 		u, err := readUnit(ctx, e.Host, e.Goal.Layout.Service(model.Etcd), model.Etcd)
 		if err != nil {
 			return "", err
@@ -195,7 +195,12 @@ func (s ChooseSurvivor) Effect(c *model.Cluster) {
 // Interim implements plan.Step: the record is there or not.
 func (s ChooseSurvivor) Interim(*model.Cluster) {}
 
-func (s ChooseSurvivor) Do(ctx context.Context, e Env) error { return recordRecovery(ctx, e) }
+func (s ChooseSurvivor) Do(ctx context.Context, e Env) error {
+	if err := storeKubeadm(ctx, e); err != nil {
+		return err
+	}
+	return recordRecovery(ctx, e)
+}
 
 // recordRecovery signs e.Recovery and stores it on the survivor.
 func recordRecovery(ctx context.Context, e Env) error {

@@ -43,7 +43,7 @@ choose() {
 
 # drop: the recovery is over, or was given up.
 drop() {
-	rm -rf $staged-* $new $copy
+	rm -rf $staged-* $new $copy $copy.kubeadm
 	rm -f $record
 }
 

@@ -70,6 +70,11 @@ func (s recovered) setUp(c model.Cluster) error {
 	if _, ok := precond.Anyone(c, precond.HoldsKeys); !ok {
 		return errors.New("no control plane node has the cluster's keys yet")
 	}
+	for _, id := range s.Recovery.NewHosts.List() { // their configuration files come with these
+		if h := c.Hosts[id]; h.Up() && h.Roles.Has(model.ControlPlane) && h.System.Or(model.Installed{}).Digest == "" {
+			return fmt.Errorf("the system settings of %s are not applied yet", id)
+		}
+	}
 	if !s.Recovery.NewHosts.Has(s.ID) {
 		return nil
 	}

@@ -37,6 +37,10 @@ func afterRestore(rule plan.Rule) plan.Rule {
 			case DropRecovery:
 				s.held = held
 				step = s
+			case RestartProxy: // only the controllers can replace the pod
+				if held != nil {
+					continue
+				}
 			case ConfigureNode, Addon, EditAddon, RemoveAddon, Drain, DeleteNode, Forget:
 				if !pruned {
 					continue

@@ -109,6 +109,9 @@ func loopback(address string) bool {
 // know. One that joins must name exactly those that there are.
 func (s Run) withInitialCluster(ctx context.Context, e Env, u edit.Unit) (edit.Unit, error) {
 	const flag = "initial-cluster"
+	if s.firstMember(e) {
+		return u.SetList(flag, u.Flags().One("name")+"="+e.Goal.Layout.Etcd.PeerURL(s.Want.Address))
+	}
 	joins := !e.Have.Hosts[s.ID].Etcd.Data.Is(true)
 	var left []string
 	var has []model.HostID

@@ -3,7 +3,9 @@ package component
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -205,6 +207,14 @@ func kubeadmOfOthers(sc Inputs, own []byte, state etcd.State, initial string) ([
 	doc.SetVersions(sc.Spec.Kubernetes.Version, tagOf(sc.ImageEtcd)) // those whose images the host was given
 	if sc.Layout.Origins.Cloned(model.Etcd) {
 		doc.SetEtcdEndpoints(etcdEndpoints(sc))
+	}
+	for _, v := range MadeByKubeadm { // in a restore, the stored configuration may not have them yet
+		flags := sc.Spec.Components[v.String()].ExtraArgs
+		for _, name := range slices.Sorted(maps.Keys(flags)) {
+			if err := doc.SetFlag(v.String(), name, flags[name]...); err != nil {
+				return nil, err
+			}
+		}
 	}
 	if initial != "" {
 		err := errors.Join(doc.SetFlag(model.Etcd.String(), "initial-cluster", initial),

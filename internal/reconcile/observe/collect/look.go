@@ -284,6 +284,11 @@ func (o *Observer) goal(lost ...model.HostID) (*goal.Goal, error) {
 		s.MayReturnStale = true
 		seen[id] = s
 	}
+	if r := o.Recovery; r != nil && len(r.NewHosts) > 0 { // before it is recorded, so that the plan shows the steps on workers
+		s := seen[r.At]
+		s.Restored, s.Lost = true, slices.Concat(s.Lost, r.Outside)
+		seen[r.At] = s
+	}
 	g, err := goal.Build(o.File, o.Artifacts, seen)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,156 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/backup/files"
+	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/edit"
+	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/render/kubeadm"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// checkFiles verifies that the new hosts of a restore can get all configuration that their control plane needs. It adds kubeadm's
+// configuration to the recovery, and returns notes on what is not restored.
+func (s Survey) checkFiles(ctx context.Context, do *goal.Recovery, old contents) (notes []string, err error) {
+	g := s.ob.Goal
+	if do.Kubeadm = old.kubeadm; do.Kubeadm == nil && g.Backup != nil {
+		do.Kubeadm = g.Backup.Bundle.Kubeadm
+	}
+	if err := errors.Join(s.sameVersion(), s.decrypts(*do, old), s.etcdUnit(*do, old)); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
+	}
+	for _, name := range do.NewHosts {
+		if id := model.HostID(name); s.ob.Have.Hosts[id].Up() && g.Hosts[id] != nil {
+			if err := s.hasFiles(ctx, id, do.Kubeadm); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return s.notRestored(), nil
+}
+
+// hasFiles verifies that a new host has the files that the backup lacks.
+func (s Survey) hasFiles(ctx context.Context, id model.HostID, config []byte) error {
+	h := s.ob.Goal.Hosts[id]
+	saved, err := s.ob.Goal.SavedFor(h, config)
+	if err != nil {
+		return fmt.Errorf("%w: %w. Name a later archive with --keys, or bring back a control plane node", ErrRefused, err)
+	}
+	var sockets []string
+	if h.Node.ControlPlane {
+		sockets = files.KMSSockets(encryptionOf(s.ob))
+	}
+	absent, err := step.Absent(ctx, s.hosts[id], slices.Concat(saved.Lacks, sockets))
+	switch missing := lists.Without(absent, sockets); {
+	case err != nil:
+		return err
+	case len(missing) > 0:
+		return fmt.Errorf("%w: the control plane needs %s, which the backup does not have. Put your own copies on %s, then run the same "+
+			"command again", ErrRefused, strings.Join(missing, ", "), id)
+	case len(absent) > 0:
+		return fmt.Errorf("%w: the API server needs a KMS plugin at %s, and %s has no such socket. Start the plugin there, then run the "+
+			"same command again", ErrRefused, strings.Join(absent, ", "), id)
+	}
+	return nil
+}
+
+// savedPod returns the API server's manifest in the backup.
+func (s Survey) savedPod() (edit.Pod, bool) {
+	from, _ := s.ob.Goal.SavedHost(model.APIServer)
+	manifest, found := from.Files[component.ManifestPath(s.ob.Goal.Layout, model.APIServer)]
+	pod, err := edit.ReadPod(string(manifest.Text))
+	return pod, found && err == nil
+}
+
+// sameVersion refuses to start saved manifests with another minor version, whose flags differ.
+func (s Survey) sameVersion() error {
+	pod, found := s.savedPod()
+	if !found {
+		return nil
+	}
+	_, was := service.SplitImage(pod.Image())
+	want := release.Binary(s.ob.Goal.Artifacts.Versions.Kubernetes)
+	if release.Series(was) != "" && release.Series(was) != release.Series(want) {
+		return fmt.Errorf("the backup is of Kubernetes %s, and the file specifies %s. Set spec.kubernetes.version to the backup's version, "+
+			"and upgrade afterwards", was, want)
+	}
+	return nil
+}
+
+// decrypts refuses encrypted data if the API server would start without an encryption configuration.
+func (s Survey) decrypts(do goal.Recovery, old contents) error {
+	const flag = "encryption-provider-config"
+	if old.encrypted == "" || encryptionOf(s.ob) != nil {
+		return nil
+	}
+	named := len(s.ob.Goal.File.Spec.Components[model.APIServer.String()].ExtraArgs[flag]) > 0
+	if pod, found := s.savedPod(); found {
+		named = named || pod.Flags().Has(flag)
+	} else if cc, err := kubeadm.Read(do.Kubeadm); err == nil {
+		named = len(cc.Flag(model.APIServer.String(), flag)) > 0
+	}
+	if named {
+		return nil
+	}
+	return fmt.Errorf("%s in the snapshot is encrypted, but the backup has no encryption configuration. Name a later archive with --keys, "+
+		"or put your own copy in %s on the new control plane nodes and set spec.components.kube-apiserver.extraArgs.%s to its path",
+		old.encrypted, s.ob.Goal.Layout.PKI.Dir, flag)
+}
+
+// etcdUnit verifies that an adopted etcd unit can be installed on a new host from the backup.
+func (s Survey) etcdUnit(do goal.Recovery, old contents) error {
+	g := s.ob.Goal
+	if !isNew(s.ob, do.At) || g.InstallsEtcd() {
+		return nil
+	}
+	from, found := g.SavedHost(model.Etcd)
+	if !found {
+		return fmt.Errorf("the archive of keys does not have etcd's unit, so etcd cannot be set up on %s. Name a later archive with --keys, "+
+			"or put an etcd host that still has its disk back in the file", do.At)
+	}
+	u, err := from.Unit(g.Layout.Service(model.Etcd)).Unit(model.Etcd.String())
+	switch was, want := release.Series(old.etcdVersion), g.Artifacts.Versions.Etcd; {
+	case err != nil:
+		return fmt.Errorf("the saved unit of etcd: %w", err)
+	case path.Base(u.Binary()) != model.Etcd.String():
+		return fmt.Errorf("the saved unit of etcd starts %s, which a backup does not include. Put an etcd host that still has its disk back "+
+			"in the file", u.Binary())
+	case was != "" && was != release.Series(want):
+		return fmt.Errorf("the snapshot is of etcd %s, and quorate would install %s, because a backup has no binaries. Set "+
+			"spec.artifacts.versions.etcd to the version that you ran, or to %s", was, want, release.Newest("etcd", old.etcdVersion))
+	}
+	return nil
+}
+
+// notRestored describes what the lost control plane had and the new one will not.
+func (s Survey) notRestored() (notes []string) {
+	g := s.ob.Goal
+	if g.Backup == nil {
+		return nil
+	}
+	for _, what := range g.Backup.Bundle.Missing {
+		notes = append(notes, "Not in the backup: "+what+".")
+	}
+	from, _ := g.SavedHost(model.APIServer)
+	own := lists.Map(component.MadeByKubeadm, func(v model.Component) string { return component.ManifestPath(g.Layout, v) })
+	others := lists.Where(lists.Without(slices.Sorted(maps.Keys(from.Files)), own), func(p string) bool {
+		return path.Dir(p) == g.Layout.Kubelet.Manifests
+	})
+	if len(others) > 0 {
+		notes = append(notes, fmt.Sprintf("The other static pods of %s (%s): copy the ones that you need from the archive of keys.", from.Name,
+			strings.Join(lists.Map(others, path.Base), ", ")))
+	}
+	return notes
+}

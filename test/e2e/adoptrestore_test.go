@@ -1,0 +1,136 @@
+//go:build lab
+
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/internal/config/spec"
+)
+
+// encryptByHand edits the API server's manifest as kubernetes.io describes, so kubeadm's configuration does not know of it.
+const encryptByHand = `mkdir -p /etc/kubernetes/enc /var/log/k8s-audit
+cat >/etc/kubernetes/enc/enc.yaml <<END
+apiVersion: apiserver.config.k8s.io/v1
+kind: EncryptionConfiguration
+resources: [{resources: [secrets], providers: [{aescbc: {keys: [{name: key1, secret: $(head -c 32 /dev/urandom | base64)}]}}, {identity: {}}]}]
+END
+printf 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata, resources: [{resources: [secrets]}]}]\n' >/etc/kubernetes/extra/audit.yaml
+old=$(pidof kube-apiserver)
+sed -e '/^    - kube-apiserver$/a\    - --encryption-provider-config=/enc/enc.yaml\n    - --audit-policy-file=/etc/kubernetes/extra/audit.yaml\n    - --audit-log-path=/var/log/k8s-audit/log' \
+	-e '/^    volumeMounts:$/a\    - {name: enc, mountPath: /enc, readOnly: true}\n    - {name: audit, mountPath: /var/log/k8s-audit}' \
+	-e '/^  volumes:$/a\  - {name: enc, hostPath: {path: /etc/kubernetes/enc}}\n  - {name: audit, hostPath: {path: /var/log/k8s-audit, type: Directory}}' \
+	/etc/kubernetes/manifests/kube-apiserver.yaml >/root/manifest
+mv /root/manifest /etc/kubernetes/manifests/kube-apiserver.yaml
+sleep 2; kill -9 $old || true`
+
+// testAdoptRestore loses the only control plane node of a kubeadm cluster without an endpoint, twice. The first restore is onto a
+// machine with another name and address, the second onto that machine after it was reinstalled.
+func testAdoptRestore(t *testing.T, c *cluster) {
+	c.on(t, "cp1", encryptByHand)
+	eventually(t, "the API server encrypts a Secret", func() error {
+		_, err := c.try(t.Context(), "cp1", `test -e /var/log/k8s-audit/log && kubectl --kubeconfig=/etc/kubernetes/admin.conf \
+	create secret generic precious --from-literal=word=quorum`)
+		return err
+	})
+	before := c.containersOn(t, "w1")
+	c.saveWithKeys(t, "first.db")
+	c.power(t, "cp1", false)
+	c.leaves(t, "cp1")
+	c.joins(t, "cp2", spec.RoleControlPlane)
+
+	t.Log("an archive with the keys alone cannot decrypt the Secret")
+	sh(t, c.dir, `mkdir keys && tar -C keys -xf first.db.keys.tar && tar -C keys -cf old.tar etc`)
+	run(t, c.dir, "etcd", "restore", "first.db", "--keys", "old.tar", "--yes", "-f", c.File).want(t, 1).
+		says(t, "nothing was changed", "the backup has no encryption configuration")
+	c.on(t, "cp2", `! ls -d /etc/quorate /etc/kubernetes`)
+
+	restored := func(snapshot string) {
+		t.Log(run(t, c.dir, "etcd", "restore", snapshot, "--yes", "-f", c.File).want(t, 0).out)
+		c.nothingToDo(t)
+		c.networked(t, "cp2", "w1")
+		if got := c.kubectlOn(t, "cp2", "get", "secret", "precious", "-o", "go-template={{base64decode .data.word}}"); got != "quorum" {
+			t.Errorf("the Secret reads %q", got)
+		}
+		c.on(t, "cp2", `grep -q precious /var/log/k8s-audit/log`)
+		c.survived(t, "cp2", "w1", before)
+	}
+	restored("first.db")
+	server := "https://" + c.address(t, "cp2") + ":6443"
+	c.on(t, "w1", `grep -F "$1" /etc/kubernetes/kubelet.conf`, server)
+	for _, name := range [][2]string{{"kube-system", "kube-proxy"}, {"kube-public", "cluster-info"}} {
+		if got := c.kubectlOn(t, "cp2", "-n", name[0], "get", "cm", name[1], "-o", "jsonpath={.data}"); !strings.Contains(got, server) {
+			t.Errorf("%s does not name %s:\n%s", name[1], server, got)
+		}
+	}
+
+	t.Log("the same name and address")
+	c.saveWithKeys(t, "second.db")
+	if err := c.Reinstall(t.Context(), "cp2"); err != nil {
+		t.Fatal(err)
+	}
+	c.accept(t, "cp2")
+	restored("second.db")
+}
+
+// testInstallerRestoreNew loses the only control plane node of an installer's cluster, and with it the etcd unit.
+func testInstallerRestoreNew(script string) func(*testing.T, *cluster) {
+	return func(t *testing.T, c *cluster) {
+		c.adoptInstalled(t, script)
+		c.kubectlOn(t, "cp1", "create", "configmap", "earlier")
+		before := c.containersOn(t, "w1")
+		c.saveWithKeys(t, "backup.db")
+		c.power(t, "cp1", false)
+		c.leaves(t, "cp1")
+		c.joins(t, "cp2", spec.RoleControlPlane)
+		t.Log(run(t, c.dir, "etcd", "restore", "backup.db", "--yes", "-f", c.File).want(t, 0).out)
+		c.nothingToDo(t)
+		c.kubectlOn(t, "cp2", "get", "configmap", "earlier")
+		config := c.kubectlOn(t, "cp2", "-n", "kube-system", "get", "cm", "kubeadm-config", "-o", "jsonpath={.data.*}")
+		if strings.Contains(config, c.address(t, "cp1")+":") || !strings.Contains(config, c.address(t, "cp2")+":2379") {
+			t.Errorf("kubeadm's configuration does not list the new member alone:\n%s", config)
+		}
+		c.podsWork(t, "cp2", "w1")
+		c.survived(t, "cp2", "w1", before)
+	}
+}
+
+func (c *cluster) saveWithKeys(t *testing.T, file string) {
+	t.Helper()
+	if r := run(t, c.dir, "etcd", "snapshot", "save", "--to", file, "--with-keys", "-f", c.File).want(t, 0); strings.Contains(r.out+r.err,
+		"not saved") {
+		t.Errorf("the backup is incomplete: %s%s", r.out, r.err)
+	}
+}
+
+// containersOn returns the IDs of the workload's running containers, according to a node's runtime.
+func (c *cluster) containersOn(t *testing.T, node string) string {
+	t.Helper()
+	return c.on(t, node, `for pod in $(crictl pods -q --label app=web); do crictl ps -q --pod "$pod"; done | sort | grep .`)
+}
+
+// survived checks that the cluster has exactly two nodes, that the worker's kubelet reports to it, and that it kept its containers.
+func (c *cluster) survived(t *testing.T, controlPlane, worker, before string) {
+	t.Helper()
+	if nodes := c.kubectlOn(t, controlPlane, "get", "nodes", "-o", "jsonpath={.items[*].metadata.name}"); nodes != controlPlane+" "+worker {
+		t.Errorf("the nodes are %s", nodes)
+	}
+	renewed := func() string {
+		return c.kubectlOn(t, controlPlane, "-n", "kube-node-lease", "get", "lease", worker, "-o", "jsonpath={.spec.renewTime}")
+	}
+	first := renewed()
+	eventually(t, worker+" renews its lease", func() error {
+		if renewed() == first {
+			return fmt.Errorf("it was last renewed at %s", first)
+		}
+		return nil
+	})
+	after := c.containersOn(t, worker)
+	for _, id := range strings.Fields(before) {
+		if !strings.Contains(after, id) {
+			t.Errorf("the container %s on %s was stopped", id, worker)
+		}
+	}
+}
