@@ -2,7 +2,6 @@ package files
 
 import (
 	"fmt"
-	"io/fs"
 	"slices"
 	"strings"
 	"time"
@@ -66,12 +65,11 @@ const root = "root:root"
 
 // Shared parses the keys. The keys of the cluster CA and the front proxy CA may be absent; see pki.Shared.MissingKeys.
 func (b *Bundle) Shared(at layout.PKI) (pki.Shared, error) {
-	s, err := pki.ReadKeyless(func(path string) ([]byte, error) {
-		if f, ok := b.Keys[path]; ok {
-			return f.Text, nil
-		}
-		return nil, fs.ErrNotExist
-	}, at)
+	all := map[string][]byte{}
+	for p, f := range b.Keys {
+		all[p] = f.Text
+	}
+	s, err := pki.ParseKeyless(all, at)
 	s.ID = b.ClusterID
 	return s, err
 }

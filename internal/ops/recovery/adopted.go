@@ -28,7 +28,7 @@ func (s Survey) checkFiles(ctx context.Context, do *goal.Recovery, old contents)
 	if do.Kubeadm = old.kubeadm; do.Kubeadm == nil && g.Backup != nil {
 		do.Kubeadm = g.Backup.Bundle.Kubeadm
 	}
-	if err := errors.Join(s.sameVersion(), s.decrypts(*do, old), s.etcdUnit(*do, old)); err != nil {
+	if err := errors.Join(s.hasCAKeys(), s.sameVersion(), s.decrypts(*do, old), s.etcdUnit(*do, old)); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	for _, name := range do.NewHosts {
@@ -64,6 +64,16 @@ func (s Survey) hasFiles(ctx context.Context, id model.HostID, config []byte) er
 			"same command again", ErrRefused, strings.Join(absent, ", "), id)
 	}
 	return nil
+}
+
+// hasCAKeys refuses keys with which no certificates can be issued.
+func (s Survey) hasCAKeys() error {
+	missing := s.ob.Shared.MissingKeys()
+	if len(missing) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the new hosts need certificates, but the cluster's keys lack %s. Add what is missing to the archive of keys, under "+
+		"that path without the leading slash. For the cluster CA's key, you can set spec.pki.caKeyFile instead", strings.Join(missing, " and "))
 }
 
 // savedPod returns the API server's manifest in the backup.

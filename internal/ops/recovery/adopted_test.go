@@ -195,4 +195,8 @@ func TestRestoreOntoNewHostsIsRefused(t *testing.T) {
 	if err != nil || len(notes) != 1 || !strings.Contains(notes[0], "kube-vip.yaml") || do.Kubeadm == nil {
 		t.Errorf("a complete backup: %q, %v", notes, err)
 	}
+	s.ob.Shared.CA.Missing = "/etc/kubernetes/pki/ca.key"
+	if _, err := s.checkFiles(t.Context(), &do, contents{kubeadm: plain}); !errors.Is(err, ErrRefused) {
+		t.Errorf("without the CA key: %v", err)
+	}
 }

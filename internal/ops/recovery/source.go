@@ -81,6 +81,9 @@ func (r *Request) useKeys(e *engine.Engine, at layout.Layout) error {
 	if err != nil {
 		return err
 	}
+	if at.PKI.KeyElsewhere {
+		bundle.Keys[at.PKI.CA.Key] = files.File{Text: e.CAKey()}
+	}
 	keys, err := bundle.Shared(at.PKI)
 	if err != nil {
 		return fmt.Errorf("the keys of %s are not a complete set for this cluster file: %w", r.Snapshot, err)

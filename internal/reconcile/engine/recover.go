@@ -19,6 +19,9 @@ func (e *Engine) Recover(r goal.Recovery) { e.observer.Recovery = &r }
 // UseBackup provides the keys and files of a backup to everything that is observed, planned and applied from now on.
 func (e *Engine) UseBackup(b *goal.Backup) { e.observer.Backup = b }
 
+// CAKey returns the key that spec.pki.caKeyFile names, or nil.
+func (e *Engine) CAKey() []byte { return e.observer.Artifacts.CAKey }
+
 // NewRecovery returns a recovery onto a host that supersedes every observed etcd cluster. behind is how far
 // the revision of its data is below the highest known revision.
 func NewRecovery(ob *observe.Observation, at model.HostID, behind int64) goal.Recovery {
