@@ -66,7 +66,7 @@ func explain(cmd *cobra.Command, err error) userError {
 		if deferred.Missed() {
 			e.next += ", or remove them from the file"
 		}
-	case isBlocked && blocked.Plan.Have.SeenLost():
+	case isBlocked && (blocked.Plan.Have.SeenLost() || blocked.Plan.Have.ControlPlaneLost() != nil):
 		e.next = wayBack(cmd, blocked.Plan.Have)
 	case errors.As(err, &lost):
 		e.next = wayBack(cmd, lost.Have)

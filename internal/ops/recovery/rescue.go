@@ -67,6 +67,9 @@ func (r Request) Refuse(ob *observe.Observation) error {
 		return fmt.Errorf("%w: %s\netcd's state is unknown; it may be healthy", ErrRefused, strings.Join(status.QueryFailures(ob), "\n"))
 	case ob.Shared == nil:
 		return fmt.Errorf("%w: %s", ErrRefused, strings.Join(append(status.QueryFailures(ob), r.noKeys()), "\n"))
+	case r.Host == "" && len(barred(ob.Have)) > 0 && r.Snapshot != "": // a reinstalled host has a new SSH host key
+		return fmt.Errorf("%w: %s\n%s may still be serving: fix that first, or choose a host with --host", ErrRefused,
+			strings.Join(status.QueryFailures(ob), "\n"), model.Join(barred(ob.Have), ", "))
 	case r.Host == "" && len(barred(ob.Have)) > 0:
 		return fmt.Errorf("%w: %s could not be queried and may still be serving: `%s` shows why; fix that first, or choose a host with --host",
 			ErrRefused,

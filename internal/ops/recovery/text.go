@@ -15,11 +15,8 @@ import (
 // Before is the newest revision known of what was, and that of the snapshot.
 func (s Survey) Before(from *Source) string {
 	text := fmt.Sprintf("the newest revision found was %d", s.newest())
-	if s.newest() == 0 {
-		text = "no host had etcd data"
-		if len(s.errs) > 0 || slices.ContainsFunc(s.ob.IDs(), func(id model.HostID) bool { return s.data[id].There }) {
-			text = "no host's revision could be read"
-		}
+	if s.newest() == 0 && from != nil && from.is.Revision > 0 {
+		return fmt.Sprintf("the snapshot's revision is %d", from.is.Revision)
 	}
 	if from != nil && from.is.Revision > 0 {
 		text += fmt.Sprintf(", the snapshot's is %d", from.is.Revision)
