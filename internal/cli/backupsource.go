@@ -58,7 +58,7 @@ func (b *backupSource) flags(cmd *cobra.Command) {
 	f.StringVar(&b.s3.Profile, "s3-profile", "", "the profile in the AWS files")
 	f.StringVar(&b.s3.Region, "s3-region", "", "the bucket's region")
 	f.StringVar(&b.s3.CAFile, "s3-ca", "", "a file with the private CA of the S3 server")
-	if cmd.Name() != "list" {
+	if cmd.Name() == "restore" || cmd.Name() == "verify" {
 		f.StringVar(&b.at, "at", "latest", "the moment: "+history.PointHelp)
 	}
 	if cmd.Name() == "restore" {

@@ -29,6 +29,7 @@ import (
 	"quorate.dev/quorate/internal/ops/drill/rehearse"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
 	"quorate.dev/quorate/internal/ops/status"
+	"quorate.dev/quorate/internal/ops/undo"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
@@ -93,6 +94,7 @@ func samples() map[string]any {
 		"forgotten": filled[forgottenDoc](),
 		"keep":      filled[agent.Report](), "doctor": filled[doctor.Report](), "support": filled[support.Bundle](),
 		"drills": filled[drill.Report](), "rehearsal": filled[rehearse.Result](),
+		"undoPlan": filled[undo.Plan](), "undoResult": filled[undo.Plan](), "objectHistory": filled[undo.History](),
 		"backupKey": filled[backupKeyDoc](), "backups": filled[backup.Listing](), "backup": filled[backup.Fetched](),
 		"backupVerification": filled[backup.Verification](),
 		"adopt":              filled[adoptDoc](),

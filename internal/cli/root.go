@@ -105,7 +105,8 @@ happen and what losing a host along the way would mean.`,
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(initCommand(), adoptCommand(), validateCommand(), schemaCommand(), planCommand(), applyCommand(), statusCommand(),
 		kubeconfigCommand(), tokenCommand(), resetCommand(), forgetCommand(), etcdCommand(), doctorCommand(), journalCommand(),
-		backupCommand(), drillCommand(), keepCommand(), rotateCommand(), supportCommand(), artifactsCommand(), versionCommand())
+		backupCommand(), undoCommand(), historyCommand(), drillCommand(), keepCommand(), rotateCommand(), supportCommand(),
+		artifactsCommand(), versionCommand())
 	tellYes(group(root, labCommands()...))
 	return root
 }

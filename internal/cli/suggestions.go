@@ -23,7 +23,8 @@ const (
 	logs     = "`quorate journal` shows what quorate did; a service's logs are on its host: journalctl -u SERVICE"
 	edits    = "edit the cluster file directly; `quorate kubeconfig` creates a configuration for kubectl"
 	lints    = "`quorate validate` checks the file without connecting to the hosts"
-	undoes   = "restore the previous cluster file, then run `quorate plan`; " + rewinds
+	undoes   = "restore the previous cluster file, then run `quorate plan`; `quorate undo KIND/NAME` brings back what was deleted; " +
+		rewinds
 	logins   = "use ssh to log in to hosts; `quorate status` shows their addresses"
 	releases = "install another quorate release the way you installed this one; `quorate plan` then shows what changes on the hosts"
 	defrags  = "`quorate etcd defrag` frees disk space; the API servers compact automatically"
@@ -50,13 +51,13 @@ var elsewhere = guesses(map[string]string{
 	takes:                    "import, migrate, convert, take-over, takeover, discover",
 	checks:                   "check, preflight, test, verify, precheck, doctor file, doctor network",
 	fetches:                  "images, pull, download, cache, prefetch, artifacts download, artifacts pull, artifacts images",
-	did:                      "events, history, audit, log",
+	did:                      "events, audit, log",
 	saves:                    "backup create, backup save, backup now, save, snapshot, dump, etcd backup, etcd save, snapshot save",
 	rewinds:                  "restore, etcd snapshot restore, snapshot restore",
 	logs:                     "logs",
 	edits:                    "config, edit, set, export",
 	lints:                    "lint, fmt, format",
-	undoes:                   "rollback, undo, revert",
+	undoes:                   "rollback, revert",
 	logins:                   "ssh, exec, shell, console",
 	releases:                 "self-update, selfupdate, self-upgrade",
 	"`quorate token create`": "token new, token generate, token add, create token, join-command, join command",

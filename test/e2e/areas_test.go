@@ -15,6 +15,7 @@ var (
 	drilling    = area{"internal/ops/drill/", "internal/client/traffic/"}
 	maintenance = area{"internal/agent/", "internal/client/s3/"}
 	backups     = area{"internal/agent/", "internal/backup/", "internal/client/s3/"}
+	undoing     = area{"internal/ops/undo/", "internal/ops/scratch/"}
 	keyMaterial = area{"internal/pki/"}
 	diagnosis   = area{"internal/check/doctor/", "internal/check/podnetwork/", "internal/check/support/"}
 	hostChecks  = area{"internal/check/preflight/"}

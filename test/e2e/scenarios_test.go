@@ -119,6 +119,8 @@ var scenarios = []scenario{
 	{"backup-disaster-single", inRelease, 180, withSpares(1), nil, testBackupDisaster, backups},
 	{"backup-disaster", inRelease, 300, withSpares(3), nil, testBackupDisaster, backups},
 	{"backup-hosts", inRelease, 240, hosts(1, 0, "--etcd", "1"), nil, testBackupHosts, backups},
+	{"undo", inRelease, 240, hosts(1, 0).created(), nil, testUndo, undoing},
+	{"adopt-undo", inRelease, 120, hosts(1, 0), nil, testUndoAdopted, undoing},
 	{"restore-at", inRelease, 200, hosts(1, 0), nil, testRestoreAt, backups},
 	{"backup-units", inRelease, 120, hosts(1, 1), nil, testBackupUnits, backups},
 	{"upgrade-emulated", inRelease, 240, hosts(3, 0), nil, testUpgradeEmulated, upgrading},

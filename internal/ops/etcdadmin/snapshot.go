@@ -57,6 +57,15 @@ func (g *Guard) Source(named model.HostID) (model.HostID, error) {
 	return named, nil
 }
 
+// Leader returns a client of the leader's member, which Close closes.
+func (g *Guard) Leader(ctx context.Context) (*etcd.Client, error) {
+	at, err := g.Source("")
+	if err != nil {
+		return nil, err
+	}
+	return g.client(ctx, at)
+}
+
 // corrupt reports whether a host's member has the CORRUPT alarm.
 func (g *Guard) corrupt(id model.HostID) bool {
 	is := etcd.Alarm{Member: g.Seen.Etcd.Members[id].ID, Kind: etcd.Corrupt}

@@ -30,14 +30,14 @@ func OptionsOf(file *spec.Cluster) Options {
 // been enabled only when the snapshot was taken.
 func (o Options) flags(snapshot string) (flags []string, err error) {
 	prefix := o.Flags["etcd-prefix"]
-	if prefix == "" {
+	if prefix == "" && snapshot != "" {
 		if prefix, err = storedPrefix(snapshot); err != nil {
 			return nil, err
 		}
 	}
 	services := cmp.Or(o.ServiceCIDR, "10.96.0.0/12")
 	flags = []string{"--service-cluster-ip-range=" + services, "--advertise-address=" + spec.Ranges(services)[0].Addr().Next().String(),
-		"--etcd-prefix=" + prefix, "--runtime-config=api/all=true"}
+		"--etcd-prefix=" + cmp.Or(prefix, "/registry"), "--runtime-config=api/all=true"}
 	for _, name := range []string{"feature-gates", "emulated-version"} { // they determine which kinds and fields exist
 		if value := o.Flags[name]; value != "" {
 			flags = append(flags, "--"+name+"="+value)

@@ -18,6 +18,9 @@ import (
 	"strconv"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/layout"
@@ -67,16 +70,15 @@ egressSelections:
 - {name: controlplane, connection: {proxyProtocol: HTTPConnect, transport: {uds: {udsName: nowhere}}}}`
 
 // Serve restores a snapshot with etcdutl, etcd and kube-apiserver. etcd listens only on a socket in the directory, the API server
-// accepts one certificate, and the cluster's key is never written to disk.
+// accepts one certificate, and the cluster's key is never written to disk. Without a snapshot, the server starts empty.
 func (s *Server) Serve(ctx context.Context, programs []artifact.File, snapshot string, encryption []byte,
 	o Options) (*kubeapi.Client, error) {
 	const client, peer = "unix://client:0", "unix://peer:0"
 	flags, err := o.flags(snapshot)
-	if err == nil {
-		snapshot, err = filepath.Abs(snapshot)
-	}
-	if err == nil {
-		err = s.run(ctx, programs[0], nil, "snapshot", "restore", snapshot, "--data-dir=data")
+	if err == nil && snapshot != "" {
+		if snapshot, err = filepath.Abs(snapshot); err == nil {
+			err = s.run(ctx, programs[0], nil, "snapshot", "restore", snapshot, "--data-dir=data")
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -111,6 +113,11 @@ func (s *Server) Serve(ctx context.Context, programs []artifact.File, snapshot s
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
+}
+
+// Etcd returns a client of the etcd that Serve has started. It must be closed.
+func (s *Server) Etcd() (*clientv3.Client, error) {
+	return clientv3.New(clientv3.Config{Endpoints: []string{"unix://" + filepath.Join(s.Dir, "client:0")}, Logger: zap.NewNop()})
 }
 
 // prepare writes the API server's files, with one certificate for itself and its client.

@@ -8,7 +8,6 @@ import (
 
 	"go.etcd.io/bbolt"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/artifact/artifacttest"
@@ -78,7 +77,7 @@ func (c Cluster) Create(t testing.TB, collection, object string) {
 // Etcd returns a client of the cluster's etcd.
 func (c Cluster) Etcd(t testing.TB) *clientv3.Client {
 	t.Helper()
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{"unix://" + filepath.Join(c.Dir, "client:0")}, Logger: zap.NewNop()})
+	client, err := c.Server.Etcd()
 	check(t, err)
 	t.Cleanup(func() { client.Close() })
 	return client
