@@ -68,6 +68,8 @@ func explain(cmd *cobra.Command, err error) userError {
 		}
 	case isBlocked && (blocked.Plan.Have.SeenLost() || blocked.Plan.Have.ControlPlaneLost() != nil):
 		e.next = wayBack(cmd, blocked.Plan.Have)
+	case isBlocked && blocked.Plan.Have.QuorumLost() && blocked.Plan.Have.SeenQuorum().Is(false): // a member was removed from the file
+		e.next = "etcd has no quorum, so no member can be replaced: " + wayBack(cmd, blocked.Plan.Have)
 	case errors.As(err, &lost):
 		e.next = wayBack(cmd, lost.Have)
 	case isBlocked:

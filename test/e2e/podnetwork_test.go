@@ -148,7 +148,7 @@ k delete crd widgets.example.com`},
 	// openshift/origin#17316
 	{"wildcard search domain", "w1", `record='\1answer "{{ .Name }} 5 IN A 192.0.2.1"'
 corefile 's/^\( *\)ready$/&\n\1template IN A wild.test {\n'"$record"'\n\1}/'
-change /etc/resolv.conf '$a search wild.test'`, `back; restore; restart_dns`},
+change /etc/resolv.conf '$a search wild.test'`, `back /etc/resolv.conf; restore; restart_dns`},
 	// coredns/coredns#2514. The upstream server answers the query of the loop plugin, which CoreDNS sends when it starts, and no other.
 	{"upstream DNS fails", "cp1", `answer='\1template ANY HINFO {\n\1rcode NXDOMAIN\n\1}\n\1template ANY ANY {\n\1rcode SERVFAIL\n\1}'
 corefile 's,/etc/resolv.conf,127.0.0.1:5353,; s/^\( *\)\.:53 {/\1.:5353 {\n'"$answer"'\n\1}\n&/'`, `restore; restart_dns`},
