@@ -65,6 +65,9 @@ func (j Job) bundle(ctx context.Context, snap *snapfile.File, r *Result) (*files
 	}
 	r.Notes = append(r.Notes, "no keys are stored with the snapshot, so the cluster's were used: keep a copy of them (etcd snapshot save "+
 		"--with-keys)")
+	if seen := j.Cluster.Seen; seen.Have.Conflict != "" { // that blocks backups and changes, and a rehearsal makes neither
+		return files.Collect(*seen.Shared, seen.Goal.Layout), nil
+	}
 	return j.Cluster.Bundle(ctx)
 }
 
