@@ -26,6 +26,9 @@ sed -e '/^    - kube-apiserver$/a\    - --encryption-provider-config=/enc/enc.ya
 mv /root/manifest /etc/kubernetes/manifests/kube-apiserver.yaml
 sleep 2; kill -9 $old || true`
 
+// keysAlone writes an archive as earlier releases did.
+const keysAlone = `mkdir keys && tar -C keys -xf "$0" && tar -C keys -cf "$1" etc`
+
 // testAdoptRestore loses the only control plane node of a kubeadm cluster without an endpoint, twice. The first restore is onto a
 // machine with another name and address, the second onto that machine after it was reinstalled.
 func testAdoptRestore(t *testing.T, c *cluster) {
@@ -38,11 +41,11 @@ func testAdoptRestore(t *testing.T, c *cluster) {
 	before := c.containersOn(t, "w1")
 	c.saveWithKeys(t, "first.db")
 	c.power(t, "cp1", false)
-	c.leaves(t, "cp1")
 	c.joins(t, "cp2", spec.RoleControlPlane)
+	c.leaves(t, "cp1")
 
 	t.Log("an archive with the keys alone cannot decrypt the Secret")
-	sh(t, c.dir, `mkdir keys && tar -C keys -xf first.db.keys.tar && tar -C keys -cf old.tar etc`)
+	sh(t, c.dir, keysAlone, "first.db.keys.tar", "old.tar")
 	run(t, c.dir, "etcd", "restore", "first.db", "--keys", "old.tar", "--yes", "-f", c.File).want(t, 1).
 		says(t, "nothing was changed", "the backup has no encryption configuration")
 	c.on(t, "cp2", `! ls -d /etc/quorate /etc/kubernetes`)
@@ -75,16 +78,41 @@ func testAdoptRestore(t *testing.T, c *cluster) {
 	restored("second.db")
 }
 
+// testAdoptRestoreEndpoint restores a cluster whose endpoint is a name, from an archive of an earlier release. kubeadm generates the
+// manifests from the configuration in the snapshot, in an apply that finishes the killed restore.
+func testAdoptRestoreEndpoint(t *testing.T, c *cluster) {
+	c.only(t, "cp1", "w1")
+	c.adopted(t, "k8s.example.com:6443", "cp1", "w1")
+	before := c.containersOn(t, "w1")
+	c.saveWithKeys(t, "backup.db")
+	sh(t, c.dir, keysAlone, "backup.db.keys.tar", "backup.db.keys.tar")
+	c.power(t, "cp1", false)
+	c.joins(t, "cp2", spec.RoleControlPlane)
+	c.leaves(t, "cp1")
+	for _, h := range []string{"cp2", "w1"} {
+		c.on(t, h, `others=$(grep -v k8s.example.com /etc/hosts); printf '%s\n' "$others" "$1 k8s.example.com" >/etc/hosts`, c.address(t, "cp2"))
+	}
+	run(t, c.dir, "etcd", "restore", "backup.db", "--yes", "-f", c.File).want(t, 1).says(t, "nothing was changed", "/etc/kubernetes/extra")
+	c.on(t, "cp2", `mkdir -p /etc/kubernetes/extra`)
+	c.beginTo(t, "etcd", "restore", "backup.db").killedAfter(t, "swap-data")
+	t.Log(c.apply(t).want(t, 0).out)
+	c.nothingToDo(t)
+	c.on(t, "cp2", `grep -e --event-ttl=2h /etc/kubernetes/manifests/kube-apiserver.yaml`)
+	c.survived(t, "cp2", "w1", before)
+}
+
 // testInstallerRestoreNew loses the only control plane node of an installer's cluster, and with it the etcd unit.
 func testInstallerRestoreNew(script string) func(*testing.T, *cluster) {
 	return func(t *testing.T, c *cluster) {
 		c.adoptInstalled(t, script)
 		c.kubectlOn(t, "cp1", "create", "configmap", "earlier")
-		before := c.containersOn(t, "w1")
+		before, version := c.containersOn(t, "w1"), c.on(t, "cp1", `/usr/local/bin/etcd --version | sed -n 's/^etcd Version: //p'`)
 		c.saveWithKeys(t, "backup.db")
 		c.power(t, "cp1", false)
-		c.leaves(t, "cp1")
 		c.joins(t, "cp2", spec.RoleControlPlane)
+		c.leaves(t, "cp1")
+		run(t, c.dir, "etcd", "restore", "backup.db", "--yes", "-f", c.File).want(t, 1).says(t, "the snapshot is of etcd 3.5")
+		c.edit(t, func(f *spec.Cluster) { f.Spec.Artifacts.Versions = map[string]string{"etcd": version} })
 		t.Log(run(t, c.dir, "etcd", "restore", "backup.db", "--yes", "-f", c.File).want(t, 0).out)
 		c.nothingToDo(t)
 		c.kubectlOn(t, "cp2", "get", "configmap", "earlier")

@@ -131,6 +131,7 @@ var scenarios = []scenario{
 	{"kubeadm-external-etcd", inRelease, 180, hosts(2, 0, "--etcd", "4").kubeadm(), nil, testKubeadmExternal, staticPods},
 	{"kubeadm-crio", inRelease, 240, hosts(1, 1).kubeadm(), nil, testKubeadmCRIO, nil},
 	{"adopt-restore-new-hosts", inRelease, 240, adoptedKubeadm, nil, testAdoptRestore, recovering},
+	{"adopt-restore-endpoint", inRelease, 180, hosts(2, 1), nil, testAdoptRestoreEndpoint, recovering},
 	{"kubekey-restore-new-hosts", inRelease, 240, hosts(2, 1).on(upgradeFrom), nil, testInstallerRestoreNew("kubekey.sh"), recovering},
 	{"kubespray-restore-new-hosts", inRelease, 240, hosts(2, 1).on(upgradeFrom), nil, testInstallerRestoreNew("kubespray.sh"), recovering},
 	{"adopt-endpoint", inRelease, 300, hosts(2, 2), nil, testAdoptEndpoint, adoption},
