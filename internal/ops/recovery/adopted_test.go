@@ -36,8 +36,12 @@ spec:
   encryption: {provider: none}
   addons: {ownDNS: true}
   hosts:
-    - {name: cp2, address: 192.0.2.2, roles: [control-plane]}
     - {name: w1, address: 192.0.2.21, roles: [worker]}
+    - {name: cp2, address: 192.0.2.2, roles: [control-plane]}
+`
+
+const twoMore = `    - {name: cp3, address: 192.0.2.3, roles: [control-plane]}
+    - {name: cp4, address: 192.0.2.4, roles: [control-plane]}
 `
 
 const (
@@ -88,7 +92,7 @@ func savedHost() files.Host {
 	return h
 }
 
-// lostCluster observes an empty cp2 and a running w1, whose kubelet uses server.
+// lostCluster observes empty control plane nodes and a running w1, whose kubelet uses server.
 func lostCluster(t *testing.T, more, server string, saved ...files.Host) (Survey, goal.Recovery) {
 	t.Helper()
 	file, _, err := spec.Parse("t.yaml", []byte(adoptedFile+more))
@@ -100,13 +104,15 @@ func lostCluster(t *testing.T, more, server string, saved ...files.Host) (Survey
 	keys.Encryption = nil
 	at, up := goal.LayoutOf(file), service.State{Installed: true, Up: true}
 	facts := map[model.HostID]inspect.Facts{
-		"cp2": {Arch: "x86_64", Addresses: []string{"192.0.2.2"}},
 		"w1": {Arch: "x86_64", Addresses: []string{"192.0.2.21"}, Server: server, Resolved: []string{"192.0.2.1"}, Kubelet: true,
 			EndpointAt: []string{"192.0.2.1"}, KubeletCert: &x509.Certificate{}, Files: map[string][]byte{at.PKI.CA.Cert: keys.CA.Cert},
 			Services: map[model.Component]service.State{model.Kubelet: up, model.Containerd: up}, ProxyPeers: []string{"192.0.2.1:6443"}},
 	}
 	do := goal.Recovery{At: "cp2", Others: model.SetOf[model.HostID]("192.0.2.1"), Recovery: etcd.Recovery{ID: "1", From: "s.db",
-		NewHosts: []string{"cp2"}, Supersedes: []string{etcd.LostCluster}, Outside: []string{"192.0.2.1"}}}
+		Supersedes: []string{etcd.LostCluster}, Outside: []string{"192.0.2.1"}}}
+	for _, h := range file.Spec.Hosts[1:] {
+		facts[model.HostID(h.Name)], do.NewHosts = inspect.Facts{Arch: "x86_64", Addresses: []string{h.Address}}, append(do.NewHosts, h.Name)
+	}
 	traits := observe.Traits(file, facts, nil)
 	traits["cp2"] = goal.HostTraits{Blank: true, Restored: true, Lost: do.Outside}
 	g, err := goal.Build(file, goal.Artifacts{Versions: versions}, traits)
@@ -128,9 +134,11 @@ func lostCluster(t *testing.T, more, server string, saved ...files.Host) (Survey
 // The controllers evict the pods of a worker that cannot reach them, so they start only after it can.
 func TestAdoptedWorkersReconnectFirst(t *testing.T) {
 	for name, c := range map[string]struct{ more, server, reconnects string }{
-		"no endpoint": {noEndpoint, "https://192.0.2.1:6443", "w1 point-kubelet"},
-		"external":    {external, "https://api.example.com:6443", "w1 reach-endpoint"},
-		"etcd unit":   {etcdUnit, "https://api.example.com:6443", "w1 point-kubelet"},
+		"no endpoint":      {noEndpoint, "https://192.0.2.1:6443", "w1 point-kubelet"},
+		"external":         {external, "https://api.example.com:6443", "w1 reach-endpoint"},
+		"external, three":  {twoMore + external, "https://api.example.com:6443", "w1 reach-endpoint"},
+		"etcd unit, three": {twoMore + etcdUnit, "https://api.example.com:6443", "w1 point-kubelet"},
+		"etcd unit":        {etcdUnit, "https://api.example.com:6443", "w1 point-kubelet"},
 	} {
 		s, _ := lostCluster(t, c.more, c.server, savedHost())
 		p := plan.Make(s.ob.Have, s.ob.Goal.Want, step.Rules())
@@ -141,7 +149,8 @@ func TestAdoptedWorkersReconnectFirst(t *testing.T) {
 			}
 		}
 		at := slices.Index(steps, c.reconnects)
-		if len(p.Blocked)+len(p.Deferred) > 0 || at < 0 || at > slices.Index(steps, "cp2 run-kube-controller-manager") {
+		controllers := slices.IndexFunc(steps, func(s string) bool { return strings.HasSuffix(s, " run-kube-controller-manager") })
+		if len(p.Blocked)+len(p.Deferred) > 0 || at < 0 || at > controllers {
 			t.Errorf("%s:\n%s", name, p.Text())
 		}
 	}

@@ -122,7 +122,7 @@ destroy_keys() {
 	while IFS= read -r f; do [ -z "$f" ] || destroy "$f"; done <<-END
 		$(keys_here)
 	END
-	for k in $AT_KEPT/*; do
+	for k in $AT_KEPT/* $AT_STATE/backup/hosts/*; do # the latter if an archive of keys was unpacked here
 		own=no
 		[ -e "$k$AT_CA_CERT" ] && ! unwelcome <"$k$AT_CA_CERT" || own=yes
 		while IFS= read -r f; do

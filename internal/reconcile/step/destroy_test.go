@@ -52,6 +52,7 @@ func TestDestroyKeys(t *testing.T) {
 	put("kept/foreign"+kubernetes+"/pki/sa.key", ours["pki/sa.key"]) // a copy of ours among them
 	put("kept/foreign/var/lib/etcd/member/snap/db", "lost writes")
 	put("tar/"+strings.TrimPrefix(kubernetes, "/")+"/pki/ca.key", ours["pki/ca.key"])
+	put("backup/hosts/cp1"+kubernetes+"/pki/ca.key", ours["pki/ca.key"])
 	put("snapshots/1.db", "snapshot")
 	put("snapshots/2.db.keys.tar", "no tar")
 	if out, err := exec.Command("tar", "-C", dir+"/tar", "-cf", dir+"/snapshots/1.db.keys.tar", ".").CombinedOutput(); err != nil {
@@ -66,7 +67,7 @@ func TestDestroyKeys(t *testing.T) {
 	text = "set -u\nfound=\nleaves=\" $* \"\ndie() { echo \"$1\" >&2; exit 1; }\nAT_KUBERNETES=" + kubernetes + " AT_PKI=" +
 		kubernetes + "/pki AT_CA_CERT=" + kubernetes +
 		"/pki/ca.crt AT_CA_KEY=" + kubernetes + "/pki/ca.key AT_KEPT=" + dir +
-		"/kept AT_SNAPSHOTS=" + dir + "/snapshots\n#" + text + "destroy_keys\n"
+		"/kept AT_STATE=" + dir + " AT_SNAPSHOTS=" + dir + "/snapshots\n#" + text + "destroy_keys\n"
 	cmd := exec.Command("sh", append([]string{"-s"}, sums...)...)
 	cmd.Stdin = strings.NewReader(text)
 	out, err := cmd.CombinedOutput()
@@ -88,7 +89,7 @@ func TestDestroyKeys(t *testing.T) {
 	if !slices.Equal(left, want) {
 		t.Errorf("left are\n%s", strings.Join(left, "\n"))
 	}
-	if got := string(out); !strings.Contains(got, "destroyed 11 files with keys") ||
+	if got := string(out); !strings.Contains(got, "destroyed 12 files with keys") ||
 		!strings.Contains(got, "left "+dir+"/snapshots/2.db.keys.tar") {
 		t.Errorf("it said %s", got)
 	}
