@@ -26,8 +26,8 @@ func backupCommand() *cobra.Command {
 		Use:   "backup",
 		Short: "List, verify and restore the encrypted backups outside the cluster",
 		Long: `Work with the backups that the hosts upload if the file has spec.keep.backup. These commands
-need only the location, read access to it, and the private key. To take a snapshot now, run
-quorate etcd snapshot save.`,
+need only the location, read access to it, and the private key. To save a snapshot to a host
+or to this machine instead, run quorate etcd snapshot save.`,
 		Example: "  quorate backup keygen backup.key\n  quorate backup list " + exampleLocation,
 	}, backupKeygenCommand(), backupListCommand(), backupVerifyCommand(), backupRestoreCommand())
 }
@@ -151,6 +151,8 @@ same command again.` + locationHelp,
 			onHosts := cmd.Flags().Changed("file")
 			if onHosts && to != "" {
 				return usageError{errors.New("give either --file or --to-dir")}
+			} else if r.Keys != "" {
+				return usageError{errors.New("the keys come from the backup; to use others, pass --to-dir, then run quorate etcd restore --keys")}
 			} else if !onHosts && (r.yes || r.Host != "") {
 				return usageError{errors.New("--yes and --host need the cluster file with the hosts to restore on: give --file")}
 			}

@@ -147,6 +147,9 @@ func (b *backupSource) passphrase(cmd *cobra.Command) ([]byte, error) {
 		io.Reader
 		io.Writer
 	}{in, unfiltered(cmd.ErrOrStderr())}, "").ReadPassword("Passphrase of the private key: ")
+	if errors.Is(err, io.EOF) {
+		err = errors.New("no passphrase was entered")
+	}
 	return []byte(word), err
 }
 

@@ -14,7 +14,7 @@ var (
 	etcdAdmin   = area{"internal/ops/etcdadmin/", "internal/client/etcd/"}
 	drilling    = area{"internal/ops/drill/", "internal/client/traffic/"}
 	maintenance = area{"internal/agent/", "internal/client/s3/"}
-	backups     = area{"internal/agent/", "internal/backup/", "internal/client/s3/"}
+	backups     = area{"internal/agent/", "internal/backup/", "internal/client/s3/", "internal/ops/backup/"}
 	undoing     = area{"internal/ops/undo/", "internal/ops/scratch/"}
 	keyMaterial = area{"internal/pki/"}
 	diagnosis   = area{"internal/check/doctor/", "internal/check/podnetwork/", "internal/check/support/"}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -14,9 +13,9 @@ import (
 
 	"quorate.dev/quorate/internal/backup/archive"
 	"quorate.dev/quorate/internal/client/s3"
+	"quorate.dev/quorate/internal/client/s3/s3test"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/util/lists"
-	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // bucket is a real S3 server on the lab's gateway, with a private CA. Hosts get a key that can only write.
@@ -34,15 +33,13 @@ func (c *cluster) startBucket(t *testing.T) *bucket { return serveBucket(t, c.br
 
 // serveBucket needs weed, of conda-forge's package seaweedfs.
 func serveBucket(t *testing.T, ip string) *bucket {
-	if _, err := exec.LookPath("weed"); err != nil {
-		testenv.Missing(t, "weed, the SeaweedFS server")
-	}
 	data := t.TempDir()
 	b := &bucket{url: "https://" + ip + ":8333/backups", dir: t.TempDir()}
 	sh(t, data, `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=s3 -addext "subjectAltName=IP:$0" \
 -keyout tls.key -out tls.crt 2>&1; cp tls.crt "$1/ca.crt"`, ip, b.dir)
-	beside(t, "weed", "-logdir="+data, "server", "-dir="+data, "-ip="+ip, "-ip.bind="+ip, "-master.telemetry=false", "-volume.max=64",
-		"-master.volumeSizeLimitMB=256", "-s3", "-s3.ip.bind="+ip, "-s3.config="+secretFile(t, data+"/s3.json", bucketUsers),
+	beside(t, s3test.Weed(t), "-logdir="+data, "server", "-dir="+data, "-ip="+ip, "-ip.bind="+ip, "-master.telemetry=false",
+		"-volume.max=64", "-master.volumeSizeLimitMB=256", "-s3", "-s3.ip.bind="+ip,
+		"-s3.config="+secretFile(t, data+"/s3.json", bucketUsers),
 		"-s3.port.iceberg=0", "-s3.cert.file="+data+"/tls.crt", "-s3.key.file="+data+"/tls.key")
 	secretFile(t, b.dir+"/read.key", "aws_access_key_id=operator\naws_secret_access_key=read/+\n")
 	b.recipient = newIdentity(t, b.dir+"/identity.txt")

@@ -4,13 +4,12 @@ package e2e
 
 import (
 	"fmt"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/client/s3/s3test"
 	"quorate.dev/quorate/internal/config/spec"
-	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // testKeep: a cluster gets the timer, and looks after itself.
@@ -35,9 +34,7 @@ func testKeep(t *testing.T, c *cluster) {
 
 // testKeepS3: the timer uploads its snapshots to S3-compatible storage.
 func testKeepS3(t *testing.T, c *cluster) {
-	if _, err := exec.LookPath("weed"); err != nil {
-		testenv.Missing(t, "weed, the SeaweedFS server")
-	}
+	s3test.Weed(t) // before the first change
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Keep = &spec.Keep{} })
 	c.apply(t).want(t, 0)
 	c.keepsSnapshots(t)

@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/client/s3/s3test"
 	"quorate.dev/quorate/internal/config/spec"
 )
 
@@ -47,8 +48,8 @@ func (c *cluster) sendsSnapshots(t *testing.T) {
 	dir, ip := t.TempDir(), c.bridge(t)
 	users := secretFile(t, dir+"/s3.json",
 		`{"identities":[{"name":"keep","credentials":[{"accessKey":"id","secretKey":"right/+"}],"actions":["Write:backups"]}]}`)
-	beside(t, "weed", "-logdir="+dir, "server", "-dir="+dir, "-ip="+ip, "-ip.bind="+ip, "-s3", "-s3.config="+users, "-master.volumeSizeLimitMB=64",
-		"-master.telemetry=false")
+	beside(t, s3test.Weed(t), "-logdir="+dir, "server", "-dir="+dir, "-ip="+ip, "-ip.bind="+ip, "-s3", "-s3.config="+users,
+		"-master.volumeSizeLimitMB=64", "-master.telemetry=false")
 	bucket := "http://" + ip + ":8888/buckets/backups/"
 	eventually(t, "there is a bucket", func() error {
 		_, err := output(t.Context(), "curl", "-fsS", "--noproxy", "*", "-X", "POST", bucket)

@@ -15,6 +15,7 @@ import (
 // values look like.
 func BenchmarkArchive(b *testing.B) {
 	const size = 2 << 30
+	defer debug.SetGCPercent(debug.SetGCPercent(100)) // the default, whatever GOGC says
 	c, _ := cluster(b)
 	var m archive.Manifest
 	measure := func(name string, do func() error) {

@@ -95,6 +95,9 @@ func (w Writer) writeParts(ctx context.Context, m *Manifest, recipients []age.Re
 		return err
 	}
 	var part bytes.Buffer
+	if m.Kind == Snapshot { // the others are small; growing by doubling would take twice the memory
+		part.Grow(partSize + partSize/64)
+	}
 	for {
 		part.Reset()
 		encrypter, err := age.Encrypt(&part, recipients...)

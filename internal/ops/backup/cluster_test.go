@@ -39,6 +39,7 @@ func must[T any](v T, err error) T {
 // a snapshot at revision 4 among them, and new keys. Each revision N sets /key to N.
 type uploads struct {
 	*archivetest.Cluster
+	reader          store.Store // the location as the operator sees it
 	keys, snapshots []archive.Manifest
 	segments        map[int64]archive.Manifest // by their only revision
 	at5             time.Time                  // a moment at which revision 5 was current
@@ -86,16 +87,20 @@ func upload(t *testing.T, to store.Store) *uploads {
 			must(c.Etcd.Put(ctx, "/key", fmt.Sprint(revision)))
 		}
 		var s history.Segment
-		for s.Last < revision {
+		var id uint64
+		for written := time.Now(); s.Last < revision || !s.To.After(written); {
 			select {
 			case s = <-segments:
 			case <-ctx.Done():
 				t.Fatal("nothing was recorded")
 			}
+			id = must(strconv.ParseUint(s.Cluster(), 16, 64))
+			m := u.Write(t, archive.Manifest{Kind: archive.Segment, EtcdClusterID: id, FirstRevision: s.First, Revision: s.Last,
+				FirstTime: s.From, Time: s.To}, readAll(must(s.Open(ctx))))
+			if s.First == s.Last { // the others are empty
+				u.segments[s.First] = m
+			}
 		}
-		id := must(strconv.ParseUint(s.Cluster(), 16, 64))
-		u.segments[revision] = u.Write(t, archive.Manifest{Kind: archive.Segment, EtcdClusterID: id, FirstRevision: s.First, Revision: s.Last,
-			FirstTime: s.From, Time: s.To}, readAll(must(s.Open(ctx))))
 		if revision == 5 {
 			u.at5 = time.Now()
 			time.Sleep(2 * time.Millisecond) // the history counts milliseconds

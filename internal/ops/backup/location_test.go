@@ -39,7 +39,7 @@ func TestDirectory(t *testing.T) {
 
 func (u uploads) in(s store.Store) *uploads {
 	c := *u.Cluster
-	c.Store, u.Cluster = s, &c
+	c.Store, u.Cluster, u.reader = s, &c, s
 	return &u
 }
 
@@ -142,7 +142,7 @@ func clusters(t *testing.T, o operator, u *uploads) {
 func timelines(t *testing.T, o operator, u *uploads) {
 	var old bytes.Buffer
 	identities := must(archive.ParseIdentity(u.Identity, nil)).Keys
-	must(0, u.snapshots[0].Extract(t.Context(), u.Store, identities, &old))
+	must(0, u.snapshots[0].Extract(t.Context(), u.reader, identities, &old))
 	m := u.snapshots[0]
 	m.EtcdClusterID, m.Time, m.Members = 0xabc, time.Now(), []archive.Member{{PeerURLs: []string{"https://[2001:db8::1]:2380"}}}
 	m = u.Write(t, m, old.Bytes())
@@ -150,7 +150,7 @@ func timelines(t *testing.T, o operator, u *uploads) {
 	o.restores("", 2, m.Name)
 	o.restores("--at 5", 5)
 
-	c := must(must(backup.Open(t.Context(), u.Store)).Choose(t.Context(), backup.Choice{}, identities))
+	c := must(must(backup.Open(t.Context(), u.reader)).Choose(t.Context(), backup.Choice{}, identities))
 	got := must(c.Fetch(t.Context(), backup.Request{At: history.Point{Revision: 6}}, t.TempDir())).Origin
 	if want := fmt.Sprintf("{[%x abc] [192.0.2.1 2001:db8::1] 6}", u.snapshots[0].EtcdClusterID); fmt.Sprint(got) != want {
 		t.Errorf("a restore is told %v, want %s", got, want)

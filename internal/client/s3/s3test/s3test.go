@@ -1,0 +1,129 @@
+// Package s3test runs a real S3 server, SeaweedFS, for tests.
+package s3test
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"quorate.dev/quorate/internal/client/s3"
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/testenv"
+)
+
+// Weed returns the path of SeaweedFS. If it is not on the PATH, micromamba installs it in the user's cache directory.
+func Weed(t testing.TB) string {
+	t.Helper()
+	if path, err := exec.LookPath("weed"); err == nil {
+		return path
+	}
+	cache, err := os.UserCacheDir()
+	check(t, err)
+	prefix := filepath.Join(cache, "quorate-test", "seaweedfs")
+	path := filepath.Join(prefix, "bin", "weed")
+	if _, err := os.Stat(path); err == nil {
+		return path
+	}
+	if _, err := exec.LookPath("micromamba"); err != nil {
+		testenv.Missing(t, "weed, the SeaweedFS server, or micromamba to install it")
+	}
+	testenv.Command(t, "micromamba", "create", "--yes", "--quiet", "--prefix", prefix, "--override-channels", "--channel", "conda-forge",
+		"seaweedfs")
+	return path
+}
+
+// The keys of a Bucket.
+var (
+	WriteOnly = s3.Credentials{ID: "hosts", Secret: "write/+"}
+	ReadOnly  = s3.Credentials{ID: "operator", Secret: "read/+"}
+)
+
+const ip = layout.Loopback
+
+const users = `{"identities": [
+{"name": "hosts", "credentials": [{"accessKey": "hosts", "secretKey": "write/+"}], "actions": ["Write:backups"]},
+{"name": "operator", "credentials": [{"accessKey": "operator", "secretKey": "read/+"}], "actions": ["Read:backups", "List:backups"]}]}`
+
+// Bucket is an empty bucket on loopback, served with a certificate from a private CA.
+type Bucket struct {
+	URL    string
+	CAFile string
+	ca     []byte
+}
+
+// Start runs a server until the test ends.
+func Start(t testing.TB) *Bucket {
+	t.Helper()
+	dir := t.TempDir()
+	keys, err := pki.NewShared(pki.Options{})
+	check(t, err)
+	cert, key, err := pki.Issue(keys, pki.Cert{Issuer: pki.KubernetesCA, CommonName: "s3", Server: true, IPs: []string{ip}},
+		time.Now())
+	check(t, err)
+	for name, text := range map[string][]byte{"ca.crt": keys.CA.Cert, "tls.crt": cert, "tls.key": key, "users.json": []byte(users)} {
+		check(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
+	}
+	args := []string{"-logdir=.", "server", "-dir=.", "-ip=" + ip, "-ip.bind=" + ip, "-master.telemetry=false", "-volume.max=64",
+		"-master.volumeSizeLimitMB=256", "-filer.localSocket=filer.sock", "-s3", "-s3.ip.bind=" + ip, "-s3.localSocket=s3.sock",
+		"-s3.port.iceberg=0", "-s3.config=users.json", "-s3.cert.file=tls.crt", "-s3.key.file=tls.key"}
+	ports := freePorts(t, "master.port", "master.port.grpc", "volume.port", "volume.port.grpc", "filer.port", "filer.port.grpc", "s3.port",
+		"s3.port.grpc")
+	for flag, port := range ports {
+		args = append(args, fmt.Sprintf("-%s=%d", flag, port))
+	}
+	cmd := exec.CommandContext(t.Context(), Weed(t), args...)
+	cmd.Dir = dir
+	check(t, cmd.Start())
+	t.Cleanup(func() {
+		_ = cmd.Wait()
+		for flag, port := range ports { // no flag moves these sockets
+			_ = os.Remove(filepath.Join(os.TempDir(), fmt.Sprintf("seaweedfs-%s-%d.sock", strings.Replace(flag, ".port.", "-", 1), port)))
+		}
+	})
+	b := &Bucket{fmt.Sprintf("https://%s:%d/backups", ip, ports["s3.port"]), filepath.Join(dir, "ca.crt"), keys.CA.Cert}
+	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
+		r, err := http.Post(fmt.Sprintf("http://%s:%d/buckets/backups/", ip, ports["filer.port"]), "", nil)
+		if err == nil {
+			r.Body.Close()
+			err = b.Client(t, WriteOnly, "probe").Put(t.Context(), "probe", []byte("x"))
+		}
+		if err == nil {
+			return b
+		} else if time.Now().After(deadline) {
+			t.Fatalf("SeaweedFS did not start: %v", err)
+		}
+	}
+}
+
+// Client returns a client for the objects below a prefix.
+func (b *Bucket) Client(t testing.TB, key s3.Credentials, prefix string) *s3.Client {
+	t.Helper()
+	c, err := s3.New(s3.Config{URL: b.URL + "/" + prefix, CA: b.ca, Credentials: key.Static()})
+	check(t, err)
+	return c
+}
+
+func freePorts(t testing.TB, names ...string) map[string]int {
+	ports := map[string]int{}
+	for _, name := range names {
+		l, err := net.Listen("tcp", ip+":0")
+		check(t, err)
+		defer l.Close() // only after all were chosen, so that they differ
+		ports[name] = l.Addr().(*net.TCPAddr).Port
+	}
+	return ports
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
