@@ -121,7 +121,7 @@ func (b *bucket) awaitChangesUntil(t *testing.T, moment time.Time) {
 func (c *cluster) fileFromBackup(t *testing.T, b *bucket, names []string) {
 	sh(t, c.dir, `rm -rf ./*`)
 	run(t, c.dir, b.command("restore", "prod")...).want(t, 0)
-	sh(t, c.dir, `mv ./*-restore/* .`)
+	sh(t, c.dir, `mv ./*-restore/* .; mv cluster.yaml "$0"`, c.File)
 	c.edit(t, func(f *spec.Cluster) { f.Spec.SSH = c.inventory.Spec.SSH })
 	c.only(t, names...)
 }
