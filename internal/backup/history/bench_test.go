@@ -9,6 +9,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -27,6 +28,12 @@ func peakMiB(pid int) float64 {
 	var kib float64
 	must(fmt.Sscan(rest, &kib))
 	return kib / 1024
+}
+
+func cpuSeconds() float64 {
+	var usage syscall.Rusage
+	must(0, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano()).Seconds()
 }
 
 // object is a value of which a quarter is random, so that it compresses to about that.
@@ -52,12 +59,14 @@ func benchmarkReplay(b *testing.B, keys, revisions int64, size int) {
 		dir, dir, dir)
 	debug.FreeOSMemory()
 	check(b, os.WriteFile("/proc/self/clear_refs", []byte("5"), 0)) // resets the peak
+	before := cpuSeconds()
 	for b.Loop() {
 		_, result, err := replay(b, c, history.Point{})
 		if check(b, err); int64(result.Keys) != keys || result.Revision != keys+1+revisions {
 			b.Fatalf("got %+v", result)
 		}
 	}
+	b.ReportMetric((cpuSeconds()-before)/float64(b.N), "cpu-s")
 	b.ReportMetric(peakMiB(os.Getpid()), "peak-MiB")
 	b.ReportMetric(float64(must(os.Stat(base)).Size()>>20), "base-MiB")
 }

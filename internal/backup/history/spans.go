@@ -74,6 +74,10 @@ func SpansText(spans []Span) string {
 		if s.LastRevision != s.FirstRevision {
 			revisions += fmt.Sprintf(" to %d", s.LastRevision)
 		}
+		// Round inwards, so that both times can be given to --at as they are shown.
+		if from := s.From.Add(time.Second - 1).Truncate(time.Second); s.State == Recoverable && !from.After(s.To) {
+			s.From = from
+		}
 		t.Row(FormatTime(s.From), FormatTime(s.To), revisions, s.State)
 	}
 	return t.String()
