@@ -15,6 +15,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
+	"google.golang.org/grpc"
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/etcd/defrag"
@@ -33,7 +34,7 @@ const (
 )
 
 // connect is a client of one member: by the cluster's keys on a control plane, else by the host's own.
-func (r *round) connect(ctx context.Context, at string) (*etcd.Client, *tls.Config, error) {
+func (r *round) connect(ctx context.Context, at string, options ...grpc.DialOption) (*etcd.Client, *tls.Config, error) {
 	keys := r.shared
 	if !r.ControlPlane {
 		var errs [3]error
@@ -48,7 +49,7 @@ func (r *round) connect(ctx context.Context, at string) (*etcd.Client, *tls.Conf
 	if err != nil {
 		return nil, nil, err
 	}
-	c, err := etcd.Connect(ctx, here(r.Host), config, at)
+	c, err := etcd.Connect(ctx, here(r.Host), config, at, options...)
 	return c, config, err
 }
 

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
@@ -75,7 +77,9 @@ func Record(ctx context.Context, at layout.Layout, say func(string)) error {
 	}
 	return history.Record(ctx, history.Recorder{Dir: at.Own.Keep.History, Every: segmentTime, Say: say, Upload: segments.upload,
 		MaxAge: time.Duration(r.Keep.History.Hours) * time.Hour, MaxBytes: int64(r.Keep.History.MaxMiB) << 20,
-		Connect:  func(ctx context.Context) (*etcd.Client, error) { return connectOwn(ctx, at) },
+		Connect: func(ctx context.Context, o ...grpc.DialOption) (*etcd.Client, error) {
+			return connectOwn(ctx, at, o...)
+		},
 		Report:   func(s history.Status) { replace(statuses, s) },
 		NeedBase: func(int64) { replace(needBase, struct{}{}) }})
 }
@@ -90,7 +94,7 @@ func replace[T any](to chan T, v T) {
 }
 
 // connectOwn connects to the host's member with the keys as they are now, because certificates are renewed.
-func connectOwn(ctx context.Context, at layout.Layout) (*etcd.Client, error) {
+func connectOwn(ctx context.Context, at layout.Layout, options ...grpc.DialOption) (*etcd.Client, error) {
 	r, err := load(at, time.Now(), nil)
 	if err == nil && r.ControlPlane {
 		err = r.readKeys()
@@ -98,7 +102,7 @@ func connectOwn(ctx context.Context, at layout.Layout) (*etcd.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, _, err := r.connect(ctx, r.Member)
+	c, _, err := r.connect(ctx, r.Member, options...)
 	return c, err
 }
 

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"runtime/debug"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/agent"
+	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/s3"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
@@ -35,6 +37,7 @@ not be completed.`,
 	cmd.AddCommand(prints("rules", "Print Prometheus alerting rules", agent.Rules),
 		prints("dashboard", "Print a Grafana dashboard", agent.Dashboard),
 		keepService("record", "Record the history of this host's etcd member", func(cmd *cobra.Command) error {
+			debug.SetGCPercent(history.GCPercent)
 			return agent.Record(cmd.Context(), layout.Systemd(), func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), text) })
 		}),
 		keepService("upload-keys", "Upload the cluster's keys from this host to the backup location", func(cmd *cobra.Command) error {

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -38,6 +39,7 @@ func TestMain(m *testing.M) {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
+	debug.SetGCPercent(history.GCPercent)
 	config := recorderOf(dir, os.Getenv("HISTORY_TEST_ETCD"))
 	if os.Getenv("HISTORY_TEST_DEFAULTS") != "" {
 		config.Every, config.SegmentBytes = 0, 0
@@ -71,16 +73,16 @@ func eventually(t testing.TB, what string, done func() bool) {
 	}
 }
 
-func dial(url string) (*clientv3.Client, error) {
-	return clientv3.New(clientv3.Config{Endpoints: []string{url}, Logger: zap.NewNop(), DialOptions: []grpc.DialOption{
+func dial(url string, options ...grpc.DialOption) (*clientv3.Client, error) {
+	return clientv3.New(clientv3.Config{Endpoints: []string{url}, Logger: zap.NewNop(), DialOptions: append(options,
 		grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: 20 * time.Second,
-			Backoff: backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1, MaxDelay: 20 * time.Millisecond}})}})
+			Backoff: backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1, MaxDelay: 20 * time.Millisecond}}))})
 }
 
 func recorderOf(dir, url string) history.Recorder {
 	return history.Recorder{Dir: dir, Every: 60 * time.Millisecond, SegmentBytes: 256 << 10, Reserve: 1,
-		Connect: func(context.Context) (*etcd.Client, error) {
-			c, err := dial(url)
+		Connect: func(_ context.Context, options ...grpc.DialOption) (*etcd.Client, error) {
+			c, err := dial(url, options...)
 			return &etcd.Client{Etcd: c}, err
 		}}
 }

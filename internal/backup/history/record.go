@@ -11,6 +11,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 
 	"quorate.dev/quorate/internal/client/etcd"
 )
@@ -18,8 +19,8 @@ import (
 // Recorder configures Record. Only Dir and Connect are required. The functions may be called from different goroutines.
 type Recorder struct {
 	Dir string
-	// Connect returns a client of the host's own member. It is called again after every failure.
-	Connect func(context.Context) (*etcd.Client, error)
+	// Connect returns a client of the host's own member, with these options. It is called again after every failure.
+	Connect func(context.Context, ...grpc.DialOption) (*etcd.Client, error)
 	// Upload is called for each finished segment, oldest first, and again until it succeeds. It never delays the recording.
 	Upload func(context.Context, Segment) error
 	// NeedBase is called when the history starts, or starts again after a gap. Nothing from then on can be recovered until there is
@@ -40,6 +41,9 @@ type Recorder struct {
 // DefaultReserve makes the recorder pause well before the timer's snapshots do, and those leave room for etcd.
 const DefaultReserve = 2 * etcd.SpareDisk
 
+// GCPercent is the garbage collector's setting for a process that only records. Nearly all that it allocates is garbage at once.
+const GCPercent = 40
+
 // Status says how far a recorder has come.
 type Status struct {
 	Revision      int64     `json:"revision"`          // the last one on disk
@@ -49,7 +53,11 @@ type Status struct {
 	UploadProblem string    `json:"uploadProblem,omitempty"`
 }
 
-const callTimeout = 5 * time.Second
+const (
+	callTimeout = 5 * time.Second
+	// receiveWindow is how far etcd may send ahead. By default, gRPC lets that grow to 16 MiB while the recorder catches up.
+	receiveWindow = 1 << 20
+)
 
 type recorder struct {
 	Recorder
@@ -127,7 +135,7 @@ func (r *recorder) session(ctx context.Context) error {
 		return err
 	}
 	r.update(func(s *Status) { s.Revision, s.Recorded = at.Revision, at.Current })
-	c, err := r.Connect(ctx)
+	c, err := r.Connect(ctx, grpc.WithStaticStreamWindowSize(receiveWindow), grpc.WithStaticConnWindowSize(receiveWindow))
 	if err != nil {
 		return err
 	}

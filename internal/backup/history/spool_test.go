@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+	"google.golang.org/grpc"
 
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/etcd"
@@ -56,7 +57,7 @@ func TestNothingExpiresWhileEtcdIsDown(t *testing.T) {
 	r.kill()
 	before := r.catalog()
 	r.config.MaxAge = time.Since(before.Segments[0].To)
-	r.config.Connect = func(context.Context) (*etcd.Client, error) { return nil, errors.New("down") }
+	r.config.Connect = func(context.Context, ...grpc.DialOption) (*etcd.Client, error) { return nil, errors.New("down") }
 	waiting := record(t, r.config)
 	eventually(t, "an attempt", func() bool { return waiting.status.Load().Problem == "down" })
 	if n := len(r.catalog().Segments); n != len(before.Segments) {

@@ -31,7 +31,7 @@ type Client struct {
 
 // Connect returns a client for the member at endpoint (host:port as seen from h), with pki.EtcdTLS or the caller's own
 // configuration. It connects on the first call, so that is where a failed member shows.
-func Connect(ctx context.Context, h host.Dialer, config *tls.Config, endpoint string) (*Client, error) {
+func Connect(ctx context.Context, h host.Dialer, config *tls.Config, endpoint string, options ...grpc.DialOption) (*Client, error) {
 	c := &Client{host: h.Name(), endpoint: endpoint, trouble: &connError{}}
 	dial := func(ctx context.Context, addr string) (net.Conn, error) {
 		conn, err := h.Dial(ctx, "tcp", addr)
@@ -45,13 +45,13 @@ func Connect(ctx context.Context, h host.Dialer, config *tls.Config, endpoint st
 		Context:   context.WithoutCancel(ctx), // Close ends it; each call has its own context
 		Endpoints: []string{"https://" + endpoint},
 		TLS:       config.Clone(),
-		DialOptions: []grpc.DialOption{
+		DialOptions: append([]grpc.DialOption{
 			grpc.WithContextDialer(dial), grpc.WithTransportCredentials(creds),
 			grpc.WithChainUnaryInterceptor(failFast), grpc.WithChainStreamInterceptor(failFastStream),
 			// Until it redials, gRPC returns its last failure, by default for up to two minutes.
 			grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: 20 * time.Second,
 				Backoff: backoff.Config{BaseDelay: time.Second, Multiplier: 1, MaxDelay: time.Second}}),
-		},
+		}, options...),
 		Logger:          zap.NewNop(), // nothing below the CLI prints
 		MaxUnaryRetries: 20,           // half a second; callers that need longer retry themselves
 		// Through SSH, a failed host causes no error. Keepalives detect it.

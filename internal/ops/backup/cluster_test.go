@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
 
 	"quorate.dev/quorate/internal/artifact/artifacttest"
 	"quorate.dev/quorate/internal/backup/archive"
@@ -45,7 +46,7 @@ type uploads struct {
 	at5             time.Time                  // a moment at which revision 5 was current
 }
 
-func startEtcd(t *testing.T) func(context.Context) (*etcd.Client, error) {
+func startEtcd(t *testing.T) func(context.Context, ...grpc.DialOption) (*etcd.Client, error) {
 	dir := t.TempDir()
 	cmd := exec.CommandContext(t.Context(), artifacttest.Binary(t, artifacttest.Versions(t), "etcd"), "--unsafe-no-fsync",
 		"--heartbeat-interval=10", "--election-timeout=100", "--listen-client-urls=unix://client:0", "--advertise-client-urls=unix://client:0",
@@ -56,7 +57,7 @@ func startEtcd(t *testing.T) func(context.Context) (*etcd.Client, error) {
 	for i := 0; i < 3000 && len(must(filepath.Glob(dir+"/client:0"))) == 0; i++ {
 		time.Sleep(10 * time.Millisecond)
 	}
-	return func(context.Context) (*etcd.Client, error) {
+	return func(context.Context, ...grpc.DialOption) (*etcd.Client, error) {
 		c, err := clientv3.New(clientv3.Config{Endpoints: []string{"unix://" + dir + "/client:0"}, Logger: zap.NewNop()})
 		return &etcd.Client{Etcd: c}, err
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 
 	"quorate.dev/quorate/internal/artifact/artifacttest"
 	"quorate.dev/quorate/internal/backup/archive"
@@ -47,7 +48,9 @@ func backUp(t *testing.T, to store.Store) (identity []byte, between time.Time) {
 	done := make(chan error)
 	go func() {
 		done <- history.Record(ctx, history.Recorder{Dir: t.TempDir(), Every: 50 * time.Millisecond, Reserve: 1,
-			Connect: func(context.Context) (*etcd.Client, error) { return &etcd.Client{Etcd: cluster.Etcd(t)}, nil },
+			Connect: func(context.Context, ...grpc.DialOption) (*etcd.Client, error) {
+				return &etcd.Client{Etcd: cluster.Etcd(t)}, nil
+			},
 			Upload: func(ctx context.Context, s history.Segment) error {
 				r := must(s.Open(ctx))
 				defer r.Close()
