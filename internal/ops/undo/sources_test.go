@@ -12,6 +12,7 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/etcd"
@@ -59,7 +60,7 @@ func testRecorded(t *testing.T, c *cluster) {
 	stopped := make(chan error, 1)
 	go func() {
 		stopped <- history.Record(ctx, history.Recorder{Dir: dir, Every: 200 * time.Millisecond, Reserve: 1,
-			Connect: func(context.Context) (*etcd.Client, error) {
+			Connect: func(context.Context, ...grpc.DialOption) (*etcd.Client, error) {
 				client, err := clientv3.New(clientv3.Config{Endpoints: c.etcd.Endpoints(), Logger: c.etcd.GetLogger()})
 				return &etcd.Client{Etcd: client}, err
 			}})
