@@ -163,6 +163,7 @@ func (r *round) bundle(ctx context.Context) (*files.Bundle, error) {
 	keys.ID = cmp.Or(string(bytes.TrimSpace(id)), keys.ID)
 	bundle := files.Collect(keys, cluster.Layout, h)
 	bundle.ClusterFile, bundle.Attachments = []byte(cluster.ClusterFile), cluster.Attachments
+	bundle.Missing = append(bundle.Missing, cluster.Missing...)
 	return bundle, nil
 }
 

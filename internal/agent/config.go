@@ -70,6 +70,7 @@ type Uploaded struct {
 type KeysConfig struct {
 	ClusterFile   string            `json:"clusterFile"`
 	Attachments   map[string][]byte `json:"attachments,omitempty"` // the files that it names, by relative path
+	Missing       []string          `json:"missing,omitempty"`     // what else a restore needs
 	Layout        layout.Layout     `json:"layout"`
 	Address       string            `json:"address"`
 	SecondAddress string            `json:"secondAddress,omitempty"`

@@ -20,12 +20,14 @@ type policy struct {
 	needed func(*spec.Cluster) artifact.Needed
 	// applyRenews leaves certificates to apply: the timer cannot tell which hand-written unit must restart for a new one.
 	applyRenews bool
+	// rendersEtcd means that the cluster file is enough to set up an etcd host.
+	rendersEtcd bool
 }
 
 func policyOf(file *spec.Cluster) policy {
-	created := policy{layout: flavourLayout, added: (*Goal).ownHost, needed: flavourArtifacts}
-	kubeadm := policy{kubeadmLayout, (*Goal).addedToKubeadm, (*Goal).adoptedFromKubeadm, (*Goal).keepRoute, flavourArtifacts, false}
-	units := policy{adoptedLayout, (*Goal).clonedHost, (*Goal).handmadeHost, (*Goal).keepHandmade, upgradeArtifacts, true}
+	created := policy{layout: flavourLayout, added: (*Goal).ownHost, needed: flavourArtifacts, rendersEtcd: true}
+	kubeadm := policy{kubeadmLayout, (*Goal).addedToKubeadm, (*Goal).adoptedFromKubeadm, (*Goal).keepRoute, flavourArtifacts, false, false}
+	units := policy{adoptedLayout, (*Goal).clonedHost, (*Goal).handmadeHost, (*Goal).keepHandmade, upgradeArtifacts, true, false}
 	return [model.NumOrigins]policy{
 		model.OwnUnits: created, model.OwnPods: created, model.FoundPods: kubeadm, model.FoundUnits: units,
 	}[file.Spec.Origins()[model.Kubelet]]

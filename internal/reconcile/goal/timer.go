@@ -109,7 +109,14 @@ func (g *Goal) keysConfig(h *Host) agent.KeysConfig {
 	keep := file.Spec.Keep
 	keep.Snapshots.S3 = attach(keep.Snapshots.S3, g.Artifacts.SnapshotBucket, "snapshots-s3")
 	keep.Backup.S3 = attach(keep.Backup.S3, g.Artifacts.BackupBucket, "backup-s3")
-	return agent.KeysConfig{ClusterFile: string(marshal(file)), Attachments: attachments, Layout: h.Inputs.Layout,
+	var missing []string
+	if vip := file.Spec.LoadBalancer.VIP; vip != nil && vip.PasswordFile != "" {
+		missing = append(missing, "the file spec.loadBalancer.vip.passwordFile")
+	}
+	if !h.Node.Etcd && !policyOf(g.File).rendersEtcd {
+		missing = append(missing, "the configuration of the dedicated etcd hosts (quorate etcd snapshot save --with-keys saves it)")
+	}
+	return agent.KeysConfig{ClusterFile: string(marshal(file)), Attachments: attachments, Missing: missing, Layout: h.Inputs.Layout,
 		Address: h.Node.Address, SecondAddress: h.Node.SecondAddress}
 }
 
