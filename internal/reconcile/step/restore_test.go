@@ -139,6 +139,9 @@ func completes(p plan.Plan, file model.Cluster) error {
 	before := p.Have
 	for _, st := range p.Stages {
 		for _, s := range st.Steps {
+			if s.About().Kind == "drop-recovery" && !satisfied(st.After, file) { // the same command would start over
+				return fmt.Errorf("the record is removed while it lacks %s:\n%s", missing(st.After, file), p.Text())
+			}
 			if why := premature(s.About(), before); why != "" {
 				return fmt.Errorf("%s %s:\n%s", s.About().Key(), why, p.Text())
 			}

@@ -1,6 +1,7 @@
 package step
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -26,7 +27,8 @@ func afterRestore(rule plan.Rule) plan.Rule {
 		if !pruned {
 			out, held = append(out, PruneLost{hostOf(want, at)}), errNotPruned
 		}
-		for _, step := range rule(have, want) {
+		steps := rule(have, want)
+		for _, step := range steps {
 			switch s := step.(type) {
 			case Run:
 				starts := !have.At(s.ID).Runs(s.Set[0])
@@ -35,7 +37,7 @@ func afterRestore(rule plan.Rule) plan.Rule {
 				}
 				step = s
 			case DropRecovery:
-				s.held = held
+				s.held = cmp.Or(held, unfinished(have, at, steps))
 				step = s
 			case RestartProxy: // only the controllers can replace the pod
 				if held != nil {
@@ -50,6 +52,19 @@ func afterRestore(rule plan.Rule) plan.Rule {
 		}
 		return out
 	}
+}
+
+// unfinished returns an error while a new host has steps left. Without its record, the same command would not continue the restore,
+// but start another.
+func unfinished(have model.Cluster, survivor model.HostID, steps []plan.Step) error {
+	for _, s := range steps {
+		id := s.About().Host
+		_, drop := s.(DropRecovery)
+		if !drop && have.Hosts[survivor].Etcd.Recovery.Chosen.NewHosts.Has(id) && have.Hosts[id].Up() && !plan.Done(s, have) {
+			return fmt.Errorf("%s is not set up completely yet", id)
+		}
+	}
+	return nil
 }
 
 // reconnect returns an error while a worker cannot reach the restored API. It proposes to wait for an external load balancer;
