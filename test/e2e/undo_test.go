@@ -4,9 +4,12 @@ package e2e
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
+	"quorate.dev/quorate/internal/backup/history"
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/reconcile/engine"
 )
@@ -132,6 +135,13 @@ func undoFromOtherSources(t *testing.T, c *cluster) {
 		f.Spec.Keep = &spec.Keep{History: &spec.History{}, Backup: &spec.Backup{Recipients: []string{recipient}, Directory: "/srv/backups"}}
 	})
 	c.apply(t).want(t, 0)
+	eventually(t, "the recorder has finished a segment", func() error {
+		names, err := c.try(t.Context(), "cp1", `ls "$1"`, layout.Quorate().Keep.History)
+		if !slices.ContainsFunc(strings.Fields(names), func(name string) bool { _, is := history.ParseSegment(name); return is }) {
+			return fmt.Errorf("it has %q: %v", names, err)
+		}
+		return nil
+	})
 	run(t, c.dir, "etcd", "snapshot", "save", "--to", "before.db", "-f", c.File).want(t, 0)
 	c.inShop(t, "patch", "secret/password", "-p", `{"stringData": {"password": "hunter3"}}`)
 	c.inShop(t, "scale", "deploy/web", "--replicas=2")

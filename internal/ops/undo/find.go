@@ -22,6 +22,7 @@ type deletion struct {
 	began, gone int64     // the revisions of its deletionTimestamp and of its removal; gone is 0 while it is terminating
 	time        time.Time
 	intact      bool // the source has a version from before it began
+	replaced    bool // an object of this name exists at the end of the source
 }
 
 // past is what the first pass learns about a target.
@@ -118,6 +119,9 @@ func (j *Job) scan(ctx context.Context, s *Source) (*past, error) {
 		}
 		return err
 	})
+	for _, d := range p.deletions {
+		d.replaced = lives[d.ref] != nil && lives[d.ref].began == 0
+	}
 	if l := lives[j.Target]; l != nil && l.began == 0 {
 		p.exists, p.uid = true, l.uid
 	}

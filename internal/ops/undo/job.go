@@ -157,7 +157,7 @@ func nearby(p *past, at moment) iter.Seq[*deletion] {
 func (p *Plan) noteOthers(deletions iter.Seq[*deletion]) {
 	var names []string
 	for d := range deletions {
-		if name := p.job.Kinds.Name(d.ref); p.byRef[d.ref] == nil && !slices.Contains(names, name) {
+		if name := p.job.Kinds.Name(d.ref); p.byRef[d.ref] == nil && !d.replaced && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

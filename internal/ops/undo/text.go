@@ -14,7 +14,7 @@ import (
 var headings = []struct{ action, title, total string }{
 	{Create, "Create", "to create"},
 	{Rebind, "Rebind", "to rebind"},
-	{Relink, "Link to their owners", "to link"},
+	{Relink, "Exist, and get their owners and field managers back", "to link"},
 	{Keep, "Exist, and are left as they are", "left as they are"},
 	{Skip, "Not created", "skipped"},
 	{Lost, "CANNOT be brought back", "lost"},
