@@ -26,7 +26,7 @@ func testRestoreAt(t *testing.T, c *cluster) {
 	c.kubectl(t, "cp1", "create", "configmap", "later", "--from-literal=a=b")
 	c.awaitRecoverable(t, time.Now())
 	t.Log(c.on(t, "cp1", `grep -E "VmHWM|Rss" /proc/$(systemctl show -P MainPID quorate-history)/status`))
-	run(t, c.dir, "etcd", "restore", "--yes", "--at", "1h ago", "-f", c.File).want(t, 1).says(t, "the history starts after that")
+	run(t, c.dir, "etcd", "restore", "--yes", "--at", "1h ago", "-f", c.File).want(t, 3).says(t, "the history starts after that")
 
 	at := moment.Format(time.RFC3339Nano)
 	swapped := func(ev engine.Event) bool {
