@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -40,13 +41,11 @@ func testAdoptRestore(t *testing.T, c *cluster) {
 	})
 	before := c.containersOn(t, "w1")
 	c.saveWithKeys(t, "first.db")
-	c.power(t, "cp1", false)
-	c.joins(t, "cp2", spec.RoleControlPlane)
-	c.leaves(t, "cp1")
+	c.loseControlPlane(t)
 
 	t.Log("an archive with the keys alone cannot decrypt the Secret")
 	sh(t, c.dir, keysAlone, "first.db.keys.tar", "old.tar")
-	run(t, c.dir, "etcd", "restore", "first.db", "--keys", "old.tar", "--yes", "-f", c.File).want(t, 1).
+	run(t, c.dir, "etcd", "restore", "first.db", "--keys", "old.tar", "--yes", "-f", c.File).want(t, 3).
 		says(t, "nothing was changed", "the backup has no encryption configuration")
 	c.on(t, "cp2", `! ls -d /etc/quorate /etc/kubernetes`)
 
@@ -86,13 +85,11 @@ func testAdoptRestoreEndpoint(t *testing.T, c *cluster) {
 	before := c.containersOn(t, "w1")
 	c.saveWithKeys(t, "backup.db")
 	sh(t, c.dir, keysAlone, "backup.db.keys.tar", "backup.db.keys.tar")
-	c.power(t, "cp1", false)
-	c.joins(t, "cp2", spec.RoleControlPlane)
-	c.leaves(t, "cp1")
+	c.loseControlPlane(t)
 	for _, h := range []string{"cp2", "w1"} {
 		c.on(t, h, `others=$(grep -v k8s.example.com /etc/hosts); printf '%s\n' "$others" "$1 k8s.example.com" >/etc/hosts`, c.address(t, "cp2"))
 	}
-	run(t, c.dir, "etcd", "restore", "backup.db", "--yes", "-f", c.File).want(t, 1).says(t, "nothing was changed", "/etc/kubernetes/extra")
+	run(t, c.dir, "etcd", "restore", "backup.db", "--yes", "-f", c.File).want(t, 3).says(t, "nothing was changed", "/etc/kubernetes/extra")
 	c.on(t, "cp2", `mkdir -p /etc/kubernetes/extra`)
 	c.beginTo(t, "etcd", "restore", "backup.db").killedAfter(t, "swap-data")
 	t.Log(c.apply(t).want(t, 0).out)
@@ -108,10 +105,8 @@ func testInstallerRestoreNew(script string) func(*testing.T, *cluster) {
 		c.kubectlOn(t, "cp1", "create", "configmap", "earlier")
 		before, version := c.containersOn(t, "w1"), c.on(t, "cp1", `/usr/local/bin/etcd --version | sed -n 's/^etcd Version: //p'`)
 		c.saveWithKeys(t, "backup.db")
-		c.power(t, "cp1", false)
-		c.joins(t, "cp2", spec.RoleControlPlane)
-		c.leaves(t, "cp1")
-		run(t, c.dir, "etcd", "restore", "backup.db", "--yes", "-f", c.File).want(t, 1).says(t, "the snapshot is of etcd 3.5")
+		c.loseControlPlane(t)
+		run(t, c.dir, "etcd", "restore", "backup.db", "--yes", "-f", c.File).want(t, 3).says(t, "the snapshot is of etcd 3.5")
 		c.edit(t, func(f *spec.Cluster) { f.Spec.Artifacts.Versions = map[string]string{"etcd": version} })
 		t.Log(run(t, c.dir, "etcd", "restore", "backup.db", "--yes", "-f", c.File).want(t, 0).out)
 		c.nothingToDo(t)
@@ -123,6 +118,16 @@ func testInstallerRestoreNew(script string) func(*testing.T, *cluster) {
 		c.podsWork(t, "cp2", "w1")
 		c.survived(t, "cp2", "w1", before)
 	}
+}
+
+// loseControlPlane powers cp1 off, and replaces it with cp2 in the file.
+func (c *cluster) loseControlPlane(t *testing.T) {
+	t.Helper()
+	c.power(t, "cp1", false)
+	c.edit(t, func(f *spec.Cluster) {
+		i := slices.IndexFunc(f.Spec.Hosts, func(h spec.Host) bool { return h.Name == "cp1" })
+		f.Spec.Hosts[i] = spec.Host{Name: "cp2", Address: c.address(t, "cp2"), Roles: []string{spec.RoleControlPlane}}
+	})
 }
 
 func (c *cluster) saveWithKeys(t *testing.T, file string) {
