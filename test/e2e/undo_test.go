@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/config/layout"
@@ -135,9 +136,13 @@ func undoFromOtherSources(t *testing.T, c *cluster) {
 		f.Spec.Keep = &spec.Keep{History: &spec.History{}, Backup: &spec.Backup{Recipients: []string{recipient}, Directory: "/srv/backups"}}
 	})
 	c.apply(t).want(t, 0)
-	eventually(t, "the recorder has finished a segment", func() error {
+	applied := time.Now()
+	eventually(t, "the recorded history continues the first snapshot", func() error {
 		names, err := c.try(t.Context(), "cp1", `ls "$1"`, layout.Quorate().Keep.History)
-		if !slices.ContainsFunc(strings.Fields(names), func(name string) bool { _, is := history.ParseSegment(name); return is }) {
+		if !slices.ContainsFunc(strings.Fields(names), func(name string) bool {
+			s, is := history.ParseSegment(name)
+			return is && s.To.After(applied)
+		}) {
 			return fmt.Errorf("it has %q: %v", names, err)
 		}
 		return nil
@@ -167,12 +172,17 @@ func undoFromOtherSources(t *testing.T, c *cluster) {
 
 func testUndoAdopted(t *testing.T, c *cluster) {
 	c.adopted(t, "", "cp1")
-	c.create(t, "cp1", strings.Join(strings.Split(shop, "---\n")[:4], "---\n")) // without workloads
-	ip := c.inShop(t, "get", "svc/web", "-o", "jsonpath={.spec.clusterIP}")
-	c.kubectl(t, "cp1", "delete", "namespace", "shop", "--wait=false")
+	kubectl := func(args ...string) string { return c.byHand(t, append([]string{"-n", "shop"}, args...)...) }
+	kubectl("create", "namespace", "shop")
+	kubectl("create", "secret", "generic", "password", "--from-literal=password=hunter2")
+	ip := kubectl("create", "service", "clusterip", "web", "--tcp=80", "-o", "jsonpath={.spec.clusterIP}")
+	kubectl("delete", "namespace", "shop", "--wait=false")
 	c.quorateInShop(t, 0, "undo", "namespace", "shop", "--yes")
-	if got := c.inShop(t, "get", "svc/web", "secret/password", "-o", "jsonpath={..clusterIP} {..data.password}"); got != ip+" aHVudGVyMg==" {
-		t.Errorf("got %q, want the cluster IP %s and the password", got, ip)
+	if got := kubectl("get", "svc/web", "-o", "jsonpath={.spec.clusterIP}"); got != ip {
+		t.Errorf("the cluster IP is %s, want %s", got, ip)
+	}
+	if got := kubectl("get", "secret/password", "-o", "jsonpath={.data.password}"); got != "aHVudGVyMg==" {
+		t.Errorf("the password is %q", got)
 	}
 	c.quorateInShop(t, 0, "history", "namespace", "shop").says(t, "deletion requested")
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/backup/history"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 const (
@@ -91,15 +92,12 @@ func (s *Sources) all(ctx context.Context) iter.Seq[*Source] {
 		if s.Recorded {
 			older = s.catalog(ctx)
 		}
-		recent := 0
-		for recent < len(older) && older[recent].upToDate {
-			recent++
-		}
-		if !yield(older[:recent]...) {
+		recent := lists.Where(older, func(one *Source) bool { return one.upToDate })
+		if !yield(recent...) {
 			return
 		}
-		older = append(older[recent:], s.saved()...)
-		if (recent == 0 || s.unreadable) && !yield(s.current(ctx)...) {
+		older = append(lists.Without(older, recent), s.saved()...)
+		if (len(recent) == 0 || s.unreadable) && !yield(s.current(ctx)...) {
 			return
 		}
 		if !s.Recorded {
@@ -172,14 +170,14 @@ func (s *Sources) catalog(ctx context.Context) (all []*Source) {
 	}
 	catalog, problems := s.Catalog(ctx)
 	s.problems = append(s.problems, problems...)
-	ranges := catalog.Ranges()
-	for n, r := range slices.Backward(ranges) {
+	since := s.Since
+	for _, r := range slices.Backward(catalog.Ranges()) {
 		var tail []Change
 		upToDate := false
-		if n == len(ranges)-1 && len(r.Segments) > 0 && len(r.Bases) > 0 && s.Since != nil {
+		if len(r.Segments) > 0 && len(r.Bases) > 0 && since != nil {
 			var err error
-			tail, err = s.Since(ctx, r.Last) // the recorder has not finished the segment with these
-			upToDate = err == nil
+			tail, err = since(ctx, r.Last) // the recorder has not finished the segment with these
+			upToDate, since = err == nil, nil
 		}
 		for n, base := range slices.Backward(r.Bases) {
 			if n == 0 || n == len(r.Bases)-1 {

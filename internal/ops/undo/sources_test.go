@@ -85,10 +85,11 @@ func testRecorded(t *testing.T, c *cluster) {
 	check(t, <-stopped)
 	c.delete(t, ns, "cm/b")
 	catalog := history.Catalog{Bases: []history.Base{base}, Segments: must(history.List(dir))}
+	withNewer := history.Catalog{Bases: []history.Base{base, c.base(t)}, Segments: catalog.Segments} // than the last segment
 	onHosts := func(name string) *Job {
 		j := c.job(t, name, ns)
 		j.Sources.Recorded = true
-		j.Sources.Catalog = func(context.Context) (history.Catalog, []string) { return catalog, nil }
+		j.Sources.Catalog = func(context.Context) (history.Catalog, []string) { return withNewer, nil }
 		j.Sources.Since = func(ctx context.Context, revision int64) ([]Change, error) {
 			return changesSince(ctx, c.etcd, revision)
 		}
