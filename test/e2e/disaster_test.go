@@ -64,7 +64,7 @@ func testBackupDisaster(t *testing.T, c *cluster) {
 	if c.timed {
 		c.timeRestore(t, b, fresh)
 	} else {
-		c.refusesBadBackups(t, b, fresh)
+		t.Run("refusals", func(t *testing.T) { c.refusesBadBackups(t, b, fresh) })
 		c.restoreKilledOnce(t, b)
 	}
 	c.nothingToDo(t)
@@ -81,7 +81,7 @@ func testBackupDisaster(t *testing.T, c *cluster) {
 	if t.Logf("%.1f s of writes were lost", loss.Seconds()); c.timed && loss > 45*time.Second {
 		t.Error("the limit is 45 s")
 	}
-	c.backupsGoOn(t, b, base)
+	t.Run("backups", func(t *testing.T) { c.backupsGoOn(t, b, base) })
 	c.create(t, "w1", fmt.Sprintf(sleeper, "afterwards", testImage)) // once it runs, the kubelet has acted on the restored data
 	c.kubectl(t, "w1", "wait", "--for=condition=Ready", "pod/afterwards")
 	for i, pod := range []string{"in-snapshot", "in-history"} {
