@@ -117,9 +117,9 @@ func (b *bucket) awaitChangesUntil(t *testing.T, moment time.Time) {
 	})
 }
 
-// fileFromBackup deletes the cluster file and all beside it. It takes those of the backup, and enters the hosts and their login.
+// fileFromBackup deletes the cluster file and the S3 key that it names. It takes those of the backup, and enters the hosts and their login.
 func (c *cluster) fileFromBackup(t *testing.T, b *bucket, names []string) {
-	sh(t, c.dir, `rm -rf ./*`)
+	sh(t, c.dir, `rm "$0" aws-credentials`, c.File)
 	run(t, c.dir, b.command("restore", "prod")...).want(t, 0)
 	sh(t, c.dir, `mv ./*-restore/* .; mv cluster.yaml "$0"`, c.File)
 	c.edit(t, func(f *spec.Cluster) { f.Spec.SSH = c.inventory.Spec.SSH })
