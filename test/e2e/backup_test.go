@@ -91,7 +91,8 @@ systemctl list-units -a --no-legend 'quorate-history*'; grep -rls aws_secret /et
 // testBackupUnits: the timer backs up a cluster of hand-written units, and restarts none of them.
 func testBackupUnits(t *testing.T, c *cluster) {
 	c.foreign(t, "binary.sh")
-	c.adopt(t)
+	c.adoptInto(t)
+	c.settles(t) // a controller manager that started before the API server is restarted by its unit
 	const pids = `pidof etcd kube-apiserver`
 	b, before := c.startBucket(t), c.on(t, "cp1", pids)
 	c.backUpTo(t, b, "write/+")
