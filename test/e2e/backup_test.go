@@ -30,7 +30,9 @@ func testBackupHosts(t *testing.T, c *cluster) {
 	c.on(t, "etcd1", `grep 'quorate_history_recorder_up.* 1$' /run/quorate-keep/quorate.prom && ! grep -r other /etc/quorate/backup-s3`)
 
 	// A rotation does not use a key that the location lacks.
-	rotate := func() result { return run(t, c.dir, "rotate", "encryption-key", "--yes", "--accept-outage", "-f", c.File) }
+	rotate := func() result {
+		return run(t, c.dir, "rotate", "encryption-key", "--yes", "--accept-outage", "-f", c.File)
+	}
 	c.on(t, "cp1", `nft add table inet e2e && nft add chain inet e2e out '{ type filter hook output priority 0; }' &&
 nft add rule inet e2e out tcp dport 8333 reject with tcp reset`)
 	rotate().want(t, 1).says(t, "is not used yet")

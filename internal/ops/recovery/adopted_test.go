@@ -167,7 +167,7 @@ func TestSavedFilesAreAdaptedToTheNewHost(t *testing.T) {
 	}
 	want := strings.NewReplacer("issuer=https://192.0.2.1", "issuer=https://192.0.2.1", "192.0.2.1", "192.0.2.2").Replace(savedManifest)
 	if m := saved.Manifests; len(m) != 1 || m[0].Path != "/etc/quorate/stopped/kube-apiserver.yaml" || string(m[0].Content) != want {
-		t.Errorf("manifests: %s", m)
+		t.Errorf("manifests: %+v", m)
 	}
 }
 

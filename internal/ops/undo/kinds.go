@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	discovery "k8s.io/api/apidiscovery/v2"
-	validation "k8s.io/apimachinery/pkg/api/validation/path"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
@@ -170,7 +170,7 @@ func (k *Kinds) Name(r Ref) string {
 // SplitArgs accepts KIND/NAME and KIND NAME.
 func SplitArgs(args []string) (kind, name string, err error) {
 	kind, name, _ = strings.Cut(strings.Join(args, "/"), "/")
-	if kind == "" || name == "" || len(validation.IsValidPathSegmentName(name)) > 0 {
+	if kind == "" || name == "" || len(content.IsPathSegmentName(name)) > 0 {
 		return "", "", errors.New("expected one object, as KIND/NAME or KIND NAME: for example, namespace shop")
 	}
 	return kind, name, nil
