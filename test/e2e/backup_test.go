@@ -94,7 +94,7 @@ systemctl list-units -a --no-legend 'quorate-history*'; grep -rls aws_secret /et
 func testBackupUnits(t *testing.T, c *cluster) {
 	c.foreign(t, "binary.sh")
 	c.adoptInto(t)
-	c.settles(t) // a controller manager that started before the API server is restarted by its unit
+	c.settles(t) // the controller manager may still be restarting
 	const pids = `pidof etcd kube-apiserver`
 	b, before := c.startBucket(t), c.on(t, "cp1", pids)
 	c.backUpTo(t, b, "write/+")
