@@ -127,17 +127,20 @@ func (c *cluster) fileFromBackup(t *testing.T, b *bucket, names []string) {
 }
 
 func (c *cluster) refusesBadBackups(t *testing.T, b *bucket, fresh []string) {
-	const worker = `find /etc/kubernetes /etc/quorate /etc/hosts -type f | sort | xargs sha256sum`
-	before := c.on(t, "w1", worker)
+	state := func(h string) string {
+		return c.on(t, h, `set -- /etc/kubernetes /etc/quorate /etc/hosts /etc/systemd/system /opt/quorate /var/lib/etcd
+find "$@" 2>/dev/null | sort; find "$@" -type f -size -1000k 2>/dev/null | sort | xargs sha256sum`)
+	}
+	all := append(slices.Clone(fresh), "w1")
+	before := lists.Map(all, state)
 	refused := func(prefix string, args ...string) result {
 		t.Helper()
 		r := run(t, c.dir, b.command("restore", prefix, append(args, "--yes", "-f", c.File)...)...).want(t, 3)
 		t.Log(r.err)
-		for _, h := range fresh {
-			c.on(t, h, `[ ! -e /etc/quorate ] && [ ! -e /etc/kubernetes ] && [ ! -e /var/lib/etcd ]`)
-		}
-		if c.on(t, "w1", worker) != before {
-			t.Fatalf("%s has changed the worker", r)
+		for i, h := range all {
+			if now := state(h); now != before[i] {
+				t.Fatalf("%s has changed %s from\n%s\nto\n%s", r, h, before[i], now)
+			}
 		}
 		return r
 	}
