@@ -32,14 +32,15 @@ func (w *way) accept(c *relay.Sock) {
 		w.logLimited(nil)
 		return
 	}
-	go w.serve(c)
+	s := &session{Pair: relay.Pair{Client: c}, way: w}
+	go w.serve(s, w.pending.add(s, w.maxPending())) // added here, so that the list is in the order of arrival
 }
 
-func (w *way) serve(c *relay.Sock) {
-	s := &session{Pair: relay.Pair{Client: c}, way: w}
-	if oldest := w.pending.add(s, w.maxPending()); oldest != nil {
-		oldest.Client.Reset()
+func (w *way) serve(s, evicted *session) {
+	if evicted != nil {
+		evicted.Client.Reset()
 	}
+	c := s.Client
 	c.SetDeadline(time.Now().Add(helloTimeout))
 	start, pooled, err := s.start()
 	if !w.pending.remove(s) && err == nil {
