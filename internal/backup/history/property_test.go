@@ -174,13 +174,19 @@ func (w *world) write() {
 
 func (w *world) verify() {
 	t, c := w.t, catalogOf(w.bases, w.dirs[:]...)
-	if n := len(c.Ranges()); n != 2 {
-		t.Fatalf("got %d ranges, want one on each side of the gap:\n%s", n, history.SpansText(c.Spans()))
+	saved := map[int64]bool{} // revisions in the gap at which a snapshot happens to have been taken
+	for _, b := range w.bases {
+		if w.lost[0] < b.Revision && b.Revision < w.lost[1] {
+			saved[b.Revision] = true
+		}
+	}
+	if n := len(c.Ranges()); n != 2+len(saved) {
+		t.Fatalf("got %d ranges, want one on each side of the gap, and one for each snapshot in it:\n%s", n, history.SpansText(c.Spans()))
 	}
 	var recoverable []int64
 	for _, revision := range slices.Sorted(maps.Keys(w.states)) {
 		file, result, err := replay(t, c, history.Point{Revision: revision})
-		if w.lost[0] < revision && revision < w.lost[1] {
+		if w.lost[0] < revision && revision < w.lost[1] && !saved[revision] {
 			if !errors.As(err, new(history.NotRecoverableError)) {
 				t.Fatalf("revision %d is in the gap %v, but got %v", revision, w.lost, err)
 			}
