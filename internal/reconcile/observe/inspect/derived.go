@@ -132,10 +132,13 @@ func (f Facts) AdminServer(g *goal.Goal) string {
 	return strings.TrimSpace(server)
 }
 
-// Proxy is where a kube-proxy is connected to: what is wanted, only if it is
-// connected to nothing else.
+// Proxy returns the server that kube-proxy uses. That is the wanted one only if kube-proxy is connected to it, and to no other.
+// Without a connection, it is known only if kube-proxy resolves the endpoint's name to another address.
 func (f Facts) Proxy(want string) model.Known[string] {
 	if len(f.ProxyPeers) == 0 {
+		if address, port, err := net.SplitHostPort(want); err == nil && f.ProxyResolves != "" && f.ProxyResolves != address {
+			return model.Is(net.JoinHostPort(f.ProxyResolves, port))
+		}
 		return model.Unknown[string]("no kube-proxy connection was observed")
 	}
 	if others := lists.Without(f.ProxyPeers, []string{want}); len(others) > 0 {

@@ -92,6 +92,7 @@ type Facts struct {
 	Resolved         []string          // what the host takes the name in Server for
 	Peers            []string          // where the kubelet's connections to Server's port, or an API server's, lead
 	ProxyPeers       []string          // and those of a kube-proxy
+	ProxyResolves    string            // the address of the endpoint's name in the /etc/hosts of a kube-proxy pod that uses it
 	Name             string            // how curl ended that asked its API server by the endpoint's name; "": it was not asked
 	Lacks            []string          // needed commands that are not there
 	Sysctls          map[string]string
@@ -142,7 +143,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	f.EtcdServers, f.Backends = etcdServers(service.Flags(frames, "--etcd-servers")), Backends(frames["backends"], at.APIServer.Port)
 	f.Balancer = readBalancer(frames["balancer"], frames["ways"], f.Sums[at.Balancer.Config])
 	f.haproxy(frames)
-	f.Server, f.Resolved = line("server"), resolved(frames["resolved"])
+	f.Server, f.Resolved, f.ProxyResolves = line("server"), resolved(frames["resolved"]), line("proxy-resolves")
 	f.Images, f.ImagesErr = Lines(frames["images"]), line("imageless")
 	for _, name := range []string{"admin.conf", "super-admin.conf", "api-client"} {
 		if text := frames["admin "+name]; text != "" {

@@ -68,3 +68,19 @@ LISTEN 0 4096 127.0.0.1:10248 0.0.0.0:* users:(("kubelet",pid=7,fd=21))
 		t.Errorf("%q", got)
 	}
 }
+
+// A kube-proxy pod keeps the /etc/hosts that it started with, so it may try a lost host for ever.
+func TestProxyWithoutConnection(t *testing.T) {
+	const want = "127.0.0.1:6443"
+	if got := (Facts{ProxyResolves: "10.0.0.11"}).Proxy(want); !got.Is("10.0.0.11:6443") {
+		t.Errorf("with a stale address: %v", got)
+	}
+	for _, f := range []Facts{{}, {ProxyResolves: "127.0.0.1"}} {
+		if got := f.Proxy(want); got.Known() {
+			t.Errorf("resolving to %q without a connection: %v", f.ProxyResolves, got)
+		}
+	}
+	if got := (Facts{ProxyResolves: "10.0.0.11", ProxyPeers: []string{want}}).Proxy(want); !got.Is(want) {
+		t.Errorf("with a connection: %v", got)
+	}
+}

@@ -175,6 +175,12 @@ done <<END
 $P
 END
 frame "owners"; grep -sHE '^(0::|[0-9]+:name=systemd:)' "$@"
+# A kube-proxy pod keeps the copy of /etc/hosts that it started with. If it has no connection, that copy shows where it tries to connect.
+case $P in *'("kube-proxy",pid='*)
+	p=${P#*'("kube-proxy",pid='} p=/proc/${p%%,*}/root
+	frame "proxy-resolves"; ! grep -qsF "server: https://$ENDPOINT" $p/var/lib/kube-proxy/kubeconfig.conf ||
+		awk -v name="${ENDPOINT%:*}" '{ sub(/#.*/, ""); for (i = 2; i <= NF; i++) if ($i == name) { print $1; exit } }' $p/etc/hosts 2>/dev/null
+esac
 frame "keep"; set --
 for f in $AT_KEEP_CONFIG $AT_KEEP_SERVICE $AT_KEEP_TIMER $AT_KEEP_EXPORTED $AT_KEEP_CREDENTIALS $AT_KEEP_CA \
 	$AT_BACKUP_CREDENTIALS $AT_BACKUP_CA $AT_BACKUP_CLUSTER_FILE; do [ ! -f $f ] || set -- "$@" $f; done
