@@ -9,7 +9,6 @@ import (
 )
 
 // TestOnlyApplyRunsTheEngine keeps the safety checks on the operation: everything above the engine must go through ops/apply.
-// The exception is the end of a disaster recovery, which a failing preflight check must not hold up.
 func TestOnlyApplyRunsTheEngine(t *testing.T) {
 	runs := regexp.MustCompile(`(?i)\b(e|engine)\.Apply(Targets)?\(`)
 	var callers []string
@@ -23,7 +22,7 @@ func TestOnlyApplyRunsTheEngine(t *testing.T) {
 			}
 		}
 	}
-	if want := []string{"internal/cli/recover.go", "internal/ops/apply/apply.go"}; !slices.Equal(callers, want) {
+	if want := []string{"internal/ops/apply/apply.go"}; !slices.Equal(callers, want) {
 		t.Errorf("the engine is run by %v, want %v", callers, want)
 	}
 }

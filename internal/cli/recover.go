@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -11,16 +12,17 @@ import (
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/ops/recovery"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
-	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
 // recoveryCmd is what the commands have in common that bring etcd's data back.
 type recoveryCmd struct {
 	target target
+	op     apply.Operation
 	yes    bool
 	output form
 	point  *history.Point // of --at
@@ -100,6 +102,7 @@ func (r *recoveryCmd) flags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&r.Keys, "keys", "", "the archive with the snapshot's keys, for a restore onto new hosts (default: SNAPSHOT"+
 		etcd.KeysSuffix+")")
 	cmd.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask for the cluster's name")
+	ignoreFlag(cmd, &r.op.IgnoreHostChecks)
 	r.output.flags(cmd, "")
 	eventFlags(cmd, "(the plan, then one event per line)")
 }
@@ -152,14 +155,15 @@ func (r *recoveryCmd) recover(cmd *cobra.Command, s *session) error {
 	} else if err != nil {
 		return err
 	}
-	s.engine.Recover(do)
-	p, _, err := s.engine.Plan(ctx)
+	c, err := s.operation(r.op).Recover(ctx, do)
 	if err != nil {
 		return err
 	}
-	if len(p.Blocked) > 0 {
-		return engine.BlockedError{Plan: p}
+	warnOf(cmd, c)
+	if err := c.Refusal(); err != nil {
+		return err
 	}
+	p := c.Plan()
 	if err := r.output.tell(cmd, found.Text(do, from)+"\n"+p.Text(), "plan", p); err != nil {
 		return err
 	}
@@ -173,7 +177,7 @@ func (r *recoveryCmd) recover(cmd *cobra.Command, s *session) error {
 	if err := s.equip(cmd, p); err != nil {
 		return err
 	}
-	return r.apply(cmd, s, p, fmt.Sprintf("etcd is back on %s: %s; revisions continue above that", do.At, found.Before(from)))
+	return r.apply(cmd, s, c, fmt.Sprintf("etcd is back on %s: %s; revisions continue above that", do.At, found.Before(from)))
 }
 
 // canRecover refuses the ways of running etcd that quorate cannot recover.
@@ -212,23 +216,22 @@ func (r *recoveryCmd) look(cmd *cobra.Command, s *session) (*observe.Observation
 	return ob, r.Refuse(ob)
 }
 
-// apply carries the plan out, and says that it is done.
-func (r *recoveryCmd) apply(cmd *cobra.Command, s *session, p plan.Plan, done string) error {
+// apply carries out the recovery, and reports the result.
+func (r *recoveryCmd) apply(cmd *cobra.Command, s *session, c *apply.Change, done string) error {
 	w := s.watch(cmd, r.output, cmd.CommandPath()[len("quorate "):])
 	defer w.close()
-	locked, release, err := s.engine.Lock(cmd.Context(), w.doing)
+	var deferred engine.DeferredError
+	var away bool
+	err := c.Apply(cmd.Context(), w.doing, func(ctx context.Context, err error) error {
+		if errors.As(err, new(apply.UnverifiedError)) {
+			err = fmt.Errorf("%s, but %w\nDo not restore again: fix the cause, and run `%s`, which repeats the check", done, err, r.Command("apply"))
+		} else if deferred, away = errors.AsType[engine.DeferredError](err); away {
+			err = nil // hosts that do not come back are no failure of a recovery
+		}
+		return w.end(ctx, err)
+	})
 	if err != nil {
-		return w.end(cmd.Context(), err)
-	}
-	defer release()
-	err = s.engine.Apply(locked, p)
-	// Who does not come back is deferred: that is no failure of a recovery.
-	deferred, away := errors.AsType[engine.DeferredError](err)
-	if away {
-		err = nil
-	}
-	if err = w.end(locked, err); err != nil {
-		return err
+		return c.Explain(cmd.Context(), err)
 	}
 	w.close()
 	if !r.output.json() {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"quorate.dev/quorate/internal/config/spec"
 )
@@ -117,6 +118,41 @@ func testInstallerRestoreNew(script string) func(*testing.T, *cluster) {
 		}
 		c.podsWork(t, "cp2", "w1")
 		c.survived(t, "cp2", "w1", before)
+	}
+}
+
+// testInstallerBackup turns on backups in a cluster with KubeKey's layout, goes back to a point in time, and then restores the
+// cluster from the bucket onto three new hosts.
+func testInstallerBackup(t *testing.T, c *cluster) {
+	c.adoptInstalled(t, "kubekey.sh")
+	b, fresh := c.startBucket(t), []string{"cp2", "cp3", "cp4"}
+	before, version := c.containersOn(t, "w1"), c.on(t, "cp1", `/usr/local/bin/etcd --version | sed -n 's/^etcd Version: //p'`)
+	c.backUpTo(t, b, "write/+")
+	c.apply(t).want(t, 0)
+	c.kubectlOn(t, "cp1", "create", "configmap", "kept")
+	time.Sleep(2 * time.Second) // the history is precise to about a second
+	moment := time.Now().Format(time.RFC3339)
+	time.Sleep(2 * time.Second)
+	c.kubectlOn(t, "cp1", "delete", "configmap", "kept")
+	run(t, c.dir, "etcd", "restore", "--at", moment, "--yes", "-f", c.File).want(t, 0)
+	c.kubectlOn(t, "cp1", "create", "configmap", "later")
+	b.awaitChangesUntil(t, time.Now())
+
+	c.power(t, "cp1", false)
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.Artifacts.Versions = map[string]string{"etcd": version}
+		f.Spec.Hosts = slices.DeleteFunc(f.Spec.Hosts, func(h spec.Host) bool { return h.Name == "cp1" })
+		for _, name := range fresh {
+			f.Spec.Hosts = append(f.Spec.Hosts, spec.Host{Name: name, Address: c.address(t, name), Roles: []string{spec.RoleControlPlane}})
+		}
+	})
+	t.Log(run(t, c.dir, b.command("restore", "prod", "--yes", "-f", c.File)...).want(t, 0).out)
+	c.nothingToDo(t)
+	c.kubectlOn(t, "cp4", "get", "configmap", "kept", "later")
+	c.inStep(t, fresh...)
+	c.podsWork(t, "cp2", "cp3", "cp4", "w1")
+	if after := c.containersOn(t, "w1"); after != before {
+		t.Errorf("the containers on w1 were %s, and are %s", before, after)
 	}
 }
 

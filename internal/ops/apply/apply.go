@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/recovery"
 	"quorate.dev/quorate/internal/reconcile/engine"
+	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
@@ -81,6 +82,23 @@ func (o Operation) Check(ctx context.Context, ob *observe.Observation, p plan.Pl
 		watchDNS: slices.ContainsFunc(r.Findings, func(f finding.Finding) bool { return f.Check == "resolv" })}
 }
 
+// Recover plans a recovery of etcd, whose outage is always accepted. A restore onto new hosts also runs the preflight checks, and
+// ends with the pod network check on every reachable node, because the surviving ones have lost their control plane too.
+func (o Operation) Recover(ctx context.Context, r goal.Recovery) (*Change, error) {
+	o.AcceptOutage = true
+	o.Engine.Recover(r)
+	p, ob, err := o.Engine.Plan(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c := &Change{Seen: ob, op: o, plan: p}
+	if len(r.NewHosts) > 0 && len(p.Blocked) == 0 {
+		_, c.Warnings = o.Preflight(ob).Before(ctx, &c.plan, o.IgnoreHostChecks, o.MeasureDisks)
+		c.Unverified = lists.Where(podnetwork.Nodes(ob), func(id model.HostID) bool { return ob.Have.Hosts[id].Up() })
+	}
+	return c, nil
+}
+
 // Plan is what Apply will do.
 func (c *Change) Plan() plan.Plan { return c.plan }
 
@@ -118,13 +136,17 @@ func (c *Change) Apply(ctx context.Context, command string, end func(context.Con
 		return end(ctx, err)
 	}
 	defer release()
-	if len(c.Targets) == 0 {
-		return end(locked, c.op.Engine.Apply(locked, c.plan))
+	change := func() error { return c.applyTargets(locked) }
+	if len(c.Targets)+len(c.Unverified) == 0 {
+		return end(locked, change())
 	}
-	return end(locked, c.verified(locked, func() error { return c.applyTargets(locked) }))
+	return end(locked, c.verified(locked, change))
 }
 
 func (c *Change) applyTargets(ctx context.Context) error {
+	if len(c.Targets) == 0 {
+		return c.op.Engine.Apply(ctx, c.plan)
+	}
 	if c.plan.Empty() { // only the pod network is left to check, and no step was approved
 		return nil
 	}

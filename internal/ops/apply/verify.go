@@ -25,6 +25,11 @@ func (e PodNetworkError) Error() string {
 		"To accept these nodes as they are, pass --ignore-host-checks " + podnetwork.Check
 }
 
+// UnverifiedError means that the hosts were changed as planned, but the pod network check failed or could not be run.
+type UnverifiedError struct{ error }
+
+func (e UnverifiedError) Unwrap() error { return e.error }
+
 // affected returns the nodes whose pods a step may affect.
 func affected(a plan.About, nodes []model.HostID) []model.HostID {
 	name, isAddon := strings.CutPrefix(a.Kind, "addon-")
@@ -74,7 +79,7 @@ func (c *Change) verified(ctx context.Context, change func() error) error {
 	}
 	note := func(text string) { tell(engine.Event{Kind: engine.Note, Text: text}) }
 	if failed := c.verify(ctx, lists.Set(changed), note); failed != nil {
-		return errors.Join(failed, err)
+		return errors.Join(UnverifiedError{failed}, err)
 	}
 	for _, ev := range finished {
 		tell(ev)
