@@ -1,24 +1,71 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
+
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/ops/drill"
+	"quorate.dev/quorate/internal/reconcile/engine"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/test/benchlab"
 )
 
 // kind is a cluster under test.
 type kind struct {
 	name, flavour, balancer string
 	port                    string        // of the load balancer that the clients use, on 127.0.0.1 of every host
-	duration                time.Duration // of a trial: somewhat more than the longest gap
+	workerLB                string        // the name of the worker's route to that port
+	duration                time.Duration // of a fault: somewhat more than the longest gap
 }
 
 const haproxyPort = "9443"
 
 var kinds = []kind{
-	{"builtin", "systemd", "builtin", "8443", 30 * time.Second},
-	{"nginx", "systemd", "nginx", "8443", time.Minute}, // HTTP/2 pings detect an unresponsive server after 45 s
-	{"kubeadm+haproxy", "kubeadm", "nginx", haproxyPort, 30 * time.Second},
+	{"builtin", "systemd", "builtin", "8443", endpoint, 24 * time.Second},
+	{"nginx", "systemd", "nginx", "8443", endpoint, 54 * time.Second}, // HTTP/2 pings detect an unresponsive server after 45 s
+	{"kubeadm+haproxy", "kubeadm", "nginx", haproxyPort, "HAProxy", 24 * time.Second},
+}
+
+var controlPlanes = []string{"cp1", "cp2", "cp3"}
+
+// cluster is a lab cluster of one kind. Nothing else uses it, so its drills do not take the cluster's lock.
+type cluster struct {
+	*benchlab.Lab
+	kind   kind
+	drills *drill.Runner
+}
+
+func (c *cluster) create(ctx context.Context) error {
+	if err := cmp.Or(c.Set("flavour", c.kind.flavour), c.Replace(`\nspec:\n`, "$0  loadBalancer: {kind: "+c.kind.balancer+"}\n")); err != nil {
+		return err
+	}
+	if _, err := c.Apply(ctx); err != nil || c.kind.port != haproxyPort {
+		return err
+	}
+	return c.installHAProxy(ctx)
+}
+
+// connect prepares the drills.
+func (c *cluster) connect() error {
+	file, _, err := spec.Load(c.File)
+	if err != nil {
+		return err
+	}
+	which := c.Name + "/$QUORATE_HOST"
+	file.Spec.Drills.Power = &spec.Power{Off: c.Binary + " lab power-off --hard " + which, On: c.Binary + " lab power-on " + which}
+	hosts := map[model.HostID]host.Host{}
+	for _, h := range file.Spec.Hosts {
+		hosts[model.HostID(h.Name)] = host.New(host.Config{Name: h.Name, Address: h.Address, KeyFile: c.KeyFile, KnownHostsFile: c.Known})
+	}
+	versions, err := goal.VersionsOf(file)
+	c.drills = &drill.Runner{Engine: engine.New(file, goal.Artifacts{Versions: versions}, hosts), File: file, Hosts: hosts,
+		For: c.kind.duration, AcceptOutage: true, Say: benchlab.Logf}
+	return err
 }
 
 // haproxyScript installs a carefully tuned HAProxy: it checks readiness over TLS every second, and after two failures it closes the

@@ -1,11 +1,14 @@
 // Command faults measures how a failing control plane node affects clients: `make bench-faults`. In a lab of three control plane nodes
-// and a worker, it injects one fault at a time while clients use every path to the API. Unlike a drill, it also blocks single ports
-// and compares load balancers that quorate does not manage.
+// and a worker, it runs one drill at a time, with extra probes on every route to the API. It also blocks single ports, and compares
+// load balancers that quorate does not manage.
+//
+// To extend it, add a row to kinds, faults or cluster.routes. A probe that is added to the drills appears in the detailed table.
 //
 // Each trial is saved when it ends, and a later call with the same binaries does not repeat it. It needs root and the artifact store.
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -22,7 +25,7 @@ import (
 var (
 	quorate     = flag.String("quorate", "bin/quorate", "the binary under test; quorate-lb must be next to it")
 	runs        = flag.Int("runs", 1, "trials of each fault; the tables have medians")
-	seconds     = flag.Float64("seconds", 0, fmt.Sprintf("length of a trial; the fault starts after %v (0: 30 s, with nginx 60 s)", before))
+	seconds     = flag.Float64("seconds", 0, "how long each fault lasts (0: 24 s, with nginx 54 s)")
 	resultsFile = flag.String("results", "bin/faults.jsonl", "the `file` for all results; trials of the same binaries are not repeated")
 	plotFile    = flag.String("plot", "", "an SVG `file` for the longest gaps")
 	reportOnly  = flag.Bool("report", false, "measure nothing, and print the tables of the saved results")
@@ -87,16 +90,13 @@ func pending(rs *results, k kind) (todo []trial) {
 // trials creates the cluster and runs trials. It stops at the first error, because the next trial would start with a broken cluster.
 func (c *cluster) trials(ctx context.Context, todo []trial, rs *results) error {
 	benchlab.Logf("%s: creating the cluster", c.kind.name)
-	if err := c.create(ctx); err != nil {
+	if err := cmp.Or(c.create(ctx), c.connect()); err != nil {
 		return fmt.Errorf("%s: %w", c.kind.name, err)
 	}
 	for _, t := range todo {
 		r, err := c.run(ctx, t)
 		if err == nil {
 			err = rs.add(r)
-		}
-		if err == nil {
-			err = c.converge(ctx)
 		}
 		if err != nil {
 			return fmt.Errorf("%s, %s, %s, trial %d: %w", c.kind.name, t.title, t.victim, t.run+1, err)

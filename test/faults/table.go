@@ -12,16 +12,15 @@ import (
 	"quorate.dev/quorate/test/benchlab"
 )
 
-// The paths to the API, and the clients on each.
+// The routes to the API, and the drill's probes on each. The drill itself probes the endpoint, from the worker.
 const (
-	controlPlaneLB, workerLB, direct, pods = "control plane node's LB", "worker's LB", "direct", "kubernetes Service"
-	newConnections, reads, writes, watch   = "new connections", "reads", "writes", "watch"
+	endpoint, controlPlaneLB, workerLB, direct, pods = "endpoint", "control plane node's LB", "worker's LB", "direct", "pods"
+
+	newConnections       = "new connections: reads"
+	reads, writes, watch = "open connections: reads", "open connections: writes", "open connections: watch"
 )
 
-var (
-	paths   = []string{controlPlaneLB, workerLB, direct, pods}
-	lbPaths = paths[:2]
-)
+var lbPaths = []string{controlPlaneLB, workerLB}
 
 // group is the repeated trials of one fault, victim and kind.
 type group []result
@@ -80,18 +79,20 @@ func summary(results []result) string {
 	return b.String() + strings.Join(lists.Set(notReady), "")
 }
 
-// table has a line for each path and client.
+// table has a line for each path and client. A watch has only a gap: its breaks are not counted as failures.
 func table(results []result) string {
 	var b plain.Table
 	fmt.Fprintln(&b, "| fault\t| host\t| balancer\t| path\t| client\t| failed\t| over 1 s\t| longest, s\t| gap, s\t| first failure\t|")
 	fmt.Fprintln(&b, strings.Repeat("|---\t", 10)+"|")
 	for _, g := range groups(results) {
-		for _, path := range paths {
-			for _, client := range []string{newConnections, reads, writes, watch} {
-				t := g.totals(client, path)
-				fmt.Fprintf(&b, "| %s\t| %s\t| %s\t| %s\t| %s\t| %.0f\t| %.0f\t| %.2f\t| %.2f\t| %s\t|\n", g[0].Fault, g[0].Victim, g[0].Kind,
-					path, client, t.failed, t.slow, t.longest, t.gap, strings.ReplaceAll(plain.Line(t.first), "|", "/"))
-			}
+		var probes [][2]string
+		for _, r := range g[0].Rows {
+			probes = lists.Add(probes, [2]string{r.Path, r.Client})
+		}
+		for _, p := range probes {
+			t := g.totals(p[1], p[0])
+			fmt.Fprintf(&b, "| %s\t| %s\t| %s\t| %s\t| %s\t| %.0f\t| %.0f\t| %.2f\t| %.2f\t| %s\t|\n", g[0].Fault, g[0].Victim, g[0].Kind,
+				p[0], p[1], t.failed, t.slow, t.longest, t.gap, strings.ReplaceAll(plain.Line(t.first), "|", "/"))
 		}
 	}
 	return b.String()

@@ -4,24 +4,31 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"net/http"
-	"sync"
-	"time"
+	"slices"
+	"strings"
 
-	"quorate.dev/quorate/internal/client/traffic"
-	"quorate.dev/quorate/internal/node/host"
+	corev1 "k8s.io/api/core/v1"
+
+	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/ops/drill"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/test/benchlab"
 )
 
-const (
-	before     = 6 * time.Second // how long the clients run before the fault
-	apiServer  = "127.0.0.1:6443"
-	configMaps = "/api/v1/namespaces/default/configmaps"
-	// The number of open connections on each path. With more, two cores would measure the clients.
-	readers, writers = 4, 2
-)
+// fault is a drill. With ports, the lab blocks only those instead of all packets.
+type fault struct{ name, title, drill, ports string }
+
+var faults = []fault{
+	{"cut", "all packets dropped", "cut", ""},
+	{"power", "powered off", "power-off", ""},
+	{"hang-apiserver", "API server hung", "hang-apiserver", ""},
+	{"hang-etcd", "etcd hung", "hang-etcd", ""},
+	{"etcd-ports", "etcd ports blocked", "cut", "2379-2380"},
+	{"api-port", "port 6443 blocked", "cut", "6443"},
+	{"kill-balancer", "load balancer killed", "kill-balancer", ""},
+	{"hang-balancer", "load balancer hung", "hang-balancer", ""},
+}
 
 // trial is one run of a fault on the etcd leader or a follower.
 type trial struct {
@@ -30,93 +37,71 @@ type trial struct {
 	run    int
 }
 
-// run breaks one host while clients send requests, and then undoes the fault.
+// routes returns the routes that a drill does not probe by itself.
+func (c *cluster) routes(faults []drill.Fault) []drill.Route {
+	survivor := c.drills.Hosts[model.HostID(lists.Without(controlPlanes, []string{string(faults[0].Host)})[0])]
+	worker, local := c.drills.Hosts["w1"], "127.0.0.1:"+c.kind.port
+	routes := []drill.Route{
+		{Name: controlPlaneLB, From: survivor, Address: local, Servers: len(controlPlanes)},
+		{Name: direct, From: survivor, Address: "127.0.0.1:6443", Servers: 1},
+		{Name: pods, From: worker, Address: "10.96.0.1:443", Servers: len(controlPlanes)},
+	}
+	if c.kind.workerLB != endpoint {
+		routes = append(routes, drill.Route{Name: c.kind.workerLB, From: worker, Address: local, Servers: len(controlPlanes)})
+	}
+	return routes
+}
+
+// run runs the trial's drill, which returns when the cluster is healthy again. Each of the drill's probes becomes a row.
 func (c *cluster) run(ctx context.Context, t trial) (result, error) {
-	broken, err := c.leader(ctx)
+	c.drills.Benchmark = &drill.Benchmark{Routes: c.routes}
+	if t.ports != "" {
+		c.drills.Benchmark.Hold = func(ctx context.Context, host model.HostID, made func()) error {
+			if err := c.CutPorts(ctx, string(host), t.ports); err != nil {
+				return err
+			}
+			made()
+			<-ctx.Done()
+			return c.Heal(context.WithoutCancel(ctx), string(host))
+		}
+	}
+	benchlab.Logf("%s: %s on the %s", c.kind.name, t.title, t.victim)
+	d, err := c.drills.Run(ctx, t.drill+"@"+t.victim)
 	if err != nil {
 		return result{}, err
 	}
-	others := lists.Without(controlPlanes, []string{broken})
-	if t.victim == "follower" {
-		broken, others = others[0], others[1:]
-	}
-	benchlab.Logf("%s: %s on the %s (%s), with clients on %s and w1", c.kind.name, t.title, t.victim, broken, others[0])
-	hosts := lists.Map([]string{others[0], "w1"}, func(name string) host.Host {
-		return host.New(host.Config{Name: name, Address: c.Address(name), KeyFile: c.KeyFile, KnownHostsFile: c.Known})
-	})
-	defer hosts[0].Close()
-	defer hosts[1].Close()
-	var cl clients
-	running, stop := context.WithCancel(ctx)
-	defer stop()
-	local := "127.0.0.1:" + c.kind.port
-	for i, cfg := range []traffic.Config{c.via(hosts[0], local), c.via(hosts[1], local), c.via(hosts[0], apiServer),
-		c.via(hosts[1], "10.96.0.1:443")} {
-		if err := cl.start(running, i, cfg); err != nil {
-			return result{}, err
+	r := result{Kind: c.kind.name, Fault: t.title, Victim: t.victim, Run: t.run}
+	for _, s := range d.Series {
+		path, client, _ := strings.Cut(s.Name, ", ")
+		if path == c.kind.workerLB {
+			path = workerLB
 		}
+		st := s.Stats(d.At, d.At.Add(d.Held.Duration()))
+		r.Rows = append(r.Rows, row{Path: path, Client: client, Requests: st.Responses + st.Cut + st.Failed, Failed: st.Cut + st.Failed,
+			Slow: st.Slow, Longest: st.Slowest.Seconds(), Gap: st.Gap.Seconds(), GapAt: st.GapAt.Seconds(),
+			First: cmp.Or(st.First, errors.New("")).Error()})
 	}
-	defer time.AfterFunc(c.kind.duration, stop).Stop()
-	time.Sleep(before)
-	injected := time.Now()
-	if err := t.inject(ctx, c, broken); err != nil {
-		return result{}, err
-	}
-	cl.running.Wait()
-	notReady, err := c.notReady(ctx, hosts[0], broken, injected)
-	return result{Kind: c.kind.name, Fault: t.title, Victim: t.victim, Run: t.run, Rows: cl.rows, NotReady: notReady},
-		errors.Join(err, c.undo(ctx, broken))
+	r.NotReady, err = c.notReady(ctx, d)
+	return r, err
 }
 
-// clients send requests until their context ends, and then each adds a row.
-type clients struct {
-	running sync.WaitGroup
-	mu      sync.Mutex
-	rows    []row
-}
-
-// start starts all clients of paths[i].
-func (c *clients) start(ctx context.Context, i int, cfg traffic.Config) error {
-	object := func(n int) string { return fmt.Sprintf("faults-%d-%d", i, n) }
-	send := func(client string, every time.Duration, request traffic.Request) {
-		s := &traffic.Series{Every: every, Serial: client != newConnections}
-		c.measure(paths[i], client, s, func() { s.Send(ctx, cfg.Limit, request) })
+// notReady returns the nodes without a fault that are not Ready, or whose readiness has changed since the drill began.
+func (c *cluster) notReady(ctx context.Context, d drill.Drill) (out []string, err error) {
+	ob, err := c.drills.Engine.Observe(ctx)
+	if err != nil {
+		return nil, err
 	}
-	for n := range writers {
-		path, client := configMaps+"/"+object(n), cfg.Open()
-		if client.Get(path)(ctx) != nil { // an earlier trial may have created it
-			body := map[string]any{"metadata": map[string]any{"name": object(n), "labels": map[string]string{"faults": ""}}}
-			if err := client.Do(ctx, http.MethodPost, configMaps, body, nil); err != nil {
-				return fmt.Errorf("%s: create ConfigMap %s: %w", paths[i], object(n), err)
-			}
+	api := c.drills.Engine.AnyAPI(ctx, ob)
+	if api == nil {
+		return nil, errors.New("no API server could be queried")
+	}
+	nodes, err := kubeapi.List[corev1.Node](ctx, api.Raw, "/api/v1/nodes", nil, nil)
+	for _, n := range nodes {
+		if !d.Hits(model.HostID(n.Name)) && !slices.ContainsFunc(n.Status.Conditions, func(is corev1.NodeCondition) bool {
+			return is.Type == corev1.NodeReady && is.Status == corev1.ConditionTrue && !is.LastTransitionTime.After(d.At)
+		}) {
+			out = append(out, n.Name)
 		}
-		send(writes, 250*time.Millisecond, func(ctx context.Context) error {
-			return client.Do(ctx, http.MethodPatch, path, map[string]any{"data": map[string]string{"at": time.Now().String()}}, nil)
-		})
 	}
-	send(newConnections, 200*time.Millisecond, cfg.Get(configMaps+"/"+object(0)))
-	for range readers {
-		send(reads, 250*time.Millisecond, cfg.Open().Get(configMaps+"/"+object(0)))
-	}
-	events, client := new(traffic.Series), cfg.Open()
-	c.measure(paths[i], watch, events, func() { // an event counts as a response, and a break as a failure
-		for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
-			if _, err := client.Watch(ctx, configMaps+"?watch=1&labelSelector=faults", func() { events.Record(time.Now(), nil) }); ctx.Err() == nil {
-				events.Record(time.Now(), fmt.Errorf("watch ended: %w", err))
-			}
-		}
-	})
-	return nil
-}
-
-func (c *clients) measure(path, client string, s *traffic.Series, run func()) {
-	s.Epoch = time.Now()
-	c.running.Go(func() {
-		run()
-		st := s.Stats(s.Epoch, time.Now())
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.rows = append(c.rows, row{Path: path, Client: client, Requests: st.Responses + st.Failed, Failed: st.Failed, Slow: st.Slow,
-			Longest: st.Slowest.Seconds(), Gap: st.Gap.Seconds(), GapAt: st.GapAt.Seconds(), First: cmp.Or(st.First, errors.New("")).Error()})
-	})
+	return out, err
 }

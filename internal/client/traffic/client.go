@@ -14,6 +14,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"quorate.dev/quorate/internal/node/host"
 )
 
 // A long-lived connection times out as with client-go's defaults.
@@ -23,6 +25,11 @@ const (
 	// GivesUp is the total time without a response.
 	GivesUp = pingAfter + pingTimeout
 )
+
+// Via returns a Config.Dial that connects to an address from a host.
+func Via(from host.Host, address string) func(context.Context) (net.Conn, error) {
+	return func(ctx context.Context) (net.Conn, error) { return from.Dial(ctx, "tcp", address) }
+}
 
 // Handshake opens a connection to the endpoint.
 func (c Config) Handshake(ctx context.Context) (*tls.Conn, error) {

@@ -17,7 +17,7 @@ type Op struct {
 	Value        string        // the value written, or successfully read
 	Call, Return time.Duration // since the probe started, by the monotonic clock
 	Outcome      Outcome
-	Failed       bool // a ConfigMap that does not exist yet is not a failure
+	Err          error // a ConfigMap that does not exist yet is not a failure
 }
 
 // Outcome is what the client knows of an operation.
@@ -59,7 +59,9 @@ func (p *Prober) record(op Op, call time.Time, err error) {
 		return
 	}
 	op.Call, op.Return, op.Outcome = call.Sub(p.begun), time.Since(p.begun), outcome(err)
-	op.Failed = err != nil && !is(err, http.StatusNotFound)
+	if !is(err, http.StatusNotFound) {
+		op.Err = err
+	}
 	p.told.Lock()
 	defer p.told.Unlock()
 	p.cfg.Record(op)

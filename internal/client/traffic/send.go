@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math"
 	"slices"
 	"sync"
 	"time"
@@ -41,16 +40,9 @@ func (s *Series) Send(ctx context.Context, limit time.Duration, request Request)
 		defer cancel()
 		call := time.Now()
 		if err := request(ctx); !errors.Is(err, ErrSkip) {
-			s.Record(call, err)
+			s.Add(call.Sub(s.Epoch), time.Since(s.Epoch), err)
 		}
 	})
-}
-
-// Record adds a request that has just ended.
-func (s *Series) Record(call time.Time, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.all = append(s.all, request{call.Sub(s.Epoch), time.Since(s.Epoch), err == nil, err})
 }
 
 // Stats are what the client of a series experienced during a fault.
@@ -66,10 +58,10 @@ type Stats struct {
 	First     error         // the first of Failed
 }
 
-// Stats summarizes the requests around a fault. Waiting for a response that never came is a gap like any other.
+// Stats summarizes the requests that started before a fault ended. Waiting for a response that never came is a gap like any other.
 func (s *Series) Stats(from, to time.Time) (st Stats) {
-	all, since := s.between(0, math.MaxInt64), from.Sub(s.Epoch)
-	st.Recovered = len(all) > 0 && all[len(all)-1].ok
+	all, since := s.between(0, to.Sub(s.Epoch)), from.Sub(s.Epoch)
+	st.Recovered = len(all) > 0 && all[len(all)-1].err == nil
 	last := since
 	gap := func(until time.Duration) {
 		if until-last > st.Gap {
@@ -80,9 +72,9 @@ func (s *Series) Stats(from, to time.Time) (st Stats) {
 	slices.SortFunc(all, func(a, b request) int { return cmp.Compare(a.end, b.end) })
 	for _, r := range all {
 		switch {
-		case !r.ok && r.call < since:
+		case r.err != nil && r.call < since:
 			st.Cut++
-		case !r.ok:
+		case r.err != nil:
 			st.Failed, st.First = st.Failed+1, cmp.Or(st.First, r.err)
 		case r.end > since:
 			st.Responses, st.Slowest = st.Responses+1, max(st.Slowest, r.end-r.call)

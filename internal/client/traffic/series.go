@@ -13,7 +13,7 @@ import (
 type Series struct {
 	Name   string
 	Every  time.Duration
-	Epoch  time.Time // what Send, Record and Stats count from
+	Epoch  time.Time // what Send and Stats count from
 	Serial bool      // Send waits for each response before the next request
 
 	mu  sync.Mutex
@@ -22,15 +22,14 @@ type Series struct {
 
 type request struct {
 	call, end time.Duration
-	ok        bool
 	err       error
 }
 
 // Add records a completed request.
-func (s *Series) Add(call, end time.Duration, ok bool) {
+func (s *Series) Add(call, end time.Duration, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.all = append(s.all, request{call, end, ok, nil})
+	s.all = append(s.all, request{call, end, err})
 }
 
 // Recorder is a Config.Record that fills two series.
@@ -40,7 +39,7 @@ func Recorder(reads, writes *Series) func(Op) {
 		if op.Write {
 			to = writes
 		}
-		to.Add(op.Call, op.Return, !op.Failed)
+		to.Add(op.Call, op.Return, op.Err)
 	}
 }
 
@@ -57,7 +56,7 @@ func (s *Series) between(from, to time.Duration) []request {
 func (s *Series) waits(from, to time.Duration) (out [][2]time.Duration) {
 	answer := to
 	for _, r := range slices.Backward(s.between(from, to)) {
-		if r.ok {
+		if r.err == nil {
 			out, answer = append(out, [2]time.Duration{r.call + s.Every, answer}), min(answer, r.end)
 		}
 	}
@@ -79,7 +78,7 @@ const QuietPeriod = 4 * time.Second
 func (s *Series) LongestFailure(from, to time.Duration) (longest time.Duration) {
 	first, last := from, from-2*QuietPeriod
 	for _, r := range s.between(from, to) {
-		if r.ok {
+		if r.err == nil {
 			continue
 		}
 		if r.call-last > QuietPeriod {
@@ -105,7 +104,7 @@ const noticeable = 250 * time.Millisecond
 func (s *Series) Lane(from, to time.Duration) Lane {
 	l := Lane{Name: s.Name, Failed: []seconds.Seconds{}, Waits: [][2]seconds.Seconds{}}
 	for _, r := range s.between(from, to) {
-		if l.Requests++; !r.ok {
+		if l.Requests++; r.err != nil {
 			l.Failed = append(l.Failed, seconds.Seconds(r.call-from))
 		}
 	}

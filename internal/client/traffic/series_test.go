@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -20,9 +21,9 @@ func TestSeries(t *testing.T) {
 		s := Series{Every: time.Second}
 		for i, c := range text {
 			if at := time.Duration(i) * time.Second; c >= '0' && c <= '9' {
-				s.Add(at, at+time.Duration(c-'0')*time.Second, true)
+				s.Add(at, at+time.Duration(c-'0')*time.Second, nil)
 			} else if c != ' ' {
-				s.Add(at, at, c == '.')
+				s.Add(at, at, map[rune]error{'x': errors.New("failed")}[c])
 			}
 		}
 		end := time.Duration(len(text)) * time.Second

@@ -95,6 +95,9 @@ func (sc *Setup) script(f Fault, id string) string {
 
 // hold injects a fault, reports that, and keeps it active until ctx ends. After an error, the fault may not be active.
 func (r *Runner) hold(ctx context.Context, sc *Setup, f Fault, made func()) error {
+	if r.Benchmark != nil && r.Benchmark.Hold != nil {
+		return r.Benchmark.Hold(ctx, f.Host, made)
+	}
 	whole := context.WithoutCancel(ctx) // a cancelled injection could take effect after its undo
 	switch f.Action {
 	case PowerOff:

@@ -174,7 +174,11 @@ func TestRecoveryIsMeasuredSeparately(t *testing.T) {
 		one := &trial{Drill: d, probes: &probes{}}
 		reads := one.lane(Reads, "reads")
 		for at := time.Duration(0); at < 20*time.Second; at += every {
-			reads.Add(at, at, at <= 12*time.Second || at > 17*time.Second)
+			var err error
+			if at > 12*time.Second && at <= 17*time.Second {
+				err = errors.New("failed")
+			}
+			reads.Add(at, at, err)
 		}
 		one.conclude()
 		one.judge(nil)

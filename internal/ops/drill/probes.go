@@ -38,6 +38,7 @@ type probes struct {
 	from  host.Host
 	epoch time.Time
 	lanes []lane
+	extra []lane // of a benchmark's routes: recorded, but not judged
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -91,23 +92,28 @@ func (p *probes) repeat(of Measure, name string, request traffic.Request) {
 
 // to configures requests to an address. Without config they use plain HTTP.
 func (p *probes) to(address string, config *tls.Config) traffic.Config {
-	return traffic.Config{TLS: config, Limit: serviceTimeout, Dial: func(ctx context.Context) (net.Conn, error) {
-		return p.from.Dial(ctx, "tcp",
-			address)
-	}}
+	return traffic.Config{TLS: config, Limit: serviceTimeout, Dial: traffic.Via(p.from, address)}
 }
 
-// route probes one route to the API, with new connections and with open ones to the given number of API servers.
-func (p *probes) route(name, to string, config *tls.Config, servers int) error {
-	base := traffic.Config{TLS: config, Every: every, Light: true, Epoch: p.epoch, Dial: p.to(to, nil).Dial}
-	conns, err := spread(p.ctx, base, servers)
+// Route is an address of the API, and the host that probes it.
+type Route struct {
+	Name    string
+	From    host.Host
+	Address string
+	Servers int // how many different API servers get an open connection
+}
+
+// route probes one route to the API, with new connections and with open ones.
+func (p *probes) route(r Route, config *tls.Config) error {
+	base := traffic.Config{TLS: config, Every: every, Light: true, Epoch: p.epoch, Dial: traffic.Via(r.From, r.Address)}
+	conns, err := spread(p.ctx, base, r.Servers)
 	if err != nil {
-		return fmt.Errorf("query %s: %w", to, err)
+		return fmt.Errorf("query %s: %w", r.Address, err)
 	}
 	for _, conn := range append([]*tls.Conn{nil}, conns...) {
-		cfg, kind := base, name+", new connections: "
+		cfg, kind := base, r.Name+", new connections: "
 		if conn != nil {
-			kind = name + ", open connections: "
+			kind = r.Name + ", open connections: "
 		}
 		record := traffic.Recorder(p.lane(Reads, kind+"reads"), p.lane(Writes, kind+"writes"))
 		cfg.Run, cfg.Standing, cfg.Record = strings.ToLower(rand.Text()[:8]), conn, func(op traffic.Op) {
@@ -118,7 +124,7 @@ func (p *probes) route(name, to string, config *tls.Config, servers int) error {
 		}
 		if conn != nil {
 			events := p.lane(Watch, kind+"watch")
-			cfg.Watched = func(at time.Duration) { events.Add(at, at, true) }
+			cfg.Watched = func(at time.Duration) { events.Add(at, at, nil) }
 		}
 		one, err := traffic.Start(p.ctx, cfg)
 		if err != nil {
@@ -174,24 +180,31 @@ func (p *probes) lookUp(server, name, is string) func(context.Context) error {
 }
 
 // routes starts the probes for every route to the API.
-func (p *probes) routes(sc *Setup) error {
+func (p *probes) routes(sc *Setup, extra []Route) error {
 	config, err := engine.ClientOf(sc.Observation, "quorate-drill")
 	if err != nil {
 		return err
 	}
+	judged := len(p.lanes)
+	for _, r := range extra {
+		if err := p.route(r, config); err != nil {
+			return err
+		}
+	}
+	p.lanes, p.extra = p.lanes[:judged], slices.Clone(p.lanes[judged:])
 	file, servers := sc.Goal.File, len(sc.Have.Serving())
 	to := engine.EndpointFrom(sc.Observation, model.HostID(p.from.Name()))
 	if file.Spec.ControlPlaneEndpoint == "" {
 		to = file.Endpoint()
 	}
-	if err := p.route("endpoint", to, config, servers); err != nil {
+	if err := p.route(Route{"endpoint", p.from, to, servers}, config); err != nil {
 		return err
 	}
 	if sc.holder() != "" {
 		shared := net.JoinHostPort(file.Spec.VIPAddress(), fmt.Sprint(file.EndpointPort()))
 		p.repeat(Address, "virtual IP", p.to(shared, nil).Connect)
 		if file.Spec.LoadBalancer.OnEveryHost() { // else it is the endpoint
-			err = p.route("virtual IP", shared, config, 1)
+			err = p.route(Route{"virtual IP", p.from, shared, 1}, config)
 		}
 	}
 	inside := netip.AddrPortFrom(spec.Ranges(file.Spec.Network.ServiceCIDR)[0].Masked().Addr().Next(), 443)

@@ -41,6 +41,8 @@ type Drill struct {
 	Crowded  *CPUPressure    `json:"processorWait,omitempty"`
 	Lanes    []traffic.Lane  `json:"lanes,omitempty"`
 
+	Series []*traffic.Series `json:"-"` // every request, which Lanes only summarize
+
 	faults []Fault
 	leases []model.Component
 }
@@ -99,6 +101,9 @@ func (d *Drill) Figure(m Measure) *Figure {
 	}
 	return nil
 }
+
+// Hits reports whether the drill has a fault on a host.
+func (d *Drill) Hits(id model.HostID) bool { return hit(d.faults, id) }
 
 // stopsAt is the value at which a drill is aborted. It allows for a brief stall on a busy machine.
 func (f Figure) stopsAt() seconds.Seconds { return max(3*f.Predicted, seconds.Seconds(3*time.Second)) }

@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/engine"
+	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
@@ -29,8 +30,17 @@ type Runner struct {
 	For          time.Duration
 	AcceptOutage bool
 	Say          func(format string, args ...any)
+	Benchmark    *Benchmark // nil for a user's drill
 
 	tried bool // a drill has run
+}
+
+// Benchmark extends a drill for a lab, where it is never stopped early.
+type Benchmark struct {
+	// Routes returns more routes to probe. No prediction or budget applies to them.
+	Routes func([]Fault) []Route
+	// Hold, if not nil, injects a different fault on the host, calls made, and undoes the fault when ctx ends.
+	Hold func(ctx context.Context, host model.HostID, made func()) error
 }
 
 const (
@@ -92,6 +102,7 @@ func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 	}
 	t.conclude()
 	t.Lanes = t.timeline(t.begun, t.begun+t.Took.Duration())
+	t.Series = lists.Map(slices.Concat(t.lanes, t.extra), func(l lane) *traffic.Series { return l.Series })
 	err = errors.Join(stopped, unhealed, unread, check.problem())
 	t.judge(err)
 	if unkept := t.api.PutVerdict(after, kubeapi.Verdict{Drill: name, Verdict: t.Verdict, At: t.At}); unkept != nil {
@@ -115,7 +126,11 @@ func (t *trial) prepare(ctx context.Context) error {
 	} else {
 		t.workloads(t.sc, c)
 	}
-	if err := t.routes(t.sc); err != nil {
+	var extra []Route
+	if t.Benchmark != nil {
+		extra = t.Benchmark.Routes(t.faults)
+	}
+	if err := t.routes(t.sc, extra); err != nil {
 		return err
 	}
 	if err := t.settle(ctx); err != nil {
@@ -214,7 +229,7 @@ func (t *trial) watch(ctx context.Context) error {
 		now := t.now()
 		t.measure(now)
 		for _, f := range t.Figures {
-			if f.Predicted > 0 && f.Measured != nil && *f.Measured > f.stopsAt() {
+			if t.Benchmark == nil && f.Predicted > 0 && f.Measured != nil && *f.Measured > f.stopsAt() {
 				return fmt.Errorf("it was stopped early: %s for %s, against a prediction of %s",
 					f.Measure.Title(), Short(*f.Measured), Short(f.Predicted))
 			}
