@@ -8,9 +8,9 @@ import (
 	"path"
 	"regexp"
 	"strings"
-	"time"
 
 	"quorate.dev/quorate/internal/util/localfile"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 var sumForm = regexp.MustCompile(`^[0-9a-fA-F]{64}$`)
@@ -21,10 +21,8 @@ func (u *Upstream) checksum(ctx context.Context, url, name string) (string, erro
 	var last error
 	for range attempts {
 		if last != nil {
-			select {
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, u.pause) {
 				return "", fmt.Errorf("%s: %w", url, ctx.Err())
-			case <-time.After(u.pause):
 			}
 		}
 		text, last = u.small(ctx, url)

@@ -9,6 +9,8 @@ import (
 	"os"
 	"path"
 	"time"
+
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 const (
@@ -32,10 +34,8 @@ func (u *Upstream) download(ctx context.Context, url, want, part string, tell te
 	for range attempts {
 		if last != nil {
 			tell("download", "retrying: "+last.Error(), 0, 0)
-			select {
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, u.pause) {
 				return fmt.Errorf("%s: %w", url, ctx.Err())
-			case <-time.After(u.pause):
 			}
 		}
 		resumed, err := u.attempt(ctx, url, part, tell)

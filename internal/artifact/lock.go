@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 // work is the right to make one component, and an empty folder to do it in.
@@ -40,11 +42,9 @@ func (s *Store) begin(ctx context.Context, name string, waiting func()) (*work, 
 		if first && waiting != nil {
 			waiting()
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, 200*time.Millisecond) {
 			f.Close()
 			return nil, fmt.Errorf("wait for another quorate that is preparing %s: %w", name, ctx.Err())
-		case <-time.After(200 * time.Millisecond):
 		}
 	}
 	w := &work{dir: filepath.Join(s.root, "tmp", name), lock: f}

@@ -18,6 +18,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/sys/unix"
+
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 // bootLimit is how long a host may take from start to SSH.
@@ -202,10 +204,8 @@ func (l *Lab) awaitSSH(ctx context.Context, h Host, config *ssh.ClientConfig) er
 		if !l.Running(h.Name) {
 			return fmt.Errorf("%s: it exited while booting: %s", h.Name, l.consoleTail(h.Name))
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, 50*time.Millisecond) {
 			return fmt.Errorf("%s: wait for ssh: %w (last: %v); its console ends with: %s", h.Name, ctx.Err(), err, l.consoleTail(h.Name))
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 // lock is a file lock (flock): the kernel lets it go when its holder dies.
@@ -52,10 +54,8 @@ func lockFile(ctx context.Context, path string, how int) (*lock, error) {
 		case how&unix.LOCK_NB != 0:
 			return nil, errBusy
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, 20*time.Millisecond) {
 			return nil, fmt.Errorf("wait for lock %s: %w", path, ctx.Err())
-		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }

@@ -14,6 +14,8 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
 	"golang.org/x/sys/unix"
+
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 // Open finds a lab that is up.
@@ -85,10 +87,8 @@ func (l *Lab) PowerOff(ctx context.Context, host string, hard bool) error {
 			unix.Kill(nspawn, unix.SIGTERM) // it hands SIGRTMIN+3 to the host's init
 		}
 		for end := time.Now().Add(limit); p.alive() && time.Now().Before(end); {
-			select {
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, 20*time.Millisecond) {
 				return fmt.Errorf("%s: wait for power-off: %w", host, ctx.Err())
-			case <-time.After(20 * time.Millisecond):
 			}
 		}
 	}

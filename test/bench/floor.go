@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/util/wait"
 	"quorate.dev/quorate/test/benchlab"
 )
 
@@ -64,10 +65,7 @@ func (b *bench) floorOnce(ctx context.Context) (time.Duration, error) {
 				cmd.Env = append(os.Environ(), argv.env...)
 				cmd.Stdout, cmd.Stderr = log, log
 				_ = cmd.Run()
-				select {
-				case <-ctx.Done():
-				case <-time.After(time.Second):
-				}
+				wait.Sleep(ctx, time.Second)
 			}
 		})
 	}
@@ -93,10 +91,8 @@ func ready(ctx context.Context, address string) error {
 			}
 			err = fmt.Errorf("status %s", r.Status)
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, 50*time.Millisecond) {
 			return fmt.Errorf("wait for %s: %w: %w", address, ctx.Err(), err)
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }

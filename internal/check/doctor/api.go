@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 // controllerWait is how long a controller may take to notice a change.
@@ -68,10 +69,7 @@ func unprocessedWorkloads(ctx context.Context, get kubeapi.Getter) ([]object, er
 	if len(before) == 0 {
 		return nil, err
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(controllerWait):
-	}
+	wait.Sleep(ctx, controllerWait)
 	after, err := behind()
 	return lists.Where(after, func(a object) bool {
 		return slices.ContainsFunc(before, func(b object) bool {

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/finding"
 	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 const (
@@ -64,10 +65,7 @@ func (c Cluster) Verify(ctx context.Context, ids []model.HostID, waiting func(wh
 			waiting(obstacle(results, err))
 			told = time.Now()
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(min(elapsed/10, 3*time.Second)):
-		}
+		wait.Sleep(ctx, min(elapsed/10, 3*time.Second))
 	}
 }
 

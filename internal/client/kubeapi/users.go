@@ -16,6 +16,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 // MinUserLife is the shortest certificate lifetime that the API accepts (CertificateSigningRequestSpec.expirationSeconds).
@@ -70,10 +72,8 @@ func (c *Client) signed(ctx context.Context, at string) ([]byte, error) {
 				return nil, c.failed("sign "+at, fmt.Errorf("%s: %s: %s", s.Type, s.Reason, s.Message))
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, 200*time.Millisecond) {
 			return nil, c.failed("sign "+at, fmt.Errorf("approved, but no kube-controller-manager has signed it: %w", context.Cause(ctx)))
-		case <-time.After(200 * time.Millisecond):
 		}
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/util/plain"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 // StatusError is a response other than 200.
@@ -60,10 +61,8 @@ func (c *Client) do(ctx context.Context, r request, read func(*http.Response) er
 		if err == nil || try >= len(c.pauses) || !temporary(err) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, c.pauses[try]) {
 			return err
-		case <-time.After(c.pauses[try]):
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 // Label is on the ConfigMaps of a probe, with its name.
@@ -134,10 +136,8 @@ func retry(ctx context.Context, try func() error) error {
 		if err == nil || errors.As(err, &s) && s.code < 500 && s.code != http.StatusTooManyRequests {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, 250*time.Millisecond) {
 			return err
-		case <-time.After(250 * time.Millisecond):
 		}
 	}
 }
@@ -165,9 +165,6 @@ func (p *Prober) watch(ctx context.Context) {
 			p.mu.Unlock()
 		}
 		done()
-		select {
-		case <-ctx.Done():
-		case <-time.After(p.cfg.Every):
-		}
+		wait.Sleep(ctx, p.cfg.Every)
 	}
 }

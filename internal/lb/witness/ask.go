@@ -7,6 +7,8 @@ import (
 	"net"
 	"os"
 	"time"
+
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 const (
@@ -49,10 +51,7 @@ func Ask(ctx context.Context, address string, beat time.Duration, report func(St
 		default:
 			tell(Lost)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		wait.Sleep(ctx, pause)
 	}
 }
 

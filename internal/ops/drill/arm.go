@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 //go:embed fault.sh
@@ -115,22 +116,13 @@ func (r *Runner) hold(ctx context.Context, sc *Setup, f Fault, made func()) erro
 		return err
 	}
 	made()
-	for pause(ctx, beat) {
+	for wait.Sleep(ctx, beat) {
 		_, err := r.sh(ctx, f.Host, "hold the fault", `echo >"$AT_RUN/drill/$1/alive"`, id)
 		if err != nil && ctx.Err() == nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// pause sleeps, and reports whether ctx is still active.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }
 
 // undo undoes the faults on some hosts, and powers on the hosts for which they have a marker file.

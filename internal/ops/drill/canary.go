@@ -23,6 +23,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/seconds"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 // The canary is a Deployment that represents the cluster's workloads. It serves the health endpoint of the CoreDNS image, which a
@@ -72,7 +73,7 @@ func placeCanary(ctx context.Context, api *kubeapi.Client, sc *Setup, faults []F
 		return nil, err
 	}
 	c.clusterIP, c.nodePort = service.Spec.ClusterIP, fmt.Sprint(service.Spec.Ports[0].NodePort)
-	for end := time.Now().Add(canaryLimit); time.Now().Before(end) && pause(ctx, every); {
+	for end := time.Now().Add(canaryLimit); time.Now().Before(end) && wait.Sleep(ctx, every); {
 		if at := c.readyOn(ctx, api); len(at) == c.replicas && on != "" && !slices.Contains(at, on) {
 			return nil, fmt.Errorf("no pod of kube-system/%s was scheduled on %s", canaryName, on)
 		} else if len(at) == c.replicas {

@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/seconds"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 // Runner runs drills on one cluster, whose lock its caller holds.
@@ -71,7 +72,8 @@ type trial struct {
 func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 	sc, err := r.Survey(ctx)
 	// The previous drill's effect on a pod may appear only after the cluster was observed healthy.
-	for end := time.Now().Add(aftermath); r.tried && err == nil && len(sc.Flaws) > 0 && time.Now().Before(end) && pause(ctx, 2*time.Second); {
+	end := time.Now().Add(aftermath)
+	for r.tried && err == nil && len(sc.Flaws) > 0 && time.Now().Before(end) && wait.Sleep(ctx, 2*time.Second) {
 		sc, err = r.Survey(ctx)
 	}
 	if err != nil {
@@ -161,7 +163,7 @@ func (t *trial) prepare(ctx context.Context) error {
 func (t *trial) settle(ctx context.Context) error {
 	since := t.now()
 	uneasy := func(l lane) bool { return !l.stable(max(since, t.now()-serviceTimeout-time.Second), t.now()) }
-	for pause(ctx, time.Second) && slices.ContainsFunc(t.lanes, uneasy) && t.now()-since < settleLimit {
+	for wait.Sleep(ctx, time.Second) && slices.ContainsFunc(t.lanes, uneasy) && t.now()-since < settleLimit {
 	}
 	for i, l := range slices.Backward(t.lanes) {
 		if t.now()-since < settleLimit || !uneasy(l) {
@@ -193,7 +195,7 @@ func (t *trial) inject(ctx context.Context) error {
 			ids = append(ids, t.From)
 		}
 	}
-	for int(made.Load()) < len(t.faults) && pause(held, every/10) {
+	for int(made.Load()) < len(t.faults) && wait.Sleep(held, every/10) {
 	}
 	worse := t.watch(held)
 	release()
@@ -225,7 +227,7 @@ func (t *trial) watch(ctx context.Context) error {
 		slices.ContainsFunc(t.faults, func(f Fault) bool { return f.Action == Stop }) { // a service may take its time to stop
 		least = outageTime
 	}
-	for pause(ctx, every) {
+	for wait.Sleep(ctx, every) {
 		now := t.now()
 		t.measure(now)
 		for _, f := range t.Figures {

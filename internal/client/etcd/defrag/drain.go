@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 const (
@@ -53,10 +54,7 @@ func (j Job) drain(ctx context.Context, size int64) (restore func(), err error) 
 		told = append(told, b)
 	}
 	if len(told) > 0 {
-		select { // quorate-lb reads the file once a second
-		case <-ctx.Done():
-		case <-time.After(time.Second):
-		}
+		wait.Sleep(ctx, time.Second) // quorate-lb reads the file once a second
 	}
 	for _, b := range told {
 		if err := until(ctx, drainTimeout, func(ctx context.Context) error {

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/util/disk"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/seconds"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 // settleTimeout is how long a member may take to serve again, or to give up leadership.
@@ -121,10 +122,8 @@ func until(ctx context.Context, timeout time.Duration, check func(context.Contex
 		if stop(); err == nil {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, 100*time.Millisecond) {
 			return errors.Join(err, ctx.Err())
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }
