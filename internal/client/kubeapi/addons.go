@@ -27,7 +27,7 @@ func (c *Client) applyAs(ctx context.Context, path, manager string, data map[str
 // ForgetAddon removes the digest of one addon. A null removes the key, whoever
 // wrote it.
 func (c *Client) ForgetAddon(ctx context.Context, name string) error {
-	return c.MergeInto(ctx, addonsPath, map[string]any{"data": map[string]any{name: nil}})
+	return c.MergePatch(ctx, addonsPath, map[string]any{"data": map[string]any{name: nil}})
 }
 
 // CA returns the CA certificate, as PEM, with which the server was verified.

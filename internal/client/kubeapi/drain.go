@@ -80,7 +80,7 @@ func (c *Client) Cordon(ctx context.Context, node string) (changed bool, err err
 	if n.Spec.Unschedulable && n.Annotations[leavingKey] == whose {
 		return false, nil
 	}
-	return true, c.MergeInto(ctx, NodePath(node), map[string]any{
+	return true, c.MergePatch(ctx, NodePath(node), map[string]any{
 		"metadata": map[string]any{"annotations": map[string]any{leavingKey: whose}},
 		"spec":     map[string]any{"unschedulable": true},
 	})
@@ -100,12 +100,12 @@ func (c *Client) Uncordon(ctx context.Context, node string) error {
 	if whose == byUs {
 		change["spec"] = map[string]any{"unschedulable": nil}
 	}
-	return c.MergeInto(ctx, NodePath(node), change)
+	return c.MergePatch(ctx, NodePath(node), change)
 }
 
 // GiveUpDrain notes that the pods still on a leaving node are not waited for.
 func (c *Client) GiveUpDrain(ctx context.Context, node string) error {
-	return c.MergeInto(ctx, NodePath(node), map[string]any{"metadata": map[string]any{"annotations": map[string]any{givenUpKey: "true"}}})
+	return c.MergePatch(ctx, NodePath(node), map[string]any{"metadata": map[string]any{"annotations": map[string]any{givenUpKey: "true"}}})
 }
 
 // Evict asks for a pod to end, as its disruption budgets allow it; held is why

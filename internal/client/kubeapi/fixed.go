@@ -3,7 +3,6 @@ package kubeapi
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"io/fs"
 	"slices"
@@ -52,7 +51,7 @@ type environment struct {
 func (c *Client) FixedServers(ctx context.Context) (found []FixedServer, failed error) {
 	cache := map[string]map[string]string{}
 	for _, kind := range []string{"DaemonSet", "Deployment", "StatefulSet"} {
-		all, err := c.workloads(ctx, strings.ToLower(kind)+"s")
+		all, err := List[workload](ctx, c.Raw, "/apis/apps/v1/"+strings.ToLower(kind)+"s", nil, nil)
 		failed = cmp.Or(failed, err)
 		for _, w := range all {
 			ns, pod := w.Metadata.Namespace, w.Spec.Template.Spec
@@ -105,18 +104,4 @@ func (e environment) lookup(name string, envFrom bool, configMap func(string) ma
 		}
 	}
 	return "", ""
-}
-
-func (c *Client) workloads(ctx context.Context, resource string) (all []workload, err error) {
-	for params := map[string]string{"limit": "500"}; ; {
-		var page struct {
-			Metadata struct{ Continue string }
-			Items    []workload
-		}
-		text, err := c.Raw(ctx, "/apis/apps/v1/"+resource, params)
-		if err = cmp.Or(err, json.Unmarshal(text, &page)); err != nil || page.Metadata.Continue == "" {
-			return append(all, page.Items...), err
-		}
-		all, params["continue"] = append(all, page.Items...), page.Metadata.Continue
-	}
 }

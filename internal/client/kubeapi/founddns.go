@@ -86,7 +86,7 @@ func (d FoundDNS) CorefileFor(image string) (string, error) {
 func (c *Client) UpgradeDNS(ctx context.Context, is FoundDNS, image string) error {
 	text, err := is.CorefileFor(image)
 	if err == nil && text != is.Corefile {
-		err = c.MergeInto(ctx, corefilePath, map[string]any{"data": map[string]string{"Corefile": text, "Corefile-" +
+		err = c.MergePatch(ctx, corefilePath, map[string]any{"data": map[string]string{"Corefile": text, "Corefile-" +
 			dnsVersion(is.Image): is.Corefile}})
 	}
 	if err != nil {

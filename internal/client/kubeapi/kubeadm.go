@@ -36,6 +36,6 @@ func (c *Client) EditConfigMap(ctx context.Context, namespace, name, key string,
 	if string(text) == m.Data[key] {
 		return nil
 	}
-	return c.MergeInto(ctx, path, map[string]any{"metadata": map[string]any{"resourceVersion": m.ResourceVersion},
+	return c.MergePatch(ctx, path, map[string]any{"metadata": map[string]any{"resourceVersion": m.ResourceVersion},
 		"data": map[string]string{key: string(text)}})
 }

@@ -2,14 +2,12 @@ package kubeapi
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -116,7 +114,7 @@ func (c *Client) SetPodCIDR(ctx context.Context, node, cidr string) error {
 	case cidr:
 		return nil
 	case "":
-		return c.MergeInto(ctx, NodePath(node), map[string]any{"spec": map[string]any{"podCIDR": cidr, "podCIDRs": []string{cidr}}})
+		return c.MergePatch(ctx, NodePath(node), map[string]any{"spec": map[string]any{"podCIDR": cidr, "podCIDRs": []string{cidr}}})
 	}
 	return c.failed("set the pod CIDR of "+node,
 		fmt.Errorf("it has %s, which cannot be changed to %s; delete the node and let its kubelet register again", n.Spec.PodCIDR, cidr))
@@ -124,7 +122,7 @@ func (c *Client) SetPodCIDR(ctx context.Context, node, cidr string) error {
 
 // LabelControlPlane marks a node as one of the control plane.
 func (c *Client) LabelControlPlane(ctx context.Context, node string) error {
-	return c.MergeInto(ctx, NodePath(node), map[string]any{"metadata": map[string]any{"labels": map[string]string{ControlPlaneLabel: ""}}})
+	return c.MergePatch(ctx, NodePath(node), map[string]any{"metadata": map[string]any{"labels": map[string]string{ControlPlaneLabel: ""}}})
 }
 
 // DeleteNode removes the node's object; that there is none is fine.
@@ -133,11 +131,3 @@ func (c *Client) DeleteNode(ctx context.Context, node string) error {
 }
 
 func NodePath(name string) string { return "/api/v1/nodes/" + name }
-
-func (c *Client) MergeInto(ctx context.Context, path string, change map[string]any) error {
-	body, err := json.Marshal(change)
-	if err != nil {
-		return fmt.Errorf("write change of %s: %w", path, err)
-	}
-	return c.patch(ctx, path, types.MergePatchType, body)
-}

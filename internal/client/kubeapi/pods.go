@@ -2,7 +2,6 @@ package kubeapi
 
 import (
 	"context"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -84,9 +83,7 @@ func (c *Client) ReadyOn(ctx context.Context, namespace, label string) ([]string
 	pods, err := c.labelled(ctx, namespace, label)
 	var nodes []string
 	for _, p := range pods {
-		if p.DeletionTimestamp == nil && slices.ContainsFunc(p.Status.Conditions, func(is corev1.PodCondition) bool {
-			return is.Type == corev1.PodReady && is.Status == corev1.ConditionTrue
-		}) {
+		if p.DeletionTimestamp == nil && PodReady(&p) {
 			nodes = append(nodes, p.Spec.NodeName)
 		}
 	}

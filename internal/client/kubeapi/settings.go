@@ -85,7 +85,7 @@ func (c *Client) configure(ctx context.Context, node string, s NodeSettings) err
 	if m := s.mark(); m != "" {
 		mark = m
 	}
-	return c.MergeInto(ctx, NodePath(node), map[string]any{
+	return c.MergePatch(ctx, NodePath(node), map[string]any{
 		// Taints are replaced as a whole, so guard against concurrent changes.
 		"metadata": map[string]any{"resourceVersion": n.ResourceVersion, "labels": labels, "annotations": map[string]any{settingsKey: mark}},
 		"spec":     map[string]any{"taints": append(taints, s.Taints...)},

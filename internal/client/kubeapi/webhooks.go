@@ -54,11 +54,16 @@ func (w Webhook) Fix() string {
 	return "restore its pods; if they are gone for good, run kubectl delete " + w.Kind + "webhookconfiguration " + w.Configuration
 }
 
+// WebhookConfigurations lists those of one kind. The type is that of validating ones, whose fields mutating ones have too.
+func WebhookConfigurations(ctx context.Context, get Getter, kind string) ([]admission.ValidatingWebhookConfiguration, error) {
+	path := "/apis/admissionregistration.k8s.io/v1/" + kind + "webhookconfigurations"
+	return List[admission.ValidatingWebhookConfiguration](ctx, get, path, nil, nil)
+}
+
 // UnavailableWebhooks returns the webhooks that fail closed and whose Service has no ready endpoint.
 func UnavailableWebhooks(ctx context.Context, get Getter) (out []Webhook, err error) {
-	for _, kind := range []string{"mutating", "validating"} { // the fields read here are the same in both
-		all, err := List[admission.ValidatingWebhookConfiguration](ctx, get,
-			"/apis/admissionregistration.k8s.io/v1/"+kind+"webhookconfigurations", nil, nil)
+	for _, kind := range []string{"mutating", "validating"} {
+		all, err := WebhookConfigurations(ctx, get, kind)
 		if err != nil {
 			return out, err
 		}

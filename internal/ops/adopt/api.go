@@ -3,7 +3,6 @@ package adopt
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,8 +11,10 @@ import (
 	"slices"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/utils/ptr"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/layout"
@@ -115,27 +116,12 @@ func (a *API) read(ctx context.Context, c *kubeapi.Client) error {
 	return errors.Join(errs...)
 }
 
-func get(ctx context.Context, c *kubeapi.Client, at string, into any) error {
-	raw, err := c.Rest.Get().AbsPath(at).SetHeader("Accept", "application/json").Do(ctx).Raw()
-	if err != nil {
-		if strings.Contains(err.Error(), "could not find the requested resource") || strings.Contains(err.Error(), "not found") {
-			return fmt.Errorf("read %s: %w: %w", at, fs.ErrNotExist, err)
-		}
-		return fmt.Errorf("read %s: %w", at, err)
-	}
-	if err := json.Unmarshal(raw, into); err != nil {
-		return fmt.Errorf("read %s: %w", at, err)
-	}
-	return nil
-}
-
 func (a *API) nodes(ctx context.Context, c *kubeapi.Client) error {
-	var list corev1.NodeList
-	if err := get(ctx, c, "/api/v1/nodes", &list); err != nil {
-		return err
+	nodes, err := kubeapi.List[corev1.Node](ctx, c.Raw, "/api/v1/nodes", nil, nil)
+	if err == nil {
+		a.takeNodes(nodes)
 	}
-	a.takeNodes(list.Items)
-	return nil
+	return err
 }
 
 func (a *API) takeNodes(nodes []corev1.Node) {
@@ -166,7 +152,8 @@ func (a *API) configMaps(ctx context.Context, c *kubeapi.Client) error {
 	for _, of := range []string{kubeadmConfig, proxyConfig, kubeletsConfig, clusterInfo} {
 		var m corev1.ConfigMap
 		namespace, name := path.Split(of)
-		if err := get(ctx, c, path.Join("/api/v1/namespaces", namespace, "configmaps", name), &m); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		err := c.Read(ctx, path.Join("/api/v1/namespaces", namespace, "configmaps", name), nil, &m)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		all[of] = m.Data
@@ -187,17 +174,12 @@ func (a *API) takeConfigMaps(all map[string]map[string]string) {
 }
 
 func workloadsOf(ctx context.Context, c *kubeapi.Client, kind, plural string) (out []Workload, err error) {
-	var list struct {
-		Items []struct {
-			Metadata struct{ Namespace, Name string }
-			Spec     struct{ Template corev1.PodTemplateSpec }
-		}
-	}
-	if err := get(ctx, c, "/apis/apps/v1/"+plural, &list); err != nil {
+	all, err := kubeapi.List[appsv1.Deployment](ctx, c.Raw, "/apis/apps/v1/"+plural, nil, nil) // a DaemonSet has the same template
+	if err != nil {
 		return nil, err
 	}
-	for _, item := range list.Items {
-		w := Workload{Kind: kind, Namespace: item.Metadata.Namespace, Name: item.Metadata.Name}
+	for _, item := range all {
+		w := Workload{Kind: kind, Namespace: item.Namespace, Name: item.Name}
 		for _, container := range item.Spec.Template.Spec.Containers {
 			w.Images = append(w.Images, container.Image)
 		}
@@ -212,31 +194,19 @@ func workloadsOf(ctx context.Context, c *kubeapi.Client, kind, plural string) (o
 }
 
 func (a *API) hooks(ctx context.Context, c *kubeapi.Client) error {
-	for _, plural := range []string{"validatingwebhookconfigurations", "mutatingwebhookconfigurations"} {
-		var list struct {
-			Items []struct {
-				Metadata struct{ Name string }
-				Webhooks []struct {
-					Name          string
-					FailurePolicy string
-					ClientConfig  struct {
-						Service *struct{ Namespace, Name string }
-						URL     string
-					}
-				}
-			}
-		}
-		if err := get(ctx, c, "/apis/admissionregistration.k8s.io/v1/"+plural, &list); err != nil {
+	for _, kind := range []string{"validating", "mutating"} {
+		all, err := kubeapi.WebhookConfigurations(ctx, c.Raw, kind)
+		if err != nil {
 			return err
 		}
-		for _, item := range list.Items {
+		for _, item := range all {
 			for _, w := range item.Webhooks {
-				to := w.ClientConfig.URL
+				to := ptr.Deref(w.ClientConfig.URL, "")
 				if s := w.ClientConfig.Service; s != nil {
 					to = "service " + s.Namespace + "/" + s.Name
 				}
-				a.Webhooks = append(a.Webhooks, fmt.Sprintf("%s %s, %s, failurePolicy %s", strings.TrimSuffix(plural, "webhookconfigurations"),
-					item.Metadata.Name+"/"+w.Name, to, w.FailurePolicy))
+				a.Webhooks = append(a.Webhooks,
+					fmt.Sprintf("%s %s/%s, %s, failurePolicy %s", kind, item.Name, w.Name, to, ptr.Deref(w.FailurePolicy, "")))
 			}
 		}
 	}
@@ -252,7 +222,7 @@ func (a *API) apiServices(ctx context.Context, c *kubeapi.Client) error {
 			}
 		}
 	}
-	if err := get(ctx, c, "/apis/apiregistration.k8s.io/v1/apiservices", &list); err != nil {
+	if err := c.Read(ctx, "/apis/apiregistration.k8s.io/v1/apiservices", nil, &list); err != nil {
 		return err
 	}
 	for _, item := range list.Items {

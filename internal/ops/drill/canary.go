@@ -69,7 +69,7 @@ func placeCanary(ctx context.Context, api *kubeapi.Client, sc *Setup, faults []F
 		err = api.Apply(ctx, objects)
 	}
 	var service corev1.Service
-	if err = cmp.Or(err, get(ctx, api, "/api/v1"+system+"services/"+canaryName, "", &service)); err != nil {
+	if err = cmp.Or(err, api.Read(ctx, "/api/v1"+system+"services/"+canaryName, nil, &service)); err != nil {
 		return nil, err
 	}
 	c.clusterIP, c.nodePort = service.Spec.ClusterIP, fmt.Sprint(service.Spec.Ports[0].NodePort)
@@ -105,7 +105,7 @@ func canaryObjects(values map[string]any) (objects []runtime.Object, err error) 
 func (c *canary) readyOn(ctx context.Context, api *kubeapi.Client) (nodes []model.HostID) {
 	pods, _ := podsOf(ctx, api, c.label)
 	for _, p := range pods {
-		if ready(p) {
+		if kubeapi.PodReady(&p) {
 			nodes = append(nodes, model.HostID(p.Spec.NodeName))
 		}
 	}

@@ -3,7 +3,6 @@ package drill
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -173,7 +172,7 @@ func (sc *Setup) queryLeaders(ctx context.Context, api *kubeapi.Client) error {
 	}
 	pods, err := podsOf(ctx, api, "k8s-app=kube-dns")
 	for _, p := range pods {
-		if c := p.Spec.Containers[0]; !ready(p) {
+		if c := p.Spec.Containers[0]; !kubeapi.PodReady(&p) {
 			sc.flaw(fmt.Errorf("the pod %s is not ready", p.Name))
 		} else if id := model.HostID(p.Spec.NodeName); c.Name == "coredns" {
 			sc.DNS[id], sc.DNSImage = append(sc.DNS[id], string(p.UID)), c.Image
@@ -185,14 +184,6 @@ func (sc *Setup) queryLeaders(ctx context.Context, api *kubeapi.Client) error {
 	return err
 }
 
-func get(ctx context.Context, api *kubeapi.Client, path, label string, into any) error {
-	text, err := api.Raw(ctx, path, map[string]string{"labelSelector": label})
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(text, into)
-}
-
 const system = "/namespaces/kube-system/"
 
 func leaseOf(ctx context.Context, api *kubeapi.Client, v model.Component) (Lease, error) {
@@ -202,23 +193,15 @@ func leaseOf(ctx context.Context, api *kubeapi.Client, v model.Component) (Lease
 			LeaseDurationSeconds      int
 		}
 	}
-	err := get(ctx, api, "/apis/coordination.k8s.io/v1"+system+"leases/"+v.String(), "", &l)
+	err := api.Read(ctx, "/apis/coordination.k8s.io/v1"+system+"leases/"+v.String(), nil, &l)
 	name, _, _ := strings.Cut(l.Spec.HolderIdentity, "_")
 	return Lease{model.HostID(name), time.Duration(l.Spec.LeaseDurationSeconds) * time.Second, l.Spec.RenewTime}, err
 }
 
 // podsOf returns the pods with a label in kube-system that are neither terminating nor completed.
 func podsOf(ctx context.Context, api *kubeapi.Client, label string) ([]corev1.Pod, error) {
-	var list corev1.PodList
-	err := get(ctx, api, "/api/v1"+system+"pods", label, &list)
-	return slices.DeleteFunc(list.Items, func(p corev1.Pod) bool {
-		return p.DeletionTimestamp != nil || p.Status.Phase == corev1.PodFailed || p.Status.Phase == corev1.PodSucceeded
-	}), err
-}
-
-func ready(p corev1.Pod) bool {
-	return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	return kubeapi.List(ctx, api.Raw, "/api/v1"+system+"pods", map[string]string{"labelSelector": label}, func(p corev1.Pod) bool {
+		return p.DeletionTimestamp == nil && p.Status.Phase != corev1.PodFailed && p.Status.Phase != corev1.PodSucceeded
 	})
 }
 

@@ -117,11 +117,9 @@ func (e *Engine) startProbe(ctx context.Context, ob *observe.Observation, at mod
 	}
 	h, to := e.observer.Hosts[at], EndpointFrom(ob, at)
 	p, err := traffic.Start(ctx, traffic.Config{
-		Run: strings.ToLower(e.run),
-		Dial: func(ctx context.Context) (net.Conn, error) {
-			return h.Dial(ctx, "tcp", to)
-		},
-		TLS: config, Every: probeEvery, Record: record,
+		Run:  strings.ToLower(e.run),
+		Dial: traffic.Via(h, to),
+		TLS:  config, Every: probeEvery, Record: record,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", at, err)

@@ -65,7 +65,7 @@ func touch(ctx context.Context, api *kubeapi.Client, names []string) error {
 	g.SetLimit(rewriters)
 	for _, name := range names {
 		g.Go(func() error {
-			err := api.MergeInto(ctx, "/api/v1/namespaces/"+strings.Replace(name, "/", "/secrets/", 1), map[string]any{})
+			err := api.MergePatch(ctx, "/api/v1/namespaces/"+strings.Replace(name, "/", "/secrets/", 1), map[string]any{})
 			if errors.Is(err, fs.ErrNotExist) {
 				return nil
 			}

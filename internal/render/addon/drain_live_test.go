@@ -105,7 +105,7 @@ func (l *live) cordons(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	}
 	for _, by := range []string{"us", "somebody"} {
 		if by == "somebody" {
-			if err := c.MergeInto(ctx, kubeapi.NodePath("w1"), map[string]any{"spec": map[string]any{"unschedulable": true}}); err != nil {
+			if err := c.MergePatch(ctx, kubeapi.NodePath("w1"), map[string]any{"spec": map[string]any{"unschedulable": true}}); err != nil {
 				t.Fatal(err)
 			}
 		}

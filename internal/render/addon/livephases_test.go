@@ -70,8 +70,8 @@ func (l *live) kubeadmCoreDNS(ctx context.Context, t *testing.T, c *kubeapi.Clie
 		}
 	}
 	must(RunPhases(ctx, c, l.sc, l.kubeadm(t, "v1.12.1-vendor.3", dedicated), phases))
-	must(c.MergeInto(ctx, deployment, map[string]any{"spec": map[string]any{"replicas": 5}}))
-	must(c.MergeInto(ctx, "/api/v1/namespaces/kube-system/configmaps/coredns",
+	must(c.MergePatch(ctx, deployment, map[string]any{"spec": map[string]any{"replicas": 5}}))
+	must(c.MergePatch(ctx, "/api/v1/namespaces/kube-system/configmaps/coredns",
 		map[string]any{"data": map[string]any{"Corefile": corefile}}))
 	for _, next := range []struct {
 		tag, patch string

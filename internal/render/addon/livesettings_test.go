@@ -14,7 +14,7 @@ import (
 func (l *live) settings(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	others := map[string]any{"metadata": map[string]any{"labels": map[string]string{"theirs": "x"}},
 		"spec": map[string]any{"taints": []corev1.Taint{{Key: "theirs", Effect: corev1.TaintEffectNoSchedule}}}}
-	if err := c.MergeInto(ctx, kubeapi.NodePath("w1"), others); err != nil {
+	if err := c.MergePatch(ctx, kubeapi.NodePath("w1"), others); err != nil {
 		t.Fatal(err)
 	}
 	gpu := corev1.Taint{Key: "gpu", Effect: corev1.TaintEffectNoSchedule}
@@ -49,7 +49,7 @@ func (l *live) settings(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 		}
 		before = want
 	}
-	if err := c.MergeInto(ctx, kubeapi.NodePath("w1"), map[string]any{"spec": map[string]any{"taints": nil}}); err != nil {
+	if err := c.MergePatch(ctx, kubeapi.NodePath("w1"), map[string]any{"spec": map[string]any{"taints": nil}}); err != nil {
 		t.Fatal(err)
 	}
 }

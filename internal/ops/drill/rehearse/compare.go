@@ -22,31 +22,23 @@ import (
 // volatile are kinds that change constantly, or that an API server writes for itself.
 var volatile = []string{"events", "leases", "componentstatuses", "apiservices", "ipaddresses"}
 
-func get(ctx context.Context, api *kubeapi.Client, path string, params map[string]string, into any) error {
-	text, err := api.Raw(ctx, path, params)
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(text, into)
-}
-
 // kinds returns the paths that list all stored objects. Objects of aggregated API servers are not in etcd.
 func kinds(ctx context.Context, api *kubeapi.Client) (paths []string, err error) {
 	var groups metav1.APIGroupList
-	if err := get(ctx, api, "/apis", nil, &groups); err != nil {
+	if err := api.Read(ctx, "/apis", nil, &groups); err != nil {
 		return nil, err
 	}
 	roots := []string{"/api/v1"}
 	for _, g := range groups.Groups {
 		var by struct{ Spec struct{ Service *struct{} } }
-		_ = get(ctx, api, "/apis/apiregistration.k8s.io/v1/apiservices/"+g.PreferredVersion.Version+"."+g.Name, nil, &by) // else it is tried
+		_ = api.Read(ctx, "/apis/apiregistration.k8s.io/v1/apiservices/"+g.PreferredVersion.Version+"."+g.Name, nil, &by) // else it is tried
 		if by.Spec.Service == nil {
 			roots = append(roots, "/apis/"+g.PreferredVersion.GroupVersion)
 		}
 	}
 	for _, root := range roots {
 		var list metav1.APIResourceList
-		if err := get(ctx, api, root, nil, &list); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := api.Read(ctx, root, nil, &list); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
 		for _, r := range list.APIResources {
