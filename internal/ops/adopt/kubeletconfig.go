@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/render/component"
 )
 
 // effectiveKubelet merges a kubelet's configuration file, its drop-ins and its flags, in the kubelet's order of precedence.
@@ -23,7 +24,7 @@ func effectiveKubelet(layers []string, flags map[string][]string) (map[string]an
 		if err := yaml.Unmarshal([]byte(text), &layer); err != nil {
 			return nil, err
 		}
-		merge(config, layer)
+		component.Overlay(config, layer)
 	}
 	for flag, values := range flags {
 		field, is := kubeletField(flag)
@@ -35,23 +36,12 @@ func effectiveKubelet(layers []string, flags map[string][]string) (map[string]an
 			return nil, fmt.Errorf("--%s: %w", flag, err)
 		}
 		if key := jsonKey(field); key == "featureGates" { // the only map that is merged with the file's
-			merge(config, map[string]any{key: value})
+			component.Overlay(config, map[string]any{key: value})
 		} else {
 			config[key] = value
 		}
 	}
 	return config, nil
-}
-
-func merge(into, from map[string]any) {
-	for key, value := range from {
-		old, wasMap := into[key].(map[string]any)
-		if inner, isMap := value.(map[string]any); isMap && wasMap {
-			merge(old, inner)
-		} else {
-			into[key] = value
-		}
-	}
 }
 
 // kubeletField returns the configuration field that a flag sets. Flags for lists of objects have none here.

@@ -64,7 +64,7 @@ func renderWith[T any](typed T, where string, user map[string]any) ([]byte, erro
 		if err != nil {
 			return nil, err
 		}
-		overlay(m, user)
+		Overlay(m, user)
 		text, err := yaml.Marshal(m)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w; check its values", where, err)
@@ -120,13 +120,13 @@ func prune(m map[string]any) {
 	}
 }
 
-// overlay lays src over dst; maps are merged, all else is replaced.
-func overlay(dst, src map[string]any) {
+// Overlay merges src into dst. Maps are merged recursively, and other values are replaced.
+func Overlay(dst, src map[string]any) {
 	for k, v := range src {
 		below, ok := dst[k].(map[string]any)
 		above, ok2 := v.(map[string]any)
 		if ok && ok2 {
-			overlay(below, above)
+			Overlay(below, above)
 			continue
 		}
 		dst[k] = v
