@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // TestOrder: a machine's monitor greets, tells events in between, and refuses.
@@ -20,30 +22,19 @@ func TestOrder(t *testing.T) {
 	if err := os.MkdirAll(l.hostDir("cp1"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	monitor, err := net.Listen("unix", l.monitor("cp1"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer monitor.Close()
 	heard := make(chan string, 10)
-	go func() {
-		for {
-			conn, err := monitor.Accept()
-			if err != nil {
-				return
-			}
-			fmt.Fprintln(conn, `{"QMP": {"version": {}, "capabilities": ["oob"]}}`)
-			for lines := bufio.NewScanner(conn); lines.Scan(); {
-				heard <- lines.Text()
-				fmt.Fprintln(conn, `{"timestamp": {"seconds": 1}, "event": "STOP"}`)
-				if strings.Contains(lines.Text(), "nonsense") {
-					fmt.Fprintln(conn, `{"error": {"class": "CommandNotFound", "desc": "The command nonsense has not been found"}}`)
-				} else {
-					fmt.Fprintln(conn, `{"return": {}}`)
-				}
+	testenv.Serve(t, "unix", l.monitor("cp1"), func(conn net.Conn) {
+		fmt.Fprintln(conn, `{"QMP": {"version": {}, "capabilities": ["oob"]}}`)
+		for lines := bufio.NewScanner(conn); lines.Scan(); {
+			heard <- lines.Text()
+			fmt.Fprintln(conn, `{"timestamp": {"seconds": 1}, "event": "STOP"}`)
+			if strings.Contains(lines.Text(), "nonsense") {
+				fmt.Fprintln(conn, `{"error": {"class": "CommandNotFound", "desc": "The command nonsense has not been found"}}`)
+			} else {
+				fmt.Fprintln(conn, `{"return": {}}`)
 			}
 		}
-	}()
+	})
 	if err := l.order("cp1", "stop"); err != nil {
 		t.Error(err)
 	}

@@ -19,8 +19,7 @@ import (
 // it changes by that. The plan for its file is empty; then one name more is served.
 func testAdopt(t *testing.T, c *cluster) {
 	before, objects := c.untouched(t), c.objects(t)
-	r := run(t, c.dir, "adopt", "--host", "root@"+c.address(t, "cp1"), "--ssh-key", c.KeyFile, "--ssh-known-hosts", c.Known, "--name", "prod",
-		"--verbose", "--report", "report.txt").want(t, 0)
+	r := c.runAdopt(t, "--name", "prod", "--verbose", "--report", "report.txt").want(t, 0)
 	r.says(t, "Nothing was changed", "endpoint: none", "--event-ttl=2h (in kubeadm's configuration)", "mounts /etc/kubernetes/extra",
 		"k8s.example.com", "RSA-2048", "cp1: /etc/cni/net.d/10-bridge.conflist", "w1: /etc/pod-routes.sh", "no bootstrap token is valid")
 	if after := c.untouched(t); after != before {
@@ -29,10 +28,7 @@ func testAdopt(t *testing.T, c *cluster) {
 	if after := c.objects(t); after != objects {
 		t.Errorf("the cluster was changed:\n%s", difference(objects, after))
 	}
-	c.File = filepath.Join(c.dir, "cluster.yaml")
-	if err := os.WriteFile(c.File, []byte(r.out), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	c.useFile(t, "cluster.yaml", r.out)
 	file, _, err := spec.Load(c.File)
 	if err != nil {
 		t.Fatal(err)

@@ -4,8 +4,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -179,12 +177,8 @@ func (c *cluster) adopted(t *testing.T, endpoint string, hosts ...string) (own s
 // adopt writes the cluster's file by quorate adopt.
 func (c *cluster) adopt(t *testing.T) {
 	t.Helper()
-	r := run(t, c.dir, "adopt", "--host", "root@"+c.address(t, "cp1"), "--ssh-key", c.KeyFile, "--ssh-known-hosts", c.Known, "--name", "prod").
-		want(t, 0)
-	c.File = filepath.Join(c.dir, "cluster.yaml")
-	if err := os.WriteFile(c.File, []byte(r.out), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	r := c.runAdopt(t, "--name", "prod").want(t, 0)
+	c.useFile(t, "cluster.yaml", r.out)
 	c.plan(t).want(t, 0).says(t, "nothing to do")
 }
 

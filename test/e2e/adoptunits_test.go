@@ -5,8 +5,6 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -22,19 +20,15 @@ import (
 func testAdoptUnits(t *testing.T, c *cluster) {
 	c.foreign(t, "binary.sh")
 	before := c.untouched(t)
-	adopt := []string{"adopt", "--host", "root@" + c.address(t, "cp1"), "--ssh-key", c.KeyFile, "--ssh-known-hosts", c.Known, "--name", "prod"}
-	r := run(t, c.dir, adopt...).want(t, 0)
+	r := c.runAdopt(t, "--name", "prod").want(t, 0)
 	r.says(t, "unit kube-etcd, active, enabled", "cp2: --advertise-address="+c.address(t, "cp2"), "anonymous requests are refused",
 		"/etc/kubernetes/cert/kubernetes.pem: CN=kubernetes,OU=System,O=k8s,L=ShangHai,ST=Shang Hai,C=CN")
-	c.File = filepath.Join(c.dir, "prod.yaml")
-	if err := os.WriteFile(c.File, []byte(r.out), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	c.useFile(t, "prod.yaml", r.out)
 	var got struct {
 		File string
 		handmade.Report
 	}
-	if err := json.Unmarshal([]byte(run(t, c.dir, append(adopt, "-o", "json")...).want(t, 0).out), &got); err != nil {
+	if err := json.Unmarshal([]byte(c.runAdopt(t, "--name", "prod", "-o", "json").want(t, 0).out), &got); err != nil {
 		t.Fatal(err)
 	}
 	if len(got.Hosts) != 4 || !got.Supported || got.File != r.out {

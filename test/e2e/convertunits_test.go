@@ -24,12 +24,8 @@ import (
 // one takes its place.
 func testConvertUnits(t *testing.T, c *cluster) {
 	c.foreign(t, "binary.sh", "cp1", "w1")
-	r := run(t, c.dir, "adopt", "--host", "root@"+c.address(t, "cp1"), "--ssh-key", c.KeyFile, "--ssh-known-hosts", c.Known,
-		"--name", "prod")
-	c.File = filepath.Join(c.dir, "prod.yaml")
-	if err := os.WriteFile(c.File, []byte(r.want(t, 0).out), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	r := c.runAdopt(t, "--name", "prod")
+	c.useFile(t, "prod.yaml", r.want(t, 0).out)
 	c.settles(t) // its controllers begin anew until the API server is ready
 	before := c.units(t, "cp1", "w1")
 
@@ -96,13 +92,9 @@ func testConvertUnitsCAKey(t *testing.T, c *cluster) {
 	t.Setenv("DIR", dir)
 	t.Setenv("CA_KEY", "no")
 	c.foreign(t, "binary.sh", "cp1")
-	adopt := []string{"adopt", "--host", "root@" + c.address(t, "cp1"), "--ssh-key", c.KeyFile, "--ssh-known-hosts", c.Known, "--name", "prod"}
-	run(t, c.dir, adopt...).want(t, 3).says(t, "specify it with --ca-key")
-	c.File = filepath.Join(c.dir, "prod.yaml")
-	r := run(t, c.dir, append(adopt, "--ca-key", filepath.Join(dir, "pki", "ca-key.pem"))...).want(t, 0)
-	if err := os.WriteFile(c.File, []byte(r.out), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	c.runAdopt(t, "--name", "prod").want(t, 3).says(t, "specify it with --ca-key")
+	r := c.runAdopt(t, "--name", "prod", "--ca-key", filepath.Join(dir, "pki", "ca-key.pem")).want(t, 0)
+	c.useFile(t, "prod.yaml", r.out)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(c.on(t, "cp1", "journalctl -q --no-pager -u kube-controller-manager | grep -v ' I[0-9]' | tail -n 20 | cut -c1-300"))

@@ -6,20 +6,18 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"quorate.dev/quorate/internal/backup/archive"
 	"quorate.dev/quorate/internal/backup/archive/archivetest"
+	"quorate.dev/quorate/internal/client/traffic"
 	"quorate.dev/quorate/internal/config/spec"
-	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -222,32 +220,17 @@ func (c *cluster) timeRestore(t *testing.T, b *bucket, fresh []string) {
 }
 
 // configMaps are those of the namespace default.
-type configMaps struct{ *http.Client }
+type configMaps struct{ client *traffic.Client }
 
 // throughWorker sends requests to w1's load balancer.
 func (c *cluster) throughWorker(t *testing.T) configMaps {
-	worker := host.New(host.Config{Name: "w1", Address: c.address(t, "w1"), KeyFile: c.KeyFile, KnownHostsFile: c.Known})
-	t.Cleanup(func() { worker.Close() })
-	return configMaps{&http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{TLSClientConfig: c.adminTLS(t, "kubernetes"),
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return worker.Dial(ctx, "tcp", c.door()) }}}}
+	return configMaps{c.via(t, "w1", c.door(), "kubernetes").Open()}
 }
 
 func (m configMaps) do(ctx context.Context, method, path, body string) error {
-	r, err := http.NewRequestWithContext(ctx, method, "https://kubernetes/api/v1/namespaces/default/configmaps"+path, strings.NewReader(body))
-	if err != nil {
-		return err
-	}
-	r.Header.Set("Content-Type", "application/json")
-	response, err := m.Do(r)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	if response.StatusCode >= 300 {
-		err = fmt.Errorf("%s: %.200s", response.Status, text)
-	}
-	return err
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	return m.client.Do(ctx, method, "/api/v1/namespaces/default/configmaps"+path, json.RawMessage(body), nil)
 }
 
 // fill stores random bytes, which do not compress.

@@ -90,8 +90,7 @@ func (c *cluster) adoptsExpired(t *testing.T, healthy, afterwards string) {
 func (c *cluster) adoptInto(t *testing.T, says ...string) string {
 	t.Helper()
 	c.File = filepath.Join(c.dir, "cluster.yaml")
-	run(t, c.dir, "adopt", "--host", "root@"+c.address(t, "cp1"), "--ssh-key", c.KeyFile, "--ssh-known-hosts", c.Known, "--output", c.File).
-		want(t, 0).says(t, says...)
+	c.runAdopt(t, "--output", c.File).want(t, 0).says(t, says...)
 	text, err := output(t.Context(), "sed", "1d", c.File)
 	if err != nil {
 		t.Fatal(err)

@@ -6,8 +6,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -33,11 +31,8 @@ func (c *cluster) adoptInstalled(t *testing.T, script string) {
 	t.Helper()
 	c.only(t, "cp1", "w1")
 	c.foreign(t, script, "cp1", "w1")
-	r := run(t, c.dir, "adopt", "--host", "root@"+c.address(t, "cp1"), "--ssh-key", c.KeyFile, "--ssh-known-hosts", c.Known).want(t, 0)
-	c.File = filepath.Join(c.dir, "cluster.yaml")
-	if err := os.WriteFile(c.File, []byte(r.out), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	r := c.runAdopt(t).want(t, 0)
+	c.useFile(t, "cluster.yaml", r.out)
 	c.nothingToDo(t)
 }
 

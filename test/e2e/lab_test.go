@@ -262,6 +262,22 @@ func (c *cluster) apply(t *testing.T, args ...string) result {
 	return run(t, c.dir, append([]string{"apply", "--yes", "-f", filepath.Base(c.File)}, args...)...)
 }
 
+// runAdopt runs adopt on cp1.
+func (c *cluster) runAdopt(t *testing.T, args ...string) result {
+	t.Helper()
+	return run(t, c.dir, append([]string{"adopt", "--host", "root@" + c.address(t, "cp1"), "--ssh-key", c.KeyFile,
+		"--ssh-known-hosts", c.Known}, args...)...)
+}
+
+// useFile writes a cluster file, which later commands use.
+func (c *cluster) useFile(t *testing.T, name, text string) {
+	t.Helper()
+	c.File = filepath.Join(c.dir, name)
+	if err := os.WriteFile(c.File, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func (c *cluster) emptyPlan(t *testing.T) error {
 	t.Helper()
 	if r := c.plan(t); r.code != 0 || r.out != "nothing to do\n" {

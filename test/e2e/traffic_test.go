@@ -3,12 +3,10 @@
 package e2e
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
-	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -46,15 +44,21 @@ func (c *cluster) adminTLS(t *testing.T, serverName string) *tls.Config {
 	return config
 }
 
+// via configures an administrator's requests to an address, sent from a host. The server's certificate must be for serverName.
+func (c *cluster) via(t *testing.T, from, address, serverName string) traffic.Config {
+	t.Helper()
+	h := host.New(host.Config{Name: from, Address: c.address(t, from), KeyFile: c.KeyFile, KnownHostsFile: c.Known})
+	t.Cleanup(func() { h.Close() })
+	return traffic.Config{TLS: c.adminTLS(t, serverName), Dial: traffic.Via(h, address)}
+}
+
 // startClients starts traffic that, unlike apply --probe, can span several runs of quorate.
 func (c *cluster) startClients(t *testing.T) *clients {
 	t.Helper()
-	w, config, cl := c.workers()[0], c.adminTLS(t, "api."+c.Name+".lab"), &clients{}
-	worker := host.New(host.Config{Name: w, Address: c.address(t, w), KeyFile: c.KeyFile, KnownHostsFile: c.Known})
-	t.Cleanup(func() { worker.Close() })
+	cfg, cl := c.via(t, c.workers()[0], c.door(), "api."+c.Name+".lab"), &clients{}
 	eventually(t, "the clients start", func() (err error) {
-		cl.Prober, err = traffic.Start(t.Context(), traffic.Config{Run: fmt.Sprint(time.Now().UnixMilli()), TLS: config, Record: cl.note,
-			Dial: func(ctx context.Context) (net.Conn, error) { return worker.Dial(ctx, "tcp", c.door()) }})
+		cfg.Run, cfg.Record = fmt.Sprint(time.Now().UnixMilli()), cl.note
+		cl.Prober, err = traffic.Start(t.Context(), cfg)
 		return err
 	})
 	return cl

@@ -5,14 +5,12 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"quorate.dev/quorate/internal/client/traffic"
-	"quorate.dev/quorate/internal/node/host"
 )
 
 const (
@@ -49,17 +47,12 @@ func (c *cluster) users(t *testing.T, doors ...string) *users {
 func (c *cluster) usersOf(t *testing.T, address, serverName string, doors ...string) *users {
 	t.Helper()
 	const path = "/api/v1/namespaces/default"
-	conf := c.adminTLS(t, serverName)
 	ctx, cancel := context.WithCancel(t.Context())
 	u := &users{cancel: cancel}
 	t.Cleanup(cancel)
 	for _, name := range doors {
-		h := host.New(host.Config{Name: name, Address: c.address(t, name), KeyFile: c.KeyFile, KnownHostsFile: c.Known})
-		t.Cleanup(func() { h.Close() })
-		cfg := traffic.Config{TLS: conf, Limit: askLimit, Dial: func(ctx context.Context) (net.Conn, error) {
-			return h.Dial(ctx, "tcp",
-				address)
-		}}
+		cfg := c.via(t, name, address, serverName)
+		cfg.Limit = askLimit
 		for i := range 4 {
 			one := &user{door: name, series: &traffic.Series{Every: 100 * time.Millisecond, Epoch: time.Now(), Serial: i > 0}}
 			request := cfg.Get(path)

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -207,25 +206,13 @@ func TestOldHosts(t *testing.T) {
 	}
 }
 
-// here runs scripts on this machine.
-func here() host.Host {
-	h := hosttest.New("here")
-	h.Handle(func(ctx context.Context, c host.Cmd, stdin []byte) (host.Result, error) {
-		cmd := exec.CommandContext(ctx, c.Args[0], c.Args[1:]...)
-		cmd.Stdin = strings.NewReader(string(stdin))
-		out, err := cmd.Output()
-		return host.Result{Stdout: out}, err
-	}, "sh")
-	return h
-}
-
 // The scripts say of this machine what it is, and leave nothing behind.
 func TestScripts(t *testing.T) {
 	testenv.Binary(t, "ip")
 	dir := t.TempDir()
 	at := layout.Systemd()
 	at.Etcd.Data = dir + "/not/there/yet"
-	h := look(t.Context(), Target{ID: "here", Host: here(), Address: "127.0.0.1", Roles: all}, Options{Layout: at, Measure: true})
+	h := look(t.Context(), Target{ID: "here", Host: hosttest.Local("here"), Address: "127.0.0.1", Roles: all}, Options{Layout: at, Measure: true})
 	if !h.Reached || h.CPUs < 1 || h.MemoryBytes < 1<<28 || h.Hostname == "" || len(h.Space) != 3 || h.Space[2].SizeBytes == 0 ||
 		h.Space[2].Path != at.Etcd.Data {
 		t.Errorf("%+v", h)
@@ -250,7 +237,7 @@ func TestScripts(t *testing.T) {
 	peers = append(peers, closed.Addr().String())
 	closed.Close()
 	defer l.Close()
-	if silent, _, err := reach(t.Context(), Target{Host: here()}, peers); len(silent) > 0 || err != nil {
+	if silent, _, err := reach(t.Context(), Target{Host: hosttest.Local("here")}, peers); len(silent) > 0 || err != nil {
 		t.Errorf("silent: %v, %v", silent, err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host/hosttest"
 )
 
 // An adopted cluster that has forgotten the address of cp3, while its file still lists it as a certificate name.
@@ -38,7 +39,7 @@ func TestReferencesAreFoundByWhatReadsThem(t *testing.T) {
 	}
 	c := prod()
 	c.Gone, c.Declared = map[string]string{"cp3": "cp3"}, map[string]bool{"10.0.0.13": true, "cp3": true, "10.0.0.100": true}
-	seen, not, err := c.look(t.Context(), here(), at, root)
+	seen, not, err := c.look(t.Context(), hosttest.Local("w1"), at, root)
 	if err != nil || len(not) > 0 || strings.Contains(fmt.Sprint(seen), "hunter2") {
 		t.Fatal(err, not, seen)
 	}

@@ -1,7 +1,6 @@
 package refs
 
 import (
-	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -12,7 +11,6 @@ import (
 	"math/big"
 	"net"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"syscall"
@@ -20,23 +18,10 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/config/layout"
-	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 )
 
 func encode(b []byte) string { return base64.StdEncoding.EncodeToString(b) }
-
-// here is this machine as a host.
-func here() host.Host {
-	h := hosttest.New("w1")
-	h.Handle(func(ctx context.Context, c host.Cmd, stdin []byte) (host.Result, error) {
-		cmd := exec.CommandContext(ctx, c.Args[0], c.Args[1:]...)
-		cmd.Stdin = strings.NewReader(string(stdin))
-		out, err := cmd.Output()
-		return host.Result{Stdout: out}, err
-	}, "sh")
-	return h
-}
 
 // certificate is a server's, as PEM.
 func certificate(t *testing.T, names []string, ips ...string) string {
@@ -88,7 +73,7 @@ func TestLook(t *testing.T) {
 	if err := os.Symlink("loop", root+"/etc/cron.d/loop"); err != nil {
 		t.Fatal(err)
 	}
-	seen, not, err := prod().look(t.Context(), here(), at, root)
+	seen, not, err := prod().look(t.Context(), hosttest.Local("w1"), at, root)
 	if err != nil || len(not) > 0 {
 		t.Fatal(err, not)
 	}
@@ -124,7 +109,7 @@ func TestEndlessWords(t *testing.T) {
 		fmt.Fprintf(&b, "192.0.%d.%d\n", i/250, i%250)
 	}
 	write(t, at.CNI.Conf+"/a", b.String())
-	_, not, err := prod().look(t.Context(), here(), at, root)
+	_, not, err := prod().look(t.Context(), hosttest.Local("w1"), at, root)
 	if err != nil || len(not) != 1 || !strings.Contains(not[0], "more addresses than are checked") {
 		t.Errorf("%v, %q", err, not)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"quorate.dev/quorate/internal/lb/config"
 	"quorate.dev/quorate/internal/lb/health"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func (b *bed) dial() *net.TCPConn {
@@ -155,29 +156,15 @@ func TestHostileClientsLeakNothing(t *testing.T) {
 
 // TestProxyProtocol checks that each attempted backend gets its own header with the client's address.
 func TestProxyProtocol(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
 	starts := make(chan string, 8)
-	go func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go func() {
-				defer c.Close()
-				b := make([]byte, 512)
-				n, _ := c.Read(b)
-				starts <- string(b[:n])
-			}()
-		}
-	}()
+	address := testenv.Serve(t, "tcp", "127.0.0.1:0", func(c net.Conn) {
+		b := make([]byte, 512)
+		n, _ := c.Read(b)
+		starts <- string(b[:n])
+	})
 	bed := newBed(t, 0, func(f *config.File) {
 		f.Ways[0].ProxyProtocol = true
-		f.Ways[0].Backends = []config.Backend{{Name: "a", Address: l.Addr().String()}}
+		f.Ways[0].Backends = []config.Backend{{Name: "a", Address: address.String()}}
 	})
 	c := bed.dial()
 	_, _ = io.WriteString(c, "PLAIN")

@@ -16,6 +16,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // startAgent serves keys as ssh-agent does, and points SSH_AUTH_SOCK at it.
@@ -28,21 +30,8 @@ func startAgent(t *testing.T, keys ...any) {
 		}
 	}
 	sock := filepath.Join(t.TempDir(), "agent")
-	l, err := net.Listen("unix", sock)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
+	testenv.Serve(t, "unix", sock, func(c net.Conn) { agent.ServeAgent(ring, c) })
 	t.Setenv("SSH_AUTH_SOCK", sock)
-	go func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go agent.ServeAgent(ring, c)
-		}
-	}()
 }
 
 func rawKey(t *testing.T, file string) any {
@@ -172,29 +161,15 @@ func authServer(t *testing.T, conf *ssh.ServerConfig) int {
 		t.Fatal(err)
 	}
 	conf.AddHostKey(signer)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
-	go func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
+	address := testenv.Serve(t, "tcp", "127.0.0.1:0", func(c net.Conn) {
+		if _, chans, reqs, err := ssh.NewServerConn(c, conf); err == nil {
+			go ssh.DiscardRequests(reqs)
+			for ch := range chans {
+				ch.Reject(ssh.Prohibited, "")
 			}
-			go func() {
-				defer c.Close()
-				if _, chans, reqs, err := ssh.NewServerConn(c, conf); err == nil {
-					go ssh.DiscardRequests(reqs)
-					for ch := range chans {
-						ch.Reject(ssh.Prohibited, "")
-					}
-				}
-			}()
 		}
-	}()
-	return l.Addr().(*net.TCPAddr).Port
+	})
+	return address.(*net.TCPAddr).Port
 }
 
 func same(a, b string) error {

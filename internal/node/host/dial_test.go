@@ -20,21 +20,7 @@ import (
 // echoServer sends back what it gets.
 func echoServer(t *testing.T, network, addr string) string {
 	t.Helper()
-	l, err := net.Listen(network, addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
-	go func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go func() { io.Copy(c, c); c.Close() }()
-		}
-	}()
-	return l.Addr().String()
+	return testenv.Serve(t, network, addr, func(c net.Conn) { io.Copy(c, c) }).String()
 }
 
 func TestDial(t *testing.T) {

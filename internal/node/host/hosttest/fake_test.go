@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestCommands(t *testing.T) {
@@ -116,20 +117,9 @@ func TestFaults(t *testing.T) {
 }
 
 func TestDial(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	go func() {
-		c, err := l.Accept()
-		if err == nil {
-			io.WriteString(c, "hello")
-			c.Close()
-		}
-	}()
+	address := testenv.Serve(t, "tcp", "127.0.0.1:0", func(c net.Conn) { io.WriteString(c, "hello") })
 	f := hosttest.New("cp1")
-	f.DialTo("tcp", "127.0.0.1:2379", "tcp", l.Addr().String())
+	f.DialTo("tcp", "127.0.0.1:2379", "tcp", address.String())
 	c, err := f.Dial(t.Context(), "tcp", "127.0.0.1:2379")
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // Who answers at the endpoint, if anybody does.
@@ -120,20 +121,5 @@ func TestNotConnected(t *testing.T) {
 // then closes it.
 func serving(t *testing.T, do func(net.Conn)) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
-	go func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
-			}
-			do(c)
-			c.Close()
-		}
-	}()
-	return l.Addr().String()
+	return testenv.Serve(t, "tcp", "127.0.0.1:0", do).String()
 }
