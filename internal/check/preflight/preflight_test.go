@@ -212,7 +212,8 @@ func TestScripts(t *testing.T) {
 	dir := t.TempDir()
 	at := layout.Systemd()
 	at.Etcd.Data = dir + "/not/there/yet"
-	h := look(t.Context(), Target{ID: "here", Host: hosttest.Local("here"), Address: "127.0.0.1", Roles: all}, Options{Layout: at, Measure: true})
+	here := Target{ID: "here", Host: hosttest.Local("here"), Address: "127.0.0.1", Roles: all}
+	h := look(t.Context(), here, Options{Layout: at, Measure: true})
 	if !h.Reached || h.CPUs < 1 || h.MemoryBytes < 1<<28 || h.Hostname == "" || len(h.Space) != 3 || h.Space[2].SizeBytes == 0 ||
 		h.Space[2].Path != at.Etcd.Data {
 		t.Errorf("%+v", h)

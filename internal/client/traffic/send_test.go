@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,5 +32,16 @@ func TestSendAndStats(t *testing.T) {
 				t.Errorf("serial %t: requests that were in flight count as new ones: %+v", serial, late)
 			}
 		})
+	}
+}
+
+// A drill's probes keep running while the cluster recovers, which must not count as the fault's impact.
+func TestStatsEndWithTheFault(t *testing.T) {
+	s := Series{Epoch: time.Now()}
+	s.Add(time.Second, time.Second, nil)
+	s.Add(3*time.Second, 3*time.Second, errors.New("refused"))
+	s.Add(9*time.Second, 9*time.Second, nil)
+	if st := s.Stats(s.Epoch, s.Epoch.Add(2*time.Second)); st.Failed != 0 || st.Responses != 1 || st.Gap != time.Second {
+		t.Errorf("%+v", st)
 	}
 }
