@@ -122,7 +122,7 @@ WantedBy=multi-user.target
 }
 
 // EtcdArgs are the flags, in a stable order: ours first, each with the user's
-// value where there is one, then the user's others by name.
+// value where there is one, then the user's others by name. Feature gates are merged.
 //
 // Not set, on purpose: auto-compaction (the API server compacts every five
 // minutes, and only what it no longer needs; kube-apiserver
@@ -150,7 +150,7 @@ func EtcdArgs(c EtcdConfig) []string {
 		{"tls-min-version", "TLS1.2"},
 		{quotaFlag, strconv.FormatInt(etcdQuota, 10)},
 		{"strict-reconfig-check", "true"}, // no change of members that would lose quorum
-		{"feature-gates", "InitialCorruptCheck=true"},
+		{"feature-gates", corruptionGate + "=true"},
 		{"watch-progress-notify-interval", "5s"}, // for consistent reads from the API server's cache, as kubeadm has it
 		{"log-level", "info"},
 	}
@@ -158,6 +158,9 @@ func EtcdArgs(c EtcdConfig) []string {
 	var out []string
 	for _, f := range own {
 		if v, ok := extra[f[0]]; ok {
+			if f[0] == "feature-gates" && !strings.Contains(v, corruptionGate+"=") {
+				v = strings.Join(append(service.Each(v), f[1]), ",")
+			}
 			f[1] = v
 			delete(extra, f[0])
 		}
@@ -172,9 +175,10 @@ func EtcdArgs(c EtcdConfig) []string {
 }
 
 const (
-	quotaFlag    = "quota-backend-bytes"
-	etcdQuota    = 8 << 30 // the most that etcd advises
-	defaultQuota = 2 << 30 // without the flag, as kubeadm has it (server/storage/quota.go: DefaultQuotaBytes)
+	corruptionGate = "InitialCorruptCheck"
+	quotaFlag      = "quota-backend-bytes"
+	etcdQuota      = 8 << 30 // the most that etcd advises
+	defaultQuota   = 2 << 30 // without the flag, as kubeadm has it (server/storage/quota.go: DefaultQuotaBytes)
 )
 
 // EtcdQuota is how large the database of a host's member may grow, in bytes.

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -96,6 +97,18 @@ func TestSystemdTakesTheUnits(t *testing.T) {
 		out, err := exec.Command(analyze, "verify", path).CombinedOutput()
 		if err != nil || strings.Contains(string(out), path) {
 			t.Errorf("%s: %v\n%s", f, err, out)
+		}
+	}
+}
+
+func TestEtcdFeatureGatesAreMerged(t *testing.T) {
+	for set, want := range map[string]string{
+		"CompactHashCheck=true":                           "CompactHashCheck=true,InitialCorruptCheck=true",
+		"InitialCorruptCheck=false,CompactHashCheck=true": "InitialCorruptCheck=false,CompactHashCheck=true",
+	} {
+		args := component.EtcdArgs(component.EtcdConfig{ExtraArgs: map[string]string{"feature-gates": set}})
+		if !slices.Contains(args, "--feature-gates="+want) {
+			t.Errorf("with %s, the flags are %v", set, args)
 		}
 	}
 }
