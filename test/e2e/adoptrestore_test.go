@@ -28,18 +28,37 @@ sed -e '/^    - kube-apiserver$/a\    - --encryption-provider-config=/enc/enc.ya
 mv /root/manifest /etc/kubernetes/manifests/kube-apiserver.yaml
 sleep 2; kill -9 $old || true`
 
-// keysAlone writes an archive as earlier releases did.
-const keysAlone = `mkdir keys && tar -C keys -xf "$0" && tar -C keys -cf "$1" etc`
-
-// testAdoptRestore loses the only control plane node of a kubeadm cluster without an endpoint, twice. The first restore is onto a
-// machine with another name and address, the second onto that machine after it was reinstalled.
-func testAdoptRestore(t *testing.T, c *cluster) {
+// encryptsByHand makes that edit on cp1, and stores an encrypted Secret.
+func (c *cluster) encryptsByHand(t *testing.T) {
+	t.Helper()
 	c.on(t, "cp1", encryptByHand)
 	eventually(t, "the API server encrypts a Secret", func() error {
 		_, err := c.try(t.Context(), "cp1", `test -e /var/log/k8s-audit/log && kubectl --kubeconfig=/etc/kubernetes/admin.conf \
 	create secret generic precious --from-literal=word=quorum`)
 		return err
 	})
+}
+
+// testAdoptEdited joins a control plane node to one whose manifest was edited. The new API server must decrypt the Secret.
+func testAdoptEdited(t *testing.T, c *cluster) {
+	c.encryptsByHand(t)
+	c.on(t, "cp2", `mkdir /var/log/k8s-audit`)
+	testAdoptGrow(t, c)
+	c.nothingToDo(t)
+	if got := c.on(t, "cp2", `kubectl --kubeconfig=/etc/kubernetes/admin.conf --server="https://$1:6443" get secret precious \
+	-o 'go-template={{base64decode .data.word}}'`, c.address(t, "cp2")); got != "quorum" {
+		t.Errorf("the Secret reads %q", got)
+	}
+	c.on(t, "cp2", `grep -q precious /var/log/k8s-audit/log`)
+}
+
+// keysAlone writes an archive as earlier releases did.
+const keysAlone = `mkdir keys && tar -C keys -xf "$0" && tar -C keys -cf "$1" etc`
+
+// testAdoptRestore loses the only control plane node of a kubeadm cluster without an endpoint, twice. The first restore is onto a
+// machine with another name and address, the second onto that machine after it was reinstalled.
+func testAdoptRestore(t *testing.T, c *cluster) {
+	c.encryptsByHand(t)
 	before := c.containersOn(t, "w1")
 	c.saveWithKeys(t, "first.db")
 	c.loseControlPlane(t)

@@ -10,13 +10,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/render/kubeadm"
 )
-
-// volumes are the volumes in kubeadm's manifests (cmd/kubeadm/app/phases/controlplane:
-// volumes.go; phases/etcd: local.go).
-var volumes = []string{"ca-certs", "etc-ca-certificates", "etc-pki", "etc-pki-ca-trust", "etc-pki-tls-certs",
-	"usr-local-share-ca-certificates",
-	"usr-share-ca-certificates", "k8s-certs", "kubeconfig", "flexvolume-dir", "etcd-certs", "etcd-data"}
 
 // kubeletFlags are the flags that kubeadm gives a kubelet (its drop-in, and
 // cmd/kubeadm/app/phases/kubelet: flags.go).
@@ -57,7 +52,7 @@ func (m *maker) differences(x Machine) (out []Difference) {
 			}
 		}
 		for _, volume := range p.Spec.Volumes {
-			if volume.HostPath != nil && !slices.Contains(volumes, volume.Name) {
+			if volume.HostPath != nil && !slices.Contains(kubeadm.OwnVolumes, volume.Name) {
 				note(v.String(), "mounts %s (volume %s)", volume.HostPath.Path, volume.Name)
 			}
 		}

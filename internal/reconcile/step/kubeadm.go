@@ -153,12 +153,12 @@ func (s Run) makePods(ctx context.Context, e Env, h *goal.Host, services []*serv
 				return err
 			}
 		}
-		own, err := ownKubeadm(ctx, e)
+		of := h.Inputs
+		of.Patches = of.PatchesOf(v)
+		own, err := s.likeSibling(ctx, e, h, v, &of)
 		if err != nil {
 			return err
 		}
-		of := h.Inputs
-		of.Patches = of.PatchesOf(v)
 		if of.Layout.Origins.Cloned(model.Etcd) {
 			uses := s.Want.EtcdVia.Or(model.Route{}).Backends
 			of.EtcdMembers = lists.Where(of.Members, func(n topology.Node) bool { return uses.Has(model.HostID(n.Name)) })

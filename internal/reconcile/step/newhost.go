@@ -14,8 +14,11 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/kubeadm"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // What a new host of an adopted cluster needs beside what quorate brings is found out
@@ -27,8 +30,7 @@ const (
 	carryBytes = 1 << 20
 )
 
-// volumes are the files that the cluster's own configuration shows to its control plane
-// and that a new one lacks, as a control plane that was found has them.
+// volumes reads from a sibling the files that the control plane uses and the host lacks.
 func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
 	if err := s.resolves(ctx, e); err != nil || !h.Node.ControlPlane {
 		return nil, err
@@ -41,26 +43,35 @@ func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, erro
 	if err != nil {
 		return nil, err
 	}
-	bring, have := cc.Volumes()
-	bring = append(bring, cc.InCertificatesDir()...)
-	if len(bring)+len(have) == 0 {
-		return nil, nil
+	from, err := s.sibling(e)
+	if err != nil {
+		return nil, err
 	}
+	var mounts []kubeadm.HostPathMount
+	named := cc.InCertificatesDir()
+	for _, v := range component.MadeByKubeadm {
+		edits, _, err := manualEdits(ctx, e, from, h, v, text)
+		if err != nil {
+			return nil, err
+		}
+		mounts, named = append(mounts, edits.Volumes...), append(named, edits.Files...)
+	}
+	bring, have := cc.Volumes(mounts...)
+	bring = lists.Set(append(bring, lists.Without(named, pki.SharedPaths(e.Goal.Layout.PKI))...))
+	have = lists.Where(have, func(dir string) bool { // copying a file creates its directory
+		return !slices.ContainsFunc(bring, func(p string) bool { return strings.HasPrefix(p, dir+"/") })
+	})
 	lacks, err := Absent(ctx, e.Host, slices.Concat(bring, have))
 	if err != nil {
 		return nil, err
 	}
 	if i := slices.IndexFunc(have, func(p string) bool { return slices.Contains(lacks, p) }); i >= 0 {
-		return nil, fmt.Errorf("%s does not exist on %s, but the cluster's configuration mounts it into the control plane; "+
+		return nil, fmt.Errorf("%s does not exist on %s, but it is mounted into the control plane; "+
 			"create it, then apply again; nothing was changed on that host", have[i], s.ID)
 	}
 	bring = slices.DeleteFunc(bring, func(p string) bool { return !slices.Contains(lacks, p) })
 	if len(bring) == 0 {
 		return nil, nil
-	}
-	from, err := s.sibling(e)
-	if err != nil {
-		return nil, err
 	}
 	return carry(ctx, from, s.ID, bring)
 }
@@ -91,9 +102,9 @@ func (s on) resolves(ctx context.Context, e Env) error {
 // one that runs, to which it was carried.
 func (o on) sibling(e Env) (host.Host, error) {
 	var joined host.Host
-	for _, id := range e.Goal.IDs() {
-		h, up := e.Goal.Hosts[id], e.Have.Hosts[id]
-		if id == o.ID || !h.Node.ControlPlane || !up.Up() || e.On(id) == nil {
+	for _, id := range e.Have.IDs() { // including one that is being replaced
+		h, up := e.Goal.Host(id), e.Have.Hosts[id]
+		if id == o.ID || e.Goal.Hosts[id] != nil && !h.Node.ControlPlane || !up.Up() || e.On(id) == nil {
 			continue
 		}
 		if h.Origin.Found() && !up.Components[model.APIServer].Disk.Is("") { // else it is a worker that becomes one
@@ -104,7 +115,7 @@ func (o on) sibling(e Env) (host.Host, error) {
 		}
 	}
 	if joined == nil {
-		return nil, errors.New("the files mounted into the control plane are copied from another control plane node, and none responds: " +
+		return nil, errors.New("the control plane's settings and files are copied from another control plane node, and none responds: " +
 			"bring one back, then apply again")
 	}
 	return joined, nil
@@ -126,10 +137,13 @@ done`, Args: paths})
 			continue
 		}
 		if w[0] == "absent" {
-			return nil, fmt.Errorf("%s exists neither on %s nor on %s, but the cluster's configuration mounts it into the control plane: "+
-				"create it on the first host, or remove the volume from the kubeadm configuration, then apply again; "+
+			return nil, fmt.Errorf("%s exists neither on %s nor on %s, but the control plane uses it: "+
+				"create it on the first host, or remove it from the kubeadm configuration and the manifests, then apply again; "+
 				"nothing was changed on the second host",
 				w[2], from.Name(), to)
+		}
+		if slices.ContainsFunc(files, func(f host.File) bool { return f.Path == w[2] }) { // both it and its directory were asked for
+			continue
 		}
 		mode, err := strconv.ParseUint(w[0], 8, 32)
 		size, errSize := strconv.Atoi(w[1])

@@ -2,6 +2,7 @@ package step
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -13,17 +14,25 @@ import (
 )
 
 func TestCarry(t *testing.T) {
+	many := ""
+	for i := range 65 {
+		many += fmt.Sprintf("644 1 /etc/extra/%d\n", i)
+	}
 	for _, c := range []struct{ name, list, wrong string }{
 		{name: "files", list: "600 5 /etc/extra/key\n644 3 /etc/extra/a b\n"},
+		{name: "twice", list: "600 5 /etc/extra/key\n644 3 /etc/extra/a b\n600 5 /etc/extra/key\n"},
 		{name: "closed to all", list: "0 5 /etc/extra/key\n644 3 /etc/extra/a b\n"},
 		{name: "nowhere", list: "absent 0 /etc/gone\n", wrong: "/etc/gone exists neither on cp1 nor on cp2"},
 		{name: "data", list: "644 900000 /etc/extra/key\n644 900000 /etc/extra/a b\n", wrong: "too much to copy as configuration"},
-		{name: "many", list: strings.Repeat("644 1 /etc/extra/key\n", 65), wrong: "too much to copy as configuration"},
+		{name: "many", list: many, wrong: "too much to copy as configuration"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			from := hosttest.New("cp1")
 			from.Put("/etc/extra/key", "12345")
 			from.Put("/etc/extra/a b", "abc")
+			for i := range 65 {
+				from.Put(fmt.Sprint("/etc/extra/", i), "1")
+			}
 			from.Handle(func(_ context.Context, _ host.Cmd, stdin []byte) (host.Result, error) {
 				return hosttest.Framed(stdin, "output", c.list)
 			}, "sh")
@@ -60,6 +69,7 @@ func TestSibling(t *testing.T) {
 		{"the found one is dead", dead, runs, runs, "cp2"},
 		{"the found one becomes a control plane, too", worker, runs, runs, "cp2"},
 		{"the next one has not joined yet", dead, idle, runs, "cp3"},
+		{"it is being replaced", runs, idle, idle, "cp1"},
 		{"none", dead, idle, dead, ""},
 	} {
 		g := &goal.Goal{Hosts: map[model.HostID]*goal.Host{"w1": {}}}
@@ -67,6 +77,9 @@ func TestSibling(t *testing.T) {
 			g.Hosts[id] = &goal.Host{Node: topology.Node{ControlPlane: true}, Origin: map[model.HostID]model.Origin{"cp1": model.FoundPods}[id]}
 		}
 		have := model.Cluster{Hosts: map[model.HostID]model.Host{"cp1": c.cp1, "cp2": c.cp2, "cp3": c.cp3, "cp4": runs, "w1": runs}}
+		if c.name == "it is being replaced" {
+			delete(g.Hosts, "cp1")
+		}
 		h, err := onHost("cp4", nil).sibling(Env{Goal: g, Have: have, On: func(id model.HostID) host.Host { return hosttest.New(string(id)) }})
 		if (err != nil) != (c.want == "") || err == nil && h.Name() != c.want {
 			t.Errorf("%s: from %v, %v; want %q", c.name, h, err, c.want)

@@ -110,10 +110,16 @@ func Read(text []byte) (f Stored, err error) {
 	return f, nil
 }
 
+// OwnVolumes are the volumes in kubeadm's manifests (cmd/kubeadm/app/phases/controlplane:
+// volumes.go; phases/etcd: local.go).
+var OwnVolumes = []string{"ca-certs", "etc-ca-certificates", "etc-pki", "etc-pki-ca-trust", "etc-pki-tls-certs",
+	"usr-local-share-ca-certificates",
+	"usr-share-ca-certificates", "k8s-certs", "kubeconfig", "flexvolume-dir", "etcd-certs", "etcd-data"}
+
 // Volumes are the paths of the host that a person has added to the control plane:
 // those whose content must be brought to a new one, and those that must only be there.
-func (f Stored) Volumes() (bring, have []string) {
-	for _, of := range [][]HostPathMount{f.APIServer.ExtraVolumes, f.ControllerManager.ExtraVolumes, f.Scheduler.ExtraVolumes} {
+func (f Stored) Volumes(more ...HostPathMount) (bring, have []string) {
+	for _, of := range [][]HostPathMount{f.APIServer.ExtraVolumes, f.ControllerManager.ExtraVolumes, f.Scheduler.ExtraVolumes, more} {
 		for _, v := range of {
 			switch kind := string(v.PathType); {
 			case v.ReadOnly || kind == "File":

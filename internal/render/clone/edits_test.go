@@ -1,0 +1,76 @@
+package clone
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/render/kubeadm"
+)
+
+const editedAPIServer = `kind: Pod
+spec:
+  containers:
+  - name: kube-apiserver
+    command:
+    - kube-apiserver
+    - --advertise-address=10.0.0.1
+    - --bind-address=10.0.0.1
+    - --tls-cert-file=/pki/apiserver.crt
+    - --event-ttl=2h
+    - --profiling=false
+    - --enable-admission-plugins=NodeRestriction,AlwaysPullImages
+    - --encryption-provider-config=/enc/enc.yaml
+    - --audit-log-path=/enc/log
+    env: [{name: GOGC, value: "50"}]
+    volumeMounts: [{name: k8s-certs, mountPath: /pki}, {name: extra, mountPath: /extra}, {name: enc, mountPath: /enc}]
+  - {name: kms, image: kms, volumeMounts: [{name: enc, mountPath: /enc}]}
+  volumes:
+  - {name: k8s-certs, hostPath: {path: /pki}}
+  - {name: extra, hostPath: {path: /extra}}
+  - {name: enc, hostPath: {path: /etc/enc}}
+`
+
+const editedEtcd = `kind: Pod
+spec:
+  containers:
+  - name: etcd
+    command:
+    - etcd
+    - --name=cp1
+    - --force-new-cluster
+    - --wal-dir=/wal
+    - --quota-backend-bytes=8000000000
+    volumeMounts: [{name: wal, mountPath: /wal}]
+  volumes: [{name: wal, hostPath: {path: /wal}}]
+`
+
+func TestEdits(t *testing.T) {
+	cc, err := kubeadm.Read([]byte(`kubernetesVersion: v1.34.3
+apiServer:
+  extraArgs: {event-ttl: 2h, profiling: "true"}
+  extraVolumes: [{name: extra, hostPath: /extra, mountPath: /extra}]`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	pair := Pair{From: Host{Name: "cp1", Address: "10.0.0.1"}, To: Host{Name: "cp2", Address: "10.0.0.2"}, Serves: true}
+	got, err := pair.Edits(model.APIServer, editedAPIServer, cc)
+	flags := map[string][]string{"bind-address": {"10.0.0.2"}, "profiling": {"false"}, "audit-log-path": {"/enc/log"},
+		"enable-admission-plugins": {"NodeRestriction,AlwaysPullImages"}, "encryption-provider-config": {"/enc/enc.yaml"}}
+	if err != nil || !reflect.DeepEqual(got.Flags, flags) || !reflect.DeepEqual(got.Files, []string{"/etc/enc/enc.yaml"}) {
+		t.Errorf("flags %v, files %v, error %v", got.Flags, got.Files, err)
+	}
+	if len(got.Volumes) == 0 || got.Volumes[0].HostPath != "/etc/enc" {
+		t.Errorf("volumes %v", got.Volumes)
+	}
+	for text, count := range map[string]int{"GOGC": 1, `"image":"kms"`: 1, "/etc/enc": 1, `"mountPath":"/enc"`: 2, "/extra": 0, "/pki": 0} {
+		if strings.Count(string(got.Patch), text) != count {
+			t.Errorf("want %s %d times in %s", text, count, got.Patch)
+		}
+	}
+	got, err = pair.Edits(model.Etcd, editedEtcd, cc)
+	if want := (Edits{Flags: map[string][]string{"quota-backend-bytes": {"8000000000"}}}); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("etcd: %+v, %v", got, err)
+	}
+}
