@@ -13,7 +13,8 @@ import (
 var asksOrigin = regexp.MustCompile(strings.Join([]string{
 	`\.Origins\b(\(\))?[.[]|model\.(OwnUnits|OwnPods|FoundPods|FoundUnits|Elsewhere)\b|\.Adopted( [!=]= nil|; )`,
 	// Methods, fields and constants that stand for an origin.
-	`\.(IsFound|AdoptedNode|OwnOrigin|LogsInTo|LeavesEtcd|AwaitsMark)\(|\.(Found|EtcdUnit|NoEtcdCAKey|Untouched|removes)\b`,
+	`\.(IsFound|AdoptedNode|OwnOrigin|LogsInTo|LeavesEtcd|AwaitsMark|InstallsEtcd)\(`,
+	`\.(Found|EtcdUnit|NoEtcdCAKey|Untouched|OnlyNamed|removes|applyRenews|rendersEtcd)\b`,
 	`[!=]= (\w+\.)?(FromKubeadm|FromUnits|FlavourKubeadm|AdoptedProxy)\b|\.[A-Z]\w*\.Is\(service\.AsFound`,
 }, "|"))
 
@@ -21,7 +22,7 @@ var asksOrigin = regexp.MustCompile(strings.Join([]string{
 var knowsOrigins = regexp.MustCompile(`^internal/(ops/adopt|reconcile/step/steptest)/`)
 
 // mostAsks may fall, and never rise.
-const mostAsks = 278
+const mostAsks = 270
 
 func TestFewAskWhoMadeIt(t *testing.T) {
 	var asks []string

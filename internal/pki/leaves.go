@@ -107,9 +107,7 @@ func Leaves(n topology.Node, cl Inputs) ([]Cert, error) {
 			return nil, fmt.Errorf("certificate of the API server on %s: %w", n.Name, err)
 		}
 		add(api)
-		if !cl.Layout.NoEtcdCAKey {
-			client(APIServerEtcdClient, EtcdCA, "kube-apiserver-etcd-client")
-		}
+		client(APIServerEtcdClient, EtcdCA, "kube-apiserver-etcd-client")
 		client(APIServerKubeletClient, KubernetesCA, KubeletClientUser)
 		client(FrontProxyClient, FrontProxyCA, FrontProxyUser)
 		if cl.LocalServer != "" {
@@ -131,17 +129,15 @@ func Leaves(n topology.Node, cl Inputs) ([]Cert, error) {
 			client(KubeProxyClient, KubernetesCA, "system:kube-proxy")
 		}
 	}
-	if !n.Etcd || cl.Layout.NoEtcdCAKey {
+	if !n.Etcd {
 		return out, nil
 	}
-	if !cl.Layout.EtcdUnit {
-		// A client too: etcd's own gRPC gateway dials the server with the
-		// server's certificate (etcd issue 9785).
-		server(EtcdServer, EtcdCA, n.Name, true)
-		// Peers are checked by address on both ends (etcd: transport security
-		// guide, "notes for TLS authentication").
-		server(EtcdPeer, EtcdCA, n.Name, true)
-	}
+	// A client too: etcd's own gRPC gateway dials the server with the
+	// server's certificate (etcd issue 9785).
+	server(EtcdServer, EtcdCA, n.Name, true)
+	// Peers are checked by address on both ends (etcd: transport security
+	// guide, "notes for TLS authentication").
+	server(EtcdPeer, EtcdCA, n.Name, true)
 	if !n.ControlPlane || cl.Layout.Leaf(EtcdHealthcheckClient) != cl.Layout.Leaf(APIServerEtcdClient) { // else the two share one file
 		client(EtcdHealthcheckClient, EtcdCA, "kube-etcd-healthcheck-client")
 	}

@@ -105,16 +105,6 @@ func TestUnmanagedEtcd(t *testing.T) {
 		}
 		member.Close()
 	}
-	leaves, err := Leaves(topology.Node{Name: "cp1", Address: "192.0.2.1", ControlPlane: true},
-		Inputs{Layout: at, ServiceCIDR: "10.96.0.0/12"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range leaves {
-		if c.Issuer == EtcdCA {
-			t.Errorf("%s would be issued by others' authority", c.Name)
-		}
-	}
 	files[at.EtcdClient.Key] = files[at.CA.Key]
 	if _, err := ParseShared(files, at); err == nil {
 		t.Error("a key that does not belong to the client's certificate was taken")

@@ -26,7 +26,7 @@ const (
 func (l *checker) disks(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute) // a host that falls silent is a warning, and holds up no plan
 	defer cancel()
-	ids := l.ob.Goal.IDs()
+	ids := l.ob.LoggedIn()
 	said, errs := make([]string, len(ids)), make([]error, len(ids))
 	host.Each(ids, func(i int, id model.HostID) {
 		script, h := "", l.On(id)
@@ -36,7 +36,7 @@ func (l *checker) disks(ctx context.Context) {
 		if is := release.Minor(l.ob.API.Nodes[id].Version); is > 0 && is < 34 && release.Minor(l.To) >= 34 {
 			script += podsScript
 		}
-		if script != "" && h != nil && l.ob.Have.At(id).Up() && l.ob.Goal.File.Spec.LogsInTo(string(id)) {
+		if script != "" && h != nil && l.ob.Have.At(id).Up() {
 			var r host.Result
 			r, errs[i] = h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", l.ob.Goal.LayoutOn(id).Script(script)}})
 			said[i] = string(r.Stdout)

@@ -65,6 +65,7 @@ func judgeAdopted(r *report, c *Cluster) {
 
 // judgeFromKubeadm checks a cluster that was adopted from kubeadm.
 func judgeFromKubeadm(r *report, c *Cluster) {
+	judgeKubeadm(r, c)
 	judgeAdopted(r, c)
 	a := c.Spec.Adopted
 	if a.From == FromKubeadm && c.Spec.Kubernetes.Flavour != FlavourKubeadm { // an unknown value is reported elsewhere

@@ -2,7 +2,24 @@ package spec
 
 import "net"
 
-// judgeCreated checks a cluster that quorate creates.
+// judgeOwnUnits checks a cluster that quorate creates with systemd units.
+func judgeOwnUnits(r *report, c *Cluster) {
+	judgeSystemd(r, c)
+	judgeTranslatable(r, c.Spec)
+	judgeCreated(r, c)
+}
+
+// judgeOwnPods checks a cluster that quorate creates with kubeadm.
+func judgeOwnPods(r *report, c *Cluster) {
+	judgeKubeadm(r, c)
+	judgeCreated(r, c)
+	if s := c.Spec; s.Network.ProxyMode != "nftables" && s.Artifacts.Source != "upstream" && s.ImageRepository == "" {
+		r.bad("spec.network.proxyMode", "nftables, or artifacts.source: upstream, or an imageRepository",
+			"a kube-proxy image built from Go modules lacks the binaries for %s", shown(s.Network.ProxyMode))
+	}
+}
+
+// judgeCreated checks what holds for both.
 func judgeCreated(r *report, c *Cluster) {
 	judgeComplete(r, c)
 	s := c.Spec
@@ -19,11 +36,6 @@ func judgeCreated(r *report, c *Cluster) {
 		(host == "localhost" || c.hasAddress(host)) {
 		r.bad("spec.controlPlaneEndpoint", "the name or address of the load balancer, which must not be in spec.hosts",
 			"%s is a host of the cluster, but kind external means a load balancer that quorate does not manage", host)
-	}
-	if mode := s.Network.ProxyMode; s.Kubernetes.Flavour == FlavourKubeadm && mode != "nftables" && s.Artifacts.Source != "upstream" &&
-		s.ImageRepository == "" {
-		r.bad("spec.network.proxyMode", "nftables, or artifacts.source: upstream, or an imageRepository",
-			"a kube-proxy image built from Go modules lacks the binaries for %s", shown(mode))
 	}
 	if s.Network.HasPlugin() && s.Network.HasIPv6() {
 		noPlugin(r, s.Network.CNI)

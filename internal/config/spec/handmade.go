@@ -81,6 +81,7 @@ func judgeAdoptedLists(r *report, a *Adopted) {
 
 // judgeHandmade checks a cluster of hand-written units.
 func judgeHandmade(r *report, c *Cluster) {
+	judgeSystemd(r, c)
 	judgeAdopted(r, c)
 	switch kind := c.Spec.LoadBalancer.Kind; kind {
 	case BuiltinBalancer, HAProxyBalancer:

@@ -2,18 +2,6 @@ package spec
 
 // judgeKubeadm checks what a cluster of the kubeadm flavour cannot have.
 func judgeKubeadm(r *report, c *Cluster) {
-	if c.Spec.Kubernetes.Flavour != FlavourKubeadm {
-		if c.Spec.PatchesFolder != "" {
-			r.bad("spec.patchesFolder", "none, or flavour "+FlavourKubeadm, "only kubeadm's manifests are patched")
-		}
-		for _, name := range sorted(c.Spec.Components) {
-			if len(c.Spec.Components[name].ExtraVolumes) > 0 {
-				r.bad(child("spec.components", name)+".extraVolumes", "none, or flavour "+FlavourKubeadm,
-					"a systemd unit already has access to the host's files")
-			}
-		}
-		return
-	}
 	if c.Spec.Hardened() {
 		r.bad("spec.security", SecurityPrivileged+", or flavour systemd", "%s is not supported yet with flavour %s", shown(c.Spec.Security),
 			FlavourKubeadm)
@@ -26,6 +14,19 @@ func judgeKubeadm(r *report, c *Cluster) {
 		if len(c.Spec.Components[name].ExtraVolumes) > 0 {
 			r.bad("spec.components."+name+".extraVolumes", "none", "%s", map[string]string{
 				"etcd": "kubeadm does not support extra volumes for etcd", "kubelet": "the kubelet already has access to the host's files"}[name])
+		}
+	}
+}
+
+// judgeSystemd checks what only a cluster of the kubeadm flavour can have.
+func judgeSystemd(r *report, c *Cluster) {
+	if c.Spec.PatchesFolder != "" {
+		r.bad("spec.patchesFolder", "none, or flavour "+FlavourKubeadm, "only kubeadm's manifests are patched")
+	}
+	for _, name := range sorted(c.Spec.Components) {
+		if len(c.Spec.Components[name].ExtraVolumes) > 0 {
+			r.bad(child("spec.components", name)+".extraVolumes", "none, or flavour "+FlavourKubeadm,
+				"a systemd unit already has access to the host's files")
 		}
 	}
 }

@@ -17,27 +17,32 @@ var untranslatable = map[string]Issue{
 		"with which kube-apiserver accepts all asymmetric signing algorithms", Next: "remove it"},
 }
 
+const apiServerArgs = "spec.components.kube-apiserver.extraArgs."
+
+// judgeTranslatable refuses those flags.
+func judgeTranslatable(r *report, s Spec) {
+	for _, flag := range sorted(s.Components["kube-apiserver"].ExtraArgs) {
+		if i, is := untranslatable[flag]; is {
+			i.Path = apiServerArgs + flag
+			r.note(i)
+		}
+	}
+}
+
 // judgeOIDC checks that the API server can start with the OIDC flags in the file.
 func judgeOIDC(r *report, s Spec) {
-	const path = "spec.components.kube-apiserver.extraArgs."
 	args := s.Components["kube-apiserver"].ExtraArgs
 	flags := sorted(args)
 	first := slices.IndexFunc(flags, IsOIDCFlag)
 	if first < 0 {
 		return
 	}
-	for _, flag := range flags {
-		if i, is := untranslatable[flag]; is && s.Kubernetes.Flavour != FlavourKubeadm {
-			i.Path = path + flag
-			r.note(i)
-		}
-	}
 	switch {
 	case s.PatchesFolder != "": // a patch may set the others
 	case args["oidc-issuer-url"].Last() == "" || args["oidc-client-id"].Last() == "":
-		r.bad(path+flags[first], "both oidc-issuer-url and oidc-client-id", "kube-apiserver does not start with incomplete OIDC flags")
+		r.bad(apiServerArgs+flags[first], "both oidc-issuer-url and oidc-client-id", "kube-apiserver does not start with incomplete OIDC flags")
 	case len(args["oidc-username-claim"]) > 0 && args["oidc-username-claim"].Last() == "":
-		r.bad(path+"oidc-username-claim", "a claim such as email", "kube-apiserver does not start with an empty claim")
+		r.bad(apiServerArgs+"oidc-username-claim", "a claim such as email", "kube-apiserver does not start with an empty claim")
 	}
 }
 

@@ -38,7 +38,7 @@ func (s Spec) Origins() model.Origins {
 // judgeOrigin applies the rules that only hold for clusters of one origin.
 func judgeOrigin(r *report, c *Cluster) {
 	[model.NumOrigins]func(*report, *Cluster){
-		model.OwnUnits: judgeCreated, model.OwnPods: judgeCreated, model.FoundPods: judgeFromKubeadm, model.FoundUnits: judgeHandmade,
+		model.OwnUnits: judgeOwnUnits, model.OwnPods: judgeOwnPods, model.FoundPods: judgeFromKubeadm, model.FoundUnits: judgeHandmade,
 	}[c.Spec.Origins()[model.Kubelet]](r, c)
 }
 

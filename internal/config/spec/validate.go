@@ -45,7 +45,6 @@ func judge(r *report, c *Cluster) {
 	judgeArtifacts(r, c.Spec.Artifacts, c.Spec.Network.HasPlugin())
 	judgeFlags(r, c.Spec.Components)
 	judgeConfigurations(r, c)
-	judgeKubeadm(r, c)
 	judgeOrigin(r, c)
 	judgeKeep(r, c)
 	judgeDrills(r, c)

@@ -37,14 +37,14 @@ func (h *Host) keepsAsFound(v model.Component) bool {
 
 // addedToKubeadm completes a host that quorate adds to an adopted kubeadm cluster.
 func (g *Goal) addedToKubeadm(h *Host, seen HostTraits) {
-	g.ownHost(h, seen)
+	g.kubeadmHost(h, seen)
 	g.adoptCerts(h, seen, func(c pki.Cert) bool { return c.KeepOwner }) // it is cloned along with the etcd unit
 	g.foundVersions(h, seen)
 }
 
 // adoptedFromKubeadm completes a host that kubeadm has set up. It gets nothing but what quorate's load balancers need.
 func (g *Goal) adoptedFromKubeadm(h *Host, seen HostTraits) {
-	h.Joins, h.NoBinaries = g.Layout.PKI.EtcdUnit && h.Node.Etcd && seen.NewMember, service.AsFound
+	h.NoBinaries = service.AsFound
 	maps.DeleteFunc(h.Binaries, func(_ string, f artifact.File) bool { return f.Name != artifact.Balancer })
 	if seen.Certs[g.Layout.PKI.Leaf(pki.APIServer).Cert] != nil { // a control plane node: admin.conf is only missing on purpose
 		h.Certs = slices.DeleteFunc(h.Certs, func(c pki.Cert) bool { return c.Name == pki.AdminConf && seen.Certs[c.Path] == nil })
@@ -84,8 +84,7 @@ func (g *Goal) adoptCerts(h *Host, seen HostTraits, kept func(pki.Cert) bool) {
 		if c.Name == pki.KubeletServer {
 			continue
 		}
-		c.KeepOwner = g.Layout.PKI.EtcdUnit && c.Path == g.Layout.PKI.EtcdClient.Cert // the etcd unit may use it as its own
-		if as, err := pki.AsFound(c, seen.Certs[c.Path]); kept(c) && err == nil {
+		if as, err := pki.AsFound(c, seen.Certs[c.Path]); kept(c) && !c.OnlyEnd && err == nil {
 			if g.File.Spec.LoadBalancer.Ours() { // a kubeconfig leads to the endpoint
 				as.Conf = c.Conf
 			}
@@ -98,7 +97,7 @@ func (g *Goal) adoptCerts(h *Host, seen HostTraits, kept func(pki.Cert) bool) {
 		}
 		out = append(out, c)
 	}
-	h.Certs = append(out, g.memberCerts(h)...)
+	h.Certs = out
 }
 
 func hostOf(endpoint string) string {
@@ -116,14 +115,13 @@ func (g *Goal) KeepFound(have model.Cluster) {
 	if g.File.Spec.Adopted == nil {
 		return
 	}
-	route := policyOf(g.File).route
 	for id, h := range g.Hosts {
 		is, seen := have.Hosts[id]
 		if !seen {
 			continue
 		}
 		g.Want.Edit(id, func(want *model.Host) {
-			route(g, h, is, want)
+			g.policyFor(h).route(g, h, is, want)
 			if g.Layout.Origins.Cloned(model.Etcd) {
 				g.keepEtcdServers(h, is, want, have)
 			} else if h.Origin.Found() && leads(is.EtcdVia) {
@@ -140,13 +138,27 @@ func (g *Goal) KeepFound(have model.Cluster) {
 	}
 }
 
-// keepRoute completes the route of a kubelet in an adopted kubeadm cluster. Adopted kubelets move to quorate's load balancers,
+// wantMarkers asks for the marker file on every host of an adopted cluster.
+func (g *Goal) wantMarkers() {
+	for id := range g.Hosts {
+		g.Want.Edit(id, func(want *model.Host) { want.Marked = model.Is(true) })
+	}
+}
+
+// addedRoute keeps the route of a kubelet that quorate has set up behind an external load balancer.
+func (g *Goal) addedRoute(_ *Host, is model.Host, want *model.Host) {
+	if g.File.Spec.LoadBalancer.Kind == spec.ExternalBalancer && leads(is.Via) {
+		want.Via = is.Via
+	}
+}
+
+// keepRoute completes the route of an adopted kubelet in a kubeadm cluster. It moves to quorate's load balancers,
 // except on a control plane node that uses its own API server by address.
 func (g *Goal) keepRoute(h *Host, is model.Host, want *model.Host) {
 	u, err := url.Parse(is.KubeletServer.Or(""))
 	byName := err == nil && u.Hostname() != "" && net.ParseIP(u.Hostname()) == nil
 	switch lb := g.File.Spec.LoadBalancer; {
-	case h.repointed, !h.Origin.Found() && lb.Kind != spec.ExternalBalancer:
+	case h.repointed:
 	case lb.Ours() && (byName || !h.Node.ControlPlane), g.movedServer() && !byName && !h.Node.ControlPlane:
 		want.Via, want.KubeletServer = model.Is(way(g.Base)), model.Is("https://"+g.Base.Endpoint())
 	case leads(is.Via):

@@ -98,3 +98,16 @@ func TestExternalBalancer(t *testing.T) {
 		}
 	}
 }
+
+// quorate does not have the CA key of an unmanaged etcd.
+func TestNoCertificateFromUnmanagedEtcd(t *testing.T) {
+	text := strings.Replace(convertFile, "hosts: [cp1, w1]}", "hosts: [cp1, w1, e1]}\n  etcd: {topology: external}", 1) +
+		"    - {name: e1, address: 192.0.2.31, roles: [etcd]}\n"
+	for id, h := range build(t, text, nil).Hosts {
+		for _, c := range h.Certs {
+			if c.Issuer == pki.EtcdCA {
+				t.Errorf("%s on %s would be issued by etcd's CA", c.Name, id)
+			}
+		}
+	}
+}

@@ -48,14 +48,15 @@ func (g *Goal) foundVersions(h *Host, seen HostTraits) {
 			s.Version, names = to.Kubernetes, append(names, name, "kubeadm", "kubectl")
 		}
 	}
-	if s := h.Services[model.Etcd]; s != nil && g.Layout.Origins.Cloned(model.Etcd) && !g.File.Spec.LeavesEtcd() {
-		s.Version, names = g.Artifacts.Versions.Etcd, append(names, etcdPrograms...)
-	}
-	h.Spares = lists.Where(h.Built.Binaries, func(f artifact.File) bool { return slices.Contains(names, f.Name) })
+	h.addSpares(names)
 	if to := g.Artifacts.Versions; h.Inputs.Pods[model.APIServer] && !g.Upgraded && (release.Compare(seen.APIServer, to.Kubernetes) > 0 ||
 		release.Series(seen.Etcd) == release.Series(to.Etcd) && release.Compare(seen.Etcd, to.Etcd) > 0) {
 		h.pinned = "a host runs a newer version than the file specifies, and quorate does not roll back what may be a manual upgrade"
 	}
+}
+
+func (h *Host) addSpares(names []string) {
+	h.Spares = append(h.Spares, lists.Where(h.Built.Binaries, func(f artifact.File) bool { return slices.Contains(names, f.Name) })...)
 }
 
 // otherEtcd reports whether a host's etcd pod has another version than the file specifies.

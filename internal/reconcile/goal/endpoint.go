@@ -1,9 +1,6 @@
 package goal
 
 import (
-	"net"
-	"net/netip"
-
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/config/topology"
@@ -14,7 +11,7 @@ import (
 
 // endpoint is what of a host leads to the endpoint beside its kubelet. Where a name
 // of somebody else's leads is not known, and not compared.
-func (g *Goal) endpoint(m *model.Host, h *Host, sc component.Inputs) {
+func (g *Goal) endpoint(m *model.Host, h *Host) {
 	for _, c := range h.Certs {
 		if c.Name == pki.AdminConf {
 			m.AdminServer = model.Is(c.Conf)
@@ -24,20 +21,6 @@ func (g *Goal) endpoint(m *model.Host, h *Host, sc component.Inputs) {
 		m.EndpointUp = model.Is(true)
 	}
 	m.NameResolvesTo = model.Is(g.ResolvesTo(h.System.HostsBlock))
-	if !g.Layout.Origins[model.KubeProxy].Pod() || !m.Roles.Node() { // else it is a unit, and tells by its stamp
-		return
-	}
-	name, port, err := net.SplitHostPort(sc.Endpoint())
-	_, noAddress := netip.ParseAddr(name)
-	switch {
-	case err != nil:
-	case g.File.Spec.LoadBalancer.Kind == spec.NoBalancer:
-		m.ProxyServer = model.Is(sc.Endpoint())
-	case g.File.Spec.Adopted != nil && g.File.Spec.LoadBalancer.Kind == spec.HAProxyBalancer:
-		m.ProxyServer = model.Is(net.JoinHostPort(g.File.Spec.VIPAddress(), port))
-	case g.File.Spec.LoadBalancer.OnEveryHost() && noAddress != nil, h.repointed:
-		m.ProxyServer = model.Is(net.JoinHostPort(layout.Loopback, port))
-	}
 }
 
 // ResolvesTo is where a block in a hosts file leads the endpoint's name.
@@ -57,12 +40,6 @@ func (g *Goal) published(sc component.Inputs) (p model.Published) {
 	p.ClusterInfo = model.Is(url)
 	for _, e := range sc.Spec.FormerEndpoints {
 		p.Former = p.Former.With("https://" + e)
-	}
-	if g.Layout.Origins[model.KubeProxy].Pod() {
-		p.KubeProxy, p.KubeadmConfig = model.Is(url), model.Is("")
-		if g.File.Spec.ControlPlaneEndpoint != "" {
-			p.KubeadmConfig = model.Is(url)
-		}
 	}
 	return p
 }

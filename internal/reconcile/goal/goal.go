@@ -150,18 +150,6 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 		digests[addon.AddonMetricsServer] = ""
 	}
 	digests[ClusterAddon] = host.Sum(g.Applied())[:16]
-	if g.Layout.Origins.AdoptedKubeadm() {
-		digests[addon.AddonKubeadm] = service.AsFound
-		if g.Upgraded {
-			digests[ProxyAddon] = arts.Versions.Kubernetes
-		}
-		if g.Upgraded && !file.Spec.Adopted.PinsDNS() {
-			digests[DNSAddon] = arts.Versions.CoreDNS
-		}
-		if file.Spec.LoadBalancer.Ours() || base.Local() || g.movedServer() {
-			digests[addon.AddonKubeProxy] = service.AsFound
-		}
-	}
 	for name, d := range digests {
 		g.Want.Addons[name] = model.NotInstalled()
 		if d != "" {
@@ -170,17 +158,16 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 	}
 	g.Base, g.Want.Published = base, g.published(base)
 	g.Want.CAsCreated, g.Want.Origins = model.Is(true), g.Layout.Origins
+	policyOf(file).finish(g)
 	return g, nil
 }
 
 // LayoutOf is where everything lies on the hosts of a cluster.
 func LayoutOf(file *spec.Cluster) layout.Layout {
-	at := layout.Systemd()
-	if file.Spec.Kubernetes.Flavour == spec.FlavourKubeadm {
-		at = layout.Kubeadm()
-	}
+	p := policyOf(file)
+	at := p.flavour()
 	at.Origins = file.Spec.Origins()
-	return policyOf(file).layout(file, at)
+	return p.layout(file, at)
 }
 
 // ClusterAddon is the applied file, kept in the cluster so that any machine
@@ -269,9 +256,6 @@ func (g *Goal) ImageNames(sc component.Inputs) []string {
 		if sc.Pods[v] {
 			out = append(out, image)
 		}
-	}
-	if g.Layout.Origins[model.KubeProxy].Pod() {
-		out = append(out, sc.ImageKubeProxy)
 	}
 	slices.Sort(out)
 	return out

@@ -51,11 +51,8 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 	if sc.Pods[model.APIServer] && sc.Layout.CRIO {
 		h.pinned = "quorate cannot upgrade static pods on CRI-O yet: it cannot detect when the new pod is running"
 	}
-	if p := policyOf(g.File); h.Origin.Found() {
-		p.adopted(g, h, seen)
-	} else {
-		p.added(g, h, seen)
-	}
+	g.completeEtcd(h, seen)
+	g.policyFor(h).complete(g, h, seen)
 	if h.System.CloudInit = seen.CloudInit; seen.CloudInit {
 		h.System.Files = append(h.System.Files, keepNames(sc, h.System.HostsBlock)...)
 	}

@@ -1,6 +1,8 @@
 package goal
 
 import (
+	"slices"
+
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
@@ -10,12 +12,13 @@ import (
 
 // policy is the part of a goal that differs with the origin of the cluster.
 type policy struct {
-	// layout adapts the flavour's layout to the cluster.
-	layout func(*spec.Cluster, layout.Layout) layout.Layout
-	// added and adopted complete a host whose services are rendered: one that quorate sets up, and one that it took over.
-	added, adopted func(*Goal, *Host, HostTraits)
-	// route completes the route by which a host's kubelet is to reach the API, once the host is observed.
-	route func(g *Goal, h *Host, is model.Host, want *model.Host)
+	// flavour is the default layout, and layout adapts it to the cluster.
+	flavour func() layout.Layout
+	layout  func(*spec.Cluster, layout.Layout) layout.Layout
+	// added applies to a host that quorate sets up, and adopted to one that it took over.
+	added, adopted hostPolicy
+	// finish completes the desired state once it has all hosts.
+	finish func(*Goal)
 	// needed are the binaries and images that quorate uploads to nodes.
 	needed func(*spec.Cluster) artifact.Needed
 	// applyRenews leaves certificates to apply: the timer cannot tell which hand-written unit must restart for a new one.
@@ -24,13 +27,46 @@ type policy struct {
 	rendersEtcd bool
 }
 
+// hostPolicy is the part that differs with the origin of a host.
+type hostPolicy struct {
+	// complete runs once the host's services are rendered.
+	complete func(*Goal, *Host, HostTraits)
+	// route decides how the kubelet of an observed host reaches the API. Only adopted clusters have it.
+	route func(g *Goal, h *Host, is model.Host, want *model.Host)
+}
+
 func policyOf(file *spec.Cluster) policy {
-	created := policy{layout: flavourLayout, added: (*Goal).ownHost, needed: flavourArtifacts, rendersEtcd: true}
-	kubeadm := policy{kubeadmLayout, (*Goal).addedToKubeadm, (*Goal).adoptedFromKubeadm, (*Goal).keepRoute, flavourArtifacts, false, false}
-	units := policy{adoptedLayout, (*Goal).clonedHost, (*Goal).handmadeHost, (*Goal).keepHandmade, upgradeArtifacts, true, false}
+	ownUnits := policy{flavour: layout.Systemd, layout: flavourLayout, finish: func(*Goal) {}, needed: flavourArtifacts, rendersEtcd: true,
+		added: hostPolicy{complete: (*Goal).ownHost}}
+	ownPods := policy{flavour: layout.Kubeadm, layout: flavourLayout, finish: (*Goal).wantProxyPods, needed: flavourArtifacts,
+		rendersEtcd: true, added: hostPolicy{complete: (*Goal).kubeadmHost}}
+	kubeadm := policy{flavour: layout.Kubeadm, layout: kubeadmLayout, finish: (*Goal).wantAdoptedKubeadm, needed: flavourArtifacts,
+		added:   hostPolicy{(*Goal).addedToKubeadm, (*Goal).addedRoute},
+		adopted: hostPolicy{(*Goal).adoptedFromKubeadm, (*Goal).keepRoute}}
+	units := policy{flavour: layout.Systemd, layout: adoptedLayout, finish: (*Goal).wantMarkers, needed: upgradeArtifacts, applyRenews: true,
+		added:   hostPolicy{(*Goal).clonedHost, (*Goal).clonedRoute},
+		adopted: hostPolicy{(*Goal).handmadeHost, (*Goal).keepHandmade}}
 	return [model.NumOrigins]policy{
-		model.OwnUnits: created, model.OwnPods: created, model.FoundPods: kubeadm, model.FoundUnits: units,
+		model.OwnUnits: ownUnits, model.OwnPods: ownPods, model.FoundPods: kubeadm, model.FoundUnits: units,
 	}[file.Spec.Origins()[model.Kubelet]]
+}
+
+// policyFor returns the policy of a host.
+func (g *Goal) policyFor(h *Host) hostPolicy {
+	if h.Origin.Found() {
+		return policyOf(g.File).adopted
+	}
+	return policyOf(g.File).added
+}
+
+// completeEtcd adapts a host to an etcd that quorate does not render. It runs before the host's policy.
+func (g *Goal) completeEtcd(h *Host, seen HostTraits) {
+	switch g.Layout.Origins[model.Etcd] {
+	case model.FoundUnits:
+		g.withEtcdUnit(h, seen)
+	case model.Elsewhere: // quorate does not have its CA's key
+		h.Certs = slices.DeleteFunc(h.Certs, func(c pki.Cert) bool { return c.Issuer == pki.EtcdCA })
+	}
 }
 
 func flavourLayout(_ *spec.Cluster, at layout.Layout) layout.Layout { return at }

@@ -144,18 +144,11 @@ func (g *Goal) programs(sc component.Inputs, built Built) map[string]artifact.Fi
 	if component.Table[model.Balancer].On(sc) {
 		put(g.Layout.Bin, artifact.Balancer)
 	}
-	if n.Etcd && g.InstallsEtcd() {
+	if n.Etcd {
 		put(g.Layout.Bin, etcdPrograms...)
 	}
 	if n.ControlPlane {
 		put(g.Layout.Bin, "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl")
-	}
-	if g.Layout.Origins.Kubeadm() && (n.ControlPlane || n.Worker) {
-		put(g.Layout.Bin, "kubeadm")
-		put(sc.Layout.Commands, "kubeadm", "kubelet", "crictl") // people call them by name, and kubeadm does
-		if n.ControlPlane {
-			put(sc.Layout.Commands, "kubectl")
-		}
 	}
 	out := map[string]artifact.File{}
 	for _, f := range built.Binaries {

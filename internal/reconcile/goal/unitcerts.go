@@ -21,7 +21,7 @@ func endOnly(keys map[string]string) (out []pki.Cert) {
 // host's, but tells what its own is called.
 func (g *Goal) memberCerts(h *Host) []pki.Cert {
 	a := g.File.Spec.Adopted
-	if !a.EtcdUnit || !h.Node.Etcd {
+	if !h.Node.Etcd {
 		return nil
 	}
 	own := map[string]string{}

@@ -1,6 +1,7 @@
 package goal
 
 import (
+	"maps"
 	"slices"
 
 	"quorate.dev/quorate/internal/artifact"
@@ -8,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -26,7 +28,7 @@ func (g *Goal) unitsHost(h *Host, seen HostTraits) {
 // because an API server connects to a kubelet by name.
 func (g *Goal) handmadeHost(h *Host, seen HostTraits) {
 	g.unitsHost(h, seen)
-	h.System, h.needs = System{}, nil
+	h.System, h.needs, h.Joins = System{}, nil, false
 	nodes := lists.Where(h.Inputs.Nodes, func(n topology.Node) bool { return !g.File.IsFound(n.Name) && g.File.Runs(n.Name, model.Kubelet) })
 	if h.Node.ControlPlane && len(nodes) > 0 {
 		h.System.HostsBlock = topology.HostsBlock("", "", nodes)
@@ -42,12 +44,29 @@ func upgradeArtifacts(file *spec.Cluster) artifact.Needed {
 	return n
 }
 
-// keepHandmade completes the goal of a host whose units were written by hand: it keeps its keys and its route.
-func (*Goal) keepHandmade(h *Host, is model.Host, want *model.Host) {
-	if !h.Origin.Found() {
-		want.EtcdBackends = model.Is(model.HostSet{}) // its nginx does not proxy etcd
-		return
+// withEtcdUnit adapts a host to an adopted etcd unit, whose binaries and certificates are cloned along with it. It keeps its version
+// until the file names one.
+func (g *Goal) withEtcdUnit(h *Host, seen HostTraits) {
+	h.Joins = h.Node.Etcd && seen.NewMember
+	maps.DeleteFunc(h.Binaries, func(_ string, f artifact.File) bool { return slices.Contains(etcdPrograms, f.Name) })
+	h.Certs = slices.DeleteFunc(h.Certs, func(c pki.Cert) bool { return c.Name == pki.EtcdServer || c.Name == pki.EtcdPeer })
+	for i, c := range h.Certs {
+		h.Certs[i].KeepOwner = c.Path == g.Layout.PKI.EtcdClient.Cert // the unit may use it as its own
 	}
+	h.Certs = append(h.Certs, g.memberCerts(h)...)
+	if s := h.Services[model.Etcd]; s != nil && !g.File.Spec.LeavesEtcd() {
+		s.Version = g.Artifacts.Versions.Etcd
+		h.addSpares(etcdPrograms)
+	}
+}
+
+// clonedRoute completes the goal of a cloned host, whose nginx does not proxy etcd.
+func (*Goal) clonedRoute(_ *Host, _ model.Host, want *model.Host) {
+	want.EtcdBackends = model.Is(model.HostSet{})
+}
+
+// keepHandmade completes the goal of a host whose units were written by hand: it keeps its keys and its route.
+func (*Goal) keepHandmade(_ *Host, is model.Host, want *model.Host) {
 	if is.Keys.Known() {
 		want.Keys = is.Keys
 	}

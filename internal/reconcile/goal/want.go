@@ -37,9 +37,6 @@ func (g *Goal) want(h *Host, sc component.Inputs) model.Host {
 		Recorder: installed(g.RecorderFiles(h)),
 		BackupTo: g.backupTo(h),
 	}
-	if g.File.Spec.Adopted != nil {
-		m.Marked = model.Is(true)
-	}
 	var spares model.Set[string]
 	for _, f := range h.Spares {
 		spares = spares.With(g.Artifacts.Versions.Of(f.Name))
@@ -82,7 +79,7 @@ func (g *Goal) want(h *Host, sc component.Inputs) model.Host {
 			m.Node.Ready = model.Is(true)
 		}
 	}
-	g.endpoint(&m, h, sc)
+	g.endpoint(&m, h)
 	for v, s := range h.Services {
 		if s != nil {
 			m.Components[v] = model.ComponentState{Disk: model.Is(s.Disk()), Running: model.Is(s.Stamp()), Version: s.Version,

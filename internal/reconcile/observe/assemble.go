@@ -112,7 +112,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	}
 	h.Ready, h.Agent, h.Recorder = model.Is(f.Readyz), f.Agent.Timer, f.Agent.Recorder
 	for v := range model.NumComponents {
-		h.Components[v] = foundVersion(componentState(want.Services[v], v, f), want.Services[v])
+		h.Components[v] = componentState(want.Services[v], v, f)
 	}
 	restartsForCerts(h, want, keys, f, now)
 	keys.generationOf(h, want, id, f)
@@ -152,12 +152,11 @@ const rootOwns = "root:root"
 // componentState compares what lies on the disk and what runs with what is wanted.
 func componentState(want *service.Service, v model.Component, f inspect.Facts) model.ComponentState {
 	u := f.Services[v]
-	out := model.ComponentState{Disk: model.Is(""), Running: model.Is(""), Version: u.Version}
 	if want != nil && want.Untouched {
-		if u.Installed {
-			out.Disk = model.Is(service.AsFound)
-		}
-	} else if want != nil && want.Made != nil {
+		return adoptedState(want, u)
+	}
+	out := stopped(u)
+	if want != nil && want.Made != nil {
 		out.Disk, out.Version = model.Is(want.FoundDisk(u, f.Sums)), want.MadeVersion(u)
 	} else if want != nil {
 		sums, some := map[string]string{}, false
@@ -184,10 +183,7 @@ func componentState(want *service.Service, v model.Component, f inspect.Facts) m
 	} else if u.Installed {
 		out.Disk = model.Is(model.Unwanted)
 	}
-	out.Pod = u.Pod && u.Installed
 	switch {
-	case u.Up && want != nil && want.Untouched:
-		out.Running = model.Is(service.AsFound)
 	case u.Up && want != nil && want.Made != nil:
 		// Where it cannot be told that is no reason to restart; nor is the reason
 		// part of the value, or the step that started it would never be done.
@@ -197,6 +193,14 @@ func componentState(want *service.Service, v model.Component, f inspect.Facts) m
 		}
 	case u.Up:
 		out.Running = model.Is(cmp.Or(u.Read, model.Unstamped))
+	}
+	return out
+}
+
+// stopped is the state of a component that is neither installed nor running, with the reason if there is one.
+func stopped(u service.State) model.ComponentState {
+	out := model.ComponentState{Disk: model.Is(""), Running: model.Is(""), Version: u.Version, Pod: u.Pod && u.Installed}
+	switch {
 	case u.CrashLooping:
 		out.Running = out.Running.Because(u.Crash())
 	case u.Young:

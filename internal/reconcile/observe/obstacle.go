@@ -69,16 +69,14 @@ func occupied(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) st
 // and that forbids all. While no API server answers it is left out, so that these can be
 // healed, where another control plane has the cluster's keys.
 func onlyWorker(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) (firm, left string) {
-	at, h := g.Layout.PKI, g.Hosts[id]
-	if !h.Node.ControlPlane || f.Data || f.Up(model.APIServer) ||
-		len(f.Files[at.CA.Key])+len(f.Files[at.Leaf(pki.APIServer).Cert]) > 0 {
+	at := g.Layout.PKI
+	if firm = noControlPlane(g, o, id, f); firm == "" {
 		return "", ""
 	}
 	n, there := o.API.Nodes[id]
 	_, was := n.Labels[kubeapi.ControlPlaneLabel]
 	_, member := o.Etcd.Members[id]
 	switch {
-	case g.Layout.Origins.Cloned(model.Kubelet): // such a worker cannot be promoted
 	case there && !was && !member:
 		return "", ""
 	case o.API.Err != nil && slices.ContainsFunc(g.IDs(), func(other model.HostID) bool {
@@ -86,9 +84,19 @@ func onlyWorker(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) 
 	}):
 		return "", "the file lists it as a control plane node, and no API server responds to confirm whether it has been one"
 	}
+	return firm, ""
+}
+
+// noControlPlane describes an adopted host that the file lists as a control plane node, and that has no trace of one.
+func noControlPlane(g *goal.Goal, _ *Observation, id model.HostID, f inspect.Facts) string {
+	at := g.Layout.PKI
+	if !g.Hosts[id].Node.ControlPlane || f.Data || f.Up(model.APIServer) ||
+		len(f.Files[at.CA.Key])+len(f.Files[at.Leaf(pki.APIServer).Cert]) > 0 {
+		return ""
+	}
 	return "the file lists it as a control plane node, but it was set up outside quorate and has no trace of a control plane: " +
 		"no API server or API server certificate, no CA key and no etcd data; and the API does not list it as a worker. " +
-		"If it was a control plane node, restore its " + at.Dir + " first, or remove it from the file and apply, then add it again", ""
+		"If it was a control plane node, restore its " + at.Dir + " first, or remove it from the file and apply, then add it again"
 }
 
 // inTheWay is what must be put right on a machine before it can be the host. All of

@@ -16,7 +16,7 @@ type reading struct {
 }
 
 var origins = [model.NumOrigins]reading{
-	model.OwnUnits: ofOwn, model.OwnPods: ofOwn, model.FoundPods: ofFound, model.FoundUnits: ofFound, model.Elsewhere: ofFound,
+	model.OwnUnits: ofOwn, model.OwnPods: ofOwn, model.FoundPods: ofFound, model.FoundUnits: ofUnits, model.Elsewhere: ofFound,
 }
 
 var ofOwn = reading{system: system, unfit: occupied, unready: unready,
@@ -37,6 +37,17 @@ var ofFound = reading{system: foundSystem, complete: foundHost,
 		return left
 	},
 	unready: func(*goal.Goal, *Observation, model.HostID, inspect.Facts) []string { return nil },
+}
+
+// ofUnits differs in that a worker with hand-written units cannot be promoted, and that only new nodes need a block in the hosts file.
+var ofUnits = reading{complete: foundHost, unready: ofFound.unready, unfit: noControlPlane,
+	leftOut: func(*goal.Goal, *Observation, model.HostID, inspect.Facts) string { return "" },
+	system: func(want *goal.Host, f inspect.Facts) model.Known[model.Installed] {
+		if want.System.HostsBlock == "" && f.HostsBlock != "" {
+			return model.Valid(model.Unwanted)
+		}
+		return foundSystem(want, f)
+	},
 }
 
 // takeOn is what to do so that quorate looks after nodes that others have joined.
@@ -72,11 +83,8 @@ func (o *Observation) SetUpBy(id model.HostID) model.Origin {
 }
 
 func foundSystem(want *goal.Host, f inspect.Facts) model.Known[model.Installed] {
-	switch {
-	case want.System.HostsBlock != "":
+	if want.System.HostsBlock != "" {
 		return settings(want, f)
-	case want.Origin == model.FoundUnits && f.HostsBlock != "":
-		return model.Valid(model.Unwanted)
 	}
 	return want.System.State()
 }

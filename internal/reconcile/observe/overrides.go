@@ -32,7 +32,7 @@ func SecondManifests(h *goal.Host, f inspect.Facts) (found []finding.Finding) {
 // ReplacedCommand finds drop-ins that replace the command of a unit which quorate writes.
 func (o *Observation) ReplacedCommand(id model.HostID, v model.Component) (finding.Finding, bool) {
 	s := o.Goal.Host(id).Services[v]
-	if s == nil || s.Untouched || s.IsPod() || s.Unit == "" {
+	if s == nil || s.IsPod() || s.Unit == "" {
 		return finding.Finding{}, false
 	}
 	files := lists.Where(o.Facts[id].Overrides[v].DropIns, func(file string) bool {

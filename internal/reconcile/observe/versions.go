@@ -27,10 +27,16 @@ func (o *Observation) Versions(v model.Component) []string {
 	return slices.Compact(out)
 }
 
-// foundVersion compares what others have installed by its version, where one is wanted.
-func foundVersion(is model.ComponentState, want *service.Service) model.ComponentState {
+// adoptedState is the state of a component that others have installed. Only its version is compared, if one is wanted.
+func adoptedState(want *service.Service, u service.State) model.ComponentState {
+	is := stopped(u)
+	if u.Installed {
+		is.Disk = model.Is(service.AsFound)
+	}
+	if u.Up {
+		is.Running = model.Is(service.AsFound)
+	}
 	switch {
-	case want == nil || !want.Untouched:
 	case want.Version == "":
 		is.Version = ""
 	case is.Version == "" && is.Disk.Not(""): // what does not tell is left as it is
