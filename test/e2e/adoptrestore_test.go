@@ -153,6 +153,7 @@ func testInstallerBackup(t *testing.T, c *cluster) {
 	moment := time.Now().Format(time.RFC3339)
 	time.Sleep(2 * time.Second)
 	c.kubectlOn(t, "cp1", "delete", "configmap", "kept")
+	b.awaitChangesUntil(t, time.Now())
 	run(t, c.dir, "etcd", "restore", "--at", moment, "--yes", "-f", c.File).want(t, 0)
 	c.kubectlOn(t, "cp1", "create", "configmap", "later")
 	b.awaitChangesUntil(t, time.Now())
