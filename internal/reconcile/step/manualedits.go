@@ -13,10 +13,12 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/render/clone"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/kubeadm"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // People edit the manifests of a kubeadm cluster without telling kubeadm. A new node must run like its siblings, or its API server
@@ -47,6 +49,25 @@ func manualEdits(ctx context.Context, e Env, from host.Host, to *goal.Host, v mo
 		return edits, nil, fmt.Errorf("cannot give %s the settings in %s on %s: %w", to.Node.Name, file, from.Name(), err)
 	}
 	return edits, config, nil
+}
+
+// editedPaths returns the volumes and files that a sibling's edits need on a host that does not have its own manifests yet.
+func (o on) editedPaths(ctx context.Context, e Env, h *goal.Host, config []byte) (mounts []kubeadm.HostPathMount, files []string, _ error) {
+	if e.Have.At(o.ID).Components[model.APIServer].Disk.Not("") {
+		return nil, nil, nil
+	}
+	from, err := o.sibling(e)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, v := range component.MadeByKubeadm {
+		edits, _, err := manualEdits(ctx, e, from, h, v, config)
+		if err != nil {
+			return nil, nil, err
+		}
+		mounts, files = append(mounts, edits.Volumes...), append(files, edits.Files...)
+	}
+	return mounts, lists.Without(files, pki.SharedPaths(e.Goal.Layout.PKI)), nil
 }
 
 func withFlags(config []byte, v model.Component, flags map[string][]string) ([]byte, error) {

@@ -14,9 +14,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
-	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
-	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/kubeadm"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -43,21 +41,12 @@ func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, erro
 	if err != nil {
 		return nil, err
 	}
-	from, err := s.sibling(e)
+	mounts, named, err := s.editedPaths(ctx, e, h, text)
 	if err != nil {
 		return nil, err
 	}
-	var mounts []kubeadm.HostPathMount
-	named := cc.InCertificatesDir()
-	for _, v := range component.MadeByKubeadm {
-		edits, _, err := manualEdits(ctx, e, from, h, v, text)
-		if err != nil {
-			return nil, err
-		}
-		mounts, named = append(mounts, edits.Volumes...), append(named, edits.Files...)
-	}
 	bring, have := cc.Volumes(mounts...)
-	bring = lists.Set(append(bring, lists.Without(named, pki.SharedPaths(e.Goal.Layout.PKI))...))
+	bring = lists.Set(slices.Concat(bring, named, cc.InCertificatesDir()))
 	have = lists.Where(have, func(dir string) bool { // copying a file creates its directory
 		return !slices.ContainsFunc(bring, func(p string) bool { return strings.HasPrefix(p, dir+"/") })
 	})
@@ -72,6 +61,10 @@ func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, erro
 	bring = slices.DeleteFunc(bring, func(p string) bool { return !slices.Contains(lacks, p) })
 	if len(bring) == 0 {
 		return nil, nil
+	}
+	from, err := s.sibling(e)
+	if err != nil {
+		return nil, err
 	}
 	return carry(ctx, from, s.ID, bring)
 }

@@ -108,7 +108,8 @@ func filesOnHost(pod corev1.Pod, values []string) (out []string) {
 func additions(v model.Component, pod corev1.Pod, cc kubeadm.Stored) (volumes []kubeadm.HostPathMount, patch []byte, err error) {
 	known := func(m corev1.VolumeMount) bool {
 		is, _ := hostPath(pod, m)
-		return slices.Contains(kubeadm.OwnVolumes, m.Name) ||
+		// kubeadm numbers the volumes with the certificates for an external etcd. They may hold other hosts' keys.
+		return slices.Contains(kubeadm.OwnVolumes, m.Name) || strings.HasPrefix(m.Name, "etcd-certs-") ||
 			slices.ContainsFunc(cc.Component(v.String()).ExtraVolumes, func(x kubeadm.HostPathMount) bool {
 				return path.Clean(x.HostPath) == is.HostPath && path.Clean(x.MountPath) == is.MountPath
 			})

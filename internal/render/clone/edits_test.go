@@ -24,10 +24,15 @@ spec:
     - --encryption-provider-config=/enc/enc.yaml
     - --audit-log-path=/enc/log
     env: [{name: GOGC, value: "50"}]
-    volumeMounts: [{name: k8s-certs, mountPath: /pki}, {name: extra, mountPath: /extra}, {name: enc, mountPath: /enc}]
+    volumeMounts:
+    - {name: k8s-certs, mountPath: /pki}
+    - {name: etcd-certs-0, mountPath: /pki-etcd, readOnly: true}
+    - {name: extra, mountPath: /extra}
+    - {name: enc, mountPath: /enc}
   - {name: kms, image: kms, volumeMounts: [{name: enc, mountPath: /enc}]}
   volumes:
   - {name: k8s-certs, hostPath: {path: /pki}}
+  - {name: etcd-certs-0, hostPath: {path: /pki-etcd}}
   - {name: extra, hostPath: {path: /extra}}
   - {name: enc, hostPath: {path: /etc/enc}}
 `
