@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"quorate.dev/quorate/internal/backup/archive"
 	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/client/etcd"
@@ -27,7 +29,30 @@ type uploads struct {
 		Digest   string    `json:"digest"`
 		At       time.Time `json:"at"`
 		Snapshot time.Time `json:"snapshot"` // the time of the cluster's newest snapshot then
+		Etcd     etcdState `json:"etcd,omitzero"`
 	} `json:"keys"`
+}
+
+// etcdState is what a host last saw of etcd. Keys are labelled with it, so that those of a node that comes back after a restore are
+// not taken for the newest.
+type etcdState struct {
+	Cluster  uint64 `json:"clusterID,string"`
+	Revision int64  `json:"revision"`
+}
+
+// etcdState queries etcd. If no member responds, it returns the state at the last upload.
+func (r *round) etcdState(ctx context.Context) etcdState {
+	state := r.uploads.Keys.Etcd
+	_ = r.withEtcd(ctx, func(c *etcd.Client) error {
+		ctx, cancel := context.WithTimeout(ctx, askTime)
+		defer cancel()
+		got, err := c.Etcd.Get(ctx, lastKey, clientv3.WithSerializable(), clientv3.WithCountOnly())
+		if err == nil {
+			state = etcdState{got.Header.ClusterId, got.Header.Revision}
+		}
+		return err
+	})
+	return state
 }
 
 // queued is a snapshot on this host, with what was known when it was taken.
@@ -117,8 +142,8 @@ func (r *round) withEtcd(ctx context.Context, do func(*etcd.Client) error) (err 
 	return err
 }
 
-// backUpKeys uploads the keys when they or the configuration have changed, and again with every snapshot of the cluster, so
-// that a lifecycle rule never expires the only copy.
+// backUpKeys uploads the keys when they, the configuration or etcd's ID have changed, and again with every snapshot of the cluster,
+// so that a lifecycle rule never expires the only copy.
 func (r *round) backUpKeys(ctx context.Context) error {
 	bundle, err := r.bundle(ctx)
 	if err != nil {
@@ -136,13 +161,14 @@ func (r *round) backUpKeys(ctx context.Context) error {
 		return err
 	})
 	recent := sent.Snapshot.Equal(newest.At) && r.now.Sub(sent.At).Abs() < r.every()+uploadGrace
-	if recent && sent.Target == r.target() && sent.Digest == digest {
+	state := r.etcdState(ctx)
+	if recent && sent.Target == r.target() && sent.Digest == digest && sent.Etcd.Cluster == state.Cluster {
 		return nil
 	}
-	if err := r.uploadKeys(ctx, bundle); err != nil {
+	if err := r.uploadKeys(ctx, bundle, state); err != nil {
 		return err
 	}
-	sent.Target, sent.Digest, sent.At, sent.Snapshot = r.target(), digest, r.now, newest.At
+	sent.Target, sent.Digest, sent.At, sent.Snapshot, sent.Etcd = r.target(), digest, r.now, newest.At, state
 	r.did("backed up the cluster's keys to %s", r.report.Backup.Location)
 	return writeJSON(r.at.Own.Keep.Uploads, r.uploads)
 }
@@ -167,13 +193,14 @@ func (r *round) bundle(ctx context.Context) (*files.Bundle, error) {
 	return bundle, nil
 }
 
-func (r *round) uploadKeys(ctx context.Context, bundle *files.Bundle) error {
+func (r *round) uploadKeys(ctx context.Context, bundle *files.Bundle, state etcdState) error {
 	now := time.Now()
 	text, err := bundle.Tar(now)
 	if err != nil {
 		return err
 	}
-	m := archive.Manifest{Kind: archive.Keys, Time: now, EtcdCA: string(r.shared.EtcdCA.Cert), Missing: bundle.Missing}
+	m := archive.Manifest{Kind: archive.Keys, Time: now, EtcdCA: string(r.shared.EtcdCA.Cert), Missing: bundle.Missing,
+		EtcdClusterID: state.Cluster, Revision: state.Revision}
 	return r.upload(ctx, m, bytes.NewReader(text))
 }
 
@@ -193,5 +220,6 @@ func UploadKeys(ctx context.Context, at layout.Layout) error {
 	if err != nil {
 		return err
 	}
-	return r.uploadKeys(ctx, bundle)
+	_ = readJSON(at.Own.Keep.Uploads, &r.uploads) // it only matters if etcd does not respond
+	return r.uploadKeys(ctx, bundle, r.etcdState(ctx))
 }

@@ -2,15 +2,22 @@ package agent
 
 import (
 	"encoding/pem"
+	"errors"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/artifact/artifacttest"
+	"quorate.dev/quorate/internal/backup/archive/archivetest"
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/s3"
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 func TestWhenASnapshotIsTakenEarly(t *testing.T) {
@@ -97,5 +104,33 @@ func TestSnapshotCopyTrustsAPrivateCA(t *testing.T) {
 	r.Keep.Snapshots.S3.CAFile = put(t, dir+"/ca", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
 	if err := r.send(t.Context(), s); err != nil {
 		t.Error(err)
+	}
+}
+
+// A node that comes back after a restore has no quorum, so its etcd does not respond.
+func TestKeysAreLabelledWithTheLastEtcdCluster(t *testing.T) {
+	r, dir := newRound(t), t.TempDir()
+	leaf, _ := lists.Find(archivetest.Leaves(t), func(c pki.Cert) bool { return c.Name == pki.EtcdPeer })
+	cert, key, err := pki.Issue(r.shared, leaf, r.now)
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	r.Member = listener.Addr().String()
+	must(0, errors.Join(err, listener.Close()))
+	cmd := exec.CommandContext(t.Context(), artifacttest.Binary(t, artifacttest.Versions(t), "etcd"), "--unsafe-no-fsync",
+		"--listen-client-urls=https://"+r.Member, "--advertise-client-urls=https://"+r.Member, "--listen-peer-urls=unix://peer:0",
+		"--cert-file="+put(t, dir+"/crt", cert), "--key-file="+put(t, dir+"/key", key))
+	cmd.Dir = dir
+	must(0, cmd.Start())
+	var seen etcdState
+	for end := time.Now().Add(time.Minute); seen.Cluster == 0 && time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		seen = r.etcdState(t.Context())
+	}
+	must(0, cmd.Process.Kill())
+	_ = cmd.Wait()
+	r.uploads.Keys.Etcd = seen
+	must(0, writeJSON(dir+"/uploads", r.uploads))
+	r.uploads = uploads{}
+	must(0, readJSON(dir+"/uploads", &r.uploads))
+	if got := r.etcdState(t.Context()); seen.Cluster == 0 || seen.Revision != 1 || got != seen {
+		t.Errorf("saw %+v, and without etcd %+v", seen, got)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -35,7 +36,7 @@ import (
 // backupSource is the flags that say how to read a location, and whose backups to trust.
 type backupSource struct {
 	s3                                   s3.Settings
-	name                                 string
+	name, etcdCluster                    string
 	hashes                               []string
 	identity, passphraseFile, kubeconfig string
 	at                                   string
@@ -45,6 +46,7 @@ type backupSource struct {
 	key     archive.Identity
 	point   history.Point
 	trusted []string
+	etcdID  uint64
 }
 
 func (b *backupSource) flags(cmd *cobra.Command) {
@@ -52,6 +54,7 @@ func (b *backupSource) flags(cmd *cobra.Command) {
 	f.StringVarP(&b.identity, "identity", "i", "", "the file with the private key, from quorate backup keygen, age-keygen or ssh-keygen")
 	f.StringVar(&b.passphraseFile, "passphrase-file", "", "a file with the private key's passphrase (default: ask)")
 	f.StringVar(&b.name, "cluster", "", "the cluster's name, if the location holds several")
+	f.StringVar(&b.etcdCluster, "etcd-cluster-id", "", "the etcd cluster whose backups to use, if several wrote at the same time")
 	f.StringSliceVar(&b.hashes, "ca-cert-hash", nil, "trust only backups signed under this cluster CA (sha256:HEX)")
 	f.StringVar(&b.kubeconfig, "kubeconfig", "", "trust only backups signed under the CA of this kubeconfig's current context")
 	f.StringVar(&b.s3.CredentialsFile, "s3-credentials", "", "an AWS credentials file (default: the AWS_* variables, then ~/.aws)")
@@ -77,8 +80,13 @@ func (b *backupSource) parse(cmd *cobra.Command) (err error) {
 			return usageError{fmt.Errorf("--at: %w", err)}
 		}
 	}
+	if b.etcdCluster != "" {
+		if b.etcdID, err = strconv.ParseUint(b.etcdCluster, 16, 64); err != nil || b.etcdID == 0 {
+			return usageError{fmt.Errorf("--etcd-cluster-id: %q is not an ID in hexadecimal, as quorate backup list shows it", b.etcdCluster)}
+		}
+	}
 	if b.identity != "" {
-		text, err := localfile.ReadSecret(b.identity)
+		text, err := readSecretOrPipe(b.identity)
 		if err == nil {
 			b.key, err = archive.ParseIdentity(text, func() ([]byte, error) { return b.passphrase(cmd) })
 		}
@@ -100,12 +108,20 @@ func (b *backupSource) parse(cmd *cobra.Command) (err error) {
 		cas = b.key.CAs
 	}
 	for _, hash := range cas {
-		if !caCertHash.MatchString(hash) {
-			return usageError{fmt.Errorf("%q is not the hash of a CA; expected sha256: and 64 hexadecimal digits in lower case", hash)}
+		if hash = strings.ToLower(strings.TrimSpace(hash)); !caCertHash.MatchString(hash) {
+			return usageError{fmt.Errorf("%q is not the hash of a CA; expected sha256: and 64 hexadecimal digits", hash)}
 		}
+		b.trusted = lists.Add(b.trusted, hash)
 	}
-	b.trusted = cas
 	return nil
+}
+
+// readSecretOrPipe also accepts <(COMMAND), so that a key from a password manager need not be written to disk.
+func readSecretOrPipe(path string) ([]byte, error) {
+	if info, err := os.Stat(path); err == nil && info.Mode().Type() == os.ModeNamedPipe {
+		return os.ReadFile(path)
+	}
+	return localfile.ReadSecret(path)
 }
 
 func kubeconfigCAs(path string) ([]string, error) {
@@ -131,8 +147,8 @@ func kubeconfigCAs(path string) ([]string, error) {
 
 func (b *backupSource) passphrase(cmd *cobra.Command) ([]byte, error) {
 	if b.passphraseFile != "" {
-		text, err := localfile.ReadSecret(b.passphraseFile)
-		return bytes.TrimRight(text, "\r\n"), err
+		text, err := readSecretOrPipe(b.passphraseFile)
+		return bytes.TrimRight(localfile.Text(text), "\r\n"), err
 	}
 	in, ok := cmd.InOrStdin().(*os.File)
 	if !ok || !term.IsTerminal(int(in.Fd())) {
@@ -155,10 +171,10 @@ func (b *backupSource) passphrase(cmd *cobra.Command) ([]byte, error) {
 
 // open lists a location: a URL, or a directory.
 func (b *backupSource) open(cmd *cobra.Command, location string) (*backup.Location, error) {
-	if !strings.Contains(location, "://") {
-		return backup.Open(cmd.Context(), store.Dir(location))
+	if dir := strings.TrimPrefix(location, "file://"); !strings.Contains(dir, "://") {
+		return backup.Open(cmd.Context(), store.Dir(dir))
 	}
-	b.s3.URL = location
+	b.s3.URL = strings.TrimSpace(location)
 	cfg, err := b.s3.Config()
 	if err != nil {
 		return nil, usageError{err}
@@ -190,7 +206,9 @@ func (b *backupSource) cluster(cmd *cobra.Command, location string) (*backup.Clu
 	return c, err
 }
 
-func (b *backupSource) choice() backup.Choice { return backup.Choice{Name: b.name, CAs: b.trusted} }
+func (b *backupSource) choice() backup.Choice {
+	return backup.Choice{Name: b.name, CAs: b.trusted, EtcdCluster: b.etcdID}
+}
 
 // fetch rebuilds the requested moment in a private directory. Call parse first.
 func (b *backupSource) fetch(cmd *cobra.Command, location, dir string, keysOnly bool) (*backup.Fetched, error) {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"runtime/debug"
 	"strings"
 	"time"
 
@@ -37,7 +36,7 @@ not be completed.`,
 	cmd.AddCommand(prints("rules", "Print Prometheus alerting rules", agent.Rules),
 		prints("dashboard", "Print a Grafana dashboard", agent.Dashboard),
 		keepService("record", "Record the history of this host's etcd member", func(cmd *cobra.Command) error {
-			debug.SetGCPercent(history.GCPercent)
+			history.LimitMemory()
 			return agent.Record(cmd.Context(), layout.Systemd(), func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), text) })
 		}),
 		keepService("upload-keys", "Upload the cluster's keys from this host to the backup location", func(cmd *cobra.Command) error {

@@ -3,6 +3,7 @@ package archive_test
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"io"
 	"math/rand/v2"
@@ -202,6 +203,12 @@ func TestKindsOfKeys(t *testing.T) {
 	lock := must(age.NewScryptRecipient("word"))
 	lock.SetWorkFactor(4)
 	file := func(name string) []byte { return must(os.ReadFile(filepath.Join(dir, name))) }
+	windows := func(text []byte) (out []byte) { // as PowerShell redirects it, and indented
+		for _, r := range "\ufeff  " + strings.ReplaceAll(string(text), "\n", " \r\n  ") {
+			out = binary.LittleEndian.AppendUint16(out, uint16(r))
+		}
+		return out
+	}
 	for name, key := range map[string]struct {
 		private, public []byte
 		passphrase      string
@@ -211,6 +218,9 @@ func TestKindsOfKeys(t *testing.T) {
 		"encrypted RSA":     {file("rsa"), file("rsa.pub"), "words"},
 		"native":            {file("native"), file("native.pub"), ""},
 		"encrypted native":  {must(io.ReadAll(must(age.EncryptReader(bytes.NewReader(file("native")), lock)))), file("native.pub"), "word"},
+		"native, Windows":   {windows(file("native")), file("native.pub"), ""},
+		"ed25519, Windows":  {windows(file("locked")), file("locked.pub"), "word"},
+		"in a note":         {append([]byte("For prod:\n"), bytes.ToLower(file("native"))...), file("native.pub"), ""},
 		"post-quantum":      {[]byte(hybrid.String()), []byte(hybrid.Recipient().String()), ""},
 	} {
 		c.Recipient = string(key.public)
@@ -225,6 +235,12 @@ func TestKindsOfKeys(t *testing.T) {
 		_, err = archive.ParseIdentity(key.private, func() ([]byte, error) { return []byte("wrong"), nil })
 		if (err != nil) != (key.passphrase != "") {
 			t.Errorf("%s with a wrong passphrase: %v", name, err)
+		}
+	}
+	for text, want := range map[string]string{string(file("native.pub")): "only a public key", string(file("plain.pub")): "only a public key",
+		hybrid.String()[:40]: "incomplete", "": "not a private key"} {
+		if _, err := archive.ParseIdentity([]byte(text), nil); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
 		}
 	}
 	if _, err := archive.ParseRecipients([]string{hybrid.String()}); err == nil || strings.Contains(err.Error(), "SECRET") {

@@ -39,11 +39,11 @@ type Manifest struct {
 	Host    string `json:"host"`    // the one that wrote the archive
 	// Time is when the snapshot was taken, the keys were collected, or the segment ends.
 	Time time.Time `json:"time"`
-	// EtcdClusterID changes with every recovery. Snapshots and segments need it.
+	// EtcdClusterID changes with every recovery. Snapshots and segments need it. Keys have the last one that their host saw.
 	EtcdClusterID uint64 `json:"etcdClusterID,string,omitempty"`
 	// Timeline is that of a segment. By default it is EtcdClusterID in hexadecimal.
 	Timeline string `json:"timeline,omitempty"`
-	// Revision is that of a snapshot, as read from the file, or the last of a segment.
+	// Revision is that of a snapshot, as read from the file, the last of a segment, or for keys the last that their host saw.
 	Revision int64 `json:"revision,omitempty"`
 	// FirstRevision and FirstTime say where a segment starts.
 	FirstRevision int64     `json:"firstRevision,omitempty"`

@@ -22,7 +22,9 @@ import (
 const (
 	// partSize is how much plain content goes into one part. A writer holds one part in memory.
 	partSize = 8 << 20
-	window   = 1 << 20
+	// segmentPartSize is smaller, because the recorder runs all the time and has less memory.
+	segmentPartSize = 1 << 20
+	window          = 1 << 20
 )
 
 // Writer writes archives. It only ever calls the store's Put, and cannot read what it wrote.
@@ -95,8 +97,12 @@ func (w Writer) writeParts(ctx context.Context, m *Manifest, recipients []age.Re
 		return err
 	}
 	var part bytes.Buffer
-	if m.Kind == Snapshot { // the others are small; growing by doubling would take twice the memory
-		part.Grow(partSize + partSize/64)
+	size := partSize
+	if m.Kind == Segment {
+		size = segmentPartSize
+	}
+	if m.Kind != Keys { // those are small; growing by doubling would take twice the memory
+		part.Grow(size + size/64)
 	}
 	for {
 		part.Reset()
@@ -105,7 +111,7 @@ func (w Writer) writeParts(ctx context.Context, m *Manifest, recipients []age.Re
 			return err
 		}
 		compressor.Reset(encrypter)
-		n, err := io.Copy(compressor, io.LimitReader(content, partSize))
+		n, err := io.Copy(compressor, io.LimitReader(content, int64(size)))
 		if err = errors.Join(err, compressor.Close(), encrypter.Close()); err != nil {
 			return err
 		}

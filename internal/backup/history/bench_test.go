@@ -93,7 +93,7 @@ func BenchmarkRecorderMemory(b *testing.B) {
 		m.put(fmt.Sprint("/registry/secrets/", i), noise(size))
 	}
 	for b.Loop() {
-		p := spawnRecorder(b, dir, m.url, "HISTORY_TEST_DEFAULTS=1")
+		p := spawnRecorder(b, dir, m.url, "HISTORY_TEST_EVERY=15s")
 		if last := caughtUp(b, dir); last != 5001 || len(catalogOf(nil, dir).Ranges()) != 1 {
 			b.Fatalf("it reached revision %d, or skipped some", last)
 		}
@@ -102,7 +102,9 @@ func BenchmarkRecorderMemory(b *testing.B) {
 	}
 }
 
-// BenchmarkWriteLatency alternates rounds with and without a recorder, at 200 writes a second, with fsync.
+// BenchmarkWriteLatency writes 200 times a second with fsync, for 72 s. Rounds with and without a recorder alternate as ABBA, so that
+// a drift in the machine's speed affects both alike. Each recorder finishes a segment during its round, which is five times as often as
+// on a host. "noise" is the ratio between the two halves of the rounds without a recorder: a ratio that is no further from 1 says nothing.
 func BenchmarkWriteLatency(b *testing.B) {
 	m := newMember(b, newest(b))
 	m.flags = nil
@@ -110,26 +112,26 @@ func BenchmarkWriteLatency(b *testing.B) {
 	round := func() (took []time.Duration) {
 		tick := time.NewTicker(5 * time.Millisecond)
 		defer tick.Stop()
-		for end := time.Now().Add(21 * time.Second); (<-tick.C).Before(end); { // long enough to finish a segment
-			key, value, start := fmt.Sprint("/registry/pods/", len(took)%1000), string(object(1500)), time.Now()
+		for end := time.Now().Add(3 * time.Second); (<-tick.C).Before(end); {
+			key, value, start := fmt.Sprint("/registry/pods/", rand.IntN(1000)), string(object(1500)), time.Now()
 			m.put(key, value)
 			took = append(took, time.Since(start))
 		}
 		return took
 	}
-	var with, without []time.Duration
+	round() // the database grows to its working size
+	var with []time.Duration
+	var without [2][]time.Duration
 	for b.Loop() {
-		for _, recording := range []bool{false, true, true, false, false, true} {
-			if !recording {
-				without = append(without, round()...)
-				continue
-			}
+		for i := range 6 {
+			without[i%2] = append(without[i%2], round()...)
 			dir := b.TempDir()
-			p := spawnRecorder(b, dir, m.url, "HISTORY_TEST_DEFAULTS=1")
+			p := spawnRecorder(b, dir, m.url, "HISTORY_TEST_EVERY=2900ms")
 			eventually(b, "the recorder", func() bool { return len(must(history.List(dir))) > 0 })
-			with = append(with, round()...)
+			with = slices.Concat(with, round(), round())
 			b.ReportMetric(peakMiB(p.cmd.Process.Pid), "recorder-MiB")
 			p.kill()
+			without[1-i%2] = append(without[1-i%2], round()...)
 		}
 	}
 	for _, percentile := range []int{50, 99} {
@@ -137,7 +139,9 @@ func BenchmarkWriteLatency(b *testing.B) {
 			slices.Sort(all)
 			return all[len(all)*percentile/100].Seconds() * 1000
 		}
-		b.ReportMetric(of(without), fmt.Sprintf("p%d-ms-without", percentile))
-		b.ReportMetric(of(with)/of(without), fmt.Sprintf("p%d-ratio", percentile))
+		baseline := of(slices.Concat(without[:]...))
+		b.ReportMetric(baseline, fmt.Sprintf("p%d-ms-without", percentile))
+		b.ReportMetric(of(with)/baseline, fmt.Sprintf("p%d-ratio", percentile))
+		b.ReportMetric(of(without[0])/of(without[1]), fmt.Sprintf("p%d-noise", percentile))
 	}
 }

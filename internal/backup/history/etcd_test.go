@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -39,10 +38,10 @@ func TestMain(m *testing.M) {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	debug.SetGCPercent(history.GCPercent)
+	history.LimitMemory()
 	config := recorderOf(dir, os.Getenv("HISTORY_TEST_ETCD"))
-	if os.Getenv("HISTORY_TEST_DEFAULTS") != "" {
-		config.Every, config.SegmentBytes = 0, 0
+	if every, err := time.ParseDuration(os.Getenv("HISTORY_TEST_EVERY")); err == nil { // and segments of full size
+		config.Every, config.SegmentBytes = every, 0
 	}
 	config.Say = func(line string) { fmt.Println(line) }
 	if err := history.Record(ctx, config); err != nil {

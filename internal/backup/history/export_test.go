@@ -1,6 +1,7 @@
 package history
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -36,4 +37,13 @@ func WriteBase(file string, last int64, put func(revision int64) *mvccpb.KeyValu
 		return err
 	}
 	return errors.Join(o.switchTo("meta"), o.finish(file, time.Now()))
+}
+
+// Expire and Upload run parts of a recorder, without etcd.
+func Expire(dir string, maxAge time.Duration) error {
+	return (&recorder{Recorder: Recorder{Dir: dir, MaxAge: maxAge}}).expire()
+}
+
+func Upload(ctx context.Context, dir string, to func(context.Context, Segment) error) {
+	(&recorder{Recorder: Recorder{Dir: dir, Upload: to}}).upload(ctx)
 }

@@ -125,6 +125,7 @@ type decoder struct {
 	last       int64 // the revision that was read last
 	kind       byte  // of the record that is next
 	data       []byte
+	noEvents   bool // leave them out, because one revision can delete every key
 }
 
 func newDecoder(ctx context.Context, s Segment) (*decoder, error) {
@@ -236,8 +237,9 @@ func (d *decoder) readRevision() (*revision, error) {
 		if err := d.advance(); err != nil || d.kind != eventRecord {
 			return r, err
 		}
-		ttl := d.varint()
-		r.events = append(r.events, event{ttl, d.data})
+		if ttl := d.varint(); !d.noEvents {
+			r.events = append(r.events, event{ttl, d.data})
+		}
 	}
 }
 
@@ -264,15 +266,15 @@ func (d *decoder) readEnd() error {
 	}
 }
 
-// scan reads a whole segment, and returns the positions at its start and end. What it passes to visit is verified only when it
-// returns without an error.
+// scan reads a whole segment, and returns the positions at its start and end. It visits the revisions without their events, and
+// they are verified only when it returns without an error.
 func scan(ctx context.Context, s Segment, visit func(*revision)) (start, end position, err error) {
 	d, err := newDecoder(ctx, s)
 	if err != nil {
 		return start, end, err
 	}
 	defer d.close()
-	for {
+	for d.noEvents = true; ; {
 		r, err := d.next()
 		if r == nil {
 			return d.start, d.end, err

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"golang.org/x/sync/errgroup"
 
@@ -42,6 +43,8 @@ func (r Range) download(ctx context.Context, dir string, first, last int64) (ver
 			all[i].Open = openFile(f.Name())
 			if problems[i] = s.copyTo(groupCtx, f); problems[i] == nil {
 				problems[i] = all[i].Verify(groupCtx)
+			} else if isFull(problems[i]) {
+				return errors.Join(problems[i], f.Close())
 			}
 			return f.Close()
 		})
@@ -59,6 +62,9 @@ func (r Range) download(ctx context.Context, dir string, first, last int64) (ver
 	}
 	return v, nil
 }
+
+// isFull reports whether an error is due to this machine's disk, and so says nothing about the history.
+func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 
 func (s Segment) copyTo(ctx context.Context, w io.Writer) error {
 	from, err := s.Open(ctx)
@@ -103,7 +109,7 @@ func (v verified) each(ctx context.Context, first, last int64, visit func(*revis
 			open = append(open, d)
 		}
 		if len(open) == 0 {
-			return errors.Join(append([]error{fmt.Errorf("revision %d is in no readable segment, so the last one that can be recovered is %d",
+			return errors.Join(append([]error{fmt.Errorf("revision %d is in no readable segment; the history could be read up to revision %d",
 				number, number-1)}, v.problems[:min(len(v.problems), 5)]...)...)
 		}
 		r, err := merge(open, number)

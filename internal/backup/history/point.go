@@ -38,7 +38,7 @@ var agoUnits = regexp.MustCompile(`([\d.]+)(days?|d|hours?|minutes?|mins?|second
 // its most recent occurrence.
 func ParsePoint(text string, now time.Time) (Point, error) {
 	text = strings.Join(strings.Fields(text), " ")
-	if text == "latest" {
+	if strings.EqualFold(text, "latest") {
 		return Point{}, nil
 	}
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && n > 0 && text[0] != '0' {
@@ -58,7 +58,7 @@ func ParsePoint(text string, now time.Time) (Point, error) {
 
 // parseTime returns the zero time if the text has no known form.
 func parseTime(text string, now time.Time) (time.Time, error) {
-	if amount, ok := strings.CutSuffix(text, " ago"); ok {
+	if amount, ok := strings.CutSuffix(strings.ToLower(text), " ago"); ok {
 		amount = agoUnits.ReplaceAllStringFunc(strings.ReplaceAll(amount, " ", ""), func(part string) string {
 			m := agoUnits.FindStringSubmatch(part)
 			if days, err := strconv.ParseInt(m[1], 10, 32); err == nil && m[2][0] == 'd' {
@@ -70,26 +70,48 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 			return now.Add(-d), nil
 		}
 	}
-	for _, clock := range []string{"15:04:05", "15:04"} {
-		for _, date := range []string{"2006-01-02 ", "2006-01-02T"} {
-			for _, zone := range []string{"Z07:00", " Z07:00", " -0700", " UTC"} {
-				if t, err := time.Parse(date+clock+zone, text); err == nil {
-					return t, nil
+	text = strings.ToUpper(text) // names of days and months match in either case
+	for _, clock := range []string{"15:04:05", "15:04", "3:04:05PM", "3:04:05 PM", "3:04PM", "3:04 PM"} {
+		for _, date := range []string{"2006-01-02 ", "2006-01-02T", ""} {
+			for _, zone := range []string{"", "Z07:00", " Z07:00", "-0700", " -0700", "-07", " -07", " UTC", " GMT"} {
+				t, err := time.Parse(date+clock+zone, text)
+				if err != nil {
+					continue
 				}
-			}
-			if t, err := time.Parse(date+clock, text); err == nil {
-				return inZone(t, t, now.Location())
+				in, day := now.Location(), t
+				if _, offset := t.Zone(); zone != "" {
+					in = time.FixedZone("", offset)
+				}
+				if date == "" {
+					if day = now.In(in); t.Format(time.TimeOnly) > day.Format(time.TimeOnly) {
+						day = day.AddDate(0, 0, -1)
+					}
+				}
+				return inZone(day, t, in)
 			}
 		}
-		if t, err := time.Parse(clock, text); err == nil {
-			if t.Format(time.TimeOnly) > now.Format(time.TimeOnly) {
-				return inZone(now.AddDate(0, 0, -1), t, now.Location())
+	}
+	return parsePrinted(text, now)
+}
+
+func parsePrinted(text string, now time.Time) (time.Time, error) {
+	for _, layout := range printedTimes {
+		if t, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
+			// Go reads an abbreviation that it does not know as UTC, and many are ambiguous.
+			if name, _ := t.Zone(); !strings.Contains(layout, "0700") && t.Location() != now.Location() && name != "UTC" && name != "GMT" {
+				return t, fmt.Errorf("the time zone %s is not that of this machine; give its offset from UTC instead, as in %q", name,
+					now.Format(shownTime))
 			}
-			return inZone(now, t, now.Location())
+			return t, nil
 		}
 	}
 	return time.Time{}, nil
 }
+
+// printedTimes are what people copy from kubectl describe, date, journalctl, Go programs, HTTP headers and the names of backups.
+var printedTimes = []string{"Mon, 2 Jan 2006 15:04:05 -0700", "Mon, 2 Jan 2006 15:04:05 MST", "Mon Jan 2 15:04:05 MST 2006",
+	"Mon Jan 2 3:04:05 PM MST 2006", "Mon 2006-01-02 15:04:05 MST", "2006-01-02 15:04:05 -0700 MST", "2006-01-02 15:04:05 MST",
+	"2006-01-02 15:04 MST", "20060102T150405Z0700"}
 
 // inZone combines a date and a time of day. It refuses one that a change of daylight saving time skips or repeats.
 func inZone(date, clock time.Time, zone *time.Location) (time.Time, error) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"runtime/debug"
 	"sync"
 	"time"
 
@@ -41,8 +42,12 @@ type Recorder struct {
 // DefaultReserve makes the recorder pause well before the timer's snapshots do, and those leave room for etcd.
 const DefaultReserve = 2 * etcd.SpareDisk
 
-// GCPercent is the garbage collector's setting for a process that only records. Nearly all that it allocates is garbage at once.
-const GCPercent = 40
+// LimitMemory tunes the garbage collector for a process that only records. Whatever the backlog, that holds two responses of etcd, one
+// page of segment names and one part of an upload; the rest is garbage at once. The limit leaves 40 of 64 MiB for the binary's pages.
+func LimitMemory() {
+	debug.SetGCPercent(40)
+	debug.SetMemoryLimit(24 << 20)
+}
 
 // Status says how far a recorder has come.
 type Status struct {
@@ -61,8 +66,9 @@ const (
 
 type recorder struct {
 	Recorder
-	spool *spool
-	wake  chan struct{} // for the uploader
+	spool    *spool
+	wake     chan struct{} // for the uploader
+	patience time.Duration // added to stallTime, after watches that stalled
 
 	mutex  sync.Mutex
 	status Status

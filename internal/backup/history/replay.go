@@ -41,6 +41,10 @@ func Replay(ctx context.Context, p Plan, file string) (Result, error) {
 			}
 			return result, nil
 		}
+		if isFull(err) {
+			return Result{}, fmt.Errorf("could not rebuild revision %d: %w; free up space, or set TMPDIR to a directory with room for twice "+
+				"the snapshot", p.Revision, err)
+		}
 		if failures = append(failures, err); ctx.Err() != nil || !errors.As(err, new(baseError)) {
 			break
 		}
@@ -96,7 +100,9 @@ func replayFrom(ctx context.Context, p Plan, base Base, file string) (Result, er
 	if err == nil {
 		r.db, err = etcd.OpenDatabase(path)
 	}
-	if err != nil {
+	if isFull(err) {
+		return Result{}, err
+	} else if err != nil {
 		return Result{}, r.unusable(err)
 	}
 	defer r.db.Close()

@@ -143,7 +143,14 @@ func TestParsePoint(t *testing.T) {
 		"2026-12-26 15:01": "in the future", "-5m ago": "in the future",
 		"2026-10-25 02:30": "clocks were changed", "2026-03-29 02:30": "clocks were changed",
 		"": "neither", "0": "neither", "0905": "neither", "-3": "neither", "10m": "neither", "2026-12-26": "neither", "25:00": "neither",
-		"1.5d ago": "neither",
+		"1.5d ago": "neither", "Latest": "latest", "10 Minutes ago": "2026-12-26T13:50:00Z", "2:05pm": "2026-12-26T13:05:00Z",
+		"13:05 UTC": "2026-12-26T13:05:00Z", "14:05z": "2026-12-25T14:05:00Z", "08:05-05:00": "2026-12-26T13:05:00Z",
+		"2026-12-26t14:05:00+0100": "2026-12-26T13:05:00Z", "2026-12-26 14:05:00+01": "2026-12-26T13:05:00Z",
+		"Sat, 26 Dec 2026 08:05:00 -0500": "2026-12-26T13:05:00Z", "Sat Dec 26 13:05:00 UTC 2026": "2026-12-26T13:05:00Z",
+		"Sat Dec  5 02:05:00 PM CET 2026": "2026-12-05T13:05:00Z", "2026-12-26 13:05:00.5 +0000 UTC": "2026-12-26T13:05:00.5Z",
+		"20261226T130500Z": "2026-12-26T13:05:00Z", "2026-10-25 02:30 CEST": "2026-10-25T00:30:00Z",
+		"2026-12-26 08:05 EST": "EST is not that of this machine", "2026-12-26 08:05 +03": "2026-12-26T05:05:00Z",
+		"Sat Dec 26 08:05:00 +03 2026": "+03 is not that of this machine",
 	} {
 		p, err := history.ParsePoint(text, now)
 		got := p.String()

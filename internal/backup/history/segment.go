@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -75,23 +77,80 @@ func ParseSegment(name string) (Segment, bool) {
 }
 
 // List returns the segments in a recorder's directory, oldest first. A directory that does not exist has none.
-func List(dir string) ([]Segment, error) {
-	files, err := os.ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	var all []Segment
-	for _, f := range files {
-		s, ok := ParseSegment(f.Name())
-		if !ok {
-			continue
-		}
-		if info, err := f.Info(); err == nil { // otherwise it has just expired
-			s.Size, s.Open = info.Size(), openFile(filepath.Join(dir, f.Name()))
+func List(dir string) (all []Segment, err error) {
+	err = walk(dir, func(s Segment) {
+		if s.stat(dir) {
 			all = append(all, s)
 		}
-	}
+	})
+	slices.SortFunc(all, bySequence)
 	return all, err
+}
+
+// page is how many segments a recorder holds in memory at once. A month has 170,000.
+const page = 256
+
+// walk visits the segments in a directory in any order, without their Size and Open.
+func walk(dir string, visit func(Segment)) error {
+	d, err := os.Open(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer d.Close()
+	for {
+		names, err := d.Readdirnames(page)
+		for _, name := range names {
+			if s, ok := ParseSegment(name); ok {
+				visit(s)
+			}
+		}
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+}
+
+// listAfter is List for at most one page of the segments after a sequence number.
+func listAfter(dir string, sequence int64) (first []Segment, err error) {
+	err = walk(dir, func(s Segment) {
+		if at, _ := slices.BinarySearchFunc(first, s, bySequence); s.Sequence > sequence && at < page {
+			first = slices.Insert(first[:min(len(first), page-1)], at, s)
+		}
+	})
+	var present []Segment
+	for _, s := range first {
+		if s.stat(dir) {
+			present = append(present, s)
+		}
+	}
+	return present, err
+}
+
+func bySequence(a, b Segment) int { return cmp.Compare(a.Sequence, b.Sequence) }
+
+// stat sets Size and Open. It returns false if the segment has just expired.
+func (s *Segment) stat(dir string) bool {
+	path := filepath.Join(dir, s.Name())
+	info, err := os.Lstat(path)
+	if err == nil {
+		s.Size, s.Open = info.Size(), openFile(path)
+	}
+	return err == nil
+}
+
+// summarize returns the newest segment in a directory, if there is one, and the size of all.
+func summarize(dir string) (newest Segment, size int64, err error) {
+	err = walk(dir, func(s Segment) {
+		if s.stat(dir) && s.Sequence > newest.Sequence {
+			newest = s
+		}
+		size += s.Size
+	})
+	return newest, size, err
 }
 
 func openFile(path string) func(context.Context) (io.ReadCloser, error) {

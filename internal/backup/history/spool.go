@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -58,11 +57,11 @@ func (s *spool) path(name string) string { return filepath.Join(s.dir.Name(), na
 // resume returns the position at the end of the newest segment, or none. It deletes damaged segments at the end, so that their
 // revisions are recorded again.
 func (s *spool) resume(ctx context.Context, say func(string, ...any)) (position, error) {
-	all, err := List(s.dir.Name())
-	if err != nil {
-		return position{}, err
-	}
-	for _, segment := range slices.Backward(all) {
+	for {
+		segment, _, err := summarize(s.dir.Name())
+		if err != nil || segment.Open == nil {
+			return position{}, err
+		}
 		s.sequence = max(s.sequence, segment.Sequence)
 		_, end, err := scan(ctx, segment, func(*revision) {})
 		if !errors.As(err, new(damagedError)) {
@@ -73,7 +72,6 @@ func (s *spool) resume(ctx context.Context, say func(string, ...any)) (position,
 			return position{}, err
 		}
 	}
-	return position{}, nil
 }
 
 func (s *spool) begin(at position) (err error) {
@@ -119,26 +117,32 @@ func (s *spool) discard() {
 // makeRoom deletes the segments that are too old or too many. Age counts from the newest, so nothing expires while etcd is down,
 // which is when the history is needed. It returns an error while the disk is too full for another segment.
 func (r *recorder) makeRoom() error {
-	all, err := List(r.Dir)
-	if err != nil {
+	if err := r.expire(); err != nil {
 		return err
-	}
-	var total int64
-	for _, s := range all {
-		total += s.Size
-	}
-	for _, s := range all[:max(0, len(all)-1)] {
-		if (r.MaxBytes == 0 || total <= r.MaxBytes) && (r.MaxAge == 0 || all[len(all)-1].To.Sub(s.To) <= r.MaxAge) {
-			break
-		}
-		if err := os.Remove(r.spool.path(s.Name())); err != nil {
-			return err
-		}
-		total -= s.Size
 	}
 	space, err := disk.Local(r.Dir)
 	if err == nil && space.FreeBytes < r.Reserve+r.SegmentBytes {
 		err = fmt.Errorf("%s has less than %d MiB free, which is left for etcd; free up space", r.Dir, (r.Reserve+r.SegmentBytes)>>20)
+	}
+	return err
+}
+
+func (r *recorder) expire() error {
+	newest, total, err := summarize(r.Dir)
+	expired := func(s Segment) bool {
+		return s.Sequence < newest.Sequence && (r.MaxBytes > 0 && total > r.MaxBytes || r.MaxAge > 0 && newest.To.Sub(s.To) > r.MaxAge)
+	}
+	for err == nil {
+		var oldest []Segment
+		if oldest, err = listAfter(r.Dir, 0); len(oldest) == 0 {
+			break
+		}
+		for _, s := range oldest {
+			if err != nil || !expired(s) {
+				return err
+			}
+			err, total = os.Remove(filepath.Join(r.Dir, s.Name())), total-s.Size
+		}
 	}
 	return err
 }
@@ -153,14 +157,14 @@ func lastUploaded(dir string) Segment {
 func (r *recorder) upload(ctx context.Context) {
 	last := lastUploaded(r.Dir)
 	for ctx.Err() == nil {
-		all, err := List(r.Dir)
+		all, err := listAfter(r.Dir, last.Sequence)
 		for _, s := range all {
-			if err != nil || s.Sequence <= last.Sequence {
-				continue
+			if err != nil {
+				break
 			}
 			if err = r.Upload(ctx, s); err == nil {
 				last = s
-				_ = localfile.Replace(r.spool.path(uploadedName), []byte(s.Name()+"\n"), 0o600) // a duplicate upload is harmless
+				_ = localfile.Replace(filepath.Join(r.Dir, uploadedName), []byte(s.Name()+"\n"), 0o600) // a duplicate is harmless
 			}
 		}
 		if ctx.Err() != nil {
@@ -172,6 +176,9 @@ func (r *recorder) upload(ctx context.Context) {
 			problem, retry = err.Error(), time.After(5*r.tick())
 		}
 		r.update(func(s *Status) { s.Uploaded, s.UploadProblem = last.To, problem })
+		if err == nil && len(all) > 0 {
+			continue // there may be more
+		}
 		select {
 		case <-ctx.Done():
 		case <-r.wake:

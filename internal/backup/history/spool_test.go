@@ -148,3 +148,46 @@ func TestUploadsAreRetriedInOrder(t *testing.T) {
 		}
 	}
 }
+
+// After a long outage of the location, there are more segments than the recorder lists at once.
+func TestLongBacklogExpiresAndIsUploadedInOrder(t *testing.T) {
+	dir, now := t.TempDir(), time.Now()
+	for n := range int64(1000) {
+		at := now.Add(time.Duration(n-1000) * time.Minute)
+		s := history.Segment{Sequence: n + 1, Timeline: "1", First: 2, Last: 1, From: at, To: at}
+		check(t, os.WriteFile(filepath.Join(dir, s.Name()), nil, 0o600))
+	}
+	check(t, history.Expire(dir, 699*time.Minute))
+	next := int64(301)
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	history.Upload(ctx, dir, func(_ context.Context, s history.Segment) error {
+		if s.Sequence != next {
+			t.Fatalf("it uploads segment %d, want %d", s.Sequence, next)
+		}
+		if next++; next > 1000 {
+			stop()
+		}
+		return nil
+	})
+	if next <= 1000 {
+		t.Errorf("the uploads ended before segment %d", next)
+	}
+}
+
+func TestReplayOnAFullDiskBlamesNoArchive(t *testing.T) {
+	testenv.Root(t)
+	dir := t.TempDir()
+	testenv.Command(t, "mount", "-t", "tmpfs", "-o", "size=512k", "tmpfs", dir)
+	t.Cleanup(func() { check(t, exec.Command("umount", dir).Run()) })
+	r := startRecording(t)
+	r.put("a", noise(900<<10))
+	caughtUp(t, r.config.Dir)
+	_, err := history.Replay(t.Context(), must(r.catalog().Choose(t.Context(), history.Point{})), filepath.Join(dir, "out.db"))
+	if !errors.Is(err, unix.ENOSPC) || !strings.Contains(err.Error(), "TMPDIR") || strings.Contains(err.Error(), "no readable segment") {
+		t.Errorf("got %v", err)
+	}
+	if left := must(os.ReadDir(dir)); len(left) > 0 {
+		t.Errorf("it left %v behind", left)
+	}
+}

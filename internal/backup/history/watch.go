@@ -115,8 +115,9 @@ func (w *watch) note(m mark, err error) error {
 	case m.cluster != clusterOf(w.at.Timeline):
 		return errors.New("etcd's cluster ID changed")
 	case m.revision <= w.at.Revision:
-		w.progress = time.Now()
-	case time.Since(w.progress) > stallTime:
+		w.progress, w.patience = time.Now(), 0
+	case time.Since(w.progress) > stallTime+w.patience:
+		w.patience += stallTime // etcd can take minutes to split a huge response into fragments, and starts again for every watch
 		return fmt.Errorf("etcd is at revision %d, but its watch has delivered nothing after %d", m.revision, w.at.Revision)
 	}
 	w.marks = append(w.marks[:min(len(w.marks), maxRemembered)], m)

@@ -76,6 +76,9 @@ func temporary(err error) bool {
 	return !final && !untrusted
 }
 
+// canonicalPath makes a path from QueryEscape's result. The signature requires more escaping than a URL does, such as of "=".
+var canonicalPath = strings.NewReplacer("+", "%20", "%2F", "/")
+
 var regionName = regexp.MustCompile(`^[A-Za-z0-9-]{1,63}$`)
 
 func (c *Client) attempt(ctx context.Context, r request, read func(*http.Response) error) error {
@@ -88,7 +91,8 @@ func (c *Client) attempt(ctx context.Context, r request, read func(*http.Respons
 		ctx, cancel = context.WithTimeout(ctx, c.timeout)
 		defer cancel()
 	}
-	to := url.URL{Scheme: c.base.Scheme, Host: c.base.Host, Path: r.path, RawQuery: strings.ReplaceAll(r.query.Encode(), "+", "%20")}
+	to := url.URL{Scheme: c.base.Scheme, Host: c.base.Host, Path: r.path, RawQuery: strings.ReplaceAll(r.query.Encode(), "+", "%20"),
+		RawPath: canonicalPath.Replace(url.QueryEscape(r.path))}
 	req, err := http.NewRequestWithContext(ctx, r.method, to.String(), nil)
 	if err != nil {
 		return finalError{err}

@@ -22,7 +22,7 @@ import (
 
 // Config says where objects are, and how to reach them.
 type Config struct {
-	// URL is https://HOST/BUCKET/PREFIX or https://BUCKET.HOST/PREFIX. Neither its path nor the names of objects may need escaping.
+	// URL is https://HOST/BUCKET/PREFIX or https://BUCKET.HOST/PREFIX.
 	URL         string
 	Region      string // default us-east-1
 	CA          []byte // certificates in PEM that are trusted in addition to the system's
@@ -42,7 +42,8 @@ type Client struct {
 // New returns a client. It sends no request.
 func New(cfg Config) (*Client, error) {
 	base, err := url.Parse(strings.TrimRight(cfg.URL, "/"))
-	if err != nil || base.Host == "" || base.User != nil || base.RawQuery != "" || base.Scheme != "https" && base.Scheme != "http" {
+	if err != nil || base.Host == "" || base.User != nil || base.RawQuery+base.Fragment != "" ||
+		base.Scheme != "https" && base.Scheme != "http" {
 		return nil, errors.New("not a bucket URL; expected https://HOST/BUCKET/PREFIX") // not shown: it may hold a password
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()

@@ -25,6 +25,7 @@ type Cluster struct {
 
 	location   *Location
 	etcdCAs    []string
+	lineage    lineage
 	identities []age.Identity
 	damaged    map[string]*archive.InvalidError // by name; guarded by location.mu
 }
@@ -62,10 +63,10 @@ func (c *Cluster) entry(claimed archive.Manifest) entry {
 	return entry{r.Manifest, true, c.damaged[r.Name]}
 }
 
-// usable returns the archives of a kind that are not known to be invalid, oldest first.
+// usable returns the archives of a kind that are not known to be invalid or from a stale etcd cluster, oldest first.
 func (c *Cluster) usable(kind archive.Kind) (all []archive.Manifest) {
 	for _, e := range c.entries() {
-		if e.Kind == kind && e.invalid == nil {
+		if e.Kind == kind && e.invalid == nil && !c.lineage.excludes(e.Manifest) {
 			all = append(all, e.Manifest)
 		}
 	}
@@ -94,11 +95,20 @@ func (c *Cluster) invalid(match func(archive.Manifest) bool) []*archive.InvalidE
 func anyArchive(archive.Manifest) bool { return true }
 
 // load verifies the manifests of all snapshots, and of the segments since the newest. There can be 100,000 older segments, so those
-// are verified only when they are opened.
-func (c *Cluster) load(ctx context.Context) error {
+// are verified only when they are opened. etcdCluster is the ID that the user chose, or 0.
+func (c *Cluster) load(ctx context.Context, etcdCluster uint64) error {
+	c.lineage = lineage{}
 	if err := c.location.readAll(ctx, c.usable(archive.Snapshot)); err != nil {
 		return err
 	}
+	if err := c.loadSegments(ctx); err != nil {
+		return err
+	}
+	c.lineage = lineageOf(c.entries(), etcdCluster)
+	return c.loadSegments(ctx) // the newest snapshot may be another now
+}
+
+func (c *Cluster) loadSegments(ctx context.Context) error {
 	base, ok := c.newest(archive.Snapshot)
 	return c.location.readAll(ctx, lists.Where(c.usable(archive.Segment), func(m archive.Manifest) bool {
 		return ok && !m.Time.Before(base.Time)

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -95,10 +94,8 @@ func upload(t *testing.T, to store.Store) *uploads {
 			case <-ctx.Done():
 				t.Fatal("nothing was recorded")
 			}
-			id = must(strconv.ParseUint(s.Cluster(), 16, 64))
-			m := u.Write(t, archive.Manifest{Kind: archive.Segment, EtcdClusterID: id, FirstRevision: s.First, Revision: s.Last,
-				FirstTime: s.From, Time: s.To}, readAll(must(s.Open(ctx))))
-			if s.First == s.Last { // the others are empty
+			m := u.WriteSegment(t, s)
+			if id = m.EtcdClusterID; s.First == s.Last { // the others are empty
 				u.segments[s.First] = m
 			}
 		}

@@ -79,7 +79,7 @@ func (c *Cluster) Fetch(ctx context.Context, r Request, dir string) (*Fetched, e
 	if all := c.invalid(anyArchive); len(all) > 0 {
 		f.Warnings = append(f.Warnings, "these archives are invalid and were not used:\n"+invalidText(all))
 	}
-	f.Origin = c.origin(f)
+	f.Origin, f.Warnings = c.origin(f), append(f.Warnings, c.lineage.warnings()...)
 	return f, nil
 }
 
@@ -163,7 +163,7 @@ func (c *Cluster) origin(f *Fetched) (o recovery.Origin) {
 		if e.verified && e.EtcdClusterID != 0 {
 			o.EtcdClusters, o.Revision = lists.Add(o.EtcdClusters, fmt.Sprintf("%x", e.EtcdClusterID)), max(o.Revision, e.Revision)
 		}
-		if e.verified && len(e.Members) > 0 {
+		if e.verified && len(e.Members) > 0 && !c.lineage.excludes(e.Manifest) {
 			newest = e.Members
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/etcd"
@@ -19,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Hosted is the history that the etcd hosts hold. Its bases and segments are read over SSH when they are opened.
@@ -38,6 +40,11 @@ func OnHosts(ctx context.Context, hosts map[model.HostID]host.Host, ob *observe.
 			segments[i], errs[i] = segmentsOn(ctx, hosts[l.Host], ob.Goal.Layout.Own.Keep.History)
 		}
 	})
+	past := ob.Past()
+	stale := func(etcdCluster string, written time.Time) bool { // old hosts that came back after a recovery go on recording
+		superseded, err := time.Parse(time.RFC3339, past[etcdCluster].At)
+		return err == nil && written.After(superseded)
+	}
 	var all Hosted
 	problem := func(format string, args ...any) { all.Problems = append(all.Problems, fmt.Sprintf(format, args...)) }
 	for i, l := range listed {
@@ -46,10 +53,12 @@ func OnHosts(ctx context.Context, hosts map[model.HostID]host.Host, ob *observe.
 		} else if errs[i] != nil {
 			problem("could not query %s: %s", l.Host, host.Reason(errs[i], string(l.Host)))
 		}
-		all.Segments = append(all.Segments, segments[i]...)
+		all.Segments = append(all.Segments, lists.Where(segments[i], func(s history.Segment) bool { return !stale(s.Cluster(), s.From) })...)
 		for _, s := range l.Snapshots {
 			if s.Problem != "" || s.Revision == 0 {
 				problem("not using %s:%s: %s", l.Host, s.Path, s)
+			} else if stale(ob.Facts[l.Host].DataOf, s.Time) {
+				problem("not using %s:%s: that host's etcd cluster had been superseded by then", l.Host, s.Path)
 			} else {
 				all.Bases = append(all.Bases, baseOn(hosts[l.Host], s))
 			}

@@ -130,6 +130,8 @@ func inParallel(ctx context.Context, all []archive.Manifest, limit int, do func(
 type Choice struct {
 	Name string   // "": any
 	CAs  []string // hashes of the trusted CAs; none: any
+	// EtcdCluster is the ID of the etcd cluster whose backups count; 0: the one that was restored last.
+	EtcdCluster uint64
 }
 
 // Trusts reports whether the cluster's CA is one of those that were given.
@@ -158,7 +160,10 @@ func (l *Location) Choose(ctx context.Context, ch Choice, identities []age.Ident
 	}
 	c := matching[0]
 	c.identities = identities
-	return c, c.load(ctx)
+	if err := c.load(ctx, ch.EtcdCluster); err != nil {
+		return nil, err
+	}
+	return c, c.lineage.check(c, ch.EtcdCluster)
 }
 
 // Empty is the error for a location without a cluster.

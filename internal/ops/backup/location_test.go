@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"filippo.io/age"
+
 	"quorate.dev/quorate/internal/backup/archive"
 	"quorate.dev/quorate/internal/backup/archive/archivetest"
 	"quorate.dev/quorate/internal/backup/history"
@@ -21,7 +23,7 @@ import (
 // cases each get their own copy of one location.
 var cases = map[string]func(*testing.T, operator, *uploads){
 	"intact": intact, "wrong key": wrongKey, "damaged": damaged, "gap": gap, "planted": planted, "clusters": clusters,
-	"timelines": timelines, "untrusted names": untrustedNames,
+	"timelines": timelines, "untrusted names": untrustedNames, "old node returns": oldNodeReturns,
 }
 
 func TestDirectory(t *testing.T) {
@@ -45,6 +47,16 @@ func (u uploads) in(s store.Store) *uploads {
 
 func (u *uploads) put(t *testing.T, name, text string) {
 	must(0, u.Store.Put(t.Context(), name, []byte(text)))
+}
+
+func (u *uploads) identities() []age.Identity {
+	return must(archive.ParseIdentity(u.Identity, nil)).Keys
+}
+
+func (u *uploads) content(t *testing.T, m archive.Manifest) []byte {
+	var b bytes.Buffer
+	must(0, m.Extract(t.Context(), u.reader, u.identities(), &b))
+	return b.Bytes()
 }
 
 func intact(t *testing.T, o operator, u *uploads) {
@@ -140,21 +152,55 @@ func clusters(t *testing.T, o operator, u *uploads) {
 
 // A restore to revision 2 has started a new timeline.
 func timelines(t *testing.T, o operator, u *uploads) {
-	var old bytes.Buffer
-	identities := must(archive.ParseIdentity(u.Identity, nil)).Keys
-	must(0, u.snapshots[0].Extract(t.Context(), u.reader, identities, &old))
 	m := u.snapshots[0]
 	m.EtcdClusterID, m.Time, m.Members = 0xabc, time.Now(), []archive.Member{{PeerURLs: []string{"https://[2001:db8::1]:2380"}}}
-	m = u.Write(t, m, old.Bytes())
+	m = u.Write(t, m, u.content(t, u.snapshots[0]))
 	o.run("list", 0, "new timeline")
 	o.restores("", 2, m.Name)
 	o.restores("--at 5", 5)
 
-	c := must(must(backup.Open(t.Context(), u.reader)).Choose(t.Context(), backup.Choice{}, identities))
+	c := must(must(backup.Open(t.Context(), u.reader)).Choose(t.Context(), backup.Choice{}, u.identities()))
 	got := must(c.Fetch(t.Context(), backup.Request{At: history.Point{Revision: 6}}, t.TempDir())).Origin
 	if want := fmt.Sprintf("{[%x abc] [192.0.2.1 2001:db8::1] 6}", u.snapshots[0].EtcdClusterID); fmt.Sprint(got) != want {
 		t.Errorf("a restore is told %v, want %s", got, want)
 	}
+}
+
+// The cluster was restored to revision 2 on new hosts, and then its old control plane came back.
+func oldNodeReturns(t *testing.T, o operator, u *uploads) {
+	old, start := u.snapshots[1].EtcdClusterID, time.Now()
+	keys := func(id uint64, revision int64, after time.Duration, text string) archive.Manifest {
+		return u.Write(t, archive.Manifest{Kind: archive.Keys, EtcdClusterID: id, Revision: revision, Time: start.Add(after)},
+			keysTar(u.Cluster, text))
+	}
+	snapshot := func(m archive.Manifest, id uint64, after time.Duration) archive.Manifest {
+		content := u.content(t, m)
+		m.EtcdClusterID, m.Time = id, start.Add(after)
+		return u.Write(t, m, content)
+	}
+	keys(0xabc, 1e15, 0, "# new")
+	o.restores("", 6) // the restored cluster has no snapshot yet
+	restored := snapshot(u.snapshots[0], 0xabc, time.Second)
+
+	// Without quorum, it uploads only keys.
+	keys(old, 6, time.Hour, "# stale")
+	keys(0, 0, time.Hour, "# stale, from an older quorate")
+	o.restores("", 2, restored.Name, fmt.Sprintf("%x, on cp1", old))
+	o.restores("--at 5", 5)
+	o.run("list", 0, "Newest keys: "+history.FormatTime(start), "those are ignored")
+
+	// With quorum, it could also be the original of a copy.
+	stale := snapshot(u.snapshots[1], old, 2*time.Hour)
+	o.run("list", 0, "several etcd clusters")
+	o.run("verify", 3, "several etcd clusters", "--etcd-cluster-id abc")
+	o.run("restore --to-dir out", 3, "several etcd clusters")
+	o.run("restore --etcd-cluster-id def", 3, "no backup of prod from the etcd cluster def")
+	o.restores("--etcd-cluster-id abc", 2, restored.Name)
+	keys(old, 6, 3*time.Hour, "# new")
+	o.restores(fmt.Sprintf("--etcd-cluster-id %x", old), 6, stale.Name)
+
+	// It was turned off, and the restored cluster went on.
+	o.restores("", 2, snapshot(u.snapshots[0], 0xabc, 27*time.Hour).Name, "those are ignored")
 }
 
 func untrustedNames(t *testing.T, o operator, u *uploads) {

@@ -32,6 +32,7 @@ type ListedCluster struct {
 	History   []history.Span          `json:"history"`
 	Missing   []string                `json:"missing,omitempty"`
 	Invalid   []*archive.InvalidError `json:"invalid"`
+	Warnings  []string                `json:"warnings,omitempty"`
 }
 
 // Listed is an archive with a valid signature.
@@ -56,12 +57,17 @@ func (l *Location) List(ctx context.Context, ch Choice) (Listing, error) {
 		if ch.Name != "" && c.Name != ch.Name {
 			continue
 		}
-		if err := c.load(ctx); err != nil {
+		if err := c.load(ctx, ch.EtcdCluster); err != nil {
 			return out, err
+		}
+		warnings := c.lineage.warnings()
+		if refusal, is := errors.AsType[RefusedError](c.lineage.check(c, ch.EtcdCluster)); is {
+			warnings = []string{fmt.Sprintf("%s\nnext: %s", refusal.Reason, refusal.Next)}
 		}
 		keys, _ := c.newest(archive.Keys)
 		out.Clusters = append(out.Clusters, ListedCluster{c.Name, c.CA, ch.Trusts(c), listed(keys),
-			append([]Listed{}, lists.Map(c.usable(archive.Snapshot), listed)...), c.Catalog().Spans(), keys.Missing, c.invalid(anyArchive)})
+			append([]Listed{}, lists.Map(c.usable(archive.Snapshot), listed)...), c.Catalog().Spans(), keys.Missing, c.invalid(anyArchive),
+			warnings})
 	}
 	if len(out.Clusters) == 0 {
 		_, err := l.Choose(ctx, ch, nil) // it says why
@@ -100,6 +106,9 @@ func (l Listing) Text() string {
 		}
 		if len(c.Invalid) > 0 {
 			t.WriteString("\nInvalid:\n" + invalidText(c.Invalid) + "\n")
+		}
+		for _, w := range c.Warnings {
+			t.WriteString("\nwarning: " + w + "\n")
 		}
 	}
 	if l.Incomplete > 0 {

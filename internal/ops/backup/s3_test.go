@@ -35,7 +35,7 @@ func TestS3(t *testing.T) {
 	t.Setenv("AWS_CA_BUNDLE", bucket.CAFile)
 	run := func(name string, test func(*testing.T, operator, *uploads)) {
 		t.Run(name, func(t *testing.T) {
-			prefix := strings.ReplaceAll(name, " ", "-")
+			prefix := "case=" + name + "+ü"
 			u := written.in(bucket.Client(t, s3test.WriteOnly, prefix))
 			u.reader = bucket.Client(t, s3test.ReadOnly, prefix)
 			for _, kind := range []archive.Kind{archive.Keys, archive.Snapshot, archive.Segment} {
@@ -74,9 +74,8 @@ func sizes(t *testing.T, _ operator, u *uploads) {
 	want := make([]byte, 40<<20)
 	must(rand.NewChaCha8([32]byte{}).Read(want))
 	m := u.Write(t, u.snapshots[0], want)
-	var got bytes.Buffer
-	if err := m.Extract(t.Context(), u.reader, must(archive.ParseIdentity(u.Identity, nil)).Keys, &got); !bytes.Equal(got.Bytes(), want) {
-		t.Errorf("got %d bytes of %d: %v", got.Len(), len(want), err)
+	if got := u.content(t, m); !bytes.Equal(got, want) {
+		t.Errorf("got %d bytes that differ from the %d that were written", len(got), len(want))
 	}
 	var g errgroup.Group
 	g.SetLimit(8)

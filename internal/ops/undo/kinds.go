@@ -180,9 +180,11 @@ func SplitArgs(args []string) (kind, name string, err error) {
 // resource whose definition was deleted can be named as PLURAL.GROUP.
 func (k *Kinds) Resolve(typed, name, namespace string) (Ref, error) {
 	short, group, qualified := strings.Cut(strings.ToLower(typed), ".")
-	is, found := lists.Find(k.all, func(one kind) bool {
-		return slices.Contains(one.names, short) && (!qualified || group == one.Group || group == one.version+"."+one.Group)
-	})
+	named := lists.Where(k.all, func(one kind) bool { return slices.Contains(one.names, short) })
+	is, found := lists.Find(named, func(one kind) bool { return !qualified || group == one.Group || group == one.version+"."+one.Group })
+	if !found && !strings.Contains(group, ".") { // the start of a group, as in ingress.networking
+		is, found = lists.Find(named, func(one kind) bool { return strings.HasPrefix(one.Group, group) })
+	}
 	switch {
 	case !found && strings.Contains(group, "."):
 		return Ref{resource{Group: group, Resource: short}, namespace, name}, nil

@@ -135,6 +135,8 @@ func (s *Sources) keep(source *Source, at moment) *Source {
 	file := filepath.Join(s.SavedDir, fmt.Sprintf("revision-%d.db", at.until))
 	if st, err := os.Stat(file); err == nil && at.deletion != nil && at.deletion.ref.isContainer() {
 		return savedSource(file, st.ModTime())
+	} else if err == nil { // never replace it: etcd may have compacted what it holds
+		file = source.file
 	}
 	if os.Rename(source.file, file) == nil {
 		source.file = file

@@ -3,10 +3,14 @@ package archivetest
 
 import (
 	"bytes"
+	"errors"
+	"io"
+	"strconv"
 	"testing"
 	"time"
 
 	"quorate.dev/quorate/internal/backup/archive"
+	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/backup/store"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/topology"
@@ -71,6 +75,23 @@ func (c *Cluster) Writer(t testing.TB, kind archive.Kind) archive.Writer {
 		}
 	}
 	return w
+}
+
+// WriteSegment stores a segment as a recorder uploads it.
+func (c *Cluster) WriteSegment(t testing.TB, s history.Segment) archive.Manifest {
+	t.Helper()
+	r, err := s.Open(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	content, errRead := io.ReadAll(r)
+	id, errID := strconv.ParseUint(s.Cluster(), 16, 64)
+	if err := errors.Join(errRead, errID); err != nil {
+		t.Fatal(err)
+	}
+	return c.Write(t, archive.Manifest{Kind: archive.Segment, EtcdClusterID: id, Timeline: s.Timeline, FirstRevision: s.First,
+		Revision: s.Last, FirstTime: s.From, Time: s.To}, content)
 }
 
 // Write stores an archive. It fills in the cluster, the host and etcd's CA.

@@ -5,9 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -51,12 +49,8 @@ func backUp(t *testing.T, to store.Store) (identity []byte, between time.Time) {
 			Connect: func(context.Context, ...grpc.DialOption) (*etcd.Client, error) {
 				return &etcd.Client{Etcd: cluster.Etcd(t)}, nil
 			},
-			Upload: func(ctx context.Context, s history.Segment) error {
-				r := must(s.Open(ctx))
-				defer r.Close()
-				hosts.Write(t, archive.Manifest{Kind: archive.Segment, EtcdClusterID: must(strconv.ParseUint(s.Cluster(), 16, 64)),
-					Timeline: s.Timeline, FirstRevision: s.First, Revision: s.Last, FirstTime: s.From, Time: s.To}, must(io.ReadAll(r)))
-				uploaded.Store(s.Last)
+			Upload: func(_ context.Context, s history.Segment) error {
+				uploaded.Store(hosts.WriteSegment(t, s).Revision)
 				return nil
 			}})
 	}()
