@@ -124,7 +124,7 @@ func (b *backupSource) inPrivate(cmd *cobra.Command, do func(dir string) error) 
 	}
 	dir, err := tempdir.New()
 	if err != nil {
-		return err
+		return fmt.Errorf("could not create a temporary directory; check TMPDIR: %w", err)
 	}
 	defer dir.Close()
 	return do(dir.Path)
@@ -198,6 +198,7 @@ func (b *backupSource) export(cmd *cobra.Command, f form, location, private, to 
 	if err := got.Export(cmp.Or(to, got.Cluster+"-restore")); err != nil {
 		return err
 	}
+	pinTime(cmd, b.point)
 	text, next := got.Text(), "quorate backup restore "+host.Quote(location)+repeatedFlags(cmd)
 	if to != "" {
 		text += fmt.Sprintf("The snapshot is %s, with its keys beside it. Both are unencrypted: delete them when you are done.\n", got.Snapshot)

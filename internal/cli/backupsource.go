@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"os"
 	"regexp"
@@ -116,6 +117,13 @@ func (b *backupSource) parse(cmd *cobra.Command) (err error) {
 	return nil
 }
 
+// pinTime makes --at absolute in the commands that are suggested next, because "10m ago" would be another moment by then.
+func pinTime(cmd *cobra.Command, at history.Point) {
+	if !at.Time.IsZero() {
+		_ = cmd.Flags().Set("at", at.Time.Truncate(time.Millisecond).Format(time.RFC3339Nano)) // a string flag takes anything
+	}
+}
+
 // readSecretOrPipe also accepts <(COMMAND), so that a key from a password manager need not be written to disk.
 func readSecretOrPipe(path string) ([]byte, error) {
 	if info, err := os.Stat(path); err == nil && info.Mode().Type() == os.ModeNamedPipe {
@@ -172,6 +180,9 @@ func (b *backupSource) passphrase(cmd *cobra.Command) ([]byte, error) {
 // open lists a location: a URL, or a directory.
 func (b *backupSource) open(cmd *cobra.Command, location string) (*backup.Location, error) {
 	if dir := strings.TrimPrefix(location, "file://"); !strings.Contains(dir, "://") {
+		if info, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
+			return nil, fmt.Errorf("%q is not a directory on this machine; a location in S3 starts with https:// or s3://", dir)
+		}
 		return backup.Open(cmd.Context(), store.Dir(dir))
 	}
 	b.s3.URL = strings.TrimSpace(location)

@@ -50,6 +50,7 @@ If it is interrupted, run it again. With --dry-run, it exits with 2 if there is 
 			} else if options.At == (history.Point{}) {
 				return usageError{errors.New("--at needs a time or a revision; without it, undo finds the deletion itself")}
 			}
+			pinTime(cmd, options.At)
 		}
 		return past.with(cmd, t, args, func(s *session, job *undo.Job) error {
 			job.Options = options

@@ -67,6 +67,9 @@ func intact(t *testing.T, o operator, u *uploads) {
 	o.restores("--at "+u.at5.Format(time.RFC3339Nano), 5)
 	o.run("restore --to-dir out --at 7", 3, "the history ends before that")
 	o.run("restore --at 5", 0, "--at 5 --identity backup.key -f prod-restore/cluster.yaml")
+	if out := o.run("restore --at 00:00", 0, "--at 20"); strings.Contains(out, "--at 00:00") {
+		t.Error("the next command has a time that depends on when it is run")
+	}
 	if all := must(filepath.Glob("prod-restore/*")); fmt.Sprint(all) != "[prod-restore/backup-s3.key prod-restore/cluster.yaml]" {
 		t.Errorf("wrote %v", all)
 	}

@@ -127,7 +127,7 @@ func (s *Sources) current(ctx context.Context) []*Source {
 }
 
 // keep keeps the current snapshot if it is used, because etcd will soon compact the revisions in it. If an earlier run has kept one
-// for the same deletion, it returns that one instead.
+// for the same deletion, that one stays; for a namespace or a definition, it is returned instead.
 func (s *Sources) keep(source *Source, at moment) *Source {
 	if source.Kind != FromCurrent {
 		return source
@@ -136,7 +136,7 @@ func (s *Sources) keep(source *Source, at moment) *Source {
 	if st, err := os.Stat(file); err == nil && at.deletion != nil && at.deletion.ref.isContainer() {
 		return savedSource(file, st.ModTime())
 	} else if err == nil { // never replace it: etcd may have compacted what it holds
-		file = source.file
+		return source
 	}
 	if os.Rename(source.file, file) == nil {
 		source.file = file
