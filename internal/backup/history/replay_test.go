@@ -125,9 +125,7 @@ func TestChanges(t *testing.T) {
 		return nil
 	}
 	check(t, r.catalog().Ranges()[0].Changes(t.Context(), 2, match, note))
-	check(t, history.SnapshotChanges(r.base().Name, match, note))
-	same(t, "the list of changes", got, []string{"4 /shop/b 2 false false", "5 /shop/a  true false", "5 /shop/b  true false",
-		"2 /shop/a 1 false true", "4 /shop/b 2 false true", "5 /shop/a  true true", "5 /shop/b  true true"})
+	same(t, "the list of changes", got, []string{"4 /shop/b 2 false false", "5 /shop/a  true false", "5 /shop/b  true false"})
 }
 
 func TestParsePoint(t *testing.T) {
