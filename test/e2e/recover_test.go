@@ -150,13 +150,23 @@ func testRestoreCutShort(t *testing.T, c *cluster) {
 		}
 	}
 	c.apart(t, at, without(c.controlPlanes(), at)...)
-	c.holds(t, at, "before")
-	c.kubectl(t, at, "--server=https://127.0.0.1:6443", "create", "configmap", "after", "--from-literal=a=b")
+	// Until apply reloads it, quorate-lb keeps the API server from a member with another cluster ID, so etcd is queried directly.
+	const configMaps = "/registry/configmaps/default/"
+	eventually(t, "the restored member accepts a write", func() error {
+		_, err := c.try(t.Context(), at, etcdctl, "put", "/after", "written")
+		return err
+	})
+	if keys := c.on(t, at, etcdctl, "get", "--keys-only", "--prefix", configMaps); !strings.Contains(keys, configMaps+"before") {
+		t.Errorf("the restored member has %q", keys)
+	}
 	c.apply(t).want(t, 0)
 	c.nothingToDo(t)
 	c.oneEtcd(t, c.controlPlanes()...)
 	for _, h := range c.controlPlanes() {
-		c.holds(t, h, "before", "after")
+		c.holds(t, h, "before")
+		if got := c.on(t, h, etcdctl, "get", "--print-value-only", "/after"); got != "written" {
+			t.Errorf("%s: what was written to the restored member is %q", h, got)
+		}
 		if out, err := c.tryKubectl(t, h, "--server=https://127.0.0.1:6443", "get", "configmap", "later"); err == nil {
 			t.Errorf("%s: what was written after the snapshot is still there: %s", h, out)
 		}
