@@ -64,7 +64,7 @@ func (c *cluster) connect() error {
 	}
 	versions, err := goal.VersionsOf(file)
 	c.drills = &drill.Runner{Engine: engine.New(file, goal.Artifacts{Versions: versions}, hosts), File: file, Hosts: hosts,
-		For: c.kind.duration, AcceptOutage: true, Say: benchlab.Logf}
+		For: c.kind.duration, AcceptOutage: true}
 	return err
 }
 

@@ -54,8 +54,9 @@ func (c *cluster) routes(faults []drill.Fault) []drill.Route {
 
 // run runs the trial's drill, which returns when the cluster is healthy again. Each of the drill's probes becomes a row.
 func (c *cluster) run(ctx context.Context, t trial) (result, error) {
-	c.drills.Benchmark = &drill.Benchmark{Routes: c.routes}
+	c.drills.Benchmark, c.drills.Say = &drill.Benchmark{Routes: c.routes}, benchlab.Logf
 	if t.ports != "" {
+		c.drills.Say = func(string, ...any) {} // it would report that all packets are dropped
 		c.drills.Benchmark.Hold = func(ctx context.Context, host model.HostID, made func()) error {
 			if err := c.CutPorts(ctx, string(host), t.ports); err != nil {
 				return err
