@@ -116,7 +116,8 @@ func (r *recoveryCmd) run(cmd *cobra.Command) error {
 	}
 	defer s.close()
 	at := goal.LayoutOf(s.file)
-	if err := canRecover(at); err != nil {
+	s.target.restores = r.Whole || r.Snapshot != ""
+	if err := canRecover(at, s.target.restores); err != nil {
 		return err
 	}
 	remove, err := r.rebuild(cmd, s)
@@ -180,16 +181,21 @@ func (r *recoveryCmd) recover(cmd *cobra.Command, s *session) error {
 	return r.apply(cmd, s, c, fmt.Sprintf("etcd is back on %s: %s; revisions continue above that", do.At, found.Before(from)))
 }
 
-// canRecover refuses the ways of running etcd that quorate cannot recover.
-func canRecover(at layout.Layout) error {
-	if !strings.HasPrefix(at.Etcd.Log, at.Etcd.Member()+"/") {
-		return fmt.Errorf("%w: etcd keeps its write-ahead log outside its data directory (%s), which quorate cannot recover; use etcdutl, as "+
-			"https://etcd.io/docs/v3.6/op-guide/recovery/ describes", errRefused, at.Etcd.Log)
-	}
-	if at.Origins.EtcdUnmanaged() || at.Origins.Cloned(model.APIServer) {
-		return fmt.Errorf("%w: quorate cannot recover or restore an unmanaged etcd, or the etcd of a cluster of hand-written units; use "+
-			"etcdutl on its hosts, as described at https://etcd.io/docs/v3.6/op-guide/recovery/. If hosts are lost, rebuild them first: the "+
-			"archive from `etcd snapshot save --with-keys` has the keys, and one control plane node's units and configuration files", errRefused)
+// canRecover refuses the ways of running etcd that quorate cannot recover. Hand-written units can only be restored onto new hosts.
+func canRecover(at layout.Layout, newHosts bool) error {
+	const byHand = "use etcdutl on its hosts, as described at https://etcd.io/docs/v3.6/op-guide/recovery/"
+	const orNew = byHand + ", or run quorate etcd restore with only new or reinstalled etcd hosts in the file"
+	switch unmanaged, units := at.Origins.EtcdUnmanaged(), at.Origins.Cloned(model.APIServer); {
+	case unmanaged:
+		return fmt.Errorf("%w: quorate cannot recover or restore an unmanaged etcd; %s. If hosts are lost, rebuild them first: the archive "+
+			"from `etcd snapshot save --with-keys` has the keys, and one control plane node's configuration files", errRefused, byHand)
+	case newHosts && units:
+	case units:
+		return fmt.Errorf("%w: in a cluster of hand-written units, quorate cannot recover or restore etcd on its existing hosts; %s",
+			errRefused, orNew)
+	case !strings.HasPrefix(at.Etcd.Log, at.Etcd.Member()+"/"):
+		return fmt.Errorf("%w: etcd keeps its write-ahead log outside its data directory (%s), which quorate cannot recover; %s", errRefused,
+			at.Etcd.Log, byHand)
 	}
 	return nil
 }
@@ -206,6 +212,9 @@ func (r *recoveryCmd) look(cmd *cobra.Command, s *session) (*observe.Observation
 	}
 	if err := r.Refuse(ob); err != nil || !ob.Have.Origins.Adopted() {
 		return ob, err
+	}
+	if err := canRecover(ob.Goal.Layout, recovery.OnlyNewHosts(ob)); err != nil {
+		return nil, err
 	}
 	if err := s.fetch(cmd); err != nil {
 		return nil, err

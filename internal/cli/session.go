@@ -30,6 +30,8 @@ var connect = host.New
 
 // target is which cluster a command is about, and how its hosts are reached.
 type target struct {
+	restores bool // the command restores a snapshot, so new hosts may need more binaries
+
 	file      string
 	sum       string                   // SHA-256 of the file that was read, in hex
 	place     func(path string) string // where a key stands in it

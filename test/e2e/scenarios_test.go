@@ -167,6 +167,7 @@ var scenarios = []scenario{
 	{"adopt-mixed-debian", inRelease, 150, hosts(2, 1, "--os", "cp1=debian:11,cp2=debian:13"), nil, testSystemsAdopted, adoption},
 	{"adopt-ipv6", inRelease, 300, hosts(3, 1, "--ip", "6"), nil, testNetworkAdopted, adoption},
 	{"adopt-dual-stack", inRelease, 300, hosts(3, 1, "--ip", "dual"), nil, testNetworkAdopted, adoption},
+	{"units-restore-new-hosts", inRelease, 240, hosts(2, 1), nil, testUnitsRestore, recovering},
 	{"units-ipv6", inRelease, 240, hosts(4, 2, "--ip", "6"), nil, testNetworkUnits, handWritten},
 	{"haproxy-ipv6", inRelease, 90, hosts(1, 1, "--ip", "6", "--etcd", "1", "--load-balancers", "2"), nil, testNetworkBalancers, balancing},
 	{"haproxy-triple-failure", inRelease, 480, procedureLab, nil, testProcedureDHAProxy, balancing},

@@ -41,10 +41,10 @@ func (c *Cluster) Templates(host string) (out []string) {
 }
 
 // FoundAt is the host that was found at an address and is no node; "" when it is
-// nobody's.
+// nobody's, or the file now gives that host another address.
 func (c *Cluster) FoundAt(address string) string {
 	for name, at := range c.Spec.adopted().Addresses {
-		if at == address {
+		if h, listed := c.Host(name); at == address && (!listed || h.Address == at) {
 			return name
 		}
 	}

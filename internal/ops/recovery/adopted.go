@@ -28,7 +28,7 @@ func (s Survey) checkFiles(ctx context.Context, do *goal.Recovery, old contents)
 	if do.Kubeadm = old.kubeadm; do.Kubeadm == nil && g.Backup != nil {
 		do.Kubeadm = g.Backup.Bundle.Kubeadm
 	}
-	if err := errors.Join(s.hasCAKeys(), s.sameVersion(), s.decrypts(*do, old), s.etcdUnit(*do, old)); err != nil {
+	if err := errors.Join(s.hasCAKeys(), s.sameVersion(*do), s.decrypts(*do, old), s.savedUnits(*do, old)); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	for _, name := range do.NewHosts {
@@ -38,7 +38,7 @@ func (s Survey) checkFiles(ctx context.Context, do *goal.Recovery, old contents)
 			}
 		}
 	}
-	return s.notRestored(), nil
+	return append(s.notRestored(), s.otherBinaries(*do)...), nil
 }
 
 // hasFiles verifies that a new host has the files that the backup lacks.
@@ -84,13 +84,14 @@ func (s Survey) savedPod() (edit.Pod, bool) {
 	return pod, found && err == nil
 }
 
-// sameVersion refuses to start saved manifests with another minor version, whose flags differ.
-func (s Survey) sameVersion() error {
-	pod, found := s.savedPod()
-	if !found {
-		return nil
+// sameVersion refuses to start saved manifests or units with another minor version, whose flags differ.
+func (s Survey) sameVersion(do goal.Recovery) error {
+	var was string
+	if pod, found := s.savedPod(); found {
+		_, was = service.SplitImage(pod.Image())
+	} else if slices.Contains(s.clonedUnits(do), model.APIServer) {
+		was = s.savedVersion()
 	}
-	_, was := service.SplitImage(pod.Image())
 	want := release.Binary(s.ob.Goal.Artifacts.Versions.Kubernetes)
 	if release.Series(was) != "" && release.Series(was) != release.Series(want) {
 		return fmt.Errorf("the backup is of Kubernetes %s, and the file specifies %s. Set spec.kubernetes.version to the backup's version, "+
@@ -105,7 +106,8 @@ func (s Survey) decrypts(do goal.Recovery, old contents) error {
 	if old.encrypted == "" || encryptionOf(s.ob) != nil {
 		return nil
 	}
-	named := len(s.ob.Goal.File.Spec.Components[model.APIServer.String()].ExtraArgs[flag]) > 0
+	from, _ := s.ob.Goal.SavedHost(model.APIServer)
+	named := from.Encryption != "" || len(s.ob.Goal.File.Spec.Components[model.APIServer.String()].ExtraArgs[flag]) > 0
 	if pod, found := s.savedPod(); found {
 		named = named || pod.Flags().Has(flag)
 	} else if cc, err := kubeadm.Read(do.Kubeadm); err == nil {
@@ -117,31 +119,6 @@ func (s Survey) decrypts(do goal.Recovery, old contents) error {
 	return fmt.Errorf("%s in the snapshot is encrypted, but the backup has no encryption configuration. Name a later archive with --keys, "+
 		"or put your own copy in %s on the new control plane nodes and set spec.components.kube-apiserver.extraArgs.%s to its path",
 		old.encrypted, s.ob.Goal.Layout.PKI.Dir, flag)
-}
-
-// etcdUnit verifies that an adopted etcd unit can be installed on a new host from the backup.
-func (s Survey) etcdUnit(do goal.Recovery, old contents) error {
-	g := s.ob.Goal
-	if !isNew(s.ob, do.At) || g.InstallsEtcd() {
-		return nil
-	}
-	from, found := g.SavedHost(model.Etcd)
-	if !found {
-		return fmt.Errorf("the archive of keys does not have etcd's unit, so etcd cannot be set up on %s. Name a later archive with --keys, "+
-			"or put an etcd host that still has its disk back in the file", do.At)
-	}
-	u, err := from.Unit(g.Layout.Service(model.Etcd)).Unit(model.Etcd.String())
-	switch was, want := release.Series(old.etcdVersion), g.Artifacts.Versions.Etcd; {
-	case err != nil:
-		return fmt.Errorf("the saved unit of etcd: %w", err)
-	case path.Base(u.Binary()) != model.Etcd.String():
-		return fmt.Errorf("the saved unit of etcd starts %s, which a backup does not include. Put an etcd host that still has its disk back "+
-			"in the file", u.Binary())
-	case was != "" && was != release.Series(want):
-		return fmt.Errorf("the snapshot is of etcd %s, and quorate would install %s, because a backup has no binaries. Set "+
-			"spec.artifacts.versions.etcd to the version that you ran, or to %s", was, want, release.Newest("etcd", old.etcdVersion))
-	}
-	return nil
 }
 
 // notRestored describes what the lost control plane had and the new one will not.

@@ -95,7 +95,11 @@ func savedHost() files.Host {
 // lostCluster observes empty control plane nodes and a running w1, whose kubelet uses server.
 func lostCluster(t *testing.T, more, server string, saved ...files.Host) (Survey, goal.Recovery) {
 	t.Helper()
-	file, _, err := spec.Parse("t.yaml", []byte(adoptedFile+more))
+	text := adoptedFile + more
+	if strings.Contains(more, "from: units") {
+		text = strings.Replace(text, ", flavour: kubeadm", "", 1)
+	}
+	file, _, err := spec.Parse("t.yaml", []byte(text))
 	keys, errKeys := pki.NewShared(pki.Options{})
 	versions, errVersions := artifact.Resolve("v1.36.3", nil)
 	if err := errors.Join(err, errKeys, errVersions); err != nil {
@@ -138,6 +142,7 @@ func TestAdoptedWorkersReconnectFirst(t *testing.T) {
 		"external":         {external, "https://api.example.com:6443", "w1 reach-endpoint"},
 		"external, three":  {twoMore + external, "https://api.example.com:6443", "w1 reach-endpoint"},
 		"etcd unit, three": {twoMore + etcdUnit, "https://api.example.com:6443", "w1 point-kubelet"},
+		"units, three":     {twoMore + handWritten, "https://api.example.com:6443", "w1 reach-endpoint"},
 		"etcd unit":        {etcdUnit, "https://api.example.com:6443", "w1 point-kubelet"},
 	} {
 		s, _ := lostCluster(t, c.more, c.server, savedHost())

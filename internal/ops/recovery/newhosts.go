@@ -121,10 +121,13 @@ func (s Survey) sameCluster(do goal.Recovery) error {
 
 // stillServing refuses to take surviving workers away from an API server that is running at an address outside the file.
 func (s Survey) stillServing(ctx context.Context, addresses []string) error {
-	if len(s.ob.Have.JoinedWorkers) == 0 {
+	worker, found := lists.Find(s.ob.Have.IDs(), func(id model.HostID) bool {
+		h := s.ob.Have.Hosts[id] // an adopted worker may have no marker file
+		return slices.Contains(s.ob.Have.JoinedWorkers, id) || h.Roles == model.Worker && h.Runs(model.Kubelet)
+	})
+	if !found {
 		return nil
 	}
-	worker := s.ob.Have.JoinedWorkers[0]
 	config := &tls.Config{ServerName: "kubernetes", RootCAs: x509.NewCertPool()}
 	config.RootCAs.AppendCertsFromPEM(s.ob.Shared.CA.Cert)
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)

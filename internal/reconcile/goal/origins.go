@@ -25,6 +25,8 @@ type policy struct {
 	applyRenews bool
 	// rendersEtcd means that the cluster file is enough to set up an etcd host.
 	rendersEtcd bool
+	// clonesUnits means that a new host gets every unit from another host, or from a backup.
+	clonesUnits bool
 }
 
 // hostPolicy is the part that differs with the origin of a host.
@@ -44,8 +46,9 @@ func policyOf(file *spec.Cluster) policy {
 		added:   hostPolicy{(*Goal).addedToKubeadm, (*Goal).addedRoute},
 		adopted: hostPolicy{(*Goal).adoptedFromKubeadm, (*Goal).keepRoute}}
 	units := policy{flavour: layout.Systemd, layout: adoptedLayout, finish: (*Goal).wantMarkers, needed: upgradeArtifacts, applyRenews: true,
-		added:   hostPolicy{(*Goal).clonedHost, (*Goal).clonedRoute},
-		adopted: hostPolicy{(*Goal).handmadeHost, (*Goal).keepHandmade}}
+		clonesUnits: true,
+		added:       hostPolicy{(*Goal).clonedHost, (*Goal).clonedRoute},
+		adopted:     hostPolicy{(*Goal).handmadeHost, (*Goal).keepHandmade}}
 	return [model.NumOrigins]policy{
 		model.OwnUnits: ownUnits, model.OwnPods: ownPods, model.FoundPods: kubeadm, model.FoundUnits: units,
 	}[file.Spec.Origins()[model.Kubelet]]

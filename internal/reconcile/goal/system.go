@@ -90,12 +90,13 @@ func (s System) Digest() string { return service.DiskDigest(s.Sums()) }
 // CNIPlugins are the network plugins that a node has: those of quorate's own pod network,
 // and what others' may use besides.
 func (g *Goal) CNIPlugins() []string {
-	own := []string{"bridge", "loopback", "host-local", "portmap"}
 	if g.Bridged() {
-		return own
+		return lists.Without(cniPlugins, []string{"firewall", "ptp"})
 	}
-	return append(own, "firewall", "ptp")
+	return slices.Clone(cniPlugins)
 }
+
+var cniPlugins = []string{"bridge", "loopback", "host-local", "portmap", "firewall", "ptp"}
 
 var etcdPrograms = []string{"etcd", "etcdctl", "etcdutl"}
 

@@ -25,11 +25,13 @@ func (g *Goal) unitsHost(h *Host, seen HostTraits) {
 }
 
 // handmadeHost completes an adopted host with hand-written units. A control plane node gets the names of the nodes that join,
-// because an API server connects to a kubelet by name.
+// because an API server connects to a kubelet by name. After a restore it gets all names: its own hosts file may have been lost.
 func (g *Goal) handmadeHost(h *Host, seen HostTraits) {
 	g.unitsHost(h, seen)
 	h.System, h.needs, h.Joins = System{}, nil, false
-	nodes := lists.Where(h.Inputs.Nodes, func(n topology.Node) bool { return !g.File.IsFound(n.Name) && g.File.Runs(n.Name, model.Kubelet) })
+	nodes := lists.Where(h.Inputs.Nodes, func(n topology.Node) bool {
+		return (g.restored || !g.File.IsFound(n.Name)) && g.File.Runs(n.Name, model.Kubelet)
+	})
 	if h.Node.ControlPlane && len(nodes) > 0 {
 		h.System.HostsBlock = topology.HostsBlock("", "", nodes)
 	}

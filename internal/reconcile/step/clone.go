@@ -44,24 +44,32 @@ func (o on) example(e Env, v model.Component) (model.HostID, host.Host, error) {
 			return id, e.On(id), nil
 		}
 	}
+	if o.restoring(e) {
+		return "", nil, fmt.Errorf("%w: the unit of %s is installed from the backup: run the same restore command again", ErrHeld, v)
+	}
 	return "", nil, fmt.Errorf("%s is cloned from another host that runs it, and none responds: bring one back, then apply again", v)
 }
 
 func (o on) pair(e Env, from model.HostID, v model.Component) clone.Pair {
-	of := func(id model.HostID) clone.Host {
-		n := e.Goal.Host(id).Node
-		if peers := e.Listed[id].PeerURLs; n.Address == "" && len(peers) > 0 { // it leaves the file
-			n.Address = etcd.HostOf(peers[0])
-		}
-		return clone.Host{Name: string(id), Address: n.Address, Second: n.SecondAddress}
+	return o.pairWith(e, cloneHost(e, from), v)
+}
+
+func cloneHost(e Env, id model.HostID) clone.Host {
+	n := e.Goal.Host(id).Node
+	if peers := e.Listed[id].PeerURLs; n.Address == "" && len(peers) > 0 { // it leaves the file
+		n.Address = etcd.HostOf(peers[0])
 	}
+	return clone.Host{Name: string(id), Address: n.Address, Second: n.SecondAddress}
+}
+
+func (o on) pairWith(e Env, from clone.Host, v model.Component) clone.Pair {
 	var members []string
 	for id, m := range e.Listed {
 		if id != o.ID {
 			members = append(members, m.Name)
 		}
 	}
-	return clone.Pair{Members: members, From: of(from), To: of(o.ID), Serves: e.Goal.Hosts[o.ID].Node.ControlPlane,
+	return clone.Pair{Members: members, From: from, To: cloneHost(e, o.ID), Serves: e.Goal.Hosts[o.ID].Node.ControlPlane,
 		InNames: v == model.Etcd && e.Goal.Layout.PKI.EtcdUnit}
 }
 
@@ -75,8 +83,8 @@ type original struct {
 }
 
 func (s Run) original(ctx context.Context, e Env, v model.Component) (o original, err error) {
-	if v == model.Etcd && s.firstMember(e) {
-		return s.savedOriginal(e)
+	if s.fromBackup(e, v) {
+		return s.savedOriginal(e, v)
 	}
 	var id model.HostID
 	if id, o.host, err = s.example(e, v); err != nil {
@@ -86,7 +94,7 @@ func (s Run) original(ctx context.Context, e Env, v model.Component) (o original
 	if o.unit, err = readUnit(ctx, o.host, e.Goal.Layout.Service(v), v); err != nil {
 		return o, err
 	}
-	o.files, o.dirs, err = gather(ctx, o.host, s.needs(e, v, o.unit.Unit))
+	o.files, o.dirs, err = gather(ctx, o.host, needs(e, v, o.unit.Unit))
 	return o, err
 }
 
@@ -134,9 +142,9 @@ func (s Run) makeAlike(ctx context.Context, e Env, v model.Component) error {
 	if err := writeLinked(ctx, e, files); err != nil {
 		return err
 	}
-	if v == model.Kubelet {
+	if v == model.Kubelet && from.host != nil {
 		err = s.sandbox(ctx, e, from.host)
-	} else if from.host == nil {
+	} else if v == model.Etcd && s.firstMember(e) {
 		err = handOverData(ctx, e, u.Unit)
 	}
 	if err != nil {
@@ -165,7 +173,7 @@ func (s Run) leadAlike(e Env, v model.Component, files []host.File) error {
 }
 
 // needs are the paths that a component needs on its host beside its program.
-func (s Run) needs(e Env, v model.Component, u edit.Unit) []string {
+func needs(e Env, v model.Component, u edit.Unit) []string {
 	at := e.Goal.Layout
 	out := backup.PathsIn(u)
 	if at.PKI.EtcdUnit { // the client certificate is issued with the host's others
@@ -208,6 +216,9 @@ func (s Run) unitAlike(ctx context.Context, e Env, v model.Component, pair clone
 	to, err := of.Unit(u.program)
 	if err == nil {
 		to, err = pair.Unit(v, to)
+	}
+	if err == nil && v == model.Etcd { // a saved unit may still have it from an earlier recovery
+		to, err = to.Set("force-new-cluster")
 	}
 	if err == nil {
 		to, err = s.withLists(ctx, e, v, to)

@@ -45,10 +45,20 @@ func (s Binaries) alike(ctx context.Context, e Env, h *goal.Host) error {
 	return write(ctx, e, []host.File{{Path: e.Goal.Layout.Own.Brought, Content: []byte(strings.Join(paths, "\n") + "\n"), Mode: 0o644}})
 }
 
-// copyBinaries copies the binaries of adopted units from the hosts that run them, and returns their paths.
+// copyBinaries copies the binaries of adopted units from the hosts that run them, and returns their paths. Units from a
+// backup get quorate's own.
 func (o on) copyBinaries(ctx context.Context, e Env, components ...model.Component) ([]string, error) {
 	all, from := map[string]programFile{}, map[string]host.Host{}
+	var args, paths []string
 	for _, v := range components {
+		if o.fromBackup(e, v) {
+			own, err := o.installSaved(ctx, e, v)
+			if err != nil {
+				return nil, err
+			}
+			paths = append(paths, own...)
+			continue
+		}
 		_, other, err := o.example(e, v)
 		if err != nil {
 			return nil, err
@@ -61,7 +71,6 @@ func (o on) copyBinaries(ctx context.Context, e Env, components ...model.Compone
 			all[p.path], from[p.path] = p, other
 		}
 	}
-	var args, paths []string
 	for at, p := range all {
 		paths = append(paths, at)
 		args = append(args, fmt.Sprintf("%s %o %s", p.sum, p.mode, at))

@@ -120,6 +120,18 @@ stage() {
 	rm -rf $new $copy
 }
 
+# place_log DIR: moves the staged write-ahead log to the directory that etcd's --wal-dir names, which may be on another disk.
+# A log that is already there is backed up.
+place_log() {
+	[ "$AT_ETCD_LOG" != $data/member/wal ] && [ -d "$1/member/wal" ] || return 0
+	k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ)$AT_ETCD_LOG
+	for f in $AT_ETCD_LOG/*.wal; do [ ! -f "$f" ] || { mkdir -p "$k" && mv --backup=numbered "$f" "$k/"; }; done
+	mkdir -p $AT_ETCD_LOG
+	cp "$1"/member/wal/*.wal $AT_ETCD_LOG/
+	sync -f $AT_ETCD_LOG
+	mv "$1/member/wal" "$1/wal"
+}
+
 # swap ID: the staged data in the place of etcd's.
 swap() {
 	grep -q "\"id\":\"$1\"" $record || die "another recovery is recorded here"
@@ -132,6 +144,7 @@ swap() {
 		sync -f $data
 	fi
 	install -D -m 0644 /dev/null $AT_BOOTSTRAPPED
+	place_log "$staged-$1"
 	mv "$staged-$1/member" $data/member
 	sync -f $data
 	rm -rf "$staged-$1"

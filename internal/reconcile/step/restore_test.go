@@ -17,6 +17,7 @@ type disaster struct {
 	ways               steptest.Ways
 	unpacked           bool // the keys were put on cp1 by hand
 	external           bool // etcd runs on the new host etcd1
+	units              bool // it is an adopted cluster of hand-written units
 }
 
 var disasters = []disaster{
@@ -28,6 +29,8 @@ var disasters = []disaster{
 	{name: "restore-new-external-lb", cps: "cp1", workers: "w1", ways: steptest.Outside},
 	{name: "restore-new-unpacked", cps: "cp1", unpacked: true},
 	{name: "restore-new-external-etcd", cps: "cp1", external: true},
+	{name: "restore-new-units", cps: "cp1", workers: "w1", units: true},
+	{name: "restore-new-units-3", cps: "cp1 cp2 cp3", workers: "w1", units: true},
 }
 
 func (d disaster) begin() (truth, want, file model.Cluster) {
@@ -42,6 +45,9 @@ func (d disaster) begin() (truth, want, file model.Cluster) {
 		truth.Put(id, steptest.MadeBy(d.ways, "cp9", d.workers).Hosts[id])
 		truth.Edit(id, func(h *model.Host) { h.EndpointUp = model.Is(false) })
 		truth.JoinedWorkers = append(truth.JoinedWorkers, id)
+	}
+	if d.units {
+		truth, file = steptest.Handmade(truth, file)
 	}
 	if d.unpacked {
 		truth.Edit("cp1", func(h *model.Host) { h.Keys, h.Clean = model.Is(model.SharedKeys), model.Is(true) })

@@ -3,15 +3,11 @@ package step
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 
 	backup "quorate.dev/quorate/internal/backup/files"
-	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/util/lists"
@@ -80,62 +76,4 @@ func restoredKubeadm(ctx context.Context, e Env) ([]byte, error) {
 		}
 	}
 	return nil, errors.New("no restore onto new hosts is in progress")
-}
-
-// firstMember reports whether the step's host is a new one on which a restore starts etcd. No other member is there to be cloned.
-func (o on) firstMember(e Env) bool {
-	return slices.Contains(e.Recovery.NewHosts, string(o.ID)) && e.Have.Hosts[o.ID].Components[model.Etcd].Disk.Is("")
-}
-
-// savedEtcd returns the adopted etcd unit in the backup.
-func savedEtcd(e Env) (backup.Host, foundUnit, error) {
-	from, found := e.Goal.SavedHost(model.Etcd)
-	if !found {
-		return from, foundUnit{}, fmt.Errorf("%w: etcd's unit is installed from the backup: run the same restore command again", ErrHeld)
-	}
-	u, err := unitOf(from, e.Goal.Layout.Service(model.Etcd), model.Etcd)
-	return from, u, err
-}
-
-// savedOriginal is the etcd unit in the backup, as the original of the first member's.
-func (s Run) savedOriginal(e Env) (original, error) {
-	from, u, err := savedEtcd(e)
-	if err != nil {
-		return original{}, err
-	}
-	pair := goal.Pair(from, e.Goal.Host(s.ID).Node)
-	pair.InNames = true
-	tree := from.Select(s.needs(e, model.Etcd, u.Unit))
-	return original{pair: pair, unit: u, files: tree.Files, dirs: directories(tree)}, nil
-}
-
-// installEtcd puts quorate's etcd binaries where the saved unit expects them, because a backup has no binaries.
-func installEtcd(ctx context.Context, e Env) error {
-	_, u, err := savedEtcd(e)
-	if err != nil {
-		return err
-	}
-	binaries := etcdBinaries(e)
-	if _, err := place(ctx, e, binaries); err != nil {
-		return err
-	}
-	var args []string
-	for _, f := range binaries {
-		args = append(args, fmt.Sprintf("%s 755 %s", f.SHA256, path.Join(path.Dir(u.Binary()), f.Name)))
-	}
-	absent, err := sh(ctx, e, "", e.Goal.Layout.Script(programsScript+"\nplace \"$@\""), args...)
-	if err == nil && absent != "" {
-		err = host.Errorf(e.Host.Name(), "could not install %s", strings.Join(strings.Fields(absent), ", "))
-	}
-	return err
-}
-
-// handOverData gives the restored data to the user that etcd's unit runs as.
-func handOverData(ctx context.Context, e Env, u edit.Unit) error {
-	users := u.Setting("Service", "User")
-	if len(users) == 0 {
-		return nil
-	}
-	_, err := sh(ctx, e, "", `chown -R -- "$1:" "$2"`, users[len(users)-1], e.Goal.Layout.Etcd.Data)
-	return err
 }

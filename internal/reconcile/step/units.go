@@ -21,11 +21,7 @@ func (s Run) editUnits(ctx context.Context, e Env) error {
 	have := e.Have.Hosts[s.ID]
 	for _, v := range s.Set {
 		joins := have.Components[v].Disk.Is("")
-		if v == model.Etcd && s.firstMember(e) {
-			if err := installEtcd(ctx, e); err != nil {
-				return err
-			}
-		} else if joins && e.Goal.Layout.PKI.EtcdUnit { // the host's other binaries are quorate's own
+		if joins && e.Goal.Layout.PKI.EtcdUnit { // the host's other binaries are quorate's own
 			if _, err := s.copyBinaries(ctx, e, v); err != nil {
 				return err
 			}

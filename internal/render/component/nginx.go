@@ -85,7 +85,7 @@ func nginxConfig(sc Inputs) (string, error) {
 		}
 	}
 	at := sc.Layout.Nginx
-	return fmt.Sprintf(nginxTemplate, loadStream(sc), strings.Join(servers, "\n"), strings.Join(listeners, "\n"),
+	return fmt.Sprintf(nginxTemplate, LoadStream(sc), strings.Join(servers, "\n"), strings.Join(listeners, "\n"),
 		net.JoinHostPort(layout.Loopback, at.HealthPort)), nil
 }
 
@@ -122,7 +122,8 @@ func doorAddresses(sc Inputs) []string {
 	return at
 }
 
-func loadStream(sc Inputs) string {
+// LoadStream returns the line with which the distribution's nginx loads its stream module.
+func LoadStream(sc Inputs) string {
 	module := sc.StreamModule
 	switch module {
 	case "":
