@@ -7,6 +7,17 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
+// After a restore, the lists of servers must lose the old address of a host that has a new one.
+func TestFoundAtIgnoresAnOldAddress(t *testing.T) {
+	c := Cluster{Spec: Spec{Adopted: &Adopted{Addresses: map[string]string{"cp1": "192.0.2.1", "cp2": "192.0.2.2", "cp3": "192.0.2.3"}},
+		Hosts: []Host{{Name: "cp1", Address: "192.0.2.1"}, {Name: "cp2", Address: "192.0.2.9"}}}}
+	for address, want := range map[string]string{"192.0.2.1": "cp1", "192.0.2.2": "", "192.0.2.3": "cp3"} {
+		if got := c.FoundAt(address); got != want {
+			t.Errorf("%s: got %q, want %q", address, got, want)
+		}
+	}
+}
+
 // What a cluster of hand-written units cannot have is refused.
 func TestHandmadeRefuses(t *testing.T) {
 	const file = `apiVersion: quorate.dev/v1alpha1

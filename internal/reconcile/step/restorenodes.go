@@ -54,13 +54,19 @@ func afterRestore(rule plan.Rule) plan.Rule {
 	}
 }
 
-// unfinished returns an error while a new host has steps left. Without its record, the same command would not continue the restore,
-// but start another.
+// unfinished returns an error while a new host has steps left, or a surviving node can be brought back. Without its record, the same
+// command would not continue the restore, but start another.
 func unfinished(have model.Cluster, survivor model.HostID, steps []plan.Step) error {
 	for _, s := range steps {
 		id := s.About().Host
-		_, drop := s.(DropRecovery)
-		if !drop && have.Hosts[survivor].Etcd.Recovery.Chosen.NewHosts.Has(id) && have.Hosts[id].Up() && !plan.Done(s, have) {
+		counts := have.Hosts[survivor].Etcd.Recovery.Chosen.NewHosts.Has(id)
+		switch s.(type) {
+		case DropRecovery:
+			counts = false
+		case Run, ConfigureNode:
+			counts = counts || s.Need(have) == nil
+		}
+		if counts && have.Hosts[id].Up() && !plan.Done(s, have) {
 			return fmt.Errorf("%s is not set up completely yet", id)
 		}
 	}
