@@ -2,6 +2,7 @@ package step_test
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -48,6 +49,7 @@ func (d disaster) begin() (truth, want, file model.Cluster) {
 	}
 	if d.units {
 		truth, file = steptest.Handmade(truth, file)
+		truth.Addons = maps.Clone(file.Addons) // as in the snapshot
 	}
 	if d.unpacked {
 		truth.Edit("cp1", func(h *model.Host) { h.Keys, h.Clean = model.Is(model.SharedKeys), model.Is(true) })

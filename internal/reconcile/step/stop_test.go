@@ -89,6 +89,33 @@ func TestSwapBesideACrashLoop(t *testing.T) {
 	}
 }
 
+// An etcd with --wal-dir finds the restored log there. A log that was left on that disk is backed up.
+func TestSwapWithASeparateLog(t *testing.T) {
+	dir, at := t.TempDir(), layout.Systemd()
+	at.Kubelet.Manifests, at.Own.Recovery, at.Own.Kept, at.Own.Bootstrapped = dir+"/none", dir+"/recovery", dir+"/kept", dir+"/marker"
+	at.Etcd.Data, at.Etcd.Log = dir+"/data", dir+"/log"
+	staged := at.Etcd.Data + "/.quorate-recovery-x/member"
+	for path, text := range map[string]string{at.Own.Recovery: `{"id":"x"}`, staged + "/wal/0.wal": "new", staged + "/snap/db": "db",
+		at.Etcd.Log + "/7.wal": "old"} {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range 2 {
+		cmd := exec.Command("sh", "-s", "--", "swap", "x")
+		cmd.Stdin = strings.NewReader(recoverVerbs(at, "systemctl() { echo inactive; }\n"+recoverScript))
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	for pattern, want := range map[string]string{at.Etcd.Log + "/*": "0.wal", at.Etcd.Data + "/member/*": "snap",
+		at.Own.Kept + "/*" + at.Etcd.Log + "/*": "7.wal"} {
+		if got, _ := filepath.Glob(pattern); len(got) != 1 || filepath.Base(got[0]) != want {
+			t.Errorf("%s: got %q, want %s", pattern, got, want)
+		}
+	}
+}
+
 // Data is not replaced while a manifest is there that the kubelet may run.
 func TestSwapBesideAPod(t *testing.T) {
 	dir := t.TempDir()
