@@ -65,7 +65,8 @@ func TestRestoreOfUnitsNamesItsBinaries(t *testing.T) {
 	if err != nil || len(notes) != 1 || !strings.Contains(notes[0], "etcd 3.6.8, kube-apiserver v1.36.3") {
 		t.Errorf("%q, %v", notes, err)
 	}
-	if needed := goal.NeededToRestore(s.ob.Goal.File, "amd64").Binaries; !slices.Contains(needed, "etcdutl") || slices.Contains(needed, "runc") {
+	needed := goal.NeededToRestore(s.ob.Goal.File, "amd64").Binaries
+	if !slices.Contains(needed, "etcdutl") || slices.Contains(needed, "runc") {
 		t.Errorf("it fetches %q", needed)
 	}
 }
