@@ -33,8 +33,8 @@ func testUnitsRestore(t *testing.T, c *cluster) {
 	restore := []string{"etcd", "restore", "backup.db", "--yes", "-f", c.File}
 	run(t, c.dir, restore...).want(t, 3).says(t, "on its existing hosts")
 
-	c.leaves(t, "cp1")
 	c.joins(t, "cp2", spec.RoleControlPlane)
+	c.leaves(t, "cp1")
 	run(t, c.dir, restore...).want(t, 3).says(t, "w1 still reaches an API server")
 	c.power(t, "cp1", false)
 	c.beginTo(t, restore[:3]...).killedAfter(t, "restore-keys")
@@ -53,8 +53,8 @@ func testUnitsRestore(t *testing.T, c *cluster) {
 		t.Fatal(err)
 	}
 	c.accept(t, "cp1")
-	c.leaves(t, "cp2")
 	c.joins(t, "cp1", spec.RoleControlPlane)
+	c.leaves(t, "cp2")
 	t.Log(run(t, c.dir, b.command("restore", "prod", "--yes", "-f", c.File)...).want(t, 0).
 		says(t, "quorate installs these at the same paths: etcd").out)
 	c.unitsRestored(t, "cp1", admin, pods)
