@@ -111,7 +111,7 @@ func (g *Goal) keepProxy(h *Host, is model.Host, want *model.Host, have model.Cl
 		if stay := g.staying(behind, have).With(g.joining(g.masters)...); !stay.IsEmpty() {
 			want.Backends = model.Is(stay)
 		}
-	} else if !h.Origin.Found() {
+	} else if !h.Origin.Found() || g.restored && is.Components[model.Nginx].Disk.Is("") { // or it was reinstalled
 		want.Backends = model.Is(set(g.masters))
 	}
 }
