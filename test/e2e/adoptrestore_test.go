@@ -42,6 +42,7 @@ func (c *cluster) encryptsByHand(t *testing.T) {
 // testAdoptEdited joins a control plane node to one whose manifest was edited. The new API server must decrypt the Secret.
 func testAdoptEdited(t *testing.T, c *cluster) {
 	c.encryptsByHand(t)
+	c.settles(t) // the restarted API server accepts requests before it is ready
 	c.on(t, "cp2", `mkdir /var/log/k8s-audit`)
 	testAdoptGrow(t, c)
 	c.nothingToDo(t)
