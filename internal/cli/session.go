@@ -37,6 +37,7 @@ type target struct {
 	place     func(path string) string // where a key stands in it
 	acceptNew bool
 	paces     map[string]*host.Pace // by jump host
+	bastions  host.Bastions
 }
 
 func (t *target) flags(cmd *cobra.Command) {
@@ -116,7 +117,7 @@ func (t *target) config(cmd *cobra.Command, file *spec.Cluster, h spec.Host) hos
 	if t.paces[c.Jump] == nil {
 		t.paces[c.Jump] = &host.Pace{}
 	}
-	c.Pace = t.paces[c.Jump]
+	c.Pace, c.Bastions = t.paces[c.Jump], &t.bastions
 	if t.acceptNew {
 		c.Confirm = func(name, fingerprint string) (bool, error) {
 			if isSet(cmd, "yes") {

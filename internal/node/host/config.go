@@ -34,6 +34,8 @@ type Config struct {
 
 	// Pace shortens DialTimeout and ConnectTimeout while other hosts answer quickly; nil: it does not.
 	Pace *Pace
+	// Bastions shares logins to jump hosts with other hosts; nil: this host has its own.
+	Bastions *Bastions
 
 	DialTimeout    time.Duration // default 5s, for the TCP connection alone: see Pace
 	ConnectTimeout time.Duration // default 15s, handshake included
@@ -86,11 +88,14 @@ func (c Config) addr() string { return net.JoinHostPort(c.Address, strconv.Itoa(
 // sudo tells whether commands need it.
 func (c Config) sudo() bool { return (c.User != "root" || c.test.useSudo) && !c.test.noSudo }
 
+// jumpSuffix turns the name of a host into that of its jump host.
+const jumpSuffix = " (jump host)"
+
 // jump is the way to the jump host: the same keys, its own user, port and
 // password. Whoever runs it must not learn the hosts' passwords.
 func (c Config) jump(ctx context.Context) (Config, error) {
 	j := Config{
-		Name: c.Name + " (jump host)", KeyFile: c.KeyFile, PasswordFile: c.JumpPasswordFile, via: true,
+		Name: c.Name + jumpSuffix, KeyFile: c.KeyFile, PasswordFile: c.JumpPasswordFile, via: true,
 		KnownHostsFile: c.KnownHostsFile, Confirm: c.Confirm,
 		DialTimeout: c.DialTimeout, ConnectTimeout: c.ConnectTimeout, KeepAlive: c.KeepAlive, of: c.of,
 	}

@@ -93,55 +93,23 @@ func connect(ctx context.Context, c Config) (*conn, error) {
 // by the kernel, however busy the host is: who is silent is down, or far away.
 func dialWire(ctx context.Context, c Config) (net.Conn, error) {
 	switch {
+	case c.own.jump != "":
+		return dialProxyJump(ctx, c)
 	case c.own.command != "":
-		raw, err := byCommand(c)
-		if err != nil {
-			return nil, c.unreachable("%w", err)
-		}
-		return raw, nil
-	case c.Jump == "":
-		ctx, cancel := c.Pace.limit(ctx, c.DialTimeout)
-		defer cancel()
-		begun := time.Now()
-		raw, err := (&net.Dialer{}).DialContext(ctx, "tcp", c.addr())
-		if err != nil {
-			return nil, c.unreachable("connect to %s: %w: check that it is up and that its address and ssh.port are correct",
-				c.addr(), firstErr(err, ctx))
-		}
-		c.Pace.took(time.Since(begun))
-		return raw, nil
-	}
-	jc, err := c.jump(ctx)
-	if err != nil {
-		return nil, err
-	}
-	j, err := login(ctx, jc)
-	if err != nil {
-		return nil, jc.hint(err)
+		return byCommand(c, "sh", "-c", "exec "+c.tokens(c.own.command))
+	case c.Jump != "":
+		return dialJump(ctx, c)
 	}
 	ctx, cancel := c.Pace.limit(ctx, c.DialTimeout)
 	defer cancel()
 	begun := time.Now()
-	raw, err := j.client.DialContext(ctx, "tcp", c.addr())
+	raw, err := (&net.Dialer{}).DialContext(ctx, "tcp", c.addr())
 	if err != nil {
-		j.close()
-		return nil, c.unreachable("connect to %s from jump host %s: %w: try it there with nc -z %s %d",
-			c.addr(), c.Jump, firstErr(err, ctx), c.Address, c.Port)
+		return nil, c.unreachable("connect to %s: %w: check that it is up and that its address and ssh.port are correct",
+			c.addr(), firstErr(err, ctx))
 	}
 	c.Pace.took(time.Since(begun))
-	return jumped{raw, j}, nil
-}
-
-// jumped ends the connection to the jump host with the one through it.
-type jumped struct {
-	net.Conn
-	via *conn
-}
-
-func (j jumped) Close() error {
-	err := j.Conn.Close()
-	j.via.close()
-	return err
+	return raw, nil
 }
 
 // unreachable is an error of a host that no connection could be made to.
@@ -149,9 +117,11 @@ func (c Config) unreachable(format string, args ...any) error {
 	return &Error{c.Name, fmt.Errorf(format, args...), unreachable{c.of}}
 }
 
+var errNoResponse = errors.New("no response in time")
+
 func firstErr(err error, ctx context.Context) error {
 	if ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded) {
-		return errors.New("no response in time")
+		return errNoResponse
 	}
 	return err
 }
@@ -166,9 +136,9 @@ func explain(ctx context.Context, c Config, err error) error {
 		return Errorf(c.Name, "%s refused user %s: %w: try ssh -p %d %s@%s, then set ssh.user and ssh.keyFile to values that work",
 			c.addr(), c.User, refusal{err}, c.Port, c.User, c.Address)
 	case ctx.Err() != nil:
-		err = errors.New("no response in time")
+		err = errNoResponse
 	}
-	if c.own.command != "" {
+	if c.own.proxied() {
 		return c.unreachable("ssh handshake with %s: %w: try ssh %s", c.addr(), err, c.Address)
 	}
 	return c.unreachable("ssh handshake with %s: %w: is it an SSH server?", c.addr(), err)

@@ -68,6 +68,9 @@ func Reason(err error, host string) string {
 		if e.Host == host {
 			return e.Err.Error()
 		}
+		if e.Host == host+jumpSuffix { // the same text for all hosts behind it
+			return "jump host: " + e.Err.Error()
+		}
 	case *ExitError:
 		if e.Host == host {
 			return e.reason()

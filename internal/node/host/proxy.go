@@ -11,18 +11,18 @@ import (
 
 // byCommand is a connection over the stdin and stdout of a command on this machine, as
 // ssh makes it for ProxyCommand and ProxyJump.
-func byCommand(c Config) (net.Conn, error) {
-	cmd := exec.Command("sh", "-c", "exec "+c.tokens(c.own.command))
+func byCommand(c Config, name string, args ...string) (net.Conn, error) {
+	cmd := exec.Command(name, args...)
 	p := &piped{cmd: cmd, said: &buffer{most: maxStderr}, ended: make(chan struct{})}
 	cmd.Stderr, cmd.WaitDelay = p.said, time.Second
 	var err error
 	if p.WriteCloser, err = cmd.StdinPipe(); err != nil {
-		return nil, err
+		return nil, c.unreachable("%w", err)
 	}
 	out, in := io.Pipe()
 	p.out, cmd.Stdout = out, in
 	if err := cmd.Start(); err != nil {
-		return nil, err
+		return nil, c.unreachable("%w", err)
 	}
 	go func() {
 		err := cmd.Wait()

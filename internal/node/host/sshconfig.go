@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"os/user"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,10 +26,17 @@ type asked struct {
 	agent     string   // IdentityAgent: a socket, beside that of SSH_AUTH_SOCK
 	known     []string // UserKnownHostsFile
 	alias     string   // HostKeyAlias
-	command   string   // ProxyCommand, or ssh for ProxyJump
+	command   string   // ProxyCommand
+	jump      string   // ProxyJump
 	acceptNew bool     // StrictHostKeyChecking accept-new
 	said      []string // those of them that errors name, as they stand there
 }
+
+// proxied reports whether the connection goes through a command on this machine.
+func (a asked) proxied() bool { return a.command != "" || a.jump != "" }
+
+// sshSlots limits how many `ssh -G` run at once, so that hundreds of hosts do not use up each other's time limit or open files.
+var sshSlots = make(chan struct{}, 32)
 
 // maxAsk is how long ssh may think: a configuration can run programs (Match exec).
 const maxAsk = 5 * time.Second
@@ -76,6 +82,8 @@ func configured(ctx context.Context, c Config) Config {
 
 // askSSH returns what ssh would do for a host, by its keywords in small letters.
 func askSSH(ctx context.Context, program, own, name string) (map[string][]string, error) {
+	sshSlots <- struct{}{} // held for maxAsk at most, and not at all once ctx has ended
+	defer func() { <-sshSlots }()
 	ctx, cancel := context.WithTimeout(ctx, maxAsk)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, "-T", "-F", "/dev/stdin", "-G", "--", name)
@@ -144,31 +152,14 @@ func (c Config) with(set map[string][]string) Config {
 	switch jump, command := one("proxyjump"), one("proxycommand"); {
 	case c.Jump != "" || jump+command == "":
 	case jump != "":
-		c.own.command = through(note("ProxyJump", jump))
+		c.own.jump = note("ProxyJump", jump)
 	default:
 		c.own.command = note("ProxyCommand", command)
 	}
-	if c.own.command != "" {
+	if c.own.proxied() {
 		c.Pace = nil // which is that of others
 	}
 	return c
-}
-
-// through is the ProxyCommand that ssh makes of a ProxyJump. It asks nobody anything.
-func through(jump string) string {
-	argv := []string{"ssh", "-o", "BatchMode=yes"}
-	home, _ := os.UserHomeDir()
-	if u, err := user.Current(); err == nil && u.HomeDir != home { // ssh goes by the first
-		argv = append(argv, "-F", filepath.Join(home, ownConfig[2:]))
-	}
-	last := jump
-	if i := strings.LastIndexByte(jump, ','); i >= 0 {
-		argv, last = append(argv, "-J", jump[:i]), jump[i+1:]
-	}
-	if !strings.HasPrefix(last, "ssh://") {
-		last = "ssh://" + last
-	}
-	return strings.ReplaceAll(quoteAll(argv), "%", "%%") + " -W '[%h]:%p' -- " + strings.ReplaceAll(quote(last), "%", "%%")
 }
 
 // tokens replaces what ssh does in commands and names of files (ssh_config(5), TOKENS).
