@@ -73,7 +73,7 @@ func (c Cluster) Inspect(ctx context.Context) (results []Result, err error) {
 	}
 	results = append(results, c.check(ctx, o, nodes)...)
 	withoutPod := lists.Where(nodes, func(n *node) bool { return n.pod == nil && n.err == nil })
-	pending := Pending(ctx, c.Seen, c.Hosts, lists.Map(withoutPod, func(n *node) model.HostID { return n.id }))
+	pending := Pending(c.Seen, lists.Map(withoutPod, func(n *node) model.HostID { return n.id }))
 	for i, r := range results {
 		if slices.Contains(pending, r.Node) {
 			results[i].Unknown = append(r.Unknown, "new pods, which the last apply may not have verified either; run quorate apply")

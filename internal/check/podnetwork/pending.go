@@ -11,7 +11,7 @@ import (
 )
 
 // marker exists on a node from before apply changes it until its pods have been verified. It is on the host because there may be
-// no API yet, and it makes the next apply finish the check after a failure or a crash.
+// no API yet, and it makes the next apply finish the check after a failure or a crash. Package inspect reads it.
 const marker = `"$AT_CONFIG/pods-unverified"`
 
 // Nodes are the hosts in the cluster file that are Kubernetes nodes.
@@ -19,31 +19,25 @@ func Nodes(ob *observe.Observation) []model.HostID {
 	return lists.Where(ob.Goal.IDs(), func(id model.HostID) bool { return ob.Goal.Want.Hosts[id].Roles.Node() && ob.Goal.LeftOut[id] == "" })
 }
 
-// Pending returns those of some reachable nodes that still have to be verified. That includes a node on which the query fails.
-func Pending(ctx context.Context, ob *observe.Observation, hosts map[model.HostID]host.Host, ids []model.HostID) []model.HostID {
-	ids = lists.Where(ids, func(id model.HostID) bool { return slices.Contains(ob.LoggedIn(), id) })
-	return lists.Without(ids, succeedsOn(ctx, ob, hosts, ids, "test ! -e "+marker))
+// Pending returns those of some nodes that still had to be verified when they were observed.
+func Pending(ob *observe.Observation, ids []model.HostID) []model.HostID {
+	return lists.Where(ids, func(id model.HostID) bool { return ob.Facts[id].PodsUnverified })
 }
 
 // Mark records that nodes have to be verified. A host on which that fails, perhaps with a full disk, may still be repaired and checked.
 func Mark(ctx context.Context, ob *observe.Observation, hosts map[model.HostID]host.Host, ids []model.HostID) {
-	succeedsOn(ctx, ob, hosts, ids, `umask 022; mkdir -p "$AT_CONFIG" && touch `+marker)
+	runOn(ctx, ob, hosts, ids, `umask 022; mkdir -p "$AT_CONFIG" && touch `+marker)
 }
 
 // Unmark undoes Mark. Where that fails, the next apply checks the node once more.
 func Unmark(ctx context.Context, ob *observe.Observation, hosts map[model.HostID]host.Host, ids []model.HostID) {
-	succeedsOn(ctx, ob, hosts, ids, "rm -f "+marker+`; rmdir "$AT_CONFIG" 2>/dev/null`)
+	runOn(ctx, ob, hosts, ids, "rm -f "+marker+`; rmdir "$AT_CONFIG" 2>/dev/null`)
 }
 
-func succeedsOn(ctx context.Context, ob *observe.Observation, hosts map[model.HostID]host.Host, ids []model.HostID,
-	command string) []model.HostID {
-	ids = lists.Where(ids, func(id model.HostID) bool { return slices.Contains(ob.LoggedIn(), id) })
-	host.Each(ids, func(i int, id model.HostID) {
-		reply, _ := host.Inspect(ctx, hosts[id], host.Script{What: "track the pod network check",
-			Text: ob.Goal.LayoutOn(id).Script("frame ok; " + command + " && echo yes; frame_end")})
-		if reply.Text("ok") == "" {
-			ids[i] = ""
-		}
+func runOn(ctx context.Context, ob *observe.Observation, hosts map[model.HostID]host.Host, ids []model.HostID, command string) {
+	reachable := ob.LoggedIn()
+	host.Each(lists.Where(ids, func(id model.HostID) bool { return slices.Contains(reachable, id) }), func(_ int, id model.HostID) {
+		_, _ = host.Inspect(ctx, hosts[id], host.Script{What: "track the pod network check",
+			Text: ob.Goal.LayoutOn(id).Script("frame ok; " + command + "; frame_end")})
 	})
-	return lists.Without(ids, []model.HostID{""})
 }

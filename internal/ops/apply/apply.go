@@ -63,7 +63,7 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 		p.Notes = append(p.Notes, first.ChangeNotes()...)
 	}
 	c := o.Check(ctx, first, p, versions)
-	c.Targets, c.Unverified = targets, podnetwork.Pending(ctx, first, o.Hosts, podnetwork.Nodes(first))
+	c.Targets, c.Unverified = targets, podnetwork.Pending(first, podnetwork.Nodes(first))
 	if len(c.Unverified) > 0 && len(c.plan.Blocked) == 0 {
 		c.plan.Notes = append(c.plan.Notes, "the pod network is not verified yet on "+model.Join(c.Unverified, ", "))
 	}

@@ -38,6 +38,7 @@ type Facts struct {
 	ReadOnlyUsr      bool
 	StreamModule     string            // where nginx's stream module lies, or will lie
 	Marker           string            // the cluster it belongs to
+	PodsUnverified   bool              // an apply has changed the node, and has not verified its pods since
 	MemberName       string            // the host of the cluster that its units make it
 	Foreign          []string          // what others have put there
 	Runtimes         map[string]string // units or sockets of container runtimes, by their units' names; ours is "quorate"
@@ -122,7 +123,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	f.CgroupV1, f.SELinux = line("cgroup") == "v1", line("selinux") == "yes"
 	f.StreamModule, f.ReadOnlyUsr = line("stream"), line("readonly") == "yes"
 	f.ResolvConf, f.Marker, f.MemberName = line("resolv"), line("marker"), first(cut(namedAs, frames["named"]))
-	f.Bootstrapped, f.Data = line("bootstrapped") == "yes", line("data") == "yes"
+	f.Bootstrapped, f.Data, f.PodsUnverified = line("bootstrapped") == "yes", line("data") == "yes", line("pods-unverified") == "yes"
 	f.ReadKubelet([]byte(frames["kubelet"]), time.Now())
 	f.Foreign, f.Addresses, f.Lacks = Lines(frames["foreign"]), cut(address, frames["address"]), Lines(frames["needs"])
 	f.Runtimes, f.Uses = service.Pairs(frames["runtimes"], " "), first(cut(endpoint, frames["uses"]))
