@@ -14,7 +14,7 @@ const (
 	endMark   = "# END quorate"
 )
 
-// HostsBlock is what /etc/hosts must say on every host: the endpoint's name
+// HostsBlock is what /etc/hosts must say on a host: the endpoint's name
 // leads to an address, such as this host's own front door, and each node has its
 // internal address. An endpoint that is an address, or one that leads nowhere
 // (somebody else's balancer stands in front, and its name is for DNS), has no line.
@@ -114,6 +114,16 @@ func Resolve(text, name string) string {
 		}
 	}
 	return ""
+}
+
+// Names returns the names in a block.
+func Names(block string) (names []string) {
+	for l := range strings.Lines(block) {
+		if w := strings.Fields(l); len(w) == 2 && w[0] != "#" {
+			names = append(names, w[1])
+		}
+	}
+	return names
 }
 
 // ResolvedTo is the name that a block leads to a load balancer of the cluster's own, and the

@@ -60,6 +60,8 @@ type HostTraits struct {
 	// NamesLoopback means that quorate's block in its hosts file maps that name to loopback.
 	EndpointAt    []string
 	NamesLoopback bool
+	// Listed are the names in that block.
+	Listed []string
 	// ServesAPIPort means that its quorate-lb listens on the API servers' port.
 	ServesAPIPort bool
 	// Restored means that it took part in a restore onto new hosts. Lost are the addresses that it has blocked since then.

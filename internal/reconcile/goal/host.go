@@ -47,7 +47,7 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 	if err := g.services(h); err != nil {
 		return nil, err
 	}
-	h.System, h.Binaries, h.needs = system(sc), g.programs(sc, built), h.packages(g.Layout)
+	h.System, h.Binaries, h.needs = system(sc, seen.Listed), g.programs(sc, built), h.packages(g.Layout)
 	if sc.Pods[model.APIServer] && sc.Layout.CRIO {
 		h.pinned = "quorate cannot upgrade static pods on CRI-O yet: it cannot detect when the new pod is running"
 	}

@@ -40,11 +40,19 @@ type System struct {
 	CloudInit  bool // the host has it; among Files are those of keepNames
 }
 
-func system(sc component.Inputs) System {
+// namedNodes are the nodes in a host's block in /etc/hosts. Only an API server may need the name of a worker, so other hosts get the
+// control plane nodes and themselves, and do not change when a worker joins. Earlier releases listed all nodes: those lines stay.
+func namedNodes(sc component.Inputs, listed []string) []topology.Node {
+	return lists.Where(sc.Nodes, func(n topology.Node) bool {
+		return sc.Self.ControlPlane || n.ControlPlane || n.Name == sc.Self.Name || slices.Contains(listed, n.Name)
+	})
+}
+
+func system(sc component.Inputs, listed []string) System {
 	s := System{
 		Modules:    []string{"br_netfilter", "overlay"},
 		Sysctls:    map[string]string{"net.ipv4.ip_forward": "1", "net.bridge.bridge-nf-call-iptables": "1"},
-		HostsBlock: topology.HostsBlock(sc.Spec.ControlPlaneEndpoint, sc.EndpointResolvesTo(), sc.Nodes, sc.Former()...),
+		HostsBlock: topology.HostsBlock(sc.Spec.ControlPlaneEndpoint, sc.EndpointResolvesTo(), namedNodes(sc, listed), sc.Former()...),
 	}
 	if n := sc.Spec.Network; strings.Contains(n.PodCIDR+n.ServiceCIDR, ":") {
 		s.Sysctls[ForwardIPv6], s.Sysctls["net.ipv6.conf.default.forwarding"], s.Sysctls["net.bridge.bridge-nf-call-ip6tables"] = "1", "1", "1"

@@ -50,6 +50,7 @@ func Traits(file *spec.Cluster, facts map[model.HostID]inspect.Facts,
 		s.APIServer, s.Etcd, s.Brought = f.Services[model.APIServer].Version, f.Services[model.Etcd].Version, f.Brought
 		s.EtcdCluster, s.ElectionTimeout = current(f, past), f.EtcdFlags.One("election-timeout")
 		s.EndpointAt, s.NamesLoopback = f.EndpointAt, topology.Resolve(f.HostsBlock, file.EndpointHost()) == layout.Loopback
+		s.Listed = topology.Names(f.HostsBlock)
 		s.ServesAPIPort = slices.ContainsFunc(f.Listeners, func(l inspect.Listener) bool {
 			return l.Port == at.APIServer.Port && l.Unit == at.Unit(model.Balancer)
 		})
