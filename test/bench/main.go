@@ -22,6 +22,7 @@ var parts = []struct {
 }{
 	{"program", program}, {"planner", planner}, {"floor", floor}, {"cluster", cluster}, {"change", change},
 	{"kubeadm", kubeadm}, {"kubeadm-change", kubeadmChange}, {"upload", upload}, {"upgrade", upgrade},
+	{"fleet", manyHosts},
 }
 
 // bench collects the figures.

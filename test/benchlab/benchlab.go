@@ -37,7 +37,8 @@ func Logf(format string, args ...any) {
 type Result struct {
 	Out  string
 	Took time.Duration
-	RSS  int64 // peak, in bytes
+	CPU  time.Duration // including that of the processes it has waited for
+	RSS  int64         // peak, in bytes
 	Code int
 }
 
@@ -51,6 +52,7 @@ func Run(ctx context.Context, env []string, name string, args ...string) (Result
 	out, err := cmd.Output()
 	r := Result{Out: string(out), Took: time.Since(start), Code: cmd.ProcessState.ExitCode()}
 	if cmd.ProcessState != nil {
+		r.CPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 		r.RSS = cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss * 1024
 	}
 	if err != nil {

@@ -3,10 +3,7 @@
 package replay
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
-	"io"
 	"os"
 	"os/exec"
 	"strings"
@@ -20,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/observe/collect"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/test/fleet"
 )
 
 // TestRecord creates a cluster on a lab, breaks it step by step, and records each state.
@@ -73,42 +71,26 @@ func (r recording) record(t *testing.T) snapshot {
 	s.Etcd.EtcdView, s.Etcd.Err = ob.Etcd, message(ob.Etcd.Err)
 	s.API.APIView, s.API.Err = ob.API, message(ob.API.Err)
 
-	// From here on each host runs one script at a time, so a tap holds that script's output.
+	// From here on each host runs one script at a time, so a recorder holds that script's output.
 	taps := map[model.HostID]host.Host{}
 	for id, h := range hosts {
-		tapped := &tap{Host: h}
+		tapped := &fleet.Recorder{Host: h}
 		err := inspect.Probe(t.Context(), tapped, ob.Goal, id, inspect.MostTime).Err
-		s.Hosts[id], taps[id] = responses{Inspect: tapped.sections, Err: message(err)}, &tap{Host: h}
+		s.Hosts[id], taps[id] = responses{Inspect: withoutKeys(tapped.Last), Err: message(err)}, &fleet.Recorder{Host: h}
 	}
 	doctor.Gather(t.Context(), ob, taps, nil)
 	for id, h := range s.Hosts {
-		h.Doctor = taps[id].(*tap).sections
+		h.Doctor = withoutKeys(taps[id].(*fleet.Recorder).Last)
 		s.Hosts[id] = h
 	}
 	return s
 }
 
-// tap keeps the output of the last script that ran on a host.
-type tap struct {
-	host.Host
-	sections map[string]string
-}
-
-func (h *tap) Run(ctx context.Context, c host.Cmd) (host.Result, error) {
-	script, err := io.ReadAll(c.Stdin)
-	if err != nil {
-		return host.Result{}, err
+func withoutKeys(sections fleet.Response) map[string]string {
+	for name, text := range sections {
+		sections[name] = removeKeys(text)
 	}
-	c.Stdin = bytes.NewReader(script)
-	result, err := h.Host.Run(ctx, c)
-	frames, _ := host.FramesOf(script)
-	reply := frames.Partial(result.Stdout)
-	h.sections = map[string]string{}
-	for _, name := range reply.Names() {
-		text, _ := reply.Part(name)
-		h.sections[name] = removeKeys(string(text))
-	}
-	return result, err
+	return sections
 }
 
 func message(err error) string {

@@ -51,44 +51,68 @@ func replay(t *testing.T, state, addedSpec string) outcome {
 }
 
 func replayLater(t *testing.T, state, addedSpec string, after time.Duration) (o outcome) {
-	t.Setenv("KUBECONFIG", os.DevNull)
-	r, rekey := read(t), rekeyer(t)
-	s := r.Snapshots[state]
-	file, arts := r.load(t, r.File+addedSpec)
-	inspected, diagnosed := map[model.HostID]host.Host{}, map[model.HostID]host.Host{}
+	r := read(t)
+	s := r.Snapshots[state].rekeyed(t)
+	diagnosed := map[model.HostID]host.Host{}
 	for id, h := range s.Hosts {
-		inspected[id], diagnosed[id] = responding(id, h.Inspect, h.Err, rekey), responding(id, h.Doctor, h.Err, rekey)
+		diagnosed[id] = responding(id, h.Doctor, h.Err)
 	}
+	t.Setenv("KUBECONFIG", os.DevNull)
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(s.At) + after)
-		ob := &observe.Observation{Facts: map[model.HostID]inspect.Facts{}, Etcd: s.Etcd.EtcdView, API: s.API.APIView}
-		ob.Etcd.Err, ob.API.Err = failure(s.Etcd.Err), failure(s.API.Err)
-		g, err := goal.Build(file, arts, nil)
-		must(t, err)
-		for id, h := range inspected {
-			ob.Facts[id] = inspect.Probe(t.Context(), h, g, id, inspect.Timeout)
-		}
-		observe.Verify(g, ob.Facts, nil)
-		ob.Goal, err = goal.Build(file, arts, observe.Traits(file, ob.Facts, ob.API.Nodes))
-		must(t, err)
-		ob.Supersede()
-		ob.Assemble(time.Now())
-		o.plan = plan.Make(ob.Have, ob.Goal.Want, step.Rules())
-		o.status = status.Of(ob, &o.plan, "", time.Now())
+		ob := r.observe(t, s, addedSpec)
+		o = judge(ob)
 		o.doctor = doctor.Gather(t.Context(), ob, diagnosed, nil).Judge(o.status.Failures(), o.status.Unknown)
 	})
 	t.Logf("plan:\n%s\nstatus:\n%s\ndoctor:\n%s", o.plan.Text(), o.status.Text(), o.doctor.Text())
 	return o
 }
 
+// rekeyed gives a snapshot that was just read new keys in place of the removed ones.
+func (s snapshot) rekeyed(t *testing.T) snapshot {
+	rekey := rekeyer(t)
+	for _, h := range s.Hosts {
+		for _, sections := range []map[string]string{h.Inspect, h.Doctor} {
+			for name, text := range sections {
+				sections[name] = rekey(text)
+			}
+		}
+	}
+	return s
+}
+
+// observe observes a snapshot, with lines added to the spec of the cluster file.
+func (r recording) observe(t *testing.T, s snapshot, addedSpec string) *observe.Observation {
+	file, arts := r.load(t, r.File+addedSpec)
+	ob := &observe.Observation{Facts: map[model.HostID]inspect.Facts{}, Etcd: s.Etcd.EtcdView, API: s.API.APIView}
+	ob.Etcd.Err, ob.API.Err = failure(s.Etcd.Err), failure(s.API.Err)
+	g, err := goal.Build(file, arts, nil)
+	must(t, err)
+	for id, h := range s.Hosts {
+		ob.Facts[id] = inspect.Probe(t.Context(), responding(id, h.Inspect, h.Err), g, id, inspect.Timeout)
+	}
+	observe.Verify(g, ob.Facts, nil)
+	ob.Goal, err = goal.Build(file, arts, observe.Traits(file, ob.Facts, ob.API.Nodes))
+	must(t, err)
+	ob.Supersede()
+	ob.Assemble(time.Now())
+	return ob
+}
+
+func judge(ob *observe.Observation) (o outcome) {
+	o.plan = plan.Make(ob.Have, ob.Goal.Want, step.Rules())
+	o.status = status.Of(ob, &o.plan, "", time.Now())
+	return o
+}
+
 // responding is a host that responds to any script with the recorded sections.
-func responding(id model.HostID, sections map[string]string, unreachable string, rekey func(string) string) host.Host {
+func responding(id model.HostID, sections map[string]string, unreachable string) host.Host {
 	var parts []string
 	for name, text := range sections {
 		if name == "now" {
 			continue // the clock offset would be the time that recording took
 		}
-		parts = append(parts, name, rekey(text))
+		parts = append(parts, name, text)
 	}
 	h := hosttest.New(string(id))
 	h.Handle(func(_ context.Context, _ host.Cmd, script []byte) (host.Result, error) {
