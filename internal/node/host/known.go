@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	lib "github.com/skeema/knownhosts"
 	"golang.org/x/crypto/ssh"
@@ -21,9 +22,38 @@ type known struct {
 	names map[string]string // of files that were read as copies
 }
 
-// readKnown reads known_hosts files. Lines of no use are left out, as ssh does: entries
-// of SSH 1, two that have run together. The library refuses the whole file for one.
+// lastKnown is the last result of readKnown. Every host looks up its key twice, and the files have a line for every host.
+var lastKnown struct {
+	sync.Mutex
+	source string // the names and contents of the files
+	known
+}
+
+// readKnown reads known_hosts files, and parses them unless they are the same as last time.
 func readKnown(files []string) (known, error) {
+	lastKnown.Lock()
+	defer lastKnown.Unlock()
+	source := fmt.Sprintf("%q", files)
+	for _, f := range files {
+		text, err := os.ReadFile(f)
+		if err != nil {
+			return known{}, err
+		}
+		source += fmt.Sprint(len(text), ":") + string(text)
+	}
+	if source != lastKnown.source {
+		k, err := parseKnown(files)
+		if err != nil {
+			return known{}, err
+		}
+		lastKnown.source, lastKnown.known = source, k
+	}
+	return lastKnown.known, nil
+}
+
+// parseKnown parses known_hosts files. Lines of no use are left out, as ssh does: entries
+// of SSH 1, two that have run together. The library refuses the whole file for one.
+func parseKnown(files []string) (known, error) {
 	db, err := lib.NewDB(files...)
 	if err == nil {
 		return known{HostKeyDB: db}, nil

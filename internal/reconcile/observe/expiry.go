@@ -108,10 +108,9 @@ func (h *hostExpiries) leaf(e Expiry, c *x509.Certificate, lifetime time.Duratio
 	e.Soon = c.NotAfter.Sub(h.now) < min(leafNotice, max(lifetime, c.NotAfter.Sub(c.NotBefore))/4)
 	if e.Kind == KubeletExpiry {
 		e.Soon = pki.Overdue(c, h.now)
-	}
-	if is, err := pki.Inspect(pki.PEM(c), h.ca(pki.AnyCA)); err == nil && is.IssuedByUs && !c.NotAfter.Before(is.CANotAfter) &&
-		e.Kind != KubeletExpiry {
-		e.Soon = false
+	} else if e.Soon { // only then, because checking signatures takes most of the time in a large cluster
+		is, err := pki.Inspect(pki.PEM(c), h.ca(pki.AnyCA))
+		e.Soon = err != nil || !is.IssuedByUs || c.NotAfter.Before(is.CANotAfter)
 	}
 	h.add(e)
 }
