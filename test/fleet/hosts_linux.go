@@ -170,14 +170,14 @@ func count(file, text string) int {
 
 // Stop ends all hosts.
 func (h *Hosts) Stop() error {
-	if h.link != nil {
-		h.link.close()
-	}
 	for _, cmd := range h.running {
 		_ = cmd.Process.Kill() // it may have exited
 	}
 	for _, cmd := range h.running {
 		_ = cmd.Wait() // it was killed
+	}
+	if h.link != nil {
+		h.link.close()
 	}
 	if err := os.Remove(cgroup()); !errors.Is(err, os.ErrNotExist) {
 		return err

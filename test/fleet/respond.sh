@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # sshd runs this instead of every command. $1 is the host's directory, and $2 how many seconds the real worker took to respond.
 # It answers an inspection from $1/response, fails any other command, and executes nothing that it is sent.
 echo >>"$1/commands"

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"quorate.dev/quorate/internal/check/podnetwork"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/goal"
@@ -71,4 +72,12 @@ func TestTwoHundredHosts(t *testing.T) {
 	}
 	// The check interval is 5 ms per node, and the timeout 500 ms.
 	expect(t, "failover", strings.Contains(o.status.Text(), "fail over in about 1.5 s (builtin, checks every 1 s)"), "true")
+}
+
+func TestUnverifiedNodeIsPending(t *testing.T) {
+	r := read(t)
+	s := r.Snapshots["healthy"].rekeyed(t)
+	s.Hosts["w1"].Inspect["pods-unverified"] = "yes\n"
+	ob := r.observe(t, s, "")
+	expect(t, "pending", podnetwork.Pending(ob, podnetwork.Nodes(ob)), "[w1]")
 }
