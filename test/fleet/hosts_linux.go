@@ -27,7 +27,7 @@ import (
 var respond string
 
 // Hosts are sshd processes on a bridge, each in its own network and PID namespace. The namespaces have no names, so the kernel
-// removes them and their links when this process ends.
+// removes them and their links once this process has ended and their TCP connections have timed out.
 type Hosts struct {
 	Dir        string // for their files
 	Bridge     string // a /24
