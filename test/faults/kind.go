@@ -3,15 +3,22 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"fmt"
+	"net"
 	"time"
 
+	"k8s.io/client-go/rest"
+
+	"quorate.dev/quorate/internal/client/traffic"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/drill"
+	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/util/wait"
 	"quorate.dev/quorate/test/benchlab"
 )
 
@@ -21,14 +28,15 @@ type kind struct {
 	port                    string        // of the load balancer that the clients use, on 127.0.0.1 of every host
 	workerLB                string        // the name of the worker's route to that port
 	duration                time.Duration // of a fault: somewhat more than the longest gap
+	runs                    int           // of the faults that have a target
 }
 
 const haproxyPort = "9443"
 
 var kinds = []kind{
-	{"builtin", "systemd", "builtin", "8443", endpoint, 24 * time.Second},
-	{"nginx", "systemd", "nginx", "8443", endpoint, 54 * time.Second}, // HTTP/2 pings detect an unresponsive server after 45 s
-	{"kubeadm+haproxy", "kubeadm", "nginx", haproxyPort, "HAProxy", 24 * time.Second},
+	{"builtin", "systemd", "builtin", "8443", endpoint, retryPeriod + renewDeadline + time.Second, 5}, // long enough to lose leadership
+	{"nginx", "systemd", "nginx", "8443", endpoint, traffic.GivesUp + 4*time.Second, 1},
+	{"kubeadm+haproxy", "kubeadm", "nginx", haproxyPort, "HAProxy", traffic.GivesUp + 4*time.Second, 1},
 }
 
 var controlPlanes = []string{"cp1", "cp2", "cp3"}
@@ -38,10 +46,16 @@ type cluster struct {
 	*benchlab.Lab
 	kind   kind
 	drills *drill.Runner
+
+	pod          *pod
+	credentials  rest.TLSClientConfig               // of the clients in the pod
+	certificates map[model.HostID]*x509.Certificate // of the API servers
 }
 
 func (c *cluster) create(ctx context.Context) error {
-	if err := cmp.Or(c.Set("flavour", c.kind.flavour), c.Replace(`\nspec:\n`, "$0  loadBalancer: {kind: "+c.kind.balancer+"}\n")); err != nil {
+	settings := fmt.Sprintf("$0  loadBalancer: {kind: %s}\n  components: {kube-apiserver: {extraArgs: {%s: 1h}}}\n",
+		c.kind.balancer, restartFlag)
+	if err := cmp.Or(c.Set("flavour", c.kind.flavour), c.Replace(`\nspec:\n`, settings)); err != nil {
 		return err
 	}
 	if _, err := c.Apply(ctx); err != nil || c.kind.port != haproxyPort {
@@ -66,6 +80,36 @@ func (c *cluster) connect() error {
 	c.drills = &drill.Runner{Engine: engine.New(file, goal.Artifacts{Versions: versions}, hosts), File: file, Hosts: hosts,
 		For: c.kind.duration, AcceptOutage: true}
 	return err
+}
+
+// preparePod starts the pod, and collects what its clients need.
+func (c *cluster) preparePod(ctx context.Context) error {
+	sc, err := c.drills.Survey(ctx)
+	for end := time.Now().Add(time.Minute); err == nil && len(sc.Flaws) > 0 && time.Now().Before(end) && wait.Sleep(ctx, time.Second); {
+		sc, err = c.drills.Survey(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	if c.pod, err = c.startPod(ctx, sc); err != nil {
+		return err
+	}
+	c.credentials.CAData = sc.Shared.CA.Cert
+	c.credentials.CertData, c.credentials.KeyData, err = pki.AdminClient(*sc.Shared, "bench-faults", 24*time.Hour, time.Now())
+	config, errConfig := engine.ClientOf(sc.Observation, "bench-faults")
+	if err := cmp.Or(err, errConfig); err != nil {
+		return err
+	}
+	c.certificates = map[model.HostID]*x509.Certificate{}
+	for _, name := range controlPlanes {
+		conn, err := traffic.Config{TLS: config, Dial: traffic.Via(c.pod, net.JoinHostPort(c.Address(name), "6443"))}.Handshake(ctx)
+		if err != nil {
+			return err
+		}
+		c.certificates[model.HostID(name)] = conn.ConnectionState().PeerCertificates[0]
+		conn.Close()
+	}
+	return nil
 }
 
 // haproxyScript installs a carefully tuned HAProxy: it checks readiness over TLS every second, and after two failures it closes the

@@ -1,6 +1,6 @@
 // Command faults measures how a failing control plane node affects clients: `make bench-faults`. In a lab of three control plane nodes
 // and a worker, it runs one drill at a time, with extra probes on every route to the API. It also blocks single ports, and compares
-// load balancers that quorate does not manage.
+// load balancers that quorate does not manage. A leader-elected controller in a pod's network is connected to the server that fails.
 //
 // To extend it, add a row to kinds, faults or cluster.routes. A probe that is added to the drills appears in the detailed table.
 //
@@ -24,8 +24,8 @@ import (
 
 var (
 	quorate     = flag.String("quorate", "bin/quorate", "the binary under test; quorate-lb must be next to it")
-	runs        = flag.Int("runs", 1, "trials of each fault; the tables have medians")
-	seconds     = flag.Float64("seconds", 0, "how long each fault lasts (0: 24 s, with nginx 54 s)")
+	runs        = flag.Int("runs", 0, "trials of each fault (0: one, and five of cut and hang-apiserver with builtin)")
+	seconds     = flag.Float64("seconds", 0, "how long each fault lasts (0: 13 s with builtin, otherwise 49 s)")
 	resultsFile = flag.String("results", "bin/faults.jsonl", "the `file` for all results; trials of the same binaries are not repeated")
 	plotFile    = flag.String("plot", "", "an SVG `file` for the longest gaps")
 	reportOnly  = flag.Bool("report", false, "measure nothing, and print the tables of the saved results")
@@ -75,9 +75,16 @@ func main() {
 
 // pending returns the trials of a kind that have no result yet.
 func pending(rs *results, k kind) (todo []trial) {
-	for run := range *runs {
-		for _, f := range *chosenFaults {
-			for _, victim := range *chosenVictims {
+	for _, f := range *chosenFaults {
+		n, victims := 1, *chosenVictims
+		if f.target {
+			n = k.runs
+		}
+		if f.drill == "" {
+			victims = []string{everyServer}
+		}
+		for _, victim := range victims {
+			for run := range cmp.Or(*runs, n) {
 				if !rs.has(k.name, f.title, victim, run) {
 					todo = append(todo, trial{f, victim, run})
 				}
@@ -93,8 +100,16 @@ func (c *cluster) trials(ctx context.Context, todo []trial, rs *results) error {
 	if err := cmp.Or(c.create(ctx), c.connect()); err != nil {
 		return fmt.Errorf("%s: %w", c.kind.name, err)
 	}
+	if err := c.preparePod(ctx); err != nil {
+		return fmt.Errorf("%s: %w", c.kind.name, err)
+	}
+	defer c.pod.network.Close()
 	for _, t := range todo {
 		r, err := c.run(ctx, t)
+		if errors.Is(err, errMoved) {
+			benchlab.Logf("%v; repeating the trial", err)
+			r, err = c.run(ctx, t)
+		}
 		if err == nil {
 			err = rs.add(r)
 		}

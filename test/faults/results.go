@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,18 +13,21 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/client/traffic"
 	"quorate.dev/quorate/internal/node/host"
 )
 
 // result is one trial.
 type result struct {
-	Build               string // digest of the binaries under test
-	At                  time.Time
-	Load                string // the machine's, when the trial ended
-	Kind, Fault, Victim string
-	Run                 int
-	Rows                []row
-	NotReady            []string // nodes other than the victim's that were not Ready at any time
+	Build                string // digest of the binaries under test
+	At                   time.Time
+	Load                 string // the machine's, when the trial ended
+	Kind, Fault, Victim  string
+	Run                  int
+	Held                 float64 // seconds
+	Rows                 []row
+	Controllers, Leading int      // how many ran, and how many of them kept their leadership
+	NotReady             []string // nodes other than the victim's that were not Ready at any time
 }
 
 // row is what one client experienced.
@@ -31,7 +35,16 @@ type row struct {
 	Path, Client           string
 	Requests, Failed, Slow int     // Slow: succeeded after more than a second
 	Longest, Gap, GapAt    float64 // seconds
+	Failing                float64 // seconds: the longest period in which some requests failed
 	First                  string  // the first failure
+}
+
+// rowOf summarizes the requests of a period.
+func rowOf(path, client string, s *traffic.Series, from, to time.Time) row {
+	st := s.Stats(from, to)
+	return row{Path: path, Client: client, Requests: st.Responses + st.Cut + st.Failed, Failed: st.Cut + st.Failed,
+		Slow: st.Slow, Longest: st.Slowest.Seconds(), Gap: st.Gap.Seconds(), GapAt: st.GapAt.Seconds(),
+		Failing: s.LongestFailure(from.Sub(s.Epoch), to.Sub(s.Epoch)).Seconds(), First: cmp.Or(st.First, errors.New("")).Error()}
 }
 
 // results are all trials of the binaries under test. The file also keeps those of other binaries.
@@ -82,7 +95,7 @@ func (rs *results) add(r result) error {
 	}
 	// Start a new line, in case the last one was truncated.
 	_, err = f.Write(append(append([]byte("\n"), text...), '\n'))
-	fmt.Fprint(os.Stderr, summary([]result{r}))
+	fmt.Fprint(os.Stderr, summary([]result{r}), podSummary([]result{r}))
 	return errors.Join(err, f.Close())
 }
 
@@ -92,6 +105,7 @@ func (rs *results) report(to io.Writer) error {
 		return nil
 	}
 	fmt.Fprintln(to, summary(rs.all))
+	fmt.Fprintln(to, podSummary(rs.all))
 	fmt.Fprint(to, table(rs.all))
 	if rs.plot == "" {
 		return nil

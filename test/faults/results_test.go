@@ -7,6 +7,18 @@ import (
 	"testing"
 )
 
+// TestPodSummary checks that one bad trial shows, and that a connection that was never reset does not look as if it was.
+func TestPodSummary(t *testing.T) {
+	var all []result
+	for i, reset := range []float64{1, 1.2, 13} {
+		all = append(all, result{Kind: "builtin", Fault: faults[0].title, Victim: "leader", Held: 13, Controllers: 1, Leading: 1 - i/2,
+			Rows: []row{{Path: pods, Client: watchReset, Gap: reset}, {Path: pods, Client: controller, Requests: 6, Failed: i}}})
+	}
+	if got, want := podSummary(all), "| – | – | 1.2 (over 13) | – | 3 of 18 | 2 of 3 |"; !strings.Contains(got, want) {
+		t.Errorf("no %q in\n%s", want, got)
+	}
+}
+
 // TestResumes checks that trials are saved as they end, and not repeated for the same binaries.
 func TestResumes(t *testing.T) {
 	dir := t.TempDir()

@@ -18,6 +18,9 @@ const (
 
 	newConnections       = "new connections: reads"
 	reads, writes, watch = "open connections: reads", "open connections: writes", "open connections: watch"
+
+	// The clients in the pod that use client-go.
+	controller, watchReset, requestReset = "controller", "idle watch: until reset", "waiting request: until reset"
 )
 
 var lbPaths = []string{controlPlaneLB, workerLB}
@@ -28,7 +31,7 @@ type group []result
 // groups sorts by fault and victim first, so that the kinds are adjacent.
 func groups(results []result) (out []group) {
 	for _, f := range faults {
-		for _, victim := range []string{"follower", "leader"} {
+		for _, victim := range []string{"follower", "leader", everyServer} {
 			for _, k := range kinds {
 				if g := lists.Where(results, func(r result) bool { return r.Fault == f.title && r.Victim == victim && r.Kind == k.name }); g != nil {
 					out = append(out, g)
@@ -37,6 +40,11 @@ func groups(results []result) (out []group) {
 		}
 	}
 	return out
+}
+
+// drills returns the groups of all trials but planned restarts.
+func drills(results []result) []group {
+	return lists.Where(groups(results), func(g group) bool { return g[0].Victim != everyServer })
 }
 
 // totals are medians over a group's trials: of the sums of counts, and of the longest times.
@@ -63,12 +71,12 @@ func (g group) totals(client string, paths ...string) (t totals) {
 func summary(results []result) string {
 	var b strings.Builder
 	b.WriteString("| fault | host | balancer | new: failed / over 1 s | reads: failed | gap, s | writes: failed | gap, s | watch: gap, s " +
-		"| direct: reads' gap, s | pods: new failed |\n|---|---|---|--:|--:|--:|--:|--:|--:|--:|--:|\n")
-	for _, g := range groups(results) {
+		"| direct: reads' gap, s |\n|---|---|---|--:|--:|--:|--:|--:|--:|--:|\n")
+	for _, g := range drills(results) {
 		n, r, w := g.totals(newConnections, lbPaths...), g.totals(reads, lbPaths...), g.totals(writes, lbPaths...)
-		fmt.Fprintf(&b, "| %s | %s | %s | %.0f / %.0f | %.0f | %.1f | %.0f | %.1f | %.1f | %.1f | %.0f |\n", g[0].Fault, g[0].Victim, g[0].Kind,
+		fmt.Fprintf(&b, "| %s | %s | %s | %.0f / %.0f | %.0f | %.1f | %.0f | %.1f | %.1f | %.1f |\n", g[0].Fault, g[0].Victim, g[0].Kind,
 			n.failed, n.slow, r.failed, r.gap, w.failed, w.gap,
-			g.totals(watch, lbPaths...).gap, g.totals(reads, direct).gap, g.totals(newConnections, pods).failed)
+			g.totals(watch, lbPaths...).gap, g.totals(reads, direct).gap)
 	}
 	var notReady []string
 	for _, r := range results {
@@ -77,6 +85,50 @@ func summary(results []result) string {
 		}
 	}
 	return b.String() + strings.Join(lists.Set(notReady), "")
+}
+
+// podSummary has a line for each group, for the clients of the kubernetes Service. Times are the median and the worst of the trials.
+func podSummary(results []result) string {
+	var b strings.Builder
+	b.WriteString("| fault | host | balancer | pods' new connections fail for, s | open connections: gap, s | idle watch reset after, s " +
+		"| waiting request reset after, s | controller: failed requests | leadership kept |\n|---|---|---|--:|--:|--:|--:|--:|--:|\n")
+	gap := func(r row) float64 { return r.Gap }
+	for _, g := range groups(results) {
+		var controllers, leading, requests, failed int
+		for _, trial := range g {
+			controllers, leading = controllers+trial.Controllers, leading+trial.Leading
+			for _, r := range lists.Where(trial.Rows, func(r row) bool { return r.Client == controller }) {
+				requests, failed = requests+r.Requests, failed+r.Failed
+			}
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s | %s | %d of %d | %d of %d |\n", g[0].Fault, g[0].Victim, g[0].Kind,
+			g.podTime(newConnections, func(r row) float64 { return r.Failing }), g.podTime(reads, gap), g.podTime(watchReset, gap),
+			g.podTime(requestReset, gap), failed, requests, leading, controllers)
+	}
+	return b.String()
+}
+
+// podTime formats a time of the pod's clients. A time that lasted until the fault was undone is a lower bound.
+func (g group) podTime(client string, of func(row) float64) string {
+	var times []float64
+	for _, trial := range g {
+		if rows := lists.Where(trial.Rows, func(r row) bool { return r.Path == pods && r.Client == client }); rows != nil {
+			times = append(times, slices.Max(lists.Map(rows, of)))
+		}
+	}
+	format := func(seconds float64) string {
+		if seconds > g[0].Held-1 {
+			return fmt.Sprintf("over %.0f", math.Floor(seconds))
+		}
+		return fmt.Sprintf("%.1f", seconds)
+	}
+	switch len(times) {
+	case 0:
+		return "–"
+	case 1:
+		return format(times[0])
+	}
+	return format(benchlab.Median(times)) + " (" + format(slices.Max(times)) + ")"
 }
 
 // table has a line for each path and client. A watch has only a gap: its breaks are not counted as failures.
@@ -102,7 +154,7 @@ func table(results []result) string {
 func plot(results []result) string {
 	const left, width, line = 330, 440, 20
 	colours := map[string]string{"builtin": "#2a7", "nginx": "#999"}
-	all := groups(results)
+	all := drills(results)
 	bottom := 30 + line*len(all)
 	at := func(seconds float64) float64 { return width * math.Sqrt(seconds/60) }
 	var b strings.Builder

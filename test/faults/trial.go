@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -16,19 +15,26 @@ import (
 	"quorate.dev/quorate/test/benchlab"
 )
 
-// fault is a drill. With ports, the lab blocks only those instead of all packets.
-type fault struct{ name, title, drill, ports string }
+// fault is a drill. With ports, the lab blocks only those instead of all packets. Without a drill, it is a planned restart.
+type fault struct {
+	name, title, drill, ports string
+	target                    bool // pods have a target for it, so it is repeated
+}
 
 var faults = []fault{
-	{"cut", "all packets dropped", "cut", ""},
-	{"power", "powered off", "power-off", ""},
-	{"hang-apiserver", "API server hung", "hang-apiserver", ""},
-	{"hang-etcd", "etcd hung", "hang-etcd", ""},
-	{"etcd-ports", "etcd ports blocked", "cut", "2379-2380"},
-	{"api-port", "port 6443 blocked", "cut", "6443"},
-	{"kill-balancer", "load balancer killed", "kill-balancer", ""},
-	{"hang-balancer", "load balancer hung", "hang-balancer", ""},
+	{"cut", "all packets dropped", "cut", "", true},
+	{"power", "powered off", "power-off", "", false},
+	{"hang-apiserver", "API server hung", "hang-apiserver", "", true},
+	{"hang-etcd", "etcd hung", "hang-etcd", "", false},
+	{"etcd-ports", "etcd ports blocked", "cut", "2379-2380", false},
+	{"api-port", "port 6443 blocked", "cut", "6443", false},
+	{"kill-balancer", "load balancer killed", "kill-balancer", "", false},
+	{"hang-balancer", "load balancer hung", "hang-balancer", "", false},
+	{"restart", "API servers restarted by apply", "", "", false},
 }
+
+// everyServer is the victim of a planned restart.
+const everyServer = "all"
 
 // trial is one run of a fault on the etcd leader or a follower.
 type trial struct {
@@ -44,7 +50,7 @@ func (c *cluster) routes(faults []drill.Fault) []drill.Route {
 	routes := []drill.Route{
 		{Name: controlPlaneLB, From: survivor, Address: local, Servers: len(controlPlanes)},
 		{Name: direct, From: survivor, Address: "127.0.0.1:6443", Servers: 1},
-		{Name: pods, From: worker, Address: "10.96.0.1:443", Servers: len(controlPlanes)},
+		{Name: pods, From: c.pod, Address: serviceAddress, Servers: len(controlPlanes)},
 	}
 	if c.kind.workerLB != endpoint {
 		routes = append(routes, drill.Route{Name: c.kind.workerLB, From: worker, Address: local, Servers: len(controlPlanes)})
@@ -54,7 +60,16 @@ func (c *cluster) routes(faults []drill.Fault) []drill.Route {
 
 // run runs the trial's drill, which returns when the cluster is healthy again. Each of the drill's probes becomes a row.
 func (c *cluster) run(ctx context.Context, t trial) (result, error) {
-	c.drills.Benchmark, c.drills.Say = &drill.Benchmark{Routes: c.routes}, benchlab.Logf
+	benchlab.Logf("%s: %s (%s)", c.kind.name, t.title, t.victim)
+	if t.drill == "" {
+		return c.restart(ctx, t)
+	}
+	var clients podClients
+	defer clients.stop()
+	c.drills.Say = benchlab.Logf
+	c.drills.Benchmark = &drill.Benchmark{Prepare: func(faults []drill.Fault) ([]drill.Route, error) {
+		return c.routes(faults), clients.start(ctx, c, faults[0].Host)
+	}}
 	if t.ports != "" {
 		c.drills.Say = func(string, ...any) {} // it would report that all packets are dropped
 		c.drills.Benchmark.Hold = func(ctx context.Context, host model.HostID, made func()) error {
@@ -66,21 +81,21 @@ func (c *cluster) run(ctx context.Context, t trial) (result, error) {
 			return c.Heal(context.WithoutCancel(ctx), string(host))
 		}
 	}
-	benchlab.Logf("%s: %s on the %s", c.kind.name, t.title, t.victim)
 	d, err := c.drills.Run(ctx, t.drill+"@"+t.victim)
 	if err != nil {
 		return result{}, err
 	}
-	r := result{Kind: c.kind.name, Fault: t.title, Victim: t.victim, Run: t.run}
+	r := result{Kind: c.kind.name, Fault: t.title, Victim: t.victim, Run: t.run, Held: d.Held.Duration().Seconds()}
+	undone := d.At.Add(d.Held.Duration())
 	for _, s := range d.Series {
 		path, client, _ := strings.Cut(s.Name, ", ")
 		if path == c.kind.workerLB {
 			path = workerLB
 		}
-		st := s.Stats(d.At, d.At.Add(d.Held.Duration()))
-		r.Rows = append(r.Rows, row{Path: path, Client: client, Requests: st.Responses + st.Cut + st.Failed, Failed: st.Cut + st.Failed,
-			Slow: st.Slow, Longest: st.Slowest.Seconds(), Gap: st.Gap.Seconds(), GapAt: st.GapAt.Seconds(),
-			First: cmp.Or(st.First, errors.New("")).Error()})
+		r.Rows = append(r.Rows, rowOf(path, client, s, d.At, undone))
+	}
+	if err := clients.report(&r, d.At, undone); err != nil {
+		return r, err
 	}
 	r.NotReady, err = c.notReady(ctx, d)
 	return r, err

@@ -10,7 +10,7 @@ import (
 // Drills configures quorate drill. It affects no plan and is not stored in the cluster.
 type Drills struct {
 	// How long each disruption may last, such as 1s or 500ms. A drill that exceeds its budget fails.
-	Budgets map[string]string `json:"budgets,omitempty" keys:"apiReadGap,apiWriteGap,watchGap,addressGap,podAPIGap,serviceGap,dnsGap,leaderGap,podRecovery"`
+	Budgets map[string]string `json:"budgets,omitempty" keys:"apiReadGap,apiWriteGap,watchGap,addressGap,podAPIGap,podWatchGap,serviceGap,dnsGap,leaderGap,podRecovery"`
 	// How to power hosts off and on, for the drills that cut power.
 	Power *Power `json:"power,omitempty"`
 }

@@ -166,6 +166,24 @@ func TestRestartDependsOnLastStart(t *testing.T) {
 	}
 }
 
+// Pods fail over quickly only if the probing node's quorate-lb says that they do.
+func TestPodPredictionsFollowTheNode(t *testing.T) {
+	for _, c := range []struct {
+		name, state string
+		quick       bool
+	}{
+		{"cut@follower", "standby", true}, {"hang-apiserver", "standby", true}, {"cut@leader", "standby", true},
+		{"cut@follower", "off", false}, {"hang-apiserver", "", false},
+	} {
+		sc := scene(t, "")
+		sc.Facts = map[model.HostID]inspect.Facts{"w1": {Balancer: inspect.Balancer{Service: inspect.ServiceFailover{State: c.state}}}}
+		fresh, kept := predicted(t, sc, c.name, PodAPI), predicted(t, sc, c.name, PodWatch)
+		if c.quick && max(fresh, kept) > 5*time.Second || !c.quick && (fresh < endpointLease || kept < traffic.GivesUp) {
+			t.Errorf("%s, %q: new connections %s, open ones %s", c.name, c.state, fresh, kept)
+		}
+	}
+}
+
 // Reads that wait 5 s after the undo are shown separately, and count only against the file's budget.
 func TestRecoveryIsMeasuredSeparately(t *testing.T) {
 	for more, verdict := range map[string]string{"": Passed, "drills: {budgets: {apiReadGap: 4s}}": Failed} {

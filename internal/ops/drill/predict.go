@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/client/traffic"
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
@@ -25,19 +24,21 @@ const (
 	Watch       Measure = "watchGap"
 	Address     Measure = "addressGap"
 	PodAPI      Measure = "podAPIGap"
+	PodWatch    Measure = "podWatchGap"
 	Service     Measure = "serviceGap"
 	DNS         Measure = "dnsGap"
 	Leadership  Measure = "leaderGap"
 	PodRecovery Measure = "podRecovery"
 )
 
-var measures = []Measure{Reads, Writes, Watch, Address, PodAPI, Service, DNS, Leadership, PodRecovery}
+var measures = []Measure{Reads, Writes, Watch, Address, PodAPI, PodWatch, Service, DNS, Leadership, PodRecovery}
 
 // Title describes who is affected, and how.
 func (m Measure) Title() string {
 	return cmp.Or(map[Measure]string{Reads: "reads stall", Writes: "writes stall", Watch: "watches stall",
 		Address: "the virtual IP is unreachable",
-		PodAPI:  "API requests from pods fail", Service: "requests to Services fail", DNS: "DNS lookups fail",
+		PodAPI:  "API requests from pods fail", PodWatch: "pods' open API connections stall",
+		Service: "requests to Services fail", DNS: "DNS lookups fail",
 		Leadership: "no controller or scheduler leader", PodRecovery: "a pod is missing"}[m], string(m))
 }
 
@@ -49,6 +50,8 @@ const (
 	endpointLease, endpointTidy = 15 * time.Second, 10 * time.Second
 	// proxySync is the time from an endpoint change to kube-proxy's rules.
 	proxySync = 2 * time.Second
+	// podLag is how much later than its own clients a node's quorate-lb moves those of the kubernetes Service.
+	podLag = 200 * time.Millisecond
 	// etcdKeepalive is how long an API server waits for an unresponsive member, and redial how long before it retries one that
 	// refused.
 	etcdKeepalive, redial = 40 * time.Second, 1200 * time.Millisecond
@@ -94,6 +97,9 @@ func (p *forecast) raise(most time.Duration, why string, of ...Measure) {
 // clients are the measures for clients of the endpoint.
 var clients = []Measure{Reads, Writes, Watch}
 
+// waiters are the measures that stall whenever etcd does.
+var waiters = []Measure{Reads, Writes, Watch, PodWatch}
+
 // Predict returns the impact that the named drill would have now.
 func (sc *Setup) Predict(name string) (Drill, error) {
 	faults, err := sc.Resolve(name)
@@ -134,7 +140,8 @@ func (p *forecast) outages(then model.Cluster) {
 		p.raise(open, what, of...)
 	}
 	health := then.Health()
-	all := slices.Concat(clients, []Measure{PodAPI, Address}, slices.Collect(maps.Keys(p.bounds))) // nothing recovers without the API
+	// Nothing recovers without the API.
+	all := slices.Concat(clients, []Measure{PodAPI, PodWatch, Address}, slices.Collect(maps.Keys(p.bounds)))
 	from := p.probeHost(p.faults)
 	stranded := slices.DeleteFunc(health.Stranded, func(id model.HostID) bool { return hit(p.faults, id) && id != from })
 	switch {
@@ -170,59 +177,20 @@ func (p *forecast) etcd(f Fault) {
 		if p.LocalLB.EtcdReset {
 			change, why = change+redial, why+", and API servers reconnect"
 		}
-		p.raise(change+p.LocalLB.Interval, why, clients...)
+		p.raise(change+p.LocalLB.Interval, why, waiters...)
 	}
 	for _, id := range p.serving {
 		switch h := p.Have.Hosts[id]; {
 		case !h.EtcdServers().Has(f.Host):
 		case f.Action == DiskSlow:
-			p.raise(open, "a slow member passes its health checks and stays in use", append(clients, PodAPI)...)
+			p.raise(open, "a slow member passes its health checks and stays in use", append(waiters, PodAPI)...)
 		case f.silent() && h.EtcdVia.Or(model.Route{}).Kind == model.EachDirectly:
-			p.raise(etcdKeepalive, "API servers keep using an unresponsive member until their keepalive times out", append(clients, PodAPI)...)
+			p.raise(etcdKeepalive, "API servers keep using an unresponsive member until their keepalive times out", append(waiters, PodAPI)...)
 		case !f.silent():
-			p.raise(redial, "API servers connect to another member", clients...)
+			p.raise(redial, "API servers connect to another member", waiters...)
 		case id == f.Host || !h.Runs(model.Etcd):
-			p.raise(p.LocalLB.Standing+p.LocalLB.Interval, "load balancers take the member out of rotation", clients...)
+			p.raise(p.LocalLB.Standing+p.LocalLB.Interval, "load balancers take the member out of rotation", waiters...)
 		}
-	}
-}
-
-// apiServer predicts the impact when the host's API server fails, or loses etcd.
-func (p *forecast) apiServer(f Fault) {
-	if !slices.Contains(p.Have.Serving(), f.Host) || slices.Contains(p.serving, f.Host) {
-		return
-	}
-	itself, balancer := f.takes(model.APIServer), slices.Contains(model.Balancers, f.Of)
-	switch checked := p.LocalLB.Interval > 0; {
-	case itself && f.Action == Stop:
-	case itself && !f.silent():
-		p.raise(p.LocalLB.Interval, "connections to the API server break and are reopened", clients...)
-	case itself && !checked:
-		p.raise(traffic.GivesUp, "clients time out their connections to the API server", clients...)
-	case itself && f.Action != Partition, balancer && f.lasts() && !f.silent():
-		p.raise(p.LocalLB.Standing, "load balancers take the API server out of rotation", clients...)
-	case balancer && !f.lasts():
-		p.raise(p.LocalLB.Standing, "load balancers take the API server out of rotation", clients...)
-		p.raise(backOff, "the API server reconnects to etcd with backoff", PodAPI)
-		return
-	case !itself && !balancer && f.Of != model.Etcd: // another fault is the cause
-		return
-	case !checked || f.Action == DiskSlow:
-		p.raise(open, "no quorate health check takes an API server without etcd out of rotation", clients...)
-	default:
-		unready := p.timeout(model.APIServer, "etcd-readycheck-timeout", 2*time.Second) * 3 / 2
-		p.raise(max(p.LocalLB.CutOff, unready)+p.LocalLB.Standing, "the API server detects that etcd is unavailable and is taken out of rotation",
-			clients...)
-	}
-	listed := endpointLease + endpointTidy + proxySync
-	started, _ := time.ParseDuration(p.HostInfos[f.Host].Settings["started"])
-	switch again := respawn + started*3/2; {
-	case itself && f.Action == Stop:
-		p.raise(proxySync, "the server leaves the kubernetes Service", PodAPI)
-	case p.restarts(f) && started > 0 && again < listed:
-		p.raise(again, "the API server restarts, estimated from its last start", PodAPI)
-	default:
-		p.raise(listed, "the kubernetes Service routes to the server until its lease expires", PodAPI)
 	}
 }
 
@@ -297,7 +265,10 @@ func (p *forecast) pods(f Fault) {
 	}
 	switch {
 	case f.Action == Partition && slices.Contains(f.From, p.probeHost(p.faults)):
-		p.raise(open, "the node stays ready, and Services route to it", Service, DNS, PodAPI)
+		p.raise(open, "the node stays ready, and Services route to it", Service, DNS)
+		if !p.podsFailOver() {
+			p.raise(open, "the node stays ready, and Services route to it", PodAPI, PodWatch)
+		}
 	case f.takesHost() && f.Action != Partition && len(p.DNS[f.Host]) > 0:
 		p.raise(lost+proxySync, listed, DNS)
 	case f.Of == coreDNS && f.Action == Hang:

@@ -77,7 +77,7 @@ func (p *probes) lane(of Measure, name string) *traffic.Series {
 	switch of {
 	case Address:
 		s.Every = every * 2 / 5
-	case Writes, Watch, Service, Leadership, PodRecovery:
+	case Writes, Watch, PodWatch, Service, Leadership, PodRecovery:
 		s.Every = every * 2
 	}
 	p.lanes = append(p.lanes, lane{s, of})
@@ -180,7 +180,7 @@ func (p *probes) lookUp(server, name, is string) func(context.Context) error {
 }
 
 // routes starts the probes for every route to the API.
-func (p *probes) routes(sc *Setup, extra []Route) error {
+func (p *probes) routes(sc *Setup, api *kubeapi.Client, extra []Route) error {
 	config, err := engine.ClientOf(sc.Observation, "quorate-drill")
 	if err != nil {
 		return err
@@ -209,7 +209,7 @@ func (p *probes) routes(sc *Setup, extra []Route) error {
 	}
 	inside := netip.AddrPortFrom(spec.Ranges(file.Spec.Network.ServiceCIDR)[0].Masked().Addr().Next(), 443)
 	p.repeat(PodAPI, "kubernetes Service", p.to(inside.String(), config).Get("/api/v1/namespaces/default"))
-	return err
+	return cmp.Or(err, p.podWatches(api, p.to(inside.String(), config), servers))
 }
 
 // workloads starts the canary's probes.

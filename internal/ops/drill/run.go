@@ -38,8 +38,8 @@ type Runner struct {
 
 // Benchmark extends a drill for a lab, where it is never stopped early.
 type Benchmark struct {
-	// Routes returns more routes to probe. No prediction or budget applies to them.
-	Routes func([]Fault) []Route
+	// Prepare is called before the probes start, and returns more routes to probe. No prediction or budget applies to them.
+	Prepare func([]Fault) ([]Route, error)
 	// Hold, if not nil, injects a different fault on the host, calls made, and undoes the fault when ctx ends.
 	Hold func(ctx context.Context, host model.HostID, made func()) error
 }
@@ -130,9 +130,11 @@ func (t *trial) prepare(ctx context.Context) error {
 	}
 	var extra []Route
 	if t.Benchmark != nil {
-		extra = t.Benchmark.Routes(t.faults)
+		if extra, err = t.Benchmark.Prepare(t.faults); err != nil {
+			return err
+		}
 	}
-	if err := t.routes(t.sc, extra); err != nil {
+	if err := t.routes(t.sc, api, extra); err != nil {
 		return err
 	}
 	if err := t.settle(ctx); err != nil {

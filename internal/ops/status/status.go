@@ -33,8 +33,9 @@ type Status struct {
 	Stranded  []model.HostID `json:"stranded"`
 	Tolerance string         `json:"tolerance"` // what the loss of one host would do
 	Balancer  Balancer       `json:"loadBalancer"`
-	Fatal     []model.HostID `json:"fatal"`   // whose loss alone would stop something
-	Changes   *int           `json:"changes"` // steps to the file; null: not known
+	Pods      []PodFailover  `json:"podFailover,omitempty"` // of each node, if there are several API servers
+	Fatal     []model.HostID `json:"fatal"`                 // whose loss alone would stop something
+	Changes   *int           `json:"changes"`               // steps to the file; null: not known
 	ChangeWhy string         `json:"changeWhy,omitempty"`
 
 	Hosts      []Host      `json:"hosts"`
@@ -140,6 +141,7 @@ func Of(ob *observe.Observation, p *plan.Plan, noPlan string, now time.Time) Sta
 	s.hosts(ob, changes(p))
 	s.etcd(ob)
 	s.api(ob)
+	s.podFailover(ob)
 	s.clients(ob)
 	s.certs(ob, now)
 	s.versions(ob)

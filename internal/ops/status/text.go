@@ -82,6 +82,9 @@ func (s Status) verdict(b *plain.Table) {
 	fmt.Fprintf(b, "  %s\n", s.Tolerance)
 	if len(s.Serving) > 0 {
 		fmt.Fprintf(b, "  %s\n", s.Balancer.text())
+		for _, line := range s.podsText() {
+			fmt.Fprintf(b, "  %s\n", line)
+		}
 	}
 	switch {
 	case s.Changes == nil:

@@ -27,7 +27,15 @@ type Balancer struct {
 	// takes part in that.
 	Virtual []string
 	Router  model.Known[bool]
+	// Service is what it reports about the failover of the node's connections to the kubernetes Service.
+	Service ServiceFailover
 }
+
+// ServiceFailover has no State if quorate-lb did not respond, or has no such failover configured.
+type ServiceFailover struct{ State, Reason string }
+
+// Works reports whether pods on the node fail over with its load balancer.
+func (s ServiceFailover) Works() bool { return s.State == "standby" || s.State == "active" }
 
 var clusterID = regexp.MustCompile(`(?m)^ *clusterID:[^0-9a-f\n]*([0-9a-f]+)`)
 
@@ -39,6 +47,7 @@ func readBalancer(health, ways, sum string) (b Balancer) {
 		Digest   string                    `json:"digest"`
 		Backends map[string][]model.HostID `json:"backends"`
 		Out      map[string][]string       `json:"out"`
+		Service  ServiceFailover           `json:"service"`
 		Virtual  []struct {
 			Addresses     []string
 			State, Reason string
@@ -46,6 +55,7 @@ func readBalancer(health, ways, sum string) (b Balancer) {
 	}
 	if json.Unmarshal([]byte(health), &h) == nil { // none: it does not run
 		b.Backends, b.Members, b.Out = h.Backends[component.APIWay], h.Backends[component.EtcdWay], h.Out[component.APIWay]
+		b.Service = h.Service
 		for _, r := range h.Virtual {
 			b.router(r.Addresses, r.State, r.Reason)
 		}
