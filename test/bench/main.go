@@ -23,6 +23,7 @@ var parts = []struct {
 	{"program", program}, {"planner", planner}, {"floor", floor}, {"cluster", cluster}, {"change", change},
 	{"kubeadm", kubeadm}, {"kubeadm-change", kubeadmChange}, {"upload", upload}, {"upgrade", upgrade},
 	{"fleet", manyHosts},
+	{"database", database},
 }
 
 // bench collects the figures.
@@ -31,6 +32,8 @@ type bench struct {
 	runs    int
 	dir     string // scratch
 	rows    []*row
+
+	databases []int64 // the sizes of etcd's database to compare, in MB
 }
 
 // row is a line of the table.
@@ -145,7 +148,12 @@ func main() {
 	flag.StringVar(&b.quorate, "quorate", "bin/quorate", "the binary under test")
 	flag.IntVar(&b.runs, "runs", 5, "how often each thing is measured")
 	only := flag.String("only", strings.Join(names, ","), "which parts")
+	size := flag.Int64("database", 2000, "the size of the large etcd database, in MB")
+	baseline := flag.Bool("database-baseline", true, "also make the same changes with an empty database")
 	flag.Parse()
+	if b.databases = []int64{*size}; *baseline {
+		b.databases = []int64{0, *size}
+	}
 	benchlab.Main(func(ctx context.Context, dir string) error {
 		b.dir = dir
 		err := b.run(ctx, strings.Split(*only, ","))
