@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/plan"
@@ -82,7 +83,7 @@ func (s *session) maintain(cmd *cobra.Command, f form, doing, kind string, lock 
 	defer g.Close()
 	g.Say = func(format string, args ...any) { w.note(engine.Note, fmt.Sprintf(format, args...), nil) }
 	g.Step = w.step
-	report, err := do(ctx, g)
+	report, err := do(host.WithProgress(ctx, w.transferred), g)
 	if err = w.end(ctx, err); err != nil {
 		return err
 	}
@@ -91,6 +92,14 @@ func (s *session) maintain(cmd *cobra.Command, f form, doing, kind string, lock 
 		return emit(cmd, kind, report)
 	}
 	return nil
+}
+
+// transferred shows how far the current step is, at most once a second.
+func (w *watcher) transferred(done, total int64) {
+	now := time.Now()
+	if about := w.current.Load(); about != nil && w.second.Swap(now.Unix()) != now.Unix() {
+		w.on(engine.Event{At: now.UTC(), Run: w.run, Kind: engine.Progress, Step: about, Done: done, Total: total})
+	}
 }
 
 // step shows one thing that is done on one host.
@@ -108,6 +117,8 @@ func (w *watcher) step(id model.HostID, kind, title string, do func() error) err
 		w.on(ev)
 	}
 	tell(engine.StepRun, nil)
+	w.current.Store(&about)
+	defer w.current.Store(nil)
 	err := do()
 	if err == nil {
 		tell(engine.StepDone, nil)

@@ -8,9 +8,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
+
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
@@ -26,6 +28,8 @@ type watcher struct {
 	cmd        *cobra.Command
 	doing, run string
 	journal    *journal
+	current    atomic.Pointer[plan.About] // the step of a maintenance command
+	second     atomic.Int64               // when its progress was last reported, in Unix time
 
 	mu     sync.Mutex
 	view   view

@@ -46,7 +46,7 @@ func lineOf(ev engine.Event) string {
 }
 
 // far is how much of a step is done.
-func far(ev engine.Event) string { return fmt.Sprintf("sent %d of %d MiB", ev.Done>>20, ev.Total>>20) }
+func far(ev engine.Event) string { return fmt.Sprintf("%d of %d MiB", ev.Done>>20, ev.Total>>20) }
 
 // view is the state of a run as the terminal shows it. It draws nothing: on
 // returns the lines that stay, frame those that are drawn anew each time.

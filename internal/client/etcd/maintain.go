@@ -68,8 +68,14 @@ type Hash struct {
 	Compacted int64 // checksums are comparable only if this is equal
 }
 
-// Hash makes the member hash its data up to a revision.
+// Hash makes the member hash its data up to a revision. It reads the whole database, and applies no writes meanwhile.
 func (c *Client) Hash(ctx context.Context, revision int64) (h Hash, err error) {
+	s, err := c.Status(ctx)
+	if err != nil {
+		return h, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout+TimeFor(s.DBSize))
+	defer cancel()
 	err = c.call(ctx, "hash etcd's data", func(ctx context.Context) error {
 		r, err := c.Etcd.HashKV(ctx, "https://"+c.endpoint, revision)
 		if err == nil {

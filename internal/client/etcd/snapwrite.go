@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"quorate.dev/quorate/internal/node/host"
 )
 
 // How many bytes a snapshot or a defragmentation must leave free, because etcd stops when it has no room for its WAL.
@@ -31,7 +33,8 @@ func (c *Client) SaveFile(ctx context.Context, file string) (s Snapshot, err err
 		return s, err
 	}
 	err = WriteNew(file, func(f *os.File) error {
-		if _, err := c.Snapshot(ctx, f); errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		w := &reporting{Writer: f, report: func(done int64) { host.ReportProgress(ctx, done, max(done, st.DBSize)) }}
+		if _, err := c.Snapshot(ctx, w); errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 			return fmt.Errorf("%w; the partial file was deleted: free up space, or choose another directory", err)
 		} else if err := cmp.Or(err, f.Sync()); err != nil {
 			return err

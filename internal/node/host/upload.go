@@ -60,7 +60,7 @@ func (h *sshHost) Upload(ctx context.Context, from Blob, path string) (int64, er
 	if start > 0 {
 		fresh = "no"
 	}
-	packed := pack(&watched{f, start, func(done int64) { Progressed(ctx); progressOf(ctx)(done) }}, answer[0])
+	packed := pack(&watched{f, start, func(done int64) { Progressed(ctx); ReportProgress(ctx, done, from.Size) }}, answer[0])
 	defer packed.Close()
 	sent := &counter{Reader: packed}
 	_, err = h.script(ctx, what, Safe+uploadScript+fmt.Sprintf("frame taken; take %s %s %s %s %s %s; frame_end\n",
@@ -118,18 +118,17 @@ func pack(r io.Reader, with string) io.ReadCloser {
 
 type progressKey struct{}
 
-// WithProgress makes Upload tell how many bytes of its file the host has or are on
-// the way there. The function is called often, from another goroutine.
-func WithProgress(ctx context.Context, tell func(done int64)) context.Context {
+// WithProgress sets the function that is told how many bytes of a long transfer are done, such as an Upload. It is called often,
+// and from other goroutines.
+func WithProgress(ctx context.Context, tell func(done, total int64)) context.Context {
 	return context.WithValue(ctx, progressKey{}, tell)
 }
 
-func progressOf(ctx context.Context) func(int64) {
-	tell, ok := ctx.Value(progressKey{}).(func(int64))
-	if !ok {
-		return func(int64) {}
+// ReportProgress calls the function of WithProgress, if there is one.
+func ReportProgress(ctx context.Context, done, total int64) {
+	if tell, _ := ctx.Value(progressKey{}).(func(done, total int64)); tell != nil {
+		tell(done, total)
 	}
-	return tell
 }
 
 // watched tells how far a file has been read.

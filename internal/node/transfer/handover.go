@@ -116,7 +116,7 @@ func (d *Distributor) Deliver(ctx context.Context, to Peer, files []File, n Note
 			err = d.fetch(ctx, from, to, now, n)
 		case len(now) > 0:
 			before := done
-			err = d.send(host.WithProgress(ctx, func(sent int64) { tell(before + sent) }), to, now[0])
+			err = d.send(host.WithProgress(ctx, func(sent, _ int64) { tell(before + sent) }), to, now[0])
 		default:
 			select {
 			case <-changed:

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/etcd/defrag"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -76,6 +77,7 @@ func (g *Guard) Defrag(ctx context.Context, only model.HostID, outage, compact b
 			if job.Disk, err = g.space(ctx, id); err != nil {
 				return err
 			}
+			defer etcd.Defragmenting(g.Hosts[id], g.Seen.Goal.Layout.Etcd, g.Seen.Etcd.Status[id].DBSizeInUse).Follow(ctx)()
 			r, err := job.Run(ctx)
 			if r != nil {
 				done = append(done, *r)

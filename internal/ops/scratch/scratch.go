@@ -22,6 +22,7 @@ import (
 	"go.uber.org/zap"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/util/tempdir"
@@ -101,7 +102,11 @@ func (s *Server) Serve(ctx context.Context, programs []artifact.File, snapshot s
 		flags = append(flags, "--encryption-provider-config=/dev/stdin")
 	}
 	go func() { s.ended <- s.run(ctx, programs[2], encryption, flags...) }()
-	for late := time.After(3 * time.Minute); ; {
+	limit := 3 * time.Minute
+	if db, err := os.Stat(filepath.Join(s.Dir, "data/member/snap/db")); err == nil {
+		limit += etcd.TimeFor(db.Size())
+	}
+	for late := time.After(limit); ; {
 		if _, err = api.Raw(ctx, "/livez", nil); err == nil { // not /readyz, which fails if Secrets cannot be decrypted
 			return api, nil
 		}

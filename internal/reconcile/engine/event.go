@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"sync/atomic"
 	"time"
 
 	"quorate.dev/quorate/internal/client/traffic"
@@ -37,7 +36,7 @@ type Event struct {
 	Took  seconds.Seconds `json:"tookSeconds,omitempty"`
 	Text  string          `json:"text,omitempty"`
 	Kept  *step.Kept      `json:"kept,omitempty"`      // of a note about something that was replaced
-	Done  int64           `json:"doneBytes,omitempty"` // of Progress: so much of Total was sent
+	Done  int64           `json:"doneBytes,omitempty"` // of Progress: so much of Total is done
 	Total int64           `json:"totalBytes,omitempty"`
 	Lanes []traffic.Lane  `json:"lanes,omitempty"` // of Probed
 	Err   string          `json:"error,omitempty"`
@@ -54,13 +53,22 @@ func kept(host model.HostID, path, at string) Event {
 // progressEvery is the time between two events about one step.
 const progressEvery = time.Second
 
-// progress tells how far a step is, not too often.
+// progress records how far a step is, and reports changes, but not too often. A transfer that starts over has advanced only
+// once it is further than before.
 func (e *Engine) progress(r *running) func(done, total int64) {
-	var last atomic.Int64
+	var most, told int64
 	return func(done, total int64) {
-		now, before := time.Now().UnixNano(), last.Load()
-		if now-before >= int64(progressEvery) && last.CompareAndSwap(before, now) {
-			r.wait.update(func() { r.wait.sent = time.Now() })
+		due := false
+		r.wait.update(func() {
+			now := time.Now()
+			if done > most {
+				most, r.wait.advanced = done, now
+			}
+			if due = done != told && now.Sub(r.wait.sent) >= progressEvery; due {
+				told, r.wait.sent = done, now
+			}
+		})
+		if due {
 			e.tell(Event{Kind: Progress, Step: &r.about, Done: done, Total: total})
 		}
 	}

@@ -24,6 +24,8 @@ const (
 	remindEvery = time.Minute
 	// settledAfter is how long evidence must have stayed the same for a timeout not to be retried.
 	settledAfter = 2 * time.Minute
+	// loadedMore is how many more bytes a starting server must have loaded for that to count as progress.
+	loadedMore = 64 << 20
 )
 
 // wait is what a running step is waiting for.
@@ -33,6 +35,8 @@ type wait struct {
 	command  func() string // the command that Do is running on a host
 	applied  time.Time     // when Do succeeded
 	sent     time.Time     // when it last reported progress
+	advanced time.Time     // when a transfer or a starting server last got further
+	loaded   int64         // Evidence.Loaded at that time
 	evidence step.Evidence
 	changed  time.Time // when the evidence last did
 }
@@ -85,11 +89,17 @@ func (r *running) collect(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, explainTime)
 	defer cancel()
-	ev := s.Evidence(ctx, r.env, r.begun)
+	ev := s.Evidence(host.WithProgress(ctx, r.env.Progress), r.env, r.begun)
 	ev.Lines = lists.Map(ev.Lines, plain.Line)
 	r.wait.update(func() {
 		if !slices.Equal(ev.Lines, r.wait.evidence.Lines) {
 			r.wait.changed = time.Now()
+		}
+		if ev.Loaded >= r.wait.loaded+loadedMore {
+			if r.wait.loaded > 0 { // the first measurement shows no growth
+				r.wait.advanced = time.Now()
+			}
+			r.wait.loaded = ev.Loaded
 		}
 		r.wait.evidence = ev
 	})
@@ -115,7 +125,7 @@ func (r *running) giveUp(lacking string) error {
 	if ev.Stuck != nil {
 		return finalError{withEvidence(ev.Stuck)}
 	}
-	if time.Since(r.wait.applied) <= stepTime {
+	if time.Since(r.wait.applied) <= stepTime || time.Since(r.wait.advanced) <= stepTime {
 		return nil
 	}
 	err := fmt.Errorf("timed out after %s waiting for it to take effect: %s", seconds.Seconds(stepTime), lacking)
@@ -130,7 +140,7 @@ func (r *running) giveUp(lacking string) error {
 
 // do calls the real half, again while it says that it is too early. Uploads and large databases extend its time limit.
 func (e *Engine) do(ctx context.Context, r *running) error {
-	ctx, cancel := host.WithLimit(ctx, r.limit)
+	ctx, cancel := host.WithLimit(host.WithProgress(ctx, r.env.Progress), r.limit)
 	defer cancel()
 	r.wait.update(func() { r.wait.command = func() string { return host.Running(ctx) } })
 	var early error // the last reason to wait

@@ -85,6 +85,52 @@ func TestUploadOutlastsTheStepLimit(t *testing.T) {
 	})
 }
 
+// loading is a step whose evidence changes with the time since it started.
+type loading struct {
+	stalling
+	at func(ctx context.Context, seconds int64) step.Evidence
+}
+
+func (l loading) Evidence(ctx context.Context, _ step.Env, since time.Time) step.Evidence {
+	return l.at(ctx, int64(time.Since(since).Seconds()))
+}
+
+func TestWaitFollowsProgress(t *testing.T) {
+	const hour = 3600
+	transfer := func(done func(seconds int64) int64) func(context.Context, int64) step.Evidence {
+		return func(ctx context.Context, s int64) step.Evidence {
+			host.ReportProgress(ctx, done(s), 2*hour)
+			return step.Evidence{}
+		}
+	}
+	for name, c := range map[string]struct {
+		at     func(context.Context, int64) step.Evidence
+		lasts  time.Duration // until the last progress
+		events bool
+	}{
+		"transfer":    {transfer(func(s int64) int64 { return min(s, hour) }), time.Hour, true},
+		"starts over": {transfer(func(s int64) int64 { return s % 60 }), 45 * time.Second, true},
+		"loads":       {func(_ context.Context, s int64) step.Evidence { return step.Evidence{Loaded: min(s, hour) << 23} }, time.Hour, false},
+		"idle":        {func(_ context.Context, s int64) step.Evidence { return step.Evidence{Loaded: 1<<30 + s} }, 0, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := loading{stalling{do: func(context.Context) error { return nil }}, c.at}
+			e := &Engine{eyes: simulated(1, "cp1", "cp1"), rules: []plan.Rule{func(_, _ model.Cluster) []plan.Step { return []plan.Step{s} }}}
+			var failedAfter time.Duration
+			events := false
+			e.Events = func(ev Event) {
+				if events = events || ev.Kind == Progress; ev.Kind == StepFail {
+					failedAfter = ev.Took.Duration()
+				}
+			}
+			err := e.Apply(t.Context(), plan.Plan{})
+			if late := failedAfter - c.lasts - stepTime; err == nil || late < 0 || late > 5*time.Second || events != c.events {
+				t.Errorf("%s: failed after %s, progress events: %t; %v", name, failedAfter, events, err)
+			}
+		})
+	}
+}
+
 type logging struct {
 	stalling
 	log string

@@ -22,6 +22,8 @@ type Evidence struct {
 	Stuck error
 	// Settled is set if repeating the step would change nothing, and nothing is known to be in progress.
 	Settled bool
+	// Loaded is how many bytes a starting server has loaded. The step's time limit starts again while that grows.
+	Loaded int64
 }
 
 // Explainer is a step that can collect evidence. since is when it started.
@@ -39,6 +41,8 @@ func (s Run) Evidence(ctx context.Context, e Env, _ time.Time) (ev Evidence) {
 			ev.Lines = append(ev.Lines, fmt.Sprintf("%s: %s", v, line))
 		}
 	})
+	ev.Loaded = s.loaded(ctx, e)
+	s.reportReceived(ctx, e)
 	return ev
 }
 

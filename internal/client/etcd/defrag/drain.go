@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/wait"
@@ -20,8 +21,6 @@ const (
 	listener = "etcd"
 	// drainTimeout is how long connections may take to move to other members.
 	drainTimeout = 5 * time.Second
-	// minSpeed is the least that etcd defragments in a second, in bytes.
-	minSpeed = 10 << 20
 	// leaveScript takes the file, the listener, the backend, and the seconds until the entry expires.
 	leaveScript = `umask 022; mkdir -p "${1%/*}" && rm -f "$1.new" && printf '%s %s %s\n' "$2" "$3" "$(($(date +%s) + $4))" >"$1.new" && mv -T "$1.new" "$1"`
 )
@@ -47,8 +46,9 @@ func (j Job) drain(ctx context.Context, size int64) (restore func(), err error) 
 			}
 		}
 	}
+	expiry := strconv.Itoa(int((time.Minute + etcd.TimeFor(size)).Seconds()))
 	for _, b := range j.Balancers {
-		if err := b.Run(ctx, "sh", "-c", leaveScript, "sh", b.Layout.Leaving, listener, j.Host, fmt.Sprint(60+size/minSpeed)); err != nil {
+		if err := b.Run(ctx, "sh", "-c", leaveScript, "sh", b.Layout.Leaving, listener, j.Host, expiry); err != nil {
 			return restore, fmt.Errorf("take the member on %s out of quorate-lb on %s: %w", j.Host, b.Name(), err)
 		}
 		told = append(told, b)

@@ -1,0 +1,85 @@
+package etcd
+
+import (
+	"context"
+	"io"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/wait"
+)
+
+// minSpeed is the least that etcd reads or rewrites of its database in a second, in bytes.
+const minSpeed = 10 << 20
+
+// TimeFor is the time to allow for one pass over a database, where etcd reports no progress.
+func TimeFor(size int64) time.Duration { return time.Duration(size/minSpeed) * time.Second }
+
+// Transfer is a copy of a database that is being written on a host. etcd does not report how far it is, but the file's size does.
+type Transfer struct {
+	Host         host.Runner
+	Dir, Pattern string // of the files that match, the largest counts
+	Total        int64  // the expected size
+}
+
+// Receiving is the database that a new member gets from the leader: as a snapshot in a temporary file, or entry by entry.
+func Receiving(h host.Runner, at layout.Etcd, total int64) Transfer {
+	return Transfer{h, at.Member() + "/snap", "*", total}
+}
+
+// Defragmenting is the new database that a member writes next to its old one.
+func Defragmenting(h host.Runner, at layout.Etcd, total int64) Transfer {
+	return Transfer{h, at.Member() + "/snap", "db.tmp.*", total}
+}
+
+// size is 0 if there is no such file or the host could not be queried: progress is never a reason to fail.
+func (t Transfer) size(ctx context.Context) (largest int64) {
+	// Without the caller's time limit, which would record this command as the one that a step is waiting for.
+	query, cancel := context.WithTimeout(context.Background(), callTimeout)
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
+	res, _ := t.Host.Run(query, host.Cmd{Args: []string{"find", t.Dir + "/", "-maxdepth", "1", "-type", "f", "-name", t.Pattern,
+		"-printf", `%s\n`}})
+	for field := range strings.FieldsSeq(string(res.Stdout)) {
+		n, _ := strconv.ParseInt(field, 10, 64)
+		largest = max(largest, n)
+	}
+	return largest
+}
+
+// Report reports the bytes written so far to host.WithProgress.
+func (t Transfer) Report(ctx context.Context) {
+	if done := t.size(ctx); done > 0 {
+		host.ReportProgress(ctx, done, max(done, t.Total))
+	}
+}
+
+// Follow reports every second until stop is called.
+func (t Transfer) Follow(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var group sync.WaitGroup
+	group.Go(func() {
+		for wait.Sleep(ctx, time.Second) {
+			t.Report(ctx)
+		}
+	})
+	return func() { cancel(); group.Wait() }
+}
+
+// reporting reports the bytes written through it.
+type reporting struct {
+	io.Writer
+	done   int64
+	report func(done int64)
+}
+
+func (r *reporting) Write(p []byte) (int, error) {
+	n, err := r.Writer.Write(p)
+	r.done += int64(n)
+	r.report(r.done)
+	return n, err
+}
