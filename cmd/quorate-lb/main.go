@@ -4,6 +4,7 @@
 //	quorate-lb -config /etc/quorate/lb.yaml     run
 //	quorate-lb -config FILE -check              validate the configuration
 //	quorate-lb -config FILE -takeoff            remove the configured virtual IPs from this host
+//	quorate-lb -config FILE -failover           apply the running process's health checks to the kubernetes Service
 //	quorate-lb -version
 //
 // It exits with 0 after a requested shutdown, with 1 if it cannot start or the checked file is invalid, and with 2 for
@@ -26,6 +27,7 @@ import (
 	"quorate.dev/quorate/internal/lb/balancer"
 	"quorate.dev/quorate/internal/lb/check"
 	"quorate.dev/quorate/internal/lb/config"
+	"quorate.dev/quorate/internal/lb/failover"
 	"quorate.dev/quorate/internal/lb/notify"
 	"quorate.dev/quorate/internal/lb/relay"
 	"quorate.dev/quorate/internal/lb/vip"
@@ -40,6 +42,8 @@ func main() {
 	guard := flag.Bool(strings.TrimPrefix(vip.GuardFlag, "-"), false,
 		"internal: remove the virtual IPs when the parent process fails")
 	takeOff := flag.Bool("takeoff", false, "remove the file's virtual IPs from this host, if present, and exit")
+	service := flag.Bool("failover", false, "keep this host's connections to the file's Service away from the backends that the "+
+		"running quorate-lb has taken out of rotation")
 	printVersion := flag.Bool("version", false, "print the version and exit")
 	flag.Parse()
 	switch {
@@ -51,20 +55,14 @@ func main() {
 		runGuard()
 		return
 	case *takeOff:
-		if err := removeVIPs(*path); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		return
+		exit(removeVIPs(*path))
+	case *service:
+		exit(runFailover(*path))
 	case *printVersion:
 		fmt.Println("quorate-lb", version.Current())
 		return
 	case *only:
-		if err := checkFile(*path); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		return
+		exit(checkFile(*path))
 	}
 	// The relay's loops hold on to their Ps briefly while they wait.
 	runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + relay.Loops)
@@ -73,6 +71,24 @@ func main() {
 		log.Error("quorate-lb could not start", "error", err)
 		os.Exit(1)
 	}
+}
+
+func exit(err error) {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	os.Exit(0)
+}
+
+func runFailover(path string) error {
+	f, err := readFile(path)
+	if err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
+	defer stop()
+	return failover.Run(ctx, f, slog.New(slog.NewTextHandler(os.Stderr, nil)))
 }
 
 func readFile(path string) (config.File, error) {

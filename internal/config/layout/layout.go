@@ -202,8 +202,8 @@ type Nginx struct {
 
 // Balancer is where quorate-lb's files lie (Leaving names the backends that leave
 // its ways for a while), and its ports on loopback: the one that tells its
-// health, and the one where it leads an API server to etcd.
-type Balancer struct{ Config, Leaving, HealthPort, EtcdPort string }
+// health, and the one where it leads an API server to etcd. Failover is the unit file of its second process.
+type Balancer struct{ Config, Leaving, Failover, HealthPort, EtcdPort string }
 
 // HAProxy is where the files of a HAProxy lie, and its port on loopback that tells
 // its health.

@@ -165,3 +165,23 @@ func CheckVRRPPassword(text string) error {
 	}
 	return nil
 }
+
+// VIP is a virtual IP that load balancers share using VRRP.
+type VIP struct {
+	// The address with its network's prefix length, such as 10.0.0.100/24. It must not belong to any host.
+	Address string `json:"address"`
+	// The network interface to assign it to; by default the one that has the host's internalAddress.
+	Interface string `json:"interface,omitempty"`
+	// The virtual router ID, 1 to 255. It must be unique among the VRRP routers in the network.
+	VRID int `json:"vrid,omitempty" default:"51"`
+	// A file with a password of 1 to 8 letters and digits. This selects VRRP version 2, which sends the password in clear
+	// text; otherwise version 3 is used, which has no authentication.
+	PasswordFile string `json:"passwordFile,omitempty"`
+	// The interval between VRRP advertisements: 1000 by default, 100 with quorate-lb. The virtual IP fails over after three
+	// missed advertisements. With a password it must be a whole number of seconds.
+	AdvertMilliseconds int `json:"advertMilliseconds,omitempty"`
+	// Move the virtual IP back to the first load balancer when that one recovers. By default it stays where it is.
+	Preempt bool `json:"preempt,omitempty"`
+	// Send advertisements by multicast (224.0.0.18) instead of unicast.
+	Multicast bool `json:"multicast,omitempty"`
+}

@@ -108,6 +108,13 @@ func (c *Cluster) EndpointPort() int {
 	return int(n)
 }
 
+// APIService is the address of the kubernetes Service: the first of serviceCIDR. It is invalid if that is.
+func (n Network) APIService() netip.AddrPort {
+	first, _, _ := strings.Cut(n.ServiceCIDR, ",")
+	p, _ := netip.ParsePrefix(strings.TrimSpace(first))
+	return netip.AddrPortFrom(p.Masked().Addr().Next(), 443)
+}
+
 // DNSIP is the cluster's DNS: the tenth address of serviceCIDR, as with kubeadm
 // (cmd/kubeadm/app/constants: GetDNSIP).
 func (n Network) DNSIP() (string, error) {

@@ -22,6 +22,7 @@ import (
 
 	"quorate.dev/quorate/internal/lb/balancer"
 	"quorate.dev/quorate/internal/lb/config"
+	"quorate.dev/quorate/internal/lb/failover"
 	"quorate.dev/quorate/internal/lb/health"
 	"quorate.dev/quorate/internal/lb/vip"
 )
@@ -139,7 +140,9 @@ func routes(b *balancer.Balancer, vips func() []vip.View, version string, more t
 	registry.MustRegister(newCollector(b), routers(vips), collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { healthz(w, b.View(), vips(), version) })
+	s := &service{balancer: b}
+	mux.Handle("POST "+failover.Path, s)
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { healthz(w, b.View(), vips(), s, version) })
 	mux.Handle("GET /metrics", promhttp.HandlerFor(prometheus.Gatherers{registry, more},
 		promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}))
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) { page(w, b.View(), vips(), version) })
@@ -159,6 +162,8 @@ type Health struct {
 	// Out are the backends that are currently out of rotation.
 	Out     map[string][]string `json:"out,omitempty"`
 	Virtual []Router            `json:"virtual,omitempty"`
+	// Service is the state of the failover of the kubernetes Service, if one is configured.
+	Service *failover.Status `json:"service,omitempty"`
 	// Error explains why a newer configuration was rejected.
 	Error string `json:"error,omitempty"`
 }
@@ -170,9 +175,9 @@ type Router struct {
 	Reason    string   `json:"reason"`    // why it is in this state
 }
 
-func healthz(w http.ResponseWriter, v balancer.View, routers []vip.View, version string) {
+func healthz(w http.ResponseWriter, v balancer.View, routers []vip.View, s *service, version string) {
 	h := Health{Status: "ok", Version: version, Digest: v.Digest, Stamp: v.Stamp, Loaded: v.Loaded.UTC().Format(time.RFC3339),
-		Error: v.Invalid, Backends: map[string][]string{}, Out: map[string][]string{}}
+		Error: v.Invalid, Service: s.current(v), Backends: map[string][]string{}, Out: map[string][]string{}}
 	for _, way := range v.Ways {
 		for _, b := range way.Backends {
 			if b.Draining {

@@ -17,11 +17,12 @@ type backend struct {
 	at   netip.AddrPort
 	left time.Time // when it was removed from the configuration; guarded by way.mu
 
-	conf  atomic.Pointer[config.Backend]
-	tier  atomic.Int32
-	back  atomic.Int64 // when it last recovered, in Unix nanoseconds; 0 if never
-	view  atomic.Pointer[health.View]
-	tries atomic.Int64 // attempts and sessions
+	conf   atomic.Pointer[config.Backend]
+	tier   atomic.Int32
+	back   atomic.Int64 // when it last recovered, in Unix nanoseconds; 0 if never
+	failed atomic.Bool  // its sessions were reset, or closed because it has lost etcd, and it has not been ready since
+	view   atomic.Pointer[health.View]
+	tries  atomic.Int64 // attempts and sessions
 
 	counts   Counts
 	checks   checks

@@ -33,6 +33,7 @@ type Balancer struct {
 	invalid  string // why a newer configuration was rejected
 	refused  int64
 	changes  []Change
+	changed  chan struct{} // closed at the next change
 	draining bool
 	started  time.Time
 	stop     chan struct{}
@@ -41,7 +42,7 @@ type Balancer struct {
 
 // New returns a balancer without ways.
 func New(log *slog.Logger) *Balancer {
-	b := &Balancer{log: log, started: time.Now(), stop: make(chan struct{}), witness: witness.New()}
+	b := &Balancer{log: log, started: time.Now(), stop: make(chan struct{}), changed: make(chan struct{}), witness: witness.New()}
 	go b.cleanup()
 	return b
 }
@@ -171,6 +172,15 @@ func (b *Balancer) note(c Change) {
 	defer b.mu.Unlock()
 	b.changes = append(b.changes, c)
 	b.changes = b.changes[max(0, len(b.changes)-keptChanges):]
+	close(b.changed)
+	b.changed = make(chan struct{})
+}
+
+// Changed returns a channel that is closed when a backend next changes its state.
+func (b *Balancer) Changed() <-chan struct{} {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.changed
 }
 
 // Drain stops accepting, and returns when the last session has ended or ctx is

@@ -1,6 +1,7 @@
 package balancer
 
 import (
+	"slices"
 	"time"
 
 	"quorate.dev/quorate/internal/lb/config"
@@ -29,6 +30,7 @@ func (w *way) Checked(views []health.View, do health.Do, lags int) {
 	for _, v := range views {
 		if b := w.byKey(v.Name); b != nil {
 			b.view.Store(&v)
+			b.failed.Store(v.State != health.Ready && (b.failed.Load() || slices.Contains(do.Reset, v.Name) || v.CutOff && do.Shed[v.Name] > 0))
 			asked = asked && (v.State != health.Unknown || v.Held != "")
 		}
 	}
@@ -95,13 +97,14 @@ func (w *way) view() WayView {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	v := WayView{
-		Name: w.name, Listen: w.conf.Listen, Interval: w.conf.Interval(), Detect: w.conf.Detection(), Limit: w.limit.Load(),
+		Name: w.name, Listen: w.conf.Listen, Service: w.conf.Service, Interval: w.conf.Interval(), Detect: w.conf.Detection(),
+		Limit:    w.limit.Load(),
 		Sessions: w.live.Load(), Pending: int64(w.pending.len()), Lags: int(w.lags.Load()), Counts: &w.counts, Rates: w.rates.view(),
 	}
 	for _, b := range w.all {
 		c := b.conf.Load()
 		bv := BackendView{
-			View: *b.view.Load(), Address: c.Address, Preferred: c.Preferred, Draining: !b.left.IsZero(),
+			View: *b.view.Load(), Address: c.Address, Preferred: c.Preferred, Draining: !b.left.IsZero(), Failed: b.failed.Load(),
 			Sessions: b.tries.Load(), Checks: b.checks.view(), Counts: &b.counts,
 		}
 		bv.Name = c.Name

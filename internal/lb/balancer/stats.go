@@ -71,6 +71,7 @@ func (c *checks) view() Checks {
 type WayView struct {
 	Name     string
 	Listen   []string
+	Service  string
 	Interval time.Duration
 	Detect   time.Duration
 	Limit    int64
@@ -88,6 +89,7 @@ type BackendView struct {
 	Address   string
 	Preferred bool
 	Draining  bool
+	Failed    bool // it cannot serve its sessions, unlike a server that is shutting down
 	Sessions  int64
 	Checks    Checks
 	Counts    *Counts

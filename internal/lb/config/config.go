@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"time"
+
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Kinds of checks.
@@ -52,6 +54,14 @@ type Way struct {
 	SlowStart      Duration  `yaml:"slowStart,omitempty"`      // default 10s
 	Check          Check     `yaml:"check"`
 	Backends       []Backend `yaml:"backends"`
+	// Service is the IP and port of a Kubernetes Service whose endpoints are these backends. quorate-lb -failover keeps this host's
+	// connections to it away from backends that are out of rotation.
+	Service string `yaml:"service,omitempty"`
+}
+
+// ServiceWay returns the way that names a Service. At most one does.
+func (f File) ServiceWay() (Way, bool) {
+	return lists.Find(f.Ways, func(w Way) bool { return w.Service != "" })
 }
 
 // Check configures the health checks of a way.

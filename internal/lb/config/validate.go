@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -46,6 +47,7 @@ func (f File) Validate() error {
 			taken[l] = at
 		}
 		w.validate(&p, place)
+		f.validateService(&p, w, place+".service")
 	}
 	f.validateVIPs(&p)
 	return errors.Join(p...)
@@ -118,6 +120,27 @@ func (w Way) validateBackends(p *problems, place string) {
 		case b.Witness != "" && !isAddress(b.Witness):
 			p.add(at+".witness", "%q is not an IP address and port", b.Witness)
 		}
+	}
+}
+
+func (f File) validateService(p *problems, w Way, place string) {
+	if w.Service == "" {
+		return
+	}
+	service, _ := netip.ParseAddrPort(w.Service)
+	admin, _ := ListenAddress(f.Admin.Listen)
+	switch first, _ := f.ServiceWay(); {
+	case !isAddress(w.Service):
+		p.add(place, "%q is not an IP address and port", w.Service)
+	case first.Name != w.Name:
+		p.add(place, "only one entry in ways may have it, and %q does", first.Name)
+	case !admin.Addr().IsLoopback() || f.Admin.User != "" || f.Admin.Certificate != "":
+		p.add(place, "needs admin.listen on loopback, without a login or TLS")
+	case slices.ContainsFunc(w.Backends, func(b Backend) bool {
+		at, err := netip.ParseAddrPort(b.Address)
+		return err == nil && at.Addr().BitLen() != service.Addr().BitLen()
+	}):
+		p.add(place, "%s and the backends must be of the same IP family", w.Service)
 	}
 }
 

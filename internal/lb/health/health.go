@@ -123,5 +123,6 @@ type View struct {
 	Held   string // why it stays in rotation despite failing checks
 	Mode   Mode
 	Known  bool // it has identified itself since it was last Gone
+	CutOff bool // its latest response was that it has lost etcd
 	Votes  bool // it has served as a member of a cluster with a leader
 }

@@ -93,7 +93,12 @@ var drainSignal = map[model.Component]string{model.Nginx: "QUIT", model.Balancer
 // (net.ipv4.tcp_migrate_req: Documentation/networking/ip-sysctl.rst).
 func (s Retire) Do(ctx context.Context, e Env) error {
 	at := e.Goal.Layout
-	_, err := sh(ctx, e, "retire", `systemctl disable -q --no-reload "$1" 2>/dev/null || true
+	second := ""
+	if s.Old == model.Balancer {
+		second = at.Balancer.Failover
+	}
+	_, err := sh(ctx, e, "retire", `[ ! -f "$5" ] || { systemctl stop "${5##*/}"; rm -f "$5"; }
+systemctl disable -q --no-reload "$1" 2>/dev/null || true
 rm -f "$2"
 rm -rf "$4"
 systemctl daemon-reload
@@ -102,7 +107,8 @@ was=$(sysctl -n net.ipv4.tcp_migrate_req 2>/dev/null || true)
 [ -z "$was" ] || sysctl -q -w net.ipv4.tcp_migrate_req=1 || true
 systemctl kill --kill-who=main -s "$3" "$1"
 sleep 2
-[ -z "$was" ] || sysctl -q -w "net.ipv4.tcp_migrate_req=$was" || true`, at.Service(s.Old), at.UnitPath(s.Old), drainSignal[s.Old], at.Private(s.Old))
+[ -z "$was" ] || sysctl -q -w "net.ipv4.tcp_migrate_req=$was" || true`, at.Service(s.Old), at.UnitPath(s.Old), drainSignal[s.Old],
+		at.Private(s.Old), second)
 	return err
 }
 

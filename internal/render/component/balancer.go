@@ -56,9 +56,10 @@ func Balancer(sc Inputs) (service.Service, error) {
 		return service.Service{}, err
 	}
 	program := sc.Layout.Binary(artifact.Balancer)
-	unit := balancerUnit(sc, "Load balancer to the Kubernetes API servers and to etcd", []string{
+	second := failoverOf(sc, root, program)
+	unit := balancerUnit(sc, "Load balancer to the Kubernetes API servers and to etcd", append([]string{
 		"X-Program=" + sc.BalancerSum,
-	}, slices.Concat([]string{
+	}, second.wants...), slices.Concat([]string{
 		"Type=notify",
 		"NotifyAccess=all",
 		"ExecStart=" + program + " -config " + at.Config,
@@ -70,10 +71,11 @@ func Balancer(sc Inputs) (service.Service, error) {
 		"KillSignal=SIGINT",
 		"TimeoutStopSec=5s",
 		"LimitNOFILE=131072",
-	}, holding(sc, program), binds(sc.listens(port), capabilities(sc)...), sandbox))
+	}, second.reload, holding(sc, program), binds(sc.listens(port), capabilities(sc)...), sandbox))
 	s := service.Service{Name: sc.Layout.Unit(model.Balancer), Unit: unit, Reload: true,
 		Files: []service.File{{File: host.File{Path: at.Config, Content: append([]byte("# Written by quorate; changes are overwritten.\n"),
 			text...)}}}}
+	s.Files = append(s.Files, second.files...)
 	if sc.Self.ControlPlane {
 		s.Certs = []string{pki.APIServerEtcdClient}
 	}
@@ -105,6 +107,9 @@ func balancerConfig(sc Inputs) (config.File, error) {
 			b.Witness = net.JoinHostPort(n.Address, port)
 		}
 		door.Backends = append(door.Backends, b)
+	}
+	if isNode(sc.Self) && sc.podFailover() {
+		door.Service = sc.Spec.Network.APIService().String()
 	}
 	ways := []config.Way{door}
 	if sc.Self.ControlPlane && sc.EtcdBalanced() {
@@ -185,6 +190,8 @@ type FailoverTimes struct {
 	// then on, a few at a time.
 	CutOff time.Duration
 	Told   bool
+	// Pods says that on nodes with quorate-lb, connections to the kubernetes Service fail over like those to the load balancer.
+	Pods bool
 }
 
 // FailoverTimesOf is that of the cluster's front doors. nginx checks nothing: there
@@ -213,7 +220,7 @@ func FailoverTimesOf(sc Inputs) (FailoverTimes, error) {
 	// of its load balancer alone, which then says nothing.
 	told := sc.EtcdBalanced() && !slices.ContainsFunc(sc.APIServers, func(n topology.Node) bool { return !n.Etcd })
 	on := FailoverTimes{Kind: sc.Spec.LoadBalancer.Kind, Interval: door.Interval(), Standing: door.Detection(), Election: election,
-		EtcdReset: sc.EtcdBalanced(), Told: told}
+		EtcdReset: sc.EtcdBalanced(), Told: told, Pods: sc.podFailover()}
 	if on.Told {
 		on.CutOff = config.Way{Check: door.Check}.Detection() + door.Interval()
 		return on, nil

@@ -1,0 +1,56 @@
+package component
+
+import (
+	"net/netip"
+	"path"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/topology"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/service"
+)
+
+// podFailover reports whether quorate-lb keeps connections to the kubernetes Service away from failed API servers. That takes a second
+// server, and addresses of the Service's IP family.
+func (c Inputs) podFailover() bool {
+	wanted, at := c.Spec.LoadBalancer.PodFailover, c.Spec.Network.APIService()
+	return (wanted == nil || *wanted) && len(c.APIServers) > 1 && !slices.ContainsFunc(c.APIServers, func(n topology.Node) bool {
+		address, err := netip.ParseAddr(n.Address)
+		return err != nil || address.BitLen() != at.Addr().BitLen()
+	})
+}
+
+// failover is the unit of quorate-lb's second process, and the lines with which the first one's unit starts it.
+type failover struct {
+	files         []service.File
+	wants, reload []string
+}
+
+// failoverOf renders it for every node. The process exits at once if the configuration names no Service, so a reload both starts
+// and stops it. It has a unit of its own so that the process that accepts connections needs no capabilities, and no restart to get them.
+func failoverOf(sc Inputs, root layout.Layout, program string) failover {
+	if !isNode(sc.Self) {
+		return failover{}
+	}
+	first, second, user := root.Service(model.Balancer), path.Base(root.Balancer.Failover), root.User(model.Balancer)
+	unit := strings.Join(slices.Concat([]string{
+		"[Unit]",
+		"Description=Failover of this node's connections to the kubernetes Service",
+		"X-Quorate=" + sc.Cluster,
+		"PartOf=" + first,
+		"StartLimitIntervalSec=0",
+		"",
+		"[Service]",
+		"User=" + user,
+		"Group=" + user,
+		"ExecStart=" + program + " -config " + root.Balancer.Config + " -failover",
+		"Restart=on-failure",
+		"RestartSec=1s",
+		"TimeoutStopSec=5s",
+	}, binds(nil, "CAP_NET_ADMIN", "CAP_NET_RAW"), sandbox, []string{""}), "\n")
+	return failover{files: []service.File{{File: host.File{Path: root.Balancer.Failover, Content: []byte(unit)}}},
+		wants: []string{"Wants=" + second}, reload: []string{"ExecReload=-+/bin/systemctl restart --no-block " + second}}
+}
