@@ -19,6 +19,8 @@ const (
 	lifetime = 3 * time.Second
 	// dstNAT is IPS_DST_NAT, the bit of a connection's status that says that its destination was translated.
 	dstNAT = 1 << 5
+	// replyDirection is IP_CT_DIR_REPLY. The library sends four big-endian bytes, of which the kernel reads the first.
+	replyDirection = 1 << 24
 )
 
 // family describes the packets and tables of one IP version.
@@ -67,10 +69,10 @@ func writeTable(service netip.AddrPort, r routes) error {
 	chain("redirect_local", nftables.ChainTypeNAT, nftables.ChainHookOutput, -105, redirect)
 	// With the node's address as its source, a connection takes the path that the health checks have tested.
 	chain("masquerade_redirected", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, 95, translatedTo(r.ready, current, &expr.Masq{}))
-	reset := translatedTo(r.failed, current, &expr.Reject{Type: unix.NFT_REJECT_TCP_RST})
-	chain("reset_input", nftables.ChainTypeFilter, nftables.ChainHookInput, -10, reset)
-	chain("reset_forward", nftables.ChainTypeFilter, nftables.ChainHookForward, -10, reset)
-	chain("reset_output", nftables.ChainTypeFilter, nftables.ChainHookOutput, -10, reset)
+	reject := &expr.Reject{Type: unix.NFT_REJECT_TCP_RST}
+	// A reset for a packet from a bridge is not translated back, so pods' packets are rejected while they still have the Service's address.
+	chain("reset_pods", nftables.ChainTypeFilter, nftables.ChainHookPrerouting, -150, trackedTo(service, r.failed, current, reject))
+	chain("reset_output", nftables.ChainTypeFilter, nftables.ChainHookOutput, -10, translatedTo(r.failed, current, reject))
 	chain("untracked", nftables.ChainTypeFilter, nftables.ChainHookOutput, *nftables.ChainPriorityRaw, [][]expr.Any{untrackProbes(service)})
 	return c.Flush()
 }
@@ -108,6 +110,15 @@ func translatedTo(servers []netip.AddrPort, current *nftables.Set, action expr.A
 		rules = append(rules, append(to(at, current), &expr.Ct{Register: 1, Key: expr.CtKeySTATUS},
 			&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 4, Mask: binary.NativeEndian.AppendUint32(nil, dstNAT), Xor: make([]byte, 4)},
 			&expr.Cmp{Register: 1, Op: expr.CmpOpNeq, Data: make([]byte, 4)}, action))
+	}
+	return rules
+}
+
+// trackedTo applies an action to untranslated packets to the Service whose connection goes to one of these servers.
+func trackedTo(service netip.AddrPort, servers []netip.AddrPort, current *nftables.Set, action expr.Any) (rules [][]expr.Any) {
+	for _, at := range servers {
+		rules = append(rules, append(to(service, current),
+			&expr.Ct{Register: 1, Key: expr.CtKeySRC, Direction: replyDirection}, is(at.Addr().AsSlice()), action))
 	}
 	return rules
 }
