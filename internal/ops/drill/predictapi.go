@@ -45,7 +45,7 @@ func (p *forecast) apiServer(f Fault) {
 // podsFailOver reports whether the probing node's quorate-lb moves connections to the kubernetes Service during the faults.
 func (p *forecast) podsFailOver() bool {
 	from := p.probeHost(p.faults)
-	return p.Facts[from].Balancer.Service.Works() &&
+	return p.LocalLB.Pods && p.Facts[from].Balancer.Service.Works() &&
 		!slices.ContainsFunc(p.faults, func(f Fault) bool { return f.Host == from && f.Of == model.Balancer })
 }
 
