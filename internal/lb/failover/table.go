@@ -71,7 +71,11 @@ func writeTable(service netip.AddrPort, r routes) error {
 	chain("masquerade_redirected", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, 95, translatedTo(r.ready, current, &expr.Masq{}))
 	reject := &expr.Reject{Type: unix.NFT_REJECT_TCP_RST}
 	// A reset for a packet from a bridge is not translated back, so pods' packets are rejected while they still have the Service's address.
-	chain("reset_pods", nftables.ChainTypeFilter, nftables.ChainHookPrerouting, -150, trackedTo(service, r.failed, current, reject))
+	pods := trackedTo(service, r.failed, current, reject)
+	if len(r.ready) == 0 { // the set is empty, so this matches nothing; a kernel that cannot reject here refuses it before any failure
+		pods = [][]expr.Any{append(to(service, current), reject)}
+	}
+	chain("reset_pods", nftables.ChainTypeFilter, nftables.ChainHookPrerouting, -150, pods)
 	chain("reset_output", nftables.ChainTypeFilter, nftables.ChainHookOutput, -10, translatedTo(r.failed, current, reject))
 	chain("untracked", nftables.ChainTypeFilter, nftables.ChainHookOutput, *nftables.ChainPriorityRaw, [][]expr.Any{untrackProbes(service)})
 	return c.Flush()
