@@ -89,12 +89,21 @@ func (n *serviceNet) address(host int) netip.Addr {
 func (n *serviceNet) route() {
 	family := map[bool]string{true: "ip", false: "ip6"}[n.service.Addr().Is4()]
 	dnat := fmt.Sprintf("%s daddr %s tcp dport 443 dnat to %s", family, n.service.Addr(), n.servers[cp1].Address)
-	n.run(node, "sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1")
+	// As with most pod networks, the pod is on a bridge, which changes how the kernel sends a reset if it has br_netfilter.
+	namespace, err := n.Command(pod, "ip", "netns", "identify").Output()
+	n.check(err)
+	for _, command := range []string{"link add cni0 up type bridge", "link add veth0 type veth peer name pod0 netns " + string(namespace),
+		"link set veth0 up master cni0", "address add 10.244.0.1/24 dev cni0", "address add fd44::1/64 dev cni0 nodad"} {
+		n.run(node, "ip", command)
+	}
+	for _, command := range []string{"link set eth0 down", "link set pod0 up", "address add 10.244.0.2/24 dev pod0",
+		"address add fd44::2/64 dev pod0 nodad", "route add default via 10.244.0.1", "route add default via fd44::1"} {
+		n.run(pod, "ip", command)
+	}
+	n.run(node, "sysctl", "-qew", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1", "net.bridge.bridge-nf-call-iptables=1",
+		"net.bridge.bridge-nf-call-ip6tables=1")
 	n.run(node, "nft", fmt.Sprintf(`table %s proxy { chain a { type nat hook prerouting priority -100; %s; }; chain b { type nat hook output
 		priority -100; %[2]s; }; chain c { type nat hook postrouting priority 100; ct status dnat masquerade; }; }`, family, dnat))
-	n.run(pod, "sysctl", "-qw", "net.ipv4.conf.all.accept_redirects=0", "net.ipv4.conf.eth0.accept_redirects=0",
-		"net.ipv6.conf.eth0.accept_redirects=0")
-	n.check(n.IP(pod, "route", "add", n.service.Addr().String(), "via", n.address(node).String()))
 	n.check(n.IP(node, "route", "add", n.service.Addr().String(), "dev", viptest.Interface))
 }
 
@@ -233,6 +242,8 @@ func TestServiceKeepsConnectionsToUnreadyServer(t *testing.T) {
 	open, _ := n.connect(pod)
 	n.servers[cp1].Readyz.Store(http.StatusInternalServerError)
 	n.await(failover.Active)
+	n.run(node, "nft delete table ip", failover.Table) // as a firewall does when it reloads
+	n.until("the table is back", func() bool { return n.reaches("cp2") })
 	for end := time.Now().Add(4 * time.Second); time.Now().Before(end); time.Sleep(200 * time.Millisecond) { // beyond the grace period
 		if who, err := get(open, "/who"); string(who) != "cp1" || !n.reaches("cp2") {
 			t.Fatalf("the open connection has %q, %v; or a new one did not reach cp2", who, err)

@@ -118,9 +118,12 @@ func (n *node) apply(r routes, now time.Time) Status {
 }
 
 func (n *node) write(r routes, now time.Time) error {
+	renewed := !n.written.IsZero() && r.equal(n.routes) && renewTable(n.service, r) == nil
 	n.routes, n.written = r, time.Time{}
-	if err := writeTable(n.service, r); err != nil {
-		return err
+	if !renewed {
+		if err := writeTable(n.service, r); err != nil {
+			return err
+		}
 	}
 	n.written = now
 	return nil

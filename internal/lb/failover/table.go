@@ -2,6 +2,7 @@ package failover
 
 import (
 	"encoding/binary"
+	"errors"
 	"net/netip"
 	"os"
 	"slices"
@@ -20,6 +21,7 @@ const (
 	// dstNAT is IPS_DST_NAT, the bit of a connection's status that says that its destination was translated.
 	dstNAT = 1 << 5
 	// replyDirection is IP_CT_DIR_REPLY. The library sends four big-endian bytes, of which the kernel reads the first.
+	// It logs a line about the length, so rules are written only when they change.
 	replyDirection = 1 << 24
 )
 
@@ -46,15 +48,9 @@ func tableOf(service netip.AddrPort) *nftables.Table {
 func writeTable(service netip.AddrPort, r routes) error {
 	var c nftables.Conn
 	table := c.AddTable(tableOf(service))
-	current := &nftables.Set{Table: table, Name: "current", KeyType: familyOf(service.Addr()).key, HasTimeout: true}
-	if err := c.AddSet(current, nil); err != nil {
+	current := setOf(service)
+	if err := errors.Join(c.AddSet(current, nil), fill(&c, current, addresses(service, r))); err != nil {
 		return err
-	}
-	c.FlushSet(current)
-	for _, a := range addresses(service, r) {
-		if err := c.SetAddElements(current, []nftables.SetElement{{Key: a.AsSlice(), Timeout: lifetime}}); err != nil {
-			return err
-		}
 	}
 	chain := func(name string, kind nftables.ChainType, hook *nftables.ChainHook, priority nftables.ChainPriority, rules [][]expr.Any) {
 		ch := c.AddChain(&nftables.Chain{Table: table, Name: name, Type: kind, Hooknum: hook, Priority: &priority})
@@ -79,6 +75,27 @@ func writeTable(service netip.AddrPort, r routes) error {
 	chain("reset_output", nftables.ChainTypeFilter, nftables.ChainHookOutput, -10, translatedTo(r.failed, current, reject))
 	chain("untracked", nftables.ChainTypeFilter, nftables.ChainHookOutput, *nftables.ChainPriorityRaw, [][]expr.Any{untrackProbes(service)})
 	return c.Flush()
+}
+
+// renewTable extends the lifetime of the rules that were last written. It fails if the table is gone.
+func renewTable(service netip.AddrPort, r routes) error {
+	var c nftables.Conn
+	if err := fill(&c, setOf(service), addresses(service, r)); err != nil {
+		return err
+	}
+	return c.Flush()
+}
+
+func setOf(service netip.AddrPort) *nftables.Set {
+	return &nftables.Set{Table: tableOf(service), Name: "current", KeyType: familyOf(service.Addr()).key, HasTimeout: true}
+}
+
+func fill(c *nftables.Conn, set *nftables.Set, with []netip.Addr) (err error) {
+	c.FlushSet(set)
+	for _, a := range with {
+		err = errors.Join(err, c.SetAddElements(set, []nftables.SetElement{{Key: a.AsSlice(), Timeout: lifetime}}))
+	}
+	return err
 }
 
 func deleteTable(service netip.AddrPort) error {
