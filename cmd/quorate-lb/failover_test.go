@@ -148,7 +148,8 @@ func (n *serviceNet) until(what string, f func() bool) {
 const patience = 30 * time.Second
 
 func (n *serviceNet) dial(from int, address string) (c net.Conn, err error) {
-	err = n.In(from, func() error { c, err = net.DialTimeout("tcp", address, patience); return err })
+	dialer := net.Dialer{Timeout: patience, KeepAlive: -1} // a keepalive would reveal the failure without any help
+	err = n.In(from, func() error { c, err = dialer.Dial("tcp", address); return err })
 	return c, err
 }
 
