@@ -58,7 +58,7 @@ func (l Layout) vars() []variable {
 		{"AT_SCHEDULER_CONF", l.Scheduler.Kubeconfig}, {"AT_SCHEDULER_CONFIG", l.Scheduler.Config},
 		{"AT_FRONT_DOOR", l.Nginx.Binary}, {"AT_FRONT_DOOR_STREAM", l.Nginx.Stream},
 		{"AT_FRONT_DOOR_STREAM64", l.Nginx.Stream64}, {"AT_FRONT_DOOR_CONFIG", l.Nginx.Config},
-		{"AT_BALANCER_CONFIG", l.Balancer.Config}, {"AT_BALANCER_LEAVING", l.Balancer.Leaving},
+		{"AT_BALANCER_CONFIG", l.Balancer.Config}, {"AT_BALANCER_LEAVING", l.Balancer.Leaving}, {"AT_BALANCER_FAILOVER", l.Balancer.Failover},
 		{"AT_HAPROXY", l.HAProxy.Binary}, {"AT_HAPROXY_CONFIG", l.HAProxy.Config}, {"AT_HAPROXY_LOGIN", l.HAProxy.Login},
 		{"AT_HAPROXY_RUN", l.HAProxy.Run},
 		{"AT_KEEPALIVED", l.Keepalived.Binary}, {"AT_KEEPALIVED_CONFIG", l.Keepalived.Config}, {"AT_KEEPALIVED_RUN", l.Keepalived.Run},
