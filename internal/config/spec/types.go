@@ -123,7 +123,7 @@ type LoadBalancer struct {
 	VIP *VIP `json:"vip,omitempty"`
 	// Whether quorate-lb also keeps connections to the kubernetes Service away from a failed API server. With false, pods reach that
 	// server until Kubernetes removes it from the Service, and their open connections hang for up to 45 s.
-	PodFailover *bool `json:"podFailover,omitempty"`
+	PodFailover *bool `json:"podFailover,omitempty" default:"true"`
 	// Options for kind haproxy.
 	HAProxy *HAProxy `json:"haproxy,omitempty"`
 }

@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -17,7 +16,6 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/client/traffic"
 	"quorate.dev/quorate/internal/client/traffic/history"
-	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/engine"
@@ -207,7 +205,7 @@ func (p *probes) routes(sc *Setup, api *kubeapi.Client, extra []Route) error {
 			err = p.route(Route{"virtual IP", p.from, shared, 1}, config)
 		}
 	}
-	inside := netip.AddrPortFrom(spec.Ranges(file.Spec.Network.ServiceCIDR)[0].Masked().Addr().Next(), 443)
+	inside := file.Spec.Network.APIService()
 	p.repeat(PodAPI, "kubernetes Service", p.to(inside.String(), config).Get("/api/v1/namespaces/default"))
 	return cmp.Or(err, p.podWatches(api, p.to(inside.String(), config), servers))
 }
