@@ -106,7 +106,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	h.Etcd.DataLost, h.Etcd.Damaged = f.EtcdDataLost && f.Data || damaged, damaged && !etcd.OfLog(f.EtcdDamage)
 	h.Etcd.Fenced, h.Etcd.Superseded = o.HostsAt(g, f.Fence), model.SetOf(f.SupersededIDs()...)
 	h.Etcd.Recovery = o.recoveryState(id, f)
-	h.Etcd.Healthy = model.Is(f.EtcdHealth || f.EtcdLocal && o.Etcd.Learners[id])
+	h.Etcd.Healthy = model.Is(f.EtcdHealth || f.EtcdLocal && o.Etcd.servingLearner(id))
 	if f.EtcdMute {
 		h.Etcd.Healthy = model.Unknown[bool]("its etcd did not respond locally in time")
 	}

@@ -130,6 +130,13 @@ func (v EtcdView) member(id model.HostID, f inspect.Facts) model.Known[model.Mem
 	return model.Is(model.Voter)
 }
 
+// servingLearner reports whether a host's member is a learner that responds to clients, which it does only after it has loaded the
+// database. etcd would promote it as soon as it has received a snapshot, and a cluster of two then has no quorum until it is loaded.
+func (v EtcdView) servingLearner(id model.HostID) bool {
+	_, responded := v.Status[id]
+	return v.Learners[id] && responded
+}
+
 // Leader is the host whose member leads, as any member says; "": none knows one.
 func (v EtcdView) Leader() model.HostID {
 	for _, st := range v.Status {
