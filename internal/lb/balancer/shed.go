@@ -3,6 +3,8 @@ package balancer
 import (
 	"sync"
 	"time"
+
+	"quorate.dev/quorate/internal/lb/health"
 )
 
 const (
@@ -56,7 +58,8 @@ func (d *shedding) forget() {
 
 // shed closes 1/share of the sessions, oldest first. A server that shuts down gracefully still responds, and requests in flight
 // should complete. So it first closes only sessions that are idle after a response, or whose client has waited too long.
-// Connections to etcd multiplex everything and are never idle.
+// An etcd member that is not ready cannot complete requests, so its sessions are closed at once. One that is only leaving can, and
+// the API server does not retry a write that is cut off, so a slow response is awaited until maxBusy.
 func (b *backend) shed(share int, etcd bool, now time.Time) {
 	d := &b.shedding
 	if !d.mu.TryLock() {
@@ -71,7 +74,8 @@ func (b *backend) shed(share int, etcd bool, now time.Time) {
 	left := min(len(all), d.owed+(len(all)+share-1)/share)
 	defer func() { d.owed = left }()
 	d.noteLocked(all, now)
-	if !etcd {
+	failed := etcd && b.view.Load().State != health.Ready
+	if !failed {
 		time.Sleep(pause)
 	}
 	for _, s := range all {
@@ -80,10 +84,10 @@ func (b *backend) shed(share int, etcd bool, now time.Time) {
 		}
 		_, asks := s.Moved()
 		was := d.last[s]
-		rests := !asks || now.Sub(was.since) >= maxWait
+		rests := !asks || !etcd && now.Sub(was.since) >= maxWait
 		switch {
-		case !etcd && rests && s.CloseAt(was.bytes):
-		case etcd || now.Sub(d.begun) >= maxBusy:
+		case !failed && rests && s.CloseAt(was.bytes):
+		case failed || now.Sub(d.begun) >= maxBusy:
 			s.Close()
 		default:
 			continue

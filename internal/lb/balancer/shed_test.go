@@ -1,0 +1,54 @@
+package balancer_test
+
+import (
+	"crypto/tls"
+	"io"
+	"net/http"
+	"testing"
+	"time"
+
+	"quorate.dev/quorate/internal/lb/config"
+	"quorate.dev/quorate/internal/lb/lbtest"
+)
+
+// The API server does not retry a write that is cut off, so a member that is leaving must be allowed to respond.
+func TestLeavingMemberCompletesRequests(t *testing.T) {
+	bed := newBed(t, 1, nil)
+	var way config.Way
+	etcd, b, _ := members(t, bed.certs, bed.servers[0], func(w *config.Way, _ []*lbtest.Server) {
+		w.Backends[0].Preferred = true
+		way = *w
+	})
+	defer b.Close()
+	client := &http.Client{Transport: &http.Transport{
+		TLSClientConfig: &tls.Config{RootCAs: bed.certs.Pool, Certificates: []tls.Certificate{bed.certs.Certificate}}}}
+	defer client.CloseIdleConnections()
+	post := func() string {
+		resp, err := client.Post("https://"+way.Listen[0]+"/slow", "", nil)
+		if err != nil {
+			return ""
+		}
+		defer resp.Body.Close()
+		name, _ := io.ReadAll(resp.Body)
+		return string(name)
+	}
+	leave := func(leaving bool) {
+		way.Backends = append([]config.Backend{}, way.Backends...)
+		way.Backends[0].Leaving = leaving
+		if err := b.Apply(config.File{Ways: []config.Way{way}}.WithDefaults(), ""); err != nil {
+			t.Error(err)
+		}
+	}
+	for range 3 {
+		leave(false)
+		bed.until("the preferred member is used", func() bool { client.CloseIdleConnections(); return post() == "etcd1" })
+		leave(true)
+		for range 3 { // without a pause, so that a request is always in flight
+			post()
+		}
+		bed.until("the session has moved", func() bool { time.Sleep(200 * time.Millisecond); return post() != "etcd1" })
+	}
+	if n := etcd[0].Cut.Load(); n > 0 {
+		t.Errorf("%d requests were cut off", n)
+	}
+}
