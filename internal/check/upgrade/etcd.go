@@ -2,13 +2,13 @@ package upgrade
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"math"
 	"slices"
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/finding"
 )
 
@@ -31,7 +31,15 @@ func (l *checker) members(ctx context.Context) {
 		return
 	}
 	hashes, errs := make([]etcd.Hash, len(voters)), make([]error, len(voters))
-	host.Each(voters, func(i int, id model.HostID) { hashes[i], errs[i] = l.Hash(ctx, id, revision) })
+	// One at a time, because a member applies no writes while it hashes. A compaction in between makes the hashes incomparable.
+	for range 2 {
+		for i, id := range voters {
+			hashes[i], errs[i] = l.Hash(ctx, id, revision)
+		}
+		if errors.Join(errs...) != nil || !slices.ContainsFunc(hashes, func(h etcd.Hash) bool { return h.Compacted != hashes[0].Compacted }) {
+			break
+		}
+	}
 	for i, h := range hashes {
 		l.unless("etcd", errs[i])
 		for j, other := range hashes[:i] {
