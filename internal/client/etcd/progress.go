@@ -24,16 +24,18 @@ type Transfer struct {
 	Host         host.Runner
 	Dir, Pattern string // of the files that match, the largest counts
 	Total        int64  // the expected size
+	Flush        bool   // write the files to disk whenever they are measured
 }
 
-// Receiving is the database that a new member gets from the leader: as a snapshot in a temporary file, or entry by entry.
+// Receiving is the database that a new member gets from the leader: as a snapshot in a temporary file, or entry by entry. etcd would
+// flush a snapshot all at once, which stalls the voters if their disks share storage with this one, as those of virtual machines may.
 func Receiving(h host.Runner, at layout.Etcd, total int64) Transfer {
-	return Transfer{h, at.Member() + "/snap", "*", total}
+	return Transfer{Host: h, Dir: at.Member() + "/snap", Pattern: "*", Total: total, Flush: true}
 }
 
 // Defragmenting is the new database that a member writes next to its old one.
 func Defragmenting(h host.Runner, at layout.Etcd, total int64) Transfer {
-	return Transfer{h, at.Member() + "/snap", "db.tmp.*", total}
+	return Transfer{Host: h, Dir: at.Member() + "/snap", Pattern: "db.tmp.*", Total: total}
 }
 
 // size is 0 if there is no such file or the host could not be queried: progress is never a reason to fail.
@@ -42,8 +44,11 @@ func (t Transfer) size(ctx context.Context) (largest int64) {
 	query, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
-	res, _ := t.Host.Run(query, host.Cmd{Args: []string{"find", t.Dir + "/", "-maxdepth", "1", "-type", "f", "-name", t.Pattern,
-		"-printf", `%s\n`}})
+	args := []string{"find", t.Dir + "/", "-maxdepth", "1", "-type", "f", "-name", t.Pattern, "-printf", `%s\n`}
+	if t.Flush {
+		args = append(args, "-exec", "sync", "--", "{}", "+")
+	}
+	res, _ := t.Host.Run(query, host.Cmd{Args: args})
 	for field := range strings.FieldsSeq(string(res.Stdout)) {
 		n, _ := strconv.ParseInt(field, 10, 64)
 		largest = max(largest, n)
@@ -58,28 +63,38 @@ func (t Transfer) Report(ctx context.Context) {
 	}
 }
 
-// Follow reports every second until stop is called.
+// Follow reports twice a second until stop is called.
 func (t Transfer) Follow(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var group sync.WaitGroup
 	group.Go(func() {
-		for wait.Sleep(ctx, time.Second) {
+		for wait.Sleep(ctx, time.Second/2) {
 			t.Report(ctx)
 		}
 	})
 	return func() { cancel(); group.Wait() }
 }
 
-// reporting reports the bytes written through it.
-type reporting struct {
-	io.Writer
-	done   int64
-	report func(done int64)
+// flushEvery is how many bytes may be written between two fsyncs. Flushing a whole database at once would block the fsyncs of etcd's
+// log on the same disk for seconds.
+const flushEvery = 16 << 20
+
+// flushing flushes a file as it grows, and reports the bytes written.
+type flushing struct {
+	file interface {
+		io.Writer
+		Sync() error
+	}
+	done, flushed int64
+	report        func(done int64)
 }
 
-func (r *reporting) Write(p []byte) (int, error) {
-	n, err := r.Writer.Write(p)
-	r.done += int64(n)
-	r.report(r.done)
+func (f *flushing) Write(p []byte) (int, error) {
+	n, err := f.file.Write(p)
+	f.done += int64(n)
+	f.report(f.done)
+	if err == nil && f.done-f.flushed >= flushEvery {
+		f.flushed, err = f.done, f.file.Sync()
+	}
 	return n, err
 }

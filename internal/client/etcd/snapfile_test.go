@@ -229,3 +229,21 @@ func TestParseSnapshots(t *testing.T) {
 		}
 	}
 }
+
+// A snapshot is flushed while it is written, and etcdctl waits for each flush.
+func TestSaveIsPaced(t *testing.T) {
+	bin := t.TempDir()
+	for file, text := range map[string]string{
+		"etcdctl": `echo $$ >"$0.pid"; for _ in $(seq 100); do [ -s "$0.state" ] || sleep 0.1; done; cat "$0.state" >&2; exit 1`,
+		"sync":    `c=${0%/*}/etcdctl; case $2 in *.db.part) grep -h ^State.*stopped "/proc/$(cat "$c.pid")/status" >>"$c.state" ;; esac`,
+		"etcdutl": "",
+	} {
+		if err := os.WriteFile(filepath.Join(bin, file), []byte("#!/bin/sh\n"+text+"\n"), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv("PATH", bin+":/usr/bin:/bin")
+	if _, err := verb(bin, "/none", "save", t.TempDir(), "10", "0"); err == nil || !strings.Contains(err.Error(), "stopped") {
+		t.Errorf("etcdctl's state during a flush: %v", err)
+	}
+}

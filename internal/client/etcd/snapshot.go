@@ -70,7 +70,7 @@ func (s Snapshot) String() string {
 func SaveSnapshot(ctx context.Context, h host.Host, at layout.Layout) (Snapshot, error) {
 	const doing = "save an etcd snapshot"
 	size := Transfer{Host: h, Dir: at.Etcd.Member() + "/snap", Pattern: "db"}.size(ctx)
-	defer Transfer{h, at.Own.Snapshots, "[0-9]*.db.part", size}.Follow(ctx)()
+	defer Transfer{Host: h, Dir: at.Own.Snapshots, Pattern: "[0-9]*.db.part", Total: size}.Follow(ctx)()
 	all, err := snapshots(ctx, h, at, doing, "snapshot", "save", at.Own.Snapshots, strconv.Itoa(keepSnapshots),
 		strconv.Itoa(MinSpareDisk>>10))
 	if err != nil {

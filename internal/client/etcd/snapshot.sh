@@ -62,6 +62,19 @@ check() {
 
 able() { [ -n "$ctl" ] || { echo "etcdctl was not found next to etcd or on the PATH; install it the same way as etcd" >&2; exit 1; }; }
 
+# paced FILE COMMAND... pauses the command ten times a second to flush what it has written to FILE. Flushing a whole database at once
+# would block the fsyncs of etcd's log on the same disk for seconds.
+paced() {
+	written=$1
+	shift
+	"$@" &
+	while sleep 0.1 && kill -STOP $! 2>/dev/null; do
+		sync -- "$written" 2>/dev/null
+		kill -CONT $! 2>/dev/null
+	done
+	wait $!
+}
+
 # save DIR KEEP SPARE(KiB)
 save() {
 	able
@@ -80,7 +93,7 @@ save() {
 	f=$1/$time.db n=1
 	while [ -e "$f" ]; do n=$((n + 1)) f=$1/$time-$n.db; done
 	trap 'rm -f -- "$f" "$f.part"' EXIT
-	if ! err=$("$ctl" --endpoints="https://$at_etcd:$PORT_ETCD_CLIENT" --cacert="$AT_ETCD_CA_CERT" --cert="$AT_ETCD_CLIENT_CERT" --key="$AT_ETCD_CLIENT_KEY" snapshot save "$f" 2>&1 >/dev/null); then
+	if ! err=$(paced "$f.part" "$ctl" --endpoints="https://$at_etcd:$PORT_ETCD_CLIENT" --cacert="$AT_ETCD_CA_CERT" --cert="$AT_ETCD_CLIENT_CERT" --key="$AT_ETCD_CLIENT_KEY" snapshot save "$f" 2>&1 >/dev/null); then
 		printf '%s\n' "$err" | grep -v '^{' | sed 's/^Error: //' | grep . >&2 || echo "etcdctl failed without an error message" >&2
 		exit 1
 	fi

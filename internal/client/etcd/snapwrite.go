@@ -33,7 +33,7 @@ func (c *Client) SaveFile(ctx context.Context, file string) (s Snapshot, err err
 		return s, err
 	}
 	err = WriteNew(file, func(f *os.File) error {
-		w := &reporting{Writer: f, report: func(done int64) { host.ReportProgress(ctx, done, max(done, st.DBSize)) }}
+		w := &flushing{file: f, report: func(done int64) { host.ReportProgress(ctx, done, max(done, st.DBSize)) }}
 		if _, err := c.Snapshot(ctx, w); errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 			return fmt.Errorf("%w; the partial file was deleted: free up space, or choose another directory", err)
 		} else if err := cmp.Or(err, f.Sync()); err != nil {

@@ -13,7 +13,7 @@ import (
 // awaitTime is how long a host is left alone with what it starts, at most.
 const awaitTime = 20 * time.Second
 
-// Await returns when what the step has started seems to serve, or after awaitTime.
+// Await returns when what the step has started seems to serve, or after awaitTime, which starts again while a learner receives data.
 // It only saves looks in vain: whether the effect is there shows a look.
 func (s Run) Await(ctx context.Context, e Env) {
 	if e.Goal.Layout.Origins.Cloned(s.Set[0]) { // their processes may have any name, and answer only who has a certificate
@@ -26,5 +26,10 @@ func (s Run) Await(ctx context.Context, e Env) {
 			started = append(started, watched[v])
 		}
 	}
-	_ = service.Await(ctx, e.Host, e.Goal.Layout, started, awaitTime) // a host that is lost is seen by the look
+	await := func() { _ = service.Await(ctx, e.Host, e.Goal.Layout, started, awaitTime) } // a host that is lost is seen by the look
+	if t, found := s.receiving(ctx, e); found {
+		follow(ctx, e, t, await)
+		return
+	}
+	await()
 }

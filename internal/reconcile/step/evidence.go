@@ -42,7 +42,9 @@ func (s Run) Evidence(ctx context.Context, e Env, _ time.Time) (ev Evidence) {
 		}
 	})
 	ev.Loaded = s.loaded(ctx, e)
-	s.reportReceived(ctx, e)
+	if t, found := s.receiving(ctx, e); found {
+		t.Report(ctx)
+	}
 	return ev
 }
 

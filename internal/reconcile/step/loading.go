@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
@@ -39,14 +40,29 @@ func (s Run) loaded(ctx context.Context, e Env) (bytes int64) {
 	return bytes
 }
 
-// reportReceived reports how much of the database has arrived, if the step starts a learner.
-func (s Run) reportReceived(ctx context.Context, e Env) {
+// receiving returns the transfer of the database, if the step starts a learner.
+func (s Run) receiving(ctx context.Context, e Env) (_ etcd.Transfer, found bool) {
 	if s.Set[0] != model.Etcd || !e.Have.Hosts[s.ID].Etcd.Member.Is(model.Learner) {
-		return
+		return etcd.Transfer{}, false
 	}
+	var cluster etcd.Status
 	if voter, err := e.Etcd(ctx); err == nil {
-		if cluster, err := voter.Status(ctx); err == nil {
-			etcd.Receiving(e.Host, e.Goal.Layout.Etcd, cluster.DBSize).Report(ctx)
+		cluster, _ = voter.Status(ctx) // without it, only the total is unknown
+	}
+	return etcd.Receiving(e.Host, e.Goal.Layout.Etcd, cluster.DBSize), true
+}
+
+// follow reports a transfer's progress during await, and repeats await for as long as the transfer advances.
+func follow(ctx context.Context, e Env, t etcd.Transfer, await func()) {
+	var received atomic.Int64
+	defer t.Follow(host.WithProgress(ctx, func(done, total int64) {
+		if received.Store(done); e.Progress != nil {
+			e.Progress(done, total)
+		}
+	}))()
+	for before := int64(0); ctx.Err() == nil; before = received.Load() {
+		if await(); received.Load() <= before {
+			return
 		}
 	}
 }
