@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"quorate.dev/quorate/test/benchlab"
@@ -66,6 +68,9 @@ func (b *bench) databaseOnce(ctx context.Context, l *benchlab.Lab, megabytes int
 		return fmt.Errorf("fill etcd: %w", err)
 	}
 	for _, c := range databaseChanges {
+		if slices.Contains(b.skip, strings.Fields(c.row)[0]) {
+			continue
+		}
 		args, err := c.prepare(l, whole)
 		if err != nil {
 			return err

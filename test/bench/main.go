@@ -33,7 +33,8 @@ type bench struct {
 	dir     string // scratch
 	rows    []*row
 
-	databases []int64 // the sizes of etcd's database to compare, in MB
+	databases []int64  // the sizes of etcd's database to compare, in MB
+	skip      []string // the first words of the database changes to leave out
 }
 
 // row is a line of the table.
@@ -150,7 +151,9 @@ func main() {
 	only := flag.String("only", strings.Join(names, ","), "which parts")
 	size := flag.Int64("database", 2000, "the size of the large etcd database, in MB")
 	baseline := flag.Bool("database-baseline", true, "also make the same changes with an empty database")
+	skip := flag.String("database-skip", "", "changes to leave out: defragment,replace,upgrade")
 	flag.Parse()
+	b.skip = strings.Split(*skip, ",")
 	if b.databases = []int64{*size}; *baseline {
 		b.databases = []int64{0, *size}
 	}
