@@ -19,6 +19,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/etcd/defrag"
+	"quorate.dev/quorate/internal/client/etcd/drain"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/util/disk"
 	"quorate.dev/quorate/internal/util/lists"
@@ -202,7 +203,7 @@ func (r *round) defragment(ctx context.Context, c *etcd.Client, config *tls.Conf
 		return err
 	}
 	// The timer can reach only this host's quorate-lb, which is the one that prefers this member.
-	lb := defrag.Balancer{Dialer: here(r.Host), Layout: r.at.Balancer, Run: func(ctx context.Context, args ...string) error {
+	lb := drain.Balancer{Dialer: here(r.Host), Layout: r.at.Balancer, Run: func(ctx context.Context, args ...string) error {
 		return exec.CommandContext(ctx, args[0], args[1:]...).Run()
 	}}
 	if exists(lb.Layout.Config) {

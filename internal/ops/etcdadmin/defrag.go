@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/etcd/defrag"
+	"quorate.dev/quorate/internal/client/etcd/drain"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/disk"
@@ -73,7 +74,8 @@ func (g *Guard) Defrag(ctx context.Context, only model.HostID, outage, compact b
 	}
 	for _, id := range order {
 		if err := g.step(id, "defrag", "defragment etcd", func() (err error) {
-			job.Host, job.Balancers = string(id), g.balancers(id)
+			job.Host = string(id)
+			job.Balancers = drain.Balancers(g.Seen.Have, id, g.Seen.Goal.Layout.Balancer, func(id model.HostID) host.Host { return g.Hosts[id] })
 			if job.Disk, err = g.space(ctx, id); err != nil {
 				return err
 			}
@@ -119,18 +121,4 @@ func (g *Guard) space(ctx context.Context, id model.HostID) (disk.Space, error) 
 		return all[0], nil
 	}
 	return disk.Space{}, cmp.Or(err, fmt.Errorf("%s: unexpected output from stat: %q", id, said))
-}
-
-// balancers returns the reachable instances of quorate-lb that route to a member.
-func (g *Guard) balancers(member model.HostID) (out []defrag.Balancer) {
-	for _, id := range g.Seen.IDs() {
-		if h := g.Seen.Have.Hosts[id]; g.Hosts[id] != nil && h.Up() && h.Runs(model.Balancer) && h.EtcdBackends.Or(model.HostSet{}).Has(member) {
-			out = append(out, defrag.Balancer{Dialer: g.Hosts[id], Layout: g.Seen.Goal.Layout.Balancer,
-				Run: func(ctx context.Context, args ...string) error {
-					_, err := g.Hosts[id].Run(ctx, host.Cmd{Args: args})
-					return err
-				}})
-		}
-	}
-	return out
 }

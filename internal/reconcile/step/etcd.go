@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/client/etcd/drain"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -100,6 +102,22 @@ func (s Run) bootstrapReady(c model.Cluster) error {
 			strings.Join(missing, ", "))
 	}
 	return nil
+}
+
+// drainMember moves the API servers to other members if the step restarts a voter, because etcd aborts the requests in flight when
+// it stops. A failure does not hold up the restart, which may be what repairs the cluster.
+func (s Run) drainMember(ctx context.Context, e Env) (restore func()) {
+	have := e.Have.Hosts[s.ID]
+	restarts := slices.Contains(s.anew, model.Etcd) ||
+		slices.Contains(s.Set, model.Etcd) && rolls(&have, s.Want, []model.Component{model.Etcd})
+	if !restarts || !precond.Votes(have) || len(stayingVoters(e, s.ID)) == 0 {
+		return func() {}
+	}
+	restore, err := drain.Member(ctx, string(s.ID), drain.Balancers(e.Have, s.ID, e.Goal.Layout.Balancer, e.On), time.Minute, e.Say)
+	if err != nil {
+		e.Say("%s: requests may fail while its etcd member restarts: %v", s.ID, err)
+	}
+	return restore
 }
 
 // bootstrapFile tells a member without data how to come to life. It lies where a

@@ -63,6 +63,8 @@ var scenes = []scene{
 	{name: "certificates", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", then: []string{"certs cp2"}},
 	{name: "restart-etcd", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1",
 		then: []string{"running cp1 etcd", "running cp2 etcd", "running cp3 etcd"}, risk: plan.Exposed},
+	{name: "restart-etcd-leader-last", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|",
+		then: []string{"running cp1 etcd", "running cp2 etcd", "running cp3 etcd", "leads cp1"}, risk: plan.Exposed},
 	{name: "restart-etcd-of-1", made: "cp1|w1", file: "cp1|w1", then: []string{"running cp1 etcd"}, risk: plan.Outage},
 	{name: "restart-api-of-1", made: "cp1|w1", file: "cp1|w1", then: []string{"running cp1 kube-apiserver"}, risk: plan.Outage},
 	{name: "restart-api", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1",

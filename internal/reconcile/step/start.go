@@ -29,6 +29,7 @@ func (s Run) Do(ctx context.Context, e Env) error {
 			return err
 		}
 	}
+	defer s.drainMember(ctx, e)()
 	// Each component is written in the way of its origin.
 	units, rendered := s, s
 	units.Set, rendered.Set = nil, nil

@@ -198,13 +198,13 @@ func inBatches(rule plan.Rule) plan.Rule {
 	}
 }
 
-// leaderLast: etcd's leader gets another version after the other members, so that the lead moves
+// leaderLast: etcd's leader restarts after the other members, so that the lead moves
 // once. Each move may fail the requests that are under way.
 func leaderLast(rule plan.Rule) plan.Rule {
 	return func(have, want model.Cluster) []plan.Step {
 		steps := rule(have, want)
 		for i, s := range steps {
-			if r, is := s.(Run); is && r.ID == have.Leader && r.Set[0] == model.Etcd && precond.Changes(have.At(r.ID), r.Want, model.Etcd) {
+			if r, is := s.(Run); is && r.ID == have.Leader && r.Set[0] == model.Etcd && r.rolls {
 				return append(slices.Delete(steps, i, i+1), s)
 			}
 		}

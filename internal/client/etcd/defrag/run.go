@@ -3,11 +3,11 @@ package defrag
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/client/etcd/drain"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/disk"
 	"quorate.dev/quorate/internal/util/lists"
@@ -23,8 +23,8 @@ type Job struct {
 	Members   Members
 	Host      string
 	Consent   Consent
-	Disk      disk.Space // of the member's data directory
-	Balancers []Balancer // those that route to the member
+	Disk      disk.Space       // of the member's data directory
+	Balancers []drain.Balancer // those that route to the member
 	Say       func(format string, args ...any)
 }
 
@@ -67,7 +67,7 @@ func (j Job) Run(ctx context.Context) (*Result, error) {
 		return nil, err
 	}
 	for _, o := range append(others, m) {
-		if err := until(ctx, settleTimeout, o.Client.Health); err != nil {
+		if err := settled(ctx, o.Client.Health); err != nil {
 			return r, fmt.Errorf("%s was defragmented, but the member on %s is not serving now: %w", j.Host, o.Host, err)
 		}
 	}
@@ -75,7 +75,7 @@ func (j Job) Run(ctx context.Context) (*Result, error) {
 }
 
 func (j Job) defragment(ctx context.Context, m Member) (*Result, error) {
-	restore, err := j.drain(ctx, m.Status.DBSize)
+	restore, err := drain.Member(ctx, j.Host, j.Balancers, time.Minute+etcd.TimeFor(m.Status.DBSize), j.Say)
 	defer restore()
 	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return nil, err
@@ -101,7 +101,7 @@ func (j Job) stepDown(ctx context.Context, m Member, others []Member) (err error
 			continue
 		}
 		j.Say("%s: transferred leadership to %s", m.Host, to.Host)
-		return until(ctx, settleTimeout, func(ctx context.Context) error {
+		return settled(ctx, func(ctx context.Context) error {
 			st, err := m.Client.Status(ctx)
 			if err == nil && (st.Leader == 0 || st.IsLeader()) {
 				err = fmt.Errorf("%s does not follow a new leader yet", m.Host)
@@ -112,18 +112,11 @@ func (j Job) stepDown(ctx context.Context, m Member, others []Member) (err error
 	return err
 }
 
-// until retries a check until it passes or times out.
-func until(ctx context.Context, timeout time.Duration, check func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	for {
-		one, stop := context.WithTimeout(ctx, callTimeout)
-		err := check(one)
-		if stop(); err == nil {
-			return nil
-		}
-		if !wait.Sleep(ctx, 100*time.Millisecond) {
-			return errors.Join(err, ctx.Err())
-		}
-	}
+// settled retries a check until it passes or times out.
+func settled(ctx context.Context, check func(context.Context) error) error {
+	return wait.Until(ctx, settleTimeout, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, callTimeout)
+		defer cancel()
+		return check(ctx)
+	})
 }

@@ -1,4 +1,5 @@
-package defrag
+// Package drain moves the API servers' connections away from an etcd member before it is restarted or defragmented.
+package drain
 
 import (
 	"bufio"
@@ -10,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/wait"
 )
@@ -32,24 +33,38 @@ type Balancer struct {
 	Run    func(ctx context.Context, args ...string) error // runs a command on its host
 }
 
-// drain takes the member out of the load balancers and waits for its connections to move. If restore is never called, the
-// entries expire once a database of this size must be done.
-func (j Job) drain(ctx context.Context, size int64) (restore func(), err error) {
+// Balancers returns the reachable instances of quorate-lb that route to a member. on returns nil for a host that is not connected.
+func Balancers(c model.Cluster, member model.HostID, at layout.Balancer, on func(model.HostID) host.Host) (out []Balancer) {
+	for _, id := range c.IDs() {
+		if h := c.Hosts[id]; h.Up() && h.Runs(model.Balancer) && h.EtcdBackends.Or(model.HostSet{}).Has(member) && on(id) != nil {
+			conn := on(id)
+			out = append(out, Balancer{Dialer: conn, Layout: at, Run: func(ctx context.Context, args ...string) error {
+				_, err := conn.Run(ctx, host.Cmd{Args: args})
+				return err
+			}})
+		}
+	}
+	return out
+}
+
+// Member takes a member out of the load balancers and waits for its connections to move. It returns a function that puts the
+// member back, even with an error. If that is not called before ctx ends, the member returns after expiry.
+func Member(ctx context.Context, member string, from []Balancer, expiry time.Duration, say func(string, ...any)) (func(), error) {
 	var told []Balancer
-	restore = func() {
+	restore := func() {
 		if ctx.Err() != nil {
-			return // etcd may still be defragmenting
+			return // the member may still be busy
 		}
 		for _, b := range told {
 			if err := b.Run(ctx, "rm", "-f", b.Layout.Leaving); err != nil {
-				j.Say("%s: could not remove %s, which expires by itself: %v", b.Name(), b.Layout.Leaving, err)
+				say("%s: could not remove %s, which expires by itself: %v", b.Name(), b.Layout.Leaving, err)
 			}
 		}
 	}
-	expiry := strconv.Itoa(int((time.Minute + etcd.TimeFor(size)).Seconds()))
-	for _, b := range j.Balancers {
-		if err := b.Run(ctx, "sh", "-c", leaveScript, "sh", b.Layout.Leaving, listener, j.Host, expiry); err != nil {
-			return restore, fmt.Errorf("take the member on %s out of quorate-lb on %s: %w", j.Host, b.Name(), err)
+	seconds := strconv.Itoa(int(expiry.Seconds()))
+	for _, b := range from {
+		if err := b.Run(ctx, "sh", "-c", leaveScript, "sh", b.Layout.Leaving, listener, member, seconds); err != nil {
+			return restore, fmt.Errorf("take the member on %s out of quorate-lb on %s: %w", member, b.Name(), err)
 		}
 		told = append(told, b)
 	}
@@ -57,14 +72,14 @@ func (j Job) drain(ctx context.Context, size int64) (restore func(), err error) 
 		wait.Sleep(ctx, time.Second) // quorate-lb reads the file once a second
 	}
 	for _, b := range told {
-		if err := until(ctx, drainTimeout, func(ctx context.Context) error {
-			n, err := b.Sessions(ctx, j.Host)
+		if err := wait.Until(ctx, drainTimeout, func(ctx context.Context) error {
+			n, err := b.Sessions(ctx, member)
 			if err == nil && n > 0 {
 				err = fmt.Errorf("%d connections are still open", n)
 			}
 			return err
 		}); err != nil {
-			j.Say("%s: its API server may stall while the member on %s is defragmented: %v", b.Name(), j.Host, err)
+			say("%s: its API server may still be using the etcd member on %s, so requests may stall or fail: %v", b.Name(), member, err)
 		}
 	}
 	return restore, nil
@@ -72,7 +87,7 @@ func (j Job) drain(ctx context.Context, size int64) (restore func(), err error) 
 
 // Sessions returns the number of connections to a member. It fails if the load balancer does not route to that member.
 func (b Balancer) Sessions(ctx context.Context, member string) (int, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: b.Dial}}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet,
