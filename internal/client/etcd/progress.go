@@ -63,12 +63,16 @@ func (t Transfer) Report(ctx context.Context) {
 	}
 }
 
-// Follow reports twice a second until stop is called.
+// Follow reports every second until stop is called, or twice as often if it flushes.
 func (t Transfer) Follow(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var group sync.WaitGroup
+	every := time.Second
+	if t.Flush {
+		every /= 2
+	}
 	group.Go(func() {
-		for wait.Sleep(ctx, time.Second/2) {
+		for wait.Sleep(ctx, every) {
 			t.Report(ctx)
 		}
 	})

@@ -62,13 +62,13 @@ check() {
 
 able() { [ -n "$ctl" ] || { echo "etcdctl was not found next to etcd or on the PATH; install it the same way as etcd" >&2; exit 1; }; }
 
-# paced FILE COMMAND... pauses the command ten times a second to flush what it has written to FILE. Flushing a whole database at once
+# paced FILE COMMAND... pauses the command five times a second to flush what it has written to FILE. Flushing a whole database at once
 # would block the fsyncs of etcd's log on the same disk for seconds.
 paced() {
 	written=$1
 	shift
 	"$@" &
-	while sleep 0.1 && kill -STOP $! 2>/dev/null; do
+	while sleep 0.2 && kill -STOP $! 2>/dev/null; do
 		sync -- "$written" 2>/dev/null
 		kill -CONT $! 2>/dev/null
 	done

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
@@ -30,6 +31,9 @@ func (s Clean) seenElsewhere(ctx context.Context, e Env) (mustGo []string, err e
 	if e.DataOf == "" || e.DataOf != e.LivingEtcd {
 		return mustGo, nil
 	}
+	if _, err := sh(ctx, e, "", stopRemovedScript, e.Goal.Layout.UnitPath(model.Etcd), e.Goal.Want.Name); err != nil {
+		return nil, said(e.Host, "stop the removed etcd member", err)
+	}
 	for _, id := range stayingVoters(e, s.ID) {
 		snap, err := etcd.SaveSnapshot(ctx, e.On(id), e.Goal.Layout)
 		if err == nil {
@@ -40,6 +44,10 @@ func (s Clean) seenElsewhere(ctx context.Context, e Env) (mustGo []string, err e
 	}
 	return mustGo, nil
 }
+
+// stopRemovedScript stops etcd if quorate wrote its unit. A removed member exits, and systemd would restart it throughout the snapshot.
+// Each start makes the other members hash their databases, which stalls them.
+const stopRemovedScript = `! grep -qsxF "X-Quorate=$2" "$1" || systemctl stop "${1##*/}"`
 
 // readBack reads the cluster's keys on another host that has them and stays.
 func (s Clean) readBack(ctx context.Context, e Env) (shared pki.Shared, at model.HostID, err error) {
@@ -79,13 +87,17 @@ func (s Clean) etcdCAKey(ctx context.Context, e Env) ([]byte, error) {
 	return nil, fs.ErrNotExist
 }
 
-// stayingVoters are members of etcd that serve and are not about to leave.
+// stayingVoters are members of etcd that serve and are not about to leave. The leader comes last, because a snapshot slows the
+// member that sends it, and every request needs the leader.
 func stayingVoters(e Env, but model.HostID) (ids []model.HostID) {
 	for _, id := range e.Have.IDs() {
 		h := e.Have.Hosts[id]
 		if id != but && h.Up() && h.Roles.Has(model.EtcdHost) && h.Etcd.Member.Is(model.Voter) && h.Etcd.Healthy.Is(true) && e.On(id) != nil {
 			ids = append(ids, id)
 		}
+	}
+	if i := slices.Index(ids, e.Have.Leader); i >= 0 {
+		ids = append(slices.Delete(ids, i, i+1), e.Have.Leader)
 	}
 	return ids
 }

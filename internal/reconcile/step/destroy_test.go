@@ -168,3 +168,42 @@ func TestEtcdCAKeyIsReadOnAMember(t *testing.T) {
 		}
 	}
 }
+
+// The snapshot that precedes the destruction of a removed member's data comes from a follower, after that member has been stopped.
+func TestSnapshotSparesTheLeader(t *testing.T) {
+	at, dir := layout.Systemd(), t.TempDir()
+	at.UnitDir = dir
+	shared, err := pki.NewShared(pki.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, text := range map[string]string{"etcd.service": "X-Quorate=prod\n", "systemctl": "#!/bin/sh\necho \"$@\" >\"$0.ran\"\n"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	have, hosts := model.New("prod"), map[model.HostID]host.Host{}
+	var asked []string
+	for _, id := range []model.HostID{"cp2", "cp3"} {
+		h := hosttest.New(string(id))
+		for _, f := range shared.Files(at.PKI) {
+			h.Put(f.Path, string(f.Content))
+		}
+		h.Handle(func(context.Context, host.Cmd, []byte) (host.Result, error) {
+			ran, _ := os.ReadFile(filepath.Join(dir, "systemctl.ran"))
+			asked = append(asked, fmt.Sprintf("%s after %s", id, ran))
+			return host.Result{}, os.ErrClosed
+		}, "sh")
+		hosts[id] = h
+		have.Put(id, model.Host{Roles: model.ControlPlane | model.EtcdHost, Reached: model.Is(true), Keys: model.Is(model.SharedKeys),
+			Etcd: model.EtcdState{Member: model.Is(model.Voter), Healthy: model.Is(true)}})
+	}
+	have.Leader = "cp2"
+	e := Env{Host: hosttest.Local("cp1"), Goal: &goal.Goal{Layout: at, Want: model.New("prod")}, Have: have, Shared: &shared,
+		DataOf: "c1", LivingEtcd: "c1", Say: func(string, ...any) {}, On: func(id model.HostID) host.Host { return hosts[id] }}
+	_, err = Clean{on: onHost("cp1", &model.Host{})}.seenElsewhere(t.Context(), e)
+	if want := []string{"cp3 after stop etcd.service\n", "cp2 after stop etcd.service\n"}; err != nil || !slices.Equal(asked, want) {
+		t.Errorf("snapshots were requested from %q, %v", asked, err)
+	}
+}

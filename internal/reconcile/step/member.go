@@ -301,7 +301,7 @@ func (s RemoveMember) Do(ctx context.Context, e Env) error {
 		return err
 	}
 	keeper := at
-	if voters := stayingVoters(e, s.ID); len(voters) > 0 && !slices.Contains(voters, at) {
+	if voters := stayingVoters(e, s.ID); len(voters) > 0 {
 		keeper = voters[0] // what leaves takes its disk along
 	}
 	h := e.On(keeper)

@@ -113,13 +113,13 @@ func makeRoom(have, want model.Cluster) (steps []plan.Step) {
 
 // saveBefore saves what is left when all other ways back are closed.
 func saveBefore(ctx context.Context, e Env) error {
-	on, found := precond.Anyone(e.Have, func(h model.Host) bool { return precond.Votes(h) && h.Roles.Has(model.EtcdHost) })
-	if !found || e.On(on) == nil {
+	voters := stayingVoters(e, "")
+	if len(voters) == 0 {
 		return errors.New("a snapshot is required first, and no etcd member could be queried for one")
 	}
-	snap, err := etcd.SaveSnapshot(ctx, e.On(on), e.Goal.Layout)
+	snap, err := etcd.SaveSnapshot(ctx, e.On(voters[0]), e.Goal.Layout)
 	if err == nil {
-		e.Say("%s: snapshot %s (%s)", on, snap.Path, snap)
+		e.Say("%s: snapshot %s (%s)", voters[0], snap.Path, snap)
 	}
 	return err
 }
