@@ -45,12 +45,7 @@ firewall-cmd --permanent --zone=internal --add-port=8450/tcp; firewall-cmd --rel
 		c.on(t, h, `set -e; ip link add nat0 type veth peer name nat1; ip link set nat0 up; ip link set nat1 up
 ip address add 192.0.2.15/24 dev nat0; ip route replace default via 192.0.2.1`)
 	}
-	install := func(version string) {
-		c.edit(t, func(f *spec.Cluster) {
-			f.Spec.Network.CNI, f.Spec.Artifacts.BaseURLs, f.Spec.Artifacts.Checksums = "flannel@"+version, mirrors.BaseURLs, mirrors.Checksums
-		})
-	}
-	install(flannelFrom)
+	c.useFlannel(t, flannelFrom, mirrors)
 	c.openFirewalls(t, "cp1", "w1")
 	if r := c.apply(t).want(t, 0); strings.Contains(r.err, " is active") {
 		t.Errorf("the firewalls have the rules that quorate asked for, but it says:\n%s", r.err)
@@ -58,7 +53,7 @@ ip address add 192.0.2.15/24 dev nat0; ip route replace default via 192.0.2.1`)
 	c.create(t, "cp1", everywhere)
 	c.podsConnect(t)
 
-	install(flannelTo)
+	c.useFlannel(t, flannelTo, mirrors)
 	c.apply(t).want(t, 0)
 	for _, h := range c.of("") {
 		if is := c.on(t, h, `/proc/$(pidof flanneld)/exe --version 2>&1`); is != flannelTo {
@@ -86,6 +81,14 @@ ip address add 192.0.2.15/24 dev nat0; ip route replace default via 192.0.2.1`)
 	if c.tryPods(t) == nil {
 		t.Error("pods connect without the firewall rule for VXLAN")
 	}
+}
+
+func withFlannel(t *testing.T, c *cluster) { c.useFlannel(t, flannelTo, c.flannelMirror(t)) }
+
+func (c *cluster) useFlannel(t *testing.T, version string, mirrors spec.Artifacts) {
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.Network.CNI, f.Spec.Artifacts.BaseURLs, f.Spec.Artifacts.Checksums = "flannel@"+version, mirrors.BaseURLs, mirrors.Checksums
+	})
 }
 
 // flannelMirror serves the manifests and images of both versions, and returns the settings that lead quorate there.

@@ -107,6 +107,13 @@ func testNetworkRefused(t *testing.T, c *cluster) {
 
 // testNetworkAdopted: what plain kubeadm has made with IPv6 gets an endpoint and two more control planes.
 func testNetworkAdopted(t *testing.T, c *cluster) {
+	adoptedAndGrown(t, c)
+	run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, "tolerates the loss of any one host")
+	c.drilled(t, "hang-apiserver@cp1", "--for", "3s")
+}
+
+// adoptedAndGrown has kubeadm set up cp1 and w1. quorate adds an endpoint, its load balancers, cp2 and cp3.
+func adoptedAndGrown(t *testing.T, c *cluster) {
 	var more []spec.Host
 	c.edit(t, func(f *spec.Cluster) {
 		more = f.Spec.Hosts[1:3]
@@ -121,8 +128,6 @@ func testNetworkAdopted(t *testing.T, c *cluster) {
 	c.apply(t).want(t, 0)
 	c.networked(t, c.of("")...)
 	c.nothingToDo(t)
-	run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, "tolerates the loss of any one host")
-	c.drilled(t, "hang-apiserver@cp1", "--for", "3s")
 }
 
 // testNetworkRatios prints how IPv6 and VXLAN compare. On IPv6 a control plane is replaced as well.

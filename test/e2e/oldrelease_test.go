@@ -18,7 +18,8 @@ func buildRelease(t *testing.T, commit string) string {
 	return dir
 }
 
-// testSecondRelease: a cluster of the second release gets its OOM protection in a step that is shown, and nothing restarts.
+// testSecondRelease: a cluster of the second release gets its OOM protection in a step that is shown, and the failover of pods.
+// The control plane does not restart.
 func testSecondRelease(t *testing.T, c *cluster) {
 	sh(t, c.dir, `"$0"/bin/quorate apply --yes -f "$1"`, buildRelease(t, secondRelease), c.File)
 	const processes = `for name in containerd etcd kube-apiserver kubelet; do pidof $name; done`
@@ -30,6 +31,7 @@ func testSecondRelease(t *testing.T, c *cluster) {
 	}
 	c.on(t, "cp1", `for name in containerd etcd kube-apiserver; do systemctl show -p OOMScoreAdjust $name | grep -e =-99; done`)
 	run(t, c.dir, "doctor", "-f", c.File).want(t, 0)
+	testPodFailover(t, c)
 }
 
 // testUpgradeOfQuorate: what the first release has made is taken over in a plan without

@@ -37,6 +37,7 @@ var scenarios = []scenario{
 
 	// More of systemd clusters.
 	{"pod-network", inAll, 55, threeNodes, threeNodes, testPodNetwork, diagnosis},
+	{"pod-failover", inAll, 30, threeNodes, threeNodes, testPodFailover, balancing},
 	{"builtin-lb", inAll, 200, threeNodes, threeNodes, testBuiltin, balancing},
 	{"rotate-keys", inAll, 180, threeNodes, threeNodes, testRotateTokens, keyMaterial},
 	{"restore-cut-short", inAll, 100, threeNodes, nil, testRestoreCutShort, recovering},
@@ -146,13 +147,17 @@ var scenarios = []scenario{
 	{"vm-drill", inRelease, 360, hosts(3, 0, "--vm", "1"), nil, testDrillMachine, drilling},
 	{"release-install", inRelease, 600, hosts(1, 0), nil, testRelease, packaging},
 	{"first-release", inRelease, 360, hosts(3, 1).on("v1.36.3"), nil, testUpgradeOfQuorate, nil},
-	{"second-release", inRelease, 180, hosts(1, 1), nil, testSecondRelease, nil},
+	{"second-release", inRelease, 180, hosts(3, 1), nil, testSecondRelease, nil},
 	{"arm64", inRelease, 900, hosts(2, 1, "--etcd", "1").isolated("arm64"), nil, testARM, artifacts},
 
 	// Before a release: other combinations of flavour, load balancer, network and version.
 	{"kubeadm-rollback", inRelease, 300, outdatedKubeadm, outdatedKubeadm, testRollback, upgrading},
 	{"kubeadm-upgrade", inRelease, 420, outdatedKubeadm, nil, testUpgrade, upgrading},
 	{"kubeadm-upgrade-emulated", inRelease, 360, hosts(1, 0).kubeadm(), nil, testUpgradeEmulated, upgrading},
+	{"iptables-pod-failover", inRelease, 90, hosts(3, 1).edited(iptablesMode).created(), nil, testPodFailover, balancing},
+	{"ipv6-pod-failover", inRelease, 90, hosts(3, 1, "--ip", "6").created(), nil, testPodFailover, balancing},
+	{"flannel-pod-failover", inRelease, 120, hosts(3, 1).then(withFlannel).created(), nil, testPodFailover, balancing},
+	{"adopt-pod-failover", inRelease, 180, hosts(3, 1).then(adoptedAndGrown), nil, testPodFailover, balancing},
 	{"kubeadm-builtin-lb", inRelease, 300, hosts(3, 1).kubeadm(), nil, testKubeadmBuiltin, balancing},
 	{"kubeadm-lb-kinds", inRelease, 600, hosts(3, 1, "--load-balancers", "2").kubeadm(), nil, testKinds, balancing},
 	{"kubeadm-recover-external", inRelease, 200, hosts(2, 0, "--etcd", "3").kubeadm(), nil, testRecoverExternal, recovering},

@@ -3,23 +3,19 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/x509"
 	"fmt"
-	"net"
 	"time"
-
-	"k8s.io/client-go/rest"
 
 	"quorate.dev/quorate/internal/client/traffic"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/drill"
-	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/util/wait"
 	"quorate.dev/quorate/test/benchlab"
+	"quorate.dev/quorate/test/podclient"
 )
 
 // kind is a cluster under test.
@@ -31,10 +27,14 @@ type kind struct {
 	runs                    int           // of the faults that have a target
 }
 
-const haproxyPort = "9443"
+const (
+	haproxyPort = "9443"
+	// losesLeadership is how long a fault must last for a controller that does not fail over to lose its lease.
+	losesLeadership = podclient.RetryPeriod + podclient.RenewDeadline + time.Second
+)
 
 var kinds = []kind{
-	{"builtin", "systemd", "builtin", "8443", endpoint, retryPeriod + renewDeadline + time.Second, 5}, // long enough to lose leadership
+	{"builtin", "systemd", "builtin", "8443", endpoint, losesLeadership, 5},
 	{"nginx", "systemd", "nginx", "8443", endpoint, traffic.GivesUp + 4*time.Second, 1},
 	{"kubeadm+haproxy", "kubeadm", "nginx", haproxyPort, "HAProxy", traffic.GivesUp + 4*time.Second, 1},
 }
@@ -46,10 +46,7 @@ type cluster struct {
 	*benchlab.Lab
 	kind   kind
 	drills *drill.Runner
-
-	pod          *pod
-	credentials  rest.TLSClientConfig               // of the clients in the pod
-	certificates map[model.HostID]*x509.Certificate // of the API servers
+	pod    *podclient.Pod
 }
 
 func (c *cluster) create(ctx context.Context) error {
@@ -82,7 +79,7 @@ func (c *cluster) connect() error {
 	return err
 }
 
-// preparePod starts the pod, and collects what its clients need.
+// preparePod starts the pod once the cluster is healthy.
 func (c *cluster) preparePod(ctx context.Context) error {
 	sc, err := c.drills.Survey(ctx)
 	for end := time.Now().Add(time.Minute); err == nil && len(sc.Flaws) > 0 && time.Now().Before(end) && wait.Sleep(ctx, time.Second); {
@@ -91,25 +88,7 @@ func (c *cluster) preparePod(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if c.pod, err = c.startPod(ctx, sc); err != nil {
-		return err
-	}
-	c.credentials.CAData = sc.Shared.CA.Cert
-	c.credentials.CertData, c.credentials.KeyData, err = pki.AdminClient(*sc.Shared, "bench-faults", 24*time.Hour, time.Now())
-	config, errConfig := engine.ClientOf(sc.Observation, "bench-faults")
-	if err := cmp.Or(err, errConfig); err != nil {
-		return err
-	}
-	c.certificates = map[model.HostID]*x509.Certificate{}
-	for _, name := range controlPlanes {
-		conn, err := traffic.Config{TLS: config, Dial: traffic.Via(c.pod, net.JoinHostPort(c.Address(name), "6443"))}.Handshake(ctx)
-		if err != nil {
-			return err
-		}
-		c.certificates[model.HostID(name)] = conn.ConnectionState().PeerCertificates[0]
-		conn.Close()
-	}
-	return nil
+	return c.startPod(ctx, sc)
 }
 
 // haproxyScript installs a carefully tuned HAProxy: it checks readiness over TLS every second, and after two failures it closes the

@@ -103,7 +103,7 @@ func (c *cluster) trials(ctx context.Context, todo []trial, rs *results) error {
 	if err := c.preparePod(ctx); err != nil {
 		return fmt.Errorf("%s: %w", c.kind.name, err)
 	}
-	defer c.pod.network.Close()
+	defer c.pod.Close()
 	for _, t := range todo {
 		r, err := c.run(ctx, t)
 		if errors.Is(err, errMoved) {

@@ -6,83 +6,78 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
-	"path/filepath"
-	"runtime"
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	apiruntime "k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/rest"
 
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/drill"
+	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/util/wait"
+	"quorate.dev/quorate/test/podclient"
 )
 
 // serviceAddress is the address of the kubernetes Service in a lab.
 const serviceAddress = "10.96.0.1:443"
 
-// pod is a real pod on the worker. Dial opens sockets in its network namespace, so their packets take the same path as those of its
-// containers: the node forwards them, and its own processes do not see these sockets.
-type pod struct {
+// podHost is the worker, except that its connections come from the pod.
+type podHost struct {
 	host.Host
-	network *os.File
+	pod *podclient.Pod
 }
 
-// startPod creates the pod, and waits until it has an address.
-func (c *cluster) startPod(ctx context.Context, sc *drill.Setup) (*pod, error) {
+func (h podHost) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	return h.pod.Dial(ctx, network, address)
+}
+
+// startPod creates a pod on the worker, and waits until it runs.
+func (c *cluster) startPod(ctx context.Context, sc *drill.Setup) error {
 	api := c.drills.Engine.AnyAPI(ctx, sc.Observation)
 	if api == nil || sc.DNSImage == "" {
-		return nil, fmt.Errorf("the cluster is not ready for a pod: %s", strings.Join(sc.Flaws, "; "))
+		return fmt.Errorf("the cluster is not ready for a pod: %s", strings.Join(sc.Flaws, "; "))
 	}
-	p := &corev1.Pod{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
-		ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "bench-faults"},
-		Spec:       corev1.PodSpec{NodeName: "w1", Containers: []corev1.Container{{Name: "idle", Image: sc.DNSImage}}}}
-	err := api.Apply(ctx, []apiruntime.Object{p})
-	for end := time.Now().Add(time.Minute); err == nil && time.Now().Before(end) && wait.Sleep(ctx, 250*time.Millisecond); {
-		err = api.Read(ctx, "/api/v1/namespaces/kube-system/pods/"+p.Name, nil, p)
-		if dir := processOf(p); dir != "" {
-			network, err := os.Open(dir + "/ns/net")
-			return &pod{c.drills.Hosts["w1"], network}, err
+	p := podclient.Manifest("w1", sc.DNSImage)
+	cert, key, err := pki.AdminClient(*sc.Shared, "bench-faults", 24*time.Hour, time.Now())
+	if err = cmp.Or(err, api.Apply(ctx, []runtime.Object{p})); err != nil {
+		return err
+	}
+	for end := time.Now().Add(time.Minute); c.pod == nil && time.Now().Before(end) && wait.Sleep(ctx, 250*time.Millisecond); {
+		if err = api.Read(ctx, "/api/v1/namespaces/kube-system/pods/"+p.Name, nil, p); err == nil {
+			c.pod, err = podclient.Enter(p, serviceAddress, rest.TLSClientConfig{CAData: sc.Shared.CA.Cert, CertData: cert, KeyData: key})
 		}
 	}
-	return nil, cmp.Or(err, ctx.Err(), errors.New("the pod did not start within a minute"))
+	for _, name := range controlPlanes {
+		if err = cmp.Or(err, ctx.Err()); err == nil {
+			err = c.pod.AddServer(ctx, name, c.Address(name))
+		}
+	}
+	return err
 }
 
-// processOf returns the /proc directory of a process in the pod's cgroup and network, or "".
-func processOf(p *corev1.Pod) string {
-	has := func(file, text string) bool {
-		all, _ := os.ReadFile(file)
-		return text != "" && strings.Contains(strings.ReplaceAll(string(all), "_", "-"), text)
+// errMoved means that a trial does not count.
+var errMoved = errors.New("a connection of the pod had left the server before the fault")
+
+// addPod adds what the pod's clients experienced during a fault. Leadership counts until the cluster has recovered.
+func (r *result) addPod(clients podclient.Clients, from, to time.Time) error {
+	if clients.Moved(from) {
+		return errMoved
 	}
-	dirs, _ := filepath.Glob("/proc/[0-9]*")
-	for _, dir := range dirs {
-		if has(dir+"/cgroup", string(p.UID)) && has(dir+"/net/fib_trie", p.Status.PodIP) {
-			return dir
+	untilReset := func(name string, client *podclient.Client) row {
+		if end := client.Ended(); end != nil && end.At.Before(to) {
+			return row{Path: pods, Client: name, Gap: end.At.Sub(from).Seconds()}
 		}
+		return row{Path: pods, Client: name, Gap: to.Sub(from).Seconds()}
 	}
-	return ""
+	r.Rows = append(r.Rows, untilReset(watchReset, clients.Watch), untilReset(requestReset, clients.Request))
+	r.addController(clients.Controller, from, to)
+	return nil
 }
 
-// Dial connects to an IP address from the pod, with the timeouts of client-go.
-func (p *pod) Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	own, err := os.Open("/proc/thread-self/ns/net")
-	if err != nil {
-		return nil, err
+func (r *result) addController(c *podclient.Client, from, to time.Time) {
+	r.Rows = append(r.Rows, rowOf(pods, controller, c.Requests, from, to))
+	if r.Controllers++; c.Ended() == nil {
+		r.Leading++
 	}
-	defer own.Close()
-	if err := unix.Setns(int(p.network.Fd()), unix.CLONE_NEWNET); err != nil {
-		return nil, fmt.Errorf("enter the pod's network: %w", err)
-	}
-	defer func() {
-		if err := unix.Setns(int(own.Fd()), unix.CLONE_NEWNET); err != nil {
-			panic(err) // other goroutines would run in the pod's network
-		}
-	}()
-	return (&net.Dialer{Timeout: 30 * time.Second, KeepAlive: 30 * time.Second}).DialContext(ctx, network, address)
 }

@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/wait"
+	"quorate.dev/quorate/test/podclient"
 )
 
 // restartFlag is a setting of the API servers that is changed to make apply restart them.
@@ -23,20 +24,20 @@ func (c *cluster) restart(ctx context.Context, t trial) (result, error) {
 	if err = cmp.Or(err, c.Replace(restartFlag+`: \w+`, fmt.Sprintf("%s: %dm", restartFlag, 61+t.run))); err != nil {
 		return r, err
 	}
-	var controllers []*podClient
+	var controllers []*podclient.Client
 	var writers sync.WaitGroup
 	working, done := context.WithCancel(ctx)
 	defer done()
 	for _, name := range controlPlanes {
-		one, err := c.startController(ctx, model.HostID(name))
+		one, err := c.pod.StartController(ctx, name)
 		if err != nil {
 			return r, err
 		}
-		defer one.stop()
+		defer one.Stop()
 		controllers = append(controllers, one)
 		writers.Go(func() {
 			for n := 0; wait.Sleep(working, 100*time.Millisecond); n++ {
-				one.write(ctx, name, n)
+				write(ctx, one, name, n)
 			}
 		})
 	}
@@ -49,8 +50,7 @@ func (c *cluster) restart(ctx context.Context, t trial) (result, error) {
 	to := time.Now()
 	r.Held = to.Sub(from).Seconds()
 	for _, one := range controllers {
-		r.Rows = append(r.Rows, rowOf(pods, controller, one.requests, from, to))
-		r.count(one)
+		r.addController(one, from, to)
 	}
 	after, err := c.drills.Engine.Observe(ctx)
 	if err != nil {
@@ -66,12 +66,12 @@ func (c *cluster) restart(ctx context.Context, t trial) (result, error) {
 }
 
 // write changes a ConfigMap. The connection records the outcome.
-func (c *connection) write(ctx context.Context, name string, n int) {
+func write(ctx context.Context, c *podclient.Client, name string, n int) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	body := fmt.Sprintf(`{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": %q}, "data": {"n": "%d"}}`, name, n)
 	req, _ := http.NewRequestWithContext(ctx, http.MethodPatch,
-		c.config.Host+"/api/v1/namespaces/default/configmaps/"+name+"?fieldManager=bench", strings.NewReader(body))
+		"https://"+serviceAddress+"/api/v1/namespaces/default/configmaps/"+name+"?fieldManager=bench", strings.NewReader(body))
 	req.Header.Set("Content-Type", "application/apply-patch+yaml")
 	if res, err := c.Do(req); err == nil {
 		res.Body.Close()

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/ops/drill"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/test/benchlab"
+	"quorate.dev/quorate/test/podclient"
 )
 
 // fault is a drill. With ports, the lab blocks only those instead of all packets. Without a drill, it is a planned restart.
@@ -50,7 +51,7 @@ func (c *cluster) routes(faults []drill.Fault) []drill.Route {
 	routes := []drill.Route{
 		{Name: controlPlaneLB, From: survivor, Address: local, Servers: len(controlPlanes)},
 		{Name: direct, From: survivor, Address: "127.0.0.1:6443", Servers: 1},
-		{Name: pods, From: c.pod, Address: serviceAddress, Servers: len(controlPlanes)},
+		{Name: pods, From: podHost{worker, c.pod}, Address: serviceAddress, Servers: len(controlPlanes)},
 	}
 	if c.kind.workerLB != endpoint {
 		routes = append(routes, drill.Route{Name: c.kind.workerLB, From: worker, Address: local, Servers: len(controlPlanes)})
@@ -64,11 +65,11 @@ func (c *cluster) run(ctx context.Context, t trial) (result, error) {
 	if t.drill == "" {
 		return c.restart(ctx, t)
 	}
-	var clients podClients
-	defer clients.stop()
+	var clients podclient.Clients
+	defer clients.Stop()
 	c.drills.Say = benchlab.Logf
 	c.drills.Benchmark = &drill.Benchmark{Prepare: func(faults []drill.Fault) ([]drill.Route, error) {
-		return c.routes(faults), clients.start(ctx, c, faults[0].Host)
+		return c.routes(faults), clients.Start(ctx, c.pod, string(faults[0].Host))
 	}}
 	if t.ports != "" {
 		c.drills.Say = func(string, ...any) {} // it would report that all packets are dropped
@@ -94,7 +95,7 @@ func (c *cluster) run(ctx context.Context, t trial) (result, error) {
 		}
 		r.Rows = append(r.Rows, rowOf(path, client, s, d.At, undone))
 	}
-	if err := clients.report(&r, d.At, undone); err != nil {
+	if err := r.addPod(clients, d.At, undone); err != nil {
 		return r, err
 	}
 	r.NotReady, err = c.notReady(ctx, d)

@@ -1,4 +1,4 @@
-package main
+package podclient
 
 import (
 	"cmp"
@@ -17,17 +17,16 @@ import (
 	"k8s.io/client-go/rest"
 
 	"quorate.dev/quorate/internal/client/traffic"
-	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/wait"
 )
 
-// connection is a client of the kubernetes Service in the pod, with client-go's transport and its defaults. It records every request,
+// Connection is a client of the kubernetes Service in the pod, with client-go's transport and its defaults. It records every request,
 // including those that client-go would retry.
-type connection struct {
+type Connection struct {
 	*http.Client
 	config   *rest.Config
-	requests *traffic.Series
-	serverOf func(*x509.Certificate) model.HostID
+	Requests *traffic.Series
+	serverOf func(*x509.Certificate) string
 
 	mu      sync.Mutex
 	sockets []net.Conn
@@ -37,33 +36,34 @@ type connection struct {
 // response tells which API server has responded.
 type response struct {
 	at   time.Time
-	from model.HostID
+	from string
 }
 
 // connectTo reconnects until the Service picks the API server on a host.
-func (c *cluster) connectTo(ctx context.Context, server model.HostID) (*connection, error) {
+func (p *Pod) connectTo(ctx context.Context, server string) (*Connection, error) {
 	var err error
 	for end := time.Now().Add(time.Minute); time.Now().Before(end) && wait.Sleep(ctx, 20*time.Millisecond); {
-		var conn *connection
-		if conn, err = c.newConnection(); err != nil {
+		var conn *Connection
+		if conn, err = p.NewConnection(); err != nil {
 			return nil, err
 		}
 		try, cancel := context.WithTimeout(ctx, 2*time.Second)
-		err = conn.get(try, "/version")
-		if cancel(); err == nil && conn.serverAt(time.Now()) == server {
+		err = conn.Get(try, "/version")
+		if cancel(); err == nil && conn.ServerAt(time.Now()) == server {
 			return conn, nil
 		}
-		conn.close()
+		conn.Close()
 	}
 	return nil, errors.Join(fmt.Errorf("the kubernetes Service did not route to %s within a minute", server), err, ctx.Err())
 }
 
-func (c *cluster) newConnection() (conn *connection, err error) {
-	conn = &connection{requests: &traffic.Series{Epoch: time.Now()}, serverOf: c.serverOf}
-	conn.config = &rest.Config{Host: "https://" + serviceAddress, TLSClientConfig: c.credentials,
+// NewConnection returns a client that connects with its first request.
+func (p *Pod) NewConnection() (conn *Connection, err error) {
+	conn = &Connection{Requests: &traffic.Series{Epoch: time.Now()}, serverOf: p.serverOf}
+	conn.config = &rest.Config{Host: "https://" + p.Service, TLSClientConfig: p.credentials,
 		Proxy: func(*http.Request) (*url.URL, error) { return nil, nil },
 		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
-			socket, err := c.pod.Dial(ctx, network, address)
+			socket, err := p.Dial(ctx, network, address)
 			if err == nil {
 				conn.mu.Lock()
 				defer conn.mu.Unlock()
@@ -83,8 +83,8 @@ type roundTripper func(*http.Request) (*http.Response, error)
 func (f roundTripper) RoundTrip(req *http.Request) (*http.Response, error) { return f(req) }
 
 // serverOf returns the control plane node that a serving certificate belongs to.
-func (c *cluster) serverOf(cert *x509.Certificate) model.HostID {
-	for id, shown := range c.certificates {
+func (p *Pod) serverOf(cert *x509.Certificate) string {
+	for id, shown := range p.certificates {
 		if shown.Equal(cert) {
 			return id
 		}
@@ -92,8 +92,8 @@ func (c *cluster) serverOf(cert *x509.Certificate) model.HostID {
 	return ""
 }
 
-func (c *connection) record(next http.RoundTripper, req *http.Request) (*http.Response, error) {
-	call := time.Since(c.requests.Epoch)
+func (c *Connection) record(next http.RoundTripper, req *http.Request) (*http.Response, error) {
+	call := time.Since(c.Requests.Epoch)
 	res, err := next.RoundTrip(req)
 	failure := err
 	if err == nil {
@@ -107,12 +107,12 @@ func (c *connection) record(next http.RoundTripper, req *http.Request) (*http.Re
 	if failure != nil {
 		failure = fmt.Errorf("%s %s: %w", time.Now().Format("15:04:05.000"), req.Method, failure)
 	}
-	c.requests.Add(call, time.Since(c.requests.Epoch), failure)
+	c.Requests.Add(call, time.Since(c.Requests.Epoch), failure)
 	return res, err
 }
 
-// serverAt returns the API server that had responded last at a time.
-func (c *connection) serverAt(t time.Time) model.HostID {
+// ServerAt returns the API server that had responded last at a time.
+func (c *Connection) ServerAt(t time.Time) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, r := range slices.Backward(c.servers) {
@@ -123,8 +123,8 @@ func (c *connection) serverAt(t time.Time) model.HostID {
 	return ""
 }
 
-// get reads a response to its end, without a timeout or retries.
-func (c *connection) get(ctx context.Context, path string) error {
+// Get reads a response to its end, without a timeout or retries.
+func (c *Connection) Get(ctx context.Context, path string) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.config.Host+path, nil)
 	if err != nil {
 		return err
@@ -137,7 +137,8 @@ func (c *connection) get(ctx context.Context, path string) error {
 	return cmp.Or(err, res.Body.Close())
 }
 
-func (c *connection) close() {
+// Close closes every socket that the client has opened.
+func (c *Connection) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, s := range c.sockets {
