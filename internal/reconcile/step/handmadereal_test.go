@@ -128,6 +128,25 @@ func TestMemberRestartsForItsProgram(t *testing.T) {
 	}
 }
 
+// A clone that was interrupted before its unit was enabled must still start at boot. Adopted hosts' units stay as they are.
+func TestInterruptedCloneIsEnabled(t *testing.T) {
+	for _, cloned := range []bool{true, false} {
+		h, enabled := hosttest.New("cp1"), false
+		h.Handle(func(_ context.Context, c host.Cmd, stdin []byte) (host.Result, error) {
+			enabled = enabled || strings.Contains(fmt.Sprint(c.Args, string(stdin)), "systemctl enable")
+			return hosttest.Framed(stdin, "output", "")
+		}, "sh")
+		s, e := shrinking(h)
+		s.Set, e.Goal.Hosts["cp1"].Joins = []model.Component{model.Scheduler}, cloned
+		e.Have.Edit("cp1", func(h *model.Host) {
+			h.Components[model.Scheduler] = model.ComponentState{Disk: model.Is(service.AsFound), Running: model.Is("")}
+		})
+		if err := s.editUnits(t.Context(), e); err != nil || enabled != cloned {
+			t.Errorf("cloned: %t, enabled: %t, %v", cloned, enabled, err)
+		}
+	}
+}
+
 // nginx is asked with the unit's own words whether it takes the new configuration.
 func TestLeadsAway(t *testing.T) {
 	unit, config, args := written(t, "kube-nginx.service"), written(t, "kube-nginx.conf"), []string(nil)

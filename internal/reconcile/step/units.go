@@ -13,6 +13,8 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
+const enableClone = `systemctl daemon-reload; [ "$(systemctl is-enabled "$1")" != disabled ] || systemctl enable -q "$1"`
+
 // editUnits is Do for adopted units. Where a component runs already,
 // the lists of hosts in its files and its program change, and nothing else; on a host that
 // joins it is made like that of another host. Then it is started, restarted or
@@ -30,6 +32,10 @@ func (s Run) editUnits(ctx context.Context, e Env) error {
 			if err := s.makeAlike(ctx, e, v); err != nil {
 				return err
 			}
+		} else if e.Goal.Host(s.ID).Joins && !have.Runs(v) { // cloning may have been interrupted just after the unit was written
+			if _, err := sh(ctx, e, "", enableClone, e.Goal.Layout.Service(v)); err != nil {
+				return err
+			}
 		}
 		err := s.replace(ctx, e, v)
 		switch runs := have.Runs(v); {
@@ -45,11 +51,7 @@ func (s Run) editUnits(ctx context.Context, e Env) error {
 		case v == model.Etcd && runs:
 			err = s.editMember(ctx, e, have.Components[v])
 		case v == model.Etcd && !have.Etcd.Data.Is(true): // by its old list it might found a cluster of its own
-			if err = s.editLists(ctx, e, v); err == nil && e.Goal.Layout.PKI.EtcdUnit && e.Goal.Host(s.ID).Joins {
-				// Cloning may have been interrupted just after the unit was written.
-				_, err = sh(ctx, e, "", `systemctl daemon-reload; systemctl enable -q "$1"`, e.Goal.Layout.Service(v))
-			}
-			if err == nil {
+			if err = s.editLists(ctx, e, v); err == nil {
 				err = s.restart(ctx, e, v)
 			}
 		case v == model.Kubelet && !e.Joined:
