@@ -36,6 +36,7 @@ type (
 		Join           string    `json:"joinCommand,omitempty"` // flavour kubeadm
 		CertificateKey string    `json:"certificateKey,omitempty"`
 		Copy           []copyDoc `json:"copyFirst"`
+		Edited         []string  `json:"editedManifests,omitempty"`
 	}
 	// copyDoc is a file that a control plane needs before it joins by hand.
 	copyDoc struct {

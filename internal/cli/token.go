@@ -141,19 +141,19 @@ func (s *session) createToken(cmd *cobra.Command, f form, o tokenOptions, ob *ob
 		doc.Join = fmt.Sprintf("kubeadm join %s --token %s --discovery-token-ca-cert-hash %s", doc.Endpoint, whole, hash)
 	}
 	if o.controlPlane {
-		key, carried, on, err := s.engine.UploadCerts(cmd.Context(), ob)
+		up, on, err := s.engine.UploadCerts(cmd.Context(), ob)
 		if err != nil {
 			return fmt.Errorf("token %s was created, but the keys were not uploaded: %w", made.ID, err)
 		}
-		doc.CertificateKey = key
-		doc.Join += " --control-plane --certificate-key " + key
+		doc.CertificateKey, doc.Edited = up.Key, up.Edited
+		doc.Join += " --control-plane --certificate-key " + up.Key
 		if port := ob.Goal.Layout.APIServer.Port; port != layout.Kubeadm().APIServer.Port {
 			doc.Join += " --apiserver-bind-port " + port
 		}
 		if ob.Goal.Base.PatchesPods() {
 			doc.Join += " --patches " + ob.Goal.Layout.Kubelet.Patches
 		}
-		for _, path := range carried {
+		for _, path := range up.Carried {
 			doc.Copy = append(doc.Copy, copyDoc{Path: path, From: string(on)})
 		}
 	}
@@ -192,6 +192,10 @@ func (d tokenDoc) notes(file *spec.Cluster, at string) string {
 	}
 	for _, c := range d.Copy {
 		fmt.Fprintf(&b, "copy %s from %s first, with its mode and owner\n", c.Path, c.From)
+	}
+	for _, path := range d.Edited {
+		fmt.Fprintf(&b, "warning: %s has settings that are not in kubeadm's configuration, so a node that joins with kubeadm lacks them; "+
+			"to keep them, add the host to the file and apply instead\n", path)
 	}
 	if file.Spec.Adopted != nil {
 		fmt.Fprintln(&b, "once it has joined, add it to spec.hosts and spec.adopted.hosts in the file")

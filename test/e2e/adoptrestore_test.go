@@ -51,6 +51,10 @@ func testAdoptEdited(t *testing.T, c *cluster) {
 		t.Errorf("the Secret reads %q", got)
 	}
 	c.on(t, "cp2", `grep -q precious /var/log/k8s-audit/log`)
+	if r := run(t, c.dir, "token", "create", "--control-plane", "-f", c.File).want(t, 0); strings.Count(r.err, "warning: ") != 1 ||
+		!strings.Contains(r.err, "kube-apiserver.yaml has settings") {
+		t.Errorf("want a warning for the edited manifest only:\n%s", r.err)
+	}
 }
 
 // keysAlone writes an archive as earlier releases did.
@@ -78,6 +82,10 @@ func testAdoptRestore(t *testing.T, c *cluster) {
 			t.Errorf("the Secret reads %q", got)
 		}
 		c.on(t, "cp2", `grep -q precious /var/log/k8s-audit/log`)
+		if r := run(t, c.dir, "token", "create", "--control-plane", "-f", c.File).want(t, 0); strings.Count(r.err, "warning: ") != 1 ||
+			!strings.Contains(r.err, "kube-apiserver.yaml has settings") {
+			t.Errorf("want a warning for the edited manifest only:\n%s", r.err)
+		}
 		c.survived(t, "cp2", "w1", before)
 	}
 	restored("first.db")

@@ -70,9 +70,9 @@ func JoinsByHand(ob *observe.Observation) error {
 }
 
 // UploadCerts has kubeadm upload the cluster's shared keys, and returns the host on which it ran.
-func (e *Engine) UploadCerts(ctx context.Context, ob *observe.Observation) (key string, carried []string, on model.HostID, err error) {
+func (e *Engine) UploadCerts(ctx context.Context, ob *observe.Observation) (up step.Uploaded, on model.HostID, err error) {
 	if on, err = serving(ob); err == nil {
-		key, carried, err = step.UploadCerts(ctx, e.env(ob, on))
+		up, err = step.UploadCerts(ctx, e.env(ob, on))
 	}
-	return key, carried, on, err
+	return up, on, err
 }

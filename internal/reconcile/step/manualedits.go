@@ -70,6 +70,19 @@ func (o on) editedPaths(ctx context.Context, e Env, h *goal.Host, config []byte)
 	return mounts, lists.Without(files, pki.SharedPaths(e.Goal.Layout.PKI)), nil
 }
 
+// editedManifests returns the paths of the host's own manifests that have manual edits.
+func editedManifests(ctx context.Context, e Env, config []byte) (paths []string, _ error) {
+	for _, v := range component.MadeByKubeadm {
+		edits, _, err := manualEdits(ctx, e, e.Host, e.Goal.Hosts[model.HostID(e.Host.Name())], v, config)
+		if len(edits.Flags) > 0 || edits.Patch != nil { // even if kubeadm's configuration could not hold them
+			paths = append(paths, component.ManifestPath(e.Goal.Layout, v))
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return paths, nil
+}
+
 func withFlags(config []byte, v model.Component, flags map[string][]string) ([]byte, error) {
 	doc, err := kubeadm.Parse(config)
 	if err != nil {

@@ -17,22 +17,30 @@ import (
 // certificateKey is how kubeadm prints the key of what it uploaded.
 var certificateKey = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// UploadCerts has kubeadm put the cluster's shared keys into it, encrypted, for two
-// hours, and returns the key to them. carried are files and folders of the host that
-// kubeadm gives to no control plane that joins by hand, and that its pods need.
-func UploadCerts(ctx context.Context, e Env) (key string, carried []string, err error) {
+// Uploaded is what a control plane node needs to join with kubeadm.
+type Uploaded struct {
+	Key     string   // decrypts the uploaded keys
+	Carried []string // the files and directories that its pods need, and that kubeadm does not upload
+	Edited  []string // the manifests with settings that kubeadm's configuration lacks, and that it will not get
+}
+
+// UploadCerts has kubeadm store the cluster's shared keys in the cluster, encrypted, for two hours.
+func UploadCerts(ctx context.Context, e Env) (up Uploaded, err error) {
 	own, err := ownKubeadm(ctx, e)
 	if err != nil {
-		return "", nil, err
+		return up, err
 	}
-	carried = e.Goal.Base.CarriedByHand()
+	up.Carried = e.Goal.Base.CarriedByHand()
 	if own != nil {
 		found, err := kubeadm.Read(own)
 		if err != nil {
-			return "", nil, err
+			return up, err
 		}
 		bring, have := found.Volumes()
-		carried = append(append(bring, have...), found.InCertificatesDir()...)
+		up.Carried = append(append(bring, have...), found.InCertificatesDir()...)
+		if up.Edited, err = editedManifests(ctx, e, own); err != nil {
+			return up, err
+		}
 	}
 	of := e.Goal.Hosts[model.HostID(e.Host.Name())].Inputs
 	of.Patches = nil // those of static pods
@@ -40,11 +48,11 @@ func UploadCerts(ctx context.Context, e Env) (key string, carried []string, err 
 	// places, and uploads empty ones when they are not there.
 	config, err := component.KubeadmConfig(of, own, "", nil)
 	if err != nil {
-		return "", nil, err
+		return up, err
 	}
 	file := path.Join(e.Goal.Layout.Own.Stage, "kubeadm-upload-certs.yaml")
 	if _, err := e.Host.WriteFiles(ctx, []host.File{{Path: file, Content: config, Mode: 0o600}}); err != nil {
-		return "", nil, err
+		return up, err
 	}
 	out, err := host.Output(ctx, e.Host, host.Script{What: "kubeadm init phase upload-certs",
 		Text: `set -eu
@@ -52,11 +60,12 @@ trap 'rm -f "$2"' EXIT
 "$1" init phase upload-certs --upload-certs --config "$2"`,
 		Args: []string{program(e, "kubeadm"), file}})
 	if err != nil {
-		return "", nil, err
+		return up, err
 	}
 	lines := strings.Fields(out)
 	if i := slices.IndexFunc(lines, certificateKey.MatchString); i >= 0 {
-		return lines[i], carried, nil
+		up.Key = lines[i]
+		return up, nil
 	}
-	return "", nil, fmt.Errorf("%s: kubeadm init phase upload-certs printed no key", e.Host.Name())
+	return up, fmt.Errorf("%s: kubeadm init phase upload-certs printed no key", e.Host.Name())
 }

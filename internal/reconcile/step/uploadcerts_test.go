@@ -61,9 +61,12 @@ apiServer:
 	e := Env{Host: h, API: func(context.Context) (*kubeapi.Client, error) { return &kubeapi.Client{Rest: client}, nil },
 		Goal: &goal.Goal{File: file, Layout: at, Hosts: map[model.HostID]*goal.Host{
 			"cp1": {Origin: model.FoundPods, Inputs: component.Inputs{Layout: at}}}}}
-	got, carried, err := UploadCerts(t.Context(), e)
-	if err != nil || got != key || !slices.Equal(carried, []string{"/etc/audit.yaml"}) {
-		t.Errorf("key %q, copied first %v, %v", got, carried, err)
+	edited := component.ManifestPath(at, model.APIServer)
+	h.Put(edited, "kind: Pod\nspec: {containers: [{command: [kube-apiserver, --encryption-provider-config=/enc.yaml]}]}\n")
+	h.Put(component.ManifestPath(at, model.Scheduler), "kind: Pod\nspec: {containers: [{command: [kube-scheduler]}]}\n")
+	up, err := UploadCerts(t.Context(), e)
+	if err != nil || up.Key != key || !slices.Equal(up.Carried, []string{"/etc/audit.yaml"}) || !slices.Equal(up.Edited, []string{edited}) {
+		t.Errorf("%+v, %v", up, err)
 	}
 	config, _ := h.ReadFile(t.Context(), at.Own.Stage+"/kubeadm-upload-certs.yaml")
 	for _, part := range []string{"certificatesDir: /etc/k8s/pki", "keyFile: /etc/k8s/etcd.key", "kind: InitConfiguration"} {
