@@ -2,6 +2,7 @@ package artifact
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -121,7 +122,7 @@ func (s *Store) Import(ctx context.Context, at string, tell telling) (found bool
 		switch {
 		case bundledIndex.MatchString(h.Name) && h.Size < 1<<20:
 			var e Entry
-			if err := json.NewDecoder(in).Decode(&e); err != nil {
+			if err := cmp.Or(json.NewDecoder(in).Decode(&e), e.check()); err != nil {
 				return false, fmt.Errorf("read the bundle %s: %s: %w", at, h.Name, err)
 			}
 			entries = append(entries, e)
@@ -140,6 +141,19 @@ func (s *Store) Import(ctx context.Context, at string, tell telling) (found bool
 	}
 	tell("done", at, 1, 1)
 	return true, nil
+}
+
+// check refuses an entry without files, or one that would name a file outside the store.
+func (e *Entry) check() error {
+	if e.Files == nil || strings.ContainsAny(e.id(), `/\`) {
+		return errors.New("it is not an index entry; create the bundle again")
+	}
+	for name, r := range e.Files {
+		if strings.ContainsAny(name, `/\`) || strings.Trim(r.SHA256, "0123456789abcdef") != "" {
+			return fmt.Errorf("it lists the invalid file %q; create the bundle again", name)
+		}
+	}
+	return nil
 }
 
 // unpack adds one file of a bundle to the store, if it is what its digest says.
