@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/util/lists"
@@ -85,7 +86,7 @@ func read(a host.Reply, at layout.Layout) (*seen, error) {
 	}
 	for _, c := range judged {
 		if argv, runs := a.Part("argv " + at.Unit(c)); runs && len(argv) > 0 {
-			s.args[c] = arguments(string(argv))
+			s.args[c] = arguments(string(argv), a.Text("environment "+at.Unit(c)))
 		}
 		text, ok := a.Part("config " + at.Unit(c))
 		if !ok {
@@ -100,17 +101,17 @@ func read(a host.Reply, at layout.Layout) (*seen, error) {
 	return s, nil
 }
 
-// arguments reads a command line as /proc has it: the values of flags by name,
-// "true" for a flag without one.
-func arguments(cmdline string) map[string]string {
+// arguments returns the flags of a command line in /proc by name, with "true" for one without a value. etcd also takes flags from
+// its environment, which has one variable per line.
+func arguments(cmdline, environment string) map[string]string {
 	out := map[string]string{}
-	for i, word := range strings.Split(strings.TrimRight(cmdline, "\x00"), "\x00") {
-		if name, is := strings.CutPrefix(word, "--"); is && i > 0 {
-			name, value, given := strings.Cut(name, "=")
-			if !given {
-				value = "true"
-			}
-			out[name] = value
+	for line := range strings.Lines(environment) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), "=")
+		out[strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(name, "ETCD_")), "_", "-")] = value
+	}
+	for _, f := range edit.ReadArguments(strings.Split(strings.TrimRight(cmdline, "\x00"), "\x00")[1:]) {
+		if out[f.Name] = f.Value; f.Bare {
+			out[f.Name] = "true"
 		}
 	}
 	return out

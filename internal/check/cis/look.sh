@@ -18,8 +18,10 @@ for n in $NAMES; do
 	p=$(pid_of "$n")
 	[ -n "$p" ] || continue
 	frame "argv $n"; cat "/proc/$p/cmdline" 2>/dev/null
+	[ "${n%etcd*}" = "$n" ] ||
+		{ frame "environment $n"; tr '\0' '\n' <"/proc/$p/environ" 2>/dev/null | grep -E '^ETCD_[A-Z_]*(_FILE|_AUTH|_TLS)='; }
 	# In a pod the file lies in the container's own root.
-	c=$(tr '\0' '\n' <"/proc/$p/cmdline" 2>/dev/null | sed -n 's/^--config=//p' | head -n 1)
+	c=$(tr '\0' '\n' <"/proc/$p/cmdline" 2>/dev/null | sed -n 's/^--config=//p; /^--config$/{n;p;}' | head -n 1)
 	case $n in kubelet | kube-proxy | kube-scheduler) [ -z "$c" ] || { frame "config $n"; cat "/proc/$p/root$c" 2>/dev/null; } ;; esac
 done
 frame "files"; stat -c '%a %U:%G %n' -- $FILES 2>/dev/null
