@@ -156,7 +156,7 @@ func (m *maker) hosts() {
 			one.Roles = []string{spec.RoleControlPlane, spec.RoleWorker}
 		case h.runs(model.APIServer):
 			one.Roles = []string{spec.RoleControlPlane}
-			s.Adopted.Addresses[name] = one.Address
+			s.Adopted.Addresses[name] = h.Address
 		case node:
 			one.Roles = []string{spec.RoleWorker}
 		default:
