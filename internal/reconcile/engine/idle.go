@@ -56,7 +56,11 @@ func (e *Engine) LeaveIdle(ctx context.Context, ob *observe.Observation, wait ti
 			}
 		}
 	}
-	direct := net.JoinHostPort(ob.Goal.Hosts[ob.Have.Serving()[0]].Node.Address, ob.Goal.Layout.APIServer.Port)
+	server, err := serving(ob)
+	if err != nil {
+		return nil, err
+	}
+	direct := net.JoinHostPort(ob.Goal.Hosts[server].Node.Address, ob.Goal.Layout.APIServer.Port)
 	through, past := make([]Idle, len(from)), make([]Idle, len(from))
 	var wg sync.WaitGroup
 	for i, id := range from {

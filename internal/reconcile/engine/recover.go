@@ -65,7 +65,9 @@ func (e *Engine) Survey(ctx context.Context, ob *observe.Observation) (map[model
 			continue
 		}
 		if f := ob.Facts[id]; f.Err != nil {
+			mu.Lock()
 			errs[id] = f.Err
+			mu.Unlock()
 			continue
 		}
 		if h.Etcd.Data.Is(false) && h.Components[model.Etcd].Disk.Is("") { // a new host has neither data nor the tools to read it

@@ -268,7 +268,7 @@ func (w worlds) replan(truth, seen model.Cluster) outcome {
 // second set of keys, no second etcd cluster.
 func sane(p plan.Plan, truth model.Cluster) error {
 	for _, r := range p.Blocked {
-		if strings.Contains(r.Error(), "circle") {
+		if strings.Contains(r.Error(), "does not converge") {
 			return r
 		}
 	}
