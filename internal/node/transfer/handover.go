@@ -190,6 +190,7 @@ func (d *Distributor) send(ctx context.Context, to Peer, f File) (err error) {
 	if err != nil {
 		return fmt.Errorf("send %s: %w", path.Base(f.At), err)
 	}
+	d.Has(to, f.SHA256, f.At) // before the waiting hosts wake up, or one of them would upload it again
 	return nil
 }
 
