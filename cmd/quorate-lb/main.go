@@ -119,11 +119,12 @@ func checkFile(path string) error {
 func run(path, leaving string, log *slog.Logger) error {
 	b := balancer.New(log)
 	d := &daemon{path: path, leaving: leaving, log: log, balancer: b, vips: vip.New(log, b.Serving, os.Stderr)}
+	signals := make(chan os.Signal, 4)
+	signal.Notify(signals, syscall.SIGHUP, syscall.SIGUSR2) // a reload during the first health checks must not end the process
 	if err := d.load(); err != nil {
 		return err
 	}
-	signals := make(chan os.Signal, 4)
-	signal.Notify(signals, syscall.SIGHUP, syscall.SIGTERM, syscall.SIGINT, syscall.SIGUSR2)
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
 	before, held := notifyParent(log)
 	d.vips.Apply(d.file.VIPs, held)
 	before.took()

@@ -32,7 +32,7 @@ func routerTable() []metric[vip.View] {
 		m(gauge, "priority", "Current priority.", func(v V) float64 { return float64(v.Priority) }),
 		m(gauge, "conflict", "1 if another host claims a virtual IP that this host holds.",
 			func(v V) float64 { return truth(v.Conflict != "") }),
-		m(gauge, "since_timestamp_seconds", "When the backend's state last changed.",
+		m(gauge, "since_timestamp_seconds", "When the virtual router's state last changed.",
 			func(v V) float64 { return float64(v.Since.UnixMilli()) / 1e3 }),
 		m(counter, "transitions_total", "State transitions.", func(v V) float64 { return float64(v.Counts.Transitions.Load()) }),
 		m(counter, "adverts_sent_total", "Advertisements sent.", func(v V) float64 { return float64(v.Counts.Sent.Load()) }),

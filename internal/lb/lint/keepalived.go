@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -28,7 +29,8 @@ func keepalived(text []byte, missing []string, others []router) (Findings, error
 			out.add(in.line, in.arg(1)+" has no virtual_router_id: keepalived ignores it",
 				"set virtual_router_id to a number from 1 to 255 that is unique on the network")
 		}
-		key := card.arg(1) + " " + id.arg(1)
+		ipv6 := strings.Contains(cmp.Or(virtual(in)...), ":") // each IP family has its own VRIDs
+		key := fmt.Sprintln(card.arg(1), id.arg(1), ipv6)
 		if other, twice := taken[key]; there && twice {
 			out.add(id.line,
 				fmt.Sprintf("virtual_router_id %s is also used by %s on the same network: they will mistake each other's advertisements for their "+

@@ -166,3 +166,13 @@ func TestChecksThatConnectByTLS(t *testing.T) {
 		}
 	}
 }
+
+func TestVRIDsArePerIPFamily(t *testing.T) {
+	const instance = "vrrp_instance %s {\n interface eth0\n virtual_router_id 1\n virtual_ipaddress {\n %s\n }\n}\n"
+	for second, clash := range map[string]bool{"192.0.2.2": true, "2001:db8::2/64": false} {
+		found, err := keepalived(fmt.Appendf(nil, instance+instance, "a", "192.0.2.1", "b", second), nil, nil)
+		if err != nil || strings.Contains(fmt.Sprint(found), "is also used by") != clash {
+			t.Errorf("with %s: %v, %v", second, found, err)
+		}
+	}
+}
