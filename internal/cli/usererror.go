@@ -135,7 +135,7 @@ func (t tally) String() string {
 func command(cmd *cobra.Command, name string) string {
 	s := "quorate " + name
 	if f := cmd.Flags().Lookup("file"); f != nil && f.Changed {
-		s += " -f " + f.Value.String()
+		s += " -f " + host.Quote(f.Value.String())
 	}
 	return s
 }

@@ -78,7 +78,7 @@ func TestSingleMistakes(t *testing.T) {
 		{"roles", "taints: [{key: g, effect: NoSchedule, value: x!}], roles", "spec.hosts[0].taints[0].value: x! is not valid"},
 		{"roles", "taints: [{key: g, effect: NoSchedule}, {key: g, value: b, effect: NoSchedule}], roles", "given twice with this effect"},
 		{"roles", "taints: [{key: node-role.kubernetes.io/control-plane, effect: NoSchedule}], roles", "is reserved"},
-		{"[control-plane]}", "[control-plane]}\n    - {name: e, address: 10.0.0.12, roles: [etcd], labels: {a: b}}", "is not a node"},
+		{"[control-plane]}", "[control-plane]}\n    - {name: e, address: 10.0.0.12, roles: [etcd], labels: {a: b}}", "hosts are nodes"},
 		{"address: 10.0.0.11", "address: cp1.example, internalAddress: 10.0.0.11", ""},
 		{"address: 10.0.0.11", "address: 10.0.0.11, internalAddress: 0.0.0.0", "other hosts cannot reach this host at 0.0.0.0"},
 	} {

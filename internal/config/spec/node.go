@@ -30,7 +30,7 @@ func judgeNode(r *report, path string, h Host) {
 		for key, set := range map[string]bool{"labels": len(h.Labels) > 0, "taints": len(h.Taints) > 0, "kubelet": h.Kubelet != nil,
 			"criSocket": h.CRISocket != ""} {
 			if set {
-				r.note(Issue{Path: path + "." + key, Problem: "a host with only the role etcd is not a node", Next: "remove them"})
+				r.note(Issue{Path: path + "." + key, Problem: "only control plane and worker hosts are nodes", Next: "remove them"})
 			}
 		}
 	}
