@@ -38,7 +38,9 @@ func (c *cluster) keys(t *testing.T, host string) pki.Shared {
 // the one that all share.
 func (c *cluster) admin(t *testing.T) {
 	t.Helper()
-	s := c.keys(t, c.controlPlanes()[0])
+	read := func(path string) []byte { return []byte(c.on(t, c.controlPlanes()[0], `cat "$1"`, path) + "\n") }
+	ca := layout.Systemd().PKI.CA
+	s := pki.Shared{CA: pki.Signer{Cert: read(ca.Cert), Key: read(ca.Key)}}
 	cert, key, err := pki.AdminClient(s, "e2e", 24*time.Hour, time.Now())
 	if err != nil {
 		t.Fatal(err)

@@ -37,7 +37,7 @@ var scenarios = []scenario{
 
 	// More of systemd clusters.
 	{"pod-network", inAll, 55, threeNodes, threeNodes, testPodNetwork, diagnosis},
-	{"pod-failover", inAll, 30, threeNodes, threeNodes, testPodFailover, balancing},
+	{"pod-failover", inAll, 20, threeNodes, threeNodes, testPodFailover, balancing},
 	{"builtin-lb", inAll, 200, threeNodes, threeNodes, testBuiltin, balancing},
 	{"rotate-keys", inAll, 180, threeNodes, threeNodes, testRotateTokens, keyMaterial},
 	{"restore-cut-short", inAll, 100, threeNodes, nil, testRestoreCutShort, recovering},
@@ -61,7 +61,7 @@ var scenarios = []scenario{
 	{"kubeadm", inAll, 330, hosts(3, 1).kubeadm(), nil, testKubeadm, staticPods},
 	{"kubeadm-upgrade-single", inAll, 140, outdatedSingle, nil, testUpgradeSingleNode, upgrading},
 	{"kubeadm-expired", inAll, 90, hosts(1, 0).kubeadm(), nil, testExpiredFlavour, keyMaterial},
-	{"doctor", inAll, 270, hosts(1, 1), nil, testDoctor, diagnosis},
+	{"doctor", inAll, 200, hosts(1, 1), nil, testDoctor, diagnosis},
 	{"own-containerd", inAll, 100, hosts(1, 1).kubeadm(), nil, testOwnRuntime, nil},
 	{"image-repository", inAll, 120, hosts(1, 0), nil, testImageRepository, artifacts},
 
