@@ -38,6 +38,7 @@ type target struct {
 	acceptNew bool
 	paces     map[string]*host.Pace // by jump host
 	bastions  host.Bastions
+	lookups   host.Lookups
 }
 
 func (t *target) flags(cmd *cobra.Command) {
@@ -117,7 +118,7 @@ func (t *target) config(cmd *cobra.Command, file *spec.Cluster, h spec.Host) hos
 	if t.paces[c.Jump] == nil {
 		t.paces[c.Jump] = &host.Pace{}
 	}
-	c.Pace, c.Bastions = t.paces[c.Jump], &t.bastions
+	c.Pace, c.Bastions, c.Lookups = t.paces[c.Jump], &t.bastions, &t.lookups
 	if t.acceptNew {
 		c.Confirm = func(name, fingerprint string) (bool, error) {
 			if isSet(cmd, "yes") {

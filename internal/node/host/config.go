@@ -36,6 +36,8 @@ type Config struct {
 	Pace *Pace
 	// Bastions shares logins to jump hosts with other hosts; nil: this host has its own.
 	Bastions *Bastions
+	// Lookups shares the results of `ssh -G` with other hosts; nil: it runs for this host.
+	Lookups *Lookups
 
 	DialTimeout    time.Duration // default 5s, for the TCP connection alone: see Pace
 	ConnectTimeout time.Duration // default 15s, handshake included

@@ -68,7 +68,9 @@ func configured(ctx context.Context, c Config) Config {
 		names = []string{c.Name, c.Address}
 	}
 	for _, name := range names {
-		set, err := askSSH(ctx, program, own, name)
+		set, err := c.Lookups.settings(name, func(options ...string) (settings, string, error) {
+			return askSSH(ctx, program, own, name, options...)
+		})
 		if err != nil {
 			c.own.said = []string{"it cannot be read: " + err.Error()}
 			return c
@@ -80,39 +82,45 @@ func configured(ctx context.Context, c Config) Config {
 	return c
 }
 
-// askSSH returns what ssh would do for a host, by its keywords in small letters.
-func askSSH(ctx context.Context, program, own, name string) (map[string][]string, error) {
+// settings are the output of `ssh -G`, by keyword in lower case.
+type settings map[string][]string
+
+// askSSH returns the settings that ssh would use for a host, and what it logged.
+func askSSH(ctx context.Context, program, own, name string, options ...string) (settings, string, error) {
 	sshSlots <- struct{}{} // held for maxAsk at most, and not at all once ctx has ended
 	defer func() { <-sshSlots }()
 	ctx, cancel := context.WithTimeout(ctx, maxAsk)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, program, "-T", "-F", "/dev/stdin", "-G", "--", name)
+	cmd := exec.CommandContext(ctx, program, append(options, "-T", "-F", stdinConfig, "-G", "--", name)...)
 	cmd.Stdin = strings.NewReader("Include " + strconv.Quote(own) + "\n" + fallback)
 	said := &buffer{most: maxStderr}
 	cmd.Stderr, cmd.WaitDelay = said, time.Second
 	out, err := cmd.Output()
 	switch {
 	case ctx.Err() != nil:
-		return nil, fmt.Errorf("ssh -G %s did not finish within %v", name, maxAsk)
+		return nil, "", fmt.Errorf("ssh -G %s did not finish within %v", name, maxAsk)
 	case err != nil:
 		first, _, _ := strings.Cut(string(said.Bytes()), "\n")
-		return nil, errors.New(cmp.Or(lastLine(first), err.Error()))
+		return nil, "", errors.New(cmp.Or(lastLine(first), err.Error()))
 	}
-	set := map[string][]string{}
+	set := settings{}
 	for lines := bufio.NewScanner(bytes.NewReader(out)); lines.Scan(); {
 		key, value, _ := strings.Cut(lines.Text(), " ")
 		if value != "" && value != "none" {
 			set[key] = append(set[key], value)
 		}
 	}
-	return set, nil
+	return set, string(said.Bytes()), nil
 }
 
 // ownConfig is where people have it.
 const ownConfig = "~/.ssh/config"
 
+// stdinConfig is where ssh reads the text that includes ownConfig and fallback.
+const stdinConfig = "/dev/stdin"
+
 // with takes over what is set, where the cluster file says nothing.
-func (c Config) with(set map[string][]string) Config {
+func (c Config) with(set settings) Config {
 	one := func(key string) string { return strings.Join(set[key], " ") }
 	note := func(key, value string) string {
 		if value != "" {
