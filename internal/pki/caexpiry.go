@@ -25,7 +25,7 @@ func CAExpiry(bundle []byte) (time.Time, error) {
 	ca := last(func(c *x509.Certificate) bool { return sameCA(c, certs[0]) })
 	expiry := ca.NotAfter
 	for range certs { // cross-signed CAs can form a cycle
-		if ca = last(func(c *x509.Certificate) bool { return ca.CheckSignatureFrom(c) == nil }); ca == nil {
+		if ca = last(func(c *x509.Certificate) bool { return signedBy(ca, c) }); ca == nil {
 			break
 		}
 		if ca.NotAfter.Before(expiry) {

@@ -1,6 +1,7 @@
 package pki
 
 import (
+	"crypto/sha256"
 	"crypto/x509"
 	"fmt"
 	"math"
@@ -8,6 +9,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"quorate.dev/quorate/internal/util/lists"
@@ -44,7 +46,7 @@ func Inspect(certPEM, caPEM []byte) (Inspected, error) {
 		f.Conf, _, _ = strings.Cut(after, "\n")
 	}
 	for _, ca := range cas {
-		if cert.CheckSignatureFrom(ca) == nil {
+		if signedBy(cert, ca) {
 			f.IssuedByUs = true
 			if ca.NotAfter.After(f.CANotAfter) {
 				f.CANotAfter = ca.NotAfter
@@ -52,6 +54,20 @@ func Inspect(certPEM, caPEM []byte) (Inspected, error) {
 		}
 	}
 	return f, nil
+}
+
+// signatures has the results of signedBy. Each observation checks the certificates of all hosts, several times.
+var signatures sync.Map
+
+// signedBy reports whether a CA has signed a certificate.
+func signedBy(cert, ca *x509.Certificate) bool {
+	key := [2][sha256.Size]byte{sha256.Sum256(cert.Raw), sha256.Sum256(ca.Raw)}
+	valid, known := signatures.Load(key)
+	if !known {
+		valid = cert.CheckSignatureFrom(ca) == nil
+		signatures.Store(key, valid)
+	}
+	return valid.(bool)
 }
 
 // profileOf is Cert.profile for an existing certificate.

@@ -81,3 +81,11 @@ func TestUnverifiedNodeIsPending(t *testing.T) {
 	ob := r.observe(t, s, "")
 	expect(t, "pending", podnetwork.Pending(ob, podnetwork.Nodes(ob)), "[w1]")
 }
+
+func TestRoutesAreReloadedWhenAWorkerJoins(t *testing.T) {
+	r, s := grown(t, 6)
+	s.Hosts["w4"] = responses{Err: "no route to host"}
+	if text := planOf(t, r, s, workers(4, 4)).plan.Text(); !strings.Contains(text, "reload pod-network") || strings.Contains(text, "restart") {
+		t.Error(text)
+	}
+}

@@ -118,7 +118,12 @@ func (c *Client) Deployment(ctx context.Context, namespace, name string) (ready,
 func (c *Client) get(ctx context.Context, path string, into runtime.Object) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	return c.failed("read "+path, hedged(ctx, func(ctx context.Context) rest.Result { return c.Rest.Get().AbsPath(path).Do(ctx) }).Into(into))
+	accept := runtime.ContentTypeJSON
+	if _, large := into.(*corev1.NodeList); large { // cheaper for both sides
+		accept = runtime.ContentTypeProtobuf + ", " + accept
+	}
+	send := func(ctx context.Context) rest.Result { return c.Rest.Get().AbsPath(path).SetHeader("Accept", accept).Do(ctx) }
+	return c.failed("read "+path, hedged(ctx, send).Into(into))
 }
 
 // Raw returns the response body of a GET.

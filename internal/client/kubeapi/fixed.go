@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -50,8 +51,13 @@ type environment struct {
 // where network plugins run: anywhere else it would have to read most of the cluster's ConfigMaps.
 func (c *Client) FixedServers(ctx context.Context) (found []FixedServer, failed error) {
 	cache := map[string]map[string]string{}
-	for _, kind := range []string{"DaemonSet", "Deployment", "StatefulSet"} {
-		all, err := List[workload](ctx, c.Raw, "/apis/apps/v1/"+strings.ToLower(kind)+"s", nil, nil)
+	kinds := []string{"DaemonSet", "Deployment", "StatefulSet"}
+	listed, errs := make([][]workload, len(kinds)), make([]error, len(kinds))
+	host.Each(kinds, func(i int, kind string) {
+		listed[i], errs[i] = List[workload](ctx, c.Raw, "/apis/apps/v1/"+strings.ToLower(kind)+"s", nil, nil)
+	})
+	for i, kind := range kinds {
+		all, err := listed[i], errs[i]
 		failed = cmp.Or(failed, err)
 		for _, w := range all {
 			ns, pod := w.Metadata.Namespace, w.Spec.Template.Spec

@@ -14,6 +14,14 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
+// SamePodCIDRs reports whether a goal for other traits would give every host, including those that leave, the same pod CIDR and
+// address. Nothing else in a goal depends on the Node objects.
+func (g *Goal) SamePodCIDRs(seen map[model.HostID]HostTraits) bool {
+	nodes, disputed, err := nodesOf(g.File, seen)
+	return err == nil && maps.Equal(disputed, g.LeftOut) && slices.Equal(leaving(g.File, nodes, seen), g.Base.Leaving) &&
+		!slices.ContainsFunc(nodes, func(n topology.Node) bool { return n != g.Host(model.HostID(n.Name)).Node })
+}
+
 // leaving are the hosts that the file does not name and that may still run
 // pods: others keep their way to these until the last one has moved. What a
 // host of the file has taken over is not theirs any more.

@@ -11,7 +11,7 @@ import (
 // without a leader takes connections from clients and serves none: it waits for its
 // peers, or for certificates that are valid, and does not hang. Its own host knows.
 func (o *Observation) hushed(g *goal.Goal, urls []string) []string {
-	if g.Want.Origins.EtcdUnmanaged() { // there nobody looks
+	if len(urls) == 0 || g.Want.Origins.EtcdUnmanaged() { // there nobody looks
 		return urls
 	}
 	waits := map[string]bool{}

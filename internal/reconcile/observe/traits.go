@@ -92,8 +92,13 @@ func routesOf(file *spec.Cluster, facts map[model.HostID]inspect.Facts) (shares,
 	shares, addresses = map[string]string{}, map[string]string{}
 	ids := slices.Sorted(maps.Keys(facts))
 	slices.SortStableFunc(ids, func(a, b model.HostID) int { return trusted(file, b) - trusted(file, a) })
+	read := map[string]bool{} // every node has nearly the same lines
 	for _, id := range ids {
-		for _, l := range inspect.Lines(facts[id].Routes) {
+		for l := range strings.Lines(facts[id].Routes) {
+			if l = strings.TrimSpace(l); read[l] {
+				continue
+			}
+			read[l] = true
 			w := strings.Fields(l)
 			if len(w) < 5 || w[0] != "route" || w[1] != "replace" {
 				continue

@@ -2,6 +2,7 @@ package collect
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
@@ -21,8 +22,10 @@ func (o *Observer) workloads(ctx context.Context, c *kubeapi.Client) observe.Wor
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
-	last.Fixed, last.Err = c.FixedServers(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() { last.Fixed, last.Err = c.FixedServers(ctx) })
 	last.DNSNodes, _ = c.ReadyOn(ctx, "kube-system", observe.DNSPods) // if they cannot be listed, a plan says nothing about them
+	wg.Wait()
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.searched, o.searchedAt = last, time.Now()

@@ -119,7 +119,7 @@ func (o *Observer) look(ctx context.Context, ids []model.HostID, wait waiting) (
 	if err != nil {
 		return nil, err
 	}
-	if lost := out.MayReturnStale(); o.learn(out.API) || len(lost) > 0 {
+	if lost := out.MayReturnStale(); o.learn(out.API) && !out.Goal.SamePodCIDRs(o.traits()) || len(lost) > 0 {
 		if out.Goal, err = o.goal(lost...); err != nil {
 			return nil, err
 		}
@@ -273,12 +273,17 @@ func (o *Observer) learn(v observe.APIView) bool {
 	return changed
 }
 
+// traits are those of the hosts and nodes that were seen so far.
+func (o *Observer) traits() map[model.HostID]goal.HostTraits {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return observe.Traits(o.File, o.facts, o.nodes)
+}
+
 // goal is the file's by what was seen so far, and the recovery beside it. Nobody is led to
 // hosts that are lost to etcd.
 func (o *Observer) goal(lost ...model.HostID) (*goal.Goal, error) {
-	o.mu.Lock()
-	seen := observe.Traits(o.File, o.facts, o.nodes)
-	o.mu.Unlock()
+	seen := o.traits()
 	for _, id := range lost {
 		s := seen[id]
 		s.MayReturnStale = true

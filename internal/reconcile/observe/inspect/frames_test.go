@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -39,5 +40,23 @@ func TestFramesAreWrittenAndRead(t *testing.T) {
 	}
 	if never := read.Without(names(frame, script(layout.Kubeadm()))); !never.IsEmpty() {
 		t.Errorf("nobody writes %s", never)
+	}
+}
+
+// bash prints a function as it has parsed it, so a line that was removed from a string or a here-document would show.
+func TestOnlyCommentsAreLeftOut(t *testing.T) {
+	parsed := func(text string) string {
+		cmd := exec.Command("bash")
+		cmd.Stdin = strings.NewReader("f() {\n" + text + "}\ndeclare -f f\n")
+		out, err := cmd.CombinedOutput()
+		if err != nil || !strings.Contains(string(out), "frame_end") {
+			t.Fatalf("%v: %s", err, out)
+		}
+		return string(out)
+	}
+	for i, at := range []layout.Layout{layout.Systemd(), layout.Kubeadm(), layout.Kubeadm().WithCRIO()} {
+		if sent, whole := script(at), render(at); len(sent) > len(whole)*5/6 || parsed(sent) != parsed(whole) {
+			t.Errorf("layout %d: %d of %d bytes are sent, or the commands differ", i, len(sent), len(whole))
+		}
 	}
 }

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"quorate.dev/quorate/internal/config/layout"
@@ -26,9 +28,21 @@ const askName = `! is_up $UNIT_API_SERVER || ask_named name 3 $AT_CA_CERT "$at_a
 //go:embed probe.sh
 var probeText string
 
-// script is the probe with what package workload looks at. Its answer is sent at
-// once: in a hundred pieces it would keep sshd busy.
+// scripts has the result of script for each layout, of which a cluster has one or two.
+var scripts sync.Map
+
+// script is the result of render without its comments.
 func script(at layout.Layout) string {
+	once, _ := scripts.LoadOrStore(fmt.Sprint(at), sync.OnceValue(func() string { return commentLines.ReplaceAllString(render(at), "") }))
+	return once.(func() string)()
+}
+
+// commentLines are a quarter of the script, which is sent to every host.
+var commentLines = regexp.MustCompile(`(?m)^\t*# .*\n`)
+
+// render returns the probe with what package service inspects. Its answer is sent at
+// once: in a hundred pieces it would keep sshd busy.
+func render(at layout.Layout) string {
 	written := ""
 	if at.Origins.Cloned(model.Etcd) {
 		written = service.UnitFiles + "unit_files $UNIT_ETCD.service\n"

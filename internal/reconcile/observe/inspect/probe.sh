@@ -195,7 +195,7 @@ if [ -f $AT_HISTORY_UNIT ]; then
 	frame "recorder-report"; show $AT_HISTORY_REPORT
 fi
 frame "conflist"; show $AT_CONFLIST
-frame "routes"; show $AT_ROUTES
+frame "routes"; [ ! -f $AT_ROUTES ] || cat $AT_ROUTES
 # What is read of files, by one process: PART,FROM,TO,FILE… are the lines from one that FROM matches to one that TO
 # matches; without TO the rest. Of the kubelet's client certificate only that: its key is in the same file.
 set -- "named,--(hostname-override|name)=,^,$AT_UNITS/$UNIT_KUBELET.service,$AT_UNITS/$UNIT_ETCD.service,$AT_KUBELET_FLAGS" \
