@@ -42,8 +42,8 @@ const (
 	dnsPort     = 53
 	apiPort     = 443
 	discardPort = 9
-	// mostPeers is how many other nodes each node tries, so that the work grows with the cluster and not with its square.
-	mostPeers = 4
+	// MaxPeers is how many other nodes each node tries, so that the work grows with the cluster and not with its square.
+	MaxPeers = 4
 	// udpHeaders is the size of the IPv6 and UDP headers.
 	udpHeaders = 48
 )
@@ -80,7 +80,7 @@ func (o *objects) requestsOf(nodes []*node, i int) (all []request) {
 	peers := lists.Where(slices.Concat(nodes[i+1:], nodes[:i]), func(p *node) bool {
 		return p.pod != nil && (p.fresh || o.restriction(*p.pod, networking.PolicyTypeIngress) == "")
 	})
-	for _, p := range peers[:min(len(peers), mostPeers)] {
+	for _, p := range peers[:min(len(peers), MaxPeers)] {
 		for _, a := range lists.Where(p.addresses, n.hasFamily) {
 			all = append(all, request{kind: toPeer, to: netip.AddrPortFrom(a, discardPort), peer: p,
 				data: strconv.Itoa(max(0, min(n.mtu(), p.mtu())-udpHeaders)), what: fmt.Sprintf("the pod %s on %s", a, p.id)})

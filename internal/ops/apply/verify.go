@@ -5,14 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/check/podnetwork"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/engine"
-	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/util/finding"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -30,23 +27,9 @@ type UnverifiedError struct{ error }
 
 func (e UnverifiedError) Unwrap() error { return e.error }
 
-// affected returns the nodes whose pods a step may affect.
-func affected(a plan.About, nodes []model.HostID) []model.HostID {
-	name, isAddon := strings.CutPrefix(a.Kind, "addon-")
-	if isAddon && slices.Contains([]string{addon.AddonCNI, addon.AddonCoreDNS, addon.AddonKubeProxy}, name) {
-		return nodes
-	}
-	return lists.Where(nodes, func(id model.HostID) bool { return id == a.Host })
-}
-
 // verified makes a change, and then checks pods on the nodes that it, or an earlier apply, has left unverified.
 func (c *Change) verified(ctx context.Context, change func() error) error {
-	e, nodes, changed := c.op.Engine, podnetwork.Nodes(c.Seen), slices.Clone(c.Unverified)
-	for _, st := range c.plan.Stages {
-		for _, s := range st.Steps {
-			changed = lists.Add(changed, affected(s.About(), nodes)...)
-		}
-	}
+	e, changed := c.op.Engine, c.toVerify()
 	podnetwork.Mark(ctx, c.Seen, c.op.Hosts, changed)
 	marked, events := slices.Clone(changed), e.Events
 	tell := func(ev engine.Event) {
@@ -57,7 +40,7 @@ func (c *Change) verified(ctx context.Context, change func() error) error {
 	var finished []engine.Event // held back, because readers of the events take it for success
 	e.Events = func(ev engine.Event) {
 		if ev.Kind == engine.StepRun { // the engine may take steps that were not in the plan
-			changed = lists.Add(changed, affected(*ev.Step, nodes)...)
+			changed = lists.Add(changed, affected(c.Seen, *ev.Step)...)
 		}
 		if ev.Kind == engine.Finished {
 			finished = append(finished, ev)

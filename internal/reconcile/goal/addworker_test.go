@@ -84,3 +84,22 @@ func TestWorkersKeepTheNamesThatTheyHave(t *testing.T) {
 		t.Errorf("after w3 was removed:\n%s", got)
 	}
 }
+
+func TestSamePodCIDRs(t *testing.T) {
+	type traits = map[model.HostID]HostTraits
+	g := build(t, withNodes(4, "bridge"), traits{"w1": {PodCIDR: "10.244.9.0/24"}})
+	own := HostTraits{PodCIDR: "10.244.9.0/24", NodePodCIDR: "10.244.9.0/24"}
+	for name, c := range map[string]struct {
+		seen traits
+		same bool
+	}{
+		"the Node agrees":      {traits{"w1": own}, true},
+		"the Node has another": {traits{"w1": {PodCIDR: "10.244.9.0/24", NodePodCIDR: "10.244.8.0/24"}}, false},
+		"another host claims":  {traits{"w1": own, "cp3": {PodCIDR: "10.244.9.0/24"}}, false},
+		"a host leaves":        {traits{"w1": own, "old": {PodCIDR: "10.244.7.0/24", Address: "192.0.2.99"}}, false},
+	} {
+		if got := g.SamePodCIDRs(c.seen); got != c.same {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}

@@ -6,7 +6,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-var podNetwork = traits{group: foundation, uncertified: true, ready: Run.podCIDRsKnown}
+var podNetwork = traits{group: foundation, uncertified: true, reloads: true, ready: Run.podCIDRsKnown}
 
 // podCIDRsKnown: after a restore onto new hosts, only the restored Nodes tell which pod CIDRs are free.
 func (Run) podCIDRsKnown(c model.Cluster, _ model.Host) error {

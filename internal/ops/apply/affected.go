@@ -1,0 +1,56 @@
+package apply
+
+import (
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/check/podnetwork"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/render/addon"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// toVerify returns the nodes whose pods are checked after the plan. When a node joins or leaves, every other node gets new routes.
+// The check tries only a few peers of each node, so those nodes take part only until there are enough peers.
+func (c *Change) toVerify() []model.HostID {
+	ids := slices.Clone(c.Unverified)
+	var peers []model.HostID
+	for _, st := range c.plan.Stages {
+		for _, s := range st.Steps {
+			if a := s.About(); onlyRoutes(c.Seen, a) {
+				peers = append(peers, a.Host)
+			} else {
+				ids = lists.Add(ids, affected(c.Seen, a)...)
+			}
+		}
+	}
+	for _, id := range peers {
+		if len(ids) <= podnetwork.MaxPeers {
+			ids = lists.Add(ids, id)
+		}
+	}
+	return ids
+}
+
+// affected returns the nodes that need the check because of a step.
+func affected(ob *observe.Observation, a plan.About) []model.HostID {
+	nodes := podnetwork.Nodes(ob)
+	name, isAddon := strings.CutPrefix(a.Kind, "addon-")
+	if isAddon && slices.Contains([]string{addon.AddonCNI, addon.AddonCoreDNS, addon.AddonKubeProxy}, name) {
+		return nodes
+	}
+	return lists.Where(nodes, func(id model.HostID) bool { return id == a.Host && !onlyRoutes(ob, a) })
+}
+
+// onlyRoutes reports whether a step changes nothing but the routes of a running pod network to other nodes.
+func onlyRoutes(ob *observe.Observation, a plan.About) bool {
+	have, network := ob.Have.Hosts[a.Host], ob.Goal.Host(a.Host).Services[model.PodNetwork]
+	if a.Kind != "run-"+model.PodNetwork.String() || network == nil || !have.Runs(model.PodNetwork) {
+		return false
+	}
+	differ := lists.Where(network.Rendered(), func(f host.File) bool { return ob.Facts[a.Host].Sums[f.Path] != host.Sum(f.Content) })
+	return len(differ) == 1 && differ[0].Path == ob.Goal.Layout.PodNetwork.Routes
+}
