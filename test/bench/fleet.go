@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,6 +22,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/test/benchlab"
@@ -29,29 +31,45 @@ import (
 
 const (
 	fleetSize = 200
+	simulated = fleetSize - 5         // the others are three control plane nodes and two workers
 	roundTrip = 50 * time.Millisecond // between quorate and the bastion
 	template  = "w1"                  // the real worker, whose response the simulated ones replay
+	lastHost  = "w2"                  // the real worker that joins last
 )
 
-// largeCluster is a lab with three control plane nodes and a worker, and simulated hosts on its bridge.
+// largeCluster is a lab with three control plane nodes and two workers, and simulated hosts on its bridge.
 type largeCluster struct {
 	*benchlab.Lab
 	hosts *fleet.Hosts
+
+	small    *observe.Observation // of the cluster with four hosts
+	response fleet.Response       // of the template at that time
+	took     time.Duration        // by that response
 }
 
-// address returns an address in the lab's subnet. Simulated workers have 50 to 245, and the bastion and its link 250 to 252.
-func (c largeCluster) address(last int) string { return fmt.Sprintf("10.77.%d.%d", c.Subnet, last) }
+// address returns an address in the lab's subnet. Simulated workers have 50 to 244, and the bastion and its link 250 to 252.
+func (c *largeCluster) address(last int) string { return fmt.Sprintf("10.77.%d.%d", c.Subnet, last) }
 
-// manyHosts measures status and an empty plan through a bastion: for the four real hosts, and after adding simulated workers.
+// manyHosts adds a worker through a bastion, and then measures status and an empty plan. It does so for a cluster of four real hosts,
+// which is the baseline, and again after adding simulated workers. Their sshds take most of this machine's CPU time, so the
+// measurement is repeated without them.
 func manyHosts(ctx context.Context, b *bench) error {
 	benchlab.Logf("%d hosts", fleetSize)
-	return b.onLab(ctx, 3, 1, func(ctx context.Context, l *benchlab.Lab) (err error) {
-		c := largeCluster{l, &fleet.Hosts{Dir: filepath.Join(b.dir, "fleet"), Bridge: fmt.Sprint("qlab", l.Subnet), KeyFile: l.KeyFile,
-			KnownHosts: l.Known}}
+	return b.onLab(ctx, 3, 2, func(ctx context.Context, l *benchlab.Lab) (err error) {
+		c := &largeCluster{Lab: l, hosts: &fleet.Hosts{Dir: filepath.Join(b.dir, "fleet"), Bridge: fmt.Sprint("qlab", l.Subnet),
+			KeyFile: l.KeyFile, KnownHosts: l.Known}}
 		defer func() { err = errors.Join(err, c.hosts.Stop()) }()
 		if err := c.create(ctx); err != nil {
 			return err
 		}
+		if err := c.addWorker(template, c.Address(template)); err != nil {
+			return err
+		}
+		joined, err := c.Apply(ctx)
+		if err != nil {
+			return err
+		}
+		b.add("add a worker to 3 hosts behind a bastion", "s", 0, joined.Took.Seconds())
 		small := map[string][]time.Duration{}
 		for range b.runs {
 			for _, command := range []string{"status", "plan"} {
@@ -66,20 +84,26 @@ func manyHosts(ctx context.Context, b *bench) error {
 		if err := c.grow(ctx); err != nil {
 			return err
 		}
-		return b.repeat("status and plan", func() error {
-			if err := c.measure(ctx, b, "status", benchlab.Median(small["status"])); err != nil {
+		if err := c.join(ctx, b, joined.Took); err != nil {
+			return err
+		}
+		if err := c.measureAll(ctx, b, "with sshd", small); err != nil {
+			return err
+		}
+		for i := range simulated {
+			if err := c.hosts.ReplaceSSHD(c.address(50+i), c.took); err != nil {
 				return err
 			}
-			return c.measure(ctx, b, "plan", benchlab.Median(small["plan"]))
-		})
+		}
+		return c.measureAll(ctx, b, "with in-process SSH servers", small)
 	})
 }
 
-// create creates the real cluster, and puts the bastion into its file.
-func (c largeCluster) create(ctx context.Context) error {
+// create creates the control plane, and puts the bastion into the cluster file.
+func (c *largeCluster) create(ctx context.Context) error {
 	// Nothing renews the leases of the simulated nodes.
 	err := c.Replace(`\n  ssh:\n`, "\n  components: {kube-controller-manager: {extraArgs: {node-monitor-grace-period: 1h}}}${0}")
-	if err != nil {
+	if err := cmp.Or(err, c.Replace(`.*roles: \[worker\].*\n`, "")); err != nil {
 		return err
 	}
 	if _, err := c.Apply(ctx); err != nil {
@@ -91,8 +115,20 @@ func (c largeCluster) create(ctx context.Context) error {
 	return c.Replace(`\n  ssh:\n`, "${0}    jump: "+c.address(252)+"\n")
 }
 
+// measureAll measures status and plan with one kind of simulated workers. small has their durations for four hosts.
+func (c *largeCluster) measureAll(ctx context.Context, b *bench, kind string, small map[string][]time.Duration) error {
+	return b.repeat("status and plan "+kind, func() error {
+		for _, command := range []string{"status", "plan"} {
+			if err := c.measure(ctx, b, command, kind, benchlab.Median(small[command])); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
 // measure runs a command, which exits with 0 only if every host responds, and is healthy or has no changes pending.
-func (c largeCluster) measure(ctx context.Context, b *bench, command string, small time.Duration) error {
+func (c *largeCluster) measure(ctx context.Context, b *bench, command, kind string, small time.Duration) error {
 	counters := func() [4]float64 {
 		sent, received := c.hosts.Traffic()
 		return [4]float64{float64(c.hosts.Logins(c.address(250))), float64(c.hosts.Commands(c.address(50))), float64(sent), float64(received)}
@@ -102,8 +138,8 @@ func (c largeCluster) measure(ctx context.Context, b *bench, command string, sma
 	if err != nil {
 		return err
 	}
-	after, part := counters(), "  … "+command+": "
-	b.add(fmt.Sprintf("%s, %d hosts behind a bastion", command, fleetSize), "s", 5, r.Took.Seconds())
+	after, part := counters(), "  … "+command+" "+kind+": "
+	b.add(fmt.Sprintf("%s, %d hosts %s", command, fleetSize, kind), "s", 5, r.Took.Seconds())
 	b.add(part+"of the time for 4 hosts", "×", 0, r.Took.Seconds()/small.Seconds())
 	b.never(part+"memory at most", "MiB", 500, float64(r.RSS)/mib)
 	b.add(part+"CPU time", "s", 0, r.CPU.Seconds())
@@ -115,7 +151,7 @@ func (c largeCluster) measure(ctx context.Context, b *bench, command string, sma
 }
 
 // grow adds the simulated workers to the file and to the cluster, and applies that to the real hosts.
-func (c largeCluster) grow(ctx context.Context) error {
+func (c *largeCluster) grow(ctx context.Context) error {
 	e, worker, disconnect, err := c.connect()
 	if err != nil {
 		return err
@@ -134,44 +170,58 @@ func (c largeCluster) grow(ctx context.Context) error {
 	if facts.Err != nil {
 		return facts.Err
 	}
-	benchlab.Logf("the real worker responds in %s", facts.Took.Round(time.Millisecond))
-	file, err := c.addWorkers()
-	if err != nil {
-		return err
-	}
-	large, err := fleet.Goal(ob, file, template)
-	if err != nil {
-		return err
-	}
-	from := ob.Goal.Hosts[template]
-	for _, h := range file.Spec.Hosts[len(c.Hosts):] {
-		to := large.Hosts[model.HostID(h.Name)]
-		response, err := recorder.Last.Adapt(from, to, *ob.Shared, time.Now())
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(c.hosts.StartWorker(ctx, h.Address, response, facts.Took), copyNode(ctx, api, from.Node, to.Node)); err != nil {
+	c.small, c.response, c.took = ob, recorder.Last, facts.Took
+	benchlab.Logf("starting %d workers that respond in %s, like the real one", simulated, c.took.Round(time.Millisecond))
+	for i := range simulated {
+		if err := cmp.Or(c.addWorker(simulatedName(i), c.address(50+i)), c.hosts.StartWorker(ctx, c.address(50+i), c.took)); err != nil {
 			return err
 		}
 	}
-	benchlab.Logf("applying the file with %d hosts", fleetSize)
+	large, err := c.updateSimulated()
+	if err != nil {
+		return err
+	}
+	for i := range simulated {
+		if err := copyNode(ctx, api, ob.Goal.Hosts[template].Node, large.Hosts[model.HostID(simulatedName(i))].Node); err != nil {
+			return err
+		}
+	}
+	benchlab.Logf("applying the file with %d hosts", len(large.Hosts))
 	_, err = c.Apply(ctx)
 	return err
 }
 
-// addWorkers appends the simulated workers to the cluster file, and returns that.
-func (c largeCluster) addWorkers() (*spec.Cluster, error) {
-	var lines strings.Builder
-	for i := range fleetSize - len(c.Hosts) {
-		fmt.Fprintf(&lines, "    - {name: w%d, address: %s, roles: [worker]}\n", i+2, c.address(50+i))
-	}
-	if err := c.Replace(`\z`, lines.String()); err != nil {
+func simulatedName(i int) string { return fmt.Sprint("w", i+3) }
+
+// updateSimulated makes the simulated workers respond as if the cluster file had been applied to them, and returns its goal.
+func (c *largeCluster) updateSimulated() (*goal.Goal, error) {
+	file, err := c.file()
+	if err != nil {
 		return nil, err
 	}
-	return c.file()
+	large, err := fleet.Goal(c.small, file, template)
+	if err != nil {
+		return nil, err
+	}
+	for i := range simulated {
+		to := large.Hosts[model.HostID(simulatedName(i))]
+		response, err := c.response.Adapt(c.small.Goal.Hosts[template], to, *c.small.Shared, time.Now())
+		if err != nil {
+			return nil, err
+		}
+		if err := c.hosts.SetResponse(to.Node.Address, response); err != nil {
+			return nil, err
+		}
+	}
+	return large, nil
 }
 
-func (c largeCluster) file() (*spec.Cluster, error) {
+// addWorker appends a worker to the cluster file.
+func (c *largeCluster) addWorker(name, address string) error {
+	return c.Replace(`\z`, fmt.Sprintf("    - {name: %s, address: %s, roles: [worker]}\n", name, address))
+}
+
+func (c *largeCluster) file() (*spec.Cluster, error) {
 	text, err := os.ReadFile(c.File)
 	if err != nil {
 		return nil, err
@@ -181,7 +231,7 @@ func (c largeCluster) file() (*spec.Cluster, error) {
 }
 
 // connect returns an engine that can observe the real hosts directly, and the connection to the real worker.
-func (c largeCluster) connect() (e *engine.Engine, worker host.Host, disconnect func(), err error) {
+func (c *largeCluster) connect() (e *engine.Engine, worker host.Host, disconnect func(), err error) {
 	file, err := c.file()
 	if err != nil {
 		return nil, nil, nil, err

@@ -3,7 +3,9 @@ package fleet
 import (
 	"cmp"
 	"context"
-	"crypto/ed25519"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
 	_ "embed"
 	"encoding/pem"
 	"errors"
@@ -34,25 +36,33 @@ type Hosts struct {
 	KeyFile    string // the private key that may log in
 	KnownHosts string // their host keys are appended to it
 
-	running []*exec.Cmd
-	link    *link
+	running   map[string]*exec.Cmd // by address
+	listeners []net.Listener
+	link      *link
 }
 
-// StartWorker starts a host that replays a response after some time.
-func (h *Hosts) StartWorker(ctx context.Context, address string, r Response, after time.Duration) error {
+// StartWorker starts a host that replays its response after some time. A real host has its own CPUs for a login, and these share
+// quorate's. So sshd uses the key exchange that costs it least, and does not execute itself again for each connection (-r).
+func (h *Hosts) StartWorker(ctx context.Context, address string, after time.Duration) error {
 	dir := filepath.Join(h.Dir, address)
-	var text strings.Builder
-	for name, section := range r {
-		if name != "now" {
-			fmt.Fprintf(&text, "\n@MARK@ %s\n%s", name, section)
-		}
-	}
-	pid, err := h.start(ctx, address, fmt.Sprintf("exec sh %[1]s/respond.sh %[1]s %.3f", dir, after.Seconds()),
-		map[string]string{"respond.sh": respond, "response": text.String()})
+	command := fmt.Sprintf(". %[1]s/respond.sh %[1]s %.3f", dir, after.Seconds())
+	pid, err := h.start(ctx, []string{address}, command, "-r", "-o", "KexAlgorithms=ecdh-sha2-nistp256")
 	if err != nil {
 		return err
 	}
-	return cmp.Or(os.MkdirAll(cgroup(), 0o755), os.WriteFile(cgroup()+"/cgroup.procs", []byte(pid), 0o644))
+	return cmp.Or(os.WriteFile(dir+"/respond.sh", []byte(respond), 0o600), syscall.Mkfifo(dir+"/silent", 0o600),
+		os.MkdirAll(cgroup(), 0o755), os.WriteFile(cgroup()+"/cgroup.procs", []byte(pid), 0o644))
+}
+
+// SetResponse sets what a worker replays from now on.
+func (h *Hosts) SetResponse(address string, r Response) error {
+	var text strings.Builder
+	for name, section := range r {
+		if name != "now" {
+			fmt.Fprintf(&text, "%s\n%s\x00", name, section)
+		}
+	}
+	return os.WriteFile(filepath.Join(h.Dir, address, "response"), []byte(text.String()), 0o600)
 }
 
 // cgroup holds all workers. Real ones have their own CPUs; here they compete with quorate as one process, not as hundreds.
@@ -66,7 +76,7 @@ func cgroup() string {
 // StartBastion starts a host that only forwards connections, and connects this machine to it with a delay. The link has the addresses
 // near and far, at which the bastion is reached.
 func (h *Hosts) StartBastion(ctx context.Context, address, near, far string, roundTrip time.Duration) error {
-	pid, err := h.start(ctx, address, "false", map[string]string{}, far)
+	pid, err := h.start(ctx, []string{address, far}, "false")
 	if err != nil {
 		return err
 	}
@@ -81,10 +91,11 @@ func (h *Hosts) StartBastion(ctx context.Context, address, near, far string, rou
 	return cmp.Or(ip(ctx, "", append(up(here, near, far), "link set "+there+" netns "+pid)...), ip(ctx, pid, up(there, far, near)...))
 }
 
-// start runs an sshd with OpenSSH's default limits, and waits until it listens.
-func (h *Hosts) start(ctx context.Context, address, command string, files map[string]string, aliases ...string) (pid string, err error) {
+// start runs an sshd with OpenSSH's default limits, and waits until it listens. The first address is that on the bridge.
+func (h *Hosts) start(ctx context.Context, addresses []string, command string, options ...string) (pid string, err error) {
+	address, files := addresses[0], map[string]string{}
 	dir := filepath.Join(h.Dir, address)
-	if files["host_key"], files["authorized_keys"], err = h.keys(append(aliases, address)); err != nil {
+	if files["host_key"], files["authorized_keys"], err = h.keys(addresses); err != nil {
 		return "", err
 	}
 	// SHLVL keeps bash from reading this machine's .bashrc.
@@ -94,14 +105,17 @@ func (h *Hosts) start(ctx context.Context, address, command string, files map[st
 	for name, text := range files {
 		err = cmp.Or(err, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
-	cmd := exec.Command("/usr/sbin/sshd", "-D", "-f", dir+"/sshd_config", "-E", dir+"/log")
+	cmd := exec.Command("/usr/sbin/sshd", append(options, "-D", "-f", dir+"/sshd_config", "-E", dir+"/log")...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWPID, Pdeathsig: syscall.SIGKILL}
 	if err != nil {
 		return "", err
 	} else if err := cmd.Start(); err != nil {
 		return "", fmt.Errorf("%w; install openssh-server", err)
 	}
-	h.running, pid = append(h.running, cmd), strconv.Itoa(cmd.Process.Pid)
+	if h.running == nil {
+		h.running = map[string]*exec.Cmd{}
+	}
+	h.running[address], pid = cmd, strconv.Itoa(cmd.Process.Pid)
 	port := "qfleet" + pid
 	err = cmp.Or(ip(ctx, "", "link add "+port+" master "+h.Bridge+" type veth peer name eth0 netns "+pid,
 		"link set "+port+" addrgenmode none", "link set "+port+" up"),
@@ -119,9 +133,9 @@ func (h *Hosts) start(ctx context.Context, address, command string, files map[st
 
 // keys generates a host key and records it for some addresses. It also returns the public key that may log in.
 func (h *Hosts) keys(addresses []string) (hostKey, authorized string, err error) {
-	public, private, _ := ed25519.GenerateKey(nil) // never fails
+	private, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // never fails
 	block, errPrivate := ssh.MarshalPrivateKey(private, "")
-	key, errPublic := ssh.NewPublicKey(public)
+	key, errPublic := ssh.NewPublicKey(&private.PublicKey)
 	known, _ := os.ReadFile(h.KnownHosts) // it may be new
 	text, errRead := os.ReadFile(h.KeyFile)
 	user, errParse := ssh.ParsePrivateKey(text)
@@ -175,6 +189,9 @@ func (h *Hosts) Stop() error {
 	}
 	for _, cmd := range h.running {
 		_ = cmd.Wait() // it was killed
+	}
+	for _, l := range h.listeners {
+		_ = l.Close() // nothing is written
 	}
 	if h.link != nil {
 		h.link.close()

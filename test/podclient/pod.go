@@ -7,18 +7,17 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
+
+	"quorate.dev/quorate/test/benchlab"
 )
 
 // Pod is the network of a running pod.
@@ -78,20 +77,6 @@ func (p *Pod) AddServer(ctx context.Context, name, address string) error {
 
 // Dial connects to an IP address from the pod, with the timeouts of client-go.
 func (p *Pod) Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	own, err := os.Open("/proc/thread-self/ns/net")
-	if err != nil {
-		return nil, err
-	}
-	defer own.Close()
-	if err := unix.Setns(int(p.network.Fd()), unix.CLONE_NEWNET); err != nil {
-		return nil, fmt.Errorf("enter the pod's network: %w", err)
-	}
-	defer func() {
-		if err := unix.Setns(int(own.Fd()), unix.CLONE_NEWNET); err != nil {
-			panic(err) // other goroutines would run in the pod's network
-		}
-	}()
-	return (&net.Dialer{Timeout: 30 * time.Second, KeepAlive: 30 * time.Second}).DialContext(ctx, network, address)
+	dialer := net.Dialer{Timeout: 30 * time.Second, KeepAlive: 30 * time.Second}
+	return benchlab.InNetwork(p.network, func() (net.Conn, error) { return dialer.DialContext(ctx, network, address) })
 }
