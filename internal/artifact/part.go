@@ -8,10 +8,13 @@ import (
 	"io"
 	"math"
 	"os"
+	"slices"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/partial"
 	"github.com/google/go-containerregistry/pkg/v1/types"
+
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Part is a set of those images of another that have these names: for hosts that run no others.
@@ -32,6 +35,32 @@ func (s *Store) Single(ctx context.Context, whole File, v Versions, arch, name, 
 	img.ref = func(Versions) string { return ref }
 	set := "only-" + name
 	return s.part(ctx, whole, v, imageKey("part", set, arch, v, fmt.Append(nil, whole.SHA256, ref)), set, []image{img})
+}
+
+// Subset returns a set with those images of whole that refs names, and their names. That is whole itself if refs names all of
+// them, and no file if it names none.
+func (s *Store) Subset(ctx context.Context, whole File, v Versions, arch string, refs []string) (File, []string, error) {
+	f, err := os.Open(whole.Path)
+	if err != nil {
+		return File{}, nil, err
+	}
+	defer f.Close()
+	_, all, err := indexTar(f)
+	if err != nil {
+		return File{}, nil, err
+	}
+	found := lists.Where(lists.Map(all, imageName), func(ref string) bool { return slices.Contains(refs, ref) })
+	switch len(found) {
+	case 0:
+		return File{}, nil, nil
+	case len(all):
+		return whole, found, nil
+	}
+	const set = "missing"
+	imgs := lists.Map(found, func(ref string) image { return image{ref: func(Versions) string { return ref }} })
+	part, err := s.imageSet(ctx, imageKey("part", set, arch, v, fmt.Append(nil, whole.SHA256, found)), set, imgs, v, nil,
+		func(img image, _ string) (v1.Image, error) { return imageIn(f, img.ref(v)) })
+	return part, found, err
 }
 
 func (s *Store) part(ctx context.Context, whole File, v Versions, key Key, set string, imgs []image) (File, error) {
@@ -55,24 +84,35 @@ type tarred struct {
 	v1.Descriptor
 }
 
-func imageIn(f *os.File, ref string) (v1.Image, error) {
+// indexTar finds the files of a tar that writeLayout wrote, and lists its images.
+func indexTar(f *os.File) (tarred, []v1.Descriptor, error) {
 	t, all := tarred{files: map[string]*io.SectionReader{}}, io.NewSectionReader(f, 0, math.MaxInt64)
 	for r := tar.NewReader(all); ; {
 		h, err := r.Next()
 		if errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
-			return nil, fmt.Errorf("read %s: %w", f.Name(), err)
+			return t, nil, fmt.Errorf("read %s: %w", f.Name(), err)
 		}
 		at, _ := all.Seek(0, io.SeekCurrent)
 		t.files[h.Name] = io.NewSectionReader(f, at, h.Size)
 	}
 	index, err := v1.ParseIndexManifest(t.open("index.json"))
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", f.Name(), err)
+		return t, nil, fmt.Errorf("read %s: %w", f.Name(), err)
 	}
-	for _, t.Descriptor = range index.Manifests {
-		if t.Annotations["io.containerd.image.name"] == ref {
+	return t, index.Manifests, nil
+}
+
+func imageName(d v1.Descriptor) string { return d.Annotations["io.containerd.image.name"] }
+
+func imageIn(f *os.File, ref string) (v1.Image, error) {
+	t, images, err := indexTar(f)
+	if err != nil {
+		return nil, err
+	}
+	for _, t.Descriptor = range images {
+		if imageName(t.Descriptor) == ref {
 			return partial.CompressedToImage(t)
 		}
 	}

@@ -2,13 +2,14 @@ package artifact
 
 import (
 	"os"
+	"slices"
 	"testing"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/random"
 )
 
-func TestSingleRenamesOneImage(t *testing.T) {
+func TestPartsOfASet(t *testing.T) {
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -28,6 +29,19 @@ func TestSingleRenamesOneImage(t *testing.T) {
 			return made[img.name], err
 		})
 	must(err)
+	pause, proxy := imgs[1].ref(v), imgs[0].ref(v)
+	if all, found, err := s.Subset(t.Context(), whole, v, "amd64", []string{pause, proxy}); all != whole || len(found) != 2 || err != nil {
+		t.Errorf("all images: %v with %v, %v", all, found, err)
+	}
+	if _, found, err := s.Subset(t.Context(), whole, v, "amd64", []string{"other:1"}); len(found) != 0 || err != nil {
+		t.Errorf("no image: %v, %v", found, err)
+	}
+	part, _, err := s.Subset(t.Context(), whole, v, "amd64", []string{proxy, "other:1"})
+	must(err)
+	if _, found, err := s.Subset(t.Context(), part, v, "amd64", []string{pause, proxy}); !slices.Equal(found, []string{proxy}) {
+		t.Errorf("the subset has %v, %v", found, err)
+	}
+
 	const ref = "docker.io/kubesphere/kube-proxy:v1.34.3"
 	single, err := s.Single(t.Context(), whole, v, "amd64", "kube-proxy", ref)
 	must(err)

@@ -91,6 +91,9 @@ func (b builder) build(file *spec.Cluster, n artifact.Needed, own []string) (err
 		if b.Images, err = b.src.Images(b.ctx, b.v, b.arch, n.Set, n.Images, b.progress); err != nil {
 			return err
 		}
+		b.Subset = func(ctx context.Context, set artifact.File, refs []string) (artifact.File, []string, error) {
+			return b.store.Subset(ctx, set, b.v, b.arch, refs)
+		}
 	}
 	if err := b.singleImages(file, n); err != nil {
 		return err

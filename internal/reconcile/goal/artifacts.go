@@ -2,6 +2,7 @@ package goal
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
 	"quorate.dev/quorate/internal/artifact"
@@ -38,6 +39,8 @@ type Built struct {
 	Single map[string]artifact.File
 	// OnlyNFTables is set if the kube-proxy image in Single supports no other proxy mode.
 	OnlyNFTables bool
+	// Subset is artifact.Store.Subset: which images a node lacks is known only when its step runs. If nil, whole sets are imported.
+	Subset func(ctx context.Context, set artifact.File, refs []string) (artifact.File, []string, error)
 }
 
 // For are those of a processor.
@@ -66,7 +69,7 @@ func VersionsOf(file *spec.Cluster) (artifact.Versions, error) {
 	return v, err
 }
 
-// ImagesFor are the sets of images that a node imports.
+// ImagesFor are the sets that hold a node's images, except those of a network plugin.
 func (b Built) ImagesFor(n topology.Node) []artifact.File {
 	sets := []artifact.File{b.Images}
 	switch {
@@ -74,9 +77,6 @@ func (b Built) ImagesFor(n topology.Node) []artifact.File {
 		sets[0] = b.WorkerImages
 	case b.AheadImages.Name != "":
 		sets = append(sets, b.AheadImages)
-	}
-	if b.PluginImages.Name != "" {
-		sets = append(sets, b.PluginImages)
 	}
 	return sets
 }

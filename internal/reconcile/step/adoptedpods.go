@@ -68,7 +68,7 @@ func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Compon
 	// A kubelet that has not heard of its API server since it started never lets go of a
 	// static pod that has ended, and begins no other of that name.
 	again := ""
-	if !e.Have.Hosts[s.ID].Ready.Is(true) {
+	if !e.Have.Hosts[s.ID].Ready.Is(true) && len(s.anew) == 0 {
 		again = e.Goal.Layout.Service(model.Kubelet)
 	}
 	_, err = sh(ctx, e, "", `rm -f "$1"; [ -z "$2" ] || systemctl restart "$2"`, aside, again)
@@ -82,8 +82,8 @@ func (s Run) writeManifest(ctx context.Context, e Env, manifest host.File, resta
 			return err
 		}
 	}
-	if err := write(ctx, e, []host.File{manifest}); err != nil || !restartsAPI {
-		return err
+	if err := write(ctx, e, []host.File{manifest}); err != nil || !restartsAPI || len(s.anew) > 0 {
+		return err // restartWithPods stops the server, and waits for the gate
 	}
 	_, err := sh(ctx, e, "", e.Goal.Layout.Script(lingerScript+"\n"+component.AwaitGate))
 	return err

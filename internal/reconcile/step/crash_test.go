@@ -91,6 +91,7 @@ var changes = []struct {
 	{"outside to haproxy", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "lb1 lb2 w1", false, false, steptest.Outside, steptest.HAProxy},
 	{"kubeadm to outside", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "w1", false, false, steptest.Kubeadm, steptest.KubeadmNamed},
 	{"upgrade", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "w1", false, false, "", ""},
+	{"kubeadm: upgrade", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "w1", false, false, steptest.Kubeadm, steptest.Kubeadm},
 	{adopted + "upgrade", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "w1", false, false, steptest.Kubeadm, steptest.Kubeadm},
 	{handmade + "upgrade", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "w1", false, false, "", ""},
 	{"to nginx", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "w1", false, false, steptest.Builtin, ""},

@@ -10,6 +10,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/addon"
+	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // A kubelet knows a static pod by a digest of its whole structure, which grows with the
@@ -23,6 +25,10 @@ func podsAnew(have, want *model.Host, set []model.Component) (out []model.Compon
 		have.Runs(model.APIServer) { // it asks that member alone, and would leave its clients waiting
 		return []model.Component{model.Etcd, model.APIServer}
 	}
+	// A running kubelet tries the new pod while the old one is still terminating, and then not again for 10 to 15 s.
+	if set[0] == model.APIServer && precond.ChangesMinor(have, want, model.APIServer) && have.Components[model.APIServer].Pod {
+		return []model.Component{model.APIServer}
+	}
 	if !slices.Contains(set, model.Kubelet) || !precond.ChangesMinor(have, want, model.Kubelet) {
 		return nil
 	}
@@ -34,14 +40,29 @@ func podsAnew(have, want *model.Host, set []model.Component) (out []model.Compon
 	return out
 }
 
-// podsSettled: static pods are as wanted before their kubelet gets another minor. One
+// withKubelet are the running static pods that get their new version in the step that upgrades their kubelet, which restarts them
+// anyway. The API server cannot wait that long, because no kubelet may be newer than an API server. Neither does a new minor
+// version of etcd, which has preconditions of its own and ends the chance to roll back.
+func withKubelet(have, want *model.Host) []model.Component {
+	if !have.Runs(model.Kubelet) || !precond.ChangesMinor(have, want, model.Kubelet) || precond.RollsBack(have, want, model.Kubelet) {
+		return nil
+	}
+	return lists.Where([]model.Component{model.Etcd, model.ControllerManager, model.Scheduler}, func(v model.Component) bool {
+		if !have.Components[v].Pod || !have.Runs(v) || !precond.Changes(have, want, v) || precond.RollsBack(have, want, v) {
+			return false
+		}
+		return v != model.Etcd || precond.Votes(*have) && !precond.ChangesMinor(have, want, v)
+	})
+}
+
+// podsSettled: static pods are as wanted before their kubelet gets another minor, unless they change with it. A kubelet
 // that does not run waits for none, for they need it.
 func (o on) podsSettled(h *model.Host) error {
 	if !precond.ChangesMinor(h, o.Want, model.Kubelet) || !h.Runs(model.Kubelet) {
 		return nil
 	}
 	for v := range model.NumComponents {
-		if o.Want.Components[v].Pod && !fits(h, o.Want, v) {
+		if o.Want.Components[v].Pod && !fits(h, o.Want, v) && !slices.Contains(withKubelet(h, o.Want), v) {
 			return fmt.Errorf("its static pod %s must be updated first", v)
 		}
 	}
@@ -66,9 +87,9 @@ const holdKubeletScript = `systemctl stop quorate-hold.timer 2>/dev/null || true
 systemd-run -q --collect --unit=quorate-hold --on-active=60 --timer-property=AccuracySec=1s systemctl start $UNIT_KUBELET
 systemctl stop $UNIT_KUBELET`
 
-// holdKubelet runs it before a manifest changes whose pod is not the first to end.
+// holdKubelet runs it before the step changes a manifest.
 func (s Run) holdKubelet(ctx context.Context, e Env) (err error) {
-	if len(s.anew) > 0 && !slices.Contains(s.Set, model.Kubelet) {
+	if len(s.anew) > 0 && slices.ContainsFunc(s.Set, func(v model.Component) bool { return s.Want.Components[v].Pod }) {
 		_, err = sh(ctx, e, "", e.Goal.LayoutOn(s.ID).Script(holdKubeletScript))
 	}
 	return err
@@ -83,8 +104,14 @@ func (s Run) restartWithPods(ctx context.Context, e Env) error {
 		names = append(names, at.Unit(v))
 	}
 	_, err := sh(ctx, e, "static-pods", at.Script(anewScript), names...)
+	if err == nil && s.Set[0] == model.APIServer {
+		_, err = sh(ctx, e, "", component.AwaitGate)
+	}
 	return err
 }
+
+// pausesKubelet reports whether the step stops the kubelet, and starts it again unchanged.
+func (s Run) pausesKubelet() bool { return len(s.anew) > 0 && !slices.Contains(s.Set, model.Kubelet) }
 
 // addonInTurn says why an addon that is there is not changed yet: kubeadm must be the
 // wanted one, no pod may be newer than an API server, and nodes pull no images.

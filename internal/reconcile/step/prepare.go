@@ -79,11 +79,12 @@ func (s Binaries) Interim(c *model.Cluster) {
 // Images imports the container images that a node needs into its runtime.
 type Images struct {
 	on
+	present model.Set[string]
 	unknown string // why it is not known which are there; "": it is
 }
 
 func (s Images) About() plan.About {
-	why := s.Want.Images.Or(model.Set[string]{}).String()
+	why := model.SetOf(lists.Without(s.Want.Images.Or(model.Set[string]{}).List(), s.present.List())...).String()
 	if s.unknown != "" {
 		why += "; could not determine which are present: " + s.unknown
 	}
@@ -230,15 +231,7 @@ func (s Images) Do(ctx context.Context, e Env) error {
 	if e.Goal.File.Spec.ImageRepository != "" {
 		return s.pull(ctx, e, h)
 	}
-	if len(h.Built.Single) > 0 {
-		return s.oneByOne(ctx, e, h)
-	}
-	for _, f := range h.Built.ImagesFor(h.Node) {
-		if err := s.imports(ctx, e, h, f, s.lacks(e, h.Images)...); err != nil {
-			return err
-		}
-	}
-	return nil
+	return s.importMissing(ctx, e, h)
 }
 
 func (s Images) imports(ctx context.Context, e Env, h *goal.Host, f artifact.File, images ...string) error {

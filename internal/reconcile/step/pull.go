@@ -23,8 +23,8 @@ const (
 	pullLimit   = 4 * time.Minute // for all of a node's images; the rest of the step's time is for bringing them
 )
 
-// oneByOne gives a node the images that it lacks and no others. Those with the cluster's own names are pulled if possible.
-func (s Images) oneByOne(ctx context.Context, e Env, h *goal.Host) error {
+// importMissing gives a node the images that it lacks and no others. Those with the cluster's own names are pulled if possible.
+func (s Images) importMissing(ctx context.Context, e Env, h *goal.Host) error {
 	missing := s.lacks(e, h.Images)
 	if s.Want.ImageSource != "" {
 		var err error
@@ -38,6 +38,27 @@ func (s Images) oneByOne(ctx context.Context, e Env, h *goal.Host) error {
 		}
 		missing = rest
 	}
+	if len(h.Built.Single) > 0 {
+		return s.oneByOne(ctx, e, h, missing)
+	}
+	for _, set := range h.Built.ImagesFor(h.Node) {
+		images, err := missing, error(nil)
+		if h.Built.Subset != nil {
+			set, images, err = h.Built.Subset(ctx, set, missing)
+		}
+		if err == nil && len(images) > 0 {
+			err = s.imports(ctx, e, h, set, images...)
+		}
+		if err != nil {
+			return err
+		}
+		missing = lists.Without(missing, images)
+	}
+	return nil
+}
+
+// oneByOne imports images under the cluster's own names.
+func (s Images) oneByOne(ctx context.Context, e Env, h *goal.Host, missing []string) error {
 	for _, image := range missing {
 		f, ok := h.Built.Single[image]
 		if !ok {

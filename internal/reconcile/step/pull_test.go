@@ -10,7 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/reconcile/goal"
@@ -61,5 +63,23 @@ func TestTryPullsGivesUpOnARepositoryThatFails(t *testing.T) {
 	missing, err := s.tryPulls(t.Context(), e, &goal.Host{}, []string{"a/new:1", "a/old:1", "b/x:1", "b/y:1"})
 	if err != nil || !slices.Equal(missing, []string{"a/new:1", "b/x:1", "b/y:1"}) || len(said) != 4 || said[1] != "w1: pulled a/old:1" {
 		t.Errorf("missing %v, said %q: %v", missing, said, err)
+	}
+}
+
+func TestOnlyMissingImagesAreImported(t *testing.T) {
+	e, scripts := recording()
+	e.Have.Edit("cp1", func(h *model.Host) { h.Images = model.Is(model.SetOf("etcd:1", "flannel:1")) })
+	e.Goal.Artifacts.PluginImages = []string{"flannel:1"}
+	h := &goal.Host{Images: []string{"etcd:1", "flannel:1", "kube-proxy:2"}}
+	h.Built.PluginImages = artifact.File{Name: "network.tar"}
+	var asked []string
+	h.Built.Subset = func(_ context.Context, _ artifact.File, refs []string) (artifact.File, []string, error) {
+		asked = refs
+		return artifact.File{Name: "part.tar"}, refs, nil
+	}
+	// The files have no digests, so the first one to be uploaded is named in an error.
+	err := Images{on: onHost("cp1", &model.Host{})}.importMissing(t.Context(), e, h)
+	if !slices.Equal(asked, []string{"kube-proxy:2"}) || !strings.Contains(fmt.Sprint(err), "part.tar") {
+		t.Errorf("asked for %v, ran %q: %v", asked, *scripts, err)
 	}
 }

@@ -118,16 +118,17 @@ func member(have *model.Host, at on, c model.Cluster) []plan.Step {
 // one step; if none can, the first one's need is what is said.
 func run(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
 	if !model.Same(have.Images, at.Want.Images) {
-		step := Images{on: at}
+		step := Images{on: at, present: have.Images.Or(model.Set[string]{})}
 		if !have.Images.Known() {
 			step.unknown = have.Images.Why()
 		}
 		out = append(out, step)
 	}
+	later := withKubelet(have, at.Want)
 	for g := range numGroups {
 		var ready, not []model.Component
 		for v := range model.NumComponents {
-			if table[v].group != g || at.Want.Components[v].Disk.Or("") == "" || fits(have, at.Want, v) {
+			if table[v].group != g || at.Want.Components[v].Disk.Or("") == "" || fits(have, at.Want, v) || slices.Contains(later, v) {
 				continue
 			}
 			if (Run{on: at, Set: []model.Component{v}}).Need(c) == nil {
@@ -138,6 +139,9 @@ func run(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
 		}
 		if len(ready) == 0 && len(not) > 0 {
 			ready = not[:1]
+		}
+		if slices.Contains(ready, model.Kubelet) {
+			ready = append(ready, later...)
 		}
 		if len(ready) > 0 {
 			out = append(out, at.running(c, have, ready))

@@ -33,14 +33,17 @@ type Run struct {
 	held error
 	// saves says that a snapshot of etcd is saved first.
 	saves bool
-	// anew are the static pods that restart with their kubelet, or with their etcd.
+	// anew are the static pods that the step stops itself, while their kubelet is stopped.
 	anew []model.Component
+	// kubelet is what the kubelet runs with before the step.
+	kubelet model.Known[string]
 }
 
 // running is the step for some components of a host as it is.
 func (o on) running(c model.Cluster, have *model.Host, set []model.Component) Run {
 	s := Run{on: o, Set: set, verb: verbOf(have, o.Want, set), why: why(have, o.Want, set), rolls: rolls(have, o.Want, set),
-		moves: moves(have, o.Want, set), saves: precond.BeginsUpgrade(c, have, o.Want, set[0]), anew: podsAnew(have, o.Want, set)}
+		moves: moves(have, o.Want, set), anew: podsAnew(have, o.Want, set), kubelet: have.Components[model.Kubelet].Running}
+	s.saves = slices.ContainsFunc(set, func(v model.Component) bool { return precond.BeginsUpgrade(c, have, o.Want, v) })
 	if s.saves {
 		s.why += "; an etcd snapshot is saved first"
 	}
@@ -50,9 +53,13 @@ func (o on) running(c model.Cluster, have *model.Host, set []model.Component) Ru
 	if o.EndsRollback(c, have, set[0]) {
 		s.why += "; rollback is not possible after this"
 	}
-	if len(s.anew) > 0 && set[0] == model.Etcd {
+	switch {
+	case len(s.anew) == 0:
+	case set[0] == model.Etcd:
 		s.why += "; the API server on the same host restarts with it"
-	} else if len(s.anew) > 0 {
+	case set[0] == model.APIServer:
+		s.why += "; the kubelet restarts with it"
+	default:
 		s.why, s.rolls = s.why+"; its static pods restart with it", true
 	}
 	return s
@@ -179,6 +186,9 @@ func (s Run) Need(c model.Cluster) error {
 func (s Run) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
 		s.halt(h)
+		if s.pausesKubelet() && !h.Runs(model.Kubelet) {
+			h.Components[model.Kubelet].Running, h.Via = s.kubelet, s.Want.Via
+		}
 		for _, v := range s.anew {
 			if u := &h.Components[v]; !h.Runs(v) {
 				u.Running = s.Want.Components[v].Running
@@ -212,6 +222,9 @@ func (s Run) Interim(c *model.Cluster) {
 		}
 		for _, v := range s.anew {
 			pauses(h, v)
+		}
+		if s.pausesKubelet() {
+			pauses(h, model.Kubelet)
 		}
 	})
 }

@@ -119,7 +119,11 @@ func (s Run) start(ctx context.Context, e Env, jobs []service.Job) error {
 		if err := s.restartWithPods(ctx, e); err != nil {
 			return err
 		}
-		jobs[0].Change = service.Keep
+		for i, v := range s.Set {
+			if i == 0 || s.Want.Components[v].Pod {
+				jobs[i].Change = service.Keep
+			}
+		}
 	}
 	return service.Apply(ctx, e.Host, jobs)
 }

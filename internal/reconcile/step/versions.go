@@ -204,7 +204,7 @@ func leaderLast(rule plan.Rule) plan.Rule {
 	return func(have, want model.Cluster) []plan.Step {
 		steps := rule(have, want)
 		for i, s := range steps {
-			if r, is := s.(Run); is && r.ID == have.Leader && r.Set[0] == model.Etcd && r.rolls {
+			if r, is := s.(Run); is && r.ID == have.Leader && slices.Contains(r.Set, model.Etcd) && r.rolls {
 				return append(slices.Delete(steps, i, i+1), s)
 			}
 		}

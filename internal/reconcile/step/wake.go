@@ -52,10 +52,13 @@ func (s Wake) Diagnose(ctx context.Context, e Env) string { return s.asRun().Dia
 
 func (s Wake) asRun() Run { return Run{on: s.on, Set: []model.Component{model.Kubelet}} }
 
-func wake(have *model.Host, at on, _ model.Cluster) []plan.Step {
-	if have.Runs(model.Kubelet) || !have.Components[model.APIServer].Pod || !precond.ChangesMinor(have, at.Want, model.Kubelet) ||
-		!precond.ChangesMinor(have, at.Want, model.APIServer) {
+func wake(have *model.Host, at on, c model.Cluster) []plan.Step {
+	if have.Runs(model.Kubelet) || !have.Components[model.APIServer].Pod || !precond.ChangesMinor(have, at.Want, model.Kubelet) {
 		return nil
+	}
+	if !precond.ChangesMinor(have, at.Want, model.APIServer) &&
+		at.NoneTooOld(c, have, at.Want.Components[model.Kubelet].Version, false) == nil {
+		return nil // it may start at its new version
 	}
 	return []plan.Step{Wake{at}}
 }

@@ -1,0 +1,63 @@
+package step
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/host/hosttest"
+	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/goal"
+)
+
+// recording returns an environment whose host accepts every script, and the scripts that it has received.
+func recording() (Env, *[]string) {
+	h, scripts := hosttest.New("cp1"), new([]string)
+	h.Handle(func(_ context.Context, c host.Cmd, stdin []byte) (host.Result, error) {
+		*scripts = append(*scripts, strings.Join(c.Args, " ")+string(stdin))
+		return hosttest.Framed(stdin, "output", "")
+	})
+	g := &goal.Goal{Layout: layout.Kubeadm(), File: &spec.Cluster{}}
+	return Env{Host: h, Have: model.New("t"), Goal: g, Keep: func(string, string) {}}, scripts
+}
+
+func indexOf(scripts []string, text string) int {
+	return slices.IndexFunc(scripts, func(s string) bool { return strings.Contains(s, text) })
+}
+
+// The gate of an adopted API server opens when the new server is ready, which it cannot be while the kubelet is stopped.
+func TestGateIsAwaitedAfterTheKubeletStarts(t *testing.T) {
+	e, scripts := recording()
+	api := []model.Component{model.APIServer}
+	s := Run{on: onHost("cp1", &model.Host{}), Set: api, anew: api}
+	if err := s.writeManifest(t.Context(), e, host.File{Path: "/kube-apiserver.yaml", Mode: 0o600}, true); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.restartWithPods(t.Context(), e); err != nil {
+		t.Fatal(err)
+	}
+	if start := indexOf(*scripts, "start --no-block $UNIT_KUBELET"); start < 0 || indexOf(*scripts, "quorate-gate.service") <= start {
+		t.Errorf("scripts: %q", *scripts)
+	}
+}
+
+// The old kubelet must not see the new manifests, and the pods that the new one has started must not be stopped again.
+func TestPodsThatChangeWithTheKubeletStartOnce(t *testing.T) {
+	e, scripts := recording()
+	want := &model.Host{}
+	want.Components[model.Scheduler].Pod = true
+	s := Run{on: onHost("cp1", want), Set: []model.Component{model.Kubelet, model.Scheduler}, anew: []model.Component{model.Scheduler}}
+	if err := s.holdKubelet(t.Context(), e); err != nil || indexOf(*scripts, "systemctl stop $UNIT_KUBELET") < 0 {
+		t.Errorf("the kubelet was not stopped: %v", err)
+	}
+	pod := service.MadeService("kube-scheduler", service.Pods(e.Goal.Layout), service.Made{}, nil)
+	job := service.Job{Service: pod, Change: service.Restart}
+	if err := s.start(t.Context(), e, []service.Job{job, job}); err != nil || indexOf(*scripts, "changed_since") >= 0 {
+		t.Errorf("%v; scripts: %q", err, *scripts)
+	}
+}
