@@ -38,10 +38,11 @@ image: build ## build the lab hosts' file system (2 minutes the first time, then
 
 demo: ## create a cluster of 3 control plane nodes and 2 workers on this machine
 	@hack/setup.sh demo
+	@echo "demo: compiling quorate; the first time, this takes a minute or two"
 	@$(MAKE) build
 	@hack/demo.sh $(QUORATE)
 
-demo-down: ## remove the demo and everything it added to this machine
+demo-down: ## remove the demo; the artifact store and the lab image are kept
 	@hack/demo-down.sh $(QUORATE)
 
 # A missing tool is a failure, not a skip. Only test-stale, which may choose any scenario, skips it.

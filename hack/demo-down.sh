@@ -10,3 +10,4 @@ else
 	echo "demo: there is no lab named demo"
 fi
 rm -rf demo
+echo "demo: the binaries and the hosts' file system stay in ${XDG_CACHE_HOME:-$HOME/.cache}/quorate for the next run"

@@ -48,6 +48,8 @@ openssl openssl
 socat socat
 zstd zstd
 age age
+gpg gpg
+gpg-agent gpg-agent
 bzip2 bzip2
 xz xz-utils
 zip zip

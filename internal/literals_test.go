@@ -33,6 +33,7 @@ var osPaths = []string{
 	"/etc/passwd", "/etc/default", "/etc/sysconfig", "/etc/environment", "/etc/profile.d",
 	"/etc/crontab", "/etc/cron.d", "/etc/cron.hourly", "/etc/cron.daily", "/etc/cron.weekly", "/etc/cron.monthly", "/var/spool/cron",
 	"/etc/nginx", "/etc/haproxy", "/etc/keepalived", // where distributions have them
+	"/etc/apt", "/usr/share/keyrings",
 	"/run/netns", "/run/systemd",
 	"/var/lib/docker",                    // a neighbour that may share the container runtime
 	"/var/run/cri-dockerd.sock",          // another runtime

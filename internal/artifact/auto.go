@@ -26,6 +26,7 @@ type Auto struct {
 	beside   string // the cluster file's folder; "": no bundle
 	upstream *Upstream
 	conda    condaForge
+	debian   debian // used only if the store is that of the source debian
 	modules  *Modules
 	// pinned says that the file has checksums: only a download can be held to them.
 	pinned bool
@@ -148,7 +149,15 @@ func (a *Auto) get(ctx context.Context, component string, v Versions, arch strin
 		return byName(a.upstream.Fetch(ctx, v, arch, names, progress))
 	}
 	version := strings.TrimPrefix(v.Get(component), "v")
-	if a.conda.has(component, arch) && !a.pinned && ctx.Err() == nil {
+	if a.store.debian && !a.pinned {
+		if err := a.debian.fetch(ctx, a.debian.builds(arch, component), arch, progress); err != nil {
+			return nil, err
+		}
+		if all, err := a.store.programs(component, version, arch, names); err != nil || all != nil {
+			return all, err
+		}
+	}
+	if a.conda.has(component, arch) && (component != "coredns" || version == condaDNS) && !a.pinned && ctx.Err() == nil {
 		_, all, err := a.conda.fetch(ctx, component, "=="+version, arch, progress)
 		if err == nil {
 			return all, nil
@@ -197,7 +206,7 @@ func (u *Upstream) reachable(ctx context.Context) error {
 // one build; nil when the store has no such build.
 func (s *Store) programs(component, version, arch string, names []string) (map[string]File, error) {
 	return s.newest(names, func(e Entry) bool {
-		return e.Component == component && strings.TrimPrefix(e.Version, "v") == version && e.Arch == arch
+		return e.Component == component && strings.TrimPrefix(e.Version, "v") == version && e.Arch == arch && (s.debian || e.Source != Debian)
 	})
 }
 

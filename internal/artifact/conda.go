@@ -23,7 +23,14 @@ type condaForge struct {
 }
 
 // condaPackages have the programs of a component.
-var condaPackages = map[string][]string{"kubernetes": {"kubernetes-server", "kubernetes-node", "kubernetes-client"}}
+var condaPackages = map[string][]string{
+	"kubernetes": {"kubernetes-server", "kubernetes-node", "kubernetes-client"},
+	"coredns":    {"coredns"},
+}
+
+// condaDNS is the only version of CoreDNS that is taken from conda-forge. It is linked statically, as its image requires, and reads
+// discovery.k8s.io/v1. It is old, so only labs choose it.
+const condaDNS = "1.8.4"
 
 func findConda(store *Store) condaForge {
 	if runtime.GOOS == "linux" {

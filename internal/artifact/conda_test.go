@@ -76,7 +76,7 @@ func TestQuickest(t *testing.T) {
 	s := newStore(t)
 	choose := func(base string) Choice {
 		t.Helper()
-		c, err := Quickest(t.Context(), s, Trust{BaseURLs: map[string]string{"dl.k8s.io": base}}, nil)
+		c, err := QuickestForLab(t.Context(), s, Trust{BaseURLs: map[string]string{"dl.k8s.io": base}}, true, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -18,34 +18,20 @@ type Choice struct {
 	Version, Why string
 	// Others are versions of components that differ from those that belong to it.
 	Others map[string]string
+	// Source is the value for artifacts.source that provides them; "": auto.
+	Source string
 }
 
 // Quickest is the version of Kubernetes that this machine has soonest, for
 // clusters that try something: one that the store has, the newest that the
 // projects offer, one that conda-forge has built (which is then in the store), or
-// the default one, from its modules. Where CoreDNS must be built, too, it is a small one.
+// the default one, from its modules.
 func Quickest(ctx context.Context, store *Store, trust Trust, progress func(Event)) (Choice, error) {
 	u, err := NewUpstream(store, trust)
 	if err != nil {
 		return Choice{}, err
 	}
-	c, err := quickest(ctx, store, u, progress)
-	if err != nil {
-		return Choice{}, err
-	}
-	v, err := Resolve(c.Version, nil)
-	if err != nil {
-		return Choice{}, err
-	}
-	lacks, err := store.Missing(v, "amd64", Needed{Set: "systemd", Images: SystemdImages(false)})
-	if err != nil || len(lacks) == 0 || u.reachable(ctx) == nil {
-		return c, err
-	}
-	if built, err := store.programs("coredns", v.CoreDNS, runtime.GOARCH, []string{"coredns"}); err != nil || built != nil {
-		return c, err
-	}
-	c.Others = map[string]string{"coredns": v.CoreDNS + labDNS}
-	return c, nil
+	return quickest(ctx, store, u, progress)
 }
 
 func quickest(ctx context.Context, store *Store, u *Upstream, progress func(Event)) (Choice, error) {

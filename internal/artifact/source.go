@@ -21,7 +21,7 @@ type File struct {
 // Event tells how far a fetch is.
 type Event struct {
 	Component string        // kubernetes, etcd, …
-	What      string        // wait | download | checksum | build | image | damaged | cached | conda | done
+	What      string        // wait | download | checksum | build | image | damaged | cached | conda | debian | done
 	Text      string        // what just happened: a module, a package, a file
 	N, M      int           // N of M units of What; M is 0 when the end is not known
 	Elapsed   time.Duration // since this component was begun
@@ -124,20 +124,21 @@ func teller(component string, progress func(Event)) telling {
 	}
 }
 
-// NewSource makes the source that spec.artifacts names: auto (also ""), modules,
+// NewSource makes the source that spec.artifacts names: auto (also ""), debian, modules,
 // or upstream, which downloads as trust says. beside is the folder in which auto
 // looks for a bundle; "": none.
 func NewSource(kind string, store *Store, trust Trust, beside string) (Source, error) {
 	switch kind {
 	case "modules":
 		return NewModules(store), nil
-	case "", "auto", "upstream":
+	case "", "auto", Debian, "upstream":
 		u, err := NewUpstream(store, trust)
 		if err != nil || kind == "upstream" {
 			return u, err
 		}
-		return &Auto{store: store, beside: beside, upstream: u, conda: findConda(store), modules: NewModules(store),
-			pinned: slices.ContainsFunc(slices.Collect(maps.Keys(trust.Checksums)), func(of string) bool { return !ofPlugin(of) })}, nil
+		return &Auto{store: store.For(kind), beside: beside, upstream: u, conda: findConda(store), debian: findDebian(store),
+			modules: NewModules(store),
+			pinned:  slices.ContainsFunc(slices.Collect(maps.Keys(trust.Checksums)), func(of string) bool { return !ofPlugin(of) })}, nil
 	}
-	return nil, fmt.Errorf("artifacts.source %q: expected auto, modules or upstream", kind)
+	return nil, fmt.Errorf("artifacts.source %q: expected auto, debian, modules or upstream", kind)
 }

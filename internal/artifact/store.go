@@ -28,6 +28,14 @@ import (
 type Store struct {
 	root     string
 	verified *verified
+	debian   bool // whether Debian's builds count as present
+}
+
+// For returns the store as a cluster with this artifacts.source sees it.
+func (s *Store) For(source string) *Store {
+	view := *s
+	view.debian = source == Debian
+	return &view
 }
 
 // OpenStore opens, and makes when needed, the store in root; "" means quorate's

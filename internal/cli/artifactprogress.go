@@ -58,7 +58,7 @@ func (v *artifactView) on(e artifact.Event) {
 	switch e.What {
 	case "cached":
 		return
-	case "checksum", "conda", "damaged": // to know, and no part of the work
+	case "checksum", "conda", "debian", "damaged": // to know, and no part of the work
 		v.write(fmt.Sprintf("%s: %s", v.name(e), e.Text))
 		return
 	case "done":

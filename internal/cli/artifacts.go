@@ -43,7 +43,7 @@ type wanted struct {
 
 func (a *wanted) flags(cmd *cobra.Command) {
 	a.versionFlags(cmd)
-	cmd.Flags().StringVar(&a.source, "source", "auto", "where the artifacts come from: auto | modules | upstream")
+	cmd.Flags().StringVar(&a.source, "source", "auto", "where the artifacts come from: auto | debian | modules | upstream")
 	cmd.Flags().StringVar(&a.from.Kubernetes, "from", "", "the running Kubernetes version: also fetch every intermediate version of "+
 		"the upgrade")
 	cmd.Flags().StringVar(&a.from.Etcd, "from-etcd", "", "the running etcd version (default: the one that matches --from)")

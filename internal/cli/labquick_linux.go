@@ -2,7 +2,8 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
@@ -20,28 +21,30 @@ func upQuickly(cmd *cobra.Command, o lab.Options, like *target) (l *lab.Lab, err
 	if err != nil {
 		return nil, err
 	}
-	tell := func(e artifact.Event) {
-		if e.What != "cached" && (e.What != "download" || e.N == 0) && (e.What != "build" || e.N%200 == 0) {
-			o.Progress(fmt.Sprintf("binaries: %s: %s %s", e.Component, e.What, e.Text))
-		}
-	}
+	tell := artifact.Lines(o.Progress)
 	ctx, file := cmd.Context(), &spec.Cluster{}
 	var choice artifact.Choice
 	if like.file == "" {
-		choice, err = artifact.Quickest(ctx, store, artifact.Trust{}, tell)
+		old := slices.ContainsFunc(o.OS, func(os string) bool { return strings.HasSuffix(os, "debian:11") })
+		choice, err = artifact.QuickestForLab(ctx, store, artifact.Trust{}, !old, tell)
 	} else if file, _, err = like.read(cmd, spec.Check); err == nil {
 		choice = artifact.Choice{Version: file.Spec.Kubernetes.Version, Why: "set in " + like.file, Others: file.Spec.Artifacts.Versions}
+		if file.Spec.Artifacts.Source == artifact.Debian {
+			o.Source = artifact.Debian
+		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	o.Progress(fmt.Sprintf("Kubernetes %s: %s", choice.Version, choice.Why))
-	o.Kubernetes, o.Versions = choice.Version, choice.Others
+	for _, line := range choice.Explain() {
+		o.Progress(line)
+	}
+	o.Kubernetes, o.Versions, o.Source = choice.Version, choice.Others, cmp.Or(o.Source, choice.Source)
 	v, err := artifact.Resolve(choice.Version, choice.Others)
 	if err != nil {
 		return nil, err
 	}
-	src, err := like.sourceOf(file, cmp.Or(file.Spec.Artifacts.Source, "auto"), store)
+	src, err := like.sourceOf(file, cmp.Or(o.Source, file.Spec.Artifacts.Source), store)
 	if err != nil {
 		return nil, err
 	}

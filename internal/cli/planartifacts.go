@@ -74,7 +74,7 @@ func missing(stop engine.Target) ([]string, error) {
 	}
 	var all []string
 	for _, arch := range stop.File.Spec.CPUArchs() {
-		list, err := store.Missing(stop.Artifacts.Versions, arch, goal.Needed(stop.File, arch))
+		list, err := store.For(stop.File.Spec.Artifacts.Source).Missing(stop.Artifacts.Versions, arch, goal.Needed(stop.File, arch))
 		if err != nil {
 			return nil, err
 		}

@@ -36,7 +36,11 @@ func (l *Lab) clusterFile() []byte {
 		versions += fmt.Sprintf(", %s: %s", c, l.Versions[c])
 	}
 	if versions != "" {
-		versions = "\n  artifacts: {versions: {" + versions[2:] + "}}"
+		source := ""
+		if l.Source != "" {
+			source = "source: " + l.Source + ", "
+		}
+		versions = "\n  artifacts: {" + source + "versions: {" + versions[2:] + "}}"
 	}
 	kinds, settings := "systemd-nspawn containers", containerSettings
 	if !slices.ContainsFunc(l.Hosts, func(h Host) bool { return !h.Machine && h.Role != RoleLoadBalancer }) {

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-)
 
-const debianKeyring = "/usr/share/keyrings/debian-archive-keyring.gpg"
+	"quorate.dev/quorate/internal/util/apt"
+)
 
 // cacheDir is where images are kept.
 func cacheDir() (string, error) {
@@ -133,9 +133,9 @@ func installer() string {
 // install installs the packages. It runs in namespaces of its own: the
 // mounts it makes and any service a package starts end with it.
 func (r recipe) install(ctx context.Context, root string, o Options) error {
-	mirror := debianMirror("/etc/apt", r.Suite)
+	mirror := apt.Mirror("/etc/apt", r.Suite)
 	cmd := exec.CommandContext(ctx, "unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc",
-		installer(), "--variant=minbase", "--arch="+r.Arch, "--keyring="+debianKeyring,
+		installer(), "--variant=minbase", "--arch="+r.Arch, "--keyring="+apt.Keyring,
 		"--include="+strings.Join(r.Packages, ","), r.Suite, root, mirror)
 	cmd.Env = append(os.Environ(), "LC_ALL=C", "DEBIAN_FRONTEND=noninteractive")
 	if proxy := aptProxy(ctx); proxy != "" && os.Getenv("http_proxy") == "" {

@@ -23,6 +23,7 @@ type Options struct {
 	IP            string            // the hosts' families: "4" (also ""), "6" or "dual"
 	Kubernetes    string            // its version in the cluster file; default: quorate's
 	Versions      map[string]string // spec.artifacts.versions of the cluster file
+	Source        string            // spec.artifacts.source of the cluster file
 	Dir           string            // where NAME.yaml, NAME.key and NAME.known_hosts are written; default: the working directory
 	Seed          string            // artefact store, shown to containers read-only at SeedPath; empty: none
 	Progress      func(string)      // one line of progress; may be nil
@@ -56,6 +57,7 @@ type Lab struct {
 	// What the cluster file says of versions.
 	Kubernetes string            `json:"kubernetes,omitempty"`
 	Versions   map[string]string `json:"versions,omitempty"`
+	Source     string            `json:"source,omitempty"`
 }
 
 // The phases of a lab. A lab found starting or stopping while nobody holds its

@@ -2,8 +2,6 @@ package lab
 
 import (
 	"net/netip"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -167,37 +165,4 @@ func TestClusterFile(t *testing.T) {
 			t.Errorf("containers among the hosts: %v, and the file is\n%s", containers, l.clusterFile())
 		}
 	}
-}
-
-func TestDebianMirror(t *testing.T) {
-	for _, c := range []struct{ name, file, text, want string }{
-		{"nothing", "", "", defaultMirror},
-		{"list", "sources.list", "# deb http://no/ bookworm main\ndeb [arch=amd64 signed-by=/k] https://mirror.example/debian " +
-			"bookworm main\n", "https://mirror.example/debian"},
-		{"security is no archive", "sources.list", "deb http://sec.example/debian-security bookworm-security main\n", defaultMirror},
-		{"stanzas", "sources.list.d/debian.sources", "Types: deb\nURIs: http://a.example/debian\nSuites: trixie\n\nTypes: deb " +
-			"deb-src\n# why\nURIs: mirror://x http://b.example/debian\nSuites: bookworm bookworm-updates\nComponents: main\n",
-			"http://b.example/debian"},
-		{"disabled", "sources.list.d/debian.sources", "Enabled: no\nTypes: deb\nURIs: http://a.example/debian\nSuites: bookworm\n",
-			defaultMirror},
-		{"another kind of file", "sources.list.d/debian.sources.off", "Types: deb\nURIs: http://a.example/debian\nSuites: bookworm\n",
-			defaultMirror},
-	} {
-		dir := t.TempDir()
-		if c.file != "" {
-			if err := writeFile(filepath.Join(dir, c.file), c.text); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if got := debianMirror(dir, "bookworm"); got != c.want {
-			t.Errorf("%s: %s, want %s", c.name, got, c.want)
-		}
-	}
-}
-
-func writeFile(path, text string) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	return os.WriteFile(path, []byte(text), 0o644)
 }

@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"strings"
 
+	"quorate.dev/quorate/internal/util/apt"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -47,8 +48,8 @@ func checkMachine(o Options) error {
 			missing, packages = append(missing, tool), append(packages, pkg)
 		}
 	}
-	if _, err := os.Stat(debianKeyring); err != nil {
-		missing, packages = append(missing, debianKeyring), append(packages, "debian-archive-keyring")
+	if _, err := os.Stat(apt.Keyring); err != nil {
+		missing, packages = append(missing, apt.Keyring), append(packages, "debian-archive-keyring")
 	}
 	if len(missing) == 0 {
 		return nil

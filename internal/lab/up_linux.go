@@ -152,7 +152,7 @@ func found(ctx context.Context, o Options, images map[string]string) (*Lab, erro
 	}
 	l := &Lab{
 		Name: o.Name, Subnet: subnet, Seed: o.Seed, Created: time.Now().UTC().Truncate(time.Second), Phase: phaseStarting,
-		Kubernetes: o.Kubernetes, Versions: o.Versions,
+		Kubernetes: o.Kubernetes, Versions: o.Versions, Source: o.Source,
 		File:    filepath.Join(dir, o.Name+".yaml"),
 		KeyFile: filepath.Join(dir, o.Name+".key"),
 		Known:   filepath.Join(dir, o.Name+".known_hosts"),

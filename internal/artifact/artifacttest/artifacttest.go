@@ -73,7 +73,7 @@ func EtcdMinors(t testing.TB) []artifact.Versions {
 	}
 	var versions []string
 	for _, f := range files {
-		if f.Present && f.Name == "etcd" && f.Arch == runtime.GOARCH {
+		if f.Present && f.Name == "etcd" && f.Arch == runtime.GOARCH && f.Source != artifact.Debian {
 			versions = append(versions, f.Version)
 		}
 	}

@@ -1,4 +1,4 @@
-package lab
+package apt
 
 import (
 	"os"
@@ -11,8 +11,8 @@ import (
 // sources name none.
 const defaultMirror = "http://deb.debian.org/debian"
 
-// debianMirror is the mirror this machine's own apt gets Debian from.
-func debianMirror(etcApt, suite string) string {
+// Mirror is the mirror this machine's own apt gets Debian from.
+func Mirror(etcApt, suite string) string {
 	files, _ := filepath.Glob(filepath.Join(etcApt, "sources.list.d", "*"))
 	for _, file := range append([]string{filepath.Join(etcApt, "sources.list")}, files...) {
 		text, err := os.ReadFile(file)
