@@ -13,7 +13,7 @@ import (
 )
 
 // forge puts a micromamba on the PATH, alone, that installs Kubernetes 1.34.3 and
-// knows no other version.
+// CoreDNS 1.8.4, and knows no other version.
 func forge(t *testing.T) {
 	t.Helper()
 	if runtime.GOOS != "linux" {
@@ -23,14 +23,15 @@ func forge(t *testing.T) {
 while [ $# -gt 0 ]; do
 	case $1 in
 	--prefix) root=$2 ;;
-	*==1.34.3 | *'>='*) ok=1 ;;
+	*==1.34.3 | *'>='* | coredns==1.8.4) ok=1 ;;
 	esac
 	shift
 done
 [ "$ok" ] || { echo "nothing provides it"; exit 1; }
 /bin/mkdir -p "$root/bin" "$root/conda-meta"
 echo '{"version": "1.34.3"}' >"$root/conda-meta/kubernetes-server-1.34.3-h1_0.json"
-for p in kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl kubeadm; do echo "$p" >"$root/bin/$p"; done
+echo '{"version": "1.8.4"}' >"$root/conda-meta/coredns-1.8.4-h1_0.json"
+for p in kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl kubeadm coredns; do echo "$p" >"$root/bin/$p"; done
 `
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "micromamba"), []byte(script), 0o755); err != nil {
@@ -90,8 +91,12 @@ func TestQuickest(t *testing.T) {
 		t.Errorf("with downloads: %+v", c)
 	}
 	forge(t)
-	if c := choose(nowhere); c.Version != "v1.34.3" || c.Others["coredns"] != "1.12.1-lab" {
+	if c := choose(nowhere); c.Version != "v1.34.3" || c.Others["coredns"] != "1.8.4" {
 		t.Errorf("with conda-forge: %+v", c)
+	}
+	t.Setenv("PATH", t.TempDir())
+	if c := choose(nowhere); c.Version != "v1.34.3" || c.Others["coredns"] != "1.8.4" {
+		t.Errorf("again, without conda-forge: %+v", c)
 	}
 	if c := choose(project.URL); c.Version != "v1.34.3" || c.Others != nil {
 		t.Errorf("once it is in the store: %+v", c)

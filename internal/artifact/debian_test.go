@@ -75,7 +75,7 @@ func chooseWith(t *testing.T, d debian) (c Choice, said string) {
 
 func TestLabGetsDebiansBuildAndOtherClustersDoNot(t *testing.T) {
 	d, dir := servedDebian(t, "3.5.30+ds1-2")
-	want := map[string]string{"etcd": "3.5.30", "coredns": "1.12.1-lab"}
+	want := map[string]string{"etcd": "3.5.30", "coredns": "1.8.4"}
 	c, said := chooseWith(t, d)
 	if c.Source != Debian || !maps.Equal(c.Others, want) {
 		t.Fatalf("%+v\n%s", c, said)

@@ -43,14 +43,24 @@ func (d debian) quickestForLab(ctx context.Context, trust Trust, progress func(E
 		return c, err
 	}
 	components := lists.Map(missing, func(m string) string { return strings.Fields(m)[0] })
-	if c.Others, err = d.versions(ctx, d.builds(runtime.GOARCH, components...), progress); err != nil {
+	var dns string
+	var wg sync.WaitGroup
+	if image, _ := ImageRef(v, "coredns"); slices.Contains(missing, image) && slices.Contains(components, "coredns") {
+		wg.Go(func() { dns = quickestDNS(ctx, d.store, v, progress) })
+	}
+	c.Others, err = d.versions(ctx, d.builds(runtime.GOARCH, components...), progress)
+	if wg.Wait(); err != nil {
 		return Choice{}, err
 	}
 	if len(c.Others) > 0 {
 		c.Source = Debian
 	}
-	if image, _ := ImageRef(v, "coredns"); slices.Contains(missing, image) && slices.Contains(components, "coredns") {
-		c.Others["coredns"] = quickestDNS(ctx, d.store, v, progress)
+	if dns != "" {
+		c.Others["coredns"] = dns
+	}
+	if len(c.Others) > 0 {
+		names := lists.Map(slices.Sorted(maps.Keys(c.Others)), func(name string) string { return name + " " + c.Others[name] })
+		c.Why += "\n" + strings.Join(names, ", ") + ": chosen to save compiling; other clusters get quorate's default versions"
 	}
 	return c, ctx.Err()
 }
@@ -88,16 +98,6 @@ func (d debian) versions(ctx context.Context, builds []debianBuild, progress fun
 		}
 	}
 	return found, nil
-}
-
-// Explain says in a line or two what was chosen, and why.
-func (c Choice) Explain() []string {
-	lines := []string{fmt.Sprintf("Kubernetes %s: %s", c.Version, c.Why)}
-	if c.Source == Debian || c.Others["coredns"] == condaDNS {
-		names := lists.Map(slices.Sorted(maps.Keys(c.Others)), func(name string) string { return name + " " + c.Others[name] })
-		lines = append(lines, strings.Join(names, ", ")+": chosen to save compiling; other clusters get quorate's default versions")
-	}
-	return lines
 }
 
 // Lines turns events into lines of text, for components that are fetched side by side: one when a phase begins or ends, and

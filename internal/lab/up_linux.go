@@ -22,14 +22,8 @@ import (
 // run of the same name left is removed first; on an error, or when the context
 // ends, what Up made so far is removed again.
 func Up(ctx context.Context, o Options) (_ *Lab, err error) {
-	if err := checkName(o.Name); err != nil {
-		return nil, err
-	}
-	planned, err := planHosts(o, 0)
+	planned, err := checkOptions(o)
 	if err != nil {
-		return nil, err
-	}
-	if err := checkMachine(o); err != nil {
 		return nil, err
 	}
 	images, err := imagesFor(ctx, o, planned)
@@ -65,6 +59,27 @@ func Up(ctx context.Context, o Options) (_ *Lab, err error) {
 	}
 	l.Phase = phaseUp
 	return l, l.save()
+}
+
+// checkOptions returns the hosts that o asks for, if this machine can run them.
+func checkOptions(o Options) ([]Host, error) {
+	if err := checkName(o.Name); err != nil {
+		return nil, err
+	}
+	planned, err := planHosts(o, 0)
+	if err != nil {
+		return nil, err
+	}
+	return planned, checkMachine(o)
+}
+
+// BuildImages builds the hosts' file systems ahead of Up, which otherwise builds them itself.
+func BuildImages(ctx context.Context, o Options) error {
+	planned, err := checkOptions(o)
+	for i := 0; err == nil && i < len(planned); i++ {
+		_, err = planned[i].recipe().image(ctx, o)
+	}
+	return err
 }
 
 // imagesFor makes what hosts start from, by the digests of the recipes.
