@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
@@ -26,12 +27,12 @@ type EtcdConfig struct {
 	Self      topology.Node   // this member
 	Members   []topology.Node // all members, Self among them
 	State     etcd.State
+	Version   string            // spec.artifacts.versions.etcd; "": 3.6 or later
 	ExtraArgs map[string]string // spec.components.etcd.extraArgs; package spec has refused what is not the user's
 	Env       []string          // further lines of the unit, with the user's own environment
 }
 
-// Etcd is the etcd member of a host, for etcd 3.6 and later (3.5 does not
-// know --feature-gates and --watch-progress-notify-interval).
+// Etcd is the etcd member of a host.
 //
 // The unit is Type=notify, and etcd notifies only once it has joined a quorum
 // (server/etcdmain: notifySystemd after ReadyNotify). So start it with
@@ -66,7 +67,7 @@ func Etcd(c EtcdConfig) service.Service {
 // cluster.
 func etcdOfHost(sc Inputs) (service.Service, error) {
 	return Etcd(EtcdConfig{Layout: sc.Layout, Cluster: sc.Cluster, Self: sc.Self, Members: sc.Members,
-		State: etcd.Existing, ExtraArgs: sc.extra("etcd"), Env: sc.environment("etcd")}), nil
+		State: etcd.Existing, Version: sc.Spec.Artifacts.Versions["etcd"], ExtraArgs: sc.extra("etcd"), Env: sc.environment("etcd")}), nil
 }
 
 // EtcdInitialEnv is what etcd reads only while a member's data folder is empty.
@@ -131,6 +132,10 @@ WantedBy=multi-user.target
 // slower links say so in spec.components.etcd.extraArgs).
 func EtcdArgs(c EtcdConfig) []string {
 	self, at, keys := c.Self, c.Layout.Etcd, c.Layout.PKI
+	corruption, notify := [2]string{"feature-gates", corruptionGate + "=true"}, "watch-progress-notify-interval"
+	if release.Series(c.Version) == "3.5" {
+		corruption, notify = [2]string{"experimental-initial-corrupt-check", "true"}, "experimental-"+notify
+	}
 	own := [][2]string{
 		{"name", self.Name},
 		{"data-dir", at.Data},
@@ -150,8 +155,8 @@ func EtcdArgs(c EtcdConfig) []string {
 		{"tls-min-version", "TLS1.2"},
 		{quotaFlag, strconv.FormatInt(etcdQuota, 10)},
 		{"strict-reconfig-check", "true"}, // no change of members that would lose quorum
-		{"feature-gates", corruptionGate + "=true"},
-		{"watch-progress-notify-interval", "5s"}, // for consistent reads from the API server's cache, as kubeadm has it
+		corruption,
+		{notify, "5s"}, // for consistent reads from the API server's cache, as kubeadm has it
 		{"log-level", "info"},
 	}
 	extra := maps.Clone(c.ExtraArgs)

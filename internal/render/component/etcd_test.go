@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/service"
@@ -109,6 +110,17 @@ func TestEtcdFeatureGatesAreMerged(t *testing.T) {
 		args := component.EtcdArgs(component.EtcdConfig{ExtraArgs: map[string]string{"feature-gates": set}})
 		if !slices.Contains(args, "--feature-gates="+want) {
 			t.Errorf("with %s, the flags are %v", set, args)
+		}
+	}
+}
+
+func TestEtcdGetsOnlyFlagsOfItsVersion(t *testing.T) {
+	for _, version := range []string{"3.5.30", "3.6.5", "3.7.5"} {
+		known := release.FlagTypes("etcd", version)
+		for _, arg := range component.EtcdArgs(component.EtcdConfig{Version: version}) {
+			if flag, _, _ := strings.Cut(arg[2:], "="); known[flag] == "" || release.Lost("etcd", version, flag) {
+				t.Errorf("etcd %s does not have --%s", version, flag)
+			}
 		}
 	}
 }
