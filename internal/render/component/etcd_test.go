@@ -117,6 +117,9 @@ func TestEtcdFeatureGatesAreMerged(t *testing.T) {
 func TestEtcdGetsOnlyFlagsOfItsVersion(t *testing.T) {
 	for _, version := range []string{"3.5.30", "3.6.5", "3.7.5"} {
 		known := release.FlagTypes("etcd", version)
+		if version != "3.5.30" {
+			known["feature-gates"] = "other" // a library defines it
+		}
 		for _, arg := range component.EtcdArgs(component.EtcdConfig{Version: version}) {
 			if flag, _, _ := strings.Cut(arg[2:], "="); known[flag] == "" || release.Lost("etcd", version, flag) {
 				t.Errorf("etcd %s does not have --%s", version, flag)
