@@ -1,9 +1,9 @@
 package model
 
-// These stand where a digest would, and equal none.
+// Placeholders for a digest. None of them equals a real one.
 const (
-	Older     = "older"                // a process has read something else than lies on the disk
-	Unstamped = "not ours"             // a process does not tell what it has read
-	Unwanted  = "present"              // it is there, and nothing is wanted in its place
-	AsOnDisk  = "as it is on the disk" // a process was started with whatever lay there
+	Older     = "older"                // the process loaded files that have changed since
+	Unstamped = "not ours"             // the process does not report which files it loaded
+	Unwanted  = "present"              // it is installed, but not part of the desired state
+	AsOnDisk  = "as it is on the disk" // the process was started with whatever was on disk
 )

@@ -1,7 +1,6 @@
 package model
 
-// frozen is a cluster that does not change, laid out for those who read all of it
-// again and again.
+// frozen caches the hosts of an unchanging cluster, for callers that iterate over it repeatedly.
 type frozen struct {
 	ids   []HostID
 	hosts map[HostID]*Host

@@ -6,28 +6,26 @@ import "slices"
 // Anything unknown counts as down.
 type Health struct {
 	Etcd     bool     // etcd has quorum
-	API      bool     // some API server answers requests
-	Stranded []HostID // worker nodes without a way to an API server
-	Fatal    []HostID // hosts whose loss alone would stop etcd or the API, or cut a worker off
+	API      bool     // at least one API server responds
+	Stranded []HostID // workers with no route to an API server
+	Fatal    []HostID // single points of failure for etcd, the API, or a worker's route to it
 }
 
-// part is what a critical host does for the cluster's health.
+// part is a critical host's contribution to the cluster's health.
 type part struct {
 	id    HostID
-	up    bool  // it answers: what it carries works
-	votes bool  // counts in etcd's quorum
-	etcd  bool  // its etcd serves
-	voter bool  // as a voter
-	api   bool  // its API server answers, given one of the etcds that its way leads to
-	way   Route // of its API server to etcd
-	// carries says that it can hold the virtual address, and behind are the API
-	// servers to which it leads then.
+	up    bool  // the host responds
+	votes bool  // it counts toward etcd's quorum
+	etcd  bool  // its etcd member is healthy
+	voter bool  // its etcd member is a healthy voter
+	api   bool  // its API server is ready, provided that it can reach etcd
+	way   Route // the route from its API server to etcd
+	// carries is set if the host can hold the virtual IP, and behind are its backends in that case.
 	carries bool
 	behind  HostSet
 }
 
-// part of a host. One of whose membership nothing is known counts in the
-// quorum, and counts as down, once it may have joined.
+// part summarizes the host. An etcd host whose membership is unknown counts toward the size of the quorum, but as down.
 func (h *Host) part(id HostID) part {
 	m, known := h.Etcd.Member.Get()
 	p := part{id: id, up: h.Up(), way: h.etcdWay()}
@@ -41,8 +39,7 @@ func (h *Host) part(id HostID) part {
 	return p
 }
 
-// served says that an API server's way leads to an etcd that serves it, were
-// the host dead lost. A balancer uses voters only.
+// served reports whether p's API server could reach a healthy etcd member if the host dead were lost. Load balancers use only voters.
 func (c Cluster) served(p *part, parts []part, dead HostID) bool {
 	return c.carried(p.way, dead) && slices.ContainsFunc(parts, func(e part) bool {
 		uses := e.voter || e.etcd && p.way.Kind == EachDirectly
@@ -50,7 +47,7 @@ func (c Cluster) served(p *part, parts []part, dead HostID) bool {
 	})
 }
 
-// parts looks at the critical hosts once.
+// parts summarizes all critical hosts.
 func (c Cluster) parts() []part {
 	out := make([]part, len(c.critical))
 	for i, id := range c.critical {
@@ -73,7 +70,7 @@ func quorum(parts []part, dead HostID) bool {
 	return total > 0 && up > total/2
 }
 
-// serving are the hosts whose API servers answer, were dead lost.
+// serving returns the hosts whose API servers would respond if the host dead were lost.
 func (c Cluster) serving(parts []part, dead HostID) []HostID {
 	if !quorum(parts, dead) {
 		return nil
@@ -101,11 +98,11 @@ func (c Cluster) QuorumLost() bool {
 	total, there := 0, 0
 	for _, p := range parts {
 		if p.voter {
-			return false // its reads are agreed to by a quorum, some of which was seen before that
+			return false // a healthy voter proves quorum; the other members were observed earlier
 		}
 		h := c.Hosts[p.id]
 		if !p.votes || h.neverVoted() {
-			continue // who has never begun had no vote to lose
+			continue // a member that never started had no vote to lose
 		}
 		total++
 		never := h.Etcd.Member.Is(Unstarted) && h.Etcd.Bootstrapped.Is(false)
@@ -141,8 +138,8 @@ func (c Cluster) Health() Health {
 	parts := c.parts()
 	up := c.serving(parts, "")
 	h := Health{Etcd: quorum(parts, ""), API: len(up) > 0}
-	shared := map[Route]bool{} // of the clients not stranded: most share one
-	lone := map[HostID]Route{} // of those, who are critical themselves
+	shared := map[Route]bool{} // the routes of nodes that are not stranded; most use the same one
+	lone := map[HostID]Route{} // the routes of those that are critical hosts themselves
 	for id, w := range c.Hosts {
 		if !w.client() {
 			continue

@@ -8,9 +8,9 @@ type Keys uint8
 const (
 	NoKeys      Keys = iota
 	PublicKeys       // the CA certificate only
-	SharedKeys       // all CA keys, the service-account and the encryption key, of any generation
+	SharedKeys       // all CA keys, the service account key and the encryption key, of any generation
 	PartialKeys      // some of them: an interrupted copy
-	OtherKeys        // of another cluster, or not ours
+	OtherKeys        // another cluster's keys, or keys of unknown origin
 )
 
 func (k Keys) String() string {
@@ -27,7 +27,7 @@ const (
 	NumKeys
 )
 
-// String is the key's name on the command line.
+// String returns the key's name on the command line.
 func (k Key) String() string { return [NumKeys]string{"encryption-key", "service-account-key"}[k] }
 
 // Readers returns the components that must restart to load a changed key.
@@ -41,13 +41,13 @@ func (k Key) Readers() []Component {
 // Generation counts the changes to a key's file since the cluster was created. A rotation takes three.
 type Generation uint16
 
-// Generations has one for each key.
+// Generations holds the generation of each key.
 type Generations [NumKeys]Generation
 
 // Phase is the progress of a rotation.
 type Phase uint8
 
-// The phases, in the order in which they follow each other.
+// The phases of a rotation, in order.
 const (
 	OneKey     Phase = iota // no rotation is under way
 	AcceptBoth              // the old key is used, a new one is accepted too
@@ -67,11 +67,11 @@ func (g Generation) Until(p Phase) Generation {
 
 // Keyring holds further details about a host that has SharedKeys.
 type Keyring struct {
-	Generations Generations // of its files
-	LacksID     bool        // the cluster's id is not recorded beside them
+	Generations Generations // the generations of its key files
+	LacksID     bool        // the cluster ID is not stored with the keys
 }
 
-// OlderKeys is the running state of a component whose keys have changed since it started.
+// OlderKeys returns the running state of a component whose keys have changed since it started.
 func OlderKeys() Known[string] { return Is(Older).Because("its keys have changed since it started") }
 
 // HasRead reports whether a host has the latest generation of a key, and no component on it was observed

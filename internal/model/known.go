@@ -22,7 +22,7 @@ func (k Known[T]) Get() (T, bool) { return k.v, k.known }
 // Known reports whether there is a value.
 func (k Known[T]) Known() bool { return k.known }
 
-// Why is the reason why there is no value.
+// Why returns the reason why the value is unknown, or the one added with Because.
 func (k Known[T]) Why() string { return k.why }
 
 // Is reports whether the value is known and equal to v.
@@ -44,7 +44,7 @@ func Same[T comparable](a, b Known[T]) bool {
 	return a.known == b.known && a.v == b.v
 }
 
-// String is the value, or why there is none.
+// String returns the value, or the reason why it is unknown.
 func (k Known[T]) String() string {
 	if !k.known {
 		return "unknown (" + k.why + ")"

@@ -2,15 +2,15 @@ package model
 
 import "slices"
 
-// LossCause is why a host is a single point of failure. Its values are released as JSON.
+// LossCause is why a host is a single point of failure. Its values are part of the JSON output, and must not change.
 type LossCause string
 
-// The causes, the gravest first.
+// The causes, the most severe first.
 const (
 	LosesQuorum   LossCause = "etcd-quorum"
 	OnlyAPIServer LossCause = "only-api-server"
 	OnlyEtcd      LossCause = "only-etcd-server" // quorum survives, but the remaining API servers use no other member
-	OnlyRoute     LossCause = "only-route"       // of some nodes to an API server
+	OnlyRoute     LossCause = "only-route"       // some nodes have no other route to an API server
 	FixedAddress  LossCause = "fixed-address"    // see FixedClient
 )
 
@@ -26,8 +26,8 @@ type FixedClient struct {
 	Name     string // such as "DaemonSet kube-system/cilium"
 	Server   string // host:port
 	Host     HostID // the control plane node that Server is the address of, if any
-	Dropped  bool   // Server is an endpoint in the file that was applied last, and not in this one
-	Workload bool   // otherwise it stands for all clients of the cluster's endpoint
+	Dropped  bool   // Server is an endpoint in the last applied file, but not in the current one
+	Workload bool   // if false, it represents all clients of the cluster's endpoint
 	Fix      string // how to point a workload elsewhere
 }
 
@@ -77,7 +77,7 @@ func (c Cluster) UsesExternalLB() bool {
 	return false
 }
 
-// Problem says what the client depends on.
+// Problem describes the address that the client depends on.
 func (f FixedClient) Problem() string {
 	if f.Dropped {
 		return f.Name + " reaches the API only at " + f.Server + ", which is no longer an endpoint in the cluster file"

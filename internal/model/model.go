@@ -16,9 +16,9 @@ type Role uint8
 const (
 	ControlPlane Role = 1 << iota
 	Worker
-	EtcdHost         // runs an etcd member: each control plane when stacked
-	LoadBalancerHost // runs what stands in front of the API servers
-	NoNode           // a control plane of others without a kubelet
+	EtcdHost         // runs an etcd member; with stacked etcd, every control plane node does
+	LoadBalancerHost // runs a load balancer for the API servers
+	NoNode           // an adopted control plane host that has no kubelet
 )
 
 // Has reports whether all of r are in the set.
@@ -30,7 +30,7 @@ func (s Role) Node() bool { return s&(ControlPlane|Worker) != 0 && s&NoNode == 0
 // Component is one of the services that quorate runs on hosts.
 type Component uint8
 
-// The services, in the order in which a host gets them.
+// The components, in the order in which they are installed on a host.
 const (
 	Containerd Component = iota
 	Etcd
@@ -40,7 +40,7 @@ const (
 	Nginx
 	Balancer // quorate-lb
 	HAProxy
-	Keepalived // holds the virtual address
+	Keepalived // holds the virtual IP
 	PodNetwork
 	Kubelet
 	KubeProxy
@@ -58,8 +58,8 @@ func (s Component) String() string { return componentNames[s] }
 // ComponentState is the state of one service on one host. "" means known to be absent: no file on disk, or
 // no running process.
 type ComponentState struct {
-	Disk    Known[string] // digest of unit and files on the disk
-	Running Known[string] // digest of what the running process has read
+	Disk    Known[string] // the digest of the unit and its files on disk
+	Running Known[string] // the digest of the files that the running process loaded
 	// Version is that of the running binary, or of the definition while it is stopped. It is "" if it is not reported, or if
 	// quorate does not install the binary.
 	Version string
@@ -72,7 +72,7 @@ type Member uint8
 // The states of a member.
 const (
 	NoMember  Member = iota
-	Unstarted        // listed as voter, never started
+	Unstarted        // listed as a voter, but never started
 	Learner
 	Voter
 )
@@ -81,85 +81,84 @@ func (m Member) String() string {
 	return [...]string{"none", "unstarted", "learner", "voter"}[m]
 }
 
-// EtcdState is a host's part in etcd.
+// EtcdState is the state of etcd on one host.
 type EtcdState struct {
-	Data         Known[bool]   // there is a data directory
-	Bootstrapped Known[bool]   // this host knows that the cluster's etcd exists: it was ready here once, or the host was marked as joining
-	Member       Known[Member] // by the member list of those who have quorum
-	Healthy      Known[bool]   // this member serves (a learner: it is caught up)
-	DataLost     bool          // its data was seen to be none with which it can go on
-	Damaged      bool          // DataLost, and it cannot even be recovered from
-	Fenced       HostSet       // hosts that this member has nothing to do with since a recovery
-	Superseded   Set[string]   // ids of superseded clusters that this host knows
-	Recovery     RecoveryState // a recovery whose survivor this host is
+	Data         Known[bool]   // the data directory exists
+	Bootstrapped Known[bool]   // the host has proof that etcd exists: it was once ready here, or the host was marked as joining
+	Member       Known[Member] // according to the member list of the members that have quorum
+	Healthy      Known[bool]   // the member serves requests; for a learner, it has caught up
+	DataLost     bool          // its data was observed to be missing or unusable
+	Damaged      bool          // DataLost, and the data cannot be used for a recovery either
+	Fenced       HostSet       // the hosts that a recovery has fenced off from this member
+	Superseded   Set[string]   // the IDs of the superseded clusters that are recorded on this host
+	Recovery     RecoveryState // the recovery of which this host is the survivor
 }
 
 // NodeState is a host as the API server knows it.
 type NodeState struct {
 	Registered Known[bool]
 	Ready      Known[bool]
-	Configured Known[bool] // pod CIDR and labels are as wanted, and quorate has not cordoned it
-	Drained    Known[bool] // quorate has cordoned it, and its pods have moved away
+	Configured Known[bool] // its pod CIDR and labels are as desired, and quorate has not cordoned it
+	Drained    Known[bool] // quorate has cordoned it, and its pods have been evicted
 }
 
-// Host is all that matters about one machine. It is comparable: equality of
-// two hosts is ==.
+// Host is the state of one machine. Hosts can be compared with ==.
 type Host struct {
 	Roles   Role
 	Address string // internal address
 	PodCIDR string
 
-	Reached          Known[bool]        // it answered
-	Unresponsive     bool               // it did not, and no connection to it could be made; else it could not be asked for another reason
-	Obstacle         Known[string]      // what forbids to touch it; "" is nothing
-	LeftOut          string             // why nothing is done on it although it answers; the rest goes on
-	Packages         Known[Set[string]] // those missing, by the command that they bring
+	Reached          Known[bool]        // the host responded
+	Unresponsive     bool               // no connection could be made, as opposed to other failures, such as a rejected login
+	Obstacle         Known[string]      // why the host must not be changed; "" if it may be
+	LeftOut          string             // why the host is skipped although it responds; the rest of the plan proceeds
+	Packages         Known[Set[string]] // the missing packages, each named by the command that it provides
 	System           Known[Installed]   // OS settings
-	Binaries         Known[string]      // digest of the installed set
-	Spares           string             // the version of the programs that lie ready to replace those of others; "": not the wanted ones
-	Images           Known[Set[string]] // the wanted images that are there
+	Binaries         Known[string]      // the digest of the installed binaries
+	Spares           string             // the version of the binaries staged to replace adopted ones; "" unless they are the desired ones
+	Images           Known[Set[string]] // the desired images that are present
 	Keys             Known[Keys]
 	Keyring          Keyring
-	Agent            Installed        // the timer of quorate keep, on a host that answers
-	Recorder         Installed        // the service that records the history of etcd, likewise
-	BackupTo         string           // only in a goal: the location to which the timer uploads complete backups
-	Certs            Known[Installed] // leaf certificates, by what they must be
+	Agent            Installed        // the maintenance timer; set only if the host responds
+	Recorder         Installed        // the etcd history recorder; set only if the host responds
+	BackupTo         string           // desired state only: where the maintenance timer uploads complete backups
+	Certs            Known[Installed] // the leaf certificates; the digest covers their required contents
 	Components       [NumComponents]ComponentState
 	Etcd             EtcdState
 	Ready            Known[bool]      // its API server's /readyz
-	ServesName       Known[bool]      // the certificate that its API server shows is good for the endpoint's name
-	EndpointUp       Known[bool]      // an API server answered at the endpoint, tried from here; only where the balancer is somebody else's
+	ServesName       Known[bool]      // its API server's certificate is valid for the endpoint's name
+	EndpointUp       Known[bool]      // an API server responds at the endpoint from this host; only with an external load balancer
 	NameResolvesTo   Known[RouteKind] // the endpoint's name in its hosts file: LocalBalancer, SharedAddress, or NoRoute if absent
-	AdminServer      Known[string]    // the server that its admin.conf names; "": it has none
-	ProxyServer      Known[string]    // where its kube-proxy, a pod, is connected to, as host:port; "": none runs
-	Via              Known[Route]     // how its kubelet reaches API servers; NoRoute while that does not run
-	EtcdVia          Known[Route]     // how its API server reaches etcd; NoRoute while that does not run
-	Backends         Known[HostSet]   // API servers behind the load balancer that it runs
-	EtcdBackends     Known[HostSet]   // etcd members behind its front door
-	VIPHeld          Known[bool]      // it may hold the virtual address, and a host that may does hold it, or none can yet
-	Router           Known[bool]      // its quorate-lb takes part in the virtual address
-	EtcdStale        bool             // its front door takes only members of an etcd cluster that was superseded
-	EtcdUnresponsive Known[HostSet]   // hosts whose etcd does not answer it; asked only where something does not serve
+	AdminServer      Known[string]    // the server in its admin.conf; "" if there is none
+	ProxyServer      Known[string]    // the host:port that its kube-proxy pod is connected to; "" if none is running
+	Via              Known[Route]     // how its kubelet reaches the API servers; NoRoute while the kubelet is stopped
+	EtcdVia          Known[Route]     // how its API server reaches etcd; NoRoute while the API server is stopped
+	Backends         Known[HostSet]   // the API servers behind the load balancer on this host
+	EtcdBackends     Known[HostSet]   // the etcd members behind its node-local load balancer
+	VIPHeld          Known[bool]      // it is a candidate for the virtual IP, and a candidate holds it or none can yet
+	Router           Known[bool]      // its quorate-lb takes part in the virtual IP election
+	EtcdStale        bool             // its node-local load balancer accepts only members of a superseded etcd cluster
+	EtcdUnresponsive Known[HostSet]   // the hosts whose etcd does not respond to it; queried only if something is not serving
 	Node             NodeState
-	Clean            Known[bool] // nothing of quorate is left on it
-	Departed         Known[bool] // the cluster remembers it as a host that left the file
-	Marked           Known[bool] // it bears the cluster's mark; asked in an adopted cluster only
-	Origin           Origin      // who has set it up; of one that does not answer, by its name
-	Pinned           string      // why its versions cannot be changed; "": they can
-	ImageSource      string      // for plans: where its images come from if it first tries to pull them; "" if it does not
+	Clean            Known[bool] // everything that quorate installed has been removed
+	Departed         Known[bool] // the cluster has a record that the host was removed from the file
+	Marked           Known[bool] // it has the marker file; queried only in adopted clusters
+	Origin           Origin      // who set it up; inferred from its name if it does not respond
+	Pinned           string      // why its versions cannot be changed; "" if they can
+	ImageSource      string      // for display in plans: where it first tries to pull its images from; "" if it does not pull
 	KeepsPods        bool        // it is not drained for an upgrade
-	Unlisted         bool        // a node or member of etcd that no file was seen to name: others have joined it, and it is theirs
+	Unlisted         bool        // an unmanaged node or etcd member: no cluster file is known to have listed it
 
 	// KubeletServer is the server in an adopted kubelet's kubeconfig. For a kubelet that quorate installed, the server is part
 	// of its running state.
 	KubeletServer Known[string]
 }
 
-// Cluster is all that matters about a control plane, as a value.
+// Cluster is the state of a whole cluster: its hosts, and the cluster-wide facts.
 type Cluster struct {
 	Name  string
 	Hosts map[HostID]Host
-	// CAsCreated is whether the cluster's keys exist anywhere.
+	// CAsCreated is true if the cluster's keys exist on any host.
 	CAsCreated Known[bool]
 	// Generations are the newest key generations that any control plane node holds.
 	Generations Generations
@@ -167,7 +166,7 @@ type Cluster struct {
 	Leader HostID
 	// Conflict describes why the hosts disagree about which cluster this is.
 	Conflict string
-	// Addons are the applied cluster objects, by name of their group.
+	// Addons are the objects applied to the cluster, keyed by the name of their group.
 	Addons      map[string]Known[Installed]
 	Published   Published
 	MissingKeys MissingKeys
@@ -181,26 +180,25 @@ type Cluster struct {
 	JoinedWorkers []HostID
 	// KeysUnpacked is set if the cluster's keys exist only on hosts that quorate has not touched: they come from a backup.
 	KeysUnpacked bool
-	// KeepKeys is requested in addition to the file: removed hosts keep their copies of the cluster's keys and data.
+	// KeepKeys leaves removed hosts their copies of the cluster's keys and data. It does not come from the cluster file.
 	KeepKeys bool
-	// Batch is how many workers may be drained at a time for an upgrade; at least one is.
+	// Batch is how many workers may be drained at a time for an upgrade. Zero means one.
 	Batch int
-	// Origins says who set up each component.
+	// Origins records who set up each component.
 	Origins Origins
-	// Recovery and its Survivor are requested in addition to the file.
+	// Recovery is the requested recovery, and Survivor its host. Neither comes from the cluster file.
 	Recovery Recovery
 	Survivor HostID
 
-	// critical are the hosts whose loss can matter to others, sorted.
+	// critical are the hosts whose loss can affect other hosts, sorted.
 	critical []HostID
-	// scratch is where Edit changes a host. It is shared as Hosts is, and nil
-	// while it is in use.
+	// scratch is the buffer in which Edit changes a host. Copies of the Cluster share it, like Hosts. It is nil while in use.
 	scratch *Host
 	// frozen is nil once the cluster has changed.
 	frozen *frozen
 }
 
-// New makes a cluster without hosts.
+// New returns a cluster without hosts.
 func New(name string) Cluster {
 	return Cluster{Name: name, Hosts: map[HostID]Host{}, Addons: map[string]Known[Installed]{}}
 }
@@ -220,12 +218,12 @@ func (c *Cluster) Put(id HostID, h Host) {
 
 func (c *Cluster) addCritical(id HostID) {
 	if i, found := slices.BinarySearch(c.critical, id); !found {
-		// Never in place: clones share it.
+		// Do not insert in place: clones share the slice.
 		c.critical = slices.Concat(c.critical[:i], []HostID{id}, c.critical[i:])
 	}
 }
 
-// Clone copies the value.
+// Clone returns a copy whose hosts and add-ons can be changed independently.
 func (c Cluster) Clone() Cluster {
 	c.Hosts = maps.Clone(c.Hosts)
 	c.Addons = maps.Clone(c.Addons)
@@ -237,7 +235,7 @@ func (c Cluster) Clone() Cluster {
 // is a cheap alternative to Clone. A change must not modify Addons in place.
 func (c *Cluster) Try(change func(*Cluster), look func(), ids ...HostID) {
 	was := *c
-	if len(ids) == 1 { // the common case, without memory of its own
+	if len(ids) == 1 { // the common case, which needs no allocation
 		h, there := c.Hosts[ids[0]]
 		change(c)
 		look()
@@ -280,7 +278,7 @@ func (c Cluster) Only(id HostID) Cluster {
 	return one
 }
 
-// Equal compares all that is observed, reasons included.
+// Equal reports whether two clusters have the same hosts, add-ons and main cluster-wide facts, including the reasons for unknown values.
 func (c Cluster) Equal(o Cluster) bool {
 	return c.Name == o.Name && c.CAsCreated == o.CAsCreated && c.Conflict == o.Conflict && c.Published == o.Published &&
 		maps.Equal(c.Hosts, o.Hosts) && maps.Equal(c.Addons, o.Addons)
@@ -290,7 +288,7 @@ func (c Cluster) Equal(o Cluster) bool {
 func (c *Cluster) Edit(id HostID, change func(*Host)) {
 	h := c.scratch
 	if c.scratch = nil; h == nil {
-		h = new(Host) // once a plan, which edits hosts by the thousand
+		h = new(Host) // allocated once per plan, which makes thousands of edits
 	}
 	*h = c.Hosts[id]
 	change(h)
@@ -298,10 +296,10 @@ func (c *Cluster) Edit(id HostID, change func(*Host)) {
 	c.scratch = h
 }
 
-// IDs are the hosts' names, sorted.
+// IDs returns the hosts' names, sorted.
 func (c Cluster) IDs() []HostID { return slices.Sorted(maps.Keys(c.Hosts)) }
 
-// Critical are the hosts whose loss can matter to others, sorted.
+// Critical returns the hosts whose loss can affect other hosts, sorted.
 func (c Cluster) Critical() []HostID { return c.critical }
 
 // IsCritical reports whether losing a host can affect other hosts.
@@ -310,7 +308,7 @@ func (c Cluster) IsCritical(id HostID) bool {
 	return found
 }
 
-// LocalLBs are the components that can be a host's front door.
+// LocalLBs are the components that can be a node-local load balancer.
 var LocalLBs = []Component{Nginx, Balancer}
 
 // Balancers are the components that may listen on the endpoint's port.
@@ -335,7 +333,7 @@ func (h Host) Up() bool { return h.Reached.Is(true) }
 // Runs reports whether a service is known to be running.
 func (h *Host) Runs(s Component) bool { return h.Components[s].Running.Not("") }
 
-// String is the host in one line, for test failures.
+// String summarizes the host in one line, for test failures.
 func (h Host) String() string {
 	return fmt.Sprintf("%+v", struct {
 		Reached Known[bool]

@@ -8,9 +8,9 @@ type Origin uint8
 const (
 	OwnUnits   Origin = iota // quorate writes systemd units
 	OwnPods                  // quorate has kubeadm write static pods
-	FoundPods                // kubeadm wrote them for others: only named values are edited
-	FoundUnits               // people wrote units: only lists of hosts are edited
-	Elsewhere                // an etcd that others run on hosts of its own
+	FoundPods                // adopted kubeadm pods: quorate edits only specific values
+	FoundUnits               // adopted systemd units: quorate edits only their lists of hosts
+	Elsewhere                // unmanaged external etcd
 	NumOrigins
 )
 
@@ -18,7 +18,7 @@ const (
 // systemd unit.
 type Origins [NumComponents]Origin
 
-// Found reports whether it was adopted rather than installed by quorate.
+// Found reports whether the component was adopted rather than installed by quorate.
 func (o Origin) Found() bool { return o >= FoundPods }
 
 // Pod reports whether the component is one of kubeadm's pods.
@@ -28,7 +28,7 @@ func (o Origin) Pod() bool { return o == OwnPods || o == FoundPods }
 // joins gets a clone of another host's unit.
 func (of Origins) Cloned(v Component) bool { return of[v] == FoundUnits }
 
-// AllOf are the origins of a cluster whose components all have the same one.
+// AllOf returns Origins in which every component has the origin o.
 func AllOf(o Origin) (of Origins) {
 	for v := range of {
 		of[v] = o
@@ -43,7 +43,7 @@ func (of Origins) Adopted() bool { return of[APIServer].Found() }
 // Kubeadm reports whether kubeadm writes the control plane's manifests, and the cluster holds its configuration.
 func (of Origins) Kubeadm() bool { return of[APIServer].Pod() }
 
-// AdoptedKubeadm reports whether that configuration is somebody else's: quorate edits it, and never generates it.
+// AdoptedKubeadm reports whether the cluster's kubeadm configuration was adopted: quorate edits it, and never generates it.
 func (of Origins) AdoptedKubeadm() bool { return of[APIServer] == FoundPods }
 
 // EtcdUnmanaged reports whether quorate only queries etcd: it neither starts members nor adds or removes any.

@@ -3,10 +3,10 @@ package model
 // Published holds the server URL that each document in the cluster gives its readers; "" if the document
 // does not exist or has none.
 type Published struct {
-	ClusterInfo   Known[string] // kube-public/cluster-info: who joins
-	KubeProxy     Known[string] // kube-system/kube-proxy: kube-proxies that are pods
-	KubeadmConfig Known[string] // kube-system/kubeadm-config: kubeadm, by hand
-	Former        Set[string]   // endpoints that go on beside the new one, by the file
+	ClusterInfo   Known[string] // kube-public/cluster-info, read by joining nodes
+	KubeProxy     Known[string] // kube-system/kube-proxy, read by kube-proxy pods
+	KubeadmConfig Known[string] // kube-system/kubeadm-config, read by manual runs of kubeadm
+	Former        Set[string]   // the former endpoints that the cluster file keeps working
 }
 
 // Differs reports whether a value is known to differ from the desired one. It is false if the desired value

@@ -3,10 +3,10 @@ package model
 // Recovery is the choice of data from which etcd restarts as a new single-member cluster. It is recorded on
 // the survivor before anything is moved aside.
 type Recovery struct {
-	ID         string      // of the new etcd cluster, in hexadecimal; "": there is no recovery
-	Own        bool        // with the data of the survivor's own member; else with a snapshot
-	Supersedes Set[string] // ids of the clusters that end with it
-	Others     HostSet     // hosts that had to do with those: a fence keeps them from the new etcd
+	ID         string      // the new etcd cluster's ID in hexadecimal; "" if there is no recovery
+	Own        bool        // the data comes from the survivor's own member rather than a snapshot
+	Supersedes Set[string] // the IDs of the clusters that it replaces
+	Others     HostSet     // the hosts that used those clusters, which are fenced off from the new one
 	// NewHosts are the control plane nodes and etcd hosts that a restore sets up from nothing. It is empty unless the restore
 	// needs one of them, as its survivor or to hold the cluster's keys.
 	NewHosts HostSet
@@ -14,11 +14,11 @@ type Recovery struct {
 
 // RecoveryState is the progress of a recovery on its survivor.
 type RecoveryState struct {
-	Chosen   Recovery // as it is recorded there
-	Staged   bool     // its data lies ready beside etcd's, and nothing was added to that since
-	InPlace  bool     // etcd's data is of the new cluster
-	Aside    bool     // what etcd held before lies beside it, not yet where it is kept
-	Unfenced bool     // the host can put up no fence; that was tried
+	Chosen   Recovery // as recorded on the survivor
+	Staged   bool     // the new data directory is ready next to the old one, which has not changed since
+	InPlace  bool     // etcd's data directory belongs to the new cluster
+	Aside    bool     // the old data directory has been renamed, but not yet moved to the backups
+	Unfenced bool     // fencing was attempted, but the host does not support it
 	Pruned   bool     // after a restore onto new hosts: the lost hosts were removed from the restored data
 }
 

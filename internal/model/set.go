@@ -8,8 +8,8 @@ import (
 
 // Set is a set of names, comparable with ==. The zero value is empty. Names must not contain commas.
 type Set[T ~string] struct {
-	// joined is sorted, so that equal sets are equal values; one word long, for
-	// plans copy hosts by the thousand. Its zero value is the empty set.
+	// joined holds the names, sorted so that equal sets compare equal. It is interned to keep a Set one word long, because plans copy
+	// thousands of hosts.
 	joined unique.Handle[string]
 }
 
@@ -31,7 +31,7 @@ func SetOf[T ~string](members ...T) Set[T] {
 		b.WriteString(string(m))
 	}
 	if b.Len() == 0 {
-		return Set[T]{} // the empty name alone is no name
+		return Set[T]{} // the only name was the empty string
 	}
 	return Set[T]{unique.Make(b.String())}
 }
@@ -75,7 +75,7 @@ func (s Set[T]) List() []T {
 // With returns the set with more names.
 func (s Set[T]) With(names ...T) Set[T] { return SetOf(append(s.List(), names...)...) }
 
-// Without returns the set less the names of another.
+// Without returns the set minus the names in other.
 func (s Set[T]) Without(other Set[T]) Set[T] { return SetOf(slices.DeleteFunc(s.List(), other.Has)...) }
 
 // String formats the set for messages.

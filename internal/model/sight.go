@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// What Health judges is prudent: who could not be asked counts as down. What people
-// are told is what was seen, and that is here.
+// Health is conservative: a host that could not be queried counts as down. Messages must report only what was observed, which this file
+// computes.
 
 // NotQueried returns the hosts that matter to the control plane and could not be queried. They may still be
 // serving.
@@ -41,11 +41,11 @@ func (c Cluster) SeenQuorum() Known[bool] {
 		case !h.Up():
 			could++
 			unasked = append(unasked, string(p.id))
-		case h.Runs(Etcd) && !h.Etcd.Healthy.Known(), p.etcd && !h.Etcd.Member.Known(): // it is slow, or refuses an expired certificate
+		case h.Runs(Etcd) && !h.Etcd.Healthy.Known(), p.etcd && !h.Etcd.Member.Known(): // slow, or a certificate has expired
 			could++
 			unasked = append(unasked, "etcd on "+string(p.id))
 		case h.Runs(Etcd) && h.Etcd.Healthy.Is(false):
-			return Is(false) // it is asked on its own host, and knows no leader
+			return Is(false) // it was queried on its own host, and has no leader
 		}
 		total++
 	}
@@ -87,7 +87,7 @@ func (c Cluster) SeenAPI() Known[bool] {
 	if quorum := c.SeenQuorum(); len(masters) == 0 && ready && !quorum.Known() {
 		return quorum
 	}
-	if len(masters) == 0 || c.SeenQuorum().Is(false) { // without it none can
+	if len(masters) == 0 || c.SeenQuorum().Is(false) { // no API server can serve without quorum
 		return Is(false)
 	}
 	return Unknown[bool](unaskedWhy(masters))
@@ -95,7 +95,7 @@ func (c Cluster) SeenAPI() Known[bool] {
 
 func unaskedWhy(ids []HostID) string { return Join(ids, ", ") + " could not be queried" }
 
-// neverVoted says that the host was seen before it had any part in etcd.
+// neverVoted reports whether the host was observed never to have been part of etcd.
 func (h *Host) neverVoted() bool { return !h.Etcd.Member.Known() && h.Etcd.Bootstrapped.Is(false) }
 
 // SeenLost reports whether etcd was observed to have lost quorum and starting the reachable members would

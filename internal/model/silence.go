@@ -8,9 +8,9 @@ import (
 // Partition is an etcd host that quorate can reach, while etcd traffic between it and other hosts is lost.
 type Partition struct {
 	Host  HostID
-	From  HostSet // those whom its etcd does not answer
-	To    HostSet // those whose etcd does not answer it
-	Hangs bool    // its etcd does not answer on its own host either
+	From  HostSet // the hosts that get no response from its etcd
+	To    HostSet // the hosts whose etcd does not respond to it
+	Hangs bool    // its etcd does not respond locally either
 }
 
 // Partitions returns the fewest hosts that explain which etcd members do not respond to which hosts. Hosts
@@ -30,8 +30,7 @@ func (c Cluster) Partitions() (out []Partition) {
 		}
 	}
 	for len(pairs) > 0 {
-		// By what a host explains; of two, the one that is seen to be silent, and
-		// then the one that does not serve.
+		// Pick the host that explains the most failures. Break ties in favour of the unresponsive side, and then of an unhealthy member.
 		weight := map[HostID]int{}
 		for _, p := range pairs {
 			weight[p.seen] += 1000 + 2

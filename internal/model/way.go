@@ -5,14 +5,14 @@ import "slices"
 // RouteKind is how a host reaches a service.
 type RouteKind uint8
 
-// The kinds of ways.
+// The kinds of route.
 const (
 	NoRoute        RouteKind = iota
-	OwnServer                // the server of the same host
-	EachDirectly             // every backend is asked; none of them may be one that does not answer as it should
-	LocalBalancer            // the balancer of the same host
-	SharedBalancer           // a balancer or virtual address that hosts share
-	FixedServer              // one server and no other: a cluster without endpoint
+	OwnServer                // the server on the same host
+	EachDirectly             // the client connects to every backend, so none of them may be faulty
+	LocalBalancer            // the node-local load balancer
+	SharedBalancer           // a load balancer or virtual IP that several hosts use
+	FixedServer              // a single server, as in a cluster without an endpoint
 	// SharedAddress is the virtual IP of the cluster's own load balancers. Which hosts can hold it, and their backends, are
 	// facts about those hosts: see Host.Carries and Host.Backends.
 	SharedAddress
@@ -46,8 +46,7 @@ func (w Route) String() string {
 	return s
 }
 
-// through is the way with the backends of the host's own balancer, if it goes
-// through that; none when the balancer does not run.
+// through fills in the backends of a route through the node-local load balancer. It returns no route if that is not running.
 func (h *Host) through(w Route, balanced Known[HostSet]) Route {
 	if w.Kind != LocalBalancer {
 		return w
@@ -59,10 +58,10 @@ func (h *Host) through(w Route, balanced Known[HostSet]) Route {
 	return w
 }
 
-// apiWay is how the host reaches API servers; what is unknown leads nowhere.
+// apiWay returns the host's route to the API servers. An unknown route counts as none.
 func (h *Host) apiWay() Route { return h.through(h.Via.Or(Route{}), h.Backends) }
 
-// etcdWay is how the host's API server reaches etcd.
+// etcdWay returns the route from the host's API server to etcd.
 func (h *Host) etcdWay() Route {
 	if h.EtcdStale && h.EtcdVia.Or(Route{}).Kind == LocalBalancer {
 		return Route{}
@@ -70,15 +69,15 @@ func (h *Host) etcdWay() Route {
 	return h.through(h.EtcdVia.Or(Route{}), h.EtcdBackends)
 }
 
-// EtcdServers are the hosts whose etcd the host's API server may use.
+// EtcdServers returns the hosts whose etcd the host's API server may use.
 func (h Host) EtcdServers() HostSet {
 	if w := h.EtcdVia.Or(Route{}); w.Kind != LocalBalancer {
 		return w.Backends
 	}
-	return h.EtcdBackends.Or(HostSet{}) // also while the balancer is down: once it is up it leads there
+	return h.EtcdBackends.Or(HostSet{}) // even while the load balancer is down, since it will use them once it is up
 }
 
-// carried says that the balancer of a way works, were the host dead lost.
+// carried reports whether a route's load balancer would work if the host dead were lost.
 func (c Cluster) carried(w Route, dead HostID) bool {
 	return w.Carriers.IsEmpty() || slices.ContainsFunc(w.Carriers.List(), func(id HostID) bool {
 		h := c.Hosts[id]
@@ -86,7 +85,7 @@ func (c Cluster) carried(w Route, dead HostID) bool {
 	})
 }
 
-// reaches says that a way leads from a host to one of those API servers.
+// reaches reports whether a route from the host id would reach one of the serving API servers if the host dead were lost.
 func (c Cluster) reaches(id HostID, w Route, serving []HostID, dead HostID) bool {
 	switch w.Kind {
 	case OwnServer:
@@ -104,8 +103,8 @@ func (c Cluster) reaches(id HostID, w Route, serving []HostID, dead HostID) bool
 // balancers on other hosts.
 func (c Cluster) Reaches(id HostID, w Route) bool { return c.reaches(id, w, c.Serving(), "") }
 
-// client says that the host depends on the API servers of others. A control
-// plane of whose way nothing is known is taken to use its own.
+// client reports whether the host is a running node that depends on other hosts' API servers. A control plane node whose route is unknown
+// is assumed to use its own.
 func (h *Host) client() bool {
 	if !h.Roles.Node() || !h.Up() || !h.Runs(Kubelet) {
 		return false

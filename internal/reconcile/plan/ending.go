@@ -33,8 +33,8 @@ func (p Plan) Ending() *Ending {
 	return e
 }
 
-// balanced is the last state with the new API servers behind any external load balancer. No step adds them there, but an
-// observation cannot see its backends either, and takes it to route to every API server that runs.
+// balanced returns the plan's last state, with the new API servers added to any external load balancer. No step adds them, but
+// observations cannot see its backends either, and assume that it routes to every running API server.
 func (p Plan) balanced() model.Cluster {
 	running := func(c model.Cluster) (ids model.HostSet) {
 		for _, id := range c.Critical() {
@@ -92,7 +92,7 @@ func (p Plan) caveats(end model.Cluster, health model.Health) (out []string) {
 	return out
 }
 
-// Headline is the ending in one line. Lines has the details.
+// Headline summarizes the ending in one line. Lines has the details.
 func (e Ending) Headline() string {
 	switch {
 	case !e.Serving:
@@ -103,7 +103,7 @@ func (e Ending) Headline() string {
 	return "Afterwards, the cluster has a single point of failure:"
 }
 
-// Lines are the single points of failure, the caveats and the warnings.
+// Lines returns the single points of failure, the caveats and the warnings.
 func (e Ending) Lines() (out []string) {
 	var lines []line
 	for _, loss := range e.Losses {

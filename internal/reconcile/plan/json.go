@@ -2,7 +2,7 @@ package plan
 
 import "encoding/json"
 
-// The JSON forms of a plan; the clusters it goes through stay out of it.
+// The JSON representation of a plan, which omits the cluster states.
 type (
 	planJSON struct {
 		Summary  string        `json:"summary"`

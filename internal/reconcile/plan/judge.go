@@ -11,21 +11,21 @@ import (
 // Risk is the impact that a stage may have during and after it.
 type Risk uint8
 
-// The risks, least first.
+// The risks, in increasing order.
 const (
-	Safe    Risk = iota // the cluster tolerates what it tolerated before
-	Exposed             // it works, but a host loss that was harmless is fatal
-	Outage              // etcd, the API, or a worker's way to it stops
+	Safe    Risk = iota // the cluster tolerates the same failures as before
+	Exposed             // the cluster works, but a host becomes a single point of failure
+	Outage              // etcd's quorum, the API, or a worker's route to the API is lost
 )
 
 func (r Risk) String() string { return [...]string{"safe", "exposed", "outage"}[r] }
 
-// MarshalText makes JSON readable.
+// MarshalText encodes the risk as its name.
 func (r Risk) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
-// judge compares states with the one before the stage.
+// judge assesses the risk of steps, relative to the state before the stage.
 type judge struct {
-	c       *model.Cluster // steps are tried on it
+	c       *model.Cluster // steps are applied to it and reverted
 	before  model.Health
 	serving []model.HostID
 }
@@ -34,9 +34,8 @@ func newJudge(c *model.Cluster) *judge {
 	return &judge{c, c.Health(), c.Serving()}
 }
 
-// risk of one step alone. Most change nothing that matters to anyone, and a
-// host that matters to nobody else can harm only itself, which is not weighed
-// while the step runs.
+// risk assesses a single step. Most steps do not affect health, and take a fast path. A non-critical host can harm only itself, which
+// counts only if it is left without a route after the step.
 func (j *judge) risk(s Step) Risk {
 	id := s.About().Host
 	h := j.c.Hosts[id]
@@ -57,7 +56,7 @@ func (j *judge) risk(s Step) Risk {
 	return Safe
 }
 
-// vital says whether a change of a host can matter to others.
+// vital reports whether a change to a host can affect the cluster's health.
 func (j *judge) vital(id model.HostID, before model.Host, change func(*model.Cluster)) (yes bool) {
 	j.c.Try(change, func() {
 		after := j.c.Hosts[id]
@@ -66,8 +65,7 @@ func (j *judge) vital(id model.HostID, before model.Host, change func(*model.Clu
 	return yes
 }
 
-// verdict of steps that run side by side: the worst of the state while they
-// run and the state after them.
+// verdict assesses steps that run in parallel. It returns the worse of the risks during and after them, with its reasons.
 func (j *judge) verdict(steps []Step) (Risk, []string) {
 	own := map[model.HostID]bool{}
 	for _, s := range steps {
@@ -79,7 +77,7 @@ func (j *judge) verdict(steps []Step) (Risk, []string) {
 		h := j.c.Hosts[id]
 		was[i] = h.Vital()
 	}
-	// What changes nothing vital leaves the health as it is.
+	// Recompute the health only if the vital state of a host changes.
 	health := func(change func(Step, *model.Cluster)) (h model.Health) {
 		h = j.before
 		j.c.Try(func(c *model.Cluster) {
@@ -116,8 +114,8 @@ func (j *judge) verdict(steps []Step) (Risk, []string) {
 	return r1, says1
 }
 
-// worse says that the loss of a host would leave the cluster worse off than it is
-// before the step: what the step brings back can be lost again.
+// worse reports whether losing a host would leave the cluster worse off than before the step. Losing only what the step itself brings
+// back does not count.
 func (j *judge) worse(id model.HostID) (yes bool) {
 	j.c.Try(func(c *model.Cluster) {
 		c.Edit(id, func(h *model.Host) { h.Reached = model.Unknown[bool]("lost") })
@@ -129,8 +127,8 @@ func (j *judge) worse(id model.HostID) (yes bool) {
 	return yes
 }
 
-// blind says what of the control plane is stopped that runs while nothing serves:
-// what it does then cannot be seen, and it may be what was about to serve again.
+// blind returns a warning for each etcd member or API server that the steps restart while the control plane is down. Health cannot show
+// the cost of that: the component may have been about to recover.
 func (j *judge) blind(steps ...Step) (says []string) {
 	if j.before.Etcd && j.before.API {
 		return nil
@@ -142,7 +140,7 @@ func (j *judge) blind(steps ...Step) (says []string) {
 			if !was.Runs(v) || v == model.Etcd && j.before.Etcd {
 				continue
 			}
-			stays := false // stopped: that is what the step is for
+			stays := false // stopping it is the purpose of the step
 			j.c.Try(s.Effect, func() { stays = j.c.Hosts[id].Components[v].Running.Is("") }, id)
 			j.c.Try(s.Interim, func() {
 				if h := j.c.Hosts[id]; !stays && h.Components[v].Running.Is("") {
@@ -155,8 +153,7 @@ func (j *judge) blind(steps ...Step) (says []string) {
 	return says
 }
 
-// longest is how long the slowest of some steps is typically away, in seconds;
-// 0 when that is not known of each.
+// longest returns the longest typical downtime of the steps in seconds, or 0 if any is unknown.
 func longest(steps []Step) (n int) {
 	for _, s := range steps {
 		one := s.About().Seconds
@@ -168,7 +165,7 @@ func longest(steps []Step) (n int) {
 	return n
 }
 
-// compare says what a state has lost against the one before.
+// compare returns the risk of h relative to the health before the stage, with its reasons. The hosts in own may lose their route.
 func (j *judge) compare(h model.Health, own map[model.HostID]bool, when string) (Risk, []string) {
 	var says []string
 	if j.before.Etcd && !h.Etcd {
@@ -179,7 +176,7 @@ func (j *judge) compare(h model.Health, own map[model.HostID]bool, when string) 
 	} else if j.before.API {
 		lost := slices.DeleteFunc(minus(h.Stranded, j.before.Stranded), func(id model.HostID) bool {
 			was := j.c.Hosts[id]
-			return own[id] || !was.Runs(model.Kubelet) // what did not run loses nothing
+			return own[id] || !was.Runs(model.Kubelet) // a stopped kubelet has nothing to lose
 		})
 		if len(lost) > 0 {
 			says = append(says, fmt.Sprintf("OUTAGE: %s, %s cannot reach an API server", when, model.Join(lost, ", ")))
@@ -189,7 +186,7 @@ func (j *judge) compare(h model.Health, own map[model.HostID]bool, when string) 
 		return Outage, says
 	}
 	if !j.before.Etcd || !j.before.API {
-		return Safe, nil // what does not work yet cannot be lost
+		return Safe, nil // something that does not work yet cannot be lost
 	}
 	if fatal := minus(h.Fatal, j.before.Fatal); len(fatal) > 0 {
 		return Exposed, []string{fmt.Sprintf("EXPOSED: %s, losing %s stops the control plane", when,
@@ -198,9 +195,8 @@ func (j *judge) compare(h model.Health, own map[model.HostID]bool, when string) 
 	return Safe, nil
 }
 
-// together is the longest prefix-greedy set of steps that are as harmless
-// side by side as each is alone: what fits is taken whole, what does not is
-// halved. Steps that run already count, and are not returned.
+// together greedily selects steps that are still safe in parallel: it takes a batch whole if that is safe, and otherwise bisects it. The
+// steps in beside are already running; they count toward the risk, but are not returned.
 func (j *judge) together(steps []Step, beside ...Step) []Step {
 	var free, vital []Step
 	chosen := beside

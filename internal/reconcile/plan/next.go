@@ -34,7 +34,7 @@ func Next(have, want model.Cluster, rules []Rule, running []Step) (next Stage, r
 	}
 	ready, _ := propose(&paper, want, rules)
 	ready = slices.DeleteFunc(ready, func(s Step) bool {
-		// What another host is doing for the whole cluster is not begun a second time.
+		// Do not duplicate cluster-wide work that is already running on another host.
 		return Done(s, done) || !beside(&c, s, running)
 	})
 	safe := slices.DeleteFunc(slices.Clone(ready), func(s Step) bool { return j.risk(s) != Safe })
@@ -55,10 +55,9 @@ func Alone(have model.Cluster, s Step) Stage {
 	return pick(&c, []Step{s})
 }
 
-// unavoidable is a step that exposes the cluster now as it will when all that is safe
-// has been done, those that run included: a learner's promotion, which need not wait
-// for API servers that start meanwhile. What they will make safe waits for them, and so
-// does what would stay exposed until they are done. On paper they are half done.
+// unavoidable returns an exposed step that would be just as exposed after all safe steps have finished, and so need not wait for them.
+// For example, a learner's promotion need not wait for API servers to start. A step does wait if the safe steps would make it safe, or if
+// the cluster would stay exposed until the running ones finish. Those are half done in paper, and finished in done.
 func (j *judge) unavoidable(ready, running []Step, paper, done, want model.Cluster, rules []Rule) Stage {
 	for range maxStages {
 		later, _ := propose(&done, want, rules)
@@ -79,7 +78,7 @@ func (j *judge) unavoidable(ready, running []Step, paper, done, want model.Clust
 		if risk != Exposed || !slices.Equal(says, st.Reasons) {
 			return Stage{}
 		}
-		// Two voters are worse than one: the second gets its vote when the third can follow.
+		// Two voters are worse than one, so promote the second only when the third can follow.
 		before := done.Health().Fatal
 		ready[i].Effect(&paper)
 		if !closes(paper, before, running, want, rules) && closes(st.After, before, nil, want, rules) {
@@ -92,8 +91,8 @@ func (j *judge) unavoidable(ready, running []Step, paper, done, want model.Clust
 	return Stage{}
 }
 
-// closes says that a change can go on until no host is fatal that was not before, while
-// some steps stay half done.
+// closes reports whether the plan can eliminate every single point of failure that is not in before, while the running steps stay half
+// done.
 func closes(c model.Cluster, before []model.HostID, running []Step, want model.Cluster, rules []Rule) bool {
 	for range maxStages {
 		if len(minus(c.Health().Fatal, before)) == 0 {
@@ -111,9 +110,8 @@ func closes(c model.Cluster, before []model.HostID, running []Step, want model.C
 	return false
 }
 
-// beside says whether a step may join those that run: it is none of them,
-// changes nothing that one at a time may change, and disturbs none of its own
-// host.
+// beside reports whether s may start alongside the running steps: it is not one of them, shares no exclusive resource with them, and does
+// not interfere with any on its host.
 func beside(c *model.Cluster, s Step, running []Step) bool {
 	a := s.About()
 	for _, r := range running {
@@ -122,7 +120,7 @@ func beside(c *model.Cluster, s Step, running []Step) bool {
 			return false
 		}
 		if a.Host != b.Host || r.Need(*c) != nil {
-			continue // what runs may be past its own need
+			continue // a running step may have invalidated its own precondition
 		}
 		free := true
 		c.Try(s.Interim, func() { free = r.Need(*c) == nil }, a.Host)

@@ -7,8 +7,8 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// noGain warns when a plan grows the control plane and the cluster is no more fault tolerant for it. It goes by the cluster
-// file where it can: a host that is down for the moment is no reason to edit the file.
+// noGain warns when a plan grows the control plane without improving fault tolerance. It relies on the cluster file where it can, because
+// a host that is temporarily down is no reason to edit the file.
 func (p Plan) noGain(end model.Cluster, losses []model.Loss) (warnings []string) {
 	added := p.addedControlPlanes()
 	if len(added) == 0 {
@@ -35,7 +35,7 @@ func (p Plan) noGain(end model.Cluster, losses []model.Loss) (warnings []string)
 	return slices.Compact(warnings)
 }
 
-// addedControlPlanes are the new control plane nodes of an existing cluster, unless they only replace others.
+// addedControlPlanes returns the new control plane nodes of an existing cluster, unless they only replace others.
 func (p Plan) addedControlPlanes() (added []model.HostID) {
 	kept, removed := 0, 0
 	for _, id := range p.Have.IDs() {
@@ -55,7 +55,7 @@ func (p Plan) addedControlPlanes() (added []model.HostID) {
 	return added
 }
 
-// members are etcd's members once the whole file is applied, and the number of voters before the plan.
+// members returns etcd's members once the whole file is applied, and the number of voters before the plan.
 func (p Plan) members(end model.Cluster) (ids []model.HostID, before int) {
 	for _, id := range end.IDs() {
 		voter := p.Have.Hosts[id].Etcd.Member.Is(model.Voter)
@@ -67,7 +67,7 @@ func (p Plan) members(end model.Cluster) (ids []model.HostID, before int) {
 	return ids, before
 }
 
-// moreMembers is the edit that gives etcd three members.
+// moreMembers describes the edit that gives etcd three members.
 func (p Plan) moreMembers() string {
 	if p.Want.Origins[model.Etcd] == model.Elsewhere {
 		return "quorate does not manage this etcd: grow it to three members yourself and run quorate adopt again. If it is a " +

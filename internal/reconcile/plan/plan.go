@@ -25,15 +25,15 @@ type About struct {
 	Limit Limit `json:"-"`
 }
 
-// Limit is a time limit for steps of a kind; the engine knows the durations.
+// Limit is a class of timeout for steps. The engine defines the durations.
 type Limit uint8
 
 // The limits.
 const (
 	UsualLimit    Limit = iota
-	DownloadLimit       // packages and programs come over the network
-	DrainLimit          // pods take the time that the operator gives them
-	CopyLimit           // etcd's data may have to be copied to another disk
+	DownloadLimit       // for downloads of packages and binaries
+	DrainLimit          // for drains, whose timeout the operator sets
+	CopyLimit           // for steps that may copy etcd's data to another disk
 )
 
 // Key identifies a step among those of a plan.
@@ -43,9 +43,9 @@ func (a About) Key() string { return a.Kind + "@" + string(a.Host) }
 // the cluster-wide facts.
 type Step interface {
 	About() About
-	Need(model.Cluster) error // why not now
-	Effect(*model.Cluster)    // idempotent; done ⇔ Effect changes nothing
-	Interim(*model.Cluster)   // worst state while it runs or is cut short
+	Need(model.Cluster) error // the precondition; the error says why the step cannot run now
+	Effect(*model.Cluster)    // idempotent; the step is done when this changes nothing
+	Interim(*model.Cluster)   // the worst state while it runs, or if it is interrupted
 }
 
 // Rule proposes steps, best first. It does not consider safety.
@@ -56,9 +56,9 @@ type Rule func(have, want model.Cluster) []Step
 type UnreachedError struct {
 	Host   model.HostID
 	Why    string
-	Left   bool // the file does not name it any more: it can be given up
-	Barred bool // the way in is shut, as Why says (no key, no sudo): the host itself may be well
-	Missed bool // and the cluster does without it, too: it may leave the file
+	Left   bool // the host was removed from the file, and can be forgotten
+	Barred bool // access failed, as Why explains (no key, no sudo); the host itself may be healthy
+	Missed bool // the cluster does not see the host either, so it may be removed from the file
 }
 
 // Unreached returns the error for a host that did not respond.
@@ -79,7 +79,7 @@ func (e UnreachedError) Error() string {
 	return fmt.Sprintf("%s is unreachable (%s); bring it back, then apply again", e.Host, why)
 }
 
-// unasked is what is said of a barred host.
+// unasked returns the message for a barred host, without its name.
 func (e UnreachedError) unasked() string {
 	return "could not be queried: " + cmp.Or(e.Why, "no response")
 }
@@ -87,7 +87,7 @@ func (e UnreachedError) unasked() string {
 // CauseError is the unmet precondition of a step that would fix nothing, because the root cause is on
 // another host or between hosts. The rest of the plan may continue without it.
 type CauseError struct {
-	Host model.HostID // where the cause lies
+	Host model.HostID // where the root cause is
 	What string       // the cause, and what to do about it
 }
 
@@ -102,7 +102,7 @@ func (e OperatorError) Error() string { return e.Err.Error() }
 // Unwrap returns the wrapped error.
 func (e OperatorError) Unwrap() error { return e.Err }
 
-// Refused is a step that cannot be taken, and why.
+// Refused is a step that cannot run, with the reason.
 type Refused struct {
 	Step About `json:"step"`
 	Err  error `json:"-"`
@@ -110,14 +110,13 @@ type Refused struct {
 
 func (r Refused) Error() string { return fmt.Sprintf("%s: %s: %v", r.Step.Host, r.Step.Title, r.Err) }
 
-// reason is why, and on which host that lies; named says that the text begins
-// with the host's name.
+// reason returns why the step was refused, and the host that this concerns. named is true if text starts with the host's name.
 func (r Refused) reason() (id model.HostID, text string, named bool) {
 	var away UnreachedError
 	var cause CauseError
 	switch {
 	case errors.As(r.Err, &away) && away.Barred:
-		return away.Host, away.unasked(), false // hosts have it in common
+		return away.Host, away.unasked(), false // unnamed, so that hosts with the same reason share a line
 	case errors.As(r.Err, &away):
 		return away.Host, away.Error(), true
 	case errors.As(r.Err, &cause):
@@ -139,18 +138,18 @@ func (r Refused) Reason() string {
 type Stage struct {
 	Steps   []Step
 	Risk    Risk
-	Reasons []string // what the risk is, in sentences
+	Reasons []string // the sentences that explain the risk
 	After   model.Cluster
-	Stop    string // the versions that it leads to, in a plan that has several on its way
+	Stop    string // the versions that the stage works toward, in an upgrade with intermediate versions
 }
 
 // Plan is the sequence of stages from the observed state to the desired state.
 type Plan struct {
 	Have, Want model.Cluster
 	Stages     []Stage
-	Blocked    []Refused // not empty: the plan must not be started
-	Deferred   []Refused // waits for hosts that do not answer; the rest goes on
-	Notes      []string  // what no step does, and a person should know before
+	Blocked    []Refused // if not empty, the plan must not start
+	Deferred   []Refused // steps that wait for unreachable hosts; the rest of the plan proceeds
+	Notes      []string  // what the operator should know before applying the plan
 }
 
 // Empty reports whether there is nothing to do.
@@ -158,7 +157,7 @@ func (p Plan) Empty() bool {
 	return len(p.Stages) == 0 && len(p.Blocked) == 0 && len(p.Deferred) == 0
 }
 
-// Last is the state at the end of the plan.
+// Last returns the state at the end of the plan.
 func (p Plan) Last() model.Cluster {
 	if len(p.Stages) == 0 {
 		return p.Have
@@ -172,7 +171,7 @@ func Done(s Step, c model.Cluster) bool {
 	return done(s, s.About().Host, &c)
 }
 
-// done is Done on a cluster that may be written to for the moment.
+// done is like Done, but changes c temporarily instead of copying it.
 func done(s Step, id model.HostID, c *model.Cluster) (same bool) {
 	was, h := *c, c.Hosts[id]
 	c.Try(s.Effect, func() {
@@ -182,8 +181,7 @@ func done(s Step, id model.HostID, c *model.Cluster) (same bool) {
 	return same
 }
 
-// maxStages bounds a plan: no change of a cluster needs as many, so that
-// reaching it means that two rules undo each other.
+// maxStages limits the length of a plan. No real change needs that many, so reaching it means that two rules undo each other.
 const maxStages = 400
 
 // Make computes a plan. It takes the admissible steps with the least risk, applies their effects to the
@@ -214,18 +212,17 @@ func Make(have, want model.Cluster, rules []Rule) Plan {
 	}
 }
 
-// conflict is what stops everything, even when each host by itself is as the
-// file wants it.
+// conflict returns a problem that blocks all changes, even if each host by itself matches the file.
 func conflict(c model.Cluster) (Refused, bool) {
 	about := About{Kind: "conflict", Host: model.HostID(c.Name), Title: "any change"}
 	why := c.Conflict
-	if why == "" && c.ExpiredCA.Essential { // whatever restarts would not come back
+	if why == "" && c.ExpiredCA.Essential { // a restarted component would not come back
 		why = c.ExpiredCA.Why
 	}
 	return Refused{about, OperatorError{errors.New(why)}}, why != ""
 }
 
-// propose asks the rules, and drops what is done already.
+// propose collects the steps of all rules, drops those that are done, and splits the rest by their preconditions.
 func propose(c *model.Cluster, want model.Cluster, rules []Rule) (ready []Step, refused []Refused) {
 	seen := map[string]bool{}
 	for _, rule := range rules {
@@ -246,10 +243,8 @@ func propose(c *model.Cluster, want model.Cluster, rules []Rule) (ready []Step, 
 	return ready, refused
 }
 
-// sort tells what only waits for a host from what stops the plan: going on
-// without a host is right as long as a served control plane comes out of it.
-// What is refused for another step's sake waits with it; what only follows from a
-// cause that was named is not told.
+// sort divides the refused steps into deferred and blocked ones. Steps that wait for a host are deferred, along with their dependents, as
+// long as the plan still ends with a working control plane. If a root cause is known, its symptoms are dropped.
 func (p *Plan) sort(end model.Cluster, refused []Refused) {
 	var unreached UnreachedError
 	var firm OperatorError
@@ -286,7 +281,7 @@ func (p *Plan) sort(end model.Cluster, refused []Refused) {
 	}
 }
 
-// pick makes the next stage of the steps that can be taken.
+// pick builds the next stage from the least risky of the ready steps.
 func pick(c *model.Cluster, ready []Step) Stage {
 	j := newJudge(c)
 	least := Outage
@@ -311,9 +306,8 @@ func pick(c *model.Cluster, ready []Step) Stage {
 	return Stage{Steps: chosen, Risk: risk, Reasons: says, After: after}
 }
 
-// sideBySide drops what would disturb an earlier step of the same stage: on one
-// host, steps run together only if each could still begin while the other is
-// half done.
+// sideBySide drops the steps that would interfere with an earlier one in the same stage. Steps on one host run in parallel only if each
+// could start while the other is half done.
 func sideBySide(c *model.Cluster, steps []Step) []Step {
 	taken := map[model.HostID][]Step{}
 	alone := map[string]bool{}

@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	fewHosts = 8  // as many hosts are named in a line; of more, the rest is counted
+	fewHosts = 8  // a longer list of hosts is abbreviated
 	wide     = 32 // host columns are aligned up to this width
 
-	fewTitles = 4 // as many waiting steps are named for a reason
+	fewTitles = 4 // the most blocked steps to list for one reason
 )
 
 // Text formats the plan for the terminal: the stages in order with their risks, one line for a step that
@@ -38,8 +38,8 @@ func (p Plan) Text() string {
 	return b.String()
 }
 
-// awaited is what to do about hosts that something waits for. Out of the file goes only
-// who was seen to be missing.
+// awaited returns the end of the heading for deferred steps, which says what to do about the hosts that they wait for. It suggests
+// removing a host from the file only if the cluster does not see it either.
 func awaited(refused []Refused) string {
 	says := " without this:"
 	for _, r := range refused {
@@ -71,7 +71,7 @@ func Reasons(refused []Refused) (out []string) {
 	return out
 }
 
-// Summary is the plan in one line.
+// Summary describes the plan in one line.
 func (p Plan) Summary() string {
 	if p.Empty() {
 		return "nothing to do"
@@ -108,15 +108,14 @@ func count(n int, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// line is what some hosts have in common.
+// line is a text that applies to one or more hosts.
 type line struct {
 	hosts []model.HostID
 	text  string
-	named bool // the text names its host itself
+	named bool // the text includes the host's name
 }
 
-// fold joins what is the same on several hosts, in the order of its first
-// appearance.
+// fold merges lines with the same text, in order of first appearance.
 func fold(lines []line) (out []line) {
 	at := map[string]int{}
 	for _, l := range lines {
@@ -187,7 +186,7 @@ func writeLines(b *strings.Builder, lines []line) {
 	}
 }
 
-// section writes refused steps by their reason: whom it keeps from what.
+// section writes refused steps grouped by reason, each with the steps that it blocks.
 func section(b *strings.Builder, title string, refused []Refused) {
 	if len(refused) == 0 {
 		return
