@@ -12,9 +12,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// unable are the hosts on which a snapshot cannot be saved that the plan will want: it is
-// saved before a member leaves etcd, when much was done already. Only where people have
-// written the units may etcd's tools lack.
+// unable refuses the removal of an etcd member if a voter could not save the snapshot that precedes it, which would otherwise fail late
+// in the run. Only hosts with hand-written units can lack etcd's tools.
 func (e *Engine) unable(ctx context.Context, ob *observe.Observation, p plan.Plan) []plan.Refused {
 	var leaves *plan.About
 	for _, st := range p.Stages {

@@ -27,11 +27,11 @@ func (e *Engine) AnyAPI(ctx context.Context, ob *observe.Observation) *kubeapi.C
 	if ob.Shared == nil {
 		return nil
 	}
-	c, _ := e.API(ctx, ob) // status says why
+	c, _ := e.API(ctx, ob) // quorate status reports the cause
 	return c
 }
 
-// APIOn is a client of one host's API server.
+// APIOn returns a client for one host's API server.
 func (e *Engine) APIOn(ctx context.Context, ob *observe.Observation, id model.HostID) (*kubeapi.Client, error) {
 	return e.env(ob, id).API(ctx)
 }
@@ -41,7 +41,7 @@ func (e *Engine) EtcdOn(ctx context.Context, ob *observe.Observation, id model.H
 	return e.env(ob, id).EtcdOn(ctx, id)
 }
 
-// serving is a control plane of the file whose API server is ready.
+// serving returns a control plane node in the file whose API server is ready.
 func serving(ob *observe.Observation) (model.HostID, error) {
 	for _, id := range ob.Have.IDs() {
 		if h := ob.Have.Hosts[id]; ob.Goal.Hosts[id] != nil && h.Up() && h.Ready.Is(true) && h.Roles.Has(model.ControlPlane) {

@@ -9,8 +9,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step"
 )
 
-// await leaves a host alone while it starts what the step has begun there: each
-// look takes from it the time that it needs for that.
+// await lets a service finish starting before its host is observed again, because observations would slow it down.
 func (r *running) await(ctx context.Context) {
 	a, can := r.step.(interface {
 		Await(context.Context, step.Env)
@@ -20,8 +19,7 @@ func (r *running) await(ctx context.Context) {
 	}
 }
 
-// awaited are the hosts to look at for effects that are waited for, and whether an
-// API server is to be asked for others.
+// awaited returns the hosts to observe for pending effects, and whether other effects need a query to an API server.
 func (w *work) awaited(ob *observe.Observation) (hosts map[model.HostID]bool, api bool) {
 	hosts = map[model.HostID]bool{}
 	w.mu.Lock()
@@ -38,8 +36,7 @@ func (w *work) awaited(ob *observe.Observation) (hosts map[model.HostID]bool, ap
 	return hosts, api
 }
 
-// toldByAPI says that of a step's effect only that is missing which an API server
-// tells: of the host's node, and of the cluster's objects.
+// toldByAPI reports whether all that is missing of a step's effect comes from the API: the host's Node, or the cluster's objects.
 func toldByAPI(s plan.Step, have model.Cluster) bool {
 	id := s.About().Host
 	then := have.Only(id)

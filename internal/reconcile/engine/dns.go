@@ -11,8 +11,7 @@ import (
 	"quorate.dev/quorate/internal/render/addon"
 )
 
-// A CoreDNS that asks itself is ready for a moment before it ends; within dnsLooks looks,
-// dnsEvery apart, it has ended twice.
+// A CoreDNS that forwards to itself is briefly ready before it exits. Within dnsLooks observations, dnsEvery apart, it has exited twice.
 const (
 	dnsLooks = 10
 	dnsEvery = 2 * time.Second
@@ -48,8 +47,7 @@ func (e *Engine) watchDNS(ctx context.Context, about plan.About) error {
 	return nil
 }
 
-// dnsEnded is why the effect of a step is not waited for: the CoreDNS that it has applied
-// has ended several times since.
+// dnsEnded returns an error if the CoreDNS that the step applied has crashed several times since, so that waiting is pointless.
 func (r *running) dnsEnded(ob *observe.Observation) error {
 	const often = 3
 	if a, is := r.step.(step.Addon); !is || a.Name != addon.AddonCoreDNS || ob.DNSCrashes() == "" || dnsExits(ob) < r.dnsExits+often {
@@ -58,7 +56,7 @@ func (r *running) dnsEnded(ob *observe.Observation) error {
 	return errors.New(ob.DNSCrashes())
 }
 
-// dnsExits is how often the pod of CoreDNS has ended that has done so most.
+// dnsExits returns the highest restart count of any CoreDNS pod.
 func dnsExits(ob *observe.Observation) (n int) {
 	for _, p := range ob.API.DNS {
 		n = max(n, p.Restarts)

@@ -33,18 +33,18 @@ type Engine struct {
 	ForceDrain bool
 
 	observer collect.Observer
-	eyes     observer // the observer
+	eyes     observer // the observer, behind an interface for tests
 	rules    []plan.Rule
 	run      string
-	underWay bool // it aims at a stop before the versions of the file
+	underWay bool // the current target is an intermediate version
 	depot    transfer.Distributor
-	seen     func(*observe.Observation) // told what an apply sees; nil: nobody
+	seen     func(*observe.Observation) // if not nil, it receives every observation during Apply
 	id       atomic.Pointer[string]
 	last     atomic.Pointer[observe.Observation]
 	mu       sync.Mutex
 }
 
-// observer are what an apply sees with: hosts, or a world on paper.
+// observer is the source of observations: real hosts, or a simulation.
 type observer interface {
 	Observe(context.Context, ...model.HostID) (*observe.Observation, error)
 	Glance(ctx context.Context, hurry bool) (*observe.Observation, error)
@@ -52,11 +52,10 @@ type observer interface {
 	Disconnected(context.Context, model.HostID, error)
 }
 
-// DrainTime is how long a drain may take unless a person says otherwise.
+// DrainTime is the default timeout for a drain.
 const DrainTime = 5 * time.Minute
 
-// New makes an engine for the cluster of a file, whose hosts are reached by
-// the given connections.
+// New returns an engine for the cluster in file, which reaches the hosts over the given connections.
 func New(file *spec.Cluster, arts goal.Artifacts, hosts map[model.HostID]host.Host) *Engine {
 	e := &Engine{observer: collect.Observer{File: file, Artifacts: arts, Hosts: hosts}, rules: step.Rules(), run: rand.Text()[:8],
 		DrainTime: DrainTime}
@@ -88,7 +87,7 @@ func (e *Engine) ClusterID() string {
 	return ""
 }
 
-// identify notes to which cluster the hosts belong.
+// identify records the ID of the observed cluster.
 func (e *Engine) identify(ob *observe.Observation) {
 	if ob.Shared != nil {
 		e.id.Store(new(ob.Shared.ClusterID()))
@@ -131,7 +130,7 @@ func (e *Engine) PlanWith(ob *observe.Observation, extra plan.Rule) plan.Plan {
 type BlockedError struct{ Plan plan.Plan }
 
 func (b BlockedError) Error() string {
-	// The reasons say what to do; which steps wait for it is in the plan.
+	// The reasons say what to do; the plan lists the blocked steps.
 	return "blocked: nothing will start until you resolve this:\n  " + strings.Join(plan.Reasons(b.Plan.Blocked), "\n  ")
 }
 
@@ -147,7 +146,7 @@ func (d DeferredError) Error() string {
 		}
 		seen[r.Step.Host] = true
 	}
-	names := "\n  " + strings.Join(plan.Reasons(first), "\n  ") // steps of several hosts may wait for one
+	names := "\n  " + strings.Join(plan.Reasons(first), "\n  ") // steps on several hosts may wait for the same one
 	if !d.Unreached() {
 		return "The cluster is up. Remaining steps are waiting for this:" + names
 	}
@@ -193,13 +192,12 @@ func (e *Engine) Apply(ctx context.Context, approved plan.Plan) error {
 	return w.run(ctx)
 }
 
-// agreement is what of a plan goes beyond the safe and the undoable.
+// agreement records the steps and risks that the operator approved.
 type agreement struct {
-	steps map[string]plan.Risk // by step
-	// exposed are how many steps of a kind may expose the cluster: which of
-	// two learners gets its vote first is not what a person has agreed to.
+	steps map[string]plan.Risk // the approved risk, by step key
+	// exposed counts the approved exposed steps by kind, because the approval does not cover which of two learners is promoted first.
 	exposed map[string]int
-	given   map[string]bool // steps that have had their part of exposed
+	given   map[string]bool // the steps already deducted from exposed
 }
 
 func consent(p plan.Plan) agreement {
@@ -218,8 +216,8 @@ func consent(p plan.Plan) agreement {
 	return a
 }
 
-// approved returns what may start of a stage. An unplanned step, such as starting a controller that lost its lease, can share
-// a stage with one that exposes the cluster. If it is safe by itself, it runs first and alone.
+// approved returns the part of a stage that may start. An unplanned step, such as starting a controller that lost its lease, can share a
+// stage with an exposed one. If it is safe by itself, it runs first and alone.
 func (a agreement) approved(have model.Cluster, st plan.Stage) (plan.Stage, error) {
 	for _, s := range st.Steps {
 		if a.covers(s.About(), st.Risk) {
@@ -251,13 +249,13 @@ func (a agreement) covers(s plan.About, r plan.Risk) bool {
 	return true
 }
 
-// failures counts what failed, by step: what fails three times ends the run.
+// failures counts the failures of each step. The third one ends the run.
 type failures map[string]int
 
 const maxFailures = 3
 
-// maxDone is how often a step may be done in a run. What must be done again and
-// again, such as the start of a service that ends after a while, is not done.
+// maxDone is how often a step may complete in one run. A step that must be repeated more often, such as starting a service that keeps
+// exiting, has failed.
 const maxDone = 5
 
 // FailedError is a step that failed too often.
@@ -271,7 +269,7 @@ func (f FailedError) Error() string {
 }
 func (f FailedError) Unwrap() error { return f.Err }
 
-// note counts a failure; the error ends the run.
+// note counts a failure, and returns an error if the run must end.
 func (f failures) note(about plan.About, err error) error {
 	key := about.Key()
 	f[key]++

@@ -15,46 +15,45 @@ const (
 	Observing = "looking"  // observing hosts
 	StageRun  = "stage"    // a stage begins
 	StepRun   = "step"     // a step begins
-	StepDone  = "done"     // a step's effect was seen
-	StepFail  = "failed"   // a step failed; it is tried again, or the run ends
-	Note      = "note"     // something to know, such as where an old file is kept
-	Progress  = "progress" // how far a long step is
-	Probed    = "probed"   // what clients have noticed; in the journal only
+	StepDone  = "done"     // a step's effect was observed
+	StepFail  = "failed"   // a step failed; it is retried, or the run ends
+	Note      = "note"     // information, such as where a file was backed up
+	Progress  = "progress" // the progress of a long step
+	Probed    = "probed"   // the results of the probe; only in the journal
 	Waiting   = "waiting"  // what a slow step is waiting for
 	Finished  = "finished" // nothing is left to do
 )
 
-// Event is something that happened. It feeds the progress view, the JSON lines
-// and the journal alike.
+// Event is something that happened during a run. The progress view, the JSON output and the journal all consume events.
 type Event struct {
 	At    time.Time       `json:"at"`
 	Run   string          `json:"run,omitempty"`
 	Kind  string          `json:"kind"`
 	Stage int             `json:"stage,omitempty"` // counted from 1
-	Of    int             `json:"of,omitempty"`    // stages that the plan has now
+	Of    int             `json:"of,omitempty"`    // the current total of stages
 	Step  *plan.About     `json:"step,omitempty"`
 	Took  seconds.Seconds `json:"tookSeconds,omitempty"`
 	Text  string          `json:"text,omitempty"`
-	Kept  *step.Kept      `json:"kept,omitempty"`      // of a note about something that was replaced
-	Done  int64           `json:"doneBytes,omitempty"` // of Progress: so much of Total is done
+	Kept  *step.Kept      `json:"kept,omitempty"`      // for a Note about a replaced file
+	Done  int64           `json:"doneBytes,omitempty"` // for Progress: how much of Total is done
 	Total int64           `json:"totalBytes,omitempty"`
-	Lanes []traffic.Lane  `json:"lanes,omitempty"` // of Probed
+	Lanes []traffic.Lane  `json:"lanes,omitempty"` // for Probed
 	Err   string          `json:"error,omitempty"`
 
-	Evidence []string `json:"evidence,omitempty"` // of Waiting: pod events and log lines
+	Evidence []string `json:"evidence,omitempty"` // for Waiting: pod events and log lines
 }
 
-// kept is a note that something was replaced, and where the old one is.
+// kept returns a note that a file was replaced, and where its backup is.
 func kept(host model.HostID, path, at string) Event {
 	k := step.Kept{Host: host, Path: path, At: at}
 	return Event{Kind: Note, Text: k.String(), Kept: &k}
 }
 
-// progressEvery is the time between two events about one step.
+// progressEvery is the minimum interval between Progress events for one step.
 const progressEvery = time.Second
 
-// progress records how far a step is, and reports changes, but not too often. A transfer that starts over has advanced only
-// once it is further than before.
+// progress returns a callback that records a step's progress and emits rate-limited events. A transfer that restarts counts as advancing
+// only once it passes its previous position.
 func (e *Engine) progress(r *running) func(done, total int64) {
 	var most, told int64
 	return func(done, total int64) {

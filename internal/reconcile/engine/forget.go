@@ -57,7 +57,7 @@ func Forgettable(ob *observe.Observation, id model.HostID) (kubeapi.Departed, er
 		return no("the cluster is not tracking it; tracked hosts: %s", strings.Join(others, ", "))
 	case ob.API.InAppliedFile(id):
 		return no("it is still in the last applied file; run apply first")
-	case h.Up() && !(seen && obstacle != ""): // what is not ours any more is never cleaned
+	case h.Up() && !(seen && obstacle != ""): // a host with an obstacle is never cleaned up, so it can be forgotten
 		return no("it is reachable; run apply to clean it up and forget it")
 	}
 	return left, nil

@@ -12,12 +12,12 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// gaveUp are hosts on which a step failed too often, and why. Nothing more is
-// begun there in this run; the others go on without them.
+// gaveUp holds the hosts on which a step failed too often, with the errors. The run starts nothing more on them, and continues with the
+// others.
 type gaveUp map[model.HostID]error
 
-// take gives a host up for a failure that would end the run, if nobody else
-// depends on that host: a worker must not keep control planes from anything.
+// take gives up on a host instead of ending the run, if no other host depends on it: a worker must not hold up the control plane. It
+// reports whether it did.
 func (g gaveUp) take(have model.Cluster, about plan.About, fatal error) bool {
 	if fatal == nil || have.IsCritical(about.Host) || errors.Is(fatal, context.Canceled) || errors.Is(fatal, step.ErrHeld) {
 		return false
@@ -31,14 +31,14 @@ func (g gaveUp) take(have model.Cluster, about plan.About, fatal error) bool {
 	return true
 }
 
-// leaveOut marks these hosts in what was seen, so that no step is proposed there.
+// leaveOut marks these hosts in an observation, so that no steps are proposed for them.
 func (g gaveUp) leaveOut(have *model.Cluster) {
 	for id := range g {
 		have.Edit(id, func(h *model.Host) { h.LeftOut = "a step failed too many times on this host" })
 	}
 }
 
-// err is why the hosts were given up; nil when none was.
+// err joins the errors of all these hosts. It is nil if there are none.
 func (g gaveUp) err() error {
 	all := lists.Map(slices.Sorted(maps.Keys(g)), func(id model.HostID) error { return g[id] })
 	return errors.Join(all...)

@@ -19,19 +19,18 @@ import (
 )
 
 const (
-	// idleHosts is from how many hosts a connection is left idle: there may be a
-	// firewall on the way of some.
+	// idleHosts is how many hosts open an idle connection, since only some may be behind a firewall.
 	idleHosts = 3
-	// idleLate is how much later than it should the end of a watch may come.
+	// idleLate is the tolerance for when a watch ends.
 	idleLate = 15 * time.Second
 )
 
 // Idle is the outcome of leaving a connection through the endpoint idle.
 type Idle struct {
 	Host model.HostID
-	For  time.Duration // how long it carried nothing
-	Cut  bool          // it was cut then; else it was still good
-	Err  error         // what became of it is not known
+	For  time.Duration // how long the connection was idle
+	Cut  bool          // it was dropped after that time
+	Err  error         // the test was inconclusive
 }
 
 // LeaveIdle watches a nonexistent object through the endpoint from a few nodes, workers first. The API
@@ -86,7 +85,7 @@ func (e *Engine) LeaveIdle(ctx context.Context, ob *observe.Observation, wait ti
 	return through, ctx.Err()
 }
 
-// leaveIdle watches through one connection.
+// leaveIdle runs one idle watch on its own connection.
 func leaveIdle(ctx context.Context, dial func(context.Context, string, string) (net.Conn, error), config *tls.Config, name string,
 	wait time.Duration) (is Idle) {
 	ctx, cancel := context.WithTimeout(ctx, wait+idleLate)
@@ -119,7 +118,7 @@ func leaveIdle(ctx context.Context, dial func(context.Context, string, string) (
 		is.Err = fmt.Errorf("the API server closed the watch after %v, as it does during shutdown; try again", is.For)
 	case err == nil:
 		is.For = wait
-	case is.For >= wait: // its end did not come through
+	case is.For >= wait: // the end of the watch never arrived
 		is.Cut, is.For = true, wait
 	default:
 		is.Cut = true

@@ -20,19 +20,18 @@ import (
 )
 
 const (
-	// lockBeat is how often the holder shows that it lives; after four beats
-	// in silence the host lets the lock go, be the network cut or the holder dead.
+	// lockBeat is the heartbeat interval. After four missed heartbeats the host releases the lock, whether the network or the holder has
+	// failed.
 	lockBeat = 5 * time.Second
-	// lockWait bounds one attempt on one host.
+	// lockWait is the timeout for one attempt on one host.
 	lockWait = 8 * time.Second
-	// lockTaken is the exit status that says who holds it, on stdout.
+	// lockTaken is the exit status when another process holds the lock. The holder is printed on stdout.
 	lockTaken = 75
 )
 
-// lockScript holds the lock for as long as bytes come on stdin (not newlines,
-// which a shell drops). What it starts
-// does not inherit the lock. Nobody but root may open the file: whoever can,
-// can hold it. $1: folder, $2: info, $3: seconds of silence.
+// lockScript holds the lock for as long as bytes arrive on stdin (not newlines, which the shell strips). Its child processes do not
+// inherit the lock. Only root may open the file, because anyone who can open it can lock it. $1 is the directory, $2 the holder's info,
+// and $3 the heartbeat timeout in seconds.
 const lockScript = `umask 077; mkdir -p "$1" && chmod 0700 "$1" || exit 1
 if [ -L "$1/lock" ] || { [ -e "$1/lock" ] && [ ! -f "$1/lock" ]; }; then rm -f "$1/lock"; fi
 exec 9>>"$1/lock" && chmod 0600 "$1/lock" || exit 1
@@ -43,10 +42,10 @@ printf '%s\n' "$2" >"$1/lock.info.new" && mv -T "$1/lock.info.new" "$1/lock.info
 while [ -n "$(exec timeout "$3" head -c 1 9>&-)" ]; do :; done
 rm -f "$1/lock.info"; frame released; frame_end`
 
-// lockSeen waits until the info of a run stands there. $1: folder, $2: run.
+// lockSeen waits until lock.info names a run. $1 is the directory, and $2 the run's ID.
 const lockSeen = `i=0; until grep -q "\"run\":\"$2\"" "$1/lock.info" 2>/dev/null; do i=$((i+1)); [ $i -lt 100 ] || exit 1; sleep 0.05; done; frame held; frame_end`
 
-// Holder is who holds a cluster's lock.
+// Holder identifies the process that holds a cluster's lock.
 type Holder struct {
 	Who   string    `json:"who"` // user@machine
 	Doing string    `json:"doing"`
@@ -100,7 +99,7 @@ func (e *Engine) lock(ctx context.Context, doing, dir string, beat time.Duration
 		return ctx, release, err
 	}
 	hosts := e.lockHosts()
-	// Who is lost is not waited for; it is locked when it comes back.
+	// Do not wait for disconnected hosts; they are locked when they come back.
 	waits := slices.DeleteFunc(slices.Clone(hosts), func(h host.Host) bool { return e.observer.Reconnecting(model.HostID(h.Name())) })
 	if len(waits) == 0 {
 		waits = hosts
@@ -158,9 +157,8 @@ type lock struct {
 	beat           time.Duration
 }
 
-// keep holds the lock until ctx ends, and takes it again when the connection
-// broke. How the first attempt went is told on first; that it was lost to
-// somebody else, by lost.
+// keep holds the lock until ctx ends, and reacquires it if the connection breaks. It sends the result of the first attempt on first, and
+// calls lost if another process takes the lock later.
 func (l *lock) keep(ctx context.Context, first chan<- error, lost context.CancelCauseFunc) {
 	told := false
 	tell := func(err error) {
@@ -174,7 +172,7 @@ func (l *lock) keep(ctx context.Context, first chan<- error, lost context.Cancel
 		err := l.hold(ctx, func() { tell(nil) })
 		held, taken := errors.AsType[Held](err)
 		if taken && held.By.Run != l.run && !told && time.Since(begun) < l.beat/2 {
-			time.Sleep(l.beat / 20) // a run that was just killed lets go in a moment
+			time.Sleep(l.beat / 20) // a run that was just killed releases it shortly
 			continue
 		}
 		if taken && held.By.Run != l.run {
@@ -184,7 +182,7 @@ func (l *lock) keep(ctx context.Context, first chan<- error, lost context.Cancel
 			tell(held)
 			return
 		}
-		if !taken { // our own, not yet ended there: try again
+		if !taken { // if this run's previous session still holds it, just retry
 			tell(err)
 		}
 		pause(ctx, l.beat/2)
@@ -199,13 +197,13 @@ func (l *lock) hold(ctx context.Context, holding func()) error {
 	end := make(chan error, 1)
 	silence := fmt.Sprint(max(1, int((4 * l.beat).Seconds())))
 	go func() {
-		// Not ctx: it ends by the end of its input, and takes the info away.
+		// Do not cancel the script: it exits when stdin closes, and then removes the info file.
 		said, err := host.Query(context.WithoutCancel(ctx), l.host, host.Script{What: "hold the lock", Text: lockScript,
 			Args: []string{l.dir, l.info, silence}, Stdin: out, Stream: true})
 		out.CloseWithError(io.ErrClosedPipe)
 		if exit, is := errors.AsType[*host.ExitError](err); is && exit.Code == lockTaken {
 			held := Held{Host: model.HostID(l.host.Name())}
-			_ = json.Unmarshal([]byte(said.Text("holder")), &held.By) // nothing readable: somebody
+			_ = json.Unmarshal([]byte(said.Text("holder")), &held.By) // on error, the holder is unknown
 			err = held
 		}
 		end <- err
@@ -231,18 +229,18 @@ func (l *lock) hold(ctx context.Context, holding func()) error {
 		case <-ctx.Done():
 			in.Close()
 			if seen != nil {
-				return ctx.Err() // nothing is held yet, and it will not begin
+				return ctx.Err() // the lock is not held yet, so there is nothing to wait for
 			}
 			select {
 			case <-end:
-			case <-time.After(2 * time.Second): // it lets go by itself
+			case <-time.After(2 * time.Second): // the host releases it after the heartbeat timeout
 			}
 			return ctx.Err()
 		}
 	}
 }
 
-// beats shows that the holder lives, until the pipe is closed.
+// beats sends heartbeats until the pipe is closed or ctx ends.
 func (l *lock) beats(ctx context.Context, in *io.PipeWriter) {
 	for pause(ctx, l.beat) == nil {
 		if _, err := in.Write([]byte{'.'}); err != nil {

@@ -25,14 +25,14 @@ import (
 
 // Probing is a probe that starts as soon as the API is reachable.
 type Probing struct {
-	// start begins to ask through a host's front door.
+	// start begins to send requests through a host's node-local load balancer.
 	start func(context.Context, *observe.Observation, model.HostID) (*traffic.Prober, error)
 
 	mu    sync.Mutex
-	busy  bool // it is being begun
+	busy  bool // start is running
 	ended bool
 	asks  *traffic.Prober
-	err   error // why it could not begin
+	err   error // why it could not start
 	group sync.WaitGroup
 
 	begun         time.Time
@@ -48,7 +48,7 @@ func (p *Probing) Event(run string, r traffic.Report) Event {
 		Lanes: []traffic.Lane{p.reads.Lane(0, p.took), p.writes.Lane(0, p.took)}}
 }
 
-// ErrNeverQueried says that a probe found no way in while it was to ask.
+// ErrNeverQueried means that the probe never started, because the API was not reachable.
 var ErrNeverQueried = errors.New("nothing was probed")
 
 // Probe queries the cluster continuously, as a client on one of its hosts would: through that host's
@@ -69,7 +69,7 @@ func (e *Engine) Probe(ctx context.Context, ob *observe.Observation) (*Probing, 
 	return p, nil
 }
 
-// saw begins the probe if it has not begun and what was seen has a way in.
+// saw starts the probe if it is not running yet and ob shows a route to the API.
 func (p *Probing) saw(ctx context.Context, ob *observe.Observation) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -86,7 +86,7 @@ func (p *Probing) saw(ctx context.Context, ob *observe.Observation) {
 	})
 }
 
-// Stop ends the probe; its report is what the cluster's users would have noticed.
+// Stop ends the probe, and reports what the cluster's clients would have experienced.
 func (p *Probing) Stop(ctx context.Context) (traffic.Report, error) {
 	p.mu.Lock()
 	p.ended = true
@@ -149,13 +149,13 @@ func ClientOf(ob *observe.Observation, name string) (*tls.Config, error) {
 func EndpointFrom(ob *observe.Observation, at model.HostID) string {
 	end, everywhere := ob.Goal.File.Spec.ControlPlaneEndpoint, ob.Goal.File.Spec.LoadBalancer.OnEveryHost()
 	if have := ob.Have.Hosts[at]; end != "" && (!everywhere || !have.HasLocalLB()) {
-		return end // by what its name means there at the moment
+		return end // the host resolves the name itself
 	}
 	return net.JoinHostPort(layout.Loopback, doorPort(ob, at))
 }
 
-// doorPort is where a host's front door listens: at the endpoint's port, or as long as it
-// does not yet, at the one that the host's kubelet still goes to.
+// doorPort returns the port of a host's node-local load balancer: the endpoint's port or, until it listens there, the port that the
+// kubelet still uses.
 func doorPort(ob *observe.Observation, at model.HostID) string {
 	port, f := fmt.Sprint(ob.Goal.File.EndpointPort()), ob.Facts[at]
 	open := func(port string) bool {
@@ -167,21 +167,21 @@ func doorPort(ob *observe.Observation, at model.HostID) string {
 	return port
 }
 
-// knownAs is the name by which API servers are asked: the endpoint's, or one that all
-// certificates have, as long as some do not name the endpoint yet.
+// knownAs returns the TLS server name for the API servers: the endpoint's name or, while some certificates lack that, a name that all of
+// them have.
 func knownAs(ob *observe.Observation) string {
 	for _, id := range ob.Have.Serving() {
 		if h := ob.Have.Hosts[id]; h.ServesName.Is(false) {
 			return "kubernetes"
 		}
 	}
-	if name := ob.Goal.File.EndpointHost(); !strings.Contains(name, ":") { // it stands in URLs
+	if name := ob.Goal.File.EndpointHost(); !strings.Contains(name, ":") { // an IPv6 address would not be valid in a URL
 		return name
 	}
 	return "kubernetes"
 }
 
-// door is the host from which to ask the endpoint, if the API answers there.
+// door returns a host from which the API is reachable through the endpoint, preferably a worker.
 func door(ob *observe.Observation) (at model.HostID, ok bool) {
 	if ob.Shared == nil {
 		return "", false
@@ -193,7 +193,7 @@ func door(ob *observe.Observation) (at model.HostID, ok bool) {
 		leads := h.HasLocalLB() && h.Backends.Or(model.HostSet{}).Any(serving) ||
 			h.Roles.Node() && ob.Have.Reaches(id, model.Route{Kind: model.SharedAddress})
 		if f := ob.Goal.File; f != nil && slices.Contains([]string{spec.NoBalancer, spec.ExternalBalancer}, f.Spec.LoadBalancer.Kind) {
-			// There is no front door of ours.
+			// quorate runs no load balancer here.
 			leads = slices.Contains(serving, id)
 		}
 		if ob.Goal.Base.Local() { // each node's clients take the route that its kubelet takes

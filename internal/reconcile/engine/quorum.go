@@ -11,10 +11,9 @@ import (
 )
 
 const (
-	// glanceEvery is how often all hosts are looked at while steps are at work.
+	// glanceEvery is how often all hosts are observed while steps are running.
 	glanceEvery = 15 * time.Second
-	// quorumTime is how long a run goes on after etcd's quorum was lost: members
-	// that only started again are back by then.
+	// quorumTime is how long a run continues after etcd loses quorum. Members that merely restarted are back by then.
 	quorumTime = time.Minute
 )
 
@@ -26,8 +25,8 @@ func (q QuorumLostError) Error() string {
 	return lostQuorum(q.Have)
 }
 
-// lostQuorum says what was seen of the loss. When this machine has lost its way to the
-// hosts, they may serve all the same.
+// lostQuorum describes the loss as it was observed. If only the operator's machine has lost its connection to the hosts, they may still
+// be serving.
 func lostQuorum(c model.Cluster) string {
 	if !c.SeenQuorum().Known() {
 		return "it is not known whether etcd still has quorum: " + lostMembers(c)
@@ -35,7 +34,7 @@ func lostQuorum(c model.Cluster) string {
 	return "etcd has lost quorum: " + lostMembers(c)
 }
 
-// lostMembers says what of etcd's members is missing.
+// lostMembers describes which etcd members are missing.
 func lostMembers(c model.Cluster) string {
 	names := c.UnresponsiveMembers()
 	switch len(names) {
@@ -48,14 +47,14 @@ func lostMembers(c model.Cluster) string {
 	return model.Join(names[:last], ", ") + " and " + string(names[last]) + " do not respond"
 }
 
-// glance looks at all hosts, and lets none that is silent hold up the others.
+// glance observes all hosts, without letting an unresponsive one delay the others.
 func (w *work) glance(ctx context.Context) (*observe.Observation, error) {
 	w.looked = time.Now()
 	return w.eyes.Glance(ctx, true)
 }
 
-// quorumLost judges by what was seen and by what runs: a member that is just being
-// started may be listed already, while its host was seen before it had data.
+// quorumLost reports whether quorum is lost, allowing for the running steps: a member that is starting may already be listed, although
+// its host was observed before it had data.
 func (w *work) quorumLost(have model.Cluster) bool {
 	if !have.QuorumLost() {
 		return false
@@ -72,9 +71,8 @@ func (w *work) quorumLost(have model.Cluster) bool {
 	return paper.QuorumLost()
 }
 
-// members remembers who had no vote in etcd when that was last known. While
-// etcd is too slow to be asked, a learner or a host that is marked as joining looks
-// like a voter without data; before it has a vote, the members are read again.
+// members remembers which hosts were not voters when that was last known. While etcd is too slow to query, a learner or a joining host
+// looks like a voter without data. The member list is always read again before a promotion.
 func (w *work) members(have model.Cluster) {
 	if w.voteless == nil {
 		w.voteless = map[model.HostID]bool{}
@@ -86,7 +84,7 @@ func (w *work) members(have model.Cluster) {
 	}
 }
 
-// quorum ends the run some time after etcd's quorum was lost.
+// quorum returns an error once etcd has been without quorum for quorumTime.
 func (w *work) quorum(ob *observe.Observation) error {
 	w.members(ob.Have)
 	switch {

@@ -38,7 +38,7 @@ func NewRecovery(ob *observe.Observation, at model.HostID, behind int64) goal.Re
 	return r
 }
 
-// outside are the addresses of all who had to do with etcd, but of one host.
+// outside returns the addresses of all critical hosts and etcd peers, except those of the host at.
 func outside(ob *observe.Observation, at model.HostID) (addresses []string) {
 	for _, id := range ob.Have.Critical() {
 		if h, named := ob.Goal.Hosts[id]; named {

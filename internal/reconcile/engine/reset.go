@@ -37,7 +37,7 @@ func (u UnfinishedError) Error() string {
 // Unwrap returns the wrapped errors.
 func (u UnfinishedError) Unwrap() []error { return slices.Collect(maps.Values(u.Hosts)) }
 
-// longTime bounds the work on one host outside of plans.
+// longTime is the timeout for resetting one host.
 const longTime = 15 * time.Minute
 
 // Reset removes everything that quorate installed from the hosts, in parallel, and the cluster's state from
@@ -85,7 +85,7 @@ func (e *Engine) Reset(ctx context.Context, ids ...model.HostID) error {
 	return nil
 }
 
-// sweep cleans a host; ob is what was seen of an adopted cluster, nil of others.
+// sweep cleans up a host. ob is nil unless the cluster is adopted.
 func (e *Engine) sweep(ctx context.Context, ob *observe.Observation, id model.HostID) error {
 	h, ok := e.observer.Hosts[id]
 	if !ok {
@@ -111,8 +111,8 @@ func (e *Engine) sweep(ctx context.Context, ob *observe.Observation, id model.Ho
 	return err
 }
 
-// markFirst: by its mark a run that was cut short goes on. A host that others have
-// set up and that bears none yet must be seen to be the cluster's.
+// markFirst writes the marker file on an adopted host that has none, so that an interrupted reset can resume. The host must first be
+// verified to belong to the cluster.
 func (e *Engine) markFirst(ctx context.Context, ob *observe.Observation, id model.HostID) error {
 	h := ob.Have.Hosts[id]
 	if !h.AwaitsMark() {

@@ -22,37 +22,36 @@ import (
 
 const (
 	pollEvery = 250 * time.Millisecond
-	// pollMost is the longest pause between two looks: a host that needs long to
-	// answer is left alone for as long, for it has work to do.
+	// pollMost is the longest pause between observations. Up to this limit, the pause equals the time that the last one took, because a
+	// slow host is busy.
 	pollMost = 10 * time.Second
-	// stepTime bounds a step's work, and then the wait for its effect.
+	// stepTime is the timeout for a step's work, and again for its effect.
 	stepTime     = 3 * time.Minute
 	downloadTime = 10 * time.Minute
 	copyTime     = 15 * time.Minute
-	// explainTime bounds the question to a host why a step failed there.
+	// explainTime is the timeout for collecting diagnostics from a host.
 	explainTime = 10 * time.Second
 )
 
-// running is a step at work. What its goroutine writes is guarded by the lock
-// of the work it belongs to.
+// running is a step in progress. The fields that its goroutine writes are guarded by work.mu.
 type running struct {
 	step     step.Action
 	env      step.Env
 	about    plan.About
-	risk     plan.Risk // as judged before it began
+	risk     plan.Risk // as assessed before it started
 	begun    time.Time
-	limit    time.Duration            // of its work
-	waits    atomic.Bool              // Do has said that it is too early
-	drop     context.CancelCauseFunc  // ends it, with why
-	exits    [model.NumComponents]int // how often services of its host had ended before it began
-	dnsExits int                      // and CoreDNS
-	did      bool                     // Do has returned well; the effect is waited for
-	err      error                    // it failed
+	limit    time.Duration            // the timeout for Do
+	waits    atomic.Bool              // Do has returned step.ErrNotYet
+	drop     context.CancelCauseFunc  // cancels it with a cause
+	exits    [model.NumComponents]int // the restart counts of the host's services before it started
+	dnsExits int                      // the same for CoreDNS
+	did      bool                     // Do succeeded, and the effect is pending
+	err      error                    // why it failed
 	wait     wait
 	quiet    context.CancelFunc // ends its Waiting events
 }
 
-// inVainError is why a step that waits until it is possible is not waited for.
+// inVainError is why a step that is still retrying can no longer succeed.
 type inVainError struct{ error }
 
 func (i inVainError) Unwrap() error { return i.error }
@@ -78,7 +77,7 @@ func (e *Engine) limit(a plan.About) time.Duration {
 	return stepTime
 }
 
-// missing tells what of a step's effect is not there.
+// missing describes the part of a step's effect that has not been observed yet.
 func missing(s plan.Step, have model.Cluster) string {
 	id := s.About().Host
 	want := have.Only(id)
@@ -112,7 +111,7 @@ func missing(s plan.Step, have model.Cluster) string {
 	return notServing(have.Hosts[id], want.Hosts[id])
 }
 
-// notServing tells what is missing on a host whose components all run.
+// notServing describes what is missing on a host whose components are all running.
 func notServing(is, want model.Host) string {
 	for _, c := range []struct {
 		is, want model.Known[bool]
@@ -134,7 +133,7 @@ type diagnoser interface {
 	Diagnose(context.Context, step.Env) string
 }
 
-// explain adds to a failure what the host itself says of it.
+// explain adds the host's diagnostics to the step's error.
 func (r *running) explain(ctx context.Context) {
 	d, ok := r.step.(diagnoser)
 	if !ok || ctx.Err() != nil || errors.Is(r.err, host.ErrUnreachable) {
@@ -164,8 +163,8 @@ func (e *Engine) env(ob *observe.Observation, id model.HostID) step.Env {
 		At: ob.HostAt,
 		On: func(at model.HostID) host.Host { return e.observer.Hosts[at] },
 		API: func(ctx context.Context) (*kubeapi.Client, error) {
-			// The step's own host first: what is applied through it is seen there.
-			// One that leaves may stop at any moment, and comes last.
+			// Prefer the step's own host, where changes made through it are visible at once. A host that is being removed may stop at any
+			// moment, so it comes last.
 			ids := append([]model.HostID{id}, ob.Have.Serving()...)
 			last := func(at model.HostID) int {
 				return 2*model.Ordinal(!ob.Have.Hosts[at].Roles.Has(model.ControlPlane)) + model.Ordinal(ob.Overdue(at))

@@ -13,16 +13,15 @@ import (
 )
 
 const (
-	// steadyTime is for how long nothing new begins while an API server or a
-	// member of etcd that served does not: it may be slow for a moment, and what is
-	// harmless without it would make what was agreed to a risk once it is back.
+	// steadyTime is how long new steps are held back when an API server or etcd member stops serving. It may only be slow, and steps that
+	// are harmless without it could make the approved steps risky once it is back.
 	steadyTime = time.Minute
-	// steadyPause is the time between two looks meanwhile.
+	// steadyPause is the interval between observations during that time.
 	steadyPause = 2 * time.Second
 )
 
-// steady are the API servers and members of etcd that have served in this run;
-// with the time since when they do not, zero while they do.
+// steady tracks the API servers and etcd members that have served during this run. The value is when one stopped serving, or zero while
+// it serves.
 type steady map[served]time.Time
 
 type served struct {
@@ -37,7 +36,7 @@ func (s served) String() string {
 	return string(s.host) + "'s API server"
 }
 
-// now says whether it serves, and whether it has been stopped or has left.
+// now reports whether the component is serving, and whether it has been stopped or has left the cluster.
 func (s served) now(h model.Host) (serves, gone bool) {
 	gone = h.Up() && h.Components[s.what].Running.Is("")
 	if s.what == model.Etcd {
@@ -47,8 +46,8 @@ func (s served) now(h model.Host) (serves, gone bool) {
 	return h.Up() && h.Ready.Is(true), gone
 }
 
-// late is what served and does not, though no step stops it, and has not been so
-// for long. What was stopped is not waited for.
+// late returns the components that stopped serving less than steadyTime ago, although no step affects them. Components that are no longer
+// running are not waited for.
 func (s steady) late(have model.Cluster, stops func(model.HostID, model.Cluster) bool, now time.Time) (late []served) {
 	for _, id := range have.IDs() {
 		h := have.Hosts[id]
@@ -72,8 +71,7 @@ func (s steady) late(have model.Cluster, stops func(model.HostID, model.Cluster)
 	return late
 }
 
-// holds says that nothing may begin now, and tells for what once nothing else is
-// at work.
+// holds reports whether new steps must wait. Once no step is running, it emits a note with the reason.
 func (w *work) holds(have model.Cluster) bool {
 	late := w.steady.late(have, w.stops, time.Now())
 	if len(late) > 0 && len(w.active) == 0 && !w.waits {

@@ -25,7 +25,7 @@ type Target struct {
 	Plan      plan.Plan
 }
 
-// aim makes a stop the goal of all looks and steps from now on.
+// aim makes a target the goal of all further observations and steps.
 func (e *Engine) aim(s Target) {
 	e.observer.SetGoal(s.File, s.Artifacts)
 	e.underWay = !s.Last
@@ -46,7 +46,7 @@ func (e *Engine) Targets(ctx context.Context, ob *observe.Observation) (stops []
 			}
 		}
 		s.Kubernetes = s.Artifacts.Versions.Of(model.APIServer.String())
-		if len(ob.Versions(model.Etcd)) == 0 { // it is not quorate's to change
+		if len(ob.Versions(model.Etcd)) == 0 { // quorate does not manage etcd's version
 			s.Etcd = ""
 		}
 		if e.aim(s); len(way) > 1 {
@@ -98,13 +98,13 @@ func (e *Engine) ApplyTargets(ctx context.Context, stops []Target, check func(*o
 	return nil
 }
 
-// way begins with the minor that the API servers have, if something is still behind it.
+// way returns the upgrade path. It starts with the API servers' current version if some component is still on an older minor version.
 func way(ob *observe.Observation) []release.Target {
 	newest := func(v model.Component) string { return slices.MaxFunc(append(ob.Versions(v), ""), release.Compare) }
 	from, to := release.Target{Kubernetes: newest(model.APIServer), Etcd: newest(model.Etcd)}, ob.Goal.Artifacts.Versions
 	way := release.Path(from, release.Target{Kubernetes: to.Kubernetes, Etcd: to.Etcd}, ob.Goal.File.Spec.Upgrade.Through)
 	at := release.Minor(from.Kubernetes)
-	if to.Ahead != "" && at > 0 && at < release.Minor(to.Kubernetes) { // what is emulated runs first
+	if to.Ahead != "" && at > 0 && at < release.Minor(to.Kubernetes) { // reach the emulated version first
 		way = append(way, way[len(way)-1])
 	}
 	if at >= release.Minor(to.Kubernetes) || release.Set(from.Kubernetes) == nil || release.Binary(from.Kubernetes) != from.Kubernetes {

@@ -6,19 +6,18 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// told is what API servers said last in this run, of nodes and of the cluster's
-// objects. While none answers, these are as they were: what was done is not done
-// again, and does not count as reverted.
+// told caches the Nodes and cluster objects that the API last reported in this run. While no API server responds, they are assumed to be
+// unchanged, so completed steps are neither repeated nor counted as reverted.
 type told struct {
 	addons map[string]model.Known[model.Installed]
-	hosts  map[model.HostID]model.Host // of each its node, and whether a file has named it
+	hosts  map[model.HostID]model.Host // only Node and Unlisted are used
 }
 
 func newTold() told {
 	return told{map[string]model.Known[model.Installed]{}, map[model.HostID]model.Host{}}
 }
 
-// keep puts what was said last in the place of what is unknown now.
+// keep caches the known values in have, and replaces the unknown ones from the cache.
 func (t told) keep(have *model.Cluster) {
 	addons := maps.Clone(have.Addons) // never in place: see model.Cluster.Try
 	for name, is := range addons {

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// patience is how long a step may be silent at first, and the interval at which evidence is collected.
+	// patience is how long a step runs before its first Waiting event, and the interval at which evidence is collected.
 	patience = 15 * time.Second
 	// remindEvery is how often a report that has not changed is repeated.
 	remindEvery = time.Minute
@@ -35,10 +35,10 @@ type wait struct {
 	command  func() string // the command that Do is running on a host
 	applied  time.Time     // when Do succeeded
 	sent     time.Time     // when it last reported progress
-	advanced time.Time     // when a transfer or a starting server last got further
+	advanced time.Time     // when a transfer or a starting server last made progress
 	loaded   int64         // Evidence.Loaded at that time
 	evidence step.Evidence
-	changed  time.Time // when the evidence last did
+	changed  time.Time // when the evidence last changed
 }
 
 func (w *wait) update(change func()) {
@@ -49,7 +49,7 @@ func (w *wait) update(change func()) {
 
 func (w *wait) set(reason string) { w.update(func() { w.reason = reason }) }
 
-// notYet is the reason in an error that wraps step.ErrNotYet.
+// notYet extracts the reason from an error that wraps step.ErrNotYet.
 func notYet(err error) string {
 	if err == step.ErrNotYet {
 		return "the cluster is not ready for this step yet"
@@ -115,7 +115,7 @@ type finalError struct{ error }
 
 func (f finalError) Unwrap() error { return f.error }
 
-// giveUp says why the effect of a step is no longer waited for; nil while it is. lacking is what is missing of the effect.
+// giveUp returns an error once it is time to stop waiting for a step's effect. lacking describes what is still missing.
 func (r *running) giveUp(lacking string) error {
 	r.wait.mu.Lock()
 	defer r.wait.mu.Unlock()
@@ -138,7 +138,7 @@ func (r *running) giveUp(lacking string) error {
 	return err
 }
 
-// do calls the real half, again while it says that it is too early. Uploads and large databases extend its time limit.
+// do calls the step's Do, and retries while that returns step.ErrNotYet. Uploads and large databases extend its time limit.
 func (e *Engine) do(ctx context.Context, r *running) error {
 	ctx, cancel := host.WithLimit(host.WithProgress(ctx, r.env.Progress), r.limit)
 	defer cancel()

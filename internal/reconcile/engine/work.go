@@ -21,24 +21,24 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// work is one run of Apply. Steps begin as soon as they can and are safe
-// beside those that run; there is no waiting for the slowest of a stage.
+// work is one run of Apply. Each step starts as soon as it is ready and safe alongside the running ones, without waiting for the rest of
+// its stage.
 type work struct {
 	*Engine
 	agreed   agreement
 	fails    failures
-	done     map[string]int // how often, by step
+	done     map[string]int // how often each step has completed
 	active   []*running
-	stages   int                   // in the plan that was agreed to
-	round    int                   // batches of steps begun so far
-	looked   time.Time             // at all hosts
-	took     time.Duration         // by the last look at some
-	lost     time.Time             // since when etcd's quorum is; zero: it is not
-	voteless map[model.HostID]bool // who had no vote in etcd when that was last known
+	stages   int                   // the number of stages in the approved plan
+	round    int                   // the number of batches started so far
+	looked   time.Time             // when all hosts were last observed
+	took     time.Duration         // the duration of the last partial observation
+	lost     time.Time             // when etcd lost quorum; zero while it has quorum
+	voteless map[model.HostID]bool // the hosts that were not voters when that was last known
 	gaveUp   gaveUp
 	told     told
 	steady   steady
-	waits    bool // for what is late, which was told
+	waits    bool // the wait for late components has been announced
 	mu       sync.Mutex
 	group    sync.WaitGroup
 	wake     chan struct{} // some step's Do has returned
@@ -60,7 +60,7 @@ func (w *work) run(ctx context.Context) error {
 		var next plan.Stage
 		holds := w.holds(ob.Have)
 		if !holds && !w.risky() {
-			next, _ = plan.Next(ob.Have, ob.Goal.Want, w.rules, w.steps()) // what is refused for good is told at the end
+			next, _ = plan.Next(ob.Have, ob.Goal.Want, w.rules, w.steps()) // end reports the steps that stay refused
 		}
 		switch idle := len(next.Steps) == 0 && len(w.active) == 0; {
 		case holds:
@@ -86,19 +86,19 @@ func (w *work) run(ctx context.Context) error {
 	}
 }
 
-// sight is how much an observation is worth.
+// sight is how complete and current an observation is.
 type sight int
 
 const (
-	someNow sight = iota // other hosts are as they were a while ago
+	someNow sight = iota // some hosts; the data for the others is older
 	allNow
-	atRest // all hosts, while no step ran
+	atRest // all hosts, while no step was running
 )
 
-// takeIn learns from an observation, and completes it with what this run knows.
+// takeIn updates the run's state from an observation, and fills in the observation with what the run already knows.
 func (w *work) takeIn(ctx context.Context, ob *observe.Observation) (*observe.Observation, error) {
 	w.identify(ob)
-	if ob.Recovering() { // it takes the quorum away on purpose
+	if ob.Recovering() { // a recovery interrupts quorum on purpose
 		clear(w.steady)
 	}
 	w.told.keep(&ob.Have)
@@ -113,8 +113,7 @@ func (w *work) takeIn(ctx context.Context, ob *observe.Observation) (*observe.Ob
 	return ob, err
 }
 
-// settle takes note of the steps that have ended, and looks again when one has
-// failed: the cause may be a host that is lost.
+// settle processes the steps that have ended. If one failed, it observes all hosts again, because a host may have been lost.
 func (w *work) settle(ctx context.Context, ob *observe.Observation) (*observe.Observation, error) {
 	failed, err := w.finish(ctx, ob)
 	if err != nil {
@@ -131,13 +130,12 @@ func (w *work) settle(ctx context.Context, ob *observe.Observation) (*observe.Ob
 	return ob, w.quorum(ob)
 }
 
-// delicate says that with one host less a stage might do harm.
+// delicate reports whether a stage could do harm if a host had failed unnoticed.
 func delicate(st plan.Stage) bool {
 	return st.Risk != plan.Safe || slices.ContainsFunc(st.Steps, func(s plan.Step) bool { return s.About().Exclusive != "" })
 }
 
-// stops says that a step is at work that stops the control plane of a host
-// meanwhile, or what it needs.
+// stops reports whether a running step temporarily stops a host's control plane, or something that it depends on.
 func (w *work) stops(id model.HostID, have model.Cluster) bool {
 	serves := have.Only(id)
 	serves.Edit(id, func(h *model.Host) { h.Ready, h.Etcd.Healthy = model.Is(true), model.Is(true) })
@@ -152,13 +150,12 @@ func (w *work) steps() []plan.Step {
 	return lists.Map(w.active, func(r *running) plan.Step { return r.step })
 }
 
-// risky says that a step is at work that was not safe: what is seen meanwhile
-// is half of it, and would make it look harmless.
+// risky reports whether an unsafe step is running. An observation would show it half done, and so make it look harmless.
 func (w *work) risky() bool {
 	return slices.ContainsFunc(w.active, func(r *running) bool { return r.risk != plan.Safe })
 }
 
-// begin starts the steps of a stage that were agreed to.
+// begin starts the approved steps of a stage.
 func (w *work) begin(ctx context.Context, ob *observe.Observation, st plan.Stage) error {
 	if len(st.Steps) == 0 {
 		return nil
@@ -209,8 +206,8 @@ func (w *work) begin(ctx context.Context, ob *observe.Observation, st plan.Stage
 	return nil
 }
 
-// watch waits until something may have changed, and looks at the hosts where
-// effects are waited for; now and then at all, for one of them may be lost.
+// watch waits until something may have changed, and observes the hosts with pending effects. It periodically observes all hosts, in case
+// one has failed.
 func (w *work) watch(ctx context.Context, ob *observe.Observation) (*observe.Observation, error) {
 	select {
 	case <-ctx.Done():
@@ -233,7 +230,7 @@ func (w *work) watch(ctx context.Context, ob *observe.Observation) (*observe.Obs
 	return w.eyes.Observe(ctx, slices.Collect(maps.Keys(hosts))...)
 }
 
-// finish takes out the steps whose effect is there, and those that failed.
+// finish removes the steps that have taken effect or failed from the active list.
 func (w *work) finish(ctx context.Context, ob *observe.Observation) (failed bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -248,13 +245,13 @@ func (w *work) finish(ctx context.Context, ob *observe.Observation) (failed bool
 				continue
 			}
 			r.err = fmt.Errorf("the change did not persist: it was made %d times in this run and reverted each time", maxDone)
-			w.fails[r.about.Key()] = maxFailures // a further time would not help
+			w.fails[r.about.Key()] = maxFailures // another attempt would not help
 		case r.did && r.dnsEnded(ob) != nil:
 			r.err, w.fails[r.about.Key()] = r.dnsEnded(ob), maxFailures
 		case r.did:
 			r.err = cmp.Or(away(r.step, ob.Have), r.ended(ob.Facts[r.about.Host]), r.giveUp(missing(r.step, ob.Have)))
 		case r.err == nil && r.waits.Load():
-			// A host that it needs was lost: without it the way may be another.
+			// A host that the step needs was lost, and a new plan may work around it.
 			if err := r.step.Need(ob.Have); errors.As(err, new(plan.UnreachedError)) {
 				r.drop(inVainError{err})
 			}
@@ -282,21 +279,21 @@ func (w *work) finish(ctx context.Context, ob *observe.Observation) (failed bool
 	return failed, err
 }
 
-// maxRestarts is how often a service may end before the step that began it has
-// failed. An API server may end once or twice while others come up.
+// maxRestarts is how often a service may exit before the step that started it fails. An API server may exit once or twice while other
+// components start.
 const maxRestarts = 6
 
 var errCrashLoop = errors.New("has exited")
 
-// ended is why the effect of a step is not waited for: what it began ends again
-// and again. Exits from before the step are what it is there to mend.
+// ended returns an error if a service that the step started is crash looping. Exits from before the step do not count, since the step is
+// meant to fix them.
 func (r *running) ended(f inspect.Facts) error {
 	run, ok := r.step.(step.Run)
 	if !ok {
 		return nil
 	}
 	for _, v := range run.Set {
-		if f.Services[v].Restarts < r.exits[v] { // it counts from zero again
+		if f.Services[v].Restarts < r.exits[v] { // the counter was reset
 			r.exits[v] = 0
 		}
 		if n := f.Services[v].Restarts - r.exits[v]; n >= maxRestarts && f.CrashLooping(v) {
@@ -306,7 +303,7 @@ func (r *running) ended(f inspect.Facts) error {
 	return nil
 }
 
-// away is why the effect of a step is not waited for: its host is lost.
+// away returns an error if the step's host has become unreachable.
 func away(s plan.Step, have model.Cluster) error {
 	if u, is := errors.AsType[plan.UnreachedError](s.Need(have)); is && u.Host == s.About().Host {
 		return fmt.Errorf("its host became unreachable before the result could be verified: %w", u)
@@ -314,7 +311,7 @@ func away(s plan.Step, have model.Cluster) error {
 	return nil
 }
 
-// end is how it ends when nothing more can begin.
+// end returns the result of the run once no more steps can start.
 func (w *work) end(ob *observe.Observation) error {
 	p := plan.Make(ob.Have, ob.Goal.Want, w.rules)
 	switch {

@@ -17,14 +17,12 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// A host that others have set up keeps its programs, its settings, its runtime and
-// its kubelet: they count as wanted as they are. Of its static pods only the flags
-// that the file names are compared, and of its certificates what they say is what
-// they shall say. So the plan for an adopted cluster is empty until the file
-// changes, and what is down or has expired is still seen.
+// An adopted host keeps its binaries, settings, container runtime and kubelet: their current state is the desired state. For its static
+// pods, only the flags in the cluster file are compared, and its certificates are desired with their current contents. The plan for an
+// adopted cluster is therefore empty until the file changes, yet stopped services and expired certificates still show up.
 
-// keepsAsFound says that a component of the host is left as it was found. A load
-// balancer and a pod network are quorate's, where the file wants them.
+// keepsAsFound reports whether a component on the host keeps its existing configuration. Load balancers and the pod network are managed
+// by quorate if the file requests them.
 func (h *Host) keepsAsFound(v model.Component) bool {
 	if v == model.Containerd && h.Inputs.OwnRuntime {
 		return true
@@ -42,11 +40,11 @@ func (g *Goal) addedToKubeadm(h *Host, seen HostTraits) {
 	g.foundVersions(h, seen)
 }
 
-// adoptedFromKubeadm completes a host that kubeadm has set up. It gets nothing but what quorate's load balancers need.
+// adoptedFromKubeadm completes a host that kubeadm set up. It gets only what quorate's load balancers need.
 func (g *Goal) adoptedFromKubeadm(h *Host, seen HostTraits) {
 	h.NoBinaries = service.AsFound
 	maps.DeleteFunc(h.Binaries, func(_ string, f artifact.File) bool { return f.Name != artifact.Balancer })
-	if seen.Certs[g.Layout.PKI.Leaf(pki.APIServer).Cert] != nil { // a control plane node: admin.conf is only missing on purpose
+	if seen.Certs[g.Layout.PKI.Leaf(pki.APIServer).Cert] != nil { // on a control plane node, a missing admin.conf is deliberate
 		h.Certs = slices.DeleteFunc(h.Certs, func(c pki.Cert) bool { return c.Name == pki.AdminConf && seen.Certs[c.Path] == nil })
 	}
 	g.adoptCerts(h, seen, func(pki.Cert) bool { return true })
@@ -68,7 +66,7 @@ func (g *Goal) adoptedFromKubeadm(h *Host, seen HostTraits) {
 	g.foundImages(h, g.otherEtcd(h, seen) || g.Upgraded && h.Inputs.Pods[model.Etcd] && seen.Etcd == "")
 }
 
-// State is the value by which a host's settings are compared. Without a block in the hosts file, quorate sets nothing.
+// State returns the value by which a host's settings are compared. Without a block in the hosts file, quorate manages no settings.
 func (s System) State() model.Known[model.Installed] {
 	if s.HostsBlock == "" {
 		return model.Valid(service.AsFound)
@@ -76,8 +74,8 @@ func (s System) State() model.Known[model.Installed] {
 	return model.Valid(s.Digest())
 }
 
-// adoptCerts completes the certificates of a host in an adopted kubeadm cluster. One that is kept goes on saying what it says,
-// and gains the names of the file. Kubelets sign their own serving certificates there.
+// adoptCerts completes the certificates of a host in an adopted kubeadm cluster. Those selected by kept retain their contents, and gain
+// the SANs in the cluster file. Kubelets in such clusters self-sign their serving certificates.
 func (g *Goal) adoptCerts(h *Host, seen HostTraits, kept func(pki.Cert) bool) {
 	var out []pki.Cert
 	for _, c := range h.Certs {
@@ -85,7 +83,7 @@ func (g *Goal) adoptCerts(h *Host, seen HostTraits, kept func(pki.Cert) bool) {
 			continue
 		}
 		if as, err := pki.AsFound(c, seen.Certs[c.Path]); kept(c) && !c.OnlyEnd && err == nil {
-			if g.File.Spec.LoadBalancer.Ours() { // a kubeconfig leads to the endpoint
+			if g.File.Spec.LoadBalancer.Ours() { // kubeconfigs must point to the endpoint
 				as.Conf = c.Conf
 			}
 			if c = as; c.Name == pki.APIServer {
@@ -105,8 +103,8 @@ func hostOf(endpoint string) string {
 	return host
 }
 
-// KeepFound completes the goal with what was seen of a cluster that others have
-// made: where its hosts' ways lead, and which documents it has at all.
+// KeepFound completes the goal with observed facts that quorate does not manage: the routes of adopted hosts and of those behind an
+// external load balancer, and which ConfigMaps exist.
 func (g *Goal) KeepFound(have model.Cluster) {
 	external := g.File.Spec.LoadBalancer.Kind == spec.ExternalBalancer
 	if external {
@@ -132,13 +130,13 @@ func (g *Goal) KeepFound(have model.Cluster) {
 	}
 	for _, doc := range []struct{ want, is *model.Known[string] }{{&g.Want.Published.ClusterInfo, &have.Published.ClusterInfo},
 		{&g.Want.Published.KubeProxy, &have.Published.KubeProxy}} {
-		if doc.is.Is("") { // somebody does without it
+		if doc.is.Is("") { // the cluster does not use this ConfigMap
 			*doc.want = model.Unknown[string]("the cluster has none")
 		}
 	}
 }
 
-// wantMarkers asks for the marker file on every host of an adopted cluster.
+// wantMarkers requires the marker file on every host of an adopted cluster.
 func (g *Goal) wantMarkers() {
 	for id := range g.Hosts {
 		g.Want.Edit(id, func(want *model.Host) { want.Marked = model.Is(true) })
@@ -166,8 +164,8 @@ func (g *Goal) keepRoute(h *Host, is model.Host, want *model.Host) {
 	}
 }
 
-// keepOutside: where somebody else's load balancer leads (by a name, an address,
-// straight to a server) is theirs to change.
+// keepOutside preserves the observed routes through an external load balancer. Whether they use a name, an address or a single server is
+// up to the operator.
 func (g *Goal) keepOutside(have model.Cluster) {
 	for id := range g.Hosts {
 		is := have.Hosts[id].Via.Or(model.Route{})
@@ -181,10 +179,10 @@ func (g *Goal) keepOutside(have model.Cluster) {
 	}
 }
 
-// leads says that a way was seen.
+// leads reports whether a route was observed.
 func leads(w model.Known[model.Route]) bool { return w.Or(model.Route{}) != (model.Route{}) }
 
-// Binary is a program on a host: quorate's, or where others have installed it.
+// Binary returns the command that runs a binary on a host: its path if quorate installed it, or its bare name on an adopted host.
 func (g *Goal) Binary(id model.HostID, name string) string {
 	if g.Host(id).Origin.Found() {
 		return name

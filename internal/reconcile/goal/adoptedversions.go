@@ -11,18 +11,17 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// What others have installed keeps its version until the file names another than the control
-// plane has: many a cluster is adopted with kubelets that are behind.
+// Adopted components keep their versions until the file specifies a version other than the control plane's, because many clusters are
+// adopted with older kubelets.
 
-// The versions of a kube-proxy and of a CoreDNS that others have deployed.
+// The add-ons that track the versions of an adopted kube-proxy and CoreDNS.
 const (
 	ProxyAddon = "kube-proxy-version"
 	DNSAddon   = "coredns-version"
 )
 
-// upgraded says that quorate brings an adopted cluster to the file's version of Kubernetes, or has: an
-// API server has another, or a host of others was sent that one. What somebody has upgraded by hand,
-// past the file, is left alone.
+// upgraded reports whether quorate is upgrading an adopted cluster to the file's Kubernetes version, or has done so: an API server has a
+// different version, or an adopted host has received the file's. A cluster that was manually upgraded beyond the file is left alone.
 func (g *Goal) upgraded(seen map[model.HostID]HostTraits) bool {
 	to := g.Artifacts.Versions.Kubernetes
 	sent := func(is HostTraits, version string) bool {
@@ -40,7 +39,7 @@ func (g *Goal) upgraded(seen map[model.HostID]HostTraits) bool {
 	return begun && g.Layout.Origins.Adopted()
 }
 
-// foundVersions gives programs of others the file's version, and their host the spares for that.
+// foundVersions sets the desired version of adopted binaries to the file's, and lists the replacements to stage on the host.
 func (g *Goal) foundVersions(h *Host, seen HostTraits) {
 	var names []string
 	for v, s := range h.Services {
@@ -59,12 +58,12 @@ func (h *Host) addSpares(names []string) {
 	h.Spares = append(h.Spares, lists.Where(h.Built.Binaries, func(f artifact.File) bool { return slices.Contains(names, f.Name) })...)
 }
 
-// otherEtcd reports whether a host's etcd pod has another version than the file specifies.
+// otherEtcd reports whether a host's etcd pod has a different version than the file specifies.
 func (g *Goal) otherEtcd(h *Host, seen HostTraits) bool {
 	return h.Inputs.Pods[model.Etcd] && seen.Etcd != "" && seen.Etcd != g.Artifacts.Versions.Etcd
 }
 
-// foundImages adds those that a node of others needs for other versions, and the tools that import them and end pods.
+// foundImages adds the images that an adopted node needs for an upgrade, and the tools to import them and to stop pods.
 func (g *Goal) foundImages(h *Host, etcd bool) {
 	sc := h.Inputs
 	if g.Upgraded {

@@ -10,16 +10,16 @@ import (
 	"quorate.dev/quorate/internal/config/topology"
 )
 
-// Artifacts are the programs and images of the cluster's versions.
+// Artifacts are the binaries, images and local files that a cluster needs.
 type Artifacts struct {
 	Versions     artifact.Versions
 	AMD64, ARM64 Built
-	Manifest     []byte       // the user's own pod network, if any
-	PluginImages []string     // those that it names, if it is a plugin that quorate brings
-	Patches      []spec.Patch // the user's own, of manifests that kubeadm writes
-	// VRRPPassword is what spec.loadBalancer.vip.passwordFile holds.
+	Manifest     []byte       // the user's pod network manifest, if any
+	PluginImages []string     // the images in Manifest, if it is a plugin that quorate provides
+	Patches      []spec.Patch // the user's patches for kubeadm's manifests
+	// VRRPPassword is the content of spec.loadBalancer.vip.passwordFile.
 	VRRPPassword string
-	// CAKey is what spec.pki.caKeyFile holds.
+	// CAKey is the content of spec.pki.caKeyFile.
 	CAKey []byte
 	// SnapshotBucket is for spec.keep.snapshots.s3, and BackupBucket for spec.keep.backup.s3.
 	SnapshotBucket, BackupBucket BucketFiles
@@ -28,14 +28,14 @@ type Artifacts struct {
 // BucketFiles are what a host needs to upload to S3: the access key, and the server's CA if that is private.
 type BucketFiles struct{ Credentials, CA []byte }
 
-// Built are those for one processor.
+// Built holds the binaries and images for one architecture.
 type Built struct {
 	Binaries []artifact.File
 	Images   artifact.File // one OCI layout with all images
-	// WorkerImages are those without the control plane's, AheadImages those of a control plane that emulates, PluginImages
-	// those of a network plugin; each may be none.
+	// WorkerImages omits the control plane's images, AheadImages has the newer ones for version emulation, and PluginImages those of the
+	// network plugin. Each may be empty.
 	WorkerImages, AheadImages, PluginImages artifact.File
-	// Single holds each image alone, by the cluster's name for it. If it has any, nodes import these instead of whole sets.
+	// Single holds individual images, keyed by their name in the cluster. If there are any, nodes import these instead of whole sets.
 	Single map[string]artifact.File
 	// OnlyNFTables is set if the kube-proxy image in Single supports no other proxy mode.
 	OnlyNFTables bool
@@ -43,7 +43,7 @@ type Built struct {
 	Subset func(ctx context.Context, set artifact.File, refs []string) (artifact.File, []string, error)
 }
 
-// For are those of a processor.
+// For returns the artifacts for an architecture.
 func (a *Artifacts) For(arch string) *Built {
 	if arch == spec.ARM64 {
 		return &a.ARM64
@@ -51,7 +51,7 @@ func (a *Artifacts) For(arch string) *Built {
 	return &a.AMD64
 }
 
-// Binary is the one of a name; it has no digest while it is not there.
+// Binary returns the binary with the given name. Its digest is empty if it is not available yet.
 func (b Built) Binary(name string) artifact.File {
 	if i := slices.IndexFunc(b.Binaries, func(f artifact.File) bool { return f.Name == name }); i >= 0 {
 		return b.Binaries[i]
@@ -59,7 +59,7 @@ func (b Built) Binary(name string) artifact.File {
 	return artifact.File{Name: name}
 }
 
-// VersionsOf are those that a file means.
+// VersionsOf resolves the component versions that a cluster file specifies.
 func VersionsOf(file *spec.Cluster) (artifact.Versions, error) {
 	older := file.Spec.Emulated()
 	v, err := artifact.Resolve(cmp.Or(older, file.Spec.Kubernetes.Version), file.Spec.Artifacts.Versions)

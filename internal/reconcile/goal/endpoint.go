@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// endpoint is what of a host leads to the endpoint beside its kubelet. Where a name
-// of somebody else's leads is not known, and not compared.
+// endpoint sets how clients other than the kubelet reach the endpoint from a host. What an externally managed name resolves to is
+// unknown, and is not compared.
 func (g *Goal) endpoint(m *model.Host, h *Host) {
 	for _, c := range h.Certs {
 		if c.Name == pki.AdminConf {
@@ -23,7 +23,7 @@ func (g *Goal) endpoint(m *model.Host, h *Host) {
 	m.NameResolvesTo = model.Is(g.ResolvesTo(h.System.HostsBlock))
 }
 
-// ResolvesTo is where a block in a hosts file leads the endpoint's name.
+// ResolvesTo returns the kind of route to which a block in a hosts file maps the endpoint's name.
 func (g *Goal) ResolvesTo(block string) model.RouteKind {
 	switch _, to := topology.ResolvedTo(block, g.File.EndpointHost(), g.File.Spec.VIPAddress()); to {
 	case "":
@@ -34,7 +34,7 @@ func (g *Goal) ResolvesTo(block string) model.RouteKind {
 	return model.SharedAddress
 }
 
-// published is what the cluster's documents must name.
+// published returns the server URLs that the cluster's ConfigMaps should have.
 func (g *Goal) published(sc component.Inputs) (p model.Published) {
 	url := "https://" + sc.Endpoint()
 	p.ClusterInfo = model.Is(url)

@@ -12,17 +12,15 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// EtcdCluster is the id, in hexadecimal, of the etcd cluster that a host belongs
-// to; "" is none, or one that was superseded.
+// EtcdCluster holds the hexadecimal ID of the etcd cluster that a host belongs to. An ID is "" if there is no such cluster, or it was
+// superseded.
 type EtcdCluster struct {
-	Data string // by its data
-	Way  string // by its way to etcd
+	Data string // according to its data directory
+	Way  string // according to its route to etcd
 }
 
-// etcdCluster is etcd's cluster id: the one that data on hosts belongs to; or,
-// where no host with data was seen, the one that ways lead to; or, before there
-// is any, the one that a new cluster gets. Where hosts disagree, the first by
-// name is taken: that is a conflict, and nothing is changed.
+// etcdCluster returns etcd's cluster ID. It prefers the ID of the data on the hosts, then the ID in their routes to etcd, and otherwise
+// computes the ID of a new cluster. If hosts disagree, the first by name wins; that is a conflict, which blocks all changes anyway.
 func etcdCluster(sc component.Inputs, seen map[model.HostID]HostTraits) string {
 	way := ""
 	for _, id := range slices.Sorted(maps.Keys(seen)) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Servers are the API servers that belong behind the endpoint, as name address:port.
+// Servers returns the API servers that belong behind the endpoint, each as "name address:port".
 func (g *Goal) Servers() (out []string) {
 	for _, id := range g.IDs() {
 		if n := g.Hosts[id].Node; n.ControlPlane {
@@ -16,7 +16,7 @@ func (g *Goal) Servers() (out []string) {
 	return out
 }
 
-// OutsideNeeds says how a load balancer of somebody else must be set up.
+// OutsideNeeds describes how an external load balancer must be configured.
 func (g *Goal) OutsideNeeds() string {
 	return fmt.Sprintf("it must forward TCP to %s without terminating TLS; check each server with HTTPS GET /readyz (200) every second or "+
 		"two and take it out after two failures; close connections to a server that is gone; and have an idle timeout of at least 10 minutes",

@@ -21,35 +21,34 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// HostTraits is what of a host's nature its goal depends on.
+// HostTraits are the observed facts about a host that its desired state depends on.
 type HostTraits struct {
 	CgroupV1   bool
 	ResolvConf string
 	CloudInit  bool
 	SELinux    bool
-	// ReadOnlyUsr says that nothing can be put below /usr.
+	// ReadOnlyUsr means that nothing can be written below /usr.
 	ReadOnlyUsr bool
-	// StreamModule is where nginx's stream module lies; "" for the layout's.
+	// StreamModule is the path of nginx's stream module; "" for the layout's default.
 	StreamModule string
 	Interface    string // the network interface that has its internal address
-	// Taken are the ports of former endpoints at which load balancers of others listen.
+	// Taken are the ports of former endpoints on which unmanaged load balancers listen.
 	Taken         []string
-	PodCIDR       string // the share of the pod network that it says it has
-	NodePodCIDR   string // the share that the API server has given its node
+	PodCIDR       string // the pod CIDR according to the host
+	NodePodCIDR   string // the pod CIDR according to its Node object
 	NodeSince     time.Time
-	Address       string         // of a host that leaves: where its pods are reached until it is clean
-	SecondAddress string         // the same in the other family
-	Near          []netip.Prefix // the networks that it reaches without a router
+	Address       string         // only for a host being removed: where its pods are reached until it is cleaned up
+	SecondAddress string         // the same, in the other IP family
+	Near          []netip.Prefix // the directly connected networks
 	EtcdCluster   EtcdCluster
-	// MayReturnStale says that the host does not answer, is no member of etcd, and may
-	// come back with data of a superseded cluster: nobody is led to it.
+	// MayReturnStale means that the host is unreachable, is not an etcd member, and may come back with the data of a superseded cluster.
+	// No client is routed to it.
 	MayReturnStale bool
-	// Blank says that nothing of a cluster was seen on the host, or only what quorate
-	// has put there. Certs are the certificates that were, as PEM, by path: both for
-	// what others have made.
+	// Blank means that the host has no trace of a cluster, other than what quorate put there. Certs are its existing certificates as PEM,
+	// keyed by path. Both are used only for adopted clusters.
 	Blank bool
 	Certs map[string][]byte
-	// APIServer and Etcd are the versions that it has, Brought the programs that it was sent.
+	// APIServer and Etcd are the versions on the host, and Brought the binaries that were uploaded to it.
 	APIServer, Etcd string
 	Brought         []string
 	// NewMember means that it has no etcd member yet, or one that quorate added.
@@ -69,18 +68,18 @@ type HostTraits struct {
 	Lost     []string
 }
 
-// Host is what one host must hold.
+// Host is the desired state of one host.
 type Host struct {
 	Node      topology.Node
 	Arch      string
-	Built     Built // for its processor
+	Built     Built // the artifacts for its architecture
 	Inputs    component.Inputs
-	Services  [model.NumComponents]*service.Service // nil: not on this host
+	Services  [model.NumComponents]*service.Service // nil for a component that does not run here
 	Certs     []pki.Cert
 	System    System
-	Binaries  map[string]artifact.File // by path of the link on the host
+	Binaries  map[string]artifact.File // keyed by the path of the symlink on the host
 	Images    []string
-	Spares    []artifact.File // programs that lie ready to replace those of others
+	Spares    []artifact.File // binaries to stage as replacements for adopted ones
 	repointed bool            // quorate maps the endpoint's name to loopback on this adopted host
 	Joins     bool            // quorate adds it to the cluster, or adds it to an adopted etcd unit's members
 	needs     []Need
@@ -89,35 +88,34 @@ type Host struct {
 	// NoBinaries is the digest of its binaries when Binaries is empty.
 	NoBinaries string
 	pinned     string       // why its versions cannot be changed
-	Origin     model.Origin // who has set it up: see origins.go
+	Origin     model.Origin // who set it up; see origins.go
 }
 
-// Goal is what the whole cluster shall be.
+// Goal is the desired state of the whole cluster.
 type Goal struct {
 	File      *spec.Cluster
 	Artifacts Artifacts
-	Layout    layout.Layout // where everything lies on its hosts
+	Layout    layout.Layout // the paths on its hosts
 	Hosts     map[model.HostID]*Host
-	Base      component.Inputs // the cluster, for what belongs to no host
+	Base      component.Inputs // the cluster-wide inputs, for anything that is not specific to a host
 	Want      model.Cluster
-	Recovery  *Recovery // wanted beside the file; nil: none
-	Backup    *Backup   // what a restore brings along; nil: nothing
-	// LeftOut are hosts of the file that nothing is done on, and why: what they
-	// claim is another's. The rest goes on.
+	Recovery  *Recovery // the requested recovery, or nil
+	Backup    *Backup   // the backup to restore from, or nil
+	// LeftOut are the hosts in the file that are skipped because another host has their pod CIDR, each with the reason. The rest of the
+	// plan proceeds.
 	LeftOut map[model.HostID]string
-	// Upgraded says that what others have installed is to have the file's version of Kubernetes,
-	// EtcdChanges that a member has another version than the file's.
+	// Upgraded means that adopted components should have the file's Kubernetes version. EtcdChanges means that an etcd pod has a
+	// different version than the file specifies.
 	Upgraded, EtcdChanges bool
 
-	// masters and members are those of the file; Base holds them without the lost.
+	// masters and members are all control plane nodes and etcd hosts in the file. Base omits those that may return with stale data.
 	masters, members []topology.Node
 	// restored and lost are HostTraits.Restored and Lost of all hosts.
 	restored bool
 	lost     []string
 }
 
-// Build makes the goal. Hosts that were not seen get the nature of a common
-// host: what is wrong in it shows once they are seen.
+// Build computes the goal. Hosts that were not observed get default traits, which are corrected once they are observed.
 func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits) (*Goal, error) {
 	g := &Goal{File: file, Artifacts: arts, Layout: LayoutOf(file), Hosts: map[model.HostID]*Host{}, Want: model.New(file.Metadata.Name)}
 	if err := g.Layout.Validate(); err != nil {
@@ -147,7 +145,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 	if err != nil {
 		return nil, err
 	}
-	// What the file can switch off must not be there; of other things nothing is taken away.
+	// An add-on that the file disables must be absent. Nothing else is ever removed.
 	if _, on := digests[addon.AddonMetricsServer]; !on {
 		digests[addon.AddonMetricsServer] = ""
 	}
@@ -164,7 +162,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 	return g, nil
 }
 
-// LayoutOf is where everything lies on the hosts of a cluster.
+// LayoutOf returns the paths on a cluster's hosts.
 func LayoutOf(file *spec.Cluster) layout.Layout {
 	p := policyOf(file)
 	at := p.flavour()
@@ -172,12 +170,10 @@ func LayoutOf(file *spec.Cluster) layout.Layout {
 	return p.layout(file, at)
 }
 
-// ClusterAddon is the applied file, kept in the cluster so that any machine
-// can go on from it.
+// ClusterAddon is the add-on that stores the applied file in the cluster, so that quorate can continue from any machine.
 const ClusterAddon = "cluster"
 
-// Applied is the file as it is kept in the cluster: without what concerns only
-// the machine it was applied from.
+// Applied returns the file as it is stored in the cluster, without the settings that are specific to the operator's machine.
 func (g *Goal) Applied() []byte { return marshal(spec.Redacted(g.File)) }
 
 func marshal(file *spec.Cluster) []byte {
@@ -238,10 +234,10 @@ func (g *Goal) scene(nodes []topology.Node, seen map[model.HostID]HostTraits) (c
 	return sc, nil
 }
 
-// Bridged says whether quorate itself makes the pod network.
+// Bridged reports whether quorate provides the pod network itself.
 func (g *Goal) Bridged() bool { return g.File.Spec.Network.CNI == "bridge" }
 
-// ImageNames are the references of the images that a node must hold.
+// ImageNames returns the references of the images that a node needs.
 func (g *Goal) ImageNames(sc component.Inputs) []string {
 	if !sc.Self.ControlPlane && !sc.Self.Worker {
 		return nil
@@ -263,8 +259,7 @@ func (g *Goal) ImageNames(sc component.Inputs) []string {
 	return out
 }
 
-// Paths are all files that the services of a host may have, by service: what
-// an observation must look at.
+// Paths returns all files that a host's services may have, by component. An observation must inspect these.
 func (g *Goal) Paths(id model.HostID) map[model.Component][]string {
 	out := map[model.Component][]string{}
 	h, ok := g.Hosts[id]
@@ -278,7 +273,7 @@ func (g *Goal) Paths(id model.HostID) map[model.Component][]string {
 		}
 		out[v] = lists.Map(s.Rendered(), func(f host.File) string { return f.Path })
 		if v == model.PodNetwork {
-			out[v] = lists.Add(out[v], g.Layout.PodNetwork.Tunnels) // whether it is wanted shows the same look
+			out[v] = lists.Add(out[v], g.Layout.PodNetwork.Tunnels) // the same observation determines whether it is needed
 		}
 		for _, c := range s.Copies {
 			out[v] = append(out[v], c.From, c.To)
@@ -287,5 +282,5 @@ func (g *Goal) Paths(id model.HostID) map[model.Component][]string {
 	return out
 }
 
-// IDs are the hosts of the goal, sorted.
+// IDs returns the names of the goal's hosts, sorted.
 func (g *Goal) IDs() []model.HostID { return slices.Sorted(maps.Keys(g.Hosts)) }

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// host is what one host must hold.
+// host computes the desired state of one host.
 func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*Host, error) {
 	sc := base
 	sc.Self, sc.CgroupV1, sc.ResolvConf, sc.StreamModule = n, seen.CgroupV1, seen.ResolvConf, seen.StreamModule
@@ -23,7 +23,7 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 	of, _ := g.File.Host(n.Name)
 	sc.OwnRuntime = of.CRISocket != ""
 	sc.Layout, _ = sc.Layout.WithRuntime(of.CRISocket)
-	for _, v := range component.MadeByKubeadm { // a witness has no kubelet, and external members are units
+	for _, v := range component.MadeByKubeadm { // dedicated etcd hosts have no kubelet, so their members are units
 		sc.Pods[v] = g.Layout.Origins[v].Pod() && component.Table[v].On(sc) && (n.ControlPlane || n.Worker)
 	}
 	built := *g.Artifacts.For(of.CPUArch())
@@ -68,7 +68,7 @@ func (g *Goal) ownHost(h *Host, _ HostTraits) {
 	}
 }
 
-// services renders what runs on a host.
+// services renders the services that run on a host.
 func (g *Goal) services(h *Host) error {
 	sc, n := h.Inputs, h.Node
 	for v, t := range component.Table {
@@ -90,7 +90,7 @@ func (g *Goal) services(h *Host) error {
 	return nil
 }
 
-// Host is the goal of a host, or an empty one for a host that leaves.
+// Host returns the desired state of a host, which is empty if the host is not in the file.
 func (g *Goal) Host(id model.HostID) *Host {
 	if h, ok := g.Hosts[id]; ok {
 		return h

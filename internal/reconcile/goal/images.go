@@ -35,8 +35,8 @@ func ImageRef(file *spec.Cluster, v artifact.Versions, image string) (string, er
 	return service.NormalImage(ref), nil
 }
 
-// SingleImages returns the images that quorate can bring to an adopted cluster one by one, each with the cluster's name for it.
-// It is empty where nodes import whole sets.
+// SingleImages returns the images that quorate can upload individually to an adopted cluster, each with its name in that cluster. It is
+// empty if nodes import whole sets.
 func SingleImages(file *spec.Cluster, v artifact.Versions, set []string) (map[string]string, error) {
 	unusedEtcd := file.Spec.Origins().AdoptedKubeadm() && file.Spec.Etcd.Topology != spec.TopologyStacked
 	if !file.Spec.Adopted.OwnImages() && !unusedEtcd {
@@ -61,7 +61,7 @@ func bringsDNS(file *spec.Cluster, v artifact.Versions) bool {
 	return !a.PinsDNS() || slices.Contains([]string{v.CoreDNS, "v" + v.CoreDNS}, service.ImageVersion(a.DNSImage))
 }
 
-// imageSource tells a plan where the nodes of a cluster with its own image names get their images; "" for other clusters.
+// imageSource describes, for a plan, where the nodes of a cluster with custom image names get their images; "" for other clusters.
 func (g *Goal) imageSource(h *Host) string {
 	if !g.File.Spec.Adopted.OwnImages() || len(h.Images) == 0 {
 		return ""

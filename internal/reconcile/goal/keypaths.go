@@ -5,7 +5,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// KeyPaths are the files of a key, and a component's copies of them.
+// KeyPaths returns the paths of a key's files, and of a component's copies of them.
 func (h *Host) KeyPaths(v model.Component, key model.Key) (paths []string) {
 	if h.Services[v] == nil {
 		return nil
@@ -21,7 +21,7 @@ func (h *Host) KeyPaths(v model.Component, key model.Key) (paths []string) {
 	return paths
 }
 
-// AllKeyPaths are those of all keys and their readers.
+// AllKeyPaths returns the KeyPaths of all keys and of the components that read them.
 func (h *Host) AllKeyPaths() (paths []string) {
 	for key := range model.NumKeys {
 		for _, v := range key.Readers() {

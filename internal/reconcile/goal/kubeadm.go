@@ -26,7 +26,7 @@ func (g *Goal) kubeadmHost(h *Host, seen HostTraits) {
 			h.Binaries[g.Layout.Binary(f.Name)] = f
 		}
 		if slices.Contains([]string{"kubeadm", "kubelet", "crictl"}, f.Name) || f.Name == "kubectl" && h.Node.ControlPlane {
-			h.Binaries[path.Join(h.Inputs.Layout.Commands, f.Name)] = f // people call them by name, and kubeadm does
+			h.Binaries[path.Join(h.Inputs.Layout.Commands, f.Name)] = f // operators and kubeadm expect them on the PATH
 		}
 	}
 }

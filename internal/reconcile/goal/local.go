@@ -37,8 +37,8 @@ func (g *Goal) localRoute(h *Host, seen HostTraits) (repointed bool, proxy compo
 	return repointed, proxy
 }
 
-// KeepPublished leaves the servers in the cluster's ConfigMaps as they are when the load balancer is of kind local. Only one
-// that names a host which leaves moves to a control plane node that stays, for nodes that join by hand.
+// KeepPublished preserves the servers in the cluster's ConfigMaps when the load balancer is of kind local. A server that is being removed
+// is replaced by a remaining control plane node, for the sake of nodes that are joined manually.
 func (g *Goal) KeepPublished(have model.Published, leaves func(url string) bool) {
 	if !g.Base.Local() {
 		return

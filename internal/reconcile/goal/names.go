@@ -14,7 +14,7 @@ import (
 //go:embed names.sh
 var namesScript string
 
-// cloud-init writes the hosts file in the stage that has one of these two names, by its version.
+// namesUnit runs after the cloud-init stage that writes the hosts file, whose name depends on the version of cloud-init.
 const namesUnit = `[Unit]
 Description=Enter the cluster's names into the hosts file after cloud-init
 Documentation=https://quorate.dev
@@ -27,10 +27,9 @@ Type=oneshot
 ExecStart=/bin/sh %s %s
 `
 
-// keepNames are the files by which a block of the hosts file outlives cloud-init. Whether
-// that writes the file anew is not asked: user data, which may change with any boot, has
-// the last word. Its templates are left alone, for unattended-upgrades holds back a
-// package whose files were edited.
+// keepNames returns the files that restore quorate's block in the hosts file after cloud-init has run. It does not check whether
+// cloud-init rewrites that file, because user data decides that and may change on any boot. cloud-init's templates are left alone,
+// because unattended-upgrades holds back a package whose files were edited.
 func keepNames(sc component.Inputs, block string) []host.File {
 	if block == "" {
 		return nil

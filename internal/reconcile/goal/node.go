@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// NodeSettings are the labels and taints that the file gives a host's node.
+// NodeSettings returns the labels and taints that the file specifies for a host's node.
 func (g *Goal) NodeSettings(id model.HostID) kubeapi.NodeSettings {
 	h, _ := g.File.Host(string(id))
 	return kubeapi.NodeSettings{Labels: h.Labels, Taints: lists.Map(h.Taints, func(t spec.Taint) corev1.Taint {
@@ -17,10 +17,10 @@ func (g *Goal) NodeSettings(id model.HostID) kubeapi.NodeSettings {
 	})}
 }
 
-// NodeFits says that a node has the pod network, labels and taints that it shall have.
+// NodeFits reports whether a node has the desired pod CIDR, labels and taints.
 func (g *Goal) NodeFits(id model.HostID, n kubeapi.NodeStatus) bool {
 	h := g.Host(id)
-	if h.Origin == model.FoundUnits { // its labels are theirs who made it
+	if h.Origin == model.FoundUnits { // quorate does not manage its labels
 		return true
 	}
 	_, labelled := n.Labels[kubeapi.ControlPlaneLabel]

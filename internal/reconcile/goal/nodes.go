@@ -44,9 +44,8 @@ func leaving(file *spec.Cluster, nodes []topology.Node, seen map[model.HostID]Ho
 	return out
 }
 
-// nodesOf makes the nodes of the file, each with its share of the pod network:
-// the one it has, or the first that is free. So the share is known before the
-// node is, and its network before its first pod.
+// nodesOf returns the nodes in the file, each with its existing pod CIDR or the first free one. A node's network is therefore known
+// before its Node object and its first pod exist.
 func nodesOf(file *spec.Cluster, seen map[model.HostID]HostTraits) (nodes []topology.Node,
 	disputed map[model.HostID]string, err error) {
 	held, disputed := shares(file, seen)
@@ -84,10 +83,9 @@ func nodesOf(file *spec.Cluster, seen map[model.HostID]HostTraits) (nodes []topo
 	return nodes, disputed, nil
 }
 
-// shares are the shares of the pod network that hosts have. The API server's
-// word goes before the host's. What is no share of this pod network counts for
-// nothing, and each share is one host's: of two, the one that the file names,
-// that the API server knows, or knew first; the others of the file are disputed.
+// shares returns the pod CIDRs that hosts hold. The Node object takes precedence over the host, and ranges that are not valid in this pod
+// network are ignored. If several hosts claim a range, it goes to the one that is in the file, then to the one whose Node has it, then to
+// the oldest Node. The other claimants in the file are disputed.
 func shares(file *spec.Cluster, seen map[model.HostID]HostTraits) (held, disputed map[model.HostID]string) {
 	held, disputed = map[model.HostID]string{}, map[model.HostID]string{}
 	hosts := map[string][]model.HostID{}
@@ -101,7 +99,7 @@ func shares(file *spec.Cluster, seen map[model.HostID]HostTraits) (held, dispute
 	for i, h := range file.Spec.Hosts {
 		at[model.HostID(h.Name)] = i + 1
 		if !h.Has(spec.RoleControlPlane) {
-			at[model.HostID(h.Name)] += len(file.Spec.Hosts) // workers after control planes
+			at[model.HostID(h.Name)] += len(file.Spec.Hosts) // workers sort after control plane nodes
 		}
 	}
 	no := func(b bool) int { return model.Ordinal(!b) }
@@ -122,7 +120,7 @@ func shares(file *spec.Cluster, seen map[model.HostID]HostTraits) (held, dispute
 	return held, disputed
 }
 
-// shareOf is text if that is a share of the pod network, else "".
+// shareOf returns text if it is a valid pod CIDR for a node, and "" otherwise.
 func shareOf(file *spec.Cluster, text string) string {
 	n := file.Spec.Network
 	all := spec.Ranges(n.PodCIDR)

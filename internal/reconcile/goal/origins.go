@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// policy is the part of a goal that differs with the origin of the cluster.
+// policy is the part of a goal that depends on the origin of the cluster.
 type policy struct {
 	// flavour is the default layout, and layout adapts it to the cluster.
 	flavour func() layout.Layout
@@ -19,7 +19,7 @@ type policy struct {
 	added, adopted hostPolicy
 	// finish completes the desired state once it has all hosts.
 	finish func(*Goal)
-	// needed are the binaries and images that quorate uploads to nodes.
+	// needed returns the binaries and images that quorate uploads to nodes.
 	needed func(*spec.Cluster) artifact.Needed
 	// applyRenews leaves certificates to apply: the timer cannot tell which hand-written unit must restart for a new one.
 	applyRenews bool
@@ -29,7 +29,7 @@ type policy struct {
 	clonesUnits bool
 }
 
-// hostPolicy is the part that differs with the origin of a host.
+// hostPolicy is the part of a goal that depends on the origin of a host.
 type hostPolicy struct {
 	// complete runs once the host's services are rendered.
 	complete func(*Goal, *Host, HostTraits)
@@ -74,7 +74,7 @@ func (g *Goal) completeEtcd(h *Host, seen HostTraits) {
 
 func flavourLayout(_ *spec.Cluster, at layout.Layout) layout.Layout { return at }
 
-// adoptedLayout has the paths, ports and unit names of spec.adopted.
+// adoptedLayout applies the paths, ports and unit names in spec.adopted.
 func adoptedLayout(file *spec.Cluster, at layout.Layout) layout.Layout {
 	if at.Origins.EtcdUnmanaged() {
 		at.PKI.NoEtcdCAKey, at.PKI.EtcdClient = true, at.PKI.Leaf(pki.APIServerEtcdClient)
@@ -85,7 +85,7 @@ func adoptedLayout(file *spec.Cluster, at layout.Layout) layout.Layout {
 	return at
 }
 
-// kubeadmLayout is that of an adopted kubeadm cluster.
+// kubeadmLayout returns the layout of an adopted kubeadm cluster.
 func kubeadmLayout(file *spec.Cluster, own layout.Layout) layout.Layout {
 	at, ranges := adoptedLayout(file, own), spec.Ranges(file.Spec.Network.ServiceCIDR)
 	if file.Spec.Adopted.EtcdUnit {
@@ -99,7 +99,7 @@ func kubeadmLayout(file *spec.Cluster, own layout.Layout) layout.Layout {
 	return at
 }
 
-// originOf is who has set a host up. A blank machine may have the name of an adopted host.
+// originOf returns who set up a host. A blank machine counts as new, even if it has the name of an adopted host.
 func (g *Goal) originOf(name string, seen HostTraits) model.Origin {
 	switch {
 	case !g.File.Spec.LogsInTo(name):

@@ -48,17 +48,17 @@ LockPersonality=yes
 WantedBy=multi-user.target
 `
 
-// RecorderFiles is the unit of a host's history recorder; none if it has no recorder.
+// RecorderFiles returns the unit file of a host's history recorder, or nil if it has none.
 func (g *Goal) RecorderFiles(h *Host) []host.File {
 	if g.File.Spec.History() == nil || !h.Node.Etcd || !g.hasTimer(h) {
 		return nil
 	}
 	at, c := g.Layout.Own.Keep, g.keepConfig(h)
 	writable := at.History
-	if b := c.Keep.Backup; b != nil && b.Directory != "" { // "-": it must start without the directory, to report that
+	if b := c.Keep.Backup; b != nil && b.Directory != "" { // "-" lets it start without the directory, and report that
 		writable += " " + strconv.Quote("-"+strings.ReplaceAll(b.Directory, "%", "%%"))
 	}
-	// What the recorder reads only at its start is in the digest, so that it restarts for a change.
+	// Settings that the recorder reads only at startup are in the digest, so that changing them restarts it.
 	settings := host.Sum(asJSON([]any{c.Binary, c.Keep.History}))[:16]
 	unit := fmt.Appendf(nil, recorderUnit, g.Want.Name, settings, at.Binary, path.Base(path.Dir(at.Recorded)), writable)
 	return []host.File{{Path: at.Recorder, Content: unit, Mode: 0o644}}

@@ -11,32 +11,32 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Recovery is a goal beside the file's: this survivor, this data.
+// Recovery is a second goal in addition to the file's: it specifies the survivor and the data to recover from.
 type Recovery struct {
 	At   model.HostID
-	File string // the snapshot on this machine, if it is one
-	Path string // or on the survivor
+	File string // the snapshot's path on the operator's machine, if it is there
+	Path string // the snapshot's path on the survivor, if it is there
 	etcd.Recovery
-	Others model.HostSet // whose the addresses outside are
+	Others model.HostSet // the hosts that have the addresses in Outside
 	// Kubeadm is the kubeadm configuration of the snapshot, if the restore is onto new hosts and there is one.
 	Kubeadm []byte
 }
 
-// Backup is what a restore brings along besides the snapshot, for hosts that have nothing.
+// Backup is what a restore provides besides the snapshot, for blank hosts.
 type Backup struct {
-	Keys   pki.Shared    // they count only while no host has the cluster's keys
+	Keys   pki.Shared    // used only while no host has the cluster's keys
 	Bundle *files.Bundle // everything else, such as the configuration of adopted hosts
 }
 
-// Model is the recovery as the planner sees it.
+// Model returns the recovery as the planner sees it.
 func (r Recovery) Model() model.Recovery {
 	return model.Recovery{ID: r.ID, Own: r.From == "", Supersedes: model.SetOf(r.Supersedes...), Others: r.Others,
 		NewHosts: model.SetOf(lists.Map(r.NewHosts, func(name string) model.HostID { return model.HostID(name) })...)}
 }
 
-// Recovering completes what was seen while a recovery is under way. Who does not
-// answer has no part in the new etcd, once that has its data nobody else has, and what only an API server could tell is
-// taken to be as the data will say, as far as one can see.
+// Recovering fills in the unknown parts of an observation during a recovery. Unreachable hosts are not members of the new etcd, and once
+// its data is in place, neither is any host of unknown membership. Facts that only an API server could report are inferred from the
+// hosts, or assumed to be as desired.
 func Recovering(have *model.Cluster, want model.Cluster) {
 	_, at, ok := have.Recovering(want)
 	if _, restoring := have.Restoring(); (restoring || !want.Recovery.NewHosts.IsEmpty()) && len(have.Serving()) == 0 {

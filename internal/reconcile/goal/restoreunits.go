@@ -31,7 +31,7 @@ var UnitBinaries = [model.NumComponents][]string{
 	model.KubeProxy:         {"kube-proxy"},
 }
 
-// NeededToRestore is Needed, with the binaries that new control plane nodes would otherwise copy from the existing ones.
+// NeededToRestore is like Needed, but adds the binaries that new control plane nodes would otherwise copy from existing ones.
 func NeededToRestore(file *spec.Cluster, arch string) artifact.Needed {
 	n := Needed(file, arch)
 	for _, h := range file.Spec.Hosts {

@@ -2,7 +2,7 @@ package goal
 
 import "quorate.dev/quorate/internal/model"
 
-// NoRotation says why the file rules out the rotation of a key; "" when it does not.
+// NoRotation returns why the file rules out rotating a key, or "" if it does not.
 func (g *Goal) NoRotation(key model.Key) string {
 	if g.File.Spec.Adopted != nil {
 		return "quorate cannot rotate the keys of adopted clusters yet"

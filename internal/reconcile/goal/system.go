@@ -17,13 +17,13 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// HostsPath holds a block of quorate's; its digest stands under this name.
+// HostsPath is the hosts file, in which quorate manages one block. The digest under this path covers only that block.
 const HostsPath = "/etc/hosts"
 
-// ForwardIPv6 is the setting by which a host routes IPv6.
+// ForwardIPv6 is the sysctl that enables IPv6 forwarding.
 const ForwardIPv6 = "net.ipv6.conf.all.forwarding"
 
-// LayoutOn is where everything lies on one host, whose container runtime may be its own.
+// LayoutOn returns the paths on one host, which may have its own container runtime.
 func (g *Goal) LayoutOn(id model.HostID) layout.Layout {
 	if h, ok := g.Hosts[id]; ok && h.Inputs.Layout.CRIO {
 		return g.Layout.WithCRIO()
@@ -31,17 +31,17 @@ func (g *Goal) LayoutOn(id model.HostID) layout.Layout {
 	return g.Layout
 }
 
-// System is what quorate sets on a host beside the services.
+// System holds the OS settings that quorate manages on a host.
 type System struct {
 	Files      []host.File
 	Modules    []string
 	Sysctls    map[string]string
 	HostsBlock string
-	CloudInit  bool // the host has it; among Files are those of keepNames
+	CloudInit  bool // the host has cloud-init, so Files includes those from keepNames
 }
 
-// namedNodes are the nodes in a host's block in /etc/hosts. Only an API server may need the name of a worker, so other hosts get the
-// control plane nodes and themselves, and do not change when a worker joins. Earlier releases listed all nodes: those lines stay.
+// namedNodes returns the nodes in a host's block in /etc/hosts. Only an API server may need the name of a worker, so other hosts list
+// only the control plane nodes and themselves, and do not change when a worker joins. Names that are already listed stay.
 func namedNodes(sc component.Inputs, listed []string) []topology.Node {
 	return lists.Where(sc.Nodes, func(n topology.Node) bool {
 		return sc.Self.ControlPlane || n.ControlPlane || n.Name == sc.Self.Name || slices.Contains(listed, n.Name)
@@ -61,7 +61,7 @@ func system(sc component.Inputs, listed []string) System {
 		// The kubelet then refuses to start instead of setting these. Its other requirements are the kernel's defaults.
 		s.Sysctls["vm.overcommit_memory"], s.Sysctls["kernel.panic"], s.Sysctls["kernel.panic_on_oops"] = "1", "10", "1"
 	}
-	if n := sc.Self; n.LoadBalancer { // it is no node
+	if n := sc.Self; n.LoadBalancer { // it is not a Kubernetes node
 		s.Modules, s.Sysctls = nil, nil
 	}
 	sysctls := lists.Map(slices.Sorted(maps.Keys(s.Sysctls)), func(k string) string { return k + " = " + s.Sysctls[k] })
@@ -78,12 +78,12 @@ func system(sc component.Inputs, listed []string) System {
 	return s
 }
 
-// ownFile is a file of settings that says who wrote it.
+// ownFile returns a configuration file with a header that says that quorate manages it.
 func ownFile(path, text string) host.File {
 	return host.File{Path: path, Content: []byte("# Written by quorate; changes are overwritten.\n" + text), Mode: 0o644}
 }
 
-// Sums are the digests of all that System writes, by path.
+// Sums returns the digests of all files that System writes, by path.
 func (s System) Sums() map[string]string {
 	out := map[string]string{HostsPath: host.Sum([]byte(s.HostsBlock))}
 	for _, f := range s.Files {
@@ -92,11 +92,11 @@ func (s System) Sums() map[string]string {
 	return out
 }
 
-// Digest is the fact by which a host's settings are compared.
+// Digest returns the digest by which a host's settings are compared.
 func (s System) Digest() string { return service.DiskDigest(s.Sums()) }
 
-// CNIPlugins are the network plugins that a node has: those of quorate's own pod network,
-// and what others' may use besides.
+// CNIPlugins returns the CNI plugins to install on a node: those for quorate's own pod network, plus those that another pod network may
+// need.
 func (g *Goal) CNIPlugins() []string {
 	if g.Bridged() {
 		return lists.Without(cniPlugins, []string{"firewall", "ptp"})
@@ -110,17 +110,17 @@ var etcdPrograms = []string{"etcd", "etcdctl", "etcdutl"}
 
 var runtime = []string{"containerd", "containerd-shim-runc-v2", "runc"}
 
-// Needed are the programs and images that quorate brings to the hosts of a cluster.
+// Needed returns the binaries and images that quorate uploads to a cluster's hosts of one architecture.
 func Needed(file *spec.Cluster, arch string) artifact.Needed {
 	if slices.Contains(file.Spec.CPUArchs(), arch) && !slices.ContainsFunc(file.Spec.Hosts, func(h spec.Host) bool {
 		return h.CPUArch() == arch && (h.Has(spec.RoleControlPlane) || h.Has(spec.RoleWorker))
-	}) { // such as a witness
+	}) { // such as an etcd-only member
 		return artifact.Needed{Binaries: etcdPrograms}
 	}
 	return policyOf(file).needed(file)
 }
 
-// flavourArtifacts are those of nodes on which quorate installs everything.
+// flavourArtifacts returns the artifacts for nodes on which quorate installs everything.
 func flavourArtifacts(file *spec.Cluster) artifact.Needed {
 	n := artifact.Flavour(file.Spec.Kubernetes.Flavour, file.Spec.Addons.MetricsServer)
 	if file.Spec.ImageRepository != "" {
@@ -132,7 +132,7 @@ func flavourArtifacts(file *spec.Cluster) artifact.Needed {
 // InstallsEtcd reports whether etcd's binaries are among those that quorate installs on a new etcd host.
 func (g *Goal) InstallsEtcd() bool { return !g.Layout.Origins.Cloned(model.Etcd) }
 
-// programs are the links that a host must have, by path.
+// programs returns the binaries that a host needs, keyed by the path of their symlinks.
 func (g *Goal) programs(sc component.Inputs, built Built) map[string]artifact.File {
 	n, names := sc.Self, map[string][]string{}
 	put := func(dir string, programs ...string) {
@@ -168,15 +168,13 @@ func (g *Goal) programs(sc component.Inputs, built Built) map[string]artifact.Fi
 	return out
 }
 
-// VersionLink is the link of a program and version, through which the program's
-// own link leads: so a host tells what it has, and another build of the same
-// version is no change.
+// VersionLink returns the path of the versioned symlink that a binary's main symlink points to. It shows which version a host has, and
+// means that a different build of the same version is not a change.
 func (g *Goal) VersionLink(program string) string {
 	return path.Join(g.Layout.Own.Versions, program+"@"+g.Artifacts.Versions.Of(program))
 }
 
-// programsDigest is the fact by which a host's programs are compared: their
-// versions.
+// programsDigest returns the digest by which a host's binaries are compared. It covers only their versions.
 func (g *Goal) programsDigest(h *Host) string {
 	if len(h.Binaries) == 0 {
 		return h.NoBinaries
@@ -184,7 +182,7 @@ func (g *Goal) programsDigest(h *Host) string {
 	return service.DiskDigest(g.Links(h))
 }
 
-// Links is where the links to a host's programs shall lead.
+// Links returns the desired target of each symlink to a binary on a host.
 func (g *Goal) Links(h *Host) map[string]string {
 	m := map[string]string{}
 	for at, f := range h.Binaries {
@@ -193,8 +191,8 @@ func (g *Goal) Links(h *Host) map[string]string {
 	return m
 }
 
-// MovedBy is the component with whose restart a program's link changes its version: one
-// that ends meanwhile comes back as what it was, and not newer than what it asks.
+// MovedBy returns the component whose restart switches a binary's symlink to the new version. A component that crashes before then
+// restarts with its old version, and so is never newer than the server that it connects to.
 func (h *Host) MovedBy(program string) (model.Component, bool) {
 	if slices.Contains(runtime, program) || program == "ctr" {
 		program = model.Containerd.String()
@@ -207,13 +205,13 @@ func (h *Host) MovedBy(program string) (model.Component, bool) {
 	return 0, false
 }
 
-// Need is something the distribution's packages must bring: the file by which
-// it is seen, and the package of each family that has it.
+// Need is a dependency on a distribution package: the command or file that shows it is installed, and the package's name in each
+// distribution family.
 type Need struct {
 	Command, Debian, RedHat string
 }
 
-// NeedsOf are the packages that a host needs.
+// NeedsOf returns the packages that a host needs.
 func (g *Goal) NeedsOf(id model.HostID) []Need {
 	if h, wanted := g.Hosts[id]; wanted {
 		return h.needs
@@ -221,20 +219,20 @@ func (g *Goal) NeedsOf(id model.HostID) []Need {
 	return (&Host{}).packages(g.Layout)
 }
 
-// packages are those of what runs on the host, and of what looks at it.
+// packages returns the packages needed to run the host's services and to observe it.
 func (h *Host) packages(at layout.Layout) []Need {
 	out := []Need{{"curl", "curl", "curl"}, {"ip", "iproute2", "iproute"}, {"ss", "iproute2", "iproute"}}
 	node := h.Node.ControlPlane || h.Node.Worker
 	if node || h.Node.Etcd {
 		out = append(out, Need{"nft", "nftables", "nftables"})
 	}
-	if node { // a kubelet and the plugin portmap write rules with it
+	if node { // the kubelet and the portmap plugin need iptables
 		out = append(out, Need{"iptables", "iptables", "iptables-nft"}, Need{"modprobe", "kmod", "kmod"})
 	}
 	if h.Services[model.Nginx] != nil {
 		out = append(out, Need{"nginx", "nginx-light", "nginx"}, Need{at.Nginx.Stream, "libnginx-mod-stream", "nginx-mod-stream"})
 	}
-	if h.Inputs.Layout.CRIO && h.Inputs.Spec.ImageRepository == "" { // CRI-O itself only pulls
+	if h.Inputs.Layout.CRIO && h.Inputs.Spec.ImageRepository == "" { // CRI-O can only pull images, not import them
 		out = append(out, Need{"skopeo", "skopeo", "skopeo"}, Need{"tar", "tar", "tar"})
 	}
 	if h.Services[model.HAProxy] != nil {

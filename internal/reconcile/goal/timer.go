@@ -19,8 +19,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// keepService takes the cluster's name and the program. systemd's own lines about each round
-// stay out of the journal.
+// keepService takes the cluster's name and the binary's path. It keeps systemd's own messages about each run out of the journal.
 const keepService = `# Written by quorate; changes are overwritten.
 [Unit]
 Description=Renew certificates, save snapshots and defragment etcd
@@ -37,7 +36,7 @@ LogLevelMax=notice
 NoNewPrivileges=yes
 `
 
-// keepTimer takes the minutes between two rounds.
+// keepTimer takes the interval between runs, in minutes.
 const keepTimer = `# Written by quorate; changes are overwritten.
 [Unit]
 Description=Rounds of quorate keep
@@ -51,7 +50,7 @@ AccuracySec=5s
 WantedBy=timers.target
 `
 
-// OwnBinaries are those of a cluster that come with quorate.
+// OwnBinaries returns the names of quorate's own binaries that a cluster needs.
 func OwnBinaries(file *spec.Cluster) (names []string) {
 	if kind := file.Spec.LoadBalancer.Kind; kind == spec.BuiltinBalancer || kind == spec.LocalBalancer {
 		names = append(names, artifact.Balancer)
@@ -62,7 +61,7 @@ func OwnBinaries(file *spec.Cluster) (names []string) {
 	return names
 }
 
-// AgentFiles are those of a host's timer, its configuration first; none: it has no timer.
+// AgentFiles returns the files of a host's maintenance timer, its configuration first, or nil if it has no timer.
 func (g *Goal) AgentFiles(h *Host) []host.File {
 	if g.File.Spec.Keep == nil || !g.hasTimer(h) {
 		return nil
@@ -89,7 +88,7 @@ func (g *Goal) AgentFiles(h *Host) []host.File {
 	return files
 }
 
-// backupTo is the location to which a host uploads complete backups; empty if it uploads none.
+// backupTo returns the location to which a host uploads complete backups, or "" if it uploads none.
 func (g *Goal) backupTo(h *Host) string {
 	if b := g.File.Spec.Backup(); b != nil && (h.Node.ControlPlane || h.Node.Etcd) {
 		return b.Location()
@@ -97,7 +96,7 @@ func (g *Goal) backupTo(h *Host) string {
 	return ""
 }
 
-// keysConfig includes the hosts' write-only keys for S3, so that a restored cluster goes on with its backups.
+// keysConfig includes the hosts' write-only S3 credentials, so that a restored cluster continues its backups.
 func (g *Goal) keysConfig(h *Host) agent.KeysConfig {
 	file, attachments := spec.Redacted(g.File), g.Attachments()
 	attach := func(to *spec.S3, b BucketFiles, name string) *spec.S3 {
@@ -128,7 +127,7 @@ func (g *Goal) hasTimer(h *Host) bool {
 	return len(h.Certs) > 0
 }
 
-// dedicatedMembers are the etcd hosts that are not control plane nodes, if quorate manages them.
+// dedicatedMembers returns the managed etcd hosts that are not control plane nodes.
 func (g *Goal) dedicatedMembers() []topology.Node {
 	return lists.Where(g.members, func(n topology.Node) bool { return !n.ControlPlane && g.File.Spec.LogsInTo(n.Name) })
 }
@@ -144,7 +143,7 @@ func (b BucketFiles) files(to *spec.S3, credentials, ca string) []host.File {
 	return files
 }
 
-// onHost is a location with the paths that its files have on a host, which gets only the chosen profile.
+// onHost returns an S3 location with the paths that its files have on a host. The host gets only the selected profile.
 func onHost(to *spec.S3, credentials, ca string) *spec.S3 {
 	if to == nil {
 		return nil
@@ -163,7 +162,7 @@ func asJSON(v any) []byte {
 	return text
 }
 
-// installed is the wanted state of a unit that consists of these files.
+// installed returns the desired state of a unit that consists of these files.
 func installed(files []host.File) model.Installed {
 	sums := map[string]string{}
 	for _, f := range files {
@@ -207,7 +206,7 @@ func (g *Goal) keepConfig(h *Host) agent.Config {
 	return c
 }
 
-// kept says who reads and who shows a certificate.
+// kept describes a certificate for the maintenance timer: which service reads it, and at which address it is served.
 func (g *Goal) kept(h *Host, cert pki.Cert) agent.Cert {
 	at, c := g.Layout, agent.Cert{Name: cert.Name, Path: cert.Path, KeyPath: cert.KeyPath, Optional: cert.OnlyEnd}
 	own := func(port string) string { return net.JoinHostPort(h.Node.Address, port) }

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/render/clone"
 )
 
-// endOnly are certificates of adopted units, given with the files of their keys. Only their expiry is checked.
+// endOnly returns the certificates of adopted units, given a map from certificate path to key path. Only their expiry is checked.
 func endOnly(keys map[string]string) (out []pki.Cert) {
 	for _, at := range slices.Sorted(maps.Keys(keys)) {
 		out = append(out, pki.Cert{Name: path.Base(at), Path: at, KeyPath: keys[at], Issuer: pki.AnyCA, OnlyEnd: true})
@@ -17,8 +17,8 @@ func endOnly(keys map[string]string) (out []pki.Cert) {
 	return out
 }
 
-// memberCerts are the certificates of a host's adopted etcd unit. A file that is named after another host is not this
-// host's, but tells what its own is called.
+// memberCerts returns the certificates of a host's adopted etcd unit. A path that contains another host's name serves as the pattern for
+// this host's path.
 func (g *Goal) memberCerts(h *Host) []pki.Cert {
 	a := g.File.Spec.Adopted
 	if !h.Node.Etcd {

@@ -37,7 +37,7 @@ func (g *Goal) handmadeHost(h *Host, seen HostTraits) {
 	}
 }
 
-// upgradeArtifacts are the binaries that replace those of hand-written units in an upgrade.
+// upgradeArtifacts returns the binaries that replace those of hand-written units in an upgrade.
 func upgradeArtifacts(file *spec.Cluster) artifact.Needed {
 	n := artifact.Needed{Binaries: []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl"}}
 	if !file.Spec.LeavesEtcd() {
@@ -78,8 +78,8 @@ func (*Goal) keepHandmade(_ *Host, is model.Host, want *model.Host) {
 	want.EtcdBackends = is.EtcdBackends
 }
 
-// keepEtcdServers completes the members of an adopted etcd unit that a host's API server is to use: its list loses the hosts
-// that leave, and gains those that join.
+// keepEtcdServers sets the members of an adopted etcd unit that a host's API server should use. Its existing list loses the hosts that
+// leave, and gains those that join.
 func (g *Goal) keepEtcdServers(h *Host, is model.Host, want *model.Host, have model.Cluster) {
 	id := model.HostID(h.Node.Name)
 	r, known := is.EtcdVia.Get()
@@ -89,7 +89,7 @@ func (g *Goal) keepEtcdServers(h *Host, is model.Host, want *model.Host, have mo
 		r.Backends = model.SetOf(id)
 	case !listed:
 		return
-	case !is.Etcd.Superseded.IsEmpty(): // after a recovery, a host that is away may return with old data
+	case !is.Etcd.Superseded.IsEmpty(): // after a recovery, an unreachable host may return with old data
 		r.Backends = set(g.Base.EtcdMembers)
 	default:
 		if r.Backends = g.staying(r.Backends, have); r.Backends.IsEmpty() && h.Node.Etcd {
@@ -129,8 +129,8 @@ func (g *Goal) EtcdEndpoints(urls []string, leaves func(url string) bool) []stri
 	return out
 }
 
-// Initial are the members that --initial-cluster shall name on a host, by those that it
-// names. A member that loses its data and still has a list with only itself would start an empty cluster.
+// Initial returns the members that --initial-cluster should list on a host, given those that it lists now. A member that lost its data
+// and still listed only itself would start an empty cluster.
 func (g *Goal) Initial(id model.HostID, names model.HostSet, have model.Cluster) model.HostSet {
 	stay := g.staying(names, have)
 	h := g.Hosts[id]
@@ -143,7 +143,7 @@ func (g *Goal) Initial(id model.HostID, names model.HostSet, have model.Cluster)
 	})...)
 }
 
-// apart says that API servers ask the member beside them only, though there are others.
+// apart reports whether there are several API servers, and they use only their local etcd members.
 func (g *Goal) apart(have model.Cluster) bool {
 	alone, planes := false, 0
 	for id, h := range g.Hosts {
@@ -160,13 +160,13 @@ func (g *Goal) apart(have model.Cluster) bool {
 	return alone && planes > 1
 }
 
-// joining are the nodes that quorate adds to the adopted ones.
+// joining returns the nodes that quorate adds to the adopted ones.
 func (g *Goal) joining(nodes []topology.Node) []model.HostID {
 	return lists.Where(set(nodes).List(), func(id model.HostID) bool { return g.Hosts[id].Joins })
 }
 
-// staying are hosts without those that leave. Who is not known at all stays: what
-// others have written names it, and why is theirs to know.
+// staying returns the set without the hosts that are being removed. Unknown hosts stay, since quorate cannot tell why the adopted
+// configuration lists them.
 func (g *Goal) staying(set model.HostSet, have model.Cluster) model.HostSet {
 	return model.SetOf(slices.DeleteFunc(slices.Clone(set.List()), func(id model.HostID) bool {
 		h, seen := have.Hosts[id]
@@ -174,8 +174,8 @@ func (g *Goal) staying(set model.HostSet, have model.Cluster) model.HostSet {
 	})...)
 }
 
-// Departs says that a host is or was one of the cluster's, and that the file does not
-// name it: one that was seen, that was found when the cluster was adopted, or whose address was lost before a restore.
+// Departs reports whether a host is or was part of the cluster, but is not in the file: it was observed, it was adopted, or its address
+// was lost before a restore.
 func (g *Goal) Departs(id model.HostID, seen bool) bool {
 	return g.Hosts[id] == nil && (seen || g.IsLost(string(id)) || g.File != nil && g.File.IsFound(string(id)))
 }

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// way is how nodes shall reach API servers, by the kind of the load balancer.
+// way returns the nodes' desired route to the API servers, which depends on the kind of load balancer.
 func way(sc component.Inputs) model.Route {
 	switch sc.Spec.LoadBalancer.Kind {
 	case spec.NoBalancer:
@@ -23,7 +23,7 @@ func way(sc component.Inputs) model.Route {
 	return model.Route{Kind: model.LocalBalancer}
 }
 
-// want is a host's goal as the planner sees it.
+// want converts a host's goal to the planner's model.
 func (g *Goal) want(h *Host, sc component.Inputs) model.Host {
 	m := model.Host{
 		Roles: g.roles(h.Node), Address: h.Node.Address, PodCIDR: h.Node.PodCIDR, Pinned: h.pinned, KeepsPods: !g.File.Spec.Upgrade.Drains(),
@@ -48,7 +48,7 @@ func (g *Goal) want(h *Host, sc component.Inputs) model.Host {
 	if h.Node.ControlPlane {
 		m.Keys, m.ServesName = model.Is(model.SharedKeys), model.Is(true)
 		m.EtcdVia, m.Ready = model.Is(model.Route{Kind: model.EachDirectly, Backends: set(sc.EtcdMembers)}), model.Is(true)
-		if h.Inputs.Pods[model.Etcd] { // an API server of kubeadm's asks the member beside it
+		if h.Inputs.Pods[model.Etcd] { // with kubeadm, an API server uses only its local member
 			m.EtcdVia = model.Is(model.Route{Kind: model.EachDirectly, Backends: set([]topology.Node{h.Node})})
 		}
 	}
@@ -106,7 +106,7 @@ func set(nodes []topology.Node) model.HostSet {
 	return model.SetOf(lists.Map(nodes, func(n topology.Node) model.HostID { return model.HostID(n.Name) })...)
 }
 
-// CertsDigest is the fact by which a host's certificates are compared.
+// CertsDigest returns the digest by which a host's certificates are compared.
 func CertsDigest(certs []pki.Cert) string {
 	m := map[string]string{}
 	for _, c := range certs {
