@@ -117,7 +117,7 @@ func (g *Goal) named(v model.Component, pod bool) (required, more []string) {
 	of := g.File.Spec.Components[v.String()]
 	for flag, values := range of.ExtraArgs {
 		for _, p := range files.NamedIn([]byte(strings.Join(values, " "))) {
-			if !strings.Contains(flag, "log-") && (!pod || strings.HasPrefix(p, g.Layout.PKI.Dir+"/")) { // otherwise it is a path in a volume
+			if !strings.Contains(flag, "log-") && (!pod || strings.HasPrefix(p, g.Layout.PKI.Dir+"/")) { // else it is in a volume
 				required = append(required, p)
 			}
 			more = append(more, p)

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// orReplace is the advice to remove a host and add it again. An etcd member can only be removed while others have quorum.
+// orReplace returns the advice to remove a host and add it again. An etcd member can only be removed while others have quorum.
 func orReplace(o *Observation, id model.HostID, f inspect.Facts, how string) string {
 	if f.Data && !slices.ContainsFunc(o.IDs(), func(other model.HostID) bool { return other != id && o.Facts[other].EtcdHealth }) {
 		return ". It can be replaced only while other etcd members have quorum"
@@ -24,7 +24,7 @@ func movedMember(o *Observation, id model.HostID, f inspect.Facts, was, is strin
 		"restore %s on the host and in the file%s", was, is, was, orReplace(o, id, f, "with its new address"))
 }
 
-// stoppedMemberMoved detects a new address while etcd cannot list its members, by the address in the peer certificate.
+// stoppedMemberMoved detects a changed address from the peer certificate, for when etcd cannot list its members.
 func stoppedMemberMoved(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
 	if len(o.Etcd.Members) > 0 || !f.Data || f.Marker == "" {
 		return ""

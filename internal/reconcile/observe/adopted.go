@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/internal/render/kubeadm"
 )
 
-// entered says whether kubeadm's configuration has the names and flags of the file. A
-// name that a certificate has already, and that configuration not, is as it was found.
+// entered checks whether kubeadm's configuration has the SANs and flags in the cluster file. A SAN that the adopted certificates already
+// have need not be in it.
 func (o *Observation) entered(g *goal.Goal) model.Known[model.Installed] {
 	cc, err := kubeadm.Read(o.API.KubeadmConfig)
 	if err != nil {
@@ -42,7 +42,7 @@ func (o *Observation) entered(g *goal.Goal) model.Known[model.Installed] {
 	return model.Valid(service.AsFound)
 }
 
-// certified says that the certificates of all API servers that were found have a name.
+// certified reports whether the certificates of all reachable adopted API servers include a SAN.
 func (o *Observation) certified(g *goal.Goal, san string) bool {
 	for id, h := range g.Hosts {
 		if !h.Origin.Found() || !h.Node.ControlPlane || o.Facts[id].Err != nil {

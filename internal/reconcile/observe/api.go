@@ -15,35 +15,33 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// APIView is what an API server says of the cluster.
+// APIView is the state of the cluster according to an API server.
 type APIView struct {
-	Conflict string // what of the file a living cluster cannot become
-	Err      error  // why nobody says anything
+	Conflict string // a change in the file that is impossible for an existing cluster
+	Err      error  // why no API server could be queried
 	Nodes    map[model.HostID]kubeapi.NodeStatus
-	Moving   map[model.HostID][]kubeapi.Pod // what is still to move off nodes that leave
+	Moving   map[model.HostID][]kubeapi.Pod // the pods still to be evicted from nodes being drained
 	Addons   map[string]model.Installed
-	Names    map[string]string // the server that a document names, by the document; "": none
-	// Departed are the hosts that left the file, by what the cluster keeps: of
-	// the file applied last, and of those before while they are not clean.
+	Names    map[string]string // the server in each ConfigMap, by its name; "" if it has none
+	// Departed are the hosts that were removed from the file: those in the last applied file, and those from earlier files that are not
+	// cleaned up yet.
 	Departed []kubeapi.Departed
-	// Applied are the hosts of the file that was applied last.
+	// Applied are the hosts in the last applied file.
 	Applied []string
-	Masters []model.HostID // the control planes of that file
-	// Elsewhere are hosts of the file by the address at which the cluster knew
-	// a host of that name, when that is another: maybe another machine.
+	Masters []model.HostID // the control plane nodes in that file
+	// Elsewhere has the previous address of each host whose address in the file has changed. It may be a different machine.
 	Elsewhere     map[model.HostID]string
-	KubeadmConfig []byte // kubeadm's configuration, of an adopted cluster
-	// Proxies are the kube-proxies that are pods. They are asked for while one was not seen to
-	// be connected.
+	KubeadmConfig []byte // kubeadm's configuration, only in an adopted cluster
+	// Proxies are the kube-proxy pods. They are queried only if one of them has no observed connection.
 	Proxies []kubeapi.Reader
-	// DNS are the pods of quorate's CoreDNS. They are asked for while too few are ready.
+	// DNS are the pods of quorate's CoreDNS. They are queried only if too few are ready.
 	DNS       []kubeapi.Reader
 	Workloads Workloads
-	endpoints []string // of the file that was applied last
+	endpoints []string // the endpoints in the last applied file
 }
 
-// Possible is how many pods of a workload can run that has at most one on each
-// node: a node that is not there is not waited for with the others' addons.
+// Possible returns how many of a workload's replicas can run, with at most one per node. Add-ons thus do not wait for a node that is
+// down.
 func (v *APIView) Possible(want int) int {
 	nodes := 0
 	for _, n := range v.Nodes {
@@ -54,9 +52,8 @@ func (v *APIView) Possible(want int) int {
 	return min(want, max(1, nodes))
 }
 
-// keptHosts are the hosts of a file that the cluster keeps. Nothing else of it is
-// read: it may be of another version of quorate, and what cannot be read would
-// hide all that the API server says.
+// keptHosts returns the hosts in a cluster file that is stored in the cluster. It parses nothing else, because the file may be from
+// another version of quorate, and a parse error would discard the whole API view.
 func keptHosts(text []byte) ([]kubeapi.Departed, error) {
 	var file struct {
 		Spec struct {
@@ -78,8 +75,8 @@ func keptHosts(text []byte) ([]kubeapi.Departed, error) {
 	return out, nil
 }
 
-// CompareKept compares the file with what the cluster keeps: the text of the file applied
-// last, and the list of those that left a file earlier and are not seen clean.
+// CompareKept compares the file with what the cluster stores: the text of the last applied file, and the list of hosts that were removed
+// earlier and are not yet verified to be cleaned up.
 func (v *APIView) CompareKept(file *spec.Cluster, text []byte, list []kubeapi.Departed) error {
 	v.Applied, v.Masters, v.Conflict = nil, nil, otherNetwork(text, file.Spec.Network)
 	v.endpoints = appliedEndpoints(text)
@@ -89,7 +86,7 @@ func (v *APIView) CompareKept(file *spec.Cluster, text []byte, list []kubeapi.De
 	}
 	for _, h := range old {
 		if !h.Found || !file.Spec.Origins().EtcdUnmanaged() || !slices.Equal(h.Roles, []string{spec.RoleEtcd}) {
-			list = append(list, h) // on a host of others' etcd there is nothing to clean
+			list = append(list, h) // an unmanaged etcd host has nothing to clean up
 		}
 		v.Applied = append(v.Applied, h.Name)
 		if slices.Contains(h.Roles, spec.RoleControlPlane) {
@@ -100,8 +97,8 @@ func (v *APIView) CompareKept(file *spec.Cluster, text []byte, list []kubeapi.De
 	return nil
 }
 
-// leftAdopted are the hosts of an adopted cluster that left its file before any
-// was kept in the cluster: where they are the API server knows, or of who is no node the file.
+// leftAdopted returns the adopted hosts that were removed from the file before one was stored in the cluster. Their addresses come from
+// their Nodes or, until a file is stored, from spec.adopted.
 func (v *APIView) leftAdopted(file *spec.Cluster, first bool) (out []kubeapi.Departed) {
 	gone := file.FoundAndGone()
 	for _, name := range slices.Sorted(maps.Keys(gone)) {
@@ -116,15 +113,15 @@ func (v *APIView) leftAdopted(file *spec.Cluster, first bool) (out []kubeapi.Dep
 	return out
 }
 
-// InAppliedFile says that the file which was applied last names the host.
+// InAppliedFile reports whether the last applied file lists the host.
 func (v APIView) InAppliedFile(id model.HostID) bool { return slices.Contains(v.Applied, string(id)) }
 
-// Left is a host that left the file, by what the cluster keeps.
+// Left returns the cluster's record of a host that was removed from the file.
 func (v APIView) Left(id model.HostID) (kubeapi.Departed, bool) {
 	return lists.Find(v.Departed, func(d kubeapi.Departed) bool { return d.Name == string(id) })
 }
 
-// noted says whether the cluster remembers the host as one that left.
+// noted returns whether the cluster has a record that the host was removed.
 func (v APIView) noted(id model.HostID, minted model.Known[bool]) model.Known[bool] {
 	if v.Err != nil && !minted.Is(false) {
 		return model.Unknown[bool](v.Err.Error())
@@ -133,9 +130,8 @@ func (v APIView) noted(id model.HostID, minted model.Known[bool]) model.Known[bo
 	return model.Is(left)
 }
 
-// compare says who of the hosts that the cluster keeps is gone from the file,
-// and who is in it at another address. A machine that the file has under
-// another name is no leaver: it would be cleaned while it is set up.
+// compare returns the recorded hosts that are no longer in the file, and those that have a different address in it. A machine that is in
+// the file under another name does not count as removed: it would be cleaned up while it is being set up.
 func compare(kept []kubeapi.Departed, file *spec.Cluster) (gone []kubeapi.Departed, elsewhere map[model.HostID]string) {
 	addresses := lists.Map(file.Spec.Hosts, func(h spec.Host) string { return h.Address })
 	seen, elsewhere := map[string]bool{}, map[model.HostID]string{}

@@ -22,13 +22,13 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// assemble joins what was seen to a cluster. It is pure.
+// assemble builds the observed state from the facts. It does no I/O.
 func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 	c := model.New(g.Want.Name)
 	c.Origins = g.Want.Origins
 	keys := ReadKeys(g, o.Facts, o.Former)
 	if o.Shared, c.Conflict = keys.Shared, keys.conflict; keys.conflict != "" {
-		o.Shared = nil // nothing is issued from either
+		o.Shared = nil // issue nothing from either set of keys
 	}
 	c.Conflict, c.Leader = cmp.Or(c.Conflict, o.Etcd.Conflict, o.API.Conflict), o.Etcd.Leader()
 	c.CAsCreated, c.Generations = keys.minted(g), keys.generations()
@@ -39,7 +39,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 			h = unreached(h, host.Reason(f.Err, string(id)))
 			h.Unresponsive = errors.Is(f.Err, host.ErrUnreachable)
 			if _, left := o.API.Left(id); !wanted && !left {
-				h.Clean = model.Is(true) // a ghost: only others name it, and there is nothing of it to clean
+				h.Clean = model.Is(true) // only etcd or the API lists it, so there is nothing to clean up
 			}
 		} else if !wanted && f.Marker != "" && f.Marker != g.Want.Name {
 			h = unreached(h, fmt.Sprintf("it now belongs to the cluster %q", f.Marker))
@@ -85,7 +85,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	h.Reached = model.Is(true)
 	what, left := obstacle(g, o, id, f), leftOut(g, o, id, f)
 	if h.Roles != 0 && !h.Roles.Has(model.ControlPlane) && !h.Roles.Has(model.EtcdHost) {
-		what, left = "", cmp.Or(what, left) // a worker's word stops nobody else
+		what, left = "", cmp.Or(what, left) // a problem on a worker must not block the other hosts
 	}
 	h.Obstacle, h.LeftOut = model.Is(what), left
 	h.Packages = model.Is(model.SetOf(f.Lacks...))
@@ -98,7 +98,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	}
 	h.Keys = model.Is(keys.state(want.Node, id, f))
 	h.Certs = certs(want, keys, f, now)
-	h.Etcd.Data, h.Etcd.Bootstrapped = model.Is(f.Data), model.Is(f.Bootstrapped) // data alone: it may be a bootstrap that was cut short
+	h.Etcd.Data, h.Etcd.Bootstrapped = model.Is(f.Data), model.Is(f.Bootstrapped) // data alone may be an interrupted bootstrap
 	if s := want.Services[model.Etcd]; s != nil && s.Made != nil && (f.EtcdHealth || f.Services[model.APIServer].Manifest != "") {
 		h.Etcd.Bootstrapped = model.Is(true) // an API server is installed only once etcd has quorum
 	}
@@ -136,8 +136,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	belongs(h, g, want, f)
 }
 
-// belongs says whether the host bears the cluster's mark, and whether a host that leaves
-// is clean of it.
+// belongs records whether the host has the marker file, and whether a removed host is cleaned up.
 func belongs(h *model.Host, g *goal.Goal, want *goal.Host, f inspect.Facts) {
 	h.Clean = model.Is(f.Marker == "" && len(f.Links) == 0 && !f.Data)
 	if g.Want.Origins.Adopted() && want.Origin != model.Elsewhere {
@@ -146,10 +145,10 @@ func belongs(h *model.Host, g *goal.Goal, want *goal.Host, f inspect.Facts) {
 	origins[h.Origin].complete(h, want, f)
 }
 
-// rootOwns is the owner of all files but services' copies.
+// rootOwns is the owner of all files except the services' own copies.
 const rootOwns = "root:root"
 
-// componentState compares what lies on the disk and what runs with what is wanted.
+// componentState compares a component's files and running process with the desired ones.
 func componentState(want *service.Service, v model.Component, f inspect.Facts) model.ComponentState {
 	u := f.Services[v]
 	if want != nil && want.Untouched {
@@ -185,8 +184,8 @@ func componentState(want *service.Service, v model.Component, f inspect.Facts) m
 	}
 	switch {
 	case u.Up && want != nil && want.Made != nil:
-		// Where it cannot be told that is no reason to restart; nor is the reason
-		// part of the value, or the step that started it would never be done.
+		// If it is unknown what the process loaded, do not restart it. Do not add that as a reason either, or the step that started it
+		// would never be done.
 		out.Running = model.Is(want.Stamp())
 		if has := want.HasRead(u, f.Sums); has.Is(false) {
 			out.Running = model.Is(model.Older).Because(has.Why())
@@ -197,7 +196,7 @@ func componentState(want *service.Service, v model.Component, f inspect.Facts) m
 	return out
 }
 
-// stopped is the state of a component that is neither installed nor running, with the reason if there is one.
+// stopped returns the state of a component that is neither installed nor running, with the reason if there is one.
 func stopped(u service.State) model.ComponentState {
 	out := model.ComponentState{Disk: model.Is(""), Running: model.Is(""), Version: u.Version, Pod: u.Pod && u.Installed}
 	switch {
@@ -231,7 +230,8 @@ func settings(want *goal.Host, f inspect.Facts) model.Known[model.Installed] {
 	return model.Valid(digest)
 }
 
-// programs are the versions that are there. What moves with its component may still lead to another one.
+// programs returns the digest of the installed binaries' versions. A symlink that switches with its component's restart may still point
+// to the old version.
 func programs(g *goal.Goal, want *goal.Host, f inspect.Facts) model.Known[string] {
 	if len(want.Binaries) == 0 && (want.CopiedList == "" || f.Sums[want.CopiedList] != "") {
 		return model.Is(want.NoBinaries)
@@ -296,13 +296,12 @@ func certs(want *goal.Host, keys Keyring, f inspect.Facts, now time.Time) model.
 	return model.Valid(digest)
 }
 
-// HostsAt turns addresses, as configurations hold them, into hosts.
+// HostsAt returns the hosts for addresses or URLs as they appear in configuration files.
 func (o *Observation) HostsAt(g *goal.Goal, addresses []string) model.HostSet {
 	return model.SetOf(lists.Map(addresses, func(a string) model.HostID { return o.at(g, a) })...)
 }
 
-// at is the host with an internal address; an address nobody has is a host of
-// that name, which nothing is known of.
+// at returns the host that has an internal address. For an unknown address, it returns the address itself as the host's name.
 func (o *Observation) at(g *goal.Goal, address string) model.HostID {
 	if u, err := url.Parse(address); err == nil && u.Host != "" {
 		address = u.Host
@@ -316,9 +315,9 @@ func (o *Observation) at(g *goal.Goal, address string) model.HostID {
 		}
 	}
 	for id, f := range o.Facts {
-		if slices.Contains(f.Addresses, address) && !inspect.Loopback(address) { // that is everybody's
+		if slices.Contains(f.Addresses, address) && !inspect.Loopback(address) { // every host has loopback
 			return id
 		}
 	}
-	return cmp.Or(model.HostID(g.File.FoundAt(address)), o.Addresses[address], model.HostID(address)) // one that left, and does not answer
+	return cmp.Or(model.HostID(g.File.FoundAt(address)), o.Addresses[address], model.HostID(address)) // a removed, unreachable host
 }

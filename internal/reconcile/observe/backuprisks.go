@@ -17,7 +17,7 @@ func failedBackups(id model.HostID, report agent.Report) []Risk {
 	})
 }
 
-// uploadRisks are the failed uploads of control plane nodes without etcd, and a location whose newest snapshot or keys are too old.
+// uploadRisks reports failed uploads from control plane nodes without etcd, and a location whose newest snapshot or keys are too old.
 func (o *Observation) uploadRisks(now time.Time) (risks []Risk) {
 	backup := o.Goal.File.Spec.Backup()
 	if backup == nil {
@@ -31,7 +31,7 @@ func (o *Observation) uploadRisks(now time.Time) (risks []Risk) {
 		if !o.Goal.Host(id).Node.Etcd {
 			risks = append(risks, failedBackups(id, f.Agent.Report)...)
 		}
-		// Another host may have newer ones, the location is not applied yet, or a failure is reported already.
+		// Skip the age check if another host may have newer uploads, the location is not applied yet, or a failure is already reported.
 		allReported = allReported && f.Err == nil && sent.Location == backup.Location() && len(f.Agent.Report.BackupFailures()) == 0
 		snapshot, keys = later(snapshot, sent.Snapshot, f.Offset), later(keys, sent.Keys, f.Offset)
 	}
@@ -60,7 +60,7 @@ func later(t, onHost time.Time, offset time.Duration) time.Time {
 	return onHost.Add(-offset)
 }
 
-// historyRisks are the history recorders that have stopped, or are behind with recording or uploading.
+// historyRisks reports history recorders that have stopped, or are behind with recording or uploading.
 func (o *Observation) historyRisks(now time.Time) (risks []Risk) {
 	if o.Goal.File.Spec.History() == nil {
 		return nil

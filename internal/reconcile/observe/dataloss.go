@@ -8,7 +8,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// joinedWorkers leaves out hosts whose kubelet may start before etcd does.
+// joinedWorkers returns the workers whose kubelet has a client certificate. It omits hosts with other roles, whose kubelet may start
+// before etcd does.
 func (o *Observation) joinedWorkers(g *goal.Goal) []model.HostID {
 	return lists.Where(o.IDs(), func(id model.HostID) bool {
 		f := o.Facts[id]
@@ -16,8 +17,8 @@ func (o *Observation) joinedWorkers(g *goal.Goal) []model.HostID {
 	})
 }
 
-// unpacked reports whether the keys lie only on hosts without a marker file or a cluster ID. Whenever quorate creates or copies
-// keys, it writes the ID with them.
+// unpacked reports whether the keys exist only on hosts without a marker file or a cluster ID. Whenever quorate creates or copies keys,
+// it writes the ID with them.
 func (k Keyring) unpacked(g *goal.Goal) bool {
 	for id := range k.held {
 		if f := k.facts[id]; f.Marker != "" || f.Files[g.Layout.Own.ID] != nil {
@@ -36,7 +37,8 @@ func (o *Observation) emptyEtcd() []string {
 		"That is expected after an interrupted creation; to bring back a cluster that was lost, run `quorate etcd restore SNAPSHOT` instead"}
 }
 
-// RestoreAdvice is how to restore a snapshot, with the newest that a host with damaged data has. command spells a command.
+// RestoreAdvice explains how to restore a snapshot, suggesting the newest one on a host with damaged data. command formats a quorate
+// command line.
 func (o *Observation) RestoreAdvice(command func(string) string) string {
 	for _, id := range o.IDs() {
 		if f := o.Facts[id]; f.EtcdDamage != "" && f.EtcdSnapshot != "" {

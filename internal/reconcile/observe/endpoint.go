@@ -12,12 +12,10 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// How curl ends: its numbers 51 and 60 say that the certificate is not the one
-// for that name, or not by that authority (https://curl.se/libcurl/c/libcurl-errors.html).
+// certificateRefused are curl's exit codes for a certificate with the wrong name or CA (https://curl.se/libcurl/c/libcurl-errors.html).
 var certificateRefused = map[string]bool{"51": true, "60": true}
 
-// clientsOf are the facts about what leads to the endpoint: the certificate that
-// an API server shows, admin.conf, and a kube-proxy that is a pod.
+// clientsOf records the facts about the endpoint and its clients: the API server's certificate, admin.conf, and a kube-proxy pod.
 func clientsOf(h *model.Host, g *goal.Goal, id model.HostID, f inspect.Facts) {
 	switch {
 	case f.Name == "0":
@@ -35,8 +33,8 @@ func clientsOf(h *model.Host, g *goal.Goal, id model.HostID, f inspect.Facts) {
 	}
 }
 
-// outsideProxy is that behind somebody else's load balancer: where its name leads is
-// theirs, and only what still goes through one of quorate's is known.
+// outsideProxy returns kube-proxy's server when the load balancer is external. It is known only if kube-proxy still connects through one
+// of quorate's load balancers.
 func (o *Observation) outsideProxy(g *goal.Goal, f inspect.Facts) model.Known[string] {
 	door := f.Up(model.Nginx) || f.Up(model.Balancer)
 	for _, p := range f.ProxyPeers {
@@ -47,7 +45,7 @@ func (o *Observation) outsideProxy(g *goal.Goal, f inspect.Facts) model.Known[st
 	return model.Unknown[string]("the load balancer is external")
 }
 
-// UnheardProxy says that a host runs pods and no connection of a kube-proxy was seen there.
+// UnheardProxy reports whether some node has a running kubelet, but no observed connection from its kube-proxy pod.
 func (o *Observation) UnheardProxy() bool {
 	return o.Goal.Layout.Origins[model.KubeProxy].Pod() && slices.ContainsFunc(o.Goal.IDs(), func(id model.HostID) bool {
 		f, seen := o.Facts[id]
@@ -55,11 +53,11 @@ func (o *Observation) UnheardProxy() bool {
 	})
 }
 
-// OlderServer is what a kube-proxy uses that is connected to nothing, and has read its
-// configuration before that named the endpoint.
+// OlderServer is the placeholder for the server of a kube-proxy that has no connection, and that loaded its configuration before the
+// endpoint was set there.
 const OlderServer = "the server from its previous configuration"
 
-// proxied completes what is known of the host's kube-proxy.
+// proxied completes the facts about the host's kube-proxy.
 func (o *Observation) proxied(h *model.Host, g *goal.Goal, id model.HostID, f inspect.Facts) {
 	if h.ProxyServer.Or("") != "" && g.File.Spec.LoadBalancer.Kind == spec.ExternalBalancer {
 		h.ProxyServer = o.outsideProxy(g, f)
@@ -69,15 +67,14 @@ func (o *Observation) proxied(h *model.Host, g *goal.Goal, id model.HostID, f in
 	}
 }
 
-// olderProxy is that of a host, where the configuration names the endpoint by now.
+// olderProxy reports whether a host's kube-proxy has no connection, and started before its ConfigMap got the desired server.
 func (o *Observation) olderProxy(g *goal.Goal, id model.HostID, f inspect.Facts) bool {
 	want, known := g.Want.Published.KubeProxy.Get()
 	return known && o.API.Names[InKubeProxy] == want && len(f.ProxyPeers) == 0 &&
 		slices.ContainsFunc(o.API.Proxies, func(p kubeapi.Reader) bool { return p.Node == string(id) && p.Older })
 }
 
-// Configured are those who are told to use an endpoint (host:port), whether or not they are
-// connected to it now.
+// Configured lists the clients that are configured to use an endpoint (host:port), whether or not they are connected to it now.
 func (o *Observation) Configured(endpoint string) (users []string) {
 	is := func(server string) bool {
 		return strings.TrimPrefix(strings.TrimSuffix(server, "/"), "https://") == endpoint
@@ -105,16 +102,16 @@ func (o *Observation) Configured(endpoint string) (users []string) {
 	return users
 }
 
-// The documents that name a server.
+// The ConfigMaps that contain a server.
 const (
 	InClusterInfo   = "cluster-info"
 	InKubeProxy     = "kube-proxy"
 	InKubeadmConfig = "kubeadm-config"
 
-	ProxyKey = "kubeconfig.conf" // of kube-proxy's
+	ProxyKey = "kubeconfig.conf" // the key in kube-proxy's ConfigMap
 )
 
-// published is what the documents name.
+// published returns the servers in the ConfigMaps.
 func (v APIView) published(created model.Known[bool]) model.Published {
 	of := func(name string) model.Known[string] {
 		server, read := v.Names[name]

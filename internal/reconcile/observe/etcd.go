@@ -15,19 +15,18 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// EtcdView is etcd's own account of its members.
+// EtcdView is the membership of etcd, according to etcd.
 type EtcdView struct {
-	Err      error // why there is none
-	Agreed   bool  // a quorum agreed to the list; else it is one member's memory
+	Err      error // why there is no member list
+	Agreed   bool  // the list was read with quorum; otherwise it is one member's local copy
 	Members  map[model.HostID]etcd.Member
 	Status   map[model.HostID]etcd.Status
 	Learners map[model.HostID]bool
-	Fresh    bool // no host that was seen has ever run etcd
+	Fresh    bool // no observed host has ever run etcd
 	Conflict string
 }
 
-// Nobody says that nobody of a kind answers, as far as the hosts of that kind could be
-// asked.
+// Nobody returns the error for when no server of a kind responds. It distinguishes hosts that could not be queried.
 func (ob *Observation) Nobody(what string, of func(*goal.Host) bool) error {
 	asked, away := 0, 0
 	for _, id := range ob.Goal.IDs() {
@@ -48,15 +47,15 @@ func (ob *Observation) Nobody(what string, of func(*goal.Host) bool) error {
 	return fmt.Errorf("no %s responds", what)
 }
 
-// HostOfMember is a member's host. A member that never started has no name; one of a
-// host that was renamed is known by its address.
+// HostOfMember returns a member's host. It uses the address if the member has never started, and so has no name, or if its host was
+// renamed.
 func (ob *Observation) HostOfMember(m etcd.Member) model.HostID {
 	at := model.HostID(m.Name)
 	if len(m.PeerURLs) > 0 {
 		by := ob.at(ob.Goal, m.PeerURLs[0])
 		_, seen := ob.Facts[by]
 		adopted := ob.Goal.Layout.Origins.Cloned(model.Etcd)
-		resolved := string(by) != peerAddress(m) // then an adopted member's name does not count: it may be another host's
+		resolved := string(by) != peerAddress(m) // then ignore an adopted member's name, which may be another host's
 		if m.Name == "" || (seen || adopted) && ob.Goal.Hosts[at] == nil || adopted && resolved {
 			return by
 		}
@@ -64,8 +63,8 @@ func (ob *Observation) HostOfMember(m etcd.Member) model.HostID {
 	return at
 }
 
-// Identify gives members to the hosts that the API knows at their addresses. etcd and the API are queried at the same time,
-// so that until now a member on an unreachable host outside the file could only be told by its own name.
+// Identify assigns members to hosts by the addresses that the API reported. etcd and the API are queried in parallel, so until now a
+// member on an unreachable host outside the file could only be identified by its own name.
 func (ob *Observation) Identify(addresses map[string]model.HostID) {
 	ob.Addresses = addresses
 	v := ob.Etcd
@@ -84,10 +83,8 @@ func (ob *Observation) Identify(addresses map[string]model.HostID) {
 	}
 }
 
-// Orphans are the members that the file does not name, at the address by which
-// etcd knows them. Who leaves is kept in the cluster; but when the one API
-// server that stays does not answer, they are those who can tell, and who hold
-// the quorum without which it does not start again.
+// Orphans returns the members that are not in the file, with their peer addresses. Removed hosts are normally read from the API. But if
+// the only remaining API server is down, only these hosts can provide that list, and it needs their quorum to start again.
 func (v EtcdView) Orphans(file *spec.Cluster) (out []kubeapi.Departed) {
 	if v.Err != nil || !v.Agreed || file.Spec.Origins().EtcdUnmanaged() {
 		return nil
@@ -108,9 +105,8 @@ func (v EtcdView) Orphans(file *spec.Cluster) (out []kubeapi.Departed) {
 	return out
 }
 
-// member is what the list says of a host. Without a list nothing is known,
-// unless etcd has never run anywhere that could be seen, or the host's data is
-// of a superseded cluster.
+// member returns a host's status in the member list. Without a list it is unknown, unless no observed host has ever run etcd, or the
+// host's data belongs to a superseded cluster.
 func (v EtcdView) member(id model.HostID, f inspect.Facts) model.Known[model.Member] {
 	if v.Err != nil {
 		if f.Superseded || v.Fresh && f.Err == nil {
@@ -124,7 +120,7 @@ func (v EtcdView) member(id model.HostID, f inspect.Facts) model.Known[model.Mem
 		return model.Is(model.NoMember)
 	case m.Learner:
 		return model.Is(model.Learner)
-	case len(m.ClientURLs) == 0 && !f.EtcdHealth: // what it publishes may come seconds after its vote
+	case len(m.ClientURLs) == 0 && !f.EtcdHealth: // a member can vote seconds before it publishes its URLs
 		return model.Is(model.Unstarted)
 	}
 	return model.Is(model.Voter)

@@ -34,7 +34,7 @@ type Expiry struct {
 	Soon     bool   // it needs attention, or has expired
 }
 
-// ExpiryKind says what a certificate is for. The values are released as JSON.
+// ExpiryKind is what a certificate is for. Its values are part of the JSON output, and must not change.
 type ExpiryKind string
 
 // The kinds.
@@ -76,7 +76,7 @@ func (h *hostExpiries) add(e Expiry) {
 	}
 }
 
-// ca is the certificate of one of the cluster's CAs, or the host's own copy while no control plane node responds.
+// ca returns the certificate of one of the cluster's CAs, or the host's own copy while no control plane node responds.
 func (h *hostExpiries) ca(of pki.CA) []byte {
 	return Keyring{Shared: h.Shared, at: h.Goal.Layout.PKI}.ca(of, h.facts)
 }
@@ -115,7 +115,7 @@ func (h *hostExpiries) leaf(e Expiry, c *x509.Certificate, lifetime time.Duratio
 	h.add(e)
 }
 
-// lifetime is how long the cluster's certificates are meant to last.
+// lifetime returns the configured lifetime of the cluster's certificates.
 func (h *hostExpiries) lifetime() time.Duration {
 	return time.Duration(h.Goal.File.Spec.PKI.CertificateDays) * day
 }
@@ -174,7 +174,7 @@ func (h *hostExpiries) manual() {
 	}
 }
 
-// users are the kubeconfigs of users on the host. Certificates for other clusters in them are ignored.
+// users adds the kubeconfigs of users on the host. Certificates for other clusters in them are ignored.
 func (h *hostExpiries) users() {
 	for _, at := range slices.Sorted(maps.Keys(h.facts.Personal)) {
 		if c := lastSigned(h.facts.Personal[at], h.ca(pki.KubernetesCA)); c != nil {

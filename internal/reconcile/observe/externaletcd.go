@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// Through is the host from which the member on a host is asked: for one that nobody logs
-// in to, the first control plane that answers.
+// Through returns the host through which the etcd member on id is queried: id itself or, if quorate does not log in to it, the first
+// reachable control plane node.
 func Through(file *spec.Cluster, facts map[model.HostID]inspect.Facts, id model.HostID) (model.HostID, error) {
 	if file.Spec.LogsInTo(string(id)) {
 		return id, nil
@@ -22,7 +22,7 @@ func Through(file *spec.Cluster, facts map[model.HostID]inspect.Facts, id model.
 	return "", fmt.Errorf("no control plane node responds, and etcd on %s can only be queried through one; bring one back", id)
 }
 
-// Through is the host from which the member on a host is asked.
+// Through returns the host through which the etcd member on id is queried.
 func (o *Observation) Through(id model.HostID) (model.HostID, error) {
 	return Through(o.Goal.File, o.Facts, id)
 }

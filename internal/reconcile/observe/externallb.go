@@ -13,27 +13,24 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// Tried is what a host got when it tried the endpoint of a load balancer that is
-// somebody else's.
+// Tried is the result of testing the endpoint of an external load balancer from one host.
 type Tried struct {
-	Answers bool   // an API server of this cluster
-	Why     string // why nothing answers
-	// Failed of Of tries got no answer. If others did, the load balancer leads some
-	// connections to a server that does not answer.
+	Answers bool   // an API server of this cluster responded
+	Why     string // why an attempt failed
+	// Failed is how many of Of attempts failed. If others succeeded, the load balancer routes some connections to a server that does not
+	// respond.
 	Failed, Of int
-	// Silent: nothing came back. One that refuses at least says at once that nothing
-	// stands behind it.
+	// Silent means that there was no response at all. A refused connection, in contrast, shows at once that there is no backend.
 	Silent bool
-	// Past says that it was tried as the name will lead once quorate's line for it has
-	// left the hosts file: until then it leads to quorate's own load balancer.
+	// Past means that the test bypassed quorate's entry in the hosts file, which still points the name to quorate's own load balancer.
 	Past bool
-	Led  model.HostSet // control planes whose API servers answered
-	Err  error         // it could not be tried
+	Led  model.HostSet // the control plane nodes whose API servers responded
+	Err  error         // the test could not be run
 
 	Shown *x509.Certificate
 }
 
-// ServerOf is the control plane that has an API server's certificate.
+// ServerOf returns the control plane nodes that have the given API server certificate.
 func (o *Observation) ServerOf(shown *x509.Certificate) (set model.HostSet) {
 	if shown == nil {
 		return set
@@ -47,10 +44,10 @@ func (o *Observation) ServerOf(shown *x509.Certificate) (set model.HostSet) {
 	return set
 }
 
-// Known says whether an API server answered.
+// Known returns whether an API server responded.
 func (t Tried) Known() model.Known[bool] {
 	switch {
-	case t.Err != nil && t.Past: // nothing is led to what cannot be tried
+	case t.Err != nil && t.Past: // never move clients to an untested address
 		return model.Is(false).Because("could not be tested: " + t.Err.Error())
 	case t.Err != nil:
 		return model.Unknown[bool](t.Err.Error())
@@ -58,8 +55,8 @@ func (t Tried) Known() model.Known[bool] {
 	return model.Is(t.Answers).Because(t.Why)
 }
 
-// unheard is why a machine that is new cannot be the host: nothing comes back from
-// the endpoint. It may refuse while nothing stands behind it.
+// unheard returns the obstacle for a new host that gets no response from the endpoint. Refused connections are fine, since the load
+// balancer may have no backends yet.
 func unheard(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f inspect.Facts) string {
 	t, tried := o.Tried[id]
 	if !tried || !t.Silent || f.Marker != "" || h.Node.LoadBalancer {
@@ -69,8 +66,8 @@ func unheard(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f insp
 		"refuse them while those servers do not respond", g.File.Spec.ControlPlaneEndpoint, t.Why, strings.Join(g.Servers(), ", "))
 }
 
-// unheardPast: while no API server answers, that none does past quorate's own load
-// balancers says nothing of the other one.
+// unheardPast marks failed tests that bypassed quorate's load balancers as unknown while no API server is serving, because they then
+// prove nothing about the external one.
 func unheardPast(c *model.Cluster) {
 	if len(c.Serving()) > 0 {
 		return

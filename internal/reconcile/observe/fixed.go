@@ -25,7 +25,7 @@ type Workloads struct {
 	DNSNodes []string
 }
 
-// appliedEndpoints are the current and former endpoints in the file that was applied last.
+// appliedEndpoints returns the current and former endpoints in the last applied file.
 func appliedEndpoints(text []byte) []string {
 	var file struct {
 		Spec struct {
@@ -39,7 +39,7 @@ func appliedEndpoints(text []byte) []string {
 	return append(file.Spec.FormerEndpoints, file.Spec.ControlPlaneEndpoint)
 }
 
-// fixedClients enters the clients that depend on one control plane node, or on an endpoint that the file drops.
+// fixedClients records the clients that depend on one control plane node, or on an endpoint that the file drops.
 func (o *Observation) fixedClients(g *goal.Goal, c *model.Cluster) {
 	s := g.File.Spec
 	if id := o.controlPlaneAt(g, s.ControlPlaneEndpoint); id != "" && s.LoadBalancer.Kind == spec.ExternalBalancer {
@@ -55,7 +55,7 @@ func (o *Observation) fixedClients(g *goal.Goal, c *model.Cluster) {
 	for _, w := range o.API.Workloads.Fixed {
 		server := net.JoinHostPort(strings.Trim(w.Host, "[]"), cmp.Or(w.Port, "443"))
 		client := model.FixedClient{Name: w.Workload, Server: server, Host: o.controlPlaneAt(g, server), Workload: true}
-		ownPort := client.Host != "" && w.Port == g.Layout.APIServer.Port // the API server itself goes on serving it
+		ownPort := client.Host != "" && w.Port == g.Layout.APIServer.Port // the API server itself keeps serving it
 		client.Dropped = !ownPort && slices.Contains(o.API.endpoints, server) && server != s.ControlPlaneEndpoint &&
 			!slices.Contains(s.FormerEndpoints, server)
 		if client.Host != "" || client.Dropped {
@@ -91,7 +91,7 @@ func (o *Observation) controlPlaneAt(g *goal.Goal, server string) model.HostID {
 	return ""
 }
 
-// repoint says how to make a workload independent of its fixed server.
+// repoint explains how to make a workload independent of its fixed server.
 func (o *Observation) repoint(g *goal.Goal, w kubeapi.FixedServer, dropped bool) string {
 	where := "in the workload (and in the chart values or manifest that it comes from)"
 	if w.ConfigMap != "" {

@@ -15,8 +15,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// newest are the latest keys of those that control planes hold, with the cluster's id,
-// and what makes the hosts disagree.
+// newest returns the latest of the keys that control plane nodes hold, with the cluster's ID, and describes any conflict between them.
 func newest(held map[model.HostID]pki.Shared) (latest *pki.Shared, conflict string) {
 	ids := slices.Sorted(maps.Keys(held))
 	for _, id := range ids {
@@ -47,12 +46,12 @@ func newest(held map[model.HostID]pki.Shared) (latest *pki.Shared, conflict stri
 		"; nothing will be changed until they match: copy the correct keys to the other hosts, or reset those hosts"
 }
 
-// follows says that keys are those of another host, or later ones of the same cluster.
+// follows reports whether s is the same as old, or a later generation from the same cluster.
 func follows(s, old pki.Shared) bool {
 	return s.Supersedes(old) && (s.ID == "" || old.ID == "" || s.ID == old.ID || s.Digest() == old.Digest())
 }
 
-// generations are the cluster's newest.
+// generations returns the cluster's newest key generations.
 func (k Keyring) generations() (none model.Generations) {
 	if k.Shared == nil {
 		return none
@@ -60,8 +59,7 @@ func (k Keyring) generations() (none model.Generations) {
 	return k.Shared.Generations()
 }
 
-// generationOf says which generation of the keys a host holds, and marks the components that
-// run with an earlier one.
+// generationOf records which generation of the keys a host holds, and marks the components that are running with an earlier one.
 func (k Keyring) generationOf(h *model.Host, want *goal.Host, id model.HostID, f inspect.Facts) {
 	s, holds := k.held[id]
 	if !holds {
@@ -73,7 +71,7 @@ func (k Keyring) generationOf(h *model.Host, want *goal.Host, id model.HostID, f
 			continue
 		}
 		if key == model.ServiceAccountKey && !bytes.Equal(f.Files[k.at.SAPub], s.ServiceAccount.Public) {
-			h.Keyring.Generations[key]-- // cut short between its two files
+			h.Keyring.Generations[key]-- // interrupted between writing its two files
 		}
 		for _, v := range key.Readers() {
 			reads := service.Service{Once: want.KeyPaths(v, key)}

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// withoutCAKeys makes do with incomplete sets when no reachable host has a complete one. The sets that lack the fewest CA keys
-// count, so that a key which one node still has is copied to the others.
+// withoutCAKeys falls back to incomplete sets of keys when no reachable host has a complete one. It uses the sets that lack the fewest CA
+// keys, so that a key which one node still has is copied to the others.
 func (k *Keyring) withoutCAKeys(g *goal.Goal, sets map[model.HostID]pki.Shared) {
 	fewest := 2
 	for _, s := range sets {
@@ -47,7 +47,7 @@ func missingKeys(g *goal.Goal, shared *pki.Shared) (missing model.MissingKeys) {
 		Why: fmt.Sprintf("no reachable control plane node has %s; %s", strings.Join(shared.MissingKeys(), " or "), fix)}
 }
 
-// MissingKeys is a note on the CA keys that the cluster lacks, if any.
+// MissingKeys returns a note about the CA keys that the cluster lacks, if any.
 func (o *Observation) MissingKeys() []string {
 	if why := o.Have.MissingKeys.Why; why != "" {
 		return []string{"some certificates cannot be issued or renewed: " + why}

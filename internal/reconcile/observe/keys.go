@@ -16,21 +16,21 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// Keyring is what the hosts together hold of the cluster's keys.
+// Keyring holds the cluster's keys, as collected from all hosts.
 type Keyring struct {
-	Shared   *pki.Shared                 // nil: no reachable host holds them whole
-	held     map[model.HostID]pki.Shared // whole sets that count
+	Shared   *pki.Shared                 // nil if no reachable host has a complete set
+	held     map[model.HostID]pki.Shared // the complete sets that are trusted
 	partial  map[model.HostID]bool
 	public   map[model.HostID][]byte     // CA certificates
-	Claimed  map[model.HostID]pki.Shared // whole sets on hosts that are no control planes: they count for nothing
+	Claimed  map[model.HostID]pki.Shared // complete sets on hosts other than control plane nodes, which are not trusted
 	facts    map[model.HostID]inspect.Facts
 	at       layout.PKI
 	conflict string
 	Err      error // why the first control plane node with an unusable set cannot be used
 }
 
-// ReadKeys takes the cluster's keys from control planes of the file, or else
-// from former ones: any other host could hold those of a cluster of its own.
+// ReadKeys takes the cluster's keys only from current or former control plane nodes. Any other host could present the keys of a cluster
+// of its own.
 func ReadKeys(g *goal.Goal, facts map[model.HostID]inspect.Facts, former []model.HostID) Keyring {
 	at := g.Layout.PKI
 	k := Keyring{held: map[model.HostID]pki.Shared{}, partial: map[model.HostID]bool{}, public: map[model.HostID][]byte{}, facts: facts,
@@ -75,15 +75,14 @@ func ReadKeys(g *goal.Goal, facts map[model.HostID]inspect.Facts, former []model
 	}
 	for id, s := range k.Claimed {
 		if k.Shared != nil && follows(*k.Shared, s) {
-			k.held[id] = s // a control plane that becomes a worker
+			k.held[id] = s // a control plane node that is becoming a worker
 		}
 	}
 	return k
 }
 
-// Candidate are keys that only hosts have which are no control planes by the
-// file: it may have named them so when it was applied last. Nothing may speak
-// against them.
+// Candidate returns the keys to try when only hosts other than the file's control plane nodes have any: those hosts may have been control
+// plane nodes in the last applied file. It returns nil if any evidence contradicts these keys.
 func (k Keyring) Candidate(g *goal.Goal) *pki.Shared {
 	var one *pki.Shared
 	for _, s := range k.Claimed {
@@ -110,8 +109,7 @@ func (k Keyring) Candidate(g *goal.Goal) *pki.Shared {
 	return one
 }
 
-// minted says whether the keys exist anywhere. With one control plane unseen,
-// that none was found elsewhere proves nothing.
+// minted returns whether the keys exist anywhere. If none were found but a control plane node was not observed, that is unknown.
 func (k Keyring) minted(g *goal.Goal) model.Known[bool] {
 	if k.Shared != nil || len(k.partial) > 0 || len(k.public) > 0 {
 		return model.Is(true)
@@ -124,7 +122,7 @@ func (k Keyring) minted(g *goal.Goal) model.Known[bool] {
 	return model.Is(false)
 }
 
-// state says which of the keys a host holds, by its part in the cluster.
+// state returns which keys a host holds, relative to those that its roles need.
 func (k Keyring) state(n topology.Node, id model.HostID, f inspect.Facts) model.Keys {
 	if _, holds := k.held[id]; holds {
 		return model.SharedKeys
@@ -132,7 +130,7 @@ func (k Keyring) state(n topology.Node, id model.HostID, f inspect.Facts) model.
 	if _, other := k.Claimed[id]; other && k.Shared != nil {
 		return model.OtherKeys
 	}
-	// Keys beside them on a host that needs none are no concern of the cluster's.
+	// Stray keys on a host that needs none are ignored.
 	if k.partial[id] && (n.ControlPlane || k.Shared == nil) {
 		return model.PartialKeys
 	}
@@ -144,7 +142,7 @@ func (k Keyring) state(n topology.Node, id model.HostID, f inspect.Facts) model.
 	}
 	have := 0
 	public := k.Shared.PublicFiles(n, k.at)
-	if len(public) == 0 && n.Etcd { // others keep what it has
+	if len(public) == 0 && n.Etcd { // a host of an unmanaged etcd
 		return model.PublicKeys
 	}
 	for _, p := range public {
@@ -164,8 +162,8 @@ func (k Keyring) state(n topology.Node, id model.HostID, f inspect.Facts) model.
 	return model.PartialKeys
 }
 
-// ca is the certificate by which a host's leaves are judged: the cluster's, or
-// while no control plane answers, the one the host holds.
+// ca returns the CA certificate against which a host's certificates are verified: the cluster's or, while no control plane node responds,
+// the host's own copy.
 func (k Keyring) ca(of pki.CA, f inspect.Facts) []byte {
 	if k.Shared != nil {
 		if a, err := k.Shared.Signer(of); err == nil {
@@ -175,7 +173,7 @@ func (k Keyring) ca(of pki.CA, f inspect.Facts) []byte {
 	return f.Files[of.Path(k.at)]
 }
 
-// withCAKey are the files of a host with the key that lies on the operator's machine.
+// withCAKey adds the CA key from the operator's machine to a host's files.
 func withCAKey(g *goal.Goal, files map[string][]byte) map[string][]byte {
 	at := g.Layout.PKI
 	if !at.KeyElsewhere || files[at.SAKey] == nil {

@@ -7,9 +7,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// hushed are those of the URLs that timed out at which etcd should have answered. A member
-// without a leader takes connections from clients and serves none: it waits for its
-// peers, or for certificates that are valid, and does not hang. Its own host knows.
+// hushed filters the URLs that timed out down to those at which etcd should have responded. A member without a leader accepts client
+// connections but serves none. It is not hung, only waiting for its peers or for valid certificates, which its own host can tell.
 func (o *Observation) hushed(g *goal.Goal, urls []string) []string {
 	if len(urls) == 0 || g.Want.Origins.EtcdUnmanaged() { // there nobody looks
 		return urls
@@ -27,7 +26,7 @@ func unreached(h model.Host, why string) model.Host {
 	h.Reached = model.Unknown[bool](why)
 	h.Keys = model.Unknown[model.Keys](why)
 	h.Obstacle = model.Unknown[string](why)
-	h.Etcd.Healthy = model.Is(false) // what does not answer us may answer others; down is the worse case
+	h.Etcd.Healthy = model.Is(false) // it may still respond to others, but assume the worst
 	h.Ready = model.Is(false)
 	return h
 }

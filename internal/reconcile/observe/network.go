@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// tunnels says that pods cross routers, and what that needs.
+// tunnels returns a note if pod traffic crosses a router, and so needs VXLAN.
 func (o *Observation) tunnels() []string {
 	for _, id := range o.Have.Critical() {
 		sc := o.Goal.Host(id).Inputs
@@ -27,7 +27,7 @@ func (o *Observation) tunnels() []string {
 	return nil
 }
 
-// unfitNetwork says what of a host's network stands in the way of IPv6 or dual stack; "" for nothing.
+// unfitNetwork returns why a host's network configuration prevents IPv6 or dual stack, or "".
 func unfitNetwork(want *goal.Host, f inspect.Facts) string {
 	switch second := want.Node.SecondAddress; {
 	case second != "" && f.Interfaces[second] == "":
@@ -39,7 +39,7 @@ func unfitNetwork(want *goal.Host, f inspect.Facts) string {
 	return ""
 }
 
-// otherNetwork says what of the network that was applied last the file would take from under Services or pods; "" for nothing.
+// otherNetwork describes a change from the last applied network settings that would break existing Services or pods, or returns "".
 func otherNetwork(applied []byte, now spec.Network) string {
 	var last struct {
 		Spec struct {

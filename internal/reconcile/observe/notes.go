@@ -18,12 +18,12 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Notes are what no step of a plan does, and a person should know who reads it.
+// Notes returns what the reader of a plan should know, and no step takes care of.
 func (o *Observation) Notes() []string {
 	return slices.Concat(o.MissingKeys(), o.JoinedByOthers(), o.outsideLearns(), o.stayBehind(), o.ExpiredKubeconfigs(time.Now()))
 }
 
-// ChangeNotes are more of them, for a plan that has steps.
+// ChangeNotes returns additional notes for a plan that has steps.
 func (o *Observation) ChangeNotes() []string {
 	return slices.Concat(o.wayBack(), o.tunnels(), o.emptyEtcd(), o.knownFlaws())
 }
@@ -36,8 +36,8 @@ func (o *Observation) knownFlaws() []string {
 	return nil
 }
 
-// stayBehind says who is told to use a former endpoint where no step leads clients over: a
-// load balancer of somebody else's, in front of hosts that others have set up.
+// stayBehind lists the clients that still use a former endpoint, and that no step will move. That happens in an adopted cluster with an
+// external load balancer.
 func (o *Observation) stayBehind() (notes []string) {
 	if !o.Goal.Want.Origins.Adopted() || o.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer {
 		return nil
@@ -53,8 +53,7 @@ func (o *Observation) stayBehind() (notes []string) {
 	return notes
 }
 
-// outsideLearns says which API servers somebody else's load balancer must get to know, and
-// which it must forget.
+// outsideLearns lists the API servers that the operator must add to an external load balancer, or remove from it.
 func (o *Observation) outsideLearns() []string {
 	if o.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer || len(o.Have.Serving()) == 0 {
 		return nil
@@ -80,9 +79,8 @@ func (o *Observation) outsideLearns() []string {
 		o.Goal.File.Spec.ControlPlaneEndpoint, strings.Join(todo, ", and "))}
 }
 
-// JoinedByOthers says which nodes and members of etcd others have joined, a note each, and
-// what to write into the file to have quorate look after them. While no API server
-// answers, that cannot be told.
+// JoinedByOthers returns notes about the nodes and etcd members that were joined outside quorate, and what to add to the file to have
+// quorate manage them. It needs a responding API server.
 func (o *Observation) JoinedByOthers() (notes []string) {
 	if o.API.Err != nil {
 		return nil
@@ -118,7 +116,7 @@ func (o *Observation) JoinedByOthers() (notes []string) {
 		"nothing will be changed there. To have quorate manage %s, %s\n%s", all, it, it, todo, strings.Join(lines, "\n")))
 }
 
-// rolesOf are those of a host in the file, by its node.
+// rolesOf infers a host's roles from its Node and its etcd membership.
 func rolesOf(n kubeapi.NodeStatus, member bool) []string {
 	if _, is := n.Labels[kubeapi.ControlPlaneLabel]; !is && !member {
 		return []string{spec.RoleWorker}
@@ -131,7 +129,7 @@ func rolesOf(n kubeapi.NodeStatus, member bool) []string {
 
 const DNSPods = "k8s-app=kube-dns"
 
-// DNSCrashes says where CoreDNS ends again and again; "": it was not seen to.
+// DNSCrashes describes where CoreDNS is crash looping, or returns "" if that was not observed.
 func (o *Observation) DNSCrashes() string {
 	var nodes []string
 	for _, p := range o.API.DNS {

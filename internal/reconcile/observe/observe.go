@@ -11,24 +11,23 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// Observation is all that was seen, with the model made of it.
+// Observation holds everything that was observed, and the model that is built from it.
 type Observation struct {
 	Facts  map[model.HostID]inspect.Facts
 	Etcd   EtcdView
 	API    APIView
-	Tried  map[model.HostID]Tried // the endpoint, where somebody else's load balancer stands
-	Shared *pki.Shared            // the cluster's keys, in memory only; nil: nobody reachable holds them
+	Tried  map[model.HostID]Tried // the tests of the endpoint, if the load balancer is external
+	Shared *pki.Shared            // the cluster's keys, only in memory; nil if no reachable host has them
 	Goal   *goal.Goal
 	Have   model.Cluster
 
-	Former []model.HostID // control planes by the file applied last, whose keys count
-	// Addresses are those of nodes that the file does not name, as the API has reported them during this run.
+	Former []model.HostID // the control plane nodes in the last applied file, whose keys are trusted
+	// Addresses identifies the nodes that are not in the file, as the API has reported them during this run.
 	Addresses map[string]model.HostID
-	Silent    map[model.HostID]bool // their answer is overdue; they are not asked for more
+	Silent    map[model.HostID]bool // the hosts whose response is overdue; they get no further queries
 }
 
-// Assemble makes Have of what was seen. What others have set up is wanted as it is, which
-// completes Goal.Want.
+// Assemble builds Have from the facts. It also completes Goal.Want, since adopted components are desired as they are.
 func (o *Observation) Assemble(now time.Time) {
 	o.Have = assemble(o.Goal, o, now)
 	o.Goal.KeepFound(o.Have)
@@ -37,11 +36,11 @@ func (o *Observation) Assemble(now time.Time) {
 	goal.Recovering(&o.Have, o.Goal.Want)
 }
 
-// IDs are the hosts that were looked for, sorted.
+// IDs returns the hosts in the observation, sorted, whether or not they responded.
 func (o *Observation) IDs() []model.HostID { return slices.Sorted(maps.Keys(o.Facts)) }
 
-// Late are the hosts that were seen without data of etcd, and are voters by the
-// list that was asked for after that: their etcd may have come up in between.
+// Late returns the hosts that had no etcd data when probed, but are voters in the member list, which was read afterwards. Their etcd may
+// have started in between.
 func (o *Observation) Late() (ids []model.HostID) {
 	for id, m := range o.Etcd.Members {
 		if f, seen := o.Facts[id]; seen && f.Err == nil && !f.Data && !m.Learner && len(m.ClientURLs) > 0 {
@@ -51,11 +50,10 @@ func (o *Observation) Late() (ids []model.HostID) {
 	return ids
 }
 
-// Overdue says that the host's answer was not waited for: what is known of it
-// is of a look before.
+// Overdue reports whether the observation did not wait for the host's response, so that its facts are from an earlier one.
 func (o *Observation) Overdue(id model.HostID) bool { return o.Silent[id] }
 
-// LoggedIn are the hosts of the file that have answered over SSH, sorted.
+// LoggedIn returns the hosts in the file that responded over SSH, sorted.
 func (o *Observation) LoggedIn() []model.HostID {
 	return slices.DeleteFunc(o.Goal.IDs(), func(id model.HostID) bool {
 		return o.Facts[id].Err != nil || o.Goal.Host(id).Origin == model.Elsewhere

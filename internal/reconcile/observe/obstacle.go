@@ -23,8 +23,7 @@ import (
 // ClockSkewed reports whether a clock is too far off. Certificates are backdated by five minutes, but node leases last only 40 s.
 func ClockSkewed(offset time.Duration) bool { return offset.Abs() > 30*time.Second }
 
-// obstacle is what forbids quorate to touch a host, with what to do about it;
-// "" is nothing.
+// obstacle returns why quorate must not change a host, and what to do about it; "" if it may.
 func obstacle(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
 	h, wanted := g.Hosts[id]
 	if f.Marker != "" && f.Marker != g.Want.Name {
@@ -42,9 +41,9 @@ func obstacle(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) st
 	return strings.Join(inTheWay(g, o, h, id, f), "; also: ")
 }
 
-// occupied is what others have put on a machine that quorate is to set up.
+// occupied describes unmanaged components or data on a machine that quorate is to set up.
 func occupied(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
-	if g.Layout.Origins.Cloned(model.Kubelet) && f.Marker != "" { // what is on it came from the cluster's other hosts
+	if g.Layout.Origins.Cloned(model.Kubelet) && f.Marker != "" { // its components were cloned from other hosts
 		return ""
 	}
 	if f.Marker != "" && g.Layout.Origins.Cloned(model.Etcd) {
@@ -64,10 +63,10 @@ func occupied(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) st
 	return ""
 }
 
-// onlyWorker: a worker that others have joined becomes a control plane in place when the
-// API knows it as a mere worker. Else it may be a control plane that has lost everything,
-// and that forbids all. While no API server answers it is left out, so that these can be
-// healed, where another control plane has the cluster's keys.
+// onlyWorker checks an adopted host that the file lists as a control plane node, but that has no trace of one. If the API knows it as a
+// plain worker, it is promoted in place. Otherwise it may be a control plane node that has lost everything, which blocks all changes
+// (firm). If no API server responds and another control plane node has the keys, it is only skipped (left), so that the API servers can
+// be repaired.
 func onlyWorker(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) (firm, left string) {
 	at := g.Layout.PKI
 	if firm = noControlPlane(g, o, id, f); firm == "" {
@@ -99,8 +98,7 @@ func noControlPlane(g *goal.Goal, _ *Observation, id model.HostID, f inspect.Fac
 		"If it was a control plane node, restore its " + at.Dir + " first, or remove it from the file and apply, then add it again"
 }
 
-// inTheWay is what must be put right on a machine before it can be the host. All of
-// it is named at once.
+// inTheWay returns all problems that must be fixed on a machine before it can be set up as this host.
 func inTheWay(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f inspect.Facts) (whys []string) {
 	note := func(format string, args ...any) { whys = append(whys, fmt.Sprintf(format, args...)) }
 	if got := spec.ArchOf(f.Arch); got == "" {
@@ -125,7 +123,7 @@ func inTheWay(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f ins
 		lists.Map(SecondManifests(h, f), finding.Finding.Summary))
 }
 
-// unready is what would keep a machine from becoming a node.
+// unready returns the problems that would keep a machine from becoming a node.
 func unready(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) []string {
 	swap := ""
 	if fail, set := g.File.Spec.KubeletConfiguration["failSwapOn"]; f.Swap && !(set && fail == false) {
@@ -136,9 +134,8 @@ func unready(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) []s
 		[]string{""})
 }
 
-// noInterface: who may hold the virtual address must be told on which interface it
-// announces that. By default that is the one with the host's own address, and the loopback
-// interface leads to nobody. A host without that address is told so anyway.
+// noInterface reports a candidate for the virtual IP that has no interface to announce it on. The default is the interface with the
+// host's own address, which must not be loopback. A host that lacks that address gets a different message.
 func noInterface(g *goal.Goal, h *goal.Host, f inspect.Facts) string {
 	lb, on := g.File.Spec.LoadBalancer, f.Interfaces[h.Node.Address]
 	switch {
@@ -152,9 +149,9 @@ func noInterface(g *goal.Goal, h *goal.Host, f inspect.Facts) string {
 		h.Node.Address, on, lb.VIP.Prefix().Addr())
 }
 
-// heldByOthers: a Keepalived or kube-vip of somebody else's would go on to hold the virtual
-// address beside quorate's, and each take the other's connections. One of quorate's that is
-// retired has no unit file any more, and holds it until its last connection ends.
+// heldByOthers reports a virtual IP that an unmanaged Keepalived or kube-vip holds. It would keep the address alongside quorate's, and
+// they would take each other's connections. The PID check covers a retired load balancer of quorate's, which has no unit file, but holds
+// the address until its last connection ends.
 func heldByOthers(g *goal.Goal, h *goal.Host, f inspect.Facts) string {
 	vip := g.File.Spec.VIPAddress()
 	if !h.Inputs.Holds() || !slices.Contains(f.Addresses, vip) || slices.ContainsFunc([]model.Component{model.Balancer, model.Keepalived},
@@ -165,8 +162,7 @@ func heldByOthers(g *goal.Goal, h *goal.Host, f inspect.Facts) string {
 		"kube-vip), or choose another address in spec.loadBalancer.vip", vip)
 }
 
-// leftOut is why nothing is done on a host of the file although nothing on it
-// forbids that: it claims what is another's.
+// leftOut returns why a host in the file is skipped although it has no obstacle, such as claiming another host's pod CIDR or machine ID.
 func leftOut(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
 	if why := g.LeftOut[id]; why != "" {
 		return why
@@ -177,13 +173,12 @@ func leftOut(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) str
 	return origins[g.Hosts[id].Origin].leftOut(g, o, id, f)
 }
 
-// NewMachineID gives a copied machine an id of its own. D-Bus keeps another copy of
-// the old one, from which it would be taken again.
+// NewMachineID is the command that gives a cloned machine its own ID. It also removes D-Bus's copy, from which the old ID would be
+// restored.
 const NewMachineID = "rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup; reboot"
 
-// twin finds another host with the machine-id of a new one: one that is set up,
-// or one that is as new. A host that is set up is nobody's twin: whoever has its
-// machine-id may have copied it.
+// twin finds another host with the same machine ID as a new one. setUp selects whether to search the hosts that are set up, or the other
+// new ones. A host that is already set up is never blamed, since the other may have copied its ID.
 func twin(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts, setUp bool) string {
 	if f.Marker != "" || f.MachineID == "" {
 		return ""
@@ -201,15 +196,14 @@ func twin(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts, setUp 
 	return ""
 }
 
-// before: of two new hosts the control plane is the one that keeps its
-// machine-id, for a worker may have copied it.
+// before orders two new hosts to decide which keeps its machine ID. A control plane node wins, because a worker may have copied it.
 func before(g *goal.Goal, a, b model.HostID) bool {
 	worker := func(id model.HostID) int { return model.Ordinal(!g.Want.Hosts[id].Roles.Has(model.ControlPlane)) }
 	return cmp.Or(worker(a)-worker(b), cmp.Compare(a, b)) < 0
 }
 
-// SameMachines are the hosts that are set up and have one machine-id. They are copies of
-// one machine, or one of them lies: that blocks nobody, and is worth a word.
+// SameMachines returns the groups of set-up hosts that share a machine ID. They are clones, or one reports a false ID. That deserves a
+// warning, but blocks nothing.
 func (o *Observation) SameMachines() (sets [][]model.HostID) {
 	by := map[string][]model.HostID{}
 	for _, id := range o.IDs() {
@@ -225,8 +219,7 @@ func (o *Observation) SameMachines() (sets [][]model.HostID) {
 	return sets
 }
 
-// stranger finds that a machine is set up as another host of the cluster, or
-// that the cluster knows its name as another machine's.
+// stranger detects a machine that was set up as a different host of the cluster, or whose name the cluster knows as another machine.
 func stranger(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
 	if f.MemberName != "" && f.MemberName != string(id) && !g.Layout.Origins.Cloned(model.Etcd) {
 		return fmt.Sprintf("it was set up as %s, and a host cannot be renamed: restore the name %s in the file%s", f.MemberName,
@@ -244,7 +237,7 @@ func stranger(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) st
 	return ""
 }
 
-// peerAddress is the address by which the others call a member.
+// peerAddress returns the host part of a member's peer URL.
 func peerAddress(m etcd.Member) string {
 	if len(m.PeerURLs) == 0 {
 		return ""
@@ -252,7 +245,7 @@ func peerAddress(m etcd.Member) string {
 	return etcd.HostOf(m.PeerURLs[0])
 }
 
-// taken finds processes of somebody else on ports that are needed.
+// taken finds unmanaged processes on ports that the host's components need.
 func taken(g *goal.Goal, h *goal.Host, f inspect.Facts) (whys []string) {
 	for v := range model.NumComponents {
 		if h.Services[v] == nil || f.Up(v) || f.Services[v].Moving {
@@ -263,17 +256,17 @@ func taken(g *goal.Goal, h *goal.Host, f inspect.Facts) (whys []string) {
 			want = append(want, fmt.Sprint(g.File.EndpointPort()))
 		}
 		for _, l := range f.Listeners {
-			// Of nobody: its process came or went while it was looked at.
+			// A listener without a PID is ignored: its process started or exited during the probe.
 			other := slices.ContainsFunc(model.Balancers, func(d model.Component) bool { return l.Unit == g.Layout.Unit(d) })
 			if other && slices.Contains(model.Balancers, v) {
-				continue // they share the port until one takes the other's place
+				continue // they share the port until one replaces the other
 			}
 			if l.Unit == inspect.PodsGroup && h.Services[v].IsPod() {
-				continue // it was started again since the pods were looked at
+				continue // it was restarted after the pods were listed
 			}
 			if slices.Contains(want, l.Port) && l.Unit != g.Layout.Unit(v) && l.PID != 0 {
 				why := fmt.Sprintf("port %s, which %s needs, is in use by %s (pid %d); stop it first", l.Port, v, l.Process, l.PID)
-				if slices.Contains(model.Balancers, v) && h.Origin.Found() { // clients may come through it
+				if slices.Contains(model.Balancers, v) && h.Origin.Found() { // clients may be using it
 					why = fmt.Sprintf("port %s, which %s needs, is in use by %s (pid %d), and clients may be reaching the API through it: "+
 						"use another port in controlPlaneEndpoint, and list the current endpoint in formerEndpoints", l.Port, v, l.Process, l.PID)
 				}

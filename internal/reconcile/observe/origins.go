@@ -6,10 +6,10 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// reading is what facts of a host mean, by who has set it up.
+// reading interprets the facts about a host, depending on its origin.
 type reading struct {
 	system func(*goal.Host, inspect.Facts) model.Known[model.Installed]
-	// unfit forbids to touch the host, leftOut lets the rest go on; unready must be put right first.
+	// unfit blocks the plan, and leftOut only skips the host. unready lists the problems to fix first.
 	unfit, leftOut func(*goal.Goal, *Observation, model.HostID, inspect.Facts) string
 	unready        func(*goal.Goal, *Observation, model.HostID, inspect.Facts) []string
 	complete       func(*model.Host, *goal.Host, inspect.Facts)
@@ -26,7 +26,7 @@ var ofOwn = reading{system: system, unfit: occupied, unready: unready,
 	complete: func(*model.Host, *goal.Host, inspect.Facts) {},
 }
 
-// ofFound: what others have put there is what was adopted.
+// ofFound is for adopted hosts, whose existing components are expected.
 var ofFound = reading{system: foundSystem, complete: foundHost,
 	unfit: func(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
 		firm, _ := onlyWorker(g, o, id, f)
@@ -50,7 +50,7 @@ var ofUnits = reading{complete: foundHost, unready: ofFound.unready, unfit: noCo
 	},
 }
 
-// takeOn is what to do so that quorate looks after nodes that others have joined.
+// takeOn is the advice for having quorate manage nodes that were joined outside it.
 var takeOn = [model.NumOrigins]string{
 	model.OwnUnits:  "drain @it, delete the node, reinstall the machine, and add to spec.hosts in the file:",
 	model.OwnPods:   "add to spec.hosts in the file:",
@@ -59,8 +59,8 @@ var takeOn = [model.NumOrigins]string{
 
 const adoptAgain = "run quorate adopt again, or add @names to spec.adopted.hosts and to spec.hosts:"
 
-// originOf is who has set a host up. Of one that left the file its name tells, in this file
-// or in one that was applied before; one that was made like others counts as they do.
+// originOf returns who set up a host. For a removed host, that follows from whether this file or an earlier one lists it as adopted. A
+// cloned host has the origin of its original.
 func (o *Observation) originOf(g *goal.Goal, id model.HostID) model.Origin {
 	d, _ := o.API.Left(id)
 	switch h, wanted := g.Hosts[id]; {
@@ -74,7 +74,7 @@ func (o *Observation) originOf(g *goal.Goal, id model.HostID) model.Origin {
 	return g.File.Spec.OwnOrigin()
 }
 
-// SetUpBy is who has set a host of the file up, also where little of the cluster is left on it.
+// SetUpBy returns who set up a host in the file, even if little of the cluster is left on it.
 func (o *Observation) SetUpBy(id model.HostID) model.Origin {
 	if o.Goal.File.IsFound(string(id)) && !o.Facts[id].Ours() {
 		return o.Goal.Layout.Origins[model.Kubelet]
@@ -96,10 +96,10 @@ func foundHost(h *model.Host, want *goal.Host, f inspect.Facts) {
 	if h.Roles != 0 {
 		return
 	}
-	if f.Server != "" { // it left the file with others' components on it
+	if f.Server != "" { // it was removed from the file, but still has adopted components
 		h.Clean = model.Is(false)
 	}
-	if h.Clean.Is(true) { // a runtime and packages that stay are its owner's
+	if h.Clean.Is(true) { // the remaining runtime and packages are unmanaged
 		for v := range h.Components {
 			h.Components[v] = model.ComponentState{Disk: model.Is(""), Running: model.Is("")}
 		}

@@ -6,7 +6,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// Recovering says that a recovery is under way.
+// Recovering reports whether a recovery is in progress.
 func (o *Observation) Recovering() bool {
 	if o.Goal == nil {
 		return false
@@ -15,7 +15,7 @@ func (o *Observation) Recovering() bool {
 	return ok
 }
 
-// RecoveryOn is the recovery that is wanted of a host, or else recorded there.
+// RecoveryOn returns the recovery that is requested for a host, or else the one recorded on it.
 func (o *Observation) RecoveryOn(id model.HostID) (goal.Recovery, bool) {
 	if r := o.Goal.Recovery; r != nil && r.At == id {
 		return *r, true
@@ -23,7 +23,7 @@ func (o *Observation) RecoveryOn(id model.HostID) (goal.Recovery, bool) {
 	return o.Recorded(id)
 }
 
-// Recorded is the recovery that a host has recorded.
+// Recorded returns the recovery that is recorded on a host.
 func (o *Observation) Recorded(id model.HostID) (goal.Recovery, bool) {
 	r := o.Facts[id].Recovery
 	if r == nil {
@@ -32,7 +32,7 @@ func (o *Observation) Recorded(id model.HostID) (goal.Recovery, bool) {
 	return goal.Recovery{At: id, Recovery: *r, Others: o.HostsAt(o.Goal, r.Outside)}, true
 }
 
-// recoveryState is how far a recovery has come on a host.
+// recoveryState returns the progress of a recovery on a host.
 func (o *Observation) recoveryState(id model.HostID, f inspect.Facts) model.RecoveryState {
 	s := model.RecoveryState{Aside: f.EtcdReplaced, Unfenced: f.NoFence}
 	if r, there := o.Recorded(id); there {
@@ -46,7 +46,7 @@ func (o *Observation) recoveryState(id model.HostID, f inspect.Facts) model.Reco
 	return s
 }
 
-// recoveringByFacts is Recovering before all is assembled.
+// recoveringByFacts is like Recovering, but works before Have is assembled.
 func (o *Observation) recoveringByFacts() bool {
 	c := model.New(o.Goal.Want.Name)
 	for id, f := range o.Facts {

@@ -29,12 +29,12 @@ type Risk struct {
 	Urgent  bool // it makes the cluster unhealthy, even if nothing is down yet
 }
 
-// Risks are what status and doctor report about expiry dates, the maintenance timer and backups.
+// Risks returns what status and doctor report about expiry dates, the maintenance timer and backups.
 func (o *Observation) Risks(now time.Time) []Risk {
 	return slices.Concat(o.expiring(now), o.timerRisks(now), o.backupRisks(now), o.uploadRisks(now), o.historyRisks(now))
 }
 
-// expiring has one entry for a CA, whichever hosts have it, and one for the certificates of a host that were issued together.
+// expiring returns one risk per CA, whichever hosts have it, and one for the certificates of a host that were issued together.
 func (o *Observation) expiring(now time.Time) (risks []Risk) {
 	type group struct {
 		host            model.HostID
@@ -73,7 +73,7 @@ func (o *Observation) expiring(now time.Time) (risks []Risk) {
 	return risks
 }
 
-// When says when the certificate expires or has expired, without a subject.
+// When describes when the certificate expires or has expired, without a subject.
 func (e Expiry) When(now time.Time) string {
 	date := e.NotAfter.UTC().Format(time.DateOnly)
 	if now.After(e.NotAfter) {
@@ -106,7 +106,7 @@ func maintenanceRisk(check string, id model.HostID, fix, format string, args ...
 		Finding: finding.Finding{Level: finding.Warning, Check: check, Host: string(id), Problem: fmt.Sprintf(format, args...), Fix: fix}}
 }
 
-// timerRisks are the hosts on which the maintenance timer has stopped.
+// timerRisks reports the hosts on which the maintenance timer has stopped.
 func (o *Observation) timerRisks(now time.Time) (risks []Risk) {
 	if o.Goal.File.Spec.Keep == nil {
 		return nil
@@ -127,7 +127,7 @@ func (o *Observation) timerRisks(now time.Time) (risks []Risk) {
 	return risks
 }
 
-// backupRisks are the snapshots and uploads that failed in the timer's last run, and a newest snapshot that is too old.
+// backupRisks reports the snapshots and uploads that failed in the timer's last run, and a newest snapshot that is too old.
 func (o *Observation) backupRisks(now time.Time) (risks []Risk) {
 	keep := o.Goal.File.Spec.Keep
 	if keep == nil {
@@ -161,7 +161,7 @@ func (o *Observation) backupRisks(now time.Time) (risks []Risk) {
 	return risks
 }
 
-// Minute formats a time for people; "-" if it is zero.
+// Minute formats a time for display, or returns "-" if it is zero.
 func Minute(t time.Time) string {
 	if t.IsZero() {
 		return "-"

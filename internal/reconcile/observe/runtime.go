@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// runtimeOf: a container runtime that is there already is used as it is, once the file
-// says so. It does not become quorate's, nor the other way round.
+// runtimeOf returns the obstacle if a host's container runtime does not match the file. An existing runtime is used as it is if the file
+// says so. It never becomes managed by quorate, nor a managed one unmanaged.
 func runtimeOf(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f inspect.Facts) string {
 	own, at := h.Inputs.OwnRuntime, h.Inputs.Layout
 	wants, there := at.Containerd.Endpoint(), f.Runtimes[at.Unit(model.Containerd)]
@@ -44,11 +44,11 @@ func runtimeOf(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f in
 	return ""
 }
 
-// nameOne asks for a choice where a new host has container runtimes already.
+// nameOne asks the operator to choose if a new host already has container runtimes.
 func nameOne(g *goal.Goal, f inspect.Facts) string {
 	var found, sockets []string
 	usable := []layout.Layout{g.Layout, g.Layout.WithCRIO()}
-	if g.Layout.Origins.Cloned(model.Kubelet) { // a host gets the runtime that the others have
+	if g.Layout.Origins.Cloned(model.Kubelet) { // a cloned host uses the same runtime as the others
 		usable = usable[:1]
 	}
 	for _, at := range usable {
@@ -61,7 +61,7 @@ func nameOne(g *goal.Goal, f inspect.Facts) string {
 		return ""
 	case 1:
 		without := "remove it from the host"
-		if crio := g.Layout.WithCRIO(); crio.Containerd.Is(sockets[0]) { // beside containerd it harms nobody while it is idle
+		if crio := g.Layout.WithCRIO(); crio.Containerd.Is(sockets[0]) { // an idle CRI-O does not interfere with containerd
 			without = "run `systemctl disable --now " + crio.Unit(model.Containerd) + "` on it to let quorate install containerd"
 		}
 		return fmt.Sprintf("it has a container runtime that quorate did not install (%s); to use it as it is, set criSocket: %s for this "+
@@ -71,7 +71,7 @@ func nameOne(g *goal.Goal, f inspect.Facts) string {
 		"criSocket: %s", strings.Join(found, ", "), strings.Join(sockets, " or criSocket: "))
 }
 
-// OnDocker are the hosts whose kubelet uses Docker through cri-dockerd. quorate can neither import images nor stop pods there.
+// OnDocker returns the hosts whose kubelet uses Docker through cri-dockerd. quorate can neither import images nor stop pods there.
 func (o *Observation) OnDocker() []model.HostID {
 	return lists.Where(slices.Sorted(maps.Keys(o.Facts)), func(id model.HostID) bool { return o.Facts[id].Runtimes["cri-dockerd"] != "" })
 }

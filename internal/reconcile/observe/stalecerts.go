@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// restartsForCerts marks the components that run with a certificate which is not theirs any more.
+// restartsForCerts marks the components that are running with an outdated certificate.
 func restartsForCerts(h *model.Host, want *goal.Host, keys Keyring, f inspect.Facts, now time.Time) {
 	for v := range model.NumComponents {
 		if why := hasOldCert(want, v, keys, f, now); why != "" && !h.Components[v].Running.Is(model.Older) {
@@ -19,8 +19,8 @@ func restartsForCerts(h *model.Host, want *goal.Host, keys Keyring, f inspect.Fa
 	}
 }
 
-// hasOldCert says why a running component must restart for a certificate that it reads at
-// its start only: that is due for renewal, or was renewed since. "": it need not.
+// hasOldCert returns why a running component must restart for a certificate that it reads only at startup: the certificate is due for
+// renewal, or was renewed since. It returns "" if no restart is needed.
 func hasOldCert(want *goal.Host, v model.Component, keys Keyring, f inspect.Facts, now time.Time) string {
 	svc, is := want.Services[v], f.Services[v]
 	if svc == nil || len(svc.Once) == 0 || !is.Up {

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Verify takes of what hosts have recorded what etcd's CA has signed: anybody
-// could write that the living cluster has ended, or that it is being recovered.
+// Verify accepts only those records on the hosts that are signed by etcd's CA. Otherwise any host could claim that the live cluster is
+// superseded, or is being recovered.
 func Verify(g *goal.Goal, facts map[model.HostID]inspect.Facts, former []model.HostID) {
 	cas := etcdCAs(g, facts, former)
 	for id, f := range facts {
@@ -31,8 +31,8 @@ func Verify(g *goal.Goal, facts map[model.HostID]inspect.Facts, former []model.H
 	nameLostClusters(facts)
 }
 
-// etcdCAs are the certificates of etcd's CA: the one that belongs to the
-// cluster's keys, or while nobody who answers has those, what its hosts hold.
+// etcdCAs returns etcd's CA certificate from the cluster's keys or, if no reachable host has those, the copies on the etcd hosts and
+// control plane nodes.
 func etcdCAs(g *goal.Goal, facts map[model.HostID]inspect.Facts, former []model.HostID) (cas [][]byte) {
 	if keys := ReadKeys(g, facts, former); keys.Shared != nil {
 		return [][]byte{keys.Shared.EtcdCA.Cert}
@@ -45,8 +45,7 @@ func etcdCAs(g *goal.Goal, facts map[model.HostID]inspect.Facts, former []model.
 	return cas
 }
 
-// Past are the signed lines about superseded etcd clusters that any host has,
-// one a cluster.
+// Past returns the signed records of superseded etcd clusters from all hosts, by cluster ID.
 func (o *Observation) Past() map[string]etcd.Superseded {
 	all := map[string]etcd.Superseded{}
 	for _, id := range o.IDs() {
@@ -57,8 +56,8 @@ func (o *Observation) Past() map[string]etcd.Superseded {
 	return all
 }
 
-// Superseded are the ids of superseded etcd clusters that any host knows, sorted.
-// A recovery's record says so from the moment that its data is in place.
+// Superseded returns the IDs of the superseded etcd clusters that any host knows, sorted. A recovery record counts as soon as its data is
+// in place.
 func (o *Observation) Superseded() []string {
 	var all []string
 	for _, f := range o.Facts {
@@ -70,9 +69,8 @@ func (o *Observation) Superseded() []string {
 	return lists.Set(all)
 }
 
-// Supersede marks the hosts with data of a superseded etcd cluster. Two of them
-// may have the quorum of old, and API servers that are ready: none of it counts,
-// nor an API server that asks one of them and is not kept from it.
+// Supersede marks the hosts that have the data of a superseded etcd cluster. They may still have their old quorum and ready API servers,
+// none of which counts. Nor does an API server that uses one of them and is not fenced off from it.
 func (o *Observation) Supersede() {
 	past := o.Superseded()
 	if len(past) == 0 {
@@ -99,8 +97,7 @@ func (o *Observation) Supersede() {
 	}
 }
 
-// LiveEtcd is the id of the etcd cluster that serves, by the data of its
-// voters; "" when none does, or they differ.
+// LiveEtcd returns the ID of the serving etcd cluster, from the data of its voters. It is "" if none is serving, or the IDs differ.
 func (o *Observation) LiveEtcd() string {
 	living := ""
 	for id, h := range o.Have.Hosts {
@@ -116,9 +113,8 @@ func (o *Observation) LiveEtcd() string {
 	return living
 }
 
-// MayReturnStale are the etcd hosts of the file that do not answer and are no
-// members, in a cluster that supersedes or has superseded another: they may come
-// back with old data, so nobody is led to them before they were seen.
+// MayReturnStale returns the unreachable etcd hosts in the file that are not members, during or after a recovery. They may come back with
+// old data, so no client is routed to them until they have been observed.
 func (o *Observation) MayReturnStale() (ids []model.HostID) {
 	recovering := o.recoveringByFacts()
 	if !recovering && (o.Etcd.Err != nil || len(o.Superseded()) == 0) {
@@ -132,7 +128,7 @@ func (o *Observation) MayReturnStale() (ids []model.HostID) {
 	return ids
 }
 
-// Fence are the addresses that a host's etcd does not let in, by whose they are.
+// Fence returns the addresses that are fenced off from a host's etcd, grouped by the host that they belong to.
 func (o *Observation) Fence(id model.HostID) map[model.HostID][]string {
 	out := map[model.HostID][]string{}
 	for _, a := range o.Facts[id].Fence {

@@ -16,9 +16,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// Traits are what goals depend on of the hosts seen so far. A host's share of
-// the pod network is told by its own configuration, or else by the routes that
-// others have to it.
+// Traits extracts the facts that the goal depends on. A host's pod CIDR comes from its own CNI configuration, or else from other hosts'
+// routes to it.
 func Traits(file *spec.Cluster, facts map[model.HostID]inspect.Facts,
 	nodes map[model.HostID]kubeapi.NodeStatus) map[model.HostID]goal.HostTraits {
 	out := map[model.HostID]goal.HostTraits{}
@@ -30,10 +29,10 @@ func Traits(file *spec.Cluster, facts map[model.HostID]inspect.Facts,
 	for id, f := range facts {
 		if cidr := inspect.Subnet(f.Conflist); cidr != "" {
 			n, isNode := nodes[id]
-			// A host that leaves holds its share till it is clean. It is led to while pods may run and answer there.
+			// A removed host keeps its pod CIDR until it is cleaned up. Routes to it remain while it responds and may run pods.
 			s := goal.HostTraits{PodCIDR: cidr, NodePodCIDR: n.PodCIDR, NodeSince: n.Since}
 			if pods := isNode || len(nodes) == 0 || f.Up(model.Kubelet); pods && f.Err == nil {
-				second, _ := file.Spec.Network.SecondCIDR(cidr) // else nobody has a route to it
+				second, _ := file.Spec.Network.SecondCIDR(cidr) // on error, no host has a route to it
 				s.Address, s.SecondAddress = cmp.Or(n.Address, ways[cidr]), ways[second]
 			}
 			out[id] = s
@@ -85,9 +84,8 @@ func reserveLost(file *spec.Cluster, routes map[string]string, traits map[model.
 	}
 }
 
-// routesOf are the shares of the pod network by address, and the other way round,
-// as hosts have routes to them: any host may say anything, so that the control
-// planes' word goes before the others'.
+// routesOf returns the pod CIDRs by address and the addresses by pod CIDR, according to the hosts' routes. Any host could lie, so control
+// plane nodes take precedence.
 func routesOf(file *spec.Cluster, facts map[model.HostID]inspect.Facts) (shares, addresses map[string]string) {
 	shares, addresses = map[string]string{}, map[string]string{}
 	ids := slices.Sorted(maps.Keys(facts))
@@ -117,14 +115,13 @@ func routesOf(file *spec.Cluster, facts map[model.HostID]inspect.Facts) (shares,
 	return shares, addresses
 }
 
-// trusted is 1 for the control planes of the file, who could do anything anyway.
+// trusted returns 1 for the control plane nodes in the file, which have full access anyway, and 0 for other hosts.
 func trusted(file *spec.Cluster, id model.HostID) int {
 	h, there := file.Host(string(id))
 	return model.Ordinal(there && h.Has(spec.RoleControlPlane))
 }
 
-// current is the id of the etcd cluster that a host belongs to, "" when it is
-// none or was superseded: by its data, or else by its way to etcd.
+// current returns the etcd cluster IDs in a host's data and in its route to etcd, omitting superseded ones.
 func current(f inspect.Facts, superseded []string) goal.EtcdCluster {
 	of := goal.EtcdCluster{Data: f.DataOf, Way: f.Balancer.Cluster}
 	if slices.Contains(superseded, of.Data) {

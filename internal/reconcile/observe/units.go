@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// HostAt is the host that something of others names, by its address or URL.
+// HostAt returns the host that an address or URL in an adopted configuration refers to.
 func (o *Observation) HostAt(address string) model.HostID { return o.at(o.Goal, address) }
 
 // leaves reports whether an address or URL belongs to a host that leaves the cluster.
@@ -17,7 +17,7 @@ func (o *Observation) leaves(address string) bool {
 	return o.Goal.Departs(id, seen && !o.unlisted(o.Goal, id))
 }
 
-// handmade completes what was seen of a host of hand-written units.
+// handmade completes the observed state of a host with hand-written units.
 func (o *Observation) handmade(h *model.Host, g *goal.Goal, f inspect.Facts) {
 	if !g.Layout.Origins.Cloned(model.Kubelet) {
 		return
@@ -27,8 +27,7 @@ func (o *Observation) handmade(h *model.Host, g *goal.Goal, f inspect.Facts) {
 	}
 }
 
-// unlike: what others have written is as it shall be, unless it names a host that leaves
-// or lacks one that joins.
+// unlike marks the adopted configurations that list a host that is leaving, or lack one that is joining. Otherwise they count as desired.
 func (o *Observation) unlike(c *model.Cluster, g *goal.Goal) {
 	for id, want := range g.Want.Hosts {
 		h := c.Hosts[id]
@@ -38,7 +37,7 @@ func (o *Observation) unlike(c *model.Cluster, g *goal.Goal) {
 		differs := func(v model.Component, is, wanted model.HostSet) {
 			if why := differently(is, wanted); h.Runs(v) && why != "" {
 				other := model.Is(why).Because(why)
-				if h.Components[v].Disk = other; v != model.Etcd { // only a member without data reads that
+				if h.Components[v].Disk = other; v != model.Etcd { // only a member without data reads --initial-cluster
 					h.Components[v].Running = other
 				}
 			}
@@ -56,7 +55,7 @@ func (o *Observation) unlike(c *model.Cluster, g *goal.Goal) {
 	}
 }
 
-// differently says how a list of hosts is not as it shall be.
+// differently describes how a list of hosts differs from the desired one, or returns "".
 func differently(is, want model.HostSet) string {
 	switch more, less := is.Without(want), want.Without(is); {
 	case !more.IsEmpty() && !less.IsEmpty():

@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// ExpiredKubeconfigs names the kubeconfigs of people on the hosts with which nobody gets
-// into this cluster any more. No component uses them, so no step renews them.
+// ExpiredKubeconfigs returns notes about users' kubeconfigs for this cluster that have expired on the hosts. No component uses them, so
+// no step renews them.
 func (o *Observation) ExpiredKubeconfigs(now time.Time) (notes []string) {
 	if o.Shared == nil {
 		return nil
@@ -33,7 +33,7 @@ func (o *Observation) ExpiredKubeconfigs(now time.Time) (notes []string) {
 	return notes
 }
 
-// renewKubeconfig says how to renew a user's kubeconfig on a host.
+// renewKubeconfig explains how to renew a user's kubeconfig on a host.
 func (o *Observation) renewKubeconfig(at string) string {
 	if at == o.Goal.Layout.PKI.ConfFile(pki.SuperAdminConf) {
 		return "run kubeadm certs renew super-admin.conf there"
@@ -41,7 +41,7 @@ func (o *Observation) renewKubeconfig(at string) string {
 	return "replace it with the output of quorate kubeconfig"
 }
 
-// lastSigned is the last to expire of the certificates that a CA has signed, or nil if it has signed none.
+// lastSigned returns the last to expire of the certificates that a CA has signed, or nil if it has signed none.
 func lastSigned(certs, ca []byte) (last *x509.Certificate) {
 	for block, rest := pem.Decode(certs); block != nil; block, rest = pem.Decode(rest) {
 		if c, err := x509.ParseCertificate(block.Bytes); err == nil && signed(c, ca) && (last == nil || c.NotAfter.After(last.NotAfter)) {

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/render/kubeadm"
 )
 
-// Versions are those that the control plane was seen to have of a component, the oldest first.
+// Versions returns the observed versions of a component on the control plane, the oldest first.
 func (o *Observation) Versions(v model.Component) []string {
 	out := []string{}
 	if v == model.Etcd && o.Goal.File.Spec.LeavesEtcd() {
@@ -27,7 +27,7 @@ func (o *Observation) Versions(v model.Component) []string {
 	return slices.Compact(out)
 }
 
-// adoptedState is the state of a component that others have installed. Only its version is compared, if one is wanted.
+// adoptedState returns the state of an adopted component. Only its version is compared, and only if one is desired.
 func adoptedState(want *service.Service, u service.State) model.ComponentState {
 	is := stopped(u)
 	if u.Installed {
@@ -39,7 +39,7 @@ func adoptedState(want *service.Service, u service.State) model.ComponentState {
 	switch {
 	case want.Version == "":
 		is.Version = ""
-	case is.Version == "" && is.Disk.Not(""): // what does not tell is left as it is
+	case is.Version == "" && is.Disk.Not(""): // a component that reports no version is left as it is
 		is.Version = want.Version
 	case is.Version != "" && is.Version != want.Version && is.Running.Not(""):
 		is.Running = model.Is(service.OtherBinary)
@@ -47,7 +47,7 @@ func adoptedState(want *service.Service, u service.State) model.ComponentState {
 	return is
 }
 
-// spares is the version of the programs that lie ready, if all that are wanted do.
+// spares returns the version of the staged binaries, or "" unless all desired ones are present.
 func spares(g *goal.Goal, want *goal.Host, brought []string) string {
 	for _, f := range want.Spares {
 		if !slices.Contains(brought, g.VersionLink(f.Name)) {
@@ -57,7 +57,7 @@ func spares(g *goal.Goal, want *goal.Host, brought []string) string {
 	return g.Want.Hosts[model.HostID(want.Node.Name)].Spares
 }
 
-// reported: a node is not as wanted while what the API server has of it is by the kubelet of the minor before.
+// reported marks a node as not configured while its Node object shows a different minor version than its kubelet.
 func (v APIView) reported(id model.HostID, node model.NodeState, kubelet string) model.NodeState {
 	if said := v.Nodes[id].Version; node.Configured.Is(true) && said != "" && kubelet != "" && release.Minor(said) != release.Minor(kubelet) {
 		node.Configured = model.Is(false)
@@ -65,7 +65,7 @@ func (v APIView) reported(id model.HostID, node model.NodeState, kubelet string)
 	return node
 }
 
-// unentered are the versions that change, and that kubeadm's configuration does not have yet.
+// unentered returns the new versions that kubeadm's configuration does not have yet.
 func (o *Observation) unentered(g *goal.Goal, cc kubeadm.Stored) (lacks []string) {
 	want := g.Artifacts.Versions
 	if g.Upgraded && cc.KubernetesVersion != want.Kubernetes {
@@ -77,7 +77,7 @@ func (o *Observation) unentered(g *goal.Goal, cc kubeadm.Stored) (lacks []string
 	return lacks
 }
 
-// wayBack says until when it is open, where the control plane is to emulate and is not past that.
+// wayBack returns a note about rollback while the control plane uses version emulation.
 func (o *Observation) wayBack() []string {
 	older, runs := o.Goal.File.Spec.Emulated(), o.Versions(model.APIServer)
 	if older == "" || len(runs) > 0 && release.Minor(runs[0]) > release.Minor(older) {

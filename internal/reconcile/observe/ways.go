@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// ways are how a host reaches API servers, and its API server etcd.
+// ways records a host's route to the API servers, its API server's route to etcd, and the backends of its load balancers.
 func (o *Observation) ways(h *model.Host, g *goal.Goal, id model.HostID, f inspect.Facts) {
 	h.Via, h.EtcdVia = model.Is(model.Route{}), model.Is(model.Route{})
 	h.Backends, h.EtcdBackends = model.Is(model.HostSet{}), model.Is(model.HostSet{})
@@ -24,7 +24,7 @@ func (o *Observation) ways(h *model.Host, g *goal.Goal, id model.HostID, f inspe
 		f.Balancer.SetBackends(h, g, g.Host(id).Services[model.Nginx] != nil)
 		h.Router = f.Balancer.Router
 	}
-	if h.Runs(model.HAProxy) && !h.Runs(model.Balancer) { // where both run, HAProxy only finishes what it has
+	if h.Runs(model.HAProxy) && !h.Runs(model.Balancer) { // if both run, HAProxy is only draining its connections
 		h.Backends = model.Is(o.HostsAt(g, f.Behind))
 	}
 	if h.Runs(model.APIServer) {
@@ -41,8 +41,8 @@ func (o *Observation) ways(h *model.Host, g *goal.Goal, id model.HostID, f inspe
 	}
 }
 
-// apiWay is the kubelet's way: what the name in its kubeconfig means on that
-// host, unless its connections show that it uses something else.
+// apiWay returns the kubelet's route, from what the name in its kubeconfig resolves to on that host, unless its connections show that it
+// uses something else.
 func (o *Observation) apiWay(g *goal.Goal, id model.HostID, f inspect.Facts) model.Known[model.Route] {
 	u, err := url.Parse(f.Server)
 	if err != nil || u.Host == "" {
@@ -52,13 +52,12 @@ func (o *Observation) apiWay(g *goal.Goal, id model.HostID, f inspect.Facts) mod
 	if len(at) == 0 {
 		at = []string{u.Hostname()}
 	}
-	// Beside a line of quorate's in the hosts file another one may give the name, too.
+	// The hosts file may have another entry for the name besides quorate's.
 	_, to := topology.ResolvedTo(f.HostsBlock, u.Hostname(), g.File.Spec.VIPAddress())
 	if to != "" && slices.Contains(at, to) && slices.Contains(f.Resolved, to) {
 		at = []string{to}
 	}
-	// One that runs as it should looks the name up whenever it connects: what it
-	// has open may lead to where the name led before.
+	// An up-to-date kubelet resolves the name on every connection, so its open connections may still go to the previous address.
 	want := g.Host(id).Services[model.Kubelet]
 	follows := want != nil && f.Services[model.Kubelet].Read == want.Stamp() && len(f.Resolved) > 0
 	if to, by := f.ConnectedElsewhere(at, port); len(to) > 0 && !follows {
@@ -88,7 +87,7 @@ func (o *Observation) apiWay(g *goal.Goal, id model.HostID, f inspect.Facts) mod
 		}
 		return model.Is(w)
 	}
-	// A name with several addresses: each is a server, or a balancer before them.
+	// The name has several addresses, each of which is an API server or a load balancer.
 	w := model.Route{Kind: model.SharedBalancer}
 	for _, a := range at {
 		if host, known := o.resident(g, a); known && own {
@@ -101,13 +100,13 @@ func (o *Observation) apiWay(g *goal.Goal, id model.HostID, f inspect.Facts) mod
 	return model.Is(w)
 }
 
-// proxied reports whether the API servers' port on a host's loopback is a proxy's, and not an API server's.
+// proxied reports whether the API server port on a host's loopback belongs to a proxy rather than an API server.
 func proxied(g *goal.Goal, id model.HostID, f inspect.Facts) bool {
 	return !g.Host(id).Node.ControlPlane && !f.Services[model.APIServer].Installed && (g.Base.Local() || f.Up(model.Balancer))
 }
 
-// virtual are the virtual addresses of the cluster's load balancers: the file's, and
-// those that a Keepalived or quorate-lb has been given before.
+// virtual returns the virtual IPs of the cluster's load balancers: the one in the file, and any that a Keepalived or quorate-lb still has
+// configured.
 func (o *Observation) virtual(g *goal.Goal) (out []string) {
 	if vip := g.File.Spec.VIPAddress(); vip != "" {
 		out = append(out, vip)
@@ -120,9 +119,8 @@ func (o *Observation) virtual(g *goal.Goal) (out []string) {
 	return out
 }
 
-// balances says that a host is there to balance for the others, or was until it left
-// the file. What any other host says of a virtual address counts for nothing: it
-// would change how the ways of all are judged.
+// balances reports whether a host is a load balancer for other hosts, or was until it was removed from the file. What any other host
+// reports about a virtual IP is ignored, because it would affect how every route is assessed.
 func (o *Observation) balances(g *goal.Goal, id model.HostID) bool {
 	if want, named := g.Want.Hosts[id]; named {
 		return want.Roles.Has(model.LoadBalancerHost) || want.VIPHeld.Is(true)
@@ -131,8 +129,8 @@ func (o *Observation) balances(g *goal.Goal, id model.HostID) bool {
 	return left && slices.Contains(d.Roles, spec.RoleLoadBalancer)
 }
 
-// held says of the hosts that may hold the virtual address whether one of them does.
-// While no API server answers none may. One that was not seen may hold it.
+// held records on each candidate for the virtual IP whether any of them holds it. None is expected to while no API server responds. A
+// host that was not observed may hold it.
 func (o *Observation) held(g *goal.Goal, c *model.Cluster) {
 	all := o.virtual(g)
 	if len(all) == 0 {
@@ -156,11 +154,10 @@ func (o *Observation) held(g *goal.Goal, c *model.Cluster) {
 	}
 }
 
-// etcdWay is the way of the API server that runs: the members themselves, or
-// one loopback address where a balancer listens.
+// etcdWay returns the running API server's route to etcd: directly to the members, or through a load balancer on loopback.
 func (o *Observation) etcdWay(g *goal.Goal, id model.HostID, f inspect.Facts) model.Route {
 	w := model.Route{Kind: model.EachDirectly}
-	if g.Want.Origins.EtcdUnmanaged() && !g.Host(id).Node.Etcd { // by a name, or an address before them, it is theirs all the same
+	if g.Want.Origins.EtcdUnmanaged() && !g.Host(id).Node.Etcd { // any name or load balancer counts as all members
 		for _, n := range g.Base.EtcdMembers {
 			w.Backends = w.Backends.With(model.HostID(n.Name))
 		}
@@ -180,7 +177,7 @@ func (o *Observation) etcdWay(g *goal.Goal, id model.HostID, f inspect.Facts) mo
 	return w
 }
 
-// apiServers are the hosts whose API servers run.
+// apiServers returns the hosts whose API servers are running.
 func (o *Observation) apiServers() (set model.HostSet) {
 	for id, f := range o.Facts {
 		if f.Err == nil && f.Up(model.APIServer) {
@@ -190,15 +187,14 @@ func (o *Observation) apiServers() (set model.HostSet) {
 	return set
 }
 
-// resident is the host whose own address or name it is. An address that only
-// stands on a host for now, as a virtual one, is nobody's.
+// resident returns the host that an address or name permanently belongs to. A floating address, such as a virtual IP, belongs to no host.
 func (o *Observation) resident(g *goal.Goal, address string) (model.HostID, bool) {
 	for id, h := range g.Hosts {
 		if h.Node.Address == address || string(id) == address {
 			return id, true
 		}
 	}
-	for id, n := range o.API.Nodes { // one that leaves still serves those that go to it
+	for id, n := range o.API.Nodes { // a node that is being removed still serves its clients
 		if n.Address == address && g.Hosts[id] == nil {
 			return id, true
 		}

@@ -27,8 +27,7 @@ import (
 	"quorate.dev/quorate/internal/render/kubeadm"
 )
 
-// askTime bounds the questions to one etcd member or API server: another can
-// be asked in its place.
+// askTime is the timeout for the queries to one etcd member or API server. Another one can be tried instead.
 const askTime = 5 * time.Second
 
 func (o *Observer) askAPI(ctx context.Context, ob *observe.Observation, shared *pki.Shared) observe.APIView {
@@ -64,7 +63,7 @@ func (o *Observer) askAPI(ctx context.Context, ob *observe.Observation, shared *
 	return v
 }
 
-// read asks for everything at once, after one answer has made the connection.
+// read runs all queries in parallel, after the first has established the connection.
 func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observe.Observation) error {
 	nodes, err := c.Nodes(ctx)
 	if err != nil {
@@ -80,7 +79,7 @@ func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observ
 	if ob.UnheardProxy() {
 		asks = append(asks, func() (err error) {
 			v.Proxies, err = c.Readers(ctx, "kube-system", "k8s-app=kube-proxy", "kube-proxy", observe.ProxyKey)
-			if errors.Is(err, fs.ErrNotExist) { // another does its work
+			if errors.Is(err, fs.ErrNotExist) { // the cluster uses a replacement for kube-proxy
 				return nil
 			}
 			return err
@@ -92,7 +91,7 @@ func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observ
 		asks = append(asks, func() error {
 			server, err := of(ctx, c)
 			if err != nil {
-				return nil // that one is unknown; all else that was said counts
+				return nil // this one stays unknown; the other results still count
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -117,15 +116,14 @@ func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observ
 	return together(asks)
 }
 
-// together runs functions side by side; the error is that of the first that has one.
+// together runs the calls in parallel, and returns the error of the first in the list that fails.
 func together(calls []func() error) error {
 	errs := make([]error, len(calls))
 	host.Each(calls, func(i int, do func() error) { errs[i] = do() })
 	return cmp.Or(errs...)
 }
 
-// addons reads which addons are applied. A workload's objects may be there while
-// its pods are not.
+// addons reads which add-ons are applied, and whether their pods are ready.
 func addons(ctx context.Context, v *observe.APIView, c *kubeapi.Client, g *goal.Goal) error {
 	digests, err := c.AddonDigests(ctx)
 	if err != nil {
@@ -141,7 +139,7 @@ func addons(ctx context.Context, v *observe.APIView, c *kubeapi.Client, g *goal.
 				return err
 			} else if err != nil || ready < v.Possible(want) {
 				v.Addons[name] = model.Installed{Digest: digests[name]}
-				if name == addon.AddonCoreDNS { // they only say why
+				if name == addon.AddonCoreDNS { // only for diagnostics
 					v.DNS, _ = c.Readers(ctx, "kube-system", observe.DNSPods, of, "Corefile")
 				}
 			}
@@ -150,8 +148,8 @@ func addons(ctx context.Context, v *observe.APIView, c *kubeapi.Client, g *goal.
 	return proxyVersion(ctx, v, c, g)
 }
 
-// plugin: a network plugin that quorate brings does its work when its DaemonSets are rolled out. Nodes whose
-// kubelets were not seen to run are not waited for.
+// plugin marks a network plugin that quorate provides as valid only once its DaemonSets are rolled out. It does not wait for nodes whose
+// kubelets were not observed running.
 func plugin(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observe.Observation, nodes []kubeapi.NodeStatus) error {
 	is := v.Addons[addon.AddonCNI]
 	if !ob.Goal.File.Spec.Network.HasPlugin() || !is.Valid {
@@ -175,7 +173,7 @@ func plugin(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *obse
 	return err
 }
 
-// Departed reads the hosts that left the file and are not forgotten yet.
+// Departed returns the hosts that were removed from the file, and that the cluster still tracks.
 func Departed(ctx context.Context, c *kubeapi.Client, file *spec.Cluster) ([]kubeapi.Departed, error) {
 	v := observe.APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{}}
 	if file.Spec.Origins().Adopted() {
@@ -191,7 +189,7 @@ func Departed(ctx context.Context, c *kubeapi.Client, file *spec.Cluster) ([]kub
 	return v.Departed, err
 }
 
-// kept reads what the cluster keeps of earlier files.
+// kept reads the last applied file and the list of removed hosts from the cluster.
 func kept(ctx context.Context, v *observe.APIView, c *kubeapi.Client, file *spec.Cluster) error {
 	text, list, err := c.Kept(ctx)
 	if err != nil {
@@ -200,7 +198,7 @@ func kept(ctx context.Context, v *observe.APIView, c *kubeapi.Client, file *spec
 	return v.CompareKept(file, text, list)
 }
 
-// documents are the ways to read them, by their names.
+// documents returns a function that reads the server from each ConfigMap, keyed by the ConfigMap's name.
 func documents(g *goal.Goal) map[string]func(context.Context, *kubeapi.Client) (string, error) {
 	out := map[string]func(context.Context, *kubeapi.Client) (string, error){
 		observe.InClusterInfo: inConfigMap("kube-public", "cluster-info", "kubeconfig", kubeconfig.Server),
@@ -212,8 +210,7 @@ func documents(g *goal.Goal) map[string]func(context.Context, *kubeapi.Client) (
 	return out
 }
 
-// inConfigMap reads a server from a key of a ConfigMap. A text that names none in
-// a way that can be read names none.
+// inConfigMap returns a function that reads a server from a key of a ConfigMap. A value that cannot be parsed yields "".
 func inConfigMap(namespace, name, key string, server func([]byte) (string, error)) func(context.Context, *kubeapi.Client) (string, error) {
 	return func(ctx context.Context, c *kubeapi.Client) (string, error) {
 		data, err := c.ConfigMap(ctx, namespace, name)
@@ -228,13 +225,13 @@ func inConfigMap(namespace, name, key string, server func([]byte) (string, error
 	}
 }
 
-// endpointIn is the endpoint in kubeadm's ClusterConfiguration, as a URL.
+// endpointIn returns the endpoint in kubeadm's ClusterConfiguration, as a URL.
 func endpointIn(text []byte) (string, error) {
 	var c kubeadm.Stored // of any version
 	if err := yaml.Unmarshal(text, &c); err != nil || c.ControlPlaneEndpoint == "" {
 		return "", err
 	}
-	if _, _, err := net.SplitHostPort(c.ControlPlaneEndpoint); err != nil { // kubeadm takes its default port then
+	if _, _, err := net.SplitHostPort(c.ControlPlaneEndpoint); err != nil { // kubeadm then uses its default port
 		return "https://" + net.JoinHostPort(strings.Trim(c.ControlPlaneEndpoint, "[]"), layout.Kubeadm().APIServer.Port), nil
 	}
 	return "https://" + c.ControlPlaneEndpoint, nil

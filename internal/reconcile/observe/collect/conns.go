@@ -17,17 +17,15 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// conns keeps one client a host and kind, so that looking again costs no new
-// handshake. One certificate of each kind is made for them, in memory; it lives
-// a day. No client dials before it is first used, so that the mutex is held for
-// a moment only.
+// conns caches one etcd and one API client per host, so that repeated observations need no new handshake. They use one in-memory
+// certificate of each kind, valid for a day. Clients dial on first use, so the mutex is held only briefly.
 type conns struct {
 	mu   sync.Mutex
-	of   string // the digest of the keys they were made with
+	of   string // the digest of the keys that the clients were created with
 	etcs map[string]*etcd.Client
 	apis map[string]*kubeapi.Client
-	tls  *tls.Config         // for etcd, once made
-	cred kubeapi.Credentials // for API servers, once made
+	tls  *tls.Config         // for etcd, created on first use
+	cred kubeapi.Credentials // for API servers, created on first use
 }
 
 func (c *conns) begin(shared *pki.Shared) {
@@ -51,7 +49,7 @@ func (c *conns) etcd(ctx context.Context, h host.Host, at string, shared *pki.Sh
 		c.tls = config
 	}
 	config := c.tls
-	if name, _, err := net.SplitHostPort(at); err == nil && len(shared.EtcdCA.Key) > 0 { // else others renew it
+	if name, _, err := net.SplitHostPort(at); err == nil && len(shared.EtcdCA.Key) > 0 { // otherwise quorate cannot renew it
 		config = pki.EvenIfExpired(config, name)
 	}
 	e, err := etcd.Connect(ctx, h, config, at)
@@ -75,7 +73,7 @@ func (c *conns) api(h host.Host, at string, shared *pki.Shared) (*kubeapi.Client
 		}
 		c.cred = kubeapi.Credentials{CA: shared.CA.Cert, Cert: cert, Key: key, EvenIfExpired: true}
 	}
-	// Certificates of others need not be for loopback; all are for this name.
+	// Adopted certificates may not cover loopback, but all cover this name.
 	k, err := kubeapi.Connect(h, at, "kubernetes", c.cred)
 	if err == nil {
 		c.apis[h.Name()+" "+at] = k
@@ -83,7 +81,7 @@ func (c *conns) api(h host.Host, at string, shared *pki.Shared) (*kubeapi.Client
 	return k, err
 }
 
-// Etcd is a client of the member on a host.
+// Etcd returns a client for the etcd member on a host.
 func (o *Observer) Etcd(ctx context.Context, h host.Host, shared *pki.Shared) (*etcd.Client, error) {
 	at := o.seen(h).EtcdAddress(goal.LayoutOf(o.File))
 	o.mu.Lock()
@@ -98,12 +96,12 @@ func (o *Observer) Etcd(ctx context.Context, h host.Host, shared *pki.Shared) (*
 	return o.dials.etcd(ctx, h, at, shared)
 }
 
-// API is a client of the API server on a host.
+// API returns a client for the API server on a host.
 func (o *Observer) API(_ context.Context, h host.Host, shared *pki.Shared) (*kubeapi.Client, error) {
 	return o.dials.api(h, o.seen(h).APIAddress(goal.LayoutOf(o.File)), shared)
 }
 
-// seen is what was seen on a host last.
+// seen returns the latest facts about a host.
 func (o *Observer) seen(h host.Host) inspect.Facts {
 	o.mu.Lock()
 	defer o.mu.Unlock()

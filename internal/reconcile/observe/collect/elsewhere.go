@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// elsewhere asks members of an etcd that others run how they are. The probe cannot: they may
-// answer nobody without a certificate, and their hosts have none for that.
+// elsewhere queries the health of the members of an unmanaged etcd. The probe cannot: they may require a client certificate, which their
+// hosts do not have.
 func (o *Observer) elsewhere(ctx context.Context, out *observe.Observation, shared *pki.Shared) {
 	if !out.Goal.Want.Origins.EtcdUnmanaged() {
 		return
@@ -36,12 +36,12 @@ func (o *Observer) elsewhere(ctx context.Context, out *observe.Observation, shar
 		defer mu.Unlock()
 		f := out.Facts[id]
 		f.EtcdDamage = ""
-		f.Data, f.Bootstrapped, f.EtcdDataLost = true, true, false // where its data lies is its owner's business
+		f.Data, f.Bootstrapped, f.EtcdDataLost = true, true, false // quorate does not know where its data is
 		f.EtcdLocal, f.EtcdHealth = local, agreed
 		services := map[model.Component]service.State{}
 		maps.Copy(services, f.Services)
 		s := services[model.Etcd]
-		s.Installed, s.Up, s.Word = true, local, "silent" // be it a unit or a container
+		s.Installed, s.Up, s.Word = true, local, "silent" // it may be a unit or a container
 		if local {
 			s.Word = "active"
 		}
@@ -50,7 +50,7 @@ func (o *Observer) elsewhere(ctx context.Context, out *observe.Observation, shar
 	})
 }
 
-// serves says whether a member answers, and whether a quorum agrees to what it says.
+// serves reports whether a member responds, and whether it has quorum.
 func (o *Observer) serves(ctx context.Context, h host.Host, shared *pki.Shared) (local, agreed bool) {
 	c, err := o.Etcd(ctx, h, shared)
 	if err != nil {

@@ -19,8 +19,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// askUnlisted asks the members on hosts that nobody logs in to how they are, through a
-// host whose own member answers: one that serves keeps the quorum as others do.
+// askUnlisted queries the status of members on hosts that quorate does not log in to, through a host whose own member responds. They
+// count toward quorum like any other.
 func (o *Observer) askUnlisted(ctx context.Context, v *observe.EtcdView, ob *observe.Observation, through host.Host, shared *pki.Shared) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -48,8 +48,7 @@ func (o *Observer) askUnlisted(ctx context.Context, v *observe.EtcdView, ob *obs
 	})
 }
 
-// askEtcd asks a member that has quorum, or else any that runs, for the member
-// list, and each for its status.
+// askEtcd gets the status of each running member, and the member list from one that has quorum, or else from any.
 func (o *Observer) askEtcd(ctx context.Context, ob *observe.Observation, shared *pki.Shared, hurry bool) observe.EtcdView {
 	v := observe.EtcdView{Members: map[model.HostID]etcd.Member{}, Status: map[model.HostID]etcd.Status{}, Learners: map[model.HostID]bool{},
 		Fresh: true}
@@ -74,7 +73,7 @@ func (o *Observer) askEtcd(ctx context.Context, ob *observe.Observation, shared 
 	ctx, cancel := context.WithTimeout(ctx, 12*time.Second)
 	defer cancel()
 	o.statuses(ctx, &v, ask, shared, hurry)
-	// First those that have quorum, and of them those that serve.
+	// Prefer members that have quorum, and among them those that returned a status.
 	rank := func(id model.HostID) int {
 		_, serves := v.Status[id]
 		return 2*model.Ordinal(!ob.Facts[id].EtcdHealth) + model.Ordinal(!serves)
@@ -109,10 +108,8 @@ func (o *Observer) askEtcd(ctx context.Context, ob *observe.Observation, shared 
 	return v
 }
 
-// statuses asks each member for itself; clusters that differ are a conflict. A
-// member that has just started takes connections up to 7 s before it serves
-// them, when its first word to the others was lost: while steps run, it is not
-// waited for.
+// statuses queries each member's status, and records a conflict if their cluster IDs differ. A member that has just started can accept
+// connections for up to 7 s before it serves them, if its first message to its peers was lost, so hurry shortens the timeout.
 func (o *Observer) statuses(ctx context.Context, v *observe.EtcdView, ask []model.HostID, shared *pki.Shared, hurry bool) {
 	limit := askTime
 	if hurry {

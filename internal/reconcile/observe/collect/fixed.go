@@ -12,7 +12,7 @@ import (
 // workloadsMaxAge is how long a search of all workloads is reused: a run observes every second or so, and the lists can be large.
 const workloadsMaxAge = time.Minute
 
-// workloads returns the fixed API server addresses of workloads. A failure affects nothing else of the observation.
+// workloads returns the fixed API server addresses of workloads. A failure does not affect the rest of the observation.
 func (o *Observer) workloads(ctx context.Context, c *kubeapi.Client) observe.Workloads {
 	o.mu.Lock()
 	last, fresh := o.searched, time.Since(o.searchedAt) < workloadsMaxAge

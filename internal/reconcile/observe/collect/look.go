@@ -18,41 +18,38 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// Observer looks at the hosts of one cluster. It remembers what it saw, so
-// that a look at some hosts can stand beside an older look at the others.
+// Observer observes the hosts of one cluster. It caches the results, so that a fresh observation of some hosts can be combined with an
+// older one of the others.
 type Observer struct {
 	File      *spec.Cluster
 	Artifacts goal.Artifacts
 	Hosts     map[model.HostID]host.Host
-	// Connect reaches a host that the file does not name any more; nil: such
-	// hosts are known from others only.
+	// Connect connects to a host that is no longer in the file. If it is nil, such hosts are known only from etcd and the API.
 	Connect func(kubeapi.Departed) host.Host
-	// Recovery is wanted beside the file; nil: none.
+	// Recovery is the requested recovery, or nil.
 	Recovery *goal.Recovery
-	// Backup is what a restore brings along; nil: nothing.
+	// Backup is the backup to restore from, or nil.
 	Backup *goal.Backup
-	// Waits is told, at most once, which hosts keep the first look waiting, and how
-	// long each may take; nil: nobody asks.
+	// Waits, if not nil, is called at most once, with the hosts that delay the first observation and their timeout.
 	Waits func(hosts []model.HostID, most time.Duration)
-	// KeepKeys: see model.Cluster.
+	// KeepKeys sets the field of that name in the desired model.Cluster.
 	KeepKeys bool
 
 	mu    sync.Mutex
 	facts map[model.HostID]inspect.Facts
-	// slowest is how long a control plane has taken that answered.
+	// slowest is the longest response time of a control plane node.
 	slowest time.Duration
-	// looking are the probes under way, seeking the hosts that could not be
-	// asked and are asked again and again in the background.
+	// looking holds the probes in progress, and seeking the unreachable hosts that are being retried in the background.
 	looking map[model.HostID]chan struct{}
 	seeking map[model.HostID]bool
-	frame   *goal.Goal // by which hosts were asked last
-	// orphans are hosts that only others name, or named at a look before: that
-	// one is gone is seen on it too.
+	frame   *goal.Goal // the goal that the last probes were based on
+	// orphans are all hosts that etcd or the API has listed so far. They stay in later observations, so that their removal can be
+	// verified.
 	orphans   map[model.HostID]string
 	addresses map[string]model.HostID // see Observation
 	dials     conns
-	members   map[model.HostID]bool               // of etcd, in any look so far
-	nodes     map[model.HostID]kubeapi.NodeStatus // as the API server said last
+	members   map[model.HostID]bool               // every etcd member observed so far
+	nodes     map[model.HostID]kubeapi.NodeStatus // as the API server last reported them
 	former    []model.HostID                      // see Observation
 	tried     map[model.HostID]observe.Tried      // see Observation
 
@@ -60,10 +57,9 @@ type Observer struct {
 	searchedAt time.Time
 }
 
-// Observe observes the given hosts, or all of them when none is given. Only a
-// goal that cannot be made is an error; a host that does not answer is part of
-// the observation. All hosts are waited for, but for those that did not answer
-// before: those are sought in the background, and there once they answer.
+// Observe observes the given hosts, or all of them if none is given. An unreachable host is part of the observation, not an error. A full
+// observation waits for every host except those that were unreachable before, which are retried in the background and included once they
+// respond.
 func (o *Observer) Observe(ctx context.Context, only ...model.HostID) (*observe.Observation, error) {
 	ids, wait := only, waiting{all: patience}
 	if len(ids) == 0 || o.facts == nil {
@@ -88,7 +84,7 @@ func (o *Observer) Observe(ctx context.Context, only ...model.HostID) (*observe.
 		}
 		if o.meet(left) {
 			o.mu.Lock()
-			o.tried = nil // this look is the first one, and tries as often
+			o.tried = nil // this still counts as the first observation, which tries more often
 			o.mu.Unlock()
 			return o.Observe(ctx)
 		}
@@ -96,9 +92,8 @@ func (o *Observer) Observe(ctx context.Context, only ...model.HostID) (*observe.
 	return out, nil
 }
 
-// Glance observes all hosts while steps run. In a hurry it waits for none
-// longer than a moment, else for no worker longer than a few; of one that takes
-// longer it has what was seen before.
+// Glance observes all hosts while steps are running. With hurry, it waits only briefly for any host; otherwise it limits only the wait
+// for workers. For a host that takes longer, it uses the previous facts.
 func (o *Observer) Glance(ctx context.Context, hurry bool) (*observe.Observation, error) {
 	wait := waiting{workers: workerPatience}
 	if hurry {
@@ -107,13 +102,12 @@ func (o *Observer) Glance(ctx context.Context, hurry bool) (*observe.Observation
 	return o.look(ctx, slices.Collect(maps.Keys(o.Hosts)), wait)
 }
 
-// QueryServers observes what etcd and an API server say; of the hosts it has what was seen before.
+// QueryServers queries only etcd and an API server, and reuses the previous facts about the hosts.
 func (o *Observer) QueryServers(ctx context.Context) (*observe.Observation, error) {
 	return o.look(ctx, nil, waiting{all: patience})
 }
 
-// look has two passes: facts are gathered and the goal is made of them; then they are
-// assembled against that goal.
+// look makes an observation in two passes: it gathers facts and computes the goal from them, and then assembles them against that goal.
 func (o *Observer) look(ctx context.Context, ids []model.HostID, wait waiting) (*observe.Observation, error) {
 	out, err := o.gather(ctx, ids, wait)
 	if err != nil {
@@ -128,8 +122,7 @@ func (o *Observer) look(ctx context.Context, ids []model.HostID, wait waiting) (
 	return out, ctx.Err()
 }
 
-// gather asks hosts, then etcd and an API server. What to ask each is told by the goal as
-// far as it is known by then.
+// gather queries the hosts, and then etcd and an API server. The goal, as far as it is known, determines what to query.
 func (o *Observer) gather(ctx context.Context, ids []model.HostID, wait waiting) (*observe.Observation, error) {
 	o.warm(ctx, ids)
 	frame, err := o.goal()
@@ -169,9 +162,8 @@ func (o *Observer) gather(ctx context.Context, ids []model.HostID, wait waiting)
 	return out, nil
 }
 
-// keys are the cluster's. While no control plane of the file has any, those of
-// its other hosts are tried, and count when the cluster's own API server says
-// that the file applied last names such a host as a control plane.
+// keys returns the cluster's keys. If no control plane node in the file has any, it tries those on the file's other hosts. They count if
+// the cluster's API server confirms that such a host is a control plane node in the last applied file.
 func (o *Observer) keys(ctx context.Context, out *observe.Observation) observe.Keyring {
 	out.Former = o.former
 	keys := observe.ReadKeys(out.Goal, out.Facts, o.former)
@@ -192,11 +184,11 @@ func (o *Observer) keys(ctx context.Context, out *observe.Observation) observe.K
 	return observe.ReadKeys(out.Goal, out.Facts, v.Masters)
 }
 
-// addressesOf remembers the addresses of nodes and departed hosts that the file does not name.
+// addressesOf records and returns the addresses of nodes and departed hosts that are not in the file.
 func (o *Observer) addressesOf(v observe.APIView) map[string]model.HostID {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	known := map[string]model.HostID{} // earlier observations keep their own
+	known := map[string]model.HostID{} // a copy, because earlier observations still use the old map
 	maps.Copy(known, o.addresses)
 	note := func(name, address string) {
 		if _, named := o.File.Host(name); !named && address != "" {
@@ -213,7 +205,7 @@ func (o *Observer) addressesOf(v observe.APIView) map[string]model.HostID {
 	return known
 }
 
-// join remembers etcd's members, by its own list.
+// join records the members in etcd's member list.
 func (o *Observer) join(v observe.EtcdView) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -245,8 +237,8 @@ func (o *Observer) recall(out *observe.Observation) {
 	}
 }
 
-// meet connects to hosts that left the file. It is called only while no step
-// runs, for steps read the map of hosts.
+// meet connects to hosts that were removed from the file, and reports whether any are new. It must not be called while steps run, because
+// they read the map of hosts.
 func (o *Observer) meet(departed []kubeapi.Departed) (more bool) {
 	for _, d := range departed {
 		id := model.HostID(d.Name)
@@ -258,8 +250,7 @@ func (o *Observer) meet(departed []kubeapi.Departed) (more bool) {
 	return more
 }
 
-// learn remembers what the API server says of nodes, and tells whether that
-// changes who has which share of the pod network.
+// learn records the Nodes that the API server reports, and reports whether that changes the allocation of pod CIDRs.
 func (o *Observer) learn(v observe.APIView) bool {
 	if v.Err != nil {
 		return false

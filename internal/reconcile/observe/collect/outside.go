@@ -20,19 +20,16 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// firstTries is how often each host tries at the first look: a balancer should lead to
-// another API server each time.
+// firstTries is how many connections each host makes in the first observation, so that the load balancer picks several backends.
 const firstTries = 3
 
-// triedFor is how long a try may take: HAProxy tries a server that refuses three times
-// before it gives up, and waits for a second in between.
+// triedFor is the timeout for one attempt. HAProxy retries a server that refuses connections three times, a second apart.
 const triedFor = 6 * time.Second
 
-// nowhere is why nothing is heard of a name that nothing knows.
+// nowhere is the reason given for a name that does not resolve.
 const nowhere = "cannot be resolved on that host (DNS or /etc/hosts)"
 
-// outside tries the endpoint from each of these hosts that answers, if the balancer
-// is somebody else's.
+// outside tests the endpoint of an external load balancer from each of the given nodes that responds.
 func (o *Observer) outside(ctx context.Context, out *observe.Observation, shared *pki.Shared,
 	ids []model.HostID) map[model.HostID]observe.Tried {
 	if out.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer {
@@ -57,7 +54,7 @@ func (o *Observer) outside(ctx context.Context, out *observe.Observation, shared
 		}
 		wg.Go(func() {
 			tries := make([]observe.Tried, times)
-			host.Each(tries, func(n int, _ observe.Tried) { // at once: a balancer that takes turns leads each to another
+			host.Each(tries, func(n int, _ observe.Tried) { // in parallel; round robin sends each to a different backend
 				tries[n] = tryFrom(ctx, out, h, id, roots)
 				tries[n].Led = out.ServerOf(tries[n].Shown)
 			})
@@ -76,8 +73,8 @@ func (o *Observer) outside(ctx context.Context, out *observe.Observation, shared
 	return maps.Clone(o.tried)
 }
 
-// verdict is what the tries of one look tell. An answer is enough, though not past
-// quorate's own load balancer: nothing moves to what fails now and then.
+// verdict combines the attempts from one host. One success is enough, except when bypassing quorate's own load balancer: clients must not
+// be moved to an endpoint that fails intermittently.
 func verdict(tries []observe.Tried) (t observe.Tried) {
 	var silent, bad, untried []observe.Tried
 	for _, one := range tries {
@@ -105,7 +102,7 @@ func verdict(tries []observe.Tried) (t observe.Tried) {
 	return t
 }
 
-// tryAt connects to an address, and asks for an API server by the endpoint's name.
+// tryAt connects to an address, and verifies that it serves this cluster's certificate for the endpoint's name.
 func tryAt(ctx context.Context, h host.Host, g *goal.Goal, roots *x509.CertPool, to string) observe.Tried {
 	ctx, cancel := context.WithTimeout(ctx, triedFor)
 	defer cancel()
@@ -114,7 +111,7 @@ func tryAt(ctx context.Context, h host.Host, g *goal.Goal, roots *x509.CertPool,
 		return notConnected(ctx, err)
 	}
 	defer conn.Close()
-	if roots == nil { // nobody is trusted yet
+	if roots == nil { // there is no CA yet, so trust nothing
 		roots = x509.NewCertPool()
 	}
 	client := tls.Client(conn, &tls.Config{RootCAs: roots, ServerName: g.File.EndpointHost(), MinVersion: tls.VersionTLS12})
@@ -133,8 +130,7 @@ func tryAt(ctx context.Context, h host.Host, g *goal.Goal, roots *x509.CertPool,
 	return observe.Tried{Why: "closes connections immediately: no backend responds"}
 }
 
-// notConnected judges by what sshd says of a connection that it could not open: the
-// operating system's words (OpenSSH, channels.c).
+// notConnected classifies a failed connection by sshd's message, which quotes the operating system's error (OpenSSH, channels.c).
 func notConnected(ctx context.Context, err error) observe.Tried {
 	said := func(some ...string) bool {
 		return slices.ContainsFunc(some, func(s string) bool { return strings.Contains(strings.ToLower(err.Error()), s) })

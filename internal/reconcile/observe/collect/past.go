@@ -23,22 +23,22 @@ import (
 //go:embed past.sh
 var pastText string
 
-// mostAddresses is how many addresses of the endpoint are tried at most.
+// mostAddresses is the maximum number of the endpoint's addresses to test.
 const mostAddresses = 8
 
-// tryFrom connects to the endpoint from a host. Where the name still leads to a load
-// balancer of quorate's, it is tried past that: nothing is led to what was not tried.
+// tryFrom connects to the endpoint from a host. If the name still points to one of quorate's load balancers, the test bypasses that, so
+// that clients are never moved to an untested address.
 func tryFrom(ctx context.Context, o *observe.Observation, h host.Host, id model.HostID, roots *x509.CertPool) observe.Tried {
 	f := o.Facts[id]
 	if o.Goal.ResolvesTo(f.HostsBlock) == model.NoRoute {
-		return tryAt(ctx, h, o.Goal, roots, o.Goal.File.Spec.ControlPlaneEndpoint) // by what its name means there
+		return tryAt(ctx, h, o.Goal, roots, o.Goal.File.Spec.ControlPlaneEndpoint) // the host resolves the name itself
 	}
 	t := tryPast(ctx, o, h, id, roots)
 	t.Past = true
 	return t
 }
 
-// tryPast finds out where the name will lead, and tries that.
+// tryPast determines what the endpoint's name will resolve to without quorate's entry in the hosts file, and tests that.
 func tryPast(ctx context.Context, o *observe.Observation, h host.Host, id model.HostID, roots *x509.CertPool) observe.Tried {
 	g, f := o.Goal, o.Facts[id]
 	if was := f.OtherEndpoint(g); was != "" {
@@ -60,7 +60,7 @@ func tryPast(ctx context.Context, o *observe.Observation, h host.Host, id model.
 	}
 	_, port, _ := net.SplitHostPort(g.File.Spec.ControlPlaneEndpoint)
 	var first observe.Tried
-	for i, a := range at { // as clients do: one after the other
+	for i, a := range at { // in order, as clients do
 		one, cancel := context.WithTimeout(ctx, triedFor/time.Duration(len(at)))
 		t := tryAt(one, h, g, roots, net.JoinHostPort(a.String(), port))
 		cancel()
@@ -74,8 +74,7 @@ func tryPast(ctx context.Context, o *observe.Observation, h host.Host, id model.
 	return first
 }
 
-// leadsPast are the addresses of the endpoint's name by the hosts file that the host
-// is to have.
+// leadsPast resolves the endpoint's name on a host, using the hosts file that it will have after the change.
 func leadsPast(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID) (at []netip.Addr, err error) {
 	ctx, cancel := context.WithTimeout(ctx, triedFor)
 	defer cancel()
@@ -100,7 +99,7 @@ func leadsPast(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID) 
 	return at, nil
 }
 
-// still says that an address is one of the cluster's own load balancers, which goes.
+// still describes an address that belongs to one of quorate's load balancers, which are being removed. It returns "" for any other.
 func still(o *observe.Observation, id model.HostID, address, vip string) string {
 	f := o.Facts[id]
 	switch {

@@ -15,28 +15,27 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// patience is how long a look at some hosts waits for the slowest: one that is
-// silent must not hold up the others. What it says later is there at the next look.
+// patience is how long a partial observation waits, so that one unresponsive host does not delay the others. A late response is used in
+// the next observation.
 const patience = 2 * time.Second
 
-// waiting is how long a look waits for hosts; zero: until they answer, or fail.
+// waiting is how long an observation waits for hosts. Zero means until they respond or fail.
 type waiting struct {
-	all     time.Duration // for any
-	workers time.Duration // for those whose loss could not harm the control plane
+	all     time.Duration // for any host
+	workers time.Duration // for hosts whose loss cannot harm the control plane
 }
 
-// workerPatience is how long a look at all hosts waits for a worker while steps
-// run. A worker that is slow by intention must not hold up the control plane.
+// workerPatience is how long an observation of all hosts waits for a worker while steps are running. A worker must not be able to delay
+// the control plane by responding slowly.
 const workerPatience = 4 * time.Second
 
-// ReportSlowAfter is when a person is told for which hosts a first look waits.
+// ReportSlowAfter is how long the first observation waits before it reports which hosts are slow.
 const ReportSlowAfter = 5 * time.Second
 
-// seekEvery is the pause between two attempts to reach a host that is lost.
+// seekEvery is the pause between attempts to reach an unreachable host.
 const seekEvery = 2 * time.Second
 
-// probe looks at hosts side by side, at each once at a time, and waits for those
-// that were not lost before.
+// probe inspects hosts in parallel, with at most one probe per host at a time, and waits for those that are not known to be unreachable.
 func (o *Observer) probe(ctx context.Context, frame *goal.Goal, ids []model.HostID, wait waiting) {
 	var fresh, overdue, others []chan struct{}
 	o.mu.Lock()
@@ -47,7 +46,7 @@ func (o *Observer) probe(ctx context.Context, frame *goal.Goal, ids []model.Host
 	}
 	for _, id := range ids {
 		if o.Hosts[id] == nil || o.seeking[id] {
-			continue // known from others only, or being looked for
+			continue // not connected, or being retried in the background
 		}
 		end, busy := o.looking[id]
 		if busy {
@@ -71,7 +70,7 @@ func (o *Observer) probe(ctx context.Context, frame *goal.Goal, ids []model.Host
 	if wait.all == 0 {
 		fresh = append(fresh, overdue...)
 	} else {
-		// Who has kept us waiting before is waited for only when there is nobody else.
+		// Wait for hosts that are already overdue only if there are no others.
 		if len(fresh) == 0 {
 			fresh = overdue
 		}
@@ -85,9 +84,8 @@ func (o *Observer) probe(ctx context.Context, frame *goal.Goal, ids []model.Host
 	await(fresh, done)
 }
 
-// usual is how long a host of the control plane may take without being late, by its last
-// answer. Of one that is late neither etcd nor the API server is asked: a slow machine
-// would never be seen to serve. The caller holds the mutex.
+// usual returns how long a control plane host may take before it is late, based on its last response time. etcd and the API server on a
+// late host are not queried, so with a fixed limit a slow machine would never be seen serving. The caller must hold the mutex.
 func (o *Observer) usual(id model.HostID) time.Duration {
 	if f := o.facts[id]; f.Err == nil && !o.harmless(id) {
 		return min(2*f.Took, inspect.Timeout)
@@ -95,7 +93,7 @@ func (o *Observer) usual(id model.HostID) time.Duration {
 	return 0
 }
 
-// await waits for all ends, or until it is time, which is no.
+// await waits for all of ends to close. It returns false if done fires first.
 func await(ends []chan struct{}, done <-chan time.Time) bool {
 	for _, end := range ends {
 		select {
@@ -107,17 +105,15 @@ func await(ends []chan struct{}, done <-chan time.Time) bool {
 	return true
 }
 
-// unanswered are the hosts that are being looked at, sorted, and how long they may
-// take.
+// unanswered returns the hosts whose probes are still running, sorted, and their timeout.
 func (o *Observer) unanswered() ([]model.HostID, time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return slices.Sorted(maps.Keys(o.looking)), inspect.Limit(o.slowest)
 }
 
-// harmless says that neither etcd nor an API server can be lost with a host: it
-// is a worker, was seen before with neither, and is no member of etcd. The caller
-// holds the mutex.
+// harmless reports whether losing a host cannot affect etcd or an API server: it is a worker, was previously observed to have neither,
+// and is not an etcd member. The caller must hold the mutex.
 func (o *Observer) harmless(id model.HostID) bool {
 	h, named := o.File.Host(string(id))
 	f, seen := o.facts[id]
@@ -125,8 +121,7 @@ func (o *Observer) harmless(id model.HostID) bool {
 		!f.Data && !f.Services[model.Etcd].Installed && !f.Services[model.APIServer].Installed
 }
 
-// warm begins to connect to hosts before a first look, while what they are to be
-// asked is made.
+// warm starts connecting to hosts before the first observation, while the goal is being computed.
 func (o *Observer) warm(ctx context.Context, ids []model.HostID) {
 	o.mu.Lock()
 	first := o.facts == nil
@@ -138,7 +133,7 @@ func (o *Observer) warm(ctx context.Context, ids []model.HostID) {
 	}
 }
 
-// ask begins to probe a host; the caller holds the mutex.
+// ask starts a probe of a host, and returns a channel that is closed when it ends. The caller must hold the mutex.
 func (o *Observer) ask(ctx context.Context, frame *goal.Goal, id model.HostID) chan struct{} {
 	end, h, limit := make(chan struct{}), o.Hosts[id], inspect.Limit(o.slowest)
 	o.looking[id] = end
@@ -149,7 +144,7 @@ func (o *Observer) ask(ctx context.Context, frame *goal.Goal, id model.HostID) c
 		delete(o.looking, id)
 		close(end)
 		if o.seeking[id] {
-			return // it was lost meanwhile, and is being looked for
+			return // it has become unreachable, and is being retried
 		}
 		o.note(id, f)
 		if silent(f.Err) && ctx.Err() == nil {
@@ -159,8 +154,7 @@ func (o *Observer) ask(ctx context.Context, frame *goal.Goal, id model.HostID) c
 	return end
 }
 
-// unlessOthersAreFaster ends a look after probeTimeout when control planes have
-// answered by then, and were quick.
+// unlessOthersAreFaster cancels a probe after inspect.Timeout if control plane nodes have responded by then, and were fast.
 func (o *Observer) unlessOthersAreFaster(ctx context.Context, look func(context.Context) inspect.Facts) inspect.Facts {
 	own, giveUp := context.WithCancel(ctx)
 	defer giveUp()
@@ -182,13 +176,12 @@ func (o *Observer) unlessOthersAreFaster(ctx context.Context, look func(context.
 	return f
 }
 
-// silent says that a host gave no answer at all. One that refuses us, by its
-// keys or passwords, is not asked again and again: it might lock us out.
+// silent reports whether a host did not respond at all. One that rejects the login is not retried, because that could trigger a lockout.
 func silent(err error) bool {
 	return errors.Is(err, host.ErrUnreachable) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// seek asks a host until it answers or ctx ends; the caller holds the mutex.
+// seek retries a host in the background until it responds or ctx ends. The caller must hold the mutex.
 func (o *Observer) seek(ctx context.Context, h host.Host, frame *goal.Goal, id model.HostID) {
 	o.seeking[id] = true
 	limit := inspect.Limit(o.slowest)
@@ -201,7 +194,7 @@ func (o *Observer) seek(ctx context.Context, h host.Host, frame *goal.Goal, id m
 			f := inspect.Probe(ctx, h, frame, id, limit)
 			o.mu.Lock()
 			if ctx.Err() != nil {
-				// Whoever looks next looks for itself.
+				// The next observation probes the host itself.
 				delete(o.seeking, id)
 				o.mu.Unlock()
 				return
@@ -217,20 +210,19 @@ func (o *Observer) seek(ctx context.Context, h host.Host, frame *goal.Goal, id m
 	}()
 }
 
-// note remembers what was seen. Of a host that does not answer, its nature
-// stays as it was seen before: what others shall be depends on it.
+// note records the facts about a host. An unreachable host keeps its previous traits, because the desired state of other hosts depends on
+// them.
 func (o *Observer) note(id model.HostID, f inspect.Facts) {
 	if was := o.facts[id]; f.Err != nil {
 		f.Files, f.Links, f.SELinux = was.Files, was.Links, was.SELinux
 		f.CgroupV1, f.ReadOnlyUsr, f.ResolvConf, f.Conflist = was.CgroupV1, was.ReadOnlyUsr, was.ResolvConf, was.Conflist
-	} else if h, named := o.File.Host(string(id)); named && h.Has(spec.RoleControlPlane) { // no worker holds up the others
-		o.slowest = max(o.slowest, f.Took, time.Nanosecond) // zero: none has answered
+	} else if h, named := o.File.Host(string(id)); named && h.Has(spec.RoleControlPlane) { // workers cannot raise the timeout
+		o.slowest = max(o.slowest, f.Took, time.Nanosecond) // zero means that none has responded
 	}
 	o.facts[id] = f
 }
 
-// Disconnected says that a host could not be reached just now, by the error of a step. It
-// counts as unreached at once; whether it is back shows in the background.
+// Disconnected records that a step could not reach a host. The host counts as unreachable at once, and is retried in the background.
 func (o *Observer) Disconnected(ctx context.Context, id model.HostID, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -243,7 +235,7 @@ func (o *Observer) Disconnected(ctx context.Context, id model.HostID, err error)
 	}
 }
 
-// Reconnecting says that a host did not answer and is looked for in the background.
+// Reconnecting reports whether a host is unreachable and being retried in the background.
 func (o *Observer) Reconnecting(id model.HostID) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -12,15 +12,15 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// SetGoal sets the file that hosts are compared with from the next look on. No step may run.
+// SetGoal sets the file that later observations compare the hosts with. It must not be called while steps run.
 func (o *Observer) SetGoal(file *spec.Cluster, arts goal.Artifacts) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.File, o.Artifacts = file, arts
 }
 
-// proxyVersion reads that of a kube-proxy that others have deployed. Its pods are not waited for while a node is
-// not Ready: that may be the one whose turn it is.
+// proxyVersion reads the version of an adopted kube-proxy. Its rollout is not waited for while any node is not Ready, because it may be
+// stuck on that node.
 func proxyVersion(ctx context.Context, v *observe.APIView, c *kubeapi.Client, g *goal.Goal) error {
 	if _, wanted := g.Want.Addons[goal.ProxyAddon]; !wanted {
 		return nil
@@ -34,7 +34,7 @@ func proxyVersion(ctx context.Context, v *observe.APIView, c *kubeapi.Client, g 
 	return cmp.Or(err, dnsVersion(ctx, v, c, g))
 }
 
-// dnsVersion: a CoreDNS of others counts as wanted unless it is older and can be upgraded.
+// dnsVersion reads the version of an adopted CoreDNS. It counts as the desired one, unless it is older and can be upgraded.
 func dnsVersion(ctx context.Context, v *observe.APIView, c *kubeapi.Client, g *goal.Goal) error {
 	if _, wanted := g.Want.Addons[goal.DNSAddon]; !wanted {
 		return nil

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 )
 
-// UnitFlags reads the flags of an adopted etcd unit from its files; nil when the host has none. The process only knows them as
-// they were at its start.
+// UnitFlags reads the flags of an adopted etcd unit, or returns nil if the host has none. It uses the unit's files, because the process
+// has only the flags that it was started with.
 func (f Facts) UnitFlags(frames map[string]string, at layout.Layout) edit.Flags {
 	w := service.ReadWritten(frames["unit "+at.Service(model.Etcd)], func(p string) (string, bool) {
 		text, there := f.Files[p]
@@ -21,13 +21,13 @@ func (f Facts) UnitFlags(frames map[string]string, at layout.Layout) edit.Flags 
 		return nil
 	}
 	u, err := w.Unit(model.Etcd.String())
-	if err != nil { // adopt has reported that
+	if err != nil { // quorate adopt has reported this
 		return nil
 	}
 	return u.Flags()
 }
 
-// InitialPeers are the peer URLs in --initial-cluster of its adopted etcd unit.
+// InitialPeers returns the peer URLs in the --initial-cluster flag of the host's adopted etcd unit.
 func (f Facts) InitialPeers() (urls []string) {
 	for _, member := range f.EtcdFlags.List("initial-cluster") {
 		_, url, _ := strings.Cut(member, "=")

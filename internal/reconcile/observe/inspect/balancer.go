@@ -14,17 +14,15 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// Balancer is what a host's quorate-lb has in use.
+// Balancer is the active configuration and state of a host's quorate-lb.
 type Balancer struct {
-	Backends []model.HostID // of the front door
-	Out      []string       // those of them that get no connections now
-	Members  []model.HostID // of the way to etcd
-	// Cluster is the id of the etcd cluster that its file names, and Current
-	// says that this file is in use.
+	Backends []model.HostID // the API servers
+	Out      []string       // those that are out of rotation
+	Members  []model.HostID // the etcd members
+	// Cluster is the etcd cluster ID in its configuration file, and Current means that it has loaded that file.
 	Cluster string
 	Current bool
-	// Virtual are the addresses of its virtual router, and Router says whether it
-	// takes part in that.
+	// Virtual are the addresses of its VRRP router, and Router is whether it takes part in the election.
 	Virtual []string
 	Router  model.Known[bool]
 	// Service is what it reports about the failover of the node's connections to the kubernetes Service.
@@ -39,11 +37,10 @@ func (s ServiceFailover) Works() bool { return s.State == "standby" || s.State =
 
 var clusterID = regexp.MustCompile(`(?m)^ *clusterID:[^0-9a-f\n]*([0-9a-f]+)`)
 
-// readBalancer takes what it says of its health, and the digest and some lines
-// of its file.
+// readBalancer parses quorate-lb's health report, given an excerpt of its configuration file and that file's digest.
 func readBalancer(health, ways, sum string) (b Balancer) {
 	b.Router = model.Is(false)
-	var h struct { // what is needed of balancer/admin's Health
+	var h struct { // a subset of Health in package lb/admin
 		Digest   string                    `json:"digest"`
 		Backends map[string][]model.HostID `json:"backends"`
 		Out      map[string][]string       `json:"out"`
@@ -53,7 +50,7 @@ func readBalancer(health, ways, sum string) (b Balancer) {
 			State, Reason string
 		} `json:"virtual"`
 	}
-	if json.Unmarshal([]byte(health), &h) == nil { // none: it does not run
+	if json.Unmarshal([]byte(health), &h) == nil { // the report is empty if it is not running
 		b.Backends, b.Members, b.Out = h.Backends[component.APIWay], h.Backends[component.EtcdWay], h.Out[component.APIWay]
 		b.Service = h.Service
 		for _, r := range h.Virtual {
@@ -67,8 +64,8 @@ func readBalancer(health, ways, sum string) (b Balancer) {
 	return b
 }
 
-// router takes what it says of a virtual router. One that does not take part is none
-// where the process was started without the right to be one: a restart helps.
+// router records the state of a VRRP router. One that is off because the process lacks the capability counts as absent, since a restart
+// fixes that.
 func (b *Balancer) router(addresses []string, state, reason string) {
 	for _, text := range addresses {
 		if p, err := netip.ParsePrefix(text); err == nil {
@@ -85,8 +82,7 @@ func (b *Balancer) router(addresses []string, state, reason string) {
 	}
 }
 
-// SetBackends says where it leads a host. Beside an nginx that is wanted, only that
-// one's backends count.
+// SetBackends records the load balancer's backends in h. If nginx is desired and running, its API servers take precedence.
 func (b Balancer) SetBackends(h *model.Host, g *goal.Goal, nginx bool) {
 	if !nginx || !h.Runs(model.Nginx) {
 		h.Backends = model.Is(model.SetOf(b.Backends...))
@@ -101,7 +97,7 @@ func (b Balancer) SetBackends(h *model.Host, g *goal.Goal, nginx bool) {
 	}
 }
 
-// UsesEtcdBalancer says whether the running API server asks the host's way to etcd.
+// UsesEtcdBalancer reports whether the running API server reaches etcd through the node-local load balancer.
 func (f Facts) UsesEtcdBalancer(g *goal.Goal) bool {
 	return slices.ContainsFunc(f.EtcdServers, func(url string) bool {
 		return strings.HasSuffix(url, "//"+net.JoinHostPort(layout.Loopback, g.Layout.Balancer.EtcdPort))
@@ -110,10 +106,10 @@ func (f Facts) UsesEtcdBalancer(g *goal.Goal) bool {
 
 var (
 	backend = regexp.MustCompile(`^\s*server\s+([^\s;{]+)`)
-	down    = regexp.MustCompile(`\sdown[\s;]`) // people take a server out by that
+	down    = regexp.MustCompile(`\sdown[\s;]`) // marks a server as disabled
 )
 
-// Backends are the API servers in the server lines of an nginx configuration.
+// Backends returns the API servers in the server lines of an nginx configuration.
 func Backends(text, port string) (out []string) {
 	for l := range strings.Lines(text) {
 		if m := backend.FindStringSubmatch(l); m != nil && strings.HasSuffix(m[1], ":"+port) && !down.MatchString(l) {

@@ -5,7 +5,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// dataLoss reads what etcd's log says of its data. A member that is running can use its data, whatever it logged before.
+// dataLoss reads the state of etcd's data from its log. A running member's data is usable, whatever it logged before.
 func (f *Facts) dataLoss(line func(frame string) string) {
 	f.EtcdDataLost = line("lost") == "yes" && f.Data && !(f.Up(model.Etcd) && f.Services[model.Etcd].Word == "active")
 	if f.Data && f.CrashLooping(model.Etcd) {

@@ -23,7 +23,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Taken are the ports of former endpoints at which somebody else's program listens.
+// Taken returns the ports of former endpoints on which an unmanaged process listens.
 func (f Facts) Taken(file *spec.Cluster) (ports []string) {
 	if len(file.Spec.FormerEndpoints) == 0 {
 		return nil
@@ -41,15 +41,14 @@ func (f Facts) Taken(file *spec.Cluster) (ports []string) {
 	return ports
 }
 
-// Blank says that nothing of a cluster is on the host that others have set up.
+// Blank reports whether the host has no trace of an adopted cluster.
 func (f Facts) Blank() bool {
 	return f.Err == nil && f.Server == "" && !f.Data && f.KubeletCert == nil && !f.Up(model.Kubelet) &&
 		(f.Marker == "" || f.EtcdFlags == nil) // a dedicated member has no data while it rejoins
 }
 
-// Ours says that quorate has brought a kubelet to the host: a new machine may have the
-// name of one that was found and has left. One that was found gets no more than a load
-// balancer.
+// Ours reports whether quorate installed the host's kubelet, which it never does on an adopted host. This identifies a new machine that
+// reuses the name of a removed adopted host.
 func (f Facts) Ours() bool {
 	for at := range f.Links {
 		if path.Base(at) == "kubelet" {
@@ -59,7 +58,7 @@ func (f Facts) Ours() bool {
 	return false
 }
 
-// Subnet reads a host's share of the pod network off its CNI configuration.
+// Subnet returns the pod CIDR in a host's CNI configuration, or "".
 func Subnet(conflist string) string {
 	var c struct {
 		Plugins []struct {
@@ -87,18 +86,18 @@ func (f Facts) SupersededIDs() []string {
 	return lists.Map(f.Past, func(s etcd.Superseded) string { return s.ID })
 }
 
-// EtcdAddress is where the host reaches its own member of etcd.
+// EtcdAddress returns the address at which the host reaches its own etcd member.
 func (f Facts) EtcdAddress(at layout.Layout) string {
 	return net.JoinHostPort(cmp.Or(f.AtEtcd, layout.Loopback), at.Etcd.ClientPort)
 }
 
-// APIAddress is where the host reaches its own API server.
+// APIAddress returns the address at which the host reaches its own API server.
 func (f Facts) APIAddress(at layout.Layout) string {
 	return net.JoinHostPort(cmp.Or(f.AtAPI, layout.Loopback), at.APIServer.Port)
 }
 
-// ConnectedElsewhere is where the kubelet's connections lead if none of them leads where its
-// file does: it has read another.
+// ConnectedElsewhere returns the addresses and port that the kubelet is connected to, if none of its connections matches its kubeconfig.
+// It must then have loaded a different one.
 func (f Facts) ConnectedElsewhere(at []string, port string) (to []string, by string) {
 	for _, p := range f.Peers {
 		host, its, err := net.SplitHostPort(p)
@@ -115,7 +114,7 @@ func (f Facts) ConnectedElsewhere(at []string, port string) (to []string, by str
 	return to, by
 }
 
-// Has says that an address leads to the host itself, whichever host it is.
+// Has reports whether an address is local to the host: one of its own, or loopback.
 func (f Facts) Has(address string) bool {
 	return Loopback(address) || slices.Contains(f.Addresses, address)
 }
@@ -125,15 +124,15 @@ func Loopback(address string) bool {
 	return address == "localhost" || err == nil && ip.IsLoopback()
 }
 
-// AdminServer is the server that admin.conf names; "": there is none.
+// AdminServer returns the server in admin.conf, or "" if there is none.
 func (f Facts) AdminServer(g *goal.Goal) string {
 	_, after, _ := strings.Cut(string(f.Files[g.Layout.PKI.ConfFile(pki.AdminConf)]), "# server ")
 	server, _, _ := strings.Cut(after, "\n")
 	return strings.TrimSpace(server)
 }
 
-// Proxy returns the server that kube-proxy uses. That is the wanted one only if kube-proxy is connected to it, and to no other.
-// Without a connection, it is known only if kube-proxy resolves the endpoint's name to another address.
+// Proxy returns the server that kube-proxy uses. That is the desired one only if kube-proxy is connected to it, and to no other. Without
+// a connection, it is known only if kube-proxy resolves the endpoint's name to another address.
 func (f Facts) Proxy(want string) model.Known[string] {
 	if len(f.ProxyPeers) == 0 {
 		if address, port, err := net.SplitHostPort(want); err == nil && f.ProxyResolves != "" && f.ProxyResolves != address {
@@ -147,8 +146,8 @@ func (f Facts) Proxy(want string) model.Known[string] {
 	return model.Is(want)
 }
 
-// ReadKubelet judges the kubelet's client certificate. It renews that by itself, but
-// not once it has expired.
+// ReadKubelet parses the kubelet's client certificate, and checks its expiry. The kubelet renews it by itself, but not once it has
+// expired.
 func (f *Facts) ReadKubelet(text []byte, now time.Time) {
 	block, _ := pem.Decode(text)
 	if block == nil {
@@ -159,14 +158,13 @@ func (f *Facts) ReadKubelet(text []byte, now time.Time) {
 	}
 }
 
-// theirEtcd is what is known of a host that has an etcd of others and nothing else of the
-// cluster. Nobody logs in there: etcd is asked through a control plane.
+// theirEtcd returns the facts about a host that runs only an unmanaged etcd member. quorate does not log in to it, and queries etcd
+// through a control plane node.
 func theirEtcd(h *goal.Host) Facts {
 	return Facts{AtEtcd: h.Node.Address, Addresses: []string{h.Node.Address}, Data: true}
 }
 
-// OtherEndpoint is what clients on the host still use in the place of the endpoint
-// that the file names; "": that one.
+// OtherEndpoint returns the endpoint that clients on the host still use instead of the one in the file, or "" if they use that.
 func (f Facts) OtherEndpoint(g *goal.Goal) string {
 	name, port, _ := net.SplitHostPort(g.File.Spec.ControlPlaneEndpoint)
 	if led, _ := topology.ResolvedTo(f.HostsBlock, name, g.File.Spec.VIPAddress()); led != name {

@@ -21,92 +21,92 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Facts are what the probe saw on one host. Err is why there are none.
+// Facts are the results of probing one host. Err is set if the probe failed.
 type Facts struct {
 	Err              error
 	Took             time.Duration
-	Offset           time.Duration // its clock against ours
+	Offset           time.Duration // its clock minus this machine's
 	OS, Arch         string
 	Kernel           string
 	MachineID        string
-	Room             model.Known[int64] // free bytes where programs are stored
+	Room             model.Known[int64] // the free bytes where binaries are stored
 	Swap             bool
 	CgroupV1         bool
 	SELinux          bool // it is enabled, whether enforcing or permissive
 	CloudInit        bool
 	ResolvConf       string
 	ReadOnlyUsr      bool
-	StreamModule     string            // where nginx's stream module lies, or will lie
-	Marker           string            // the cluster it belongs to
+	StreamModule     string            // where nginx's stream module is, or will be installed
+	Marker           string            // the cluster's name in its marker file
 	PodsUnverified   bool              // an apply has changed the node, and has not verified its pods since
-	MemberName       string            // the host of the cluster that its units make it
-	Foreign          []string          // what others have put there
-	Runtimes         map[string]string // units or sockets of container runtimes, by their units' names; ours is "quorate"
-	Uses             string            // the socket of the host's own container runtime, if it was set up with that
+	MemberName       string            // the host name in its units
+	Foreign          []string          // unmanaged components
+	Runtimes         map[string]string // the unit or socket of each container runtime, by unit name; quorate's is "quorate"
+	Uses             string            // the socket of the host's own container runtime, if it was set up to use that
 	Addresses        []string
-	Interfaces       map[string]string // by the address that they have
-	Near             []netip.Prefix    // the networks that it reaches without a router
-	Advertised       []string          // interfaces whose routers it would forget if it forwarded IPv6
-	Data             bool              // etcd has a data folder
-	DataOf           string            // the id of the cluster that the data belongs to
-	Superseded       bool              // that cluster was superseded by a recovery: nothing that its members say counts
-	Recorded         []string          // the lines of its list of superseded clusters, as they are
-	Past             []etcd.Superseded // those that etcd's CA has signed
-	Fence            []string          // addresses that its etcd does not let in
-	NoFence          bool              // a fence was tried, and it can put up none
-	Claimed          *etcd.Recovery    // the recovery that it has recorded
-	Recovery         *etcd.Recovery    // that one, if etcd's CA has signed it
-	Staged           map[string]bool   // data of recoveries that lies ready, by id; false: etcd's own has changed since
-	EtcdReplaced     bool              // etcd's data before a recovery lies beside it
-	Bootstrapped     bool              // an etcd has been ready here once
+	Interfaces       map[string]string // interface names by address
+	Near             []netip.Prefix    // the directly connected networks
+	Advertised       []string          // interfaces that would ignore router advertisements if IPv6 were forwarded
+	Data             bool              // etcd's data directory exists
+	DataOf           string            // the ID of the cluster that the data belongs to
+	Superseded       bool              // a recovery superseded that cluster, so its members' reports are ignored
+	Recorded         []string          // the unverified lines of its list of superseded clusters
+	Past             []etcd.Superseded // those that are signed by etcd's CA
+	Fence            []string          // the addresses that are fenced off from its etcd
+	NoFence          bool              // fencing was attempted, but the host does not support it
+	Claimed          *etcd.Recovery    // its unverified recovery record
+	Recovery         *etcd.Recovery    // that record, if it is signed by etcd's CA
+	Staged           map[string]bool   // staged recovery data by ID; false if etcd's data has changed since
+	EtcdReplaced     bool              // etcd's data from before a recovery is still next to the new data
+	Bootstrapped     bool              // etcd was once ready here
 	Kubelet          bool              // the kubelet has a client certificate that is still valid
-	KubeletCert      *x509.Certificate // that one, also when it is over; nil: there is none
+	KubeletCert      *x509.Certificate // that certificate, even if it has expired; nil if there is none
 	Sums             map[string]string
 	Modes            map[string]service.Mode // of the files in Sums
-	HostsBlock       string                  // what of its /etc/hosts is quorate's
+	HostsBlock       string                  // quorate's block in its /etc/hosts
 	HostsSum         string
-	Links            map[string]string // target by path
-	Brought          []string          // programs by version that are there
-	Binaries         map[string]string // SHA-256 by path, of what can be read there
-	Stored           map[string]string // where that lies in the end, by path
+	Links            map[string]string // symlink targets by path
+	Brought          []string          // the versioned symlinks of the binaries that are present
+	Binaries         map[string]string // the SHA-256 of each binary, by path
+	Stored           map[string]string // the file that each path resolves to
 	Services         map[model.Component]service.State
-	EtcdHealth       bool   // a read that a quorum agreed to
-	EtcdLocal        bool   // it serves what it has
-	EtcdMute         bool   // it runs, and answered nothing on its own host in time
-	EtcdDataLost     bool   // it ends because its log is not the one that its peers know
+	EtcdHealth       bool   // a linearizable read succeeded
+	EtcdLocal        bool   // a serializable read succeeded
+	EtcdMute         bool   // etcd is running, but timed out on its own host
+	EtcdDataLost     bool   // etcd exits because its log does not match what its peers expect
 	EtcdDamage       string // the log line with which it keeps exiting because its data is damaged
 	EtcdSnapshot     string // the newest snapshot on the host; read only while etcd is not running
 	Overrides        [model.NumComponents]Overrides
 	Readyz           bool
-	AtAPI            string            // the address at which the host asks its own API server
-	AtEtcd           string            // and its own member of etcd
-	EtcdUnresponsive []string          // URLs of etcd that time out, asked from a host where something does not serve
-	EtcdServers      []string          // etcd servers of the running API server
-	EtcdFlags        edit.Flags        // of its adopted etcd unit, with those that its environment sets
+	AtAPI            string            // the address at which the host reaches its own API server
+	AtEtcd           string            // the same for its etcd member
+	EtcdUnresponsive []string          // etcd URLs that time out; queried only if something here is not serving
+	EtcdServers      []string          // the --etcd-servers of the running API server
+	EtcdFlags        edit.Flags        // the flags of its adopted etcd unit, including environment variables
 	EndpointAt       []string          // what the endpoint's name resolves to, for a load balancer of kind local
-	Backends         []string          // API servers behind its nginx
-	Balancer         Balancer          // what its quorate-lb has in use
-	Behind           []string          // API servers behind its HAProxy, by the configuration
-	VIPs             []string          // virtual addresses that its Keepalived may hold, by the configuration
-	Rotation         map[string]string // what HAProxy says of each server, by its name: UP, DOWN, …
-	Server           string            // the kubelet's, by its kubeconfig
-	Resolved         []string          // what the host takes the name in Server for
-	Peers            []string          // where the kubelet's connections to Server's port, or an API server's, lead
-	ProxyPeers       []string          // and those of a kube-proxy
+	Backends         []string          // the API servers behind its nginx
+	Balancer         Balancer          // the state of its quorate-lb
+	Behind           []string          // the API servers in its HAProxy configuration
+	VIPs             []string          // the virtual IPs in its Keepalived configuration
+	Rotation         map[string]string // HAProxy's status of each server, by name: UP, DOWN, …
+	Server           string            // the server in the kubelet's kubeconfig
+	Resolved         []string          // what the name in Server resolves to on the host
+	Peers            []string          // the kubelet's connections to Server's port or an API server's
+	ProxyPeers       []string          // the same for kube-proxy
 	ProxyResolves    string            // the address of the endpoint's name in the /etc/hosts of a kube-proxy pod that uses it
-	Name             string            // how curl ended that asked its API server by the endpoint's name; "": it was not asked
-	Lacks            []string          // needed commands that are not there
+	Name             string            // curl's exit code for a request to its API server by the endpoint's name, or ""
+	Lacks            []string          // the required commands that are missing
 	Sysctls          map[string]string
 	Images           []string
 	Admins           [][]byte // secret: administrator credentials, read only on a control plane node without the CA key
 	ImagesErr        string   // why the images are not known
 	Listeners        []Listener
-	Clients          map[string][]string // whose connections have come to a port, by port
+	Clients          map[string][]string // the client addresses of incoming connections, by port
 	Agent            Agent
 	Conflist         string
 	Routes           string
 	Files            map[string][]byte // certificates and keys
-	Personal         map[string][]byte // the certificates in kubeconfigs of people, by path
+	Personal         map[string][]byte // the certificates in users' kubeconfigs, by path
 	Trusted          map[string][]byte // the CA certificates in the components' kubeconfigs, by path
 	KubeletEmbedded  []byte            // a client certificate in the kubelet's kubeconfig, which rotation does not replace
 	KubeletServing   []byte            // the serving certificate that it requested with serverTLSBootstrap
@@ -174,7 +174,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	return f, nil
 }
 
-// room reads a number of blocks and their size.
+// room parses a number of blocks and their size.
 func room(line string) model.Known[int64] {
 	var blocks, size int64
 	if _, err := fmt.Sscan(line, &blocks, &size); err != nil {
@@ -183,14 +183,14 @@ func room(line string) model.Known[int64] {
 	return model.Is(blocks * size)
 }
 
-// haproxy reads what HAProxy is told and says, and the interfaces Keepalived may use.
+// haproxy reads HAProxy's configuration and status, and the network interfaces that Keepalived may use.
 func (f *Facts) haproxy(frames map[string]string) {
 	f.Behind, f.VIPs, f.Interfaces = cut(behind, frames["behind"]), cut(virtual, frames["virtual"]), interfaces(frames["address"])
 	f.Near, f.Advertised = near(frames["near"]), Lines(frames["advertised"])
 	f.Rotation = service.Pairs(frames["rotation"], " ")
 }
 
-// programs reads the digests of installed programs and of stored sets.
+// programs reads the digests of the installed binaries, and where they are stored.
 func (f *Facts) programs(frames map[string]string) {
 	for _, l := range Lines(frames["programs"]) {
 		if sum, path, ok := strings.Cut(l, " "); ok {
@@ -204,8 +204,7 @@ func (f *Facts) programs(frames map[string]string) {
 	}
 }
 
-// etcd reads what lies on the disk of etcd and of a recovery, and what the
-// member says of itself.
+// etcd reads the state of etcd's data and of a recovery on disk, and the member's health.
 func (f *Facts) etcd(frames map[string]string, line func(frame string) string, at layout.Layout) error {
 	f.NoFence, f.EtcdReplaced, f.Staged = line("unfenced") == "yes", line("replaced") == "yes", map[string]bool{}
 	for _, l := range Lines(frames["staged"]) {
@@ -232,28 +231,28 @@ func (f *Facts) etcd(frames map[string]string, line func(frame string) string, a
 	return nil
 }
 
-// Up says whether a service runs, and has done so for more than a moment.
+// Up reports whether a service is running, and has not just started.
 func (f Facts) Up(v model.Component) bool { return f.Services[v].Up }
 
-// CrashLooping says that a service is crash-looping, or ended for good by itself.
+// CrashLooping reports whether a service is crash looping, or has exited and is not being restarted.
 func (f Facts) CrashLooping(v model.Component) bool { return f.Services[v].CrashLooping }
 
 func Lines(s string) []string {
 	return lists.Without(lists.Map(strings.Split(s, "\n"), strings.TrimSpace), []string{""})
 }
 
-// What the probe's lines of files and of ip(8) are cut down to.
+// Patterns that extract values from the files and the ip(8) output in the probe's response.
 var (
 	namedAs  = regexp.MustCompile(`.*--(?:hostname-override|name)=["']?([^\s"']*)`) // kubeadm quotes all flags together
 	address  = regexp.MustCompile(` inet6? ([^ /]+)`)
 	endpoint = regexp.MustCompile(`^(unix:\S+)`)
 	fenced   = regexp.MustCompile(` saddr (\S+) `)
-	behind   = regexp.MustCompile(`^ *server [^ :]+ (\S+)`) // one with a colon is another load balancer
+	behind   = regexp.MustCompile(`^ *server [^ :]+ (\S+)`) // a name with a colon is another load balancer
 	virtual  = regexp.MustCompile(`^ *([^ /]+)/\d+ dev `)
 	card     = regexp.MustCompile(`^\d+: +([^ @]+)\S* +inet6? ([^ /]+)`)
 )
 
-// interfaces are the network interfaces by their addresses, in the lines of ip -o addr.
+// interfaces parses the output of ip -o addr into interface names by address.
 func interfaces(text string) map[string]string {
 	out := map[string]string{}
 	for l := range strings.Lines(text) {
@@ -264,7 +263,7 @@ func interfaces(text string) map[string]string {
 	return out
 }
 
-// cut is the first group of a pattern in each line that it matches.
+// cut returns the first submatch of a pattern in each line that matches.
 func cut(by *regexp.Regexp, text string) (out []string) {
 	for l := range strings.Lines(text) {
 		if m := by.FindStringSubmatch(l); m != nil {
@@ -281,7 +280,7 @@ func first(list []string) string {
 	return list[0]
 }
 
-// wholeLines ends the last line.
+// wholeLines adds a missing final newline.
 func wholeLines(s string) []byte {
 	if s != "" && !strings.HasSuffix(s, "\n") {
 		s += "\n"
@@ -293,7 +292,7 @@ func etcdServers(flags []string) []string {
 	return Lines(strings.ReplaceAll(strings.Join(flags, ","), ",", "\n"))
 }
 
-// resolved are the addresses in the answer of getent ahosts, sorted.
+// resolved returns the addresses in the output of getent ahosts, sorted.
 func resolved(answer string) []string {
 	return lists.Set(lists.Map(Lines(answer), func(l string) string { return strings.Fields(l)[0] }))
 }

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// takeFiles takes what of an answer is of a file, and returns the rest.
+// takeFiles stores the frames of a reply that hold files in f, and returns the other frames.
 func (f *Facts) takeFiles(answer host.Reply) map[string]string {
 	frames := map[string]string{}
 	f.Personal, f.Trusted = map[string][]byte{}, map[string][]byte{}
@@ -31,8 +31,7 @@ func (f *Facts) takeFiles(answer host.Reply) map[string]string {
 	return frames
 }
 
-// confCert is the certificate of a kubeconfig, and a line "# server URL", of the
-// Lines that were read of it.
+// confCert converts the lines read from a kubeconfig into its certificate, followed by a line "# server URL".
 func confCert(lines string) (out []byte) {
 	servers := ""
 	for l := range strings.Lines(lines) {

@@ -12,14 +12,14 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 )
 
-// Agent is the timer of quorate keep on a host.
+// Agent is the state of the maintenance timer and the history recorder on a host.
 type Agent struct {
-	Timer  model.Installed // its files; valid while it is switched on
-	Report agent.Report    // zero: no round has left one
+	Timer  model.Installed // its files; valid while it is enabled and active
+	Report agent.Report    // zero if no run has written a report
 	// Installed is when the timer was written; only known while there is no report.
 	Installed time.Time
 	Recorder  model.Installed // its unit; valid while it is enabled and systemd runs or restarts it
-	Recording agent.Recording // zero: the recorder is not running, or has just started
+	Recording agent.Recording // zero if the recorder is not running, or has just started
 }
 
 func readAgent(frames map[string]string) (k Agent) {

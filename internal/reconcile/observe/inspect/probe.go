@@ -22,7 +22,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// askName asks an API server by the endpoint's name.
+// askName sends a request to the host's API server, using the endpoint's name.
 const askName = `! is_up $UNIT_API_SERVER || ask_named name 3 $AT_CA_CERT "$at_api:$PORT_API_SERVER" "https://$ENDPOINT/"`
 
 //go:embed probe.sh
@@ -56,17 +56,14 @@ func render(at layout.Layout) string {
 }
 
 const (
-	// Timeout bounds one look at one host; a host that takes longer is not
-	// known, which counts as down.
+	// Timeout is the time limit for probing one host. A host that takes longer is unknown, which counts as down.
 	Timeout = 20 * time.Second
-	// MostTime is the most where control planes are slow: each host has
-	// probeFactor times what the slowest of them has taken so far.
+	// MostTime is the upper limit when control plane nodes are slow: each host gets probeFactor times the slowest one's response time.
 	MostTime    = time.Minute
 	probeFactor = 8
 )
 
-// Limit is how long a host may take, when one has taken so long. Before one has
-// answered all may be slow.
+// Limit returns the timeout for a probe, given the slowest response time so far. Until a host has responded, it is MostTime.
 func Limit(slowest time.Duration) time.Duration {
 	if slowest == 0 {
 		return MostTime
@@ -74,7 +71,7 @@ func Limit(slowest time.Duration) time.Duration {
 	return min(max(Timeout, probeFactor*slowest), MostTime)
 }
 
-// Probe looks at one host, in one round trip, within a time.
+// Probe inspects one host in a single round trip, within the given time limit.
 func Probe(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID, limit time.Duration) Facts {
 	if h := g.Host(id); h.Origin == model.Elsewhere {
 		return theirEtcd(h)
@@ -92,7 +89,7 @@ func Probe(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID, limi
 	if err != nil {
 		return Facts{Err: host.Errorf(h.Name(), "read the probe: %w", err), Took: f.Took}
 	}
-	if g.Want.Origins.EtcdUnmanaged() { // its certificate need not be for loopback
+	if g.Want.Origins.EtcdUnmanaged() { // its certificate may not cover loopback
 		f.AtEtcd = g.Host(id).Node.Address
 	}
 	if g.Host(id).Inputs.Proxy == component.AdoptedProxy {
@@ -103,8 +100,7 @@ func Probe(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID, limi
 	return f
 }
 
-// preamble sets the variables of the script that depend on the host. All values are paths and names of
-// quorate's own making, without blanks or quotes.
+// preamble sets the script's host-specific variables. All values are paths and names that quorate generates, without spaces or quotes.
 func preamble(g *goal.Goal, id model.HostID) string {
 	paths := slices.Collect(maps.Keys(g.Host(id).System.Sums()))
 	for _, list := range g.Paths(id) {
@@ -117,7 +113,7 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	if h := g.Host(id); h.Services[model.Etcd] != nil || h.Services[model.APIServer] != nil {
 		for _, n := range g.Base.EtcdMembers {
 			vars["ETCDS"] = append(vars["ETCDS"], g.Layout.Etcd.ClientURL(n.Address))
-			if !g.Want.Origins.EtcdUnmanaged() { // there it may be closed to others than members
+			if !g.Want.Origins.EtcdUnmanaged() { // its peer port may be open only to members
 				vars["ETCDS"] = append(vars["ETCDS"], g.Layout.Etcd.PeerURL(n.Address))
 			}
 		}

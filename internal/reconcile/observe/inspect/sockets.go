@@ -13,14 +13,13 @@ import (
 // Listener is a process that listens on a TCP port.
 type Listener struct {
 	Port    string
-	Process string // as it calls itself: anybody may choose any name
+	Process string // untrusted: a process can choose any name
 	PID     int
-	Unit    string // the system's service it is part of, without ".service"; podsGroup: it is a pod's
+	Unit    string // its systemd service, without ".service"; PodsGroup for a process in a pod
 }
 
-// listeners reads lines of ss -Htnp, with their state. ss prints names as
-// processes choose them, line breaks and quotes included, of 15 bytes at most:
-// what is no whole line of its own is the rest of the line before.
+// listeners parses the output of ss -Htnp, including the state column. ss prints process names (up to 15 bytes) unescaped, even newlines
+// and quotes, so a line that does not parse continues the previous one.
 func listeners(text string, owners map[int]string) (out []Listener) {
 	var users []string
 	established := false
@@ -42,7 +41,7 @@ func listeners(text string, owners map[int]string) (out []Listener) {
 	return out
 }
 
-// listening takes a line of ss apart: LISTEN, two numbers, both addresses.
+// listening parses a line of ss for a listening socket: LISTEN, two numbers and both addresses.
 func listening(l string) (port, users string, ok bool) {
 	w := strings.Fields(l)
 	if len(w) < 5 || w[0] != "LISTEN" || !number(w[1]) || !number(w[2]) || !strings.HasSuffix(w[4], ":*") {
@@ -58,8 +57,7 @@ func listening(l string) (port, users string, ok bool) {
 	return port, users, host != "" && number(port)
 }
 
-// connected takes a line of ss about a connection apart: ESTAB, two numbers,
-// both addresses, and perhaps who holds it.
+// connected parses a line of ss for a connection: ESTAB, two numbers, both addresses, and optionally its processes.
 func connected(l string) (to string, ok bool) {
 	w := strings.Fields(l)
 	if len(w) < 5 || w[0] != "ESTAB" || !number(w[1]) || !number(w[2]) {
@@ -69,8 +67,7 @@ func connected(l string) (to string, ok bool) {
 	return net.JoinHostPort(strings.TrimPrefix(to, "::ffff:"), port), err == nil && number(port)
 }
 
-// clients are the addresses from which connections have come, by the port of this host
-// at which they ended.
+// clients returns the source addresses of incoming connections, by local port.
 func clients(text string) map[string][]string {
 	out, open := map[string][]string{}, map[string]bool{}
 	for _, l := range Lines(text) {
@@ -97,8 +94,7 @@ func number(s string) bool {
 	return err == nil
 }
 
-// lastPID is the process of the last user that ss names on a line; 0: none. No
-// name comes after it, so that it is the kernel's word.
+// lastPID returns the PID of the last process on a line of ss, or 0. No process name follows it, so it cannot be forged.
 func lastPID(l string) int {
 	l, ends := strings.CutSuffix(strings.TrimSpace(l), "))")
 	at := strings.LastIndex(l, ",pid=")
@@ -113,12 +109,12 @@ func lastPID(l string) int {
 	return n
 }
 
-// peers reads the same: where the connections of a process lead, as host:port.
+// peers returns the host:port of each connection of a process, from the output of ss.
 func peers(text string, pid int) []string {
 	return peersIf(text, func(l string) bool { return pid != 0 && lastPID(l) == pid })
 }
 
-// peersOf are those of all processes that call themselves so.
+// peersOf is like peers, for all processes with the given name.
 func peersOf(text, process string) []string {
 	return peersIf(text, func(l string) bool { return strings.Contains(l, ` users:(("`+process+`",pid=`) })
 }
@@ -132,10 +128,9 @@ func peersIf(text string, whose func(line string) bool) (out []string) {
 	return lists.Set(out)
 }
 
-// owners are the system's services that processes belong to, by lines
-// "/proc/PID/cgroup:HIERARCHY:CONTROLLERS:PATH". The host may be a container
-// itself: paths then begin with that of its first process. A user can make
-// groups of any name, but only below user.slice.
+// owners returns the systemd service of each process, from lines of the form "/proc/PID/cgroup:HIERARCHY:CONTROLLERS:PATH". If the host
+// is itself a container, the paths are prefixed with the cgroup of its PID 1. Users can create cgroups with any name, but only below
+// user.slice.
 func owners(text string) map[int]string {
 	prefix := ""
 	paths := map[int][]string{}
@@ -164,11 +159,11 @@ func owners(text string) map[int]string {
 	return out
 }
 
-// PodsGroup is the control group in which the kubelet runs all pods, whatever
-// driver it uses (https://kubernetes.io/docs/concepts/architecture/cgroups/).
+// PodsGroup is the cgroup in which the kubelet runs all pods, with either cgroup driver
+// (https://kubernetes.io/docs/concepts/architecture/cgroups/).
 const PodsGroup = "kubepods"
 
-// serviceOf is the service that a control group belongs to.
+// serviceOf returns the service that a cgroup belongs to.
 func serviceOf(path string) string {
 	groups := strings.Split(strings.Trim(path, "/"), "/")
 	switch strings.TrimSuffix(groups[0], ".slice") {
@@ -185,7 +180,7 @@ func serviceOf(path string) string {
 	return ""
 }
 
-// near reads the destinations of routes.
+// near parses the destinations of routes.
 func near(routes string) (out []netip.Prefix) {
 	for _, l := range Lines(routes) {
 		to, _, _ := strings.Cut(l, " ")

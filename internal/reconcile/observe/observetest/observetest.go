@@ -12,21 +12,20 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// Answers is a probe of a host that nothing is known of but that it answers,
-// and of these parts.
+// Answers returns a handler that responds to a probe with only the given frames, as pairs of name and content.
 func Answers(parts ...string) hosttest.Handler {
 	return func(_ context.Context, _ host.Cmd, in []byte) (host.Result, error) {
 		return hosttest.Framed(in, append([]string{"boot", ""}, parts...)...)
 	}
 }
 
-// Cluster is what a goal is made of.
+// Cluster holds the inputs of a goal.
 type Cluster struct {
 	File      *spec.Cluster
 	Artifacts goal.Artifacts
 }
 
-// Three is a cluster of the control planes cp1 to cp3.
+// Three returns a cluster with the control plane nodes cp1 to cp3.
 func Three(t *testing.T) Cluster {
 	t.Helper()
 	text := "apiVersion: quorate.dev/v1alpha1\nkind: Cluster\nmetadata: {name: prod}\nspec:\n  kubernetes: {version: v1.36.3}\n  " +
@@ -45,7 +44,7 @@ func Three(t *testing.T) Cluster {
 	return Cluster{file, goal.Artifacts{Versions: v}}
 }
 
-// Outside is the goal of a cluster behind a load balancer of somebody else's.
+// Outside returns the goal of a cluster behind an external load balancer.
 func Outside(t *testing.T, endpoint string) *goal.Goal {
 	t.Helper()
 	o := Three(t)
