@@ -15,11 +15,10 @@ import (
 	"quorate.dev/quorate/internal/render/addon"
 )
 
-// workloads are the addons that run as pods: their step is done when they are
-// available, for which a node must be there.
+// workloads are the add-ons that run as pods. Their step is done when the pods are available, which needs a node.
 var workloads = []string{"coredns", "metrics-server"}
 
-// WaitsForPods says that a step is that of a workload.
+// WaitsForPods reports whether a step applies an add-on that runs as pods.
 func WaitsForPods(a plan.About) bool {
 	return slices.ContainsFunc(workloads, func(name string) bool { return a.Kind == Addon{Name: name}.About().Kind })
 }
@@ -30,11 +29,11 @@ type Addon struct {
 	Name   string
 	Digest string
 	why    string
-	names  model.Published // what the cluster's documents shall name
-	early  error           // why it is not its turn
+	names  model.Published // the desired servers in the cluster's ConfigMaps
+	early  error           // why it must wait for its turn
 }
 
-// addonStep is the step that brings an addon to its desired state, through the API server of a host.
+// addonStep returns the step that brings an add-on to its desired state, through the API server of a host.
 func addonStep(have, want model.Cluster, at on, name string) plan.Step {
 	digest := want.Addons[name].Or(model.Installed{}).Digest
 	s := Addon{at, name, digest, whyAddon(have.Addons[name], digest), want.Published, addonInTurn(have, want, at, name)}
@@ -42,12 +41,12 @@ func addonStep(have, want model.Cluster, at on, name string) plan.Step {
 		return s
 	}
 	if !model.Same(have.Addons[name], want.Addons[name]) {
-		s.names = model.Published{} // certificates come first: the endpoint is published when they name it
+		s.names = model.Published{} // publish the endpoint only once the certificates include it
 	}
 	return EditAddon{s}
 }
 
-// whyAddon is why an addon is applied; "" when it is not there yet.
+// whyAddon returns the reason for applying an add-on, or "" if it is new.
 func whyAddon(have model.Known[model.Installed], digest string) string {
 	switch is := have.Or(model.Installed{}); {
 	case !have.Known():
@@ -133,8 +132,8 @@ func (s Addon) Do(ctx context.Context, e Env) error {
 		}
 		return addon.Note(ctx, c, e.Goal.Base, s.Name)
 	}
-	// Who left is noted before the file that still named them is replaced.
-	// The observation may have been without an answer of the API server.
+	// Record the removed hosts before replacing the stored file that still lists them. Query them again, because no API server may have
+	// responded during the observation.
 	left, err := e.Departed(ctx, c)
 	if err != nil {
 		return err
@@ -148,8 +147,7 @@ func (s Addon) Do(ctx context.Context, e Env) error {
 	return c.NoteAddon(ctx, s.Name, s.Digest)
 }
 
-// RemoveAddon takes away what the file has switched off, through the API server
-// of a host.
+// RemoveAddon removes an add-on that the file disables, through the API server of a host.
 type RemoveAddon struct {
 	on
 	Name string
@@ -166,7 +164,7 @@ func (s RemoveAddon) Effect(c *model.Cluster) {
 	c.Addons[s.Name] = model.NotInstalled()
 }
 
-// Interim implements plan.Step: its digest goes last.
+// Interim implements plan.Step. The add-on's digest is removed last.
 func (s RemoveAddon) Interim(*model.Cluster) {}
 
 func (s RemoveAddon) Do(ctx context.Context, e Env) error {

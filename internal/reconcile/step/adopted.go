@@ -21,8 +21,8 @@ import (
 	"quorate.dev/quorate/internal/render/kubeadm"
 )
 
-// PointKubelet leads a kubelet that others have set up to the endpoint: the server in
-// its kubeconfig changes, and it is restarted. Its pods go on.
+// PointKubelet points an adopted kubelet to the endpoint: it changes the server in its kubeconfig, and restarts it. Its pods keep
+// running.
 type PointKubelet struct{ on }
 
 func (s PointKubelet) About() plan.About {
@@ -84,8 +84,7 @@ func (s PointKubelet) Do(ctx context.Context, e Env) error {
 	return err
 }
 
-// pointKubelet proposes it for those that use a server directly, somebody's balancer,
-// or an endpoint of before.
+// pointKubelet proposes PointKubelet for a kubelet that uses a server directly, an unmanaged load balancer, or a former endpoint.
 func pointKubelet(have *model.Host, at on, c model.Cluster) []plan.Step {
 	to := at.Want.Via.Or(model.Route{}).Kind
 	by := have.Via.Or(model.Route{}).Kind
@@ -108,9 +107,7 @@ func (s EditAddon) Need(c model.Cluster) error {
 	return cmp.Or(s.Through(c), s.otherEndpoint(c), s.ready(c))
 }
 
-// otherEndpoint is the need of what changes documents that others have made: an
-// endpoint that the cluster has already goes on beside the new one, or nobody but its
-// owner changes it.
+// otherEndpoint refuses to replace an adopted cluster's existing endpoint, unless the file keeps it working as a former endpoint.
 func (s EditAddon) otherEndpoint(c model.Cluster) error {
 	is, known := c.Published.KubeadmConfig.Get()
 	if s.Name != addon.AddonKubeadm || !known || is == "" || s.names.Former.Has(is) ||
@@ -121,7 +118,7 @@ func (s EditAddon) otherEndpoint(c model.Cluster) error {
 		"list it in formerEndpoints so that it keeps working alongside the new one", strings.TrimPrefix(is, "https://")))
 }
 
-// retagProxy gives a kube-proxy that others have deployed the cluster's version.
+// retagProxy sets an adopted kube-proxy to the cluster's version.
 func retagProxy(ctx context.Context, e Env, c *kubeapi.Client) error {
 	image, _, err := c.ProxyImage(ctx)
 	if err != nil || image == "" {
@@ -130,7 +127,7 @@ func retagProxy(ctx context.Context, e Env, c *kubeapi.Client) error {
 	return c.SetProxyImage(ctx, service.Retagged(image, e.Goal.Base.ImageKubeProxy))
 }
 
-// upgradeDNS gives a CoreDNS that others have deployed the version that goes with the cluster's.
+// upgradeDNS upgrades an adopted CoreDNS to the version that matches the cluster's.
 func upgradeDNS(ctx context.Context, e Env, c *kubeapi.Client) error {
 	image := e.Goal.Base.ImageCoreDNS
 	is, err := c.FoundDNS(ctx)
@@ -162,8 +159,8 @@ func editKubeadm(ctx context.Context, c *kubeapi.Client, change func(*kubeadm.Do
 	})
 }
 
-// Do enters what the file says into documents that others have made. All else of
-// them stays, and so does a document that somebody has done away with.
+// Do writes the file's settings into the adopted ConfigMaps, and leaves the rest of them unchanged. It does not recreate a deleted
+// ConfigMap.
 func (s EditAddon) Do(ctx context.Context, e Env) error {
 	c, err := e.API(ctx)
 	if err != nil {

@@ -21,16 +21,15 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// lingerScript ends an API server 5 s after it has closed its port. As kubeadm sets it up it
-// would wait for watches, which never end, until its kubelet kills it after half a minute.
+// lingerScript kills an API server 5 s after it has closed its port. With kubeadm's settings, it would wait for watches, which never end,
+// until the kubelet kills it after half a minute.
 const lingerScript = `for p in $(pidof $UNIT_API_SERVER); do
 	[ "/proc/$p/ns/net" -ef /proc/1/ns/net ] && ! grep -qsa -e --shutdown- "/proc/$p/cmdline" || continue
 	systemd-run -q --no-block --collect -p RuntimeMaxSec=60 sh -c "while ss -Hltnp | grep -q pid=$p,; do sleep 1; done; sleep 5; kill -9 $p"
 done`
 
-// amendFound brings a manifest that others have made to what is wanted: the one that
-// lies there, or the one that was set aside when quorate stopped its pod. It says no
-// where there is neither; then kubeadm writes one.
+// amendFound edits an adopted manifest to match the goal: the current one, or the one that was moved aside when quorate stopped its pod.
+// It returns false if there is neither, and kubeadm then writes one.
 func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Component, svc *service.Service) (bool, error) {
 	aside := path.Join(e.Goal.Layout.Own.Stopped, path.Base(svc.Path()))
 	text, err := e.Host.ReadFile(ctx, svc.Path())
@@ -65,8 +64,8 @@ func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Compon
 	if err := s.writeManifest(ctx, e, host.File{Path: svc.Path(), Content: []byte(pod.Text()), Mode: 0o600}, restarts); err != nil {
 		return false, err
 	}
-	// A kubelet that has not heard of its API server since it started never lets go of a
-	// static pod that has ended, and begins no other of that name.
+	// A kubelet that has not reached its API server since it started never releases a terminated static pod, and starts no other pod of
+	// that name.
 	again := ""
 	if !e.Have.Hosts[s.ID].Ready.Is(true) && len(s.anew) == 0 {
 		again = e.Goal.Layout.Service(model.Kubelet)
@@ -89,7 +88,7 @@ func (s Run) writeManifest(ctx context.Context, e Env, manifest host.File, resta
 	return err
 }
 
-// begins tells a member without data, by its flags, with whom it comes to life.
+// begins sets the initial cluster flags of a member without data.
 func (s Run) begins(ctx context.Context, e Env, h *goal.Host, pod edit.Pod) (edit.Pod, error) {
 	state, members, err := s.beginsWith(ctx, e, h)
 	if err != nil {
@@ -101,8 +100,8 @@ func (s Run) begins(ctx context.Context, e Env, h *goal.Host, pod edit.Pod) (edi
 	return pod.Set("initial-cluster-state", string(state))
 }
 
-// EtcdTools brings etcd's programs to a host that others have set up: they have them
-// in an image only, and what reads data that no etcd serves runs on the host.
+// EtcdTools installs etcd's binaries on an adopted host. It may have them only in an image, but reading the data of a stopped member
+// needs them on the host.
 func EtcdTools(ctx context.Context, e Env) error {
 	if e.Goal.Layout.Origins.Cloned(model.Etcd) {
 		return linkUnitTools(ctx, e)
@@ -110,14 +109,14 @@ func EtcdTools(ctx context.Context, e Env) error {
 	return linkEtcdTools(ctx, e)
 }
 
-// etcdBinaries are quorate's own etcd binaries for the step's host.
+// etcdBinaries returns quorate's own etcd binaries for the step's host.
 func etcdBinaries(e Env) []artifact.File {
 	return lists.Where(e.Goal.Host(model.HostID(e.Host.Name())).Built.Binaries, func(f artifact.File) bool {
 		return slices.Contains([]string{"etcd", "etcdctl", "etcdutl"}, f.Name)
 	})
 }
 
-// linkEtcdTools installs them as the host's tools.
+// linkEtcdTools installs quorate's own etcd binaries as the host's tools.
 func linkEtcdTools(ctx context.Context, e Env) error {
 	files := etcdBinaries(e)
 	where, err := place(ctx, e, files)
@@ -132,8 +131,8 @@ func linkEtcdTools(ctx context.Context, e Env) error {
 	return err
 }
 
-// linkUnitTools uses the tools that are installed with an adopted etcd unit: data that another version's etcdutl has written
-// may be of no use to it.
+// linkUnitTools uses the tools that are installed with an adopted etcd unit, which may be unable to read data from another version's
+// etcdutl.
 func linkUnitTools(ctx context.Context, e Env) error {
 	if id := model.HostID(e.Host.Name()); e.Have.Hosts[id].Components[model.Etcd].Disk.Is("") {
 		return nil // it has not joined yet

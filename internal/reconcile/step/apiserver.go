@@ -50,7 +50,7 @@ func (s Run) apiReady(c model.Cluster, h model.Host) error {
 	for _, id := range way.Backends.List() {
 		e := c.Hosts[id]
 		if m, known := e.Etcd.Member.Get(); e.Up() && known && (m == model.Learner || m == model.NoMember) {
-			// A learner refuses requests, and the etcd client goes on asking it.
+			// A learner rejects requests, and the etcd client would keep retrying it.
 			return fmt.Errorf("the etcd member on %s is not a voter yet", id)
 		}
 		if running && !uses.Has(id) && !(e.Etcd.Member.Is(model.Voter) && e.Etcd.Healthy.Is(true)) {

@@ -10,19 +10,19 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// awaitTime is how long a host is left alone with what it starts, at most.
+// awaitTime is the longest that Await waits.
 const awaitTime = 20 * time.Second
 
 // Await returns when what the step has started seems to serve, or after awaitTime, which starts again while a learner receives data.
 // It only saves looks in vain: whether the effect is there shows a look.
 func (s Run) Await(ctx context.Context, e Env) {
-	if e.Goal.Layout.Origins.Cloned(s.Set[0]) { // their processes may have any name, and answer only who has a certificate
+	if e.Goal.Layout.Origins.Cloned(s.Set[0]) { // adopted processes may have any name, and require a client certificate
 		return
 	}
 	watched := component.Watched(e.Goal.Layout)
 	var started []service.Watch
 	for _, v := range slices.Concat(s.Set, s.anew) {
-		if v == model.Etcd || v == model.APIServer || watched[v].Silent { // others have started when Do returns
+		if v == model.Etcd || v == model.APIServer || watched[v].Silent { // the others are up when Do returns
 			started = append(started, watched[v])
 		}
 	}

@@ -54,9 +54,8 @@ func (s Run) balancerReady(c model.Cluster, h model.Host) error {
 	return s.doorReady(c, h, true)
 }
 
-// endsAPIServer: an API server that has served an etcd cluster which was
-// superseded remembers what that held. It ends before its way leads to the new
-// one. It ends in order, too, before its only way to etcd restarts.
+// endsAPIServer returns the API server if it must stop before the load balancer changes. One that used a superseded etcd cluster still
+// caches its data, and must not be routed to the new one. It also shuts down gracefully before its only route to etcd restarts.
 func endsAPIServer(have, want *model.Host) []model.Component {
 	through := have.EtcdVia.Or(model.Route{}).Kind == model.LocalBalancer
 	if have.Runs(model.APIServer) && (have.EtcdStale || through && precond.RestartsRouter(have, want)) {

@@ -28,15 +28,14 @@ var cleanPluginText string
 //go:embed cleanunits.sh
 var cleanUnitsText string
 
-// cleanUnit is the one name under which hosts are stopped and cleaned: a
-// second run waits for the first.
+// cleanUnit is the unit name that both stopping and cleaning a host use, so that a second run waits for the first.
 const cleanUnit = "clean"
 
 func cleanOwn() string   { return "found=\n" + cleanWith("") }
 func cleanFound() string { return "found=yes\n" + cleanWith(cleanFoundText) }
 func cleanUnits() string { return keeperText + cleanUnitsText }
 
-// cleanWith is clean.sh with one more part, and with what the pod network leaves in the kernel.
+// cleanWith returns clean.sh with an extra part, and with the commands that remove the pod network's state from the kernel.
 func cleanWith(part string) string {
 	var b strings.Builder
 	for _, argv := range component.PodNetworkLeftovers() {
@@ -45,26 +44,24 @@ func cleanWith(part string) string {
 	return keeperText + strings.NewReplacer("@LEFTOVERS@\n", b.String(), "@FOUND@\n", cleanPluginText+part).Replace(cleanText)
 }
 
-// Swept is what is left of quorate on a host that was cleaned.
+// Swept is the result of cleaning up a host.
 type Swept struct {
-	Kept string   // the folder with SweptFiles; "": there was nothing to keep
-	Gone []string // what was destroyed: for good, unlike all else
+	Kept string   // the directory with the backup of SweptFiles; "" if there was nothing to back up
+	Gone []string // what was permanently destroyed
 	Left []string // what was not removed, and why
 }
 
-// SweptFiles is what a clean-up keeps.
+// SweptFiles describes what a cleanup backs up.
 const SweptFiles = "keys, etcd data and configuration"
 
-// Sweep takes everything off a host that quorate put there for a cluster, and off
-// one that others have set up what the cluster did. It can be repeated
-// after any interruption, and a host of another cluster is refused. What was kept
-// and left is returned beside an error, too.
+// Sweep removes everything that quorate installed on a host for a cluster or, on an adopted host, the cluster's state. It can be repeated
+// after any interruption, and refuses a host of another cluster. The result is valid even if there is an error.
 func Sweep(ctx context.Context, h host.Host, at layout.Layout, cluster string, of model.Origin) (Swept, error) {
 	return clean(ctx, h, at, cluster, of, "clean")
 }
 
-// clean runs the script. mustGo is what the host may not keep: digests of the
-// cluster's files, and the word "data".
+// clean runs the cleanup script. mustGo lists what to destroy rather than back up: the digests of the cluster's key files, and the word
+// "data".
 func clean(ctx context.Context, h host.Host, at layout.Layout, cluster string, of model.Origin, mode string, mustGo ...string) (Swept,
 	error) {
 	said, err := host.Output(ctx, h, host.Script{What: mode, Text: cleanScript(at, of), Args: append([]string{cluster, mode}, mustGo...),
@@ -80,13 +77,12 @@ func clean(ctx context.Context, h host.Host, at layout.Layout, cluster string, o
 		}
 	}
 	if exit, is := errors.AsType[*host.ExitError](err); is && strings.TrimSpace(exit.Stderr) != "" {
-		err = host.Errorf(h.Name(), "%s", strings.TrimSpace(exit.Stderr)) // the script's own words suffice
+		err = host.Errorf(h.Name(), "%s", strings.TrimSpace(exit.Stderr)) // the script's message is enough
 	}
 	return out, err
 }
 
-// Do implements Action: pods end with the services, or they would run on while
-// others take their place.
+// Do implements Action. It stops the pods along with the services, or they would keep running while their replacements start.
 func (s Stop) Do(ctx context.Context, e Env) error { return s.sweep(ctx, e, "stop") }
 
 func (s Clean) Do(ctx context.Context, e Env) error {

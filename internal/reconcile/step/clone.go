@@ -19,9 +19,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// example is a host after which a component of a host is made that joins a cluster of
-// hand-written units: one that was found, or else one that has joined. Both have the same
-// part in the cluster.
+// example returns the host from which to clone an adopted unit for this new host. It has the same role, and is preferably adopted rather
+// than itself a clone.
 func (o on) example(e Env, v model.Component) (model.HostID, host.Host, error) {
 	var found, joined []model.HostID
 	for _, name := range e.Goal.File.Templates(string(o.ID)) {
@@ -35,7 +34,7 @@ func (o on) example(e Env, v model.Component) (model.HostID, host.Host, error) {
 		}
 	}
 	candidates := append(found, joined...)
-	if v == model.Etcd { // all members are alike, and the last adopted one may be on its way out
+	if v == model.Etcd { // any member will do, and the last adopted one may be leaving
 		candidates = append(candidates, e.Have.Critical()...)
 	}
 	for _, id := range candidates {
@@ -56,7 +55,7 @@ func (o on) pair(e Env, from model.HostID, v model.Component) clone.Pair {
 
 func cloneHost(e Env, id model.HostID) clone.Host {
 	n := e.Goal.Host(id).Node
-	if peers := e.Listed[id].PeerURLs; n.Address == "" && len(peers) > 0 { // it leaves the file
+	if peers := e.Listed[id].PeerURLs; n.Address == "" && len(peers) > 0 { // it was removed from the file
 		n.Address = etcd.HostOf(peers[0])
 	}
 	return clone.Host{Name: string(id), Address: n.Address, Second: n.SecondAddress}
@@ -98,9 +97,8 @@ func (s Run) original(ctx context.Context, e Env, v model.Component) (o original
 	return o, err
 }
 
-// makeAlike brings a component to a host that joins as it is on another one: its unit,
-// all files that this names, certificates of its own. The unit comes last, for by that it
-// is seen to be there.
+// makeAlike clones a component from another host: its unit and all files that it references, with newly issued certificates. The unit is
+// written last, because that marks the component as installed.
 func (s Run) makeAlike(ctx context.Context, e Env, v model.Component) error {
 	if e.Shared == nil {
 		return errNoKeys
@@ -126,7 +124,7 @@ func (s Run) makeAlike(ctx context.Context, e Env, v model.Component) error {
 	if err != nil {
 		return host.Errorf(pair.From.Name, "%w", err)
 	}
-	files = slices.DeleteFunc(files, func(f host.File) bool { // the distribution's own
+	files = slices.DeleteFunc(files, func(f host.File) bool { // these belong to the distribution
 		return strings.HasPrefix(f.Path, "/usr/") && has[f.Path] != nil
 	})
 	if err := s.leadAlike(e, v, files); err != nil {
@@ -157,7 +155,7 @@ func (s Run) makeAlike(ctx context.Context, e Env, v model.Component) error {
 	return err
 }
 
-// leadAlike leads the load balancer of a host that joins to the API servers it shall.
+// leadAlike sets the desired API servers in the cloned nginx configuration.
 func (s Run) leadAlike(e Env, v model.Component, files []host.File) error {
 	at := e.Goal.Layout.Nginx.Config
 	i := slices.IndexFunc(files, func(f host.File) bool { return f.Path == at })
@@ -172,7 +170,7 @@ func (s Run) leadAlike(e Env, v model.Component, files []host.File) error {
 	return nil
 }
 
-// needs are the paths that a component needs on its host beside its program.
+// needs returns the paths that a component needs on its host, besides its binary.
 func needs(e Env, v model.Component, u edit.Unit) []string {
 	at := e.Goal.Layout
 	out := backup.PathsIn(u)
@@ -183,7 +181,7 @@ func needs(e Env, v model.Component, u edit.Unit) []string {
 		return append(out, at.PKI.EtcdCA.Key)
 	}
 	switch v {
-	case model.Etcd, model.APIServer: // by these the host asks them
+	case model.Etcd, model.APIServer: // the host uses these to query them
 		out = append(out, at.PKI.EtcdClient.Cert, at.PKI.EtcdClient.Key, at.PKI.APIClient.Cert, at.PKI.APIClient.Key)
 	case model.Containerd:
 		out = append(out, at.Containerd.Config, backup.WithFiles+at.Containerd.Registries, backup.WithFiles+at.CNI.Conf, at.Own.Crictl)
@@ -195,8 +193,8 @@ func needs(e Env, v model.Component, u edit.Unit) []string {
 	return out
 }
 
-// unitAlike are the files of the unit itself. An environment file that several units read
-// is there already once the first of them is; one that an earlier etcd left behind is replaced.
+// unitAlike returns the files of the cloned unit itself. It reuses an environment file that another unit has already brought, but
+// replaces one that an earlier etcd left behind.
 func (s Run) unitAlike(ctx context.Context, e Env, v model.Component, pair clone.Pair, u foundUnit,
 	has map[string][]byte) ([]host.File, error) {
 	of := u.of
@@ -230,7 +228,7 @@ func (s Run) unitAlike(ctx context.Context, e Env, v model.Component, pair clone
 	return files, err
 }
 
-// gather reads files from a host, and the configuration files that they name.
+// gather reads files from a host, along with the configuration files that they reference.
 func gather(ctx context.Context, from host.Runner, paths []string) (found map[string]clone.File, folders map[string]host.File, err error) {
 	tree, err := backup.Gather(ctx, from, paths, backup.Limit{Files: carryFiles, Bytes: carryBytes})
 	if err != nil {
@@ -252,7 +250,7 @@ func directories(tree backup.Tree) map[string]host.File {
 	return out
 }
 
-// furnish makes the users and folders that files need which come from another host.
+// furnish creates the users and directories that files from another host need.
 func furnish(ctx context.Context, e Env, folders map[string]host.File, files []host.File) error {
 	var args []string
 	owners := map[string]bool{}

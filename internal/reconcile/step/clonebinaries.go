@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// besides are programs that people or a component call beside its own.
+// besides lists the additional binaries that operators or a component use along with its own.
 var besides = map[model.Component]string{
 	model.Etcd: "etcdctl etcdutl", model.APIServer: "kubectl", model.Containerd: "containerd-shim-runc-v2 runc ctr crictl nerdctl",
 }
@@ -23,14 +23,14 @@ var besides = map[model.Component]string{
 //go:embed clonebinaries.sh
 var programsScript string
 
-// programFile is a program as a host has it.
+// programFile describes a binary on a host.
 type programFile struct {
 	path, sum string
 	size      int64
 	mode      uint32
 }
 
-// alike brings the programs that another host of the same role runs, to the same places.
+// alike copies the binaries from another host with the same role, to the same paths.
 func (s Binaries) alike(ctx context.Context, e Env, h *goal.Host) error {
 	var components []model.Component
 	for v, svc := range h.Services {
@@ -91,7 +91,7 @@ func (o on) copyBinaries(ctx context.Context, e Env, components ...model.Compone
 	return paths, e.Depot.Deliver(ctx, e.peer(e.Host), lacks, transfer.Notes{Say: e.Say, Progress: e.Progress})
 }
 
-// programsOf are the programs of a component on a host that runs it.
+// programsOf lists a component's binaries on a host that runs it.
 func programsOf(ctx context.Context, e Env, h host.Host, v model.Component) (out []programFile, err error) {
 	u, err := readUnit(ctx, h, e.Goal.Layout.Service(v), v)
 	if err != nil {
@@ -128,10 +128,10 @@ func programsOf(ctx context.Context, e Env, h host.Host, v model.Component) (out
 	return out, nil
 }
 
-// unfit says which flag of etcd forbids to add members, and why; "": none.
+// unfit describes an etcd flag that prevents adding members, or returns "".
 func unfit(f edit.Flags) string {
 	switch forced := f.One("force-new-cluster"); {
-	case forced != "" && forced != "false": // left from a recovery, mostly
+	case forced != "" && forced != "false": // usually left over from a recovery
 		return "--force-new-cluster, which makes etcd remove all other members the next time it starts"
 	case f.Has("config-file"):
 		return "--config-file, which makes etcd ignore all flags, including those that a new member needs to join"

@@ -11,9 +11,8 @@ import (
 	"quorate.dev/quorate/internal/render/clone"
 )
 
-// network gives a host that joins its own share of a pod network whose configuration
-// people have written. That of a pod network which runs as pods is not brought: they
-// write it themselves.
+// network gives a new host its own pod CIDR in a hand-written CNI configuration. The configuration of a pod network that runs as pods is
+// not copied, because those pods write it.
 func (s Run) network(ctx context.Context, e Env, pair clone.Pair, found map[string]clone.File, has map[string][]byte) error {
 	at := e.Goal.Layout.CNI.Conf + "/"
 	for p, f := range found {
@@ -27,7 +26,7 @@ func (s Run) network(ctx context.Context, e Env, pair clone.Pair, found map[stri
 			continue
 		case len(shares) == 0:
 			continue
-		case has[p] != nil: // brought before it was cut short
+		case has[p] != nil: // copied by an interrupted attempt
 			f.Text = has[p]
 			found[p] = f
 			continue
@@ -46,8 +45,8 @@ func (s Run) network(ctx context.Context, e Env, pair clone.Pair, found map[stri
 	return nil
 }
 
-// shares are those of the pod network that hosts have, and how many hosts that join get
-// theirs before one: several do so at once. -1: a host does not say what it has.
+// shares returns the pod CIDRs that other hosts have, and how many new hosts get theirs before this one, since several may join at once.
+// That number is -1 if a host could not be queried.
 func (e Env) shares(ctx context.Context, folder string, of model.HostID) (taken []string, before int) {
 	silent := false
 	for _, id := range e.Goal.IDs() {
@@ -82,12 +81,11 @@ frame x; frame_end`, Args: []string{folder}})
 	return slices.Compact(slices.Sorted(slices.Values(taken))), before
 }
 
-// current ends the name under which a kubelet finds the certificate that it renews itself.
+// current is the suffix of the path of a certificate that the kubelet rotates itself.
 const current = "-current.pem"
 
-// writeLinked writes files, and a link in the place of such a certificate: where a file
-// stands there, a kubelet does not renew it (client-go: fileStore.updateSymlink), and the
-// node is lost when it ends.
+// writeLinked writes files, with a symlink for each certificate that the kubelet rotates. The kubelet does not rotate a regular file
+// (client-go: fileStore.updateSymlink), so the node would be lost when it expired.
 func writeLinked(ctx context.Context, e Env, files []host.File) error {
 	var links []string
 	files = slices.Clone(files)
@@ -110,10 +108,10 @@ done`, links...)
 	return err
 }
 
-// sandbox brings the image that each pod needs first, for a host that may reach no
-// registry. Where it cannot be had from the other host, the runtime pulls it.
+// sandbox copies the pod sandbox image, for a host that may have no access to a registry. If the other host cannot provide it, the
+// runtime pulls it.
 func (s Run) sandbox(ctx context.Context, e Env, from host.Host) error {
-	// The runtime's own tool lies beside it.
+	// ctr is in the same directory as the runtime's binary.
 	const find = `p=$(systemctl show -p MainPID --value "$1"); d=$(readlink "/proc/$p/exe") || exit 0; PATH=${d%/*}:$PATH
 image=$(sed -nE "s/^ *sandbox(_image)? *= *['\"]([^'\"]+)['\"].*/\2/p" "$2" | head -n 1)
 [ -n "$image" ] || exit 0

@@ -8,39 +8,35 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// traits is all that step Run and the rules know of one component: what it
-// needs, what it changes in the model, and how much its restart costs. What is
-// not set changes nothing. Each component has its entry in a file of its own.
+// traits describes one component for the step Run and the rules: its preconditions, its effects on the model, and the cost of restarting
+// it. Unset fields have no effect. Each component's entry is in its own file.
 type traits struct {
 	group       group
-	seconds     int  // a restart takes, from its stop until it serves again, as measured on lab hosts of a busy machine
-	vital       bool // its restart stops what the cluster relies on: one host at a time
-	uncertified bool // it needs no certificate of the host
-	stays       bool // on a host that leaves it goes on until the host is cleaned
-	reloads     bool // a change never stops it, once it runs, but where turns says so
+	seconds     int  // the time from stopping it until it serves again, measured on lab hosts on a busy machine
+	vital       bool // the cluster relies on it, so it restarts on one host at a time
+	uncertified bool // it needs none of the host's certificates
+	stays       bool // on a host that is being removed, it runs until the cleanup
+	reloads     bool // it reloads changes without a restart, unless turns says otherwise
 
-	// ready is what it needs before it may start or change.
+	// ready is its precondition for starting or changing.
 	ready func(Run, model.Cluster, model.Host) error
-	// fits says that it does what it should, besides running with the wanted
-	// configuration; wrong is what is said where it does not, "" for a
-	// sentence that is always true.
+	// fits reports whether it works, beyond running with the desired configuration. wrong explains why it does not, or returns "" for a
+	// generic message.
 	fits  func(have, want *model.Host) bool
 	wrong func(have *model.Host) string
-	// runs and stopped write what else is true of its host once it runs, and
-	// while it is stopped.
+	// runs and stopped set the other facts about its host that hold while it is running, or stopped.
 	runs    func(h, want *model.Host)
 	stopped func(*model.Host)
-	// turns says that a change of what reloads takes a restart.
+	// turns reports whether a change needs a restart, although the component normally reloads.
 	turns func(have, want *model.Host) bool
-	// halts are the components that must not run while it changes.
+	// halts returns the components that must be stopped while it changes.
 	halts func(have, want *model.Host) []model.Component
-	// once are the files that it needs at its first start only.
+	// once returns the files that it needs only for its first start.
 	once func(Run, context.Context, Env, *goal.Host) ([]host.File, error)
 }
 
-// group names the components that one step may bring up together, in their
-// order. Etcd and the API server stand alone, since the whole cluster depends
-// on them.
+// group identifies the components that one step may start together; the groups start in order. etcd and the API server each have their
+// own, since the whole cluster depends on them.
 type group int
 
 const (
@@ -68,12 +64,12 @@ var table = [model.NumComponents]traits{
 	model.KubeProxy:         kubeProxy,
 }
 
-// turns says that a component that runs and reloads must restart nevertheless.
+// turns reports whether a running component that normally reloads must restart.
 func turns(have, want *model.Host, v model.Component) bool {
 	return table[v].turns != nil && table[v].turns(have, want)
 }
 
-// fits says that a component is as wanted, on the disk and running.
+// fits reports whether a component is as desired, both on disk and running.
 func fits(have, want *model.Host, v model.Component) bool {
 	h, w := have.Components[v], want.Components[v]
 	return model.Same(h.Disk, w.Disk) && model.Same(h.Running, w.Running) && (table[v].fits == nil || table[v].fits(have, want))

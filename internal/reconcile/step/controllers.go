@@ -11,9 +11,9 @@ var (
 	scheduler         = traits{group: controllers, ready: Run.besideAPI}
 )
 
-// besideAPI: both ask the API server of their own host, and no other.
+// besideAPI requires the local API server, which is the only one that the controller manager and the scheduler use.
 func (s Run) besideAPI(c model.Cluster, h model.Host) error {
-	if h.Components[model.APIServer].Running == model.OlderKeys() { // they may lose their leases meanwhile
+	if h.Components[model.APIServer].Running == model.OlderKeys() { // they could lose their leases during its restart
 		return errors.New("its API server restarts first")
 	}
 	if h.Ready.Is(true) && h.Runs(model.APIServer) || s.startsWithAPI(c, h) {
@@ -22,9 +22,8 @@ func (s Run) besideAPI(c model.Cluster, h model.Host) error {
 	return errors.New("its API server is not ready yet")
 }
 
-// startsWithAPI: static pods that were never there begin together with their API
-// server, as with kubeadm init. They ask for it until it answers, and starting a
-// pod takes longer than that.
+// startsWithAPI reports whether new static pods can start together with their API server, as in kubeadm init. They retry until it
+// responds, which takes less time than starting a pod.
 func (s Run) startsWithAPI(c model.Cluster, h model.Host) bool {
 	for _, v := range s.Set {
 		if !s.Want.Components[v].Pod || !h.Components[v].Disk.Is("") {

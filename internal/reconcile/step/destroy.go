@@ -14,10 +14,9 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// seenElsewhere is what a host that leaves may not keep, now that it was read on
-// a host that stays: the digests of the cluster's keys, and "data" when etcd's
-// data is of the living cluster and a snapshot of that was saved elsewhere.
-// Data of any other cluster may hold the only copy of something.
+// seenElsewhere returns what to destroy on a removed host, after verifying that a remaining host has a copy: the digests of the cluster's
+// keys, and "data" if its etcd data belongs to the live cluster and a snapshot was saved elsewhere. The data of any other cluster may be
+// the only copy of something.
 func (s Clean) seenElsewhere(ctx context.Context, e Env) (mustGo []string, err error) {
 	shared, at, err := s.readBack(ctx, e)
 	if err != nil {
@@ -77,7 +76,7 @@ func (s Clean) readBack(ctx context.Context, e Env) (shared pki.Shared, at model
 	return pki.Shared{}, "", err
 }
 
-// etcdCAKey reads the key of an adopted etcd unit's CA on a member that stays: control plane nodes need not have it.
+// etcdCAKey reads the key of an adopted etcd unit's CA from a remaining member, since control plane nodes may not have it.
 func (s Clean) etcdCAKey(ctx context.Context, e Env) ([]byte, error) {
 	for _, id := range stayingVoters(e, s.ID) {
 		if key, err := e.On(id).ReadFile(ctx, e.Goal.Layout.PKI.EtcdCA.Key); !errors.Is(err, fs.ErrNotExist) {

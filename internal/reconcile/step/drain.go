@@ -15,21 +15,20 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Drain moves the pods of a node that leaves elsewhere: no new ones come, and
-// those that are there are evicted, as their disruption budgets allow it.
+// Drain cordons a node and evicts its pods, respecting their disruption budgets.
 type Drain struct {
 	on
-	upgrades bool // the node stays, and its kubelet gets another minor
+	upgrades bool // the drain is for a kubelet upgrade, not a removal
 }
 
-// Draining is what a person says of all drains.
+// Draining holds the operator's settings for all drains.
 type Draining struct {
-	Until time.Time // from then on it is given up
-	// Force ends pods that nothing starts anew, and goes on when time is up.
+	Until time.Time // the deadline
+	// Force deletes pods that have no controller, and proceeds after the deadline.
 	Force bool
 }
 
-// ErrHeld says that a person must act: trying again does not help.
+// ErrHeld means that the operator must act, and retrying does not help.
 var ErrHeld = errors.New("blocked")
 
 func (s Drain) About() plan.About {
@@ -42,7 +41,7 @@ func (s Drain) About() plan.About {
 
 func (s Drain) Need(c model.Cluster) error {
 	h := c.Hosts[s.ID]
-	if err := s.Reach(c); err != nil && (h.Up() || c.Conflict != "" || !s.Undrained(h)) { // the API is what ends the pods
+	if err := s.Reach(c); err != nil && (h.Up() || c.Conflict != "" || !s.Undrained(h)) { // eviction needs only the API
 		return err
 	}
 	switch {
@@ -114,7 +113,7 @@ func (s Drain) Do(ctx context.Context, e Env) error {
 	switch {
 	case err != nil:
 		return err
-	case len(stay) > 0 && !ready: // nobody there ends them
+	case len(stay) > 0 && !ready: // no kubelet will terminate them
 		e.Say("%s: its kubelet no longer reports to the API; not waiting for these pods: %s", s.ID, strings.Join(stay, ", "))
 		return c.GiveUpDrain(ctx, node)
 	case len(stay) == 0 && changed:

@@ -16,8 +16,7 @@ import (
 	"quorate.dev/quorate/internal/render/addon"
 )
 
-// PointAdmin leads a host's admin kubeconfigs to the endpoint. Only the server in
-// them changes.
+// PointAdmin points a host's admin kubeconfigs to the endpoint. It changes only the server in them.
 type PointAdmin struct{ on }
 
 func (s PointAdmin) About() plan.About {
@@ -35,7 +34,7 @@ func (s PointAdmin) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.AdminServer = s.Want.AdminServer })
 }
 
-// Interim implements plan.Step: each file is replaced by one rename.
+// Interim implements plan.Step. Each file is replaced atomically.
 func (s PointAdmin) Interim(*model.Cluster) {}
 
 func (s PointAdmin) Do(ctx context.Context, e Env) error {
@@ -44,7 +43,7 @@ func (s PointAdmin) Do(ctx context.Context, e Env) error {
 		path := at.ConfFile(name)
 		old, err := e.Host.ReadFile(ctx, path)
 		if errors.Is(err, fs.ErrNotExist) || err == nil && len(old) == 0 {
-			continue // kubeadm makes the second one on the first control plane only
+			continue // kubeadm creates super-admin.conf only on the first control plane node
 		}
 		if err != nil {
 			return err
@@ -60,7 +59,7 @@ func (s PointAdmin) Do(ctx context.Context, e Env) error {
 	return nil
 }
 
-// pointAdmin: one that is missing is the certificates' business.
+// pointAdmin proposes PointAdmin. A missing admin.conf is left to the step Certs.
 func pointAdmin(have *model.Host, at on, _ model.Cluster) []plan.Step {
 	if have.AdminServer.Is("") || !model.Differs(have.AdminServer, at.Want.AdminServer) {
 		return nil
@@ -68,12 +67,12 @@ func pointAdmin(have *model.Host, at on, _ model.Cluster) []plan.Step {
 	return []plan.Step{PointAdmin{at}}
 }
 
-// RestartProxy restarts a kube-proxy that is a pod and still uses the server that
-// its configuration named when it started. What it has set up goes on meanwhile.
+// RestartProxy restarts a kube-proxy pod that still uses the server from its previous configuration. Its rules keep working during the
+// restart.
 type RestartProxy struct {
 	on
 	uses  string
-	addon model.Known[model.Installed] // kube-proxy's configuration, as it shall be
+	addon model.Known[model.Installed] // kube-proxy's desired configuration
 	names model.Known[string]          // the server in it
 }
 
@@ -105,17 +104,17 @@ func (s RestartProxy) Effect(c *model.Cluster) {
 	})
 }
 
-// forgetProxy: where a kube-proxy goes behind somebody else's load balancer is not known.
+// forgetProxy marks kube-proxy's server as unknown when the load balancer is external.
 func forgetProxy(h, want *model.Host) {
 	if !want.ProxyServer.Known() && h.ProxyServer.Or("") != "" {
 		h.ProxyServer = model.Unknown[string]("the load balancer is external")
 	}
 }
 
-// Interim implements plan.Step: its rules stay in the kernel.
+// Interim implements plan.Step. kube-proxy's rules stay in the kernel.
 func (s RestartProxy) Interim(*model.Cluster) {}
 
-// Do implements Action: the DaemonSet makes another pod.
+// Do implements Action. It deletes the pod, which the DaemonSet replaces.
 func (s RestartProxy) Do(ctx context.Context, e Env) error {
 	c, err := e.API(ctx)
 	if err != nil {
@@ -124,13 +123,12 @@ func (s RestartProxy) Do(ctx context.Context, e Env) error {
 	return c.RestartPods(ctx, "kube-system", "k8s-app=kube-proxy", string(s.ID))
 }
 
-// restartProxies propose that for each host; one of whose kube-proxy nothing is
-// known is left alone.
+// restartProxies proposes RestartProxy for each host that needs it. A kube-proxy whose server is unknown is left alone.
 func restartProxies(have, want model.Cluster) (out []plan.Step) {
 	for _, id := range want.IDs() {
 		w := want.Hosts[id]
 		h := have.Hosts[id]
-		stays := w.EndpointUp.Is(true) && !w.ProxyServer.Known() && h.NameResolvesTo.Is(model.NoRoute) // with what quorate's balancer was
+		stays := w.EndpointUp.Is(true) && !w.ProxyServer.Known() && h.NameResolvesTo.Is(model.NoRoute) // still on quorate's load balancer
 		if uses := h.ProxyServer.Or(""); uses != "" && (stays || model.Differs(h.ProxyServer, w.ProxyServer)) {
 			out = append(out, RestartProxy{hostOf(want, id), uses, want.Addons[addon.AddonKubeProxy], want.Published.KubeProxy})
 		}
@@ -138,7 +136,7 @@ func restartProxies(have, want model.Cluster) (out []plan.Step) {
 	return out
 }
 
-// documents are those of Published that an addon writes.
+// documents maps each add-on to the fields of model.Published that it writes.
 var documents = map[string][]func(*model.Published) *model.Known[string]{
 	addon.AddonClusterInfo: {clusterInfo},
 	addon.AddonKubeadm:     {clusterInfo, func(p *model.Published) *model.Known[string] { return &p.KubeadmConfig }},
@@ -147,14 +145,14 @@ var documents = map[string][]func(*model.Published) *model.Known[string]{
 
 func clusterInfo(p *model.Published) *model.Known[string] { return &p.ClusterInfo }
 
-// misleads says that a document of an addon names another server than is wanted.
+// misleads reports whether one of an add-on's ConfigMaps has a server other than the desired one.
 func misleads(name string, have, want model.Published) bool {
 	return slices.ContainsFunc(documents[name], func(of func(*model.Published) *model.Known[string]) bool {
 		return model.Differs(*of(&have), *of(&want))
 	})
 }
 
-// publishes writes what the documents name once the addon is applied.
+// publishes sets the servers that the ConfigMaps have once the add-on is applied.
 func publishes(name string, to *model.Published, want model.Published) {
 	for _, of := range documents[name] {
 		if of(&want).Known() {
@@ -163,8 +161,8 @@ func publishes(name string, to *model.Published, want model.Published) {
 	}
 }
 
-// everybodyReaches is the need of documents that are read on all nodes: each has
-// its front door. One that does not answer is not waited for.
+// everybodyReaches is the precondition for changing ConfigMaps that all nodes read: every reachable node has its node-local load
+// balancer.
 func (s Addon) everybodyReaches(c model.Cluster) error {
 	if err := s.EndpointWorks(c); err != nil || !precond.WantsLocalLB(s.Want) {
 		return err
@@ -177,9 +175,8 @@ func (s Addon) everybodyReaches(c model.Cluster) error {
 	return nil
 }
 
-// opens is the need of a host's first front door. Where clients reach the API by
-// another way until now, they come to it at once: what checks no API server waits
-// until all of them answer.
+// opens is the precondition of a host's first node-local load balancer. Clients that used another route switch to it at once, so one
+// without health checks waits until all API servers respond.
 func (s Run) opens(c model.Cluster, h model.Host, serving []model.HostID, checks bool) error {
 	if !h.Runs(model.Kubelet) || !precond.LeavesServer(c, s.ID) {
 		return nil

@@ -16,55 +16,54 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// Env is what the real half of a step works with.
+// Env is the environment in which a step's Do runs.
 type Env struct {
 	Host         host.Host // the step's host
 	Goal         *goal.Goal
 	Have         model.Cluster              // as observed before the stage
-	Files        map[string][]byte          // certificates that lie on the host
+	Files        map[string][]byte          // the certificates on the host
 	Shared       *pki.Shared                // the cluster's keys, in memory; nil before they exist
 	Joined       bool                       // the kubelet has a client certificate
-	CrashLooping func(model.Component) bool // a service of the host is crash-looping
-	// Listed are etcd's members as the hosts that they were seen to belong to.
+	CrashLooping func(model.Component) bool // reports whether a service on the host is crash looping
+	// Listed are the observed etcd members, by host.
 	Listed map[model.HostID]etcd.Member
-	// DataOf is the etcd cluster that the host's data is of, LivingEtcd the one
-	// that serves; "": none, or not known.
+	// DataOf is the ID of the etcd cluster that the host's data belongs to, and LivingEtcd that of the serving one. Each is "" if there
+	// is none, or it is unknown.
 	DataOf, LivingEtcd string
-	// Past are the signed lines about superseded etcd clusters, by their id.
+	// Past are the signed records of superseded etcd clusters, by ID.
 	Past map[string]etcd.Superseded
-	// Fence are the addresses that the host's etcd does not let in, by host.
+	// Fence are the addresses that are fenced off from the host's etcd, by host.
 	Fence map[model.HostID][]string
-	// Recovery is the one that is wanted of the host, or recorded there.
+	// Recovery is the recovery that is requested for the host, or recorded on it.
 	Recovery goal.Recovery
-	// Departed reads the hosts that left the file and are not forgotten yet.
+	// Departed returns the hosts that were removed from the file, and that the cluster still tracks.
 	Departed func(context.Context, *kubeapi.Client) ([]kubeapi.Departed, error)
 
-	// Drain is how long, and how, pods are moved away.
+	// Drain holds the settings for drains.
 	Drain Draining
 
-	// At is the host that something of others names by an address or URL.
+	// At returns the host that an address or URL in an adopted configuration refers to.
 	At func(address string) model.HostID
-	// On is another host, or nil when it is not connected.
+	// On returns the connection to another host, or nil if there is none.
 	On func(model.HostID) host.Host
-	// API is a client of an API server that serves, Etcd of a member that has
-	// quorum; EtcdOn of one host's own member.
+	// API returns a client for a serving API server, Etcd for a member that has quorum, and EtcdOn for the member on a given host.
 	API    func(context.Context) (*kubeapi.Client, error)
 	Etcd   func(context.Context) (*etcd.Client, error)
 	EtcdOn func(context.Context, model.HostID) (*etcd.Client, error)
-	// Depot knows which hosts have which programs and images; nil: all come from here.
+	// Depot tracks which hosts have which binaries and images. If it is nil, all are uploaded from this machine.
 	Depot *transfer.Distributor
-	// Say tells people something.
+	// Say shows a note to the operator.
 	Say func(format string, args ...any)
-	// Progress tells how many of the bytes that the step sends are sent; nil: nobody asks.
+	// Progress, if not nil, reports how many bytes the step has transferred.
 	Progress func(done, total int64)
-	// Keep tells where the old content of a path is, which was replaced.
+	// Keep reports where a replaced file was backed up.
 	Keep func(path, at string)
 }
 
-// Kept is what was replaced on a host, and where the old content is.
+// Kept records a replaced file on a host, and where it was backed up.
 type Kept struct {
 	Host model.HostID `json:"host"`
-	Path string       `json:"path"` // or what it was, in words
+	Path string       `json:"path"` // or a description of what was replaced
 	At   string       `json:"at"`
 }
 
@@ -72,13 +71,13 @@ func (k Kept) String() string {
 	return fmt.Sprintf("%s: backed up the old %s to %s", k.Host, k.Path, k.At)
 }
 
-// ErrNotYet is what Do returns when it must be called again a little later. It gets the same Env again, so
-// this is never the answer to something that is missing there.
+// ErrNotYet is returned by Do when it must be called again shortly. It gets the same Env again, so it must not return this for something
+// that the Env lacks.
 var ErrNotYet = errors.New("not yet")
 
 var errNoKeys = errors.New("the cluster's keys could not be read from any control plane node")
 
-// goal is what the file wants of a host.
+// goal returns the host's desired state.
 func (o on) goal(e Env) (*goal.Host, error) {
 	h, ok := e.Goal.Hosts[o.ID]
 	if !ok {
@@ -87,7 +86,7 @@ func (o on) goal(e Env) (*goal.Host, error) {
 	return h, nil
 }
 
-// write brings files onto the host, and tells where the old ones are.
+// write writes files to the host, and reports where the old ones were backed up.
 func write(ctx context.Context, e Env, files []host.File) error {
 	kept, err := e.Host.WriteFiles(ctx, files)
 	if err != nil {
@@ -101,8 +100,7 @@ func write(ctx context.Context, e Env, files []host.File) error {
 	return nil
 }
 
-// refreshCopies brings the copies of the host's installed services up to date,
-// after files of root's were written.
+// refreshCopies updates the installed services' copies of root's files, after those were written.
 func refreshCopies(ctx context.Context, e Env, h *goal.Host) error {
 	var installed []*service.Service
 	have := e.Have.Hosts[model.HostID(e.Host.Name())]
@@ -114,7 +112,7 @@ func refreshCopies(ctx context.Context, e Env, h *goal.Host) error {
 	return service.RefreshCopies(ctx, e.Host, installed)
 }
 
-// sh runs a short script on the host; values go in as $1, $2, …
+// sh runs a short script on the host, with args as $1, $2, …
 func sh(ctx context.Context, e Env, unit, script string, args ...string) (string, error) {
 	return host.Output(ctx, e.Host, host.Script{What: "sh -eu " + strings.Join(strings.Fields(script), " "), Text: "set -eu\n" + script,
 		Args: args, Unit: unit})

@@ -36,10 +36,8 @@ var etcdMember = traits{
 	once:    Run.bootstrapFile,
 }
 
-// etcdReady: a member starts on its own data, as a listed learner, as a member
-// that was listed at the cluster's birth and never started, or at that birth.
-// An empty member of a living cluster never starts as the voter it was: it
-// could not know what it has voted for.
+// etcdReady lets a member start with its own data, as a listed learner, during the bootstrap, or as an initial member that has never
+// started. In an existing cluster, a voter without data never starts, because it has lost the record of its votes.
 func (s Run) etcdReady(c model.Cluster, h model.Host) error {
 	if c.Origins.EtcdUnmanaged() {
 		return plan.CauseError{Host: s.ID, What: "its etcd does not respond and is not managed by quorate: " +
@@ -77,8 +75,7 @@ func (s Run) etcdReady(c model.Cluster, h model.Host) error {
 	return errors.New("it joins as a learner first")
 }
 
-// bootstrapReady: the first members start together, as many of them as can be reached;
-// who comes later is on the list already.
+// bootstrapReady makes all reachable initial members start together. Those that start later are already on the member list.
 func (s Run) bootstrapReady(c model.Cluster) error {
 	total, there := 0, 0
 	var missing []string
@@ -133,14 +130,14 @@ func (s Run) bootstrapFile(ctx context.Context, e Env, h *goal.Host) ([]host.Fil
 	return []host.File{etcd.BootstrapFile(e.Goal.Layout.Etcd, state, members)}, nil
 }
 
-// beginsWith is how a member without data comes to life: with the others of a
-// new cluster, or into the living one as its list has it now.
+// beginsWith returns the initial cluster state and members for a member without data: those of a new cluster, or the existing cluster's
+// current member list.
 func (s Run) beginsWith(ctx context.Context, e Env, h *goal.Host) (etcd.State, []topology.Node, error) {
 	if !e.Have.Bootstrapped() {
 		return etcd.New, e.Goal.Base.EtcdMembers, nil
 	}
 	if e.Have.Hosts[s.ID].Etcd.Data.Is(true) {
-		return etcd.Existing, e.Goal.Base.EtcdMembers, nil // it goes on from its data
+		return etcd.Existing, e.Goal.Base.EtcdMembers, nil // it resumes from its data
 	}
 	c, err := e.Etcd(ctx)
 	if err != nil {

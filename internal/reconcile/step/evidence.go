@@ -22,7 +22,7 @@ type Evidence struct {
 	Stuck error
 	// Settled is set if repeating the step would change nothing, and nothing is known to be in progress.
 	Settled bool
-	// Loaded is how many bytes a starting server has loaded. The step's time limit starts again while that grows.
+	// Loaded is how many bytes a starting server has loaded. The step's time limit is reset whenever that grows.
 	Loaded int64
 }
 
@@ -31,10 +31,10 @@ type Explainer interface {
 	Evidence(ctx context.Context, e Env, since time.Time) Evidence
 }
 
-// fewPods is how many pods of a workload are explained.
+// fewPods is the most pods of a workload to explain.
 const fewPods = 3
 
-// Evidence is the last log line of each component.
+// Evidence returns the last log line of each component.
 func (s Run) Evidence(ctx context.Context, e Env, _ time.Time) (ev Evidence) {
 	s.eachDiagnosis(ctx, e, func(v model.Component, text string) {
 		if line := service.LastLogLine(text); line != "" {
@@ -56,7 +56,7 @@ func (s StartSurvivor) Evidence(ctx context.Context, e Env, since time.Time) Evi
 	return Run{on: s.on, Set: []model.Component{model.Etcd}}.Evidence(ctx, e, since)
 }
 
-// Evidence is why the node is not Ready, and the last line of its kubelet's log.
+// Evidence returns why the node is not Ready, and the last line of its kubelet's log.
 func (s ConfigureNode) Evidence(ctx context.Context, e Env, since time.Time) Evidence {
 	ev := Run{on: s.on, Set: []model.Component{model.Kubelet}}.Evidence(ctx, e, since)
 	if c, err := e.API(ctx); err == nil {

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/render/addon"
 )
 
-// ReachEndpoint changes nothing: it is where the engine waits until the load balancer
-// of somebody else leads a host to an API server, once one answers.
+// ReachEndpoint changes nothing. It makes the engine wait until the external load balancer routes a host to an API server, once one
+// responds.
 type ReachEndpoint struct{ on }
 
 func (s ReachEndpoint) About() plan.About {
@@ -37,7 +37,7 @@ func (s ReachEndpoint) Interim(*model.Cluster) {}
 
 func (s ReachEndpoint) Do(context.Context, Env) error { return nil }
 
-// Diagnose says what is to be done at the load balancer.
+// Diagnose explains how the load balancer must be configured.
 func (s ReachEndpoint) Diagnose(_ context.Context, e Env) string {
 	up := e.Have.Hosts[s.ID].EndpointUp
 	got := up.Why()
@@ -47,8 +47,8 @@ func (s ReachEndpoint) Diagnose(_ context.Context, e Env) string {
 	return fmt.Sprintf("from %s, the endpoint %s %s\n%s", s.ID, e.Goal.Base.Endpoint(), got, e.Goal.OutsideNeeds())
 }
 
-// reachEndpoint proposes that before a kubelet, or kubeadm, first goes by the endpoint,
-// and for a node that others have gone ahead of.
+// reachEndpoint proposes ReachEndpoint before a kubelet or kubeadm first uses the endpoint, and for a node that has yet to follow the
+// others to the external load balancer.
 func reachEndpoint(have *model.Host, at on, c model.Cluster) []plan.Step {
 	if !at.Want.EndpointUp.Is(true) || have.EndpointUp.Is(true) {
 		return nil

@@ -15,8 +15,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Unfence lets hosts reach a host's etcd again that were kept out since a
-// recovery, now that nothing of the old cluster is left on them.
+// Unfence lets hosts that a recovery fenced off reach a host's etcd again, once nothing of the old cluster is left on them.
 type Unfence struct {
 	on
 	Who model.HostSet
@@ -43,7 +42,7 @@ func (s Unfence) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Etcd.Fenced = h.Etcd.Fenced.Without(s.Who) })
 }
 
-// Interim implements plan.Step: the fence is the old or the new one.
+// Interim implements plan.Step. The fence is replaced atomically.
 func (s Unfence) Interim(*model.Cluster) {}
 
 func (s Unfence) Do(ctx context.Context, e Env) error {
@@ -56,7 +55,7 @@ func (s Unfence) Do(ctx context.Context, e Env) error {
 	return writeFence(ctx, e, left)
 }
 
-// writeFence keeps hosts out of a host's etcd, by their addresses; none ends it.
+// writeFence blocks the addresses from reaching the host's etcd. An empty list removes the fence.
 func writeFence(ctx context.Context, e Env, addresses []string) error {
 	at := e.Goal.Layout
 	script := host.Script{What: "remove the etcd firewall rules", Text: "set -eu\n" + etcd.DropFence(at.Own)}
@@ -68,8 +67,7 @@ func writeFence(ctx context.Context, e Env, addresses []string) error {
 	return said(e.Host, "fence", err)
 }
 
-// PutFence keeps all others of the old cluster from the survivor's etcd: those
-// that are silent now may come back at any time.
+// PutFence fences off all other hosts of the old cluster from the survivor's etcd, since unreachable ones may come back at any time.
 type PutFence struct{ recovered }
 
 func (s PutFence) About() plan.About {
@@ -77,7 +75,7 @@ func (s PutFence) About() plan.About {
 		Why: "they may hold data from the old etcd cluster"}
 }
 
-// Need implements plan.Step: the old etcd there is cut off with them.
+// Need implements plan.Step. The survivor's old etcd must be stopped, because the fence would cut it off from its peers.
 func (s PutFence) Need(c model.Cluster) error {
 	if err := s.chosen(c); err != nil {
 		return err
@@ -88,7 +86,7 @@ func (s PutFence) Need(c model.Cluster) error {
 	return nil
 }
 
-// fenced says that the survivor is fenced as far as it can be.
+// fenced reports whether the survivor's fence is in place, or is not supported there.
 func (s recovered) fenced(e model.EtcdState) bool {
 	return e.Recovery.Unfenced || s.Recovery.Others.Without(e.Fenced).IsEmpty()
 }
@@ -103,8 +101,7 @@ func (s PutFence) Effect(c *model.Cluster) {
 
 func (s PutFence) Interim(*model.Cluster) {}
 
-// Do implements Action. A host without a working nft must not stay without etcd
-// for that.
+// Do implements Action. If nft does not work on the host, it warns and continues, rather than leave the cluster without etcd.
 func (s PutFence) Do(ctx context.Context, e Env) error {
 	addresses := slices.Clone(e.Recovery.Outside)
 	for _, more := range e.Fence {
@@ -120,7 +117,7 @@ func (s PutFence) Do(ctx context.Context, e Env) error {
 	return err
 }
 
-// unfence proposes to let those in again that have become harmless.
+// unfence proposes lifting the fence for hosts that have become harmless.
 func unfence(have, _ model.Cluster) (out []plan.Step) {
 	for _, at := range have.Critical() {
 		who := lists.Where(have.Hosts[at].Etcd.Fenced.List(), func(id model.HostID) bool { return precond.Harmless(have, id) })

@@ -10,13 +10,13 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// Forget takes a host that was seen clean off the list of those that left.
+// Forget deletes a host from the list of removed hosts, once its cleanup is verified.
 type Forget struct {
 	on
-	file model.Known[model.Installed] // the file that does not name it, by its digest
+	file model.Known[model.Installed] // the digest of the cluster file that no longer lists it
 }
 
-// About implements plan.Step. The list is written as a whole.
+// About implements plan.Step. It is exclusive, because the list is written as a whole.
 func (s Forget) About() plan.About {
 	return plan.About{Kind: "forget", Host: s.ID, Title: "stop tracking the host", Why: "it was removed from the file and has been cleaned up",
 		Exclusive: "hosts that left"}
@@ -29,7 +29,7 @@ func (s Forget) Need(c model.Cluster) error {
 		return precond.NoAPI(c, "")
 	case !h.Clean.Is(true):
 		return errors.New("its cleanup has not been verified")
-	case !h.Unlisted && !(h.Node.Registered.Is(false) && h.Etcd.Member.Is(model.NoMember)): // by the list they are known to be the file's
+	case !h.Unlisted && !(h.Node.Registered.Is(false) && h.Etcd.Member.Is(model.NoMember)): // only the list identifies them as quorate's
 		return errors.New("its Node object or etcd member still exists")
 	case !model.Same(c.Addons[goal.ClusterAddon], s.file):
 		return errors.New("it is still in the file that is stored in the cluster")
@@ -51,7 +51,7 @@ func (s Forget) Do(ctx context.Context, e Env) error {
 	return c.DropDeparted(ctx, string(s.ID))
 }
 
-// forget proposes to forget who left and is clean.
+// forget proposes Forget for removed hosts that are cleaned up.
 func forget(have, want model.Cluster) (out []plan.Step) {
 	for _, id := range have.IDs() {
 		_, wanted := want.Hosts[id]

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// keyring proposes what a control plane lacks that has the cluster's keys.
+// keyring proposes the cluster ID or newer keys for a control plane node that has the cluster's keys, but lacks those.
 func keyring(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
 	if !precond.HoldsKeys(*have) {
 		return nil
@@ -27,7 +27,7 @@ func keyring(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
 	return out
 }
 
-// RecordID writes the cluster's id onto a control plane that got its keys without it.
+// RecordID writes the cluster's ID on a control plane node that got its keys without it.
 type RecordID struct{ on }
 
 func (s RecordID) About() plan.About {
@@ -40,7 +40,7 @@ func (s RecordID) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Keyring.LacksID = false })
 }
 
-// Interim implements plan.Step: it is there or not.
+// Interim implements plan.Step. The file is written atomically.
 func (s RecordID) Interim(*model.Cluster) {}
 
 func (s RecordID) Do(ctx context.Context, e Env) error {
@@ -50,8 +50,8 @@ func (s RecordID) Do(ctx context.Context, e Env) error {
 	return write(ctx, e, []host.File{e.Shared.IDFile(e.Goal.Layout.Own)})
 }
 
-// TakeKey brings the newest generation of a key to a control plane that has an earlier
-// one. Who reads it restarts in a step of its own.
+// TakeKey copies the newest generation of a key to a control plane node that has an earlier one. A separate step restarts the components
+// that read it.
 type TakeKey struct {
 	on
 	key model.Key
@@ -79,7 +79,7 @@ func (s TakeKey) Effect(c *model.Cluster) {
 	})
 }
 
-// Interim implements plan.Step: half of it counts as an earlier generation.
+// Interim implements plan.Step. A partly written key counts as an earlier generation.
 func (s TakeKey) Interim(*model.Cluster) {}
 
 func (s TakeKey) Do(ctx context.Context, e Env) error {
@@ -89,8 +89,7 @@ func (s TakeKey) Do(ctx context.Context, e Env) error {
 	return s.put(ctx, e, *e.Shared)
 }
 
-// apart is how long after the start of a process a file must change, for a look to tell
-// which came first.
+// apart is the minimum time between the start of a process and a change to a file, for an observation to tell which came first.
 const apart = 2500 * time.Millisecond
 
 func (s TakeKey) put(ctx context.Context, e Env, keys pki.Shared) error {

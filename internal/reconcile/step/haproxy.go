@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// haproxy needs the cluster's CA certificate, by which it knows API servers.
+// haproxy needs the cluster's CA certificate, with which it verifies the API servers.
 var haproxy = traits{
 	group:   foundation,
 	reloads: true,
@@ -19,8 +19,7 @@ var haproxy = traits{
 	stopped: func(h *model.Host) { h.Backends = model.Is(model.HostSet{}) },
 }
 
-// keepalived moves to a host only where HAProxy leads to an API server, so that it
-// may start at any time.
+// keepalived may start at any time, because it takes the virtual IP only where HAProxy has a healthy backend.
 var keepalived = traits{
 	group:       foundation,
 	uncertified: true,
@@ -32,8 +31,8 @@ var keepalived = traits{
 	runs:        func(h, want *model.Host) { h.VIPHeld = want.VIPHeld },
 }
 
-// haproxyReady: who already leads to API servers keeps one that answers. A server
-// that does not answer yet may stand behind it: it is checked, and not used.
+// haproxyReady requires that a running HAProxy keeps a responding API server. Backends that do not respond yet are allowed, since its
+// health checks keep them unused.
 func (s Run) haproxyReady(c model.Cluster, h model.Host) error {
 	if err := precond.HasCA(h); err != nil {
 		return err
@@ -50,8 +49,7 @@ func (s Run) haproxyReady(c model.Cluster, h model.Host) error {
 	return nil
 }
 
-// keepalivedReady: once it runs there is nothing to wait for but HAProxy, without
-// which no host takes the address.
+// keepalivedReady makes a running Keepalived wait only for HAProxy, without which the host does not take the virtual IP.
 func (s Run) keepalivedReady(c model.Cluster, h model.Host) error {
 	if len(insteadOfBalancer(&h, s.Want)) > 0 { // they start in one step
 		return s.haproxyReady(c, h)
@@ -62,8 +60,8 @@ func (s Run) keepalivedReady(c model.Cluster, h model.Host) error {
 	return nil
 }
 
-// insteadOfBalancer: on a load balancer's own host quorate-lb ends before HAProxy and
-// Keepalived take its port and the virtual address.
+// insteadOfBalancer returns quorate-lb if it must stop on a dedicated load balancer host, so that HAProxy and Keepalived can take over
+// its port and the virtual IP.
 func insteadOfBalancer(have, want *model.Host) []model.Component {
 	if have.Runs(model.Balancer) && want.Components[model.Balancer].Disk.Or("") == "" && !want.Roles.Node() {
 		return []model.Component{model.Balancer}

@@ -17,7 +17,7 @@ func (o on) canJoin(c model.Cluster) error {
 	return nil
 }
 
-// canIssue defers the certificates of a node while the CA key is missing; the rest of the plan goes on.
+// canIssue defers the certificates of a node while the CA key is missing; the rest of the plan proceeds.
 func (o on) canIssue(c model.Cluster) error {
 	if why := c.ExpiredCA.Why; why != "" && o.Want.Roles.Has(model.ControlPlane) {
 		return precond.Operator("its certificates cannot be issued: " + why)

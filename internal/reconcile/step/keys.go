@@ -19,8 +19,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// CreateCAs makes the cluster's keys, once, on one control plane. It is the only
-// step that ever makes a certificate authority.
+// CreateCAs creates the cluster's keys, once, on one control plane node. No other step ever creates a CA.
 type CreateCAs struct{ on }
 
 func (s CreateCAs) About() plan.About {
@@ -35,7 +34,7 @@ func (s CreateCAs) Need(c model.Cluster) error {
 	if err := c.ControlPlaneLost(); err != nil {
 		return plan.OperatorError{Err: err}
 	}
-	for _, id := range c.IDs() { // with those that leave: one of them may hold the keys
+	for _, id := range c.IDs() { // including removed hosts, which may hold the keys
 		h := c.Hosts[id]
 		if h.Roles != 0 && !h.Roles.Has(model.ControlPlane) {
 			continue
@@ -60,11 +59,11 @@ func (s CreateCAs) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Keys = model.Is(model.SharedKeys) })
 }
 
-// Interim implements plan.Step: the folder appears whole or not at all.
+// Interim implements plan.Step. The directory appears atomically.
 func (s CreateCAs) Interim(*model.Cluster) {}
 
-// CopyKeys brings the cluster's existing keys to a host that lacks them: all of
-// them to a control plane, the CA certificate alone to a worker.
+// CopyKeys copies the cluster's existing keys to a host that lacks them: all of them to a control plane node, and only the CA certificate
+// to a worker.
 type CopyKeys struct{ on }
 
 func (s CopyKeys) About() plan.About {
@@ -80,7 +79,7 @@ func (s CopyKeys) Need(c model.Cluster) error {
 		return err
 	}
 	if c.Hosts[s.ID].Keys.Is(model.OtherKeys) {
-		if !s.Want.Roles.Has(model.ControlPlane) { // the others do without it
+		if !s.Want.Roles.Has(model.ControlPlane) { // the plan can proceed without it
 			return plan.CauseError{Host: s.ID, What: "it holds keys that do not belong to this cluster; reset it, or remove it from the file"}
 		}
 		return precond.Operator("it holds the keys of another cluster; reset it with that cluster's file, or remove it from the file")
@@ -112,9 +111,8 @@ func (s CopyKeys) Interim(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Keys = model.Is(model.PartialKeys) })
 }
 
-// Certs issues the host's leaf certificates that are missing, due for renewal,
-// or not what the file wants. The running services take new files up by
-// themselves.
+// Certs issues the host's leaf certificates that are missing, due for renewal, or different from what the file specifies. Running
+// services reload them by themselves.
 type Certs struct {
 	on
 	why       string
@@ -141,8 +139,7 @@ func (s Certs) Need(c model.Cluster) error {
 	return nil
 }
 
-// Effect implements plan.Step: a running API server takes its new certificate up
-// by itself.
+// Effect implements plan.Step. A running API server reloads its certificate by itself.
 func (s Certs) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
 		h.Certs = s.Want.Certs
@@ -155,14 +152,13 @@ func (s Certs) Effect(c *model.Cluster) {
 	})
 }
 
-// Interim implements plan.Step: each key and its certificate are replaced one
-// rename after the other; what runs keeps the pair it has loaded.
+// Interim implements plan.Step. Each key and its certificate are replaced by two consecutive renames; a running process keeps the pair
+// that it has loaded.
 func (s Certs) Interim(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Certs = model.Unknown[model.Installed]("being issued") })
 }
 
-// Do implements Action. The folder is made beside its place and renamed, so
-// that a kill leaves all of it or none.
+// Do implements Action. It builds the directory under a temporary name and renames it, so that a crash leaves all of it or none.
 func (s CreateCAs) Do(ctx context.Context, e Env) error {
 	shared, err := pki.NewShared(pki.Options{KeyAlgorithm: e.Goal.File.Spec.PKI.KeyAlgorithm, CADays: e.Goal.File.Spec.PKI.CADays,
 		EncryptionProvider: e.Goal.File.Spec.Encryption.Provider})
@@ -181,7 +177,7 @@ func (s CreateCAs) Do(ctx context.Context, e Env) error {
 	if _, err := e.Host.WriteFiles(ctx, append(files, shared.IDFile(e.Goal.Layout.Own))); err != nil {
 		return err
 	}
-	// Named, so that a run that lost its connection here is waited for by the next.
+	// The unit has a name, so that the next run waits for it if this one loses its connection.
 	_, err = sh(ctx, e, "mint", `[ -e "$3" ] && { echo "keys have appeared meanwhile; apply again" >&2; exit 1; }
 chmod 755 "$1" "$5"; sync
 if [ -d "$2" ]; then k=$4/$(date -u +%Y%m%dT%H%M%SZ)$2; mkdir -p "${k%/*}"; mv -T "$2" "$k"; fi
@@ -198,7 +194,7 @@ func (s CopyKeys) Do(ctx context.Context, e Env) error {
 		return errNoKeys
 	}
 	var carried []host.File
-	if h.Origin.Found() && h.Node.ControlPlane && e.Have.Hosts[s.ID].Components[model.APIServer].Disk.Is("") { // a worker that becomes one
+	if h.Origin.Found() && h.Node.ControlPlane && e.Have.Hosts[s.ID].Components[model.APIServer].Disk.Is("") { // a promoted worker
 		if carried, err = handsOf(e).carry(s.on, ctx, e, h); err != nil {
 			return err
 		}
@@ -225,7 +221,7 @@ func (s Certs) Do(ctx context.Context, e Env) error {
 	return s.renew(ctx, e, h)
 }
 
-// issue makes the certificates that are missing, or not as they must be.
+// issue issues the certificates that are missing or out of date.
 func (s Certs) issue(ctx context.Context, e Env, h *goal.Host) error {
 	if e.Shared == nil {
 		return errNoKeys

@@ -23,11 +23,10 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// byKubeadm are the addons that only kubeadm's phases can make, on a control plane.
+// byKubeadm are the add-ons that only kubeadm's phases can create, on a control plane node.
 var byKubeadm = []string{addon.AddonKubeadm, addon.AddonKubeProxy}
 
-// kubeadmReady is what phases need that go through the API: admin.conf, which
-// leads to the endpoint, and the binding by which it may do everything.
+// kubeadmReady is the precondition of phases that use the API: admin.conf points to a working endpoint, and its RBAC binding exists.
 func (s Addon) kubeadmReady(c model.Cluster) error {
 	_, is := c.Addons[addon.AddonKubeadm]
 	if !is || !slices.Contains(append(slices.Clone(byKubeadm), addon.AddonCoreDNS), s.Name) {
@@ -62,7 +61,7 @@ func (o on) phases(ctx context.Context, e Env, phases ...[]string) ([]byte, erro
 		return nil, err
 	}
 	of := h.Inputs
-	of.Patches = nil // those of static pods
+	of.Patches = nil // these are for static pods
 	if slices.Contains(phases[0], addon.AddonCoreDNS) {
 		if of, err = patchedCoreDNS(ctx, e, of); err != nil {
 			return nil, err
@@ -75,8 +74,7 @@ func (o on) phases(ctx context.Context, e Env, phases ...[]string) ([]byte, erro
 	return runPhases(ctx, e, config, phases...)
 }
 
-// patchedCoreDNS brings the patches of CoreDNS to a folder of their own, which a
-// reboot takes away: kubeadm takes all that it finds in one.
+// patchedCoreDNS writes CoreDNS's patches to a temporary directory of their own, because kubeadm applies every patch in a directory.
 func patchedCoreDNS(ctx context.Context, e Env, of component.Inputs) (component.Inputs, error) {
 	files := e.Goal.Base
 	files.Layout.Kubelet.Patches = path.Join(of.Layout.Own.Stage, spec.PatchCoreDNS)
@@ -88,9 +86,8 @@ func patchedCoreDNS(ctx context.Context, e Env, of component.Inputs) (component.
 	return of, err
 }
 
-// restartProxies lets kube-proxies that were there before read their new
-// configuration: kubeadm changes it and restarts none. Those that are to use
-// another server are restarted one by one, by RestartProxy.
+// restartProxies restarts existing kube-proxy pods so that they load their new configuration, which kubeadm does not do. If they are to
+// use a different server, RestartProxy restarts them one by one instead.
 func (s Addon) restartProxies(ctx context.Context, e Env) error {
 	if s.Name != addon.AddonKubeProxy || e.Have.Addons[s.Name].Or(model.Installed{}).Digest == "" ||
 		len(restartProxies(e.Have, e.Goal.Want)) > 0 {
@@ -101,10 +98,9 @@ func (s Addon) restartProxies(ctx context.Context, e Env) error {
 	return err
 }
 
-// runPhases runs `kubeadm init phase …`. The configuration lies where a reboot
-// takes it away, and only while they run.
+// runPhases runs `kubeadm init phase …`. The configuration file is removed afterwards, and does not survive a reboot.
 func runPhases(ctx context.Context, e Env, config []byte, phases ...[]string) ([]byte, error) {
-	name := "kubeadm-" + strings.Join(phases[0][:min(2, len(phases[0]))], "-") // phases of several steps run side by side
+	name := "kubeadm-" + strings.Join(phases[0][:min(2, len(phases[0]))], "-") // phases of several steps run in parallel
 	file := path.Join(e.Goal.Layout.Own.Stage, name+".yaml")
 	if _, err := e.Host.WriteFiles(ctx, []host.File{{Path: file, Content: config, Mode: 0o600}}); err != nil {
 		return nil, err
@@ -114,7 +110,7 @@ func runPhases(ctx context.Context, e Env, config []byte, phases ...[]string) ([
 	for _, p := range phases {
 		args := append([]string{program(e, "kubeadm"), "init", "phase"}, p...)
 		if last, err = e.Host.Run(ctx, host.Cmd{Args: append(args, "--config", file), Unit: name}); err != nil {
-			if exit, is := errors.AsType[*host.ExitError](err); is { // the last line is what is told of it
+			if exit, is := errors.AsType[*host.ExitError](err); is { // errors show only the last line
 				exit.Stderr = strings.TrimSuffix(strings.TrimSpace(exit.Stderr), "To see the stack trace of this error execute with --v=5 or higher")
 			}
 			return nil, fmt.Errorf("kubeadm init phase %s: %w", strings.Join(p, " "), err)
@@ -124,16 +120,15 @@ func runPhases(ctx context.Context, e Env, config []byte, phases ...[]string) ([
 	return last.Stdout, err
 }
 
-// makePods brings manifests of kubeadm's to what is wanted. One that is there is
-// edited, if flags and image are all that differs. Else kubeadm writes it: a phase
-// writes the whole file, and drops what others have added. The old one is kept.
+// makePods brings kubeadm's manifests to the desired state. An existing one is edited if only its flags and image differ. Otherwise it is
+// backed up, and a kubeadm phase rewrites the whole file, which drops any manual additions.
 func (s Run) makePods(ctx context.Context, e Env, h *goal.Host, services []*service.Service) error {
 	for i, v := range s.Set {
 		m := services[i].Made
 		if m == nil || model.Same(e.Have.Hosts[s.ID].Components[v].Disk, s.Want.Components[v].Disk) {
 			continue
 		}
-		// Else there is nothing to look at. A manifest of others may lie aside, from where it comes back.
+		// Otherwise there is nothing to amend. An adopted manifest may have been moved aside, and is restored from there.
 		if !e.Have.Hosts[s.ID].Components[v].Disk.Is("") || m.OnlyNamed || len(services[i].Files)+len(m.Sources) > 0 {
 			done, err := s.amend(ctx, e, h, v, services[i])
 			if err != nil {
@@ -168,7 +163,7 @@ func (s Run) makePods(ctx context.Context, e Env, h *goal.Host, services []*serv
 			return err
 		}
 		if _, err = runPhases(ctx, e, config, m.Phase); err == nil && release.Binary(services[i].Version) != services[i].Version {
-			_, err = s.edit(ctx, e, services[i]) // kubeadm has named the image of the version that is emulated
+			_, err = s.edit(ctx, e, services[i]) // kubeadm used the image of the emulated version
 		}
 		if err != nil {
 			return err
@@ -177,7 +172,7 @@ func (s Run) makePods(ctx context.Context, e Env, h *goal.Host, services []*serv
 	return nil
 }
 
-// keepManifest copies a manifest that is there, before kubeadm writes another.
+// keepManifest backs up an existing manifest before kubeadm overwrites it.
 func (s Run) keepManifest(ctx context.Context, e Env, v model.Component) error {
 	at := component.ManifestPath(e.Goal.Layout, v)
 	kept, err := sh(ctx, e, "", `[ -e "$1" ] || exit 0
@@ -189,8 +184,7 @@ d=$2/$(date -u +%Y%m%dT%H%M%SZ)${1%/*}; mkdir -p -m 700 "$2" && mkdir -p "$d" &&
 	return err
 }
 
-// amend makes ready what the user adds to a pod, and edits a manifest that is
-// there; it says whether that is all.
+// amend prepares the user's additions to a pod, and edits its existing manifest. It reports whether that was enough.
 func (s Run) amend(ctx context.Context, e Env, h *goal.Host, v model.Component, svc *service.Service) (bool, error) {
 	if svc.Made.OnlyNamed {
 		return s.amendFound(ctx, e, h, v, svc)
@@ -199,13 +193,13 @@ func (s Run) amend(ctx context.Context, e Env, h *goal.Host, v model.Component, 
 		return false, err
 	}
 	if v == model.Etcd && !e.Have.Hosts[s.ID].Etcd.Data.Is(true) {
-		return false, nil // the first flags of a member without data say with whom it begins
+		return false, nil // a member without data needs new initial cluster flags
 	}
 	return s.edit(ctx, e, svc)
 }
 
-// custom looks whether what the user's volumes show is there, and sets patches of
-// the component aside that are not wanted any more: kubeadm takes all that it finds.
+// custom checks that the sources of the user's volumes exist. It also moves aside the component's patches that are no longer desired,
+// because kubeadm applies every patch that it finds.
 func (s Run) custom(ctx context.Context, e Env, svc *service.Service) error {
 	wanted := lists.Map(svc.Files, func(f service.File) string { return path.Base(f.Path) })
 	out, err := sh(ctx, e, "", `cd "$1" 2>/dev/null || exit 0
@@ -233,15 +227,14 @@ done`, e.Goal.Layout.Kubelet.Patches, e.Goal.Layout.Own.Kept, svc.Name, strings.
 	return err
 }
 
-// edit changes the manifest of a component at its flags and its image, if that is
-// all; it says whether it was.
+// edit changes the flags and the image in a component's manifest, if nothing else differs. It reports whether that was enough.
 func (s Run) edit(ctx context.Context, e Env, svc *service.Service) (bool, error) {
 	at := svc.Path()
 	text, err := sh(ctx, e, "", `[ ! -f "$1" ] || cat "$1"`, at)
 	if err != nil || text == "" {
 		return false, err
 	}
-	text = strings.TrimRight(text, "\n") + "\n" // what a command prints is trimmed
+	text = strings.TrimRight(text, "\n") + "\n" // command output is trimmed
 	edited, is := svc.Made.Edit(svc.Name, text)
 	if !is || edited == text {
 		return is, nil
@@ -249,11 +242,11 @@ func (s Run) edit(ctx context.Context, e Env, svc *service.Service) (bool, error
 	return true, write(ctx, e, []host.File{{Path: at, Content: []byte(edited), Mode: 0o600}})
 }
 
-// program is a program on the step's host.
+// program returns the command that runs a binary on the step's host.
 func program(e Env, name string) string { return e.Goal.Binary(model.HostID(e.Host.Name()), name) }
 
-// ownKubeadm is the configuration of kubeadm's that an adopted cluster has: it is
-// the source of what its phases make. nil in other clusters.
+// ownKubeadm returns an adopted cluster's own kubeadm configuration, which is the input of kubeadm's phases. It returns nil in other
+// clusters.
 func ownKubeadm(ctx context.Context, e Env) ([]byte, error) {
 	if !e.Goal.File.Spec.Origins().AdoptedKubeadm() {
 		return nil, nil

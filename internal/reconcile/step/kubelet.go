@@ -46,15 +46,15 @@ func unregistered(have, want *model.Host, v model.Component) bool {
 		have.Node.Registered.Is(false) && !precond.StandsAlone(have, want)
 }
 
-// throughOthers says that a kubelet uses the balancer of somebody else that it is to
-// use: where that leads (by a name, an address, straight to a server) is theirs.
+// throughOthers reports whether a kubelet uses an external load balancer, as desired. Whether it does so by a name, an address or a
+// single server is up to the operator.
 func throughOthers(is, want model.Known[model.Route]) bool {
 	kind := is.Or(model.Route{}).Kind
 	return want.Or(model.Route{}).Kind == model.SharedBalancer && (kind == model.SharedBalancer || kind == model.FixedServer)
 }
 
-// kubeletReady: a kubelet that runs its own API server starts before any answers; even
-// while images are imported, for until it has pods nobody gives it any.
+// kubeletReady lets a kubelet that runs its own API server start before any API server responds. It may even start while images are being
+// imported, since it has no pods yet.
 func (s Run) kubeletReady(c model.Cluster, h model.Host) error {
 	if s.Want.Components[model.APIServer].Pod && s.Want.Via.Or(model.Route{}).Kind == model.OwnServer && !precond.HasPods(&h) {
 		return precond.ContainerdRuns(h)
@@ -65,7 +65,7 @@ func (s Run) kubeletReady(c model.Cluster, h model.Host) error {
 	return s.nodeReady(c, h)
 }
 
-// nodeReady is what the agents of a node need.
+// nodeReady is the precondition of the kubelet and kube-proxy.
 func (s Run) nodeReady(c model.Cluster, h model.Host) error {
 	if err := s.RuntimeReady(h); err != nil {
 		return err
@@ -106,9 +106,8 @@ func (s Run) nodeReady(c model.Cluster, h model.Host) error {
 	return nil
 }
 
-// firstCertificate is for a kubelet without a client certificate. It renews it
-// by itself. A bootstrap token instead would be good for any node's name, and a
-// kubelet that starts before its API server could not use it.
+// firstCertificate issues a client certificate for a kubelet that has none; the kubelet then rotates it. A bootstrap token would be valid
+// for any node name, and a kubelet that starts before its API server could not use it.
 func (s Run) firstCertificate(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
 	if e.Joined {
 		return nil, nil

@@ -11,11 +11,11 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// whyLeaving is why a host is taken out.
+// whyLeaving is the reason given for removing a host.
 const whyLeaving = "removed from the file or its role changed"
 
-// Stop ends the services of a host that leaves. etcd goes on until the member
-// is off the list: a member that stops first counts as a lost one.
+// Stop stops the services of a host that is being removed. etcd keeps running until its member is removed, because it would otherwise
+// count as failed.
 type Stop struct{ on }
 
 func (s Stop) About() plan.About {
@@ -45,7 +45,7 @@ func (s Stop) Need(c model.Cluster) error {
 	var first model.HostID
 	for id, h := range c.Hosts {
 		if h.LeftOut != "" {
-			continue // its front door is not led elsewhere in this run; that it is cut off is judged
+			continue // its load balancer is not updated in this run; the risk assessment covers that
 		}
 		if id != s.ID && precond.Stays(h) && h.Up() && h.HasLocalLB() && h.Backends.Or(model.HostSet{}).Has(s.ID) && (first == "" || id < first) {
 			first = id
@@ -57,7 +57,7 @@ func (s Stop) Need(c model.Cluster) error {
 	return s.Unused(c)
 }
 
-// onlyServer: who was found stays with the server that it was made to use.
+// onlyServer refuses to stop the only API server that an adopted node is configured to use.
 func (s Stop) onlyServer(c model.Cluster) error {
 	by := model.Route{Kind: model.FixedServer, Backends: model.SetOf(s.ID)}
 	for _, id := range c.IDs() {
@@ -86,13 +86,11 @@ func (s Stop) Effect(c *model.Cluster) {
 
 func (s Stop) Interim(c *model.Cluster) { s.Effect(c) }
 
-// Clean takes everything off a host that quorate put there, and off one that was
-// found what the cluster did. Its copies of the
-// cluster's keys, and etcd's data of the living cluster, are destroyed once
-// they were seen elsewhere; the rest is kept.
+// Clean removes everything that quorate installed on a host or, on an adopted host, the cluster's state. Its copies of the cluster's
+// keys, and its data of the live etcd cluster, are destroyed once they are verified to exist elsewhere. The rest is backed up.
 type Clean struct {
 	on
-	Keep   bool // keys and data, too
+	Keep   bool // back up the keys and data too
 	origin model.Origin
 }
 
@@ -148,7 +146,7 @@ func (s Clean) Interim(c *model.Cluster) {
 	})
 }
 
-// bare is a host with nothing of quorate on it.
+// bare returns the host as it is after a cleanup.
 func bare(h model.Host) model.Host {
 	b := model.Host{Roles: h.Roles, Address: h.Address, Reached: h.Reached, Obstacle: h.Obstacle, Packages: h.Packages,
 		System: model.NotInstalled(), Binaries: model.Is(""), Images: model.Is(model.Set[string]{}), Keys: model.Is(model.NoKeys),

@@ -21,8 +21,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// People edit the manifests of a kubeadm cluster without telling kubeadm. A new node must run like its siblings, or its API server
-// may be unable to decrypt Secrets. The configuration that is stored in the cluster does not change.
+// Operators edit the manifests of a kubeadm cluster without updating kubeadm's configuration. A new node must run like its siblings, or
+// its API server may be unable to decrypt Secrets. The configuration that is stored in the cluster does not change.
 
 // manualEdits reads a component's manifest on a sibling. It returns the edits, and kubeadm's configuration with their flags.
 func manualEdits(ctx context.Context, e Env, from host.Host, to *goal.Host, v model.Component, config []byte) (clone.Edits, []byte, error) {

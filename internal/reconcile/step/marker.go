@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/internal/render/addon"
 )
 
-// Mark leaves the cluster's mark on a host that others have set up: whose it is,
-// and that its etcd has begun. It comes with the first change of the cluster.
+// Mark writes the marker files on an adopted host, which record its cluster and that its etcd is bootstrapped. It runs with the first
+// change to the cluster.
 type Mark struct{ on }
 
 func (s Mark) About() plan.About {
@@ -32,17 +32,17 @@ func marked(h *model.Host) {
 	}
 }
 
-// Interim implements plan.Step: the mark is there or not.
+// Interim implements plan.Step. The marker file is written atomically.
 func (s Mark) Interim(*model.Cluster) {}
 
 func (s Mark) Do(ctx context.Context, e Env) error { return write(ctx, e, s.marks(e)) }
 
-// MarkHost does the same outside of plans.
+// MarkHost runs the step Mark outside a plan.
 func MarkHost(ctx context.Context, e Env, id model.HostID) error {
 	return Mark{onHost(id, nil)}.Do(ctx, e)
 }
 
-// marks are the files of a host that say so. The mark itself goes last.
+// marks returns a host's marker files. The cluster's marker file is last.
 func (o on) marks(e Env) (files []host.File) {
 	own := e.Goal.Layout.Own
 	if e.Have.Hosts[o.ID].Etcd.Data.Is(true) {
@@ -51,8 +51,8 @@ func (o on) marks(e Env) (files []host.File) {
 	return append(files, host.File{Path: own.Marker, Content: []byte(e.Goal.Want.Name + "\n"), Mode: 0o644})
 }
 
-// mark proposes it for all hosts of an adopted cluster that have something of a
-// cluster on them; a new one gets its mark with its settings.
+// mark proposes Mark for the hosts of an adopted cluster that have cluster components. A new host gets its marker file with its system
+// settings.
 func mark(have, want model.Cluster) (out []plan.Step) {
 	for _, id := range have.IDs() {
 		h := have.Hosts[id]
@@ -66,8 +66,8 @@ func mark(have, want model.Cluster) (out []plan.Step) {
 	return out
 }
 
-// firstChange holds back what makes an adopted cluster quorate's (the marks, its
-// bindings, its file) until something else is to be changed.
+// firstChange holds back the steps that take over an adopted cluster (marker files, RBAC bindings and the stored cluster file) until
+// there is some other change to make.
 func firstChange(rules ...plan.Rule) plan.Rule {
 	return func(have, want model.Cluster) (out []plan.Step) {
 		for _, rule := range append(slices.Clone(rules), mark) {

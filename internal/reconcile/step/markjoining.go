@@ -8,10 +8,9 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// MarkJoining leaves a mark on a host that joins a living etcd, before it gets the
-// cluster's keys. With keys and without the mark it could be taken for a
-// founder while the older members do not answer, and found a second, empty
-// etcd beside theirs.
+// MarkJoining writes a marker file on a host that joins an existing etcd cluster, before it gets the cluster's keys. With the keys but no
+// marker file, it could be mistaken for an initial member while the existing members are unreachable, and bootstrap a second, empty
+// cluster.
 type MarkJoining struct{ on }
 
 func (s MarkJoining) About() plan.About {
@@ -22,7 +21,7 @@ func (s MarkJoining) Need(c model.Cluster) error {
 	if err := s.Reach(c); err != nil {
 		return err
 	}
-	if !c.Quorum("") { // a mark that is wrong would forbid a founder to begin
+	if !c.Quorum("") { // a wrong marker file would prevent the bootstrap
 		return precond.NoQuorum(c, ", so it is not certain that there is a cluster to join")
 	}
 	return s.learned(c)
@@ -32,7 +31,7 @@ func (s MarkJoining) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Etcd.Bootstrapped = model.Is(true) })
 }
 
-// Interim implements plan.Step: the mark is there or not.
+// Interim implements plan.Step. The marker file is written atomically.
 func (s MarkJoining) Interim(*model.Cluster) {}
 
 func (s MarkJoining) Do(ctx context.Context, e Env) error {

@@ -15,11 +15,10 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// members is what changes one step at a time, with health between.
+// members is the exclusive resource that serializes changes to etcd's membership.
 const members = "etcd members"
 
-// AddLearner lists a prepared host as a learner: it gets the data without a
-// vote, so that nothing depends on it until it has caught up.
+// AddLearner adds a prepared host as a learner. It replicates the data without voting, so nothing depends on it until it has caught up.
 type AddLearner struct{ on }
 
 func (s AddLearner) About() plan.About {
@@ -45,7 +44,7 @@ func (s AddLearner) Need(c model.Cluster) error {
 	if other, ok := c.Learner(); ok && other != s.ID {
 		return precond.NotYet(c, other, fmt.Sprintf("%s is currently the learner; etcd allows only one at a time", other))
 	}
-	// etcd adds nobody while a voter is away (etcdserver: mayAddMember, with strict-reconfig-check).
+	// etcd adds no member while a voter is down (etcdserver: mayAddMember, with strict-reconfig-check).
 	for _, id := range c.Critical() {
 		if v := c.Hosts[id]; v.Etcd.Member.Is(model.Voter) && !(v.Up() && v.Etcd.Healthy.Is(true)) {
 			return precond.NotYet(c, id, fmt.Sprintf("etcd cannot add a member while the member on %s is not serving", id))
@@ -64,7 +63,7 @@ func (s AddLearner) Effect(c *model.Cluster) {
 
 func (s AddLearner) Interim(c *model.Cluster) { s.Effect(c) }
 
-// Promote gives a caught-up learner its vote.
+// Promote makes a learner a voter once it has caught up.
 type Promote struct{ on }
 
 func (s Promote) About() plan.About {
@@ -93,7 +92,7 @@ func (s Promote) Effect(c *model.Cluster) {
 
 func (s Promote) Interim(c *model.Cluster) { s.Effect(c) }
 
-// RemoveMember takes a host off etcd's member list.
+// RemoveMember removes a host from etcd's member list.
 type RemoveMember struct {
 	on
 	why string
@@ -123,11 +122,11 @@ func (s RemoveMember) Need(c model.Cluster) error {
 	if c.Hosts[s.ID].Up() && s.Want.Roles == 0 {
 		return s.Unused(c)
 	}
-	return nil // a dead member serves nobody: the sooner it is off the list, the smaller the quorum
+	return nil // no client can use a dead member, and removing it lowers the quorum
 }
 
-// theirs: the members of an etcd that others run are theirs to change. The rest goes on,
-// unless the host would leave with half of what is on it.
+// theirs refuses to change the membership of an unmanaged etcd. The rest of the plan proceeds, unless the host also runs an API server,
+// and so would be only half removed.
 func (s RemoveMember) theirs(h model.Host) error {
 	const what = "its etcd is not managed by quorate, so quorate does not change the membership; if the host is leaving, remove it with " +
 		"etcdctl member remove and from etcd.external.endpoints in the kubeadm configuration; if it is staying, run quorate adopt again to add " +
@@ -149,10 +148,8 @@ func (s RemoveMember) Effect(c *model.Cluster) {
 
 func (s RemoveMember) Interim(c *model.Cluster) { s.Effect(c) }
 
-// SetAside stops etcd on a host that is no member and moves its old data out
-// of the way; the data is kept. An API server there that does not count as ready
-// may serve what that etcd holds, and stops with it: it begins anew, with
-// nothing remembered, once the host has joined.
+// SetAside stops etcd on a host that is not a member, and moves its old data to the backups. A local API server that does not count as
+// ready may be serving that data, so it is stopped too, and starts with empty caches once the host has joined.
 type SetAside struct{ on }
 
 func (s SetAside) About() plan.About {
@@ -173,7 +170,7 @@ func (s SetAside) Need(c model.Cluster) error {
 func (s SetAside) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
 		if !h.Etcd.Data.Is(false) {
-			h.Components[model.Etcd].Running = model.Is("") // why it failed goes with its data
+			h.Components[model.Etcd].Running = model.Is("") // clear the reason for its failure along with its data
 		}
 		h.Etcd.Data, h.Etcd.Bootstrapped, h.Etcd.Healthy, h.Etcd.DataLost = model.Is(false), model.Is(true), model.Is(false), false
 		h.Etcd.Damaged = false
@@ -188,7 +185,7 @@ func (s SetAside) Interim(c *model.Cluster) {
 	})
 }
 
-// stale are the services that SetAside stops besides etcd.
+// stale returns the services that SetAside stops besides etcd.
 func stale(h model.Host) []model.Component {
 	if h.Ready.Is(true) || !h.Runs(model.APIServer) {
 		return nil
@@ -206,9 +203,8 @@ func stopStale(h *model.Host) {
 	}
 }
 
-// listed finds the host on etcd's member list as it is now: by its peer address,
-// for a member that never started has no name; by its name; or as the one that
-// was seen to be its, for who left the file may have neither.
+// listed finds the host in etcd's current member list: by peer URL, because a member that never started has no name; by name; or by its
+// observed member ID, because a removed host may match neither.
 func listed(ctx context.Context, e Env, c *etcd.Client, id model.HostID) (etcd.Member, bool, error) {
 	members, err := c.Members(ctx)
 	if err != nil {
@@ -238,7 +234,7 @@ func leader(ctx context.Context, e Env, c *etcd.Client) (model.HostID, error) {
 		if m.ID != st.Leader {
 			continue
 		}
-		for id, seen := range e.Listed { // a member of others need not have its host's name
+		for id, seen := range e.Listed { // an adopted member may not have its host's name
 			if seen.ID == m.ID {
 				return id, nil
 			}
@@ -248,7 +244,7 @@ func leader(ctx context.Context, e Env, c *etcd.Client) (model.HostID, error) {
 	return "", errors.New("etcd currently has no leader")
 }
 
-// soon makes of etcd's two ways to say "too early" the engine's.
+// soon wraps etcd's two "too early" errors in ErrNotYet.
 func soon(err error) error {
 	if errors.Is(err, etcd.ErrNotCaughtUp) || errors.Is(err, etcd.ErrNotSettled) {
 		return fmt.Errorf("%w: %w", ErrNotYet, err)
@@ -284,8 +280,7 @@ func (s Promote) Do(ctx context.Context, e Env) error {
 	return soon(c.Promote(ctx, m.ID))
 }
 
-// Do implements Action. A leader hands over first, so that nobody waits for an
-// election.
+// Do implements Action. If the member is the leader, it transfers leadership first, so that clients do not wait for an election.
 func (s RemoveMember) Do(ctx context.Context, e Env) error {
 	c, err := e.Etcd(ctx)
 	if err != nil {
@@ -295,7 +290,7 @@ func (s RemoveMember) Do(ctx context.Context, e Env) error {
 	if err != nil || !there {
 		return err
 	}
-	// Of what is removed there must be a way back.
+	// Save a snapshot first, so that the removal can be undone.
 	at, err := leader(ctx, e, c)
 	if err != nil {
 		return err

@@ -19,10 +19,9 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// What a new host of an adopted cluster needs beside what quorate brings is found out
-// before anything is written on it.
+// The files that a new host of an adopted cluster needs, beyond those from quorate, are determined before anything is written to it.
 
-// What is carried over at most: configuration, not data.
+// The limits on what is copied from another host: configuration, not data.
 const (
 	carryFiles = 64
 	carryBytes = 1 << 20
@@ -69,7 +68,7 @@ func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, erro
 	return carry(ctx, from, s.ID, bring)
 }
 
-// brought tells of such files.
+// brought reports the files that were copied.
 func (s on) brought(e Env, files []host.File) {
 	for _, f := range files {
 		if path.Dir(f.Path) != e.Goal.Layout.Own.Stopped { // manifests are reported when their pods start
@@ -78,7 +77,7 @@ func (s on) brought(e Env, files []host.File) {
 	}
 }
 
-// resolves: a name that others lead to their balancer must lead there on the host, too.
+// resolves checks that the name of an external load balancer also resolves on the new host.
 func (s on) resolves(ctx context.Context, e Env) error {
 	name, _, _ := net.SplitHostPort(e.Goal.Base.Endpoint())
 	if e.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer {
@@ -91,8 +90,7 @@ func (s on) resolves(ctx context.Context, e Env) error {
 	return nil
 }
 
-// sibling is a control plane that has what the volumes show: one that was found, or
-// one that runs, to which it was carried.
+// sibling returns a control plane node that has the contents of the volumes: an adopted one, or a running one to which they were copied.
 func (o on) sibling(e Env) (host.Host, error) {
 	var joined host.Host
 	for _, id := range e.Have.IDs() { // including one that is being replaced
@@ -100,7 +98,7 @@ func (o on) sibling(e Env) (host.Host, error) {
 		if id == o.ID || e.Goal.Hosts[id] != nil && !h.Node.ControlPlane || !up.Up() || e.On(id) == nil {
 			continue
 		}
-		if h.Origin.Found() && !up.Components[model.APIServer].Disk.Is("") { // else it is a worker that becomes one
+		if h.Origin.Found() && !up.Components[model.APIServer].Disk.Is("") { // otherwise it is a worker being promoted
 			return e.On(id), nil
 		}
 		if joined == nil && up.Runs(model.APIServer) {
@@ -114,7 +112,7 @@ func (o on) sibling(e Env) (host.Host, error) {
 	return joined, nil
 }
 
-// carry reads files, and those of folders, from a host.
+// carry reads files, and the contents of directories, from a host.
 func carry(ctx context.Context, from host.Host, to model.HostID, paths []string) (files []host.File, err error) {
 	out, err := host.Output(ctx, from, host.Script{What: "list the files in volumes", Text: `for p; do
 	[ -e "$p" ] || { echo "absent 0 $p"; continue; }
@@ -135,7 +133,7 @@ done`, Args: paths})
 				"nothing was changed on the second host",
 				w[2], from.Name(), to)
 		}
-		if slices.ContainsFunc(files, func(f host.File) bool { return f.Path == w[2] }) { // both it and its directory were asked for
+		if slices.ContainsFunc(files, func(f host.File) bool { return f.Path == w[2] }) { // both it and its directory were requested
 			continue
 		}
 		mode, err := strconv.ParseUint(w[0], 8, 32)
@@ -143,7 +141,7 @@ done`, Args: paths})
 		if err := errors.Join(err, errSize); err != nil {
 			return nil, host.Errorf(from.Name(), "read the list of %s: %w", strings.Join(paths, ", "), err)
 		}
-		mode = cmp.Or(mode, 0o600) // host.File takes 0 for its default, which all may read
+		mode = cmp.Or(mode, 0o600) // 0 would select host.File's world-readable default
 		if total += size; total > carryBytes || len(files) == carryFiles {
 			return nil, fmt.Errorf("the contents of %s exceed %d files or %d bytes, which is too much to copy as configuration: "+
 				"copy what is needed to %s yourself, then apply again; "+

@@ -25,8 +25,7 @@ var frontDoor = traits{
 	},
 }
 
-// giveSockets makes the sockets of a unit's first process and its children those of a
-// user.
+// giveSockets changes the owner of the sockets of a unit's main process and its children.
 const giveSockets = `p=$(systemctl show -p MainPID --value "$1")
 [ "${p:-0}" != 0 ] && [ "$(stat -c %U "/proc/$p")" != "$2" ] || exit 0
 for p in "$p" $(cat "/proc/$p/task/$p/children" 2>/dev/null); do
@@ -35,9 +34,8 @@ for p in "$p" $(cat "/proc/$p/task/$p/children" 2>/dev/null); do
 	done
 done`
 
-// shareAddresses lets a load balancer share its addresses with one of another kind
-// that root started, as a HAProxy: Linux asks whose the sockets are, which
-// is who opened them or got them by chown.
+// shareAddresses lets a load balancer bind the same addresses as one of another kind that root started, such as HAProxy. Linux allows
+// that only if the sockets have the same owner, which chown can change.
 func (s Run) shareAddresses(ctx context.Context, e Env, have model.Host) error {
 	at := e.Goal.Layout
 	for _, v := range s.Set {
@@ -56,16 +54,15 @@ func (s Run) shareAddresses(ctx context.Context, e Env, have model.Host) error {
 	return nil
 }
 
-// doorReady: who already has a working front door gets a new backend only once
-// that answers, unless the front door checks that by itself.
+// doorReady adds a backend to a working node-local load balancer only once that backend responds, unless the load balancer has its own
+// health checks.
 func (s Run) doorReady(c model.Cluster, h model.Host, checks bool) error {
 	serving := c.Serving()
 	if !h.HasLocalLB() {
 		return s.opens(c, h, serving, checks)
 	}
 	has, wants := h.Backends.Or(model.HostSet{}), s.Want.Backends.Or(model.HostSet{})
-	// What is taken from behind the door still runs. Whether it answers just now
-	// decides nothing: it may be slow for a moment.
+	// Check whether a backend that is being removed is still running. Ignore whether it responds right now, since it may be briefly slow.
 	loses := slices.ContainsFunc(has.Without(wants).List(), func(id model.HostID) bool {
 		b := c.Hosts[id]
 		return b.Up() && b.Runs(model.APIServer)
@@ -77,7 +74,7 @@ func (s Run) doorReady(c model.Cluster, h model.Host, checks bool) error {
 		return fmt.Errorf("none of its backend API servers responds (%s)", wants)
 	}
 	if checks && !h.Runs(model.Balancer) && s.Want.EtcdVia.Is(model.Route{Kind: model.LocalBalancer}) {
-		loses = false // the API server here restarts only once its way to etcd is there
+		loses = false // the local API server restarts only once its route to etcd exists
 	}
 	for _, id := range wants.List() {
 		b := c.Hosts[id]
@@ -97,8 +94,8 @@ func (s Run) doorReady(c model.Cluster, h model.Host, checks bool) error {
 	return s.membersReady(c, h)
 }
 
-// membersReady: a balancer that leads an API server to etcd keeps a voter that
-// serves. A member that is no voter yet may stand behind it: it is not used.
+// membersReady requires that a load balancer for etcd keeps a healthy voter. Backends that are not voters yet are allowed, since it does
+// not use them.
 func (s Run) membersReady(c model.Cluster, h model.Host) error {
 	if h.EtcdVia.Or(model.Route{}).Kind != model.LocalBalancer || s.Want.EtcdVia.Or(model.Route{}).Kind != model.LocalBalancer ||
 		!c.Quorum("") {

@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// ConfigureNode gives a registered node its pod CIDR and labels, opens it again when
-// it was to leave and stays, and is done when the node is Ready.
+// ConfigureNode sets a registered node's pod CIDR and labels, and uncordons it if quorate had cordoned it. It is done when the node is
+// Ready.
 type ConfigureNode struct{ on }
 
 func (s ConfigureNode) About() plan.About {
@@ -56,10 +56,10 @@ func (s ConfigureNode) Effect(c *model.Cluster) {
 
 func (s ConfigureNode) Interim(*model.Cluster) {}
 
-// noNode is a host that is no node.
+// noNode is the state of a host that has no Node object.
 var noNode = model.NodeState{Registered: model.Is(false), Ready: model.Is(false), Configured: model.Is(false), Drained: model.Is(false)}
 
-// DeleteNode takes a host that leaves out of the API.
+// DeleteNode deletes the Node object of a host that is being removed.
 type DeleteNode struct {
 	on
 	drained bool
@@ -84,7 +84,7 @@ func (s DeleteNode) Need(c model.Cluster) error {
 	case s.Undrained(h):
 		return errors.New("it has not been drained yet")
 	}
-	if h.Origin.AdoptedNode() && c.Addons[goal.ClusterAddon].Is(model.Installed{}) { // its node is all that says where it is
+	if h.Origin.AdoptedNode() && c.Addons[goal.ClusterAddon].Is(model.Installed{}) { // only its Node has its address
 		return errors.New("its removal is not recorded in the cluster yet")
 	}
 	return nil
@@ -114,9 +114,8 @@ func (s ConfigureNode) Do(ctx context.Context, e Env) error {
 	return fmt.Errorf("%w: the kubelet has not registered its node", ErrNotYet)
 }
 
-// register lets the host's kubelet register its node now. One that began before its
-// API server served tries every 7 s, and looks for its pods every 30 s; one whose node
-// somebody has deleted does not try at all.
+// register restarts the host's kubelet so that it registers its node now. One that started before its API server retries only every 7 s,
+// and syncs its pods every 30 s; one whose Node was deleted never retries.
 func register(ctx context.Context, e Env) error {
 	_, err := sh(ctx, e, "", `began=$(systemctl show -p ActiveEnterTimestampMonotonic --value "$1") # in µs
 read -r up rest </proc/uptime

@@ -10,10 +10,10 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// hands are the ways in which things are written, by the origin of the cluster.
+// hands holds the parts of setting up a host that depend on the cluster's origin.
 type hands struct {
 	programs func(Binaries, context.Context, Env, *goal.Host) error
-	// carry checks a host that joins, and reads what it must get from another one.
+	// carry checks a new host, and reads the files that it needs from another one.
 	carry func(on, context.Context, Env, *goal.Host) ([]host.File, error)
 }
 
@@ -32,13 +32,13 @@ func onlyResolve(o on, ctx context.Context, e Env, _ *goal.Host) ([]host.File, e
 	return nil, o.resolves(ctx, e)
 }
 
-// tenancy is how a host is entered and left, by its own origin.
+// tenancy holds the parts of setting up and cleaning up a host that depend on its own origin.
 type tenancy struct {
 	settle func(System, context.Context, Env, *goal.Host) error
-	title  func(wrong string) (title, why string) // of that step
-	clean  func() string                          // the script that takes the cluster off it
-	left   string                                 // what that leaves
-	// keepsRole: when it is clean it is not bare enough to join as a new one.
+	title  func(wrong string) (title, why string) // the title and reason of the step System
+	clean  func() string                          // the cleanup script
+	left   string                                 // describes what the cleanup leaves in place
+	// keepsRole means that its role cannot change, because a cleanup leaves too much for it to rejoin as a new host.
 	keepsRole bool
 }
 
@@ -57,7 +57,7 @@ func guest(clean func() string) tenancy {
 		title: func(string) (string, string) { return "add the cluster's host names to " + goal.HostsPath, "" }}
 }
 
-// cleanScript is that of a host. One that was made like others is cleaned like them.
+// cleanScript returns a host's cleanup script. A cloned host is cleaned up like its original.
 func cleanScript(at layout.Layout, of model.Origin) string {
 	if at.Origins.Cloned(model.Kubelet) {
 		of = model.FoundUnits

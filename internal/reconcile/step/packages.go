@@ -13,10 +13,10 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Packages installs what the host needs from its own distribution.
+// Packages installs the packages that the host needs from its distribution.
 type Packages struct {
 	on
-	lacks model.Set[string] // commands
+	lacks model.Set[string] // the missing commands
 }
 
 func (s Packages) About() plan.About {
@@ -35,7 +35,7 @@ func (s Packages) Interim(*model.Cluster) {}
 //go:embed packages.sh
 var packagesScript string
 
-// busyEvery is the time between two looks at who holds them.
+// busyEvery is the interval between checks for a running package manager.
 const busyEvery = 3 * time.Second
 
 func (s Packages) Do(ctx context.Context, e Env) error {
@@ -64,8 +64,8 @@ done`
 	return err
 }
 
-// alone waits until nobody else works on the host's packages, as a new machine does by
-// itself for its first minutes, and says so.
+// alone waits until no other process is using the package manager, as one often is in a new machine's first minutes, and tells the
+// operator.
 func alone(ctx context.Context, e Env, text string) error {
 	for said := ""; ; {
 		who, err := host.Output(ctx, e.Host, host.Script{What: "check for a running package manager", Text: text + "\nbusy"})

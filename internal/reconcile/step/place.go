@@ -17,9 +17,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// placeScript says of files, named as in a store, where they lie with the digest
-// that their folder is named by. A changed one is kept elsewhere for who wants to
-// know how; its successor takes its place at once.
+// placeScript takes paths in a store, and prints where each file exists with the digest that its directory is named after. A modified
+// file is backed up for investigation, and is then replaced.
 const placeScript = `for p; do
 	wants=${p#sha256/}; wants=${wants%%/*}
 	for d in $AT_SEED $AT_STORE; do
@@ -32,16 +31,16 @@ const placeScript = `for p; do
 	done
 done`
 
-// holdScript says where files lie on a host that hands them to others.
+// holdScript prints where files are on a host that can pass them on to others.
 const holdScript = `for p; do
 	for d in $AT_SEED $AT_STORE; do [ ! -s "$d/$p" ] || { echo "there $p $d"; break; }; done
 done`
 
-// inStore is an artefact's path in a store.
+// inStore returns an artifact's path in a store.
 func inStore(f artifact.File) string { return path.Join("sha256", f.SHA256, f.Name) }
 
-// place returns where artefacts lie on the host, by their names: found there already (a
-// bundle on the disk, a lab's shared folder), or brought from another host or from here.
+// place ensures that artifacts are on the host, and returns their paths by name. They may already be there (a bundle on disk, a lab's
+// shared directory), or are copied from another host or from this machine.
 func place(ctx context.Context, e Env, files []artifact.File) (map[string]string, error) {
 	if i := slices.IndexFunc(files, func(f artifact.File) bool { return f.SHA256 == "" }); i >= 0 {
 		return nil, fmt.Errorf("%s: %s is needed now but was not when the run started; run quorate artifacts build, then apply again",
@@ -76,7 +75,7 @@ func place(ctx context.Context, e Env, files []artifact.File) (map[string]string
 	return where, e.Depot.Deliver(ctx, to, lacks, transfer.Notes{Say: e.Say, Progress: e.Progress})
 }
 
-// there reads where files lie, by their paths in a store.
+// there parses a script's output into the files' locations, by their paths in a store.
 func there(out string) map[string]string {
 	at := map[string]string{}
 	for l := range strings.Lines(out) {
@@ -87,19 +86,18 @@ func there(out string) map[string]string {
 	return at
 }
 
-// supplied has a depot: the run's, or one for the step alone.
+// supplied returns e with a Depot: the run's, or a new one for this step.
 func (e Env) supplied() Env {
 	e.Depot = cmp.Or(e.Depot, &transfer.Distributor{Port: e.Goal.Layout.Own.HandoverPort})
 	return e
 }
 
-// peer is a host as the others see it.
+// peer returns a host with the address at which other hosts reach it.
 func (e Env) peer(h host.Host) transfer.Peer {
 	return transfer.Peer{Host: h, Address: e.Have.Hosts[model.HostID(h.Name())].Address}
 }
 
-// askHolders asks a host or two that have their programs which of some files they have:
-// the host of the step can get them there.
+// askHolders asks up to two hosts with installed binaries which of the files they have, so that the step's host can copy them from there.
 func (e Env) askHolders(ctx context.Context, lacks []transfer.File) {
 	lacks = slices.DeleteFunc(slices.Clone(lacks), e.Depot.Held)
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
@@ -117,7 +115,7 @@ func (e Env) askHolders(ctx context.Context, lacks []transfer.File) {
 		args := lists.Map(lacks, func(f transfer.File) string { return strings.TrimPrefix(f.At, e.Goal.Layout.Own.Store+"/") })
 		out, err := host.Output(ctx, e.On(id), host.Script{What: "list its binaries", Text: e.Goal.Layout.Script(holdScript), Args: args})
 		if err != nil {
-			continue // then it hands over nothing
+			continue // do not use this host as a source
 		}
 		at := there(out)
 		for i, f := range lacks {

@@ -8,7 +8,7 @@ import (
 
 var podNetwork = traits{group: foundation, uncertified: true, reloads: true, ready: Run.podCIDRsKnown}
 
-// podCIDRsKnown: after a restore onto new hosts, only the restored Nodes tell which pod CIDRs are free.
+// podCIDRsKnown holds back the pod network after a restore onto new hosts, until the restored Nodes show which pod CIDRs are free.
 func (Run) podCIDRsKnown(c model.Cluster, _ model.Host) error {
 	if at, restoring := c.Restoring(); restoring && !c.Hosts[at].Etcd.Recovery.Pruned {
 		return errNotPruned

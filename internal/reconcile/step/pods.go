@@ -2,9 +2,8 @@ package step
 
 import "quorate.dev/quorate/internal/model"
 
-// ended writes that a component was stopped for good. Of what does not run
-// already the reason stays that was told. The manifest of a static pod goes with
-// it: the kubelet runs what lies there.
+// ended records that a component was stopped permanently. One that was already stopped keeps its reason. A static pod also loses its
+// manifest, since the kubelet would otherwise restart it.
 func ended(h *model.Host, v model.Component) {
 	u := &h.Components[v]
 	if !u.Running.Is("") {

@@ -14,15 +14,14 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// A kubelet knows a static pod by a digest of its whole structure, which grows with the
-// minors. So a kubelet of another minor makes all of them anew, at a moment of its own
-// choice. quorate ends them itself before that kubelet starts: then the step is a restart
-// of the host's voter and API server, is judged so, and is done when they serve again.
+// A kubelet identifies a static pod by a hash of its whole structure, which gains fields in each minor version. A kubelet of a different
+// minor version therefore recreates all static pods, at a time of its choosing. quorate stops them itself before that kubelet starts. The
+// step is then a restart of the host's etcd member and API server, is assessed as one, and is done when they serve again.
 
-// podsAnew are the static pods that restart with a step on some components.
+// podsAnew returns the static pods that restart together with the given components.
 func podsAnew(have, want *model.Host, set []model.Component) (out []model.Component) {
 	if set[0] == model.Etcd && precond.Changes(have, want, model.Etcd) && have.Components[model.Etcd].Pod && have.Runs(model.Etcd) &&
-		have.Runs(model.APIServer) { // it asks that member alone, and would leave its clients waiting
+		have.Runs(model.APIServer) { // it uses only that member, and would leave its clients waiting
 		return []model.Component{model.Etcd, model.APIServer}
 	}
 	// A running kubelet tries the new pod while the old one is still terminating, and then not again for 10 to 15 s.
@@ -69,8 +68,7 @@ func (o on) podsSettled(h *model.Host) error {
 	return nil
 }
 
-// anewScript ends static pods in the order given while no kubelet runs. The kubelet
-// starts again whatever happens.
+// anewScript stops static pods in the given order while the kubelet is stopped. The kubelet is started again even if the script fails.
 const anewScript = `trap 'systemctl daemon-reload; systemctl start --no-block $UNIT_KUBELET' EXIT
 systemctl stop quorate-hold.timer 2>/dev/null || true
 systemctl stop $UNIT_KUBELET
@@ -82,7 +80,7 @@ for n; do
 	[ -z "$ids" ] || $crictl stop -t $t $ids >/dev/null
 done`
 
-// holdKubeletScript keeps the kubelet from seeing a new manifest until anewScript has run, a minute at most.
+// holdKubeletScript keeps the kubelet from seeing a new manifest until anewScript has run, for at most a minute.
 const holdKubeletScript = `systemctl stop quorate-hold.timer 2>/dev/null || true
 systemd-run -q --collect --unit=quorate-hold --on-active=60 --timer-property=AccuracySec=1s systemctl start $UNIT_KUBELET
 systemctl stop $UNIT_KUBELET`
@@ -95,8 +93,8 @@ func (s Run) holdKubelet(ctx context.Context, e Env) (err error) {
 	return err
 }
 
-// restartWithPods starts the kubelet anew, and the static pods with it. Who asks ends
-// before whom it asks. It goes on when quorate is killed.
+// restartWithPods restarts the kubelet together with its static pods, and stops clients before their servers. It completes even if
+// quorate is killed.
 func (s Run) restartWithPods(ctx context.Context, e Env) error {
 	at := e.Goal.LayoutOn(s.ID)
 	var names []string

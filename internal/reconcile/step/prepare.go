@@ -18,11 +18,11 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// System makes the host's settings: kernel modules, sysctls, names, folders.
+// System applies the host's system settings: kernel modules, sysctls, host names and directories.
 type System struct {
 	on
 	origin model.Origin
-	wrong  string // which setting is not as it was made; "": nothing is known of one
+	wrong  string // which setting has drifted, if that is known
 }
 
 func (s System) About() plan.About {
@@ -36,7 +36,7 @@ func (s System) Need(c model.Cluster) error {
 
 func (s System) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
-		h.System, h.Clean = s.Want.System, model.Is(false) // the cluster's mark is there
+		h.System, h.Clean = s.Want.System, model.Is(false) // it includes the marker file
 		if h.Marked.Known() {
 			marked(h)
 		}
@@ -48,7 +48,7 @@ func (s System) Interim(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.System = model.Unknown[model.Installed]("being changed") })
 }
 
-// Binaries puts the programs onto the host.
+// Binaries installs the binaries on the host.
 type Binaries struct {
 	on
 	why string
@@ -105,8 +105,8 @@ func (s Images) Effect(c *model.Cluster) {
 
 func (s Images) Interim(*model.Cluster) {}
 
-// settingsScript makes settings true now and after the next boot: a file that is read later
-// than quorate's own, as guides to hardening have them, would undo them then.
+// settingsScript applies the settings now, and makes sure that they survive a reboot. A file that is read after quorate's, as hardening
+// guides often add, would otherwise override them.
 const settingsScript = `for m; do case $m in *.*) ;; *) modprobe -q "$m" 2>/dev/null || true ;; esac; done
 sysctl -q -p $AT_SYSCTLS
 last=
@@ -117,7 +117,7 @@ for f in "${AT_SYSCTLS%/*}"/*.conf; do
 done
 case $last in /*) cp -p $AT_SYSCTLS $AT_SYSCTLS_LAST ;; esac`
 
-// namesScript lets systemd know what keeps the cluster's names, which goes with the last of them.
+// namesScript makes systemd load the unit that restores the cluster's host names, or removes that unit once there are none.
 const namesScript = `grep -q '^# BEGIN quorate' /etc/hosts || rm -f $AT_NAMES_HOOK $AT_NAMES_UNIT $AT_NAMES
 systemctl daemon-reload`
 
@@ -129,7 +129,7 @@ func (s System) Do(ctx context.Context, e Env) error {
 	return origins[h.Origin].settle(s, ctx, e, h)
 }
 
-// enter writes the host's files and more, and returns its hosts file as it was.
+// enter writes the host's system files and the extra ones in more, and returns the previous content of its hosts file.
 func (s System) enter(ctx context.Context, e Env, h *goal.Host, more []host.File) (string, error) {
 	old, err := e.Host.ReadFile(ctx, goal.HostsPath)
 	if err != nil {
@@ -142,13 +142,13 @@ func (s System) enter(ctx context.Context, e Env, h *goal.Host, more []host.File
 	return string(old), err
 }
 
-// names is all that is set where others have made the other settings.
+// names writes only the host names and the marker files, on an adopted host.
 func (s System) names(ctx context.Context, e Env, h *goal.Host) error {
 	_, err := s.enter(ctx, e, h, s.marks(e))
 	return err
 }
 
-// settings makes all of them.
+// settings applies all system settings.
 func (s System) settings(ctx context.Context, e Env, h *goal.Host) error {
 	carried, err := s.carried(ctx, e, h)
 	if err != nil {
@@ -162,8 +162,7 @@ func (s System) settings(ctx context.Context, e Env, h *goal.Host) error {
 		return err
 	}
 	s.brought(e, carried)
-	// A module that is built in, or loaded by the machine around a container,
-	// cannot be loaded here: what counts is whether its settings are there.
+	// modprobe may fail for a module that is built in, or was loaded by a container's host. What matters is that its sysctls exist.
 	_, err = sh(ctx, e, "", e.Goal.Layout.Script(settingsScript),
 		slices.Concat(h.System.Modules, slices.Sorted(maps.Keys(h.System.Sysctls)))...)
 	return err
@@ -177,7 +176,7 @@ func (s Binaries) Do(ctx context.Context, e Env) error {
 	return handsOf(e).programs(s, ctx, e, h)
 }
 
-// install brings the programs from the store, and links them.
+// install places the binaries in the host's store, and links to them.
 func (s Binaries) install(ctx context.Context, e Env, h *goal.Host) error {
 	paths := slices.Sorted(maps.Keys(h.Binaries))
 	where, err := place(ctx, e, lists.Map(paths, func(at string) artifact.File { return h.Binaries[at] }))
@@ -190,26 +189,25 @@ func (s Binaries) install(ctx context.Context, e Env, h *goal.Host) error {
 		version := e.Goal.VersionLink(name)
 		args = append(args, version, where[name], "", at, version, "")
 		if _, moves := h.MovedBy(name); moves {
-			args[len(args)-1] = "there" // its own step moves it
+			args[len(args)-1] = "there" // the step that restarts its component switches it
 		}
 	}
 	if _, err = sh(ctx, e, "", linkScript, args...); err != nil {
 		return err
 	}
-	// They are read once now, where there is time, and not in the next look at the host.
+	// Compute their digests now, while there is time, rather than in the next observation.
 	_, err = sh(ctx, e, "", e.Goal.Layout.Script(service.DigestScript+labelScript+`digests "$@" >/dev/null`),
 		slices.Collect(maps.Values(where))...)
 	return err
 }
 
-// labelScript marks files as programs where there is SELinux, under which systemd starts
-// nothing with the label of /var/lib. A store that is read-only is its owner's to label.
+// labelScript labels files as executables under SELinux, where systemd starts nothing that has the label of /var/lib. A read-only store
+// must be labelled by its owner.
 const labelScript = `if [ -e /sys/fs/selinux/enforce ]; then for p; do [ ! -w "$p" ] || chcon -t bin_t "$p" || true; done; fi
 `
 
-// linkScript makes links, LINK TO STAYS ...: each is renamed over the old one, so that
-// at no moment is there no program. One that is right stays, and so does one that
-// leads to a program where STAYS is not empty.
+// linkScript creates symlinks from arguments of the form LINK TARGET KEEP .... Each is renamed over the old one, so that the binary is
+// never missing. A correct link is left alone, and so is any working one if KEEP is not empty.
 const linkScript = `while [ $# -gt 0 ]; do
 	if [ -n "$3" ] && [ -s "$1" ]; then :
 	elif [ ! -L "$1" ] || [ "$(readlink "$1")" != "$2" ]; then

@@ -13,7 +13,7 @@ import (
 //go:embed proxy.sh
 var proxyScript string
 
-// updateProxy gives a worker's adopted proxy the wanted API servers, and reloads it without dropping a connection.
+// updateProxy sets the desired API servers in a worker's adopted proxy, and reloads it without dropping a connection.
 func (s Run) updateProxy(ctx context.Context, e Env) error {
 	at := e.Goal.Layout
 	config := at.Nginx.Config

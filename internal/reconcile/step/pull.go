@@ -20,7 +20,7 @@ var pullText string
 
 const (
 	pullSilence = 8 * time.Second // a registry that sends no data for this long counts as unreachable
-	pullLimit   = 4 * time.Minute // for all of a node's images; the rest of the step's time is for bringing them
+	pullLimit   = 4 * time.Minute // for all of a node's images; the rest of the step's time is for uploading them
 )
 
 // importMissing gives a node the images that it lacks and no others. Those with the cluster's own names are pulled if possible.

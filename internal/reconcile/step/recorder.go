@@ -55,7 +55,7 @@ func (s InstallRecorder) Interim(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Recorder.Valid = false })
 }
 
-// startRecorder prints the first report. It waits for that, so that the snapshot that follows is one to which the history applies.
+// startRecorder starts the recorder, and waits for and prints its first report, so that the history covers the snapshot that follows.
 const startRecorder = `unit=${AT_HISTORY_UNIT##*/}
 systemctl daemon-reload
 systemctl start "$unit"
@@ -90,6 +90,6 @@ func (s InstallRecorder) Do(ctx context.Context, e Env) error {
 	if err := runTimer(ctx, e); err != nil {
 		return err
 	}
-	_, err = run(`systemctl enable -q "${AT_HISTORY_UNIT##*/}"`) // last, because by that the step counts as done
+	_, err = run(`systemctl enable -q "${AT_HISTORY_UNIT##*/}"`) // last, because this marks the step as done
 	return err
 }

@@ -22,8 +22,8 @@ import (
 //go:embed recover.sh
 var recoverScript string
 
-// recovering runs a verb of recover.sh. With a unit it goes on when the
-// connection is lost, and who repeats it waits for its end.
+// recovering runs a subcommand of recover.sh. Given a unit name, it keeps running if the connection is lost, and a repeated call waits
+// for it.
 func recovering(ctx context.Context, e Env, unit, doing, verb string, args ...string) (string, error) {
 	text, args := recoverScript, append([]string{verb}, args...)
 	if verb == "stage" && e.Recovery.From == "" && e.Goal.Layout.Origins.Cloned(model.Etcd) { // the unit names its own certificates
@@ -42,7 +42,7 @@ func recovering(ctx context.Context, e Env, unit, doing, verb string, args ...st
 	return out, said(e.Host, doing, err)
 }
 
-// recoverVerbs is recover.sh, which knows where everything lies.
+// recoverVerbs prefixes the text of recover.sh with the paths that it needs.
 func recoverVerbs(at layout.Layout, text string) string {
 	client, server, peer := at.PKI.Leaf(pki.EtcdHealthcheckClient), at.PKI.Leaf(pki.EtcdServer), at.PKI.Leaf(pki.EtcdPeer)
 	certs := fmt.Sprintf("CLIENT_CERT=%s CLIENT_KEY=%s SERVER_CERT=%s SERVER_KEY=%s PEER_CERT=%s PEER_KEY=%s\n",
@@ -50,7 +50,7 @@ func recoverVerbs(at layout.Layout, text string) string {
 	return service.Script(at, certs+text)
 }
 
-// said puts the script's own words in the place of its exit status.
+// said returns an error with the script's stderr instead of its exit status.
 func said(h host.Host, doing string, err error) error {
 	var exit *host.ExitError
 	switch {
@@ -69,7 +69,7 @@ type recovered struct {
 	At       model.HostID // the survivor
 }
 
-// chosen is the need of all that follows the choice.
+// chosen is the precondition of every step after ChooseSurvivor.
 func (s recovered) chosen(c model.Cluster) error {
 	if err := s.Reach(c); err != nil {
 		return err
@@ -84,13 +84,13 @@ func (s recovered) chosen(c model.Cluster) error {
 	return nil
 }
 
-// parties are the hosts that have a part in what a recovery ends.
+// parties returns the reachable critical hosts that belong to the cluster being recovered.
 func parties(c model.Cluster) []model.HostID {
 	return lists.Where(c.Critical(), func(id model.HostID) bool { return new(c.Hosts[id]).IsParty() })
 }
 
-// still says who still runs one of some services. Once the new data is in place
-// the survivor may: its own serve that, also after a reboot.
+// still returns an error if a host other than but still runs one of the services. The survivor is exempt once the new data is in place,
+// because its services then use that, even after a reboot.
 func (s recovered) still(c model.Cluster, but model.HostID, services ...model.Component) error {
 	for _, id := range parties(c) {
 		if id == s.At && c.Hosts[id].Etcd.Recovery.InPlace {
@@ -105,7 +105,7 @@ func (s recovered) still(c model.Cluster, but model.HostID, services ...model.Co
 	return nil
 }
 
-// recoverEtcd proposes what is left of the recovery that is under way.
+// recoverEtcd proposes the remaining steps of the recovery in progress.
 func recoverEtcd(have, want model.Cluster) (out []plan.Step) {
 	r, at, ok := have.Recovering(want)
 	if !ok {
@@ -147,8 +147,7 @@ func recoverEtcd(have, want model.Cluster) (out []plan.Step) {
 	return append(out, StartSurvivor{step(at)}, Supersede{step(at)})
 }
 
-// unlessRecovering proposes nothing while a recovery is under way: what the file wants
-// comes after it.
+// unlessRecovering disables the rules during a recovery. The cluster file is applied after it.
 func unlessRecovering(rules ...plan.Rule) plan.Rule {
 	return func(have, want model.Cluster) (out []plan.Step) {
 		if _, _, ok := have.Recovering(want); ok {
@@ -161,9 +160,8 @@ func unlessRecovering(rules ...plan.Rule) plan.Rule {
 	}
 }
 
-// ChooseSurvivor records on a host that etcd goes on with its data, or with a
-// snapshot there, before anything is stopped or set aside: another run goes on
-// with the same.
+// ChooseSurvivor records on a host that etcd is recovered there, from its data or from a snapshot. It runs before anything is stopped or
+// moved aside, so that a later run resumes with the same choice.
 type ChooseSurvivor struct{ recovered }
 
 func (s ChooseSurvivor) About() plan.About {
@@ -192,7 +190,7 @@ func (s ChooseSurvivor) Effect(c *model.Cluster) {
 	})
 }
 
-// Interim implements plan.Step: the record is there or not.
+// Interim implements plan.Step. The record is written atomically.
 func (s ChooseSurvivor) Interim(*model.Cluster) {}
 
 func (s ChooseSurvivor) Do(ctx context.Context, e Env) error {
@@ -215,14 +213,13 @@ func recordRecovery(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	// The verb reads what follows the script.
+	// Pass the record to the subcommand as a here-document.
 	in := recoverVerbs(e.Goal.Layout, strings.TrimSuffix(recoverScript, "\"$@\"\n")+"choose <<'END'\n"+string(text)+"\nEND\n")
 	_, err = host.Output(ctx, e.Host, host.Script{What: "record the recovery", Text: in})
 	return said(e.Host, "record the recovery", err)
 }
 
-// DropRecovery ends a recovery's record: all who answer have joined, or it was
-// given up while nothing had been replaced.
+// DropRecovery removes a recovery's record, once all reachable hosts have rejoined, or if it was abandoned before anything was replaced.
 type DropRecovery struct {
 	on
 	held error // why the record is still needed
@@ -255,7 +252,7 @@ func (s DropRecovery) Need(c model.Cluster) error {
 	return s.held
 }
 
-// Effect implements plan.Step. A fence that no earlier recovery can have put up goes with it.
+// Effect implements plan.Step. An abandoned recovery's fence is removed too, unless an earlier recovery may have created it.
 func (s DropRecovery) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
 		r := &h.Etcd.Recovery
@@ -281,8 +278,7 @@ func (s DropRecovery) Do(ctx context.Context, e Env) error {
 	return err
 }
 
-// afterRecovery proposes what a recovery leaves to be done beside the others'
-// joining, and ends one that was given up.
+// afterRecovery proposes the cleanup after a recovery, and ends one that was abandoned.
 func afterRecovery(have, want model.Cluster) (out []plan.Step) {
 	for _, id := range have.Critical() {
 		h := have.Hosts[id]

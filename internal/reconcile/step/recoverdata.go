@@ -15,8 +15,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// StageData makes the data of the new cluster, beside etcd's own: what cannot be
-// read is found out while nothing has been replaced.
+// StageData builds the new cluster's data directory next to etcd's current one, so that unreadable data is detected before anything is
+// replaced.
 type StageData struct{ recovered }
 
 func (s StageData) About() plan.About {
@@ -27,7 +27,7 @@ func (s StageData) About() plan.About {
 	return plan.About{Kind: "stage-data", Host: s.ID, Title: title, Limit: plan.CopyLimit}
 }
 
-// Need implements plan.Step: data that is still written to would lack the end.
+// Need implements plan.Step. A copy of data that is still being written would miss the last writes.
 func (s StageData) Need(c model.Cluster) error {
 	if err := s.chosen(c); err != nil {
 		return err
@@ -45,7 +45,7 @@ func (s StageData) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Etcd.Recovery.Staged = h.Etcd.Recovery.Staged || !h.Etcd.Recovery.InPlace })
 }
 
-// Interim implements plan.Step: it is there as a whole, or not.
+// Interim implements plan.Step. The directory appears atomically.
 func (s StageData) Interim(*model.Cluster) {}
 
 func (s StageData) Do(ctx context.Context, e Env) error {
@@ -77,7 +77,7 @@ func (s StageData) Do(ctx context.Context, e Env) error {
 	return err
 }
 
-// snapshotThere is where the snapshot lies on the survivor.
+// snapshotThere returns the snapshot's path on the survivor, and uploads it if necessary.
 func snapshotThere(ctx context.Context, e Env) (string, error) {
 	switch r := e.Recovery; {
 	case r.Path != "":
@@ -94,8 +94,7 @@ func snapshotThere(ctx context.Context, e Env) (string, error) {
 		e.Host.Name(), e.Recovery.From)
 }
 
-// SwapData puts the staged data in the place of etcd's. From then on the old
-// cluster is superseded.
+// SwapData replaces etcd's data with the staged data. From then on, the old cluster is superseded.
 type SwapData struct{ recovered }
 
 func (s SwapData) About() plan.About {
@@ -134,7 +133,7 @@ func (s SwapData) Effect(c *model.Cluster) {
 	})
 }
 
-// Interim implements plan.Step: the old data is out, the new one not in yet.
+// Interim implements plan.Step. The old data has been moved aside, and the new data is not in place yet.
 func (s SwapData) Interim(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
 		h.Etcd.Recovery.Aside = h.Etcd.Recovery.Aside || h.Etcd.Data.Is(true)
@@ -147,8 +146,7 @@ func (s SwapData) Do(ctx context.Context, e Env) error {
 	return err
 }
 
-// KeepReplaced moves what a recovery has replaced to where such things are kept,
-// which may be another disk.
+// KeepReplaced moves the data that a recovery replaced to the backup directory, which may be on another disk.
 type KeepReplaced struct{ on }
 
 func (s KeepReplaced) About() plan.About {

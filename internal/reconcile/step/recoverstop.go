@@ -19,7 +19,7 @@ func runsControlPlane(h *model.Host) bool {
 	return slices.ContainsFunc(controlPlane, func(v model.Component) bool { return precond.MayRun(h, v) })
 }
 
-// StopControlPlane stops what writes to etcd on a host; pods go on running.
+// StopControlPlane stops the components on a host that write to etcd. Pods keep running.
 type StopControlPlane struct{ recovered }
 
 func (s StopControlPlane) About() plan.About {
@@ -27,8 +27,7 @@ func (s StopControlPlane) About() plan.About {
 		Why: "they hold state from the old etcd; pods keep running"}
 }
 
-// Need implements plan.Step: a snapshot that cannot be restored is found out
-// while all still serves.
+// Need implements plan.Step. The snapshot is staged first, so that an unusable one is detected while everything is still serving.
 func (s StopControlPlane) Need(c model.Cluster) error {
 	if err := s.chosen(c); err != nil {
 		return err
@@ -54,10 +53,8 @@ func (s StopControlPlane) Do(ctx context.Context, e Env) error {
 	return stopServices(ctx, e, controlPlane)
 }
 
-// stopServices stops those of some components that are installed on the step's
-// host or may run there, whatever runs them. One that was not running when the
-// host was seen may be crash-looping, as a scheduler does without an API server,
-// and would be back in a moment.
+// stopServices stops those of the components that are installed or may be running on the step's host, whether units or static pods. One
+// that was observed as stopped may be crash looping, as a scheduler does without an API server, and would soon be back.
 func stopServices(ctx context.Context, e Env, services []model.Component) error {
 	var names []string
 	for _, v := range services {
@@ -71,10 +68,10 @@ for n; do systemctl reset-failed -q "$n.service" 2>/dev/null || true; done`), na
 	return said(e.Host, "stop", err)
 }
 
-// StopEtcd stops a member of the cluster that ends with a recovery.
+// StopEtcd stops a member of the cluster that a recovery supersedes.
 type StopEtcd struct {
 	recovered
-	Save bool // a snapshot first
+	Save bool // save a snapshot first
 }
 
 func (s StopEtcd) About() plan.About {
@@ -98,8 +95,7 @@ func (s StopEtcd) Effect(c *model.Cluster) {
 
 func (s StopEtcd) Interim(c *model.Cluster) { s.Effect(c) }
 
-// Do implements Action. Data that stays on the disk needs no snapshot: that one
-// cannot be had stops nothing.
+// Do implements Action. A failed snapshot does not fail the step, because the data stays on disk.
 func (s StopEtcd) Do(ctx context.Context, e Env) error {
 	if s.Save {
 		if snap, err := etcd.SaveSnapshot(ctx, e.Host, e.Goal.Layout); err == nil {

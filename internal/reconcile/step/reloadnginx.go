@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// reloadWith gives the host's nginx another configuration, if it takes it. A reload
-// is part of the change: no half of it can be lost with a connection.
+// reloadWith validates and installs a new configuration for the host's nginx. The same script reloads it, so that a lost connection
+// cannot separate the two.
 func (s Run) reloadWith(ctx context.Context, e Env, text string) error {
 	at := e.Goal.Layout
 	unit, config := at.Service(model.Nginx), at.Nginx.Config

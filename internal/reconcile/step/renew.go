@@ -13,12 +13,11 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// readOnce are the components that read their kubeconfig at their start only.
+// readOnce are the components that read their kubeconfig only at startup.
 var readOnce = []model.Component{model.ControllerManager, model.Scheduler, model.Kubelet, model.KubeProxy}
 
-// renew issues certificates anew that others have made and that end soon. API servers and
-// etcd read theirs again by themselves; what has one in its kubeconfig restarts, and a
-// kubelet that reads its serving certificate only once.
+// renew reissues adopted certificates that expire soon. API servers and etcd reload theirs by themselves. A component with a certificate
+// in its kubeconfig is restarted, and so is a kubelet that reads its serving certificate only once.
 func (s Certs) renew(ctx context.Context, e Env, h *goal.Host) error {
 	certs, paths := map[string]string{}, []string(nil)
 	for _, c := range h.Certs {
@@ -73,7 +72,7 @@ func (s Certs) renew(ctx context.Context, e Env, h *goal.Host) error {
 	return err
 }
 
-// kubeconfigReaders are the adopted units of a host, by the kubeconfig that they read at their start.
+// kubeconfigReaders returns the adopted units of a host, keyed by the kubeconfig that they read at startup.
 func kubeconfigReaders(ctx context.Context, e Env, h *goal.Host) (map[string][]string, error) {
 	readers := map[string][]string{}
 	for _, v := range readOnce {
@@ -91,8 +90,8 @@ func kubeconfigReaders(ctx context.Context, e Env, h *goal.Host) (map[string][]s
 	return readers, nil
 }
 
-// exchange replaces a kubeconfig and restarts who has read it, as one: who went on with the
-// old one would be refused weeks later.
+// exchange replaces a kubeconfig and restarts its readers in a single script. A process that kept the old one would be rejected weeks
+// later.
 func (s Certs) exchange(ctx context.Context, e Env, f host.File, units []string) error {
 	at := f.Path
 	f.Path += ".quorate"
@@ -110,8 +109,8 @@ echo "$k"`, append([]string{at, e.Goal.Layout.Own.Kept}, units...)...)
 	return err
 }
 
-// rejoin gives a new client certificate to a kubelet that renews its own, and has let it
-// expire. One that has its certificate in its kubeconfig has no such file.
+// rejoin issues a new client certificate for a kubelet that rotates its own, but has let it expire. It does nothing if the certificate is
+// embedded in the kubeconfig.
 func (s Run) rejoin(ctx context.Context, e Env) error {
 	h, err := s.goal(e)
 	if err != nil {

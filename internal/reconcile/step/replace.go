@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
-// Spares brings the programs that will replace those that others have installed. Nothing uses them yet.
+// Spares stages the binaries that will replace adopted ones. Nothing uses them yet.
 type Spares struct{ on }
 
 func (s Spares) About() plan.About {
@@ -39,9 +39,9 @@ func (s Spares) Do(ctx context.Context, e Env) error {
 	return err
 }
 
-// replaceScript puts copies of programs, FOLDER NEW NAME ..., in the place of those that the host has
-// in that folder or on its path. They stay when the host leaves, and a package may replace them again.
-// What was there first is kept.
+// replaceScript takes arguments of the form DIRECTORY NEW NAME ..., and copies each new binary over the one that the host has in that
+// directory or on its PATH. The copies remain when the host is removed, and a package may overwrite them again. The original is backed
+// up.
 const replaceScript = `in=$1; shift
 while [ $# -gt 0 ]; do
 	if [ -s "$1" ] && p=$(PATH=$in:$PATH:$AT_COMMANDS:$AT_OPT_COMMANDS; command -v "$2") && ! cmp -s "$1" "$p"; then
@@ -57,8 +57,8 @@ while [ $# -gt 0 ]; do
 done
 systemctl daemon-reload`
 
-// replace gives a component that others have installed the wanted version, where its unit has the
-// program, and its tools with it. The old process goes on with what it is.
+// replace installs the desired version of an adopted component and its tools, at the path that its unit uses. The running process is not
+// affected.
 func (s Run) replace(ctx context.Context, e Env, v model.Component) error {
 	shall := s.Want.Components[v].Version
 	if shall == "" || shall == e.Have.Hosts[s.ID].Components[v].Version || !e.Goal.Host(s.ID).Services[v].Untouched {

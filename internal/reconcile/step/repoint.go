@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// renamed is what follows once the endpoint's name leads where it is to lead.
+// renamed applies the effects of the endpoint's name resolving to its desired target.
 func (s System) renamed(h *model.Host) {
 	if precond.Follows(h, s.Want) && !throughOthers(h.Via, s.Want.Via) {
 		h.Via = s.Want.Via
@@ -22,8 +22,8 @@ func (s System) renamed(h *model.Host) {
 	}
 }
 
-// restartProxy: a kube-proxy that is a pod has a hosts file of its own, which the
-// kubelet copies whenever it starts the container. Its rules stay while it restarts.
+// restartProxy restarts a kube-proxy pod if the endpoint's name now resolves differently. The pod has its own hosts file, which the
+// kubelet copies whenever it starts the container. Its rules stay in place during the restart.
 func (s System) restartProxy(ctx context.Context, e Env, old, block string) error {
 	have := e.Have.Hosts[s.ID]
 	if !e.Goal.Layout.Origins[model.KubeProxy].Pod() || !have.Runs(model.Kubelet) ||

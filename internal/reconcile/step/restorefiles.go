@@ -41,7 +41,7 @@ func (o on) carried(ctx context.Context, e Env, h *goal.Host) ([]host.File, erro
 	return append(files, saved.Manifests...), furnish(ctx, e, directories(saved.Tree), files)
 }
 
-// ownedByName gives a file to root if its owner had no name.
+// ownedByName makes root the owner of a file whose owner had no name.
 func ownedByName(f backup.File) backup.File {
 	f.Owner = strings.ReplaceAll(f.Owner, "UNKNOWN", "root")
 	return f
@@ -57,10 +57,10 @@ func Absent(ctx context.Context, h host.Runner, paths []string) ([]string, error
 	return lists.Where(paths, func(p string) bool { return slices.Contains(lines, p) }), err
 }
 
-// kubeadmCopy is where the survivor keeps kubeadm's configuration until the restore ends. recover.sh removes it.
+// kubeadmCopy returns where the survivor keeps kubeadm's configuration until the restore ends. recover.sh removes it.
 func kubeadmCopy(e Env) string { return e.Goal.Layout.Own.Restore + ".kubeadm" }
 
-// storeKubeadm writes that copy, so that apply can finish the restore without the snapshot.
+// storeKubeadm writes kubeadmCopy, so that apply can finish the restore without the snapshot.
 func storeKubeadm(ctx context.Context, e Env) error {
 	if e.Goal.Recovery == nil || e.Goal.Recovery.Kubeadm == nil {
 		return nil
@@ -68,7 +68,7 @@ func storeKubeadm(ctx context.Context, e Env) error {
 	return write(ctx, e, []host.File{{Path: kubeadmCopy(e), Content: e.Goal.Recovery.Kubeadm, Mode: 0o600, Secret: true}})
 }
 
-// restoredKubeadm reads that copy.
+// restoredKubeadm reads kubeadmCopy from the survivor.
 func restoredKubeadm(ctx context.Context, e Env) ([]byte, error) {
 	for _, id := range e.Have.Critical() {
 		if !e.Have.Hosts[id].Etcd.Recovery.Chosen.NewHosts.IsEmpty() {

@@ -70,7 +70,7 @@ func (s recovered) setUp(c model.Cluster) error {
 	if _, ok := precond.Anyone(c, precond.HoldsKeys); !ok {
 		return errors.New("no control plane node has the cluster's keys yet")
 	}
-	for _, id := range s.Recovery.NewHosts.List() { // their configuration files come with these
+	for _, id := range s.Recovery.NewHosts.List() { // their configuration files come with the system settings
 		if h := c.Hosts[id]; h.Up() && h.Roles.Has(model.ControlPlane) && h.System.Or(model.Installed{}).Digest == "" {
 			return fmt.Errorf("the system settings of %s are not applied yet", id)
 		}
@@ -84,8 +84,8 @@ func (s recovered) setUp(c model.Cluster) error {
 	return s.Prepared(c)
 }
 
-// MarkRestoring is the first change of a restore onto new hosts. A host with the cluster's keys and without the marker could be
-// taken for one whose creation was interrupted, and would bootstrap an empty etcd that the surviving kubelets trust.
+// MarkRestoring is the first change of a restore onto new hosts. A host with the cluster's keys but no marker file could be mistaken for
+// one whose creation was interrupted, and would bootstrap an empty etcd that the surviving kubelets trust.
 type MarkRestoring struct{ on }
 
 func (s MarkRestoring) About() plan.About {
@@ -104,12 +104,12 @@ func (s MarkRestoring) Effect(c *model.Cluster) {
 	})
 }
 
-// Interim implements plan.Step: of the two files, the one that forbids a bootstrap is written first.
+// Interim implements plan.Step. Of the two files, the one that forbids a bootstrap is written first.
 func (s MarkRestoring) Interim(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Etcd.Bootstrapped = model.Is(true) })
 }
 
-// Do implements Action. The cluster's marker file lets quorate reset undo a restore that is given up.
+// Do implements Action. The cluster's marker file lets quorate reset undo an abandoned restore.
 func (s MarkRestoring) Do(ctx context.Context, e Env) error {
 	own := e.Goal.Layout.Own
 	return write(ctx, e, []host.File{{Path: own.Bootstrapped, Mode: 0o644}, {Path: own.Marker, Content: []byte(e.Goal.Want.Name + "\n"),

@@ -115,10 +115,10 @@ func (s PruneLost) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Etcd.Recovery.Pruned = true })
 }
 
-// Interim implements plan.Step: until it is recorded as done, observations hide what it removes.
+// Interim implements plan.Step. Until it is recorded as done, observations hide what it removes.
 func (s PruneLost) Interim(*model.Cluster) {}
 
-// Do implements Action. The stored file is replaced only after the Nodes are gone, because it tells which they are.
+// Do implements Action. The stored file is replaced only after the Nodes are gone, because it identifies them.
 func (s PruneLost) Do(ctx context.Context, e Env) error {
 	c, err := e.API(ctx)
 	if err != nil {

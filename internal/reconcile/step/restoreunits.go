@@ -28,7 +28,7 @@ func (o on) restoring(e Env) bool {
 	})
 }
 
-// firstMember reports whether the step's host is a new one on which a restore starts etcd. No other member is there to be cloned.
+// firstMember reports whether the step's host is a new one on which a restore starts etcd. There is no other member to clone.
 func (o on) firstMember(e Env) bool {
 	return slices.Contains(e.Recovery.NewHosts, string(o.ID)) && e.Have.Hosts[o.ID].Components[model.Etcd].Disk.Is("")
 }
@@ -41,7 +41,7 @@ func (o on) fromBackup(e Env, v model.Component) bool {
 	return saved && o.restoring(e) && (v != model.Etcd || !member || o.firstMember(e))
 }
 
-// savedOriginal is a unit in the backup, as the original of the new host's.
+// savedOriginal returns a unit in the backup, as the original to clone for the new host.
 func (o on) savedOriginal(e Env, v model.Component) (original, error) {
 	from, _ := e.Goal.SavedHost(v)
 	u, err := unitOf(from, e.Goal.Layout.Service(v), v)
@@ -65,8 +65,8 @@ func distributions(binary string) bool {
 	return slices.Contains([]string{"/usr/sbin", "/usr/bin", "/sbin", "/bin"}, path.Dir(binary))
 }
 
-// installSaved installs binaries where a saved unit expects them, and returns their paths. It also creates the unit's directories:
-// staging etcd's data would create their parents for root alone.
+// installSaved installs binaries where a saved unit expects them, and returns their paths. It also creates the unit's directories,
+// because staging etcd's data would make their parents accessible only to root.
 func (o on) installSaved(ctx context.Context, e Env, v model.Component) ([]string, error) {
 	from, err := o.savedOriginal(e, v)
 	if err != nil {
@@ -101,7 +101,7 @@ func (o on) installSaved(ctx context.Context, e Env, v model.Component) ([]strin
 	return paths, err
 }
 
-// handOverData gives the restored data to the user that etcd's unit runs as.
+// handOverData makes the user that etcd's unit runs as the owner of the restored data.
 func handOverData(ctx context.Context, e Env, u edit.Unit) error {
 	users := u.Setting("Service", "User")
 	if len(users) == 0 {

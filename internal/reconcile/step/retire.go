@@ -12,9 +12,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// Retire takes a host's load balancer of another kind out of service, once the
-// wanted one has its place: it accepts nothing any more, and ends when its last
-// connection has, after an hour at most.
+// Retire takes a host's previous load balancer out of service, once the desired one has taken over. It stops accepting connections, and
+// exits when the last one closes, or after an hour.
 type Retire struct {
 	on
 	Old model.Component
@@ -50,7 +49,7 @@ func (s Retire) Need(c model.Cluster) error {
 	return nil
 }
 
-// unusedDoor: with another kind of way the name must lead away from the door first.
+// unusedDoor requires that nothing uses the node-local load balancer any more, if no other replaces it.
 func (s Retire) unusedDoor(h *model.Host) error {
 	switch {
 	case !model.Same(h.System, s.Want.System):
@@ -83,14 +82,12 @@ func (s Retire) Interim(c *model.Cluster) {
 
 var doorName = map[model.Component]string{model.Nginx: "nginx", model.Balancer: "quorate-lb"}
 
-// drainSignal makes a load balancer close its listeners and finish what it has.
+// drainSignal makes a load balancer close its listeners and finish its open connections.
 var drainSignal = map[model.Component]string{model.Nginx: "QUIT", model.Balancer: "TERM"}
 
-// Do implements Action. Without its unit file systemd does not start it again,
-// and ends it at once when the host stops. The key that quorate-lb asked etcd with
-// goes: its successor has the same user. Connections that wait to be accepted
-// when a listener closes move to the other listeners of the address
-// (net.ipv4.tcp_migrate_req: Documentation/networking/ip-sysctl.rst).
+// Do implements Action. Without its unit file, systemd does not restart it, and stops it at once on shutdown. quorate-lb's client key for
+// etcd is deleted, because its successor runs as the same user. Connections that are waiting to be accepted when a listener closes
+// migrate to the other listeners on the address (net.ipv4.tcp_migrate_req: Documentation/networking/ip-sysctl.rst).
 func (s Retire) Do(ctx context.Context, e Env) error {
 	at := e.Goal.Layout
 	second := ""
@@ -112,7 +109,7 @@ sleep 2
 	return err
 }
 
-// retire proposes to take out the load balancer that the file does not want.
+// retire proposes Retire for each node-local load balancer that the file no longer specifies.
 func retire(have *model.Host, at on, _ model.Cluster) (out []plan.Step) {
 	if !at.Want.Roles.Node() && !at.Want.Roles.Has(model.LoadBalancerHost) {
 		return nil

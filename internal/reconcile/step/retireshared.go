@@ -10,9 +10,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// RetireShared takes a host's HAProxy and Keepalived out of service, once no node
-// goes to the API by the virtual address. Both go on while connections through them
-// are open, for an hour at most.
+// RetireShared takes a host's HAProxy and Keepalived out of service, once no node reaches the API through the virtual IP. Both keep
+// running while they have open connections, for at most an hour.
 type RetireShared struct{ on }
 
 var sharedParts = []model.Component{model.HAProxy, model.Keepalived}
@@ -54,10 +53,9 @@ func (s RetireShared) Interim(c *model.Cluster) {
 	})
 }
 
-// Do implements Action. Without their unit files systemd starts neither again. Who
-// waits for the last connection is a unit of its own, so that it goes on when
-// quorate has ended; it gives up once they are wanted again. Where quorate-lb has the
-// address and the port by now, HAProxy waits for its last connection by itself.
+// Do implements Action. Without their unit files, systemd restarts neither. A transient unit waits for the last connection, so that it
+// outlives quorate; it gives up if they are installed again. If quorate-lb has taken over the address and the port, HAProxy drains its
+// connections by itself.
 func (s RetireShared) Do(ctx context.Context, e Env) error {
 	at, succeeded := e.Goal.Layout, ""
 	if precond.WantsLocalLB(s.Want) {
@@ -76,7 +74,7 @@ while [ $n -gt 0 ] && [ ! -e "$4" ] && ss -Htn state established "( sport = :$1 
 	return err
 }
 
-// retireShared proposes to take out a HAProxy that the file does not want there.
+// retireShared proposes RetireShared for a host on which the file no longer specifies HAProxy.
 func retireShared(have *model.Host, at on, _ model.Cluster) (out []plan.Step) {
 	for _, v := range sharedParts {
 		if u := have.Components[v]; at.Want.Components[v].Disk.Or("") == "" && (u.Disk.Not("") || u.Running.Not("")) {

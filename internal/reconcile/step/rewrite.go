@@ -20,8 +20,8 @@ const (
 	rewriters     = 32
 )
 
-// rewriteSecrets returns once etcd's own bytes show every Secret under the key in use. They
-// also say what is left after a run that was cut short.
+// rewriteSecrets rewrites Secrets until etcd's raw values show that all are encrypted with the current key. Those values also show what
+// an interrupted run has left to do.
 func rewriteSecrets(ctx context.Context, e Env, on model.HostID) error {
 	prefix, err := e.Shared.StoredPrefix()
 	if err != nil {
@@ -59,7 +59,7 @@ func rewriteSecrets(ctx context.Context, e Env, on model.HostID) error {
 	}
 }
 
-// touch changes nothing of some Secrets: an API server writes what it has read with an older key.
+// touch applies an empty patch to the Secrets. An API server rewrites an object that it decrypted with an older key.
 func touch(ctx context.Context, api *kubeapi.Client, names []string) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(rewriters)

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// Rotation is the rule, beside Rules, that takes a key to a generation. Those bring each
-// generation to the other control planes, and restart who reads it.
+// Rotation returns a rule that advances a key to a generation, for use in addition to Rules. Those copy each generation to the other
+// control plane nodes, and restart the components that read it.
 func Rotation(key model.Key, until model.Generation) plan.Rule {
 	return func(have, want model.Cluster) []plan.Step {
 		for _, id := range want.Critical() {
@@ -23,7 +23,7 @@ func Rotation(key model.Key, until model.Generation) plan.Rule {
 	}
 }
 
-// RotateKey makes the next generation of a key, on one control plane.
+// RotateKey creates the next generation of a key, on one control plane node.
 type RotateKey struct{ TakeKey }
 
 func (s RotateKey) rewrites() bool {
@@ -46,7 +46,7 @@ func (s RotateKey) About() plan.About {
 	return a
 }
 
-// Need implements plan.Step: only neighbouring generations can read each other.
+// Need implements plan.Step. Only consecutive generations are compatible, so every API server must have loaded the current one.
 func (s RotateKey) Need(c model.Cluster) error {
 	if err := s.Reach(c); err != nil {
 		return err
@@ -90,8 +90,8 @@ func (s RotateKey) Do(ctx context.Context, e Env) error {
 	return s.put(ctx, e, next)
 }
 
-// readmit lets API servers read a snapshot from before a rotation. One control plane that has
-// the keys is enough: the others follow it.
+// readmit accepts retired encryption keys again, so that API servers can read a snapshot from before a rotation. Updating one control
+// plane node is enough, since the others copy from it.
 func readmit(ctx context.Context, e Env) error {
 	id, found := precond.Anyone(e.Have, func(h model.Host) bool { return precond.HoldsKeys(h) && h.Roles.Has(model.ControlPlane) })
 	if !found || e.Shared == nil {

@@ -12,8 +12,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Rules propose the steps, best first. What really must come before what is
-// said by the steps' own needs.
+// Rules returns the rules that propose steps, in order of preference. Any required order is enforced by the steps' own preconditions.
 func Rules() []plan.Rule {
 	return []plan.Rule{recoverEtcd, unlessRecovering(afterRestore(firstChange(hosts(prepare), createCAs, hosts(keys), unfence, learn,
 		hosts(member),
@@ -23,14 +22,14 @@ func Rules() []plan.Rule {
 		hosts(configureNode), hosts(keeper), hosts(recorder), afterRecovery, leave, forget)))}
 }
 
-// hosts makes a rule of what one wanted host needs.
+// hosts turns a function for one host into a rule for all hosts in the goal.
 func hosts(one func(have *model.Host, at on, c model.Cluster) []plan.Step) plan.Rule {
 	return func(have, want model.Cluster) []plan.Step {
 		var out []plan.Step
 		var h model.Host
 		for _, id := range want.Order() {
 			h = have.Hosts[id]
-			if w := want.At(id); !precond.Demoted(&h, w) { // who is leaves first
+			if w := want.At(id); !precond.Demoted(&h, w) { // a demoted host is removed first
 				out = append(out, one(&h, onHost(id, w), have)...)
 			}
 		}
@@ -58,7 +57,7 @@ func prepare(have *model.Host, at on, _ model.Cluster) (out []plan.Step) {
 	return out
 }
 
-// createCAs proposes one host to make the keys on: the first that can be used.
+// createCAs proposes creating the keys on the first usable control plane node.
 func createCAs(have, want model.Cluster) []plan.Step {
 	if have.CAsCreated.Is(true) {
 		return nil
@@ -114,8 +113,8 @@ func member(have *model.Host, at on, c model.Cluster) []plan.Step {
 	return nil
 }
 
-// run groups the services that differ: those of a group that can go now go in
-// one step; if none can, the first one's need is what is said.
+// run proposes steps for the images and services that are not as desired. The ready services of a group share one step. If none is ready,
+// only the first is proposed, so that its precondition is reported.
 func run(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
 	if !model.Same(have.Images, at.Want.Images) {
 		step := Images{on: at, present: have.Images.Or(model.Set[string]{})}
@@ -150,9 +149,8 @@ func run(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
 	return out
 }
 
-// uploadedFirst: a manifest of kubeadm's that is there is changed only after the
-// change was uploaded to kubeadm's configuration, as long as its host serves: from
-// there a join and an upgrade by hand go on.
+// uploadedFirst holds back changes to an existing kubeadm manifest on a serving host until kubeadm's configuration in the cluster is
+// updated, because manual joins and upgrades start from that.
 func uploadedFirst(rule plan.Rule) plan.Rule {
 	return func(have, want model.Cluster) []plan.Step {
 		steps := rule(have, want)
@@ -163,7 +161,7 @@ func uploadedFirst(rule plan.Rule) plan.Rule {
 		}
 		serving := have.Serving()
 		for i, s := range steps {
-			if r, is := s.(Run); is && slices.Contains(serving, r.ID) { // what does not serve is not kept waiting
+			if r, is := s.(Run); is && slices.Contains(serving, r.ID) { // a host that is not serving does not wait
 				r.unsaid = true
 				steps[i] = r
 			}
@@ -174,7 +172,7 @@ func uploadedFirst(rule plan.Rule) plan.Rule {
 
 func addons(have, want model.Cluster) (out []plan.Step) {
 	through := have.Serving()
-	if _, is := want.Addons[addon.AddonKubeadm]; is { // of a host that leaves there is no configuration for kubeadm
+	if _, is := want.Addons[addon.AddonKubeadm]; is { // a removed host has no kubeadm configuration
 		through = lists.Where(through, func(id model.HostID) bool { return want.Hosts[id].Roles != 0 })
 	}
 	if len(through) == 0 {
@@ -187,7 +185,7 @@ func addons(have, want model.Cluster) (out []plan.Step) {
 	for _, name := range slices.Sorted(maps.Keys(want.Addons)) {
 		id := through[i%len(through)]
 		switch off := want.Addons[name].Is(model.Installed{}); {
-		case off && have.Addons[name].Not(model.Installed{}): // while it is unknown, nothing says that it is there
+		case off && have.Addons[name].Not(model.Installed{}): // only if it is known to be installed
 			out = append(out, RemoveAddon{hostOf(want, id), name})
 		case !off && (!model.Same(have.Addons[name], want.Addons[name]) || misleads(name, have.Published, want.Published)):
 			out = append(out, addonStep(have, want, hostOf(want, id), name))
@@ -207,8 +205,7 @@ func configureNode(have *model.Host, at on, _ model.Cluster) []plan.Step {
 	return []plan.Step{ConfigureNode{at}}
 }
 
-// leave proposes what takes a host out that the file does not name any more,
-// or not in that role.
+// leave proposes the steps that remove a host which is no longer in the file, or has lost a role.
 func leave(have, want model.Cluster) (out []plan.Step) {
 	for _, id := range have.IDs() {
 		h := have.Hosts[id]
@@ -222,7 +219,7 @@ func leave(have, want model.Cluster) (out []plan.Step) {
 		}
 		at := onHost(id, &model.Host{})
 		if h.Etcd.Member.Is(model.NoMember) && h.Etcd.Data.Is(true) && len(stale(h)) > 0 {
-			out = append(out, SetAside{at}) // what its API server serves is old: that ends first
+			out = append(out, SetAside{at}) // its API server serves stale data, so stop that first
 		}
 		if at.Undrained(h) {
 			out = append(out, Drain{on: at})
@@ -230,7 +227,7 @@ func leave(have, want model.Cluster) (out []plan.Step) {
 		if h.Up() && serves(&h) {
 			out = append(out, Stop{at})
 		}
-		// What is not known now may be known once etcd and the API are back.
+		// Propose these even if the facts are unknown, since etcd and the API may come back.
 		if !h.Etcd.Member.Is(model.NoMember) {
 			out = append(out, RemoveMember{at, whyLeaving})
 		}
@@ -244,7 +241,7 @@ func leave(have, want model.Cluster) (out []plan.Step) {
 	return out
 }
 
-// serves says that a component runs that ends when its host leaves.
+// serves reports whether a host runs any component that the step Stop would stop.
 func serves(h *model.Host) bool {
 	for v := range model.NumComponents {
 		if !table[v].stays && h.Runs(v) {

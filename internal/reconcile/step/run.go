@@ -13,25 +13,25 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Run brings services of one host to the wanted configuration and runs them:
-// files first, then a start, a restart or a reload, as little as suffices.
+// Run brings services on one host to their desired configuration. It writes their files, and then starts, restarts or reloads them,
+// whichever is enough.
 type Run struct {
 	on
 	Set  []model.Component
 	verb string // start, restart, reload, …
 	why  string
-	// rolls says that a running part of the control plane restarts: one at a
-	// time, so that a configuration that does not work harms one only.
+	// rolls means that a running control plane component restarts. Such steps run one at a time, so that a broken configuration affects
+	// only one host.
 	rolls bool
-	// moves says that the virtual address leaves the host: one host at a time.
+	// moves means that the virtual IP fails over from this host. Such steps run one at a time.
 	moves bool
-	// unsaid: kubeadm's configuration in the cluster is not the wanted one yet.
+	// unsaid means that kubeadm's configuration in the cluster is not up to date yet.
 	unsaid bool
-	// behind is the host whose kubelet must run in the new version first.
+	// behind is the host whose kubelet must be running the new version first.
 	behind model.HostID
 	// held is why it must wait after a restore onto new hosts.
 	held error
-	// saves says that a snapshot of etcd is saved first.
+	// saves means that an etcd snapshot is saved first.
 	saves bool
 	// anew are the static pods that the step stops itself, while their kubelet is stopped.
 	anew []model.Component
@@ -39,7 +39,7 @@ type Run struct {
 	kubelet model.Known[string]
 }
 
-// running is the step for some components of a host as it is.
+// running returns the step Run for some components, given the host's current state.
 func (o on) running(c model.Cluster, have *model.Host, set []model.Component) Run {
 	s := Run{on: o, Set: set, verb: verbOf(have, o.Want, set), why: why(have, o.Want, set), rolls: rolls(have, o.Want, set),
 		moves: moves(have, o.Want, set), anew: podsAnew(have, o.Want, set), kubelet: have.Components[model.Kubelet].Running}
@@ -48,7 +48,7 @@ func (o on) running(c model.Cluster, have *model.Host, set []model.Component) Ru
 		s.why += "; an etcd snapshot is saved first"
 	}
 	if v := set[0]; c.Origins.Cloned(model.ControllerManager) && table[v].group == controllers && precond.Changes(have, o.Want, v) {
-		s.rolls = true // all may begin at the same moment
+		s.rolls = true // otherwise all could restart at once
 	}
 	if o.EndsRollback(c, have, set[0]) {
 		s.why += "; rollback is not possible after this"
@@ -84,8 +84,7 @@ func (s Run) About() plan.About {
 	return about
 }
 
-// verbOf names what happens to some components of a host: the most disturbing
-// of what happens to each.
+// verbOf returns the most disruptive of the actions that the components need.
 func verbOf(have, want *model.Host, set []model.Component) string {
 	verbs := []string{"restart", "start", "reload", "update files of", "wait for"}
 	least := len(verbs) - 1
@@ -107,7 +106,7 @@ func verbOf(have, want *model.Host, set []model.Component) string {
 	return verbs[least]
 }
 
-// why says what is to be done about some services of a host.
+// why returns the reason for a step on the components.
 func why(have, want *model.Host, set []model.Component) string {
 	whys := lists.Map(set, func(v model.Component) string { return differs(have, have.Components[v], want.Components[v], table[v]) })
 	ends := lists.Map(halted(have, want, set), func(v model.Component) string { return v.String() + " stops first" })
@@ -139,7 +138,7 @@ func differs(have *model.Host, u, w model.ComponentState, t traits) string {
 	return cmp.Or(said, "running, but not with the desired backends")
 }
 
-// rolls says whether a step on these services stops what others rely on.
+// rolls reports whether a step on these components restarts something that the cluster relies on.
 func rolls(have, want *model.Host, set []model.Component) bool {
 	return slices.ContainsFunc(set, func(v model.Component) bool {
 		differs := !model.Same(have.Components[v].Running, want.Components[v].Running)
@@ -209,14 +208,14 @@ func (s Run) Effect(c *model.Cluster) {
 func (s Run) Interim(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
 		if via := h.Via; throughOthers(via, s.Want.Via) {
-			defer func() { h.Via = via }() // as in Effect: no step changes where an external load balancer leads
+			defer func() { h.Via = via }() // as in Effect, no step changes the route through an external load balancer
 		}
 		s.halt(h)
 		for _, v := range s.Set {
 			h.Components[v].Disk = model.Unknown[string]("being written")
 			same := model.Same(h.Components[v].Running, s.Want.Components[v].Running)
 			if !turns(h, s.Want, v) && (same || table[v].reloads && h.Runs(v)) {
-				continue // it never stops to serve
+				continue // it keeps serving
 			}
 			pauses(h, v)
 		}
@@ -229,7 +228,7 @@ func (s Run) Interim(c *model.Cluster) {
 	})
 }
 
-// pauses writes that a component is between its end and its next start.
+// pauses records that a component is stopped during a restart.
 func pauses(h *model.Host, v model.Component) {
 	h.Components[v].Running = model.Is("")
 	if stopped := table[v].stopped; stopped != nil {
@@ -237,7 +236,7 @@ func pauses(h *model.Host, v model.Component) {
 	}
 }
 
-// halted are the components that stop before some others change.
+// halted returns the components that must stop before those in set change.
 func halted(have, want *model.Host, set []model.Component) (out []model.Component) {
 	for _, v := range set {
 		if halts := table[v].halts; halts != nil {
@@ -256,7 +255,7 @@ func (s Run) halt(h *model.Host) {
 	}
 }
 
-// moves says whether a step on these components ends what may hold the virtual address.
+// moves reports whether a step on these components stops a process that may hold the virtual IP.
 func moves(have, want *model.Host, set []model.Component) bool {
 	ends := halted(have, want, set)
 	return slices.Contains(ends, model.Keepalived) || slices.Contains(ends, model.Balancer)

@@ -18,10 +18,10 @@ var runtimeText string
 //go:embed crioimages.sh
 var crioImagesText string
 
-// ownRuntime judges a container runtime that was on the host before. It stays as it
-// is: what a kubelet cannot live with is its owner's to change.
+// ownRuntime checks a container runtime that the host already had. quorate never changes it, so the operator must fix anything that is
+// incompatible with the kubelet.
 func (s Images) ownRuntime(ctx context.Context, e Env, of component.Inputs) error {
-	if !of.OwnRuntime || e.Goal.Host(s.ID).Origin.Found() { // one that others have set up lives with it already
+	if !of.OwnRuntime || e.Goal.Host(s.ID).Origin.Found() { // an adopted kubelet already works with it
 		return nil
 	}
 	bridged := ""
@@ -32,13 +32,13 @@ func (s Images) ownRuntime(ctx context.Context, e Env, of component.Inputs) erro
 	return said(e.Host, "check the container runtime", err)
 }
 
-// lacks are the images that the host has not, as far as is known.
+// lacks returns the images that the host is not known to have.
 func (s Images) lacks(e Env, wanted []string) []string {
 	have := e.Have.Hosts[s.ID].Images.Or(model.Set[string]{})
 	return slices.DeleteFunc(slices.Clone(wanted), have.Has)
 }
 
-// pull lets the host get what it lacks from the registry that the file names.
+// pull makes the host pull its missing images from the registry in the cluster file.
 func (s Images) pull(ctx context.Context, e Env, h *goal.Host) error {
 	for _, image := range s.lacks(e, h.Images) {
 		if _, err := sh(ctx, e, "images", `"$1" -r "$2" -i "$2" pull "$3" >/dev/null`, e.Goal.Layout.Binary("crictl"),

@@ -51,8 +51,8 @@ func (s Run) Do(ctx context.Context, e Env) error {
 	return rendered.render(ctx, e)
 }
 
-// render checks the files where they do no harm and puts them in place; then each
-// service is started, restarted or reloaded as its change demands. Nothing is waited for.
+// render validates the files in a staging directory and installs them. It then starts, restarts or reloads each service as needed,
+// without waiting for it.
 func (s Run) render(ctx context.Context, e Env) error {
 	h, err := s.goal(e)
 	if err != nil {
@@ -65,8 +65,7 @@ func (s Run) render(ctx context.Context, e Env) error {
 		}
 		services = append(services, h.Services[v])
 	}
-	// What reloads is checked with the copies that it reads; none is of a file that
-	// this step writes.
+	// Validating a service that reloads needs its copies. None of them is of a file that this step writes.
 	reload := lists.Where(services, func(svc *service.Service) bool { return svc.Reload })
 	if err := service.MakeCopies(ctx, e.Host, reload); err != nil {
 		return err
@@ -113,7 +112,7 @@ func (s Run) render(ctx context.Context, e Env) error {
 	return s.start(ctx, e, s.jobs(&have, services))
 }
 
-// start does the jobs, the first with the static pods that restart with it.
+// start runs the jobs. If static pods restart with the first one, it restarts them together.
 func (s Run) start(ctx context.Context, e Env, jobs []service.Job) error {
 	if len(s.anew) > 0 {
 		if err := s.restartWithPods(ctx, e); err != nil {
@@ -128,7 +127,7 @@ func (s Run) start(ctx context.Context, e Env, jobs []service.Job) error {
 	return service.Apply(ctx, e.Host, jobs)
 }
 
-// jobs is what each service needs once its files are there.
+// jobs returns the action that each service needs once its files are written.
 func (s Run) jobs(have *model.Host, services []*service.Service) (out []service.Job) {
 	for i, v := range s.Set {
 		running := have.Components[v].Running
@@ -144,7 +143,7 @@ func (s Run) jobs(have *model.Host, services []*service.Service) (out []service.
 	return out
 }
 
-// outdated are the running services whose files differ from the desired ones.
+// outdated returns the running services whose files differ from the desired ones.
 func (s Run) outdated(have *model.Host, services []*service.Service) (out []*service.Service) {
 	for i, v := range s.Set {
 		if have.Runs(v) && !model.Same(have.Components[v].Disk, s.Want.Components[v].Disk) {
@@ -154,8 +153,8 @@ func (s Run) outdated(have *model.Host, services []*service.Service) (out []*ser
 	return out
 }
 
-// setOverridesAside does so for services that do not live with what others have
-// laid over them; a command with which a service runs is the user's to set.
+// setOverridesAside moves aside the drop-ins of services that are crash looping. If a service works with its drop-ins, they are the
+// user's choice.
 func (s Run) setOverridesAside(ctx context.Context, e Env, services []*service.Service) error {
 	for i, v := range s.Set {
 		if !e.CrashLooping(v) || services[i].Untouched {
@@ -173,7 +172,7 @@ func (s Run) setOverridesAside(ctx context.Context, e Env, services []*service.S
 	return nil
 }
 
-// verify lets the real programs judge the files in a folder of their own.
+// verify validates the files with the real binaries, in a staging directory.
 func (s Run) verify(ctx context.Context, e Env, services []*service.Service) error {
 	var staged []host.File
 	var checks [][]string
@@ -210,8 +209,7 @@ func (s Run) verify(ctx context.Context, e Env, services []*service.Service) err
 	return err
 }
 
-// join makes one call of the checks of many units: the program takes longer to
-// start than to judge.
+// join merges the systemd-analyze checks of several units into one call, because it takes longer to start than to check.
 func join(checks [][]string) [][]string {
 	var out [][]string
 	for _, c := range checks {
@@ -227,7 +225,7 @@ func join(checks [][]string) [][]string {
 	return out
 }
 
-// once are the files that a service needs at its first start only.
+// once returns the files that the services need only for their first start.
 func (s Run) once(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
 	var out []host.File
 	for _, v := range s.Set {
@@ -243,7 +241,7 @@ func (s Run) once(ctx context.Context, e Env, h *goal.Host) ([]host.File, error)
 	return out, nil
 }
 
-// Diagnose collects what the host itself says of services that do not come up.
+// Diagnose collects the host's diagnostics for services that do not come up.
 func (s Run) Diagnose(ctx context.Context, e Env) string {
 	var b strings.Builder
 	s.eachDiagnosis(ctx, e, func(v model.Component, text string) { fmt.Fprintf(&b, "%s on %s: %s\n", v, s.ID, text) })

@@ -12,9 +12,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// Supersede makes a host remember that the old etcd cluster is superseded: what
-// it holds of that makes it no member. The survivor remembers it last, which
-// ends the recovery; until then its record says so.
+// Supersede records on a host that the old etcd cluster is superseded, so that its data no longer makes the host a member. The survivor
+// records it last, which ends the recovery; until then, its recovery record has the same meaning.
 type Supersede struct{ recovered }
 
 func (s Supersede) About() plan.About {
@@ -37,7 +36,7 @@ func (s Supersede) Need(c model.Cluster) error {
 	return s.othersKnow(c)
 }
 
-// inPlace is the need of what follows the swap.
+// inPlace is the precondition of every step after the swap.
 func (s recovered) inPlace(c model.Cluster) error {
 	if err := s.Reach(c); err != nil {
 		return err
@@ -82,8 +81,8 @@ func (s Supersede) Do(ctx context.Context, e Env) error {
 	return recordSuperseded(ctx, e, s.Recovery.Supersedes.List(), s.Recovery.ID)
 }
 
-// StartSurvivor starts etcd as the only member of the new cluster: with the unit
-// that is there, or as the file wants it if it is a static pod or the host is new.
+// StartSurvivor starts etcd as the only member of the new cluster. It uses the existing unit, or the desired configuration if etcd is a
+// static pod or the host is new.
 type StartSurvivor struct{ recovered }
 
 func (s StartSurvivor) About() plan.About {
@@ -138,13 +137,12 @@ systemctl reset-failed -q "$1" 2>/dev/null || true; systemctl start --no-block "
 	return err
 }
 
-// Diagnose is what the host says of an etcd that does not come up.
+// Diagnose collects the host's diagnostics for an etcd that does not come up.
 func (s StartSurvivor) Diagnose(ctx context.Context, e Env) string {
 	return Run{on: s.on, Set: []model.Component{model.Etcd}}.Diagnose(ctx, e)
 }
 
-// LearnSuperseded makes a host that was away, or is new, know the superseded
-// etcd clusters that others know.
+// LearnSuperseded copies the records of superseded etcd clusters to a host that was unreachable, or is new.
 type LearnSuperseded struct {
 	on
 	IDs model.Set[string]
@@ -166,8 +164,8 @@ func (s LearnSuperseded) Do(ctx context.Context, e Env) error {
 	return recordSuperseded(ctx, e, s.IDs.List(), "")
 }
 
-// recordSuperseded records which clusters have ended, by the signed lines that
-// others have, or by new ones for the cluster that goes on.
+// recordSuperseded records that the clusters ids are superseded. It reuses the signed records from other hosts, or signs new ones that
+// name the successor by.
 func recordSuperseded(ctx context.Context, e Env, ids []string, by string) error {
 	var known []string
 	for _, id := range ids {
@@ -193,7 +191,7 @@ func recordSuperseded(ctx context.Context, e Env, ids []string, by string) error
 var errNoSigner = errors.New("superseding an etcd cluster requires a signature from the etcd CA key, and no control plane node that has " +
 	"the key responds: bring one back, then run the same command again")
 
-// supersededIDs are those that any host knows.
+// supersededIDs returns the IDs of the superseded clusters that any host knows.
 func supersededIDs(c model.Cluster) (all model.Set[string]) {
 	for _, id := range c.Critical() {
 		if more := c.Hosts[id].Etcd.Superseded; more != all && !more.IsEmpty() {
@@ -203,8 +201,8 @@ func supersededIDs(c model.Cluster) (all model.Set[string]) {
 	return all
 }
 
-// learned is the need of a host that joins, or sets old data aside: with the
-// list it cannot take that for the living cluster's.
+// learned requires the list of superseded clusters on a host that joins or moves old data aside, so that such data cannot be mistaken for
+// the live cluster's.
 func (o on) learned(c model.Cluster) error {
 	if !supersededIDs(c).Without(c.Hosts[o.ID].Etcd.Superseded).IsEmpty() {
 		return errors.New("it has not yet recorded which etcd clusters are superseded")
@@ -212,7 +210,7 @@ func (o on) learned(c model.Cluster) error {
 	return nil
 }
 
-// learn proposes to tell those who have a part in etcd.
+// learn proposes LearnSuperseded for the hosts that run etcd or have its data.
 func learn(have, want model.Cluster) (out []plan.Step) {
 	all := supersededIDs(have)
 	if all.IsEmpty() {

@@ -23,7 +23,7 @@ func keeper(have *model.Host, at on, _ model.Cluster) []plan.Step {
 	return []plan.Step{InstallAgent{at, have.Agent}}
 }
 
-// InstallAgent installs, changes or removes the timer of quorate keep.
+// InstallAgent installs, changes or removes the maintenance timer.
 type InstallAgent struct {
 	on
 	was model.Installed
@@ -74,7 +74,7 @@ func (s InstallAgent) Need(c model.Cluster) error {
 	return nil
 }
 
-// canBackUp is nil once a run of the timer on the host would save a working cluster.
+// canBackUp returns nil once a run of the timer on the host would back up a working cluster.
 func (o on) canBackUp(c model.Cluster) error {
 	switch h := c.Hosts[o.ID]; {
 	case o.Want.Roles.Has(model.EtcdHost) && (!h.Runs(model.Etcd) || !h.Etcd.Member.Is(model.Voter)):
@@ -111,7 +111,7 @@ func (s InstallAgent) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	// The timer is started last: by that the step counts as done.
+	// The timer is started last, because that marks the step as done.
 	if err := run(labelScript+`systemctl stop "${AT_KEEP_TIMER##*/}" "${AT_KEEP_SERVICE##*/}" 2>/dev/null || true
 no_extras; (umask 022; mkdir -p "${AT_KEEP_PROGRAM%/*}"); ln -sfn "$1" $AT_KEEP_PROGRAM`, where[artifact.AgentBinary]); err != nil {
 		return err

@@ -16,15 +16,15 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// leaving says that the file does not name the host any more that has an address.
+// leaving reports whether an address belongs to a host that was removed from the file.
 func (e Env) leaving(address string) bool {
 	id := e.At(address)
 	h, seen := e.Have.Hosts[id]
 	return e.Goal.Departs(id, seen && !h.Unlisted)
 }
 
-// listsMembers: a member that others have set up may be told to begin anew with its
-// list when its data is lost. So the list follows etcd's own.
+// listsMembers delays editing an adopted member's --initial-cluster until etcd's own membership has changed. A member that loses its data
+// may bootstrap from that list.
 func (s Run) listsMembers(c model.Cluster, h model.Host) error {
 	if !s.Want.Components[model.Etcd].Disk.Is(service.AsFound) || !h.Runs(model.Etcd) || h.Components[model.Etcd].Disk.Is(service.AsFound) {
 		return nil
@@ -40,7 +40,7 @@ func (s Run) listsMembers(c model.Cluster, h model.Host) error {
 	return nil
 }
 
-// editLists gives the unit of a component the hosts that it shall name.
+// editLists updates the lists of hosts in a component's unit.
 func (s Run) editLists(ctx context.Context, e Env, v model.Component) error {
 	u, err := readUnit(ctx, e.Host, e.Goal.Layout.Service(v), v)
 	if err != nil {
@@ -61,7 +61,7 @@ func (s Run) editLists(ctx context.Context, e Env, v model.Component) error {
 	return err
 }
 
-// withLists is a unit with the hosts that it shall name in its flags.
+// withLists returns the unit with the desired hosts in its flags.
 func (s Run) withLists(ctx context.Context, e Env, v model.Component, u edit.Unit) (edit.Unit, error) {
 	switch v {
 	case model.APIServer:
@@ -77,8 +77,7 @@ func (s Run) withLists(ctx context.Context, e Env, v model.Component, u edit.Uni
 	return u, nil
 }
 
-// etcdServers are the members that an API server shall ask, by those that it asks. What
-// nobody knows stays.
+// etcdServers returns the etcd URLs that an API server should use, given those that it uses now. Unknown URLs are preserved.
 func (s Run) etcdServers(e Env, asks []string) (out []string) {
 	wants := s.Want.EtcdVia.Or(model.Route{})
 	var has []model.HostID
@@ -105,8 +104,8 @@ func loopback(address string) bool {
 	return address == "localhost" || err == nil && ip.IsLoopback()
 }
 
-// withInitialCluster is etcd's unit with the members that a member without data must
-// know. One that joins must name exactly those that there are.
+// withInitialCluster returns etcd's unit with the desired --initial-cluster. For a joining member, that must list exactly the existing
+// members.
 func (s Run) withInitialCluster(ctx context.Context, e Env, u edit.Unit) (edit.Unit, error) {
 	const flag = "initial-cluster"
 	if s.firstMember(e) {
@@ -146,13 +145,13 @@ func (s Run) withInitialCluster(ctx context.Context, e Env, u edit.Unit) (edit.U
 			}
 		}
 	}
-	if u, err = u.Set("initial-cluster-state", "existing"); err != nil { // it never founds a cluster of its own again
+	if u, err = u.Set("initial-cluster-state", "existing"); err != nil { // so that it never bootstraps a new cluster
 		return u, err
 	}
 	return u.SetList(flag, left...)
 }
 
-// leadDoor leads the nginx in front of the API servers to those that there are.
+// leadDoor updates the API servers in an adopted nginx, and reloads it.
 func (s Run) leadDoor(ctx context.Context, e Env) error {
 	config := e.Goal.Layout.Nginx.Config
 	old, err := e.Host.ReadFile(ctx, config)
@@ -166,7 +165,7 @@ func (s Run) leadDoor(ctx context.Context, e Env) error {
 	return s.reloadWith(ctx, e, text)
 }
 
-// led is the configuration of a load balancer that leads to the API servers it shall.
+// led returns a load balancer's configuration with the desired API servers.
 func (s Run) led(e Env, text string) (string, error) {
 	b, err := edit.ReadBalancer(text)
 	for _, p := range b.Pools() {

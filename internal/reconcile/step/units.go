@@ -68,7 +68,7 @@ func (s Run) editUnits(ctx context.Context, e Env) error {
 	return nil
 }
 
-// editMember restarts a running member for another program, but not for its list: it reads that only when it has no data.
+// editMember restarts a running member for a new binary, but not for a new --initial-cluster, which it reads only when it has no data.
 func (s Run) editMember(ctx context.Context, e Env, is model.ComponentState) error {
 	if !is.Disk.Is(service.AsFound) {
 		if err := s.editLists(ctx, e, model.Etcd); err != nil {
@@ -95,7 +95,7 @@ func (s Run) gated(ctx context.Context, e Env, script string) error {
 	return err
 }
 
-// foundUnit is a unit that people have written, as it lies on a host.
+// foundUnit is an adopted unit, as read from a host.
 type foundUnit struct {
 	edit.Unit
 	of      service.Written
@@ -124,8 +124,8 @@ func unitOf(of backup.Host, unit string, v model.Component) (f foundUnit, err er
 	return f, nil
 }
 
-// files are those of the unit with the texts of another one, as they lie there; of equal
-// ones none, unless all are asked for.
+// files returns the unit's files with their contents in to, and with their existing mode and owner. Unchanged files are omitted unless
+// all is set.
 func (f foundUnit) files(to edit.Unit, all bool) (out []host.File) {
 	for i, file := range to.Files() {
 		if all || file.Text != f.Files()[i].Text {

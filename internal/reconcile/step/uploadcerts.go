@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/internal/render/kubeadm"
 )
 
-// certificateKey is how kubeadm prints the key of what it uploaded.
+// certificateKey matches the decryption key that kubeadm prints.
 var certificateKey = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
 // Uploaded is what a control plane node needs to join with kubeadm.
@@ -43,9 +43,9 @@ func UploadCerts(ctx context.Context, e Env) (up Uploaded, err error) {
 		}
 	}
 	of := e.Goal.Hosts[model.HostID(e.Host.Name())].Inputs
-	of.Patches = nil // those of static pods
-	// Without the cluster's own configuration kubeadm looks for the keys at its usual
-	// places, and uploads empty ones when they are not there.
+	of.Patches = nil // these are for static pods
+	// Without the cluster's own configuration, kubeadm looks for the keys at its default paths, and uploads empty ones if they are not
+	// there.
 	config, err := component.KubeadmConfig(of, own, "", nil)
 	if err != nil {
 		return up, err

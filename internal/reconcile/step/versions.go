@@ -18,11 +18,10 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Versions change one component after the other, each in the step that restarts it: API
-// servers first, then what asks them. A kubelet is never newer than an API server, and a
-// node whose kubelet gets another minor is drained before.
+// Components are upgraded one at a time, each in the step that restarts it: API servers first, then their clients. A kubelet is never
+// newer than an API server, and a node is drained before its kubelet changes minor version.
 
-// Behind is a cluster on paper as it would be observed for a goal with other versions.
+// Behind returns a simulated cluster as it would be observed against a goal with different versions.
 func Behind(have, want model.Cluster) model.Cluster {
 	have = have.Clone()
 	if have.Origins.AdoptedKubeadm() {
@@ -40,7 +39,7 @@ func Behind(have, want model.Cluster) model.Cluster {
 	return have
 }
 
-// inTurn is the order in which components may become the wanted version.
+// inTurn enforces the order in which components change version.
 func (o on) inTurn(c model.Cluster, h *model.Host, v model.Component) error {
 	if h.Spares != o.Want.Spares && h.Components[v].Version != o.Want.Components[v].Version {
 		return errors.New("its new binaries are not installed yet")
@@ -48,7 +47,7 @@ func (o on) inTurn(c model.Cluster, h *model.Host, v model.Component) error {
 	switch v {
 	case model.Etcd:
 		if precond.Changes(h, o.Want, v) && h.Runs(v) &&
-			(precond.Votes(*h) || !precond.RollsBack(h, o.Want, v)) { // one that is down starts in any case
+			(precond.Votes(*h) || !precond.RollsBack(h, o.Want, v)) { // a stopped member may always start
 			return precond.AllMembersServe(c)
 		}
 	case model.APIServer:
@@ -80,8 +79,8 @@ func (o on) inTurn(c model.Cluster, h *model.Host, v model.Component) error {
 	return nil
 }
 
-// makeRoom proposes to drain the next nodes whose kubelets get another minor, as those before
-// them take pods again: a control plane alone, workers as many as the file allows.
+// makeRoom proposes draining the next nodes whose kubelets change minor version, once the previous ones are schedulable again: control
+// plane nodes one at a time, and workers in batches of the configured size.
 func makeRoom(have, want model.Cluster) (steps []plan.Step) {
 	var closed, open []model.HostID
 	for _, id := range want.Order() {
@@ -111,7 +110,7 @@ func makeRoom(have, want model.Cluster) (steps []plan.Step) {
 	return steps
 }
 
-// saveBefore saves what is left when all other ways back are closed.
+// saveBefore saves an etcd snapshot before an upgrade, as the last resort once rollback is no longer possible.
 func saveBefore(ctx context.Context, e Env) error {
 	voters := stayingVoters(e, "")
 	if len(voters) == 0 {
@@ -124,8 +123,8 @@ func saveBefore(ctx context.Context, e Env) error {
 	return err
 }
 
-// etcdSettled waits until a member stores its data as its minor does, which it begins some seconds
-// after the last member has got that minor. The next one could not read it before.
+// etcdSettled waits until a member uses the storage format of its own minor version, which it adopts a few seconds after the last member
+// is upgraded. The next minor version could not read the older format.
 func (s Run) etcdSettled(ctx context.Context, e Env) error {
 	have := e.Have.Hosts[s.ID]
 	if s.Set[0] != model.Etcd || !precond.Votes(have) || !precond.ChangesMinor(&have, s.Want, model.Etcd) ||
@@ -143,8 +142,7 @@ func (s Run) etcdSettled(ctx context.Context, e Env) error {
 	return err
 }
 
-// movePrograms leads the links of the step's components to the wanted versions. The old
-// processes go on with what they are.
+// movePrograms switches the symlinks of the step's components to the desired versions. Running processes are not affected.
 func (s Run) movePrograms(ctx context.Context, e Env, h *goal.Host, have *model.Host) error {
 	for _, v := range s.Set {
 		if err := s.replace(ctx, e, v); err != nil {
@@ -164,8 +162,7 @@ func (s Run) movePrograms(ctx context.Context, e Env, h *goal.Host, have *model.
 	return err
 }
 
-// inBatches: kubelets that are not drained for another version get it a few at a time as well,
-// so that one that does not come up stops the rest.
+// inBatches also upgrades kubelets that need no drain a few at a time, so that one that fails to start stops the rest.
 func inBatches(rule plan.Rule) plan.Rule {
 	return func(have, want model.Cluster) []plan.Step {
 		steps := rule(have, want)

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// Wake starts a kubelet in the version that it has. Its new one waits for all API servers,
-// and the API server of its own host, a static pod, waits for a kubelet.
+// Wake starts a stopped kubelet at its current version. This breaks a deadlock: the new version waits for all API servers, and the local
+// API server, a static pod, needs a kubelet.
 type Wake struct{ on }
 
 func (s Wake) About() plan.About {
@@ -47,7 +47,7 @@ func (s Wake) Do(ctx context.Context, e Env) error {
 	return service.Apply(ctx, e.Host, []service.Job{{Service: *h.Services[model.Kubelet], Change: service.Restart}})
 }
 
-// Diagnose collects what the host says of a kubelet that does not come up.
+// Diagnose collects the host's diagnostics for a kubelet that does not come up.
 func (s Wake) Diagnose(ctx context.Context, e Env) string { return s.asRun().Diagnose(ctx, e) }
 
 func (s Wake) asRun() Run { return Run{on: s.on, Set: []model.Component{model.Kubelet}} }

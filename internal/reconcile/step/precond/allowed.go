@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// refusedVersions says why a host's versions are not changed to the file's. "" is nothing.
+// refusedVersions returns why a host's versions cannot be changed to the file's, or "" if they can.
 func refusedVersions(c model.Cluster, have, want *model.Host) string {
 	var says []string
 	for v := range model.NumComponents {
@@ -35,8 +35,8 @@ func refusedVersions(c model.Cluster, have, want *model.Host) string {
 	return strings.Join(says, "; ")
 }
 
-// refusedVersion judges the change of one component. An apply makes stops on a longer way;
-// a kubelet may leave minors out, for its node is drained.
+// refusedVersion checks the version change of one component. apply splits a longer upgrade into intermediate versions. A kubelet may skip
+// minor versions, because its node is drained.
 func refusedVersion(c model.Cluster, have, want *model.Host, v model.Component) string {
 	is, shall, back := have.Components[v].Version, want.Components[v].Version, RollsBack(have, want, v)
 	switch {
@@ -57,14 +57,14 @@ func refusedVersion(c model.Cluster, have, want *model.Host, v model.Component) 
 	return ""
 }
 
-// RollsBack says that a component is to become an older minor.
+// RollsBack reports whether a component is to move to an older minor version.
 func RollsBack(have, want *model.Host, v model.Component) bool {
 	return ChangesMinor(have, want, v) && release.Compare(want.Components[v].Version, have.Components[v].Version) < 0
 }
 
-// wayBack says that a part of the control plane may return to the minor before. While another
-// API server, or another member of etcd, has that one, all that is stored is fit for it. A lone
-// one may return while it does not serve and nothing has followed it.
+// wayBack reports whether a control plane component may roll back to the previous minor version. While another API server or etcd member
+// still runs that version, all stored data is compatible with it. A single one may roll back while it is not serving and nothing else has
+// been upgraded after it.
 func wayBack(c model.Cluster, have, want *model.Host, v model.Component) bool {
 	shall := want.Components[v].Version
 	mixed := func(of model.Component) bool {
@@ -84,7 +84,7 @@ func wayBack(c model.Cluster, have, want *model.Host, v model.Component) bool {
 	return false
 }
 
-// EndsRollback says that a step takes the last API server, or the last member of etcd, out of a minor.
+// EndsRollback reports whether a step upgrades the last API server or etcd member that runs the old minor version.
 func (o Host) EndsRollback(c model.Cluster, have *model.Host, v model.Component) bool {
 	return (v == model.APIServer || v == model.Etcd) && ChangesMinor(have, o.Want, v) && !RollsBack(have, o.Want, v) &&
 		!slices.ContainsFunc(c.Critical(), func(id model.HostID) bool {
@@ -94,7 +94,7 @@ func (o Host) EndsRollback(c model.Cluster, have *model.Host, v model.Component)
 
 const kubernetes = "Kubernetes"
 
-// product is what a component's version is the version of.
+// product returns the name of the project that a component's version refers to.
 func product(v model.Component) string {
 	if v == model.Etcd || v == model.Containerd {
 		return v.String()

@@ -8,9 +8,8 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// balancedReady: through a balancer an API server may start as soon as that
-// leads to one voter that serves. Which of the others may be used yet is the
-// balancer's business.
+// BalancedReady requires that an API server's load balancer routes to at least one healthy etcd voter. The load balancer itself decides
+// when to use the other members.
 func BalancedReady(c model.Cluster, h model.Host, way model.Route) error {
 	members := way.Backends
 	if way.Kind == model.LocalBalancer {
@@ -28,13 +27,13 @@ func BalancedReady(c model.Cluster, h model.Host, way model.Route) error {
 	return nil
 }
 
-// Votes says that the host's etcd is a voter that serves.
+// Votes reports whether the host's etcd member is a healthy voter.
 func Votes(h model.Host) bool {
 	return h.Up() && h.Etcd.Member.Is(model.Voter) && h.Etcd.Healthy.Is(true)
 }
 
-// Harmless says that nothing of an old etcd cluster is left on a host: no data,
-// nor an API server that asks who has some.
+// Harmless reports whether a host has nothing left of an old etcd cluster: neither its data, nor an API server that uses a member with
+// such data.
 func Harmless(c model.Cluster, id model.HostID) bool {
 	clear := func(id model.HostID) bool {
 		e := c.Hosts[id].Etcd
@@ -48,7 +47,7 @@ func Harmless(c model.Cluster, id model.HostID) bool {
 		func(e model.HostID) bool { return !clear(e) }))
 }
 
-// KeptOut says whose etcd does not let a host in.
+// KeptOut returns an error if the host is still fenced off from an etcd member.
 func (o Host) KeptOut(c model.Cluster) error {
 	for _, id := range c.Critical() {
 		if h := c.Hosts[id]; h.Up() && h.Etcd.Fenced.Has(o.ID) {
@@ -58,13 +57,12 @@ func (o Host) KeptOut(c model.Cluster) error {
 	return nil
 }
 
-// Stays says that a host keeps the role in which it serves.
+// Stays reports whether a host remains in the cluster, and remains a control plane node if it runs an API server.
 func Stays(h model.Host) bool {
 	return h.Roles.Has(model.ControlPlane) || h.Roles != 0 && !h.Runs(model.APIServer)
 }
 
-// Unused says who among the staying API servers still uses the etcd of a host
-// that leaves.
+// Unused requires that no remaining API server still uses the etcd member on this host, which is being removed.
 func (o Host) Unused(c model.Cluster) error {
 	for _, id := range c.Critical() {
 		if h := c.Hosts[id]; id != o.ID && Stays(h) && h.Up() && (h.EtcdServers().Has(o.ID) || !h.EtcdBackends.Known() &&
@@ -75,8 +73,8 @@ func (o Host) Unused(c model.Cluster) error {
 	return nil
 }
 
-// markedFirst: by its mark a run that was cut short goes on, and takes nothing off a
-// host of another cluster.
+// MarkedFirst requires the marker file on an adopted host. It lets an interrupted cleanup resume, and keeps it away from hosts of other
+// clusters.
 func (o Host) MarkedFirst(c model.Cluster) error {
 	if h := c.Hosts[o.ID]; h.AwaitsMark() {
 		return errors.New("its marker file has not been written yet")
@@ -84,15 +82,15 @@ func (o Host) MarkedFirst(c model.Cluster) error {
 	return nil
 }
 
-// Unmarked says that a host does not know yet that it joins a living etcd.
+// Unmarked reports whether a host that joins an existing etcd cluster has not been marked as joining yet.
 func (o Host) Unmarked(c model.Cluster) bool {
 	e := c.Hosts[o.ID].Etcd
 	return o.Want.Roles.Has(model.EtcdHost) && c.Bootstrapped() && !e.Bootstrapped.Is(true) && !e.Data.Is(true) &&
 		e.Member.Or(model.NoMember) == model.NoMember
 }
 
-// Demoted says that a host has lost a role whose traces it still bears. It
-// leaves as a whole, and comes back as what it is now.
+// Demoted reports whether a host still has traces of a role that it has lost. It is then removed completely, and added again in its new
+// role.
 func Demoted(have, want *model.Host) bool {
 	if !want.Roles.Has(model.ControlPlane) && (have.Keys.Is(model.SharedKeys) || have.Runs(model.APIServer) ||
 		have.Components[model.APIServer].Disk.Not("")) {

@@ -9,13 +9,13 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
-// Host is a step's host, and what the cluster file wants of it.
+// Host is a step's host, with its desired state.
 type Host struct {
 	ID   model.HostID
-	Want *model.Host // shared, so never changed; empty for a host that leaves
+	Want *model.Host // shared, so it must not be modified; empty for a host that is being removed
 }
 
-// NoQuorum is the need of a quorum; more goes on where it was seen that etcd has none.
+// NoQuorum returns the error for a step that needs quorum. It appends more only if the lack of quorum was observed.
 func NoQuorum(c model.Cluster, more string) error {
 	if !c.SeenQuorum().Known() {
 		more = ""
@@ -23,7 +23,7 @@ func NoQuorum(c model.Cluster, more string) error {
 	return errors.New(c.NoQuorum() + more)
 }
 
-// NoAPI is the need of an API server; more goes on where it was seen that none answers.
+// NoAPI returns the error for a step that needs an API server. It appends more only if it was observed that none responds.
 func NoAPI(c model.Cluster, more string) error {
 	if !c.SeenAPI().Known() {
 		more = ""
@@ -31,7 +31,7 @@ func NoAPI(c model.Cluster, more string) error {
 	return errors.New(c.NoAPI() + more)
 }
 
-// Reach is the need of everything that touches a host.
+// Reach is the precondition of every step that changes a host: the host is reachable, and nothing forbids changing it.
 func (o Host) Reach(c model.Cluster) error {
 	if c.Conflict != "" {
 		return Operator(c.Conflict)
@@ -60,17 +60,16 @@ func (o Host) Reach(c model.Cluster) error {
 	return nil
 }
 
-// hasLeft says that the file does not name the host any more and nothing of the
-// cluster counts on it.
+// hasLeft reports whether the host is no longer in the file, and is neither an etcd member nor a node.
 func (o Host) hasLeft(h model.Host) bool {
 	return o.Want.Roles == 0 && h.Roles == 0 && h.Etcd.Member.Is(model.NoMember) && h.Node.Registered.Is(false)
 }
 
-// Operator is a need that a person must meet.
+// Operator returns the error for a precondition that the operator must satisfy.
 func Operator(what string) error { return plan.OperatorError{Err: errors.New(what)} }
 
-// NotYet says that something of another host is not there yet, and that it
-// waits for that host when that does not answer.
+// NotYet returns the error for a step that waits for something on another host. If that host is unreachable, the error wraps a
+// plan.UnreachedError.
 func NotYet(c model.Cluster, id model.HostID, what string) error {
 	if h := c.Hosts[id]; !h.Up() {
 		return fmt.Errorf("%s: %w", what, plan.Unreached(c, id))
@@ -78,8 +77,8 @@ func NotYet(c model.Cluster, id model.HostID, what string) error {
 	return errors.New(what)
 }
 
-// silenced: what runs as it should, and does not serve because etcd's packets are
-// lost on the way, is not healed by a restart.
+// Partitioned refuses to restart a component that is running correctly, but is not serving because etcd traffic is being lost. A restart
+// would not fix that.
 func (o Host) Partitioned(c model.Cluster, h model.Host, v model.Component, serves bool) error {
 	is, want := h.Components[v], o.Want.Components[v]
 	if serves || !h.Runs(v) || !model.Same(is.Disk, want.Disk) || !model.Same(is.Running, want.Running) {
@@ -96,7 +95,7 @@ func (o Host) Partitioned(c model.Cluster, h model.Host, v model.Component, serv
 	return plan.CauseError{Host: s.Host, What: fmt.Sprintf("%s; %s", s, todo)}
 }
 
-// Prepared is the need of everything that runs on a host.
+// Prepared is the precondition of every service on a host: its packages, system settings and binaries are installed.
 func (o Host) Prepared(c model.Cluster) error {
 	if err := cmp.Or(o.Reach(c), o.Equipped(c)); err != nil {
 		return err
@@ -110,8 +109,8 @@ func (o Host) Prepared(c model.Cluster) error {
 	return nil
 }
 
-// Equipped is the need of the first thing that is written on a host: what
-// cannot be had is found out before anything is changed.
+// Equipped requires the host's packages. It guards the first write to a host, so that an unavailable package is discovered before
+// anything is changed.
 func (o Host) Equipped(c model.Cluster) error {
 	if lacks, known := c.Hosts[o.ID].Packages.Get(); !known || !lacks.IsEmpty() {
 		return errors.New("its packages are not installed yet")

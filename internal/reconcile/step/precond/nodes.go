@@ -7,13 +7,13 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// PodsRun says that the pods on a node can be ready, and be seen so. The kubelet
-// of a control plane speaks to the API server there.
+// PodsRun reports whether the pods on a node can become ready, and be reported as such. The kubelet on a control plane node needs its
+// local API server for that.
 func PodsRun(h model.Host) bool {
 	return h.Up() && h.Node.Ready.Is(true) && (!h.Roles.Has(model.ControlPlane) || h.Runs(model.APIServer) && h.Ready.Is(true))
 }
 
-// Through is the need of what is done through a host's API server.
+// Through is the precondition of steps that use the host's API server.
 func (o Host) Through(c model.Cluster) error {
 	if err := o.Reach(c); err != nil {
 		return err
@@ -24,10 +24,9 @@ func (o Host) Through(c model.Cluster) error {
 	return nil
 }
 
-// afterAPI: while no API server of the cluster answers, a control plane's own
-// comes first. Starting a runtime and unpacking images takes CPU and disk from
-// etcd's first election and the API server's start, and nothing needs them yet,
-// unless these are pods.
+// AfterAPI makes a control plane node start its API server first while none responds. Starting a runtime and unpacking images would take
+// CPU and disk from etcd's first election and the API server's startup, and nothing needs them yet, unless those components are static
+// pods.
 func (o Host) AfterAPI(c model.Cluster) error {
 	if !HasPods(o.Want) && o.Want.Roles.Has(model.ControlPlane) && len(c.Serving()) == 0 {
 		return NoAPI(c, " yet; its local one must start first")
@@ -35,9 +34,8 @@ func (o Host) AfterAPI(c model.Cluster) error {
 	return nil
 }
 
-// Undrained says that pods may run on a leaving host that a kubelet can still
-// end in order, be it that the host does not answer us. Of a dead one, or one whose
-// kubelet does not reach the API, the cluster moves them by itself.
+// Undrained reports whether a host may still run pods that its kubelet can terminate gracefully, even if quorate cannot reach the host.
+// If the host is down, or its kubelet cannot reach the API, the cluster reschedules them by itself.
 func (o Host) Undrained(h model.Host) bool {
 	ends := h.Up() && !h.Node.Ready.Is(false) && h.Runs(model.Kubelet) || !h.Up() && h.Node.Ready.Is(true)
 	return ends && h.Node.Registered.Is(true) && !h.Node.Drained.Is(true)
@@ -52,26 +50,24 @@ func (o Host) OthersTakePods(c model.Cluster) bool {
 	return false
 }
 
-// ShowsOther says that an API server that serves shows a certificate which is not
-// good for the endpoint.
+// ShowsOther reports whether a serving API server presents a certificate that is not valid for the endpoint.
 func ShowsOther(h *model.Host) bool {
 	return h.Runs(model.APIServer) && h.Ready.Is(true) && h.ServesName.Is(false)
 }
 
-// StandsAlone says that the kubelet runs the API server that it is to register with,
-// as a static pod. It tries every few seconds once that serves, and ConfigureNode
-// waits for it; all else goes on.
+// StandsAlone reports whether a kubelet must first run, as a static pod, the API server that it will register with. It retries every few
+// seconds once that is serving, and only ConfigureNode waits for it.
 func StandsAlone(h, want *model.Host) bool {
 	return want.Components[model.APIServer].Pod && !h.Node.Configured.Is(true)
 }
 
-// HasPods says that the kubelet of a host shall run parts of the control plane,
-// as static pods. There the runtime, its images and the kubelet come first.
+// HasPods reports whether a host's kubelet is to run control plane components as static pods. The runtime, the images and the kubelet
+// then come first.
 func HasPods(want *model.Host) bool {
 	return slices.ContainsFunc(want.Components[:], func(s model.ComponentState) bool { return s.Pod })
 }
 
-// PodReady is what a static pod needs on its host, whatever it runs.
+// PodReady is the precondition of every static pod.
 func (o Host) PodReady(h model.Host) error {
 	if err := o.RuntimeReady(h); err != nil {
 		return err
@@ -82,7 +78,7 @@ func (o Host) PodReady(h model.Host) error {
 	return nil
 }
 
-// RuntimeReady is what a kubelet needs to start pods.
+// RuntimeReady requires a running container runtime, and the host's images.
 func (o Host) RuntimeReady(h model.Host) error {
 	if err := ContainerdRuns(h); err != nil {
 		return err
@@ -100,8 +96,7 @@ func ContainerdRuns(h model.Host) error {
 	return nil
 }
 
-// MayRun says that a component runs on a host, may run, or is a static pod whose
-// manifest is there: the kubelet starts that again and again.
+// MayRun reports whether a component is or may be running, or is a static pod with a manifest, which the kubelet keeps restarting.
 func MayRun(h *model.Host, v model.Component) bool {
 	return !h.Components[v].Running.Is("") || h.Components[v].Pod
 }

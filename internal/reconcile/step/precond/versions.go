@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// Changes says that a component that is there is to become another version.
+// Changes reports whether an installed component is to change its version.
 func Changes(have, want *model.Host, v model.Component) bool {
 	is, shall := have.Components[v].Version, want.Components[v].Version
 	return is != "" && shall != "" && is != shall
@@ -19,10 +19,10 @@ func ChangesMinor(have, want *model.Host, v model.Component) bool {
 
 func SameMinor(a, b string) bool { return release.Series(a) == release.Series(b) }
 
-// nextMinor says that a minor is the one after another.
+// nextMinor reports whether shall is exactly one minor version after is.
 func nextMinor(is, shall string) bool { return release.Minor(shall) == release.Minor(is)+1 }
 
-// allMembersServe: a member's restart for another version waits for those that are down.
+// AllMembersServe requires that every etcd member is a healthy voter, before one restarts with a different version.
 func AllMembersServe(c model.Cluster) error {
 	for _, id := range c.Critical() {
 		if h := c.Hosts[id]; h.Roles.Has(model.EtcdHost) && !Votes(h) {
@@ -32,8 +32,8 @@ func AllMembersServe(c model.Cluster) error {
 	return nil
 }
 
-// NoneTooOld says that no API server is older than what a program of this version may
-// meet: another API server may be one minor older, the one that a kubelet asks may not.
+// NoneTooOld enforces the version skew policy: no API server may be on an older minor version than the given one. If another is set, the
+// version is that of another API server, and they may be one minor version older.
 func (o Host) NoneTooOld(c model.Cluster, h *model.Host, version string, another bool) error {
 	if version == "" {
 		return nil
@@ -53,14 +53,14 @@ func (o Host) NoneTooOld(c model.Cluster, h *model.Host, version string, another
 	return nil
 }
 
-// DrainsFirst says that pods are to leave the node before its kubelet gets another
-// minor. Where no other node could take them they stay, and go on.
+// DrainsFirst reports whether the node must be drained before its kubelet changes minor version. If no other node could take its pods,
+// they keep running instead.
 func (o Host) DrainsFirst(c model.Cluster, h *model.Host) bool {
 	return ChangesMinor(h, o.Want, model.Kubelet) && !o.Want.KeepsPods && o.Undrained(*h) && c.PodsCanMove(o.ID)
 }
 
-// BeginsUpgrade says that a step gives the first of the cluster's API servers, or of its
-// members of etcd, another version. An etcd that does not serve waits for no snapshot.
+// BeginsUpgrade reports whether a step changes the version of the cluster's first API server or etcd member, which calls for a snapshot.
+// It is false if etcd is not serving.
 func BeginsUpgrade(c model.Cluster, have, want *model.Host, v model.Component) bool {
 	if !Changes(have, want, v) || !(v == model.APIServer && (have.Ready.Is(true) || Votes(*have)) || v == model.Etcd && Votes(*have)) {
 		return false

@@ -16,8 +16,8 @@ func RestartsRouter(have, want *model.Host) bool {
 	return have.Runs(model.Balancer) && have.Router.Known() && have.Router.Is(true) != want.Router.Is(true)
 }
 
-// HandsOver is the need of what takes the virtual address's holder on a host out of
-// service: another host can hold it, and no node goes by it.
+// HandsOver is the precondition for stopping the process that holds the virtual IP on a host: another host can take it over, and no node
+// depends on it.
 func (o Host) HandsOver(c model.Cluster) error { return cmp.Or(VIPUnused(c), o.AnotherCarries(c)) }
 
 func (o Host) AnotherCarries(c model.Cluster) error {
@@ -37,12 +37,12 @@ func (o Host) AnotherCarries(c model.Cluster) error {
 	return nil
 }
 
-// EndpointWorks is the need of all that leads clients to the endpoint: it works
-// on the host, and no API server behind it shows a certificate of another name.
+// EndpointWorks is the precondition for pointing clients to the endpoint: it works from this host, and every API server behind it has a
+// certificate for its name.
 func (o Host) EndpointWorks(c model.Cluster) error {
 	h, serving := c.Hosts[o.ID], c.Serving()
 	if o.Want.NameResolvesTo.Or(model.NoRoute) != model.NoRoute && (!model.Same(h.NameResolvesTo, o.Want.NameResolvesTo) ||
-		c.Origins.Adopted() && !model.Same(h.System, o.Want.System)) { // another name may lead there already
+		c.Origins.Adopted() && !model.Same(h.System, o.Want.System)) { // the entry may be for a different name
 		return errors.New("its hosts file does not resolve the endpoint's name to the load balancer yet")
 	}
 	if !WantsLocalLB(o.Want) {
@@ -58,8 +58,7 @@ func (o Host) EndpointWorks(c model.Cluster) error {
 	return NamesServed(c, leads, serving)
 }
 
-// namesServed: clients refuse a server whose certificate does not say the name by which
-// they came.
+// NamesServed requires that the serving backends have a certificate for the endpoint's name, since clients reject any other.
 func NamesServed(c model.Cluster, backends model.HostSet, serving []model.HostID) error {
 	for _, id := range serving {
 		if h := c.Hosts[id]; backends.Has(id) && h.ServesName.Is(false) {
@@ -69,8 +68,8 @@ func NamesServed(c model.Cluster, backends model.HostSet, serving []model.HostID
 	return nil
 }
 
-// LeavesServer says that clients are to leave the one API server that they use
-// directly: on a worker its own kubelet, on a control plane anybody's.
+// LeavesServer reports whether clients still use a single API server directly: for a worker its own kubelet, and for a critical host any
+// kubelet.
 func LeavesServer(c model.Cluster, id model.HostID) bool {
 	fixed := func(id model.HostID) bool { h := c.Hosts[id]; return h.Via.Or(model.Route{}).Kind == model.FixedServer }
 	if !c.IsCritical(id) {
@@ -79,19 +78,19 @@ func LeavesServer(c model.Cluster, id model.HostID) bool {
 	return slices.ContainsFunc(c.IDs(), fixed)
 }
 
-// WantsLocalLB says that a host shall have a load balancer of its own.
+// WantsLocalLB reports whether a host should have a node-local load balancer.
 func WantsLocalLB(want *model.Host) bool {
 	return slices.ContainsFunc(model.LocalLBs, func(v model.Component) bool { return want.Components[v].Disk.Or("") != "" })
 }
 
-// leadsToEtcd: until quorate-lb is retired, and as long as an API server asks
-// it that is to ask etcd directly, the way to etcd stays as it is.
+// ReachesEtcd reports whether the route to etcd must stay as it is: quorate-lb is not retired yet, or the API server still uses the load
+// balancer although it should connect to etcd directly.
 func ReachesEtcd(have, want *model.Host) bool {
 	through := model.Route{Kind: model.LocalBalancer}
 	return have.Runs(model.Balancer) || have.EtcdVia.Is(through) && !want.EtcdVia.Is(through)
 }
 
-// hasAuthority: a load balancer knows API servers by the cluster's CA.
+// HasCA requires the cluster's CA certificate, with which a load balancer verifies the API servers.
 func HasCA(h model.Host) error {
 	if h.Keys.Or(model.NoKeys) == model.NoKeys || !h.Keys.Known() {
 		return errors.New("it does not have the cluster's CA certificate yet")
@@ -99,7 +98,7 @@ func HasCA(h model.Host) error {
 	return nil
 }
 
-// OutsideReady is the need of what goes by somebody else's load balancer.
+// OutsideReady is the precondition of steps that use an external load balancer.
 func (o Host) OutsideReady(h *model.Host) error {
 	if o.Want.EndpointUp.Is(true) && !h.EndpointUp.Is(true) {
 		return errors.New("the endpoint's external load balancer does not route from there to an API server yet")
@@ -107,16 +106,15 @@ func (o Host) OutsideReady(h *model.Host) error {
 	return nil
 }
 
-// LeavesOurs says that the endpoint's name leads to a load balancer of quorate's on a
-// node that uses it, and is to lead to somebody else's.
+// LeavesOurs reports whether a node is to switch from one of quorate's load balancers to an external one.
 func (o Host) LeavesOurs(h *model.Host) bool { return o.Want.EndpointUp.Is(true) && usesOurs(h) }
 
 func usesOurs(h *model.Host) bool {
 	return h.NameResolvesTo.Or(model.NoRoute) != model.NoRoute && (h.Runs(model.Kubelet) || h.Node.Registered.Is(true))
 }
 
-// BegunLeaving says that the name is led to somebody else's balancer on some nodes
-// already: going on is better than to stand between the two.
+// BegunLeaving reports whether some nodes have already switched to the external load balancer. Continuing is then better than stopping
+// halfway.
 func BegunLeaving(c model.Cluster) bool {
 	return slices.ContainsFunc(c.IDs(), func(id model.HostID) bool {
 		h := c.Hosts[id]
@@ -124,9 +122,8 @@ func BegunLeaving(c model.Cluster) bool {
 	})
 }
 
-// ExternalWorks is the need of what leads the endpoint's name away from quorate's load
-// balancers. It begins on no node before each one that answers reaches an API server
-// by the other balancer; with all else it stops where that is not so.
+// ExternalWorks is the precondition for switching the endpoint's name from quorate's load balancers to an external one. No node switches
+// until every reachable node can reach an API server through it. If one cannot, the whole plan is blocked.
 func (o Host) ExternalWorks(c model.Cluster) error {
 	h := c.Hosts[o.ID]
 	switch {
@@ -165,17 +162,14 @@ func (o Host) ExternalWorks(c model.Cluster) error {
 		"loadBalancer.kind, then apply again; nothing will be changed until then")
 }
 
-// Repoints says that the endpoint's name is to lead elsewhere on a node that uses
-// it: to its own load balancer, or away from that. The hosts file changes last, once
-// the new way is there. Where clients go to one fixed server, nobody uses the name
-// yet.
+// Repoints reports whether the endpoint's name is to move to or from the node-local load balancer, on a node that uses the name. The
+// hosts file then changes last, once the new route works. Clients of one fixed server do not use the name yet.
 func (o Host) Repoints(c model.Cluster, h *model.Host) bool {
 	return h.Runs(model.Kubelet) && h.System.Known() && h.System.Or(model.Installed{}).Digest != "" &&
 		!model.Same(h.System, o.Want.System) && (WantsLocalLB(o.Want) != h.HasLocalLB() || o.LeavesOurs(h)) && !LeavesServer(c, o.ID)
 }
 
-// Follows says that the kubelet goes to the API by the endpoint's name, as it is
-// to do, and looks it up whenever it connects.
+// Follows reports whether the kubelet reaches the API through the endpoint's name, as desired, and so resolves it on every connection.
 func Follows(h, want *model.Host) bool {
 	is, wanted := h.Components[model.Kubelet], want.Components[model.Kubelet]
 	byName := func(w model.Known[model.Route]) bool {
@@ -186,16 +180,15 @@ func Follows(h, want *model.Host) bool {
 		!model.Differs(h.KubeletServer, want.KubeletServer)
 }
 
-// nameReady: where the endpoint's name leads, an API server must be reached from
-// there. Open connections stay with what they go through. While no API server
-// answers that is not known: it may be slow for a moment.
+// NameReady requires that an API server is reachable at the new target of the endpoint's name. Open connections keep their old route.
+// While no API server responds, which may be temporary, this cannot be verified.
 func (o Host) NameReady(c model.Cluster) error {
 	h := c.Hosts[o.ID]
 	toDoor := WantsLocalLB(o.Want) && o.Repoints(c, &h)
 	fromDoor := !WantsLocalLB(o.Want) && h.HasLocalLB()
 	toShared := o.Want.NameResolvesTo.Is(model.SharedAddress) && !h.NameResolvesTo.Is(model.SharedAddress)
 	switch {
-	case !h.Runs(model.Kubelet) || !toDoor && !fromDoor && !toShared: // nobody uses the name yet, or it stays as it is
+	case !h.Runs(model.Kubelet) || !toDoor && !fromDoor && !toShared: // the name is not in use yet, or does not change
 		return nil
 	case len(c.Serving()) == 0:
 		return NoAPI(c, " to test the endpoint's new route with")
@@ -203,7 +196,7 @@ func (o Host) NameReady(c model.Cluster) error {
 		return errors.New("its node-local load balancer is not running yet")
 	}
 	way := o.Want.Via.Or(model.Route{})
-	if way.Kind == model.OwnServer { // the name is for people and for what else uses it there
+	if way.Kind == model.OwnServer { // the name is for users and other clients on the host
 		if !HasSharedLB(c) || o.Want.EndpointUp.Is(true) {
 			return nil
 		}
@@ -219,12 +212,12 @@ func (o Host) NameReady(c model.Cluster) error {
 	return nil
 }
 
-// HasSharedLB says that some hosts are there to balance for the others.
+// HasSharedLB reports whether the cluster has dedicated load balancer hosts.
 func HasSharedLB(c model.Cluster) bool {
 	return slices.ContainsFunc(c.Critical(), func(id model.HostID) bool { return c.Hosts[id].Roles.Has(model.LoadBalancerHost) })
 }
 
-// LastShared is the need of what takes a HAProxy away where the file has none any more.
+// LastShared is the precondition for removing HAProxy once the file has no load balancer hosts left.
 func LastShared(c model.Cluster, h *model.Host) error {
 	if !h.Runs(model.HAProxy) || HasSharedLB(c) {
 		return nil
@@ -232,7 +225,7 @@ func LastShared(c model.Cluster, h *model.Host) error {
 	return VIPUnused(c)
 }
 
-// virtualUnused: no node may go to the API by the virtual address any more.
+// VIPUnused requires that no node reaches the API through the virtual IP any more.
 func VIPUnused(c model.Cluster) error {
 	for _, id := range c.IDs() {
 		switch h := c.Hosts[id]; {

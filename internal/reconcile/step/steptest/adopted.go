@@ -5,8 +5,8 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 )
 
-// Adopted is what others have made of the hosts of c, and a goal for it: their
-// runtimes, kubelets and documents stay as they were found. Nothing bears a mark yet.
+// Adopted converts c and its goal into an adopted kubeadm cluster, whose runtimes, kubelets and ConfigMaps keep their existing
+// configuration. No host has a marker file yet.
 func Adopted(c, want model.Cluster) (model.Cluster, model.Cluster) {
 	c, want = c.Clone(), want.Clone()
 	found := func(h *model.Host) {
@@ -35,7 +35,7 @@ func Adopted(c, want model.Cluster) (model.Cluster, model.Cluster) {
 				if h.Components[model.Balancer].Disk.Or("") != "" {
 					h.Binaries = model.Is("quorate-lb")
 				}
-				if !h.HasLocalLB() && !h.NameResolvesTo.Is(model.SharedAddress) { // it stays with what it uses
+				if !h.HasLocalLB() && !h.NameResolvesTo.Is(model.SharedAddress) { // it keeps its route
 					h.Via, h.System = c.Hosts[id].Via, model.Valid("names")
 				} else if !h.Roles.Has(model.ControlPlane) {
 					h.KubeletServer = want.Published.ClusterInfo
@@ -52,7 +52,7 @@ func Adopted(c, want model.Cluster) (model.Cluster, model.Cluster) {
 		c.Addons[name], want.Addons[name] = model.Valid(service.AsFound), model.Valid(service.AsFound)
 	}
 	c.Addons["cluster"], c.Addons["rbac"] = model.NotInstalled(), model.NotInstalled()
-	if old := c.Published.KubeadmConfig.Or(""); old != "" { // it goes on beside another one
+	if old := c.Published.KubeadmConfig.Or(""); old != "" { // it keeps working alongside a new one
 		want.Published.Former = model.SetOf(old)
 	}
 	c.Origins, want.Origins = model.AllOf(model.FoundPods), model.AllOf(model.FoundPods)

@@ -5,9 +5,8 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 )
 
-// Handmade is what people have made of the hosts of c by units of their own, and a
-// goal for it: an nginx on every host, and control planes that are no nodes. Nothing
-// bears a mark yet. Of c and want the ways are Local.
+// Handmade converts c and its goal into an adopted cluster of hand-written units, with nginx on every host, and control plane hosts that
+// are not nodes. No host has a marker file yet. c and want must use the routes Local.
 func Handmade(c, want model.Cluster) (model.Cluster, model.Cluster) {
 	c, want = c.Clone(), want.Clone()
 	bare := map[model.HostID]bool{}
@@ -33,7 +32,7 @@ func Handmade(c, want model.Cluster) (model.Cluster, model.Cluster) {
 			switch handmade(h, true); {
 			case bare[id]:
 				h.System = model.Valid("sys")
-			case nodes && h.Roles.Has(model.ControlPlane): // API servers call kubelets by their names
+			case nodes && h.Roles.Has(model.ControlPlane): // API servers connect to kubelets by name
 				h.System = model.Valid("names")
 			}
 			h.Marked = model.Is(true)
@@ -42,7 +41,7 @@ func Handmade(c, want model.Cluster) (model.Cluster, model.Cluster) {
 	for _, id := range c.IDs() {
 		c.Edit(id, func(h *model.Host) {
 			if h.Marked = model.Is(false); bare[id] {
-				h.Certs = model.Valid("certificates") // none of those that it has not ends
+				h.Certs = model.Valid("certificates") // it has none yet, so none can expire
 				if h.Roles.Has(model.ControlPlane) {
 					h.Roles |= model.NoNode
 				}
@@ -67,7 +66,7 @@ func Handmade(c, want model.Cluster) (model.Cluster, model.Cluster) {
 	return c, want
 }
 
-// handmade is a host whose units people have written, as it is or as it is wanted.
+// handmade converts the observed or desired state of a host to hand-written units.
 func handmade(h *model.Host, wanted bool) {
 	h.System, h.Binaries, h.Images = model.Valid(service.AsFound), model.Is(service.AsFound), model.Is(model.Set[string]{})
 	h.Certs, h.NameResolvesTo = model.Valid("certificates"), model.Is(model.NoRoute)
@@ -96,7 +95,7 @@ func handmade(h *model.Host, wanted bool) {
 	}
 }
 
-// listed says that the files of a host name other hosts than they shall.
+// listed marks a host's configuration files as listing the wrong hosts.
 func listed(h *model.Host, why string) {
 	other := model.Is(why).Because(why)
 	for _, v := range []model.Component{model.APIServer, model.Nginx, model.Etcd} {

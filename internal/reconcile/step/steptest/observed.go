@@ -12,9 +12,8 @@ const (
 	noAPI    = "no API server answers"
 )
 
-// Observed is what an honest observation says of a true state while the named
-// hosts are dead: of those only what others can tell, and what only a quorum or
-// an API server can tell only when there is one.
+// Observed returns what an observation would report of the true state while the named hosts are down. Of those hosts it has only what
+// others can tell, and facts that need a quorum or an API server are known only if there is one.
 func Observed(truth model.Cluster, dead ...model.HostID) model.Cluster {
 	c := truth.Clone()
 	for _, id := range dead {
@@ -27,7 +26,7 @@ func Observed(truth model.Cluster, dead ...model.HostID) model.Cluster {
 	}
 	quorum, born, listed := c.Quorum(""), truth.Bootstrapped(), false
 	for _, h := range c.Hosts {
-		listed = listed || h.Up() && h.Runs(model.Etcd) && h.Etcd.Member.Is(model.Voter) // it knows the list as it was
+		listed = listed || h.Up() && h.Runs(model.Etcd) && h.Etcd.Member.Is(model.Voter) // it still has its copy of the list
 		born = born || h.Etcd.Data.Is(true)
 	}
 	for _, id := range c.IDs() {
@@ -39,10 +38,10 @@ func Observed(truth model.Cluster, dead ...model.HostID) model.Cluster {
 				h.Etcd.Member = model.Unknown[model.Member](noQuorum)
 			}
 			if h.Up() && !h.Etcd.Data.Known() {
-				h.Etcd.Data = model.Is(true) // half of it is moved
+				h.Etcd.Data = model.Is(true) // partly moved
 			}
 			for s := range h.Components {
-				// What an interrupted step leaves is some digest, not an unknown one.
+				// An interrupted step leaves some digest, not an unknown one.
 				if u := &h.Components[s]; h.Up() && !u.Disk.Known() && u.Disk.Why() != "" {
 					u.Disk = model.Is("half")
 				}
@@ -78,7 +77,7 @@ func Observed(truth model.Cluster, dead ...model.HostID) model.Cluster {
 	return c
 }
 
-// endpointUp: past quorate's own load balancers none answers while none serves.
+// endpointUp is unknown for a failed test that bypassed quorate's load balancers while no API server is serving.
 func endpointUp(h *model.Host, serving []model.HostID) model.Known[bool] {
 	if len(serving) == 0 && h.EndpointUp.Is(false) && h.NameResolvesTo.Not(model.NoRoute) {
 		return model.Unknown[bool](noAPI)
@@ -86,8 +85,7 @@ func endpointUp(h *model.Host, serving []model.HostID) model.Known[bool] {
 	return h.EndpointUp
 }
 
-// Back is the truth once a dead host answers again, after others have done
-// later while it was away.
+// Back returns the true state once a dead host responds again. later is the state that the other hosts reached while it was down.
 func Back(truth, later model.Cluster, dead model.HostID) model.Cluster {
 	c := later.Clone()
 	if h, there := truth.Hosts[dead]; there {
@@ -109,7 +107,7 @@ func Back(truth, later model.Cluster, dead model.HostID) model.Cluster {
 		}
 		c.Put(dead, h)
 	}
-	// What nobody could tell meanwhile is what it was.
+	// Whatever could not be observed in the meantime is unchanged.
 	for id, h := range c.Hosts {
 		t := truth.Hosts[id]
 		if !h.Etcd.Member.Known() {
@@ -140,8 +138,8 @@ func Back(truth, later model.Cluster, dead model.HostID) model.Cluster {
 	return c
 }
 
-// AtBirth repairs a half of a stage in which etcd is born: who was to start
-// together with those that did is on their list, and none has quorum alone.
+// AtBirth makes a half-finished bootstrap of etcd consistent: the members that have not started are on the list of those that have, and a
+// minority has no quorum.
 func AtBirth(before, c, want model.Cluster) model.Cluster {
 	if before.Bootstrapped() {
 		return c
@@ -171,9 +169,7 @@ func AtBirth(before, c, want model.Cluster) model.Cluster {
 	return c
 }
 
-// AtSwap repairs a state in which the data of a recovery came into place: by it
-// nobody else is a member, and what they serve does not count, the dead
-// included.
+// AtSwap makes the state after a recovery's swap consistent: no other host, even a dead one, is a member or counts as serving.
 func AtSwap(before, c model.Cluster) model.Cluster {
 	for _, at := range c.Critical() {
 		if before.Hosts[at].Etcd.Recovery.InPlace || !c.Hosts[at].Etcd.Recovery.InPlace {

@@ -2,7 +2,7 @@ package steptest
 
 import "quorate.dev/quorate/internal/model"
 
-// Pods is a cluster whose etcd and API servers are static pods.
+// Pods returns a copy of c in which etcd and the API servers are static pods.
 func Pods(c model.Cluster) model.Cluster {
 	c = c.Clone()
 	for _, id := range c.IDs() {

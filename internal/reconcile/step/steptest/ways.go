@@ -8,36 +8,34 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step"
 )
 
-// Ways are how the hosts of a goal reach the API and etcd.
+// Ways selects the routes by which the hosts of a goal reach the API and etcd.
 type Ways string
 
-// The ways. Local is that of Want: each host has a balancer before the API
-// servers, and each API server asks all members of etcd.
+// The routes. Local is what Want uses: each host has a node-local load balancer, and each API server connects to all etcd members.
 const (
 	Local    Ways = ""
-	Fixed    Ways = "fixed"    // all workers by the first control plane alone
-	Shared   Ways = "shared"   // workers by a balancer that the workers lb1 and lb2 run
-	Outside  Ways = "outside"  // workers by a balancer of somebody else
-	Balanced Ways = "balanced" // as Local, and API servers by it to etcd
-	Builtin  Ways = "builtin"  // as Balanced, and the balancer is quorate-lb
-	Virtual  Ways = "virtual"  // as Builtin, and the hosts lb1 and lb2, else the control planes, share a virtual address
-	HAProxy  Ways = "haproxy"  // workers by a virtual address that the hosts lb1 and lb2 carry, which are no nodes
-	// KubeadmFixed is Kubeadm without an endpoint: all by the first control plane alone.
+	Fixed    Ways = "fixed"    // all workers use only the first control plane node
+	Shared   Ways = "shared"   // workers use a load balancer on the workers lb1 and lb2
+	Outside  Ways = "outside"  // workers use an external load balancer
+	Balanced Ways = "balanced" // like Local, and API servers also reach etcd through the load balancer
+	Builtin  Ways = "builtin"  // like Balanced, with quorate-lb as the load balancer
+	Virtual  Ways = "virtual"  // like Builtin, with a virtual IP on lb1 and lb2, or else on the control plane nodes
+	HAProxy  Ways = "haproxy"  // workers use a virtual IP on lb1 and lb2, which are not nodes
+	// KubeadmFixed is Kubeadm without an endpoint: all clients use only the first control plane node.
 	KubeadmFixed Ways = "kubeadm-fixed"
-	// KubeadmOutside is Kubeadm behind somebody else's balancer.
+	// KubeadmOutside is Kubeadm behind an external load balancer.
 	KubeadmOutside Ways = "kubeadm-outside"
-	// KubeadmNamed is Kubeadm behind somebody else's balancer, by the same name.
+	// KubeadmNamed is Kubeadm behind an external load balancer, with the same endpoint name.
 	KubeadmNamed Ways = "kubeadm-named"
-	// KubeadmBuiltin and KubeadmHAProxy are Kubeadm with quorate-lb, and with the hosts lb1
-	// and lb2 that carry a virtual address.
+	// KubeadmBuiltin is Kubeadm with quorate-lb, and KubeadmHAProxy is Kubeadm with a virtual IP on lb1 and lb2.
 	KubeadmBuiltin Ways = "kubeadm-builtin"
 	KubeadmHAProxy Ways = "kubeadm-haproxy"
-	// KubeadmVirtual is KubeadmBuiltin, and the control planes share a virtual address.
+	// KubeadmVirtual is KubeadmBuiltin with a virtual IP on the control plane nodes.
 	KubeadmVirtual Ways = "kubeadm-virtual"
-	Kubeadm        Ways = "kubeadm" // as Local, and API servers ask the member beside them: the control plane is static pods
+	Kubeadm        Ways = "kubeadm" // like Local, with static pods; each API server uses its local etcd member
 )
 
-// WantBy is Want with other ways.
+// WantBy is like Want, with the given routes.
 func WantBy(ways Ways, cps, workers string) model.Cluster {
 	c := Want(cps, workers)
 	masters := Hosts(cps)
@@ -80,7 +78,7 @@ func WantBy(ways Ways, cps, workers string) model.Cluster {
 	return c
 }
 
-// kubeadms are the ways of clusters whose control plane kubeadm writes.
+// kubeadms sets the routes of a host in a kubeadm cluster.
 func kubeadms(h *model.Host, id model.HostID, ways Ways, masters model.HostSet, was model.Host) {
 	switch ways {
 	case Kubeadm:
@@ -118,7 +116,7 @@ func kubeadms(h *model.Host, id model.HostID, ways Ways, masters model.HostSet, 
 	}
 }
 
-// balanced leads the API servers to etcd by the hosts' own balancers.
+// balanced routes an API server to etcd through its node-local load balancer.
 func balanced(h *model.Host, ways Ways, masters model.HostSet) {
 	h.VIPHeld, h.Router = model.Is(false), model.Is(false)
 	if ways != Balanced {
@@ -130,12 +128,12 @@ func balanced(h *model.Host, ways Ways, masters model.HostSet) {
 	}
 	if h.Roles.Has(model.ControlPlane) {
 		h.EtcdVia = model.Is(model.Route{Kind: model.LocalBalancer})
-		by := model.Is(model.APIServer.String() + " by a balancer") // whatever the members are
+		by := model.Is(model.APIServer.String() + " by a balancer") // independent of the members
 		h.Components[model.APIServer] = model.ComponentState{Disk: by, Running: by}
 	}
 }
 
-// leads says where admin.conf and kube-proxy lead on a host of kubeadm's.
+// leads sets the servers of admin.conf and kube-proxy on a kubeadm host.
 func leads(h *model.Host, endpoint, at string) {
 	if h.Roles.Has(model.ControlPlane) {
 		h.AdminServer = model.Is("https://" + endpoint)
@@ -143,7 +141,7 @@ func leads(h *model.Host, endpoint, at string) {
 	h.ProxyServer = model.Is(at)
 }
 
-// publish adds what kubeadm keeps in the cluster.
+// publish adds the objects that kubeadm stores in the cluster.
 func publish(c *model.Cluster, masters model.HostSet, endpoint, inConfig string) {
 	for _, a := range []string{"kubeadm", "kube-proxy"} {
 		c.Addons[a] = model.Valid(a + "-" + masters.String() + "-" + endpoint)
@@ -152,8 +150,7 @@ func publish(c *model.Cluster, masters model.HostSet, endpoint, inConfig string)
 	c.Published = model.Published{ClusterInfo: url, KubeProxy: url, KubeadmConfig: model.Is(inConfig)}
 }
 
-// loadBalancer is a host with that role. Unless the way is theirs it has nothing to
-// do.
+// loadBalancer returns a host with that role. It runs nothing unless the routes use it.
 func loadBalancer(ways Ways, masters model.HostSet) model.Host {
 	h := model.Host{Roles: model.LoadBalancerHost, Reached: model.Is(true), Obstacle: model.Is(""), Packages: model.Is(model.Set[string]{}),
 		System: model.Valid("sys-lb"), Binaries: model.Is(""), Images: model.Is(model.Set[string]{}), Keys: model.Is(model.PublicKeys),
@@ -172,15 +169,14 @@ func loadBalancer(ways Ways, masters model.HostSet) model.Host {
 	return h
 }
 
-// router makes a host's quorate-lb a virtual router.
+// router makes a host's quorate-lb a VRRP router.
 func router(h *model.Host, masters model.HostSet) {
 	by := model.Is(model.Balancer.String() + "-" + masters.String() + "-vip")
 	h.Components[model.Balancer] = model.ComponentState{Disk: by, Running: by}
 	h.VIPHeld, h.Router = model.Is(true), model.Is(true)
 }
 
-// byKubeadm makes static pods of a host's control plane, which know no other
-// host. kube-proxy is a pod of the cluster's.
+// byKubeadm turns a host's control plane into static pods, which refer to no other host. kube-proxy becomes a DaemonSet.
 func byKubeadm(h *model.Host, id model.HostID) {
 	h.Components[model.KubeProxy] = model.ComponentState{}
 	if !h.Roles.Has(model.ControlPlane) {
@@ -193,7 +189,7 @@ func byKubeadm(h *model.Host, id model.HostID) {
 	}
 }
 
-// detour takes the front door away, and leads a worker by another way.
+// detour removes the node-local load balancer, and gives a worker a different route.
 func detour(h *model.Host, w model.Route) {
 	h.Components[model.Nginx] = model.ComponentState{}
 	h.Backends, h.NameResolvesTo = model.Is(model.HostSet{}), model.Is(model.NoRoute)
@@ -205,14 +201,13 @@ func detour(h *model.Host, w model.Route) {
 	h.Components[model.Kubelet] = model.ComponentState{Disk: by, Running: by}
 }
 
-// named leads the endpoint's name elsewhere. The kubelet goes by it, as with a balancer
-// of its own.
+// named points the endpoint's name elsewhere. The kubelet keeps using the name, so its configuration does not change.
 func named(h *model.Host, to model.RouteKind, was model.Host) {
 	h.NameResolvesTo, h.System = model.Is(to), model.Valid(h.System.Or(model.Installed{}).Digest+" "+to.String())
 	h.Components[model.Kubelet] = was.Components[model.Kubelet]
 }
 
-// MadeBy is Made with other ways.
+// MadeBy is like Made, with the given routes.
 func MadeBy(ways Ways, cps, workers string) model.Cluster {
 	w := WantBy(ways, cps, workers)
 	was := Nothing()
@@ -220,7 +215,7 @@ func MadeBy(ways Ways, cps, workers string) model.Cluster {
 		was.Addons[name] = model.NotInstalled()
 	}
 	c := plan.Make(Fresh(w, was), w, step.Rules()).Last()
-	for id, h := range w.Hosts { // its pods come by themselves
+	for id, h := range w.Hosts { // the DaemonSet starts its pods without a step
 		c.Edit(id, func(to *model.Host) { to.ProxyServer = h.ProxyServer })
 	}
 	return c

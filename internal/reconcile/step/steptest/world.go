@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Want is the goal for the named control planes and workers.
+// Want returns the goal for the named control plane nodes and workers.
 func Want(cps, workers string) model.Cluster {
 	c := model.New("t")
 	set := strings.ReplaceAll(cps, " ", ",")
@@ -53,16 +53,16 @@ func Want(cps, workers string) model.Cluster {
 	for _, a := range []string{"rbac", "coredns", "cluster"} {
 		c.Addons[a] = model.Valid(a + "-" + set)
 	}
-	c.Addons["metrics-server"] = model.NotInstalled() // switched off
+	c.Addons["metrics-server"] = model.NotInstalled() // disabled
 	return c
 }
 
-// Hosts is a set of hosts, of names with blanks between.
+// Hosts parses a space-separated list of names into a set.
 func Hosts(names string) model.HostSet {
 	return model.SetOf(lists.Map(strings.Fields(names), func(n string) model.HostID { return model.HostID(n) })...)
 }
 
-// Bare is a fresh machine.
+// Bare returns a machine with nothing installed.
 func Bare(roles model.Role) model.Host {
 	h := model.Host{Roles: roles, Reached: model.Is(true), Obstacle: model.Is(""), Packages: model.Is(model.SetOf("nginx")),
 		System: model.NotInstalled(), Binaries: model.Is(""), Images: model.Is(model.Set[string]{}), Keys: model.Is(model.NoKeys),
@@ -79,8 +79,7 @@ func Bare(roles model.Role) model.Host {
 	return h
 }
 
-// Fresh are the hosts of a goal before anything is done, joined with what is
-// there already.
+// Fresh returns have, with a bare host for each host in want that it lacks. Hosts that are not in want become departed.
 func Fresh(want, have model.Cluster) model.Cluster {
 	c := have.Clone()
 	for id, w := range want.Hosts {
@@ -97,7 +96,7 @@ func Fresh(want, have model.Cluster) model.Cluster {
 	return c
 }
 
-// Nothing is what there is before a cluster.
+// Nothing returns the state before a cluster exists.
 func Nothing() model.Cluster {
 	c := model.New("t")
 	c.CAsCreated = model.Is(false)
@@ -108,7 +107,7 @@ func Nothing() model.Cluster {
 	return c
 }
 
-// Made is a cluster that was created, as its plan leaves it.
+// Made returns a cluster as the plan that creates it leaves it.
 func Made(cps, workers string) model.Cluster {
 	w := Want(cps, workers)
 	p := plan.Make(Fresh(w, Nothing()), w, step.Rules())
