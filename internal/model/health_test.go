@@ -8,9 +8,8 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// member makes a host by a word: "up", "down" (its etcd does not serve), "lost"
-// (it does not answer), "unknown" (nor does anyone know of its membership),
-// "learner", "unstarted", "none", "gone" (it left, and nothing is known), "begun", "wiped".
+// member returns a host in the named state: "up", "down" (its etcd is not serving), "lost" (unreachable), "unknown" (unreachable, with
+// unknown membership), "learner", "unstarted", "none", "gone" (removed, and nothing is known), "begun" or "wiped".
 func member(word string) model.Host {
 	h := model.Host{Roles: model.ControlPlane | model.EtcdHost, Reached: model.Is(true), Ready: model.Is(true)}
 	h.Etcd = model.EtcdState{Data: model.Is(true), Bootstrapped: model.Is(true), Member: model.Is(model.Voter), Healthy: model.Is(true)}
@@ -31,7 +30,7 @@ func member(word string) model.Host {
 		h.Etcd = model.EtcdState{Data: model.Is(false), Bootstrapped: model.Is(false), Member: model.Is(model.Unstarted),
 			Healthy: model.Is(false)}
 		h.Components[model.Etcd].Running = model.Is("")
-	case "begun": // it has been ready, and is not seen to serve
+	case "begun": // it was once ready, but is not observed serving
 		h.Etcd.Member, h.Etcd.Healthy = model.Is(model.Unstarted), model.Is(false)
 	case "wiped":
 		h.Etcd.Data, h.Etcd.Bootstrapped, h.Etcd.Healthy = model.Is(false), model.Is(false), model.Is(false)
@@ -44,7 +43,7 @@ func member(word string) model.Host {
 	return h
 }
 
-// cluster names its hosts a, b, c, … Every API server asks every etcd.
+// cluster names its hosts a, b, c, … Every API server uses every etcd member.
 func cluster(words string) model.Cluster {
 	c := model.New("t")
 	var ids []model.HostID
@@ -64,7 +63,7 @@ func cluster(words string) model.Cluster {
 func TestQuorum(t *testing.T) {
 	for words, want := range map[string]struct {
 		quorum bool
-		fatal  string // hosts whose loss would end it
+		fatal  string // the single points of failure
 	}{
 		"":                      {false, ""},
 		"up":                    {true, "a"},
@@ -74,11 +73,11 @@ func TestQuorum(t *testing.T) {
 		"up up up":              {true, ""},
 		"up up down":            {true, "ab"},
 		"up up lost":            {true, "ab"},
-		"up up unknown":         {true, "ab"}, // who may be a voter counts, as down
+		"up up unknown":         {true, "ab"}, // a possible voter counts as down
 		"up down unknown":       {false, ""},
 		"up up learner":         {true, "ab"}, // a learner has no vote
 		"up learner":            {true, "a"},
-		"up unstarted":          {false, ""}, // adding a voter before it runs stops one
+		"up unstarted":          {false, ""}, // adding a voter before it runs costs quorum
 		"up up up unstarted":    {true, "abc"},
 		"up up up none":         {true, ""},
 		"up up up gone":         {true, ""},
@@ -106,20 +105,19 @@ func TestQuorum(t *testing.T) {
 	}
 }
 
-// What was never there is not lost: in a create, the member list names hosts
-// that were seen before their etcd began.
+// A member that never started is not lost. During creation, the member list names hosts that were observed before their etcd started.
 func TestQuorumLost(t *testing.T) {
 	for words, want := range map[string]bool{
 		"none none none":            false,
 		"up up up":                  false,
 		"up lost up":                false,
 		"down lost lost":            true,
-		"down down lost":            false, // starting what is there may do
+		"down down lost":            false, // starting the reachable members may be enough
 		"down wiped wiped":          true,
 		"down unknown unknown":      true,
-		"up unstarted unstarted":    false, // it serves, so that a quorum lives
+		"up unstarted unstarted":    false, // a serving voter proves quorum
 		"up wiped wiped":            false,
-		"begun unstarted unstarted": false, // seen at the moment of its birth
+		"begun unstarted unstarted": false, // observed during the bootstrap
 		"begun begun unstarted":     false,
 		"begun unstarted lost":      false, // two of three can start
 		"begun lost lost":           true,
@@ -165,7 +163,7 @@ func TestHealth(t *testing.T) {
 		return h
 	}
 	const fixed, shared = model.FixedServer, model.SharedBalancer
-	only := func(change func(*model.Host)) func(*model.Cluster) { // one worker, whose way is changed
+	only := func(change func(*model.Host)) func(*model.Cluster) { // changes the route of one worker
 		return func(c *model.Cluster) {
 			w := worker()
 			change(&w)
@@ -267,7 +265,7 @@ func via(kind model.RouteKind, to ...model.HostID) func(*model.Host) {
 	return func(h *model.Host) { h.Via = model.Is(model.Route{Kind: kind, Backends: model.SetOf(to...)}) }
 }
 
-// carried is the way by a shared balancer on some hosts: x and y are up, z is not.
+// carried sets a route through a shared load balancer on the given hosts. x and y are up, and z is not.
 func carried(on ...model.HostID) func(*model.Host) {
 	return func(h *model.Host) {
 		h.Via = model.Is(model.Route{Kind: model.SharedBalancer, Backends: model.SetOf[model.HostID]("a", "b", "c"),
@@ -275,14 +273,14 @@ func carried(on ...model.HostID) func(*model.Host) {
 	}
 }
 
-// nodes makes running nodes of control planes.
+// nodes gives control plane hosts a running kubelet.
 func nodes(c *model.Cluster, way func(*model.Host), ids ...model.HostID) {
 	for _, id := range ids {
 		c.Edit(id, func(h *model.Host) { h.Components[model.Kubelet].Running = model.Is("k"); way(h) })
 	}
 }
 
-// balanced leads all API servers to etcd through their own balancers.
+// balanced routes all API servers to etcd through their node-local load balancers.
 func balanced(c *model.Cluster, members ...model.HostID) {
 	for _, id := range c.IDs() {
 		c.Edit(id, func(h *model.Host) {

@@ -40,7 +40,7 @@ func TestSets(t *testing.T) {
 	}
 }
 
-// TestTry: what is tried leaves no trace, in no clone either.
+// Try leaves no trace in the cluster or its clones.
 func TestTry(t *testing.T) {
 	c := cluster("up up up")
 	c.Addons["x"] = model.Valid("1")

@@ -6,9 +6,8 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// A lost quorum is told, and that etcd can go on without the rest, only where it was seen:
-// a member without a leader says so, or the members that answer have no data. "lost" is
-// silent here, and "unknown" could not be asked for want of a key.
+// A loss of quorum is reported only if it was observed: a member reports that it has no leader, or the reachable members have no data.
+// Here, "lost" is unresponsive, and "unknown" could not be queried for lack of an SSH key.
 func TestSeen(t *testing.T) {
 	for words, want := range map[string]struct {
 		quorum, api, lost string
@@ -17,14 +16,14 @@ func TestSeen(t *testing.T) {
 		"lost lost lost":         {"?", "?", "no"},
 		"unknown unknown":        {"?", "?", "no"},
 		"down lost lost":         {"false", "false", "yes"},
-		"down unknown lost":      {"false", "false", "no"}, // one may be well
+		"down unknown lost":      {"false", "false", "no"}, // one may be healthy
 		"wiped wiped lost":       {"false", "false", "yes"},
 		"unstarted unstarted":    {"false", "false", "no"},
 		"up up unknown":          {"true", "true", "no"},
 		"down down down":         {"false", "false", "no"}, // all their data is there
-		"none unknown none":      {"false", "false", "no"}, // most have never begun
+		"none unknown none":      {"false", "false", "no"}, // most have never started
 		"lost lost lost up up":   {"?", "?", "no"},
-		"lost lost down up lost": {"false", "false", "no"}, // one serves: that was a moment ago
+		"lost lost down up lost": {"false", "false", "no"}, // one was serving a moment ago
 	} {
 		c := cluster(words)
 		for _, id := range c.IDs() {

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
-// A shrink that would stop at its snapshot does not begin.
+// A scale-down that would fail at its snapshot does not start.
 func TestSnapshotIsTriedFirst(t *testing.T) {
 	bare := hosttest.New("cp1")
 	bare.Exit(1, "etcdctl is missing")

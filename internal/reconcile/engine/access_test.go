@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// Whether kubeadm joins a control plane is decided by what it reads in the cluster.
+// Whether kubeadm can join a control plane node depends on the configuration in the cluster.
 func TestJoinsByHand(t *testing.T) {
 	for _, c := range []struct {
 		have model.Known[string]

@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
-// One host that does not answer is named once, however many wait for it.
+// An unreachable host is named once, however many steps wait for it.
 func TestDeferredNamesHostsOnce(t *testing.T) {
 	lost := plan.UnreachedError{Host: "cp3", Why: "no answer in time"}
 	said := DeferredError{[]plan.Refused{

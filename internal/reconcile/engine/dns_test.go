@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step"
 )
 
-// dnsFor sees a CoreDNS that is well for some looks.
+// dnsFor reports a healthy CoreDNS for a number of observations.
 type dnsFor struct {
 	observer
 	looks int

@@ -18,7 +18,7 @@ type deed struct{ paper }
 
 func (deed) Do(context.Context, step.Env) error { return nil }
 
-// What is done and undone again and again ends the run as a failure, not never.
+// A step that keeps being reverted fails the run instead of looping forever.
 func TestDoneAgainAndAgain(t *testing.T) {
 	w := &work{Engine: &Engine{}, fails: failures{}, gaveUp: gaveUp{}, done: map[string]int{}}
 	ob := &observe.Observation{Have: model.New("t")}

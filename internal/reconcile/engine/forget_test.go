@@ -20,7 +20,7 @@ func TestForgettable(t *testing.T) {
 		host   model.HostID
 		change func(*model.Host)
 		api    error
-		want   string // "": it can be forgotten
+		want   string // "" if it can be forgotten
 	}{
 		"dead": {"old1", nil, nil, ""},
 		"of another cluster now": {"old1", func(h *model.Host) { h.Reached, h.Obstacle = model.Is(true), model.Is("it belongs to another") },

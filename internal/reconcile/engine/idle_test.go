@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// What became of an idle connection is told by how its watch ends.
+// How the watch ends shows what happened to the idle connection.
 func TestLeaveIdle(t *testing.T) {
 	shared, err := pki.NewShared(pki.Options{})
 	if err != nil {
@@ -57,7 +57,7 @@ func TestLeaveIdle(t *testing.T) {
 				near, far := net.Pipe()
 				go func() {
 					s := tls.Server(far, &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12})
-					defer far.Close() // without an end that TLS knows of
+					defer far.Close() // without a TLS close_notify
 					req, err := http.ReadRequest(bufio.NewReader(s))
 					if err != nil || req.URL.Query().Get("timeoutSeconds") != "660" || req.URL.Query().Get("watch") != "true" {
 						t.Errorf("%s: %v %v", what, req, err)

@@ -26,9 +26,9 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-const testBeat = 250 * time.Millisecond // a second of silence
+const testBeat = 250 * time.Millisecond // the lock expires after a second
 
-// Of two operators one works; the other is told who, and may go on afterwards.
+// Only one of two operators gets the lock. The other is told who has it, and gets it afterwards.
 func TestLock(t *testing.T) {
 	s := startSSHD(t)
 	dir := t.TempDir()
@@ -51,7 +51,7 @@ func TestLock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(6 * testBeat) // longer than the silence that ends it
+	time.Sleep(6 * testBeat) // longer than the heartbeat timeout
 	if locked.Err() != nil {
 		t.Errorf("the lock was lost: %v", context.Cause(locked))
 	}
@@ -69,8 +69,7 @@ func TestLock(t *testing.T) {
 	}
 }
 
-// Whoever can open the lock's file can hold it for ever: only root can, also
-// where an earlier version has left it open.
+// Anyone who can open the lock file can hold it forever, so only root may, even if the file already exists with a wider mode.
 func TestLockIsRootsOnly(t *testing.T) {
 	s := startSSHD(t)
 	dir := filepath.Join(t.TempDir(), "run")
@@ -93,7 +92,7 @@ func TestLockIsRootsOnly(t *testing.T) {
 	}
 }
 
-// Links in the lock's places are replaced, and nothing is written where they lead.
+// Symlinks at the lock's paths are replaced, and their targets are not written to.
 func TestLockThroughNothing(t *testing.T) {
 	s, dir := startSSHD(t), t.TempDir()
 	victim := filepath.Join(t.TempDir(), "victim")
@@ -124,15 +123,15 @@ func TestLockThroughNothing(t *testing.T) {
 	}
 }
 
-// Who holds it without a word can be found.
+// The error explains how to find a holder that left no info.
 func TestLockOfNobodyKnown(t *testing.T) {
 	if got := (Held{Host: "cp1"}).Error(); !strings.Contains(got, "fuser -v /run/quorate/lock") {
 		t.Error(got)
 	}
 }
 
-// A holder that falls silent, as one behind a cut network, loses the lock; when
-// somebody else took it in the meantime, its work is stopped.
+// A holder that stops sending heartbeats, as in a network partition, loses the lock. If another process takes it, the holder's work is
+// canceled.
 func TestLockSilence(t *testing.T) {
 	t.Parallel() // it waits
 	s := startSSHD(t)
@@ -160,7 +159,7 @@ func TestLockSilence(t *testing.T) {
 		t.Fatalf("after the silence: %v", err)
 	}
 	defer release()
-	// Its connection breaks, and another is faster.
+	// Its connection breaks, and another process takes the lock first.
 	if err := os.WriteFile(filepath.Join(dir, "lock.info"), []byte(`{"who":"eve@far","run":"other"}`), 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -184,7 +183,7 @@ func TestLockSilence(t *testing.T) {
 	}
 }
 
-// A control plane that does not answer is passed over; none at all is an error.
+// An unreachable control plane node is skipped, but at least one must be reachable.
 func TestLockUnreachable(t *testing.T) {
 	s := startSSHD(t)
 	e := s.engine(t, "cp1", "cp2")
@@ -200,13 +199,13 @@ func TestLockUnreachable(t *testing.T) {
 	}
 }
 
-// sshd is a real OpenSSH server of the test's own.
+// sshd is a real OpenSSH server that the test starts.
 type sshd struct {
 	key, known, addr string
 	pid              int
 }
 
-// cut breaks all connections: it ends the server's children.
+// cut breaks all connections by killing the server's child processes.
 func (s sshd) cut() {
 	stats, _ := filepath.Glob("/proc/[0-9]*/stat")
 	for _, p := range stats {

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
-// seenOf is what an observation says of a cluster on paper.
+// seenOf returns an observation of a simulated cluster.
 func seenOf(c model.Cluster, cps ...model.HostID) *observe.Observation {
 	g := &goal.Goal{Hosts: map[model.HostID]*goal.Host{}}
 	for _, id := range cps {
@@ -25,13 +25,12 @@ func seenOf(c model.Cluster, cps ...model.HostID) *observe.Observation {
 	return &observe.Observation{Have: c, Goal: g, Shared: &pki.Shared{}}
 }
 
-// At a create the probe begins with the first way in, once, and again when it
-// could not begin.
+// During creation, the probe starts once, as soon as the API is reachable, and retries if it could not start.
 func TestProbeBeginsWithTheFirstWayIn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := &Engine{}
 		made := steptest.Made("cp1 cp2 cp3", "")
-		starting := made.Clone() // all processes run, and nothing answers
+		starting := made.Clone() // all processes are running, but none responds
 		for _, id := range made.IDs() {
 			starting.Edit(id, func(h *model.Host) { h.Ready = model.Is(false) })
 		}
@@ -70,7 +69,7 @@ func TestProbeBeginsWithTheFirstWayIn(t *testing.T) {
 	})
 }
 
-// An apply shows the probe all that it sees.
+// Apply passes every observation to the probe.
 func TestApplyShowsTheProbe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := simulated(1, "", "cp1 cp2 cp3")
@@ -96,7 +95,7 @@ func TestApplyShowsTheProbe(t *testing.T) {
 	})
 }
 
-// While the endpoint changes its port, the probe asks where the front door listens now.
+// While the endpoint's port changes, the probe uses the port on which the node-local load balancer currently listens.
 func TestProbeTakesThePortThatIsOpen(t *testing.T) {
 	ob := seenOf(model.New("t"))
 	ob.Goal.File = &spec.Cluster{Spec: spec.Spec{ControlPlaneEndpoint: "api.example.com:9443"}}

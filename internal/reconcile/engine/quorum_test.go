@@ -9,8 +9,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// A run goes on while members may only have started again, and ends when they
-// stay away.
+// A run continues while members may only be restarting, and ends if they stay down.
 func TestQuorumLostForAWhile(t *testing.T) {
 	var notes []string
 	w := &work{Engine: &Engine{Events: func(ev Event) { notes = append(notes, ev.Text) }}}
@@ -46,8 +45,8 @@ func TestQuorumLostForAWhile(t *testing.T) {
 	}
 }
 
-// While the only member is too slow to be asked, learners and hosts that are marked as joining
-// and have no data are not taken for members that lost it. Who had a vote is.
+// While the only member is too slow to query, learners and joining hosts without data are not mistaken for members that lost it. A former
+// voter does count as one.
 func TestWhoNeverJoinedLostNothing(t *testing.T) {
 	for before, want := range map[model.Member]bool{model.NoMember: false, model.Learner: false, model.Voter: true} {
 		w := &work{Engine: &Engine{Events: func(Event) {}}}

@@ -19,26 +19,26 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
-// world is a cluster on paper that takes time: steps are half done for a while,
-// fail, and lose their host. The engine sees it as it sees hosts: in part, and late.
+// world is a simulated cluster in which steps take time, fail, and lose their hosts. As with real hosts, the engine's view of it is
+// partial and delayed.
 type world struct {
 	mu    sync.Mutex
 	truth model.Cluster
 	want  model.Cluster
-	seen  model.Cluster // by the last looks
+	seen  model.Cluster // as last observed
 	r     *rand.Rand
 	dead  map[model.HostID]bool
-	alone map[string]string // who is at work, by what may change one at a time
+	alone map[string]string // the running step for each exclusive resource
 	wrong []string
 
-	fails  int          // one step in so many fails
-	broken model.HostID // every step there does
-	cutAt  int          // before the so-manieth step a host loses its power; 0: none does
+	fails  int          // one in this many steps fails
+	broken model.HostID // every step on this host fails
+	cutAt  int          // a host loses power before the step with this number; 0 for never
 	cut    model.HostID // that host
-	steady bool         // nothing is lost and nobody agreed to an outage: it must go on serving
-	served bool         // it did when the apply began
+	steady bool         // nothing is lost and no outage was approved, so it must keep serving
+	served bool         // it was serving when the apply began
 
-	late  func(*model.Cluster) // what does not answer in time, until then
+	late  func(*model.Cluster) // makes something unresponsive for a while
 	until time.Time
 }
 
@@ -54,7 +54,7 @@ func (w *world) rules() (out []plan.Rule) {
 	return out
 }
 
-// paperStep is a step whose real half happens in the world.
+// paperStep is a step whose Do acts on the simulated world.
 type paperStep struct {
 	plan.Step
 	w *world
@@ -101,8 +101,7 @@ func (w *world) do(ctx context.Context, s plan.Step) error {
 	return nil
 }
 
-// whole says that every voter serves: etcd adds nobody otherwise (etcdserver:
-// mayAddMember, with strict-reconfig-check).
+// whole reports whether every voter is serving, without which etcd adds no member (etcdserver: mayAddMember, with strict-reconfig-check).
 func (w *world) whole() bool {
 	for id, h := range w.truth.Hosts {
 		if m := h.Etcd.Member.Or(model.NoMember); (m == model.Voter || m == model.Unstarted) && (w.dead[id] || !h.Etcd.Healthy.Is(true)) {
@@ -112,7 +111,7 @@ func (w *world) whole() bool {
 	return true
 }
 
-// reaches says that a step needs its host to live.
+// reaches reports whether a step needs its host to be up.
 func reaches(a plan.About) bool {
 	return !slices.Contains([]string{"remove-member", "delete-node", "forget"}, a.Kind)
 }
@@ -122,7 +121,7 @@ func (w *world) change(by func(*model.Cluster), a plan.About) {
 	before := w.truth.Clone()
 	by(&w.truth)
 	w.truth = steptest.AtSwap(before, w.truth)
-	if !born && a.Kind == "run-etcd" { // all that begin together are on the list
+	if !born && a.Kind == "run-etcd" { // all initial members are on the list
 		for id, h := range w.want.Hosts {
 			if h.Roles.Has(model.EtcdHost) && w.truth.Hosts[id].Etcd.Member.Is(model.NoMember) {
 				w.truth.Edit(id, func(h *model.Host) { h.Etcd.Member = model.Is(model.Unstarted) })
@@ -134,8 +133,7 @@ func (w *world) change(by func(*model.Cluster), a plan.About) {
 	}
 }
 
-// Observe implements eyes: of hosts that were not asked it has what they were, but
-// for what the API and etcd tell.
+// Observe implements observer. Hosts that were not queried keep their previous state, except for what the API and etcd report.
 func (w *world) Observe(_ context.Context, ids ...model.HostID) (*observe.Observation, error) {
 	time.Sleep(200 * time.Millisecond)
 	w.mu.Lock()
@@ -164,18 +162,18 @@ func (w *world) Observe(_ context.Context, ids ...model.HostID) (*observe.Observ
 	return &observe.Observation{Have: is.Clone(), Goal: &goal.Goal{Want: w.want}}, nil
 }
 
-// Glance implements eyes.
+// Glance implements observer.
 func (w *world) Glance(c context.Context, _ bool) (*observe.Observation, error) { return w.Observe(c) }
 
-// QueryServers implements eyes.
+// QueryServers implements observer.
 func (w *world) QueryServers(ctx context.Context) (*observe.Observation, error) {
 	return w.Observe(ctx)
 }
 
-// Disconnected implements eyes.
+// Disconnected implements observer.
 func (w *world) Disconnected(context.Context, model.HostID, error) {}
 
-// apply is one apply of a person who agrees to all that is planned.
+// apply runs one apply, with the whole plan approved.
 func (w *world) apply(t *testing.T) error {
 	e := &Engine{eyes: w, rules: w.rules(), Events: func(ev Event) {
 		w.mu.Lock()
@@ -212,7 +210,7 @@ func simulated(seed uint64, from, to string) *world {
 	return w
 }
 
-// done says what is left to do.
+// done returns an error if anything is left to do.
 func (w *world) done() error {
 	if p := plan.Make(steptest.Observed(w.truth), w.want, step.Rules()); !p.Empty() {
 		return fmt.Errorf("left to do:\n%s", p.Text())

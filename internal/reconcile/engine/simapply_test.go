@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// However long each step takes, an apply ends where the file wants it, one at a
-// time what must be, and serving all the while where its plan says so.
+// However long each step takes, an apply reaches the goal, runs exclusive steps one at a time, and keeps the cluster serving if its plan
+// promised that.
 func TestSimulatedApply(t *testing.T) {
 	t.Parallel()
 	for _, s := range sims {
@@ -31,8 +31,8 @@ func TestSimulatedApply(t *testing.T) {
 	}
 }
 
-// A worker on which every step fails keeps the control planes from nothing: they
-// become what the file wants, and the apply ends with what failed there.
+// A worker on which every step fails does not hold up the control plane nodes. They reach the goal, and the apply returns the worker's
+// error.
 func TestSimulatedBrokenWorker(t *testing.T) {
 	t.Parallel()
 	for _, s := range sims {
@@ -65,8 +65,8 @@ func TestSimulatedBrokenWorker(t *testing.T) {
 	}
 }
 
-// Steps fail, and a host loses its power in the middle: each apply ends in
-// bounded time, and once the host is back, the next ones come to the same end.
+// Steps fail, and a host loses power midway. Each apply ends in bounded time, and once the host is back, further applies reach the same
+// goal.
 func TestSimulatedLosses(t *testing.T) {
 	t.Parallel()
 	longest := time.Duration(0)
@@ -101,8 +101,7 @@ func TestSimulatedLosses(t *testing.T) {
 	}
 }
 
-// A recovery whose steps fail and take their time comes to its end by the same
-// command again and again; with the lost hosts back, apply does the rest.
+// A recovery with slow and failing steps completes if the same command is repeated. Once the lost hosts are back, apply does the rest.
 func TestSimulatedRecovery(t *testing.T) {
 	t.Parallel()
 	for _, seed := range testenv.Seeds(t, 4, 10) {

@@ -10,10 +10,8 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// An API server that leaves does not answer for a while, or etcd's list of
-// members cannot be read. Were the one that leaves taken out of the load balancers
-// then, the restart of another would be a risk that nobody agreed to: what is late
-// is waited for, but not for ever.
+// An API server that is being removed stops responding for a while, or etcd's member list cannot be read. Removing that server from the
+// load balancers at this point would make the restart of another riskier than approved. The engine waits for it, but not forever.
 func TestSteady(t *testing.T) {
 	for name, late := range map[string]func(*model.Cluster){
 		"an API server": func(c *model.Cluster) { c.Edit("cp1", func(h *model.Host) { h.Ready = model.Is(false) }) },
@@ -42,7 +40,7 @@ func lateFor(t *testing.T, silent time.Duration, late func(*model.Cluster)) {
 	}
 	waited := false
 	e := &Engine{eyes: w, rules: w.rules(), Events: func(ev Event) {
-		if ev.Kind == StepRun && ev.Step.Kind == "certs" { // once they have been seen to serve
+		if ev.Kind == StepRun && ev.Step.Kind == "certs" { // after they were observed serving
 			w.until = time.Now().Add(silent)
 		}
 		waited = waited || strings.Contains(ev.Text, "stopped responding")

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// The stop at which a run was cut short is completed before the next one.
+// An interrupted upgrade completes its current intermediate version before the next one.
 func TestWayGoesOnWhereItWasCutShort(t *testing.T) {
 	for _, c := range []struct{ api1, api2, kubelet, first string }{
 		{"v1.33.4", "v1.33.4", "v1.33.4", "v1.34.1"},

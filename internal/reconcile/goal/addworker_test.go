@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// withNodes is the cluster file with quorate-lb, a pod network, and workers up to some number of nodes.
+// withNodes returns the cluster file with quorate-lb, a pod network, and workers up to the given number of nodes.
 func withNodes(nodes int, cni string) string {
 	text := strings.Replace(clusterFile, "loadBalancer: {kind: nginx}", "network: {cni: "+cni+"}", 1)
 	for i := 2; i <= nodes-3; i++ {
@@ -22,7 +22,7 @@ func withNodes(nodes int, cni string) string {
 	return text
 }
 
-// contents has the digest of every file and certificate of a host, by path.
+// contents returns the digest of every file and certificate of a host, by path.
 func contents(h *Host) map[string]string {
 	all := h.System.Sums()
 	for _, c := range h.Certs {
@@ -71,7 +71,7 @@ func TestWhatOtherHostsGetWhenAWorkerJoins(t *testing.T) {
 	}
 }
 
-// Earlier releases listed every node on every host.
+// A worker whose hosts file already lists every node keeps those names.
 func TestWorkersKeepTheNamesThatTheyHave(t *testing.T) {
 	block := func(nodes int, has string) string {
 		return build(t, withNodes(nodes, "none"), map[model.HostID]HostTraits{"w1": {Listed: topology.Names(has)}}).Hosts["w1"].System.HostsBlock

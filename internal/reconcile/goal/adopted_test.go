@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// convertFile is a lone control plane of others that gets an endpoint, and a second.
+// convertFile gives an adopted cluster with a single control plane node an endpoint, and a second control plane node.
 const convertFile = `apiVersion: quorate.dev/v1alpha1
 kind: Cluster
 metadata: {name: t}
@@ -29,11 +29,10 @@ spec:
     - {name: w1, address: 192.0.2.21, roles: [worker]}
 `
 
-// loneKubeadm is such a cluster as kubeadm has made it.
+// loneKubeadm is loneFile in the kubeadm flavour.
 var loneKubeadm = strings.Replace(loneFile, "v1.36.3}", "v1.36.3, flavour: kubeadm}", 1)
 
-// Hosts that were found get what the endpoint needs and nothing else; one that joins
-// gets all that it needs, but for what its cluster does in another way.
+// Adopted hosts get only what the endpoint needs. A new host gets everything, except what the adopted cluster does differently.
 func TestFoundGetsAnEndpoint(t *testing.T) {
 	shared, err := pki.NewShared(pki.Options{KeyAlgorithm: pki.ECDSAP256, CADays: 10})
 	if err != nil {
@@ -52,7 +51,7 @@ func TestFoundGetsAnEndpoint(t *testing.T) {
 		for _, f := range both {
 			files[f.Path] = f.Content
 		}
-		if c.Conf != "" { // as a probe prints a kubeconfig
+		if c.Conf != "" { // as the probe prints a kubeconfig
 			files[c.Path] = append(cert, []byte("# server "+c.Conf+"\n")...)
 		}
 	}
@@ -75,8 +74,8 @@ func TestFoundGetsAnEndpoint(t *testing.T) {
 	}
 }
 
-// Behind a load balancer of somebody else's no host gets one of quorate's, the endpoint's
-// name leads where others say, and a host that joins goes the way that was seen.
+// With an external load balancer, no host gets one of quorate's, the endpoint's name is not managed, and a new host keeps its observed
+// route.
 func TestExternalBalancer(t *testing.T) {
 	text := strings.NewReplacer("{kind: nginx}", "{kind: external}", ":8443", ":6443").Replace(convertFile)
 	g := build(t, text, nil)

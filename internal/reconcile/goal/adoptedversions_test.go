@@ -8,8 +8,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// A kubelet that was behind when its cluster was adopted stays so until an upgrade, and is not
-// forgotten once that is past the API servers.
+// A kubelet that was outdated at adoption stays so until an upgrade, which includes it even after the API servers are done.
 func TestFoundKubeletsFollowAnUpgradeOnly(t *testing.T) {
 	sent := []string{build(t, convertFile, nil).VersionLink("kubectl")}
 	for name, c := range map[string]struct {

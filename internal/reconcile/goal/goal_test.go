@@ -58,8 +58,7 @@ func build(t *testing.T, text string, seen map[model.HostID]HostTraits) *Goal {
 	return g
 }
 
-// Another build of the same versions is no change; another version is one, of
-// each service that it is the version of.
+// A different build of the same version is not a change. A different version changes every service that it applies to.
 func TestVersions(t *testing.T) {
 	a := arts(t)
 	want := func() model.Host {
@@ -112,7 +111,7 @@ func TestWant(t *testing.T) {
 	}
 }
 
-// A change of the file changes what it concerns, and no digest beside.
+// A change to the file alters only the digests that it concerns.
 func TestChangeIsLocal(t *testing.T) {
 	a := build(t, clusterFile, nil)
 	b := build(t, strings.Replace(clusterFile, "kubernetes: {version: v1.36.3}",
@@ -127,7 +126,7 @@ func TestChangeIsLocal(t *testing.T) {
 	}
 }
 
-// A member of etcd comes and goes without a restart of those that stay.
+// Adding or removing an etcd member does not restart the others.
 func TestMembersAreCold(t *testing.T) {
 	three := build(t, clusterFile, nil).Want.Hosts["cp1"].Components[model.Etcd]
 	two := build(t, strings.Replace(clusterFile, "    - {name: cp3, address: 192.0.2.13, roles: [control-plane]}\n", "", 1),
@@ -140,8 +139,7 @@ func TestMembersAreCold(t *testing.T) {
 	}
 }
 
-// Whoever stays keeps the way to the pods of a host that leaves until it is
-// clean; nothing else of it stays.
+// The remaining nodes keep their routes to a removed host's pods until it is cleaned up, and nothing else of it.
 func TestLeaving(t *testing.T) {
 	seen := map[model.HostID]HostTraits{"w1": {PodCIDR: "10.244.3.0/24"}}
 	less := strings.Replace(clusterFile, "    - {name: cp3, address: 192.0.2.13, roles: [control-plane]}\n", "", 1)

@@ -92,7 +92,7 @@ func TestJoiningMemberIsAUnit(t *testing.T) {
 	}
 }
 
-// Only a ConfigMap that names a host which leaves changes.
+// Only a ConfigMap that points to a removed host changes.
 func TestKeepPublished(t *testing.T) {
 	g := localGoal(t, localFile)
 	const old, loopback = "https://192.0.2.9:6443", "https://127.0.0.1:6443"

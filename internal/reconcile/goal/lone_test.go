@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// loneFile is a cluster of one control plane without an endpoint.
+// loneFile is a cluster with one control plane node and no endpoint.
 const loneFile = `apiVersion: quorate.dev/v1alpha1
 kind: Cluster
 metadata: {name: t}
@@ -20,8 +20,7 @@ spec:
     - {name: w1, address: 192.0.2.21, roles: [worker]}
 `
 
-// Without an endpoint nobody has a front door, and everything leads to the one
-// control plane, in both flavours.
+// Without an endpoint there are no node-local load balancers, and all clients use the only control plane node, in both flavours.
 func TestWithoutEndpoint(t *testing.T) {
 	for _, flavour := range []string{"systemd", "kubeadm"} {
 		t.Run(flavour, func(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// After cloud-init a host makes of its hosts file what apply would.
+// After cloud-init, the host restores the hosts file that apply would write.
 func TestNamesComeBack(t *testing.T) {
 	block := topology.HostsBlock("api.example.com:8443", layout.Loopback, []topology.Node{{Name: "cp1", Address: "10.0.0.1"}})
 	script := keepNames(component.Inputs{Layout: layout.Systemd()}, block)[0].Content

@@ -28,7 +28,7 @@ func TestNodeSettings(t *testing.T) {
 	}
 }
 
-// With a DNS of one's own CoreDNS is neither wanted nor taken away.
+// If the user provides the cluster's DNS, CoreDNS is neither installed nor removed.
 func TestOwnDNS(t *testing.T) {
 	for _, flavour := range []string{"systemd", "kubeadm"} {
 		text := strings.Replace(clusterFile, "v1.36.3}", "v1.36.3, flavour: "+flavour+"}", 1)

@@ -11,8 +11,7 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// With a registry of the user's all images are named by it, as kubeadm names them,
-// and none is brought.
+// With a private registry, all images get the names that kubeadm would give them there, and none is uploaded.
 func TestImageRepository(t *testing.T) {
 	text := strings.Replace(strings.Replace(clusterFile, "v1.36.3}", "v1.36.3, flavour: kubeadm}", 1), "  hosts:",
 		"  imageRepository: registry.example.com/k8s\n  hosts:", 1)
@@ -32,7 +31,7 @@ func TestImageRepository(t *testing.T) {
 	}
 }
 
-// Links for people go where the host lets them.
+// The symlinks for operators go to a directory that is writable on the host.
 func TestReadOnlyUsr(t *testing.T) {
 	text := strings.Replace(clusterFile, "v1.36.3}", "v1.36.3, flavour: kubeadm}", 1)
 	g := build(t, text, map[model.HostID]HostTraits{"w1": {ReadOnlyUsr: true}})
@@ -44,7 +43,7 @@ func TestReadOnlyUsr(t *testing.T) {
 	}
 }
 
-// A host with a CRI-O gets no program of a runtime, and a package that brings images to it.
+// A host with CRI-O gets no runtime binaries, and gets a package that can import images.
 func TestCRIO(t *testing.T) {
 	for registry, lacks := range map[string]bool{"": false, "  imageRepository: registry.example.com/k8s\n": true} {
 		text := strings.Replace(clusterFile, "roles: [worker]", `roles: [worker], criSocket: "unix:///var/run/crio/crio.sock"`, 1)
@@ -67,7 +66,7 @@ func TestCRIO(t *testing.T) {
 	}
 }
 
-// A host needs the packages of what runs there: nginx where it is the load balancer.
+// A host needs the packages for its services, such as nginx where that is the load balancer.
 func TestNeeds(t *testing.T) {
 	commands := func(file string, id model.HostID) (out []string) {
 		for _, n := range build(t, file, nil).NeedsOf(id) {
@@ -86,7 +85,7 @@ func TestNeeds(t *testing.T) {
 	}
 }
 
-// No host gets a program that its roles do not run.
+// No host gets a binary that its roles do not need.
 func TestProgramsOfRoles(t *testing.T) {
 	external := strings.NewReplacer("  hosts:\n", "  etcd: {topology: external}\n  hosts:\n"+
 		"    - {name: e1, address: 192.0.2.31, roles: [etcd]}\n")

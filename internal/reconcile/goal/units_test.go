@@ -29,8 +29,7 @@ spec:
     - {name: w1, address: 192.0.2.21, roles: [worker]}
 `
 
-// Where people have written the units, what runs is wanted as it is, and where its ways
-// lead, too, but for hosts that leave.
+// With hand-written units, the running components and their routes are desired as they are, except for hosts that are being removed.
 func TestHandmade(t *testing.T) {
 	g := build(t, handmadeFile, nil)
 	cp1 := g.Want.Hosts["cp1"]
@@ -53,7 +52,7 @@ func TestHandmade(t *testing.T) {
 		t.Error("certificates, names or packages are wanted")
 	}
 	seen := g.Want.Clone()
-	seen.Put("cp3", model.Host{}) // it leaves; of 192.0.2.99 nothing is known
+	seen.Put("cp3", model.Host{}) // it is being removed; 192.0.2.99 is unknown
 	all := model.SetOf[model.HostID]("cp1", "cp2", "cp3", "192.0.2.99")
 	seen.Edit("cp1", func(h *model.Host) {
 		h.Backends, h.EtcdVia = model.Is(all), model.Is(model.Route{Kind: model.EachDirectly, Backends: all})
@@ -63,7 +62,7 @@ func TestHandmade(t *testing.T) {
 	if cp1 = g.Want.Hosts["cp1"]; !cp1.Backends.Is(stay) || !cp1.EtcdVia.Is(model.Route{Kind: model.EachDirectly, Backends: stay}) {
 		t.Errorf("its balancer is to lead to %s, its API server to %s", cp1.Backends, cp1.EtcdVia)
 	}
-	// One that joins is no node either, gets nothing of quorate's, and is entered everywhere.
+	// A new host is not a node either, gets none of quorate's components, and is added to every list.
 	g = build(t, handmadeFile+"    - {name: cp4, address: 192.0.2.14, roles: [control-plane]}\n", nil)
 	seen.Put("cp4", model.Host{EtcdVia: model.Is(model.Route{}), Backends: model.Is(model.HostSet{})})
 	g.KeepFound(seen)

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// While etcd is down nobody lists its members, and the new address must be found before anything is rewritten for it.
+// While etcd is down there is no member list, but a changed address must still be detected before anything is rewritten for it.
 func TestNewAddressOfAStoppedMember(t *testing.T) {
 	o := observetest.Three(t)
 	g, err := goal.Build(o.File, o.Artifacts, nil)

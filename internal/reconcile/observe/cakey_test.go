@@ -12,8 +12,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
-// With the authority's key on the operator's machine a control plane without it holds all
-// that it shall, and gets none.
+// With the CA key on the operator's machine, a control plane node without it is complete, and does not get it.
 func TestCAKeyElsewhere(t *testing.T) {
 	shared, err := pki.NewShared(pki.Options{})
 	if err != nil {

@@ -9,8 +9,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// An etcd that others run is asked through a control plane that answers, and never by
-// logging in to its own host.
+// An unmanaged etcd is queried through a reachable control plane node, and never by logging in to its own host.
 func TestThrough(t *testing.T) {
 	file := &spec.Cluster{Spec: spec.Spec{Adopted: &spec.Adopted{}, Etcd: spec.Etcd{Topology: spec.TopologyExternal}, Hosts: []spec.Host{
 		{Name: "cp1", Roles: []string{spec.RoleControlPlane}}, {Name: "cp2", Roles: []string{spec.RoleControlPlane}},

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
-// Which API server answered is told by its certificate.
+// The certificate identifies which API server responded.
 func TestServerOf(t *testing.T) {
 	ours, err := pki.NewShared(pki.Options{})
 	if err != nil {
@@ -45,8 +45,8 @@ func TestServerOf(t *testing.T) {
 	}
 }
 
-// A new machine that gets no answer is in the way of a plan, one that is refused is
-// not, and nothing more is forbidden to one that is set up.
+// A new host that gets no response from the endpoint blocks the plan. A refused connection does not, nor does a host that is already set
+// up.
 func TestSilentEndpointIsAnObstacle(t *testing.T) {
 	g := observetest.Outside(t, "api.prod.example:8443")
 	silent := Tried{Silent: true, Why: "does not respond within 6s"}

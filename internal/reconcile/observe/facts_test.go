@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// A kubelet whose certificate the API servers do not take has none: it gets a new one.
+// A kubelet whose certificate the API servers reject is treated as having none, and gets a new one.
 func TestKubeletRefused(t *testing.T) {
 	_, g := withWorker(t)
 	shared, files := newKeys(t)

@@ -19,8 +19,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
-// here is a host whose commands run on this machine, with programs of the
-// test's before the system's: the probe changes nothing.
+// here returns a host whose commands run on this machine, with the test's binaries first on the PATH. The probe is read-only.
 func here(t *testing.T, programs map[string]string) host.Host {
 	t.Helper()
 	bin := t.TempDir()
@@ -32,7 +31,7 @@ func here(t *testing.T, programs map[string]string) host.Host {
 	h := hosttest.New("cp1")
 	h.Handle(func(ctx context.Context, c host.Cmd, in []byte) (host.Result, error) {
 		in = bytes.Replace(in, []byte(" PATH=/usr/local/sbin"), []byte(" PATH="+bin+":/usr/local/sbin"), 1)
-		args := append([]string{"-c", string(in)}, c.Args[3:]...) // its stdin is the script alone
+		args := append([]string{"-c", string(in)}, c.Args[3:]...) // its stdin is only the script
 		var stderr bytes.Buffer
 		cmd := exec.CommandContext(ctx, "sh", args...)
 		cmd.Stderr = &stderr
@@ -42,15 +41,14 @@ func here(t *testing.T, programs map[string]string) host.Host {
 	return h
 }
 
-// elsewhere is a layout none of whose folders is there.
+// elsewhere returns a layout whose etcd data directory does not exist yet.
 func elsewhere(t *testing.T) layout.Layout {
 	at := layout.Systemd()
 	at.Etcd.Data = filepath.Join(t.TempDir(), "etcd")
 	return at
 }
 
-// The exploit: a process of anybody that listens has line breaks and marks of
-// parts in its name, so that its host's etcd counted as lost.
+// Attack: any listening process puts newlines and frame markers in its name, to make the host's etcd data count as lost.
 func TestNamesForgeNoFacts(t *testing.T) {
 	at := elsewhere(t)
 	if err := os.MkdirAll(at.Etcd.Member(), 0o755); err != nil {
@@ -67,7 +65,7 @@ func TestNamesForgeNoFacts(t *testing.T) {
 	}
 }
 
-// Even the host's own word is believed only when it can be true.
+// Even the host's own report is believed only if it is plausible.
 func TestEtcdThatRunsIsNotLost(t *testing.T) {
 	const lost = "lost"
 	units := func(active string) string {
@@ -84,7 +82,7 @@ func TestEtcdThatRunsIsNotLost(t *testing.T) {
 	}
 }
 
-// A part that comes twice, or an answer without its end, is no answer.
+// A reply with a duplicate frame, or without its terminator, is an error.
 func TestDoubledFactIsAnError(t *testing.T) {
 	for name, say := range map[string]hosttest.Handler{
 		"doubled": observetest.Answers("kernel", "6.1\n", "kernel", "6.2\n"),

@@ -30,8 +30,7 @@ func newKeys(t *testing.T) (pki.Shared, map[string][]byte) {
 	return s, files
 }
 
-// withWorker is a cluster of three control planes and a worker, which comes
-// first by its name.
+// withWorker returns a cluster of three control plane nodes and a worker whose name sorts first.
 func withWorker(t *testing.T) (observetest.Cluster, *goal.Goal) {
 	t.Helper()
 	o := observetest.Three(t)
@@ -45,8 +44,7 @@ func withWorker(t *testing.T) (observetest.Cluster, *goal.Goal) {
 	return o, g
 }
 
-// The exploit: root on a worker writes that the living etcd cluster has ended,
-// or that it is being recovered.
+// Attack: root on a worker records that the live etcd cluster is superseded, or is being recovered.
 func TestForgedEndOfEtcd(t *testing.T) {
 	_, g := withWorker(t)
 	shared, files := newKeys(t)
@@ -110,8 +108,7 @@ func TestForgedEndOfEtcd(t *testing.T) {
 	}
 }
 
-// The exploit: root on a worker whose name comes first puts a CA of its own
-// there, and certificates were issued from that.
+// Attack: root on a worker whose name sorts first installs its own CA, to have certificates issued from it.
 func TestForgedKeys(t *testing.T) {
 	_, g := withWorker(t)
 	shared, files := newKeys(t)
@@ -156,8 +153,7 @@ func TestForgedKeys(t *testing.T) {
 	}
 }
 
-// The exploit: a key beside the CA certificates of a worker made quorate copy these
-// again and again, and wait three minutes each time.
+// Attack: a stray key next to a worker's CA certificates makes quorate copy those repeatedly, and wait three minutes each time.
 func TestStrayKeyOfAWorker(t *testing.T) {
 	shared, err := pki.NewShared(pki.Options{})
 	if err != nil {

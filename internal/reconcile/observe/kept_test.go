@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
-// A file whose flags are written as one value or as several is read again.
+// A stored file is parsed whether its flags have one value or several.
 func TestKeptHosts(t *testing.T) {
 	file := &spec.Cluster{}
 	args := map[string]spec.Values{"v": {"1"}, "oidc-ca": {"a", "b"}}
@@ -32,8 +32,8 @@ func TestKeptHosts(t *testing.T) {
 	}
 }
 
-// What is on a host that left goes by who has set it up: others, by its name in this
-// file or an earlier one, unless quorate has brought programs there. Dead or alive.
+// A removed host is adopted if this file or an earlier one says so, unless quorate installed its binaries. That holds whether or not it
+// is reachable.
 func TestFoundHostLeaves(t *testing.T) {
 	ob := observetest.Three(t)
 	ob.File.Spec.Adopted = &spec.Adopted{From: spec.FromKubeadm, Hosts: []string{"old1", "old2", "w1"}}

@@ -13,8 +13,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// Whose certificates have all ended has no leader: its etcd is alive, and says so on its
-// own host.
+// A member whose certificates have all expired has no leader, but is not hung, as its own host can tell.
 func TestWhoWaitsForALeaderDoesNotHang(t *testing.T) {
 	at := layout.Systemd()
 	g := &goal.Goal{Layout: at, Hosts: map[model.HostID]*goal.Host{"cp1": {Node: topology.Node{Name: "cp1", Address: "10.0.0.11"}}}}

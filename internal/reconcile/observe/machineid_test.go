@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// The advice works where D-Bus has a copy of the old id, as on Debian.
+// The advice works where D-Bus has a copy of the old ID, as on Debian.
 func TestNewMachineID(t *testing.T) {
 	testenv.Binary(t, "systemd-machine-id-setup")
 	root := t.TempDir()

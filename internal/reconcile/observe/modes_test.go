@@ -14,8 +14,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
-// A file that others can read or own is not as wanted, though its content is; one
-// that is closed further than needed is.
+// A file with a wider mode or the wrong owner is not as desired, even if its content is. A stricter mode is fine.
 func TestOpenFiles(t *testing.T) {
 	at := layout.Systemd()
 	conf := at.Scheduler.Kubeconfig

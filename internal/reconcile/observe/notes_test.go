@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
-// A plan says what somebody else's load balancer must learn, also beside a dead host.
+// A plan lists the changes that an external load balancer needs, even while a host is down.
 func TestOutsideLearns(t *testing.T) {
 	ob := observetest.Three(t)
 	ob.File.Spec.LoadBalancer = spec.LoadBalancer{Kind: spec.ExternalBalancer}
@@ -32,7 +32,7 @@ func TestOutsideLearns(t *testing.T) {
 	}
 }
 
-// An HAProxy on a control plane keeps its port, and nobody is told to stop it.
+// An existing HAProxy on a control plane node keeps its port, and the operator is not told to stop it.
 func TestHAProxyKeepsItsPort(t *testing.T) {
 	ob := observetest.Three(t)
 	ob.File.Spec.FormerEndpoints = []string{"api.prod.example:7443"}

@@ -18,7 +18,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
-// What a machine is, against what the file says it is.
+// Differences between a machine and its entry in the file are obstacles.
 func TestObstacle(t *testing.T) {
 	o := observetest.Three(t)
 	g, err := goal.Build(o.File, o.Artifacts, nil)
@@ -30,7 +30,7 @@ func TestObstacle(t *testing.T) {
 	for name, at := range map[string]struct {
 		of     inspect.Facts
 		change func(*inspect.Facts, *Observation)
-		says   []string // none: nothing forbids to go on
+		says   []string // empty if there is no obstacle
 	}{
 		"as it was set up":    {of: set},
 		"bare":                {of: bare},
@@ -76,8 +76,8 @@ func TestObstacle(t *testing.T) {
 	}
 }
 
-// A worker of others becomes a control plane in place where the API knows it as a worker.
-// What was a control plane and has lost something is healed, and not what has lost all.
+// An adopted worker is promoted in place if the API knows it as a worker. A control plane node that has lost something is repaired, but
+// not one that has lost everything.
 func TestFoundWorkerBecomesControlPlane(t *testing.T) {
 	o := observetest.Three(t)
 	g, err := goal.Build(o.File, o.Artifacts, nil)
@@ -113,8 +113,7 @@ func TestFoundWorkerBecomesControlPlane(t *testing.T) {
 	}
 }
 
-// A machine that the file has under another name is no leaver, and a name at
-// another address is told.
+// A machine that is in the file under another name does not count as removed, and a changed address is reported.
 func TestCompare(t *testing.T) {
 	o := observetest.Three(t)
 	gone, elsewhere := compare([]kubeapi.Departed{{Name: "old", Address: "192.0.2.9"}, {Name: "cp1", Address: "192.0.2.1"},
@@ -128,7 +127,7 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// Who was taken out of the file and serves another cluster now is gone.
+// A removed host that now belongs to another cluster counts as gone.
 func TestTakenByAnother(t *testing.T) {
 	o := observetest.Three(t)
 	g, err := goal.Build(o.File, o.Artifacts, nil)
@@ -143,8 +142,7 @@ func TestTakenByAnother(t *testing.T) {
 	}
 }
 
-// The exploit: a worker that copies a machine-id keeps nobody from anything who
-// is set up, nor the plan from going on; a new host is left out of it.
+// Attack: a worker copies a machine ID. That blocks neither the hosts that are set up nor the plan, and a new host is only skipped.
 func TestCopiedMachineID(t *testing.T) {
 	o := observetest.Three(t)
 	g, err := goal.Build(o.File, o.Artifacts, nil)
@@ -170,8 +168,7 @@ func TestCopiedMachineID(t *testing.T) {
 	}
 }
 
-// A worker is anybody's root sooner or later: whatever it says of itself, it is
-// left out, and nobody else waits for it.
+// Sooner or later, someone gets root on a worker. Whatever it reports, it is only skipped, and no other host waits for it.
 func TestWorkerIsNoObstacle(t *testing.T) {
 	o := observetest.Three(t)
 	o.File.Spec.Hosts = append(o.File.Spec.Hosts, spec.Host{Name: "w1", Address: "192.0.2.9", InternalAddress: "192.0.2.9",
@@ -201,8 +198,7 @@ func TestWorkerIsNoObstacle(t *testing.T) {
 	}
 }
 
-// A new worker with a name before all others does not keep a new control plane
-// with the same machine-id from anything.
+// A new worker whose name sorts first does not block a new control plane node with the same machine ID.
 func TestNewWorkerCopiesMachineID(t *testing.T) {
 	o := observetest.Three(t)
 	o.File.Spec.Hosts = append(o.File.Spec.Hosts, spec.Host{Name: "a-worker", Address: "192.0.2.9", InternalAddress: "192.0.2.9",
@@ -223,8 +219,7 @@ func TestNewWorkerCopiesMachineID(t *testing.T) {
 	}
 }
 
-// Two machines that are set up are never left out for it, but one of them may
-// be a copy of the other: that is said.
+// Hosts that are set up are never skipped for sharing a machine ID, but it is reported, since one may be a clone.
 func TestTwins(t *testing.T) {
 	ob := &Observation{Facts: map[model.HostID]inspect.Facts{"cp1": {Marker: "prod", MachineID: "2"}, "cp2": {Marker: "prod", MachineID: "1"},
 		"w1": {Marker: "prod", MachineID: "2"}, "w2": {MachineID: "2"}, "w3": {Marker: "prod"}, "w4": {Marker: "prod"},
@@ -234,8 +229,7 @@ func TestTwins(t *testing.T) {
 	}
 }
 
-// The exploit: a worker that never joins kept the second pod of CoreDNS from any
-// node, and with it the apply for nine minutes.
+// Attack: a worker that never joins leaves no node for the second CoreDNS pod, to delay the apply by nine minutes.
 func TestAddonsWaitForNodesThatAreThere(t *testing.T) {
 	v := &APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{}}
 	for n, want := range []int{1, 1, 2, 2} {
@@ -248,8 +242,7 @@ func TestAddonsWaitForNodesThatAreThere(t *testing.T) {
 	}
 }
 
-// A pod that was started again between two looks at the host is in nobody's way;
-// any other process is.
+// A pod that restarted during the probe is not a port conflict, but any other process is.
 func TestPortOfARestartedPod(t *testing.T) {
 	o := observetest.Three(t)
 	g, err := goal.Build(o.File, o.Artifacts, nil)
@@ -269,7 +262,7 @@ func TestPortOfARestartedPod(t *testing.T) {
 	}
 }
 
-// A person who puts one obstacle right shall not be told of the next only then.
+// All obstacles are reported at once, so that the operator need not discover them one by one.
 func TestAllObstaclesAtOnce(t *testing.T) {
 	o := observetest.Three(t)
 	g, err := goal.Build(o.File, o.Artifacts, nil)
@@ -287,7 +280,7 @@ func TestAllObstaclesAtOnce(t *testing.T) {
 	}
 }
 
-// Keepalived needs an interface: that of the host's own address, or the file's.
+// Keepalived needs an interface: the one with the host's own address, or the one in the file.
 func TestInterfaceOfTheVirtualAddress(t *testing.T) {
 	o := observetest.Three(t)
 	o.File.Spec.Hosts = append(o.File.Spec.Hosts, spec.Host{Name: "lb1", Address: "192.0.2.41", InternalAddress: "192.0.2.41",

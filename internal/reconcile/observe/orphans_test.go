@@ -11,15 +11,14 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
-// Members that the file does not name are found where etcd knows them: those of
-// a list that a quorum agreed to, with a name of their own, at an address of
-// their own.
+// Members that are not in the file are found at their peer addresses, if the list was read with quorum and they have their own name and
+// address.
 func TestStrangers(t *testing.T) {
 	o := observetest.Three(t) // cp1 to cp3 at 192.0.2.1 to 3
 	members := map[model.HostID]etcd.Member{}
 	for name, url := range map[string]string{
 		"cp1": "https://192.0.2.1:2380", "cp4": "https://192.0.2.4:2380", "cp6": "https://[2001:db8::6]:2380",
-		"renamed": "https://192.0.2.2:2380", // cp2 by an old name: it is met already
+		"renamed": "https://192.0.2.2:2380", // cp2 under an old name, which is already connected
 		"unclear": "",
 	} {
 		members[model.HostID(name)] = etcd.Member{Name: name, PeerURLs: []string{url}}

@@ -13,8 +13,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
-// While nothing serves, nothing is known of the other balancer; where a kube-proxy
-// still goes by quorate's is.
+// While nothing is serving, the state of the external load balancer is unknown. A kube-proxy that still uses quorate's is known.
 func TestOutsideFacts(t *testing.T) {
 	o := pastObservation(t, inspect.Facts{Services: map[model.Component]service.State{model.Nginx: {Up: true}},
 		ProxyPeers: []string{"127.0.0.1:8443"}})
@@ -31,8 +30,7 @@ func TestOutsideFacts(t *testing.T) {
 	}
 }
 
-// Beside quorate's line somebody's own may give the name: it leads to both, and to
-// quorate's as long as that stands there.
+// A manual entry for the name may exist besides quorate's. The name then resolves to both, and quorate's entry determines the route.
 func TestWayBesideAnotherLine(t *testing.T) {
 	f := inspect.Facts{Server: "https://" + pastEndpoint, Resolved: []string{layout.Loopback, "192.0.2.99"}}
 	for block, want := range map[string]model.RouteKind{

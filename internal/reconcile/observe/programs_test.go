@@ -14,8 +14,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
-// The exploit: a program that was changed on a host ran on as if it were the
-// one that was installed.
+// Attack: a binary is modified on a host, to pass for the one that was installed.
 func TestChangedProgram(t *testing.T) {
 	const sum = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 	const other = "4355a46b19d348dc2f57c046f8ef63d4538ebb936000f3c9ee954a27460dd865"
@@ -39,8 +38,8 @@ func TestChangedProgram(t *testing.T) {
 	}
 }
 
-// A program that was brought counts as there while its component still runs the one of
-// before: the component's own step moves the link.
+// An uploaded binary counts as installed while its component still runs the previous one, because the component's own step switches the
+// symlink.
 func TestProgramBroughtBesideTheOld(t *testing.T) {
 	g := &goal.Goal{Layout: layout.Systemd()}
 	g.Artifacts.Versions.Kubernetes = "v1.36.3"
@@ -57,8 +56,7 @@ func TestProgramBroughtBesideTheOld(t *testing.T) {
 	}
 }
 
-// Unknown is never absent: an answer without images, or without services, is not
-// that of a host that has none.
+// Unknown never means absent: a reply that lacks the images or the services does not mean that the host has none.
 func TestUnknownIsNotAbsent(t *testing.T) {
 	see := func(parts ...string) inspect.Facts {
 		h := hosttest.New("cp1")

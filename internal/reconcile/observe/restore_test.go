@@ -13,7 +13,7 @@ func TestLostClusters(t *testing.T) {
 	lost := etcd.Superseded{ID: etcd.LostCluster, By: "b"}
 	for name, c := range map[string]struct {
 		past         []etcd.Superseded
-		own, another string // the clusters that two hosts have data of
+		own, another string // the clusters that two hosts' data belongs to
 		want         []string
 	}{
 		"an old host returns":       {[]etcd.Superseded{lost}, "b", "a", []string{"lost", "a"}},

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
-// A runtime that the file calls the host's own must be there, and not be quorate's.
-// One that it does not name must not be there, unless the host has quorate's already.
+// If the file says that the host provides a runtime, one must exist that is not quorate's. Otherwise none may exist, unless the host
+// already has quorate's.
 func TestOwnRuntime(t *testing.T) {
 	const containerd, crio = "unix:///run/containerd/containerd.sock", "unix:///run/crio/crio.sock"
 	unit := map[string]string{"containerd": "/lib/systemd/system/containerd.service", "crio": "/lib/systemd/system/crio.service",

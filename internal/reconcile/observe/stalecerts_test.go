@@ -32,7 +32,7 @@ func TestCertificateReadOnce(t *testing.T) {
 	want := &goal.Host{Certs: []pki.Cert{cert}}
 	want.Services[model.Kubelet] = &service.Service{Name: "kubelet", Once: []string{cert.Path}}
 	began := now.Add(-time.Hour)
-	// What a host says whose kubelet has run for an hour.
+	// The facts of a host whose kubelet has been running for an hour.
 	seen := func(changed time.Time) inspect.Facts {
 		h := hosttest.New("cp1")
 		h.Handle(observetest.Answers("units", "Id=kubelet.service\nLoadState=loaded\nActiveState=active\nSubState=running\nMainPID=7\n"+
@@ -53,14 +53,14 @@ func TestCertificateReadOnce(t *testing.T) {
 		{began.Add(-time.Minute), now, ""},
 		{began.Add(time.Minute), now, "was renewed"},
 		{began.Add(-time.Minute), now.AddDate(0, 0, 364), "is due for renewal"},
-		{began, now, ""}, // it cannot be told
+		{began, now, ""}, // it cannot be determined
 	} {
 		got := hasOldCert(want, model.Kubelet, keys, seen(c.changed), c.now)
 		if (got == "") != (c.why == "") || !strings.Contains(got, c.why) {
 			t.Errorf("changed %s, now %s: %q, want %q", c.changed, c.now, got, c.why)
 		}
 	}
-	want.Services[model.Kubelet].Once = nil // it reads it again
+	want.Services[model.Kubelet].Once = nil // the kubelet reloads it
 	if got := hasOldCert(want, model.Kubelet, keys, seen(began.Add(time.Minute)), now); got != "" {
 		t.Error(got)
 	}

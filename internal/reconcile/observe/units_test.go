@@ -38,8 +38,7 @@ spec:
     - {name: cp3, address: 10.0.0.13, roles: [control-plane]}
 `
 
-// What people have written is as it shall be until it names a host that leaves, also one
-// that does not answer any more.
+// A hand-written configuration is as desired until it lists a removed host, even an unreachable one.
 func TestHandmade(t *testing.T) {
 	unit, err := os.ReadFile(filepath.Join("..", "..", "ops", "adopt", "units", "testdata", "kube-etcd.service"))
 	if err != nil {
@@ -66,7 +65,7 @@ func TestHandmade(t *testing.T) {
 			t.Errorf("--initial-cluster is read as %q", f.InitialPeers())
 		}
 		o := &Observation{Goal: g, Facts: map[model.HostID]inspect.Facts{"cp1": f, "cp2": {}, "cp3": {Err: os.ErrDeadlineExceeded}}}
-		// Members are called by their addresses there, also before their hosts were seen.
+		// These members are named after their addresses, and are identified even before their hosts are observed.
 		none := &Observation{Goal: g, Facts: map[model.HostID]inspect.Facts{}}
 		if id := none.HostOfMember(etcd.Member{Name: "10.0.0.13", PeerURLs: []string{"https://10.0.0.13:2380"}}); id != "cp3" {
 			t.Errorf("the member of cp3 is taken for that of %s", id)

@@ -21,7 +21,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
-// Who has left the file is told from who was never in it, by what clusters keep and mark.
+// The stored file and the marker files distinguish removed hosts from those that were never in the file.
 func TestUnlisted(t *testing.T) {
 	node := func(address string) kubeapi.NodeStatus { return kubeapi.NodeStatus{Address: address, Ready: true} }
 	takesAddress := func(cp2 inspect.Facts) func(*Observation) {
@@ -77,8 +77,7 @@ func TestUnlisted(t *testing.T) {
 	}
 }
 
-// A control plane that somebody has joined counts in the quorum as it is, and is offered as
-// a line of the file.
+// A manually joined control plane node counts toward quorum, and a line for the cluster file is suggested.
 func TestJoinedControlPlane(t *testing.T) {
 	ob := observetest.Three(t)
 	g, err := goal.Build(ob.File, ob.Artifacts, nil)
@@ -105,8 +104,8 @@ func TestJoinedControlPlane(t *testing.T) {
 	}
 }
 
-// Service accounts may be signed with the API server's key, whose certificate is then read
-// for two reasons: the host answers all the same.
+// Service account tokens may be signed with the API server's key. Its certificate is then read for two reasons, and the probe must still
+// succeed.
 func TestOneFileForTwo(t *testing.T) {
 	at := elsewhere(t)
 	cert := filepath.Join(t.TempDir(), "apiserver.pem")
@@ -124,7 +123,7 @@ func TestOneFileForTwo(t *testing.T) {
 	}
 }
 
-// While no API server answers, nobody tells whether a member was in the file: it is not removed.
+// While no API server responds, it is unknown whether a member was ever in the file, so it is not removed.
 func TestNobodyTellsWhoJoined(t *testing.T) {
 	ob := observetest.Three(t)
 	g, err := goal.Build(ob.File, ob.Artifacts, nil)

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
-// A virtual address that others hold is not taken from them.
+// quorate does not take over a virtual IP that something else holds.
 func TestVirtualAddressOfOthers(t *testing.T) {
 	o := observetest.Three(t)
 	o.File.Spec.LoadBalancer = spec.LoadBalancer{Kind: spec.BuiltinBalancer, VIP: &spec.VIP{Address: "192.0.2.100/24",

@@ -12,10 +12,10 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
-// leftBalancer is a load balancer that has left the file.
+// leftBalancer is a load balancer host that was removed from the file.
 var leftBalancer = []kubeapi.Departed{{Name: "lb1", Roles: []string{spec.RoleLoadBalancer}}}
 
-// cp1 to cp3 are at 192.0.2.1 to 3; .9 stands on cp2 for now, .8 on nobody.
+// cp1 to cp3 are at 192.0.2.1 to 3. cp2 currently holds .9, and no host holds .8.
 func TestWays(t *testing.T) {
 	ob := observetest.Three(t)
 	g, err := goal.Build(ob.File, ob.Artifacts, nil)
@@ -28,7 +28,7 @@ func TestWays(t *testing.T) {
 		"cp2": {Addresses: []string{"127.0.0.1", "192.0.2.2", "192.0.2.9"}, Services: runs},
 		"cp3": {Addresses: []string{"127.0.0.1", "192.0.2.3"}},
 		"lb1": {VIPs: []string{"192.0.2.7"}},
-		// A worker's word on this counts for nothing: it would change the ways of all.
+		// A worker's report is ignored, because it would affect every route.
 		"w1": {VIPs: []string{"127.0.0.1", "192.0.2.8", "192.0.2.9"}},
 	}, API: APIView{Departed: leftBalancer, Nodes: map[model.HostID]kubeapi.NodeStatus{"old1": {Address: "192.0.2.5"}}}}
 	o.Facts["old1"] = inspect.Facts{Services: runs}
@@ -86,8 +86,7 @@ func TestWays(t *testing.T) {
 	}
 }
 
-// Who holds the address of load balancers that the file does not want any more is
-// seen all the same: nodes may still go by it.
+// The holder of the virtual IP is observed even if its load balancer is no longer in the file, because nodes may still use it.
 func TestHeld(t *testing.T) {
 	ob := observetest.Three(t)
 	g, err := goal.Build(ob.File, ob.Artifacts, nil)
@@ -111,7 +110,7 @@ func TestHeld(t *testing.T) {
 		server.Components[model.Etcd].Running, server.Etcd.Healthy, server.Etcd.Member = on, model.Is(true), model.Is(model.Voter)
 		c.Put("cp1", server)
 		c.Put("lb1", balancer)
-		c.Put("w1", balancer) // it says that it is one, too
+		c.Put("w1", balancer) // it also claims to be one
 		o.held(g, &c)
 		if lb, w := c.Hosts["lb1"], c.Hosts["w1"]; len(c.Serving()) != 1 || lb.Carries() != at.want || w.Carries() {
 			t.Errorf("%s: %v serve, lb1 carries the address: %v", name, c.Serving(), lb.Carries())

@@ -41,7 +41,7 @@ func rule(steps ...plan.Step) []plan.Rule {
 	return []plan.Rule{func(model.Cluster, model.Cluster) []plan.Step { return steps }}
 }
 
-// three is a healthy cluster of a, b and c.
+// three returns a healthy cluster of a, b and c.
 func three() model.Cluster {
 	c := model.New("t")
 	for _, id := range []model.HostID{"a", "b", "c"} {
@@ -187,8 +187,7 @@ func TestBlockedAndDeferred(t *testing.T) {
 	}
 }
 
-// Hosts that disagree about which cluster this is stop everything, also when
-// there is nothing to do.
+// Hosts that disagree about which cluster this is block the plan, even if there is nothing to do.
 func TestConflictStopsEverything(t *testing.T) {
 	c := model.New("t")
 	c.Conflict = "cp1 (a) and cp2 (b)"
@@ -201,7 +200,7 @@ func TestConflictStopsEverything(t *testing.T) {
 	}
 }
 
-// everywhere is a step for the whole cluster, which any host could do.
+// everywhere is a cluster-wide step, which any host could run.
 type everywhere struct{ change }
 
 func (everywhere) Effect(c *model.Cluster) {
@@ -219,8 +218,7 @@ func TestNextBeginsNothingTwice(t *testing.T) {
 	}
 }
 
-// What exposes the cluster begins beside steps that run only if waiting for them would
-// change nothing.
+// An exposed step starts alongside running steps only if waiting for them would not help.
 func TestNextExposes(t *testing.T) {
 	etcd := change{kind: "etcd", host: "a", effect: system("x"), half: etcdStops}
 	slow := change{kind: "slow", host: "b", effect: system("1")}

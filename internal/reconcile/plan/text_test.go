@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
-// paper is a step that is nothing but its text.
+// paper is a step that has only a description.
 type paper plan.About
 
 func (s paper) About() plan.About       { return plan.About(s) }

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
-// adoptedScenes are those of clusters that others have made.
+// adoptedScenes are the scenes for adopted clusters.
 var adoptedScenes = []scene{
 	{name: "joined-by-hand", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", then: []string{"joined w9", "joined cp4 voter"}},
 	{name: "joined-by-hand-replace-dead", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp5|w1", then: []string{"dead cp3", "joined cp4 voter"}},
@@ -52,27 +52,27 @@ var adoptedScenes = []scene{
 		risk: plan.Exposed},
 }
 
-// adoptedHappens is a line of a scene that only such clusters have.
+// adoptedHappens applies an event that is specific to adopted clusters.
 func adoptedHappens(c *model.Cluster, w model.Cluster, words []string) {
 	switch words[0] {
-	case "marked": // earlier changes have made it quorate's
+	case "marked": // earlier changes have written the marker files
 		for _, m := range words[1:] {
 			c.Edit(model.HostID(m), func(h *model.Host) { h.Marked = model.Is(true) })
 		}
 		c.Addons["cluster"], c.Addons["rbac"] = model.Valid("older"), w.Addons["rbac"]
-	case "removed": // it was dead when the others took it out, and is back
+	case "removed": // it was removed while it was down, and is back
 		c.Edit(model.HostID(words[1]), func(h *model.Host) {
 			h.Etcd.Member, h.Etcd.Healthy, h.Ready = model.Is(model.NoMember), model.Is(false), model.Is(false)
 			h.Node, h.Departed = model.NodeState{Registered: model.Is(false)}, model.Is(true)
 		})
-	case "joined": // by hand: no file has named it, and of its host only what others tell is known
+	case "joined": // manually: no file has listed it, and only etcd and the API know it
 		h := model.Host{Unlisted: true, Node: model.NodeState{Registered: model.Is(true), Ready: model.Is(true)}}
 		if len(words) > 2 {
 			h.Reached, h.Etcd.Member, h.Etcd.Healthy = model.Is(true), model.Is(model.Voter), model.Is(true)
 			h.Components[model.Etcd].Running = model.Is("as it was found")
 		}
 		c.Put(model.HostID(words[1]), h)
-	case "deaf": // it does not answer us, and its kubelet reports to the API
+	case "deaf": // it is unreachable, but its kubelet reports to the API
 		c.Edit(model.HostID(words[1]), func(h *model.Host) {
 			*h = model.Host{Departed: h.Departed, Reached: model.Unknown[bool]("no route to host"), Node: h.Node,
 				Etcd: model.EtcdState{Member: h.Etcd.Member, Healthy: model.Is(false)}}
@@ -82,7 +82,7 @@ func adoptedHappens(c *model.Cluster, w model.Cluster, words []string) {
 	}
 }
 
-// An endpoint that clients use is changed only where the file keeps it beside the new one.
+// An endpoint that clients use changes only if the file keeps it alongside the new one.
 func TestEndpointOfOthersStays(t *testing.T) {
 	have, want := steptest.Adopted(steptest.MadeBy(steptest.KubeadmOutside, "cp1", "w1"),
 		steptest.WantBy(steptest.KubeadmBuiltin, "cp1", "w1"))
@@ -95,7 +95,7 @@ func TestEndpointOfOthersStays(t *testing.T) {
 	}
 }
 
-// elsewhere moves etcd to a host of its own, where others run it.
+// elsewhere moves etcd to an unmanaged host of its own.
 func elsewhere(c model.Cluster) model.Cluster {
 	for _, id := range c.IDs() {
 		c.Edit(id, func(h *model.Host) {
@@ -121,13 +121,13 @@ func elsewhere(c model.Cluster) model.Cluster {
 	return c
 }
 
-// With an etcd that others run, control planes join and leave, and no step is taken on its
-// host. Who asks for one there is told whose it is.
+// With an unmanaged etcd, control plane nodes join and leave, and no step runs on its host. A change that needs one is refused with an
+// explanation.
 func TestEtcdOfOthers(t *testing.T) {
 	for _, c := range []struct {
 		name, made, file string
 		happens          func(have, want *model.Cluster)
-		says             string // "": all can be done
+		says             string // "" if nothing is refused
 	}{
 		{"nothing", "cp1", "cp1", nil, ""},
 		{"a control plane joins", "cp1", "cp1 cp2", nil, ""},

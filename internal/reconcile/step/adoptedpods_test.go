@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// A manifest of others that quorate has set aside is put back as it was, but for the
-// flags that the file names. Where there is none, kubeadm writes it.
+// An adopted manifest that quorate moved aside is restored unchanged, except for the flags in the file. If there is none, kubeadm writes
+// it.
 func TestAmendFound(t *testing.T) {
 	const manifest = `# by the platform team
 apiVersion: v1
@@ -57,8 +57,7 @@ spec:
 	}
 }
 
-// What quorate has stopped comes back without an API server: while etcd is recovered none
-// answers, which would tell kubeadm's configuration.
+// A pod that quorate stopped can be restored without an API server, since none provides kubeadm's configuration during a recovery.
 func TestStoppedPodOfOthersComesBack(t *testing.T) {
 	const manifest = "kind: Pod\nspec:\n  containers:\n  - command:\n    - kube-apiserver\n"
 	at, h := layout.Kubeadm(), hosttest.New("cp1")

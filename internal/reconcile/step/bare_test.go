@@ -8,8 +8,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// A host that was cleaned is seen to be bare: each fact of it is known. A fact
-// that the step's effect leaves unknown would be waited for in vain.
+// Every fact about a cleaned-up host is known. The engine would wait forever for one that the step's effect left unknown.
 func TestBareIsKnown(t *testing.T) {
 	h := model.Host{Reached: model.Is(true), Obstacle: model.Is(""), Packages: model.Is(model.Set[string]{}), Departed: model.Is(true),
 		Marked: model.Is(true), EndpointUp: model.Is(false)}

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step"
 )
 
-// BenchmarkPlan5Hosts plans from random states of up to five hosts and more.
+// BenchmarkPlan5Hosts plans from random states of about five hosts.
 func BenchmarkPlan5Hosts(b *testing.B) {
 	r := rand.New(rand.NewPCG(1, 1))
 	b.ReportAllocs()
@@ -20,7 +20,7 @@ func BenchmarkPlan5Hosts(b *testing.B) {
 	}
 }
 
-// Benchmark1000 plans the creation of 5 control planes and 995 workers.
+// Benchmark1000 plans the creation of 5 control plane nodes and 995 workers.
 func Benchmark1000(b *testing.B) {
 	var workers []string
 	for i := range 995 {

@@ -14,8 +14,7 @@ import (
 
 var _, _ Action = Stop{}, Clean{}
 
-// A sweep is one named unit that gets the whole script; what it kept is told
-// even when it failed later.
+// A cleanup runs the whole script as one named unit, and reports its backups even if it fails later.
 func TestSweep(t *testing.T) {
 	h := hosttest.New("cp1")
 	h.Handle(func(_ context.Context, c host.Cmd, stdin []byte) (host.Result, error) {

@@ -14,9 +14,8 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// Off a host that others have set up goes what kubeadm put there: its keys are
-// destroyed, and nobody else's; the rest is kept, or left where it is and named. The
-// same run twice, as after a cut, does no more.
+// Cleaning up an adopted host removes what kubeadm installed. Only this cluster's keys are destroyed; the rest is backed up, or left in
+// place and listed. A second run, as after an interruption, changes nothing.
 func TestCleanFound(t *testing.T) {
 	dir := t.TempDir()
 	at := layout.Kubeadm()
@@ -70,7 +69,7 @@ die() { echo "$1" >&2; exit 1; }
 	_ = filepath.Walk(dir, func(path string, info os.FileInfo, err error) error {
 		if err == nil && !info.IsDir() {
 			path = strings.ReplaceAll(strings.TrimPrefix(path, dir), dir, "")
-			if _, below, ok := strings.Cut(path, "/kept/"); ok { // the folder is named by the time
+			if _, below, ok := strings.Cut(path, "/kept/"); ok { // the directory is named after the time
 				_, below, _ = strings.Cut(below, "/")
 				path = "kept " + below
 			}
@@ -108,7 +107,7 @@ end() { echo "stopped $1"; }
 	}
 }
 
-// shellFunction is the definition of one function in a script.
+// shellFunction returns the definition of one function in a script.
 func shellFunction(t *testing.T, script, name string) string {
 	t.Helper()
 	_, rest, found := strings.Cut(script, "\n"+name+"() {\n")

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// A host that leaves keeps nothing by which pods would get addresses of its former pod CIDR. What belongs to others stays.
+// A removed host keeps nothing that would give pods addresses from its former pod CIDR. Unrelated files stay.
 func TestCleanNetworkPlugin(t *testing.T) {
 	dir := t.TempDir()
 	for path, text := range map[string]string{

@@ -19,7 +19,7 @@ import (
 	"quorate.dev/quorate/internal/node/host/hosttest"
 )
 
-// here is a host whose commands run on this machine.
+// here returns a host whose commands run on this machine.
 func here(name string) *hosttest.Fake {
 	h := hosttest.New(name)
 	h.Handle(func(ctx context.Context, c host.Cmd, stdin []byte) (host.Result, error) {
@@ -49,9 +49,9 @@ func plant(t *testing.T, dir string, files map[string]string) {
 	}
 }
 
-// What a unit names is found with what that names, and of data only the folder.
+// The files that a unit references are gathered recursively, but of a data directory only the directory itself.
 func TestGather(t *testing.T) {
-	dir, err := os.MkdirTemp("/var/tmp", "quorate-gather-") // what lies in /tmp is nobody's configuration
+	dir, err := os.MkdirTemp("/var/tmp", "quorate-gather-") // paths in /tmp do not count as configuration
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,8 +80,8 @@ func TestGather(t *testing.T) {
 	}
 }
 
-// A program that the host has stays; one of another content is kept; what lies in a store
-// there is copied; the rest is asked for, and sent in pieces.
+// A binary that the host has stays, and one with different content is backed up. One in the host's store is copied from there, and the
+// rest are requested and sent in chunks.
 func TestPrograms(t *testing.T) {
 	dir := t.TempDir()
 	at := layout.Systemd()
@@ -122,7 +122,7 @@ func TestPrograms(t *testing.T) {
 	}
 }
 
-// An etcd that would throw new members out, or whose flags do not count, gets none.
+// No members are added to an etcd that would remove them, or that ignores its flags.
 func TestUnfitEtcd(t *testing.T) {
 	for flag, want := range map[string]string{"--force-new-cluster": "remove all other members",
 		"--force-new-cluster=true":     "remove all other members",

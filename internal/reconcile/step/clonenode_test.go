@@ -11,14 +11,14 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// A kubelet renews its certificate only where a link leads to it.
+// A kubelet rotates its certificate only if the path is a symlink.
 func TestCurrentIsALink(t *testing.T) {
 	dir := t.TempDir()
 	at := filepath.Join(dir, "kubelet-client-current.pem")
 	plant(t, dir, map[string]string{"kubelet-client-current.pem": "somebody's"})
 	h, kept := here("w2"), map[string]string{}
 	e := Env{Host: h, Keep: func(path, at string) { kept[path] = at }}
-	for range 2 { // as after a cut
+	for range 2 { // as after an interruption
 		if err := writeLinked(t.Context(), e, []host.File{{Path: at, Content: []byte("new")}, {Path: dir + "/ca.pem"}}); err != nil {
 			t.Fatal(err)
 		}
@@ -35,7 +35,7 @@ func TestCurrentIsALink(t *testing.T) {
 	}
 }
 
-// The share of a host that is off is not free.
+// The pod CIDR of a host that is down is not free.
 func TestSharesOfSilentHosts(t *testing.T) {
 	var services [model.NumComponents]*service.Service
 	services[model.Containerd] = &service.Service{}

@@ -15,19 +15,19 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// adopted begins the name of a change of hosts that others have made.
+// adopted prefixes the name of a change to an adopted kubeadm cluster.
 const adopted = "adopted: "
 
-// handmade begins that of a cluster whose units people have written.
+// handmade prefixes the name of a change to a cluster of hand-written units.
 const handmade = "handmade: "
 
-// changes are the plans whose every point is cut short.
+// changes are the plans that are interrupted at every point.
 var changes = []struct {
 	name       string
 	cps, to    string
 	workers, w string
 	pods       bool // etcd and the API server are static pods
-	recovered  bool // onto cp1; the others come back with data of the superseded cluster
+	recovered  bool // onto cp1; the others come back with the superseded cluster's data
 	was, ways  steptest.Ways
 }{
 	{"create", "", "cp1 cp2 cp3", "", "w1 w2", false, false, "", ""},
@@ -102,7 +102,7 @@ func start(ways steptest.Ways, cps, workers string, w model.Cluster) model.Clust
 		return fresh(w, nothing())
 	}
 	c := fresh(w, steptest.MadeBy(ways, cps, workers))
-	for id, h := range w.Hosts { // somebody else's balancer is there before it is used
+	for id, h := range w.Hosts { // an external load balancer exists before it is used
 		if is := c.Hosts[id]; h.EndpointUp.Is(true) && is.NameResolvesTo.Not(model.NoRoute) {
 			c.Edit(id, func(h *model.Host) { h.EndpointUp = model.Is(true) })
 		}
@@ -110,8 +110,8 @@ func start(ways steptest.Ways, cps, workers string, w model.Cluster) model.Clust
 	return c
 }
 
-// halves are the states that a stage can be left in: no step, all steps, each
-// step alone, half done and done, and each one half done after all others.
+// halves returns the states in which a stage can be interrupted: after no step, after all steps, with each step alone half done and done,
+// and with each half done after all the others.
 func halves(before, want model.Cluster, st plan.Stage) []model.Cluster {
 	out := []model.Cluster{before}
 	state := func(half func(i int) (interim, effect bool)) {
@@ -129,7 +129,7 @@ func halves(before, want model.Cluster, st plan.Stage) []model.Cluster {
 	state(func(int) (bool, bool) { return false, true })
 	for n, s := range st.Steps {
 		if h := want.Hosts[s.About().Host]; h.Roles == model.Worker && s.About().Host != "w1" {
-			continue // one worker is as good as another
+			continue // workers are interchangeable
 		}
 		state(func(i int) (bool, bool) { return i == n, false })
 		state(func(i int) (bool, bool) { return false, i == n })
@@ -138,9 +138,8 @@ func halves(before, want model.Cluster, st plan.Stage) []model.Cluster {
 	return out
 }
 
-// TestCrashAndDeath cuts every plan short at every point, without a death and with
-// that of one host in turn, of each with the tag long: going on is never an outage, never founds a second
-// cluster, and ends where the file wants it once the host is back.
+// TestCrashAndDeath interrupts every plan at every point, both without a host failure and with one (of every host, with the tag long).
+// Resuming never causes an outage, never bootstraps a second cluster, and reaches the goal once the host is back.
 func TestCrashAndDeath(t *testing.T) {
 	begin := time.Now()
 	var count atomic.Int64
@@ -193,24 +192,23 @@ func TestCrashAndDeath(t *testing.T) {
 	}
 }
 
-// worlds are what one change can lead to.
+// worlds explores the states that one change can result in.
 type worlds struct {
 	want    model.Cluster
 	allowed plan.Risk
 	plans   once[view, outcome]
 	ends    once[view, error]  // once all hosts are back
-	goals   once[uint64, bool] // states that are what is wanted, and where nothing is to be done
+	goals   once[uint64, bool] // the states that match the goal, with nothing left to do
 }
 
-// outcome is what matters of a plan.
+// outcome is the relevant result of a plan.
 type outcome struct {
 	last    model.Cluster
 	blocked bool
 	err     error
 }
 
-// goOn applies after a change that was cut short: with a host dead first, then
-// with all of them.
+// goOn resumes an interrupted change: first with one host down, and then with all hosts up.
 func (w worlds) goOn(truth model.Cluster, dead model.HostID) error {
 	later := truth
 	if dead != "" {
@@ -241,7 +239,7 @@ func (w worlds) goOn(truth model.Cluster, dead model.HostID) error {
 	})
 }
 
-// view is what is seen, and of the truth what sane asks for.
+// view is the observed state, with the facts about the true state that sane needs.
 type view struct {
 	seen       uint64
 	born, keys bool
@@ -253,7 +251,7 @@ func in(truth, seen model.Cluster) view {
 
 func (w worlds) text(seen model.Cluster) string { return plan.Make(seen, w.want, step.Rules()).Text() }
 
-// replan plans, and checks what no plan may do.
+// replan makes a plan, and checks its invariants.
 func (w worlds) replan(truth, seen model.Cluster) outcome {
 	p := plan.Make(seen, w.want, step.Rules())
 	o := outcome{last: p.Last(), blocked: len(p.Blocked) > 0}
@@ -265,8 +263,7 @@ func (w worlds) replan(truth, seen model.Cluster) outcome {
 	return o
 }
 
-// sane checks what holds for every plan from every state: no circle, no
-// second set of keys, no second etcd cluster.
+// sane checks the invariants of every plan from every state: it converges, and creates no second set of keys and no second etcd cluster.
 func sane(p plan.Plan, truth model.Cluster) error {
 	for _, r := range p.Blocked {
 		if strings.Contains(r.Error(), "does not converge") {

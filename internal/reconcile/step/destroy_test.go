@@ -19,8 +19,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// The exploit: who got hold of a host that had left found every key of the
-// cluster in its kept files. Keys of another cluster are the user's to remove.
+// Attack: someone gets hold of a removed host, and looks for the cluster's keys in its backups. Another cluster's keys are left for the
+// user to remove.
 func TestDestroyKeys(t *testing.T) {
 	const pem = "-----BEGIN PRIVATE KEY-----\n"
 	dir := t.TempDir()
@@ -140,7 +140,7 @@ func TestKeysAreReadElsewhereFirst(t *testing.T) {
 	}
 }
 
-// The key of an adopted etcd unit's CA may be on dedicated members only, and counts on one that stays.
+// The key of an adopted etcd unit's CA may exist only on dedicated members, and is verified on one that remains.
 func TestEtcdCAKeyIsReadOnAMember(t *testing.T) {
 	at := layout.Systemd()
 	at.PKI.EtcdUnit = true

@@ -20,7 +20,7 @@ func planWith(from, to string, fixed ...model.FixedClient) plan.Plan {
 	return plan.Make(have, want, step.Rules())
 }
 
-// withDNSOn is the plan that replaces cp3 in a cluster whose DNS pods run on some nodes.
+// withDNSOn returns the plan that replaces cp3 in a cluster whose DNS pods run on the given nodes.
 func withDNSOn(nodes ...model.HostID) plan.Plan {
 	want := steptest.Want("cp1 cp2 cp4", "w1")
 	have := steptest.Fresh(want, steptest.Made("cp1 cp2 cp3", "w1"))
@@ -28,7 +28,7 @@ func withDNSOn(nodes ...model.HostID) plan.Plan {
 	return plan.Make(have, want, step.Rules())
 }
 
-// replacingDead is the plan that replaces cp1, which is down and whose address a workload uses.
+// replacingDead returns the plan that replaces cp1, which is down and whose address a workload uses.
 func replacingDead() plan.Plan {
 	want := steptest.Want("cp2 cp3 cp4", "w1")
 	have := steptest.Observed(steptest.Fresh(want, steptest.Made("cp1 cp2 cp3", "w1")), "cp1")
@@ -36,7 +36,7 @@ func replacingDead() plan.Plan {
 	return plan.Make(have, want, step.Rules())
 }
 
-// onOneEtcd is the plan that adds cp2 and cp3 to a cluster whose etcd stays on cp1 alone.
+// onOneEtcd returns the plan that adds cp2 and cp3 to a cluster whose etcd stays only on cp1.
 func onOneEtcd(origin model.Origin) plan.Plan {
 	p := planWith("cp1", "cp1 cp2 cp3")
 	end := &p.Stages[len(p.Stages)-1].After

@@ -5,8 +5,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
-// A cluster that was left alone for longer than its certificates last comes back by one
-// plan, whoever made it.
+// A single plan repairs a cluster whose certificates have all expired, whatever its origin.
 var expiredScenes = []scene{
 	{name: "expired", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", then: []string{"expired all"}},
 	{name: "expired-pods", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", was: steptest.Kubeadm, ways: steptest.Kubeadm,
@@ -16,7 +15,7 @@ var expiredScenes = []scene{
 	{name: "expired-by-hand", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", handmade: true, then: []string{"expired all"}},
 }
 
-// expired is what all hosts have then: etcd's members refuse each other, and us.
+// expired expires all certificates, so that etcd's members reject each other and quorate.
 func expired(c *model.Cluster) {
 	for _, id := range c.Critical() {
 		c.Edit(id, func(h *model.Host) {

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
-// outsideScenes lead a cluster to somebody else's load balancer, and back.
+// outsideScenes switch a cluster to an external load balancer, and back.
 var outsideScenes = []scene{
 	{name: "nginx-to-outside", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", ways: steptest.Outside},
 	{name: "nginx-to-outside-grows", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1 w2", ways: steptest.Outside},
@@ -42,14 +42,14 @@ var outsideScenes = []scene{
 	{name: "outside-to-kubeadm", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", was: steptest.KubeadmNamed, ways: steptest.Kubeadm},
 }
 
-// outsideHappens is a line of a scene that only such clusters have.
+// outsideHappens applies an event that is specific to external load balancers.
 func outsideHappens(c *model.Cluster, words []string) {
 	for _, id := range words[1:] {
 		c.Edit(model.HostID(id), func(h *model.Host) {
 			switch words[0] {
-			case "unreached": // past the load balancers of quorate's
+			case "unreached": // when bypassing quorate's load balancers
 				h.EndpointUp = model.Is(false).Because("refuses connections")
-			case "named": // it was led there already
+			case "named": // it has already switched
 				digest, _, _ := strings.Cut(h.System.Or(model.Installed{}).Digest, " ")
 				h.NameResolvesTo, h.System = model.Is(model.NoRoute), model.Valid(digest+" none")
 			default:
@@ -59,8 +59,8 @@ func outsideHappens(c *model.Cluster, words []string) {
 	}
 }
 
-// While a node does not reach the endpoint past quorate's load balancers, nothing at
-// all is planned; once others have gone ahead, nothing is taken from that node.
+// While a node cannot reach the endpoint without quorate's load balancers, the whole plan is blocked. If other nodes have already
+// switched, that node keeps its load balancer.
 func TestOutsideUnreached(t *testing.T) {
 	for _, s := range outsideScenes {
 		if !strings.HasSuffix(s.name, "-not") {
@@ -89,7 +89,7 @@ func TestOutsideUnreached(t *testing.T) {
 	}
 }
 
-// A kubelet that others have set up stays with quorate's load balancer.
+// An adopted kubelet stays with quorate's load balancer.
 func TestOutsideFound(t *testing.T) {
 	w := steptest.WantBy(steptest.Outside, "cp1 cp2 cp3", "w1")
 	c := start(steptest.Local, "cp1 cp2 cp3", "w1", w)

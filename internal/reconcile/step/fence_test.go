@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// Who is let in again: nobody with old data, nor who asks one that may have it.
+// The fence stays for a host that has old data, or uses a member that may have it.
 func TestHarmless(t *testing.T) {
 	c := model.New("t")
 	put := func(id model.HostID, data bool, m model.Member, asks ...model.HostID) {

@@ -17,7 +17,7 @@ import (
 
 var names = []string{"a", "b", "c", "d", "e", "f", "g"}
 
-// one of some values, or unknown.
+// one returns one of the values at random, or unknown.
 func one[T comparable](r *rand.Rand, values ...T) model.Known[T] {
 	if i := r.IntN(len(values)*3 + 1); i < len(values)*3 {
 		return model.Is(values[i%len(values)])
@@ -25,7 +25,7 @@ func one[T comparable](r *rand.Rand, values ...T) model.Known[T] {
 	return model.Unknown[T]("cannot tell")
 }
 
-// chaos is a goal and any state whatever of its hosts, and of some that leave.
+// chaos returns a goal, and an arbitrary state of its hosts and of some removed ones.
 func chaos(r *rand.Rand) (have, w model.Cluster) {
 	no := model.Installed{}
 	n, workers := 1+r.IntN(4), r.IntN(2)
@@ -50,7 +50,7 @@ func chaos(r *rand.Rand) (have, w model.Cluster) {
 			want.Roles = 0
 		}
 		if r.IntN(4) == 0 && i > 0 {
-			have.Put(id, want) // all is well with this one
+			have.Put(id, want) // this one is as desired
 			continue
 		}
 		h := model.Host{Roles: want.Roles, Reached: one(r, true, true, true), Obstacle: one(r, "", "", "", "", "", "", "foreign"),
@@ -94,7 +94,7 @@ func chaos(r *rand.Rand) (have, w model.Cluster) {
 	return have, w
 }
 
-// anyState checks what holds for the plan from any state.
+// anyState checks the invariants of a plan from any state.
 func anyState(r *rand.Rand, have, w model.Cluster) error {
 	was := have.Clone()
 	p := plan.Make(have, w, step.Rules())
@@ -105,7 +105,7 @@ func anyState(r *rand.Rand, have, w model.Cluster) error {
 	for i, st := range p.Stages {
 		for n, s := range st.Steps {
 			if (n+i)%4 > 0 {
-				continue // one in four of so many plans is many
+				continue // one in four is enough
 			}
 			if err := honest(s, before); err != nil {
 				return fmt.Errorf("stage %d: %s: %w", i+1, s.About().Key(), err)
@@ -128,9 +128,8 @@ func anyState(r *rand.Rand, have, w model.Cluster) error {
 	return nil
 }
 
-// honest checks a step's paper half: it writes its own host and the facts of
-// the cluster only, what it writes depends on nothing else, once is enough, and
-// from its Interim it comes to the same.
+// honest checks a step's model: it reads and writes only its own host and the cluster-wide facts, is idempotent, and has the same effect
+// from its Interim.
 func honest(s plan.Step, c model.Cluster) error {
 	id := s.About().Host
 	for name, change := range map[string]func(*model.Cluster){"Effect": s.Effect, "Interim": s.Interim} {
@@ -159,8 +158,7 @@ func honest(s plan.Step, c model.Cluster) error {
 	return nil
 }
 
-// mixed checks that a stage which declares no outage makes none, however far
-// each of its steps has come.
+// mixed checks that a stage which declares no outage causes none, however far each of its steps has progressed.
 func mixed(r *rand.Rand, mixes int, before model.Cluster, st plan.Stage) error {
 	if st.Risk == plan.Outage {
 		if len(st.Reasons) == 0 || len(st.Steps) != 1 {
@@ -197,9 +195,8 @@ func mixed(r *rand.Rand, mixes int, before model.Cluster, st plan.Stage) error {
 	return nil
 }
 
-// mastersOnly leaves the workers out, and the kubelets of masters that were
-// stopped or stranded before: one that begins to run, or to be served, brings
-// its own dependence with it.
+// mastersOnly omits the workers, and the kubelets on control plane nodes that were stopped or stranded before. A kubelet that starts or
+// reconnects adds a dependency of its own.
 func mastersOnly(c, before model.Cluster, stranded []model.HostID) model.Cluster {
 	out := model.New(c.Name)
 	for id, h := range c.Hosts {

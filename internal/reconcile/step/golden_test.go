@@ -11,18 +11,17 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
-// scene is a state and a goal. made are the hosts of the running cluster, file
-// those of the cluster file; "cp1 cp2|w1" is control planes and workers. Lines
-// of then are what has happened: "dead cp3", "stopped cp3 etcd", …
+// scene is a state and a goal. made are the hosts of the running cluster, and file those in the cluster file; "cp1 cp2|w1" lists control
+// plane nodes and workers. then are the events that have happened, such as "dead cp3" or "stopped cp3 etcd".
 type scene struct {
 	name, made, file string
 	then             []string
 	risk             plan.Risk
-	was, ways        steptest.Ways // of made, and of file
+	was, ways        steptest.Ways // the routes of made, and of file
 	pods             bool          // etcd and the API server are static pods
-	adopted          bool          // others have made the hosts of made
+	adopted          bool          // made is an adopted kubeadm cluster
 	batch            int           // workers that are drained at a time
-	handmade         bool          // people have written the units of made
+	handmade         bool          // made has hand-written units
 	backups          bool          // the file turns on the timer, complete backups and history
 }
 
@@ -184,7 +183,7 @@ func editInstalled(c *model.Cluster, id model.HostID, name string, change func(h
 	})
 }
 
-// happens is one line of a scene.
+// happens applies one event of a scene.
 func happens(c *model.Cluster, w model.Cluster, words []string) (dead []model.HostID) {
 	id := model.HostID(words[1])
 	edit := func(change func(*model.Host)) { c.Edit(id, change) }
@@ -225,13 +224,13 @@ func happens(c *model.Cluster, w model.Cluster, words []string) (dead []model.Ho
 			b.Etcd.Member, b.Node.Registered, b.Node.Configured, b.Node.Drained = h.Etcd.Member, h.Node.Registered, h.Node.Configured, h.Node.Drained
 			*h = b
 		})
-	case "recovered": // onto this host; the others are back, with data of the superseded cluster
+	case "recovered": // onto this host; the others are back, with the superseded cluster's data
 		recovered(c, id)
 	case "disk":
 		unit(func(_ *model.Host, u *model.ComponentState) { u.Disk = model.Is("changed") })
 	case "running":
 		unit(func(_ *model.Host, u *model.ComponentState) { u.Running = model.Is("older") })
-	case "silent": // its API server does not serve, and etcd of others does not answer it
+	case "silent": // its API server is not serving, and the other hosts' etcd does not respond to it
 		edit(func(h *model.Host) {
 			var set model.HostSet
 			for _, o := range words[2:] {
@@ -239,15 +238,15 @@ func happens(c *model.Cluster, w model.Cluster, words []string) (dead []model.Ho
 			}
 			h.EtcdUnresponsive, h.Ready = model.Is(set), model.Is(false)
 		})
-	case "unheld": // no host holds the virtual address
+	case "unheld": // no host holds the virtual IP
 		edit(func(h *model.Host) { h.VIPHeld = model.Is(false) })
-	case "unhealthy": // etcd runs there, and does not serve
+	case "unhealthy": // its etcd is running, but not serving
 		edit(func(h *model.Host) { h.Etcd.Healthy = model.Is(false) })
 	case "loops":
 		unit(func(_ *model.Host, u *model.ComponentState) { u.Running = model.Is("").Because("is crash-looping") })
 	case "version", "older", "outdated", "ahead", "upgrade", "etcd", "emulate", "leads":
 		versioned(c, w, words)
-	case "programs": // of another version are installed, and nothing runs yet
+	case "programs": // a different version is installed, but not running yet
 		edit(func(h *model.Host) { h.Binaries = model.Is("other") })
 	case "certs":
 		edit(func(h *model.Host) { h.Certs = model.Invalid(h.Certs.Or(model.Installed{}).Digest) })
@@ -268,8 +267,8 @@ func happens(c *model.Cluster, w model.Cluster, words []string) (dead []model.Ho
 	return dead
 }
 
-// recovered makes a host the only member of a new etcd cluster, to which all
-// who could be reached are led. The others run with what they had.
+// recovered makes a host the only member of a new etcd cluster, to which all reachable hosts are routed. The others keep their old
+// configuration.
 func recovered(c *model.Cluster, on model.HostID) {
 	for _, id := range c.IDs() {
 		c.Edit(id, func(h *model.Host) {
@@ -319,7 +318,7 @@ func TestGolden(t *testing.T) {
 			if p.Text() != s.plan().Text() {
 				t.Error("two plans from the same state differ")
 			}
-			asFound := (s.adopted || s.handmade) && len(p.Stages) == 0 // marks come with the first change
+			asFound := (s.adopted || s.handmade) && len(p.Stages) == 0 // marker files come with the first change
 			if last := p.Last(); len(p.Blocked)+len(p.Deferred) == 0 && !asFound && !satisfied(last, p.Want) {
 				t.Errorf("at the end there lacks: %s", missing(last, p.Want))
 			}

@@ -22,7 +22,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// written is a file of the cluster that test/foreign/binary.sh makes.
+// written returns a file from the cluster that test/foreign/binary.sh creates.
 func written(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("..", "..", "ops", "adopt", "units", "testdata", name))
@@ -32,7 +32,7 @@ func written(t *testing.T, name string) string {
 	return string(text)
 }
 
-// shrinking is the first of three control planes whose others leave.
+// shrinking returns a step on the first of three control plane nodes, while the other two are being removed.
 func shrinking(h host.Host) (Run, Env) {
 	at := layout.Systemd().With(map[string]string{"loadBalancer": "/data/k8s/kube-nginx/kube-nginx.conf"}, nil,
 		map[string]string{"etcd": "kube-etcd"})
@@ -56,8 +56,7 @@ func shrinking(h host.Host) (Run, Env) {
 	return Run{on: onHost("cp1", &want)}, e
 }
 
-// Of a unit only the hosts that leave are taken away; every other byte stays, and so
-// do its mode and owner. A server that nobody knows is somebody's.
+// Only the removed hosts are deleted from a unit. Every other byte stays, as do its mode, its owner and any unknown server.
 func TestTakesLeavingOutOfUnits(t *testing.T) {
 	for _, c := range []struct {
 		v              model.Component
@@ -89,8 +88,8 @@ func TestTakesLeavingOutOfUnits(t *testing.T) {
 	}
 }
 
-// A member whose data is gone is never started with the list that its unit has: by
-// --initial-cluster-state=new it would found an empty cluster.
+// A member that has lost its data is never started with its unit's old list: with --initial-cluster-state=new, it would bootstrap an
+// empty cluster.
 func TestEmptyMemberAsksWhoThereIs(t *testing.T) {
 	h := hosttest.New("cp1")
 	h.Handle(func(_ context.Context, _ host.Cmd, stdin []byte) (host.Result, error) {
@@ -109,7 +108,7 @@ func TestEmptyMemberAsksWhoThereIs(t *testing.T) {
 	}
 }
 
-// A running member restarts for another program, and for nothing else.
+// A running member restarts only for a new binary.
 func TestMemberRestartsForItsProgram(t *testing.T) {
 	for running, restarts := range map[string]bool{service.AsFound: false, service.OtherBinary: true} {
 		h, restarted := hosttest.New("cp1"), false
@@ -174,8 +173,8 @@ func TestLeadsAway(t *testing.T) {
 	}
 }
 
-// A host that leaves keeps nothing that starts again or opens the cluster; the same
-// run twice, as after a cut, does no more.
+// A removed host keeps nothing that could start again or give access to the cluster. A second run, as after an interruption, changes
+// nothing.
 func TestCleanUnits(t *testing.T) {
 	dir := t.TempDir()
 	at := layout.Systemd().With(nil, nil, map[string]string{"etcd": "kube-etcd"})

@@ -9,8 +9,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
-// A host with data of its own, or maybe with some, is not added as a learner: it
-// would start with that.
+// A host that has or may have etcd data is not added as a learner, because it would start with that data.
 func TestLearnerHasNoData(t *testing.T) {
 	want := steptest.Want("cp1 cp2 cp3", "")
 	have := steptest.Fresh(want, steptest.Made("cp1", ""))

@@ -51,7 +51,7 @@ func TestCarry(t *testing.T) {
 	}
 }
 
-// Those that were found come first; where they are dead, one that joined has the same.
+// Adopted nodes are preferred. If they are down, a node that quorate added has the same files.
 func TestSibling(t *testing.T) {
 	runs := model.Host{Reached: model.Is(true)}
 	runs.Components[model.APIServer].Running = model.Is("digest")

@@ -13,8 +13,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// TestNext lets steps begin and end in any order, as the engine does: it comes
-// to the goal, and what it did not declare does not happen.
+// TestNext starts and finishes steps in any order, as the engine does. It reaches the goal, with no risk beyond what was declared.
 func TestNext(t *testing.T) {
 	for _, ch := range changes {
 		t.Run(ch.name, func(t *testing.T) {
@@ -30,8 +29,7 @@ func TestNext(t *testing.T) {
 	}
 }
 
-// Two voters are worse than one: the second gets its vote when the third can follow, and
-// then waits for nothing else.
+// Two voters are worse than one, so the second is promoted only when the third can follow, and then waits for nothing else.
 func TestNextKeepsTwoVotersShort(t *testing.T) {
 	want := steptest.WantBy(steptest.Builtin, "cp1 cp2 cp3", "")
 	for slow, promotes := range map[string]bool{"packages@cp3": false, "run-kube-apiserver@cp3": true} {
@@ -47,7 +45,7 @@ func TestNextKeepsTwoVotersShort(t *testing.T) {
 			running = append(running, next.Steps...)
 			i := slices.IndexFunc(running, func(s plan.Step) bool { return s.About().Key() != slow })
 			if i < 0 {
-				break // all wait for it
+				break // everything else waits for it
 			}
 			running[i].Effect(&truth)
 			running = slices.Delete(running, i, i+1)
@@ -84,7 +82,7 @@ func walk(r *rand.Rand, truth, w model.Cluster, declared plan.Risk) error {
 		half := truth.Health()
 		ends := []plan.Step{running[r.IntN(len(running))]}
 		if founds := func(s plan.Step) bool { return s.About().Kind == "run-etcd" && !truth.Bootstrapped() }; founds(ends[0]) {
-			// None of those who found etcd is ready alone.
+			// No initial etcd member becomes ready alone.
 			ends = slices.DeleteFunc(slices.Clone(running), func(s plan.Step) bool { return !founds(s) })
 		}
 		was := truth.Clone()

@@ -13,8 +13,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// The sockets of a process become another user's, so that this one may listen on
-// the same addresses; what belongs to it already is left alone.
+// A process's sockets are given to another user, who may then listen on the same addresses. A process of that user is left alone.
 func TestGiveSockets(t *testing.T) {
 	testenv.Root(t)
 	nobody, err := user.Lookup("nobody")

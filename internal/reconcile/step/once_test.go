@@ -10,8 +10,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// once keeps what was found out about states: many of those that tests go through
-// look alike, the more so the more hosts are dead.
+// once memoizes results by state. Many of the states in these tests are observed as identical, especially when hosts are down.
 type once[K comparable, V any] map[K]V
 
 func (o once[K, V]) get(of K, find func() V) V {
@@ -25,7 +24,7 @@ func (o once[K, V]) get(of K, find func() V) V {
 
 var seed = maphash.MakeSeed()
 
-// digest is of all that a plan goes by.
+// digest hashes everything that a plan depends on.
 func digest(c model.Cluster) uint64 {
 	var h maphash.Hash
 	h.SetSeed(seed)

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// shell runs the script for packages with an apt-get of the test's.
+// shell runs the package script with a fake apt-get.
 func shell(t *testing.T, apt, call string) (string, error) {
 	t.Helper()
 	dir := t.TempDir()
@@ -24,8 +24,8 @@ func shell(t *testing.T, apt, call string) (string, error) {
 	return fmt.Sprintf("%s%d calls", said, strings.Count(string(calls), "\n")), err
 }
 
-// A package mirror that does not answer is named, with what is missing; one that only
-// has newer lists is asked again.
+// An unreachable package mirror is reported, along with what is missing. If the package lists are merely outdated, the installation is
+// retried.
 func TestPackageSources(t *testing.T) {
 	for _, c := range []struct {
 		name, apt, want string
@@ -49,7 +49,7 @@ exit 100`, "its package mirror does not respond (Could not connect to deb.exampl
 	}
 }
 
-// Who holds one of dpkg's locks is named.
+// The process that holds one of dpkg's locks is named.
 func TestPackagesBusy(t *testing.T) {
 	lock, err := os.Create(filepath.Join(t.TempDir(), "lock"))
 	if err != nil {

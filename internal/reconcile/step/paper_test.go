@@ -2,7 +2,7 @@ package step_test
 
 import "quorate.dev/quorate/internal/reconcile/step/steptest"
 
-// The words of these tests.
+// Short names for the fixtures.
 var (
 	want, bare, fresh, nothing = steptest.Want, steptest.Bare, steptest.Fresh, steptest.Nothing
 	pods                       = steptest.Pods

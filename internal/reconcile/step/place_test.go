@@ -12,8 +12,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 )
 
-// The exploit: a program in a host's store was trusted when it was not empty.
-// What has another digest than its name says is not used, and kept.
+// Attack: a binary in a host's store is replaced. A file whose digest does not match its path is backed up, and not used.
 func TestPlaceHashes(t *testing.T) {
 	dir := t.TempDir()
 	sum := func(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
@@ -46,7 +45,7 @@ func TestPlaceHashes(t *testing.T) {
 	}
 	want := fmt.Sprintf("there %s /seed\nthere %s /store\n", name("etcd", "etcd"), name("runc", "runc"))
 	there := fmt.Sprintf("there %s /store\n", name("kubelet", "kubelet"))
-	for range 2 { // read, and remembered
+	for range 2 { // first computed, then cached
 		if got := script(); got != want+there {
 			t.Fatalf("got\n%swant\n%s", got, want+there)
 		}
@@ -55,7 +54,7 @@ func TestPlaceHashes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	swapped := put("swapped", "KUBELET") // of the same size and age
+	swapped := put("swapped", "KUBELET") // with the same size and modification time
 	if err := os.Chtimes(swapped, was.ModTime(), was.ModTime()); err != nil {
 		t.Fatal(err)
 	}

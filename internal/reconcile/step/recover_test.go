@@ -17,10 +17,10 @@ import (
 type comeback struct {
 	name, cps string
 	dead      []model.HostID
-	own       bool // with the data of cp1's member; else with a snapshot
+	own       bool // from the data of cp1's member rather than a snapshot
 	pods      bool // etcd and the API server are static pods
 	risk      plan.Risk
-	adopted   bool // others have made it with kubeadm, behind a balancer of their own
+	adopted   bool // an adopted kubeadm cluster, with an external load balancer
 }
 
 var comebacks = []comeback{
@@ -35,7 +35,7 @@ var comebacks = []comeback{
 	{"restore-adopted-of-1", "cp1", nil, false, false, plan.Outage, true},
 }
 
-// begin is what there is, and what is wanted, with the recovery and without.
+// begin returns the true state, and the goal with and without the recovery.
 func (b comeback) begin() (truth, want, file model.Cluster) {
 	ways := steptest.Local
 	if b.adopted {
@@ -62,7 +62,7 @@ func (b comeback) begin() (truth, want, file model.Cluster) {
 	return truth, want, file
 }
 
-// looked is what is seen while a recovery is wanted, or not.
+// looked returns the observed state, completed for any recovery in want.
 func looked(truth, want model.Cluster, dead ...model.HostID) model.Cluster {
 	c := observed(truth, dead...)
 	goal.Recovering(&c, want)
@@ -89,16 +89,14 @@ func TestGoldenRecoveries(t *testing.T) {
 	}
 }
 
-// TestRecoveryCutShort cuts each recovery short at every point, with the death of
-// one host in turn (of each with the tag long) and without one. The same command
-// goes on, and comes to the same end once all are back; so does apply, with the
-// data of either before the swap and of the new cluster after it. Nothing is an
-// outage that was not agreed to, and no data is replaced but on the host that has
-// recorded its choice.
+// TestRecoveryCutShort interrupts each recovery at every point, both without a host failure and with one (of every host, with the tag
+// long). The same command resumes, and reaches the same state once all hosts are back. So does apply, with either cluster's data before
+// the swap and the new one's after it. There is no unapproved outage, and data is replaced only on the host that has recorded the
+// recovery.
 func TestRecoveryCutShort(t *testing.T) {
 	for _, b := range comebacks {
 		if b.name == "recover-of-5" {
-			continue // no other kind of plan, and many times the worlds
+			continue // the same kinds of plan, with many more states
 		}
 		t.Run(b.name, func(t *testing.T) {
 			t.Parallel()
@@ -136,12 +134,12 @@ func TestRecoveryCutShort(t *testing.T) {
 	}
 }
 
-// cuts are the states that a stage can be left in.
+// cuts returns the states in which a stage can be interrupted.
 func cuts(before model.Cluster, st plan.Stage) []model.Cluster {
 	out := []model.Cluster{before}
 	for n := range st.Steps {
 		for _, half := range []bool{true, false} {
-			for _, rest := range []bool{true, false} { // the others are done, or not begun
+			for _, rest := range []bool{true, false} { // the others are done, or not started
 				c := before.Clone()
 				for i, s := range st.Steps {
 					switch {
@@ -158,8 +156,8 @@ func cuts(before model.Cluster, st plan.Stage) []model.Cluster {
 	return out
 }
 
-// rebooted is a truth whose hosts have all lost their power once the data was in
-// place: what is installed runs again, with the old data on all but cp1.
+// rebooted returns the state after all hosts lost power once the data was in place: everything installed runs again, with the old data on
+// all hosts but cp1.
 func rebooted(c, file model.Cluster) (model.Cluster, bool) {
 	c = c.Clone()
 	for _, id := range c.IDs() {
@@ -178,7 +176,7 @@ func rebooted(c, file model.Cluster) (model.Cluster, bool) {
 	return c, c.Hosts["cp1"].Etcd.Recovery.InPlace
 }
 
-// cut is a recovery that ended in the middle.
+// cut is an interrupted recovery.
 type cut struct {
 	truth, want, file model.Cluster
 	dead              []model.HostID
@@ -186,7 +184,7 @@ type cut struct {
 }
 
 func (r cut) goOn() error {
-	// The same command goes on, while those are dead that were so before.
+	// The same command resumes, while the same hosts are down.
 	end, err := r.run(r.truth, r.want, r.dead...)
 	if err != nil {
 		return fmt.Errorf("the same command, later: %w", err)
@@ -197,22 +195,22 @@ func (r cut) goOn() error {
 	if len(r.dead) == 0 && !satisfied(end, r.want) {
 		return fmt.Errorf("the same command: there lacks %s", missing(end, r.want))
 	}
-	// Or a person applies instead, once all are back. In the middle of the swap
-	// there is no way back: what serves again stops, as the plan says.
+	// Or the operator runs apply instead, once all hosts are back. The swap cannot be rolled back once it has begun, so whatever is
+	// serving again is stopped, as the plan says.
 	if h := r.truth.Hosts["cp1"].Etcd.Recovery; h.IsBinding() && !h.InPlace {
 		r.allowed = plan.Outage
 	}
 	if end, err = r.run(r.truth, r.file); err != nil {
 		return fmt.Errorf("apply, once all are back: %w", err)
 	}
-	untouched := r.file.Origins.Adopted() && end.Hosts["cp1"].Marked.Is(false) // marks come with the first change
+	untouched := r.file.Origins.Adopted() && end.Hosts["cp1"].Marked.Is(false) // marker files come with the first change
 	if !untouched && !satisfied(end, r.file) {
 		return fmt.Errorf("apply, once all are back: there lacks %s", missing(end, r.file))
 	}
 	return nil
 }
 
-// run takes a truth to the end of its plan.
+// run returns the state at the end of the plan for a true state.
 func (r cut) run(truth, want model.Cluster, dead ...model.HostID) (model.Cluster, error) {
 	have := looked(truth, want, dead...)
 	p := plan.Make(have, want, step.Rules())
@@ -222,7 +220,7 @@ func (r cut) run(truth, want model.Cluster, dead ...model.HostID) (model.Cluster
 	return p.Last(), r.sane(p)
 }
 
-// sane checks what no plan may do.
+// sane checks the invariants of a plan.
 func (r cut) sane(p plan.Plan) error {
 	before := p.Have
 	for _, st := range p.Stages {

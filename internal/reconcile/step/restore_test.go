@@ -73,7 +73,7 @@ func moveEtcd(file *model.Cluster, from, to model.HostID) {
 	file.Put(to, h)
 }
 
-// seen is what a command observes. Only a restore has the backup's keys, and without keys no record can be verified.
+// seen returns what a command observes. Only a restore has the backup's keys, and without keys no record can be verified.
 func (d disaster) seen(truth, want model.Cluster) model.Cluster {
 	truth = truth.Clone()
 	restoring, keys := want.Survivor != "", false
@@ -166,7 +166,7 @@ func completes(p plan.Plan, file model.Cluster) error {
 	return nil
 }
 
-// premature says why a step must not run in a state, or "".
+// premature returns why a step must not run in a state, or "".
 func premature(a plan.About, c model.Cluster) string {
 	h, recorded, unpruned := c.Hosts[a.Host], false, false
 	for _, other := range c.Hosts {

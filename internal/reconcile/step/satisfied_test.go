@@ -8,11 +8,10 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// satisfied says whether a state is what the file wants, without asking the
-// rules.
+// satisfied reports whether a state matches the goal, independently of the rules.
 func satisfied(c, want model.Cluster) bool { return missing(c, want) == "" }
 
-// missing lists what a state lacks of the goal.
+// missing lists how a state differs from the goal.
 func missing(c, want model.Cluster) string {
 	var out []string
 	for _, id := range want.IDs() {
@@ -38,7 +37,7 @@ func missing(c, want model.Cluster) string {
 		}
 		e := h.Etcd
 		differs("recovery", e.Recovery.Chosen.ID == "" && !e.Recovery.Staged && !e.Recovery.Aside)
-		e.Recovery, e.Superseded = model.RecoveryState{}, model.Set[string]{} // what stays of one does not matter
+		e.Recovery, e.Superseded = model.RecoveryState{}, model.Set[string]{} // ignore what a recovery leaves behind
 		differs("etcd", w.Etcd == model.EtcdState{} && !h.Etcd.Member.Not(model.NoMember) || e == w.Etcd)
 		if w.Roles.Has(model.ControlPlane) {
 			differs("name in its certificate", h.ServesName.Is(true))

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Settings that a later file would undo at the next boot are there once more, after it.
+// Settings that a later file would override at the next boot are repeated in a file after it.
 func TestSettingsLast(t *testing.T) {
 	for name, c := range map[string]struct {
 		text string

@@ -5,7 +5,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
-// sharedScenes are those of hosts that share a virtual address.
+// sharedScenes are the scenes for hosts that share a virtual IP.
 var sharedScenes = []scene{
 	{name: "haproxy-create", file: "cp1 cp2 cp3|lb1 lb2 w1", ways: steptest.HAProxy},
 	{name: "haproxy-grow", made: "cp1 cp2 cp3|lb1 lb2 w1", file: "cp1 cp2 cp3 cp4 cp5|lb1 lb2 w1", was: steptest.HAProxy,

@@ -19,8 +19,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
-// A host reports why a service is not running. That is no reason to stop it once
-// more: the engine would wait for ever.
+// A service that is already stopped, with a reason, is not stopped again, or the engine would wait forever.
 func TestStoppedWithAReason(t *testing.T) {
 	h := bare(model.Host{Roles: model.ControlPlane | model.EtcdHost, Reached: model.Is(true)})
 	for v := range h.Components {
@@ -43,8 +42,8 @@ func TestStoppedWithAReason(t *testing.T) {
 	}
 }
 
-// What crash-loops was not running when the host was seen, and is stopped with the
-// rest: it would be back in a moment. What is not installed is left alone.
+// A crash-looping service is stopped with the rest even if it was observed as not running, because it would soon be back. One that is not
+// installed is left alone.
 func TestStopsWhatCrashLoops(t *testing.T) {
 	have := bare(model.Host{Reached: model.Is(true)})
 	for v := range have.Components {
@@ -56,7 +55,7 @@ func TestStopsWhatCrashLoops(t *testing.T) {
 	c.Put("cp1", have)
 	h, at := hosttest.New("cp1"), layout.Systemd()
 	h.Handle(func(context.Context, host.Cmd, []byte) (host.Result, error) { return host.Result{}, nil }, "sh")
-	// The fake answers without frames, which is an error here.
+	// The fake replies without frames, which is an error here.
 	_ = stopServices(t.Context(), Env{Host: h, Goal: &goal.Goal{Layout: at}, Have: c}, controlPlane)
 	got := fmt.Sprint(h.Calls())
 	for v, stops := range map[model.Component]bool{model.APIServer: true, model.Scheduler: true, model.ControllerManager: false} {
@@ -66,8 +65,7 @@ func TestStopsWhatCrashLoops(t *testing.T) {
 	}
 }
 
-// etcd that is about to be started again is stopped before its data is replaced;
-// one that somebody has just started is not.
+// An etcd that systemd is about to restart is stopped before its data is replaced, but one that was just started manually is not.
 func TestSwapBesideACrashLoop(t *testing.T) {
 	for restarts, want := range map[int]string{0: "etcd is running here (activating)", 3: ""} {
 		dir := t.TempDir()
@@ -116,7 +114,7 @@ func TestSwapWithASeparateLog(t *testing.T) {
 	}
 }
 
-// Data is not replaced while a manifest is there that the kubelet may run.
+// Data is not replaced while there is a manifest that the kubelet may run.
 func TestSwapBesideAPod(t *testing.T) {
 	dir := t.TempDir()
 	at := layout.Systemd()

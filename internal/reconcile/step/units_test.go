@@ -2,7 +2,7 @@ package step_test
 
 import "quorate.dev/quorate/internal/reconcile/plan"
 
-// handmadeScenes are those of clusters whose units people have written.
+// handmadeScenes are the scenes for clusters of hand-written units.
 var handmadeScenes = []scene{
 	{name: "handmade-nothing", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", handmade: true},
 	{name: "handmade-shrink-3-to-1", made: "cp1 cp2 cp3|w1", file: "cp1|w1", handmade: true, risk: plan.Exposed},

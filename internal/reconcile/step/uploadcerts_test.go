@@ -23,8 +23,8 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// The keys of a cluster of others are uploaded by its own configuration, in which they
-// may lie anywhere, and etcd may be somebody else's; with the kubeadm that is there.
+// An adopted cluster's keys are uploaded with its own kubeadm and configuration, in which the keys may be at any path, and etcd may be
+// external.
 func TestUploadCertsOfOthers(t *testing.T) {
 	const own = `apiVersion: kubeadm.k8s.io/v1beta3
 kind: ClusterConfiguration

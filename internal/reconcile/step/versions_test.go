@@ -30,7 +30,7 @@ var upgradeScenes = []scene{
 	{name: "etcd-minor-no-way-back", made: "cp1 cp2 cp3|", file: "cp1 cp2 cp3|", then: []string{"etcd 3.6.18 3.7.5 3.7.5 3.7.5"}},
 }
 
-// upgrades gives all that is of Kubernetes a version, and the goal another.
+// upgrades sets the version of all Kubernetes components to from, and the desired one to to.
 func upgrades(c *model.Cluster, w model.Cluster, from, to string) {
 	for _, id := range c.IDs() {
 		for _, v := range []model.Component{model.APIServer, model.ControllerManager, model.Scheduler, model.Kubelet, model.KubeProxy} {
@@ -51,12 +51,12 @@ func upgrades(c *model.Cluster, w model.Cluster, from, to string) {
 	*c = step.Behind(*c, w)
 }
 
-// versioned is what happens in scenes of upgrades.
+// versioned applies an event of an upgrade scene.
 func versioned(c *model.Cluster, w model.Cluster, words []string) {
 	id := model.HostID(words[1])
 	edit := func(change func(*model.Host)) { c.Edit(id, change) }
 	switch words[0] {
-	case "version", "older": // the file says 1.36.3 and etcd 3.6.8 now; or the other way round
+	case "version", "older": // the file now specifies 1.36.3 and etcd 3.6.8, or the reverse
 		for v := range model.NumComponents {
 			edit(func(h *model.Host) {
 				to := w.Hosts[id]
@@ -78,7 +78,7 @@ func versioned(c *model.Cluster, w model.Cluster, words []string) {
 		}
 	case "upgrade":
 		upgrades(c, w, words[1], words[2])
-	case "emulate": // the version of the control plane, and the wanted one
+	case "emulate": // the control plane's version, and the desired one
 		for _, cp := range w.Critical() {
 			for _, v := range []model.Component{model.APIServer, model.ControllerManager, model.Scheduler} {
 				c.Edit(cp, func(h *model.Host) { h.Components[v].Version = words[1] })
@@ -96,7 +96,7 @@ func versioned(c *model.Cluster, w model.Cluster, words []string) {
 		c.Leader = id
 	case "outdated":
 		c.Addons[words[1]] = model.Valid("older")
-	case "ahead": // an upgrade has come as far as this control plane, and the file has the old version again
+	case "ahead": // an upgrade has reached this node, and the file has the old version again
 		for _, v := range []model.Component{model.APIServer, model.ControllerManager, model.Scheduler} {
 			for _, cp := range w.Critical() {
 				c.Edit(cp, func(h *model.Host) { h.Components[v].Version = "v1.35.2" })

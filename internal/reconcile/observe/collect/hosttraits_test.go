@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// The way to the pods of a host that leaves is known by the routes of others.
+// The address for a removed host's pods is taken from the other hosts' routes.
 func TestLeavingNature(t *testing.T) {
 	o, _ := observer(t, nil)
 	const conflist = `{"plugins":[{"ipam":{"ranges":[[{"subnet":"10.244.7.0/24"}]]}}]}`
@@ -46,8 +46,7 @@ func TestLeavingNature(t *testing.T) {
 	}
 }
 
-// The exploits: root on a worker writes a share of its own choice, that of
-// another host, or another's routes.
+// Attack: root on a worker claims an arbitrary pod CIDR or another host's, or forges another host's routes.
 func TestForgedShares(t *testing.T) {
 	conflist := func(cidr string) string { return `{"plugins":[{"ipam":{"ranges":[[{"subnet":"` + cidr + `"}]]}}]}` }
 	for name, cidr := range map[string]string{"half of the world": "0.0.0.0/1", "another's": "10.244.1.0/24", "all pods": "10.244.0.0/16"} {

@@ -19,7 +19,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// Who answers at the endpoint, if anybody does.
+// The test of the endpoint identifies what responds there, if anything.
 func TestOutside(t *testing.T) {
 	const endpoint = "api.prod.example:8443"
 	ours, err := pki.NewShared(pki.Options{})
@@ -67,7 +67,7 @@ func TestOutside(t *testing.T) {
 	}
 }
 
-// What several tries tell together.
+// The results of several attempts are combined.
 func TestVerdict(t *testing.T) {
 	yes, no := observe.Tried{Answers: true, Led: model.SetOf[model.HostID]("cp1")}, observe.Tried{Why: "refuses"}
 	mute, lost := observe.Tried{Why: "mute", Silent: true}, observe.Tried{Err: errors.New("no forwarding")}
@@ -91,7 +91,7 @@ func TestVerdict(t *testing.T) {
 	}
 }
 
-// What sshd says of a connection that it could not open.
+// sshd's messages for failed connections are classified.
 func TestNotConnected(t *testing.T) {
 	over, cancel := context.WithTimeout(t.Context(), 0)
 	defer cancel()
@@ -117,8 +117,7 @@ func TestNotConnected(t *testing.T) {
 	}
 }
 
-// serving is the address of a server that does something with each connection and
-// then closes it.
+// serving returns the address of a server that calls do for each connection, and then closes it.
 func serving(t *testing.T, do func(net.Conn)) string {
 	t.Helper()
 	return testenv.Serve(t, "tcp", "127.0.0.1:0", do).String()

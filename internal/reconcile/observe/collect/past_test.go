@@ -29,17 +29,17 @@ const (
 	pastName     = "api.prod.example"
 )
 
-// pastHosts is a hosts file in which somebody has written the name, too.
+// pastHosts is a hosts file that also has a manual entry for the name.
 var pastHosts = "127.0.0.1 localhost\n" + topology.HostsBlock(pastEndpoint, layout.Loopback, nil) + "192.0.2.99 " + pastName + "\n"
 
-// The script finds what the hosts file will say, and changes nothing.
+// The script resolves the name with the future hosts file, and changes nothing.
 func TestPastScript(t *testing.T) {
 	testenv.Command(t, "unshare", "-m", "--propagation", "private", "mount", "-t", "tmpfs", "x", "/mnt")
 	before, err := os.ReadFile("/etc/hosts")
 	if err != nil {
 		t.Fatal(err)
 	}
-	mounts := func() (at []string) { // where the script mounts: other tests mount elsewhere
+	mounts := func() (at []string) { // only the script's mount points, since other tests mount elsewhere
 		b, err := os.ReadFile("/proc/self/mounts")
 		if err != nil {
 			t.Fatal(err)
@@ -80,8 +80,8 @@ func TestPastScript(t *testing.T) {
 	}
 }
 
-// pastObservation is of a cluster that is to leave its own load balancers. Facts are
-// of cp1, from which the endpoint is tried.
+// pastObservation returns a cluster that is switching away from its own load balancers. f are the facts of cp1, from which the endpoint
+// is tested.
 func pastObservation(t *testing.T, f inspect.Facts) *observe.Observation {
 	t.Helper()
 	if f.HostsBlock == "" {
@@ -93,7 +93,7 @@ func pastObservation(t *testing.T, f inspect.Facts) *observe.Observation {
 		Facts: map[model.HostID]inspect.Facts{"cp1": f, "cp2": {Services: door}}}
 }
 
-// What is tried, and what is said, while the name leads to quorate's load balancer.
+// While the name points to quorate's load balancer, the test bypasses it, and explains any failure.
 func TestTryPast(t *testing.T) {
 	closes := serving(t, func(net.Conn) {})
 	vip := topology.HostsBlock(pastEndpoint, "192.0.2.100", nil)
@@ -150,7 +150,7 @@ func TestTryPast(t *testing.T) {
 	}
 }
 
-// Where the block does not name the endpoint, nothing is looked up.
+// If quorate's block has no entry for the endpoint, no lookup is needed.
 func TestTryWithoutBlock(t *testing.T) {
 	h := hosttest.New("cp1")
 	h.DialTo("tcp", pastEndpoint, "tcp", serving(t, func(net.Conn) {}))

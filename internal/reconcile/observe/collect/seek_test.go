@@ -22,7 +22,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
-// observer of three hosts, of which cp3 does what the test says.
+// observer returns an Observer of three hosts, where cp3 uses the given handler.
 func observer(t *testing.T, cp3 hosttest.Handler) (o *Observer, last *hosttest.Fake) {
 	t.Helper()
 	c := observetest.Three(t)
@@ -36,7 +36,7 @@ func observer(t *testing.T, cp3 hosttest.Handler) (o *Observer, last *hosttest.F
 	return o, last
 }
 
-// A host that did not answer is not waited for again, and joins when it answers.
+// An unreachable host is not waited for again, and rejoins when it responds.
 func TestSought(t *testing.T) {
 	var asked atomic.Int32
 	back, block := make(chan struct{}), make(chan struct{})
@@ -44,7 +44,7 @@ func TestSought(t *testing.T) {
 		if asked.Add(1) == 1 {
 			return host.Result{}, fmt.Errorf("cp3: %w", host.ErrUnreachable)
 		}
-		close(block) // twice would be a second seeker
+		close(block) // a second close would mean a second retry loop
 		<-back
 		return observetest.Answers()(ctx, c, in)
 	})
@@ -55,9 +55,9 @@ func TestSought(t *testing.T) {
 	if h := ob.Have.Hosts["cp3"]; h.Up() || h.Reached.Known() || !ob.Have.Hosts["cp1"].Up() {
 		t.Fatalf("cp1 is %v, cp3 is %v", ob.Have.Hosts["cp1"].Reached, h.Reached)
 	}
-	<-block // the seeker asks, and gets no answer
+	<-block // the retry is in progress, and gets no response
 	for range 2 {
-		// Would it be waited for, the test would end by its time-out.
+		// If the host were waited for, the test would time out.
 		if ob, err = o.Observe(t.Context()); err != nil || ob.Have.Hosts["cp3"].Reached.Known() || !ob.Have.Hosts["cp2"].Up() {
 			t.Fatalf("%v: %v", err, ob.Have.Hosts["cp3"])
 		}
@@ -73,7 +73,7 @@ func TestSought(t *testing.T) {
 	}
 }
 
-// A host that a step has lost counts as unreached at once, until it answers.
+// A host that a step could not reach counts as unreachable at once, until it responds.
 func TestLost(t *testing.T) {
 	ok := observetest.Answers("conflist", `{"plugins":[{"ipam":{"ranges":[[{"subnet":"10.244.7.0/24"}]]}}]}`)
 	o, cp3 := observer(t, ok)
@@ -104,7 +104,7 @@ func TestLost(t *testing.T) {
 	}
 }
 
-// Who refuses us is not asked in the background: it might lock us out.
+// A host that rejects the login is not retried, because that could trigger a lockout.
 func TestRefusalIsNotSought(t *testing.T) {
 	o, _ := observer(t, func(context.Context, host.Cmd, []byte) (host.Result, error) {
 		return host.Result{}, fmt.Errorf("cp3: refused user root")
@@ -117,7 +117,7 @@ func TestRefusalIsNotSought(t *testing.T) {
 	}
 }
 
-// One that is silent is waited for in one look at some hosts, and not in the next.
+// An unresponsive host delays one partial observation, but not the next.
 func TestHurry(t *testing.T) {
 	end := make(chan struct{})
 	defer close(end)
@@ -130,7 +130,7 @@ func TestHurry(t *testing.T) {
 		t.Fatal(err)
 	}
 	o.probe(t.Context(), frame, []model.HostID{"cp3"}, waiting{all: time.Millisecond})
-	// Would it be waited for, the test would end by its time-out.
+	// If the host were waited for, the test would time out.
 	o.probe(t.Context(), frame, []model.HostID{"cp1", "cp3"}, waiting{all: time.Hour})
 	ob, err := o.Glance(t.Context(), true)
 	if err != nil || !ob.Overdue("cp3") || ob.Overdue("cp1") || !ob.Have.Hosts["cp1"].Up() {
@@ -138,8 +138,7 @@ func TestHurry(t *testing.T) {
 	}
 }
 
-// A worker that is slow by intention does not hold up the control plane, and
-// nobody passes for such a worker who was ever a member of etcd.
+// A deliberately slow worker does not delay the control plane, and a host that was ever an etcd member is not treated as such a worker.
 func TestSlowWorker(t *testing.T) {
 	o, _ := observer(t, observetest.Answers())
 	o.File.Spec.Hosts[2].Roles = []string{spec.RoleWorker}
@@ -178,7 +177,7 @@ func TestSlowWorker(t *testing.T) {
 	}
 }
 
-// Whoever waits for a first look is told for whom, and once.
+// The hosts that delay the first observation are reported, once.
 func TestWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, _ := observer(t, func(ctx context.Context, _ host.Cmd, _ []byte) (host.Result, error) {
@@ -200,11 +199,11 @@ func TestWaits(t *testing.T) {
 		}
 		cancel()
 		synctest.Wait()
-		time.Sleep(seekEvery) // the seeker ends
+		time.Sleep(seekEvery) // let the retry loop end
 	})
 }
 
-// What only others name is seen to be gone when they do not any more.
+// A host that only etcd or the API listed is observed to be gone once they no longer do.
 func TestGhostsAreSeenToGo(t *testing.T) {
 	o, _ := observer(t, nil)
 	first := &observe.Observation{Facts: map[model.HostID]inspect.Facts{},

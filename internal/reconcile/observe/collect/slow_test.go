@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
-// Slow control planes have longer for a look, and a worker changes nothing of that.
+// Slow control plane nodes raise the probe's timeout, and workers do not affect it.
 func TestProbeLimit(t *testing.T) {
 	o := &Observer{facts: map[model.HostID]inspect.Facts{}, File: &spec.Cluster{}}
 	o.File.Spec.Hosts = []spec.Host{{Name: "cp1", Roles: []string{spec.RoleControlPlane}}, {Name: "w1", Roles: []string{spec.RoleWorker}}}
@@ -37,7 +37,7 @@ func TestProbeLimit(t *testing.T) {
 	}
 }
 
-// One slow control plane alone is waited for; beside a quick one it is not.
+// A slow control plane node is waited for, unless another one is fast.
 func TestSlowFirstLook(t *testing.T) {
 	for quick, want := range map[bool]time.Duration{false: 45 * time.Second, true: inspect.Timeout} {
 		synctest.Test(t, func(t *testing.T) {
@@ -62,7 +62,7 @@ func TestSlowFirstLook(t *testing.T) {
 	}
 }
 
-// A control plane that always takes long is not late; one that takes much longer than before is.
+// A control plane node that is always slow is not late, but one that is much slower than before is.
 func TestSlowIsNotLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		takes := 3 * patience

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// What a host's quorate-lb has in use counts, and only while its file is that.
+// The backends that quorate-lb has loaded count, and only while they match its configuration file.
 func TestBalancerLeads(t *testing.T) {
 	g := &goal.Goal{}
 	g.Base.EtcdCluster = "cdf8"
@@ -35,8 +35,8 @@ func TestBalancerLeads(t *testing.T) {
 	}
 }
 
-// A virtual router that does not take part for want of its rights is none: a restart
-// helps. Of one that does not for another reason nothing is known.
+// A VRRP router that is off for lack of a capability counts as absent, since a restart fixes that. For any other reason, its state is
+// unknown.
 func TestBalancerRouter(t *testing.T) {
 	look := func(state, reason string) Balancer {
 		return readBalancer(`{"digest":"aa","out":{"api":["cp2"]},"virtual":[{"addresses":["10.0.0.100/24","none"],"state":"`+state+

@@ -26,7 +26,7 @@ func TestNamedInQuotes(t *testing.T) {
 	}
 }
 
-// The kubelet's own certificate counts while it is valid; its end is told after it.
+// The kubelet's certificate counts while it is valid, and its expiry is reported afterwards.
 func TestKubeletCertificate(t *testing.T) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// The script and its reader know each other by the names of frames alone.
+// The script and its parser are linked only by the names of frames.
 func TestFramesAreWrittenAndRead(t *testing.T) {
 	sources, err := filepath.Glob("*.go")
 	if err != nil {
@@ -33,7 +33,7 @@ func TestFramesAreWrittenAndRead(t *testing.T) {
 		}
 		return set
 	}
-	const frame = `\bframe "?([a-z-]+)(?:"|;|\n)|"([a-z]+),[^"]*,[$/]` // or in the list of parts of files
+	const frame = `\bframe "?([a-z-]+)(?:"|;|\n)|"([a-z]+),[^"]*,[$/]` // or in the list of file excerpts
 	read := names(`(?:frames\[|line\()"([a-z-]+)"`, reader)
 	if idle := names(frame, probeText).Without(read); !idle.IsEmpty() || read.IsEmpty() {
 		t.Errorf("nobody reads %s", idle)

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// FuzzProbe: nothing that a host answers makes the reading of it panic.
+// FuzzProbe checks that no reply from a host makes the parser panic.
 func FuzzProbe(f *testing.F) {
 	f.Add("units", "Id=etcd.service\nActiveState=active\nMainPID=7\n\n", "stamps", "/proc/7/environ:QUORATE_CONFIG=x")
 	f.Add("pods", "etcd 7 100 1000.0 1000.0", "containers", `{"containers":[{"createdAt":"1"}]}`)
@@ -24,7 +24,7 @@ func FuzzProbe(f *testing.F) {
 		frames := host.NewFrames()
 		answer, err := frames.Parse(frames.Print("data", "yes", one, first, two, second))
 		if err != nil {
-			return // a part twice, or a name that is none
+			return // a duplicate frame, or an invalid name
 		}
 		facts, err := parse(answer, at)
 		if err != nil {
@@ -37,8 +37,7 @@ func FuzzProbe(f *testing.F) {
 	})
 }
 
-// FuzzSockets: no answer of ss gives a process of a user to one of the system's
-// services, whatever the process calls itself.
+// FuzzSockets checks that a user's process is never attributed to a system service, whatever name it has in the output of ss.
 func FuzzSockets(f *testing.F) {
 	f.Add("x", "y")
 	f.Add("\",pid=8,fd=3))", "\nLISTEN 0 1 :1 ")

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// A listener is known by the service that its process belongs to: the units
-// are asked a moment before the sockets, and a service may start in between.
+// A listener is identified by the service that its process belongs to, because the units are queried just before the sockets, and a
+// service may start in between.
 func TestListeners(t *testing.T) {
 	const sockets = `LISTEN 0 4096 *:6443 *:* users:(("kube-apiserver",pid=1773,fd=3))
 LISTEN 0 511 127.0.0.1:8443 0.0.0.0:* users:(("nginx",pid=20,fd=5),("nginx",pid=19,fd=5))
@@ -29,8 +29,7 @@ LISTEN 0 128 [::]:22 [::]:*`
 	}
 }
 
-// The exploit: processes choose their names, with quotes and line breaks in
-// them, and users the names of their own control groups.
+// Attack: processes choose names with quotes and newlines, and users choose the names of their own cgroups.
 func TestForgedListeners(t *testing.T) {
 	const groups = `/proc/1/cgroup:0::/init.scope
 /proc/8/cgroup:0::/system.slice/etcd.service
@@ -51,8 +50,7 @@ func TestForgedListeners(t *testing.T) {
 	}
 }
 
-// A connection counts for the port at which it has come, and not for one to which this
-// host has gone.
+// Only incoming connections count for a port, not outgoing ones.
 func TestClients(t *testing.T) {
 	got := clients(`LISTEN 0 4096 127.0.0.1:8443 0.0.0.0:*
 ESTAB 0 0 127.0.0.1:8443 127.0.0.1:40000
