@@ -11,7 +11,7 @@ func TestToldStays(t *testing.T) {
 	look := func(addon model.Known[model.Installed], registered model.Known[bool]) (model.Known[model.Installed], model.Known[bool]) {
 		have := model.New("t")
 		have.Addons["rbac"] = addon
-		have.Put("cp1", model.Host{Node: model.NodeState{Registered: registered}, Unlisted: !registered.Known()}) // unlisted without the API
+		have.Put("cp1", model.Host{Node: model.NodeState{Registered: registered}, Unlisted: !registered.Known()}) // no API to ask
 		said.keep(&have)
 		if h := have.Hosts["cp1"]; h.Unlisted == h.Node.Registered.Known() {
 			t.Errorf("whose it is was said, too: %t", h.Unlisted)
