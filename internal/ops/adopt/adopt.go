@@ -15,11 +15,11 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Options say how to reach the cluster.
+// Options specifies how to connect to the cluster.
 type Options struct {
 	// Seeds are the hosts that the user named. One control plane node is enough.
 	Seeds []Seed
-	// Connect reaches a host that was discovered from the seeds.
+	// Connect opens a connection to a host that was discovered from the seeds.
 	Connect func(name, address string) host.Host
 	// SSH goes into the file as spec.ssh.
 	SSH spec.SSH
@@ -35,12 +35,12 @@ type Options struct {
 type Seed struct {
 	Host    host.Host
 	Address string    // for SSH
-	SSH     *spec.SSH // where it differs from Options.SSH
+	SSH     *spec.SSH // the settings that differ from Options.SSH
 }
 
 // Machine is a host of the cluster and what was observed on it.
 type Machine struct {
-	Name     string // of the node, or else of the etcd member
+	Name     string // the node name, or else the etcd member name
 	Address  string // for SSH
 	Internal string // the address that the cluster uses
 	SSH      *spec.SSH
@@ -57,7 +57,7 @@ func (m Machine) ControlPlane() bool {
 	return runs || manifest || m.Node != nil && m.Node.ControlPlane
 }
 
-// Survey is everything that was observed of a cluster.
+// Survey is everything that was observed about a cluster.
 type Survey struct {
 	Machines []Machine
 	API      API
@@ -164,7 +164,7 @@ func (f *Survey) machine(matches func(Machine) bool, name, address string) *Mach
 	return &f.Machines[i]
 }
 
-// placeNodes makes a machine of each node and each seed.
+// placeNodes creates a machine for each node and each seed.
 func (f *Survey) placeNodes(seen []Seen) {
 	for _, n := range f.API.Nodes {
 		f.Machines = append(f.Machines, Machine{Name: n.Name, Address: n.Address, Internal: n.Address, Node: &n})
@@ -178,7 +178,7 @@ func (f *Survey) placeNodes(seen []Seen) {
 	}
 }
 
-// placeMembers finds each etcd member's machine by its peer address. Only if no host has that address does the name count.
+// placeMembers matches each etcd member to a machine by its peer address, or by name if no host has that address.
 func (f *Survey) placeMembers() {
 	for _, member := range f.Members {
 		matches := func(m Machine) bool {

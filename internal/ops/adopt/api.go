@@ -33,7 +33,7 @@ type API struct {
 	Workloads       []Workload
 	Webhooks        []string
 	APIServices     []string // only the aggregated ones
-	Stored          string   // where nodes and ConfigMaps were read if no API server could be queried
+	Stored          string   // the source of the nodes and ConfigMaps if no API server could be queried
 }
 
 // Node is a node of the cluster.

@@ -23,7 +23,7 @@ func splitServer(server string) (name, port string) {
 	return u.Hostname(), cmp.Or(u.Port(), "443")
 }
 
-// isLoopback reports whether a name or address means the host itself.
+// isLoopback reports whether a name or address refers to the host's loopback interface.
 func (s Seen) isLoopback(name string) bool {
 	return name == "localhost" || net.ParseIP(cmp.Or(s.mapped(name), name)).IsLoopback()
 }
@@ -95,8 +95,8 @@ func (m *maker) alwaysLeadsTo(name string, target Machine) bool {
 	})
 }
 
-// isLocalName reports whether the endpoint can stay with kind local: it is a name of its own at the API servers' port, and
-// every node's /etc/hosts maps it to loopback or to a control plane node.
+// isLocalName reports whether the endpoint can be kept with kind local: it is a dedicated name with the API servers' port, and every
+// node's /etc/hosts maps it to loopback or to a control plane node.
 func (m *maker) isLocalName() bool {
 	name, port, _ := net.SplitHostPort(m.endpoint())
 	if port != m.apiPort() || name == "localhost" || slices.Contains(names(m.Machines), name) {
@@ -171,7 +171,7 @@ func (m *maker) workerProxies() bool {
 	return true
 }
 
-// describeEndpoint says what is behind kubeadm's endpoint, as far as the hosts show it.
+// describeEndpoint describes what serves kubeadm's endpoint, as far as the hosts reveal it.
 func (m *maker) describeEndpoint() string {
 	name, port, err := net.SplitHostPort(m.endpoint())
 	if err != nil {

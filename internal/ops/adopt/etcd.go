@@ -22,7 +22,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// findEtcdKeys looks on each member of an external etcd for the files that kubeadm names, and for the key of etcd's CA.
+// findEtcdKeys searches each member of an external etcd for the files in kubeadm's configuration, and for the etcd CA key.
 func (f *Survey) findEtcdKeys(ctx context.Context) {
 	cc, err := kubeadm.Read([]byte(f.API.Kubeadm))
 	if err != nil || cc.Etcd.External == nil {
@@ -38,7 +38,7 @@ func (f *Survey) findEtcdKeys(ctx context.Context) {
 	})
 }
 
-// findEtcdKey tries the keys near etcd's certificates against its CA certificate. They are held in memory only.
+// findEtcdKey finds the etcd CA key among the keys stored near etcd's certificates. The keys are held in memory only.
 func (s *Seen) findEtcdKey(ctx context.Context, h host.Host, e *kubeadm.ExternalEtcd) error {
 	var r request
 	r.add(onePEM, e.CAFile, e.CertFile, e.KeyFile)
@@ -59,7 +59,7 @@ func (s *Seen) findEtcdKey(ctx context.Context, h host.Host, e *kubeadm.External
 	return nil
 }
 
-// keyCandidates returns the host's keys, the likeliest for a CA first, without those that are named for a leaf certificate.
+// keyCandidates returns the paths of the host's keys, with the likeliest CA key first. It omits keys named after a leaf certificate.
 func (s Seen) keyCandidates(ca string) []string {
 	keys := slices.Clone(s.Keys)
 	for file, text := range s.Certs {
@@ -109,7 +109,7 @@ func (m *maker) etcd() {
 	m.nameEtcdHosts()
 }
 
-// etcdLayout records a member's data directory and ports where they are not kubeadm's.
+// etcdLayout records a member's data directory and ports if they differ from kubeadm's defaults.
 func (m *maker) etcdLayout(s Seen) {
 	a, at := m.file.Spec.Adopted, layout.Kubeadm().Etcd
 	if dir := s.Flag("etcd", "data-dir"); dir != "" {

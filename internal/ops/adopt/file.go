@@ -30,7 +30,7 @@ type maker struct {
 	first    Machine // the control plane node that supplies the values which should be equal on all
 	file     spec.Cluster
 	access   string // how the nodes reach the API servers, for the report
-	proxy    proxy  // the workers' own, if they have one
+	proxy    proxy  // the workers' node-local proxy, if they have one
 	findings Findings
 }
 
@@ -82,8 +82,8 @@ func (m *maker) name() string {
 	return label
 }
 
-// certSANs writes the names that new API server certificates need besides the defaults and the hosts' own. A name that one
-// of the existing certificates lacks is left out, because it would make the first plan reissue that certificate.
+// certSANs records the names that new API server certificates need in addition to the defaults and the hosts' own. It omits a name that
+// any existing certificate lacks, because the first plan would otherwise reissue that certificate.
 func (m *maker) certSANs() {
 	s := &m.file.Spec
 	domain := cmp.Or(s.Network.DNSDomain, "cluster.local")
@@ -178,7 +178,7 @@ func imageTag(s Seen, component string) string {
 	return tag
 }
 
-// override records a value in a map of spec.adopted, unless it is empty or the usual one.
+// override records a value in a map of spec.adopted, unless it is empty or the default.
 func override(to *map[string]string, key, found, usual string) {
 	if found == "" || found == usual {
 		return

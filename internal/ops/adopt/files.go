@@ -32,8 +32,8 @@ const (
 	dropIns    = "dropins" // prints the *.conf of the directory and its subdirectories
 	matching   = "glob"    // prints the files that match a shell pattern
 	onePEM     = "pem"     // prints the file's certificates, and whether it holds a key
-	allPEMs    = "pems"    // does so for the directory's files
-	nestedPEMs = "pemtree" // and for those of its subdirectories
+	allPEMs    = "pems"    // like onePEM, for each file in the directory
+	nestedPEMs = "pemtree" // like allPEMs, including subdirectories
 	resolve    = "resolve" // takes a host name instead, and resolves it
 )
 
@@ -43,7 +43,7 @@ func (r *request) add(kind string, paths ...string) {
 	}
 }
 
-// fetch returns the text files of a request by path, and adds its certificates, keys and addresses to s.
+// fetch runs a request and returns the text files by path. It adds the certificates, keys and resolved addresses to s.
 func (s *Seen) fetch(ctx context.Context, h host.Host, r request) (map[string]string, error) {
 	reply, err := host.Inspect(ctx, h, host.Script{What: "read configuration files", Text: filesScript, Args: r, Secret: true})
 	if err != nil {
@@ -90,7 +90,7 @@ func (s *Seen) readFiles(ctx context.Context, h host.Host) error {
 	return err
 }
 
-// readKubeletFiles reads the kubelet's configuration and the host's kubeconfigs. Of those it keeps only the certificates.
+// readKubeletFiles reads the kubelet's configuration and the host's kubeconfigs, whose private keys it discards.
 func (s *Seen) readKubeletFiles(ctx context.Context, h host.Host) error {
 	at := layout.Kubeadm()
 	config, dropInDir := cmp.Or(s.Flag("kubelet", "config"), at.Kubelet.Config), s.Flag("kubelet", "config-dir")

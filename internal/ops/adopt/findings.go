@@ -19,7 +19,7 @@ import (
 // Findings are what the user should know before changing the cluster.
 type Findings []finding.Finding
 
-// MarshalJSON keeps the released field names.
+// MarshalJSON encodes the findings with the field names of the released JSON format.
 func (all Findings) MarshalJSON() ([]byte, error) {
 	type oddity struct {
 		Host  string        `json:"host,omitempty"`
@@ -31,7 +31,7 @@ func (all Findings) MarshalJSON() ([]byte, error) {
 	return finding.JSON(all, func(f finding.Finding) oddity { return oddity{f.Host, f.Problem, f.Impact, f.Level, f.Fix} })
 }
 
-// note records something that needs no action; what is a format.
+// note records a finding that needs no action. what is a format string for args.
 func (m *maker) note(host, what, impact string, args ...any) {
 	m.findings = append(m.findings, finding.Finding{Host: host, Level: finding.Note, Problem: fmt.Sprintf(what, args...), Impact: impact})
 }

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/render/kubeadm"
 )
 
-// recordImages enters the image names of kubeadm's configuration that differ from those that kubeadm would choose itself.
+// recordImages records the image names in kubeadm's configuration that differ from kubeadm's defaults.
 func recordImages(a *spec.Adopted, cc kubeadm.Stored) {
 	repository := cmp.Or(strings.TrimSuffix(cc.ImageRepository, "/"), artifact.OfficialRegistry)
 	dnsRepository := repository + "/coredns" // only the default registry has this subdirectory

@@ -28,7 +28,7 @@ type Seen struct {
 	Hostname, OS string
 	Arch         string
 	Addresses    []string
-	Offset       time.Duration // of its clock
+	Offset       time.Duration // clock skew relative to this machine
 	Marker       string        // the quorate cluster that it belongs to
 	Processes    []Process
 	Failing      []Process      // enabled units that have failed or are waiting to restart
@@ -50,7 +50,7 @@ type Seen struct {
 	Lacks        []string            // missing commands
 }
 
-// Process is one of the cluster's programs.
+// Process is a process of one of the cluster's components.
 type Process struct {
 	Name, Unit string // Unit is without .service, and empty if there is none
 	Argv       []string
@@ -101,7 +101,7 @@ func (s Seen) configured(name string) (Process, bool) {
 	return lists.Find(slices.Concat(s.Processes, s.Failing), func(p Process) bool { return p.Name == name })
 }
 
-// flags returns a program's flags from its process, its failing unit or its static pod.
+// flags returns a component's flags from its process, its failing unit or its static pod.
 func (s Seen) flags(program string) map[string][]string {
 	p, found := s.configured(program)
 	if !found {
@@ -111,7 +111,7 @@ func (s Seen) flags(program string) map[string][]string {
 	return p.Flags()
 }
 
-// Flag returns the last value of a program's flag, or "".
+// Flag returns the last value of a component's flag, or "".
 func (s Seen) Flag(program, flag string) string {
 	if all := s.flags(program)[flag]; len(all) > 0 {
 		return all[len(all)-1]
@@ -206,7 +206,7 @@ func (s *Seen) processes(text, prefix string) {
 }
 
 func nulSeparated(encoded string) []string {
-	raw, _ := base64.StdEncoding.DecodeString(encoded) // the script's own base64
+	raw, _ := base64.StdEncoding.DecodeString(encoded) // the script encoded it, so it is valid
 	return strings.Split(strings.TrimSuffix(string(raw), "\x00"), "\x00")
 }
 
@@ -229,7 +229,7 @@ func (s Seen) mapped(name string) string {
 	return ""
 }
 
-// listens returns the name of the program that listens on a port, or "".
+// listens returns the name of the process that listens on a port, or "".
 func (s Seen) listens(port string) string {
 	for line := range strings.Lines(s.Listeners) {
 		w := strings.Fields(line)

@@ -44,7 +44,7 @@ func effectiveKubelet(layers []string, flags map[string][]string) (map[string]an
 	return config, nil
 }
 
-// kubeletField returns the configuration field that a flag sets. Flags for lists of objects have none here.
+// kubeletField returns the configuration field that a flag sets. It reports false for fields that are lists of objects.
 func kubeletField(flag string) (reflect.StructField, bool) {
 	for field := range reflect.TypeFor[kubelet.KubeletConfiguration]().Fields() {
 		if spec.SetsKubeletField(flag, jsonKey(field)) {

@@ -27,8 +27,8 @@ var perHost = []string{"apiVersion", "kind", "address", "port", "healthzBindAddr
 // preparedCgroups are the fields that name a cgroup which has to exist before the kubelet starts.
 var preparedCgroups = []string{"cgroupRoot", "kubeReservedCgroup", "systemReservedCgroup", "systemCgroups"}
 
-// kubelets writes the configuration for the kubelets of new nodes: that of most workers or, without workers, of most nodes.
-// Adopted kubelets keep their own.
+// kubelets records the kubelet configuration for new nodes: the most common one among the workers, or among all nodes if there are no
+// workers. Adopted kubelets keep their own.
 func (m *maker) kubelets() {
 	for _, x := range lists.Where(m.nodes(), func(x Machine) bool { return x.Seen.KubeletErr != nil }) {
 		m.note(x.Name, "the kubelet's configuration cannot be parsed: %v", "it is not used as a model for new nodes", x.Seen.KubeletErr)
@@ -90,7 +90,7 @@ func (m *maker) modelKubelet(nodes []Machine) Machine {
 // routineKubeletFlags are flags that a new node gets from quorate or does not need.
 var routineKubeletFlags = []string{"node-ip", "hostname-override", "config-dir", "runtime-cgroups", "client-ca-file", "v"}
 
-// portable returns the settings that a new node should get and would not have anyway, and the names of those that it cannot get.
+// portable returns the non-default settings that a new node should get, and the names of the settings that cannot be carried over.
 func (m *maker) portable(config map[string]any) (settings map[string]any, dropped []string) {
 	var defaults map[string]any
 	if err := yaml.Unmarshal(kubeletDefaults, &defaults); err != nil {

@@ -39,7 +39,7 @@ func (s Seen) staticPods() map[string]corev1.Pod {
 	return pods
 }
 
-// runs reports whether a container runs a program, judging by its image and command.
+// runs reports whether a container runs a binary, judging by its image and command.
 func runs(c corev1.Container, program string) bool {
 	return strings.Contains(path.Base(c.Image), program) || len(c.Command) > 0 && path.Base(c.Command[0]) == program
 }
@@ -69,7 +69,7 @@ func (s Seen) proxies() (out []proxy) {
 	return out
 }
 
-// proxyConfigs returns the configuration files that a command line names, or else the program's defaults.
+// proxyConfigs returns the configuration files given on a command line, or else the proxy's default paths.
 func proxyConfigs(program string, argv []string) []string {
 	if named := flagsOf(argv)[map[string]string{"nginx": "c", "haproxy": "f"}[program]]; len(named) > 0 && path.IsAbs(named[0]) {
 		return named
@@ -95,7 +95,7 @@ func hostPaths(pod corev1.Pod, c corev1.Container, inside []string) (files, moun
 	return append(files, mounted...), mounted
 }
 
-// proxyRequest asks for every file that may configure a load balancer on the host.
+// proxyRequest returns a request for every file that may configure a load balancer on the host.
 func (s Seen) proxyRequest() (r request) {
 	r.add(matching, layout.BalancerConfigs...)
 	for _, p := range s.proxies() {
@@ -135,7 +135,7 @@ func backends(config string) (addresses []string) {
 	return addresses
 }
 
-// String names the proxy, what starts it, and its configuration.
+// String describes the proxy: its binary, its static pod or unit, and its configuration file.
 func (p proxy) String() string {
 	started := "static pod " + path.Base(p.Manifest)
 	if p.Manifest == "" {
@@ -144,7 +144,7 @@ func (p proxy) String() string {
 	return p.Binary + " (" + started + ", " + p.Config + ")"
 }
 
-// virtualIP returns the program that manages a virtual IP on the host, or "".
+// virtualIP returns the name of the daemon that manages a virtual IP on the host, or "".
 func (s Seen) virtualIP() string {
 	for _, program := range []string{"kube-vip", "keepalived"} {
 		_, found := s.Process(program)

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// Report describes an adopted cluster for people and programs. It contains no secrets.
+// Report describes an adopted cluster, as text or JSON. It contains no secrets.
 type Report struct {
 	Cluster      string        `json:"cluster"`
 	From         string        `json:"from"`
@@ -46,7 +46,7 @@ type Version struct {
 	Hosts     []string `json:"hosts"`
 }
 
-// HostReport is one host.
+// HostReport describes one host in a Report.
 type HostReport struct {
 	Name    string   `json:"name"`
 	Address string   `json:"address"`
@@ -137,7 +137,7 @@ func (m *maker) report() Report {
 	return r
 }
 
-// leftAsFound is what quorate does not change on adopted hosts of its own accord.
+// leftAsFound lists what quorate changes on adopted hosts only if the cluster file requests it.
 var leftAsFound = []string{"the container runtime and its configuration", "the kubelets' units, drop-ins, flags and configuration",
 	"the load balancer in front of the API servers", "the pod network", "kernel modules, sysctls and packages",
 	"the control plane's flags, volumes and images", "kube-proxy and CoreDNS", "the names, subjects and key algorithms of certificates"}
@@ -147,7 +147,7 @@ var missing = []string{"the hosts have no marker file, so another cluster file c
 	"no host records that etcd was bootstrapped, so a wiped host could be mistaken for the first member of a new cluster",
 	"the cluster has no copy of its file, so only your copy tells which hosts were removed"}
 
-// describeEtcd says how etcd runs and whether quorate manages it.
+// describeEtcd describes how etcd runs and whether quorate manages it.
 func (m *maker) describeEtcd() string {
 	on := strings.Join(names(m.members()), ", ")
 	switch {

@@ -15,7 +15,7 @@ import (
 // shownHosts is how many hosts the summary lists.
 const shownHosts = 12
 
-// Summary is the report without its inventory: what the cluster is, and what to know before changing it.
+// Summary returns the report without its inventory: an overview of the cluster, and what to know before changing it.
 func (r Report) Summary() string {
 	var b strings.Builder
 	r.overview(&b, r.Hosts[:min(len(r.Hosts), shownHosts)])
@@ -25,7 +25,7 @@ func (r Report) Summary() string {
 	return b.String()
 }
 
-// Text is the whole report.
+// Text returns the full report.
 func (r Report) Text() string {
 	var b strings.Builder
 	r.overview(&b, r.Hosts)
@@ -82,7 +82,7 @@ func section(b *strings.Builder, title string, lines []string) {
 	}
 }
 
-// differenceLines gives one line to a difference that several hosts share.
+// differenceLines formats the differences, merging those that several hosts share into one line.
 func (r Report) differenceLines() []string {
 	var all finding.List
 	for _, d := range r.Differences {
@@ -92,7 +92,7 @@ func (r Report) differenceLines() []string {
 	return lists.Map(all, finding.Finding.Summary)
 }
 
-// String is the certificate's entry in the report.
+// String returns the certificate's entry in the report.
 func (c Certificate) String() string {
 	line := fmt.Sprintf("%s: %s  %s, %s, valid until %s (%d days)", c.Host, c.Path, c.Subject, c.Key, c.NotAfter.Format(time.DateOnly), c.Days)
 	if c.CA && !c.HasKey {

@@ -48,7 +48,7 @@ func (m *maker) tool() string {
 	return ""
 }
 
-// undoes lists what the installer would revert, from the mechanisms that this cluster has.
+// undoes lists the changes that running the installer again would revert on this cluster.
 func (m *maker) undoes(tool string) []string {
 	out := []string{}
 	if m.file.Spec.Adopted.EtcdUnit {

@@ -22,11 +22,11 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Operation is a cluster, and what the operator allows on it.
+// Operation holds a cluster's engine and hosts, and what the operator has allowed.
 type Operation struct {
 	Engine *engine.Engine
 	Hosts  map[model.HostID]host.Host
-	Place  func(path string) string // the file and line of a key in the cluster file
+	Place  func(path string) string // returns the file and line of a key in the cluster file
 
 	IgnoreHostChecks    []string // names of checks whose errors become warnings, or "all"
 	IgnoreUpgradeChecks []string
@@ -70,7 +70,7 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 	return c, nil
 }
 
-// Check runs the safety checks on a plan that leads to some versions. Errors block the plan.
+// Check runs the safety checks on a plan that targets the given versions. Errors block the plan.
 func (o Operation) Check(ctx context.Context, ob *observe.Observation, p plan.Plan, to artifact.Versions) *Change {
 	p.Blocked = append(p.Blocked, overridden(ob, p)...)
 	o.holdUpgrade(ctx, ob, &p, to)
@@ -99,10 +99,10 @@ func (o Operation) Recover(ctx context.Context, r goal.Recovery) (*Change, error
 	return c, nil
 }
 
-// Plan is what Apply will do.
+// Plan returns the plan that Apply will run.
 func (c *Change) Plan() plan.Plan { return c.plan }
 
-// Refusal says why Apply would not start: the plan is blocked, or has an outage that was not accepted.
+// Refusal returns the reason why Apply would not start, or nil: the plan is blocked, or has an outage that was not accepted.
 func (c *Change) Refusal() error {
 	if len(c.plan.Blocked) > 0 {
 		return engine.BlockedError{Plan: c.plan}
@@ -110,8 +110,7 @@ func (c *Change) Refusal() error {
 	return acceptable(c.plan, c.op.AcceptOutage)
 }
 
-// acceptable refuses a plan with an outage that nobody has agreed to, and says
-// what would be down.
+// acceptable returns an error that lists what would be down if the plan has an outage that was not accepted.
 func acceptable(p plan.Plan, outage bool) error {
 	var says []string
 	for _, st := range p.Stages {
@@ -125,8 +124,8 @@ func acceptable(p plan.Plan, outage bool) error {
 	return fmt.Errorf("%w: %s; to proceed, pass --accept-outage", recovery.ErrRefused, strings.Join(lists.Set(says), "; "))
 }
 
-// Apply carries out the change under the cluster lock, which names the command that holds it. It passes the result through end
-// while the lock is still held, with a context whose cause says whether the lock was lost.
+// Apply runs the change under the cluster lock, which records command as its holder. It passes the result through end while the lock is
+// still held, with a context whose cause tells whether the lock was lost.
 func (c *Change) Apply(ctx context.Context, command string, end func(context.Context, error) error) error {
 	if err := c.Refusal(); err != nil {
 		return end(ctx, err)
@@ -171,7 +170,7 @@ func (c *Change) Text() string {
 		model.Join(c.Unverified, ", ") + "\n"
 }
 
-// Explain adds likely causes on the hosts to the error of a change that waited for pods in vain.
+// Explain adds likely causes on the hosts to err if the change failed while waiting for pods or in the pod network check.
 func (c *Change) Explain(ctx context.Context, err error) error {
 	if f, failed := errors.AsType[engine.FailedError](err); failed && step.WaitsForPods(f.Step) || errors.As(err, new(PodNetworkError)) {
 		for _, l := range c.op.Preflight(c.Seen).Run(ctx, false).AffectingPods() {

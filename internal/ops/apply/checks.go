@@ -15,16 +15,16 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
-// Preflight prepares the checks of the observed hosts.
+// Preflight prepares the preflight checks for the observed hosts.
 func (o Operation) Preflight(ob *observe.Observation) preflight.Cluster {
 	c := preflight.Cluster{Seen: ob, Hosts: o.Hosts}
 	if store, err := artifact.OpenStore(""); err == nil && ob.Goal.Layout.Origins[model.KubeProxy].Pod() {
-		c.ImageNFT, _ = store.NFTOf(ob.Goal.Base.ImageKubeProxy) // what cannot be read is no finding
+		c.ImageNFT, _ = store.NFTOf(ob.Goal.Base.ImageKubeProxy) // an unreadable image is not a finding
 	}
 	return c
 }
 
-// CheckUpgrade runs the pre-upgrade checks for some versions.
+// CheckUpgrade runs the pre-upgrade checks for the given target versions.
 func (o Operation) CheckUpgrade(ctx context.Context, ob *observe.Observation, v artifact.Versions) upgrade.Report {
 	to := release.Target{Kubernetes: v.Next().Kubernetes, Etcd: v.Etcd}
 	return upgrade.Run(ctx, ob, to, o.sources(ob))

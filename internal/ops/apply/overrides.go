@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step"
 )
 
-// overridden refuses steps that write a unit whose command a drop-in replaces: they would seem to succeed, and change
-// nothing. A service that crashes with such a drop-in is repaired instead.
+// overridden refuses steps that write a unit whose command is overridden by a drop-in, because they would appear to succeed but have no
+// effect. A service that is crash-looping with such a drop-in is repaired instead.
 func overridden(ob *observe.Observation, p plan.Plan) (refused []plan.Refused) {
 	for _, st := range p.Stages {
 		for _, s := range st.Steps {

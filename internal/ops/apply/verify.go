@@ -37,7 +37,7 @@ func (c *Change) verified(ctx context.Context, change func() error) error {
 			events(ev)
 		}
 	}
-	var finished []engine.Event // held back, because readers of the events take it for success
+	var finished []engine.Event // held back, because event consumers treat it as success
 	e.Events = func(ev engine.Event) {
 		if ev.Kind == engine.StepRun { // the engine may take steps that were not in the plan
 			changed = lists.Add(changed, affected(c.Seen, *ev.Step)...)

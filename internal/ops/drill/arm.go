@@ -24,7 +24,7 @@ import (
 var faultScript string
 
 const (
-	// beat is the interval of quorate's heartbeats to hosts. After the duration of silence without one, they undo their faults.
+	// beat is the interval between heartbeats to a host. A host undoes its faults if it gets none for the duration silence.
 	beat, silence = 2 * time.Second, 10 * time.Second
 	// longest is the maximum duration of a fault.
 	longest   = 10 * time.Minute
@@ -94,7 +94,7 @@ func (sc *Setup) script(f Fault, id string) string {
 	return b.String() + at.Script(faultScript)
 }
 
-// hold injects a fault, reports that, and keeps it active until ctx ends. After an error, the fault may not be active.
+// hold injects a fault, calls made, and keeps the fault active until ctx ends. After an error, the fault may not be active.
 func (r *Runner) hold(ctx context.Context, sc *Setup, f Fault, made func()) error {
 	if r.Benchmark != nil && r.Benchmark.Hold != nil {
 		return r.Benchmark.Hold(ctx, f.Host, made)
@@ -125,7 +125,7 @@ func (r *Runner) hold(ctx context.Context, sc *Setup, f Fault, made func()) erro
 	return nil
 }
 
-// undo undoes the faults on some hosts, and powers on the hosts for which they have a marker file.
+// undo reverts the faults on the given hosts, and powers on any host for which one of them has a marker file.
 func (r *Runner) undo(ctx context.Context, ids []model.HostID) (did []string, err error) {
 	said, errs := make([]string, len(ids)), make([]error, len(ids))
 	host.Each(ids, func(i int, id model.HostID) { said[i], errs[i] = r.sh(ctx, id, "undo faults", undoScript) })

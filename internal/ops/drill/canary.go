@@ -38,14 +38,15 @@ const (
 //go:embed canary.yaml
 var canaryText string
 
-// canary describes how to reach it.
+// canary describes the deployed canary and how to reach it.
 type canary struct {
 	clusterIP, nodePort string
 	replicas            int
-	label               string // of its pods in this drill
+	label               string // selects its pods in this drill
 }
 
-// placeCanary waits until the canary's pods are ready: one on a worker that a fault takes down, and none on other affected hosts.
+// placeCanary deploys the canary and waits until its pods are ready: one on a worker that a fault takes down, and none on other affected
+// hosts.
 func placeCanary(ctx context.Context, api *kubeapi.Client, sc *Setup, faults []Fault) (*canary, error) {
 	if sc.DNSImage == "" {
 		return nil, errors.New("the drill's pods use the CoreDNS image, and no ready CoreDNS pod was found")

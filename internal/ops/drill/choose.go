@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// List predicts the named drills, or all available ones.
+// List predicts the named drills, or all available drills if names is empty.
 func (sc *Setup) List(names []string) (Report, error) {
 	list := Report{Cluster: sc.Have.Name, At: time.Now().UTC()}
 	if len(names) == 0 {
@@ -31,7 +31,7 @@ func (sc *Setup) List(names []string) (Report, error) {
 	return list, nil
 }
 
-// Choice selects the drills to run: the named ones, or all or some of the permitted ones.
+// Choice selects the drills to run: those in Names, all permitted drills, or a random sample of them.
 type Choice struct {
 	Names  []string
 	All    bool
@@ -39,7 +39,7 @@ type Choice struct {
 	Seed   uint64
 }
 
-// Choose predicts the chosen drills, and refuses if a named one is not permitted.
+// Choose predicts the chosen drills. It returns an error if a named drill is not permitted.
 func (r *Runner) Choose(ctx context.Context, c Choice) (Report, error) {
 	sc, err := r.Survey(ctx)
 	if err != nil {
@@ -67,7 +67,7 @@ func (r *Runner) choose(sc *Setup, c Choice) (Report, error) {
 	return list, nil
 }
 
-// RefusedError says why a drill was not started.
+// RefusedError explains why a drill was not started.
 type RefusedError struct{ error }
 
 // admit predicts a drill. It refuses if the cluster is unhealthy, or if the drill would cause an outage that was not accepted.

@@ -10,10 +10,10 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// Action is what is done to a service or a host.
+// Action is the kind of fault to inject into a service or a host.
 type Action string
 
-// The actions; the first four are those on a service.
+// The actions. The first four apply to a service, and the rest to a host.
 const (
 	Stop      Action = "stop"
 	Kill      Action = "kill"
@@ -41,7 +41,7 @@ var (
 type breakable struct {
 	name       string
 	components []model.Component // the first of these that runs on the host; empty for CoreDNS
-	on         string            // the default role of the host
+	on         string            // the role of the default target host
 }
 
 var services = []breakable{
@@ -66,7 +66,7 @@ type Fault struct {
 	Action Action
 	Host   model.HostID
 	Of     model.Component
-	From   []model.HostID // of a partition
+	From   []model.HostID // for a partition, the hosts that Host is cut off from
 	Pod    bool           // the service is a static pod
 }
 
@@ -84,7 +84,7 @@ func (f Fault) String() string {
 
 func (f Fault) holdsKubelet() bool { return f.Pod && f.Action == Stop }
 
-// takesHost reports whether other hosts lose this one. For a partition, it assumes the worst.
+// takesHost reports whether the host becomes unavailable to other hosts. For a partition, it assumes the worst case.
 func (f Fault) takesHost() bool { return f.Of == wholeHost && f.Action != Clock }
 
 // endsSSH reports whether the host is unreachable by SSH during the fault.
@@ -93,7 +93,7 @@ func (f Fault) endsSSH() bool { return f.Action == Reboot || f.Action == PowerOf
 // takes reports whether a component on the host stops serving.
 func (f Fault) takes(v model.Component) bool { return f.Of == v || f.takesHost() }
 
-// silent reports whether clients get no error, and have to time out.
+// silent reports whether clients get no error and have to time out.
 func (f Fault) silent() bool { return f.Action == Hang || f.Action == DiskSlow || f.takesHost() }
 
 // lasts reports whether the fault persists until it is undone.
@@ -110,17 +110,17 @@ func (f Fault) Interim(c *model.Cluster) {
 	})
 }
 
-// NameError means that a name is not a valid drill on any cluster.
+// NameError is returned for a name that is not a valid drill on any cluster.
 type NameError struct{ Name string }
 
 func (e NameError) Error() string {
 	return fmt.Sprintf("there is no drill %q; next: quorate drill list", e.Name)
 }
 
-// Triple names the loss of a load balancer, a control plane and a worker at once.
+// Triple is the name of the drill in which a load balancer, a control plane node and a worker fail at once.
 const Triple = "triple"
 
-// Names lists the available drills. Each can name any host, and any can be combined with +.
+// Names lists the available drills. Each can target any host, and drills can be combined with +.
 func Names() (names []string) {
 	for _, s := range services {
 		for _, a := range onService {
@@ -135,7 +135,7 @@ func Names() (names []string) {
 	return append(names, string(Partition), string(Clock), string(DiskFull), string(DiskSlow), Triple)
 }
 
-// Resolve finds the faults that a name means on the cluster as it is now.
+// Resolve returns the faults that a drill name stands for in the cluster's current state.
 func (sc *Setup) Resolve(name string) (faults []Fault, err error) {
 	if name == Triple {
 		name = sc.triple()
@@ -170,7 +170,7 @@ func (sc *Setup) triple() string {
 	return how + strings.Join(roles, "+"+how)
 }
 
-// resolve reads ACTION[-SERVICE][@HOST[/OTHER,…]].
+// resolve parses ACTION[-SERVICE][@HOST[/OTHER,…]].
 func (sc *Setup) resolve(name string) (f Fault, err error) {
 	what, where, _ := strings.Cut(name, "@")
 	where, from, parted := strings.Cut(where, "/")

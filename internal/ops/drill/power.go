@@ -16,10 +16,11 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// A powered-off host cannot undo its fault. A local process that outlives quorate does so instead, and a marker file on another
-// host lets drill undo do it from any machine.
+// A powered-off host cannot undo its own fault. A local process that outlives quorate does so instead, and a marker file on another host
+// lets "quorate drill undo" do it from any machine.
 
-// powerScript keeps a host off until its input is closed. Its output may have no reader by then. $1: off, $2: on.
+// powerScript keeps a host powered off until its stdin is closed. Its stdout may have no reader by then. $1 is the power-off command, and
+// $2 the power-on command.
 const powerScript = `trap '' PIPE HUP INT TERM
 if said=$(sh -c "$1" 2>&1 </dev/null); then echo; read -r _; else echo "failed:" $said; fi
 for _ in 1 2 3 4 5 6; do sh -c "$2" </dev/null >/dev/null 2>&1 && exit; sleep 5; done
@@ -33,7 +34,7 @@ func (r *Runner) powerCommand(ctx context.Context, id model.HostID, args ...stri
 	return cmd
 }
 
-// powerOn runs the power-on command for a host, and removes its marker file from another.
+// powerOn runs the power-on command for host id, and removes its marker file from the host marked.
 func (r *Runner) powerOn(ctx context.Context, id, marked model.HostID) error {
 	power := r.File.Spec.Drills.Power
 	if _, named := r.File.Host(string(id)); power == nil || !named {

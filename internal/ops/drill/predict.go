@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// Measure is an impact on users, named by its key in the file's budgets.
+// Measure is a kind of impact on users. Its value is its key among the drill budgets in the cluster file.
 type Measure string
 
 // The measures.
@@ -42,7 +42,7 @@ func (m Measure) Title() string {
 		Leadership: "no controller or scheduler leader", PodRecovery: "a pod is missing"}[m], string(m))
 }
 
-// Durations that no flag changes.
+// Durations that are not configurable by flags.
 const (
 	// slack is added to every bound, for the request itself and a new connection.
 	slack = 450 * time.Millisecond
@@ -50,18 +50,18 @@ const (
 	endpointLease, endpointTidy = 15 * time.Second, 10 * time.Second
 	// proxySync is the time from an endpoint change to kube-proxy's rules.
 	proxySync = 2 * time.Second
-	// podLag is how much later than its own clients a node's quorate-lb moves those of the kubernetes Service.
+	// podLag is how much later a node's quorate-lb fails over connections to the kubernetes Service than those of its own clients.
 	podLag = 200 * time.Millisecond
-	// etcdKeepalive is how long an API server waits for an unresponsive member, and redial how long before it retries one that
-	// refused.
+	// etcdKeepalive is how long an API server waits for an unresponsive member. redial is how long it waits before retrying a member that
+	// refused the connection.
 	etcdKeepalive, redial = 40 * time.Second, 1200 * time.Millisecond
 	// backOff is the time until an API server's fourth attempt to reach etcd, after pauses of 1, 1.6, 2.6 and 4.1 s.
 	backOff = 9300 * time.Millisecond
-	// respawn is allowed for systemd to start a killed service again.
+	// respawn is the time allowed for systemd to restart a killed service.
 	respawn = 3 * time.Second
 	// runtimeMissed is the time until a kubelet reports that its runtime is down.
 	runtimeMissed = 45 * time.Second
-	// podStart is allowed for the node's taint, and for a pod to be scheduled, started and ready.
+	// podStart is the time allowed for the node to be tainted, and for a pod to be scheduled, start and become ready.
 	podStart = 10 * time.Second
 	// keepalivedChecks is the time until Keepalived considers HAProxy failed.
 	keepalivedChecks = 3 * time.Second
@@ -79,13 +79,13 @@ type bound struct {
 type forecast struct {
 	*Setup
 	faults  []Fault
-	serving []model.HostID // API servers, meanwhile
+	serving []model.HostID // the API servers that keep serving during the faults
 	bounds  map[Measure]bound
-	leases  []model.Component // that change hands
+	leases  []model.Component // the components whose leader changes
 	outage  []string
 }
 
-// raise keeps the worst of all causes.
+// raise raises the bounds of the given measures to most, so that each keeps its worst cause.
 func (p *forecast) raise(most time.Duration, why string, of ...Measure) {
 	for _, m := range of {
 		if most > p.bounds[m].most {

@@ -14,7 +14,7 @@ func (p *forecast) apiServer(f Fault) {
 		return
 	}
 	itself, balancer := f.takes(model.APIServer), slices.Contains(model.Balancers, f.Of)
-	var moved bound // until the load balancers' clients use another server
+	var moved bound // the time until the load balancers' clients use another server
 	switch checked := p.LocalLB.Interval > 0; {
 	case itself && f.Action == Stop:
 		p.raise(proxySync, "the server leaves the kubernetes Service", PodAPI, PodWatch)
@@ -49,7 +49,7 @@ func (p *forecast) podsFailOver() bool {
 		!slices.ContainsFunc(p.faults, func(f Fault) bool { return f.Host == from && f.Of == model.Balancer })
 }
 
-// kubeProxyAlone predicts what pods experience if nothing but the endpoints of the kubernetes Service keeps them from a failed server.
+// kubeProxyAlone predicts the impact on pods if only the endpoints of the kubernetes Service steer them away from a failed server.
 func (p *forecast) kubeProxyAlone(f Fault) {
 	itself := f.takes(model.APIServer)
 	if !itself && slices.Contains(model.Balancers, f.Of) && !f.lasts() {

@@ -36,7 +36,7 @@ type probes struct {
 	from  host.Host
 	epoch time.Time
 	lanes []lane
-	extra []lane // of a benchmark's routes: recorded, but not judged
+	extra []lane // for a benchmark's routes: recorded, but not evaluated
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -46,13 +46,13 @@ type probes struct {
 	ops     []traffic.Op
 }
 
-// lane is a series, and the measure to which it counts.
+// lane is a series of requests and the measure that it contributes to.
 type lane struct {
 	*traffic.Series
 	of Measure
 }
 
-// gap returns the lane's measurement. A Service spreads its requests, so only some of those fail.
+// gap returns the lane's measurement. A Service spreads requests over its backends, so only some of them fail.
 func (l lane) gap(from, to time.Duration) time.Duration {
 	if l.of == PodAPI || l.of == Service || l.of == DNS {
 		return l.LongestFailure(from, to)
@@ -88,7 +88,7 @@ func (p *probes) repeat(of Measure, name string, request traffic.Request) {
 	p.group.Go(func() { s.Send(p.ctx, serviceTimeout, request) })
 }
 
-// to configures requests to an address. Without config they use plain HTTP.
+// to returns the configuration for requests to an address. If config is nil, they use plain HTTP.
 func (p *probes) to(address string, config *tls.Config) traffic.Config {
 	return traffic.Config{TLS: config, Limit: serviceTimeout, Dial: traffic.Via(p.from, address)}
 }
@@ -133,8 +133,8 @@ func (p *probes) route(r Route, config *tls.Config) error {
 	return nil
 }
 
-// spread opens n connections, to different servers as far as their certificates tell. The others stay open
-// meanwhile, so that a load balancer goes on to the next server.
+// spread opens n connections, to different servers where possible, telling servers apart by their certificates. Duplicates stay open
+// until it returns, so that a load balancer moves on to the next server.
 func spread(ctx context.Context, cfg traffic.Config, n int) (chosen []*tls.Conn, err error) {
 	var more []*tls.Conn
 	defer func() {
@@ -201,7 +201,7 @@ func (p *probes) routes(sc *Setup, api *kubeapi.Client, extra []Route) error {
 	if sc.holder() != "" {
 		shared := net.JoinHostPort(file.Spec.VIPAddress(), fmt.Sprint(file.EndpointPort()))
 		p.repeat(Address, "virtual IP", p.to(shared, nil).Connect)
-		if file.Spec.LoadBalancer.OnEveryHost() { // else it is the endpoint
+		if file.Spec.LoadBalancer.OnEveryHost() { // otherwise the virtual IP is the endpoint
 			err = p.route(Route{"virtual IP", p.from, shared, 1}, config)
 		}
 	}

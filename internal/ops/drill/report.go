@@ -15,19 +15,19 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// Report has the drills of one command.
+// Report holds the drills of one command.
 type Report struct {
 	Cluster string    `json:"cluster"`
 	At      time.Time `json:"at"`
 	Drills  []Drill   `json:"drills"`
 }
 
-// Drill is a prediction, and once it has run, what was measured.
+// Drill holds a drill's predictions and, once it has run, its measurements.
 type Drill struct {
 	Name    string   `json:"name"`
 	Cannot  string   `json:"cannot,omitempty"` // why it cannot run on this cluster
 	Faults  []string `json:"faults,omitempty"`
-	Outage  string   `json:"outage,omitempty"` // what stops
+	Outage  string   `json:"outage,omitempty"` // what becomes unavailable
 	Figures []Figure `json:"figures,omitempty"`
 
 	Verdict  string          `json:"verdict,omitempty"`
@@ -47,13 +47,13 @@ type Drill struct {
 	leases []model.Component
 }
 
-// CPUPressure is the share of a drill's duration in which some process on a host was waiting for CPU.
+// CPUPressure is the percentage of a drill's duration during which some process on a host was waiting for CPU.
 type CPUPressure struct {
 	Host    model.HostID `json:"host"`
 	Percent int          `json:"percent"`
 }
 
-// pressureThreshold is the percentage from which CPU pressure is reported.
+// pressureThreshold is the lowest percentage at which CPU pressure is reported.
 const pressureThreshold = 25
 
 // The verdicts.
@@ -63,15 +63,15 @@ const (
 	Interrupted = "interrupted"
 )
 
-// Figure is one measure of a drill.
+// Figure holds the prediction, budget and measurement for one measure of a drill.
 type Figure struct {
 	Measure   Measure          `json:"measure"`
-	Predicted seconds.Seconds  `json:"predictedSeconds,omitempty"` // 0: as long as the fault lasts
+	Predicted seconds.Seconds  `json:"predictedSeconds,omitempty"` // 0 means as long as the fault lasts
 	Why       string           `json:"why,omitempty"`              // "" if no impact is expected
-	Budget    seconds.Seconds  `json:"budgetSeconds,omitempty"`    // the file's
+	Budget    seconds.Seconds  `json:"budgetSeconds,omitempty"`    // from the cluster file
 	Measured  *seconds.Seconds `json:"measuredSeconds,omitempty"`
-	Ongoing   bool             `json:"ongoing,omitempty"` // the fault was undone first: it could have lasted longer
-	// Returning is the same measure from the undo until the cluster was healthy. It is not predicted.
+	Ongoing   bool             `json:"ongoing,omitempty"` // the impact lasted until the fault was undone
+	// Returning is the same measure for the period from undoing the fault until the cluster was healthy. It is not predicted.
 	Returning *seconds.Seconds `json:"returningSeconds,omitempty"`
 }
 
@@ -124,7 +124,7 @@ func (f Figure) Exceeded() bool {
 	return f.Measured != nil && f.Predicted > 0 && *f.Measured > f.Predicted
 }
 
-// Short formats a duration for a figure.
+// Short formats a duration in seconds, with one decimal below 10 s.
 func Short(s seconds.Seconds) string {
 	if s.Duration() >= 10*time.Second {
 		return fmt.Sprintf("%.0f s", s.Duration().Seconds())
@@ -182,7 +182,7 @@ func (r Report) Passed() bool {
 	return !slices.ContainsFunc(r.Drills, func(d Drill) bool { return d.Verdict != Passed })
 }
 
-// Before returns this report's measurement for a drill, for comparison.
+// Before returns this report's formatted measurement for a drill, to compare with a newer report.
 func (r Report) Before(name string, m Measure) string {
 	for _, d := range slices.Backward(r.Drills) {
 		if f := d.Figure(m); d.Name == name && f != nil {
@@ -240,7 +240,7 @@ func (r Report) Text(older *Report) string {
 	return b.String()
 }
 
-// Summary describes what the figures do not show.
+// Summary describes the results that the figures do not show.
 func (d Drill) Summary() string {
 	all, failed := 0, 0
 	for _, l := range d.Lanes {

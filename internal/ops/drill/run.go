@@ -22,7 +22,7 @@ import (
 	"quorate.dev/quorate/internal/util/wait"
 )
 
-// Runner runs drills on one cluster, whose lock its caller holds.
+// Runner runs drills on one cluster. The caller must hold the cluster lock.
 type Runner struct {
 	Engine *engine.Engine
 	File   *spec.Cluster
@@ -36,7 +36,7 @@ type Runner struct {
 	tried bool // a drill has run
 }
 
-// Benchmark extends a drill for a lab, where it is never stopped early.
+// Benchmark extends a drill for use in a lab. A benchmark is never stopped early.
 type Benchmark struct {
 	// Prepare is called before the probes start, and returns more routes to probe. No prediction or budget applies to them.
 	Prepare func([]Fault) ([]Route, error)
@@ -49,7 +49,7 @@ const (
 	outageTime = 10 * time.Second
 	// healLimit is how long the cluster may take to become healthy again. A machine may take minutes to boot.
 	healLimit = 10 * time.Minute
-	// aftermath is how long the next drill of a run waits for a healthy cluster.
+	// aftermath is how long to wait for a healthy cluster between two drills.
 	aftermath = 2 * time.Minute
 	// settleLimit is how long the probes may take to stabilize before a fault.
 	settleLimit = 30 * time.Second
@@ -61,7 +61,7 @@ type trial struct {
 	*probes
 	Drill
 	sc     *Setup
-	api    *kubeapi.Client // of a server without a fault, if there is one
+	api    *kubeapi.Client // a client for an API server without a fault, if there is one
 	begun  time.Duration   // the start of the fault, by the probes' clock
 	boots  []Fault         // injected faults that end with a boot
 	undone atomic.Bool
@@ -89,7 +89,7 @@ func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 	after := context.WithoutCancel(ctx)
 	t.ctx, t.cancel = context.WithCancel(after)
 	if err := t.prepare(ctx); err != nil {
-		_, _ = t.stop(after) // nothing was broken
+		_, _ = t.stop(after) // no fault was injected
 		_, left := t.undo(after, []model.HostID{d.From})
 		return t.Drill, errors.Join(err, left)
 	}
@@ -226,7 +226,7 @@ func (t *trial) watch(ctx context.Context) error {
 	const window = traffic.QuietPeriod + serviceTimeout
 	made, least := t.now(), window
 	if slices.ContainsFunc(t.Figures, func(f Figure) bool { return f.Predicted == 0 }) ||
-		slices.ContainsFunc(t.faults, func(f Fault) bool { return f.Action == Stop }) { // a service may take its time to stop
+		slices.ContainsFunc(t.faults, func(f Fault) bool { return f.Action == Stop }) { // a service may be slow to stop
 		least = outageTime
 	}
 	for wait.Sleep(ctx, every) {
@@ -251,7 +251,7 @@ func (t *trial) watch(ctx context.Context) error {
 	return nil
 }
 
-// worst returns the worst lane of each measure in a period.
+// worst returns the longest gap of each measure in a period.
 func (p *probes) worst(from, to time.Duration) map[Measure]seconds.Seconds {
 	worst := map[Measure]seconds.Seconds{}
 	for _, l := range p.lanes {
@@ -266,8 +266,8 @@ func (t *trial) measure(until time.Duration) {
 	}
 }
 
-// conclude separates the impact of the fault from that of undoing it: starting processes load their hosts, and no timeout bounds
-// that. A reboot is not undone, and counts as a whole.
+// conclude separates the impact of the fault from that of undoing it, because starting processes put load on their hosts and no timeout
+// bounds that. A reboot is not undone, so all of it counts as the fault.
 func (t *trial) conclude() {
 	undone, end := t.begun+t.Held.Duration(), t.begun+t.Took.Duration()
 	if slices.ContainsFunc(t.faults, func(f Fault) bool { return f.Action == Reboot }) {
@@ -278,7 +278,7 @@ func (t *trial) conclude() {
 	for m, gap := range t.worst(undone, end) {
 		f := t.Figure(m)
 		f.Returning = &gap
-		f.Ongoing = f.Ongoing || f.Predicted > t.Held && (t.Held-*f.Measured).Duration() < time.Second // as long as the fault
+		f.Ongoing = f.Ongoing || f.Predicted > t.Held && (t.Held-*f.Measured).Duration() < time.Second // lasted the whole fault
 	}
 }
 

@@ -41,7 +41,7 @@ type Setup struct {
 type HostInfo struct {
 	Container, NFT bool
 	Boot           string
-	Settings       map[string]string // the time-outs of its running processes: "etcd/election-timeout"
+	Settings       map[string]string // the timeouts of its running processes, by keys like "etcd/election-timeout"
 }
 
 // Lease is the leader election lease of the controller manager or scheduler.
@@ -54,7 +54,7 @@ type Lease struct {
 // leased are the components that elect a leader.
 var leased = []model.Component{model.ControllerManager, model.Scheduler}
 
-// hostInfoScript takes pairs of a component and its process.
+// hostInfoScript prints the HostInfo. Its arguments are pairs of a component name and a PID.
 const hostInfoScript = `! systemd-detect-virt -qc || echo container=yes
 ! command -v nft >/dev/null || echo nft=yes
 echo "boot=$(cat /proc/sys/kernel/random/boot_id)"; echo "name=$(uname -n)"; echo "up=$(cut -d' ' -f1 /proc/uptime)s"
@@ -162,7 +162,7 @@ func (sc *Setup) queryLeaders(ctx context.Context, api *kubeapi.Client) error {
 		} else if err != nil {
 			return err
 		}
-		for id, is := range sc.HostInfos { // a lease has the machine's name, which need not be the node's
+		for id, is := range sc.HostInfos { // a lease names the hostname, which may differ from the node name
 			if is.Settings["name"] == string(l.Holder) {
 				l.Holder = id
 				break
@@ -219,7 +219,7 @@ func (sc *Setup) timeout(v model.Component, flag string, unset time.Duration) (l
 	return cmp.Or(longest, unset)
 }
 
-// The roles by which a drill can name a host.
+// The roles by which a drill can select a host.
 const (
 	leader   = "leader"
 	follower = "follower"

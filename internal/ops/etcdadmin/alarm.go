@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// Alarm is an alarm with the member that raised it.
+// Alarm is an etcd alarm and the member that raised it.
 type Alarm struct {
 	Host   model.HostID `json:"host"` // "" if it is no longer a member
 	Member string       `json:"member"`
@@ -20,7 +20,7 @@ type Alarm struct {
 	raised etcd.Alarm
 }
 
-// Alarms returns the active alarms, by a linearizable read.
+// Alarms returns the active alarms, using a linearizable read.
 func (g *Guard) Alarms(ctx context.Context) ([]Alarm, error) {
 	c, err := g.anyVoter(ctx)
 	if err != nil {
@@ -43,7 +43,7 @@ func (g *Guard) Alarms(ctx context.Context) ([]Alarm, error) {
 	return out, nil
 }
 
-// anyVoter returns a client of a responsive voter, preferably one with quorum.
+// anyVoter returns a client for a responsive voter, preferably one with quorum.
 func (g *Guard) anyVoter(ctx context.Context) (*etcd.Client, error) {
 	if err := g.requireIdentity(); err != nil {
 		return nil, err
@@ -58,8 +58,8 @@ func (g *Guard) anyVoter(ctx context.Context) (*etcd.Client, error) {
 	return nil, fmt.Errorf("no etcd member responded%s", g.queryFailures())
 }
 
-// MayDisarm refuses if the alarm would return: the first write raises NOSPACE again while a database is at its quota. It returns
-// the warnings to show before confirmation.
+// MayDisarm returns an error if an alarm would be raised again at once, as NOSPACE is by the first write while a database is at its
+// quota. Otherwise, it returns the warnings to show before confirmation.
 func MayDisarm(alarms []Alarm, seen observe.EtcdView) (says []string, err error) {
 	space := false
 	for _, a := range alarms {
@@ -96,7 +96,7 @@ func MayDisarm(alarms []Alarm, seen observe.EtcdView) (says []string, err error)
 	return says, nil
 }
 
-// Disarm ends alarms.
+// Disarm clears the given alarms.
 func (g *Guard) Disarm(ctx context.Context, alarms []Alarm) error {
 	c, err := g.anyVoter(ctx)
 	if err != nil {

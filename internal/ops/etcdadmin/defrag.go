@@ -32,7 +32,8 @@ func (g *Guard) members() (all defrag.Members) {
 	return all
 }
 
-// Order returns the hosts to defragment, the leader last, or refuses. With only set, that is the one host.
+// Order returns the hosts to defragment, with the leader last, or an error if defragmenting is refused. If only is set, it returns just
+// that host.
 func (g *Guard) Order(only model.HostID, outage bool) ([]model.HostID, error) {
 	if err := g.requireIdentity(); err != nil {
 		return nil, err
@@ -113,7 +114,7 @@ func (g *Guard) compact(ctx context.Context) error {
 	})
 }
 
-// space measures the disk that holds a member's database.
+// space returns the space on the file system that holds a member's database.
 func (g *Guard) space(ctx context.Context, id model.HostID) (disk.Space, error) {
 	said, err := host.Output(ctx, g.Hosts[id], host.Script{What: "measure free space", Text: `stat -f -c "$1" -- "$2"`,
 		Args: []string{disk.StatFormat, g.Seen.Goal.Layout.Etcd.Member() + "/snap"}})

@@ -28,7 +28,7 @@ type Guard struct {
 	clients map[model.HostID]*etcd.Client
 }
 
-// Refused says why nothing was changed, and what to do next.
+// Refused is an error that explains why nothing was changed, and what to do next.
 type Refused = etcd.RefusedError
 
 func refused(why, next string) error { return Refused{Why: why, Next: next} }
@@ -40,7 +40,7 @@ func (g *Guard) Close() {
 	}
 }
 
-// noKeys is why the cluster's keys cannot be used.
+// noKeys returns the reason why the cluster's keys cannot be used, or nil.
 func (g *Guard) noKeys() error {
 	switch {
 	case g.Seen.Have.Conflict != "":

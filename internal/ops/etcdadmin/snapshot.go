@@ -57,7 +57,7 @@ func (g *Guard) Source(named model.HostID) (model.HostID, error) {
 	return named, nil
 }
 
-// Leader returns a client of the leader's member, which Close closes.
+// Leader returns a client for the etcd leader. [Guard.Close] closes it.
 func (g *Guard) Leader(ctx context.Context) (*etcd.Client, error) {
 	at, err := g.Source("")
 	if err != nil {
@@ -105,7 +105,7 @@ func (g *Guard) SaveThere(ctx context.Context, at model.HostID, keys bool) (s et
 	return s, err
 }
 
-// saveKeys packs the cluster's keys and configuration files, and writes them beside a snapshot.
+// saveKeys archives the cluster's keys and configuration files, and calls write to store them next to a snapshot.
 func (g *Guard) saveKeys(ctx context.Context, at model.HostID, write func(text []byte) error) error {
 	return g.step(at, "snapshot-keys", "save the cluster's keys next to the snapshot", func() error {
 		b, err := g.Bundle(ctx)
@@ -167,7 +167,7 @@ type Listed struct {
 	Snapshots []etcd.Snapshot `json:"snapshots"`
 }
 
-// Snapshots lists the snapshots on every current or former etcd host. With read, it verifies each, which reads all of it.
+// Snapshots lists the snapshots on every current or former etcd host. If read is set, it also verifies each by reading it in full.
 func (g *Guard) Snapshots(ctx context.Context, read bool) []Listed {
 	var ids []model.HostID
 	for id, f := range g.Seen.Facts {
@@ -197,8 +197,8 @@ func (g *Guard) Snapshots(ctx context.Context, read bool) []Listed {
 	return out
 }
 
-// Replacement returns the newest intact snapshot in place of a damaged one: next to it, or else on the hosts. It is nil if none
-// was found. Without a cluster, g is nil.
+// Replacement returns the newest intact snapshot to use instead of a damaged one, or nil if there is none. For a local file it looks in
+// the same directory first, and then on the hosts. g may be nil if there is no cluster.
 func (g *Guard) Replacement(ctx context.Context, damaged *snapfile.File) *snapfile.File {
 	if damaged.Host == "" {
 		if f := snapfile.Beside(ctx, damaged.Path); f != nil || g == nil {

@@ -66,7 +66,7 @@ func (s Survey) hasFiles(ctx context.Context, id model.HostID, config []byte) er
 	return nil
 }
 
-// hasCAKeys refuses keys with which no certificates can be issued.
+// hasCAKeys returns an error if the cluster's keys lack a private key that is needed to issue certificates.
 func (s Survey) hasCAKeys() error {
 	missing := s.ob.Shared.MissingKeys()
 	if len(missing) == 0 {
@@ -100,7 +100,7 @@ func (s Survey) sameVersion(do goal.Recovery) error {
 	return nil
 }
 
-// decrypts refuses encrypted data if the API server would start without an encryption configuration.
+// decrypts returns an error if the data is encrypted but the API server would start without an encryption configuration.
 func (s Survey) decrypts(do goal.Recovery, old contents) error {
 	const flag = "encryption-provider-config"
 	if old.encrypted == "" || encryptionOf(s.ob) != nil {

@@ -21,10 +21,10 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// contents is what a restore needs to know of a snapshot beforehand.
+// contents is what a restore needs to know about a snapshot in advance.
 type contents struct {
 	pods      map[string]string // UIDs by namespace/name; "" if the pod is encrypted
-	departed  []model.HostID    // hosts that it lists and the file does not
+	departed  []model.HostID    // hosts that are in the snapshot but not in the file
 	addresses []string          // of its etcd members and control plane nodes
 
 	kubeadm     []byte // kubeadm's ClusterConfiguration, if it has one that is not encrypted
@@ -78,7 +78,8 @@ func readContents(file string, ob *observe.Observation) (contents, error) {
 	return c, err
 }
 
-// addNode notes a stored Node. An adopted cluster stores no cluster file until its first change, so its Nodes tell which hosts it had.
+// addNode records a stored Node. An adopted cluster stores no cluster file until its first change, so only its Nodes show which hosts it
+// had.
 func (c *contents) addNode(stored []byte, file *spec.Cluster) {
 	n := kubeapi.DecodeNode(stored)
 	if _, labelled := n.Labels[kubeapi.ControlPlaneLabel]; labelled {
@@ -89,7 +90,7 @@ func (c *contents) addNode(stored []byte, file *spec.Cluster) {
 	}
 }
 
-// encryptionOf returns the encryption configuration that will serve a snapshot; nil if quorate does not know it.
+// encryptionOf returns the encryption configuration that the restored API server will use, or nil if it is unknown.
 func encryptionOf(ob *observe.Observation) []byte {
 	if len(ob.Shared.Encryption) > 0 {
 		return ob.Shared.Encryption
@@ -169,7 +170,7 @@ func (s Survey) stoppedPods(ctx context.Context, old contents) (notes []string) 
 	return slices.Concat(notes, []string{"These running pods are not in the snapshot, so their kubelets will stop them:"}, stopped)
 }
 
-// lacks returns those of the running pods, each NAMESPACE_NAME_UID, that the snapshot does not have.
+// lacks returns the running pods, given as NAMESPACE_NAME_UID, that are not in the snapshot.
 func (c contents) lacks(running []string) (pods []string) {
 	for _, dir := range running {
 		part := strings.Split(dir, "_")

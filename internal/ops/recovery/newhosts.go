@@ -20,11 +20,11 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Origin is what a backup knows about the cluster that its snapshot came from.
+// Origin is a backup's information about the cluster that its snapshot came from.
 type Origin struct {
 	EtcdClusters []string // IDs, in hexadecimal
 	Addresses    []string // of its etcd members and control plane nodes
-	Revision     int64    // the highest that is known, also from after the snapshot
+	Revision     int64    // the highest known revision, which may be later than the snapshot
 }
 
 func (r Request) noKeys() string {
@@ -36,22 +36,22 @@ func (r Request) noKeys() string {
 		"control plane node: a snapshot cannot be restored without its keys", none, r.noBackup)
 }
 
-// isNew reports whether a host is to run etcd or an API server, and has neither installed.
+// isNew reports whether a reachable host should run etcd or an API server but has neither installed.
 func isNew(ob *observe.Observation, id model.HostID) bool {
 	h := ob.Have.Hosts[id]
 	return h.Up() && (h.Roles.Has(model.ControlPlane) || h.Roles.Has(model.EtcdHost)) && h.Components[model.Etcd].Disk.Is("") &&
 		h.Components[model.APIServer].Disk.Is("")
 }
 
-// byPreference are the hosts that may receive a snapshot, with the new ones last.
+// byPreference returns the hosts that may receive a snapshot, with new hosts last.
 func (s Survey) byPreference() []model.HostID {
 	ids := slices.Clone(s.ob.Have.Critical())
 	slices.SortStableFunc(ids, func(a, b model.HostID) int { return model.Ordinal(isNew(s.ob, a)) - model.Ordinal(isNew(s.ob, b)) })
 	return ids
 }
 
-// newHosts returns etcd.Recovery.NewHosts for a survivor. Those of an unfinished restore stay new, because their Nodes are not in
-// any snapshot.
+// newHosts returns etcd.Recovery.NewHosts for a recovery on the host at. The new hosts of an unfinished restore still count as new,
+// because their Nodes are not in any snapshot.
 func (s Survey) newHosts(at model.HostID) (names []string) {
 	begun, _ := s.ob.Recorded(at)
 	if _, keys := precond.Anyone(s.ob.Have, precond.HoldsKeys); keys && !isNew(s.ob, at) && len(begun.NewHosts) == 0 {
@@ -83,12 +83,12 @@ func (r Request) complete(ctx context.Context, found Survey, do *goal.Recovery, 
 	do.Supersedes = lists.Set(append(do.Supersedes, r.Origin.EtcdClusters...))
 	highest := max(found.newest(), r.Origin.Revision, from.is.Revision)
 	if len(do.NewHosts) > 0 {
-		// No host tells how far revisions had come, and earlier restores have raised them too. The time in microseconds exceeds all
-		// of that, and is still exact as a JSON number.
+		// No host knows the last revision, and earlier restores may have bumped it too. The current time in microseconds exceeds all of
+		// those, and is still exact as a JSON number.
 		highest = max(highest, time.Now().UnixMicro())
 		do.Supersedes = lists.Add(do.Supersedes, etcd.LostCluster)
 		lost := lists.Where(slices.Concat(r.Origin.Addresses, old.addresses), func(address string) bool {
-			ip := net.ParseIP(address) // a firewall rule takes no names
+			ip := net.ParseIP(address) // firewall rules accept only IP addresses
 			return ip != nil && !ip.IsLoopback() && !slices.Contains(ob.Facts[do.At].Addresses, address)
 		})
 		do.Outside = lists.Set(append(do.Outside, lost...))
@@ -150,7 +150,7 @@ func (s Survey) stillServing(ctx context.Context, addresses []string) error {
 	return cmp.Or(errs...)
 }
 
-// lostHosts describes the hosts that a restore onto new hosts gives up, or cannot point at the new control plane.
+// lostHosts describes the hosts that a restore onto new hosts drops, or cannot point at the new control plane.
 func (s Survey) lostHosts(old contents) (notes []string) {
 	have := s.ob.Have
 	if gone := lists.Where(old.departed, func(id model.HostID) bool { return !have.Hosts[id].Up() }); len(gone) > 0 {

@@ -21,28 +21,28 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Request is what a person asks for.
+// Request describes the recovery or restore that the user asked for.
 type Request struct {
-	Snapshot string // HOST:PATH, or a file on this machine; "": a member's data
-	Name     string // stands for a temporary Snapshot in the record and in messages, so that a second run recognizes it
-	Host     string // on which etcd starts again, with its own data or the snapshot; "": the best
-	Whole    bool   // also while etcd has quorum
-	Keys     string // the archive with the snapshot's keys; "": the one beside it, if any
+	Snapshot string // HOST:PATH or a local file; "" recovers from a member's data
+	Name     string // replaces a temporary Snapshot path in the record and in messages, so that a rerun recognizes it
+	Host     string // the host on which etcd restarts, from its own data or the snapshot; "" selects the best
+	Whole    bool   // proceed even if etcd has quorum
+	Keys     string // the archive with the snapshot's keys; defaults to the one next to the snapshot
 	Origin   Origin // optional
-	// Command is how that person would type another command.
+	// Command returns the command line that the user would type for another quorate command.
 	Command func(name string) string
 
 	source   *Source
 	noBackup error // why OpenBackup found no keys
 }
 
-// ErrRefused is a request that the state of the cluster speaks against.
+// ErrRefused is wrapped by the errors for requests that the cluster's state does not permit.
 var ErrRefused = errors.New("nothing was changed")
 
-// RequestError is a request that names what cannot be.
+// RequestError is returned for a request with invalid arguments.
 type RequestError struct{ error }
 
-// Refuse says why etcd is not to be recovered now; nil: it may be.
+// Refuse returns the reason why etcd must not be recovered now, or nil if it may be.
 func (r Request) Refuse(ob *observe.Observation) error {
 	begun, is := r.begun(ob)
 	silent := lists.Where(slices.Sorted(maps.Keys(ob.Have.Hosts)), func(id model.HostID) bool { return !ob.Have.Hosts[id].Up() })
@@ -51,7 +51,7 @@ func (r Request) Refuse(ob *observe.Observation) error {
 	case ob.Have.Conflict != "":
 		return fmt.Errorf("%w: %s", ErrRefused, ob.Have.Conflict)
 	case is && ob.Have.Hosts[begun.At].Etcd.Recovery.IsBinding() && ob.Shared != nil:
-		return nil // there is no way back: it goes on
+		return nil // past the point of no return, so it must continue
 	case ob.Have.Quorum("") && !r.Whole:
 		return fmt.Errorf("%w: etcd has quorum; `%s` repairs other problems; to restore an earlier state, run: %s SNAPSHOT", ErrRefused,
 			r.Command("apply"), r.Command("etcd restore"))
@@ -83,14 +83,13 @@ func (r Request) Refuse(ob *observe.Observation) error {
 	return nil
 }
 
-// barred are the members of etcd that are not silent, and could not be asked.
+// barred returns the etcd members that could not be queried although their hosts respond, as when SSH login fails.
 func barred(c model.Cluster) []model.HostID {
 	return slices.DeleteFunc(c.UnresponsiveMembers(), func(id model.HostID) bool { return c.Hosts[id].Unresponsive })
 }
 
-// begun is the recovery that an earlier run of this command has recorded and
-// that is not complete. One that has replaced data already goes on in any case,
-// unless another host's is asked for.
+// begun returns the incomplete recovery that an earlier run of the same command recorded. A recovery that has already replaced data also
+// matches any request without a snapshot, unless the request names another host.
 func (r Request) begun(ob *observe.Observation) (goal.Recovery, bool) {
 	var found goal.Recovery
 	for _, id := range ob.Have.Critical() {
@@ -107,7 +106,7 @@ func (r Request) begun(ob *observe.Observation) (goal.Recovery, bool) {
 	return found, found.At != ""
 }
 
-// Choose finds the data and the host, and checks that they can be used.
+// Choose selects the data to recover from and the host to recover on, and checks that both are usable.
 func (r Request) Choose(ctx context.Context, found Survey) (do goal.Recovery, from *Source,
 	err error) {
 	begun, is := r.begun(found.ob)
@@ -131,7 +130,8 @@ func (r Request) Choose(ctx context.Context, found Survey) (do goal.Recovery, fr
 	if err := r.complete(ctx, found, &do, from); err != nil {
 		return do, nil, err
 	}
-	// The same snapshot under another name continues a restore onto new hosts, too: a backup is fetched into a new directory each time.
+	// The same snapshot under another name also resumes a restore onto new hosts, because a backup is fetched into a new directory each
+	// time.
 	if begun, recorded := found.ob.Recorded(do.At); recorded && begun.Snapshot == do.Snapshot && (is || len(begun.NewHosts) > 0) {
 		begun.File, begun.Path = do.File, do.Path
 		do = begun
@@ -139,7 +139,7 @@ func (r Request) Choose(ctx context.Context, found Survey) (do goal.Recovery, fr
 	return do, from, nil
 }
 
-// chooseMember is the recovery from a host's own data.
+// chooseMember returns a recovery from a member's own data.
 func (r Request) chooseMember(found Survey) (do goal.Recovery, err error) {
 	at := found.survivor().Host
 	ok := at != ""
@@ -164,7 +164,7 @@ func (r Request) chooseMember(found Survey) (do goal.Recovery, err error) {
 	return engine.NewRecovery(found.ob, at, found.newest()-found.data[at].Revision), nil
 }
 
-// chooseSnapshot is the recovery from a snapshot.
+// chooseSnapshot returns a recovery from a snapshot.
 func (r Request) chooseSnapshot(ctx context.Context, found Survey) (do goal.Recovery, from *Source, err error) {
 	from = cmp.Or(r.source, newSource(r.Snapshot, found.hosts))
 	name := r.Host
@@ -197,7 +197,7 @@ func (r Request) chooseSnapshot(ctx context.Context, found Survey) (do goal.Reco
 	return do, from, nil
 }
 
-// fileSum is the SHA-256 of a file on this machine, in hexadecimal.
+// fileSum returns the SHA-256 of a local file, in hexadecimal.
 func fileSum(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {

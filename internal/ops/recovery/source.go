@@ -18,16 +18,16 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// Source is the snapshot of a request.
+// Source is the snapshot that a request restores.
 type Source struct {
 	given string
-	host  model.HostID // "" is this machine
+	host  model.HostID // "" for this machine
 	path  string
 	on    host.Host
 	file  *snapfile.File // nil until it is read
 	err   error          // why it cannot be read; a restore that has staged its data does not need it
 	is    etcd.Snapshot
-	notes []string // what else is lost
+	notes []string // what will be lost besides later writes
 }
 
 func newSource(given string, hosts map[model.HostID]host.Host) *Source {
@@ -37,9 +37,9 @@ func newSource(given string, hosts map[model.HostID]host.Host) *Source {
 	return &Source{given: given, path: given}
 }
 
-// OpenBackup reads a snapshot on this machine, and gives the engine the keys that belong to it. Call it before the first
-// observation, and Close afterwards. Unless they were named explicitly, keys that cannot be read matter only if no host has them
-// either; Refuse then says why.
+// OpenBackup opens the snapshot if it is a local file, and passes its keys to the engine. Call it before the first observation, and call
+// Close afterwards. Unreadable keys are an error only if they were named explicitly. Otherwise they matter only if no host has the keys
+// either, in which case Refuse reports the reason.
 func (r *Request) OpenBackup(ctx context.Context, e *engine.Engine, at layout.Layout, hosts map[model.HostID]host.Host) error {
 	if r.Snapshot == "" {
 		if r.Keys != "" {
@@ -56,8 +56,8 @@ func (r *Request) OpenBackup(ctx context.Context, e *engine.Engine, at layout.La
 	return ctx.Err()
 }
 
-// FetchKeys fetches a snapshot from its host if a restore onto new hosts needs the keys that are stored with it. It reports whether
-// there were any, so that the hosts must be observed again.
+// FetchKeys downloads a snapshot from its host if a restore onto new hosts needs the keys stored with it. It reports whether it found
+// keys, in which case the hosts must be observed again.
 func (r *Request) FetchKeys(ctx context.Context, e *engine.Engine, ob *observe.Observation) bool {
 	begun, _ := r.begun(ob)
 	if r.source == nil || r.source.host == "" || r.Keys != "" || ob.Shared != nil && len(begun.NewHosts) == 0 {
@@ -75,7 +75,7 @@ func (r *Request) Close() {
 	}
 }
 
-// useKeys gives the engine the snapshot's keys, or says why it cannot.
+// useKeys passes the snapshot's keys to the engine.
 func (r *Request) useKeys(e *engine.Engine, at layout.Layout) error {
 	bundle, err := r.bundle()
 	if err != nil {
@@ -106,8 +106,8 @@ func (r *Request) bundle() (*files.Bundle, error) {
 	return nil, fmt.Errorf("%s does not exist", r.Snapshot+etcd.KeysSuffix)
 }
 
-// read verifies the snapshot for a restore on a host, and returns its SHA-256. Only an ordinary snapshot that is already on that
-// host is not read on this machine.
+// read verifies the snapshot for a restore on a host, and returns its SHA-256. The snapshot is read on this machine, unless it is a plain
+// snapshot that is already on that host.
 func (s *Source) read(ctx context.Context, found Survey, at model.HostID) (sum string, err error) {
 	switch {
 	case s.file != nil || s.err != nil:

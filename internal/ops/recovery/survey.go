@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Survey is what there is of etcd's data.
+// Survey describes the etcd data found on the hosts.
 type Survey struct {
 	ob    *observe.Observation
 	data  map[model.HostID]etcd.DiskData
@@ -22,7 +22,7 @@ type Survey struct {
 	hosts map[model.HostID]host.Host
 }
 
-// Inspect reads what lies on the disks of the hosts that answered.
+// Inspect reads the state of etcd's data on the disks of the reachable hosts.
 func Inspect(ctx context.Context, e *engine.Engine, ob *observe.Observation, hosts map[model.HostID]host.Host) Survey {
 	data, errs := e.Survey(ctx, ob)
 	for id, d := range data {
@@ -32,7 +32,8 @@ func Inspect(ctx context.Context, e *engine.Engine, ob *observe.Observation, hos
 	return Survey{ob, data, errs, hosts}
 }
 
-// damage is the evidence that a host's database is corrupt; "" if there is none. A corrupt log is not: the database is then used alone.
+// damage returns the evidence that a host's database is corrupt, or "". A corrupt WAL does not count, because the database can be used
+// without it.
 func (s Survey) damage(id model.HostID) string {
 	if damage := etcd.Damage(s.data[id].Problem); !etcd.OfLog(damage) {
 		return damage
@@ -45,7 +46,7 @@ func (s Survey) etcdHost(id model.HostID) bool {
 	return ok && h.Node.Etcd
 }
 
-// clusters are the ids of clusters that are not superseded, of which there is data.
+// clusters returns the IDs of the etcd clusters whose data was found, excluding superseded ones.
 func (s Survey) clusters() (ids []string) {
 	for _, d := range s.data {
 		if d.Cluster != "" && !slices.Contains(s.ob.Superseded(), d.Cluster) {
@@ -55,13 +56,13 @@ func (s Survey) clusters() (ids []string) {
 	return lists.Set(ids)
 }
 
-// survivor is the host whose data comes back, if no other is asked for.
+// survivor returns the host whose data is recovered unless the user names another.
 func (s Survey) survivor() etcd.Survivor {
 	var all []etcd.Candidate
 	for _, id := range s.ob.Have.Critical() {
 		d, seen := s.data[id]
 		if _, failed := s.errs[id]; !seen && !failed {
-			continue // it has nothing to do with etcd
+			continue // not an etcd host
 		}
 		is, recorded := s.ob.Recorded(id)
 		all = append(all, etcd.Candidate{Host: id, Data: d, Unseen: !seen, Recorded: recorded && is.From == "",
@@ -71,7 +72,7 @@ func (s Survey) survivor() etcd.Survivor {
 	return etcd.ChooseSurvivor(all)
 }
 
-// ahead are the hosts whose log goes further than that of the chosen one.
+// ahead returns the hosts whose log is ahead of the chosen host's.
 func (s Survey) ahead(at model.HostID) []model.HostID {
 	return lists.Where(s.ob.Have.Critical(), func(id model.HostID) bool {
 		d := s.data[id]
@@ -79,7 +80,7 @@ func (s Survey) ahead(at model.HostID) []model.HostID {
 	})
 }
 
-// usable is a host on which etcd can go on.
+// usable returns the ID of the named host, or an error if etcd cannot be recovered on it.
 func (s Survey) usable(name string) (model.HostID, error) {
 	id := model.HostID(name)
 	h, named := s.ob.Have.Hosts[id], s.etcdHost(id)
@@ -94,7 +95,7 @@ func (s Survey) usable(name string) (model.HostID, error) {
 	return id, nil
 }
 
-// newest is the highest revision that was found.
+// newest returns the highest revision found on any host.
 func (s Survey) newest() (most int64) {
 	for _, d := range s.data {
 		most = max(most, d.Revision)

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/util/plain"
 )
 
-// Before is the newest revision known of what was, and that of the snapshot.
+// Before describes the newest revision found before the recovery, and the snapshot's revision.
 func (s Survey) Before(from *Source) string {
 	text := fmt.Sprintf("the newest revision found was %d", s.newest())
 	if s.newest() == 0 && from != nil && from.is.Revision > 0 {
@@ -24,7 +24,7 @@ func (s Survey) Before(from *Source) string {
 	return text
 }
 
-// Text is what was found and what is lost.
+// Text describes the data that was found, and what the recovery will lose.
 func (s Survey) Text(do goal.Recovery, from *Source) string {
 	var b strings.Builder
 	silent := s.table(&b)
@@ -66,7 +66,7 @@ func (s Survey) Text(do goal.Recovery, from *Source) string {
 	return b.String()
 }
 
-// table writes what each host has, and returns those of whom nothing was seen.
+// table writes a table of each host's etcd data, and returns the hosts that could not be inspected.
 func (s Survey) table(out io.Writer) (silent []model.HostID) {
 	fmt.Fprintln(out, "etcd data found:")
 	var rows plain.Table

@@ -93,7 +93,7 @@ func (s Survey) savedVersion() string {
 	return file.Spec.Kubernetes.Version
 }
 
-// otherBinaries says which binaries the saved units will start.
+// otherBinaries returns a note on the binaries that quorate will install for the saved units.
 func (s Survey) otherBinaries(do goal.Recovery) []string {
 	names := lists.Map(s.clonedUnits(do), func(v model.Component) string {
 		if v == model.Nginx {

@@ -17,12 +17,12 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step"
 )
 
-// tokenLife is the age by which kubelets have replaced a pod's token, however long it is valid:
-// a day, and the time until they look.
+// tokenLife is the age by which a kubelet has refreshed a pod's token, regardless of its expiry: a day, plus the time until the kubelet
+// next checks.
 const tokenLife = 25 * time.Hour
 
-// Plan plans what can be done now of a key's rotation, and makes Apply follow that. With
-// atOnce the old service-account key is dropped whoever still needs it.
+// Plan returns a change that advances a key's rotation as far as is possible now. If atOnce is set, the old service account key is
+// dropped even if tokens signed with it are still in use.
 func Plan(ctx context.Context, op apply.Operation, key model.Key, atOnce bool) (*apply.Change, error) {
 	p, ob, err := op.Engine.Plan(ctx)
 	if err != nil {
@@ -49,12 +49,12 @@ func Plan(ctx context.Context, op apply.Operation, key model.Key, atOnce bool) (
 	return op.Check(ctx, ob, p, ob.Goal.Artifacts.Versions), nil
 }
 
-// RefusedError says why a rotation was not begun, or does not go on.
+// RefusedError explains why a rotation cannot start or continue.
 type RefusedError string
 
 func (n RefusedError) Error() string { return "nothing was changed: " + string(n) }
 
-// rotationEnd is the generation at which this run ends.
+// rotationEnd returns the key generation at which this run stops and a note for the user, or the reason for refusing.
 func rotationEnd(c model.Cluster, key model.Key, atOnce, pending bool) (until model.Generation, note, refusal string) {
 	is := c.Generations[key]
 	unread := is > 0 && slices.ContainsFunc(c.Critical(), func(id model.HostID) bool {
@@ -80,7 +80,8 @@ func rotationEnd(c model.Cluster, key model.Key, atOnce, pending bool) (until mo
 		tokenLife.Hours()), ""
 }
 
-// obstacle asks the cluster what no plan shows: API servers of others, and who needs old tokens.
+// obstacle queries the cluster for obstacles that no plan shows: unmanaged API servers, and users of old tokens. It returns "" if there
+// are none.
 func obstacle(ctx context.Context, e *engine.Engine, ob *observe.Observation, key model.Key, dropsTokens bool) (string, error) {
 	api := e.AnyAPI(ctx, ob)
 	if api == nil {
@@ -109,7 +110,7 @@ func obstacle(ctx context.Context, e *engine.Engine, ob *observe.Observation, ke
 	return oldTokens(ob, secrets.Items), nil
 }
 
-// oldTokens says who may still show a token of the old key; "" when nobody is known to.
+// oldTokens describes the pods and Secrets that may still hold a token signed with the old key, or returns "" if none is known.
 func oldTokens(ob *observe.Observation, secrets []corev1.Secret) string {
 	var why []string
 	signed := tokenLife

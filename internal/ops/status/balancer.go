@@ -13,39 +13,36 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Balancer is the kind of the front doors, and what an API server that falls
-// silent costs their clients.
+// Balancer describes the kind of load balancer, and how long an unresponsive API server affects its clients.
 type Balancer struct {
 	Kind     string  `json:"kind"`
-	Interval float64 `json:"checkSeconds"` // between two checks of an API server; 0: it is not checked
+	Interval float64 `json:"checkSeconds"` // the health check interval; 0 if there are no checks
 	Standing float64 `json:"standingSeconds"`
-	Election float64 `json:"electionSeconds"` // so long an election takes at most where etcd led; 0: etcd has one member
-	// CutOff is after how long connections are closed to an API server that alone has
-	// lost etcd, or begin to be; 0: they stay as long as it runs.
+	Election float64 `json:"electionSeconds"` // the longest etcd leader election; 0 if etcd has one member
+	// CutOff is the time until the load balancer closes, or starts to close, connections to an API server that alone has lost etcd. If it
+	// is 0, they stay open as long as that server runs.
 	CutOff float64 `json:"cutOffSeconds"`
-	Why    string  `json:"why,omitempty"` // why nothing is known
-	// Needs is how a load balancer of somebody else's must be set up, and Tried what
-	// the hosts got that tried it.
+	Why    string  `json:"why,omitempty"` // why the times are unknown
+	// Needs describes how an external load balancer must be configured. Tried holds the results of testing it from the hosts.
 	Needs string  `json:"needs,omitempty"`
 	Tried []Tried `json:"tried,omitempty"`
 
 	etcdReset, told bool
 }
 
-// Tried is what a host got that tried the endpoint of somebody else's load balancer.
+// Tried is the result of testing an external load balancer's endpoint from one host.
 type Tried struct {
 	Host    model.HostID `json:"host"`
 	Answers bool         `json:"answers"`
-	// Past: the endpoint's name still leads to a load balancer of quorate's there, and
-	// this is what it got past that.
+	// Past is true if the endpoint's name still resolves to quorate's own load balancer on the host, which the test bypassed.
 	Past bool   `json:"past,omitempty"`
 	Why  string `json:"why,omitempty"`
-	// Failed of Of tries got no answer, because of Why.
+	// Failed counts the attempts, out of Of, that got no response. Why gives the reason.
 	Failed int `json:"failed"`
 	Of     int `json:"of"`
 }
 
-// outside says what the hosts got. Before anything serves, nothing needs to answer.
+// outside reports the hosts' tests of an external load balancer. Failures are not problems while no API server is serving.
 func (s *Status) outside(ob *observe.Observation) {
 	var led model.HostSet
 	times := 0
@@ -81,14 +78,14 @@ func (s *Status) outside(ob *observe.Observation) {
 	}
 }
 
-// notServing are the control planes whose API servers were seen not to serve.
+// notServing returns the reachable control plane nodes whose API servers are not serving.
 func (s *Status) notServing(ob *observe.Observation) []model.HostID {
 	return lists.Where(slices.Sorted(maps.Keys(ob.Goal.Hosts)), func(id model.HostID) bool {
 		return ob.Goal.Hosts[id].Node.ControlPlane && !slices.Contains(s.Serving, id) && ob.Facts[id].Err == nil
 	})
 }
 
-// leaveOut is what somebody else's load balancer has to do about API servers.
+// leaveOut returns advice on making an external load balancer take failed API servers out of rotation.
 func leaveOut(dead []model.HostID) string {
 	if len(dead) == 0 {
 		return ""
@@ -120,7 +117,7 @@ func (s *Status) balancer(ob *observe.Observation) {
 	}
 }
 
-// text is one line for people.
+// text describes the load balancer and its failover times.
 func (b Balancer) text() string {
 	switch b.Kind {
 	case "", spec.LocalBalancer:
@@ -149,7 +146,7 @@ func (b Balancer) text() string {
 	return text
 }
 
-// outsideText is for people.
+// outsideText describes an external load balancer and the results of testing it.
 func (b Balancer) outsideText() string {
 	var by, past, leads []string
 	for _, t := range b.Tried {

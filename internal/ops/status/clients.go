@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// clients says what keeps the endpoint's clients from it, where that is nobody's unit: a
-// kube-proxy that is a pod, CoreDNS, and an address that two hosts have.
+// clients reports connectivity problems that no systemd unit's state shows: crash-looping kube-proxy or CoreDNS pods, and an endpoint
+// address that several hosts hold.
 func (s *Status) clients(ob *observe.Observation) {
 	var looping []string
 	for _, p := range ob.API.Proxies {
@@ -25,7 +25,7 @@ func (s *Status) clients(ob *observe.Observation) {
 	if ends := ob.DNSCrashes(); ends != "" {
 		s.problem("%s", ends)
 	}
-	if ob.Goal.File.Spec.VIPAddress() != "" { // said among the load balancers
+	if ob.Goal.File.Spec.VIPAddress() != "" { // reported with the load balancers
 		return
 	}
 	holders := map[string][]string{}
@@ -45,7 +45,7 @@ func (s *Status) clients(ob *observe.Observation) {
 	}
 }
 
-// endpointAt are the addresses of the endpoint, as hosts whose kubelet goes there know them.
+// endpointAt returns the endpoint's addresses, as resolved on the hosts whose kubelet uses it.
 func endpointAt(ob *observe.Observation) (out []string) {
 	name := ob.Goal.File.EndpointHost()
 	if net.ParseIP(name) != nil {

@@ -12,18 +12,18 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// Etcd is etcd by its members' own account.
+// Etcd is the state of etcd as its members report it.
 type Etcd struct {
-	Cluster   string   `json:"cluster,omitempty"` // etcd's own id of it
-	Err       string   `json:"error,omitempty"`   // why it could not be reached
-	Why       []string `json:"why,omitempty"`     // then, by host
-	Unasked   []string `json:"unasked,omitempty"` // hosts that could not be asked, and why
+	Cluster   string   `json:"cluster,omitempty"` // the etcd cluster ID
+	Err       string   `json:"error,omitempty"`   // why the members could not be listed
+	Why       []string `json:"why,omitempty"`     // the details of Err, by host
+	Unasked   []string `json:"unasked,omitempty"` // hosts that could not be queried, and why
 	Conflict  string   `json:"conflict,omitempty"`
-	Agreed    bool     `json:"agreed"` // a quorum agreed to the list
+	Agreed    bool     `json:"agreed"` // a quorum confirmed the member list
 	Quorum    bool     `json:"quorum"`
 	Voters    int      `json:"voters"`
-	Serving   int      `json:"serving"`   // voters that serve
-	Tolerance string   `json:"tolerance"` // what the loss of one member would do
+	Serving   int      `json:"serving"`   // the number of voters that are serving
+	Tolerance string   `json:"tolerance"` // the impact of losing one member
 	Members   []Member `json:"members"`
 }
 
@@ -33,13 +33,13 @@ type Member struct {
 	ID        string       `json:"id"`
 	Name      string       `json:"name"`
 	PeerURL   string       `json:"peerURL,omitempty"`
-	ClientURL string       `json:"clientURL,omitempty"` // none before it has started
-	InFile    bool         `json:"inFile"`              // the cluster file names its host
+	ClientURL string       `json:"clientURL,omitempty"` // empty until the member has started
+	InFile    bool         `json:"inFile"`              // the cluster file lists its host
 	Role      string       `json:"role"`
 	Healthy   bool         `json:"healthy"`
-	Why       string       `json:"why,omitempty"`     // it is not
-	Unknown   bool         `json:"unknown,omitempty"` // its host could not be asked, so that it may be healthy
-	Asked     bool         `json:"asked"`             // it gave its own status
+	Why       string       `json:"why,omitempty"`     // why it is not healthy
+	Unknown   bool         `json:"unknown,omitempty"` // its host could not be queried, so it may be healthy
+	Asked     bool         `json:"asked"`             // it reported its own status
 	Term      uint64       `json:"term,omitempty"`
 	Index     uint64       `json:"index,omitempty"`
 	Applied   uint64       `json:"applied,omitempty"`
@@ -48,14 +48,14 @@ type Member struct {
 	DBUsed    int64        `json:"dbUsedBytes,omitempty"`
 	Quota     int64        `json:"dbQuotaBytes,omitempty"`
 	Version   string       `json:"version,omitempty"`
-	Alarms    []Alarm      `json:"alarms,omitempty"` // raised, of all members, as this one has them
-	Errors    []string     `json:"errors,omitempty"` // other trouble: "no leader"
+	Alarms    []Alarm      `json:"alarms,omitempty"` // the active alarms of all members, as this member sees them
+	Errors    []string     `json:"errors,omitempty"` // other errors, such as "no leader"
 }
 
 // Alarm is an alarm that a member has raised.
 type Alarm struct {
 	Kind   string `json:"kind"`   // NOSPACE | CORRUPT
-	Member string `json:"member"` // its host, or its id when no host is known
+	Member string `json:"member"` // its host, or its ID if the host is unknown
 }
 
 func (a Alarm) String() string { return "alarm " + a.Kind + " on " + a.Member }
@@ -64,12 +64,12 @@ func (a Alarm) String() string { return "alarm " + a.Kind + " on " + a.Member }
 const (
 	RoleLeader    = "leader"
 	RoleFollower  = "follower"
-	RoleVoter     = "voter" // which of the two is not known
+	RoleVoter     = "voter" // a leader or a follower; which is unknown
 	RoleLearner   = "learner"
 	RoleUnstarted = "unstarted"
 )
 
-// EtcdOf is etcd as an observation has it.
+// EtcdOf returns the state of etcd in an observation.
 func EtcdOf(ob *observe.Observation) Etcd {
 	e := Etcd{Agreed: ob.Etcd.Agreed, Conflict: ob.Have.Conflict, Members: []Member{}}
 	e.Unasked, _ = unasked(ob, func(id model.HostID) bool {
@@ -137,7 +137,7 @@ func memberOf(ob *observe.Observation, id model.HostID) Member {
 	return out
 }
 
-// alarms have hosts where etcd has numbers.
+// alarms returns the alarms in a member's status, with member IDs replaced by host names.
 func alarms(ob *observe.Observation, st etcd.Status) (out []Alarm) {
 	for _, a := range st.Alarms {
 		of := fmt.Sprintf("member %x", a.Member)
@@ -151,12 +151,12 @@ func alarms(ob *observe.Observation, st etcd.Status) (out []Alarm) {
 	return out
 }
 
-// corrupt says that CORRUPT is raised, with which nobody reads or writes.
+// corrupt reports whether the CORRUPT alarm is active, which blocks all reads and writes.
 func corrupt(st etcd.Status) bool {
 	return slices.ContainsFunc(st.Alarms, func(a etcd.Alarm) bool { return a.Kind == etcd.Corrupt })
 }
 
-// silent is why a member does not serve.
+// silent explains why a member is not serving.
 func silent(id model.HostID, f inspect.Facts, asked bool) string {
 	u := f.Services[model.Etcd]
 	switch {
@@ -176,7 +176,7 @@ func silent(id model.HostID, f inspect.Facts, asked bool) string {
 	return "running, but not serving"
 }
 
-// tolerance is the answer to: and if a member were lost now?
+// tolerance describes whether etcd has quorum, and what losing a member now would do.
 func (e Etcd) tolerance(c model.Cluster) string {
 	need := e.Voters/2 + 1
 	switch spare := e.Serving - need; {
@@ -203,13 +203,13 @@ func number(n int) string {
 	return fmt.Sprint(n)
 }
 
-// Problems are what is down or could not be asked, a line each.
+// Problems returns a line for everything that is down or could not be queried.
 func (e Etcd) Problems() []string { return append(e.unknown(), e.down()...) }
 
-// unknown is what could not be asked.
+// unknown returns a line for everything that could not be queried.
 func (e Etcd) unknown() []string {
 	out := slices.Clone(e.Unasked)
-	if e.Err != "" && (len(e.Why) > 0 || len(out) == 0) { // else nobody was asked, which is told
+	if e.Err != "" && (len(e.Why) > 0 || len(out) == 0) { // otherwise Unasked already explains it
 		out = append(out, "etcd's members are not known: "+e.Err)
 	}
 	return out
@@ -228,7 +228,7 @@ func (e Etcd) down() (out []string) {
 	return append(out, e.complaints()...)
 }
 
-// complaints are what members say is wrong; alarms they all tell alike.
+// complaints returns the alarms and errors that the members report. Every member reports every alarm, so each is listed once.
 func (e Etcd) complaints() (out []string) {
 	told := map[Alarm]bool{}
 	for _, m := range e.Members {
@@ -245,8 +245,7 @@ func (e Etcd) complaints() (out []string) {
 	return out
 }
 
-// etcd is the same as a part of the whole: a host that could not be reached is
-// told among the hosts.
+// etcd adds etcd's state to the cluster status. Unreachable hosts are reported with the hosts instead.
 func (s *Status) etcd(ob *observe.Observation) {
 	s.Etcd = EtcdOf(ob)
 	if s.Etcd.Err != "" && ob.Have.CAsCreated.Is(false) {

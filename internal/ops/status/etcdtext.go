@@ -8,8 +8,7 @@ import (
 	"quorate.dev/quorate/internal/util/plain"
 )
 
-// Text is etcd for people: each member, what is down, and last whether there
-// is a quorum and what it tolerates.
+// Text formats etcd's state: the members, what is down, and finally the quorum and fault tolerance.
 func (e Etcd) Text() string {
 	var b plain.Table
 	if e.Cluster != "" {
@@ -40,7 +39,7 @@ func (e Etcd) Text() string {
 	return b.String()
 }
 
-// MembersText is the member list for people.
+// MembersText formats the member list.
 func (e Etcd) MembersText() string {
 	var b plain.Table
 	if r := e.remembered(); r != "" {

@@ -17,10 +17,10 @@ type OtherCertificate struct {
 	Path string             `json:"path"`
 }
 
-// Failures are the problems other than risks: what is down, or could not be queried.
+// Failures returns the problems other than risks: what is down, or could not be queried.
 func (s Status) Failures() []string { return lists.Without(s.Problems, s.AtRisk) }
 
-// risks reports what expires, a maintenance timer that has stopped, and backups that fail.
+// risks reports upcoming expiries, a stopped maintenance timer, and failing backups.
 func (s *Status) risks(ob *observe.Observation, now time.Time) {
 	s.OtherCertificates = []OtherCertificate{}
 	for _, e := range ob.Expiries(now) {
@@ -33,7 +33,7 @@ func (s *Status) risks(ob *observe.Observation, now time.Time) {
 		}
 		s.OtherCertificates = append(s.OtherCertificates, OtherCertificate{c, e.Kind, e.Path})
 	}
-	var down, atRisk, notes finding.List // a list names all hosts that have the same finding at once
+	var down, atRisk, notes finding.List // a List merges the same finding on several hosts
 	for _, r := range ob.Risks(now) {
 		switch {
 		case r.Kind == observe.ManagedExpiry && s.due(r.Host), r.Kind == observe.UserExpiry && r.Expired: // certs has reported it
@@ -57,7 +57,7 @@ func (s *Status) due(host string) bool {
 
 func daysLeft(notAfter, now time.Time) int { return int(notAfter.Sub(now).Hours() / 24) }
 
-// watched are the certificates that count for a host's row: those that a kubelet rotates only when it is late.
+// watched returns the certificates that count toward a host's row. One that a kubelet rotates counts only if its rotation is overdue.
 func (s Status) watched() []Certificate {
 	all := slices.Clone(s.Certificates)
 	for _, c := range s.OtherCertificates {
@@ -68,7 +68,7 @@ func (s Status) watched() []Certificate {
 	return all
 }
 
-// caRows has one row for each CA, and one more for each copy of it that expires on another day.
+// caRows returns one row for each CA, plus one for each copy of it that expires on a different day.
 func (s Status) caRows() (rows [][]string) {
 	for _, c := range s.OtherCertificates {
 		row := []string{c.Name, c.NotAfter.UTC().Format(time.DateOnly), fmt.Sprintf("%d days", c.Days)}

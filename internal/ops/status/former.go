@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// former says who still uses the endpoints that go on beside the new one, as far as
-// quorate's own load balancers serve them: by the sockets, and by what they are told to use.
+// former reports who still uses the former endpoints that quorate's own load balancers serve, judging by open connections and by the
+// clients' configuration.
 func (s *Status) former(ob *observe.Observation) {
 	present := ob.Goal.File.Spec.ControlPlaneEndpoint
 	for _, e := range ob.Goal.Base.Former() {

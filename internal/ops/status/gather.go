@@ -15,11 +15,11 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// farOff is a clock that is worth a word.
+// farOff is the clock skew above which a note is added.
 const farOff = 2 * time.Second
 
-// unasked says why hosts of the file could not be asked, once for all of which it is
-// true: it is the first thing to mend, and says nothing of them.
+// unasked reports why hosts in the file could not be queried, grouping hosts with the same reason. This is the first thing to fix, and
+// does not imply that they are down.
 func (s *Status) unasked(ob *observe.Observation) {
 	says, asked := unasked(ob, func(id model.HostID) bool {
 		_, wanted := ob.Goal.File.Host(string(id))
@@ -31,13 +31,13 @@ func (s *Status) unasked(ob *observe.Observation) {
 	s.blind = asked == 0 && len(says) > 0
 }
 
-// QueryFailures says why hosts could not be asked, each reason once.
+// QueryFailures returns the reasons why hosts could not be queried, one line per reason.
 func QueryFailures(ob *observe.Observation) []string {
 	says, _ := unasked(ob, func(model.HostID) bool { return true })
 	return says
 }
 
-// unasked are the reasons why some hosts could not be asked, and how many could.
+// unasked returns the reasons why some of the selected hosts could not be queried, and the number that could.
 func unasked(ob *observe.Observation, of func(model.HostID) bool) (says []string, asked int) {
 	var by lists.Groups[string, model.HostID]
 	for _, id := range lists.Where(ob.IDs(), of) {
@@ -73,7 +73,7 @@ func (s *Status) hosts(ob *observe.Observation, changes map[model.HostID]int) {
 			h.Why = host.Reason(f.Err, string(id))
 		}
 		switch {
-		case m.Unlisted && ob.API.Err == nil: // said below
+		case m.Unlisted && ob.API.Err == nil: // reported below
 		case f.Err != nil && !ok:
 			if _, left := ob.API.Left(id); left && !m.Unresponsive {
 				s.note("%s was removed from the file, and its cleanup is not verified because it could not be queried: %s", id, h.Why)
@@ -85,7 +85,7 @@ func (s *Status) hosts(ob *observe.Observation, changes map[model.HostID]int) {
 			}
 		case !ok && m.Clean.Is(false) && m.Obstacle.Is(""):
 			s.note("%s was removed from the file and is not cleaned up yet: run quorate apply", id)
-		case f.Err != nil: // told first of all
+		case f.Err != nil: // already reported by unasked
 		default:
 			h.Why = cmp.Or(m.Obstacle.Or(""), m.LeftOut)
 			if h.Why != "" {
@@ -106,7 +106,7 @@ func (s *Status) hosts(ob *observe.Observation, changes map[model.HostID]int) {
 	}
 }
 
-// unmarkedHosts are those of an adopted cluster that bear no mark of it.
+// unmarkedHosts returns the hosts of an adopted cluster that have no marker file.
 func unmarkedHosts(c model.Cluster) []model.HostID {
 	return lists.Where(c.IDs(), func(id model.HostID) bool { return c.Hosts[id].Marked.Is(false) && c.Hosts[id].Roles != 0 })
 }

@@ -19,9 +19,8 @@ import (
 
 const copyTime = 15 * time.Minute
 
-// onDisk reads a copy of the database of the host's own member. The copy holds the
-// cluster's Secrets, so it loses its name before anything is in it: it is gone when this
-// process ends, however that happens.
+// onDisk reads a copy of the database of the host's own etcd member. The copy contains the cluster's Secrets, so it is unlinked before
+// anything is written to it, and disappears however this process exits.
 func (s Source) onDisk(ctx context.Context, prefixes []string) (content, error) {
 	dir := s.Flag("etcd", "data-dir")
 	if dir == "" {
@@ -32,7 +31,7 @@ func (s Source) onDisk(ctx context.Context, prefixes []string) (content, error) 
 	if err != nil {
 		return content{}, err
 	}
-	if os.Remove(f.Name()) != nil { // Windows removes no open file
+	if os.Remove(f.Name()) != nil { // Windows cannot remove an open file
 		defer os.Remove(f.Name())
 	}
 	defer f.Close()
@@ -49,7 +48,7 @@ func (s Source) onDisk(ctx context.Context, prefixes []string) (content, error) 
 	return c, nil
 }
 
-// database reads the members, which a bucket holds as JSON, and the values of the keys with the prefixes.
+// database reads the members, which are stored as JSON in a bucket, and the values of all keys with one of the prefixes.
 func database(f *os.File, prefixes []string) (c content, err error) {
 	db, err := etcd.ReadDatabase(f)
 	if err != nil {

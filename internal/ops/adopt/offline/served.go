@@ -18,15 +18,15 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// A member without a leader takes connections and says nothing; one that answers may have
+// A member without a leader accepts connections but does not respond, so the first timeout is short. A member that does respond may have
 // many nodes to send.
 const (
 	answerTime = 5 * time.Second
 	readTime   = time.Minute
 )
 
-// served asks the members that the API server names. They go on past the end of their
-// certificates for as long as their connections to each other last.
+// served queries the members in the API server's --etcd-servers. Members keep working after their certificates have expired, for as long
+// as their peer connections stay open.
 func (s Source) served(ctx context.Context, prefixes []string) (content, error) {
 	roots, client, err := s.credentials(ctx)
 	if err != nil {
@@ -74,8 +74,8 @@ func (s Source) ask(ctx context.Context, config *tls.Config, at string, prefixes
 	return c, nil
 }
 
-// credentials are those of the API server for etcd. In the place of a certificate that has
-// expired one like it is issued, which is held in memory only.
+// credentials returns the API server's etcd CA and client certificate. If that certificate has expired, it issues an equivalent one,
+// which is held in memory only.
 func (s Source) credentials(ctx context.Context) (roots *x509.CertPool, client tls.Certificate, err error) {
 	var files [3][]byte
 	for i, flag := range []string{"etcd-cafile", "etcd-certfile", "etcd-keyfile"} {
@@ -104,7 +104,7 @@ func (s Source) credentials(ctx context.Context) (roots *x509.CertPool, client t
 	return roots, client, err
 }
 
-// caKey is the key of etcd's authority, by kubeadm's name for it or by cfssl's.
+// caKey returns the etcd CA key, trying kubeadm's and cfssl's file names before s.CAKey.
 func (s Source) caKey(ctx context.Context) ([]byte, error) {
 	cert := s.Flag("kube-apiserver", "etcd-cafile")
 	for _, end := range []string{".key", "-key.pem"} {

@@ -19,32 +19,31 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// Source is a control plane.
+// Source is the control plane node to read from.
 type Source struct {
 	Host host.Host
-	// Flag is the value of a flag of kube-apiserver or etcd there; "": it has none.
+	// Flag returns the value of a kube-apiserver or etcd flag on the host, or "" if it is not set.
 	Flag func(program, name string) string
-	// CAKey is the key of etcd's authority; nil: it lies beside the certificate.
+	// CAKey is the etcd CA key to use if none is stored next to the CA certificate. It may be nil.
 	CAKey []byte
 }
 
-// Cluster is what etcd keeps.
+// Cluster is the cluster state that was read from etcd.
 type Cluster struct {
-	From       string // where it was read, for people
+	From       string // a human-readable description of the source
 	Members    []etcd.Member
 	Nodes      []corev1.Node
 	ConfigMaps map[string]map[string]string // by NAMESPACE/NAME
 }
 
-// content is etcd's members, and values by their keys.
+// content is etcd's member list and the raw values by key.
 type content struct {
 	from    string
 	members []etcd.Member
 	values  map[string][]byte
 }
 
-// Read reads the members, the nodes, and those of some ConfigMaps (NAMESPACE/NAME) that
-// there are.
+// Read returns the etcd members, the nodes, and those of the given ConfigMaps (NAMESPACE/NAME) that exist.
 func Read(ctx context.Context, s Source, configMaps ...string) (Cluster, error) {
 	root := path.Join("/", cmp.Or(s.Flag("kube-apiserver", "etcd-prefix"), "registry"))
 	nodes, named := path.Join(root, "minions")+"/", path.Join(root, "configmaps")+"/"
@@ -78,7 +77,7 @@ func Read(ctx context.Context, s Source, configMaps ...string) (Cluster, error) 
 	return out, nil
 }
 
-// decode reads an object as API servers store it: protobuf in an envelope, or JSON.
+// decode decodes an object in the API server's storage format: protobuf in an envelope, or JSON.
 func decode(value []byte, into interface{ Unmarshal([]byte) error }) error {
 	if bytes.HasPrefix(value, []byte("k8s:enc:")) {
 		return errors.New("it is encrypted")

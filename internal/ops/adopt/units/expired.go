@@ -11,15 +11,15 @@ import (
 	"quorate.dev/quorate/internal/ops/adopt/offline"
 )
 
-// Expired says that a certificate has expired that a component uses.
+// Expired reports whether any certificate that a component uses has expired.
 func (c Cluster) Expired() bool {
 	return slices.ContainsFunc(c.Hosts, func(h Host) bool {
 		return slices.ContainsFunc(h.Certs, func(c Certificate) bool { return c.Problem == "" && h.now.After(c.Until) })
 	})
 }
 
-// dropLeftovers forgets the units that fail. Only expired certificates explain why one of
-// the cluster's would; and a kubelet is one of those only where it has had a node.
+// dropLeftovers discards failing units as leftovers, unless expired certificates could explain the failure. Even then, a failing kubelet
+// is kept only if its host is registered as a node.
 func (c *Cluster) dropLeftovers() {
 	expired := c.Expired()
 	for i, h := range c.Hosts {
@@ -30,7 +30,7 @@ func (c *Cluster) dropLeftovers() {
 	}
 }
 
-// fromEtcd reads the nodes past the API server of a host, and asks its program for the version.
+// fromEtcd reads the nodes from etcd, bypassing a host's API server, and gets the version from the kube-apiserver binary.
 func (c *Cluster) fromEtcd(ctx context.Context, h host.Host, seen Host, caKey []byte) error {
 	kept, err := offline.Read(ctx, offline.Source{Host: h, Flag: seen.flag, CAKey: caKey})
 	if err != nil {

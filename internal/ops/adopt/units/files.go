@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// Certificate is one that a component uses, the first of its file.
+// Certificate describes the first certificate in a file that a component uses.
 type Certificate struct {
 	Path    string    `json:"path"`
 	Subject string    `json:"subject"`
@@ -59,14 +59,14 @@ func certificate(path string, text []byte) Certificate {
 	return c
 }
 
-// readFiles reads the answer of files.sh.
+// readFiles parses the output of files.sh.
 func (h *Host) readFiles(a host.Reply) {
 	for _, part := range a.Names() {
 		kind, p, _ := strings.Cut(part, " ")
 		body, _ := a.Part(part)
 		switch kind {
 		case "cert":
-			if c := certificate(p, body); len(body) > 0 { // a public key alone is none
+			if c := certificate(p, body); len(body) > 0 { // empty if the file has only a public key
 				h.Certs = append(h.Certs, c)
 			}
 		case "conf":

@@ -19,25 +19,23 @@ import (
 	"quorate.dev/quorate/internal/pki/kubeconfig"
 )
 
-// Cluster is all that was seen of one.
+// Cluster is everything that was observed about a cluster.
 type Cluster struct {
 	Hosts []Host `json:"hosts"`
-	// Nodes are the nodes that the API names, by their address. NodesErr is why
-	// they are not known.
+	// Nodes maps each registered node's address to its name. NodesErr explains why the nodes could not be listed.
 	Nodes    map[string]string `json:"nodes"`
 	NodesErr string            `json:"nodesProblem,omitempty"`
-	Version  string            `json:"version,omitempty"` // of the API server that was asked
-	stored   string            // where the nodes were read; "": an API server has told them
+	Version  string            `json:"version,omitempty"` // of the API server that was queried
+	stored   string            // the source of the nodes, or "" if an API server listed them
 }
 
-// Find looks at hosts that a person has named, and at those that they name: in
-// etcd's and the API servers' flags, behind the load balancer, and as nodes.
-// Connect reaches a host by its address; nil: only the named ones are looked at.
-// caKey is as in Options.
+// Find inspects the seeds, and then the hosts that they refer to: in the flags of etcd and the API servers, as load balancer backends,
+// and as nodes. connect opens a connection to a discovered host; if it is nil, only the seeds are inspected. caKey is the same as
+// Options.CAKey.
 func Find(ctx context.Context, seeds []host.Host, caKey []byte, connect func(name, address string) host.Host) Cluster {
 	c := Cluster{Hosts: lookAll(ctx, seeds), Nodes: map[string]string{}}
 	c.askNodes(ctx, seeds, caKey)
-	for range 2 { // those that the first name may name others
+	for range 2 { // discovered hosts may refer to further hosts
 		if connect == nil {
 			break
 		}
@@ -66,7 +64,7 @@ func Find(ctx context.Context, seeds []host.Host, caKey []byte, connect func(nam
 	return c
 }
 
-// rank puts control planes first.
+// rank sorts control plane nodes first.
 func rank(h Host) int {
 	if _, is := h.Service("kube-apiserver"); is {
 		return 0
@@ -80,7 +78,7 @@ func lookAll(ctx context.Context, hosts []host.Host) []Host {
 	return out
 }
 
-// own is which of the addresses that others use is the host's.
+// own returns the first of the named addresses that belongs to the host, or else the host's first address.
 func (h Host) own(named []string) string {
 	for _, a := range named {
 		if slices.Contains(h.addresses, a) {
@@ -93,7 +91,7 @@ func (h Host) own(named []string) string {
 	return ""
 }
 
-// hostOf is the host in a URL, or before a port.
+// hostOf returns the host part of a URL or of host:port.
 func hostOf(at string) string {
 	if u, err := url.Parse(at); err == nil && u.Host != "" {
 		at = u.Host
@@ -104,7 +102,7 @@ func hostOf(at string) string {
 	return at
 }
 
-// named are the addresses of hosts that something of the cluster names.
+// named returns the sorted host addresses that appear in the cluster's flags, load balancers and nodes.
 func (c Cluster) named() (out []string) {
 	add := func(at string) {
 		at = hostOf(at)
@@ -138,8 +136,8 @@ func (c Cluster) named() (out []string) {
 	return out
 }
 
-// askNodes asks an API server for its nodes, with the certificate of the
-// controller-manager of its host, which is held in memory only.
+// askNodes lists the nodes through an API server, using the credentials of the controller manager on the same host. They are held in
+// memory only.
 func (c *Cluster) askNodes(ctx context.Context, seeds []host.Host, caKey []byte) {
 	c.NodesErr = "no API server was found"
 	for i, h := range c.Hosts {
@@ -165,7 +163,7 @@ func (c *Cluster) askNodes(ctx context.Context, seeds []host.Host, caKey []byte)
 	}
 }
 
-// nodesOf asks for the nodes, and for the version of the API server.
+// nodesOf queries a host's API server for the nodes and for its version.
 func nodesOf(ctx context.Context, h host.Host, seen Host) (nodes []kubeapi.NodeStatus, version string, err error) {
 	file := seen.flag("kube-controller-manager", "kubeconfig")
 	if file == "" {

@@ -12,10 +12,10 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// soon is how long before its end a certificate is worth a word.
+// soon is how long before its expiry a certificate is reported.
 const soon = 60 * 24 * time.Hour
 
-// findings are what stands out, host by host, and then of the whole.
+// findings returns the findings for each host, followed by those for the cluster as a whole.
 func (c Cluster) findings() Findings {
 	g := new(Findings)
 	for _, h := range c.Hosts {
@@ -116,13 +116,12 @@ func (h Host) certs(g *Findings) {
 	}
 }
 
-// beside is where cfssl puts the key of a certificate.
+// beside returns the path at which cfssl stores a certificate's key.
 func beside(cert string) string {
 	return strings.TrimSuffix(cert, path.Ext(cert)) + "-key" + path.Ext(cert)
 }
 
-// keys say where the authorities' keys are, and which certificates with the names
-// of hosts several of them share.
+// keys reports CAs whose key was not found, and server certificates whose key is shared by several hosts.
 func (c Cluster) keys(g *Findings) {
 	at, found := map[string][]string{}, map[string]bool{}
 	var shared, cas []string
@@ -169,7 +168,7 @@ func (c Cluster) masters() (out []string) {
 	return out
 }
 
-// names are lists of servers that do not agree with what runs.
+// names reports server lists that do not match the servers that are running.
 func (c Cluster) names(g *Findings) {
 	var etcd, api []string
 	for _, h := range c.Hosts {
@@ -179,7 +178,7 @@ func (c Cluster) names(g *Findings) {
 		if _, is := h.Service("kube-apiserver"); is {
 			api = append(api, h.Address)
 		}
-		if h.Problem != "" { // it may run either
+		if h.Problem != "" { // not inspected, so it may run either
 			etcd, api = append(etcd, h.Address), append(api, h.Address)
 		}
 	}
@@ -201,8 +200,8 @@ func (c Cluster) names(g *Findings) {
 	}
 }
 
-// compare says which servers of a list do not run, and which that run are not in
-// it. A list of other servers altogether is nobody's business here.
+// compare reports listed servers that are not running, and running servers that are not listed. It ignores a list that contains none of
+// the running servers, because that list serves another purpose.
 func (g *Findings) compare(host, list string, has, runs []string, what string) {
 	in := lists.Map(has, hostOf)
 	if !slices.ContainsFunc(in, func(at string) bool { return slices.Contains(runs, at) }) {

@@ -23,10 +23,10 @@ var unitsScript string
 //go:embed files.sh
 var filesScript string
 
-// lookTimeout bounds one question to a host.
+// lookTimeout is the time limit for one query to a host.
 const lookTimeout = 30 * time.Second
 
-// Host is what was seen on one host. Problem says why nothing was.
+// Host is what was observed on one host. Problem is set if the host could not be inspected.
 type Host struct {
 	arch      string
 	Name      string        `json:"name"`
@@ -37,28 +37,28 @@ type Host struct {
 	Confs     []Kubeconfig  `json:"kubeconfigs"`
 	Balancers []Balancer    `json:"loadBalancers"`
 	Keys      []Key         `json:"privateKeys"`
-	kubelet   [2]string     // its serving certificate and the key of that, by its configuration
+	kubelet   [2]string     // the serving certificate and key paths in the kubelet's configuration
 	addresses []string
 	now       time.Time
-	by        string // the name by which it was reached
+	by        string // the name under which quorate connected to it
 }
 
-// Service is a unit in which one of the cluster's programs runs.
+// Service is a systemd unit that runs one of the cluster's components.
 type Service struct {
-	Component string `json:"component"` // the program's name
+	Component string `json:"component"` // the binary's name
 	Unit      string `json:"unit"`
 	Binary    string `json:"program"`
-	Active    string `json:"active"`  // as systemd says it
+	Active    string `json:"active"`  // as reported by systemd
 	Enabled   string `json:"enabled"` // at boot
 	// Files are its unit file, its drop-ins and its environment files.
 	Files []string `json:"files"`
 	Flags []Flag   `json:"flags"`
-	// Changed says that the process runs with other flags than its files say.
+	// Changed is true if the running process has different flags from those in the unit's files.
 	Changed bool `json:"changedSinceStart,omitempty"`
-	// Problem says why its files are not understood.
+	// Problem explains why the unit's files could not be parsed.
 	Problem string `json:"problem,omitempty"`
 	flags   edit.Flags
-	fails   bool // it is to run, and has no process
+	fails   bool // the unit should be running but has no process
 }
 
 // Flag is one flag of a service.
@@ -67,7 +67,7 @@ type Flag struct {
 	Values []string `json:"values"`
 }
 
-// Key is a file with a private key. Its content is never told.
+// Key describes a private key file. Its content is never reported.
 type Key struct {
 	Path   string `json:"path"`
 	Mode   string `json:"mode"`
@@ -85,22 +85,22 @@ type Balancer struct {
 	Problem string   `json:"problem,omitempty"`
 }
 
-// Pool is a group of its servers.
+// Pool is a group of backend servers in a Balancer.
 type Pool struct {
 	Name    string   `json:"name"`
 	Servers []string `json:"servers"`
 	Down    []string `json:"down,omitempty"`
 }
 
-// Kubeconfig is one that a component or a person uses.
+// Kubeconfig describes a kubeconfig file of a component or a user.
 type Kubeconfig struct {
 	Path    string `json:"path"`
 	Server  string `json:"server,omitempty"`
 	Problem string `json:"problem,omitempty"`
-	holds   bool   // its certificate is in it
+	holds   bool   // the client certificate is embedded
 }
 
-// Service is the one of a component, and whether there is one.
+// Service returns the service that runs a component, if there is one.
 func (h Host) Service(component string) (Service, bool) {
 	i := slices.IndexFunc(h.Services, func(s Service) bool { return s.Component == component })
 	if i < 0 {
@@ -109,13 +109,13 @@ func (h Host) Service(component string) (Service, bool) {
 	return h.Services[i], true
 }
 
-// flag is the value of a component's flag; "" when it has none.
+// flag returns the value of a component's flag, or "" if it is not set.
 func (h Host) flag(component, name string) string {
 	s, _ := h.Service(component)
 	return s.flags.One(name)
 }
 
-// Inspect looks at one host. What cannot be seen is in the answer.
+// Inspect inspects one host. Errors are reported in the Problem fields of the result.
 func Inspect(ctx context.Context, h host.Host) Host {
 	ask := func(what, text string) (host.Reply, error) {
 		ctx, cancel := context.WithTimeout(ctx, lookTimeout)
@@ -141,7 +141,7 @@ func Inspect(ctx context.Context, h host.Host) Host {
 
 var inet = regexp.MustCompile(` inet6? ([^ /]+)`)
 
-// readUnits reads the answer of units.sh.
+// readUnits parses the output of units.sh.
 func (h *Host) readUnits(a host.Reply) {
 	h.Name, h.arch = a.Text("hostname"), a.Text("arch")
 	for _, m := range inet.FindAllStringSubmatch(a.Text("address"), -1) {
@@ -167,7 +167,7 @@ func (h *Host) readUnits(a host.Reply) {
 	slices.SortFunc(h.Services, func(a, b Service) int { return strings.Compare(a.Component+a.Unit, b.Component+b.Unit) })
 }
 
-// readService reads the files of a unit.
+// readService parses the files of a unit.
 func readService(a host.Reply, component, unit, program string, argv []string) Service {
 	s := Service{Component: component, Unit: strings.TrimSuffix(unit, ".service"), Binary: program, Files: []string{}, Flags: []Flag{}}
 	w := service.ReadWritten(a.Text("unit "+unit), func(p string) (string, bool) {
@@ -184,13 +184,13 @@ func readService(a host.Reply, component, unit, program string, argv []string) S
 		return s
 	}
 	s.take(u.Flags())
-	if len(argv) > 0 && path.Base(argv[0]) == path.Base(u.Binary()) { // nginx writes its title over its arguments
+	if len(argv) > 0 && path.Base(argv[0]) == path.Base(u.Binary()) { // nginx overwrites its arguments
 		s.Changed = !edit.ReadArguments(argv[1:]).Equal(edit.ReadArguments(u.Words()))
 	}
 	return s
 }
 
-// secretFlag has a value that is a secret by itself.
+// secretFlag matches the flags whose value is itself a secret.
 var secretFlag = regexp.MustCompile(`password$|^(bootstrap-)?token$`)
 
 func (s *Service) take(flags edit.Flags) {
@@ -204,13 +204,13 @@ func (s *Service) take(flags edit.Flags) {
 	}
 }
 
-// files are what is still to be read on a host.
+// files lists the paths to read on a host.
 type files struct{ certs, confs, kubelets, balancers, keys []string }
 
-// plainPath is a path that goes into a script as it is.
+// plainPath matches paths that are safe to put in a script without escaping.
 var plainPath = regexp.MustCompile(`^(/[A-Za-z0-9_.@:+-]+)+$`)
 
-// wanted are the files that the flags of the services name.
+// wanted returns the files that the services' flags refer to, and the kubeconfigs in homes.
 func (h Host) wanted(homes []string) files {
 	f := files{confs: slices.Clone(homes)}
 	for _, s := range h.Services {
@@ -226,7 +226,7 @@ func (h Host) wanted(homes []string) files {
 			if keyFlag.MatchString(name) {
 				f.keys = append(f.keys, p)
 			}
-			if certFlag.MatchString(name) { // cfssl puts the key of a CA beside it
+			if certFlag.MatchString(name) { // cfssl stores a CA's key next to its certificate
 				f.certs = append(f.certs, p)
 				f.keys = append(f.keys, beside(p), strings.TrimSuffix(p, path.Ext(p))+".key")
 			}
@@ -247,7 +247,7 @@ var (
 	keyFlag  = regexp.MustCompile(`(^|-)(key-?file|client-key)$`)
 )
 
-// config is where a balancer has its configuration.
+// config returns the path of a load balancer's configuration file, or "" for other services.
 func (s Service) config() string {
 	switch s.Component {
 	case "nginx":

@@ -15,32 +15,31 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// Options are what a person has said of the cluster.
+// Options holds what the user specified about the cluster.
 type Options struct {
-	Name string // "": kubernetes
+	Name string // defaults to "kubernetes"
 	SSH  spec.SSH
-	// Of are the addresses at which SSH finds hosts, and what is their own of it, by
-	// the names by which they were reached.
+	// Of holds each host's SSH address and settings, keyed by the name under which quorate connected to it.
 	Of  map[string]spec.Host
 	Now time.Time
-	// CAKey is the key of the certificate authority, and CAKeyFile where it lies on the
-	// operator's machine; nil and "": it lies on a control plane.
+	// CAKey is the CA's private key, and CAKeyFile its path on the operator's machine. Both are empty if the key is stored on a control
+	// plane node.
 	CAKey     []byte
 	CAKeyFile string
 }
 
-// maker turns what was found into a cluster file.
+// maker turns an inspected cluster into a cluster file.
 type maker struct {
 	Cluster
 	Options
-	first Host // the control plane whose word is taken where all say the same
+	first Host // the control plane node that supplies the values which should be equal on all
 	file  spec.Cluster
-	no    []string // why there is no file
+	no    []string // the reasons why no file can be written
 }
 
 func (m *maker) refuse(format string, args ...any) { m.no = append(m.no, fmt.Sprintf(format, args...)) }
 
-// File is the cluster file. The error says all that stands in its way.
+// File returns the cluster file, or an error that lists every reason why none can be written.
 func (c Cluster) File(o Options) ([]byte, error) {
 	m := &maker{Cluster: c, Options: o}
 	m.compose()
@@ -92,12 +91,12 @@ func (m *maker) compose() {
 	for _, of := range []*map[string]string{&s.Adopted.Paths, &s.Adopted.Ports, &s.Adopted.Units, &s.Adopted.Addresses,
 		&s.Adopted.Certificates} {
 		if len(*of) == 0 {
-			*of = nil // it says nothing
+			*of = nil // omit it from the file
 		}
 	}
 }
 
-// program is what runs a component.
+// program returns the name of a component's binary.
 func program(v model.Component) string {
 	if v == model.Nginx {
 		return "nginx"
@@ -105,8 +104,7 @@ func program(v model.Component) string {
 	return v.String()
 }
 
-// runs says whether the host runs a component. An nginx that leads to no API server
-// is somebody's web server.
+// runs reports whether the host runs a component. An nginx counts only if it is a load balancer, not a plain web server.
 func (h Host) runs(v model.Component) bool {
 	s, is := h.Service(program(v))
 	if v == model.Nginx {
@@ -115,7 +113,7 @@ func (h Host) runs(v model.Component) bool {
 	return is && s.Unit != ""
 }
 
-// door is the nginx that leads to API servers; nil: there is none.
+// door returns the configuration of the host's nginx if it has backends, which are taken to be API servers, or else nil.
 func (h Host) door() *Balancer {
 	s, _ := h.Service("nginx")
 	for i, b := range h.Balancers {
@@ -126,7 +124,7 @@ func (h Host) door() *Balancer {
 	return nil
 }
 
-// components are those that the file names.
+// components returns the components that spec.adopted.runs can list.
 func components() (out []model.Component) {
 	for v := range model.NumComponents {
 		if slices.Contains(spec.AdoptedKeys("Runs"), v.String()) {
@@ -160,7 +158,7 @@ func (m *maker) hosts() {
 		case node:
 			one.Roles = []string{spec.RoleWorker}
 		default:
-			continue // a load balancer's host, or none of the cluster's
+			continue // a load balancer host, or not part of the cluster
 		}
 		s.Hosts, s.Adopted.Hosts = append(s.Hosts, one), append(s.Adopted.Hosts, name)
 		for _, v := range components() {
@@ -171,8 +169,8 @@ func (m *maker) hosts() {
 	}
 }
 
-// endpoint is what kubelets use, or without any the administrators of the first
-// control plane.
+// endpoint records the endpoint and the load balancer kind. The endpoint comes from the kubelets' kubeconfigs or, if there are none, from
+// a kubeconfig on the first control plane node.
 func (m *maker) endpoint() {
 	s, server := &m.file.Spec, ""
 	for _, h := range m.Hosts {
@@ -204,12 +202,12 @@ func (m *maker) endpoint() {
 	default:
 		s.LoadBalancer.Kind, s.ControlPlaneEndpoint = spec.ExternalBalancer, at
 	}
-	if s.LoadBalancer.Kind != spec.NginxBalancer { // whatever else it does is not the cluster's
+	if s.LoadBalancer.Kind != spec.NginxBalancer { // any nginx is unrelated to the cluster
 		delete(s.Adopted.Runs, model.Nginx.String())
 	}
 }
 
-// usual is the layout before what the file says of it.
+// usual returns the default layout for a PKI directory, before the file's other overrides.
 func usual(pki string) layout.Layout {
 	return layout.Systemd().With(map[string]string{"pki": pki}, nil, nil)
 }

@@ -12,8 +12,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// at says where things lie on a host, by the keys of the cluster file. What the host
-// does not run is not in it.
+// at returns a host's paths, ports and unit names, keyed as in the cluster file. It omits components that the host does not run.
 func (h Host) at() (paths, ports, units map[string]string) {
 	paths, ports, units = map[string]string{}, map[string]string{}, map[string]string{}
 	for _, v := range components() {
@@ -57,8 +56,8 @@ func portOf(urls string) string {
 	return u.Port()
 }
 
-// places writes where things lie. The file has one place for all hosts, so that they
-// must agree.
+// places records the paths, ports and unit names that differ from the defaults. The file has one value for all hosts, so the hosts must
+// agree.
 func (m *maker) places() {
 	paths, ports, units := m.first.at()
 	for _, h := range m.Hosts {
@@ -105,8 +104,7 @@ func (m *maker) places() {
 	}
 }
 
-// authorities finds the keys of the certificate authorities. Quorate makes itself a
-// certificate with them whenever it asks etcd and the API.
+// authorities finds the CA keys. quorate needs them to issue itself a client certificate whenever it queries etcd or the API.
 func (m *maker) authorities() {
 	paths, _, _ := m.first.at()
 	a := m.file.Spec.Adopted
@@ -140,14 +138,14 @@ func (m *maker) authorities() {
 			"leave it there", paths["etcdCA"], beside(paths["etcdCA"]))
 		return
 	}
-	// Nothing is issued from that of the aggregation layer, whose key few keep.
+	// Nothing is issued from the aggregation layer's CA, whose key is rarely kept, so the cluster CA stands in for it.
 	for key, is := range map[string]string{"caKey": ca, "etcdCA": paths["etcdCA"], "etcdCAKey": etcd, "frontProxyCA": paths["ca"],
 		"frontProxyCAKey": ca} {
 		a.Paths[key] = is
 	}
 }
 
-// keyOf is where the key of an authority lies on a control plane.
+// keyOf returns the path of a CA's key on a control plane node, or "".
 func (m *maker) keyOf(cert string) string {
 	for _, h := range m.Hosts {
 		at := []string{beside(cert), strings.TrimSuffix(cert, path.Ext(cert)) + ".key"}
@@ -163,11 +161,11 @@ func (m *maker) keyOf(cert string) string {
 	return ""
 }
 
-// keyFlags are the flags of keys, by those of their certificates.
+// keyFlags maps each certificate flag to the flag for its key.
 var keyFlags = map[string]string{"tls-cert-file": "tls-private-key-file", "cert-file": "key-file", "peer-cert-file": "peer-key-file",
 	"etcd-certfile": "etcd-keyfile", "kubelet-client-certificate": "kubelet-client-key", "proxy-client-cert-file": "proxy-client-key-file"}
 
-// certificates are those that components show, with their keys. People's own are theirs.
+// certificates records the certificates that components present, with their keys. Users' certificates are left out.
 func (m *maker) certificates() {
 	out := map[string]string{}
 	for _, h := range m.Hosts {

@@ -13,10 +13,10 @@ import (
 	"quorate.dev/quorate/internal/util/plain"
 )
 
-// Findings are what would block a change or puts the cluster at risk.
+// Findings are the problems that would block a change or put the cluster at risk.
 type Findings finding.List
 
-// MarshalJSON keeps the released fields.
+// MarshalJSON encodes the findings with the field names of the released JSON format.
 func (all Findings) MarshalJSON() ([]byte, error) {
 	if all == nil {
 		return []byte("null"), nil
@@ -33,18 +33,18 @@ func (all *Findings) add(host, problem, impact string) {
 	(*finding.List)(all).Add(finding.Finding{Level: finding.Warning, Host: host, Problem: problem, Impact: impact})
 }
 
-// Report is what is said of a cluster.
+// Report describes an inspected cluster, its problems, and what quorate can do with it.
 type Report struct {
 	Cluster
 	Findings Findings `json:"findings"`
-	// Supported says that a cluster file was written, and Refused why none was.
+	// Supported is true if a cluster file was written. Otherwise, Refused gives the reason.
 	Supported bool     `json:"supported"`
 	Refused   string   `json:"refused,omitempty"`
 	Works     []string `json:"works"`
 	WorksNot  []string `json:"worksNot"`
 }
 
-// What can be done with such a cluster, without a file and with one.
+// The operations that such a cluster supports, with and without a cluster file.
 var (
 	always = []string{
 		"quorate adopt: prints this report and changes nothing",
@@ -62,7 +62,7 @@ var (
 	}
 )
 
-// Report judges what was seen. Refused is why there is no cluster file; nil: there is one.
+// Report evaluates the cluster. refused is the reason why there is no cluster file, or nil if there is one.
 func (c Cluster) Report(refused error) Report {
 	r := Report{Cluster: c, Findings: c.findings(), Works: always}
 	if refused != nil {
@@ -73,7 +73,7 @@ func (c Cluster) Report(refused error) Report {
 	return r
 }
 
-// Text is the report for people.
+// Text returns the human-readable report.
 func (r Report) Text() string {
 	var b plain.Table
 	fmt.Fprintf(&b, "A control plane that runs as hand-written systemd units.\n\nServices\n")
@@ -114,8 +114,7 @@ func (r Report) Text() string {
 	return b.String()
 }
 
-// flags are those of each component: once what all hosts have in common, then
-// what differs.
+// flags writes each component's flags. A value is prefixed with its hosts unless all hosts share it.
 func (r Report) flags(b *plain.Table) {
 	for _, component := range r.components() {
 		values := map[string]map[string][]string{} // hosts by value, by flag
@@ -146,7 +145,7 @@ func (r Report) flags(b *plain.Table) {
 					who = strings.Join(hosts, ", ") + ": "
 				}
 				form := "  %s--%s=%s\n"
-				if len(name) == 1 { // nginx's
+				if len(name) == 1 { // nginx-style flag
 					form = "  %s-%s %s\n"
 				}
 				fmt.Fprintf(b, form, who, name, v)
@@ -164,7 +163,7 @@ func (r Report) components() (out []string) {
 	return lists.Set(out)
 }
 
-// section tells once what several hosts have alike.
+// section writes a titled list, merging the lines that several hosts share.
 func section[T any](b *plain.Table, title string, hosts []Host, of func(Host) []T, line func(T) string) {
 	var by lists.Groups[string, string]
 	for _, h := range hosts {

@@ -31,7 +31,7 @@ func kinds(ctx context.Context, api *kubeapi.Client) (paths []string, err error)
 	roots := []string{"/api/v1"}
 	for _, g := range groups.Groups {
 		var by struct{ Spec struct{ Service *struct{} } }
-		_ = api.Read(ctx, "/apis/apiregistration.k8s.io/v1/apiservices/"+g.PreferredVersion.Version+"."+g.Name, nil, &by) // else it is tried
+		_ = api.Read(ctx, "/apis/apiregistration.k8s.io/v1/apiservices/"+g.PreferredVersion.Version+"."+g.Name, nil, &by) // on error, assume local
 		if by.Spec.Service == nil {
 			roots = append(roots, "/apis/"+g.PreferredVersion.GroupVersion)
 		}
@@ -85,7 +85,7 @@ func (r *Result) compare(ctx context.Context, restored, living *kubeapi.Client) 
 	}
 	for _, kind := range all {
 		then, err := objects(ctx, restored, kind)
-		if err != nil && !strings.Contains(err.Error(), "conversion webhook") { // that one runs in the cluster
+		if err != nil && !strings.Contains(err.Error(), "conversion webhook") { // the webhook runs only in the cluster
 			r.Problems = append(r.Problems, fmt.Sprintf("%s in the snapshot cannot be read: %v", path.Base(kind), err))
 			continue
 		}
@@ -105,7 +105,7 @@ func (r *Result) compare(ctx context.Context, restored, living *kubeapi.Client) 
 	return ctx.Err()
 }
 
-// ownMap is written by every API server, also by the one of a rehearsal.
+// ownMap is the ConfigMap that every API server writes, including the temporary one.
 const ownMap = "configmaps kube-system/extension-apiserver-authentication"
 
 func (r *Result) differ(then, now map[string]string) {

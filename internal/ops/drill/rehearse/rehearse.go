@@ -17,12 +17,12 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// Job is one rehearsal.
+// Job describes one restore rehearsal.
 type Job struct {
 	Cluster  *etcdadmin.Guard // nil without a cluster file
 	Living   *kubeapi.Client  // nil if no API server responds
-	File     string           // a snapshot on this machine, or HOST:PATH; "": the newest on the hosts
-	Name     string           // with Time and Notes, describes a File that was made from a backup
+	File     string           // a local snapshot or HOST:PATH; "" selects the newest on the hosts
+	Name     string           // with Time and Notes, describes a File that was extracted from a backup
 	Time     time.Time
 	Notes    []string
 	Binaries func(artifact.Versions) ([]artifact.File, error) // returns scratch.Programs
@@ -32,13 +32,13 @@ type Job struct {
 type Result struct {
 	Snapshot etcd.Snapshot   `json:"snapshot"`
 	Age      seconds.Seconds `json:"ageSeconds"`
-	Took     seconds.Seconds `json:"tookSeconds"` // from the file to a responding API server
+	Took     seconds.Seconds `json:"tookSeconds"` // the time until the API server responded
 	Objects  int             `json:"objects"`
 	Secrets  int             `json:"secrets"`
 	Compared bool            `json:"compared"`
-	Lost     []string        `json:"lost"`     // made since
-	Changed  []string        `json:"changed"`  // since
-	Returned []string        `json:"returned"` // deleted since
+	Lost     []string        `json:"lost"`     // objects created since the snapshot
+	Changed  []string        `json:"changed"`  // objects modified since the snapshot
+	Returned []string        `json:"returned"` // objects deleted since the snapshot
 	Notes    []string        `json:"notes"`
 	Problems []string        `json:"problems"`
 }
@@ -119,7 +119,7 @@ func (j Job) Run(ctx context.Context) (r Result, err error) {
 	return r, r.compare(ctx, api, j.Living)
 }
 
-// snapshot brings a verified snapshot to this machine.
+// snapshot opens and verifies the snapshot, downloading it first if it is on a host.
 func (j Job) snapshot(ctx context.Context, r *Result) (snap *snapfile.File, err error) {
 	name, file, remote := strings.Cut(j.File, ":")
 	if j.File == "" {

@@ -18,14 +18,15 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// setup is what it takes to serve a snapshot.
+// setup holds the options, versions and encryption configuration needed to serve a snapshot.
 type setup struct {
 	scratch.Options
 	versions   artifact.Versions
 	encryption []byte
 }
 
-// setup prefers what is stored with a snapshot, because that is all that remains when the cluster is lost.
+// setup works out how to serve a snapshot. It prefers what is stored with the snapshot, because nothing else remains if the cluster is
+// lost.
 func (j Job) setup(ctx context.Context, snap *snapfile.File, r *Result) (s setup, err error) {
 	bundle, err := j.bundle(ctx, snap, r)
 	if err != nil {
@@ -65,7 +66,7 @@ func (j Job) bundle(ctx context.Context, snap *snapfile.File, r *Result) (*files
 	}
 	r.Notes = append(r.Notes, "no keys are stored with the snapshot, so the cluster's were used: keep a copy of them (etcd snapshot save "+
 		"--with-keys)")
-	if seen := j.Cluster.Seen; seen.Have.Conflict != "" { // that blocks backups and changes, and a rehearsal makes neither
+	if seen := j.Cluster.Seen; seen.Have.Conflict != "" { // a conflict blocks backups and changes, but not a rehearsal
 		return files.Collect(*seen.Shared, seen.Goal.Layout), nil
 	}
 	return j.Cluster.Bundle(ctx)
