@@ -18,23 +18,23 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// backupTime bounds the uploads of one run, within the time that its unit has.
+// backupTime is the time limit for the uploads of one run. It is shorter than the systemd unit's timeout.
 const backupTime = 20 * time.Minute
 
 // uploads is the state of this host's backups. It is written after each change, because a run may be killed.
 type uploads struct {
-	Snapshots []queued `json:"snapshots"` // the oldest first
+	Snapshots []queued `json:"snapshots"` // oldest first
 	Keys      struct {
 		Target   string    `json:"target"`
 		Digest   string    `json:"digest"`
 		At       time.Time `json:"at"`
-		Snapshot time.Time `json:"snapshot"` // the time of the cluster's newest snapshot then
+		Snapshot time.Time `json:"snapshot"` // the time of the cluster's newest snapshot at that upload
 		Etcd     etcdState `json:"etcd,omitzero"`
 	} `json:"keys"`
 }
 
-// etcdState is what a host last saw of etcd. Keys are labelled with it, so that those of a node that comes back after a restore are
-// not taken for the newest.
+// etcdState is the state of etcd that a host last saw. Uploaded keys are labelled with it, so that those from a node that comes back
+// after a restore are not mistaken for the newest.
 type etcdState struct {
 	Cluster  uint64 `json:"clusterID,string"`
 	Revision int64  `json:"revision"`
@@ -55,7 +55,7 @@ func (r *round) etcdState(ctx context.Context) etcdState {
 	return state
 }
 
-// queued is a snapshot on this host, with what was known when it was taken.
+// queued is a snapshot on this host, with the metadata from when it was taken.
 type queued struct {
 	Path     string           `json:"path"`
 	Mark     last             `json:"mark"`
@@ -73,7 +73,7 @@ func (r *round) enqueue(path string, mark last, st etcd.Status, members []etcd.M
 	return writeJSON(r.at.Own.Keep.Uploads, r.uploads)
 }
 
-// backUp uploads what the location lacks: first the keys, without which no snapshot can be restored.
+// backUp uploads whatever the backup location lacks. The keys go first, because no snapshot can be restored without them.
 func (r *round) backUp(ctx context.Context) {
 	missing := r.report.Backup.Missing
 	if r.report.Backup = (Uploaded{}); r.Keep.Backup == nil {
@@ -95,7 +95,7 @@ func (r *round) backUp(ctx context.Context) {
 	}
 }
 
-// backUpSnapshots starts with the newest, and goes on to those that were taken while the location was down.
+// backUpSnapshots uploads the newest snapshot, and then those that were taken while the location was down.
 func (r *round) backUpSnapshots(ctx context.Context) {
 	failed := false
 	for i, s := range slices.Backward(r.uploads.Snapshots) {
@@ -156,7 +156,7 @@ func (r *round) backUpKeys(ctx context.Context) error {
 	}
 	sent := &r.uploads.Keys
 	newest := last{At: sent.Snapshot}
-	_ = r.withEtcd(ctx, func(c *etcd.Client) error { // without etcd, the interval counts
+	_ = r.withEtcd(ctx, func(c *etcd.Client) error { // without etcd, only the interval applies
 		_, err := getJSON(ctx, c, lastKey, &newest)
 		return err
 	})
@@ -204,7 +204,7 @@ func (r *round) uploadKeys(ctx context.Context, bundle *files.Bundle, state etcd
 	return r.upload(ctx, m, bytes.NewReader(text))
 }
 
-// UploadKeys uploads the keys of this control plane node as they are now, even while the timer is running.
+// UploadKeys uploads this control plane node's current keys, even while the timer is running.
 func UploadKeys(ctx context.Context, at layout.Layout) error {
 	r, err := load(at, time.Now(), nil)
 	if err != nil {

@@ -20,18 +20,18 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// takeUpTime is how long a server may go on to show the certificate before.
+// takeUpTime is how long a server may keep presenting its previous certificate.
 const takeUpTime = 10 * time.Second
 
 var embedded = regexp.MustCompile(`(client-certificate-data: *)(\S+)`)
 
-// due says that a third of a certificate's life is left, or that it was issued by a clock
-// that ran far ahead.
+// due reports whether a certificate needs renewal: less than a third of its lifetime is left, or it was issued by a clock that ran far
+// ahead.
 func due(c *x509.Certificate, now time.Time) bool {
 	return c.NotAfter.Sub(now) < c.NotAfter.Sub(c.NotBefore)/3 || c.NotBefore.Sub(now) > time.Hour
 }
 
-// read gives a certificate and the file that holds it.
+// read returns the certificate and the contents of the file that holds it.
 func (c Cert) read() (*x509.Certificate, []byte, error) {
 	file, err := os.ReadFile(c.Path)
 	text := file
@@ -74,10 +74,10 @@ func (r *round) certificates(ctx context.Context) {
 	}
 }
 
-// unread is a mark that a certificate's reader is still to restart. A reboot takes it away.
+// unread returns the path of the marker file which records that a certificate's reader still needs a restart. A reboot removes it.
 func (r *round) unread(c Cert) string { return filepath.Join(r.at.Own.Run, "keep-unread-"+c.Name) }
 
-// renew issues a certificate again if it is due, and brings it to those who read it.
+// renew reissues a certificate if it is due, updates its copies, and restarts its reader if necessary.
 func (r *round) renew(ctx context.Context, c Cert) error {
 	old, file, err := c.read()
 	if err == nil && due(old, r.now) {
@@ -101,7 +101,7 @@ func (r *round) renew(ctx context.Context, c Cert) error {
 	return os.Remove(r.unread(c))
 }
 
-// extend returns the certificate's file as it is afterwards.
+// extend reissues a certificate and returns the resulting contents of its file, which are unchanged while a request is pending.
 func (r *round) extend(ctx context.Context, c Cert, old *x509.Certificate, file []byte) (next []byte, err error) {
 	switch {
 	case r.ControlPlane:
@@ -121,7 +121,7 @@ func (r *round) extend(ctx context.Context, c Cert, old *x509.Certificate, file 
 	if c.Path == c.KeyPath {
 		next = embedded.ReplaceAll(file, []byte("${1}"+base64.StdEncoding.EncodeToString(next)))
 	}
-	if is, _, err := c.read(); err != nil || !is.Equal(old) { // apply locks no worker
+	if is, _, err := c.read(); err != nil || !is.Equal(old) { // apply does not lock workers
 		return nil, errBusy
 	}
 	if c.Restart != "" {
@@ -136,8 +136,7 @@ func (r *round) extend(ctx context.Context, c Cert, old *x509.Certificate, file 
 	return next, nil
 }
 
-// behind are the copies that hold an earlier certificate for the same key. Any other copy is
-// apply's to mend, together with its key.
+// behind returns the copies that hold a different certificate for the same key. Copies with another key are left for apply to fix.
 func (c Cert) behind(file []byte) (paths []string) {
 	want, err := pki.First(file)
 	if err != nil {
@@ -152,16 +151,16 @@ func (c Cert) behind(file []byte) (paths []string) {
 	return paths
 }
 
-// showsOther is the certificate that a server still shows at some time in the place of the
-// wanted one; nil also when nobody answers.
+// showsOther returns the certificate that a server presents instead of want, if it still does so at the deadline until. It returns nil if
+// the server presents want or does not respond.
 func (r *round) showsOther(ctx context.Context, at string, want *x509.Certificate, until time.Time) *x509.Certificate {
-	var own []tls.Certificate // without one etcd would log a refusal every minute
+	var own []tls.Certificate // without a client certificate, etcd would log a rejection every minute
 	if pair, err := tls.LoadX509KeyPair(r.at.PKI.EtcdClient.Cert, r.at.PKI.EtcdClient.Key); err == nil {
 		own = append(own, pair)
 	}
 	for at != "" {
 		var shown *x509.Certificate
-		// It is compared, not trusted; and seen also where the server refuses this client.
+		// The certificate is only compared, not trusted. The callback sees it even if the server rejects this client.
 		dialer := tls.Dialer{Config: &tls.Config{Certificates: own, InsecureSkipVerify: true}}
 		dialer.Config.VerifyConnection = func(is tls.ConnectionState) error {
 			shown = is.PeerCertificates[0]
@@ -183,7 +182,7 @@ func (r *round) showsOther(ctx context.Context, at string, want *x509.Certificat
 	return nil
 }
 
-// rewrite replaces a file by one of the same owner and mode.
+// rewrite atomically replaces a file, keeping its owner and mode.
 func rewrite(path string, text []byte) error {
 	was, err := os.Stat(path)
 	if err != nil {

@@ -7,58 +7,58 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// Config is what apply tells the timer of one host.
+// Config is the configuration that apply writes for one host's maintenance timer.
 type Config struct {
 	Cluster      string    `json:"cluster"`
 	Host         string    `json:"host"`
-	Binary       string    `json:"program"` // SHA-256 of the quorate that it was written for
+	Binary       string    `json:"program"` // the SHA-256 of the quorate binary that it was written for
 	ControlPlane bool      `json:"controlPlane"`
-	Server       string    `json:"server"` // where the host reaches the API, as host:port
-	Days         int       `json:"days"`   // for which certificates are issued
+	Server       string    `json:"server"` // the API address for this host, as host:port
+	Days         int       `json:"days"`   // the lifetime of issued certificates
 	Certs        []Cert    `json:"certificates"`
 	Keep         spec.Keep `json:"keep"`
-	// ApplyRenews means that the timer only measures the certificates.
+	// ApplyRenews is true if only apply renews certificates, and the timer just monitors them.
 	ApplyRenews bool `json:"applyRenews,omitempty"`
-	// Kubernetes is the cluster's version, which backups name.
+	// Kubernetes is the cluster's version, which is recorded in backups.
 	Kubernetes string `json:"kubernetes,omitempty"`
 
-	// Where things lie in this cluster.
+	// The paths that this cluster uses.
 	PKI           layout.PKI `json:"pki"`
 	KubeletClient string     `json:"kubeletClient"`
 	EtcdData      string     `json:"etcdData"`
-	// Of control planes:
-	Nodes []string `json:"nodes,omitempty"` // by the file
-	Apart []string `json:"apart,omitempty"` // members of etcd that are no control planes, as host:port
-	// Of members of etcd:
-	Member    string            `json:"member,omitempty"`          // its own, as host:port
-	Members   []string          `json:"members,omitempty"`         // by the file
+	// Set on control plane nodes:
+	Nodes []string `json:"nodes,omitempty"` // the nodes in the cluster file
+	Apart []string `json:"apart,omitempty"` // the etcd members on other hosts than control plane nodes, as host:port
+	// Set on etcd hosts:
+	Member    string            `json:"member,omitempty"`          // the local member, as host:port
+	Members   []string          `json:"members,omitempty"`         // the etcd hosts in the cluster file
 	Peers     map[string]string `json:"peers,omitempty"`           // the peer address of each of those hosts
-	DefragMin int64             `json:"defragFreeBytes,omitempty"` // less is not worth a pause
+	DefragMin int64             `json:"defragFreeBytes,omitempty"` // the least free space that is worth a defragmentation
 }
 
-// Cert is a leaf certificate of the host.
+// Cert is a leaf certificate on the host.
 type Cert struct {
 	Name     string   `json:"name"`
 	Path     string   `json:"path"`
-	KeyPath  string   `json:"keyPath"`            // the same as Path: that is a kubeconfig
-	Optional bool     `json:"optional,omitempty"` // it may be another host's
-	Copies   []string `json:"copies,omitempty"`   // that services read in its place
-	ShownAt  string   `json:"shownAt,omitempty"`  // by a server at this host:port
-	Reader   string   `json:"reader,omitempty"`   // the component that reads it at its start only
-	Restart  string   `json:"restart,omitempty"`  // shell text that restarts that one, if it runs
+	KeyPath  string   `json:"keyPath"`            // equal to Path for a kubeconfig
+	Optional bool     `json:"optional,omitempty"` // it may exist only on another host
+	Copies   []string `json:"copies,omitempty"`   // the copies that services read instead
+	ShownAt  string   `json:"shownAt,omitempty"`  // the host:port of a server that presents it
+	Reader   string   `json:"reader,omitempty"`   // the component that loads it only at startup
+	Restart  string   `json:"restart,omitempty"`  // a shell script that restarts Reader if it is running
 }
 
-// Report is what a host's last round has found, and the last things that were done.
+// Report holds the problems found by a host's last timer run, and the most recent actions.
 type Report struct {
 	At       time.Time `json:"at"`
 	Problems []string  `json:"problems"`
 	Did      []Action  `json:"did"`
-	Snapshot Snapshot  `json:"snapshot,omitzero"` // the newest good one in the host's folder
-	Sent     Snapshot  `json:"sent,omitzero"`     // the newest that it has sent; Path is a URL
+	Snapshot Snapshot  `json:"snapshot,omitzero"` // the newest verified snapshot in the host's directory
+	Sent     Snapshot  `json:"sent,omitzero"`     // the newest snapshot uploaded to S3; Path is a URL
 	Backup   Uploaded  `json:"backup,omitzero"`
 }
 
-// Uploaded is a host's share of the complete backups in a location.
+// Uploaded describes what one host has contributed to the complete backups in a location.
 type Uploaded struct {
 	Location string    `json:"location"`
 	Snapshot time.Time `json:"snapshot,omitzero"` // when the newest snapshot that it has uploaded was taken
@@ -69,20 +69,20 @@ type Uploaded struct {
 // KeysConfig is what a control plane node needs to know to back up the cluster's keys and configuration.
 type KeysConfig struct {
 	ClusterFile   string            `json:"clusterFile"`
-	Attachments   map[string][]byte `json:"attachments,omitempty"` // the files that it names, by relative path
+	Attachments   map[string][]byte `json:"attachments,omitempty"` // the files that it refers to, by relative path
 	Missing       []string          `json:"missing,omitempty"`     // what else a restore needs
 	Layout        layout.Layout     `json:"layout"`
 	Address       string            `json:"address"`
 	SecondAddress string            `json:"secondAddress,omitempty"`
 }
 
-// Action is one change.
+// Action is a change that the timer made.
 type Action struct {
 	At   time.Time `json:"at"`
 	What string    `json:"what"`
 }
 
-// Snapshot is one that was verified.
+// Snapshot is a verified etcd snapshot.
 type Snapshot struct {
 	Path string    `json:"path"`
 	At   time.Time `json:"at"`

@@ -26,15 +26,16 @@ import (
 )
 
 const (
-	// turnKey is held in etcd by the one host that saves a snapshot or defragments.
+	// turnKey is the etcd lock that a host holds while it saves a snapshot or defragments.
 	turnKey = "/quorate/keep/turn"
-	// turnTime is the most that either may take. A host that loses power meanwhile holds the lock as long.
+	// turnTime is the time limit for either task. A host that loses power in the middle holds the lock for that long.
 	turnTime = 10 * time.Minute
-	// recoveryLeap is more revisions than etcd makes in turnTime, and fewer than every recovery adds.
+	// recoveryLeap is more revisions than etcd can create in turnTime, and fewer than any recovery adds.
 	recoveryLeap = 100_000_000
 )
 
-// connect is a client of one member: by the cluster's keys on a control plane, else by the host's own.
+// connect returns a client for one member. It uses the cluster's keys on a control plane node, and the host's own etcd client certificate
+// elsewhere.
 func (r *round) connect(ctx context.Context, at string, options ...grpc.DialOption) (*etcd.Client, *tls.Config, error) {
 	keys := r.shared
 	if !r.ControlPlane {
@@ -99,8 +100,8 @@ func (r *round) members(ctx context.Context, list []etcd.Member, config *tls.Con
 	}
 }
 
-// hostOf identifies a member's host by its peer address, since other installers name members as they like (etcd-cp1).
-// The member's name counts only if its peer URLs use DNS names. A member on no host of the cluster file goes by its ID.
+// hostOf identifies a member's host by its peer address, since other installers choose their own member names (etcd-cp1). The member's
+// name is used only if its peer URLs have DNS names. A member on a host outside the cluster file is identified by its ID.
 func (r *round) hostOf(m etcd.Member) string {
 	name := m.Name
 	for _, url := range m.PeerURLs {
@@ -135,8 +136,8 @@ func (r *round) measure(own etcd.Status, all defrag.Members) {
 	}
 }
 
-// inTurn does something while no other host does. The lease is not renewed, for a member that
-// defragments could not pass that on.
+// inTurn calls do while holding the cluster-wide maintenance lock. The lease is not kept alive, because a member that is being
+// defragmented could not forward the keepalives.
 func (r *round) inTurn(ctx context.Context, c *etcd.Client, do func(context.Context) error) error {
 	ask, cancel := context.WithTimeout(ctx, 2*askTime)
 	defer cancel()
@@ -148,7 +149,7 @@ func (r *round) inTurn(ctx context.Context, c *etcd.Client, do func(context.Cont
 	defer func() {
 		end, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTime)
 		defer cancel()
-		_, _ = c.Etcd.Revoke(end, session.Lease()) // else it ends by itself
+		_, _ = c.Etcd.Revoke(end, session.Lease()) // otherwise it expires
 	}()
 	if err := r.claimTurn(ask, c, session.Lease()); err != nil {
 		return fmt.Errorf("acquire the maintenance lock: %w", err)

@@ -12,7 +12,7 @@ import (
 
 var embeddedCA = regexp.MustCompile(`certificate-authority-data: *(\S+)`)
 
-// unrenewed are the certificates that the timer only measures. A host need not have them.
+// unrenewed returns the certificates that the timer monitors but does not renew. They may not exist on this host.
 func (r *round) unrenewed() []Cert {
 	all := []Cert{{Name: "kubelet-client", Path: r.at.Kubelet.ClientPEM}, {Name: "kubelet-server-current", Path: r.at.Kubelet.ServerPEM()},
 		{Name: "kubelet.conf", Path: r.at.Kubelet.Kubeconfig}, {Name: "ca", Path: r.at.PKI.CA.Cert},
@@ -23,7 +23,7 @@ func (r *round) unrenewed() []Cert {
 	return all
 }
 
-// measureCAs exports when the host's CA certificates expire, and the copies of the Kubernetes CA in its kubeconfigs.
+// measureCAs exports the expiry times of the host's CA certificates, and of outdated copies of the Kubernetes CA in its kubeconfigs.
 func (r *round) measureCAs() {
 	for _, ca := range pki.CAs {
 		text, _ := os.ReadFile(ca.Path(r.at.PKI)) // a host only has the CAs that it needs

@@ -18,8 +18,7 @@ import (
 	"quorate.dev/quorate/internal/util/version"
 )
 
-// target is a digest of the location and the recipients of backups; empty without backups. When it changes, what was
-// uploaded before no longer counts.
+// target returns a digest of the backup location and recipients, or "" without backups. When it changes, earlier uploads no longer count.
 func (c Config) target() string {
 	b := c.Keep.Backup
 	if b == nil {
@@ -28,7 +27,7 @@ func (c Config) target() string {
 	return host.Sum([]byte(b.Location() + "\n" + strings.Join(b.Recipients, "\n")))[:16]
 }
 
-// bucket reads the files that apply has put on the host for a location.
+// bucket returns the S3 configuration for a location, reading the credentials and CA that apply has put on the host.
 func bucket(to *spec.S3) (config s3.Config, err error) {
 	text, err := os.ReadFile(to.CredentialsFile)
 	if err != nil {
@@ -78,7 +77,8 @@ func (c Config) uploadFile(ctx context.Context, m archive.Manifest, path string)
 	return c.upload(ctx, m, f)
 }
 
-// signer returns a certificate of this host that may sign an archive. Adopted units name theirs as they like.
+// signer returns one of this host's certificates that may sign an archive. It tries them all, because adopted units use arbitrary file
+// names.
 func (c Config) signer(kind archive.Kind) (s archive.Signer, err error) {
 	ca, pairs := c.PKI.EtcdCA.Cert, []layout.Pair{c.PKI.Leaf(pki.EtcdPeer)}
 	if kind == archive.Keys {

@@ -11,12 +11,12 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// A member of etcd on a host of its own has no key of an authority and no way to the API. It puts a
-// certificate that is due into etcd, and a control plane puts the new one in its place. Who can write
-// there has the whole cluster already.
+// renewKeys is the etcd key prefix for certificate requests. A dedicated etcd host has no CA key and no access to the API, so it writes a
+// certificate that is due into etcd, and a control plane node replaces it with the new one. Anyone who can write there already controls
+// the whole cluster.
 const renewKeys = "/quorate/keep/renew/"
 
-// requestInEtcd returns nil until a later round finds the answer.
+// requestInEtcd requests a renewal through etcd. It returns nil until a later run finds the new certificate.
 func (r *round) requestInEtcd(ctx context.Context, c Cert, old *x509.Certificate) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*askTime)
 	defer cancel()
@@ -39,7 +39,7 @@ func (r *round) requestInEtcd(ctx context.Context, c Cert, old *x509.Certificate
 	return nil, err
 }
 
-// serveMember answers the requests of one.
+// serveMember handles the pending certificate requests of one etcd member.
 func (r *round) serveMember(ctx context.Context, at string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*askTime)
 	defer cancel()
@@ -59,7 +59,7 @@ func (r *round) serveMember(ctx context.Context, at string) error {
 		}
 		next, err := pki.Shared{EtcdCA: r.shared.EtcdCA}.Extend(old, r.Days, r.now)
 		if err == nil {
-			_, err = to.Etcd.Put(ctx, string(kv.Key), string(next), clientv3.WithIgnoreLease()) // not if it was taken meanwhile
+			_, err = to.Etcd.Put(ctx, string(kv.Key), string(next), clientv3.WithIgnoreLease()) // fails if the key is gone
 		}
 		if r.try("renew a certificate of etcd at "+at, err) {
 			r.did("renewed the certificate of %s for etcd at %s", old.Subject.CommonName, at)

@@ -7,10 +7,10 @@ import (
 	"slices"
 )
 
-// Textfile is the name of the metrics in node_exporter's folder.
+// Textfile is the name of the metrics file in node_exporter's textfile directory.
 const Textfile = "quorate.prom"
 
-// Rules are alerts for Prometheus, and Dashboard is one for Grafana.
+// Rules holds the Prometheus alerting rules, and Dashboard the Grafana dashboard.
 var (
 	//go:embed alerts.yaml
 	Rules string
@@ -21,7 +21,7 @@ var (
 // gauge is the name of a metric.
 type gauge string
 
-// help says what each gauge means.
+// help holds the HELP text of each gauge.
 var help = map[gauge]string{}
 
 func newGauge(name gauge, means string) gauge {
@@ -56,10 +56,10 @@ var (
 	recorderUp = newGauge("history_recorder_up", "Whether the history recorder on this host was running in the last run of the timer.")
 )
 
-// metrics are the ends of each gauge's lines: labels of its own, and the value.
+// metrics holds each gauge's values, keyed by its formatted labels.
 type metrics map[gauge]map[string]int64
 
-// set takes labels as name, value, name, value.
+// set records a value. labels alternates between names and values.
 func (m metrics) set(g gauge, value int64, labels ...string) {
 	own := ""
 	for pair := range slices.Chunk(labels, 2) {

@@ -20,7 +20,7 @@ const (
 	segmentTime = 15 * time.Second
 	// reportTime is how often the recorder writes its report, even if nothing has changed.
 	reportTime = 10 * time.Second
-	// LateHistory is the lag at which status reports the recorder, as does an alert.
+	// LateHistory is the lag at which status and an alert report the recorder as late.
 	LateHistory = 2 * time.Minute
 )
 
@@ -32,10 +32,10 @@ type Recording struct {
 	history.Status
 }
 
-// RecordLag is how far the history on the host's disk was behind etcd.
+// RecordLag returns how far the history on the host's disk was behind etcd.
 func (r Recording) RecordLag() time.Duration { return r.lag(r.Recorded, r.Problem) }
 
-// UploadLag is how far the history in the backup location was behind etcd.
+// UploadLag returns how far the history in the backup location was behind etcd.
 func (r Recording) UploadLag() time.Duration {
 	if !r.Uploads {
 		return 0
@@ -43,7 +43,7 @@ func (r Recording) UploadLag() time.Duration {
 	return r.lag(r.Uploaded, r.UploadProblem)
 }
 
-// lag leaves a recorder that has just started the time to catch up.
+// lag returns the time from until to the report, but gives a newly started recorder time to catch up.
 func (r Recording) lag(until time.Time, problem string) time.Duration {
 	if until.IsZero() || problem == "" && until.Before(r.Started) {
 		until = r.Started
@@ -68,7 +68,7 @@ func Record(ctx context.Context, at layout.Layout, say func(string)) error {
 	helpers.Go(func() { writeReports(ctx, at, statuses, say) })
 	helpers.Go(func() { startTimer(ctx, at, needBase, say) })
 	if b := r.Keep.Backup; b != nil && b.Directory != "" && !exists(b.Directory) {
-		helpers.Go(func() { // systemd makes only what exists at the start writable, and starts the service again
+		helpers.Go(func() { // systemd only makes paths writable that exist at startup, so exit and let it restart us
 			for !exists(b.Directory) && ctx.Err() == nil {
 				time.Sleep(time.Second)
 			}
@@ -84,7 +84,7 @@ func Record(ctx context.Context, at layout.Layout, say func(string)) error {
 		NeedBase: func(int64) { replace(needBase, struct{}{}) }})
 }
 
-// replace puts a value into a channel with room for one, in place of one that was not received yet. There is only one sender.
+// replace sends v on a channel with capacity one, discarding any value that has not been received yet. There must be only one sender.
 func replace[T any](to chan T, v T) {
 	select {
 	case <-to:
@@ -93,7 +93,7 @@ func replace[T any](to chan T, v T) {
 	to <- v
 }
 
-// connectOwn connects to the host's member with the keys as they are now, because certificates are renewed.
+// connectOwn connects to the host's own member. It reloads the keys each time, because certificates get renewed.
 func connectOwn(ctx context.Context, at layout.Layout, options ...grpc.DialOption) (*etcd.Client, error) {
 	r, err := load(at, time.Now(), nil)
 	if err == nil && r.ControlPlane {
@@ -127,7 +127,7 @@ func writeReports(ctx context.Context, at layout.Layout, statuses <-chan history
 	}
 }
 
-// startTimer has the timer take a snapshot at once when the history starts anew.
+// startTimer starts a timer run, and so a snapshot, whenever the history starts over.
 func startTimer(ctx context.Context, at layout.Layout, needBase <-chan struct{}, say func(string)) {
 	for {
 		select {

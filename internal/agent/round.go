@@ -19,11 +19,11 @@ import (
 )
 
 const (
-	askTime   = 5 * time.Second // for one answer of etcd, an API server or a port
+	askTime   = 5 * time.Second // the timeout for one request to etcd, an API server or a port
 	deedsKept = 20
 )
 
-// errBusy is a lock that somebody else has: what needs it waits for a later round.
+// errBusy means that another process holds a lock. The task that needs it is left for a later run.
 var errBusy = errors.New("another quorate run is active on this host")
 
 // round is one run of the timer.
@@ -32,14 +32,14 @@ type round struct {
 	at      layout.Layout
 	now     time.Time
 	say     func(string)
-	shared  pki.Shared // on a control plane
+	shared  pki.Shared // set on control plane nodes
 	uploads uploads
 	report  Report
 	metrics metrics
 }
 
-// Run does what is due on this host, and says each deed. What fails is among the report's
-// problems, and stops nothing else. Without a configuration the error is fs.ErrNotExist.
+// Run performs the tasks that are due on this host, and calls say for each action. A failed task is recorded in the report's problems and
+// does not stop the others. If the host has no configuration, the error wraps fs.ErrNotExist.
 func Run(ctx context.Context, at layout.Layout, now time.Time, say func(string)) (Report, error) {
 	r, err := load(at, now, say)
 	if err != nil {
@@ -50,8 +50,8 @@ func Run(ctx context.Context, at layout.Layout, now time.Time, say func(string))
 		return Report{}, err
 	}
 	defer alone.Close()
-	_ = readJSON(at.Own.Keep.Report, &r.report)   // without it the newest snapshot is sent once more
-	_ = readJSON(at.Own.Keep.Uploads, &r.uploads) // without it the keys are
+	_ = readJSON(at.Own.Keep.Report, &r.report)   // if missing, the newest snapshot is uploaded again
+	_ = readJSON(at.Own.Keep.Uploads, &r.uploads) // if missing, the keys are uploaded again
 	r.report.Problems = []string{}
 	if !r.ControlPlane || r.try("read the cluster's keys", r.readKeys()) {
 		r.certificates(ctx)
@@ -100,7 +100,7 @@ func writeJSON(path string, v any) error {
 	return localfile.Replace(path, text, 0o600)
 }
 
-// try notes what has failed.
+// try records err as a problem, unless it is nil or errBusy. It reports whether err is nil.
 func (r *round) try(what string, err error) bool {
 	if err != nil && !errors.Is(err, errBusy) {
 		r.report.Problems = append(r.report.Problems, fmt.Sprintf("could not %s: %v", what, err))
@@ -149,7 +149,7 @@ func (r *round) publish() {
 	}
 }
 
-// lock takes a lock of this host until the file is closed.
+// lock acquires a file lock on this host, which is held until the file is closed.
 func (r *round) lock(name string) (*os.File, error) {
 	if err := os.MkdirAll(r.at.Own.Run, 0o700); err != nil {
 		return nil, err
@@ -167,7 +167,7 @@ func (r *round) lock(name string) (*os.File, error) {
 	return f, nil
 }
 
-// changing does something under the lock that apply takes (engine/lock.go).
+// changing calls do while holding the host lock that apply uses (see engine/lock.go).
 func (r *round) changing(doing string, do func() error) error {
 	f, err := r.lock("lock")
 	if err != nil {
@@ -185,7 +185,7 @@ func (r *round) changing(doing string, do func() error) error {
 	return do()
 }
 
-// here dials from this host.
+// here is a dialer that connects directly from this host.
 type here string
 
 func (h here) Name() string { return string(h) }
@@ -194,7 +194,7 @@ func (here) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	return (&net.Dialer{Timeout: askTime}).DialContext(ctx, network, addr)
 }
 
-// api is a client of the API: an administrator on a control plane, and elsewhere the node.
+// api returns an API client that authenticates as an administrator on a control plane node, and as the node elsewhere.
 func (r *round) api() (*kubeapi.Client, error) {
 	ca, err := os.ReadFile(r.at.PKI.CA.Cert)
 	if err != nil {

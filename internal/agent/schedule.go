@@ -13,13 +13,14 @@ import (
 )
 
 const (
-	// lastKey says in etcd who has saved the last snapshot, and when.
+	// lastKey is the etcd key that records which host saved the last snapshot, and when.
 	lastKey = "/quorate/keep/snapshot"
-	// yieldTime is how long that host leaves the next one to the others.
+	// yieldTime is how much longer that host waits, so that another host takes the next snapshot.
 	yieldTime = 3 * time.Minute
-	// uploadGrace is how long the others wait for that host to upload it, before they take one of their own.
+	// uploadGrace is how long the other hosts wait for that host to upload its snapshot before they take their own.
 	uploadGrace = 15 * time.Minute
-	// mostInInterval keeps a history that has gap after gap from pushing out all of a host's older snapshots.
+	// mostInInterval limits the snapshots per interval, so that repeated gaps in the history do not evict all of a host's older
+	// snapshots.
 	mostInInterval = 4
 )
 
@@ -33,7 +34,7 @@ type last struct {
 	Uploaded    bool      `json:"uploaded,omitempty"`
 }
 
-// over says that a host is to save the next snapshot. A time far ahead is a wrong clock's.
+// over reports whether a host should save the next snapshot. A time far in the future comes from a wrong clock, and counts as overdue.
 func (l last) over(every time.Duration, host string, members int, now time.Time) bool {
 	if l.Host == host && members > 1 {
 		every += yieldTime
@@ -41,20 +42,20 @@ func (l last) over(every time.Duration, host string, members int, now time.Time)
 	return now.Sub(l.At).Abs() >= every
 }
 
-// snapshotDue reports whether this host is to save a snapshot now.
+// snapshotDue reports whether this host should save a snapshot now.
 func (r *round) snapshotDue(ctx context.Context, c *etcd.Client, members int) (bool, error) {
 	var l last
 	etcdCluster, err := getJSON(ctx, c, lastKey, &l)
 	if err != nil {
 		return false, err
 	}
-	// Two hosts whose clocks disagree would else take turns without end, and push out all older ones.
-	mine, _ := r.saved() // shelve tells
+	// Without this check, two hosts with skewed clocks would take turns endlessly and evict all older snapshots.
+	mine, _ := r.saved() // shelve reports the error
 	fresh := len(mine) > 0 && r.now.Sub(mine[0].At).Abs() < r.every()/2
 	return !fresh && l.over(r.every(), r.Host, members, r.now) || r.lacksBase(l, etcdCluster, r.historyStart(etcdCluster)), nil
 }
 
-// historyStart is the revision from which this host has etcd's history without a gap; 0 if it has none.
+// historyStart returns the revision from which this host has etcd's history without gaps, or 0 if it has none.
 func (r *round) historyStart(etcdCluster uint64) int64 {
 	if r.Keep.History == nil {
 		return 0
@@ -66,8 +67,8 @@ func (r *round) historyStart(etcdCluster uint64) int64 {
 	return newest.First
 }
 
-// lacksBase reports whether backups or history need a snapshot before the next scheduled one: after a recovery, for a new location
-// or new recipients, or if the last one is not uploaded, has left with its host, or is older than the history.
+// lacksBase reports whether backups or history need a snapshot before the next scheduled one: after a recovery, for a new location or new
+// recipients, or if the last one was not uploaded, is gone with its host, or predates the history.
 func (r *round) lacksBase(l last, etcdCluster uint64, historyStart int64) bool {
 	if r.Keep.Backup == nil && r.Keep.History == nil {
 		return false

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// uploadedKey says in etcd which revisions the backup location has.
+	// uploadedKey is the etcd key that records which revisions the backup location has.
 	uploadedKey = "/quorate/keep/history"
 	// takeoverTime is how long after the end of a segment a host waits for another host to upload the same revisions.
 	takeoverTime = segmentTime + 5*time.Second
@@ -20,8 +20,8 @@ const (
 	segmentUploadTime = 90 * time.Second
 )
 
-// uploadedRange are consecutive revisions that the location has. Every member records all revisions, but only Host uploads them
-// for as long as it keeps up. Hosts may overwrite each other's range: any of them is true, and duplicates are harmless.
+// uploadedRange is a range of revisions that the location has. Every member records all revisions, but only Host uploads them for as long
+// as it keeps up. Hosts may overwrite each other's range: each is accurate, and duplicate uploads are harmless.
 type uploadedRange struct {
 	Host     string `json:"host"`
 	Target   string `json:"target"`
@@ -38,7 +38,7 @@ func (u uploadedRange) covers(other uploadedRange) bool {
 	return u.comparable(other) && u.First <= other.First && other.Last <= u.Last
 }
 
-// with returns the range after another one was uploaded. If there is a gap between them, that is the later one.
+// with returns the range after other was uploaded too. If there is a gap between the two, it returns the later one.
 func (u uploadedRange) with(other uploadedRange) uploadedRange {
 	if !u.comparable(other) {
 		return other
@@ -52,7 +52,7 @@ func (u uploadedRange) with(other uploadedRange) uploadedRange {
 	return u
 }
 
-// segmentUploader is used by one goroutine.
+// segmentUploader uploads history segments. It is not safe for concurrent use.
 type segmentUploader struct {
 	at       layout.Layout
 	takeover time.Duration
@@ -100,7 +100,7 @@ func (u *segmentUploader) upload(ctx context.Context, s history.Segment) error {
 	return nil
 }
 
-// read returns the range in etcd, and false if etcd could not be queried or is no longer that cluster.
+// read returns the range recorded in etcd. It reports false if etcd could not be queried or its cluster ID has changed.
 func (u *segmentUploader) read(ctx context.Context, etcdCluster uint64) (has uploadedRange, current bool) {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()

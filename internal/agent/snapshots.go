@@ -26,7 +26,7 @@ const (
 // The tasks whose failure means that there is no new backup.
 const saving, uploading = "save a snapshot", "upload"
 
-// BackupFailures are the problems that kept a snapshot from being saved or uploaded.
+// BackupFailures returns the problems that prevented a snapshot from being saved or uploaded.
 func (r Report) BackupFailures() []string {
 	return lists.Where(r.Problems, func(p string) bool {
 		return strings.HasPrefix(p, "could not "+saving) || strings.HasPrefix(p, "could not "+uploading)
@@ -37,7 +37,7 @@ func (r *round) folder() string       { return cmp.Or(r.Keep.Snapshots.Folder, r
 func (r *round) prefix() string       { return "keep-" + r.Cluster + "-" }
 func (r *round) every() time.Duration { return time.Duration(r.Keep.Snapshots.EveryHours) * time.Hour }
 
-// snapshot saves one if it is due.
+// snapshot saves a snapshot if one is due.
 func (r *round) snapshot(ctx context.Context, c *etcd.Client, members []etcd.Member) error {
 	if is, err := r.snapshotDue(ctx, c, len(members)); !r.try("check whether a snapshot is due", err) || !is {
 		return nil
@@ -61,7 +61,7 @@ func (r *round) save(ctx context.Context, c *etcd.Client) (s etcd.Snapshot, st e
 	}
 	// No other host of this cluster is saving now, so partial files are those of killed runs.
 	partial, _ := filepath.Glob(filepath.Join(r.folder(), "."+r.prefix()+"????????T??????Z.db.partial-*"))
-	for _, path := range append(partial, filepath.Join(r.folder(), "."+r.prefix()+r.Host+".part")) { // as earlier releases named it
+	for _, path := range append(partial, filepath.Join(r.folder(), "."+r.prefix()+r.Host+".part")) { // the name in earlier releases
 		_ = os.Remove(path)
 	}
 	if st, err = c.Status(ctx); err != nil {
@@ -81,8 +81,7 @@ func (r *round) save(ctx context.Context, c *etcd.Client) (s etcd.Snapshot, st e
 	return s, st, err
 }
 
-// saved are this cluster's in the folder, the newest first. One that a wrong clock has named
-// is left alone until its time.
+// saved returns this cluster's snapshots in the directory, newest first. It ignores any that a wrong clock has dated in the future.
 func (r *round) saved() (all []Snapshot, err error) {
 	files, err := os.ReadDir(r.folder())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -97,7 +96,7 @@ func (r *round) saved() (all []Snapshot, err error) {
 	return all, err
 }
 
-// shelve deletes the snapshots that are too many or too old, and sends the newest.
+// shelve deletes the snapshots that exceed the count or age limit, and uploads the newest to S3 if that is configured.
 func (r *round) shelve(ctx context.Context) error {
 	of := r.Keep.Snapshots
 	all, err := r.saved()
@@ -120,7 +119,7 @@ func (r *round) shelve(ctx context.Context) error {
 	return err
 }
 
-// send is tried in every round until it has worked.
+// send uploads a snapshot to S3, unless that is already done. Every run retries it until it succeeds.
 func (r *round) send(ctx context.Context, s Snapshot) error {
 	to := r.Keep.Snapshots.S3
 	url := strings.TrimSuffix(to.URL, "/") + "/" + filepath.Base(s.Path)

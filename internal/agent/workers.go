@@ -18,8 +18,8 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// request asks the control planes, as the node, to issue a certificate again. It returns nil
-// until a later round finds the answer.
+// request submits a CSR as the node, for a control plane node to reissue a certificate. It returns nil until a later run finds the new
+// certificate.
 func (r *round) request(ctx context.Context, c Cert, old *x509.Certificate) ([]byte, error) {
 	key, err := os.ReadFile(c.KeyPath)
 	if err != nil {
@@ -34,7 +34,7 @@ func (r *round) request(ctx context.Context, c Cert, old *x509.Certificate) ([]b
 		return nil, err
 	}
 	defer api.Close()
-	// By the key, so that no other node can take the name first.
+	// The name depends on the private key, so that no other node can claim it first.
 	name := fmt.Sprintf("keep-%s-%s-%.8x", r.Host, c.Name, sha256.Sum256(slices.Concat(old.Raw, key)))
 	next, err := api.RequestRenewal(ctx, name, pki.PEM(old), proof)
 	if err != nil || next == nil {
@@ -46,7 +46,7 @@ func (r *round) request(ctx context.Context, c Cert, old *x509.Certificate) ([]b
 	return next, nil
 }
 
-// replaces says why an answer cannot take a certificate's place.
+// replaces returns an error if the certificate in answer cannot replace old.
 func (r *round) replaces(answer []byte, old *x509.Certificate, authority string) error {
 	ca, _, errCA := Cert{Path: authority}.read()
 	is, err := pki.First(answer)
@@ -62,7 +62,7 @@ func (r *round) replaces(answer []byte, old *x509.Certificate, authority string)
 	return nil
 }
 
-// serveNodes answers the requests of workers, and counts the nodes that are missing.
+// serveNodes handles the workers' certificate requests, and exports which nodes are missing or not ready.
 func (r *round) serveNodes(ctx context.Context) error {
 	r.metrics.set(apiAnswers, 0)
 	api, err := r.api()
@@ -99,15 +99,15 @@ func (r *round) answer(ctx context.Context, api *kubeapi.Client, a kubeapi.Renew
 		return err
 	}
 	if err = api.Approve(ctx, a, next); apierrors.IsConflict(err) {
-		return nil // another control plane was faster
+		return nil // another control plane node was faster
 	} else if err == nil {
 		r.did("renewed the certificate of %s for %s", old.Subject.CommonName, a.User)
 	}
 	return err
 }
 
-// entitled gives the certificate of a request, if a node of the file asks for one that apply
-// would give it too, and has its key.
+// entitled returns the certificate to renew if the request is valid: it comes from a node in the cluster file, is for a due certificate
+// that apply would also give that node, and proves possession of the key.
 func entitled(a kubeapi.Renewal, nodes []string, now time.Time) (*x509.Certificate, error) {
 	if node, is := strings.CutPrefix(a.User, "system:node:"); !is || !slices.Contains(nodes, node) {
 		return nil, errors.New("it is not a node in the cluster file")

@@ -18,11 +18,11 @@ import (
 	"quorate.dev/quorate/internal/ops/adopt"
 )
 
-// adopting is what adopt was asked for.
+// adopting holds the options of the adopt command.
 type adopting struct {
 	target
 	form         form
-	file         string // to write; "": stdout
+	file         string // the output file, or "" for stdout
 	hosts        []string
 	ssh          spec.SSH
 	name, report string
@@ -30,7 +30,7 @@ type adopting struct {
 	verbose      bool
 }
 
-// adoptDoc is the report with the file.
+// adoptDoc is the JSON output: the report and the cluster file.
 type adoptDoc struct {
 	File string `json:"file"`
 	adopt.Report
@@ -119,7 +119,7 @@ func (a *adopting) run(cmd *cobra.Command) error {
 	if r.Cluster == "" {
 		return err
 	}
-	if err != nil { // what was seen is told all the same
+	if err != nil { // show the report anyway
 		a.show(cmd, r)
 		return errors.Join(err, a.keep(r.Text()))
 	}
@@ -135,7 +135,7 @@ func (a *adopting) show(cmd *cobra.Command, r adopt.Report) {
 	fmt.Fprint(cmd.ErrOrStderr(), text())
 }
 
-// keep writes the report to the file that --report names. An earlier one stays beside it as a backup.
+// keep writes the report to the file that --report names. An existing file is backed up next to it.
 func (a *adopting) keep(report string) error {
 	if a.report == "" {
 		return nil
@@ -163,7 +163,7 @@ func (a *adopting) deliver(cmd *cobra.Command, file []byte, r adopt.Report) erro
 	return a.hand(cmd, file, slices.ContainsFunc(r.Certificates, func(c adopt.Certificate) bool { return time.Now().After(c.NotAfter) }))
 }
 
-// hand gives out the file, and says what to do with it.
+// hand writes the cluster file to --output or stdout, and prints the next step.
 func (a *adopting) hand(cmd *cobra.Command, file []byte, expired bool) error {
 	expect := "it should report nothing to do"
 	if expired {
@@ -179,8 +179,7 @@ func (a *adopting) hand(cmd *cobra.Command, file []byte, expired bool) error {
 	return nil
 }
 
-// write puts the file where --output says, whole or not at all. Another that was
-// there is kept.
+// write atomically writes the cluster file to --output. An existing file is backed up.
 func (a *adopting) write(cmd *cobra.Command, file []byte, expect string) error {
 	kept, err := replaceFile(a.file, file)
 	if err == nil {
@@ -197,25 +196,24 @@ func (a *adopting) write(cmd *cobra.Command, file []byte, expect string) error {
 	return err
 }
 
-// formOrFile is --output of a command whose output is a file: a form, or where to
-// write it.
+// formOrFile is the --output flag of a command that produces a file. Its value is an output format or a path.
 type formOrFile struct {
 	form *form
 	file *string
 }
 
-// String is the value as it is typed.
+// String returns the value as the user would type it.
 func (o formOrFile) String() string {
-	if o.form == nil { // pflag asks an empty one for the default
+	if o.form == nil { // pflag calls this on a zero value to find the default
 		return string(textForm)
 	}
 	return cmp.Or(*o.file, string(*o.form))
 }
 
-// Type names the value in --help.
+// Type returns the name of the value in --help.
 func (formOrFile) Type() string { return "form" }
 
-// Set takes a form, or a path that cannot be meant as one.
+// Set accepts an output format, or a path that contains a dot or a slash.
 func (o formOrFile) Set(s string) error {
 	if strings.ContainsAny(s, "./") {
 		*o.form, *o.file = textForm, s
@@ -225,13 +223,13 @@ func (o formOrFile) Set(s string) error {
 	return o.form.Set(s)
 }
 
-// reach prepares the connection to a host, as the cluster file would say it.
+// reach prepares the connection to a host, with the same defaults as a cluster file.
 func (a *adopting) reach(cmd *cobra.Command, h spec.Host) host.Host {
 	file := spec.Default(&spec.Cluster{Spec: spec.Spec{SSH: a.ssh, Hosts: []spec.Host{h}}}, ".")
 	return connect(a.config(cmd, file, file.Spec.Hosts[0]))
 }
 
-// loginOf takes [user@]address[:port] apart; port 0 is the usual one.
+// loginOf parses [user@]address[:port]. Port 0 means the default.
 func loginOf(text string) (user, address string, port int, err error) {
 	user, address, found := strings.Cut(text, "@")
 	if !found {

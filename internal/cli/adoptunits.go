@@ -13,14 +13,13 @@ import (
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// adoptUnitsDoc is the report of a cluster of hand-written units, with its file.
+// adoptUnitsDoc is the JSON output for a cluster of hand-written units: the report and the cluster file.
 type adoptUnitsDoc struct {
 	File string `json:"file"`
 	units.Report
 }
 
-// units reports a control plane of hand-written units, and writes its file unless
-// something stands in the way.
+// units reports on a control plane of hand-written units, and writes its cluster file if that is possible.
 func (a *adopting) units(cmd *cobra.Command, o adopt.Options, by adopt.UnitsError) error {
 	var hosts []host.Host
 	of := map[string]spec.Host{}

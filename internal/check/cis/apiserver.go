@@ -2,7 +2,7 @@ package cis
 
 import "quorate.dev/quorate/internal/model"
 
-// apiServer are the checks of section 1.2.
+// apiServer holds the checks of section 1.2.
 var apiServer = []check{
 	{id: "1.2.1", title: "Ensure that the --anonymous-auth argument is set to false", manual: true,
 		on: controlPlanes, rule: rule{flag(model.APIServer, "anonymous-auth", equals("false")),

@@ -10,21 +10,21 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// check is a row of the benchmark.
+// check is one recommendation of the benchmark.
 type check struct {
 	id, title string
-	manual    bool // the benchmark leaves it to a person; where something can be seen, it is judged all the same
+	manual    bool // the benchmark marks it as manual; it is still evaluated where possible
 	on        func(model.Role) bool
 	rule
 }
 
-// rule is how a check is judged, and how what fails it is repaired.
+// rule holds how to evaluate a check, and how to fix a failure.
 type rule struct {
 	judge judge
 	fix   string
 }
 
-// checks are all rows, in the benchmark's order.
+// checks holds all checks, in the benchmark's order.
 var checks = slices.SortedFunc(slices.Values(slices.Concat(controlPlane, apiServer, nodesAndEtcd)), func(a, b check) int {
 	return slices.CompareFunc(strings.Split(a.id, "."), strings.Split(b.id, "."), func(a, b string) int {
 		return cmp.Compare(number(a), number(b))
@@ -32,18 +32,19 @@ var checks = slices.SortedFunc(slices.Values(slices.Concat(controlPlane, apiServ
 })
 
 func number(s string) int {
-	n, _ := strconv.Atoi(s) // of our own table
+	n, _ := strconv.Atoi(s) // the IDs are constants in this package
 	return n
 }
 
-// ours is what quorate itself decides, bySecurity what spec.security does, and argued what the manual gives reasons for.
+// ours returns a rule for a setting that quorate manages. Likewise, bySecurity is for a setting that spec.security controls, and argued
+// for one that docs/security.md explains.
 func ours(j judge) rule { return rule{j, "quorate apply"} }
 func bySecurity(j judge) rule {
 	return rule{j, "set spec.security to baseline or restricted, then quorate apply"}
 }
 func argued(j judge) rule { return rule{j, "see docs/security.md"} }
 
-// private files are closed to all but their owner, and roots belong to root.
+// private requires files to be accessible only to their owner. roots requires them to be owned by root.
 func private(of func(*seen) []file) rule {
 	return rule{closed(0o600, of), "chmod 600 the listed files, then quorate apply"}
 }
@@ -51,7 +52,8 @@ func roots(of func(*seen) []file) rule {
 	return rule{ownedBy("root:root", of), "chown root:root the listed files"}
 }
 
-// defaultFlag is good unless the cluster file sets it, and so is a defaultField of kubelets.
+// defaultFlag returns a rule for a flag that passes unless the cluster file overrides it. defaultField does the same for a kubelet
+// setting.
 func defaultFlag(c model.Component, name string, good func(string, bool) bool) rule {
 	return rule{flag(c, name, good), "remove " + name + " from spec.components." + c.String() + ".extraArgs, then quorate apply"}
 }
@@ -60,13 +62,13 @@ func defaultField(name, field string, good func(string, bool) bool) rule {
 	return rule{setting(model.Kubelet, name, field, good), "remove " + field + " from spec.kubeletConfiguration, then quorate apply"}
 }
 
-// Whom a check is about.
+// These functions select the hosts that a check applies to.
 
 func controlPlanes(r model.Role) bool { return r.Has(model.ControlPlane) }
 func members(r model.Role) bool       { return r.Has(model.EtcdHost) }
 func nodes(r model.Role) bool         { return r.Node() }
 
-// Which files a check is about.
+// These functions select the files that a check applies to.
 
 func cni(at layout.Layout) []string  { return []string{at.CNI.Conf, at.CNI.State + "/networks"} }
 func keys(at layout.Layout) []string { return []string{at.PKI.Dir} }
@@ -92,7 +94,7 @@ const (
 		"TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256 TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256"
 )
 
-// encrypts: what is written is encrypted by the first provider.
+// encrypts checks that the first provider, which is used for writes, is one that the benchmark accepts.
 func encrypts(s *seen) (Result, string) {
 	if len(s.providers) == 0 {
 		return Fail, "no provider"
@@ -100,7 +102,7 @@ func encrypts(s *seen) (Result, string) {
 	return verdict(slices.Contains([]string{"aescbc", "kms", "secretbox"}, s.providers[0])), strings.Join(s.providers, ", ")
 }
 
-// ownCA: etcd trusts another CA than the API server.
+// ownCA checks that etcd trusts a different CA from the API server.
 func ownCA(s *seen) (Result, string) {
 	args, runs := s.args[model.Etcd]
 	if !runs {

@@ -10,31 +10,31 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// Benchmark is whose numbers and titles the checks have
+// Benchmark names the benchmark that the checks' numbers and titles come from
 // (https://github.com/aquasecurity/kube-bench/tree/main/cfg/cis-1.12).
 const Benchmark = "cis-1.12"
 
-// Result is what a check found, on a host or on all.
+// Result is the result of a check, on one host or on all.
 type Result string
 
-// The results, the gravest first.
+// The results, most severe first.
 const (
 	Fail          Result = "fail"
-	Review        Result = "review" // only a person can judge it
+	Review        Result = "review" // needs manual review
 	Pass          Result = "pass"
 	NotApplicable Result = "not applicable"
 )
 
 var gravest = []Result{Fail, Review, Pass, NotApplicable}
 
-// Target is a host that is to be looked at, and what it is for.
+// Target is a host to check, with its roles.
 type Target struct {
 	ID    model.HostID
 	Host  host.Host
 	Roles model.Role
 }
 
-// Report is the walk over all hosts.
+// Report holds the results of all checks on all hosts.
 type Report struct {
 	Benchmark string       `json:"benchmark"`
 	Counts    Counts       `json:"counts"`
@@ -42,46 +42,46 @@ type Report struct {
 	Checks    []Outcome    `json:"checks"`
 }
 
-// Counts are checks by result.
+// Counts holds the number of checks with each result.
 type Counts struct {
 	Pass          int `json:"pass"`
-	Fail          int `json:"fail"`          // of automated checks
-	ManualFail    int `json:"manualFail"`    // of manual ones
-	Review        int `json:"review"`        // a person must judge
-	NotApplicable int `json:"notApplicable"` // nothing there to judge
+	Fail          int `json:"fail"`          // failed automated checks
+	ManualFail    int `json:"manualFail"`    // failed manual checks
+	Review        int `json:"review"`        // checks that need manual review
+	NotApplicable int `json:"notApplicable"` // checks with nothing to evaluate
 }
 
-// HostStatus is whether a host could be looked at.
+// HostStatus records whether a host could be inspected.
 type HostStatus struct {
 	Host    model.HostID `json:"host"`
 	Reached bool         `json:"reached"`
-	Why     string       `json:"why,omitempty"` // why not
+	Why     string       `json:"why,omitempty"` // why it could not
 }
 
-// Outcome is one check on all hosts that it is about.
+// Outcome is the result of one check on all hosts that it applies to.
 type Outcome struct {
 	ID        string   `json:"id"`
 	Title     string   `json:"title"`
 	Automated bool     `json:"automated"`
-	Result    Result   `json:"result"` // the gravest of all hosts
+	Result    Result   `json:"result"` // the most severe result on any host
 	On        []OnHost `json:"on"`
-	Fix       string   `json:"fix,omitempty"` // how a failure is repaired
+	Fix       string   `json:"fix,omitempty"` // how to fix a failure
 }
 
-// OnHost is what a check saw on one host.
+// OnHost is the result of a check on one host, with the evidence.
 type OnHost struct {
 	Host   model.HostID `json:"host"`
 	Result Result       `json:"result"`
 	Seen   string       `json:"seen"`
 }
 
-// Passed says that every host was seen and no automated check failed.
+// Passed reports whether every host was inspected and no automated check failed.
 func (r Report) Passed() bool {
 	return r.Counts.Fail == 0 && !slices.ContainsFunc(r.Hosts, func(a HostStatus) bool { return !a.Reached })
 }
 
-// Run looks at all hosts at once and judges what it saw. A host that could not
-// be asked is part of the report, and of no check.
+// Run inspects all hosts concurrently and evaluates the checks. A host that could not be inspected is listed in the report, but left out
+// of the checks.
 func Run(ctx context.Context, at layout.Layout, targets []Target) Report {
 	r := Report{Benchmark: Benchmark, Hosts: make([]HostStatus, len(targets))}
 	looks := make([]*seen, len(targets))

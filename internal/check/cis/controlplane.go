@@ -2,7 +2,7 @@ package cis
 
 import "quorate.dev/quorate/internal/model"
 
-// controlPlane are the checks of section 1.1 and 1.3 on: files, controller-manager, scheduler.
+// controlPlane holds the checks of sections 1.1, 1.3 and 1.4: files, the controller manager and the scheduler.
 var controlPlane = []check{
 	{id: "1.1.1", title: "Ensure that the API server pod specification file permissions are set to 600 or more restrictive",
 		on: controlPlanes, rule: private(exactly(defined(model.APIServer)))},

@@ -11,17 +11,17 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// judge is a check's look at what was seen of a host, with what it rests on.
+// judge evaluates a check on an inspected host. It returns the result and the evidence.
 type judge func(*seen) (Result, string)
 
-// paths are the files that a check is about, of those that a layout names.
+// paths returns the files in a layout that a check applies to.
 type paths func(layout.Layout) []string
 
 func defined(c model.Component) paths {
 	return func(at layout.Layout) []string { return definitions(at, c) }
 }
 
-// under is all files of a tree, by the end of their names; "" is any, folders too.
+// under selects the files below dirs whose names end with suffix. An empty suffix also selects directories.
 func under(dirs paths, suffix string) func(*seen) []file {
 	return func(s *seen) (out []file) {
 		for _, f := range s.files {
@@ -35,26 +35,26 @@ func under(dirs paths, suffix string) func(*seen) []file {
 	}
 }
 
-// exactly is the files of these paths that are there.
+// exactly selects the files that exist at the given paths.
 func exactly(of paths) func(*seen) []file {
 	return func(s *seen) []file {
 		return lists.Where(s.files, func(f file) bool { return slices.Contains(of(s.at), f.path) })
 	}
 }
 
-// plainFiles leaves folders out.
+// plainFiles excludes directories from a selection.
 func plainFiles(of func(*seen) []file) func(*seen) []file {
 	return func(s *seen) []file {
 		return slices.DeleteFunc(of(s), func(f file) bool { return strings.HasSuffix(f.path, "/") })
 	}
 }
 
-// closed: no permission bits but those of most.
+// closed requires that the files have no permission bits beyond those in most.
 func closed(most uint32, of func(*seen) []file) judge {
 	return everyFile(of, func(f file) (bool, string) { return f.mode&^most == 0, fmt.Sprintf("%o", f.mode) })
 }
 
-// ownedBy: user:group.
+// ownedBy requires that the files belong to owner, given as user:group.
 func ownedBy(owner string, of func(*seen) []file) judge {
 	return everyFile(of, func(f file) (bool, string) { return f.owner == owner, f.owner })
 }
@@ -82,7 +82,7 @@ func everyFile(of func(*seen) []file, good func(file) (bool, string)) judge {
 	}
 }
 
-// flag judges the value of an argument; set is whether it is given at all.
+// flag checks the value of a command-line flag. set tells good whether the flag is present.
 func flag(c model.Component, name string, good func(value string, set bool) bool) judge {
 	return func(s *seen) (Result, string) {
 		args, runs := s.args[c]
@@ -94,7 +94,7 @@ func flag(c model.Component, name string, good func(value string, set bool) bool
 	}
 }
 
-// setting judges what a flag says, or else a field of the configuration.
+// setting checks a flag or, if that is not set, the corresponding field in the configuration file.
 func setting(c model.Component, name, field string, good func(value string, set bool) bool) judge {
 	return func(s *seen) (Result, string) {
 		args, runs := s.args[c]
@@ -106,7 +106,7 @@ func setting(c model.Component, name, field string, good func(value string, set 
 	}
 }
 
-// fieldOf is a field of a configuration as text; elements of lists are joined by commas.
+// fieldOf returns a configuration field as text, with list elements joined by commas.
 func fieldOf(config map[string]any, path []string) (string, bool) {
 	v, ok := config[path[0]]
 	if !ok || v == nil {
@@ -140,7 +140,7 @@ func shown(name, value string, set bool) string {
 	return name + "=" + value
 }
 
-// Judgements of a value.
+// These functions are predicates on the value of a flag or field.
 
 func given(value string, set bool) bool { return set && value != "" }
 func absent(_ string, set bool) bool    { return !set }
@@ -157,7 +157,7 @@ func names(word string) func(string, bool) bool {
 	return func(v string, set bool) bool { return set && slices.Contains(strings.Split(v, ","), word) }
 }
 
-// doesNotList holds for what is not set, too, unless it must be.
+// doesNotList requires that a comma-separated value lacks word. An unset value passes.
 func doesNotList(word string) func(string, bool) bool {
 	return func(v string, _ bool) bool { return !slices.Contains(strings.Split(v, ","), word) }
 }
@@ -185,8 +185,7 @@ func onlyOf(allowed string) func(string, bool) bool {
 	}
 }
 
-// all are judgements that must all be good; what is seen is that of the first
-// that is not, else of the last.
+// all requires every judge to pass. The evidence comes from the first one that does not, or else from the last.
 func all(judges ...judge) judge {
 	return func(s *seen) (result Result, what string) {
 		for _, j := range judges {
@@ -198,5 +197,5 @@ func all(judges ...judge) judge {
 	}
 }
 
-// person leaves it to whoever reads the report.
+// person returns a judge that always requests manual review.
 func person(what string) judge { return func(*seen) (Result, string) { return Review, what } }

@@ -21,20 +21,20 @@ import (
 //go:embed look.sh
 var lookText string
 
-// judged are the components whose arguments count.
+// judged lists the components whose arguments are checked.
 var judged = []model.Component{model.APIServer, model.ControllerManager, model.Scheduler, model.Etcd, model.Kubelet, model.KubeProxy}
 
-// file is what counts of a file or folder.
+// file holds the metadata of a file or directory.
 type file struct {
-	path, owner string // user:group
+	path, owner string // owner is user:group
 	mode        uint32
 }
 
-// seen is one host as the look found it.
+// seen is the result of inspecting one host.
 type seen struct {
 	at        layout.Layout
 	files     []file
-	args      map[model.Component]map[string]string // of what runs
+	args      map[model.Component]map[string]string // the flags of the running components
 	configs   map[model.Component]map[string]any
 	sums      map[string]string
 	providers []string
@@ -117,7 +117,7 @@ func arguments(cmdline, environment string) map[string]string {
 	return out
 }
 
-// definitions are where a component is defined: its unit, or its static pod.
+// definitions returns the paths that may define a component: its systemd unit and its static pod manifest.
 func definitions(at layout.Layout, c model.Component) []string {
 	return []string{at.UnitPath(c), at.Kubelet.Manifests + "/" + at.Unit(c) + ".yaml"}
 }

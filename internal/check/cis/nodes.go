@@ -2,7 +2,7 @@ package cis
 
 import "quorate.dev/quorate/internal/model"
 
-// nodesAndEtcd are the checks of sections 2, 3 and 4.
+// nodesAndEtcd holds the checks of sections 2, 3 and 4.
 var nodesAndEtcd = []check{
 	{id: "2.1", title: "Ensure that the --cert-file and --key-file arguments are set as appropriate",
 		on: members, rule: ours(all(flag(model.Etcd, "cert-file", given), flag(model.Etcd, "key-file", given)))},

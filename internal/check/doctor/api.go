@@ -26,7 +26,7 @@ type object struct {
 	resource string
 }
 
-// unavailable is the message of an Available condition that is not true.
+// unavailable returns the message of the object's Available condition, if that condition is not true.
 func (o object) unavailable() (message string, is bool) {
 	for _, c := range o.Status.Conditions {
 		if c.Type == "Available" && c.Status != string(metav1.ConditionTrue) {

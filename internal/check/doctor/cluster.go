@@ -86,7 +86,7 @@ func (s *Seen) deadWebhooks(found say) {
 	}
 }
 
-// hostPort is one that the network plugin must open for a pod; 0: none.
+// hostPort returns a host port that the network plugin must open for a pod, or 0.
 func hostPort(p corev1.Pod) int32 {
 	for _, c := range p.Spec.Containers {
 		for _, port := range c.Ports {
@@ -98,7 +98,7 @@ func hostPort(p corev1.Pod) int32 {
 	return 0
 }
 
-// portless are plugins that leave host ports to portmap; others may open them by themselves.
+// portless matches the plugins that rely on portmap for host ports. Other plugins may open them on their own.
 var portless = regexp.MustCompile(`"(bridge|ptp|flannel)"`)
 
 func (s *Seen) hostPorts(found say) {
@@ -131,7 +131,7 @@ func (s *Seen) masquerading(found say) {
 	}
 }
 
-// oldKubeconfig judges the context that kubectl would use here, if that leads to this cluster.
+// oldKubeconfig checks that kubectl's current context on this machine trusts the cluster's CA, if it points to this cluster.
 func (s *Seen) oldKubeconfig(found say) {
 	k := s.kubeconfig
 	if k == nil || s.Shared == nil || k.Contexts[k.CurrentContext] == nil || k.Clusters[k.Contexts[k.CurrentContext].Cluster] == nil {
@@ -144,7 +144,7 @@ func (s *Seen) oldKubeconfig(found say) {
 	}
 	trusted, roots := to.CertificateAuthorityData, x509.NewCertPool()
 	if to.CertificateAuthority != "" {
-		trusted, _ = os.ReadFile(to.CertificateAuthority) // kubectl says why not
+		trusted, _ = os.ReadFile(to.CertificateAuthority) // kubectl reports an unreadable file
 	}
 	ca, err := pki.First(s.Shared.CA.Cert)
 	if err != nil || !roots.AppendCertsFromPEM(trusted) {

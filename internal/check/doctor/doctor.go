@@ -11,21 +11,21 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Report is the diagnosis.
+// Report is the diagnosis of a cluster.
 type Report struct {
 	Causes   Causes   `json:"causes"`
 	Symptoms []string `json:"symptoms"` // the problems that status reports
 	Unknown  []string `json:"unknown"`  // what could not be checked
 	// Skipped is what cannot be checked without changing the cluster, such as the pod network of a node without pods.
 	Skipped []string `json:"skipped"`
-	// Events are recent Warning events. They are no findings: what caused them may be over, or concern only one workload.
+	// Events are recent Warning events. They are not findings, because their cause may be resolved, or affect only one workload.
 	Events []string `json:"events"`
 }
 
 // Causes are findings that no earlier finding explains.
 type Causes []finding.Finding
 
-// MarshalJSON keeps the released fields.
+// MarshalJSON encodes the causes with the field names of the released JSON format.
 func (c Causes) MarshalJSON() ([]byte, error) {
 	type cause struct {
 		Check   string   `json:"check"`
@@ -86,7 +86,7 @@ var checks = []struct {
 	{"taints", (*Seen).taints, ""},
 }
 
-// Judge names the causes. problems and unknown are those of status.
+// Judge runs the checks and returns the diagnosis. problems and unknown come from the cluster's status.
 func (s *Seen) Judge(problems, unknown []string) Report {
 	r := Report{Unknown: append(append([]string{}, unknown...), s.unknown...),
 		Symptoms: slices.DeleteFunc(append([]string{}, problems...), func(p string) bool { return slices.Contains(unknown, p) })}

@@ -45,7 +45,7 @@ func recentWarnings(ctx context.Context, get kubeapi.Getter, now time.Time) ([]s
 	return lines, err
 }
 
-// allPassed ends a report without findings. Checks cover only known faults, so it never calls the cluster healthy.
+// allPassed returns the ending of a report without findings. The checks cover only known faults, so it never calls the cluster healthy.
 func (r Report) allPassed() string {
 	text := fmt.Sprintf("no problems found by these %d checks, which do not cover every fault\n", len(checks))
 	if len(r.Skipped) > 0 {

@@ -112,13 +112,13 @@ var signs = []struct {
 }
 
 var (
-	// fatal are the lines that programs exit with, in the formats of klog, zap and the flag packages.
+	// fatal matches the messages that processes log as they exit, in the formats of klog, zap and the flag packages.
 	fatal = regexp.MustCompile(`^F\d{4} |"command failed"|^Error: |^panic: |"level":"(fatal|panic)"|^flag provided`)
-	// klogHead says nothing about a cause.
+	// klogHead matches klog's line header, which says nothing about the cause.
 	klogHead = regexp.MustCompile(`^[IWEF]\d{4} [^\]]*\] `)
 )
 
-// fatalLine is the last fatal line of a log, or else its last.
+// fatalLine returns the last fatal line of a log, or else its last line.
 func fatalLine(log string) string {
 	lines := strings.Split(strings.TrimSpace(log), "\n")
 	slices.Reverse(lines)
@@ -128,7 +128,7 @@ func fatalLine(log string) string {
 // ending returns the fatal message of a component that is not running, and its fix if it is a known one.
 func (s *Seen) ending(id model.HostID, v model.Component) (words, fix string) {
 	if is := s.Facts[id].Services[v]; !is.CrashLooping && !is.Restarting && !is.Young && !is.Pod {
-		return "", "" // its log may be of a fault that is over
+		return "", "" // its log may be from an earlier fault
 	}
 	words = fatalLine(s.hosts[id].Text("log " + s.Goal.LayoutOn(id).Unit(v)))
 	for _, sign := range signs {
@@ -149,7 +149,8 @@ func (s *Seen) settings(found say) {
 	}
 }
 
-// services goes by component and then by host, because a scheduler also exits when etcd has stopped on other hosts.
+// services reports the components that are down. It orders them by component and then by host, because a scheduler also exits when etcd
+// has stopped on other hosts.
 func (s *Seen) services(found say) {
 	type instance struct {
 		id model.HostID

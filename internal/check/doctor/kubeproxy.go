@@ -13,10 +13,10 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// proxyLag is how far kube-proxy may be behind the API. It covers clocks that differ, and a watch that is backing off.
+// proxyLag is how far kube-proxy may lag behind the API. It allows for clock skew, and for a watch that is backing off.
 const proxyLag = 90 * time.Second
 
-// newestService is the last Service that every kube-proxy must have received by now.
+// newestService returns the newest Service that every kube-proxy must have received by now.
 func newestService(ctx context.Context, get kubeapi.Getter, now time.Time) (newest corev1.Service, err error) {
 	all, err := kubeapi.List(ctx, get, "/api/v1/services",
 		map[string]string{"labelSelector": "!service.kubernetes.io/service-proxy-name,!" + corev1.IsHeadlessService},
@@ -31,7 +31,7 @@ func newestService(ctx context.Context, get kubeapi.Getter, now time.Time) (newe
 	return newest, err
 }
 
-// lastProxyUpdate is the latest of some timestamp metrics: when kube-proxy started, and when it last received a change.
+// lastProxyUpdate returns the latest timestamp in kube-proxy's metrics: when it started, or when it last received a change.
 func lastProxyUpdate(metrics string) (last time.Time, known bool) {
 	for line := range strings.Lines(metrics) {
 		seconds, err := strconv.ParseFloat(strings.TrimSpace(line[strings.LastIndex(line, " ")+1:]), 64)

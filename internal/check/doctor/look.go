@@ -23,36 +23,36 @@ import (
 //go:embed look.sh
 var lookText string
 
-// mostLogs is how many failing pods have their logs read.
+// mostLogs is the maximum number of failing pods whose logs are read.
 const mostLogs = 10
 
-// Seen is an observation, and what more it takes to name causes.
+// Seen is an observation, plus the additional data that a diagnosis needs.
 type Seen struct {
 	*observe.Observation
 	now        time.Time
 	unknown    []string
 	hosts      map[model.HostID]host.Reply
-	kubeconfig *clientapi.Config // of this machine; nil: none
+	kubeconfig *clientapi.Config // this machine's, or nil
 
 	pods     []corev1.Pod
-	podLogs  map[string]string // of failing pods of kube-system, by name
-	webhooks []kubeapi.Webhook // that fail closed, and whose Service has no ready endpoint
-	tokens   map[string]bool   // ids of bootstrap tokens that are valid; nil: not known
+	podLogs  map[string]string // the logs of failing pods in kube-system, by pod name
+	webhooks []kubeapi.Webhook // those that fail closed and whose Service has no ready endpoint
+	tokens   map[string]bool   // whether each bootstrap token is valid, by ID; nil if unknown
 
 	admission   string   // why a dry run could not be evaluated
 	conversions []string // why custom resources cannot be read
-	fullCIDRs   []string // of Services
+	fullCIDRs   []string // Service CIDRs with no free address
 	events      []string
 
 	network       []podnetwork.Result
 	newestService corev1.Service
-	apiServices   []object     // that are unavailable
-	unprocessed   []object     // by their controllers
+	apiServices   []object     // unavailable APIServices
+	unprocessed   []object     // workloads with a change that their controller has not processed
 	rejected      []object     // Deployments that are down and cannot create pods
-	repelled      []corev1.Pod // by the taints of every node
+	repelled      []corev1.Pod // pods that every node repels with a taint
 }
 
-// Gather queries the hosts, and an API server unless that is nil.
+// Gather collects diagnostics from the hosts and, if api is not nil, from an API server.
 func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID]host.Host, api *kubeapi.Client) *Seen {
 	s := &Seen{Observation: ob, now: time.Now(), hosts: map[model.HostID]host.Reply{}, podLogs: map[string]string{}}
 	var mu sync.Mutex
@@ -84,8 +84,8 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 		s.queryAPI(ctx, hosts, api, ask)
 	}
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
-	rules.MigrationRules = nil     // they would write
-	s.kubeconfig, _ = rules.Load() // kubectl says what is wrong with one that cannot be read
+	rules.MigrationRules = nil     // migration would write files
+	s.kubeconfig, _ = rules.Load() // kubectl reports an unreadable kubeconfig
 	wg.Wait()
 	if api == nil {
 		why := "no API server could be queried"
@@ -121,7 +121,7 @@ func (s *Seen) queryAPI(ctx context.Context, hosts map[model.HostID]host.Host, a
 	ask("tokens", func() error { return s.readTokens(ctx, api) })
 }
 
-// down are the components that a host should run and does not, those first that others need.
+// down returns the components that should be running on a host but are not, with dependencies first.
 func (s *Seen) down(id model.HostID) (out []model.Component) {
 	f := s.Facts[id]
 	for v := range model.NumComponents {
@@ -144,7 +144,7 @@ func (s *Seen) rank(id model.HostID, v model.Component) int {
 	return 2*len(order) + int(v)
 }
 
-// failing is the container of a pod that has failed, or cannot begin, and the kubelet's word for it.
+// failing returns the container of a kube-system pod that has failed or cannot start, and the kubelet's reason.
 func failing(p corev1.Pod) (container, word string) {
 	for _, c := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
 		switch is := c.State; {

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	mostNamespaces = 5 // in which admission is tried
+	mostNamespaces = 5 // the limit on namespaces in which admission is tested
 	requestsAtOnce = 16
 
 	sampleMetadata = `"metadata": {"generateName": "quorate-doctor-", "labels": {"app": "quorate-doctor"}}`
@@ -33,10 +33,10 @@ var samples = []struct{ api, resource, object string }{
 		`{` + sampleMetadata + `, "spec": {"selector": {"matchLabels": {"app": "quorate-doctor"}}, "template": ` + samplePod + `}}`},
 }
 
-// notEvaluated matches the API server's messages for a webhook or policy that rejected a request without judging it.
+// notEvaluated matches the API server's messages for a webhook or policy that rejected a request without evaluating it.
 var notEvaluated = regexp.MustCompile(`failed calling webhook|failed to configure (binding|policy)`)
 
-// statusMessage is the API server's explanation in the body of a failed request, if there is one.
+// statusMessage returns the API server's message in the body of a failed request, or "".
 func statusMessage(body []byte) string {
 	var status metav1.Status
 	if json.Unmarshal(body, &status) != nil || status.Status != metav1.StatusFailure {

@@ -15,7 +15,7 @@ func risks(check string) func(*Seen, say) {
 	}
 }
 
-// setRiskLevels makes warnings of the causes that have not broken anything yet.
+// setRiskLevels downgrades the causes that have not broken anything yet to warnings.
 func (s *Seen) setRiskLevels(causes Causes) {
 	for _, r := range s.Risks(s.now) {
 		for i, c := range causes {

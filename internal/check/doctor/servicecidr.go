@@ -16,8 +16,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// fullCIDRs returns the Service CIDRs of each IP family that has no address left. It counts, because a dry run allocates nothing.
-// configured applies to clusters without the ServiceCIDR API.
+// fullCIDRs returns the Service CIDRs of each IP family that has no address left. It counts the addresses in use, because a dry run
+// allocates nothing. configured is used on clusters without the ServiceCIDR API.
 func fullCIDRs(ctx context.Context, get kubeapi.Getter, configured string) (full []string, err error) {
 	objects, err := kubeapi.List(ctx, get, "/apis/networking.k8s.io/v1/servicecidrs", nil,
 		func(c networking.ServiceCIDR) bool { return c.DeletionTimestamp == nil })
@@ -45,7 +45,7 @@ func fullCIDRs(ctx context.Context, get kubeapi.Getter, configured string) (full
 	return full, nil
 }
 
-// hasFreeAddress leaves out the network address and the IPv4 broadcast address, as the API server does.
+// hasFreeAddress reports whether p has an unused address. Like the API server, it excludes the network and IPv4 broadcast addresses.
 func hasFreeAddress(p netip.Prefix, used map[string]bool) bool {
 	a := p.Masked().Addr().Next()
 	for used[a.String()] {

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// createFailure is the error that a Deployment's controller last got when it tried to create a pod.
+// createFailure returns the last error that a Deployment's controller got when it tried to create a pod.
 func (o object) createFailure() string {
 	for _, c := range o.Status.Conditions {
 		if c.Type == "ReplicaFailure" && c.Status == string(corev1.ConditionTrue) && c.Reason == "FailedCreate" {
@@ -21,7 +21,8 @@ func (o object) createFailure() string {
 	return ""
 }
 
-// rejectedDeployments are down and cannot create pods. One that has only grown to its quota still serves, so it is left out.
+// rejectedDeployments returns the Deployments that are down and cannot create pods. One that has merely reached its quota is still
+// serving, so it is left out.
 func rejectedDeployments(ctx context.Context, get kubeapi.Getter) ([]object, error) {
 	return kubeapi.List(ctx, get, "/apis/apps/v1/deployments", nil, func(o object) bool {
 		return o.Status.AvailableReplicas == 0 && o.DeletionTimestamp == nil && o.createFailure() != ""
@@ -35,7 +36,7 @@ func (s *Seen) rejectedPods(found say) {
 	}
 }
 
-// schedulingFailure is the scheduler's explanation of why it found no node for a pod.
+// schedulingFailure returns the scheduler's explanation of why it found no node for a pod.
 func schedulingFailure(p corev1.Pod) string {
 	c, _ := lists.Find(p.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodScheduled && c.Reason == corev1.PodReasonUnschedulable
@@ -43,8 +44,8 @@ func schedulingFailure(p corev1.Pod) string {
 	return c.Message
 }
 
-// repelledPods are unschedulable pods that every node repels with a taint, which includes that of a cordon.
-// Pods that wait for capacity are left out, because healthy clusters have them too.
+// repelledPods returns the unschedulable pods that every node repels with a taint, including the taint of a cordoned node. Pods that wait
+// for capacity are left out, because healthy clusters have them too.
 func repelledPods(ctx context.Context, get kubeapi.Getter) ([]corev1.Pod, error) {
 	pods, err := kubeapi.List(ctx, get, "/api/v1/pods", map[string]string{"fieldSelector": "status.phase=Pending"}, func(p corev1.Pod) bool {
 		return p.DeletionTimestamp == nil && schedulingFailure(p) != ""

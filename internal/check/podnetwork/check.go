@@ -27,9 +27,9 @@ type Cluster struct {
 // Result is what the check found on one node.
 type Result struct {
 	Node model.HostID
-	// Problems has causes first. Errors fail apply; warnings are faults that no change to the node would repair.
+	// Problems lists causes first. Errors fail apply; warnings are faults that no change to the node would repair.
 	Problems finding.List
-	// Unknown are checks that were attempted and gave no verdict. Skipped are those that the cluster offers no means for.
+	// Unknown lists the checks that were inconclusive, and Skipped those that cannot be run on this cluster.
 	Unknown, Skipped []string
 
 	permanent   bool // waiting cannot help
@@ -50,7 +50,7 @@ func (r *Result) add(level finding.Level, fix, format string, args ...any) {
 		Problem: plain.Line(fmt.Sprintf(format, args...))})
 }
 
-// Inspect checks all nodes and changes nothing.
+// Inspect checks all nodes without changing anything.
 func (c Cluster) Inspect(ctx context.Context) (results []Result, err error) {
 	o, err := read(ctx, c.API.Raw)
 	if err == nil {
@@ -86,7 +86,7 @@ func (c Cluster) Inspect(ctx context.Context) (results []Result, err error) {
 
 func (c Cluster) reachable(id model.HostID) bool { return slices.Contains(c.Seen.LoggedIn(), id) }
 
-// check sends requests between some nodes, and returns a result for each in the same order.
+// check sends requests between the given nodes, and returns a result for each in the same order.
 func (c Cluster) check(ctx context.Context, o *objects, nodes []*node) []Result {
 	host.Each(nodes, func(_ int, n *node) { c.locate(ctx, n) })
 	host.Each(nodes, func(i int, n *node) {
@@ -119,7 +119,7 @@ func (c Cluster) check(ctx context.Context, o *objects, nodes []*node) []Result 
 	return lists.Map(nodes, judge{c.Seen, o, nodes}.node)
 }
 
-// Omissions has one note for each reason why something was not checked, with all the nodes that it applies to.
+// Omissions returns one note for each reason why something was not checked, with all the nodes that it applies to.
 func Omissions(results []Result, of func(Result) []string) (notes []string) {
 	var nodes lists.Groups[string, model.HostID]
 	for _, r := range results {

@@ -19,10 +19,10 @@ import (
 // endpoint is a ready endpoint of a Service. A request to the Service's address reaches only one of them, chosen at random.
 type endpoint struct {
 	to   netip.AddrPort
-	node model.HostID // "": not known
+	node model.HostID // "" if unknown
 }
 
-// readEndpointSlices reads those of the API's Service, and of the namespace of cluster DNS.
+// readEndpointSlices lists the EndpointSlices of the kubernetes Service and of kube-system, where cluster DNS runs.
 func readEndpointSlices(ctx context.Context, get kubeapi.Getter) ([]discovery.EndpointSlice, error) {
 	const namespaces = "/apis/discovery.k8s.io/v1/namespaces/"
 	api, err := kubeapi.List[discovery.EndpointSlice](ctx, get, namespaces+"default/endpointslices",
@@ -34,7 +34,7 @@ func readEndpointSlices(ctx context.Context, get kubeapi.Getter) ([]discovery.En
 	return append(api, system...), err
 }
 
-// endpoints lists those behind one port of a Service, except on hosts that are down or leaving.
+// endpoints lists the ready endpoints of one Service port, except those on hosts that are down or being removed.
 func (o *objects) endpoints(seen *observe.Observation, s corev1.Service, port int32, protocol corev1.Protocol) (all []endpoint) {
 	named, found := lists.Find(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == port && p.Protocol == protocol })
 	for _, slice := range o.endpointSlices {
@@ -46,7 +46,7 @@ func (o *objects) endpoints(seen *observe.Observation, s corev1.Service, port in
 			if len(e.Addresses) == 0 || !value(e.Conditions.Ready, true) || value(e.Conditions.Terminating, false) {
 				continue
 			}
-			a, err := netip.ParseAddr(e.Addresses[0]) // kube-proxy uses no others
+			a, err := netip.ParseAddr(e.Addresses[0]) // kube-proxy uses only the first
 			id := model.HostID(value(e.NodeName, string(hostAt(seen, a))))
 			n, registered := o.node(id)
 			if err != nil || downOrLeaving(seen, id) || e.NodeName != nil && (!registered || !kubeapi.StatusOf(n).Ready) {
@@ -65,7 +65,7 @@ func value[T any](p *T, unset T) T {
 	return *p
 }
 
-// hostAt finds the host of an API server, whose endpoint names no node.
+// hostAt returns the host with an address. An API server's endpoint has no node name.
 func hostAt(seen *observe.Observation, a netip.Addr) model.HostID {
 	id, _ := lists.Find(seen.Have.IDs(), func(id model.HostID) bool {
 		return slices.Contains(parseAddresses(seen.Have.Hosts[id].Address), a)
@@ -95,7 +95,7 @@ func (o *objects) endpointRequests(seen *observe.Observation, n *node) (all []re
 		}
 	}
 	dns, _ := o.dnsService()
-	kind, data, protocol := toService, "-", corev1.ProtocolTCP // as a node-local DNS cache connects
+	kind, data, protocol := toService, "-", corev1.ProtocolTCP // this is how a node-local DNS cache connects
 	isService := func(r resolver) bool { return slices.Contains(dns.Spec.ClusterIPs, r.address.String()) }
 	if r, direct := lists.Find(n.resolvers, isService); direct {
 		kind, data, protocol = toDNS, query(r.domain, o.apiService()), corev1.ProtocolUDP
@@ -109,7 +109,7 @@ func (o *objects) endpointRequests(seen *observe.Observation, n *node) (all []re
 	return all
 }
 
-// dropFormerEndpoints forgets failed requests to endpoints that their Service has lost since they were read.
+// dropFormerEndpoints discards failed requests to endpoints that have since been removed from their Service.
 func (o *objects) dropFormerEndpoints(seen *observe.Observation, n *node) {
 	current := o.endpointRequests(seen, n)
 	n.requests = slices.DeleteFunc(n.requests, func(q request) bool {
@@ -117,7 +117,7 @@ func (o *objects) dropFormerEndpoints(seen *observe.Observation, n *node) {
 	})
 }
 
-// endpointFix is the advice for a failed request to an endpoint, which depends on whether other nodes reach it.
+// endpointFix returns the advice for a failed request to an endpoint, which depends on whether other nodes can reach it.
 func (j judge) endpointFix(q request) string {
 	tried := 0
 	for _, n := range j.tested {

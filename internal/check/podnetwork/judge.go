@@ -58,7 +58,7 @@ func (j judge) node(n *node) Result {
 	return r
 }
 
-// ranges are those that the node's pods must have their addresses from; none if the plugin has its own IPAM.
+// ranges returns the CIDRs that the node's pods must get their addresses from, or nil if the plugin has its own IPAM.
 func (j judge) ranges(n *node) []netip.Prefix {
 	switch g := j.seen.Goal; {
 	case g.Bridged():
@@ -97,7 +97,7 @@ func (j judge) kernel(n *node, r *Result) {
 			needed = append(needed, key)
 		}
 	}
-	if !n.failed() && n.pod != nil { // the plugin does without them
+	if !n.failed() && n.pod != nil { // the plugin works without them
 		needed = nil
 	}
 	const bridgeFilter = "net.bridge.bridge-nf-call-iptables"
@@ -108,7 +108,7 @@ func (j judge) kernel(n *node, r *Result) {
 	switch bridge := parseAddresses(n.settings.Text("bridge")); {
 	case n.failed() && len(bridge) > 0:
 		needed = append(needed, bridgeFilter)
-	// Requests miss this unless a DNS pod runs on the same node. An unmanaged plugin may implement Services without netfilter.
+	// Requests do not detect this unless a DNS pod runs on the same node. An unmanaged plugin may implement Services without netfilter.
 	case off(bridgeFilter) && slices.ContainsFunc(bridge, netip.Addr.Is4) && j.seen.Goal.File.Spec.Network.CNI != spec.CNINone:
 		r.add(finding.Warning, fix(bridgeFilter), "%s is 0, but pods need it to reach pods on the same node through a Service", bridgeFilter)
 	}
@@ -147,7 +147,7 @@ var fixes = map[string]string{
 	toDNS:  "check the DNS pods and their logs, any DNS cache on this node, and the kubelet's clusterDNS and clusterDomain",
 }
 
-// failures reports the requests of a node that failed, each according to whose fault that may be.
+// failures reports a node's failed requests, each according to its likely cause.
 func (j judge) failures(n *node, r *Result) {
 	failed := lists.Where(n.requests, func(q request) bool { return q.failure != "" && !j.peersFault(n, q) })
 	has := func(kind string) bool {
@@ -159,7 +159,7 @@ func (j judge) failures(n *node, r *Result) {
 	} else if has(toAPI) {
 		fix = fixes[toAPI]
 	}
-	// A Service that fails along with one of its endpoints is no sign of a fault in kube-proxy.
+	// If a Service fails along with one of its endpoints, that does not point to kube-proxy.
 	if q, found := lists.Find(failed, func(q request) bool { return q.endpoint != nil }); found && !has(toPeer) {
 		fix = j.endpointFix(q)
 	}
@@ -195,7 +195,7 @@ func (j judge) failures(n *node, r *Result) {
 	}
 }
 
-// manual reports whether the pod network was set up by hand, so that its routes are the operator's to add.
+// manual reports whether the pod network was set up by hand, in which case the operator must add its routes.
 func (j judge) manual() bool {
 	return j.seen.Goal.File.Spec.Network.CNI == spec.CNINone && !j.hasPluginPods()
 }
@@ -220,7 +220,8 @@ func (j judge) policyFor(q request) (name string) {
 	return name
 }
 
-// peersFault reports whether a request failed because of its peer: nobody reaches that, while the sender has working connections.
+// peersFault reports whether a request failed because of its destination: no node reaches that peer, while the sender has working
+// connections.
 func (j judge) peersFault(n *node, q request) bool {
 	if q.peer == nil || j.pluginPolicies != "" {
 		return false
@@ -240,7 +241,7 @@ func (j judge) peersFault(n *node, q request) bool {
 	return works
 }
 
-// unreached reports the failures that failures leaves to this node.
+// unreached reports the other nodes' failed requests that peersFault blames on this node.
 func (j judge) unreached(n *node, r *Result) {
 	var from []model.HostID
 	for _, other := range j.tested {
@@ -259,7 +260,7 @@ func (j judge) unreached(n *node, r *Result) {
 
 func (j judge) omissions(n *node, r *Result) {
 	switch {
-	case n.fresh && n.pod == nil: // Verify says why
+	case n.fresh && n.pod == nil: // Verify reports the reason
 		return
 	case n.pod == nil && len(n.candidates) > 0:
 		r.Unknown = append(r.Unknown, "the pod network, because no process of the node's pods was found; only the host's network was tested")

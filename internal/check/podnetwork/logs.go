@@ -28,8 +28,8 @@ func (o *objects) oldestContainer(id model.HostID) (pod corev1.Pod, name string)
 	return pod, name
 }
 
-// logFailure says why the kubelet cannot read the log of a node's oldest container, or "".
-// The kubelet sends that error as the body of a successful response, so logFailure asks for no lines, and with timestamps.
+// logFailure returns the reason why the kubelet cannot read the log of a node's oldest container, or "". The kubelet sends that error as
+// the body of a successful response, so logFailure requests zero lines, with timestamps, to tell the two apart.
 func (o *objects) logFailure(ctx context.Context, get kubeapi.Getter, id model.HostID) (failure string) {
 	ctx, cancel := context.WithTimeout(ctx, kubeletWait)
 	defer cancel()
@@ -37,7 +37,7 @@ func (o *objects) logFailure(ctx context.Context, get kubeapi.Getter, id model.H
 	if container == "" {
 		return ""
 	}
-	for range 2 { // a log is missing for a moment while it is rotated
+	for range 2 { // a log is briefly missing during rotation
 		body, err := get(ctx, podPath(p)+"/log", map[string]string{"container": container, "tailLines": "0", "timestamps": "true"})
 		first, _, _ := strings.Cut(strings.TrimSpace(string(body)), " ")
 		// A request fails if the pod has gone, or for a reason that askKubelet reports.

@@ -25,7 +25,7 @@ import (
 var locateText string
 
 const (
-	// startTries is how often a host looks for a new pod, over 5 seconds, before the API is asked what holds it up.
+	// startTries is how many times a host polls for a new pod, over 5 seconds, before the API is queried for the cause of the delay.
 	startTries  = 25
 	kubeletWait = 5 * time.Second
 )
@@ -38,16 +38,16 @@ type node struct {
 	fresh      bool // its one candidate is a test pod
 
 	err       error       // the host could not be queried
-	settings  host.Reply  // of locate.sh
-	pod       *corev1.Pod // where requests are sent from; nil: the host's network
+	settings  host.Reply  // the output of locate.sh
+	pod       *corev1.Pod // the source of requests, or nil for the host network
 	addresses []netip.Addr
 
-	resolvers  []resolver // that of the pod, and that which the kubelet gives to new pods
-	noResolver bool       // the kubelet was seen to give pods no cluster DNS
+	resolvers  []resolver // the pod's own, and the one that the kubelet gives to new pods
+	noResolver bool       // the kubelet is known to give pods no cluster DNS
 	kubeletErr error
 	requests   []request
 
-	thorough   bool   // also test what no change to the cluster file repairs: names outside the cluster, and logs
+	thorough   bool   // also test external names and logs, which no change to the cluster file can repair
 	resolvConf string // the file from which the kubelet takes search domains
 	upstream   upstream
 	logFailure string
@@ -59,7 +59,7 @@ type resolver struct {
 	domain  string
 }
 
-// locate finds a pod to send requests from, and how pods on the node resolve names.
+// locate finds a pod to send requests from, and the DNS settings of pods on the node.
 func (c Cluster) locate(ctx context.Context, n *node) {
 	args := []string{strconv.Itoa(model.Ordinal(n.fresh) * startTries)}
 	n.settings, n.err = host.Inspect(ctx, c.Hosts[n.id], host.Script{What: "find a pod's network namespace",
@@ -72,7 +72,7 @@ func (c Cluster) locate(ctx context.Context, n *node) {
 	}
 	if p, found := lists.Find(n.candidates, func(p corev1.Pod) bool { return cgroup(p) == n.settings.Text("cgroup") }); found {
 		n.pod, n.addresses = &p, podAddresses(p)
-		if n.fresh { // the API learns them a second later
+		if n.fresh { // the API reports them a second later
 			n.addresses = parseAddresses(n.settings.Text("addresses"))
 		}
 	}
@@ -89,13 +89,13 @@ func (c Cluster) locate(ctx context.Context, n *node) {
 	}
 }
 
-// cgroup is a pattern for the name of a pod's cgroup. The systemd driver writes dashes as underscores, and the kubelet knows a static
-// pod by another UID than the API does.
+// cgroup returns a pattern for the name of a pod's cgroup. The systemd driver replaces dashes with underscores, and a static pod has a
+// different UID in the kubelet than in the API.
 func cgroup(p corev1.Pod) string {
 	return "pod" + strings.ReplaceAll(cmp.Or(p.Annotations[kubeapi.MirrorPodKey], string(p.UID)), "-", ".")
 }
 
-// askKubelet reads the DNS settings that the kubelet runs with, wherever they came from.
+// askKubelet reads the kubelet's effective DNS settings from /configz.
 func (c Cluster) askKubelet(ctx context.Context, n *node) error {
 	ctx, cancel := context.WithTimeout(ctx, kubeletWait)
 	defer cancel()
@@ -126,7 +126,7 @@ func (c Cluster) askKubelet(ctx context.Context, n *node) error {
 	return nil
 }
 
-// parseResolver reads a resolv.conf, and reports whether it is one for cluster DNS.
+// parseResolver parses a resolv.conf, and reports whether it is configured for cluster DNS.
 func parseResolver(text string) (r resolver, ok bool) {
 	for line := range strings.Lines(text) {
 		switch words := strings.Fields(line); {
@@ -155,7 +155,7 @@ func podAddresses(p corev1.Pod) []netip.Addr {
 	return parseAddresses(strings.Join(lists.Map(p.Status.PodIPs, func(ip corev1.PodIP) string { return ip.IP }), " "))
 }
 
-// hasFamily reports whether the source of requests has an address in the same IP family as another.
+// hasFamily reports whether the source of requests has an address in the same IP family as other.
 func (n *node) hasFamily(other netip.Addr) bool {
 	own := n.addresses
 	if n.pod == nil {
@@ -164,7 +164,7 @@ func (n *node) hasFamily(other netip.Addr) bool {
 	return slices.ContainsFunc(own, func(a netip.Addr) bool { return a.Is6() == other.Is6() })
 }
 
-// mtu is that of the pod's interface, or 0 without a pod.
+// mtu returns the MTU of the pod's interface, or 0 without a pod.
 func (n *node) mtu() int {
 	mtu, _ := strconv.Atoi(n.settings.Text("mtu"))
 	return mtu

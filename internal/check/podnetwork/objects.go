@@ -21,18 +21,18 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// objects are what the check needs to know from the API.
+// objects holds the API objects that the check needs.
 type objects struct {
 	nodes    []corev1.Node
 	pods     []corev1.Pod
 	services []corev1.Service
 	policies []networking.NetworkPolicy
-	// endpointSlices include those of the API and of cluster DNS.
+	// endpointSlices includes the slices of the kubernetes Service and of cluster DNS.
 	endpointSlices []discovery.EndpointSlice
 	// pluginPolicies is a kind of policy that exists in the cluster and that only the network plugin can evaluate.
 	pluginPolicies string
-	sandboxErrors  []corev1.Event // of pods that are still waiting for an address
-	hadUpstream    bool           // cluster DNS was seen to have had answers from an upstream server
+	sandboxErrors  []corev1.Event // events of pods that are still waiting for an address
+	hadUpstream    bool           // cluster DNS is known to have received responses from an upstream server
 }
 
 func read(ctx context.Context, get kubeapi.Getter) (*objects, error) {
@@ -51,7 +51,8 @@ func list[T any](ctx context.Context, get kubeapi.Getter, collection string, int
 	return err
 }
 
-// pluginPolicies is only needed after a request has failed. If policies cannot be listed, the failure stands.
+// pluginPolicies returns a kind of plugin-specific policy that exists in the cluster, or "". It is only needed after a request has
+// failed. If policies cannot be listed, the failure stands.
 func pluginPolicies(ctx context.Context, get kubeapi.Getter) string {
 	for _, kind := range []string{"crd.projectcalico.org/v1/globalnetworkpolicies", "crd.projectcalico.org/v1/networkpolicies",
 		"cilium.io/v2/ciliumclusterwidenetworkpolicies", "cilium.io/v2/ciliumnetworkpolicies",
@@ -64,7 +65,7 @@ func pluginPolicies(ctx context.Context, get kubeapi.Getter) string {
 	return ""
 }
 
-// readSandboxErrors finds out why pods get no sandbox. Pods that run cannot show that.
+// readSandboxErrors reads the events that explain why pods get no sandbox, which running pods cannot reveal.
 func (o *objects) readSandboxErrors(ctx context.Context, get kubeapi.Getter) (err error) {
 	waiting := lists.Where(o.pods, func(p corev1.Pod) bool {
 		return p.Spec.NodeName != "" && p.Status.Phase == corev1.PodPending && p.Status.PodIP == "" && p.DeletionTimestamp == nil
@@ -88,12 +89,12 @@ func (o *objects) service(namespace, name string) corev1.Service {
 	return s
 }
 
-// apiService is the address of the Service through which pods reach the API.
+// apiService returns the cluster IP of the kubernetes Service.
 func (o *objects) apiService() netip.Addr {
 	return clusterIP(o.service(metav1.NamespaceDefault, apiName))
 }
 
-// dnsService is the Service of the cluster's DNS, whatever its installer has named it.
+// dnsService returns the cluster DNS Service, regardless of what its installer named it.
 func (o *objects) dnsService() (corev1.Service, bool) {
 	all := lists.Where(o.services, func(s corev1.Service) bool {
 		return s.Namespace == metav1.NamespaceSystem && clusterIP(s).IsValid() && hasDNSPort(s, corev1.ProtocolUDP)
@@ -128,7 +129,7 @@ func (o *objects) dnsPods() []corev1.Pod {
 	})
 }
 
-// hasPluginPods reports whether pods set up the pod network, so that it extends to new nodes by itself.
+// hasPluginPods reports whether pods set up the pod network, so that it extends to new nodes automatically.
 func (o *objects) hasPluginPods() bool {
 	return slices.ContainsFunc(o.pods, func(p corev1.Pod) bool {
 		return p.Spec.HostNetwork && slices.ContainsFunc(p.Spec.Volumes, func(v corev1.Volume) bool {
@@ -137,7 +138,7 @@ func (o *objects) hasPluginPods() bool {
 	})
 }
 
-// running are the pods of a node that have an address on the pod network.
+// running returns a node's running pods that have an address on the pod network.
 func (o *objects) running(id model.HostID) []corev1.Pod {
 	return lists.Where(o.pods, func(p corev1.Pod) bool {
 		return p.Spec.NodeName == string(id) && !p.Spec.HostNetwork && p.Status.Phase == corev1.PodRunning && p.Status.PodIP != "" &&
@@ -145,8 +146,9 @@ func (o *objects) running(id model.HostID) []corev1.Pod {
 	})
 }
 
-// sources are a few running pods to send requests from. Those that also accept requests come first, then those of kube-system, which
-// rarely have a sidecar that intercepts connections. A pod with a runtime class may have its network stack in a virtual machine.
+// sources returns up to three running pods to send requests from. It prefers pods that also accept requests, and then those in
+// kube-system, which rarely have a sidecar that intercepts connections. It skips pods with a runtime class, whose network stack may be in
+// a virtual machine.
 func (o *objects) sources(id model.HostID) []corev1.Pod {
 	all := lists.Where(o.running(id), func(p corev1.Pod) bool {
 		return p.Spec.RuntimeClassName == nil && o.restriction(p, networking.PolicyTypeEgress) == ""

@@ -53,11 +53,11 @@ type request struct {
 	kind     string
 	to       netip.AddrPort
 	data     string // the last argument in request.bash
-	what     string // the destination, for people
+	what     string // a human-readable description of the destination
 	peer     *node
 	endpoint *endpoint
 
-	failure    string // "": it succeeded
+	failure    string // "" on success
 	dropsLarge bool
 }
 
@@ -65,7 +65,7 @@ func (r request) argument() string {
 	return fmt.Sprintf("%s %s %d %s", r.kind, r.to.Addr(), r.to.Port(), r.data)
 }
 
-// requestsOf lists what the i-th of some nodes has to reach. Its peers are the nodes that follow it.
+// requestsOf returns the requests that nodes[i] has to send. Its peers are the nodes that follow it, wrapping around.
 func (o *objects) requestsOf(nodes []*node, i int) (all []request) {
 	n, api := nodes[i], o.apiService()
 	for _, r := range n.resolvers {
@@ -121,7 +121,7 @@ func (n *node) send(ctx context.Context, h host.Host, api netip.Addr) error {
 	return nil
 }
 
-// query asks for the address of the API's Service, in the escapes of printf.
+// query returns a DNS query for the address of the kubernetes Service, encoded as printf escapes.
 func query(domain string, api netip.Addr) string {
 	name, _ := dnsmessage.NewName("kubernetes.default.svc." + domain + ".") // an invalid domain gives a query that fails
 	q := dnsmessage.Question{Name: name, Type: dnsmessage.TypeA, Class: dnsmessage.ClassINET}
@@ -139,7 +139,7 @@ func pack(q dnsmessage.Question) string {
 	return strings.Join(lists.Map(packed, func(b byte) string { return fmt.Sprintf(`\x%02x`, b) }), "")
 }
 
-// wrongAnswer says what is wrong with the response to query, or "".
+// wrongAnswer describes what is wrong with the response to query, or returns "".
 func wrongAnswer(encoded string, want netip.Addr) string {
 	var m dnsmessage.Message
 	if packed, err := base64.StdEncoding.DecodeString(encoded); err != nil || m.Unpack(packed) != nil || len(m.Questions) == 0 {

@@ -27,16 +27,16 @@ const (
 
 var testLabels = map[string]string{testLabel: "true"}
 
-// IsTestPod reports whether Verify has created a pod.
+// IsTestPod reports whether p was created by Verify.
 func IsTestPod(p corev1.Pod) bool { return p.Labels[testLabel] != "" }
 
-// testPod passes the restricted Pod Security Standard, and runs on a node whatever its taints. Only its sandbox is needed, which the
-// kubelet creates before it looks for the image, so it does not matter whether the node has that.
+// testPod returns a pod that passes the restricted Pod Security Standard and tolerates all taints. Only its sandbox is needed, which the
+// kubelet creates before it looks for the image, so the node need not have the image.
 func testPod(n corev1.Node, image string) *corev1.Pod {
 	return &corev1.Pod{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
 		ObjectMeta: metav1.ObjectMeta{GenerateName: testName + "-", Labels: testLabels,
-			// With a controller, a pod that a killed apply has left does not block a drain.
+			// Give it a controller, so that a pod left behind by a killed apply does not block a drain.
 			OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: n.Name, UID: n.UID, Controller: new(true)}}},
 		Spec: corev1.PodSpec{
 			NodeName:                      n.Name,
@@ -62,7 +62,7 @@ func (c Cluster) createPod(ctx context.Context, n corev1.Node) (p corev1.Pod, er
 	return p, err
 }
 
-// exemptTestPods allows all traffic of the test pods, and of no others, if a NetworkPolicy would restrict it.
+// exemptTestPods allows all traffic to and from the test pods, and only those, if a NetworkPolicy would restrict it.
 func (c Cluster) exemptTestPods(ctx context.Context, o *objects) error {
 	meta := metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: testName, Labels: testLabels}
 	both := []networking.PolicyType{networking.PolicyTypeIngress, networking.PolicyTypeEgress}
@@ -75,7 +75,7 @@ func (c Cluster) exemptTestPods(ctx context.Context, o *objects) error {
 			Ingress: []networking.NetworkPolicyIngressRule{{}}, Egress: []networking.NetworkPolicyEgressRule{{}}}}})
 }
 
-// removeTestObjects deletes those of this run and of any earlier one, even if the run was interrupted.
+// removeTestObjects deletes the test objects of this and any earlier run, even if ctx is cancelled.
 func (c Cluster) removeTestObjects(ctx context.Context) error {
 	for _, path := range []string{podsPath, policiesPath} {
 		err := c.API.Rest.Delete().AbsPath(path).Param("labelSelector", testLabel).Timeout(callLimit).Do(context.WithoutCancel(ctx)).Error()
@@ -86,7 +86,7 @@ func (c Cluster) removeTestObjects(ctx context.Context) error {
 	return nil
 }
 
-// explain gives the state of a pod that has not started, and its latest event, such as the network plugin's error.
+// explain returns the state of a pod that has not started, and its latest event, such as the network plugin's error.
 func (c Cluster) explain(ctx context.Context, p corev1.Pod) string {
 	found, _ := kubeapi.UnreadyPods(ctx, c.API.Raw, podsPath, map[string]string{"fieldSelector": "metadata.name=" + p.Name}, time.Time{}, 1)
 	if len(found) == 0 { // the kubelet has rejected it, or the API did not respond

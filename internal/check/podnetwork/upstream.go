@@ -21,20 +21,20 @@ import (
 const (
 	// rootZone reveals no name and is in every resolver's cache.
 	rootZone = "."
-	// localName is answered by an upstream server itself, even by one without access to the internet.
+	// localName is resolved by an upstream server itself, even by one without internet access.
 	localName = "localhost."
 	// missingName exists in a search domain only through a wildcard record.
 	missingName = "quorate.invalid."
 	metricsWait = time.Second
 )
 
-// upstream is what queries for names outside the cluster have shown.
+// upstream holds the results of queries for names outside the cluster.
 type upstream struct {
 	rootFailure, localFailure string
-	wildcards                 []string // search domains
+	wildcards                 []string // search domains with a wildcard record
 }
 
-// searchDomains are those that the kubelet adds to the search list of new pods, if locate.sh reads its resolvConf.
+// searchDomains returns the domains that the kubelet adds to the search list of new pods, provided that locate.sh read its resolvConf.
 func (n *node) searchDomains() (domains []string) {
 	if !strings.HasPrefix(n.resolvConf, "/") {
 		return nil
@@ -47,7 +47,7 @@ func (n *node) searchDomains() (domains []string) {
 	return domains
 }
 
-// upstreamRequests are queries that cluster DNS has to forward. Each one's what is the name that it asks for.
+// upstreamRequests returns queries that cluster DNS has to forward. Each request's what field holds the queried name.
 func (n *node) upstreamRequests() []request {
 	ask := func(name string, kind dnsmessage.Type) request {
 		parsed, _ := dnsmessage.NewName(name) // an invalid domain gives a query that fails
@@ -58,7 +58,7 @@ func (n *node) upstreamRequests() []request {
 		ask(rootZone, dnsmessage.TypeNS), ask(localName, dnsmessage.TypeA))
 }
 
-// record takes the result of the query for a name.
+// record stores the result of the query for a name.
 func (u *upstream) record(name, result string) {
 	switch m, failure := upstreamResponse(result); {
 	case name == rootZone:
@@ -70,14 +70,14 @@ func (u *upstream) record(name, result string) {
 	}
 }
 
-// upstreamResponse decodes a result, and says why it does not show that an upstream server works, or "".
+// upstreamResponse decodes a result. failure is "" if it shows that an upstream server works.
 func upstreamResponse(result string) (m dnsmessage.Message, failure string) {
 	encoded, ok := strings.CutPrefix(result, "ok")
 	if !ok {
 		return m, result
 	}
 	packed, _ := base64.StdEncoding.DecodeString(strings.TrimSpace(encoded))
-	switch _ = m.Unpack(packed); { // the header is enough if the rest was cut off
+	switch _ = m.Unpack(packed); { // the header is enough if the rest was truncated
 	case !m.Response:
 		failure = "the response is not valid DNS"
 	case m.RCode == dnsmessage.RCodeServerFailure:
@@ -93,7 +93,7 @@ func (u upstream) down() bool {
 	return !slices.ContainsFunc([]string{u.rootFailure, u.localFailure}, func(f string) bool { return f == "" || f == "REFUSED" })
 }
 
-// upstreamAnswers matches CoreDNS's count of answers from one upstream server, under its current and its former name.
+// upstreamAnswers matches CoreDNS's count of responses from one upstream server, under the metric's current and former names.
 var upstreamAnswers = regexp.MustCompile(
 	`(?m)^coredns_(?:proxy|forward)_request_duration_seconds_count\{.*rcode="(?:NOERROR|NXDOMAIN)".*\} [1-9]`)
 

@@ -22,9 +22,9 @@ import (
 const (
 	// requestLimit outlasts the minute in which Services still route to a node that has just failed.
 	requestLimit = 90 * time.Second
-	// startLimit leaves a network plugin time to pull its images on a new node.
+	// startLimit gives a network plugin time to pull its images on a new node.
 	startLimit = 3 * time.Minute
-	// peerLimit is how long a pod on an unchanged node is waited for.
+	// peerLimit is how long to wait for a pod on an unchanged node.
 	peerLimit   = 20 * time.Second
 	reportEvery = 10 * time.Second
 )
@@ -36,8 +36,9 @@ type verification struct {
 	refused map[model.HostID]string // why a node cannot have a test pod
 }
 
-// Verify starts a pod on each of some nodes, and on others as peers, and checks until the nodes pass or time runs out. It tells
-// waiting what it is waiting for; if that is nil, it retries nothing but the start of the pods. The pods are deleted at the end.
+// Verify starts a test pod on each of the given nodes, and on other nodes as peers, and repeats the check until the nodes pass or time
+// runs out. It reports progress through waiting; if that is nil, it retries only while the pods are starting. It deletes the pods before
+// it returns.
 func (c Cluster) Verify(ctx context.Context, ids []model.HostID, waiting func(what string)) (_ []Result, err error) {
 	defer func() { err = errors.Join(err, c.removeTestObjects(ctx)) }()
 	v := verification{c, map[model.HostID]corev1.Pod{}, map[model.HostID]string{}}
@@ -95,7 +96,7 @@ func obstacle(results []Result, err error) string {
 	return string(results[0].Node) + ": " + strings.Join(slices.Concat(results[0].Unknown, results[0].Skipped), "; ")
 }
 
-// round checks some nodes once.
+// round checks the given nodes once.
 func (v verification) round(ctx context.Context, ids []model.HostID) (results []Result, err error) {
 	o, err := read(ctx, v.API.Raw)
 	if err != nil {
@@ -135,7 +136,7 @@ func (v verification) round(ctx context.Context, ids []model.HostID) (results []
 	return results, nil
 }
 
-// admit returns a node that can be tested now, or else the result for it.
+// admit returns a host's Node, and a non-nil result if the node cannot be tested now.
 func (v verification) admit(o *objects, id model.HostID) (corev1.Node, *Result) {
 	object, registered := o.node(id)
 	r := &Result{Node: id}
@@ -156,7 +157,7 @@ func (v verification) admit(o *objects, id model.HostID) (corev1.Node, *Result) 
 	return object, r
 }
 
-// providePods gives each node a test pod. If the cluster does not admit one, the node is checked with the pods that it has.
+// providePods gives each node a test pod. If the cluster does not admit one, the node is checked with its existing pods.
 func (v verification) providePods(ctx context.Context, o *objects, nodes []*node) error {
 	if err := v.exemptTestPods(ctx, o); err != nil {
 		return err

@@ -12,32 +12,31 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// Bounds of kubeadm's preflight (cmd/kubeadm/app/constants: ControlPlaneNumCPU,
-// ControlPlaneMem), which blocks below them; its guide asks for 2 GB, and a machine
-// of 2 GB shows a little less.
+// kubeadm's preflight check fails below the first two limits (cmd/kubeadm/app/constants: ControlPlaneNumCPU, ControlPlaneMem). Its guide
+// requires 2 GB, and a machine with 2 GB reports a little less.
 const (
 	leastCPUs   = 2
 	leastMemory = 1700 << 20
 	goodMemory  = 1900 << 20
 )
 
-// The kubelet's own bounds: below them it evicts pods
+// The kubelet's default eviction thresholds, in percent free
 // (https://kubernetes.io/docs/concepts/scheduling-eviction/node-pressure-eviction/).
 const (
-	leastImages = 15 // per cent free where images lie
-	leastNode   = 10 // where pods' data lies
+	leastImages = 15 // imagefs
+	leastNode   = 10 // nodefs
 	leastInodes = 5
 )
 
-// etcdLogs is the room that etcd's logs and snapshots take beside its database.
+// etcdLogs is the disk space that etcd's WAL and snapshots need in addition to its database.
 const etcdLogs = 1 << 30
 
-// mostFsync is how long a disk may take to keep a write, in the mean: etcd wants
-// 99 of 100 within 10 ms (https://etcd.io/docs/latest/op-guide/hardware/).
+// mostFsync is the highest acceptable mean fsync latency. etcd recommends a 99th percentile below 10 ms
+// (https://etcd.io/docs/latest/op-guide/hardware/).
 const mostFsync = 10 * time.Millisecond
 
-// judge says what is wrong with a host by itself. A worker blocks nobody: what it
-// says of itself may be its own invention.
+// judge runs the checks that concern a single host. Only control plane nodes and etcd hosts get errors: a worker must not be able to
+// block a plan, because it may report false data.
 func judge(t Target, h Host, at layout.Layout) (out finding.List) {
 	control := t.Roles.Has(model.ControlPlane)
 	if control && h.CPUs > 0 && h.CPUs < leastCPUs {
@@ -80,7 +79,7 @@ func judge(t Target, h Host, at layout.Layout) (out finding.List) {
 	return out
 }
 
-// volumePlugins checks the default directory of volume plugins, which is below /usr.
+// volumePlugins checks the default volume plugin directory, which is below /usr.
 func volumePlugins(t Target, h Host, at layout.Layout) (out finding.List) {
 	fix := "set spec.kubeletConfiguration.volumePluginDir to a writable directory such as " + at.Kubelet.Root + "/volume-plugins"
 	switch {
@@ -93,7 +92,7 @@ func volumePlugins(t Target, h Host, at layout.Layout) (out finding.List) {
 	return out
 }
 
-// network judges routes, names and interfaces.
+// network checks the default route and the name servers.
 func network(h Host) (out finding.List) {
 	if len(h.Routes) == 0 {
 		out.Addf(finding.Warning, "route", "add one, even if only through the host's main interface: without it the host cannot reach Services",
@@ -141,8 +140,8 @@ func (h Host) fsync() time.Duration { return time.Duration(h.FsyncMicros) * time
 
 func mega(n int64) string { return fmt.Sprintf("%d MiB", n>>20) }
 
-// duplicates says what a host shares with another and must have of its own. Of two, the
-// one that comes later in the file is named.
+// duplicates reports identifiers that must be unique but that host i shares with another host, and MTU mismatches. The finding goes to
+// the later of the two hosts (see earlier).
 func duplicates(targets []Target, hosts []Host, i int) (out finding.List) {
 	h := hosts[i]
 	for _, of := range []struct {
@@ -174,8 +173,8 @@ func duplicates(targets []Target, hosts []Host, i int) (out finding.List) {
 	return out
 }
 
-// earlier says that host j is the measure for host i: it is set up and i is not, or
-// it comes before i in the file.
+// earlier reports whether host j is the reference for host i: j is set up and i is new, or both are equally new and j comes first in the
+// file.
 func earlier(targets []Target, j, i int) bool {
 	if targets[j].New != targets[i].New {
 		return targets[i].New
@@ -183,7 +182,7 @@ func earlier(targets []Target, j, i int) bool {
 	return j < i
 }
 
-// blockedPorts is what a host cannot connect to.
+// blockedPorts returns the finding for the ports that a host cannot connect to.
 func blockedPorts(silent []string, all []Target) finding.Finding {
 	for i, s := range silent {
 		for _, p := range all {

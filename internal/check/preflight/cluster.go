@@ -19,14 +19,14 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Cluster is the hosts of a file, as they were seen.
+// Cluster holds the observed hosts of a cluster file, and the connections to them.
 type Cluster struct {
 	Seen     *observe.Observation
 	Hosts    map[model.HostID]host.Host
-	ImageNFT string // the version of nft in kube-proxy's image; "": not known
+	ImageNFT string // the nft version in kube-proxy's image, or "" if unknown
 }
 
-// Run checks the hosts that answered.
+// Run checks the reachable hosts.
 func (of Cluster) Run(ctx context.Context, measure bool) Report {
 	g := of.Seen.Goal
 	network := g.File.Spec.Network
@@ -36,8 +36,8 @@ func (of Cluster) Run(ctx context.Context, measure bool) Report {
 		Metrics: g.File.Spec.Addons.MetricsServer, Resolv: func(id model.HostID) string { return of.Seen.Facts[id].ResolvConf }})
 }
 
-// Before checks new hosts before a plan is begun: what blocks becomes a part of it. Without
-// new hosts they are asked only for a plan that waits for pods.
+// Before checks new hosts before a plan starts, and adds the blocking findings to the plan. Without new hosts, it runs the checks only if
+// the plan waits for pods.
 func (of Cluster) Before(ctx context.Context, p *plan.Plan, ignored []string, measure bool) (r Report, warnings finding.List) {
 	if slices.ContainsFunc(of.targets(), func(t Target) bool { return t.New }) {
 		r = of.Run(ctx, measure)
@@ -59,12 +59,12 @@ func (of Cluster) Before(ctx context.Context, p *plan.Plan, ignored []string, me
 	return r, r.AffectingPods()
 }
 
-// AffectingPods is what may keep pods from being ready.
+// AffectingPods returns the findings that may keep pods from becoming ready.
 func (r Report) AffectingPods() finding.List {
 	return lists.Where(r.Findings, affectsPods)
 }
 
-// Blockers are what a plan is blocked by, or leaves out.
+// Blockers returns the host problems that block a plan, or that make it skip a host.
 func Blockers(ob *observe.Observation) (out finding.List) {
 	for _, id := range ob.IDs() {
 		h := ob.Have.Hosts[id]
@@ -114,7 +114,7 @@ func (of Cluster) targets() (out []Target) {
 	return out
 }
 
-// podsOf is what quorate sets up for the pods of a host.
+// podsOf returns what quorate sets up for a host's pods.
 func podsOf(g *goal.Goal, h *goal.Host, t Target) (p Pods) {
 	if !t.Roles.Node() {
 		return p
@@ -127,7 +127,7 @@ func podsOf(g *goal.Goal, h *goal.Host, t Target) (p Pods) {
 	return p
 }
 
-// ipv4 is that one of some ranges, or "": remains of other networks are looked for in this family.
+// ipv4 returns the IPv4 CIDR in a list, or "". Only IPv4 is checked for leftovers of other pod networks.
 func ipv4(ranges string) string {
 	for _, p := range spec.Ranges(ranges) {
 		if p.Addr().Is4() {

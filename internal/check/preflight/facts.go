@@ -20,40 +20,39 @@ var lookText string
 //go:embed reach.sh
 var reachText string
 
-// mostPeers is how many connections a host tries: those of a large cluster to all
-// others would take long, and the first tell enough.
+// mostPeers limits the connections that a host tests. Testing all of them would be slow in a large cluster, and the first ones reveal
+// enough.
 const mostPeers = 100
 
-// Host is what was seen of one host. Zero and "" are unknown.
+// Host holds the facts about one host. A zero value means unknown.
 type Host struct {
 	Host        model.HostID `json:"host"`
 	Reached     bool         `json:"reached"`
-	Why         string       `json:"why,omitempty"` // why not
+	Why         string       `json:"why,omitempty"` // why it was not reached
 	CPUs        int          `json:"cpus"`
 	MemoryBytes int64        `json:"memoryBytes"`
 	Hostname    string       `json:"hostname"`
-	Interface   string       `json:"interface"` // that has its address
+	Interface   string       `json:"interface"` // the interface that has its address
 	MAC         string       `json:"mac"`
 	MTU         int          `json:"mtu"`
-	ProductUUID string       `json:"productUUID,omitempty"` // none in a container
-	Routes      []string     `json:"defaultRoutes"`         // interfaces
-	FsyncMicros int64        `json:"fsyncMicroseconds"`     // a write of etcd's size, until it is on the disk
+	ProductUUID string       `json:"productUUID,omitempty"` // empty in a container
+	Routes      []string     `json:"defaultRoutes"`         // the interfaces with a default route
+	FsyncMicros int64        `json:"fsyncMicroseconds"`     // the time to sync a write of the size typical for etcd
 	Space       []disk.Space `json:"space"`
 
 	nameservers, runtimes, firewalls     []string
 	bridge, installer, selinux, readonly string
-	noPluginDir                          bool   // the default directory of volume plugins is missing, and cannot be created
+	noPluginDir                          bool   // the default volume plugin directory is missing and cannot be created
 	kernel, systemd, nft                 string // versions
-	ufw                                  string // its rules, as the commands that made them
-	zone, firewalld                      string // the zone of its interface ("": the default); that zone's rich rules and the trusted sources
-	etcdTakes                            int64  // bytes, of etcd's data that is there
+	ufw                                  string // its rules, as the commands that added them
+	zone, firewalld                      string // the interface's zone ("" for the default); that zone's rich rules and the trusted sources
+	etcdTakes                            int64  // the size of etcd's existing data, in bytes
 
 	pods forPods
 }
 
-// sockets are those of container runtimes that quorate cannot use, by kubeadm's list
-// (cmd/kubeadm/app/constants: CRISocketDocker). A containerd or CRI-O that the file
-// does not name blocks a plan.
+// sockets lists the sockets of container runtimes that quorate cannot use, taken from kubeadm (cmd/kubeadm/app/constants:
+// CRISocketDocker). A containerd or CRI-O that is not in the cluster file blocks a plan instead.
 const sockets = "/var/run/cri-dockerd.sock"
 
 func look(ctx context.Context, t Target, o Options) Host {
@@ -110,8 +109,8 @@ func read(id model.HostID, a host.Reply) Host {
 	return h
 }
 
-// peers are the ports of other hosts that a host must reach, as ADDRESS:PORT; of
-// pairs with a new host, when there is any.
+// peers returns the ports on other hosts that a host must reach, as ADDRESS:PORT. If there are new hosts, it includes only the pairs of
+// hosts that involve one.
 func peers(t Target, all []Target, anyNew bool, o Options) (out []string) {
 	for _, p := range all {
 		if p.ID == t.ID || anyNew && !p.New && !t.New {
@@ -143,7 +142,7 @@ func peers(t Target, all []Target, anyNew bool, o Options) (out []string) {
 	return out[:min(len(out), mostPeers)]
 }
 
-// reach is which peers say nothing, and from which of its addresses the host asks each.
+// reach connects to peers from a host. It returns those that do not respond, and the source address used for each peer.
 func reach(ctx context.Context, t Target, peers []string) (silent []string, from map[string]string, err error) {
 	if len(peers) == 0 {
 		return nil, nil, nil

@@ -13,14 +13,14 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// opening is something that a host's firewall must let in.
+// opening is inbound traffic that a host's firewall must allow.
 type opening struct {
-	from     string // an address or a network; "": anybody
-	port     string // "": the protocol has none
+	from     string // an address or a CIDR; "" for any source
+	port     string // "" if the protocol has no ports
 	protocol string
 }
 
-// openings are those of a host among all, by what it does.
+// openings returns the inbound traffic that a host needs, given its roles and the other hosts.
 func openings(t Target, all []Target, o Options) (out []opening) {
 	at := o.Layout
 	allow := func(needed bool, from, port, protocol string) {
@@ -46,7 +46,7 @@ func openings(t Target, all []Target, o Options) (out []opening) {
 		control, member := p.Roles.Has(model.ControlPlane), p.Roles.Has(model.EtcdHost)
 		add(t.Roles.Has(model.EtcdHost) && (control || member), p.Address, at.Etcd.ClientPort)
 		add(t.Roles.Has(model.EtcdHost) && member, p.Address, at.Etcd.PeerPort)
-		// A pod that asks kubelets, as metrics-server does, comes with its node's address.
+		// Traffic to kubelets from a pod, such as metrics-server, has its node's address as the source.
 		add(t.Roles.Node() && (control || o.Metrics && p.Roles.Node()), p.Address, at.Kubelet.Port)
 		add(t.PeerPort != "" && p.PeerPort != "", p.Address, t.PeerPort)
 		allow(t.VRRP && p.VRRP, p.Address, "", "vrrp")
@@ -57,8 +57,8 @@ func openings(t Target, all []Target, o Options) (out []opening) {
 	return out
 }
 
-// firewalls gives the commands by which a host's firewall lets the cluster through. They
-// are a person's to run: quorate changes no firewall.
+// firewalls reports the commands that would allow the cluster's traffic through a host's firewall. The operator has to run them: quorate
+// never changes a firewall.
 func firewalls(t Target, h Host, all []Target, o Options) (out finding.List) {
 	advice := "unless other rules already allow this traffic, run on the host as root: "
 	if t.Roles.Node() && o.Plugin.external() && o.Plugin.name() == "" {
@@ -83,11 +83,11 @@ func firewalls(t Target, h Host, all []Target, o Options) (out finding.List) {
 	return out
 }
 
-// ufwRules are written as `ufw show added` writes them.
+// ufwRules returns the commands in the format that `ufw show added` prints.
 func ufwRules(needed []opening, pods string) (out []string) {
 	for _, n := range needed {
 		switch {
-		case n.port == "": // ufw does not know IP-in-IP, and only the newest knows VRRP
+		case n.port == "": // ufw does not support IP-in-IP, and only its newest version supports VRRP
 			out = append(out, "ufw allow from "+n.from)
 		case n.from == "":
 			out = append(out, "ufw allow "+n.port+"/tcp")
@@ -103,7 +103,7 @@ func ufwRules(needed []opening, pods string) (out []string) {
 
 var zoneName = regexp.MustCompile(`^[\w-]+$`)
 
-// firewalldRules leaves out what is already in effect.
+// firewalldRules returns the commands for the rules that are not in effect yet.
 func firewalldRules(h Host, needed []opening, pods string) (out []string) {
 	const add = "firewall-cmd --permanent "
 	inEffect, zone := strings.ReplaceAll(h.firewalld, `"`, ""), ""

@@ -16,10 +16,10 @@ import (
 // Plugin describes the cluster's pod network.
 type Plugin struct {
 	CNI, ProxyMode string             // as in the cluster file
-	Daemons        []appsv1.DaemonSet // of the manifest that quorate applies
+	Daemons        []appsv1.DaemonSet // the DaemonSets in the manifest that quorate applies
 }
 
-// name is that of a plugin that quorate installs, or "".
+// name returns the plugin's name if quorate installs it, or "".
 func (p Plugin) name() string {
 	name, _ := release.Plugin(p.CNI)
 	return name
@@ -85,7 +85,7 @@ func besideCalico(h Host) (out finding.List) {
 	return out
 }
 
-// hostPorts are the TCP ports that a pod declares on its host.
+// hostPorts returns the TCP ports that a pod declares on its host.
 func hostPorts(pod corev1.PodSpec) (out []string) {
 	for _, c := range pod.Containers {
 		for _, p := range c.Ports {

@@ -17,16 +17,16 @@ var podsText string
 
 func podsScript(at layout.Layout) string { return "CNI='" + at.CNI.Conf + "'\n" + at.Script(podsText) }
 
-// Pods is what quorate sets up for the pods of a host.
+// Pods describes what quorate sets up for a host's pods.
 type Pods struct {
-	Network, Share string // quorate's own pod network, and the host's part of it; "": it is another's
-	DNS            bool   // CoreDNS may run there
+	Network, Share string // the cluster's and the host's pod CIDRs; "" unless quorate runs the pod network
+	DNS            bool   // CoreDNS may run on the host
 }
 
-// forPods is what was seen of that on a host.
+// forPods holds the facts about a host that affect its pods.
 type forPods struct {
-	configs, bridge []string          // CNI's files, sorted; the addresses of cni0
-	filters         map[string]string // the policy FORWARD and the rules that accept, by the command
+	configs, bridge []string          // the sorted CNI configuration files; the addresses of cni0
+	filters         map[string]string // the FORWARD policy and the ACCEPT rules, by iptables command
 	state           string            // the file from which flannel takes the node's pod CIDR, if it exists
 	networkManager  string            // empty unless it is active; its settings for unmanaged devices
 	resolvRead      bool
@@ -51,7 +51,7 @@ func affectsPods(f finding.Finding) bool {
 	return slices.Contains([]string{"cni", "forward", "resolv", "route", "firewall", "br_netfilter", "mtu"}, f.Check)
 }
 
-// pods judges what others have left in the way of a host's pods.
+// pods reports existing settings and leftovers on a host that would break its pods.
 func pods(t Target, seen forPods, at layout.Layout) (out finding.List) {
 	if t.Pods.DNS && seen.resolvRead {
 		const fix = "put one IP address on each \"nameserver\" line: CoreDNS forwards queries to them"
@@ -87,8 +87,7 @@ func pods(t Target, seen forPods, at layout.Layout) (out finding.List) {
 	return out
 }
 
-// drops says that a filter forwards nothing by default, and that no rule is seen which is
-// meant for all packets of pods.
+// drops reports whether a filter's FORWARD policy is DROP, and no rule appears to accept all pod traffic.
 func drops(filter, network string) bool {
 	for rule := range strings.Lines(filter) {
 		rule = strings.TrimSpace(rule)
@@ -96,7 +95,7 @@ func drops(filter, network string) bool {
 			continue
 		}
 		if strings.Contains(rule, " cni0 ") || strings.Contains(rule, " "+network+" ") || rule == "-A FORWARD -j ACCEPT" ||
-			rule == "-A DOCKER-USER -j ACCEPT" || strings.HasPrefix(rule, "-A ufw-") { // that has a finding of its own
+			rule == "-A DOCKER-USER -j ACCEPT" || strings.HasPrefix(rule, "-A ufw-") { // ufw has its own finding
 			return false
 		}
 	}

@@ -12,55 +12,55 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// Target is a host that is to be checked.
+// Target is a host to check.
 type Target struct {
 	ID      model.HostID
 	Host    host.Host
-	Address string // by which the others call it
+	Address string // the address at which other hosts reach it
 	Roles   model.Role
-	New     bool   // nothing of the cluster is on it yet
-	Away    string // why it is not asked; "": it is
-	// EndpointPort is the endpoint's port, if others reach the API servers through this host,
-	// and Peers the port where the other load balancers ask it; "": none.
+	New     bool   // nothing of the cluster is installed on it yet
+	Away    string // why it cannot be queried, or ""
+	// EndpointPort is the endpoint's port, if others reach the API servers through this host. PeerPort is the port on which the other
+	// load balancers query it. Either may be empty.
 	EndpointPort, PeerPort string
-	VRRP                   bool     // it takes part in a virtual address
-	OwnPlugins             bool     // the file says where its kubelet looks for volume plugins
+	VRRP                   bool     // it can hold the virtual IP
+	OwnPlugins             bool     // the cluster file sets the kubelet's volume plugin directory
 	MountsPlugins          bool     // a static pod mounts that directory
-	Lacks                  []string // commands that its packages must bring
-	EtcdQuota              int64    // how large its member's database may grow, in bytes
-	Nftables               bool     // its kube-proxy is to use nftables
-	ImageNFT               string   // the version of nft that is in its kube-proxy's image; "": the host's is used, or one that fits all
-	Images                 string   // where its container runtime keeps images; "": where the layout says
-	Ports                  []string // on which the cluster's components listen there
+	Lacks                  []string // missing commands that packages must provide
+	EtcdQuota              int64    // the quota of its etcd member's database, in bytes
+	Nftables               bool     // its kube-proxy will use nftables
+	ImageNFT               string   // the nft version in its kube-proxy image; "" if the host's nft is used, or one that suits all hosts
+	Images                 string   // the container runtime's image directory; "" for the layout's default
+	Ports                  []string // the ports on which the cluster's components listen
 	Pods                   Pods
-	Translated             bool                   // SSH finds it at an address that is none of its own, or through another host
-	Tunnelled              func() []topology.Node // whose pods it reaches by VXLAN; nil: nobody's
+	Translated             bool                   // SSH reaches it at an address that is not its own, or through a jump host
+	Tunnelled              func() []topology.Node // the nodes whose pods it reaches over VXLAN; may be nil
 }
 
 func (t Target) images(at layout.Layout) string { return cmp.Or(t.Images, at.Containerd.Root) }
 
-// Report is what was seen of all hosts, and what is wrong.
+// Report holds the facts about all hosts, and the findings.
 type Report struct {
 	Hosts    []Host       `json:"hosts"`
 	Findings finding.List `json:"findings"`
 }
 
-// Options are how thorough a look is, and where things lie.
+// Options describes the cluster, and selects the optional checks.
 type Options struct {
 	Layout layout.Layout
-	// Pods is the cluster's network of pods; "": not known.
+	// Pods is the cluster's pod CIDR, or "" if unknown.
 	Pods   string
 	Plugin Plugin
-	// Metrics says that the cluster runs metrics-server.
+	// Metrics is true if the cluster runs metrics-server.
 	Metrics bool
-	// Measure writes a file to see how fast etcd's disk is.
+	// Measure enables measuring the latency of etcd's disk, which writes a temporary file.
 	Measure bool
-	// Resolv is the resolv.conf that a host's pods get; nil: the system's own.
+	// Resolv returns the path of the resolv.conf that a host's pods get. If it is nil, /etc/resolv.conf is used.
 	Resolv func(model.HostID) string
 }
 
-// Run asks all targets side by side, then each whether it reaches the others.
-// Findings are about new targets, or about all when none is new.
+// Run inspects all targets concurrently, and then tests the connections between them. If there are new targets, only they are checked in
+// full; otherwise, all are.
 func Run(ctx context.Context, targets []Target, o Options) Report {
 	r := Report{Hosts: make([]Host, len(targets)), Findings: finding.List{}}
 	host.Each(targets, func(i int, t Target) { r.Hosts[i] = look(ctx, t, o) })
@@ -103,7 +103,7 @@ func Run(ctx context.Context, targets []Target, o Options) Report {
 	return r
 }
 
-// OK says that every host answered and nothing was found.
+// OK reports whether every host was reached and nothing was found.
 func (r Report) OK() bool {
 	return len(r.Findings) == 0 && !slices.ContainsFunc(r.Hosts, func(h Host) bool { return !h.Reached })
 }

@@ -9,7 +9,8 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// wrongSource: etcd refuses a peer that comes from an address which its certificate does not name.
+// wrongSource reports a new etcd host that connects to its peers from the wrong address. etcd rejects a peer whose source address is not
+// in its certificate.
 func wrongSource(t Target, from map[string]string, all []Target, o Options) finding.List {
 	for _, p := range all {
 		if source := from[p.Address+":"+o.Layout.Etcd.PeerPort]; source != "" && source != t.Address && t.New {
@@ -21,7 +22,7 @@ func wrongSource(t Target, from map[string]string, all []Target, o Options) find
 	return nil
 }
 
-// behindNAT: a node behind NAT would join, and then have no logs, no exec and no traffic to its pods.
+// behindNAT reports a new host that appears to be behind NAT. Such a node would join, but logs, exec and traffic to its pods would fail.
 func behindNAT(t Target, h Host, all []Target, silent [][]string, o Options) finding.List {
 	var tried []model.HostID
 	for i, p := range all {

@@ -9,15 +9,15 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// What versions can do.
+// Version thresholds.
 var (
-	triedSystemd = []int{247}     // the oldest with which quorate was tried (Debian 11)
-	proxyKernel  = []int{5, 13}   // kube-proxy refuses its mode nftables before it (pkg/util/kernel: NFTablesKubeProxyKernelVersion)
-	proxyNFT     = []int{1, 0, 1} // and with an older nft (sigs.k8s.io/knftables: New)
-	otherSets    = []int{1, 1, 3} // since when nft writes sets on which older ones crash (github.com/kubernetes/kubernetes/issues/136786)
+	triedSystemd = []int{247}     // the oldest that quorate was tested with (Debian 11)
+	proxyKernel  = []int{5, 13}   // the minimum for kube-proxy's nftables mode (pkg/util/kernel: NFTablesKubeProxyKernelVersion)
+	proxyNFT     = []int{1, 0, 1} // the minimum nft for that mode (sigs.k8s.io/knftables: New)
+	otherSets    = []int{1, 1, 3} // the first nft whose sets crash older versions (github.com/kubernetes/kubernetes/issues/136786)
 )
 
-// versions says what a host cannot do by the versions of its system.
+// versions checks the versions of a host's systemd, kernel and nft.
 func versions(t Target, h Host) (out finding.List) {
 	if before(h.systemd, triedSystemd) {
 		out.Addf(finding.Warning, "systemd", "use a newer release of the distribution",
@@ -46,10 +46,10 @@ func versions(t Target, h Host) (out finding.List) {
 
 var versionForm = regexp.MustCompile(`\d+(\.\d+)*`)
 
-// versionIn is the first version in what a program or the kernel says of itself.
+// versionIn returns the first version number in text.
 func versionIn(text string) string { return versionForm.FindString(text) }
 
-// before says that a version is older than another; an unknown one is not.
+// before reports whether version is older than other. An unknown version is not.
 func before(version string, other []int) bool {
 	if version == "" {
 		return false

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// withInferred adds to Gone the addresses that the mentions themselves give away. The cluster forgets a removed host's address,
-// and an adopted cluster's file often keeps it as a certificate name or as the endpoint.
+// withInferred adds to Gone the addresses that can be inferred from the mentions themselves. The cluster forgets a removed host's
+// address, and an adopted cluster's file often keeps it as a certificate SAN or as the endpoint.
 func (c Cluster) withInferred(mentions []Mention) Cluster {
 	type line struct {
 		host, file string
@@ -44,7 +44,7 @@ func (c Cluster) ofEtcd(m Mention) bool {
 	return m.Port != "" && (m.Port == c.EtcdClientPort || m.Port == c.EtcdPeerPort)
 }
 
-// replacement is what should stand in place of a stale mention. Only a client of the API can use the endpoint.
+// replacement describes what should replace a stale mention. Only an API client can use the endpoint.
 func (c Cluster) replacement(m Mention) string {
 	name, port, _ := net.SplitHostPort(c.Endpoint)
 	_, gone := c.Gone[name]

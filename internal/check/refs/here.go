@@ -10,11 +10,11 @@ import (
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// maxHere is the size of the largest file that is read here, in bytes.
+// maxHere is the size limit for files on this machine, in bytes.
 const maxHere = 4 << 20
 
-// OnThisMachine looks at the kubeconfigs of who runs quorate (in a home's folder
-// for them, and those that the environment lists), and at the hosts file.
+// OnThisMachine searches the operator's kubeconfigs and the hosts file. The kubeconfigs are those in .kube under home, and those in
+// listed, the value of KUBECONFIG.
 func (c Cluster) OnThisMachine(home, listed, hostsFile string) (out []Mention, notAsked []string) {
 	paths := filepath.SplitList(listed)
 	if found, err := filepath.Glob(filepath.Join(home, ".kube", "*")); err == nil && home != "" {
@@ -22,7 +22,7 @@ func (c Cluster) OnThisMachine(home, listed, hostsFile string) (out []Mention, n
 	}
 	for _, p := range lists.Set(paths) {
 		if info, err := os.Stat(p); err != nil || !info.Mode().IsRegular() {
-			continue // a folder of caches, or nothing
+			continue // a cache directory, or missing
 		}
 		text, err := localfile.Read(p, maxHere)
 		if err != nil {

@@ -20,11 +20,11 @@ import (
 //go:embed look.sh
 var lookText string
 
-// kinds are the words of look.sh.
+// kinds maps the labels that look.sh prints to kinds.
 var kinds = map[string]Kind{"balancer": LoadBalancer, "unit": Unit, "manifest": Manifest, "hosts": HostsFile, "cron": Cron, "cni": CNI,
 	"settings": Settings, "script": Script, "kubeadm": Kubeadm}
 
-// OnHosts looks at hosts side by side. What could not be looked at is said.
+// OnHosts searches the hosts concurrently. notAsked describes what could not be searched.
 func (c Cluster) OnHosts(ctx context.Context, hosts []host.Host, at layout.Layout) (out []Mention, notAsked []string) {
 	var mu sync.Mutex
 	host.Each(hosts, func(_ int, h host.Host) {
@@ -40,7 +40,7 @@ func (c Cluster) OnHosts(ctx context.Context, hosts []host.Host, at layout.Layou
 	return out, notAsked
 }
 
-// look asks one host. Root stands before the system's own paths, for tests.
+// look searches one host. root is a prefix for system paths, which tests use.
 func (c Cluster) look(ctx context.Context, h host.Host, at layout.Layout, root string) (out []Mention, notAsked []string, err error) {
 	gone := strings.Join(slices.DeleteFunc(slices.Sorted(maps.Keys(c.Gone)), func(s string) bool { return !plainName.MatchString(s) }), " ")
 	a, err := host.Inspect(ctx, h, host.Script{What: "search for stale references",
@@ -72,7 +72,7 @@ func (c Cluster) look(ctx context.Context, h host.Host, at layout.Layout, root s
 	return out, notAsked, nil
 }
 
-// words reads the lines of look.sh; cut says that there were more.
+// words parses the output of look.sh. cutShort is true if it was truncated.
 func words(hostName, text string) (out []Mention, cutShort bool) {
 	for l := range strings.Lines(text) {
 		f := strings.SplitN(strings.TrimSuffix(l, "\n"), "\t", 4)
@@ -90,8 +90,8 @@ func words(hostName, text string) (out []Mention, cutShort bool) {
 	return out, cutShort
 }
 
-// certified are the names of the first certificate in a file that is no CA's. An
-// address there is a host's; a name may be anything.
+// certified returns the SANs of the first certificate in a file, unless that is a CA. An IP address there must belong to a host, whereas
+// a DNS name may be anything.
 func (c Cluster) certified(text []byte, at Mention) (out []Mention) {
 	block, _ := pem.Decode(text)
 	if block == nil {

@@ -16,24 +16,24 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// API is what is read of a cluster's API.
+// API provides read access to a cluster's API.
 type API interface {
-	// Raw is the answer to a GET of a path with these parameters.
+	// Raw returns the response to a GET request for a path with the given parameters.
 	Raw(ctx context.Context, path string, params map[string]string) ([]byte, error)
 }
 
-// objectsTimeout bounds all that is asked of the API; pages have so many objects.
+// The limits on API queries: the total time, the objects per page, and the number of pages.
 const (
 	objectsTimeout = 30 * time.Second
 	page           = "200"
 	mostPages      = 20
 )
 
-// namespaces are those whose ConfigMaps lead components and people to the API.
+// namespaces lists the namespaces whose ConfigMaps point components and users to the API.
 var namespaces = []string{"kube-system", "kube-public"}
 
-// InObjects looks at the endpoints of the API, at ConfigMaps of the system's
-// namespaces, and with secrets at all Secrets.
+// InObjects searches the endpoints of the kubernetes Service, the ConfigMaps in the system namespaces and, if secrets is set, all
+// Secrets.
 func (c Cluster) InObjects(ctx context.Context, api API, secrets bool) (out []Mention, notAsked []string) {
 	ctx, cancel := context.WithTimeout(ctx, objectsTimeout)
 	defer cancel()
@@ -77,7 +77,7 @@ func (c Cluster) InObjects(ctx context.Context, api API, secrets bool) (out []Me
 	return out, notAsked
 }
 
-// kept are quorate's own objects: the hosts of the file and those that left it.
+// kept is quorate's own ConfigMap, which lists removed hosts on purpose.
 const kept = "kube-system/quorate-cluster"
 
 func (c Cluster) inValue(kind Kind, object, key string, value []byte) []Mention {
@@ -104,7 +104,7 @@ func read(ctx context.Context, api API, path string, params map[string]string, i
 	return nil
 }
 
-// pages reads a list page by page; take says where the next begins.
+// pages reads a list page by page. take processes a page and returns its continue token.
 func pages(ctx context.Context, api API, path string, take func([]byte) (string, error)) error {
 	params := map[string]string{"limit": page}
 	for range mostPages {

@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// Kind is the kind of place that names something.
+// Kind is the kind of file or object that contains a mention.
 type Kind string
 
-// Files that an address in its own right is expected in.
+// The kinds of file that are expected to contain addresses.
 const (
 	LoadBalancer Kind = "load balancer"
 	Kubeconfig   Kind = "kubeconfig"
@@ -26,7 +26,7 @@ const (
 	Settings     Kind = "settings" // other files under /etc
 )
 
-// Objects of the cluster.
+// The kinds of cluster object.
 const (
 	Member    Kind = "etcd member"
 	Node      Kind = "node"
@@ -36,36 +36,36 @@ const (
 	Workload  Kind = "workload"
 )
 
-// Where things are that are on no host of the cluster.
+// The values of Mention.Host for mentions that are not on one of the cluster's hosts.
 const (
 	InCluster = "cluster"
 	Here      = "this machine"
 )
 
-// Mention is a place that names a host.
+// Mention is an occurrence of a host's name or address.
 type Mention struct {
-	Host  string // on which host; or InCluster, Here
+	Host  string // the host on which it was found, InCluster or Here
 	Kind  Kind
 	Place string // a path, or the name of an object
-	Line  int    // 0: not known
+	Line  int    // 0 if unknown
 	Name  string // the host's name or address
 	Port  string
-	// Certain: whatever stands here should be a host of the cluster.
+	// Certain is true if anything in this position should be a host of the cluster.
 	Certain bool
 	// Why and Fix are set if the caller has already found the mention to be a problem.
 	Why, Fix string
 }
 
-// Cluster is what the judge knows of a cluster.
+// Cluster is what Judge needs to know about a cluster.
 type Cluster struct {
-	Endpoint  string            // host:port of what clients should use; "" when there is none
+	Endpoint  string            // the host:port that clients should use, or ""
 	Live      map[string]bool   // names and addresses of its hosts
 	Declared  map[string]bool   // the endpoint's host and the file's certSANs: live unless they are known to be gone
-	Gone      map[string]string // names and addresses of hosts that are gone, and which host that was
-	Ports     map[string]bool   // of API servers and etcd: an address with one of them means a host of a cluster
-	Networks  []netip.Prefix    // of pods and Services
-	NamesStay bool              // people issue its certificates
-	CA        []byte            // the certificate of its CA, as DER; nil: not known
+	Gone      map[string]string // maps the names and addresses of removed hosts to their host name
+	Ports     map[string]bool   // the API server and etcd ports, which mark an address as a cluster host's
+	Networks  []netip.Prefix    // the pod and Service CIDRs
+	NamesStay bool              // its certificates are issued manually
+	CA        []byte            // its CA certificate as DER, or nil if unknown
 	Own       map[string]bool   // files that quorate writes
 
 	EtcdClientPort, EtcdPeerPort string
@@ -76,24 +76,23 @@ type Ref struct {
 	Host  string `json:"host"`
 	Kind  Kind   `json:"kind"`
 	Place string `json:"place"`
-	Line  int    `json:"line"` // 0: not known
+	Line  int    `json:"line"` // 0 if unknown
 	Names string `json:"names"`
 	Why   string `json:"why"`
 	Fix   string `json:"fix"`
 }
 
-// Report is all that was found.
+// Report lists the stale references.
 type Report struct {
 	Refs       []Ref    `json:"refs"`
-	More       int      `json:"more"`     // found beside the most that is listed
-	NotChecked []string `json:"notAsked"` // what could not be looked at, and why
+	More       int      `json:"more"`     // the number of references beyond those listed
+	NotChecked []string `json:"notAsked"` // what could not be searched, and why
 }
 
-// most is how many references are listed.
+// most is the maximum number of references that a report lists.
 const most = 200
 
-// Judge says which mentions are stale. What could not be looked at is given
-// beside them, and is a part of the report.
+// Judge returns a report of the stale mentions. notAsked describes what could not be searched, and is copied into the report.
 func Judge(c Cluster, mentions []Mention, notAsked []string) Report {
 	r := Report{Refs: []Ref{}, NotChecked: append([]string{}, notAsked...)}
 	c = c.withInferred(mentions)
@@ -113,7 +112,7 @@ func Judge(c Cluster, mentions []Mention, notAsked []string) Report {
 	return r
 }
 
-// OK says that all was looked at and nothing was found.
+// OK reports whether everything was searched and nothing was found.
 func (r Report) OK() bool { return len(r.Refs) == 0 && len(r.NotChecked) == 0 }
 
 func (m Mention) named() string {
@@ -126,7 +125,7 @@ func (m Mention) named() string {
 	return m.Name + ":" + m.Port
 }
 
-// stale is why a mention is; "" when it is not, or nobody can tell.
+// stale returns the reason why a mention is stale, or "" if it is not or that cannot be determined.
 func (c Cluster) stale(m Mention) string {
 	name := strings.ToLower(strings.TrimSuffix(m.Name, "."))
 	a, err := netip.ParseAddr(name)
@@ -163,7 +162,7 @@ func (c Cluster) stale(m Mention) string {
 	return ""
 }
 
-// fix says what to do about a mention.
+// fix returns the advice for a stale mention.
 func (c Cluster) fix(m Mention) string {
 	instead := c.replacement(m)
 	if c.Own[m.Place] {

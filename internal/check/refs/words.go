@@ -10,16 +10,16 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-// plainName is what may stand in a script.
+// plainName matches names that are safe to put in a script without escaping.
 var plainName = regexp.MustCompile(`^[a-z0-9][a-z0-9.:-]*$`)
 
-// word is what may be an address or a name, with a port. look.sh has the same.
+// word matches a possible address or name, with an optional port. look.sh uses the same pattern.
 var word = regexp.MustCompile(`\[[0-9A-Fa-f:.]+\](:[0-9]+)?|[A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]+)?`)
 
-// network is what follows an address that is one of a network.
+// network matches the prefix length after an address in CIDR notation.
 var network = regexp.MustCompile(`^/([0-9]+)`)
 
-// mentions are the addresses in a text, and the names of it that are gone.
+// mentions returns all IP addresses in a text, and the names of removed hosts.
 func (c Cluster) mentions(text string, at Mention) (out []Mention) {
 	n := 0
 	for l := range strings.Lines(text) {
@@ -42,7 +42,7 @@ func (c Cluster) mentions(text string, at Mention) (out []Mention) {
 	return out
 }
 
-// counts says that a word is an address, or a name that is gone.
+// counts reports whether a word is an IP address or the name of a removed host.
 func (c Cluster) counts(name string) bool {
 	if _, err := netip.ParseAddr(name); err == nil {
 		return true
@@ -54,7 +54,7 @@ func (c Cluster) counts(name string) bool {
 }
 
 func cut(s string) (name, port string) {
-	for _, s := range []string{s, strings.Trim(s, "[]")} { // brackets may also be a YAML list's
+	for _, s := range []string{s, strings.Trim(s, "[]")} { // the brackets may also belong to a YAML list
 		if name, port, err := net.SplitHostPort(s); err == nil {
 			return name, port
 		}
@@ -62,8 +62,7 @@ func cut(s string) (name, port string) {
 	return strings.Trim(s, "[]"), ""
 }
 
-// servers are what the clusters of a kubeconfig lead to that trust this
-// cluster's CA, or name none by which that could be told.
+// servers returns the servers of a kubeconfig's clusters, except for those that embed a different cluster's CA.
 func (c Cluster) servers(text []byte, at Mention) (out []Mention, err error) {
 	config, err := clientcmd.Load(text)
 	if err != nil {

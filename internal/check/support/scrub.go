@@ -14,27 +14,27 @@ import (
 
 const (
 	removed = "REMOVED"
-	// shortest is the length from which a known value is looked for: "1" or "true" are everywhere.
+	// shortest is the minimum length of a known secret to search for, because values like "1" or "true" occur everywhere.
 	shortest = 6
 )
 
-// credential matches the end of the name of a field or flag that holds one. It covers the fields that Kubernetes tags with
+// credential matches the ending of a field or flag name that indicates a credential. It covers the fields that Kubernetes tags with
 // datapolicy, and the flags that set them.
 const credential = `(?:password|passwd|secret|token|(?:access|api|certificate)[_-]?key|key[_-]?(?:data|pem)|url[_-]?header|request[_-]?headers|` +
 	`ca[_-]?cert[_-]?hash(?:es)?)`
 
 var (
 	credentialName = regexp.MustCompile(`(?i)` + credential + `$`)
-	// credentialKey is a line of YAML or JSON that starts such a field: its indentation, and its value.
+	// credentialKey matches a line of YAML or JSON that starts such a field, and captures its indentation and its value.
 	credentialKey = regexp.MustCompile(`(?i)^([ \t-]*)["']?[\w.-]*` + credential + `["']?[ \t]*:(\s.*)?\s*$`)
 )
 
-// forms are those of secrets. The first group of each stays.
+// forms lists the patterns that match secrets. The first group of each is kept.
 var forms = []*regexp.Regexp{
 	regexp.MustCompile(`(?s)()-----BEGIN [A-Z ]*PRIVATE KEY-----.*?-----END [A-Z ]*PRIVATE KEY-----`),
-	regexp.MustCompile(`()\beyJ[\w-]{8,}\.[\w.-]*`),       // a service account's token
+	regexp.MustCompile(`()\beyJ[\w-]{8,}\.[\w.-]*`),       // a service account token
 	regexp.MustCompile(`\b([a-z0-9]{6}\.)[a-z0-9]{16}\b`), // a bootstrap token
-	regexp.MustCompile(`(://)[^/\s]+@`),                   // a login in a URL
+	regexp.MustCompile(`(://)[^/\s]+@`),                   // credentials in a URL
 	regexp.MustCompile(`(?i)\b((?:bearer|basic) )[\w.~+/=-]{8,}`),
 	regexp.MustCompile(`(?i)(` + credential + `\\?["']?[ \t]*[=:][ \t]*).+`),
 	regexp.MustCompile(`(?i)(--[\w-]*` + credential + `\s+)[^\s-].*`), // a flag whose value is the next argument
@@ -42,7 +42,7 @@ var forms = []*regexp.Regexp{
 
 var encoded = regexp.MustCompile(`[A-Za-z0-9+/]{40,}=*`)
 
-// scrub removes known secrets from a text, and what looks like one.
+// scrub removes the known secrets from a text, along with anything that looks like a secret.
 func scrub(text string, known []string) string {
 	text = joinValues(text)
 	for _, form := range forms {
@@ -62,7 +62,7 @@ func scrub(text string, known []string) string {
 	})
 }
 
-// joinValues puts a credential field whose value spans several lines on one line, where the forms find all of it.
+// joinValues joins each multi-line value of a credential field into one line, so that the patterns in forms match all of it.
 func joinValues(text string) string {
 	var b strings.Builder
 	indent, inList := -1, false // of the field whose value is being read; YAML need not indent a list
@@ -88,7 +88,7 @@ func joinValues(text string) string {
 	return b.String()
 }
 
-// credentialsIn are the strings in a decoded YAML value that are at or below a credential's name.
+// credentialsIn returns the strings in a decoded YAML value that are at or below a key that names a credential.
 func credentialsIn(value any, below bool) (out []string) {
 	switch value := value.(type) {
 	case map[string]any:
@@ -111,12 +111,12 @@ func credentialsIn(value any, below bool) (out []string) {
 	return out
 }
 
-// withoutSecrets is the cluster file without logins and environments, and the secrets that have
-// no form by which they would be found.
+// withoutSecrets returns the cluster file with credentials and environment values redacted, and the secrets that no pattern would
+// recognize.
 func withoutSecrets(g *goal.Goal) (file *spec.Cluster, known []string) {
 	file, known = spec.Redacted(g.File), []string{g.Artifacts.VRRPPassword}
 	for _, bucket := range []goal.BucketFiles{g.Artifacts.SnapshotBucket, g.Artifacts.BackupBucket} {
-		key, _ := s3.ParseCredentials(bucket.Credentials) // empty without one
+		key, _ := s3.ParseCredentials(bucket.Credentials) // empty if there are none
 		known = append(known, key.Secret)
 	}
 	file.Spec.Components = map[string]spec.Component{}

@@ -24,18 +24,18 @@ import (
 //go:embed collect.sh
 var collectText string
 
-// fileName is what a host may call a file of its own.
+// fileName matches the file names that are accepted from a host.
 var fileName = regexp.MustCompile(`^\w[\w.@-]*$`)
 
-// Bundle says what was packed.
+// Bundle describes a support bundle.
 type Bundle struct {
 	Path    string   `json:"path"`
 	Files   int      `json:"files"`
-	Unasked []string `json:"unasked"` // hosts of which it has nothing, and why
+	Unasked []string `json:"unasked"` // the hosts that could not be queried, and why
 }
 
-// Pack adds the cluster file and what the hosts give to some texts, by file name, and returns all
-// as a tar.gz.
+// Pack adds the cluster file and the hosts' diagnostics to files, which maps file names to contents, and returns them all as a tar.gz
+// archive.
 func Pack(ctx context.Context, ob *observe.Observation, hosts map[model.HostID]host.Host, files map[string]string) (Bundle, []byte, error) {
 	b := Bundle{Unasked: []string{}}
 	var mu sync.Mutex
@@ -78,7 +78,7 @@ func collect(ctx context.Context, ob *observe.Observation, id model.HostID, h ho
 	return host.Query(ctx, h, host.Script{What: "collect logs", Text: at.Script(service.LogsScript + collectText), Args: at.Units[:]})
 }
 
-// archive is the one way out, and scrubs everything.
+// archive redacts and packs the files. Everything in a bundle passes through it.
 func archive(files map[string]string, known []string) ([]byte, error) {
 	var b bytes.Buffer
 	zip := gzip.NewWriter(&b)

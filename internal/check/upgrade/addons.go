@@ -18,7 +18,7 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// foundDNS says when a CoreDNS that others have deployed will stay as it is.
+// foundDNS reports if an adopted CoreDNS will not be upgraded.
 func (l *checker) foundDNS(ctx context.Context, on model.HostID) error {
 	if l.ob.Goal.File.Spec.Adopted.PinsDNS() {
 		l.note(finding.Note, "coredns", "upgrade it manually if you want to",
@@ -34,7 +34,7 @@ func (l *checker) foundDNS(ctx context.Context, on model.HostID) error {
 	return err
 }
 
-// agents names what else runs on the nodes: nothing tells which versions of Kubernetes it supports.
+// agents lists the DaemonSets other than kube-proxy, because there is no way to tell which Kubernetes versions they support.
 func (l *checker) agents(ctx context.Context, on model.HostID) error {
 	sets, err := list[appsv1.DaemonSet](ctx, l, on, "/apis/apps/v1/daemonsets")
 	var names []string
@@ -61,7 +61,7 @@ type definition struct {
 	Status struct{ StoredVersions []string }
 }
 
-// definitions finds custom resources that may be stored in a version which is not served any more.
+// definitions finds custom resources that may be stored in a version that is no longer served.
 func (l *checker) definitions(ctx context.Context, on model.HostID) error {
 	all, err := list[definition](ctx, l, on, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions")
 	for _, d := range all {

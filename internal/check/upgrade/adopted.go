@@ -22,7 +22,7 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// found checks what is on the hosts and not in the file: manifests, and units that others have set up.
+// found checks the settings that are on the hosts rather than in the cluster file: static pod manifests and adopted units.
 func (l *checker) found() {
 	for _, id := range l.ob.Goal.IDs() {
 		for v, want := range l.ob.Goal.Hosts[id].Services {
@@ -59,13 +59,14 @@ func (l *checker) pod(id model.HostID, v model.Component, is service.State, want
 			"spec.components.kube-apiserver.extraArgs", "API servers exit before load balancers notice, so some requests may fail")
 	}
 	args := arguments(pod.Flags())
-	for flag := range want.Made.Flags { // the file has the say
+	for flag := range want.Made.Flags { // the cluster file overrides these
 		delete(args, flag)
 	}
 	l.flags(in("the manifests, through spec.components.%s.extraArgs ([] removes a flag)", v), v.String(), args, nil)
 }
 
-// image: only the tag of an image changes, and the nodes must have what comes of that.
+// image checks that a running image is from the same repository as the one that quorate provides, because an upgrade changes only the
+// tag.
 func (l *checker) image(is, brought string) {
 	if service.SameRepository(is, brought) {
 		return
@@ -82,7 +83,7 @@ func (l *checker) image(is, brought string) {
 		path.Dir(ours))
 }
 
-// arguments are flags but for those that quorate mends by itself.
+// arguments returns the flags, except for those that quorate migrates itself.
 func arguments(flags edit.Flags) map[string]spec.Values {
 	args := map[string]spec.Values{}
 	for _, name := range slices.DeleteFunc(flags.Names(), service.IsMigrated) {
@@ -116,13 +117,13 @@ func (l *checker) unit(id model.HostID, v model.Component, is service.State) {
 	}
 }
 
-// foundProxy checks a kube-proxy that others have deployed with kubeadm.
+// foundProxy checks the kube-proxy of an adopted kubeadm cluster.
 func (l *checker) foundProxy(ctx context.Context, on model.HostID) error {
 	var set appsv1.DaemonSet
 	var text struct{ Data map[string]string }
 	var config map[string]any
 	err := cmp.Or(l.read(ctx, on, kubeapi.ProxyPath, &set), l.read(ctx, on, "/api/v1/namespaces/kube-system/configmaps/kube-proxy", &text))
-	if errors.Is(err, fs.ErrNotExist) { // another does its work
+	if errors.Is(err, fs.ErrNotExist) { // something else replaces kube-proxy
 		return nil
 	}
 	for _, c := range set.Spec.Template.Spec.Containers {

@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// from reads from the API server of one host.
+// from returns a Getter for the API server on one host.
 func (l *checker) from(on model.HostID) kubeapi.Getter {
 	return func(ctx context.Context, path string, params map[string]string) ([]byte, error) {
 		return l.Get(ctx, on, path, params)
@@ -32,7 +32,7 @@ func list[T any](ctx context.Context, l *checker, on model.HostID, path string) 
 	return all, nil
 }
 
-// webhooks finds those that may reject the pods which an upgrade recreates.
+// webhooks finds unavailable webhooks, which may reject the pods that an upgrade recreates.
 func (l *checker) webhooks(ctx context.Context, on model.HostID) error {
 	all, err := kubeapi.UnavailableWebhooks(ctx, l.from(on))
 	for _, w := range all {
@@ -43,7 +43,7 @@ func (l *checker) webhooks(ctx context.Context, on model.HostID) error {
 
 var metricLabel = regexp.MustCompile(`(\w+)="([^"]*)"`)
 
-// deprecated finds calls of APIs that go. Each server knows only those that it has got since its start.
+// deprecated finds requests to APIs that the target version removes. Each server knows only the requests since its own start.
 func (l *checker) deprecated(ctx context.Context, on model.HostID) error {
 	text, err := l.Get(ctx, on, "/metrics", nil)
 	for line := range strings.Lines(string(text)) {
@@ -64,18 +64,18 @@ func (l *checker) deprecated(ctx context.Context, on model.HostID) error {
 	return err
 }
 
-// auditScript prints the newest calls of APIs that go from the API server's audit log, if it writes one to a file.
+// auditScript prints the latest requests to deprecated APIs from the API server's audit log, if that is written to a file.
 const auditScript = `p=$(pidof -s kube-apiserver) || exit 0
 f=/proc/$p/root$(tr '\0' '\n' <"/proc/$p/cmdline" | sed -n 's/^--audit-log-path=//p' | tail -n 1)
 [ ! -f "$f" ] || tail -c 100M "$f" | grep -F k8s.io/removed-release | tail -c 1M`
 
-// callers is " by" and who has called an API, as far as the audit log tells.
+// callers returns " by " and the users who called an API according to the audit log, or "".
 func (l *checker) callers(ctx context.Context, on model.HostID, api map[string]string) string {
 	h := l.On(on)
 	if h == nil {
 		return ""
 	}
-	r, _ := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", auditScript}}) // the finding holds without names
+	r, _ := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", auditScript}}) // the names are optional
 	who := map[string]bool{}
 	for line := range bytes.Lines(r.Stdout) {
 		var e struct {

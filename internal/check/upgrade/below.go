@@ -15,16 +15,16 @@ import (
 )
 
 const (
-	// oldestEtcd is what kubeadm asks of an etcd from 1.31 on.
+	// oldestEtcd is the minimum etcd version that kubeadm requires since 1.31.
 	oldestEtcd = "3.5.24"
-	// roomPerMinor is for programs and images, which stay on the hosts.
+	// roomPerMinor is the disk space for one minor version's binaries and images, which stay on the hosts.
 	roomPerMinor = 1 << 30
 )
 
-// oldestContainerd is the oldest that its project names for a minor of Kubernetes.
+// oldestContainerd is the oldest containerd version that its project recommends for each Kubernetes minor version.
 var oldestContainerd = map[int]string{35: "1.7.28", 36: "2.2.0", 37: "2.3.0"}
 
-// below checks what the new version runs on: etcd, and room on the disks.
+// below checks what the new version depends on: the etcd version and free disk space.
 func (l *checker) below() {
 	if len(l.ob.Versions(model.Etcd)) > 0 && release.Minor(l.To) > 30 && release.Compare(l.etcd, oldestEtcd) < 0 {
 		l.note(finding.Warning, "etcd", "remove etcd from artifacts.versions to upgrade it too",
@@ -49,7 +49,7 @@ func (l *checker) below() {
 	}
 }
 
-// runtimes finds those that quorate does not upgrade, and that are too old.
+// runtimes finds containerd installations that are too old and that quorate does not upgrade.
 func (l *checker) runtimes(ctx context.Context, on model.HostID) error {
 	oldest := oldestContainerd[release.Minor(l.To)]
 	if oldest == "" {
@@ -59,7 +59,7 @@ func (l *checker) runtimes(ctx context.Context, on model.HostID) error {
 	var old []string
 	for _, n := range nodes {
 		version, is := strings.CutPrefix(n.Status.NodeInfo.ContainerRuntimeVersion, "containerd://")
-		version, _, _ = strings.Cut(version, "~") // as Debian numbers it
+		version, _, _ = strings.Cut(version, "~") // strip Debian's suffix
 		if s := l.ob.Goal.Host(model.HostID(n.Name)).Services[model.Containerd]; is && s != nil && s.Untouched &&
 			release.Series(version) != "" && release.Compare(version, oldest) < 0 {
 			old = append(old, n.Name+" ("+version+")")
@@ -80,7 +80,7 @@ func (l *checker) docker() {
 	}
 }
 
-// volumes finds pods that no kubelet would start any more.
+// volumes finds pods with gitRepo volumes, which the new kubelets would not start.
 func (l *checker) volumes(pods []corev1.Pod) {
 	var names []string
 	for _, p := range pods {

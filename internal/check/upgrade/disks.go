@@ -12,19 +12,19 @@ import (
 )
 
 const (
-	// v2Script looks into etcd's newest snapshot of raft, which has the v2 store as JSON with users' keys below /1.
+	// v2Script searches etcd's newest Raft snapshot for v2 keys. It contains the v2 store as JSON, with users' keys below /1.
 	v2Script = `for f in $AT_ETCD_DATA/member/snap/*.snap; do :; done
 ! grep -qsaF '"Path":"/1/' "$f" || echo v2
 `
-	// podsScript names the static pods that name objects of the API.
+	// podsScript lists the static pods that refer to API objects.
 	podsScript = `grep -lsE '^[^#]*(^|[ {,"])(serviceAccountName|secretName|claimName|configMap|(configMap|secret)(Key)?Ref)"?:' $AT_MANIFESTS/* |
 	sed 's/^/pod /'
 `
 )
 
-// disks finds what lies on the hosts, and would keep a new version from starting.
+// disks finds files on the hosts that would keep a new version from starting.
 func (l *checker) disks(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute) // a host that falls silent is a warning, and holds up no plan
+	ctx, cancel := context.WithTimeout(ctx, time.Minute) // an unresponsive host causes a warning instead of stalling the plan
 	defer cancel()
 	ids := l.ob.LoggedIn()
 	said, errs := make([]string, len(ids)), make([]error, len(ids))

@@ -14,10 +14,10 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// DrainCheck names the findings that would hold up a drain.
+// DrainCheck is the name of the check whose findings would hold up a drain.
 const DrainCheck = "drains"
 
-// drained says that a node's pods will have to leave it.
+// drained reports whether the upgrade will drain a node.
 func (l *checker) drained(node string) bool {
 	id := model.HostID(node)
 	n := l.ob.API.Nodes[id]
@@ -25,7 +25,7 @@ func (l *checker) drained(node string) bool {
 		release.Minor(n.Version) != release.Minor(l.To)
 }
 
-// drains finds what would keep one from ending, and who would feel one.
+// drains finds what would block a drain, and the workloads that one would disrupt.
 func (l *checker) drains(ctx context.Context, on model.HostID) error {
 	pods, err := list[corev1.Pod](ctx, l, on, "/api/v1/pods")
 	if err != nil {

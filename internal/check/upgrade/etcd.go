@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// members checks that etcd is whole, and that its voters hold the same data at one revision.
+// members checks that etcd has no alarms or learners, and that its voters hold the same data at one revision.
 func (l *checker) members(ctx context.Context) {
 	var voters []model.HostID
 	revision := int64(math.MaxInt64)

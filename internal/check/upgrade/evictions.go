@@ -58,7 +58,7 @@ func (l *checker) evictions(ctx context.Context, on model.HostID, pods []corev1.
 	return nil
 }
 
-// refused tells a refusal that will last from one that may pass.
+// refused reports a refused eviction: as an error if the refusal is permanent, and as a warning if it may be temporary.
 func (l *checker) refused(p kubeapi.Pod, r kubeapi.Refusal, budgets []policyv1.PodDisruptionBudget) {
 	b, named := lists.Find(budgets, func(b policyv1.PodDisruptionBudget) bool {
 		return b.Namespace == p.Namespace && strings.Contains(r.Reason, "The disruption budget "+b.Name+" ")

@@ -9,12 +9,12 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// Due says that a plan could be started, and would begin an upgrade.
+// Due reports whether a plan is ready to run and would start an upgrade.
 func Due(ob *observe.Observation, p plan.Plan) bool {
 	return len(p.Blocked) == 0 && !p.Empty() && Begins(ob)
 }
 
-// Hold enters the findings into a plan. Those of checks that are ignored are notes, as warnings are.
+// Hold adds the findings to a plan. Errors block it, whereas warnings and the errors of ignored checks become notes.
 func (r Report) Hold(p *plan.Plan, ignored []string, forceDrain bool) {
 	for _, f := range r.Findings {
 		if !f.Blocks(ignored) || f.Check == DrainCheck && forceDrain {

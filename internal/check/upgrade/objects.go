@@ -27,8 +27,8 @@ type apiService struct {
 	Spec     struct{ Group, Version string }
 }
 
-// unstable finds objects of Kubernetes' own APIs that may not last: any minor may be unable to read those of an alpha
-// version, and a beta version ends with a minor that is known.
+// unstable finds objects of built-in APIs that may not survive the upgrade. Any minor version may be unable to read alpha objects, and a
+// beta API is removed in a known minor version.
 func (l *checker) unstable(ctx context.Context, on model.HostID) error {
 	all, err := list[apiService](ctx, l, on, "/apis/apiregistration.k8s.io/v1/apiservices")
 	for _, api := range all {
@@ -47,7 +47,8 @@ func (l *checker) unstable(ctx context.Context, on model.HostID) error {
 			if !slices.Contains(kind.Verbs, "list") || !alpha && (ends == "" || release.Minor(ends) > release.Minor(l.To)) {
 				continue
 			}
-			// A kind that has a stable version is served by that, and asking the other would count as a deprecated call.
+			// Skip a kind that has a stable version: that will serve it, and listing the beta version would count as a deprecated
+			// request.
 			var stable metav1.APIResourceList
 			if !alpha && l.read(ctx, on, "/apis/"+api.Spec.Group+"/v1", &stable) == nil &&
 				slices.ContainsFunc(stable.APIResources, func(r metav1.APIResource) bool { return r.Name == kind.Name }) {

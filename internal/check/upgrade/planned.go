@@ -60,7 +60,7 @@ func drainsOf(st plan.Stage) []plan.About {
 	return lists.Where(lists.Map(st.Steps, plan.Step.About), func(a plan.About) bool { return a.Kind == "drain" })
 }
 
-// stranded names the pods that no node of the cluster would accept, and why; "" if there are none.
+// stranded describes the pods that no node would accept, and why. It returns "" if there are none.
 func stranded(ob *observe.Observation, c model.Cluster, pods []corev1.Pod) string {
 	var names, reasons []string
 	ids := c.IDs()
@@ -81,7 +81,7 @@ func stranded(ob *observe.Observation, c model.Cluster, pods []corev1.Pod) strin
 	return plain.Line(fmt.Sprintf("no node can run %s (%s)", some(names), some(reasons)))
 }
 
-// rejects says why a node would not accept a pod in a planned state. Resources and affinities are not considered.
+// rejects returns the reason why a node would not accept a pod in a planned state, or "". It ignores resources and affinities.
 func rejects(ob *observe.Observation, c model.Cluster, id model.HostID, p corev1.Pod) string {
 	h := c.Hosts[id]
 	n, exists := ob.API.Nodes[id]

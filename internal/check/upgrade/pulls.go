@@ -72,7 +72,7 @@ func pulls(ctx context.Context, ob *observe.Observation, to string, on func(mode
 	return found
 }
 
-// resolve looks an image up from a host: at containerd's mirrors for its registry, then at the registry.
+// resolve looks up an image from a host: first at containerd's mirrors for its registry, and then at the registry itself.
 func resolve(ctx context.Context, from host.Host, hostsDir, image string) (failed error) {
 	ref, err := registry.ParseReference(image)
 	if err != nil {
@@ -112,7 +112,7 @@ var (
 	quoted    = regexp.MustCompile(`["']([^"']+)["']`)
 )
 
-// mirrors are the endpoints that containerd tries for a registry, from its hosts.toml or the older table in config.toml.
+// mirrors returns the endpoints that containerd tries for a registry, from its hosts.toml or the older table in config.toml.
 func mirrors(ctx context.Context, from host.Host, hostsDir, name string) (endpoints []*url.URL) {
 	hosts, _ := from.ReadFile(ctx, path.Join(hostsDir, name, "hosts.toml")) // most nodes have none
 	config, _ := from.ReadFile(ctx, path.Join(path.Dir(hostsDir), "config.toml"))

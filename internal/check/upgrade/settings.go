@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// settings finds what the file gives a program that would keep its new version from starting.
+// settings finds flags and feature gates in the cluster file that would keep a component's new version from starting.
 func (l *checker) settings() {
 	file := l.ob.Goal.File.At(release.Target{Kubernetes: l.To, Etcd: l.etcd})
 	known := spec.KnownFlags(file)
@@ -30,15 +30,15 @@ func (l *checker) settings() {
 	l.configuration(l.key("spec.kubeProxyConfiguration"), file.Spec.KubeProxyConfiguration)
 }
 
-// place says where the setting of a name is written.
+// place describes where a named setting is defined.
 type place func(name string) string
 
-// key is a place below a path of the cluster file.
+// key returns a place below a path in the cluster file.
 func (l *checker) key(path string) place {
 	return func(name string) string { return fmt.Sprintf("%s (%s)", path, l.Place(path+"."+name)) }
 }
 
-// in is a place outside of it.
+// in returns a place outside the cluster file.
 func in(format string, args ...any) place {
 	return func(string) string { return fmt.Sprintf(format, args...) }
 }

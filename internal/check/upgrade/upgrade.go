@@ -27,7 +27,7 @@ type Report struct {
 // Findings concern the whole cluster.
 type Findings finding.List
 
-// MarshalJSON keeps the released fields.
+// MarshalJSON encodes the findings with the field names of the released JSON format.
 func (all Findings) MarshalJSON() ([]byte, error) {
 	type one struct {
 		Check string        `json:"check"`
@@ -38,13 +38,13 @@ func (all Findings) MarshalJSON() ([]byte, error) {
 	return finding.JSON(all, func(f finding.Finding) one { return one{f.Check, f.Level, f.Problem, f.Fix} })
 }
 
-// Sources are what is asked beyond an observation.
+// Sources provides the data that the checks need in addition to an observation.
 type Sources struct {
 	// Get reads a path from the API server of a host.
 	Get   func(ctx context.Context, on model.HostID, path string, params map[string]string) ([]byte, error)
 	Hash  func(ctx context.Context, of model.HostID, revision int64) (etcd.Hash, error)
-	On    func(model.HostID) host.Host // nil for one that is not connected
-	Place func(path string) string     // file and line of a key of the cluster file
+	On    func(model.HostID) host.Host // returns nil for a host that is not connected
+	Place func(path string) string     // returns the file and line of a key in the cluster file
 
 	DryRunEviction func(ctx context.Context, on model.HostID, p kubeapi.Pod) (kubeapi.Refusal, error)
 }
@@ -53,11 +53,11 @@ type Sources struct {
 type checker struct {
 	Report
 	Sources
-	etcd string // its version at the goal
+	etcd string // the target etcd version
 	ob   *observe.Observation
 }
 
-// Run checks a cluster for a version.
+// Run checks whether a cluster can be upgraded to a version.
 func Run(ctx context.Context, ob *observe.Observation, to release.Target, from Sources) Report {
 	l := checker{Report{From: ob.Versions(model.APIServer), To: to.Kubernetes}, from, to.Etcd, ob}
 	l.versions()
@@ -91,8 +91,8 @@ func Run(ctx context.Context, ob *observe.Observation, to release.Target, from S
 	return l.Report
 }
 
-// Begins says that the goal's version is newer than that of every API server, or its minor of etcd than
-// that of every member. An upgrade that is under way is not checked again: to go on is what mends most.
+// Begins reports whether the desired Kubernetes version is newer than that of every API server, or the desired etcd minor version newer
+// than that of every member. An upgrade in progress is not checked again, because continuing it is usually the best fix.
 func Begins(ob *observe.Observation) bool {
 	api, etcd, to := ob.Versions(model.APIServer), ob.Versions(model.Etcd), ob.Goal.File.Spec.Kubernetes.Version
 	if older := ob.Goal.File.Spec.Emulated(); older != "" {
@@ -106,14 +106,14 @@ func (l *checker) note(level finding.Level, check, fix, format string, args ...a
 	(*finding.List)(&l.Findings).Addf(level, check, fix, "%s", plain.Line(fmt.Sprintf(format, args...)))
 }
 
-// unless notes that a check could not be made.
+// unless records a warning that a check could not be run, unless err is nil.
 func (l *checker) unless(check string, err error) {
 	if err != nil {
 		l.note(finding.Warning, check, "see `quorate status`, then check again", "%s could not be checked: %v", check, err)
 	}
 }
 
-// some names the first of many.
+// some sorts names and formats the first ten.
 func some(names []string) string {
 	const most = 10
 	slices.Sort(names)

@@ -5,11 +5,10 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// mostBehind is by how many minors a kubelet may be older than an API server.
+// mostBehind is the number of minor versions by which a kubelet may be older than an API server.
 const mostBehind = 3
 
-// versions holds what runs against Kubernetes' rules of skew: all nodes, also those that
-// the file does not have.
+// versions checks the running versions against the Kubernetes version skew policy, including nodes that are not in the cluster file.
 func (l *checker) versions() {
 	to := release.Minor(l.To)
 	switch {
@@ -26,7 +25,7 @@ func (l *checker) versions() {
 	var old, others []string
 	for id, n := range l.ob.API.Nodes {
 		meets := to
-		if l.ob.Goal.Hosts[id] != nil && len(l.From) > 0 { // it follows at the first stop
+		if l.ob.Goal.Hosts[id] != nil && len(l.From) > 0 { // it is upgraded along with the first intermediate version
 			meets = min(to, release.Minor(l.From[0])+1)
 		}
 		if is := release.Minor(n.Version); is > 0 && is < meets-mostBehind {
@@ -47,7 +46,7 @@ func (l *checker) versions() {
 	}
 }
 
-// health names what is not whole before a change that restarts everything.
+// health reports what is already unhealthy before a change that restarts everything.
 func (l *checker) health() {
 	var unasked, unready []string
 	for _, id := range l.ob.Goal.IDs() {

@@ -197,12 +197,12 @@ func (s *Status) certs(ob *observe.Observation, now time.Time) {
 	for _, id := range ob.Goal.IDs() {
 		f := ob.Facts[id]
 		if f.Err != nil {
-			continue // told among the hosts
+			continue // reported with the hosts
 		}
 		for _, want := range ob.Goal.Hosts[id].Certs {
 			c := Certificate{Host: id, Name: want.Name}
 			pem, there := f.Files[want.Path]
-			if want.OnlyEnd && !there { // another host's
+			if want.OnlyEnd && !there { // it belongs to another host
 				continue
 			}
 			found, err := pki.Inspect(pem, issuer(ob, f, want.Issuer))
@@ -228,8 +228,8 @@ func (s *Status) certs(ob *observe.Observation, now time.Time) {
 	s.Notes = slices.Concat(s.Notes, briefly(others, "need to be issued"), ob.ExpiredKubeconfigs(now))
 }
 
-// briefly is a line for each of a few certificates, and one for many: those that were
-// issued together end together.
+// briefly returns a line for each certificate, or a single line if there are many, since certificates that were issued together expire
+// together.
 func briefly(certs []Certificate, what string) (lines []string) {
 	const few = 4
 	var hosts []model.HostID
@@ -242,8 +242,8 @@ func briefly(certs []Certificate, what string) (lines []string) {
 	return []string{fmt.Sprintf("%d certificates on %s %s: run quorate plan", len(certs), list(slices.Compact(hosts)), what)}
 }
 
-// issuer is the CA that a certificate must come from: the cluster's, or while
-// no control plane answers, the one that lies on the host.
+// issuer returns the CA certificate that must have signed a certificate: the cluster's or, if no control plane node responds, the one
+// stored on the host.
 func issuer(ob *observe.Observation, f inspect.Facts, of pki.CA) []byte {
 	if ob.Shared != nil {
 		if a, err := ob.Shared.Signer(of); err == nil {
@@ -253,7 +253,7 @@ func issuer(ob *observe.Observation, f inspect.Facts, of pki.CA) []byte {
 	return f.Files[of.Path(ob.Goal.Layout.PKI)]
 }
 
-// ids are the hosts of a set, [] when nothing is known.
+// ids returns the hosts in a set, or an empty, non-nil slice if the set is unknown.
 func ids(set model.Known[model.HostSet]) []model.HostID {
 	return append([]model.HostID{}, set.Or(model.HostSet{}).List()...)
 }

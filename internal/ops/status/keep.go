@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Kept is what the timer of one host has reported last.
+// Kept is the latest report from one host's maintenance timer.
 type Kept struct {
 	Host model.HostID `json:"host"`
 	agent.Report
@@ -30,7 +30,7 @@ func (s *Status) keep(ob *observe.Observation) {
 		}
 		s.Keep = append(s.Keep, Kept{id, report, ob.Facts[id].Agent.Recording})
 		missing = append(missing, report.Backup.Missing...)
-		for _, p := range lists.Without(report.Problems, report.BackupFailures()) { // those are problems
+		for _, p := range lists.Without(report.Problems, report.BackupFailures()) { // those are reported as problems
 			s.note("%s: last maintenance run: %s", id, p)
 		}
 	}
@@ -39,7 +39,7 @@ func (s *Status) keep(ob *observe.Observation) {
 	}
 }
 
-// backupRows has a row for each host that uploads complete backups or records history.
+// backupRows returns a row for each host that uploads complete backups or records history.
 func backupRows(all []Kept) (rows [][]string) {
 	second := func(t time.Time) string {
 		if t.IsZero() {

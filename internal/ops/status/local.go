@@ -5,7 +5,7 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// localRoutes describes a load balancer of kind local, as the file wants it.
+// localRoutes describes the desired routes to the API servers with load balancer kind local.
 func localRoutes(g *goal.Goal) string {
 	count := map[component.Proxy]int{}
 	for _, h := range g.Hosts {

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// PodFailover says whether a node's quorate-lb moves connections to the kubernetes Service away from a failed API server.
+// PodFailover describes whether a node's quorate-lb moves connections to the kubernetes Service away from a failed API server.
 type PodFailover struct {
 	Node  model.HostID `json:"node"`
 	State string       `json:"state"`
@@ -47,7 +47,7 @@ func (s *Status) podFailover(ob *observe.Observation) {
 	}
 }
 
-// podsText says what pods experience if an API server's host fails, in one line for each group of nodes.
+// podsText describes the impact on pods if an API server's host fails, with one line for each group of nodes.
 func (s Status) podsText() (lines []string) {
 	var by lists.Groups[string, model.HostID]
 	for _, p := range s.Pods {
@@ -73,5 +73,5 @@ func (s Status) podsText() (lines []string) {
 	return lines
 }
 
-// maxNamed is how many nodes a line names. The JSON output has all.
+// maxNamed is the maximum number of nodes that a line lists. The JSON output has all of them.
 const maxNamed = 5

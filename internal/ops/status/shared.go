@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// shared is a host that balances for the others, or for clients outside the cluster.
+// shared returns the state of a load balancer that serves other hosts, or clients outside the cluster.
 func (s *Status) shared(ob *observe.Observation, id model.HostID) LoadBalancer {
 	h, f := ob.Have.Hosts[id], ob.Facts[id]
 	out := LoadBalancer{Host: id, Asked: f.Err == nil, Up: h.Up() && h.Carries(), Backends: ids(h.Backends), Out: []string{}}
@@ -26,8 +26,7 @@ func (s *Status) shared(ob *observe.Observation, id model.HostID) LoadBalancer {
 	return out
 }
 
-// virtual judges who holds the virtual address. On a host that does not answer it
-// may be, too.
+// virtual checks that exactly one host holds the virtual IP, allowing for the fact that an unreachable host may hold it.
 func (s *Status) virtual(ob *observe.Observation) {
 	s.VIP = ob.Goal.File.Spec.VIPAddress()
 	if s.VIP == "" || len(s.LoadBalancers) == 0 {
@@ -58,7 +57,7 @@ func (s *Status) virtual(ob *observe.Observation) {
 	}
 }
 
-// keeper is the component that holds the virtual address.
+// keeper returns the component that manages the virtual IP.
 func keeper(ob *observe.Observation) model.Component {
 	if ob.Goal.Base.Builtin() {
 		return model.Balancer

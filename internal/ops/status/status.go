@@ -14,81 +14,81 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// Status is the state of one cluster. Problems are what is down, is at risk or could not be
-// queried; with none of them it is Healthy.
+// Status is the state of one cluster. Problems lists what is down, is at risk or could not be queried. The cluster is Healthy if there
+// are no problems.
 type Status struct {
 	Cluster    string    `json:"cluster"`
 	Endpoint   string    `json:"endpoint"`
-	Kubernetes string    `json:"kubernetes"` // matches the file
+	Kubernetes string    `json:"kubernetes"` // the version in the cluster file
 	At         time.Time `json:"at"`
 	Healthy    bool      `json:"healthy"`
 	Problems   []string  `json:"problems"`
-	Unknown    []string  `json:"unknown"` // those of the problems that say what could not be asked: it may be well
-	AtRisk     []string  `json:"atRisk"`  // those of the problems where nothing is down yet: an expiry date is near, or backups fail
-	Notes      []string  `json:"notes"`   // what will matter, though nothing is down
+	Unknown    []string  `json:"unknown"` // the problems that are only failed queries, so all may be well
+	AtRisk     []string  `json:"atRisk"`  // the problems where nothing is down yet: an expiry date is near, or backups fail
+	Notes      []string  `json:"notes"`   // worth knowing, although nothing is down
 
 	Quorum    bool           `json:"quorum"`
 	Voters    int            `json:"voters"`
-	Serving   []model.HostID `json:"serving"` // API servers that answer
+	Serving   []model.HostID `json:"serving"` // the API servers that respond
 	Stranded  []model.HostID `json:"stranded"`
-	Tolerance string         `json:"tolerance"` // what the loss of one host would do
+	Tolerance string         `json:"tolerance"` // the impact of losing one host
 	Balancer  Balancer       `json:"loadBalancer"`
-	Pods      []PodFailover  `json:"podFailover,omitempty"` // of each node, if there are several API servers
-	Fatal     []model.HostID `json:"fatal"`                 // whose loss alone would stop something
-	Changes   *int           `json:"changes"`               // steps to the file; null: not known
+	Pods      []PodFailover  `json:"podFailover,omitempty"` // one per node, if there are several API servers
+	Fatal     []model.HostID `json:"fatal"`                 // the single points of failure
+	Changes   *int           `json:"changes"`               // the number of pending steps; null if unknown
 	ChangeWhy string         `json:"changeWhy,omitempty"`
 
 	Hosts      []Host      `json:"hosts"`
 	Etcd       Etcd        `json:"etcd"`
 	APIServers []APIServer `json:"apiServers"`
 	LocalLBs   []LocalLB   `json:"frontDoors"`
-	// LoadBalancers are those on hosts of their own.
+	// LoadBalancers are the load balancers that serve other hosts or external clients.
 	LoadBalancers []LoadBalancer `json:"loadBalancers"`
-	// VIP is the one that they share; "": they share none.
+	// VIP is the virtual IP that they share, if any.
 	VIP          string            `json:"virtualAddress,omitempty"`
 	Nodes        []Node            `json:"nodes"`
 	Certificates []Certificate     `json:"certificates"`
-	Versions     []Version         `json:"versions"` // of what runs, beside the file's
+	Versions     []Version         `json:"versions"` // the running versions, compared with the file's
 	Keep         []Kept            `json:"keep"`
 	Drills       []kubeapi.Verdict `json:"drills,omitempty"`
 	// OtherCertificates are those that apply does not renew: CAs, the kubelets' own, and those in users' kubeconfigs.
 	OtherCertificates []OtherCertificate `json:"otherCertificates"`
 
-	blind bool // no host of the file could be asked
+	blind bool // no host in the file could be queried
 }
 
-// Host is one machine.
+// Host is the state of one host.
 type Host struct {
 	Name    model.HostID    `json:"name"`
 	Roles   []string        `json:"roles"`
 	Address string          `json:"address,omitempty"`
 	Reached bool            `json:"reached"`
-	Why     string          `json:"why,omitempty"` // why it was not reached, or blocked
+	Why     string          `json:"why,omitempty"` // why it is unreachable or blocked
 	OS      string          `json:"os,omitempty"`
 	Kernel  string          `json:"kernel,omitempty"`
 	Offset  seconds.Seconds `json:"clockOffsetSeconds"`
 	Units   []Unit          `json:"units"`
-	Changes *int            `json:"changes"` // null: not known
+	Changes *int            `json:"changes"` // null if unknown
 }
 
-// Unit is a service that the file wants on a host.
+// Unit is the state of a service that the cluster file requires on a host.
 type Unit struct {
 	Name     string `json:"name"`
 	Up       bool   `json:"up"`
-	State    string `json:"state"` // by systemd
+	State    string `json:"state"` // as reported by systemd
 	Restarts int    `json:"restarts"`
 }
 
-// APIServer is one API server.
+// APIServer is the state of one API server.
 type APIServer struct {
 	Host  model.HostID   `json:"host"`
 	Asked bool           `json:"asked"`
 	Ready bool           `json:"ready"`
-	Asks  []model.HostID `json:"etcd"` // whose etcd it uses
+	Asks  []model.HostID `json:"etcd"` // the hosts whose etcd members it uses
 	Why   string         `json:"why,omitempty"`
 }
 
-// LocalLB is the balancer of one host.
+// LocalLB is the state of one node-local load balancer.
 type LocalLB struct {
 	Host     model.HostID   `json:"host"`
 	Asked    bool           `json:"asked"`
@@ -96,21 +96,21 @@ type LocalLB struct {
 	Backends []model.HostID `json:"backends"`
 }
 
-// LoadBalancer is one of the hosts that balance for the others.
+// LoadBalancer is the state of a load balancer that serves other hosts or external clients.
 type LoadBalancer struct {
 	Host     model.HostID   `json:"host"`
 	Asked    bool           `json:"asked"`
 	Up       bool           `json:"up"`
 	Holds    bool           `json:"holdsVirtualAddress"`
 	Backends []model.HostID `json:"backends"`
-	Out      []string       `json:"outOfRotation"` // servers that it does not lead to now
+	Out      []string       `json:"outOfRotation"` // the backends that are out of rotation
 }
 
-// Node is a host as the API knows it.
+// Node is the state of a host's Node object.
 type Node struct {
 	Name    model.HostID `json:"name"`
 	Known   bool         `json:"registered"`
-	Asked   bool         `json:"asked"` // an API server told of it
+	Asked   bool         `json:"asked"` // an API server could be queried
 	Ready   bool         `json:"ready"`
 	Version string       `json:"version,omitempty"`
 	PodCIDR string       `json:"podCIDR,omitempty"`
@@ -123,12 +123,12 @@ type Certificate struct {
 	Name     string       `json:"name"`
 	NotAfter time.Time    `json:"notAfter,omitzero"`
 	Days     int          `json:"daysLeft"`
-	Due      bool         `json:"due"` // time to renew
+	Due      bool         `json:"due"` // due for renewal
 	Problem  string       `json:"problem,omitempty"`
 }
 
-// Of makes the status of an observation. p is the plan to the file; nil when
-// none could be made, with the reason.
+// Of returns the status of an observed cluster. p is the plan for the cluster file. If no plan could be made, p is nil and noPlan gives
+// the reason.
 func Of(ob *observe.Observation, p *plan.Plan, noPlan string, now time.Time) Status {
 	file := ob.Goal.File
 	s := Status{Cluster: file.Metadata.Name, Endpoint: file.Endpoint(), Kubernetes: file.Spec.Kubernetes.Version,
@@ -170,7 +170,7 @@ func (s *Status) problem(format string, args ...any) {
 	s.Problems = append(s.Problems, fmt.Sprintf(format, args...))
 }
 
-// unsure is a problem of which only that is known that nobody could be asked.
+// unsure records a problem that consists only of a failed query.
 func (s *Status) unsure(format string, args ...any) {
 	s.problem(format, args...)
 	s.Unknown = append(s.Unknown, s.Problems[len(s.Problems)-1])
@@ -180,7 +180,7 @@ func (s *Status) note(format string, args ...any) {
 	s.Notes = append(s.Notes, fmt.Sprintf(format, args...))
 }
 
-// changes counts a plan's steps by host, those that wait included.
+// changes counts a plan's steps by host, including blocked and deferred ones.
 func changes(p *plan.Plan) map[model.HostID]int {
 	out := map[model.HostID]int{}
 	if p == nil {
@@ -197,10 +197,10 @@ func changes(p *plan.Plan) map[model.HostID]int {
 	return out
 }
 
-// health is what works, and what one loss would do.
+// health records what works, and the impact of losing one host.
 func (s *Status) health(c model.Cluster) {
 	h := c.Health()
-	none := []model.HostID{} // in JSON a list is never null
+	none := []model.HostID{} // encodes as [], not null
 	s.Quorum, s.Serving, s.Stranded, s.Fatal = h.Etcd, append(none, c.Serving()...), append(none, h.Stranded...), append(none, h.Fatal...)
 	for _, id := range c.Critical() {
 		if m := c.Hosts[id].Etcd.Member.Or(model.NoMember); m == model.Voter || m == model.Unstarted {
@@ -241,7 +241,7 @@ func (s *Status) health(c model.Cluster) {
 	s.only(c)
 }
 
-// only says what the only control plane's loss would mean.
+// only adds a note on the impact of losing the control plane node, if there is just one.
 func (s *Status) only(c model.Cluster) {
 	masters := lists.Where(c.Critical(), func(id model.HostID) bool { return c.Hosts[id].Roles.Has(model.ControlPlane) })
 	if len(masters) != 1 {
@@ -256,7 +256,7 @@ func (s *Status) only(c model.Cluster) {
 		"add two to the file (docs/high-availability.md)", masters[0], lost)
 }
 
-// tolerance is the answer to: and if one host were lost now?
+// tolerance describes what losing one host now would do.
 func tolerance(c model.Cluster, h model.Health) string {
 	switch {
 	case !h.Etcd && !h.API && !c.SeenQuorum().Known():

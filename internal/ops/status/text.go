@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/internal/util/plain"
 )
 
-// Text is the status for people: the verdict first, then what it rests on.
+// Text formats the status: the verdict first, followed by the details.
 func (s Status) Text() string {
 	var b plain.Table
 	fmt.Fprintf(&b, "cluster %s  Kubernetes %s  https://%s\n", s.Cluster, s.Kubernetes, s.Endpoint)
@@ -139,7 +139,7 @@ func (h Host) row() []string {
 	return []string{string(h.Name), roles, h.Address, h.OS, clock(h.Offset.Duration()), strings.Join(says, ", ")}
 }
 
-// clock is an offset with a sign, as exactly as a round trip allows.
+// clock formats a signed clock offset, no more precisely than a round trip allows.
 func clock(d time.Duration) string {
 	if d.Abs() < 500*time.Millisecond {
 		return "same"
@@ -154,7 +154,7 @@ func size(n int64) string {
 	return fmt.Sprintf("%.2f GiB", float64(n)/(1<<30))
 }
 
-// fold joins the front doors that lead to the same API servers.
+// fold returns one row for each group of node-local load balancers with the same backends.
 func fold(doors []LocalLB) [][]string {
 	hosts := map[string][]string{}
 	for _, d := range doors {
@@ -178,7 +178,7 @@ func fold(doors []LocalLB) [][]string {
 	return out
 }
 
-// nearest is each host's certificate that ends first, and all that is wrong.
+// nearest returns a row for each host, with its first certificate to expire and its certificate problems.
 func nearest(certs []Certificate) [][]string {
 	var order []model.HostID
 	first := map[model.HostID]Certificate{}
@@ -209,7 +209,7 @@ func nearest(certs []Certificate) [][]string {
 	return out
 }
 
-// told is yes or no, or why it is neither.
+// told formats a yes or no, or "unknown" with the reason if the query failed.
 func told(asked, ok bool, why string) string {
 	if !asked {
 		return "unknown: " + why

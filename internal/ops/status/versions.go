@@ -12,26 +12,26 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Version is which versions of a component run, beside the file's.
+// Version compares the running versions of a component with the one in the cluster file.
 type Version struct {
 	Component string    `json:"component"`
 	File      string    `json:"file"`
-	Running   []Running `json:"running"`          // one entry for each version; the file's first
-	Advice    string    `json:"advice,omitempty"` // what is newer than that, and why to take it
+	Running   []Running `json:"running"`          // one entry per version, with the file's first
+	Advice    string    `json:"advice,omitempty"` // a newer release, and why to upgrade to it
 }
 
-// Running is a version of a component and where it runs.
+// Running is one version of a component and the hosts that run it.
 type Running struct {
-	Version string         `json:"version"` // "unknown": its process does not tell
+	Version string         `json:"version"` // "unknown" if the process does not report it
 	Hosts   []model.HostID `json:"hosts"`
 }
 
-// asFile says that nothing else runs than what the file says.
+// asFile reports whether no version other than the file's is running.
 func (v Version) asFile() bool {
 	return len(v.Running) == 0 || len(v.Running) == 1 && v.Running[0].Version == v.File
 }
 
-// versions are those of what quorate brings; nginx and the routes are not.
+// versions records the versions of the components that quorate ships, which excludes nginx and the pod network routes.
 func (s *Status) versions(ob *observe.Observation) {
 	s.Versions = []Version{}
 	for v := range model.NumComponents {
@@ -43,7 +43,7 @@ func (s *Status) versions(ob *observe.Observation) {
 		for _, id := range ob.IDs() {
 			h, wanted := ob.Goal.Hosts[id]
 			if wanted && h.Services[v] == nil {
-				continue // a pod of the cluster's own, as kube-proxy may be
+				continue // it runs as an ordinary pod, as kube-proxy may
 			}
 			if f := ob.Facts[id]; f.Err == nil && f.Up(v) {
 				is := f.Services[v].Version
@@ -51,7 +51,7 @@ func (s *Status) versions(ob *observe.Observation) {
 					is = full
 				}
 				if is == "" && (ob.Goal.Layout.Origins.Cloned(model.Kubelet) || wanted && h.Origin.Found()) {
-					continue // what others have set up does not tell
+					continue // adopted components may not report a version
 				}
 				is = cmp.Or(is, "unknown")
 				at[is] = append(at[is], id)
@@ -63,7 +63,7 @@ func (s *Status) versions(ob *observe.Observation) {
 		slices.SortFunc(one.Running, func(a, b Running) int {
 			return cmp.Or(model.Ordinal(b.Version == one.File)-model.Ordinal(a.Version == one.File), strings.Compare(a.Version, b.Version))
 		})
-		if v == model.Etcd && ob.Goal.File.Spec.LeavesEtcd() && len(one.Running) > 0 { // the file asks for no other
+		if v == model.Etcd && ob.Goal.File.Spec.LeavesEtcd() && len(one.Running) > 0 { // the file does not pin a version
 			one.File = one.Running[0].Version
 		}
 		if len(one.Running) > 0 && one.asFile() {
@@ -73,7 +73,7 @@ func (s *Status) versions(ob *observe.Observation) {
 	}
 }
 
-// agreed lists the versions, when all that runs is as the file says; else "".
+// agreed lists the running versions if they all match the file, and otherwise returns "".
 func (s Status) agreed() string {
 	var says []string
 	for _, v := range s.Versions {
@@ -92,7 +92,7 @@ func (s Status) agreed() string {
 	return strings.Join(says, ", ")
 }
 
-// differing are the rows of the versions that are not as the file says.
+// differing returns a row for each component whose running versions differ from the file's.
 func (s Status) differing() (rows [][]string) {
 	for _, v := range s.Versions {
 		if v.asFile() {

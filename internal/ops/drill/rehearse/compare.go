@@ -31,7 +31,7 @@ func kinds(ctx context.Context, api *kubeapi.Client) (paths []string, err error)
 	roots := []string{"/api/v1"}
 	for _, g := range groups.Groups {
 		var by struct{ Spec struct{ Service *struct{} } }
-		_ = api.Read(ctx, "/apis/apiregistration.k8s.io/v1/apiservices/"+g.PreferredVersion.Version+"."+g.Name, nil, &by) // on error, assume local
+		_ = api.Read(ctx, "/apis/apiregistration.k8s.io/v1/apiservices/"+g.PreferredVersion.Version+"."+g.Name, nil, &by) // best effort
 		if by.Spec.Service == nil {
 			roots = append(roots, "/apis/"+g.PreferredVersion.GroupVersion)
 		}
