@@ -98,7 +98,7 @@ at any time: the next apply continues from the current state.`,
 	return cmd
 }
 
-// operation completes the options that flags have set with the session's cluster.
+// operation adds the session's cluster to the options that flags have set.
 func (s *session) operation(o apply.Operation) apply.Operation {
 	o.Engine, o.Hosts, o.Place = s.engine, s.hosts, s.target.place
 	return o
@@ -111,7 +111,7 @@ func warnOf(cmd *cobra.Command, c *apply.Change) {
 	}
 }
 
-// agree shows a plan and asks for consent to it.
+// agree shows a plan and asks for confirmation.
 func agree(cmd *cobra.Command, f form, c *apply.Change, yes bool) error {
 	warnOf(cmd, c)
 	p := c.Plan()
@@ -127,7 +127,7 @@ func agree(cmd *cobra.Command, f form, c *apply.Change, yes bool) error {
 	return confirm(cmd, "Apply these changes?")
 }
 
-// apply does what was agreed to, under the cluster's lock.
+// apply runs an approved change under the cluster lock.
 func (s *session) apply(cmd *cobra.Command, f form, c *apply.Change, doing string) error {
 	begun := time.Now()
 	w := s.watch(cmd, f, doing)
@@ -142,7 +142,7 @@ func (s *session) apply(cmd *cobra.Command, f form, c *apply.Change, doing strin
 	return nil
 }
 
-// probed does something to the cluster; with probe that is asked all the time meanwhile.
+// probed calls do. If probe is set, it sends requests to the cluster in the meantime and reports the results.
 func (s *session) probed(cmd *cobra.Command, f form, ob *observe.Observation, probe bool, do func() error) error {
 	if !probe {
 		return do()
@@ -158,13 +158,13 @@ func (s *session) probed(cmd *cobra.Command, f form, ob *observe.Observation, pr
 	report, err := p.Stop(context.WithoutCancel(cmd.Context()))
 	switch {
 	case errors.Is(err, engine.ErrNeverQueried) && failed != nil:
-		return failed // that is why
+		return failed // that is the cause
 	case errors.Is(err, engine.ErrNeverQueried):
 		return fmt.Errorf("--probe: %w", err)
 	}
 	j := openJournal(s.file, s.engine.ClusterID, s.origin)
 	j.add(p.Event(s.engine.RunID(), report))
-	_ = j.close() // the run has warned of a journal that cannot be written
+	_ = j.close() // the run has already warned about an unwritable journal
 	if f.json() {
 		err = errors.Join(err, emit(cmd, "probe", map[string]any{"report": report}))
 	} else {

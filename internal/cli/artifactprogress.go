@@ -12,22 +12,21 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 )
 
-// artifactView says how far the building and downloading of artefacts is: one
-// line that moves on a terminal, elsewhere a line when something begins or ends
-// and every progressEvery in between. What is in the store already is not told.
+// artifactView shows the progress of building and downloading artifacts. On a terminal it updates one line in place. Elsewhere it prints
+// a line when something starts or ends, and every progressEvery in between. It omits what is already in the store.
 type artifactView struct {
 	mu       sync.Mutex
 	screen   screen
 	versions artifact.Versions
-	of       int            // how many parts there are: components, and sets of images
-	seen     []string       // the parts begun so far
-	now      artifact.Event // the last of the part that is worked on; What is "" when none is
-	at       time.Time      // when that came
-	told     time.Time      // when a plain line was written last
-	stop     func()         // ends the drawing; nil: nothing is drawn
+	of       int            // the number of parts: components and image sets
+	seen     []string       // the parts started so far
+	now      artifact.Event // the latest event of the current part; What is "" if there is none
+	at       time.Time      // when that event arrived
+	told     time.Time      // when the last plain line was written
+	stop     func()         // stops the redrawing; nil if there is none
 }
 
-// artifactProgress shows the events until close.
+// artifactProgress returns a view that shows events until it is closed.
 func artifactProgress(errOut io.Writer, versions artifact.Versions, parts int) *artifactView {
 	v := &artifactView{screen: screenOf(errOut), versions: versions, of: parts}
 	if v.screen.live {
@@ -36,7 +35,7 @@ func artifactProgress(errOut io.Writer, versions artifact.Versions, parts int) *
 	return v
 }
 
-// close takes the moving line away.
+// close erases the live line.
 func (v *artifactView) close() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -90,7 +89,7 @@ func (v *artifactView) frame(width, _ int) []string {
 	return []string{cut(v.line(time.Now()), width)}
 }
 
-// line says what is being done, how far it is and for how long it has been going on.
+// line describes the current task, its progress and its elapsed time.
 func (v *artifactView) line(now time.Time) string {
 	e := v.now
 	what := map[string]string{"build": "building %s", "image": "packing %s", "unpack": "unpacking %s",
@@ -102,7 +101,7 @@ func (v *artifactView) line(now time.Time) string {
 	return fmt.Sprintf(what+" (%s)", v.name(e), strings.Join(v.far(e, now), ", "))
 }
 
-// far is how far the work on a part is.
+// far describes the progress of a part.
 func (v *artifactView) far(e artifact.Event, now time.Time) (out []string) {
 	if at := slices.Index(v.seen, e.Component) + 1; at > 0 && v.of > 1 {
 		out = append(out, fmt.Sprintf("%d of %d", at, max(v.of, len(v.seen))))
@@ -125,7 +124,7 @@ func (v *artifactView) far(e artifact.Event, now time.Time) (out []string) {
 	return append(out, short(took+now.Sub(v.at)))
 }
 
-// name is a part with its version.
+// name returns a part's display name, with its version.
 func (v *artifactView) name(e artifact.Event) string {
 	if set, is := strings.CutPrefix(e.Component, "images-"); is {
 		return "the images for " + set

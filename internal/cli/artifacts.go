@@ -21,8 +21,7 @@ import (
 	"quorate.dev/quorate/internal/util/plain"
 )
 
-// artifactsCommand is `quorate artifacts`: what clusters are made of, on this
-// machine.
+// artifactsCommand returns `quorate artifacts`, which manages the binaries and images on this machine.
 func artifactsCommand() *cobra.Command {
 	return group(&cobra.Command{
 		Use: "artifacts", Example: "  quorate artifacts list",
@@ -30,15 +29,14 @@ func artifactsCommand() *cobra.Command {
 	}, artifactsBuild(), artifactsBundle(), artifactsChecksums(), artifactsList(), artifactsVerify())
 }
 
-// wanted is which artefacts a command is about: those of a cluster file, or of a
-// Kubernetes version.
+// wanted selects the artifacts that a command works on: those of a cluster file, or of a Kubernetes version.
 type wanted struct {
 	target     target
 	kubernetes string
 	source     string
 	archs      []string
 	test       bool
-	from       release.Target // what runs, for all stops of an upgrade
+	from       release.Target // the running versions, to include each intermediate version of an upgrade
 }
 
 func (a *wanted) flags(cmd *cobra.Command) {
@@ -60,8 +58,8 @@ func (a *wanted) versionFlags(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("file", "kubernetes-version")
 }
 
-// read gives the cluster file and its versions. The default file need not be there:
-// then, or with a version of Kubernetes, the file is empty.
+// read returns the cluster file and its versions. The file is empty if a Kubernetes version was given, or if the default file does not
+// exist.
 func (a *wanted) read(cmd *cobra.Command) (file *spec.Cluster, v artifact.Versions, err error) {
 	file, kubernetes := &spec.Cluster{}, a.kubernetes
 	_, none := os.Stat(a.target.file)
@@ -132,7 +130,7 @@ func (a *wanted) get(cmd *cobra.Command) (v artifact.Versions, files []artifact.
 	return v, append(files, more...), err
 }
 
-// bring has a source get programs and sets of images.
+// bring fetches binaries and image sets from a source.
 func bring(ctx context.Context, src artifact.Source, v artifact.Versions, arch string, programs []string, sets []artifact.Needed,
 	progress func(artifact.Event)) ([]artifact.File, error) {
 	files, err := src.Fetch(ctx, v, arch, programs, progress)
@@ -152,7 +150,7 @@ func bring(ctx context.Context, src artifact.Source, v artifact.Versions, arch s
 	return files, nil
 }
 
-// needed is what the file's cluster needs; without a file, clusters of every flavour.
+// needed returns the binaries and image sets that the file's cluster needs or, without a file, those of every flavour.
 func (a *wanted) needed(file *spec.Cluster, arch string) (programs []string, sets []artifact.Needed) {
 	if a.target.file != "" {
 		sets = append(sets, goal.Needed(file, arch))
@@ -223,7 +221,7 @@ its default name.`,
 	})
 }
 
-// writeBundle writes a bundle whole, or not at all.
+// writeBundle writes a bundle atomically.
 func writeBundle(to string, files []artifact.File) error {
 	store, err := artifact.OpenStore("")
 	if err != nil {
@@ -233,7 +231,7 @@ func writeBundle(to string, files []artifact.File) error {
 	if err != nil {
 		return fmt.Errorf("write the bundle: %w", err)
 	}
-	defer os.Remove(out.Name()) // gone already when all went well
+	defer os.Remove(out.Name()) // a no-op after the rename
 	err = store.Export(out, files)
 	if err = errors.Join(err, out.Chmod(0o644), out.Close()); err != nil {
 		return err

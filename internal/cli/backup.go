@@ -117,7 +117,7 @@ them again. Exits with 1 if that fails, or if a damaged or forged archive was fo
 	})
 }
 
-// inPrivate parses the flags, and provides a directory for decrypted data that is removed even if quorate is killed.
+// inPrivate parses the flags, and calls do with a directory for decrypted data that is removed even if quorate is killed.
 func (b *backupSource) inPrivate(cmd *cobra.Command, do func(dir string) error) error {
 	if err := b.parse(cmd); err != nil {
 		return err
@@ -174,7 +174,7 @@ same command again.` + locationHelp,
 	return cmd
 }
 
-// supply makes a backup the source of a restore.
+// supply fetches a backup and makes it the source of a restore.
 func (b *backupSource) supply(cmd *cobra.Command, s *session, r *recoveryCmd, location, dir string) error {
 	if err := b.trustCluster(cmd, s); err != nil {
 		return err
@@ -184,12 +184,12 @@ func (b *backupSource) supply(cmd *cobra.Command, s *session, r *recoveryCmd, lo
 		return err
 	}
 	r.Snapshot, r.Keys, r.Origin = got.Snapshot, got.Snapshot+etcd.KeysSuffix, got.Origin
-	// The name depends only on the command, so a second run continues even if the restored cluster has uploaded backups by then.
+	// The name depends only on the command line, so a rerun resumes even if the restored cluster has uploaded backups by then.
 	r.Name, got.Snapshot = fmt.Sprintf("the backup of %s (--at %s)", got.Cluster, host.Quote(b.at)), ""
 	return r.output.tell(cmd, got.Text(), "backup", got)
 }
 
-// export writes the cluster file to a directory; if the user named that, also the snapshot and the keys.
+// export writes the cluster file to a directory. If the user chose the directory, it also writes the snapshot and the keys.
 func (b *backupSource) export(cmd *cobra.Command, f form, location, private, to string) error {
 	got, err := b.fetch(cmd, location, private, to == "")
 	if err != nil {

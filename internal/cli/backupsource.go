@@ -34,7 +34,7 @@ import (
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// backupSource is the flags that say how to read a location, and whose backups to trust.
+// backupSource holds the flags that specify how to read a location, and whose backups to trust.
 type backupSource struct {
 	s3                                   s3.Settings
 	name, etcdCluster                    string
@@ -74,7 +74,7 @@ func (b *backupSource) flags(cmd *cobra.Command) {
 
 var caCertHash = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
 
-// parse reads what the flags name on this machine.
+// parse validates the flags and reads the local files that they name.
 func (b *backupSource) parse(cmd *cobra.Command) (err error) {
 	if cmd.Flags().Changed("at") {
 		if b.point, err = history.ParsePoint(b.at, time.Now()); err != nil {
@@ -117,14 +117,14 @@ func (b *backupSource) parse(cmd *cobra.Command) (err error) {
 	return nil
 }
 
-// pinTime makes --at absolute in the commands that are suggested next, because "10m ago" would be another moment by then.
+// pinTime makes --at absolute for the suggested next commands, because "10m ago" would mean a different moment by then.
 func pinTime(cmd *cobra.Command, at history.Point) {
 	if !at.Time.IsZero() {
-		_ = cmd.Flags().Set("at", at.Time.Truncate(time.Millisecond).Format(time.RFC3339Nano)) // a string flag takes anything
+		_ = cmd.Flags().Set("at", at.Time.Truncate(time.Millisecond).Format(time.RFC3339Nano)) // cannot fail for a string flag
 	}
 }
 
-// readSecretOrPipe also accepts <(COMMAND), so that a key from a password manager need not be written to disk.
+// readSecretOrPipe reads a secret file. It also accepts <(COMMAND), so that a key from a password manager need not be written to disk.
 func readSecretOrPipe(path string) ([]byte, error) {
 	if info, err := os.Stat(path); err == nil && info.Mode().Type() == os.ModeNamedPipe {
 		return os.ReadFile(path)
@@ -177,7 +177,7 @@ func (b *backupSource) passphrase(cmd *cobra.Command) ([]byte, error) {
 	return []byte(word), err
 }
 
-// open lists a location: a URL, or a directory.
+// open lists the contents of a location, which is a URL or a directory.
 func (b *backupSource) open(cmd *cobra.Command, location string) (*backup.Location, error) {
 	if dir := strings.TrimPrefix(location, "file://"); !strings.Contains(dir, "://") {
 		if info, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
@@ -231,7 +231,7 @@ func (b *backupSource) fetch(cmd *cobra.Command, location, dir string, keysOnly 
 	return c.Fetch(cmd.Context(), backup.Request{At: b.point, KeysOnly: keysOnly, SkipInvalid: b.skipInvalid}, dir)
 }
 
-// trustCluster selects the cluster of a session. Unless a CA was given, it trusts those that the reachable hosts have.
+// trustCluster selects the backups of a session's cluster. Unless a CA was given, it trusts the CAs on the reachable hosts.
 func (b *backupSource) trustCluster(cmd *cobra.Command, s *session) error {
 	if name := s.file.Metadata.Name; b.name != "" && b.name != name {
 		return usageError{fmt.Errorf("--cluster is %s, but the file describes %s", b.name, name)}

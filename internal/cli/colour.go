@@ -8,14 +8,14 @@ import (
 	"golang.org/x/term"
 )
 
-// coloured says whether text to a writer may be coloured: it is a terminal, and
-// neither NO_COLOR (https://no-color.org) nor TERM=dumb asks for plain text.
+// coloured reports whether output to w may be coloured: w is a terminal, and neither NO_COLOR (https://no-color.org) nor TERM=dumb
+// requests plain text.
 func coloured(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	return ok && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb" && term.IsTerminal(int(f.Fd()))
 }
 
-// Colours by what they mean. Text says the same without them.
+// The colours, named by meaning. The text must be complete without them.
 const (
 	good    = "\x1b[32m"
 	careful = "\x1b[33m"
@@ -24,7 +24,7 @@ const (
 	endOf   = "\x1b[0m"
 )
 
-// colourOf gives words their colour where quorate's own texts have them.
+// colourOf maps keywords in quorate's output to their colours.
 var colourOf = []struct {
 	words  *regexp.Regexp
 	colour string
@@ -35,7 +35,7 @@ var colourOf = []struct {
 	{regexp.MustCompile(`(?m)\bOUTAGE\b|risk: outage\b|\bFAILED\b|\bDOWN\b|\bBROKEN\b|^(Blocked|blocked)\b`), bad},
 }
 
-// colour paints the words that carry the message.
+// colour highlights the keywords in text.
 func colour(text string) string {
 	for _, c := range colourOf {
 		text = c.words.ReplaceAllStringFunc(text, func(s string) string { return c.colour + s + endOf })

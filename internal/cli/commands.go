@@ -6,14 +6,14 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// group is a command that only holds others.
+// group makes cmd a parent command that does nothing but hold subcommands.
 func group(cmd *cobra.Command, members ...*cobra.Command) *cobra.Command {
 	cmd.Args, cmd.RunE = cobra.ArbitraryArgs, subcommands
 	cmd.AddCommand(members...)
 	return cmd
 }
 
-// withForm completes a command that has --output.
+// withForm adds --output to cmd, and sets its run function.
 func withForm(cmd *cobra.Command, run func(f form, args []string) error) *cobra.Command {
 	var f form
 	f.flags(cmd, "")
@@ -21,14 +21,14 @@ func withForm(cmd *cobra.Command, run func(f form, args []string) error) *cobra.
 	return cmd
 }
 
-// withTarget completes one that is about the cluster of a file, too.
+// withTarget is like withForm, and also adds the flags that select a cluster.
 func withTarget(cmd *cobra.Command, run func(t *target, f form, args []string) error) *cobra.Command {
 	var t target
 	t.flags(cmd)
 	return withForm(cmd, func(f form, args []string) error { return run(&t, f, args) })
 }
 
-// withSession completes one that begins by opening that cluster.
+// withSession is like withTarget, and also opens a session with the cluster before it calls run.
 func withSession(cmd *cobra.Command, get getting, run func(*session, form) error) *cobra.Command {
 	return withTarget(cmd, func(t *target, f form, _ []string) error {
 		s, err := t.open(cmd, get)
@@ -40,7 +40,7 @@ func withSession(cmd *cobra.Command, get getting, run func(*session, form) error
 	})
 }
 
-// withLook completes one that begins with what is.
+// withLook is like withSession, and also observes the cluster before it calls run.
 func withLook(cmd *cobra.Command, get getting, run func(*session, *observe.Observation, form) error) *cobra.Command {
 	return withSession(cmd, get, func(s *session, f form) error {
 		ob, err := s.engine.Observe(cmd.Context())

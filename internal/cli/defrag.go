@@ -80,7 +80,7 @@ func alarmListCommand() *cobra.Command {
 	})
 }
 
-// alarmsDoc is a list of alarms as a JSON object; none is [], not null.
+// alarmsDoc wraps a list of alarms in a JSON object. An empty list encodes as [], not null.
 func alarmsDoc(alarms []etcdadmin.Alarm) any {
 	return map[string]any{"alarms": append([]etcdadmin.Alarm{}, alarms...)}
 }

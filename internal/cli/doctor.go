@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// doctorCommand holds what judges hosts without a plan.
+// doctorCommand returns `quorate doctor` and its subcommands, which check hosts without making a plan.
 func doctorCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "doctor", Example: "  quorate doctor -f prod.yaml\n  quorate doctor hosts -f prod.yaml\n  quorate doctor lb haproxy.cfg",

@@ -64,10 +64,10 @@ Exits with 0 if it finds nothing more serious than notes, otherwise with 1.`,
 	})
 }
 
-// mostIdle bounds how long a connection is left idle.
+// mostIdle is the longest duration that --idle accepts.
 const mostIdle = 24 * time.Hour
 
-// leaveIdle tries how long a connection through the endpoint may be idle.
+// leaveIdle tests how long a connection through the endpoint can stay idle.
 func leaveIdle(cmd *cobra.Command, t *target, wait time.Duration) (r lint.Report, err error) {
 	if wait = wait.Truncate(time.Second); wait < time.Second || wait > mostIdle {
 		return r, usageError{fmt.Errorf("--idle: specify a duration between 1s and %v, such as 11m", mostIdle)}

@@ -50,7 +50,7 @@ Exits with 1 if it finds a reference or could not check something, otherwise wit
 	})
 }
 
-// gone are the names and addresses of hosts that are known and not in the file.
+// gone maps the names and addresses of hosts that the cluster knows, but that are not in the file, to their host name.
 func (s *session) gone(ob *observe.Observation) map[string]string {
 	out := map[string]string{}
 	for _, d := range ob.API.Departed {
@@ -83,7 +83,7 @@ func (s *session) gone(ob *observe.Observation) map[string]string {
 	return out
 }
 
-// refsCluster is what the judge of references must know.
+// refsCluster collects what refs.Judge needs to know about the cluster.
 func (s *session) refsCluster(ob *observe.Observation, gone map[string]string) refs.Cluster {
 	at := goal.LayoutOf(s.file)
 	c := refs.Cluster{Endpoint: s.file.Spec.ControlPlaneEndpoint, Gone: gone, Live: map[string]bool{}, Own: map[string]bool{},
@@ -118,7 +118,7 @@ func (s *session) refsCluster(ob *observe.Observation, gone map[string]string) r
 	return c
 }
 
-// stale looks everywhere.
+// stale searches the hosts, this machine, etcd and the API for stale references.
 func (s *session) stale(ctx context.Context, ob *observe.Observation, gone map[string]string, secrets bool) refs.Report {
 	c := s.refsCluster(ob, gone)
 	var all []refs.Mention
@@ -135,7 +135,7 @@ func (s *session) stale(ctx context.Context, ob *observe.Observation, gone map[s
 		hosts = append(hosts, s.hosts[model.HostID(h.Name)])
 	}
 	add(c.OnHosts(ctx, hosts, goal.LayoutOf(s.file)))
-	home, _ := os.UserHomeDir() // without one there is no folder to look in
+	home, _ := os.UserHomeDir() // without one, ~/.kube is skipped
 	add(c.OnThisMachine(home, os.Getenv("KUBECONFIG"), "/etc/hosts"))
 	for id := range ob.API.Nodes {
 		all = append(all, refs.Mention{Host: refs.InCluster, Kind: refs.Node, Place: string(id), Name: string(id), Certain: true})
@@ -161,10 +161,10 @@ func (s *session) stale(ctx context.Context, ob *observe.Observation, gone map[s
 	return refs.Judge(c, all, notAsked)
 }
 
-// staleTime bounds the look at the end of a change.
+// staleTime is the time limit for the search at the end of a change.
 const staleTime = 45 * time.Second
 
-// sayStale lists what still names the hosts that a change has removed.
+// sayStale lists the remaining references to the hosts that a change has removed.
 func (s *session) sayStale(cmd *cobra.Command, f form, gone map[string]string) error {
 	if len(gone) == 0 {
 		return nil

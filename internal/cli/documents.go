@@ -10,21 +10,20 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// JSON documents of commands whose report is not a value of another package.
-// docs/json.md describes them all.
+// The JSON documents of commands whose output type is not defined in another package. docs/json.md describes them all.
 type (
-	// fileDoc is a file that was written or checked.
+	// fileDoc describes a cluster file that was written or validated.
 	fileDoc struct {
 		Path     string         `json:"path"`
 		Cluster  string         `json:"cluster"`
 		Hosts    int            `json:"hosts"`
 		Warnings []string       `json:"warnings"`
-		Issues   []spec.Warning `json:"issues,omitempty"` // the warnings with their places
+		Issues   []spec.Warning `json:"issues,omitempty"` // the warnings with their positions
 	}
 	kubeconfigDoc struct {
 		Path       string `json:"path,omitempty"`
-		KeptAt     string `json:"keptAt,omitempty"`  // the file that was there before
-		Context    string `json:"context,omitempty"` // its name, when it was merged
+		KeptAt     string `json:"keptAt,omitempty"`  // the backup of the previous file
+		Context    string `json:"context,omitempty"` // the context's name, if it was merged
 		Kubeconfig string `json:"kubeconfig,omitempty"`
 	}
 	tokenDoc struct {
@@ -33,12 +32,12 @@ type (
 		Expires        time.Time `json:"expires"`
 		Endpoint       string    `json:"endpoint"`
 		DiscoveryHash  string    `json:"discoveryHash"`
-		Join           string    `json:"joinCommand,omitempty"` // flavour kubeadm
+		Join           string    `json:"joinCommand,omitempty"` // only in the kubeadm flavour
 		CertificateKey string    `json:"certificateKey,omitempty"`
 		Copy           []copyDoc `json:"copyFirst"`
 		Edited         []string  `json:"editedManifests,omitempty"`
 	}
-	// copyDoc is a file that a control plane needs before it joins by hand.
+	// copyDoc is a file that a control plane node needs before it joins manually.
 	copyDoc struct {
 		Path string `json:"path"`
 		From string `json:"from"` // a host that has it
@@ -99,7 +98,7 @@ type (
 	}
 	labsDoc struct {
 		Hosts  []labHostDoc `json:"hosts"`
-		Broken []string     `json:"broken"` // labs that only `lab clean` can deal with
+		Broken []string     `json:"broken"` // labs that only `lab clean` can remove
 	}
 	cleanedDoc struct {
 		Removed []string `json:"removed"`
@@ -114,8 +113,7 @@ func artifactOf(f artifact.File) artifactDoc {
 	return artifactDoc{Name: f.Name, Path: f.Path, Bytes: f.Size, SHA256: f.SHA256, Present: true}
 }
 
-// reportsDone gives --output to a command that prints nothing: its document only
-// says that it has ended well.
+// reportsDone adds --output to a command that prints nothing. Its JSON document only signals success.
 func reportsDone(cmd *cobra.Command) *cobra.Command {
 	run := cmd.RunE
 	return withForm(cmd, func(f form, args []string) error {

@@ -26,7 +26,7 @@ func drillCommand() *cobra.Command {
 	return cmd
 }
 
-// drilling makes a command one about drills on a cluster.
+// drilling adds the cluster and output flags to a drill command, and calls do with a session and a runner.
 func drilling(cmd *cobra.Command, f *form, do func(*session, *drill.Runner) error) *cobra.Command {
 	var t target
 	t.flags(cmd)
@@ -109,7 +109,7 @@ Exit codes: 0 all passed, 1 a budget was exceeded or a drill failed, 3 refused.`
 	})
 }
 
-// drills runs those that were agreed to. The lock outlasts an interruption, until the cluster is whole.
+// drills runs the approved drills. After an interruption, it holds the lock until the cluster has recovered.
 func (s *session) drills(cmd *cobra.Command, f form, r *drill.Runner, chosen drill.Report, to reportFiles) error {
 	locked, release, err := s.engine.Lock(context.WithoutCancel(cmd.Context()), "drill")
 	if err != nil {
@@ -118,7 +118,7 @@ func (s *session) drills(cmd *cobra.Command, f form, r *drill.Runner, chosen dri
 	defer release()
 	ctx, stop := context.WithCancel(locked)
 	defer stop()
-	defer context.AfterFunc(cmd.Context(), func() { stop(); signal.Reset(os.Interrupt, syscall.SIGTERM) })() // a second one ends the waiting
+	defer context.AfterFunc(cmd.Context(), func() { stop(); signal.Reset(os.Interrupt, syscall.SIGTERM) })() // a second signal exits
 	w := s.watch(cmd, f, "drill")
 	defer w.close()
 	r.Say = func(format string, args ...any) { w.note(engine.Note, fmt.Sprintf(format, args...), nil) }

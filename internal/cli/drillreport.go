@@ -18,7 +18,7 @@ import (
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// reportFiles are where a report is written beside what is printed.
+// reportFiles holds the paths to which a report is written in addition to stdout.
 type reportFiles struct{ html, junit string }
 
 func htmlFlag(cmd *cobra.Command, to *string, what string) {
@@ -30,7 +30,7 @@ func (r *reportFiles) flags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&r.junit, "junit", "", "also write the report to this file, as JUnit XML")
 }
 
-// writeIfNamed writes a file that a flag may name.
+// writeIfNamed writes the result of render to path, unless path is empty.
 func writeIfNamed(path string, render func() ([]byte, error)) error {
 	if path == "" {
 		return nil
@@ -42,7 +42,7 @@ func writeIfNamed(path string, render func() ([]byte, error)) error {
 	return os.WriteFile(path, text, 0o644)
 }
 
-// show prints a report and writes its files; its error is also that of a drill that has not passed.
+// show prints a report and writes its files. It returns errUnhealthy if a drill did not pass.
 func (r reportFiles) show(cmd *cobra.Command, f form, report drill.Report, older *drill.Report) (err error) {
 	if f.json() {
 		err = emit(cmd, "drills", report)
@@ -57,7 +57,7 @@ func (r reportFiles) show(cmd *cobra.Command, f form, report drill.Report, older
 	return err
 }
 
-// keepReport puts it beside the cluster's journal.
+// keepReport saves a report next to the cluster's journal.
 func keepReport(about clusterAbout, report drill.Report) error {
 	dir, err := about.dir()
 	if err != nil {
@@ -70,7 +70,7 @@ func keepReport(about clusterAbout, report drill.Report) error {
 	return localfile.Replace(filepath.Join(dir, report.At.Format("drills-20060102T150405Z.json")), text, 0o600)
 }
 
-// readReport finds it among the documents that a command has printed.
+// readReport finds the drill report among the JSON documents in a file.
 func readReport(path string) (*drill.Report, error) {
 	text, err := localfile.Read(path, 64<<20)
 	if err != nil {
@@ -89,7 +89,7 @@ func readReport(path string) (*drill.Report, error) {
 	}
 }
 
-// lastReports are the paths of the n newest of a file's cluster, oldest first.
+// lastReports returns the paths of the cluster's n newest reports, oldest first.
 func (t *target) lastReports(cmd *cobra.Command, n int) (paths []string, err error) {
 	file, _, err := t.read(cmd, spec.Check)
 	if err != nil {
@@ -134,7 +134,7 @@ func drillReportCommand() *cobra.Command {
 			return to.show(cmd, f, *report, older)
 		}}
 	t.flags(cmd)
-	cmd.Flags().Lookup("accept-new").Hidden = true // it asks no host
+	cmd.Flags().Lookup("accept-new").Hidden = true // this command connects to no host
 	cmd.Flags().BoolVar(&compare, "compare", false, "compare the latest report with the previous one")
 	f.flags(cmd, "")
 	to.flags(cmd)

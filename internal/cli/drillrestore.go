@@ -83,7 +83,7 @@ func (t *target) rehearseBackup(cmd *cobra.Command, f form, b *backupSource, loc
 	})
 }
 
-// rehearse runs a job; s is nil without a cluster file. The one in a backup never decides where binaries come from.
+// rehearse runs a job. s is nil without a cluster file. The cluster file in a backup is never trusted to choose where binaries come from.
 func (t *target) rehearse(cmd *cobra.Command, f form, job rehearse.Job, s *session) error {
 	file := &spec.Cluster{}
 	if s != nil {
@@ -99,7 +99,7 @@ func (t *target) rehearse(cmd *cobra.Command, f form, job rehearse.Job, s *sessi
 	return f.verdict(cmd, r.Text(), "rehearsal", r, len(r.Problems) == 0)
 }
 
-// programsHere gets some of a cluster's programs for this machine.
+// programsHere fetches the named binaries for this machine's architecture.
 func (t *target) programsHere(cmd *cobra.Command, file *spec.Cluster, v artifact.Versions, names []string) ([]artifact.File, error) {
 	store, err := artifact.OpenStore("")
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// etcdCommand holds what concerns the cluster's database alone.
+// etcdCommand returns `quorate etcd` and its subcommands.
 func etcdCommand() *cobra.Command {
 	return group(&cobra.Command{
 		Use: "etcd", Example: "  quorate etcd status -f prod.yaml",

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/internal/util/tempdir"
 )
 
-// hostedHistory is the JSON form of etcd history.
+// hostedHistory is the JSON output of `etcd history`.
 type hostedHistory struct {
 	Spans    []history.Span `json:"spans"`
 	Problems []string       `json:"problems"`
@@ -51,7 +51,7 @@ Exits with 1 if nothing can be recovered, or if a host or a snapshot could not b
 	})
 }
 
-// restoreSource takes what to restore from the argument or from --at.
+// restoreSource sets the source of the restore from the argument or from --at.
 func (r *recoveryCmd) restoreSource(args []string, at string) error {
 	if at == "" {
 		r.Snapshot = args[0]

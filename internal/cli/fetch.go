@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// sourceOf is where a file's artefacts come from.
+// sourceOf returns the source of a cluster file's artifacts.
 func (t *target) sourceOf(file *spec.Cluster, kind string, store *artifact.Store) (artifact.Source, error) {
 	of := file.Spec.Artifacts
 	src, err := artifact.NewSource(kind, store, artifact.Trust{BaseURLs: of.BaseURLs, Checksums: of.Checksums}, t.folder())
@@ -23,7 +23,7 @@ func (t *target) sourceOf(file *spec.Cluster, kind string, store *artifact.Store
 	return src, nil
 }
 
-// artifacts brings what the file's versions need into the store.
+// artifacts fetches everything that the file's versions need into the store.
 func artifacts(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
 	ctx, a := cmd.Context(), goal.Artifacts{}
 	var err error
@@ -65,7 +65,7 @@ func artifacts(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifact
 	return a, nil
 }
 
-// builder gets the artefacts of one processor.
+// builder fetches the artifacts for one CPU architecture.
 type builder struct {
 	ctx   context.Context
 	store *artifact.Store
@@ -106,7 +106,7 @@ func (b builder) build(file *spec.Cluster, n artifact.Needed, own []string) (err
 	return b.emulators(n)
 }
 
-// singleImages splits the set of images for a cluster whose nodes get them one by one.
+// singleImages splits the image set for a cluster whose nodes get their images individually.
 func (b builder) singleImages(file *spec.Cluster, n artifact.Needed) error {
 	refs, err := goal.SingleImages(file, b.v, n.Images)
 	if len(refs) == 0 {
@@ -122,7 +122,7 @@ func (b builder) singleImages(file *spec.Cluster, n artifact.Needed) error {
 	return err
 }
 
-// emulators brings the programs or images of a control plane that emulates.
+// emulators fetches the newer binaries or images for a control plane that emulates an older version.
 func (b builder) emulators(n artifact.Needed) (err error) {
 	switch first := release.Emulators[0]; {
 	case b.v.Ahead == "":
@@ -137,7 +137,7 @@ func (b builder) emulators(n artifact.Needed) (err error) {
 	return err
 }
 
-// folder is the cluster file's, where a bundle may lie; "": it has none.
+// folder returns the cluster file's directory, which may hold a bundle, or "" if there is no file on disk.
 func (t *target) folder() string {
 	if t.file == "-" || t.file == "" {
 		return ""

@@ -41,7 +41,7 @@ func initCommand() *cobra.Command {
 		if err != nil && open == nil {
 			return fmt.Errorf("nothing was written because the file would not be valid:\n%w", err)
 		}
-		if output == "-" { // for this command stdout, as - is stdin for others
+		if output == "-" { // here - means stdout, whereas other commands read stdin
 			_, err := cmd.OutOrStdout().Write(data)
 			return err
 		}
@@ -59,8 +59,7 @@ func initCommand() *cobra.Command {
 	})
 }
 
-// reader is how a file's text becomes a cluster: spec.LoadBytes for a command that
-// reaches hosts, spec.Check for one that does not.
+// reader parses a cluster file. It is spec.LoadBytes for a command that connects to hosts, and spec.Check for one that does not.
 type reader func(name string, data []byte) (*spec.Cluster, []spec.Warning, error)
 
 // read loads the cluster file, from stdin when its name is "-".
@@ -87,7 +86,7 @@ func (t *target) read(cmd *cobra.Command, by reader) (*spec.Cluster, []spec.Warn
 	return file, warnings, nil
 }
 
-// warn shows the warnings about a file, as many as are worth reading.
+// warn prints the first 20 warnings about a cluster file.
 func warn(cmd *cobra.Command, warnings []spec.Warning) {
 	const most = 20
 	for _, w := range warnings[:min(len(warnings), most)] {
@@ -145,10 +144,10 @@ func schemaCommand() *cobra.Command {
 	}
 }
 
-// toFill stands in a new file for an address that only a person knows.
+// toFill is the placeholder in a new file for an address that the user has to supply.
 const toFill = "IP-ADDRESS"
 
-// unfilled are the places of toFill, when nothing else is wrong with a new file.
+// unfilled returns the positions of toFill if nothing else is wrong with a new file, and otherwise nil.
 func unfilled(err error) (places []spec.Warning) {
 	invalid, is := errors.AsType[*spec.Invalid](err)
 	if !is {
@@ -170,7 +169,7 @@ func starterHosts(controlPlanes, workers []string) []spec.Host {
 		for i, a := range strings.Fields(strings.Join(addresses, " ")) {
 			h := spec.Host{Name: fmt.Sprintf("%s%d", prefix, i+1), Address: a, Roles: []string{role}}
 			ip, _ := netip.ParseAddr(strings.Trim(a, "[]"))
-			if !ip.IsGlobalUnicast() && strings.Trim(a, "0123456789./:@") != "" { // a name, to which the cluster's members need an address
+			if !ip.IsGlobalUnicast() && strings.Trim(a, "0123456789./:@") != "" { // a DNS name, but the cluster needs an IP address
 				h.InternalAddress = toFill
 			}
 			hosts = append(hosts, h)
@@ -181,7 +180,7 @@ func starterHosts(controlPlanes, workers []string) []spec.Host {
 	return hosts
 }
 
-// writeNew writes a cluster file that must not be there yet.
+// writeNew writes a cluster file that must not exist yet.
 func writeNew(path string, data []byte) error {
 	err := createFile(path, data, 0o644)
 	if errors.Is(err, fs.ErrExist) {
@@ -202,7 +201,7 @@ func createFile(path string, data []byte, mode fs.FileMode) error {
 	}
 	_, err = f.Write(data)
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		os.Remove(path) // half a file would only be in the way
+		os.Remove(path) // do not leave a partial file
 	}
 	return err
 }

@@ -30,7 +30,7 @@ what may remain there.`,
 	})
 }
 
-// forget asks before the lock is taken, and looks again under it.
+// forget asks for confirmation before it takes the lock, and observes the cluster again under the lock.
 func (s *session) forget(cmd *cobra.Command, f form, id model.HostID, yes bool) error {
 	if _, named := s.file.Host(string(id)); named {
 		return engine.NotForgottenError{Host: id, Why: "it is still in the file; remove it from the file and apply first"}
@@ -69,7 +69,7 @@ func (s *session) forget(cmd *cobra.Command, f form, id model.HostID, yes bool) 
 		forgottenDoc{Host: left.Name, Address: left.Address, Remains: remains(left)})
 }
 
-// remains says what a host keeps that nobody cleaned.
+// remains describes what may be left on a host that was never cleaned up.
 func remains(d kubeapi.Departed) string {
 	what := "a node certificate and the data of its pods"
 	if len(d.Roles) == 0 || slices.Contains(d.Roles, spec.RoleControlPlane) || slices.Contains(d.Roles, spec.RoleEtcd) {

@@ -13,30 +13,29 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// form is the value of --output: how a command prints what it has to say. It is
-// a pflag.Value, so that a form nobody knows is a usage error before anything
+// form is the output format, the value of --output. It implements pflag.Value, so that an unknown format is a usage error before anything
 // else happens.
 type form string
 
-// The forms of --output.
+// The values of --output.
 const (
 	textForm form = "text"
 	jsonForm form = "json"
 )
 
-// flags adds --output; note says what JSON means for this command.
+// flags adds --output to cmd. note describes the command's JSON output.
 func (f *form) flags(cmd *cobra.Command, note string) {
 	*f = textForm
 	cmd.Flags().VarP(f, "output", "o", strings.TrimSpace("text | json "+note))
 }
 
-// String is the form as it is typed.
+// String returns the format's name.
 func (f *form) String() string { return string(*f) }
 
-// Type names the value in --help.
+// Type returns the name of the value in --help.
 func (f *form) Type() string { return "form" }
 
-// Set takes a form.
+// Set accepts "text" or "json".
 func (f *form) Set(s string) error {
 	if !slices.Contains([]form{textForm, jsonForm}, form(s)) {
 		return fmt.Errorf("expected text or json")
@@ -47,12 +46,12 @@ func (f *form) Set(s string) error {
 
 func (f form) json() bool { return f == jsonForm }
 
-// schemaVersion is that of all JSON documents: it rises when a field changes its
-// meaning or goes, not when one is added. docs/json.md describes them.
+// schemaVersion is the version of all JSON documents. It increases when a field is removed or changes its meaning, but not when one is
+// added. docs/json.md describes the documents.
 const schemaVersion = 1
 
-// document is v, whose JSON is an object, headed by the schema's version and the
-// kind of document. An event has its kind itself.
+// document encodes v, which must encode as a JSON object, with the schema version and the kind as its first fields. kind is empty for an
+// event, which has its own.
 func document(kind string, v any) ([]byte, error) {
 	body, err := json.Marshal(v)
 	if err != nil {
@@ -71,7 +70,7 @@ func document(kind string, v any) ([]byte, error) {
 	return append([]byte(head), body[1:]...), nil
 }
 
-// emit writes a document on a line of its own.
+// emit writes a JSON document on a single line.
 func emit(cmd *cobra.Command, kind string, v any) error {
 	doc, err := document(kind, v)
 	if err == nil {
@@ -80,7 +79,7 @@ func emit(cmd *cobra.Command, kind string, v any) error {
 	return err
 }
 
-// print writes text, or v as a JSON document of a kind.
+// print writes text, or v as an indented JSON document of the given kind.
 func (f form) print(cmd *cobra.Command, text, kind string, v any) error {
 	if !f.json() {
 		_, err := fmt.Fprint(cmd.OutOrStdout(), text)
@@ -98,7 +97,7 @@ func (f form) print(cmd *cobra.Command, text, kind string, v any) error {
 	return err
 }
 
-// tell writes text, or v as a JSON document on a line of its own: events may follow.
+// tell is like print, but writes JSON on a single line, because events may follow.
 func (f form) tell(cmd *cobra.Command, text, kind string, v any) error {
 	if f.json() {
 		return emit(cmd, kind, v)
@@ -106,7 +105,7 @@ func (f form) tell(cmd *cobra.Command, text, kind string, v any) error {
 	return f.print(cmd, text, kind, v)
 }
 
-// findings is the verdict of a search; one that was interrupted has none.
+// findings is like verdict, but prints nothing if the command was interrupted, because the results would be incomplete.
 func (f form) findings(cmd *cobra.Command, text, kind string, v any, well bool) error {
 	if err := cmd.Context().Err(); err != nil {
 		return err
@@ -114,7 +113,7 @@ func (f form) findings(cmd *cobra.Command, text, kind string, v any, well bool) 
 	return f.verdict(cmd, text, kind, v, well)
 }
 
-// verdict prints, and is the error of what is not well.
+// verdict is like print, and also returns errUnhealthy unless well is true.
 func (f form) verdict(cmd *cobra.Command, text, kind string, v any, well bool) error {
 	if err := f.print(cmd, text, kind, v); err != nil {
 		return err
@@ -130,17 +129,17 @@ func isJSON(cmd *cobra.Command) bool {
 	return f != nil && f.Value.String() == string(jsonForm)
 }
 
-// failure is how a command failed, for programs.
+// failure is the JSON document for a failed command.
 type failure struct {
 	ExitCode int    `json:"exitCode"`
 	Error    string `json:"error"`
-	Kept     string `json:"kept,omitempty"` // what was left as it was
+	Kept     string `json:"kept,omitempty"` // the state that the command left behind
 	Next     string `json:"next,omitempty"` // what to do next
-	// Issues are the mistakes of a cluster file, each with its place.
+	// Issues are the errors in a cluster file, with their positions.
 	Issues []spec.Issue `json:"issues,omitempty"`
 }
 
-// reportedError is an error that the JSON document printed before it has.
+// reportedError is an error that is already included in a printed JSON document.
 type reportedError struct{ error }
 
 func (r reportedError) Unwrap() error { return r.error }
@@ -155,5 +154,5 @@ func fail(cmd *cobra.Command, err error) {
 	if invalid := (*spec.Invalid)(nil); errors.As(err, &invalid) {
 		says.Issues = invalid.Issues
 	}
-	_ = emit(cmd, "error", says) // the exit code says it too
+	_ = emit(cmd, "error", says) // the exit code still signals the failure
 }

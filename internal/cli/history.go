@@ -44,7 +44,7 @@ minutes. The cluster is only read.`,
 	})
 }
 
-// pastFlags say which object undo and history are about, and where its past is.
+// pastFlags holds the flags of undo and history that select an object, and the source of its past versions.
 type pastFlags struct {
 	namespace, snapshot, from string
 	backups                   backupSource
@@ -135,7 +135,7 @@ func (s *session) openSnapshot(ctx context.Context, name string) (*snapfile.File
 	return snapfile.Fetch(ctx, s.hosts[model.HostID(at[1])], at[2])
 }
 
-// choose sets the sources: a backup location, or else the cluster's own.
+// choose sets the sources: a backup location if one was given, or else the snapshots and history in the cluster.
 func (p *pastFlags) choose(cmd *cobra.Command, s *session, g *etcdadmin.Guard, sources *undo.Sources) error {
 	if p.from == "" {
 		about := aboutCluster(s.file)

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/engine"
 )
 
-// journalMax is when the journal begins a new file, in bytes; the one before is kept.
+// journalMax is the size in bytes at which the journal is rotated. One previous file is kept.
 const journalMax = 10 << 20
 
 // entry is one line of a journal.
@@ -20,23 +20,20 @@ type entry struct {
 	origin
 }
 
-// journal appends every event to a file for people: nothing is ever read from
-// it to decide something. Each cluster has a folder of its own, named after its
-// name and id. Before the id was seen, events go to a folder named after the
-// name and the hosts, and move once it is known.
+// journal appends every event to a file. It is only for people, and never influences a decision. Each cluster has its own directory,
+// named after its name and ID. Until the ID is known, events go to a directory named after the name and the hosts, and are moved later.
 type journal struct {
 	about  clusterAbout
 	origin origin
-	id     func() string // of the cluster; "": not known yet
+	id     func() string // returns the cluster ID, or "" while it is unknown
 
 	path string
 	file *os.File
 	size int64
-	err  error // the first that happened; from then on nothing is written
+	err  error // the first error, after which nothing is written
 }
 
-// openJournal opens the journal of a file's cluster; id says which one it is,
-// when asked again perhaps more than before.
+// openJournal opens the journal of a file's cluster. id is called again for each event, because the ID may become known later.
 func openJournal(file *spec.Cluster, id func() string, o origin) *journal {
 	j := &journal{about: aboutCluster(file), origin: o, id: id}
 	j.about.ID = id()
@@ -72,7 +69,7 @@ func (j *journal) open() error {
 	return nil
 }
 
-// adopt moves what was written before the cluster's CA was known.
+// adopt moves the entries that were written before the cluster ID was known into dir.
 func (j *journal) adopt(dir string) error {
 	before := j.about
 	before.ID = ""
@@ -101,13 +98,13 @@ func (j *journal) adopt(dir string) error {
 	return os.RemoveAll(pending)
 }
 
-// add writes one event, in one call, so that two writers do not mix.
+// add appends one event in a single write, so that concurrent writers do not interleave.
 func (j *journal) add(ev engine.Event) {
 	if j.err != nil {
 		return
 	}
 	if id := j.id(); id != "" && id != j.about.ID {
-		j.about.ID = id // now it is known which cluster this is
+		j.about.ID = id // the cluster ID has become known
 		if j.err = errors.Join(j.file.Close(), j.open()); j.err != nil {
 			return
 		}
@@ -131,7 +128,7 @@ func (j *journal) rotate() error {
 	return j.open()
 }
 
-// close ends it, and returns what went wrong.
+// close closes the journal, and returns an error if it is incomplete.
 func (j *journal) close() error {
 	if j.file != nil {
 		j.err = errors.Join(j.err, j.file.Close())

@@ -57,7 +57,7 @@ most recently had these hosts, and lists the others.`,
 		},
 	}
 	t.flags(cmd)
-	cmd.Flags().Lookup("accept-new").Hidden = true // it asks no host
+	cmd.Flags().Lookup("accept-new").Hidden = true // this command connects to no host
 	cmd.Flags().IntVarP(&n, "lines", "n", 50, "how many of the most recent lines to show")
 	cmd.Flags().StringVar(&id, "id", "", "the cluster to show, by a prefix of its ID")
 	htmlFlag(cmd, &html, "a timeline of the last run")
@@ -66,8 +66,7 @@ most recently had these hosts, and lists the others.`,
 	return cmd
 }
 
-// chooseJournal finds the folders of a cluster's journal, and of what was tried
-// before it had a CA.
+// chooseJournal returns the directory of a cluster's journal, and the one for attempts from before the cluster had a CA.
 func chooseJournal(cmd *cobra.Command, about clusterAbout, id string) (dirs []string, err error) {
 	all, err := about.journals()
 	if err != nil {
@@ -90,7 +89,7 @@ func chooseJournal(cmd *cobra.Command, about clusterAbout, id string) (dirs []st
 			strings.Join(others, ", "))}
 	}
 	if id == "" {
-		pending, err := about.dir() // about has no id here
+		pending, err := about.dir() // about has no ID here
 		if err != nil {
 			return nil, err
 		}
@@ -99,7 +98,7 @@ func chooseJournal(cmd *cobra.Command, about clusterAbout, id string) (dirs []st
 	return dirs, nil
 }
 
-// journalText is an entry as a line for people; "" is nothing to say.
+// journalText formats a journal entry as a line of text, or returns "" if there is nothing to show.
 func journalText(line string) string {
 	var e entry
 	if json.Unmarshal([]byte(line), &e) != nil {
@@ -115,8 +114,7 @@ func journalText(line string) string {
 	return fmt.Sprintf("%s %s %s", e.Event.At.Local().Format("2006-01-02 15:04:05"), e.Event.Run, text)
 }
 
-// lastLines reads the end of files, which need not be there: the last n lines
-// of which show makes something.
+// lastLines passes each line of the files through show, and returns the last n non-empty results. It skips missing files.
 func lastLines(n int, show func(string) string, paths ...string) ([]string, error) {
 	var out []string
 	n = max(n, 0)
@@ -153,7 +151,7 @@ func journalFiles(dirs []string) (paths []string) {
 	return paths
 }
 
-// runPage is the timeline of a run; "": of the one that began last.
+// runPage renders the timeline of a run, or of the latest run if run is "".
 func runPage(paths []string, run string) ([]byte, error) {
 	var events []engine.Event
 	var by, ended string

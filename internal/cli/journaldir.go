@@ -18,18 +18,17 @@ import (
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// Files in a cluster's folder.
+// The files in a cluster's journal directory.
 const (
 	journalName = "journal.jsonl"
 	aboutName   = "cluster.json"
 )
 
-// clusterAbout is what a journal's folder says of its cluster, so that it is
-// found while no host can be asked.
+// clusterAbout identifies the cluster of a journal directory, so that the journal can be found without querying any host.
 type clusterAbout struct {
 	Name  string   `json:"name"`
-	ID    string   `json:"caSHA256"` // the cluster's id; "": not seen yet
-	Hosts []string `json:"hosts"`    // addresses for SSH, as of the last run
+	ID    string   `json:"caSHA256"` // the cluster ID, or "" if it is not known yet
+	Hosts []string `json:"hosts"`    // the SSH addresses, as of the last run
 }
 
 func aboutCluster(file *spec.Cluster) clusterAbout {
@@ -50,7 +49,7 @@ func journalsDir() (string, error) {
 	return filepath.Join(state, "quorate"), nil
 }
 
-// id is short, and differs between clusters of one name.
+// id returns a short ID that distinguishes clusters with the same name.
 func (a clusterAbout) id() string {
 	if a.ID != "" {
 		return a.ID[:12]
@@ -63,7 +62,7 @@ func (a clusterAbout) dir() (string, error) {
 	return filepath.Join(base, a.Name+"-"+a.id()), err
 }
 
-// write keeps the description beside the journal.
+// write saves the description next to the journal.
 func (a clusterAbout) write(dir string) error {
 	text, err := json.Marshal(a)
 	if err != nil {
@@ -76,16 +75,15 @@ func (a clusterAbout) write(dir string) error {
 	return localfile.Replace(path, text, 0o600)
 }
 
-// kept is one journal on this machine.
+// keptJournal is one journal on this machine.
 type keptJournal struct {
 	about clusterAbout
 	dir   string
-	last  time.Time // of the last entry
+	last  time.Time // the time of the last entry
 }
 
-// journals are those of clusters that a file may mean, the most likely first:
-// clusters of its name, by how lately they were worked on, and of these first
-// those that had a host at an address that the file names.
+// journals returns the journals of all clusters with this name, the most likely first: those that share a host address with this one, and
+// then by most recent use.
 func (a clusterAbout) journals() ([]keptJournal, error) {
 	base, err := journalsDir()
 	if err != nil {
@@ -119,7 +117,7 @@ func (a clusterAbout) journals() ([]keptJournal, error) {
 	return out, nil
 }
 
-// shares says that some host of one is a host of the other.
+// shares reports whether two clusters have a host address in common.
 func (a clusterAbout) shares(b clusterAbout) bool {
 	return slices.ContainsFunc(a.Hosts, func(h string) bool { return slices.Contains(b.Hosts, h) })
 }

@@ -55,7 +55,7 @@ not be completed.`,
 	})
 }
 
-// keepService is a command that only units and steps run on the hosts.
+// keepService returns a hidden command that only units and steps run on the hosts.
 func keepService(name, short string, run func(*cobra.Command) error) *cobra.Command {
 	return &cobra.Command{Use: name, Short: short, Example: "  quorate keep " + name, Args: cobra.NoArgs, Hidden: true,
 		RunE: func(cmd *cobra.Command, _ []string) error { return run(cmd) }}
@@ -70,7 +70,7 @@ func readBuckets(file *spec.Cluster, a *goal.Artifacts) (err error) {
 	return err
 }
 
-// readBucket takes one access key and the CA's certificates, and nothing else of their files.
+// readBucket extracts one access key and the CA certificates from their files, and nothing else.
 func readBucket(at string, to *spec.S3) (b goal.BucketFiles, err error) {
 	if to == nil {
 		return b, nil

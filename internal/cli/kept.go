@@ -13,19 +13,19 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step"
 )
 
-// eventFlags adds --verbose to a command that changes hosts, and a note on what its JSON is to its --output.
+// eventFlags adds --verbose to a command that changes hosts, and appends a note on its JSON output to the help for --output.
 func eventFlags(cmd *cobra.Command, note string) {
 	cmd.Flags().Lookup("output").Usage += " " + note
 	cmd.Flags().Bool("verbose", false, "list each replaced file and its backup (the journal always records them)")
 }
 
-// isSet says that a command has a flag, and that it is on.
+// isSet reports whether a command has a boolean flag that is true.
 func isSet(cmd *cobra.Command, flag string) bool {
 	f := cmd.Flags().Lookup(flag)
 	return f != nil && f.Value.String() == "true"
 }
 
-// keptLines says where each host keeps what a run replaced, one line a host.
+// keptLines returns a line for each host that tells where the files replaced by a run are backed up.
 func keptLines(kept []step.Kept) (out []string) {
 	by := map[model.HostID][]step.Kept{}
 	for _, k := range kept {
@@ -41,7 +41,7 @@ func keptLines(kept []step.Kept) (out []string) {
 	return out
 }
 
-// commonDir is the deepest folder that holds all that was kept.
+// commonDir returns the deepest directory that contains all backups.
 func commonDir(kept []step.Kept) string {
 	dir := path.Dir(kept[0].At)
 	for _, k := range kept[1:] {

@@ -24,7 +24,7 @@ import (
 	"quorate.dev/quorate/internal/render/addon"
 )
 
-// access is what kubeconfig was asked for.
+// access holds the options of the kubeconfig command.
 type access struct {
 	to, user, server, host string
 	merge                  bool
@@ -56,7 +56,7 @@ a more limited role, or delete it.`,
 	})
 }
 
-// flags are those of every command that writes a kubeconfig.
+// flags adds the flags that all commands which write a kubeconfig share.
 func (a *access) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&a.to, "to", "", "the file to write (mode 0600); by default stdout")
@@ -96,7 +96,7 @@ func (a access) run(cmd *cobra.Command, s *session) error {
 	}
 	group := addon.AdminGroup
 	unbound := ob.API.Err == nil && !ob.Goal.Want.Addons[addon.AddonRBAC].Is(ob.API.Addons[addon.AddonRBAC])
-	if unbound && s.file.Spec.Origins().Adopted() { // the binding comes with the first change
+	if unbound && s.file.Spec.Origins().Adopted() { // the first change creates the binding
 		if group, err = s.foundAdmins(cmd.Context(), ob); err != nil {
 			return err
 		}
@@ -120,7 +120,7 @@ func (a access) run(cmd *cobra.Command, s *session) error {
 	return nil
 }
 
-// foundAdmins is the group whose members are administrators of an adopted cluster.
+// foundAdmins returns the group whose members are administrators of an adopted cluster.
 func (s *session) foundAdmins(ctx context.Context, ob *observe.Observation) (string, error) {
 	c, err := s.engine.API(ctx, ob)
 	if err != nil {
@@ -133,8 +133,7 @@ func (s *session) foundAdmins(ctx context.Context, ob *observe.Observation) (str
 	return pki.KubeadmAdmins, nil
 }
 
-// address is the server's URL, and the name its certificate must have when
-// that is another.
+// address returns the server URL, and the TLS server name if that differs from the URL's host.
 func (a access) address(file *spec.Cluster) (server, serverName string, err error) {
 	switch {
 	case a.server != "":
@@ -153,19 +152,18 @@ func (a access) address(file *spec.Cluster) (server, serverName string, err erro
 		}
 		port := strconv.Itoa(file.EndpointPort())
 		if h.InternalAddress != "" && h.InternalAddress != h.Address || file.Spec.Origins().Cloned(model.APIServer) {
-			port = goal.LayoutOf(file).APIServer.Port // its front door listens on the internal address only
+			port = goal.LayoutOf(file).APIServer.Port // its load balancer listens only on the internal address
 		}
 		return "https://" + net.JoinHostPort(h.Address, port), nameFor(h.Address, file), nil
 	}
-	if ip := net.ParseIP(file.EndpointHost()); file.Spec.ControlPlaneEndpoint == "" || ip.IsLoopback() { // where this machine reaches it too
+	if ip := net.ParseIP(file.EndpointHost()); file.Spec.ControlPlaneEndpoint == "" || ip.IsLoopback() { // unusable from this machine
 		h := file.ControlPlanes()[0]
 		return "https://" + net.JoinHostPort(h.Address, goal.LayoutOf(file).APIServer.Port), nameFor(h.Address, file), nil
 	}
 	return "https://" + file.Spec.ControlPlaneEndpoint, "", nil
 }
 
-// nameFor is the name that the certificate of the API at an address must have; ""
-// when that is the address.
+// nameFor returns the TLS server name for the API at an address, or "" if that is the address itself.
 func nameFor(address string, file *spec.Cluster) string {
 	if name := file.EndpointHost(); name != address {
 		return name
@@ -173,7 +171,7 @@ func nameFor(address string, file *spec.Cluster) string {
 	return ""
 }
 
-// noKeys says why no certificate can be made.
+// noKeys returns an error that explains why no certificate can be issued.
 func noKeys(ob *observe.Observation, file *spec.Cluster) error {
 	if ob.Have.Conflict != "" {
 		return errors.New(ob.Have.Conflict)
@@ -190,7 +188,7 @@ func noKeys(ob *observe.Observation, file *spec.Cluster) error {
 	return errors.New(strings.Join(says, "\n"))
 }
 
-// deliver writes the kubeconfig to where it was asked for.
+// deliver writes the kubeconfig to the requested destination.
 func (a access) deliver(cmd *cobra.Command, p kubeconfig.User) error {
 	text, err := kubeconfig.Write(p)
 	if err != nil {
@@ -226,7 +224,7 @@ func (a access) deliver(cmd *cobra.Command, p kubeconfig.User) error {
 	return a.form.print(cmd, says, "kubeconfig", kubeconfigDoc{Path: path, KeptAt: kept, Context: context})
 }
 
-// kubeconfigPath is the file that kubectl writes to.
+// kubeconfigPath returns the file that kubectl writes to.
 func kubeconfigPath() (string, error) {
 	if first := cmp.Or(filepath.SplitList(os.Getenv("KUBECONFIG"))...); first != "" {
 		return first, nil
@@ -238,7 +236,7 @@ func kubeconfigPath() (string, error) {
 	return filepath.Join(home, ".kube", "config"), nil
 }
 
-// replaceFile writes a secret file in one go; the old one is kept beside it.
+// replaceFile atomically writes a file with mode 0600. It backs up an existing file next to it, and returns the backup's path.
 func replaceFile(path string, text []byte) (kept string, err error) {
 	if to, err := filepath.EvalSymlinks(path); err == nil {
 		path = to
@@ -250,7 +248,7 @@ func replaceFile(path string, text []byte) (kept string, err error) {
 	if err != nil {
 		return "", err
 	}
-	defer os.Remove(tmp.Name()) // gone already when all went well
+	defer os.Remove(tmp.Name()) // a no-op after the rename
 	_, err = tmp.Write(text)
 	if err = errors.Join(err, tmp.Sync(), tmp.Close()); err != nil {
 		return "", err
@@ -267,7 +265,7 @@ func replaceFile(path string, text []byte) (kept string, err error) {
 	return kept, os.Rename(tmp.Name(), path)
 }
 
-// hint tells how a machine outside the cluster finds the endpoint.
+// hint explains how to reach the endpoint if its name does not resolve on this machine.
 func (a access) hint(cmd *cobra.Command, file *spec.Cluster) {
 	name := file.EndpointHost()
 	if a.server != "" || a.host != "" || file.Spec.ControlPlaneEndpoint == "" {

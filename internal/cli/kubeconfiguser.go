@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// userOptions is what a user's kubeconfig was asked for.
+// userOptions holds the options of `kubeconfig user`.
 type userOptions struct {
 	groups          []string
 	role, namespace string
@@ -61,7 +61,7 @@ request that group, the certificate is issued directly from the cluster's CA.`,
 	})
 }
 
-// validate refuses what the API would refuse later, and what nobody wants.
+// validate rejects options that the API would reject later, or that make no sense.
 func (o userOptions) validate(name string) error {
 	switch {
 	case name == "" || strings.HasPrefix(name, "system:"):
@@ -105,8 +105,7 @@ func (s *session) createUser(cmd *cobra.Command, a access, o userOptions, ob *ob
 	return nil
 }
 
-// certificate is signed through the API, which does not do that for
-// system:masters.
+// certificate issues a client certificate through the CSR API or, for system:masters, which that API refuses, directly from the CA.
 func (o userOptions) certificate(cmd *cobra.Command, name string, ob *observe.Observation, c *kubeapi.Client) (cert, key []byte,
 	err error) {
 	if slices.Contains(o.groups, pki.MastersGroup) {

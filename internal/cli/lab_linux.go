@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/internal/util/plain"
 )
 
-// labSeed is the artefact store that lab hosts see read-only.
+// labSeed returns the path of the artifact store that lab hosts mount read-only.
 var labSeed = func() string {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -225,7 +225,7 @@ func labExec(in *string) *cobra.Command {
 	})
 }
 
-// labPower is a command that does one thing to one host.
+// labPower returns a command that performs one action on one host.
 func labPower(use, short string, in *string, do func(*lab.Lab, context.Context, string) error) *cobra.Command {
 	return reportsDone(onLabHost(in, &cobra.Command{
 		Use: use, Short: short, Example: "  quorate lab " + strings.Fields(use)[0] + " demo/cp1",
@@ -243,7 +243,7 @@ func labHang(in *string) *cobra.Command {
 	}))
 }
 
-// onLabHost completes a command whose first argument is a host; do gets the others.
+// onLabHost sets the run function of a command whose first argument is a host. do gets the remaining arguments.
 func onLabHost(in *string, cmd *cobra.Command, do func(cmd *cobra.Command, l *lab.Lab, host string, args []string) error) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		l, host, err := labHost(*in, args[0])
@@ -255,7 +255,7 @@ func onLabHost(in *string, cmd *cobra.Command, do func(cmd *cobra.Command, l *la
 	return cmd
 }
 
-// labHost finds the lab of NAME/cp1, or of cp1 when it is clear which.
+// labHost resolves NAME/cp1, or just cp1 if the lab is unambiguous, to a lab and a host name.
 func labHost(in, arg string) (*lab.Lab, string, error) {
 	name, host, ok := strings.Cut(arg, "/")
 	if !ok {

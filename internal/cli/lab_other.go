@@ -4,5 +4,5 @@ package cli
 
 import "github.com/spf13/cobra"
 
-// labCommands are none: lab hosts are systemd-nspawn containers.
+// labCommands returns no commands, because lab hosts are systemd-nspawn containers, which need Linux.
 func labCommands() []*cobra.Command { return nil }

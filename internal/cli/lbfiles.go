@@ -19,10 +19,10 @@ import (
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// maxBalancerFile bounds a load balancer's configuration, in bytes.
+// maxBalancerFile is the size limit for a load balancer configuration file, in bytes.
 const maxBalancerFile = 4 << 20
 
-// lintFiles judges files of this machine. The cluster is known when -f names it.
+// lintFiles checks files on this machine. If -f is given, it also compares them with that cluster.
 func lintFiles(cmd *cobra.Command, t *target, names []string) (r lint.Report, err error) {
 	var known lint.Known
 	if cmd.Flags().Changed("file") {
@@ -54,8 +54,8 @@ func lintFiles(cmd *cobra.Command, t *target, names []string) (r lint.Report, er
 	return r, nil
 }
 
-// balancerParts reads what was named: stdin, a file, or the files of a folder that HAProxy
-// reads there, or else nginx or keepalived.
+// balancerParts reads stdin, a file, or a directory. From a directory it reads the files that HAProxy would, or else those of nginx or
+// keepalived.
 func balancerParts(cmd *cobra.Command, name string) (parts []lint.Part, err error) {
 	if name == "-" {
 		text, err := localfile.ReadStream(cmd.Context(), "stdin", cmd.InOrStdin(), maxBalancerFile)
@@ -82,9 +82,8 @@ func balancerParts(cmd *cobra.Command, name string) (parts []lint.Part, err erro
 	return parts, nil
 }
 
-// beside finds included files in the folder of the one that includes them. Of a copy from
-// another machine the end of the path counts, for what lies at the whole one is this
-// machine's.
+// beside finds included files in the directory of the including file. For an absolute path it tries ever shorter suffixes, because the
+// configuration may be a copy from another machine, and the full path would refer to this machine's own file.
 func beside(from, pattern string) (parts []lint.Part) {
 	dir, patterns := filepath.Dir(from), []string{pattern}
 	if filepath.IsAbs(pattern) {
@@ -110,10 +109,9 @@ func beside(from, pattern string) (parts []lint.Part) {
 	return nil
 }
 
-// readBalancers prints the configurations that a host has, each as a part "file PATH":
-// those that quorate wrote, or else those of others, HAProxy's as the running one was
-// given them. Programs that run there then say what they make of their own, as a part
-// "asked KIND" with the version in its first line and the exit code in its last.
+// readBalancers returns a script that prints a host's configurations, each as a part "file PATH": those that quorate wrote, or else any
+// others, using the running HAProxy's arguments to find its files. For the latter, each running load balancer then checks its own
+// configuration, in a part "asked KIND" with the version on its first line and the exit code on its last.
 func readBalancers(at layout.Layout) string {
 	return "own='" + strings.Join(at.BalancerConfigs(), " ") + "' others='" + strings.Join(layout.BalancerConfigs, " ") + "'\n" + `
 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -137,8 +135,7 @@ frame_end
 `
 }
 
-// lintHost judges what lies on a host. Files that have nothing to do with API
-// servers are left out.
+// lintHost checks the configuration files on a host. It skips those that have nothing to do with API servers.
 func lintHost(cmd *cobra.Command, t *target, on string) (r lint.Report, err error) {
 	s, err := t.open(cmd, noArtifacts)
 	if err != nil {
@@ -164,7 +161,7 @@ func lintHost(cmd *cobra.Command, t *target, on string) (r lint.Report, err erro
 	for _, c := range lint.Assemble(parts, nil) {
 		files, err := c.Lint(knownOf(s.file))
 		switch {
-		case err != nil && c.Kind != "": // one of ours to judge, and it cannot be read
+		case err != nil && c.Kind != "": // a known kind that cannot be parsed
 			return r, err
 		case err == nil && (files[0].Leads || c.Kind == "keepalived"):
 			r.Files = append(r.Files, heardOn(on, answer, c.Kind, files)...)
@@ -177,7 +174,7 @@ func lintHost(cmd *cobra.Command, t *target, on string) (r lint.Report, err erro
 	return r, nil
 }
 
-// heardOn adds what the program on a host says of its own configuration.
+// heardOn adds the result of the load balancer's own configuration check on a host.
 func heardOn(on string, answer host.Reply, kind string, files []lint.File) []lint.File {
 	if !slices.Contains(answer.Names(), "asked "+kind) {
 		return lint.Merge(files, kind+"'s own check was skipped on this host", nil)

@@ -9,10 +9,10 @@ import (
 	"k8s.io/klog/v2"
 )
 
-// muteLibraries keeps what the libraries of Kubernetes, etcd and Go log from the
-// terminal. Whatever a person must know of it, they return as an error, too.
+// muteLibraries keeps the logs of the Kubernetes, etcd and Go libraries off the terminal. They also return anything that the user needs
+// to know as an error.
 func muteLibraries() {
 	klog.SetSlogLogger(slog.New(slog.DiscardHandler))
 	grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard))
-	log.SetOutput(io.Discard) // slog's default goes there, too
+	log.SetOutput(io.Discard) // slog's default logger writes there too
 }

@@ -16,8 +16,7 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// openFor opens for a command about one host, "" is any, and refuses one that the
-// file does not name.
+// openFor opens a session for a command that targets one host, or any host if host is "". It fails if the host is not in the file.
 func (t *target) openFor(cmd *cobra.Command, host string) (*session, error) {
 	s, err := t.open(cmd, noArtifacts)
 	if err != nil || host == "" {
@@ -30,7 +29,7 @@ func (t *target) openFor(cmd *cobra.Command, host string) (*session, error) {
 	return s, nil
 }
 
-// guarded opens and looks, for a command that begins with what is.
+// guarded opens a session, observes the cluster, and calls do with an etcdadmin.Guard.
 func (t *target) guarded(cmd *cobra.Command, do func(*session, *etcdadmin.Guard) error) error {
 	s, err := t.open(cmd, noArtifacts)
 	if err != nil {
@@ -45,14 +44,14 @@ func (t *target) guarded(cmd *cobra.Command, do func(*session, *etcdadmin.Guard)
 	return do(s, g)
 }
 
-// withGuard completes such a command.
+// withGuard is like withTarget, and also calls run through guarded.
 func withGuard(cmd *cobra.Command, run func(*session, *etcdadmin.Guard, form) error) *cobra.Command {
 	return withTarget(cmd, func(t *target, f form, _ []string) error {
 		return t.guarded(cmd, func(s *session, g *etcdadmin.Guard) error { return run(s, g, f) })
 	})
 }
 
-// guard looks at the cluster for those who look after its data.
+// guard observes the cluster and returns an etcdadmin.Guard for it.
 func (s *session) guard(ctx context.Context) (*etcdadmin.Guard, error) {
 	ob, err := s.engine.Observe(ctx)
 	if err != nil {
@@ -61,9 +60,8 @@ func (s *session) guard(ctx context.Context) (*etcdadmin.Guard, error) {
 	return &etcdadmin.Guard{Hosts: s.hosts, Seen: ob, API: s.engine.API, Say: func(string, ...any) {}}, nil
 }
 
-// maintain runs what changes something, watched and journalled like an apply. With
-// lock it holds the cluster's, from before it looks. What do returns is the last
-// JSON document, of the kind given.
+// maintain runs a maintenance task with progress output and a journal, like apply. If lock is set, it takes the cluster lock before it
+// observes the cluster. The result of do becomes the last JSON document, of the given kind.
 func (s *session) maintain(cmd *cobra.Command, f form, doing, kind string, lock bool,
 	do func(context.Context, *etcdadmin.Guard) (any, error)) error {
 	w := s.watch(cmd, f, doing)
@@ -94,7 +92,7 @@ func (s *session) maintain(cmd *cobra.Command, f form, doing, kind string, lock 
 	return nil
 }
 
-// transferred shows how far the current step is, at most once a second.
+// transferred reports the progress of the current step, at most once a second.
 func (w *watcher) transferred(done, total int64) {
 	now := time.Now()
 	if about := w.current.Load(); about != nil && w.second.Swap(now.Unix()) != now.Unix() {
@@ -102,7 +100,7 @@ func (w *watcher) transferred(done, total int64) {
 	}
 }
 
-// step shows one thing that is done on one host.
+// step calls do and reports it as a step on one host.
 func (w *watcher) step(id model.HostID, kind, title string, do func() error) error {
 	about := plan.About{Kind: kind, Host: id, Title: title}
 	begun := time.Now()
@@ -127,7 +125,7 @@ func (w *watcher) step(id model.HostID, kind, title string, do func() error) err
 	tell(engine.StepFail, err)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	delete(w.fails, about.Key()) // the run ends with it, and it is told there
+	delete(w.fails, about.Key()) // the error ends the run and is reported there
 	if errors.As(err, new(etcdadmin.Refused)) {
 		w.tally.close(about) // it changed nothing
 		return err
@@ -135,7 +133,8 @@ func (w *watcher) step(id model.HostID, kind, title string, do func() error) err
 	return failedStepError{err}
 }
 
-// failedStepError ends a run; unlike an engine's it names its host and what it did.
+// failedStepError is the error of a maintenance step, which ends the run. Unlike an engine step's error, it already names its host and
+// action.
 type failedStepError struct{ error }
 
 func (f failedStepError) Unwrap() error { return f.error }

@@ -9,11 +9,11 @@ import (
 	"strings"
 )
 
-// origin is who ran a command, where, and with which file.
+// origin records who ran a command, where, and with which file.
 type origin struct {
 	By     string `json:"by"`                   // the user, before sudo
 	From   string `json:"from"`                 // this machine, and where the user's SSH session came from
-	File   string `json:"file"`                 // the cluster file's path; stdin
+	File   string `json:"file"`                 // the cluster file's path, or "stdin"
 	SHA256 string `json:"fileSHA256,omitempty"` // of the file, in hex
 }
 
@@ -33,7 +33,7 @@ func originOf(t *target) origin {
 	return o
 }
 
-// String is the origin as it stands in the journal.
+// String formats the origin for the journal's text output.
 func (o origin) String() string {
 	s := fmt.Sprintf("by %s on %s, %s", o.By, o.From, o.File)
 	if o.SHA256 != "" {
@@ -42,7 +42,7 @@ func (o origin) String() string {
 	return s
 }
 
-// loginName is that of who runs this; "": not known.
+// loginName returns the current user's name, or "" if it is unknown.
 func loginName() string {
 	if u, err := user.Current(); err == nil {
 		return u.Username

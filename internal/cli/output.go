@@ -8,17 +8,16 @@ import (
 	"quorate.dev/quorate/internal/util/plain"
 )
 
-// plainWriter passes text on to a terminal or a file. What hosts say ends up in
-// many messages; this is the one place that all of them pass, so that none can
-// move the cursor or rewrite what stands there.
+// plainWriter strips control characters from text on its way to a terminal or a file. Output from hosts ends up in many messages, and all
+// of them pass through here, so that none can move the cursor or overwrite earlier output.
 type plainWriter struct {
 	to      io.Writer
 	colours bool
 	mu      sync.Mutex
-	rest    []byte // a character whose end has not been written yet
+	rest    []byte // an incomplete UTF-8 sequence from the last write
 }
 
-// Write takes all of p; the error is that of the writer behind.
+// Write consumes all of p. Any error comes from the underlying writer.
 func (w *plainWriter) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -35,15 +34,15 @@ func (w *plainWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// flush writes what waits for its end.
+// flush writes any buffered incomplete character.
 func (w *plainWriter) flush() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	_, _ = io.WriteString(w.to, plain.Text(string(w.rest))) // nobody is left to hear of an error
+	_, _ = io.WriteString(w.to, plain.Text(string(w.rest))) // there is nowhere to report an error
 	w.rest = nil
 }
 
-// begunRune is how many bytes at the end of p are the beginning of a character.
+// begunRune returns the length of an incomplete UTF-8 sequence at the end of p.
 func begunRune(p []byte) int {
 	for n := 1; n < utf8.UTFMax && n <= len(p); n++ {
 		if b := p[len(p)-n]; utf8.RuneStart(b) {
@@ -56,8 +55,7 @@ func begunRune(p []byte) int {
 	return 0
 }
 
-// unfiltered is the writer behind w, for the program's own cursor movements and
-// for bytes that are not ours to change.
+// unfiltered returns the writer underneath w, for quorate's own cursor movements and for bytes that must pass unchanged.
 func unfiltered(w io.Writer) io.Writer {
 	if p, ok := w.(*plainWriter); ok {
 		return p.to

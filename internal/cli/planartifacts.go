@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
-// sends says whether a plan brings programs or images to hosts.
+// sends reports whether a plan copies binaries or images to hosts.
 func sends(p plan.Plan) bool {
 	kinds := []string{"spares", "binaries", "images", "keep"}
 	if p.Want.Origins.Cloned(model.Kubelet) {
@@ -28,8 +28,8 @@ func sends(p plan.Plan) bool {
 	})
 }
 
-// equip gets what a plan brings to hosts. A plan that brings nothing goes on
-// without what the store lacks: a repair needs no download.
+// equip fetches the artifacts that a plan copies to hosts. A plan that copies nothing proceeds without whatever the store lacks, so that
+// a repair needs no download.
 func (s *session) equip(cmd *cobra.Command, p plan.Plan) error {
 	if !toFetch(engine.Target{File: s.file, Artifacts: s.arts, Plan: p}) {
 		return nil
@@ -37,7 +37,7 @@ func (s *session) equip(cmd *cobra.Command, p plan.Plan) error {
 	return s.fetch(cmd)
 }
 
-// equipStops does so for all stops, before the first begins.
+// equipStops is like equip for every version on the upgrade path, so that all is fetched before the first starts.
 func (s *session) equipStops(cmd *cobra.Command, stops []engine.Target) (err error) {
 	for i, stop := range stops {
 		if err == nil && toFetch(stop) {
@@ -55,7 +55,7 @@ func toFetch(stop engine.Target) bool {
 	return err == nil && len(list) == 0
 }
 
-// fetch gets the file's artefacts, for all looks and steps from now on.
+// fetch fetches the file's artifacts, for all later observations and steps.
 func (s *session) fetch(cmd *cobra.Command) error {
 	arts, err := artifacts(cmd, s.target, s.file)
 	if err != nil {
@@ -66,7 +66,7 @@ func (s *session) fetch(cmd *cobra.Command) error {
 	return nil
 }
 
-// missing are the artefacts of a stop that the store lacks.
+// missing lists the artifacts of a target version that the store lacks.
 func missing(stop engine.Target) ([]string, error) {
 	store, err := artifact.OpenStore("")
 	if err != nil {
@@ -85,7 +85,7 @@ func missing(stop engine.Target) ([]string, error) {
 	return all, nil
 }
 
-// sayMissing names what an apply of the plan will build or download first.
+// sayMissing prints what apply would have to build or download first.
 func sayMissing(cmd *cobra.Command, stops []engine.Target) {
 	var list []string
 	for _, stop := range stops {

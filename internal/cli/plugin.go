@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/render/addon"
 )
 
-// pluginSource is where a network plugin comes from, whatever the file says of programs.
+// pluginSource returns the source of the network plugin, regardless of the file's source for binaries.
 func (t *target) pluginSource(file *spec.Cluster) (*artifact.Auto, error) {
 	store, err := artifact.OpenStore("")
 	if err != nil {
@@ -24,7 +24,7 @@ func (t *target) pluginSource(file *spec.Cluster) (*artifact.Auto, error) {
 	return auto, err
 }
 
-// plugin gives the artefacts the manifest of a network plugin that the file names, and returns it as published.
+// plugin adds the manifest of the file's network plugin to the artifacts, and returns the manifest file as it was published.
 func (t *target) plugin(ctx context.Context, file *spec.Cluster, a *goal.Artifacts) (f artifact.File, err error) {
 	n := file.Spec.Network
 	if !n.HasPlugin() {
@@ -47,7 +47,7 @@ func (t *target) plugin(ctx context.Context, file *spec.Cluster, a *goal.Artifac
 	return f, nil
 }
 
-// pluginImages are those that quorate brings to hosts of a processor.
+// pluginImages returns the plugin's images that quorate copies to hosts of an architecture.
 func pluginImages(file *spec.Cluster, a goal.Artifacts, arch string) []string {
 	if goal.Needed(file, arch).Set == "" {
 		return nil
@@ -55,7 +55,7 @@ func pluginImages(file *spec.Cluster, a goal.Artifacts, arch string) []string {
 	return a.PluginImages
 }
 
-// pluginSet gets them.
+// pluginSet fetches the images that pluginImages lists.
 func (t *target) pluginSet(ctx context.Context, file *spec.Cluster, a goal.Artifacts, arch string,
 	progress func(artifact.Event)) (artifact.File, error) {
 	src, err := t.pluginSource(file)
@@ -65,7 +65,7 @@ func (t *target) pluginSet(ctx context.Context, file *spec.Cluster, a goal.Artif
 	return artifact.File{}, err
 }
 
-// pluginFiles are all of it, for a bundle.
+// pluginFiles returns the plugin's manifest and images, for a bundle.
 func (t *target) pluginFiles(ctx context.Context, file *spec.Cluster, v artifact.Versions, archs []string) ([]artifact.File, error) {
 	a := goal.Artifacts{Versions: v}
 	f, err := t.plugin(ctx, file, &a)
@@ -77,7 +77,7 @@ func (t *target) pluginFiles(ctx context.Context, file *spec.Cluster, v artifact
 	return slices.DeleteFunc(files, func(f artifact.File) bool { return f.Name == "" }), err
 }
 
-// pluginChecksums are those of its manifest, and of the images that quorate downloads.
+// pluginChecksums returns the checksums of the plugin's manifest, and of the images that quorate downloads.
 func pluginChecksums(ctx context.Context, file *spec.Cluster, projects *artifact.Upstream) (map[string]string, error) {
 	n := file.Spec.Network
 	if !n.HasPlugin() {

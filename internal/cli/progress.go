@@ -18,13 +18,12 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step"
 )
 
-// watcher follows a run: it shows the events (a live view on a terminal, plain
-// lines elsewhere, JSON lines on request), writes the journal, and counts what
-// the message at the end must say.
+// watcher follows a run. It shows the events (a live view on a terminal, plain lines elsewhere, or JSON lines on request), writes the
+// journal, and keeps the tally for the final message.
 type watcher struct {
 	errOut     io.Writer
 	json       bool
-	verbose    bool // each replaced file is a line
+	verbose    bool // print a line for each replaced file
 	cmd        *cobra.Command
 	doing, run string
 	journal    *journal
@@ -35,28 +34,28 @@ type watcher struct {
 	view   view
 	screen screen
 	tally  tally
-	fails  map[string]engine.Event // of steps that failed and were not done since
-	told   map[string]time.Time    // when how far a step is was last told
+	fails  map[string]engine.Event // the steps that failed and have not succeeded since
+	told   map[string]time.Time    // when each step's progress was last printed
 	well   bool                    // the run ended without an error
 	closed bool
-	stop   func() // ends the drawing; nil: nothing is drawn
+	stop   func() // stops the redrawing; nil if there is none
 }
 
 // tally is what a run has done so far.
 type tally struct {
 	steps int
-	open  []string // begun, and not seen done
+	open  []string // steps that started but are not known to be done
 	kept  []step.Kept
 }
 
-// close takes a step out of those that are open.
+// close removes a step from the open ones.
 func (t *tally) close(a plan.About) {
 	t.open = slices.DeleteFunc(slices.Clone(t.open), func(s string) bool { return s == name(a) })
 }
 
 func name(a plan.About) string { return fmt.Sprintf("%s: %s", a.Host, a.Title) }
 
-// watch makes the session's events visible until close.
+// watch returns a watcher that shows the session's events until it is closed.
 func (s *session) watch(cmd *cobra.Command, f form, doing string) *watcher {
 	w := &watcher{errOut: cmd.ErrOrStderr(), json: f.json(), verbose: isSet(cmd, "verbose"), cmd: cmd,
 		doing: doing, run: s.engine.RunID(),
@@ -78,7 +77,7 @@ func (w *watcher) on(ev engine.Event) {
 	}
 	switch ev.Kind {
 	case engine.StepRun:
-		w.tally.close(*ev.Step) // it may be begun again
+		w.tally.close(*ev.Step) // this may be a retry
 		w.tally.open = append(w.tally.open, name(*ev.Step))
 	case engine.StepDone:
 		w.tally.steps++
@@ -93,7 +92,7 @@ func (w *watcher) on(ev engine.Event) {
 	}
 	switch {
 	case w.json:
-		_ = emit(w.cmd, "", ev) // a reader that went away does not stop the work
+		_ = emit(w.cmd, "", ev) // a closed pipe must not stop the work
 	case !w.screen.live && ev.Kind == engine.Progress && !w.due(ev), ev.Kept != nil && !w.verbose:
 	case w.screen.live:
 		w.draw(w.view.on(ev)...)
@@ -104,17 +103,17 @@ func (w *watcher) on(ev engine.Event) {
 	}
 }
 
-// progressEvery is how often a step says how far it is, where no live view shows it.
+// progressEvery is how often a step's progress is printed when there is no live view.
 const progressEvery = 10 * time.Second
 
-// due says that it is time to tell again how far a step is.
+// due reports whether it is time to print a step's progress again.
 func (w *watcher) due(ev engine.Event) bool {
 	key := ev.Step.Key()
 	if w.told == nil {
 		w.told = map[string]time.Time{}
 	}
 	if _, told := w.told[key]; !told {
-		w.told[key] = ev.At // a short step says that it is done, no more
+		w.told[key] = ev.At // a short step prints only its completion
 		return false
 	}
 	if ev.At.Sub(w.told[key]) < progressEvery {
@@ -124,13 +123,13 @@ func (w *watcher) due(ev engine.Event) bool {
 	return true
 }
 
-// draw writes lines that stay, and what runs below them.
+// draw writes the permanent lines in stay, and the running steps below them.
 func (w *watcher) draw(stay ...string) {
 	w.screen.draw(func(width, height int) []string { return w.view.frame(time.Now(), width, height) }, stay...)
 }
 
-// end judges how the run ended: a lost lock and an interruption have their own
-// words, and what was done and kept goes with the error.
+// end records how the run ended. It replaces the error after a lost lock or an interruption, and attaches the tally of steps and backups
+// to any error.
 func (w *watcher) end(ctx context.Context, err error) error {
 	lost, isLost := errors.AsType[engine.LockLostError](context.Cause(ctx))
 	switch {
@@ -148,7 +147,7 @@ func (w *watcher) end(ctx context.Context, err error) error {
 	defer w.mu.Unlock()
 	failed, _ := errors.AsType[engine.FailedError](err)
 	if errors.As(err, new(engine.UnfinishedError)) {
-		return ended{err, w.tally} // it names them all
+		return ended{err, w.tally} // the error lists all failed steps
 	}
 	for key, ev := range w.fails {
 		if key != failed.Step.Key() && !w.json && !errors.Is(err, errStopped) {
@@ -158,7 +157,7 @@ func (w *watcher) end(ctx context.Context, err error) error {
 	return ended{err, w.tally}
 }
 
-// note adds an event of the program's own.
+// note adds an event that does not come from the engine.
 func (w *watcher) note(kind, text string, err error) {
 	ev := engine.Event{At: time.Now().UTC(), Run: w.run, Kind: kind, Text: text}
 	if err != nil {
@@ -167,8 +166,7 @@ func (w *watcher) note(kind, text string, err error) {
 	w.on(ev)
 }
 
-// close ends the drawing and the journal; that the journal is not complete is
-// worth a warning, no more.
+// close stops the live view and closes the journal. An incomplete journal only causes a warning.
 func (w *watcher) close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -9,13 +9,13 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// ask puts a question to which y and yes agree, and everything else declines.
+// ask asks a yes-or-no question. Any answer other than y or yes means no.
 func ask(cmd *cobra.Command, question string) (bool, error) {
 	line, err := answer(cmd, question+" [y/N] ")
 	return slices.Contains([]string{"y", "yes"}, strings.ToLower(line)), err
 }
 
-// confirm puts a question that must be agreed to.
+// confirm asks a question, and returns errRefused unless the answer is yes.
 func confirm(cmd *cobra.Command, question string) error {
 	yes, err := ask(cmd, question)
 	if err == nil && !yes {
@@ -24,7 +24,7 @@ func confirm(cmd *cobra.Command, question string) error {
 	return err
 }
 
-// answer reads one line; an interruption ends the waiting for it.
+// answer prints a prompt and reads one line. It returns early if the command is interrupted.
 func answer(cmd *cobra.Command, prompt string) (string, error) {
 	fmt.Fprint(cmd.ErrOrStderr(), prompt)
 	type read struct {
@@ -51,8 +51,7 @@ func answer(cmd *cobra.Command, prompt string) (string, error) {
 	}
 }
 
-// readLine reads one line and nothing beyond it: what follows may answer the
-// next question.
+// readLine reads exactly one line, without buffering, because the next line may answer the next question.
 func readLine(in io.Reader) (string, error) {
 	var line []byte
 	for b := make([]byte, 1); len(line) < 1024; {

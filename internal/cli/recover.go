@@ -19,13 +19,13 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// recoveryCmd is what the commands have in common that bring etcd's data back.
+// recoveryCmd holds the state that the recover and restore commands share.
 type recoveryCmd struct {
 	target target
 	op     apply.Operation
 	yes    bool
 	output form
-	point  *history.Point // of --at
+	point  *history.Point // the value of --at
 	recovery.Request
 	// prepare, if set, completes the request once the hosts can be reached.
 	prepare func(*session) error
@@ -139,7 +139,7 @@ func (r *recoveryCmd) run(cmd *cobra.Command) error {
 	return r.recover(cmd, s)
 }
 
-// recover shows the plan for a complete request, asks, and applies it.
+// recover shows the plan for a complete request, asks for confirmation, and applies it.
 func (r *recoveryCmd) recover(cmd *cobra.Command, s *session) error {
 	ctx := cmd.Context()
 	ob, err := r.look(cmd, s)
@@ -181,7 +181,7 @@ func (r *recoveryCmd) recover(cmd *cobra.Command, s *session) error {
 	return r.apply(cmd, s, c, fmt.Sprintf("etcd is back on %s: %s; revisions continue above that", do.At, found.Before(from)))
 }
 
-// canRecover refuses the ways of running etcd that quorate cannot recover. Hand-written units can only be restored onto new hosts.
+// canRecover returns an error for etcd setups that quorate cannot recover. Hand-written units can only be restored onto new hosts.
 func canRecover(at layout.Layout, newHosts bool) error {
 	const byHand = "use etcdutl on its hosts, as described at https://etcd.io/docs/v3.6/op-guide/recovery/"
 	const orNew = byHand + ", or run quorate etcd restore with only new or reinstalled etcd hosts in the file"
@@ -200,8 +200,8 @@ func canRecover(at layout.Layout, newHosts bool) error {
 	return nil
 }
 
-// look sees whether there is something to recover, before anything is fetched. Hosts that
-// others have set up have etcd in an image only: to read their data takes its programs.
+// look observes the cluster and checks that there is something to recover, before anything is fetched. For an adopted cluster it then
+// fetches the artifacts, because its hosts may have etcd only as an image, and reading their data requires etcd's binaries.
 func (r *recoveryCmd) look(cmd *cobra.Command, s *session) (*observe.Observation, error) {
 	ob, err := s.engine.Observe(cmd.Context())
 	if err == nil && r.FetchKeys(cmd.Context(), s.engine, ob) {
@@ -235,7 +235,7 @@ func (r *recoveryCmd) apply(cmd *cobra.Command, s *session, c *apply.Change, don
 		if errors.As(err, new(apply.UnverifiedError)) {
 			err = fmt.Errorf("%s, but %w\nDo not restore again: fix the cause, and run `%s`, which repeats the check", done, err, r.Command("apply"))
 		} else if deferred, away = errors.AsType[engine.DeferredError](err); away {
-			err = nil // hosts that do not come back are no failure of a recovery
+			err = nil // hosts that stay down do not fail a recovery
 		}
 		return w.end(ctx, err)
 	})
@@ -252,14 +252,14 @@ func (r *recoveryCmd) apply(cmd *cobra.Command, s *session, c *apply.Change, don
 	return nil
 }
 
-// awayNext is what to do about hosts that may come back with old data.
+// awayNext returns the advice for hosts that may come back with old data.
 func awayNext(cmd *cobra.Command) string {
 	return "run `" + command(cmd, "apply") + "` right after they start (until then their own API servers serve the old data), or remove " +
 		"them from the file and apply"
 }
 
-// wayBack is what to do when etcd's quorum is lost. To go on without the rest of the
-// members is a way only where they were seen to be lost.
+// wayBack returns the advice for when etcd has lost quorum. It suggests continuing without the other members only if they are known to be
+// lost.
 func wayBack(cmd *cobra.Command, c model.Cluster) string {
 	lost := model.Join(c.UnresponsiveMembers(), " or ")
 	switch {

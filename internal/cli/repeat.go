@@ -9,10 +9,10 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// repeated marks the flags without which a command cannot be run again.
+// repeated is the annotation for flags that are needed to run a command again.
 const repeated = "repeated"
 
-// repeatedFlags returns those that were given, each after a space.
+// repeatedFlags formats the annotated flags that were given, each preceded by a space.
 func repeatedFlags(cmd *cobra.Command) (text string) {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if _, is := f.Annotations[repeated]; !is {

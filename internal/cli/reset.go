@@ -71,7 +71,7 @@ moves its work elsewhere first.`,
 	return cmd
 }
 
-// resetOf says what a reset takes, and of hosts that others have set up what it leaves.
+// resetOf describes what a reset removes, and what it leaves on adopted hosts.
 func resetOf(file *spec.Cluster, ids []model.HostID) string {
 	found := lists.Where(ids, func(id model.HostID) bool { return file.IsFound(string(id)) })
 	text := fmt.Sprintf("This removes the cluster %s from %s.\n", file.Metadata.Name, model.Join(ids, ", "))
@@ -88,8 +88,8 @@ func resetOf(file *spec.Cluster, ids []model.HostID) string {
 	return text
 }
 
-// reset does it, under the cluster's lock. Workers alone can be reset while no
-// control plane answers: then there is nobody to ask for the lock.
+// reset resets hosts under the cluster lock. If the lock is unavailable for any reason other than being held, it proceeds with a warning,
+// so that workers can be reset while no control plane node responds.
 func (s *session) reset(cmd *cobra.Command, f form, ids []model.HostID) error {
 	w := s.watch(cmd, f, "reset")
 	defer w.close()
@@ -120,7 +120,7 @@ func resetHosts(file *spec.Cluster, names []string) ([]model.HostID, error) {
 	return ids, nil
 }
 
-// withoutTheirEtcd leaves out hosts with an etcd that others run; one that was named is refused.
+// withoutTheirEtcd leaves out the hosts of an unmanaged etcd. It returns an error if the user named one explicitly.
 func withoutTheirEtcd(file *spec.Cluster, ids []model.HostID, named bool) (out []model.HostID, err error) {
 	for _, id := range ids {
 		switch theirs := !file.Spec.LogsInTo(string(id)); {
@@ -134,7 +134,7 @@ func withoutTheirEtcd(file *spec.Cluster, ids []model.HostID, named bool) (out [
 	return out, nil
 }
 
-// lossOf says what resetting some hosts does to the rest of the cluster.
+// lossOf describes how resetting the given hosts would affect the rest of the cluster.
 func lossOf(ob *observe.Observation, ids []model.HostID) (fatal bool, says []string) {
 	before := ob.Have.Health()
 	after := ob.Have.Clone()
@@ -160,7 +160,7 @@ func lossOf(ob *observe.Observation, ids []model.HostID) (fatal bool, says []str
 	return fatal, says
 }
 
-// typed asks a question whose answer must be the name at stake.
+// typed asks a question that the user must answer by typing name.
 func typed(cmd *cobra.Command, question, name string) error {
 	line, err := answer(cmd, question)
 	if err == nil && line != name {

@@ -20,20 +20,20 @@ import (
 	"quorate.dev/quorate/internal/util/version"
 )
 
-// Exit codes, as the design has them.
+// Exit codes.
 const (
 	exitFailed  = 1
 	exitUsage   = 2 // or: changes are pending
 	exitBlocked = 3 // or: refused
 )
 
-// errChanges makes `plan` end with 2 when there is something to do.
+// errChanges makes `plan` exit with 2 when there is something to do.
 var errChanges = errors.New("changes are pending")
 
-// errInterrupted is a command that looked only, and was stopped.
+// errInterrupted is the error of a command that was interrupted while it was only reading.
 var errInterrupted = errors.New("interrupted")
 
-// errRefused is what a person, or a check, said no to.
+// errRefused means that the user or a check declined the change.
 var errRefused = recovery.ErrRefused
 
 // Main runs one command and returns its exit code.
@@ -83,13 +83,12 @@ func exitCode(err error) int {
 	return exitFailed
 }
 
-// usageError is a command line or file that cannot be taken.
+// usageError is an invalid command line or cluster file.
 type usageError struct{ error }
 
 func (u usageError) Unwrap() error { return u.error }
 
-// Command is quorate's command line as a value. Main runs it; man pages and
-// shell completions are written from it.
+// Command returns quorate's root command. Main runs it, and the man pages and shell completions are generated from it.
 func Command() *cobra.Command {
 	root := &cobra.Command{
 		Use: "quorate", Example: "  quorate init --name prod --control-plane 10.0.0.11,10.0.0.12,10.0.0.13 --worker 10.0.0.21\n  quorate apply",
@@ -111,7 +110,7 @@ happen and what losing a host along the way would mean.`,
 	return root
 }
 
-// tellYes says what --yes means for unknown host keys, where a command has it.
+// tellYes extends the help for --accept-new with the effect of --yes, in every command that has both.
 func tellYes(cmd *cobra.Command) {
 	if f := cmd.Flags().Lookup("accept-new"); f != nil && cmd.Flags().Lookup("yes") != nil {
 		f.Usage += "; with --yes, record them without asking"

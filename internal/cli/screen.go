@@ -13,13 +13,12 @@ import (
 	"quorate.dev/quorate/internal/util/plain"
 )
 
-// screen draws lines at the end of a terminal, and again over them. Of a writer
-// that is no terminal, live is false and nothing must be drawn.
+// screen draws and redraws lines at the bottom of a terminal. If the writer is not a terminal, live is false and nothing may be drawn.
 type screen struct {
 	out   io.Writer
 	live  bool
 	fd    int
-	drawn int // lines that the next drawing replaces
+	drawn int // the number of lines that the next draw replaces
 }
 
 func screenOf(out io.Writer) screen {
@@ -29,8 +28,7 @@ func screenOf(out io.Writer) screen {
 	return screen{out: out}
 }
 
-// draw writes lines that stay, and below them those of frame, which is told how
-// many columns and lines there are.
+// draw writes the permanent lines in stay, followed by those from frame, which is given the terminal's size.
 func (s *screen) draw(frame func(width, height int) []string, stay ...string) {
 	width, height, err := term.GetSize(s.fd)
 	if err != nil {
@@ -55,7 +53,7 @@ func (s *screen) draw(frame func(width, height int) []string, stay ...string) {
 	io.WriteString(unfiltered(s.out), b.String())
 }
 
-// redraw draws again and again, holding mu, until stop is called by who holds it.
+// redraw calls draw periodically with mu held, until stop is called. The caller of stop must hold mu.
 func redraw(mu *sync.Mutex, draw func()) (stop func()) {
 	ticker, quit, stopped := time.NewTicker(200*time.Millisecond), make(chan struct{}), false
 	go func() {
@@ -65,7 +63,7 @@ func redraw(mu *sync.Mutex, draw func()) (stop func()) {
 				return
 			case <-ticker.C:
 				mu.Lock()
-				if !stopped { // while it waited for the lock
+				if !stopped { // stop may have run while we waited for the lock
 					draw()
 				}
 				mu.Unlock()

@@ -25,16 +25,16 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// connect makes the connection to a host; tests have hosts of their own.
+// connect creates the connection to a host. Tests replace it.
 var connect = host.New
 
-// target is which cluster a command is about, and how its hosts are reached.
+// target identifies the cluster that a command works on, and how to connect to its hosts.
 type target struct {
 	restores bool // the command restores a snapshot, so new hosts may need more binaries
 
 	file      string
 	sum       string                   // SHA-256 of the file that was read, in hex
-	place     func(path string) string // where a key stands in it
+	place     func(path string) string // returns the position of a key in that file
 	acceptNew bool
 	paces     map[string]*host.Pace // by jump host
 	bastions  host.Bastions
@@ -46,7 +46,7 @@ func (t *target) flags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&t.acceptNew, "accept-new", false, "ask about unknown SSH host keys and record those you accept")
 }
 
-// session is a cluster file with everything that working on it takes.
+// session holds a cluster file, along with the artifacts, connections and engine for working on its cluster.
 type session struct {
 	target *target
 	file   *spec.Cluster
@@ -57,20 +57,20 @@ type session struct {
 	errOut io.Writer
 }
 
-// close ends the connections and says what was found on the way.
+// close closes the connections, and warns about any unexpected output from the hosts.
 func (s *session) close() {
 	for _, id := range slices.Sorted(maps.Keys(s.hosts)) {
 		if noise, found := host.Noise(s.hosts[id]); found {
 			fmt.Fprintln(s.errOut, "warning:", noise)
 		}
-		_ = s.hosts[id].Close() // nothing is written at the end
+		_ = s.hosts[id].Close() // there are no pending writes
 	}
 }
 
-// getting is how a session comes by its artefacts: all, or as many as a command needs.
+// getting is a function that provides as much of a session's artifacts as its command needs.
 type getting func(*cobra.Command, *target, *spec.Cluster) (goal.Artifacts, error)
 
-// open reads the file, has artefacts ready and prepares the connections.
+// open reads the cluster file, gets the artifacts and prepares the connections.
 func (t *target) open(cmd *cobra.Command, get getting) (*session, error) {
 	file, warnings, err := t.read(cmd, spec.LoadBytes)
 	if err != nil {
@@ -94,7 +94,7 @@ func (t *target) open(cmd *cobra.Command, get getting) (*session, error) {
 	return s, nil
 }
 
-// look opens a session, for a command that begins with what is.
+// look opens a session and observes the cluster.
 func (t *target) look(cmd *cobra.Command, get getting) (*session, *observe.Observation, error) {
 	s, err := t.open(cmd, get)
 	if err != nil {
@@ -131,11 +131,10 @@ func (t *target) config(cmd *cobra.Command, file *spec.Cluster, h spec.Host) hos
 	return c
 }
 
-// maxManifest is the size of the largest manifest of a pod network, in bytes;
-// those of the known ones are a tenth of it.
+// maxManifest is the size limit for a pod network manifest, in bytes. The known plugins' manifests are a tenth of that.
 const maxManifest = 4 << 20
 
-// noArtifacts is for commands that look but do not plan.
+// noArtifacts is the getting for commands that observe but do not plan.
 func noArtifacts(_ *cobra.Command, _ *target, file *spec.Cluster) (goal.Artifacts, error) {
 	v, err := goal.VersionsOf(file)
 	if err != nil {
@@ -145,7 +144,7 @@ func noArtifacts(_ *cobra.Command, _ *target, file *spec.Cluster) (goal.Artifact
 	return a, secrets(file, &a)
 }
 
-// secrets reads those that the file names. They are held in memory only.
+// secrets reads the VRRP password and the CA key, if the file refers to them. They are held in memory only.
 func secrets(file *spec.Cluster, a *goal.Artifacts) (err error) {
 	if a.VRRPPassword, err = vrrpPassword(file); err != nil || file.Spec.PKI.CAKeyFile == "" {
 		return err
@@ -157,7 +156,7 @@ func secrets(file *spec.Cluster, a *goal.Artifacts) (err error) {
 	return nil
 }
 
-// vrrpPassword is what the file of spec.loadBalancer.vip.passwordFile holds.
+// vrrpPassword returns the contents of spec.loadBalancer.vip.passwordFile.
 func vrrpPassword(file *spec.Cluster) (string, error) {
 	vip := file.Spec.LoadBalancer.VIP
 	if vip == nil || vip.PasswordFile == "" {
@@ -174,14 +173,12 @@ func vrrpPassword(file *spec.Cluster) (string, error) {
 	return text, nil
 }
 
-// named are the artefacts by name and version, which is all that a plan takes:
-// nothing is built, downloaded or looked for.
+// named is the getting for plans, which need only the names and versions of artifacts. It builds and downloads no binaries or images.
 func named(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
 	return identified(cmd, t, file, func(_ string, err error) error { return err })
 }
 
-// told are those of status. It tells what works also where quorate-lb is not
-// beside quorate, and says that it could not compare that.
+// told is the getting for status. It is like named, but only prints a note if something such as quorate-lb is unavailable for comparison.
 func told(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
 	return identified(cmd, t, file, func(name string, err error) error {
 		fmt.Fprintf(cmd.ErrOrStderr(), "note: a change shown below for %s may not be a real one: %v\n", name, err)
@@ -189,7 +186,7 @@ func told(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, er
 	})
 }
 
-// identified asks without about what cannot be had.
+// identified implements named and told. It calls without for anything that is unavailable, and fails if that returns an error.
 func identified(cmd *cobra.Command, t *target, file *spec.Cluster, without func(string, error) error) (goal.Artifacts, error) {
 	a, err := noArtifacts(cmd, t, file)
 	if err != nil {
@@ -225,8 +222,7 @@ func identified(cmd *cobra.Command, t *target, file *spec.Cluster, without func(
 	return a, err
 }
 
-// sayUnbuilt says that apply would build a program of quorate's own first, and
-// what a plan without it goes by.
+// sayUnbuilt prints a note if apply would first build one of quorate's own binaries, along with what the plan assumes about it.
 func sayUnbuilt(cmd *cobra.Command, f artifact.File, tree string) {
 	by := "this plan assumes the most recent build"
 	if f.SHA256 == "" {
@@ -237,7 +233,7 @@ func sayUnbuilt(cmd *cobra.Command, f artifact.File, tree string) {
 	}
 }
 
-// manifest is the user's own pod network, if any.
+// manifest reads the user's own pod network manifest, if there is one.
 func manifest(file *spec.Cluster) ([]byte, error) {
 	cni := file.Spec.Network.CNI
 	if cni == spec.CNIBridge || cni == spec.CNINone || file.Spec.Network.HasPlugin() {
@@ -253,7 +249,7 @@ func manifest(file *spec.Cluster) ([]byte, error) {
 	return text, nil
 }
 
-// ownFiles are the user's own files that the cluster file names, and the manifest of its network plugin.
+// ownFiles loads the user's manifest and patches that the cluster file refers to, and the manifest of its network plugin.
 func (t *target) ownFiles(ctx context.Context, file *spec.Cluster, a *goal.Artifacts) (err error) {
 	if a.Manifest, err = manifest(file); err != nil {
 		return err

@@ -139,7 +139,7 @@ func snapshotTable(all []etcdadmin.Listed) (text string, well bool) {
 
 func mib(n int64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
 
-// onHost is HOST:/PATH.
+// onHost matches HOST:/PATH.
 var onHost = regexp.MustCompile(`^([A-Za-z0-9][A-Za-z0-9.-]*):(/.*)$`)
 
 func snapshotVerifyCommand() *cobra.Command {

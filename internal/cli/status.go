@@ -12,8 +12,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// errUnhealthy makes `status` end with 1 when something is down; it says why
-// itself.
+// errUnhealthy makes a command such as `status` exit with 1 without an error message, because its output already shows the reason.
 var errUnhealthy = errors.New("something is down")
 
 func statusCommand() *cobra.Command {

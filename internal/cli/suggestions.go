@@ -31,8 +31,7 @@ const (
 	onLinux  = "lab hosts are systemd-nspawn containers: they need quorate on a Linux machine"
 )
 
-// elsewhere names what quorate has instead of commands that other tools have, by all that
-// was typed after "quorate" or by its beginning.
+// elsewhere maps the commands of other tools to advice on what to use in quorate. A key is the words after "quorate", or their beginning.
 var elsewhere = guesses(map[string]string{
 	upgrades: "upgrade, update, set version, upgrade-cluster",
 	creates:  "create, up, install, deploy, bootstrap, start, provision, new, setup, init cluster",
@@ -69,7 +68,7 @@ var elsewhere = guesses(map[string]string{
 	"`quorate lab up`":       "lab create, lab new",
 })
 
-// guesses are the answers by what is typed.
+// guesses inverts a map from advice to comma-separated commands.
 func guesses(answers map[string]string) map[string]string {
 	out := map[string]string{}
 	for answer, typed := range answers {
@@ -80,8 +79,8 @@ func guesses(answers map[string]string) map[string]string {
 	return out
 }
 
-// instead is the answer to words that a command does not have, "" when there is none. Two
-// words count before one: others delete clusters, nodes and hosts.
+// instead returns the advice for arguments that a command does not accept, or "". Two words take precedence over one, because other tools
+// delete clusters, nodes and hosts with the same verb.
 func instead(path string, args []string) string {
 	at := strings.TrimPrefix(path+" ", "quorate ")
 	for n := min(len(args), 2); n > 0; n-- {
@@ -92,7 +91,7 @@ func instead(path string, args []string) string {
 	return ""
 }
 
-// otherFlags are the ends of errors about flags that other tools have.
+// otherFlags maps the endings of errors about other tools' flags to advice.
 var otherFlags = map[string]string{
 	"--dry-run": "`quorate plan` shows what would be done and changes nothing",
 	"--short":   "`quorate version` prints a single line",

@@ -60,7 +60,7 @@ like a secret is redacted; names and addresses are kept. Nothing is changed or s
 	})
 }
 
-// journalEnd is the end of this machine's journal, or why that cannot be read.
+// journalEnd returns the end of this machine's journal, or the reason why it cannot be read.
 func (s *session) journalEnd(cmd *cobra.Command) string {
 	dirs, err := chooseJournal(cmd, aboutCluster(s.file), "")
 	var lines []string

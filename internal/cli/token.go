@@ -21,8 +21,7 @@ import (
 	"quorate.dev/quorate/internal/util/plain"
 )
 
-// kubeadmNodes are those who may join with a token, as kubeadm binds them
-// (cmd/kubeadm/app/constants, NodeBootstrapTokenAuthGroup).
+// kubeadmNodes is the group that kubeadm allows to join with a token (cmd/kubeadm/app/constants, NodeBootstrapTokenAuthGroup).
 const kubeadmNodes = "system:bootstrappers:kubeadm:default-node-token"
 
 func tokenCommand() *cobra.Command {
@@ -35,8 +34,7 @@ cluster manually or through other tools.`,
 	}, tokenCreateCommand(), tokenListCommand(), tokenDeleteCommand())
 }
 
-// withAPI runs a command that looks at the cluster and asks its API; fits may
-// refuse the file before anything is asked.
+// withAPI observes the cluster and calls do with an API client. fits can reject the cluster file before any host is queried.
 func (t *target) withAPI(cmd *cobra.Command, fits func(*spec.Cluster) error,
 	do func(*session, *observe.Observation, *kubeapi.Client) error) error {
 	s, err := t.open(cmd, noArtifacts)
@@ -61,7 +59,7 @@ func (t *target) withAPI(cmd *cobra.Command, fits func(*spec.Cluster) error,
 	return do(s, ob, c)
 }
 
-// tokenOptions is what a token was asked for.
+// tokenOptions holds the options of `token create`.
 type tokenOptions struct {
 	life         time.Duration
 	description  string
@@ -96,7 +94,7 @@ the audit policy, so the output lists the files to copy first.`,
 	})
 }
 
-// fits says whether a cluster takes control planes that join by hand.
+// fits returns an error if --control-plane is set, but control plane nodes cannot join the cluster manually.
 func (o tokenOptions) fits(file *spec.Cluster) error {
 	if o.controlPlane && file.Spec.ControlPlaneEndpoint == "" {
 		return fmt.Errorf("--control-plane: kubeadm cannot join a control plane node to a cluster without an endpoint; " +
@@ -124,7 +122,7 @@ func (s *session) createToken(cmd *cobra.Command, f form, o tokenOptions, ob *ob
 	}
 	ends := time.Now().Add(o.life).Truncate(time.Second).UTC()
 	want := kubeapi.Token{Description: o.description, Expires: &ends, Usages: []string{"authentication"}}
-	if byKubeadm { // kubeadm checks the cluster by what is signed with the token
+	if byKubeadm { // kubeadm verifies the cluster through a signature made with the token
 		want.Usages, want.Groups = bootstrap.KnownTokenUsages, []string{kubeadmNodes}
 	}
 	made, whole, err := c.CreateToken(cmd.Context(), want)
@@ -133,7 +131,7 @@ func (s *session) createToken(cmd *cobra.Command, f form, o tokenOptions, ob *ob
 	}
 	doc := tokenDoc{ID: made.ID, Token: whole, Expires: ends, Endpoint: s.file.Endpoint(), DiscoveryHash: hash,
 		Copy: []copyDoc{}}
-	if ob.Goal.Base.Local() { // a machine that has not joined has nothing on its loopback
+	if ob.Goal.Base.Local() { // a new machine has no load balancer on loopback yet
 		doc.Endpoint = net.JoinHostPort(s.file.ControlPlanes()[0].Internal(), ob.Goal.Layout.APIServer.Port)
 	}
 	says := whole + "\n"
@@ -167,14 +165,14 @@ func (s *session) createToken(cmd *cobra.Command, f form, o tokenOptions, ob *ob
 	return nil
 }
 
-// anAPIServer is the address of a control plane that answers.
+// anAPIServer returns the address of a control plane node, preferably one that is serving.
 func anAPIServer(file *spec.Cluster, serving []model.HostID) string {
 	masters := file.ControlPlanes()
 	i := slices.IndexFunc(masters, func(h spec.Host) bool { return slices.Contains(serving, model.HostID(h.Name)) })
 	return masters[max(i, 0)].InternalAddress
 }
 
-// notes is what a person needs beside the command; at is where an API server answers.
+// notes returns the instructions that accompany the join command. at is the address of a serving API server.
 func (d tokenDoc) notes(file *spec.Cluster, at string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "token %s is valid until %s\n", d.ID, d.Expires.Format(time.RFC3339))

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// way is the versions of each stop from those of the flags to the wanted ones.
+// way returns the versions of each step on the upgrade path, from those in the flags to the desired ones.
 func (a *wanted) way(file *spec.Cluster, to artifact.Versions) (out []artifact.Versions, err error) {
 	from := a.from
 	if from.Etcd != "" && release.Series(from.Etcd) == "" {
@@ -26,7 +26,7 @@ func (a *wanted) way(file *spec.Cluster, to artifact.Versions) (out []artifact.V
 	}
 	from.Kubernetes = cmp.Or(from.Kubernetes, to.Kubernetes)
 	stops := release.Path(from, release.Target{Kubernetes: to.Kubernetes, Etcd: to.Etcd}, file.Spec.Upgrade.Through)
-	if a.from.Kubernetes != "" { // for the way back, and for nodes that are behind
+	if a.from.Kubernetes != "" { // for rollback, and for nodes that are behind
 		stops = slices.Insert(stops, 0, release.Target{Kubernetes: from.Kubernetes, Etcd: stops[0].Etcd})
 	}
 	for _, stop := range stops {

@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// flagError answers a flag that a command does not have or take.
+// flagError handles an unknown or invalid flag.
 func flagError(cmd *cobra.Command, err error) error {
 	if args := cmd.Flags().Args(); cmd.HasSubCommands() && len(args) > 0 {
-		return subcommands(cmd, args) // the flag is of a command that is not there
+		return subcommands(cmd, args) // the flag belongs to an unknown subcommand
 	}
 	for flag, instead := range otherFlags {
 		if strings.HasSuffix(err.Error(), flag) {
@@ -25,8 +25,7 @@ func flagError(cmd *cobra.Command, err error) error {
 	return usageError{plainFlagError(err)}
 }
 
-// plainFlagError says of a flag's value what was expected, where the flag's own
-// error speaks of Go's parsers.
+// plainFlagError replaces an error from one of Go's parsers with one that says what kind of value the flag expects.
 func plainFlagError(err error) error {
 	bad, is := errors.AsType[*pflag.InvalidValueError](err)
 	if !is {
@@ -39,8 +38,7 @@ func plainFlagError(err error) error {
 	return err
 }
 
-// subcommands runs a command that only groups others: alone it shows its help,
-// and a name that it does not know is a usage error.
+// subcommands runs a command that only groups others. Without arguments it shows the help, and an unknown subcommand is a usage error.
 func subcommands(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return cmd.Help()
@@ -60,7 +58,7 @@ func subcommands(cmd *cobra.Command, args []string) error {
 	return usageError{fmt.Errorf("%w; see `%s --help`", err, cmd.CommandPath())}
 }
 
-// below are the commands of a name in the groups below cmd.
+// below returns the paths of the commands with a given name in the groups below cmd.
 func below(cmd *cobra.Command, name string) (out []string) {
 	for _, c := range cmd.Commands() {
 		for _, sub := range c.Commands() {
@@ -72,8 +70,7 @@ func below(cmd *cobra.Command, name string) (out []string) {
 	return out
 }
 
-// misplaced answers words that a command does not take: the cluster file without
-// its flag, and more addresses behind the first.
+// misplaced improves the error for unexpected arguments, such as a cluster file without -f, or addresses separated by spaces.
 func misplaced(cmd *cobra.Command, err error) error {
 	args := cmd.Flags().Args()
 	if answer := instead(cmd.CommandPath(), args); answer != "" {

@@ -16,10 +16,10 @@ import (
 	"quorate.dev/quorate/internal/reconcile/engine"
 )
 
-// errStopped is a run that a person has interrupted.
+// errStopped is the error of a run that the user interrupted.
 var errStopped = errors.New("stopped; anything already running on the hosts finishes on its own")
 
-// ended is how a run failed, with what it had done by then.
+// ended is the error of a failed run, with a tally of what it had done by then.
 type ended struct {
 	error
 	tally tally
@@ -27,8 +27,7 @@ type ended struct {
 
 func (e ended) Unwrap() error { return e.error }
 
-// userError is an error as it leaves the program: what happened and why, what was
-// left as it was, and the command to run next.
+// userError is an error as the user sees it: what happened and why, the state that was left behind, and the command to run next.
 type userError struct{ what, kept, next string }
 
 func (e userError) String() string {
@@ -103,10 +102,10 @@ func explain(cmd *cobra.Command, err error) userError {
 	return e
 }
 
-// nothing says that no step of the run was begun.
+// nothing reports whether no step of the run was started.
 func (t tally) nothing() bool { return t.steps == 0 && len(t.open) == 0 }
 
-// String says what a run leaves behind.
+// String describes what a run leaves behind.
 func (t tally) String() string {
 	const few = 3
 	var says []string
@@ -131,7 +130,7 @@ func (t tally) String() string {
 	return strings.Join(says, "; ")
 }
 
-// command is what a person types for another command on the same cluster.
+// command returns the command line for another command on the same cluster.
 func command(cmd *cobra.Command, name string) string {
 	s := "quorate " + name
 	if f := cmd.Flags().Lookup("file"); f != nil && f.Changed {

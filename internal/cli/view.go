@@ -12,17 +12,17 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
-// Kinds of events that the program itself adds to the engine's.
+// The kinds of event that the CLI adds to the engine's.
 const (
-	runBegin = "begin" // a command begins
+	runBegin = "begin" // a command started
 	runEnd   = "end"   // it ended
 )
 
-// lineOf is an event as one plain line; "" is nothing to say.
+// lineOf formats an event as plain text, or returns "" if there is nothing to show.
 func lineOf(ev engine.Event) string {
 	switch ev.Kind {
 	case engine.StageRun:
-		return ev.Text // what it risks; that steps begin, they say themselves
+		return ev.Text // only its risk; steps report themselves
 	case engine.StepDone:
 		return fmt.Sprintf("  %-6s %s (%s)", ev.Step.Host, ev.Step.Title, short(ev.Took.Duration()))
 	case engine.StepFail:
@@ -45,23 +45,23 @@ func lineOf(ev engine.Event) string {
 	return ""
 }
 
-// far is how much of a step is done.
+// far formats a step's progress.
 func far(ev engine.Event) string { return fmt.Sprintf("%d of %d MiB", ev.Done>>20, ev.Total>>20) }
 
-// view is the state of a run as the terminal shows it. It draws nothing: on
-// returns the lines that stay, frame those that are drawn anew each time.
+// view is the state of a run as the terminal shows it. It draws nothing itself: its method on returns the permanent lines, and frame
+// those that are redrawn each time.
 type view struct {
 	begun   time.Time
 	steps   int // done so far
 	running []task
-	done    []task // not told yet
+	done    []task // finished, but not printed yet
 }
 
 type task struct {
 	about plan.About
 	since time.Time
 	took  time.Duration
-	far   string // how much of it is done
+	far   string // its progress
 }
 
 func (v *view) on(ev engine.Event) []string {
@@ -93,8 +93,7 @@ func (v *view) remove(a plan.About) {
 	v.running = slices.DeleteFunc(v.running, func(t task) bool { return t.about.Key() == a.Key() })
 }
 
-// fold makes one line of what was done on many hosts, once no other host is
-// still at it.
+// fold merges the same step on several hosts into one line, once no host is still running it.
 func (v *view) fold(title string) []string {
 	same := func(t task) bool { return t.about.Title == title }
 	if slices.ContainsFunc(v.running, same) {
@@ -115,7 +114,7 @@ func (v *view) fold(title string) []string {
 	return []string{fmt.Sprintf("  %s  %s  %s", plan.Hosts(hosts), title, short(took))}
 }
 
-// rest is what was done and not told yet, when the run ends.
+// rest returns the lines for finished steps that have not been printed when the run ends.
 func (v *view) rest() (out []string) {
 	v.running = nil
 	for len(v.done) > 0 {
@@ -124,7 +123,7 @@ func (v *view) rest() (out []string) {
 	return out
 }
 
-// frame is what runs now, in at most height lines of at most width columns.
+// frame returns the lines for the running steps, fitted to the terminal's width and height.
 func (v *view) frame(now time.Time, width, height int) []string {
 	if len(v.running) == 0 {
 		return nil
@@ -163,7 +162,7 @@ func cut(s string, width int) string {
 	return string([]rune(s)[:width-2]) + "…"
 }
 
-// short is a duration as a person wants it.
+// short formats a duration compactly.
 func short(d time.Duration) string {
 	switch {
 	case d < time.Minute:

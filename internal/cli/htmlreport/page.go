@@ -32,7 +32,7 @@ func render(name, title string, of any) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// timeline has rows of bars, placed in per cent of its length.
+// timeline holds rows of bars, positioned in percent of its length.
 type timeline struct {
 	length seconds.Seconds
 	Rows   []row
@@ -55,7 +55,7 @@ func (t *timeline) bar(class, title string, from, to seconds.Seconds) bar {
 	return bar{class, title, place(from), place(to - from)}
 }
 
-// lane adds the requests of a probe that ran for a time from an offset.
+// lane adds a row for the requests of a probe that started at offset and ran for took.
 func (t *timeline) lane(l traffic.Lane, offset, took seconds.Seconds) {
 	r := row{l.Name, []bar{t.bar("well", fmt.Sprintf("%d requests, %d failed", l.Requests, len(l.Failed)), offset, offset+took)}}
 	for _, w := range l.Waits {
@@ -67,7 +67,7 @@ func (t *timeline) lane(l traffic.Lane, offset, took seconds.Seconds) {
 	t.Rows = append(t.Rows, r)
 }
 
-// Ticks are the marks of its axis, ten at most.
+// Ticks returns at most ten tick marks for the time axis.
 func (t *timeline) Ticks() (ticks []bar) {
 	step := time.Second
 	for i := 0; t.length.Duration()/step >= 10; i++ {
@@ -79,7 +79,7 @@ func (t *timeline) Ticks() (ticks []bar) {
 	return ticks
 }
 
-// Drills is a report, beside an older one if that is not nil.
+// Drills renders a drill report, next to an older one if that is not nil.
 func Drills(r drill.Report, older *drill.Report) ([]byte, error) {
 	var lines []*timeline
 	for _, d := range r.Drills {
@@ -93,7 +93,7 @@ func Drills(r drill.Report, older *drill.Report) ([]byte, error) {
 	return render("drills.html", "Drills on "+r.Cluster, map[string]any{"Report": r, "Older": older, "Lines": lines})
 }
 
-// Run is the events of one run, the first of which names it. ended is how it did, in words.
+// Run renders the events of one run. The first event provides the title, by says who ran it, and ended describes its outcome.
 func Run(events []engine.Event, by, ended string) ([]byte, error) {
 	since := func(ev engine.Event) seconds.Seconds { return seconds.Seconds(ev.At.Sub(events[0].At)) }
 	t := &timeline{length: since(slices.MaxFunc(events, func(a, b engine.Event) int { return a.At.Compare(b.At) }))}

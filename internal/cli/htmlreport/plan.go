@@ -8,14 +8,14 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
-// box is hosts that are alike in the picture of a cluster.
+// box is a group of equivalent hosts in the diagram of a cluster.
 type box struct {
 	Hosts []model.HostID
 	Class string
-	Parts string // a line each
+	Parts string // one per line
 }
 
-// picture has a box for each host that others depend on, and one for each kind of the others.
+// picture returns a box for each critical host, and one for each group of other hosts that run the same components.
 func picture(c model.Cluster) (boxes []box) {
 	health, alike := c.Health(), map[string]int{}
 	for _, id := range c.IDs() {
@@ -52,7 +52,7 @@ type stage struct {
 	Losses []string // by host
 }
 
-// losses says what the loss of each host would do while a stage runs, or after it if that is worse.
+// losses returns the impact of losing each host while a stage runs, or after it if that is worse.
 func losses(before model.Cluster, st plan.Stage, hosts []model.HostID) (out []string) {
 	c := before.Clone()
 	for _, s := range st.Steps {
@@ -73,7 +73,7 @@ func losses(before model.Cluster, st plan.Stage, hosts []model.HostID) (out []st
 	return out
 }
 
-// Plan is the cluster before and after, and each stage with what the loss of a host would do.
+// Plan renders the cluster before and after a plan, and each stage with the impact of losing each host.
 func Plan(p plan.Plan) ([]byte, error) {
 	hosts, before := p.Last().Critical(), p.Have
 	var stages []stage
