@@ -57,7 +57,7 @@ func TestCertificatesLastAsLongAsTheirAuthority(t *testing.T) {
 	c := Cert{Name: "x", Path: put(t, dir+"/x", cert), Copies: []string{put(t, dir+"/copy", cert)}, Restart: "echo >>" + dir + "/restarts"}
 	r.Certs = []Cert{c}
 	start := r.now
-	for _, month := range []int{7, 9, 16, 18, 60, 19} { // the last two: a clock that jumps, and is set right
+	for _, month := range []int{7, 9, 16, 18, 60, 19} { // the last two: the clock jumps ahead, then is corrected
 		r.now = start.AddDate(0, month, 0)
 		r.certificates(t.Context())
 		text := must(os.ReadFile(c.Copies[0]))

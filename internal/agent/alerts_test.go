@@ -22,7 +22,7 @@ func TestQueriesNameOurMetrics(t *testing.T) {
 	}
 }
 
-// TestAlerts: by Prometheus' own tool each fault fires its alert and no other.
+// TestAlerts uses promtool to check that each fault fires its own alert and no other.
 func TestAlerts(t *testing.T) {
 	testenv.Binary(t, "promtool")
 	well := map[gauge]int64{lastRound: 3600, problems: 0, certEnd: 1e6, certLife: 3e6, caEnd: 1e8,

@@ -28,8 +28,8 @@ func TestWhenASnapshotIsTakenEarly(t *testing.T) {
 	file := put(t, t.TempDir()+"/s.db", nil)
 	for name, c := range map[string]struct {
 		change func(*last)
-		start  int64 // of the history
-		own    int   // snapshots on this host, like the good one
+		start  int64 // the first revision of the history
+		own    int   // the number of snapshots like the good one on this host
 		want   bool
 	}{
 		"all is well":              {func(*last) {}, 100, 0, false},

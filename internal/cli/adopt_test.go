@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// adopt --output writes its file whole, and keeps the one that was there.
+// adopt --output writes the complete file, and backs up the previous one.
 func TestAdoptWritesItsFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "cluster.yaml")
 	var a adopting

@@ -18,9 +18,9 @@ import (
 )
 
 var (
-	// advised finds a command where a message tells the user to run one. Elsewhere, "quorate" is the subject of a sentence.
+	// advised matches a command that a message tells the user to run. Elsewhere, "quorate" is the subject of a sentence.
 	advised = regexp.MustCompile("(?:^|`|\\b(?:[Rr]un|[Ss]ee|with|[Cc]heck|then|next:|fix:|run:) )quorate ([a-z][^`;,()\n]*)")
-	// advisedFlag finds a flag that is recommended without its command.
+	// advisedFlag matches a flag that is recommended without its command.
 	advisedFlag = regexp.MustCompile(`\b(?:[Pp]ass|(apply) with|(?:or|one|host|there) with)(?: a longer)? --([a-z-]+)`)
 	flagWord    = regexp.MustCompile(`^--([a-z-]+)`)
 )

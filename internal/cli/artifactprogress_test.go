@@ -9,8 +9,7 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 )
 
-// Where there is no terminal, what begins and ends is a line, and how far it is
-// one every ten seconds; what is in the store already is no line at all.
+// Without a terminal, each start and end prints a line, and progress prints one every ten seconds. Cached artifacts print nothing.
 func TestArtifactProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
@@ -47,7 +46,7 @@ waiting for the images for systemd: another quorate is building it (4 of 4, 0.0s
 	})
 }
 
-// On a terminal one line moves, and goes on counting while nothing is heard.
+// On a terminal, one line is updated in place, and its time keeps counting between events.
 func TestArtifactLine(t *testing.T) {
 	v := &artifactView{versions: artifact.Versions{Kubernetes: "v1.36.3"}, of: 1, seen: []string{"kubernetes"}, at: time.Now(),
 		now: artifact.Event{Component: "kubernetes", What: "build", N: 3, M: 9, Elapsed: time.Minute}}

@@ -22,7 +22,7 @@ func savedAs(t *testing.T, text string) string {
 	return file
 }
 
-// byPowerShell is ASCII text as its > writes it.
+// byPowerShell encodes ASCII text as PowerShell's > operator does.
 func byPowerShell(text string) string {
 	return "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
 }
@@ -57,7 +57,7 @@ func TestSecretsAsSaved(t *testing.T) {
 	}
 }
 
-// What a person is told to use is there.
+// The addresses and flags that messages recommend are usable.
 func TestOffersWhatThereIs(t *testing.T) {
 	file, _, err := spec.Parse("c.yaml", []byte(nobodyAsked))
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Every command's help shows how it is typed, and -o means one thing.
+// Every command's help has an example, and -o has the same meaning everywhere.
 func TestHelp(t *testing.T) {
 	var walk func(*cobra.Command)
 	walk = func(c *cobra.Command) {
@@ -33,7 +33,7 @@ func TestHelp(t *testing.T) {
 	walk(Command())
 }
 
-// pflag takes a word in back-quotes for the name of the flag's value.
+// pflag treats a word in backquotes as the name of the flag's value.
 func TestFlagsHaveNoBackQuotes(t *testing.T) {
 	var walk func(*cobra.Command)
 	walk = func(c *cobra.Command) {
@@ -49,7 +49,7 @@ func TestFlagsHaveNoBackQuotes(t *testing.T) {
 	walk(Command())
 }
 
-// What people try out of habit is answered with quorate's own command.
+// Commands that users know from other tools get a pointer to quorate's equivalent.
 func TestGuessesAreAnswered(t *testing.T) {
 	for typed, want := range map[string]string{
 		"upgrade --to v1.37.0":                   "spec.kubernetes.version",
@@ -87,7 +87,7 @@ func TestGuessesAreAnswered(t *testing.T) {
 	}
 }
 
-// Every answer names commands and flags that there are, and none answers what there is.
+// Every suggestion names only commands and flags that exist, and none is for a command that exists.
 func TestAnswersAreCommands(t *testing.T) {
 	named := regexp.MustCompile("`quorate ([^`]+)`")
 	for typed, answer := range elsewhere {

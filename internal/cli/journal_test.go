@@ -24,7 +24,7 @@ func fileOf(t *testing.T, name string, addresses ...string) *spec.Cluster {
 	return file
 }
 
-// journalShown is what `quorate journal` shows of a file's cluster.
+// journalShown returns the output of `quorate journal` for a file's cluster.
 func journalShown(t *testing.T, file *spec.Cluster, id string, n int) (out []string, note string) {
 	t.Helper()
 	cmd := &cobra.Command{}
@@ -49,7 +49,7 @@ func TestJournalLinesCountWhatIsShown(t *testing.T) {
 	file := fileOf(t, "prod", "10.0.0.1")
 	j := openJournal(file, func() string { return ca1 }, origin{})
 	for range 40 {
-		j.add(event(engine.StepRun, "cp1", "start etcd", 0)) // says nothing in text
+		j.add(event(engine.StepRun, "cp1", "start etcd", 0)) // has no text output
 		j.add(event(engine.StepDone, "cp1", "start etcd", 0))
 	}
 	j.size = journalMax
@@ -66,8 +66,8 @@ func TestJournalLinesCountWhatIsShown(t *testing.T) {
 	}
 }
 
-// Two clusters of one name have two journals; a run that learns late which one it
-// works on ends up in that one's, from its first event.
+// Two clusters with the same name have separate journals. A run that learns its cluster's ID late still ends up in that cluster's
+// journal, from its first event.
 func TestJournalOfEachCluster(t *testing.T) {
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	write := func(file *spec.Cluster, ca *string, titles ...string) {
@@ -99,7 +99,7 @@ func TestJournalOfEachCluster(t *testing.T) {
 	if lines, _ = journalShown(t, second, ca1[:4], 50); len(lines) != 2 || !strings.Contains(lines[1], "a of one") {
 		t.Errorf("by its id: %q", lines)
 	}
-	// While no host answers, a run is shown after what is known of the cluster.
+	// A run in which no host responded is shown after the cluster's own entries.
 	write(second, &none, "unreached")
 	if lines, _ = journalShown(t, second, "", 50); len(lines) != 5 || !strings.Contains(lines[4], "unreached") {
 		t.Errorf("%q", lines)

@@ -37,8 +37,7 @@ import (
 	"quorate.dev/quorate/internal/util/version"
 )
 
-// fill gives each field of v a value that is not its zero, so that a golden file
-// has every field that there is.
+// fill gives each field of v a non-zero value, so that the golden files contain every field.
 func fill(v reflect.Value) {
 	if v.Type() == reflect.TypeFor[time.Time]() {
 		v.Set(reflect.ValueOf(time.Date(2026, 11, 21, 5, 16, 44, 0, time.UTC)))
@@ -76,7 +75,7 @@ func filled[T any]() T {
 	return v
 }
 
-// samples has one document of each kind.
+// samples returns one document of each kind.
 func samples() map[string]any {
 	about := plan.About{Kind: "start-etcd", Host: "cp1", Title: "start etcd", Why: "not installed", Irreversible: true, Seconds: 3}
 	p := plan.Plan{
@@ -109,7 +108,7 @@ func samples() map[string]any {
 	}
 }
 
-// Programs read these documents: a field that goes or is called otherwise shows here.
+// Other software parses these documents, so a removed or renamed field must show up here.
 func TestGoldenJSON(t *testing.T) {
 	docs, err := os.ReadFile(filepath.Join("..", "..", "docs", "json.md"))
 	if err != nil {
@@ -118,7 +117,7 @@ func TestGoldenJSON(t *testing.T) {
 	for kind, v := range samples() {
 		head := kind
 		if kind == "event" || kind == "journal" {
-			head = "" // its own kind is that of the event
+			head = "" // an event has its own kind
 		}
 		doc, err := document(head, v)
 		var got bytes.Buffer
@@ -145,7 +144,7 @@ func TestGoldenJSON(t *testing.T) {
 	}
 }
 
-// Every command takes --output but for those whose output is somebody else's, and the hidden ones for hosts, which have none.
+// Every command accepts --output, except those with a foreign output format, and the hidden ones for hosts, which have no output.
 func TestEveryCommandHasJSON(t *testing.T) {
 	raw := map[string]bool{"quorate schema": true, "quorate lab ssh": true, "quorate lab exec": true, "quorate keep rules": true,
 		"quorate keep dashboard": true, "quorate keep record": true, "quorate keep upload-keys": true}
@@ -210,7 +209,7 @@ func TestKeptLines(t *testing.T) {
 	}
 }
 
-// keptOf makes a list of pairs: a host, and where something of it is kept.
+// keptOf builds a list of backups from pairs of a host and a backup path.
 func keptOf(pairs ...string) (out []step.Kept) {
 	for i := 0; i < len(pairs); i += 2 {
 		out = append(out, step.Kept{Host: model.HostID(pairs[i]), Path: "p", At: pairs[i+1]})
@@ -218,7 +217,7 @@ func keptOf(pairs ...string) (out []step.Kept) {
 	return out
 }
 
-// paperStep is a step that only has a name.
+// paperStep is a stub step that only has a description.
 type paperStep struct{ about plan.About }
 
 func (p paperStep) About() plan.About        { return p.about }

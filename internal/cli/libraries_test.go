@@ -13,8 +13,7 @@ import (
 	"k8s.io/klog/v2"
 )
 
-// Libraries log in their own words, to stderr by default, and a person who reads
-// "request.go:1196] Unexpected error" in the middle of a plan learns nothing.
+// Libraries log to stderr by default, and "request.go:1196] Unexpected error" in the middle of a plan tells the user nothing.
 func TestLibrariesAreMute(t *testing.T) {
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -26,7 +25,7 @@ func TestLibrariesAreMute(t *testing.T) {
 	log.SetOutput(w)
 	grpclog.SetLoggerV2(grpclog.NewLoggerV2(w, w, w))
 	klog.ClearLogger()
-	klog.Error("heard before") // that it would be heard is what makes this a test
+	klog.Error("heard before") // proves that the test would see the output
 	if code := Main([]string{"version"}, strings.NewReader(""), io.Discard, w); code != 0 {
 		t.Errorf("exit code %d", code)
 	}

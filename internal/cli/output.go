@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/internal/util/plain"
 )
 
-// plainWriter strips control characters from text on its way to a terminal or a file. Output from hosts ends up in many messages, and all
+// plainWriter escapes control characters in text on its way to a terminal or a file. Output from hosts ends up in many messages, and all
 // of them pass through here, so that none can move the cursor or overwrite earlier output.
 type plainWriter struct {
 	to      io.Writer

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
-// A host that answers with escapes changes nothing on the terminal.
+// Escape sequences from a host have no effect on the terminal.
 func TestOutputIsPlain(t *testing.T) {
 	var out bytes.Buffer
 	w := &plainWriter{to: &out}
@@ -31,7 +31,7 @@ func TestOutputIsPlain(t *testing.T) {
 	}
 }
 
-// The live view moves the cursor itself; what hosts say in it does not.
+// The live view moves the cursor itself, but text from hosts inside it cannot.
 func TestLiveViewIsPlain(t *testing.T) {
 	var out bytes.Buffer
 	errOut := &plainWriter{to: &out}
@@ -53,7 +53,7 @@ func TestLiveViewIsPlain(t *testing.T) {
 	}
 }
 
-// quorate runs this program with another's stdin until it ends.
+// quorate returns a command that runs the test binary as quorate, and the buffer for its output.
 func quorate(t *testing.T, args ...string) (*exec.Cmd, *bytes.Buffer) {
 	t.Helper()
 	self, err := os.Executable()
@@ -66,8 +66,7 @@ func quorate(t *testing.T, args ...string) (*exec.Cmd, *bytes.Buffer) {
 	return cmd, &errOut
 }
 
-// A pipe that nobody writes to is refused as a file; on stdin it is waited for,
-// until SIGTERM.
+// A named pipe without a writer is rejected as a cluster file. On stdin, quorate waits for it until SIGTERM.
 func TestFileThatNeverComes(t *testing.T) {
 	fifo := filepath.Join(t.TempDir(), "fifo")
 	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
@@ -103,7 +102,7 @@ func endsBy(t *testing.T, cmd *exec.Cmd, s os.Signal) error {
 			return err
 		case <-time.After(time.Second):
 			if s != nil {
-				_ = cmd.Process.Signal(s) // it may have ended in this moment
+				_ = cmd.Process.Signal(s) // it may have just exited
 			}
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
-// three is a cluster whose hosts are "up", "stopped" (etcd does not run),
-// "alone" (it runs without a quorum), "empty" (without data), "new" (not joined yet) or "dead".
+// three returns a cluster whose hosts are "up", "stopped" (etcd is not running), "alone" (it runs without quorum), "empty" (without
+// data), "new" (not joined yet) or "dead".
 func three(words string) model.Cluster {
 	c := model.New("t")
 	for i, w := range strings.Fields(words) {
@@ -36,13 +36,13 @@ func TestQuorumLost(t *testing.T) {
 	for words, want := range map[string]bool{
 		"up up dead":              false,
 		"alone dead dead":         true,
-		"up dead dead":            false, // its reads are agreed to: the others died since
+		"up dead dead":            false, // a quorum confirmed its reads, so the others died afterwards
 		"stopped stopped dead":    false, // apply starts them
 		"stopped empty dead":      true,
 		"stopped stopped stopped": false,
-		"dead dead dead":          true, // as far as a plan goes; nobody was asked
+		"dead dead dead":          true, // for planning only; no host could be queried
 		"empty empty empty":       true,
-		"stopped new new":         false, // on the way from one to three
+		"stopped new new":         false, // growing from one to three
 		"dead new new":            true,
 	} {
 		c := three(words)

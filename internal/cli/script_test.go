@@ -23,13 +23,13 @@ func TestMain(m *testing.M) {
 	})
 }
 
-// TestScripts runs the program as people do; none needs a host that answers.
+// TestScripts runs the binary as users do. No script needs a reachable host.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:  "testdata/script",
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
 		Setup: func(e *testscript.Env) error {
-			// A key that fits nowhere.
+			// A key that no host accepts.
 			_, key, err := ed25519.GenerateKey(rand.Reader)
 			if err != nil {
 				return err
@@ -53,7 +53,7 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// strangers is an SSH server with a host key that nobody knows, which lets nobody in.
+// strangers starts an SSH server with an unknown host key that rejects every login.
 func strangers(e *testscript.Env) (port string, err error) {
 	_, key, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -88,7 +88,7 @@ func strangers(e *testscript.Env) (port string, err error) {
 	return port, err
 }
 
-// exits runs a program and wants an exit code: exits CODE PROGRAM ARGS...
+// exits runs a command and expects an exit code: exits CODE PROGRAM ARGS...
 func exits(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: exits CODE PROGRAM ARGS...")

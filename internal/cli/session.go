@@ -134,7 +134,7 @@ func (t *target) config(cmd *cobra.Command, file *spec.Cluster, h spec.Host) hos
 // maxManifest is the size limit for a pod network manifest, in bytes. The known plugins' manifests are a tenth of that.
 const maxManifest = 4 << 20
 
-// noArtifacts is the getting for commands that observe but do not plan.
+// noArtifacts provides only the versions and secrets, for commands that observe but do not plan.
 func noArtifacts(_ *cobra.Command, _ *target, file *spec.Cluster) (goal.Artifacts, error) {
 	v, err := goal.VersionsOf(file)
 	if err != nil {
@@ -173,12 +173,13 @@ func vrrpPassword(file *spec.Cluster) (string, error) {
 	return text, nil
 }
 
-// named is the getting for plans, which need only the names and versions of artifacts. It builds and downloads no binaries or images.
+// named provides only the names and versions of the artifacts, which is all that a plan needs. It builds and downloads no binaries or
+// images.
 func named(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
 	return identified(cmd, t, file, func(_ string, err error) error { return err })
 }
 
-// told is the getting for status. It is like named, but only prints a note if something such as quorate-lb is unavailable for comparison.
+// told is like named, for status: if something such as quorate-lb is unavailable for comparison, it prints a note instead of failing.
 func told(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
 	return identified(cmd, t, file, func(name string, err error) error {
 		fmt.Fprintf(cmd.ErrOrStderr(), "note: a change shown below for %s may not be a real one: %v\n", name, err)

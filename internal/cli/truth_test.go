@@ -27,13 +27,12 @@ spec:
     - {name: w1, address: 192.0.2.21, roles: [worker]}
 `
 
-// concluded are words that nobody may say of hosts that could not be asked.
+// concluded matches the conclusions that must not be drawn about hosts that could not be queried.
 var concluded = regexp.MustCompile(`(?i)has no quorum|lost (its )?quorum|is down|are down|\bDOWN\b|(server|member) (answers|responds)|` +
 	`etcd recover|out of the file|remove (it|them) from the file|quorate forget|bring .* with its disk|no control plane (node )?among`)
 
-// Whatever keeps quorate from asking, every command says that, and concludes nothing from
-// it: a missing key is no lost cluster. The reasons are those of the source, see
-// internal/truth_test.go.
+// Whatever keeps quorate from querying a host, every command reports that and concludes nothing from it: a missing key is not a lost
+// cluster. The reasons come from the source code; see internal/truth_test.go.
 func TestCouldNotAskIsNotDown(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("HOME", t.TempDir())
@@ -76,7 +75,7 @@ func TestCouldNotAskIsNotDown(t *testing.T) {
 	}
 }
 
-// fault is a reason for which a host cannot be asked.
+// fault is a reason why a host cannot be queried.
 type fault struct{ kind, text string }
 
 func (f fault) of(name string) error {
@@ -86,13 +85,13 @@ func (f fault) of(name string) error {
 	return host.Errorf(name, "%s", f.text)
 }
 
-// quiet is an error that the text of the one around it does not repeat.
+// quiet is an error that adds no text to the error that wraps it.
 type quiet struct{ error }
 
 func (quiet) Error() string   { return "" }
 func (q quiet) Unwrap() error { return q.error }
 
-// faults are those of the table in which each has its place, with samples in them.
+// faults returns the faults in testdata/faults.txt, with sample values filled in.
 func faults(t *testing.T) (out []fault) {
 	t.Helper()
 	f, err := os.Open(filepath.Join(source, "..", "testdata", "faults.txt"))
@@ -118,7 +117,7 @@ func faults(t *testing.T) (out []fault) {
 	return out
 }
 
-// source is this package's folder, for tests that work in another.
+// source is this package's directory, for tests that change the working directory.
 var source = func() string {
 	dir, err := os.Getwd()
 	if err != nil {

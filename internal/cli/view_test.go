@@ -27,7 +27,7 @@ func event(kind, host, title string, after time.Duration) engine.Event {
 		Step: &plan.About{Kind: title, Host: model.HostID(host), Title: title}}
 }
 
-// What is done on all hosts is one line; what runs is drawn below it.
+// A step that is done on all hosts becomes one line, and running steps are drawn below it.
 func TestView(t *testing.T) {
 	v := view{begun: at}
 	var stay []string
@@ -75,7 +75,7 @@ func TestView(t *testing.T) {
 	}
 }
 
-// An error leaves the program in three lines.
+// An error is printed in three lines.
 func TestExplain(t *testing.T) {
 	root := Command()
 	cmd, _, err := root.Find([]string{"apply"})
@@ -120,7 +120,7 @@ func TestExplain(t *testing.T) {
 	}
 }
 
-// A lost lock and an interruption are told as such, whatever the engine says.
+// A lost lock and an interruption are reported as such, whatever error the engine returns.
 func TestEnd(t *testing.T) {
 	lost, cancel := context.WithCancelCause(t.Context())
 	cancel(engine.LockLostError{Held: engine.Held{Host: "cp1", By: engine.Holder{Who: "eve@far"}}})
@@ -139,7 +139,7 @@ func TestEnd(t *testing.T) {
 	}
 }
 
-// What a run has begun is not "nothing", whether it ended, failed or was cut short.
+// A run that started a step never claims that nothing was changed, whether the step finished, failed or was interrupted.
 func TestTally(t *testing.T) {
 	w := &watcher{errOut: &strings.Builder{}, journal: &journal{err: errors.New("none")},
 		fails: map[string]engine.Event{}}

@@ -19,10 +19,10 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// argv is a command line as /proc has it.
+// argv formats a command line as /proc does.
 func argv(words ...string) string { return strings.Join(words, "\x00") + "\x00" }
 
-// hardened is what a control plane answers that is as it should be.
+// hardened returns the script output of a compliant control plane node.
 func hardened(at layout.Layout) map[string]string {
 	files := ""
 	for _, f := range []string{at.UnitPath(model.APIServer), at.UnitPath(model.Kubelet), at.Scheduler.Kubeconfig, at.Kubelet.Config,
@@ -44,7 +44,7 @@ func hardened(at layout.Layout) map[string]string {
 	}
 }
 
-// walk judges one host of all roles that answers so.
+// walk runs the checks on one host that has all roles and returns the given output.
 func walk(t *testing.T, answer map[string]string) Report {
 	t.Helper()
 	h := hosttest.New("cp1")
@@ -58,7 +58,7 @@ func walk(t *testing.T, answer map[string]string) Report {
 	return Run(t.Context(), layout.Systemd(), []Target{{ID: "cp1", Host: h, Roles: model.ControlPlane | model.EtcdHost}})
 }
 
-// Each thing that is wrong on a host fails its check, and no other.
+// Each misconfiguration fails its own check, and no other.
 func TestChecks(t *testing.T) {
 	at := layout.Systemd()
 	was := walk(t, hardened(at))
@@ -104,7 +104,7 @@ func TestChecks(t *testing.T) {
 	}
 }
 
-// What does not run passes nothing, and who was not asked passes nothing.
+// No check passes for a component that is not running, or for a host that could not be queried.
 func TestUnknownIsNoPass(t *testing.T) {
 	r := walk(t, map[string]string{"files": "", "sums": "", "providers": ""})
 	for _, o := range r.Checks {
@@ -123,7 +123,7 @@ func TestUnknownIsNoPass(t *testing.T) {
 	}
 }
 
-// The table is the benchmark's: its numbers in order, none missing, each with a fix.
+// The table matches the benchmark: its IDs are in order, none is missing, and each has a fix.
 func TestTable(t *testing.T) {
 	rows := map[string]int{"1.1": 21, "1.2": 30, "1.3": 7, "1.4": 2, "2": 7, "3.1": 3, "3.2": 2, "4.1": 10, "4.2": 14, "4.3": 1}
 	got, manual := map[string]int{}, 0
@@ -150,14 +150,13 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// The script runs in a shell, and judges the process that the runtime names, and
-// no other of the same name.
+// The real script inspects the process that the runtime reports, and not another with the same name.
 func TestScript(t *testing.T) {
 	testenv.Root(t)
 	at := layout.Systemd()
 	dir := t.TempDir()
 	at.Bin = t.TempDir()
-	name := "cis-" + filepath.Base(filepath.Dir(dir)) // of nobody else on this machine
+	name := "cis-" + filepath.Base(filepath.Dir(dir)) // unique on this machine
 	program := filepath.Join(dir, name)
 	sleep, err := exec.LookPath("sleep")
 	if err != nil {

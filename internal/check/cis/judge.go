@@ -82,7 +82,7 @@ func everyFile(of func(*seen) []file, good func(file) (bool, string)) judge {
 	}
 }
 
-// flag checks the value of a command-line flag. set tells good whether the flag is present.
+// flag checks a command-line flag by passing its value, and whether it is set, to good.
 func flag(c model.Component, name string, good func(value string, set bool) bool) judge {
 	return func(s *seen) (Result, string) {
 		args, runs := s.args[c]

@@ -28,7 +28,7 @@ func TestCausesAndWhatFollows(t *testing.T) {
 	}
 	late, flag := inspect.Facts{Offset: -time.Hour}, []string{"log etcd", "flag provided but not defined: -x\nUsage:\n"}
 	for _, c := range []struct {
-		want   string // check@host+what follows
+		want   string // check@host+symptoms
 		a, b   inspect.Facts
 		frames []string
 		cni    string
@@ -41,7 +41,7 @@ func TestCausesAndWhatFollows(t *testing.T) {
 		{want: "clock@+0", a: late, b: late},
 		{want: "disk@a+2 service@b+1", a: ended(true), b: ended(true), frames: []string{"disks", "/a disk 1024 12 1000 96 100\n"}},
 		{want: "disk@a+0", frames: []string{"disks", "/ 1024 9000000 10000000 9 1000\n"}},
-		{want: "", frames: []string{"run", "/run 1024 45000 47000 96 100\n"}}, // that of a small machine
+		{want: "", frames: []string{"run", "/run 1024 45000 47000 96 100\n"}}, // the /run of a small machine
 		{want: "disk@a+0", frames: []string{"run", "/run 1024 64 47000 96 100\n"}},
 		{want: "disk@a+2", a: ended(true), frames: []string{"read-only", "/var/lib/etcd\n"}},
 		{want: "runtime@a+0", frames: []string{"blocked", "127.0.0.1:34113\n"}},

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// withEndpoints is healthy, with API servers and DNS pods on a and b.
+// withEndpoints is like healthy, with API servers and DNS pods on a and b.
 func withEndpoints() judge {
 	j := healthy()
 	j.seen.Have.Hosts, j.seen.Goal.Want.Hosts = map[model.HostID]model.Host{}, map[model.HostID]model.Host{}

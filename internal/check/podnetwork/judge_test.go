@@ -21,7 +21,7 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// healthy is a cluster of the nodes a, b and c, each with a test pod, and with DNS on a.
+// healthy returns a cluster with the nodes a, b and c, each with a test pod, and with DNS on a.
 func healthy() judge {
 	file := &spec.Cluster{}
 	file.Spec.Network = spec.Network{CNI: spec.CNIBridge, PodCIDR: "10.244.0.0/16", ServiceCIDR: "10.96.0.0/12"}

@@ -19,7 +19,7 @@ var behindFirewalls = []Target{
 	{ID: "lb2", Address: "10.0.0.6", Roles: model.LoadBalancerHost, EndpointPort: "8443", PeerPort: "8404", VRRP: true},
 }
 
-// A firewall must let in those who have business there, and no others.
+// A firewall must admit the traffic that the host's roles need, and nothing else.
 func TestOpenings(t *testing.T) {
 	const pods = "10.244.0.0/16"
 	for i, want := range map[int][]opening{

@@ -23,7 +23,7 @@ func TestPluginFindings(t *testing.T) {
 		cni, mode, manifest string
 		facts               facts
 		running             bool     // the worker joins a running cluster
-		want                []string // nothing: no finding
+		want                []string // empty if no finding is expected
 	}{
 		{cni: "flannel@v0.28.4", mode: "nftables", facts: facts{"networkmanager": "active"}},
 		{cni: "flannel@v0.28.4", facts: facts{"active": "ufw"}, want: []string{"ufw allow from 10.0.0.1 to any port 8472 proto udp"}},

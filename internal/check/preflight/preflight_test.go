@@ -18,7 +18,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// sound is what a machine answers that nothing is wrong with.
+// sound returns the script output of a machine without problems.
 func sound(n int) map[string]string {
 	return map[string]string{"cpus": "4", "memory": "4000000", "hostname": fmt.Sprint("h", n), "uuid": fmt.Sprint("u", n),
 		"link": fmt.Sprintf("eth0 52:54:00:00:00:0%d 1500", n), "route": "eth0", "resolv": "10.0.0.1", "bridge": "yes",
@@ -28,7 +28,7 @@ func sound(n int) map[string]string {
 			"/var/lib/etcd 4096 4000000 9000000 90 100", "fsync": "900000", "tried": "yes", "silent": ""}
 }
 
-// machine answers as told.
+// machine returns a fake host with the given script output.
 func machine(name string, answer map[string]string) host.Host {
 	h := hosttest.New(name)
 	h.Handle(func(_ context.Context, _ host.Cmd, stdin []byte) (host.Result, error) {
@@ -43,7 +43,7 @@ func machine(name string, answer map[string]string) host.Host {
 
 const all = model.ControlPlane | model.EtcdHost
 
-// pair checks a host beside a sound one that is set up.
+// pair checks a host alongside a healthy one that is already set up.
 func pair(t *testing.T, role model.Role, change map[string]string) Report {
 	t.Helper()
 	answer := sound(2)
@@ -102,7 +102,7 @@ func TestFindings(t *testing.T) {
 	}
 }
 
-// The ways by a load balancer are tried, too.
+// The ports of load balancer hosts are tested too.
 func TestPeersOfBalancers(t *testing.T) {
 	o := Options{Layout: layout.Systemd()}
 	lb1, lb2 := Target{ID: "lb1", Address: "10.0.0.31", Roles: model.LoadBalancerHost, EndpointPort: "8443", PeerPort: "8404"},
@@ -123,7 +123,7 @@ func TestPeersOfBalancers(t *testing.T) {
 	}
 }
 
-// What cannot be seen is no finding.
+// A fact that could not be determined produces no finding.
 func TestUnknownIsNoFinding(t *testing.T) {
 	for frame, answer := range map[string]string{"cpus": "", "memory": "", "uuid": "", "link": "", "resolv": "", "bridge": "", "space": "",
 		"fsync": "", "hostname": "", "selinux": ""} {
@@ -131,20 +131,20 @@ func TestUnknownIsNoFinding(t *testing.T) {
 			t.Errorf("without %s: %+v", frame, r.Findings)
 		}
 	}
-	// The machine around a container has one identity for all of them.
+	// Containers on one machine all have its product UUID.
 	if r := pair(t, all, map[string]string{"uuid": "u1", "container": "systemd-nspawn"}); !r.OK() {
 		t.Errorf("%+v", r.Findings)
 	}
 }
 
-// Room that etcd's data has taken already is not asked for once more.
+// The space that etcd's data already uses is not required again.
 func TestGrownEtcd(t *testing.T) {
 	if r := pair(t, all, map[string]string{"space": "/var/lib/etcd 4096 2200000 9000000 90 100", "etcd": "4000000"}); !r.OK() {
 		t.Errorf("%+v", r.Findings)
 	}
 }
 
-// Who uses no nftables, or the host's own nft, may have any.
+// Versions do not matter to a host that does not use nftables, or whose kube-proxy uses the host's own nft.
 func TestVersionsThatDoNotMatter(t *testing.T) {
 	for _, c := range []struct {
 		of            Target
@@ -163,7 +163,7 @@ func TestVersionsThatDoNotMatter(t *testing.T) {
 	}
 }
 
-// Commands are installed, unless the host has nothing to install them with.
+// Missing commands are a finding only if the host has no package manager.
 func TestCommands(t *testing.T) {
 	for installer, want := range map[string]string{"/usr/bin/dnf": "", "": "nft, ss missing"} {
 		got := judge(Target{ID: "cp1", Roles: all, Lacks: []string{"nft", "ss"}},
@@ -174,7 +174,7 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// A worker blocks nobody, needs no second processor, and no room for etcd.
+// A worker never blocks a plan, and needs neither a second CPU nor space for etcd.
 func TestWorker(t *testing.T) {
 	r := pair(t, model.Worker, map[string]string{"cpus": "1", "bridge": "no", "memory": "900000"})
 	var got []string
@@ -186,7 +186,7 @@ func TestWorker(t *testing.T) {
 	}
 }
 
-// Hosts that are set up are judged only when none is new.
+// Existing hosts are checked only if there are no new ones.
 func TestOldHosts(t *testing.T) {
 	answer := sound(1)
 	answer["cpus"] = "1"
@@ -206,7 +206,7 @@ func TestOldHosts(t *testing.T) {
 	}
 }
 
-// The scripts say of this machine what it is, and leave nothing behind.
+// The scripts describe this machine correctly, and leave nothing behind.
 func TestScripts(t *testing.T) {
 	testenv.Binary(t, "ip")
 	dir := t.TempDir()
@@ -224,7 +224,7 @@ func TestScripts(t *testing.T) {
 	if left, err := os.ReadDir(dir); len(left) > 0 || err != nil {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
-	// A port where nobody listens refuses, which is fine.
+	// A closed port refuses the connection, which is fine.
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -243,7 +243,7 @@ func TestScripts(t *testing.T) {
 	}
 }
 
-// Which ports a host must reach follows from what both are for.
+// The ports that a host must reach follow from the roles of both hosts.
 func TestPeers(t *testing.T) {
 	targets := []Target{{ID: "cp1", Address: "1", Roles: all}, {ID: "cp2", Address: "2", Roles: all},
 		{ID: "w1", Address: "3", Roles: model.Worker}, {ID: "e1", Address: "4", Roles: model.EtcdHost}}

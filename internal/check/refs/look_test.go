@@ -23,7 +23,7 @@ import (
 
 func encode(b []byte) string { return base64.StdEncoding.EncodeToString(b) }
 
-// certificate is a server's, as PEM.
+// certificate returns a server certificate as PEM.
 func certificate(t *testing.T, names []string, ips ...string) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -41,8 +41,7 @@ func certificate(t *testing.T, names []string, ips ...string) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 }
 
-// The script itself, on files of a test's own: each kind of place is found, a
-// pipe holds up nothing, and no secret leaves.
+// The real script, run on temporary files, finds each kind of reference, does not block on a named pipe, and leaks no secret.
 func TestLook(t *testing.T) {
 	root := t.TempDir()
 	at := layout.Systemd()
@@ -99,7 +98,7 @@ func TestLook(t *testing.T) {
 	}
 }
 
-// A host that names addresses without an end is cut short, and that is said.
+// The output of a host with too many addresses is truncated, and the report says so.
 func TestEndlessWords(t *testing.T) {
 	root := t.TempDir()
 	at := layout.Systemd()

@@ -18,7 +18,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// prod is a cluster of cp1, cp2 and w1; cp3 has left it.
+// prod returns a cluster of cp1, cp2 and w1, from which cp3 was removed.
 func prod() Cluster {
 	return Cluster{
 		Endpoint: "api.prod.example:8443",
@@ -35,7 +35,7 @@ func prod() Cluster {
 func TestStale(t *testing.T) {
 	for name, at := range map[string]struct {
 		m    Mention
-		want string // a part of why; "": it is not stale
+		want string // a substring of the reason; "" if it is not stale
 	}{
 		"the address of one that left":      {Mention{Name: "10.0.0.13", Port: "22"}, "cp3 left the cluster"},
 		"the same, IPv6 in another form":    {Mention{Name: "FD00:0::13"}, "cp3 left"},
@@ -59,7 +59,7 @@ func TestStale(t *testing.T) {
 			t.Errorf("%s: %q, want %q", name, got, at.want)
 		}
 	}
-	// A host that came back under its name, at another address.
+	// A host that came back with the same name at another address.
 	c := prod()
 	c.Live["cp3"] = true
 	if c.stale(Mention{Name: "cp3"}) != "" || c.stale(Mention{Name: "cp3.prod.example"}) != "" || c.stale(Mention{Name: "10.0.0.13"}) == "" {
@@ -114,7 +114,7 @@ func TestMentions(t *testing.T) {
 	}
 }
 
-// kubeconfig of a cluster with this CA.
+// kubeconfig returns a kubeconfig with the given server and CA.
 func kubeconfig(server, ca string) string {
 	text := "apiVersion: v1\nkind: Config\nclusters:\n- name: c\n  cluster:\n    server: " + server + "\n"
 	if ca != "" {
@@ -123,7 +123,7 @@ func kubeconfig(server, ca string) string {
 	return text
 }
 
-// A kubeconfig of another cluster is nobody's business.
+// A kubeconfig for another cluster is ignored.
 func TestServers(t *testing.T) {
 	for name, at := range map[string]struct{ server, ca, why string }{
 		"ours, one that left":     {"https://10.0.0.13:6443", "our CA", "cp3 left"},
@@ -142,7 +142,7 @@ func TestServers(t *testing.T) {
 	}
 }
 
-// api answers by path.
+// api is a fake API that responds by path.
 type api map[string]any
 
 func (a api) Raw(_ context.Context, path string, params map[string]string) ([]byte, error) {

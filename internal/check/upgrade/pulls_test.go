@@ -31,7 +31,7 @@ func TestPulls(t *testing.T) {
 	g := &goal.Goal{File: &spec.Cluster{}, Layout: layout.Kubeadm(), Hosts: map[model.HostID]*goal.Host{}}
 	ob := &observe.Observation{Goal: g, Have: model.New("t")}
 	g.File.Spec.Adopted = &spec.Adopted{ImageRepository: "kubesphere"}
-	fakes := map[model.HostID]*hosttest.Fake{} // they connect nowhere but to the mirror
+	fakes := map[model.HostID]*hosttest.Fake{} // they can connect only to the mirror
 	for _, id := range []model.HostID{"cp1", "w1", "w2", "w3", "w4"} {
 		g.Hosts[id], fakes[id] = &goal.Host{Node: topology.Node{ControlPlane: id == "cp1"}}, hosttest.New(string(id))
 		ob.Have.Put(id, model.Host{Roles: model.Worker, Reached: model.Is(id != "w4")})

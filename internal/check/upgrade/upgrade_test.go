@@ -22,7 +22,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// whole is a control plane and a worker of v1.34.3, with a file that says v1.35.4.
+// whole returns a healthy control plane node and worker at v1.34.3, with a file that specifies v1.35.4.
 func whole() *observe.Observation {
 	ob := &observe.Observation{Have: model.New("prod"), Goal: &goal.Goal{File: &spec.Cluster{}, Hosts: map[model.HostID]*goal.Host{}}}
 	ob.Goal.File.Spec.Kubernetes.Version, ob.API.Nodes = "v1.35.4", map[model.HostID]kubeapi.NodeStatus{}
@@ -39,7 +39,7 @@ func whole() *observe.Observation {
 	return ob
 }
 
-// answers are the items of lists, by the last word of their paths; they come on a second page.
+// answers holds the items of lists, keyed by the last element of their path. They are served on a second page.
 type answers map[string]string
 
 func (a answers) get(_ context.Context, _ model.HostID, at string, params map[string]string) ([]byte, error) {
@@ -61,12 +61,12 @@ func (a answers) on(id model.HostID) host.Host {
 	return h
 }
 
-// evict refuses with the text of "refused" for good, or with that of "postponed" for now.
+// evict refuses permanently with the text under "refused", or temporarily with the text under "postponed".
 func (a answers) evict(context.Context, model.HostID, kubeapi.Pod) (kubeapi.Refusal, error) {
 	return kubeapi.Refusal{Reason: a["refused"] + a["postponed"], Temporary: a["refused"] == ""}, nil
 }
 
-// hash is a member's sum and compaction, as "hash HOST" has them.
+// hash returns a member's hash and compaction revision from the entry "hash HOST".
 func (a answers) hash(_ context.Context, of model.HostID, _ int64) (h etcd.Hash, err error) {
 	_, err = fmt.Sscan(cmp.Or(a["hash "+string(of)], "1 1"), &h.Sum, &h.Compacted)
 	return h, err
@@ -113,7 +113,7 @@ func joined(version string) func(*observe.Observation) {
 	return func(ob *observe.Observation) { ob.API.Nodes["old"] = kubeapi.NodeStatus{Name: "old", Version: version} }
 }
 
-// theirs is a component that others have set up on a host with control groups of version 1.
+// theirs adds an adopted component to a host with cgroup v1.
 func theirs(v model.Component, want service.Service, is service.State) func(*observe.Observation) {
 	return func(ob *observe.Observation) {
 		is.Installed, is.Up, ob.Goal.Hosts["w1"].Services[v] = true, true, &want
@@ -140,7 +140,7 @@ var findings = map[string]struct {
 	to     string
 	api    answers
 	change func(*observe.Observation)
-	want   string // the beginning of the one finding
+	want   string // a prefix of the only finding
 }{
 	"ready":                 {},
 	"two minors":            {to: "v1.36.3"},

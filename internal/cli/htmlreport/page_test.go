@@ -18,10 +18,10 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// typed is what somebody has written into a name or a message.
+// typed is markup that someone has put into a name or a message.
 const typed = `<b id="typed">"x" & </title></style><script>y</script>`
 
-// shown is what a browser makes of pages: their text, and each bar with its place and width in per cent of its track.
+// shown returns what a browser renders for pages: their text, and each bar's position and width in percent of its track.
 func shown(t *testing.T, pages ...[]byte) []string {
 	browser := testenv.Binary(t, "chromium")
 	all := `<body onload="document.body.textContent = [...document.querySelectorAll('iframe')].map(f => f.contentDocument).map(d =>
@@ -43,7 +43,7 @@ func shown(t *testing.T, pages ...[]byte) []string {
 	return texts[1:]
 }
 
-// restart is a step that takes one member of etcd away for a while.
+// restart is a step that takes one etcd member down for a while.
 type restart struct{ drill.Fault }
 
 func (r restart) About() plan.About      { return plan.About{Host: r.Host, Title: typed} }

@@ -62,7 +62,7 @@ func manifest(image string, command ...string) string {
 		"  - {name: k8s-certs, hostPath: {path: /etc/kubernetes/pki}}\n  - {name: extra, hostPath: {path: /srv/extra}}\n"
 }
 
-// lone is a single control plane node with an unreachable worker.
+// lone returns a cluster with a single control plane node and an unreachable worker.
 func lone(t *testing.T) Survey {
 	t.Helper()
 	apiserver := []string{"kube-apiserver", "--advertise-address=10.0.0.11", "--event-ttl=2h", "--profiling=false", "--secure-port=6443",

@@ -21,8 +21,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
-// A new control plane with one processor blocks a plan until that is ignored; one
-// that is set up is not even asked.
+// A new control plane node with one CPU blocks a plan unless that check is ignored. An existing one is not even queried.
 func TestNewHostsAreChecked(t *testing.T) {
 	file, _, err := spec.Parse("t.yaml", []byte(`apiVersion: quorate.dev/v1alpha1
 kind: Cluster
@@ -78,7 +77,7 @@ spec:
 	}
 }
 
-// An outage must be agreed to by name, and it is said what would be down.
+// An outage must be accepted explicitly, and the error says what would be down.
 func TestAcceptable(t *testing.T) {
 	p := plan.Plan{Stages: []plan.Stage{
 		{Risk: plan.Exposed, Reasons: []string{"EXPOSED: x"}},

@@ -166,7 +166,7 @@ func TestRestartDependsOnLastStart(t *testing.T) {
 	}
 }
 
-// Pods fail over quickly only if the probing node's quorate-lb says that they do.
+// Pods fail over quickly only if the probing node's quorate-lb reports that they do.
 func TestPodPredictionsFollowTheNode(t *testing.T) {
 	for _, c := range []struct {
 		name, state string

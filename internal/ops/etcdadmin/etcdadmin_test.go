@@ -76,7 +76,7 @@ func TestOrder(t *testing.T) {
 		learner model.HostID
 		only    model.HostID
 		outage  bool
-		want    string // the order, or what the refusal says
+		want    string // the order, or the text of the refusal
 	}{
 		{n: 3, want: "cp1 cp3 cp2"},
 		{n: 3, only: "cp2", want: "cp2"},
@@ -131,7 +131,7 @@ func TestSpace(t *testing.T) {
 		g.Hosts["cp1"].(*hosttest.Fake).Handle(func(_ context.Context, _ host.Cmd, stdin []byte) (host.Result, error) {
 			res, err := hosttest.Framed(stdin, "output", "/snap 1024 "+free+" 9 9 9\n")
 			res.Stdout = append([]byte("/ 1024 99999999 9 9 9\n"), res.Stdout...)                   // what .bashrc prints
-			return host.Result{Stdout: append(res.Stdout, "bye, all of you, said sshrc\n"...)}, err // and a trap of its own
+			return host.Result{Stdout: append(res.Stdout, "bye, all of you, said sshrc\n"...)}, err // and its exit trap
 		}, "sh")
 		if space, err := g.space(t.Context(), "cp1"); (err == nil && space.Require(100<<20) == nil) != ok {
 			t.Errorf("%s KiB free: %v", free, err)
@@ -165,7 +165,7 @@ func TestSource(t *testing.T) {
 	if at, err := g.Source("cp2"); err == nil {
 		t.Errorf("from a host that cannot be reached: %s", at)
 	}
-	// Without a leader one must be named.
+	// Without a leader, a host must be named.
 	for id, st := range g.Seen.Etcd.Status {
 		st.Leader = 0
 		g.Seen.Etcd.Status[id] = st

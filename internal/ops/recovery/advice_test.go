@@ -15,7 +15,7 @@ import (
 
 func spell(name string) string { return "quorate " + name }
 
-// damaged is a cluster in which the databases of some members are corrupt.
+// damaged returns a cluster in which the databases of some members are corrupt.
 func damaged(planes string, ids ...model.HostID) *observe.Observation {
 	truth := steptest.Made(planes, "w1")
 	ob := &observe.Observation{Shared: &pki.Shared{}, Facts: map[model.HostID]inspect.Facts{}}

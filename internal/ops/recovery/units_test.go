@@ -21,7 +21,7 @@ const handWritten = `  controlPlaneEndpoint: api.example.com:6443
     addresses: {cp1: 192.0.2.1}
 `
 
-// savedUnits is cp1 with units that start these binaries, by component.
+// savedUnits returns the backup of cp1, with units that start the given binaries, by component.
 func savedUnits(other map[string]string) files.Host {
 	h := files.Host{Name: "cp1", Address: "192.0.2.1", Units: map[string]files.Unit{}, Tree: files.Tree{Files: map[string]files.File{}}}
 	binaries := map[string]string{}

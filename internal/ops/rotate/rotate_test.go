@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
-// TestRotationOnPaper cuts a rotation after every step: it goes on to the same end without a
-// risk, no two API servers are two generations apart, and no key turns without a control plane.
+// TestRotationOnPaper interrupts a simulated rotation after every step. It must resume safely to the same end, no two API servers may be
+// two generations apart, and no key may advance while a control plane node is unreachable.
 func TestRotationOnPaper(t *testing.T) {
 	want := steptest.Want("cp1 cp2 cp3", "w1")
 	for key, end := range map[model.Key]model.Generation{model.EncryptionKey: 3, model.ServiceAccountKey: 2} {

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// What people read comes from the values that configure checks and pings.
+// The reported times come from the values that configure the health checks and pings.
 func TestBalancerText(t *testing.T) {
 	const election = "; if it was the etcd leader, the election takes up to 2 s, and writes sent during it "
 	for _, c := range []struct {

@@ -10,8 +10,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// A former endpoint is free to go only when nobody is connected to it and nobody is told to
-// use it.
+// A former endpoint can be retired only if no client is connected to it or configured to use it.
 func TestFormerEndpoint(t *testing.T) {
 	const old = "old.example.com:9443"
 	for name, at := range map[string]struct {
@@ -46,7 +45,7 @@ func TestFormerEndpoint(t *testing.T) {
 	}
 }
 
-// What keeps clients from the endpoint is told, also where it is no unit of the file.
+// Problems that keep clients from the endpoint are reported, even if no managed unit shows them.
 func TestClients(t *testing.T) {
 	o := observation(t)
 	name := o.Goal.File.EndpointHost()
@@ -69,7 +68,7 @@ func TestClients(t *testing.T) {
 	}
 }
 
-// Certificates that were issued together have one line, and people's kubeconfigs are named.
+// Certificates that were issued together share one line, and users' kubeconfigs are named.
 func TestAllExpired(t *testing.T) {
 	o := observation(t)
 	f := o.Facts["cp1"]
@@ -94,7 +93,7 @@ func TestNodeSaysWhyNotReady(t *testing.T) {
 	}
 }
 
-// Members that run and gave no answer to quorate may serve others.
+// Running members that did not respond to quorate may still be serving others.
 func TestMuteEtcdIsNotWithoutQuorum(t *testing.T) {
 	o := observation(t)
 	o.Have.Edit("cp1", func(h *model.Host) { h.Etcd.Healthy = model.Unknown[bool]("no answer in time") })

@@ -23,7 +23,7 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// resigned is a CA with the same name and key that was signed yesterday, and expires in some days.
+// resigned returns a CA certificate with the same name and key that was signed yesterday, and expires in the given number of days.
 func resigned(ca pki.Signer, days int) []byte {
 	pair := must(tls.X509KeyPair(ca.Cert, ca.Key))
 	c := pair.Leaf
@@ -31,7 +31,7 @@ func resigned(ca pki.Signer, days int) []byte {
 	return pki.PEM(&x509.Certificate{Raw: must(x509.CreateCertificate(rand.Reader, c, c, c.PublicKey, pair.PrivateKey))})
 }
 
-// leaf is a certificate with a lifetime that has some days left.
+// leaf returns a certificate with the given lifetime and remaining days.
 func leaf(of pki.Shared, lifetime, left int) []byte {
 	cert, _, err := pki.Issue(of, pki.Cert{Issuer: pki.KubernetesCA, CommonName: "x", Client: true, Days: lifetime},
 		now.AddDate(0, 0, left-lifetime))

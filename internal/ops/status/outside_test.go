@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// outsideObservation is of a cluster behind somebody else's load balancer.
+// outsideObservation returns an observation of a cluster behind an external load balancer.
 func outsideObservation(t *testing.T) *observe.Observation {
 	t.Helper()
 	file, _, err := spec.Parse("prod.yaml", spec.Init("prod"))
@@ -32,8 +32,8 @@ func outsideObservation(t *testing.T) *observe.Observation {
 	return &observe.Observation{Goal: g}
 }
 
-// Somebody else's load balancer: what it needs, and from where it leads to an API
-// server. What could not be tried is no problem of its.
+// For an external load balancer, status reports its requirements, and the hosts from which it reaches an API server. A test that could
+// not be run is not a problem.
 func TestOutside(t *testing.T) {
 	ob := outsideObservation(t)
 	ob.Tried = map[model.HostID]observe.Tried{"cp1": {Answers: true},
@@ -75,7 +75,7 @@ func TestOutside(t *testing.T) {
 	}
 }
 
-// While the name leads to quorate's own on some hosts, that is what is said of them.
+// While the name still resolves to quorate's own load balancer on some hosts, status says so.
 func TestOutsideInTransit(t *testing.T) {
 	ob := outsideObservation(t)
 	ob.Tried = map[model.HostID]observe.Tried{"cp1": {Answers: true}, "cp2": {Answers: true, Past: true},

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// A node that could not be queried is not said to have slow failover, and only one that reports a failure gets a note.
+// A node that could not be queried is not reported as having slow failover, and only one that reports a failure gets a note.
 func TestPodFailover(t *testing.T) {
 	reports := func(state, reason string) inspect.Facts {
 		return inspect.Facts{Balancer: inspect.Balancer{Service: inspect.ServiceFailover{State: state, Reason: reason}}}

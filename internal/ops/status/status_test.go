@@ -119,7 +119,7 @@ func TestTolerance(t *testing.T) {
 	}{
 		{nil, "tolerates the loss of any one host"},
 		{[]model.HostID{"cp1"}, "losing cp2 or cp3 stops etcd; cp1, which could not be queried, counts as down here"},
-		{[]model.HostID{"cp1", "cp2"}, "it is not known whether the control plane works"}, // nor does cp3 say that etcd has no quorum
+		{[]model.HostID{"cp1", "cp2"}, "it is not known whether the control plane works"}, // cp3 does not report a lost quorum either
 	} {
 		have := o.Have.Clone()
 		for _, id := range c.lose {
@@ -140,7 +140,7 @@ func lose(o *observe.Observation, id model.HostID) {
 	delete(o.Etcd.Status, id)
 }
 
-// observation is of a cluster that is as its file wants it.
+// observation returns an observation of a cluster that matches its file.
 func observation(t *testing.T) *observe.Observation {
 	t.Helper()
 	file, _, err := spec.Parse("prod.yaml", bytes.Replace(spec.Init("prod"), []byte(release.Default), []byte("v1.36.3"), 1))
@@ -193,7 +193,7 @@ func golden(t *testing.T, name, got string) {
 	goldentest.Check(t, "testdata/"+name, got)
 }
 
-// etcd on its own: who is down and why, alarms by host, and the last line.
+// The etcd report shows which members are down and why, the alarms by host, and the closing summary.
 func TestEtcd(t *testing.T) {
 	for name, change := range map[string]func(*observe.Observation){
 		"etcd-healthy": func(*observe.Observation) {},

@@ -30,8 +30,8 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// stopped is a control plane whose etcd has written keys and values, in this order; an
-// empty value is a deletion. after is called when a command has run there.
+// stopped returns a control plane node whose stopped etcd has written the keys and values in history, in order. An empty value is a
+// deletion. after is called whenever a command has run on the host.
 func stopped(t *testing.T, after func(db string), history ...string) Source {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "member/snap/db")

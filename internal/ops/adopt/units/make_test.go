@@ -98,7 +98,7 @@ func TestFile(t *testing.T) {
 		second := maps.Clone(all)
 		maps.Copy(second, more)
 		c := Find(t.Context(), []host.Host{master(t, "cp1", "10.0.0.11", all), master(t, "cp2", "10.0.0.12", second)}, nil, nil)
-		c.NodesErr, c.Version = "", "v1.36.3" // as an API server says it
+		c.NodesErr, c.Version = "", "v1.36.3" // as an API server reports it
 		text, err := c.File(Options{SSH: spec.SSH{User: "root"}, Now: time.Unix(1800000000, 0)})
 		return string(text), err
 	}
@@ -121,7 +121,7 @@ func TestFile(t *testing.T) {
 	}
 }
 
-// The key of the authority may lie on the operator's machine only.
+// The CA key may exist only on the operator's machine.
 func TestFileWithCAKey(t *testing.T) {
 	shared, err := pki.NewShared(pki.Options{KeyAlgorithm: pki.RSA2048})
 	if err != nil {
@@ -141,7 +141,7 @@ func TestFileWithCAKey(t *testing.T) {
 	}
 }
 
-// A unit that fails is the cluster's only where expired certificates explain that.
+// A failing unit counts as part of the cluster only if expired certificates explain the failure.
 func TestUnitsThatFail(t *testing.T) {
 	for now, want := range map[string]bool{"1800000000": false, "2200000000": true} {
 		h := master(t, "cp1", "10.0.0.11", map[string]string{"now": now, "kubernetes": pemOf(t, "kubernetes", false),

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 )
 
-// A kubeconfig leaves its host without secrets, and can be read in any style.
+// A kubeconfig is redacted before it leaves its host, and stays readable in any YAML style.
 func TestRedactedKubeconfigs(t *testing.T) {
 	_, function, _ := strings.Cut(filesScript, "redacted() {")
 	function, _, _ = strings.Cut(function, "\n}\n")

@@ -22,7 +22,7 @@ import (
 	"quorate.dev/quorate/internal/node/host/hosttest"
 )
 
-// The files of testdata are those that test/foreign/binary.sh writes.
+// file reads a file from testdata. Those files are the ones that test/foreign/binary.sh writes.
 func file(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", name))
@@ -50,8 +50,7 @@ func pemOf(t *testing.T, name string, ca bool) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 }
 
-// master answers as a host of the hand-made cluster; more are parts instead of
-// those that it has.
+// master returns a fake control plane node of the hand-built cluster. more overrides parts of its script output.
 func master(t *testing.T, name, address string, more map[string]string) host.Host {
 	own := func(text string) string { return strings.ReplaceAll(text, "=10.0.0.11 ", "="+address+" ") }
 	argv := base64.StdEncoding.EncodeToString([]byte("/opt/k8s/bin/kube-scheduler\x00--leader-elect=true\x00--kubeconfig\x00" +
@@ -173,7 +172,7 @@ func TestFindings(t *testing.T) {
 	}
 }
 
-// A password on a command line is not told.
+// A password on a command line is not reported.
 func TestSecrets(t *testing.T) {
 	more := map[string]string{"ca": pemOf(t, "ca", true), "kubernetes": pemOf(t, "kubernetes", false),
 		"file /etc/systemd/system/kube-scheduler.service": "[Service]\n" +
