@@ -22,7 +22,7 @@ type backend struct {
 	back   atomic.Int64 // when it last recovered, in Unix nanoseconds; 0 if never
 	failed atomic.Bool  // its sessions were reset, or closed because it has lost etcd, and it has not been ready since
 	view   atomic.Pointer[health.View]
-	tries  atomic.Int64 // attempts and sessions
+	tries  atomic.Int64 // connection attempts in progress, plus sessions
 
 	counts   Counts
 	checks   checks
@@ -44,7 +44,7 @@ func (b *backend) watched(mode health.Mode) check.Watched {
 	return check.Watched{Backend: *b.conf.Load(), Key: b.key, Mode: mode}
 }
 
-// tierOf ranks a backend for selection. Strict ways never use a backend that has not identified itself.
+// tierOf ranks a backend for selection. If strict is set, as it is for etcd, a backend that has not identified itself is never used.
 func tierOf(v health.View, preferred, strict bool) int32 {
 	switch {
 	case v.State == health.Barred || v.Mode == health.Left || strict && !v.Known:
@@ -71,7 +71,7 @@ type list struct {
 	n           int
 }
 
-// add returns the session to evict if the list now has more than most; 0 means no limit.
+// add appends s. If the list then has more than most sessions, it removes and returns the oldest. A most of 0 means no limit.
 func (l *list) add(s *session, most int) (oldest *session) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -17,15 +17,15 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Every is how often rates are sampled and removed backends are cleaned up.
+// Every is the interval at which rates are sampled and removed backends are cleaned up.
 const Every = time.Second
 
-// Balancer runs all ways of one process.
+// Balancer runs all ways of one process. A way is an entry of the configuration: listen addresses, a health check and backends.
 type Balancer struct {
 	log *slog.Logger
 
 	applying sync.Mutex // held for the whole of Apply, Drain and Close
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	ways     []*way
 	file     config.File
 	digest   string
@@ -183,8 +183,7 @@ func (b *Balancer) Changed() <-chan struct{} {
 	return b.changed
 }
 
-// Drain stops accepting, and returns when the last session has ended or ctx is
-// done.
+// Drain stops accepting connections, and returns when the last session has ended or ctx is done.
 func (b *Balancer) Drain(ctx context.Context) {
 	b.applying.Lock()
 	defer b.applying.Unlock()

@@ -9,7 +9,7 @@ type candidate struct {
 	share    float64 // its fraction of new connections during slow start; 1 afterwards
 }
 
-// Tiers, best first. A way whose checks are strict stops at tierNotReady.
+// Tiers rank backends, best first. A way for etcd uses no tier worse than tierNotReady.
 const (
 	tierPreferred = iota
 	tierReady

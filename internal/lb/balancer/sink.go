@@ -23,7 +23,7 @@ func (w *way) retier() {
 	}
 }
 
-// Checked applies the results of the health checks.
+// Checked applies the results of the health checks. It implements [check.Sink].
 func (w *way) Checked(views []health.View, do health.Do, lags int) {
 	w.mu.Lock()
 	asked := true
@@ -86,7 +86,7 @@ func (w *way) backend(k string) *backend {
 	return w.byKey(k)
 }
 
-// Answered records a check's latency.
+// Answered records a check's latency. It implements [check.Sink].
 func (w *way) Answered(k string, a health.Answer, took time.Duration) {
 	if b := w.backend(k); b != nil {
 		b.checks.add(took, a.Result == health.OK)

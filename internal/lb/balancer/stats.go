@@ -95,7 +95,7 @@ type BackendView struct {
 	Counts    *Counts
 }
 
-// Change is a backend's state change, and its way.
+// Change is a backend's state change, with the name of its way.
 type Change struct {
 	Way string
 	health.Change

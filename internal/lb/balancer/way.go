@@ -19,18 +19,17 @@ import (
 const (
 	// acceptors is how many listeners share each address.
 	acceptors = 2
-	// settleTime is how long the handshakes in flight may take when a listener
-	// closes (Listener.Yield).
+	// settleTime is how long a closing listener waits for handshakes in flight (see Listener.Yield).
 	settleTime = time.Second
 )
 
-// way routes connections from listeners to backends.
+// way is one entry of the configuration's ways. It routes connections from its listeners to its backends.
 type way struct {
 	name    string
 	log     *slog.Logger
 	changed func(Change)
 
-	backends    atomic.Pointer[[]*backend] // to choose from
+	backends    atomic.Pointer[[]*backend] // those that may get new connections
 	limit       atomic.Int64
 	slowStart   atomic.Int64
 	strict      atomic.Bool
@@ -132,7 +131,8 @@ func (w *way) commit(p prepared, limit int64, drain time.Duration) {
 	w.relisten(p)
 }
 
-// take stores the new values. The watcher calls back, so it is told only after the lock is released.
+// take stores the new configuration, and returns the plan for the watcher. The watcher calls back into w, so it must be given the plan
+// after the lock is released.
 func (w *way) take(p prepared, limit int64, drain time.Duration) check.Plan {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -167,7 +167,7 @@ func (w *way) take(p prepared, limit int64, drain time.Duration) check.Plan {
 func (w *way) plan() check.Plan {
 	shedOver := 5 * time.Second
 	if w.conf.Check.Kind == config.KindEtcd {
-		shedOver = 500 * time.Millisecond // a handful of connections
+		shedOver = 500 * time.Millisecond // there are only a few connections
 	}
 	p := check.Plan{Ask: w.ask, Settings: health.Settings{
 		Interval: w.conf.Interval(), Timeout: w.conf.Check.Timeout.Std(), Grace: w.conf.Check.Grace.Std(),
@@ -199,7 +199,7 @@ func (w *way) relisten(p prepared) {
 		for _, l := range all {
 			go func() {
 				w.awaitFirstChecks(patience)
-				_ = l.Accept(w.accept, w.logLimited) // until it is closed
+				_ = l.Accept(w.accept, w.logLimited) // runs until the listener is closed
 			}()
 		}
 	}

@@ -18,7 +18,7 @@ import (
 	"quorate.dev/quorate/internal/lb/health"
 )
 
-// GiveUp is the time limit of a check. It exceeds the timeout in package health, so that a late response is still recorded.
+// GiveUp returns the time limit of a check. It exceeds the timeout in package health, so that a late response is still recorded.
 func GiveUp(c config.Check) time.Duration { return max(2*time.Second, 2*c.Timeout.Std()) }
 
 // A Checker checks one backend. Its methods are safe for concurrent use.

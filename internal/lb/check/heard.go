@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// conns are the open connections of one asker.
+// conns is the set of a checker's open connections.
 type conns struct {
 	mu  sync.Mutex
 	all map[net.Conn]bool

@@ -74,7 +74,7 @@ func (l *link) supersede(giveUp time.Duration) {
 	l.retire()
 }
 
-// close reports whether the link was already closed.
+// close closes the link's connections, and reports whether the link was already closed.
 func (l *link) close() (before bool) {
 	l.retire()
 	l.mu.Lock()

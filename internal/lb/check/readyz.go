@@ -18,7 +18,7 @@ const (
 	// allows anonymous requests and is exempt from priority and fairness
 	// (https://kubernetes.io/docs/reference/using-api/health-checks/).
 	livezPath = "/livez?exclude=etcd"
-	// maxBody limits the bytes that are read of a response.
+	// maxBody limits how much of a response is read.
 	maxBody = 8 << 10
 )
 
@@ -60,7 +60,7 @@ func (r readyzReader) read(resp *http.Response, _ config.Backend) health.Answer 
 	}
 }
 
-// failedChecks are the names that an API server marks with [-].
+// failedChecks returns the names of the checks that an API server marks with [-].
 func failedChecks(text string) (names []string) {
 	for line := range strings.Lines(text) {
 		if rest, is := strings.CutPrefix(line, "[-]"); is {

@@ -17,14 +17,14 @@ type Sink interface {
 	Answered(key string, a health.Answer, took time.Duration)
 }
 
-// Plan is what a Watcher watches.
+// Plan lists the backends that a Watcher checks, and how it checks them.
 type Plan struct {
 	Settings health.Settings
 	Ask      Factory
 	Backends []Watched
 }
 
-// Watched is one backend. Its key is unique, even if an earlier backend had the same name.
+// Watched is a backend in a Plan. Its Key is unique, even if an earlier backend had the same name.
 type Watched struct {
 	config.Backend
 	Key  string

@@ -19,7 +19,7 @@ type down struct {
 	to     State
 	reason string
 	since  time.Time // another backend must have passed a check sent at or after this time
-	settle bool      // the cause may be our own network; see provesNetwork
+	settle bool      // the cause may be the local network; see provesNetwork
 	stands bool      // only new connections fail, so its sessions may continue
 	ends   bool      // reset its sessions now, although it is merely unready
 }
@@ -37,23 +37,23 @@ type backend struct {
 	open    []pending     // oldest first
 	alive   time.Time     // when the latest check that got a response was sent
 	heard   time.Time     // the server's last sign of life
-	reached time.Time     // the same for its host, which may accept connections for a hung server
+	reached time.Time     // the host's last sign of life; it may accept connections for a hung server
 	slowest time.Duration // decaying maximum latency on persistent connections, without handshakes
-	ready   time.Time     // the same for readiness checks
+	ready   time.Time     // like alive, but for readiness checks only
 	goods   []good        // newest last; cleared by a failed check
 	broken  int           // consecutive broken connections
 	count   int           // checks sent
 	next    time.Time     // when the next check is due
 	stands  bool          // Gone, but its sessions may continue
 	cutOff  bool          // its latest response was that it has lost etcd
-	doubted time.Time     // until then, ignore that it reports ready, because of
-	doubt   string        // this reason
+	doubted time.Time     // its ready responses are ignored until this time
+	doubt   string        // why they are ignored
 
 	self, leader string    // the member ID and leader that it last reported
 	known        bool      // it has identified itself since it was last Gone
 	changed      time.Time // last state change or step of shedding
 	silent       time.Time // when a check that timed out was sent
-	hung         time.Time // the same for readiness
+	hung         time.Time // when a readiness check that timed out was sent
 
 	renewed   time.Time    // when readiness was last checked on a new connection
 	lost      time.Time    // checks sent before this may have been lost in transit
@@ -73,8 +73,8 @@ func (b *backend) take(id uint64) (pending, bool) {
 	return pending{}, false
 }
 
-// answered records any response from b to a. After a period without any, checks sent in that period may have been lost in transit:
-// they do not count as hung, and readiness is checked again.
+// answered records that b responded to the check a. After a period without responses, checks sent in that period may have been lost in
+// transit: they do not count as hung, and readiness is checked again.
 func (b *backend) answered(a pending, now time.Time) {
 	if since, _ := b.pendingSince(); now.Sub(since) >= 2*confirm && !since.IsZero() && a.Alive {
 		b.hung, b.lost, b.next = time.Time{}, now, now
@@ -131,8 +131,8 @@ func (b *backend) triedSince() (since time.Time) {
 	return since
 }
 
-// stuck reports that the server is alive but an older check has no response. That check's connection may be broken, if it is still
-// in use.
+// stuck reports whether the server is alive although an older check on the current connection has no response, which suggests that the
+// connection is broken.
 func (b *backend) stuck() bool {
 	since, n := b.hangingSince()
 	return n > 0 && b.alive.After(since) && !since.Before(b.renewed)
@@ -174,7 +174,7 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// earlier ignores zero times.
+// earlier returns the earlier of two times, ignoring a zero time.
 func earlier(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b

@@ -2,7 +2,7 @@ package health
 
 import "time"
 
-// State of a backend.
+// State is the health of a backend.
 type State int
 
 const (
@@ -23,10 +23,10 @@ type Mode int
 const (
 	Used    Mode = iota
 	Leaving      // no new connections; its sessions are closed a few at a time
-	Left         // no new connections; its sessions stay as long as it lives
+	Left         // no new connections; its sessions stay as long as it is up
 )
 
-// Settings of one way.
+// Settings holds the timing of one listener's health checks.
 type Settings struct {
 	Interval time.Duration // between two checks of one backend
 	Timeout  time.Duration // a later response counts as none
@@ -66,7 +66,7 @@ const (
 	shedEvery = 100 * time.Millisecond
 )
 
-// Question is a check to send.
+// Question is a health check to send.
 type Question struct {
 	ID      uint64
 	Backend string
@@ -74,7 +74,7 @@ type Question struct {
 	Fresh   bool // over a new connection
 }
 
-// Result of a check.
+// Result classifies the outcome of a check.
 type Result int
 
 const (
@@ -98,7 +98,7 @@ type Answer struct {
 	Self, Leader string
 }
 
-// Change of a backend's state, for logs and the statistics page.
+// Change records a change of a backend's state, for logs and the statistics page.
 type Change struct {
 	Backend  string
 	From, To State
@@ -106,7 +106,7 @@ type Change struct {
 	At       time.Time
 }
 
-// Do lists the actions for the caller.
+// Do lists the actions that the caller must take.
 type Do struct {
 	Ask     []Question
 	Changes []Change

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Machine schedules and interprets the checks of one way. It is not safe for concurrent use.
+// Machine schedules and interprets the health checks of one listener's backends. It is not safe for concurrent use.
 type Machine struct {
 	settings Settings
 	backends []*backend
@@ -19,10 +19,10 @@ type Machine struct {
 // New returns a machine without backends.
 func New(s Settings) *Machine { return &Machine{settings: s} }
 
-// Lags counts how often this process was late.
+// Lags returns how often this process was late.
 func (m *Machine) Lags() int { return m.lags }
 
-// Interval is the time between two checks of one backend.
+// Interval returns the time between two checks of one backend.
 func (m *Machine) Interval() time.Duration { return m.settings.Interval }
 
 // Due returns when to call Tick next.

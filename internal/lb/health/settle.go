@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// flush sends due checks, fails overdue ones, applies the verdicts that have their evidence, and returns the actions.
+// flush sends the checks that are due, fails overdue ones, applies the verdicts that are confirmed, and returns the actions.
 func (m *Machine) flush(now time.Time) Do {
 	for _, b := range m.backends {
 		m.overdue(b, now)
@@ -129,9 +129,9 @@ func (m *Machine) shed(b *backend, now time.Time) {
 	b.changed = now
 }
 
-// grace returns how long sessions stay. An election also makes an API server lose etcd, but it affects all of them. Their etcd
-// checks are cached for up to 1.5 timeouts (k8s.io/apiserver), so CutOff is one such timeout, and all other servers must have
-// passed a check sent in its second half.
+// grace returns how long an unready backend retains its sessions. An election also makes an API server lose etcd, but it affects all of
+// them. Their etcd checks are cached for up to 1.5 timeouts (k8s.io/apiserver), so CutOff is one such timeout, and all other servers must
+// have passed a check sent in its second half.
 func (m *Machine) grace(b *backend) time.Duration {
 	if b.state != NotReady || !b.cutOff || m.settings.CutOff >= m.settings.Grace {
 		return m.settings.Grace
@@ -190,7 +190,7 @@ func (m *Machine) next(now time.Time) time.Time {
 	return next
 }
 
-// Views returns all backends in their order.
+// Views returns the state of every backend, in the configured order.
 func (m *Machine) Views() []View {
 	views := make([]View, len(m.backends))
 	for i, b := range m.backends {

@@ -40,12 +40,12 @@ func Ask(ctx context.Context, address string, beat time.Duration, report func(St
 		spoke, err = listen(ctx, address, beat, tell)
 		pause := quickRetry
 		switch {
-		case ctx.Err() != nil: // so the failure is no evidence
+		case ctx.Err() != nil: // canceled, so the failure says nothing about the peer
 		case last == None:
 			pause = retryInterval
 		case errors.Is(err, errBye), errors.Is(err, errOther) && errors.Is(before, errOther):
 			tell(None)
-		case errors.Is(err, errOther): // or a process that was exiting
+		case errors.Is(err, errOther): // it may be a process that is exiting, so retry
 		case spoke && !errors.Is(err, os.ErrDeadlineExceeded):
 			continue // a new process may accept the connection
 		default:

@@ -20,31 +20,29 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// Addon is a group of cluster objects that are applied together and known by
-// one digest.
+// Addon is a group of Kubernetes objects that are applied together and tracked by one digest.
 type Addon struct {
 	Name    string
 	Objects []runtime.Object
-	// Phases are those of kubeadm that make the objects, in its place.
+	// Phases lists the kubeadm phases that create the objects, if quorate does not apply them itself.
 	Phases [][]string
-	// Of is what the phases make them of.
+	// Of holds the inputs of those phases, for the digest.
 	Of []byte
 }
 
-// Names of the addons.
+// The names of the add-ons.
 const (
 	AddonRBAC          = "rbac"
 	AddonClusterInfo   = "cluster-info"
 	AddonCNI           = "cni"
 	AddonCoreDNS       = "coredns"
 	AddonMetricsServer = "metrics-server"
-	AddonKubeadm       = "kubeadm" // what kubeadm keeps in the cluster
+	AddonKubeadm       = "kubeadm" // the configuration that kubeadm stores in the cluster
 	AddonKubeProxy     = "kube-proxy"
 )
 
-// Addons are all objects that a cluster of this Context holds, in the order in
-// which they are applied. ca is the cluster's CA as PEM; only what is public
-// says it, and no digest depends on it.
+// Addons returns all add-ons of the cluster, in the order in which they are applied. ca is the cluster's CA certificate in PEM. It is
+// used only in cluster-info, and no digest depends on it.
 func Addons(sc component.Inputs, ca []byte) ([]Addon, error) {
 	out, dns, err := origins[sc.Layout.Origins[model.Kubelet]](sc, ca)
 	if err != nil {
@@ -66,8 +64,7 @@ func Addons(sc component.Inputs, ca []byte) ([]Addon, error) {
 	return out, nil
 }
 
-// own are the addons that quorate makes itself: those that come first, and the
-// cluster DNS.
+// own returns the add-ons of the systemd flavour: those to apply first, and the cluster DNS.
 func own(sc component.Inputs, ca []byte) (base []Addon, dns Addon, err error) {
 	info, err := clusterInfo(sc, ca)
 	if err != nil {
@@ -81,7 +78,7 @@ func own(sc component.Inputs, ca []byte) (base []Addon, dns Addon, err error) {
 		Objects: objects}, nil
 }
 
-// Digests are what Client.AddonDigests answers once Addons are applied.
+// Digests returns what Client.AddonDigests reports once all add-ons are applied.
 func Digests(sc component.Inputs) (map[string]string, error) {
 	addons, err := Addons(sc, nil)
 	if err != nil {
@@ -101,9 +98,8 @@ func Digests(sc component.Inputs) (map[string]string, error) {
 	return out, nil
 }
 
-// clusterInfo is what a new node may know before it belongs to the cluster: the
-// endpoint and the CA. The controller-manager's bootstrapsigner signs it with
-// each bootstrap token. Anonymous requests do not reach it (healthOnly).
+// clusterInfo returns the cluster-info ConfigMap and its RBAC rules. It tells a joining node the endpoint and the CA. The controller
+// manager's bootstrapsigner signs it with each bootstrap token. Anonymous requests cannot read it (see healthOnly in package component).
 func clusterInfo(sc component.Inputs, ca []byte) ([]runtime.Object, error) {
 	c := kubeconfig.Entry{Cluster: sc.Cluster, Server: "https://" + sc.Endpoint(), CA: ca}.Config()
 	c.AuthInfos, c.Contexts, c.CurrentContext = nil, nil, ""
@@ -118,7 +114,7 @@ func clusterInfo(sc component.Inputs, ca []byte) ([]runtime.Object, error) {
 	}}, clusterInfoReaders()...), nil
 }
 
-// manifest is a user's file of objects.
+// manifest parses a stream of YAML or JSON objects.
 func manifest(text []byte) ([]runtime.Object, error) {
 	var out []runtime.Object
 	docs := yaml.NewYAMLOrJSONDecoder(bytes.NewReader(text), 4096)

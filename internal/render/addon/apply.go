@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// Apply brings one addon into the cluster by server-side apply, then notes its
-// digest. If it is cut short it is applied again.
+// Apply applies one add-on with server-side apply, then records its digest. An add-on whose application was interrupted is therefore
+// applied again.
 func Apply(ctx context.Context, c *kubeapi.Client, of component.Inputs, name string) error {
 	addons, err := Addons(of, c.CA())
 	if err != nil {
@@ -31,8 +31,7 @@ func Apply(ctx context.Context, c *kubeapi.Client, of component.Inputs, name str
 	return fmt.Errorf("addon %s: no such add-on", name)
 }
 
-// RemoveMetricsServer deletes the one addon that can be switched off, then its
-// digest. If it is cut short it is deleted again.
+// RemoveMetricsServer deletes the only add-on that can be disabled, then its digest. An interrupted removal is therefore repeated.
 func RemoveMetricsServer(ctx context.Context, c *kubeapi.Client, of component.Inputs) error {
 	if err := c.Delete(ctx, metricsServer(of)); err != nil {
 		return fmt.Errorf("addon %s: %w", AddonMetricsServer, err)

@@ -13,10 +13,10 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// CoreDNSDeployment is the Deployment to ask for the health of the cluster DNS.
+// CoreDNSDeployment is the name of the Deployment whose status shows the health of the cluster DNS.
 const CoreDNSDeployment = "coredns"
 
-// corefile is that of Kubernetes' own addon (cluster/addons/dns/coredns).
+// corefile is the Corefile of the upstream add-on (cluster/addons/dns/coredns).
 const corefile = `.:53 {
     errors
     health {
@@ -39,9 +39,8 @@ const corefile = `.:53 {
 }
 `
 
-// coreDNS is the cluster DNS, as Kubernetes' own addon has it but for the
-// spread over hosts (workload). The Service keeps the name kube-dns: kubelets,
-// tools and documents know it.
+// coreDNS returns the objects of the cluster DNS. They match the upstream add-on, except for how pods are spread over hosts (see
+// workload). The Service keeps the name kube-dns, which kubelets, tools and documentation expect.
 func coreDNS(sc component.Inputs) ([]runtime.Object, error) {
 	ip, err := sc.Spec.Network.DNSIP()
 	if err != nil {
@@ -66,7 +65,7 @@ func coreDNS(sc component.Inputs) ([]runtime.Object, error) {
 			},
 			LivenessProbe: &corev1.Probe{ProbeHandler: httpProbe("/health", "8080", corev1.URISchemeHTTP), InitialDelaySeconds: 60,
 				TimeoutSeconds: 5, FailureThreshold: 5},
-			// Asked often, so that a new pod is used, and an apply ends, when it can serve.
+			// Probe often, so that a new pod is used, and apply finishes, as soon as it can serve.
 			ReadinessProbe: &corev1.Probe{ProbeHandler: httpProbe("/ready", "8181", corev1.URISchemeHTTP),
 				PeriodSeconds: 1, FailureThreshold: 15},
 			SecurityContext: noPrivileges("NET_BIND_SERVICE"),
@@ -89,8 +88,7 @@ func coreDNS(sc component.Inputs) ([]runtime.Object, error) {
 			port("dns-tcp", 53, corev1.ProtocolTCP), port("metrics", 9153, corev1.ProtocolTCP)),
 	}
 	out = append(out, w.objects(len(sc.Nodes))...)
-	// Hosts that leave together do not take all of it with them; a pod that does
-	// not work holds up nobody.
+	// Draining several nodes at once must not evict all replicas, but an unhealthy pod must not block a drain.
 	most, sick := intstr.FromInt32(1), policyv1.AlwaysAllow
 	return append(out, &policyv1.PodDisruptionBudget{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "policy/v1", Kind: "PodDisruptionBudget"},

@@ -11,20 +11,18 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 )
 
-// workload is a Deployment in kube-system that must outlive the loss of a host.
+// workload is a Deployment in kube-system that must survive the loss of a host.
 type workload struct {
 	name      string
-	labels    map[string]string // of its pods; also the selector
+	labels    map[string]string // the pod labels, and also the selector
 	container corev1.Container
 	volumes   []corev1.Volume
 	dnsPolicy corev1.DNSPolicy
 }
 
-// objects are the Deployment, its account and its disruption budget. There are
-// two replicas, one where there is only one node, and never two on one host:
-// while a cluster comes up there is only the first host, and what is spread
-// "if possible" stays there for ever. A surge could find no third host, so an
-// update replaces one replica at a time.
+// objects returns the ServiceAccount, Deployment and PodDisruptionBudget. There are two replicas, or one in a single-node cluster.
+// Anti-affinity is required, not preferred, because a new cluster has only one node at first and both replicas would stay there. A surge
+// pod might find no third node, so an update replaces one replica at a time.
 func (w workload) objects(nodes int) []runtime.Object {
 	meta := metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: w.name, Labels: w.labels}
 	selector := &metav1.LabelSelector{MatchLabels: w.labels}
@@ -64,7 +62,7 @@ func (w workload) pod(selector *metav1.LabelSelector) corev1.PodSpec {
 		Tolerations: []corev1.Toleration{
 			{Key: "CriticalAddonsOnly", Operator: corev1.TolerationOpExists},
 			{Key: kubeapi.ControlPlaneLabel, Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule},
-			// Leave a dead host sooner than ordinary pods do.
+			// Leave a failed node sooner than ordinary pods do.
 			{Key: corev1.TaintNodeNotReady, Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoExecute,
 				TolerationSeconds: new(int64(30))},
 			{Key: corev1.TaintNodeUnreachable, Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoExecute,
@@ -75,7 +73,7 @@ func (w workload) pod(selector *metav1.LabelSelector) corev1.PodSpec {
 	}
 }
 
-// service is a Service in kube-system; ip may be empty.
+// service returns a Service in kube-system. ip may be empty.
 func service(name, ip string, labels, selector map[string]string, ports ...corev1.ServicePort) runtime.Object {
 	return &corev1.Service{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Service"},
@@ -84,8 +82,7 @@ func service(name, ip string, labels, selector map[string]string, ports ...corev
 	}
 }
 
-// noPrivileges is the security context of a container that needs at most one
-// capability.
+// noPrivileges returns the security context of a container that has no capabilities except those in add.
 func noPrivileges(add ...corev1.Capability) *corev1.SecurityContext {
 	return &corev1.SecurityContext{
 		AllowPrivilegeEscalation: new(false),

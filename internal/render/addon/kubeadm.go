@@ -8,9 +8,8 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// byKubeadm are the addons of a kubeadm cluster. Its phases upload its
-// configuration, allow joins by token, and deploy kube-proxy and CoreDNS. The
-// bindings come first, for kubeadm's own admin.conf works by one of them.
+// byKubeadm returns the add-ons of the kubeadm flavour. kubeadm phases upload the configuration, allow joining with a token, and deploy
+// kube-proxy and CoreDNS. The RBAC bindings come first, because kubeadm's admin.conf depends on one of them.
 func byKubeadm(sc component.Inputs) (base []Addon, dns Addon, err error) {
 	shared, err := component.KubeadmShared(sc)
 	if err != nil {
@@ -25,7 +24,7 @@ func byKubeadm(sc component.Inputs) (base []Addon, dns Addon, err error) {
 		{Name: AddonKubeadm, Phases: [][]string{{"upload-config", "all"}, {"bootstrap-token", "--skip-token-print"}}, Of: shared},
 		{Name: AddonKubeProxy, Phases: [][]string{{"addon", "kube-proxy"}}, Of: proxy},
 	}
-	// A Corefile that was changed kubeadm leaves alone.
+	// kubeadm leaves a modified Corefile alone.
 	of := []byte(sc.ImageCoreDNS)
 	for _, f := range sc.CoreDNSPatches() {
 		of = fmt.Appendf(of, "\n%s\n%s", f.Path, f.Content)
@@ -33,7 +32,7 @@ func byKubeadm(sc component.Inputs) (base []Addon, dns Addon, err error) {
 	return base, Addon{Name: AddonCoreDNS, Phases: [][]string{{"addon", "coredns"}}, Of: of}, nil
 }
 
-// Phases are those of kubeadm's that make an addon; nil: quorate applies it.
+// Phases returns the kubeadm phases that create an add-on, or nil if quorate applies it directly.
 func Phases(of component.Inputs, name string) ([][]string, error) {
 	addons, err := Addons(of, nil)
 	for _, a := range addons {
@@ -44,7 +43,7 @@ func Phases(of component.Inputs, name string) ([][]string, error) {
 	return nil, err
 }
 
-// Note writes down that the phases of an addon were run.
+// Note records an add-on's digest after its phases have run.
 func Note(ctx context.Context, c *kubeapi.Client, of component.Inputs, name string) error {
 	digests, err := Digests(of)
 	if err != nil {

@@ -10,9 +10,8 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// metricsServer answers `kubectl top` and the autoscaler, and proves that
-// aggregation works. It trusts kubelets by the cluster's CA, which every
-// namespace has in kube-root-ca.crt: our kubelets serve certificates of that CA.
+// metricsServer returns the objects of metrics-server, which serves `kubectl top` and the autoscaler, and shows that API aggregation
+// works. It verifies kubelets with the cluster CA, which signs their serving certificates and is in kube-root-ca.crt in every namespace.
 func metricsServer(sc component.Inputs) []runtime.Object {
 	const name, caDir = "metrics-server", "/etc/kubernetes-ca"
 	labels := map[string]string{"k8s-app": name}
@@ -66,9 +65,8 @@ func metricsServer(sc component.Inputs) []runtime.Object {
 	return append(append(out, w.objects(len(sc.Nodes))...), metricsAPI(name))
 }
 
-// metricsAPI sends metrics.k8s.io to the service. Its type lives in
-// k8s.io/kube-aggregator, a module we would link for this one object. The
-// server makes its own serving certificate at each start, hence insecure.
+// metricsAPI returns the APIService that routes metrics.k8s.io to the service. It is unstructured to avoid linking k8s.io/kube-aggregator
+// for one object. TLS verification is off because the server generates a self-signed certificate on every start.
 func metricsAPI(service string) runtime.Object {
 	return &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "apiregistration.k8s.io/v1",

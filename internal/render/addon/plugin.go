@@ -19,11 +19,11 @@ import (
 const flannelHealthPort = "8471"
 
 var (
-	// Where flannel and Calico take the pod CIDR. Calico's lines are comments as they are published.
+	// These match where flannel and Calico set the pod CIDR. Calico's lines are commented out in the published manifest.
 	flannelRange  = regexp.MustCompile(`("Network": *")[^"]*`)
 	calicoRange   = regexp.MustCompile(`(?m)^( *)# - name: CALICO_IPV4POOL_CIDR\n *#   value: .*`)
 	flannelHealth = regexp.MustCompile(`(--healthz-port=|\bcontainerPort: |\bport: )8081\b`)
-	// fullName is an image by registry, name and tag, as a runtime lists it.
+	// fullName matches an image reference with a registry, name and tag, as a runtime lists it.
 	fullName = regexp.MustCompile(`^[\w-]+[.:][\w.:-]+(/[\w.-]+)+:[\w.-]+$`)
 )
 
@@ -103,7 +103,7 @@ func setVariable(container, variable object) {
 	}), variable)
 }
 
-// Daemons are the DaemonSets of a manifest.
+// Daemons returns the DaemonSets in a manifest.
 func Daemons(text []byte) (all []appsv1.DaemonSet, err error) {
 	objects, err := manifest(text)
 	for _, o := range objects {

@@ -20,31 +20,29 @@ func account(name string) rbacv1.Subject {
 	return rbacv1.Subject{Kind: "ServiceAccount", Namespace: metav1.NamespaceSystem, Name: name}
 }
 
-// AdminGroup is the group of people who may do everything. Unlike
-// system:masters it is bound by RBAC, so that it can be taken back.
+// AdminGroup is the group of cluster administrators. Unlike system:masters, it gets its permissions through RBAC, so they can be revoked.
 const AdminGroup = "quorate:admins"
 
-// bindings join the users and groups of our certificates and tokens with roles
-// that every API server has (plugin/pkg/auth/authorizer/rbac/bootstrappolicy).
-// The API server itself binds kube-proxy, scheduler and controller-manager.
+// bindings binds the users and groups in quorate's certificates and tokens to built-in roles
+// (plugin/pkg/auth/authorizer/rbac/bootstrappolicy). The API server itself binds kube-proxy, the scheduler and the controller manager.
 func bindings() []runtime.Object {
-	// kubectl logs and exec: the API server asks kubelets.
+	// The API server calls the kubelet API for kubectl logs and exec.
 	return append([]runtime.Object{bind("kube-apiserver:kubelet-apis", "system:kubelet-api-admin", user(pki.KubeletClientUser))},
 		ownBindings()...)
 }
 
-// ownBindings are those for people and kubelets.
+// ownBindings returns the bindings for administrators and kubelets.
 func ownBindings() []runtime.Object {
 	return []runtime.Object{
-		// Whoever has a bootstrap token may ask for a node's certificate, and a person
-		// says whether it gets that: a token is good for any name. A kubelet renews its own.
+		// The holder of a bootstrap token may request a node certificate, but an administrator must approve it, because a token is valid
+		// for any node name. A kubelet's renewals are approved automatically.
 		bind("quorate:node-bootstrapper", "system:node-bootstrapper", group("system:bootstrappers")),
 		bind("quorate:approve-renewals", "system:certificates.k8s.io:certificatesigningrequests:selfnodeclient", group("system:nodes")),
 		bind("quorate:admins", "cluster-admin", group(AdminGroup)),
 	}
 }
 
-// kubeadmAdmins is the binding that kubeadm makes for its admin.conf.
+// kubeadmAdmins returns the binding that kubeadm creates for its admin.conf.
 func kubeadmAdmins() runtime.Object {
 	return bind(pki.KubeadmAdmins, "cluster-admin", group(pki.KubeadmAdmins))
 }
@@ -75,8 +73,7 @@ func bindIn(namespace, name, role string, to rbacv1.Subject) runtime.Object {
 	}
 }
 
-// clusterInfoReaders lets whoever has a certificate or a token read
-// kube-public/cluster-info.
+// clusterInfoReaders lets all authenticated users read kube-public/cluster-info.
 func clusterInfoReaders() []runtime.Object {
 	const name = "quorate:cluster-info"
 	return []runtime.Object{

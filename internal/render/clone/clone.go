@@ -13,22 +13,22 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 )
 
-// Host is how a host is called in its files.
+// Host holds the name and addresses by which a host appears in its files.
 type Host struct{ Name, Address, Second string }
 
-// Pair is a host that has the files, and the one for which they are made.
+// Pair is the existing host that has the files (From), and the new host for which they are derived (To).
 type Pair struct {
 	From, To Host
-	// Serves says that the other host runs an API server, too.
+	// Serves is true if the new host also runs an API server.
 	Serves bool
-	// InNames means that the host's name may be part of the names of its files and certificates, as in member-cp1.pem.
+	// InNames is true if the host's name may be part of the names of its files and certificates, as in member-cp1.pem.
 	InNames bool
-	// Members are the names of the other etcd members.
+	// Members lists the names of the other etcd members.
 	Members []string
 }
 
-// own are the flags whose value means the host itself. In all others the address of a
-// host is the cluster's business, such as that of an issuer.
+// own lists the flags whose values refer to the host itself. In other flags, such as the issuer, a host's address is a cluster-wide
+// setting and must not change.
 var own = map[model.Component][]string{
 	model.Etcd: {"name", "listen-peer-urls", "initial-advertise-peer-urls", "listen-client-urls", "listen-client-http-urls",
 		"advertise-client-urls", "listen-metrics-urls"},
@@ -39,8 +39,7 @@ var own = map[model.Component][]string{
 	model.KubeProxy:         {"hostname-override", "bind-address", "healthz-bind-address", "metrics-bind-address"},
 }
 
-// Unit is the unit of a component for the other host. A member of etcd gets a name that
-// no other has, and joins a cluster that is there.
+// Unit returns a component's unit for the new host. An etcd member gets a unique name, and joins the existing cluster.
 func (p Pair) Unit(v model.Component, u edit.Unit) (edit.Unit, error) {
 	set := map[string][]string{}
 	for _, name := range own[v] {
@@ -60,7 +59,7 @@ func (p Pair) Unit(v model.Component, u edit.Unit) (edit.Unit, error) {
 	return u, nil
 }
 
-// memberName is the name of the new etcd member, in the style of the original's if that refers to its host.
+// memberName returns the name of the new etcd member, in the style of the original's if that refers to its host.
 func (p Pair) memberName(original string) string {
 	name := p.renamed(original)
 	if name == original && !strings.Contains(name, p.To.Address) {
@@ -75,14 +74,14 @@ func (p Pair) memberName(original string) string {
 	return free
 }
 
-// renamed says the other host's name and address where a text says the first one's.
+// renamed replaces the existing host's name and addresses in text with those of the new host.
 func (p Pair) renamed(text string) string {
 	return replaced(readdressed(readdressed(text, p.From.Address, p.To.Address), p.From.Second, p.To.Second), p.From.Name, p.To.Name)
 }
 
 var likeIPv6 = regexp.MustCompile(`[0-9A-Fa-f]*(:[0-9A-Fa-f]*){2,}`)
 
-// readdressed replaces an address; one of IPv6 however it is written.
+// readdressed replaces an address in text. An IPv6 address matches in any notation.
 func readdressed(text, old, with string) string {
 	if !strings.Contains(old, ":") {
 		return replaced(text, old, cmp.Or(with, old))
@@ -95,19 +94,19 @@ func readdressed(text, old, with string) string {
 	})
 }
 
-// itself are lines of documents whose value means the host itself. A path, a registry or
-// an image may be called like a host.
+// itself matches the lines of a configuration file that refer to the host itself. Other lines are left alone, because a path, registry or
+// image may contain a host's name by coincidence.
 var itself = regexp.MustCompile(`(?mi)^.*(address(es)?|hostnameOverride)["']? *[:=].*$`)
 
-// document is a component's configuration for the other host.
+// document returns a component's configuration file for the new host.
 func (p Pair) document(text string) string { return itself.ReplaceAllStringFunc(text, p.renamed) }
 
-const node = "system:node:" // begins the user name of a kubelet
+const node = "system:node:" // the prefix of a kubelet's user name
 
-// common are names in certificates that mean the cluster, also where a host is called so.
+// common matches names in certificates that refer to the cluster, even if a host has the same name.
 var common = regexp.MustCompile(`^(kubernetes(-master|\.default(\..+)?)?|system:.*)$`)
 
-// named is a name in a certificate for the other host.
+// named returns the new host's equivalent of a name in a certificate.
 func (p Pair) named(name string) string {
 	if of, is := strings.CutPrefix(name, node); is {
 		return node + p.renamed(of)
@@ -126,7 +125,7 @@ func (p Pair) commonName(name string) string {
 	return inName(name, p.From.Name, p.To.Name)
 }
 
-// replaced replaces whole words: 10.0.0.1 is not in 10.0.0.11, nor cp1 in cp10.
+// replaced replaces whole words only: 10.0.0.1 does not match in 10.0.0.11, nor cp1 in cp10.
 func replaced(text, old, with string) string {
 	if old == "" {
 		return text
@@ -147,7 +146,7 @@ func replaced(text, old, with string) string {
 			b.WriteString(old)
 		}
 		text = text[end:]
-		if !whole && text != "" { // what follows is still of that word
+		if !whole && text != "" { // the next byte belongs to the same word
 			b.WriteByte(text[0])
 			text = text[1:]
 		}

@@ -14,11 +14,10 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// plain are network plugins that need nobody beside them on the host. Those of others
-// write their configuration by themselves, once their pod runs there.
+// plain lists the CNI plugins that need no agent on the host. Other plugins write their own configuration once their pod runs there.
 var plain = []string{"bandwidth", "bridge", "firewall", "host-local", "ipvlan", "loopback", "macvlan", "portmap", "ptp", "sbr", "tuning"}
 
-// network is what of a CNI configuration counts here.
+// network is the subset of a CNI configuration that PodNetwork reads.
 type network struct {
 	Type    string
 	IPAM    struct{ Subnet string }
@@ -31,8 +30,8 @@ type network struct {
 	}
 }
 
-// PodNetwork reads the configuration of a pod network: whether it was written by hand, and
-// the host's shares of it, one for each family that it has.
+// PodNetwork parses a CNI configuration. It reports whether that is static, rather than written by a plugin's agent, and if so returns
+// the host's pod CIDRs, one for each IP family.
 func PodNetwork(text []byte) (byHand bool, shares []string) {
 	var n network
 	if json.Unmarshal(text, &n) != nil {
@@ -56,9 +55,9 @@ func PodNetwork(text []byte) (byHand bool, shares []string) {
 	return len(types) > 0, slices.DeleteFunc(shares, func(s string) bool { return s == "" })
 }
 
-// PodCIDR is a share of the pod network for the other host: as the one that was found
-// follows its host's address, or else a free one, the nth of them. Taken are those of all
-// hosts; with nth -1 they are not all known, and any other one may be somebody's.
+// PodCIDR chooses a pod CIDR within the pod network all for the new host. If found, the existing host's pod CIDR, is derived from that
+// host's address, it follows the same scheme; otherwise it takes the nth free subnet. taken lists the pod CIDRs of all hosts. An nth of
+// -1 means that some are unknown, so no other subnet is safe to use.
 func (p Pair) PodCIDR(found, all string, taken []string, nth int) (string, error) {
 	is, err := netip.ParsePrefix(found)
 	ranges := spec.Ranges(all)
@@ -97,13 +96,13 @@ func (p Pair) PodCIDR(found, all string, taken []string, nth int) (string, error
 	return "", fmt.Errorf("the pod network %s has no free subnet for %s", all, p.To.Name)
 }
 
-// after is the next prefix of the same size.
+// after returns the next prefix of the same size.
 func after(p netip.Prefix) netip.Prefix {
 	ones, _ := netip.AddrFromSlice(bytes.Repeat([]byte{0xff}, p.Addr().BitLen()/8))
 	return netip.PrefixFrom(moved(ones, p).Next(), p.Bits())
 }
 
-// moved is the address at the same place of another network.
+// moved returns the address with the same host bits in another network.
 func moved(a netip.Addr, to netip.Prefix) netip.Addr {
 	b, network := a.AsSlice(), to.Addr().AsSlice()
 	for i, mask := range net.CIDRMask(to.Bits(), a.BitLen()) {
@@ -113,11 +112,10 @@ func moved(a netip.Addr, to netip.Prefix) netip.Addr {
 	return a
 }
 
-// quotedAddress is longer than the ":" between a key and its value.
+// quotedAddress matches a JSON string that may be an address. It requires two characters, to skip the ":" between a key and its value.
 var quotedAddress = regexp.MustCompile(`"[0-9A-Fa-f:.]{2,}"`)
 
-// WithPodCIDR is the configuration of a pod network with another share. The addresses of
-// that in it go with it, such as a gateway's.
+// WithPodCIDR replaces the pod CIDR was with share in a CNI configuration. Addresses within it, such as the gateway, move along.
 func WithPodCIDR(text []byte, was, share string) []byte {
 	old, err := netip.ParsePrefix(was)
 	to, errTo := netip.ParsePrefix(share)

@@ -36,7 +36,7 @@ var tunable = strings.Fields(`enable-admission-plugins authorization-mode servic
 // namesFile matches the flags whose value is a file that the component reads.
 var namesFile = regexp.MustCompile(`(-file|config|certificate-authority|-cert-key)$`)
 
-// Edits compares a manifest with kubeadm's configuration, and returns the differences as the other host needs them.
+// Edits compares a manifest with kubeadm's configuration, and returns the differences, adapted to the new host.
 func (p Pair) Edits(v model.Component, manifest string, cc kubeadm.Stored) (Edits, error) {
 	text, err := p.Manifest(v, manifest, nil)
 	if err != nil {

@@ -17,25 +17,24 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// File is a file of a host.
+// File is a file that was read from a host.
 type File = files.File
 
-// maker makes the files of one component.
+// maker derives the files of one component.
 type maker struct {
 	Pair
 	v      model.Component
 	shared pki.Shared
 	now    time.Time
 	found  map[string]File
-	have   map[string][]byte // what the other host has at these paths
-	issued map[string]issued // by the certificate that was found
+	have   map[string][]byte // what the new host already has, by path
+	issued map[string]issued // keyed by the original certificate
 }
 
 type issued struct{ cert, key []byte }
 
-// Files are the files of a component for the other host, after those that were found
-// by path. Have is what that host has already: a certificate that is good there stays.
-// The keys of what is issued are never those that were found.
+// Files derives a component's files for the new host from found, the existing host's files by path. have holds the files that the new
+// host already has; a suitable certificate among them is retained. A reissued certificate never reuses the original's key.
 func (p Pair) Files(v model.Component, found map[string]File, have map[string][]byte, shared pki.Shared,
 	now time.Time) ([]host.File, error) {
 	m := maker{Pair: p, v: v, shared: shared, now: now, found: found, have: have, issued: map[string]issued{}}
@@ -58,13 +57,13 @@ func (p Pair) Files(v model.Component, found map[string]File, have map[string][]
 	return out, nil
 }
 
-// has is what the other host has in place of a file that was found.
+// has returns the new host's current counterpart of an original file.
 func (m *maker) has(path string) []byte { return m.have[m.Path(path)] }
 
-// file is one of them. Leaves are the certificates among all, by their number.
+// file derives the file at index i of the paths in at. leaves has the same indexes, and is nil except for leaf certificates.
 func (m *maker) file(path string, text []byte, leaves [][]byte, at []string, i int) ([]byte, error) {
 	switch of, is := pki.KeyOf(text, leaves); {
-	case is && of == i: // both in one file, as a kubelet has it
+	case is && of == i: // certificate and key in one file, like a kubelet's
 		one, err := m.issue(text, m.has(path), m.has(path))
 		if err != nil || bytes.Equal(one.cert, one.key) {
 			return one.cert, err
@@ -80,10 +79,10 @@ func (m *maker) file(path string, text []byte, leaves [][]byte, at []string, i i
 				return one.cert, err
 			}
 		}
-		return text, nil // somebody else's, that is trusted
+		return text, nil // it has no key here, so it is only trusted
 	}
 	if pki.HasKey(text) || !files.IsText(text) || strings.Contains(string(text), "-----BEGIN ") {
-		return text, nil // what all hosts have alike
+		return text, nil // the same on all hosts
 	}
 	if conf, err := edit.ReadKubeconfig(replaced(string(text), node+m.From.Name, node+m.To.Name)); err == nil {
 		return m.kubeconfig(conf, string(m.has(path)))
@@ -95,13 +94,13 @@ func (m *maker) file(path string, text []byte, leaves [][]byte, at []string, i i
 	return text, nil
 }
 
-// issue is the certificate for the other host after one that was found. One certificate
-// in several places stays one.
+// issue returns the new host's equivalent of the certificate found. It retains cert and key if they are suitable. A certificate that
+// occurs in several files is issued once.
 func (m *maker) issue(found, cert, key []byte) (issued, error) {
 	if one, done := m.issued[string(found)]; done {
 		return one, nil
 	}
-	own := false // its subject is the host, and so are its names
+	own := false // whether the subject is the host; if so, the SANs are too
 	of := pki.Another{CommonName: func(cn string) string {
 		to := m.commonName(cn)
 		own = own || to != cn
@@ -112,7 +111,7 @@ func (m *maker) issue(found, cert, key []byte) (issued, error) {
 			return []string{n}
 		case own:
 			return []string{to}
-		default: // one that all hosts have alike names them all
+		default: // a certificate that all hosts share names them all
 			return []string{n, to}
 		}
 	}}
@@ -131,10 +130,10 @@ func (m *maker) issue(found, cert, key []byte) (issued, error) {
 	return one, nil
 }
 
-// kubeconfig leads as the one that was found, with a certificate of its own.
+// kubeconfig returns a copy of found with the new host's own client certificate.
 func (m *maker) kubeconfig(found edit.Kubeconfig, have string) ([]byte, error) {
 	out, err := found, error(nil)
-	if m.Serves { // else the API server of the first one is the one to go to
+	if m.Serves { // otherwise it keeps pointing to the same API server
 		if out, err = found.Set(edit.Server, m.renamed(found.Get(edit.Server))); err != nil {
 			return nil, err
 		}

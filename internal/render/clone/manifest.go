@@ -10,11 +10,11 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// ownLines are the lines of a manifest, other than flags, that have the host's address: probes, and kubeadm's annotations.
+// ownLines matches the lines of a manifest, other than flags, that have the host's address: probes, and kubeadm's annotations.
 var ownLines = regexp.MustCompile(`(?m)^\s*(host|kubeadm\.kubernetes\.io/[\w.-]+):.*$`)
 
-// Manifest returns the static pod of a control plane component for the other host. Everything that does not refer to the host
-// itself is kept, including manual edits. flags replace the pod's own; an empty list removes one.
+// Manifest returns the static pod of a control plane component for the new host. Everything that does not refer to the host itself is
+// kept, including manual edits. flags replace the pod's own; an empty list removes one.
 func (p Pair) Manifest(v model.Component, text string, flags map[string][]string) (string, error) {
 	readdress := func(s string) string {
 		return readdressed(readdressed(s, p.From.Address, p.To.Address), p.From.Second, p.To.Second)

@@ -30,7 +30,7 @@ func NamedAfter(file, host string) bool { return PathFor(file, host, host+"-") !
 
 var keyMaterial = regexp.MustCompile(`\.(pem|crt|cert|cer|key)$`)
 
-// Path is where the other host gets a file of the first one.
+// Path returns the path on the new host that corresponds to a file of the existing one.
 func (p Pair) Path(file string) string {
 	if !p.InNames {
 		return file
@@ -38,7 +38,7 @@ func (p Pair) Path(file string) string {
 	return PathFor(file, p.From.Name, p.To.Name)
 }
 
-// Paths renames the files that the text of a unit or of its environment names.
+// Paths applies Path to every path in the text of a unit or environment file.
 func (p Pair) Paths(text []byte) []byte {
 	return files.AnyPath.ReplaceAllFunc(text, func(match []byte) []byte {
 		at := files.AnyPath.FindSubmatchIndex(match)[2]

@@ -13,9 +13,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Renewed are the files of a host whose certificates end soon, with new ones that say the
-// same. Certs are the certificates by path, with the files of their keys; a kubeconfig
-// holds both.
+// Renewed reissues those of a host's certificates that expire soon, with the same subject and SANs, and returns the changed files. certs
+// maps the path of each certificate to the path of its key. A kubeconfig contains both, and maps to itself.
 func Renewed(found map[string]File, certs map[string]string, shared pki.Shared, now time.Time) ([]host.File, error) {
 	some, err := shared.Signer(pki.AnyCA)
 	if err != nil {
@@ -34,7 +33,7 @@ func Renewed(found map[string]File, certs map[string]string, shared pki.Shared, 
 			text = decoded(conf.Get(edit.ClientCertData))
 		}
 		if is, err := pki.Inspect(text, some.Cert); err != nil || pki.Current(is, pki.Cert{OnlyEnd: true}, now) {
-			continue // it is another host's, or good for a while
+			continue // it is not on this host, or not due for renewal
 		}
 		for _, other := range slices.Sorted(maps.Keys(certs)) {
 			if other != at && certs[other] == certs[at] && found[other].Text != nil {

@@ -18,9 +18,8 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// APIServer is the kube-apiserver of a control plane. It reads its serving
-// certificate, the encryption configuration and the CAs again by itself; a
-// change of the etcd members needs a restart.
+// APIServer renders kube-apiserver for a control plane node. The server reloads its serving certificate, encryption configuration and CAs
+// by itself, but must be restarted when --etcd-servers changes.
 func APIServer(sc Inputs) (service.Service, error) {
 	root := sc.Layout
 	sc.Layout = root.For(model.APIServer)
@@ -38,18 +37,18 @@ func APIServer(sc Inputs) (service.Service, error) {
 		Docs:        "https://kubernetes.io/docs/reference/command-line-tools-reference/kube-apiserver/",
 		Exec:        service.CommandLine(sc.Layout.Binary("kube-apiserver"), flags, extra),
 		Service: append([]string{
-			// Ready once it serves (k8s.io/apiserver: SdNotify). Without etcd it
-			// waits, and gives up by itself.
+			// The server notifies systemd once it serves (k8s.io/apiserver: SdNotify). Without etcd, it waits and eventually exits by
+			// itself.
 			"Type=notify",
 			"TimeoutStartSec=5min",
-			// shutdown-delay-duration and the requests in flight; a log that
-			// somebody follows would hold it for a minute.
+			// Enough for shutdown-delay-duration and requests in flight. A client that follows a log would otherwise delay the stop by a
+			// minute.
 			"TimeoutStopSec=20s",
 			"LimitNOFILE=65536",
 			service.LogsDirectory(at.Logs),
 			"LogsDirectoryMode=0750",
 		}, slices.Concat(onlyReady(at.Port), confined, []string{
-			"SystemCallFilter=@chown", // lumberjack, where it begins a new audit log
+			"SystemCallFilter=@chown", // lumberjack calls chown when it rotates the audit log
 		}, sc.environment("kube-apiserver"))...),
 	}, apiServerCerts, files...)
 	s.OOMScore = criticalOOMScore
@@ -58,7 +57,7 @@ func APIServer(sc Inputs) (service.Service, error) {
 
 var apiServerCerts = []string{pki.APIServer, pki.APIServerEtcdClient, pki.APIServerKubeletClient, pki.FrontProxyClient}
 
-// apiServerFiles are the documents that it reads at its start.
+// apiServerFiles returns the configuration files that the API server reads at startup. The audit policy comes first.
 func apiServerFiles(sc Inputs) ([]service.File, error) {
 	at := sc.Layout.APIServer
 	if len(sc.EtcdMembers) == 0 {
@@ -80,7 +79,7 @@ func apiServerFiles(sc Inputs) ([]service.File, error) {
 	for _, d := range all {
 		text, err := Render(d.typed)
 		if jwt := jwtAuthenticators(sc.Spec.Components["kube-apiserver"].ExtraArgs); jwt != nil && d.path == at.Authentication {
-			// As the user's fields, because Render drops empty strings and the API server requires even an empty prefix.
+			// Pass them as user overrides, because Render drops empty strings and the API server requires even an empty prefix.
 			text, err = renderWith(healthOnly(sc), "spec.components.kube-apiserver.extraArgs", map[string]any{"jwt": jwt})
 		}
 		if err != nil {
@@ -91,8 +90,7 @@ func apiServerFiles(sc Inputs) ([]service.File, error) {
 	return files, nil
 }
 
-// apiServerFlags are checked against v1.36's options (cmd/kube-apiserver,
-// k8s.io/apiserver/pkg/server/options); none is deprecated there.
+// apiServerFlags returns the API server's flags. None is deprecated in v1.36 (cmd/kube-apiserver, k8s.io/apiserver/pkg/server/options).
 func apiServerFlags(sc Inputs) map[string]string {
 	flags := apiServerDefaults(sc)
 	if sc.Spec.Hardened() {
@@ -130,8 +128,7 @@ func apiServerDefaults(sc Inputs) map[string]string {
 		"kubelet-preferred-address-types": "InternalIP,Hostname",
 		"kubelet-timeout":                 "10s",
 
-		// Aggregation. Routing goes to endpoints, so that it also works on a
-		// control plane without kube-proxy.
+		// The aggregation layer routes to endpoints, so that it also works on a control plane node without kube-proxy.
 		"enable-aggregator-routing":          "true",
 		"proxy-client-cert-file":             at.PKI.Leaf(pki.FrontProxyClient).Cert,
 		"proxy-client-key-file":              at.PKI.Leaf(pki.FrontProxyClient).Key,
@@ -146,7 +143,7 @@ func apiServerDefaults(sc Inputs) map[string]string {
 		"enable-admission-plugins":    "NodeRestriction",
 		"enable-bootstrap-token-auth": "true",
 
-		// Tokens of pods end when they say so, not a year later.
+		// Pod tokens expire at the requested time, instead of being extended to a year.
 		"service-account-extend-token-expiration": "false",
 
 		"service-account-issuer":           sc.Issuer(),
@@ -170,21 +167,18 @@ func apiServerDefaults(sc Inputs) map[string]string {
 		"max-mutating-requests-inflight":         "400",
 		"profiling":                              "false",
 
-		// One request in a thousand asks its HTTP/2 client to connect anew, so
-		// that clients come back to a server that was away.
+		// One request in a thousand tells its HTTP/2 client to reconnect, so that load returns to a server that was down.
 		"goaway-chance": "0.001",
-		// /readyz fails first and requests are still served, until kube-proxy on
-		// every node knows that this server is no endpoint any more (it syncs
-		// once a second) and balancers with active checks have left. Then the
-		// listener closes at once, so that front doors are refused and take the
-		// next server (shutdown-send-retry-after would answer 429 there); watches
-		// are told to go elsewhere.
+		// On shutdown, /readyz fails but requests are still served, until every kube-proxy has dropped this endpoint (it syncs once a
+		// second) and load balancers with active checks have taken it out of rotation. Then the listener closes at once, so that
+		// node-local load balancers are refused and try the next server (shutdown-send-retry-after would respond with 429 instead).
+		// Watches are ended, and reconnect elsewhere.
 		"shutdown-delay-duration":                 "3s",
 		"shutdown-watch-termination-grace-period": "5s",
 	}
 }
 
-// afterWay: the way to etcd is there first, and goes last when the host stops.
+// afterWay orders the API server after quorate-lb, its route to etcd, so that quorate-lb starts first and stops last.
 func afterWay(sc Inputs) []string {
 	if !sc.Builtin() {
 		return nil
@@ -192,8 +186,8 @@ func afterWay(sc Inputs) []string {
 	return []string{sc.Layout.Service(model.Balancer)}
 }
 
-// etcdServers are all members, a member on this host first; or the host's way
-// to etcd, which never changes.
+// etcdServers returns the value of --etcd-servers: with the builtin load balancer, its local address, which never changes; otherwise all
+// members, the local one first.
 func etcdServers(sc Inputs) string {
 	if sc.Builtin() {
 		return "https://" + net.JoinHostPort(layout.Loopback, sc.Layout.Balancer.EtcdPort)
@@ -209,9 +203,8 @@ func etcdServers(sc Inputs) string {
 	return strings.Join(append(own, others...), ",")
 }
 
-// healthOnly lets anonymous requests reach the health checks and nothing else,
-// whatever is bound to system:unauthenticated (KEP-4633, stable since v1.34;
-// v1 of the kind likewise). Balancers and doctors need no certificate there.
+// healthOnly restricts anonymous requests to the health endpoints, whatever is bound to system:unauthenticated (KEP-4633; the feature and
+// the v1 API are stable since v1.34). Load balancers and diagnostics therefore need no certificate for them.
 func healthOnly(sc Inputs) apiserver.AuthenticationConfiguration {
 	version := apiserver.SchemeGroupVersion.String()
 	if sc.before("v1.34") {

@@ -5,12 +5,9 @@ import (
 	audit "k8s.io/apiserver/pkg/apis/audit/v1"
 )
 
-// auditPolicy says what the audit log holds. The first rule that fits wins:
-// what is frequent and harmless is dropped, what holds secrets is named but not
-// shown, reads are shown without their answers, the rest whole. The rules are
-// those of Kubernetes' own set-up for Compute Engine (cluster/gce/gci:
-// configure-helper.sh), which installations from binaries have copied ever
-// since, brought to today's API groups.
+// auditPolicy returns the audit policy. The first matching rule wins: frequent, harmless requests are dropped, requests that contain
+// secrets are logged as metadata only, reads without their responses, and the rest in full. The rules are those that Kubernetes uses on
+// Compute Engine (cluster/gce/gci/configure-helper.sh), updated to the current API groups.
 func auditPolicy() audit.Policy {
 	const sa = "system:serviceaccount:kube-system:"
 	status := in("", "nodes/status", "pods/status")
@@ -19,7 +16,7 @@ func auditPolicy() audit.Policy {
 		OmitStages:        []audit.Stage{audit.StageRequestReceived},
 		OmitManagedFields: true,
 		Rules: []audit.PolicyRule{
-			// Frequent and harmless: no trace.
+			// Frequent and harmless requests are not logged.
 			{Level: audit.LevelNone, Users: []string{"system:kube-proxy"}, Verbs: []string{"watch"},
 				Resources: append(in("", "endpoints", "services", "services/status"), in("discovery.k8s.io", "endpointslices")...)},
 			{Level: audit.LevelNone, UserGroups: []string{"system:nodes"}, Verbs: []string{"get"},
@@ -34,15 +31,15 @@ func auditPolicy() audit.Policy {
 				Users: []string{"system:kube-controller-manager", sa + "horizontal-pod-autoscaler"}},
 			{Level: audit.LevelNone, NonResourceURLs: []string{"/healthz*", "/livez*", "/readyz*", "/version", "/openapi*"}},
 			{Level: audit.LevelNone, Resources: append(in("", "events"), in("events.k8s.io", "events")...)},
-			// Status of nodes and pods: the answer says nothing new.
+			// Responses to status updates of nodes and pods add nothing.
 			{Level: audit.LevelRequest, UserGroups: []string{"system:nodes"}, Verbs: []string{"update", "patch"}, Resources: status},
 			{Level: audit.LevelRequest, Users: []string{sa + "node-problem-detector"}, Verbs: []string{"update", "patch"}, Resources: status},
-			// The answers of a namespace's end are long.
+			// Responses are large when a namespace is deleted.
 			{Level: audit.LevelRequest, Users: []string{sa + "namespace-controller"}, Verbs: []string{"deletecollection"}},
-			// Secret content: who did what, never what it was.
+			// These contain secrets, so log only who did what.
 			{Level: audit.LevelMetadata,
 				Resources: append(in("", "secrets", "configmaps", "serviceaccounts/token"), in("authentication.k8s.io", "tokenreviews")...)},
-			// Answers to reads are long.
+			// Responses to reads are large.
 			{Level: audit.LevelRequest, Verbs: []string{"get", "list", "watch"}, Resources: known()},
 			{Level: audit.LevelRequestResponse, Resources: known()},
 			{Level: audit.LevelMetadata},
@@ -54,7 +51,7 @@ func in(group string, resources ...string) []audit.GroupResources {
 	return []audit.GroupResources{{Group: group, Resources: resources}}
 }
 
-// known are the API groups whose requests may be shown whole.
+// known returns the API groups whose requests may be logged in full.
 func known() []audit.GroupResources {
 	var out []audit.GroupResources
 	for _, g := range []string{"", "admissionregistration.k8s.io", "apiextensions.k8s.io", "apiregistration.k8s.io", "apps",

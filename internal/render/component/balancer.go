@@ -19,26 +19,24 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// The names of quorate-lb's ways.
+// The names of the entries under ways in quorate-lb's configuration: the listeners for the API and for etcd.
 const (
 	APIWay  = "api"
 	EtcdWay = "etcd"
 )
 
-// checkTimeout is how long a host may be silent. With the interval of 250 ms
-// that is found within a second. Servers that are only slow get longer.
+// checkTimeout is how long a host may be unresponsive. With an interval of 250 ms, a failure is detected within a second. Servers that
+// are merely slow get more time.
 const checkTimeout = 500 * time.Millisecond
 
-// Balancer is quorate-lb on one host: the front door, on control planes the way to
-// etcd, and where hosts share a virtual address a virtual router. It checks API servers and members all the time, so that one that
-// is silent, hangs or is not ready costs its clients less than a second.
+// Balancer renders quorate-lb for one host. It is the node-local load balancer for the API servers, the API server's route to etcd on
+// control plane nodes, and a VRRP router on hosts that share a virtual IP. It checks its backends continuously, so that one that is
+// unreachable, hung or unready affects clients for less than a second.
 //
-// It runs as the user that nginx has: addresses are shared (SO_REUSEPORT) between
-// processes of one user only, and the two change places. The key with which etcd
-// is asked is a copy of root's.
+// It runs as the same user as nginx, because only processes of one user can share an address (SO_REUSEPORT), and either may take over
+// from the other. Its etcd client key is a copy of root's.
 //
-// ExecReload: a new configuration is read again, and a new program takes over
-// while the old process finishes what it has.
+// A reload rereads the configuration. If the binary has changed, a new process takes over while the old one drains.
 func Balancer(sc Inputs) (service.Service, error) {
 	root := sc.Layout
 	at := root.Balancer
@@ -67,7 +65,7 @@ func Balancer(sc Inputs) (service.Service, error) {
 		"WatchdogSec=15",
 		"Restart=always",
 		"RestartSec=200ms",
-		// SIGTERM would finish what it has for up to an hour: who wants that sends it by himself.
+		// SIGTERM would drain connections for up to an hour. A caller that wants that sends it explicitly.
 		"KillSignal=SIGINT",
 		"TimeoutStopSec=5s",
 		"LimitNOFILE=131072",
@@ -128,12 +126,11 @@ func balancerConfig(sc Inputs) (config.File, error) {
 
 const (
 	readycheckFlag = "etcd-readycheck-timeout"
-	mostCutOff     = 3 * time.Second // as long as sessions stay anyway
+	mostCutOff     = 3 * time.Second // the grace period of any unready backend
 )
 
-// readycheck is how long an API server waits for etcd before it says that it is
-// not ready: the flag's default. With a second, creates failed on a busy machine;
-// that this was the cause is likely, not proven.
+// readycheck returns how long an API server waits for etcd before it reports that it is not ready. quorate leaves the flag at its
+// default, because one second is the likely, though unproven, cause of failed creates on a busy machine.
 func readycheck(sc Inputs) time.Duration {
 	if d, err := time.ParseDuration(sc.extra("kube-apiserver")[readycheckFlag]); err == nil && d > 0 {
 		return d
@@ -153,9 +150,8 @@ func etcdWay(sc Inputs) config.Way {
 	return w
 }
 
-// checkers is how many balancers check an API server, in steps of 50: below
-// that the time between two checks is the same, and a node that joins should
-// change nobody's configuration.
+// checkers returns how many load balancers check each API server, rounded up to a multiple of 50 so that adding a node rarely changes the
+// configuration of the others. It returns 0 for up to 50, where the check interval is constant.
 func checkers(nodes int) int {
 	if nodes <= 50 {
 		return 0
@@ -163,39 +159,35 @@ func checkers(nodes int) int {
 	return (nodes + 49) / 50 * 50
 }
 
-// refusesAnonymous says that the user's own flags may keep the checks from
-// asking /readyz: then an answer that refuses them shows that the server works.
+// refusesAnonymous reports whether the user's flags may block anonymous requests to /readyz. If so, a rejection counts as evidence that
+// the server works.
 func (c Inputs) refusesAnonymous() bool {
 	_, anonymous := c.extra("kube-apiserver")["anonymous-auth"]
 	_, configured := c.extra("kube-apiserver")["authentication-config"]
 	return anonymous || configured
 }
 
-// FailoverTimes is what the clients of a front door feel of an API server that falls
-// silent.
+// FailoverTimes describes how the clients of a load balancer are affected when an API server stops responding.
 type FailoverTimes struct {
 	Kind     string
-	Interval time.Duration // between two checks; 0: there are none
-	// Standing is how long a connection to it stands before it is given up.
+	Interval time.Duration // between two health checks; 0 if there are none
+	// Standing is how long an open connection to the failed server lasts before it is closed.
 	Standing time.Duration
-	// Election is how long writes fail at most where its etcd member led, until
-	// another one leads; 0: there is no other.
+	// Election is the longest that writes fail if the lost host ran the etcd leader. It is 0 if there is no other member.
 	Election time.Duration
-	// EtcdReset says that writes which were sent to a lost leader fail when another
-	// one leads, and not after etcd's own time-out.
+	// EtcdReset is true if writes that were sent to a lost leader fail as soon as a new one is elected, instead of after etcd's timeout.
 	EtcdReset bool
-	// CutOff is when connections are closed to an API server that alone has lost etcd,
-	// at the latest; 0: they stay as long as it runs. Told says that its host's load
-	// balancer tells the others; else it must find out itself, and they are closed from
-	// then on, a few at a time.
+	// CutOff is the longest that connections stay open to an API server that alone has lost etcd; 0 means as long as it runs. Told is
+	// true if the load balancer on its host notifies the others. Otherwise the server must detect the loss itself, and its connections
+	// are closed gradually from then on.
 	CutOff time.Duration
 	Told   bool
-	// Pods says that on nodes with quorate-lb, connections to the kubernetes Service fail over like those to the load balancer.
+	// Pods is true if, on nodes with quorate-lb, connections to the kubernetes Service fail over like those to the load balancer.
 	Pods bool
 }
 
-// FailoverTimesOf is that of the cluster's front doors. nginx checks nothing: there
-// the clients' own pings find out.
+// FailoverTimesOf returns the failover times of the cluster's load balancers. nginx has no health checks, so it relies on the clients'
+// HTTP/2 pings.
 func FailoverTimesOf(sc Inputs) (FailoverTimes, error) {
 	election := electionTime(sc)
 	switch lb := sc.Spec.LoadBalancer; lb.Kind {
@@ -203,7 +195,7 @@ func FailoverTimesOf(sc Inputs) (FailoverTimes, error) {
 		return FailoverTimes{Kind: spec.NoBalancer, Election: election}, nil
 	case spec.HAProxyBalancer:
 		every := time.Duration(sc.haproxy().CheckMilliseconds) * time.Millisecond
-		// The next check is due, hangs, is repeated and hangs again.
+		// At worst, the next check is an interval away, times out, is retried and times out again.
 		return FailoverTimes{Kind: lb.Kind, Interval: every, Standing: every + checkAgain + 2*checkHangs, Election: election}, nil
 	case spec.ExternalBalancer:
 		return FailoverTimes{Kind: lb.Kind, Election: election}, nil
@@ -216,8 +208,8 @@ func FailoverTimesOf(sc Inputs) (FailoverTimes, error) {
 		return FailoverTimes{}, err
 	}
 	door := f.Ways[0]
-	// Without a member of its own a host may lose all at once. That could be the network
-	// of its load balancer alone, which then says nothing.
+	// A host without a local etcd member may lose all members at once. Only its load balancer's network may be at fault then, so that
+	// reports nothing.
 	told := sc.EtcdBalanced() && !slices.ContainsFunc(sc.APIServers, func(n topology.Node) bool { return !n.Etcd })
 	on := FailoverTimes{Kind: sc.Spec.LoadBalancer.Kind, Interval: door.Interval(), Standing: door.Detection(), Election: election,
 		EtcdReset: sc.EtcdBalanced(), Told: told, Pods: sc.podFailover()}
@@ -225,14 +217,13 @@ func FailoverTimesOf(sc Inputs) (FailoverTimes, error) {
 		on.CutOff = config.Way{Check: door.Check}.Detection() + door.Interval()
 		return on, nil
 	}
-	// It asks etcd every half time-out, and waits for one; then the door sees it.
+	// The API server checks etcd every half timeout, and waits one timeout. The load balancer's next check then sees the result.
 	on.CutOff = readycheck(sc)*3/2 + door.Interval() + door.Check.CutOff.Std()
 	return on, nil
 }
 
-// electionTime: a follower calls an election between one and two election
-// time-outs after it last heard of the leader; etcd's default is a second
-// (https://etcd.io/docs/v3.6/tuning/#time-parameters).
+// electionTime returns the longest time until an etcd election. A follower starts one between one and two election timeouts after it last
+// heard from the leader. The default timeout is a second (https://etcd.io/docs/v3.6/tuning/#time-parameters).
 func electionTime(sc Inputs) time.Duration {
 	if len(sc.EtcdMembers) < 2 {
 		return 0

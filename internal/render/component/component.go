@@ -17,93 +17,89 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Context is all that a renderer may know.
+// Inputs holds everything that a renderer may depend on.
 type Inputs struct {
-	Cluster     string    // metadata.name of the file
-	Spec        spec.Spec // with its defaults filled in
+	Cluster     string    // metadata.name in the cluster file
+	Spec        spec.Spec // with defaults applied
 	Layout      layout.Layout
 	Self        topology.Node
-	Nodes       []topology.Node // every host that is, or is to be, a Kubernetes node
-	Leaving     []topology.Node // hosts that leave and may still run pods
+	Nodes       []topology.Node // all current and planned Kubernetes nodes
+	Leaving     []topology.Node // hosts that are being removed and may still run pods
 	APIServers  []topology.Node
-	EtcdMembers []topology.Node // the members an API server may ask; learners do not belong here
-	Members     []topology.Node // all hosts that are, or are to be, members of etcd
-	// LoadBalancers are the hosts with that role, in the file's order.
+	EtcdMembers []topology.Node // the members that an API server may use; never learners
+	Members     []topology.Node // all current and planned etcd members
+	// LoadBalancers lists the hosts with the role load-balancer, in the order of the cluster file.
 	LoadBalancers []topology.Node
 
-	// Pods are the components of Self that run as static pods.
+	// Pods is true for each component of Self that runs as a static pod.
 	Pods [model.NumComponents]bool
 
 	ImagePause         string
-	ImageEtcd          string // with ImageAPIServer, for static pods
+	ImageEtcd          string // like ImageAPIServer, used for static pods
 	ImageAPIServer     string
 	ImageCoreDNS       string
 	ImageMetricsServer string
-	// These run in images in the kubeadm flavour only.
+	// These images are used only in the kubeadm flavour.
 	ImageControllerManager, ImageScheduler, ImageKubeProxy string
 
-	// EtcdCluster is etcd's cluster id in hexadecimal: the way to etcd leads to
-	// members of this cluster only.
+	// EtcdCluster is the etcd cluster ID in hexadecimal. quorate-lb routes only to members of this cluster.
 	EtcdCluster string
 	// BalancerSum is the SHA-256 of quorate-lb.
 	BalancerSum string
 
-	// StreamModule is nginx's stream module, "" for the layout's, or
-	// "builtin" where nginx has it compiled in.
+	// StreamModule is the path of nginx's stream module. It is "" for the layout's default, or "builtin" if the module is compiled in.
 	StreamModule string
 
-	Patches     []spec.Patch // of kubeadm's static pods, in the order in which they apply
-	CNIManifest []byte       // the manifest that spec.network.cni names, if it names one
+	Patches     []spec.Patch // kubeadm patches, in the order in which they apply
+	CNIManifest []byte       // the manifest that spec.network.cni names, if any
 
-	// VRRPPassword is what spec.loadBalancer.vip.passwordFile holds.
+	// VRRPPassword is the content of spec.loadBalancer.vip.passwordFile.
 	VRRPPassword string
 
 	// Proxy is what listens on the loopback of a worker when the load balancer is of kind local.
 	Proxy Proxy
-	// ElectionTimeout is that of an adopted etcd unit, in milliseconds; "" when it sets none.
+	// ElectionTimeout is the election timeout of an adopted etcd unit, in milliseconds, or "" if the unit sets none.
 	ElectionTimeout string
 
-	// Facts of the host Self.
+	// The remaining fields are facts about the host Self.
 	ServesAPIPort bool           // its quorate-lb listens on the API servers' port
-	Taken         []string       // ports of former endpoints at which others' load balancers listen there
-	Interface     string         // the network interface that has its address; "" while that was not seen
-	Near          []netip.Prefix // the networks that it reaches without a router; none while that was not seen
-	// OwnRuntime says that its container runtime was there before, and stays as it is.
+	Taken         []string       // ports of former endpoints on which unmanaged load balancers listen
+	Interface     string         // the network interface with the host's address; "" until observed
+	Near          []netip.Prefix // directly connected networks; empty until observed
+	// OwnRuntime is true if the host already had a container runtime, which quorate leaves alone.
 	OwnRuntime bool
-	CgroupV1   bool // the host has no unified cgroup hierarchy; a kubelet ≥ 1.35 must be told
-	SELinux    bool // it is enabled, whether enforcing or permissive
-	// ResolvConf is the kubelet's resolv.conf; "" means /etc/resolv.conf. With
-	// systemd-resolved it is /run/systemd/resolve/resolv.conf, or pods would be
-	// sent to a loopback resolver.
+	CgroupV1   bool // no unified cgroup hierarchy; a kubelet ≥ 1.35 must be configured to accept that
+	SELinux    bool // SELinux is enabled, whether enforcing or permissive
+	// ResolvConf is the kubelet's resolv.conf; "" means /etc/resolv.conf. With systemd-resolved it is /run/systemd/resolve/resolv.conf,
+	// because pods cannot reach a resolver on the host's loopback.
 	ResolvConf string
 }
 
-// Proxy says what forwards a worker's loopback to the API servers.
+// Proxy identifies what forwards a worker's loopback port to the API servers.
 type Proxy uint8
 
-// The proxies.
+// The kinds of Proxy.
 const (
 	NoProxy      Proxy = iota
 	AdoptedProxy       // the nginx or HAProxy that the worker was adopted with
 	OwnProxy           // quorate-lb
 )
 
-// Renderer makes one service of the host ctx.Self.
+// Renderer renders one service of the host sc.Self.
 type Renderer func(sc Inputs) (service.Service, error)
 
-// before says that the cluster's Kubernetes is older than a minor (v1.36).
+// before reports whether the cluster's Kubernetes version is older than a minor version such as "v1.36".
 func (c Inputs) before(minor string) bool {
 	return semver.Compare(semver.MajorMinor(c.Spec.Kubernetes.Version), minor) < 0
 }
 
-// localAPIServer is how a control plane's own components reach the API: always
-// their own server, never the endpoint, so that during an upgrade no kubelet or
-// controller-manager talks to a server older than itself, which the version skew
-// policy forbids (kubernetes#127316).
+// localAPIServer returns the URL at which a control plane node's components reach the API. They always use the local server, never the
+// endpoint, so that during an upgrade no kubelet or controller manager talks to an older server, which the version skew policy forbids
+// (kubernetes#127316).
 func (c Inputs) localAPIServer() string { return c.Layout.APIServer.URL(layout.Loopback) }
 
-// server is the API server that the kubelet and kube-proxy of Self talk to:
-// its own on a control plane, the endpoint elsewhere.
+// server returns the URL that the kubelet and kube-proxy of Self use: the local API server on a control plane node, and the endpoint
+// elsewhere.
 func (c Inputs) server() string {
 	if c.Self.ControlPlane {
 		return c.localAPIServer()
@@ -111,8 +107,8 @@ func (c Inputs) server() string {
 	return "https://" + c.Endpoint()
 }
 
-// Endpoint is where clients reach the API servers, as host:port: that of the
-// file, or without one the first control plane itself.
+// Endpoint returns the host:port at which clients reach the API. If the cluster file sets none, that is the first control plane node, or
+// loopback with a load balancer of kind local.
 func (c Inputs) Endpoint() string {
 	if len(c.APIServers) == 0 || c.Spec.ControlPlaneEndpoint != "" {
 		return c.Spec.ControlPlaneEndpoint
@@ -126,17 +122,15 @@ func (c Inputs) Endpoint() string {
 // Local reports whether every node reaches the API on its own loopback, at the API servers' port.
 func (c Inputs) Local() bool { return c.Spec.LoadBalancer.Kind == spec.LocalBalancer }
 
-// bridged says whether quorate itself makes the pod network.
+// bridged reports whether quorate provides the pod network itself.
 func (c Inputs) bridged() bool { return c.Spec.Network.CNI == "bridge" }
 
-// Builtin says whether quorate-lb is the hosts' load balancer, and leads API
-// servers to etcd as well.
+// Builtin reports whether the cluster's load balancer is quorate-lb.
 func (c Inputs) Builtin() bool { return c.Spec.LoadBalancer.Kind == spec.BuiltinBalancer }
 
-// Former are the endpoints of before that the cluster's load balancers serve beside
-// the new one. One with the API servers' own port was a server itself or somebody
-// else's load balancer, and stays as it is; so does one at which such a load balancer
-// still listens on the host.
+// Former returns the former endpoints that the cluster's load balancers serve in addition to the current one. It omits those with the API
+// servers' port, which were an API server or an unmanaged load balancer, and those whose port an unmanaged load balancer still uses on
+// this host.
 func (c Inputs) Former() (out []string) {
 	for _, e := range c.Spec.FormerEndpoints {
 		if _, port, err := net.SplitHostPort(e); err == nil && port != c.Layout.APIServer.Port && !slices.Contains(c.Taken, port) {
@@ -146,7 +140,7 @@ func (c Inputs) Former() (out []string) {
 	return out
 }
 
-// listens are the ports on which the endpoints are served, the present one's first.
+// listens returns the ports of all endpoints to serve, starting with port, that of the current endpoint.
 func (c Inputs) listens(port string) []string {
 	out := []string{port}
 	for _, e := range c.Former() {
@@ -161,14 +155,14 @@ func (c Inputs) listens(port string) []string {
 	return out
 }
 
-// nginx says that each host has one of nginx.
+// nginx reports whether the node-local load balancer is nginx.
 func (c Inputs) nginx() bool {
 	k := c.Spec.LoadBalancer.Kind
 	return k == spec.NginxBalancer || k == ""
 }
 
-// Holders are the hosts one of which holds the virtual address: load balancers, or
-// with quorate-lb on every host the control planes.
+// Holders returns the hosts that can hold the virtual IP: those with the role load-balancer or, if there are none and quorate-lb is used,
+// the control plane nodes.
 func (c Inputs) Holders() []topology.Node {
 	switch {
 	case c.Spec.LoadBalancer.VIP == nil || !c.Spec.LoadBalancer.HasVIP():
@@ -179,13 +173,13 @@ func (c Inputs) Holders() []topology.Node {
 	return c.LoadBalancers
 }
 
-// Holds says that Self is one of them.
+// Holds reports whether Self can hold the virtual IP.
 func (c Inputs) Holds() bool {
 	return slices.ContainsFunc(c.Holders(), func(n topology.Node) bool { return n.Name == c.Self.Name })
 }
 
-// EndpointResolvesTo is the address that the endpoint's name means on the hosts of the
-// cluster: each host's own balancer, or the virtual address. "" leaves it to DNS.
+// EndpointResolvesTo returns the address that the endpoint's name should resolve to on Self: the node-local load balancer or the virtual
+// IP. It returns "" if that is left to DNS.
 func (c Inputs) EndpointResolvesTo() string {
 	switch c.Spec.LoadBalancer.Kind {
 	case spec.HAProxyBalancer:
@@ -193,22 +187,20 @@ func (c Inputs) EndpointResolvesTo() string {
 	case spec.ExternalBalancer:
 		return ""
 	}
-	if c.Self.LoadBalancer { // it has no balancer for itself then
+	if c.Self.LoadBalancer { // it has no node-local load balancer
 		return ""
 	}
 	return layout.Loopback
 }
 
-// EtcdBalanced says that the hosts' load balancer leads API servers to etcd as
-// well. Those of kubeadm ask the member beside them.
+// EtcdBalanced reports whether quorate-lb also routes the API servers to etcd. With kubeadm, they connect to etcd directly.
 func (c Inputs) EtcdBalanced() bool { return c.Builtin() && !c.Layout.Origins.Kubeadm() }
 
-// Issuer is the issuer of service-account tokens. It depends on the DNS domain
-// only: a change of the endpoint must never make tokens invalid.
+// Issuer returns the issuer of service account tokens. It depends only on the DNS domain, so that changing the endpoint never invalidates
+// tokens.
 func (c Inputs) Issuer() string { return "https://kubernetes.default.svc." + c.Spec.Network.DNSDomain }
 
-// extra are the user's own flags for one component. A flag that is given several
-// times has its values side by side: see workload.Repeated.
+// extra returns the user's extraArgs for one component. The values of a repeated flag are joined by service.Repeated.
 func (c Inputs) extra(component string) map[string]string {
 	out := map[string]string{}
 	for flag, values := range c.Spec.Components[component].ExtraArgs {
@@ -222,7 +214,7 @@ func (c Inputs) extra(component string) map[string]string {
 	return out
 }
 
-// hostKubelet is what the kubelet of Self gets beside what all get.
+// hostKubelet returns the kubelet settings that apply to Self only.
 func (c Inputs) hostKubelet() spec.HostKubelet {
 	for _, h := range c.Spec.Hosts {
 		if h.Name == c.Self.Name && h.Kubelet != nil {
@@ -232,12 +224,12 @@ func (c Inputs) hostKubelet() spec.HostKubelet {
 	return spec.HostKubelet{}
 }
 
-// environment are lines of a unit with the user's own variables for one component.
+// environment returns the unit file lines that set the user's extraEnvs for one component.
 func (c Inputs) environment(component string) []string {
 	return lists.Map(c.Spec.Components[component].ExtraEnvs, func(e spec.Env) string { return edit.Environment(e.Name, e.Value) })
 }
 
-// anyAddress is the address that listens on all interfaces of Self's family.
+// anyAddress returns the wildcard address of Self's IP family.
 func (c Inputs) anyAddress() string {
 	if strings.Contains(c.Self.Address, ":") {
 		return "::"

@@ -13,9 +13,8 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// Render writes a typed configuration as YAML without its unset fields. Kinds
-// of component configurations have no omitempty on many fields; unset ones
-// ("", 0s, null) would only hide what is really said.
+// Render marshals a typed configuration to YAML, omitting unset fields. Many fields of component configurations lack omitempty, and their
+// zero values ("", 0s, null) would obscure the actual settings.
 func Render(typed any) ([]byte, error) {
 	raw, err := json.Marshal(typed)
 	if err != nil {
@@ -30,8 +29,7 @@ func Render(typed any) ([]byte, error) {
 	})
 }
 
-// rendered are documents by what they were made of. Most hosts have the same
-// ones, and a goal is made several times for a plan.
+// rendered caches documents by their inputs. Most hosts have the same ones, and each plan computes the goal several times.
 var rendered sync.Map
 
 type source struct{ kind, value, user string }
@@ -47,9 +45,8 @@ func once(of source, render func() ([]byte, error)) ([]byte, error) {
 	return text, err
 }
 
-// renderWith is render with the user's own fields laid over ours, field by
-// field. The result must fit the type: a key that the type does not know is an
-// error naming where (the path in the user's file).
+// renderWith is like Render, but merges the user's fields over the defaults. The result must be a valid T. For an unknown key, the error
+// names where, the path in the cluster file.
 func renderWith[T any](typed T, where string, user map[string]any) ([]byte, error) {
 	raw, err := json.Marshal(typed)
 	if err != nil {
@@ -76,7 +73,7 @@ func renderWith[T any](typed T, where string, user map[string]any) ([]byte, erro
 	})
 }
 
-// fields is a typed value's JSON as a map, without what is unset.
+// fields decodes a JSON object into a map, omitting unset fields.
 func fields(raw []byte) (map[string]any, error) {
 	var m map[string]any
 	if err := json.Unmarshal(raw, &m); err != nil {
@@ -86,9 +83,8 @@ func fields(raw []byte) (map[string]any, error) {
 	return m, nil
 }
 
-// prune drops unset fields, whole branches if nothing is left of them. False
-// stays: our configurations say it on purpose. It never sees the user's fields,
-// where a zero is meant.
+// prune removes unset fields, and any branch that this leaves empty. It retains false, which quorate sets deliberately. It is never
+// applied to the user's fields, where a zero is intentional.
 func prune(m map[string]any) {
 	for k, v := range m {
 		switch v := v.(type) {

@@ -9,10 +9,8 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 )
 
-// containerdConfig is version 3 of containerd's configuration (containerd
-// docs/cri/config.md, 2.x). What is not said stays as containerd has it.
-// Disabled are snapshotters that a build of ours lacks and tracing, which would
-// only log their absence.
+// containerdConfig is the template of containerd's configuration, version 3 (docs/cri/config.md in containerd 2.x). Other settings keep
+// their defaults. It disables tracing and the snapshotters that quorate's build lacks, which would only log that they are unavailable.
 const containerdConfig = `# Written by quorate; changes are overwritten.
 version = 3
 root = '%[6]s'
@@ -51,15 +49,15 @@ disabled_plugins = [
         SystemdCgroup = true
 `
 
-// Containerd is the container runtime of every node. Containers outlive a
-// restart of it (KillMode=process; its shims are children of no one).
+// Containerd renders the container runtime of every node. Containers survive its restart, because the shims are daemonized and the unit
+// has KillMode=process.
 func Containerd(sc Inputs) (service.Service, error) {
 	if sc.ImagePause == "" {
 		return service.Service{}, fmt.Errorf("containerd on %s: no pause image is known; this is a bug in quorate", sc.Self.Name)
 	}
 	at, l := sc.Layout.Containerd, sc.Layout
 	plugins := l.CNI.Bin
-	if !sc.bridged() { // where network plugins install their programs
+	if !sc.bridged() { // where CNI plugins install their binaries
 		plugins += "', '" + l.CNI.Others[0]
 	}
 	config := fmt.Sprintf(containerdConfig, at.Socket, sc.ImagePause, plugins, l.CNI.Conf, l.Bin, at.Root, at.State, at.Registries)
@@ -70,7 +68,7 @@ func Containerd(sc Inputs) (service.Service, error) {
 		Exec:        l.Binary("containerd") + " --config=" + at.Config,
 		Service: []string{
 			"Type=notify",
-			// The shim and runc are found by the path.
+			// containerd finds the shim and runc through PATH.
 			"Environment=PATH=" + l.Bin + ":/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
 			"ExecStartPre=-/sbin/modprobe overlay",
 			"Delegate=yes",
@@ -86,8 +84,7 @@ func Containerd(sc Inputs) (service.Service, error) {
 	return s, nil
 }
 
-// ListImages is a command that prints the names of the images that a host's container
-// runtime holds.
+// ListImages returns a command that prints the names of the images in a host's container runtime.
 func ListImages(at layout.Layout) string {
 	if at.CRIO {
 		return `l=$($AT_BIN/crictl -r unix://$AT_CONTAINERD_SOCKET -i unix://$AT_CONTAINERD_SOCKET images) &&

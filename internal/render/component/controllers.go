@@ -18,9 +18,8 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// ControllerManager is the kube-controller-manager of a control plane. Several
-// elect a leader. With the pod network of quorate the nodes' pod networks are
-// given by quorate (Client.SetPodCIDR), otherwise by this controller.
+// ControllerManager renders kube-controller-manager for a control plane node. The instances elect a leader. It allocates the nodes' pod
+// CIDRs, except with the bridge network, where quorate does (Client.SetPodCIDR).
 func ControllerManager(sc Inputs) (service.Service, error) {
 	root := sc.Layout
 	sc.Layout = root.For(model.ControllerManager)
@@ -39,12 +38,12 @@ func ControllerManager(sc Inputs) (service.Service, error) {
 		"service-account-private-key-file": keys.SAKey,
 		"service-cluster-ip-range":         sc.Spec.Network.ServiceCIDR,
 		"use-service-account-credentials":  "true",
-		// The last two sign kube-public/cluster-info and remove old tokens.
+		// The last two sign kube-public/cluster-info and remove expired tokens.
 		"controllers":         "*,bootstrapsigner,tokencleaner",
 		"leader-elect":        "true",
 		"allocate-node-cidrs": strconv.FormatBool(!sc.bridged()),
 		"profiling":           "false",
-		// Pods that have ended are kept for who asks, not without limit.
+		// Terminated pods are retained for inspection, up to this limit.
 		"terminated-pod-gc-threshold": "1000",
 	})
 	if !sc.bridged() {
@@ -62,13 +61,13 @@ func ControllerManager(sc Inputs) (service.Service, error) {
 		root, model.ControllerManager, reads(flags, keys.Leaf(pki.ControllerManagerClient))...), nil
 }
 
-// signingDuration is how long certificates of kubelets are valid: as long as
-// all others. Kubelets renew theirs by themselves.
+// signingDuration returns the lifetime of kubelet certificates, which is the same as that of all others. Kubelets renew theirs
+// automatically.
 func signingDuration(sc Inputs) string {
 	return fmt.Sprintf("%dh", sc.Spec.PKI.CertificateDays*24)
 }
 
-// Scheduler is the kube-scheduler of a control plane. Several elect a leader.
+// Scheduler renders kube-scheduler for a control plane node. The instances elect a leader.
 func Scheduler(sc Inputs) (service.Service, error) {
 	root := sc.Layout
 	sc.Layout = root.For(model.Scheduler)
@@ -94,7 +93,7 @@ func Scheduler(sc Inputs) (service.Service, error) {
 		root, model.Scheduler, reads(flags, keys.Leaf(pki.SchedulerClient))...), nil
 }
 
-// schedulerConfig is the configuration of the scheduler, the user's fields over ours.
+// schedulerConfig returns the scheduler's configuration file, with the user's fields merged over the defaults.
 func schedulerConfig(sc Inputs) (service.File, error) {
 	at := sc.Layout.Scheduler
 	text, err := renderWith(scheduler.KubeSchedulerConfiguration{
@@ -109,8 +108,7 @@ func schedulerConfig(sc Inputs) (service.File, error) {
 	return service.File{File: host.File{Path: at.Config, Content: text}}, nil
 }
 
-// serving adds to the flags of a controller those of its own server, which shows a certificate and
-// has the API judge its clients.
+// serving adds the flags for a controller's HTTPS server, which delegates authentication and authorization to the API server.
 func serving(keys layout.PKI, kubeconfig, cert string, flags map[string]string) map[string]string {
 	maps.Copy(flags, map[string]string{
 		"authentication-kubeconfig":    kubeconfig,
@@ -126,12 +124,12 @@ func serving(keys layout.PKI, kubeconfig, cert string, flags map[string]string) 
 	return flags
 }
 
-// reads are the values of flags, and the certificate that a kubeconfig names.
+// reads returns the paths that a component may read: all flag values, and the client certificate and key in its kubeconfig.
 func reads(flags map[string]string, client layout.Pair) []string {
 	return append(slices.Collect(maps.Values(flags)), client.Cert, client.Key)
 }
 
-// maskSizes adds the sizes of the nodes' shares, which have other flags with dual stack.
+// maskSizes adds the flags for the size of the nodes' pod CIDRs. With dual stack, there is one flag per IP family.
 func maskSizes(flags map[string]string, n spec.Network) {
 	for _, p := range spec.Ranges(n.PodCIDR) {
 		name := "node-cidr-mask-size"

@@ -16,14 +16,12 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// What the user adds to kubeadm's static pods beside flags is told by a mark in
-// the environment of the pod: a digest of it. Volumes and environment are in
-// kubeadm's configuration, and the mark with them, so that a join by hand has
-// all of it. Patches lie on the host, with one more that sets the mark of all: a
-// manifest that was written without them says so. A component to which nothing is
-// added has no mark.
+// Customizations of kubeadm's static pods, other than flags, are tracked by a digest in the pod's environment, called the mark. Volumes
+// and environment variables are in the kubeadm configuration together with their mark, so that a manual kubeadm join gets them too.
+// Patches are stored on the host, with an extra patch that sets the mark to cover them as well, which reveals a manifest that was
+// generated without them. A component without customizations has no mark.
 
-// kubeadmEnvs are the variables of a component in kubeadm's configuration.
+// kubeadmEnvs returns a component's extraEnvs for the kubeadm configuration, including the mark.
 func (c Inputs) kubeadmEnvs(v model.Component) []kubeadm.Env {
 	var out []kubeadm.Env
 	for _, e := range c.Spec.Components[v.String()].ExtraEnvs {
@@ -49,7 +47,7 @@ func (c Inputs) kubeadmVolumes(v model.Component) []kubeadm.HostPathMount {
 	return out
 }
 
-// mark is the digest of what is added to a component; "" for nothing.
+// mark returns the digest of a component's customizations, or "" if it has none.
 func (c Inputs) mark(v model.Component, patches []spec.Patch) string {
 	of, parts := c.Spec.Components[v.String()], map[string]string{}
 	for _, e := range of.ExtraEnvs {
@@ -67,16 +65,15 @@ func (c Inputs) mark(v model.Component, patches []spec.Patch) string {
 	return service.DiskDigest(parts)
 }
 
-// PatchesOf are the user's patches of one component's static pod.
+// PatchesOf returns the user's patches for a component's static pod.
 func (c Inputs) PatchesOf(v model.Component) []spec.Patch { return c.PatchesFor(v.String()) }
 
-// PatchesFor are the user's patches of one target.
+// PatchesFor returns the user's patches for one kubeadm patch target.
 func (c Inputs) PatchesFor(target string) []spec.Patch {
 	return lists.Where(c.Patches, func(p spec.Patch) bool { return p.Target == target })
 }
 
-// patchFiles are the patches as they lie on a host for kubeadm, the one that sets
-// the mark last. The process reads none of them.
+// patchFiles returns the patch files to put on a host for kubeadm. The last one sets the mark. The component itself reads none of them.
 func (c Inputs) patchFiles(v model.Component) ([]service.File, error) {
 	patches := c.PatchesOf(v)
 	if len(patches) == 0 {
@@ -98,25 +95,24 @@ func (c Inputs) patchFiles(v model.Component) ([]service.File, error) {
 	return out, nil
 }
 
-// PatchesPods says that control planes have a folder of patches of static pods.
+// PatchesPods reports whether any static pod has patches, so that control plane nodes need a patches directory.
 func (c Inputs) PatchesPods() bool {
 	return slices.ContainsFunc(MadeByKubeadm, func(v model.Component) bool { return len(c.PatchesOf(v)) > 0 })
 }
 
-// soonReady lets kubelets ask CoreDNS every second whether it is ready. By kubeadm's manifest
-// they ask every 10 s, and the first time before it can be. It is out of use after 30 s
-// without an answer, as by kubeadm's.
-var soonReady = spec.Patch{Target: spec.PatchCoreDNS, Name: spec.PatchCoreDNS + "!quorate+strategic.yaml", // the user's come after it
+// soonReady makes kubelets probe CoreDNS's readiness every second. kubeadm's manifest probes every 10 s, and the first probe comes too
+// early to succeed. As with that manifest, a pod becomes unready after 30 s without a response.
+var soonReady = spec.Patch{Target: spec.PatchCoreDNS, Name: spec.PatchCoreDNS + "!quorate+strategic.yaml", // sorts before the user's patches
 	Content: []byte(`spec: {template: {spec: {containers: [{name: coredns, readinessProbe: {periodSeconds: 1, failureThreshold: 30}}]}}}
 `)}
 
-// ForCoreDNS has the patches of CoreDNS and no others.
+// ForCoreDNS returns a copy of c that has only the patches for CoreDNS.
 func (c Inputs) ForCoreDNS() Inputs {
 	c.Patches = append([]spec.Patch{soonReady}, c.PatchesFor(spec.PatchCoreDNS)...)
 	return c
 }
 
-// CoreDNSPatches are the files for the phase that deploys CoreDNS.
+// CoreDNSPatches returns the patch files for the kubeadm phase that deploys CoreDNS.
 func (c Inputs) CoreDNSPatches() (out []host.File) {
 	for _, p := range c.ForCoreDNS().Patches {
 		out = append(out, host.File{Path: path.Join(c.Layout.Kubelet.Patches, p.Name), Content: p.Content, Mode: 0o600})
@@ -124,8 +120,8 @@ func (c Inputs) CoreDNSPatches() (out []host.File) {
 	return out
 }
 
-// CarriedByHand are files and folders of a control plane that kubeadm gives to none
-// that joins by hand, and that its static pods need.
+// CarriedByHand returns the files and directories that the static pods need, but that a manual kubeadm join does not copy to a new
+// control plane node.
 func (c Inputs) CarriedByHand() []string {
 	out := []string{c.Layout.PKI.Encryption, c.Layout.APIServer.AuditPolicy}
 	if c.schedulerConfigured() {
@@ -144,7 +140,7 @@ func (c Inputs) CarriedByHand() []string {
 	return out
 }
 
-// customised adds to what is wanted of a manifest what the user adds to it.
+// customised adds the user's environment, volumes and patches to the desired state of a manifest.
 func (c Inputs) customised(v model.Component, m service.Made) service.Made {
 	of := c.Spec.Components[v.String()]
 	m.Mark, m.Volumes, m.Env = c.mark(v, c.PatchesOf(v)), map[string]string{}, map[string]string{}

@@ -20,12 +20,12 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// EtcdConfig is all that a member's service depends on.
+// EtcdConfig holds everything that an etcd member's service depends on.
 type EtcdConfig struct {
 	Layout    layout.Layout
 	Cluster   string          // the cluster's name, and etcd's initial-cluster-token
 	Self      topology.Node   // this member
-	Members   []topology.Node // all members, Self among them
+	Members   []topology.Node // all members, including Self
 	State     etcd.State
 	Version   string            // spec.artifacts.versions.etcd; "": 3.6 or later
 	ExtraArgs map[string]string // spec.components.etcd.extraArgs; package spec has refused what is not the user's
@@ -34,13 +34,10 @@ type EtcdConfig struct {
 
 // Etcd is the etcd member of a host.
 //
-// The unit is Type=notify, and etcd notifies only once it has joined a quorum
-// (server/etcdmain: notifySystemd after ReadyNotify). So start it with
-// `systemctl start --no-block`: of three founding members the first would
-// otherwise wait for a second that is not told to start yet. For the same
-// reason nothing may be ordered After= it, and it has no start time-out: a
-// member that waits for its peers is healthy, and killing one that fetches a
-// snapshot would only make it begin again.
+// The unit is Type=notify, and etcd notifies only once it has joined a quorum (server/etcdmain: notifySystemd after ReadyNotify). Start
+// it with `systemctl start --no-block`, or the first of three initial members would block while the second has not been started. For the
+// same reason, no unit may be ordered After= it, and it has no start timeout: a member that waits for its peers is healthy, and killing
+// one that is receiving a snapshot would only make it start over.
 func Etcd(c EtcdConfig) service.Service {
 	root := c.Layout
 	c.Layout = root.For(model.Etcd)
@@ -61,17 +58,15 @@ func Etcd(c EtcdConfig) service.Service {
 	return private(s, root, model.Etcd, reads...)
 }
 
-// etcdOfHost is the member of a host. Its state is always "existing": only the
-// step that bootstraps a cluster overrides that, in a file that does not outlive a
-// reboot, so that a member that lost its data never comes up as a new, empty
-// cluster.
+// etcdOfHost renders the member of a host, always with the initial cluster state "existing". Only the bootstrap step overrides that, in a
+// file that does not survive a reboot, so that a member that has lost its data never starts a new, empty cluster.
 func etcdOfHost(sc Inputs) (service.Service, error) {
 	return Etcd(EtcdConfig{Layout: sc.Layout, Cluster: sc.Cluster, Self: sc.Self, Members: sc.Members,
 		State: etcd.Existing, Version: sc.Spec.Artifacts.Versions["etcd"], ExtraArgs: sc.extra("etcd"), Env: sc.environment("etcd")}), nil
 }
 
-// EtcdInitialEnv is what etcd reads only while a member's data folder is empty.
-// It is kept true so that nobody is misled by a stale member list.
+// EtcdInitialEnv returns the environment file that etcd reads only while its data directory is empty. It is kept up to date anyway,
+// because a stale member list would mislead readers.
 func EtcdInitialEnv(c EtcdConfig) string {
 	return "# Read by etcd only when its data folder is empty. Written by quorate.\n" +
 		"ETCD_INITIAL_CLUSTER=" + etcd.InitialCluster(c.Layout.Etcd, c.Members) + "\n" +
@@ -79,12 +74,9 @@ func EtcdInitialEnv(c EtcdConfig) string {
 		"ETCD_INITIAL_CLUSTER_TOKEN=" + c.Cluster + "\n"
 }
 
-// etcdUnit is the unit file. A member whose data is gone does not start: its
-// peers would take it for the one it was, which may have voted for what it does
-// not know any more; and a lone founder would found a second, empty cluster. Only
-// a bootstrap that quorate has prepared begins without data. The data is made
-// its user's at each start: a recovery is root's work, and a start that was cut
-// short is repeated.
+// etcdUnit returns the unit file. A member without data does not start unless quorate has prepared a bootstrap: its peers would take it
+// for the member that it was, although it has forgotten its votes, and a single initial member would create a second, empty cluster. The
+// data directory is chowned on every start, because a recovery runs as root and may be interrupted.
 func etcdUnit(c EtcdConfig, args []string) string {
 	at, own, user := c.Layout.Etcd, c.Layout.Own, c.Layout.Unit(model.Etcd)
 	return `[Unit]
@@ -122,14 +114,12 @@ WantedBy=multi-user.target
 `
 }
 
-// EtcdArgs are the flags, in a stable order: ours first, each with the user's
-// value where there is one, then the user's others by name. Feature gates are merged.
+// EtcdArgs returns etcd's flags in a stable order: first quorate's, with any overrides by the user, then the user's other flags sorted by
+// name. Feature gates are merged.
 //
-// Not set, on purpose: auto-compaction (the API server compacts every five
-// minutes, and only what it no longer needs; kube-apiserver
-// --etcd-compaction-interval), snapshot-count (the default of 3.6 is right),
-// heartbeat and election time (100 ms and 1 s suit one data centre; over
-// slower links say so in spec.components.etcd.extraArgs).
+// These are deliberately left at their defaults: auto-compaction, because the API server compacts what it no longer needs every five
+// minutes (--etcd-compaction-interval); snapshot-count; and the heartbeat interval and election timeout, whose 100 ms and 1 s suit a
+// single data center. For slower links, set them in spec.components.etcd.extraArgs.
 func EtcdArgs(c EtcdConfig) []string {
 	self, at, keys := c.Self, c.Layout.Etcd, c.Layout.PKI
 	corruption, notify := [2]string{"feature-gates", corruptionGate + "=true"}, "watch-progress-notify-interval"
@@ -182,11 +172,11 @@ func EtcdArgs(c EtcdConfig) []string {
 const (
 	corruptionGate = "InitialCorruptCheck"
 	quotaFlag      = "quota-backend-bytes"
-	etcdQuota      = 8 << 30 // the most that etcd advises
-	defaultQuota   = 2 << 30 // without the flag, as kubeadm has it (server/storage/quota.go: DefaultQuotaBytes)
+	etcdQuota      = 8 << 30 // the maximum that etcd recommends
+	defaultQuota   = 2 << 30 // etcd's default, which kubeadm uses (server/storage/quota.go: DefaultQuotaBytes)
 )
 
-// EtcdQuota is how large the database of a host's member may grow, in bytes.
+// EtcdQuota returns the maximum size of the database of the host's etcd member, in bytes.
 func EtcdQuota(sc Inputs) int64 {
 	own, _ := strconv.ParseInt(sc.extra("etcd")[quotaFlag], 10, 64)
 	if own == 0 && (sc.Pods[model.Etcd] || sc.Spec.Adopted != nil) {

@@ -29,8 +29,9 @@ type failover struct {
 	wants, reload []string
 }
 
-// failoverOf renders it for every node. The process exits at once if the configuration names no Service, so a reload both starts
-// and stops it. It has a unit of its own so that the process that accepts connections needs no capabilities, and no restart to get them.
+// failoverOf renders the failover unit, which every node has. The process exits at once if the configuration names no Service, so a
+// reload both starts and stops it. The unit is separate so that the process that accepts connections needs no capabilities, and no
+// restart to get them.
 func failoverOf(sc Inputs, root layout.Layout, program string) failover {
 	if !isNode(sc.Self) {
 		return failover{}

@@ -15,23 +15,19 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 )
 
-// HAProxy is the balancer of a host with the role load-balancer. It takes
-// connections on the endpoint's port, at whatever address they arrive, and asks
-// each API server for /readyz over TLS; the certificate must be of the cluster's
-// authority. Sessions of a server that is marked down are closed, so that clients
-// reconnect at once. It needs HAProxy 2.4 or later.
+// HAProxy renders the load balancer of a host with the role load-balancer. It needs HAProxy 2.4 or later. It listens on the endpoint's
+// port on all addresses, and checks /readyz on each API server over TLS, verifying the certificate against the cluster CA. Sessions to a
+// server that is marked down are closed, so that clients reconnect at once.
 //
-// While no server passes its checks, new connections go to any of them: checks also
-// fail on machines that are only slow, and a slow answer is better than none.
+// While no server passes its checks, new connections go to any of them: checks also fail on machines that are merely slow, and a slow
+// response is better than none.
 //
-// A reload starts a new worker, which gets the listeners, and lets the old one go
-// on with what it has for up to an hour.
+// A reload passes the listeners to a new worker, and lets the old one drain for up to an hour.
 //
-// On loopback the health port serves /healthz, /quorate, the stamp of the
-// configuration in use, and /servers;csv, HAProxy's own table. /healthz is 503 when
-// another load balancer reaches an API server and this one does not: the others say
-// so at /reaches, beside the statistics page. That page has a login of the host's own,
-// which it makes at its first start. The distribution's haproxy.service is left alone.
+// On loopback, the health port serves /healthz, /quorate (the stamp of the active configuration) and /servers;csv (HAProxy's statistics).
+// /healthz returns 503 if another load balancer reaches an API server and this one does not. The load balancers report that to each other
+// at /reaches on the statistics port. Each host generates the credentials for its statistics page on first start. The distribution's
+// haproxy.service is left alone.
 func HAProxy(sc Inputs) (service.Service, error) {
 	config, err := haproxyConfig(sc)
 	if err != nil {
@@ -43,7 +39,7 @@ func HAProxy(sc Inputs) (service.Service, error) {
 	}, []string{
 		"Type=notify",
 		"EnvironmentFile=-" + at.Login,
-		// $$ is systemd's way to write a dollar.
+		// In a unit file, $$ is a literal dollar sign.
 		"ExecStartPre=/bin/sh -c 'umask 077; [ -s " + at.Login + " ] || printf \"" + statsUser + "=quorate\\n" + statsPassword +
 			"=%%s\\n\" \"$$(head -c 18 /dev/urandom | base64)\" >" + at.Login + "'",
 		"ExecStartPre=" + at.Binary + " -c -q -f " + at.Config,
@@ -71,18 +67,18 @@ func HAProxy(sc Inputs) (service.Service, error) {
 	})
 	s := service.Service{Name: sc.Layout.Unit(model.HAProxy), Unit: unit, Reload: true, Resumes: true,
 		Files: []service.File{{File: host.File{Path: at.Config, Content: []byte(config)}}}}
-	s.Verify = [][]string{s.VerifyUnit(), // not -q: it would not say why it refuses
+	s.Verify = [][]string{s.VerifyUnit(), // no -q, which would hide the error
 		{"env", statsUser + "=none", statsPassword + "=none", at.Binary, "-c", "-f", "{}" + at.Config}}
 	return s, nil
 }
 
-// How long a check of HAProxy's may hang, and when one that failed is repeated.
+// The timeout of an HAProxy health check, and the delay before a failed one is retried.
 const (
 	checkHangs = 2 * time.Second
 	checkAgain = 500 * time.Millisecond
 )
 
-// The variables by which HAProxy gets the login of its statistics page.
+// The environment variables with the credentials for HAProxy's statistics page.
 const (
 	statsUser     = "QUORATE_STATS_USER"
 	statsPassword = "QUORATE_STATS_PASSWORD"
@@ -97,14 +93,14 @@ func haproxyConfig(sc Inputs) (string, error) {
 		return "", fmt.Errorf("HAProxy on %s: no API server to route to; bring one up first", sc.Self.Name)
 	}
 	o := sc.haproxy()
-	// One that answers otherwise, as while it shuts down in order, gets no new connections
-	// and keeps those that it has (L7OKC); one that does not answer loses them.
+	// A server that responds with another status, as it does during a graceful shutdown, gets no new connections but retains its open
+	// ones (L7OKC). An unresponsive server loses them.
 	expect := "http-check expect error-status L7OKC status 200"
-	if sc.refusesAnonymous() { // that it answers shows that it works
+	if sc.refusesAnonymous() { // a 401 also shows that the server works
 		expect = "http-check expect error-status L7OKC rstatus ^(200|401)$"
 	}
 	slowly := ""
-	if o.Balance == "leastconn" || o.Balance == "roundrobin" || o.Balance == "random" { // the others know no weights that grow
+	if o.Balance == "leastconn" || o.Balance == "roundrobin" || o.Balance == "random" { // the others have no dynamic weights
 		slowly = fmt.Sprintf(" slowstart %ds", o.SlowStartSeconds)
 	}
 	limits := ""
@@ -132,7 +128,7 @@ func haproxyConfig(sc Inputs) (string, error) {
 		admin = "  stats admin if TRUE\n"
 	}
 	bind := "bind :"
-	if sc.anyAddress() == "::" { // it takes IPv4 too
+	if sc.anyAddress() == "::" { // this accepts IPv4 too
 		bind += "::"
 	}
 	return strings.NewReplacer(
@@ -148,7 +144,7 @@ func haproxyConfig(sc Inputs) (string, error) {
 	).Replace(haproxyTemplate), nil
 }
 
-// haproxy are the file's options; a context made by hand may have none.
+// haproxy returns the HAProxy options in the cluster file, which Inputs that were built without defaults may lack.
 func (c Inputs) haproxy() spec.HAProxy {
 	if o := c.Spec.LoadBalancer.HAProxy; o != nil {
 		return *o
@@ -156,12 +152,10 @@ func (c Inputs) haproxy() spec.HAProxy {
 	return spec.HAProxy{}
 }
 
-// haproxyTemplate is HAProxy's. timeout tunnel takes the place of those of client
-// and server once both have spoken; TCP keep-alive finds peers that are gone long
-// before. A check ends within timeout check, so that one of a server that hangs is
-// no check for ever. Without strict limits HAProxy takes fewer connections where it
-// may not have as many file descriptors, as in some containers, and says so; else it
-// would not start.
+// haproxyTemplate is the template of HAProxy's configuration. "timeout tunnel" replaces the client and server timeouts once both sides
+// have sent data; TCP keep-alive detects dead peers much sooner. "timeout check" bounds the check of a hung server. With "no
+// strict-limits", HAProxy warns and lowers its connection limit if it cannot get enough file descriptors, as in some containers, instead
+// of failing to start.
 const haproxyTemplate = `# Written by quorate; changes are overwritten.
 global
   log stdout format raw daemon notice
@@ -239,12 +233,10 @@ frontend statistics
 {admin}
 `
 
-// peerMark begins the name of another load balancer among HAProxy's servers: no host
-// has a colon in its name.
+// peerMark prefixes the names of other load balancers in HAProxy's server list. Host names cannot contain a colon.
 const peerMark = "balancer:"
 
-// peersTemplate asks the other load balancers whether they reach an API server. One
-// that does not say so, for whatever reason, is nobody to leave the address to.
+// peersTemplate checks whether the other load balancers reach an API server. The virtual IP is released only to one that confirms it.
 const peersTemplate = `# Whether the other load balancers reach an API server.
 backend balancers
   option httpchk GET /reaches
@@ -259,8 +251,8 @@ func haproxyAsks(at layout.Layout) []service.Request {
 
 func haproxyStamp(at layout.Layout) string { return "said " + at.Unit(model.HAProxy) + ".1" }
 
-// HAProxyServers is a command that prints a line "SERVER STATE" for each API server
-// that HAProxy knows: UP, DOWN, MAINT, …
+// HAProxyServers returns a command that prints a line "SERVER STATE" for each API server that HAProxy knows. The state is UP, DOWN, MAINT
+// and so on.
 func HAProxyServers(at layout.Layout) string {
 	return "said " + at.Unit(model.HAProxy) + ".2 | awk -F, '$1 == \"apiservers\" && $2 != \"BACKEND\" { print $2, $18 }'"
 }

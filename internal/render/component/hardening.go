@@ -19,13 +19,11 @@ const (
 	criticalOOMScore = -997 // as the kubelet gives to kubeadm's static pods
 )
 
-// confined is the hardening of the components that only compute and speak over
-// the network.
+// confined is the hardening for components that need only the network, and no capabilities.
 var confined = append([]string{"CapabilityBoundingSet="}, sandbox...)
 
-// sandbox is what holds for load balancers as well, which may need a capability.
-// Not ProcSubset=pid: Go reads the length of the listen queue from /proc/sys, and
-// would take 128.
+// sandbox is confined without the restriction on capabilities, which load balancers may need. It omits ProcSubset=pid, because Go reads
+// the listen backlog from /proc/sys and would fall back to 128.
 var sandbox = []string{
 	"UMask=0077",
 	"NoNewPrivileges=yes",
@@ -53,9 +51,9 @@ var sandbox = []string{
 	"SystemCallFilter=~@privileged @resources",
 }
 
-// sandboxed is a command line by which a unit with the sandbox runs one of the host's tools. SELinux gives nft, ip and
-// the shell domains of their own, which systemd may not enter with NoNewPrivileges. It may run env, which is labelled
-// bin_t like quorate's binaries, and the tool then stays in the domain of env.
+// sandboxed returns the command line with which a sandboxed unit runs one of the host's tools. SELinux gives nft, ip and the shell their
+// own domains, which systemd may not enter with NoNewPrivileges. It may run env, which is labeled bin_t like quorate's binaries, and the
+// tool then stays in the domain of env.
 func (c Inputs) sandboxed(command string) string {
 	if !c.SELinux {
 		return command
@@ -64,10 +62,9 @@ func (c Inputs) sandboxed(command string) string {
 	return strings.TrimSuffix(command, tool) + "/usr/bin/env " + tool
 }
 
-// hostwide is the hardening of services that work on the whole host as root: no
-// kernel call that they do not need. Nothing here makes a mount namespace, in which
-// the mounts of a kubelet would be hidden from the containers; and nothing keeps a
-// kubelet from setting the set-group-ID bit on a volume (fsGroup).
+// hostwide is the hardening for services that manage the whole host as root. It blocks system calls that they do not need. It creates no
+// mount namespace, which would hide the kubelet's mounts from containers, and it lets the kubelet set the setgid bit on volumes
+// (fsGroup).
 var hostwide = []string{
 	"LockPersonality=yes",
 	"RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK",
@@ -78,15 +75,13 @@ var hostwide = []string{
 	"SystemCallFilter=~@clock @cpu-emulation @debug @obsolete @raw-io @reboot @swap",
 }
 
-// kubeletBounds take from a kubelet, and from the mount helpers and credential
-// providers that it starts, the capabilities that none of them uses. Modules stay:
-// a mount helper may load that of its file system.
+// kubeletBounds drops the capabilities that neither the kubelet nor its mount helpers and credential providers use. CAP_SYS_MODULE stays,
+// because a mount helper may load the module for its file system.
 var kubeletBounds = append([]string{"CapabilityBoundingSet=~CAP_AUDIT_CONTROL CAP_AUDIT_READ CAP_BLOCK_SUSPEND CAP_LEASE " +
 	"CAP_LINUX_IMMUTABLE CAP_NET_BROADCAST CAP_PERFMON CAP_SYS_BOOT CAP_SYS_PACCT CAP_SYS_RAWIO CAP_SYS_TIME CAP_SYS_TTY_CONFIG " +
 	"CAP_WAKE_ALARM"}, hostwide...)
 
-// proxyBounds leave kube-proxy what packet filters, their modules, sysctls of the
-// network and its own OOM score need.
+// proxyBounds limits kube-proxy to what it needs to manage packet filters and their modules, network sysctls and its own OOM score.
 var proxyBounds = append([]string{
 	"CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_NET_ADMIN CAP_NET_RAW CAP_SYS_MODULE CAP_SYS_RESOURCE",
 	"NoNewPrivileges=yes",
@@ -102,8 +97,8 @@ var proxyBounds = append([]string{
 	"RestrictSUIDSGID=yes",
 }, hostwide...)
 
-// binds are the lines of a unit that let it listen on a port, and do what else it
-// has these capabilities for, without being root.
+// binds returns the unit file lines that grant an unprivileged service the capabilities in more, plus CAP_NET_BIND_SERVICE if a port is
+// below 1024.
 func binds(ports []string, more ...string) []string {
 	if slices.ContainsFunc(ports, func(p string) bool { n, err := strconv.Atoi(p); return err == nil && n < 1024 }) {
 		more = append(more, "CAP_NET_BIND_SERVICE")
@@ -131,10 +126,8 @@ func balancerUnit(sc Inputs, description string, about, service []string) string
 	}), "\n")
 }
 
-// private makes a service run as a user of its own (Layout.User).
-// The service was rendered with the layout as that user sees it (Layout.For). Its
-// files go back to root's paths; of these, and of root's files that reads names by
-// the user's paths, the service gets copies.
+// private makes a service run as its own user (Layout.User). The service must have been rendered with the paths that this user sees
+// (Layout.For). private maps its files back to root's paths, and gives the user copies of them and of the files that reads lists.
 func private(s service.Service, at layout.Layout, v model.Component, reads ...string) service.Service {
 	s.User = at.User(v)
 	for i, f := range s.Files {
@@ -152,14 +145,11 @@ func private(s service.Service, at layout.Layout, v model.Component, reads ...st
 	return s
 }
 
-// A connection to the API without data is pinged after pingAfter, and given up
-// when the answer takes longer than pingTimeout.
+// An idle connection to the API is pinged after pingAfter, and closed if no response arrives within pingTimeout.
 const pingAfter, pingTimeout = 5 * time.Second, 5 * time.Second
 
-// pings make a client of the API notice that its connection leads to a host that
-// is silent: well within the 40 s of a node's lease, which it renews every 10 s.
-// The defaults are 30 s and 15 s, longer than that
-// (k8s.io/apimachinery/pkg/util/net: readIdleTimeoutSeconds, pingTimeoutSeconds).
+// pings makes an API client detect an unresponsive server well within a node's 40 s lease, which is renewed every 10 s. The defaults of
+// 30 s and 15 s add up to more than that (k8s.io/apimachinery/pkg/util/net: readIdleTimeoutSeconds, pingTimeoutSeconds).
 var pings = []string{
 	fmt.Sprintf("Environment=HTTP2_READ_IDLE_TIMEOUT_SECONDS=%.0f", pingAfter.Seconds()),
 	fmt.Sprintf("Environment=HTTP2_PING_TIMEOUT_SECONDS=%.0f", pingTimeout.Seconds()),

@@ -12,19 +12,15 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 )
 
-// Keepalived holds the virtual address on one of the hosts with the role
-// load-balancer. All begin as backups, and by default nobody takes the address
-// back: it moves only when it must. It gives the address up where HAProxy does not
-// answer, and where HAProxy reaches no API server while that of another host does. If
-// nobody reaches one, the address stays: a balancer that has it and slow servers is
-// better than an address that leads nowhere.
+// Keepalived renders the service that holds the virtual IP on one of the hosts with the role load-balancer. All start as backups and by
+// default none preempts, so the address moves only when it must. A host releases it if its HAProxy does not respond, or reaches no API
+// server while another host's does. If none reaches one, the address stays: a load balancer with slow servers is better than none.
 //
-// A weight would not do: with nopreempt a backup of higher priority does not take
-// over from a holder whose priority fell (keepalived.conf(5), nopreempt).
+// A track weight would not work, because with nopreempt a backup does not take over from a master whose priority has dropped
+// (keepalived.conf(5), nopreempt).
 //
-// The unit takes the address off when Keepalived ends, however it ends, for one
-// that was killed would leave it behind. The distribution's keepalived.service is
-// left alone.
+// The unit removes the address whenever Keepalived exits, because a killed Keepalived would leave it behind. The distribution's
+// keepalived.service is left alone.
 func Keepalived(sc Inputs) (service.Service, error) {
 	config, err := keepalivedConfig(sc)
 	if err != nil {
@@ -63,14 +59,13 @@ func Keepalived(sc Inputs) (service.Service, error) {
 		"",
 	}, "\n")
 	s := service.Service{Name: sc.Layout.Unit(model.Keepalived), Unit: unit, Reload: true, Resumes: true,
-		Files: []service.File{{File: host.File{Path: at.Config, Content: []byte(config), Mode: 0o600}}}} // it may hold a password
+		Files: []service.File{{File: host.File{Path: at.Config, Content: []byte(config), Mode: 0o600}}}} // it may contain a password
 	s.Verify = [][]string{s.VerifyUnit(), {"sh", "-c", keepalivedTest, "sh", at.Binary, "{}" + at.Config}}
 	return s, nil
 }
 
-// keepalivedTest checks a configuration. Keepalived 2.2 ends its test of one with a
-// vrrp_script by a signal to its own process group, right or wrong: then what it
-// says decides.
+// keepalivedTest validates a configuration. If that has a vrrp_script, Keepalived 2.2 ends the test by signaling its own process group,
+// whatever the result. Its output decides in that case.
 const keepalivedTest = `said=$(setsid "$1" --config-test --use-file "$2" 2>&1)
 case $? in
 0) exit 0 ;;
@@ -79,8 +74,8 @@ esac
 echo "$said" >&2
 exit 1`
 
-// vipInterface is the one that gets the virtual address: the file's, or the one with
-// the host's own address. Nothing is written while neither is known.
+// vipInterface returns the interface for the virtual IP: the one in the cluster file, or else the one with the host's address. While
+// neither is known it returns a placeholder, which is never written to a host.
 func (c Inputs) vipInterface() string {
 	return cmp.Or(c.Spec.LoadBalancer.VIP.Interface, c.Interface, "unknown")
 }
@@ -103,9 +98,9 @@ func keepalivedConfig(sc Inputs) (string, error) {
 		lines = append(lines, "  vrrp_version 2")
 	}
 	lines = append(lines, "  enable_script_security", "  script_user nobody", "}", "",
-		// Who ends refuses at once. On a busy machine curl alone may take two seconds to start.
+		// An HAProxy that has exited refuses at once. The timeout is long because curl may take two seconds to start on a busy machine.
 		"vrrp_script haproxy {", asks("/quorate"), "  interval 1", "  timeout 4", "  fall 2", "  rise 2", "}", "",
-		// Until the others have noticed, too, that no API server answers.
+		// Wait until the other load balancers have also noticed that no API server responds.
 		"vrrp_script api {", asks("/healthz"), "  interval 1", "  timeout 4", "  fall 4", "  rise 2", "}", "",
 		"vrrp_instance kubernetes {",
 		"  state BACKUP",

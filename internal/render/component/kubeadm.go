@@ -23,14 +23,14 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// MadeByKubeadm are the components whose manifest kubeadm writes.
+// MadeByKubeadm lists the components whose manifests kubeadm generates.
 var MadeByKubeadm = []model.Component{model.Etcd, model.APIServer, model.ControllerManager, model.Scheduler}
 
-// The flags that quorate adds to kubeadm's own, of every control plane alike.
-// They are in kubeadm's configuration, so that a join by hand has them too.
+// kubeadmExtra returns the flags that quorate adds to kubeadm's defaults, which are the same on all control plane nodes. They go into the
+// kubeadm configuration, so that a manual kubeadm join gets them too.
 func (c Inputs) kubeadmExtra(v model.Component) map[string]string {
 	flags, at := c.kubeadmUsual(v), c.Layout.Etcd
-	// On IPv6 hosts kubeadm would have etcd on ::1, where quorate does not ask it.
+	// On IPv6 hosts, kubeadm would make etcd listen on ::1, but quorate queries it on 127.0.0.1.
 	switch ranges := spec.Ranges(c.Spec.Network.ServiceCIDR); {
 	case len(ranges) == 0 || ranges[0].Addr().Is4() || at.Local == layout.Loopback6:
 	case v == model.Etcd:
@@ -58,10 +58,10 @@ func (c Inputs) kubeadmUsual(v model.Component) map[string]string {
 		}
 	case model.ControllerManager:
 		flags := map[string]string{"cluster-signing-duration": signingDuration(c)}
-		if c.bridged() { // quorate gives the nodes their networks
+		if c.bridged() { // quorate allocates the pod CIDRs
 			flags["allocate-node-cidrs"] = "false"
 		}
-		if !c.bridged() || c.Spec.Network.NodeCIDRMaskSizeIPv6 != 0 { // kubeadm holds them against the ranges in any case
+		if !c.bridged() || c.Spec.Network.NodeCIDRMaskSizeIPv6 != 0 { // kubeadm always validates them against the ranges
 			maskSizes(flags, c.Spec.Network)
 		}
 		if dir, set := c.Spec.KubeletConfiguration["volumePluginDir"].(string); set && c.before(noFlexVolume) {
@@ -76,8 +76,7 @@ func (c Inputs) kubeadmUsual(v model.Component) map[string]string {
 	return nil
 }
 
-// schedulerConfigured says that the user has settings for the scheduler that no
-// flag holds.
+// schedulerConfigured reports whether the cluster file has a scheduler configuration.
 func (c Inputs) schedulerConfigured() bool { return len(c.Spec.KubeSchedulerConfiguration) > 0 }
 
 func kubeadmCluster(sc Inputs) kubeadm.ClusterConfiguration {
@@ -118,7 +117,7 @@ func kubeadmCluster(sc Inputs) kubeadm.ClusterConfiguration {
 	})
 }
 
-// kubeadmEtcd is where etcd runs: with external etcd kubeadm runs no member.
+// kubeadmEtcd returns the etcd section of the ClusterConfiguration. With external etcd, kubeadm runs no member.
 func kubeadmEtcd(sc Inputs, args []kubeadm.Arg) kubeadm.Etcd {
 	at := sc.Layout
 	if !sc.externalEtcd() {
@@ -130,10 +129,10 @@ func kubeadmEtcd(sc Inputs, args []kubeadm.Arg) kubeadm.Etcd {
 		KeyFile: client.Key}}
 }
 
-// externalEtcd says that etcd runs on hosts of its own.
+// externalEtcd reports whether etcd runs on dedicated hosts.
 func (c Inputs) externalEtcd() bool { return c.Spec.Etcd.Topology == spec.TopologyExternal }
 
-// etcdEndpoints are the members in an order that is the same on all hosts.
+// etcdEndpoints returns the members' client URLs, in the same order on all hosts.
 func etcdEndpoints(sc Inputs) []string {
 	return lists.Map(topology.ByName(sc.EtcdMembers), func(n topology.Node) string { return sc.Layout.Etcd.ClientURL(n.Address) })
 }
@@ -149,15 +148,15 @@ func tagOf(image string) string {
 	return tag
 }
 
-// KubeadmShared is what kubeadm keeps in the cluster: its configuration, and
-// those of kubelets and kube-proxies, as far as they are of no host.
+// KubeadmShared returns the documents that kubeadm stores in the cluster: its own configuration and those of the kubelet and kube-proxy,
+// without host-specific settings.
 func KubeadmShared(sc Inputs) ([]byte, error) {
 	sc.Self, sc.CgroupV1, sc.ResolvConf = topology.Node{}, false, ""
 	sc.Patches = nil // they are applied on each host
 	return withNodeDocuments(sc, kubeadmCluster(sc))
 }
 
-// withNodeDocuments is a file of kubeadm's documents, and behind them those of kubelet and kube-proxy.
+// withNodeDocuments returns a kubeadm configuration file with docs, followed by the kubelet and kube-proxy configurations.
 func withNodeDocuments(sc Inputs, docs ...any) ([]byte, error) {
 	kubelet, err := kubeletDocument(sc)
 	if err != nil {
@@ -170,17 +169,16 @@ func withNodeDocuments(sc Inputs, docs ...any) ([]byte, error) {
 	return kubeadm.Write(append(docs, kubelet, proxy)...)
 }
 
-// KubeadmProxy is all that kubeadm's kube-proxy is made of.
+// KubeadmProxy returns everything that determines kubeadm's kube-proxy add-on: its configuration, its image and the endpoint.
 func KubeadmProxy(sc Inputs) ([]byte, error) {
 	sc.Self = topology.Node{}
 	text, err := proxyDocument(sc)
 	return fmt.Appendf(text, "# %s through %s\n", sc.ImageKubeProxy, sc.Endpoint()), err
 }
 
-// KubeadmConfig is the file for a phase of kubeadm's on the host ctx.Self.
-// members are those with which an etcd without data begins, in this state. own is
-// the configuration that an adopted cluster has; nil in others. With patches in
-// ctx, their folder on the host must be there.
+// KubeadmConfig returns the configuration file for running a kubeadm phase on sc.Self. state and members are the initial cluster state
+// and members for an etcd without data. own is the ClusterConfiguration of an adopted cluster, or nil. If sc has patches, their directory
+// must exist on the host.
 func KubeadmConfig(sc Inputs, own []byte, state etcd.State, members []topology.Node) ([]byte, error) {
 	initial := etcd.InitialCluster(sc.Layout.Etcd, members)
 	if own != nil {
@@ -198,13 +196,13 @@ func KubeadmConfig(sc Inputs, own []byte, state etcd.State, members []topology.N
 	return withNodeDocuments(sc, init, cluster)
 }
 
-// kubeadmOfOthers is the same with the configuration that others have made.
+// kubeadmOfOthers is KubeadmConfig for an adopted cluster.
 func kubeadmOfOthers(sc Inputs, own []byte, state etcd.State, initial string) ([]byte, error) {
 	doc, err := kubeadm.Parse(own)
 	if err != nil {
 		return nil, err
 	}
-	doc.SetVersions(sc.Spec.Kubernetes.Version, tagOf(sc.ImageEtcd)) // those whose images the host was given
+	doc.SetVersions(sc.Spec.Kubernetes.Version, tagOf(sc.ImageEtcd)) // the versions whose images the host has
 	if sc.Layout.Origins.Cloned(model.Etcd) {
 		doc.SetEtcdEndpoints(etcdEndpoints(sc))
 	}
@@ -234,7 +232,7 @@ func kubeadmOfOthers(sc Inputs, own []byte, state etcd.State, initial string) ([
 	return kubeadm.Write(init.For(sc.Spec.Kubernetes.Version), text)
 }
 
-// kubeadmInit is what of the configuration is the host's own.
+// kubeadmInit returns the host-specific part of the configuration.
 func kubeadmInit(sc Inputs) (kubeadm.InitConfiguration, error) {
 	port, err := strconv.ParseInt(sc.Layout.APIServer.Port, 10, 32)
 	if err != nil {
@@ -250,7 +248,7 @@ func kubeadmInit(sc Inputs) (kubeadm.InitConfiguration, error) {
 	}
 	return kubeadm.Init(kubeadm.InitConfiguration{
 		Patches: patches,
-		// What the phase makes needs a token; nobody is told this one.
+		// The bootstrap-token phase needs a token. This one is never printed or used.
 		BootstrapTokens:  []kubeadm.BootstrapToken{{TTL: "1m0s", Description: "made by kubeadm for quorate, used by nobody"}},
 		LocalAPIEndpoint: kubeadm.APIEndpoint{AdvertiseAddress: sc.Self.Address, BindPort: int32(port)},
 		NodeRegistration: kubeadm.NodeRegistration{Name: sc.Self.Name, CRISocket: "unix://" + sc.Layout.Containerd.Socket, Taints: taints},
@@ -259,7 +257,7 @@ func kubeadmInit(sc Inputs) (kubeadm.InitConfiguration, error) {
 
 var controlPlaneTaint = corev1.Taint{Key: kubeapi.ControlPlaneLabel, Effect: corev1.TaintEffectNoSchedule}
 
-// tainted says that only what tolerates it runs on the host.
+// tainted reports whether Self gets the control plane taint.
 func (c Inputs) tainted() bool { return c.Self.ControlPlane && !c.Self.Worker }
 
 // noFlexVolume is the first version whose kubeadm does not mount the directory of FlexVolume drivers into the controller manager.

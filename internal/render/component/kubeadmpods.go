@@ -14,9 +14,8 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// kubeadmOwn are the flags that kubeadm sets by itself, by component
-// (cmd/kubeadm/app/phases/{controlplane,etcd} of v1.34 to v1.36). Those that
-// the cluster decides are compared all the same: see kubeadmWants.
+// kubeadmOwn lists, by component, the flags that kubeadm sets by itself (cmd/kubeadm/app/phases/{controlplane,etcd} of v1.34 to v1.36).
+// Those that depend on the cluster file are still compared; see kubeadmWants.
 var kubeadmOwn = map[model.Component][]string{
 	model.Etcd: strings.Fields(`name listen-client-urls advertise-client-urls listen-peer-urls initial-advertise-peer-urls data-dir
 		cert-file key-file trusted-ca-file client-cert-auth peer-cert-file peer-key-file peer-trusted-ca-file peer-client-cert-auth
@@ -35,10 +34,10 @@ var kubeadmOwn = map[model.Component][]string{
 	model.Scheduler: strings.Fields(`bind-address leader-elect kubeconfig authentication-kubeconfig authorization-kubeconfig`),
 }
 
-// SetByKubeadm says that kubeadm gives a component the flag by itself.
+// SetByKubeadm reports whether kubeadm sets a component's flag by itself.
 func SetByKubeadm(v model.Component, flag string) bool { return slices.Contains(kubeadmOwn[v], flag) }
 
-// kubeadmWants are the flags that the cluster file decides, as kubeadm writes them.
+// kubeadmWants returns the flags that depend on the cluster file, as kubeadm writes them.
 func kubeadmWants(sc Inputs, v model.Component) map[string]string {
 	at, self, loopback := sc.Layout, sc.Self.Address, strings.Trim(sc.Layout.Etcd.Local, "[]")
 	own := map[model.Component]map[string]string{
@@ -64,16 +63,16 @@ func kubeadmWants(sc Inputs, v model.Component) map[string]string {
 	maps.Copy(own, sc.kubeadmExtra(v))
 	maps.Copy(own, sc.extra(v.String()))
 	if v == model.Etcd {
-		delete(own, "initial-cluster-token") // read by a member without data only
+		delete(own, "initial-cluster-token") // only a member without data reads it
 	}
 	return own
 }
 
-// made is a component whose manifest kubeadm writes. reads is the kubeconfig that holds its
-// certificate, if any.
+// made returns the service of a component whose manifest kubeadm generates. reads lists the kubeconfig that contains its certificate, if
+// any.
 func made(sc Inputs, v model.Component, image string, phase []string, reads, certs []string,
 	files ...service.File) (service.Service, error) {
-	if sc.Spec.Origins().AdoptedKubeadm() { // its flags and files are others' but for those that the file names
+	if sc.Spec.Origins().AdoptedKubeadm() { // only the flags in the cluster file are managed
 		s := service.MadeService(sc.Layout.Unit(v), service.Pods(sc.Layout), service.Made{Image: image, Flags: sc.extra(v.String()),
 			Reads: reads, Phase: phase, OnlyNamed: true}, certs)
 		s.Once = reads
@@ -94,8 +93,8 @@ func etcdMade(sc Inputs) (service.Service, error) {
 	return made(sc, model.Etcd, sc.ImageEtcd, []string{"etcd", "local"}, nil, []string{pki.EtcdServer, pki.EtcdPeer})
 }
 
-// apiServerMade: what it reads once besides its flags is the audit policy. It has
-// no authentication configuration: a join by hand reads cluster-info without a name.
+// apiServerMade renders the API server as a static pod, whose only configuration file is the audit policy. It has no authentication
+// configuration, because a manual kubeadm join reads cluster-info anonymously.
 func apiServerMade(sc Inputs) (service.Service, error) {
 	files, err := apiServerFiles(sc)
 	if err != nil {
@@ -109,7 +108,7 @@ func controllerManagerMade(sc Inputs) (service.Service, error) {
 		[]string{sc.Layout.PKI.ConfFile(pki.ControllerManagerConf)}, []string{pki.ControllerManagerConf})
 }
 
-// schedulerMade: kubeadm gives the scheduler no configuration, unless the user does.
+// schedulerMade renders the scheduler as a static pod. It has a configuration file only if the cluster file specifies one.
 func schedulerMade(sc Inputs) (service.Service, error) {
 	var files []service.File
 	if sc.schedulerConfigured() {
@@ -123,7 +122,7 @@ func schedulerMade(sc Inputs) (service.Service, error) {
 		[]string{sc.Layout.PKI.ConfFile(pki.SchedulerConf)}, []string{pki.SchedulerConf}, files...)
 }
 
-// ManifestPath is where kubeadm writes the manifest of a component.
+// ManifestPath returns the path at which kubeadm writes a component's manifest.
 func ManifestPath(at layout.Layout, v model.Component) string {
 	return path.Join(at.Kubelet.Manifests, at.Unit(v)+".yaml")
 }

@@ -19,9 +19,8 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// Kubelet is the kubelet of every node. Its first client certificate is from
-// KubeletClientFiles, and it renews it by itself; its serving certificate is ours, by
-// the cluster's CA.
+// Kubelet renders the kubelet of every node. Its first client certificate comes from KubeletClientFiles, and it rotates that by itself.
+// quorate issues its serving certificate with the cluster CA.
 func Kubelet(sc Inputs) (service.Service, error) {
 	at := sc.Layout
 	config, err := kubeletDocument(sc)
@@ -43,13 +42,13 @@ func Kubelet(sc Inputs) (service.Service, error) {
 		after = append(after, at.Service(model.PodNetwork))
 	}
 	lines := []string{
-		// The kubelet reads its own usage and containerd's.
-		"CPUAccounting=yes", // systemd 258 has it always and warns of the line; without it every kubelet would restart
+		// The kubelet reads its own resource usage and containerd's.
+		"CPUAccounting=yes", // obsolete in systemd 258, which warns about it; removing it would restart every kubelet
 		"MemoryAccounting=yes",
 		service.StateDirectory(at.Kubelet.Root),
 	}
 	var once, serving []string
-	if !sc.Spec.Origins()[model.Kubelet].Found() { // in an adopted cluster, volumes may need more, and kubelets sign their own certificates
+	if !sc.Spec.Origins()[model.Kubelet].Found() { // adopted kubelets may need more for volumes, and self-sign their certificates
 		lines = append(lines, kubeletBounds...)
 		pair := at.PKI.Leaf(pki.KubeletServer)
 		serving = []string{"--tls-cert-file=" + pair.Cert, "--tls-private-key-file=" + pair.Key}
@@ -85,26 +84,24 @@ func Kubelet(sc Inputs) (service.Service, error) {
 	return svc, nil
 }
 
-// kubeadmKubeletLines are the settings of a kubelet unit that kubeadm can configure.
+// kubeadmKubeletLines returns the unit file lines that let kubeadm configure the kubelet.
 func kubeadmKubeletLines(at layout.Kubelet) []string {
 	return []string{
-		// The stamp is in the file of flags: where kubeadm writes that anew by hand,
-		// the kubelet runs with other flags than ours, and tells no stamp of ours.
+		// The stamp is in the flags file. If a manual kubeadm run rewrites that file, the kubelet has other flags and reports an unknown
+		// stamp.
 		"Environment=" + service.StampEnv + "=unknown", "EnvironmentFile=-" + at.Flags,
-		// A kubelet that finds no folder looks for one every second, and then at what is in
-		// it already only after fileCheckFrequency, 20 s.
+		// If the directory is missing, the kubelet polls for it every second, but reads the files already in it only after
+		// fileCheckFrequency, 20 s.
 		"ExecStartPre=+/bin/mkdir -p -m 0700 " + at.Manifests,
 	}
 }
 
-// KubeletRereads says whether a kubelet shows a renewed serving certificate to clients
-// that dial its address, as API servers do. Older ones go on with the one that they have
-// read first (pkg/kubelet/server: ListenAndServeKubeletServer).
+// KubeletRereads reports whether a kubelet of this version presents a renewed serving certificate to clients that connect by IP address,
+// as API servers do. Older versions keep presenting the one that they read at startup (pkg/kubelet/server: ListenAndServeKubeletServer).
 func KubeletRereads(version string) bool { return semver.Compare(version, "v1.36.0") >= 0 }
 
-// kubeletDocument is a kubelet's configuration. In the kubeadm flavour nothing
-// in it is of one host but what the host's nature demands: the rest of that is
-// in its flags, so that kubeadm can give the same to all.
+// kubeletDocument returns a kubelet's configuration. In the kubeadm flavour, host-specific settings go into flags wherever possible, so
+// that kubeadm can give all nodes the same document.
 func kubeletDocument(sc Inputs) ([]byte, error) {
 	base, err := kubeletConfiguration(sc)
 	if err != nil {
@@ -123,12 +120,11 @@ func kubeletDocument(sc Inputs) ([]byte, error) {
 	return sc.patchKubelet(text)
 }
 
-// kubeadmFlags is the variable in which kubeadm gives a kubelet its flags.
+// kubeadmFlags is the environment variable in which kubeadm passes flags to the kubelet.
 const kubeadmFlags = "KUBELET_KUBEADM_ARGS"
 
-// kubeadmKubeletFiles are the two files that kubeadm writes for a kubelet beside
-// its configuration: the flags of the host, and what of the configuration is the
-// host's own.
+// kubeadmKubeletFiles returns the two files that kubeadm writes next to a kubelet's configuration: the host's flags, and the instance
+// configuration.
 func kubeadmKubeletFiles(sc Inputs, serving []string) ([]service.File, error) {
 	at := sc.Layout.Kubelet
 	flags := []string{"--hostname-override=" + sc.Self.Name, "--node-ip=" + sc.Self.Addresses()}
@@ -179,24 +175,24 @@ func kubeletConfiguration(sc Inputs) (kubelet.KubeletConfiguration, error) {
 		ClusterDomain:            sc.Spec.Network.DNSDomain,
 		ContainerRuntimeEndpoint: "unix://" + sc.Layout.Containerd.Socket,
 		CgroupDriver:             "systemd",
-		// The defaults, said because the failure detector depends on them:
-		// kube-controller-manager waits 50 s (node-monitor-grace-period).
+		// This is the default. It is explicit because failure detection depends on it: kube-controller-manager waits 50 s
+		// (node-monitor-grace-period).
 		NodeLeaseDurationSeconds: 40,
 		SerializeImagePulls:      new(false),
 		MaxParallelImagePulls:    new(int32(3)),
 	}
-	if sc.Layout.Origins.Kubeadm() { // the rest is in its flags, and its own settings
+	if sc.Layout.Origins.Kubeadm() { // the other settings are flags, or keep their defaults
 		c.StaticPodPath = sc.Layout.Kubelet.Manifests
 	} else {
-		c.PodPidsLimit = new(int64(4096)) // a fork bomb ends at its pod
-		c.SeccompDefault = new(true)      // the runtime's profile where a pod names none
+		c.PodPidsLimit = new(int64(4096)) // confines a fork bomb to its pod
+		c.SeccompDefault = new(true)      // the runtime's profile, unless a pod specifies one
 		serving := sc.Layout.PKI.Leaf(pki.KubeletServer)
 		c.TLSCertFile, c.TLSPrivateKeyFile = serving.Cert, serving.Key
 		if sc.tainted() {
 			c.RegisterWithTaints = []corev1.Taint{controlPlaneTaint}
 		}
 	}
-	if sc.Spec.KubeletConfiguration["serializeImagePulls"] == true { // the kubelet refuses that with a higher limit
+	if sc.Spec.KubeletConfiguration["serializeImagePulls"] == true { // the kubelet rejects that with a limit above 1
 		c.MaxParallelImagePulls = nil
 	}
 	if sc.Spec.Hardened() {

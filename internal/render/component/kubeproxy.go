@@ -13,8 +13,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// KubeProxy is the kube-proxy of every node. Its user system:kube-proxy is
-// bound to system:node-proxier by the API server itself.
+// KubeProxy renders kube-proxy for every node. The API server itself binds its user, system:kube-proxy, to system:node-proxier.
 func KubeProxy(sc Inputs) (service.Service, error) {
 	at := sc.Layout.KubeProxy
 	conf, err := sc.byPath(at.Kubeconfig, sc.server(), pki.KubeProxyClient)
@@ -46,8 +45,7 @@ func proxyConfiguration(sc Inputs, kubeconfig string) proxy.KubeProxyConfigurati
 	}
 }
 
-// proxyDocument is the configuration of the kube-proxies that kubeadm runs. Which
-// host each is on, and its kubeconfig, kubeadm says.
+// proxyDocument returns the configuration of kubeadm's kube-proxy DaemonSet. kubeadm supplies the host name and the kubeconfig.
 func proxyDocument(sc Inputs) ([]byte, error) {
 	sc.Self.Name = ""
 	return renderWith(proxyConfiguration(sc, ""), "spec.kubeProxyConfiguration", sc.Spec.KubeProxyConfiguration)

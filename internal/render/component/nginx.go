@@ -13,28 +13,21 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 )
 
-// Nginx is the nginx of one host. It listens on the endpoint's port, on
-// loopback everywhere and on the host's own address on control planes, so that
-// machines outside the cluster find it there.
+// Nginx renders nginx as the node-local load balancer. It listens on the endpoint's port on loopback and, on control plane nodes, also on
+// the host's address for external clients.
 //
-// Open-source nginx has no active health checks. It learns that a server is
-// gone from a connection that fails: refused (at once) or unanswered within a
-// second, and then tries the next; two failures take a server out for five
-// seconds. An API server that accepts connections and then hangs, or answers
-// /readyz with 500, stays in rotation until its process ends; what such a
-// server does to clients must be found by whoever asks /readyz (observe,
-// doctor), not here. Established connections to a silent host end by their
-// clients' HTTP/2 pings (client-go: 30 s and 15 s) and by keep-alive.
+// Open source nginx has no active health checks. If a connection is refused or not accepted within a second, it tries the next server,
+// and after two failures it skips that server for five seconds. An API server that accepts connections and then hangs, or whose /readyz
+// returns 500, stays in rotation until it exits; only packages observe and doctor detect that. Open connections to an unresponsive host
+// are ended by the clients' HTTP/2 pings (client-go: 30 s and 15 s) and by TCP keep-alive.
 //
-// Its addresses are shared (reuseport) with processes of the same user, so that
-// quorate-lb can take over without a moment in which nobody listens.
+// It listens with reuseport, so that quorate-lb, which runs as the same user, can take over without a gap.
 //
-// A reload starts new workers and lets the old ones go on with what they have:
-// no watch, exec or log is cut. worker_shutdown_timeout bounds that to an hour.
+// A reload starts new workers and lets the old ones drain for up to an hour (worker_shutdown_timeout), so that watches, exec sessions and
+// log streams continue.
 //
-// On loopback the health port serves /healthz, /status (stub_status) and
-// /quorate, which answers with the stamp of the configuration in use
-// (workload.Service.Stamp). The distribution's own nginx.service is left alone.
+// On loopback, the health port serves /healthz, /status (stub_status) and /quorate, the stamp of the active configuration
+// (service.Service.Stamp). The distribution's nginx.service is left alone.
 func Nginx(sc Inputs) (service.Service, error) {
 	config, err := nginxConfig(sc)
 	if err != nil {
@@ -52,7 +45,7 @@ func Nginx(sc Inputs) (service.Service, error) {
 		"ExecStartPre=" + nginx + " -t -q",
 		"ExecStart=" + nginx + ` -g "daemon off;"`,
 		"ExecReload=" + nginx + " -t -q",
-		// By root: a process that an earlier build started is root's.
+		// Signal as root, because a process that an earlier version of quorate started runs as root.
 		"ExecReload=+/bin/kill -HUP $MAINPID",
 		"Restart=always",
 		"RestartSec=1",
@@ -62,8 +55,8 @@ func Nginx(sc Inputs) (service.Service, error) {
 	}, binds(sc.listens(port)), sandbox))
 	s := service.Service{Name: sc.Layout.Unit(model.Nginx), Unit: text, Reload: true,
 		Files: []service.File{{File: host.File{Path: at.Config, Content: []byte(config)}}}}
-	// nginx -t makes the PID file and folders below its prefix. Those of root's must
-	// not lie where the service needs its own.
+	// nginx -t creates the PID file and directories under its prefix. They belong to root, so they must not be where the service needs
+	// its own.
 	s.Verify = [][]string{s.VerifyUnit(), {"mkdir", "-p", "{}" + at.Run},
 		{at.Binary, "-t", "-q", "-p", "{}" + at.Run + "/", "-c", "{}" + at.Config}}
 	return private(s, sc.Layout, model.Nginx), nil
@@ -110,7 +103,7 @@ func doorPort(sc Inputs) (string, error) {
 	return port, nil
 }
 
-// doorAddresses are those that the front door listens on.
+// doorAddresses returns the addresses on which the host's load balancer listens.
 func doorAddresses(sc Inputs) []string {
 	at := []string{layout.Loopback}
 	if sc.Self.ControlPlane || sc.Self.LoadBalancer {
@@ -134,10 +127,9 @@ func LoadStream(sc Inputs) string {
 	return "load_module " + module + ";"
 }
 
-// nginxTemplate is nginx's. The zone lets all workers share what they know of a
-// server; proxy_timeout is for quiet watches and shells, as dead peers are
-// found by keep-alive. The PID file and the temporary folders lie below the prefix
-// that the command line gives.
+// nginxTemplate is the template of nginx's configuration. The zone shares the servers' state between workers. proxy_timeout is long to
+// allow for idle watches and shells; TCP keep-alive detects dead peers. The PID file and temporary directories are relative to the prefix
+// on the command line.
 const nginxTemplate = `# Written by quorate; changes are overwritten.
 %[1]s
 worker_processes 2;

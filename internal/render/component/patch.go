@@ -15,9 +15,8 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// patchKubelet applies the user's patches to the configuration of one kubelet, as
-// kubeadm does on each host. No list of it is merged, so that a strategic patch is a
-// merge patch.
+// patchKubelet applies the user's patches to a kubelet's configuration, as kubeadm does on each host. The type has no merged lists, so a
+// strategic merge patch is equivalent to a JSON merge patch.
 func (c Inputs) patchKubelet(config []byte) ([]byte, error) {
 	patches := c.PatchesFor(spec.PatchKubelet)
 	if len(patches) == 0 {

@@ -16,18 +16,15 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 )
 
-// routeProtocol marks our routes in the kernel's table, so that those of
-// departed nodes are told from anyone else's (iproute2 rt_protos: 117 is free).
+// routeProtocol tags quorate's routes in the kernel, so that routes to removed nodes can be distinguished from unmanaged ones. 117 is
+// unassigned in iproute2's rt_protos.
 const routeProtocol = "117"
 
-// PodNetwork is the network of pods for spec.network.cni bridge: on every host
-// a bridge with addresses of the host's own pod network, and a route to each
-// other host's. Where a router lies between two, that leads into a tunnel. Traffic that
-// leaves the pod network for the outside takes the host's address.
+// PodNetwork renders the pod network for spec.network.cni: bridge. Every node has a bridge with its pod CIDR, and a route to the pod CIDR
+// of every other node. If a router is between two nodes, the route uses a tunnel. Traffic that leaves the pod network is masqueraded.
 //
-// A change of peers is a reload, which takes no route away that stays. Routes
-// are applied at boot, and put back when somebody removes them (routesWatch). A stop
-// leaves everything as it is; see PodNetworkLeftovers.
+// A change of peers takes only a reload, which keeps the remaining routes. Routes are applied at boot, and restored if they are deleted
+// (routesWatch). Stopping the service removes nothing; see PodNetworkLeftovers.
 func PodNetwork(sc Inputs) (service.Service, error) {
 	self, err := netip.ParsePrefix(sc.Self.PodCIDR)
 	if err != nil {
@@ -63,8 +60,8 @@ func PodNetwork(sc Inputs) (service.Service, error) {
 	return s, nil
 }
 
-// gatewayCommands make the bridge with its IPv6 address. Left to the plugin, that address would not answer for up to 2 s,
-// while the kernel looks for a duplicate. The MAC is fixed, or the bridge would change it as pods come and go.
+// gatewayCommands returns the commands that create the bridge with its IPv6 address. If the plugin added that address, duplicate address
+// detection would make it unusable for up to 2 s. The MAC address is fixed, or the bridge would change it as pods come and go.
 func gatewayCommands(sc Inputs) []string {
 	for _, p := range sharesOf(sc.Self) {
 		if p.Addr().Is6() {
@@ -75,12 +72,11 @@ func gatewayCommands(sc Inputs) []string {
 	return nil
 }
 
-// routesUnit applies routes and masquerading, at its start and at each reload.
+// routesUnit returns the unit that applies the routes and masquerading on every start and reload.
 func routesUnit(sc Inputs, family string, links []string) string {
 	at := sc.Layout.PodNetwork
-	// One bad peer keeps neither the others nor the outside away (-force), but
-	// the service fails, and the copy of the routes stays behind: its first line
-	// tells the stamp, as a oneshot service has no process that could.
+	// With -force, one bad peer does not block the other routes. The service still fails, so the routes file is not copied. The first
+	// line of that copy holds the stamp, because a oneshot service has no process to report it.
 	apply := []string{"/usr/sbin/nft -f " + at.Masquerade, "/sbin/ip " + family + " -force -batch " + at.Routes, "/bin/cp " + at.Routes +
 		" " + at.Applied}
 	apply = slices.Insert(apply, 1, links...)
@@ -92,7 +88,7 @@ func routesUnit(sc Inputs, family string, links []string) string {
 		"Wants=network-online.target " + path.Base(at.Watch),
 		"After=network-online.target systemd-networkd.service nftables.service",
 		"Before=" + sc.Layout.Service(model.Kubelet),
-		// The distribution's nftables takes all tables away when it starts or reloads.
+		// The distribution's nftables.service flushes all tables when it starts or reloads.
 		"PartOf=nftables.service",
 		"ReloadPropagatedFrom=nftables.service",
 		"StartLimitIntervalSec=0",
@@ -112,11 +108,11 @@ func routesUnit(sc Inputs, family string, links []string) string {
 		lines = append(lines, "ExecReload="+sc.sandboxed(c))
 	}
 	watch := "start"
-	if sc.Spec.Network.DualStack() { // the one that runs may know one family only
+	if sc.Spec.Network.DualStack() { // the running instance may watch only one IP family
 		watch = "restart"
 	}
 	lines = append(lines,
-		"ExecReload=+/bin/systemctl "+watch+" --no-block "+path.Base(at.Watch), // a reload starts nothing that is wanted
+		"ExecReload=+/bin/systemctl "+watch+" --no-block "+path.Base(at.Watch), // a reload does not start the units in Wants=
 		"Restart=on-failure",
 		"RestartSec=10",
 		"",
@@ -127,17 +123,16 @@ func routesUnit(sc Inputs, family string, links []string) string {
 	return strings.Join(lines, "\n")
 }
 
-// routesWatch is the unit that puts routes back. systemd-networkd and NetworkManager
-// delete those that they do not know, and the kernel drops them without a word when a
-// link or its address goes: then the link's own route coming back is the sign. At
-// either the monitor is started anew, so that a thousand events cost one round.
+// routesWatch returns the unit that restores deleted routes. systemd-networkd and NetworkManager delete routes that they do not know. The
+// kernel drops routes without an event when a link or its address goes away, so the return of the link's own route is the trigger in that
+// case. The monitor restarts after each trigger, so that a burst of events costs one round.
 func routesWatch(sc Inputs, family string) string {
 	routes := sc.Layout.Service(model.PodNetwork)
 	link := "scope link"
 	if sc.Spec.Network.HasIPv6() {
 		link = ""
 	}
-	// The pause lets the monitor listen first.
+	// The sleep gives the monitor time to start listening.
 	script := fmt.Sprintf("while :; do sh -c 'echo $$; exec ip %[1]s monitor route' | { read monitor; sleep 0.2; "+
 		"grep '^route replace' %[2]s | ip %[1]s -force -batch -; grep -E -m 1 '^Deleted .* proto %[3]s|proto kernel %[4]s'; "+
 		"kill $monitor; }; done", family, sc.Layout.PodNetwork.Routes, routeProtocol, link)
@@ -153,13 +148,12 @@ func routesWatch(sc Inputs, family string) string {
 		"[Service]",
 		"ExecStart=" + sc.sandboxed("/bin/sh -c "+edit.Quote(script)),
 		"Restart=always",
-		"TimeoutStopSec=1", // with cgroup v1 systemd may miss that the last process has ended
+		"TimeoutStopSec=1", // with cgroup v1, systemd may miss the exit of the last process
 		"CapabilityBoundingSet=CAP_NET_ADMIN",
 	}, sandbox, []string{""}), "\n")
 }
 
-// PodNetworkLeftovers are the commands that take away what PodNetwork leaves in
-// the kernel. Each fails if there is nothing to take.
+// PodNetworkLeftovers returns the commands that remove what PodNetwork leaves in the kernel. Each fails if there is nothing to remove.
 func PodNetworkLeftovers() [][]string {
 	return [][]string{
 		{"/sbin/ip", "-4", "route", "flush", "proto", routeProtocol},
@@ -173,18 +167,18 @@ func PodNetworkLeftovers() [][]string {
 	}
 }
 
-// routeBatch is a script of ip -batch: drop what is ours, add what shall be.
-// One process does both, within a fraction of a millisecond.
+// routeBatch returns an ip -batch script that flushes quorate's routes and adds the desired ones. One process does both, within a
+// fraction of a millisecond.
 func routeBatch(sc Inputs) (string, error) {
 	out := []string{"# @QUORATE_CONFIG@", "route flush proto " + routeProtocol}
-	if sc.Spec.Network.DualStack() { // so ip looks at both families
+	if sc.Spec.Network.DualStack() { // makes ip flush both IP families
 		out[1] += " table all"
 	}
 	peers := slices.SortedFunc(slices.Values(slices.Concat(sc.Nodes, sc.Leaving)),
 		func(a, b topology.Node) int { return strings.Compare(a.Name, b.Name) })
 	for _, n := range peers {
 		if n.Name == sc.Self.Name || n.PodCIDR == "" {
-			continue // a node without its share has no pods yet
+			continue // a node without a pod CIDR has no pods yet
 		}
 		if _, err := netip.ParsePrefix(n.PodCIDR); err != nil {
 			return "", fmt.Errorf("route from %s to %s: pod network %q: %w", sc.Self.Name, n.Name, n.PodCIDR, err)
@@ -201,9 +195,8 @@ func routeBatch(sc Inputs) (string, error) {
 	return strings.Join(out, "\n") + "\n", nil
 }
 
-// masquerade gives pods the host's address on their way out of the cluster.
-// Pods are known by their own address on every node, so nothing inside the pod
-// network is touched; the first two lines make the file repeatable.
+// masquerade returns the nftables rules that masquerade outbound pod traffic. Traffic within the pod network keeps its source address.
+// Declaring and deleting each table first makes the file idempotent.
 func masquerade(sc Inputs, shares []netip.Prefix) string {
 	text, all := "# Written by quorate; changes are overwritten.\n", strings.Split(sc.Spec.Network.PodCIDR, ",")
 	for i, self := range shares {
@@ -220,8 +213,7 @@ table %[1]s quorate-masq {
 	return text
 }
 
-// bridgeConflist is the CNI configuration: the plugins bridge, host-local and
-// portmap (cni.dev/plugins/current).
+// bridgeConflist returns the CNI configuration, which uses the plugins bridge, host-local and portmap (cni.dev/plugins/current).
 func bridgeConflist(shares []netip.Prefix) ([]byte, error) {
 	type m = map[string]any
 	var ranges [][]m

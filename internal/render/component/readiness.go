@@ -6,13 +6,11 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 )
 
-// refusal is the nftables table by which an API server that is not ready
-// refuses who connects anew, so that front doors, which cannot check it, go
-// elsewhere at once; connections that stand go on, and so does what asks on
-// loopback, as the API server itself does.
+// refusal is the nftables table that rejects new connections to an unready API server, so that load balancers without health checks try
+// another server at once. It does not affect open connections, or those to loopback, which the API server itself uses.
 const refusal = "inet quorate_apiserver"
 
-// refuse and admit shut and open the port to new connections.
+// refuse returns the command that closes the port to new connections. admit reopens it.
 func refuse(port string) string {
 	return `nft "add table ` + refusal + `; flush table ` + refusal + `; ` +
 		`add chain ` + refusal + ` new { type filter hook input priority -10; }; ` +
@@ -23,18 +21,16 @@ func refuse(port string) string {
 
 const admit = `nft delete table ` + refusal + ` 2>/dev/null`
 
-// onlyReady starts and stops an API server so that no new connection meets it
-// while it is not ready.
+// onlyReady returns the unit file lines that keep new connections away from an API server while it is not ready.
 //
-// Starting, it listens seconds before it answers: who connects would wait.
+// At startup, the server listens for several seconds before it responds, so clients would hang.
 //
-// Stopping, requests on connections accepted just before its listener is shut
-// get 503. So new ones end half a second before shutdown-delay-duration is
-// over; until then they are served, for kube-proxy's sake (see there). The main
-// process gets its signal here, and is waited for: a second one would end it at
-// once (k8s.io/apiserver/pkg/server: SetupSignalHandler).
+// At shutdown, requests on connections that were accepted just before the listener closes get a 503. New connections are therefore
+// rejected from half a second before shutdown-delay-duration ends. Until then they are served, because kube-proxy may still send them
+// (see apiServerDefaults). ExecStop signals the main process and waits for it, because a second signal would end it at once
+// (k8s.io/apiserver/pkg/server: SetupSignalHandler).
 //
-// No failure of this stands in the way of the API server.
+// If any of these commands fails, the API server still runs.
 func onlyReady(port string) []string {
 	return []string{
 		"ExecStartPre=+-/bin/sh -c '" + refuse(port) + "'",

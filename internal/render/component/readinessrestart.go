@@ -22,8 +22,8 @@ nft "add table ` + refusal + `; flush table ` + refusal + `;
 		`https://$at_api:$PORT_API_SERVER/readyz`
 )
 
-// RestartGated is a script that restarts an adopted API server's unit. New connections are refused until the server is
-// ready again, and for at most a minute.
+// RestartGated returns a script that restarts an adopted API server's unit. New connections are refused until the server is ready again,
+// for at most a minute.
 func RestartGated(at layout.Layout) string {
 	return at.Script(gateNeedsNft + `unit=$UNIT_API_SERVER.service
 open() { nft delete table ` + refusal + ` 2>/dev/null; systemctl stop quorate-gate.timer 2>/dev/null; }
@@ -47,8 +47,8 @@ done
 `)
 }
 
-// GatePod is a script to run just before the manifest of an adopted API server changes. New connections are refused until the
-// kubelet has replaced the server and the new one is ready, and for at most a minute. That does not depend on the script's caller.
+// GatePod returns a script to run just before the manifest of an adopted API server changes. New connections are refused until the
+// kubelet has replaced the server and the new one is ready, for at most a minute. They are admitted again even if the caller disconnects.
 func GatePod(at layout.Layout) string {
 	return at.Script(gateNeedsNft + `old=$(ss -Hltnp "sport = :$PORT_API_SERVER" | sed -n 's/.*pid=\([0-9]*\),.*/\1/p' | head -n 1)
 [ -n "$nft" ] && [ -n "$old" ] || exit 0

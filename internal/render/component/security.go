@@ -8,15 +8,14 @@ import (
 	apiserver "k8s.io/apiserver/pkg/apis/apiserver/v1"
 )
 
-// strongCiphers are the suites of TLS 1.2 that the CIS Kubernetes benchmark allows
-// for API servers (1.2.29) and for kubelets (4.2.12) alike. Those of TLS 1.3 are
-// all strong, and cannot be chosen (crypto/tls: Config.CipherSuites).
+// strongCiphers lists the TLS 1.2 cipher suites that the CIS Kubernetes benchmark allows for both API servers (1.2.29) and kubelets
+// (4.2.12). Those of TLS 1.3 are all strong, and not configurable (crypto/tls: Config.CipherSuites).
 var strongCiphers = []string{
 	"TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
 	"TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384",
 }
 
-// podSecurityConfiguration is that kind of pod-security.admission.config.k8s.io/v1
+// podSecurityConfiguration is the kind PodSecurityConfiguration of pod-security.admission.config.k8s.io/v1
 // (https://kubernetes.io/docs/tasks/configure-pod-container/enforce-standards-admission-controller/).
 type podSecurityConfiguration struct {
 	metav1.TypeMeta `json:",inline"`
@@ -37,9 +36,9 @@ type podSecurityExemptions struct {
 	Namespaces []string `json:"namespaces"`
 }
 
-// podSecurity holds all namespaces that say nothing else to a Pod Security
-// Standard. What falls short of restricted is warned of and goes into the audit
-// log in any case. kube-system is exempt: pod networks and storage need more.
+// podSecurity returns the admission configuration that enforces a Pod Security Standard in all namespaces that do not set their own. At
+// any level, violations of "restricted" cause a warning and an audit annotation. kube-system is exempt, because network and storage
+// plugins need more privileges.
 func podSecurity(level string) (apiserver.AdmissionConfiguration, error) {
 	const latest, restricted = "latest", "restricted"
 	config, err := json.Marshal(podSecurityConfiguration{

@@ -10,17 +10,16 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 )
 
-// Traits is what is the same of a component on every host.
+// Traits holds the properties of a component that are the same on every host.
 type Traits struct {
-	// On says which hosts run it.
+	// On reports whether a host runs the component.
 	On     func(Inputs) bool
 	Render Renderer
-	Made   Renderer // as a static pod that kubeadm writes; nil: it writes none
+	Made   Renderer // renders it as a kubeadm static pod; nil if kubeadm generates none
 	Watch  service.Watch
-	// Stamp is a command that prints what it has read, for what has no process
-	// that tells.
+	// Stamp returns a command that prints the stamp of the active configuration, for components whose process does not reveal it.
 	Stamp func(layout.Layout) string
-	// Requests are questions that it answers over HTTP while it runs.
+	// Requests returns the HTTP requests with which to probe the running component.
 	Requests func(layout.Layout) []service.Request
 }
 
@@ -47,10 +46,10 @@ func local(port, path string) string {
 	return "http://" + net.JoinHostPort(layout.Loopback, port) + path
 }
 
-// etcdAsks: has it quorum, and can it read what it has? An alarm of one member makes
-// its health false on all; with NOSPACE they still read and vote.
+// etcdAsks returns two health checks: whether the member has quorum, and whether it can read its own data. Alarms are excluded because
+// one member's alarm makes all of them report unhealthy, and with NOSPACE they still read and vote.
 func etcdAsks(at layout.Layout) []service.Request {
-	if at.Origins.Cloned(model.Etcd) { // who wrote the unit need not have thought of a port for that
+	if at.Origins.Cloned(model.Etcd) { // an adopted unit may have no metrics port
 		url := at.Etcd.ClientURL("$at_etcd") + "/health?exclude=NOSPACE"
 		return []service.Request{{URL: url, Seconds: 2, Client: at.PKI.EtcdClient},
 			{URL: url + "&exclude=CORRUPT&serializable=true", Seconds: 2, Client: at.PKI.EtcdClient}}
@@ -62,7 +61,7 @@ func etcdAsks(at layout.Layout) []service.Request {
 
 func readyz(at layout.Layout) []service.Request {
 	ask := service.Request{URL: at.APIServer.URL("$at_api") + "/readyz", Seconds: 3}
-	if at.Origins.Cloned(model.APIServer) { // it may let in nobody without a name
+	if at.Origins.Cloned(model.APIServer) { // it may reject anonymous requests
 		ask.Client = at.PKI.APIClient
 	}
 	return []service.Request{ask}
@@ -86,7 +85,7 @@ func routesStamp(at layout.Layout) string {
 	return "[ -f " + at.PodNetwork.Applied + " ] && read -r k l <" + at.PodNetwork.Applied + ` && [ "$k" = '#' ] && echo "$l"`
 }
 
-// Watched is how the components of a host are told, in their order.
+// Watched returns how to probe each component of a host, in the order of model.Component.
 func Watched(at layout.Layout) []service.Watch {
 	var out []service.Watch
 	for v, t := range Table {
@@ -110,14 +109,14 @@ func builtinNodes(c Inputs) bool {
 	return c.Builtin() && (isNode(c.Self) || c.Holds()) || c.Proxy == OwnProxy
 }
 func bridgedNodes(c Inputs) bool    { return isNode(c.Self) && c.bridged() }
-func proxyNodes(c Inputs) bool      { return isNode(c.Self) && !c.Layout.Origins[model.KubeProxy].Pod() } // else a DaemonSet
+func proxyNodes(c Inputs) bool      { return isNode(c.Self) && !c.Layout.Origins[model.KubeProxy].Pod() } // otherwise a DaemonSet
 func onControlPlanes(c Inputs) bool { return c.Self.ControlPlane }
 func onMembers(c Inputs) bool       { return c.Self.Etcd }
 func onLoadBalancers(c Inputs) bool {
 	return c.Self.LoadBalancer && c.Spec.LoadBalancer.Kind == spec.HAProxyBalancer
 }
 
-// RendererOf is how a component of the host is rendered.
+// RendererOf returns the renderer for a component of sc.Self.
 func RendererOf(v model.Component, sc Inputs) Renderer {
 	if sc.Pods[v] {
 		return Table[v].Made

@@ -13,16 +13,15 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// A router would not know where pods are, so across one their packets go by VXLAN (RFC 7348). Nothing
-// is learnt: the hardware address of each host's end follows from its name. Pods keep their MTU,
-// so that those that run need no restart when a far host joins: TCP is told the tunnel's at its
-// handshake, and all else by the pod's own host.
+// Routers do not know the pod CIDRs, so pod traffic that crosses one is tunneled with VXLAN (RFC 7348). Address learning is off: the MAC
+// address of each tunnel endpoint is derived from the host's name. Pods keep their MTU, so that they need no restart when a remote host
+// joins. TCP adapts through MSS clamping, and other protocols through path MTU discovery on the pod's host.
 const (
 	TunnelPort = "4789"
 	tunnelLink = "quorate0"
 )
 
-// far says that the way to a node's pods is the tunnel.
+// far reports whether the route to a node's pods uses the tunnel.
 func (c Inputs) far(n topology.Node) bool {
 	routed := func(address string) bool {
 		a, err := netip.ParseAddr(address)
@@ -31,7 +30,7 @@ func (c Inputs) far(n topology.Node) bool {
 	return c.Spec.Network.Tunnel || len(c.Near) > 0 && (routed(n.Address) || n.SecondAddress != "" && routed(n.SecondAddress))
 }
 
-// Tunnelled are the nodes whose pods Self reaches by VXLAN.
+// Tunnelled returns the nodes whose pods Self reaches over VXLAN.
 func (c Inputs) Tunnelled() []topology.Node {
 	return topology.ByName(lists.Where(slices.Concat(c.Nodes, c.Leaving), func(n topology.Node) bool {
 		return n.Name != c.Self.Name && n.PodCIDR != "" && c.Self.PodCIDR != "" && c.far(n)
@@ -43,8 +42,8 @@ func macOf(n topology.Node) net.HardwareAddr {
 	return append(net.HardwareAddr{2}, sum[:5]...)
 }
 
-// tunnelCommands make the host's end. It takes its MTU from the interface below, and has an address of the
-// host's share, so that answers to the host itself come back the same way.
+// tunnelCommands returns the commands that create the host's tunnel endpoint. It inherits its MTU from the underlying interface, and has
+// an address in the host's pod CIDR, so that replies to the host also use the tunnel.
 func tunnelCommands(sc Inputs, far []topology.Node) (out []string) {
 	if len(far) == 0 {
 		return nil
@@ -57,7 +56,7 @@ func tunnelCommands(sc Inputs, far []topology.Node) (out []string) {
 	return append(out, "/sbin/ip link set "+tunnelLink+" up", "/sbin/bridge -batch "+sc.Layout.PodNetwork.Tunnels)
 }
 
-// tunnelEnds is a script of bridge -batch.
+// tunnelEnds returns a bridge -batch script with a forwarding entry for each remote endpoint.
 func tunnelEnds(far []topology.Node) (out []byte) {
 	for _, n := range far {
 		out = fmt.Appendf(out, "fdb replace %s dev %s dst %s self permanent\n", macOf(n), tunnelLink, n.Address)
@@ -65,7 +64,8 @@ func tunnelEnds(far []topology.Node) (out []byte) {
 	return out
 }
 
-// tunnelRoutes lead to a node's pods. The comment says whose they are, to the next look.
+// tunnelRoutes returns the ip -batch lines for the routes to a node's pods. A trailing comment records the node's address for later
+// observations.
 func tunnelRoutes(n topology.Node) (out []string) {
 	mac, addresses := macOf(n), []string{n.Address, n.SecondAddress}
 	for i, p := range sharesOf(n) {
@@ -76,8 +76,8 @@ func tunnelRoutes(n topology.Node) (out []string) {
 	return out
 }
 
-// tunnelFilter takes packets of the tunnel's number from its other ends only: VXLAN itself asks nobody who they are.
-// It has a table of its own, which stays, as the link does, when the last far host has left.
+// tunnelFilter returns the nftables rules that accept packets with the tunnel's VNI only from its other endpoints, because VXLAN has no
+// authentication. They also clamp the MSS. They have their own table which, like the link, remains after the last remote host has left.
 func tunnelFilter(sc Inputs, far []topology.Node) (text string) {
 	if len(far) == 0 {
 		return ""

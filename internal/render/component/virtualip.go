@@ -6,14 +6,14 @@ import (
 	"quorate.dev/quorate/internal/lb/config"
 )
 
-// highestPriority is that of the first host of the file that may hold the virtual
-// address; 255 would be the owner's of the address.
+// highestPriority is the VRRP priority of the first host in the cluster file that can hold the virtual IP. 255 is reserved for the
+// address owner.
 const highestPriority = 200
 
-// lowestPriority: below 16 are hosts without a way to an API server.
+// lowestPriority is the lowest configured priority. Lower ones are for hosts that cannot reach an API server.
 const lowestPriority = 16
 
-// vrrpPart is Self's priority, and the others that it speaks to; none by multicast.
+// vrrpPart returns the VRRP priority of Self, and its unicast peers. With multicast, there are no peers.
 func (c Inputs) vrrpPart() (priority int, peers []string) {
 	for i, n := range c.Holders() {
 		if n.Name == c.Self.Name {
@@ -25,9 +25,8 @@ func (c Inputs) vrrpPart() (priority int, peers []string) {
 	return priority, peers
 }
 
-// virtualRouter is quorate-lb's part in the virtual address. It has the same number
-// and speaks the same version as Keepalived, so that one can take over from the
-// other host by host.
+// virtualRouter returns quorate-lb's VRRP configuration. It uses the same router ID and protocol version as Keepalived, so that either
+// can replace the other one host at a time.
 func virtualRouter(sc Inputs) []config.VIP {
 	if !sc.Holds() {
 		return nil
@@ -40,8 +39,7 @@ func virtualRouter(sc Inputs) []config.VIP {
 	}}
 }
 
-// capabilities are those that holding an address takes: to set it, and to speak
-// VRRP and ARP.
+// capabilities returns the capabilities that quorate-lb needs to assign the virtual IP, and to send VRRP and ARP packets.
 func capabilities(sc Inputs) []string {
 	if !sc.Holds() {
 		return nil
@@ -49,8 +47,7 @@ func capabilities(sc Inputs) []string {
 	return []string{"CAP_NET_ADMIN", "CAP_NET_RAW"}
 }
 
-// holding are more lines of its unit. The address goes when the process ends,
-// however that ends.
+// holding returns the extra unit file lines for a host that can hold the virtual IP. The address is removed however the process exits.
 func holding(sc Inputs, program string) []string {
 	if !sc.Holds() {
 		return nil

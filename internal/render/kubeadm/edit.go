@@ -10,11 +10,10 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Document is a ClusterConfiguration as its cluster has it, whose other fields,
-// order and comments stay as they are when something of it is set.
+// Document is a cluster's stored ClusterConfiguration. Editing it preserves the other fields, their order and comments.
 type Document struct{ root yaml.Node }
 
-// Parse reads a ClusterConfiguration.
+// Parse parses a ClusterConfiguration for editing.
 func Parse(text []byte) (*Document, error) {
 	d := &Document{}
 	if err := yaml.Unmarshal(text, &d.root); err != nil {
@@ -26,7 +25,7 @@ func Parse(text []byte) (*Document, error) {
 	return d, nil
 }
 
-// Text is the document, with what was set.
+// Text returns the edited document as YAML.
 func (d *Document) Text() ([]byte, error) {
 	var b bytes.Buffer
 	enc := yaml.NewEncoder(&b)
@@ -37,7 +36,7 @@ func (d *Document) Text() ([]byte, error) {
 	return b.Bytes(), enc.Close()
 }
 
-// at is the value of a key of an object, made when it is not there.
+// at returns the value of a key in a mapping, and creates it if it is missing.
 func at(object *yaml.Node, key string, kind yaml.Kind) *yaml.Node {
 	for i := 0; i+1 < len(object.Content); i += 2 {
 		if object.Content[i].Value == key {
@@ -58,8 +57,7 @@ func scalar(value string) *yaml.Node {
 	return n
 }
 
-// quoted is a text that no reader of YAML takes for something else ("y" is a
-// truth value to some).
+// quoted returns a double-quoted scalar, so that no YAML parser reads it as another type. Some read y as a boolean.
 func quoted(value string) *yaml.Node {
 	n := scalar(value)
 	n.Style = yaml.DoubleQuotedStyle
@@ -74,17 +72,17 @@ func (d *Document) in(path ...string) *yaml.Node {
 	return n
 }
 
-// SetEndpoint sets the address by which everybody reaches the API servers.
+// SetEndpoint sets controlPlaneEndpoint.
 func (d *Document) SetEndpoint(endpoint string) {
 	*at(d.root.Content[0], "controlPlaneEndpoint", yaml.ScalarNode) = *scalar(endpoint)
 }
 
-// EtcdEndpoints are the members of an external etcd.
+// EtcdEndpoints returns the client URLs of an external etcd.
 func (d *Document) EtcdEndpoints() []string {
 	return lists.Map(at(d.in("etcd", "external"), "endpoints", yaml.SequenceNode).Content, func(n *yaml.Node) string { return n.Value })
 }
 
-// SetEtcdEndpoints sets the members of an external etcd.
+// SetEtcdEndpoints sets the client URLs of an external etcd.
 func (d *Document) SetEtcdEndpoints(urls []string) {
 	*at(d.in("etcd", "external"), "endpoints", yaml.SequenceNode) = yaml.Node{Kind: yaml.SequenceNode, Content: lists.Map(urls, scalar)}
 }
@@ -100,16 +98,15 @@ func (d *Document) AddSANs(sans ...string) {
 	}
 }
 
-// parts are where the configuration has a component's settings.
+// parts maps each component to the path of its settings in the configuration.
 var parts = map[string][]string{"etcd": {"etcd", "local"}, "kube-apiserver": {"apiServer"},
 	"kube-controller-manager": {"controllerManager"}, "kube-scheduler": {"scheduler"}}
 
-// mapsVersion is the last one whose flags are a map; v1beta4 and v1 have lists of names
-// and values.
+// mapsVersion is the last API version whose extraArgs are a map. v1beta4 and v1 have lists of names and values.
 const mapsVersion = "kubeadm.k8s.io/v1beta3"
 
-// SetFlag sets a flag of a component, in the form that the document's version has: to
-// one value for each time that it is given. No values take it away.
+// SetFlag sets a component's flag, in the form that the document's API version requires. The flag is repeated for each value. With no
+// values, it is removed.
 func (d *Document) SetFlag(component, name string, values ...string) error {
 	of, is := parts[component]
 	if !is {
@@ -140,7 +137,7 @@ func (d *Document) SetFlag(component, name string, values ...string) error {
 	return nil
 }
 
-// withoutKey is the content of an object without one of its keys.
+// withoutKey removes a key and its value from the content of a mapping.
 func withoutKey(content []*yaml.Node, key string) []*yaml.Node {
 	for i := 0; i+1 < len(content); i += 2 {
 		if content[i].Value == key {

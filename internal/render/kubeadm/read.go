@@ -12,9 +12,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Stored is what a cluster's own ClusterConfiguration says, of API version v1beta3
-// or v1beta4, as far as quorate looks at it. Other fields are not lost: nothing is
-// written from it.
+// Stored holds the fields that quorate reads from a cluster's ClusterConfiguration, of API version v1beta3 or v1beta4. It is never
+// written back, so other fields are not lost.
 type Stored struct {
 	APIVersion           string `json:"apiVersion"`
 	ClusterName          string `json:"clusterName"`
@@ -52,16 +51,16 @@ type Stored struct {
 	FeatureGates      map[string]bool `json:"featureGates"`
 }
 
-// StoredComponent is what a person has set for a part of the control plane.
+// StoredComponent holds the user's settings for one control plane component.
 type StoredComponent struct {
 	ExtraArgs    StoredArgs      `json:"extraArgs"`
 	ExtraVolumes []HostPathMount `json:"extraVolumes"`
 }
 
-// StoredArgs are flags: a map in v1beta3, a list in v1beta4.
+// StoredArgs holds extraArgs, which are a map in v1beta3 and a list in v1beta4.
 type StoredArgs []Arg
 
-// UnmarshalJSON takes both forms.
+// UnmarshalJSON accepts both a map and a list.
 func (a *StoredArgs) UnmarshalJSON(text []byte) error {
 	var list []Arg
 	if err := json.Unmarshal(text, &list); err == nil {
@@ -79,7 +78,7 @@ func (a *StoredArgs) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// Component is what is set for one, by the name of its program.
+// Component returns the settings of the component with the given binary name.
 func (f Stored) Component(name string) StoredComponent {
 	if name == "etcd" && f.Etcd.Local != nil {
 		return f.Etcd.Local.StoredComponent
@@ -88,7 +87,7 @@ func (f Stored) Component(name string) StoredComponent {
 		"kube-scheduler": f.Scheduler}[name]
 }
 
-// Flag is what a component's flag is set to, once for each time that it is given.
+// Flag returns the values of a component's flag, one for each occurrence.
 func (f Stored) Flag(component, name string) (values []string) {
 	for _, a := range f.Component(component).ExtraArgs {
 		if a.Name == name {
@@ -98,8 +97,7 @@ func (f Stored) Flag(component, name string) (values []string) {
 	return values
 }
 
-// Read reads a ClusterConfiguration. A field that it does not know is no error: a
-// newer kubeadm may have more.
+// Read parses a ClusterConfiguration. It ignores unknown fields, which a newer kubeadm may add.
 func Read(text []byte) (f Stored, err error) {
 	if err := yaml.Unmarshal(text, &f); err != nil {
 		return Stored{}, fmt.Errorf("read kubeadm's ClusterConfiguration: %w", err)
@@ -110,14 +108,13 @@ func Read(text []byte) (f Stored, err error) {
 	return f, nil
 }
 
-// OwnVolumes are the volumes in kubeadm's manifests (cmd/kubeadm/app/phases/controlplane:
-// volumes.go; phases/etcd: local.go).
+// OwnVolumes lists the volumes that kubeadm itself puts in manifests (cmd/kubeadm/app/phases: controlplane/volumes.go and etcd/local.go).
 var OwnVolumes = []string{"ca-certs", "etc-ca-certificates", "etc-pki", "etc-pki-ca-trust", "etc-pki-tls-certs",
 	"usr-local-share-ca-certificates",
 	"usr-share-ca-certificates", "k8s-certs", "kubeconfig", "flexvolume-dir", "etcd-certs", "etcd-data"}
 
-// Volumes are the paths of the host that a person has added to the control plane:
-// those whose content must be brought to a new one, and those that must only be there.
+// Volumes returns the host paths of the extra volumes, and of those in more. The content of those in bring must be copied to a new
+// control plane node; those in have need only exist.
 func (f Stored) Volumes(more ...HostPathMount) (bring, have []string) {
 	for _, of := range [][]HostPathMount{f.APIServer.ExtraVolumes, f.ControllerManager.ExtraVolumes, f.Scheduler.ExtraVolumes, more} {
 		for _, v := range of {
@@ -132,12 +129,11 @@ func (f Stored) Volumes(more ...HostPathMount) (bring, have []string) {
 	return lists.Set(bring), lists.Set(have)
 }
 
-// byKubeadm are the beginnings of what kubeadm itself makes or brings in its folder of
-// certificates.
+// byKubeadm lists the prefixes of the files that kubeadm itself creates or copies in its certificates directory.
 var byKubeadm = []string{"ca.", "sa.", "apiserver", "front-proxy-", "etcd/"}
 
-// InCertificatesDir are files that flags name and that a person has put beside the
-// certificates, which the pods see without a volume of their own.
+// InCertificatesDir returns the files that flags refer to and that the user has put in the certificates directory, where the pods see
+// them without an extra volume.
 func (f Stored) InCertificatesDir() (out []string) {
 	for _, of := range []StoredComponent{f.APIServer.StoredComponent, f.ControllerManager} {
 		for _, a := range of.ExtraArgs {

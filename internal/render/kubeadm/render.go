@@ -11,20 +11,20 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Init makes an InitConfiguration of its kind.
+// Init returns c with its apiVersion and kind set.
 func Init(c InitConfiguration) InitConfiguration {
 	c.TypeMeta = metav1.TypeMeta{APIVersion: APIVersion, Kind: "InitConfiguration"}
 	return c
 }
 
-// Cluster makes a ClusterConfiguration of its kind.
+// Cluster returns c with its apiVersion and kind set.
 func Cluster(c ClusterConfiguration) ClusterConfiguration {
 	c.TypeMeta = metav1.TypeMeta{APIVersion: APIVersion, Kind: "ClusterConfiguration"}
 	return c
 }
 
-// Args are flags sorted by name, those of later maps over those of earlier ones.
-// The values of a flag that is given several times are separated by NUL.
+// Args merges maps of flags, later ones taking precedence, and returns the flags sorted by name. In the maps, the values of a repeated
+// flag are separated by NUL.
 func Args(flags ...map[string]string) []Arg {
 	all := map[string]string{}
 	for _, f := range flags {
@@ -32,15 +32,14 @@ func Args(flags ...map[string]string) []Arg {
 	}
 	var out []Arg
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		for value := range strings.SplitSeq(all[name], "\x00") { // as package workload has it
+		for value := range strings.SplitSeq(all[name], "\x00") { // see service.Repeated
 			out = append(out, Arg{name, value})
 		}
 	}
 	return out
 }
 
-// Write joins documents to one file, as kubeadm takes it by --config. A document
-// of bytes is YAML already.
+// Write joins documents into one file for kubeadm's --config. A document of type []byte must already be YAML.
 func Write(docs ...any) ([]byte, error) {
 	var out bytes.Buffer
 	for i, d := range docs {

@@ -5,10 +5,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// APIVersion of the objects.
+// APIVersion is the API version of the types in this package.
 const APIVersion = "kubeadm.k8s.io/v1beta4"
 
-// InitConfiguration is what of the configuration belongs to one control plane.
+// InitConfiguration holds the settings that are specific to one control plane node.
 type InitConfiguration struct {
 	metav1.TypeMeta  `json:",inline"`
 	BootstrapTokens  []BootstrapToken `json:"bootstrapTokens,omitempty"`
@@ -17,12 +17,12 @@ type InitConfiguration struct {
 	Patches          *Patches         `json:"patches,omitempty"`
 }
 
-// Patches are in a folder of the host, by kubeadm's rules for their names.
+// Patches names a directory on the host with patch files, which follow kubeadm's naming rules.
 type Patches struct {
 	Directory string `json:"directory"`
 }
 
-// BootstrapToken is a token for joins. Without a value kubeadm draws one.
+// BootstrapToken describes a token for joining nodes. kubeadm generates its value.
 type BootstrapToken struct {
 	TTL         string `json:"ttl"`
 	Description string `json:"description,omitempty"`
@@ -34,8 +34,7 @@ type APIEndpoint struct {
 	BindPort         int32  `json:"bindPort"`
 }
 
-// NodeRegistration is how a node presents itself. Taints that are not nil are
-// all that it gets.
+// NodeRegistration describes how a node registers. If Taints is not nil, it replaces kubeadm's default taints.
 type NodeRegistration struct {
 	Name                  string         `json:"name"`
 	CRISocket             string         `json:"criSocket"`
@@ -44,8 +43,8 @@ type NodeRegistration struct {
 	IgnorePreflightErrors []string       `json:"ignorePreflightErrors,omitempty"`
 }
 
-// ClusterConfiguration is what all control planes share. kubeadm keeps it in the
-// ConfigMap kube-system/kubeadm-config.
+// ClusterConfiguration holds the settings that all control plane nodes share. kubeadm stores it in the ConfigMap
+// kube-system/kubeadm-config.
 type ClusterConfiguration struct {
 	metav1.TypeMeta             `json:",inline"`
 	ClusterName                 string     `json:"clusterName"`
@@ -64,21 +63,20 @@ type ClusterConfiguration struct {
 	DNS                         ImageMeta  `json:"dns"`
 }
 
-// Networking are the cluster's ranges and its domain.
+// Networking holds the cluster's CIDRs and DNS domain.
 type Networking struct {
 	PodSubnet     string `json:"podSubnet"`
 	ServiceSubnet string `json:"serviceSubnet"`
 	DNSDomain     string `json:"dnsDomain"`
 }
 
-// Etcd is where etcd runs: on the control planes, or on hosts of its own.
+// Etcd selects stacked (Local) or external etcd.
 type Etcd struct {
 	Local    *LocalEtcd    `json:"local,omitempty"`
 	External *ExternalEtcd `json:"external,omitempty"`
 }
 
-// ExternalEtcd are members that kubeadm does not run, and how an API server shows
-// itself to them.
+// ExternalEtcd lists etcd members that kubeadm does not run, and the API server's credentials for them.
 type ExternalEtcd struct {
 	Endpoints []string `json:"endpoints"`
 	CAFile    string   `json:"caFile"`
@@ -86,7 +84,7 @@ type ExternalEtcd struct {
 	KeyFile   string   `json:"keyFile"`
 }
 
-// LocalEtcd is the member of a control plane.
+// LocalEtcd configures the etcd member of a control plane node.
 type LocalEtcd struct {
 	ImageMeta `json:",inline"`
 	DataDir   string `json:"dataDir"`
@@ -94,19 +92,19 @@ type LocalEtcd struct {
 	ExtraEnvs []Env  `json:"extraEnvs,omitempty"`
 }
 
-// ImageMeta names the version of an image; "" is kubeadm's own choice.
+// ImageMeta overrides the repository and tag of an image. An empty field selects kubeadm's default.
 type ImageMeta struct {
 	ImageRepository string `json:"imageRepository,omitempty"`
 	ImageTag        string `json:"imageTag,omitempty"`
 }
 
-// APIServer is the kube-apiserver of all control planes.
+// APIServer configures kube-apiserver on all control plane nodes.
 type APIServer struct {
 	Component `json:",inline"`
 	CertSANs  []string `json:"certSANs,omitempty"`
 }
 
-// Component is a part of the control plane, as far as kubeadm does not decide it.
+// Component holds additions to kubeadm's defaults for a control plane component.
 type Component struct {
 	ExtraArgs    []Arg           `json:"extraArgs,omitempty"`
 	ExtraVolumes []HostPathMount `json:"extraVolumes,omitempty"`
@@ -125,7 +123,7 @@ type Arg struct {
 	Value string `json:"value"`
 }
 
-// HostPathMount shows a path of the host to a component.
+// HostPathMount mounts a path of the host into a component's pod.
 type HostPathMount struct {
 	Name      string              `json:"name"`
 	HostPath  string              `json:"hostPath"`

@@ -8,9 +8,9 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 )
 
-// SetVersions enters the version of Kubernetes and, unless it is "", the tag of a stacked etcd's image.
-// From 1.32 on a document of v1beta3, which kubeadm 1.37 no longer reads, becomes one of v1beta4: on the
-// way back from 1.31 there is a kubeadm that reads no other.
+// SetVersions sets the Kubernetes version and, unless etcdTag is "", the image tag of a stacked etcd. From 1.32 on, it also converts a
+// v1beta3 document, which kubeadm 1.37 no longer reads, to v1beta4. It does not do so for 1.31, because a rollback from there needs a
+// kubeadm that reads only v1beta3.
 func (d *Document) SetVersions(kubernetes, etcdTag string) {
 	*at(d.in(), "kubernetesVersion", yaml.ScalarNode) = *scalar(kubernetes)
 	if etcdTag != "" && d.find("etcd", "external") == nil {
@@ -37,7 +37,7 @@ func (d *Document) SetVersions(kubernetes, etcdTag string) {
 	}
 }
 
-// find is the object at a path; nil where there is none.
+// find returns the mapping at a path, or nil if there is none.
 func (d *Document) find(path ...string) *yaml.Node {
 	n := d.in()
 	for _, key := range path {
@@ -54,12 +54,12 @@ func (d *Document) find(path ...string) *yaml.Node {
 	return n
 }
 
-// argument is a flag as v1beta4 has it.
+// argument returns a flag in the form of v1beta4.
 func argument(name, value string) *yaml.Node {
 	return &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{scalar("name"), scalar(name), scalar("value"), quoted(value)}}
 }
 
-// For is the configuration as the kubeadm of a version reads it. The fields that quorate sets are the same.
+// For returns c with the API version that the kubeadm of a Kubernetes version reads. The fields that quorate sets are the same in both.
 func (c InitConfiguration) For(kubernetes string) InitConfiguration {
 	if release.Minor(kubernetes) < 31 {
 		c.APIVersion = mapsVersion
@@ -67,7 +67,7 @@ func (c InitConfiguration) For(kubernetes string) InitConfiguration {
 	return c
 }
 
-// MoveDNSTag changes the tag of CoreDNS where the document names one.
+// MoveDNSTag changes the image tag of CoreDNS, if the document sets one.
 func (d *Document) MoveDNSTag(tag string) {
 	if dns := d.find("dns"); dns != nil && slices.ContainsFunc(dns.Content, func(n *yaml.Node) bool { return n.Value == "imageTag" }) {
 		*at(dns, "imageTag", yaml.ScalarNode) = *scalar(tag)

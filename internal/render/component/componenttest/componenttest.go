@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Prod is a cluster of three control planes and a worker, seen from self.
+// Prod returns the inputs for the host self, in a cluster of three control plane nodes and a worker.
 func Prod(self string) component.Inputs {
 	nodes := []topology.Node{
 		{Name: "cp1", Address: "10.0.0.11", PodCIDR: "10.244.0.0/24", ControlPlane: true, Etcd: true},
@@ -39,7 +39,7 @@ func Prod(self string) component.Inputs {
 	return c
 }
 
-// Golden compares with a file of testdata, or writes it with -update.
+// Golden compares got with a file in testdata, or writes that file if -update is set.
 func Golden(t *testing.T, name, got string) {
 	t.Helper()
 	goldentest.Check(t, "testdata/"+name, got)
