@@ -29,7 +29,7 @@ type daemon struct {
 	replaced bool // a new process has taken over, including systemd notifications
 }
 
-// stamp changes when a file may have changed.
+// stamp holds the metadata of a file that changes whenever its content may have.
 type stamp struct {
 	modified time.Time
 	size     int64

@@ -118,7 +118,7 @@ func (d *daemon) handOver(conn net.Conn) error {
 // predecessor is the process being replaced. The zero value means that there is none.
 type predecessor struct{ conn net.Conn }
 
-// notifyParent notifies the process being replaced, if any, that this one accepts connections. It returns the virtual IPs which that
+// notifyParent notifies the process being replaced, if any, that this one accepts connections. It returns the virtual IPs that the old
 // process holds.
 func notifyParent(log *slog.Logger) (p predecessor, held []config.VIP) {
 	fd, err := strconv.Atoi(os.Getenv(readyFD))

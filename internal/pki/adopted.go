@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// AsFound describes an existing certificate: its subject, names, usages, key algorithm and path. It fails for anything that this
-// package cannot reproduce.
+// AsFound returns c with the subject, names, usages, key algorithm and kubeconfig server of an existing certificate. It fails if that has
+// names which this package cannot reproduce.
 func AsFound(c Cert, found []byte) (Cert, error) {
 	certs, err := parseCerts(found)
 	if err != nil {

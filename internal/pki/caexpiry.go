@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// CAExpiry is when a CA file stops validating what its first certificate has signed. A later copy of that certificate in the
-// file extends the time, and an issuer in the file that expires earlier shortens it. Unrelated CAs in a bundle do not count.
+// CAExpiry returns when a CA file stops validating what its first certificate has signed. A later copy of that certificate in the file
+// extends the time, and an issuer in the file that expires earlier shortens it. Unrelated CAs in a bundle do not count.
 func CAExpiry(bundle []byte) (time.Time, error) {
 	certs, err := parseCerts(bundle)
 	if err != nil {
@@ -35,7 +35,7 @@ func CAExpiry(bundle []byte) (time.Time, error) {
 	return expiry, nil
 }
 
-// CopyExpiry is when the last copy of a CA in a trust bundle expires, or zero if the bundle has none.
+// CopyExpiry returns when the last copy of a CA in a trust bundle expires, or zero if the bundle has none.
 func CopyExpiry(bundle, ca []byte) (expiry time.Time) {
 	copies, _ := parseCerts(bundle)
 	originals, _ := parseCerts(ca)
@@ -56,10 +56,10 @@ func Overdue(c *x509.Certificate, now time.Time) bool {
 	return c.NotAfter.Sub(now) < c.NotAfter.Sub(c.NotBefore)/12
 }
 
-// CAs are the cluster's CAs.
+// CAs lists the cluster's CAs.
 var CAs = []CA{KubernetesCA, EtcdCA, FrontProxyCA}
 
-// Name is what status and metrics call the CA's certificate, as kubeadm does.
+// Name returns the name of the CA's certificate in status and metrics, which is the same as in kubeadm.
 func (ca CA) Name() string {
 	if ca == KubernetesCA {
 		return "ca"

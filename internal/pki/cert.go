@@ -18,7 +18,7 @@ import (
 
 // Cert specifies a leaf certificate. To compare it with the certificate on a host, compare their Specs.
 type Cert struct {
-	Name          string // one of the names of this package, as in unit.Service.Certs
+	Name          string // one of this package's names, as in service.Service.Certs
 	Path, KeyPath string // their locations on the host
 	Issuer        CA
 	CommonName    string
@@ -33,7 +33,7 @@ type Cert struct {
 	Conf string
 	// OnlyEnd marks an adopted certificate, of which only the expiry is checked. If it is absent, it is not needed.
 	OnlyEnd bool
-	// KeepOwner means that a service which is not root may read its files, so new ones get the owner of the old.
+	// KeepOwner means that a non-root service may read its files, so new ones get the owner of the old.
 	KeepOwner bool
 }
 
@@ -61,7 +61,7 @@ func (c Cert) Files(cluster string, s Shared, certPEM, keyPEM []byte) ([]host.Fi
 	return []host.File{secret(c.Path, text)}, nil
 }
 
-// Issue makes a certificate and its key, both PEM. It never outlives its CA.
+// Issue generates a certificate and its key, both in PEM. The certificate expires no later than its CA.
 func Issue(s Shared, c Cert, now time.Time) (certPEM, keyPEM []byte, err error) {
 	days := cmp.Or(c.Days, DefaultDays)
 	return issue(s, c, now, now.AddDate(0, 0, days))
@@ -157,8 +157,7 @@ func (c Cert) profile() profile {
 	return p
 }
 
-// String is the canonical line. Every value is quoted, so that no two
-// profiles share one.
+// String returns the canonical line. Values are quoted, so that different profiles have different lines.
 func (p profile) String() string {
 	usages := lists.Map(p.usages, usageName)
 	line := fmt.Sprintf("CN=%q O=%q DNS=%q IP=%q usage=%q key=%s", p.commonName, p.organizations, p.dns, p.ips, usages, p.algorithm)

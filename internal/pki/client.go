@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// MastersGroup may do everything, whatever RBAC says.
+// MastersGroup is the group that bypasses authorization.
 const MastersGroup = "system:masters"
 
 // AdminClient issues a system:masters certificate for quorate itself. That group works before any binding exists, but bypasses
@@ -20,7 +20,7 @@ func AdminClient(s Shared, user string, validity time.Duration, now time.Time) (
 	return UserClient(s, user, []string{MastersGroup}, validity, now)
 }
 
-// UserClient makes a client certificate for a user of the Kubernetes API.
+// UserClient issues a client certificate for a user of the Kubernetes API.
 func UserClient(s Shared, user string, groups []string, validity time.Duration, now time.Time) (certPEM, keyPEM []byte, err error) {
 	c := Cert{Name: "client of " + user, Issuer: KubernetesCA, CommonName: user, Organizations: groups, Client: true}
 	return issue(s, c, now, now.Add(validity))
@@ -67,7 +67,7 @@ func clientTLS(ca Signer, certPEM, keyPEM []byte) (*tls.Config, error) {
 // must be able to query the server in order to renew it.
 func EvenIfExpired(c *tls.Config, name string) *tls.Config {
 	c = c.Clone()
-	c.InsecureSkipVerify = true // the next lines verify
+	c.InsecureSkipVerify = true // VerifyConnection verifies instead
 	c.VerifyConnection = func(is tls.ConnectionState) error {
 		leaf := *is.PeerCertificates[0]
 		leaf.NotAfter = time.Now().Add(time.Minute)

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// First is the first certificate of a PEM file.
+// First returns the first certificate in a PEM file.
 func First(text []byte) (*x509.Certificate, error) {
 	certs, err := parseCerts(text)
 	if err != nil {

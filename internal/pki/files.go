@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// SharedPaths are the files of Shared, in the order of Files.
+// SharedPaths returns the paths of the shared keys, in the order of [Shared.Files].
 func SharedPaths(at layout.PKI) []string {
 	return lists.Map((Shared{}).Files(at), func(f host.File) string { return f.Path })
 }
@@ -99,7 +99,7 @@ func parseShared(files map[string][]byte, at layout.PKI, missing []string) (Shar
 		ServiceAccount: KeyPair{Private: files[at.SAKey], Public: files[at.SAPub]},
 		Encryption:     files[at.Encryption],
 	}
-	if s.Generations()[model.ServiceAccountKey] > 0 { // its second file may be one rename behind
+	if s.Generations()[model.ServiceAccountKey] > 0 { // the public key file may not have been replaced yet
 		var err error
 		if s.ServiceAccount.Public, err = publicKeys(s.ServiceAccount.Private); err != nil {
 			return Shared{}, fmt.Errorf("read shared keys: %s: %w", at.SAKey, err)

@@ -31,7 +31,7 @@ func (s Shared) ClusterID() string {
 	return s.ID
 }
 
-// IDFile records the cluster's id on a host.
+// IDFile returns the file that records the cluster ID on a host.
 func (s Shared) IDFile(at layout.Own) host.File { return public(at.ID, []byte(s.ClusterID()+"\n")) }
 
 // text returns the contents of a key file, with its generation.

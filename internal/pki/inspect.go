@@ -18,7 +18,7 @@ import (
 // Inspected describes a certificate on a host.
 type Inspected struct {
 	Spec       string // the same line as Cert.Spec, from the certificate itself
-	IssuedByUs bool   // the given CA has signed it
+	IssuedByUs bool   // signed by the given CA
 	NotBefore  time.Time
 	NotAfter   time.Time
 	// CANotAfter is when the signing CA expires; zero for another CA.
@@ -97,7 +97,7 @@ func (f Inspected) Due(now time.Time) bool {
 	return now.After(f.DueAt())
 }
 
-// DueAt is when it becomes due, unless it expires with its CA.
+// DueAt returns when the certificate becomes due for renewal, unless it expires with its CA.
 func (f Inspected) DueAt() time.Time {
 	return f.NotAfter.Add(-min(f.NotAfter.Sub(f.NotBefore)*3/10, 30*24*time.Hour))
 }
@@ -107,7 +107,7 @@ func Current(have Inspected, want Cert, now time.Time) bool {
 	return len(Problems(have, want, now)) == 0
 }
 
-// Explain is Problems as one sentence; empty when nothing is wrong.
+// Explain returns the result of Problems as one sentence, or "" if there are none.
 func Explain(have Inspected, want Cert, now time.Time) string {
 	return strings.Join(Problems(have, want, now), "; ")
 }

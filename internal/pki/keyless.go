@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 )
 
-// MissingKeyError says that a certificate cannot be issued because its CA's key is kept outside the cluster, or lost.
+// MissingKeyError means that a certificate cannot be issued because its CA's key is kept outside the cluster, or lost.
 type MissingKeyError struct{ Path string }
 
 func (e MissingKeyError) Error() string { return "the CA key " + e.Path + " is missing" }
@@ -43,7 +43,7 @@ func ReadKeyless(read func(path string) ([]byte, error), at layout.PKI) (_ Share
 	return ParseKeyless(files, at)
 }
 
-// MissingKeys are the paths of the CA keys that s lacks.
+// MissingKeys returns the paths of the CA keys that s lacks.
 func (s Shared) MissingKeys() (paths []string) {
 	for _, ca := range []Signer{s.CA, s.FrontProxyCA} {
 		if ca.Missing != "" && !slices.Contains(paths, ca.Missing) {

@@ -129,7 +129,7 @@ func parsePublicKey(b []byte) (crypto.PublicKey, error) {
 	return nil, errors.New("it contains no PEM public key")
 }
 
-// parseCerts reads every certificate of a PEM file; none is an error.
+// parseCerts parses all certificates in a PEM file, and fails if there are none.
 func parseCerts(b []byte) ([]*x509.Certificate, error) {
 	var out []*x509.Certificate
 	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/config/topology"
 )
 
-// Names of the leaf certificates: what unit.Service.Certs holds.
+// The names of the leaf certificates, as used in service.Service.Certs.
 const (
 	APIServer               = "apiserver"
 	APIServerEtcdClient     = "apiserver-etcd-client"
@@ -28,7 +28,7 @@ const (
 	EtcdHealthcheckClient   = "etcd-healthcheck-client"
 )
 
-// Names of kubeconfigs that hold their certificate, as kubeadm writes them.
+// The names of the kubeconfigs that embed their certificate, as kubeadm writes them.
 const (
 	AdminConf             = "admin"
 	ControllerManagerConf = "controller-manager"
@@ -39,7 +39,7 @@ const (
 // KubeadmAdmins is the group of kubeadm's admin.conf.
 const KubeadmAdmins = "kubeadm:cluster-admins"
 
-// Users that RBAC rules must name.
+// The users that RBAC rules and flags must name.
 const (
 	// KubeletClientUser is the API server's identity toward kubelets. It has no group, so bind the ClusterRole
 	// system:kubelet-api-admin to it, or logs and exec fail.
@@ -53,8 +53,8 @@ type Inputs struct {
 	Layout        layout.PKI
 	ControlPlanes []topology.Node // all of them
 	Endpoint      string          // spec.controlPlaneEndpoint, host:port
-	CertSANs      []string        // more names and addresses for the API servers
-	ServiceCIDR   string          // one, or two with a comma between
+	CertSANs      []string        // extra names and addresses for the API servers
+	ServiceCIDR   string          // one CIDR, or two separated by a comma
 	DNSDomain     string          // default cluster.local
 	Algorithm     string          // default ECDSA-P256
 	Days          int             // default 365
@@ -95,7 +95,7 @@ func Leaves(n topology.Node, cl Inputs) ([]Cert, error) {
 	conf := func(name, server, user string, groups ...string) {
 		add(Cert{Name: name, Issuer: KubernetesCA, CommonName: user, Organizations: groups, Client: true, Conf: server})
 	}
-	// A server at an address of the node, and on loopback.
+	// server adds a serving certificate for the node's address and loopback.
 	server := func(name string, ca CA, cn string, alsoClient bool) {
 		add(Cert{Name: name, Issuer: ca, CommonName: cn, Server: true, Client: alsoClient,
 			DNS: []string{"localhost", n.Name}, IPs: cl.addressesOf(n)})
@@ -125,18 +125,16 @@ func Leaves(n topology.Node, cl Inputs) ([]Cert, error) {
 		// Serving only. A client certificate with this subject would be the node's identity, which the kubelet renews itself.
 		add(Cert{Name: KubeletServer, Issuer: KubernetesCA, CommonName: "system:node:" + n.Name,
 			Organizations: []string{"system:nodes"}, Server: true, DNS: []string{n.Name}, IPs: []string{n.Address}})
-		if cl.LocalServer == "" { // else its pods use their service account
+		if cl.LocalServer == "" { // otherwise kube-proxy's pods use their service account
 			client(KubeProxyClient, KubernetesCA, "system:kube-proxy")
 		}
 	}
 	if !n.Etcd {
 		return out, nil
 	}
-	// A client too: etcd's own gRPC gateway dials the server with the
-	// server's certificate (etcd issue 9785).
+	// Also a client certificate, because etcd's gRPC gateway connects to the server with it (etcd issue 9785).
 	server(EtcdServer, EtcdCA, n.Name, true)
-	// Peers are checked by address on both ends (etcd: transport security
-	// guide, "notes for TLS authentication").
+	// Both ends verify a peer's address (etcd's transport security guide, "Notes for TLS authentication").
 	server(EtcdPeer, EtcdCA, n.Name, true)
 	if !n.ControlPlane || cl.Layout.Leaf(EtcdHealthcheckClient) != cl.Layout.Leaf(APIServerEtcdClient) { // else the two share one file
 		client(EtcdHealthcheckClient, EtcdCA, "kube-etcd-healthcheck-client")
@@ -165,7 +163,7 @@ func apiServer(n topology.Node, cl Inputs) (Cert, error) {
 	return c.WithSANs(sans...), nil
 }
 
-// hostOf is the host of host:port, or the whole when there is no port.
+// hostOf returns the host in host:port, or the whole string if there is no port.
 func hostOf(endpoint string) string {
 	if h, _, err := net.SplitHostPort(endpoint); err == nil {
 		return h

@@ -12,8 +12,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// UserRequest is a certificate signing request for a user of the Kubernetes API,
-// and its key, both PEM.
+// UserRequest generates a certificate signing request for a user of the Kubernetes API, and its key, both in PEM.
 func UserRequest(user string, groups []string) (requestPEM, keyPEM []byte, err error) {
 	key, keyPEM, err := newKey(DefaultAlgorithm)
 	if err != nil {

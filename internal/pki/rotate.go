@@ -17,8 +17,8 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// retiredLine holds a key that API servers no longer accept, for snapshots that need it. It is in the same file, so it is copied
-// and destroyed with it.
+// retiredLine matches a key that API servers no longer accept, which is retained for snapshots that need it. It is in the same file as
+// the current keys, so it is copied and destroyed with them.
 var retiredLine = regexp.MustCompile(`(?m)^# retired (\S+) (\S+)$`)
 
 func headed(g model.Generation, text []byte) []byte {

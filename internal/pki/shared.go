@@ -50,22 +50,21 @@ const (
 	DefaultDays      = 365
 )
 
-// backdate is how far NotBefore lies in the past, for hosts whose clock is
-// behind the operator's.
+// backdate is how far NotBefore is set in the past, for hosts whose clock is behind the operator's.
 const backdate = 5 * time.Minute
 
 // Signer is a certificate authority: its certificate and key, both PEM.
 type Signer struct {
 	Cert, Key []byte
-	Missing   string // the path of the key, if it was not there; see ParseKeyless
+	Missing   string // the path of the key, if it is missing; see ParseKeyless
 }
 
 // KeyPair is a private key and its public half, both PEM.
 type KeyPair struct{ Private, Public []byte }
 
-// Shared are the keys that are identical on every control plane node.
+// Shared holds the keys that are identical on every control plane node.
 type Shared struct {
-	// ID is the cluster's, as it is recorded beside the keys; see ClusterID.
+	// ID is the cluster ID that is recorded next to the keys; see ClusterID.
 	ID string
 
 	CA, EtcdCA, FrontProxyCA Signer
@@ -131,8 +130,9 @@ func (s Shared) Signer(ca CA) (Signer, error) {
 	return Signer{}, fmt.Errorf("unknown CA %q: use %s, %s or %s", ca, KubernetesCA, EtcdCA, FrontProxyCA)
 }
 
-// Digest is equal for hosts with the same keys, whatever the layout of their PEM files. It covers the CA certificates, the service
-// account public key and a hash of the encryption configuration, which reveals nothing because its key has 256 random bits.
+// Digest returns a value that is equal for hosts with the same keys, whatever the layout of their PEM files. It covers the CA
+// certificates, the service account public key and a hash of the encryption configuration, which reveals nothing because its key has 256
+// random bits.
 func (s Shared) Digest() string {
 	var b strings.Builder
 	for _, part := range [][]byte{s.CA.Cert, s.EtcdCA.Cert, s.FrontProxyCA.Cert, s.ServiceAccount.Public} {

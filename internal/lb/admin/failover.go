@@ -65,7 +65,7 @@ func serviceWay(v balancer.View) (balancer.WayView, bool) {
 	return lists.Find(v.Ways, func(w balancer.WayView) bool { return w.Service != "" })
 }
 
-// verdict names a backend only if its state is certain. One that fails its checks but stays in rotation is neither ready nor out.
+// verdict classifies the backends whose state is certain. One that fails its checks but stays in rotation is neither ready nor out.
 func verdict(w balancer.WayView) (v failover.Verdict) {
 	for _, b := range w.Backends {
 		switch {

@@ -98,7 +98,7 @@ func milliseconds(d time.Duration) string {
 	return fmt.Sprintf("%d ms", d.Milliseconds())
 }
 
-// tone is the colour of a backend's state.
+// tone returns the CSS class for a backend's state.
 func tone(b balancer.BackendView) string {
 	switch {
 	case b.Held != "", b.State == health.NotReady, b.State == health.Unknown:
@@ -111,7 +111,7 @@ func tone(b balancer.BackendView) string {
 	return "good"
 }
 
-// sparkline is the points of a polyline in a box of 240 × 40.
+// sparkline returns the points of an SVG polyline in a box of 240 × 40.
 func sparkline(all []float64) string {
 	most := 1.0
 	for _, v := range all {

@@ -153,13 +153,13 @@ func routes(b *balancer.Balancer, vips func() []vip.View, version string, more t
 type Health struct {
 	Status  string `json:"status"` // "ok", or "draining" with status 503
 	Version string `json:"version"`
-	// Digest is the SHA-256 of the configuration file in use, Stamp its stamp.
+	// Digest is the SHA-256 of the configuration file in use, and Stamp is the value of its stamp field.
 	Digest string `json:"digest"`
 	Stamp  string `json:"stamp,omitempty"`
 	Loaded string `json:"loaded"` // RFC 3339
-	// Backends are the names of the configured backends, by way.
+	// Backends lists the names of the configured backends, by way.
 	Backends map[string][]string `json:"backends,omitempty"`
-	// Out are the backends that are currently out of rotation.
+	// Out lists the backends that are currently out of rotation, by way.
 	Out     map[string][]string `json:"out,omitempty"`
 	Virtual []Router            `json:"virtual,omitempty"`
 	// Service is the state of the failover of the kubernetes Service, if one is configured.

@@ -31,8 +31,7 @@ type File struct {
 
 // Admin serves /healthz, /metrics and the statistics page.
 type Admin struct {
-	// Listen is an address and port; default 127.0.0.1:9440, "off" for none.
-	// Anything but loopback needs a login and TLS.
+	// Listen is an address and port, or "off"; default 127.0.0.1:9440. Any address other than loopback needs a login and TLS.
 	Listen      string `yaml:"listen,omitempty"`
 	User        string `yaml:"user,omitempty"`
 	Password    string `yaml:"passwordFile,omitempty"` // path, mode 0600
@@ -80,8 +79,7 @@ type Check struct {
 	CutOff Duration `yaml:"cutOff,omitempty"`
 	// UnauthorizedIsReady treats 401 and 403 from /readyz as ready, for clusters that refuse anonymous requests.
 	UnauthorizedIsReady bool `yaml:"unauthorizedIsReady,omitempty"`
-	// ClusterID is etcd's, in hexadecimal as etcdctl prints it. Members of
-	// another cluster are never used.
+	// ClusterID is the etcd cluster ID, in hexadecimal as etcdctl prints it. Members of another cluster are never used.
 	ClusterID string `yaml:"clusterID,omitempty"`
 }
 
@@ -107,17 +105,17 @@ const (
 	IntervalPerNode = 5 * time.Millisecond
 )
 
-// Interval is the time between two checks of one backend. It grows with the number of load balancers, so that an API server gets
-// at most 200 checks per second.
+// Interval returns the time between two checks of one backend. It grows with the number of load balancers, so that an API server gets at
+// most 200 checks per second.
 func (w Way) Interval() time.Duration {
 	return max(MinInterval, time.Duration(w.Nodes)*IntervalPerNode)
 }
 
-// Detection is the longest time until a backend on an unreachable host is marked as down: one interval until the next check, plus
+// Detection returns the longest time until a backend on an unreachable host is marked as down: one interval until the next check, plus
 // that check's timeout. A server that hangs on a working host takes slightly longer (see package health).
 func (w Way) Detection() time.Duration { return w.Interval() + w.Check.Timeout.Std() }
 
-// WithDefaults fills in what the file leaves out.
+// WithDefaults returns f with defaults for its unset fields.
 func (f File) WithDefaults() File {
 	f.Admin.Listen = cmp.Or(f.Admin.Listen, "127.0.0.1:9440")
 	set(&f.Drain, time.Hour)
@@ -150,8 +148,7 @@ func set(d *Duration, to time.Duration) {
 	}
 }
 
-// Digest identifies a file's exact bytes: SHA-256, in hexadecimal. quorate
-// compares it with what it rendered.
+// Digest returns the SHA-256 of a configuration file in hexadecimal, which quorate compares with what it rendered.
 func Digest(text []byte) string {
 	sum := sha256.Sum256(text)
 	return hex.EncodeToString(sum[:])

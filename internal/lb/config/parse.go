@@ -11,13 +11,13 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// MaxSize bounds a configuration file, in bytes.
+// MaxSize is the size limit of a configuration file, in bytes.
 const MaxSize = 1 << 20
 
-// Duration is written in Go's syntax: "500ms", "1h30m".
+// Duration is a time.Duration that is written in Go's syntax, such as "500ms" or "1h30m".
 type Duration time.Duration
 
-// Std is d as the standard library's type.
+// Std converts d to a time.Duration.
 func (d Duration) Std() time.Duration { return time.Duration(d) }
 
 func (d Duration) MarshalYAML() (any, error) { return time.Duration(d).String(), nil }
@@ -67,7 +67,7 @@ func withCause(text []byte, err error) error {
 	return err
 }
 
-// Marshal writes the file as YAML. Parse of the result gives f with defaults.
+// Marshal encodes the file as YAML. Parsing the result yields f with its defaults.
 func (f File) Marshal() ([]byte, error) {
 	var b bytes.Buffer
 	e := yaml.NewEncoder(&b)

@@ -17,8 +17,8 @@ const (
 // VIP is a virtual router: a set of addresses that one of several hosts holds.
 type VIP struct {
 	Interface string `yaml:"interface"`
-	VRID      int    `yaml:"vrid"` // 1 to 255, one for each address family of a network
-	// Addresses with their prefixes, all of one family.
+	VRID      int    `yaml:"vrid"` // 1 to 255; unique per network and IP family
+	// Addresses lists the virtual IPs with their prefix lengths. All must be of one IP family.
 	Addresses []string `yaml:"addresses"`
 	// Priority decides who holds the addresses: 16 to 254, or 255 for their owner; default 100. Without a healthy backend it drops
 	// below 16.
@@ -57,7 +57,7 @@ func (v VIP) withDefaults(ways []Way) VIP {
 	return v
 }
 
-// Prefixes are the addresses.
+// Prefixes returns the parsed Addresses.
 func (v VIP) Prefixes() (out []netip.Prefix) {
 	for _, a := range v.Addresses {
 		if p, err := netip.ParsePrefix(a); err == nil {

@@ -34,15 +34,15 @@ func FreePort() (string, error) {
 	return "", errors.New("no free port between 20000 and 32000")
 }
 
-// Certificates are a CA and one server and client certificate for 127.0.0.1.
+// Certificates holds a self-signed certificate for 127.0.0.1, which serves as CA, server and client certificate.
 type Certificates struct {
 	Pool        *x509.CertPool
 	Certificate tls.Certificate
 	CA          string // path of the CA certificate
-	Cert, Key   string // paths of the certificate
+	Cert, Key   string // paths of the certificate and its key
 }
 
-// NewCertificates writes them to dir.
+// NewCertificates generates the certificate, and writes its files to dir.
 func NewCertificates(dir string) (*Certificates, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// binds are the bind lines through which clients reach a backend.
+// binds returns the bind lines of the frontends.
 func binds(fronts []section) (out []statement) {
 	for _, f := range fronts {
 		out = append(out, all(f.block, "bind")...)
@@ -15,8 +15,8 @@ func binds(fronts []section) (out []statement) {
 	return out
 }
 
-// withClientPort resolves the port of an HAProxy server that has none, or an offset such as +1000: it is relative to the port that
-// the client connected to. Of several, the one that leads to the API servers' port counts.
+// withClientPort resolves the port of an HAProxy server that has none, or an offset such as +1000. Both are relative to the port that the
+// client connected to. If there are several, it prefers one that yields the API servers' port.
 func withClientPort(s server, binds []statement, apiPort string) server {
 	offset, err := strconv.Atoi(cmp.Or(s.port, "0"))
 	if err != nil || offset != 0 && !strings.ContainsAny(s.port, "+-") {
@@ -45,7 +45,7 @@ func withClientPort(s server, binds []statement, apiPort string) server {
 	return s
 }
 
-// haproxyTLS reports TLS that ends at the load balancer although its mode is tcp.
+// haproxyTLS reports a load balancer that terminates TLS although its mode is tcp.
 func haproxyTLS(back section, binds []statement) (out Findings) {
 	if len(haproxyMode(back)) > 0 {
 		return nil

@@ -19,15 +19,14 @@ type Part struct {
 	Text []byte
 }
 
-// Config is what one load balancer reads: a file, or several that belong together, as one
-// text.
+// Config is the configuration of one load balancer, assembled from one or more files into a single text.
 type Config struct {
-	Kind   string // nginx, haproxy, keepalived; "": none of them
+	Kind   string // nginx, haproxy or keepalived; "" if it is none of them
 	Text   []byte
-	Given, // the files that a person named
-	Missing []string // included, and not to be had
-	at     []place  // of each line of the text
-	others []router // the keepalived instances of the other configurations, which are other hosts'
+	Given, // the files that the user named
+	Missing []string // included files that were not found
+	at     []place  // the origin of each line of Text
+	others []router // the Keepalived instances of other hosts, from the other configurations
 }
 
 type place struct {
@@ -35,7 +34,7 @@ type place struct {
 	line int
 }
 
-// Place is the file and the line in it of a line of the text, both from 1.
+// Place maps a line of Text to its file and its line in that file. Lines are numbered from 1.
 func (c Config) Place(line int) (file string, in int) {
 	if line < 1 || line > len(c.at) {
 		return cmp.Or(c.Given...), 0
@@ -43,12 +42,11 @@ func (c Config) Place(line int) (file string, in int) {
 	return c.at[line-1].file, c.at[line-1].line
 }
 
-// Finder returns the files that an include names, of a file; none: they are not to be had.
+// Finder returns the files that match the pattern of an include in the file from, or none if they are unavailable.
 type Finder func(from, pattern string) []Part
 
-// Assemble makes configurations of files as their programs do: what is included stands in
-// the place of the include, and files of HAProxy are read one after the other, unless they
-// have a section of the same name and so are of several balancers.
+// Assemble combines files into configurations as the load balancers do. Includes are expanded in place. Consecutive HAProxy files are
+// concatenated, unless they have a section of the same name and so belong to different load balancers.
 func Assemble(given []Part, find Finder) (out []Config) {
 	used := map[string]bool{}
 	search := func(from, pattern string) (found []Part) {
@@ -71,7 +69,7 @@ func Assemble(given []Part, find Finder) (out []Config) {
 		}
 		out = append(out, c)
 	}
-	whole := map[string]bool{} // given, and judged where it is included
+	whole := map[string]bool{} // files that are checked where they are included
 	for _, c := range out {
 		for _, p := range c.at {
 			whole[p.file] = whole[p.file] || !slices.Contains(c.Given, p.file)
@@ -80,7 +78,8 @@ func Assemble(given []Part, find Finder) (out []Config) {
 	return relate(slices.DeleteFunc(out, func(c Config) bool { return len(c.Given) == 1 && used[c.Given[0]] && whole[c.Given[0]] }))
 }
 
-// relate joins the parts of an nginx configuration that share an upstream, and tells keepalived's about each other.
+// relate joins the parts of an nginx configuration that share an upstream, and gives each Keepalived configuration the instances of the
+// others.
 func relate(configs []Config) (out []Config) {
 	for i, c := range configs {
 		for k, other := range configs {
@@ -97,8 +96,8 @@ func relate(configs []Config) (out []Config) {
 	return out
 }
 
-// included says whether a pattern of an include means a file, which may be a copy: the
-// last folder and the name decide.
+// included reports whether the pattern of an include matches a file. The file may be a copy, so only its name is compared and, for a
+// pattern with wildcards, the name of its directory.
 func included(pattern, name string) bool {
 	dir, base := path.Split(pattern)
 	is, _ := path.Match(base, filepath.Base(name))
@@ -117,10 +116,10 @@ func (c *Config) join(more Config) {
 	c.Given, c.Missing = append(c.Given, more.Given...), append(c.Missing, more.Missing...)
 }
 
-// maxText bounds a configuration with all that it includes, in bytes.
+// maxText limits the size of a configuration with all its includes, in bytes.
 const maxText = 16 << 20
 
-// add appends a file with what it includes; within are the files that include it.
+// add appends a file, and expands its includes. within lists the files that include it.
 func (c *Config) add(p Part, find Finder, within []string) {
 	within = append(within, p.Name)
 	take := func(text []byte, line int) {
@@ -150,30 +149,29 @@ func (c *Config) add(p Part, find Finder, within []string) {
 		from = inc.to
 	}
 	take(p.Text[from:], line)
-	if len(within) == 1 { // the last line, which nothing ends
+	if len(within) == 1 { // the last line, which has no newline
 		c.at = append(c.at, place{p.Name, strings.Count(string(p.Text), "\n") + 1})
 	}
 }
 
-// includes are the statements of a text that include others, in their order.
+// includes returns the include statements of a text, in order.
 func includes(kind string, text []byte) (out []statement) {
 	if kind != "nginx" && kind != "keepalived" {
 		return nil
 	}
 	top, err := readerOf(kind, text).statements(0)
 	if err != nil {
-		return nil // which is said when it is judged
+		return nil // Lint reports the error
 	}
 	for _, s := range nested(top) {
-		if strings.HasPrefix(s.name(), "include") && len(s.words) == 2 { // keepalived has several of them
+		if strings.HasPrefix(s.name(), "include") && len(s.words) == 2 { // Keepalived has several variants
 			out = append(out, s)
 		}
 	}
 	return out
 }
 
-// sameNames says that two configurations of HAProxy have a section of the same name, which
-// no single one may have.
+// sameNames reports whether two HAProxy configurations have a section of the same name, which is invalid within one.
 func sameNames(a, b []byte) bool {
 	names := map[string]bool{}
 	for _, s := range sections(a) {
@@ -186,7 +184,7 @@ func sameNames(a, b []byte) bool {
 	})
 }
 
-// sides are the names that a section takes: a frontend and a backend may share one.
+// sides returns the names that a section occupies. A frontend and a backend may have the same name.
 func (s section) sides() []string {
 	switch s.name() {
 	case "frontend", "backend":
@@ -197,12 +195,12 @@ func (s section) sides() []string {
 	return nil
 }
 
-// template finds what Jinja, Go's templates and ERB leave to be filled in. HAProxy's and
-// nginx's own formats have braces and percent signs as well.
+// template matches the placeholders of Jinja, Go templates and ERB. It must not match HAProxy's and nginx's own syntax, which also uses
+// braces and percent signs.
 var template = regexp.MustCompile(`\{\{-?\s*[\w.$"(][^{}]*\}\}|` +
 	`\{%-?\s*(?:if|for|set|else|elif|endif|endfor|block|include|macro|raw|with)\b|<%[=-]?\s`)
 
-// unfilled is the line of a template that is no comment; 0: there is none.
+// unfilled returns the first template placeholder outside a comment, and its line. The line is 0 if there is none.
 func unfilled(text []byte) (line int, what string) {
 	n := 0
 	for l := range strings.Lines(string(text)) {
@@ -214,8 +212,7 @@ func unfilled(text []byte) (line int, what string) {
 	return 0, ""
 }
 
-// Lint judges a configuration. Each file that was given has its findings, and so has each
-// included one in which something was found.
+// Lint checks a configuration. It returns a File for each given file, and for each included file that has findings.
 func (c Config) Lint(known Known) ([]File, error) {
 	out, leads, err := c.judge(known)
 	if err != nil {
@@ -243,7 +240,7 @@ func (c Config) Lint(known Known) ([]File, error) {
 	return files, nil
 }
 
-// IsTemplate says that values of it are still to be filled in.
+// IsTemplate reports whether the configuration contains template placeholders.
 func (c Config) IsTemplate() bool {
 	line, _ := unfilled(c.Text)
 	return line > 0
@@ -267,8 +264,7 @@ func (c Config) judge(known Known) (out Findings, leads bool, err error) {
 	return out, leads, err
 }
 
-// Lint judges one text. An error says that it is none of the three, or cannot be read,
-// with the place.
+// Lint checks a single file. It returns an error, with the location, if that is not a valid nginx, HAProxy or Keepalived configuration.
 func Lint(name string, text []byte, known Known) (File, error) {
 	files, err := Assemble([]Part{{name, text}}, nil)[0].Lint(known)
 	return files[0], err

@@ -10,8 +10,7 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// haproxy judges the backends that lead to API servers, by
-// https://docs.haproxy.org/3.0/configuration.html.
+// haproxy checks the backends that route to API servers (https://docs.haproxy.org/3.0/configuration.html).
 func haproxy(text []byte, known Known) (out Findings, leads bool) {
 	list := sections(text)
 	for _, s := range list {
@@ -51,8 +50,7 @@ func haproxy(text []byte, known Known) (out Findings, leads bool) {
 	return out, leads
 }
 
-// lastResort says that a backend is used only while another one has no server, or
-// too few: then its servers need no checks.
+// lastResort reports whether a backend is used only while another one has too few servers. If so, its servers need no checks.
 func lastResort(list []section, backend section) bool {
 	used := false
 	for _, f := range frontends(list, backend) {
@@ -80,23 +78,21 @@ func haproxyMode(s section) (out Findings) {
 	return out
 }
 
-// haproxyIdle judges how long a connection may be idle. Once both sides have
-// spoken, timeout tunnel takes the place of those of client and server.
+// haproxyIdle checks the idle timeouts. Once both sides have sent data, "timeout tunnel" replaces the client and server timeouts.
 func haproxyIdle(back section, fronts []section) (out Findings) {
 	if d, line := back.timeout("tunnel"); d != 0 {
 		return idle("timeout tunnel", d, line)
 	}
 	d, line := back.timeout("server")
 	out = append(out, idle("timeout server", d, line)...)
-	for _, f := range fronts { // there HAProxy ignores timeout tunnel
+	for _, f := range fronts { // HAProxy ignores timeout tunnel in frontends
 		d, line := f.timeout("client")
 		out = append(out, idle("timeout client", d, line)...)
 	}
 	return slices.CompactFunc(out, func(a, b finding.Finding) bool { return a.Line == b.Line })
 }
 
-// haproxyChecks judges how a backend tells that a server is gone, and what it
-// does then.
+// haproxyChecks checks how a backend detects a failed server, and how it reacts.
 func haproxyChecks(s section, servers []statement) (out Findings) {
 	if d, line := s.timeout("connect"); d == 0 && !s.alone || d > noticeMost {
 		out.add(line, "timeout connect: a new connection waits "+orForever(d)+" for an unresponsive server", "timeout connect 2s")
@@ -129,7 +125,7 @@ func haproxyChecks(s section, servers []statement) (out Findings) {
 	}
 	switch path := httpPath(s, http); {
 	case len(servers) == 0:
-	case !asks && s.connectsByTLS("tcp-check") && s.expects("tcp-check"): // it speaks HTTP by hand
+	case !asks && s.connectsByTLS("tcp-check") && s.expects("tcp-check"): // a tcp-check that sends HTTP itself
 	case !asks:
 		out.add(s.line, "TCP-only check: a hung or unready API server still counts as up",
 			"option httpchk GET /readyz, and check-ssl verify none on each server")
@@ -154,7 +150,7 @@ func orForever(d time.Duration) string {
 	return d.String()
 }
 
-// defaultServer are the words that hold for all servers of a section.
+// defaultServer returns the options that apply to all servers of a section.
 func defaultServer(s section) (words []string) {
 	for _, list := range [][]statement{s.defaults, s.block} {
 		for _, st := range all(list, "default-server") {
@@ -164,7 +160,7 @@ func defaultServer(s section) (words []string) {
 	return words
 }
 
-// httpPath is what an HTTP check asks for: by option httpchk, or by http-check send.
+// httpPath returns the path that an HTTP check requests, from "http-check send" or "option httpchk".
 func httpPath(s section, check statement) string {
 	if send, there := s.set("http-check", "send"); there {
 		if at := slices.Index(send.words, "uri"); at > 0 && at+1 < len(send.words) {
@@ -180,7 +176,7 @@ func httpPath(s section, check statement) string {
 	return check.words[3]
 }
 
-// has says whether a switch is on: the last word counts, and "no-" turns it off.
+// has reports whether an option is enabled. The last occurrence wins, and the prefix "no-" disables it.
 func has(words []string, name string) bool {
 	for _, w := range slices.Backward(words) {
 		if w == name || w == "no-"+name {
@@ -190,7 +186,7 @@ func has(words []string, name string) bool {
 	return false
 }
 
-// after is the word after the last of a name.
+// after returns the word that follows the last occurrence of name.
 func after(words []string, name string) (string, bool) {
 	for i := len(words) - 2; i >= 0; i-- {
 		if words[i] == name {

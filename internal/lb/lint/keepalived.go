@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// keepalived judges the instances of VRRP, by keepalived.conf(5) and RFC 9568.
+// keepalived checks the VRRP instances (keepalived.conf(5), RFC 9568).
 func keepalived(text []byte, missing []string, others []router) (Findings, error) {
 	top, err := readerOf("keepalived", text).statements(0)
 	if err != nil {
@@ -20,7 +20,7 @@ func keepalived(text []byte, missing []string, others []router) (Findings, error
 	if len(instances) == 0 {
 		out.add(0, "no vrrp_instance, so there is no virtual IP", otherFile(missing))
 	}
-	taken := map[string]statement{} // the instance by its network card and VRID
+	taken := map[string]statement{} // instances by interface and VRID
 	var addresses []string
 	for _, in := range instances {
 		id, there := last(in.block, "virtual_router_id")
@@ -49,7 +49,7 @@ func keepalived(text []byte, missing []string, others []router) (Findings, error
 	return out, nil
 }
 
-// onAnyHost takes away the names of hosts, or of a --config-id, for which alone lines count.
+// onAnyHost strips the @ prefixes that restrict lines to one host or --config-id.
 func onAnyHost(list []statement) []statement {
 	for i, s := range list {
 		if strings.HasPrefix(s.name(), "@") && len(s.words) > 1 {
@@ -60,7 +60,7 @@ func onAnyHost(list []statement) []statement {
 	return list
 }
 
-// virtual are the addresses of an instance, without their prefix length.
+// virtual returns an instance's virtual IPs, without their prefix lengths.
 func virtual(in statement) (out []string) {
 	for _, name := range []string{"virtual_ipaddress", "virtual_ipaddress_excluded"} {
 		for _, list := range all(in.block, name) {
@@ -116,8 +116,8 @@ func keepalivedInstance(top []statement, in statement) (out Findings) {
 	return out
 }
 
-// weightOf is the weight with which something is tracked: where it is tracked, or else where
-// it is defined. Without one, or with 0, a failure makes the instance give the address up.
+// weightOf returns the statement that sets a tracker's weight: where it is tracked, or else where it is defined. Without a weight, or
+// with 0, a failure makes the instance release the virtual IP.
 func weightOf(top []statement, by string, tracked statement) (at statement, weighs bool) {
 	if w, there := after(tracked.words, "weight"); there {
 		return tracked, w != "0"
@@ -130,7 +130,7 @@ func weightOf(top []statement, by string, tracked statement) (at statement, weig
 	return tracked, false
 }
 
-// words are the first words of statements.
+// words returns the first word of each statement.
 func words(list []statement) (out []string) {
 	for _, s := range list {
 		out = append(out, s.name())
@@ -170,7 +170,7 @@ func keepalivedScript(s statement, virtual []string) (out Findings) {
 	return out
 }
 
-// mentions says whether an address is in a text, and not only a part of another.
+// mentions reports whether text contains an address, other than as part of a longer one.
 func mentions(text, address string) bool {
 	belongs := "0123456789."
 	if strings.Contains(address, ":") {

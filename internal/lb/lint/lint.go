@@ -14,18 +14,18 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// File is what was read of one configuration, or tried of one load balancer.
+// File is the result of checking one configuration file, or of testing one running load balancer.
 type File struct {
 	Name     string   `json:"file"`
-	Kind     string   `json:"kind"` // nginx, haproxy or keepalived; tried: no file, but what it did
+	Kind     string   `json:"kind"` // nginx, haproxy or keepalived; "tried" for a test of a running one
 	Leads    bool     `json:"leadsToApi"`
 	Findings Findings `json:"findings"`
-	// Asked is what the program itself says of the configuration that begins with this
-	// file, or why it was not asked.
+	// Asked is the result of the load balancer's own check of the configuration that starts with this file, or the reason why that was
+	// skipped.
 	Asked string `json:"asked,omitempty"`
 }
 
-// Findings are those of one file. A note may well be intended, and does not fail the check.
+// Findings holds the findings of one file. A note may describe something intentional, and does not fail the check.
 type Findings []finding.Finding
 
 func (f *Findings) add(line int, problem, fix string) {
@@ -36,11 +36,11 @@ func (f *Findings) note(line int, problem, fix string) {
 	*f = append(*f, finding.Finding{Level: finding.Note, Line: line, Problem: problem, Fix: fix})
 }
 
-// MarshalJSON keeps the released fields.
+// MarshalJSON encodes the findings with the field names of the public JSON output.
 func (f Findings) MarshalJSON() ([]byte, error) {
 	type one struct {
 		File    string `json:"file"`
-		Line    int    `json:"line"` // from 1; 0 is the whole file
+		Line    int    `json:"line"` // starts at 1; 0 means the whole file
 		Problem string `json:"problem"`
 		Fix     string `json:"fix"`
 		Note    bool   `json:"note,omitempty"`
@@ -48,19 +48,19 @@ func (f Findings) MarshalJSON() ([]byte, error) {
 	return finding.JSON(f, func(f finding.Finding) one { return one{f.File, f.Line, f.Problem, f.Fix, !f.Blocks(nil)} })
 }
 
-// Report is what was found in several configurations.
+// Report holds the results for several configurations.
 type Report struct {
 	Files []File `json:"files"`
 }
 
-// Passed says that nothing but notes was found.
+// Passed reports whether there are no findings other than notes.
 func (r Report) Passed() bool {
 	return !slices.ContainsFunc(r.Files, func(f File) bool {
 		return slices.ContainsFunc(f.Findings, func(one finding.Finding) bool { return one.Blocks(nil) })
 	})
 }
 
-// Text is the report for people.
+// Text returns the report in human-readable form.
 func (r Report) Text() string {
 	var b strings.Builder
 	for _, f := range r.Files {
@@ -75,26 +75,24 @@ func (r Report) Text() string {
 	return b.String()
 }
 
-// Known are the API servers of the cluster behind a load balancer, when they are
-// known.
+// Known describes the API servers of the cluster behind a load balancer, if they are known.
 type Known struct {
-	Addresses map[string]string // IP address of each control plane by its name; nil: not known
-	Also      map[string]string // names of control planes by other addresses that they have
+	Addresses map[string]string // control plane node names to IP addresses; nil if unknown
+	Also      map[string]string // the nodes' other addresses to their names
 	Port      string            // of all API servers, such as 6443
 }
 
-// idleLeast is what a connection must be allowed to idle for. The watches of
-// client-go last 5 to 10 minutes (minWatchTimeout in its reflector.go), and may
-// bring nothing in all of it.
+// idleLeast is the shortest acceptable idle timeout. client-go's watches last 5 to 10 minutes (minWatchTimeout in its reflector.go), and
+// may be idle throughout.
 const idleLeast = 10 * time.Minute
 
 const idleFix = "at least 10m; one hour is fine"
 
-// noticeMost is how long it may take to notice that a server is gone.
+// noticeMost is the longest acceptable time to detect a failed server.
 const noticeMost = 5 * time.Second
 
-// Idled judges a connection through a load balancer that carried nothing for so
-// long, as it was tried: the name says where.
+// Idled returns the result of testing a load balancer with an idle connection. carried is how long that was idle, and cut is whether it
+// was closed then. name identifies the test.
 func Idled(name string, carried time.Duration, cut bool) File {
 	f := File{Name: name, Kind: "tried", Leads: true}
 	if cut {
@@ -107,10 +105,10 @@ func Idled(name string, carried time.Duration, cut bool) File {
 	return f
 }
 
-// nginxLine opens a block that only nginx has, or is its listen directive: HAProxy has a section of that name.
+// nginxLine matches the start of a block that only nginx has, or its listen directive, which differs from HAProxy's listen section.
 var nginxLine = regexp.MustCompile(`^\s*(server\s*(\{|#|$)|(map|location)\s[^#]*\{|listen\s[^#]*;)`)
 
-// kindOf tells a configuration by the first words of its lines.
+// kindOf detects the kind of a configuration from the first words of its lines.
 func kindOf(text []byte) string {
 	for line := range strings.Lines(string(text)) {
 		words := strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" \t\r\n{;", r) })
@@ -146,10 +144,10 @@ func serverAt(at string, line int) server {
 	return server{address: host, port: port, line: line}
 }
 
-// port is that of API servers.
+// port returns the API servers' port.
 func (k Known) port() string { return cmp.Or(k.Port, "6443") }
 
-// address is the IP address of a backend server; "" when its name says nothing.
+// address returns the IP address of a backend server, or "" if its name is unknown.
 func (k Known) address(of string) string {
 	if at, named := k.Addresses[of]; named {
 		return canonical(at)
@@ -163,7 +161,7 @@ func (k Known) address(of string) string {
 	return canonical(of)
 }
 
-// canonical is one way to write an address: IPv6 has several.
+// canonical normalizes an address, because IPv6 has several notations.
 func canonical(address string) string {
 	if a, err := netip.ParseAddr(address); err == nil {
 		return a.Unmap().String()
@@ -175,16 +173,14 @@ func (k Known) has(address string) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(k.Addresses)), func(a string) bool { return canonical(a) == address })
 }
 
-// leadsToAPI says whether a pool has anything to do with API servers. A port that a
-// variable sets may be theirs.
+// leadsToAPI reports whether a pool may contain API servers. A port that a variable sets may be theirs.
 func (k Known) leadsToAPI(pool []server) bool {
 	return slices.ContainsFunc(pool, func(s server) bool {
 		return s.port == k.port() || filledIn(s.port) || s.port == "" && k.has(k.address(s.address))
 	})
 }
 
-// compare names servers that are no API servers, and API servers that are not in
-// the pool.
+// compare reports servers in the pool that are not API servers, and API servers that are missing from it.
 func (k Known) compare(pool []server, line int) (out Findings) {
 	if k.Addresses == nil {
 		return nil
@@ -219,7 +215,7 @@ func (k Known) compare(pool []server, line int) (out Findings) {
 	return out
 }
 
-// idle judges a limit of an idle connection; 0 is none.
+// idle checks an idle timeout. A limit of 0 means none.
 func idle(what string, limit time.Duration, line int) (out Findings) {
 	if limit <= 0 || limit >= idleLeast {
 		return nil

@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// nginx judges the stream servers that lead to API servers, by the directives of
-// https://nginx.org/en/docs/stream/ngx_stream_proxy_module.html.
+// nginx checks the servers that route to API servers (https://nginx.org/en/docs/stream/ngx_stream_proxy_module.html).
 func nginx(text []byte, missing []string, known Known) (out Findings, leads bool, err error) {
 	top, err := readerOf("nginx", text).statements(0)
 	if err != nil {
@@ -43,8 +42,7 @@ func nginx(text []byte, missing []string, known Known) (out Findings, leads bool
 	return out, leads, nil
 }
 
-// streams are the contents of all stream blocks. A file that is included in one
-// has its upstreams and servers at the top.
+// streams returns the contents of all stream blocks. A file that is included in one has its upstreams and servers at the top level.
 func streams(top []statement) (out [][]statement) {
 	for _, s := range all(top, "stream") {
 		out = append(out, s.block)
@@ -55,7 +53,7 @@ func streams(top []statement) (out [][]statement) {
 	return out
 }
 
-// otherFile is what to do about a file without what is looked for.
+// otherFile returns the advice for a file that lacks the expected section.
 func otherFile(missing []string) string {
 	if len(missing) == 0 {
 		return "pass the file that does"
@@ -63,8 +61,8 @@ func otherFile(missing []string) string {
 	return "it includes files that were not found; pass these files too: " + strings.Join(missing, ", ")
 }
 
-// targets are where a proxy_pass leads: with a variable, as with ssl_preread, all that its
-// map or a set directive names.
+// targets returns the destinations of a proxy_pass. For a variable, as with ssl_preread, those are all the values that a map or set
+// directive gives it.
 func targets(stream []statement, pass statement) (out []statement) {
 	if !strings.HasPrefix(pass.arg(1), "$") {
 		return []statement{pass}
@@ -87,7 +85,7 @@ func targets(stream []statement, pass statement) (out []statement) {
 	return out
 }
 
-// nginxPool are the servers that a proxy_pass leads to, and where that stands.
+// nginxPool returns the servers behind a proxy_pass, and the statement that defines them.
 func nginxPool(stream []statement, pass statement) ([]server, statement) {
 	for _, up := range all(stream, "upstream") {
 		if strings.EqualFold(up.arg(1), pass.arg(1)) {
@@ -105,7 +103,7 @@ func nginxServers(block []statement) (out []server) {
 }
 
 func nginxServer(stream []statement, s, pool statement) (out Findings) {
-	// value is a setting of the server, else of the stream block, else the default.
+	// value returns a setting from the server block, or else the stream block, or else the default.
 	value := func(name string, otherwise time.Duration) (time.Duration, int) {
 		for _, list := range [][]statement{s.block, stream} {
 			if st, there := last(list, name); there {
@@ -152,7 +150,7 @@ func nginxServer(stream []statement, s, pool statement) (out Findings) {
 	return out
 }
 
-// nginxReload judges what a reload does to connections that stand.
+// nginxReload checks how a reload affects open connections.
 func nginxReload(top []statement) (out Findings) {
 	w, there := last(top, "worker_shutdown_timeout")
 	if !there {

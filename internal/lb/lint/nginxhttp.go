@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// httpBlocks are the contents of all http blocks. A file that is included in one has servers with locations at the top.
+// httpBlocks returns the contents of all http blocks. A file that is included in one has servers with locations at the top level.
 func httpBlocks(top []statement) [][]statement {
 	if len(all(top, "location")) > 0 || slices.ContainsFunc(all(top, "server"), func(s statement) bool {
 		return len(all(s.block, "location")) > 0

@@ -12,24 +12,24 @@ type Pool struct {
 	Servers []PoolServer
 }
 
-// PoolServer is one of them, and where it stands in the text, in bytes.
+// PoolServer is a server in a Pool, with its byte offsets in the text.
 type PoolServer struct {
 	Name    string // HAProxy's name for it
 	Address string // with its port
 	Down    bool   // marked down, or disabled
-	// From and To enclose its statement, with the semicolon that ends it.
+	// From and To delimit its statement, including any final semicolon.
 	From, To int
-	// Words are those of the statement, each with its place.
+	// Words lists the words of the statement.
 	Words []Word
 }
 
-// Word is one of a statement, and where it stands, with its quotes.
+// Word is one word of a statement. Its offsets include any quotes.
 type Word struct {
 	Text     string
 	From, To int
 }
 
-// Mark is the word that takes a server out of its pool in a kind of configuration.
+// Mark returns the keyword that disables a server in a kind of configuration.
 func Mark(kind string) string {
 	if kind == "nginx" {
 		return "down"
@@ -37,8 +37,7 @@ func Mark(kind string) string {
 	return "disabled"
 }
 
-// Pools reads a configuration of nginx or HAProxy, whose kind it tells by its
-// content.
+// Pools parses an nginx or HAProxy configuration, and detects its kind from the content.
 func Pools(text []byte) (kind string, pools []Pool, err error) {
 	switch kind = kindOf(text); kind {
 	case "nginx":
@@ -63,7 +62,7 @@ func Pools(text []byte) (kind string, pools []Pool, err error) {
 	return kind, pools, nil
 }
 
-// poolOf makes a pool of a block, whose servers have their address in this word.
+// poolOf returns the pool that a block defines. address is the index of the word with a server's address.
 func poolOf(kind, name string, in statement, address int) Pool {
 	p := Pool{Name: name}
 	for _, s := range all(in.block, "server") {

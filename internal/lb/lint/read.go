@@ -8,21 +8,21 @@ import (
 	"time"
 )
 
-// statement is a directive with its place, and the block after it.
+// statement is a directive, with its location and its block.
 type statement struct {
 	words []string
 	line  int
 	block []statement
-	at    []span // where each word stands
-	span         // with what ends it
+	at    []span // the location of each word
+	span         // including its terminator
 }
 
-// span is a piece of the text, in bytes.
+// span is a range of byte offsets in the text.
 type span struct{ from, to int }
 
 func (s statement) name() string { return s.words[0] }
 
-// arg is the word at a place, "" where there is none.
+// arg returns the word at index i, or "" if there is none.
 func (s statement) arg(i int) string {
 	if i < len(s.words) {
 		return s.words[i]
@@ -30,7 +30,7 @@ func (s statement) arg(i int) string {
 	return ""
 }
 
-// all are the statements of a name.
+// all returns the statements with a given name.
 func all(list []statement, name string) (out []statement) {
 	for _, s := range list {
 		if s.name() == name {
@@ -40,7 +40,7 @@ func all(list []statement, name string) (out []statement) {
 	return out
 }
 
-// nested are statements with those in their blocks, in the order of the text.
+// nested returns the statements and those in their blocks, in the order of the text.
 func nested(list []statement) (out []statement) {
 	for _, s := range list {
 		out = append(append(out, s), nested(s.block)...)
@@ -48,7 +48,7 @@ func nested(list []statement) (out []statement) {
 	return out
 }
 
-// last is the last statement of a name, which is the one that counts.
+// last returns the last statement with a given name, which is the effective one.
 func last(list []statement, name string) (statement, bool) {
 	found := all(list, name)
 	if len(found) == 0 {
@@ -57,26 +57,25 @@ func last(list []statement, name string) (statement, bool) {
 	return found[len(found)-1], true
 }
 
-// deepest is how far blocks may be nested; real ones have four levels.
+// deepest limits the nesting of blocks. Real configurations have up to four levels.
 const deepest = 32
 
-// reader takes text apart into words. In nginx a semicolon ends a statement, in
-// keepalived the end of the line does.
+// reader splits text into words. A statement ends with a semicolon in nginx, and at the end of the line in Keepalived.
 type reader struct {
-	text     []byte // what is still to be read
-	size     int    // of all of it
-	begun    int    // where the word read last begins
+	text     []byte // the unread text
+	size     int    // the length of the whole text
+	begun    int    // the offset of the last word read
 	line     int
 	byLine   bool
 	flat     bool   // braces are ordinary characters
-	comments string // the characters that begin one
+	comments string // the characters that start a comment
 }
 
 func newReader(text []byte) *reader {
 	return &reader{text: text, size: len(text), line: 1, comments: "#"}
 }
 
-// readerOf reads the blocks of nginx or keepalived.
+// readerOf returns a reader for the syntax of nginx or Keepalived.
 func readerOf(kind string, text []byte) *reader {
 	r := newReader(text)
 	if kind == "keepalived" {
@@ -85,7 +84,7 @@ func readerOf(kind string, text []byte) *reader {
 	return r
 }
 
-// lineError is a text that cannot be read, and where.
+// lineError is a syntax error and its line.
 type lineError struct {
 	line int
 	what string
@@ -93,10 +92,10 @@ type lineError struct {
 
 func (e lineError) Error() string { return fmt.Sprintf("line %d: %s", e.line, e.what) }
 
-// offset is how far it has read.
+// offset returns the number of bytes read so far.
 func (r *reader) offset() int { return r.size - len(r.text) }
 
-// statements reads until the block ends, or the text.
+// statements parses until the end of the block or of the text.
 func (r *reader) statements(depth int) (out []statement, err error) {
 	if depth > deepest {
 		return nil, lineError{r.line, fmt.Sprintf("blocks are nested more than %d deep", deepest)}
@@ -128,7 +127,7 @@ func (r *reader) statements(depth int) (out []statement, err error) {
 			}
 			return out, nil
 		case mark == '{':
-			if len(s.words) == 0 && r.byLine && len(out) > 0 { // the brace stands on a line of its own
+			if len(s.words) == 0 && r.byLine && len(out) > 0 { // the brace is on its own line
 				s, out = out[len(out)-1], out[:len(out)-1]
 			}
 			if len(s.words) == 0 {
@@ -153,7 +152,7 @@ func (r *reader) statements(depth int) (out []statement, err error) {
 	}
 }
 
-// next is a word, or one of the marks { } ; and, by line, the end of a line.
+// next returns the next word or delimiter: { } ; or, if byLine is set, a newline.
 func (r *reader) next() (word string, mark byte) {
 	for len(r.text) > 0 {
 		c := r.text[0]
@@ -181,10 +180,10 @@ func (r *reader) next() (word string, mark byte) {
 	return "", 0
 }
 
-// ends says whether a character is a mark of its own.
+// ends reports whether a character is a delimiter.
 func (r *reader) ends(c byte) bool { return !r.flat && (c == '{' || c == '}') || !r.byLine && c == ';' }
 
-// word reads one with its quotes taken off. A line end in quotes counts.
+// word reads one word and removes its quotes. It may span lines within quotes.
 func (r *reader) word() string {
 	var b strings.Builder
 	var quote byte
@@ -228,11 +227,10 @@ var (
 		"d": 24 * time.Hour}
 )
 
-// filledIn says that a word has a variable, which is known only where the program runs.
+// filledIn reports whether a word contains a variable, whose value is known only where the load balancer runs.
 func filledIn(word string) bool { return strings.Contains(word, "$") }
 
-// duration reads what nginx and HAProxy take as a time, such as 1h30m; bare is
-// the unit of a number without one.
+// duration parses an nginx or HAProxy time, such as 1h30m. bare is the unit of a plain number.
 func duration(s string, bare time.Duration) (sum time.Duration, ok bool) {
 	if !parts.MatchString(s) {
 		return 0, false

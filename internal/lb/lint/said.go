@@ -11,18 +11,16 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// Answer is what a program said that was asked to check a configuration, and to start
-// nothing: haproxy -c, nginx -t, keepalived -t.
+// Answer is the result of a load balancer's own configuration check: haproxy -c, nginx -t or keepalived -t.
 type Answer struct {
-	Version string // as it says it
+	Version string // its version output
 	Output  string
 	Failed  bool
-	// Away: it ran on another machine than the load balancer, where files, names and
-	// network cards are others, and perhaps in another version.
+	// Away is true if the check did not run on the load balancer's host, so that files, names, interfaces and the version may differ.
 	Away bool
 }
 
-// remarks are the lines in which programs complain: how badly, where, and of what.
+// remarks matches each load balancer's diagnostics, and captures the severity, file, line and message.
 var remarks = map[string]*regexp.Regexp{
 	"haproxy":    regexp.MustCompile(`^\[(ALERT|WARNING)\].*?\(\d+\) : (?:config : )?(?:(?:parsing )?\[([^\]]+):(\d+)\] ?:? ?)?(.+)$`),
 	"nginx":      regexp.MustCompile(`\[(emerg|alert|crit|error|warn)\] (?:\d+#\d+: )?()()(.+)$`),
@@ -30,22 +28,22 @@ var remarks = map[string]*regexp.Regexp{
 }
 
 var (
-	// inFile is where nginx says the place.
+	// inFile matches the location at the end of an nginx message.
 	inFile = regexp.MustCompile(`^(.*) in (\S+):(\d+)$`)
-	// sums count what stands above them.
+	// sums matches lines that only summarize earlier diagnostics.
 	sums = regexp.MustCompile(`^(?:Error\(s\) found|Fatal errors found|Warnings were found|SECURITY VIOLATION)`)
-	// local are complaints about the machine.
+	// local matches errors that depend on the machine.
 	local = regexp.MustCompile(`(?i)permission denied|no such file|` +
 		`(?:unable to|could not|cannot|failed to) (?:stat|load|open|read|resolve|bind|assign)|` +
 		`not found in upstream|find (?:user|group)|getpwnam|getgrnam|interface|address already in use`)
-	// newer are words that another version may have.
+	// newer matches errors about keywords that another version may support.
 	newer  = regexp.MustCompile(`(?i)unknown (?:keyword|directive|option|parameter)`)
 	number = regexp.MustCompile(`\d+\.\d+(?:\.\d+)?`)
 	names  = map[string]string{"haproxy": "HAProxy", "nginx": "nginx", "keepalived": "Keepalived"}
 )
 
-// Heard is what follows from a program's answer, in one line, and its remarks. Place says
-// where a line of a file that it names stands for the person.
+// Heard interprets the result of a load balancer's own check. It returns a one-line summary, and the diagnostics as findings. place maps
+// a file and line in the output to those that the user knows.
 func Heard(kind string, a Answer, place func(file string, line int) (string, int)) (asked string, out Findings) {
 	who := strings.TrimSpace(names[kind] + " " + number.FindString(a.Version))
 	refused, unsure := false, ""
@@ -85,8 +83,8 @@ func Heard(kind string, a Answer, place func(file string, line int) (string, int
 
 var checks = map[string]string{"haproxy": "haproxy -c", "nginx": "nginx -t", "keepalived": "keepalived -t"}
 
-// Merge adds the remarks of a program to what was found, but for lines of which something
-// is said already, and its answer to the first of the files.
+// Merge adds the findings from Heard to files, and stores its summary in the first file. It skips duplicates, and notes on lines that
+// already have a finding.
 func Merge(files []File, asked string, remarks Findings) []File {
 	for _, r := range remarks {
 		at := slices.IndexFunc(files, func(f File) bool { return f.Name == r.File })
@@ -106,8 +104,7 @@ func Merge(files []File, asked string, remarks Findings) []File {
 	return files
 }
 
-// Code names what a program would run or load while it checks the configuration, "" when
-// that is nothing.
+// Code returns a directive that would make the load balancer run or load code while it checks the configuration, or "" if there is none.
 func (c Config) Code() string {
 	loads := regexp.MustCompile(`^(?:lua-load|lua-prepend|perl|js_|lua_|.*_by_lua)`)
 	var list []statement
@@ -116,7 +113,7 @@ func (c Config) Code() string {
 			list = append(list, s.block...)
 		}
 	} else {
-		list, _ = readerOf(c.Kind, c.Text).statements(0) // what can be read of it
+		list, _ = readerOf(c.Kind, c.Text).statements(0) // use whatever can be parsed
 	}
 	for _, s := range nested(list) {
 		own := strings.HasPrefix(s.arg(1), "modules/") || strings.HasPrefix(s.arg(1), "/usr/") && strings.Contains(s.arg(1), "/nginx/modules/")
@@ -127,8 +124,8 @@ func (c Config) Code() string {
 	return ""
 }
 
-// Checked is the text that a program may check without leaving anything: nginx would make
-// the files that it writes to. Whole says that it is more than a part of a configuration.
+// Checked returns a copy of the text that the load balancer can check without side effects: nginx would create its log and PID files.
+// whole reports whether the configuration is complete, rather than a fragment.
 func (c Config) Checked() (text []byte, whole bool) {
 	text = slices.Clone(c.Text)
 	if c.Kind != "nginx" {

@@ -6,23 +6,23 @@ import (
 	"time"
 )
 
-// section is one of HAProxy's, with the defaults that hold in it.
+// section is an HAProxy section, with the defaults that apply to it.
 type section struct {
 	statement
 	defaults []statement
-	alone    bool // what others set for it is in other files
+	alone    bool // the configuration is a fragment, so defaults may be in other files
 }
 
-// sectionNames begin a section (HAProxy's configuration manual, 2.1 and 3).
+// sectionNames lists the keywords that start a section (HAProxy's configuration manual, 2.1 and 3).
 var sectionNames = []string{"global", "defaults", "frontend", "backend", "listen", "peers", "resolvers", "userlist", "cache", "program",
 	"mailers", "http-errors", "ring", "log-forward", "log-profile", "crt-store", "traces", "fcgi-app", "acme"}
 
-// sections reads a configuration, which is one of lines. Defaults hold for what
-// comes after them, or for those who name them.
+// sections parses an HAProxy configuration, which is line-based. A defaults section applies to the sections after it, or to those that
+// refer to it by name.
 func sections(text []byte) (out []section) {
 	r := newReader(text)
 	r.byLine, r.flat = true, true
-	list, _ := r.statements(0) // without braces nothing can be wrong
+	list, _ := r.statements(0) // without braces, there are no syntax errors
 	for _, s := range list {
 		switch {
 		case slices.Contains(sectionNames, s.name()):
@@ -37,7 +37,7 @@ func sections(text []byte) (out []section) {
 		from := defaults
 		if n := len(s.words); n > 2 && s.words[n-2] == "from" {
 			from = named[s.words[n-1]]
-		} else if s.name() == "defaults" { // each begins anew
+		} else if s.name() == "defaults" { // it does not inherit from earlier ones
 			from = nil
 		}
 		if s.name() == "defaults" {
@@ -54,12 +54,12 @@ func sections(text []byte) (out []section) {
 	return out
 }
 
-// isFragment says that a configuration is a part of one: nothing general is in it.
+// isFragment reports whether a configuration is partial: it has neither a global nor a defaults section.
 func isFragment(list []section) bool {
 	return !slices.ContainsFunc(list, func(s section) bool { return s.name() == "global" || s.name() == "defaults" })
 }
 
-// set is the statement that begins with these words and counts in a section.
+// set returns the effective statement that starts with these words.
 func (s section) set(words ...string) (statement, bool) {
 	for _, list := range [][]statement{s.block, s.defaults} {
 		for _, st := range slices.Backward(list) {
@@ -74,14 +74,14 @@ func (s section) set(words ...string) (statement, bool) {
 	return statement{}, false
 }
 
-// unknownTime is a time-out that a variable sets.
+// unknownTime stands for a timeout that a variable sets.
 const unknownTime = -1
 
-// checkOptions choose how servers are checked. The last of them counts.
+// checkOptions lists the options that select the kind of health check. The last one in a section wins.
 var checkOptions = []string{"httpchk", "tcp-check", "ssl-hello-chk", "external-check", "smtpchk", "ldap-check", "mysql-check",
 	"pgsql-check", "redis-check", "spop-check"}
 
-// httpCheck is the option httpchk of a section, when no other came after it.
+// httpCheck returns the section's "option httpchk", and reports whether that is the effective kind of check.
 func (s section) httpCheck() (statement, bool) {
 	for _, list := range [][]statement{s.block, s.defaults} {
 		for _, st := range slices.Backward(list) {
@@ -96,7 +96,7 @@ func (s section) httpCheck() (statement, bool) {
 	return statement{}, false
 }
 
-// timeout is a time-out of a section in force; 0: none is set.
+// timeout returns a section's effective timeout, or 0 if none is set, and its line.
 func (s section) timeout(name string) (time.Duration, int) {
 	st, there := s.set("timeout", name)
 	if !there {
@@ -109,7 +109,7 @@ func (s section) timeout(name string) (time.Duration, int) {
 	return d, st.line
 }
 
-// haproxyServers are the servers of a section. A template makes several, of one name.
+// haproxyServers returns the servers of a section. A server-template counts as one server.
 func haproxyServers(block []statement) (out []statement) {
 	for _, s := range block {
 		switch {
@@ -123,8 +123,8 @@ func haproxyServers(block []statement) (out []statement) {
 	return out
 }
 
-// haproxyServer takes an address apart: its family may stand before it, and the last colon
-// comes before the port, also in IPv6 without brackets.
+// haproxyServer parses a server's address. That may have an address family prefix, and its last colon precedes the port, even in an IPv6
+// address without brackets.
 func haproxyServer(sv statement) server {
 	at := sv.arg(2)
 	if family, rest, found := strings.Cut(at, "@"); found && !strings.ContainsAny(family, ".:$") {
@@ -136,7 +136,7 @@ func haproxyServer(sv statement) server {
 	return serverAt(at, sv.line)
 }
 
-// frontends are who sends clients to a backend: a listen section does so itself.
+// frontends returns the sections that send clients to a backend. A listen section is its own frontend.
 func frontends(list []section, backend section) (out []section) {
 	if backend.name() == "listen" {
 		return []section{backend}
@@ -155,20 +155,19 @@ func frontends(list []section, backend section) (out []section) {
 	return out
 }
 
-// connectsByTLS says that the rules of a check open a TLS connection, whatever the servers say.
+// connectsByTLS reports whether a check's rules open a TLS connection, regardless of the server options.
 func (s section) connectsByTLS(check string) bool {
 	connect, there := s.set(check, "connect")
 	return there && slices.Contains(connect.words, "ssl")
 }
 
-// expects says that a check looks at what is answered.
+// expects reports whether a check has an expect rule.
 func (s section) expects(check string) bool {
 	_, there := s.set(check, "expect")
 	return there
 }
 
-// keepsUnready says that a server that answers its checks and does not pass them is
-// not marked down.
+// keepsUnready reports whether a server that responds to its checks but fails them is drained rather than marked down.
 func (s section) keepsUnready() bool {
 	expect, there := s.set("http-check", "expect")
 	at := slices.Index(expect.words, "error-status")

@@ -9,14 +9,14 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// router is a vrrp_instance with the configuration that it is in.
+// router is a vrrp_instance, with the configuration that contains it.
 type router struct {
 	statement
 	top  []statement
 	file string
 }
 
-// routers are the instances of a keepalived configuration, as far as it can be read.
+// routers returns the instances of a Keepalived configuration, as far as it can be parsed.
 func (c Config) routers() []router {
 	top, _ := readerOf(c.Kind, c.Text).statements(0) // an error is reported for that file itself
 	top = onAnyHost(top)
@@ -25,7 +25,7 @@ func (c Config) routers() []router {
 
 func (r router) setting(name string) statement { s, _ := last(r.block, name); return s }
 
-// group is the vrrp_sync_group that the instance belongs to.
+// group returns the vrrp_sync_group that the instance belongs to.
 func (r router) group() (statement, bool) {
 	for _, g := range all(r.top, "vrrp_sync_group") {
 		members, _ := last(g.block, "group")
@@ -60,7 +60,7 @@ func (r router) trackers() (out []tracker) {
 	return out
 }
 
-// priority is what the instance advertises while all of its trackers succeed, plus a change.
+// priority returns the priority that the instance advertises while all its trackers succeed, plus change.
 func (r router) priority(change int) int {
 	p := count(r.setting("priority").words, "priority", 100)
 	if p == 255 { // the address owner ignores weights
@@ -74,7 +74,7 @@ func (r router) priority(change int) int {
 
 // weights checks that a failed tracker lowers the priority below that of another host: otherwise the virtual IP stays.
 func (r router) weights(peers []router) (out Findings) {
-	if _, grouped := r.group(); grouped || has(words(r.block), "nopreempt") { // the first ignores weights, the second is reported
+	if _, grouped := r.group(); grouped || has(words(r.block), "nopreempt") { // groups ignore weights; nopreempt is reported elsewhere
 		return nil
 	}
 	best := 0
@@ -106,7 +106,7 @@ func (r router) weights(peers []router) (out Findings) {
 	return out
 }
 
-// sharing are the instances on other hosts that have one of its virtual IPs.
+// sharing returns the instances on other hosts that share a virtual IP with this one.
 func (r router) sharing(others []router) []router {
 	return lists.Where(others, func(o router) bool {
 		return slices.ContainsFunc(virtual(o.statement), func(a string) bool { return slices.Contains(virtual(r.statement), a) })
@@ -126,7 +126,7 @@ func (r router) agreement(peers []router) (out Findings) {
 	return out
 }
 
-// shared is the value of a setting as it goes into advertisements.
+// shared returns the value of a setting as it appears in advertisements, and its line.
 func (r router) shared(name string) (value string, line int) {
 	s, there := last(nested(r.block), name)
 	if !there || name == "auth_pass" && version3(r.top, r.statement) {

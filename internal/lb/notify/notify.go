@@ -23,7 +23,7 @@ func Reloading() string {
 	return fmt.Sprintf("RELOADING=1\nMONOTONIC_USEC=%d", now.Nano()/1000)
 }
 
-// Status is a line for systemctl status.
+// Status returns the notification that sets the line in systemctl status.
 func Status(line string) string { return "STATUS=" + line }
 
 // MainPID announces that this is now the service's main process.

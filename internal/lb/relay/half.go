@@ -29,7 +29,7 @@ type half struct {
 	rest         []byte // the part not yet written
 	pipe         *pipe
 	piped        int   // bytes in the pipe
-	moved        int64 // bytes passed on
+	moved        int64 // bytes forwarded
 }
 
 func (h *half) on(s *Sock, event uint32) {
@@ -54,7 +54,7 @@ func (h *half) move(other *half) (more bool, errno syscall.Errno) {
 		}
 		if h.ended && !h.shut {
 			h.shut = true
-			if !other.shut { // else both are closed now
+			if !other.shut { // otherwise both sockets are about to be closed
 				_ = unix.Shutdown(h.to.fd, unix.SHUT_WR)
 			}
 		}

@@ -26,8 +26,8 @@ type Listener struct {
 	spare int // a reserve descriptor, for accepting when none are left
 }
 
-// Listen opens a listener. The unspecified IPv6 address also accepts IPv4, and works on hosts without IPv6. With absent, the
-// address need not be assigned yet, as with a virtual IP (ip(7): IP_FREEBIND).
+// Listen opens a listener. The unspecified IPv6 address also accepts IPv4, and works on hosts without IPv6. If absent is set, the address
+// need not be assigned yet, as with a virtual IP (ip(7): IP_FREEBIND).
 func Listen(at netip.AddrPort, absent bool) (*Listener, error) {
 	both := at.Addr() == netip.IPv6Unspecified()
 	fd, err := open(at, both, absent)

@@ -13,13 +13,13 @@ import (
 )
 
 // Loops is the number of goroutines that relay data.
-const Loops = 2 // as many as listeners share an address
+const Loops = 2 // the same as the number of listeners per address
 
 const (
 	maxEvents = 128 // maximum events per epoll_wait
 	moment    = 1   // epoll timeout, in milliseconds
 
-	// A loop is busy if, over the period count, it waited more often than once per seldom.
+	// A loop is busy if its average time between waits, measured over the period count, is less than seldom.
 	count, seldom = 10 * time.Millisecond, 500 * time.Microsecond
 
 	// edges are the events to wait for. EPOLLOUT is added only after a write would block, because nearly every new socket would
@@ -35,7 +35,7 @@ type loop struct {
 
 	// bell is an epoll instance that Go's netpoll watches. While rung is set, it is ready whenever epoll is.
 	bell   int
-	poller syscall.RawConn // the same
+	poller syscall.RawConn // bell, as registered with netpoll
 	rung   bool            // this and the following are used only by run
 
 	since time.Time // start of the period in which waits are counted
@@ -66,7 +66,7 @@ func newLoop() (*loop, error) {
 	if err := unix.EpollCtl(l.bell, unix.EPOLL_CTL_ADD, l.epoll, &unix.EpollEvent{}); err != nil {
 		return nil, err
 	}
-	if err := unix.SetNonblock(l.bell, true); err != nil { // else os does not poll it
+	if err := unix.SetNonblock(l.bell, true); err != nil { // otherwise package os does not poll it
 		return nil, err
 	}
 	var err error
@@ -87,7 +87,7 @@ func someLoop() (*loop, error) {
 	return all[next.Add(1)%Loops], failed
 }
 
-// add begins to watch a socket.
+// add starts watching a socket.
 func (l *loop) add(s *Sock) error {
 	l.mu.Lock()
 	if more := s.fd + 1 - len(l.socks); more > 0 {

@@ -31,7 +31,7 @@ type Pair struct {
 	done  func()
 	again bool        // it is in the loop's again list
 	quiet *time.Timer // runs when one direction has ended
-	moved int64       // when quiet was set
+	moved int64       // the byte count when quiet was set
 }
 
 // Run relays in the background until both directions have ended, one has failed, or Reset is called. It then calls done, once.
@@ -91,7 +91,7 @@ func (p *Pair) finish(reset bool) {
 	}
 }
 
-// endLocked returns a function to call after p is unlocked.
+// endLocked closes both sockets, and returns a function to call after p is unlocked.
 func (p *Pair) endLocked(reset bool) (done func()) {
 	if p.ended {
 		return nil

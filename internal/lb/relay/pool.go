@@ -24,7 +24,7 @@ var (
 	smalls     = sync.Pool{New: func() any { return new([small]byte) }}
 )
 
-// take gets a buffer; give takes it back.
+// take gets a buffer from the pool. give returns it.
 func take() []byte {
 	if largeInUse.Add(1) > maxLarge {
 		largeInUse.Add(-1)
@@ -42,7 +42,7 @@ func give(b []byte) {
 	smalls.Put((*[small]byte)(b[:small]))
 }
 
-// pipe is empty whenever it is in the pool.
+// pipe is a pipe for splice(2). It is empty whenever it is in the pool.
 type pipe struct{ r, w, size int }
 
 var pipes struct {
@@ -51,7 +51,7 @@ var pipes struct {
 	all  int
 }
 
-// takePipe returns nil if the limit is reached; data is then copied instead.
+// takePipe returns a pipe, or nil if the limit is reached; data is then copied instead.
 func takePipe() *pipe {
 	pipes.Lock()
 	defer pipes.Unlock()

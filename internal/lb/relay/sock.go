@@ -12,11 +12,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Sock is a connected TCP socket. One goroutine may use it, and then a Pair; any
-// may close it.
+// Sock is a connected TCP socket. It is used by one goroutine, and later by a Pair. Any goroutine may close it.
 type Sock struct {
 	loop     *loop
-	deadline time.Time // of waiting
+	deadline time.Time // for reads and writes
 
 	mu     sync.Mutex
 	fd     int     // -1 when it is closed

@@ -16,8 +16,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// put adds an address to an interface, unless it is there. An IPv6 address skips duplicate address detection, which the probe and
-// VRRP replace, and is deprecated: it accepts connections but is never the source of the host's own.
+// put adds an address to an interface, unless it is there. An IPv6 address skips duplicate address detection, which the probe and VRRP
+// replace. It is marked deprecated, so that it accepts connections but is never the source address of outgoing ones.
 func put(index int, p netip.Prefix) error {
 	a := &netlink.Addr{IPNet: ipNet(p)}
 	if p.Addr().Is6() {

@@ -10,14 +10,14 @@ import (
 	"quorate.dev/quorate/internal/lb/vrrp"
 )
 
-// Drop is why a packet was dropped.
+// Drop is the reason why a packet was dropped.
 type Drop uint8
 
 // The reasons, in the order in which they are checked.
 const (
 	Hops        Drop = iota // TTL or hop limit below 255: it crossed a router
 	UnknownPeer             // not from a peer, or not to the group
-	Malformed               // no advertisement
+	Malformed               // not a valid advertisement
 	Version                 // another VRRP version
 	BadChecksum             // corrupted, or computed differently
 	OtherRouter             // for another virtual router, which is normal on a shared network

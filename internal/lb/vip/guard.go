@@ -21,7 +21,7 @@ type order struct {
 	Free bool  `json:"free,omitempty"` // they are released, or another process manages them
 }
 
-// duty is what the watchdog does if its process exits or hangs.
+// duty tells the watchdog what to do if its process exits or hangs.
 type duty struct {
 	VIP      config.VIP `json:"vip"`
 	Index    int        `json:"index"`
@@ -93,7 +93,7 @@ func (g *guard) read(b []byte) (int, error) {
 
 func (g *guard) timeout() time.Duration { return time.Duration(g.duty.Patience) * time.Millisecond }
 
-// execute executes the complete lines and returns the rest.
+// execute carries out the orders in the complete lines of text, and returns the rest.
 func (g *guard) execute(text []byte) ([]byte, error) {
 	for i := 0; i < len(text); {
 		if text[i] != '\n' {

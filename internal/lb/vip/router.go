@@ -31,7 +31,7 @@ const announceEvery = time.Minute
 // router is one virtual router: a goroutine that owns all of its state.
 type router struct {
 	log    *slog.Logger
-	output *os.File // of the guard
+	output *os.File // for the watchdog's log
 	conf   config.VIP
 	counts Counts
 	view   atomic.Pointer[View]

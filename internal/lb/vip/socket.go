@@ -94,7 +94,7 @@ func (s *socket) send(a vrrp.Advert) error {
 	return errors.Join(failed...)
 }
 
-// receive waits for a packet. Its data are in b.
+// receive waits for a packet, and reads its data into b.
 func (s *socket) receive(b []byte) (packet, error) {
 	var n int
 	var from net.Addr

@@ -17,7 +17,7 @@ import (
 // Fitness reports whether the named way can serve clients of a virtual IP, and if not, why.
 type Fitness func(way string) (fit bool, why string)
 
-// Set is the virtual routers of one process.
+// Set manages the virtual routers of one process.
 type Set struct {
 	log *slog.Logger
 	fit Fitness
@@ -128,7 +128,7 @@ type View struct {
 	Counts    *Counts
 }
 
-// States are the possible states in a View.
+// States lists the possible values of View.State.
 var States = []string{vrrp.Initialize.String(), vrrp.Backup.String(), vrrp.Active.String()}
 
 // Active reports whether the router holds its addresses.

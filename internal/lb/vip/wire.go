@@ -41,7 +41,7 @@ func openSegment(iface *net.Interface, six bool) (*segment, error) {
 	return &segment{iface.HardwareAddr, os.NewFile(uintptr(fd), "packets of "+iface.Name)}, nil
 }
 
-// advertisements is a filter for the IPv6 frames that claimIn parses.
+// advertisements returns a BPF filter for the IPv6 frames that claimIn parses.
 func advertisements() *unix.SockFprog {
 	load := func(at uint32) unix.SockFilter {
 		return unix.SockFilter{Code: unix.BPF_LD | unix.BPF_B | unix.BPF_ABS, K: at}

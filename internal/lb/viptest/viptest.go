@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// Interface of every host, and its VIP.
+// The name of every host's interface, and the virtual IPs for tests.
 const (
 	Interface = "eth0"
 	VIP4      = "10.88.0.100/24"
@@ -27,7 +27,7 @@ const (
 // Net is a network of hosts.
 type Net struct {
 	hosts  []string // namespaces
-	bridge string   // the bridge's
+	bridge string   // the bridge's namespace
 }
 
 var made atomic.Int64
@@ -103,10 +103,10 @@ func (n *Net) build() error {
 
 func port(i int) string { return fmt.Sprint("p", i) }
 
-// Address of a host.
+// Address returns the IPv4 address of a host.
 func (n *Net) Address(i int) netip.Addr { return netip.AddrFrom4([4]byte{10, 88, 0, byte(41 + i)}) }
 
-// Address6 is its IPv6 address.
+// Address6 returns the IPv6 address of a host.
 func (n *Net) Address6(i int) netip.Addr { return netip.MustParseAddr(fmt.Sprintf("fd88::%d", 41+i)) }
 
 // Command returns a command that runs on a host at the highest priority, because a test machine may be too busy for a protocol

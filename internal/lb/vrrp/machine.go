@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// State is a router's state. Earlier RFCs called Active Master.
+// State is a router's state. Earlier RFCs use the name Master for Active.
 type State uint8
 
 const (
@@ -42,7 +42,7 @@ type Do struct {
 	Change   *Change
 }
 
-// Change of the state, for logs and the statistics page.
+// Change records a state change, for logs and the statistics page.
 type Change struct {
 	From, To State
 	Reason   string
@@ -84,12 +84,12 @@ func (m *Machine) Priority() uint8 {
 	return Unfit(m.conf.Priority)
 }
 
-// Skew is how much longer this router waits than one of priority 256 would.
+// Skew returns the RFC's Skew_Time: how much longer this router waits than one of priority 256 would.
 func (m *Machine) Skew() time.Duration {
 	return time.Duration(256-int(m.Priority())) * m.theirs / 256
 }
 
-// DownInterval is how long this router waits without an advertisement before it takes over.
+// DownInterval returns how long this router waits without an advertisement before it takes over.
 func (m *Machine) DownInterval() time.Duration { return 3*m.theirs + m.Skew() }
 
 // Start joins the virtual router.
@@ -131,7 +131,7 @@ func (m *Machine) Lost(now time.Time, why string) Do {
 	return do
 }
 
-// Tick is called at Deadline, or later.
+// Tick handles the expiry of the timer. Call it at Deadline, or later.
 func (m *Machine) Tick(now time.Time) Do {
 	if m.deadline.IsZero() || now.Before(m.deadline) {
 		return Do{}

@@ -10,7 +10,7 @@ import (
 
 // Constants from the RFC.
 const (
-	Protocol = 112 // of IP
+	Protocol = 112 // the IP protocol number
 	Hops     = 255 // TTL or hop limit of every packet, which proves that it crossed no router
 	// Owner is the priority of the router that owns the address.
 	Owner = 255
@@ -22,7 +22,7 @@ const (
 	headerSize    = 8
 )
 
-// Groups are the multicast addresses of all VRRP routers.
+// The multicast addresses of all VRRP routers.
 var (
 	Group4 = netip.AddrFrom4([4]byte{224, 0, 0, 18})
 	Group6 = netip.MustParseAddr("ff02::12")
@@ -37,8 +37,7 @@ type Advert struct {
 	Addresses []netip.Addr
 }
 
-// Why a packet is dropped. The reasons are labels of a metric, so their texts
-// are short and there are few.
+// The reasons why Parse rejects a packet. They are used as metric labels, so they are few and short.
 var (
 	ErrMalformed = errors.New("malformed")
 	ErrVersion   = errors.New("another version")
@@ -49,9 +48,9 @@ var (
 type Checksum uint8
 
 const (
-	// WithPseudoHeader is RFC 5798's, which keepalived 2 sends.
+	// WithPseudoHeader is the checksum of RFC 5798, which Keepalived 2 sends.
 	WithPseudoHeader Checksum = iota
-	// MessageOnly is RFC 9568's.
+	// MessageOnly is the checksum of RFC 9568.
 	MessageOnly
 )
 

@@ -12,10 +12,10 @@ const (
 	smallestFragment = 64
 )
 
-// MaxHello is the most bytes that are buffered at the start of a connection: a ClientHello of 16 KiB and its record headers.
+// MaxHello limits the bytes that are buffered at the start of a connection: a ClientHello of 16 KiB and its record headers.
 const MaxHello = maxHelloBytes + recordHeader*(maxHelloBytes/smallestFragment)
 
-// Verdict on the first bytes of a connection.
+// Verdict classifies the first bytes of a connection.
 type Verdict int
 
 const (

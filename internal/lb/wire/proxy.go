@@ -10,8 +10,7 @@ const MaxProxyHeader = 16 + 36
 
 var signature = [12]byte{0x0d, 0x0a, 0x0d, 0x0a, 0x00, 0x0d, 0x0a, 0x51, 0x55, 0x49, 0x54, 0x0a}
 
-// ProxyHeader appends a PROXY protocol version 2 header to b: a TCP connection
-// from client to local, proxied on its behalf
+// ProxyHeader appends to b the PROXY protocol version 2 header for a TCP connection from client to local
 // (https://www.haproxy.org/download/2.8/doc/proxy-protocol.txt, 2.2).
 func ProxyHeader(b []byte, client, local netip.AddrPort) []byte {
 	b = append(b, signature[:]...)

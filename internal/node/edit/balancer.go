@@ -24,13 +24,13 @@ func ReadBalancer(text string) (Balancer, error) {
 	return Balancer{text, kind, pools}, err
 }
 
-// Text is the configuration.
+// Text returns the text of the configuration.
 func (b Balancer) Text() string { return b.text }
 
-// Kind is nginx or haproxy.
+// Kind returns "nginx" or "haproxy".
 func (b Balancer) Kind() string { return b.kind }
 
-// Pools returns its groups of servers.
+// Pools returns the configuration's groups of servers.
 func (b Balancer) Pools() []lint.Pool { return b.pools }
 
 func (b Balancer) pool(name string) (lint.Pool, error) {
@@ -74,8 +74,8 @@ var (
 	ownValues = []string{"id", "cookie", "weight"}
 )
 
-// Add appends a server to a pool, with the settings of an existing one. Name is its name in HAProxy. It changes nothing if the
-// server is present.
+// Add appends a server to a pool, with the settings of an existing one. Only HAProxy uses name. Add changes nothing if the server is
+// present.
 func (b Balancer) Add(pool, name, address string) (Balancer, error) {
 	p, err := b.pool(pool)
 	if err != nil {

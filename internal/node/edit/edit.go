@@ -36,10 +36,10 @@ func apply(files []File, edits []edit) ([]File, error) {
 // lineOf returns the line number of an offset.
 func lineOf(text string, at int) int { return 1 + strings.Count(text[:min(at, len(text))], "\n") }
 
-// lineStart is where the line of an offset begins.
+// lineStart returns the start of the line that contains an offset.
 func lineStart(text string, at int) int { return strings.LastIndexByte(text[:at], '\n') + 1 }
 
-// lineEnd is where the line of an offset ends, before its newline.
+// lineEnd returns the end of the line that contains an offset, before its newline.
 func lineEnd(text string, at int) int {
 	if n := strings.IndexByte(text[at:], '\n'); n >= 0 {
 		return at + n

@@ -20,7 +20,7 @@ type variable struct {
 
 // readEnvironment reads a file of EnvironmentFile= by the rules of systemd.exec(5).
 func readEnvironment(file int, text string) (out []variable) {
-	unsure := -1 // the line that begins here
+	unsure := -1 // the start of the line after a comment that ends in a backslash
 	for at := 0; at < len(text); {
 		for at < len(text) && blank(text[at]) {
 			at++
@@ -30,7 +30,7 @@ func readEnvironment(file int, text string) (out []variable) {
 		}
 		end, next := lineBreak(text, at)
 		if text[at] == '#' || text[at] == ';' {
-			if continued(text[at:end]) && next == end+1 { // \r\n ends it in any case
+			if continued(text[at:end]) && next == end+1 { // \r\n ends the comment in every systemd version
 				unsure = next
 			}
 			at = end
@@ -90,7 +90,7 @@ func (v *variable) readValue(text string, at int) int {
 func (v *variable) escape(text string, at int, quote byte) {
 	v.escaped = true
 	next := text[at+1]
-	if next == '\n' || next == '\r' && quote == 0 { // of \r\n the second ends the value
+	if next == '\n' || next == '\r' && quote == 0 { // with \r\n, the \n still ends the value
 		return
 	}
 	if quote == '"' && strings.IndexByte("\"\\`$", next) < 0 {

@@ -13,13 +13,13 @@ type Flag struct {
 	Bare        bool // a boolean flag without a value
 
 	separate bool // --name value
-	at       int  // its word
+	at       int  // the index of its word; negative for an environment variable
 }
 
 // Flags is a normalized command line: its flags, in order.
 type Flags []Flag
 
-// same lists flag names that Kubernetes components treat as equivalent.
+// same reports whether two flag names are equivalent. Kubernetes components treat _ and - alike.
 func same(a, b string) bool {
 	return strings.ReplaceAll(a, "_", "-") == strings.ReplaceAll(b, "_", "-")
 }
@@ -98,7 +98,7 @@ func ReadArguments(words []string) Flags {
 	return flags
 }
 
-// readFlags parses the words after the binary. Other are the words that are not flags.
+// readFlags parses the words after the binary. other holds the words that are not flags.
 func readFlags(words []string) (out Flags, other []string) {
 	for i := 0; i < len(words); i++ {
 		w := words[i]

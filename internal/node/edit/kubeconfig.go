@@ -35,7 +35,7 @@ func (f Field) String() string { return fields[f].key }
 // Kubeconfig is an existing kubeconfig.
 type Kubeconfig struct {
 	doc document
-	// in returns the paths to the cluster and user of the current context.
+	// in holds the paths to the cluster and user of the current context.
 	in map[string][]string
 }
 
@@ -83,7 +83,7 @@ func (d document) named(list, key, name string) []string {
 	return nil
 }
 
-// Text is the kubeconfig.
+// Text returns the text of the kubeconfig.
 func (k Kubeconfig) Text() string { return k.doc.text }
 
 // Get returns a field's value, or "".

@@ -68,7 +68,7 @@ func ReadPod(text string) (Pod, error) {
 	return p, nil
 }
 
-// Text is the manifest.
+// Text returns the text of the manifest.
 func (p Pod) Text() string { return p.doc.text }
 
 // Flags returns the flags of its command.

@@ -161,7 +161,7 @@ func (u *Unit) addEnvironmentFlags() {
 	}
 }
 
-// Binary is what the service runs.
+// Binary returns the executable in ExecStart.
 func (u Unit) Binary() string { return u.program }
 
 // Flags returns the service's effective flags.
@@ -172,8 +172,7 @@ func (u Unit) Words() []string {
 	return lists.Map(u.args, func(a arg) string { return a.text })
 }
 
-// Files are the unit files and environment files, in the order in which they were
-// given.
+// Files returns the unit files and environment files, in the order in which they were given.
 func (u Unit) Files() []File { return slices.Clone(u.files) }
 
 // Set gives a flag these values, one per occurrence. With no values, it removes the flag. If another unit shares the environment

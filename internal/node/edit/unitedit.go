@@ -59,8 +59,8 @@ func (u Unit) expand(w word, literal bool) ([]arg, error) {
 
 func equals(w word) int { return slices.IndexFunc(w.bytes, func(d decoded) bool { return d.b == '=' }) }
 
-// Quote writes one word of ExecStart so that systemd reads it back unchanged
-// (systemd.service(5), "Command lines"; systemd.unit(5), "Specifiers").
+// Quote quotes one word of ExecStart so that systemd reads it back unchanged (systemd.service(5), "Command lines"; systemd.unit(5),
+// "Specifiers").
 func Quote(s string) string {
 	s = specifiers.Replace(s)
 	if s != "" && !strings.ContainsAny(s, " \t\n\r\"'\\;") {
@@ -69,7 +69,7 @@ func Quote(s string) string {
 	return `"` + escapes.Replace(s) + `"`
 }
 
-// Environment is a line of a unit that sets a variable.
+// Environment returns the unit file line that sets an environment variable.
 func Environment(name, value string) string {
 	return `Environment="` + strings.ReplaceAll(escapes.Replace(name+"="+value), "%", "%%") + `"`
 }
@@ -199,7 +199,7 @@ func gap(text string, from, to int) (int, int) {
 	if end := lineEnd(text, to); strings.TrimSpace(text[to:end]) == `\` {
 		return lineStart(text, from), min(end+1, len(text))
 	}
-	return from, to // the last one: an empty line also ends the command
+	return from, to // it is the last word, and an empty line also ends the command
 }
 
 // endsLine reports whether a line ends at an offset.

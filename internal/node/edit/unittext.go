@@ -71,7 +71,7 @@ func logicalLine(text string, at int) (chars []char, next int, err error) {
 			if first {
 				return nil, next, nil
 			}
-			goesOn, line = true, "" // left out
+			goesOn, line = true, "" // skip the comment
 		}
 		for i := range len(line) {
 			chars = append(chars, char{line[i], from + i})
@@ -130,7 +130,7 @@ func (w word) text() string {
 
 var cEscapes = map[byte]byte{'n': '\n', 't': '\t', 'r': '\r', 's': ' ', '\\': '\\', '"': '"', '\'': '\'', 'a': 7, 'b': 8, 'f': 12, 'v': 11}
 
-// splitWords splits a value as systemd does: quotes may appear anywhere in a word. C selects C-style escapes; otherwise a
+// splitWords splits a value as systemd does: quotes may appear anywhere in a word. If c is set, escapes are C-style; otherwise a
 // backslash escapes the next character.
 func splitWords(file int, chars []char, c bool) (out []word, err error) {
 	for i := 0; ; {

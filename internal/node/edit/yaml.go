@@ -71,7 +71,7 @@ func (d document) scalar(path ...string) string {
 	return ""
 }
 
-// offset is where a node begins: yaml counts characters, not bytes.
+// offset returns the byte offset of a node. The parser's columns count characters, not bytes.
 func (d document) offset(n *yaml.Node) int {
 	at := 0
 	for range n.Line - 1 {
@@ -118,7 +118,7 @@ func (d document) span(n *yaml.Node) (from, to int, err error) {
 var (
 	singleQuoted = regexp.MustCompile(`^'(?:[^'\n]|'')*'`)
 	doubleQuoted = regexp.MustCompile(`^"(?:[^"\\\n]|\\.)*"`)
-	// plainScalar may need no quotes.
+	// plainScalar matches values that may be written without quotes.
 	plainScalar = regexp.MustCompile(`^[A-Za-z0-9_./:=+@,\[\]-]+$`)
 )
 
@@ -150,7 +150,7 @@ func written(old, value string, flow bool) string {
 	return strconv.Quote(value) // Go and YAML quote printable text in the same way
 }
 
-// printable values are those that every style can hold on one line.
+// printable returns an error unless every scalar style can hold the value on one line.
 func printable(value string) error {
 	if strings.ContainsFunc(value, func(r rune) bool { return r == utf8.RuneError || !strconv.IsPrint(r) }) {
 		return errors.New("cannot write a value that contains control characters")
@@ -158,7 +158,7 @@ func printable(value string) error {
 	return nil
 }
 
-// setScalar is the edit that gives a scalar a value.
+// setScalar returns the edit that changes a scalar's value.
 func (d document) setScalar(n *yaml.Node, value string) ([]edit, error) {
 	if err := printable(value); err != nil || n.Kind == yaml.ScalarNode && n.Value == value {
 		return nil, err

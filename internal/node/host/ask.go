@@ -9,15 +9,14 @@ import (
 	"time"
 )
 
-// Script is shell text whose answer comes in frames: it calls `frame NAME`
-// before each part, and `frame_end` after the last.
+// Script is shell code whose output is divided into frames. It calls `frame NAME` before each part, and `frame_end` after the last.
 type Script struct {
-	What  string   // names it in errors: "probe", "clean"
-	Text  string   // POSIX shell; it travels on stdin and never shows in the process list
-	Args  []string // $1 and on; they do show there
+	What  string   // its name in errors, such as "probe" or "clean"
+	Text  string   // POSIX shell; sent on stdin, so it never appears in the process list
+	Args  []string // $1 and so on; these do appear in the process list
 	Stdin io.Reader
 
-	// As in Cmd:
+	// These are as in Cmd.
 	Unit   string
 	Secret bool
 	Data   []string
@@ -25,10 +24,9 @@ type Script struct {
 	Stream bool
 }
 
-// Query runs a script as root and takes its answer apart. What login shells print
-// is skipped, and can be had by Noise. Errors are those of Host.Run, and an
-// *AnswerError for an answer that is incomplete or has a part twice. What a
-// script answered before it failed is returned beside an *ExitError.
+// Query runs a script as root and parses its frames. Output of the login shell is skipped, and available from Noise. It returns the
+// errors of Host.Run, and a *ReplyError if the output is incomplete or has a duplicate part. If the script fails, the frames that it
+// printed are returned with the *ExitError.
 func Query(ctx context.Context, h Runner, s Script) (Reply, error) {
 	frames := NewFrames()
 	text := frames.Shell() + s.Text
@@ -54,17 +52,17 @@ func Query(ctx context.Context, h Runner, s Script) (Reply, error) {
 	return a, nil
 }
 
-// lookLimit is how long a look at a host may take.
+// lookLimit is the time limit for inspecting a host.
 const lookLimit = 30 * time.Second
 
-// Inspect is Ask with a time limit, for what a person waits for.
+// Inspect is Query with a short time limit, for interactive use.
 func Inspect(ctx context.Context, h Host, s Script) (Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookLimit)
 	defer cancel()
 	return Query(ctx, h, s)
 }
 
-// Each runs do for all of a list side by side, and waits for all.
+// Each calls do for all elements of list concurrently, and waits for all calls.
 func Each[T any](list []T, do func(int, T)) {
 	var group sync.WaitGroup
 	for i, one := range list {
@@ -73,8 +71,8 @@ func Each[T any](list []T, do func(int, T)) {
 	group.Wait()
 }
 
-// Output runs shell text that prints one answer, without frames of its own, and
-// returns that without the white space around it. The errors are those of Ask.
+// Output runs shell code that has no frames of its own, and returns its output with surrounding whitespace trimmed. It returns the same
+// errors as Query.
 func Output(ctx context.Context, h Runner, s Script) (string, error) {
 	s.Text = "frame output\n(\n" + s.Text + "\n)\nquorate_exit=$?; [ $quorate_exit = 0 ] || exit $quorate_exit; frame_end\n"
 	a, err := Query(ctx, h, s)

@@ -14,11 +14,11 @@ import (
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// maxKeys is how many keys are offered: sshd hangs up after six tries.
+// maxKeys limits how many keys are offered, because sshd disconnects after six attempts by default.
 const maxKeys = 5
 
-// credentials are the ways to log in, in the order sshd shall be offered them.
-// The closer ends the talk with the agent, after the login.
+// credentials returns the authentication methods, in the order in which to try them. After the login, use the closer to disconnect from
+// the agents.
 func credentials(c Config) ([]ssh.AuthMethod, io.Closer, error) {
 	agentKeys, closer := askAgents(c.own.agent, os.Getenv("SSH_AUTH_SOCK"))
 	signers, err := keys(c, agentKeys)
@@ -45,8 +45,7 @@ func credentials(c Config) ([]ssh.AuthMethod, io.Closer, error) {
 	return methods, closer, nil
 }
 
-// keys puts the keys that were named first, so that a full agent does not use up
-// the tries before them.
+// keys returns the keys to offer. Configured keys come first, so that an agent with many keys does not use up the attempts.
 func keys(c Config, fromAgent []ssh.Signer) ([]ssh.Signer, error) {
 	var signers []ssh.Signer
 	certs := c.own.certs
@@ -62,7 +61,7 @@ func keys(c Config, fromAgent []ssh.Signer) ([]ssh.Signer, error) {
 			return nil, err
 		}
 	}
-	for _, name := range c.own.keys { // those that are not there are for other machines
+	for _, name := range c.own.keys { // missing files are for other machines
 		if name, err := c.local(name); err == nil {
 			_ = add(name)
 		}
@@ -76,7 +75,7 @@ func keys(c Config, fromAgent []ssh.Signer) ([]ssh.Signer, error) {
 	return certified(c, signers, certs), nil
 }
 
-// certified leaves out keys that come again, and puts before a key the certificate for it.
+// certified removes duplicate keys, and puts each key's certificate before the key.
 func certified(c Config, signers []ssh.Signer, files []string) (out []ssh.Signer) {
 	var certs []*ssh.Certificate
 	for _, name := range files {
@@ -116,7 +115,7 @@ func sameKey(a, b ssh.Signer) bool {
 	return string(a.PublicKey().Marshal()) == string(b.PublicKey().Marshal())
 }
 
-// askAgents returns the keys of agents; without one there are none.
+// askAgents returns the keys of the SSH agents at these sockets, skipping any that is unavailable.
 func askAgents(sockets ...string) (signers []ssh.Signer, all closers) {
 	for i, sock := range sockets {
 		if sock == "" || slices.Contains(sockets[:i], sock) {
@@ -134,19 +133,17 @@ func askAgents(sockets ...string) (signers []ssh.Signer, all closers) {
 	return signers, all
 }
 
-// closers are closed together.
 type closers []io.Closer
 
-// Close closes all.
+// Close closes every element.
 func (all closers) Close() error {
 	for _, c := range all {
-		_ = c.Close() // they were only read
+		_ = c.Close() // nothing is buffered, so errors do not matter
 	}
 	return nil
 }
 
-// answerAll answers each hidden question of keyboard-interactive with the
-// password.
+// answerAll answers every keyboard-interactive prompt that has no echo with the password.
 func answerAll(pw string) ssh.KeyboardInteractiveChallenge {
 	return func(_, _ string, questions []string, echos []bool) ([]string, error) {
 		answers := make([]string, len(questions))

@@ -11,15 +11,15 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// Bastions lets hosts share logins to their jump hosts. With one login for each host, sshd would drop most of them: by default it
-// starts to at ten that are not authenticated yet (MaxStartups). Forwarded connections do not count towards MaxSessions. The zero
-// value is ready to use, and a login ends when its last host disconnects.
+// Bastions lets hosts share logins to their jump hosts. With one login per host, sshd would drop most of them: by default, it starts
+// dropping connections once ten are unauthenticated (MaxStartups). Forwarded connections do not count toward MaxSessions. The zero value
+// is ready to use, and a login ends when its last host disconnects.
 type Bastions struct {
 	mu      sync.Mutex
 	current map[bastionKey]*bastion
 }
 
-// bastionKey is everything that a login depends on: only hosts that agree in all of it share one.
+// bastionKey holds everything that a login depends on. Only hosts with equal keys share one.
 type bastionKey struct {
 	jump, user, keyFile, passwordFile, knownHostsFile string
 	proxyJump                                         string
@@ -107,7 +107,7 @@ func dialJump(ctx context.Context, c Config) (net.Conn, error) {
 		}
 		raw, err := b.conn.forward(ctx, c)
 		if err == nil {
-			// A channel's Read and Write go on until the jump host confirms Close, which it may never do for a host that hangs.
+			// A channel's Read and Write block until the jump host confirms Close, which it may never do for a hung host.
 			return jumped{newNetConn(raw, "tcp", c.addr()), sync.OnceFunc(func() { go raw.Close(); leave() })}, nil
 		}
 		broken := !errors.As(err, new(*ssh.OpenChannelError)) && !errors.Is(err, errNoResponse)
@@ -152,7 +152,7 @@ func (b *bastion) await(ctx context.Context, c Config) error {
 	return own
 }
 
-// forward has the jump host connect to a host.
+// forward asks the jump host to connect to a host.
 func (j *conn) forward(ctx context.Context, c Config) (net.Conn, error) {
 	dialing, giveUp := context.WithCancel(ctx)
 	defer giveUp()

@@ -7,18 +7,16 @@ import (
 	"sync"
 )
 
-// How much of a command's output is read. A host that says more is broken, or
-// means to fill our memory.
+// Limits on how much of a command's output is read. A host that prints more is broken, or is trying to exhaust our memory.
 const (
 	maxStdout = 32 << 20
 	maxStderr = 1 << 20
 )
 
-// A command may complain more than maxStderr, but not without an end.
+// maxDropped is how much stderr is discarded beyond maxStderr before the command is stopped.
 const maxDropped = 32 << 20
 
-// TooMuchError is an answer that was larger than what is read of one. The
-// command was ended, and nothing of the answer counts.
+// TooMuchError means that a command's output exceeded the limit. The command was stopped, and its output was discarded.
 type TooMuchError struct {
 	Host, What string
 	Most       int // bytes
@@ -32,11 +30,11 @@ func (e *TooMuchError) reason() string {
 	return fmt.Sprintf("%s: the output exceeded the limit of %d MiB, so the command was stopped", e.What, e.Most>>20)
 }
 
-// buffer collects output while others may look at it, up to a limit.
+// buffer collects output up to a limit. It may be read while it is being written.
 type buffer struct {
-	most int           // bytes; 0: maxStdout
-	drop int           // so much more is dropped before it counts as full
-	full chan struct{} // closed when more came; nil: nobody waits
+	most int           // the limit in bytes; 0 means maxStdout
+	drop int           // how many more bytes are discarded before it counts as full
+	full chan struct{} // closed when it becomes full; if nil, it never does
 
 	mu      sync.Mutex
 	b       bytes.Buffer
@@ -44,8 +42,7 @@ type buffer struct {
 	dropped int
 }
 
-// Write drops what is too much. It fails once full has said so, so that nobody
-// reads on.
+// Write discards output beyond the limit. Once the buffer is full it fails, so that the reader stops.
 func (b *buffer) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -67,14 +64,14 @@ func (b *buffer) Write(p []byte) (int, error) {
 	return 0, errEnough
 }
 
-// Bytes is a copy of what there is so far.
+// Bytes returns a copy of the output so far.
 func (b *buffer) Bytes() []byte {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return bytes.Clone(b.b.Bytes())
 }
 
-// isFull says that its command had to be ended.
+// isFull reports whether the command had to be stopped.
 func (b *buffer) isFull() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -87,7 +84,7 @@ func (b *buffer) isOver() bool {
 	return b.over
 }
 
-// complaint is stderr: its beginning, and that there was more.
+// complaint returns the collected stderr, with a note if it was truncated.
 func (b *buffer) complaint() []byte {
 	out := b.Bytes()
 	if b.isOver() {

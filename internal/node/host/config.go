@@ -14,61 +14,60 @@ import (
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// Config says how one host is reached. For zero values the person's own configuration of
-// ssh counts, where ssh is installed, and then the defaults here.
+// Config describes how to reach one host. Zero values are taken from the user's SSH configuration, if ssh is installed, and otherwise
+// from the defaults below.
 type Config struct {
-	Name             string // in the cluster file; default Address
+	Name             string // its name in the cluster file; default Address
 	Address          string // host name or IP, without port
 	Port             int    // default 22
-	User             string // default root, even where ssh has another; others become root by sudo
-	KeyFile          string // default: the agent, then ~/.ssh/id_*; the public half will do for a key that the agent has
+	User             string // default root, even if the SSH configuration has another; others use sudo
+	KeyFile          string // default: the agent, then ~/.ssh/id_*; may be the public key of a key in the agent
 	PasswordFile     string
 	KnownHostsFile   string // default ~/.ssh/known_hosts
 	Jump             string // [user@]host[:port]
-	JumpPasswordFile string // of the jump host, which is offered no other; default: keys only
-	SudoPasswordFile string // default: sudo must need none
+	JumpPasswordFile string // the only password that the jump host gets; default: keys only
+	SudoPasswordFile string // default: sudo must not need a password
 
-	// Confirm is asked about a host key that known_hosts does not have; yes
-	// records it. Nil refuses. It is called for one host at a time.
+	// Confirm is called for a host key that is not in known_hosts, and the key is recorded if it returns true. If Confirm is nil, such
+	// keys are rejected. It is called for one host at a time.
 	Confirm func(host, fingerprint string) (bool, error)
 
-	// Pace shortens DialTimeout and ConnectTimeout while other hosts answer quickly; nil: it does not.
+	// Pace, if not nil, shortens DialTimeout and ConnectTimeout while other hosts respond quickly.
 	Pace *Pace
-	// Bastions shares logins to jump hosts with other hosts; nil: this host has its own.
+	// Bastions, if not nil, shares logins to jump hosts with other hosts.
 	Bastions *Bastions
 	// Lookups shares the results of `ssh -G` with other hosts; nil: it runs for this host.
 	Lookups *Lookups
 
-	DialTimeout    time.Duration // default 5s, for the TCP connection alone: see Pace
+	DialTimeout    time.Duration // default 5s, for the TCP connection only; see Pace
 	ConnectTimeout time.Duration // default 15s, handshake included
-	KeepAlive      time.Duration // default 3s; three of them in silence break the connection
+	KeepAlive      time.Duration // default 3s; the connection is closed after three intervals without data
 
 	via  bool   // this is a jump host
-	of   string // the host of the cluster file that a jump host is for
+	of   string // the host in the cluster file that this connection is for
 	own  asked
 	test testConfig
 }
 
-// testConfig moves what a test cannot have in its usual place.
+// testConfig holds settings that only tests override.
 type testConfig struct {
-	noSudo   bool          // the login user is good enough
-	useSudo  bool          // even root uses it
-	root     string        // before folders.Kept and folders.Run
-	owner    string        // of uploads
+	noSudo   bool          // run commands as the login user
+	useSudo  bool          // use sudo even as root
+	root     string        // prefix of folders.Kept and folders.Run
+	owner    string        // owner of uploaded files
 	path     string        // PATH on the host
-	sessions int           // at once on one connection
-	limit    time.Duration // of a command whose caller has set none
+	sessions int           // concurrent sessions per connection
+	limit    time.Duration // time limit of a command whose caller has set none
 }
 
-// folders are where replaced files go (in a folder per write named for its time in
-// UTC, below it the file's own path), and where locks lie and what units read
-// and print.
+// folders locates quorate's directories on a host. Kept holds backups of replaced files, under the UTC time of the write and the file's
+// original path. Run holds locks, and the input and output of transient units.
 var folders = layout.Quorate()
 
 // hostPath is the PATH of every command, the same for root and for sudo.
 const hostPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
-// maxSessions leaves some of sshd's default MaxSessions (10) to others.
+// maxSessions stays below sshd's default MaxSessions of 10.
 const maxSessions = 8
 
 func (c Config) withDefaults() Config {
@@ -87,14 +86,14 @@ func (c Config) withDefaults() Config {
 
 func (c Config) addr() string { return net.JoinHostPort(c.Address, strconv.Itoa(c.Port)) }
 
-// sudo tells whether commands need it.
+// sudo reports whether commands need sudo.
 func (c Config) sudo() bool { return (c.User != "root" || c.test.useSudo) && !c.test.noSudo }
 
 // jumpSuffix turns the name of a host into that of its jump host.
 const jumpSuffix = " (jump host)"
 
-// jump is the way to the jump host: the same keys, its own user, port and
-// password. Whoever runs it must not learn the hosts' passwords.
+// jump returns the configuration of the jump host. It has the same keys but its own user, port and password, because the jump host's
+// operator must not learn the hosts' passwords.
 func (c Config) jump(ctx context.Context) (Config, error) {
 	j := Config{
 		Name: c.Name + jumpSuffix, KeyFile: c.KeyFile, PasswordFile: c.JumpPasswordFile, via: true,
@@ -141,7 +140,7 @@ func (c Config) passwordKey() string {
 	return "ssh.passwordFile"
 }
 
-// readSecret reads a password file, without its last line break.
+// readSecret reads a password file, and removes trailing line breaks.
 func readSecret(file string) (string, error) {
 	p, err := expand(file)
 	if err != nil {

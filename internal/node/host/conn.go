@@ -13,15 +13,14 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// conn is one SSH connection, with a limit on its sessions. It ends for good
-// when it breaks; sshHost makes the next.
+// conn is one SSH connection, with a limit on concurrent sessions. It does not reconnect; sshHost replaces it when it breaks.
 type conn struct {
-	cfg    Config // with what ssh's configuration added
+	cfg    Config // including settings from the user's SSH configuration
 	client *ssh.Client
 	wire   *wire
-	slots  chan struct{} // one token a running session
+	slots  chan struct{} // one token per running session
 	life   context.Context
-	end    context.CancelFunc // life ends with the connection
+	end    context.CancelFunc // cancels life when the connection ends
 	// noForward is set once sshd has refused to forward.
 	noForward atomic.Bool
 }
@@ -38,7 +37,7 @@ func connect(ctx context.Context, c Config) (*conn, error) {
 		return nil, err
 	}
 	defer agent.Close()
-	var asking, asked atomic.Bool // a person, about the host's key
+	var asking, asked atomic.Bool // whether the user is being, or was, prompted about the host key
 	keys, err := newHostKeys(c, func() { timer.Stop(); asking.Store(true); asked.Store(true) },
 		func() { timer.Reset(c.ConnectTimeout); asking.Store(false) })
 	if err != nil {
@@ -89,8 +88,8 @@ func connect(ctx context.Context, c Config) (*conn, error) {
 	return n, nil
 }
 
-// dialWire opens the TCP connection, ours or the jump host's. That is answered
-// by the kernel, however busy the host is: who is silent is down, or far away.
+// dialWire opens the transport, directly or through a jump host or proxy command. A host's kernel accepts TCP connections however busy
+// the host is, so a timeout means that it is down or far away.
 func dialWire(ctx context.Context, c Config) (net.Conn, error) {
 	switch {
 	case c.own.jump != "":
@@ -112,7 +111,7 @@ func dialWire(ctx context.Context, c Config) (net.Conn, error) {
 	return raw, nil
 }
 
-// unreachable is an error of a host that no connection could be made to.
+// unreachable returns an ErrUnreachable error for a failed connection attempt.
 func (c Config) unreachable(format string, args ...any) error {
 	return &Error{c.Name, fmt.Errorf(format, args...), unreachable{c.of}}
 }
@@ -126,7 +125,7 @@ func firstErr(err error, ctx context.Context) error {
 	return err
 }
 
-// explain turns a failed handshake into what to do about it.
+// explain turns a handshake failure into an error that says what to do.
 func explain(ctx context.Context, c Config, err error) error {
 	err = reported{err}
 	switch {
@@ -146,19 +145,18 @@ func explain(ctx context.Context, c Config, err error) error {
 
 func (c *conn) alive() bool { return c.life.Err() == nil }
 
-// close breaks the connection; what runs over it fails.
+// close closes the connection, which fails everything that uses it.
 func (c *conn) close() {
 	c.end()
 	c.wire.Close()
 	c.client.Close()
 }
 
-// wire remembers when something was last heard. A busy peer that answers no
-// keep-alive behind a full queue still sends window updates, so it counts as
-// alive.
+// wire is a connection that records when it last received data. A busy peer whose keep-alive reply is stuck in a full queue still sends
+// window updates, so it counts as alive.
 type wire struct {
 	net.Conn
-	ack   func() // what was read
+	ack   func() // acknowledges received data at once
 	heard atomic.Int64
 }
 
@@ -171,8 +169,7 @@ func (w *wire) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// keepAlive asks in every interval and closes the connection after three
-// without a byte from the peer.
+// keepAlive sends a request in every interval, and closes the connection after three intervals without any data from the peer.
 func (c *conn) keepAlive(every time.Duration) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
@@ -196,7 +193,7 @@ func (c *conn) keepAlive(every time.Duration) {
 	}
 }
 
-// session opens one, when there is room for it.
+// session waits for a free slot, and opens a session.
 func (c *conn) session(ctx context.Context) (*ssh.Session, error) {
 	select {
 	case c.slots <- struct{}{}:
@@ -211,7 +208,7 @@ func (c *conn) session(ctx context.Context) (*ssh.Session, error) {
 		if err == nil {
 			return s, nil
 		}
-		// sshd may allow fewer sessions than we do: wait for one of ours to end.
+		// sshd may allow fewer sessions than maxSessions, so wait for another one to end.
 		if !errors.As(err, &refused) || len(c.slots) <= 1 {
 			c.release()
 			return nil, err
@@ -229,8 +226,7 @@ func (c *conn) release() { <-c.slots }
 
 var errEnded = errors.New("connection closed")
 
-// opened is await for opening a channel, which x/crypto never ends when the
-// connection breaks at the same moment.
+// opened is await for opening a channel, which x/crypto may never finish if the connection breaks at the same moment.
 func opened[T any](ctx context.Context, c *conn, f func() (T, error), discard func(T)) (T, error) {
 	both, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -242,7 +238,7 @@ func opened[T any](ctx context.Context, c *conn, f func() (T, error), discard fu
 	return v, err
 }
 
-// until is ctx until one of the channels is closed.
+// until returns a context that is canceled when any of the channels is closed.
 func until(ctx context.Context, closed ...<-chan struct{}) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	for _, c := range closed {
@@ -257,7 +253,7 @@ func until(ctx context.Context, closed ...<-chan struct{}) (context.Context, con
 	return ctx, cancel
 }
 
-// await runs f but waits for it no longer than ctx; a late result is discarded.
+// await runs f, and waits for it until ctx is done. A late result is passed to discard.
 func await[T any](ctx context.Context, f func() (T, error), discard func(T)) (T, error) {
 	type result struct {
 		v   T

@@ -15,8 +15,7 @@ import (
 	"quorate.dev/quorate/internal/util/plain"
 )
 
-// Dial opens a connection from the host's side: by SSH forwarding, or by a
-// command on the host when sshd forwards nothing.
+// Dial opens a connection from the host. It uses SSH forwarding or, if sshd forbids that, a relay command on the host.
 func (h *sshHost) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	if network != "tcp" && network != "unix" {
 		return nil, Errorf(h.cfg.Name, "dial %s %s: network must be tcp or unix", network, addr)
@@ -26,7 +25,7 @@ func (h *sshHost) Dial(ctx context.Context, network, addr string) (net.Conn, err
 		if err != nil {
 			return nil, err
 		}
-		// Forwarding dials as the login user, who may not open root's sockets.
+		// Forwarding connects as the login user, who may not be allowed to open root's sockets.
 		if c.noForward.Load() || network == "unix" && c.cfg.sudo() {
 			return h.dialByCommand(ctx, network, addr)
 		}
@@ -42,7 +41,7 @@ func (h *sshHost) Dial(ctx context.Context, network, addr string) (net.Conn, err
 				c.noForward.Store(network == "tcp")
 				return h.dialByCommand(ctx, network, addr)
 			}
-			if network == "unix" { // sshd gives this reason for a forbidden one too
+			if network == "unix" { // sshd reports a forbidden socket as a failed connection
 				return h.dialByCommand(ctx, network, addr)
 			}
 			return nil, h.dialError(network, addr, errors.New(plain.Line(clip(refused.Message, 300))))
@@ -57,8 +56,7 @@ func (h *sshHost) dialError(network, addr string, err error) error {
 	return &net.OpError{Op: "dial", Net: network, Addr: hostAddr{network, addr}, Err: fmt.Errorf("from %s: %w", h.cfg.Name, err)}
 }
 
-// relay joins stdin and stdout with a connection, and says "ready" on stderr
-// once it stands. socat says it in its own words.
+// relay is a script that connects stdin and stdout to a socket. Once connected, it prints "ready", or socat's own message, on stderr.
 const relay = `
 if command -v socat >/dev/null; then
 	case $1-$2 in tcp-*:*) exec socat -d -d - "TCP:[$2]:$3";; tcp-*) exec socat -d -d - "TCP:$2:$3";; *) exec socat -d -d - "UNIX-CONNECT:$2";; esac
@@ -116,7 +114,7 @@ func (h *sshHost) dialByCommand(ctx context.Context, network, addr string) (net.
 	}
 }
 
-// readiness watches stderr for the relay's word.
+// readiness watches the relay's stderr for the message that it has connected.
 type readiness struct {
 	buffer
 	once  sync.Once
@@ -131,7 +129,7 @@ func (r *readiness) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// why is the line that tells of the error; socat says more after it.
+// why returns the line with the error, which for socat is not the last one.
 func (r *readiness) why() string {
 	all := string(r.Bytes())
 	for line := range strings.Lines(all) {
@@ -154,6 +152,6 @@ func (c *commandConn) Write(b []byte) (int, error) { return c.p.stdin.Write(b) }
 func (c *commandConn) Close() error {
 	c.out.Close()
 	c.p.stdin.Close()
-	time.AfterFunc(time.Second, c.p.kill) // it ends by itself at the end of its input
+	time.AfterFunc(time.Second, c.p.kill) // it normally exits at the end of its input
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 // DownloadPart is how many bytes of a file Download reads with one command.
 const DownloadPart = 16 << 20
 
-// Download copies a file of any size from a host. It fails if the file is written to meanwhile.
+// Download copies a file of any size from a host. It fails if the file changes during the transfer.
 func Download(ctx context.Context, h Host, file string, to io.Writer) error {
 	said, err := Output(ctx, h, Script{What: "read " + file, Text: `wc -c <"$1" && sha256sum <"$1"`, Args: []string{file},
 		Data: []string{file}})

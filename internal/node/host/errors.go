@@ -11,39 +11,38 @@ import (
 	"quorate.dev/quorate/internal/util/plain"
 )
 
-// ErrUnreachable is in every error that means "could not ask": no connection
-// could be made, or it broke before the answer was complete.
+// ErrUnreachable is wrapped by every error that means that no connection could be made, or that it broke before the response was
+// complete.
 var ErrUnreachable = errors.New("host unreachable")
 
-// unreachable is ErrUnreachable of one host.
+// unreachable is ErrUnreachable for a particular host.
 type unreachable struct{ host string }
 
 func (u unreachable) Error() string { return ErrUnreachable.Error() }
 
-// Is makes it the general error to errors.Is.
+// Is makes errors.Is match ErrUnreachable.
 func (u unreachable) Is(target error) bool { return target == ErrUnreachable }
 
-// Unreachable names the host that an error says could not be reached; "" when it
-// says that of none. It may be another than the one that was meant: a step asks
-// others too.
+// Unreachable returns the name of the host that err reports as unreachable, or "" if there is none. That need not be the host of a step,
+// because steps also query other hosts.
 func Unreachable(err error) string {
 	u, _ := errors.AsType[unreachable](err)
 	return u.host
 }
 
-// Error is an error of one host.
+// Error is an error that occurred on one host.
 type Error struct {
 	Host string
 	Err  error
-	away error // an unreachable: it means "could not ask"
+	away error // an unreachable, if no connection could be made
 }
 
-// Errorf makes an Error. The format is without the host.
+// Errorf returns an *Error. The format should not include the host's name.
 func Errorf(host, format string, args ...any) error {
 	return &Error{Host: host, Err: fmt.Errorf(format, args...)}
 }
 
-// Error is one line, which begins with the host.
+// Error returns one line that starts with the host's name.
 func (e *Error) Error() string {
 	s := e.Host + ": " + e.Err.Error()
 	if e.away != nil {
@@ -52,7 +51,7 @@ func (e *Error) Error() string {
 	return s
 }
 
-// Unwrap gives the errors inside.
+// Unwrap returns the wrapped errors.
 func (e *Error) Unwrap() []error {
 	if e.away == nil {
 		return []error{e.Err}
@@ -60,10 +59,9 @@ func (e *Error) Unwrap() []error {
 	return []error{e.Err, e.away}
 }
 
-// Reason is an error's text, for a line that names its host already and says
-// whether that could be reached.
+// Reason returns an error's text without the host's name and reachability, for a line that already states both.
 func Reason(err error, host string) string {
-	switch e := err.(type) { // an error around it has words of its own before the host's name
+	switch e := err.(type) { // not errors.As: a wrapping error has its own text before the host's name
 	case *Error:
 		if e.Host == host {
 			return e.Err.Error()
@@ -83,7 +81,7 @@ func Reason(err error, host string) string {
 	return err.Error()
 }
 
-// Error is one short line; Stderr has the rest.
+// Error returns one short line. Stderr has the full output.
 func (e *ExitError) Error() string {
 	return e.Host + ": " + e.reason()
 }
@@ -96,8 +94,7 @@ func (e *ExitError) reason() string {
 	return s
 }
 
-// label names a command in an error: short, and without its arguments when
-// they are secret.
+// label returns a short name for a command in an error, without the arguments if they are secret.
 func label(args []string, secret bool) string {
 	if len(args) == 0 {
 		return "(no command)"
@@ -112,13 +109,13 @@ func label(args []string, secret bool) string {
 	return clip(s, 80)
 }
 
-// lastLine is the last line that says something, fit for a terminal.
+// lastLine returns the last non-empty line, shortened and escaped for a terminal.
 func lastLine(s string) string {
 	s = strings.TrimSpace(s)
 	return plain.Line(clip(strings.TrimSpace(s[strings.LastIndexByte(s, '\n')+1:]), 300))
 }
 
-// reported is an error in whose text the host has a say.
+// reported wraps an error whose text the host controls, to shorten and escape it.
 type reported struct{ error }
 
 func (r reported) Error() string { return plain.Line(clip(r.error.Error(), 500)) }
@@ -132,8 +129,7 @@ func clip(s string, n int) string {
 	return s
 }
 
-// cutShort is the error of a call that its context ended. What ran may go on
-// for a moment, so nothing is claimed about it.
+// cutShort returns the error for a call whose context ended. The command may run a little longer, so it claims nothing about the outcome.
 func cutShort(ctx context.Context, host, what string, began time.Time) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return Errorf(host, "%s: timed out after %s: %w", what, time.Since(began).Round(100*time.Millisecond), ctx.Err())
@@ -141,7 +137,7 @@ func cutShort(ctx context.Context, host, what string, began time.Time) error {
 	return Errorf(host, "%s: %w", what, ctx.Err())
 }
 
-// lost is the error of a call whose connection broke.
+// lost returns the error for a call whose connection broke.
 func lost(host, what string, cause error) error {
 	return Errorf(host, "%s: connection lost before the response (%v); the outcome is unknown, run it again: %w", what,
 		reported{cause}, unreachable{host})

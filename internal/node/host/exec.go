@@ -15,18 +15,17 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// call is one process on the host.
+// call describes one process to run on the host.
 type call struct {
 	argv   []string
-	what   string // in errors
+	what   string // its name in errors
 	secret bool
 	stdin  io.Reader
-	stdout *buffer // nil: a new one
+	stdout *buffer // if nil, a new one is used
 	stream bool    // as in Cmd
 }
 
-// exec runs a process as root and waits for its end. A process that outlives
-// its deadline is killed on the host too, by timeout(1).
+// exec runs a process as root and waits for it to exit. If it exceeds its deadline, timeout(1) kills it on the host too.
 func (h *sshHost) exec(ctx context.Context, c call) (Result, error) {
 	began := time.Now()
 	if err := ctx.Err(); err != nil {
@@ -77,8 +76,7 @@ func (h *sshHost) exec(ctx context.Context, c call) (Result, error) {
 	return res, h.verdict(c, res, err)
 }
 
-// tooMuch is why a command was ended: it, or the shell before it, said more
-// than is read.
+// tooMuch returns an error if the command or the login shell exceeded the output limit.
 func (p *process) tooMuch(host, what string, stdout, stderr *buffer) error {
 	switch {
 	case p.isNoisy():
@@ -89,7 +87,7 @@ func (p *process) tooMuch(host, what string, stdout, stderr *buffer) error {
 	return nil
 }
 
-// verdict tells a process that ended badly from a connection that was lost.
+// verdict distinguishes a failed process from a lost connection.
 func (h *sshHost) verdict(c call, res Result, err error) error {
 	if err == nil {
 		return nil
@@ -99,7 +97,7 @@ func (h *sshHost) verdict(c call, res Result, err error) error {
 		return lost(h.cfg.Name, c.what, err)
 	}
 	e := &ExitError{Host: h.cfg.Name, Args: c.argv, Code: exit.ExitStatus(), Stderr: string(res.Stderr)}
-	e.Code = cmp.Or(e.Code, 128) // ended by a signal without a number
+	e.Code = cmp.Or(e.Code, 128) // killed by an unknown signal
 	if c.secret {
 		e.Args, e.Stderr = c.argv[:1], ""
 	}
@@ -108,9 +106,8 @@ func (h *sshHost) verdict(c call, res Result, err error) error {
 
 func isExit(err error) bool { return errors.As(err, new(*ssh.ExitError)) }
 
-// script runs shell text of any length: it travels on stdin, before the input,
-// so nothing of it shows in the host's process list. The text prints its answer
-// in frames; one that fails has none.
+// script runs shell code of any length, and parses its frames. The code is sent on stdin, before the input, so it does not appear in the
+// host's process list. If it fails, no frames are returned.
 func (h *sshHost) script(ctx context.Context, what, text string, stdin io.Reader, live *talk) (Reply, error) {
 	if live == nil {
 		live = newTalk()
@@ -140,12 +137,12 @@ func (h *sshHost) script(ctx context.Context, what, text string, stdin io.Reader
 	return answer, nil
 }
 
-// evaluated is the command for a script that comes on its stdin.
+// evaluated returns the command that reads a script from stdin and runs it.
 func evaluated(text string, args []string) []string {
 	return append([]string{"sh", "-c", `eval "$(head -c ` + strconv.Itoa(len(text)) + `)"`, "sh"}, args...)
 }
 
-// talk is an answer that others look at while it comes.
+// talk is a script's output, which may be read while it arrives.
 type talk struct {
 	frames Frames
 	out    buffer
@@ -154,7 +151,7 @@ type talk struct {
 
 func newTalk() *talk { return &talk{frames: NewFrames()} }
 
-// said tells whether a line stands in a part so far.
+// said reports whether a part contains a line so far.
 func (t *talk) said(part, line string) bool {
 	return slices.Contains(strings.Split(t.frames.Partial(t.out.Bytes()).Text(part), "\n"), line)
 }
@@ -171,9 +168,9 @@ type process struct {
 
 	stdout, stderr *skipper
 	heard          *noted
-	noisy          chan struct{} // closed when the command will not begin behind the noise
+	noisy          chan struct{} // closed if the login shell prints too much before the command starts
 	noisyOnce      sync.Once
-	// Set by wait: whether the command itself was run, and what came instead.
+	// wait sets these: whether the command started and, if not, what was printed instead.
 	begun      bool
 	out, error []byte
 }
@@ -206,9 +203,8 @@ func (h *sshHost) start(ctx context.Context, what string, argv []string, stdout,
 	return p, nil
 }
 
-// feed writes the input and closes it. Only a reader that fails is an error
-// (known before the process sees the end of its input): a process need not
-// read all.
+// feed writes the input and closes it. Only a read error counts, because a process need not consume all its input. That error is recorded
+// before the process sees the end of its input.
 func (p *process) feed(in io.Reader) {
 	defer p.stdin.Close()
 	if _, err := io.WriteString(p.stdin, p.first); err != nil || in == nil {
@@ -220,7 +216,7 @@ func (p *process) feed(in io.Reader) {
 	}
 }
 
-// wait waits for the end and for all output.
+// wait waits for the process to exit, and for all its output.
 func (p *process) wait() error {
 	err := p.sess.Wait()
 	p.done()
@@ -233,8 +229,7 @@ func (p *process) wait() error {
 	return err
 }
 
-// kill ends the session. sshd passes the signal on to most users' processes,
-// and closes the pipes of all.
+// kill ends the session. sshd forwards the signal for most users, and closes the pipes in any case.
 func (p *process) kill() {
 	p.once.Do(func() {
 		p.sess.Signal(ssh.SIGTERM)
@@ -243,7 +238,7 @@ func (p *process) kill() {
 	p.sess.Close()
 }
 
-// tooNoisy is called when the shell has said more than any shell should.
+// tooNoisy is called when the login shell has exceeded its output limit.
 func (p *process) tooNoisy() { p.noisyOnce.Do(func() { close(p.noisy) }) }
 
 func (p *process) isNoisy() bool {
@@ -257,7 +252,7 @@ func (p *process) isNoisy() bool {
 
 func (p *process) done() { p.once.Do(p.conn.release) }
 
-// readErrors marks the errors of a reader, to tell them from the writer's.
+// readErrors wraps a reader's errors, to distinguish them from the writer's.
 type readErrors struct{ io.Reader }
 
 type readError struct{ error }

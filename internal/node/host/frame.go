@@ -9,25 +9,23 @@ import (
 	"strings"
 )
 
-// Frames takes apart what one run of a shell script prints. Parts begin with a
-// mark that nobody on the host can know before: it is new for every run and
-// travels on stdin. So neither what a login shell prints nor what other users
-// call their processes can pass for a part.
+// Frames splits the output of one run of a shell script into named parts. Each part starts with a random delimiter, which is new for
+// every run and sent on stdin, so nobody on the host can predict it. Neither the output of a login shell nor the names of other users'
+// processes can therefore forge a part.
 //
-// The answer is: "\n" mark " " name "\n" payload, for each part, then
-// "\n" mark "\n". A payload may hold any bytes, and lack a last newline.
+// The format is "\n" delimiter " " name "\n" payload for each part, then "\n" delimiter "\n". A payload may contain any bytes, and
+// need not end in a newline.
 type Frames struct{ mark string }
 
-// NewFrames makes the mark for one run.
+// NewFrames generates the delimiter for one run.
 func NewFrames() Frames {
 	b := make([]byte, 16)
 	rand.Read(b) // never fails
 	return Frames{"quorate-" + hex.EncodeToString(b)}
 }
 
-// Shell is the text that must stand before the script, on one line. It defines
-// `frame NAME`, which begins a part, and `frame_end`, which ends the last one;
-// without that the answer counts as cut short.
+// Shell returns the line that must precede the script. It defines `frame NAME`, which starts a part, and `frame_end`, which ends the last
+// one. Output without that counts as truncated.
 func (f Frames) Shell() string {
 	return shellHead + f.mark +
 		`; frame() { printf '\n%s %s\n' "$quorate_mark" "$1"; }; frame_end() { printf '\n%s\n' "$quorate_mark"; }` + "\n"
@@ -35,15 +33,14 @@ func (f Frames) Shell() string {
 
 const shellHead = "quorate_mark="
 
-// FramesOf are the frames of a script that begins with what Shell says: for
-// those who answer one in tests.
+// FramesOf returns the Frames of a script that starts with the result of Shell. Tests use it to fake a reply.
 func FramesOf(script []byte) (Frames, bool) {
 	rest, ok := bytes.CutPrefix(script, []byte(shellHead))
 	mark, _, ends := bytes.Cut(rest, []byte(";"))
 	return Frames{string(mark)}, ok && ends
 }
 
-// Print is the answer with these parts, given as name and payload in turn.
+// Print returns the output of a script with these parts, given as alternating names and payloads.
 func (f Frames) Print(parts ...string) []byte {
 	var b bytes.Buffer
 	for i := 0; i+1 < len(parts); i += 2 {
@@ -53,40 +50,37 @@ func (f Frames) Print(parts ...string) []byte {
 	return b.Bytes()
 }
 
-// ReplyError is an answer that cannot be relied on.
+// ReplyError means that a script's output is incomplete or malformed.
 type ReplyError struct {
 	Problem string
-	Size    int // of the answer, in bytes
+	Size    int // of the output, in bytes
 }
 
 func (e *ReplyError) Error() string { return fmt.Sprintf("%s (%d bytes)", e.Problem, e.Size) }
 
-// Reply is what a script printed, by parts.
+// Reply is a script's output, split into parts.
 type Reply struct {
 	parts map[string][]byte
 	names []string
-	noise []byte // what stood outside of all parts
+	noise []byte // output outside all parts
 }
 
-// Part is the payload of a part; false when it is not there.
+// Part returns the payload of a part, and whether the part exists.
 func (a Reply) Part(name string) ([]byte, bool) {
 	p, ok := a.parts[name]
 	return p, ok
 }
 
-// Text is the payload of a part without the white space around it; "" also
-// when it is not there.
+// Text returns the payload of a part with surrounding whitespace trimmed, or "" if the part does not exist.
 func (a Reply) Text(name string) string { return strings.TrimSpace(string(a.parts[name])) }
 
-// Names are the parts, in the order they came.
+// Names returns the names of the parts, in order.
 func (a Reply) Names() []string { return slices.Clone(a.names) }
 
-// Noise is what was printed before, between and after the parts: by a shell's
-// startup files, not by the script.
+// Noise returns the output before, between and after the parts, which comes from the shell's startup files.
 func (a Reply) Noise() []byte { return a.noise }
 
-// Parse takes a whole answer apart. A part that comes twice, a mark that is
-// none and a missing end are an *AnswerError.
+// Parse splits a script's complete output. It returns a *ReplyError for a duplicate part, an invalid delimiter or a missing end.
 func (f Frames) Parse(out []byte) (Reply, error) {
 	a, open, err := f.parse(out)
 	switch {
@@ -100,8 +94,7 @@ func (f Frames) Parse(out []byte) (Reply, error) {
 	return a, nil
 }
 
-// Partial is Parse for an answer that may go on: what there is so far, nothing
-// when it is damaged.
+// Partial is like Parse, but for output that may be incomplete. It returns the parts so far, or none if the output is malformed.
 func (f Frames) Partial(out []byte) Reply {
 	a, _, err := f.parse(out)
 	if err != nil {
@@ -110,7 +103,7 @@ func (f Frames) Partial(out []byte) Reply {
 	return a
 }
 
-// parse also says whether the last part is still open.
+// parse also reports whether the last part is still open.
 func (f Frames) parse(out []byte) (a Reply, open bool, err error) {
 	a.parts = map[string][]byte{}
 	name, mark := "", []byte("\n"+f.mark)
@@ -128,7 +121,7 @@ func (f Frames) parse(out []byte) (a Reply, open bool, err error) {
 			return a, open, nil
 		}
 		line, after, whole := bytes.Cut(rest[at+len(mark):], []byte("\n"))
-		if !whole { // the mark itself is still coming
+		if !whole { // the delimiter line is incomplete
 			add(rest[:at])
 			return a, true, nil
 		}

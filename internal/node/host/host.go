@@ -6,67 +6,58 @@ import (
 	"net"
 )
 
-// Host is a machine we can reach. Every method fails with an error that names
-// the host; "could not ask" is always an error, never an empty answer.
+// Host is a machine on which quorate can run commands. Every error names the host. An unreachable host always yields an error, never an
+// empty result.
 type Host interface {
-	// Name is the host's name in the cluster file.
+	// Name returns the host's name in the cluster file.
 	Name() string
-	// Run runs one command as root. An exit status other than zero is an
-	// *ExitError, and the Result still holds what was printed; a lost
-	// connection (ErrUnreachable) or a timeout (context.DeadlineExceeded) is
-	// any other error.
+	// Run runs one command as root. A non-zero exit status yields an *ExitError, and the Result still holds the output. A lost connection
+	// (ErrUnreachable) or a timeout (context.DeadlineExceeded) is never an *ExitError.
 	Run(context.Context, Cmd) (Result, error)
-	// ReadFile returns a file's bytes; fs.ErrNotExist when it is not there.
+	// ReadFile returns a file's content, or fs.ErrNotExist if the file does not exist.
 	ReadFile(context.Context, string) ([]byte, error)
-	// WriteFiles replaces files atomically, in one round trip: all are staged and
-	// verified before the first is renamed into place. An old file whose content
-	// differs is kept below quorate's folder for that. kept has its new place, one
-	// entry a file in their order; "" where the content is the same.
+	// WriteFiles replaces files atomically, in one round trip. All are staged and verified before the first is renamed into place. An old
+	// file with different content is backed up. kept has one entry per file, in order: the path of the backup, or "" if there is none.
 	WriteFiles(context.Context, []File) (kept []string, err error)
-	// Upload streams a large file to path (content-addressed by SHA-256,
-	// resumable, compressed on the wire); done at once when already there. The
-	// file is root's. sent counts bytes on the wire. What stood there before is
-	// not kept.
+	// Upload streams a large file to path, owned by root. It is compressed and resumable, and returns at once if path already has the
+	// right SHA-256. sent is the number of bytes transferred. An existing file is not backed up.
 	Upload(ctx context.Context, from Blob, path string) (sent int64, err error)
-	// Dial opens a connection from the host's side ("tcp" or "unix"). It has
-	// working deadlines, so gRPC and net/http clients can use it.
+	// Dial opens a "tcp" or "unix" connection from the host. The connection supports deadlines, so gRPC and net/http clients can use it.
 	Dial(ctx context.Context, network, addr string) (net.Conn, error)
-	// Close ends the connection to the host.
+	// Close closes the connection to the host.
 	Close() error
 }
 
-// Dialer is what a client needs of a Host: servers are asked from the host's side, so that no
-// port need be open towards the operator.
+// Dialer is the part of a Host that clients need. They reach servers from the host's side, so that no port has to be open to the
+// operator's machine.
 type Dialer interface {
 	Name() string
 	Dial(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// Runner is what a script needs of a Host.
+// Runner is the part of a Host that scripts need.
 type Runner interface {
 	Name() string
 	Run(context.Context, Cmd) (Result, error)
 }
 
-// Cmd is one command: an argv (never a shell string), its input and limits.
+// Cmd is one command: an argv (never a shell string), with its input and limits.
 type Cmd struct {
 	Args  []string
 	Stdin io.Reader
-	// Unit, when set, runs the command as a named transient systemd unit
-	// (quorate-<Unit>.service): if the connection breaks the unit goes on, and
-	// a second Run with the same Unit waits for the first to end before it
-	// starts its own. The context's deadline stops the unit; a cancelled one leaves it.
-	// Stdin is read to its end and stored on the host before the unit starts.
+	// Unit, if set, runs the command as the transient systemd unit quorate-<Unit>.service. The unit keeps running if the connection
+	// breaks, and another Run with the same Unit waits for it before starting its own. The context's deadline stops the unit, but
+	// cancellation does not. Stdin is read completely and stored on the host before the unit starts.
 	Unit string
 	// Secret keeps arguments and output out of errors and logs.
 	Secret bool
-	// What names the command in errors; "" means by its arguments.
+	// What names the command in errors. By default, its arguments do.
 	What string
 	// Data names the files and directories on the host that the command processes in full, and Bytes counts any other
 	// data. Each MiB adds a second to the time limit, unless the context has a deadline.
 	Data  []string
 	Bytes int64
-	// Stream is for a command that exits at the end of Stdin. It may run as long as it keeps reading. Not with Unit.
+	// Stream is for a command that exits at the end of Stdin. It may run as long as it keeps reading. It cannot be combined with Unit.
 	Stream bool
 }
 
@@ -78,10 +69,10 @@ func (c Cmd) label() string {
 	return label(c.Args, c.Secret)
 }
 
-// Result is what a command printed, complete.
+// Result holds a command's output.
 type Result struct{ Stdout, Stderr []byte }
 
-// File is a file to write. Content of a Secret file never shows in errors.
+// File is a file to write. The content of a Secret file never appears in errors.
 type File struct {
 	Path    string
 	Content []byte
@@ -90,7 +81,7 @@ type File struct {
 	Secret  bool
 }
 
-// Blob is a local file known by its digest.
+// Blob is a local file that is identified by its digest.
 type Blob struct {
 	Path   string
 	SHA256 string // hex
@@ -98,11 +89,10 @@ type Blob struct {
 	Mode   uint32
 }
 
-// ExitError is a command that ran and failed. Of a Secret command it holds the
-// program's name only.
+// ExitError means that a command ran and failed. For a Secret command, it holds only the name of the binary.
 type ExitError struct {
 	Host   string
 	Args   []string
 	Code   int
-	Stderr string // all of it; Error shows the last line
+	Stderr string // complete; Error shows only the last line
 }

@@ -16,20 +16,18 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// asking lets one question about a host key be asked at a time, and one line
-// be written at a time.
+// asking serializes prompts about host keys, and writes to known_hosts.
 var asking sync.Mutex
 
-// hostKeys checks host keys against known_hosts, strictly: an unknown key needs
-// a yes, a changed one is never taken.
+// hostKeys verifies host keys strictly against known_hosts. An unknown key needs confirmation, and a changed key is always rejected.
 type hostKeys struct {
 	cfg  Config
 	file string
-	// pause stops the connect timeout while a person thinks.
+	// pause and resume suspend the connect timeout while the user is prompted.
 	pause, resume func()
 }
 
-// usualKnown is where ssh records host keys unless it is told otherwise.
+// usualKnown is ssh's default known_hosts file.
 const usualKnown = "~/.ssh/known_hosts"
 
 func newHostKeys(c Config, pause, resume func()) (*hostKeys, error) {
@@ -41,7 +39,7 @@ func newHostKeys(c Config, pause, resume func()) (*hostKeys, error) {
 	return &hostKeys{cfg: c, file: file, pause: pause, resume: resume}, nil
 }
 
-// read parses the files as they are now: others may have added to them.
+// read parses the files' current content, because other processes may have added to them.
 func (k *hostKeys) read() (known, error) {
 	var files []string
 	all := []string{k.file}
@@ -63,9 +61,8 @@ func (k *hostKeys) read() (known, error) {
 	return db, nil
 }
 
-// algorithms are those that the server is asked for, so that it shows a key we can
-// compare: a certificate where an authority is known for the host, else a key of the kinds
-// that are known.
+// algorithms returns the host key algorithms to request, so that the server presents a key that can be verified: a certificate if a CA is
+// known for the host, and otherwise a key of a known type.
 func (k *hostKeys) algorithms(addr string) ([]string, error) {
 	db, err := k.read()
 	if err != nil {
@@ -105,7 +102,7 @@ func (k *hostKeys) check(addr string, remote net.Addr, key ssh.PublicKey) error 
 	defer k.resume()
 	asking.Lock()
 	defer asking.Unlock()
-	// Another host behind the same address may have been answered meanwhile.
+	// In the meantime, the key may have been accepted for another host at the same address.
 	if err = k.lookup(addr, remote, key); !errors.As(err, &bad) || len(bad.Want) > 0 {
 		return err
 	}
@@ -129,7 +126,7 @@ func (k *hostKeys) check(addr string, remote net.Addr, key ssh.PublicKey) error 
 	return k.record(addr, key)
 }
 
-// errHostKey marks refusals by us, which no retry mends.
+// errHostKey marks a rejected host key, which no retry can fix.
 var errHostKey = errors.New("host key not trusted")
 
 func (k *hostKeys) lookup(addr string, remote net.Addr, key ssh.PublicKey) error {

@@ -12,10 +12,10 @@ import (
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// maxKeyFile is the size of the largest private key that is read, in bytes.
+// maxKeyFile is the size limit of a key file, in bytes.
 const maxKeyFile = 256 << 10
 
-// keyFile reads a private key; of an encrypted one, and of a public half, the agent has it.
+// keyFile reads a private key. If the file is encrypted or holds a public key, it uses the matching key in the agent.
 func keyFile(name string, fromAgent []ssh.Signer) (ssh.Signer, error) {
 	p, err := expand(name)
 	if err != nil {
@@ -28,7 +28,7 @@ func keyFile(name string, fromAgent []ssh.Signer) (ssh.Signer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("ssh.keyFile: %w", err)
 	}
-	b = bytes.ReplaceAll(localfile.Text(b), []byte("\r"), []byte("\n")) // of Windows, and of what copies from there
+	b = bytes.ReplaceAll(localfile.Text(b), []byte("\r"), []byte("\n")) // Windows line endings
 	signer, err := ssh.ParsePrivateKey(b)
 	if err == nil {
 		return signer, nil

@@ -16,10 +16,10 @@ import (
 	"golang.org/x/crypto/ssh/knownhosts"
 )
 
-// known are the lines of known_hosts files.
+// known holds the entries of known_hosts files.
 type known struct {
 	*lib.HostKeyDB
-	names map[string]string // of files that were read as copies
+	names map[string]string // maps temporary copies to the original files
 }
 
 // lastKnown is the last result of readKnown. Every host looks up its key twice, and the files have a line for every host.
@@ -51,8 +51,8 @@ func readKnown(files []string) (known, error) {
 	return lastKnown.known, nil
 }
 
-// parseKnown parses known_hosts files. Lines of no use are left out, as ssh does: entries
-// of SSH 1, two that have run together. The library refuses the whole file for one.
+// parseKnown parses known_hosts files. Like ssh, it skips unusable lines, such as SSH 1 entries or two entries on one line. The library
+// would reject the whole file.
 func parseKnown(files []string) (known, error) {
 	db, err := lib.NewDB(files...)
 	if err == nil {
@@ -80,7 +80,7 @@ func parseKnown(files []string) (known, error) {
 	return k, err
 }
 
-// useful is the text with its unreadable lines empty, so that all others keep their numbers.
+// useful blanks out invalid lines, so that the others keep their line numbers.
 func useful(text []byte) []byte {
 	var out bytes.Buffer
 	lines := bufio.NewScanner(bytes.NewReader(text))
@@ -102,8 +102,7 @@ func useful(text []byte) []byte {
 	return out.Bytes()
 }
 
-// plain are the keys that are a host's own: those of authorities say nothing of one that
-// shows no certificate.
+// plain filters out the keys of CAs, which are irrelevant to a host that presents no certificate.
 func (k known) plain(addr string, keys []knownhosts.KnownKey) (out []knownhosts.KnownKey) {
 	for _, key := range keys {
 		if slices.ContainsFunc(k.HostKeys(addr), func(p lib.PublicKey) bool {

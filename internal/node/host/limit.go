@@ -27,7 +27,7 @@ type limit struct {
 	end     time.Time
 	timer   *time.Timer
 	err     error
-	command string // the one that runs now
+	command string // the command that is running
 }
 
 type limitKey struct{}
@@ -82,7 +82,7 @@ func (l *limit) extend(d time.Duration) time.Time {
 	return l.end
 }
 
-// limitOf returns nil if there is no limit, or if ctx has outlived it (context.WithoutCancel).
+// limitOf returns the limit of ctx, or nil if it has none or has outlived it (context.WithoutCancel).
 func limitOf(ctx context.Context) *limit {
 	if l, ok := ctx.Value(limitKey{}).(*limit); ok && l.Err() == nil {
 		return l
@@ -97,7 +97,7 @@ func Progressed(ctx context.Context) {
 	}
 }
 
-// Running names the command that is running under a context from WithLimit; "" if there is none.
+// Running returns the name of the command that is running under a context from WithLimit, or "" if there is none.
 func Running(ctx context.Context) string {
 	l := limitOf(ctx)
 	if l == nil {
@@ -161,7 +161,7 @@ func (p progressing) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// size is the number of bytes in files and directories. What cannot be measured counts as empty.
+// size returns the total size of files and directories, in bytes. What cannot be measured counts as empty.
 func (h *sshHost) size(ctx context.Context, paths []string) int64 {
 	if len(paths) == 0 {
 		return 0

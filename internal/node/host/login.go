@@ -10,13 +10,12 @@ import (
 	"strings"
 )
 
-// refusal is an error of a user who may not log in.
+// refusal is an error that means that the user may not log in.
 type refusal struct{ error }
 
 func (r refusal) Unwrap() error { return r.error }
 
-// login connects as the user of c. Where root is refused, it connects as the user that
-// ssh's configuration names for the host.
+// login connects as the user in c. If root is refused, it tries the user that the SSH configuration specifies for the host.
 func login(ctx context.Context, c Config) (*conn, error) {
 	n, err := connect(ctx, c)
 	if c.own.user == "" {
@@ -43,10 +42,10 @@ func login(ctx context.Context, c Config) (*conn, error) {
 	return n, other
 }
 
-// sendsAway is what images of clouds answer to whatever root runs.
+// sendsAway matches the message with which cloud images respond to any command from root.
 var sendsAway = regexp.MustCompile(`[Pp]lease login as the user "?([\w.-]+)"?`)
 
-// sentTo is the user whom a host wants instead of root, "" when it does not say so.
+// sentTo returns the user that a host's output suggests instead of root, or "".
 func sentTo(said []byte) string {
 	if m := sendsAway.FindSubmatch(said[:min(len(said), maxNoise)]); m != nil {
 		return string(m[1])
@@ -54,13 +53,13 @@ func sentTo(said []byte) string {
 	return ""
 }
 
-// notRoot is the error of a host that lets another user in.
+// notRoot returns the error for a host that demands another user.
 func (c Config) notRoot(user string) error {
 	return &Error{Host: c.Name,
 		Err: refusal{fmt.Errorf("it does not let %s run commands and asks for the user %s: set ssh.user: %s", c.User, user, user)}}
 }
 
-// takesCommands tries whether the user may run any: some hosts only tell root to be another.
+// takesCommands checks that the user may run commands. Some hosts let root log in only to say which user to use instead.
 func (c *conn) takesCommands(ctx context.Context) error {
 	s, err := c.session(ctx)
 	if err != nil {

@@ -6,13 +6,12 @@ import (
 	"sync/atomic"
 )
 
-// netConn gives a stream what net.Conn wants of it: deadlines, which SSH
-// channels lack, and addresses. The near end is a net.Pipe; two copiers join
-// its far end with the stream.
+// netConn adapts a stream to net.Conn by adding addresses and deadlines, which SSH channels lack. It is one end of a net.Pipe, and two
+// goroutines copy between the other end and the stream.
 type netConn struct {
 	net.Conn
 	addr  hostAddr
-	cause atomic.Pointer[readError] // why the stream ended, if not by its end
+	cause atomic.Pointer[readError] // why the stream ended, unless it was EOF
 }
 
 func newNetConn(stream io.ReadWriteCloser, network, addr string) net.Conn {

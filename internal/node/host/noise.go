@@ -12,21 +12,21 @@ import (
 	"quorate.dev/quorate/internal/util/plain"
 )
 
-// quiet is what to do about a shell that prints something.
+// quiet is the advice for a login shell that prints something.
 const quiet = "make sure its .bashrc, profile and sshrc print nothing when there is no terminal"
 
-// ShellNoise says that a host's shell prints something of its own when a
-// command is run over SSH. It is skipped, but it can break other programs.
+// ShellNoise reports that a host's login shell prints something when a command is run over SSH. quorate skips that output, but it can
+// break other tools.
 type ShellNoise struct {
 	Host string
-	Text string // its beginning, fit for a terminal
+	Text string // the start of the output, escaped for a terminal
 }
 
 func (n ShellNoise) String() string {
 	return fmt.Sprintf("%s: its shell prints something before or after each command (%q): "+quiet, n.Host, n.Text)
 }
 
-// Noise is what the host's shell was found to print, in any command so far.
+// Noise returns what the host's login shell has printed in any command so far, and whether it has printed anything.
 func Noise(h Host) (ShellNoise, bool) {
 	if n, ok := h.(interface{ noise() (ShellNoise, bool) }); ok {
 		return n.noise()
@@ -34,10 +34,10 @@ func Noise(h Host) (ShellNoise, bool) {
 	return ShellNoise{}, false
 }
 
-// maxNoise is how much of it is remembered, in bytes.
+// maxNoise is how many bytes of the login shell's output are retained.
 const maxNoise = 200
 
-// noted keeps the first noise of a host.
+// noted retains the first output of a host's login shell.
 type noted struct {
 	mu   sync.Mutex
 	text string
@@ -55,7 +55,7 @@ func (n *noted) add(noise []byte) {
 	}
 }
 
-// endless is the error of a command that never began behind the noise.
+// endless returns the error for a command that never started because the login shell kept printing.
 func endless(host, what string) error {
 	return Errorf(host, "%s: its shell printed more than %d KiB before the command started, so it was stopped: "+quiet, what, maxWaiting>>10)
 }
@@ -68,12 +68,12 @@ func (h *sshHost) noise() (ShellNoise, bool) {
 	return ShellNoise{h.cfg.Name, h.heard.text}, h.heard.text != ""
 }
 
-// begin sets the environment, prints a mark on both outputs and becomes the
-// command: what came before was the login shell's. Root runs it, whoever logged in.
-// Hardened hosts have a umask with which services of other users would find no program.
+// begin is a script that sets the environment, prints a marker on stdout and stderr, and execs the command. Output before the marker is
+// the login shell's. It always runs as root. It resets the umask, because that of a hardened host would make binaries inaccessible to
+// services that run as other users.
 const begin = `umask 022; export LC_ALL=C PATH="$1"; shift; printf '%s\n' "$0"; printf '%s\n' "$0" >&2; exec "$@"`
 
-// marked is argv with a mark before its output, and with that search path.
+// marked wraps argv in the begin script with the given PATH, and returns the marker.
 func marked(argv []string, path string) (with []string, mark string) {
 	b := make([]byte, 8)
 	rand.Read(b) // never fails
@@ -81,18 +81,17 @@ func marked(argv []string, path string) (with []string, mark string) {
 	return append([]string{"sh", "-c", begin, mark, path}, argv...), mark
 }
 
-// maxWaiting is how much is read before the mark. A shell that prints more than
-// this will not run anything.
+// maxWaiting limits the output before the marker. A shell that prints more is assumed never to run the command.
 const maxWaiting = 256 << 10
 
-// skipper passes on what comes after the mark.
+// skipper is a writer that forwards only what follows the marker.
 type skipper struct {
 	to   io.Writer
-	mark []byte // with its line break
-	over func() // called once, when more than maxWaiting came before the mark
+	mark []byte // including its line break
+	over func() // called once, if more than maxWaiting bytes precede the marker
 
 	mu      sync.Mutex
-	waiting []byte // came so far, before the mark
+	waiting []byte // the output before the marker
 	begun   bool
 	full    bool
 }
@@ -101,7 +100,7 @@ func newSkipper(to io.Writer, mark string, over func()) *skipper {
 	return &skipper{to: to, mark: []byte(mark + "\n"), over: over}
 }
 
-// Write takes all of p, unless the writer behind does not.
+// Write buffers p until the marker has arrived, and forwards it from then on.
 func (s *skipper) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -109,9 +108,9 @@ func (s *skipper) Write(p []byte) (int, error) {
 		return s.to.Write(p)
 	}
 	if s.full {
-		return 0, errEnough // so that nobody reads on
+		return 0, errEnough // makes the reader stop
 	}
-	from := max(0, len(s.waiting)-len(s.mark)) // what was there has no mark, but may have its beginning
+	from := max(0, len(s.waiting)-len(s.mark)) // the marker may have started in the previous write
 	s.waiting = append(s.waiting, p...)
 	at := bytes.Index(s.waiting[from:], s.mark)
 	if at < 0 {
@@ -133,11 +132,11 @@ func (s *skipper) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// errEnough ends the reading of an answer that was given up.
+// errEnough stops the reading of output that has exceeded its limit.
 var errEnough = errors.New("the command was stopped")
 
-// end is called when nothing more comes: noise is what stood before the mark.
-// Without a mark the command did not run; what was printed then says why.
+// end is called after the last write, and returns the output before the marker as noise. If there was no marker, the command did not run,
+// and instead holds the output that explains why.
 func (s *skipper) end() (noise, instead []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -6,38 +6,32 @@ import (
 	"time"
 )
 
-// How long a TCP connection is waited for. The kernel of a host answers a SYN at
-// once, however busy the host is, so that only a lost packet or a long way costs
-// time. Linux sends a SYN again after 1 s and after 3 s (RFC 6298, section 2;
-// tcp(7), tcp_syn_retries): dialTimeout leaves room for three of them. quietAfter
-// leaves room for two, and is enough where a round trip takes 0.6 s (a satellite)
-// and the first SYN is lost.
+// Timeouts for TCP connections. A host's kernel responds to a SYN at once however busy the host is, so only packet loss and distance cost
+// time. Linux retransmits a SYN after 1 s and 3 s (RFC 6298, section 2; tcp(7), tcp_syn_retries). dialTimeout allows three SYNs.
+// quietAfter allows two, which is enough for a round trip of 0.6 s (a satellite link) with the first SYN lost.
 const (
 	dialTimeout = 5 * time.Second
 	quietAfter  = 2 * time.Second
 	quickAnswer = 200 * time.Millisecond
 )
 
-// A kernel answers for a machine whose programs hang. While a server is silent at
-// the login, it is waited for as much longer than the slowest of the others took,
-// but not less than minSilence.
+// Timeouts for logins. The kernel accepts connections even if the host's processes hang. A server that sends nothing during login gets
+// silenceFactor times as long as the slowest other login took, but at least minSilence.
 const (
 	silenceFactor = 20
 	minSilence    = 6 * time.Second
 	silenceTick   = 200 * time.Millisecond
 )
 
-// Pace is shared by hosts that are dialled side by side over the same way (none,
-// or the same jump host). Once one of them has answered quickly, the others are
-// waited for 2 s instead of 5: the way is not what makes them silent. Where all
-// are far away, each has the whole DialTimeout. The same holds for logins, by
-// the slowest so far.
+// Pace is shared by hosts that are dialed concurrently over the same route: directly, or through the same jump host. Once one of them has
+// responded quickly, the others get 2 s instead of 5, because the route cannot be the cause of their delay. If all are far away, each
+// gets the full DialTimeout. Logins are limited similarly, based on the slowest so far.
 type Pace struct {
-	quickest atomic.Int64 // of all connects, in nanoseconds; 0: none yet
-	slowest  atomic.Int64 // of all logins
+	quickest atomic.Int64 // the fastest connect, in nanoseconds; 0 if there was none
+	slowest  atomic.Int64 // the slowest login, likewise
 }
 
-// loggedIn notes how long a login took.
+// loggedIn records how long a login took.
 func (p *Pace) loggedIn(d time.Duration) {
 	if p == nil {
 		return
@@ -50,8 +44,8 @@ func (p *Pace) loggedIn(d time.Duration) {
 	}
 }
 
-// attentive ends a login at which the server has been silent for too long, by
-// what others took. Heard is when it said something last.
+// attentive returns a context that is canceled if the server sends nothing for too long during login, compared with other hosts. heard
+// returns when it last sent data.
 func (p *Pace) attentive(ctx context.Context, heard func() time.Time) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	if p == nil {
@@ -75,7 +69,7 @@ func (p *Pace) attentive(ctx context.Context, heard func() time.Time) (context.C
 	return ctx, cancel
 }
 
-// took notes how long a connect took.
+// took records how long a connect took.
 func (p *Pace) took(d time.Duration) {
 	if p == nil {
 		return
@@ -88,8 +82,7 @@ func (p *Pace) took(d time.Duration) {
 	}
 }
 
-// limit ends a dial that takes longer than limit, or longer than quietAfter
-// while others have answered quickly.
+// limit returns a context for a dial that ends after limit, or after quietAfter if another host has responded quickly.
 func (p *Pace) limit(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	if p == nil {

@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// byCommand is a connection over the stdin and stdout of a command on this machine, as
-// ssh makes it for ProxyCommand and ProxyJump.
+// byCommand returns a connection over the stdin and stdout of a local command, as ssh does for ProxyCommand and ProxyJump.
 func byCommand(c Config, name string, args ...string) (net.Conn, error) {
 	cmd := exec.Command(name, args...)
 	p := &piped{cmd: cmd, said: &buffer{most: maxStderr}, ended: make(chan struct{})}
@@ -38,7 +37,7 @@ func byCommand(c Config, name string, args ...string) (net.Conn, error) {
 	return newNetConn(p, "tcp", c.addr()), nil
 }
 
-// piped is such a command.
+// piped is a stream over the stdin and stdout of a local command.
 type piped struct {
 	io.WriteCloser // its stdin
 	out            *io.PipeReader
@@ -50,7 +49,7 @@ type piped struct {
 
 func (p *piped) Read(b []byte) (int, error) { return p.out.Read(b) }
 
-// Close ends it, as ssh does: its input first.
+// Close closes the command's input, as ssh does, and kills it if it has not exited after a second.
 func (p *piped) Close() error {
 	p.once.Do(func() {
 		p.WriteCloser.Close()

@@ -40,7 +40,7 @@ func dialProxyJump(ctx context.Context, c Config) (net.Conn, error) {
 	return jumped{raw, leave}, nil
 }
 
-// jumpArgs are the arguments with which ssh logs in to the last host of a ProxyJump, without any prompt.
+// jumpArgs returns the arguments with which ssh logs in to the last host of a ProxyJump, without any prompt.
 func jumpArgs(jump string, options ...string) []string {
 	args := []string{"-o", "BatchMode=yes"}
 	home, _ := os.UserHomeDir()

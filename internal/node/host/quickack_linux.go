@@ -7,10 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// quickAck has Linux acknowledge what it received at once. sshd writes several
-// small packets after each other and leaves Nagle's algorithm on until the first
-// command, so that a delayed acknowledgement (tcp(7), TCP_QUICKACK) costs every
-// login 40 ms. The option does not last: it is set again after each read.
+// quickAck returns a function that makes Linux acknowledge received data at once. sshd writes several small packets in a row and leaves
+// Nagle's algorithm on until the first command, so delayed ACKs (tcp(7), TCP_QUICKACK) cost every login 40 ms. The option is not
+// permanent, so call the function after each read.
 func quickAck(c net.Conn) func() {
 	sc, ok := c.(syscall.Conn)
 	if !ok { // through a jump host

@@ -6,7 +6,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// quote makes one word of a POSIX shell out of any text without NUL bytes.
+// quote quotes any text without NUL bytes as one word for a POSIX shell.
 func quote(s string) string {
 	if s != "" && strings.IndexFunc(s, special) < 0 {
 		return s
@@ -14,8 +14,8 @@ func quote(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// special tells whether a rune needs quotes. A leading "=" or "~" and the like
-// are special to some shells, so only what is plain everywhere is let through.
+// special reports whether a rune needs quotes. Some shells treat a leading "=" or "~" specially, so only runes that are safe in all of
+// them go unquoted.
 func special(r rune) bool {
 	switch {
 	case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9':
@@ -24,8 +24,8 @@ func special(r rune) bool {
 	return !strings.ContainsRune("-_./:,@+", r)
 }
 
-// Quote is quote, for commands that are shown to the user.
+// Quote quotes s as one shell word, for commands that are shown to the user.
 func Quote(s string) string { return quote(s) }
 
-// quoteAll makes one shell command out of an argv.
+// quoteAll turns an argv into one shell command.
 func quoteAll(args []string) string { return strings.Join(lists.Map(args, quote), " ") }

@@ -52,8 +52,7 @@ func (h *sshHost) ReadFile(ctx context.Context, path string) ([]byte, error) {
 	return nil, exit
 }
 
-// isAbsent finds cat's own errno, in the C locale, among what others say: any
-// other failure is not "absent".
+// isAbsent reports whether stderr contains cat's message for ENOENT, in the C locale. No other failure means that the file is absent.
 func isAbsent(stderr string) bool {
 	for line := range strings.Lines(stderr) {
 		if line = strings.TrimSpace(line); strings.HasPrefix(line, "cat: ") && strings.HasSuffix(line, ": No such file or directory") {

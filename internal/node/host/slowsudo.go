@@ -6,15 +6,14 @@ import (
 	"time"
 )
 
-// ErrSlowSudo is in the error of a command whose time ran out on a host where sudo alone
-// takes seconds.
+// ErrSlowSudo is wrapped by the error of a command that timed out on a host where sudo alone takes seconds.
 var ErrSlowSudo = errors.New("sudo is slow on this host, which happens when it cannot resolve the host's own name: " +
 	"check that the name is in /etc/hosts")
 
-// slowSudo is less than a resolver waits for one answer.
+// slowSudo is the threshold for ErrSlowSudo. It is less than the resolver's timeout for one query.
 const slowSudo = 3 * time.Second
 
-// stopwatch times something that others ask about meanwhile.
+// stopwatch times an operation, and may be read while it runs.
 type stopwatch struct {
 	mu           sync.Mutex
 	begun, ended time.Time
@@ -32,7 +31,7 @@ func (s *stopwatch) stop() {
 	s.ended = time.Now()
 }
 
-// took is how long it has taken so far.
+// took returns the elapsed time so far.
 func (s *stopwatch) took() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()

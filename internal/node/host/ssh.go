@@ -10,7 +10,7 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// New is a host that is connected to at its first use.
+// New returns a Host that connects over SSH on first use.
 func New(c Config) Host {
 	h := &sshHost{cfg: c.withDefaults(), given: c, lock: make(chan struct{}, 1), writes: make(chan struct{}, 1)}
 	h.life, h.end = context.WithCancel(context.Background())
@@ -21,22 +21,22 @@ func New(c Config) Host {
 // connection is replaced at the next call.
 type sshHost struct {
 	cfg    Config
-	given  Config          // as New was given it
-	full   *Config         // with what ssh's configuration adds, once that was asked; guarded like cur
-	life   context.Context // ends with Close
+	given  Config          // as passed to New
+	full   *Config         // with the user's SSH configuration, once that was read; guarded like cur
+	life   context.Context // canceled by Close
 	end    context.CancelFunc
-	lock   chan struct{} // one token guards cur, so that waiting obeys a context
+	lock   chan struct{} // a mutex for cur; a channel, so that waiting can be canceled
 	cur    *conn
-	failed failure       // of the last attempt to connect; guarded like cur
-	writes chan struct{} // one WriteFiles at a time
+	failed failure       // the last failed connection attempt; guarded like cur
+	writes chan struct{} // serializes WriteFiles
 	heard  noted
-	sudo   stopwatch // of the last trySudo
+	sudo   stopwatch // times the last trySudo
 }
 
-// Name is the host's name in the cluster file.
+// Name returns the host's name in the cluster file.
 func (h *sshHost) Name() string { return h.cfg.Name }
 
-// Close ends the connection; the Host cannot be used again.
+// Close closes the connection. The Host cannot be used afterwards.
 func (h *sshHost) Close() error {
 	h.end()
 	h.lock <- struct{}{}
@@ -48,22 +48,22 @@ func (h *sshHost) Close() error {
 	return nil
 }
 
-// failure is an attempt to connect that failed.
+// failure is a failed connection attempt.
 type failure struct {
 	err error
 	at  time.Time
 }
 
-// Warm begins to connect to a host, for who is about to ask it something. What
-// fails then is told to those who ask meanwhile.
+// Warm starts connecting to a host in the background, for a caller that is about to use it. Calls that wait for that attempt get its
+// error.
 func Warm(ctx context.Context, h Host) {
 	if s, ok := h.(*sshHost); ok {
 		go s.get(ctx)
 	}
 }
 
-// get returns the living connection, or makes one. Who waited while an attempt
-// failed has its error: another would cost the same time again.
+// get returns the current connection, or establishes one. A caller that was waiting while an attempt failed gets that error, because
+// another attempt would take as long again.
 func (h *sshHost) get(ctx context.Context) (*conn, error) {
 	begun := time.Now()
 	select {
@@ -83,7 +83,7 @@ func (h *sshHost) get(ctx context.Context) (*conn, error) {
 	}
 	c, err := h.establish(ctx)
 	if err != nil {
-		if ctx.Err() == nil { // else it is no failure but ours
+		if ctx.Err() == nil { // a cancellation says nothing about the host
 			h.failed = failure{err, time.Now()}
 		}
 		return nil, err
@@ -92,7 +92,7 @@ func (h *sshHost) get(ctx context.Context) (*conn, error) {
 	return c, nil
 }
 
-// establish connects, and sees that commands can be run as root.
+// establish connects, and verifies that commands can run as root.
 func (h *sshHost) establish(ctx context.Context) (*conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -118,8 +118,8 @@ func (h *sshHost) establish(ctx context.Context) (*conn, error) {
 	return c, nil
 }
 
-// session opens a session, once more over a new connection when the one we had
-// turns out to be broken. Nothing has run by then, so this repeats nothing.
+// session opens a session. If the connection turns out to be broken, it retries once on a new one. Nothing has run by then, so no command
+// is repeated.
 func (h *sshHost) session(ctx context.Context) (*ssh.Session, *conn, error) {
 	for again := false; ; again = true {
 		c, err := h.get(ctx)
@@ -143,15 +143,13 @@ func (h *sshHost) session(ctx context.Context) (*ssh.Session, *conn, error) {
 	}
 }
 
-// skipTo reads stdin up to a marker line, byte by byte as POSIX asks of read,
-// then runs the rest. sudo takes the password from stdin only when it wants
-// one; this way the command never sees it.
+// skipTo is a script that discards stdin up to a marker line, then execs its arguments. POSIX requires read to consume nothing beyond the
+// line. sudo reads the password from stdin only if it needs one, so this ensures that the command never sees it.
 const skipTo = `m=$1; shift; while IFS= read -r l && [ "$l" != "$m" ]; do :; done; exec "$@"`
 
 const marker = "--quorate: input follows--"
 
-// asRoot makes the remote shell's command for an argv, and what must come
-// first on its stdin.
+// asRoot returns the remote shell command that runs argv as root, and the text that must precede its input.
 func (c *conn) asRoot(argv []string) (command, first string, err error) {
 	switch {
 	case !c.cfg.sudo():
@@ -172,8 +170,7 @@ func (c *conn) asRoot(argv []string) (command, first string, err error) {
 	return command, first, nil
 }
 
-// trySudo makes sure of root once a connection, so that a wrong password is
-// tried once and no command is fed to sudo's prompt.
+// trySudo verifies sudo once per connection, so that a wrong password is tried only once and no command's input is fed to sudo's prompt.
 func (c *conn) trySudo(ctx context.Context) error {
 	command, first, err := c.asRoot([]string{"true"})
 	if err != nil {
@@ -186,7 +183,7 @@ func (c *conn) trySudo(ctx context.Context) error {
 	}
 	defer c.release()
 	defer s.Close()
-	// Only the password: at a wrong one sudo meets the end of the input.
+	// Send only the password. If it is wrong, sudo then reads EOF.
 	s.Stdin = io.Reader(strings.NewReader(strings.SplitAfter(first, "\n")[0]))
 	out := &buffer{most: maxStderr, full: make(chan struct{})}
 	s.Stdout, s.Stderr = out, out
@@ -206,7 +203,7 @@ func (c *conn) trySudo(ctx context.Context) error {
 	case strings.Contains(string(out.Bytes()), "must have a tty"):
 		return Errorf(c.cfg.Name, "user %s cannot become root because sudo requires a terminal: put %q into /etc/sudoers.d/quorate there",
 			c.cfg.User, "Defaults:"+c.cfg.User+" !requiretty")
-	case exit.ExitStatus() == 127: // of a shell that finds no such command
+	case exit.ExitStatus() == 127: // command not found
 		return Errorf(c.cfg.Name, "user %s cannot become root: %s: install sudo there, or set ssh.user: root", c.cfg.User,
 			lastLine(string(out.Bytes())))
 	case c.cfg.SudoPasswordFile == "":

@@ -17,19 +17,18 @@ import (
 	"time"
 )
 
-// asked is what a person's own configuration of ssh says of a host. What the cluster
-// file says counts before all of it.
+// asked holds the settings for a host from the user's SSH configuration. The cluster file takes precedence over all of them.
 type asked struct {
-	user      string   // tried where root is refused: quorate is root unless it is told otherwise
+	user      string   // User; tried only if root is refused
 	keys      []string // IdentityFile
 	certs     []string // CertificateFile
-	agent     string   // IdentityAgent: a socket, beside that of SSH_AUTH_SOCK
+	agent     string   // IdentityAgent; used in addition to SSH_AUTH_SOCK
 	known     []string // UserKnownHostsFile
 	alias     string   // HostKeyAlias
 	command   string   // ProxyCommand
 	jump      string   // ProxyJump
 	acceptNew bool     // StrictHostKeyChecking accept-new
-	said      []string // those of them that errors name, as they stand there
+	said      []string // the settings to mention in errors, in ssh_config syntax
 }
 
 // proxied reports whether the connection goes through a command on this machine.
@@ -38,11 +37,11 @@ func (a asked) proxied() bool { return a.command != "" || a.jump != "" }
 // sshSlots limits how many `ssh -G` run at once, so that hundreds of hosts do not use up each other's time limit or open files.
 var sshSlots = make(chan struct{}, 32)
 
-// maxAsk is how long ssh may think: a configuration can run programs (Match exec).
+// maxAsk is the time limit of `ssh -G`, which may run commands (Match exec).
 const maxAsk = 5 * time.Second
 
-// fallback is read after the person's own configuration: it tells what is set there
-// from ssh's defaults, the local user's name before all.
+// fallback is read after the user's configuration. It replaces ssh's defaults, especially the local user's name, with values that can be
+// distinguished from explicit settings.
 const fallback = `Host *
 Include /etc/ssh/ssh_config
 Host *
@@ -51,9 +50,8 @@ IdentityFile none
 UserKnownHostsFile none
 `
 
-// configured fills what c leaves open with what `ssh -G` says of the host: by its name in
-// the cluster file where that is an alias of its address, else by the address. Without ssh
-// it is c.
+// configured fills in the unset fields of c from `ssh -G`. It looks the host up by its name in the cluster file if that is an alias for
+// its address, and otherwise by its address. If ssh is not installed, it returns c unchanged.
 func configured(ctx context.Context, c Config) Config {
 	program, err := exec.LookPath("ssh")
 	if err != nil {
@@ -64,7 +62,7 @@ func configured(ctx context.Context, c Config) Config {
 		return c
 	}
 	names := []string{c.Address}
-	if _, err := os.Stat(own); err == nil && c.Name != "" && c.Name != c.Address && !c.via { // only there are aliases
+	if _, err := os.Stat(own); err == nil && c.Name != "" && c.Name != c.Address && !c.via { // only that file has aliases
 		names = []string{c.Name, c.Address}
 	}
 	for _, name := range names {
@@ -113,7 +111,7 @@ func askSSH(ctx context.Context, program, own, name string, options ...string) (
 	return set, string(said.Bytes()), nil
 }
 
-// ownConfig is where people have it.
+// ownConfig is the path of the user's SSH configuration.
 const ownConfig = "~/.ssh/config"
 
 // stdinConfig is where ssh reads the text that includes ownConfig and fallback.
@@ -165,12 +163,12 @@ func (c Config) with(set settings) Config {
 		c.own.command = note("ProxyCommand", command)
 	}
 	if c.own.proxied() {
-		c.Pace = nil // which is that of others
+		c.Pace = nil // the other hosts use a different route
 	}
 	return c
 }
 
-// tokens replaces what ssh does in commands and names of files (ssh_config(5), TOKENS).
+// tokens expands the tokens that ssh allows in commands and file names (ssh_config(5), TOKENS).
 func (c Config) tokens(s string) string {
 	home, _ := os.UserHomeDir()
 	local, name := "", ""
@@ -183,7 +181,7 @@ func (c Config) tokens(s string) string {
 		"%d", home, "%u", local, "%l", name, "%L", short, "%i", strconv.Itoa(os.Getuid()), "%k", cmp.Or(c.own.alias, c.Address)).Replace(s)
 }
 
-// local is a file that the configuration names.
+// local expands a file name from the SSH configuration.
 func (c Config) local(name string) (string, error) {
 	if strings.Contains(name, "${") {
 		name = os.Expand(name, os.Getenv)
@@ -191,7 +189,7 @@ func (c Config) local(name string) (string, error) {
 	return expand(c.tokens(name))
 }
 
-// shown is the address under which the host's key is known.
+// shown returns the address under which the host's key is recorded in known_hosts.
 func (c Config) shown() string {
 	if c.own.alias != "" {
 		return net.JoinHostPort(c.own.alias, "22")
@@ -199,7 +197,7 @@ func (c Config) shown() string {
 	return c.addr()
 }
 
-// hint names in an error what came from ssh's configuration, and not from the cluster file.
+// hint adds to an error the settings that came from the SSH configuration rather than the cluster file.
 func (c Config) hint(err error) error {
 	e, is := err.(*Error)
 	if !is || len(c.own.said) == 0 {

@@ -29,8 +29,8 @@ func (h *sshHost) runUnit(ctx context.Context, c Cmd) (Result, error) {
 	if end, ok := ctx.Deadline(); ok {
 		limit = max(1, int(time.Until(end).Seconds())+1)
 	}
-	// The command is shell text in a file: no quoting by systemd, no limit on
-	// its length, nothing of it in the unit's properties.
+	// The command is stored as a script in a file. That avoids systemd's quoting and any length limit, and keeps it out of the unit's
+	// properties.
 	command := `: >"$1/began"; cd /; exec <"$1/in" >"$1/out" 2>"$1/err"; exec env LC_ALL=C HOME=/root PATH=` +
 		quoteAll(append([]string{h.cfg.test.path}, c.Args...)) + "\n"
 	input, given := io.Reader(strings.NewReader(command)), "no"
@@ -40,8 +40,7 @@ func (h *sshHost) runUnit(ctx context.Context, c Cmd) (Result, error) {
 	text := "set -- " + quoteAll([]string{unit, h.cfg.test.root + folders.Run, strconv.Itoa(limit), strconv.Itoa(len(command)), given}) +
 		"\n" + Safe + unitScript
 	live := newTalk()
-	// Past the deadline this session is left to end by itself: what it waits
-	// for is stopped below.
+	// After the deadline, this session is left to end by itself, because the unit that it waits for is stopped below.
 	answer, err := h.script(ctx, what, text, input, live)
 	var exit *ExitError
 	switch {
@@ -59,7 +58,7 @@ func (h *sshHost) runUnit(ctx context.Context, c Cmd) (Result, error) {
 	return Result{}, err
 }
 
-// unitTimedOut stops the unit, when it is ours.
+// unitTimedOut stops the unit, unless it belongs to an earlier run, and returns the timeout error.
 func (h *sshHost) unitTimedOut(ctx context.Context, c Cmd, unit string, live *talk, began time.Time) error {
 	err := cutShort(ctx, h.cfg.Name, c.label(), began)
 	if !live.said("state", "started") && live.said("state", "wait") {
@@ -69,7 +68,7 @@ func (h *sshHost) unitTimedOut(ctx context.Context, c Cmd, unit string, live *ta
 	defer cancel()
 	_, serr := h.exec(ctx, call{argv: []string{"systemctl", "stop", unit + ".service"}, what: "stop unit " + unit})
 	if exit, is := errors.AsType[*ExitError](serr); is && strings.Contains(exit.Stderr, "not loaded") {
-		serr = nil // RuntimeMaxSec was faster
+		serr = nil // RuntimeMaxSec has already stopped it
 	}
 	if serr != nil {
 		return fmt.Errorf("%w; stopping it failed too: %w", err, serr)
@@ -77,7 +76,7 @@ func (h *sshHost) unitTimedOut(ctx context.Context, c Cmd, unit string, live *ta
 	return fmt.Errorf("%w; unit %s was stopped", err, unit)
 }
 
-// unitResult takes apart what unit.sh printed.
+// unitResult parses the output of unit.sh.
 func (h *sshHost) unitResult(c Cmd, a Reply) (Result, error) {
 	var res Result
 	res.Stdout, _ = a.Part("stdout")
@@ -85,7 +84,7 @@ func (h *sshHost) unitResult(c Cmd, a Reply) (Result, error) {
 	return res, h.unitExit(c, strings.Fields(a.Text("result")), res)
 }
 
-// unitExit judges systemd's words: EXIT_CODE, EXIT_STATUS, SERVICE_RESULT.
+// unitExit converts systemd's EXIT_CODE, EXIT_STATUS and SERVICE_RESULT to an error.
 func (h *sshHost) unitExit(c Cmd, f []string, res Result) error {
 	if len(f) != 3 {
 		return Errorf(h.cfg.Name, "%s: the unit finished as %q", c.label(), f)
@@ -102,7 +101,7 @@ func (h *sshHost) unitExit(c Cmd, f []string, res Result) error {
 		return nil
 	case f[0] == "exited" && err == nil:
 		e.Code = code
-	default: // killed or dumped, by a signal told by name; as a shell counts
+	default: // "killed" or "dumped", with the signal's name; use the shell's exit code
 		e.Code = 128 + signals[f[1]]
 		return fmt.Errorf("%w (%s by SIG%s, %s)", e, f[0], f[1], f[2])
 	}

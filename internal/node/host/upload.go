@@ -21,10 +21,9 @@ import (
 //go:embed upload.sh
 var uploadScript string
 
-// Upload streams a large file: one round trip to look what is there, one to
-// send the rest. A broken upload leaves <path>.partial, which the next goes on
-// with if it is truly a prefix. Two uploads to one path at a time spoil each
-// other, and say so.
+// Upload streams a large file, with one round trip to see what the host has, and one to send the rest. An interrupted upload leaves
+// <path>.partial, from which the next one resumes if it is a prefix of the file. Concurrent uploads to one path corrupt each other, and
+// fail.
 func (h *sshHost) Upload(ctx context.Context, from Blob, path string) (int64, error) {
 	what := "upload " + path
 	fail := func(err error) (int64, error) { return 0, Errorf(h.cfg.Name, "%s: %w", what, err) }
@@ -75,8 +74,8 @@ func (h *sshHost) Upload(ctx context.Context, from Blob, path string) (int64, er
 	return sent.n.Load(), err
 }
 
-// resumeAt leaves f where the host's partial file ends: size and digest of
-// the partial are trusted only when f begins the same.
+// resumeAt positions f at the end of the host's partial file, given as size and digest, if that is a prefix of f. Otherwise it leaves f
+// at the start.
 func resumeAt(f *os.File, size int64, partial []string) (int64, error) {
 	if len(partial) != 2 {
 		return 0, nil
@@ -101,7 +100,7 @@ func pack(r io.Reader, with string) io.ReadCloser {
 	go func() {
 		var w io.WriteCloser
 		var err error
-		whole := bufio.NewWriterSize(in, 256<<10) // gzip writes crumbs, each would be a packet
+		whole := bufio.NewWriterSize(in, 256<<10) // gzip makes tiny writes, and each would become a packet
 		if with == "zstd" {
 			w, err = zstd.NewWriter(whole, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(2))
 		} else {
@@ -118,7 +117,7 @@ func pack(r io.Reader, with string) io.ReadCloser {
 
 type progressKey struct{}
 
-// WithProgress sets the function that is told how many bytes of a long transfer are done, such as an Upload. It is called often,
+// WithProgress returns a context in which long transfers, such as an Upload, report their progress in bytes to tell. It is called often,
 // and from other goroutines.
 func WithProgress(ctx context.Context, tell func(done, total int64)) context.Context {
 	return context.WithValue(ctx, progressKey{}, tell)
@@ -131,7 +130,7 @@ func ReportProgress(ctx context.Context, done, total int64) {
 	}
 }
 
-// watched tells how far a file has been read.
+// watched is a reader that reports its position.
 type watched struct {
 	io.Reader
 	at   int64
@@ -145,7 +144,7 @@ func (w *watched) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// counter counts what is read.
+// counter counts the bytes that are read.
 type counter struct {
 	io.Reader
 	n atomic.Int64

@@ -21,8 +21,8 @@ import (
 //go:embed write.sh
 var writeScript string
 
-// Safe is shell text for those who write files on a host: `own_way PATH` and
-// `plain FILE`. It needs a function die.
+// Safe defines the shell functions `own_way PATH` and `plain FILE`, the safety checks of scripts that write files on a host. It needs a
+// function named die.
 //
 //go:embed safe.sh
 var Safe string
@@ -30,12 +30,10 @@ var Safe string
 //go:embed prune.sh
 var pruneScript string
 
-// Of a file that was replaced more than once, the newest copy stays for ever,
-// others as long as they are neither older nor more than this.
+// The newest backup of a replaced file is retained forever. Older ones are limited by age and count.
 const keptDays, keptCopies = 90, 20
 
-// WriteFiles replaces files in one round trip: write.sh, the calls of its
-// functions, then the contents one after the other.
+// WriteFiles replaces files in one round trip. It sends write.sh, the calls of its functions, and then the files' contents.
 func (h *sshHost) WriteFiles(ctx context.Context, files []File) ([]string, error) {
 	if len(files) == 0 {
 		return nil, nil
@@ -69,7 +67,7 @@ func (h *sshHost) WriteFiles(ctx context.Context, files []File) ([]string, error
 	return kept, nil
 }
 
-// hint says what to do, when stderr shows what is wrong before its last line.
+// hint returns advice if stderr shows a cause that its last line may not.
 func hint(stderr string) string {
 	if strings.Contains(stderr, "No space left on device") {
 		return " (the disk is full and nothing was changed: check df -h, free up space, then run it again)"
@@ -77,7 +75,7 @@ func hint(stderr string) string {
 	return ""
 }
 
-// writeCalls is the whole shell text for some files.
+// writeCalls returns the complete script that writes the files.
 func writeCalls(files []File, root string) string {
 	var b strings.Builder
 	b.WriteString(Safe + writeScript)
@@ -106,7 +104,7 @@ func writeCalls(files []File, root string) string {
 	return b.String()
 }
 
-// Perm are the permission bits that it gets.
+// Perm returns the file's permission bits, with the default applied.
 func (f File) Perm() uint32 { return cmp.Or(f.Mode, 0o644) }
 
 func (f File) owner() string { return cmp.Or(f.Owner, "root:root") }
@@ -131,7 +129,7 @@ func checkFiles(files []File) error {
 	return nil
 }
 
-// checkPath wants what names one file for sure, and fits on a line.
+// checkPath requires a clean absolute path without control characters, which is unambiguous and fits on one line.
 func checkPath(p string) error {
 	if !path.IsAbs(p) || path.Clean(p) != p || p == "/" || strings.ContainsFunc(p, unicode.IsControl) {
 		return fmt.Errorf("%q is not a clean absolute path", p)
@@ -139,7 +137,7 @@ func checkPath(p string) error {
 	return nil
 }
 
-// Sum is a SHA-256 in hexadecimal, as sha256sum writes it.
+// Sum returns the SHA-256 of content in hexadecimal, as sha256sum prints it.
 func Sum(content []byte) string {
 	sum := sha256.Sum256(content)
 	return hex.EncodeToString(sum[:])

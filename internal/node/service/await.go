@@ -14,9 +14,9 @@ import (
 //go:embed await.sh
 var awaitText string
 
-// Await waits on a host until services that were started there seem to serve, or
-// for a time. It costs a busy host a tenth of what looks at it cost. Whether they
-// do is for who looks then to say: an error is one of the connection.
+// Await waits on the host until newly started services appear to be serving, for at most the given time. That costs a busy host a tenth
+// as much as repeated observations. It does not report whether they came up, so the caller must observe that; an error means that the
+// connection failed.
 func Await(ctx context.Context, h host.Host, at layout.Layout, started []Watch, most time.Duration) error {
 	var names, urls []string
 	young := ""

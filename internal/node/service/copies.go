@@ -9,18 +9,17 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// Copy is a file that belongs to a service's user, with the content of one that
-// belongs to root.
+// Copy is a copy of a root-owned file, which belongs to a service's user.
 type Copy struct{ From, To string }
 
-// copied is who may do what with a copy.
+// copied returns the mode and owner of the service's copies.
 func (s Service) copied() Mode { return Mode{Bits: 0o400, Owner: s.User + ":" + s.User} }
 
-// faithful stands for the digest of a copy that is as it must be: what its content
-// is only the host knows.
+// faithful returns a placeholder for the digest of an up-to-date copy, whose content only the host knows.
 func (c Copy) faithful() string { return "copy of " + c.From }
 
-// Seen is what takes the place of the digest of a copy, as a host tells it.
+// Seen returns the observed digest of a copy, given the host's file digests and modes. For an up-to-date copy, that is the placeholder
+// that Disk expects.
 func (s Service) Seen(c Copy, sums map[string]string, modes map[string]Mode) string {
 	if sums[c.To] != "" && sums[c.To] == sums[c.From] && modes[c.To] == s.copied() {
 		return c.faithful()
@@ -28,7 +27,7 @@ func (s Service) Seen(c Copy, sums map[string]string, modes map[string]Mode) str
 	return sums[c.To]
 }
 
-// Mode is who may do what with a file.
+// Mode holds a file's permission bits and owner.
 type Mode struct {
 	Bits  uint32
 	Owner string // user:group
@@ -37,14 +36,12 @@ type Mode struct {
 //go:embed copies.sh
 var copiesText string
 
-// MakeCopies brings the copies of services up to date, and makes the users that
-// they belong to.
+// MakeCopies creates the services' users, and brings their copies up to date.
 func MakeCopies(ctx context.Context, h host.Host, services []*Service) error {
 	return makeCopies(ctx, h, services, "")
 }
 
-// RefreshCopies does the same, but for files that are missing: who brings them
-// makes the copies.
+// RefreshCopies is like MakeCopies, but skips originals that are missing. The step that writes those also copies them.
 func RefreshCopies(ctx context.Context, h host.Host, services []*Service) error {
 	return makeCopies(ctx, h, services, "LATER=yes\n")
 }

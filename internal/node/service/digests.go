@@ -2,9 +2,8 @@ package service
 
 import _ "embed"
 
-// DigestScript defines the shell function `digests FILE...`, which tells the
-// SHA-256 of files fast when it has read them before. It needs the layout's
-// variables.
+// DigestScript defines the shell function `digests FILE...`, which prints the SHA-256 of files and caches the results. It needs the
+// layout's variables.
 //
 //go:embed digests.sh
 var DigestScript string

@@ -6,14 +6,13 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 )
 
-// Edit sets the flags and the image of a manifest that is there to what is wanted,
-// and leaves all else as it is: what others have added stays. It says no where only
-// the program that writes the manifest can bring it to what is wanted.
+// Edit sets the desired flags and image in an existing manifest, and preserves everything else, including manual additions. It returns
+// false if that is not enough, so that kubeadm must generate the manifest again.
 func (m Made) Edit(name, text string) (string, bool) {
 	is := manifestOf(text, name)
 	bare := m.found(manifest{image: m.Image, flags: m.Flags, volumes: is.volumes, env: is.env})
 	if !slices.Equal(slices.Sorted(slices.Values(bare)), slices.Sorted(slices.Values(m.wanted()))) {
-		return "", false // its volumes, environment or patches are others
+		return "", false // its volumes, environment or patches differ
 	}
 	pod, err := edit.ReadPod(text)
 	if err != nil || pod.Scalar("spec", "containers", "0", "name") != name {

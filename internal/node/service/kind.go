@@ -11,39 +11,35 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Kind is one way to run components on hosts. What it does there it gives as
-// shell text, so that much can be done in one round trip.
+// Kind is a method of running components on hosts. Its operations return shell code, so that many can be combined in one round trip.
 type Kind interface {
-	// Path is where the definition of a service lies.
+	// Path returns the path of a service's definition: its unit file or manifest.
 	Path(name string) string
-	// Stamped is the definition with the stamp, by which the running process
-	// tells what it has read.
+	// Stamped returns the definition with the stamp added, which identifies the configuration that the running process has loaded.
 	Stamped(s Service, stamp string) string
-	// Begin is done once for all services before Apply, after their files have
-	// been written.
+	// Begin runs once for all services, after their files are written and before Apply.
 	Begin(names []string) string
-	// Apply brings what was written into effect.
+	// Apply makes the written files take effect.
 	Apply(s Service, c Change) string
-	// SetOverridesAside moves what others have laid over the definition, and
-	// what changes the command, below the folder $k. It prints two lines for
-	// each: where it lay, and where it is kept.
+	// SetOverridesAside moves overrides that change the service's command to the directory $k. It prints two lines for each: the old path
+	// and the new one.
 	SetOverridesAside(name string) string
-	// Diagnose prints what the host says of a service that does not come up.
+	// Diagnose prints the state and log of a service that does not come up.
 	Diagnose(name string) string
 }
 
-// Change is what a service needs after its files have been written.
+// Change is the action that a service needs after its files have been written.
 type Change int
 
-// The changes, from the least on.
+// The changes, least disruptive first.
 const (
-	Keep    Change = iota // the running process has read all that matters
-	Reload                // it reads its files again without an end
-	Start                 // it begins for the first time, or after it was stopped
-	Restart               // it begins anew
+	Keep    Change = iota // the running process is up to date
+	Reload                // reread the files without exiting
+	Start                 // start for the first time, or after a stop
+	Restart               // stop and start again
 )
 
-// After is the least that brings a service to what is wanted.
+// After returns the least disruptive change that brings a service up to date.
 func (s Service) After(running, current bool) Change {
 	switch {
 	case current:
@@ -54,14 +50,13 @@ func (s Service) After(running, current bool) Change {
 	return Restart
 }
 
-// Job is a service whose files were written, and what it needs now.
+// Job is a service whose files have been written, and the change that it needs.
 type Job struct {
 	Service
 	Change
 }
 
-// Apply brings services of one host into effect, in their order. It waits for
-// none of them.
+// Apply carries out the jobs on one host, in order. It does not wait for the services to come up.
 func Apply(ctx context.Context, h host.Host, jobs []Job) error {
 	var text strings.Builder
 	var kinds []Kind
@@ -69,7 +64,7 @@ func Apply(ctx context.Context, h host.Host, jobs []Job) error {
 	for _, j := range jobs {
 		k := j.kind()
 		if j.Untouched {
-			continue // whether it starts with the host is not ours to change
+			continue // do not enable or unmask an adopted unit
 		}
 		kinds = lists.Add(kinds, k)
 		names[k] = append(names[k], j.Name)
@@ -84,11 +79,10 @@ func Apply(ctx context.Context, h host.Host, jobs []Job) error {
 	return err
 }
 
-// Moved is a file that was set aside.
+// Moved is the old and new path of a file that was moved aside.
 type Moved struct{ From, To string }
 
-// SetOverridesAside moves aside what gives a service another command than the
-// wanted one.
+// SetOverridesAside moves the overrides that change a service's command to the backup directory.
 func SetOverridesAside(ctx context.Context, h host.Host, s Service) (moved []Moved, err error) {
 	out, err := sh(ctx, h, "k="+layout.Quorate().Kept+"/$(date -u +%Y%m%dT%H%M%SZ)\n"+s.kind().SetOverridesAside(s.Name))
 	lines := strings.Split(out, "\n")
@@ -98,14 +92,13 @@ func SetOverridesAside(ctx context.Context, h host.Host, s Service) (moved []Mov
 	return moved, err
 }
 
-// Diagnose is what the host itself says of a service that does not come up: its
-// state, what was laid over it, and the last lines of its log without stack
-// traces, which hide what went wrong.
+// Diagnose returns the host's view of a service that does not come up: its state, its overrides, and the last lines of its log. Stack
+// traces are removed, because they hide the cause.
 func Diagnose(ctx context.Context, h host.Host, s Service) (string, error) {
 	return sh(ctx, h, s.kind().Diagnose(s.Name))
 }
 
-// LastLogLine is the last line of a diagnosis that the service wrote itself, or else its state.
+// LastLogLine returns the last line of a diagnosis that the service itself wrote, or else the very last line.
 func LastLogLine(diagnosis string) string {
 	log, _, _ := strings.Cut(diagnosis, "SELinux is enforcing")
 	lines := strings.Split(strings.TrimSpace(log), "\n")
@@ -119,15 +112,15 @@ func LastLogLine(diagnosis string) string {
 
 var bySystemd = regexp.MustCompile(`^(\S+\.service: |(Started|Starting|Stopped|Stopping|Failed to start) \S+\.service|DropInPaths=)`)
 
-// sh runs shell text on the host, which ends at the first command that fails.
+// sh runs shell code on the host, and stops at the first command that fails.
 func sh(ctx context.Context, h host.Host, text string) (string, error) {
 	return host.Output(ctx, h, host.Script{What: "sh -eu " + strings.Join(strings.Fields(text), " "), Text: "set -eu\n" + text})
 }
 
-// lastLines is a filter: of a log, what was said last, without stack traces.
+// lastLines is a shell filter that keeps the last lines of a log, without stack traces.
 const lastLines = `grep -vE '^[[:space:]]|^goroutine |^created by |^[[:alnum:]_./*()-]+\([^ ]*(, [^ ]*)*\)$|"level":"info"|^$' | tail -n 12 | cut -c1-500 || true`
 
-// denials names SELinux where it is enforced, with what it has denied of late.
+// denials prints a hint and the recent denials if SELinux is enforcing.
 const denials = `if [ "$(getenforce 2>/dev/null)" = Enforcing ]; then
 	echo 'SELinux is enforcing on this host; to see denials: ausearch -m AVC -ts recent (a node-local load balancer needs: setsebool -P httpd_can_network_connect 1)'
 	ausearch -m AVC -ts recent 2>/dev/null | grep -o 'avc: .*' | tail -n 3 | cut -c1-300 || true

@@ -1,7 +1,7 @@
 package service
 
-// LogsScript defines `logs UNIT MINUTES LINES FORMAT`: the last lines of a component's log, however
-// it runs. FORMAT is journalctl's. It needs the layout's variables.
+// LogsScript defines the shell function `logs UNIT MINUTES LINES FORMAT`, which prints the last lines of the log of a unit or static pod.
+// FORMAT is a journalctl output format. It needs the layout's variables.
 const LogsScript = `logs() {
 	if [ -e "$AT_MANIFESTS/$1.yaml" ]; then
 		find $AT_POD_LOGS -path "*/kube-system_$1-*" -name '*.log' -mmin "-$2" -printf '%T@ %p\n' | sort -n | cut -d ' ' -f 2- |

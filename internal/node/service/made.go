@@ -14,38 +14,35 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// Made is a static pod whose manifest another program writes (kubeadm). Of it
-// only the image and the flags are compared: those that the cluster decides must
-// be as wanted, and those that the program sets by itself may be anything.
-// Every other flag is one too many.
+// Made is the desired state of a static pod whose manifest kubeadm generates. Only the image, the flags and the user's additions are
+// compared. Flags that the cluster file determines must match, those that kubeadm sets by itself may have any value, and any other flag
+// is drift.
 type Made struct {
 	Image string
 	Flags map[string]string
-	// Others are the flags that the program sets by itself.
+	// Others lists the flags that kubeadm sets by itself.
 	Others []string
-	// Reads are files of the service that lie there already, and are read once.
+	// Reads lists files that the process reads only at startup, and that are not rendered with the service.
 	Reads []string
-	// Volumes and Env are what the user adds to the manifest, by name; of others
-	// nothing is compared.
+	// Volumes and Env hold the user's additions to the manifest, by name. Other volumes and variables are not compared.
 	Volumes, Env map[string]string
-	// Mark tells by the environment of the running process what the user has added
-	// beside flags; "" for nothing.
+	// Mark is a digest of the user's additions other than flags, or "" if there are none. It is in the environment of the running
+	// process.
 	Mark string
-	// Sources are paths of the host that must be there before the pod starts.
+	// Sources lists the host paths that must exist before the pod starts.
 	Sources []string
-	// Phase are the program's arguments that make it write the manifest.
+	// Phase holds the arguments of `kubeadm init phase` that generate the manifest.
 	Phase []string
-	// OnlyNamed says that others have made it: of a manifest that is there only Flags
-	// and the image's version are compared, and every other flag may be anything.
+	// OnlyNamed is true in an adopted cluster. Only Flags and the image's version are compared then, and all other flags are ignored.
 	OnlyNamed bool
 }
 
-// MadeService is a component whose manifest another program writes.
+// MadeService returns the service of a component whose manifest kubeadm generates.
 func MadeService(name string, kind StaticPods, m Made, certs []string, files ...File) Service {
 	return Service{Name: name, Kind: kind, Made: &m, Files: files, Certs: certs}
 }
 
-// lines are what is compared: one for each flag that counts.
+// lines returns a line for each flag that is compared, and one for the mark.
 func (m Made) lines(flags map[string]string) []string {
 	var out []string
 	for _, name := range slices.Sorted(maps.Keys(flags)) {
@@ -59,7 +56,7 @@ func (m Made) lines(flags map[string]string) []string {
 	return out
 }
 
-// found are the lines of a manifest as it lies there.
+// found returns the lines to compare for an existing manifest.
 func (m Made) found(c manifest) []string {
 	m.Mark = c.env[StampEnv]
 	if m.OnlyNamed {
@@ -75,7 +72,7 @@ func (m Made) found(c manifest) []string {
 	return out
 }
 
-// wanted are the lines of the manifest as it must be.
+// wanted returns the lines to compare for the desired manifest.
 func (m Made) wanted() []string {
 	env := map[string]string{}
 	maps.Copy(env, m.Env)
@@ -83,7 +80,7 @@ func (m Made) wanted() []string {
 	return m.found(manifest{image: m.Image, flags: m.Flags, volumes: m.Volumes, env: env})
 }
 
-// flagsOf reads a command line. A flag that is repeated has all its values.
+// flagsOf parses a command line. The values of a repeated flag are joined as by Repeated.
 func flagsOf(argv []string) map[string]string {
 	out := map[string]string{}
 	for _, word := range argv[min(1, len(argv)):] {
@@ -96,19 +93,18 @@ func flagsOf(argv []string) map[string]string {
 	return out
 }
 
-// manifest is what is compared of one.
+// manifest holds the parts of a manifest that are compared.
 type manifest struct {
 	image        string
 	flags        map[string]string
 	volumes, env map[string]string
 }
 
-// manifestOf reads the container of a manifest that has the name of the
-// component, or else the first one.
+// manifestOf parses the container that is named after the component, or else the first one.
 func manifestOf(text, name string) manifest {
 	var p corev1.Pod
 	if yaml.Unmarshal([]byte(text), &p) != nil || len(p.Spec.Containers) == 0 {
-		return manifest{} // half written, or none: not as wanted
+		return manifest{} // missing or partly written, so it matches nothing
 	}
 	c := p.Spec.Containers[max(0, slices.IndexFunc(p.Spec.Containers, func(c corev1.Container) bool { return c.Name == name }))]
 	m := manifest{image: c.Image, flags: flagsOf(slices.Concat(c.Command, c.Args)), volumes: map[string]string{}, env: map[string]string{}}
@@ -129,21 +125,21 @@ func manifestOf(text, name string) manifest {
 	return m
 }
 
-// VolumeLine is all that is compared of a volume.
+// VolumeLine returns a volume in the form in which it is compared.
 func VolumeLine(hostPath, mountPath string, readOnly bool, pathType string) string {
 	return fmt.Sprintf("%s %s %t %s", hostPath, mountPath, readOnly, pathType)
 }
 
-// stamp is the digest of what the running process has read.
+// stamp returns the digest of the desired flags and mark.
 func (m Made) stamp() string {
 	return digest(m.lines(m.Flags))[:16]
 }
 
-// FoundDisk is the digest of what lies on the disk, by the SHA-256 of files and
-// the manifest; "" without a manifest.
+// FoundDisk returns the observed counterpart of Disk for a static pod, from its manifest and the SHA-256 of its files. It returns "" if
+// there is no manifest.
 func (s Service) FoundDisk(at State, sums map[string]string) string {
 	if at.Manifest == "" {
-		return "" // its other files alone are none
+		return "" // its other files alone do not count
 	}
 	found := map[string]string{}
 	for _, f := range s.Rendered() {
@@ -152,7 +148,7 @@ func (s Service) FoundDisk(at State, sums map[string]string) string {
 	return digest(s.Made.found(manifestOf(at.Manifest, s.Name)))[:16] + "-" + DiskDigest(found)
 }
 
-// readBefore says whether files have changed since the process began.
+// readBefore reports whether the files are unchanged since the process started.
 func (at State) readBefore(paths []string) model.Known[bool] {
 	var unseen string
 	for _, p := range paths {
@@ -160,7 +156,7 @@ func (at State) readBefore(paths []string) model.Known[bool] {
 		switch {
 		case !seen:
 			unseen = p
-		// The clocks are read one after the other, and ctime has no fractions here.
+		// Allow some slack: the clocks are read at different moments, and ctime is in whole seconds.
 		case changed.After(at.Started.Add(time.Second)):
 			return model.Is(false).Because(p + " has changed since its process started")
 		case !changed.Before(at.Started.Add(-2 * time.Second)):

@@ -24,14 +24,12 @@ var (
 //go:embed overrides.sh
 var OverridesScript string
 
-// readStamps prints the stamps of the processes that both have found, and the
-// members of etcd that API servers ask.
+// readStamps prints the stamps and versions of the processes of all units and static pods, and the API server's --etcd-servers.
 const readStamps = `frame "stamps"; [ -n "$environs$cmdlines" ] &&
 	grep -zHsE '^(` + StampEnv + `=|` + VersionEnv + `=|--etcd-servers=)' $environs $cmdlines | tr '\0' '\n'
 `
 
-// Flags are the values of a flag of the processes that ProbeScript found, of
-// those that it prints: --etcd-servers.
+// Flags returns the values of a flag in the processes that ProbeScript found. The script prints only --etcd-servers.
 func Flags(frames map[string]string, name string) (values []string) {
 	for l := range strings.Lines(frames["stamps"]) {
 		file, flag, _ := strings.Cut(strings.TrimSuffix(l, "\n"), ":")
@@ -42,65 +40,59 @@ func Flags(frames map[string]string, name string) (values []string) {
 	return values
 }
 
-// Watch is how the state of a component can be told, the same on every host.
+// Watch describes how to probe the state of a component. It is the same on every host.
 type Watch struct {
 	Name string
-	// Silent: it does not tell when it is ready. It counts as started as soon
-	// as its process is there, whatever becomes of that.
+	// Silent means that it does not signal readiness. systemd counts it as started as soon as its process exists, even if that then
+	// exits.
 	Silent bool
-	// ServesStarting: it is what its peers wait for before it is ready (etcd).
+	// ServesStarting means that it counts as up while starting, because its peers need it in order to become ready (etcd).
 	ServesStarting bool
-	// Drains: once its definition is gone it only finishes what it has begun. That
-	// counts as stopped.
+	// Drains means that once its definition is removed, it only serves its remaining connections. That counts as stopped.
 	Drains bool
-	// Stamp is a command that prints what it has read, for what reads its files
-	// again, or has no process.
+	// Stamp is a command that prints the stamp of the active configuration, for a component that reloads its files or has no process.
 	Stamp string
-	// Requests are questions to it while it runs. The answers are those of the shell
-	// command `said NAME.1`, `said NAME.2` and so on.
+	// Requests are sent to it while it runs. The shell commands `said NAME.1`, `said NAME.2` and so on print the responses.
 	Requests []Request
 }
 
-// Request is a question over HTTP. No certificate is verified.
+// Request is an HTTP request that the probe sends. The server's certificate is not verified.
 type Request struct {
-	URL     string // may have variables of Where
-	Seconds int    // how long it may take
-	// Client is the certificate by which it is asked, on the host; none when it answers
-	// everybody.
+	URL     string // may use the variables that Where sets
+	Seconds int    // the timeout
+	// Client is the location of the client certificate on the host. It is empty for an anonymous request.
 	Client layout.Pair
 }
 
-// State is what a host says of one service.
+// State is the observed state of one service.
 type State struct {
-	Installed    bool          // it has a definition, and be it one that forbids its start
-	Masked       bool          // that one
-	Boot         string        // "enabled": it starts with the host; else the kind's own word
-	Word         string        // its state in one word
-	Up           bool          // it runs, and not only for a moment
-	Young        bool          // it runs, and may end in a moment as one before it did
+	Installed    bool          // it has a definition, even if that is masked
+	Masked       bool          // its unit is masked
+	Boot         string        // "enabled" if it starts at boot; otherwise systemd's UnitFileState
+	Word         string        // its state, for display
+	Up           bool          // it runs, and has not only just started
+	Young        bool          // it runs, but started so recently that it may still crash
 	Moving       bool          // it is starting or stopping
-	Restarting   bool          // it has ended, and is about to be started again
-	CrashLooping bool          // it is crash-looping, or ended for good by itself
-	Restarts     int           // how often it was started again since somebody started it
-	Since        time.Duration // for how long it has been active
-	PID          int           // of its first process; 0: none
-	Read         string        // the stamp of what the running process has read; "" when it does not tell
-	Version      string        // of its program, as the process tells, or its definition while not running; "" when nobody tells
-	// Pod: it is a static pod. What such a process has read can be told by its
-	// command line, and by its start against the times at which its files changed.
+	Restarting   bool          // it has exited, and is about to be restarted
+	CrashLooping bool          // it is crash-looping, or has failed permanently
+	Restarts     int           // automatic restarts since it was last started explicitly
+	Since        time.Duration // how long it has been active
+	PID          int           // its main process, or 0
+	Read         string        // the stamp of the running process; "" if unknown
+	Version      string        // of the running process, or else of its definition; "" if unknown
+	// Pod is true for a static pod. Its process is compared by its command line, and by its start time against the ctimes of its files.
 	Pod       bool
 	Argv      []string
 	Started   time.Time
 	FileTimes map[string]time.Time
-	Manifest  string // its definition, where another program writes that
-	Told      bool   // its runtime has told its version, and not only the manifest
-	Config    string // what --config names, where others have installed it
+	Manifest  string // its manifest, if kubeadm generates that
+	Told      bool   // Version comes from the container runtime, not just the manifest
+	Config    string // the value of --config, for an adopted service
 
-	As, Logs string // what it is called there, and the command that shows its log
+	As, Logs string // its name on the host, and the command that shows its log
 }
 
-// Crash words what has happened to a service that is CrashLooping. One end is no loop: a
-// controller-manager ends once when it loses its lease.
+// Crash describes a service that is CrashLooping. A single exit is not a loop: a controller manager exits once when it loses its lease.
 func (s State) Crash() string {
 	if s.Restarts < 2 {
 		return "has exited unexpectedly"
@@ -108,24 +100,22 @@ func (s State) Crash() string {
 	return "is crash-looping"
 }
 
-// A process that lives for proven has read its configuration; one that was
-// started again, if it lives for restored.
+// A process counts as up once it has run for proven, or for restored if it was restarted automatically.
 const (
 	proven   = time.Second
 	restored = 10 * time.Second
 )
 
-// young says that a process may end in a moment for the reason for which one
-// before it did.
+// young reports whether a process started so recently that it may still crash during startup.
 func young(since time.Duration, restarts int) bool {
 	return since < proven || restarts > 0 && since < restored
 }
 
-// ProbeScript is the part of the probe that looks at services. What comes after
-// it may use the shell functions `is_up NAME`, `is_active NAME` (ready, too),
-// `recent_log NAME`, `said NAME.N` (see Watch.Requests), `unit_file UNIT` and the list $cmdlines of the services' /proc files. It needs
-// host.Frames.Shell, the layout's variables, and those that ProbeVars gives. More
-// is shell text that may call ask_named, see ask.sh.
+// ProbeScript returns the part of the probe that inspects services. It needs host.Frames.Shell, the layout's variables and those from
+// ProbeVars. more is shell code that may call ask_named; see ask.sh.
+//
+// Code that follows it may use the shell functions `is_up NAME`, `is_active NAME` (up and ready), `recent_log NAME`, `said NAME.N` (see
+// Watch.Requests) and `unit_file UNIT`, and $cmdlines, the list of the services' command line files in /proc.
 func ProbeScript(watched []Watch, more string) string {
 	var names []string
 	var asks, stamps strings.Builder
@@ -143,9 +133,8 @@ func ProbeScript(watched []Watch, more string) string {
 		askProbe + asks.String() + more + "\nask_all\n" + stamps.String()
 }
 
-// ProbeVars are the variables of the probe that depend on what is wanted of a
-// host: which services run as static pods, and the files that are read once and of
-// which no stamp tells.
+// ProbeVars returns the probe's variables that depend on a host's desired services: which are static pods, which are adopted, and which
+// files are read only at startup without being covered by a stamp.
 func ProbeVars(wanted []*Service) map[string][]string {
 	vars := map[string][]string{"PODS": nil, "ONCE": nil, "MADE": nil, "FOUND": nil}
 	for _, s := range wanted {
@@ -173,13 +162,12 @@ func ProbeVars(wanted []*Service) map[string][]string {
 	return vars
 }
 
-// QueryError says that a host's service manager gave no answer, so that
-// nothing is known of its services.
+// QueryError means that systemd did not respond on a host, so the state of its services is unknown.
 type QueryError struct{ Said string }
 
 func (e QueryError) Error() string { return "systemd does not respond: " + e.Said }
 
-// QueryFailure is a QueryError if the frames that ProbeScript printed are of such a host.
+// QueryFailure returns a QueryError if the output of ProbeScript shows that systemd did not respond, and otherwise nil.
 func QueryFailure(frames map[string]string) error {
 	if said := strings.TrimSpace(frames["unasked"]); said != "" {
 		said, _, _ = strings.Cut(said, "\n")
@@ -188,7 +176,7 @@ func QueryFailure(frames map[string]string) error {
 	return nil
 }
 
-// Read makes states of the frames that ProbeScript printed, by service.
+// Read parses the output of ProbeScript into states, by service name.
 func Read(frames map[string]string, watched []Watch) map[string]State {
 	out := map[string]State{}
 	units, pods, times := systemdStates(frames), podStates(frames), ctimes(frames["ctimes"])
@@ -204,7 +192,7 @@ func Read(frames map[string]string, watched []Watch) map[string]State {
 		s.FileTimes = times
 		if w.Stamp != "" {
 			s.Read, _, _ = strings.Cut(strings.TrimSpace(frames["stamp "+w.Name]), "\n")
-			if s.Read == "" && s.Up && young(s.Since, s.Restarts) { // its process is there, but does not listen yet
+			if s.Read == "" && s.Up && young(s.Since, s.Restarts) { // its process exists, but is not listening yet
 				s.Up, s.Young = false, true
 			}
 		}
@@ -213,7 +201,7 @@ func Read(frames map[string]string, watched []Watch) map[string]State {
 	return out
 }
 
-// Pairs reads lines of a key, sep and a value.
+// Pairs parses lines that consist of a key, sep and a value.
 func Pairs(s, sep string) map[string]string {
 	out := map[string]string{}
 	for l := range strings.Lines(s) {

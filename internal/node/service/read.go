@@ -8,12 +8,10 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// HasRead says whether a running process has read what is wanted of a service
-// that leaves no stamp. sums are the SHA-256 of the files on the disk. Its
-// command line must be the wanted one, and no file that it reads only once may
-// be another than wanted or have changed since its start. What counts is the
-// change of the inode (ctime), which no copying tool sets back. Where that cannot
-// be told it is unknown, which is no reason to restart.
+// HasRead reports whether the running process of a static pod, which has no stamp, has loaded the desired configuration. sums holds the
+// SHA-256 of the files on disk. The command line must match, and every file that is read only at startup must have the desired content
+// and be unchanged since then. That is judged by ctime, which no copying tool can set back. An inconclusive result is unknown, and does
+// not cause a restart.
 func (s Service) HasRead(at State, sums map[string]string) model.Known[bool] {
 	if len(at.Argv) == 0 || at.Started.IsZero() {
 		return model.Unknown[bool]("the command line of its process cannot be read")
@@ -39,7 +37,7 @@ func (s Service) HasRead(at State, sums map[string]string) model.Known[bool] {
 	return at.readBefore(slices.Concat(paths, s.Made.Reads))
 }
 
-// HasReadOnce says whether a running process has read s.Once as it lies there.
+// HasReadOnce reports whether the running process has loaded the current content of the files in s.Once.
 func (s Service) HasReadOnce(at State) model.Known[bool] {
 	if at.Started.IsZero() {
 		return model.Unknown[bool]("its start time is not known")
@@ -51,7 +49,7 @@ func (s Service) cold(path string) bool {
 	return slices.ContainsFunc(s.Files, func(f File) bool { return f.Path == path && f.Cold })
 }
 
-// RestartIfRunning is shell text by which a service reads s.Once again.
+// RestartIfRunning returns shell code that restarts a running service, so that it rereads the files in s.Once.
 func (s Service) RestartIfRunning() string {
 	if s.IsPod() {
 		return StaticPods{}.signal(s.Name)

@@ -7,67 +7,60 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// StampEnv is the environment variable by which a running process tells the
-// digest of the configuration it was started with.
+// StampEnv is the environment variable that holds the stamp: the digest of the configuration with which a process was started.
 const StampEnv = "QUORATE_CONFIG"
 
-// OtherBinary stands for the files of a component whose program is linked in another version.
+// OtherBinary is a placeholder for the digest of a component whose binary has a different version than desired.
 const OtherBinary = "other program"
 
-// VersionEnv is the environment variable by which a running process tells the
-// version of its program.
+// VersionEnv is the environment variable that holds the version of a process's binary.
 const VersionEnv = "QUORATE_VERSION"
 
-// StampMark stands for the stamp where a service cannot tell it by its
-// environment (nginx serves it on its health port instead).
+// StampMark is replaced by the stamp in a service's files. It is for services that cannot report the stamp through their environment,
+// such as nginx, which serves it on its health port.
 const StampMark = "@QUORATE_CONFIG@"
 
-// AsFound stands for the digest of what others have made and nobody changes.
+// AsFound is a placeholder for the digest of an adopted service, which keeps its existing configuration.
 const AsFound = "as found"
 
 // File is a file that a service reads.
 type File struct {
 	host.File
-	// Cold files are kept true on disk, but a change of one is no reason to
-	// restart the service (etcd's --initial-cluster is read only by an empty member).
+	// Cold files are kept up to date on disk, but changing them causes no restart. For example, only an etcd member without data reads
+	// --initial-cluster.
 	Cold bool
 }
 
-// Service is one component of one host, as its kind runs it.
+// Service is the desired state of one component on one host.
 type Service struct {
 	Name    string // unit name without ".service"
-	Version string // of its program; "" for one of the distribution
-	Kind    Kind   // nil: Systemd
-	Unit    string // its definition, which gets the stamp: for systemd the unit file
+	Version string // of its binary; "" if that comes from the distribution
+	Kind    Kind   // nil means Systemd
+	Unit    string // its definition without the stamp; for systemd, the unit file
 	Files   []File
-	// User is the system user that it runs as; "" is root. Copies are files of
-	// root's that it reads.
+	// User is the system user that it runs as; "" means root. Copies lists the root-owned files that it reads through copies.
 	User   string
 	Copies []Copy
 	// OOMScore is the unit's OOMScoreAdjust. It is not part of the stamp, because it changes without a restart.
 	OOMScore int
-	// Reload says that a change of Files, the unit being the same, needs only
-	// a reload (nginx).
+	// Reload is true if a change to Files needs only a reload, provided that the unit is unchanged (nginx).
 	Reload bool
-	// Resumes: without its definition it goes on until its last client is gone, which
-	// counts as stopped (Watch.Drains). If it is wanted again before that, a reload is
-	// enough and cuts nobody off.
+	// Resumes is true if the service keeps running without its definition until its last client disconnects, which counts as stopped
+	// (Watch.Drains). If it is needed again before then, a reload is enough and closes no connections.
 	Resumes bool
-	// Verify are the commands that check the files before they take effect;
-	// "{}" is replaced by the folder under which they are staged.
+	// Verify lists the commands that validate the files before they take effect. "{}" is replaced by the staging directory.
 	Verify [][]string
-	// Made is set when another program writes the definition.
+	// Made is set if kubeadm generates the definition.
 	Made *Made
-	// Untouched says that others have installed it, and that it stays as it was found:
-	// nothing of it is written. It counts as wanted while it is there and runs.
+	// Untouched is true for an adopted service, none of whose files are written. It is up to date as long as it exists and runs.
 	Untouched bool
-	// Once are files that the process reads at its start only, beside those of its stamp.
+	// Once lists the files that the process reads only at startup, and that its stamp does not cover.
 	Once []string
-	// Certs are the names (package pki) of the certificates it reads.
+	// Certs lists the certificates that it reads, by their names in package pki.
 	Certs []string
 }
 
-// Path is where the definition lies.
+// Path returns the path of the service's definition.
 func (s Service) Path() string { return s.kind().Path(s.Name) }
 
 func (s Service) kind() Kind {
@@ -77,9 +70,8 @@ func (s Service) kind() Kind {
 	return s.Kind
 }
 
-// Stamp is the digest of all that the running process has read at its start:
-// the unit, every file that is not cold, and its program by version: another
-// build of the same version is the same program.
+// Stamp returns the digest of everything that the process loads at startup: the unit, every file that is not cold, and the version of the
+// binary. Another build of the same version has the same stamp.
 func (s Service) Stamp() string {
 	if s.Untouched {
 		return AsFound
@@ -99,8 +91,7 @@ func (s Service) Stamp() string {
 	return digest(lines)[:16]
 }
 
-// Rendered are the files as they must lie on the disk, the stamped definition
-// last, unless another program writes that.
+// Rendered returns the files to write. The stamped definition comes last, unless kubeadm generates it or the service is adopted.
 func (s Service) Rendered() []host.File {
 	stamp := s.Stamp()
 	var out []host.File
@@ -114,7 +105,7 @@ func (s Service) Rendered() []host.File {
 	return append(out, host.File{Path: s.Path(), Content: []byte(s.kind().Stamped(s, stamp)), Mode: 0o600})
 }
 
-// Disk is the digest of the files as they must lie on the disk.
+// Disk returns the digest of the desired files on disk.
 func (s Service) Disk() string {
 	if s.Untouched {
 		return AsFound
@@ -132,8 +123,7 @@ func (s Service) Disk() string {
 	return DiskDigest(sums)
 }
 
-// DiskDigest is the digest of files by path and SHA-256; a missing file has
-// the digest "".
+// DiskDigest returns one digest for a map from paths to SHA-256 sums. A missing file has the sum "".
 func DiskDigest(sums map[string]string) string {
 	var lines []string
 	for path, s := range sums {

@@ -9,48 +9,45 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// StaticPods runs each component as a static pod of the host's kubelet. A
-// manifest that changes is a restart: the kubelet sees to it by itself.
+// StaticPods runs each component as a static pod of the host's kubelet. The kubelet restarts a pod when its manifest changes.
 type StaticPods struct {
-	// Manifests is the folder whose pods the kubelet runs without being told by an
-	// API server. A copy of a manifest in it would be a second pod.
+	// Manifests is the kubelet's static pod directory. A copy of a manifest in it would start a second pod.
 	Manifests string
-	Crictl    string // the program with its socket
+	Crictl    string // the crictl command, with its socket
 	Kubelet   string // the kubelet's unit
-	Etcd, API string // the names of etcd's pod and of the API server's
+	Etcd, API string // the pod names of etcd and the API server
 }
 
-// freeKubelet has no single quotes: it stands between two.
+// freeKubelet is embedded in single quotes, so it must not contain any.
 //
 //go:embed freekubelet.sh
 var freeKubelet string
 
-// Pods runs static pods where a layout has them.
+// Pods returns the StaticPods for a layout.
 func Pods(at layout.Layout) StaticPods {
 	socket := "unix://" + at.Containerd.Socket
 	return StaticPods{Manifests: at.Kubelet.Manifests, Crictl: at.Binary("crictl") + " -r " + socket + " -i " + socket,
 		Kubelet: at.Service(model.Kubelet), Etcd: at.Unit(model.Etcd), API: at.Unit(model.APIServer)}
 }
 
-// IsPod says that the kubelet runs it.
+// IsPod reports whether the service is a static pod.
 func (s Service) IsPod() bool {
 	_, is := s.Kind.(StaticPods)
 	return is
 }
 
-// Path of the manifest.
+// Path returns the path of the manifest.
 func (k StaticPods) Path(name string) string { return path.Join(k.Manifests, name+".yaml") }
 
-// Stamped has nothing to write: kubeadm does.
+// Stamped returns "", because kubeadm writes the manifest.
 func (StaticPods) Stamped(Service, string) string { return "" }
 
-// Begin has nothing to do: the kubelet watches the folder.
+// Begin returns "", because the kubelet watches the directory.
 func (StaticPods) Begin([]string) string { return "" }
 
-// Apply ends a container that is to read again what is not in its manifest. Of
-// a manifest that changed after it started, the kubelet makes a new pod. One that
-// waits for an older pod of that name, which is gone, waits for ever: where a
-// manifest has lain for a minute and nothing runs, the kubelet starts anew.
+// Apply stops a container that must reread files other than its manifest. If the manifest changed after the container started, the
+// kubelet replaces the pod by itself. A kubelet may wait forever for an older pod of the same name that is gone, so it is restarted if
+// the manifest is a minute old and nothing runs.
 func (k StaticPods) Apply(s Service, c Change) string {
 	if c == Keep {
 		return ""
@@ -58,7 +55,7 @@ func (k StaticPods) Apply(s Service, c Change) string {
 	if c == Restart && s.Made != nil && s.Made.OnlyNamed && len(s.Once) > 0 {
 		return k.signal(s.Name)
 	}
-	find := "p=\n" // what did not run before reads all that there is
+	find := "p=\n" // a new process reads the current files
 	if c == Restart {
 		find = k.free(s.Name) + fmt.Sprintf("p=$(%s ps -q --name '^%s$' 2>/dev/null | head -n 1)\n", k.Crictl, s.Name)
 	}
@@ -78,13 +75,13 @@ const changedSince = `changed_since() {
 }
 `
 
-// signal ends a controller where others have made the cluster, whose hosts need have no
-// crictl; the kubelet starts it again. One with a network of its own is somebody's workload.
+// signal kills a controller's process in an adopted cluster, whose hosts may lack crictl; the kubelet restarts it. A process in another
+// network namespace belongs to a workload, and is spared.
 func (StaticPods) signal(name string) string {
 	return `for p in $(pidof ` + name + `); do [ ! "/proc/$p/ns/net" -ef /proc/1/ns/net ] || kill "$p" || true; done` + "\n"
 }
 
-// free keeps the kubelet from waiting for an etcd that waits for the kubelet.
+// free breaks a deadlock: the kubelet needs the API to replace etcd's pod, and the API needs etcd. See freekubelet.sh.
 func (k StaticPods) free(name string) string {
 	if name != k.Etcd {
 		return ""
@@ -93,10 +90,10 @@ func (k StaticPods) free(name string) string {
 		freeKubelet, k.Crictl, k.API)
 }
 
-// SetOverridesAside has nothing to do: a manifest is one file, and it is ours.
+// SetOverridesAside does nothing, because a manifest has no overrides.
 func (StaticPods) SetOverridesAside(string) string { return ":" }
 
-// Diagnose reads the newest log of the container, and what the kubelet says.
+// Diagnose prints the container's state and its newest log or, if there is none, the kubelet's messages about it.
 func (k StaticPods) Diagnose(name string) string {
 	return fmt.Sprintf(`%[1]s ps -a --name '^%[2]s$' 2>/dev/null | sed 1d | head -n 1
 f=$(ls -t /var/log/pods/kube-system_%[2]s-*/%[2]s/*.log 2>/dev/null | head -n 1)

@@ -7,12 +7,11 @@ import (
 	"time"
 )
 
-// userHZ is the kernel's unit of times in /proc, the same on all Linux.
+// userHZ is the number of ticks per second in /proc, which is the same on all Linux systems.
 const userHZ = 100
 
-// podStates reads the frames "manifests", "pods" (lines of name, process, start
-// in ticks since boot, uptime and clock in seconds), "argv" (lines of file and
-// argument) and "containers" (crictl ps -o json), by service.
+// podStates returns the states of static pods, by service. It parses the frames "manifests", "pods" (lines with name, PID, start time in
+// ticks since boot, and uptime and clock in seconds), "argv" (lines with file and argument) and "containers" (crictl ps -o json).
 func podStates(frames map[string]string) map[string]State {
 	out := map[string]State{}
 	stamps, restarts := Pairs(frames["stamps"], ":"+StampEnv+"="), containerRestarts(frames["containers"])
@@ -51,8 +50,8 @@ func podStates(frames map[string]string) map[string]State {
 
 func seconds(f float64) time.Duration { return time.Duration(f * float64(time.Second)) }
 
-// containerRestarts is how often the newest container of each name was begun
-// anew: a changed manifest is another pod, which counts from zero.
+// containerRestarts returns the restart count of the newest container of each name. A changed manifest creates a new pod, which counts
+// from zero.
 func containerRestarts(text string) map[string]int {
 	var list struct {
 		Containers []struct {
@@ -65,7 +64,7 @@ func containerRestarts(text string) map[string]int {
 	}
 	out, newest := map[string]int{}, map[string]int64{}
 	if json.Unmarshal([]byte(text), &list) != nil {
-		return out // the runtime does not answer
+		return out // the runtime does not respond
 	}
 	for _, c := range list.Containers {
 		created, _ := strconv.ParseInt(c.CreatedAt, 10, 64)
@@ -76,7 +75,7 @@ func containerRestarts(text string) map[string]int {
 	return out
 }
 
-// ctimes reads lines of stat -c '%Z %n'.
+// ctimes parses the output of stat -c '%Z %n'.
 func ctimes(text string) map[string]time.Time {
 	out := map[string]time.Time{}
 	for l := range strings.Lines(text) {

@@ -8,15 +8,15 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Systemd runs each component as a unit of its own.
+// Systemd runs each component as a systemd unit.
 type Systemd struct{}
 
-// Path of the unit file.
+// Path returns the path of the unit file.
 func (Systemd) Path(name string) string { return layout.UnitDir + "/" + unitOf(name) }
 
 // Stamped puts the stamp into the process's environment, and adds the settings that the stamp does not cover.
 func (Systemd) Stamped(s Service, stamp string) string {
-	if s.Reload { // its environment would tell what it was started with
+	if s.Reload { // its environment would be stale after a reload
 		return s.Unit
 	}
 	env := fmt.Sprintf("[Service]\nEnvironment=%s=%s\n", StampEnv, stamp)
@@ -29,9 +29,8 @@ func (Systemd) Stamped(s Service, stamp string) string {
 	return strings.Replace(s.Unit, "[Service]\n", env, 1)
 }
 
-// Begin enables the units and lets systemd read them again, once: each reload
-// runs all its generators. Before that it opens the folders on the way to the programs,
-// for services have users of their own, and the folders may be older than the programs.
+// Begin enables the units and runs daemon-reload, only once because that runs all generators. First it makes the directories above the
+// binaries accessible, because services run as their own users and existing directories may be more restrictive.
 func (Systemd) Begin(names []string) string {
 	units := lists.Map(names, func(n string) string { return " " + unitOf(n) })
 	own := layout.Quorate()
@@ -40,7 +39,7 @@ func (Systemd) Begin(names []string) string {
 		strings.Join(units, ""), own.State, own.BinDir, own.Store)
 }
 
-// Apply never waits: a member of etcd starts only once its peers do.
+// Apply does not wait for a start, because an etcd member finishes starting only when its peers do.
 func (Systemd) Apply(s Service, c Change) string {
 	unit := unitOf(s.Name)
 	switch c {
@@ -48,7 +47,7 @@ func (Systemd) Apply(s Service, c Change) string {
 		return fmt.Sprintf("systemctl reload %s\n", unit)
 	case Start, Restart:
 		verb := "restart"
-		if s.Resumes { // one that is active has lost its definition, and clients it still serves
+		if s.Resumes { // if it is active, it is still draining, so keep its clients
 			verb = "reload-or-restart"
 		}
 		return fmt.Sprintf("systemctl reset-failed -q %[1]s 2>/dev/null || true; systemctl %[2]s --no-block %[1]s\n", unit, verb)
@@ -56,8 +55,7 @@ func (Systemd) Apply(s Service, c Change) string {
 	return ""
 }
 
-// SetOverridesAside moves the drop-ins that give the service another command.
-// Others stay: a proxy's address or a limit is the user's to set.
+// SetOverridesAside moves the drop-ins that change the service's commands. Others stay, because users may set a proxy or a limit.
 func (Systemd) SetOverridesAside(name string) string {
 	return fmt.Sprintf(`for f in /etc/systemd/system/%[1]s.d/*.conf /run/systemd/system/%[1]s.d/*.conf; do
 	[ -f "$f" ] && grep -q '^[[:space:]]*Exec' "$f" || continue
@@ -66,8 +64,7 @@ func (Systemd) SetOverridesAside(name string) string {
 done`, unitOf(name), layout.Quorate().Kept)
 }
 
-// Diagnose asks the journal. Where SELinux is enforced it may be what keeps a
-// program from its files, ports and peers, and the program's log does not know.
+// Diagnose prints the unit's state, drop-ins and journal. It adds SELinux denials, which a service's own log does not explain.
 func (Systemd) Diagnose(name string) string {
 	return fmt.Sprintf(`systemctl is-active %[1]s || true; systemctl show -p DropInPaths %[1]s | grep =. || true; journalctl -q -u %[1]s -n 300 --no-pager -o cat 2>/dev/null |
 	%[2]s

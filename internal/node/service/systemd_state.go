@@ -7,18 +7,17 @@ import (
 	"time"
 )
 
-// unitState is what systemd says of a unit.
+// unitState is a unit's state as systemd reports it.
 type unitState struct {
 	load, active, sub, file, result string
 	pid, restarts                   int
-	since                           time.Duration // for how long it has been active
-	began                           time.Time     // when it became so; zero: not asked for
+	since                           time.Duration // how long it has been active
+	began                           time.Time     // when it became active; zero if unknown
 	read, version                   string
 }
 
-// systemdStates reads the frames "units" (blocks of systemctl show), "uptime",
-// "clock" (seconds), "stamps" (lines like /proc/7/environ:QUORATE_CONFIG=digest) and "versions" (of
-// units, lines like /etc/systemd/system/etcd.service:Environment=QUORATE_VERSION=3.6.8).
+// systemdStates parses the frames "units" (blocks of systemctl show), "uptime", "clock" (seconds), "stamps" (lines like
+// /proc/7/environ:QUORATE_CONFIG=digest) and "versions" (lines like /etc/systemd/system/etcd.service:Environment=QUORATE_VERSION=3.6.8).
 func systemdStates(frames map[string]string) map[string]unitState {
 	out := map[string]unitState{}
 	uptime, _ := strconv.ParseFloat(strings.Fields(frames["uptime"] + " 0")[0], 64)
@@ -65,8 +64,8 @@ func (u unitState) state(w Watch) State {
 	default:
 		s.Word = u.active
 	}
-	// A member of etcd that waits for its peers counts as up: it is what they
-	// wait for. A process that may end in a moment does not.
+	// An etcd member that waits for its peers counts as up, because they are waiting for it too. A process that may still crash during
+	// startup does not.
 	switch {
 	case u.active == "active":
 		s.Young = w.Silent && young(u.since, u.restarts)

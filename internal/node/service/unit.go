@@ -10,18 +10,17 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// Unit is what differs between the unit files of components.
+// Unit holds the settings that differ between the components' unit files.
 type Unit struct {
 	Cluster     string
 	Description string
 	Docs        string
 	After       []string // ordering only: starting one service never starts another
 	Exec        string   // the whole ExecStart value
-	Service     []string // further lines of [Service]
+	Service     []string // extra lines for [Service]
 }
 
-// UnitService makes a systemd service of a unit and its files. The unit is checked
-// by systemd before it takes effect.
+// UnitService returns a systemd service for a unit and its files. systemd validates the unit before it takes effect.
 func UnitService(name string, u Unit, certs []string, files ...File) Service {
 	lines := []string{
 		"[Unit]",
@@ -45,16 +44,16 @@ func UnitService(name string, u Unit, certs []string, files ...File) Service {
 	return s
 }
 
-// strict is the option by which what systemd only warns of fails the check, too.
+// strict is the option that makes systemd's warnings fail the validation too.
 const strict = "--recursive-errors=no"
 
-// VerifyUnit is the command by which systemd checks the staged unit file.
+// VerifyUnit returns the command that validates the staged unit file.
 func (s Service) VerifyUnit() []string {
 	return []string{"systemd-analyze", "verify", "--man=no", strict, "{}" + s.Path()}
 }
 
-// Lenient is a check without the option that a systemd before 250 does not know; nil if
-// the check has failed for another reason.
+// Lenient returns a validation command without the strict option, if it failed because systemd before 250 lacks that. It returns nil if
+// the command failed for another reason.
 func Lenient(check []string, failed error) []string {
 	exit, is := errors.AsType[*host.ExitError](failed)
 	if !is || !slices.Contains(check, strict) || !strings.Contains(exit.Stderr, "option '"+strict) {
@@ -63,7 +62,7 @@ func Lenient(check []string, failed error) []string {
 	return slices.DeleteFunc(slices.Clone(check), func(arg string) bool { return arg == strict })
 }
 
-// CommandLine is the value of ExecStart: Words, one on each line.
+// CommandLine returns the value of ExecStart: the result of Words, quoted, one word per line.
 func CommandLine(program string, flags, extra map[string]string) string {
 	words := Words(program, flags, extra)
 	for i := range words[1:] {
@@ -72,8 +71,7 @@ func CommandLine(program string, flags, extra map[string]string) string {
 	return strings.Join(words, " \\\n  ")
 }
 
-// Words are a command line: the program, then our flags overridden and extended
-// by the user's, sorted.
+// Words returns a command line: the binary, then the flags in sorted order. Those in extra override and extend those in flags.
 func Words(program string, flags, extra map[string]string) []string {
 	all := maps.Clone(flags)
 	maps.Copy(all, extra)
@@ -86,15 +84,13 @@ func Words(program string, flags, extra map[string]string) []string {
 	return words
 }
 
-// between separates the values of a flag that is given several times. No flag
-// holds it: the kernel ends words with it.
+// between separates the values of a repeated flag. No argument can contain it, because the kernel terminates arguments with NUL.
 const between = "\x00"
 
-// none is the value of a flag that shall not be there.
+// none is the value of a flag that must be absent.
 const none = between + "none"
 
-// Repeated is the value of a flag that is given several times, or not at all; Each
-// are its values.
+// Repeated encodes the values of a flag that occurs any number of times, including zero, as one string. Each decodes it.
 func Repeated(values []string) string {
 	if len(values) == 0 {
 		return none
@@ -102,7 +98,7 @@ func Repeated(values []string) string {
 	return strings.Join(values, between)
 }
 
-// Each are the values of a flag.
+// Each returns the values that Repeated has encoded.
 func Each(value string) []string {
 	if value == none {
 		return nil

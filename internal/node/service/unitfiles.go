@@ -8,8 +8,7 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 )
 
-// UnitFiles is the shell function unit_files, for units that others have written.
-// It needs host.Frames.Shell.
+// UnitFiles defines the shell function unit_files, which prints the files of adopted units. It needs host.Frames.Shell.
 //
 //go:embed unitfiles.sh
 var UnitFiles string
@@ -19,15 +18,14 @@ var UnitFiles string
 //go:embed failing.sh
 var FailingUnits string
 
-// Written is a unit that somebody has written.
+// Written is an existing unit on a host, with its files.
 type Written struct {
-	Active, Enabled string // as systemd says it
+	Active, Enabled string // ActiveState and UnitFileState
 	Files           []edit.File
-	Env             []edit.File // those of its environment
+	Env             []edit.File // its environment files
 }
 
-// ReadWritten reads what unit_files printed of a unit. File is the text of one of
-// its files, and whether it is there.
+// ReadWritten parses the output of unit_files for one unit. file returns the text of a file, and whether it exists.
 func ReadWritten(said string, file func(path string) (string, bool)) (w Written) {
 	for l := range strings.Lines(said) {
 		key, value, _ := strings.Cut(strings.TrimSpace(l), "=")
@@ -53,11 +51,10 @@ func ReadWritten(said string, file func(path string) (string, bool)) (w Written)
 	return w
 }
 
-// environmentFlags are the prefixes of programs that take flags from their
-// environment, by the program's name.
+// environmentFlags maps binaries that take flags from their environment to the prefix of those variables.
 var environmentFlags = map[string]string{"etcd": "ETCD_"}
 
-// Unit reads the files, of a program.
+// Unit parses the files, as the unit of the named binary.
 func (w Written) Unit(program string) (edit.Unit, error) {
 	return edit.ReadUnitEnv(environmentFlags[program], w.Files, w.Env...)
 }

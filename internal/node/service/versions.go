@@ -12,11 +12,11 @@ import (
 //go:embed foundversions.sh
 var foundProbe string
 
-// PauseFlag is what kubeadm has given every kubelet. It has had no effect since 1.29, and
-// keeps that of 1.35 from starting.
+// PauseFlag is a flag that kubeadm used to pass to every kubelet. It has had no effect since 1.29, and prevents the kubelet of 1.35 from
+// starting.
 const PauseFlag = "pod-infra-container-image"
 
-// withFound adds what the probe has read of a program that others have installed.
+// withFound adds the version, configuration file and arguments that the probe found for an adopted service.
 func (s State) withFound(frames map[string]string, unit string) State {
 	if version := versionForm.FindString(frames["version of "+unit]); version != "" && s.Version == "" {
 		s.Version, s.Config = version, frames["config of "+unit]
@@ -25,10 +25,10 @@ func (s State) withFound(frames map[string]string, unit string) State {
 	return s
 }
 
-// versionForm leaves out what follows a version: etcd's images are numbered (3.6.8-0).
+// versionForm matches a version without any suffix, such as the revision of an etcd image (3.6.8-0).
 var versionForm = regexp.MustCompile(`^v?\d+\.\d+\.\d+(-(alpha|beta|rc)\.\d+)?`)
 
-// SplitImage is an image's name and its tag, without a digest.
+// SplitImage returns an image's name and tag, and drops any digest.
 func SplitImage(image string) (name, tag string) {
 	image, _, _ = strings.Cut(image, "@")
 	if i := strings.LastIndex(image, ":"); i > strings.LastIndex(image, "/") {
@@ -37,13 +37,14 @@ func SplitImage(image string) (name, tag string) {
 	return image, ""
 }
 
-// ImageVersion is the version in an image's tag, etcd's without "v"; "" where the tag is none.
+// ImageVersion returns the version in an image's tag, or "" if the tag is not a version. etcd versions have no "v".
 func ImageVersion(image string) string {
 	_, tag := SplitImage(image)
 	return strings.Replace(versionForm.FindString(tag), "v3.", "3.", 1)
 }
 
-// Retagged is an image of others with the tag of a wanted one. One of that version, or of none, stays.
+// Retagged returns an adopted image with the tag of the wanted one. An image that already has that version, or whose tag is not a
+// version, is returned unchanged.
 func Retagged(image, wanted string) string {
 	if is := ImageVersion(image); is == "" || wanted == "" || is == ImageVersion(wanted) {
 		return image
@@ -53,8 +54,8 @@ func Retagged(image, wanted string) string {
 	return name + ":" + tag
 }
 
-// versionOf is the version of a static pod: by the image that runs, of those that the
-// runtime has told, or else by the one that its manifest names.
+// versionOf returns the version of a static pod. It prefers the running image, if the runtime has reported that (told), to the image in
+// the manifest.
 func versionOf(text, name, running string) (version string, told bool) {
 	image := manifestOf(text, name).image
 	repository, _ := SplitImage(image)
@@ -66,18 +67,18 @@ func versionOf(text, name, running string) (version string, told bool) {
 	return ImageVersion(image), false
 }
 
-// What kubeadm up to 1.33 gives etcd, which has other names for both since 3.6.
+// These are flags that kubeadm up to 1.33 passes to etcd, and that etcd 3.6 has renamed.
 const (
 	corruptCheck   = "experimental-initial-corrupt-check"
 	notifyInterval = "experimental-watch-progress-notify-interval"
 )
 
-// IsMigrated says that a flag is kubeadm's, and is renamed or taken out with the version that has lost it.
+// IsMigrated reports whether a flag is one of kubeadm's that an upgrade renames or removes when the new version lacks it.
 func IsMigrated(flag string) bool {
 	return flag == PauseFlag || flag == corruptCheck || flag == notifyInterval
 }
 
-// SetImage gives a manifest another image, and kubeadm's flags as that one takes them.
+// SetImage changes a manifest's image, and migrates those of kubeadm's etcd flags that the new version lacks.
 func SetImage(pod edit.Pod, image string) (edit.Pod, error) {
 	if pod.Image() == image {
 		return pod, nil
@@ -101,7 +102,7 @@ func SetImage(pod edit.Pod, image string) (edit.Pod, error) {
 	return pod, err
 }
 
-// MadeVersion is that of a static pod with what it emulates, unless that is by a flag of the user's.
+// MadeVersion returns the observed version of a static pod, including the version that it emulates, unless the user set that flag.
 func (s Service) MadeVersion(at State) string {
 	flags := flagsOf(at.Argv)
 	if len(at.Argv) == 0 {

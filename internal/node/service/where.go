@@ -10,8 +10,7 @@ import (
 //go:embed where.sh
 var whereText string
 
-// Where is shell text that sets $at_api and $at_etcd: the addresses at which a host
-// asks its own API server and its own member of etcd.
+// Where returns shell code that sets $at_api and $at_etcd, the addresses at which a host reaches its local API server and etcd member.
 func Where(at layout.Layout) string {
 	loopback := "at_api=" + layout.Loopback + " at_etcd=" + at.Etcd.Local + "\n"
 	if !at.Origins.Cloned(model.Etcd) {

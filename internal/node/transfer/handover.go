@@ -25,7 +25,7 @@ type Peer struct {
 	Address string
 }
 
-// Notes are the callbacks of a delivery.
+// Notes holds the callbacks with which a delivery reports messages and progress.
 type Notes struct {
 	Say      func(format string, args ...any)
 	Progress func(done, total int64) // may be nil

@@ -22,7 +22,7 @@ var giveScript string
 var takeScript string
 
 const (
-	// beat is the session's heartbeat interval. A host that gets none for the duration of silence stops its listener.
+	// beat is the session's heartbeat interval. A host that gets none for silence seconds stops its listener.
 	beat    = 5 * time.Second
 	silence = "20"
 	// shut is take.sh's exit status when it cannot connect.
@@ -40,7 +40,7 @@ func copyBetween(ctx context.Context, from, to Peer, port string, paths []string
 	out, in := io.Pipe()
 	gave := make(chan error, 1)
 	go func() {
-		// Not ctx: it exits when its input is closed.
+		// Ignore the cancellation of ctx: the script exits when its input is closed.
 		_, err := host.Query(context.WithoutCancel(ctx), from.Host, host.Script{What: "serve files on " + at,
 			Text: "export SECRET=" + secret + "\n" + giveScript, Args: append([]string{at, silence}, paths...), Stdin: out, Stream: true})
 		out.CloseWithError(io.ErrClosedPipe)

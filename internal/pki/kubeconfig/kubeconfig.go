@@ -7,7 +7,7 @@ import (
 	api "k8s.io/client-go/tools/clientcmd/api"
 )
 
-// Entry is the one cluster, user and context of a kubeconfig we write.
+// Entry describes a kubeconfig with one cluster, user and context.
 type Entry struct {
 	Cluster, User, Context, Namespace string
 	Server, serverName                string // serverName, if set, is verified instead of the server's host

@@ -102,7 +102,7 @@ func (c Inputs) PatchesPods() bool {
 
 // soonReady makes kubelets probe CoreDNS's readiness every second. kubeadm's manifest probes every 10 s, and the first probe comes too
 // early to succeed. As with that manifest, a pod becomes unready after 30 s without a response.
-var soonReady = spec.Patch{Target: spec.PatchCoreDNS, Name: spec.PatchCoreDNS + "!quorate+strategic.yaml", // sorts before the user's patches
+var soonReady = spec.Patch{Target: spec.PatchCoreDNS, Name: spec.PatchCoreDNS + "!quorate+strategic.yaml", // sorts before the user's
 	Content: []byte(`spec: {template: {spec: {containers: [{name: coredns, readinessProbe: {periodSeconds: 1, failureThreshold: 30}}]}}}
 `)}
 

@@ -1,4 +1,4 @@
-// Package finding is the result type of every check (doctor, preflight, upgrade, refs, cis, lb, adopt) and its text form.
+// Package finding defines the result type of every check (doctor, preflight, upgrade, refs, cis, lb, adopt) and its text form.
 package finding
 
 import (
@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Level is the severity of a finding. Its values are released as JSON.
+// Level is the severity of a finding. Its values appear in JSON output, and must not change.
 type Level string
 
 // The levels. An error blocks an operation or fails a check.
@@ -37,7 +37,7 @@ type Finding struct {
 	Symptoms []string `json:"-"` // other problems that it may explain
 }
 
-// Summary is the finding on one line, for a plan or an error message.
+// Summary returns the finding on one line, for a plan or an error message.
 func (f Finding) Summary() string { return join("; ", f.located(), f.Fix) }
 
 func (f Finding) located() string {
@@ -47,7 +47,7 @@ func (f Finding) located() string {
 	return join(": ", f.Host, f.File, f.Problem)
 }
 
-// String is the finding as reports print it, without a final newline.
+// String returns the finding as reports print it, without a final newline.
 func (f Finding) String() string {
 	text := join(": ", labels[f.Level], f.located())
 	if f.Check != "" {
@@ -102,7 +102,7 @@ func (l List) Sort() {
 	})
 }
 
-// Incomplete ends a report without findings if something was not checked.
+// Incomplete is the last line of a report that has no findings, if something could not be checked.
 const Incomplete = "nothing was found in what could be checked\n"
 
 // Text renders findings, followed by what could not be checked. Without findings it says so, but never calls an incomplete

@@ -1,6 +1,5 @@
-// Package testenv is how a test states what it needs from the machine. If that
-// is missing, the test is skipped with the reason, or fails when
-// QUORATE_TEST_STRICT=1, as in `make test`. Only tests import it.
+// Package testenv lets a test declare what it needs from the machine. If that is missing, the test is skipped with the reason, or fails
+// if QUORATE_TEST_STRICT=1, as in `make test`. Only tests import it.
 package testenv
 
 import (
@@ -29,8 +28,8 @@ func Root(t testing.TB) {
 	}
 }
 
-// Binary requires a program, given by name or absolute path, and returns its path.
-// It also searches /usr/sbin, which is not on the PATH of ordinary users.
+// Binary requires a binary, given by name or absolute path, and returns its path. It also searches /usr/sbin, which is not on the PATH of
+// ordinary users.
 func Binary(t testing.TB, name string) string {
 	t.Helper()
 	for _, candidate := range []string{name, "/usr/sbin/" + name} {

@@ -13,10 +13,10 @@ import (
 	"quorate.dev/quorate/internal/lb/lint"
 )
 
-// most is how long a program may take: HAProxy looks names up.
+// most is the time limit of a check. HAProxy resolves names during it.
 const most = 10 * time.Second
 
-// find looks for a program also where ordinary users have no path to.
+// find looks for a binary on the PATH, and in the sbin directories that ordinary users' PATH lacks.
 func find(name string) (string, bool) {
 	for _, at := range []string{name, "/usr/sbin/" + name, "/usr/local/sbin/" + name} {
 		if p, err := exec.LookPath(at); err == nil {
@@ -26,8 +26,7 @@ func find(name string) (string, bool) {
 	return "", false
 }
 
-// Run has the program of a configuration check it. It tells what came of it, and the
-// program's remarks.
+// Run has the load balancer's own binary check a configuration. It returns a one-line summary, and the diagnostics as findings.
 func Run(ctx context.Context, c lint.Config) (asked string, found lint.Findings) {
 	program, there := find(c.Kind)
 	text, whole := c.Checked()
@@ -58,7 +57,7 @@ func Run(ctx context.Context, c lint.Config) (asked string, found lint.Findings)
 	}
 	version, _ := run("-v")
 	out, failed := run(arguments(c.Kind, dir, file)...)
-	if failed && strings.Contains(out, `unknown directive "stream"`) { // where that is a module of its own
+	if failed && strings.Contains(out, `unknown directive "stream"`) { // stream is a dynamic module
 		out, failed = run(arguments(c.Kind, dir, file, "load_module modules/ngx_stream_module.so;")...)
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {

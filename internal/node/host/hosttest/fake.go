@@ -22,10 +22,10 @@ import (
 
 var _ host.Host = (*Fake)(nil)
 
-// KeptAt is the folder of all kept files of a Fake.
+// KeptAt is the directory in which a Fake backs up replaced files.
 var KeptAt = layout.Quorate().Kept + "/20060102T150405Z"
 
-// Fake is a Host in memory. Its methods may be called at once.
+// Fake is an in-memory Host. Its methods are safe for concurrent use.
 type Fake struct {
 	name string
 
@@ -39,19 +39,19 @@ type Fake struct {
 	closed  bool
 }
 
-// Call is one call of a Host method, as it came.
+// Call records one call of a Host method.
 type Call struct {
 	Op    string   // Run, ReadFile, WriteFiles, Upload, Dial
 	Args  []string // argv, or paths, or network and address
-	Cmd   host.Cmd // of Run
-	Stdin []byte   // of Run
+	Cmd   host.Cmd // for Run
+	Stdin []byte   // for Run
 	Err   error    // what it returned
 }
 
-// String is the call in a line, for comparing in tests.
+// String returns the call on one line, for comparison in tests.
 func (c Call) String() string { return strings.TrimSpace(c.Op + " " + strings.Join(c.Args, " ")) }
 
-// Handler answers a command.
+// Handler responds to a command.
 type Handler func(ctx context.Context, c host.Cmd, stdin []byte) (host.Result, error)
 
 type reply struct {
@@ -59,35 +59,35 @@ type reply struct {
 	do     Handler
 }
 
-// New makes a Fake without files.
+// New returns a Fake without files.
 func New(name string) *Fake {
 	return &Fake{name: name, files: map[string]host.File{}, dials: map[string]func(context.Context) (net.Conn, error){}}
 }
 
-// Handle answers the commands that begin with prefix; without a prefix, all.
-// The longest prefix wins, then the latest. The handler may use the Fake.
+// Handle registers a handler for the commands that start with prefix, or for all commands if there is no prefix. The longest prefix wins,
+// then the latest registration. The handler may use the Fake.
 func (f *Fake) Handle(do Handler, prefix ...string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.replies = append(f.replies, reply{prefix, do})
 }
 
-// Reply answers the commands that begin with prefix with an output.
+// Reply makes the commands that start with prefix succeed with the given output.
 func (f *Fake) Reply(stdout string, prefix ...string) {
 	f.Handle(func(context.Context, host.Cmd, []byte) (host.Result, error) {
 		return host.Result{Stdout: []byte(stdout)}, nil
 	}, prefix...)
 }
 
-// Exit lets the commands that begin with prefix fail with an exit status.
+// Exit makes the commands that start with prefix fail with an exit status.
 func (f *Fake) Exit(code int, stderr string, prefix ...string) {
 	f.Handle(func(_ context.Context, c host.Cmd, _ []byte) (host.Result, error) {
 		return host.Result{Stderr: []byte(stderr)}, &host.ExitError{Host: f.name, Args: c.Args, Code: code, Stderr: stderr}
 	}, prefix...)
 }
 
-// Framed is what a script of host.Ask prints, given its stdin and its answer's
-// parts as name and payload in turn: for use in a Handler.
+// Framed returns the output of a host.Query script, for use in a Handler. It takes the script's stdin, and the parts as alternating names
+// and payloads.
 func Framed(stdin []byte, parts ...string) (host.Result, error) {
 	f, ok := host.FramesOf(stdin)
 	if !ok {
@@ -96,14 +96,14 @@ func Framed(stdin []byte, parts ...string) (host.Result, error) {
 	return host.Result{Stdout: f.Print(parts...)}, nil
 }
 
-// Put sets a file of mode 0644; with nothing recorded and nothing kept.
+// Put stores a file with mode 0644, without recording a call or making a backup.
 func (f *Fake) Put(path, content string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.files[path] = host.File{Path: path, Content: []byte(content), Mode: 0o644, Owner: "root:root"}
 }
 
-// File is a file as it was written.
+// File returns a stored file, and whether it exists.
 func (f *Fake) File(path string) (host.File, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -111,21 +111,21 @@ func (f *Fake) File(path string) (host.File, bool) {
 	return file, ok
 }
 
-// Paths are those of all files, sorted.
+// Paths returns the paths of all files, sorted.
 func (f *Fake) Paths() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.Sorted(maps.Keys(f.files))
 }
 
-// Calls are all calls so far, in the order they began.
+// Calls returns all calls so far, in the order in which they started.
 func (f *Fake) Calls() []Call {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.Clone(f.calls)
 }
 
-// Ran are the argvs of all Run calls so far, each joined by spaces.
+// Ran returns the argv of each Run call so far, joined by spaces.
 func (f *Fake) Ran() []string {
 	var ran []string
 	for _, c := range f.Calls() {
@@ -136,7 +136,7 @@ func (f *Fake) Ran() []string {
 	return ran
 }
 
-// DialTo lets Dial(network, addr) reach another address of this machine.
+// DialTo makes Dial(network, addr) connect to a real address on this machine.
 func (f *Fake) DialTo(network, addr, realNetwork, realAddr string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -145,7 +145,7 @@ func (f *Fake) DialTo(network, addr, realNetwork, realAddr string) {
 	}
 }
 
-// Name is the host's name.
+// Name returns the host's name.
 func (f *Fake) Name() string { return f.name }
 
 // Close makes every later call fail.
@@ -156,7 +156,7 @@ func (f *Fake) Close() error {
 	return nil
 }
 
-// Run records the command and answers it as scripted.
+// Run records the command and responds as scripted.
 func (f *Fake) Run(ctx context.Context, c host.Cmd) (res host.Result, err error) {
 	var stdin []byte
 	if c.Stdin != nil {
@@ -188,7 +188,7 @@ func (f *Fake) handler(args []string) Handler {
 	return best
 }
 
-// ReadFile returns a file of the map.
+// ReadFile returns the content of a stored file.
 func (f *Fake) ReadFile(ctx context.Context, path string) (b []byte, err error) {
 	err = f.call(ctx, Call{Op: "ReadFile", Args: []string{path}}, func() error {
 		file, ok := f.File(path)
@@ -201,7 +201,7 @@ func (f *Fake) ReadFile(ctx context.Context, path string) (b []byte, err error) 
 	return b, err
 }
 
-// WriteFiles sets files of the map; old ones are kept below KeptAt.
+// WriteFiles stores files, and backs up the old ones under KeptAt.
 func (f *Fake) WriteFiles(ctx context.Context, files []host.File) (kept []string, err error) {
 	paths := lists.Map(files, func(file host.File) string { return file.Path })
 	err = f.call(ctx, Call{Op: "WriteFiles", Args: paths}, func() error {
@@ -237,7 +237,7 @@ func (f *Fake) put(file host.File) (kept string) {
 	return kept
 }
 
-// Upload copies a local file into the map.
+// Upload stores a copy of a local file.
 func (f *Fake) Upload(ctx context.Context, from host.Blob, path string) (sent int64, err error) {
 	err = f.call(ctx, Call{Op: "Upload", Args: []string{path}}, func() error {
 		b, err := os.ReadFile(from.Path)
@@ -256,7 +256,7 @@ func (f *Fake) Upload(ctx context.Context, from host.Blob, path string) (sent in
 	return sent, err
 }
 
-// Dial connects as DialTo said.
+// Dial connects to the address that DialTo registered.
 func (f *Fake) Dial(ctx context.Context, network, addr string) (c net.Conn, err error) {
 	err = f.call(ctx, Call{Op: "Dial", Args: []string{network, addr}}, func() error {
 		f.mu.Lock()

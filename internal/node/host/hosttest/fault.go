@@ -6,12 +6,12 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// When says on which side of a call's effect it fails.
+// When selects whether a call fails before or after it takes effect.
 type When int
 
 const (
-	Before When = iota // nothing was done
-	After              // it was done, and nobody heard of it
+	Before When = iota // the call has no effect
+	After              // the call takes effect, but its response is lost
 )
 
 type fault struct {
@@ -20,8 +20,7 @@ type fault struct {
 	err  error
 }
 
-// FailNth lets the nth call from now (1 is the next) fail once. A nil error is
-// a lost connection.
+// FailNth makes the nth call from now fail; 1 is the next call. A nil err simulates a lost connection.
 func (f *Fake) FailNth(n int, when When, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -31,7 +30,7 @@ func (f *Fake) FailNth(n int, when When, err error) {
 	f.faults = append(f.faults, &fault{n, when, err})
 }
 
-// Down lets every call fail until Up. A nil error is an unreachable host.
+// Down makes every call fail until Up is called. A nil err simulates an unreachable host.
 func (f *Fake) Down(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -41,14 +40,14 @@ func (f *Fake) Down(err error) {
 	f.down = err
 }
 
-// Up ends Down.
+// Up undoes Down.
 func (f *Fake) Up() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.down = nil
 }
 
-// call records a call and does it, unless it shall fail.
+// call records a call and performs it, subject to any injected fault.
 func (f *Fake) call(ctx context.Context, c Call, do func() error) error {
 	i, before, after := f.begin(ctx, c)
 	err := before
@@ -64,7 +63,7 @@ func (f *Fake) call(ctx context.Context, c Call, do func() error) error {
 	return err
 }
 
-// begin takes the call's number and the faults that are due.
+// begin records a call, and returns its index and the faults that are due.
 func (f *Fake) begin(ctx context.Context, c Call) (i int, before, after error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
