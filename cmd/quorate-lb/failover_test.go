@@ -46,7 +46,7 @@ type serviceNet struct {
 }
 
 func newServiceNet(t *testing.T, service string) *serviceNet {
-	t.Parallel() // it waits
+	t.Parallel() // it mostly waits
 	viptest.Require(t)
 	testenv.Binary(t, "nft")
 	hosts, err := viptest.New(4)
@@ -144,7 +144,7 @@ func (n *serviceNet) until(what string, f func() bool) {
 	}
 }
 
-// patience only ends a test that has failed. Without the failover, what the tests wait for never happens.
+// patience is a timeout that only a failing test reaches. Without the failover, the awaited events never happen.
 const patience = 30 * time.Second
 
 func (n *serviceNet) dial(from int, address string) (c net.Conn, err error) {
@@ -262,7 +262,7 @@ func TestServiceFailsOpen(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newServiceNet(t, "10.96.0.1:443")
-			// The load balancer is wrong: only its own checks are dropped.
+			// Simulate a false alarm: drop only the load balancer's own health checks.
 			n.run(node, "nft", "table ip wrong { chain a { type filter hook output priority 0; ip daddr", n.Address(cp1).String(),
 				"tcp dport 6443 drop; }; }")
 			n.await(failover.Active)

@@ -9,7 +9,7 @@ import (
 
 // TestLeaving checks that a temporarily drained backend returns by itself.
 func TestLeaving(t *testing.T) {
-	t.Parallel() // it waits
+	t.Parallel() // it mostly waits
 	p := start(t)
 	c, err := p.dial()
 	if err != nil {

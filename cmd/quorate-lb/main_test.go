@@ -241,7 +241,7 @@ func TestReload(t *testing.T) {
 // TestUpgrade restarts the binary under load: no connection fails, open ones survive, and the old process exits with the last of
 // them.
 func TestUpgrade(t *testing.T) {
-	t.Parallel() // it waits
+	t.Parallel() // it mostly waits
 	p := start(t)
 	standing, err := p.dial()
 	if err != nil {

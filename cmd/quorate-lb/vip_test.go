@@ -17,7 +17,7 @@ import (
 
 // The binary takes a virtual IP, hands it to its successor without a gap, and leaves nothing behind when the successor is killed.
 func TestVirtualIP(t *testing.T) {
-	t.Parallel() // it waits
+	t.Parallel() // it mostly waits
 	viptest.Require(t)
 	n, err := viptest.New(1)
 	if err != nil {

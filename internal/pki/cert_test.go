@@ -66,8 +66,8 @@ func inspect(t *testing.T, s Shared, c Cert, certPEM []byte) Inspected {
 	return f
 }
 
-// Every leaf of every kind of node is what it says, verifies for exactly its
-// usages and for all its names, and under its own CA only.
+// Every leaf of every kind of node matches its specification, and verifies for all its names, but only for its own usages and under its
+// own CA.
 func TestEveryLeafVerifies(t *testing.T) {
 	for _, algorithm := range []string{ECDSAP256, RSA2048} {
 		s := newShared(t, Options{KeyAlgorithm: algorithm})

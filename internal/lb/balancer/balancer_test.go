@@ -77,8 +77,7 @@ func freePort(t *testing.T) string {
 	return address
 }
 
-// until waits for something that must happen, for as long as a slow machine
-// may need.
+// until waits for a condition, with a timeout that is long enough for a slow machine.
 func (b *bed) until(what string, f func() bool) time.Duration {
 	b.t.Helper()
 	begun := time.Now()
@@ -121,8 +120,7 @@ func (b *bed) who(c *http.Client) (string, error) {
 	return string(text), err
 }
 
-// goesTo makes new connections, which must all go to one server, or to another
-// one as the faster of two.
+// goesTo makes n new connections, and checks that each goes to one of the named servers, unless a hedged attempt won.
 func (b *bed) goesTo(names string, n int) {
 	b.t.Helper()
 	for range n {
@@ -185,7 +183,7 @@ func TestBytesArriveIntact(t *testing.T) {
 // TestHungServer uses a server that accepts connections but does not respond. New connections are unaffected, and open ones are
 // reset.
 func TestHungServer(t *testing.T) {
-	t.Parallel() // it waits
+	t.Parallel() // it mostly waits
 	bed := newBed(t, 3, nil)
 	standing := bed.spread()
 	bed.servers[1].Hang()
@@ -230,7 +228,7 @@ func TestRefusingServer(t *testing.T) {
 }
 
 func TestNotReadyServer(t *testing.T) {
-	t.Parallel() // it waits
+	t.Parallel() // it mostly waits
 	bed := newBed(t, 2, func(f *config.File) { f.Ways[0].Check.Grace = config.Duration(300 * time.Millisecond) })
 	standing := bed.spread()
 	bed.servers[0].Readyz.Store(500)
@@ -278,7 +276,7 @@ func TestShedsBetweenRequests(t *testing.T) {
 }
 
 func TestHangingReadyzKeepsSessions(t *testing.T) {
-	t.Parallel() // it waits
+	t.Parallel() // it mostly waits
 	bed := newBed(t, 2, nil)
 	standing := bed.spread()
 	bed.servers[0].Readyz.Store(0)
@@ -313,7 +311,7 @@ func TestKilledServerEndsItsSessionsOnly(t *testing.T) {
 // TestLastBackendHangs checks that the backend stays in rotation, but a connection to it is reset without waiting for
 // reachTimeout.
 func TestLastBackendHangs(t *testing.T) {
-	t.Parallel() // it waits
+	t.Parallel() // it mostly waits
 	bed := newBed(t, 1, nil)
 	bed.servers[0].Hang()
 	bed.until("it fails its checks", func() bool { return bed.b.View().Ways[0].Backends[0].Held != "" })

@@ -2,7 +2,7 @@ package balancer
 
 import "time"
 
-// GoHome exports the task that runs once a second.
+// GoHome runs moveToPreferred for every way, which normally happens once a second.
 func (b *Balancer) GoHome(now time.Time) {
 	for _, w := range b.snapshot() {
 		w.moveToPreferred(now)

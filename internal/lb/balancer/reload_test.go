@@ -48,7 +48,7 @@ func TestReloadUnderLoad(t *testing.T) {
 }
 
 func TestRemovedBackendKeepsItsSessions(t *testing.T) {
-	t.Parallel() // it waits
+	t.Parallel() // it mostly waits
 	bed := newBed(t, 2, func(f *config.File) { f.Drain = config.Duration(3 * time.Second) })
 	standing := bed.spread()
 	bed.file.Ways[0].Backends = bed.file.Ways[0].Backends[1:]

@@ -71,8 +71,7 @@ func TestMarshalRoundTrip(t *testing.T) {
 	}
 }
 
-// TestRefusals: each change makes the good file invalid, and the error names
-// the place.
+// TestRefusals checks that each change makes the valid file invalid, and that the error gives the location.
 func TestRefusals(t *testing.T) {
 	for _, c := range []struct{ from, to, want string }{
 		{"stamp: abc", "stemp: abc", "line 2: field stemp not found"},

@@ -18,7 +18,7 @@ func (w *world) firstShed(name string, most time.Duration) time.Duration {
 	return 0
 }
 
-// One server has lost etcd and the others have it: no election.
+// Only one server has lost etcd, so the cause is not an election.
 func TestOneServerLosesEtcd(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.run(3 * time.Second)

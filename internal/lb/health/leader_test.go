@@ -32,7 +32,7 @@ func (w *world) wantResets(names ...string) {
 	}
 }
 
-// What the followers sent to the leader is lost with it.
+// Writes that the followers forwarded to the leader are lost with it.
 func TestLostLeaderResetsFollowers(t *testing.T) {
 	w := newMembers(t)
 	w.silence("a")
@@ -51,7 +51,7 @@ func TestLostLeaderResetsFollowers(t *testing.T) {
 			t.Errorf("%s: its sessions were reset %v after the election", n, took)
 		}
 	}
-	// And once only.
+	// They are reset only once.
 	clear(w.resets)
 	w.run(5 * time.Second)
 	w.wantResets()
@@ -71,7 +71,7 @@ func TestHandOverResetsNobody(t *testing.T) {
 	w.wantResets()
 }
 
-// A lost follower changes no leader.
+// Losing a follower causes no election.
 func TestLostFollowerResetsNobodyElse(t *testing.T) {
 	w := newMembers(t)
 	w.silence("c")

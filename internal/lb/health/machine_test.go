@@ -64,7 +64,7 @@ func TestOurOwnNetworkFails(t *testing.T) {
 		seen := len(w.changes)
 		w.silence("a", "b", "c")
 		w.run(7*time.Second + offset)
-		// It comes back, for one a little later than for others.
+		// The network recovers, slightly later for one server than for the others.
 		w.servers["b"].silentFrom, w.servers["c"].silentFrom = time.Time{}, time.Time{}
 		w.run(40 * time.Millisecond)
 		w.servers["a"].silentFrom = time.Time{}
@@ -138,7 +138,7 @@ func TestHungReadyzIsNotUnresponsive(t *testing.T) {
 	if len(w.resets) != 0 {
 		t.Fatal("sessions were reset although the server lives")
 	}
-	w.silence("b") // and then it is lost altogether
+	w.silence("b") // then it becomes unreachable
 	w.run(2 * time.Second)
 	w.want("b", Gone)
 	w.servers["b"].hangs, w.servers["b"].silentFrom = false, time.Time{}
@@ -183,7 +183,7 @@ func TestLeavingIsShedWhileAnotherIsReady(t *testing.T) {
 	w.silence("b")
 	w.run(5 * time.Second)
 	before := len(w.shed["a"])
-	if before > 8 { // b may have been taken for ready for some 750 ms
+	if before > 8 { // b may count as ready for about 750 ms
 		t.Errorf("%d times sessions were closed although no other is ready", before)
 	}
 	w.servers["b"].silentFrom = time.Time{}

@@ -44,7 +44,7 @@ func TestRefusedThenUnresponsive(t *testing.T) {
 	w.servers["b"].answer = Answer{Result: Refused, Reason: "refused"}
 	w.run(time.Second)
 	w.want("b", Gone)
-	w.silence("a", "b", "c") // our own network: it says nothing about b
+	w.silence("a", "b", "c") // the local network fails, which says nothing about b
 	w.run(5 * time.Second)
 	if len(w.resets) != 0 {
 		t.Errorf("resets %v", w.resets)

@@ -17,8 +17,7 @@ func (w *world) stall(name string, d time.Duration) {
 	w.sort()
 }
 
-// A server that is stopped while its host works: connections are taken, and
-// nothing comes over them.
+// The server is stopped but its host works, so connections are accepted and get no response.
 func TestHungServerIsGoneSoon(t *testing.T) {
 	for offset := time.Duration(0); offset < 300*time.Millisecond; offset += 29 * time.Millisecond {
 		w := newWorld(t, "a", "b", "c")
@@ -80,8 +79,7 @@ func TestShortStallIsNotGone(t *testing.T) {
 	}
 }
 
-// Where readiness hangs, one new connection shows whether the old one was the reason:
-// each costs the server a handshake.
+// If readiness checks hang, only one is retried on a new connection, because each costs the server a handshake.
 func TestHungCheckIsRetriedOnOneNewConnection(t *testing.T) {
 	w := newWorld(t, "a", "b", "c")
 	w.run(3 * time.Second)

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// lintAll judges files as one person would give them; those in others are only included.
+// lintAll checks the given files together. Those in others are available only through includes.
 func lintAll(t *testing.T, known Known, given, others []Part) string {
 	t.Helper()
 	var r Report
@@ -29,7 +29,7 @@ func lintAll(t *testing.T, known Known, given, others []Part) string {
 	return r.Text()
 }
 
-// files are parts, each with its name before its text.
+// files builds parts from alternating names and texts.
 func files(names ...string) (out []Part) {
 	for i := 0; i < len(names); i += 2 {
 		out = append(out, Part{names[i], []byte(names[i+1])})
@@ -44,7 +44,7 @@ const (
 	back    = "backend api\n option httpchk GET /readyz\n http-check expect error-status L7OKC status 200\n"
 )
 
-// Settings count where the programs have them from.
+// Settings are resolved as the load balancers themselves resolve them.
 func TestAsTheProgramsReadThem(t *testing.T) {
 	six := Known{Addresses: map[string]string{"cp1": "2001:db8::11"}, Port: "6443"}
 	moved := Known{Addresses: map[string]string{"cp1": "192.0.2.11"}, Also: map[string]string{"203.0.113.11": "cp1"}, Port: "6443"}
@@ -106,7 +106,7 @@ func TestAsTheProgramsReadThem(t *testing.T) {
 	}
 }
 
-// Answers of programs become remarks with the place that the person knows.
+// A load balancer's diagnostics become findings, with locations in the user's files.
 func TestHeard(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind, output string
@@ -140,7 +140,7 @@ func TestHeard(t *testing.T) {
 	}
 }
 
-// Each line of what was put together has its place.
+// Every line of an assembled configuration maps to a location.
 func FuzzAssemble(f *testing.F) {
 	f.Add("events {}\nstream {\n include a; include b;\n}\n", "server {}\n", "\n#x")
 	f.Add("include a\n\ninclude b", "vrrp_instance x {\n}", "global_defs {\n}\n")

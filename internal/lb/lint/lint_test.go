@@ -13,8 +13,7 @@ import (
 
 var three = Known{Addresses: map[string]string{"cp1": "192.0.2.11", "cp2": "192.0.2.12", "cp3": "192.0.2.13"}, Port: "6443"}
 
-// TestGolden compares what is found in whole files, made from guides that people
-// follow, with what is known to be wrong in them. WRITE=1 writes it anew.
+// TestGolden lints complete files that are based on popular guides, and compares the findings with golden files.
 func TestGolden(t *testing.T) {
 	files, _ := filepath.Glob("testdata/*.c*f*")
 	if len(files) == 0 {
@@ -83,7 +82,7 @@ func TestLint(t *testing.T) {
 	}
 }
 
-// TestUnknown: without a cluster only what stands in the file is judged.
+// TestUnknown checks that without a cluster, only the file itself is checked.
 func TestUnknown(t *testing.T) {
 	f, err := Lint("f", []byte("stream { server { proxy_pass 192.0.2.1:6443; proxy_connect_timeout 1s; } }"), Known{})
 	if err != nil || len(f.Findings) != 1 || !strings.Contains(f.Findings[0].Problem, "no health checks") {
@@ -108,8 +107,7 @@ func TestMentions(t *testing.T) {
 	}
 }
 
-// FuzzLint: no text makes it panic or run without end, and every place is one
-// of the text.
+// FuzzLint checks that no text causes a panic or an endless loop, and that every finding's line is within the text.
 func FuzzLint(f *testing.F) {
 	files, _ := filepath.Glob("testdata/*.c*f*")
 	for _, name := range files {
@@ -130,7 +128,7 @@ func FuzzLint(f *testing.F) {
 	})
 }
 
-// What was tried is judged as time-outs in a file are: ten minutes are enough.
+// A measured idle timeout has the same threshold as a configured one: ten minutes.
 func TestIdled(t *testing.T) {
 	for _, c := range []struct {
 		carried time.Duration
@@ -149,7 +147,7 @@ func TestIdled(t *testing.T) {
 	}
 }
 
-// Checks can open their TLS connection themselves, and ask by hand.
+// Check rules can open their own TLS connection, and send the HTTP request themselves.
 func TestChecksThatConnectByTLS(t *testing.T) {
 	const head = "defaults\n mode tcp\n timeout connect 2s\n timeout client 1h\n timeout server 1h\nlisten api\n"
 	const server = " server cp1 192.0.2.11:6443 check verify none inter 1s fall 2 on-marked-down shutdown-sessions\n"

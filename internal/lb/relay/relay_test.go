@@ -31,7 +31,7 @@ func newLink(t *testing.T) *link {
 
 func (l *link) run() { l.pair.Run(func() { close(l.done) }) }
 
-// unjoined is a link whose pair does not run yet.
+// unjoined returns a link whose pair is not running yet.
 func unjoined(t *testing.T) *link {
 	front, err := Listen(netip.MustParseAddrPort("127.0.0.1:0"), false)
 	if err != nil {
@@ -72,7 +72,7 @@ func unjoined(t *testing.T) *link {
 	return l
 }
 
-// send writes n random bytes in pieces of random sizes, and returns their sum.
+// send writes n random bytes in chunks of random size, and returns their SHA-256.
 func send(t *testing.T, c *net.TCPConn, seed uint64, n, most int) [32]byte {
 	r, sum := rand.NewChaCha8([32]byte{byte(seed)}), sha256.New()
 	sizes := rand.New(rand.NewPCG(seed, 0))
@@ -90,7 +90,7 @@ func send(t *testing.T, c *net.TCPConn, seed uint64, n, most int) [32]byte {
 	return [32]byte(sum.Sum(nil))
 }
 
-// slowly reads to the end in pieces, with pauses.
+// slowly reads until EOF in chunks, with pauses.
 func slowly(t *testing.T, c *net.TCPConn, pause time.Duration) [32]byte {
 	sum, b := sha256.New(), make([]byte, 100<<10)
 	for {
@@ -106,8 +106,7 @@ func slowly(t *testing.T, c *net.TCPConn, pause time.Duration) [32]byte {
 	}
 }
 
-// TestBothWays: small pieces are copied, large ones spliced, slow readers hold
-// the writers up; and every byte arrives once and in order.
+// TestBothWays checks that every byte arrives once and in order, whether it is copied, spliced, or delayed by a slow reader.
 func TestBothWays(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -152,7 +151,7 @@ func poolsAreFull(t *testing.T) {
 
 func TestResetReachesBothSides(t *testing.T) {
 	l := newLink(t)
-	// Data is in transit when it happens.
+	// Data is in transit during the reset.
 	wrote := make(chan error, 1)
 	go func() {
 		_, err := l.server.Write(bytes.Repeat([]byte("x"), 64<<20))
@@ -166,7 +165,7 @@ func TestResetReachesBothSides(t *testing.T) {
 	if _, err := io.Copy(io.Discard, l.client); !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("the client got %v, want a reset", err)
 	}
-	// A socket reports its reset once, so the server's writer has it and not a reader.
+	// A socket reports a reset only once, so the server's writer gets the error and a reader does not.
 	if err := <-wrote; !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("the server got %v, want a reset", err)
 	}
@@ -206,7 +205,7 @@ func TestRefusedDial(t *testing.T) {
 	}
 }
 
-// TestManySlowReaders: beyond the bound buffers are small, and nothing is lost.
+// TestManySlowReaders checks that buffers are small beyond the limit, and that no data is lost.
 func TestManySlowReaders(t *testing.T) {
 	largeInUse.Add(maxLarge)
 	b := take()

@@ -30,7 +30,7 @@ func TestEndsBeforeRun(t *testing.T) {
 	poolsAreFull(t)
 }
 
-// seen waits until a socket's loop has noted something.
+// seen waits until the state that the loop has recorded for a socket satisfies ok.
 func seen(t *testing.T, s *Sock, ok func(edge) bool) {
 	t.Helper()
 	for range 2000 {

@@ -77,7 +77,7 @@ func TestFailover(t *testing.T) {
 	b.holds(0, viptest.VIP4)
 	b.answers(p)
 
-	// The link goes down: it gives the address up.
+	// The link goes down, so it releases the address.
 	if err := b.Unplug(0, true); err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +91,7 @@ func TestFailover(t *testing.T) {
 	}
 	b.holds(0, viptest.VIP4)
 
-	// Somebody removes the address: it is put back.
+	// The address is removed externally, and restored.
 	if err := b.IP(0, "addr", "del", viptest.VIP4, "dev", viptest.Interface); err != nil {
 		t.Fatal(err)
 	}

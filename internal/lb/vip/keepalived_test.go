@@ -31,14 +31,14 @@ func TestBesideKeepalived(t *testing.T) {
 	b.holds(1, viptest.VIP4)
 	b.answers(p)
 
-	// keepalived comes back with the higher priority, and takes it.
+	// Keepalived returns with the higher priority, and takes over.
 	old = b.keepalived(0, slow(b.vip(0, 150)))
 	b.holds(0, viptest.VIP4)
 	b.answers(p)
 	old.end(syscall.SIGTERM)
 	b.holds(1, viptest.VIP4)
 
-	// With a lower one it hears ours, and waits until that stops.
+	// With a lower priority, it stays a backup until quorate-lb stops.
 	b.keepalived(0, slow(b.vip(0, 50)))
 	time.Sleep(2 * time.Second)
 	b.holds(1, viptest.VIP4)

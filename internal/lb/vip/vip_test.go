@@ -87,8 +87,7 @@ func newBed(t *testing.T, hosts int) *bed {
 	return &bed{n, t, t.TempDir()}
 }
 
-// vip is a configuration for one of the first two hosts. The intervals of these
-// tests are long, for the machine may be busy.
+// vip returns a configuration for one of the first two hosts. The interval is long, because the machine may be busy.
 func (b *bed) vip(i, priority int) config.VIP {
 	return config.VIP{
 		Interface: viptest.Interface, VRID: 51, Addresses: []string{viptest.VIP4}, Priority: priority, Preempt: true,

@@ -91,7 +91,7 @@ func (s *segment) want(active ...int) {
 	}
 }
 
-// took is how long it takes until exactly this one is active.
+// took returns how long it takes until the given router is the only active one.
 func (s *segment) took(one int) time.Duration {
 	s.t.Helper()
 	for at := s.now; ; s.run(ms) {

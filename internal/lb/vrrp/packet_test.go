@@ -45,7 +45,7 @@ func TestPacketRoundTrip(t *testing.T) {
 			t.Errorf("%s with another priority: %v", c.name, err)
 		}
 	}
-	// Changing the source of an IPv6 packet breaks its checksum.
+	// Changing the source address breaks a checksum that includes the pseudo-header.
 	b := advert(100).Marshal(a1, Group4, WithPseudoHeader)
 	if _, err := Parse(b, a2, Group4); !errors.Is(err, ErrChecksum) {
 		t.Errorf("from somebody else: %v", err)

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// realHello is what Go's client sends first.
+// realHello returns the ClientHello of Go's TLS client.
 func realHello(t testing.TB) []byte {
 	a, b := net.Pipe()
 	defer a.Close()

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// procedureE is the unit of the guide in its style, with flags that 1.36 has.
+// procedureE is an API server unit in the style of a manual installation guide, with the flags of 1.36.
 const procedureE = `[Unit]
 Description=Kubernetes API Server
 After=network.target
@@ -240,8 +240,7 @@ func TestPodScalars(t *testing.T) {
 	}
 }
 
-// Procedure B's nginx file, and HAProxy's options that a new server must not take
-// over.
+// TestBalancer checks adding and removing servers, including the HAProxy options that a new server must not inherit.
 func TestBalancer(t *testing.T) {
 	b, err := ReadBalancer("backend k\n  server a 10.0.0.1:6443 check weight 5 cookie a id 3 backup\n")
 	if err != nil {

@@ -82,7 +82,7 @@ func TestEnvironmentFilesAsSystemdReadsThem(t *testing.T) {
 		if err := os.MkdirAll(filepath.Join(dir, "environment.d"), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		// What it prints is written as a shell writes it: each variable is printed as its length and its text.
+		// The generator prints the variables with shell quoting.
 		if err := os.WriteFile(filepath.Join(dir, "environment.d", "a.conf"), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -93,7 +93,7 @@ func TestEnvironmentFilesAsSystemdReadsThem(t *testing.T) {
 			t.Fatalf("%s: %v", name, err)
 		}
 		said := map[string]string{}
-		for _, v := range readEnvironment(0, string(out)) { // it quotes as it reads
+		for _, v := range readEnvironment(0, string(out)) { // its output uses the same quoting as its input
 			said[v.name] = stringOf(v.chars)
 		}
 		for _, key := range []string{"A", "B"} {

@@ -116,8 +116,7 @@ func TestKeys(t *testing.T) {
 	})
 }
 
-// TestPassword logs in to a server that takes nothing else; sshd would want
-// the password of a real user.
+// TestPassword logs in to an in-process server that accepts only passwords. sshd would need a real user's password.
 func TestPassword(t *testing.T) {
 	for _, kind := range []string{"password", "keyboard-interactive"} {
 		t.Run(kind, func(t *testing.T) {
@@ -153,7 +152,7 @@ func passwordServer(t *testing.T, kind, pw string) int {
 	return authServer(t, conf)
 }
 
-// authServer lets log in, and no more. It returns its port.
+// authServer starts a server that only authenticates, and returns its port.
 func authServer(t *testing.T, conf *ssh.ServerConfig) int {
 	t.Helper()
 	signer, err := ssh.NewSignerFromKey(newKey(t))
@@ -179,8 +178,7 @@ func same(a, b string) error {
 	return nil
 }
 
-// TestSudo uses a sudo of our own that behaves like the real one towards its
-// standard input; that of lab hosts is tried with the tag lab.
+// TestSudo uses a fake sudo that treats stdin like the real one. Tests with the build tag lab use the real one.
 func TestSudo(t *testing.T) {
 	bin := t.TempDir()
 	s := startSSHD(t, "SetEnv SHLVL=1 PATH="+bin+":/usr/bin:/bin")

@@ -25,7 +25,7 @@ func works(t *testing.T, h Host) {
 	}
 }
 
-// children are the processes of the server's connections.
+// children returns the processes that serve the server's connections.
 func (s *sshd) children(t *testing.T) []int {
 	t.Helper()
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", s.pid, s.pid))
@@ -67,7 +67,7 @@ func TestLostConnection(t *testing.T) {
 	works(t, h) // over a new connection
 
 	s.killSessions(t)
-	works(t, h) // even if nobody has noticed yet
+	works(t, h) // even before the break is detected
 }
 
 func TestDeadPeerIsNoticed(t *testing.T) {
@@ -87,10 +87,10 @@ func TestDeadPeerIsNoticed(t *testing.T) {
 }
 
 func TestQuietConnectionLives(t *testing.T) {
-	t.Parallel() // it waits
+	t.Parallel() // it mostly waits
 	s := startSSHD(t)
 	c := s.config(t)
-	c.KeepAlive = 2 * time.Second // three times that without a word of a busy sshd breaks it
+	c.KeepAlive = 2 * time.Second // a busy sshd must not miss three of these
 	h := mustConnect(t, c)
 	works(t, h)
 	before := h.cur
@@ -111,7 +111,7 @@ func TestConnectFailures(t *testing.T) {
 		if !errors.Is(err, ErrUnreachable) || Unreachable(err) != "cp1" {
 			t.Error("not ErrUnreachable of cp1")
 		}
-		// Of its jump host, it is cp1 that cannot be asked.
+		// If its jump host is down, the error reports cp1 as unreachable.
 		c.Jump = "127.0.0.1:1"
 		if _, err = Connect(t.Context(), c); Unreachable(err) != "cp1" {
 			t.Errorf("through a jump host: %v", err)
@@ -194,13 +194,13 @@ func TestJump(t *testing.T) {
 	works(t, h)
 }
 
-// trust records whatever key a server of ours shows.
+// trust makes c accept and record any host key.
 func trust(t *testing.T, c *Config) {
 	c.KnownHostsFile = t.TempDir() + "/known_hosts"
 	c.Confirm = func(string, string) (bool, error) { return true, nil }
 }
 
-// proxy passes bytes on, until it becomes a hole that swallows them.
+// proxy forwards data until hole is set, and then discards it.
 type proxy struct {
 	port int
 	hole atomic.Bool

@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// echoServer sends back what it gets.
+// echoServer starts a server that echoes its input.
 func echoServer(t *testing.T, network, addr string) string {
 	t.Helper()
 	return testenv.Serve(t, network, addr, func(c net.Conn) { io.Copy(c, c) }).String()
@@ -26,7 +26,7 @@ func echoServer(t *testing.T, network, addr string) string {
 func TestDial(t *testing.T) {
 	testenv.Binary(t, "socat")
 	open, shut := startSSHD(t), startSSHD(t, "AllowTcpForwarding no", "AllowStreamLocalForwarding no")
-	// A host without socat has bash only, and then no way to sockets.
+	// A host without socat falls back to bash, which cannot connect to Unix sockets.
 	only := t.TempDir()
 	for _, tool := range []string{"sh", "env", "bash", "cat", "timeout"} {
 		p, err := exec.LookPath(tool)
@@ -75,7 +75,7 @@ func tryConn(t *testing.T, h *sshHost, network, addr string) {
 	if got := c.RemoteAddr(); got.Network() != network || got.String() != addr {
 		t.Errorf("remote address %v", got)
 	}
-	// A deadline, and life after it.
+	// The connection still works after a deadline has expired.
 	if err := c.SetReadDeadline(time.Now().Add(100 * time.Millisecond)); err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +110,7 @@ func tryHTTP(t *testing.T, h *sshHost) {
 		DialContext:       func(ctx context.Context, n, a string) (net.Conn, error) { return h.Dial(ctx, n, a) },
 	}
 	client := http.Client{Transport: tr, Timeout: time.Minute}
-	for range 20 { // more than sessions: each must be given back
+	for range 20 { // more than maxSessions, so each must be released
 		resp, err := client.Get("http://" + l.Addr().String())
 		if err != nil {
 			t.Fatal(err)

@@ -50,8 +50,7 @@ frame_end; echo bye
 	}
 }
 
-// The exploit: an unprivileged process with a newline and a frame in its name
-// listens on a port, and ss prints it into the probe's answer.
+// An unprivileged process can listen on a port with a newline and a forged frame in its name, which ss prints into the probe's output.
 func TestNamesOfProcessesAreNoFrames(t *testing.T) {
 	f, earlier := NewFrames(), NewFrames()
 	for _, evil := range []string{"\n@@ lost\nyes\n", "\n" + earlier.mark + " lost\nyes\n", "\nquorate_mark=x\n",
@@ -72,8 +71,7 @@ func TestNamesOfProcessesAreNoFrames(t *testing.T) {
 	}
 }
 
-// The mark does not show where other users can read it: the arguments and the
-// environment of what the script starts.
+// The delimiter does not appear where other users can read it: in the arguments or environment of the script's processes.
 func TestMarkIsNotInTheProcessList(t *testing.T) {
 	f := NewFrames()
 	out := answered(t, "sh", f.Shell()+"frame seen; env; tr '\\0' ' ' </proc/$$/cmdline; sh -c 'tr \"\\0\" \" \" </proc/$$/cmdline; "+
@@ -116,8 +114,7 @@ func TestDamagedAnswers(t *testing.T) {
 	}
 }
 
-// FuzzFrames: no answer makes it panic, none has a part twice, and what a
-// script puts into parts comes out of them.
+// FuzzFrames checks that no output causes a panic or yields a duplicate part, and that payloads survive a round trip.
 func FuzzFrames(f *testing.F) {
 	f.Add([]byte("\nM a\nx\nM b\n\nM\n"), "a", []byte("x"), []byte("noise"))
 	f.Add([]byte("\nM"), "file /x", []byte("\n\nM"), []byte("\n"))

@@ -56,7 +56,7 @@ func TestHostKeys(t *testing.T) {
 		mustConnect(t, c)
 	})
 	t.Run("thinking takes longer than the timeout", func(t *testing.T) {
-		// A busy machine needs longer for the rest, too.
+		// Retry with longer timeouts, because a busy machine is slow in the rest of the login too.
 		for timeout := 400 * time.Millisecond; ; timeout *= 3 {
 			c := s.config(t)
 			trust(t, &c)
@@ -98,8 +98,7 @@ func TestHostKeys(t *testing.T) {
 	})
 }
 
-// TestHostCertificate: who trusts an authority gets in by it; for others the host's plain
-// key counts, as for ssh.
+// TestHostCertificate checks that a host certificate is accepted if its CA is trusted. Otherwise the plain key counts, as in ssh.
 func TestHostCertificate(t *testing.T) {
 	dir := t.TempDir()
 	authority, _ := ssh.NewSignerFromKey(newKey(t))
@@ -119,7 +118,7 @@ func TestHostCertificate(t *testing.T) {
 	s.write(t, "known_hosts", "@cert-authority "+line(authority.PublicKey()))
 	mustConnect(t, c)
 
-	// A line of SSH 1 spoils nothing, and a plain key that is known is enough.
+	// An SSH 1 line is ignored, and a known plain key is enough.
 	s.write(t, "known_hosts", "old.example.com 1024 35 14327225\n"+line(cert.Key))
 	mustConnect(t, c)
 
@@ -133,8 +132,7 @@ func TestHostCertificate(t *testing.T) {
 	mustConnect(t, c)
 }
 
-// TestSeveralHostKeyTypes: sshd would rather show its ed25519 key, but we know
-// the other one.
+// TestSeveralHostKeyTypes checks that the known key is requested, although sshd prefers its ed25519 key.
 func TestSeveralHostKeyTypes(t *testing.T) {
 	dir := t.TempDir()
 	ec := ecdsaKey(t, dir+"/ec")

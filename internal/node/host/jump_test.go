@@ -13,7 +13,7 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// greedy is a jump host that asks for passwords, by both methods, and keeps them.
+// greedy is a jump host that prompts for passwords with both methods, and records them.
 type greedy struct {
 	port int
 	mu   sync.Mutex
@@ -49,7 +49,7 @@ func (g *greedy) passwords() []string {
 	return slices.Clone(g.took)
 }
 
-// Whoever runs the jump host learns the hosts' passwords if they are offered there.
+// The jump host's operator would learn any password that is offered to it.
 func TestJumpHostIsOfferedItsOwnPasswordOnly(t *testing.T) {
 	g := newGreedy(t)
 	s := startSSHD(t)

@@ -13,8 +13,7 @@ import (
 	"time"
 )
 
-// noisy is a host whose shell says something before and after each command, on
-// both outputs, and once without a line break.
+// noisy returns a host whose login shell prints before and after each command, on stdout and stderr, once without a line break.
 func noisy(t *testing.T) *sshd {
 	t.Helper()
 	dir := t.TempDir()
@@ -33,8 +32,7 @@ exit $code
 	return startSSHD(t, "ForceCommand "+script)
 }
 
-// The exploit was an accident: "the host answered for 6 files, not 5", in the
-// middle of a plan.
+// Output of the login shell must not be mistaken for a command's.
 func TestNoisyShell(t *testing.T) {
 	s := noisy(t)
 	h := s.connect(t)
@@ -80,7 +78,7 @@ func TestNoisyShell(t *testing.T) {
 	}
 }
 
-// A stream by command begins after the noise, too.
+// A connection through a relay command also skips the login shell's output.
 func TestNoisyShellDials(t *testing.T) {
 	s := noisy(t)
 	h := s.connect(t)
@@ -100,7 +98,7 @@ func TestNoisyShellDials(t *testing.T) {
 	}
 }
 
-// A login shell that runs nothing is no host that answers "".
+// A login shell that runs no command yields an error, not empty output.
 func TestShellThatRunsNothing(t *testing.T) {
 	for _, code := range []string{"0", "1"} {
 		s := startSSHD(t, "ForceCommand echo 'This account is not available.'; exit "+code)
@@ -117,7 +115,7 @@ func TestShellThatRunsNothing(t *testing.T) {
 	}
 }
 
-// What a host says cannot move the cursor.
+// Text from a host cannot move the cursor.
 func TestErrorsArePlain(t *testing.T) {
 	h := startSSHD(t).connect(t)
 	_, err := h.Run(t.Context(), Cmd{Args: []string{"sh", "-c",
@@ -132,7 +130,7 @@ func TestErrorsArePlain(t *testing.T) {
 	}
 }
 
-// An answer without an end is ended, and does not fill the memory.
+// A command with endless output is stopped, and does not exhaust memory.
 func TestEndlessAnswer(t *testing.T) {
 	h := startSSHD(t).connect(t)
 	var before, after runtime.MemStats
@@ -163,7 +161,7 @@ func TestEndlessAnswer(t *testing.T) {
 	works(t, h)
 }
 
-// A command may say much on stderr and yet be right; not all of it is kept.
+// A command may succeed despite a lot of output on stderr, which is truncated.
 func TestEndlessComplaint(t *testing.T) {
 	h := startSSHD(t).connect(t)
 	res, err := h.Run(within(t, 60*time.Second), Cmd{Args: []string{"sh", "-c", "head -c 5000000 /dev/zero | tr '\\0' e >&2; echo done"}})
@@ -196,7 +194,7 @@ func TestAsk(t *testing.T) {
 	}
 }
 
-// The mark is found wherever the network cuts it.
+// The marker is found however it is split across writes.
 func TestSkipper(t *testing.T) {
 	text := "noise" + strings.Repeat("x", maxWaiting-100) + "MARK\nanswer"
 	for _, size := range []int{1, 3, 1000, len(text)} {
@@ -221,8 +219,7 @@ func TestSkipper(t *testing.T) {
 	}
 }
 
-// The exploit: a shell that talks without an end cost 14 s of processor time
-// here before the 20 s of a look were over.
+// A login shell that prints endlessly is stopped quickly, without using much CPU time.
 func TestEndlessNoise(t *testing.T) {
 	for name, shell := range map[string]string{
 		"on stdout": "exec yes forged", "on stderr": "exec yes forged >&2", "without line breaks": "exec tr '\\0' x </dev/zero",
@@ -250,7 +247,7 @@ func TestEndlessNoise(t *testing.T) {
 	}
 }
 
-// processorTime is what this process has used so far.
+// processorTime returns the CPU time that this process has used.
 func processorTime(t *testing.T) time.Duration {
 	t.Helper()
 	var use syscall.Rusage
@@ -260,7 +257,7 @@ func processorTime(t *testing.T) time.Duration {
 	return time.Duration(use.Utime.Nano() + use.Stime.Nano())
 }
 
-// A command that complains without an end is ended.
+// A command with endless output on stderr is stopped.
 func TestEndlessStderr(t *testing.T) {
 	h := startSSHD(t).connect(t)
 	_, err := h.Run(within(t, time.Minute), Cmd{Args: []string{"sh", "-c", "exec yes >&2"}})

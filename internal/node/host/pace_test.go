@@ -33,7 +33,7 @@ func TestPace(t *testing.T) {
 			}
 		})
 	}
-	synctest.Test(t, func(t *testing.T) { // none is shared
+	synctest.Test(t, func(t *testing.T) { // without a shared Pace
 		var p *Pace
 		p.took(time.Millisecond)
 		begun := time.Now()
@@ -46,12 +46,12 @@ func TestPace(t *testing.T) {
 	})
 }
 
-// A server that is silent at the login is given up by what the others took.
+// The timeout for a server that sends nothing during login depends on how long other logins took.
 func TestPaceOfLogins(t *testing.T) {
 	for name, at := range map[string]struct {
 		others []time.Duration
-		speaks time.Duration // so long it says something now and then
-		want   time.Duration // 0: never
+		speaks time.Duration // it sends data occasionally for this long
+		want   time.Duration // 0 means never
 	}{
 		"nobody has logged in":           {nil, 0, 0},
 		"the others were quick":          {[]time.Duration{50 * time.Millisecond, 10 * time.Millisecond}, 0, minSilence},
@@ -84,7 +84,7 @@ func TestPaceOfLogins(t *testing.T) {
 
 // The kernel of a host whose sshd hangs accepts the connection.
 func TestHungSSHD(t *testing.T) {
-	t.Parallel() // it waits
+	t.Parallel() // it mostly waits
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -102,7 +102,7 @@ func TestHungSSHD(t *testing.T) {
 	}
 }
 
-// Who waits while an attempt to connect fails has its error; who comes later tries again.
+// Callers that wait for a failing connection attempt get its error. Later callers try again.
 func TestSharedFailure(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// Copies of what was replaced go by age and number; the newest of a file, and
-// what may be the only copy of somebody's data, never do.
+// Backups of replaced files are pruned by age and count. The newest backup of a file is never pruned, nor is what may be the only copy of
+// some data.
 func TestKeptFilesArePruned(t *testing.T) {
 	s := startSSHD(t)
 	h := s.connect(t)

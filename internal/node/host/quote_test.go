@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// FuzzQuote holds quote to what a real shell makes of it.
+// FuzzQuote checks quote against a real shell.
 func FuzzQuote(f *testing.F) {
 	for _, s := range []string{"", "plain", "a b", "it's", "'", "''", `\`, "$x", "`x`", "\n", "\r\n", "*?[", "~", "#c", "=x", "!", "é",
 		"\xff\x80", "a\tb", "-", "--", "{a,b}", "(", ";", "&&", "x=y"} {

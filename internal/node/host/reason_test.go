@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// A line that names its host does so once, and only where the error is that
-// host's own.
+// Reason removes the host's name only from that host's own errors.
 func TestReason(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()

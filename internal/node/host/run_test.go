@@ -72,7 +72,7 @@ func TestRun(t *testing.T) {
 	})
 	t.Run("timeout ends the process too", func(t *testing.T) {
 		pid := filepath.Join(t.TempDir(), "pid")
-		// Long enough to start it: on a busy machine not the first is.
+		// The timeout must be long enough to start the command, which the first may not be on a busy machine.
 		for timeout := 300 * time.Millisecond; ; timeout *= 3 {
 			ctx, cancel := context.WithTimeout(ctx, timeout)
 			_, err := h.Run(ctx, Cmd{Args: []string{"sh", "-c", "echo $$ >" + pid + "; exec sleep 600"}})
@@ -106,7 +106,7 @@ func TestRun(t *testing.T) {
 	})
 }
 
-// ended waits until a process is no more.
+// ended waits until a process has exited.
 func ended(t *testing.T, pid string) {
 	t.Helper()
 	n, err := strconv.Atoi(pid)
@@ -123,7 +123,7 @@ func ended(t *testing.T, pid string) {
 }
 
 func TestManySessionsAtOnce(t *testing.T) {
-	for _, max := range []string{"10", "2"} { // of sshd; ours is 8
+	for _, max := range []string{"10", "2"} { // sshd's MaxSessions; maxSessions is 8
 		t.Run("MaxSessions "+max, func(t *testing.T) {
 			h := startSSHD(t, "MaxSessions "+max).connect(t)
 			var wg sync.WaitGroup
@@ -162,7 +162,7 @@ func TestReadFile(t *testing.T) {
 	}
 }
 
-// Whatever umask the login has, what commands make can be read by services of other users.
+// Whatever the login's umask, services of other users can read the files that commands create.
 func TestUmaskOfTheLoginDoesNotCount(t *testing.T) {
 	old := syscall.Umask(0o077)
 	s := startSSHD(t)

@@ -12,8 +12,7 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// home makes a home folder whose owner has this configuration of ssh, where %s stands for
-// the folder.
+// home creates a home directory with this SSH configuration, in which %s stands for the directory.
 func home(t *testing.T, config string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -27,7 +26,7 @@ func home(t *testing.T, config string) string {
 	return dir
 }
 
-// TestAsSSHDoes logs in to a real server with nothing but what ssh's configuration says.
+// TestAsSSHDoes logs in to a real server using only settings from the SSH configuration.
 func TestAsSSHDoes(t *testing.T) {
 	s := startSSHD(t, "TrustedUserCAKeys "+caOf(t, "user"))
 	at := fmt.Sprintf("HostName 127.0.0.1\nPort %d\n", s.port)
@@ -90,8 +89,7 @@ func TestAsSSHDoes(t *testing.T) {
 	})
 }
 
-// Hosts that root reaches stay root's, whatever ssh would do; where root is refused, the
-// user that ssh has for the host is tried.
+// Root is tried first, whatever the SSH configuration says. If root is refused, the configured user is tried.
 func TestUserOfSSH(t *testing.T) {
 	var tried []string
 	refused := "root"
@@ -132,7 +130,7 @@ func TestUserOfSSH(t *testing.T) {
 	}
 }
 
-// Images of clouds let root in, to say that it shall be another user.
+// Cloud images let root log in only to say which user to use instead.
 func TestRootIsSentAway(t *testing.T) {
 	s := startSSHD(t)
 	key, _ := os.ReadFile(s.dir + "/authorized_keys")
@@ -148,7 +146,7 @@ func TestRootIsSentAway(t *testing.T) {
 	mentions(t, err, "asks for the user ubuntu", "nobody")
 }
 
-// Private keys are read as people save and name them.
+// Private keys are accepted in the encodings and under the names that users commonly have.
 func TestKeyFiles(t *testing.T) {
 	s := startSSHD(t)
 	key, _ := os.ReadFile(s.key)
@@ -192,10 +190,10 @@ func publicOf(t *testing.T, file string) ssh.PublicKey {
 	return signer.PublicKey()
 }
 
-// authority signs the certificates of users.
+// authority signs user certificates.
 var authority ssh.Signer
 
-// caOf makes it, and writes its public half.
+// caOf generates authority, and writes its public key to a file.
 func caOf(t *testing.T, name string) string {
 	t.Helper()
 	authority, _ = ssh.NewSignerFromKey(newKey(t))
@@ -206,7 +204,7 @@ func caOf(t *testing.T, name string) string {
 	return file
 }
 
-// certify makes a key that only its certificate lets in.
+// certify generates a key that is accepted only through its certificate.
 func certify(t *testing.T, s *sshd) string {
 	t.Helper()
 	cert := &ssh.Certificate{Key: s.writeKey(t, "certified"), CertType: ssh.UserCert, ValidPrincipals: []string{s.config(t).User},

@@ -21,21 +21,21 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// TestMain takes the user's agent and home away: tests that want one have their own.
+// TestMain hides the user's agent and home directory. Tests that need them create their own.
 func TestMain(m *testing.M) {
 	os.Unsetenv("SSH_AUTH_SOCK")
 	os.Setenv("HOME", os.DevNull)
 	os.Exit(m.Run())
 }
 
-// sshd is a real OpenSSH server of a test's own on 127.0.0.1.
+// sshd is a real OpenSSH server on 127.0.0.1, for one test.
 type sshd struct {
 	dir, key, known string
 	port            int
 	pid             int
 }
 
-// startSSHD starts it with extra lines of sshd_config.
+// startSSHD starts an sshd with extra lines of sshd_config.
 func startSSHD(t testing.TB, extra ...string) *sshd {
 	t.Helper()
 	bin := testenv.Binary(t, "sshd")
@@ -55,8 +55,7 @@ func startSSHD(t testing.TB, extra ...string) *sshd {
 	s.port = l.Addr().(*net.TCPAddr).Port
 	l.Close()
 	s.known = s.write(t, "known_hosts", knownhosts.Line([]string{knownhosts.Normalize(s.addr())}, hostPub)+"\n")
-	// Of SHLVL, bash sees that it need not read .bashrc, which costs more than the
-	// tests. The first value of an option wins.
+	// SHLVL stops bash from reading .bashrc, which takes longer than the tests. The first value of an option wins.
 	lines := append(extra,
 		"ListenAddress "+s.addr(), "HostKey "+s.dir+"/hostkey", "AuthorizedKeysFile "+s.dir+"/authorized_keys",
 		"StrictModes no", "PermitRootLogin yes", "PasswordAuthentication no", "UsePAM no", "SetEnv SHLVL=1", "PidFile none", "MaxStartups 100")
@@ -107,7 +106,7 @@ func (s *sshd) write(t testing.TB, name, text string) string {
 	return p
 }
 
-// writeKey makes a key pair and returns the public half.
+// writeKey generates a key pair and returns the public key.
 func (s *sshd) writeKey(t testing.TB, name string) ssh.PublicKey {
 	t.Helper()
 	pub, priv, err := ed25519.GenerateKey(rand.Reader)
@@ -126,8 +125,7 @@ func (s *sshd) writeKey(t testing.TB, name string) ssh.PublicKey {
 	return p
 }
 
-// config reaches the server as who we are; what we write to fixed places goes
-// below its folder.
+// config returns a Config that logs in as the current user, and redirects quorate's fixed paths to the server's directory.
 func (s *sshd) config(t testing.TB) Config {
 	t.Helper()
 	u, err := user.Current()
@@ -152,7 +150,7 @@ func Connect(ctx context.Context, c Config) (Host, error) {
 	return h, nil
 }
 
-// WriteFile is WriteFiles of one.
+// WriteFile is WriteFiles for a single file.
 func (h *sshHost) WriteFile(ctx context.Context, f File) (string, error) {
 	kept, err := h.WriteFiles(ctx, []File{f})
 	if err != nil {
@@ -171,7 +169,7 @@ func mustConnect(t testing.TB, c Config) *sshHost {
 	return h.(*sshHost)
 }
 
-// me is the Owner that a test may give to files.
+// me returns the current user as a File.Owner.
 func me(t testing.TB) string {
 	t.Helper()
 	u, err := user.Current()

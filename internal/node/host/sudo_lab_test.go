@@ -13,8 +13,7 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// TestRealSudo makes two users on the lab host: one whose sudo wants the
-// password, one whose sudo wants none.
+// TestRealSudo creates two users on the lab host: one whose sudo needs a password, and one whose sudo does not.
 func TestRealSudo(t *testing.T) {
 	root := labHost(t)
 	signer, err := keyFile(root.cfg.KeyFile, nil)

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// labHost is the host that the environment names.
+// labHost connects to the host in QUORATE_TEST_HOST.
 func labHost(t testing.TB) *sshHost {
 	t.Helper()
 	addr := os.Getenv("QUORATE_TEST_HOST")
@@ -24,7 +24,7 @@ func labHost(t testing.TB) *sshHost {
 		t.Fatal("set QUORATE_TEST_HOST to user@address:port of a throwaway host with systemd, QUORATE_TEST_KEY to its key file, " +
 			"QUORATE_TEST_KNOWN to its known_hosts")
 	}
-	c, err := Config{Name: "x", Jump: addr}.jump(t.Context()) // the same form
+	c, err := Config{Name: "x", Jump: addr}.jump(t.Context()) // it has the syntax of ssh.jump
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,12 +32,12 @@ func labHost(t testing.TB) *sshHost {
 	return mustConnect(t, c)
 }
 
-// unitName is new in every run.
+// unitName returns a unit name that is unique to this run.
 func unitName(t testing.TB) string {
 	return strings.ReplaceAll(t.Name(), "/", "-") + "-" + strconv.FormatInt(time.Now().UnixNano(), 36)
 }
 
-// sh is a shell command as a unit.
+// sh returns a Cmd that runs shell code as a unit.
 func sh(unit, text string) Cmd { return Cmd{Args: []string{"sh", "-c", text}, Unit: unit} }
 
 func exists(t testing.TB, h *sshHost, path string) bool {
@@ -211,7 +211,7 @@ func TestUnitCancelLeavesIt(t *testing.T) {
 	h, unit := labHost(t), unitName(t)
 	mark := "/run/" + unit
 	ctx, cancel := context.WithCancel(t.Context())
-	time.AfterFunc(3*time.Second, cancel) // a busy host starts it in as long
+	time.AfterFunc(3*time.Second, cancel) // enough for a busy host to start it
 	_, err := h.Run(ctx, sh(unit, "sleep 5; touch "+mark))
 	if !errors.Is(err, context.Canceled) {
 		t.Fatal(err)

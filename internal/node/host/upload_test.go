@@ -137,10 +137,9 @@ func TestUploadBrokenOffAndResumed(t *testing.T) {
 	}
 }
 
-// What unpacks for a connection that broke may go on when it is not expected to,
-// and has the file open that is put in place.
+// The decompressor of a broken upload may resume later, while it still has the file open that a new upload puts in place.
 func TestUploadBesideAnOldOne(t *testing.T) {
-	t.Parallel() // it waits
+	t.Parallel() // it mostly waits
 	real := testenv.Binary(t, "zstd")
 	s, dir := startSSHD(t), t.TempDir()
 	cfg := s.config(t)

@@ -88,7 +88,7 @@ func TestWriteFiles(t *testing.T) {
 	noLeftovers(t, dir)
 }
 
-// noLeftovers wants no staged file anywhere below dir.
+// noLeftovers checks that no staged file remains under dir.
 func noLeftovers(t *testing.T, dir string) {
 	t.Helper()
 	out, err := exec.Command("find", dir, "-name", ".quorate-*").Output()
@@ -188,7 +188,7 @@ func TestWriteFilesReplacesLink(t *testing.T) {
 	}
 }
 
-// What lies in the place of a file, or beside it, is never written through.
+// A write never goes through a symlink or special file at or next to the destination.
 func TestWriteFilesThroughNothing(t *testing.T) {
 	s := startSSHD(t)
 	h, own := s.connect(t), me(t)
@@ -221,7 +221,7 @@ func TestWriteFilesThroughNothing(t *testing.T) {
 	if b, _ := os.ReadFile(victim); err != nil || string(b) != "mine" || st.Mode() != 0o640 {
 		t.Errorf("what the links led to is %q, %v, %v", b, st, err)
 	}
-	// A link is replaced wherever it leads: a masked unit is one to /dev/null.
+	// A symlink is replaced wherever it points; a masked unit points to /dev/null.
 	for name, to := range map[string]string{"masked": "/dev/null", "endless": "/dev/zero", "folder": run, "nowhere": at("none")} {
 		if err := os.Symlink(to, at(name)); err != nil {
 			t.Fatal(err)
@@ -231,7 +231,7 @@ func TestWriteFilesThroughNothing(t *testing.T) {
 			t.Errorf("%s: %v, %v, %v; kept %q", name, err, st, errStat, kept)
 		}
 	}
-	// Nobody waits for a pipe's other end.
+	// A named pipe must not block the write.
 	if err := syscall.Mkfifo(at("pipe"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -239,7 +239,7 @@ func TestWriteFilesThroughNothing(t *testing.T) {
 	mentions(t, err, "is not a regular file")
 	noLeftovers(t, dir)
 
-	// The same for what is uploaded, and for the part of it that is there.
+	// The same applies to an upload and its partial file.
 	from := blob(t, 100_000)
 	for _, link := range []string{at("up"), at("up.partial")} {
 		if err := os.Symlink(victim, link); err != nil {
@@ -254,8 +254,7 @@ func TestWriteFilesThroughNothing(t *testing.T) {
 	}
 }
 
-// A folder that is root's link is the administrator's wish; another user's is not
-// followed.
+// A symlink to a directory is followed if root owns it, because the administrator chose it. Another user's is not.
 func TestOwnWay(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Symlink(dir, dir+"/link"); err != nil {

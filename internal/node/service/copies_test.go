@@ -11,8 +11,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// copies makes what is missing or differs in content or mode, leaves what is
-// true, and never writes through a link.
+// A copy is written if it is missing or differs in content or mode. An up-to-date one is left alone, and symlinks are never followed.
 func TestCopies(t *testing.T) {
 	me, err := user.Current()
 	if err != nil {
@@ -85,7 +84,7 @@ func TestCopies(t *testing.T) {
 	}
 }
 
-// A copy is true by its content, its owner and its mode.
+// A copy is up to date if its content, owner and mode all match.
 func TestSeenCopy(t *testing.T) {
 	s := Service{Name: "etcd", Unit: "[Service]\n", User: "etcd", Copies: []Copy{{From: "/root/key", To: "/own/key"}}}
 	c, good := s.Copies[0], Mode{Bits: 0o400, Owner: "etcd:etcd"}

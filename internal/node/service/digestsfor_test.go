@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// When its time is over it tells what it remembers, and reads nothing.
+// Once its time limit has passed, digests prints only cached results and reads no files.
 func TestDigestsWithinTime(t *testing.T) {
 	cmd := exec.Command("sh", "-euc", DigestScript+`AT_RUN=run; echo >old; echo >new; digests old >/dev/null
 digests_for=0; digests new old; digests_for=100; digests new`)

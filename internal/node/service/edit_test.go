@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// A manifest that is there is changed at its flags and its image; comments, probes
-// and what others added stay.
+// Only the flags and image of an existing manifest change. Comments, probes and manual additions are preserved.
 func TestEditManifest(t *testing.T) {
 	const found = `apiVersion: v1
 kind: Pod

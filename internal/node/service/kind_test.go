@@ -7,8 +7,8 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 )
 
-// What has lost its definition and still serves counts as stopped. Wanted again, it
-// must not be restarted, which would cut its clients off.
+// A service that is still draining without its definition counts as stopped. If it is needed again, it must not be restarted, which would
+// disconnect its clients.
 func TestWhatResumesIsNotRestarted(t *testing.T) {
 	for _, resumes := range []bool{false, true} {
 		s := service.Service{Name: "kube-haproxy", Reload: true, Resumes: resumes}

@@ -30,8 +30,7 @@ spec:
     image: r/kube-apiserver:v1.36.3
 `
 
-// Of a manifest that another program writes, what the cluster decides must be as
-// wanted, what that program decides may be anything, and the rest is too much.
+// In a manifest that kubeadm generates, flags from the cluster file must match, kubeadm's own may have any value, and any other is drift.
 func TestFoundDisk(t *testing.T) {
 	s := madeService()
 	sums := map[string]string{"/etc/policy": host.Sum([]byte("p"))}
@@ -63,7 +62,7 @@ func TestFoundDisk(t *testing.T) {
 	}
 }
 
-// What the process of such a manifest has read.
+// HasRead compares the running process of such a manifest with the desired state.
 func TestHasReadMade(t *testing.T) {
 	s, began := madeService(), time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC)
 	sums := map[string]string{"/etc/policy": host.Sum([]byte("p"))}
@@ -96,8 +95,7 @@ func TestVersionOfAManifest(t *testing.T) {
 	}
 }
 
-// What the user adds beside flags is compared by name in the manifest, and by its
-// mark in the running process.
+// The user's additions other than flags are compared by name in the manifest, and by their mark in the running process.
 func TestMadeCustomised(t *testing.T) {
 	s := madeService()
 	s.Made.Mark, s.Made.Env = "m1", map[string]string{"A": "x"}
@@ -130,7 +128,7 @@ func TestMadeCustomised(t *testing.T) {
 	}
 }
 
-// A flag that is repeated has its values side by side, in a unit and a manifest.
+// A repeated flag keeps all its values in order, in both a unit and a manifest.
 func TestRepeatedFlags(t *testing.T) {
 	words := Words("p", map[string]string{"a": "1"}, map[string]string{"b": Repeated([]string{"y", "x"})})
 	if got := strings.Join(words, " "); got != "p --a=1 --b=y --b=x" {

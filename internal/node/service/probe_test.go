@@ -17,8 +17,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// A service that is crash-looping does not run, in whatever moment it is
-// seen; one that has just begun may be such a one.
+// A crash-looping service never counts as up, whenever it is observed. Nor does one that has only just started.
 func TestUpAndLoops(t *testing.T) {
 	const blocks = `Id=kube-scheduler.service
 LoadState=loaded
@@ -48,7 +47,7 @@ ActiveEnterTimestampMonotonic=%SINCE%`
 			t.Errorf("%s: %+v", name, s)
 		}
 	}
-	// An nginx is active before it listens.
+	// nginx is active before it listens.
 	for said, up := range map[string]bool{"": false, "d1": true} {
 		block := strings.NewReplacer("%STATE%", "active", "%SUB%", "running", "%RESTARTS%", "0", "%SINCE%", "999500000").Replace(blocks)
 		s := Read(map[string]string{"units": block, "uptime": "1000.00 3000.00", "stamp kube-scheduler": said},
@@ -63,8 +62,7 @@ ActiveEnterTimestampMonotonic=%SINCE%`
 	}
 }
 
-// The probe's own text, run by a shell on what a systemctl printed: what comes
-// after it learns which services are up, and what is stamped where.
+// TestProbeScript runs the real probe against a fake systemctl. Code after the probe can tell which services are up, and their stamps.
 func TestProbeScript(t *testing.T) {
 	dir := t.TempDir()
 	const show = "#!/bin/sh\nprintf 'MainPID=0\\nId=etcd.service\\nLoadState=loaded\\nActiveState=activating\\nSubState=start\\n\\n" +
@@ -84,7 +82,7 @@ func TestProbeScript(t *testing.T) {
 	}
 }
 
-// A systemd that does not answer is no host without services.
+// An unresponsive systemd is an error, not a host without services.
 func TestUnasked(t *testing.T) {
 	frames := probed(t, t.TempDir(), "#!/bin/sh\necho 'Failed to connect to bus: Connection refused' >&2; exit 1\n", []Watch{{Name: "etcd"}})
 	if err := QueryFailure(frames); err == nil || err.Error() != "systemd does not respond: Failed to connect to bus: Connection refused" {
@@ -99,7 +97,7 @@ func TestUnasked(t *testing.T) {
 	}
 }
 
-// probed runs the probe with a systemctl of the test's in dir.
+// probed runs the probe with a fake systemctl in dir.
 func probed(t *testing.T, dir, systemctl string, watched []Watch) map[string]string {
 	t.Helper()
 	if err := os.WriteFile(filepath.Join(dir, "systemctl"), []byte(systemctl), 0o755); err != nil {
@@ -125,8 +123,8 @@ func probed(t *testing.T, dir, systemctl string, watched []Watch) map[string]str
 	return frames
 }
 
-// sshd gives the proxies of /etc/environment to every command, often without
-// 127.0.0.1 in no_proxy: what runs here is asked here nevertheless.
+// sshd passes the proxy settings in /etc/environment to every command, often without 127.0.0.1 in no_proxy. Local services must still be
+// queried directly.
 func TestAsksWithoutProxy(t *testing.T) {
 	testenv.Binary(t, "curl")
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok") }))

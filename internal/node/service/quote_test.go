@@ -10,9 +10,8 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 )
 
-// words reads the value of an ExecStart as systemd does (systemd.service(5),
-// "Command lines"; systemd.syntax(7), "Quoting"), with no specifier and no
-// variable but the doubled ones.
+// words parses the value of ExecStart as systemd does (systemd.service(5), "Command lines"; systemd.syntax(7), "Quoting"). It supports no
+// specifiers or variables, only %% and $$.
 func words(value string) (out []string, err error) {
 	escapes := map[byte]byte{'n': '\n', 't': '\t', 'r': '\r', '\\': '\\', '"': '"', '\'': '\'', 's': ' '}
 	var word []byte
@@ -58,15 +57,14 @@ func words(value string) (out []string, err error) {
 	return out, nil
 }
 
-// FuzzQuote: systemd reads back the words that were given to it, whatever is in
-// them.
+// FuzzQuote checks that systemd reads back exactly the words that were quoted.
 func FuzzQuote(f *testing.F) {
 	for _, s := range []string{"", "a b", `a"b'c\`, "%i $HOME $$", "; rm", "a\nExecStartPre=/bin/false", "a\rb", "\t", `\x20`, "é%%"} {
 		f.Add(s, "b")
 	}
 	f.Fuzz(func(t *testing.T, one, two string) {
 		if strings.ContainsRune(one+two, 0) || !utf8.ValidString(one+two) {
-			return // no argument has a NUL; the file is UTF-8 by its own check
+			return // arguments have no NUL, and the cluster file is valid UTF-8
 		}
 		line := "/bin/x " + edit.Quote(one) + " \\\n  " + edit.Quote(two)
 		if strings.Contains(strings.ReplaceAll(line, " \\\n", ""), "\n") {

@@ -22,8 +22,7 @@ func unstamped() Service {
 		File{File: host.File{Path: "/etc/cold", Content: []byte("c")}, Cold: true})
 }
 
-// What a process without a stamp has read: only what is certain is said, and
-// what cannot be told is unknown.
+// For a process without a stamp, HasRead gives a definite result only if it is certain, and is otherwise unknown.
 func TestHasRead(t *testing.T) {
 	s := unstamped()
 	began := time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -63,7 +62,7 @@ func TestHasRead(t *testing.T) {
 }
 
 func TestPodStates(t *testing.T) {
-	// 1000 s after boot, at 5000 s by its clock.
+	// The host's uptime is 1000 s, and its clock reads 5000 s.
 	pod := func(startTicks int) string { return fmt.Sprintf("etcd 7 %d 1000.50 5000.5", startTicks) }
 	const exited = `{"containers":[{"createdAt":"1","metadata":{"name":"etcd","attempt":9}},{"createdAt":"2","metadata":{"name":"etcd","attempt":3}}]}`
 	for name, at := range map[string]struct {
@@ -96,8 +95,8 @@ func TestPodStates(t *testing.T) {
 	}
 }
 
-// TestFreeKubelet replaces a pod of etcd on paper: while its old process runs nothing is
-// ended, then the API server is, until there is a new etcd.
+// TestFreeKubelet simulates replacing etcd's pod. Nothing is stopped while the old etcd runs. Then the API server is stopped repeatedly,
+// until there is a new etcd.
 func TestFreeKubelet(t *testing.T) {
 	dir := t.TempDir()
 	said := dir + "/said"
@@ -127,7 +126,7 @@ func TestFreeKubelet(t *testing.T) {
 	}
 }
 
-// By its control group a process is known to run in a container, whichever runtime made it.
+// A process's cgroup shows whether it runs in a container, whatever the runtime.
 func TestContained(t *testing.T) {
 	_, text, _ := strings.Cut(staticPodProbe, "contained() {")
 	text, _, _ = strings.Cut(text, "\n}\n")

@@ -11,8 +11,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 )
 
-// stopped runs stop_services for etcd, with a crictl and a systemctl that leave
-// what they were asked in $LOG.
+// stopped runs stop_services for etcd, with a fake crictl and systemctl that log their arguments to $LOG.
 func stopped(t *testing.T, crictl string, manifest bool) (log string, err error) {
 	t.Helper()
 	dir := t.TempDir()
@@ -52,7 +51,7 @@ case $* in *LoadState*) echo LoadState=not-found ;; *ActiveState*) echo ActiveSt
 }
 
 func TestStopPods(t *testing.T) {
-	// The kubelet removes the pod first: the list has it once more.
+	// The kubelet removes the pod first, after crictl has listed it.
 	const raced = `echo crictl $* >>$LOG
 case $* in *" pods "*) [ -e $DIR/gone ] || echo 8719d4 ;; *) touch $DIR/gone; echo "not found" >&2; exit 1 ;; esac
 `

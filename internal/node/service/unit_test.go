@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// The check goes without its strict option only where systemd does not know that.
+// The strict option is dropped only if systemd does not know it.
 func TestLenient(t *testing.T) {
 	check := append(Service{Name: "a"}.VerifyUnit(), Service{Name: "b"}.VerifyUnit()[2:]...)
 	said := func(text string) error {

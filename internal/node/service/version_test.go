@@ -7,8 +7,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 )
 
-// A program of another version is a reason to restart; its version is all that
-// counts of it.
+// Another version of the binary changes the stamp, and so causes a restart. Nothing else about the binary matters.
 func TestStampKnowsTheVersion(t *testing.T) {
 	svc := func(version string) service.Service {
 		s := service.UnitService("kubelet", service.Unit{Exec: "/opt/quorate/bin/kubelet"}, nil)
@@ -30,7 +29,7 @@ func TestStampKnowsTheVersion(t *testing.T) {
 	}
 }
 
-// What runs tells its version; of what does not, its unit does.
+// A running service's version comes from its process, and a stopped one's from its unit.
 func TestVersionsAreRead(t *testing.T) {
 	frames := map[string]string{
 		"units": "Id=etcd.service\nMainPID=7\n\nId=kubelet.service\nMainPID=8\n\nId=kube-proxy.service\nMainPID=0\n\nId=nginx.service\n" +

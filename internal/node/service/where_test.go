@@ -8,8 +8,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// Servers of others are asked where they listen; of etcd's two listeners, that on the
-// host's address has TLS.
+// Adopted servers are queried at the address where they listen. If etcd has two listeners, the one on the host's address has TLS.
 func TestWhere(t *testing.T) {
 	at := layout.Systemd()
 	at.Origins = model.AllOf(model.FoundUnits)

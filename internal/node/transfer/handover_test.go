@@ -116,7 +116,7 @@ func (b *bed) sent() (n int) {
 	return n
 }
 
-// has checks that a host has all files as they are here, and nothing else.
+// has checks that a host has exact copies of all files, and nothing else.
 func (b *bed) has(t *testing.T, i int) {
 	t.Helper()
 	for _, f := range b.files {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// admin is as kubeadm and people write it: comments, and keys in another order.
+// admin is a kubeconfig as kubeadm writes it and users edit it, with comments and another key order.
 const admin = `apiVersion: v1
 # ours since 2021
 clusters:

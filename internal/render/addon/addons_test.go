@@ -39,7 +39,7 @@ func TestAddons(t *testing.T) {
 	}
 }
 
-// A digest is the same from every host, and changes with what it stands for.
+// An add-on's digest is the same from every host, and changes with its content.
 func TestDigests(t *testing.T) {
 	digests := func(c component.Inputs) map[string]string {
 		t.Helper()
@@ -75,8 +75,8 @@ func TestDigests(t *testing.T) {
 	}
 }
 
-// In a cluster of hand-written units the API servers' user is bound by an object that has
-// the name of quorate's own: without that, kubectl logs fails.
+// In an adopted cluster of units, the binding for the API servers' user has the same name as quorate's. Overwriting it would break
+// kubectl logs.
 func TestKeepsBindingOfHandWrittenUnits(t *testing.T) {
 	sc := componenttest.Prod("cp1")
 	sc.Spec.Adopted = &spec.Adopted{From: spec.FromUnits}

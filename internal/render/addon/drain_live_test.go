@@ -15,8 +15,7 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 )
 
-// drain takes a node w1 and its pods through what a drain does. No kubelet is
-// there, so that what is told to end stays as ending.
+// drain drains the node w1. There is no kubelet, so evicted pods stay terminating.
 func (l *live) drain(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	meta := func(name, owner string) metav1.ObjectMeta {
 		m := metav1.ObjectMeta{Namespace: "default", Name: name, Labels: map[string]string{"app": name}}
@@ -93,7 +92,7 @@ func (l *live) drain(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	}
 }
 
-// cordons: what is ours is taken back, what is a person's stays.
+// cordons checks that quorate removes its own cordon, and leaves an administrator's.
 func (l *live) cordons(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	state := func() kubeapi.NodeStatus {
 		t.Helper()
@@ -131,7 +130,7 @@ func (l *live) cordons(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	}
 }
 
-// dryRuns: one budget refuses an eviction for now and is named, two refuse it for good.
+// dryRuns checks that one PodDisruptionBudget blocks an eviction temporarily and is named, and that two block it permanently.
 func dryRuns(ctx context.Context, t *testing.T, c *kubeapi.Client, pod kubeapi.Pod, budget *policyv1.PodDisruptionBudget) {
 	if r, err := c.DryRunEviction(ctx, pod); err != nil || !r.Temporary || !strings.Contains(r.Reason, "The disruption budget web ") {
 		t.Errorf("one budget: %+v, %v", r, err)

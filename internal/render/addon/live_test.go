@@ -25,9 +25,8 @@ import (
 
 const liveAddress = "127.77.36.11"
 
-// TestLive runs a real etcd, API server, controller-manager and scheduler with
-// the very flags and files that we render, as plain processes on a loopback
-// address, and takes the client through its whole work. About 15 seconds.
+// TestLive runs a real etcd, API server, controller manager and scheduler with the rendered flags and files, as plain processes on a
+// loopback address, and exercises the whole client against them. It takes about 15 seconds.
 func TestLive(t *testing.T) {
 	testenv.Slow(t, "starts a control plane")
 	l := startLive(t)
@@ -153,9 +152,8 @@ func (l *live) addons(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	}
 }
 
-// security: spec.security baseline keeps pods with a host's network out of
-// namespaces that do not allow them, but for kube-system, and Services from
-// taking addresses that they do not own.
+// security checks that spec.security: baseline rejects hostNetwork pods in namespaces that do not allow them, except kube-system, and
+// rejects Services with external IPs.
 func (l *live) security(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	pod := corev1.Pod{Spec: corev1.PodSpec{HostNetwork: true, Containers: []corev1.Container{{Name: "c", Image: "i"}}}}
 	pod.APIVersion, pod.Kind, pod.Name = "v1", "Pod", "p"
@@ -206,7 +204,7 @@ func (l *live) nodes(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	}
 }
 
-// live is a control plane of processes.
+// live is a control plane of local processes.
 type live struct {
 	versions artifact.Versions
 	dir      string
@@ -224,7 +222,7 @@ func (l *live) client(t *testing.T) *kubeapi.Client {
 	return l.as(t, cert, key)
 }
 
-// as is a client with a certificate.
+// as returns a client that authenticates with a certificate.
 func (l *live) as(t *testing.T, cert, key []byte) *kubeapi.Client {
 	c, err := kubeapi.Connect(l.host, "127.0.0.1:6443", "", kubeapi.Credentials{CA: l.shared.CA.Cert, Cert: cert, Key: key})
 	if err != nil {

@@ -24,7 +24,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// tokens are made, listed without their secret, used and deleted.
+// tokens checks that bootstrap tokens can be created, listed without their secret, used and deleted.
 func (l *live) tokens(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	ends := time.Now().Add(time.Hour).Truncate(time.Second).UTC()
 	made, whole, err := c.CreateToken(ctx, kubeapi.Token{Description: "a test's", Expires: &ends, Usages: []string{"authentication"},
@@ -45,7 +45,7 @@ func (l *live) tokens(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 		!slices.Contains(who.Groups, "system:bootstrappers:some:nodes") {
 		t.Errorf("with the token one is %+v", review.Status)
 	}
-	// The exploit: a token got a certificate for any node's name, unasked.
+	// A token must not get a certificate for an arbitrary node name without approval.
 	for sub, allowed := range map[string]bool{"": true, "nodeclient": false} {
 		can := authorization.SubjectAccessReview{Spec: authorization.SubjectAccessReviewSpec{User: "system:bootstrap:" + made.ID,
 			Groups: []string{"system:bootstrappers", "system:authenticated"}, ResourceAttributes: &authorization.ResourceAttributes{
@@ -72,8 +72,7 @@ func (l *live) tokens(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	}
 }
 
-// kubelets renew their first certificate, which is from us, and may not ask for one
-// of another node's name.
+// kubelets checks that a kubelet can renew the certificate that quorate issued, but cannot get one for another node.
 func (l *live) kubelets(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	const requests = "/apis/certificates.k8s.io/v1/certificatesigningrequests"
 	cert, key, err := pki.UserClient(l.shared, "system:node:w1", []string{"system:nodes"}, time.Hour, time.Now())
@@ -105,7 +104,7 @@ func (l *live) kubelets(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	})
 }
 
-// post sends an object and reads what the server made of it.
+// post creates an object, and decodes the server's response into it.
 func (l *live) post(ctx context.Context, t *testing.T, c *kubeapi.Client, path string, object any) {
 	t.Helper()
 	body, err := json.Marshal(object)
@@ -121,7 +120,7 @@ func (l *live) post(ctx context.Context, t *testing.T, c *kubeapi.Client, path s
 	}
 }
 
-// users get a certificate through the API, and a role in a namespace.
+// users checks that a user can get a certificate through the API, and a role in a namespace.
 func (l *live) users(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	request, _, err := pki.UserRequest("ann", []string{"readers"})
 	if err != nil {
@@ -175,7 +174,7 @@ func (l *live) users(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	}
 }
 
-// administrators: kubeadm binds its group, where kubeadm has made the cluster.
+// administrators checks that the binding of kubeadm's administrator group is detected.
 func (l *live) administrators(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	if bound, err := c.IsAdminGroup(ctx, pki.KubeadmAdmins); bound || err != nil {
 		t.Errorf("before it is bound: %t, %v", bound, err)

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 )
 
-// fixedServers: KUBERNETES_SERVICE_HOST is found however a workload sets it.
+// fixedServers checks that KUBERNETES_SERVICE_HOST is found however a workload sets it.
 func fixedServers(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	create := func(collection, name, rest string) {
 		body, err := yaml.YAMLToJSON(fmt.Appendf(nil, "{metadata: {name: %s}, %s}", name, rest))

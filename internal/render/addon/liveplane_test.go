@@ -19,7 +19,7 @@ import (
 	"quorate.dev/quorate/internal/render/component/componenttest"
 )
 
-// here brings a text of a host into the test's folder and onto its address.
+// here rewrites a host's paths and address in text to those of the test.
 func (l *live) here(text string) string {
 	return strings.NewReplacer("/etc/kubernetes", l.dir+"/etc/kubernetes", "/var/lib/quorate", l.dir+"/var/lib/quorate",
 		"/var/log/", l.dir+"/var/log/",
@@ -107,8 +107,7 @@ func startLive(t *testing.T) *live {
 	return l
 }
 
-// start runs a program until the test ends, again whenever it stops, as
-// systemd would.
+// start runs a binary until the test ends, and restarts it whenever it exits, as systemd would.
 func (l *live) start(t *testing.T, name string, args ...string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})

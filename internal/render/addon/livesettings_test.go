@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 )
 
-// settings: labels and taints of the file come and go, and those of others stay.
+// settings checks that labels and taints from the cluster file are added and removed, and that unmanaged ones stay.
 func (l *live) settings(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	others := map[string]any{"metadata": map[string]any{"labels": map[string]string{"theirs": "x"}},
 		"spec": map[string]any{"taints": []corev1.Taint{{Key: "theirs", Effect: corev1.TaintEffectNoSchedule}}}}

@@ -31,7 +31,7 @@ func TestRenamed(t *testing.T) {
 	}
 }
 
-// Of a unit that people have written only what means the host itself changes.
+// In a handwritten unit, only the values that refer to the host itself change.
 func TestUnit(t *testing.T) {
 	for _, c := range []struct {
 		v     model.Component
@@ -105,7 +105,7 @@ func want(cn string, ips ...string) pki.Cert {
 	return pki.Cert{Name: cn, Issuer: pki.KubernetesCA, CommonName: cn, IPs: ips, Client: true, Server: true}
 }
 
-// Keys of leaves never go from host to host; what all hosts have alike does.
+// The keys of leaf certificates are never copied between hosts, but shared keys are.
 func TestFiles(t *testing.T) {
 	now := time.Now()
 	shared, err := pki.NewShared(pki.Options{})
@@ -125,7 +125,7 @@ func TestFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A certificate for the key of tokens, as in "Kubernetes the hard way".
+	// A certificate for the service account key, as in "Kubernetes The Hard Way".
 	tokens, tokensKey := leaf("service-accounts")
 	shared.ServiceAccount = pki.KeyPair{Private: tokensKey, Public: tokens}
 	found := map[string]File{"/k/a.pem": {Text: cert}, "/k/a-key.pem": {Text: key, Mode: 0o600, Owner: "kube:kube"},

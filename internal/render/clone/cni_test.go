@@ -35,11 +35,11 @@ func TestShare(t *testing.T) {
 		nth   int
 		want  string
 	}{
-		{"172.30.11.0/24", taken, 0, "172.30.12.0/24"}, // after the address
+		{"172.30.11.0/24", taken, 0, "172.30.12.0/24"}, // derived from the address
 		{"172.30.11.0/24", append(taken, "172.30.12.0/24"), 1, "172.30.2.0/24"},
 		{"172.30.0.0/24", taken, 0, "172.30.1.0/24"},
 		{"172.30.0.0/24", taken, 1, "172.30.2.0/24"},
-		{"172.30.0.0/24", taken, -1, ""}, // it may be that of a host that is off
+		{"172.30.0.0/24", taken, -1, ""}, // it may belong to a host that is down
 		{"172.30.11.0/24", taken, -1, "172.30.12.0/24"},
 		{"172.30.0.0/17", []string{"172.30.0.0/17"}, 0, "172.30.128.0/17"},
 		{"172.30.0.0/17", []string{all}, 0, ""},

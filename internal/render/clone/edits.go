@@ -17,8 +17,8 @@ import (
 	"quorate.dev/quorate/internal/render/kubeadm"
 )
 
-// Edits are the settings of a static pod that kubeadm would not generate from its ClusterConfiguration, usually because somebody
-// edited the manifest.
+// Edits holds the settings of a static pod that kubeadm would not generate from its ClusterConfiguration, usually because the manifest
+// was edited manually.
 type Edits struct {
 	Flags map[string][]string
 	// Patch is a strategic merge patch with the volumes, environment variables and sidecars, or nil.

@@ -34,7 +34,8 @@ type maker struct {
 type issued struct{ cert, key []byte }
 
 // Files derives a component's files for the new host from found, the existing host's files by path. have holds the files that the new
-// host already has; a suitable certificate among them is retained. A reissued certificate never reuses the original's key.
+// host already has; a suitable certificate among them is retained. A reissued certificate gets a new key, unless its key signs service
+// account tokens.
 func (p Pair) Files(v model.Component, found map[string]File, have map[string][]byte, shared pki.Shared,
 	now time.Time) ([]host.File, error) {
 	m := maker{Pair: p, v: v, shared: shared, now: now, found: found, have: have, issued: map[string]issued{}}

@@ -12,10 +12,10 @@ import (
 	"quorate.dev/quorate/internal/pki/kubeconfig"
 )
 
-// Only what ends soon is issued again, and it says what it said.
+// Only certificates that expire soon are reissued, with the same subject and SANs.
 func TestRenewed(t *testing.T) {
 	begun := time.Now()
-	now := begun.AddDate(0, 11, 20) // of a year
+	now := begun.AddDate(0, 11, 20) // they are valid for a year
 	shared, err := pki.NewShared(pki.Options{})
 	if err != nil {
 		t.Fatal(err)

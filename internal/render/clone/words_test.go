@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/pki/kubeconfig"
 )
 
-// A host may be called like a key, a folder or a registry, and files after a host.
+// A host may have the same name as a key, a directory or a registry, and files may be named after a host.
 func TestWordsStay(t *testing.T) {
 	shared, err := pki.NewShared(pki.Options{})
 	if err != nil {
@@ -43,7 +43,7 @@ func TestWordsStay(t *testing.T) {
 	}
 }
 
-// A kubeconfig leads to the other host only where that has an API server.
+// A kubeconfig points to the new host only if that has an API server.
 func TestKubeconfigLeads(t *testing.T) {
 	now := time.Now()
 	shared, err := pki.NewShared(pki.Options{})
@@ -72,7 +72,7 @@ func TestKubeconfigLeads(t *testing.T) {
 	}
 }
 
-// The names of the cluster's service stay, also where its first host is called so.
+// The names of the kubernetes Service are preserved, even if the original host has one of them.
 func TestServiceNamesStay(t *testing.T) {
 	now := time.Now()
 	shared, err := pki.NewShared(pki.Options{})

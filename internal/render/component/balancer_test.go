@@ -40,7 +40,7 @@ func TestBalancer(t *testing.T) {
 	}
 }
 
-// Whoever comes or goes, the API server's own flags stay.
+// The API server's flags do not change when hosts are added or removed.
 func TestAPIServerKeepsItsWay(t *testing.T) {
 	three := builtin("cp1")
 	one := builtin("cp1")
@@ -61,7 +61,7 @@ func TestAPIServerKeepsItsWay(t *testing.T) {
 	}
 }
 
-// A new program takes over from the old one, so the unit must tell them apart.
+// The unit must change with the binary, so that a new build takes over from the old one.
 func TestBalancerKnowsItsProgram(t *testing.T) {
 	a, b := builtin("w1"), builtin("w1")
 	b.BalancerSum = "4567"
@@ -72,7 +72,7 @@ func TestBalancerKnowsItsProgram(t *testing.T) {
 	}
 }
 
-// Many nodes check less often; a few more of them change nothing.
+// With many nodes, health checks are less frequent. A few more nodes change nothing.
 func TestBalancerManyNodes(t *testing.T) {
 	interval := func(nodes int) string {
 		sc := builtin("w1")
@@ -94,8 +94,7 @@ func TestBalancerManyNodes(t *testing.T) {
 	}
 }
 
-// Where etcd has hosts of its own, others may have to find out by themselves that an API
-// server has lost it.
+// With external etcd, there may be no peer report when an API server loses etcd.
 func TestCutOffIsPromised(t *testing.T) {
 	beside, apart := builtin("cp1"), builtin("cp1")
 	apart.EtcdMembers = []topology.Node{{Name: "e1", Address: "10.0.0.31", Etcd: true}}

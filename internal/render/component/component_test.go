@@ -20,7 +20,7 @@ var renderers = map[string]component.Renderer{
 	"quorate-routes":          component.PodNetwork,
 }
 
-// dump shows a service as it will lie on the disk.
+// dump returns a service's files as they are written to disk.
 func dump(s service.Service) string {
 	var b strings.Builder
 	for _, f := range s.Rendered() {
@@ -33,7 +33,7 @@ func dump(s service.Service) string {
 	return b.String()
 }
 
-// What spec.security makes of an API server, a kubelet and a static pod.
+// TestSecurityLevels checks the effect of spec.security on the rendered components.
 func TestSecurityLevels(t *testing.T) {
 	for _, level := range []string{"baseline", "restricted"} {
 		sc := componenttest.Prod("cp1")
@@ -50,7 +50,7 @@ func TestSecurityLevels(t *testing.T) {
 	}
 }
 
-// A level of no meaning is the default's equal, and restarts nothing.
+// The level privileged is equivalent to the default, and restarts nothing.
 func TestPrivilegedIsTheDefault(t *testing.T) {
 	sc := componenttest.Prod("cp1")
 	was, err := component.APIServer(sc)
@@ -78,7 +78,7 @@ func TestServices(t *testing.T) {
 	}
 }
 
-// An IPv6 gateway answers the first pod at once. IPv4 leaves the bridge to the plugin, so that its unit stays as it is.
+// An IPv6 gateway responds to the first pod at once. With IPv4, the plugin creates the bridge, so that the unit does not change.
 func TestGatewayIsThereFirst(t *testing.T) {
 	for second, want := range map[string]bool{"": false, "fd00:10:244:3::/64": true} {
 		sc := componenttest.Prod("w1")

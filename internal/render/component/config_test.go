@@ -52,7 +52,7 @@ func TestUserConfiguration(t *testing.T) {
 }
 
 func TestFacts(t *testing.T) {
-	c := componenttest.Prod("cp3") // a control plane that is a worker too
+	c := componenttest.Prod("cp3") // a control plane node that is also a worker
 	c.CgroupV1, c.ResolvConf = true, "/run/systemd/resolve/resolv.conf"
 	s, err := component.Kubelet(c)
 	got := content(t, s, err, "/var/lib/kubelet/config.yaml")
@@ -115,8 +115,7 @@ func TestKubeconfigs(t *testing.T) {
 	}
 }
 
-// Kubelets before 1.36 restart for a renewed serving certificate, but where they sign it
-// themselves.
+// Kubelets before 1.36 need a restart for a renewed serving certificate, unless it is self-signed.
 func TestKubeletReadsOnce(t *testing.T) {
 	for version, once := range map[string]int{"v1.34.3": 1, "v1.35.12": 1, "v1.36.0": 0, "v1.37.1": 0} {
 		sc := componenttest.Prod("cp1")

@@ -45,7 +45,7 @@ func TestEtcdGolden(t *testing.T) {
 	}
 }
 
-// The member list is no reason to restart; a flag is.
+// A changed member list causes no restart, but a changed flag does.
 func TestOnlyFlagsMakeARestart(t *testing.T) {
 	base := component.EtcdConfig{Layout: lay, Cluster: "prod", Self: cp1, Members: []topology.Node{cp1}, State: etcd.New}
 	grown := base
@@ -78,8 +78,7 @@ func TestQuote(t *testing.T) {
 	}
 }
 
-// systemd itself reads the units without a complaint. The binary is another
-// one, for etcd is not installed where tests run.
+// systemd accepts the units without warnings. The test substitutes another binary, because etcd is not installed.
 func TestSystemdTakesTheUnits(t *testing.T) {
 	analyze := testenv.Binary(t, "systemd-analyze")
 	files, err := filepath.Glob("testdata/*.service")

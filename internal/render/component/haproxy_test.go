@@ -20,7 +20,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// twoBalancers is the second of two load balancers, before three API servers.
+// twoBalancers returns the inputs for the second of two load balancers, in front of three API servers.
 func twoBalancers(change func(*spec.LoadBalancer)) component.Inputs {
 	lb := spec.LoadBalancer{Kind: spec.HAProxyBalancer, VIP: &spec.VIP{Address: "192.0.2.100/24"}}
 	change(&lb)
@@ -37,7 +37,7 @@ func twoBalancers(change func(*spec.LoadBalancer)) component.Inputs {
 	return sc
 }
 
-// rendered is what a service reads, with its stamp in place.
+// rendered returns a service's configuration, with its stamp filled in.
 func rendered(t *testing.T, s service.Service, err error) string {
 	t.Helper()
 	if err != nil {
@@ -46,7 +46,7 @@ func rendered(t *testing.T, s service.Service, err error) string {
 	return string(s.Rendered()[0].Content)
 }
 
-// What is rendered for HAProxy and Keepalived is what doctor lb demands of others.
+// The rendered HAProxy and Keepalived configurations pass the checks of doctor lb.
 func TestSharedBalancer(t *testing.T) {
 	known := lint.Known{Addresses: map[string]string{"cp1": "192.0.2.11", "cp2": "192.0.2.12", "cp3": "192.0.2.13"}, Port: "6443"}
 	secret := filepath.Join(t.TempDir(), "vrrp")
@@ -75,7 +75,7 @@ func TestSharedBalancer(t *testing.T) {
 	}
 }
 
-// card is a network interface of this machine that VRRP can use.
+// card returns a network interface of this machine that VRRP can use.
 func card(t *testing.T) string {
 	all, err := net.Interfaces()
 	if err != nil {
@@ -90,7 +90,7 @@ func card(t *testing.T) string {
 	return ""
 }
 
-// The real programs take what is rendered.
+// The real binaries accept the rendered configurations.
 func TestSharedBalancerIsValid(t *testing.T) {
 	sc := twoBalancers(func(lb *spec.LoadBalancer) { lb.VIP.Interface = card(t) })
 	dir := t.TempDir()
@@ -135,8 +135,7 @@ func TestSharedBalancerIsValid(t *testing.T) {
 	}
 }
 
-// A load balancer that comes or goes changes whom the others ask and hear; an API
-// server changes HAProxy only.
+// Adding or removing a load balancer changes the peers of the others. Adding or removing an API server changes only HAProxy.
 func TestSharedBalancerChanges(t *testing.T) {
 	stamps := func(sc component.Inputs) (string, string) {
 		s, err := component.HAProxy(sc)

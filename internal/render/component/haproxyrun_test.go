@@ -19,8 +19,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// A real HAProxy keeps what is open to an API server that says that it is not ready, and
-// closes it once that does not answer.
+// A real HAProxy retains open connections to an API server that is not ready, and closes them once it stops responding.
 func TestHAProxySessions(t *testing.T) {
 	program := testenv.Binary(t, "haproxy")
 	dir := t.TempDir()
@@ -71,7 +70,7 @@ func TestHAProxySessions(t *testing.T) {
 	standing, mine := client(), ""
 	within(t, "an API server answers", func() (err error) { mine, err = ask(standing); return err })
 	servers[mine].Readyz.Store(http.StatusInternalServerError)
-	for n := 0; n < 5; { // until it is out of rotation for new ones
+	for n := 0; n < 5; { // until it gets no new connections
 		who, err := ask(client())
 		if err != nil {
 			t.Fatal(err)
@@ -81,7 +80,7 @@ func TestHAProxySessions(t *testing.T) {
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
-	time.Sleep(2 * time.Second) // as long as two checks and more
+	time.Sleep(2 * time.Second) // at least two checks
 	seen := servers[mine].Seen.Load()
 	if who, err := ask(standing); err != nil || who != mine {
 		t.Errorf("what was open to %s is now at %q, %v (it has taken %d connections)", mine, who, err, seen)
@@ -107,7 +106,7 @@ func within(t *testing.T, what string, ok func() error) {
 	t.Fatalf("%s: %v", what, err)
 }
 
-// free is an address that nobody listens on.
+// free returns an unused address.
 func free(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -12,8 +12,7 @@ import (
 	"quorate.dev/quorate/internal/render/component/componenttest"
 )
 
-// A service with a user of its own reads its copies and nothing of root's, every
-// key among them, and no service reads another's.
+// A service with its own user reads only its copies, including of every key, and never root's files or another service's.
 func TestServicesReadCopies(t *testing.T) {
 	sc := componenttest.Prod("cp1")
 	sc.Members, sc.Spec.Security = sc.EtcdMembers, "restricted"
@@ -55,8 +54,7 @@ func TestServicesReadCopies(t *testing.T) {
 	}
 }
 
-// The hosts' own load balancers have one user, and a capability for ports that only
-// root may listen on.
+// The node-local load balancers share one user, and have a capability only for privileged ports.
 func TestDoorsShareAUser(t *testing.T) {
 	for port, capability := range map[string]bool{"8443": false, "443": true} {
 		sc := builtin("cp1")
@@ -77,8 +75,7 @@ func TestDoorsShareAUser(t *testing.T) {
 	}
 }
 
-// quorate-lb reads copies of certificates and keys, also where the cluster's lie
-// elsewhere.
+// quorate-lb reads copies of certificates and keys, even if the cluster's are in another directory.
 func TestBalancerReadsCopies(t *testing.T) {
 	for _, dir := range []string{"/etc/kubernetes/pki", "/etc/ssl/k8s"} {
 		sc := builtin("cp1")
@@ -100,9 +97,8 @@ func TestBalancerReadsCopies(t *testing.T) {
 	}
 }
 
-// A mount namespace would hide a kubelet's mounts from the containers, and without
-// the set-group-ID bit no volume has an fsGroup. Where others have set up the cluster,
-// their mount helpers may need more than ours.
+// A mount namespace would hide a kubelet's mounts from containers, and fsGroup needs the setgid bit. In an adopted cluster, mount helpers
+// may need more privileges.
 func TestKubeletMounts(t *testing.T) {
 	sc := componenttest.Prod("w1")
 	ours, err := component.Kubelet(sc)

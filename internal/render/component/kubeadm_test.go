@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/internal/render/component/componenttest"
 )
 
-// kubeadmProd is the cluster of componenttest in the kubeadm flavour.
+// kubeadmProd returns componenttest.Prod in the kubeadm flavour.
 func kubeadmProd(self string) component.Inputs {
 	c := componenttest.Prod(self)
 	c.Layout = layout.Kubeadm()
@@ -57,7 +57,7 @@ func TestKubeadmConfig(t *testing.T) {
 	}
 }
 
-// With external etcd kubeadm runs no member, and an API server asks all of them.
+// With external etcd, kubeadm runs no member, and each API server uses all members.
 func TestKubeadmExternalEtcd(t *testing.T) {
 	c := kubeadmProd("cp2")
 	c.Spec.Etcd.Topology = spec.TopologyExternal
@@ -91,8 +91,7 @@ func kubeadmProdWith(self string, of map[string]spec.Component) component.Inputs
 	return c
 }
 
-// The services of the flavour: the kubelet's files, and what of kubeadm's
-// manifests is compared.
+// TestKubeadmServices checks the kubelet's files, and the parts of kubeadm's manifests that are compared.
 func TestKubeadmServices(t *testing.T) {
 	for _, self := range []string{"cp1", "w1"} {
 		c := kubeadmProd(self)
@@ -120,7 +119,7 @@ func TestKubeadmServices(t *testing.T) {
 	}
 }
 
-// What kubeadm's file of flags cannot carry is refused.
+// Values that kubeadm's flags file cannot represent are rejected.
 func TestKubeadmKubeletFlags(t *testing.T) {
 	c := kubeadmProdWith("w1", map[string]spec.Component{"kubelet": {ExtraArgs: map[string]spec.Values{"node-labels": {`a="b"`}}}})
 	if _, err := component.Kubelet(c); err == nil || !strings.Contains(err.Error(), "spec.components.kubelet.extraArgs.node-labels") {
@@ -128,9 +127,8 @@ func TestKubeadmKubeletFlags(t *testing.T) {
 	}
 }
 
-// What the user adds to a static pod is in kubeadm's configuration, and its mark,
-// too; patches lie on the host and set another mark. Without any of it there is no
-// mark, so that clusters made before do not restart.
+// Additions to a static pod go into the kubeadm configuration with their mark. Patches are stored on the host, and set another mark.
+// Without additions there is no mark, so that existing clusters do not restart.
 func TestKubeadmCustomised(t *testing.T) {
 	service := func(c component.Inputs) service.Service {
 		render := component.RendererOf(model.APIServer, c)

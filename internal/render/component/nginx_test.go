@@ -42,7 +42,7 @@ func TestFrontDoor(t *testing.T) {
 	}
 }
 
-// The order of the nodes must not matter, or a reload would come of nothing.
+// The order of the nodes must not matter, or it would cause needless reloads.
 func TestFrontDoorIsOrdered(t *testing.T) {
 	a, b := doorContext(1), doorContext(1)
 	b.APIServers = []topology.Node{a.APIServers[2], a.APIServers[0], a.APIServers[1]}
@@ -69,7 +69,7 @@ func TestFrontDoorRefusals(t *testing.T) {
 	}
 }
 
-// The configuration is good for the real program, staged as it will be.
+// The real nginx accepts the staged configuration.
 func TestNginxAccepts(t *testing.T) {
 	testenv.Root(t)
 	s, err := component.Nginx(doorContext(3))
@@ -143,8 +143,7 @@ func TestHosts(t *testing.T) {
 	}
 }
 
-// An endpoint of before is served beside the new one by each kind of load balancer, but
-// for one at the API servers' own port.
+// Each kind of load balancer serves former endpoints in addition to the current one, except those with the API servers' port.
 func TestFormerEndpoints(t *testing.T) {
 	sc := componenttest.Prod("cp1")
 	sc.Spec.FormerEndpoints = []string{"k8s.example.com:6443", "old.prod.internal:9443", "older.prod.internal:8443"}

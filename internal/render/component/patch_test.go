@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// Patches of kubelets' configuration are applied in their order, on hosts and not to
-// what all share; one that does not fit is an error that names it.
+// Patches to the kubelet configuration are applied in order, to each host's file but not to the shared one. The error for an invalid
+// patch names it.
 func TestKubeletPatches(t *testing.T) {
 	c := kubeadmProd("w1")
 	before, err := component.KubeadmShared(c)

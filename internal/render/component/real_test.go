@@ -13,8 +13,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// Every flag we render is one that the real program knows and does not call
-// deprecated.
+// The real binaries know every rendered flag, and none is deprecated.
 func TestFlagsAgainstRealBinaries(t *testing.T) {
 	versions := artifacttest.Versions(t)
 	for _, name := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy"} {
@@ -48,7 +47,7 @@ func TestFlagsAgainstRealBinaries(t *testing.T) {
 	}
 }
 
-// The unit files and configurations pass the checks that a host makes.
+// The unit files and configurations pass the validation that runs on hosts.
 func TestVerifyCommands(t *testing.T) {
 	testenv.Root(t)
 	for name, render := range renderers {
@@ -58,7 +57,7 @@ func TestVerifyCommands(t *testing.T) {
 		}
 		dir := t.TempDir()
 		for _, f := range s.Rendered() {
-			// The binaries are elsewhere here.
+			// The binaries are not installed on this machine.
 			text := strings.ReplaceAll(string(f.Content), lay.Bin+"/", "/bin/true ")
 			path := dir + f.Path
 			if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {

@@ -11,8 +11,7 @@ import (
 	"quorate.dev/quorate/internal/render/component/componenttest"
 )
 
-// A kubelet that runs static pods watches their folder, and raises etcd's fence
-// before it starts etcd.
+// A kubelet that runs static pods watches their directory, and applies etcd's fence before it starts etcd.
 func TestKubeletOfPods(t *testing.T) {
 	sc := componenttest.Prod("cp2")
 	text := func() string {

@@ -12,8 +12,7 @@ import (
 	"quorate.dev/quorate/internal/render/component/componenttest"
 )
 
-// quorate-lb holds the virtual address on load balancers, else on control planes, and
-// has the rights for that there only.
+// quorate-lb holds the virtual IP on load balancer hosts, or else on control plane nodes, and has the capabilities for that only there.
 func TestVirtualRouter(t *testing.T) {
 	shared := twoBalancers(func(lb *spec.LoadBalancer) { lb.Kind = spec.BuiltinBalancer })
 	shared.EtcdCluster, shared.BalancerSum = "cdf818194e3a8c32", "0123"

@@ -21,7 +21,7 @@ func TestRead(t *testing.T) {
 	}
 }
 
-// What is set is in the document, and all else is as it was.
+// Edits appear in the document, and everything else is preserved.
 func TestDocument(t *testing.T) {
 	const text = "apiVersion: kubeadm.k8s.io/v1beta4\n# of the platform team\nkubernetesVersion: v1.36.3\n" +
 		"apiServer:\n  certSANs:\n    - a\ndns: {}\netcd:\n  local:\n    dataDir: /d\n"
@@ -78,8 +78,7 @@ func TestDocument(t *testing.T) {
 	}
 }
 
-// What a control plane only reads is brought, what it writes is made by it or by a
-// person.
+// Volumes that the control plane only reads are copied. Writable ones are created by the kubelet or by the user.
 func TestVolumes(t *testing.T) {
 	cc, err := Read([]byte(`kubernetesVersion: v1.36.3
 certificatesDir: /etc/k8s/pki

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// The real programs say what they make of a text, and of which line; they leave no file.
+// The real binaries report their diagnostics with line numbers, and leave no files behind.
 func TestAsk(t *testing.T) {
 	left := filepath.Join(t.TempDir(), "left")
 	for name, c := range map[string]struct{ program, text, asked, finds string }{
