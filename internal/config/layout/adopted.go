@@ -8,8 +8,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// With is the layout with other paths, ports and unit names, by the keys that
-// the cluster file has for them (spec.Adopted). Unknown keys count for nothing.
+// With returns the layout with the given paths, ports and unit names, which are keyed as in spec.Adopted. Unknown keys are ignored.
 func (l Layout) With(paths, ports, units map[string]string) Layout {
 	l.Foreign = slices.Clone(l.Foreign)
 	if dir := paths["pki"]; dir != "" {
@@ -33,7 +32,7 @@ func (l Layout) With(paths, ports, units map[string]string) Layout {
 	return l
 }
 
-// Path is what the cluster file can name by a key.
+// Path returns the path for a key of spec.adopted.paths.
 func (l Layout) Path(key string) string {
 	if at := l.named()[key]; at != nil {
 		return *at
@@ -41,7 +40,7 @@ func (l Layout) Path(key string) string {
 	return map[string]string{"pki": l.PKI.Dir, "etcdData": l.Etcd.Data}[key]
 }
 
-// named are the single files and folders that the cluster file can name.
+// named returns the files and directories that the cluster file can set individually, by key.
 func (l *Layout) named() map[string]*string {
 	p := &l.PKI
 	return map[string]*string{"manifests": &l.Kubelet.Manifests, "etcdLog": &l.Etcd.Log, "ca": &p.CA.Cert, "caKey": &p.CA.Key,
@@ -51,7 +50,7 @@ func (l *Layout) named() map[string]*string {
 		"loadBalancer": &l.Nginx.Config, "kubeletKubeconfig": &l.Kubelet.Kubeconfig}
 }
 
-// moved is the same below another folder; kubeconfigs stay where they are.
+// moved returns p with everything under Dir moved to dir. Kubeconfigs stay where they are.
 func (p PKI) moved(dir string) PKI {
 	old := p.Dir
 	for _, at := range []*string{&p.Dir, &p.CA.Cert, &p.CA.Key, &p.EtcdCA.Cert, &p.EtcdCA.Key, &p.FrontProxyCA.Cert, &p.FrontProxyCA.Key,

@@ -2,8 +2,8 @@ package layout
 
 import "quorate.dev/quorate/internal/model"
 
-// WithCRIO is the layout of a host whose kubelet uses a CRI-O. That is installed and
-// configured by others, so that only what tells of it is named.
+// WithCRIO returns the layout of a host whose kubelet uses CRI-O. quorate neither installs nor configures CRI-O, so only the paths needed
+// to observe it are set.
 func (l Layout) WithCRIO() Layout {
 	const root = "/var/lib/containers"
 	l.CRIO = true
@@ -13,8 +13,8 @@ func (l Layout) WithCRIO() Layout {
 	return l
 }
 
-// WithRuntime is the layout of a host whose container runtime listens on an endpoint, as
-// criSocket names it; "" is quorate's own. It is false where quorate cannot use that runtime.
+// WithRuntime returns the layout of a host whose criSocket is endpoint; "" means quorate's containerd. It reports false if the runtime is
+// not supported.
 func (l Layout) WithRuntime(endpoint string) (Layout, bool) {
 	if endpoint == "" || l.Containerd.Is(endpoint) {
 		return l, true

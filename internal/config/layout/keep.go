@@ -1,19 +1,19 @@
 package layout
 
-// Keep is where the timer of quorate keep lies, and what it writes.
+// Keep holds the paths of the maintenance timer and of the files that it writes.
 type Keep struct {
 	Binary, Service, Timer string
 	Config                 string
-	Credentials            string // of the storage that gets snapshots
-	Exported               string // names the copy of Metrics in node_exporter's folder
+	Credentials            string // for the snapshot storage
+	Exported               string // holds the path of the copy of Metrics in node_exporter's textfile directory
 	Report                 string
-	Metrics                string // in memory, so that a full disk does not hide itself
-	CA                     string // of the storage that gets snapshots
+	Metrics                string // in memory, so that a full disk can still be reported
+	CA                     string // of the snapshot storage
 
 	// For complete backups:
 	BackupCredentials, BackupCA string
 	ClusterFile                 string // the applied cluster file and the files that it names, on a control plane node
-	Uploads                     string // what the timer has uploaded, and has yet to
+	Uploads                     string // the timer's completed and pending uploads
 
 	// For the history of etcd:
 	Recorder string // the unit

@@ -8,26 +8,24 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// Layout is where a cluster's components, and quorate's own files, lie on a
-// host. All paths are absolute and hold no blank, quote or other character that
-// a shell or systemd reads in its own way; see Validate.
+// Layout holds the locations of a cluster's components, and of quorate's own files, on a host. All paths are absolute and contain no
+// spaces, quotes or other characters that a shell or systemd would interpret; see Validate.
 type Layout struct {
 	Own Own
-	Bin string // the folder of the programs of components
-	// Commands is a folder on everybody's path, with links to programs that people
-	// call by hand.
+	Bin string // the directory of the components' binaries
+	// Commands is a directory in every user's PATH, with links to the binaries that people run manually.
 	Commands string
-	// OptCommands is the same for hosts whose /usr cannot be written.
+	// OptCommands replaces Commands on hosts with a read-only /usr.
 	OptCommands string
-	// Origins says who set up each component.
+	// Origins records who set up each component.
 	Origins model.Origins
-	// CRIO says that the container runtime is a CRI-O, which is the host's own.
+	// CRIO means that the container runtime is CRI-O, which quorate does not manage.
 	CRIO bool
 	CNI  CNI
 	PKI  PKI
 	Etcd Etcd
 
-	Kubernetes string // the folder of configuration that holds the keys, too
+	Kubernetes string // the configuration directory, which also holds the keys
 
 	APIServer         APIServer
 	ControllerManager ControllerManager
@@ -41,56 +39,56 @@ type Layout struct {
 	Kubelet           Kubelet
 	KubeProxy         KubeProxy
 
-	// LocalLBUser is the system user of the hosts' own load balancers: addresses are
-	// shared only between processes of one user, and they change places.
+	// LocalLBUser is the system user of all node-local load balancers. One kind can replace another, and only processes of the same user
+	// can share a listening address.
 	LocalLBUser string
 
-	UnitDir string // where unit files lie
+	UnitDir string // the directory of unit files
 	Units   [model.NumComponents]string
-	// Foreign are the paths by which another installer's cluster is known.
+	// Foreign lists paths that indicate another installer's cluster.
 	Foreign []string
-	// PackageLocks are held by who works on a host's packages.
+	// PackageLocks are the lock files of the host's package manager.
 	PackageLocks []string
 }
 
-// Own is what quorate itself keeps on a host. It is the same in every flavour.
+// Own holds the paths of quorate's own files on a host. It is the same in every flavour.
 type Own struct {
-	Config       string // its folder of configuration and marks
+	Config       string // the directory of configuration and marker files
 	Marker       string // names the cluster that the host belongs to
-	ID           string // that cluster's id, on a control plane
-	Runtime      string // names the socket of a container runtime that is the host's own
-	Superseded   string // lists ids of superseded etcd clusters, one a line
-	Bootstrapped string // an etcd has been ready on this host once
-	Fence        string // nftables script that keeps hosts out of this one's etcd
-	Unfenced     string // a fence was tried, and the host can put up none
-	Recovery     string // a recovery of etcd whose survivor the host is
-	Brought      string // lists the programs that came from other hosts of a cluster of hand-written units
-	Stopped      string // folder of links to kept manifests, of static pods that others made and quorate stopped
+	ID           string // that cluster's ID, on a control plane node
+	Runtime      string // names the socket of an unmanaged container runtime
+	Superseded   string // lists the IDs of superseded etcd clusters, one per line
+	Bootstrapped string // exists once etcd has been ready on this host
+	Fence        string // nftables script that fences other hosts off from this host's etcd
+	Unfenced     string // exists if fencing was attempted and the host does not support it
+	Recovery     string // records an etcd recovery in which this host is the survivor
+	Brought      string // lists the binaries copied from other hosts of a cluster with hand-written units
+	Stopped      string // directory of links to the backed-up manifests of adopted static pods that quorate stopped
 
-	BinDir    string // its folder of programs
-	Versions  string // of links that name a program and its version
-	Tools     string // etcd's programs, on a host where others have etcd in an image only
-	State     string // its folder of state that outlives a reboot
-	Kept      string // what was replaced or set aside
-	Snapshots string // of etcd
-	Restore   string // the snapshot that is to be restored
-	Store     string // programs and images by content
-	Seed      string // a store that somebody else put there
+	BinDir    string // the directory of binaries
+	Versions  string // directory of links that record each binary's version
+	Tools     string // etcd's binaries, on a host whose adopted etcd exists only as an image
+	State     string // the directory of persistent state
+	Kept      string // backups of replaced files and old data
+	Snapshots string // etcd snapshots
+	Restore   string // the snapshot to restore
+	Store     string // content-addressed binaries and images
+	Seed      string // a preinstalled store
 
-	HandoverPort string // where a host listens for a moment to hand programs to another
+	HandoverPort string // where a host briefly listens to serve artifacts to another host
 
-	Run   string // locks, and what its own units read and print
-	Stage string // files that are checked before they take effect
+	Run   string // locks, and the input and output of quorate's units
+	Stage string // files that are validated before they take effect
 
 	Modules     string // kernel modules to load at boot
 	Sysctls     string
-	SysctlsLast string // the same again, where a later file undoes it
+	SysctlsLast string // a copy of Sysctls, for hosts where a later file overrides it
 	Crictl      string // configuration of crictl
 
-	// On a host with cloud-init, which may write the hosts file anew:
-	Names     string // the script that enters the cluster's names again
-	NamesUnit string // runs it
-	NamesHook string // by which cloud-init's units start that one
+	// For hosts with cloud-init, which may rewrite /etc/hosts:
+	Names     string // the script that restores the cluster's entries
+	NamesUnit string // the unit that runs it
+	NamesHook string // the drop-in that makes cloud-init's units start that unit
 
 	Keep Keep
 }
@@ -98,32 +96,29 @@ type Own struct {
 // Pair is a certificate with its key.
 type Pair struct{ Cert, Key string }
 
-// PKI is where keys and certificates lie.
+// PKI holds the paths of keys and certificates.
 type PKI struct {
 	Dir                      string
 	CA, EtcdCA, FrontProxyCA Pair
-	SAKey, SAPub             string // the service-account key, and its public half
+	SAKey, SAPub             string // the service account key pair
 	Encryption               string // the API server's encryption configuration
-	Conf                     string // the folder of kubeconfigs that hold their certificate
-	EtcdClient, APIClient    Pair   // by which a host may ask its own etcd and API server
-	// Unencrypted says that the cluster does not encrypt secrets: there is no such
-	// configuration.
+	Conf                     string // the directory of kubeconfigs with embedded certificates
+	EtcdClient, APIClient    Pair   // for querying the host's own etcd and API server
+	// Unencrypted means that the cluster does not encrypt secrets, so Encryption does not exist.
 	Unencrypted bool
-	// KeyElsewhere says that the key of CA lies on no host.
+	// KeyElsewhere means that the key of CA is not stored on any host.
 	KeyElsewhere bool
-	// NoEtcdCAKey says that others run etcd and keep its authority. Control planes
-	// have that one's certificate, and EtcdClient, which they share.
+	// NoEtcdCAKey means that etcd and its CA are unmanaged. Control plane nodes have only the CA certificate and a shared EtcdClient.
 	NoEtcdCAKey bool
 	// EtcdUnit means that etcd is an adopted unit beside kubeadm. The unit names its own certificates, and every client on a
 	// host uses EtcdClient.
 	EtcdUnit bool `json:",omitempty"`
 }
 
-// EtcdDir is the folder of etcd's part of the keys.
+// EtcdDir returns the directory of etcd's keys and certificates.
 func (p PKI) EtcdDir() string { return path.Dir(p.EtcdCA.Cert) }
 
-// Leaf is where the certificate of a name lies (the names are package pki's).
-// The names that kubeadm has, too, lie at kubeadm's paths.
+// Leaf returns the paths of a leaf certificate, given its name in package pki. Certificates that kubeadm also has are at kubeadm's paths.
 func (p PKI) Leaf(name string) Pair {
 	if p.EtcdUnit && (name == "apiserver-etcd-client" || name == "etcd-healthcheck-client") {
 		return p.EtcdClient
@@ -135,61 +130,60 @@ func (p PKI) Leaf(name string) Pair {
 	return Pair{Cert: base + ".crt", Key: base + ".key"}
 }
 
-// ConfFile is where the kubeconfig of a name lies that holds its certificate.
+// ConfFile returns the path of the kubeconfig that embeds the named certificate.
 func (p PKI) ConfFile(name string) string { return path.Join(p.Conf, name+".conf") }
 
 // CNI is where the runtime finds network plugins.
 type CNI struct {
 	Bin   string
 	Conf  string
-	State string // what the plugins remember
-	// Others are the folders where runtimes of others look for plugins.
+	State string // the plugins' state
+	// Others are the directories in which unmanaged runtimes look for plugins.
 	Others []string
 	// Flannel and Calico are where these plugins store what they know about their node.
 	Flannel, Calico string
 }
 
-// Etcd is where a member lies, and the ports it listens on.
+// Etcd holds the paths and ports of an etcd member.
 type Etcd struct {
-	Data      string // its data folder
-	Log       string // the folder of its log, which is inside that by default
-	Initial   string // environment with the initial member list
-	Bootstrap string // overrides Initial for one start; a reboot takes it away
+	Data      string // the data directory
+	Log       string // the WAL directory, inside Data by default
+	Initial   string // environment file with the initial member list
+	Bootstrap string // overrides Initial for one start; does not survive a reboot
 
 	ClientPort, PeerPort, MetricsPort string
-	// Local is the loopback address on which it listens, as URLs have it.
+	// Local is the loopback address that the member listens on, in URL form.
 	Local string
 }
 
-// Member is the folder inside Data that a member makes.
+// Member returns the directory that a member creates inside Data.
 func (e Etcd) Member() string { return e.Data + "/member" }
 
-// ClientURL is where the member at an address serves clients.
+// ClientURL returns the client URL of the member at address.
 func (e Etcd) ClientURL(address string) string { return https(address, e.ClientPort) }
 
-// PeerURL is where the member at an address serves its peers.
+// PeerURL returns the peer URL of the member at address.
 func (e Etcd) PeerURL(address string) string { return https(address, e.PeerPort) }
 
-// APIServer is where an API server's files lie, and its port.
+// APIServer holds the paths and port of kube-apiserver.
 type APIServer struct {
 	AuditPolicy, AuditLog, Authentication string
 	Admission                             string // configuration of admission plugins
-	Logs                                  string // the folder of AuditLog, all its own
-	Run                                   string // its own folder of what a reboot takes away
+	Logs                                  string // the dedicated directory of AuditLog
+	Run                                   string // its runtime directory
 	Port                                  string
 }
 
-// URL is where the API server at an address serves.
+// URL returns the URL of the API server at address.
 func (a APIServer) URL(address string) string { return https(address, a.Port) }
 
-// ControllerManager is where a controller-manager's files lie, and its port.
+// ControllerManager holds the kubeconfig path and port of kube-controller-manager.
 type ControllerManager struct{ Kubeconfig, Port string }
 
-// Scheduler is where a scheduler's files lie, and its port.
+// Scheduler holds the paths and port of kube-scheduler.
 type Scheduler struct{ Kubeconfig, Config, Port string }
 
-// Nginx is where the node-local load balancer's files lie, and the port on
-// loopback that tells its health.
+// Nginx holds the paths of nginx as a node-local load balancer, and its health port on loopback.
 type Nginx struct {
 	Binary   string
 	Stream   string // its stream module
@@ -200,31 +194,29 @@ type Nginx struct {
 	HealthPort string
 }
 
-// Balancer is where quorate-lb's files lie (Leaving names the backends that leave
-// its ways for a while), and its ports on loopback: the one that tells its
-// health, and the one where it leads an API server to etcd. Failover is the unit file of its second process.
+// Balancer holds quorate-lb's paths and loopback ports. Leaving lists the backends that are temporarily drained, Failover is the unit
+// file of the failover process, and EtcdPort is where the local API server connects to reach etcd.
 type Balancer struct{ Config, Leaving, Failover, HealthPort, EtcdPort string }
 
-// HAProxy is where the files of a HAProxy lie, and its port on loopback that tells
-// its health.
+// HAProxy holds HAProxy's paths, and its health port on loopback.
 type HAProxy struct {
 	Binary string
 	Config string
-	Login  string // environment with the login of the statistics page
+	Login  string // environment file with the credentials for the statistics page
 	Run    string
 
 	HealthPort string
 }
 
-// Keepalived is where the files of a Keepalived lie.
+// Keepalived holds Keepalived's paths.
 type Keepalived struct {
 	Binary  string
 	Config  string
 	Run     string
-	Applied string // the digest of what it has read last
+	Applied string // the digest of the configuration that it last loaded
 }
 
-// PodNetwork is where the files of quorate's own pod network lie.
+// PodNetwork holds the paths of quorate's built-in pod network.
 type PodNetwork struct {
 	Conflist   string
 	Routes     string
@@ -232,62 +224,60 @@ type PodNetwork struct {
 	Tunnels    string
 	Run        string
 	Applied    string // a copy of Routes as last applied
-	Watch      string // the unit that puts routes back
+	Watch      string // the unit that restores lost routes
 }
 
-// Containerd is where the container runtime's files lie.
+// Containerd holds the paths of the container runtime.
 type Containerd struct {
 	Config, Socket string
-	Root, State    string // what outlives a reboot, and what does not
+	Root, State    string // persistent and runtime state
 	Images         string // changes whenever its images do
-	Opt            string // where it expects programs of its own
-	Registries     string // where people say how registries are reached
+	Opt            string // where it looks for its own additional binaries
+	Registries     string // user-provided registry configuration
 }
 
-// Endpoint is the socket as kubeadm names it: criSocket.
+// Endpoint returns the socket in the form of kubeadm's criSocket.
 func (c Containerd) Endpoint() string { return "unix://" + c.Socket }
 
-// Is says that an endpoint is this socket. kubeadm's documentation names it by the
-// older path.
+// Is reports whether endpoint refers to this socket. It accepts the older path under /var/run, which kubeadm's documentation uses.
 func (c Containerd) Is(endpoint string) bool {
 	return strings.Replace(endpoint, "unix:///var/run/", "unix:///run/", 1) == c.Endpoint()
 }
 
-// Kubelet is where a kubelet's files lie, and its ports.
+// Kubelet holds the kubelet's paths and ports.
 type Kubelet struct {
 	Root       string
 	Config     string
-	Flags      string // environment with the flags that are the host's own, as kubeadm writes it
-	Instance   string // what of the configuration is the host's own, for kubeadm
+	Flags      string // environment file with the host-specific flags, as kubeadm writes it
+	Instance   string // the host-specific part of the configuration, for kubeadm
 	Kubeconfig string
-	Bootstrap  string // the kubeconfig by which it asks for its first certificate
-	ClientPEM  string // the link it keeps on its newest client certificate
+	Bootstrap  string // the kubeconfig for TLS bootstrapping
+	ClientPEM  string // the kubelet's link to its newest client certificate
 	Manifests  string // static pods
-	Patches    string // of manifests that kubeadm writes
-	PodLogs    string // logs of containers by pod
+	Patches    string // patches for kubeadm's manifests
+	PodLogs    string // container logs, by pod
 	Logs       string // links to them by container
 	Plugins    string // volume plugins
 	Port       string
 	HealthPort string
 }
 
-// KubeProxy is where a kube-proxy's files lie, and its ports.
+// KubeProxy holds kube-proxy's paths and ports.
 type KubeProxy struct{ Root, Config, Kubeconfig, HealthPort, MetricsPort string }
 
-// Unit is the name of a component's unit, without ".service".
+// Unit returns the name of a component's unit, without ".service".
 func (l Layout) Unit(c model.Component) string { return l.Units[c] }
 
-// Service is the name of a component's unit.
+// Service returns the full name of a component's unit.
 func (l Layout) Service(c model.Component) string { return l.Units[c] + ".service" }
 
-// UnitPath is where the file of a component's unit lies.
+// UnitPath returns the path of a component's unit file.
 func (l Layout) UnitPath(c model.Component) string { return l.UnitDir + "/" + l.Service(c) }
 
-// Binary is the path of a program.
+// Binary returns the path of the named binary.
 func (l Layout) Binary(name string) string { return l.Bin + "/" + name }
 
-// Ports are the TCP ports that a component listens on, but for the front door's
-// own, which the cluster file names.
+// Ports returns the TCP ports that a component listens on. It omits a load balancer's API port, which the cluster file sets.
 func (l Layout) Ports(c model.Component) []string {
 	switch c {
 	case model.Etcd:
@@ -314,7 +304,7 @@ func (l Layout) Ports(c model.Component) []string {
 
 func https(address, port string) string { return "https://" + net.JoinHostPort(address, port) }
 
-// Loopback is the address at which a host reaches itself; in scripts $IP_LOOPBACK.
+// Loopback is the IPv4 loopback address; scripts have it as $IP_LOOPBACK.
 const Loopback = "127.0.0.1"
 
 // Loopback6 is where kubeadm has etcd listen on hosts with IPv6.

@@ -7,8 +7,7 @@ func (k Kubelet) ServerPEM() string {
 	return path.Join(path.Dir(k.ClientPEM), "kubelet-server-current.pem")
 }
 
-// BalancerConfigs are where distributions put the configuration of load
-// balancers, as patterns of the shell. Those that quorate wrote are
+// BalancerConfigs are shell globs for the load balancer configuration files of distributions. For the files that quorate writes, see
 // Layout.BalancerConfigs.
 var BalancerConfigs = []string{"/etc/nginx/nginx.conf", "/etc/nginx/*.d/*.conf", "/etc/nginx/stream*/*", "/etc/haproxy/*.cfg",
 	"/etc/haproxy/*.d/*.cfg", "/etc/keepalived/keepalived.conf", "/etc/keepalived/*.d/*.conf"}
@@ -20,15 +19,14 @@ var ProxyConfigs = map[string][]string{"nginx": {"/etc/nginx/nginx.conf"},
 // ResolvConfs are the files between which quorate chooses for a kubelet's resolvConf.
 var ResolvConfs = []string{"/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"}
 
-// References are where people's own files may name the servers of a cluster, as
-// patterns of the shell: configuration, timers, kubeconfigs in homes.
+// References are shell globs for the places where users' files may refer to a cluster's servers: configuration, cron jobs, and
+// kubeconfigs in home directories.
 var References = []string{"/etc", "/var/spool/cron", "/root/.kube", "/home/*/.kube"}
 
-// OwnReferences are beginnings of those below them in which the system itself
-// names a host's own address.
+// OwnReferences are path prefixes within References where the operating system records the host's own address.
 var OwnReferences = []string{"/etc/hosts$", "/etc/systemd/network/", "/etc/network/"}
 
-// BalancerConfigs are the configurations of load balancers that quorate wrote.
+// BalancerConfigs returns the load balancer configuration files that quorate writes.
 func (l Layout) BalancerConfigs() []string {
 	return []string{l.Nginx.Config, l.HAProxy.Config, l.Keepalived.Config}
 }

@@ -7,12 +7,11 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// Private is the folder of a component that runs as a user of its own. The
-// cluster's files belong to root; here lie copies of those that it reads, which
-// belong to its user.
+// Private returns the directory of a component that runs as a dedicated user. The cluster's files belong to root, so the directory holds
+// that user's copies of the files that the component reads.
 func (l Layout) Private(c model.Component) string { return l.Own.State + "/" + l.Unit(c) }
 
-// User is the system user of such a component.
+// User returns the system user of a component that runs as a dedicated user.
 func (l Layout) User(c model.Component) string {
 	if slices.Contains(model.LocalLBs, c) {
 		return l.LocalLBUser
@@ -20,8 +19,7 @@ func (l Layout) User(c model.Component) string {
 	return l.Unit(c)
 }
 
-// For is the layout as such a component sees it: its copies in the place of
-// root's files.
+// For returns the layout as seen by a component that runs as a dedicated user: its private copies replace root's files.
 func (l Layout) For(c model.Component) Layout {
 	root, private := l.Kubernetes+"/", l.Private(c)+"/"
 	l.PKI = l.PKI.moved(private + "pki")
@@ -36,7 +34,7 @@ func (l Layout) For(c model.Component) Layout {
 	return l
 }
 
-// Original is where root's file lies that a path names a component's copy of.
+// Original returns the path of root's file, given the path of a component's private copy. It reports false for any other path.
 func (l Layout) Original(c model.Component, path string) (string, bool) {
 	rest, ok := strings.CutPrefix(path, l.Private(c)+"/")
 	if key, is := strings.CutPrefix(rest, "pki/"); ok && is {

@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// Script is the text of a POSIX shell script, after assignments of the layout's
-// variables that it names: AT_… are paths, PORT_… ports, UNIT_… unit names, USER_… users.
+// Script returns the POSIX shell script text, preceded by assignments of the layout variables that it uses: AT_… for paths, PORT_… for
+// ports, UNIT_… for unit names and USER_… for users.
 func (l Layout) Script(text string) string {
 	var b strings.Builder
 	for _, v := range l.vars() {
@@ -23,7 +23,7 @@ func (l Layout) Script(text string) string {
 
 type variable struct{ name, value string }
 
-// vars are all names of a layout, as the scripts know them.
+// vars returns the whole layout as shell variables.
 func (l Layout) vars() []variable {
 	return []variable{
 		{"AT_CONFIG", l.Own.Config}, {"AT_MARKER", l.Own.Marker}, {"AT_RUNTIME", l.Own.Runtime}, {"AT_SUPERSEDED", l.Own.Superseded},
@@ -106,9 +106,8 @@ var (
 	plainUnit = regexp.MustCompile(`^[A-Za-z0-9_.@:-]+$`)
 )
 
-// Validate says what in a layout cannot be used: scripts and unit files take
-// its names unquoted, so paths are absolute, clean and without blanks, quotes
-// or anything else that a shell or systemd would read in its own way.
+// Validate returns an error for the first unsafe value. Scripts and unit files use the values unquoted, so paths must be absolute, clean,
+// and free of spaces, quotes and anything else that a shell or systemd would interpret.
 func (l Layout) Validate() error {
 	for _, v := range l.vars() {
 		kind, _, _ := strings.Cut(v.name, "_")

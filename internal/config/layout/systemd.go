@@ -2,15 +2,14 @@ package layout
 
 import "quorate.dev/quorate/internal/model"
 
-// UnitDir is where systemd expects the units of an administrator.
+// UnitDir is systemd's directory for units that an administrator installs.
 const UnitDir = "/etc/systemd/system"
 
-// etcdLog is where a member has its log below its data, unless it is told another place.
+// etcdLog is the default WAL directory, relative to the data directory.
 const etcdLog = "/member/wal"
 
-// Systemd is the layout of clusters whose components quorate runs as systemd
-// units. Keys and kubeconfigs lie where kubeadm has them, so that its tools and
-// habits find them.
+// Systemd returns the layout of clusters whose components quorate runs as systemd units. Keys and kubeconfigs are at kubeadm's paths,
+// where tools and administrators expect them.
 func Systemd() Layout {
 	const (
 		kubernetes = "/etc/kubernetes"
@@ -90,7 +89,7 @@ func Systemd() Layout {
 	}
 }
 
-// Quorate is where quorate keeps its own files, in every flavour.
+// Quorate returns the paths of quorate's own files, which are the same in every flavour.
 func Quorate() Own {
 	const config, programs, state, run = "/etc/quorate", "/opt/quorate", "/var/lib/quorate", "/run/quorate"
 	return Own{

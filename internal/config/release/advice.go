@@ -2,10 +2,10 @@ package release
 
 import "fmt"
 
-// maintained is how many minors the Kubernetes project maintains.
+// maintained is the number of minor versions that the Kubernetes project maintains.
 const maintained = 3
 
-// etcdMended is the first patch of each minor that unfinished TLS handshakes do not exhaust.
+// etcdMended holds the first patch of each minor version in which unfinished TLS handshakes cannot exhaust etcd's resources.
 var etcdMended = map[string]string{"3.5": "3.5.33", "3.6": "3.6.14", "3.7": "3.7.1"}
 
 // Flawed reports whether a version has a known vulnerability, which Advice then names.
@@ -13,7 +13,7 @@ func Flawed(component, version string) bool {
 	return component == "etcd" && Series(version) != "" && Compare(version, etcdMended[Series(version)]) < 0
 }
 
-// Advice says what is newer than a version that runs, and why to take it; "" where nothing is known to be.
+// Advice recommends a newer version than the running one, with the reason. It returns "" if none is known.
 func Advice(component, version string) string {
 	known, patch := Known(), Newest(component, version)
 	name, key := component, "artifacts.versions."+component

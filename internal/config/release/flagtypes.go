@@ -15,8 +15,8 @@ var (
 	nameRows = sync.OnceValue(func() [][]string { return rows(names) })
 )
 
-// FlagTypes maps the flags that a program has had up to a version to their types: pflag's names in lower case, such as
-// int32 or stringslice, or "other". Without a version, it has the flags of all versions. Flags of some libraries are missing.
+// FlagTypes maps the flags that a component has had up to a version to their types: pflag's names in lower case, such as int32 or
+// stringslice, or "other". An empty version selects the flags of all versions. Flags of some libraries are missing.
 func FlagTypes(program, version string) map[string]string {
 	types := map[string]string{}
 	for _, row := range flagRows() {
@@ -30,7 +30,7 @@ func FlagTypes(program, version string) map[string]string {
 // Gates are the feature gates that any known minor version of Kubernetes has.
 func Gates() []string { return named("gate") }
 
-// AdmissionPlugins are those that any known minor version has.
+// AdmissionPlugins returns the admission plugins of all known minor versions.
 func AdmissionPlugins() []string { return named("admission") }
 
 // DefaultedFields are the Go names of the fields of KubeletConfiguration in which the kubelet replaces 0 with a default.

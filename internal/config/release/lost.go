@@ -19,20 +19,20 @@ var (
 // Gone is the state of a feature gate that a version no longer knows.
 const Gone = "gone"
 
-// Gate is Gone, or "true" or "false" for one that is locked to that; else "".
+// Gate returns the state of a feature gate in a version: Gone, "true" or "false" if it is locked to that value, and otherwise "".
 func Gate(kubernetes, name string) string { return after(gates, Series(kubernetes), name) }
 
-// Ends is the first minor that does not serve a kind of a beta version, such as storage.k8s.io/v1beta1; "": none is known.
+// Ends returns the first minor version that no longer serves a kind in a beta API such as storage.k8s.io/v1beta1, or "" if none is known.
 func Ends(version, kind string) string { return after(kinds, version, kind) }
 
-// after is the rest of the line of a table that begins with two words.
+// after returns the rest of the table's line that begins with the two words.
 func after(table, first, second string) string {
 	_, rest, _ := strings.Cut(table, "\n"+first+" "+second+" ")
 	rest, _, _ = strings.Cut(rest, "\n")
 	return rest
 }
 
-// Lost says that a program had a flag, and does not start with it in this version.
+// Lost reports whether a component's flag was removed in or before this version.
 func Lost(program, version, flag string) bool {
 	with := after(flags, program, flag)
 	return with != "" && Compare(Series(version), with) >= 0

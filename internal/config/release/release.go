@@ -11,7 +11,7 @@ import (
 // Default is the version of Kubernetes for new clusters.
 const Default = "v1.37.3"
 
-// OldestCreatable is the oldest minor of which quorate makes clusters. Older ones are adopted.
+// OldestCreatable is the oldest minor version for new clusters. Older clusters can only be adopted.
 const OldestCreatable = 33
 
 var (
@@ -21,7 +21,7 @@ var (
 	newest string
 )
 
-// rows are the words of a table's lines.
+// rows splits a table's lines into words, skipping comments.
 func rows(table string) (out [][]string) {
 	for line := range strings.Lines(table) {
 		if words := strings.Fields(line); len(words) > 0 && words[0] != "#" {
@@ -31,7 +31,7 @@ func rows(table string) (out [][]string) {
 	return out
 }
 
-// Minor is the 34 of v1.34.3 and of 1.34, the 6 of 3.6.8; 0 of what is no version.
+// Minor returns the minor number: 34 for v1.34.3 or 1.34, 6 for 3.6.8, and 0 for an invalid version.
 func Minor(version string) int {
 	_, rest, _ := strings.Cut(behaves(version), ".")
 	minor, _, _ := strings.Cut(rest, ".")
@@ -39,15 +39,15 @@ func Minor(version string) int {
 	return n
 }
 
-// Series is the 1.34 of v1.34.3; "" of what is no version.
+// Series returns the major and minor number: 1.34 for v1.34.3, and "" for an invalid version.
 func Series(version string) string { return strings.TrimPrefix(semver.MajorMinor(withV(version)), "v") }
 
-// Compare orders two versions, with or without their "v". What is none comes first.
+// Compare orders two versions, with or without a leading "v". Invalid versions sort first.
 func Compare(a, b string) int { return semver.Compare(withV(a), withV(b)) }
 
 func withV(version string) string { return "v" + strings.TrimPrefix(behaves(version), "v") }
 
-// Known are the minors of Kubernetes, such as 1.34, the oldest first.
+// Known returns the known minor versions of Kubernetes, such as 1.34, oldest first.
 func Known() (out []string) {
 	for _, row := range rows(sets)[1:] {
 		out = append(out, row[0])
@@ -55,8 +55,7 @@ func Known() (out []string) {
 	return out
 }
 
-// Set is the version of each component that goes with any patch of a minor of Kubernetes; nil for
-// a minor that is not known.
+// Set returns the component versions that go with a minor version of Kubernetes, or nil if that is unknown.
 func Set(kubernetes string) map[string]string {
 	all := rows(sets)
 	for _, row := range all[1:] {
@@ -71,7 +70,7 @@ func Set(kubernetes string) map[string]string {
 	return nil
 }
 
-// Newest is the newest patch that is known of a version's minor; "" where none is.
+// Newest returns the newest known patch of a version's minor version, or "" if there is none.
 func Newest(component, version string) string {
 	for _, row := range rows(newest) {
 		if row[0] == component && Series(row[1]) == Series(version) {

@@ -6,23 +6,23 @@ import (
 	"strings"
 )
 
-// Target is versions that a whole cluster has before it goes on.
+// Target holds the versions that the whole cluster must reach before an upgrade continues.
 type Target struct{ Kubernetes, Etcd string }
 
 func (s Target) String() string {
 	return strings.TrimSuffix("Kubernetes "+s.Kubernetes+", etcd "+s.Etcd, ", etcd ")
 }
 
-// etcdLeaves is the patch that all members need before one gets the next minor, by etcd's guides.
+// etcdLeaves holds the patch that all members need before any moves to the next minor version, according to etcd's upgrade guides.
 var etcdLeaves = map[string]string{"3.5": "3.5.32", "3.6": "3.6.11"}
 
-// EtcdLeaves is the oldest patch of a version's minor from which etcd may go to the next minor; ""
-// where that way is not known.
+// EtcdLeaves returns the oldest patch of a version's minor version from which etcd can be upgraded to the next, or "" if no such upgrade
+// is known.
 func EtcdLeaves(version string) string { return etcdLeaves[Series(version)] }
 
-// Path is the stops from what runs to a goal, which is the last: each minor of Kubernetes, then each
-// of etcd. In through are the patches to take for minors between; else it is the newest. What is no
-// known way up is one stop, whose steps say whether they can be taken.
+// Path returns the targets of an upgrade, ending with to: each minor version of Kubernetes, then each of etcd. An intermediate version
+// uses its patch in through, or else the newest. If no upgrade path is known, the only target is to, and the preconditions of its steps
+// decide whether it can be reached.
 func Path(from, to Target, through []string) (out []Target) {
 	etcd := etcdWay(from.Etcd, to.Etcd)
 	for m := Minor(from.Kubernetes) + 1; m < Minor(to.Kubernetes); m++ {
@@ -41,7 +41,7 @@ func Path(from, to Target, through []string) (out []Target) {
 	return out
 }
 
-// etcdWay is the newest patch of each minor that is left, and the goal.
+// etcdWay returns the newest patch of each minor version before to, followed by to.
 func etcdWay(at, to string) (out []string) {
 	for Compare(Series(at), Series(to)) < 0 && EtcdLeaves(at) != "" {
 		if newest := Newest("etcd", at); Compare(at, newest) < 0 {

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// Who set an adopted cluster up.
+// The values of spec.adopted.from.
 const (
 	FromKubeadm = "kubeadm"
 	FromUnits   = "units"
@@ -19,10 +19,10 @@ const (
 // EncryptionNone is the provider of a cluster that does not encrypt secrets.
 const EncryptionNone = "none"
 
-// AdoptedKeys are the keys that a map of spec.adopted may have.
+// AdoptedKeys returns the valid keys of the named map in spec.adopted.
 func AdoptedKeys(name string) []string { return tagged[Adopted](name, "keys") }
 
-// judgeAdopted checks what holds for all adopted clusters.
+// judgeAdopted applies the rules for all adopted clusters.
 func judgeAdopted(r *report, c *Cluster) {
 	a := c.Spec.Adopted
 	if len(a.Hosts) == 0 {
@@ -87,8 +87,7 @@ func judgeFromKubeadm(r *report, c *Cluster) {
 	judgeLocal(r, c)
 }
 
-// judgeAdoptedFlags: of components that others have set up only the flags of the
-// control plane can be set.
+// judgeAdoptedFlags checks spec.components of an adopted cluster, where only the control plane's flags can be set.
 func judgeAdoptedFlags(r *report, c *Cluster) {
 	for _, name := range sorted(c.Spec.Components) {
 		at, of := child("spec.components", name), c.Spec.Components[name]
@@ -103,8 +102,8 @@ func judgeAdoptedFlags(r *report, c *Cluster) {
 	}
 }
 
-// judgeAdoptedHosts checks who joins. One that was found and left stays in
-// spec.adopted.hosts: by that it is known what is on it.
+// judgeAdoptedHosts checks the hosts that join an adopted cluster. A removed host stays in spec.adopted.hosts, which tells quorate what
+// is installed on it.
 func judgeAdoptedHosts(r *report, c *Cluster) {
 	a := c.Spec.Adopted
 	for i, h := range c.Spec.Hosts {

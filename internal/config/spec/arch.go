@@ -5,24 +5,24 @@ import (
 	"strings"
 )
 
-// The processors that hosts may have.
+// The supported CPU architectures.
 const (
 	AMD64 = "amd64"
 	ARM64 = "arm64"
 )
 
-// ArchOf is the processor of a name as Go or uname -m has it; "": none that quorate serves.
+// ArchOf returns the architecture for its name in Go or uname -m, or "" if it is not supported.
 func ArchOf(name string) string {
 	return map[string]string{"": AMD64, AMD64: AMD64, "x86_64": AMD64, ARM64: ARM64, "aarch64": ARM64}[strings.ToLower(name)]
 }
 
-// ArchKey is what the file says of a machine by uname -m: nothing of the default.
+// ArchKey returns a host's arch value for the output of uname -m. It is empty for the default architecture.
 func ArchKey(machine string) string { return strings.TrimPrefix(ArchOf(machine), AMD64) }
 
-// CPUArch is the host's.
+// CPUArch returns the host's architecture.
 func (h Host) CPUArch() string { return ArchOf(h.Arch) }
 
-// CPUArchs are those of all hosts, sorted.
+// CPUArchs returns the architectures of all hosts, sorted.
 func (s Spec) CPUArchs() (all []string) {
 	for _, arch := range []string{AMD64, ARM64} {
 		if slices.ContainsFunc(s.Hosts, func(h Host) bool { return h.CPUArch() == arch }) {

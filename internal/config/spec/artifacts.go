@@ -17,7 +17,7 @@ func ArtifactKeys() (hosts, components []string) {
 	return tagged[Artifacts]("BaseURLs", "keys"), tagged[Artifacts]("Versions", "keys")
 }
 
-// repositoryName is a registry, with a port perhaps, and a path in it.
+// repositoryName matches a registry with an optional port and path.
 var repositoryName = regexp.MustCompile(`^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:[0-9]{1,5})?(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$`)
 
 func judgeRepository(r *report, c *Cluster) {
@@ -72,7 +72,7 @@ func judgeArtifacts(r *report, a Artifacts, plugin bool) {
 	}
 }
 
-// judgeBaseURL never shows an address that may hold a password.
+// judgeBaseURL checks a mirror's URL. It never prints one that may contain a password.
 func judgeBaseURL(r *report, path, s string) {
 	u, err := url.Parse(s)
 	switch {

@@ -14,33 +14,30 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// ControlPlanes are the hosts that run API servers, in the file's order.
+// ControlPlanes returns the control plane nodes, in file order.
 func (c *Cluster) ControlPlanes() []Host { return c.with(RoleControlPlane) }
 
-// EtcdHosts are the hosts that run etcd: those with that role, and the control planes
-// unless the topology is external.
+// EtcdHosts returns the hosts that run etcd: those with the role etcd, and the control plane nodes unless the topology is external.
 func (c *Cluster) EtcdHosts() []Host {
 	return lists.Where(c.Spec.Hosts, func(h Host) bool {
 		return h.Has(RoleEtcd) || h.Has(RoleControlPlane) && c.Spec.Etcd.Topology != TopologyExternal
 	})
 }
 
-// Nodes are the hosts that run a kubelet, in the file's order.
+// Nodes returns the hosts that run a kubelet, in file order.
 func (c *Cluster) Nodes() []Host {
 	return lists.Where(c.Spec.Hosts, func(h Host) bool { return h.Has(RoleControlPlane) || h.Has(RoleWorker) })
 }
 
-// LoadBalancers are the hosts whose role it is to balance, in the file's order.
+// LoadBalancers returns the hosts with the role load-balancer, in file order.
 func (c *Cluster) LoadBalancers() []Host { return c.with(RoleLoadBalancer) }
 
-// holds says that a host may hold the virtual address: a load balancer, or without
-// any a control plane.
+// holds reports whether h may hold the virtual IP: a load balancer host or, if there are none, a control plane node.
 func (c *Cluster) holds(h Host) bool {
 	return h.Has(RoleLoadBalancer) || h.Has(RoleControlPlane) && len(c.LoadBalancers()) == 0
 }
 
-// SANs are the names and addresses, besides the endpoint's, by which clients may
-// know the API servers.
+// SANs returns the names and addresses, besides the endpoint's, that clients may use for the API servers.
 func (s Spec) SANs() []string {
 	more := []string{s.VIPAddress()}
 	for _, e := range s.FormerEndpoints {
@@ -50,7 +47,7 @@ func (s Spec) SANs() []string {
 	return lists.Add(slices.Clone(s.CertSANs), lists.Without(more, []string{""})...)
 }
 
-// Prefix is the address with its network; the zero Prefix when it is none.
+// Prefix returns the virtual IP with its prefix length, or the zero Prefix if v is nil or invalid.
 func (v *VIP) Prefix() netip.Prefix {
 	if v == nil {
 		return netip.Prefix{}
@@ -59,7 +56,7 @@ func (v *VIP) Prefix() netip.Prefix {
 	return p
 }
 
-// VIPAddress is the virtual address of the load balancers, "" if they have none.
+// VIPAddress returns the load balancers' virtual IP, or "" if they have none.
 func (s Spec) VIPAddress() string {
 	if p := s.LoadBalancer.VIP.Prefix(); p.IsValid() {
 		return p.Addr().String()
@@ -71,16 +68,16 @@ func (c *Cluster) with(role string) []Host {
 	return lists.Where(c.Spec.Hosts, func(h Host) bool { return h.Has(role) })
 }
 
-// Host is the host of that name.
+// Host returns the host with the given name.
 func (c *Cluster) Host(name string) (Host, bool) {
 	return lists.Find(c.Spec.Hosts, func(h Host) bool { return h.Name == name })
 }
 
-// Has says whether the host has the role.
+// Has reports whether the host has the role.
 func (h Host) Has(role string) bool { return slices.Contains(h.Roles, role) }
 
-// Endpoint is where the cluster's members reach the API servers, as host:port:
-// spec.controlPlaneEndpoint; without one, each node's loopback (kind local) or the first control plane node.
+// Endpoint returns the host:port at which nodes reach the API servers. That is spec.controlPlaneEndpoint or, without one, each node's
+// loopback (kind local) or the first control plane node.
 func (c *Cluster) Endpoint() string {
 	switch masters := c.ControlPlanes(); {
 	case c.Spec.ControlPlaneEndpoint != "" || len(masters) == 0:
@@ -108,15 +105,14 @@ func (c *Cluster) EndpointPort() int {
 	return int(n)
 }
 
-// APIService is the address of the kubernetes Service: the first of serviceCIDR. It is invalid if that is.
+// APIService returns the address of the kubernetes Service, which is the first in serviceCIDR. The result is invalid if serviceCIDR is.
 func (n Network) APIService() netip.AddrPort {
 	first, _, _ := strings.Cut(n.ServiceCIDR, ",")
 	p, _ := netip.ParsePrefix(strings.TrimSpace(first))
 	return netip.AddrPortFrom(p.Masked().Addr().Next(), 443)
 }
 
-// DNSIP is the cluster's DNS: the tenth address of serviceCIDR, as with kubeadm
-// (cmd/kubeadm/app/constants: GetDNSIP).
+// DNSIP returns the address of the cluster DNS: the tenth in serviceCIDR, as with kubeadm (cmd/kubeadm/app/constants: GetDNSIP).
 func (n Network) DNSIP() (string, error) {
 	first, _, _ := strings.Cut(n.ServiceCIDR, ",")
 	p, err := netip.ParsePrefix(first)
@@ -126,7 +122,7 @@ func (n Network) DNSIP() (string, error) {
 	return advance(p.Masked().Addr(), big.NewInt(10)).String(), nil
 }
 
-// PodCIDRs is the i-th host's share of podCIDR, counted from 0.
+// PodCIDRs returns the pod CIDR of the i-th host, counting from 0.
 func (c *Cluster) PodCIDRs(i int) (netip.Prefix, error) {
 	n := c.Spec.Network
 	first, _, _ := strings.Cut(n.PodCIDR, ",")
@@ -137,7 +133,7 @@ func (c *Cluster) PodCIDRs(i int) (netip.Prefix, error) {
 	return n.share(p, big.NewInt(int64(i)))
 }
 
-// advance adds by to an address; the zero Addr when it runs over.
+// advance adds by to an address. It returns the zero Addr on overflow.
 func advance(a netip.Addr, by *big.Int) netip.Addr {
 	sum := new(big.Int).Add(new(big.Int).SetBytes(a.AsSlice()), by)
 	if sum.BitLen() > a.BitLen() {
@@ -147,7 +143,7 @@ func advance(a netip.Addr, by *big.Int) netip.Addr {
 	return out
 }
 
-// HostSSH is how h is reached: its own SSH fields over those of spec.ssh.
+// HostSSH returns the SSH settings for h: its own, with spec.ssh as the default.
 func (c *Cluster) HostSSH(h Host) SSH {
 	all := c.Spec.SSH
 	own := cmp.Or(h.SSH, &all)
@@ -163,5 +159,5 @@ func (c *Cluster) HostSSH(h Host) SSH {
 	}
 }
 
-// Internal is the address by which the other hosts reach the host.
+// Internal returns the address at which the other hosts reach h.
 func (h Host) Internal() string { return cmp.Or(h.InternalAddress, h.Address) }

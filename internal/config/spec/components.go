@@ -70,7 +70,7 @@ func judgeFlag(r *report, path, component, flag, value string) bool {
 	case !flagName.MatchString(flag):
 		r.bad(path, "a flag name without leading dashes", "%s is not a flag", shown(flag))
 	case strings.ContainsFunc(value, unicode.IsControl):
-		// A line break would begin a setting of its own in the unit file.
+		// A line break would start a new setting in the unit file.
 		r.bad(path, "text on one line", "%U in its value", firstControl(value))
 	case len(r.flags[component]) > 0 && !slices.Contains(r.flags[component], flag):
 		r.bad(path, "one of its flags: "+component+" --help", "%s has no flag %s in this version%s", component, shown(flag),
@@ -87,7 +87,7 @@ func firstControl(s string) rune {
 	return r
 }
 
-// meant is "; did you mean x?", or nothing.
+// meant returns "; did you mean x?", or "" if no candidate is close.
 func meant(word string, candidates []string) string {
 	if near := nearest(word, candidates); near != "" {
 		return "; did you mean " + near + "?"
@@ -95,8 +95,7 @@ func meant(word string, candidates []string) string {
 	return ""
 }
 
-// judgeConfigurations reads the configurations strictly into Kubernetes'
-// own types.
+// judgeConfigurations decodes the component configurations strictly into Kubernetes' own types, and checks them.
 func judgeConfigurations(r *report, c *Cluster) {
 	var k kubelet.KubeletConfiguration
 	judgeConfiguration(r, "kubeletConfiguration", c.Spec.KubeletConfiguration, &k, kubelet.SchemeGroupVersion.String())
@@ -150,7 +149,7 @@ func (s Spec) PodDNS() (string, error) {
 	return s.Network.DNSIP()
 }
 
-// at is the value of a nested key.
+// at returns the value of a nested key.
 func at(m map[string]any, path []string) (any, bool) {
 	v, ok := m[path[0]]
 	if !ok || len(path) == 1 {
@@ -163,7 +162,7 @@ func at(m map[string]any, path []string) (any, bool) {
 // Values is one string, or a list of them.
 type Values []string
 
-// Last is the value that counts for a flag that takes only one; "" if there is none.
+// Last returns the value that takes effect for a single-valued flag, or "" if there is none.
 func (v Values) Last() string {
 	if len(v) == 0 {
 		return ""

@@ -19,7 +19,7 @@ func judgeOwnPods(r *report, c *Cluster) {
 	}
 }
 
-// judgeCreated checks what holds for both.
+// judgeCreated applies the rules for all clusters that quorate creates.
 func judgeCreated(r *report, c *Cluster) {
 	judgeComplete(r, c)
 	s := c.Spec

@@ -13,7 +13,7 @@ var envName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 // memoryLimit is what the Go runtime accepts in GOMEMLIMIT.
 var memoryLimit = regexp.MustCompile(`^(off|\d+(B|[KMGT]iB)?)?$`)
 
-// ownEnv says why a variable is not the user's to set, or "".
+// ownEnv returns the reason why the user may not set an environment variable, or "".
 func ownEnv(component, name string) string {
 	switch {
 	case strings.HasPrefix(name, "QUORATE_"):

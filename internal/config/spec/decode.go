@@ -13,19 +13,18 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// decoder fills Go values from YAML nodes, strictly: each key must be a key of
-// the type, each value of its type, each key there once. It goes on after a
-// mistake, so that all are found at once.
+// decoder fills Go values from YAML nodes. It is strict: it rejects unknown keys, duplicate keys and values of the wrong type. It
+// continues after an error, so that all are reported at once.
 type decoder struct {
 	*report
-	root  reflect.Type        // where a misplaced key may belong instead
-	homes map[string][]string // its keys, each with the places of it
-	// forgiving: a value may be typed with quotes or without, and a list of one as a
-	// word. Not for what other programs read as it stands.
+	root  reflect.Type        // the type to search for where a misplaced key belongs
+	homes map[string][]string // the paths at which each key occurs in root
+	// forgiving accepts scalars with or without quotes, and a plain word for a list. It is off for YAML that other components read
+	// unchanged.
 	forgiving bool
 }
 
-// value reads n into v, which stands at path.
+// value decodes n, which is at path, into v.
 func (d *decoder) value(n *yaml.Node, v reflect.Value, path string) {
 	switch {
 	case n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null":
@@ -76,8 +75,8 @@ func (d *decoder) structure(n *yaml.Node, v reflect.Value, path string) {
 
 var listItem = regexp.MustCompile(`\[[0-9]+\]`)
 
-// fewKeys is how many keys are named when one is unknown; of more, the nearest
-// are: a KubeletConfiguration has 120.
+// fewKeys is the largest number of valid keys to list for an unknown one. Beyond that, only the closest are listed: a
+// KubeletConfiguration has 120.
 const fewKeys = 24
 
 func (d *decoder) unknownKey(path, key, of string, known []string) {
@@ -95,7 +94,7 @@ func (d *decoder) unknownKey(path, key, of string, known []string) {
 	}
 	if near != "" {
 		issue.Problem += "; did you mean " + near + "?"
-		d.unread[child(path, near)] = true // not also "missing"
+		d.unread[child(path, near)] = true // do not also report it as missing
 	} else if home := homeOf(d.homes, key, stands); home != "" {
 		issue.Problem += "; it belongs under " + home
 	} else if home := homeOf(d.homes, ours, stands); ours != "" && home != "" {
@@ -123,7 +122,7 @@ func (d *decoder) mapping(n *yaml.Node, v reflect.Value, path string) {
 
 func (d *decoder) list(n *yaml.Node, v reflect.Value, path string) {
 	if words, is := v.Addr().Interface().(*[]string); is && d.forgiving && n.Kind == yaml.ScalarNode {
-		*words = strings.FieldsFunc(n.Value, func(r rune) bool { return r == ',' || r == ' ' }) // which no item has
+		*words = strings.FieldsFunc(n.Value, func(r rune) bool { return r == ',' || r == ' ' }) // no item contains these
 		return
 	}
 	if n.Kind != yaml.SequenceNode {
@@ -169,7 +168,7 @@ func (d *decoder) pairs(n *yaml.Node, path string, each func(key, value *yaml.No
 	}
 }
 
-// mark remembers where path stands; nodes that quorate made stand nowhere.
+// mark records the position of path in the file. Synthesized nodes have none.
 func (d *decoder) mark(path string, n *yaml.Node) {
 	if n.Line > 0 {
 		d.at[path] = position{n.Line, n.Column}
@@ -214,14 +213,13 @@ func (d *decoder) scalar(n *yaml.Node, v reflect.Value, path string) {
 	}
 }
 
-// fitting is a word as a field of some kind takes it: 24 is "24" for a number, and
-// "24" is 24 for a text.
+// fitting converts a scalar to the field's kind: "24" becomes 24 for a number, and 24 becomes "24" for a string.
 func fitting(n *yaml.Node, kind reflect.Kind) *yaml.Node {
 	if n.Kind != yaml.ScalarNode || n.Style&yaml.TaggedStyle != 0 {
 		return n
 	}
 	is, known := switches[strings.ToLower(n.Value)]
-	digits := strings.TrimLeft(strings.TrimSpace(n.Value), "0") // 051 is no octal number
+	digits := strings.TrimLeft(strings.TrimSpace(n.Value), "0") // 051 is not read as octal
 	switch {
 	case kind == reflect.String:
 		return &yaml.Node{Kind: n.Kind, Tag: "!!str", Value: n.Value}
@@ -233,10 +231,10 @@ func fitting(n *yaml.Node, kind reflect.Kind) *yaml.Node {
 	return n
 }
 
-// switches are YAML's words for true and false, those of its older versions too.
+// switches are YAML's words for true and false, including those of YAML 1.1.
 var switches = map[string]bool{"true": true, "yes": true, "on": true, "false": false, "no": false, "off": false}
 
-// itself reads a value whose type knows its own JSON.
+// itself decodes a value whose type implements json.Unmarshaler.
 func (d *decoder) itself(n *yaml.Node, v reflect.Value, path string) {
 	data, err := json.Marshal(d.anything(n, path))
 	if err == nil {
@@ -251,7 +249,7 @@ func (d *decoder) itself(n *yaml.Node, v reflect.Value, path string) {
 	}
 }
 
-// anything reads a node whose type is free, as encoding/json would.
+// anything decodes a node of any type, as encoding/json would.
 func (d *decoder) anything(n *yaml.Node, path string) any {
 	switch n.Kind {
 	case yaml.MappingNode:
@@ -281,7 +279,7 @@ func (d *decoder) anything(n *yaml.Node, path string) any {
 	return nil
 }
 
-// notJSON says whether a number is one that JSON cannot write.
+// notJSON reports whether v is a number that JSON cannot represent.
 func notJSON(v any) bool {
 	f, ok := v.(float64)
 	return ok && (math.IsNaN(f) || math.IsInf(f, 0))
@@ -291,7 +289,7 @@ func (d *decoder) wrongType(n *yaml.Node, path, expected string) {
 	d.misread(Issue{Path: path, Problem: described(n), Expected: expected})
 }
 
-// liesAboutItself says whether a scalar has a tag that its text does not fit: !!int "x".
+// liesAboutItself reports whether a scalar's tag does not match its text, as in !!int "x".
 func liesAboutItself(n *yaml.Node) bool {
 	if n.Kind != yaml.ScalarNode || n.Style&yaml.TaggedStyle == 0 {
 		return false
@@ -304,7 +302,7 @@ func liesAboutItself(n *yaml.Node) bool {
 	return false
 }
 
-// described is a node in the user's words.
+// described describes a node for an error message.
 func described(n *yaml.Node) string {
 	switch n.Kind {
 	case yaml.MappingNode:

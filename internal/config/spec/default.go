@@ -10,9 +10,8 @@ import (
 	"strings"
 )
 
-// Default returns a copy of c in which absent keys have their defaults, the version has its v, ~ is
-// the home folder, and relative paths start at dir. Hosts keep their own SSH
-// fields only; HostSSH adds what spec.ssh says.
+// Default returns a copy of c with defaults for absent keys and a leading v on the version. It expands ~ to the home directory and
+// resolves relative paths against dir. It does not merge spec.ssh into the hosts; HostSSH does that.
 func Default(c *Cluster, dir string) *Cluster {
 	out := *c
 	if out.Spec.LoadBalancer.Kind == HAProxyBalancer && out.Spec.LoadBalancer.HAProxy == nil {
@@ -45,7 +44,7 @@ func Default(c *Cluster, dir string) *Cluster {
 	return &out
 }
 
-// fillDefaults gives zero fields what their default tag says.
+// fillDefaults sets zero fields to the value of their default tag.
 func fillDefaults(v reflect.Value) {
 	for _, f := range fieldsOf(v.Type()) {
 		fv, def := v.FieldByIndex(f.index), f.Tag.Get("default")
@@ -76,7 +75,7 @@ func located(s SSH, dir string) SSH {
 	return s
 }
 
-// locate makes a path of the file one of this machine.
+// locate expands ~ in a path from the cluster file, or resolves it against dir.
 func locate(path, dir string) string {
 	if path == "" || filepath.IsAbs(path) {
 		return path
@@ -91,7 +90,7 @@ func locate(path, dir string) string {
 	return filepath.Join(dir, path)
 }
 
-// cniIsFile says whether cni names a manifest rather than a built-in choice.
+// cniIsFile reports whether cni names a manifest rather than a built-in choice.
 func (n Network) cniIsFile() bool {
 	return strings.ContainsAny(n.CNI, "/\\") || isManifest(n.CNI)
 }

@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 )
 
-// Emulated is the older version that the control plane behaves as; "" for none. The key may stay
-// in a file that has gone back to that minor.
+// Emulated returns the older version that the control plane emulates, or "". The key may stay in the file after a rollback to that minor
+// version.
 func (s Spec) Emulated() string {
 	if s.Upgrade.Emulate == "" || release.Minor(s.Upgrade.Emulate) == release.Minor(s.Kubernetes.Version) {
 		return ""
@@ -17,7 +17,7 @@ func (s Spec) Emulated() string {
 	return "v" + strings.TrimPrefix(s.Upgrade.Emulate, "v")
 }
 
-// Effective is what components are rendered from: the emulated version, with the flag that says so.
+// Effective returns the spec that components are rendered from: it has the emulated version, and the flag that selects it.
 func (s Spec) Effective() Spec {
 	older := s.Emulated()
 	if older == "" {

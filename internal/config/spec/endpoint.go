@@ -18,7 +18,7 @@ var usedPorts = func() map[int]string {
 	out := map[int]string{}
 	for c := range model.NumComponents {
 		if c == model.HAProxy {
-			continue // on hosts of its own
+			continue // it runs on dedicated hosts
 		}
 		for _, port := range layout.Systemd().Ports(c) {
 			if n, err := strconv.Atoi(port); err == nil {
@@ -29,7 +29,7 @@ var usedPorts = func() map[int]string {
 	return out
 }()
 
-// judgeEndpoint checks controlPlaneEndpoint and the certificates' other names.
+// judgeEndpoint checks controlPlaneEndpoint, formerEndpoints and certSANs.
 func judgeEndpoint(r *report, c *Cluster) {
 	const path, example = "spec.controlPlaneEndpoint", "name:port such as api.prod.internal:8443"
 	s := c.Spec.ControlPlaneEndpoint
@@ -58,8 +58,7 @@ func judgeEndpoint(r *report, c *Cluster) {
 	}
 }
 
-// endpointIn is the endpoint in a URL, or in one with a name that DNS does not take;
-// "" when there is none.
+// endpointIn extracts a valid endpoint from a URL, or from one with a malformed DNS name. It returns "" if it cannot.
 func endpointIn(s string) string {
 	host, port, err := net.SplitHostPort(strings.Trim(strings.TrimPrefix(s, "https:"), "/"))
 	if name := asName(host); err == nil && name != "" && port != "" {
@@ -68,7 +67,7 @@ func endpointIn(s string) string {
 	return ""
 }
 
-// judgeFormer checks the endpoints that go on beside the new one.
+// judgeFormer checks the former endpoints, which keep working beside the current one.
 func judgeFormer(r *report, c *Cluster) {
 	for i, e := range c.Spec.FormerEndpoints {
 		at := item("spec.formerEndpoints", i)
@@ -86,7 +85,7 @@ func judgeFormer(r *report, c *Cluster) {
 	}
 }
 
-// judgeNoBalancer: without a balancer the only control plane is what all clients use.
+// judgeNoBalancer checks a cluster without a load balancer, where all clients use the only control plane node.
 func judgeNoBalancer(r *report, c *Cluster) {
 	const instead = "a load balancer such as {kind: builtin}, with controlPlaneEndpoint: api.prod.internal:8443"
 	if s := c.Spec.ControlPlaneEndpoint; s != "" {
@@ -146,7 +145,7 @@ func judgeLoopbackEndpoint(r *report, c *Cluster, path, host, port string) {
 	}
 }
 
-// hasAddress says that a host of the file has this name or address.
+// hasAddress reports whether any host has this name or address.
 func (c *Cluster) hasAddress(at string) bool {
 	return slices.ContainsFunc(c.Spec.Hosts, func(h Host) bool { return at == h.Name || at == h.Address || at == h.InternalAddress })
 }

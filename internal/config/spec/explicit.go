@@ -13,10 +13,10 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// This file keeps a value in the file from silently becoming another.
+// This file prevents values in the cluster file from being silently replaced.
 
-// replaced reports a value that released versions read as another. Such files still load, with a warning that says what is
-// used; only a strict reading refuses them.
+// replaced reports a value that released versions of quorate replace with another. Such files still load, with a warning that says what
+// is used; only strict mode rejects them.
 func (r *report) replaced(i Issue, effect string) {
 	if r.strict {
 		r.note(i)
@@ -65,8 +65,8 @@ func (d *decoder) octalNumber(n *yaml.Node, path string) {
 	}
 }
 
-// strayQuote refuses a value that has a typographic quote at one end only, as when a comma has split it. A final
-// apostrophe is none.
+// strayQuote rejects a value that has a typographic quote at only one end, as when a comma has split it. A final apostrophe does not
+// count.
 func (d *decoder) strayQuote(n *yaml.Node, path string) {
 	first, _ := utf8.DecodeRuneInString(n.Value)
 	last, _ := utf8.DecodeLastRuneInString(n.Value)

@@ -16,7 +16,7 @@ type field struct {
 	reflect.StructField
 }
 
-// fieldsOf lists the keys of struct type t in order, embedded structs opened.
+// fieldsOf lists the keys of struct type t in order, with embedded structs flattened.
 func fieldsOf(t reflect.Type) []field {
 	var out []field
 	for i := range t.NumField() {
@@ -38,7 +38,7 @@ func fieldsOf(t reflect.Type) []field {
 	return out
 }
 
-// set is a tag that lists values: enum or keys.
+// set returns the values of a list tag: enum or keys.
 func (f field) set(tag string) []string {
 	if v := f.Tag.Get(tag); v != "" {
 		return strings.Split(v, ",")
@@ -46,7 +46,7 @@ func (f field) set(tag string) []string {
 	return nil
 }
 
-// tagged are the words that a tag of a field of T lists.
+// tagged returns the values of a list tag on the named field of T.
 func tagged[T any](name, tag string) []string {
 	f, _ := reflect.TypeFor[T]().FieldByName(name)
 	return field{StructField: f}.set(tag)
@@ -54,10 +54,10 @@ func tagged[T any](name, tag string) []string {
 
 var unmarshaler = reflect.TypeFor[json.Unmarshaler]()
 
-// decodesItself says whether a type reads its own JSON (a duration, a quantity).
+// decodesItself reports whether t implements json.Unmarshaler, as durations and quantities do.
 func decodesItself(t reflect.Type) bool { return reflect.PointerTo(t).Implements(unmarshaler) }
 
-// nearest is the candidate that word was probably meant to be, or "".
+// nearest returns the candidate that word is probably a misspelling of, or "".
 func nearest(word string, candidates []string) string {
 	best, least := "", max(2, len(word)/3)+1
 	for _, c := range candidates {
@@ -73,7 +73,7 @@ func nearest(word string, candidates []string) string {
 	return best
 }
 
-// closest are the n candidates that differ least from word, the closest first.
+// closest returns the n candidates most similar to word, closest first.
 func closest(word string, candidates []string, n int) []string {
 	out := slices.Clone(candidates)
 	slices.SortStableFunc(out, func(a, b string) int {
@@ -82,7 +82,7 @@ func closest(word string, candidates []string, n int) []string {
 	return out[:min(n, len(out))]
 }
 
-// distance is the number of letters to insert, drop or change (Levenshtein).
+// distance returns the Levenshtein distance between a and b.
 func distance(a, b string) int {
 	if len(a) > 64 || len(b) > 64 {
 		return len(a) + len(b)
@@ -106,8 +106,8 @@ func distance(a, b string) int {
 	return row[len(b)]
 }
 
-// homeOf finds where else a key belongs: "spec.network" for podCIDR. Of several
-// places it is the one that has most in common with where the key stands.
+// homeOf returns the path where a misplaced key belongs, such as "spec.network" for podCIDR. Among several, it picks the one that shares
+// the longest prefix with stands, the key's actual path.
 func homeOf(homes map[string][]string, key, stands string) string {
 	best, most := "", -1
 	for _, home := range homes[key] {
@@ -122,7 +122,7 @@ func homeOf(homes map[string][]string, key, stands string) string {
 	return best
 }
 
-// addHomes notes where the keys of type t belong, those near the top first.
+// addHomes records the paths at which the keys of type t belong, outer keys first.
 func addHomes(homes map[string][]string, t reflect.Type, path string) {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		if t.Kind() == reflect.Slice {

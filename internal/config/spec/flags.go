@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// These are the flags of these versions' programs, a line
-// "COMPONENT FLAG" each; those of etcd 3.6 are in flags136. hack/flags.sh writes them.
+// The flags of each version's components, as lines of "COMPONENT FLAG". Those of etcd 3.6 are in flags136. hack/flags.sh generates the
+// files.
 var (
 	//go:embed flags-1.34.txt
 	flags134 string
@@ -37,7 +37,7 @@ func (c *Cluster) versionOf(component string) string {
 	}
 	etcd := c.Spec.Artifacts.Versions["etcd"]
 	if etcd == "" && c.Spec.Adopted == nil {
-		etcd = release.Set(c.Spec.Kubernetes.Version)["etcd"] // what quorate brings
+		etcd = release.Set(c.Spec.Kubernetes.Version)["etcd"] // the version that quorate installs
 	}
 	return etcd
 }

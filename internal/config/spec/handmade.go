@@ -11,16 +11,16 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Runs says whether a component runs on a host. Of kubeadm's hosts their roles say it;
-// in a cluster of hand-written units one that joins is made like those of its role.
+// Runs reports whether a component runs on a host, as far as spec.adopted.runs decides that. It is always true unless the cluster has
+// hand-written units, where a new host runs the same components as its Templates.
 func (c *Cluster) Runs(host string, v model.Component) bool {
 	return !c.Spec.Origins().Cloned(model.Kubelet) || slices.ContainsFunc(c.Templates(host), func(name string) bool {
 		return slices.Contains(c.Spec.Adopted.Runs[v.String()], name)
 	})
 }
 
-// Templates are the hosts that were found after which a host is made: itself when it was
-// found, else those of its roles. Of a worker those that are workers only come first.
+// Templates returns the adopted hosts that a host can be cloned from: the host itself if it is adopted, or else those with its roles. For
+// a worker, hosts that are only workers are preferred.
 func (c *Cluster) Templates(host string) (out []string) {
 	if c.IsFound(host) {
 		return []string{host}
@@ -40,8 +40,8 @@ func (c *Cluster) Templates(host string) (out []string) {
 	return out
 }
 
-// FoundAt is the host that was found at an address and is no node; "" when it is
-// nobody's, or the file now gives that host another address.
+// FoundAt returns the name of the adopted host at an address, among those that are not nodes. It returns "" if there is none, or if the
+// file now gives that host another address.
 func (c *Cluster) FoundAt(address string) string {
 	for name, at := range c.Spec.adopted().Addresses {
 		if h, listed := c.Host(name); at == address && (!listed || h.Address == at) {
@@ -106,7 +106,7 @@ func judgeHandmade(r *report, c *Cluster) {
 	judgeJoining(r, c)
 }
 
-// judgeJoining checks who joins a cluster of hand-written units.
+// judgeJoining checks the hosts that join a cluster with hand-written units.
 func judgeJoining(r *report, c *Cluster) {
 	for i, h := range c.Spec.Hosts {
 		at := fmt.Sprintf("spec.hosts[%d]", i)

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// judgeHosts checks each host by itself, and that no two are the same machine.
+// judgeHosts checks each host, and that no two are the same machine.
 func judgeHosts(r *report, c *Cluster) {
 	names, reached, internal := map[string]string{}, map[string]string{}, map[string]string{}
 	judgeSSH(r, "spec.ssh", c.Spec.SSH)
@@ -38,7 +38,7 @@ func judgeHosts(r *report, c *Cluster) {
 	}
 }
 
-// taken notes that value is already another's, or makes it who's.
+// taken reports a value that already has an owner, or else records who as its owner.
 func taken(r *report, owners map[string]string, path, value, who, expected string) {
 	if value == "" {
 		return
@@ -68,7 +68,7 @@ func judgeName(r *report, path, name string) {
 	}
 }
 
-// judgeAddress says whether both addresses of the host can be used.
+// judgeAddress checks both addresses of a host, and reports whether they are usable.
 func judgeAddress(r *report, path string, h Host) bool {
 	address := path + ".address"
 	if h.Address == "" {
@@ -99,7 +99,7 @@ func judgeReach(r *report, path, address string) bool {
 	return true
 }
 
-// judgeMember checks an address that the cluster's members call each other by.
+// judgeMember checks an address that is used for cluster traffic.
 func judgeMember(r *report, path, address string) bool {
 	a, ok := ipAddress(r, path, address)
 	if a.Zone() != "" || a.Is6() && a.IsLinkLocalUnicast() {
@@ -122,8 +122,7 @@ func ipAddress(r *report, path, s string) (netip.Addr, bool) {
 	return a, err == nil
 }
 
-// addressIn is the IPv4 address in something that has more to it, such as a user, a
-// port or the length of a network's prefix, or "".
+// addressIn extracts the IPv4 address from a string that also has a user, a port or a prefix length. It returns "" if there is none.
 func addressIn(s string) string {
 	m := inAddress.FindStringSubmatch(s)
 	if m == nil {
@@ -142,7 +141,7 @@ func addressIn(s string) string {
 
 var inAddress = regexp.MustCompile(`(?:^|[^0-9.])([0-9]{1,3}(?:\.[0-9]{1,3}){3})(?:$|[^0-9.])`)
 
-// judgeSSH checks the fields of one ssh section; absent ones are right.
+// judgeSSH checks the fields that one ssh section sets.
 func judgeSSH(r *report, path string, s SSH) {
 	if s.Port < 0 || s.Port > 65535 {
 		r.bad(path+".port", "1 to 65535", "%d is not a port", s.Port)
@@ -155,7 +154,7 @@ func judgeSSH(r *report, path string, s SSH) {
 	}
 }
 
-// isJump says whether s is [user@]host[:port].
+// isJump reports whether s has the form [user@]host[:port].
 func isJump(s string) bool {
 	user, host, found := strings.Cut(s, "@")
 	if !found {
@@ -173,7 +172,7 @@ func isJump(s string) bool {
 	return user != "" && !strings.ContainsAny(user, " :") && (err == nil || !looksLikeIP(host) && isSubdomain(strings.ToLower(host)))
 }
 
-// judgeRoles checks what the hosts are for, together.
+// judgeRoles checks the roles of all hosts together.
 func judgeRoles(r *report, c *Cluster) {
 	if len(c.Spec.Hosts) == 0 {
 		r.bad("spec.hosts", "at least one host with the role control-plane", "no hosts")
@@ -207,8 +206,8 @@ func judgeRoles(r *report, c *Cluster) {
 	warnEven(r, members)
 }
 
-// judgeWitness checks a host with the role etcd beside stacked members. All but one that breaks
-// a tie between control planes is more likely a topology that was forgotten.
+// judgeWitness checks a host with the role etcd in a stacked topology. Only a single etcd-only member is allowed, as a tiebreaker;
+// anything else more likely means that the user forgot to set the topology.
 func judgeWitness(r *report, c *Cluster, path string, h Host) {
 	problem, next := "etcd runs on the control plane nodes when spec.etcd.topology is stacked",
 		"remove the role, or set the topology to external"
@@ -225,7 +224,7 @@ func judgeWitness(r *report, c *Cluster, path string, h Host) {
 	r.note(Issue{Path: path, Problem: problem, Next: next})
 }
 
-// warnEven says what an even number of etcd members costs.
+// warnEven warns about an even number of etcd members.
 func warnEven(r *report, n int) {
 	switch {
 	case n == 0 || n%2 == 1:

@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 )
 
-// Init is a commented starter file for a cluster of that name. Without hosts it
-// has three control planes and a worker at made-up addresses.
+// Init returns a commented starter file for the named cluster. Without hosts, it lists three control plane nodes and a worker at example
+// addresses.
 func Init(name string, hosts ...Host) []byte { return InitVersion(name, release.Default, hosts...) }
 
 // InitVersion is Init for a version of Kubernetes; a minor version means its newest known patch. The file names the newest
@@ -44,8 +44,7 @@ func InitVersion(name, version string, hosts ...Host) []byte {
 	return fmt.Appendf(nil, starter, flow(name), flow(version), name, list.String(), ranges(hosts), newest("etcd"), newest("containerd"))
 }
 
-// ranges are the lines of the networks: comments, unless hosts have addresses in the
-// default ones.
+// ranges returns the starter file's network section. It is commented out unless a host's address is in a default range.
 func ranges(hosts []Host) string {
 	apart := func(usual string, others ...string) string {
 		for _, cidr := range append([]string{usual}, others...) {
@@ -69,13 +68,13 @@ func ranges(hosts []Host) string {
 		"%-17[3]s # same here", lead, p, s)
 }
 
-// flow is v as YAML on one line.
+// flow returns v as single-line YAML.
 func flow(v any) string {
 	n := toNode(reflect.ValueOf(v))
 	n.Style = yaml.FlowStyle
 	out, err := yaml.Marshal(n)
 	if err != nil {
-		return fmt.Sprintf("%q", fmt.Sprint(v)) // a string that YAML cannot hold; Parse will say so
+		return fmt.Sprintf("%q", fmt.Sprint(v)) // a string that YAML cannot represent; Parse reports it
 	}
 	return strings.TrimSpace(string(out))
 }

@@ -8,17 +8,16 @@ import (
 	"strings"
 )
 
-// risk is one setting that opens what is closed by default. It is allowed,
-// since only the user knows what else guards the cluster; it is never silent.
+// risk is a setting that weakens a secure default. It is allowed, since only the user knows what else protects the cluster, but it always
+// causes a warning.
 type risk struct {
 	is   func(value string) bool
-	cost string // what it means
-	want string // what would be safe; empty: leave it out
+	cost string // the consequence
+	want string // the safe value; empty means to omit the setting
 }
 
-// risks are the flags that open a component, by component and flag. Where they
-// are from: the CIS Kubernetes benchmark's sections 1, 2 and 4, and what each
-// component's reference says of its flags.
+// risks are the insecure flag values, by component and flag. They come from sections 1, 2 and 4 of the CIS Kubernetes Benchmark, and from
+// each component's flag reference.
 var risks = map[string]map[string][]risk{
 	"kube-apiserver": {
 		"authorization-mode": {
@@ -113,7 +112,7 @@ func lacks(word string) func(string) bool {
 	}
 }
 
-// warnInsecure warns of one extra flag, once.
+// warnInsecure warns about an insecure value of an extra flag, at most once.
 func warnInsecure(r *report, path, component, flag, value string) {
 	for _, k := range risks[component][flag] {
 		if k.is(value) {
@@ -123,7 +122,7 @@ func warnInsecure(r *report, path, component, flag, value string) {
 	}
 }
 
-// warnInsecureFields does the same for a configuration's fields.
+// warnInsecureFields warns about insecure fields in a component's configuration.
 func warnInsecureFields(r *report, key string, given map[string]any) {
 	for _, path := range sorted(fieldRisks[key]) {
 		k := fieldRisks[key][path]

@@ -13,38 +13,38 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Issue is one mistake in the file, or what a Warning is about.
+// Issue describes one error in the file, or the subject of a Warning.
 type Issue struct {
 	File     string `json:"file,omitempty"`
 	Line     int    `json:"line,omitempty"` // 0 when the value did not come from a file
 	Column   int    `json:"column,omitempty"`
 	Path     string `json:"path,omitempty"` // spec.hosts[2].address
 	Problem  string `json:"problem"`
-	Expected string `json:"expected,omitempty"` // what would be right
+	Expected string `json:"expected,omitempty"` // a description of valid values
 	Next     string `json:"next,omitempty"`     // what to do
 }
 
-// WarningKind is what a Warning warns of.
+// WarningKind is the category of a Warning.
 type WarningKind string
 
-// What can be chosen, and had better not be.
+// The kinds of warning.
 const (
-	Fragile  WarningKind = "fragile"  // costs more than it gains when a host fails
-	Insecure WarningKind = "insecure" // opens what is closed by default
+	Fragile  WarningKind = "fragile"  // copes poorly with failures
+	Insecure WarningKind = "insecure" // weakens a secure default
 	Unused   WarningKind = "unused"   // has no effect
 	Absent   WarningKind = "absent"   // a secret that this machine lacks
 	Misread  WarningKind = "misread"  // is read as something other than what was typed
 )
 
-// Warning is a choice that works, and what it costs. It stops nothing.
+// Warning describes a valid but questionable setting. It never blocks a command.
 type Warning struct {
 	Kind WarningKind `json:"kind"`
 	Issue
 }
 
-// String is the issue as one line:
+// String formats the issue as one line:
 //
-//	cluster.yaml:12:7: spec.hosts[1].address: 10.0.0.11 is also cp1's; expected an address of its own
+//	cluster.yaml:12:7: spec.hosts[1].address: 10.0.0.11 is also used by cp1; expected a unique address
 func (i Issue) String() string {
 	var b strings.Builder
 	if i.File != "" {
@@ -70,20 +70,20 @@ func (i Issue) String() string {
 	return b.String()
 }
 
-// Invalid is a file with mistakes: all of them, in the file's order.
+// Invalid is the error for an invalid file. It lists all issues in file order.
 type Invalid struct {
 	Issues  []Issue
-	Partial bool // there were so many that the search was ended
+	Partial bool // validation stopped early because there were too many
 }
 
 const (
-	// maxLines is how many mistakes are worth reading before the file is corrected.
+	// maxLines limits the number of errors that are printed.
 	maxLines = 50
-	// maxIssues is how many are looked for: a file of 4 MiB can hold a million.
+	// maxIssues limits the number that are collected: a 4 MiB file can contain a million.
 	maxIssues = 10_000
 )
 
-// Error has one line per issue for the first 50, and a count of the others.
+// Error returns one line for each of the first 50 issues, and a count of the rest.
 func (e *Invalid) Error() string {
 	lines := lists.Map(e.Issues[:min(len(e.Issues), maxLines)], Issue.String)
 	if n := len(e.Issues) - maxLines; n > 0 {
@@ -99,39 +99,39 @@ func (e *Invalid) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// position is where a key (or a list's item) stands in the file.
+// position is the location of a key or list item in the file.
 type position struct{ line, column int }
 
-// report gathers issues while a file is read and judged.
+// report collects issues while a file is decoded and validated.
 type report struct {
 	file     string
 	at       map[string]position
 	unread   map[string]bool // paths the decoder already complained about
 	issues   []Issue
 	warnings []Warning
-	partial  bool // the file was not read to its end
+	partial  bool // decoding stopped before the end of the file
 	strict   bool // see replaced
 
-	flags      map[string][]string // that components take, where it is known
+	flags      map[string][]string // the flags of each component, where known
 	versionOf  func(component string) string
 	flagTypes  map[string]map[string]string        // by component and flag
 	fields     map[string]map[string]release.Field // by configuration and path
-	kubernetes string                              // the version whose feature gates count
+	kubernetes string                              // the version whose feature gates apply
 	empty      map[string]bool                     // paths at which the file has an empty value or 0
 	kubelet    *kubelet.KubeletConfiguration       // as far as it could be read
-	removes    bool                                // a flag without a value is taken away
+	removes    bool                                // a flag without a value means to remove it
 }
 
 func newReport(file string) *report {
 	return &report{file: file, at: map[string]position{}, unread: map[string]bool{}, empty: map[string]bool{}}
 }
 
-// bad notes a mistake at path, unless the value there could not even be read.
+// bad records an error at path, unless the value there could not be decoded.
 func (r *report) bad(path, expected, format string, args ...any) {
 	r.note(Issue{Path: path, Expected: expected, Problem: fmt.Sprintf(format, args...)})
 }
 
-// instead is bad where it is known what was meant: right, unless that is empty.
+// instead is like bad, but suggests the value right if that is not empty.
 func (r *report) instead(path, right, expected, format string, args ...any) {
 	i := Issue{Path: path, Expected: expected, Problem: fmt.Sprintf(format, args...)}
 	if right != "" {
@@ -140,20 +140,19 @@ func (r *report) instead(path, right, expected, format string, args ...any) {
 	r.note(i)
 }
 
-// note is bad for an issue made by the caller; it adds file and position.
+// note is like bad for a complete Issue. It adds the file and position.
 func (r *report) note(i Issue) {
 	if !r.wasUnread(i.Path) {
 		r.issues = append(r.issues, r.placed(i))
 	}
 }
 
-// warn notes something that works, and what it costs.
+// warn records a warning at path.
 func (r *report) warn(kind WarningKind, path, expected, format string, args ...any) {
 	r.warnings = append(r.warnings, Warning{kind, r.placed(Issue{Path: path, Expected: expected, Problem: fmt.Sprintf(format, args...)})})
 }
 
-// misread notes what the decoder could not read; nothing more will be said
-// about path or what lies below it.
+// misread records a decoding error, and suppresses further errors at or below its path.
 func (r *report) misread(i Issue) {
 	r.issues = append(r.issues, r.placed(i))
 	r.unread[i.Path] = true
@@ -168,8 +167,7 @@ func (r *report) wasUnread(path string) bool {
 	return r.unread[""]
 }
 
-// placed fills in the position of the issue's path, or of the nearest path
-// above it that stands in the file.
+// placed fills in the position of the issue's path, or of its nearest ancestor that is in the file.
 func (r *report) placed(i Issue) Issue {
 	i.File = r.file
 	for path := i.Path; i.Line == 0; path = parent(path) {
@@ -183,10 +181,10 @@ func (r *report) placed(i Issue) Issue {
 	return i
 }
 
-// isFull says that looking for more mistakes is of no use.
+// isFull reports whether maxIssues has been reached.
 func (r *report) isFull() bool { return len(r.issues) >= maxIssues }
 
-// err is nil, or all issues in the file's order.
+// err returns an *Invalid with all issues in file order, or nil.
 func (r *report) err() error {
 	if len(r.issues) == 0 {
 		return nil
@@ -202,7 +200,7 @@ func inFileOrder[T any](list []T, issue func(T) Issue) {
 	})
 }
 
-// child is the path of a key below path.
+// child returns the path of a key under path.
 func child(path, key string) string {
 	if !isPlain(key) {
 		return path + "[" + shown(key) + "]"
@@ -213,10 +211,10 @@ func child(path, key string) string {
 	return path + "." + key
 }
 
-// item is the path of a list's i-th item.
+// item returns the path of a list's i-th item.
 func item(path string, i int) string { return path + "[" + strconv.Itoa(i) + "]" }
 
-// parent is the path one step up, empty at the top.
+// parent returns the enclosing path, or "" at the top.
 func parent(path string) string {
 	if i := strings.LastIndexAny(path, ".["); i > 0 {
 		return path[:i]
@@ -224,8 +222,7 @@ func parent(path string) string {
 	return ""
 }
 
-// shown is a user's value as an issue shows it: quoted if it is not one plain
-// word, cut if it is long.
+// shown formats a user's value for an issue: truncated if it is long, and quoted unless it is one plain word.
 func shown(s string) string {
 	s = clip(s)
 	if s == "" || strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r == '"' || r == ';' || !strconv.IsPrint(r) }) {

@@ -1,6 +1,6 @@
 package spec
 
-// judgeKubeadm checks what a cluster of the kubeadm flavour cannot have.
+// judgeKubeadm rejects settings that the kubeadm flavour does not support.
 func judgeKubeadm(r *report, c *Cluster) {
 	if c.Spec.Hardened() {
 		r.bad("spec.security", SecurityPrivileged+", or flavour systemd", "%s is not supported yet with flavour %s", shown(c.Spec.Security),
@@ -18,7 +18,7 @@ func judgeKubeadm(r *report, c *Cluster) {
 	}
 }
 
-// judgeSystemd checks what only a cluster of the kubeadm flavour can have.
+// judgeSystemd rejects settings that only the kubeadm flavour supports.
 func judgeSystemd(r *report, c *Cluster) {
 	if c.Spec.PatchesFolder != "" {
 		r.bad("spec.patchesFolder", "none, or flavour "+FlavourKubeadm, "only kubeadm's manifests are patched")

@@ -13,13 +13,12 @@ import (
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// MaxFile is the size of the largest cluster file that is read, in bytes: room
-// for MaxHosts hosts, and the tree of any such file fits into memory.
+// MaxFile is the maximum size of a cluster file, in bytes. It has room for MaxHosts hosts, and the parse tree of any such file fits in
+// memory.
 const MaxFile = 4 << 20
 
-// Load reads the file at path, applies the defaults and judges it, the files it
-// names included. The error is an *Invalid that names the mistakes at once, or
-// says why the file could not be read.
+// Load reads the file at path, applies the defaults, and validates it along with the files that it refers to. The error is either an
+// *Invalid with all issues, or says why the file could not be read.
 func Load(path string) (*Cluster, []Warning, error) {
 	data, err := ReadFile(path)
 	if err != nil {
@@ -28,7 +27,7 @@ func Load(path string) (*Cluster, []Warning, error) {
 	return LoadBytes(path, data)
 }
 
-// ReadFile is the text of the cluster file at path, for LoadBytes.
+// ReadFile returns the contents of the cluster file at path, for LoadBytes.
 func ReadFile(path string) ([]byte, error) {
 	data, err := localfile.Read(path, MaxFile)
 	switch {
@@ -42,8 +41,8 @@ func ReadFile(path string) ([]byte, error) {
 	return data, nil
 }
 
-// LoadBytes is Load for a file already read: name is what messages call it, and
-// relative paths in it start in name's folder.
+// LoadBytes is like Load for a file that has already been read. Messages refer to it as name, and relative paths in it start in name's
+// directory.
 func LoadBytes(name string, data []byte) (*Cluster, []Warning, error) {
 	return read(newReport(name), data, func(r *report, c *Cluster) { checkFiles(r, c, (*report).note) })
 }
@@ -73,7 +72,7 @@ func warnOfAbsentFiles(r *report, c *Cluster) {
 	checkFiles(r, c, func(r *report, i Issue) { r.warnings = append(r.warnings, Warning{Absent, r.placed(i)}) })
 }
 
-// Place is "cluster.yaml:12" for a path in the text of a file that was read without mistakes.
+// Place returns the location of a path in a valid cluster file, such as "cluster.yaml:12".
 func Place(name string, data []byte, path string) string {
 	var at Issue
 	_, _, _ = read(newReport(name), data, func(r *report, _ *Cluster) { at = r.placed(Issue{Path: path}) })
@@ -109,7 +108,7 @@ func read(r *report, data []byte, also func(*report, *Cluster)) (*Cluster, []War
 	return c, r.warnings, nil
 }
 
-// oneDocument is the top node of a file that holds one YAML document.
+// oneDocument returns the root node of a file, which must contain exactly one YAML document.
 func oneDocument(r *report, data []byte) (*yaml.Node, *Issue) {
 	all, err := documents(data)
 	switch i, foreign := ofAnotherTool(data, all); {
@@ -129,8 +128,7 @@ func oneDocument(r *report, data []byte) (*yaml.Node, *Issue) {
 	})
 }
 
-// checkFiles looks whether the files that the cluster file names can be read. Away
-// notes a key or a password that cannot.
+// checkFiles checks that the files that the cluster file refers to are readable. It passes issues with keys and passwords to away.
 func checkFiles(r *report, c *Cluster, away func(*report, Issue)) {
 	const password = "a file that contains the password"
 	secret := func(path, file, expected string, check func(string) error) {
@@ -164,7 +162,7 @@ func checkFiles(r *report, c *Cluster, away func(*report, Issue)) {
 	}
 }
 
-// unreadable says why a file cannot be used.
+// unreadable returns an issue and true if a file cannot be used.
 func unreadable(path, file, expected string, check func(string) error) (Issue, bool) {
 	if file == "" {
 		return Issue{}, false

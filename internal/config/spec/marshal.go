@@ -12,8 +12,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Marshal is the cluster as canonical YAML: keys in the types' order, maps
-// sorted, absent values left out. Equal clusters give equal bytes.
+// Marshal returns the cluster as canonical YAML: fields in declaration order, maps sorted, and absent values omitted. Equal clusters
+// yield equal bytes.
 func Marshal(c *Cluster) ([]byte, error) {
 	var b bytes.Buffer
 	enc := yaml.NewEncoder(&b)
@@ -27,13 +27,12 @@ func Marshal(c *Cluster) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// Redacted is the cluster without how its hosts are reached: the copy that is
-// kept in the cluster itself. Hosts behind one forwarded address, told apart by
-// their ports only, go by their internal addresses there.
+// Redacted returns the copy of c that is stored in the cluster, without SSH settings and other settings of the operator's machine. Hosts
+// that share a forwarded address, and differ only by port, get their internal addresses instead.
 func Redacted(c *Cluster) *Cluster {
 	out := *c
 	out.Spec.SSH, out.Spec.PKI.CAKeyFile, out.Spec.Drills = SSH{}, "", Drills{}
-	out.Spec.Keep = c.Spec.Keep.withFiles(baseName) // their directories are this machine's
+	out.Spec.Keep = c.Spec.Keep.withFiles(baseName) // the directories are specific to this machine
 	out.Spec.Hosts = slices.Clone(c.Spec.Hosts)
 	sharing := map[string]int{}
 	for _, h := range c.Spec.Hosts {
@@ -93,7 +92,7 @@ func toNode(v reflect.Value) *yaml.Node {
 		return scalar("!!bool", strconv.FormatBool(v.Bool()))
 	case reflect.Float32, reflect.Float64:
 		if f := v.Float(); f == math.Trunc(f) && math.Abs(f) < 1<<53 {
-			return scalar("!!int", strconv.FormatInt(int64(f), 10)) // as JSON has it
+			return scalar("!!int", strconv.FormatInt(int64(f), 10)) // JSON decodes all numbers as floats
 		}
 		return scalar("!!float", strconv.FormatFloat(v.Float(), 'g', -1, 64))
 	}

@@ -11,8 +11,7 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 )
 
-// judgeNetwork checks the ranges, that they are apart, and that they are large
-// enough for the hosts.
+// judgeNetwork checks that the ranges are valid, do not overlap, and are large enough for the hosts.
 func judgeNetwork(r *report, c *Cluster) {
 	n := c.Spec.Network
 	pods, services := judgeRanges(r, "spec.network.podCIDR", n.PodCIDR), judgeRanges(r, "spec.network.serviceCIDR", n.ServiceCIDR)
@@ -56,13 +55,13 @@ func tooBig(yes bool) string {
 	return "small"
 }
 
-// hostAddress is one address of a host, and where it is written.
+// hostAddress is one address of a host, with its path in the file.
 type hostAddress struct {
 	path string
 	addr netip.Addr
 }
 
-// addresses are the host's addresses that are IPs, each once.
+// addresses returns the host's IP addresses, leaving out DNS names and duplicates.
 func addresses(path string, h Host) []hostAddress {
 	var out []hostAddress
 	if a, err := netip.ParseAddr(h.Address); err == nil {
@@ -89,7 +88,7 @@ func judgeApart(r *report, c *Cluster, key string, ranges []netip.Prefix) {
 	}
 }
 
-// judgeRanges reads one range, or one of each family; nil when that is not what is written.
+// judgeRanges parses one CIDR, or one per IP family. It returns nil for anything else.
 func judgeRanges(r *report, path, list string) (out []netip.Prefix) {
 	for s := range strings.SplitSeq(list, ",") {
 		switch p, err := netip.ParsePrefix(s); {
@@ -127,7 +126,7 @@ func judgeShares(r *report, c *Cluster, pods netip.Prefix) {
 	}
 }
 
-// judgeNodePorts checks the range, and that no port of the cluster lies in it.
+// judgeNodePorts checks that the range is valid and includes none of the cluster's own ports.
 func judgeNodePorts(r *report, s string) {
 	const path = "spec.network.nodePortRange"
 	low, high, ok := portRange(s)

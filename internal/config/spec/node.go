@@ -19,7 +19,7 @@ var ownLabels = map[string]string{
 	controlPlaneKey:          "it comes from the role control-plane",
 }
 
-// judgeNode checks what the API would refuse of a node's name, labels and taints.
+// judgeNode checks a host's node settings, including the name, labels and taints that the API server would reject.
 func judgeNode(r *report, path string, h Host) {
 	isNode := slices.Contains(h.Roles, RoleControlPlane) || slices.Contains(h.Roles, RoleWorker)
 	if isNode && len(h.Name) > validation.LabelValueMaxLength && isSubdomain(h.Name) {

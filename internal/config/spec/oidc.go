@@ -19,7 +19,7 @@ var untranslatable = map[string]Issue{
 
 const apiServerArgs = "spec.components.kube-apiserver.extraArgs."
 
-// judgeTranslatable refuses those flags.
+// judgeTranslatable rejects the flags in untranslatable.
 func judgeTranslatable(r *report, s Spec) {
 	for _, flag := range sorted(s.Components["kube-apiserver"].ExtraArgs) {
 		if i, is := untranslatable[flag]; is {

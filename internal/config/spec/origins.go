@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// OwnOrigin is that of the hosts that quorate sets up.
+// OwnOrigin returns the origin of the hosts that quorate sets up.
 func (s Spec) OwnOrigin() model.Origin {
 	if s.Kubernetes.Flavour == FlavourKubeadm {
 		return model.OwnPods
@@ -45,7 +45,7 @@ func judgeOrigin(r *report, c *Cluster) {
 // adopted is spec.adopted, with empty lists if the file has none.
 func (s Spec) adopted() *Adopted { return cmp.Or(s.Adopted, &Adopted{}) }
 
-// LogsInTo is false for a host with an etcd that others run, and nothing else of the cluster.
+// LogsInTo reports whether quorate connects to a host over SSH. It is false for a host that runs only an unmanaged etcd member.
 func (s Spec) LogsInTo(host string) bool {
 	return !s.Origins().EtcdUnmanaged() || !slices.ContainsFunc(s.Hosts, func(h Host) bool {
 		return h.Name == host && slices.Equal(h.Roles, []string{RoleEtcd})
@@ -57,13 +57,13 @@ func (s Spec) SSHHosts() []Host {
 	return lists.Where(s.Hosts, func(h Host) bool { return s.LogsInTo(h.Name) })
 }
 
-// IsFound says that others have installed a host's components.
+// IsFound reports whether the named host is adopted.
 func (c *Cluster) IsFound(name string) bool {
 	return slices.Contains(c.Spec.adopted().Hosts, name)
 }
 
-// FoundAndGone are the hosts that were found and that the file does not name any more, with
-// the address that it keeps of those that are no nodes.
+// FoundAndGone returns the adopted hosts that are no longer in spec.hosts. The values are their addresses, which the file records only
+// for hosts that are not nodes.
 func (c *Cluster) FoundAndGone() map[string]string {
 	gone := map[string]string{}
 	for _, name := range c.Spec.adopted().Hosts {

@@ -2,8 +2,7 @@ package spec
 
 import "strings"
 
-// otherNames are what other tools call keys of the cluster file, in small letters and
-// without dashes.
+// otherNames maps other tools' keys, in lower case and without dashes, to those of the cluster file.
 var otherNames = func() map[string]string {
 	out := map[string]string{}
 	for key, names := range map[string]string{
@@ -32,7 +31,7 @@ var otherNames = func() map[string]string {
 	return out
 }()
 
-// ourName is what the file calls a key of other tools, or "".
+// ourName returns the cluster file's equivalent of another tool's key, or "".
 func ourName(key string) string {
 	return otherNames[strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(key))]
 }

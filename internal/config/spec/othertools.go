@@ -7,20 +7,20 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// What leads on from a file of another tool.
+// The advice for a user who passed another tool's file.
 const (
 	startAnew = "create a cluster file with: quorate init"
 	takeOver  = "for an existing cluster, run: quorate adopt --host root@CONTROL-PLANE; for a new one: quorate init"
 )
 
-// otherTool is a tool whose files people give quorate.
+// otherTool is a tool whose files users may pass to quorate by mistake.
 type otherTool struct {
 	name, next string
 	version    string   // part of its apiVersion
-	keys       []string // or keys at the top that only its files have together
+	keys       []string // or top-level keys that together identify its files
 }
 
-// otherTools: what kubeadm has made, whoever called it, can be adopted.
+// otherTools suggests adoption for every tool that is built on kubeadm.
 var otherTools = []otherTool{
 	{name: "k0sctl", next: startAnew, version: "k0sctl.k0sproject.io/"},
 	{name: "k0s", next: startAnew, version: "k0s.k0sproject.io/"},
@@ -48,10 +48,10 @@ var otherTools = []otherTool{
 	{name: "Docker Compose", next: startAnew, keys: []string{"services"}},
 }
 
-// inventory is the first line of an Ansible inventory that says anything.
+// inventory matches the first significant line of an Ansible inventory.
 var inventory = regexp.MustCompile(`^(?:\s*(?:[#;].*)?\n)*\s*(?:\[[A-Za-z0-9_-]+(?::\w+)?\]\s*\n|[A-Za-z0-9_.-]+\s+(?:ansible_\w+|ip)=)`)
 
-// ofAnotherTool says of a file that it is another tool's, and what leads on.
+// ofAnotherTool reports whether a file belongs to another tool, and returns an issue that says what to do.
 func ofAnotherTool(text []byte, documents []*yaml.Node) (Issue, bool) {
 	is := func(whose, next string) (Issue, bool) {
 		return Issue{Line: 1, Problem: "this is " + whose + ", not a quorate cluster file", Next: next}, true
@@ -84,7 +84,7 @@ func ofAnotherTool(text []byte, documents []*yaml.Node) (Issue, bool) {
 	return Issue{}, false
 }
 
-// has says whether a file is one of the tool's.
+// has reports whether a file belongs to the tool.
 func (t otherTool) has(top *yaml.Node, version string) bool {
 	if t.version != "" {
 		return strings.Contains(version, t.version)
@@ -97,7 +97,7 @@ func (t otherTool) has(top *yaml.Node, version string) bool {
 	return true
 }
 
-// textOf is the plain value of a key, or "".
+// textOf returns the scalar value of a key, or "".
 func textOf(n *yaml.Node, key string) string {
 	if v := under(n, key); v != nil {
 		return v.Value

@@ -2,9 +2,8 @@ package spec
 
 import "strings"
 
-// owned are the flags that quorate sets itself, and why a file cannot: either
-// another key of the file says it, or the cluster would break.
-// A line is: component: reason: flags.
+// owned lists the flags that quorate manages, and why the file cannot set them: either another key controls them, or the cluster would
+// break. Each line has the form "component: reason: flags".
 var owned = parseOwned(`
 etcd: quorate decides where etcd's files are stored: data-dir wal-dir config-file
 etcd: quorate controls etcd membership: name initial-cluster initial-cluster-state initial-cluster-token force-new-cluster discovery discovery-srv discovery-endpoints
@@ -42,7 +41,7 @@ kube-proxy: it is derived from the host's name: hostname-override
 kube-proxy: it is set by spec.network: proxy-mode cluster-cidr
 `)
 
-// ownedFields are the same for the configuration types, by path.
+// ownedFields is like owned for the fields of component configurations, by path.
 var ownedFields = parseOwned(`
 kubeletConfiguration: it is set by spec.network.dnsDomain: clusterDomain
 kubeletConfiguration: it is set by spec.network.podCIDR: podCIDR

@@ -20,14 +20,13 @@ import (
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// Targets of patches that are no static pods.
+// The patch targets that are not static pods.
 const (
 	PatchKubelet = "kubeletconfiguration"
 	PatchCoreDNS = "corednsdeployment"
 )
 
-// Patch is one patch of what kubeadm writes. Its name says what it patches and how
-// (cmd/kubeadm/app/util/patches).
+// Patch is a kubeadm patch. Its file name determines its target and type (cmd/kubeadm/app/util/patches).
 type Patch struct {
 	Name    string
 	Target  string // the component, PatchKubelet or PatchCoreDNS
@@ -35,7 +34,7 @@ type Patch struct {
 	Content []byte
 }
 
-// maxPatch is the size of the largest patch that is read, in bytes.
+// maxPatch is the maximum size of a patch, in bytes.
 const maxPatch = 1 << 20
 
 var (
@@ -45,8 +44,7 @@ var (
 	patchName    = regexp.MustCompile(`^(` + strings.Join(patchTargets, "|") + `)([^.+\s/]*)(?:\+([a-z]*))?\.(yaml|json)$`)
 )
 
-// LoadPatches reads and judges the patches of a folder. The error is an *Invalid
-// that names all mistakes with their places.
+// LoadPatches reads and validates the patches in a directory. The error is an *Invalid that lists all issues with their positions.
 func LoadPatches(folder string) ([]Patch, error) {
 	if folder == "" {
 		return nil, nil
@@ -110,7 +108,7 @@ func nameOf(r *report, name string) (Patch, bool) {
 	return p, true
 }
 
-// judgePatch reads each document of a patch into what it patches.
+// judgePatch checks each document of a patch against the type of its target.
 func judgePatch(r *report, p Patch) {
 	dec := yaml.NewDecoder(bytes.NewReader(p.Content))
 	for n := 0; ; n++ {
@@ -146,8 +144,7 @@ func judgePatch(r *report, p Patch) {
 	}
 }
 
-// withoutDirectives takes out what steers a strategic merge ($patch, $retainKeys
-// and so on): it is no field of what is patched.
+// withoutDirectives removes strategic merge directives such as $patch and $retainKeys, which are not fields of the target.
 func withoutDirectives(n *yaml.Node) {
 	if n.Kind == yaml.MappingNode {
 		var kept []*yaml.Node
@@ -195,7 +192,7 @@ func judgePatchedPod(r *report, p Patch, pod *corev1.Pod) {
 	}
 }
 
-// operation is one of a JSON patch (RFC 6902).
+// operation is one operation of a JSON patch (RFC 6902).
 type operation struct {
 	Op    string `json:"op"`
 	Path  string `json:"path"`
@@ -221,7 +218,7 @@ func judgeOperations(d *decoder, top *yaml.Node, p Patch) {
 	}
 }
 
-// judgePointer follows a JSON pointer through the type of what is patched.
+// judgePointer checks a JSON pointer against the type of the patch's target.
 func judgePointer(r *report, at, pointer string, p Patch) {
 	if !strings.HasPrefix(pointer, "/") {
 		r.bad(at, "a path such as /spec/hostNetwork", "%s is not valid", shown(pointer))

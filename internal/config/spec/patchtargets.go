@@ -13,7 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// of is the type of what is patched.
+// of returns the Go type of the patch's target.
 func (p Patch) of() reflect.Type {
 	switch p.Target {
 	case PatchKubelet:
@@ -24,8 +24,8 @@ func (p Patch) of() reflect.Type {
 	return reflect.TypeFor[corev1.Pod]()
 }
 
-// judge looks for what is not the user's to change. patched is the patch read as what
-// it patches, top the same as it was written.
+// judge rejects changes to fields that quorate or kubeadm manages. top is the patch as written, and patched is the patch decoded into its
+// target's type.
 func (p Patch) judge(r *report, top *yaml.Node, patched any) {
 	switch v := patched.(type) {
 	case *corev1.Pod:
@@ -49,7 +49,7 @@ func (p Patch) judge(r *report, top *yaml.Node, patched any) {
 	}
 }
 
-// judgePointed is the same for the place that an operation of a JSON patch changes.
+// judgePointed is like judge for the path of a JSON patch operation.
 func (p Patch) judgePointed(r *report, at string, words []string) {
 	place := strings.Join(words, ".") + "."
 	if p.Target == PatchCoreDNS {

@@ -14,8 +14,7 @@ import (
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// text is what a person saved or pasted, as YAML's parser takes it; not ok: it is
-// no text, which is noted.
+// text normalizes a saved or pasted file for the YAML parser. If data is not text, it records an error and reports false.
 func (r *report) text(data []byte) (text []byte, ok bool) {
 	data = localfile.Text(data)
 	if i, bad := notText(data); bad {
@@ -26,29 +25,28 @@ func (r *report) text(data []byte) (text []byte, ok bool) {
 	return asTyped(data), true
 }
 
-// Manifest is a file of Kubernetes objects as their decoder takes it, which finds the end
-// of a document only in UTF-8 and behind a line feed. What is pasted is mended only where
-// it is no YAML as it stands: values may be meant to hold any character.
+// Manifest normalizes a file of Kubernetes objects for their decoder, which recognizes a document separator only in UTF-8 and after a
+// line feed. It repairs copy-and-paste damage only if the file is otherwise invalid YAML, because values may contain any character on
+// purpose.
 func Manifest(name string, data []byte) ([]byte, error) {
 	text := localfile.Text(data)
 	if !bytes.Contains(text, []byte("\n")) {
 		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	}
-	if _, err := documents(text); err == nil || bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) { // JSON has no marks between objects
+	if _, err := documents(text); err == nil || bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) { // JSON has no document separators
 		return text, nil
 	}
 	text = asTyped(text)
 	if _, err := documents(text); err != nil {
-		if i := syntaxIssue(text, err); i.Next != "" { // else the decoder says what it makes of it
+		if i := syntaxIssue(text, err); i.Next != "" { // otherwise, leave the error to the decoder
 			return nil, fmt.Errorf("%s:%d: %s; %s", name, i.Line, i.Problem, i.Next)
 		}
 	}
 	return text, nil
 }
 
-// asTyped is text that came by a browser or a chat program as it was meant: with
-// ordinary blanks, without characters that nobody sees, and without Markdown's
-// fences. Each line stays where it is.
+// asTyped undoes what browsers and chat applications do to text: it replaces special spaces, removes invisible characters, and comments
+// out Markdown code fences. Line numbers do not change.
 func asTyped(text []byte) []byte {
 	text = bytes.Map(func(r rune) rune {
 		switch {
@@ -56,27 +54,26 @@ func asTyped(text []byte) []byte {
 			return r
 		case unicode.Is(unicode.Zs, r):
 			return ' '
-		case unicode.Is(unicode.Cf, r): // such as zero-width spaces and the mark of UTF-8
+		case unicode.Is(unicode.Cf, r): // such as zero-width spaces and the byte order mark
 			return -1
 		}
 		return r
 	}, text)
 	if m := fenced.FindSubmatchIndex(text); m != nil {
-		text[m[2]], text[m[4]] = '#', '#' // comments
+		text[m[2]], text[m[4]] = '#', '#' // turn the fences into comments
 	}
 	return text
 }
 
-const utf8Only = 0x80 // the first character that ASCII lacks
+const utf8Only = 0x80 // the first non-ASCII code point
 
-// fenced is a text that begins with Markdown's fence, and where its fences stand.
+// fenced matches text in a Markdown code block, and captures the first character of each fence.
 var fenced = regexp.MustCompile("(?s)^\\s*(`)``[^\\n]*\\n(?:.*\\n)?[ \\t]*(`)``[ \\t\\r]*(?:\\n|$)")
 
 var yamlLine = regexp.MustCompile(`^yaml: (?:line \d+: )?`)
 
-// syntaxIssue says where and why a text is not YAML. The parser's own line is often
-// that of the block in which the mistake lies: the mistake is in the first line
-// with which the text fails in the same way.
+// syntaxIssue describes where and why text is not valid YAML. The parser often gives the line of the enclosing block, so this searches
+// for the first line at which the text fails with the same error.
 func syntaxIssue(text []byte, err error) Issue {
 	lines := bytes.SplitAfter(text, []byte("\n"))
 	at := sort.Search(len(lines), func(n int) bool {
@@ -98,7 +95,7 @@ func syntaxIssue(text []byte, err error) Issue {
 	return Issue{Line: min(at+1, len(lines)), Problem: "not YAML: " + says}
 }
 
-// causes are what makes lines unreadable that people took from elsewhere.
+// causes are common reasons for syntax errors in pasted text.
 var causes = []struct {
 	in            *regexp.Regexp
 	problem, next string
@@ -111,8 +108,7 @@ var causes = []struct {
 	{regexp.MustCompile(`^\s*(- )?[A-Za-z]+:[^\s/:]`), "there is no space after the colon", "add one: key: value"},
 }
 
-// documents are the top nodes of a text's YAML documents that hold anything; more
-// than two are not looked at.
+// documents returns the root nodes of the first two non-empty YAML documents in text.
 func documents(text []byte) (out []*yaml.Node, err error) {
 	for dec := yaml.NewDecoder(bytes.NewReader(text)); len(out) < 2; {
 		var doc yaml.Node

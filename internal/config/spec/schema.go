@@ -22,7 +22,7 @@ var sources embed.FS // their comments are the schema's descriptions
 // from the Go types, their tags and their comments.
 func Schema() ([]byte, error) {
 	docs := map[string]string{}
-	files, _ := sources.ReadDir(".") // it is there
+	files, _ := sources.ReadDir(".") // cannot fail: the files are embedded
 	for _, f := range files {
 		text, errRead := sources.ReadFile(f.Name())
 		more, err := comments(string(text))
@@ -43,7 +43,7 @@ func Schema() ([]byte, error) {
 
 type object = map[string]any
 
-// schemaOf describes one type; docs is comments by "Type" and "Type.Field".
+// schemaOf returns the schema of a type. docs holds the comments, keyed by "Type" and "Type.Field".
 func schemaOf(t reflect.Type, docs map[string]string) object {
 	switch t.Kind() {
 	case reflect.Pointer:
@@ -83,7 +83,7 @@ func schemaOf(t reflect.Type, docs map[string]string) object {
 	return object{"type": "string"}
 }
 
-// schemaOfField is a field's type with what its tags and comment add.
+// schemaOfField returns the schema of a field's type, extended by the field's tags and comment.
 func schemaOfField(owner reflect.Type, f field, docs map[string]string) object {
 	o := schemaOf(f.Type, docs)
 	if f.Tag.Get("list") != "" {

@@ -181,7 +181,7 @@ func (c *Cluster) hasKubeletFlag(prefixes ...string) bool {
 	})
 }
 
-// logSize may be negative, which turns log rotation off.
+// logSize accepts a negative size too, which turns log rotation off.
 func logSize(value string) Issue { return quantity(strings.TrimPrefix(cmp.Or(value, "0"), "-")) }
 
 var cpus = regexp.MustCompile(`^(\d+(-\d+)?(,\d+(-\d+)?)*)?$`)
@@ -210,7 +210,7 @@ func qosReservation(name, value string) Issue {
 	return among("resource", "memory")(name)
 }
 
-// listenAddress is an IP address with or without a port.
+// listenAddress accepts an IP address with or without a port.
 func listenAddress(value string) Issue {
 	if host, port, err := net.SplitHostPort(value); err == nil && host != "" {
 		return cmp.Or(ip(host), between(1, 65535)(strings.TrimLeft(port, "0")))
@@ -218,7 +218,7 @@ func listenAddress(value string) Issue {
 	return ip(value)
 }
 
-// reclaim is a quantity or a percentage.
+// reclaim accepts a quantity or a percentage.
 func reclaim(name, value string) Issue {
 	if !strings.HasSuffix(value, "%") {
 		return cmp.Or(signal(name), quantity(value))
@@ -229,7 +229,7 @@ func reclaim(name, value string) Issue {
 	return signal(name)
 }
 
-// threshold is the same, except that only a percentage can be 0.
+// threshold is like reclaim, except that only a percentage can be 0.
 func threshold(name, value string) Issue {
 	if q, err := resource.ParseQuantity(value); err == nil && q.IsZero() {
 		return mistake(value, "is not a valid threshold", `"0%" to disable it`, "")
@@ -237,7 +237,7 @@ func threshold(name, value string) Issue {
 	return reclaim(name, value)
 }
 
-// kubeletLabel checks a label that a kubelet is to give its own node.
+// kubeletLabel checks a label that a kubelet sets on its own node.
 func kubeletLabel(key, value string) Issue {
 	if wrong := append(validation.IsQualifiedName(key), validation.IsValidLabelValue(value)...); len(wrong) > 0 {
 		return mistake(key+"="+value, "is not a valid label: "+wrong[0], "", "")

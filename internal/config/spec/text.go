@@ -9,12 +9,11 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// MaxHosts is how many hosts a file may have. Kubernetes is made for clusters
-// of up to 5,000 nodes (https://kubernetes.io/docs/setup/best-practices/cluster-large/);
-// twice that is a mistake in whatever wrote the file.
+// MaxHosts is the maximum number of hosts in a file. Kubernetes supports up to 5,000 nodes
+// (https://kubernetes.io/docs/setup/best-practices/cluster-large/), so twice that indicates a bug in whatever generated the file.
 const MaxHosts = 10_000
 
-// tooManyHosts looks at the tree before it is read into values.
+// tooManyHosts enforces MaxHosts on the parse tree, before it is decoded.
 func tooManyHosts(top *yaml.Node) *Issue {
 	hosts := under(under(top, "spec"), "hosts")
 	if hosts == nil || hosts.Kind != yaml.SequenceNode || len(hosts.Content) <= MaxHosts {
@@ -24,7 +23,7 @@ func tooManyHosts(top *yaml.Node) *Issue {
 		Expected: fmt.Sprintf("at most %d: Kubernetes is designed for clusters of up to 5000 nodes", MaxHosts)}
 }
 
-// under is the value of a mapping's key, or nil.
+// under returns the value of a mapping's key, or nil.
 func under(n *yaml.Node, key string) *yaml.Node {
 	if n == nil || n.Kind != yaml.MappingNode {
 		return nil
@@ -37,8 +36,7 @@ func under(n *yaml.Node, key string) *yaml.Node {
 	return nil
 }
 
-// notText finds the first place that cannot be in a YAML file, which the parser
-// would name without its place.
+// notText finds the first character that YAML does not allow. The parser would report it without a position.
 func notText(data []byte) (Issue, bool) {
 	for at := 0; at < len(data); {
 		r, n := utf8.DecodeRune(data[at:])

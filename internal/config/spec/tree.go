@@ -11,15 +11,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// tree makes a parsed file plain: what an alias or a merge key stands for is in its
-// place, and typographic quotes are quotes.
+// tree normalizes a parse tree: it expands aliases and merge keys, and treats typographic quotes as quotes.
 type tree struct {
-	size  map[*yaml.Node]int // of what lies below a node, aliases written out
-	wrong *Issue             // the first mistake
-	warn  func(Issue)        // of typographic quotes; may be nil
+	size  map[*yaml.Node]int // the size of each subtree, with aliases expanded
+	wrong *Issue             // the first error
+	warn  func(Issue)        // called for typographic quotes; may be nil
 }
 
-// plain is the tree of a text without aliases, or why it cannot be had.
+// plain returns the normalized tree of text, or an issue if its aliases cannot be expanded.
 func plain(top *yaml.Node, text []byte, warn func(Issue)) (*yaml.Node, *Issue) {
 	if !bytes.ContainsAny(text, "&"+opening) && !bytes.Contains(text, []byte("<<")) {
 		return top, nil
@@ -33,11 +32,11 @@ func plain(top *yaml.Node, text []byte, warn func(Issue)) (*yaml.Node, *Issue) {
 	return top, t.wrong
 }
 
-// mostWritten is about what a file of MaxFile without aliases comes to.
+// mostWritten is roughly the tree size of a file of MaxFile bytes without aliases.
 const mostWritten = 2 * MaxFile
 
-// plain changes a node in place. An anchor stands before its aliases, so that what
-// an alias leads to is plain already; or it is around the alias, without an end.
+// plain normalizes a node in place. An anchor precedes its aliases, so an alias refers either to a node that is already normalized, or to
+// one that contains the alias, which is a cycle.
 func (t *tree) plain(n *yaml.Node) *yaml.Node {
 	if n.Kind == yaml.AliasNode {
 		if t.size[n.Alias] == 0 && t.wrong == nil {
@@ -58,14 +57,14 @@ func (t *tree) plain(n *yaml.Node) *yaml.Node {
 	}
 	size := len(n.Value) + 2
 	for _, c := range n.Content {
-		size = min(size+t.size[c], mostWritten+1) // a bomb's size does not fit into a number
+		size = min(size+t.size[c], mostWritten+1) // the size of an alias bomb would overflow
 	}
 	t.size[n] = size
 	return n
 }
 
-// merged are the pairs of a mapping with those that its merge keys (<<) bring. Its
-// own count more, then those of the first.
+// merged returns a mapping's pairs with its merge keys (<<) expanded. The mapping's own keys take precedence, then those that were merged
+// first.
 func merged(pairs []*yaml.Node) []*yaml.Node {
 	var out, from []*yaml.Node
 	own := map[string]bool{}
@@ -75,7 +74,7 @@ func merged(pairs []*yaml.Node) []*yaml.Node {
 			from = append(from, value)
 		case key.ShortTag() == "!!merge" && value.Kind == yaml.SequenceNode && !slices.ContainsFunc(value.Content, noMapping):
 			from = append(from, value.Content...)
-		default: // mistakes are the decoder's to tell
+		default: // the decoder reports an invalid merge
 			own[key.Value] = true
 			out = append(out, key, value)
 		}
@@ -96,10 +95,10 @@ func merged(pairs []*yaml.Node) []*yaml.Node {
 
 func noMapping(n *yaml.Node) bool { return n.Kind != yaml.MappingNode }
 
-// Typographic quotes, as word processors and chat programs make them of " and '.
+// The typographic quotes that word processors and chat applications substitute for " and '.
 const opening, closing = "“”„‟«»‘’‚", "“”‟«»‘’"
 
-// unquote takes typographic quotes around a value for what they were typed as.
+// unquote treats typographic quotes around a scalar as straight quotes.
 func unquote(n *yaml.Node) (changed bool) {
 	if n.Kind != yaml.ScalarNode || n.Style != 0 || len(n.Value) < 2 {
 		return false
@@ -112,7 +111,7 @@ func unquote(n *yaml.Node) (changed bool) {
 	return n.Style != 0
 }
 
-// joined is a list of words as one text, for a key that takes either.
+// joined joins a list of scalars into one string, for a key that accepts either form.
 func joined(n *yaml.Node, by string) *yaml.Node {
 	if by == "" || n.Kind != yaml.SequenceNode {
 		return n

@@ -15,10 +15,10 @@ var (
 	dnsLabel     = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 	fullVersion  = regexp.MustCompile(`^v(0|[1-9][0-9]*)\.(0|[1-9][0-9]*)\.(0|[1-9][0-9]*)$`)
 	likeVersion  = regexp.MustCompile(`^[vV]?([0-9]+\.[0-9]+)(\.[0-9]+)?([-+.][-+.0-9A-Za-z]*)?$`)
-	longValidity = 36500 // days; certificates end before the year 10000
+	longValidity = 36500 // days; certificates must expire before the year 10000
 )
 
-// judge finds all mistakes of a cluster whose defaults are applied. It opens no file.
+// judge validates a cluster whose defaults have been applied. It opens no files.
 func judge(r *report, c *Cluster) {
 	r.flags, r.removes, r.versionOf = KnownFlags(c), c.Spec.Adopted != nil, c.versionOf
 	r.kubernetes, r.flagTypes = cmp.Or(c.Spec.Emulated(), c.Spec.Kubernetes.Version), map[string]map[string]string{}
@@ -96,7 +96,7 @@ func oneOfSet(r *report, path, what, value string, f field) {
 	r.note(i)
 }
 
-// alsoCalled are other tools' words for those of the file.
+// alsoCalled maps other tools' role names to those of the cluster file.
 var alsoCalled = map[string]string{
 	"master": RoleControlPlane, "controller": RoleControlPlane, "server": RoleControlPlane, "manager": RoleControlPlane,
 	"node": RoleWorker, "agent": RoleWorker, "minion": RoleWorker, "compute": RoleWorker,
@@ -117,7 +117,7 @@ func judgePKI(r *report, p PKI) {
 	}
 }
 
-// asName is a DNS name for what a person calls something, or "".
+// asName converts s to a DNS name, or returns "" if it cannot.
 func asName(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if r == '_' || r == ' ' {
@@ -131,7 +131,7 @@ func asName(s string) string {
 	return s
 }
 
-// isSubdomain says whether s is a lower-case DNS name (RFC 1123 subdomain).
+// isSubdomain reports whether s is a lowercase DNS name (RFC 1123 subdomain).
 func isSubdomain(s string) bool {
 	for label := range strings.SplitSeq(s, ".") {
 		if !dnsLabel.MatchString(label) {
@@ -141,7 +141,7 @@ func isSubdomain(s string) bool {
 	return len(s) <= 253
 }
 
-// looksLikeIP says whether s is digits and dots only: an address, or a broken one.
+// looksLikeIP reports whether s is meant as an IP address, valid or not: it has only digits and dots, or contains a colon.
 func looksLikeIP(s string) bool {
 	return s != "" && strings.Trim(s, "0123456789.") == "" || strings.Contains(s, ":")
 }

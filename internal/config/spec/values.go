@@ -14,7 +14,7 @@ import (
 	netutils "k8s.io/utils/net"
 )
 
-// A rule checks a value that a component reads. It returns what is wrong, without a place; the zero Issue means nothing is.
+// A rule checks a value that a component reads. It returns an Issue without a path, or the zero Issue if the value is valid.
 type rule func(value string) Issue
 
 // check applies a rule to the value at a path.
@@ -116,7 +116,7 @@ func ip(value string) Issue {
 	return Issue{}
 }
 
-// ipPort is a flag's IP address with or without a port, which may be 0.
+// ipPort accepts an IP address with an optional port, which may be 0.
 func ipPort(value string) Issue {
 	address := value
 	if host, port, err := net.SplitHostPort(value); err == nil {

@@ -14,11 +14,9 @@ const (
 	endMark   = "# END quorate"
 )
 
-// HostsBlock is what /etc/hosts must say on a host: the endpoint's name
-// leads to an address, such as this host's own front door, and each node has its
-// internal address. An endpoint that is an address, or one that leads nowhere
-// (somebody else's balancer stands in front, and its name is for DNS), has no line.
-// Endpoints that go on beside it lead where it leads.
+// HostsBlock returns quorate's block for a host's /etc/hosts. It maps each node's name to its internal address, and the names of the
+// current and former endpoints to leadsTo, such as the node-local load balancer. An endpoint gets no line if it is an IP address, or if
+// leadsTo is empty, as with an external load balancer whose name is in DNS.
 func HostsBlock(endpoint, leadsTo string, nodes []Node, former ...string) string {
 	lines := []string{beginMark}
 	for _, e := range append([]string{endpoint}, former...) {
@@ -33,10 +31,9 @@ func HostsBlock(endpoint, leadsTo string, nodes []Node, former ...string) string
 	return strings.Join(append(lines, endMark), "\n") + "\n"
 }
 
-// MergeHosts puts the block in the place of the one that old has, or at its
-// end, but before a line that gives the name otherwise which it leads to the host's
-// own front door: the first one counts. An empty block takes it away. All other lines stay as they are. Of a
-// block without an end only the mark goes: what follows may be the user's.
+// MergeHosts replaces quorate's block in the hosts file old, or appends it. An empty block removes it, and all other lines are preserved.
+// Because the first match wins, the block goes before any line that lists a name which it maps to the node-local load balancer. If the
+// old block has no end marker, only its begin marker is removed: the lines after it may be the user's.
 func MergeHosts(old, block string) string {
 	var out []string
 	at := -1
@@ -63,7 +60,7 @@ func MergeHosts(old, block string) string {
 		at = len(out)
 	}
 	if _, to := ResolvedTo(block, "", ""); to != "" {
-		gives := func(line string) bool { // a name that the block leads there
+		gives := func(line string) bool { // lists a name that the block maps to that address
 			return slices.ContainsFunc(strings.Split(block, "\n"), func(l string) bool {
 				w := strings.Fields(l)
 				return len(w) == 2 && w[0] == to && Resolve(line, w[1]) != ""
@@ -105,7 +102,7 @@ func outsideBlocks(lines []string, at int) int {
 	return at
 }
 
-// Resolve is the address that a hosts file gives a name first, "" if none.
+// Resolve returns the first address for name in a hosts file, or "".
 func Resolve(text, name string) string {
 	for l := range strings.Lines(text) {
 		l, _, _ = strings.Cut(l, "#")
@@ -126,8 +123,8 @@ func Names(block string) (names []string) {
 	return names
 }
 
-// ResolvedTo is the name that a block leads to a load balancer of the cluster's own, and the
-// address: the endpoint's, or another one to this host itself or to that address.
+// ResolvedTo returns the name that a block maps to one of the cluster's own load balancers, and its address. That is the first entry for
+// name, for the loopback address, or for the address shared.
 func ResolvedTo(block, name, shared string) (led, to string) {
 	for l := range strings.Lines(block) {
 		w := strings.Fields(l)

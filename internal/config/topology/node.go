@@ -2,12 +2,12 @@ package topology
 
 import "strings"
 
-// Node is what a renderer must know of one host of the cluster.
+// Node holds what renderers need to know about a host.
 type Node struct {
 	Name    string // node name, also the etcd member's name
 	Address string // internal address
-	PodCIDR string // this node's share of the pod network; "" when the controller-manager allocates
-	// The same two of the other family, with dual stack.
+	PodCIDR string // the node's pod CIDR; "" if the controller manager allocates it
+	// The address and pod CIDR in the second IP family of a dual-stack cluster.
 	SecondAddress, SecondPodCIDR string
 
 	ControlPlane bool
@@ -16,5 +16,5 @@ type Node struct {
 	LoadBalancer bool
 }
 
-// Addresses are its own, as a kubelet takes them.
+// Addresses returns the node's addresses in the form of the kubelet's --node-ip.
 func (n Node) Addresses() string { return strings.TrimSuffix(n.Address+","+n.SecondAddress, ",") }
