@@ -13,10 +13,10 @@ import (
 	"quorate.dev/quorate/internal/util/wait"
 )
 
-// minSpeed is the least that etcd reads or rewrites of its database in a second, in bytes.
+// minSpeed is the lowest rate at which etcd is assumed to read or rewrite its database, in bytes per second.
 const minSpeed = 10 << 20
 
-// TimeFor is the time to allow for one pass over a database, where etcd reports no progress.
+// TimeFor returns the time to allow for one pass over a database, for operations that report no progress.
 func TimeFor(size int64) time.Duration { return time.Duration(size/minSpeed) * time.Second }
 
 // Transfer is a copy of a database that is being written on a host. etcd does not report how far it is, but the file's size does.
@@ -33,14 +33,14 @@ func Receiving(h host.Runner, at layout.Etcd, total int64) Transfer {
 	return Transfer{Host: h, Dir: at.Member() + "/snap", Pattern: "*", Total: total, Flush: true}
 }
 
-// Defragmenting is the new database that a member writes next to its old one.
+// Defragmenting tracks the new database that a member writes next to its old one.
 func Defragmenting(h host.Runner, at layout.Etcd, total int64) Transfer {
 	return Transfer{Host: h, Dir: at.Member() + "/snap", Pattern: "db.tmp.*", Total: total}
 }
 
-// size is 0 if there is no such file or the host could not be queried: progress is never a reason to fail.
+// size returns 0 if there is no such file or the host could not be queried: progress reporting must never cause a failure.
 func (t Transfer) size(ctx context.Context) (largest int64) {
-	// Without the caller's time limit, which would record this command as the one that a step is waiting for.
+	// Do not inherit the caller's time limit, which would record this command as the one that a step is waiting for.
 	query, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()

@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// How many bytes a snapshot or a defragmentation must leave free, because etcd stops when it has no room for its WAL.
+// The number of bytes that a snapshot or a defragmentation must leave free, because etcd stops when it has no room for its WAL.
 const (
 	SpareDisk    = 256 << 20 // for the timer, which runs unattended
 	MinSpareDisk = 64 << 20  // for commands, which operators need most when the disk is nearly full
@@ -51,7 +51,7 @@ func (c *Client) SaveFile(ctx context.Context, file string) (s Snapshot, err err
 	return s, nil
 }
 
-// Unused refuses a file name that is taken.
+// Unused returns a RefusedError if the file already exists.
 func Unused(file string) error {
 	_, err := os.Lstat(file)
 	switch {

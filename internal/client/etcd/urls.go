@@ -2,7 +2,7 @@ package etcd
 
 import "net/url"
 
-// HostOf is the address in a peer or client URL.
+// HostOf returns the host part of a peer or client URL.
 func HostOf(link string) string {
 	u, err := url.Parse(link)
 	if err != nil {

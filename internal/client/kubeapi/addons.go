@@ -24,8 +24,7 @@ func (c *Client) applyAs(ctx context.Context, path, manager string, data map[str
 	return c.failed("apply "+path, r.Do(ctx).Error())
 }
 
-// ForgetAddon removes the digest of one addon. A null removes the key, whoever
-// wrote it.
+// ForgetAddon removes the digest of one addon. It patches the key to null, which works for any field manager.
 func (c *Client) ForgetAddon(ctx context.Context, name string) error {
 	return c.MergePatch(ctx, addonsPath, map[string]any{"data": map[string]any{name: nil}})
 }

@@ -17,8 +17,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// A node that leaves says so in annotations. The first also says whose the
-// cordon is: what a person has cordoned is not ours to open again.
+// Annotations on a node that is being removed. leavingKey also records who cordoned it, because quorate must not uncordon a node that a
+// person cordoned.
 const (
 	leavingKey   = "quorate.dev/leaving"
 	givenUpKey   = "quorate.dev/drain-given-up"
@@ -27,19 +27,18 @@ const (
 	MirrorPodKey = "kubernetes.io/config.mirror"
 )
 
-// Pod is a pod that a drain must move away.
+// Pod is a pod that a drain must evict.
 type Pod struct {
 	Namespace, Name string
-	// Ending says that it was told to end already.
+	// Ending means that the pod is already terminating.
 	Ending bool
-	// Naked says that no controller would start it anew elsewhere.
+	// Naked means that no controller would recreate the pod.
 	Naked bool
 }
 
 func (p Pod) String() string { return p.Namespace + "/" + p.Name }
 
-// PodsOn are the pods of a node that a drain must move away: all but those of
-// DaemonSets, the kubelet's own and those that have ended.
+// PodsOn returns the pods on a node that a drain must evict: all except DaemonSet pods, static pods and finished pods.
 func (c *Client) PodsOn(ctx context.Context, node string) ([]Pod, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -57,7 +56,7 @@ func (c *Client) PodsOn(ctx context.Context, node string) ([]Pod, error) {
 	return out, nil
 }
 
-// Movable says that a drain of its node moves a pod.
+// Movable reports whether draining its node evicts a pod.
 func Movable(p *corev1.Pod) bool {
 	owner := metav1.GetControllerOf(p)
 	_, mirror := p.Annotations[MirrorPodKey]
@@ -65,8 +64,8 @@ func Movable(p *corev1.Pod) bool {
 		p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed
 }
 
-// Cordon lets no more pods be scheduled to a node, and marks it as leaving. It
-// says whether that is new: a pod may still be on its way there.
+// Cordon makes a node unschedulable and marks it as leaving. It reports whether that changed anything, in which case a pod may have just
+// been scheduled there.
 func (c *Client) Cordon(ctx context.Context, node string) (changed bool, err error) {
 	var n corev1.Node
 	if err := c.get(ctx, NodePath(node), &n); err != nil {
@@ -86,7 +85,7 @@ func (c *Client) Cordon(ctx context.Context, node string) (changed bool, err err
 	})
 }
 
-// Uncordon takes back what Cordon has done, and nothing that a person did.
+// Uncordon reverts Cordon. A node that a person had cordoned stays unschedulable.
 func (c *Client) Uncordon(ctx context.Context, node string) error {
 	var n corev1.Node
 	if err := c.get(ctx, NodePath(node), &n); err != nil {
@@ -103,25 +102,25 @@ func (c *Client) Uncordon(ctx context.Context, node string) error {
 	return c.MergePatch(ctx, NodePath(node), change)
 }
 
-// GiveUpDrain notes that the pods still on a leaving node are not waited for.
+// GiveUpDrain records that quorate no longer waits for the pods on a leaving node.
 func (c *Client) GiveUpDrain(ctx context.Context, node string) error {
 	return c.MergePatch(ctx, NodePath(node), map[string]any{"metadata": map[string]any{"annotations": map[string]any{givenUpKey: "true"}}})
 }
 
-// Evict asks for a pod to end, as its disruption budgets allow it; held is why
-// they do not allow it now. That it is gone is fine.
+// Evict requests the eviction of a pod. If that is refused, as by a disruption budget, held is the reason. A pod that no longer exists is
+// not an error.
 func (c *Client) Evict(ctx context.Context, p Pod) (held string, err error) {
 	refusal, err := c.evict(ctx, p, nil)
 	return refusal.Reason, err
 }
 
-// Refusal is why the API server does not evict a pod. It is zero if it does.
+// Refusal is the API server's reason for refusing an eviction. The zero value means that it was accepted.
 type Refusal struct {
 	Reason    string
-	Temporary bool // the server suggests to try again
+	Temporary bool // the server suggests a retry
 }
 
-// DryRunEviction asks whether the API server would evict a pod now. It changes nothing.
+// DryRunEviction checks whether the API server would evict a pod now. It changes nothing.
 func (c *Client) DryRunEviction(ctx context.Context, p Pod) (Refusal, error) {
 	return c.evict(ctx, p, &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}})
 }
@@ -137,7 +136,7 @@ func (c *Client) evict(ctx context.Context, p Pod, options *metav1.DeleteOptions
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	// No retries of the client's: "too many" is an answer here.
+	// Disable client-go's retries: 429 is a meaningful response here.
 	request := c.Rest.Post().AbsPath("/api/v1/namespaces/" + p.Namespace + "/pods/" + p.Name + "/eviction").MaxRetries(0).Body(body)
 	if options != nil {
 		request.Param("dryRun", metav1.DryRunAll) // admission webhooks see only this one

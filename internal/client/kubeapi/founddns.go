@@ -18,7 +18,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 )
 
-// Where kubeadm has put CoreDNS.
+// The API paths of kubeadm's CoreDNS.
 const (
 	dnsPath      = "/apis/apps/v1/namespaces/kube-system/deployments/coredns"
 	corefilePath = "/api/v1/namespaces/kube-system/configmaps/coredns"
@@ -48,7 +48,7 @@ func ReadDNS(get func(path string, into runtime.Object) error) (is FoundDNS, err
 	return is, err
 }
 
-// FoundDNS reads it from the cluster.
+// FoundDNS reads the adopted CoreDNS from the cluster.
 func (c *Client) FoundDNS(ctx context.Context) (FoundDNS, error) {
 	return ReadDNS(func(path string, into runtime.Object) error { return c.get(ctx, path, into) })
 }

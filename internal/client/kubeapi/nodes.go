@@ -12,16 +12,15 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// ControlPlaneLabel marks the nodes of the control plane; the taint of the same
-// key keeps ordinary pods away (k8s.io/kubernetes cmd/kubeadm/app/constants). A
-// kubelet may not set the label on itself (NodeRestriction).
+// ControlPlaneLabel marks control plane nodes; the taint with the same key keeps ordinary pods off them (k8s.io/kubernetes
+// cmd/kubeadm/app/constants). A kubelet may not set this label on its own node (NodeRestriction).
 const ControlPlaneLabel = "node-role.kubernetes.io/control-plane"
 
-// NodeStatus is what an API server knows of one node.
+// NodeStatus summarizes a Node object.
 type NodeStatus struct {
 	Name          string
 	Ready         bool
-	Why           string // it is not ready, as its kubelet says it
+	Why           string // why it is not ready, according to its kubelet
 	Unschedulable bool
 	Address       string // InternalIP
 	PodCIDR       string
@@ -29,14 +28,14 @@ type NodeStatus struct {
 	Version       string    // of its kubelet
 	Labels        map[string]string
 	Taints        []corev1.Taint
-	Leaving       bool // quorate has cordoned it, since it leaves
-	Cordoned      bool // somebody else has, so it stays unschedulable
-	GivenUp       bool // its drain was given up
+	Leaving       bool // quorate has cordoned it for removal
+	Cordoned      bool // someone else has cordoned it, so it stays unschedulable
+	GivenUp       bool // its drain was abandoned
 
 	Settings string // its annotation; see NodeSettings
 }
 
-// Nodes are all nodes of the cluster.
+// Nodes returns all nodes of the cluster.
 func (c *Client) Nodes(ctx context.Context) ([]NodeStatus, error) {
 	var list corev1.NodeList
 	if err := c.get(ctx, "/api/v1/nodes", &list); err != nil {
@@ -45,14 +44,14 @@ func (c *Client) Nodes(ctx context.Context) ([]NodeStatus, error) {
 	return lists.Map(list.Items, StatusOf), nil
 }
 
-// Node is one node of the cluster.
+// Node returns the named node.
 func (c *Client) Node(ctx context.Context, name string) (NodeStatus, error) {
 	var n corev1.Node
 	err := c.get(ctx, NodePath(name), &n)
 	return StatusOf(n), err
 }
 
-// StatusOf reads a node's object.
+// StatusOf summarizes a Node object.
 func StatusOf(n corev1.Node) NodeStatus {
 	s := NodeStatus{Name: n.Name, Unschedulable: n.Spec.Unschedulable, PodCIDR: n.Spec.PodCIDR, Since: n.CreationTimestamp.Time,
 		Version: n.Status.NodeInfo.KubeletVersion, Labels: n.Labels, Taints: n.Spec.Taints, Settings: n.Annotations[settingsKey]}
@@ -69,8 +68,7 @@ func StatusOf(n corev1.Node) NodeStatus {
 	return s
 }
 
-// NodeReady says whether the kubelet of a node reports that all is well. It is
-// false within a minute of its silence.
+// NodeReady reports whether a node is Ready. It turns false within a minute after the kubelet stops reporting.
 func (c *Client) NodeReady(ctx context.Context, node string) (bool, error) {
 	var n corev1.Node
 	err := c.get(ctx, NodePath(node), &n)
@@ -83,11 +81,10 @@ func ready(n corev1.Node) bool {
 	})
 }
 
-// NoPlugin is why a node without a network plugin is not ready.
+// NoPlugin is the reason given for a node that is not ready because it has no network plugin.
 const NoPlugin = "it has no pod network: there is no CNI configuration on it"
 
-// unready is why a kubelet does not call its node ready. The longest of its reasons is what
-// its runtime says while no CNI configuration is there.
+// unready returns why a node is not ready. It shortens the runtime's long message about a missing CNI configuration to NoPlugin.
 func unready(n corev1.Node) string {
 	for _, c := range n.Status.Conditions {
 		switch {
@@ -103,8 +100,7 @@ func unready(n corev1.Node) string {
 	return ""
 }
 
-// SetPodCIDR gives a node its share of the pod network. A node keeps what it
-// once got: the API server allows no change.
+// SetPodCIDR assigns a node its pod CIDR. The API server does not allow that to be changed later.
 func (c *Client) SetPodCIDR(ctx context.Context, node, cidr string) error {
 	var n corev1.Node
 	if err := c.get(ctx, NodePath(node), &n); err != nil {
@@ -120,12 +116,12 @@ func (c *Client) SetPodCIDR(ctx context.Context, node, cidr string) error {
 		fmt.Errorf("it has %s, which cannot be changed to %s; delete the node and let its kubelet register again", n.Spec.PodCIDR, cidr))
 }
 
-// LabelControlPlane marks a node as one of the control plane.
+// LabelControlPlane labels a node as a control plane node.
 func (c *Client) LabelControlPlane(ctx context.Context, node string) error {
 	return c.MergePatch(ctx, NodePath(node), map[string]any{"metadata": map[string]any{"labels": map[string]string{ControlPlaneLabel: ""}}})
 }
 
-// DeleteNode removes the node's object; that there is none is fine.
+// DeleteNode deletes the Node object, if it exists.
 func (c *Client) DeleteNode(ctx context.Context, node string) error {
 	return c.remove(ctx, NodePath(node))
 }

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// ProxyPath is where kubeadm has put kube-proxy.
+// ProxyPath is the API path of kubeadm's kube-proxy DaemonSet.
 const ProxyPath = "/apis/apps/v1/namespaces/kube-system/daemonsets/kube-proxy"
 
 // ProxyImage returns the image of kubeadm's kube-proxy, or "" if there is none. The image is unproven until the first pods with it

@@ -22,7 +22,7 @@ const (
 type UnreadyPod struct {
 	Namespace, Name, Node string
 	State                 string // as in the STATUS column of kubectl get pods
-	Event                 string // its most telling event, if it has any
+	Event                 string // its most informative event, if it has any
 	Log                   string // the last line of a container that has exited
 	Stuck                 bool   // it will not become ready unless something is changed
 }
@@ -128,7 +128,7 @@ func telling(events []corev1.Event, pulling bool) (corev1.Event, bool) {
 	return slices.MaxFunc(events, func(a, b corev1.Event) int { return cmp.Compare(at(a), at(b)) }), true
 }
 
-// Describe is the command that shows more.
+// Describe returns the kubectl command that shows the details.
 func (p UnreadyPod) Describe() string {
 	return fmt.Sprintf("kubectl -n %s describe pod %s", p.Namespace, p.Name)
 }

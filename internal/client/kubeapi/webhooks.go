@@ -49,12 +49,13 @@ func (w Webhook) Problem() string {
 		w.Kind, w.Name, w.Service)
 }
 
-// Fix is what to do about it.
+// Fix returns the advice that goes with Problem.
 func (w Webhook) Fix() string {
 	return "restore its pods; if they are gone for good, run kubectl delete " + w.Kind + "webhookconfiguration " + w.Configuration
 }
 
-// WebhookConfigurations lists those of one kind. The type is that of validating ones, whose fields mutating ones have too.
+// WebhookConfigurations lists the mutating or validating configurations. It decodes both into the validating type, whose fields they
+// share.
 func WebhookConfigurations(ctx context.Context, get Getter, kind string) ([]admission.ValidatingWebhookConfiguration, error) {
 	path := "/apis/admissionregistration.k8s.io/v1/" + kind + "webhookconfigurations"
 	return List[admission.ValidatingWebhookConfiguration](ctx, get, path, nil, nil)

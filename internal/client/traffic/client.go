@@ -78,7 +78,7 @@ func (c Config) Open() *Client {
 	if c.TLS == nil {
 		return &Client{http: &http.Client{Transport: t}, base: "http://probe"}
 	}
-	return &Client{http: &http.Client{Transport: t}, base: "https://kubernetes"} // Dial and TLS decide whom it reaches
+	return &Client{http: &http.Client{Transport: t}, base: "https://kubernetes"} // Dial and TLS determine the actual server
 }
 
 // Close closes the connection if it is idle. A later request opens a new one.
@@ -150,12 +150,12 @@ func (c *Client) Watch(ctx context.Context, path string, event func()) (began bo
 	}
 }
 
-// Get is a request for a path on this client's connection.
+// Get returns a Request for a path on this client's connection.
 func (c *Client) Get(path string) Request {
 	return func(ctx context.Context) error { return c.Do(ctx, http.MethodGet, path, nil, nil) }
 }
 
-// Get is a request for a path on a new connection each time.
+// Get returns a Request for a path that opens a new connection each time.
 func (c Config) Get(path string) Request {
 	return func(ctx context.Context) error {
 		client := c.Open()

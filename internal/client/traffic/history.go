@@ -23,7 +23,7 @@ type Op struct {
 // Outcome is what the client knows of an operation.
 type Outcome int
 
-// What a client can know.
+// The outcomes of an operation.
 const (
 	Unknown Outcome = iota // no conclusive response: a write may have taken effect, or may still do so
 	Done                   // acknowledged

@@ -29,7 +29,7 @@ type Config struct {
 	Record func(Op)
 	// Watched, if not nil, is called with the time of each watch event.
 	Watched func(at time.Duration)
-	// Epoch is what times count from, for probes that share a clock; default: the start.
+	// Epoch is the origin of all times, for probes that share a clock. It defaults to the probe's start.
 	Epoch time.Time
 	// Standing, from Handshake, is a connection to use for all requests. If it breaks, its replacement is used likewise.
 	Standing *tls.Conn
@@ -130,7 +130,7 @@ func (p *Prober) Stop(ctx context.Context) (Report, error) {
 	return p.report, err
 }
 
-// once is one new connection with one read and one write.
+// once does one read and one write, on a new connection unless the probe has a long-lived one.
 func (p *Prober) once(ctx context.Context, n int) {
 	client, done := p.client()
 	defer done()

@@ -11,14 +11,14 @@ import (
 	"quorate.dev/quorate/internal/util/wait"
 )
 
-// Label is on the ConfigMaps of a probe, with its name.
+// Label is the label on a probe's ConfigMaps. Its value is the probe's name.
 const Label = "quorate.dev/probe"
 
 const configMaps = "/api/v1/namespaces/kube-system/configmaps"
 
 func (p *Prober) mapName(i int) string { return fmt.Sprintf("quorate-probe-%s-%d", p.cfg.Run, i) }
 
-// object is what the prober must know of a ConfigMap.
+// object has the fields of a ConfigMap that the prober uses.
 type object struct {
 	APIVersion string            `json:"apiVersion,omitempty"`
 	Kind       string            `json:"kind,omitempty"`
@@ -51,7 +51,7 @@ func (p *Prober) create(ctx context.Context, i int) error {
 	return err
 }
 
-// read reads before the n-th write. NotFound counts as a response.
+// read does the read that precedes the n-th write. NotFound counts as a response.
 func (p *Prober) read(ctx context.Context, client *Client, n int) error {
 	_, err := p.get(ctx, client, n, p.cfg.readSlot(n))
 	if is(err, http.StatusNotFound) {
@@ -65,13 +65,13 @@ func (p *Prober) get(ctx context.Context, client *Client, as, i int) (got object
 	err = client.Do(ctx, http.MethodGet, configMaps+"/"+p.mapName(i), nil, &got)
 	seen := err
 	if is(err, http.StatusNotFound) {
-		seen = nil // it holds nothing
+		seen = nil // the register is empty
 	}
 	p.record(Op{Client: as, Key: p.mapName(i), Value: got.Data[register]}, call, seen)
 	return got, err
 }
 
-// write writes, and creates the ConfigMap first if necessary.
+// write does the n-th write, and creates the ConfigMap first if necessary.
 func (p *Prober) write(ctx context.Context, client *Client, n int) error {
 	err := p.patch(ctx, client, n)
 	if !is(err, http.StatusNotFound) {

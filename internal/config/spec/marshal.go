@@ -27,8 +27,8 @@ func Marshal(c *Cluster) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// Redacted returns the copy of c that is stored in the cluster, without SSH settings and other settings of the operator's machine. Hosts
-// that share a forwarded address, and differ only by port, get their internal addresses instead.
+// Redacted returns the copy of c that is stored in the cluster: it has no SSH settings, CA key file or drills. Hosts that share a
+// forwarded address, and differ only by port, get their internal addresses instead.
 func Redacted(c *Cluster) *Cluster {
 	out := *c
 	out.Spec.SSH, out.Spec.PKI.CAKeyFile, out.Spec.Drills = SSH{}, "", Drills{}

@@ -47,7 +47,7 @@ func (all Members) Poll(ctx context.Context) Members {
 
 const callTimeout = 5 * time.Second
 
-// Lag is how many entries m has still to apply, compared with the member that is furthest ahead.
+// Lag returns how many entries m has yet to apply, compared with the member that is furthest ahead.
 func (all Members) Lag(m Member) (n int64) {
 	for _, other := range all {
 		n = max(n, int64(other.Status.Index)-int64(m.Status.Applied))
@@ -55,7 +55,7 @@ func (all Members) Lag(m Member) (n int64) {
 	return n
 }
 
-// trouble says why a member does not count as a healthy voter, or is "".
+// trouble returns why a member does not count as a healthy voter, or "".
 func (all Members) trouble(m Member) string {
 	switch {
 	case m.Learner || !m.Started():
@@ -75,7 +75,7 @@ func (m Member) catchingUp() bool {
 	return m.Learner || m.Started() && m.Err == nil && m.Status.Leader != 0
 }
 
-// warnings are the reasons for which the timer would not defragment a member, but an operator may.
+// warnings returns the conditions that would stop the timer from defragmenting a member, but not an operator.
 func (all Members) warnings(name string) (out []string) {
 	voters := 0
 	for _, m := range all {

@@ -16,7 +16,7 @@ import (
 // Verdict is the result of checking a history.
 type Verdict int
 
-// Verdicts. Only Linearizable is good.
+// The verdicts. Only Linearizable is a pass.
 const (
 	Undecided Verdict = iota // the check timed out
 	Linearizable
@@ -28,7 +28,7 @@ func (v Verdict) String() string { return [...]string{"undecided", "linearizable
 // Result is a verdict and its evidence.
 type Result struct {
 	Verdict Verdict
-	Ops     int // that took part
+	Ops     int // the number of operations checked
 	Open    int // writes with an unknown outcome whose value was read
 	Keys    int
 	Took    time.Duration
@@ -154,7 +154,7 @@ func explain(ops []traffic.Op, limit time.Duration) string {
 	return strings.TrimRight(b.String(), "\n")
 }
 
-// until is the history as it was known at a moment.
+// until returns the history as it was known at the time end.
 func until(ops []traffic.Op, end time.Duration) []traffic.Op {
 	var out []traffic.Op
 	for _, op := range ops {
