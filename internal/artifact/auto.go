@@ -14,33 +14,31 @@ import (
 	"time"
 )
 
-// reachTime is how long the projects' downloads may take to answer before they
-// count as out of reach.
+// reachTime is how long the upstream download server may take to respond before it counts as unreachable.
 const reachTime = 3 * time.Second
 
-// Auto takes what the store has, whoever made it; for the rest a bundle beside
-// the cluster file, the projects' downloads, conda-forge's builds or the Go
-// modules, whichever is the first that can be used.
+// Auto is the default Source. It uses whatever the store has, from any source. For the rest it uses the first that is available: a bundle
+// next to the cluster file, the upstream downloads, conda-forge's builds, or the Go modules.
 type Auto struct {
 	store    *Store
-	beside   string // the cluster file's folder; "": no bundle
+	beside   string // the cluster file's directory; "" disables bundles
 	upstream *Upstream
 	conda    condaForge
 	debian   debian // used only if the store is that of the source debian
 	modules  *Modules
-	// pinned says that the file has checksums: only a download can be held to them.
+	// pinned means that the cluster file has checksums, which only downloads can be verified against.
 	pinned bool
 
-	asked    bool     // whether the downloads answer
-	away     error    // why they do not
-	imported []string // the bundles that are in the store
+	asked    bool     // the upstream downloads have been probed
+	away     error    // why they are unreachable
+	imported []string // the bundles that were already tried
 }
 
-// NoSourceError says that artefacts are missing and that there is no way to get them.
+// NoSourceError means that artifacts are missing and no source can provide them.
 type NoSourceError struct {
-	Missing string // what is missing first
-	Bundle  string // where a bundle was looked for
-	Why     error  // why the downloads could not be reached
+	Missing string // the first missing artifact
+	Bundle  string // the path at which a bundle was expected
+	Why     error  // why the upstream downloads were unreachable
 }
 
 func (e NoSourceError) Error() string {
@@ -51,10 +49,10 @@ func (e NoSourceError) Error() string {
   Go modules: install Go 1.26 or newer from https://go.dev/dl; set GOPROXY to use another proxy`, e.Missing, e.Bundle, reachTime, e.Why)
 }
 
-// Fetch gets the named programs.
+// Fetch returns the named binaries.
 func (a *Auto) Fetch(ctx context.Context, v Versions, arch string, names []string, progress func(Event)) ([]File, error) {
 	return eachComponent(names, func(c string, names []string) (map[string]File, error) {
-		if v.Get(c) == "" { // it is quorate's own, and published nowhere
+		if v.Get(c) == "" { // quorate's own, which is not published
 			return byName(a.modules.Fetch(ctx, v, arch, names, progress))
 		}
 		version := strings.TrimPrefix(v.Get(c), "v")
@@ -78,7 +76,7 @@ func byName(files []File, err error) (map[string]File, error) {
 	return out, err
 }
 
-// Images gets a tar with the named images.
+// Images returns a tar with the named images.
 func (a *Auto) Images(ctx context.Context, v Versions, arch, set string, names []string, progress func(Event)) (File, error) {
 	tar, refs, err := setOf(v, set, names)
 	if err != nil {
@@ -91,7 +89,7 @@ func (a *Auto) Images(ctx context.Context, v Versions, arch, set string, names [
 	if have != nil && slices.Contains(names, "kube-proxy") && a.store.outdated(have[tar]) {
 		if f, err := packed(ctx, a.store, a.store.fetch, v, arch, set, names, progress); err == nil {
 			return f, nil
-		} // a bundle has the images without their programs, and is taken as it is
+		} // a bundle has the images but not their binaries, so use it as it is
 	}
 	if have != nil {
 		teller("images-"+set, progress)("cached", tar, 1, 1)
@@ -106,8 +104,8 @@ func (a *Auto) Images(ctx context.Context, v Versions, arch, set string, names [
 	return packed(ctx, a.store, a.Fetch, v, arch, set, names, progress)
 }
 
-// stored looks into the store, and again when a bundle was brought into it; nil
-// is not all there.
+// stored searches the store with look, and again after importing a bundle. It returns nil if anything is missing, or if checksums are
+// pinned.
 func (a *Auto) stored(ctx context.Context, v Versions, arch string, progress func(Event),
 	look func() (map[string]File, error)) (map[string]File, error) {
 	if a.pinned {
@@ -130,11 +128,12 @@ func (a *Auto) bundled(ctx context.Context, v Versions, arch string, progress fu
 	return look()
 }
 
-// bundle is where the bundle of these versions is looked for. That of a later version may hold the way to it.
+// bundle returns the path of the bundle for these versions. It falls back to that of a later version, which may include the intermediate
+// ones.
 func (a *Auto) bundle(v Versions, arch string) string {
 	own := BundleName(v, arch)
 	for _, version := range []string{v.Kubernetes, "v*"} {
-		names, _ := fs.Glob(os.DirFS(a.beside), BundleName(Versions{Kubernetes: version}, "*"+arch+"*")) // sorted; it may be for both
+		names, _ := fs.Glob(os.DirFS(a.beside), BundleName(Versions{Kubernetes: version}, "*"+arch+"*")) // sorted; a bundle may cover both architectures
 		if n := len(names); n > 0 && (version == v.Kubernetes || names[n-1] > own) {
 			return filepath.Join(a.beside, names[n-1])
 		}
@@ -142,7 +141,7 @@ func (a *Auto) bundle(v Versions, arch string) string {
 	return filepath.Join(a.beside, own)
 }
 
-// get brings programs of one component that the store lacks.
+// get fetches binaries of one component that the store lacks.
 func (a *Auto) get(ctx context.Context, component string, v Versions, arch string, names []string,
 	progress func(Event)) (map[string]File, error) {
 	if a.reach(ctx) == nil {
@@ -170,7 +169,7 @@ func (a *Auto) get(ctx context.Context, component string, v Versions, arch strin
 	return byName(a.modules.Fetch(ctx, v, arch, names, progress))
 }
 
-// none says that there is no way to get what is missing.
+// none returns the error for an artifact that no source can provide.
 func (a *Auto) none(ctx context.Context, missing string, v Versions, arch string) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -178,7 +177,7 @@ func (a *Auto) none(ctx context.Context, missing string, v Versions, arch string
 	return NoSourceError{missing, a.bundle(v, arch), a.away}
 }
 
-// reach says why the downloads cannot be reached. It asks once.
+// reach is reachable with a cached result.
 func (a *Auto) reach(ctx context.Context) error {
 	if !a.asked {
 		a.away = a.upstream.reachable(ctx)
@@ -187,7 +186,7 @@ func (a *Auto) reach(ctx context.Context) error {
 	return a.away
 }
 
-// reachable says why the downloads cannot be reached.
+// reachable returns an error if the upstream downloads are unreachable.
 func (u *Upstream) reachable(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, reachTime)
 	defer cancel()
@@ -202,8 +201,7 @@ func (u *Upstream) reachable(ctx context.Context) error {
 	return resp.Body.Close()
 }
 
-// programs returns the named programs of a component, from any source and all of
-// one build; nil when the store has no such build.
+// programs returns the named binaries of a component, all from one build of any source, or nil if the store has no such build.
 func (s *Store) programs(component, version, arch string, names []string) (map[string]File, error) {
 	return s.newest(names, func(e Entry) bool {
 		return e.Component == component && strings.TrimPrefix(e.Version, "v") == version && e.Arch == arch && (s.debian || e.Source != Debian)
@@ -218,7 +216,7 @@ func (s *Store) images(tar, arch string, refs []string) (map[string]File, error)
 	})
 }
 
-// newest returns the named files of the latest entry that serves and has them all.
+// newest returns the named files from the latest entry that has them all and that serves accepts.
 func (s *Store) newest(names []string, serves func(Entry) bool) (map[string]File, error) {
 	paths, err := filepath.Glob(filepath.Join(s.root, "index", "*.json"))
 	if err != nil {
@@ -230,7 +228,7 @@ func (s *Store) newest(names []string, serves func(Entry) bool) (map[string]File
 	for _, p := range paths {
 		e, err := s.readEntry(p)
 		if err != nil || !serves(e) {
-			continue // one that cannot be read is as good as none
+			continue // skip unreadable entries
 		}
 		have, at := map[string]File{}, time.Time{}
 		for _, n := range names {
@@ -246,8 +244,8 @@ func (s *Store) newest(names []string, serves func(Entry) bool) (map[string]File
 	return best, nil
 }
 
-// Missing names the components and images that the store lacks for hosts of a processor,
-// with their versions. It reads the index only.
+// Missing lists the components and images, with their versions, that the store lacks for an architecture. It downloads and builds
+// nothing.
 func (s *Store) Missing(v Versions, arch string, of Needed) (list []string, err error) {
 	order, groups, err := byComponent(of.Binaries)
 	if err != nil {

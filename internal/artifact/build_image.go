@@ -14,8 +14,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// buildImage makes an image of programs already in the store, and of files of
-// this machine. Layers are written to dir.
+// buildImage builds an image from binaries in the store and files on this machine. It writes the layers to dir.
 func buildImage(img image, programs []File, system []systemFile, arch, dir string) (v1.Image, error) {
 	var layers []mutate.Addendum
 	add := func(name, by string, write func(*tar.Writer) error) error {
@@ -73,7 +72,7 @@ func buildImage(img image, programs []File, system []systemFile, arch, dir strin
 	return mutate.ConfigFile(out, config)
 }
 
-// parents yields the folders of dir from the top: "usr/", "usr/local/", ….
+// parents yields the directories in dir from the top: "usr/", "usr/local/", ….
 func parents(dir string) func(func(string) bool) {
 	return func(yield func(string) bool) {
 		for i := 1; i < len(dir); i++ {
@@ -84,7 +83,7 @@ func parents(dir string) func(func(string) bool) {
 	}
 }
 
-// writeBase writes what programs in an otherwise empty image expect.
+// writeBase writes the files that binaries expect in an otherwise empty image.
 func writeBase(w *tar.Writer) error {
 	for _, h := range []tar.Header{
 		{Typeflag: tar.TypeDir, Name: "etc/", Mode: 0o755},
@@ -101,7 +100,7 @@ func writeBase(w *tar.Writer) error {
 		{"etc/passwd", "root:x:0:0:root:/root:/sbin/nologin\nnobody:x:65534:65534:nobody:/nonexistent:/sbin/nologin\n"},
 		{"etc/group", "root:x:0:\nnogroup:x:65534:\n"},
 		{"etc/nsswitch.conf", "hosts: files dns\n"},
-		// Without it nft lists numbers, and a kube-proxy that restarts deletes the rules of all Services as strangers'.
+		// Without this, nft prints protocol numbers, and a restarted kube-proxy deletes the rules of all Services as unknown.
 		{"etc/protocols", "tcp 6 TCP\nudp 17 UDP\nsctp 132 SCTP\n"},
 	} {
 		if err := w.WriteHeader(&tar.Header{Name: f[0], Mode: 0o644, Size: int64(len(f[1])), ModTime: epoch}); err != nil {
@@ -114,7 +113,7 @@ func writeBase(w *tar.Writer) error {
 	return nil
 }
 
-// copyFrom writes a file of this machine into a tar, as a program.
+// copyFrom adds a local file to a tar as an executable.
 func copyFrom(w *tar.Writer, name, from string, size int64) error {
 	r, err := os.Open(from)
 	if err != nil {

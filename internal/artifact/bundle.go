@@ -18,14 +18,12 @@ import (
 	"time"
 )
 
-// BundleName is the name of the bundle for one Kubernetes version and processor.
+// BundleName returns the file name of the bundle for a Kubernetes version and architecture.
 func BundleName(v Versions, arch string) string {
 	return fmt.Sprintf("quorate-%s-%s.bundle.tar", v.Kubernetes, arch)
 }
 
-// Export writes a bundle of files that the store holds: a tar of them and of the
-// index entries that name them, by the paths they have in the store. The same
-// files give the same bytes.
+// Export writes a bundle: a tar of the given files and their index entries, at their paths in the store. The output is reproducible.
 func (s *Store) Export(w io.Writer, files []File) error {
 	sums := map[string]bool{}
 	for _, f := range files {
@@ -88,8 +86,8 @@ var (
 	bundledIndex = regexp.MustCompile(`^index/[A-Za-z0-9._-]+\.json$`)
 )
 
-// Import brings a bundle into the store; found is false when there is none. A
-// file whose content is not what its name says ends it, with nothing of it taken.
+// Import adds the bundle at a path to the store; found is false if there is none. If any file does not match its digest, Import fails and
+// indexes nothing.
 func (s *Store) Import(ctx context.Context, at string, tell telling) (found bool, err error) {
 	r, err := os.Open(at)
 	if errors.Is(err, fs.ErrNotExist) {

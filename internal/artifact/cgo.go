@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// cgoReady says what is missing to link runc statically with libseccomp.
+// cgoReady returns an error if this machine cannot link runc statically with libseccomp.
 func cgoReady(ctx context.Context, arch string) error {
 	if arch != runtime.GOARCH && os.Getenv("CC") == "" {
 		return fmt.Errorf("it needs a C compiler for %s on this %s machine; set CC and PKG_CONFIG_PATH to one with a static libseccomp, "+

@@ -61,8 +61,7 @@ func (u *Upstream) small(ctx context.Context, url string) ([]byte, error) {
 	return localfile.ReadStream(ctx, url, resp.Body, 8<<20)
 }
 
-// findSum finds the digest of name in a checksum file: lines of "digest name",
-// or nothing but one digest.
+// findSum finds the digest of name in a checksum file, which has either lines of "digest name" or just one digest.
 func findSum(text, name string) (string, bool) {
 	for line := range strings.Lines(text) {
 		f := strings.Fields(line)

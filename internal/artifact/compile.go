@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// compile builds targets of equal tags in one go: first all modules are
-// brought, then the packages counted, then compiled.
+// compile builds targets that have the same tags in one run. It first lists their dependencies, which downloads the modules and gives the
+// total for progress reports.
 func compile(ctx context.Context, g golang, targets []target, tags string, flags []string, out string, fetching func(string),
 	tell telling) error {
 	pkgs := lists.Map(targets, func(t target) string { return t.pkg })
@@ -45,11 +45,10 @@ func compile(ctx context.Context, g golang, targets []target, tags string, flags
 	return nil
 }
 
-// execName is what go build calls a program: its last path element that is
-// not a major version.
+// execName returns the name that go build gives a binary: the last element of its package path that is not a major version.
 func execName(t target) string {
 	if t.pkg == "." {
-		return t.name // our own module is named like its program
+		return t.name // a generated module is named after its binary
 	}
 	base := path.Base(t.pkg)
 	if regexp.MustCompile(`^v\d+$`).MatchString(base) {
@@ -74,7 +73,7 @@ next:
 	return out
 }
 
-// writeModule writes go.mod, and main.go of our own programs.
+// writeModule writes go.mod, and main.go if the recipe has its own source.
 func writeModule(dir string, r recipe, version string, mods []module) error {
 	upstream, err := readGoMods(mods)
 	if err != nil {
@@ -93,8 +92,8 @@ func writeModule(dir string, r recipe, version string, mods []module) error {
 	return localfile.Replace(filepath.Join(dir, "main.go"), []byte(r.source), 0o600)
 }
 
-// compilerFlags spare the compiler work: what debuggers need is stripped anyway, and a
-// program whose speed nobody feels does without inlining in its largest libraries.
+// compilerFlags speed up the build. Debug information is stripped anyway, and binaries whose speed does not matter are built without
+// inlining in their largest libraries.
 func compilerFlags(k Key) []string {
 	flags := []string{"-gcflags=all=-dwarf=false"}
 	if k.Component == "crictl" || strings.HasSuffix(k.Version, labDNS) {

@@ -14,12 +14,11 @@ import (
 	"time"
 )
 
-// condaForge takes Kubernetes' programs from conda-forge, by the package manager
-// that this machine has. They are linked against the C library, which hosts have
-// (glibc 2.17 or newer).
+// condaForge gets Kubernetes' binaries from conda-forge, using the package manager on this machine. They are dynamically linked, and need
+// glibc 2.17 or newer on the hosts.
 type condaForge struct {
 	store *Store
-	tool  string // micromamba, mamba or conda; "": none is installed
+	tool  string // micromamba, mamba or conda; "" if none is installed
 }
 
 // condaPackages have the programs of a component.
@@ -43,13 +42,13 @@ func findConda(store *Store) condaForge {
 	return condaForge{store: store}
 }
 
-// has says whether it may have a component for hosts of arch.
+// has reports whether conda-forge may be able to provide a component for arch.
 func (c condaForge) has(component, arch string) bool {
 	return c.tool != "" && condaPackages[component] != nil && arch == runtime.GOARCH
 }
 
-// fetch brings a component into the store; which is a version such as "==1.34.3", or
-// several as ">=1.34,<1.37", of which the newest is taken. It returns the one it got.
+// fetch adds a component to the store and returns its version. which is a conda version constraint, such as "==1.34.3" or ">=1.34,<1.37";
+// the newest match is used.
 func (c condaForge) fetch(ctx context.Context, component, which, arch string, progress func(Event)) (version string, all map[string]File,
 	err error) {
 	tell, start := teller(component, progress), time.Now()
@@ -65,7 +64,7 @@ func (c condaForge) fetch(ctx context.Context, component, which, arch string, pr
 		args = append(args, p+which)
 	}
 	cmd := exec.CommandContext(ctx, c.tool, args...)
-	// Its own cache of packages would keep all of them a second time.
+	// Use a temporary package cache, or conda would keep a second copy of everything.
 	cmd.Env = append(os.Environ(), "CONDA_PKGS_DIRS="+filepath.Join(w.dir, "packages"))
 	if out, err := cmd.CombinedOutput(); ctx.Err() != nil {
 		return "", nil, ctx.Err()
@@ -76,7 +75,7 @@ func (c condaForge) fetch(ctx context.Context, component, which, arch string, pr
 		return "", nil, err
 	}
 	all = map[string]File{}
-	r, _ := recipeOf(component) // all of condaPackages have one
+	r, _ := recipeOf(component) // every component in condaPackages has one
 	for _, p := range r.programs() {
 		if all[p], err = c.store.add(p, filepath.Join(root, "bin", p)); err != nil {
 			return "", nil, err
@@ -90,7 +89,7 @@ func (c condaForge) fetch(ctx context.Context, component, which, arch string, pr
 	return version, all, nil
 }
 
-// condaVersion is the version in which a package was installed below root.
+// condaVersion returns the version of a package that is installed under root.
 func condaVersion(root, name string) (string, error) {
 	notes, err := filepath.Glob(filepath.Join(root, "conda-meta", name+"-[0-9]*.json"))
 	if err != nil || len(notes) != 1 {

@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	attempts = 5                // of one download, before it fails
-	stall    = 60 * time.Second // without a byte, before a connection is given up
+	attempts = 5                // per download
+	stall    = 60 * time.Second // how long a connection may deliver no data
 )
 
-// gone is an answer that asking again will not change.
+// gone is a permanent error, which a retry would not fix.
 type gone struct {
 	url, status string
 }
@@ -27,8 +27,7 @@ func (e gone) Error() string {
 	return fmt.Sprintf("%s: the server returned %s; check the version, and artifacts.baseURLs if you use a mirror", e.url, e.status)
 }
 
-// download brings url to the file part, going on where an earlier attempt or
-// run stopped: part is named after the digest that the whole must have.
+// download saves url to the file part, resuming an earlier attempt or run. That is safe because part is named after the expected digest.
 func (u *Upstream) download(ctx context.Context, url, want, part string, tell telling) error {
 	var last error
 	for range attempts {
@@ -62,14 +61,13 @@ func (u *Upstream) download(ctx context.Context, url, want, part string, tell te
 			"try again, or contact the server's operator", url,
 			got, want)
 		if !resumed {
-			return last // a whole download that is wrong will be wrong again
+			return last // a complete download would have the same digest again
 		}
 	}
 	return fmt.Errorf("gave up after %d attempts: %w", attempts, last)
 }
 
-// attempt appends to part what it lacks. resumed says that part was not empty
-// before and was used.
+// attempt downloads the rest of part. resumed reports whether existing data was reused.
 func (u *Upstream) attempt(ctx context.Context, url, part string, tell telling) (resumed bool, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -106,7 +104,7 @@ func (u *Upstream) attempt(ctx context.Context, url, part string, tell telling) 
 			return false, fmt.Errorf("restart download: %w", err)
 		}
 	case resp.StatusCode == http.StatusRequestedRangeNotSatisfiable:
-		return true, nil // nothing is lacking; the digest tells whether it is right
+		return true, nil // already complete; the caller verifies the digest
 	case resp.StatusCode >= 500 || resp.StatusCode == http.StatusTooManyRequests:
 		return false, fmt.Errorf("%s: the server returned %s", url, resp.Status)
 	default:
@@ -121,8 +119,7 @@ func (u *Upstream) attempt(ctx context.Context, url, part string, tell telling) 
 	})
 }
 
-// save appends an answer's body to a file of at bytes; total is 0 while it is
-// not known.
+// save appends a response body to a file that has at bytes. It calls grown with a total of 0 if the size is unknown.
 func save(ctx context.Context, f *os.File, at int64, resp *http.Response, url string, grown func(at, total int64)) error {
 	total := int64(0)
 	if resp.ContentLength > 0 {
@@ -147,7 +144,7 @@ func save(ctx context.Context, f *os.File, at int64, resp *http.Response, url st
 	}
 }
 
-// cut names the reason a transfer ended early.
+// cut wraps the error of an interrupted transfer, preferring the context's cause.
 func cut(ctx context.Context, url string, err error) error {
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause

@@ -12,9 +12,8 @@ import (
 	"slices"
 )
 
-// extract unpacks the named programs of a tar.gz into dir, wherever in the
-// archive they lie, and returns those it found. Names are compared by their
-// last element and written by ours, so that no archive can write elsewhere.
+// extract unpacks the named binaries from anywhere in a tar.gz into dir, and returns those it found. Only the base name of an entry is
+// used, so an archive cannot write outside dir.
 func extract(archive string, names []string, dir string) ([]string, error) {
 	f, err := os.Open(archive)
 	if err != nil {

@@ -9,8 +9,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// fileLayer is an uncompressed layer in a file: what goes over SSH is
-// compressed there, and hosts need not unpack it twice.
+// fileLayer is an uncompressed layer in a file. Uploads over SSH are compressed anyway, so this saves hosts a second decompression.
 type fileLayer struct {
 	path string
 	hash v1.Hash
@@ -40,20 +39,20 @@ func newFileLayer(path string, write func(*tar.Writer) error) (*fileLayer, error
 	return &fileLayer{path: path, hash: v1.Hash{Algorithm: "sha256", Hex: sum}, size: size}, nil
 }
 
-// Digest of the layer as it is stored.
+// Digest returns the digest of the stored layer.
 func (l *fileLayer) Digest() (v1.Hash, error) { return l.hash, nil }
 
-// DiffID is the same, since nothing is compressed.
+// DiffID equals Digest, since the layer is not compressed.
 func (l *fileLayer) DiffID() (v1.Hash, error) { return l.hash, nil }
 
-// Compressed opens the layer as it is stored.
+// Compressed opens the stored layer, which is not actually compressed.
 func (l *fileLayer) Compressed() (io.ReadCloser, error) { return os.Open(l.path) }
 
 // Uncompressed opens the layer's tar.
 func (l *fileLayer) Uncompressed() (io.ReadCloser, error) { return os.Open(l.path) }
 
-// Size of the layer as it is stored.
+// Size returns the size of the stored layer.
 func (l *fileLayer) Size() (int64, error) { return l.size, nil }
 
-// MediaType says that nothing is compressed.
+// MediaType returns the OCI media type of an uncompressed layer.
 func (l *fileLayer) MediaType() (types.MediaType, error) { return types.OCIUncompressedLayer, nil }

@@ -14,8 +14,7 @@ import (
 	"time"
 )
 
-// golang runs the Go toolchain in one folder with an environment in which only
-// the user's proxy, cache and network settings remain.
+// golang runs the Go toolchain in one directory, without the user's settings that would affect the output (see cleanEnv).
 type golang struct {
 	path string
 	dir  string
@@ -23,10 +22,10 @@ type golang struct {
 	hold *os.File // the lock its processes inherit; see work
 }
 
-// errNoGo says what to do when there is no Go toolchain.
+// errNoGo is the error for a missing Go toolchain.
 var errNoGo = errors.New("no Go toolchain on PATH; install Go 1.26 or newer from https://go.dev/dl, or set artifacts.source: upstream")
 
-// newerGo adds what to do when the toolchain is too old for a module.
+// newerGo returns advice to append to err if the toolchain is too old for a module, or "".
 func newerGo(err error) string {
 	if !strings.Contains(err.Error(), "GOTOOLCHAIN=local") {
 		return ""
@@ -34,7 +33,7 @@ func newerGo(err error) string {
 	return "\ninstall a newer Go from https://go.dev/dl, or set artifacts.source: upstream"
 }
 
-// findGo finds the toolchain on PATH and asks for its version.
+// findGo returns the toolchain on PATH and its version.
 func findGo(ctx context.Context) (golang, string, error) {
 	path, err := exec.LookPath("go")
 	if err != nil {
@@ -48,10 +47,9 @@ func findGo(ctx context.Context) (golang, string, error) {
 	return g, strings.TrimSpace(string(out)), nil
 }
 
-// cleanEnv drops what would change the bytes of a build, and sets what must be
-// the same everywhere.
+// cleanEnv removes or fixes the variables that would make a build irreproducible.
 func cleanEnv(env []string) []string {
-	out := []string{"GOGC=400"} // the compiler takes a quarter less time; one of the user's comes later, and counts
+	out := []string{"GOGC=400"} // cuts compile time by a quarter; the user's own GOGC comes later and wins
 	for _, kv := range env {
 		k, _, _ := strings.Cut(kv, "=")
 		switch k {
@@ -64,7 +62,7 @@ func cleanEnv(env []string) []string {
 	return append(out, "GOFLAGS=-mod=mod", "GOWORK=off", "GO111MODULE=on", "GOTOOLCHAIN=local", "GOAMD64=v1", "GOEXPERIMENT=", "GOFIPS140=off")
 }
 
-// in is the same toolchain in another folder, for linux/arch and the work w.
+// in returns a copy of g that runs in dir, builds for linux/arch and holds w's lock.
 func (g golang) in(dir, arch string, cgo bool, w *work) golang {
 	enabled := "CGO_ENABLED=0"
 	if cgo {
@@ -75,15 +73,14 @@ func (g golang) in(dir, arch string, cgo bool, w *work) golang {
 	return g
 }
 
-// run runs one go command and returns its stdout; each line of stderr goes to
-// line as it comes, and into the error.
+// run runs one go command and returns its stdout. It passes each line of stderr to line, and includes the last ones in the error.
 func (g golang) run(ctx context.Context, line func(string), args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, g.path, args...)
 	cmd.Dir, cmd.Env = g.dir, g.env
 	if g.hold != nil {
 		cmd.ExtraFiles = []*os.File{g.hold}
 	}
-	// An interrupt lets go remove its own work folder; the kill comes later.
+	// Interrupt first, so that go can remove its work directory; the kill comes after WaitDelay.
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 10 * time.Second
 	var stdout bytes.Buffer
@@ -122,12 +119,12 @@ func (g golang) run(ctx context.Context, line func(string), args ...string) ([]b
 	return stdout.Bytes(), nil
 }
 
-// module is what `go mod download -json` tells of one.
+// module is one entry in the output of `go mod download -json`.
 type module struct {
 	Path, Info, GoMod, Sum, Error string
 }
 
-// released reads when a module's version was made.
+// released returns the release time of the module's version, or the Unix epoch if it is unknown.
 func (m module) released() string {
 	var info struct{ Time time.Time }
 	data, err := os.ReadFile(m.Info)
@@ -137,7 +134,7 @@ func (m module) released() string {
 	return info.Time.UTC().Format(time.RFC3339)
 }
 
-// download brings modules into the module cache.
+// download downloads modules into the module cache.
 func (g golang) download(ctx context.Context, line func(string), version string, paths []string) ([]module, error) {
 	args := []string{"mod", "download", "-json"}
 	for _, p := range paths {

@@ -9,19 +9,17 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// oldestGo is the first Go version that knows tool lines.
+// oldestGo is the first Go version that supports the tool directive.
 const oldestGo = "1.24.0"
 
-// goMod writes the go.mod by which a recipe's programs are built outside of
-// their own repository. upstream are the contents of the modules' own go.mod
-// files, whose settings count only where they are the main module: their Go
-// version and GODEBUG settings, and Kubernetes' staging modules, which it
-// replaces by folders that a module does not contain.
+// goMod generates the go.mod for building a recipe outside the project's repository. upstream holds the modules' own go.mod files. Some
+// of their settings apply only to a main module, and so must be copied: the Go version, GODEBUG, and replacements. Kubernetes replaces
+// its staging modules with directories that the published module lacks, so those get their published versions instead.
 func goMod(r recipe, version string, upstream map[string][]byte) ([]byte, error) {
 	f := &modfile.File{}
 	name := r.component
 	if r.source != "" {
-		name = r.targets[0].name // go build names the program after the module
+		name = r.targets[0].name // go build names the binary after the module
 	}
 	if err := f.AddModuleStmt("quorate.local/" + name); err != nil {
 		return nil, err
@@ -63,9 +61,8 @@ func goMod(r recipe, version string, upstream map[string][]byte) ([]byte, error)
 	return f.Format()
 }
 
-// inherit takes over what the modules' own go.mod files say: their newest Go
-// version, which is returned, their GODEBUG settings and replacements, and the
-// staging modules, which are returned.
+// inherit copies GODEBUG settings and replacements from the modules' own go.mod files into f. It returns their newest Go version and the
+// staging modules.
 func inherit(f *modfile.File, modules []string, upstream map[string][]byte) (goVersion string, staging []string, err error) {
 	goVersion = "1.0"
 	for _, m := range modules {

@@ -4,7 +4,7 @@ package artifact
 
 import "os"
 
-// identityOf looks at a regular file; inode and ctime are read on Linux only.
+// identityOf returns the identity of a regular file. The inode and ctime are only read on Linux.
 func identityOf(path string) (identity, bool) {
 	info, err := os.Lstat(path)
 	if err != nil || !info.Mode().IsRegular() {

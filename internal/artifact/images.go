@@ -9,10 +9,10 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// TestImage is the image that tests run; ask for it by the name "quorate-test".
+// TestImage is the image that tests run. Its short name is "quorate-test".
 const TestImage = "localhost/quorate-test:1"
 
-// image is how one image is named and, when built here, what is in it.
+// image describes an image's name, and its contents if it is built locally.
 type image struct {
 	name     string
 	ref      func(Versions) string
@@ -20,15 +20,14 @@ type image struct {
 	dir      string
 	user     string
 	bare     bool // without the base layer (passwd, /tmp)
-	// tools are programs of this machine that are copied with the libraries they
-	// are linked against, when the image is built here.
+	// tools are binaries from this machine that a local build includes, with their shared libraries.
 	tools []tool
 }
 
 // OfficialRegistry is where the Kubernetes project publishes its images.
 const OfficialRegistry = "registry.k8s.io"
 
-// images are those quorate knows, by the names kubeadm uses for them.
+// images are the known images, named as kubeadm names them.
 var images = []image{
 	{name: "pause", ref: func(v Versions) string { return OfficialRegistry + "/pause:" + v.Pause },
 		programs: []string{"pause"}, dir: "/", user: "65535:65535", bare: true},
@@ -43,20 +42,19 @@ var images = []image{
 	{name: "etcd", ref: func(v Versions) string { return OfficialRegistry + "/etcd:" + v.Etcd + "-0" },
 		programs: []string{"etcd", "etcdctl", "etcdutl"}, dir: "/usr/local/bin/"},
 	kubeImage("kube-apiserver"), kubeImage("kube-controller-manager"), kubeImage("kube-scheduler"),
-	// Built here it has no iptables and no ipset: with it kube-proxy runs in its mode nftables only.
+	// A local build has neither iptables nor ipset, so it only supports the nftables mode.
 	{name: "kube-proxy", ref: func(v Versions) string { return OfficialRegistry + "/kube-proxy:" + v.Kubernetes },
 		programs: []string{"kube-proxy"}, dir: "/usr/local/bin/", tools: []tool{{"nft", "nftables"}}},
 }
 
-// kubeImage is an image of one of Kubernetes' own programs.
+// kubeImage returns the image of a Kubernetes component.
 func kubeImage(name string) image {
 	return image{name: name, ref: func(v Versions) string { return OfficialRegistry + "/" + name + ":" + v.Kubernetes },
 		programs: []string{name}, dir: "/usr/local/bin/"}
 }
 
-// SystemdImages lists the images that clusters of the systemd flavour need.
-// What a cluster does not run is not brought to its hosts: unpacking it there
-// is a good part of the time that a node takes.
+// SystemdImages lists the images that clusters of the systemd flavour need. Unused images are left out, because unpacking them is a large
+// part of a node's setup time.
 func SystemdImages(metricsServer bool) []string {
 	if metricsServer {
 		return []string{"pause", "coredns", "metrics-server"}
@@ -64,19 +62,19 @@ func SystemdImages(metricsServer bool) []string {
 	return []string{"pause", "coredns"}
 }
 
-// KubeadmImages lists what clusters of the kubeadm flavour need.
+// KubeadmImages lists the images that clusters of the kubeadm flavour need.
 func KubeadmImages(metricsServer bool) []string {
 	return append(SystemdImages(metricsServer), "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy")
 }
 
-// Needed is what the clusters of a flavour need.
+// Needed lists the artifacts that a flavour needs.
 type Needed struct {
 	Binaries []string
-	Set      string // the name of their set of images; "": none
+	Set      string // the name of the image set, or "" for none
 	Images   []string
 }
 
-// WorkerImages are those of a set that hosts without a control plane run.
+// WorkerImages returns the images that hosts other than control plane nodes run.
 func (n Needed) WorkerImages() []string {
 	return slices.DeleteFunc(slices.Clone(n.Images), func(name string) bool {
 		return name == "etcd" ||
@@ -84,10 +82,10 @@ func (n Needed) WorkerImages() []string {
 	})
 }
 
-// WithoutImages is the same for hosts that pull them.
+// WithoutImages returns only the binaries, for hosts that pull their images.
 func (n Needed) WithoutImages() Needed { return Needed{Binaries: n.Binaries} }
 
-// Flavour is what clusters of spec.kubernetes.flavour need.
+// Flavour returns the artifacts for a value of spec.kubernetes.flavour.
 func Flavour(name string, metricsServer bool) Needed {
 	if name == "kubeadm" {
 		return Needed{KubeadmNames(), name, KubeadmImages(metricsServer)}
@@ -95,7 +93,7 @@ func Flavour(name string, metricsServer bool) Needed {
 	return Needed{SystemdNames(), "systemd", SystemdImages(metricsServer)}
 }
 
-// ImageRef is the full name of an image: registry.k8s.io/pause:3.10.2.
+// ImageRef returns the full name of an image, such as registry.k8s.io/pause:3.10.2.
 func ImageRef(v Versions, name string) (string, error) {
 	img, err := imageOf(name)
 	if err != nil {
@@ -115,7 +113,7 @@ func imageOf(name string) (image, error) {
 	return image{}, fmt.Errorf("unknown image %q; known images: %s", name, strings.Join(known, ", "))
 }
 
-// imagesOf finds several images, sorted by name and each once.
+// imagesOf looks up several images, sorted by name and without duplicates.
 func imagesOf(names []string) ([]image, error) {
 	var out []image
 	for _, n := range lists.Set(names) {
@@ -138,7 +136,7 @@ func tarName(set string) (string, error) {
 	return "images-" + set + ".tar", nil
 }
 
-// setOf is the name of a set's tar, and the full names of its images.
+// setOf returns the name of a set's tar, and the full names of its images.
 func setOf(v Versions, set string, names []string) (tar string, refs []string, err error) {
 	imgs, err := imagesOf(names)
 	if err == nil {

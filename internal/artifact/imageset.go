@@ -16,16 +16,15 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// imageFormat is part of an image set's key: raise it when images of the same
-// programs come out differently.
+// imageFormat is part of an image set's key. Increment it when the same binaries would yield a different image.
 const imageFormat = 2
 
-// Images builds the programs of the named images and packs them.
+// Images builds the binaries of the named images and packs them.
 func (m *Modules) Images(ctx context.Context, v Versions, arch, set string, names []string, progress func(Event)) (File, error) {
 	return packed(ctx, m.store, m.Fetch, v, arch, set, names, progress)
 }
 
-// packed is the tar of the named images, made of programs that fetch brings.
+// packed returns a tar of the named images, built from the binaries that fetch provides.
 func packed(ctx context.Context, s *Store, fetch func(context.Context, Versions, string, []string, func(Event)) ([]File, error), v Versions,
 	arch, set string, names []string, progress func(Event)) (File, error) {
 	imgs, err := imagesOf(names)
@@ -63,13 +62,12 @@ func packed(ctx context.Context, s *Store, fetch func(context.Context, Versions,
 	})
 }
 
-// imageKey names what an image set is made of.
+// imageKey returns the index key of an image set.
 func imageKey(source, set, arch string, v Versions, recipe []byte) Key {
 	return Key{Source: source, Component: "images-" + set, Version: v.Kubernetes, Arch: arch, Recipe: host.Sum(recipe)}
 }
 
-// imageSet returns the stored tar of key, or makes it of the images that get
-// brings; dir is for get's files.
+// imageSet returns the stored tar for key, or creates it from the images that get returns. get may write files to dir.
 func (s *Store) imageSet(ctx context.Context, key Key, set string, imgs []image, v Versions, progress func(Event),
 	get func(img image, dir string) (v1.Image, error)) (File, error) {
 	name, err := tarName(set)
@@ -136,7 +134,7 @@ func writeTar(path string, list []named, arch string) error {
 	return errors.Join(writeLayout(out, list, arch), out.Close())
 }
 
-// outdated says that a set was packed by a quorate that made images otherwise.
+// outdated reports whether a set was built with an older imageFormat.
 func (s *Store) outdated(set File) bool {
 	have, _ := s.newest([]string{set.Name}, func(e Entry) bool {
 		r := e.Files[set.Name]
@@ -145,7 +143,7 @@ func (s *Store) outdated(set File) bool {
 	return have != nil
 }
 
-// fetch is a source of the programs that are in the store already.
+// fetch is like Source.Fetch, but returns only binaries that are already in the store.
 func (s *Store) fetch(_ context.Context, v Versions, arch string, names []string, _ func(Event)) (files []File, _ error) {
 	for _, name := range names {
 		c := componentOf(name)

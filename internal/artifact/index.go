@@ -16,28 +16,28 @@ import (
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// Key is all that decides which bytes come out of a build or download.
+// Key holds all inputs that determine the output of a build or download.
 type Key struct {
 	Source    string `json:"source"` // modules | upstream
 	Component string `json:"component"`
 	Version   string `json:"version"`
 	Arch      string `json:"arch"`
 	Toolchain string `json:"toolchain,omitempty"` // go1.26.8; empty for downloads
-	Recipe    string `json:"recipe"`              // digest of how it is made
+	Recipe    string `json:"recipe"`              // identifies how it is built or downloaded
 }
 
-// id is the key as a file name: readable, and different for every key.
+// id returns a readable file name that is unique to the key.
 func (k Key) id() string {
 	sum := sha256.Sum256([]byte(strings.Join([]string{k.Source, k.Component, k.Version, k.Arch, k.Toolchain, k.Recipe}, "\n")))
 	return fmt.Sprintf("%s-%s-%s-%s-%s", k.Source, k.Component, k.Version, k.Arch, hex.EncodeToString(sum[:6]))
 }
 
-// lockName is the same for all keys that would work in the same place.
+// lockName returns a name that is shared by all keys that use the same work directory.
 func (k Key) lockName() string {
 	return fmt.Sprintf("%s-%s-%s-%s", k.Source, k.Component, k.Version, k.Arch)
 }
 
-// Entry is what the index remembers of one key.
+// Entry is the index entry for one key.
 type Entry struct {
 	Key
 	Files map[string]Record `json:"files"`
@@ -47,20 +47,19 @@ type Entry struct {
 type Record struct {
 	SHA256 string `json:"sha256"`
 	Size   int64  `json:"size"`
-	// From is the SHA-256 of the download that it came out of.
+	// From is the SHA-256 of the download that contained the file.
 	From string `json:"from,omitempty"`
 	// Images are the digests of the manifests in an image set, by the images' names.
 	Images map[string]string `json:"images,omitempty"`
-	// NFT is the version of nft in its image of kube-proxy, where that was taken from the
-	// machine that made the set.
+	// NFT is the version of nft in the set's kube-proxy image, if nft was copied from the machine that built the set.
 	NFT    string    `json:"nft,omitempty"`
-	Format int       `json:"format,omitempty"` // of an image set; absent: 1
+	Format int       `json:"format,omitempty"` // the imageFormat of an image set; absent means 1
 	Made   time.Time `json:"made"`
-	// Seconds is how long the making of this file and of those made with it took.
+	// Seconds is how long it took to produce this file and those produced with it.
 	Seconds float64 `json:"seconds"`
 }
 
-// file is where in s a record's file lies.
+// file returns the File in s for a record.
 func (s *Store) file(name string, r Record) File {
 	return File{Name: name, Blob: host.Blob{Path: s.path(name, r.SHA256), SHA256: r.SHA256, Size: r.Size, Mode: uint32(modeOf(name))}}
 }
@@ -69,13 +68,13 @@ func (s *Store) entryPath(key Key) string {
 	return filepath.Join(s.root, "index", key.id()+".json")
 }
 
-// lookup returns those of names that the store has under key with the content
-// that it recorded, and the rest. A file that was changed is set aside, and said.
+// lookup splits names into the files that the store has intact under key, and the missing ones. A modified file is set aside and
+// reported, and counts as missing.
 func (s *Store) lookup(key Key, names []string, tell telling) (have map[string]File, missing []string, err error) {
 	return s.lookupOf(key, names, tell, func(string, Record) bool { return true })
 }
 
-// lookupOf is lookup among the records that serve.
+// lookupOf is like lookup, but considers only the records that serves accepts.
 func (s *Store) lookupOf(key Key, names []string, tell telling, serves func(string, Record) bool) (map[string]File, []string, error) {
 	e, err := s.readEntry(s.entryPath(key))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -103,7 +102,7 @@ func (s *Store) lookupOf(key Key, names []string, tell telling, serves func(stri
 	return have, missing, nil
 }
 
-// origin is what a record says of where files came from.
+// origin holds the fields of a Record that say where its file came from.
 type origin struct {
 	from   string            // SHA-256 of the download
 	images map[string]string // digests of an image set's manifests, by name
@@ -136,8 +135,7 @@ func (s *Store) writeEntry(e Entry) error {
 	return localfile.Replace(s.entryPath(e.Key), append(data, '\n'), 0o600)
 }
 
-// readEntry reads one index file. One that cannot be parsed counts as absent:
-// the index is a memory of work done, and doing it again mends it.
+// readEntry reads one index file. An unparsable one counts as absent: the index is only a cache, and redoing the work repairs it.
 func (s *Store) readEntry(path string) (Entry, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {

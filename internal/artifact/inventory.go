@@ -11,17 +11,16 @@ import (
 	"strings"
 )
 
-// Listed is one file the index knows, and where it came from.
+// Listed is a file in the index, with its origin.
 type Listed struct {
 	Key
 	File
 	Record Record
-	// Present is false when the file is gone or of another size; the next
-	// Fetch makes it again.
+	// Present is false if the file is missing or has the wrong size. The next Fetch then replaces it.
 	Present bool
 }
 
-// List tells what the index knows, sorted by component, version and name.
+// List returns the files in the index, sorted by component, version and name.
 func (s *Store) List() ([]Listed, error) {
 	paths, err := filepath.Glob(filepath.Join(s.root, "index", "*.json"))
 	if err != nil {
@@ -49,15 +48,14 @@ func (s *Store) List() ([]Listed, error) {
 	return out, nil
 }
 
-// Damage is a stored file that is not what its name says.
+// Damage describes a stored file that failed verification.
 type Damage struct {
 	Path string
 	Why  string
 }
 
-// Verify reads every file in the store and compares it with its name. It
-// returns how many it read and those that are damaged; removing a damaged file
-// lets the next Fetch make it again.
+// Verify checks the digest and mode of every file in the store. It returns how many it checked, and the damaged ones. After a damaged
+// file is removed, the next Fetch replaces it.
 func (s *Store) Verify(ctx context.Context) (checked int, bad []Damage, err error) {
 	base := filepath.Join(s.Dir(), "sha256")
 	err = filepath.WalkDir(base, func(path string, d fs.DirEntry, err error) error {

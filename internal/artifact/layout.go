@@ -14,18 +14,16 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// epoch is the time of everything in images built here, so that the same
-// content has the same digest.
+// epoch is every timestamp in locally built images, so that their digests are reproducible.
 var epoch = time.Unix(0, 0).UTC()
 
-// named is an image with the name hosts shall know it by.
+// named is an image with the name that it has on hosts.
 type named struct {
 	ref string
 	img v1.Image
 }
 
-// writeLayout writes images as one OCI layout in a tar, which
-// `ctr images import` takes. The same images give the same bytes.
+// writeLayout writes images as a tar of one OCI layout, for `ctr images import`. The output is reproducible.
 func writeLayout(out io.Writer, images []named, arch string) error {
 	t := &layoutTar{w: tar.NewWriter(out), seen: map[string]bool{}}
 	index := mutate.IndexMediaType(empty.Index, types.OCIImageIndex)
@@ -89,8 +87,7 @@ func (t *layoutTar) image(img v1.Image) error {
 	return t.err
 }
 
-// layer writes one layer as it is: uncompressed when built here, as published
-// when it came from a registry.
+// layer writes one layer unchanged: uncompressed if it was built locally, and as published if it came from a registry.
 func (t *layoutTar) layer(l v1.Layer) error {
 	digest, err := l.Digest()
 	if err != nil {
@@ -117,7 +114,7 @@ func (t *layoutTar) put(name string, data []byte) {
 	t.stream(name, int64(len(data)), bytes.NewReader(data))
 }
 
-// stream writes one file unless it was written before; the first error stays.
+// stream writes one file unless it was already written. It does nothing after the first error.
 func (t *layoutTar) stream(name string, size int64, r io.Reader) {
 	if t.err != nil || t.seen[name] {
 		return
@@ -128,5 +125,5 @@ func (t *layoutTar) stream(name string, size int64, r io.Reader) {
 	}
 }
 
-// blobName is where a layout keeps a blob.
+// blobName returns the path of a blob in an OCI layout.
 func blobName(h v1.Hash) string { return path.Join("blobs", h.Algorithm, h.Hex) }

@@ -13,17 +13,14 @@ import (
 	"quorate.dev/quorate/internal/util/wait"
 )
 
-// work is the right to make one component, and an empty folder to do it in.
-// The kernel gives the right back when the last process that holds the lock's
-// file is gone: toolchains we start inherit it, so that one whose quorate was
-// killed keeps the folder to itself until it has ended too.
+// work is the lock for producing one component, and an empty directory to do it in. The kernel releases the lock when the last process
+// that holds it exits. Toolchain processes inherit it, so one that outlives a killed quorate keeps exclusive use of the directory.
 type work struct {
 	dir  string
 	lock *os.File
 }
 
-// begin waits until no other process makes the same thing, then clears what a
-// killed one left. waiting is called once when there is something to wait for.
+// begin acquires the named lock, and clears whatever a killed process left in its directory. It calls waiting once if the lock is taken.
 func (s *Store) begin(ctx context.Context, name string, waiting func()) (*work, error) {
 	path := filepath.Join(s.root, "lock", name)
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o644)
@@ -59,15 +56,15 @@ func (s *Store) begin(ctx context.Context, name string, waiting func()) (*work, 
 	return w, nil
 }
 
-// end removes the work folder and gives the right back.
+// end removes the work directory and releases the lock.
 func (w *work) end() {
 	os.RemoveAll(w.dir)
 	syscall.Flock(int(w.lock.Fd()), syscall.LOCK_UN)
 	w.lock.Close()
 }
 
-// complete returns the named files of a key. What lookup misses of them is made under the key's
-// lock, by bring, which adds it to have.
+// complete returns the named files of a key. If lookup misses any, it takes the key's lock and calls bring, which must produce them and
+// add them to have.
 func (s *Store) complete(ctx context.Context, key Key, names []string, doing string, tell telling,
 	lookup func() (map[string]File, []string, error), bring func(w *work, have map[string]File, missing []string) error,
 ) (map[string]File, error) {

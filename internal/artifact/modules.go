@@ -9,20 +9,19 @@ import (
 	"time"
 )
 
-// Modules builds programs from their Go modules with the Go toolchain of this
-// machine. The same versions, toolchain and recipes give the same bytes.
+// Modules is a Source that builds binaries from their Go modules with this machine's toolchain. Builds with the same versions, toolchain
+// and recipes are reproducible.
 type Modules struct {
 	store *Store
 	found func(context.Context) (golang, string, error)
 }
 
-// NewModules makes a source that builds into store.
+// NewModules returns a source that builds into store.
 func NewModules(store *Store) *Modules {
 	return &Modules{store: store, found: findGo}
 }
 
-// Fetch builds what of names is not in the store yet. Components are built one
-// after the other, since each build uses all cores.
+// Fetch builds the named binaries that are not in the store yet. Components are built one at a time, since each build uses all cores.
 func (m *Modules) Fetch(ctx context.Context, v Versions, arch string, names []string, progress func(Event)) ([]File, error) {
 	g, toolchain, err := m.found(ctx)
 	if err != nil {
@@ -41,7 +40,7 @@ func (m *Modules) Fetch(ctx context.Context, v Versions, arch string, names []st
 	})
 }
 
-// component makes the named programs of one recipe.
+// component builds the named binaries of one recipe, unless the store has them.
 func (m *Modules) component(ctx context.Context, g golang, r recipe, key Key, names []string, progress func(Event)) (map[string]File,
 	error) {
 	tell := teller(r.component, progress)
@@ -59,9 +58,8 @@ func (m *Modules) component(ctx context.Context, g golang, r recipe, key Key, na
 	})
 }
 
-// build compiles the named programs and adds them to the store. Only w's folder
-// is cleared after a kill; the one with go.mod and go.sum stays, so that a
-// second build asks the network nothing.
+// build compiles the named binaries and adds them to the store. Only w's directory is cleared after a kill. The one with go.mod and
+// go.sum persists, so that a second build needs no network.
 func (m *Modules) build(ctx context.Context, g golang, r recipe, key Key, names []string, w *work, tell telling) ([]File, error) {
 	if r.cgo {
 		if err := cgoReady(ctx, key.Arch); err != nil {

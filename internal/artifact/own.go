@@ -14,22 +14,20 @@ import (
 	"time"
 )
 
-// Balancer is the program that quorate brings itself: it is made with quorate,
-// from the same sources.
+// Balancer is the name of the load balancer binary, which is built and shipped with quorate.
 const Balancer = "quorate-lb"
 
-// AgentBinary is quorate itself, as hosts get it for their timer.
+// AgentBinary is the name of quorate's own binary, which hosts need for the maintenance timer.
 const AgentBinary = "quorate"
 
-// own is the key of the programs that quorate brings itself.
+// own returns the index key of quorate's own binaries.
 func own(arch string) Key {
 	return Key{Source: "quorate", Component: Balancer, Version: "own", Arch: arch}
 }
 
-// OwnName names a program of quorate's own, with its digest, without making it:
-// the digest is that of the one installed with the running quorate, or else of the one
-// that was built last, "" when there is none. unbuilt is the source tree from
-// which Own would build it; "" when it is installed.
+// OwnName returns the name and digest of one of quorate's own binaries, without building or storing it. The digest is that of the binary
+// installed with the running quorate, or else of the last one built, or "". unbuilt is the source tree that Own would build it from, or
+// "" if it is installed.
 func OwnName(s *Store, name, arch string) (f File, unbuilt string, err error) {
 	at, err := ourProgram()
 	if err != nil {
@@ -69,7 +67,7 @@ func ourProgram() (string, error) {
 	return at, nil
 }
 
-// notForHosts says how to come by one that is: go install uses cgo wherever gcc is.
+// notForHosts explains how to get a binary that runs on hosts: go install uses cgo whenever gcc is available.
 func notForHosts(beside, name string, err error) error {
 	return fmt.Errorf("%s: %w; next: put %s from a release there, or run CGO_ENABLED=0 go install ./cmd/... in quorate's source tree",
 		beside, err, name)
@@ -80,9 +78,8 @@ func notBeside(beside, name, at string) error {
 		beside, name, at)
 }
 
-// Own brings a program of quorate's own for hosts of a processor into the store: the one
-// that was installed with the running quorate, or one that is built when quorate
-// runs in its own source tree.
+// Own adds one of quorate's own binaries for an architecture to the store. It uses the one installed with the running quorate, or else
+// builds one if quorate runs in its source tree.
 func Own(ctx context.Context, s *Store, name, arch string, progress func(Event)) (File, error) {
 	at, err := ourProgram()
 	if err != nil {
@@ -118,12 +115,11 @@ func Own(ctx context.Context, s *Store, name, arch string, progress func(Event))
 	return f, s.record(own(arch), time.Since(begun), origin{}, f)
 }
 
-// installed is where a program of quorate's own is installed beside quorate, for
-// hosts: under its name in a release, where packages for another architecture
-// keep it, or under its plain name.
+// installed returns the path at which one of quorate's own binaries for hosts is installed, given quorate's directory. It tries the name
+// in a release archive, the location that packages use for other architectures, and the plain name.
 func installed(dir, name, arch string) string {
 	if self, err := ourProgram(); err == nil && name == AgentBinary && runsOnHosts(self, arch) == nil {
-		return self // by whatever name
+		return self // even if it was renamed
 	}
 	for _, at := range []string{filepath.Join(dir, name+"-linux-"+arch), filepath.Join(dir, "..", "lib", "quorate", name+"-linux-"+arch)} {
 		if _, err := os.Stat(at); err == nil {
@@ -136,8 +132,7 @@ func installed(dir, name, arch string) string {
 	return filepath.Join(dir, name+"-linux-"+arch)
 }
 
-// runsOnHosts says why a program would not run on a host: it must be for
-// Linux and its processor, and need no library of the host's.
+// runsOnHosts returns an error unless a binary is statically linked and built for linux/arch.
 func runsOnHosts(path, arch string) error {
 	f, err := elf.Open(path)
 	if err != nil {
@@ -157,8 +152,8 @@ func runsOnHosts(path, arch string) error {
 
 var ourModule = regexp.MustCompile(`(?m)^module quorate\.dev/quorate$`)
 
-// sourceTree is the folder of quorate's sources in which, or below which, it
-// runs, "" when there is none.
+// sourceTree returns the root of the quorate source tree that contains the directory program or the working directory, or "" if there is
+// none.
 func sourceTree(program string) string {
 	starts := []string{program}
 	if wd, err := os.Getwd(); err == nil {

@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Part is a set of those images of another that have these names: for hosts that run no others.
+// Part returns a set with only the named images of whole, for hosts that run no others.
 func (s *Store) Part(ctx context.Context, whole File, v Versions, arch, set string, names []string) (File, error) {
 	imgs, err := imagesOf(names)
 	if err != nil {
@@ -26,7 +26,7 @@ func (s *Store) Part(ctx context.Context, whole File, v Versions, arch, set stri
 	return s.part(ctx, whole, v, imageKey("part", set, arch, v, fmt.Append(nil, whole.SHA256, names)), set, imgs)
 }
 
-// Single is a set with one image of another set, which a runtime imports under the name ref.
+// Single returns a set with one image of whole, which a runtime imports under the name ref.
 func (s *Store) Single(ctx context.Context, whole File, v Versions, arch, name, ref string) (File, error) {
 	img, err := imageOf(name)
 	if err != nil {
@@ -119,7 +119,7 @@ func imageIn(f *os.File, ref string) (v1.Image, error) {
 	return nil, fmt.Errorf("%s has no image %s", f.Name(), ref)
 }
 
-// open gives an empty file for one that is not there.
+// open returns a reader for the named file. It is empty if there is no such file.
 func (t tarred) open(name string) *io.SectionReader {
 	if r := t.files[name]; r != nil {
 		return io.NewSectionReader(r, 0, r.Size())

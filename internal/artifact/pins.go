@@ -11,30 +11,26 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
 
-// Trust says where an Upstream downloads from, and what it must get there.
+// Trust configures where an Upstream downloads from, and which checksums it requires.
 type Trust struct {
-	// BaseURLs are mirrors, by the host they stand for.
+	// BaseURLs are mirrors, keyed by the host that they replace.
 	BaseURLs map[string]string
-	// Checksums are SHA-256 in hex: of a file by its address at the project
-	// without https://, of an image's manifest by its name. They go before all
-	// that is published.
+	// Checksums are SHA-256 digests in hex. A file's key is its upstream URL without https://, and an image manifest's key is the image's
+	// name. They take precedence over published checksums.
 	Checksums map[string]string
 }
 
-// pins are the checksums that come with this version of quorate, in the form of
-// Trust.Checksums. A release fills them from the projects' signed release
-// notes; this version has none, so what the file does not pin is believed as
-// the project itself publishes it.
+// pins are the checksums built into quorate, in the form of Trust.Checksums. They are meant to come from the projects' signed release
+// notes. There are none, so anything that the cluster file does not pin is verified against the checksum that its project publishes.
 var pins = map[string]string{}
 
-// pin is the checksum known before, "" when there is none.
+// pin returns the pinned checksum for an address, or "".
 func (u *Upstream) pin(address string) string {
 	return cmp.Or(u.pins[address], pins[address])
 }
 
-// expected is the SHA-256 that the file at address must have: pinned, or as the
-// project itself publishes it over HTTPS at sums. The mirror that serves the
-// file has no say.
+// expected returns the required SHA-256 of the file at address: the pinned one, or the one that the project publishes over HTTPS at the
+// path sums. It never trusts a mirror's checksum.
 func (u *Upstream) expected(ctx context.Context, address, sums string, tell telling) (string, error) {
 	if sum := u.pin(address); sum != "" {
 		return sum, nil
@@ -54,7 +50,7 @@ func (u *Upstream) expected(ctx context.Context, address, sums string, tell tell
 	return sum, nil
 }
 
-// manifest is the same for an image: the digest of its manifest or index.
+// manifest is like expected for an image. It returns the digest of its manifest or index.
 func (u *Upstream) manifest(ctx context.Context, ref string) (v1.Hash, error) {
 	host, rest, _ := strings.Cut(ref, "/")
 	sum := u.pin(ref)
@@ -70,14 +66,13 @@ func (u *Upstream) manifest(ctx context.Context, ref string) (v1.Hash, error) {
 	return v1.Hash{Algorithm: "sha256", Hex: sum}, nil
 }
 
-// secured refuses plain HTTP where it was not asked for: a redirect or a
-// registry's fallback would take it silently.
+// secured rejects plain HTTP unless it was configured. A redirect or a registry client's fallback would otherwise downgrade silently.
 type secured struct {
 	http.RoundTripper
 	plain map[string]bool // hosts of http:// mirrors
 }
 
-// RoundTrip passes the request on, or says why not.
+// RoundTrip forwards the request, unless it uses plain HTTP for a host that is not in plain.
 func (s secured) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Scheme != "https" && !s.plain[r.URL.Host] {
 		return nil, fmt.Errorf("%s://%s: refusing plain HTTP because https:// was requested", r.URL.Scheme, r.URL.Host)

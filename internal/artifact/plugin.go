@@ -15,12 +15,13 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// A network plugin is a manifest and the images that it names. Nothing of it is built: it comes from the store, from
-// a bundle, or from its project.
+// A network plugin consists of a manifest and the images that it names. It is never built: it comes from the store, a bundle or its
+// project.
 
 const pluginManifest, pluginSet, pluginTar = "network.yaml", "network", "images-network.tar"
 
-// PluginManifest gets the one at an address. A mirror's must be pinned, for projects publish no checksum of it.
+// PluginManifest returns the plugin manifest at an address. A mirror is used only if the manifest is pinned, because projects publish no
+// checksum for it.
 func (a *Auto) PluginManifest(ctx context.Context, v Versions, arch, address string) (File, error) {
 	u, pin := a.upstream, a.upstream.pin(address)
 	key := Key{Source: "upstream", Component: "network-plugin", Version: host.Sum([]byte(address))[:8], Arch: "all", Recipe: address}
@@ -77,7 +78,7 @@ func (u *Upstream) PluginChecksums(ctx context.Context, address string,
 	return sums, err
 }
 
-// PluginImages gets a tar of images, each from the registry that its name begins with or from that registry's mirror.
+// PluginImages returns a tar of images, each pulled from the registry in its name or from that registry's mirror.
 func (a *Auto) PluginImages(ctx context.Context, v Versions, arch string, refs []string, progress func(Event)) (File, error) {
 	var imgs []image
 	pins := ""
@@ -105,7 +106,7 @@ func (a *Auto) PluginImages(ctx context.Context, v Versions, arch string, refs [
 	})
 }
 
-// MissingOfPlugin are those images, unless the store has them.
+// MissingOfPlugin returns refs, or nil if the store has a plugin's set of exactly those images.
 func (s *Store) MissingOfPlugin(arch string, refs []string) []string {
 	if have, _ := s.images(pluginTar, arch, refs); have != nil {
 		return nil

@@ -13,10 +13,10 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Choice is a version of Kubernetes, and why it was taken.
+// Choice is a version of Kubernetes, and why it was chosen.
 type Choice struct {
 	Version, Why string
-	// Others are versions of components that differ from those that belong to it.
+	// Others overrides the default versions of components.
 	Others map[string]string
 	// Source is the value for artifacts.source that provides them; "": auto.
 	Source string
@@ -90,7 +90,7 @@ func (s *Store) NewestKubernetes() (string, error) {
 	return best, nil
 }
 
-// newest asks the project for the newest version of a minor.
+// newest queries upstream for the newest patch of a minor version.
 func (u *Upstream) newest(ctx context.Context, minor string) (string, error) {
 	text, err := u.small(ctx, u.bases["dl.k8s.io"]+"/release/stable-"+minor[1:]+".txt")
 	if err != nil {

@@ -16,31 +16,29 @@ var pauseSource string
 //go:embed testimage/main.go
 var testSource string
 
-// recipeFormat is part of every build key: raise it when the way recipes are
-// carried out changes what comes out.
+// recipeFormat is part of every build key. Increment it when the same recipe would yield different output.
 const recipeFormat = 1
 
-// recipe is how a component is built from Go modules. It is plain data, so
-// that its digest stands for the whole way of building.
+// recipe describes how to build a component from Go modules. It is plain data, so that its digest identifies the whole build procedure.
 type recipe struct {
 	component string
 	modules   []string // all required at the component's version
 	targets   []target
 	tags      string
-	stamps    []string // -X settings; see stamp for the words they may hold
+	stamps    []string // -X settings; see stamp for their placeholders
 	cgo       bool     // statically linked C, which needs gcc and libseccomp
-	source    string   // main.go of our own programs, which have no module
+	source    string   // main.go, for a binary whose main package quorate provides
 }
 
-// target is one program of a recipe.
+// target is one binary of a recipe.
 type target struct {
 	name string
 	pkg  string
 	tags string // besides those of the recipe
 }
 
-// recipes are the components that can be built. Tags and stamps are those of
-// each project's own release build, as far as a module can give them.
+// recipes are the components that can be built. Tags and stamps match each project's release build, as far as that is possible from a
+// module.
 var recipes = []recipe{
 	{
 		component: "kubernetes",
@@ -116,8 +114,7 @@ var recipes = []recipe{
 	{component: "testimage", targets: []target{{name: "quorate-test", pkg: "."}}, source: testSource},
 }
 
-// kubeStamps are the settings of Kubernetes' hack/lib/version.sh for one of
-// the two packages that tell a version.
+// kubeStamps returns the settings of Kubernetes' hack/lib/version.sh for one of the two packages that report a version.
 func kubeStamps(pkg string) []string {
 	return []string{
 		pkg + ".gitVersion=vVERSION", pkg + ".gitMajor=MAJOR", pkg + ".gitMinor=MINOR",
@@ -130,8 +127,8 @@ func under(prefix string, names ...string) []target {
 	return lists.Map(names, func(n string) target { return target{name: n, pkg: prefix + n} })
 }
 
-// labDNS ends the version of a CoreDNS for labs: it is built from the module with
-// the plugins that quorate's own Corefile uses, a third of all packages.
+// labDNS is the version suffix of a reduced CoreDNS for labs. It has only the plugins that quorate's Corefile uses, and so a third of the
+// packages.
 const labDNS = "-lab"
 
 const labDNSSource = `package main
@@ -154,7 +151,7 @@ import (
 func main() { coremain.Run() }
 `
 
-// recipeFor is how a component of these versions is built.
+// recipeFor returns the recipe for a component in these versions.
 func recipeFor(component string, v Versions) (recipe, error) {
 	r, err := recipeOf(component)
 	if err == nil && strings.HasSuffix(r.versionOf(v), labDNS) {
@@ -170,12 +167,12 @@ func recipeOf(component string) (recipe, error) {
 	return recipe{}, fmt.Errorf("no recipe to build %s", component)
 }
 
-// programs are those that its component consists of.
+// programs returns the names of the recipe's binaries.
 func (r recipe) programs() []string {
 	return lists.Map(r.targets, func(t target) string { return t.name })
 }
 
-// versionOf is a recipe's version without "v". What is ours alone is 1.
+// versionOf returns the recipe's version without "v". The test image is always version 1.
 func (r recipe) versionOf(v Versions) string {
 	if r.component == "testimage" {
 		return "1"
@@ -183,7 +180,7 @@ func (r recipe) versionOf(v Versions) string {
 	return strings.TrimPrefix(v.Get(r.component), "v")
 }
 
-// key is what decides the bytes that r gives.
+// key returns the index key for a build of r.
 func (r recipe) key(v Versions, arch, toolchain string) Key {
 	return Key{Source: "modules", Component: r.component, Version: r.versionOf(v), Arch: arch, Toolchain: toolchain,
 		Recipe: host.Sum(fmt.Appendf(nil, "%d %+v", recipeFormat, r))}
@@ -193,8 +190,8 @@ func (r recipe) pick(names []string) []target {
 	return lists.Where(r.targets, func(t target) bool { return slices.Contains(names, t.name) })
 }
 
-// stamp fills in the words VERSION, MAJOR, MINOR, SUM (the module's checksum,
-// which names its source better than a commit could) and TIME (of the release).
+// stamp returns -X flags with these placeholders filled in: VERSION, MAJOR, MINOR, TIME (of the release) and SUM (the module's checksum,
+// which identifies the source better than a commit would).
 func stamp(settings []string, version, sum, time string) []string {
 	major, rest, _ := strings.Cut(version, ".")
 	minor, _, _ := strings.Cut(rest, ".")

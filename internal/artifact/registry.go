@@ -40,8 +40,7 @@ func (u *Upstream) Images(ctx context.Context, v Versions, arch, set string, nam
 	})
 }
 
-// pull opens an image of a registry, or of the mirror that stands for it, by
-// the digest that is pinned or that the project's own registry tells.
+// pull opens an image in its registry or that registry's mirror, by the pinned digest or the one that the upstream registry reports.
 func (u *Upstream) pull(ctx context.Context, ref, arch string) (v1.Image, error) {
 	digest, err := u.manifest(ctx, ref)
 	if err != nil {

@@ -21,10 +21,9 @@ import (
 	"oras.land/oras-go/v2/registry/remote/retry"
 )
 
-// repository reads images of one name from a registry, without a login. All that is asked
-// for by a digest is checked against it.
+// repository reads from one repository of a registry, anonymously. Everything that is fetched by digest is verified against it.
 type repository struct {
-	ctx context.Context // images are read lazily, by calls that take none
+	ctx context.Context // images are read lazily, by methods that take no context
 	at  *remote.Repository
 }
 
@@ -35,13 +34,13 @@ func (u *Upstream) registry(ctx context.Context, url string) repository {
 		Client: &auth.Client{Client: &http.Client{Transport: retry.NewTransport(u.client.Transport)}, Cache: auth.NewCache()}}}
 }
 
-// manifest is that of a tag or a digest; it may be an index.
+// manifest fetches the manifest or index for a tag or digest.
 func (r repository) manifest(ref string) ([]byte, oci.Descriptor, error) {
 	d, text, err := oras.FetchBytes(r.ctx, r.at, ref, oras.DefaultFetchBytesOptions)
 	return text, d, err
 }
 
-// image is the one of a digest; of an index, the one for a processor.
+// image fetches an image by digest. For an index, it selects the image for arch.
 func (r repository) image(sum, arch string) (v1.Image, error) {
 	text, d, err := r.manifest(sum)
 	if err != nil {
@@ -56,7 +55,7 @@ func (r repository) image(sum, arch string) (v1.Image, error) {
 	}
 	for _, m := range img.says.Manifests {
 		if p := cmp.Or(m.Platform, &oci.Platform{OS: "linux", Architecture: "amd64"}); p.OS == "linux" && p.Architecture == arch {
-			if err := m.Digest.Validate(); err != nil { // else it would be taken for a tag
+			if err := m.Digest.Validate(); err != nil { // otherwise it would be treated as a tag
 				return nil, err
 			}
 			return r.image(m.Digest.String(), arch)
@@ -110,7 +109,7 @@ func (l pulledLayer) Compressed() (io.ReadCloser, error) {
 	return checkedBlob{content.NewVerifyReader(body, l.is), body}, nil
 }
 
-// checkedBlob ends with an error, and not with io.EOF, when it is not what its digest says.
+// checkedBlob returns an error instead of io.EOF if its content does not match its digest.
 type checkedBlob struct {
 	from *content.VerifyReader
 	io.Closer

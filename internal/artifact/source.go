@@ -12,33 +12,31 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// File is one artefact in the store.
+// File is one artifact in the store.
 type File struct {
 	Name string // kubelet, images-systemd.tar, …
 	host.Blob
 }
 
-// Event tells how far a fetch is.
+// Event reports the progress of a fetch.
 type Event struct {
 	Component string        // kubernetes, etcd, …
 	What      string        // wait | download | checksum | build | image | damaged | cached | conda | debian | done
 	Text      string        // what just happened: a module, a package, a file
 	N, M      int           // N of M units of What; M is 0 when the end is not known
-	Elapsed   time.Duration // since this component was begun
+	Elapsed   time.Duration // since work on this component began
 }
 
-// Source brings artefacts into the store. Both methods return at once what is
-// there already, do the missing rest, and may be killed at any moment or run
-// beside another process without harm.
+// Source adds artifacts to the store. Both methods reuse what is already there and fetch only the rest. They are safe to kill at any
+// time, and to run in several processes at once.
 type Source interface {
-	// Fetch returns the named programs for linux/arch, in the order of names.
+	// Fetch returns the named binaries for linux/arch, in the order of names.
 	Fetch(ctx context.Context, v Versions, arch string, names []string, progress func(Event)) ([]File, error)
-	// Images returns one OCI-layout tar, images-<set>.tar, with the named
-	// images (see ImageNames) for linux/arch.
+	// Images returns one OCI-layout tar, images-<set>.tar, with the named images (see SystemdImages and KubeadmImages) for linux/arch.
 	Images(ctx context.Context, v Versions, arch, set string, images []string, progress func(Event)) (File, error)
 }
 
-// SystemdNames lists the programs that hosts of the systemd flavour run.
+// SystemdNames lists the binaries that hosts of the systemd flavour need.
 func SystemdNames() []string {
 	return append([]string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy"}, ofAllFlavours...)
 }
@@ -50,9 +48,8 @@ var ofAllFlavours = []string{
 	"crictl",
 }
 
-// KubeadmNames lists the programs that hosts of the kubeadm flavour have: those
-// of the control plane and kube-proxy are in images there. With etcd's own a
-// recovery reads the log of a member that does not run.
+// KubeadmNames lists the binaries that hosts of the kubeadm flavour need; the control plane and kube-proxy run from images. etcd's
+// binaries are included so that a recovery can read the log of a stopped member.
 func KubeadmNames() []string { return append([]string{"kubeadm", "kubelet"}, ofAllFlavours...) }
 
 // byComponent groups names by the component they belong to, in the order the
@@ -73,8 +70,7 @@ func byComponent(names []string) (order []string, groups map[string][]string, er
 	return order, groups, nil
 }
 
-// Parts is in how many parts programs and sets of images are brought into the
-// store: an Event's Component names one.
+// Parts returns the number of separate fetches for these binaries and image sets. An Event's Component names one of them.
 func Parts(programs []string, sets ...string) int {
 	parts := map[string]bool{}
 	for _, p := range programs {
@@ -88,13 +84,13 @@ func Parts(programs []string, sets ...string) int {
 	return len(parts)
 }
 
-// componentOf names the component a program belongs to, "" when unknown.
+// componentOf returns the component that a binary belongs to, or "".
 func componentOf(program string) string {
 	r, _ := lists.Find(recipes, func(r recipe) bool { return slices.Contains(r.programs(), program) })
 	return r.component
 }
 
-// eachComponent gives the named programs in their order; get brings those of one component.
+// eachComponent calls get once for each component, and returns the named binaries in order.
 func eachComponent(names []string, get func(component string, names []string) (map[string]File, error)) ([]File, error) {
 	order, groups, err := byComponent(names)
 	if err != nil {
@@ -111,10 +107,10 @@ func eachComponent(names []string, get func(component string, names []string) (m
 	return lists.Map(names, func(n string) File { return all[n] }), nil
 }
 
-// telling makes an event of what happens to one component.
+// telling reports an Event for one component.
 type telling func(what, text string, n, m int)
 
-// teller stamps events of one component with the time since its begin.
+// teller returns a telling that stamps events with the component and the time since this call.
 func teller(component string, progress func(Event)) telling {
 	start := time.Now()
 	return func(what, text string, n, m int) {

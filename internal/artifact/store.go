@@ -13,18 +13,17 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// Store is a folder of files named by their content:
+// Store is a directory of content-addressed files:
 //
-//	store/sha256/<hex>/<name>  the files; this layout is what lab hosts mount
-//	index/<key>.json           which files a build or download gave
-//	lock/, tmp/, build/        work in progress
+//	store/sha256/<hex>/<name>   the files; lab hosts mount this tree
+//	index/<key>.json            the files that a build or download produced
+//	lock/, tmp/, build/         work in progress
 //
-// A file appears under store/ by one rename, complete and synced; an index
-// entry appears after its files. A killed process leaves only things in tmp/
-// and build/, which the next one of the same component clears.
+// A file appears under store/ atomically, complete and synced, and its index entry is written afterwards. A killed process leaves files
+// only in tmp/ and build/, which the next run for that component clears or reuses.
 //
-// A file counts as there only when its content has the digest that its name
-// says: verified.json remembers which were read. Others are kept in damaged/.
+// A file counts as present only if its content matches the digest in its path; verified.json caches those checks. Files that fail are
+// moved to damaged/.
 type Store struct {
 	root     string
 	verified *verified
@@ -38,8 +37,7 @@ func (s *Store) For(source string) *Store {
 	return &view
 }
 
-// OpenStore opens, and makes when needed, the store in root; "" means quorate's
-// folder in the user's cache directory.
+// OpenStore opens the store in root, creating it if necessary. An empty root means quorate's directory in the user's cache directory.
 func OpenStore(root string) (*Store, error) {
 	if root == "" {
 		cache, err := os.UserCacheDir()
@@ -61,15 +59,15 @@ func OpenStore(root string) (*Store, error) {
 	return s, nil
 }
 
-// Dir is the folder that hosts of the lab mount: it holds sha256/<hex>/<name>.
+// Dir returns the directory that holds sha256/<hex>/<name>, which lab hosts mount.
 func (s *Store) Dir() string { return filepath.Join(s.root, "store") }
 
-// path is where a file of this name and content lies.
+// path returns the location of a file with this name and digest.
 func (s *Store) path(name, sum string) string {
 	return filepath.Join(s.Dir(), "sha256", sum, name)
 }
 
-// modeOf is 0755 for programs and 0644 for everything with an ending.
+// modeOf returns 0644 for a tar and 0755 for everything else.
 func modeOf(name string) os.FileMode {
 	if strings.HasSuffix(name, ".tar") {
 		return 0o644
@@ -77,8 +75,7 @@ func modeOf(name string) os.FileMode {
 	return 0o755
 }
 
-// add moves the file at from, which must lie in one of the store's own work
-// folders, into the store under name.
+// add moves the file at from, which must be in one of the store's work directories, into the store under name.
 func (s *Store) add(name, from string) (File, error) {
 	sum, size, err := digest(from)
 	if err != nil {
@@ -94,7 +91,7 @@ func (s *Store) add(name, from string) (File, error) {
 	return f, nil
 }
 
-// present says cheaply whether f lies in the store: a regular file of its size.
+// present is a cheap check that f exists as a regular file of the right size.
 func (s *Store) present(f File) bool {
 	st, err := os.Stat(f.Path)
 	return err == nil && st.Mode().IsRegular() && st.Size() == f.Size
@@ -121,7 +118,7 @@ func digest(path string) (string, int64, error) {
 	return hex.EncodeToString(h.Sum(nil)), n, nil
 }
 
-// place brings a file's bytes to the disk before it gets its final name.
+// place syncs a file to disk, and then renames it to its final path.
 func place(from string, f File) error {
 	r, err := os.Open(from)
 	if err != nil {

@@ -14,21 +14,21 @@ import (
 	"strings"
 )
 
-// tool is a program of this machine's distribution that an image needs.
+// tool is a binary from this machine's distribution that an image needs.
 type tool struct {
 	name string
 	pkg  string // the Debian package that has it
 }
 
-// systemFile is a file of this machine, and where an image has it.
+// systemFile is a file on this machine, with its path in an image.
 type systemFile struct {
 	at, from string
 	sum      string
 	size     int64
 }
 
-// linked are tools, and the libraries and the loader that they and an image's own
-// programs are linked against, each once and by path.
+// linked returns the tools, plus the shared libraries and loader that they and the image's own binaries need, sorted by path and without
+// duplicates.
 func linked(ctx context.Context, tools []tool, programs []File, arch string) ([]systemFile, error) {
 	files := map[string]string{}
 	for _, t := range tools {
@@ -66,7 +66,7 @@ func linked(ctx context.Context, tools []tool, programs []File, arch string) ([]
 	return out, nil
 }
 
-// lookTool finds a program, also where only root's path leads.
+// lookTool finds a binary, including in directories that are only in root's PATH.
 func lookTool(name string) (string, error) {
 	for _, dir := range []string{"/usr/sbin", "/sbin"} {
 		if at, err := exec.LookPath(filepath.Join(dir, name)); err == nil {
@@ -76,8 +76,7 @@ func lookTool(name string) (string, error) {
 	return exec.LookPath(name)
 }
 
-// addLibraries adds what a program is linked against, the loader with it; a static
-// one needs neither.
+// addLibraries adds a binary's shared libraries and loader to files. A static binary has neither.
 func addLibraries(ctx context.Context, files map[string]string, program string) error {
 	loader, err := loaderOf(program)
 	if err != nil || loader == "" {
@@ -101,7 +100,7 @@ func addLibraries(ctx context.Context, files map[string]string, program string) 
 	return nil
 }
 
-// loaderOf is the program by which the kernel starts another, "" for a static one.
+// loaderOf returns a binary's ELF interpreter, or "" for a static binary.
 func loaderOf(program string) (string, error) {
 	f, err := elf.Open(program)
 	if err != nil {
@@ -117,7 +116,7 @@ func loaderOf(program string) (string, error) {
 	return "", nil
 }
 
-// nftVersion is that of this machine's nft; "" when it does not say.
+// nftVersion returns the version of this machine's nft, or "" if it is unknown.
 func nftVersion(ctx context.Context) string {
 	at, err := lookTool("nft")
 	if err != nil {
@@ -129,8 +128,7 @@ func nftVersion(ctx context.Context) string {
 	return version
 }
 
-// NFTOf is the version of nft in an image of kube-proxy that the store has, where it was
-// taken from the machine that made the image: "" for the project's own image.
+// NFTOf returns the version of nft in a stored kube-proxy image that was built locally. It returns "" for the upstream image.
 func (s *Store) NFTOf(image string) (string, error) {
 	all, err := s.List()
 	var newest Record
@@ -153,8 +151,7 @@ func (s *Store) OnlyNFTables(set File) (bool, error) {
 	return false, err
 }
 
-// libraries reads what ldd prints: lines "NAME => PATH (ADDRESS)", and the
-// loader as "PATH (ADDRESS)".
+// libraries parses the output of ldd: lines of "NAME => PATH (ADDRESS)", and "PATH (ADDRESS)" for the loader.
 func libraries(text string) ([]string, error) {
 	var out []string
 	for line := range strings.Lines(text) {
@@ -164,7 +161,7 @@ func libraries(text string) ([]string, error) {
 			out = append(out, w[0])
 		case len(w) == 4 && w[1] == "=>" && path.IsAbs(w[2]):
 			out = append(out, w[2])
-		case len(w) == 2 && strings.HasPrefix(w[0], "linux-"): // the kernel's own
+		case len(w) == 2 && strings.HasPrefix(w[0], "linux-"): // the vDSO
 		default:
 			return nil, fmt.Errorf("ldd printed %q", strings.TrimSpace(line))
 		}

@@ -11,12 +11,12 @@ import (
 	"oras.land/oras-go/v2/errdef"
 )
 
-// UnpinnedError is a file or image that must not be downloaded: its checksum is
-// not known before, and cannot be learned of the project itself.
+// UnpinnedError means that a file or image must not be downloaded: its checksum is not pinned, and either the mirror uses plain HTTP or
+// the project could not be queried for it.
 type UnpinnedError struct {
 	Address string // its key in artifacts.checksums
-	From    string // the mirror that it would have come from over plain HTTP, if so
-	Err     error  // else, why the project could not be asked
+	From    string // the URL on the plain HTTP mirror, if that is the reason
+	Err     error  // otherwise, why the project could not be queried
 }
 
 func (e UnpinnedError) Error() string {
@@ -32,8 +32,8 @@ func (e UnpinnedError) Error() string {
 
 func (e UnpinnedError) Unwrap() error { return e.Err }
 
-// Checksums asks the projects themselves for the SHA-256 of all that a cluster of
-// these versions downloads, by the keys of Trust.Checksums.
+// Checksums queries the upstream projects for the SHA-256 of everything that a cluster of these versions downloads, keyed as in
+// Trust.Checksums.
 func (u *Upstream) Checksums(ctx context.Context, v Versions, arch string, of Needed) (map[string]string, error) {
 	out := map[string]string{}
 	for _, program := range of.Binaries {
@@ -63,13 +63,13 @@ func (u *Upstream) Checksums(ctx context.Context, v Versions, arch string, of Ne
 	return out, nil
 }
 
-// published is the SHA-256 of the file at address that the project names over HTTPS.
+// published returns the SHA-256 that the project publishes over HTTPS for the file at address.
 func (u *Upstream) published(ctx context.Context, address, sums string) (string, error) {
 	host, rest, _ := strings.Cut(address, "/")
 	return u.checksum(ctx, u.origins[host]+sums, path.Base(rest))
 }
 
-// publishedImage is the same of an image's manifest or index.
+// publishedImage is like published for an image's manifest or index.
 func (u *Upstream) publishedImage(ctx context.Context, ref string) (string, error) {
 	host, rest, _ := strings.Cut(ref, "/")
 	rest, tag, _ := strings.Cut(rest, ":")

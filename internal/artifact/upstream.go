@@ -15,21 +15,19 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Upstream takes the projects' own release files and images, from them or from
-// mirrors. It believes a file only when it has the checksum that is pinned, or
-// that the project itself publishes over HTTPS.
+// Upstream is a Source that downloads the projects' official release files and images, directly or from mirrors. It accepts a file only
+// if it matches the pinned checksum, or the one that the project publishes over HTTPS.
 type Upstream struct {
 	store   *Store
 	bases   map[string]string // upstream host → base URL
-	origins map[string]string // the same without mirrors: whose word counts
+	origins map[string]string // the same without mirrors; only these are trusted for checksums
 	pins    map[string]string
 	client  *http.Client
 	local   *Modules // for the test image, which nobody publishes
 	pause   time.Duration
 }
 
-// upstreamBases are the hosts releases come from. A mirror replaces one by
-// the key of its host name.
+// upstreamBases are the base URLs of releases, by host name. A mirror replaces one of them.
 var upstreamBases = map[string]string{
 	"dl.k8s.io":       "https://dl.k8s.io",
 	"github.com":      "https://github.com",
@@ -39,8 +37,8 @@ var upstreamBases = map[string]string{
 	"quay.io":         "https://quay.io",
 }
 
-// NewUpstream makes a source that downloads into store as trust says
-// (spec.artifacts.baseURLs and checksums).
+// NewUpstream returns a source that downloads into store, with the mirrors and checksums in trust (spec.artifacts.baseURLs and
+// checksums).
 func NewUpstream(store *Store, trust Trust) (*Upstream, error) {
 	bases, plain, baseURLs := maps.Clone(upstreamBases), map[string]bool{}, trust.BaseURLs
 	for _, host := range slices.Sorted(maps.Keys(baseURLs)) {
@@ -62,19 +60,18 @@ func NewUpstream(store *Store, trust Trust) (*Upstream, error) {
 		local:  NewModules(store), pause: 2 * time.Second}, nil
 }
 
-// offer is where a project publishes a component's programs.
+// offer describes where a project publishes a component's binaries.
 type offer struct {
 	component string
 	host      string
-	// url and sums are paths below the host; {v} is the version, {arch} the
-	// processor, {name} the program.
+	// url and sums are paths on host, with the placeholders {v} for the version, {arch} for the architecture and {name} for the binary.
 	url, sums string
-	// archive says that url is a tar.gz which holds the programs.
+	// archive means that url is a tar.gz that contains the binaries.
 	archive bool
 }
 
-// releases are the components that are published as files. The static build
-// of containerd is taken: it runs on hosts with any C library.
+// releases are the components that are published as files. containerd's static build is used, because it runs on hosts with any C
+// library.
 var releases = []offer{
 	{"kubernetes", "dl.k8s.io", "/release/v{v}/bin/linux/{arch}/{name}", "/release/v{v}/bin/linux/{arch}/{name}.sha256", false},
 	{"etcd", "github.com", "/etcd-io/etcd/releases/download/v{v}/etcd-v{v}-linux-{arch}.tar.gz",
@@ -95,7 +92,7 @@ func releaseOf(component string) (offer, bool) {
 	return lists.Find(releases, func(r offer) bool { return r.component == component })
 }
 
-// Fetch downloads what of names is not in the store yet.
+// Fetch downloads the named binaries that are not in the store yet.
 func (u *Upstream) Fetch(ctx context.Context, v Versions, arch string, names []string, progress func(Event)) ([]File, error) {
 	return eachComponent(names, func(c string, names []string) (map[string]File, error) {
 		r, ok := releaseOf(c)
@@ -111,12 +108,12 @@ func (u *Upstream) Fetch(ctx context.Context, v Versions, arch string, names []s
 	})
 }
 
-// component brings the named programs of one release.
+// component downloads the named binaries of one release, unless the store has them.
 func (u *Upstream) component(ctx context.Context, r offer, version, arch string, names []string,
 	progress func(Event)) (map[string]File, error) {
 	tell := teller(r.component, progress)
 	key := Key{Source: "upstream", Component: r.component, Version: version, Arch: arch, Recipe: r.url}
-	// A pin decides also about what was downloaded before it was set.
+	// A pin also applies to files that were downloaded before it was set.
 	lookup := func() (map[string]File, []string, error) {
 		return u.store.lookupOf(key, names, tell, func(name string, got Record) bool {
 			file, _ := r.at(version, arch, name)
@@ -143,14 +140,14 @@ func (u *Upstream) component(ctx context.Context, r offer, version, arch string,
 	})
 }
 
-// at is where a program's file is published, host first, and the path of its checksums there.
+// at returns the host and path of the file that contains a binary, and the path of its checksum file on that host.
 func (r offer) at(version, arch, program string) (file, sums string) {
 	fill := strings.NewReplacer("{v}", version, "{arch}", arch, "{name}", program)
 	return r.host + fill.Replace(r.url), fill.Replace(r.sums)
 }
 
-// take downloads one file of a release and adds what it holds to the store: at
-// least the first of the missing programs. from is the file's digest.
+// take downloads one release file and adds its binaries to the store, including at least the first missing one. from is the download's
+// digest.
 func (u *Upstream) take(ctx context.Context, r offer, version, arch string, missing []string, dir string, tell telling) (made []File,
 	from string, err error) {
 	file, sums := r.at(version, arch, missing[0])

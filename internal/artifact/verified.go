@@ -11,17 +11,16 @@ import (
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// verified remembers of which files of the store the whole content was read and
-// found right, so that looking stays fast. A file whose inode, size or times
-// have changed since is read anew: its ctime cannot be set back.
+// verified caches which files in the store have passed a full checksum, to keep lookups fast. A file is hashed again if its inode, size
+// or timestamps have changed; its ctime cannot be set back.
 type verified struct {
 	mu      sync.Mutex
 	path    string
-	seen    map[string]identity // by path below the store
+	seen    map[string]identity // by path
 	changed bool
 }
 
-// identity is what changes when a file does.
+// identity is the metadata that changes whenever a file does.
 type identity struct {
 	Inode uint64 `json:"inode"`
 	Size  int64  `json:"size"`
@@ -33,18 +32,16 @@ func openVerified(root string) *verified {
 	v := &verified{path: filepath.Join(root, "verified.json"), seen: map[string]identity{}}
 	if data, err := os.ReadFile(v.path); err == nil {
 		if json.Unmarshal(data, &v.seen) != nil || v.seen == nil {
-			v.seen = map[string]identity{} // it only saves time
+			v.seen = map[string]identity{} // it is only a cache
 		}
 	}
 	return v
 }
 
-// fresh is how old a file must be before its identity is relied on: one that is
-// changed within a tick of the clock keeps its times.
+// fresh is the minimum age at which a file's identity is trusted: a change within the same clock tick leaves the timestamps as they were.
 const fresh = 2 * time.Second
 
-// holds says whether the file's content has the digest that its name says. It
-// is false for a file that is not there.
+// holds reports whether the file exists and matches its digest.
 func (v *verified) holds(f File) bool {
 	before, ok := identityOf(f.Path)
 	if !ok || before.Size != f.Size {
@@ -69,7 +66,7 @@ func (v *verified) holds(f File) bool {
 	return true
 }
 
-// save writes what was learned; that it fails costs time, no more.
+// save writes the cache. It ignores errors, which only cost time.
 func (v *verified) save() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -86,8 +83,7 @@ func (v *verified) save() {
 	}
 }
 
-// setAside keeps a file that is not what its name says, for whoever wants to
-// know how that came, and returns its new place.
+// setAside moves a corrupt file to damaged/ for later analysis, and returns its new path.
 func (s *Store) setAside(f File) (string, error) {
 	dir := filepath.Join(s.root, "damaged", time.Now().UTC().Format("20060102T150405.000Z"))
 	if err := os.MkdirAll(dir, 0o700); err != nil {

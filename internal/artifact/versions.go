@@ -11,8 +11,7 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 )
 
-// Versions is one set of components that belong together. Kubernetes carries
-// its "v" as everywhere in its world; all others are plain: "3.6.8".
+// Versions is a set of compatible component versions. Kubernetes has its customary "v" prefix; all others are plain, such as "3.6.8".
 type Versions struct {
 	Kubernetes    string
 	Etcd          string
@@ -23,11 +22,11 @@ type Versions struct {
 	Crictl        string
 	Pause         string
 	MetricsServer string
-	// Ahead is the version of the programs that emulate Kubernetes; "": none do. Sources do not read it.
+	// Ahead is the newer version of the binaries that emulate the version in Kubernetes, or "" without emulation. Sources ignore it.
 	Ahead string
 }
 
-// DefaultKubernetes is the version taken when the user names none.
+// DefaultKubernetes is the version that is used when the user specifies none.
 const DefaultKubernetes = release.Default
 
 var (
@@ -35,9 +34,8 @@ var (
 	versionForm    = regexp.MustCompile(`^\d+\.\d+(\.\d+)?(-[0-9A-Za-z.-]+)?$`)
 )
 
-// Resolve names the version of every component for one Kubernetes version.
-// Overrides replace single ones by the keys of Versions.Get; a leading "v" is
-// accepted there.
+// Resolve returns the component versions for a Kubernetes version. overrides replaces individual ones, keyed as for Versions.Get; their
+// leading "v" is optional.
 func Resolve(kubernetes string, overrides map[string]string) (Versions, error) {
 	if !strings.HasPrefix(kubernetes, "v") {
 		kubernetes = "v" + kubernetes
@@ -55,7 +53,7 @@ func Resolve(kubernetes string, overrides map[string]string) (Versions, error) {
 	for name, version := range set {
 		*v.field(name) = version
 	}
-	for _, k := range slices.Sorted(maps.Keys(overrides)) { // so that of two mistakes the same one is told each time
+	for _, k := range slices.Sorted(maps.Keys(overrides)) { // sorted, so that the same error is reported each time
 		field := v.field(k)
 		if field == nil || k == "kubernetes" {
 			return Versions{}, fmt.Errorf("artifacts.versions: unknown component %q; known components: %s", k, strings.Join(overridable(), ", "))
@@ -79,8 +77,7 @@ func (v Versions) Get(component string) string {
 	return ""
 }
 
-// Of returns the version of a program by its name: kubelet, etcdctl, …; "" for
-// one that is no artefact.
+// Of returns the version of the named binary, such as kubelet or etcdctl, or "" if it is not an artifact.
 func (v Versions) Of(program string) string {
 	if v.Ahead != "" && slices.Contains(release.Emulators, program) {
 		return release.Emulating(v.Ahead, v.Kubernetes)
@@ -88,13 +85,13 @@ func (v Versions) Of(program string) string {
 	return v.Get(componentOf(program))
 }
 
-// Next are the versions from which the programs that emulate are taken; v where none do.
+// Next returns the versions that the emulating binaries come from. Without emulation, it returns v.
 func (v Versions) Next() Versions {
 	v.Kubernetes, v.Ahead = cmp.Or(v.Ahead, v.Kubernetes), ""
 	return v
 }
 
-// field finds a component's place in v.
+// field returns a pointer to a component's version in v, or nil.
 func (v *Versions) field(component string) *string {
 	return map[string]*string{"kubernetes": &v.Kubernetes, "etcd": &v.Etcd, "containerd": &v.Containerd, "runc": &v.Runc, "cni": &v.CNI,
 		"coredns": &v.CoreDNS, "crictl": &v.Crictl, "pause": &v.Pause, "metrics-server": &v.MetricsServer}[component]
