@@ -12,7 +12,7 @@ import (
 // build is a release being built.
 type build struct {
 	source
-	dist    string // what is released
+	dist    string // the directory of release files
 	share   string // man pages and completions, as below /usr/share
 	modules []dependency
 }
@@ -20,7 +20,7 @@ type build struct {
 // program is one binary for one platform.
 type program struct{ name, os, arch string }
 
-// file is its name in a release.
+// file returns the binary's file name in a release.
 func (p program) file() string { return p.name + "-" + p.os + "-" + p.arch }
 
 // programs are all binaries in a release. quorate-lb runs only on Linux.

@@ -87,7 +87,7 @@ type entry struct {
 	text []byte
 }
 
-// imageFiles are the image's only layer, as a tar archive.
+// imageFiles returns the image's only layer, as a tar archive.
 func (b *build) imageFiles(arch string) ([]byte, error) {
 	entries := []entry{
 		{"tmp/", 0o1777, nil},
@@ -116,7 +116,7 @@ func (b *build) imageFiles(arch string) ([]byte, error) {
 			return nil, err
 		}
 	}
-	if err := w.Close(); err != nil { // writes the end
+	if err := w.Close(); err != nil { // writes the tar trailer
 		return nil, err
 	}
 	return out.Bytes(), nil

@@ -1,5 +1,4 @@
-// Command release builds everything that a release of quorate has, from a clean
-// git tree and with the same bytes each time. It publishes and signs nothing.
+// Command release builds all files of a quorate release reproducibly, from a clean git tree. It does not publish or sign them.
 //
 //	release -repo ../.. -out ../../dist
 package main

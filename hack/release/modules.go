@@ -23,9 +23,9 @@ const licensesFile = "third-party-licenses.txt"
 // dependency is a Go module, or the standard library, that is linked into the binaries.
 type dependency struct {
 	path, version string
-	license       string   // SPDX expression of all that its texts name, or NOASSERTION
-	texts         []string // files: licence and notice
-	users         []string // files of the release
+	license       string   // SPDX expression of all licences in its texts, or NOASSERTION
+	texts         []string // the paths of its licence and notice files
+	users         []string // the release files that contain it
 }
 
 // dependencies reads the dependencies from the binaries themselves, sorted by path.
@@ -123,7 +123,7 @@ func (d *dependency) readLicense(dir string) error {
 	return nil
 }
 
-// licenses writes the texts into one file.
+// licenses writes all licence texts into one file.
 func (b *build) licenses() error {
 	var out bytes.Buffer
 	out.WriteString("quorate and quorate-lb contain the Go modules below, under these licences.\n")

@@ -50,11 +50,11 @@ func open(dir string) (source, error) {
 	return s, err
 }
 
-// date is the commit's time, RFC 3339.
+// date returns the commit's time in RFC 3339 format.
 func (s source) date() string { return s.time.Format(time.RFC3339) }
 
-// describe is the highest version tag of the commit, or else a pseudo-version
-// after the nearest one before it (https://go.dev/ref/mod#pseudo-versions).
+// describe returns the highest version tag of the commit, or else a pseudo-version based on the highest earlier tag
+// (https://go.dev/ref/mod#pseudo-versions).
 func (s source) describe() (string, error) {
 	here, err := s.git("tag", "--points-at", "HEAD")
 	if err != nil {
@@ -70,7 +70,7 @@ func (s source) describe() (string, error) {
 	return module.PseudoVersion(semver.Major(highest(before)), highest(before), s.time, s.commit[:12]), nil
 }
 
-// highest is the highest semantic version in a list of tags, "" if there is none.
+// highest returns the highest semantic version in a list of tags, or "" if there is none.
 func highest(tags string) string {
 	best := ""
 	for tag := range strings.FieldsSeq(tags) {

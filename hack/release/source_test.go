@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// repository is an empty git repository, and a function that runs git in it.
+// repository creates a git repository with one empty commit. It returns its directory and a function that runs git there.
 func repository(t *testing.T) (string, func(args ...string)) {
 	t.Helper()
 	dir := t.TempDir()

@@ -133,7 +133,7 @@ func (a *Auto) bundled(ctx context.Context, v Versions, arch string, progress fu
 func (a *Auto) bundle(v Versions, arch string) string {
 	own := BundleName(v, arch)
 	for _, version := range []string{v.Kubernetes, "v*"} {
-		names, _ := fs.Glob(os.DirFS(a.beside), BundleName(Versions{Kubernetes: version}, "*"+arch+"*")) // sorted; a bundle may cover both architectures
+		names, _ := fs.Glob(os.DirFS(a.beside), BundleName(Versions{Kubernetes: version}, "*"+arch+"*")) // sorted; may be multi-arch
 		if n := len(names); n > 0 && (version == v.Kubernetes || names[n-1] > own) {
 			return filepath.Join(a.beside, names[n-1])
 		}

@@ -22,15 +22,14 @@ import (
 	"quorate.dev/quorate/internal/util/wait"
 )
 
-// bootLimit is how long a host may take from start to SSH.
+// bootLimit is how long a container may take to boot and accept SSH logins.
 const bootLimit = 60 * time.Second
 
-// ownFolders of a host lie on a real file system: containerd stacks overlays on
-// its own, and an overlay on an overlay fails; etcd wants honest fsyncs.
+// ownFolders are the directories under /var/lib that are bind-mounted from a real file system: containerd cannot stack its overlays on an
+// overlay, and etcd needs a working fsync.
 var ownFolders = []string{"containerd", "kubelet", "etcd", "quorate"}
 
-// create makes a host's file system: an overlay on the image, and in it what
-// makes this host itself. hostKey is its SSH identity.
+// create creates a host's file system: an overlay on the image, with the host's identity files. hostKey is its private SSH host key.
 func (l *Lab) create(ctx context.Context, h Host, hostKey, authorized string) error {
 	identity := []imageFile{
 		{"/etc/hostname", h.Name + "\n", 0o644},
@@ -76,7 +75,7 @@ func (l *Lab) create(ctx context.Context, h Host, hostKey, authorized string) er
 func networkFile(h Host, l *Lab) string {
 	match := "Name=host0"
 	if h.Machine {
-		match = "Driver=virtio_net" // its name is the kernel's and udev's choice
+		match = "Driver=virtio_net" // the kernel and udev choose its name
 	}
 	text := "[Match]\n" + match + "\n\n[Network]\nIPv6AcceptRA=no\n"
 	if h.Address.Is4() {
@@ -88,7 +87,7 @@ func networkFile(h Host, l *Lab) string {
 	return text + fmt.Sprintf("Address=%s/64\nGateway=%s\nIPv6DuplicateAddressDetection=0\n", cmp.Or(h.Second, h.Address), six(l.Gateway()))
 }
 
-// mount stacks the host's overlay, unless it is there already.
+// mount mounts the host's overlay, unless it is already mounted.
 func (l *Lab) mount(h Host) error {
 	dir := l.hostDir(h.Name)
 	root := filepath.Join(dir, "root")
@@ -103,16 +102,15 @@ func (l *Lab) mount(h Host) error {
 	return nil
 }
 
-// rebootLoop starts the container anew when its init asked for a reboot: then
-// systemd-nspawn ends with status 133. What the last life left in its control
-// groups would delay the kubelet, and its link the container.
+// rebootLoop restarts the container when its init requests a reboot, which makes systemd-nspawn exit with 133. It first removes the old
+// cgroups, which would delay the kubelet, and the old link, which would delay the container.
 const rebootLoop = `link=$1 group=$2; shift 2
 while "$@"; [ $? = 133 ]; do
 	find /sys/fs/cgroup/*/"$group" -mindepth 1 -depth -type d -exec rmdir {} + 2>/dev/null
 	ip link del "$link" 2>/dev/null
 done`
 
-// boot starts a host; it lives on when this program ends.
+// boot starts a host, which outlives this process.
 func (l *Lab) boot(ctx context.Context, h Host) error {
 	if err := l.sweep(ctx, h); err != nil {
 		return err
@@ -146,7 +144,7 @@ func (l *Lab) boot(ctx context.Context, h Host) error {
 		return fmt.Errorf("start it: %w", err)
 	}
 	p, err := findProcess(cmd.Process.Pid)
-	go cmd.Wait() // reaps it if we are still here when it ends
+	go cmd.Wait() // reaps it if it exits before this process does
 	if err != nil {
 		return fmt.Errorf("start it: it exited immediately: %s", l.consoleTail(h.Name))
 	}
@@ -161,11 +159,11 @@ func (l *Lab) nspawn(h Host) []string {
 		"--machine=" + machineName(l.Subnet, h.Name), "--hostname=" + h.Name,
 		"--network-bridge=" + bridgeName(l.Subnet),
 		"--resolv-conf=off", "--timezone=off", "--link-journal=no",
-		"--console=read-only", // a pty nobody reads fills, and power-off hangs
+		"--console=read-only", // an unread pty fills up, and then power-off hangs
 		"--kill-signal=SIGRTMIN+3",
 	}
 	for _, sub := range ownFolders {
-		if l.Seed != "" || sub != "quorate" { // without a store, apply makes its folder itself, as on hosts that are no containers
+		if l.Seed != "" || sub != "quorate" { // without a store, apply creates this directory, as on real hosts
 			args = append(args, "--bind="+filepath.Join(dir, sub)+":/var/lib/"+sub)
 		}
 	}
@@ -188,7 +186,7 @@ func nspawnEnv() []string {
 	}
 }
 
-// awaitSSH waits until the host takes our key and shows its own.
+// awaitSSH waits until an SSH login to the host succeeds.
 func (l *Lab) awaitSSH(ctx context.Context, h Host, config *ssh.ClientConfig) error {
 	limit := bootLimit
 	if h.Machine {
@@ -226,7 +224,7 @@ func trySSH(ctx context.Context, h Host, config *ssh.ClientConfig) error {
 	return c.Close()
 }
 
-// newKey makes an SSH key pair: the private key as a file, and its public half.
+// newKey generates an SSH key pair, with the private key in PEM.
 func newKey(comment string) (private string, public ssh.PublicKey, err error) {
 	_, key, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -245,7 +243,7 @@ func newKey(comment string) (private string, public ssh.PublicKey, err error) {
 
 func (l *Lab) processFile(host string) string { return filepath.Join(l.hostDir(host), "process.json") }
 
-// process is the host's container; not there when it is powered off.
+// process returns the process that runs the host, and false if the host is powered off.
 func (l *Lab) process(host string) (process, bool) {
 	var p process
 	if err := readJSON(l.processFile(host), &p); err != nil {

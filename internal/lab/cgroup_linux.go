@@ -14,11 +14,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Each host has a control group of its own in every hierarchy; it is the root
-// of what the host sees. Without that all hosts would share one /kubepods and
-// their kubelets would remove each other's pods.
+// Each host has its own cgroup in every hierarchy, which it sees as the root. Otherwise all hosts would share one /kubepods, and their
+// kubelets would remove each other's pods.
 
-// hierarchy is one mounted control group file system.
+// hierarchy is one mounted cgroup file system.
 type hierarchy struct {
 	path string
 	v2   bool
@@ -42,21 +41,19 @@ func hierarchies() ([]hierarchy, error) {
 	return all, nil
 }
 
-// unified says whether this machine has cgroup v2 and nothing else.
+// unified reports whether this machine has only cgroup v2.
 func unified(all []hierarchy) bool { return len(all) == 1 && all[0].v2 }
 
-// underSystemd says whether systemd runs this machine, and so its cgroup tree.
+// underSystemd reports whether systemd manages this machine, and therefore its cgroup tree.
 func underSystemd() bool {
 	_, err := os.Stat("/run/systemd/system")
 	return err == nil
 }
 
-// enterCgroups makes the host's control groups and returns the command prefix
-// that starts a program inside them.
+// enterCgroups creates the host's cgroups, and returns a command prefix that starts a process in them.
 //
-// On cgroup v2 under systemd that is a scope with its tree delegated, which
-// systemd-run makes; elsewhere a shell joins each group before it becomes the
-// program. The v2 ways could not be tried where this was written.
+// With cgroup v2 under systemd, systemd-run creates a delegated scope. Elsewhere, a shell joins each group and then execs the command.
+// The v2 paths are untested.
 func enterCgroups(name string) ([]string, error) {
 	all, err := hierarchies()
 	if err != nil {
@@ -78,7 +75,7 @@ func enterCgroups(name string) ([]string, error) {
 
 func makeCgroup(h hierarchy, dir string) error {
 	if h.v2 {
-		// Hand all controllers down; on a machine of several hierarchies v2 has none.
+		// Enable all controllers for child groups. In a hybrid setup, v2 has none.
 		if names, err := os.ReadFile(filepath.Join(h.path, "cgroup.controllers")); err == nil {
 			for _, c := range strings.Fields(string(names)) {
 				os.WriteFile(filepath.Join(h.path, "cgroup.subtree_control"), []byte("+"+c), 0)
@@ -89,7 +86,7 @@ func makeCgroup(h hierarchy, dir string) error {
 	if err := mkdirIfAbsent(dir); err != nil {
 		return err
 	}
-	// A cpuset group takes no process before it has cpus and memory nodes.
+	// A cpuset group accepts no processes until it has CPUs and memory nodes.
 	for _, file := range []string{"cpuset.cpus", "cpuset.mems"} {
 		value, err := os.ReadFile(filepath.Join(h.path, file))
 		if errors.Is(err, fs.ErrNotExist) {
@@ -115,8 +112,7 @@ func mkdirIfAbsent(dir string) error {
 	return nil
 }
 
-// cgroupDirs are the folders of control groups whose name satisfies want, at
-// the places where labs make them.
+// cgroupDirs returns the directories of the cgroups whose name satisfies want, under the parents that labs use.
 func cgroupDirs(want func(name string) bool) []string {
 	all, err := hierarchies()
 	if err != nil {
@@ -183,7 +179,7 @@ func processesIn(dirs []string) []int {
 	for _, dir := range dirs {
 		filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 			if err != nil || e.Name() != "cgroup.procs" {
-				return nil // groups come and go while we look
+				return nil // groups may disappear during the walk
 			}
 			text, _ := os.ReadFile(path)
 			for _, f := range strings.Fields(string(text)) {

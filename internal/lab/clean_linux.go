@@ -15,9 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Clean removes what killed commands and reboots left of labs, and killed tests
-// of networks, and says what. Labs that live, and labs another command is at work
-// on, stay.
+// Clean removes the leftovers of labs after a killed command or a reboot, and the network namespaces of killed tests. It returns what it
+// removed. It leaves live labs alone, and those that another command is using.
 func Clean(ctx context.Context) (removed []string, err error) {
 	if err := checkRoot(); err != nil {
 		return nil, err
@@ -60,8 +59,8 @@ func cleanLab(ctx context.Context, name string) (bool, error) {
 	return err == nil, err
 }
 
-// removeOrphans removes every trace that no lab.json speaks for. A lab writes
-// that file before it makes anything, under the lock that is held here.
+// removeOrphans removes every lab resource that no lab.json accounts for. That is safe because a lab writes that file before it creates
+// anything, under the lock that is held here.
 func removeOrphans(ctx context.Context) ([]string, error) {
 	if _, err := os.Stat(stateRoot); err != nil && !anyTrace(ctx) {
 		return nil, nil
@@ -160,7 +159,7 @@ func subnetIn(form *regexp.Regexp, name string) (int, bool) {
 	return n, err == nil
 }
 
-// orphanRoutes are the subnets whose safety route nobody owns.
+// orphanRoutes returns the subnets whose unreachable route belongs to no lab.
 func orphanRoutes(subnets map[int]bool) (orphans []int) {
 	text, err := os.ReadFile("/proc/net/route")
 	if err != nil {

@@ -5,18 +5,18 @@ import (
 	"strings"
 )
 
-// cloudUser is whom cloud-init gives the key and sudo on Debian.
+// cloudUser is the user to whom cloud-init gives the SSH key and sudo on Debian.
 const cloudUser = "debian"
 
-// cloudRecipe is a machine as clouds deliver it, with a firewall that lets only SSH in.
+// cloudRecipe describes a VM like a typical cloud image, with a firewall that admits only SSH.
 func cloudRecipe(release string) recipe {
 	r := machineRecipe(release)
 	r.Packages = append(r.Packages, "cloud-init", "netplan.io", "ufw", "unattended-upgrades")
-	if release != "debian:11" { // there it is a part of systemd
+	if release != "debian:11" { // there it is part of systemd
 		r.Packages = append(r.Packages, "systemd-resolved")
 	}
 	r.Files = append(r.Files,
-		// It reads its seed from the disk, and asks no metadata service.
+		// cloud-init reads its seed from disk, and queries no metadata service.
 		imageFile{"/etc/cloud/cloud.cfg.d/99-quorate-lab.cfg",
 			"datasource_list: [ NoCloud, None ]\nsystem_info: {network: {renderers: [netplan]}}\n", 0o644},
 		imageFile{"/etc/systemd/system/cloud-init-local.service.d/quorate-lab.conf", "[Unit]\nAfter=quorate-lab-identity.service\n", 0o644})
@@ -47,7 +47,7 @@ ethernets:
     nameservers: {addresses: [%[2]s]}
 `
 
-// cloudSeed is the identity of a host that cloud-init sets up.
+// cloudSeed returns the identity files of a host that cloud-init sets up.
 func (l *Lab) cloudSeed(h Host, hostKey, authorized string) []imageFile {
 	const seed = "/var/lib/cloud/seed/nocloud/"
 	return []imageFile{

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 )
 
-// containerSettings are what a cluster needs of which a host is a container.
+// containerSettings are the settings that a cluster needs if any node is a container.
 const containerSettings = `  # What a container cannot do: its cgroups may be version 1, which the kubelet
   # refuses unless told otherwise; it may not lower an OOM score below its own;
   # nf_conntrack_max belongs to the machine; and all hosts share the machine's
@@ -23,8 +23,8 @@ const containerSettings = `  # What a container cannot do: its cgroups may be ve
   kubeProxyConfiguration: {conntrack: {maxPerCore: 0}, oomScoreAdj: 0}
 `
 
-// clusterFile is the lab as a cluster file: complete, ready for
-// `quorate apply`, and commented for those who read it first here.
+// clusterFile returns a cluster file for the lab, ready for `quorate apply`. It has comments, since it may be the first one that a user
+// reads.
 func (l *Lab) clusterFile() []byte {
 	var b strings.Builder
 	topology := "stacked"

@@ -13,9 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Down removes a lab with all it added to the machine, without asking its hosts
-// first. A lab that is not there is no error. The cluster file goes too, unless
-// it was edited.
+// Down removes a lab and everything that it added to the machine, without shutting its hosts down first. It also removes the cluster
+// file, unless that was edited. A lab that does not exist is not an error.
 func Down(ctx context.Context, name string) error {
 	if err := cmp.Or(checkName(name), checkRoot()); err != nil {
 		return err
@@ -31,7 +30,7 @@ func Down(ctx context.Context, name string) error {
 	return remove(ctx, name)
 }
 
-// remove destroys the lab whose lock the caller holds.
+// remove destroys a lab. The caller holds its lock.
 func remove(ctx context.Context, name string) error {
 	l, err := readLab(name)
 	if err != nil {
@@ -40,9 +39,8 @@ func remove(ctx context.Context, name string) error {
 	return l.destroy(ctx)
 }
 
-// dead says whether a lab is what a killed command or a reboot left: not wholly
-// made, its bridge gone, or all its hosts gone without having been powered off.
-// The caller holds the lab's lock, so nobody is at work on it.
+// dead reports whether a lab is a leftover of a killed command or a reboot: it is incomplete, its bridge is gone, or all its hosts are
+// gone without having been powered off. The caller holds the lab's lock, so no other command is using it.
 func (l *Lab) dead() bool {
 	if l.Phase != phaseUp {
 		return true
@@ -56,14 +54,13 @@ func (l *Lab) dead() bool {
 			return false
 		}
 		if _, err := os.Stat(l.processFile(h.Name)); err == nil {
-			lost = true // it was meant to run
+			lost = true // it should be running
 		}
 	}
 	return lost
 }
 
-// destroy removes everything of a lab, lab.json last: a destroy that was cut
-// short is found and finished by the next.
+// destroy removes all of a lab. lab.json goes last, so that the next run can find and finish an interrupted removal.
 func (l *Lab) destroy(ctx context.Context) error {
 	l.Phase = phaseStopping
 	if err := l.save(); err != nil {
@@ -90,8 +87,8 @@ func (l *Lab) destroy(ctx context.Context) error {
 	return removeState(ctx, l.Name)
 }
 
-// destroyUnknown removes a state folder without a readable lab.json, and
-// before it what else there may be of the lab: it has no owner.
+// destroyUnknown removes a state directory that has no readable lab.json. It first removes the lab's other resources, which count as
+// orphans.
 func destroyUnknown(ctx context.Context, name string) error {
 	if _, err := removeOrphans(ctx); err != nil {
 		return err
@@ -99,14 +96,13 @@ func destroyUnknown(ctx context.Context, name string) error {
 	return removeState(ctx, name)
 }
 
-// removeState deletes the lab's folder and, after the last lab, restores the
-// machine's settings.
+// removeState deletes the lab's directory and, after the last lab, restores the machine's settings.
 func removeState(ctx context.Context, name string) error {
 	dir := filepath.Join(stateRoot, name)
 	if err := unmountBelow(dir); err != nil {
 		return err
 	}
-	// The big part first, without the lock: lab.json still says whose it is.
+	// Delete the bulk without the lock; lab.json still claims the directory.
 	if err := os.RemoveAll(filepath.Join(dir, "hosts")); err != nil {
 		return fmt.Errorf("remove the hosts of lab %s: %w", name, err)
 	}
@@ -121,8 +117,7 @@ func removeState(ctx context.Context, name string) error {
 	return releaseAfterLast(all)
 }
 
-// releaseAfterLast lets the lock of all labs go and, when there is no lab left,
-// restores the machine's settings and takes the lock's file away.
+// releaseAfterLast releases the global lock. If no lab is left, it first restores the machine's settings and removes the lock file.
 func releaseAfterLast(all *lock) error {
 	labs, broken, err := readLabs()
 	if err != nil || len(labs)+len(broken) > 0 {

@@ -15,10 +15,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Exec runs a command on a host as root. It enters a container from this
-// machine, and a machine over SSH from an address that is never cut off, so it also
-// works on hosts that are. The error of a command that ran and failed wraps
-// *exec.ExitError.
+// Exec runs a command on a host as root. It enters a container with nsenter, and a VM over SSH from an address that is never blocked, so
+// it also works on hosts that are cut off. If the command ran and failed, the error wraps *exec.ExitError.
 func (l *Lab) Exec(ctx context.Context, host string, argv []string, stdin io.Reader, stdout, stderr io.Writer) error {
 	h, err := l.hostAsRoot(host)
 	if err != nil {
@@ -48,7 +46,7 @@ func (l *Lab) Exec(ctx context.Context, host string, argv []string, stdin io.Rea
 	}
 	cmd := exec.CommandContext(ctx, enter[0], append(enter[1:], clean...)...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, stderr
-	cmd.WaitDelay = 5 * time.Second // what it leaves behind may hold its output open
+	cmd.WaitDelay = 5 * time.Second // background processes may hold its output open
 	if err := cmd.Run(); err != nil {
 		if ctx.Err() != nil {
 			err = ctx.Err()
@@ -58,7 +56,7 @@ func (l *Lab) Exec(ctx context.Context, host string, argv []string, stdin io.Rea
 	return nil
 }
 
-// SSH becomes an interactive ssh to a host: it returns only when that fails.
+// SSH replaces this process with an interactive ssh session to a host. It returns only on failure.
 func (l *Lab) SSH(host string, argv ...string) error {
 	h, err := l.hostAsRoot(host)
 	if err != nil {
@@ -72,7 +70,7 @@ func (l *Lab) SSH(host string, argv ...string) error {
 	return fmt.Errorf("%s: start ssh: %w", host, unix.Exec(path, args, os.Environ()))
 }
 
-// sshArgs are the words with which ssh finds and knows a host.
+// sshArgs returns the arguments with which ssh reaches and verifies a host.
 func (l *Lab) sshArgs(h Host, more ...string) []string {
 	return append(append([]string{
 		"-F", "none", "-i", l.ownFile("key"), "-o", "IdentitiesOnly=yes", "-o", "ConnectTimeout=10",
@@ -80,7 +78,7 @@ func (l *Lab) sshArgs(h Host, more ...string) []string {
 	}, more...), "root@"+h.Address.String())
 }
 
-// shellWords makes of words a line that a shell takes for the same ones.
+// shellWords quotes arguments for a shell.
 func shellWords(argv []string) string {
 	words := lists.Map(argv, func(w string) string { return "'" + strings.ReplaceAll(w, "'", `'\''`) + "'" })
 	return strings.Join(words, " ")

@@ -37,9 +37,8 @@ func (l *Lab) CutPorts(ctx context.Context, host, ports string) error {
 	})
 }
 
-// Hang stops the processes of a service with SIGSTOP until [Lab.Heal]: they
-// keep their connections and ports, and answer nothing. Without a service it
-// stops a machine as a whole, with its clock.
+// Hang stops the processes of a service with SIGSTOP until [Lab.Heal]: they keep their connections and ports, but do not respond. Without
+// a service, it pauses a whole VM, including its clock.
 func (l *Lab) Hang(ctx context.Context, host, service string) error {
 	if service == "" {
 		h, err := l.Host(host)
@@ -89,7 +88,7 @@ func (l *Lab) Heal(ctx context.Context, host string) error {
 	return l.inside(ctx, host, "resume frozen processes", script)
 }
 
-// withHost changes what is cut off of a host, by the name of its link.
+// withHost calls change with the name of a host's link, while it holds the lab's lock in shared mode.
 func (l *Lab) withHost(ctx context.Context, host string, change func(link string) error) error {
 	if _, err := l.hostAsRoot(host); err != nil {
 		return err
@@ -105,7 +104,7 @@ func (l *Lab) withHost(ctx context.Context, host string, change func(link string
 	return nil
 }
 
-// inside runs a script on a host; what it says goes into the error.
+// inside runs a script on a host, and includes its output in any error.
 func (l *Lab) inside(ctx context.Context, host, what, script string, args ...string) error {
 	var said bytes.Buffer
 	if err := l.Exec(ctx, host, append([]string{"sh", "-euc", script, "sh"}, args...), nil, &said, &said); err != nil {
@@ -114,13 +113,13 @@ func (l *Lab) inside(ctx context.Context, host, what, script string, args ...str
 	return nil
 }
 
-// cutOff is what of a host's packets is dropped.
+// cutOff describes which of a host's packets are dropped.
 type cutOff struct {
 	all   bool
 	ports []int
 }
 
-// cuts are the hosts that are cut off, by the names of their links.
+// cuts returns the hosts that are cut off, by link name.
 func (l *Lab) cuts(ctx context.Context) (map[string]cutOff, error) {
 	out, err := run(ctx, nil, "nft", "-j", "list", "table", "bridge", tableName(l.Name))
 	if err != nil {
@@ -175,7 +174,7 @@ func linkPort(pair []any) (link string, port int, ok bool) {
 	return link, int(number), isText && isNumber
 }
 
-// maxPorts bounds a list of ports, of which each is an element of a set.
+// maxPorts limits a list of ports, because each becomes an element of an nftables set.
 const maxPorts = 1000
 
 func parsePorts(text string) (ports []int, err error) {

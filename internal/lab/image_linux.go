@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/internal/util/apt"
 )
 
-// cacheDir is where images are kept.
+// cacheDir returns the directory of cached images.
 func cacheDir() (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -25,9 +25,8 @@ func cacheDir() (string, error) {
 	return filepath.Join(cache, "quorate", "lab"), nil
 }
 
-// image returns the folder with what all hosts of a kind begin with, made from
-// Debian packages at the first call: the file system of containers, or a
-// machine's kernel and disk.
+// image returns the directory of the recipe's base image: a container file system, or a VM's kernel and disk. It builds the image from
+// Debian packages on first use.
 func (r recipe) image(ctx context.Context, o Options) (string, error) {
 	dir, err := cacheDir()
 	if err != nil {
@@ -45,7 +44,7 @@ func (r recipe) image(ctx context.Context, o Options) (string, error) {
 	if _, err := os.Stat(image); err == nil { // another builder was faster
 		return image, nil
 	}
-	// We hold the lock: whatever is half built belongs to a killed run.
+	// The lock is held, so any partial build belongs to a killed run.
 	stale, _ := filepath.Glob(filepath.Join(dir, "build-*"))
 	for _, s := range stale {
 		if err := removeTree(s); err != nil {
@@ -121,8 +120,7 @@ func (r recipe) build(ctx context.Context, root string, o Options) error {
 	return nil
 }
 
-// installer is the program that makes a Debian system. Both take the same words;
-// mmdebstrap is several times as fast.
+// installer returns the command that bootstraps a Debian system. Both take the same arguments; mmdebstrap is several times faster.
 func installer() string {
 	if _, err := exec.LookPath("mmdebstrap"); err == nil {
 		return "mmdebstrap"
@@ -130,8 +128,7 @@ func installer() string {
 	return "debootstrap"
 }
 
-// install installs the packages. It runs in namespaces of its own: the
-// mounts it makes and any service a package starts end with it.
+// install installs the packages. It runs in its own namespaces, so that its mounts and any service that a package starts end with it.
 func (r recipe) install(ctx context.Context, root string, o Options) error {
 	mirror := apt.Mirror("/etc/apt", r.Suite)
 	cmd := exec.CommandContext(ctx, "unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc",
@@ -141,8 +138,8 @@ func (r recipe) install(ctx context.Context, root string, o Options) error {
 	if proxy := aptProxy(ctx); proxy != "" && os.Getenv("http_proxy") == "" {
 		cmd.Env = append(cmd.Env, "http_proxy="+proxy)
 	}
-	// It must not outlive us and go on below the next builder. The kernel takes
-	// the death of the thread that started it for ours, so keep the thread.
+	// The installer must not outlive this process and interfere with the next build. Pdeathsig fires when the parent thread exits, so
+	// lock the thread.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	cmd.SysProcAttr = &unix.SysProcAttr{Pdeathsig: unix.SIGKILL}
@@ -175,7 +172,7 @@ func (r recipe) install(ctx context.Context, root string, o Options) error {
 	return nil
 }
 
-// aptProxy is the proxy this machine's apt goes through, if any.
+// aptProxy returns the proxy that this machine's apt uses, if any.
 func aptProxy(ctx context.Context) string {
 	out, err := run(ctx, nil, "apt-config", "shell", "proxy", "Acquire::http::Proxy")
 	if err != nil {
@@ -184,7 +181,7 @@ func aptProxy(ctx context.Context) string {
 	return strings.Trim(strings.TrimPrefix(strings.TrimSpace(out), "proxy="), "'")
 }
 
-// writeBelow writes a file of a host's file system, with its folders.
+// writeBelow writes a file under root, creating its parent directories.
 func writeBelow(root, path, content string, mode os.FileMode) error {
 	full := filepath.Join(root, path)
 	if err := os.MkdirAll(filepath.Dir(full), 0o755); err != nil {
@@ -193,5 +190,5 @@ func writeBelow(root, path, content string, mode os.FileMode) error {
 	if err := os.WriteFile(full, []byte(content), mode); err != nil {
 		return err
 	}
-	return os.Chmod(full, mode) // the umask has no say
+	return os.Chmod(full, mode) // override the umask
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// six is the IPv6 address that goes with one of a lab: fd77:3::21 with 10.77.3.21.
+// six maps a lab's IPv4 address to its IPv6 address: 10.77.3.21 to fd77:3::21.
 func six(a netip.Addr) netip.Addr {
 	b := a.As4()
 	return netip.MustParseAddr(fmt.Sprintf("fd77:%d::%d", b[2], b[3]))
@@ -35,7 +35,7 @@ func (l *Lab) hasIPv6() bool {
 	return slices.ContainsFunc(l.Hosts, func(h Host) bool { return h.Address.Is6() || h.Second.Is6() })
 }
 
-// ranges are those of the lab's cluster file.
+// ranges returns the pod and Service CIDRs for the lab's cluster file.
 func (l *Lab) ranges() string {
 	switch {
 	case l.Hosts[0].Address.Is6():

@@ -12,18 +12,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// kvmTrial is what this computer's KVM was seen to do since it was booted.
+// kvmTrial caches whether KVM works on this machine, for one boot.
 type kvmTrial struct {
 	Boot  string `json:"boot"`
 	Works bool   `json:"works"`
 }
 
-// kvmLimit is how long a kernel may take to its first line. With KVM that is
-// less than a second, and who wrongly gives up gets a slow machine, not none.
+// kvmLimit is how long a kernel may take to print its first line. With KVM that takes less than a second, and a false negative only
+// results in a slow VM.
 const kvmLimit = 8 * time.Second
 
-// kvmWorks tries whether a guest runs with KVM, once in a session: /dev/kvm may be
-// there, open and make machines that never say a word.
+// kvmWorks tests whether a guest runs with KVM, once per boot of this machine. /dev/kvm can exist and be usable, yet create VMs that
+// never print anything.
 func kvmWorks(ctx context.Context, image string) (bool, error) {
 	if unix.Access("/dev/kvm", unix.R_OK|unix.W_OK) != nil {
 		return false, nil
@@ -49,13 +49,12 @@ func kvmWorks(ctx context.Context, image string) (bool, error) {
 	return works, writeJSON(file, kvmTrial{strings.TrimSpace(string(boot)), works})
 }
 
-// speaks says whether a kernel that a program boots names itself in time. It has
-// no disk, and panics soon after.
+// speaks reports whether the kernel that a command boots prints its banner in time. The kernel has no disk, and panics soon after.
 func speaks(ctx context.Context, limit time.Duration, program string, args ...string) bool {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.WaitDelay = time.Second
-	out, _ := cmd.Output() // a guest that hangs is killed, and one that panics may end in any way
+	out, _ := cmd.Output() // a guest that hangs is killed, and one that panics may exit with any status
 	return bytes.Contains(out, []byte("Linux version"))
 }

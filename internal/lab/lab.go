@@ -8,28 +8,28 @@ import (
 	"time"
 )
 
-// Options say what lab to make.
+// Options configure a new lab.
 type Options struct {
 	Name          string
 	ControlPlanes int
 	Workers       int
 	Etcd          int
 	LoadBalancers int
-	OS            []string          // what is on the hosts: "debian:13" on all, "cp1=debian:11" on one; the last that fits counts
-	Machines      int               // so many of them, the first, are QEMU machines and no containers
-	Cloud         bool              // the machines are set up as clouds deliver them
-	SELinux       bool              // the machines have SELinux, firewalld and NetworkManager
+	OS            []string          // "debian:13" for all hosts, or "cp1=debian:11" for one; the last match wins
+	Machines      int               // how many hosts, from the first, are QEMU VMs instead of containers
+	Cloud         bool              // the VMs are set up like cloud instances
+	SELinux       bool              // the VMs have SELinux, firewalld and NetworkManager
 	Packages      []string          // more Debian packages for all hosts
-	IP            string            // the hosts' families: "4" (also ""), "6" or "dual"
-	Kubernetes    string            // its version in the cluster file; default: quorate's
+	IP            string            // the hosts' IP families: "4" (or ""), "6" or "dual"
+	Kubernetes    string            // the version in the cluster file; default: quorate's
 	Versions      map[string]string // spec.artifacts.versions of the cluster file
 	Source        string            // spec.artifacts.source of the cluster file
 	Dir           string            // where NAME.yaml, NAME.key and NAME.known_hosts are written; default: the working directory
-	Seed          string            // artefact store, shown to containers read-only at SeedPath; empty: none
-	Progress      func(string)      // one line of progress; may be nil
+	Seed          string            // an artifact store to mount read-only at SeedPath in containers; optional
+	Progress      func(string)      // receives lines of progress; may be nil
 }
 
-// SeedPath is where the hosts see the folder Options.Seed.
+// SeedPath is where containers see the directory Options.Seed.
 const SeedPath = "/usr/share/quorate/store"
 
 // The roles of lab hosts. All but RoleLoadBalancer are roles of the cluster
@@ -46,7 +46,7 @@ type Lab struct {
 	Name    string    `json:"name"`
 	Subnet  int       `json:"subnet"` // N of 10.77.N.0/24
 	Hosts   []Host    `json:"hosts"`
-	Image   string    `json:"image,omitempty"` // that of all hosts, in a lab that an earlier quorate has made
+	Image   string    `json:"image,omitempty"` // the image of all hosts, in a lab from an earlier quorate
 	Seed    string    `json:"seed,omitempty"`
 	File    string    `json:"file"` // the cluster file
 	FileSum string    `json:"fileSum,omitempty"`
@@ -54,14 +54,13 @@ type Lab struct {
 	Known   string    `json:"knownHosts"`
 	Created time.Time `json:"created"`
 	Phase   string    `json:"phase"` // starting, up or stopping
-	// What the cluster file says of versions.
+	// The versions in the cluster file.
 	Kubernetes string            `json:"kubernetes,omitempty"`
 	Versions   map[string]string `json:"versions,omitempty"`
 	Source     string            `json:"source,omitempty"`
 }
 
-// The phases of a lab. A lab found starting or stopping while nobody holds its
-// lock is what a killed command left behind.
+// The phases of a lab. A lab that is starting or stopping while nobody holds its lock was left by a killed command.
 const (
 	phaseStarting = "starting"
 	phaseUp       = "up"
@@ -73,26 +72,25 @@ type Host struct {
 	Name    string     `json:"name"` // cp1; the hostname inside
 	Role    string     `json:"role"`
 	Address netip.Addr `json:"address"`
-	Second  netip.Addr `json:"second,omitzero"`   // IPv6, where it has both
+	Second  netip.Addr `json:"second,omitzero"`   // the IPv6 address, with dual stack
 	OS      string     `json:"os,omitempty"`      // debian:12
-	Image   string     `json:"image,omitempty"`   // the folder that it starts from
-	Machine bool       `json:"machine,omitempty"` // QEMU, with a kernel of its own; else a container
-	Cloud   bool       `json:"cloud,omitempty"`   // a machine that cloud-init sets up
-	SELinux bool       `json:"selinux,omitempty"` // a machine with SELinux, firewalld and NetworkManager
+	Image   string     `json:"image,omitempty"`   // the directory of its base image
+	Machine bool       `json:"machine,omitempty"` // a QEMU VM with its own kernel, rather than a container
+	Cloud   bool       `json:"cloud,omitempty"`   // a VM that cloud-init sets up
+	SELinux bool       `json:"selinux,omitempty"` // a VM with SELinux, firewalld and NetworkManager
 	// Packages are installed in addition to those of its kind.
 	Packages []string `json:"packages,omitempty"`
 }
 
-// Status is what can be seen of a host from outside.
+// Status is a host's state as seen from outside.
 type Status struct {
 	Host    Host
 	Running bool
 	Cut     bool  // all its packets are dropped
-	Ports   []int // from and to these, its TCP packets are
+	Ports   []int // TCP packets from and to these ports are dropped
 }
 
-// stateRoot holds one folder for each lab. It must be on a file system that
-// overlays can be stacked upon.
+// stateRoot holds one directory per lab. Its file system must be usable as the upper layer of an overlay.
 var stateRoot = "/var/lib/quorate-lab"
 
 // Host finds a host by name.
@@ -107,17 +105,16 @@ func (l *Lab) Host(name string) (Host, error) {
 	return Host{}, fmt.Errorf("lab %s has no host %q; it has %s", l.Name, name, strings.Join(names, ", "))
 }
 
-// Gateway is the machine's own address in the lab.
+// Gateway returns this machine's address in the lab's subnet.
 func (l *Lab) Gateway() netip.Addr { return addressIn(l.Subnet, 1) }
 
-// backDoor is another address of the machine's: a cut leaves it a way to the hosts
-// that [Lab.Exec] cannot enter from below.
+// backDoor returns a second address of this machine, which is exempt from cuts so that [Lab.Exec] can always reach a VM over SSH.
 func (l *Lab) backDoor() netip.Addr { return addressIn(l.Subnet, 254) }
 
 // Prefix is the lab's subnet.
 func (l *Lab) Prefix() netip.Prefix { return subnetPrefix(l.Subnet) }
 
-// ConsoleLog is the file with what a host printed on its console.
+// ConsoleLog returns the path of the file with a host's console output.
 func (l *Lab) ConsoleLog(host string) string { return filepath.Join(l.hostDir(host), "console.log") }
 
 func (l *Lab) dir() string                { return filepath.Join(stateRoot, l.Name) }

@@ -14,13 +14,13 @@ import (
 	"quorate.dev/quorate/internal/util/wait"
 )
 
-// lock is a file lock (flock): the kernel lets it go when its holder dies.
+// lock is a file lock (flock), which the kernel releases when its holder dies.
 type lock struct{ file *os.File }
 
 var errBusy = errors.New("another quorate lab command is using it")
 
-// lockFile waits for the lock. With unix.LOCK_SH the file must exist; with
-// unix.LOCK_EX it is made. LOCK_NB refuses to wait and fails with errBusy.
+// lockFile waits for a lock. With unix.LOCK_SH the file must exist; with unix.LOCK_EX it is created. With LOCK_NB, it returns errBusy
+// instead of waiting.
 func lockFile(ctx context.Context, path string, how int) (*lock, error) {
 	flags := os.O_RDWR
 	if how&unix.LOCK_EX != 0 {
@@ -32,7 +32,7 @@ func lockFile(ctx context.Context, path string, how int) (*lock, error) {
 	for {
 		f, err := os.OpenFile(path, flags, 0o600)
 		if errors.Is(err, fs.ErrNotExist) && flags&os.O_CREATE != 0 {
-			// Its folder went away with the last lab.
+			// Its directory was removed with the last lab.
 			if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 				return nil, err
 			}
@@ -47,7 +47,7 @@ func lockFile(ctx context.Context, path string, how int) (*lock, error) {
 		}
 		f.Close()
 		switch {
-		case err == nil: // it was removed while we waited: take the new one
+		case err == nil: // the file was removed meanwhile, so lock the new one
 			continue
 		case !errors.Is(err, unix.EWOULDBLOCK):
 			return nil, fmt.Errorf("lock %s: %w", path, err)
@@ -60,7 +60,7 @@ func lockFile(ctx context.Context, path string, how int) (*lock, error) {
 	}
 }
 
-// isFileAt says whether path still leads to the open file.
+// isFileAt reports whether path still refers to the open file.
 func isFileAt(f *os.File, path string) bool {
 	a, errA := f.Stat()
 	b, errB := os.Stat(path)
@@ -69,15 +69,14 @@ func isFileAt(f *os.File, path string) bool {
 
 func (l *lock) release() { l.file.Close() }
 
-// remove takes the lock's file away while it is held, then lets go. The folder
-// goes with its last file.
+// remove deletes the lock file and then releases the lock. It also removes the directory if that is empty.
 func (l *lock) remove() {
 	os.Remove(l.file.Name())
 	os.Remove(filepath.Dir(l.file.Name()))
 	l.file.Close()
 }
 
-// releaseLab lets a lab's lock go, and takes its file away when the lab is gone.
+// releaseLab releases a lab's lock, and deletes the lock file if the lab is gone.
 func (l *lock) releaseLab(name string) {
 	if _, err := os.Stat(filepath.Join(stateRoot, name)); errors.Is(err, fs.ErrNotExist) {
 		l.remove()
@@ -86,9 +85,8 @@ func (l *lock) releaseLab(name string) {
 	l.release()
 }
 
-// A lab's lock is held exclusively by up, down and clean, and shared by what
-// concerns one host. The lock of all labs is held, briefly, where labs meet:
-// subnets, the machine's settings, traces without an owner.
+// labLock takes a lab's lock: exclusively for up, down and clean, and shared for operations on one host. The global lock (allLabsLock) is
+// held briefly for what labs share: subnets, the machine's settings, and orphaned resources.
 
 func labLock(ctx context.Context, name string, how int) (*lock, error) {
 	return lockFile(ctx, filepath.Join(stateRoot, name+".lock"), how)

@@ -14,28 +14,26 @@ import (
 
 const emulator = "qemu-system-x86_64"
 
-// machineTools are what labs with machines need beside [tools].
+// machineTools are the commands that labs with VMs need in addition to [tools].
 var machineTools = map[string]string{emulator: "qemu-system-x86", "qemu-img": "qemu-utils", "mke2fs": "e2fsprogs"}
 
-// machineLimit is how long an emulated machine on a busy computer may take from
-// its start to SSH, or from the power button to its end.
+// machineLimit is how long an emulated VM on a busy machine may take to accept SSH logins, or to power off.
 const machineLimit = 5 * time.Minute
 
-// unused are units that cost an emulated machine seconds of its boot, and have
-// nothing to do in a lab.
+// unused are units that a lab does not need, and that add seconds to the boot of an emulated VM.
 var unused = []string{"e2scrub_reap.service", "e2scrub_all.timer", "fstrim.timer", "dpkg-db-backup.timer", "apt-daily.timer",
 	"apt-daily-upgrade.timer", "getty@tty1.service", "serial-getty@ttyS0.service", "systemd-pstore.service"}
 
-// quick are words for the kernel. Emulated, it distrusts the processors' counter and takes a
-// clock of which each reading is a system call and a visit to a device.
+// quick holds kernel parameters for speed. Under emulation, the kernel otherwise distrusts the TSC, and picks a clock for which every
+// read is a system call and a device access.
 const quick = "tsc=reliable mitigations=off init_on_alloc=0 preempt=none"
 
-// sturdy has a kernel bear timers that come late, and boot again when it has crashed.
+// sturdy holds kernel parameters that tolerate late timers, and reboot after a crash.
 const sturdy = "no_timer_check oops=panic panic=1"
 
-// calm is for systemd-tmpfiles in an emulated machine, where a change of process empties the
-// emulator's caches: with the usual thousands a second, kubeadm's control plane fails its probes.
-// Nothing here may have the kernel rewrite its code (sched/preempt, sched/features): that can hang the emulator.
+// calm is a systemd-tmpfiles configuration that reduces context switches in an emulated VM. Each one flushes the emulator's caches, and
+// at the usual thousands per second, kubeadm's control plane fails its probes. Nothing here may make the kernel patch its own code
+// (sched/preempt, sched/features): that can hang the emulator.
 const calm = `w- /proc/1/timerslack_ns - - - - 10000000
 w- /sys/kernel/debug/sched/wakeup_granularity_ns - - - - 30000000
 w- /sys/kernel/debug/sched/min_granularity_ns - - - - 20000000
@@ -43,8 +41,7 @@ w- /sys/kernel/debug/sched/latency_ns - - - - 60000000
 w- /sys/kernel/debug/sched/base_slice_ns - - - - 20000000
 `
 
-// toDisk turns a file system into the disk of machines, and keeps the kernel that
-// boots it beside it.
+// toDisk turns the file system at root into a VM disk in dir, and moves its kernel and initrd next to it.
 func (r recipe) toDisk(ctx context.Context, dir, root string) error {
 	for file, pattern := range map[string]string{"vmlinuz": "boot/vmlinuz-*", "initrd": "boot/initrd.img-*"} {
 		found, err := filepath.Glob(filepath.Join(root, pattern))
@@ -62,8 +59,7 @@ func (r recipe) toDisk(ctx context.Context, dir, root string) error {
 	return removeTree(root)
 }
 
-// createMachine makes a host's disk, which holds what differs from the image, and
-// the one from which it takes its identity at its first boot.
+// createMachine creates a VM's copy-on-write disk, and a second disk from which it takes its identity on first boot.
 func (l *Lab) createMachine(ctx context.Context, h Host, identity []imageFile) error {
 	dir := l.hostDir(h.Name)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -91,11 +87,10 @@ func (l *Lab) createMachine(ctx context.Context, h Host, identity []imageFile) e
 	return err
 }
 
-// qemu is the command that runs a machine, its cable plugged in. Reboots are its
-// own business.
+// qemu attaches a VM's tap device to the bridge, and returns the command that runs the VM. QEMU handles reboots itself.
 func (l *Lab) qemu(ctx context.Context, h Host) ([]string, error) {
-	// Emulated, the widest instructions are the slowest: without them SHA-256 takes half
-	// the time, and ChaCha20 an eighth. With erms memory is copied byte by byte, with la57 page tables are deeper.
+	// Under emulation, the widest instructions are the slowest: without them, SHA-256 takes half the time, and ChaCha20 an eighth. With
+	// erms, memory is copied byte by byte; with la57, page tables are deeper.
 	cpu := []string{"-accel", "tcg,thread=multi,tb-size=2000", "-cpu", "max,avx=off,avx2=off,f16c=off,fma=off,erms=off,la57=off",
 		"-smbios", "type=11,value=io.systemd.credential.binary:tmpfiles.extra=" + base64.StdEncoding.EncodeToString([]byte(calm))}
 	fast, err := kvmWorks(ctx, h.Image)
@@ -126,7 +121,7 @@ func (l *Lab) qemu(ctx context.Context, h Host) ([]string, error) {
 		"-kernel", filepath.Join(h.Image, "vmlinuz"), "-initrd", filepath.Join(h.Image, "initrd"),
 		"-append", "root=/dev/vda rw console=ttyS0 quiet 8250.nr_uarts=1 "+quick+" "+sturdy+security+
 			" systemd.mask="+strings.Join(unused, " systemd.mask="),
-		// What the guest has flushed is with this computer's kernel, which outlives it.
+		// cache=unsafe is enough: flushed data is in this machine's page cache, which outlives the guest.
 		"-drive", drive("disk", ",format=qcow2,discard=unmap,cache=unsafe"),
 		"-drive", drive("identity", ",format=raw,readonly=on"),
 		"-netdev", "tap,id=net,script=no,downscript=no,ifname="+link,

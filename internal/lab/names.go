@@ -15,8 +15,7 @@ const maxOfARole = 9
 
 var nameForm = regexp.MustCompile(`^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$`)
 
-// checkName refuses names that would not do as a file, a cluster and an
-// nftables table.
+// checkName rejects a name that is not valid for a file, a cluster and an nftables table.
 func checkName(name string) error {
 	if !nameForm.MatchString(name) {
 		return fmt.Errorf("lab name %q: use at most 30 lowercase letters, digits and dashes, starting with a letter", name)
@@ -24,8 +23,8 @@ func checkName(name string) error {
 	return nil
 }
 
-// planHosts gives every host its name, role and address: .11 and up for control
-// planes, .21 workers, .31 etcd, .41 load balancers.
+// planHosts assigns every host its name, role and address: from .11 for control plane nodes, .21 for workers, .31 for etcd and .41 for
+// load balancers.
 func planHosts(o Options, subnet int) ([]Host, error) {
 	var hosts []Host
 	for _, group := range []struct {
@@ -69,7 +68,7 @@ func planHosts(o Options, subnet int) ([]Host, error) {
 	return hosts, cmp.Or(chooseOS(hosts, o.OS), chooseFamilies(hosts, o))
 }
 
-// chooseOS gives each host its release.
+// chooseOS assigns each host its operating system release.
 func chooseOS(hosts []Host, asked []string) error {
 	for i := range hosts {
 		hosts[i].OS = DefaultOS
@@ -115,8 +114,7 @@ func chooseSubnet(labs map[int]bool, taken []netip.Prefix) (int, error) {
 	return 0, fmt.Errorf("choose subnet: all of 10.77.1.0/24 to 10.77.254.0/24 are in use; remove a lab with `quorate lab down NAME`")
 }
 
-// Names on the machine. Interface names hold 15 characters at most:
-// vb-q254-etcd9 has 13.
+// The names of a lab's resources. Interface names are limited to 15 characters; vb-q254-etcd9 has 13.
 
 func bridgeName(subnet int) string               { return fmt.Sprintf("qlab%d", subnet) }
 func machineName(subnet int, host string) string { return fmt.Sprintf("q%d-%s", subnet, host) }
@@ -124,7 +122,7 @@ func linkName(subnet int, host string) string    { return "vb-" + machineName(su
 func cgroupName(subnet int, host string) string  { return tablePrefix + machineName(subnet, host) }
 func tableName(lab string) string                { return tablePrefix + lab }
 
-// tablePrefix begins the names of a lab's nftables tables and control groups.
+// tablePrefix starts the names of a lab's nftables tables and cgroups.
 const tablePrefix = "quorate-lab-"
 
 var (

@@ -16,15 +16,14 @@ import (
 	"strings"
 )
 
-// unreachableMetric is worse than that of any real route: it decides only when
-// the bridge is down or gone, and then no packet for a host leaves the machine.
+// unreachableMetric is higher than that of any real route. The unreachable route therefore applies only when the bridge is down or gone,
+// and keeps packets for lab hosts from leaving the machine.
 const unreachableMetric = "4294967290"
 
-// plugNetwork makes the lab's bridge, its safety route and its packet filter.
+// plugNetwork creates the lab's bridge, its unreachable route and its packet filter.
 func (l *Lab) plugNetwork(ctx context.Context) error {
 	bridge := bridgeName(l.Subnet)
-	// A bridge without an address of its own takes on that of a port, and the
-	// hosts would have to learn it anew with each port that comes or goes.
+	// A bridge without a fixed MAC address adopts that of a port, and the hosts would have to relearn it whenever a port comes or goes.
 	mac := fmt.Sprintf("02:71:6c:61:62:%02x", l.Subnet)
 	commands := [][]string{
 		{"route", "add", "unreachable", l.Prefix().String(), "metric", unreachableMetric},
@@ -48,11 +47,9 @@ func (l *Lab) plugNetwork(ctx context.Context) error {
 	return nil
 }
 
-// packetFilter keeps the lab to itself: nothing is forwarded in or out even
-// when the machine forwards, of the machine only the lab's gateway answers, and
-// no name can be looked up through it. What is cut off is dropped on the
-// bridge, so that it looks like a dead wire and not like a link that went down;
-// only SSH from the back door still passes.
+// packetFilter returns the nftables rules that isolate the lab. Nothing is forwarded in or out, even if the machine forwards packets;
+// hosts reach the machine only at its lab addresses, and cannot use it for DNS. Cuts drop packets on the bridge, so that they look like
+// silent packet loss rather than a link that went down. Only SSH from the backDoor address still passes.
 func (l *Lab) packetFilter() string {
 	return fmt.Sprintf(`
 table inet %[1]s {
@@ -93,14 +90,14 @@ table bridge %[1]s {
 `, tableName(l.Name), bridgeName(l.Subnet), l.Gateway(), l.backDoor(), six(l.Gateway()))
 }
 
-// unplugNetwork removes all of it; what is not there is fine.
+// unplugNetwork undoes plugNetwork, and ignores whatever is already gone.
 func unplugNetwork(ctx context.Context, name string, subnet int) error {
 	err := errors.Join(deleteTables(ctx, tableName(name)), deleteLink(ctx, bridgeName(subnet)))
 	deleteRoutes(ctx, subnet)
 	return err
 }
 
-// deleteRoutes takes the safety routes away, that of IPv4 last: by it they are found.
+// deleteRoutes removes the unreachable routes. The IPv4 one goes last, because Clean finds them by it.
 func deleteRoutes(ctx context.Context, subnet int) (err error) {
 	for _, to := range []string{subnetPrefix6(subnet), subnetPrefix(subnet).String()} {
 		_, err = run(ctx, nil, "ip", "route", "del", "unreachable", to, "metric", unreachableMetric)
@@ -114,7 +111,7 @@ func deleteLink(ctx context.Context, link string) error {
 	}
 	_, err := run(ctx, nil, "ip", "link", "del", link)
 	if _, gone := net.InterfaceByName(link); gone != nil {
-		return nil // it went away by itself meanwhile
+		return nil // it disappeared in the meantime
 	}
 	return err
 }
@@ -156,9 +153,8 @@ func labTables(ctx context.Context) ([]nftTable, error) {
 	return tables, nil
 }
 
-// takenPrefixes are the networks this machine has addresses in or routes to.
-// Routes wider than /16 (a whole 10.0.0.0/8 through a VPN) do not count: a
-// lab's /24 takes its share out of them for as long as it lives.
+// takenPrefixes returns the networks in which this machine has addresses, or to which it has routes. Routes wider than /16, such as
+// 10.0.0.0/8 through a VPN, do not count: a lab's /24 overrides part of them while it exists.
 func takenPrefixes() ([]netip.Prefix, error) {
 	var taken []netip.Prefix
 	addrs, err := net.InterfaceAddrs()
@@ -183,7 +179,7 @@ func takenPrefixes() ([]netip.Prefix, error) {
 		dest, err1 := hex.DecodeString(cols[1])
 		mask, err2 := hex.DecodeString(cols[7])
 		if err1 != nil || err2 != nil || len(dest) != 4 || len(mask) != 4 {
-			continue // the heading
+			continue // the header line
 		}
 		// Both are printed as little-endian numbers.
 		slices.Reverse(dest)

@@ -12,17 +12,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// namedNetworks is where ip(8) keeps the network namespaces that have names.
+// namedNetworks is where ip(8) keeps named network namespaces.
 const namedNetworks = "/run/netns"
 
-// VIPNetwork begins the names of the namespaces that are the n-th network of
-// package viptest in the process pid.
+// VIPNetwork returns the name prefix for the namespaces of the n-th network that package viptest creates in the process pid.
 func VIPNetwork(pid int, n int64) string { return fmt.Sprintf("qvip%d-%d-", pid, n) }
 
 var vipNetworkForm = regexp.MustCompile(`^qvip(\d+)-\d+-(br|\d+)$`)
 
-// removeDeadNetworks removes the networks of tests and benchmarks of virtual
-// addresses that were killed, and ends the routers that still run in them.
+// removeDeadNetworks removes the network namespaces of killed virtual IP tests and benchmarks, and kills the VRRP routers that still run
+// in them.
 func removeDeadNetworks(ctx context.Context) (removed []string, err error) {
 	entries, err := os.ReadDir(namedNetworks)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -45,14 +44,14 @@ func removeDeadNetworks(ctx context.Context) (removed []string, err error) {
 		}
 		if err == nil {
 			removed = append(removed, "network namespace "+e.Name())
-		} else if _, away := os.Lstat(namedNetworks + "/" + e.Name()); away == nil { // else another clean was faster
+		} else if _, away := os.Lstat(namedNetworks + "/" + e.Name()); away == nil { // otherwise a concurrent Clean removed it
 			errs = append(errs, err)
 		}
 	}
 	return removed, errors.Join(errs...)
 }
 
-// gone says that surely no process has a pid.
+// gone reports whether it is certain that no process has this PID.
 func gone(pid string) bool {
 	n, err := strconv.Atoi(pid)
 	return err == nil && n > 0 && errors.Is(unix.Kill(n, 0), unix.ESRCH)

@@ -18,7 +18,7 @@ import (
 	"quorate.dev/quorate/internal/util/wait"
 )
 
-// Open finds a lab that is up.
+// Open returns the named lab, which must be up.
 func Open(name string) (*Lab, error) {
 	if err := cmp.Or(checkName(name), checkRoot()); err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func Open(name string) (*Lab, error) {
 	return l, nil
 }
 
-// List reads all labs, whatever their phase, in order of their names.
+// List returns all labs in any phase, sorted by name.
 func List() ([]*Lab, error) {
 	if err := checkRoot(); err != nil {
 		return nil, err
@@ -45,13 +45,13 @@ func List() ([]*Lab, error) {
 	return labs, err
 }
 
-// Running says whether a host's container runs.
+// Running reports whether a host is powered on.
 func (l *Lab) Running(host string) bool {
 	_, alive := l.process(host)
 	return alive
 }
 
-// Status sees all hosts of the lab from outside.
+// Status returns the status of all hosts, without logging in to them.
 func (l *Lab) Status(ctx context.Context) ([]Status, error) {
 	cut, err := l.cuts(ctx)
 	if err != nil {
@@ -65,11 +65,10 @@ func (l *Lab) Status(ctx context.Context) ([]Status, error) {
 	return all, nil
 }
 
-// powerOffLimit is how long an orderly power-off may take before it is ended.
+// powerOffLimit is how long a container's clean shutdown may take before it is killed.
 const powerOffLimit = 45 * time.Second
 
-// PowerOff stops a host: in an orderly way, or (hard) like pulling the plug. One
-// that is off already is no error.
+// PowerOff shuts a host down cleanly or, if hard is set, as if its power were cut. It is not an error if the host is already off.
 func (l *Lab) PowerOff(ctx context.Context, host string, hard bool) error {
 	h, held, err := l.holdHost(ctx, host)
 	if err != nil {
@@ -84,7 +83,7 @@ func (l *Lab) PowerOff(ctx context.Context, host string, hard bool) error {
 				return err
 			}
 		} else if nspawn, _, err := p.container(); err == nil {
-			unix.Kill(nspawn, unix.SIGTERM) // it hands SIGRTMIN+3 to the host's init
+			unix.Kill(nspawn, unix.SIGTERM) // it forwards SIGRTMIN+3 to the host's init
 		}
 		for end := time.Now().Add(limit); p.alive() && time.Now().Before(end); {
 			if !wait.Sleep(ctx, 20*time.Millisecond) {
@@ -99,8 +98,7 @@ func (l *Lab) PowerOff(ctx context.Context, host string, hard bool) error {
 	return nil
 }
 
-// PowerOn boots a host and waits until root can log in, or, when it is cut off,
-// until its container runs. One that runs already is no error.
+// PowerOn boots a host and waits until root can log in, unless SSH to it is cut off. It is not an error if the host is already running.
 func (l *Lab) PowerOn(ctx context.Context, host string) error {
 	h, held, err := l.holdHost(ctx, host)
 	if err != nil {
@@ -127,7 +125,7 @@ func (l *Lab) PowerOn(ctx context.Context, host string) error {
 	return l.awaitSSH(ctx, h, config)
 }
 
-// signer is the key of root on all hosts.
+// signer returns root's SSH key for all hosts.
 func (l *Lab) signer() (ssh.Signer, error) {
 	key, err := os.ReadFile(l.ownFile("key"))
 	if err != nil {
@@ -155,7 +153,7 @@ func rootLogin(signer ssh.Signer, known ssh.HostKeyCallback) *ssh.ClientConfig {
 	}
 }
 
-// holdHost finds a host and takes its lock, and a share of the lab's.
+// holdHost looks up a host, and takes its lock and the lab's shared lock.
 func (l *Lab) holdHost(ctx context.Context, host string) (Host, *hold, error) {
 	h, err := l.hostAsRoot(host)
 	if err != nil {
@@ -177,7 +175,7 @@ func (l *Lab) holdHost(ctx context.Context, host string) (Host, *hold, error) {
 	return h, &hold{lab, own}, nil
 }
 
-// hold is a share of a lab's lock and the lock of one of its hosts.
+// hold is a lab's shared lock together with the lock of one of its hosts.
 type hold struct{ lab, host *lock }
 
 func (h *hold) release() {
@@ -185,23 +183,22 @@ func (h *hold) release() {
 	h.lab.release()
 }
 
-// kill ends a host's container as a power cut would. With its init die all its
-// processes; a container just being started is sweep's.
+// kill stops a host as a power cut would. Killing a container's init kills all its processes; a container that is still starting is left
+// to sweep.
 func (l *Lab) kill(host string) {
 	p, alive := l.process(host)
 	if !alive {
 		return
 	}
 	nspawn, init, err := p.container()
-	p.signal(unix.SIGKILL) // first, or it takes it for a reboot
+	p.signal(unix.SIGKILL) // first, or rebootLoop could restart the container
 	if err == nil {
 		unix.Kill(init, unix.SIGKILL)
 		unix.Kill(nspawn, unix.SIGKILL)
 	}
 }
 
-// sweep removes what a host's last life left: processes, control groups, its
-// link (nspawn refuses to boot when it is still there), mounts.
+// sweep removes what a host's last run left behind: processes, cgroups, mounts, and its link, with which nspawn would refuse to boot.
 func (l *Lab) sweep(ctx context.Context, h Host) error {
 	groups := hostCgroups(cgroupName(l.Subnet, h.Name))
 	thaw(groups)
@@ -223,7 +220,7 @@ func (l *Lab) sweep(ctx context.Context, h Host) error {
 	return unmountBelow(l.hostDir(h.Name))
 }
 
-// sweepNspawn removes what systemd-nspawn keeps of a machine for itself.
+// sweepNspawn removes systemd-nspawn's runtime state for a container.
 func sweepNspawn(machine string) error {
 	for _, kind := range []string{"propagate", "unix-export"} {
 		dir := filepath.Join("/run/systemd/nspawn", kind, machine)

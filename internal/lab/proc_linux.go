@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// process is a process that a reused pid cannot be mistaken for.
+// process identifies a process, even if its PID is reused.
 type process struct {
 	PID   int    `json:"pid"`
 	Start uint64 `json:"start"` // in clock ticks since the machine's boot
@@ -24,7 +24,7 @@ func findProcess(pid int) (process, error) {
 	return process{pid, start}, err
 }
 
-// alive says whether it still runs; what waits to be reaped does not.
+// alive reports whether the process is still running. A zombie is not.
 func (p process) alive() bool {
 	if p.PID == 0 {
 		return false
@@ -44,7 +44,7 @@ func statOf(pid int) (state byte, start uint64, err error) {
 	if err != nil {
 		return 0, 0, err
 	}
-	// pid (name) state ppid …: the name may hold anything, so count from its end.
+	// The format is "pid (name) state ppid …". The name may contain anything, so count fields from its end.
 	f := bytes.Fields(text[bytes.LastIndexByte(text, ')')+1:])
 	if len(f) < 20 {
 		return 0, 0, fmt.Errorf("read /proc/%d/stat: %d fields", pid, len(f))
@@ -53,8 +53,7 @@ func statOf(pid int) (state byte, start uint64, err error) {
 	return f[0][0], start, err
 }
 
-// container finds systemd-nspawn, and the init it runs, below the process that
-// starts it anew at reboots.
+// container returns the PIDs of systemd-nspawn and its init, given the process that runs rebootLoop.
 func (p process) container() (nspawn, init int, err error) {
 	for _, nspawn := range children(p.PID) {
 		for _, init := range children(nspawn) {
@@ -80,7 +79,7 @@ func children(pid int) []int {
 	return all
 }
 
-// isInit says whether a process is number 1 of a pid namespace of its own.
+// isInit reports whether a process is PID 1 of a nested PID namespace.
 func isInit(pid int) bool {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
@@ -95,7 +94,7 @@ func isInit(pid int) bool {
 	return false
 }
 
-// waitUntil polls until ok, and says whether it came to that in time.
+// waitUntil polls ok until it returns true, and reports whether that happened within limit.
 func waitUntil(limit time.Duration, ok func() bool) bool {
 	for end := time.Now().Add(limit); ; time.Sleep(20 * time.Millisecond) {
 		if ok() {
@@ -107,7 +106,7 @@ func waitUntil(limit time.Duration, ok func() bool) bool {
 	}
 }
 
-// mountsBelow are the mount points at and below a folder, innermost first.
+// mountsBelow returns the mount points at and under a directory, innermost first.
 func mountsBelow(dir string) ([]string, error) {
 	text, err := os.ReadFile("/proc/self/mountinfo")
 	if err != nil {
@@ -132,8 +131,8 @@ func unescapeMount(s string) string {
 	return strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace(s)
 }
 
-// unmountBelow unmounts all of them. What is still busy after a moment (dying
-// processes) is detached, so that it goes with its last user.
+// unmountBelow unmounts everything at and under a directory. A mount that dying processes still keep busy after a second is detached
+// lazily.
 func unmountBelow(dir string) error {
 	points, err := mountsBelow(dir)
 	if err != nil {
@@ -153,7 +152,7 @@ func unmountBelow(dir string) error {
 	return err
 }
 
-// removeTree deletes a folder, never through a mount.
+// removeTree deletes a directory, without ever descending into a mount.
 func removeTree(dir string) error {
 	if err := unmountBelow(dir); err != nil {
 		return err

@@ -9,11 +9,10 @@ import (
 	"time"
 )
 
-// monitor is the socket on which a machine takes orders (QMP).
+// monitor returns the path of a VM's QMP socket.
 func (l *Lab) monitor(host string) string { return filepath.Join(l.hostDir(host), "monitor") }
 
-// order tells a machine one thing, from outside: system_powerdown is its power
-// button, stop and cont freeze and thaw its processors.
+// order sends a QMP command to a VM: system_powerdown presses its power button, and stop and cont pause and resume its CPUs.
 func (l *Lab) order(host, command string) error {
 	conn, err := net.DialTimeout("unix", l.monitor(host), 5*time.Second)
 	if err != nil {

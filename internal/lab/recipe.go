@@ -9,19 +9,18 @@ import (
 	"slices"
 )
 
-// recipe is everything that decides what is in the image. Its digest names the
-// image, so a changed recipe makes a new one.
+// recipe holds everything that determines an image's contents. Its digest names the image, so a changed recipe builds a new one.
 type recipe struct {
 	Suite    string
 	Arch     string
 	Packages []string
 	Files    []imageFile
-	Remove   []string // the machine's own traces, and keys every host has its own of
+	Remove   []string // traces of the build machine, and keys that must be unique to each host
 	Enable   []string
-	Disable  []string // installed for others to start, not listening by themselves
+	Disable  []string // installed, but not started by default
 	Mask     []string
-	Run      []string `json:",omitempty"` // lines of shell that are run in it, last
-	Disk     string   `json:",omitempty"` // its size, of a machine; a container has none
+	Run      []string `json:",omitempty"` // shell commands that run in the image as the last step
+	Disk     string   `json:",omitempty"` // a VM's disk size; empty for a container
 }
 
 type imageFile struct {
@@ -35,18 +34,17 @@ var fixupsScript string
 //go:embed image/quorate-lab-fixups.service
 var fixupsUnit string
 
-// generators of systemd find nothing to do on a lab host, and all of them run at
-// each reload of its units.
+// generators are systemd generators that have nothing to do on a lab host, yet would run at every daemon-reload.
 var generators = []string{"cryptsetup", "debug", "fstab", "getty", "gpt-auto", "hibernate-resume", "integritysetup", "rc-local", "run",
 	"system-update", "sysv", "veritysetup"}
 
-// DefaultOS is what hosts get when nobody asks for another.
+// DefaultOS is the operating system of hosts for which none is specified.
 const DefaultOS = "debian:12"
 
-// suites are the releases that hosts can have, by the names that Debian's mirrors use.
+// suites maps the supported releases to their names on Debian's mirrors.
 var suites = map[string]string{"debian:11": "bullseye", DefaultOS: "bookworm", "debian:13": "trixie"}
 
-// imageRecipe is that of a release's image.
+// imageRecipe returns the recipe of a release's container image.
 func imageRecipe(release string) recipe {
 	r := recipe{
 		Suite: suites[release],
@@ -60,7 +58,7 @@ func imageRecipe(release string) recipe {
 		Files: []imageFile{
 			{"/usr/local/sbin/quorate-lab-fixups", fixupsScript, 0o755},
 			{"/etc/systemd/system/quorate-lab-fixups.service", fixupsUnit, 0o644},
-			// Else a power-off waits 90 s for containers that ignore SIGTERM.
+			// Otherwise a shutdown waits 90 s for containers that ignore SIGTERM.
 			{"/etc/systemd/system.conf.d/quorate-lab.conf", "[Manager]\nDefaultTimeoutStopSec=10s\n", 0o644},
 			{"/etc/systemd/journald.conf.d/quorate-lab.conf", "[Journal]\nSystemMaxUse=64M\n", 0o644},
 			{"/etc/ssh/sshd_config.d/quorate-lab.conf", "PermitRootLogin prohibit-password\nMaxStartups 200\nMaxSessions 200\n", 0o644},
@@ -90,9 +88,8 @@ func imageRecipe(release string) recipe {
 //go:embed image/quorate-lab-identity.service
 var identityUnit string
 
-// machineRecipe is a server as Debian's installer leaves it, with a kernel of its
-// own and the packages that nodes need, for it has no mirror to get them from.
-// Nothing is set for Kubernetes' sake.
+// machineRecipe describes a VM like a fresh Debian server installation. It includes the packages that nodes need, because it can reach no
+// mirror, but no settings for Kubernetes.
 func machineRecipe(release string) recipe {
 	r := imageRecipe(release)
 	r.Packages = []string{
@@ -101,7 +98,7 @@ func machineRecipe(release string) recipe {
 	}
 	r.Files = []imageFile{
 		{"/etc/fstab", "/dev/vda / ext4 errors=remount-ro 0 1\n", 0o644},
-		{"/etc/machine-id", "", 0o444}, // empty: not a first boot, which would enable all that is installed
+		{"/etc/machine-id", "", 0o444}, // empty, so not a first boot, which would enable every installed unit
 		{"/etc/systemd/system/quorate-lab-identity.service", identityUnit, 0o644},
 	}
 	r.Enable = []string{"quorate-lab-identity.service", "systemd-networkd.service", "ssh.service"}
@@ -111,7 +108,7 @@ func machineRecipe(release string) recipe {
 	return r
 }
 
-// recipe is that of what a host starts from.
+// recipe returns the recipe of the host's base image.
 func (h Host) recipe() recipe {
 	r := imageRecipe(h.OS)
 	switch {
@@ -126,7 +123,7 @@ func (h Host) recipe() recipe {
 	return r
 }
 
-// digest is short: it is part of a folder's name.
+// digest returns a hash of the recipe that is short enough for a directory name.
 func (r recipe) digest() string {
 	text, err := json.Marshal(r)
 	if err != nil {

@@ -13,10 +13,9 @@ import (
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// Reinstall gives a host a fresh file system, as after an installation from a
-// medium: a new machine-id, a new SSH host key, nothing of what was on it; name
-// and address stay. It is powered off hard before, and runs afterwards. The
-// user's known_hosts still holds the old host key, as it would.
+// Reinstall gives a host a fresh file system, as if its operating system had been reinstalled: it gets a new machine-id and SSH host key,
+// and keeps only its name and address. It is powered off hard first, and booted afterwards. As with a real host, the user's known_hosts
+// still has the old key.
 func (l *Lab) Reinstall(ctx context.Context, host string) error {
 	if err := l.PowerOff(ctx, host, true); err != nil {
 		return err
@@ -27,7 +26,7 @@ func (l *Lab) Reinstall(ctx context.Context, host string) error {
 	return l.PowerOn(ctx, host)
 }
 
-// renew makes the host's file system anew.
+// renew recreates the host's file system.
 func (l *Lab) renew(ctx context.Context, host string) error {
 	h, held, err := l.holdHost(ctx, host)
 	if err != nil {
@@ -60,7 +59,7 @@ func (l *Lab) renew(ctx context.Context, host string) error {
 	return l.know(ctx, h, public)
 }
 
-// know replaces a host's key among those that the lab itself trusts.
+// know replaces a host's key in the lab's own known_hosts.
 func (l *Lab) know(ctx context.Context, h Host, key ssh.PublicKey) error {
 	all, err := allLabsLock(ctx)
 	if err != nil {

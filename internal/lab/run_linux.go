@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// tools are the programs a lab needs, and the Debian package of each.
+// tools maps the commands that a lab needs to their Debian packages.
 var tools = map[string]string{
 	"systemd-nspawn": "systemd-container",
 	"ssh":            "openssh-client",
@@ -29,7 +29,7 @@ var tools = map[string]string{
 	"mount":          "mount",
 }
 
-// checkMachine says what this machine lacks for a lab.
+// checkMachine returns an error if this machine lacks anything that a lab needs.
 func checkMachine(o Options) error {
 	if err := checkRoot(); err != nil {
 		return err
@@ -65,7 +65,7 @@ func checkRoot() error {
 	return nil
 }
 
-// run runs a program and returns what it printed; its stderr is in the error.
+// run runs a command and returns its stdout. Any error includes its stderr.
 func run(ctx context.Context, stdin io.Reader, name string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, name, args...)
 	var stdout, stderr bytes.Buffer
@@ -76,7 +76,7 @@ func run(ctx context.Context, stdin io.Reader, name string, args ...string) (str
 	return stdout.String(), nil
 }
 
-// hostAsRoot finds a host, for who may work on it.
+// hostAsRoot looks up a host, and checks that the caller is root.
 func (l *Lab) hostAsRoot(name string) (Host, error) {
 	h, err := l.Host(name)
 	return h, cmp.Or(checkRoot(), err)

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// readLab reads a lab's lab.json; fs.ErrNotExist when there is no such lab.
+// readLab reads a lab's lab.json. It returns fs.ErrNotExist if there is no such lab.
 func readLab(name string) (*Lab, error) {
 	l := &Lab{}
 	if err := readJSON(filepath.Join(stateRoot, name, "lab.json"), l); err != nil {
@@ -20,8 +20,7 @@ func readLab(name string) (*Lab, error) {
 	return l, nil
 }
 
-// readLabs reads all labs, in order of their names, and the names of state
-// folders without a readable lab.json.
+// readLabs returns all labs, sorted by name, and the names of state directories without a readable lab.json.
 func readLabs() (labs []*Lab, broken []string, err error) {
 	entries, err := os.ReadDir(stateRoot)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -59,7 +58,7 @@ func readJSON(path string, into any) error {
 	return nil
 }
 
-// writeJSON replaces a file as a whole or not at all.
+// writeJSON replaces a file atomically.
 func writeJSON(path string, value any) error {
 	text, err := json.MarshalIndent(value, "", "  ")
 	if err != nil {

@@ -10,8 +10,7 @@ import (
 	"strings"
 )
 
-// machineSettings are the limits that all containers of a machine share and
-// that several Kubernetes nodes exceed: at least these values.
+// machineSettings are minimum values for kernel limits that all containers share, and that several Kubernetes nodes would exceed.
 var machineSettings = map[string]int{
 	"fs/inotify/max_user_instances":  4096,
 	"fs/inotify/max_user_watches":    524288,
@@ -20,8 +19,7 @@ var machineSettings = map[string]int{
 
 func savedSettings() string { return filepath.Join(stateRoot, "settings.json") }
 
-// raiseSettings raises the limits and remembers what they were. The caller
-// holds the lock of all labs.
+// raiseSettings raises the limits and saves their old values. The caller holds the global lock.
 func raiseSettings() error {
 	saved := map[string]int{}
 	if err := readJSON(savedSettings(), &saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -31,7 +29,7 @@ func raiseSettings() error {
 	for key, least := range machineSettings {
 		now, err := readSetting(key)
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // a kernel without it
+			continue // this kernel does not have it
 		}
 		if err != nil {
 			return err
@@ -40,7 +38,7 @@ func raiseSettings() error {
 			saved[key], raise[key] = now, least
 		}
 	}
-	if err := writeJSON(savedSettings(), saved); err != nil { // first, or a crash forgets them
+	if err := writeJSON(savedSettings(), saved); err != nil { // first, or a crash would lose them
 		return err
 	}
 	for key, value := range raise {
@@ -51,8 +49,8 @@ func raiseSettings() error {
 	return nil
 }
 
-// restoreSettings puts back what is still as labs left it. The caller holds the
-// lock of all labs and there is none left.
+// restoreSettings restores the old limits, except those that someone else has changed since. The caller holds the global lock, and no lab
+// is left.
 func restoreSettings() error {
 	saved := map[string]int{}
 	if err := readJSON(savedSettings(), &saved); err != nil {

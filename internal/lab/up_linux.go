@@ -18,9 +18,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Up makes a lab and returns when root can log in to every host. What a killed
-// run of the same name left is removed first; on an error, or when the context
-// ends, what Up made so far is removed again.
+// Up creates a lab and returns when root can log in to every host. It first removes the leftovers of a killed run with the same name. On
+// an error or cancellation, it removes whatever it has created.
 func Up(ctx context.Context, o Options) (_ *Lab, err error) {
 	planned, err := checkOptions(o)
 	if err != nil {
@@ -107,8 +106,7 @@ func imagesFor(ctx context.Context, o Options, hosts []Host) (map[string]string,
 	return images, nil
 }
 
-// makeRoom removes what a killed run of this name left, and refuses to touch a
-// lab that lives.
+// makeRoom removes the leftovers of a killed run with this name. It fails if that lab is still alive.
 func makeRoom(ctx context.Context, o Options) error {
 	old, err := readLab(o.Name)
 	if err == nil && !old.dead() {
@@ -126,8 +124,8 @@ func makeRoom(ctx context.Context, o Options) error {
 	return old.destroy(ctx)
 }
 
-// found decides the lab's subnet and puts it down in lab.json, before anything
-// is made: whoever finds traces of a lab finds that file, or they are nobody's.
+// found establishes a new lab: it chooses the subnet and writes lab.json. That happens before anything else is created, so any resource
+// without that file is an orphan.
 func found(ctx context.Context, o Options, images map[string]string) (*Lab, error) {
 	dir, err := filepath.Abs(o.Dir)
 	if err != nil {
@@ -230,11 +228,10 @@ func (l *Lab) bootAll(ctx context.Context, o Options) error {
 	return errors.Join(g.Wait(), err)
 }
 
-// ownFile is a file of the lab's state folder; the user's copies may go away.
+// ownFile returns the path of a file in the lab's state directory. The lab does not rely on the user's copies, which may be deleted.
 func (l *Lab) ownFile(name string) string { return filepath.Join(l.dir(), name) }
 
-// writeClusterFile writes NAME.yaml. One with other content is kept as
-// NAME.yaml.old: it may have been edited.
+// writeClusterFile writes NAME.yaml. An existing file with different content may have been edited, so it is renamed to NAME.yaml.old.
 func (l *Lab) writeClusterFile(o Options) error {
 	text := l.clusterFile()
 	if old, err := os.ReadFile(l.File); err == nil && string(old) != string(text) {
@@ -247,9 +244,9 @@ func (l *Lab) writeClusterFile(o Options) error {
 	return l.give(l.File, text, 0o644)
 }
 
-// give writes a file for the user: who came here with sudo owns it.
+// give writes a file for the user. Under sudo, it belongs to the invoking user.
 func (l *Lab) give(path string, content []byte, mode os.FileMode) error {
-	os.Remove(path) // a file of other owner or mode, or a link
+	os.Remove(path) // it may be a link, or have another owner or mode
 	if err := os.WriteFile(path, content, mode); err != nil {
 		return err
 	}

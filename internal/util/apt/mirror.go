@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// defaultMirror is Debian's public mirror, for machines whose own package
-// sources name none.
+// defaultMirror is Debian's public mirror, for machines whose apt sources name none.
 const defaultMirror = "http://deb.debian.org/debian"
 
 // Mirror is the mirror this machine's own apt gets Debian from.
@@ -71,7 +70,7 @@ func mirrorInSources(text, suite string) string {
 	return ""
 }
 
-// usableMirror says whether debootstrap can fetch from there.
+// usableMirror reports whether debootstrap can fetch from uri.
 func usableMirror(uri string) bool {
 	return strings.HasPrefix(uri, "http://") || strings.HasPrefix(uri, "https://")
 }
