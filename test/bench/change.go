@@ -84,7 +84,7 @@ func (b *bench) changeOnce(ctx context.Context, l *benchlab.Lab, flavour string,
 	return nil
 }
 
-// noticed adds what the cluster's users would have noticed of a change.
+// noticed records the impact of a change on clients, from the probe's report in apply's events.
 func (b *bench) noticed(prefix, change, events string) error {
 	var last struct {
 		Kind   string
@@ -109,7 +109,7 @@ func (b *bench) noticed(prefix, change, events string) error {
 
 var hostLine = regexp.MustCompile(`\bname: (\w+), address:`)
 
-// writeHosts writes the cluster file with some of the lab's hosts only.
+// writeHosts writes the cluster file with only the given hosts.
 func writeHosts(path string, whole []byte, hosts []string) error {
 	var out []string
 	for line := range strings.Lines(string(whole)) {

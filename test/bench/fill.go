@@ -23,7 +23,7 @@ import (
 const (
 	valueSize = 10_000
 	perTxn    = 128 // etcd's default --max-txn-ops
-	// configMapShare is one in how many values is a ConfigMap. Every API server caches those, and all of them share one machine.
+	// One in every configMapShare values is a ConfigMap. Every API server caches those, and all of them share one machine.
 	configMapShare = 10
 	// smallWrites make etcd truncate its Raft log, so that a new member gets a snapshot, as in a cluster that has run for a while.
 	smallWrites = 10_000

@@ -13,7 +13,7 @@ const (
 	scriptRow  = "kubeadm: the script of its documented steps, 3+1, likewise"
 )
 
-// kubeadmChanges are those of a kubeadm cluster.
+// kubeadmChanges are the changes that are measured for the kubeadm flavour.
 var kubeadmChanges = []changeOf{
 	{"grow 1 to 3", []string{"cp1", "cp2", "cp3", "w1"}, "", 45},
 	{"replace a dead one of 3", []string{"cp1", "cp2", "cp4", "w1"}, "cp3", 45},
@@ -30,7 +30,7 @@ func kubeadm(ctx context.Context, b *bench) error {
 	})
 }
 
-// kubeadmChange grows, repairs and shrinks one.
+// kubeadmChange grows, repairs and shrinks a kubeadm cluster.
 func kubeadmChange(ctx context.Context, b *bench) error {
 	return b.change(ctx, spec.FlavourKubeadm, kubeadmChanges)
 }

@@ -41,8 +41,8 @@ type bench struct {
 type row struct {
 	name, unit string
 	values     []float64
-	target     float64 // at most; 0: none
-	always     bool    // the target is for each run, and may be 0
+	target     float64 // an upper limit; 0 means none
+	always     bool    // the target applies to every run, and may be 0
 }
 
 // add records one measurement.
@@ -63,7 +63,7 @@ func (b *bench) note(r row, value float64) {
 	b.rows[i].values = append(b.rows[i].values, value)
 }
 
-// median of a row, if it was measured.
+// median returns the median of the named row, if it was measured.
 func (b *bench) median(name string) (float64, bool) {
 	for _, r := range b.rows {
 		if r.name == name {
@@ -130,7 +130,7 @@ func (b *bench) print() bool {
 
 func figure(v float64, unit string) string {
 	switch {
-	case unit == "": // counted
+	case unit == "": // a count
 		return fmt.Sprint(v)
 	case v < 10:
 		return fmt.Sprintf("%.2f %s", v, unit)

@@ -36,7 +36,7 @@ func newScript(ctx context.Context, l *benchlab.Lab, version string) (*script, e
 	return s, s.everywhere(ctx, func(string) string { return prepare })
 }
 
-// importImages also gives pause the name that this kubeadm knows.
+// importImages imports the images on all hosts, and tags pause with the name that this kubeadm expects.
 func (s *script) importImages(ctx context.Context) error {
 	return s.everywhere(ctx, func(string) string {
 		return fmt.Sprintf(`ctr -n k8s.io images import --local %s >/dev/null
@@ -112,7 +112,7 @@ func plugin(name string) bool {
 	return strings.Contains(" bridge loopback host-local portmap firewall ptp ", " "+name+" ")
 }
 
-// steps are those of kubeadm's documentation.
+// steps creates the cluster with the steps in kubeadm's documentation.
 func (s *script) steps(ctx context.Context) error {
 	const ignored = " --ignore-preflight-errors=SystemVerification"
 	_, etcd, _ := strings.Cut(path.Base(s.refs["etcd"]), ":")

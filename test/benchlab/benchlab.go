@@ -1,4 +1,4 @@
-// Package benchlab has what the benchmark programs share: their main function, commands, a lab cluster and medians.
+// Package benchlab holds the code that the benchmarks share: a main function, command execution, a lab cluster and medians.
 package benchlab
 
 import (

@@ -165,7 +165,7 @@ func (b *bed) render(path, text, address string) error {
 	})
 }
 
-// maxConnections is what the descriptor limit allows, at two per connection. HAProxy refuses to start with more.
+// maxConnections returns a limit that fits the descriptor limit, at two per connection. HAProxy refuses to start with more.
 func maxConnections() int {
 	var r syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &r) != nil {
@@ -191,7 +191,7 @@ func (b *bed) renderOurs(path, address string) error {
 	return os.WriteFile(path, text, 0o600)
 }
 
-// As quorate configures nginx, without the health endpoint.
+// nginxConf matches quorate's configuration of nginx, without the health endpoint.
 const nginxConf = `
 load_module /usr/lib/nginx/modules/ngx_stream_module.so;
 worker_processes auto;
@@ -260,7 +260,7 @@ func cpu(pid int) (total time.Duration) {
 	return total
 }
 
-// memory is the proportional set size, in bytes.
+// memory returns a load balancer's proportional set size, in bytes.
 func memory(pid int) (total float64) {
 	if pid == 0 {
 		return 0
@@ -277,7 +277,7 @@ func memory(pid int) (total float64) {
 	return total
 }
 
-// descriptors is how many files a process has open.
+// descriptors returns the number of files that a process has open.
 func descriptors(pid int) int {
 	all, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
 	return len(all)

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// warm is how many connections fill pools and heap before growth counts.
+	// warm is the number of connections that warm up pools and the heap before growth is measured.
 	warm = 100000
-	// Growth that is allowed from then to the end.
+	// The growth that is allowed after the warm-up.
 	moreMemory      = 6 << 20
 	moreDescriptors = 40
 )

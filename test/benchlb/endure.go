@@ -13,7 +13,7 @@ import (
 
 const (
 	wanted   = 20000 // idle connections
-	spare    = 5000  // descriptors for all others
+	spare    = 5000  // descriptors reserved for all other connections
 	loris    = 400
 	silent   = 1500
 	storming = 20 * time.Second
@@ -81,7 +81,7 @@ func afterwards(t target, before int) error {
 	return nil
 }
 
-// hold opens n connections, over each of which a byte has gone both ways.
+// hold opens n connections, and echoes a byte on each.
 func (b *bed) hold(address string, n int) (all []net.Conn, err error) {
 	var mu sync.Mutex
 	err = parallel(8, times(n), func(int) error {
@@ -133,15 +133,15 @@ func (s *storm) begin() {
 			time.Sleep(200 * time.Millisecond)
 		}
 	})
-	s.clients(silent, func(c *net.TCPConn) { // more than may wait for a ClientHello
+	s.clients(silent, func(c *net.TCPConn) { // more than are allowed to wait for a ClientHello
 		s.rest(c)
 		time.Sleep(2 * time.Second)
 	})
-	s.clients(4, func(c *net.TCPConn) { // reset at once, 1,000 a second
+	s.clients(4, func(c *net.TCPConn) { // immediate resets, 1,000 per second
 		_ = c.SetLinger(0)
 		time.Sleep(4 * time.Millisecond)
 	})
-	s.clients(4, func(c *net.TCPConn) { // 200 a second in the middle of a ClientHello
+	s.clients(4, func(c *net.TCPConn) { // resets within a ClientHello, 200 per second
 		_ = c.SetLinger(0)
 		_, _ = c.Write([]byte{0x16, 3, 1})
 		time.Sleep(20 * time.Millisecond)

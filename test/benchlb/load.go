@@ -255,7 +255,7 @@ func (b *bed) bulk(t target, f *figures) error {
 	return err
 }
 
-// idle is the memory of a balancer for each idle connection, in KiB.
+// idle returns a load balancer's memory use per idle connection, in KiB.
 func (b *bed) idle(t target, n int) (float64, error) {
 	if t.pid == 0 || n == 0 {
 		return 0, nil

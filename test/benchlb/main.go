@@ -1,16 +1,14 @@
-// Command benchlb measures balancers side by side: direct, nginx stream,
-// haproxy and quorate-lb before the same three TLS backends, on the same
-// cores, in turn. It prints medians as a Markdown table.
+// Command benchlb compares load balancers: a direct connection, nginx stream, HAProxy and quorate-lb take turns in front of the same
+// three TLS backends, on the same cores. It prints the medians as a Markdown table.
 //
 //	benchlb -lb bin/quorate-lb [-runs 5] [-seconds 2] [-idle 2000] [-only ours,nginx]
 //	benchlb -lb bin/quorate-lb -churn 2000000
 //	benchlb -lb bin/quorate-lb -endure
-//	benchlb -lb bin/quorate-lb -etcd FOLDER
+//	benchlb -lb bin/quorate-lb -etcd DIR
 //
-// With -churn it opens so many connections through quorate-lb instead, and
-// fails when memory or descriptors grow. With -endure it holds up to 20,000 idle
-// ones, and fails when storms of bad clients are felt by others. With -etcd it compares an API server
-// that asks etcd directly with one that asks through quorate-lb.
+// With -churn, it instead opens that many connections through quorate-lb, and fails if memory or descriptors grow. With -endure, it holds
+// up to 20,000 idle connections, and fails if misbehaving clients affect the others. With -etcd, it compares an API server that connects
+// to etcd directly with one that connects through quorate-lb.
 package main
 
 import (
@@ -70,14 +68,14 @@ type options struct {
 
 func (o options) duration() time.Duration { return time.Duration(o.seconds * float64(time.Second)) }
 
-// figures of one target in one run.
+// figures are the results for one target in one run.
 type figures struct {
-	handshakes, requests     float64 // a second
-	cpuHandshake, cpuRequest float64 // of the balancer, µs
+	handshakes, requests     float64 // per second
+	cpuHandshake, cpuRequest float64 // the load balancer's CPU time for each, in µs
 	cpuSeldom                float64 // the same at a low request rate
-	cpuGB                    float64 // of the balancer, s
+	cpuGB                    float64 // its CPU time per GB, in seconds
 	rate                     float64 // GB/s
-	idle                     float64 // KiB a connection
+	idle                     float64 // KiB per connection
 	rss                      float64 // MiB without connections
 	latency                  float64 // µs, median
 }
@@ -88,7 +86,7 @@ func bench(o options, bed *bed) error {
 		for _, t := range bed.targets {
 			once := o
 			if run > 0 {
-				once.idle = 0 // allocators keep what the first run took
+				once.idle = 0 // allocators retain the first run's memory
 			}
 			f, err := bed.measure(once, t)
 			if err != nil {
@@ -142,7 +140,7 @@ func report(o options, b *bed, all map[string][]figures) {
 			fmt.Printf(" "+r.form+" |", v)
 		}
 		if len(all["ours"]) > 0 && len(all["nginx"]) > 0 {
-			// Ratios within a run, so that what slows the machine down counts for both.
+			// Take ratios within each run, so that noise on the machine affects both sides.
 			var ratios []float64
 			for i := range all["ours"] {
 				a, n := r.of(all["ours"][i]), r.of(all["nginx"][i])

@@ -28,8 +28,7 @@ func main() {
 	}
 }
 
-// contender is a pair of routers on hosts 0 and 1. The backup's priority is 100,
-// from which the RFC's timer follows.
+// contender is a pair of routers on hosts 0 and 1. The backup's priority is 100, which determines its VRRP timer.
 type contender struct {
 	name    string
 	advert  time.Duration
@@ -39,14 +38,14 @@ type contender struct {
 
 const backupPriority = 100
 
-// at is the contender with a niceness.
+// at returns the contender with the given niceness.
 func (c contender) at(nice string) contender {
 	c.nice = nice
 	return c
 }
 
-// floor is the RFC's Active_Down_Interval of the backup: it counts from the last
-// advertisement, so that an outage may be shorter by up to one interval.
+// floor returns the backup's Active_Down_Interval, as VRRP defines it. It counts from the last advertisement, so an outage may be up to
+// one interval shorter.
 func (c contender) floor() time.Duration {
 	return 3*c.advert + c.advert*(256-backupPriority)/256
 }

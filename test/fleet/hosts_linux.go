@@ -65,7 +65,8 @@ func (h *Hosts) SetResponse(address string, r Response) error {
 	return os.WriteFile(filepath.Join(h.Dir, address, "response"), []byte(text.String()), 0o600)
 }
 
-// cgroup holds all workers. Real ones have their own CPUs; here they compete with quorate as one process, not as hundreds.
+// cgroup returns the cgroup of all workers. Real workers have their own CPUs; the group makes these compete with quorate as one process,
+// not as hundreds.
 func cgroup() string {
 	if _, err := os.Stat("/sys/fs/cgroup/cpu"); err == nil { // version 1
 		return "/sys/fs/cgroup/cpu/quorate-fleet"
@@ -73,8 +74,8 @@ func cgroup() string {
 	return "/sys/fs/cgroup/quorate-fleet"
 }
 
-// StartBastion starts a host that only forwards connections, and connects this machine to it with a delay. The link has the addresses
-// near and far, at which the bastion is reached.
+// StartBastion starts a host that only forwards connections, and connects this machine to it over a delayed link. near is this machine's
+// address on that link, and far is the bastion's.
 func (h *Hosts) StartBastion(ctx context.Context, address, near, far string, roundTrip time.Duration) error {
 	pid, err := h.start(ctx, []string{address, far}, "false")
 	if err != nil {

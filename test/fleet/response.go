@@ -1,5 +1,5 @@
-// Package fleet simulates a large cluster on one machine. Its workers run a real sshd, but no kubelet: they replay what one real
-// worker responded to an inspection, adapted to their own name, address, files and certificates.
+// Package fleet simulates a large cluster on one machine. Its workers run a real sshd, but no kubelet: they replay one real worker's
+// response to an inspection, adapted to their own name, address, files and certificates.
 package fleet
 
 import (
@@ -20,7 +20,8 @@ import (
 // Response is the output of an inspection, by section.
 type Response map[string]string
 
-// Goal returns the goal of a file that has more workers than the observed cluster. Those are like its worker template.
+// Goal returns the goal of a file that has more workers than the observed cluster. The additional workers get the traits of the host
+// template.
 func Goal(ob *observe.Observation, file *spec.Cluster, template model.HostID) (*goal.Goal, error) {
 	traits := observe.Traits(ob.Goal.File, ob.Facts, ob.API.Nodes)
 	like := traits[template]

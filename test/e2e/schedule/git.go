@@ -24,7 +24,7 @@ func (r Repository) git(args ...string) ([]string, error) {
 	return strings.FieldsFunc(string(out), func(r rune) bool { return r == '\n' }), nil
 }
 
-// Head is the abbreviated hash of the commit that is checked out.
+// Head returns the abbreviated hash of the commit that is checked out.
 func (r Repository) Head() (string, error) {
 	out, err := r.git("rev-parse", "--short=12", "HEAD")
 	return strings.Join(out, ""), err

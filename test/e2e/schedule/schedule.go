@@ -43,7 +43,7 @@ func (l List) Where(match func(Scenario) bool) List {
 	return slices.DeleteFunc(slices.Clone(l), func(s Scenario) bool { return !match(s) })
 }
 
-// Budget is the sum of all budgets.
+// Budget returns the sum of all budgets.
 func (l List) Budget() (sum time.Duration) {
 	for _, s := range l {
 		sum += s.Budget
@@ -51,7 +51,7 @@ func (l List) Budget() (sum time.Duration) {
 	return sum
 }
 
-// Names are the names of the scenarios.
+// Names returns the names of the scenarios.
 func (l List) Names() (names []string) {
 	for _, s := range l {
 		names = append(names, s.Name)
