@@ -15,8 +15,8 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testAdopt: a kubeadm cluster that others have made is looked at, and nothing of
-// it changes by that. The plan for its file is empty; then one name more is served.
+// testAdopt checks that adopting a kubeadm cluster changes nothing, and that its first plan is empty. It then adds a name to the API
+// server's certificate.
 func testAdopt(t *testing.T, c *cluster) {
 	before, objects := c.untouched(t), c.objects(t)
 	r := c.runAdopt(t, "--name", "prod", "--verbose", "--report", "report.txt").want(t, 0)
@@ -82,7 +82,7 @@ func testAdoptGrow(t *testing.T, c *cluster) {
 kubectl --kubeconfig=/etc/kubernetes/admin.conf --server="https://$1:6443" rollout status deployment/web --timeout=180s`, c.address(t, "cp2"))
 }
 
-// foreign runs a script of test/foreign on the lab.
+// foreign runs a script from test/foreign on the lab.
 func (c *cluster) foreign(t *testing.T, script string, hosts ...string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "bash", append([]string{filepath.Join("..", "foreign", script), c.Name}, hosts...)...)
@@ -92,16 +92,14 @@ func (c *cluster) foreign(t *testing.T, script string, hosts ...string) {
 	}
 }
 
-// byHand runs the host's own kubectl with the kubeconfig that kubeadm made, as
-// people do there.
+// byHand runs cp1's own kubectl with kubeadm's admin.conf, as an administrator would.
 func (c *cluster) byHand(t *testing.T, args ...string) string {
 	t.Helper()
 	return c.on(t, "cp1", `kubectl --kubeconfig=/etc/kubernetes/admin.conf --cache-dir=/run/e2e/cache "$@"`, args...)
 }
 
-// untouched is all on the hosts that a look may not change: files with their times
-// and what is in them, and the processes of the cluster. What runs there writes
-// by itself (etcd's data, logs, containers) is not among it.
+// untouched returns the host state that read-only commands must not change: files with their timestamps and contents, and the cluster's
+// processes. It leaves out what the cluster itself writes, such as etcd's data, logs and containers.
 func (c *cluster) untouched(t *testing.T) string {
 	t.Helper()
 	var b strings.Builder
@@ -116,15 +114,14 @@ for n in kubelet containerd etcd kube-apiserver kube-controller-manager kube-sch
 	return b.String()
 }
 
-// objects are the cluster's, with their versions, but for those that change by
-// themselves.
+// objects lists the cluster's objects with their resource versions, except for kinds that change by themselves.
 func (c *cluster) objects(t *testing.T) string {
 	t.Helper()
 	return c.byHand(t, "get", "cm,secret,sa,svc,deploy,ds,rs,role,rolebinding,clusterrole,clusterrolebinding,apiservice,ns", "-A", "--no-headers",
 		"-o", "custom-columns=K:.kind,N:.metadata.namespace,M:.metadata.name,R:.metadata.resourceVersion")
 }
 
-// difference are the lines that only one of two texts has.
+// difference returns the lines that only one of two texts has.
 func difference(before, after string) string {
 	var b strings.Builder
 	old, fresh := strings.Split(before, "\n"), strings.Split(after, "\n")
@@ -141,7 +138,7 @@ func difference(before, after string) string {
 	return b.String()
 }
 
-// servedCertificate is the certificate that an API server serves.
+// servedCertificate returns the serving certificate of a host's API server.
 func (c *cluster) servedCertificate(t *testing.T, host string) *x509.Certificate {
 	t.Helper()
 	text := c.on(t, host, `openssl s_client -connect 127.0.0.1:6443 </dev/null 2>/dev/null | openssl x509`)

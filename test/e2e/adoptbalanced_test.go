@@ -8,9 +8,8 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testAdoptBehindHAProxy: a cluster whose endpoint is a HAProxy on its control plane gets
-// quorate-lb on another port, while that HAProxy lives or after its end. Without it new
-// Services still get their rules.
+// testAdoptBehindHAProxy moves a cluster from an HAProxy on its control plane node to quorate-lb on another port, with that HAProxy
+// running or already stopped. Once it is gone, kube-proxy must still create rules for new Services.
 func testAdoptBehindHAProxy(t *testing.T, c *cluster) { behindHAProxy(t, c, true) }
 
 func testAdoptBehindDeadHAProxy(t *testing.T, c *cluster) { behindHAProxy(t, c, false) }

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testAdoptCare: a cluster of others is cared for as one of quorate's own. Flags are set,
-// etcd goes back to a snapshot, and at the end all is removed.
+// testAdoptCare maintains an adopted cluster like one that quorate created: it sets flags, restores an etcd snapshot, and finally resets
+// all hosts.
 func testAdoptCare(t *testing.T, c *cluster) {
 	t.Log("flags")
 	c.flags(t)
@@ -34,9 +34,8 @@ func testAdoptCare(t *testing.T, c *cluster) {
 	c.removed(t, "/etc/kubernetes/pki", "/var/lib/etcd", "cp1", "w1")
 }
 
-// testAdoptOld: three control planes were joined by hand, with kubeadm's older
-// configuration, and keys and data at places of their own. etcd loses its quorum and
-// comes back; and the endpoint becomes another one, while the old one goes on.
+// testAdoptOld adopts three manually joined control plane nodes with an older kubeadm configuration and custom paths for keys and data.
+// It recovers etcd from a loss of quorum, and then changes the endpoint while the old one keeps working.
 func testAdoptOld(t *testing.T, c *cluster) {
 	t.Setenv("OLD", "yes")
 	t.Setenv("LATER", "cp3")
@@ -70,7 +69,7 @@ func testAdoptOld(t *testing.T, c *cluster) {
 	}
 }
 
-// joinsByHand joins a machine as a control plane by the command that quorate prints.
+// joinsByHand joins a host as a control plane node with the command that quorate prints.
 func (c *cluster) joinsByHand(t *testing.T, host string) {
 	t.Helper()
 	r := run(t, c.dir, "token", "create", "--control-plane", "-f", "cluster.yaml").want(t, 0).
@@ -80,7 +79,7 @@ func (c *cluster) joinsByHand(t *testing.T, host string) {
 	c.on(t, host, `kubectl --kubeconfig=/etc/kubernetes/admin.conf --server="https://$1:6443" get node "$2"`, c.address(t, host), host)
 }
 
-// flags sets two flags of the control plane and takes one away.
+// flags sets two control plane flags and removes one.
 func (c *cluster) flags(t *testing.T) {
 	t.Helper()
 	c.on(t, "cp1", `cp -r /etc/kubernetes/manifests /root/manifests`)
@@ -103,8 +102,7 @@ func (c *cluster) flags(t *testing.T) {
 	}
 }
 
-// otherEndpoint gives the cluster an endpoint with load balancers of quorate's, beside
-// the one that it has.
+// otherEndpoint moves the cluster to a new endpoint behind quorate-lb, with the old one as a former endpoint.
 func (c *cluster) otherEndpoint(t *testing.T) {
 	t.Helper()
 	c.edit(t, func(f *spec.Cluster) {
@@ -119,7 +117,7 @@ func (c *cluster) otherEndpoint(t *testing.T) {
 	if got := c.on(t, "w1", `grep server: /etc/kubernetes/kubelet.conf`); !strings.HasSuffix(got, "https://api.prod.example.com:8443") {
 		t.Errorf("w1 uses %s", got)
 	}
-	for _, server := range []string{"https://api.example.com:6443", "https://api.prod.example.com:8443"} { // both serve
+	for _, server := range []string{"https://api.example.com:6443", "https://api.prod.example.com:8443"} { // both must work
 		c.byHand(t, "--server="+server, "get", "nodes")
 	}
 
@@ -154,7 +152,7 @@ func (c *cluster) otherEndpoint(t *testing.T) {
 	}
 }
 
-// removed takes the cluster off its hosts, the last of which is a worker.
+// removed resets the cluster, first its worker and then all hosts, and checks what is left and what was backed up.
 func (c *cluster) removed(t *testing.T, keys, data string, hosts ...string) {
 	t.Helper()
 	t.Log("reset")
@@ -171,5 +169,5 @@ systemctl is-active -q containerd pod-routes`)
 	c.on(t, "cp1", `cd /var/lib/quorate/kept && ls ./*"$1"/ca.key ./*/etc/kubernetes/admin.conf ./*"$2"/member/snap/db`, keys, data)
 }
 
-// resetLeftovers is foundLeftovers where keys are kept.
+// resetLeftovers is like foundLeftovers, but allows the keys that a reset backs up.
 var resetLeftovers = strings.NewReplacer(" /var/lib/quorate 2>", " 2>", "8443", "8443|9443").Replace(foundLeftovers)

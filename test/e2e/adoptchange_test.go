@@ -12,11 +12,9 @@ import (
 	"quorate.dev/quorate/internal/reconcile/engine"
 )
 
-// testAdoptChange: to a lone control plane of others a worker is joined; it gets an
-// endpoint, load balancers and two more control planes. Of the hosts that were found
-// only what that needs is changed. Then the first control plane dies, and the cluster
-// goes on; a new one takes its place; the dead one comes back and is cleaned; and the
-// worker that was found leaves while it lives.
+// testAdoptChange adds a worker to an adopted cluster with one control plane node, then an endpoint, load balancers and two more control
+// plane nodes. Adopted hosts must change only as far as that requires. The first control plane node then dies, is replaced, and is
+// cleaned up when it returns. Finally, the adopted worker is removed while it is running.
 func testAdoptChange(t *testing.T, c *cluster) {
 	endpoint := c.adopted(t, "", "cp1", "w1")
 
@@ -41,7 +39,7 @@ func testAdoptChange(t *testing.T, c *cluster) {
 	for host, changed := range etc() {
 		for _, file := range changed {
 			switch strings.TrimSuffix(file, "-") {
-			case "passwd", "group", "shadow", "gshadow": // the load balancers' user is new
+			case "passwd", "group", "shadow", "gshadow": // the load balancer's user was added
 				continue
 			}
 			if !slices.Contains([]string{"hosts", "kubernetes/admin.conf", "kubernetes/super-admin.conf", "kubernetes/kubelet.conf",
@@ -64,8 +62,7 @@ func testAdoptChange(t *testing.T, c *cluster) {
 	c.replaced(t)
 }
 
-// replaced takes the hosts out of testAdoptChange that others have made: the control
-// plane, once it is dead, and the worker, while it lives.
+// replaced removes the adopted hosts in testAdoptChange: the control plane node after it has died, and the worker while it is running.
 func (c *cluster) replaced(t *testing.T) {
 	t.Helper()
 	t.Log("the first control plane is dead")
@@ -83,7 +80,7 @@ kubectl create deployment after --image="$(kubectl get deployment web -o jsonpat
 	}
 	r.kill()
 	r.end()
-	c.apply(t).want(t, 1).says(t, "cp1") // it is remembered until it is seen clean
+	c.apply(t).want(t, 1).says(t, "cp1") // it is tracked until its cleanup is verified
 	c.voters(t, "cp2", "cp3", "cp4")
 	c.networked(t, "cp2", "cp3", "cp4", "w1", "w2")
 	for _, h := range []string{"cp2", "cp3", "cp4", "w1", "w2"} {
@@ -117,17 +114,16 @@ systemctl is-active -q containerd pod-routes`)
 	}
 }
 
-// foundLeftovers shows what of the cluster a host must not have that was found and left.
+// foundLeftovers prints anything of the cluster that remains on a removed adopted host.
 const foundLeftovers = `cd /etc/kubernetes && ls -d *.conf pki manifests /etc/quorate /var/lib/etcd/member /var/lib/kubelet/* 2>/dev/null || true
 crictl pods -q; systemctl is-active kubelet kube-nginx | grep -x active || true; nft list tables | grep -w kube-proxy || true
 grep -rlE 'PRIVATE KEY|client-key-data' /etc/kubernetes /var/lib/quorate 2>/dev/null || true
 grep quorate /etc/hosts || true; ss -Hltn | awk '$4 ~ /:(6443|2379|2380|10250|8443)$/'`
 
-// testAdoptEndpoint: a control plane and a worker join a cluster of others that has an
-// endpoint, and use that.
+// testAdoptEndpoint joins a control plane node and a worker to an adopted cluster through its existing endpoint.
 func testAdoptEndpoint(t *testing.T, c *cluster) {
 	c.adopted(t, "api.example.com:6443", "cp1", "w1")
-	for _, h := range []string{"cp2", "w2"} { // as their DNS says
+	for _, h := range []string{"cp2", "w2"} { // in place of the owner's DNS
 		c.on(t, h, `echo "$1 api.example.com" >>/etc/hosts`, c.address(t, "cp1"))
 	}
 	c.joins(t, "cp2", spec.RoleControlPlane)
@@ -144,7 +140,7 @@ func testAdoptEndpoint(t *testing.T, c *cluster) {
 	c.nothingToDo(t)
 
 	t.Log("the worker that was found becomes a control plane in place")
-	c.on(t, "w1", `rm -r /etc/kubernetes/extra`) // which a control plane needs
+	c.on(t, "w1", `rm -r /etc/kubernetes/extra`) // a control plane node needs it
 	c.edit(t, func(f *spec.Cluster) {
 		for i := range f.Spec.Hosts {
 			if h := &f.Spec.Hosts[i]; h.Name == "w1" {
@@ -160,8 +156,7 @@ func testAdoptEndpoint(t *testing.T, c *cluster) {
 test -f /etc/kubernetes/extra/README && grep -e '--event-ttl=2h' /etc/kubernetes/manifests/kube-apiserver.yaml`, c.address(t, "w1"))
 }
 
-// adopted makes a cluster of others on some hosts of the lab, and its file by
-// quorate adopt. It returns the endpoint that the lab's own file had.
+// adopted creates a cluster with plain kubeadm on the given hosts, and adopts it. It returns the endpoint from the lab's original file.
 func (c *cluster) adopted(t *testing.T, endpoint string, hosts ...string) (own string) {
 	t.Helper()
 	file, _, err := spec.Load(c.File)
@@ -174,7 +169,7 @@ func (c *cluster) adopted(t *testing.T, endpoint string, hosts ...string) (own s
 	return file.Spec.ControlPlaneEndpoint
 }
 
-// adopt writes the cluster's file by quorate adopt.
+// adopt writes the cluster file with quorate adopt.
 func (c *cluster) adopt(t *testing.T) {
 	t.Helper()
 	r := c.runAdopt(t, "--name", "prod").want(t, 0)
@@ -182,8 +177,7 @@ func (c *cluster) adopt(t *testing.T) {
 	c.plan(t).want(t, 0).says(t, "nothing to do")
 }
 
-// voters waits until these are etcd's members, by the word of cp2, which quorate has
-// joined.
+// voters waits until etcd has exactly these voters, according to cp2, which quorate joined.
 func (c *cluster) voters(t *testing.T, want ...string) {
 	t.Helper()
 	eventually(t, "etcd's members are "+strings.Join(want, ", "), func() error {
@@ -209,16 +203,14 @@ func (c *cluster) leaves(t *testing.T, host string) {
 	})
 }
 
-// networked gives hosts their pod network, which is their owner's, and waits until
-// their nodes are Ready.
+// networked sets up the unmanaged pod network on the hosts, as its owner would, and waits until all nodes are Ready.
 func (c *cluster) networked(t *testing.T, hosts ...string) {
 	t.Helper()
 	c.foreign(t, "network.sh", hosts...)
 	c.on(t, hosts[0], `kubectl --kubeconfig=/etc/kubernetes/admin.conf wait --for=condition=Ready node --all --timeout=180s >/dev/null`)
 }
 
-// etc remembers /etc of hosts, and returns what tells which of its files were changed
-// or removed since.
+// etc records checksums of /etc on the hosts. The returned function lists the files that were changed or removed since.
 func (c *cluster) etc(t *testing.T, hosts ...string) func() map[string][]string {
 	t.Helper()
 	for _, h := range hosts {

@@ -10,10 +10,10 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testAdoptEtcd: a kubeadm cluster whose etcd others run on a host of its own. A control
-// plane joins it and leaves again, and on etcd's host nothing is changed meanwhile.
+// testAdoptEtcd adopts a kubeadm cluster with an unmanaged external etcd. A control plane node joins and leaves, and nothing on the etcd
+// host may change.
 func testAdoptEtcd(t *testing.T, c *cluster) {
-	c.on(t, "etcd1", `systemctl stop ssh.service ssh.socket 2>/dev/null; ! ss -Hltn | grep -q ':22 '`) // nobody logs in there
+	c.on(t, "etcd1", `systemctl stop ssh.service ssh.socket 2>/dev/null; ! ss -Hltn | grep -q ':22 '`) // quorate must not need SSH there
 	t.Setenv("ETCD", "etcd1")
 	t.Setenv("LATER", "cp3")
 	c.adopted(t, "api.example.com:6443", "cp1", "cp3", "w1")
@@ -29,7 +29,7 @@ func testAdoptEtcd(t *testing.T, c *cluster) {
 	c.byHand(t, "delete", "node", "cp3")
 
 	t.Log("a control plane joins")
-	c.on(t, "cp2", `echo "$1 api.example.com" >>/etc/hosts`, c.address(t, "cp1")) // as their DNS says
+	c.on(t, "cp2", `echo "$1 api.example.com" >>/etc/hosts`, c.address(t, "cp1")) // in place of the owner's DNS
 	c.joins(t, "cp2", spec.RoleControlPlane)
 	c.apply(t).want(t, 0)
 	c.nothingToDo(t)

@@ -9,10 +9,9 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testAdoptJoined: a worker that somebody joins by hand after the adoption, under a name of
-// its own, is named and stays as it is, whatever else changes. With the line that is offered
-// it is one of the file's, and leaves when it leaves the file: drained. Then a new endpoint,
-// and the old one's balancer stops: Services follow their pods all the same.
+// testAdoptJoined joins a worker manually after the adoption, under a custom name. quorate must report it and leave it alone, until the
+// suggested line is added to the file. After a change of endpoint, every kube-proxy must use the new one. Finally, removing the worker
+// from the file drains it.
 func testAdoptJoined(t *testing.T, c *cluster) {
 	t.Setenv("LATER", "w2")
 	endpoint := c.adopted(t, "", "cp1", "w1", "w2")

@@ -57,7 +57,7 @@ func testAdoptEdited(t *testing.T, c *cluster) {
 	}
 }
 
-// keysAlone writes an archive as earlier releases did.
+// keysAlone writes an archive with only the keys, as earlier releases did.
 const keysAlone = `mkdir keys && tar -C keys -xf "$0" && tar -C keys -cf "$1" etc`
 
 // testAdoptRestore loses the only control plane node of a kubeadm cluster without an endpoint, twice. The first restore is onto a

@@ -13,10 +13,8 @@ import (
 	handmade "quorate.dev/quorate/internal/ops/adopt/units"
 )
 
-// testAdoptUnits: a cluster of systemd units that people have written is adopted from
-// one of its hosts: nothing on any host changes by that, and the plan is empty. Then two
-// of its three control planes leave while it is asked, and of the hosts that stay only
-// what named them is changed.
+// testAdoptUnits adopts a cluster with hand-written units from one of its hosts. That must change nothing, and the first plan must be
+// empty. It then removes two of the three control plane nodes under traffic; on the remaining hosts, only references to them may change.
 func testAdoptUnits(t *testing.T, c *cluster) {
 	c.foreign(t, "binary.sh")
 	before := c.untouched(t)
@@ -46,10 +44,10 @@ func testAdoptUnits(t *testing.T, c *cluster) {
 	c.shrinksHandmade(t)
 }
 
-// handKubectl is the cluster's own kubectl.
+// handKubectl runs the kubectl of a cluster with hand-written units.
 const handKubectl = `/opt/k8s/bin/kubectl --cache-dir=/run/e2e/cache "$@"`
 
-// usesHandmade asks the cluster with a kubeconfig of quorate's.
+// usesHandmade queries the cluster with a kubeconfig that quorate issued.
 func (c *cluster) usesHandmade(t *testing.T, through string) {
 	t.Helper()
 	conf := run(t, c.dir, "kubeconfig", "-f", c.File).want(t, 0).out
@@ -59,7 +57,7 @@ func (c *cluster) usesHandmade(t *testing.T, through string) {
 	}
 }
 
-// shrinksHandmade takes two of three control planes out.
+// shrinksHandmade removes two of three control plane nodes.
 func (c *cluster) shrinksHandmade(t *testing.T) {
 	t.Helper()
 	image := c.on(t, "w1", `/opt/k8s/bin/ctr -n k8s.io images ls -q | grep /pause: | head -n 1`)

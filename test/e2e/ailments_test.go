@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/check/doctor"
 )
 
-// ailmentTools: change FILE SED-SCRIPT, back FILE.
+// ailmentTools defines shell functions for the ailments, such as change FILE SED-SCRIPT, and back FILE to undo that.
 const ailmentTools = `set -e; k() { /run/e2e/kubectl --kubeconfig /run/e2e/kubeconfig "$@"; }
 change() { cp -p "$1" /root/before; sed "$2" /root/before >/root/after; cat /root/after >"$1"; }; back() { cat /root/before >"$1"; }
 flags=/var/lib/kubelet/kubeadm-flags.env cni=/etc/cni/net.d/10-quorate.conflist pods=/etc/kubernetes/manifests
@@ -21,7 +21,7 @@ again() { systemctl restart kubelet; }
 
 type ailment struct{ name, host, do, undo, check, says string }
 
-// ailments are made on a host and undone; the doctor's first cause must be of the check, and say so.
+// ailments are faults to inject on a host and undo. doctor's first cause must come from the given check, and contain the given text.
 var ailments = []ailment{
 	{"full disk", "w1", `mount -t tmpfs -o size=64k full /var/log/pods`, `umount -l /var/log/pods`, "disk", "0 MiB"},
 	{"runtime blocks", "w1", `systemctl kill --kill-who=main -s STOP containerd`,
@@ -58,7 +58,7 @@ sed 's|/etc/resolv.conf|127.0.0.1|' /root/dns | k replace -f -; k -n kube-system
 		"settings", "--allow-privileges"},
 }
 
-// ails makes an ailment, has it found, and undoes it.
+// ails injects the named fault, waits until doctor diagnoses it, and undoes it.
 func (c *cluster) ails(t *testing.T, name, host string) {
 	t.Helper()
 	a := ailments[slices.IndexFunc(ailments, func(a ailment) bool { return a.name == name })]
@@ -67,7 +67,8 @@ func (c *cluster) ails(t *testing.T, name, host string) {
 	c.diagnosed(t, a.check, a.says)
 }
 
-// diagnosed waits until the first cause is of a check; without one, until nothing is wrong.
+// diagnosed waits until doctor's first cause comes from a check and contains says. If check is empty, it waits until doctor finds
+// nothing.
 func (c *cluster) diagnosed(t *testing.T, check, says string) {
 	t.Helper()
 	for begun := time.Now(); ; time.Sleep(2 * time.Second) {

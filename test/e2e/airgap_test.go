@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testUpgradeAirGap: a machine with an empty store and one bundle creates a cluster with an external etcd,
-// and upgrades it, two workers at a time. No host sends a packet out of the lab.
+// testUpgradeAirGap creates a cluster with external etcd from an empty store and one bundle, and upgrades it two workers at a time. No
+// host may send a packet out of the lab.
 func testUpgradeAirGap(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Kubernetes.Version, f.Spec.Upgrade.MaxUnavailable = upgradeTo, "2" })
 	run(t, c.dir, "artifacts", "bundle", "-f", c.File, "--from", upgradeFrom).want(t, 0)

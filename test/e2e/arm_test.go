@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// emulateARM has the kernel run programs for arm64 by qemu-user, until the test ends.
+// emulateARM makes the kernel run arm64 binaries with qemu-user until the test ends.
 func emulateARM(t *testing.T) {
 	dir := t.TempDir()
 	rule, err := os.ReadFile("/usr/lib/binfmt.d/qemu-aarch64.conf")
@@ -34,8 +34,8 @@ func emulateARM(t *testing.T) {
 	}
 }
 
-// testARM: a witness that says it is arm64 gets such programs, and votes. Then quorate for arm64 restores a
-// snapshot into its own etcd and API server, and quorate-lb for arm64 leads to the cluster's.
+// testARM checks that an etcd-only member that reports arm64 gets arm64 binaries, and votes. It also runs the arm64 quorate-lb in front
+// of the cluster's API servers, and a restore drill with the arm64 quorate.
 func testARM(t *testing.T, c *cluster) {
 	emulateARM(t)
 	build := exec.Command("sh", "-ec", `for p in quorate quorate-lb; do GOARCH=arm64 CGO_ENABLED=0 go build -o "$0/$p-linux-arm64" ../../cmd/$p; done`,
@@ -54,7 +54,7 @@ mkdir /etc/systemd/system/service.d; printf '[Service]\nMemoryDenyWriteExecute=n
 	if r := c.plan(t).want(t, 2).says(t, "w1", "for arm64"); strings.Contains(r.out, "Deferred") {
 		t.Error(r.out)
 	}
-	c.leaves(t, "w1") // qemu-user runs no containers
+	c.leaves(t, "w1") // qemu-user cannot run containers
 	c.apply(t).want(t, 0)
 	c.nothingToDo(t)
 	c.on(t, "etcd1", `set -e; /opt/quorate/bin/etcd --version | grep arm64; /opt/quorate/quorate version | grep arm64; systemctl start quorate-keep`)

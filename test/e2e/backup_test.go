@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// testBackupHosts follows the hosts' side of backups on cp1 and a dedicated etcd host, starting with a location that refuses them.
+// testBackupHosts tests the hosts' side of backups on cp1 and a dedicated etcd host, starting with a location that rejects their uploads.
 func testBackupHosts(t *testing.T, c *cluster) {
 	b := c.startBucket(t)
 	check := func() result { return run(t, c.dir, "status", "-f", c.File) }
@@ -29,7 +29,7 @@ func testBackupHosts(t *testing.T, c *cluster) {
 	t.Log(check().want(t, 0).says(t, "Backups").out)
 	c.on(t, "etcd1", `grep 'quorate_history_recorder_up.* 1$' /run/quorate-keep/quorate.prom && ! grep -r other /etc/quorate/backup-s3`)
 
-	// A rotation does not use a key that the location lacks.
+	// A rotation must not use a key before it has been backed up.
 	rotate := func() result {
 		return run(t, c.dir, "rotate", "encryption-key", "--yes", "--accept-outage", "-f", c.File)
 	}
@@ -66,7 +66,7 @@ $e compact $($e del gap -w fields | awk '/"Revision"/ { print $3 }')`)
 	c.on(t, "etcd1", `[ ! -e /var/lib/quorate/history ] && ls /var/lib/quorate/kept/*/var/lib/quorate/history/*.seg`)
 }
 
-// backsUpToDirectory names one that does not exist yet, with characters that a unit file or a shell would misread.
+// backsUpToDirectory backs up to a directory that does not exist yet, and whose name a unit file or a shell could misinterpret.
 func (c *cluster) backsUpToDirectory(t *testing.T, recipient string) {
 	const dir = `/mnt/it's 100% "$safe"`
 	c.edit(t, func(f *spec.Cluster) {
@@ -90,7 +90,7 @@ systemctl list-units -a --no-legend 'quorate-history*'; grep -rls aws_secret /et
 	}
 }
 
-// testBackupUnits: the timer backs up a cluster of hand-written units, and restarts none of them.
+// testBackupUnits checks that the timer backs up a cluster with hand-written units, without restarting any of them.
 func testBackupUnits(t *testing.T, c *cluster) {
 	c.foreign(t, "binary.sh")
 	c.adoptInto(t)

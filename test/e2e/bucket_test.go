@@ -31,7 +31,7 @@ const bucketUsers = `{"identities": [
 
 func (c *cluster) startBucket(t *testing.T) *bucket { return serveBucket(t, c.bridge(t)) }
 
-// serveBucket needs weed, of conda-forge's package seaweedfs.
+// serveBucket starts the server. It needs weed, from conda-forge's seaweedfs package.
 func serveBucket(t *testing.T, ip string) *bucket {
 	data := t.TempDir()
 	b := &bucket{url: "https://" + ip + ":8333/backups", dir: t.TempDir()}

@@ -10,28 +10,26 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testBuiltin: a cluster with quorate-lb. A host falls silent, an API server
-// hangs, and the kind of load balancer changes, while clients ask through the
-// front doors.
+// testBuiltin tests a cluster with quorate-lb. A host drops off the network, an API server hangs, and the kind of load balancer changes,
+// while clients send requests through the node-local load balancers.
 func testBuiltin(t *testing.T, c *cluster) {
 	for _, s := range []struct {
 		name string
 		test func(*testing.T, *cluster)
 	}{{"one way to etcd", oneWay}, {"defragment", defragment}, {"silent host", silentHost}, {"hung API server", hungServer}, {"switch", switchKinds}} {
 		if !t.Run(s.name, func(t *testing.T) { s.test(t, c) }) {
-			return // the next would begin with a broken cluster
+			return // the next would start with a broken cluster
 		}
 	}
 }
 
-// balancer chooses the kind in the cluster file.
+// balancer sets the kind of load balancer in the cluster file.
 func (c *cluster) balancer(t *testing.T, kind string) {
 	t.Helper()
 	c.edit(t, func(f *spec.Cluster) { f.Spec.LoadBalancer.Kind = kind })
 }
 
-// oneWay: an API server whose own etcd member is down goes on, and is not
-// restarted.
+// oneWay checks that an API server keeps serving, without a restart, while its local etcd member is down.
 func oneWay(t *testing.T, c *cluster) {
 	h := without(c.controlPlanes(), c.leader(t))[0]
 	before := c.started(t, h)
@@ -47,8 +45,7 @@ func oneWay(t *testing.T, c *cluster) {
 	}
 }
 
-// defragment: while a member is defragmented, balancers lead API servers to
-// others.
+// defragment checks that the load balancers route API servers away from a member while it is defragmented.
 func defragment(t *testing.T, c *cluster) {
 	run(t, c.dir, "etcd", "defrag", "-f", c.File).want(t, 0)
 	for _, h := range c.controlPlanes() {
@@ -59,13 +56,13 @@ func defragment(t *testing.T, c *cluster) {
 	}
 }
 
-// started is when a host's API server started.
+// started returns when a host's API server started.
 func (c *cluster) started(t *testing.T, host string) string {
 	t.Helper()
 	return c.on(t, host, `systemctl show -p ExecMainStartTimestampMonotonic --value kube-apiserver`)
 }
 
-// silentHost: all packets of a follower's host are dropped.
+// silentHost drops all packets of an etcd follower's host.
 func silentHost(t *testing.T, c *cluster) {
 	others := without(c.controlPlanes(), c.leader(t))
 	victim, through := others[0], others[1]
@@ -77,7 +74,7 @@ func silentHost(t *testing.T, c *cluster) {
 	c.doorsSteady(t, c.of("")...)
 }
 
-// hungServer: an API server is stopped. Its host takes connections on.
+// hungServer freezes an API server. Its host keeps accepting connections.
 func hungServer(t *testing.T, c *cluster) {
 	others := without(c.controlPlanes(), c.leader(t))
 	victim, through := others[0], others[1]
@@ -88,9 +85,8 @@ func hungServer(t *testing.T, c *cluster) {
 	c.doorsSteady(t, c.of("")...)
 }
 
-// felt breaks a control plane while clients ask through the front doors of
-// another one and of the worker, and fails the test if they wait for long. How
-// long they wait is told; the bounds leave room for slow machines.
+// felt breaks a control plane node while clients send requests through the load balancers of another one and of the worker. It logs how
+// long they wait, and fails if that is too long; the limits allow for slow machines.
 func (c *cluster) felt(t *testing.T, through, victim string, breaks func() error) {
 	t.Helper()
 	u := c.users(t, through, c.workers()[0])
@@ -99,7 +95,7 @@ func (c *cluster) felt(t *testing.T, through, victim string, breaks func() error
 		t.Fatal(err)
 	}
 	begun := time.Now()
-	time.Sleep(mostGap + 2*time.Second) // the fault lasts as long
+	time.Sleep(mostGap + 2*time.Second) // the duration of the fault
 	for _, r := range u.stop(begun) {
 		t.Log(r)
 		if r.Failed > 0 && r.fresh || r.Gap > mostGap {

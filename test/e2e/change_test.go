@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// testChange: a control plane node loses its etcd data and is healed. Then the first node leaves, and with it a worker.
-// Hosts that are dead when they are removed stay tracked until they are cleaned up or forgotten.
+// testChange repairs a control plane node that has lost its etcd data, and then removes the first node. It also checks that hosts which
+// are dead when they are removed stay tracked until they are cleaned up or forgotten.
 func testChange(t *testing.T, c *cluster) {
 	c.on(t, "cp2", `systemctl stop etcd && rm -r /var/lib/etcd/member`)
 	c.probe(t)
@@ -24,7 +24,7 @@ func testChange(t *testing.T, c *cluster) {
 	if left := c.on(t, "cp1", leftovers); left != "" {
 		t.Errorf("cp1 still has %s", left)
 	}
-	// Nobody names it any more.
+	// No host refers to it any more.
 	address := c.address(t, "cp1")
 	for _, h := range []string{"cp2", "cp3", "w1"} {
 		if named := c.on(t, h, `grep -rlF "$1" /etc/quorate /etc/kubernetes /etc/systemd/system /etc/hosts 2>/dev/null || true`,
@@ -33,12 +33,12 @@ func testChange(t *testing.T, c *cluster) {
 		}
 	}
 
-	// A host that is dead and not in the file is not forgotten.
+	// A dead host that is removed from the file is still tracked.
 	c.power(t, "cp3", false)
 	c.only(t, "cp2", "w1")
 	r := c.apply(t)
 	r.want(t, 3).says(t, "cp3") // two voters, one dead: no quorum to remove it with
-	// It is back, but the API server that stays is down: only etcd knows of cp3.
+	// cp3 returns, but the remaining API server is down, so only etcd knows of cp3.
 	c.on(t, "cp2", `systemctl stop kube-apiserver`)
 	c.power(t, "cp3", true)
 	c.oneEtcd(t, "cp2", "cp3")
@@ -46,7 +46,7 @@ func testChange(t *testing.T, c *cluster) {
 	c.nothingToDo(t)
 	c.oneEtcd(t, "cp2")
 
-	// One that is dead and never comes back is given up by hand.
+	// A dead host that never returns must be forgotten explicitly.
 	c.power(t, "w1", false)
 	c.only(t, "cp2")
 	c.apply(t).want(t, 1).says(t, "quorate forget w1")
@@ -60,13 +60,13 @@ func testChange(t *testing.T, c *cluster) {
 	}
 }
 
-// leftovers shows what a host that left must not have.
+// leftovers prints anything of the cluster that remains on a removed host.
 const leftovers = `ls -d /etc/quorate /etc/kubernetes /opt/quorate /var/lib/etcd/member /var/lib/quorate/etcd /var/lib/quorate/kube-* /var/lib/quorate/quorate-lb \
 	/run/quorate-lb 2>/dev/null || true
 getent passwd etcd kube-apiserver kube-controller-manager kube-scheduler kube-lb || true; ss -Hltn | awk '$4 ~ /:(6443|2379|2380|10250|8443)$/'`
 
-// stale writes on a host of what another is named by, and returns what sees that
-// it is found once the other is gone, and that nothing is found without it.
+// stale writes references to the host gone into files on another host. Call the returned function after removing gone: it checks that
+// doctor refs finds them, and finds nothing once they are deleted.
 func (c *cluster) stale(t *testing.T, host, gone string) func() {
 	t.Helper()
 	address := c.address(t, gone)
@@ -78,7 +78,7 @@ echo "0 0 1 1 * root true https://$1:6443/healthz" >`+cron, address)
 		run(t, c.dir, "doctor", "refs", "-f", c.File).want(t, 1).says(t, host+": kubeconfig "+kubeconfig+": "+address,
 			host+": cron "+cron+":1: "+address)
 		c.on(t, host, `rm `+kubeconfig+` `+cron)
-		eventually(t, "nothing names "+gone, func() error { // its API server's lease may take a moment to end
+		eventually(t, "nothing names "+gone, func() error { // its API server's lease may take a moment to expire
 			if r := run(t, c.dir, "doctor", "refs", "-f", c.File); r.code != 0 {
 				return fmt.Errorf("%s\n%s%s", r, r.out, r.err)
 			}

@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/internal/check/cis"
 )
 
-// cisBenchmark: every automated check of the CIS benchmark passes, and what of the
-// manual ones does not is argued about in docs/security.md.
+// cisBenchmark checks that every automated check of the CIS benchmark passes, and that docs/security.md explains each manual one that
+// does not.
 func cisBenchmark(t *testing.T, c *cluster) {
 	docs, err := os.ReadFile("../../docs/security.md")
 	if err != nil {
@@ -37,7 +37,7 @@ func cisBenchmark(t *testing.T, c *cluster) {
 		t.Errorf("%d hosts, %+v", len(got.Hosts), got.Counts)
 	}
 	r.want(t, 0)
-	// What is opened on a host is found there.
+	// A weakened permission is reported for its host.
 	w := c.workers()[0]
 	c.on(t, w, `chmod 644 /var/lib/kubelet/config.yaml`)
 	run(t, c.dir, "doctor", "cis", "-f", filepath.Base(c.File)).want(t, 1).says(t, "error: "+w+": If the kubelet config.yaml",
@@ -45,8 +45,7 @@ func cisBenchmark(t *testing.T, c *cluster) {
 	c.on(t, w, `chmod 600 /var/lib/kubelet/config.yaml`)
 }
 
-// confinement: services run as users of their own, and none is more exposed than
-// systemd-analyze's 3.0 of 10.
+// confinement checks that services run as dedicated users, with a systemd-analyze exposure level of at most 3.0 out of 10.
 func confinement(t *testing.T, c *cluster) {
 	out := c.on(t, c.controlPlanes()[0], `for u in etcd kube-apiserver kube-controller-manager kube-scheduler kube-nginx quorate-lb; do
 	[ -e /etc/systemd/system/$u.service ] || continue
@@ -62,7 +61,7 @@ done`)
 		}
 		seen++
 		if unit == "kube-nginx" || unit == "quorate-lb" {
-			unit = "kube-lb" // they share their addresses
+			unit = "kube-lb" // the load balancers share one user
 		}
 		if exposure > 3 || user != unit {
 			t.Errorf("%s has the exposure %.1f and runs as %s", unit, exposure, user)

@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testCloud: a machine as clouds deliver it goes on serving, with nobody running apply,
-// after what its own tools do to it.
+// testCloud checks that a typical cloud instance keeps serving, without another apply, after netplan apply, a package upgrade and a
+// reboot with cloud-init.
 func testCloud(t *testing.T, c *cluster) {
 	c.on(t, "cp1", `set -ex; cloud-init status --wait; grep -q manage_etc_hosts /etc/hosts; grep -q 127.0.0.53 /etc/resolv.conf
 ls /etc/netplan/*.yaml; iptables -S FORWARD | grep -qx -- '-P FORWARD DROP'; systemctl is-active unattended-upgrades`)
@@ -46,7 +46,7 @@ ls /etc/netplan/*.yaml; iptables -S FORWARD | grep -qx -- '-P FORWARD DROP'; sys
 	c.on(t, "cp1", `! grep -rli quorate /etc/hosts /etc/systemd/system | grep -v quorate-lab`)
 }
 
-// sendTestImage brings it to all hosts, also to those that do not see the store.
+// sendTestImage imports the test image on all hosts, including those that cannot see the store.
 func (c *cluster) sendTestImage(t *testing.T) {
 	t.Helper()
 	store, err := artifact.OpenStore("")
@@ -68,9 +68,8 @@ func (c *cluster) sendTestImage(t *testing.T) {
 	}
 }
 
-// upgradePackages installs the newest of those whose scripts restart what a cluster stands
-// on. Lab hosts have no mirror, so this machine gets them. The scripts run also where the
-// version is the same.
+// upgradePackages installs the latest versions of the packages whose scripts restart services that a cluster depends on. Lab hosts have
+// no mirror, so this machine downloads them. The scripts run even if the version is unchanged.
 func (c *cluster) upgradePackages(t *testing.T, host string) {
 	t.Helper()
 	dir := t.TempDir()

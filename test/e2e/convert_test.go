@@ -12,10 +12,9 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testConvert: a lone control plane of kubeadm's without an endpoint, whose
-// workers use its address, becomes three behind an endpoint while it is asked at
-// both. What clients read and where they are connected is seen from outside. Then
-// the first control plane is lost, and the cluster goes on.
+// testConvert starts with a kubeadm-flavour cluster without an endpoint, whose workers use the address of its only control plane node. It
+// grows that to three nodes behind an endpoint, with traffic to both the old address and the endpoint, and verifies the clients'
+// configuration and connections. The cluster must then survive the loss of the first node.
 func testConvert(t *testing.T, c *cluster) {
 	endpoint := c.lone(t, spec.FlavourKubeadm)
 	old := c.address(t, "cp1")
@@ -48,8 +47,7 @@ func testConvert(t *testing.T, c *cluster) {
 	c.nodeReady(t, "w1", "w2")
 }
 
-// lone makes the first control plane and two workers without an endpoint, and
-// returns the one that the file had.
+// lone creates a cluster of one control plane node and two workers without an endpoint. It returns the endpoint that the file had.
 func (c *cluster) lone(t *testing.T, flavour string) (endpoint string) {
 	t.Helper()
 	c.only(t, "cp1", "w1", "w2")
@@ -69,8 +67,7 @@ func (c *cluster) lone(t *testing.T, flavour string) (endpoint string) {
 	return endpoint
 }
 
-// converted fails the test unless all that leads clients to the API names the
-// endpoint, and all that runs is connected to it.
+// converted fails the test unless all client configuration names the endpoint, and all running clients are connected to it.
 func (c *cluster) converted(t *testing.T, endpoint, old string) {
 	t.Helper()
 	name, _, _ := strings.Cut(endpoint, ":")
@@ -123,7 +120,7 @@ func (c *cluster) converted(t *testing.T, endpoint, old string) {
 	}
 }
 
-// deployed makes a Deployment whose pods the workers start.
+// deployed creates a Deployment and waits until its pods are available.
 func (c *cluster) deployed(t *testing.T, through, name string) {
 	t.Helper()
 	for _, h := range c.workers() {

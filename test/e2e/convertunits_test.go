@@ -18,15 +18,14 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testConvertUnits: a lone control plane and a worker of hand-written units get another
-// worker and two more control planes, while they are asked. Of the hosts that were found
-// only the lists of servers change. Then the first control plane loses power, and another
-// one takes its place.
+// testConvertUnits adds a worker and two control plane nodes, under traffic, to a cluster with hand-written units on one control plane
+// node and one worker. On the adopted hosts, only the server lists may change. The first control plane node then loses power and is
+// replaced.
 func testConvertUnits(t *testing.T, c *cluster) {
 	c.foreign(t, "binary.sh", "cp1", "w1")
 	r := c.runAdopt(t, "--name", "prod")
 	c.useFile(t, "prod.yaml", r.want(t, 0).out)
-	c.settles(t) // its controllers begin anew until the API server is ready
+	c.settles(t) // its controllers keep restarting until the API server is ready
 	before := c.units(t, "cp1", "w1")
 
 	t.Log("a worker joins")
@@ -38,7 +37,7 @@ func testConvertUnits(t *testing.T, c *cluster) {
 	image := c.on(t, "w1", `/opt/k8s/bin/ctr -n k8s.io images ls -q | grep /pause: | head -n 1`)
 	c.on(t, "cp1", handKubectl, "create", "deployment", "web", "--image="+image, "--replicas=4")
 	c.runs(t, "cp1", "web", 4, "w1", "w2")
-	// API servers find each kubelet by its name.
+	// The API server must resolve each kubelet's name.
 	c.on(t, "cp1", `for p in $(/opt/k8s/bin/kubectl get pods -o name); do /opt/k8s/bin/kubectl logs "$p" || exit; done`)
 
 	t.Log("two control planes join")
@@ -53,7 +52,7 @@ func testConvertUnits(t *testing.T, c *cluster) {
 	run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, "3 of 3 API servers respond", "tolerates the loss of any one host")
 
 	t.Log("the first control plane loses power")
-	conf := c.on(t, "cp1", "cat /root/.kube/config") // it is a person's, and not brought
+	conf := c.on(t, "cp1", "cat /root/.kube/config") // a personal file, which quorate does not copy
 	if _, err := c.feed(t.Context(), "cp2", conf, "mkdir -p /root/.kube; cat >/root/.kube/config"); err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +64,7 @@ func testConvertUnits(t *testing.T, c *cluster) {
 	t.Log("another one takes its place")
 	c.leaves(t, "cp1")
 	c.joins(t, "cp4", spec.RoleControlPlane)
-	c.apply(t).want(t, 1).says(t, "waiting for unreachable hosts") // the dead one was not seen clean
+	c.apply(t).want(t, 1).says(t, "waiting for unreachable hosts") // the dead host's cleanup is not verified
 	run(t, c.dir, "status", "-f", c.File).says(t, "3 of 3 API servers respond", "tolerates the loss of any one host")
 
 	t.Log("it comes back and is cleaned, and hosts that joined leave")
@@ -85,8 +84,7 @@ systemctl list-unit-files 'kube*.service' --no-legend; grep -rl -- 'PRIVATE KEY-
 	}
 }
 
-// testConvertUnitsCAKey: the key of the authority lies on the operator's machine only. With
-// it a control plane joins, and no host gets it.
+// testConvertUnitsCAKey joins a control plane node while the CA key exists only on the operator's machine. No host may get the key.
 func testConvertUnitsCAKey(t *testing.T, c *cluster) {
 	dir := filepath.Join(c.dir, "cfssl")
 	t.Setenv("DIR", dir)
@@ -100,8 +98,8 @@ func testConvertUnitsCAKey(t *testing.T, c *cluster) {
 			t.Log(c.on(t, "cp1", "journalctl -q --no-pager -u kube-controller-manager | grep -v ' I[0-9]' | tail -n 20 | cut -c1-300"))
 		}
 	})
-	c.settles(t) // its controllers begin anew until the API server is ready
-	// Builds that nobody else has: they come from host to host.
+	c.settles(t) // its controllers keep restarting until the API server is ready
+	// Make the binaries unique, so that they must be copied from host to host.
 	c.on(t, "cp1", `cd /opt/k8s/bin && for f in *; do cp -p "$f" "$f.new" && echo >>"$f.new" && mv -f "$f.new" "$f" || exit; done`)
 	c.joins(t, "cp2", spec.RoleControlPlane)
 	c.probed(t)
@@ -121,8 +119,7 @@ func testConvertUnitsCAKey(t *testing.T, c *cluster) {
 	}
 }
 
-// renews lets certificates be almost over, of an API server and of a scheduler, and has them
-// issued again.
+// renews makes the certificates of an API server and a scheduler expire soon, and checks that apply renews them.
 func (c *cluster) renews(t *testing.T, pki string) {
 	t.Helper()
 	t.Log("certificates end soon")
@@ -135,7 +132,7 @@ func (c *cluster) renews(t *testing.T, pki string) {
 	c.plan(t).want(t, 2).says(t, "kubernetes.pem: expires in 5 days", "kube-scheduler.kubeconfig: expires in 5 days")
 	scheduler := c.on(t, "cp2", "pidof kube-scheduler")
 	c.probed(t)
-	for _, h := range []string{"cp1", "cp2"} { // as clients see it
+	for _, h := range []string{"cp1", "cp2"} { // check what clients see
 		c.on(t, h, `openssl s_client -connect "$1:6443" </dev/null 2>/dev/null | openssl x509 -noout -checkend 8640000`, c.address(t, h))
 	}
 	if again := c.on(t, "cp2", "pidof kube-scheduler"); again == scheduler {
@@ -150,7 +147,7 @@ func (c *cluster) renews(t *testing.T, pki string) {
 	}
 }
 
-// aged is a certificate as it will be five days before its end.
+// aged reissues a certificate so that it expires in five days.
 func aged(t *testing.T, pki, text string) string {
 	t.Helper()
 	read := func(text []byte) []byte {
@@ -181,7 +178,7 @@ func aged(t *testing.T, pki, text string) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 }
 
-// units are the files by which people run a cluster's components.
+// units returns the hosts' unit files and nginx configuration, and checksums of /etc/kubernetes.
 func (c *cluster) units(t *testing.T, hosts ...string) string {
 	t.Helper()
 	var b strings.Builder
@@ -192,7 +189,7 @@ find /etc/kubernetes -type f -exec sha256sum {} + | sort`) + "\n")
 	return b.String()
 }
 
-// grown are the files of hosts whose lists of servers name more than the first one.
+// grown returns the output of units as it should be after more hosts were added to the server lists that name first.
 func (c *cluster) grown(t *testing.T, files, first string, more ...string) string {
 	t.Helper()
 	etcd, initial, doors := "", "", ""
@@ -209,7 +206,7 @@ func (c *cluster) grown(t *testing.T, files, first string, more ...string) strin
 		"--initial-cluster-state=new", "--initial-cluster-state=existing").Replace(files)
 }
 
-// runs waits until a deployment has its pods, on each of these hosts one at least.
+// runs waits until a Deployment has this many running pods, with at least one on each of the given hosts.
 func (c *cluster) runs(t *testing.T, through, name string, pods int, on ...string) {
 	t.Helper()
 	eventually(t, name+" runs", func() error {

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testInspect checks a running cluster from all sides.
+// testInspect runs a range of checks on a running cluster.
 func testInspect(t *testing.T, c *cluster) {
 	for _, s := range []struct {
 		name string
@@ -30,7 +30,7 @@ func testInspect(t *testing.T, c *cluster) {
 	}
 }
 
-// again: what is done is not done twice.
+// again checks that a second apply has nothing to do.
 func again(t *testing.T, c *cluster) {
 	c.apply(t).want(t, 0).says(t, "nothing to do")
 	var p struct{ Stages, Blocked, Deferred []any }
@@ -42,8 +42,8 @@ func again(t *testing.T, c *cluster) {
 	}
 }
 
-// keysWhereTheyBelong: no private key is readable by others, none of a CA lies
-// on a worker, and none came to the machine that quorate ran on.
+// keysWhereTheyBelong checks that private keys are readable only by their owner, and that no CA or service account key is on a worker or
+// on the operator's machine.
 func keysWhereTheyBelong(t *testing.T, c *cluster) {
 	secrets := `grep -rIl -e 'PRIVATE KEY' -e 'secret: ' -e 'client-key-data' /etc/kubernetes /etc/quorate /opt/quorate/etc /var/lib/kubelet/pki /run/quorate 2>/dev/null; true`
 	for _, h := range c.of("") {
@@ -58,7 +58,7 @@ func keysWhereTheyBelong(t *testing.T, c *cluster) {
 	}
 	s := c.keys(t, c.controlPlanes()[0])
 	for _, key := range [][]byte{s.CA.Key, s.EtcdCA.Key, s.FrontProxyCA.Key, s.ServiceAccount.Private} {
-		mark := strings.Split(string(key), "\n")[1] // of the PEM's body, as much as a line holds
+		mark := strings.Split(string(key), "\n")[1] // the first line of the PEM body
 		find := func(h string) string {
 			return c.on(t, h, `grep -rIlF -e "$1" /etc /root /run /tmp /home /opt /var/lib/quorate /var/lib/kubelet 2>/dev/null; true`, mark)
 		}
@@ -95,7 +95,7 @@ func filesWith(t *testing.T, mark string, dirs ...string) (found []string) {
 	return found
 }
 
-// servedNames: every API server can be called by every name and address.
+// servedNames checks that every API server's certificate is valid for all names and addresses.
 func servedNames(t *testing.T, c *cluster) {
 	want := []string{"api." + c.Name + ".lab", "127.0.0.1", "10.96.0.1", "kubernetes", "kubernetes.default", "kubernetes.default.svc",
 		"kubernetes.default.svc.cluster.local"}
@@ -117,7 +117,7 @@ func servedNames(t *testing.T, c *cluster) {
 	}
 }
 
-// anonymous: who does not say who he is learns only whether the server is well.
+// anonymous checks that unauthenticated clients can reach only the health endpoints.
 func anonymous(t *testing.T, c *cluster) {
 	for _, h := range c.controlPlanes() {
 		for path, code := range map[string]string{"/readyz": "200", "/livez": "200", "/healthz": "200",
@@ -130,8 +130,7 @@ func anonymous(t *testing.T, c *cluster) {
 	}
 }
 
-// doors: each host has a front door of its own that leads to the API, by the
-// endpoint's name too.
+// doors checks that each host's node-local load balancer reaches the API, including by the endpoint's name.
 func doors(t *testing.T, c *cluster) {
 	for _, h := range c.of("") {
 		if err := c.doorOpen(t, h); err != nil {
@@ -144,7 +143,7 @@ func doors(t *testing.T, c *cluster) {
 	}
 }
 
-// appliedFile: the file is in the cluster, without the operator's own matters.
+// appliedFile checks that the file is stored in the cluster, without the operator's SSH settings.
 func appliedFile(t *testing.T, c *cluster) {
 	text := c.kubectl(t, c.workers()[0], "-n", "kube-system", "get", "configmap", "quorate-cluster", "-o", `jsonpath={.data.cluster\.yaml}`)
 	kept, _, err := spec.Parse("cluster.yaml", []byte(text))
@@ -172,7 +171,7 @@ func appliedFile(t *testing.T, c *cluster) {
 	}
 }
 
-// secretsAtRest: etcd's disks do not hold what a Secret says.
+// secretsAtRest checks that a Secret's plaintext is not on etcd's disks.
 func secretsAtRest(t *testing.T, c *cluster) {
 	const secret, open = "quidquid-latet-apparebit", "nil-inultum-remanebit"
 	cp := c.controlPlanes()[0]
@@ -207,7 +206,7 @@ func secretsAtRest(t *testing.T, c *cluster) {
 	}
 }
 
-// frontDoor is the unit of a kind's front doors, and their configuration.
+// frontDoor returns the unit and configuration file of a kind of node-local load balancer.
 func frontDoor(kind string) (unit, conf string) {
 	if kind == spec.BuiltinBalancer {
 		return "quorate-lb", "/etc/quorate/lb.yaml"
@@ -215,7 +214,7 @@ func frontDoor(kind string) (unit, conf string) {
 	return "kube-nginx", "/etc/quorate/nginx/nginx.conf"
 }
 
-// drift: what others change is seen, and set right.
+// drift checks that manual changes are detected and reverted.
 func drift(t *testing.T, c *cluster) {
 	w, cp := c.workers()[0], c.controlPlanes()[1]
 	file, _, err := spec.Load(c.File)
@@ -232,7 +231,7 @@ func drift(t *testing.T, c *cluster) {
 	if got := c.on(t, w, `sha256sum <"$1"`, conf); got != was {
 		t.Errorf("%s: %s is not as it was", w, conf)
 	}
-	// Where the old file went is told, and it is there.
+	// The output says where the edited file was backed up, and it is there.
 	i := slices.IndexFunc(strings.Fields(r.err), func(s string) bool {
 		return strings.HasPrefix(s, "/var/lib/quorate/kept/") && strings.HasSuffix(s, conf)
 	})
@@ -248,7 +247,7 @@ func drift(t *testing.T, c *cluster) {
 	c.nothingToDo(t)
 }
 
-// top: the aggregated API works, through the API servers to a pod.
+// top checks the aggregated API, in which API servers forward requests to a pod.
 func top(t *testing.T, c *cluster) {
 	eventually(t, "kubectl top nodes knows all nodes", func() error {
 		out, err := c.tryKubectl(t, c.workers()[1], "top", "nodes", "--no-headers")

@@ -12,16 +12,15 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// crioVersion is what the Go module proxy has; crioSum is its digest, as in a go.sum.
+// crioVersion is available from the Go module proxy; crioSum is its digest, as in go.sum.
 const (
 	crioVersion = "v1.34.0"
 	crioSum     = "h1:ux2URwAyENy5e5hD9Z95tshdfy98eqatZk0fxx3rhuk="
 )
 
-// crioSetup starts CRI-O with its default configuration, but for the program that it runs.
-// Lab hosts may lack CAP_SYS_RESOURCE, which a negative OOM score needs, and CRI-O has
-// no restrict_oom_score_adj. So a script before runc takes both out of what runc reads.
-// CRI-O stacks overlays, which need a real file system below: on lab hosts containerd's is one.
+// crioSetup starts CRI-O with its default configuration, except for a wrapper around runc. Lab hosts may lack CAP_SYS_RESOURCE, which a
+// negative OOM score needs, and CRI-O has no restrict_oom_score_adj, so the wrapper removes both from runc's input. CRI-O's overlays need
+// a real file system, which on lab hosts is containerd's directory.
 const crioSetup = `set -e
 mkdir -p /var/lib/containers /var/lib/containerd/containers
 mount --bind /var/lib/containerd/containers /var/lib/containers
@@ -56,14 +55,14 @@ E
 systemctl daemon-reload
 systemctl enable -q --now crio`
 
-// crioPause is what quorate asks for where the host reaches no registry.
+// crioPause sets the pause image, as quorate requests on a host that cannot reach a registry.
 const crioPause = `cat >/etc/crio/crio.conf.d/20-pause.conf <<E
 [crio.image]
 pause_image = "$1"
 E
 systemctl restart crio`
 
-// crioImage brings the test image to a CRI-O.
+// crioImage imports the test image into CRI-O.
 const crioImage = `set -e
 d=$(mktemp -d)
 tar -xf "$1" -C "$d"
@@ -71,11 +70,11 @@ sed -i 's/io.containerd.image.name/org.opencontainers.image.ref.name/g' "$d/inde
 skopeo copy -q "oci:$d:$2" "containers-storage:$2"
 rm -rf "$d"`
 
-// crioState changes when somebody restarts or configures the host's CRI-O.
+// crioState prints text that changes when the host's CRI-O is restarted or reconfigured.
 const crioState = `systemctl show -p MainPID crio; find /etc/crio /etc/containers -type f -exec sha256sum {} +`
 
-// testKubeadmCRIO: a control plane has a CRI-O already, which is used as it is, and
-// the worker gets containerd. Their pods reach each other. CRI-O outlives the cluster.
+// testKubeadmCRIO uses an existing CRI-O unchanged on the control plane node, and containerd on the worker. Their pods must reach each
+// other, and CRI-O must survive a reset.
 func testKubeadmCRIO(t *testing.T, c *cluster) {
 	c.debian(t, "cp1", "conmon", "runc", "skopeo")
 	for _, program := range crioPrograms(t) {
@@ -123,7 +122,7 @@ func testKubeadmCRIO(t *testing.T, c *cluster) {
 	c.on(t, "cp1", `skopeo inspect "containers-storage:$1" >/dev/null`, testImage)
 }
 
-// crioPrograms are CRI-O's own programs, built once, into the user's cache.
+// crioPrograms returns the paths of CRI-O's binaries, which it builds once into the user's cache.
 func crioPrograms(t *testing.T) []string {
 	t.Helper()
 	cache, err := os.UserCacheDir()

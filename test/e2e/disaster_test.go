@@ -22,7 +22,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// withSpares has a cluster of n control plane nodes and a worker, and n more hosts that are blank.
+// withSpares returns a cluster of n control plane nodes and a worker, with n more blank hosts.
 func withSpares(n int) *fixture {
 	names := []string{"w1"}
 	for i := range n {
@@ -115,7 +115,8 @@ func (b *bucket) awaitChangesUntil(t *testing.T, moment time.Time) {
 	})
 }
 
-// fileFromBackup deletes the cluster file and the S3 key that it names. It takes those of the backup, and enters the hosts and their login.
+// fileFromBackup deletes the cluster file and the S3 key that it names, and uses those from the backup instead, with the given hosts and
+// their SSH settings.
 func (c *cluster) fileFromBackup(t *testing.T, b *bucket, names []string) {
 	sh(t, c.dir, `rm "$0" aws-credentials`, c.File)
 	run(t, c.dir, b.command("restore", "prod")...).want(t, 0)
@@ -219,7 +220,7 @@ func (c *cluster) timeRestore(t *testing.T, b *bucket, fresh []string) {
 	}
 }
 
-// configMaps are those of the namespace default.
+// configMaps is a client for the ConfigMaps in the default namespace.
 type configMaps struct{ client *traffic.Client }
 
 // throughWorker sends requests to w1's load balancer.

@@ -59,7 +59,7 @@ func testDoctor(t *testing.T, c *cluster) {
 	c.diagnosed(t, "certificates", "apiserver")
 }
 
-// supportKeepsSecrets: they lie where they belong, and a component has logged them too.
+// supportKeepsSecrets checks that a support bundle contains no secrets, even if a component has logged them.
 func (c *cluster) supportKeepsSecrets(t *testing.T, secrets ...string) {
 	keys := c.keys(t, "cp1")
 	login, err := os.ReadFile(fmt.Sprintf("%s/%s.key", c.dir, c.Name))
@@ -91,7 +91,7 @@ func (c *cluster) supportKeepsSecrets(t *testing.T, secrets ...string) {
 	}
 }
 
-// slowDisk holds each of etcd's writes to its disk for over a second.
+// slowDisk delays each of etcd's fdatasync calls by over a second.
 func (c *cluster) slowDisk(t *testing.T) {
 	const hold = `timeout 15 strace -f -o /dev/null -e trace=fdatasync -e inject=fdatasync:delay_exit=1200000 \
 -p "$(pgrep -f "^etcd .*client-urls=https://$0:")"; [ $? = 124 ]`

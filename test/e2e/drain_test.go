@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// guarded is a Deployment that would rather be on one worker, and of which one
-// pod at most may be away.
+// guarded is a Deployment that prefers one worker, with a disruption budget of one unavailable pod.
 const guarded = `
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -32,8 +31,8 @@ spec:
       containers: [{name: web, image: @IMAGE@, imagePullPolicy: Never, readinessProbe: {httpGet: {port: 8080, path: /}, periodSeconds: 1}}]
 `
 
-// movable makes a Deployment whose pods are on one worker; what it returns
-// checks that they have moved to the other, and that one was there all the while.
+// movable creates a Deployment with its pods on the worker from. The returned function checks that they have moved to the other worker,
+// and that at least one was always available.
 func (c *cluster) movable(t *testing.T, from, to string) (moved func()) {
 	t.Helper()
 	for _, h := range []string{from, to} {

@@ -22,7 +22,7 @@ func (c *cluster) drill(t *testing.T, args ...string) result {
 	return run(t, c.dir, append([]string{"drill", "-f", c.File}, args...)...)
 }
 
-// drilled runs drills, whatever their verdicts, and wants that nothing is lost or left.
+// drilled runs drills. Whatever their verdicts, no write may be lost and no fault may remain.
 func (c *cluster) drilled(t *testing.T, args ...string) (report drill.Report) {
 	t.Helper()
 	r := c.drill(t, append([]string{"run", "--yes", "-o", "json"}, args...)...)
@@ -45,7 +45,7 @@ func (c *cluster) drilled(t *testing.T, args ...string) (report drill.Report) {
 	return report
 }
 
-// noFaults looks at the hosts from below.
+// noFaults returns an error if a drill's fault is still in place. It checks the hosts directly, not through quorate.
 func (c *cluster) noFaults(t *testing.T) error {
 	for _, h := range c.of("") {
 		left, err := c.try(t.Context(), h, `ls -d /run/quorate/drill/*/; nft list tables | grep drill; ps -eo stat,comm | grep ^T
@@ -58,10 +58,10 @@ for p in $(pidof etcd); do grep 'Max file size  *0' /proc/$p/limits; done; true`
 	return nil
 }
 
-// isNote: a drill's first is that its probes run; then it has one for each fault that is made.
+// isNote reports whether an event is a note. A drill emits one when its probes have started, and then one for each injected fault.
 func isNote(ev engine.Event) bool { return ev.Kind == engine.Note }
 
-// broken begins a drill, and returns when its faults are made.
+// broken starts a drill, and returns once its faults are injected.
 func (c *cluster) broken(t *testing.T, name string) *running {
 	t.Helper()
 	r := c.beginTo(t, "drill", "run", name, "--for", "5m")
@@ -79,7 +79,7 @@ func testDrill(t *testing.T, c *cluster) {
 	c.settles(t)
 }
 
-// testDrillCommands: one over its budget, one interrupted, one killed, the refusals, and a restore.
+// testDrillCommands covers refusals, a drill over its budget, an interrupted one, a killed one, and a restore drill.
 func testDrillCommands(t *testing.T, c *cluster) {
 	c.drill(t, "list").want(t, 0).says(t, "etcd elects a leader", "shares its host machine's clock", "spec.drills.power")
 	c.drill(t, "run", "--yes", "cut@cp1+hang-etcd@cp2").want(t, 3).says(t, "etcd has no quorum", "--accept-outage")

@@ -31,7 +31,7 @@ func forDrills(t *testing.T, c *cluster) {
 	})
 }
 
-// powered gives a file the commands for its hosts' power.
+// powered adds the commands that power hosts off and on to a cluster file.
 func (c *cluster) powered(f *spec.Cluster) {
 	which := c.Name + "/$QUORATE_HOST"
 	f.Spec.Drills.Power = &spec.Power{Off: program + " lab power-off --hard " + which, On: program + " lab power-on " + which}
@@ -94,7 +94,7 @@ func (c *cluster) each(t *testing.T, names []string, flags ...string) (all []dri
 	return all
 }
 
-// testDrillAll runs what is offered, or the drills that QUORATE_E2E_DRILLS lists.
+// testDrillAll runs all available drills, or those that QUORATE_E2E_DRILLS lists.
 func testDrillAll(t *testing.T, c *cluster) {
 	var names []string
 	for _, d := range c.forecast(t, strings.Fields(os.Getenv("QUORATE_E2E_DRILLS"))...) {
@@ -137,7 +137,7 @@ func testDrillFigures(t *testing.T, c *cluster) {
 		slices.Sort(times[row])
 		t.Logf("%s median of %d: %s", row, len(times[row]), drill.Short(times[row][len(times[row])/2]))
 	}
-	c.drill(t, "report", "--html", filepath.Join(t.ArtifactDir(), "triple.html")) // go test -artifacts keeps it: docs/drill.png shows it
+	c.drill(t, "report", "--html", filepath.Join(t.ArtifactDir(), "triple.html")) // go test -artifacts keeps it, for docs/drill.png
 }
 
 func testDrillKubeadm(t *testing.T, c *cluster) {
@@ -145,7 +145,7 @@ func testDrillKubeadm(t *testing.T, c *cluster) {
 	c.settles(t)
 }
 
-// testDrillTimeouts: with another time-out of the cluster, prediction and measurement both move.
+// testDrillTimeouts checks that a longer election timeout changes both the prediction and the measurement.
 func testDrillTimeouts(t *testing.T, c *cluster) {
 	usual := c.forecast(t, "hang-etcd")[0].Figure(drill.Writes)
 	c.edit(t, func(f *spec.Cluster) {
@@ -161,7 +161,8 @@ func testDrillTimeouts(t *testing.T, c *cluster) {
 	}
 }
 
-// testDrillKilled kills quorate 100 times, on small labs side by side: most of a run is waiting for a host to undo its fault.
+// testDrillKilled kills quorate 100 times. It uses several small labs in parallel, because most of a run is spent waiting for a host to
+// undo its fault.
 func testDrillKilled(t *testing.T, _ *cluster) {
 	const labs, runs = 4, 25
 	clusters, seed := make([]*cluster, labs), testenv.Seed(t)
@@ -175,7 +176,7 @@ func testDrillKilled(t *testing.T, _ *cluster) {
 	})
 }
 
-// killDrills kills at a random moment: before, while and after quorate makes a fault, or while it undoes it.
+// killDrills kills quorate at random moments: before, while or after it injects a fault, or while it undoes one.
 func (c *cluster) killDrills(t *testing.T, runs int, random *rand.Rand) {
 	names := []string{"cut@worker", "partition@worker/cp1", "hang-etcd", "stop-etcd", "disk-full", "hang-apiserver", "crash-scheduler",
 		"stop-kubelet", "hang-containerd", "stop-balancer@worker", "hang-coredns", "power-off@worker"}
@@ -188,7 +189,7 @@ func (c *cluster) killDrills(t *testing.T, runs int, random *rand.Rand) {
 				return nil
 			}
 			code := r.end()
-			if strings.Contains(r.err.String(), "drill undo") { // the mark of a host that had no power
+			if strings.Contains(r.err.String(), "drill undo") { // a powered-off host left a marker
 				c.drill(t, "undo")
 			}
 			return fmt.Errorf("exit %d: %s", code, r.err.String())
@@ -196,7 +197,7 @@ func (c *cluster) killDrills(t *testing.T, runs int, random *rand.Rand) {
 		time.Sleep(time.Duration(random.IntN(1200)) * time.Millisecond)
 		r.kill()
 		r.end()
-		time.Sleep(300 * time.Millisecond) // for what was on its way
+		time.Sleep(300 * time.Millisecond) // let commands in flight arrive
 		found += model.Ordinal(c.noFaults(t) != nil)
 		eventually(t, name+" is undone", func() error { return c.noFaults(t) })
 		t.Logf("%d kills, %d of them with a fault in place, none left", n, found)
@@ -206,7 +207,8 @@ func (c *cluster) killDrills(t *testing.T, runs int, random *rand.Rand) {
 	}
 }
 
-// testDrillMachine has the faults that containers refuse. The machine is a witness: emulated, an API server is too slow for the probes.
+// testDrillMachine runs the faults that containers do not support. The VM is an etcd-only member, because an emulated API server is too
+// slow for the probes.
 func testDrillMachine(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Etcd.Topology, f.Spec.Hosts[0].Roles = spec.TopologyStacked, []string{spec.RoleEtcd}

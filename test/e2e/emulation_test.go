@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testUpgradeEmulated: all API servers get the new programs and behave as the old; the cluster goes
-// back with what was written meanwhile, and then the whole way.
+// testUpgradeEmulated upgrades all API servers while they emulate the old version, rolls back without losing later writes, and then
+// completes the upgrade.
 func testUpgradeEmulated(t *testing.T, c *cluster) {
 	flavour, controlPlanes := c.load(t).Spec.Kubernetes.Flavour, len(c.controlPlanes())
 	to := func(version, emulate string) result {

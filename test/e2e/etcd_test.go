@@ -16,8 +16,8 @@ import (
 	"quorate.dev/quorate/internal/ops/status"
 )
 
-// testEtcdMaintenance looks after the data of a cluster that is well: snapshots there and
-// here, whole and broken, with a full disk; defragmentation; an alarm.
+// testEtcdMaintenance tests the etcd commands on a healthy cluster: remote and local snapshots, corrupt ones, a full disk,
+// defragmentation and an alarm.
 func testEtcdMaintenance(t *testing.T, c *cluster) {
 	etcdctl := func(args ...string) result {
 		return run(t, c.dir, append(append([]string{"etcd"}, args...), "-f", filepath.Base(c.File))...)
@@ -32,7 +32,7 @@ func testEtcdMaintenance(t *testing.T, c *cluster) {
 	}
 	etcdctl("members").want(t, 0).says(t, lead.PeerURL, "voter")
 
-	// On the host whose etcd leads.
+	// A snapshot on the leader's host.
 	at := strings.TrimSpace(etcdctl("snapshot", "save", "--with-keys").want(t, 0).out)
 	host, file, _ := strings.Cut(at, ":")
 	if host != string(lead.Host) {
@@ -60,7 +60,7 @@ tar -tf "$1".keys.tar | grep -vc ^var/lib/quorate/backup/`, file); differs != "9
 		t.Errorf("a full disk was left with %s", left)
 	}
 
-	// Here.
+	// A snapshot on this machine.
 	local := filepath.Join(c.dir, "here.db")
 	etcdctl("snapshot", "save", "--to", local).want(t, 0).says(t, "/etc/kubernetes/pki", "encryption.yaml", "--with-keys")
 	etcdctl("snapshot", "save", "--to", local).want(t, 3).says(t, "already exists")
@@ -81,7 +81,7 @@ tar -tf "$1".keys.tar | grep -vc ^var/lib/quorate/backup/`, file); differs != "9
 		t.Errorf("the leader, %s, is not the last:\n%s", lead.Host, r.out)
 	}
 
-	// An alarm, raised as etcd itself raises it.
+	// Raise an alarm the way etcd itself does.
 	c.on(t, host, `p=/etc/kubernetes/pki/etcd; curl -sf --cacert $p/ca.crt --cert $p/healthcheck-client.crt --key $p/healthcheck-client.key \
 -d "{\"action\":\"ACTIVATE\",\"memberID\":\"$1\",\"alarm\":\"NOSPACE\"}" https://127.0.0.1:2379/v3/maintenance/alarm`, decimal(t, lead.ID))
 	etcdctl("status").want(t, 1).says(t, fmt.Sprintf("alarm NOSPACE on %s", lead.Host), "etcd has quorum")
@@ -90,7 +90,7 @@ tar -tf "$1".keys.tar | grep -vc ^var/lib/quorate/backup/`, file); differs != "9
 	etcdctl("alarm", "list").want(t, 0).says(t, "no alarms")
 }
 
-// decimal is an id as etcd's JSON has it.
+// decimal converts a hexadecimal ID to the form in etcd's JSON API.
 func decimal(t *testing.T, hex string) string {
 	t.Helper()
 	n, err := strconv.ParseUint(hex, 16, 64)

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// testExpiredKubeadm: a cluster of kubeadm's whose certificates have ended is adopted, and
-// the first apply brings it back. The kubelet of one host has renewed its own in time.
+// testExpiredKubeadm adopts a kubeadm cluster whose certificates have expired, and checks that the first apply revives it. One kubelet
+// has renewed its own certificate in time.
 func testExpiredKubeadm(t *testing.T, c *cluster) {
 	t.Setenv("ENDPOINT", "api.expired.internal:6443")
 	c.foreign(t, "kubeadm.sh", c.of("")...)
@@ -23,11 +23,11 @@ func testExpiredKubeadm(t *testing.T, c *cluster) {
 	c.plan(t).says(t, "/root/.kube/config on cp1 has expired", "super-admin.conf on cp1 has expired")
 	c.on(t, "cp1", `cp /etc/kubernetes/admin.conf /root/.kube/config; kubeadm certs renew super-admin.conf`)
 	c.nothingToDo(t)
-	// A scheduler that goes on with its old certificate is not ready.
+	// A scheduler that still uses its old certificate is not ready.
 	c.byHand(t, "-n", "kube-system", "wait", "--for=condition=Ready", "pods", "-l", "tier=control-plane", "--timeout=120s")
 }
 
-// testExpiredFlavour: the certificates of quorate's own kubeadm flavour end while it runs.
+// testExpiredFlavour lets the certificates of a running kubeadm-flavour cluster expire.
 func testExpiredFlavour(t *testing.T, c *cluster) {
 	c.apply(t).want(t, 0)
 	c.expire(t, "cp1", c.authorities(t), "/etc/kubernetes")
@@ -55,12 +55,12 @@ sed -i -E "s,(client-certificate|client-key)-data: .*,\1: $PWD/kubelet-client-cu
 	c.adoptsExpired(t, healthy, "read from etcd at") // a lone member needs no peer
 	c.nothingToDo(t)
 	c.usesHandmade(t, "cp1")
-	c.on(t, "cp1", `rm /opt/k8s/bin/etcdutl`) // guides do not install it
+	c.on(t, "cp1", `rm /opt/k8s/bin/etcdutl`) // manual installation guides omit it
 	run(t, c.dir, "etcd", "snapshot", "save").want(t, 0)
 }
 
-// adoptsExpired wants the file of the healthy cluster from the expired one, while etcd
-// still serves and after a power cut, and applies it.
+// adoptsExpired checks that adopting the expired cluster yields the same file as the healthy one, both while etcd still serves and after
+// a power cut. It then applies the file.
 func (c *cluster) adoptsExpired(t *testing.T, healthy, afterwards string) {
 	t.Helper()
 	hosts := c.of("")
@@ -86,7 +86,7 @@ func (c *cluster) adoptsExpired(t *testing.T, healthy, afterwards string) {
 	}
 }
 
-// adoptInto has adopt write cluster.yaml, and returns that without the line of the date.
+// adoptInto has adopt write cluster.yaml, and returns its contents without the line that has the date.
 func (c *cluster) adoptInto(t *testing.T, says ...string) string {
 	t.Helper()
 	c.File = filepath.Join(c.dir, "cluster.yaml")
@@ -98,7 +98,7 @@ func (c *cluster) adoptInto(t *testing.T, says ...string) string {
 	return text
 }
 
-// expire ends every certificate of some authorities below some paths, in kubeconfigs too.
+// expire backdates every certificate from these CAs under the given paths, including those in kubeconfigs, so that it has expired.
 func (c *cluster) expire(t *testing.T, host string, cas []tls.Certificate, paths ...string) {
 	t.Helper()
 	c.redate(t, host, cas, expired, paths...)

@@ -18,12 +18,12 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// The long way: patches that are quick to have, or that other tests need too.
+// The versions of the longest upgrade path. The patches are ones that are quick to get, or that other tests need too.
 const farthest = "v1.37.3"
 
 var farStops = []string{"v1.31.4", "v1.32.3", upgradeFrom, upgradeTo, "v1.35.4", "v1.36.3"}
 
-// forgotten is a cluster that plain kubeadm has made with 1.30.3, adopted.
+// forgotten creates a 1.30.3 cluster with plain kubeadm, and adopts it.
 func (c *cluster) forgotten(t *testing.T, hosts ...string) (endpoint string) {
 	defer func(was string) { kubernetes = was }(kubernetes)
 	kubernetes = "v1.30.3"
@@ -31,9 +31,9 @@ func (c *cluster) forgotten(t *testing.T, hosts ...string) (endpoint string) {
 	return c.adopted(t, "", hosts...)
 }
 
-// testFarForgotten: such a cluster gets an endpoint and two more control planes, and then seven
-// minors and two of etcd by one edit. That apply is killed between two kubelets.
-// QUORATE_E2E_FAR_TO=v1.34.3 ends the way where no Kubernetes has to be compiled.
+// testFarForgotten gives such a cluster an endpoint and two more control plane nodes, and then upgrades Kubernetes by seven minor
+// versions and etcd by two, in one edit. That apply is killed between two kubelets. With QUORATE_E2E_FAR_TO=v1.34.3, it stops before
+// Kubernetes would have to be compiled.
 func testFarForgotten(t *testing.T, c *cluster) {
 	newest := cmp.Or(os.Getenv("QUORATE_E2E_FAR_TO"), farthest)
 	etcd, dns := release.Set(newest)["etcd"], release.Set(newest)["coredns"]
@@ -53,11 +53,11 @@ func testFarForgotten(t *testing.T, c *cluster) {
 
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Kubernetes.Version, f.Spec.Upgrade.Through = newest, farStops
-		if dns != release.Set(upgradeTo)["coredns"] { // that is in the store
+		if dns != release.Set(upgradeTo)["coredns"] { // that version is already in the store
 			f.Spec.Artifacts.Versions = map[string]string{"coredns": dns + "-lab"}
 		}
 	})
-	for _, h := range []string{"cp1", "w1", "w2"} { // as doctor upgrade asks, where the machine has old control groups
+	for _, h := range []string{"cp1", "w1", "w2"} { // as doctor upgrade advises for cgroup v1
 		c.on(t, h, `echo 'failCgroupV1: false' >>/var/lib/kubelet/config.yaml`)
 	}
 	t.Log(c.plan(t).want(t, 2).says(t, "To Kubernetes v1.32.3, etcd 3.5.", "To Kubernetes "+newest+", etcd "+etcd).out)
@@ -75,7 +75,7 @@ func testFarForgotten(t *testing.T, c *cluster) {
 	c.on(t, "cp1", `kubectl -n kube-system get deployment coredns -o wide | grep "2/2.*v$1"`, dns)
 }
 
-// stillKubeadms: what the owner has set is there, and the host's own kubeadm reads the cluster's configuration.
+// stillKubeadms checks that the owner's settings have survived, and that the host's own kubeadm accepts the cluster's configuration.
 func (c *cluster) stillKubeadms(t *testing.T, version, etcd string) {
 	t.Helper()
 	c.byHand(t, "-n", "kube-system", "rollout", "status", "daemonset/kube-proxy", "--timeout=120s")
@@ -93,7 +93,7 @@ kubeadm config validate --config /run/config.yaml
 [ "$(kubeadm config images list --config /run/config.yaml | grep -cF -e "apiserver:$1" -e "etcd:$2")" = 2 ]`, version, etcd)
 }
 
-// testFarLostFlags: an upgrade is blocked for a flag that is listed as lost, so the real program must refuse each.
+// testFarLostFlags checks that the real binaries reject every flag that is listed as removed, since such a flag blocks an upgrade.
 func testFarLostFlags(t *testing.T, c *cluster) {
 	store, err := artifact.OpenStore("")
 	if err != nil {
@@ -123,8 +123,8 @@ func testFarLostFlags(t *testing.T, c *cluster) {
 	}
 }
 
-// testFarLone: a lone control plane of others goes two minors of Kubernetes and two of etcd. What
-// its owner has set and the goal lacks is named first, and a kubelet that has stopped is no obstacle.
+// testFarLone upgrades an adopted cluster with one control plane node by two minor versions of both Kubernetes and etcd. Settings that
+// the target version lacks must be reported first, and a stopped kubelet must not block the upgrade.
 func testFarLone(t *testing.T, c *cluster) {
 	c.forgotten(t, "cp1", "w1")
 	c.on(t, "w1", `echo KUBELET_EXTRA_ARGS=--keep-terminated-pod-volumes=false >/etc/default/kubelet
@@ -147,8 +147,8 @@ echo 'featureGates: {PodHostIPs: true}' >>/var/lib/kubelet/config.yaml; systemct
 	c.on(t, "w1", `test ! -e /opt/quorate && kubelet --version`)
 }
 
-// testFarEtcd: etcd's minor in quorate's own units: to the newest patch, into the next minor, back
-// from the middle, and all the way.
+// testFarEtcd upgrades etcd in the systemd flavour to the newest patch and partway into the next minor version, rolls back, and then
+// completes the upgrade.
 func testFarEtcd(t *testing.T, c *cluster) {
 	c.apply(t).want(t, 0)
 	wants := func(minor string) {
@@ -168,7 +168,7 @@ func testFarEtcd(t *testing.T, c *cluster) {
 	c.plan(t).want(t, 3).says(t, "once all members are upgraded")
 }
 
-// testFarNewest: to 1.37, which brings another minor of containerd and of etcd. Both are built from modules.
+// testFarNewest upgrades to 1.37, which comes with new minor versions of containerd and etcd. Both are built from modules.
 func testFarNewest(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Kubernetes.Version = "v1.36.3"

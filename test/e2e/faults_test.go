@@ -7,8 +7,7 @@ import (
 	"slices"
 )
 
-// fault is something that goes wrong on one host, such that what is left is a
-// quorum of etcd's disks with all of the cluster's keys.
+// fault is a failure on one host that leaves a quorum of etcd's disks, and all of the cluster's keys, intact.
 type fault struct{ kind, host, what, script string }
 
 var (
@@ -23,7 +22,7 @@ var (
 		"/etc/kubernetes/pki/etcd/ca.crt"}
 )
 
-// fault draws one.
+// fault picks a random fault.
 func (s *soak) fault() fault {
 	f := fault{host: s.pick(append(slices.Clone(s.voters), s.worker()))}
 	owner := f.host != s.worker()
@@ -34,7 +33,7 @@ func (s *soak) fault() fault {
 	}
 	kinds := []string{"stop", "kill", "mask", "disable", "edit", "delete"}
 	if len(s.voters) >= 3 && owner {
-		// Others have it all.
+		// The other hosts have copies of these.
 		kinds, files = append(kinds, "wipe", "wipe"), append(files, sharedKeys...)
 	}
 	f.kind = s.pick(kinds)
@@ -53,11 +52,11 @@ func (s *soak) fault() fault {
 	case "disable":
 		f.what, f.script = unit, "systemctl disable --now "+unit
 	case "edit":
-		// A unit, or something that takes a comment; a certificate or a key is cut short.
+		// Append a comment to a unit or configuration file, or truncate a certificate or key.
 		f.what = s.pick([]string{at, at, file})
 		f.script = fmt.Sprintf(`case %[1]s in *.crt|*.key) truncate -s 100 %[1]s;; *) echo '# by hand' >>%[1]s;; esac`, f.what)
 		if slices.Contains(sharedKeys, f.what) {
-			f.kind = "delete" // another key is another cluster's: that is refused, and rightly
+			f.kind = "delete" // a different key would mean another cluster, which quorate rightly refuses
 			f.script = "rm " + f.what
 		}
 	case "delete":

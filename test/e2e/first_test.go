@@ -15,12 +15,12 @@ import (
 	"time"
 )
 
-// onTheWay are the programs that a request passes.
+// onTheWay are the processes that a request passes through.
 var onTheWay = []string{"sshd", "quorate-lb", "kube-apiserver", "etcd"}
 
-// requestsFirst gives those programs and the test's own clients the processors before all else in the lab. Between
-// machines of their own a pod that starts on a worker takes nothing from etcd; between lab hosts it does.
-// Only cgroup v1 can weigh a process apart from its unit. QUORATE_E2E_CROWDED=1 leaves all as it is.
+// requestsFirst gives those processes and the test's own clients CPU priority over everything else in the lab. On real machines, a pod
+// that starts on a worker takes no CPU from etcd, but on lab hosts it does. Only cgroup v1 can weight a process separately from its unit.
+// QUORATE_E2E_CROWDED=1 turns this off.
 func (c *cluster) requestsFirst(t *testing.T) {
 	t.Helper()
 	const root = "/sys/fs/cgroup/cpu"
@@ -29,7 +29,7 @@ func (c *cluster) requestsFirst(t *testing.T) {
 		return
 	}
 	first := fmt.Sprintf("%s/quorate-e2e-first-%d", root, c.Subnet)
-	// A process may have ended since it was listed.
+	// A process may have exited since it was listed.
 	move := func(pid, to string) { _ = os.WriteFile(to+"/cgroup.procs", []byte(pid), 0) }
 	listed := func(group string) []string {
 		text, _ := os.ReadFile(group + "/cgroup.procs")
@@ -41,7 +41,7 @@ func (c *cluster) requestsFirst(t *testing.T) {
 	var sorter sync.WaitGroup
 	t.Cleanup(func() {
 		sorter.Wait()
-		for range 3 { // one may have made another meanwhile
+		for range 3 { // one may have forked meanwhile
 			for _, pid := range listed(first) {
 				move(pid, root)
 			}

@@ -54,12 +54,12 @@ var (
 // older is a supported version of Kubernetes that neither the quick tier nor the default uses.
 const older = "v1.35.4"
 
-// hosts is a lab with nothing installed; flags are passed to quorate lab up.
+// hosts returns a lab with nothing installed; flags are passed to quorate lab up.
 func hosts(controlPlanes, workers int, flags ...string) *fixture {
 	return &fixture{lab: append([]string{"--control-planes", fmt.Sprint(controlPlanes), "--workers", fmt.Sprint(workers)}, flags...)}
 }
 
-// then is a fixture with one more setup step.
+// then returns the fixture with one more setup step.
 func (f fixture) then(step func(*testing.T, *cluster)) *fixture {
 	f.steps = append(slices.Clone(f.steps), step)
 	return &f
@@ -96,7 +96,7 @@ func (f fixture) on(version string) *fixture {
 	return &f
 }
 
-// isolated has its own artifact store, and starts from the version that is quickest to get.
+// isolated gives the fixture its own artifact store, and starts it at the version that is quickest to get.
 func (f fixture) isolated(store string) *fixture {
 	f.store = store
 	return f.on(upgradeTo)

@@ -139,7 +139,7 @@ cp -L --parents $tools /etc/protocols $(ldd /usr/bin/cp /usr/sbin/nft /usr/sbin/
 for name in iptables ip6tables; do for suffix in '' -save -restore; do ln -s xtables-nft-multi "$d/usr/sbin/$name$suffix"; done; done
 tar -c -C "$d" . | base64 -w0; rm -r "$d"`
 
-// imageWith is an image of a base layer and of binaries from a directory, with its digest.
+// imageWith builds an image from a base layer and binaries in a directory, and returns it with its digest.
 func imageWith(t *testing.T, base []byte, dir string, binaries []string) (v1.Image, string) {
 	var layer bytes.Buffer
 	w := tar.NewWriter(&layer)

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// testForeign: what is not quorate's on a control plane forbids everything, on
-// all hosts, before anything was changed. A worker is left out, and named.
+// testForeign checks that conflicting software on a control plane node blocks the whole plan before any host is changed. On a worker, it
+// only defers that host, which is reported.
 func testForeign(t *testing.T, c *cluster) {
 	c.only(t, "cp1", "w1")
 	for _, d := range []struct {
@@ -50,11 +50,11 @@ func testForeign(t *testing.T, c *cluster) {
 			c.on(t, d.host, d.undo)
 		})
 	}
-	// Now that nothing forbids it, there is something to do.
+	// With the conflicts gone, the plan is no longer blocked.
 	c.plan(t).want(t, 2)
 }
 
-// files are all files that quorate might write, with what they hold.
+// files lists everything in the directories that quorate might write to, with checksums.
 func (c *cluster) files(t *testing.T) string {
 	var b strings.Builder
 	for _, h := range c.of("") {

@@ -29,8 +29,7 @@ func (c *cluster) failedOver(t *testing.T, fault string, r felt) {
 	}
 }
 
-// testHAProxy: a cluster behind HAProxy and Keepalived on hosts of their own. The
-// host that holds the virtual address is lost, while clients ask.
+// testHAProxy runs a cluster behind HAProxy and Keepalived on dedicated hosts, and powers off the holder of the virtual IP under traffic.
 func testHAProxy(t *testing.T, c *cluster) {
 	c.behindVIP(t, spec.HAProxyBalancer)
 	c.apply(t).want(t, 0)
@@ -62,8 +61,7 @@ func testHAProxy(t *testing.T, c *cluster) {
 	c.switchHAProxy(t)
 }
 
-// switchHAProxy goes to nginx on every node and back, and fails if anything but
-// slowness costs a request.
+// switchHAProxy switches to nginx on every node and back. No request may fail, except by timing out.
 func (c *cluster) switchHAProxy(t *testing.T) {
 	w, unit := c.workers()[0], `test ! -e /etc/systemd/system/"$1".service`
 	c.shared, c.config = "", ""
@@ -83,15 +81,14 @@ func (c *cluster) switchHAProxy(t *testing.T) {
 	c.nodesReady(t, w, c.controlPlanes()[0], w)
 }
 
-// vip is the virtual address of a lab's load balancers.
+// vip returns the virtual IP of the lab's load balancers.
 func (c *cluster) vip() string {
 	a := c.Prefix().Addr().As4()
 	a[3] = 100
 	return netip.AddrFrom4(a).String()
 }
 
-// behindVIP makes the lab's load balancers those of the cluster file, with a virtual
-// address. With HAProxy all nodes use that.
+// behindVIP adds the lab's load balancer hosts and a virtual IP to the cluster file. With HAProxy, all nodes use that address.
 func (c *cluster) behindVIP(t *testing.T, kind string) {
 	t.Helper()
 	if c.shared, c.config = "", ""; kind == spec.HAProxyBalancer {
@@ -108,7 +105,7 @@ func (c *cluster) behindVIP(t *testing.T, kind string) {
 	})
 }
 
-// holders are the hosts that hold the virtual address.
+// holders returns the hosts that hold the virtual IP.
 func (c *cluster) holders(t *testing.T) (out []string) {
 	t.Helper()
 	for _, h := range slices.Concat(c.of(lab.RoleLoadBalancer), c.controlPlanes()) {
@@ -119,7 +116,7 @@ func (c *cluster) holders(t *testing.T) (out []string) {
 	return out
 }
 
-// heldElsewhere: one host holds the virtual address, and not this one.
+// heldElsewhere returns an error unless exactly one host other than from holds the virtual IP.
 func (c *cluster) heldElsewhere(t *testing.T, from string) error {
 	t.Helper()
 	if all := c.holders(t); len(all) != 1 || all[0] == from {
@@ -128,7 +125,7 @@ func (c *cluster) heldElsewhere(t *testing.T, from string) error {
 	return nil
 }
 
-// holder is the one that holds it, once there is one and no other.
+// holder waits until exactly one host holds the virtual IP, and returns it.
 func (c *cluster) holder(t *testing.T) (one string) {
 	t.Helper()
 	eventually(t, "one host holds "+c.vip(), func() error {
@@ -142,7 +139,7 @@ func (c *cluster) holder(t *testing.T) (one string) {
 	return one
 }
 
-// moved waits until another one holds the address, and the API answers there.
+// moved waits until another host holds the virtual IP, and the API responds there.
 func (c *cluster) moved(t *testing.T, from string) {
 	t.Helper()
 	w := c.workers()[0]

@@ -14,9 +14,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/engine"
 )
 
-// testHazards tries on one cluster what goes wrong when members come and go.
-// Each part but the last two leaves it whole: three control planes, one worker,
-// cp4 to spare.
+// testHazards tests failures during membership changes, all on one cluster. Each subtest but the last two leaves it with three control
+// plane nodes, one worker, and cp4 as a spare.
 func testHazards(t *testing.T, c *cluster) {
 	for _, s := range []struct {
 		name string
@@ -28,14 +27,13 @@ func testHazards(t *testing.T, c *cluster) {
 		{"quorum lost on the way", quorumLostOnTheWay},
 	} {
 		if !t.Run(s.name, func(t *testing.T) { s.test(t, c) }) {
-			return // the next would begin with a broken cluster
+			return // the next would start with a broken cluster
 		}
 	}
 }
 
-// learnerWithoutSpace: a member that cannot catch up ends the run with its own
-// words, in bounded time; it has no vote, so nobody feels it. With space it
-// goes on, and taken out of the file it leaves the list.
+// learnerWithoutSpace checks that a learner with a full disk fails the run in bounded time, with etcd's own error. It does not vote, so
+// clients are unaffected. Removing it from the file removes the member, and with free space it finishes joining.
 func learnerWithoutSpace(t *testing.T, c *cluster) {
 	full := func() { c.on(t, "cp4", `mkdir -p /var/lib/etcd; mount -t tmpfs -o size=4m tmpfs /var/lib/etcd`) }
 	unfilled := func() { c.on(t, "cp4", `systemctl stop etcd; umount /var/lib/etcd`) }
@@ -66,7 +64,7 @@ func learnerWithoutSpace(t *testing.T, c *cluster) {
 	c.oneEtcd(t, "cp1", "cp2", "cp3")
 }
 
-// twoClusters: an etcd that was born beside the cluster's own stops everything.
+// twoClusters checks that a member of a different etcd cluster blocks all changes.
 func twoClusters(t *testing.T, c *cluster) {
 	c.on(t, "cp3", `systemctl stop etcd; mv /var/lib/etcd/member /var/lib/etcd-own; mkdir -p /run/quorate
 printf 'ETCD_INITIAL_CLUSTER=cp3=https://%s:2380\nETCD_INITIAL_CLUSTER_STATE=new\nETCD_INITIAL_CLUSTER_TOKEN=stranger\n' "$1" >/run/quorate/etcd-bootstrap.env; systemctl start etcd`, c.address(t, "cp3"))
@@ -78,8 +76,7 @@ printf 'ETCD_INITIAL_CLUSTER=cp3=https://%s:2380\nETCD_INITIAL_CLUSTER_STATE=new
 	c.oneEtcd(t, "cp1", "cp2", "cp3")
 }
 
-// reinstalled: a fresh machine under the old name and address takes its place
-// once its host key is accepted.
+// reinstalled checks that a fresh machine with the old name and address rejoins once its host key is accepted.
 func reinstalled(t *testing.T, c *cluster) {
 	if err := c.Reinstall(t.Context(), "cp1"); err != nil {
 		t.Fatal(err)
@@ -92,7 +89,7 @@ func reinstalled(t *testing.T, c *cluster) {
 	c.nodesReady(t, "w1", "cp1", "cp2", "cp3", "w1")
 }
 
-// accept does what the refusal of a changed host key says.
+// accept follows the instructions in the error about a changed host key.
 func (c *cluster) accept(t *testing.T, host string) {
 	t.Helper()
 	address := c.address(t, host)
@@ -110,7 +107,7 @@ func (c *cluster) accept(t *testing.T, host string) {
 	}
 }
 
-// renamed: a machine that is set up keeps its name; reinstalled it can have another.
+// renamed checks that a host cannot be renamed unless it is reinstalled.
 func renamed(t *testing.T, c *cluster) {
 	name := func(from, to string) {
 		c.edit(t, func(f *spec.Cluster) {
@@ -121,7 +118,7 @@ func renamed(t *testing.T, c *cluster) {
 			}
 		})
 	}
-	for _, other := range []string{"a0", "z9"} { // before and behind the old name
+	for _, other := range []string{"a0", "z9"} { // sorted before and after the old name
 		name("cp2", other)
 		c.plan(t).want(t, 3).says(t, "set up as cp2", "add it as "+other)
 		name(other, "cp2")
@@ -138,7 +135,7 @@ func renamed(t *testing.T, c *cluster) {
 		t.Fatalf("voters %v, learners %v: %v", voters, learners, err)
 	}
 	c.nodesReady(t, "w1", "cp1", "cp3", "z9", "w1")
-	// Back again, the clean way.
+	// Restore the name properly, by removing the host and adding it again.
 	c.only(t, "cp1", "cp3", "w1")
 	c.apply(t).want(t, 0)
 	c.only(t, "cp1", "cp2", "cp3", "w1")
@@ -147,7 +144,7 @@ func renamed(t *testing.T, c *cluster) {
 	c.oneEtcd(t, "cp1", "cp2", "cp3")
 }
 
-// moved: a name at another address is refused, by what is there.
+// moved checks that quorate refuses a known name at a different address.
 func moved(t *testing.T, c *cluster) {
 	swap := func(f *spec.Cluster) {
 		for i := range f.Spec.Hosts {
@@ -162,7 +159,7 @@ func moved(t *testing.T, c *cluster) {
 	c.nothingToDo(t)
 }
 
-// cutWhileLeaving: a worker that could not be told of a shrink returns.
+// cutWhileLeaving removes a control plane node while a worker is cut off, and checks that the worker is updated when it returns.
 func cutWhileLeaving(t *testing.T, c *cluster) {
 	c.only(t, "cp1", "cp2", "cp3", "cp4", "w1")
 	c.apply(t).want(t, 0)
@@ -183,9 +180,9 @@ func cutWhileLeaving(t *testing.T, c *cluster) {
 	c.namedByNobody(t, "cp4", "cp1", "cp2", "cp3", "w1")
 }
 
-// quorumLost: with two of three dead the plan says so, and nothing is made worse.
+// quorumLost checks that with two of three members dead, the plan reports the lost quorum and nothing is changed.
 func quorumLost(t *testing.T, c *cluster) {
-	c.only(t, "cp1", "cp2", "cp4", "w1") // a replacement is what one would try
+	c.only(t, "cp1", "cp2", "cp4", "w1") // an operator would try a replacement
 	c.power(t, "cp2", false)
 	c.power(t, "cp3", false)
 	eventually(t, "cp1 notices that it has no leader", func() error { // until then, quorate can only say what it could not query
@@ -204,8 +201,7 @@ func quorumLost(t *testing.T, c *cluster) {
 	c.oneEtcd(t, "cp1", "cp2", "cp3")
 }
 
-// certificatesEnded: the cluster was left alone for longer than its certificates
-// last, and is down; apply brings it back.
+// certificatesEnded checks that apply revives a cluster that is down because its certificates have expired.
 func certificatesEnded(t *testing.T, c *cluster) {
 	hosts := []string{"cp1", "cp2", "cp3"}
 	for _, h := range hosts {
@@ -236,7 +232,7 @@ func certificatesEnded(t *testing.T, c *cluster) {
 	c.doorsSteady(t, "w1")
 }
 
-// downToOne: the leader leaves with another, and one stays.
+// downToOne removes the leader and another member, which leaves one.
 func downToOne(t *testing.T, c *cluster) {
 	stays := without([]string{"cp1", "cp2", "cp3"}, c.leader(t))[0]
 	c.only(t, stays, "w1")
@@ -245,7 +241,7 @@ func downToOne(t *testing.T, c *cluster) {
 	c.nothingToDo(t)
 	c.oneEtcd(t, stays)
 	c.nodesReady(t, "w1", stays, "w1")
-	// What is gone cannot be lost twice: the last one stays.
+	// Restarting the only member is an outage, which must be accepted explicitly.
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Components = map[string]spec.Component{"etcd": {ExtraArgs: map[string]spec.Values{"max-txn-ops": {"256"}}}}
 	})
@@ -258,8 +254,8 @@ func downToOne(t *testing.T, c *cluster) {
 	}
 }
 
-// quorumLostOnTheWay: one of two dies as soon as it has its vote. The run ends
-// with what to do, and does not wait for its last step's time.
+// quorumLostOnTheWay kills the second member as soon as it is promoted. The run must fail with advice, without waiting for its last step
+// to time out.
 func quorumLostOnTheWay(t *testing.T, c *cluster) {
 	stays, comes := c.leader(t), "cp4"
 	c.only(t, stays, comes, "w1")

@@ -17,8 +17,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// forge signs a certificate of a host anew with the cluster's own CA, for the
-// same key, after a change for the worse.
+// forge modifies a certificate on a host, and signs it again with the cluster's CA for the same key.
 func (c *cluster) forge(t *testing.T, host, path string, by pki.CA, change func(*x509.Certificate)) {
 	t.Helper()
 	text, err := base64.StdEncoding.DecodeString(c.on(t, host, `base64 -w0 "$1"`, path))
@@ -34,7 +33,7 @@ func (c *cluster) forge(t *testing.T, host, path string, by pki.CA, change func(
 	if err != nil {
 		t.Fatal(err)
 	}
-	block, key := pem.Decode(text) // the kubelet's has its key behind it
+	block, key := pem.Decode(text) // the kubelet's file also holds its key
 	was, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {
 		t.Fatal(err)
@@ -55,7 +54,7 @@ func expired(x *x509.Certificate) {
 	x.NotBefore, x.NotAfter = time.Now().Add(-48*time.Hour), time.Now().Add(-time.Hour)
 }
 
-// served is the certificate that a port of a host shows.
+// served returns the certificate that a host serves on a port.
 func (c *cluster) served(t *testing.T, host, port string) *x509.Certificate {
 	t.Helper()
 	conn, err := tls.Dial("tcp", net.JoinHostPort(c.address(t, host), port), &tls.Config{InsecureSkipVerify: true})
@@ -66,11 +65,11 @@ func (c *cluster) served(t *testing.T, host, port string) *x509.Certificate {
 	return conn.ConnectionState().PeerCertificates[0]
 }
 
-// testHeal breaks a cluster of three control planes in many ways at once, none of
-// which stops it, and lets one apply heal all of them.
+// testHeal breaks a cluster of three control plane nodes in many ways at once, none of them fatal, and checks that one apply repairs
+// everything.
 func testHeal(t *testing.T, c *cluster) {
 	const a, b, d, w = "cp1", "cp2", "cp3", "w1"
-	// A node that the file never had is somebody's: it is named, and stays.
+	// A node that was never in the file is reported and left alone.
 	c.create(t, w, `{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "ghost"}}`)
 	const masked, looping = "kube-scheduler", "kube-controller-manager"
 	c.on(t, a, `ln -sf /dev/null /etc/systemd/system/$1.service && systemctl daemon-reload && systemctl stop $1`, masked)
@@ -86,8 +85,7 @@ systemctl daemon-reload; systemctl restart --no-block $1`, looping)
 	c.forge(t, d, "/etc/kubernetes/pki/kubelet-server.crt", pki.KubernetesCA, func(x *x509.Certificate) { x.IPAddresses = nil })
 	c.forge(t, b, "/var/lib/kubelet/pki/kubelet-client-current.pem", pki.KubernetesCA, expired)
 	c.on(t, b, `systemctl restart --no-block kubelet`)
-	// The data of a member vanishes under it, and systemd starts it again: it
-	// must not come back as the voter that it was.
+	// A running member loses its data, and systemd restarts it. It must not return as the same voter.
 	id := c.memberID(t, d)
 	c.on(t, d, `rm -r /var/lib/etcd/member; systemctl kill -s KILL etcd`)
 	eventually(t, d+": etcd refuses to start without data", func() error {
@@ -119,7 +117,7 @@ systemctl daemon-reload; systemctl restart --no-block $1`, looping)
 	c.on(t, d, `test -s /etc/kubernetes/pki/etcd/peer.key`)
 }
 
-// memberID is the id under which a host's etcd is listed.
+// memberID returns the ID of a host's etcd member.
 func (c *cluster) memberID(t *testing.T, host string) string {
 	t.Helper()
 	for line := range strings.Lines(c.on(t, host, etcdctl, "member", "list")) {

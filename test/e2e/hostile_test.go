@@ -9,14 +9,12 @@ import (
 	"testing"
 )
 
-// fingerprint is what of a control plane a hostile worker must not change: its
-// files, routes and since when its services run.
+// fingerprint prints the state of a control plane node that a hostile worker must not change: its files, routes and service start times.
 const fingerprint = `find /etc/kubernetes /etc/quorate /etc/systemd/system -type f | sort | xargs sha256sum
 systemctl show -p ActiveEnterTimestamp etcd kube-apiserver kubelet; ip -4 route show | sort`
 
-// deceive is what root on a worker lies by: each is a shell text that begins a
-// lie. Whatever answers over SSH may be such a lie; the ss of the probe and the
-// shell's startup file stand for all.
+// deceive lists ways in which root on a worker can lie, each started by a shell script. Anything that responds over SSH could lie; the ss
+// that inspection runs and the shell's startup file serve as examples.
 var deceive = []struct{ name, begin, says string }{
 	{"another cluster's mark", `cp /etc/quorate/cluster /root/cluster; echo other >/etc/quorate/cluster`, `"other"`},
 	{"an endless answer", `printf '#!/bin/sh\nexec yes forged\n' >/usr/local/sbin/ss; chmod +x /usr/local/sbin/ss`, ""},
@@ -27,12 +25,11 @@ var deceive = []struct{ name, begin, says string }{
 	{"a shell that is none", `echo exit 0 >/root/.bashrc`, ""},
 }
 
-// honest ends all lies.
+// honest undoes all lies.
 const honest = `rm -rf /usr/local/sbin/ss /etc/rancher; : >/root/.bashrc; [ ! -e /root/cluster ] || mv /root/cluster /etc/quorate/cluster`
 
-// testHostile: root on a worker lies about everything that it can, while the
-// cluster is created, grows, is healed and shrinks. The control planes become
-// and stay what the file wants, no command hangs, and the worker is named.
+// testHostile has root on a worker lie in every way it can, while the cluster is created, grown, repaired and shrunk. The control plane
+// must still converge to the file, no command may hang, and the worker must be reported.
 func testHostile(t *testing.T, c *cluster) {
 	const w = "w1"
 	lie := func(name string) {
@@ -41,7 +38,7 @@ func testHostile(t *testing.T, c *cluster) {
 		c.on(t, w, deceive[i].begin)
 	}
 
-	// A new worker that claims to be cp1, and somebody else's.
+	// A new worker claims cp1's machine ID, and to belong to another installer.
 	c.only(t, "cp1", w)
 	c.on(t, w, `cp /etc/machine-id /root/machine-id; echo "$1" >/etc/machine-id; mkdir -p /etc/rancher /etc/quorate
 echo "$1" >/etc/quorate/etcd-superseded`, strings.TrimSpace(c.on(t, "cp1", `cat /etc/machine-id`)))
@@ -76,7 +73,7 @@ echo "$1" >/etc/quorate/etcd-superseded`, strings.TrimSpace(c.on(t, "cp1", `cat 
 	c.oneEtcd(t, "cp1", "cp2", "cp3")
 	c.on(t, w, honest)
 
-	// A lie by timing: all that it says is true, and late.
+	// The worker responds truthfully, but late.
 	c.on(t, w, `printf '#!/bin/sh\nsleep 15; exec /usr/bin/ss "$@"\n' >/usr/local/sbin/ss; chmod +x /usr/local/sbin/ss`)
 	c.on(t, "cp2", `systemctl stop kube-scheduler`)
 	c.apply(t).want(t, 0)
@@ -99,10 +96,9 @@ echo "$1" >/etc/quorate/etcd-superseded`, strings.TrimSpace(c.on(t, "cp1", `cat 
 	c.nodesReady(t, "cp1", "cp1", w)
 }
 
-// hostileFacts: a worker's share of the pod network, the end of etcd, a
-// recovery, a control plane's machine-id, keys, processes named like parts of an
-// answer, a changed program, and links in the places where quorate writes. What
-// is wrong on the worker is healed there; nobody else has anything to do.
+// hostileFacts forges facts on a worker: its pod CIDR, a superseded etcd, a recovery, a control plane node's machine ID, keys, a process
+// name that mimics inspection output, a modified binary, and symlinks where quorate writes. The worker must be repaired, and no other
+// host may be affected.
 func hostileFacts(t *testing.T, c *cluster, w string) {
 	_, _, id, err := c.members(t, "cp1")
 	if err != nil {
@@ -142,7 +138,7 @@ done`, fmt.Sprintf("%x", id), strings.TrimSpace(c.on(t, "cp1", `cat /etc/machine
 	left := c.on(t, w, `tail -q -n 1 /root/victim* | sort -u
 grep -l '0.0.0.0/1' /etc/cni/net.d/* || true
 find /etc/quorate /etc/kubernetes /var/lib/kubelet/config.yaml /etc/systemd/system/kubelet.service \
-	/etc/sysctl.d/90-quorate.conf -type l ! -name '*.new'`) // what a worker has no cause to write stays
+	/etc/sysctl.d/90-quorate.conf -type l ! -name '*.new'`) // links at paths that are never written on a worker remain
 	if strings.TrimSpace(left) != "# mine" {
 		t.Errorf("%s: what was forged is still there, or was written through: %s", w, left)
 	}

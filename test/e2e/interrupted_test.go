@@ -19,13 +19,13 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// running is an apply at work, whose events are read as they come.
+// running is a quorate command in progress, whose events are read as they arrive.
 type running struct {
 	cmd    *exec.Cmd
-	events <-chan engine.Event // closed when it has ended
-	err    bytes.Buffer        // its stderr; read it after the end
+	events <-chan engine.Event // closed when the command exits
+	err    bytes.Buffer        // its stderr; read it only after end
 	cancel context.CancelFunc
-	seen   []engine.Event // those that were read
+	seen   []engine.Event // the events read so far
 }
 
 func (c *cluster) begin(t *testing.T, args ...string) *running {
@@ -33,7 +33,7 @@ func (c *cluster) begin(t *testing.T, args ...string) *running {
 	return c.beginTo(t, append([]string{"apply"}, args...)...)
 }
 
-// beginTo begins any command that tells events.
+// beginTo starts any command that emits events.
 func (c *cluster) beginTo(t *testing.T, args ...string) *running {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
@@ -63,10 +63,10 @@ func (c *cluster) beginTo(t *testing.T, args ...string) *running {
 	return r
 }
 
-// kill ends it as a power cut on the operator's machine would.
+// kill kills the command, as a power cut on the operator's machine would.
 func (r *running) kill() { _ = r.cmd.Process.Kill() }
 
-// end waits for it, and returns its exit code; -1 when it was killed.
+// end waits for the command and returns its exit code, or -1 if it was killed.
 func (r *running) end() int {
 	r.until(func(engine.Event) bool { return false })
 	_ = r.cmd.Wait()
@@ -75,7 +75,7 @@ func (r *running) end() int {
 	return r.cmd.ProcessState.ExitCode()
 }
 
-// until reads events up to the first that is meant; false: it ended before.
+// until reads events up to the first that matches. It returns false if the command exits before that.
 func (r *running) until(meant func(engine.Event) bool) bool {
 	for ev := range r.events {
 		r.seen = append(r.seen, ev)
@@ -86,7 +86,7 @@ func (r *running) until(meant func(engine.Event) bool) bool {
 	return false
 }
 
-// timeline is a line for each event.
+// timeline formats events, one per line.
 func timeline(events []engine.Event) string {
 	var b strings.Builder
 	for _, ev := range events {
@@ -99,9 +99,8 @@ func timeline(events []engine.Event) string {
 	return b.String()
 }
 
-// testKilled creates a cluster with a quorate that is killed again and again,
-// at moments spread over the whole work: after a number of its events, which
-// is to say after so much progress, and a little later.
+// testKilled creates a cluster while repeatedly killing quorate. Each kill comes after a random number of events and a random delay,
+// which spreads the kills over the whole run.
 func testKilled(t *testing.T, _ *cluster) {
 	const kills = 60
 	random := rand.New(rand.NewPCG(testenv.Seed(t), 0))
@@ -117,7 +116,7 @@ func testKilled(t *testing.T, _ *cluster) {
 	}
 }
 
-// createKilling applies until it is done, killing at most so many times, each within spread events of the start.
+// createKilling runs apply until it succeeds, killing it up to most times. Each kill comes within about spread events of the start.
 func (c *cluster) createKilling(t *testing.T, random *rand.Rand, most, spread int) (killed int) {
 	for killed < most {
 		r := c.begin(t)
@@ -149,8 +148,8 @@ func (c *cluster) createKilling(t *testing.T, random *rand.Rand, most, spread in
 	return killed
 }
 
-// createdCleanly checks a new cluster, which must hold no command and no half-written file of a killed run (but
-// in /run/quorate/stage, where files are only looked at).
+// createdCleanly checks that a new cluster is healthy, and has no command or partial file left from a killed run. Files in
+// /run/quorate/stage do not count, because they are only validated there.
 func (c *cluster) createdCleanly(t *testing.T) {
 	c.nothingToDo(t)
 	c.healthy(t)
@@ -163,7 +162,7 @@ func (c *cluster) createdCleanly(t *testing.T) {
 	}
 }
 
-// testInterrupted creates a cluster with misfortune in two critical moments.
+// testInterrupted creates a cluster with failures at two critical moments.
 func testInterrupted(t *testing.T, c *cluster) {
 	if !t.Run("mint once", func(t *testing.T) { mintOnce(t, c) }) {
 		return
@@ -173,11 +172,11 @@ func testInterrupted(t *testing.T, c *cluster) {
 
 const holdsCA = `sha256sum </etc/kubernetes/pki/ca.crt 2>/dev/null; true`
 
-// mintOnce: quorate dies when the keys are on one host only, and so does that
-// host. No second set of keys is made while it is away.
+// mintOnce kills quorate while only one host has the keys, and powers that host off. No second set of keys may be generated while it is
+// down.
 func mintOnce(t *testing.T, c *cluster) {
 	first, others := c.controlPlanes()[0], c.controlPlanes()[1:]
-	for _, h := range others { // no copy gets there, however late the kill comes
+	for _, h := range others { // block the copy, however late the kill comes
 		c.on(t, h, `mkdir -p /etc/kubernetes/pki && mount -t tmpfs -o ro none /etc/kubernetes/pki`)
 	}
 	r := c.begin(t)
@@ -207,8 +206,8 @@ func mintOnce(t *testing.T, c *cluster) {
 	}
 }
 
-// cut: a control plane is lost to the network after it got its keys. The
-// others become a cluster that serves; healed, it joins them.
+// cut disconnects a control plane node after it has received its keys. The others must form a working cluster, which it joins once it is
+// reconnected.
 func cut(t *testing.T, c *cluster) {
 	lost := c.controlPlanes()[2]
 	rest := without(c.controlPlanes(), lost)
@@ -237,7 +236,7 @@ func cut(t *testing.T, c *cluster) {
 	if text := r.err.String(); code != 1 || !strings.Contains(text, lost) {
 		t.Fatalf("apply with %s cut off: exit %d\n%s", lost, code, text)
 	}
-	// A step that was at work there may have failed the run; the next one goes on without it.
+	// A step in progress on that host may have failed the run; the next run proceeds without it.
 	c.apply(t).want(t, 1).says(t, "waiting for unreachable hosts", lost+" is unreachable")
 	c.nodesReady(t, rest[0], rest...)
 	c.doorsSteady(t, rest...)

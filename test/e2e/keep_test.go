@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testKeep: a cluster gets the timer, and looks after itself.
+// testKeep installs the maintenance timer, checks each of its tasks, and removes it.
 func testKeep(t *testing.T, c *cluster) {
 	run(t, c.dir, "status", "-f", c.File).says(t, "keep: {}")
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Keep = &spec.Keep{TextfileFolder: textfiles} })
@@ -32,7 +32,7 @@ func testKeep(t *testing.T, c *cluster) {
 	c.noTimer(t)
 }
 
-// testKeepS3: the timer uploads its snapshots to S3-compatible storage.
+// testKeepS3 checks that the timer uploads its snapshots to S3-compatible storage.
 func testKeepS3(t *testing.T, c *cluster) {
 	s3test.Weed(t) // before the first change
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Keep = &spec.Keep{} })
@@ -44,7 +44,7 @@ func testKeepS3(t *testing.T, c *cluster) {
 	c.noTimer(t)
 }
 
-// testKeepAdopted: what plain kubeadm has made is looked after, too.
+// testKeepAdopted checks that the timer also maintains an adopted kubeadm cluster.
 func testKeepAdopted(t *testing.T, c *cluster) {
 	c.adopted(t, "", "cp1")
 	c.diagnosed(t, "", "")
@@ -56,7 +56,7 @@ func testKeepAdopted(t *testing.T, c *cluster) {
 	run(t, c.dir, "etcd", "snapshot", "list", "-f", c.File).want(t, 0).says(t, "keep-prod")
 }
 
-// testKeepApart: a member of etcd that is no control plane gets its certificates, and saves snapshots.
+// testKeepApart checks that the timer renews certificates and saves snapshots on a dedicated etcd host.
 func testKeepApart(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Keep = &spec.Keep{} })
 	c.apply(t).want(t, 0)
@@ -64,7 +64,7 @@ func testKeepApart(t *testing.T, c *cluster) {
 	run(t, c.dir, "etcd", "snapshot", "list", "-f", c.File).want(t, 0).says(t, "keep-"+c.Name)
 }
 
-// testMachineYear: a machine whose clock goes on by 400 days serves without an apply.
+// testMachineYear advances a VM's clock by 400 days, and checks that it keeps serving without an apply.
 func testMachineYear(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Keep = &spec.Keep{} })
 	c.apply(t).want(t, 0)
@@ -76,7 +76,7 @@ curl -fsS --cacert /etc/kubernetes/pki/ca.crt --cert $p \
 https://127.0.0.1:6443/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/cp1 |
 grep "renewTime.*$(date -u +%F)"`},
 	} {
-		// A kubelet sleeps until its own renewal, by a clock that cannot be set.
+		// The kubelet waits for its own renewal on the monotonic clock, which cannot be set.
 		c.on(t, "cp1", `timedatectl set-ntp false; date -s "+$1 days" && systemctl restart kubelet`, step.days)
 		eventually(t, step.until, func() error {
 			time.Sleep(3 * time.Second)

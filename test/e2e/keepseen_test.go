@@ -22,7 +22,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// beside runs a server on this machine for as long as the test.
+// beside runs a server on this machine until the test ends.
 func beside(t *testing.T, argv ...string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), argv[0], argv[1:]...)
@@ -40,10 +40,10 @@ func secretFile(t *testing.T, path, text string) string {
 	return path
 }
 
-// bridge is this machine's address in the lab.
+// bridge returns this machine's address in the lab.
 func (c *cluster) bridge(t *testing.T) string { return strings.TrimSuffix(c.address(t, "cp1"), "1") }
 
-// sendsSnapshots needs weed, of conda-forge's package seaweedfs.
+// sendsSnapshots checks uploads to S3. It needs weed, from conda-forge's seaweedfs package.
 func (c *cluster) sendsSnapshots(t *testing.T) {
 	dir, ip := t.TempDir(), c.bridge(t)
 	users := secretFile(t, dir+"/s3.json",
@@ -81,8 +81,8 @@ func (c *cluster) sendsSnapshots(t *testing.T) {
 	}
 }
 
-// prometheus scrapes each host's quorate-lb, with the rules but without their delays. It returns
-// what gives the labels of a query's results.
+// prometheus starts a Prometheus that scrapes each host's quorate-lb, with the alerting rules but without their delays. The returned
+// function runs a query and gives the labels of its results.
 func (c *cluster) prometheus(t *testing.T) func(query string) (string, error) {
 	dir, at := t.TempDir(), net.JoinHostPort(c.bridge(t), "9090")
 	var targets []string
@@ -139,5 +139,5 @@ func (c *cluster) alerts(t *testing.T) {
 	gives(`count by (alertname) (ALERTS{alertname="QuorateNoQuorum"})`, `["QuorateNoQuorum"]`, "cp1")
 	c.on(t, "cp2", `systemctl start etcd`)
 	c.power(t, "cp3", true)
-	gives(firing+` or absent(quorate_keep_problems{host="cp3"})`, `[]`, "cp1", "cp2") // its timer has started with it
+	gives(firing+` or absent(quorate_keep_problems{host="cp3"})`, `[]`, "cp1", "cp2") // its timer started at boot
 }

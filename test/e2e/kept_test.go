@@ -18,10 +18,10 @@ import (
 	"quorate.dev/quorate/internal/ops/status"
 )
 
-// textfiles is a folder whose name a shell would misread.
+// textfiles is a directory whose name a shell could misinterpret.
 const textfiles = "/var/lib/it's $node exporter"
 
-// rounds hurries the timers of some hosts.
+// rounds runs the maintenance service on the hosts now, without waiting for the timer.
 func (c *cluster) rounds(t *testing.T, hosts ...string) {
 	for _, h := range hosts {
 		c.on(t, h, `systemctl start quorate-keep || true`)
@@ -83,7 +83,7 @@ systemctl list-units -a --no-legend 'quorate-keep*'; grep -rls aws_secret /var/l
 	}
 }
 
-// redate gives them other dates.
+// redate reissues every certificate from these CAs under the given paths, including those in kubeconfigs, with new dates.
 func (c *cluster) redate(t *testing.T, host string, cas []tls.Certificate, dates func(*x509.Certificate), paths ...string) {
 	t.Helper()
 	end := func(text string) string {
@@ -119,7 +119,7 @@ func (c *cluster) redate(t *testing.T, host string, cas []tls.Certificate, dates
 	}
 }
 
-// authorities are those at kubeadm's places.
+// authorities returns the CAs at kubeadm's paths.
 func (c *cluster) authorities(t *testing.T) (cas []tls.Certificate) {
 	t.Helper()
 	for _, name := range []string{"ca", "etcd/ca", "front-proxy-ca"} {

@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/internal/lab"
 )
 
-// testKinds: on a living cluster the kinds of load balancers take each other's place,
-// HAProxy with Keepalived and quorate-lb on the same hosts and with the same address.
+// testKinds switches a running cluster between the kinds of load balancer, including from HAProxy with Keepalived to quorate-lb on the
+// same hosts and virtual IP.
 func testKinds(t *testing.T, c *cluster) {
 	unit := `test ! -e /etc/systemd/system/"$1".service`
 	c.behindVIP(t, spec.HAProxyBalancer)
@@ -37,7 +37,7 @@ func testKinds(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Hosts = slices.DeleteFunc(f.Spec.Hosts, func(h spec.Host) bool { return h.Has(spec.RoleLoadBalancer) })
 	})
-	c.cuts(t) // quorate-lb restarts, with what is open through it
+	c.cuts(t) // quorate-lb restarts, which drops its connections
 	c.answersAtVIP(t)
 	c.losesVIP(t)
 
@@ -71,7 +71,7 @@ func testKinds(t *testing.T, c *cluster) {
 	c.nodesReady(t, c.workers()[0], nodes...)
 }
 
-// without takes hosts out of the cluster file; back puts the list back.
+// without removes hosts from the cluster file; back restores the list.
 func (c *cluster) without(t *testing.T, names ...string) (back func()) {
 	t.Helper()
 	var all []spec.Host
@@ -90,7 +90,7 @@ func (c *cluster) cuts(t *testing.T) {
 	}
 }
 
-// answersAtVIP: one host holds the address, and an API server answers there by TLS.
+// answersAtVIP checks that one host holds the virtual IP, and that an API server responds there over TLS.
 func (c *cluster) answersAtVIP(t *testing.T) {
 	t.Helper()
 	owner := c.holder(t)
@@ -102,8 +102,8 @@ func (c *cluster) answersAtVIP(t *testing.T) {
 	})
 }
 
-// losesVIP: quorate-lb is killed where the address is, and then hangs there. Another
-// host has it, and the first takes part again.
+// losesVIP kills, and then freezes, quorate-lb on the holder of the virtual IP. Each time another host must take the address over, and
+// the first must recover.
 func (c *cluster) losesVIP(t *testing.T) {
 	t.Helper()
 	for _, signal := range []string{"KILL", "STOP"} {
@@ -117,7 +117,7 @@ func (c *cluster) losesVIP(t *testing.T) {
 		for _, r := range u.stop(begun) {
 			c.failedOver(t, "SIG"+signal, r)
 		}
-		eventually(t, from+": quorate-lb is back", func() error { // its watchdog ends what hangs
+		eventually(t, from+": quorate-lb is back", func() error { // its watchdog kills a hung process
 			_, err := c.try(t.Context(), from, `curl -sf -m 2 http://127.0.0.1:9440/healthz`)
 			return err
 		})

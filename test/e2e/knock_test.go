@@ -40,7 +40,7 @@ func knock(t *testing.T, address string, refusalCounts bool) (stop func(since ti
 	}
 }
 
-// measures is what clients outside feel of the virtual address.
+// measures tracks the availability of the virtual IP for external clients.
 type measures struct {
 	held, open func(since time.Time) traffic.Stats
 	users      *users
@@ -48,15 +48,15 @@ type measures struct {
 
 func (p *procedure) measure(t *testing.T) measures {
 	t.Helper()
-	// Nobody listens on the port of discard.
+	// Nothing listens on the discard port.
 	m := measures{knock(t, net.JoinHostPort(p.vip(), "9"), true), knock(t, net.JoinHostPort(p.vip(), "8443"), false),
 		p.usersOf(t, net.JoinHostPort(p.vip(), "8443"), "api."+p.Name+".lab", p.outside)}
 	time.Sleep(3 * time.Second)
 	return m
 }
 
-// stop tells what they felt since then, beside the targets. Only what no slow machine
-// explains fails the test.
+// stop logs what the clients experienced since a time, next to the targets. Only a failure that a slow machine cannot explain fails the
+// test.
 func (m measures) stop(t *testing.T, p *procedure, since time.Time, what string) {
 	t.Helper()
 	time.Sleep(3 * time.Second)
@@ -69,7 +69,7 @@ func (m measures) stop(t *testing.T, p *procedure, since time.Time, what string)
 	p.tellAddress(t, since)
 }
 
-// tellAddress shows what the load balancers say of the address: why it was away.
+// tellAddress logs the load balancers' messages about the virtual IP, which explain any gap.
 func (p *procedure) tellAddress(t *testing.T, since time.Time) {
 	t.Helper()
 	for _, lb := range p.of(lab.RoleLoadBalancer) {

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/internal/pki/kubeconfig"
 )
 
-// keys reads the cluster's keys off a control plane.
+// keys reads the cluster's keys from a control plane node.
 func (c *cluster) keys(t *testing.T, host string) pki.Shared {
 	t.Helper()
 	files := map[string][]byte{}
@@ -34,8 +34,7 @@ func (c *cluster) keys(t *testing.T, host string) pki.Shared {
 	return s
 }
 
-// admin makes a client of the API that goes through each host's front door, or
-// the one that all share.
+// admin creates an admin kubeconfig that uses each host's node-local load balancer, or the shared one.
 func (c *cluster) admin(t *testing.T) {
 	t.Helper()
 	read := func(path string) []byte { return []byte(c.on(t, c.controlPlanes()[0], `cat "$1"`, path) + "\n") }
@@ -52,7 +51,7 @@ func (c *cluster) admin(t *testing.T) {
 	c.config, c.pki = string(text), s
 }
 
-// tryKubectl runs kubectl on a host, through the host's own front door.
+// tryKubectl runs kubectl on a host, through that host's load balancer.
 func (c *cluster) tryKubectl(t *testing.T, host string, args ...string) (string, error) {
 	t.Helper()
 	if c.config == "" {
@@ -74,17 +73,16 @@ func (c *cluster) kubectl(t *testing.T, host string, args ...string) string {
 	return out
 }
 
-// create makes objects of a manifest.
+// create applies a manifest.
 func (c *cluster) create(t *testing.T, host, manifest string) {
 	t.Helper()
-	c.kubectl(t, host, "version") // the kubeconfig is there
+	c.kubectl(t, host, "version") // writes the kubeconfig
 	if out, err := c.feed(t.Context(), host, manifest, `/run/e2e/kubectl --kubeconfig=/run/e2e/kubeconfig --cache-dir=/run/e2e/cache apply -f -`); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 }
 
-// endpoints polls until the Service "kubernetes" leads to the API servers of
-// these hosts and no others.
+// endpoints polls until the kubernetes Service routes to exactly these hosts' API servers.
 func (c *cluster) endpoints(t *testing.T, host string, of ...string) {
 	t.Helper()
 	var want []string
@@ -101,7 +99,7 @@ func (c *cluster) endpoints(t *testing.T, host string, of ...string) {
 	})
 }
 
-// nodesReady polls until exactly these nodes are there, all Ready.
+// nodesReady polls until exactly these nodes are Ready.
 func (c *cluster) nodesReady(t *testing.T, through string, want ...string) {
 	t.Helper()
 	eventually(t, "nodes are Ready", func() error {
@@ -125,8 +123,7 @@ func (c *cluster) nodesReady(t *testing.T, through string, want ...string) {
 
 const etcdctl = `exec timeout 60 /opt/quorate/bin/etcdctl --endpoints=https://127.0.0.1:2379 --cacert=/etc/kubernetes/pki/etcd/ca.crt --cert=/etc/kubernetes/pki/etcd/healthcheck-client.crt --key=/etc/kubernetes/pki/etcd/healthcheck-client.key "$@"`
 
-// members is etcd's own account: voters and learners by name, and the id of
-// the cluster that the host's member belongs to.
+// members queries a host's etcd member for the names of the voters and learners, and for its cluster ID.
 func (c *cluster) members(t *testing.T, host string) (voters, learners []string, id uint64, err error) {
 	t.Helper()
 	out, err := c.try(t.Context(), host, etcdctl, "member", "list", "-w", "json")
@@ -153,8 +150,7 @@ func (c *cluster) members(t *testing.T, host string) (voters, learners []string,
 	return voters, learners, list.Header.Cluster_id, nil
 }
 
-// oneEtcd polls until each of the hosts is a healthy voter of one cluster of
-// just these members.
+// oneEtcd polls until the hosts are healthy voters, and the only members, of one etcd cluster.
 func (c *cluster) oneEtcd(t *testing.T, want ...string) {
 	t.Helper()
 	eventually(t, "one healthy etcd", func() error {
@@ -179,8 +175,8 @@ func (c *cluster) oneEtcd(t *testing.T, want ...string) {
 	})
 }
 
-// oneCA fails the test unless all hosts hold one and the same CA, control
-// planes with its key and workers without; it returns the fingerprint.
+// oneCA fails the test unless all hosts have the same CA certificate, and all control plane nodes the same keys. It returns the
+// certificate's checksum.
 func (c *cluster) oneCA(t *testing.T) string {
 	t.Helper()
 	prints := map[string]string{}
@@ -203,7 +199,7 @@ func (c *cluster) oneCA(t *testing.T) string {
 	return ""
 }
 
-// doorOpen is one new connection through a host's own front door.
+// doorOpen sends one request on a new connection through a host's node-local load balancer.
 func (c *cluster) doorOpen(t *testing.T, host string) error {
 	t.Helper()
 	out, err := c.try(t.Context(), host, `curl -sS --fail -m 5 --cacert /etc/kubernetes/pki/ca.crt https://127.0.0.1:8443/readyz`)
@@ -228,7 +224,7 @@ func (c *cluster) doorsSteady(t *testing.T, hosts ...string) {
 	}
 }
 
-// without is a list less one.
+// without returns a copy of list without one.
 func without(list []string, one string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return s == one })
 }

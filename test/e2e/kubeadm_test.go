@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testKubeadm makes a cluster that is kubeadm's: kubeadm goes on with it by
-// hand, and quorate with what was done by hand; then it shrinks, and is taken away.
+// testKubeadm creates a kubeadm-flavour cluster, and checks that kubeadm can be run on it manually and that quorate continues from the
+// result. It then shrinks and resets the cluster.
 func testKubeadm(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Kubernetes.Flavour = spec.FlavourKubeadm
@@ -62,7 +62,7 @@ func testKubeadm(t *testing.T, c *cluster) {
 	}
 }
 
-// livesOn: a lone control plane gets the timer; doctor finds what ails its worker.
+// livesOn installs the timer on a single control plane node, and has doctor diagnose faults on its worker.
 func (c *cluster) livesOn(t *testing.T) {
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Keep = &spec.Keep{} })
 	c.apply(t, "--accept-outage").want(t, 0)
@@ -74,8 +74,7 @@ func (c *cluster) livesOn(t *testing.T) {
 	}
 }
 
-// testKubeadmRecover: the etcd of a kubeadm cluster loses its quorum, and comes
-// back from a member's data, then from a snapshot.
+// testKubeadmRecover makes a kubeadm-flavour cluster lose etcd's quorum, and recovers it from a member's data and then from a snapshot.
 func testKubeadmRecover(t *testing.T, c *cluster) {
 	c.apply(t).want(t, 0)
 	testRecover(t, c)

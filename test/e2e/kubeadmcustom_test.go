@@ -16,8 +16,7 @@ import (
 
 const etcdPatch = `[{op: replace, path: /spec/containers/0/resources/requests/cpu, value: 120m}]`
 
-// testKubeadmCustom: what a user adds to components is what runs, from their first
-// start on and after an edit: flags, environment, volumes, patches, the
+// testKubeadmCustom checks that customizations take effect, both at creation and after an edit: flags, environment, volumes, patches, the
 // scheduler's configuration and the settings of one kubelet.
 func testKubeadmCustom(t *testing.T, c *cluster) {
 	for _, h := range c.controlPlanes() {
@@ -82,7 +81,7 @@ func testKubeadmCustom(t *testing.T, c *cluster) {
 	c.nodesReady(t, "cp1", c.of("")...)
 }
 
-// customised is the file of a cluster whose user adds something to every part.
+// customised adds customizations to every part of a cluster file.
 func customised(f *spec.Cluster) {
 	f.Spec.Kubernetes.Flavour = spec.FlavourKubeadm
 	f.Spec.PatchesFolder = "patches"
@@ -101,12 +100,12 @@ func customised(f *spec.Cluster) {
 	f.Spec.Hosts[2].Kubelet = &spec.HostKubelet{ExtraArgs: map[string]spec.Values{"max-pods": {"42"}}, ResolvConf: "/etc/resolv-pods.conf"}
 }
 
-// profiles are the default scheduler and one more.
+// profiles returns a configuration with the default scheduler profile and one more.
 func profiles(name string) map[string]any {
 	return map[string]any{"profiles": []any{map[string]any{"schedulerName": "default-scheduler"}, map[string]any{"schedulerName": name}}}
 }
 
-// patches are all that is in the cluster's folder of them.
+// patches replaces the contents of the cluster's patches directory.
 func (c *cluster) patches(t *testing.T, files map[string]string) {
 	t.Helper()
 	dir := filepath.Join(filepath.Dir(c.File), "patches")
@@ -120,8 +119,7 @@ func (c *cluster) patches(t *testing.T, files map[string]string) {
 	}
 }
 
-// startedWith checks what a component was started with: each of the flags, in this
-// order, and the variables.
+// startedWith checks that a component's process has the given flags, in order, and environment variables.
 func (c *cluster) startedWith(t *testing.T, host, name string, flags []string, env ...string) {
 	t.Helper()
 	got := c.on(t, host, `p=$(pidof "$1"); tr '\0' '\n' </proc/$p/cmdline; echo; tr '\0' '\n' </proc/$p/environ`, name)
@@ -140,8 +138,7 @@ func (c *cluster) startedWith(t *testing.T, host, name string, flags []string, e
 	}
 }
 
-// pod checks a field of a static pod, as the API shows it: that follows the
-// manifest after some seconds.
+// pod waits for a field of a static pod in the API, which lags the manifest by a few seconds.
 func (c *cluster) pod(t *testing.T, host, component, path, want string) {
 	t.Helper()
 	eventually(t, host+": the patch of "+component, func() error {
@@ -153,7 +150,7 @@ func (c *cluster) pod(t *testing.T, host, component, path, want string) {
 	})
 }
 
-// scheduledBy: a pod that asks for the scheduler gets a node.
+// scheduledBy checks that a pod which names this scheduler is scheduled.
 func (c *cluster) scheduledBy(t *testing.T, name string) {
 	t.Helper()
 	c.kubectl(t, "cp1", "run", name, "--image=localhost/none", "--overrides",
@@ -167,7 +164,7 @@ func (c *cluster) scheduledBy(t *testing.T, name string) {
 	c.kubectl(t, "cp1", "delete", "pod", name, "--now")
 }
 
-// dnsOwner checks what a patch says of CoreDNS' pods.
+// dnsOwner checks the annotation that a patch sets on CoreDNS's pods.
 func (c *cluster) dnsOwner(t *testing.T, want string) {
 	t.Helper()
 	if got := c.kubectl(t, "cp1", "-n", "kube-system", "get", "deployment", "coredns", "-o",
@@ -176,7 +173,7 @@ func (c *cluster) dnsOwner(t *testing.T, want string) {
 	}
 }
 
-// kubeletHas asks a kubelet for some of its settings.
+// kubeletHas checks some settings of a running kubelet.
 func (c *cluster) kubeletHas(t *testing.T, host string, pods, perCore int, resolvConf string) {
 	t.Helper()
 	var got struct {
