@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// byHand: kubeadm's own commands work, and quorate goes on from what they did.
+// byHand checks that kubeadm's own commands work and that quorate takes over a worker that kubeadm has joined.
 func byHand(t *testing.T, c *cluster) {
 	if out := c.on(t, "cp1", `kubeadm certs check-expiration`); !strings.Contains(out, "apiserver-kubelet-client ") ||
 		!strings.Contains(out, "scheduler.conf ") {
@@ -26,7 +26,7 @@ func byHand(t *testing.T, c *cluster) {
 	c.kubeadmReset(t, "w1")
 	c.plan(t).want(t, 2).says(t, "w1")
 	c.join(t, "w1", run(t, c.dir, "token", "create", "--for", "1h", "-f", c.File).want(t, 0).out)
-	// Its flags are not ours, and it has no serving certificate. In its first second it does not count as running.
+	// The joined kubelet has other flags and no serving certificate. It does not count as running during its first second.
 	eventually(t, "the joined node is planned", func() error {
 		if r := c.plan(t).want(t, 2).says(t, "issue certificates"); !strings.Contains(r.out, "restart kubelet") {
 			return errors.New(r.out)
@@ -38,22 +38,20 @@ func byHand(t *testing.T, c *cluster) {
 	c.nodesReady(t, "cp1", c.of("")...)
 }
 
-// kubeadmReset takes a host out of the cluster as kubeadm's users do. As kubeadm
-// says at its end, the packet filters are left to the user.
+// kubeadmReset removes a host from the cluster with kubeadm reset, and deletes the nftables rules, which kubeadm leaves to the user.
 func (c *cluster) kubeadmReset(t *testing.T, host string) {
 	t.Helper()
 	c.on(t, host, `kubeadm reset -f 2>&1 && nft delete table ip kube-proxy && nft delete table ip6 kube-proxy`)
 	c.on(t, "cp1", `kubectl --kubeconfig /etc/kubernetes/admin.conf delete node "$1"`, host)
 }
 
-// join runs a command that was printed on a host, without what a container cannot
-// have: control groups of version 2.
+// join runs a printed kubeadm join command on a host. It skips SystemVerification because lab containers lack cgroup v2.
 func (c *cluster) join(t *testing.T, host, command string) {
 	t.Helper()
 	c.on(t, host, strings.TrimSpace(command)+` --ignore-preflight-errors=SystemVerification 2>&1`)
 }
 
-// copyFirst brings a host what `quorate token create` says that it needs before it joins.
+// copyFirst copies to a host the files that `quorate token create` lists as prerequisites for joining.
 func (c *cluster) copyFirst(t *testing.T, host, notes string) (copied []string) {
 	t.Helper()
 	for line := range strings.Lines(notes) {
@@ -70,14 +68,14 @@ func (c *cluster) copyFirst(t *testing.T, host, notes string) (copied []string) 
 	return copied
 }
 
-// settings: the worker has the labels and taints of the file, and the hosts are fit.
+// settings checks that the worker has the labels and taints of the cluster file and that the hosts pass the preflight checks.
 func settings(t *testing.T, c *cluster) {
 	got := c.kubectl(t, "cp1", "get", "node", "w1", "-o", `jsonpath={.metadata.labels.example\.com/rack} {.spec.taints[*].key}`)
-	if f := strings.Fields(got); f[0] != "r1" || !slices.Contains(f, "slow") { // not-ready goes a moment after the node is Ready
+	if f := strings.Fields(got); f[0] != "r1" || !slices.Contains(f, "slow") { // the not-ready taint outlasts the Ready condition
 		t.Errorf("label and taint of w1: %q", got)
 	}
 	var r preflight.Report
-	out := run(t, c.dir, "doctor", "hosts", "-o", "json", "-f", c.File).out // how full and fast its disks are is the machine's business
+	out := run(t, c.dir, "doctor", "hosts", "-o", "json", "-f", c.File).out // disk findings depend on the test machine
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -96,7 +94,7 @@ func settings(t *testing.T, c *cluster) {
 	}
 }
 
-// access: tokens, and users that may do little for a while.
+// access checks bootstrap tokens and kubeconfigs with limited permissions and lifetime.
 func access(t *testing.T, c *cluster) {
 	file := []string{"-f", filepath.Base(c.File)}
 	quorate := func(args ...string) result { return run(t, c.dir, append(args, file...)...) }
@@ -137,8 +135,7 @@ func access(t *testing.T, c *cluster) {
 	}
 }
 
-// testKubeadmHands: what kubeadm's users do by hand with control planes, and a
-// replacement in one edit.
+// testKubeadmHands runs kubeadm by hand on control plane nodes, and then replaces one of them in a single edit.
 func testKubeadmHands(t *testing.T, c *cluster) {
 	c.only(t, "cp1", "cp2", "cp3")
 	c.apply(t).want(t, 0)
@@ -176,8 +173,7 @@ func testKubeadmHands(t *testing.T, c *cluster) {
 	}
 }
 
-// testKubeadmBuiltin: quorate-lb in front of a kubeadm cluster, and the change to
-// nginx and back while clients ask.
+// testKubeadmBuiltin runs quorate-lb in front of a kubeadm cluster, and switches to nginx and back while clients send requests.
 func testKubeadmBuiltin(t *testing.T, c *cluster) {
 	c.balancer(t, spec.BuiltinBalancer)
 	c.apply(t).want(t, 0)
@@ -195,8 +191,7 @@ func testKubeadmBuiltin(t *testing.T, c *cluster) {
 	c.nodesReady(t, "cp1", c.of("")...)
 }
 
-// testKubeadmExternal: etcd on hosts of its own, as units, under a kubeadm control
-// plane. A member is replaced, and the cluster is taken away.
+// testKubeadmExternal runs a kubeadm control plane on external etcd in systemd units, replaces a member, and resets the cluster.
 func testKubeadmExternal(t *testing.T, c *cluster) {
 	c.only(t, "cp1", "cp2", "etcd1", "etcd2", "etcd3")
 	c.apply(t).want(t, 0)

@@ -22,16 +22,16 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
-// keep names the variable that leaves the labs of failed tests up.
+// keep is the environment variable that leaves the labs of failed tests running.
 const keep = "QUORATE_E2E_KEEP"
 
-// cluster is a lab with its cluster file, and the folder in which quorate runs.
+// cluster is a lab, its cluster file, and the directory in which quorate runs.
 type cluster struct {
 	*lab.Lab
 	dir    string
 	config string     // an admin's kubeconfig, once there is one
-	pki    pki.Shared // the keys that it was made from
-	shared string     // where its hosts reach the API when they have no load balancer of their own
+	pki    pki.Shared // the keys that config was issued from
+	shared string     // the API endpoint of hosts without a node-local load balancer
 
 	inventory   *spec.Cluster // the cluster file before only was first called
 	spares      []string      // hosts that only has left out
@@ -39,7 +39,7 @@ type cluster struct {
 	unshareable bool          // the scenario could not leave the fixture that its row names
 }
 
-// door is where a host of the cluster reaches the API.
+// door returns the address at which the cluster's hosts reach the API.
 func (c *cluster) door() string { return cmp.Or(c.shared, "127.0.0.1:8443") }
 
 // newCluster boots hosts that are removed when the test ends, for scenarios that need several labs.
@@ -87,7 +87,7 @@ func (c *cluster) remove(t *testing.T) {
 	}
 }
 
-// of lists the hosts with a role, or all of them, without the spares.
+// of returns the names of the hosts with a role, or of all hosts if role is empty. Spares are omitted.
 func (c *cluster) of(role string) (names []string) {
 	for _, h := range c.Hosts {
 		if (role == "" || h.Role == role) && !slices.Contains(c.spares, h.Name) {
@@ -109,7 +109,7 @@ func (c *cluster) address(t *testing.T, host string) string {
 	return h.Address.String()
 }
 
-// try runs a shell command on a host, from below: it needs no network.
+// try runs a shell script on a host through the lab, so it works without the host's network.
 func (c *cluster) try(ctx context.Context, host, script string, args ...string) (string, error) {
 	return c.feed(ctx, host, "", script, args...)
 }
@@ -125,7 +125,7 @@ func (c *cluster) feed(ctx context.Context, host, stdin, script string, args ...
 	return strings.TrimSpace(out.String()), err
 }
 
-// on is try for what must work.
+// on is like try but fails the test on error.
 func (c *cluster) on(t *testing.T, host, script string, args ...string) string {
 	t.Helper()
 	out, err := c.try(t.Context(), host, script, args...)
@@ -172,7 +172,7 @@ func (c *cluster) edit(t *testing.T, change func(*spec.Cluster)) {
 	}
 }
 
-// only lists just these hosts in the cluster file. The others become spares.
+// only restricts the cluster file to the named hosts. The others become spares.
 func (c *cluster) only(t *testing.T, names ...string) {
 	t.Helper()
 	if c.inventory == nil {
@@ -195,7 +195,7 @@ func (c *cluster) isKubeadm(t *testing.T) bool {
 	return c.load(t).Spec.Kubernetes.Flavour == spec.FlavourKubeadm
 }
 
-// result is a run of quorate that has ended.
+// result is the outcome of a quorate command.
 type result struct {
 	argv     []string
 	code     int
@@ -206,7 +206,7 @@ type result struct {
 // lastRun is shown when a test fails.
 var lastRun result
 
-// run runs quorate to its end.
+// run runs quorate and waits for it to exit.
 func run(t *testing.T, dir string, args ...string) result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
@@ -232,7 +232,7 @@ func (r result) String() string {
 	return fmt.Sprintf("quorate %s: exit %d after %.1f s", strings.Join(r.argv, " "), r.code, r.took.Seconds())
 }
 
-// want fails the test unless quorate ended so.
+// want fails the test unless quorate exited with code.
 func (r result) want(t *testing.T, code int) result {
 	t.Helper()
 	if r.code != code {
@@ -286,7 +286,7 @@ func (c *cluster) emptyPlan(t *testing.T) error {
 	return nil
 }
 
-// nothingToDo plans once: when a command has succeeded, its work must be done.
+// nothingToDo requires an empty plan, without retrying: a command that has succeeded must leave no work behind.
 func (c *cluster) nothingToDo(t *testing.T) {
 	t.Helper()
 	if err := c.emptyPlan(t); err != nil {

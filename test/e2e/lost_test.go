@@ -8,9 +8,8 @@ import (
 	"testing"
 )
 
-// testHostLost: the control plane whose etcd leads loses its power. The others
-// serve, quorate works and says who is missing; when it is back all is whole
-// again without help.
+// testHostLost powers off the control plane node with the etcd leader. The others keep serving, quorate reports the missing host, and the
+// cluster recovers by itself when the host returns.
 func testHostLost(t *testing.T, c *cluster) {
 	pods(t, c)
 	lost := c.leader(t)
@@ -32,7 +31,7 @@ func testHostLost(t *testing.T, c *cluster) {
 	}
 	run(t, c.dir, "status", "-f", c.File).says(t, lost)
 
-	// One DNS pod may have been there; names resolve all the same.
+	// Names must resolve even if a DNS pod was on that host.
 	eventually(t, "pods reach each other by name", func() error { return c.reach(t, c.workers()[0]) })
 	eventually(t, "the API says that the node is gone", func() error {
 		out, err := c.tryKubectl(t, others[0], "get", "node", lost, "-o", `jsonpath={.status.conditions[?(@.type=="Ready")].status}`)
@@ -51,7 +50,7 @@ func testHostLost(t *testing.T, c *cluster) {
 	}
 }
 
-// leader is the host whose etcd member leads.
+// leader returns the host of the etcd leader.
 func (c *cluster) leader(t *testing.T) string {
 	t.Helper()
 	for _, h := range c.controlPlanes() {

@@ -4,8 +4,8 @@ package e2e
 
 import "testing"
 
-// testMachine makes a cluster of one virtual machine: nothing on it is mounted,
-// bound or set by the lab, and its file has no setting that is for containers.
+// testMachine creates a cluster on one VM, where the lab mounts and configures nothing and the cluster file needs no settings for
+// containers.
 func testMachine(t *testing.T, c *cluster) {
 	c.on(t, "cp1", `test ! -e /usr/share/quorate && test ! -e /var/lib/quorate && test -e /sys/fs/cgroup/cgroup.controllers`)
 	c.apply(t).want(t, 0)

@@ -10,8 +10,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testMachines: a control plane and a worker that are virtual machines are
-// created, rebooted, and changed.
+// testMachines creates, reboots and changes a cluster of two VMs, a control plane node and a worker.
 func testMachines(t *testing.T, c *cluster) {
 	c.apply(t).want(t, 0)
 	c.reboot(t, "cp1", "w1")
@@ -20,7 +19,7 @@ func testMachines(t *testing.T, c *cluster) {
 	c.nodesReady(t, "cp1", "cp1", "w1")
 }
 
-// testMachinesAdopted: what plain kubeadm has made of two virtual machines is adopted and changed.
+// testMachinesAdopted adopts and changes a cluster that plain kubeadm created on two VMs.
 func testMachinesAdopted(t *testing.T, c *cluster) {
 	c.foreign(t, "kubeadm.sh", "cp1", "w1")
 	c.adopt(t)
@@ -39,7 +38,7 @@ func (c *cluster) servesAnotherName(t *testing.T) {
 	}
 }
 
-// reboot lets the hosts' inits boot them anew, and waits until they are back.
+// reboot reboots the hosts through systemd and waits until they are back.
 func (c *cluster) reboot(t *testing.T, hosts ...string) {
 	t.Helper()
 	const id = `cat /proc/sys/kernel/random/boot_id`

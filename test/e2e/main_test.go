@@ -22,19 +22,19 @@ import (
 )
 
 var (
-	program string // the quorate under test
-	images  string // the image set with the test image, as lab hosts see it
+	program string // the quorate binary under test
+	images  string // the path on lab hosts of the archive with the test image
 )
 
-// kubernetes is the version that labs get. QUORATE_E2E_KUBERNETES names it, where "default" is quorate's default
-// version. Without that it is the one that is quickest to get.
+// kubernetes is the Kubernetes version of the labs. QUORATE_E2E_KUBERNETES sets it; "default" stands for quorate's default version. If
+// unset, it is the version that is quickest to fetch.
 var kubernetes = strings.Replace(cmp.Or(os.Getenv("QUORATE_E2E_KUBERNETES"), upgradeTo), "default", artifact.DefaultKubernetes, 1)
 
-// testImage is in that set, and not among what quorate itself imports.
+// testImage is in the images archive. quorate itself does not import it.
 const testImage = "localhost/quorate-test:1"
 
-// labPrefix begins the names of this suite's labs; all of that name are its
-// own. QUORATE_E2E_LABS lets two suites run side by side.
+// labPrefix starts the names of this suite's labs. The suite owns every lab with this prefix; set QUORATE_E2E_LABS to run two suites side
+// by side.
 var labPrefix = cmp.Or(os.Getenv("QUORATE_E2E_LABS"), "e2e")
 
 // setUp builds quorate and removes the labs of earlier runs. Two suites on one machine take turns.
@@ -64,7 +64,7 @@ func fetchArtifacts(t *testing.T) {
 	}
 }
 
-// alone makes a second suite on this machine wait: their labs have the same names.
+// alone takes a file lock, so that a second suite with the same lab names waits.
 func alone() (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(os.TempDir(), "quorate-"+labPrefix+".lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -92,7 +92,7 @@ func removeLabs(ctx context.Context) error {
 	return nil
 }
 
-// onHosts is where lab hosts see a file of the artefact store.
+// onHosts returns the path on lab hosts of a file in the artifact store.
 func onHosts(file string) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -116,11 +116,10 @@ func output(ctx context.Context, argv ...string) (string, error) {
 	return string(out), nil
 }
 
-// patience is how long anything may take to come about. Only what is broken
-// takes as long.
+// patience is the timeout of every wait. It is long enough to expire only if something is broken.
 var patience = 4 * time.Minute
 
-// eventually polls until ok finds nothing to object to.
+// eventually polls until ok returns nil.
 func eventually(t *testing.T, what string, ok func() error) {
 	t.Helper()
 	begun := time.Now()
@@ -137,7 +136,7 @@ func eventually(t *testing.T, what string, ok func() error) {
 	}
 }
 
-// same compares two lists as sets.
+// same reports whether two lists have the same elements, in any order.
 func same(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }

@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/internal/ops/drill"
 )
 
-// testNetworkIPv6: hosts without IPv4 are made a cluster with a virtual address, which grows, is recovered and shrinks.
+// testNetworkIPv6 creates a cluster with a virtual IP on IPv6-only hosts, grows and shrinks it, and recovers etcd.
 func testNetworkIPv6(t *testing.T, c *cluster) {
 	vip := fmt.Sprintf("FD77:%d::0100", c.Subnet)
 	c.edit(t, func(f *spec.Cluster) {
@@ -26,13 +26,13 @@ func testNetworkIPv6(t *testing.T, c *cluster) {
 	c.probed(t)
 	pods(t, c)
 	c.on(t, "w1", `curl -gfsS --cacert /etc/kubernetes/pki/ca.crt "https://[$1]:8443/readyz"`, vip)
-	c.kubectl(t, "cp1", "delete", "deployments", "--all") // their pods name their nodes
+	c.kubectl(t, "cp1", "delete", "deployments", "--all") // their pods are pinned to the workers
 	c.only(t, c.controlPlanes()...)
 	c.apply(t, "--force-drain").want(t, 0)
 	testRecover(t, c)
 }
 
-// testNetworkBalancers: HAProxy and nginx on IPv6, with etcd on a host of its own.
+// testNetworkBalancers runs HAProxy and nginx on IPv6, with external etcd.
 func testNetworkBalancers(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.LoadBalancer = spec.LoadBalancer{Kind: spec.HAProxyBalancer, VIP: &spec.VIP{Address: fmt.Sprintf("fd77:%d::100/64", c.Subnet)}}
@@ -49,7 +49,7 @@ func testNetworkBalancers(t *testing.T, c *cluster) {
 	c.nothingToDo(t)
 }
 
-// testNetworkSegments: a worker behind a router joins a cluster, which then becomes dual stack.
+// testNetworkSegments adds a worker behind a router, and then converts the cluster to dual-stack.
 func testNetworkSegments(t *testing.T, c *cluster) {
 	c.behindRouter(t)
 	var dual spec.Network
@@ -80,7 +80,7 @@ func testNetworkSegments(t *testing.T, c *cluster) {
 	}
 }
 
-// behindRouter gives w2 an address of another network, to which lb1 routes. Its first one remains for SSH.
+// behindRouter gives w2 an address in another subnet, routed by lb1. Its first address remains for SSH.
 func (c *cluster) behindRouter(t *testing.T) {
 	c.on(t, "lb1", `ip addr add 192.0.2.1/24 dev host0
 sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.all.send_redirects=0 net.ipv4.conf.host0.send_redirects=0`)
@@ -91,7 +91,7 @@ sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.all.send_redirects=0 net.ipv4.con
 		c.Prefix().String(), c.Gateway().String())
 }
 
-// testNetworkRefused: a control plane whose packets leave by another address, and a worker behind NAT.
+// testNetworkRefused checks that plan rejects a control plane node with the wrong source address and a worker behind NAT.
 func testNetworkRefused(t *testing.T, c *cluster) {
 	c.on(t, "cp2", `ip addr add 192.0.2.12/32 dev host0`)
 	c.on(t, "w1", `set -e; ip addr add 198.51.100.21/32 dev host0`)
@@ -105,7 +105,7 @@ func testNetworkRefused(t *testing.T, c *cluster) {
 	c.plan(t).want(t, 3).says(t, "etcd accepts this peer only from 192.0.2.12", "it may be behind NAT")
 }
 
-// testNetworkAdopted: what plain kubeadm has made with IPv6 gets an endpoint and two more control planes.
+// testNetworkAdopted adds an endpoint and two control plane nodes to an IPv6 cluster that plain kubeadm created.
 func testNetworkAdopted(t *testing.T, c *cluster) {
 	adoptedAndGrown(t, c)
 	run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, "tolerates the loss of any one host")
@@ -130,7 +130,7 @@ func adoptedAndGrown(t *testing.T, c *cluster) {
 	c.nothingToDo(t)
 }
 
-// testNetworkRatios prints how IPv6 and VXLAN compare. On IPv6 a control plane is replaced as well.
+// testNetworkRatios logs how IPv6 compares with IPv4, and VXLAN with routes. On IPv6 it also replaces a control plane node.
 func testNetworkRatios(t *testing.T, _ *cluster) {
 	var four [3]float64
 	for _, ip := range []string{"4", "dual", "6"} {
@@ -162,7 +162,7 @@ func testNetworkRatios(t *testing.T, _ *cluster) {
 	}
 }
 
-// throughput is that of one stream between the two pods of CoreDNS, in GB/s: the best of three.
+// throughput measures one TCP stream between the two CoreDNS pods and returns the best of three runs in GB/s.
 func (c *cluster) throughput(t *testing.T) (best float64) {
 	const inPod = `nsenter -n -t $(pidof coredns) socat -u -b 262144 `
 	at := strings.Fields(c.kubectl(t, "cp1", "-n", "kube-system", "get", "pods", "-l", "k8s-app=kube-dns", "-o",
@@ -176,7 +176,7 @@ func (c *cluster) throughput(t *testing.T) (best float64) {
 	return best
 }
 
-// testNetworkUnits: hand-written units with IPv6 get a worker and another control plane, and are drilled.
+// testNetworkUnits adopts an IPv6 cluster of hand-written units, adds a worker, replaces a control plane node, and runs a drill.
 func testNetworkUnits(t *testing.T, c *cluster) {
 	c.foreign(t, "binary.sh", "cp1", "cp2", "cp3", "w1")
 	c.adopt(t)

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// The commits whose clusters and files every later quorate takes over.
+// Every later quorate must accept the clusters and files that these commits created.
 const firstRelease, secondRelease = "b3f34eb", "3b2ba04"
 
 // buildRelease builds a commit, and returns the directory that holds its bin/quorate.
@@ -34,8 +34,7 @@ func testSecondRelease(t *testing.T, c *cluster) {
 	testPodFailover(t, c)
 }
 
-// testUpgradeOfQuorate: what the first release has made is taken over in a plan without
-// risk, and changed.
+// testUpgradeOfQuorate takes over a cluster of the first release with a safe plan, and then changes it.
 func testUpgradeOfQuorate(t *testing.T, c *cluster) {
 	old := buildRelease(t, firstRelease)
 	c.edit(t, func(f *spec.Cluster) {

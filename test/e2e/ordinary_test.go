@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testOrdinaryHost: a host with a past, hardened and in a company's network. What quorate
-// can live with it does, and the rest it names, with advice that works.
+// testOrdinaryHost uses a hardened host in a corporate network, with leftovers of earlier software. quorate must tolerate what it can and
+// report the rest with advice that works.
 func testOrdinaryHost(t *testing.T, c *cluster) {
 	c.on(t, "cp1", `set -e
 useradd -m -p '*' ops; cp -r /root/.ssh /home/ops; chown -R ops /home/ops

@@ -11,8 +11,7 @@ import (
 	"quorate.dev/quorate/internal/lab"
 )
 
-// testOutside: a cluster behind a load balancer that is somebody else's, here a HAProxy
-// of which quorate knows nothing.
+// testOutside runs a cluster behind an external load balancer, an HAProxy that quorate does not manage.
 func testOutside(t *testing.T, c *cluster) {
 	cp, w, lb := c.controlPlanes()[0], c.workers()[0], c.of(lab.RoleLoadBalancer)[0]
 	c.shared = "api." + c.Name + ".lab:8443"
@@ -20,7 +19,7 @@ func testOutside(t *testing.T, c *cluster) {
 
 	t.Log("its name leads nowhere")
 	c.plan(t).says(t, "the endpoint api."+c.Name+".lab:8443 cannot be resolved on that host", cp+" "+c.address(t, cp)+":6443")
-	for _, h := range []string{cp, w} { // as their DNS says
+	for _, h := range []string{cp, w} { // stands in for DNS
 		c.on(t, h, `echo "$1 api.$2.lab" >>/etc/hosts`, c.address(t, lb), c.Name)
 	}
 	t.Log("it refuses: nothing stands behind it yet")
@@ -39,8 +38,8 @@ func testOutside(t *testing.T, c *cluster) {
 	run(t, c.dir, "status", "-f", c.File).says(t, "from "+w+", the endpoint", "refuses connections")
 }
 
-// How a HAProxy of somebody else's is set up: as quorate asks for, or without checks
-// and with time-outs as in many guides.
+// Configurations of the external HAProxy: careful is what quorate recommends; careless has no health checks and the short timeouts found
+// in many guides.
 const (
 	careful = `timeout client 1h
  timeout server 1h
@@ -51,8 +50,7 @@ const (
  timeout server 10s`
 )
 
-// idlesOutside: what becomes of idle connections is found out without the
-// configuration.
+// idlesOutside checks that doctor detects a short idle timeout without reading the load balancer's configuration.
 func (c *cluster) idlesOutside(t *testing.T, lb string) {
 	t.Helper()
 	idle := func() result { return run(t, c.dir, "doctor", "lb", "-f", c.File, "--idle", "20s") }
@@ -62,7 +60,7 @@ func (c *cluster) idlesOutside(t *testing.T, lb string) {
 	c.standsOutside(t, lb, careful)
 }
 
-// ignoresHung: status names an API server that hangs and is led to all the same.
+// ignoresHung checks that status reports a hung API server to which the load balancer still routes.
 func (c *cluster) ignoresHung(t *testing.T, lb string) {
 	t.Helper()
 	hung := c.controlPlanes()[2]
@@ -83,7 +81,7 @@ func (c *cluster) ignoresHung(t *testing.T, lb string) {
 	c.settles(t)
 }
 
-// standsOutside runs a HAProxy on a host, before all control planes.
+// standsOutside runs an HAProxy on host lb, in front of all control plane nodes.
 func (c *cluster) standsOutside(t *testing.T, lb, settings string) {
 	t.Helper()
 	at := []string{settings}
@@ -102,8 +100,8 @@ systemctl stop outside 2>/dev/null
 systemd-run -q --unit=outside haproxy -db -f /root/haproxy.cfg`, at...)
 }
 
-// switchOutside goes to quorate's own load balancer and back to somebody else's, of
-// which the hosts know by a line in their hosts file that is not quorate's.
+// switchOutside switches to a managed load balancer and back to the external one, which the hosts resolve through an /etc/hosts entry
+// that quorate did not write.
 func (c *cluster) switchOutside(t *testing.T, cp, w string) {
 	t.Helper()
 	leads := `getent ahostsv4 api."$1".lab | grep -q "^$2 "`

@@ -15,9 +15,8 @@ import (
 	"quorate.dev/quorate/internal/lab"
 )
 
-// upstreamRuntime installs containerd as its project describes it: programs and unit
-// below /usr/local, and its default configuration with what kubeadm asks for. Pods
-// with a negative OOM score do not start on lab hosts without restrict_oom_score_adj.
+// upstreamRuntime installs containerd as its documentation describes: binaries and unit under /usr/local, and the default configuration
+// plus what kubeadm requires. On lab hosts, pods with a negative OOM score need restrict_oom_score_adj to start.
 const upstreamRuntime = `set -e
 for p in containerd containerd-shim-runc-v2 ctr runc; do install -D "$(find "$1" -name $p | head -n 1)" /usr/local/bin/$p; done
 mkdir -p /usr/local/lib/systemd/system /etc/containerd
@@ -39,8 +38,7 @@ systemctl daemon-reload
 systemctl enable -q --now containerd
 ctr images import "$2" >/dev/null`
 
-// debianSettings are what kubeadm's documentation asks of Debian's containerd, and
-// what lab hosts need.
+// debianSettings configures Debian's containerd as the kubeadm documentation and lab hosts require.
 const debianSettings = `cat >/etc/containerd/config.toml <<E
 version = 2
 [plugins."io.containerd.grpc.v1.cri"]
@@ -56,11 +54,11 @@ version = 2
 E
 systemctl restart containerd`
 
-// pauseImage is the one that quorate provides with the lab's version of Kubernetes.
+// pauseImage returns the pause image that quorate provides for the lab's Kubernetes version.
 func pauseImage() string { return "registry.k8s.io/pause:" + release.Set(kubernetes)["pause"] }
 
-// testOwnRuntime: hosts have a containerd already, one by its project's
-// instructions, one by Debian's package. They are used as they are, and stay.
+// testOwnRuntime uses hosts that already run containerd, one from upstream and one from Debian. quorate must use both unchanged and leave
+// them in place on reset.
 func testOwnRuntime(t *testing.T, c *cluster) {
 	c.on(t, "cp1", upstreamRuntime, lab.SeedPath, images, pauseImage())
 	c.debian(t, "w1", "runc", "containerd")
@@ -72,7 +70,7 @@ func testOwnRuntime(t *testing.T, c *cluster) {
 			f.Spec.Hosts[i].CRISocket = "unix:///var/run/containerd/containerd.sock" // as in kubeadm's documentation
 		}
 	})
-	c.apply(t).want(t, 1).says(t, "set SystemdCgroup = true") // of w1: Debian's configuration
+	c.apply(t).want(t, 1).says(t, "set SystemdCgroup = true") // Debian's default configuration on w1
 	c.on(t, "w1", debianSettings, pauseImage())
 	was := c.on(t, "cp1", `systemctl show -p MainPID containerd`)
 	c.apply(t).want(t, 0)
@@ -99,8 +97,7 @@ func testOwnRuntime(t *testing.T, c *cluster) {
 	}
 }
 
-// debian installs packages of Debian on a host, which has no network of its own, with
-// all that they need there. They stay in the user's cache.
+// debian installs Debian packages and their dependencies on a host, which has no Internet access. The downloads are cached.
 func (c *cluster) debian(t *testing.T, host string, packages ...string) {
 	t.Helper()
 	cache, err := os.UserCacheDir()
@@ -126,7 +123,7 @@ func (c *cluster) debian(t *testing.T, host string, packages ...string) {
 	c.on(t, host, `DEBIAN_FRONTEND=noninteractive dpkg -i /root/debs/*.deb 2>&1`)
 }
 
-// send copies a file of this machine to a host.
+// send copies a local file to a host.
 func (c *cluster) send(t *testing.T, host, file, to string) {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -138,7 +135,7 @@ func (c *cluster) send(t *testing.T, host, file, to string) {
 	}
 }
 
-// inFolder runs a program of this machine.
+// inFolder runs a local command in dir and returns its output.
 func inFolder(t *testing.T, dir, program string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), program, args...)

@@ -25,7 +25,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// pluginManifest stands for a published one: its pod installs a program and a configuration, with the host's own shell.
+// pluginManifest imitates the manifest of a network plugin. Its pod uses the host's shell to install a CNI binary and configuration.
 const pluginManifest = `apiVersion: apps/v1
 kind: DaemonSet
 metadata: {name: net, namespace: kube-system}
@@ -59,7 +59,7 @@ spec:
           sleep infinity
 `
 
-// testNetworkPlugin: a plugin is named, fetched from servers of the test, waited for, and upgraded from a bundle.
+// testNetworkPlugin installs a network plugin from the test's servers, checks that apply waits for it, and upgrades it from a bundle.
 func testNetworkPlugin(t *testing.T, c *cluster) {
 	mux, sums := http.NewServeMux(), map[string]string{}
 	mux.Handle("/v2/", registry.New(registry.Logger(log.New(io.Discard, "", 0))))

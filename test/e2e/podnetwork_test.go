@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/engine"
 )
 
-// testPodNetwork: apply fails for as long as a node's pods have no DNS, even with an empty plan. It names an endpoint that
-// cannot be reached, and cleans up after a killed run.
+// testPodNetwork checks that apply fails while a node's pods have no DNS, even with an empty plan, that it reports an unreachable
+// endpoint, and that it cleans up after a killed run.
 func testPodNetwork(t *testing.T, c *cluster) {
 	const leftovers = "--selector=quorate.dev/network-check"
 	c.create(t, "cp1", `{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy",
@@ -165,7 +165,7 @@ k -n kube-system wait pod -l k8s-app=kube-dns --for=condition=Ready; }
 corefile() { save -n kube-system configmap coredns; sed "$1" /root/saved | k replace --force -f -; restart_dns; }
 `
 
-// testReportedFaults: doctor need not name the cause of each fault, but a single run must never pass.
+// testReportedFaults checks that a single run of doctor fails for each fault. It need not name the cause.
 func testReportedFaults(t *testing.T, c *cluster) {
 	image := c.on(t, "w1", `/opt/quorate/bin/ctr -n k8s.io images ls -q | grep /pause: | head -n 1`)
 	for _, node := range []string{"cp1", "w1"} {

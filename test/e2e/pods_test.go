@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// workload is a web server on one worker, and on another one a pod to ask it
-// from and one that asks it once.
+// workload is a web server on one worker and two clients on another: one to exec into, and one that sends a single request.
 const workload = `
 apiVersion: v1
 kind: Service
@@ -51,8 +50,8 @@ spec:
 
 const webURL = "http://web.default.svc.cluster.local"
 
-// pods: one reaches another across workers by a Service's name; exec and logs
-// work, which is the API servers' way to kubelets.
+// pods checks that a pod reaches a pod on another worker by Service name. It also checks exec and logs, for which the API servers connect
+// to the kubelets.
 func pods(t *testing.T, c *cluster) {
 	server, client := c.workers()[0], c.workers()[1]
 	for _, h := range c.workers() {
@@ -67,7 +66,7 @@ func pods(t *testing.T, c *cluster) {
 		}
 		return err
 	})
-	// Through every API server.
+	// Check exec through each API server.
 	for _, cp := range c.controlPlanes() {
 		out, err := c.feed(t.Context(), cp, c.config, `umask 077; mkdir -p /run/e2e; cat >/run/e2e/own; exec timeout 60 /opt/quorate/bin/kubectl --kubeconfig=/run/e2e/own --cache-dir=/run/e2e/cache --server=https://127.0.0.1:6443 exec deploy/web -- /quorate-test get http://localhost:8080`)
 		if err != nil || !strings.HasPrefix(out, "hello from web-") {
@@ -76,7 +75,7 @@ func pods(t *testing.T, c *cluster) {
 	}
 }
 
-// reach asks the web server from the pod on another worker.
+// reach sends a request from the client pod to the web server on the other worker.
 func (c *cluster) reach(t *testing.T, through string) error {
 	out, err := c.tryKubectl(t, through, "exec", "deploy/client", "--", "/quorate-test", "get", webURL)
 	if err == nil && !strings.HasPrefix(out, "hello from web-") {
@@ -85,7 +84,7 @@ func (c *cluster) reach(t *testing.T, through string) error {
 	return err
 }
 
-// overIPv6: with dual stack the pods of that test reach each other by a Service of the second family.
+// overIPv6 checks that the pods of workload reach each other through an IPv6 Service in a dual-stack cluster.
 func (c *cluster) overIPv6(t *testing.T) {
 	c.create(t, "cp1", `{"apiVersion": "v1", "kind": "Service", "metadata": {"name": "six"},
 "spec": {"ipFamilies": ["IPv6"], "selector": {"app": "web"}, "ports": [{"port": 80, "targetPort": 8080}]}}`)

@@ -15,26 +15,23 @@ import (
 	"quorate.dev/quorate/internal/lab"
 )
 
-// The targets of docs/measurements.md, which are told and not asserted: how long a fault
-// lasts hangs upon the machine.
+// These targets from docs/measurements.md are logged, not asserted, because the length of an outage depends on the machine.
 const (
-	targetVIP = time.Second // of kind builtin
+	targetVIP = time.Second // for the builtin load balancer
 	targetAPI = 3 * time.Second
 )
 
-// testProcedureD: the trial that guides to HAProxy and Keepalived end with. The
-// balancer on the host with the virtual address is stopped; then a load balancer,
-// a control plane and a worker lose their power at once; then they return.
+// testProcedureD runs the failover test that HAProxy and Keepalived guides end with. It stops the load balancer on the holder of the
+// virtual IP, powers off a load balancer, a control plane node and a worker at once, and powers them on again.
 func testProcedureD(t *testing.T, c *cluster) { procedureD(t, c, spec.BuiltinBalancer) }
 
 func testProcedureDHAProxy(t *testing.T, c *cluster) { procedureD(t, c, spec.HAProxyBalancer) }
 
-// procedure is its cluster. The host outside is not of the cluster: it has the
-// volume, and clients ask from it.
+// procedure is the cluster of testProcedureD. The host outside is not part of it: it serves the volume and runs the clients.
 type procedure struct {
 	*cluster
 	kind, outside string
-	through       string // a worker that stays
+	through       string // a worker that stays up
 }
 
 func procedureD(t *testing.T, c *cluster, kind string) {
@@ -55,7 +52,7 @@ func procedureD(t *testing.T, c *cluster, kind string) {
 	p.triple(t, from)
 }
 
-// steady: all hosts do their part.
+// steady waits until etcd, the nodes and the load balancers are healthy.
 func (p *procedure) steady(t *testing.T) {
 	t.Helper()
 	p.oneEtcd(t, p.controlPlanes()...)
@@ -65,7 +62,7 @@ func (p *procedure) steady(t *testing.T) {
 	}
 }
 
-// stopped stops the balancer of the host with the address, and heals it by apply.
+// stopped stops the load balancer on the holder of the virtual IP, and repairs it with apply.
 func (p *procedure) stopped(t *testing.T) {
 	owner := p.holder(t)
 	t.Logf("%s stops on %s", p.unit(), owner)
@@ -78,14 +75,13 @@ func (p *procedure) stopped(t *testing.T) {
 	p.plan(t).says(t, owner)
 	p.apply(t).want(t, 0)
 	p.nothingToDo(t)
-	if now := p.holder(t); now == owner { // nobody takes it back, but on a slow machine the other may give it up
+	if now := p.holder(t); now == owner { // there is no preemption, but on a slow machine the other host may release it
 		t.Logf("%s has the address again", owner)
 	}
 	p.steady(t)
 }
 
-// triple takes the power from the host with the address, the control plane with
-// etcd's leader and the worker with the pod, and gives it back.
+// triple powers off the holder of the virtual IP, the node of the etcd leader and the worker with the pod, and powers them on again.
 func (p *procedure) triple(t *testing.T, from string) {
 	dead := []string{p.holder(t), p.leader(t), from}
 	t.Log("the power is taken from ", dead)
@@ -118,7 +114,7 @@ func (p *procedure) triple(t *testing.T, from string) {
 	p.counted(t, from)
 }
 
-// powers is power for several hosts at once.
+// powers powers several hosts on or off concurrently.
 func (p *procedure) powers(t *testing.T, on bool, hosts ...string) {
 	t.Helper()
 	var wg sync.WaitGroup
@@ -140,7 +136,7 @@ func (p *procedure) powers(t *testing.T, on bool, hosts ...string) {
 	}
 }
 
-// unit is the balancer's.
+// unit returns the name of the load balancer's systemd unit.
 func (p *procedure) unit() string {
 	if p.kind == spec.BuiltinBalancer {
 		return "quorate-lb"
@@ -148,15 +144,13 @@ func (p *procedure) unit() string {
 	return "kube-haproxy"
 }
 
-// kubectlByAddress asks the virtual address itself: on a node the endpoint's name
-// may lead to the node's own load balancer.
+// kubectlByAddress queries the virtual IP directly, because on a node the endpoint's name may resolve to the node-local load balancer.
 func (p *procedure) kubectlByAddress(t *testing.T) {
 	t.Helper()
 	p.kubectl(t, p.through, "--server=https://"+p.vip()+":8443", "--tls-server-name=api."+p.Name+".lab", "get", "nodes")
 }
 
-// rotates polls until a load balancer leads to just these API servers, by its own
-// account.
+// rotates polls until a load balancer reports exactly these API servers as ready backends.
 func (p *procedure) rotates(t *testing.T, lb string, want ...string) {
 	t.Helper()
 	port := layout.Systemd().HAProxy.HealthPort

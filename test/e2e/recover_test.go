@@ -12,9 +12,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/engine"
 )
 
-// testRecover: two of three control planes lose their power. etcd comes back on
-// the third, with everything that was written. Then the other two start, both
-// at once and with their old data, so that the old etcd has its quorum again.
+// testRecover powers off two of three control plane nodes and recovers etcd on the third without losing data. The other two then start
+// together with their old data, so that the old etcd cluster regains quorum.
 func testRecover(t *testing.T, c *cluster) {
 	const one, two, three = "cp1", "cp2", "cp3"
 	c.kubectl(t, one, "create", "configmap", "kept", "--from-literal=a=b")
@@ -28,7 +27,7 @@ func testRecover(t *testing.T, c *cluster) {
 	c.power(t, two, false)
 	c.power(t, three, false)
 	c.plan(t).want(t, 3).says(t, "bring back "+two+" or "+three, "quorate etcd recover -f "+filepath.Base(c.File))
-	c.recover(t).want(t, 3).says(t, "What will be lost", two) // nobody has typed the cluster's name
+	c.recover(t).want(t, 3).says(t, "What will be lost", two) // not confirmed
 	c.recover(t, "--yes").want(t, 0).says(t, "etcd is back")
 	c.holds(t, one, "kept", "hidden")
 	c.kubectl(t, one, "create", "configmap", "after", "--from-literal=a=b")
@@ -39,7 +38,7 @@ func testRecover(t *testing.T, c *cluster) {
 	if _, _, id, err := c.members(t, two); err != nil || id != before {
 		t.Fatalf("the old cluster is not what came back: %x, %v", id, err)
 	}
-	c.holds(t, one, "after") // whoever came back, nobody is led to it
+	c.holds(t, one, "after") // no request may reach the old cluster
 	c.apply(t).want(t, 0).says(t, "move old etcd data aside")
 	c.nothingToDo(t)
 	c.oneEtcd(t, one, two, three)
@@ -57,8 +56,7 @@ func testRecover(t *testing.T, c *cluster) {
 	c.doorsSteady(t, one, two, three)
 }
 
-// apart waits until two hosts have an etcd with quorum of their own, and checks
-// that they and the recovered one have nothing to do with each other.
+// apart waits until the old members have their own quorum, and checks that they and the recovered member cannot connect to each other.
 func (c *cluster) apart(t *testing.T, one string, old ...string) {
 	t.Helper()
 	eventually(t, "the old etcd has its quorum", func() error {
@@ -80,7 +78,7 @@ func (c *cluster) apart(t *testing.T, one string, old ...string) {
 	}
 }
 
-// noFence: nobody is kept out any more.
+// noFence checks that the firewall rules against the old members are gone.
 func (c *cluster) noFence(t *testing.T, host string) {
 	t.Helper()
 	if out := c.on(t, host, `ls /etc/quorate/etcd-fence.nft 2>/dev/null; nft list tables | grep quorate_etcd || true`); out != "" {
@@ -88,9 +86,8 @@ func (c *cluster) noFence(t *testing.T, host string) {
 	}
 }
 
-// testRestore takes a cluster back to a snapshot, with a quorate that is killed
-// after one event, after three, after five and so on: each time the same command
-// goes on.
+// testRestore restores a snapshot while quorate is killed after one event, then three, five and so on. The same command must resume each
+// time.
 func testRestore(t *testing.T, c *cluster) {
 	c.apply(t).want(t, 0)
 	one := c.controlPlanes()[0]
@@ -128,9 +125,8 @@ func testRestore(t *testing.T, c *cluster) {
 	}
 }
 
-// testRestoreCutShort: a healthy cluster goes back to a snapshot, quorate is
-// killed once the new etcd is there, and all hosts lose their power. Old and new
-// come up beside each other; apply makes one of them again.
+// testRestoreCutShort restores a snapshot into a healthy cluster, kills quorate once the data is swapped, and power-cycles all hosts. The
+// old and the new etcd cluster start side by side, and apply must leave only the new one.
 func testRestoreCutShort(t *testing.T, c *cluster) {
 	c.kubectl(t, "cp1", "create", "configmap", "before", "--from-literal=a=b")
 	snap := strings.TrimSpace(run(t, c.dir, "etcd", "snapshot", "save", "-f", filepath.Base(c.File)).want(t, 0).out)
@@ -174,9 +170,8 @@ func testRestoreCutShort(t *testing.T, c *cluster) {
 	c.noFence(t, at)
 }
 
-// testRecoverExternal: of three hosts that have etcd alone two are lost, and a
-// control plane with them. The recovery is killed as each of its steps begins,
-// and goes on. All three come back at once, believing in the old.
+// testRecoverExternal powers off two of three external etcd members and a control plane node. The recovery is killed at the start of each
+// step and resumed. All three hosts then return at once, still configured for the old etcd cluster.
 func testRecoverExternal(t *testing.T, c *cluster) {
 	kinds := []string{"choose-survivor", "stop-control-plane", "stop-etcd", "stage-data", "fence", "swap-data", "supersede",
 		"start-survivor", "run-kube-apiserver"}
@@ -217,13 +212,13 @@ func testRecoverExternal(t *testing.T, c *cluster) {
 	c.noFence(t, "etcd1")
 }
 
-// recover runs it without a terminal.
+// recover runs quorate etcd recover without a terminal.
 func (c *cluster) recover(t *testing.T, args ...string) result {
 	t.Helper()
 	return run(t, c.dir, append([]string{"etcd", "recover", "-f", filepath.Base(c.File)}, args...)...)
 }
 
-// holds polls until a host's own API server knows the objects.
+// holds polls until the API server on host lists the named ConfigMaps and Secrets.
 func (c *cluster) holds(t *testing.T, host string, names ...string) {
 	t.Helper()
 	eventually(t, host+" serves what was written", func() error {

@@ -22,13 +22,13 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// TestImageRepository: a host pulls all images from a registry of the user's, and
-// kubeadm knows it; then quorate brings them again. Its /usr cannot be written.
+// testImageRepository checks that a host with a read-only /usr pulls all images from a private registry and that kubeadm is configured
+// with it. It then switches back to images that quorate imports.
 func testImageRepository(t *testing.T, c *cluster) {
 	repository := c.registry(t)
 	host, _, _ := strings.Cut(repository, "/")
 	c.on(t, "cp1", `d=/etc/containerd/certs.d/$1; mkdir -p "$d"; printf 'server = "http://%s"\n' "$1" >"$d/hosts.toml"`, host)
-	// A machine has modules of its kernel there, which kube-proxy's pod shows.
+	// A real host has kernel modules in /usr/lib/modules, which the kube-proxy pod mounts.
 	c.on(t, "cp1", `mkdir -p /usr/lib/modules && mount --bind /usr /usr && mount -o remount,bind,ro /usr && ! touch /usr/local/bin/x 2>/dev/null`)
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Kubernetes.Flavour, f.Spec.ImageRepository = spec.FlavourKubeadm, repository
@@ -70,8 +70,7 @@ func testImageRepository(t *testing.T, c *cluster) {
 	})
 }
 
-// registry serves the images of the store to the lab, over plain HTTP, and returns
-// the repository in which they lie.
+// registry serves the images of the artifact store to the lab over plain HTTP, and returns their repository.
 func (c *cluster) registry(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", net.JoinHostPort(c.Gateway().String(), "0"))
@@ -110,7 +109,7 @@ func (c *cluster) registry(t *testing.T) string {
 				t.Fatal(err)
 			}
 			name := path.Base(m.Annotations["io.containerd.image.name"])
-			for _, name := range []string{name, strings.TrimSuffix(name, "-lab")} { // the store may have only the CoreDNS for labs
+			for _, name := range []string{name, strings.TrimSuffix(name, "-lab")} { // the store may have only the lab build of CoreDNS
 				registrytest.Push(t, http.DefaultClient, "http://"+repository+"/"+name, img)
 			}
 			pushed++

@@ -12,8 +12,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testRelease builds the committed state twice, in two folders and with other
-// settings, and installs the deb on a host.
+// testRelease checks that two release builds in different directories and environments are identical, and installs the deb on a host.
 func testRelease(t *testing.T, c *cluster) {
 	first, second := filepath.Join(t.TempDir(), "a"), filepath.Join(t.TempDir(), "another", "b")
 	makeRelease(t, "../..", first, "umask 022; exec make release")
@@ -60,10 +59,9 @@ func testRelease(t *testing.T, c *cluster) {
 	fromElsewhere(t, c, first)
 }
 
-// fromElsewhere makes a cluster with each kind of installation, in a folder that has
-// no sources, with no Go on the PATH.
+// fromElsewhere creates a cluster with each kind of installation, outside the source tree and without Go on the PATH.
 func fromElsewhere(t *testing.T, c *cluster, repo string) {
-	c.balancer(t, spec.BuiltinBalancer) // it needs the quorate-lb beside quorate
+	c.balancer(t, spec.BuiltinBalancer) // needs quorate-lb next to quorate
 	installed := t.TempDir()
 	sh(t, installed, `mkdir alone go
 		dpkg -x "$0"/dist/quorate_*_amd64.deb deb
@@ -81,15 +79,14 @@ func fromElsewhere(t *testing.T, c *cluster, repo string) {
 	}
 }
 
-// makeRelease clones a repository, so that only what is committed is built, and
-// makes a release there.
+// makeRelease builds a release in a clone of a repository, so that it contains only what is committed.
 func makeRelease(t *testing.T, from, dir, script string) {
 	t.Helper()
 	sh(t, from, "git clone -q . "+dir)
 	t.Log(sh(t, dir, script))
 }
 
-// sh runs a script that must work; $0 and the following are args.
+// sh runs a bash script and fails the test on error. args become $0, $1 and so on.
 func sh(t *testing.T, dir, script string, args ...string) string {
 	t.Helper()
 	out, err := shell(dir, script, args...)

@@ -11,17 +11,17 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// connection reaches a host of the file as quorate does.
+// connection returns an SSH connection to a host of the cluster file, configured like quorate's own.
 func connection(t *testing.T, file *spec.Cluster, h spec.Host) host.Host {
 	ssh := file.HostSSH(h)
 	c := host.New(host.Config{Name: h.Name, Address: h.Address, Port: ssh.Port, User: ssh.User, KeyFile: ssh.KeyFile,
 		KnownHostsFile: ssh.KnownHostsFile})
-	t.Cleanup(func() { _ = c.Close() }) // nothing is written at the end
+	t.Cleanup(func() { _ = c.Close() }) // closing flushes nothing
 	return c
 }
 
-// remoteCommand: a command as a unit outlives the network between quorate and
-// the host, and the next one of that name waits for its end.
+// remoteCommand checks that a command run as a systemd unit survives the loss of the connection, and that the next command with the same
+// unit name waits for it.
 func remoteCommand(t *testing.T, c *cluster) {
 	file, _, err := spec.Load(c.File)
 	if err != nil {

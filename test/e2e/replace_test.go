@@ -12,7 +12,7 @@ func testReplace(t *testing.T, c *cluster) {
 	cl := c.startClients(t)
 	c.power(t, "cp1", false)
 	c.only(t, "cp2", "cp3", "cp4", "w1")
-	c.apply(t).want(t, 1).says(t, "cp1") // it is remembered until it is seen clean
+	c.apply(t).want(t, 1).says(t, "cp1") // cp1 stays on record until its cleanup is verified
 	c.healthy(t)
 	c.namedByNobody(t, "cp1", "cp2", "cp3", "cp4", "w1")
 
@@ -29,8 +29,7 @@ func testReplace(t *testing.T, c *cluster) {
 	cl.stop(t)
 }
 
-// namedByNobody fails the test if a file or a certificate of the hosts still
-// holds the address of one that is gone.
+// namedByNobody fails the test if a file or certificate on the hosts still contains the address of the removed host.
 func (c *cluster) namedByNobody(t *testing.T, gone string, hosts ...string) {
 	t.Helper()
 	for _, h := range hosts {

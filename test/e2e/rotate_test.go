@@ -18,8 +18,8 @@ func testRotateTokens(t *testing.T, c *cluster) {
 	t.Log(c.rotate(t, "encryption-key", "--probe").want(t, 0).says(t, "Secrets in etcd begin with").out)
 }
 
-// testRotateSecrets: a rotation that is killed twice goes on, and a snapshot that the timer has
-// saved before it can be restored.
+// testRotateSecrets checks that a rotation resumes after being killed twice, and that a scheduled snapshot from before the rotation can
+// be restored.
 func testRotateSecrets(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Keep = &spec.Keep{} })
 	c.apply(t).want(t, 0)
@@ -53,7 +53,7 @@ curl -fkZ --no-progress-meter --cert $d --json '{"metadata":{"generateName":"s"}
 	c.noTimer(t)
 }
 
-// testRotateKubeadm: static pods take new certificates and keys up.
+// testRotateKubeadm checks that static pods pick up new certificates and keys.
 func testRotateKubeadm(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Kubernetes.Flavour, f.Spec.Keep = spec.FlavourKubeadm, &spec.Keep{} })
 	c.apply(t).want(t, 0)
@@ -66,7 +66,7 @@ func (c *cluster) rotate(t *testing.T, args ...string) result {
 	return run(t, c.dir, append(append([]string{"rotate"}, args...), "--yes", "-f", c.File)...)
 }
 
-// rotatesUntil kills a rotation at the first event with a text.
+// rotatesUntil starts a rotation and kills it at the first event that contains text.
 func (c *cluster) rotatesUntil(t *testing.T, text string) {
 	t.Helper()
 	begun := time.Now()

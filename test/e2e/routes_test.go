@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// routesReturn: whoever takes the routes to other hosts' pods away, they come back without an apply.
+// routesReturn deletes the routes to other hosts' pods in several ways, and checks that they come back without an apply.
 func routesReturn(t *testing.T, c *cluster, host string) {
 	t.Helper()
 	const show = `ip route show proto 117`

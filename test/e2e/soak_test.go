@@ -16,10 +16,8 @@ import (
 	"quorate.dev/quorate/internal/client/traffic/history"
 )
 
-// TestSoak changes, breaks and heals one cluster at random, for as many minutes
-// as QUORATE_SOAK_MINUTES says, with quorate killed and hosts powered off in the
-// middle. After each round all must be whole. The first round that fails ends
-// it; either way it ends with a report.
+// TestSoak changes, breaks and repairs one cluster at random for QUORATE_SOAK_MINUTES, while it kills quorate and powers off hosts. The
+// cluster must be healthy after each round. The test stops at the first failed round and always logs a report.
 func TestSoak(t *testing.T) {
 	minutes, err := strconv.Atoi(os.Getenv("QUORATE_SOAK_MINUTES"))
 	if err != nil {
@@ -41,7 +39,7 @@ func TestSoak(t *testing.T) {
 	s.rounds--
 }
 
-// soak is what was done so far, and how it went.
+// soak holds the results of the rounds so far.
 type soak struct {
 	*trial
 	begun  time.Time
@@ -49,7 +47,7 @@ type soak struct {
 	by     map[string]*tally // by action
 }
 
-// tally is of one kind of action.
+// tally holds the totals for one kind of action.
 type tally struct {
 	times, kills, cuts, applies int
 	took, longest               time.Duration
@@ -59,14 +57,14 @@ type tally struct {
 	verdicts                    map[history.Verdict]int
 }
 
-// The ways to apply.
+// The ways in which an apply is disturbed.
 const (
-	calmly  = "" // to its end
+	calmly  = "" // undisturbed
 	killed  = "quorate killed"
 	powered = "a host off"
 )
 
-// round is one change of the file or one fault, and its healing.
+// round changes the cluster file or injects a fault, and applies until the cluster is healthy.
 func (s *soak) round(t *testing.T) {
 	begun, before := time.Now(), s.voters
 	action, what, voters, args := "heal", "", before, []string(nil)
@@ -80,7 +78,7 @@ func (s *soak) round(t *testing.T) {
 		action, what = "heal: "+f.kind, f.host+": "+f.what
 		hurt = func() { s.on(t, f.host, f.script) }
 		if len(before) == 1 {
-			args = []string{"--accept-outage"} // what is broken may take the only one along
+			args = []string{"--accept-outage"} // the repair may restart the only control plane node
 		}
 	}
 	way := []string{calmly, killed, killed, powered}[s.random.IntN(4)]
@@ -95,7 +93,7 @@ func (s *soak) round(t *testing.T) {
 		s.by[action] = n
 	}
 	n.times++
-	// A host that is off beside one that is broken may be one too many.
+	// Powering off a host while another is broken may lose quorum.
 	if way == powered && strings.HasPrefix(action, "heal") {
 		way = killed
 	}
@@ -123,7 +121,7 @@ func (n *tally) add(r traffic.Report, seen history.Result) {
 	n.verdicts[seen.Verdict]++
 }
 
-// String is the report.
+// String returns the report.
 func (s *soak) String() string {
 	var b strings.Builder
 	all := &tally{verdicts: map[history.Verdict]int{}}

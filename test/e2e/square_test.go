@@ -22,9 +22,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step"
 )
 
-// testSquare goes one step at a time, and holds each step against its paper
-// half: Observe∘Do == Effect∘Observe. A small cluster is created, grows by a
-// control plane and loses it again. Then it is reset, and created anew.
+// testSquare is the conformance test. It runs one step at a time and compares the result with the step's modeled effect: Observe∘Do ==
+// Effect∘Observe. A small cluster is created, gains and loses a control plane node, and is then reset and created again.
 func testSquare(t *testing.T, c *cluster) {
 	const a, b, w = "cp1", "cp2", "w1"
 	bare := map[string][]string{}
@@ -52,7 +51,7 @@ func testSquare(t *testing.T, c *cluster) {
 		{"create", &small, map[model.HostID]host.Host{model.HostID(a): hosts[model.HostID(a)], model.HostID(w): hosts[model.HostID(w)]},
 			[]string{a, w}, nil},
 		{"grow", whole, hosts, []string{a, b, w}, func() {
-			// An addon that was on, and is switched off.
+			// Simulate an addon that was enabled and is now disabled.
 			c.kubectl(t, a, "-n", "kube-system", "patch", "configmap", "quorate-addons", "--type=merge", "-p",
 				`{"data":{"metrics-server":"older"}}`)
 		}},
@@ -71,8 +70,8 @@ func testSquare(t *testing.T, c *cluster) {
 	t.Run("reset", func(t *testing.T) { reset(t, c, bare) })
 }
 
-// square brings the hosts to the engine's file, one step at a time. Where the
-// effect of a step was seen, the next one is planned.
+// square converges the hosts to the engine's cluster file one step at a time. It plans each step after it has observed the effect of the
+// previous one.
 func square(t *testing.T, e *engine.Engine) {
 	kinds := map[string]int{}
 	ob, err := e.Observe(t.Context())
@@ -98,8 +97,7 @@ func square(t *testing.T, e *engine.Engine) {
 	t.Errorf("still not done: %v", kinds)
 }
 
-// next is the first step. Workloads have their turn when no other step is left:
-// until the last node is there they may not be complete.
+// next returns the first step, but defers addons until no other step is left: their pods may not all run before the last node has joined.
 func next(steps []plan.Step) plan.Step {
 	i := slices.IndexFunc(steps, func(s plan.Step) bool {
 		return s.About().Kind != "addon-coredns" && s.About().Kind != "addon-metrics-server"
@@ -107,8 +105,7 @@ func next(steps []plan.Step) plan.Step {
 	return steps[max(i, 0)]
 }
 
-// holds polls until what is observed is what the step's effect says, and no
-// more than that.
+// holds polls until the observed state is exactly what the step's Effect predicts.
 func holds(t *testing.T, e *engine.Engine, s plan.Step, before model.Cluster) *observe.Observation {
 	t.Helper()
 	want := before.Clone()
@@ -137,11 +134,10 @@ func holds(t *testing.T, e *engine.Engine, s plan.Step, before model.Cluster) *o
 	return nil
 }
 
-// comesAlong says that a fact may change without a step that says so. Facts
-// that the API or etcd tell are not known while these do not answer, once
-// there are keys; a node gets Ready by itself when all is there, and is not
-// Ready some time after its kubelet went; and etcd exits, again and again,
-// where it learns that it was removed.
+// comesAlong reports whether a fact may change although no step's Effect says so:
+//   - Once the keys exist, facts from the API or etcd are unknown while these do not respond.
+//   - A node becomes Ready by itself, and NotReady some time after its kubelet stops.
+//   - An etcd member keeps exiting once it learns that it was removed.
 func comesAlong(path, was, is string, now model.Cluster) bool {
 	told := strings.Contains(path, ".Node.") || strings.HasPrefix(path, "addon ") || strings.HasSuffix(path, ".Etcd.Member") ||
 		strings.HasSuffix(path, ".Departed")
@@ -160,7 +156,7 @@ func comesAlong(path, was, is string, now model.Cluster) bool {
 
 const unknown = "unknown"
 
-// leaves are all facts of a cluster as text, by path.
+// leaves flattens a cluster into a map from the path of each fact to its value.
 func leaves(c model.Cluster) map[string]string {
 	out := map[string]string{"minted": text(reflect.ValueOf(c.CAsCreated)), "conflict": c.Conflict}
 	for name, digest := range c.Addons {
@@ -191,7 +187,7 @@ func walk(path string, v reflect.Value, out map[string]string) {
 	}
 }
 
-// text is a Known without its reason.
+// text formats a Known value, omitting the reason why it is unknown.
 func text(known reflect.Value) string {
 	if !known.FieldByName("known").Bool() {
 		return unknown
@@ -199,7 +195,7 @@ func text(known reflect.Value) string {
 	return fmt.Sprintf("%q", known.Interface())
 }
 
-// stored are the artefacts of a file, which are in the store.
+// stored returns the artifacts for a cluster file from the artifact store.
 func stored(t *testing.T, file *spec.Cluster) goal.Artifacts {
 	t.Helper()
 	var a goal.Artifacts
@@ -230,8 +226,7 @@ func stored(t *testing.T, file *spec.Cluster) goal.Artifacts {
 	return a
 }
 
-// reset: nothing of quorate's stays, what was worth keeping is told, and a new
-// cluster can be made of the same hosts.
+// reset checks that quorate reset cleans the hosts and reports where it kept data, and that the hosts can form a new cluster.
 func reset(t *testing.T, c *cluster, bare map[string][]string) {
 	ca := c.on(t, "cp1", holdsCA)
 	r := run(t, c.dir, "reset", "--yes", "-f", c.File).want(t, 0).says(t, "/var/lib/quorate/kept/")
@@ -244,7 +239,7 @@ func reset(t *testing.T, c *cluster, bare map[string][]string) {
 	if c.on(t, "cp1", `find /var/lib/quorate/kept -path '*/var/lib/etcd/member' | wc -l`) == "0" {
 		t.Error("etcd's data was not kept")
 	}
-	run(t, c.dir, "reset", "--yes", "-f", c.File).want(t, 0) // again
+	run(t, c.dir, "reset", "--yes", "-f", c.File).want(t, 0) // idempotent
 	c.config = ""
 	c.apply(t).want(t, 0)
 	c.nothingToDo(t)
@@ -254,7 +249,7 @@ func reset(t *testing.T, c *cluster, bare map[string][]string) {
 	}
 }
 
-// left compares a host with what it was before it knew quorate.
+// left compares a host with its state before quorate first ran on it.
 func (c *cluster) left(t *testing.T, h string, bare []string) {
 	t.Helper()
 	after := c.traces(t, h)
@@ -270,7 +265,7 @@ func (c *cluster) left(t *testing.T, h string, bare []string) {
 	}
 }
 
-// traces is all of a host that a cluster could leave there.
+// traces lists everything on a host that a cluster could leave behind.
 func (c *cluster) traces(t *testing.T, h string) []string {
 	t.Helper()
 	out := c.on(t, h, `cd /

@@ -8,13 +8,12 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testSystems: hosts with Debian 11, 12 and 13 are one cluster, which grows and gets a dead
-// host back.
+// testSystems grows a cluster of Debian 11, 12 and 13 hosts, and rejoins a reinstalled host.
 func testSystems(t *testing.T, c *cluster) {
 	mode, found, ignored := "iptables", "nft 0.9.8", []string{}
 	if c.isKubeadm(t) {
-		// An image of kube-proxy that is built here has no iptables, and Debian 11's nft crashes on
-		// its rules. With Debian 13's it gets along while the host has no sets of its own.
+		// A locally built kube-proxy image has no iptables, and Debian 11's nft crashes on its rules. Debian 13's nft works as long as
+		// the host has no sets of its own.
 		mode, found, ignored = "nftables", "nft 1.1.3", []string{"--ignore-host-checks", "nft"}
 	}
 	c.plan(t).want(t, 3).says(t, found)
@@ -41,7 +40,7 @@ func testSystems(t *testing.T, c *cluster) {
 	c.nodesReady(t, "w1", "cp1", "cp2", "cp3", "w1")
 }
 
-// testSystemsAdopted: what kubeadm has made of such hosts is adopted and changed.
+// testSystemsAdopted adopts and changes a cluster that kubeadm created on mixed Debian versions.
 func testSystemsAdopted(t *testing.T, c *cluster) {
 	t.Setenv("ENDPOINT", "api.example.org:6443")
 	c.foreign(t, "kubeadm.sh", "cp1", "cp2", "w1")

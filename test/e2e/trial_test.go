@@ -15,22 +15,21 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// trial is a cluster that is changed again and again, on hosts of which some
-// are spare, and asked all the while through the front door of its worker.
+// trial is a cluster with spare hosts that is changed repeatedly, while clients send requests through its worker's node-local load
+// balancer.
 type trial struct {
 	*cluster
 	seed   uint64
-	random *rand.Rand    // of the trial that is on
-	all    *spec.Cluster // the file with every host
-	voters []string      // as the file has them
-	worst  int           // how often an apply may fail before the trial does
+	random *rand.Rand    // for the current trial
+	all    *spec.Cluster // the cluster file with every host
+	voters []string      // the control plane nodes now in the file
+	worst  int           // how many failed applies are tolerated
 }
 
-// draw begins the n-th trial: what it draws does not hang upon how often the
-// earlier ones drew.
+// draw seeds the n-th trial, so that its random choices do not depend on how many the earlier trials made.
 func (x *trial) draw(n int) { x.random = rand.New(rand.NewPCG(x.seed, uint64(n))) }
 
-// newTrial makes a cluster of one control plane and a worker; more hosts are spare.
+// newTrial creates a cluster of one control plane node and a worker. The other hosts are spares.
 func newTrial(t *testing.T, c *cluster) *trial {
 	t.Helper()
 	x := &trial{seed: testenv.Seed(t), cluster: c, all: c.load(t)}
@@ -42,7 +41,7 @@ func newTrial(t *testing.T, c *cluster) *trial {
 
 func (x *trial) worker() string { return x.workers()[0] }
 
-// only names the control planes that the file shall have.
+// only sets the control plane nodes of the cluster file.
 func (x *trial) only(t *testing.T, names ...string) {
 	t.Helper()
 	x.voters = names
@@ -59,9 +58,8 @@ func (x *trial) spare() []string {
 
 func (x *trial) pick(from []string) string { return from[x.random.IntN(len(from))] }
 
-// whole fails the test unless the cluster is what its file says: nothing is
-// left to do, there is one etcd of the right voters, all nodes are Ready, and
-// hosts that left hold nothing.
+// whole fails the test unless the cluster matches its file: the plan is empty, there is one etcd cluster with the right voting members,
+// all nodes are Ready, and removed hosts are clean.
 func (x *trial) whole(t *testing.T) {
 	t.Helper()
 	x.nothingToDo(t)
@@ -74,9 +72,8 @@ func (x *trial) whole(t *testing.T) {
 	}
 }
 
-// killed brings the cluster to its file with a quorate that is killed after
-// about so many steps, and again, until nothing is left; mostly right after a
-// step was done, sometimes right after one has begun.
+// killed runs apply until it succeeds, and kills each run after about every steps: usually just after a step is done, sometimes just
+// after one starts.
 func (x *trial) killed(t *testing.T, every int, args ...string) (kills, runs int) {
 	t.Helper()
 	for failed := 0; ; {
@@ -108,7 +105,7 @@ func (x *trial) killed(t *testing.T, every int, args ...string) (kills, runs int
 	}
 }
 
-// finish applies until it goes well.
+// finish runs apply until it succeeds.
 func (x *trial) finish(t *testing.T, args ...string) (runs int) {
 	t.Helper()
 	for failed := 0; ; {
@@ -122,7 +119,7 @@ func (x *trial) finish(t *testing.T, args ...string) (runs int) {
 	}
 }
 
-// failed counts an apply that did not go well; too many end the trial.
+// failed counts a failed apply, and fails the test if there are too many.
 func (x *trial) failed(t *testing.T, r *running, code, before int) int {
 	t.Helper()
 	if code < 0 || before >= x.worst {
@@ -132,8 +129,7 @@ func (x *trial) failed(t *testing.T, r *running, code, before int) int {
 	return before + 1
 }
 
-// said is what an apply told, less what it found in the store, and the steps
-// that failed on the way.
+// said returns the failed steps and the stderr of an apply, without the lines about cached artifacts.
 func said(r *running) string {
 	var failures string
 	for _, ev := range r.seen {

@@ -13,19 +13,17 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
-// testTrials changes one cluster while quorate is killed between the steps, and
-// while hosts lose their power in the middle of them. However it went, the end
-// is the same: what the file says, with every acknowledged write, and with
-// nobody having read what was not so. Each trial goes on where the last ended.
+// testTrials changes one cluster while quorate is killed between steps and hosts are powered off during them. Each trial must end with a
+// cluster that matches its file, no lost write and a linearizable history. The next trial continues from there.
 func testTrials(t *testing.T, c *cluster) { trials(t, c, 1, 20) }
 
-// testTrialsSample is a small sample of that. The seed chooses which.
+// testTrialsSample runs a small sample of testTrials, chosen by the seed.
 func testTrialsSample(t *testing.T, c *cluster) { trials(t, c, 24, 1) }
 
 // away is the longest time for which a host is powered off.
 const away = 90 * time.Second
 
-// trials kills quorate after about every so many steps, and then powers off so many hosts.
+// trials runs changes with quorate killed about every killEvery steps, and then powerOffs changes with a host powered off.
 func trials(t *testing.T, c *cluster, killEvery, powerOffs int) {
 	x := newTrial(t, c)
 	cp := x.controlPlanes()
@@ -44,7 +42,7 @@ func trials(t *testing.T, c *cluster, killEvery, powerOffs int) {
 			return
 		}
 	}
-	x.worst = 3 // while a host that was off is still starting
+	x.worst = 3 // an apply may fail while a host is still booting
 	for i := range powerOffs {
 		x.draw(len(trials) + i)
 		if !t.Run(fmt.Sprint("power off/", i+1), func(t *testing.T) { x.trialOfPower(t) }) {
@@ -64,8 +62,7 @@ func (x *trial) trialOfKills(t *testing.T, change string, voters []string, killE
 	t.Logf("TRIAL %s to %v: killed %d times, %.1f s\n%s\n%s", change, voters, kills, took.Seconds(), report, seen)
 }
 
-// next draws a change that the cluster can make: one grows to three; three
-// shrink to one or get another in the place of one.
+// next picks a random valid change: one control plane node grows to three, and three shrink to one or have one replaced.
 func (x *trial) next() (change string, voters []string) {
 	voters = slices.Clone(x.voters)
 	x.random.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
@@ -80,7 +77,7 @@ func (x *trial) next() (change string, voters []string) {
 	return "replace " + voters[0], append(voters[1:], spare[0])
 }
 
-// steps are those of the plan as it is now.
+// steps returns the steps of the current plan.
 func (x *trial) steps(t *testing.T) (steps []plan.About) {
 	t.Helper()
 	var p struct {
@@ -95,8 +92,8 @@ func (x *trial) steps(t *testing.T) (steps []plan.About) {
 	return steps
 }
 
-// trialOfPower takes the power off a host when a step begins, any host and any
-// step. It comes back when apply has ended, however it did, or while it waits.
+// trialOfPower powers off a random host at the start of a random step. The host returns when apply exits, or after away if apply is still
+// waiting.
 func (x *trial) trialOfPower(t *testing.T) {
 	begun, before := time.Now(), x.voters
 	change, voters := x.next()
@@ -110,11 +107,11 @@ func (x *trial) trialOfPower(t *testing.T) {
 		change, before, voters, cut, runs, time.Since(cut.back).Seconds(), time.Since(begun).Seconds(), report, seen)
 }
 
-// powerCut is a host that was off for the rest of an apply.
+// powerCut records a host that was powered off during an apply.
 type powerCut struct {
 	host, at string
 	off      time.Duration
-	code     int // of the apply, however it ended
+	code     int // the exit code of the apply
 	back     time.Time
 }
 
@@ -122,7 +119,7 @@ func (p powerCut) String() string {
 	return fmt.Sprintf("%s off for %.1f s at %s, apply ended with %d", p.host, p.off.Seconds(), p.at, p.code)
 }
 
-// powerCut applies, and takes the power off one of the hosts in the middle.
+// powerCut runs apply and powers off one of the hosts partway through.
 func (x *trial) powerCut(t *testing.T, hosts []string, args ...string) powerCut {
 	t.Helper()
 	slices.Sort(hosts)

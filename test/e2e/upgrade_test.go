@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/engine"
 )
 
-// The versions of the upgrade: neighbouring minors that are quick to have.
+// The upgrade is between consecutive minor versions that are quick to fetch.
 const (
 	upgradeFrom = "v1.33.4"
 	upgradeTo   = "v1.34.3"
@@ -103,7 +103,7 @@ webhooks:
 - {name: gone.example.com, admissionReviewVersions: [v1], sideEffects: None, clientConfig: {service: {namespace: gone, name: gone}}}
 `
 
-// notReadyToUpgrade: all that is in the way is named at once, by doctor and by apply.
+// notReadyToUpgrade checks that doctor and apply each report all obstacles to an upgrade at once.
 func (c *cluster) notReadyToUpgrade(t *testing.T) {
 	t.Helper()
 	c.create(t, "cp1", inTheWay)
@@ -118,13 +118,13 @@ func (c *cluster) notReadyToUpgrade(t *testing.T) {
 	c.kubectl(t, "cp1", "delete", "pod,validatingwebhookconfiguration", "in-the-way")
 }
 
-// version writes the version of Kubernetes into the file.
+// version sets the Kubernetes version in the cluster file.
 func (c *cluster) version(t *testing.T, to string) {
 	t.Helper()
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Kubernetes.Version = to })
 }
 
-// hasVersion wants each API server and kubelet to say that it is of this version.
+// hasVersion checks that every API server and kubelet reports this version.
 func (c *cluster) hasVersion(t *testing.T, version string) {
 	t.Helper()
 	nodes := append(c.controlPlanes(), c.workers()...)
@@ -142,14 +142,14 @@ func (c *cluster) hasVersion(t *testing.T, version string) {
 	}
 }
 
-// servicesWork: each node reaches a Service after kubeadm's kube-proxy has restarted over the rules of the one before.
+// servicesWork checks that each node reaches a Service after kubeadm's kube-proxy has restarted on top of its predecessor's rules.
 func (c *cluster) servicesWork(t *testing.T) {
 	t.Helper()
 	eventually(t, "kube-proxy is rolled out", func() error {
 		_, err := c.tryKubectl(t, "cp1", "-n", "kube-system", "rollout", "status", "daemonset/kube-proxy", "--timeout=50s")
 		return err
 	})
-	time.Sleep(2 * time.Second) // for its first rules
+	time.Sleep(2 * time.Second) // for its first sync
 	for _, h := range c.of("") {
 		c.on(t, h, `curl -ksS -m 5 --retry 3 https://10.96.0.1/livez`)
 	}

@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testUpgradeUnits: hand-written units get another minor in their own folder, back from the middle
-// and then all the way; no unit changes. A worker that joins afterwards has the new version.
+// testUpgradeUnits upgrades the binaries of hand-written units in place by one minor version. It rolls back a partial upgrade and then
+// runs a full one; no unit may change. A worker that joins afterwards gets the new version.
 func testUpgradeUnits(t *testing.T, c *cluster) {
 	defer func(was string) { kubernetes = was }(kubernetes)
 	kubernetes = upgradeFrom

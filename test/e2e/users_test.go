@@ -14,21 +14,20 @@ import (
 )
 
 const (
-	// mostGap is how long a standing connection may get no answer. nginx would
-	// leave it without for as long as the fault lasts.
+	// mostGap is how long a persistent connection may go without a response. With nginx it would get none until the fault ends.
 	mostGap = 10 * time.Second
-	// askLimit is when a request has failed.
+	// askLimit is the timeout of a request.
 	askLimit = 20 * time.Second
 )
 
-// users ask through front doors, over new connections and over standing ones.
+// users are clients that send requests through load balancers, over new and over persistent connections.
 type users struct {
 	cancel context.CancelFunc
 	group  sync.WaitGroup
 	all    []*user
 }
 
-// user is one client: either of one connection, or of a new one for each request.
+// user is a client that either keeps one connection or opens one for each request.
 type user struct {
 	door   string
 	series *traffic.Series
@@ -36,14 +35,13 @@ type user struct {
 	again  atomic.Bool     // reconnect before the next request
 }
 
-// users begins to ask through the doors of some hosts, over SSH.
+// users starts clients that reach the API endpoint from the given hosts, tunneled over SSH.
 func (c *cluster) users(t *testing.T, doors ...string) *users {
 	t.Helper()
 	return c.usersOf(t, c.door(), "api."+c.Name+".lab", doors...)
 }
 
-// usersOf asks an address as some hosts reach it; its certificate must be for
-// that name.
+// usersOf starts clients that connect to address from the given hosts. The server's certificate must be valid for serverName.
 func (c *cluster) usersOf(t *testing.T, address, serverName string, doors ...string) *users {
 	t.Helper()
 	const path = "/api/v1/namespaces/default"
@@ -73,8 +71,7 @@ func (c *cluster) usersOf(t *testing.T, address, serverName string, doors ...str
 	return u
 }
 
-// settle returns when a standing connection through each door leads to the API
-// server of a host.
+// settle waits until a persistent connection through each load balancer goes to the API server on host.
 func (u *users) settle(t *testing.T, c *cluster, host string) {
 	t.Helper()
 	server := c.served(t, host, "6443")
@@ -98,8 +95,8 @@ func (u *users) settle(t *testing.T, c *cluster, host string) {
 	})
 }
 
-// felt is what a user felt of a fault. What was under way at a server that is
-// gone cannot be saved: it is no failure of a new connection.
+// felt is what one client experienced during a fault. Requests in flight to a server that dies cannot be saved, so they do not count as
+// failures of new connections.
 type felt struct {
 	door  string
 	fresh bool
@@ -115,8 +112,7 @@ func (f felt) String() string {
 		f.Failed, f.First, f.Cut, f.Gap.Round(time.Millisecond), f.Slowest.Round(time.Millisecond))
 }
 
-// stop ends all users. Requests that are under way count, and waiting for an answer
-// that never came is a gap like any other.
+// stop stops all clients. Requests in flight count, and the wait for a response that never came counts as a gap.
 func (u *users) stop(since time.Time) (out []felt) {
 	until := time.Now()
 	u.cancel()

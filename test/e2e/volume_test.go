@@ -9,11 +9,9 @@ import (
 	"time"
 )
 
-// counter is a Deployment with its state on the volume: each pod goes on counting
-// where the one before it stopped. It would rather be on one worker, so that a test
-// knows which to take the power from. Kubernetes' own tolerations wait for 300 s
-// before a pod of a dead node is replaced. The folder is on the volume only, so no pod
-// starts where that is not mounted.
+// counter is a Deployment whose pods continue a count stored on the shared volume. It prefers one worker, so that the test knows which to
+// power off. Its tolerations replace the default ones, which wait 300 s before a pod on a dead node is replaced. Its directory exists
+// only on the volume, so no pod starts where that is not mounted.
 const counter = `
 apiVersion: apps/v1
 kind: Deployment
@@ -36,8 +34,8 @@ spec:
       volumes: [{name: state, hostPath: {path: /mnt/shared/state, type: Directory}}]
 `
 
-// mountUnit mounts the volume, also after the host's return; lab hosts have no
-// /dev/fuse. Nothing is cached: another host may have written.
+// mountUnit mounts the volume, also after a reboot. It creates /dev/fuse, which lab hosts lack, and disables caching because other hosts
+// write too.
 const mountUnit = `[Unit]
 Description=the shared volume of a test
 After=network.target
@@ -52,9 +50,8 @@ RestartSec=1
 WantedBy=multi-user.target
 `
 
-// share gives all workers one volume, which lies on the host outside. It is sshfs,
-// for a kernel without NFS can neither serve nor mount that, and containers have the
-// machine's kernel.
+// share mounts one volume from the outside host on all workers. It uses sshfs, because containers share the machine's kernel, which may
+// lack NFS.
 func (p *procedure) share(t *testing.T) {
 	t.Helper()
 	p.on(t, p.outside, `mkdir -p /srv/shared/state; ssh-keygen -q -t ed25519 -N "" -f /root/shared; cat /root/shared.pub >>/root/.ssh/authorized_keys`)
@@ -74,7 +71,7 @@ func (p *procedure) share(t *testing.T) {
 	}
 }
 
-// deploy starts the counter, on a worker.
+// deploy starts the counter on worker from.
 func (p *procedure) deploy(t *testing.T, from string) {
 	t.Helper()
 	for _, w := range p.workers() {
@@ -92,7 +89,7 @@ func (p *procedure) deploy(t *testing.T, from string) {
 	})
 }
 
-// pods are the counter's, whatever their state, each with its node.
+// pods returns the name and node of each counter pod, whatever its state.
 func (p *procedure) pods(t *testing.T) (out [][2]string) {
 	t.Helper()
 	text, err := p.tryKubectl(t, p.through, "get", "pods", "-l", "app=counter", "-o",
@@ -107,15 +104,14 @@ func (p *procedure) pods(t *testing.T) (out [][2]string) {
 	return out
 }
 
-// line is what a pod wrote.
+// line is an entry in the counter's log.
 type line struct {
 	pod string
 	n   int
 	at  time.Time
 }
 
-// lines is all that pods wrote, read where the volume lies. A number that is missing
-// or there twice fails the test.
+// lines reads the counter's log on the host that serves the volume. A missing or repeated number fails the test.
 func (p *procedure) lines(t *testing.T) (out []line) {
 	t.Helper()
 	for text := range strings.Lines(p.on(t, p.outside, `cat /srv/shared/state/log 2>/dev/null || true`)) {
@@ -132,8 +128,7 @@ func (p *procedure) lines(t *testing.T) (out []line) {
 	return out
 }
 
-// counted waits until a pod on another worker has gone on counting, and tells how
-// long nobody did.
+// counted waits until a pod on another worker has continued the count, and logs the gap.
 func (p *procedure) counted(t *testing.T, from string) {
 	t.Helper()
 	eventually(t, "a pod on another worker than "+from+" goes on counting", func() error {
@@ -159,7 +154,7 @@ func (p *procedure) elsewhere(t *testing.T, pod, from string) error {
 	return fmt.Errorf("%s is not on another worker: %v", pod, pods)
 }
 
-// onePod polls until the pod of the worker that was dead is gone.
+// onePod polls until the pod of the failed worker is gone.
 func (p *procedure) onePod(t *testing.T) {
 	t.Helper()
 	eventually(t, "one pod counts", func() error {

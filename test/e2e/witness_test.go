@@ -8,14 +8,14 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testWitness: two control planes and a member of etcd survive the loss of any one.
+// testWitness checks that two control plane nodes and an etcd-only member survive the loss of any one host.
 func testWitness(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Etcd.Topology = spec.TopologyStacked })
 	c.apply(t).want(t, 0)
 	c.survivesEach(t)
 }
 
-// testKubeadmWitness: one control plane gets a second one and a witness, on which a snapshot is then restored.
+// testKubeadmWitness adds a second control plane node and an etcd-only member, and then restores a snapshot on that member.
 func testKubeadmWitness(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Etcd.Topology = spec.TopologyStacked })
 	var all []spec.Host
@@ -33,7 +33,7 @@ func (c *cluster) survivesEach(t *testing.T) {
 	t.Helper()
 	c.nothingToDo(t)
 	run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, "tolerates the loss of any one host")
-	for _, h := range c.controlPlanes() { // each gets its kubeconfig while all are there
+	for _, h := range c.controlPlanes() { // install the kubeconfigs while all hosts are up
 		c.kubectl(t, h, "get", "nodes")
 	}
 	for _, pair := range [][2]string{{"cp1", "cp2"}, {"cp2", "cp1"}, {"etcd1", "cp1"}} {
@@ -41,7 +41,7 @@ func (c *cluster) survivesEach(t *testing.T) {
 		c.power(t, lost, false)
 		eventually(t, "a write without "+lost, func() error {
 			_, err := c.tryKubectl(t, asked, "create", "configmap", "without-"+lost)
-			if err != nil { // it may have been made all the same
+			if err != nil { // the write may have succeeded anyway
 				_, err = c.tryKubectl(t, asked, "get", "configmap", "without-"+lost)
 			}
 			return err
