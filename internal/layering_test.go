@@ -1,6 +1,5 @@
-// Package internal_test checks the rules that hold between packages: who may
-// import whom, who may print, and how long a file may be. It tests no
-// behaviour.
+// Package internal_test checks repository-wide rules, such as which packages may import each other, which may print, and how long a file
+// may be. It tests no behavior.
 package internal_test
 
 import (
@@ -38,8 +37,7 @@ func groupOf(path string) string {
 	return group
 }
 
-// pure packages see values only: of this module they import these, and nothing
-// that reaches the world.
+// pure maps each package that does no I/O to the only packages of this module that it may import.
 var pure = map[string][]string{"internal/model": nil, "internal/reconcile/plan": {"internal/model"}}
 
 var reaching = regexp.MustCompile(`^(os|net|syscall|log|plugin|unsafe|time|io/ioutil|embed)(/|$)|\.`)
@@ -61,7 +59,7 @@ func packages(t *testing.T) []pkg {
 	return all
 }
 
-// listed asks go once for all tests.
+// listed runs go list once for all tests.
 var listed = sync.OnceValues(func() ([]pkg, error) {
 	cmd := exec.Command("go", "list", "-json=ImportPath,Name,Dir,Doc,Imports,GoFiles,TestGoFiles,XTestGoFiles", "./...")
 	cmd.Dir = ".."
@@ -166,11 +164,10 @@ func TestFiles(t *testing.T) {
 	}
 }
 
-// widest is how many columns a line of code may have.
+// widest is the maximum line width, in columns.
 const widest = 140
 
-// tooWide are the lines that are wider. What stands in a raw string is not ours
-// to wrap: scripts, tables and manifests.
+// tooWide returns the numbers of the lines that are too wide. Raw strings are exempt: scripts, tables and manifests cannot be wrapped.
 func tooWide(text []byte) (out []int) {
 	set := token.NewFileSet()
 	file := set.AddFile("", -1, len(text))
@@ -196,7 +193,7 @@ func tooWide(text []byte) (out []int) {
 	return out
 }
 
-// What only tests need is in neither program.
+// Neither binary links a test helper.
 func TestProgramsLinkNoTestTools(t *testing.T) {
 	out, err := exec.Command("go", "list", "-deps", module+"cmd/...").Output()
 	if err != nil || !bytes.Contains(out, []byte(module+"internal/cli")) {

@@ -18,41 +18,39 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// knowPaths are the packages that may name a path or a unit of a component:
-// where it lies, how it runs, and the hosts that tests run on.
+// knowPaths are the packages that may contain a component's path or unit name: the layout, the service definitions and the lab.
 var knowPaths = []string{"internal/config/layout", "internal/node/service", "internal/lab"}
 
-// osPaths are the operating system's own, the same whoever runs the cluster.
+// osPaths belong to the operating system, and are the same in every cluster.
 var osPaths = []string{
-	"/bin", "/sbin", "/usr/bin", "/usr/sbin", "/usr/local/bin", "/usr/local/sbin", // programs of the distribution
+	"/bin", "/sbin", "/usr/bin", "/usr/sbin", "/usr/local/bin", "/usr/local/sbin", // the distribution's binaries
 	"/dev", "/proc", "/sys",
 	"/etc/fstab", "/etc/machine-id", "/var/lib/dbus/machine-id", "/etc/os-release", "/etc/resolv.conf",
 	"/etc/hosts", "/etc/.quorate-hosts", // the second is renamed over the first
-	"/etc/nsswitch.conf", "/run/nscd", // how names are looked up
+	"/etc/nsswitch.conf", "/run/nscd", // name resolution
 	"/etc/ssh", "/etc/NetworkManager", "/etc/sudoers.d", "/etc/cloud", "/var/lib/cloud",
 	"/etc/passwd", "/etc/default", "/etc/sysconfig", "/etc/environment", "/etc/profile.d",
 	"/etc/crontab", "/etc/cron.d", "/etc/cron.hourly", "/etc/cron.daily", "/etc/cron.weekly", "/etc/cron.monthly", "/var/spool/cron",
 	"/etc/nginx", "/etc/haproxy", "/etc/keepalived", // where distributions have them
 	"/etc/apt", "/usr/share/keyrings",
 	"/run/netns", "/run/systemd",
-	"/var/lib/docker",                    // a neighbour that may share the container runtime
+	"/var/lib/docker",                    // Docker may share the container runtime
 	"/var/run/cri-dockerd.sock",          // another runtime
 	"/etc/coredns", "/etc/kubernetes-ca", // inside a pod
-	"/etc/quorate/lb.yaml", // the default of the balancer's own flag
+	"/etc/quorate/lb.yaml", // the default of quorate-lb's flag
 	"/run/quorate-lb/leaving",
 }
 
 var (
 	anyPath = regexp.MustCompile(`(?:^|[^\w.$)}*])(/(?:etc|var|run|opt|usr|srv|s?bin|lib(?:64)?|proc|sys|dev|tmp)(?:/[\w.@%+-]+)+)\b`)
 	anyUnit = unitNames()
-	// saysLoopback are those that name it to people, know no layout, or serve tests.
+	// saysLoopback matches the packages that may contain the loopback address: they show it to users, have no layout, or support tests.
 	saysLoopback = regexp.MustCompile(`^(cmd|internal/(lb|check/cis|cli|config/spec|reconcile/step/steptest))/`)
-	// variable is how a script names what a layout gives.
+	// variable matches the shell variables through which scripts get values from the layout.
 	variable = regexp.MustCompile(`\b(?:AT|PORT|UNIT|USER)_[A-Z_]+\b`)
 )
 
-// unitNames finds units of components: by their whole name, and those that are
-// called like no component or program, by the name alone.
+// unitNames matches the components' unit names. The .service suffix is optional if the unit is not named after its component.
 func unitNames() *regexp.Regexp {
 	at := layout.Systemd()
 	var whole, alone []string
@@ -65,8 +63,8 @@ func unitNames() *regexp.Regexp {
 	return regexp.MustCompile(`\b(?:` + strings.Join(slices.Concat(whole, alone), "|") + `)\b`)
 }
 
-// Where a component lies and what its unit is called is said in layout alone, so
-// that a cluster which has it elsewhere needs another value and no other code.
+// Only package layout defines the paths and unit names of components, so that a cluster with other paths needs another Layout value and
+// no other code.
 func TestOnlyLayoutKnowsWhereThingsLie(t *testing.T) {
 	seen, at := 0, layout.Systemd()
 	for _, root := range []string{".", "../cmd"} {
@@ -110,7 +108,7 @@ func TestOnlyLayoutKnowsWhereThingsLie(t *testing.T) {
 	}
 }
 
-// The search finds what it is for, and takes nothing else for it.
+// located finds paths and units, and nothing else.
 func TestLocated(t *testing.T) {
 	for text, want := range map[string][]string{
 		"cat /var/lib/etcd/member/x": {"/var/lib/etcd/member/x"},
@@ -125,7 +123,7 @@ func TestLocated(t *testing.T) {
 	}
 }
 
-// located are the paths and units of components in a text.
+// located returns the component paths and unit names in a text.
 func located(text string) (out []string) {
 	for _, m := range anyPath.FindAllStringSubmatch(text, -1) {
 		if !slices.ContainsFunc(osPaths, func(p string) bool { return m[1] == p || strings.HasPrefix(m[1], p+"/") }) {
@@ -135,7 +133,7 @@ func located(text string) (out []string) {
 	return append(out, anyUnit.FindAllString(text, -1)...)
 }
 
-// stringLiterals are those of a Go file, by line.
+// stringLiterals returns the string literals of a Go file, by line.
 func stringLiterals(p string) (map[string]string, error) {
 	files, out := token.NewFileSet(), map[string]string{}
 	f, err := parser.ParseFile(files, p, nil, 0)
@@ -154,7 +152,7 @@ func stringLiterals(p string) (map[string]string, error) {
 	return out, nil
 }
 
-// scriptLines are the lines of a shell script that are no comments.
+// scriptLines returns the lines of a shell script, without comments.
 func scriptLines(p string) (map[string]string, error) {
 	text, err := os.ReadFile(p)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// asksOrigin finds a line that depends on who set up a cluster, a host or a component, however it asks.
+// asksOrigin matches a line that depends on which tool set up a cluster, a host or a component.
 var asksOrigin = regexp.MustCompile(strings.Join([]string{
 	`\.Origins\b(\(\))?[.[]|model\.(OwnUnits|OwnPods|FoundPods|FoundUnits|Elsewhere)\b|\.Adopted( [!=]= nil|; )`,
 	// Methods, fields and constants that stand for an origin.
@@ -18,10 +18,10 @@ var asksOrigin = regexp.MustCompile(strings.Join([]string{
 	`[!=]= (\w+\.)?(FromKubeadm|FromUnits|FlavourKubeadm|AdoptedProxy)\b|\.[A-Z]\w*\.Is\(service\.AsFound`,
 }, "|"))
 
-// knowsOrigins are the packages that read an origin off a cluster, and the tests' model of one.
+// knowsOrigins matches the exempt packages: the one that detects a cluster's origin, and the tests' model of a cluster.
 var knowsOrigins = regexp.MustCompile(`^internal/(ops/adopt|reconcile/step/steptest)/`)
 
-// mostAsks may fall, and never rise.
+// mostAsks limits the number of such lines. It may only be lowered.
 const mostAsks = 270
 
 func TestFewAskWhoMadeIt(t *testing.T) {

@@ -8,12 +8,11 @@ import (
 	"testing"
 )
 
-// asksBySelf is curl as a command with options; its name alone is only looked for.
+// asksBySelf matches an invocation of curl. Without options, the name occurs only in checks that curl is installed.
 var asksBySelf = regexp.MustCompile(`\bcurl +-`)
 
-// What quorate asks with curl runs on the asking host or is another host of the
-// cluster. A proxy in /etc/environment, which sshd gives to every command, or in
-// systemd's DefaultEnvironment knows neither, and a healthy cluster would look dead.
+// quorate uses curl only to query the local host or another host of the cluster. A proxy from /etc/environment, which sshd passes to
+// every command, or from systemd's DefaultEnvironment reaches neither, so a healthy cluster would appear to be down.
 func TestNoQuestionGoesThroughAProxy(t *testing.T) {
 	seen := 0
 	err := filepath.WalkDir(".", func(p string, e fs.DirEntry, err error) error {
@@ -30,7 +29,7 @@ func TestNoQuestionGoesThroughAProxy(t *testing.T) {
 		for where, text := range texts {
 			n := len(asksBySelf.FindAllString(text, -1))
 			seen += n
-			if n > strings.Count(text, "--noproxy ") && !strings.Contains(text, "curl -q -K -") { // that one's options come on stdin
+			if n > strings.Count(text, "--noproxy ") && !strings.Contains(text, "curl -q -K -") { // with -K -, the options are on stdin
 				t.Errorf("%s:%s: curl without --noproxy asks a proxy of the host's environment", p, where)
 			}
 		}

@@ -13,20 +13,19 @@ import (
 	"testing"
 )
 
-// How large a file and a function may be. Tests are scenes, told in order: theirs
-// may be longer.
+// The maximum lengths of files and functions, in lines. Tests are sequential scenarios and may be longer.
 const (
 	longestFile     = 350
 	longestFunction = 60
 	longestTest     = 100
 )
 
-// longer are the functions that may be longer yet, and why.
+// longer lists the exempt functions, with the reason.
 var longer = map[string]string{
 	"internal/lab/host_linux_test.go TestLabLife": "one lab's life, whose hosts take long to boot, in the order in which it is lived",
 }
 
-// TestSizes reads every file of ours, whatever it is built for.
+// TestSizes checks every Go file, regardless of build tags.
 func TestSizes(t *testing.T) {
 	used := map[string]bool{}
 	for _, dir := range []string{"cmd", "hack", "internal", "test"} {
@@ -71,9 +70,8 @@ type function struct {
 	lines int
 }
 
-// tooLong are the functions of more lines than most. The lines of a table do not
-// count: those of a composite literal after its first, but for the functions in
-// it.
+// tooLong returns the functions with more than most lines. A composite literal counts as one line, but function literals inside it count
+// in full.
 func tooLong(name string, text []byte, most int) (out []function, err error) {
 	set := token.NewFileSet()
 	file, err := parser.ParseFile(set, name, text, 0)
@@ -119,7 +117,7 @@ func tooLong(name string, text []byte, most int) (out []function, err error) {
 	return out, nil
 }
 
-// A table is as long as it likes, and the functions in it are not hidden there.
+// A table may have any length, but the functions in it still count.
 func TestTooLong(t *testing.T) {
 	body := strings.Repeat("\n\ta()", 10)
 	rows := strings.Repeat("\n\t\t1,", 20)

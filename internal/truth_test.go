@@ -13,15 +13,14 @@ import (
 	"testing"
 )
 
-// Who could not be asked is not down. Every way in which asking fails has its place in
-// testdata/faults.txt, and package cli walks those through the commands. Every sentence
-// that calls something lost or down, or gives advice that costs something, has its place
-// in testdata/conclusions.txt, with what must have been seen before it is said.
+// A host that could not be queried is not known to be down. testdata/faults.txt lists every way in which a query can fail, and the tests
+// of package cli run the commands against each. testdata/conclusions.txt lists every message that calls something lost or down, or gives
+// costly advice, with what must have been observed first.
 
-// failing are the calls that say why something is not known.
+// failing are the functions that take the reason why something is unknown.
 var failing = []string{"Errorf", "New", "unreachable", "lost", "endless", "Unknown"}
 
-// changing are files of package host that change a host and ask it nothing.
+// changing are the files of package host that modify a host and do not query it.
 var changing = []string{"node/host/write.go", "node/host/upload.go", "node/host/unit.go"}
 
 func TestEveryFaultHasItsPlace(t *testing.T) {
@@ -42,8 +41,7 @@ func TestEveryFaultHasItsPlace(t *testing.T) {
 	gone(t, "faults.txt", table, found)
 }
 
-// concludes finds the words of a sentence that calls something lost, or has a person do
-// without it.
+// concludes matches a message that calls something lost, or advises the user to give it up.
 var concludes = regexp.MustCompile(`(?i)has no quorum|lost (its )?quorum|is down\b|\bDOWN\b|no (API server|etcd member) (answers|responds)|` +
 	`does not serve|not serving|reaches no API server|cannot reach (an|any) API server|etcd recover\b|out of the file|` +
 	`(remove|delete) (it|them|hosts|the host|%s) from the (cluster )?file|quorate forget|stop it first`)
@@ -86,7 +84,7 @@ func gone(t *testing.T, name string, table map[string]string, found map[string]b
 	}
 }
 
-// tableOf reads lines of a kind, a colon and a text in quotes.
+// tableOf reads a file in testdata whose lines have a kind, a colon and a quoted text.
 func tableOf(t *testing.T, name string) map[string]string {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join("testdata", name))
@@ -117,8 +115,7 @@ func sources(t *testing.T, dir string) []string {
 	return slices.DeleteFunc(all, func(p string) bool { return strings.HasSuffix(p, "_test.go") })
 }
 
-// reasons are the texts in calls that say why something is not known. What only wraps
-// another reason is none.
+// reasons returns the messages that a file passes to the failing functions, except for those that only wrap another error.
 func reasons(t *testing.T, p string) (out []string) {
 	t.Helper()
 	f, err := parser.ParseFile(token.NewFileSet(), p, nil, 0)
@@ -131,7 +128,7 @@ func reasons(t *testing.T, p string) (out []string) {
 			return true
 		}
 		for _, arg := range call.Args {
-			if b, ok := arg.(*ast.BinaryExpr); ok { // a text in two lines, or one that goes on
+			if b, ok := arg.(*ast.BinaryExpr); ok { // a concatenation
 				for x, more := b.X.(*ast.BinaryExpr); more; x, more = b.X.(*ast.BinaryExpr) {
 					b = x
 				}
@@ -155,7 +152,7 @@ var verbs = regexp.MustCompile(`%[a-z]`)
 
 func letter(r rune) bool { return r >= 'a' && r <= 'z' }
 
-// called is a function's name, without its package and types.
+// called returns a function's name, without its package and type arguments.
 func called(f ast.Expr) string {
 	switch f := f.(type) {
 	case *ast.IndexExpr:

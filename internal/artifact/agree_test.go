@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// The file takes exactly those hosts and components that there are here.
+// The cluster file accepts exactly the download hosts and components that this package knows.
 func TestFileAgrees(t *testing.T) {
 	hosts, components := spec.ArtifactKeys()
 	slices.Sort(hosts)

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// stocked is a store that holds a kubectl and an image set, as some source made them.
+// stocked returns a store that already holds a kubectl and an image set.
 func stocked(t *testing.T) (*Store, Versions) {
 	t.Helper()
 	s, err := OpenStore(t.TempDir())
@@ -53,7 +53,7 @@ func stocked(t *testing.T) (*Store, Versions) {
 	return s, v
 }
 
-// auto is an Auto whose downloads are at base, without Go.
+// auto returns an Auto that downloads from base and has no Go toolchain.
 func auto(t *testing.T, s *Store, beside, base string, trust Trust) *Auto {
 	t.Helper()
 	t.Setenv("PATH", t.TempDir())
@@ -80,7 +80,7 @@ func TestAutoTakesWhatTheStoreHas(t *testing.T) {
 	if f, err := a.Images(t.Context(), v, "amd64", "systemd", SystemdImages(false), nil); err != nil || f.Size != int64(len("images")) {
 		t.Errorf("%v %v", f, err)
 	}
-	// Another set of images is another tar.
+	// A different image set needs a different archive.
 	if _, err := a.Images(t.Context(), v, "amd64", "systemd", SystemdImages(true), nil); !errors.As(err, new(NoSourceError)) {
 		t.Errorf("%v", err)
 	}
@@ -120,8 +120,7 @@ func TestAutoChoosesDownloadsThatAnswer(t *testing.T) {
 	}
 }
 
-// A pinned checksum is one of a download: neither what the store holds nor what is
-// built here can be compared with it.
+// A pinned checksum applies to a download, so neither a stored nor a locally built file can be checked against it.
 func TestAutoPinnedIsDownloaded(t *testing.T) {
 	s, v := stocked(t)
 	a := auto(t, s, "", nowhere, Trust{Checksums: map[string]string{"dl.k8s.io/x": strings.Repeat("0", 64)}})
@@ -161,7 +160,7 @@ func TestBundle(t *testing.T) {
 	if err != nil || got[0].SHA256 != files[0].SHA256 {
 		t.Fatalf("%v %v", got, err)
 	}
-	// A file that is not what its name says is refused.
+	// A file that does not match its checksum is rejected.
 	bad := bytes.Replace(one.Bytes(), []byte("program"), []byte("progrXm"), 1)
 	if err := os.WriteFile(at, bad, 0o644); err != nil {
 		t.Fatal(err)
@@ -179,7 +178,7 @@ func TestBundle(t *testing.T) {
 	}
 }
 
-// What quorate brings itself is not looked for at the projects.
+// quorate's own binaries are built, not downloaded.
 func TestAutoBuildsItsOwn(t *testing.T) {
 	s, v := stocked(t)
 	if _, err := auto(t, s, "", nowhere, Trust{}).Fetch(t.Context(), v, "amd64", []string{"quorate-test"}, nil); !errors.Is(err, errNoGo) {

@@ -40,7 +40,7 @@ for p in kube-apiserver kube-controller-manager kube-scheduler kubelet kube-prox
 	t.Setenv("PATH", dir)
 }
 
-// What conda-forge has built is not compiled; what it has not is looked for elsewhere.
+// Binaries that conda-forge has are not compiled; the others come from another source.
 func TestAutoTakesWhatCondaForgeHas(t *testing.T) {
 	forge(t)
 	s := newStore(t)
@@ -66,7 +66,7 @@ func TestAutoTakesWhatCondaForgeHas(t *testing.T) {
 	}
 }
 
-// The store first, then the downloads, then conda-forge, then the modules.
+// Quickest prefers the store, then downloads, then conda-forge, then a build from modules.
 func TestQuickest(t *testing.T) {
 	project := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/release/stable-1.37.txt" {

@@ -48,7 +48,7 @@ func readLayout(t *testing.T, path string) map[string]v1.Image {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Fast, since the full check takes every layer for a gzip file.
+	// Use Fast, because full validation assumes that every layer is gzipped.
 	if err := validate.Index(index, validate.Fast); err != nil {
 		t.Error(err)
 	}

@@ -86,7 +86,7 @@ func TestModulesRefuses(t *testing.T) {
 	}
 }
 
-// A failed build must show what the compiler said, and leave nothing.
+// A failed build must show the compiler's output and leave nothing behind.
 func TestModulesBuildFails(t *testing.T) {
 	testenv.Binary(t, "go")
 	s := newStore(t)

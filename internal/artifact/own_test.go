@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// A test runs in the source tree, so the program is built from it.
+// Tests run in the source tree, so the binary is built from source.
 func TestOwnIsBuilt(t *testing.T) {
 	testenv.Binary(t, "go")
 	s, err := OpenStore(t.TempDir())
@@ -47,7 +47,7 @@ func TestOwnIsBuilt(t *testing.T) {
 	}
 }
 
-// A program that no host could run is refused before it is sent to one.
+// A binary that no host could run is rejected before it is uploaded.
 func TestOwnIsForHosts(t *testing.T) {
 	at := filepath.Join(t.TempDir(), "quorate-lb")
 	if err := os.WriteFile(at, []byte("#!/bin/sh\n"), 0o755); err != nil {
@@ -61,7 +61,7 @@ func TestOwnIsForHosts(t *testing.T) {
 	}
 }
 
-// quorate on another architecture or system finds the program for hosts.
+// quorate finds the binary for the hosts when it runs on another OS or architecture.
 func TestInstalled(t *testing.T) {
 	root := t.TempDir()
 	bin := filepath.Join(root, "bin")

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// A registry that asks for a token and has an index; whatever it changes on the way is refused.
+// The registry requires a token and serves an index. Any content that it alters is rejected.
 func TestRegistryIsChecked(t *testing.T) {
 	blobs, kinds := map[string]string{}, map[string]string{}
 	put := func(kind, text string) (sum, fields string) {

@@ -22,8 +22,7 @@ func newStore(t *testing.T) *Store {
 	return s
 }
 
-// make adds a file under testKey unless it is there, as sources do; made tells
-// whether it had to.
+// makeThing adds a file under testKey unless it exists, as sources do. made reports whether it was added.
 func makeThing(t *testing.T, s *Store, content string) (f File, made bool) {
 	t.Helper()
 	w, err := s.begin(t.Context(), testKey.lockName(), nil)
@@ -70,7 +69,7 @@ func TestStoreManyAtOnce(t *testing.T) {
 	total := 0
 	for range 8 {
 		wg.Go(func() {
-			s, err := OpenStore(root) // each its own, as processes have
+			s, err := OpenStore(root) // like a separate process
 			if err != nil {
 				t.Error(err)
 				return
@@ -116,7 +115,7 @@ func TestStoreAfterKill(t *testing.T) {
 	if err := os.WriteFile(left, []byte("hal"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	// Killed between the file and its index entry.
+	// Simulate a kill after the file is stored and before its index entry is written.
 	if err := os.WriteFile(filepath.Join(s.root, "tmp", "out"), []byte("whole"), 0o644); err != nil {
 		t.Fatal(err)
 	}

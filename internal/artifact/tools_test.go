@@ -23,7 +23,7 @@ func TestLibraries(t *testing.T) {
 	}
 }
 
-// An image with a program of this machine holds it, its loader and its libraries.
+// An image with a local binary also contains its dynamic loader and shared libraries.
 func TestImageWithTools(t *testing.T) {
 	testenv.Binary(t, "ldd")
 	files, err := linked(t.Context(), []tool{{"ls", "coreutils"}}, nil, runtime.GOARCH)
@@ -63,7 +63,7 @@ func TestImageWithTools(t *testing.T) {
 	}
 }
 
-// The version of nft is kept with the image that has it.
+// The version of nft is recorded with the image that contains it.
 func TestNFTOf(t *testing.T) {
 	const image = "registry.k8s.io/kube-proxy:v1.36.3"
 	for source, nft := range map[string]string{"modules": "1.1.3", "upstream": ""} {

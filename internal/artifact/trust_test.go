@@ -16,8 +16,7 @@ import (
 
 const kubeletAddress = "dl.k8s.io/release/v1.36.3/bin/linux/amd64/kubelet"
 
-// A mirror that serves its own kubelet serves its own checksum beside it: only
-// what the project says counts.
+// A mirror that serves a modified kubelet can serve a matching checksum, so only the upstream checksum is trusted.
 func TestMirrorDoesNotVouchForItself(t *testing.T) {
 	evil, project := newMirror(t), newMirror(t)
 	evil.files[kubeletPath], evil.files[kubeletPath+".sha256"] = []byte("evil"), []byte(sumOf([]byte("evil")))
@@ -30,7 +29,7 @@ func TestMirrorDoesNotVouchForItself(t *testing.T) {
 	if n, _, err := s.Verify(t.Context()); n != 0 || err != nil {
 		t.Errorf("%d files in the store, %v", n, err)
 	}
-	// Without the project's word there is none: that of the mirror is not taken instead.
+	// If upstream has no checksum, the mirror's is not used instead.
 	delete(project.files, kubeletPath+".sha256")
 	_, err = mirrored(t, s, evil, project, nil).Fetch(t.Context(), resolved(t), "amd64", []string{"kubelet"}, nil)
 	if err == nil || !strings.Contains(err.Error(), `set artifacts.checksums["`+kubeletAddress+`"]`) {
@@ -41,8 +40,7 @@ func TestMirrorDoesNotVouchForItself(t *testing.T) {
 	}
 }
 
-// What a file must pin where the projects cannot be reached is had in one go
-// where they can; with it, the mirror is enough.
+// The checksums to pin can be fetched in one call where upstream is reachable. With them, the mirror alone is enough.
 func TestChecksums(t *testing.T) {
 	far, project, s := newMirror(t), newMirror(t), newStore(t)
 	far.files[kubeletPath], project.files[kubeletPath+".sha256"] = []byte("good"), []byte(sumOf([]byte("good")))
@@ -64,7 +62,7 @@ func TestChecksums(t *testing.T) {
 	}
 }
 
-// Plain HTTP is for files whose checksum is known before.
+// Plain HTTP is allowed only for files with a pinned checksum.
 func TestPlainHTTPOnlyWithPins(t *testing.T) {
 	plain, project := startMirror(t, true), newMirror(t)
 	good := []byte("good")
@@ -105,8 +103,7 @@ func TestNoRedirectToPlainHTTP(t *testing.T) {
 	}
 }
 
-// A pin that is set later decides about what was downloaded before, also when
-// only what an archive held is left.
+// A checksum that is pinned later applies to earlier downloads, even if only the files extracted from an archive remain.
 func TestPinDecidesAboutTheStore(t *testing.T) {
 	m := newMirror(t)
 	old, now := archive(t, "etcd", "old", "etcdctl", "c", "etcdutl", "u"), archive(t, "etcd", "new", "etcdctl", "c", "etcdutl", "u")
@@ -133,7 +130,7 @@ func TestPinDecidesAboutTheStore(t *testing.T) {
 	}
 }
 
-// A tag leads to what the project's own registry says, whatever the mirror has under it.
+// A tag is resolved at the upstream registry, whatever the mirror has under it.
 func TestImagesComeByDigest(t *testing.T) {
 	evil, project := newMirror(t), newMirror(t)
 	s := newStore(t)
@@ -161,7 +158,7 @@ func TestImagesComeByDigest(t *testing.T) {
 		t.Error("the mirror's own image was taken")
 	}
 	push(evil, good)
-	push(evil, build("evil")) // the tag is evil's again; the good one can still be had by its digest
+	push(evil, build("evil")) // the good image is still available by digest
 	f, err := u.Images(t.Context(), resolved(t), "amd64", "tests", []string{"pause"}, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -177,15 +174,15 @@ func TestImagesComeByDigest(t *testing.T) {
 	if err != nil || len(listed) != 1 || listed[0].Record.Images["registry.k8s.io/pause:3.10.2"] != want.String() {
 		t.Errorf("the index says %+v, %v", listed, err)
 	}
-	// With a pin the project need not be asked.
+	// With a pinned digest, upstream is not contacted.
 	offline := mirrored(t, newStore(t), evil, startMirror(t, false), map[string]string{"registry.k8s.io/pause:3.10.2": want.Hex})
 	if _, err := offline.Images(t.Context(), resolved(t), "amd64", "tests", []string{"pause"}, nil); err != nil {
 		t.Error(err)
 	}
 }
 
-// A program that was swapped in the store for one of the same size is not
-// handed out, whatever its times say; it is kept, said, and made anew.
+// A stored binary that was replaced by one of the same size and modification time is not returned. It is moved aside, reported and
+// rebuilt.
 func TestSwappedProgramIsNotHandedOut(t *testing.T) {
 	s := newStore(t)
 	f, _ := makeThing(t, s, "good")
@@ -193,7 +190,7 @@ func TestSwappedProgramIsNotHandedOut(t *testing.T) {
 	if err := os.Chtimes(f.Path, long, long); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(fresh + 100*time.Millisecond) // so that it can be remembered as read
+	time.Sleep(fresh + 100*time.Millisecond) // so that its verification is cached
 	if _, made := makeThing(t, s, "good"); made {
 		t.Fatal("a whole file was made again")
 	}
@@ -206,7 +203,7 @@ func TestSwappedProgramIsNotHandedOut(t *testing.T) {
 	if err := os.Chtimes(f.Path, long, long); err != nil {
 		t.Fatal(err)
 	}
-	again, err := OpenStore(s.root) // another process, which has only the memory on disk
+	again, err := OpenStore(s.root) // like another process, with only the cache on disk
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -227,7 +224,7 @@ func TestSwappedProgramIsNotHandedOut(t *testing.T) {
 	}
 }
 
-// A link in a program's place leads elsewhere tomorrow.
+// A symlink in place of a binary is rejected, because its target can change.
 func TestLinkInTheStoreIsNotHandedOut(t *testing.T) {
 	s := newStore(t)
 	f, _ := makeThing(t, s, "good")

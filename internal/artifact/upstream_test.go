@@ -25,14 +25,14 @@ import (
 	"quorate.dev/quorate/internal/artifact/registrytest"
 )
 
-// mirror is a server with the shape of the projects' release servers.
+// mirror is a fake of the upstream release servers.
 type mirror struct {
 	*httptest.Server
 	mu     sync.Mutex
 	files  map[string][]byte
-	asked  map[string]int    // how often each path was asked for
+	asked  map[string]int    // the number of requests for each path
 	ranges map[string]string // the last Range header of each path
-	cutAt  map[string]int    // cut the first answer for a path after so many bytes
+	cutAt  map[string]int    // truncate the first response for a path after this many bytes
 }
 
 func newMirror(t *testing.T) *mirror { return startMirror(t, false) }
@@ -105,14 +105,13 @@ func archive(t *testing.T, files ...string) []byte {
 	return b.Bytes()
 }
 
-// upstreamAt makes a source whose every host is m, the projects' own too.
+// upstreamAt returns a source for which m is both the mirror and upstream.
 func upstreamAt(t *testing.T, s *Store, m *mirror) *Upstream {
 	t.Helper()
 	return mirrored(t, s, m, m, nil)
 }
 
-// mirrored makes a source whose every host is mirrored by m; the projects
-// themselves are at origin.
+// mirrored returns a source that uses m as the mirror of every download host, and origin as upstream.
 func mirrored(t *testing.T, s *Store, m, origin *mirror, pinned map[string]string) *Upstream {
 	t.Helper()
 	u, err := NewUpstream(s, Trust{BaseURLs: map[string]string{"dl.k8s.io": m.URL + "/dl", "github.com": m.URL + "/gh/",
@@ -206,7 +205,7 @@ func TestUpstreamResumes(t *testing.T) {
 	}
 }
 
-// What an earlier run left is taken up, and thrown away when it is rubbish.
+// A partial download from an earlier run is resumed, or discarded if it is corrupt.
 func TestUpstreamResumesAcrossRuns(t *testing.T) {
 	for left, want := range map[string]string{"012345": "bytes=6-", "rubbish": "", "0123456789": "bytes=10-"} {
 		m := newMirror(t)

@@ -73,7 +73,7 @@ func TestEveryProgramHasARecipe(t *testing.T) {
 	}
 }
 
-// The bundle that was made with --from has the name of the last stop.
+// A bundle created with --from is named after the target version, and also serves the intermediate ones.
 func TestAStopFindsTheBundleOfItsWay(t *testing.T) {
 	a := Auto{beside: t.TempDir()}
 	at := func(version string) string {

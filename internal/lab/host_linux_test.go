@@ -17,7 +17,7 @@ import (
 
 // These tests boot real hosts: go test -tags lab ./internal/lab, as root.
 
-// upForTest makes a lab that goes with the test.
+// upForTest starts a lab that is removed when the test ends.
 func upForTest(t *testing.T, o Options) *Lab {
 	t.Helper()
 	o.Dir, o.Progress = t.TempDir(), func(s string) { t.Log(s) }
@@ -42,7 +42,7 @@ func reachable(h Host) bool {
 	return true
 }
 
-// answers waits for sshd of a host: the first packet after a cut may wait for ARP.
+// answers waits for a host's sshd. The first packet after a partition may be delayed by ARP.
 func answers(h Host) bool { return waitUntil(time.Minute, func() bool { return reachable(h) }) }
 
 func output(t *testing.T, l *Lab, host string, argv ...string) string {
@@ -81,7 +81,7 @@ func TestLabLife(t *testing.T) {
 		t.Errorf("up twice: %v", err)
 	}
 
-	for range 2 { // both are fine twice
+	for range 2 { // both are idempotent
 		if err := l.Cut(t.Context(), "w1"); err != nil {
 			t.Fatal(err)
 		}
@@ -110,7 +110,7 @@ func TestLabLife(t *testing.T) {
 		!slices.ContainsFunc(all, func(s Status) bool { return s.Host.Name == "w1" && slices.Equal(s.Ports, []int{22, 2379, 2380}) }) {
 		t.Errorf("port 22 of w1 is cut off, and can be reached or is not told: %+v, %v", all, err)
 	}
-	// Who refuses has heard: other ports are not cut off.
+	// A refused connection shows that other ports are still reachable.
 	output(t, l, "cp1", "bash", "-c", "(</dev/tcp/"+w1.Address.String()+"/23) 2>&1 | grep -q refused")
 	if err := l.Hang(t.Context(), "w1", "nosuch"); err == nil || !strings.Contains(err.Error(), "is not running there") {
 		t.Errorf("a service that does not run hangs: %v", err)
@@ -149,7 +149,7 @@ func TestLabLife(t *testing.T) {
 		}
 	}
 
-	output(t, l, "cp1", "sh", "-c", "systemctl is-system-running --wait || true") // it takes orders
+	output(t, l, "cp1", "sh", "-c", "systemctl is-system-running --wait || true") // wait for the boot to finish
 	boot := output(t, l, "cp1", "journalctl", "--list-boots")
 	output(t, l, "cp1", "sh", "-c", "for g in /sys/fs/cgroup/*; do mkdir -p $g/kubepods/old 2>/dev/null; done; systemctl reboot")
 	if !waitUntil(time.Minute, func() bool {
@@ -187,12 +187,12 @@ func TestLabsDoNotSeeEachOther(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := writeSetting("net/ipv4/ip_forward", 1); err != nil { // as a machine with Docker has it
+	if err := writeSetting("net/ipv4/ip_forward", 1); err != nil { // as Docker sets it
 		t.Fatal(err)
 	}
 	defer writeSetting("net/ipv4/ip_forward", was)
 	for _, address := range []string{b.Hosts[0].Address.String(), b.Gateway().String()} {
-		// refused would mean that the packet came through
+		// "Connection refused" would mean that the packet got through.
 		argv := []string{"sh", "-c", "timeout 2 bash -c '</dev/tcp/" + address + "/22'; echo $?"}
 		if got := output(t, a, "cp1", argv...); got != "124" {
 			t.Errorf("a host of %s gets an answer from %s: exit status %s", a.Name, address, got)
@@ -220,7 +220,7 @@ func TestLabCleanAfterCrash(t *testing.T) {
 	}
 	checkNothingLeft(t, before)
 
-	// As when the command was killed in the middle of its work.
+	// Simulate a lab up that was killed partway through.
 	l = upForTest(t, Options{Name: "test-crash", ControlPlanes: 1})
 	l.Phase = phaseStarting
 	if err := l.save(); err != nil {
@@ -234,7 +234,7 @@ func TestLabCleanAfterCrash(t *testing.T) {
 	}
 	checkNothingLeft(t, before)
 
-	// And with the state folder's lab.json lost, while its hosts run.
+	// Simulate the loss of lab.json while the hosts are running.
 	l = upForTest(t, Options{Name: "test-crash", ControlPlanes: 1})
 	if err := os.Remove(filepath.Join(l.dir(), "lab.json")); err != nil {
 		t.Fatal(err)

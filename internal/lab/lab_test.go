@@ -37,11 +37,11 @@ func TestPlanHosts(t *testing.T) {
 	}
 }
 
-// Each host has the system that was asked for last; no recipe is another's.
+// Each host gets the last OS that was requested for it, and each OS has a distinct image recipe.
 func TestChooseOS(t *testing.T) {
 	for _, c := range []struct {
 		ask  []string
-		want string // of cp1, cp2, w1; "": refused
+		want string // for cp1, cp2 and w1; "" if rejected
 	}{
 		{nil, "debian:12 debian:12 debian:12"},
 		{[]string{"debian:13"}, "debian:13 debian:13 debian:13"},
@@ -146,12 +146,12 @@ func TestClusterFile(t *testing.T) {
 		c.Spec.SSH.KnownHostsFile != l.Known || c.Spec.Etcd.Topology != "external" || c.Spec.KubeletConfiguration["failCgroupV1"] != false {
 		t.Errorf("read back: %+v", c)
 	}
-	if len(c.Spec.Hosts) != 7 { // the balancer is not the cluster's
+	if len(c.Spec.Hosts) != 7 { // the load balancer is not a cluster host
 		t.Errorf("%d hosts", len(c.Spec.Hosts))
 	}
 	goldentest.Check(t, "testdata/demo.yaml", string(l.clusterFile()))
 
-	// A machine needs no setting that others do not; a container beside it does.
+	// A lab of VMs needs no special settings, but one with any container does.
 	for i := range l.Hosts {
 		l.Hosts[i].Machine = l.Hosts[i].Role != RoleLoadBalancer
 	}

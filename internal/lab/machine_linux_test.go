@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// TestOrder: a machine's monitor greets, tells events in between, and refuses.
+// TestOrder sends commands to a fake QEMU monitor that sends a greeting, interleaves events and returns errors.
 func TestOrder(t *testing.T) {
 	old := stateRoot
 	stateRoot = t.TempDir()
@@ -49,7 +49,7 @@ func TestOrder(t *testing.T) {
 	}
 }
 
-// TestSpeaks: who says nothing in time, or ends without a word, is no guest.
+// TestSpeaks checks that a guest counts as booted only if it prints its kernel version in time.
 func TestSpeaks(t *testing.T) {
 	for script, want := range map[string]bool{"echo '[    0.000000] Linux version 6.1'; exit 1": true, "echo SeaBIOS": false} {
 		if got := speaks(t.Context(), time.Hour, "sh", "-c", script); got != want {
@@ -67,7 +67,7 @@ func TestSpeaks(t *testing.T) {
 	}
 }
 
-// TestShellWords: a shell on the other side gets the same words.
+// TestShellWords checks that a shell parses the quoted string into the original arguments.
 func TestShellWords(t *testing.T) {
 	out, err := exec.Command("sh", "-c", shellWords([]string{"printf", "<%s>", "it's", "", "a  b", "$HOME", "\n`x`\\"})).Output()
 	if want := "<it's><><a  b><$HOME><\n`x`\\>"; err != nil || string(out) != want {

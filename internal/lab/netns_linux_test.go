@@ -9,15 +9,15 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// TestDeadNetworks: what a killed run of tests left is removed, with what runs
-// there; what a living one has is not touched.
+// TestDeadNetworks checks that the network namespaces of a killed test run are removed with their processes, and that those of a live run
+// are kept.
 func TestDeadNetworks(t *testing.T) {
 	testenv.Root(t)
 	dead := exec.Command("true")
 	if err := dead.Run(); err != nil {
 		t.Fatal(err)
 	}
-	// Its pid is free, and given to others only after all the rest.
+	// Its PID is free, and is not reused until PIDs wrap around.
 	empty := VIPNetwork(dead.Process.Pid, 1) + "0"
 	used := VIPNetwork(dead.Process.Pid, 1) + "br"
 	ours := VIPNetwork(os.Getpid(), 1<<40) + "0"
@@ -39,7 +39,7 @@ func TestDeadNetworks(t *testing.T) {
 	}
 	t.Cleanup(func() { in.Close(); inside.Wait() })
 	in.Write([]byte("x"))
-	if _, err := out.Read(make([]byte, 1)); err != nil { // it is inside
+	if _, err := out.Read(make([]byte, 1)); err != nil { // it has entered the namespace
 		t.Fatal(err)
 	}
 

@@ -14,8 +14,8 @@ import (
 	"testing"
 )
 
-// traces is all that the labs of these tests could leave on this machine. Other
-// labs, and unit tests beside these, come and go meanwhile.
+// traces lists everything that these tests' labs could leave on this machine. It ignores other labs and unit tests, which may run
+// concurrently.
 func traces(t *testing.T) []string {
 	t.Helper()
 	others := otherLabs(t)
@@ -38,8 +38,7 @@ func traces(t *testing.T) []string {
 	return slices.DeleteFunc(all, foreign(others))
 }
 
-// otherLabs are the subnets of the labs that are not of these tests. A lab's file
-// is written before all else that it makes, and removed after it.
+// otherLabs returns the subnets of the labs that these tests did not create. A lab's state file is created first and removed last.
 func otherLabs(t *testing.T) map[string]int {
 	t.Helper()
 	labs, broken, err := readLabs()
@@ -60,8 +59,8 @@ func otherLabs(t *testing.T) map[string]int {
 	return others
 }
 
-// foreign tells lines of others: of their labs, of what those raised for all, and
-// of named networks and temporary folders, which labs have none of.
+// foreign returns a filter that matches traces these tests did not cause: other labs, the shared limits that those raised, and named
+// network namespaces and temporary directories, which labs do not use.
 func foreign(others map[string]int) func(string) bool {
 	forms := []string{`^` + namedNetworks + `(/|$)`, `^` + regexp.QuoteMeta(filepath.Clean(os.TempDir())) + `/`}
 	if len(others) > 0 {
@@ -91,8 +90,7 @@ func checkNothingLeft(t *testing.T, before []string) {
 	}
 }
 
-// TestForeign: what another lab has is not blamed on these tests, and theirs is
-// not taken for another's.
+// TestForeign checks that the filter matches the traces of other labs, and not those of these tests.
 func TestForeign(t *testing.T) {
 	is := foreign(map[string]int{"dev": 1, "dev-2": 12})
 	for line, want := range map[string]bool{

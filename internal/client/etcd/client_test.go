@@ -18,7 +18,7 @@ import (
 
 // One member grows to three through learners, transfers leadership, and shrinks again.
 func TestGrowAndShrink(t *testing.T) {
-	t.Parallel() // it waits
+	t.Parallel() // mostly waiting
 	c := newTestCluster(t, 3)
 	ctx := t.Context()
 	first := c.start(c.nodes[0], etcd.New, c.nodes[0])
@@ -96,7 +96,7 @@ func TestGrowAndShrink(t *testing.T) {
 
 // Three members bootstrap together. None is ready without quorum, and once quorum is lost, only local queries work.
 func TestFoundAndLoseQuorum(t *testing.T) {
-	t.Parallel() // it waits
+	t.Parallel() // mostly waiting
 	c := newTestCluster(t, 3)
 	ctx := t.Context()
 	m1 := c.start(c.nodes[0], etcd.New, c.nodes...)
@@ -159,7 +159,7 @@ func TestSingleMemberWithoutDataRefusesToStart(t *testing.T) {
 }
 
 func TestErrorsNameTheCause(t *testing.T) {
-	t.Parallel() // it waits
+	t.Parallel() // mostly waiting
 	c := newTestCluster(t, 1)
 	dead := (&member{c: c, node: c.nodes[0]}).client()
 	_, err := dead.Members(t.Context())
@@ -190,9 +190,9 @@ func TestErrorsNameTheCause(t *testing.T) {
 	}
 }
 
-// etcd serves only clients whose certificate is of its own CA.
+// etcd serves only clients with a certificate from its own CA.
 func TestOtherClientsAreRefused(t *testing.T) {
-	t.Parallel() // it waits
+	t.Parallel() // mostly waiting
 	c := newTestCluster(t, 1)
 	m := c.start(c.nodes[0], etcd.New, c.nodes[0])
 	eventually(t, "healthy", m.client().Health)

@@ -89,8 +89,8 @@ func TestTimerSavesAndDefragments(t *testing.T) {
 	}
 }
 
-// timerHost lays out the first member's host, cp1, with a server in place of quorate-lb's metrics. That server records the size of
-// the database at the time when it finds the member marked as leaving.
+// timerHost sets up the first member's host, cp1, with a fake of quorate-lb's metrics endpoint. The fake records the size of the database
+// when it finds the member marked as leaving.
 func timerHost(t *testing.T, c *testCluster, own *etcd.Client) (layout.Layout, *atomic.Int64) {
 	at, dir, drainedAt := layout.Systemd(), t.TempDir(), new(atomic.Int64)
 	lb := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

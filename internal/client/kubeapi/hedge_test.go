@@ -44,7 +44,7 @@ func TestHedged(t *testing.T) {
 				if took, n := time.Since(began), int(sent.Load()); n != c.sent || took != c.took {
 					t.Errorf("%d requests and %v, want %d and %v", n, took, c.sent, c.took)
 				}
-				for range sent.Load() { // none goes on
+				for range sent.Load() { // every request must end
 					<-ended
 				}
 			})

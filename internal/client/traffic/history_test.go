@@ -70,12 +70,12 @@ func (s *troubled) answer(method, name string, o configMap) (int, map[string]str
 		} else if trouble == 1 {
 			return http.StatusTooManyRequests, nil
 		} else if trouble == 2 {
-			return http.StatusGatewayTimeout, nil // and it had no effect
+			return http.StatusGatewayTimeout, nil // the write was not applied
 		}
 		maps.Copy(data, o.Data)
 		s.took[o.Data["last"]] = true
 		if trouble == 3 {
-			return http.StatusInternalServerError, nil // and it had its effect
+			return http.StatusInternalServerError, nil // the write was applied
 		}
 	}
 	if !there {

@@ -94,7 +94,7 @@ func TestProber(t *testing.T) {
 	}
 	r, err := p.Stop(t.Context())
 	if err != nil {
-		// The read-back itself may have met the refusing dial.
+		// The read-back itself may have hit a refused connection.
 		t.Fatal(err)
 	}
 	if !slices.Equal(r.Lost, []int{api.forgot}) {

@@ -18,8 +18,7 @@ func TestLayoutsAreValid(t *testing.T) {
 	}
 }
 
-// Every string of a layout is checked and reaches the scripts: each is made
-// unusable in turn, and Validate names it.
+// Every string in a layout is validated and passed to the scripts. The test corrupts each in turn and expects Validate to name it.
 func TestValidateChecksEveryField(t *testing.T) {
 	var spoil func(v reflect.Value, at string, bad []string, check func(string))
 	spoil = func(v reflect.Value, at string, bad []string, check func(string)) {
@@ -39,7 +38,7 @@ func TestValidateChecksEveryField(t *testing.T) {
 				check(at)
 			}
 			v.SetString(good)
-		case reflect.Bool, reflect.Uint8: // no text of a script
+		case reflect.Bool, reflect.Uint8: // never text in a script
 		default:
 			t.Fatalf("%s is a %s, which no script can take", at, v.Kind())
 		}

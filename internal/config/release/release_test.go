@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// A newer quorate plans no other versions for a file that nobody edited. Lines are added here at a release.
+// A newer quorate must not change the component versions of an unedited cluster file. Add lines here at each release.
 func TestReleasedSetsStay(t *testing.T) {
 	for minor, of := range map[string][3]string{
 		"v1.33.4": {"3.6.5", "1.12.1", "3.10.1"}, "v1.34.3": {"3.6.5", "1.12.1", "3.10.1"},
@@ -23,7 +23,7 @@ func TestReleasedSetsStay(t *testing.T) {
 
 func TestWay(t *testing.T) {
 	e5, e6 := Newest("etcd", "3.5"), Newest("etcd", "3.6")
-	for name, way := range map[string][]Target{ // what runs, then the stops
+	for name, way := range map[string][]Target{ // the running versions, then each upgrade step
 		"nothing runs": {{}, {"v1.36.3", "3.6.8"}},
 		"one minor":    {{"v1.35.4", "3.6.6"}, {"v1.36.3", "3.6.8"}},
 		"back":         {{"v1.37.3", "3.7.1"}, {"v1.34.3", "3.6.5"}},

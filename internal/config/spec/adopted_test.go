@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// What an adopted cluster cannot have is refused, and what only it can have is refused
-// to others.
+// Settings that adopted clusters do not support are rejected for them, and settings specific to them are rejected for other clusters.
 func TestAdoptedRefuses(t *testing.T) {
 	const file = `apiVersion: quorate.dev/v1alpha1
 kind: Cluster
@@ -39,7 +38,7 @@ spec:
 		{"hosts: [cp1]", "hosts: [cp1], runs: {kubelet: [cp1]}", "hand-written units"},
 		{"kind: external", "kind: builtin", ""},
 		{"kind: external", "kind: builtin, vip: {address: 192.0.2.100/24}", ""},
-		{"hosts: [cp1]", "hosts: [cp1, cp9]", ""}, // cp9 was found, and leaves or has left
+		{"hosts: [cp1]", "hosts: [cp1, cp9]", ""}, // cp9 was adopted and then removed
 		{"hosts: [cp1]", "hosts: []", "removed hosts stay on this list"},
 		{"  hosts:\n", external + "hosts: [cp1, e1]}\n  hosts:\n" + e1, ""},
 		{"  hosts:\n", external + "hosts: [cp1]}\n  hosts:\n" + e1, "e1 would become a member of an unmanaged etcd cluster"},

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// refusal is why validation refuses a flag; "" if it does not. Flags that quorate sets itself are not tried.
+// refusal returns why validation rejects a flag, or "" if it is accepted. Flags that quorate sets itself are not tried.
 func refusal(v artifact.Versions, component, flag, value string) (why string, tried bool) {
 	_, _, err := spec.Parse("cluster.yaml", fmt.Appendf(nil, `{apiVersion: quorate.dev/v1alpha1, kind: Cluster, metadata: {name: a}, spec: {
 kubernetes: {version: %s}, artifacts: {versions: {etcd: %s}}, controlPlaneEndpoint: "api.a.example:8443",
@@ -32,7 +32,8 @@ var (
 	admission   = regexp.MustCompile(`Comma-delimited list of admission plugins: ([\w, ]+)\.`)
 )
 
-// The data comes from source code. Whatever a real binary's --help offers is accepted, and a word is refused where it wants another type.
+// The flag data is generated from source code. Every flag in a real binary's --help must be accepted, and a value of the wrong type
+// rejected.
 func TestFlagsAgreeWithHelp(t *testing.T) {
 	v := artifacttest.Versions(t)
 	valid := map[string]string{"": "true", "duration": "1m", "int": "1", "int32": "1", "float": "0.5", "float32": "0.5", "ip": "::1"}

@@ -11,7 +11,7 @@ import (
 
 var golden = goldentest.Check
 
-// Every file of testdata/broken gives exactly the text beside it.
+// Each file in testdata/broken produces exactly the errors in its golden file.
 func TestBroken(t *testing.T) {
 	files, err := filepath.Glob("testdata/broken/*.yaml")
 	if err != nil || len(files) == 0 {
@@ -23,7 +23,7 @@ func TestBroken(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for range 3 { // the same text each time
+			for range 3 { // the output is deterministic
 				c, _, err := Parse("cluster.yaml", data)
 				if err == nil || c != nil {
 					t.Fatalf("got %v, %v; want an error", c, err)
@@ -44,7 +44,7 @@ spec:
     - {name: cp1, address: 10.0.0.11, roles: [control-plane]}
 `
 
-// Changes to a good file that must stay good, or fail with these words.
+// Each case changes a valid file, which must stay valid or fail with the given message.
 func TestSingleMistakes(t *testing.T) {
 	for _, test := range []struct{ old, new, want string }{
 		{"", "", ""},
@@ -111,7 +111,7 @@ func TestWarnsOfEvenNumbers(t *testing.T) {
 	}
 }
 
-// Load also looks at the files that are named.
+// Load also checks the files that the cluster file refers to.
 func TestLoadChecksFiles(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "cluster.yaml")

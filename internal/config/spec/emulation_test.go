@@ -29,7 +29,7 @@ func TestUpgradeKeys(t *testing.T) {
 			return c, cmp.Or(errWrite, err)
 		}
 		c, err := load(fmt.Appendf(nil, file, keys))
-		if err == nil { // as the cluster keeps it
+		if err == nil { // round-trip the stored form
 			text, _ := Marshal(c)
 			c, err = load(text)
 		}

@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// Without a balancer there is one control plane, and the members use its
-// internal address.
+// Without a load balancer there is one control plane node, and the cluster's hosts use its internal address.
 func TestNoBalancer(t *testing.T) {
 	lone := strings.NewReplacer("  controlPlaneEndpoint: api.prod.internal:8443\n", "  loadBalancer: {kind: none}\n",
 		"address: 10.0.0.11,", "address: 203.0.113.7, internalAddress: 10.0.0.11,").Replace(good)

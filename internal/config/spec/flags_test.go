@@ -7,8 +7,8 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 )
 
-// A flag that a program does not have would end it at each start. What a version
-// hides, or a version is not known of, is not refused.
+// An unknown flag would make a component exit at every start. Hidden flags are accepted, and so is any flag of a version without flag
+// data.
 func TestUnknownFlags(t *testing.T) {
 	const version = "  kubernetes: {version: v1.36.3}\n"
 	for _, x := range []struct{ version, more, want string }{
@@ -35,7 +35,7 @@ func TestUnknownFlags(t *testing.T) {
 	}
 }
 
-// Lost flags are read from sources, the known ones from the programs' --help: the two agree.
+// Removed flags are read from source code and known flags from --help. The two must agree.
 func TestLostFlags(t *testing.T) {
 	lists := [][2]string{{"v1.34.3", flags134}, {"v1.36.3", flags136}, {"v1.37.3", flags137}}
 	for i, of := range lists {

@@ -18,7 +18,7 @@ func TestFoundAtIgnoresAnOldAddress(t *testing.T) {
 	}
 }
 
-// What a cluster of hand-written units cannot have is refused.
+// Settings that a cluster of hand-written units does not support are rejected.
 func TestHandmadeRefuses(t *testing.T) {
 	const file = `apiVersion: quorate.dev/v1alpha1
 kind: Cluster
@@ -59,7 +59,7 @@ spec:
 	}
 }
 
-// A host that joins runs what those of its role run.
+// A new host runs the same components as the adopted hosts with its role.
 func TestRunsAlike(t *testing.T) {
 	c := &Cluster{Spec: Spec{Adopted: &Adopted{From: FromUnits, Hosts: Values{"cp1", "m1", "w1"}, Runs: map[string]Values{
 		"kube-apiserver": {"cp1", "m1"}, "kubelet": {"m1", "w1"}, "kube-proxy": {"w1"}}},

@@ -13,8 +13,7 @@ import (
 	"time"
 )
 
-// What -f may name is a regular file: a pipe without a writer hangs, and
-// /dev/zero has no end.
+// The cluster file must be a regular file: reading a pipe without a writer blocks, and /dev/zero never ends.
 func TestLoadRefusesWhatIsNoFile(t *testing.T) {
 	dir := t.TempDir()
 	fifo := filepath.Join(dir, "fifo")
@@ -39,12 +38,12 @@ func TestLoadRefusesWhatIsNoFile(t *testing.T) {
 				t.Errorf("%s: %v; want %s", path, err, want)
 			}
 		case <-time.After(time.Minute):
-			t.Fatalf("%s: no answer", path) // the test's own process goes on reading
+			t.Fatalf("%s: no answer", path) // the goroutine keeps reading
 		}
 	}
 }
 
-// A file named in the file is looked at with the same care.
+// The same applies to files that the cluster file refers to.
 func TestLoadNamedPipe(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mkfifo(filepath.Join(dir, "key"), 0o600); err != nil {
@@ -69,7 +68,7 @@ func TestLoadNamedPipe(t *testing.T) {
 	}
 }
 
-// Others must not be able to read a password, as ssh has it for keys.
+// A password file must not be readable by others, as ssh requires of keys.
 func TestLoadChecksModesOfPasswordFiles(t *testing.T) {
 	dir := t.TempDir()
 	file, password := filepath.Join(dir, "cluster.yaml"), filepath.Join(dir, "pw")
@@ -94,7 +93,7 @@ func TestLoadChecksModesOfPasswordFiles(t *testing.T) {
 	}
 }
 
-// Many mistakes are counted, not printed: 100,000 made 27 MB.
+// Beyond a limit, errors are only counted: printing 100,000 would take 27 MB.
 func TestManyMistakes(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(good)
@@ -112,7 +111,7 @@ func TestManyMistakes(t *testing.T) {
 	}
 }
 
-// Looking for mistakes ends: half a million unknown keys took 48 s.
+// Validation stops at a limit: checking half a million unknown keys would take 48 s.
 func TestTooManyMistakesToLookFor(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(good)
@@ -143,7 +142,7 @@ func TestHostsAreLimited(t *testing.T) {
 	}
 }
 
-// What is allocated in all, which is more than what is held at once.
+// This measures total allocation, an upper bound on peak memory.
 func TestThousandHostsTakeLittleMemory(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(strings.Replace(good, "  hosts", "  network: {podCIDR: 10.128.0.0/9, nodeCIDRMaskSize: 24}\n  hosts", 1))
@@ -161,7 +160,7 @@ func TestThousandHostsTakeLittleMemory(t *testing.T) {
 	}
 }
 
-// Words that cannot be meant get words that can be understood, and a place.
+// Nonsensical values get a clear message with a position.
 func TestHostileValues(t *testing.T) {
 	for _, test := range []struct{ old, new, want string }{
 		{"v1.36.3", `!!int "x"`, `cluster.yaml:5:16: spec.kubernetes.version: "x" has the tag !!int and is not valid; expected a string`},
@@ -225,7 +224,7 @@ func TestExtraArgsStayOnOneLine(t *testing.T) {
 	}
 }
 
-// What opens the cluster is allowed, and said.
+// Flags that weaken security are accepted with a warning.
 func TestWarnsOfInsecureFlags(t *testing.T) {
 	api, kubelet := "components: {kube-apiserver: {extraArgs: {%s}}}", "components: {kubelet: {extraArgs: {%s}}}"
 	for _, test := range []struct{ format, text, want string }{

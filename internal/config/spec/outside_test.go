@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// A load balancer of somebody else's is no machine of the cluster.
+// The endpoint of an external load balancer must not be a host of the cluster.
 func TestOutside(t *testing.T) {
 	const file = `apiVersion: quorate.dev/v1alpha1
 kind: Cluster

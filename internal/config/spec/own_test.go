@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// What of the user's own a cluster can use: a registry, and a host's runtime.
+// A cluster can use the user's own registry and a host's existing container runtime.
 func TestOwnThings(t *testing.T) {
 	for _, x := range []struct{ more, host, want string }{
 		{"imageRepository: registry.example.com:5000/k8s/mirror", "", ""},

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Each patch is good, or refused with these words; the file and the line are said.
+// Each patch is valid, or is rejected with the given message, its file and its line.
 func TestPatches(t *testing.T) {
 	const container = "spec:\n  containers:\n  - name: kube-apiserver\n"
 	for _, test := range []struct{ name, text, want string }{
@@ -82,7 +82,7 @@ func TestPatches(t *testing.T) {
 	}
 }
 
-// A wrong patch is a mistake of the cluster file that names its folder.
+// An invalid patch is an error in the cluster file that refers to its directory.
 func TestPatchesOfAFile(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, "patches"), 0o700); err != nil {

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 )
 
-// plainFile is what the files of these tests say, each in its own way.
+// plainFile is the cluster file that these tests write in different ways.
 const plainFile = `apiVersion: quorate.dev/v1alpha1
 kind: Cluster
 metadata:
@@ -43,8 +43,7 @@ func asUTF16(s string, order binary.AppendByteOrder) string {
 	return string(out)
 }
 
-// Files as Windows, editors, browsers, chat programs and people write them say the
-// same as the plain one.
+// Files as Windows, editors, browsers, chat clients and people write them parse to the same cluster as plainFile.
 func TestReadsWhatIsMeant(t *testing.T) {
 	with := func(pairs ...string) string { return strings.NewReplacer(pairs...).Replace(plainFile) }
 	const rack = "labels: {rack: \"12\"}\n"
@@ -83,7 +82,7 @@ func TestReadsWhatIsMeant(t *testing.T) {
 	}
 }
 
-// What cannot be read names its cause, its line and what to type instead.
+// A syntax error reports its cause, its line and the fix.
 func TestNamesTheCause(t *testing.T) {
 	for _, test := range []struct{ old, new, want string }{
 		{"    version", "\tversion", "cluster.yaml:7: not YAML: the line is indented with a tab; indent it with spaces"},
@@ -128,7 +127,7 @@ func TestNamesTheCause(t *testing.T) {
 	}
 }
 
-// A few lines of aliases can stand for more than any machine holds.
+// A few lines of YAML aliases can expand to more than fits in memory.
 func TestAliasesAreBounded(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(plainFile + "  kubeletConfiguration:\n    a0: &a0 [x, x, x, x, x, x, x, x, x]\n")
@@ -143,7 +142,7 @@ func TestAliasesAreBounded(t *testing.T) {
 	t.Log("refused within", time.Since(begun))
 }
 
-// Another tool's file is named in one line, with what leads on.
+// Another tool's configuration file is identified in one line, with the command to run next.
 func TestKnowsOtherToolsFiles(t *testing.T) {
 	const adopt = "quorate adopt --host"
 	for _, test := range []struct{ text, is, next string }{

@@ -71,7 +71,7 @@ func TestHelpers(t *testing.T) {
 	}
 }
 
-// What quorate lab writes is a file without mistakes.
+// The cluster file that quorate lab writes is valid.
 func TestLabFile(t *testing.T) {
 	data, err := os.ReadFile("testdata/lab.yaml")
 	if err != nil {
@@ -151,7 +151,7 @@ func TestInit(t *testing.T) {
 	}
 }
 
-// Every commented key of the starter file is a key, with its default as value.
+// Every commented-out key in the file that init writes is valid and shows its default.
 func TestInitComments(t *testing.T) {
 	text := string(Init("prod"))
 	for _, line := range []string{"  network:", "    podCIDR:", "    serviceCIDR:", "    cni:", "    proxyMode:", "  ssh:", "    user:",
@@ -177,7 +177,7 @@ func TestSchemaIsCommitted(t *testing.T) {
 	golden(t, "../../../docs/cluster.schema.json", string(got))
 }
 
-// A cluster made in Go is judged like one from a file, without positions.
+// A cluster built in Go is validated like one from a file, but without positions.
 func TestJudge(t *testing.T) {
 	issues := func(c *Cluster) []Issue {
 		r := newReport("")
@@ -190,13 +190,13 @@ func TestJudge(t *testing.T) {
 		t.Errorf("got %v", none)
 	}
 	c := full(t)
-	c.Spec.KubeletConfiguration["maxPods"] = float64(50) // as encoding/json has it
+	c.Spec.KubeletConfiguration["maxPods"] = float64(50) // as encoding/json decodes it
 	if found := issues(c); len(found) > 0 {
 		t.Errorf("got %v", found)
 	}
 }
 
-// FuzzParse: no file makes it panic, and what it accepts it can write and read.
+// FuzzParse checks that no input panics, and that an accepted file can be marshaled and parsed again.
 func FuzzParse(f *testing.F) {
 	for _, pattern := range []string{"testdata/*.yaml", "testdata/broken/*.yaml"} {
 		files, _ := filepath.Glob(pattern)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// outcome is the errors of a file with one more line in its spec, or else its warnings.
+// outcome adds a line to the spec of a valid file and returns the errors, or the warnings if there are none.
 func outcome(version, line string) string {
 	text := strings.Replace(strings.Replace(good, "v1.36.3", version, 1), "  hosts", "  "+line+"\n  hosts", 1)
 	_, warnings, err := Parse("cluster.yaml", []byte(text))
@@ -253,7 +253,7 @@ func TestHostValues(t *testing.T) {
 	}
 }
 
-// Released versions accepted these, so every command but validate still does, and says what it makes of them.
+// Released versions accepted these values, so every command except validate still does, and reports how it interprets them.
 func TestReplacedValuesStillLoad(t *testing.T) {
 	for _, line := range []string{"ssh: {port: 0}", "upgrade: {maxUnavailable: 0}", "keep: {snapshots: {everyHours: 0}}", `security: ""`,
 		"kubeletConfiguration: {maxPods: 0250}"} {

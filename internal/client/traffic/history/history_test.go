@@ -95,7 +95,7 @@ func TestUndecided(t *testing.T) {
 	if r := Check([]traffic.Op{write(1, 0, 1, "a"), read(2, 2, 3, "a")}, 0); r.Verdict != Undecided || r.Why == "" {
 		t.Errorf("without any time: %s", r)
 	}
-	// A violation of any key outweighs it; there is none without time.
+	// An empty history is decided even with no time to check it.
 	if r := Check(nil, 0); r.Verdict != Linearizable {
 		t.Errorf("nothing to decide: %s", r)
 	}
