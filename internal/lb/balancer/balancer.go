@@ -54,9 +54,9 @@ func (b *Balancer) cleanup() {
 		select {
 		case <-b.stop:
 			return
-		case now := <-ticks.C:
+		case <-ticks.C:
 			for _, w := range b.snapshot() {
-				w.cleanup(now)
+				w.cleanup(time.Now()) // a tick carries the time at which it was due
 			}
 		}
 	}

@@ -223,12 +223,18 @@ func TestReturnsToPreferredBackend(t *testing.T) {
 		t.Fatal(err)
 	}
 	bed.until("the preferred one is back", func() bool { return bed.state(1) == health.Ready })
-	bed.until("it has gone home", func() bool {
-		for range 2 { // only a session that was idle between two calls is closed
-			bed.b.GoHome(time.Now().Add(time.Hour))
-		}
-		return who() == "cp2"
-	})
+	later := time.Now().Add(time.Hour)
+	idleFor := func(d time.Duration) string {
+		bed.b.GoHome(later)
+		later = later.Add(d)
+		bed.b.GoHome(later)
+		time.Sleep(50 * time.Millisecond) // for the client to notice
+		return who()
+	}
+	if idleFor(50*time.Millisecond) != "cp1" {
+		t.Error("a session was closed although a request could still be in flight")
+	}
+	bed.until("it has moved", func() bool { return idleFor(time.Second) == "cp2" })
 }
 
 func ExampleBalancer() {

@@ -8,26 +8,25 @@ const (
 	preferAfter = 10 * time.Second
 	// preferShare is the inverse of the fraction of those sessions that is moved per second.
 	preferShare = 10
+	// preferIdle is how long a session must have been idle to be moved. It is measured, because a starved process gets its ticks in
+	// quick succession.
+	preferIdle = time.Second
 )
 
 // moveToPreferred gradually closes sessions with other backends once a preferred one has been ready for a while. Otherwise an API server
-// that stays on another host's etcd would be affected by a failure of that host. It closes only sessions that have been idle since
-// the last call, a second ago, and so appear to have no request in flight.
+// that stays on another host's etcd would be affected by a failure of that host. It closes only sessions that have been idle for
+// a while, and so appear to have no request in flight.
 func (w *way) moveToPreferred(now time.Time) {
 	w.homing.Lock()
 	defer w.homing.Unlock()
 	strangers := w.nonPreferred(now)
-	before := w.moved
-	w.moved = map[*session]int64{}
+	w.moved = activities(w.moved, strangers, now)
 	left := (len(strangers) + preferShare - 1) / preferShare
 	for _, s := range strangers {
-		n, _ := s.Moved()
-		if then, known := before[s]; known && left > 0 && s.CloseAt(then) {
+		if last := w.moved[s]; left > 0 && now.Sub(last.since) >= preferIdle && s.CloseAt(last.bytes) {
 			s.backend.counts.Shed.Add(1)
 			left--
-			continue
 		}
-		w.moved[s] = n
 	}
 }
 

@@ -34,20 +34,21 @@ type activity struct {
 func (d *shedding) note(all []*session, now time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.noteLocked(all, now)
+	d.last = activities(d.last, all, now)
 }
 
-func (d *shedding) noteLocked(all []*session, now time.Time) {
+// activities returns the activity of these sessions, given what was last recorded.
+func activities(last map[*session]activity, all []*session, now time.Time) map[*session]activity {
 	next := make(map[*session]activity, len(all))
 	for _, s := range all {
 		n, _ := s.Moved()
-		if was, known := d.last[s]; known && was.bytes == n {
+		if was, known := last[s]; known && was.bytes == n {
 			next[s] = was
 		} else {
 			next[s] = activity{n, now}
 		}
 	}
-	d.last = next
+	return next
 }
 
 func (d *shedding) forget() {
@@ -73,7 +74,7 @@ func (b *backend) shed(share int, etcd bool, now time.Time) {
 	all := b.sessions.oldest(1)
 	left := min(len(all), d.owed+(len(all)+share-1)/share)
 	defer func() { d.owed = left }()
-	d.noteLocked(all, now)
+	d.last = activities(d.last, all, now)
 	failed := etcd && b.view.Load().State != health.Ready
 	if !failed {
 		time.Sleep(pause)

@@ -56,7 +56,7 @@ type way struct {
 	checked     bool          // used by Checked only
 
 	homing sync.Mutex
-	moved  map[*session]int64 // byte counts of the sessions that moveToPreferred has seen
+	moved  map[*session]activity // of the sessions that moveToPreferred has seen
 }
 
 func newWay(name string, log *slog.Logger, tells *witness.Hub, changed func(Change)) *way {
