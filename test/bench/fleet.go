@@ -25,6 +25,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/wait"
 	"quorate.dev/quorate/test/benchlab"
 	"quorate.dev/quorate/test/fleet"
 )
@@ -133,16 +134,18 @@ func (c *largeCluster) measure(ctx context.Context, b *bench, command, kind stri
 		sent, received := c.hosts.Traffic()
 		return [4]float64{float64(c.hosts.Logins(c.address(250))), float64(c.hosts.Commands(c.address(50))), float64(sent), float64(received)}
 	}
-	before := counters()
+	before, sshd := counters(), c.hosts.CPU()
 	r, err := c.Quorate(ctx, command)
 	if err != nil {
 		return err
 	}
+	wait.Sleep(ctx, 2*time.Second) // for the sshds to reap their children
 	after, part := counters(), "  … "+command+" "+kind+": "
 	b.add(fmt.Sprintf("%s, %d hosts %s", command, fleetSize, kind), "s", 5, r.Took.Seconds())
 	b.add(part+"of the time for 4 hosts", "×", 0, r.Took.Seconds()/small.Seconds())
 	b.never(part+"memory at most", "MiB", 500, float64(r.RSS)/mib)
 	b.add(part+"CPU time", "s", 0, r.CPU.Seconds())
+	b.add(part+"CPU time of the sshds", "s", 0, (c.hosts.CPU() - sshd).Seconds())
 	b.never(part+"logins to the bastion", "", 1, after[0]-before[0])
 	b.never(part+"commands per worker", "", 1, after[1]-before[1])
 	b.add(part+"sent", "MiB", 0, (after[2]-before[2])/mib)

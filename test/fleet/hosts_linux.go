@@ -178,6 +178,20 @@ func (h *Hosts) Traffic() (sent, received int64) {
 	return h.link.bytes[0].Load(), h.link.bytes[1].Load()
 }
 
+// CPU returns the CPU time that the sshds, including the bastion's, have spent on connections that have ended.
+func (h *Hosts) CPU() (sum time.Duration) {
+	for _, cmd := range h.running {
+		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", cmd.Process.Pid)) // it may have been replaced
+		if fields := strings.Fields(string(stat)); len(fields) > 16 {
+			for _, field := range fields[13:17] { // its own user and system time, and its children's
+				ticks, _ := strconv.Atoi(field)
+				sum += time.Duration(ticks) * 10 * time.Millisecond
+			}
+		}
+	}
+	return sum
+}
+
 func count(file, text string) int {
 	all, _ := os.ReadFile(file) // it is created with its first line
 	return strings.Count(string(all), text)
