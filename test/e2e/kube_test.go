@@ -202,7 +202,8 @@ func (c *cluster) oneCA(t *testing.T) string {
 // doorOpen sends one request on a new connection through a host's node-local load balancer.
 func (c *cluster) doorOpen(t *testing.T, host string) error {
 	t.Helper()
-	out, err := c.try(t.Context(), host, `curl -sS --fail -m 5 --cacert /etc/kubernetes/pki/ca.crt https://127.0.0.1:8443/readyz`)
+	out, err := c.try(t.Context(), host, `curl -sS --fail -m 5 --cacert /etc/kubernetes/pki/ca.crt \
+	--resolve kubernetes:8443:127.0.0.1 https://kubernetes:8443/readyz`) // kubeadm's certificates lack the loopback address
 	if err == nil && out != "ok" {
 		err = fmt.Errorf("readyz says %q", out)
 	}
