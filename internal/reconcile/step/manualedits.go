@@ -74,7 +74,7 @@ func (o on) editedPaths(ctx context.Context, e Env, h *goal.Host, config []byte)
 func editedManifests(ctx context.Context, e Env, config []byte) (paths []string, _ error) {
 	for _, v := range component.MadeByKubeadm {
 		edits, _, err := manualEdits(ctx, e, e.Host, e.Goal.Hosts[model.HostID(e.Host.Name())], v, config)
-		if len(edits.Flags) > 0 || edits.Patch != nil { // even if kubeadm's configuration could not hold them
+		if edits.Manual() { // even if kubeadm's configuration could not hold them
 			paths = append(paths, component.ManifestPath(e.Goal.Layout, v))
 		} else if err != nil {
 			return nil, err

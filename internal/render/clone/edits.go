@@ -28,10 +28,32 @@ type Edits struct {
 	Files []string
 }
 
-// tunable are the flags that kubeadm sets and that people change. Its other flags describe one host and its certificates.
-var tunable = strings.Fields(`enable-admission-plugins authorization-mode service-account-issuer service-account-key-file
-	kubelet-preferred-address-types allow-privileged requestheader-allowed-names controllers allocate-node-cidrs bind-address
-	snapshot-count listen-metrics-urls`)
+// tunable are the flags that kubeadm sets and that people change, with patterns for kubeadm's values. Its other flags describe one host
+// and its certificates.
+var tunable = map[string]string{
+	"enable-admission-plugins":        `NodeRestriction`,
+	"authorization-mode":              `Node,RBAC`,
+	"service-account-issuer":          `https://kubernetes\.default\.svc\.[^ ]+`,
+	"service-account-key-file":        `[^ ]+/sa\.pub`,
+	"kubelet-preferred-address-types": `InternalIP,ExternalIP,Hostname`,
+	"allow-privileged":                `true`,
+	"requestheader-allowed-names":     `front-proxy-client`,
+	"controllers":                     `\*,bootstrapsigner,tokencleaner`,
+	"allocate-node-cidrs":             `true`,
+	"bind-address":                    `127\.0\.0\.1|::1`,
+	"snapshot-count":                  `10000`,
+	"listen-metrics-urls":             `http://(127\.0\.0\.1|\[::1\]):2381`,
+}
+
+// Manual reports whether the edits are more than kubeadm's default values.
+func (e Edits) Manual() bool {
+	for name, values := range e.Flags {
+		if usual, _ := regexp.MatchString("^("+tunable[name]+")$", strings.Join(values, " ")); !usual || tunable[name] == "" {
+			return true
+		}
+	}
+	return e.Patch != nil
+}
 
 // namesFile matches the flags whose value is a file that the component reads.
 var namesFile = regexp.MustCompile(`(-file|config|certificate-authority|-cert-key)$`)
@@ -70,7 +92,7 @@ func portable(v model.Component, name string, values []string) bool {
 	if v == model.Etcd && (name == "force-new-cluster" || slices.ContainsFunc(values, path.IsAbs)) {
 		return false
 	}
-	return !component.SetByKubeadm(v, name) || slices.Contains(tunable, name)
+	return !component.SetByKubeadm(v, name) || tunable[name] != ""
 }
 
 // hostPath returns the volume behind a mount, if it is a path on the host.

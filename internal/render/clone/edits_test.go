@@ -79,3 +79,13 @@ apiServer:
 		t.Errorf("etcd: %+v, %v", got, err)
 	}
 }
+
+func TestDefaultsAreNotManual(t *testing.T) {
+	for flag, manual := range map[string]bool{"bind-address=127.0.0.1": false, "bind-address=0.0.0.0": true, "snapshot-count=10000": false,
+		"snapshot-count=100000": true, "controllers=*,bootstrapsigner,tokencleaner": false, "profiling=": true} {
+		name, value, _ := strings.Cut(flag, "=")
+		if got := (Edits{Flags: map[string][]string{name: {value}}}).Manual(); got != manual {
+			t.Errorf("--%s counts as manual: %t", flag, got)
+		}
+	}
+}
