@@ -24,7 +24,7 @@ func testSecondRelease(t *testing.T, c *cluster) {
 	sh(t, c.dir, `"$0"/bin/quorate apply --yes -f "$1"`, buildRelease(t, secondRelease), c.File)
 	const processes = `for name in containerd etcd kube-apiserver kubelet; do pidof $name; done`
 	before := c.on(t, "cp1", processes)
-	t.Log(c.plan(t).want(t, 2).says(t, "risk: safe", "OOM killer").out)
+	t.Log(c.plan(t).want(t, 2).says(t, "risk: safe", "OOM killer", "quorate-lb is from another build").out)
 	c.probed(t)
 	if after := c.on(t, "cp1", processes); after != before {
 		t.Errorf("the processes were %q and are %q", before, after)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -244,9 +245,15 @@ func programs(g *goal.Goal, want *goal.Host, f inspect.Facts) model.Known[string
 		if _, moves := want.MovedBy(path.Base(at)); moves && sums[at] != "" && slices.Contains(f.Brought, to) {
 			sums[at] = to
 		}
-		if sum := f.Binaries[at]; sum != "" && f.Stored[at] != "" && sum != path.Base(path.Dir(f.Stored[at])) {
+		installed, binary := path.Base(path.Dir(f.Stored[at])), want.Binaries[at]
+		switch {
+		case f.Stored[at] == "":
+		case f.Binaries[at] != "" && f.Binaries[at] != installed:
 			sums[at] += " changed"
-			changed = append(changed, path.Base(at))
+			changed = append(changed, path.Base(at)+" changed on disk")
+		case binary.Name == artifact.Balancer && binary.SHA256 != "" && binary.SHA256 != installed: // its link names no version
+			sums[at] += " " + installed
+			changed = append(changed, binary.Name+" is from another build of quorate")
 		}
 	}
 	if !some {
@@ -255,7 +262,7 @@ func programs(g *goal.Goal, want *goal.Host, f inspect.Facts) model.Known[string
 	slices.Sort(changed)
 	digest := model.Is(service.DiskDigest(sums))
 	if len(changed) > 0 {
-		return digest.Because(strings.Join(changed, ", ") + " changed on disk")
+		return digest.Because(strings.Join(changed, "; "))
 	}
 	return digest
 }

@@ -38,6 +38,24 @@ func TestChangedProgram(t *testing.T) {
 	}
 }
 
+// quorate-lb must be the one that ships with this quorate, or it may not understand its configuration. Another build of any other
+// binary is not a change.
+func TestOtherBuild(t *testing.T) {
+	g := &goal.Goal{Layout: layout.Systemd()}
+	for name, differs := range map[string]bool{artifact.Balancer: true, "runc": false} {
+		at := g.Layout.Binary(name)
+		binary := artifact.File{Name: name}
+		binary.SHA256 = "new"
+		seen := func(sum string) model.Known[string] {
+			return programs(g, &goal.Host{Binaries: map[string]artifact.File{at: binary}}, inspect.Facts{
+				Links: map[string]string{at: g.VersionLink(name)}, Stored: map[string]string{at: "/store/sha256/" + sum + "/" + name}})
+		}
+		if model.Differs(seen("old"), seen("new")) != differs || seen("new").Why() != "" {
+			t.Errorf("%s: the old build is %v, and the new one %v", name, seen("old"), seen("new"))
+		}
+	}
+}
+
 // An uploaded binary counts as installed while its component still runs the previous one, because the component's own step switches the
 // symlink.
 func TestProgramBroughtBesideTheOld(t *testing.T) {
