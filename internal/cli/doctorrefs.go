@@ -50,7 +50,7 @@ Exits with 1 if it finds a reference or could not check something, otherwise wit
 	})
 }
 
-// gone maps the names and addresses of hosts that the cluster knows, but that are not in the file, to their host name.
+// gone maps the names and addresses that the cluster knows, but that are not in the file, to their host name.
 func (s *session) gone(ob *observe.Observation) map[string]string {
 	out := map[string]string{}
 	for _, d := range ob.API.Departed {
@@ -77,7 +77,12 @@ func (s *session) gone(ob *observe.Observation) map[string]string {
 		}
 	}
 	for id, address := range ob.API.Elsewhere {
-		out[address] = "an earlier " + string(id)
+		out[address] = string(id)
+	}
+	for id, h := range ob.Have.Hosts {
+		for _, address := range h.Move.From.List() {
+			out[address] = string(id)
+		}
 	}
 	delete(out, "")
 	return out
@@ -97,7 +102,9 @@ func (s *session) refsCluster(ob *observe.Observation, gone map[string]string) r
 		c.Declared[strings.ToLower(name)] = true
 	}
 	var names []string
+	c.Current = map[string]string{}
 	for _, h := range s.file.Spec.Hosts {
+		c.Current[h.Name] = h.Internal()
 		names = append(names, h.Name, h.Address, h.InternalAddress)
 		names = append(names, ob.Facts[model.HostID(h.Name)].Addresses...)
 		for _, list := range ob.Goal.Paths(model.HostID(h.Name)) {

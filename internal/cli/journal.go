@@ -20,7 +20,7 @@ type entry struct {
 	origin
 }
 
-// journal appends every event to a file. It is only for people, and never influences a decision. Each cluster has its own directory,
+// journal appends every event to a file. It is only for people, and never influences a plan. Each cluster has its own directory,
 // named after its name and ID. Until the ID is known, events go to a directory named after the name and the hosts, and are moved later.
 type journal struct {
 	about  clusterAbout
@@ -36,7 +36,7 @@ type journal struct {
 // openJournal opens the journal of a file's cluster. id is called again for each event, because the ID may become known later.
 func openJournal(file *spec.Cluster, id func() string, o origin) *journal {
 	j := &journal{about: aboutCluster(file), origin: o, id: id}
-	j.about.ID = id()
+	j.about.ID, j.about.File = id(), o.File
 	j.err = j.open()
 	return j
 }

@@ -29,12 +29,30 @@ type clusterAbout struct {
 	Name  string   `json:"name"`
 	ID    string   `json:"caSHA256"` // the cluster ID, or "" if it is not known yet
 	Hosts []string `json:"hosts"`    // the SSH addresses, as of the last run
+	// Addresses are the same by host name, and File is the cluster file that they came from.
+	Addresses map[string]string `json:"addresses,omitempty"`
+	File      string            `json:"file,omitempty"`
 }
 
 func aboutCluster(file *spec.Cluster) clusterAbout {
 	hosts := lists.Map(file.Spec.Hosts, func(h spec.Host) string { return h.Address })
 	slices.Sort(hosts)
-	return clusterAbout{Name: file.Metadata.Name, Hosts: hosts}
+	about := clusterAbout{Name: file.Metadata.Name, Hosts: hosts, Addresses: map[string]string{}}
+	for _, h := range file.Spec.Hosts {
+		about.Addresses[h.Name] = h.Address
+	}
+	return about
+}
+
+// previousAddresses returns the hosts' SSH addresses as of the last run with the cluster file at a path. Clusters and their hosts may have
+// the same names, so a file from stdin has none.
+func previousAddresses(file *spec.Cluster, path string) map[string]string {
+	all, _ := aboutCluster(file).journals() // without them, the user is asked about unknown host keys
+	all = lists.Where(all, func(k keptJournal) bool { return k.about.File == path && filepath.IsAbs(path) })
+	if len(all) == 0 {
+		return nil
+	}
+	return slices.MaxFunc(all, func(a, b keptJournal) int { return a.last.Compare(b.last) }).about.Addresses
 }
 
 func journalsDir() (string, error) {

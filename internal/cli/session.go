@@ -81,8 +81,11 @@ func (t *target) open(cmd *cobra.Command, get getting) (*session, error) {
 	if s.arts, err = get(cmd, t, file); err != nil {
 		return nil, err
 	}
+	previous := previousAddresses(file, s.origin.File)
 	for _, h := range file.Spec.Hosts {
-		s.hosts[model.HostID(h.Name)] = connect(t.config(cmd, file, h))
+		config := t.config(cmd, file, h)
+		config.PreviousAddress = previous[h.Name]
+		s.hosts[model.HostID(h.Name)] = connect(config)
 	}
 	s.engine = engine.New(file, s.arts, s.hosts)
 	s.engine.OnSlowHosts(func(late []model.HostID, most time.Duration) {

@@ -125,6 +125,8 @@ type Host struct {
 	Certs            Known[Installed] // the leaf certificates; the digest covers their required contents
 	Components       [NumComponents]ComponentState
 	Etcd             EtcdState
+	Move             Move
+	Redirect         Redirect
 	Ready            Known[bool]      // its API server's /readyz
 	ServesName       Known[bool]      // its API server's certificate is valid for the endpoint's name
 	EndpointUp       Known[bool]      // an API server responds at the endpoint from this host; only with an external load balancer

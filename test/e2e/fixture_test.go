@@ -42,6 +42,7 @@ var (
 	outdatedKubeadm = hosts(3, 2).kubeadm().then(atVersion(upgradeFrom)).created()
 	outdatedSingle  = hosts(1, 1).kubeadm().then(atVersion(upgradeFrom)).created()
 	drillable       = hosts(3, 2).then(forDrills).created()
+	movable         = hosts(3, 2).then(withVIPAndTunnel).created()
 	ipv6            = hosts(3, 2, "--ip", "6")
 	routed          = hosts(1, 2, "--ip", "dual", "--load-balancers", "1")
 	procedureLab    = hosts(3, 3, "--load-balancers", "2", "--etcd", "1")

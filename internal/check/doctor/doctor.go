@@ -48,6 +48,7 @@ var checks = []struct {
 	find  func(*Seen, say)
 	after string
 }{
+	{"moved", (*Seen).moves, ""},
 	{"clock", (*Seen).clocks, ""},
 	{"disk", (*Seen).disks, ""},
 	{"ca", risks("ca"), "clock"},
@@ -57,14 +58,14 @@ var checks = []struct {
 	{"kubelet-certificate", risks("kubelet-certificate"), "clock certificates token"},
 	{"settings", (*Seen).settings, "disk"},
 	{"slow-disk", (*Seen).slowDisks, "disk"},
-	{"etcd", (*Seen).etcd, "disk slow-disk"},
+	{"etcd", (*Seen).etcd, "moved disk slow-disk"},
 	{"etcd-data", (*Seen).damagedData, ""},
 	{"manifest", (*Seen).secondManifests, ""},
-	{"service", (*Seen).services, "manifest etcd-data " +
+	{"service", (*Seen).services, "moved manifest etcd-data " +
 		"clock disk certificates runtime token kubelet-certificate slow-disk etcd settings service"},
 	{"drop-in", (*Seen).dropIns, ""},
 	{"registration", (*Seen).unregisteredNodes, "clock certificates runtime token kubelet-certificate service"},
-	{"address", (*Seen).addresses, ""},
+	{"address", (*Seen).addresses, "moved"},
 	{"network-plugin", (*Seen).plugins, "runtime"},
 	{"dns-loop", (*Seen).dnsLoop, ""},
 	{"webhook", (*Seen).deadWebhooks, ""},

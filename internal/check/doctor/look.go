@@ -32,7 +32,8 @@ type Seen struct {
 	now        time.Time
 	unknown    []string
 	hosts      map[model.HostID]host.Reply
-	kubeconfig *clientapi.Config // this machine's, or nil
+	located    map[model.HostID]string // where unresponsive hosts were found
+	kubeconfig *clientapi.Config       // this machine's, or nil
 
 	pods     []corev1.Pod
 	podLogs  map[string]string // the logs of failing pods in kube-system, by pod name
@@ -87,6 +88,7 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 	rules.MigrationRules = nil     // migration would write files
 	s.kubeconfig, _ = rules.Load() // kubectl reports an unreadable kubeconfig
 	wg.Wait()
+	s.locate(ctx, hosts)
 	if api == nil {
 		why := "no API server could be queried"
 		if keys := ob.Have.MissingKeys; keys.CA {

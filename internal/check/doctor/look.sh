@@ -22,6 +22,8 @@ done
 frame "runtime"; curl -qs --noproxy '*' -m 2 -o /dev/null --unix-socket $AT_CONTAINERD_SOCKET http://runtime/; echo $?
 frame "slow"; [ ! -d $AT_ETCD_DATA/member ] || logs $UNIT_ETCD 10 1000 cat | grep -c 'slow fdatasync'
 frame "token"; sed -n 's/^ *token: *"\{0,1\}\([a-z0-9]\{6\}\)\..*/\1/p' $AT_KUBELET_BOOTSTRAP 2>/dev/null
+frame "api-clients"; timeout 3 ss -Htn state established "sport = :$PORT_API_SERVER" 2>/dev/null |
+	awk '{ a = $4; sub(/:[0-9]+$/, "", a) } !seen[a]++ { print $4 }'
 frame "cni"
 for f in $AT_CNI_CONF/*; do
 	case $f in *.conf | *.conflist | *.json) echo "$f"; grep -o '"type" *: *"[^"]*"' "$f"; break ;; esac

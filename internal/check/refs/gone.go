@@ -49,6 +49,8 @@ func (c Cluster) replacement(m Mention) string {
 	name, port, _ := net.SplitHostPort(c.Endpoint)
 	_, gone := c.Gone[name]
 	switch {
+	case c.Current[c.Gone[m.Name]] != "":
+		return c.Current[c.Gone[m.Name]]
 	case c.ofEtcd(m):
 		return "a current etcd member (see quorate etcd members)"
 	case c.Endpoint != "" && !gone && (m.Kind == Kubeconfig || m.Kind == CNI && m.Port == "" || m.Port == port || c.Ports[m.Port]):

@@ -61,7 +61,8 @@ type Cluster struct {
 	Endpoint  string            // the host:port that clients should use, or ""
 	Live      map[string]bool   // names and addresses of its hosts
 	Declared  map[string]bool   // the endpoint's host and the file's certSANs: live unless they are known to be gone
-	Gone      map[string]string // maps the names and addresses of removed hosts to their host name
+	Gone      map[string]string // maps the names and addresses of removed hosts, and previous addresses, to their host name
+	Current   map[string]string // maps the names of its hosts to their addresses
 	Ports     map[string]bool   // the API server and etcd ports, which mark an address as a cluster host's
 	Networks  []netip.Prefix    // the pod and Service CIDRs
 	NamesStay bool              // its certificates are issued manually
@@ -152,6 +153,8 @@ func (c Cluster) stale(m Mention) string {
 		return ""
 	case gone && host == "":
 		return "no host in the cluster has this address"
+	case gone && c.Current[host] != "":
+		return host + " has moved to " + c.Current[host]
 	case gone && host == name:
 		return "it left the cluster"
 	case gone:
@@ -172,6 +175,9 @@ func (c Cluster) fix(m Mention) string {
 	case Kubeconfig:
 		return "write a new one with quorate kubeconfig, or set its server to " + instead
 	case LoadBalancer:
+		if c.Current[c.Gone[m.Name]] != "" {
+			return "replace it with " + instead + " and reload the load balancer, or restart its pod"
+		}
 		return "remove this server and reload the load balancer, or restart its pod"
 	case Workload:
 		return "set KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT to " + instead

@@ -128,6 +128,14 @@ func (c *Client) Remove(ctx context.Context, id uint64) error {
 	})
 }
 
+// UpdatePeer sets the peer URL of a voter.
+func (c *Client) UpdatePeer(ctx context.Context, id uint64, peerURL string) error {
+	return c.call(ctx, fmt.Sprintf("update the peer URL of member %x", id), func(ctx context.Context) error {
+		_, err := c.Etcd.MemberUpdate(ctx, id, []string{peerURL})
+		return err
+	})
+}
+
 // MoveLeader transfers leadership to another member. c must be a client of the current leader.
 func (c *Client) MoveLeader(ctx context.Context, to uint64) error {
 	return c.call(ctx, fmt.Sprintf("move leader to %x", to), func(ctx context.Context) error {

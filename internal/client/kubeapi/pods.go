@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // DeletePodsOn deletes the pods of a node that is gone without waiting for its kubelet, as the pod garbage collector would later.
@@ -29,19 +30,30 @@ func (c *Client) DeletePodsOn(ctx context.Context, node string) error {
 
 // RestartPods deletes the pods with a label on a node, so that their controller recreates them.
 func (c *Client) RestartPods(ctx context.Context, namespace, label, node string) error {
+	return c.restartPods(ctx, "/api/v1/namespaces/"+namespace+"/pods", label, node, func(corev1.Pod) bool { return true })
+}
+
+// RestartNetworkPods deletes a node's critical DaemonSet pods on the host network, such as kube-proxy and the network plugin.
+func (c *Client) RestartNetworkPods(ctx context.Context, node string) error {
+	return c.restartPods(ctx, "/api/v1/pods", "", node, func(p corev1.Pod) bool {
+		owner := metav1.GetControllerOf(&p)
+		return p.Spec.HostNetwork && p.Spec.PriorityClassName == "system-node-critical" && owner != nil && owner.Kind == "DaemonSet"
+	})
+}
+
+func (c *Client) restartPods(ctx context.Context, pods, label, node string, selected func(corev1.Pod) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	pods := "/api/v1/namespaces/" + namespace + "/pods"
 	var list corev1.PodList
 	err := c.Rest.Get().AbsPath(pods).Param("labelSelector", label).Param("fieldSelector", "spec.nodeName="+node).Do(ctx).Into(&list)
 	if err != nil {
 		return c.failed("list the pods "+label+" on "+node, err)
 	}
 	for _, p := range list.Items {
-		if p.DeletionTimestamp != nil {
+		if p.DeletionTimestamp != nil || !selected(p) {
 			continue
 		}
-		if err := c.remove(ctx, pods+"/"+p.Name); err != nil {
+		if err := c.remove(ctx, "/api/v1/namespaces/"+p.Namespace+"/pods/"+p.Name); err != nil {
 			return err
 		}
 	}

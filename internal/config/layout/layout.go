@@ -62,6 +62,8 @@ type Own struct {
 	Fence        string // nftables script that fences other hosts off from this host's etcd
 	Unfenced     string // exists if fencing was attempted and the host does not support it
 	Recovery     string // records an etcd recovery in which this host is the survivor
+	Move         string // records the previous address of a host until its move is finished
+	Redirect     string // nftables script that redirects etcd's peer traffic during a move
 	Brought      string // lists the binaries copied from other hosts of a cluster with hand-written units
 	Stopped      string // directory of links to the backed-up manifests of adopted static pods that quorate stopped
 

@@ -95,7 +95,7 @@ func Quorate() Own {
 	return Own{
 		Config: config, Marker: config + "/cluster", Runtime: config + "/runtime", Superseded: config + "/etcd-superseded",
 		Bootstrapped: config + "/etcd-bootstrapped", Fence: config + "/etcd-fence.nft", Unfenced: config + "/etcd-unfenced",
-		Recovery: config + "/etcd-recovery.json", Stopped: config + "/stopped",
+		Recovery: config + "/etcd-recovery.json", Stopped: config + "/stopped", Move: config + "/move", Redirect: run + "/redirect.nft",
 		Brought: config + "/programs", ID: config + "/cluster-id",
 		BinDir: programs, Versions: programs + "/versions", Tools: programs + "/etcd",
 		State: state, Kept: state + "/kept", Snapshots: state + "/snapshots", Restore: state + "/restore.db", Store: state + "/store",

@@ -32,6 +32,10 @@ type Config struct {
 	// keys are rejected. It is called for one host at a time.
 	Confirm func(host, fingerprint string) (bool, error)
 
+	// PreviousAddress is where this host was before, if that is known. The key that known_hosts has for that address is accepted and
+	// recorded for an Address that has none.
+	PreviousAddress string
+
 	// Pace, if not nil, shortens DialTimeout and ConnectTimeout while other hosts respond quickly.
 	Pace *Pace
 	// Bastions, if not nil, shares logins to jump hosts with other hosts.

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -72,7 +73,11 @@ func (k *hostKeys) algorithms(addr string) ([]string, error) {
 	certified := lists.Where(all, func(a string) bool { return strings.Contains(a, "-cert-v01@") })
 	var algos []string
 	signed := false
-	for _, key := range db.HostKeys(addr) {
+	keys := db.HostKeys(addr)
+	if len(keys) == 0 && k.cfg.PreviousAddress != "" {
+		keys = db.HostKeys(k.previous())
+	}
+	for _, key := range keys {
 		switch t := key.Type(); {
 		case key.Cert:
 			signed = true
@@ -108,6 +113,8 @@ func (k *hostKeys) check(addr string, remote net.Addr, key ssh.PublicKey) error 
 	}
 	fingerprint := ssh.FingerprintSHA256(key)
 	switch {
+	case k.knownPreviously(remote, key):
+		return k.record(addr, key)
 	case k.cfg.Confirm != nil:
 	case k.cfg.own.acceptNew:
 		return k.record(addr, key)
@@ -124,6 +131,15 @@ func (k *hostKeys) check(addr string, remote net.Addr, key ssh.PublicKey) error 
 		return fmt.Errorf("%w: key %s of %s was not accepted", errHostKey, fingerprint, addr)
 	}
 	return k.record(addr, key)
+}
+
+// knownPreviously reports whether a key is the one that known_hosts has for the host's previous address.
+func (k *hostKeys) knownPreviously(remote net.Addr, key ssh.PublicKey) bool {
+	return k.cfg.PreviousAddress != "" && k.lookup(k.previous(), remote, key) == nil
+}
+
+func (k *hostKeys) previous() string {
+	return net.JoinHostPort(k.cfg.PreviousAddress, strconv.Itoa(k.cfg.Port))
 }
 
 // errHostKey marks a rejected host key, which no retry can fix.

@@ -2,6 +2,7 @@ package host
 
 import (
 	"crypto/rand"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -140,4 +141,28 @@ func TestSeveralHostKeyTypes(t *testing.T) {
 	c := s.config(t)
 	s.write(t, "known_hosts", knownhosts.Line([]string{knownhosts.Normalize(s.addr())}, ec)+"\n")
 	mustConnect(t, c)
+}
+
+func TestHostKeyOfThePreviousAddress(t *testing.T) {
+	s := startSSHD(t)
+	hostKey, err := ssh.NewSignerFromKey(rawKey(t, s.dir+"/hostkey"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	other, _ := ssh.NewSignerFromKey(newKey(t))
+	c := s.config(t)
+	c.KnownHostsFile = filepath.Join(t.TempDir(), "known_hosts")
+	line := func(address string, key ssh.Signer) string {
+		return knownhosts.Line([]string{fmt.Sprintf("[%s]:%d", address, c.Port)}, key.PublicKey()) + "\n"
+	}
+	if err := os.WriteFile(c.KnownHostsFile, []byte(line("192.0.2.1", hostKey)+line("192.0.2.2", other)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c.PreviousAddress = range []string{"", "192.0.2.2", "192.0.2.3"} { // the key is known, but not as this host's
+		_, err := Connect(t.Context(), c)
+		mentions(t, err, ssh.FingerprintSHA256(hostKey.PublicKey()), "--accept-new")
+	}
+	for _, c.PreviousAddress = range []string{"192.0.2.1", ""} { // the first connection records it
+		mustConnect(t, c)
+	}
 }

@@ -42,7 +42,7 @@ func (g *Goal) addedToKubeadm(h *Host, seen HostTraits) {
 
 // adoptedFromKubeadm completes a host that kubeadm set up. It gets only what quorate's load balancers need.
 func (g *Goal) adoptedFromKubeadm(h *Host, seen HostTraits) {
-	h.NoBinaries = service.AsFound
+	h.NoBinaries, h.KubeletAdopted = service.AsFound, true
 	maps.DeleteFunc(h.Binaries, func(_ string, f artifact.File) bool { return f.Name != artifact.Balancer })
 	if seen.Certs[g.Layout.PKI.Leaf(pki.APIServer).Cert] != nil { // on a control plane node, a missing admin.conf is deliberate
 		h.Certs = slices.DeleteFunc(h.Certs, func(c pki.Cert) bool { return c.Name == pki.AdminConf && seen.Certs[c.Path] == nil })
@@ -86,7 +86,7 @@ func (g *Goal) adoptCerts(h *Host, seen HostTraits, kept func(pki.Cert) bool) {
 			if g.File.Spec.LoadBalancer.Ours() { // kubeconfigs must point to the endpoint
 				as.Conf = c.Conf
 			}
-			if c = as; c.Name == pki.APIServer {
+			if c = seen.Addresses.replace(h, as); c.Name == pki.APIServer {
 				c = c.WithSANs(append(g.File.Spec.SANs(), hostOf(g.File.Spec.ControlPlaneEndpoint))...)
 				if h.Inputs.Local() {
 					c = c.WithSANs(g.File.EndpointHost())

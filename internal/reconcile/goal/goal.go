@@ -66,6 +66,8 @@ type HostTraits struct {
 	// Restored means that it took part in a restore onto new hosts. Lost are the addresses that it has blocked since then.
 	Restored bool
 	Lost     []string
+	// Addresses are set if its address has changed.
+	Addresses Addresses
 }
 
 // Host is the desired state of one host.
@@ -87,8 +89,10 @@ type Host struct {
 	CopiedList string
 	// NoBinaries is the digest of its binaries when Binaries is empty.
 	NoBinaries string
-	pinned     string       // why its versions cannot be changed
-	Origin     model.Origin // who set it up; see origins.go
+	// KubeletAdopted means that its kubelet and kubeconfigs keep the files that kubeadm wrote.
+	KubeletAdopted bool
+	pinned         string       // why its versions cannot be changed
+	Origin         model.Origin // who set it up; see origins.go
 }
 
 // Goal is the desired state of the whole cluster.
@@ -113,6 +117,8 @@ type Goal struct {
 	// restored and lost are HostTraits.Restored and Lost of all hosts.
 	restored bool
 	lost     []string
+	// moving means that the address of a control plane node is changing.
+	moving bool
 }
 
 // Build computes the goal. Hosts that were not observed get default traits, which are corrected once they are observed.

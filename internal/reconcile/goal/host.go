@@ -44,6 +44,10 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 	if err != nil {
 		return nil, err
 	}
+	for i, c := range h.Certs {
+		h.Certs[i] = seen.Addresses.certify(h, c)
+	}
+	g.moving = g.moving || n.ControlPlane && len(seen.Addresses.Previous) > 0
 	if err := g.services(h); err != nil {
 		return nil, err
 	}

@@ -21,6 +21,8 @@ type policy struct {
 	finish func(*Goal)
 	// needed returns the binaries and images that quorate uploads to nodes.
 	needed func(*spec.Cluster) artifact.Needed
+	// noMove implements Goal.NoMove.
+	noMove func(g *Goal, h *Host, gone bool) string
 	// applyRenews leaves certificates to apply: the timer cannot tell which hand-written unit must restart for a new one.
 	applyRenews bool
 	// rendersEtcd means that the cluster file is enough to set up an etcd host.
@@ -39,16 +41,17 @@ type hostPolicy struct {
 
 func policyOf(file *spec.Cluster) policy {
 	ownUnits := policy{flavour: layout.Systemd, layout: flavourLayout, finish: func(*Goal) {}, needed: flavourArtifacts, rendersEtcd: true,
-		added: hostPolicy{complete: (*Goal).ownHost}}
+		noMove: (*Goal).noOwnMove, added: hostPolicy{complete: (*Goal).ownHost}}
 	ownPods := policy{flavour: layout.Kubeadm, layout: flavourLayout, finish: (*Goal).wantProxyPods, needed: flavourArtifacts,
-		rendersEtcd: true, added: hostPolicy{complete: (*Goal).kubeadmHost}}
+		rendersEtcd: true, noMove: (*Goal).noOwnMove, added: hostPolicy{complete: (*Goal).kubeadmHost}}
 	kubeadm := policy{flavour: layout.Kubeadm, layout: kubeadmLayout, finish: (*Goal).wantAdoptedKubeadm, needed: flavourArtifacts,
+		noMove:  (*Goal).noKubeadmMove,
 		added:   hostPolicy{(*Goal).addedToKubeadm, (*Goal).addedRoute},
 		adopted: hostPolicy{(*Goal).adoptedFromKubeadm, (*Goal).keepRoute}}
 	units := policy{flavour: layout.Systemd, layout: adoptedLayout, finish: (*Goal).wantMarkers, needed: upgradeArtifacts, applyRenews: true,
-		clonesUnits: true,
-		added:       hostPolicy{(*Goal).clonedHost, (*Goal).clonedRoute},
-		adopted:     hostPolicy{(*Goal).handmadeHost, (*Goal).keepHandmade}}
+		clonesUnits: true, noMove: (*Goal).noUnitsMove,
+		added:   hostPolicy{(*Goal).clonedHost, (*Goal).clonedRoute},
+		adopted: hostPolicy{(*Goal).handmadeHost, (*Goal).keepHandmade}}
 	return [model.NumOrigins]policy{
 		model.OwnUnits: ownUnits, model.OwnPods: ownPods, model.FoundPods: kubeadm, model.FoundUnits: units,
 	}[file.Spec.Origins()[model.Kubelet]]

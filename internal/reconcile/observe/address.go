@@ -1,14 +1,20 @@
 package observe
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
+	"strings"
 
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/render/clone"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // orReplace returns the advice to remove a host and add it again. An etcd member can only be removed while others have quorum.
@@ -19,24 +25,179 @@ func orReplace(o *Observation, id model.HostID, f inspect.Facts, how string) str
 	return fmt.Sprintf(", or remove %s from the file and apply, then add it %s and apply again", id, how)
 }
 
-func movedMember(o *Observation, id model.HostID, f inspect.Facts, was, is string) string {
-	return fmt.Sprintf("its etcd member has the address %s, but the file specifies %s, and quorate cannot change a member's address; "+
-		"restore %s on the host and in the file%s", was, is, was, orReplace(o, id, f, "with its new address"))
+// otherAddresses returns what the certificates of a host depend on besides its address. After a move, the etcd peer certificate is the only
+// record of a previous address that the host still has.
+func otherAddresses(at layout.Layout, f inspect.Facts, address string) goal.Addresses {
+	previous := f.Previous(address)
+	all := slices.Clone(previous)
+	if cert, err := pki.First(f.Files[at.PKI.Leaf(pki.EtcdPeer).Cert]); err == nil {
+		all = append(all, inspect.IPs(lists.Map(cert.IPAddresses, net.IP.String))...)
+	}
+	return goal.Addresses{Previous: previous, Remaining: lists.Where(all, func(a string) bool { return a != address && f.Has(a) })}
 }
 
-// stoppedMemberMoved detects a changed address from the peer certificate, for when etcd cannot list its members.
-func stoppedMemberMoved(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
-	if len(o.Etcd.Members) > 0 || !f.Data || f.Marker == "" {
+// move returns the progress of a host whose address has changed.
+func (o *Observation) move(g *goal.Goal, id model.HostID, f inspect.Facts) model.Move {
+	h, wanted := g.Hosts[id]
+	if !wanted || f.Err != nil {
+		return model.Move{}
+	}
+	address := h.Node.Address
+	from := append(f.Previous(address), o.knownPreviously(g, h, id, f)...)
+	if from = lists.Without(inspect.SameFamily(from, address), []string{address}); len(from) == 0 {
+		return model.Move{}
+	}
+	member, listed := o.Etcd.Members[id]
+	return model.Move{From: model.SetOf(from...), Gone: slices.ContainsFunc(from, func(a string) bool { return !f.Has(a) }),
+		Begun: f.Move.BegunFor == address, OldPeerURL: f.Data && (!o.Etcd.Agreed || listed && peerAddress(member) != address)}
+}
+
+// knownPreviously returns a host's address according to the cluster, which its files may not show: a kubelet needs no --node-ip.
+func (o *Observation) knownPreviously(g *goal.Goal, h *goal.Host, id model.HostID, f inspect.Facts) []string {
+	if h.Node.ControlPlane || h.Node.Etcd {
+		if !f.Data {
+			return nil
+		}
+		return inspect.IPs([]string{peerAddress(o.Etcd.Members[id])})
+	}
+	known := []string{o.API.Nodes[id].Address}
+	if of, _ := g.File.Host(string(id)); of.Address == h.Node.Address { // otherwise the stored address is only for SSH
+		known = append(known, o.API.Elsewhere[id])
+	}
+	return lists.Where(inspect.IPs(known), func(a string) bool { return f.NodeName() == string(id) && !f.Ours() && !f.Has(a) })
+}
+
+// Moves returns the hosts whose addresses have changed. Unlike Have, it is available while the observation is being collected.
+func (o *Observation) Moves() map[model.HostID]model.Move {
+	all := map[model.HostID]model.Move{}
+	for id, f := range o.Facts {
+		if m := o.move(o.Goal, id, f); m.Active() {
+			all[id] = m
+		}
+	}
+	return all
+}
+
+// immovable returns why a host cannot move to the address in the file, and what to do about it; "" if it can, or need not.
+func immovable(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
+	h, m := g.Hosts[id], o.move(g, id, f)
+	address, listed := h.Node.Address, peerAddress(o.Etcd.Members[id])
+	if why := addressTaken(g, o, id, m); why != "" {
+		return why
+	}
+	if !m.Active() {
+		if f.Data && listed != "" && listed != address {
+			return fmt.Sprintf("its etcd member is listed at %s, which quorate cannot change to %s; change its peer URL with "+
+				"etcdctl member update%s", listed, address, orReplace(o, id, f, "with its new address"))
+		}
 		return ""
 	}
-	cert, err := pki.First(f.Files[g.Layout.PKI.Leaf(pki.EtcdPeer).Cert])
-	if err != nil {
+	why := g.NoMove(h, m.Gone)
+	switch member := o.Etcd.Members[id]; {
+	case !f.Has(address):
+		return "" // inTheWay reports that
+	case o.Originals[id] != "":
+		return fmt.Sprintf("the machine at its previous address %s still presents a certificate for %s, so one of the two is a clone; "+
+			"power off the one that should not be %[2]s, and give the other one's address in the file", o.Originals[id], id)
+	case f.MemberID != 0 && listed != "" && listed != address && member.ID != f.MemberID:
+		return fmt.Sprintf("its data belongs to the etcd member %x, but %s is the member %s at %s, so this is a different machine; "+
+			"restore %[4]s in the file", f.MemberID, id, member.HexID(), listed)
+	case why != "":
+	case f.Data && o.recovering(g):
+		why = "an address cannot change during a recovery of etcd"
+	case o.OldSource[id] != "": // etcd takes minutes to notice that a connection has lost its source address
+		return fmt.Sprintf("it would still reach the etcd member at %s from its previous address %s, so removing that address later would "+
+			"cut its own member off; make %s the source address of that route, or remove %[2]s from the host and apply, for one host at a time",
+			o.OldSource[id], m.From, address)
+	default:
+		return stillNamed(g, o, id, m)
+	}
+	return fmt.Sprintf("its address has changed from %s to %s, but %s; alternatively, restore %[1]s on the host and in the file%[4]s",
+		m.From, address, why, orReplace(o, id, f, "with its new address"))
+}
+
+// recovering reports whether a recovery is requested, or in progress on any host.
+func (o *Observation) recovering(g *goal.Goal) bool {
+	return g.Recovery != nil || o.Goal != nil && o.recoveringByFacts()
+}
+
+// addressTaken refuses an etcd host at an address that the member list still has for another member, as after a swap. etcd would reject
+// the peer URL, and the redirect would send the other member's traffic astray.
+func addressTaken(g *goal.Goal, o *Observation, id model.HostID, m model.Move) string {
+	h := g.Hosts[id]
+	if !h.Node.Etcd {
 		return ""
 	}
-	address := g.Hosts[id].Node.Address
-	own := slices.DeleteFunc(cert.IPAddresses, net.IP.IsLoopback)
-	if len(own) == 0 || slices.ContainsFunc(own, net.ParseIP(address).Equal) {
+	for _, other := range lists.Add(o.IDs(), slices.Sorted(maps.Keys(o.Etcd.Members))...) {
+		if other == id || !g.Host(other).Node.Etcd && peerAddress(o.Etcd.Members[other]) == "" {
+			continue
+		}
+		theirs := o.move(g, other, o.Facts[other])
+		if theirs.OldPeerURL && theirs.From.Has(h.Node.Address) || m.Active() && peerAddress(o.Etcd.Members[other]) == h.Node.Address {
+			return fmt.Sprintf("its address %s is still that of the etcd member %s; give %s an address that no member has had, on the host "+
+				"and in the file, and apply; then change it to %[1]s, and apply again", h.Node.Address, other, id)
+		}
+	}
+	return ""
+}
+
+// stillNamed refuses to move a control plane node whose previous address remains in a setting that quorate does not change by itself.
+func stillNamed(g *goal.Goal, o *Observation, id model.HostID, m model.Move) string {
+	if h := g.Hosts[id]; !h.Node.ControlPlane && !h.Node.Etcd {
 		return ""
 	}
-	return movedMember(o, id, f, own[0].String(), address)
+	for _, old := range m.From.List() {
+		names := func(text string) bool { return clone.Readdressed(text, old, "-") != text }
+		if names(g.File.Spec.ControlPlaneEndpoint) {
+			return fmt.Sprintf("spec.controlPlaneEndpoint still has its previous address %s; change it too", old)
+		}
+		for _, name := range slices.Sorted(maps.Keys(g.File.Spec.Components)) {
+			for flag, values := range g.File.Spec.Components[name].ExtraArgs {
+				if flag != clone.IssuerFlag && names(strings.Join(values, " ")) {
+					return fmt.Sprintf("spec.components.%s.extraArgs.%s still has its previous address %s; change it too", name, flag, old)
+				}
+			}
+		}
+		for _, other := range g.IDs() {
+			if other != id && !g.FollowsServer(other) && names(o.Facts[other].Server) {
+				return fmt.Sprintf("the kubelet on %s reaches the API at its previous address %s, and quorate does not manage that endpoint; "+
+					"restore %[2]s, and first give the cluster an endpoint with a name (controlPlaneEndpoint and loadBalancer)", other, old)
+			}
+		}
+	}
+	return ""
+}
+
+// lacksAddress describes a machine that does not have the address that the file specifies.
+func lacksAddress(address string, f inspect.Facts) string {
+	has := strings.Join(f.Addresses, ", ")
+	if f.Marker == "" && f.KubeletCert == nil {
+		return fmt.Sprintf("it does not have the address %s (it has %s); correct internalAddress in the file", address, has)
+	}
+	return fmt.Sprintf("it does not have the address %s (it has %s); configure that address on the host, or give its new address in the "+
+		"file", address, has)
+}
+
+// OtherHost returns the host in the file that the machine at id's address was set up as, if that is not id.
+func OtherHost(g *goal.Goal, id model.HostID, f inspect.Facts) model.HostID {
+	name := model.HostID(f.NodeName())
+	if f.Ours() {
+		name = cmp.Or(model.HostID(f.MemberName), name)
+	}
+	if name == id || g.Hosts[name] == nil {
+		return ""
+	}
+	return name
+}
+
+// replacedBy returns why the machine at the address of a removed host is not that host, or "".
+func (o *Observation) replacedBy(g *goal.Goal, id model.HostID, f inspect.Facts) string {
+	name := OtherHost(g, id, f)
+	if _, left := o.API.Left(id); left && f.NodeName() != string(id) {
+		name = cmp.Or(name, model.HostID(f.NodeName()))
+	}
+	if name == "" || g.Hosts[id] != nil {
+		return ""
+	}
+	return fmt.Sprintf("the machine at its address is %s, and is left alone; clean up %s yourself, then run `quorate forget %[2]s`", name, id)
 }

@@ -1,10 +1,16 @@
 package observe
 
 import (
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
@@ -13,29 +19,135 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// While etcd is down there is no member list, but a changed address must still be detected before anything is rewritten for it.
-func TestNewAddressOfAStoppedMember(t *testing.T) {
+// configuredFor returns the facts about a control plane node that quorate set up with one address, and that now has others.
+func configuredFor(name, address string, has ...string) inspect.Facts {
+	return inspect.Facts{Arch: "x86_64", Marker: "prod", MemberName: name, Data: true, MemberID: uint64(name[2]), Addresses: has,
+		Links: map[string]string{"/opt/quorate/bin/kubelet": "x"},
+		Move:  inspect.Move{Flags: map[string][]string{"node-ip": {address}, "listen-peer-urls": {address}}}}
+}
+
+// threeAt returns an observation of three members without quorum, after change has modified it.
+func threeAt(t *testing.T, change func(*Observation)) *Observation {
+	t.Helper()
 	o := observetest.Three(t)
-	g, err := goal.Build(o.File, o.Artifacts, nil)
-	if err != nil {
+	ob := &Observation{Facts: map[model.HostID]inspect.Facts{}, Etcd: EtcdView{Members: map[model.HostID]etcd.Member{}},
+		Goal: &goal.Goal{File: o.File}}
+	for _, h := range o.File.Spec.Hosts {
+		ob.Facts[model.HostID(h.Name)] = configuredFor(h.Name, h.Address, h.Address)
+	}
+	change(ob)
+	var err error
+	if ob.Goal, err = goal.Build(o.File, o.Artifacts, Traits(o.File, ob.Facts, nil)); err != nil {
 		t.Fatal(err)
 	}
-	shared, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
+	return ob
+}
+
+func TestMoveIsDetected(t *testing.T) {
+	const old, now = "192.0.2.77", "192.0.2.1"
+	from := model.SetOf(old)
+	listedAt := func(o *Observation, address string) {
+		o.Etcd.Agreed, o.Etcd.Members["cp1"] = true, etcd.Member{ID: '1', Name: "cp1", PeerURLs: []string{"https://" + address + ":2380"}}
 	}
-	path := g.Layout.PKI.Leaf(pki.EtcdPeer).Cert
-	for issuedFor, blocked := range map[model.HostID]bool{"cp1": false, "cp3": true} {
-		peer, _ := lists.Find(g.Hosts[issuedFor].Certs, func(c pki.Cert) bool { return c.Path == path })
-		cert, _, err := pki.Issue(shared, peer, time.Now())
-		if err != nil {
-			t.Fatal(err)
+	recorded := configuredFor("cp1", now, now)
+	recorded.Move.Recorded, recorded.Move.BegunFor = []string{now, old}, now
+	reverted := configuredFor("cp1", old, now)
+	reverted.Move.Recorded, reverted.Move.BegunFor = []string{old, now}, old
+	adopted := configuredFor("cp1", now, now, old)
+	adopted.Links, adopted.Move.Flags["node-ip"] = nil, []string{old}
+	for name, c := range map[string]struct {
+		f      inspect.Facts
+		listed string
+		want   model.Move
+	}{
+		"unchanged":                    {f: configuredFor("cp1", now, now, old)},
+		"an adopted kubelet elsewhere": {f: adopted},
+		"without quorum":               {f: configuredFor("cp1", old, now), want: model.Move{From: from, Gone: true, OldPeerURL: true}},
+		"with both addresses":          {configuredFor("cp1", old, now, old), old, model.Move{From: from, OldPeerURL: true}},
+		"only in the member list":      {configuredFor("cp1", now, now), old, model.Move{From: from, Gone: true, OldPeerURL: true}},
+		"only in its record":           {recorded, now, model.Move{From: from, Gone: true, Begun: true}},
+		"reverted halfway":             {reverted, now, model.Move{From: from, Gone: true}},
+	} {
+		ob := threeAt(t, func(o *Observation) {
+			if o.Facts["cp1"] = c.f; c.listed != "" {
+				listedAt(o, c.listed)
+			}
+		})
+		if h := assemble(ob.Goal, ob, time.Now()).Hosts["cp1"]; h.Move != c.want || !h.Obstacle.Is("") {
+			t.Errorf("%s: %+v, obstacle %v", name, h.Move, h.Obstacle)
 		}
-		f := inspect.Facts{Arch: "x86_64", Marker: "prod", Data: true, Addresses: []string{"192.0.2.1"}, Files: map[string][]byte{path: cert}}
-		got := obstacle(g, &Observation{Facts: map[model.HostID]inspect.Facts{"cp1": f}}, "cp1", f)
-		if (got != "") != blocked || blocked && !strings.Contains(got, "restore 192.0.2.3") || strings.Contains(got, "remove cp1") {
-			t.Errorf("with the certificate of %s: %q", issuedFor, got)
+	}
+}
+
+// A previous address stays in the peer certificate during the move, and in the others only while the host has it.
+func TestCertificatesOfAMove(t *testing.T) {
+	const old = "192.0.2.77"
+	for has, want := range map[string][]string{"": {pki.EtcdPeer}, old: {pki.APIServer, pki.EtcdPeer, pki.EtcdServer, pki.KubeletServer}} {
+		ob := threeAt(t, func(o *Observation) { o.Facts["cp1"] = configuredFor("cp1", old, "192.0.2.1", has) })
+		for _, name := range []string{pki.APIServer, pki.EtcdPeer, pki.EtcdServer, pki.KubeletServer} {
+			c, _ := lists.Find(ob.Goal.Hosts["cp1"].Certs, func(c pki.Cert) bool { return c.Name == name })
+			if slices.Contains(c.IPs, old) != slices.Contains(want, name) {
+				t.Errorf("the host has %q, and %s is for %v", has, name, c.IPs)
+			}
 		}
+	}
+}
+
+func TestMoveIsRefused(t *testing.T) {
+	moved := func(o *Observation) { o.Facts["cp1"] = configuredFor("cp1", "192.0.2.77", "192.0.2.1") }
+	for says, change := range map[string]func(*Observation){
+		"is still that of the etcd member cp2; give cp1 an address that no member has had": func(o *Observation) {
+			o.Facts["cp1"], o.Facts["cp2"] = configuredFor("cp1", "192.0.2.2", "192.0.2.1"), configuredFor("cp2", "192.0.2.1", "192.0.2.2")
+		},
+		"the machine at 192.0.2.1 is cp2, not cp1": func(o *Observation) { o.Facts["cp1"] = configuredFor("cp2", "192.0.2.2", "192.0.2.1") },
+		"one of the two is a clone": func(o *Observation) {
+			moved(o)
+			o.Originals = map[model.HostID]string{"cp1": "192.0.2.77"}
+		},
+		"so this is a different machine; restore 192.0.2.9 in the file": func(o *Observation) {
+			moved(o)
+			o.Etcd.Members["cp1"] = etcd.Member{ID: 9, Name: "cp1", PeerURLs: []string{"https://192.0.2.9:2380"}}
+		},
+		"would still reach the etcd member at 192.0.2.2 from its previous address 192.0.2.77": func(o *Observation) {
+			o.Facts["cp1"] = configuredFor("cp1", "192.0.2.77", "192.0.2.77", "192.0.2.1")
+			o.OldSource = map[model.HostID]string{"cp1": "192.0.2.2"}
+		},
+		"spec.controlPlaneEndpoint still has its previous address 192.0.2.77": func(o *Observation) {
+			moved(o)
+			o.Goal.File.Spec.ControlPlaneEndpoint = "192.0.2.77:8443"
+		},
+	} {
+		ob := threeAt(t, change)
+		if got := obstacle(ob.Goal, ob, "cp1", ob.Facts["cp1"]); !strings.Contains(got, says) {
+			t.Errorf("nothing about %q in %q", says, got)
+		}
+	}
+}
+
+// The address of a removed host may belong to another machine by now, which must not be cleaned up in its place.
+func TestAddressOfARemovedHost(t *testing.T) {
+	node := func(name string) inspect.Facts {
+		return inspect.Facts{Server: "https://api:6443", KubeletCert: &x509.Certificate{Subject: pkix.Name{CommonName: "system:node:" + name}}}
+	}
+	for name, f := range map[string]inspect.Facts{"cp1": configuredFor("cp1", "192.0.2.9", "192.0.2.9"), "x": node("x"), "old": node("old")} {
+		ob := threeAt(t, func(o *Observation) {
+			o.Facts["old"], o.API.Departed = f, []kubeapi.Departed{{Name: "old", Address: "192.0.2.9"}}
+		})
+		if h := assemble(ob.Goal, ob, time.Now()).Hosts["old"]; h.Up() != (name == "old") {
+			t.Errorf("with %s at its address: %v", name, h.Reached)
+		}
+	}
+}
+
+// A worker that takes the address of a removed member does not become that member, or it would be cleaned up for having lost its role.
+func TestWorkerAtAMembersAddress(t *testing.T) {
+	ob := threeAt(t, func(o *Observation) {
+		o.Goal.File.Spec.Hosts = append(o.Goal.File.Spec.Hosts, spec.Host{Name: "w1", Address: "192.0.2.9", InternalAddress: "192.0.2.9",
+			Roles: []string{spec.RoleWorker}})
+		o.Facts["w1"] = inspect.Facts{Marker: "prod", MemberName: "w1", Addresses: []string{"192.0.2.9"}}
+	})
+	if id := ob.HostOfMember(etcd.Member{ID: 4, Name: "cp4", PeerURLs: []string{"https://192.0.2.9:2380"}}); id != "cp4" {
+		t.Errorf("the member belongs to %s", id)
 	}
 }
 

@@ -45,6 +45,8 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 		} else if !wanted && f.Marker != "" && f.Marker != g.Want.Name {
 			h = unreached(h, fmt.Sprintf("it now belongs to the cluster %q", f.Marker))
 			h.Clean = model.Is(true)
+		} else if why := o.replacedBy(g, id, f); why != "" {
+			h = unreached(h, why)
 		} else {
 			seen(&h, g, o, id, f, keys, now)
 		}
@@ -106,7 +108,10 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	damaged := f.EtcdDamage != "" && !o.recoveryState(id, f).InPlace
 	h.Etcd.DataLost, h.Etcd.Damaged = f.EtcdDataLost && f.Data || damaged, damaged && !etcd.OfLog(f.EtcdDamage)
 	h.Etcd.Fenced, h.Etcd.Superseded = o.HostsAt(g, f.Fence), model.SetOf(f.SupersededIDs()...)
-	h.Etcd.Recovery = o.recoveryState(id, f)
+	h.Etcd.Recovery, h.Redirect = o.recoveryState(id, f), f.Move.Redirect
+	if m := o.move(g, id, f); m.Active() && !o.recovering(g) {
+		h.Move = m
+	}
 	h.Etcd.Healthy = model.Is(f.EtcdHealth || f.EtcdLocal && o.Etcd.servingLearner(id))
 	if f.EtcdMute {
 		h.Etcd.Healthy = model.Unknown[bool]("its etcd did not respond locally in time")

@@ -56,11 +56,20 @@ func (ob *Observation) HostOfMember(m etcd.Member) model.HostID {
 		_, seen := ob.Facts[by]
 		adopted := ob.Goal.Layout.Origins.Cloned(model.Etcd)
 		resolved := string(by) != peerAddress(m) // then ignore an adopted member's name, which may be another host's
+		if _, named := ob.Goal.Hosts[by]; named && m.Name != "" && !adopted && ob.isNot(by, m) {
+			return at
+		}
 		if m.Name == "" || (seen || adopted) && ob.Goal.Hosts[at] == nil || adopted && resolved {
 			return by
 		}
 	}
 	return at
+}
+
+// isNot reports whether a host that has a member's address is known to be another machine, which has taken that address over.
+func (ob *Observation) isNot(id model.HostID, m etcd.Member) bool {
+	f := ob.Facts[id]
+	return f.MemberID != m.ID && (f.MemberID != 0 || !ob.Goal.Hosts[id].Node.Etcd)
 }
 
 // Identify assigns members to hosts by the addresses that the API reported. etcd and the API are queried in parallel, so until now a

@@ -55,7 +55,7 @@ func (o *Observation) stayBehind() (notes []string) {
 
 // outsideLearns lists the API servers that the operator must add to an external load balancer, or remove from it.
 func (o *Observation) outsideLearns() []string {
-	if o.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer || len(o.Have.Serving()) == 0 {
+	if o.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer || len(o.Have.Serving())+len(o.Moves()) == 0 {
 		return nil
 	}
 	var todo []string
@@ -63,8 +63,10 @@ func (o *Observation) outsideLearns() []string {
 		return fmt.Sprintf("%s (%s)", id, net.JoinHostPort(address, o.Goal.Layout.APIServer.Port))
 	}
 	for _, id := range o.Goal.IDs() {
-		if h := o.Have.Hosts[id]; o.Goal.Hosts[id].Node.ControlPlane && h.Components[model.APIServer].Disk.Is("") {
+		if h := o.Have.Hosts[id]; o.Goal.Hosts[id].Node.ControlPlane && h.Components[model.APIServer].Disk.Is("") && !h.Move.Active() {
 			todo = append(todo, "add "+at(id, o.Goal.Hosts[id].Node.Address)+" as a backend once it responds")
+		} else if h.Move.Active() && h.Roles.Has(model.ControlPlane) {
+			todo = append(todo, "change the backend at "+h.Move.From.String()+" to "+at(id, h.Address))
 		}
 	}
 	for _, d := range o.API.Departed {

@@ -24,6 +24,10 @@ type Observation struct {
 	Former []model.HostID // the control plane nodes in the last applied file, whose keys are trusted
 	// Addresses identifies the nodes that are not in the file, as the API has reported them during this run.
 	Addresses map[string]model.HostID
+	// Originals has the previous address of each host that has moved, if another machine still runs under its name there.
+	Originals map[model.HostID]string
+	// OldSource has, for an etcd host that still has its previous address, another member's address that it would reach from there.
+	OldSource map[model.HostID]string
 	Silent    map[model.HostID]bool // the hosts whose response is overdue; they get no further queries
 }
 

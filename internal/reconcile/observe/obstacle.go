@@ -111,12 +111,7 @@ func inTheWay(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f ins
 			f.Offset.Round(time.Second))
 	}
 	if a, err := netip.ParseAddr(h.Node.Address); err == nil && !slices.Contains(f.Addresses, a.String()) {
-		if has := strings.Join(f.Addresses, ", "); f.Marker != "" {
-			note("it was set up with the address %s, which it no longer has (it has %s); restore that address%s", h.Node.Address, has,
-				orReplace(o, id, f, "with its new address"))
-		} else {
-			note("it does not have the address %s (it has %s); correct internalAddress in the file", h.Node.Address, has)
-		}
+		note("%s", lacksAddress(h.Node.Address, f))
 	}
 	network := lists.Without([]string{unfitNetwork(h, f), noInterface(g, h, f), heldByOthers(g, h, f)}, []string{""})
 	return slices.Concat(whys, network, origins[h.Origin].unready(g, o, id, f), taken(g, h, f),
@@ -130,8 +125,7 @@ func unready(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) []s
 		swap = "swap is on, which prevents the kubelet from starting; run `swapoff -a` and remove it from /etc/fstab, or set " +
 			"kubeletConfiguration.failSwapOn: false"
 	}
-	return lists.Without([]string{stoppedMemberMoved(g, o, id, f), unheard(g, o, g.Hosts[id], id, f), swap, twin(g, o, id, f, false)},
-		[]string{""})
+	return lists.Without([]string{unheard(g, o, g.Hosts[id], id, f), swap, twin(g, o, id, f, false)}, []string{""})
 }
 
 // noInterface reports a candidate for the virtual IP that has no interface to announce it on. The default is the interface with the
@@ -221,6 +215,10 @@ func (o *Observation) SameMachines() (sets [][]model.HostID) {
 
 // stranger detects a machine that was set up as a different host of the cluster, or whose name the cluster knows as another machine.
 func stranger(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
+	if other := OtherHost(g, id, f); other != "" {
+		h, _ := g.File.Host(string(id))
+		return fmt.Sprintf("the machine at %s is %s, not %s; correct the addresses of both in the file", h.Address, other, id)
+	}
 	if f.MemberName != "" && f.MemberName != string(id) && !g.Layout.Origins.Cloned(model.Etcd) {
 		return fmt.Sprintf("it was set up as %s, and a host cannot be renamed: restore the name %s in the file%s", f.MemberName,
 			f.MemberName, orReplace(o, id, f, "as "+string(id)))
@@ -230,11 +228,7 @@ func stranger(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) st
 			"remove the old one (if that one is permanently gone, run `quorate forget %s`); then add it with its new address and "+
 			"apply again", id, old, id, id)
 	}
-	at, address := peerAddress(o.Etcd.Members[id]), g.Hosts[id].Node.Address
-	if f.Data && at != "" && at != address {
-		return movedMember(o, id, f, at, address)
-	}
-	return ""
+	return immovable(g, o, id, f)
 }
 
 // peerAddress returns the host part of a member's peer URL.

@@ -41,12 +41,15 @@ func TestObstacle(t *testing.T) {
 		"set up as another": {set, func(f *inspect.Facts, _ *Observation) { f.MemberName = "cp9" },
 			[]string{"set up as cp9", "the name cp9", "add it as cp2"}},
 		"lost its address": {set, func(f *inspect.Facts, _ *Observation) { f.Addresses = []string{"192.0.2.77"} },
-			[]string{"192.0.2.2", "192.0.2.77", "remove cp2 from the file"}},
+			[]string{"192.0.2.2", "192.0.2.77", "give its new address in the file"}},
 		"never had the address": {bare, func(f *inspect.Facts, _ *Observation) { f.Addresses = []string{"192.0.2.77"} },
 			[]string{"correct internalAddress"}},
 		"moved with its data": {set, func(_ *inspect.Facts, o *Observation) {
 			o.Etcd.Members["cp2"] = etcd.Member{Name: "cp2", PeerURLs: []string{"https://192.0.2.77:2380"}}
-		}, []string{"192.0.2.77", "192.0.2.2", "remove cp2 from the file"}},
+		}, nil},
+		"listed by name": {set, func(_ *inspect.Facts, o *Observation) {
+			o.Etcd.Members["cp2"] = etcd.Member{Name: "cp2", PeerURLs: []string{"https://cp2.example:2380"}}
+		}, []string{"cp2.example", "etcdctl member update"}},
 		"new under the name and another address": {bare, func(_ *inspect.Facts, o *Observation) { o.API.Elsewhere["cp2"] = "192.0.2.77" },
 			[]string{"192.0.2.77", "a different machine", "quorate forget cp2"}},
 		"reached by another address": {set, func(_ *inspect.Facts, o *Observation) { o.API.Elsewhere["cp2"] = "cp2.example" }, nil},

@@ -59,6 +59,7 @@ func Traits(file *spec.Cluster, facts map[model.HostID]inspect.Facts,
 		s.Blank, s.Certs = asked && (f.Blank() || f.Ours()), f.Files
 		s.PodCIDR = cmp.Or(s.PodCIDR, routes[address])
 		s.Restored, s.Lost = restoredOn(h, f)
+		s.Addresses = otherAddresses(at, f, address)
 		out[model.HostID(h.Name)] = s
 	}
 	if slices.Contains(past, etcd.LostCluster) {

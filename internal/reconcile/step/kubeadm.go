@@ -129,7 +129,8 @@ func (s Run) makePods(ctx context.Context, e Env, h *goal.Host, services []*serv
 			continue
 		}
 		// Otherwise there is nothing to amend. An adopted manifest may have been moved aside, and is restored from there.
-		if !e.Have.Hosts[s.ID].Components[v].Disk.Is("") || m.OnlyNamed || len(services[i].Files)+len(m.Sources) > 0 {
+		if have := e.Have.At(s.ID); !have.Components[v].Disk.Is("") || have.Move.Begun || m.OnlyNamed ||
+			len(services[i].Files)+len(m.Sources) > 0 {
 			done, err := s.amend(ctx, e, h, v, services[i])
 			if err != nil {
 				return err
@@ -229,14 +230,17 @@ done`, e.Goal.Layout.Kubelet.Patches, e.Goal.Layout.Own.Kept, svc.Name, strings.
 
 // edit changes the flags and the image in a component's manifest, if nothing else differs. It reports whether that was enough.
 func (s Run) edit(ctx context.Context, e Env, svc *service.Service) (bool, error) {
-	at := svc.Path()
-	text, err := sh(ctx, e, "", `[ ! -f "$1" ] || cat "$1"`, at)
+	at, from := svc.Path(), []string{svc.Path()}
+	if e.Have.At(s.ID).Move.Begun { // BeginMove has moved it aside
+		from = append(from, path.Join(e.Goal.Layout.Own.Stopped, path.Base(at)))
+	}
+	text, err := sh(ctx, e, "", `for f; do [ ! -f "$f" ] || exec cat "$f"; done`, from...)
 	if err != nil || text == "" {
 		return false, err
 	}
 	text = strings.TrimRight(text, "\n") + "\n" // command output is trimmed
 	edited, is := svc.Made.Edit(svc.Name, text)
-	if !is || edited == text {
+	if !is || edited == text && len(from) == 1 {
 		return is, nil
 	}
 	return true, write(ctx, e, []host.File{{Path: at, Content: []byte(edited), Mode: 0o600}})

@@ -139,7 +139,7 @@ func (s RemoveMember) theirs(h model.Host) error {
 
 func (s RemoveMember) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
-		h.Etcd.Member = model.Is(model.NoMember)
+		h.Etcd.Member, h.Move.OldPeerURL = model.Is(model.NoMember), false
 		if h.Etcd.Healthy.Known() {
 			h.Etcd.Healthy = model.Is(false)
 		}

@@ -1,9 +1,12 @@
 package step
 
 import (
+	"context"
 	"errors"
+	"slices"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/render/component"
 )
 
 var podNetwork = traits{group: foundation, uncertified: true, reloads: true, ready: Run.podCIDRsKnown}
@@ -14,6 +17,15 @@ func (Run) podCIDRsKnown(c model.Cluster, _ model.Host) error {
 		return errNotPruned
 	}
 	return nil
+}
+
+// dropTunnel deletes the VXLAN link of a host that moves, because the link keeps its local address. The pod network then creates a new one.
+func (s Run) dropTunnel(ctx context.Context, e Env, have *model.Host) (err error) {
+	const v = model.PodNetwork
+	if have.Move.Active() && slices.Contains(s.Set, v) && !model.Same(have.Components[v].Running, s.Want.Components[v].Running) {
+		_, err = sh(ctx, e, "", `ip link delete "$1" 2>/dev/null || true`, component.TunnelLink)
+	}
+	return err
 }
 
 var errNotPruned = errors.New("the lost hosts have not been removed from the cluster yet")

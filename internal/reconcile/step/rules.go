@@ -14,12 +14,13 @@ import (
 
 // Rules returns the rules that propose steps, in order of preference. Any required order is enforced by the steps' own preconditions.
 func Rules() []plan.Rule {
-	return []plan.Rule{recoverEtcd, unlessRecovering(afterRestore(firstChange(hosts(prepare), createCAs, hosts(keys), unfence, learn,
+	return []plan.Rule{recoverEtcd, unlessRecovering(lostAddressesFirst(afterRestore(firstChange(moveHosts, hosts(prepare), createCAs,
+		hosts(keys), unfence, learn,
 		hosts(member),
 		hosts(keyring), hosts(reachEndpoint), hosts(wake),
 		leaderLast(inBatches(uploadedFirst(hosts(run)))), makeRoom, hosts(pointAdmin), hosts(pointKubelet), addons, restartProxies, hosts(retire),
 		hosts(retireShared),
-		hosts(configureNode), hosts(keeper), hosts(recorder), afterRecovery, leave, forget)))}
+		hosts(configureNode), hosts(keeper), hosts(recorder), afterRecovery, leave, forget))))}
 }
 
 // hosts turns a function for one host into a rule for all hosts in the goal.

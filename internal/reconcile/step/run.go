@@ -158,7 +158,7 @@ func (s Run) Need(c model.Cluster) error {
 		if !table[v].uncertified && !model.Same(h.Certs, s.Want.Certs) {
 			return errors.New("its certificates have not been issued yet")
 		}
-		if err := s.inTurn(c, &h, v); err != nil {
+		if err := cmp.Or(s.moved(c, &h, v), s.inTurn(c, &h, v)); err != nil {
 			return err
 		}
 		is, want := h.Components[v], s.Want.Components[v]

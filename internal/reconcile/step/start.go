@@ -1,6 +1,7 @@
 package step
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -106,7 +107,7 @@ func (s Run) render(ctx context.Context, e Env) error {
 	if err := s.setOverridesAside(ctx, e, services); err != nil {
 		return err
 	}
-	if err := s.shareAddresses(ctx, e, have); err != nil {
+	if err := cmp.Or(s.shareAddresses(ctx, e, have), s.dropTunnel(ctx, e, &have)); err != nil {
 		return err
 	}
 	return s.start(ctx, e, s.jobs(&have, services))

@@ -76,13 +76,13 @@ func (p Pair) memberName(original string) string {
 
 // renamed replaces the existing host's name and addresses in text with those of the new host.
 func (p Pair) renamed(text string) string {
-	return replaced(readdressed(readdressed(text, p.From.Address, p.To.Address), p.From.Second, p.To.Second), p.From.Name, p.To.Name)
+	return replaced(Readdressed(Readdressed(text, p.From.Address, p.To.Address), p.From.Second, p.To.Second), p.From.Name, p.To.Name)
 }
 
 var likeIPv6 = regexp.MustCompile(`[0-9A-Fa-f]*(:[0-9A-Fa-f]*){2,}`)
 
-// readdressed replaces an address in text. An IPv6 address matches in any notation.
-func readdressed(text, old, with string) string {
+// Readdressed replaces an address in text. An IPv6 address matches in any notation.
+func Readdressed(text, old, with string) string {
 	if !strings.Contains(old, ":") {
 		return replaced(text, old, cmp.Or(with, old))
 	}
@@ -92,6 +92,21 @@ func readdressed(text, old, with string) string {
 		}
 		return s
 	})
+}
+
+// IssuerFlag is the API server's flag whose value is in every service account token.
+const IssuerFlag = "service-account-issuer"
+
+// Moved replaces the previous address of a host in one of its files. The token issuer stays, or all tokens would become invalid.
+func Moved(text, old, with string) string {
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		if !strings.Contains(line, "--"+IssuerFlag+"=") {
+			line = Readdressed(line, old, with)
+		}
+		b.WriteString(line)
+	}
+	return b.String()
 }
 
 // itself matches the lines of a configuration file that refer to the host itself. Other lines are left alone, because a path, registry or

@@ -17,7 +17,7 @@ var ownLines = regexp.MustCompile(`(?m)^\s*(host|kubeadm\.kubernetes\.io/[\w.-]+
 // kept, including manual edits. flags replace the pod's own; an empty list removes one.
 func (p Pair) Manifest(v model.Component, text string, flags map[string][]string) (string, error) {
 	readdress := func(s string) string {
-		return readdressed(readdressed(s, p.From.Address, p.To.Address), p.From.Second, p.To.Second)
+		return Readdressed(Readdressed(s, p.From.Address, p.To.Address), p.From.Second, p.To.Second)
 	}
 	pod, err := edit.ReadPod(ownLines.ReplaceAllStringFunc(text, readdress))
 	for _, name := range own[v] {

@@ -163,7 +163,7 @@ func PodNetworkLeftovers() [][]string {
 		{"/usr/sbin/nft", "delete", "table", "ip", "quorate-tunnel"},
 		{"/usr/sbin/nft", "delete", "table", "ip6", "quorate-tunnel"},
 		{"/sbin/ip", "link", "delete", "cni0"},
-		{"/sbin/ip", "link", "delete", tunnelLink},
+		{"/sbin/ip", "link", "delete", TunnelLink},
 	}
 }
 

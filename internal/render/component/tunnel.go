@@ -18,7 +18,7 @@ import (
 // joins. TCP adapts through MSS clamping, and other protocols through path MTU discovery on the pod's host.
 const (
 	TunnelPort = "4789"
-	tunnelLink = "quorate0"
+	TunnelLink = "quorate0"
 )
 
 // far reports whether the route to a node's pods uses the tunnel.
@@ -49,17 +49,17 @@ func tunnelCommands(sc Inputs, far []topology.Node) (out []string) {
 		return nil
 	}
 	out = append(out, fmt.Sprintf("-/sbin/ip link add %s address %s type vxlan id %s dstport %s local %s dev %s nolearning",
-		tunnelLink, macOf(sc.Self), routeProtocol, TunnelPort, sc.Self.Address, edit.Quote(sc.Interface)))
+		TunnelLink, macOf(sc.Self), routeProtocol, TunnelPort, sc.Self.Address, edit.Quote(sc.Interface)))
 	for _, p := range sharesOf(sc.Self) {
-		out = append(out, fmt.Sprintf("/sbin/ip address replace %s dev %s%s", p.Addr(), tunnelLink, byFamily(p.Addr(), "", " nodad")))
+		out = append(out, fmt.Sprintf("/sbin/ip address replace %s dev %s%s", p.Addr(), TunnelLink, byFamily(p.Addr(), "", " nodad")))
 	}
-	return append(out, "/sbin/ip link set "+tunnelLink+" up", "/sbin/bridge -batch "+sc.Layout.PodNetwork.Tunnels)
+	return append(out, "/sbin/ip link set "+TunnelLink+" up", "/sbin/bridge -batch "+sc.Layout.PodNetwork.Tunnels)
 }
 
 // tunnelEnds returns a bridge -batch script with a forwarding entry for each remote endpoint.
 func tunnelEnds(far []topology.Node) (out []byte) {
 	for _, n := range far {
-		out = fmt.Appendf(out, "fdb replace %s dev %s dst %s self permanent\n", macOf(n), tunnelLink, n.Address)
+		out = fmt.Appendf(out, "fdb replace %s dev %s dst %s self permanent\n", macOf(n), TunnelLink, n.Address)
 	}
 	return out
 }
@@ -70,8 +70,8 @@ func tunnelRoutes(n topology.Node) (out []string) {
 	mac, addresses := macOf(n), []string{n.Address, n.SecondAddress}
 	for i, p := range sharesOf(n) {
 		hop := byFamily(p.Addr(), p.Addr().String(), fmt.Sprintf("fe80::%x:%x:%x", []byte(mac[:2]), []byte(mac[2:4]), []byte(mac[4:])))
-		out = append(out, fmt.Sprintf("neighbour replace %s lladdr %s dev %s nud permanent", hop, mac, tunnelLink),
-			fmt.Sprintf("route replace %s via %s dev %s onlink proto %s # %s", p, hop, tunnelLink, routeProtocol, addresses[i]))
+		out = append(out, fmt.Sprintf("neighbour replace %s lladdr %s dev %s nud permanent", hop, mac, TunnelLink),
+			fmt.Sprintf("route replace %s via %s dev %s onlink proto %s # %s", p, hop, TunnelLink, routeProtocol, addresses[i]))
 	}
 	return out
 }
@@ -100,7 +100,7 @@ table %[1]s quorate-tunnel {
     oifname %q tcp flags & syn == syn tcp option maxseg size set rt mtu
   }
 }
-`, family, TunnelPort, routeProtocol, from, tunnelLink)
+`, family, TunnelPort, routeProtocol, from, TunnelLink)
 	}
 	return text
 }

@@ -49,6 +49,7 @@ type Facts struct {
 	Advertised       []string          // interfaces that would ignore router advertisements if IPv6 were forwarded
 	Data             bool              // etcd's data directory exists
 	DataOf           string            // the ID of the cluster that the data belongs to
+	MemberID         uint64            // the ID of the member that it belongs to
 	Superseded       bool              // a recovery superseded that cluster, so its members' reports are ignored
 	Recorded         []string          // the unverified lines of its list of superseded clusters
 	Past             []etcd.Superseded // those that are signed by etcd's CA
@@ -103,6 +104,7 @@ type Facts struct {
 	Listeners        []Listener
 	Clients          map[string][]string // the client addresses of incoming connections, by port
 	Agent            Agent
+	Move             Move
 	Conflist         string
 	Routes           string
 	Files            map[string][]byte // certificates and keys
@@ -152,7 +154,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 		}
 	}
 	f.Conflist, f.Routes = frames["conflist"], frames["routes"]
-	f.Agent = readAgent(frames)
+	f.Agent, f.Move = readAgent(frames), readMove(frames)
 	f.Modes = modes(frames["modes"])
 	f.Links, f.Brought = service.Pairs(frames["links"], " "), Lines(frames["brought"])
 	f.programs(frames)
@@ -219,8 +221,8 @@ func (f *Facts) etcd(frames map[string]string, line func(frame string) string, a
 		f.Claimed = &r
 	}
 	if head, err := hex.DecodeString(strings.Join(strings.Fields(frames["wal"]), "")); err == nil && f.Data {
-		if _, cluster, err := etcd.Identity(bytes.NewReader(head)); err == nil {
-			f.DataOf = etcd.HexCluster(cluster)
+		if member, cluster, err := etcd.Identity(bytes.NewReader(head)); err == nil {
+			f.DataOf, f.MemberID = etcd.HexCluster(cluster), member
 		}
 	}
 	says := service.Pairs(frames["etcd"], " ")

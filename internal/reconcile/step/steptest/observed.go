@@ -33,6 +33,7 @@ func Observed(truth model.Cluster, dead ...model.HostID) model.Cluster {
 		c.Edit(id, func(h *model.Host) {
 			if !quorum {
 				h.Etcd.Healthy = model.Is(false)
+				h.Move.OldPeerURL = h.Move.Active() && h.Etcd.Data.Is(true)
 			}
 			if !quorum && !listed && (born || h.Roles.Has(model.EtcdHost) && !h.Up()) {
 				h.Etcd.Member = model.Unknown[model.Member](noQuorum)

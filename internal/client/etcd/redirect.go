@@ -1,0 +1,64 @@
+package etcd
+
+import (
+	"fmt"
+	"net/netip"
+	"regexp"
+	"strings"
+
+	"quorate.dev/quorate/internal/config/layout"
+)
+
+// Only etcd itself can change a peer URL, and only with quorum. Once most members have new addresses, each therefore redirects its
+// connections from the listed addresses to the new ones, until the list is updated. The redirect does not survive a reboot.
+
+// RemoveRedirect is a shell script that removes the redirect. It needs the layout's variables.
+const RemoveRedirect = `for f in ip ip6; do nft delete table $f quorate_redirect 2>/dev/null || true; done
+for f in -4 -6; do ip $f route flush proto 118 2>/dev/null || true; done
+rm -f $AT_REDIRECT
+`
+
+// AddRedirect is a shell script that loads the result of Redirect from its standard input. Its arguments are the interface with the host's
+// address, and the previous addresses. A connection needs a route before it is redirected, so the script adds any that are missing.
+const AddRedirect = `command -v nft >/dev/null || { echo "nft is not installed; install nftables, then apply again" >&2; exit 1; }
+mkdir -p -m 700 $AT_RUN; cat >$AT_REDIRECT
+dev=$1; shift
+for a; do ip route get "$a" >/dev/null 2>&1 || ip route replace "$a" dev "$dev" proto 118; done
+nft -f $AT_REDIRECT
+`
+
+// Redirect returns the nftables script for a host with the address self. to maps previous addresses to new ones. The source address is
+// set too, because a peer compares it with the certificate, and the route to a previous address may select another one.
+func Redirect(at layout.Etcd, self netip.Addr, to [][2]netip.Addr) string {
+	family, rules := "ip6", ""
+	if self.Is4() {
+		family = "ip"
+	}
+	var old []string
+	for _, pair := range to {
+		old = append(old, pair[0].String())
+		rules += fmt.Sprintf("\t\t%s daddr %s tcp dport %s dnat to %s\n", family, pair[0], at.PeerPort, pair[1])
+	}
+	return fmt.Sprintf(`table %[1]s quorate_redirect
+delete table %[1]s quorate_redirect
+table %[1]s quorate_redirect {
+	chain output {
+		type nat hook output priority -101;
+%[2]s	}
+	chain postrouting {
+		type nat hook postrouting priority 99;
+		ct original %[1]s daddr { %[5]s } tcp dport %[3]s snat to %[4]s
+	}
+}
+`, family, rules, at.PeerPort, self, strings.Join(old, ", "))
+}
+
+var redirectRule = regexp.MustCompile(`daddr (\S+) tcp dport \S+ dnat to \[?([^\s\]]+)`)
+
+// ReadRedirect returns the rules in nft's listing of the redirect, each as a previous address, "=", and the new address.
+func ReadRedirect(listing string) (rules []string) {
+	for _, m := range redirectRule.FindAllStringSubmatch(listing, -1) {
+		rules = append(rules, strings.Join(m[1:], "="))
+	}
+	return rules
+}

@@ -1,0 +1,43 @@
+package model
+
+// Move is the progress of a host whose address in the cluster file differs from the one that it is configured for. The zero value
+// means that its address has not changed.
+type Move struct {
+	From Set[string] // its previous addresses; more than one if the address changed again during a move
+	Gone bool        // it no longer has one of them
+	// Begun means that the host has a record of the move, and that its control plane components were stopped. They start again only with
+	// the new address.
+	Begun bool
+	// OldPeerURL means that etcd's member list has a previous address for its member, or may have because etcd has no quorum.
+	OldPeerURL bool
+}
+
+// Active reports whether the host's address has changed, and the move is not finished.
+func (m Move) Active() bool { return !m.From.IsEmpty() }
+
+// Pending reports whether the host's address has changed, and the move has not begun.
+func (m Move) Pending() bool { return m.Active() && !m.Begun }
+
+// Redirect is the temporary nftables table that sends a host's etcd peer traffic from the members' previous addresses to their new ones.
+type Redirect struct {
+	Added bool        // since the last boot; its routes remain even if the rules were flushed
+	Rules Set[string] // each is a previous address, "=", and the new address
+}
+
+// Redirects returns the rules that a host's member needs to reach the others while the member list has their previous addresses. They are
+// needed only while no member is healthy, because quorum is enough to update the list.
+func (c Cluster) Redirects(from HostID) (rules Set[string]) {
+	for _, id := range c.critical {
+		h := c.Hosts[id]
+		if h.Etcd.Healthy.Is(true) {
+			return Set[string]{}
+		}
+		if id == from || !h.Move.OldPeerURL {
+			continue
+		}
+		for _, old := range h.Move.From.List() {
+			rules = rules.With(old + "=" + h.Address)
+		}
+	}
+	return rules
+}

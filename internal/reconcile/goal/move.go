@@ -1,0 +1,75 @@
+package goal
+
+import (
+	"slices"
+
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// Addresses are those of a host's addresses that differ from the one in the file.
+type Addresses struct {
+	Previous []string // it is configured for them, or was when its move began
+	// Remaining are previous addresses that it still has. Its connections may come from them, and clients may still connect to them.
+	Remaining []string
+}
+
+// certify adds previous addresses to a certificate that has the host's address. etcd's members need them to verify a peer at its listed
+// URL. A worker gets none, because it could claim to have had the address of an API server.
+func (a Addresses) certify(h *Host, c pki.Cert) pki.Cert {
+	if !h.Node.ControlPlane && !h.Node.Etcd || !slices.Contains(c.IPs, h.Node.Address) {
+		return c
+	}
+	if c.Name == pki.EtcdPeer {
+		c = c.WithSANs(a.Previous...)
+	}
+	return c.WithSANs(a.Remaining...)
+}
+
+// replace gives an adopted certificate the host's new address in place of its previous ones.
+func (a Addresses) replace(h *Host, c pki.Cert) pki.Cert {
+	others := lists.Without(c.IPs, a.Previous)
+	if len(others) == len(c.IPs) {
+		return c
+	}
+	c.IPs = lists.Add(others, h.Node.Address)
+	return a.certify(h, c)
+}
+
+// noOwnMove returns why the address of a host that quorate set up cannot be changed, or "".
+func (g *Goal) noOwnMove(h *Host, gone bool) string {
+	if !gone && h.Node.Etcd && slices.ContainsFunc(g.IDs(), func(id model.HostID) bool {
+		return g.Hosts[id].Node.ControlPlane && !g.Hosts[id].Node.Etcd
+	}) {
+		return "with external etcd, quorate moves a member only once its host no longer has the previous address: remove that address"
+	}
+	return ""
+}
+
+// noKubeadmMove is like noOwnMove for a host in an adopted kubeadm cluster.
+func (g *Goal) noKubeadmMove(h *Host, gone bool) string {
+	switch {
+	case (h.Node.ControlPlane || h.Node.Etcd) && !h.Inputs.Pods[model.Etcd]:
+		return "in an adopted cluster whose etcd is not a static pod, quorate can change only the addresses of workers"
+	case h.Node.ControlPlane && g.File.Spec.LoadBalancer.Kind == spec.LocalBalancer:
+		return "with a load balancer of kind local, quorate can change only the addresses of workers"
+	case !gone:
+		return "in an adopted cluster, quorate moves a host only once it no longer has the previous address: remove that address"
+	}
+	return ""
+}
+
+func (*Goal) noUnitsMove(*Host, bool) string {
+	return "quorate cannot change addresses in a cluster of hand-written units"
+}
+
+// NoMove returns why a host's address cannot be changed, or "" if it can. gone means that it no longer has the previous one.
+func (g *Goal) NoMove(h *Host, gone bool) string { return policyOf(g.File).noMove(g, h, gone) }
+
+// FollowsServer reports whether quorate changes the server in a host's kubelet.conf when that server's address changes.
+func (g *Goal) FollowsServer(id model.HostID) bool {
+	lb := g.File.Spec.LoadBalancer
+	return !g.Hosts[id].KubeletAdopted || !g.Hosts[id].Node.ControlPlane && (lb.Ours() || lb.Kind == spec.NoBalancer)
+}

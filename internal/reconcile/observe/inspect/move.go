@@ -1,0 +1,78 @@
+package inspect
+
+import (
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// Move holds the facts from which a changed address is detected.
+type Move struct {
+	Flags    map[string][]string // the addresses in the flags node-ip, advertise-address and listen-peer-urls of the host's files
+	Recorded []string            // the previous and new addresses in its record of a move
+	BegunFor string              // the new address for which that move has begun, or ""
+	Redirect model.Redirect
+}
+
+var (
+	addressFlag = regexp.MustCompile(`--(node-ip|advertise-address|listen-peer-urls)=["']?([^\s"']+)`)
+	recorded    = regexp.MustCompile(`^(?:from|to) (\S+)`)
+	begun       = regexp.MustCompile(`^begun (\S+)`)
+)
+
+func readMove(frames map[string]string) Move {
+	m := Move{Flags: map[string][]string{}, Recorded: IPs(cut(recorded, frames["move"])), BegunFor: first(cut(begun, frames["move"]))}
+	for _, flag := range addressFlag.FindAllStringSubmatch(frames["addressed"], -1) {
+		for value := range strings.SplitSeq(flag[2], ",") {
+			if strings.Contains(value, "://") {
+				value = etcd.HostOf(value)
+			}
+			m.Flags[flag[1]] = append(m.Flags[flag[1]], IPs([]string{value})...)
+		}
+	}
+	m.Redirect = model.Redirect{Added: frames["redirect"] != "", Rules: model.SetOf(etcd.ReadRedirect(frames["redirect"])...)}
+	return m
+}
+
+// IPs returns those of the words that can be a host's IP address, in canonical form.
+func IPs(words []string) (out []string) {
+	for _, w := range words {
+		if a, err := netip.ParseAddr(w); err == nil && a.Zone() == "" && !a.IsLoopback() && !a.IsUnspecified() {
+			out = append(out, a.String())
+		}
+	}
+	return out
+}
+
+// SameFamily returns the addresses that have the IP family of another one.
+func SameFamily(addresses []string, as string) []string {
+	return lists.Where(addresses, func(a string) bool { return strings.Contains(a, ":") == strings.Contains(as, ":") })
+}
+
+// Previous returns the addresses other than the given one that the host is configured for, or was when its move began. An adopted kubelet
+// or API server may use another of the host's addresses on purpose, so theirs counts only once the host has lost it.
+func (f Facts) Previous(address string) []string {
+	all := slices.Clone(f.Move.Recorded)
+	for flag, values := range f.Move.Flags {
+		if !slices.Contains(values, address) {
+			all = append(all, lists.Where(values, func(a string) bool { return flag == "listen-peer-urls" || f.Ours() || !f.Has(a) })...)
+		}
+	}
+	return lists.Set(lists.Without(SameFamily(all, address), []string{address}))
+}
+
+// NodeName returns the name in the kubelet's client certificate, or "" if it has none.
+func (f Facts) NodeName() string {
+	if f.KubeletCert == nil {
+		return ""
+	}
+	if name, is := strings.CutPrefix(f.KubeletCert.Subject.CommonName, "system:node:"); is {
+		return name
+	}
+	return ""
+}

@@ -1,0 +1,262 @@
+package step
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"quorate.dev/quorate/internal/client/etcd/drain"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/render/clone"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// A host whose address has changed moves in three parts. BeginMove records the previous address and stops the control plane components.
+// The ordinary steps then issue certificates and start everything with the new address, and UpdatePeer changes etcd's member list.
+// FinishMove restarts what reads the node's address only at startup, and removes the record.
+
+// moving are the components that BeginMove stops. Otherwise new certificates could revive them with the previous address, and restarting
+// them later would be an outage that the plan did not show.
+var moving = []model.Component{model.ControllerManager, model.Scheduler, model.APIServer, model.Etcd}
+
+// BeginMove starts to move a host to its new address.
+type BeginMove struct {
+	on
+	move   model.Move
+	stops  bool         // the host has control plane components
+	behind model.HostID // the host whose move must be complete first
+}
+
+func (s BeginMove) About() plan.About {
+	about := plan.About{Kind: "begin-move", Host: s.ID, Title: fmt.Sprintf("begin moving from %s to %s", s.move.From, s.Want.Address)}
+	if s.stops {
+		about.Why = "its control plane components stop until they have the new address"
+	}
+	if s.stops && !s.move.Gone {
+		about.Exclusive = "restart of the control plane"
+	}
+	return about
+}
+
+func (s BeginMove) Need(c model.Cluster) error {
+	if err := s.Reach(c); err != nil {
+		return err
+	}
+	h := c.Hosts[s.ID]
+	for v := range model.NumComponents {
+		if precond.Changes(&h, s.Want, v) {
+			return precond.Operator("its address and its versions cannot change together: apply the new address with the running versions first")
+		}
+	}
+	switch certified := model.Same(h.Certs, s.Want.Certs); {
+	case !s.stops:
+		return nil
+	case !certified && s.move.Gone:
+		return s.canIssue(c)
+	case s.move.Gone:
+		return nil
+	case !certified:
+		return errors.New("its certificates have not been issued yet")
+	case !c.SeenQuorum().Known():
+		return precond.NoQuorum(c, "")
+	case s.behind != "":
+		return fmt.Errorf("%s must be running with its new address first", s.behind)
+	}
+	return movesCertified(c)
+}
+
+func (s BeginMove) Effect(c *model.Cluster) {
+	s.Interim(c)
+	c.Edit(s.ID, func(h *model.Host) { h.Move.Begun = h.Move.Active() })
+}
+
+func (s BeginMove) Interim(c *model.Cluster) {
+	c.Edit(s.ID, func(h *model.Host) {
+		if !s.stops || !h.Move.Pending() {
+			return
+		}
+		for _, v := range moving {
+			ended(h, v)
+		}
+		h.Etcd.Healthy, h.Ready, h.ServesName, h.EtcdVia = model.Is(false), model.Is(false), model.Is(false), model.Is(model.Route{})
+	})
+}
+
+// Do implements Action. The record comes first, because the files that show the previous address are about to change.
+func (s BeginMove) Do(ctx context.Context, e Env) error {
+	h, err := s.goal(e)
+	if err != nil {
+		return err
+	}
+	own, text := e.Goal.Layout.Own, "to "+s.Want.Address+"\n"
+	for _, old := range s.move.From.List() {
+		text += "from " + old + "\n"
+	}
+	files := []host.File{{Path: own.Move, Content: []byte(text), Mode: 0o644}}
+	if e.Have.Hosts[s.ID].Etcd.Bootstrapped.Is(true) { // a static pod's manifest may be the only proof so far
+		files = append(files, host.File{Path: own.Bootstrapped, Mode: 0o644})
+	}
+	if _, err := e.Host.WriteFiles(ctx, files); err != nil {
+		return err
+	}
+	if s.stops {
+		if err := s.stop(ctx, e); err != nil {
+			return err
+		}
+	}
+	if err := s.rewrite(ctx, e, h); err != nil {
+		return err
+	}
+	_, err = sh(ctx, e, "", `echo "begun $2" >>"$1"; sync "$1"`, own.Move, s.Want.Address)
+	return err
+}
+
+//go:embed move.sh
+var moveScript string
+
+// stop stops the control plane components. Those that clients can still reach get to finish their requests.
+func (s BeginMove) stop(ctx context.Context, e Env) error {
+	have := e.Have.Hosts[s.ID]
+	gently := func(v model.Component) error {
+		if s.move.Gone || !have.Runs(v) || have.Components[v].Pod && !have.Runs(model.Kubelet) {
+			return nil
+		}
+		_, err := sh(ctx, e, "move", service.Script(e.Goal.Layout, moveScript+`stop_gently "$1"`), e.Goal.Layout.Unit(v))
+		return said(e.Host, "stop "+v.String(), err)
+	}
+	if err := gently(model.APIServer); err != nil {
+		return err
+	}
+	if precond.Votes(have) && len(stayingVoters(e, s.ID)) > 0 {
+		restore, err := drain.Member(ctx, string(s.ID), drain.Balancers(e.Have, s.ID, e.Goal.Layout.Balancer, e.On), time.Minute, e.Say)
+		defer restore()
+		if err != nil {
+			e.Say("%s: requests may fail while its etcd member stops: %v", s.ID, err)
+		}
+	}
+	if err := gently(model.Etcd); err != nil {
+		return err
+	}
+	return stopServices(ctx, e, moving)
+}
+
+// rewrite replaces the previous address in the files that quorate does not render: the manifests that were moved aside, and on an adopted
+// host the kubeconfigs and the kubelet's settings. An etcd member's manifest also gets the other members' new addresses.
+func (s BeginMove) rewrite(ctx context.Context, e Env, h *goal.Host) error {
+	list := "stopped_manifests\n"
+	if h.KubeletAdopted {
+		list += "adopted_files\n"
+	}
+	paths, err := sh(ctx, e, "", e.Goal.Layout.Script(moveScript+list))
+	if err != nil {
+		return err
+	}
+	var files []host.File
+	for line := range strings.Lines(paths) {
+		f := host.File{Secret: true}
+		if _, err := fmt.Sscanf(line, "%o %s %s", &f.Mode, &f.Owner, &f.Path); err != nil {
+			return host.Errorf(e.Host.Name(), "list the files with its address: %q: %w", line, err)
+		}
+		old, err := e.Host.ReadFile(ctx, f.Path)
+		if err != nil {
+			return err
+		}
+		if text := s.readdressed(e.Have, string(old), strings.HasSuffix(f.Path, "/etcd.yaml")); text != string(old) {
+			f.Content = []byte(text)
+			files = append(files, f)
+		}
+	}
+	if err := write(ctx, e, files); err != nil || !h.KubeletAdopted {
+		return err
+	}
+	return restartUnit(ctx, e, model.Kubelet)
+}
+
+func (s BeginMove) readdressed(have model.Cluster, text string, members bool) string {
+	for _, id := range lists.Add([]model.HostID{s.ID}, have.Critical()...) {
+		if h := have.Hosts[id]; id == s.ID || members && h.Roles.Has(model.EtcdHost) {
+			for _, old := range h.Move.From.List() {
+				text = clone.Moved(text, old, h.Address)
+			}
+		}
+	}
+	return text
+}
+
+// restartUnit restarts a component's unit if it is running, and waits until an observation would count it as running again.
+func restartUnit(ctx context.Context, e Env, v model.Component) error {
+	_, err := sh(ctx, e, "", `systemctl daemon-reload; systemctl try-restart "$1"; sleep 1`, e.Goal.Layout.Service(v))
+	return err
+}
+
+// FinishMove restarts kube-proxy and the network plugin on a host that has moved, and removes the record of the move.
+type FinishMove struct {
+	on
+	from  model.Set[string]
+	early error // why it must wait
+}
+
+func (s FinishMove) About() plan.About {
+	about := plan.About{Kind: "finish-move", Host: s.ID, Title: "finish moving"}
+	if s.Want.Roles.Node() {
+		about.Why = "kube-proxy and node-critical DaemonSet pods on the host network restart"
+	}
+	return about
+}
+
+func (s FinishMove) Need(c model.Cluster) error {
+	if err := cmp.Or(s.Reach(c), s.early); err != nil {
+		return err
+	}
+	if s.Want.Roles.Node() && len(c.Serving()) == 0 {
+		return precond.NoAPI(c, " yet")
+	}
+	return nil
+}
+
+func (s FinishMove) Effect(c *model.Cluster) {
+	c.Edit(s.ID, func(h *model.Host) { h.Move = model.Move{} })
+}
+
+// Interim implements plan.Step. kube-proxy's rules stay in the kernel.
+func (s FinishMove) Interim(*model.Cluster) {}
+
+func (s FinishMove) Do(ctx context.Context, e Env) error {
+	if s.Want.Roles.Node() {
+		if err := s.restartNetwork(ctx, e); err != nil {
+			return err
+		}
+	}
+	_, err := sh(ctx, e, "", e.Goal.Layout.Script(moveScript+"forget_move"))
+	return err
+}
+
+// restartNetwork waits until the Node has its new address, because kube-proxy and network plugins read it from there.
+func (s FinishMove) restartNetwork(ctx context.Context, e Env) error {
+	c, err := e.API(ctx)
+	if err != nil {
+		return err
+	}
+	node, err := c.Node(ctx, string(s.ID))
+	if err != nil {
+		return err
+	}
+	if s.from.Has(node.Address) {
+		return fmt.Errorf("%w: its Node still has the address %s, which its kubelet reports (see --node-ip)", ErrNotYet, node.Address)
+	}
+	if s.Want.Components[model.KubeProxy].Disk.Not("") {
+		if err := restartUnit(ctx, e, model.KubeProxy); err != nil {
+			return err
+		}
+	}
+	return c.RestartNetworkPods(ctx, string(s.ID))
+}

@@ -1,0 +1,146 @@
+package step
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/step/precond"
+)
+
+// UpdatePeer gives a member its new address in etcd's member list. It keeps its ID and its data.
+type UpdatePeer struct{ on }
+
+func (s UpdatePeer) About() plan.About {
+	return plan.About{Kind: "update-peer", Host: s.ID, Title: "update its peer URL in etcd's member list", Exclusive: members}
+}
+
+func (s UpdatePeer) Need(c model.Cluster) error {
+	if err := s.Reach(c); err != nil {
+		return err
+	}
+	if !c.Quorum("") {
+		return precond.NoQuorum(c, ", so its member list cannot change")
+	}
+	return nil
+}
+
+func (s UpdatePeer) Effect(c *model.Cluster) {
+	c.Edit(s.ID, func(h *model.Host) { h.Move.OldPeerURL = false })
+}
+
+func (s UpdatePeer) Interim(*model.Cluster) {}
+
+func (s UpdatePeer) Do(ctx context.Context, e Env) error {
+	c, err := e.Etcd(ctx)
+	if err != nil { // it is the only member
+		if c, err = e.EtcdOn(ctx, s.ID); err != nil {
+			return err
+		}
+	}
+	m, found := e.Listed[s.ID]
+	if !found || m.Learner {
+		return fmt.Errorf("%s is not a voter on etcd's member list", s.ID)
+	}
+	return c.UpdatePeer(ctx, m.ID, e.Goal.Layout.Etcd.PeerURL(s.Want.Address))
+}
+
+// AddRedirect lets a host's member reach the others at their new addresses, while etcd has no quorum to update its member list.
+type AddRedirect struct {
+	on
+	rules model.Set[string] // see model.Redirect
+}
+
+func (s AddRedirect) About() plan.About {
+	return plan.About{Kind: "add-redirect", Host: s.ID, Title: "redirect etcd's peer traffic to the new addresses",
+		Why: "with nftables, until etcd has quorum to update its member list"}
+}
+
+func (s AddRedirect) Need(c model.Cluster) error { return s.Reach(c) }
+
+func (s AddRedirect) Effect(c *model.Cluster) {
+	c.Edit(s.ID, func(h *model.Host) { h.Redirect = model.Redirect{Added: true, Rules: s.rules} })
+}
+
+// Interim implements plan.Step. The table is replaced atomically.
+func (s AddRedirect) Interim(*model.Cluster) {}
+
+func (s AddRedirect) Do(ctx context.Context, e Env) error {
+	self, err := netip.ParseAddr(s.Want.Address)
+	args, to := []string{e.Goal.Host(s.ID).Inputs.Interface}, [][2]netip.Addr{}
+	for _, rule := range s.rules.List() {
+		from, address, _ := strings.Cut(rule, "=")
+		old, errOld := netip.ParseAddr(from)
+		now, errNow := netip.ParseAddr(address)
+		args, to, err = append(args, from), append(to, [2]netip.Addr{old, now}), errors.Join(err, errOld, errNow)
+	}
+	if err != nil {
+		return err
+	}
+	at := e.Goal.Layout
+	_, err = host.Output(ctx, e.Host, host.Script{What: "redirect etcd's peer traffic", Text: at.Script("set -eu\n" + etcd.AddRedirect),
+		Args: args, Stdin: strings.NewReader(etcd.Redirect(at.Etcd, self, to))})
+	return said(e.Host, "redirect etcd's peer traffic", err)
+}
+
+// RemoveRedirect reverts AddRedirect.
+type RemoveRedirect struct{ on }
+
+func (s RemoveRedirect) About() plan.About {
+	return plan.About{Kind: "remove-redirect", Host: s.ID, Title: "remove the redirect of etcd's peer traffic"}
+}
+
+func (s RemoveRedirect) Need(c model.Cluster) error {
+	if err := s.Reach(c); err != nil {
+		return err
+	}
+	if id, outdated := precond.Anyone(c, func(h model.Host) bool { return h.Move.OldPeerURL }); outdated {
+		return fmt.Errorf("etcd's member list does not have the new address of %s yet", id)
+	}
+	return nil
+}
+
+func (s RemoveRedirect) Effect(c *model.Cluster) {
+	c.Edit(s.ID, func(h *model.Host) { h.Redirect = model.Redirect{} })
+}
+
+func (s RemoveRedirect) Interim(*model.Cluster) {}
+
+func (s RemoveRedirect) Do(ctx context.Context, e Env) error {
+	_, err := sh(ctx, e, "", e.Goal.Layout.Script(etcd.RemoveRedirect))
+	return err
+}
+
+// redirects proposes adding the redirect on the members that need it, and removing it afterwards.
+func redirects(have, want model.Cluster) (out []plan.Step) {
+	for _, id := range want.Critical() {
+		switch h := have.Hosts[id]; {
+		case lacksRedirect(have, id, &h):
+			out = append(out, AddRedirect{hostOf(want, id), have.Redirects(id)})
+		case h.Redirect.Added:
+			out = append(out, RemoveRedirect{hostOf(want, id)})
+		}
+	}
+	return out
+}
+
+func lacksRedirect(c model.Cluster, id model.HostID, h *model.Host) bool {
+	return h.Etcd.Data.Is(true) && !h.Etcd.Healthy.Is(true) && !c.Redirects(id).Without(h.Redirect.Rules).IsEmpty()
+}
+
+// reachesPeers requires that a member and its peers can reach each other once it runs.
+func reachesPeers(c model.Cluster, id model.HostID, h *model.Host) error {
+	switch {
+	case lacksRedirect(c, id, h):
+		return errors.New("its peer traffic is not redirected to the new addresses yet")
+	case h.Move.OldPeerURL && !h.Runs(model.Etcd) && c.Quorum(""):
+		return errors.New("etcd's member list does not have its new address yet")
+	}
+	return nil
+}

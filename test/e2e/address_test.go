@@ -1,0 +1,257 @@
+//go:build lab
+
+package e2e
+
+import (
+	"fmt"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/lab"
+	"quorate.dev/quorate/internal/reconcile/engine"
+)
+
+// setAddresses gives a host exactly these addresses, also after a reboot. The scenario uses the last one from then on.
+func (c *cluster) setAddresses(t *testing.T, host string, all ...netip.Addr) {
+	t.Helper()
+	lines := ""
+	for _, a := range all {
+		lines += fmt.Sprintf(`Address=%s\n`, netip.PrefixFrom(a, map[bool]int{true: 24, false: 64}[a.Is4()]))
+	}
+	c.on(t, host, `sed -i "/^Address=/d; s|^Gateway=|$1&|" /etc/systemd/network/10-lab.network; networkctl reload`, lines)
+	eventually(t, host+" has its addresses", func() error {
+		_, err := c.try(t.Context(), host, `has=$(ip -o address show dev host0 scope global -tentative | grep -v '\.\(99\|100\)/')
+[ "$(echo "$has" | wc -l)" = $# ] && for a; do echo "$has" | grep -qF " $a/" || exit 1; done`, strings.Fields(strings.Trim(fmt.Sprint(all), "[]"))...)
+		return err
+	})
+	c.Hosts[slices.IndexFunc(c.Hosts, func(h lab.Host) bool { return h.Name == host })].Address = all[len(all)-1]
+	neighbours := []string{c.Gateway().String()}
+	for _, h := range c.of("") {
+		neighbours = append(neighbours, c.address(t, h))
+	}
+	// Its ARP requests correct their caches, in case another host has had the address.
+	c.on(t, host, `ip neigh flush dev host0; for a; do bash -c 'echo >/dev/udp/$0/9' "$a" 2>/dev/null || true; done`, neighbours...)
+}
+
+// shifted returns a host's address, and one that is higher by n.
+func (c *cluster) shifted(t *testing.T, host string, n int) (old, shifted netip.Addr) {
+	old = netip.MustParseAddr(c.address(t, host))
+	b := old.AsSlice()
+	b[len(b)-1] += byte(n)
+	shifted, _ = netip.AddrFromSlice(b)
+	return old, shifted
+}
+
+// renumber replaces the hosts' addresses with ones that are higher by n.
+func (c *cluster) renumber(t *testing.T, n int, hosts ...string) {
+	t.Helper()
+	for _, h := range hosts {
+		_, address := c.shifted(t, h, n)
+		c.setAddresses(t, h, address)
+	}
+}
+
+// editAddresses writes the hosts' current addresses into the cluster file.
+func (c *cluster) editAddresses(t *testing.T) {
+	t.Helper()
+	c.edit(t, func(f *spec.Cluster) {
+		for i, h := range f.Spec.Hosts {
+			f.Spec.Hosts[i].Address, f.Spec.Hosts[i].InternalAddress = c.address(t, h.Name), ""
+		}
+	})
+}
+
+// beforeMoves starts a workload, and returns a function that checks that the cluster has only changed its addresses since.
+func (c *cluster) beforeMoves(t *testing.T) (unchanged func()) {
+	pods(t, c)
+	state := func() string {
+		return c.on(t, "cp1", etcdctl+" | cut -d, -f1,3", "member", "list") + "\n" + c.kubectl(t, "w1", "get", "pods", "-l", "app", "-o",
+			"jsonpath={.items[*].status.containerStatuses[*].containerID}") + "\n" + c.kubectl(t, "w1", "get", "service", "web", "-o",
+			"jsonpath={.metadata.uid}")
+	}
+	was := state()
+	return func() {
+		t.Helper()
+		c.nothingToDo(t)
+		if is := state(); is != was {
+			t.Errorf("members, containers and objects were\n%s\nand are\n%s", was, is)
+		}
+		c.oneEtcd(t, c.controlPlanes()...)
+		peers := c.on(t, "cp1", etcdctl+" | cut -d, -f4", "member", "list")
+		for _, h := range c.controlPlanes() {
+			if !strings.Contains(strings.ReplaceAll(peers, "]", ""), c.address(t, h)+":2380") {
+				t.Errorf("%s is not among the peer URLs %s", h, peers)
+			}
+			c.on(t, h, `! nft list tables | grep redirect && ! ls /etc/quorate/move 2>/dev/null`)
+		}
+		c.endpoints(t, "w1", c.controlPlanes()...)
+		eventually(t, "a pod reaches another by the Service's name", func() error { return c.reach(t, "w2") })
+		c.kubectl(t, "w2", "logs", "once")
+	}
+}
+
+// moveAll changes all addresses at once, and applies the file.
+func (c *cluster) moveAll(t *testing.T, edit func(*spec.Cluster)) {
+	c.kubectl(t, "w1", "create", "configmap", "last-write")
+	c.renumber(t, 100, c.of("")...)
+	c.editAddresses(t)
+	c.edit(t, edit)
+	begun, r := time.Now(), c.begin(t)
+	eventually(t, "the last write can be read through a worker", func() error {
+		_, err := c.tryKubectl(t, "w1", "--request-timeout=1s", "get", "configmap", "last-write")
+		return err
+	})
+	back := time.Since(begun)
+	if code := r.end(); code != 0 {
+		t.Fatalf("apply exits with %d\n%s%s", code, timeline(r.seen), &r.err)
+	}
+	if c.timed {
+		if t.Logf("the API is back after %.1f s, and apply takes %.1f s", back.Seconds(), time.Since(begun).Seconds()); back > time.Minute {
+			t.Error("the target is 60 s")
+		}
+	}
+}
+
+// moveInTurn gives hosts a second address, applies the file under traffic through w1, and then removes the first addresses.
+func (c *cluster) moveInTurn(t *testing.T, hosts ...string) {
+	for _, h := range hosts {
+		old, address := c.shifted(t, h, 20)
+		c.setAddresses(t, h, old, address)
+	}
+	c.editAddresses(t)
+	if netip.MustParseAddr(c.address(t, "w1")).Is4() { // IPv6 has no primary address
+		c.apply(t).want(t, 3).says(t, "from its previous address")
+	}
+	for _, h := range hosts { // as if the new addresses were in a network of their own
+		for _, other := range without(c.of(""), h) {
+			c.on(t, h, `ip route replace "$1" dev host0 src "$2"`, c.address(t, other), c.address(t, h))
+		}
+	}
+	cl := c.startClients(t)
+	c.apply(t).want(t, 0).says(t, "risk: exposed")
+	c.nothingToDo(t)
+	report, _ := cl.stop(t)
+	c.uninterrupted(t, report)
+	c.renumber(t, 0, hosts...)
+	c.oneEtcd(t, c.controlPlanes()...)
+	c.apply(t).want(t, 0)
+}
+
+func withVIPAndTunnel(t *testing.T, c *cluster) {
+	c.behindVIP(t, spec.BuiltinBalancer)
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Network.Tunnel = true })
+}
+
+// testMoveAll changes every address of a cluster at once, including its virtual IP.
+func testMoveAll(t *testing.T, c *cluster) {
+	unchanged := c.beforeMoves(t)
+	vip := netip.MustParseAddr(c.vip()).Prev().String()
+	c.moveAll(t, func(f *spec.Cluster) { f.Spec.LoadBalancer.VIP.Address = vip + "/24" })
+	unchanged()
+	c.on(t, "w1", `curl -sS --fail -m 5 --cacert /etc/kubernetes/pki/ca.crt "https://$1:8443/readyz"`, vip)
+	if old := c.holders(t); len(old) > 0 {
+		t.Errorf("%v still hold the previous virtual IP", old)
+	}
+}
+
+// testMoveInTurn changes addresses while both work, which clients must not notice.
+func testMoveInTurn(t *testing.T, c *cluster) {
+	unchanged := c.beforeMoves(t)
+	c.moveInTurn(t, without(c.of(""), "w1")...)
+	unchanged()
+}
+
+// testMoveKubeadm changes every address at once with static pods, and then one while both work.
+func testMoveKubeadm(t *testing.T, c *cluster) {
+	unchanged := c.beforeMoves(t)
+	c.moveAll(t, func(*spec.Cluster) {})
+	unchanged()
+	for _, h := range c.controlPlanes() { // the probes and annotations have followed
+		c.on(t, h, `[ "$(grep -cF "$1" /etc/kubernetes/manifests/kube-apiserver.yaml)" -ge 5 ]`, c.address(t, h))
+	}
+	c.moveInTurn(t, "cp2")
+	unchanged()
+}
+
+// testMoveTroubles covers a host that moves unnoticed, a swap, and a move that is killed and rebooted halfway.
+func testMoveTroubles(t *testing.T, c *cluster) {
+	unchanged := c.beforeMoves(t)
+	old, address := c.shifted(t, "cp2", 30)
+	c.setAddresses(t, "cp2", address)
+	run(t, c.dir, "doctor", "-f", c.File).want(t, 1).says(t, fmt.Sprintf("change cp2's `address: %s` to `address: %s`", old, address))
+	c.setAddresses(t, "w2", old)
+	c.editAddresses(t)
+	c.rescan(t, "w2")
+	c.apply(t).want(t, 0).says(t, "risk: safe")
+	unchanged()
+
+	two, three := address, netip.MustParseAddr(c.address(t, "cp3"))
+	c.setAddresses(t, "cp2", three)
+	c.setAddresses(t, "cp3", two)
+	c.rescan(t, "cp2", "cp3")
+	c.apply(t).want(t, 3).says(t, "is cp3, not cp2")
+	c.editAddresses(t)
+	c.apply(t).want(t, 3).says(t, "give cp2 an address that no member has had")
+
+	c.renumber(t, 40, c.controlPlanes()...)
+	c.editAddresses(t)
+	r := c.begin(t, "--accept-new") // the last apply that started had the addresses from before the swap
+	if !r.until(func(ev engine.Event) bool { return ev.Kind == engine.StepRun && ev.Step.Kind == "run-etcd" }) {
+		t.Fatalf("etcd was not started\n%s", timeline(r.seen))
+	}
+	r.kill()
+	r.end()
+	c.on(t, "cp1", `nft list table ip quorate_redirect`)
+	for _, h := range c.controlPlanes() {
+		c.on(t, h, `touch /run/before; systemd-run -q --on-active=1 --timer-property=AccuracySec=1ms systemctl reboot --force`)
+	}
+	for _, h := range c.controlPlanes() {
+		eventually(t, h+" has rebooted", func() error {
+			_, err := c.try(t.Context(), h, `[ ! -e /run/before ] && systemctl is-active -q ssh`)
+			return err
+		})
+	}
+	c.apply(t).want(t, 0).says(t, "redirect etcd's peer traffic")
+	unchanged()
+}
+
+// rescan records the hosts' keys for their addresses, in place of those of the machines that had them before.
+func (c *cluster) rescan(t *testing.T, hosts ...string) {
+	t.Helper()
+	text, err := os.ReadFile(c.Known)
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines := strings.Split(string(text), "\n")
+	for _, h := range hosts {
+		address := c.address(t, h)
+		lines = slices.DeleteFunc(lines, func(l string) bool { return strings.HasPrefix(l, address+" ") })
+		lines = append(lines, address+" "+c.on(t, h, `ssh-keygen -yf /etc/ssh/ssh_host_ed25519_key`))
+	}
+	if err := os.WriteFile(c.Known, []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// testMoveAdopted changes both addresses of a kubeadm cluster without an endpoint, whose clients use the control plane node's address.
+func testMoveAdopted(t *testing.T, c *cluster) {
+	before, old := c.containersOn(t, "w1"), c.address(t, "cp1")
+	c.renumber(t, 100, "cp1", "w1")
+	c.editAddresses(t)
+	c.apply(t, "--accept-new").want(t, 3).says(t, "--accept-outage")
+	c.apply(t, "--accept-outage").want(t, 0)
+	c.nothingToDo(t)
+	c.survived(t, "cp1", "w1", before)
+	c.byHand(t, "logs", "deployment/web")
+	for _, h := range []string{"cp1", "w1"} {
+		c.on(t, h, `! grep -rlwF "$1" /etc/kubernetes/manifests /etc/kubernetes/*.conf`, old)
+	}
+	if maps := c.byHand(t, "get", "configmaps", "-A", "-o", "yaml"); strings.Contains(maps, old+":") {
+		t.Errorf("a ConfigMap still has %s", old)
+	}
+}
