@@ -116,6 +116,8 @@ func why(have, want *model.Host, set []model.Component) string {
 func differs(have *model.Host, u, w model.ComponentState, t traits) string {
 	disk, runs := model.Same(u.Disk, w.Disk), model.Same(u.Running, w.Running)
 	switch {
+	case u.Disk.Is("") && have.Move.Begun && w.Pod: // BeginMove has moved its manifest aside
+		return "not running"
 	case u.Disk.Is(""):
 		return "not installed"
 	case u.Version != "" && w.Version != "" && u.Version != w.Version:
