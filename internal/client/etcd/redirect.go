@@ -12,9 +12,13 @@ import (
 // Only etcd itself can change a peer URL, and only with quorum. Once most members have new addresses, each therefore redirects its
 // connections from the listed addresses to the new ones, until the list is updated. The redirect does not survive a reboot.
 
-// RemoveRedirect is a shell script that removes the redirect. It needs the layout's variables.
+// RemoveRedirect is a shell script that removes the redirect. It needs the layout's variables. Open connections stay redirected, and
+// etcd would take minutes to notice that they have lost their route. So they are closed first; where the kernel cannot, the route remains.
 const RemoveRedirect = `for f in ip ip6; do nft delete table $f quorate_redirect 2>/dev/null || true; done
-for f in -4 -6; do ip $f route flush proto 118 2>/dev/null || true; done
+for a in $({ ip -4 route show proto 118; ip -6 route show proto 118; } 2>/dev/null | cut -d' ' -f1); do
+	ss -HKt state established dst "[$a]" >/dev/null 2>&1 || true
+	if open=$(ss -Htn state established dst "[$a]") && [ -z "$open" ]; then ip route del "$a" proto 118; fi
+done
 rm -f $AT_REDIRECT
 `
 
