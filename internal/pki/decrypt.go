@@ -32,10 +32,8 @@ func encryptionKeysIn(config []byte) (keys []encryptionKey) {
 	}
 	for _, r := range c.Resources {
 		for _, p := range r.Providers {
-			for _, of := range []*encryptionKeys{p.Secretbox, p.AESCBC, p.AESGCM} {
-				if of != nil {
-					keys = append(keys, of.Keys...)
-				}
+			if _, of := p.local(); of != nil {
+				keys = append(keys, of.Keys...)
 			}
 		}
 	}

@@ -1,8 +1,6 @@
 package pki
 
 import (
-	"crypto/rand"
-	"encoding/base64"
 	"errors"
 	"fmt"
 
@@ -39,12 +37,30 @@ type encryptionKey struct {
 	Secret string `json:"secret"`
 }
 
-// newEncryption creates an EncryptionConfiguration for Secrets with a new key. The identity provider comes last, so that existing
-// plaintext stays readable and everything new is encrypted.
+// local returns the name and the keys of a provider whose keys are in the file, or nil.
+func (p encryptionProvider) local() (string, *encryptionKeys) {
+	switch {
+	case p.AESCBC != nil:
+		return "aescbc", p.AESCBC
+	case p.AESGCM != nil:
+		return "aesgcm", p.AESGCM
+	}
+	return "secretbox", p.Secretbox
+}
+
+// newEncryption creates the EncryptionConfiguration of a new cluster.
 func newEncryption(provider string) ([]byte, error) {
-	secret := make([]byte, 32)
-	rand.Read(secret) // never fails, see its documentation
-	keys := &encryptionKeys{Keys: []encryptionKey{{Name: "key1", Secret: base64.StdEncoding.EncodeToString(secret)}}}
+	c, err := newEncryptionConfiguration(provider, "key1")
+	if err != nil {
+		return nil, err
+	}
+	return yaml.Marshal(c)
+}
+
+// newEncryptionConfiguration encrypts Secrets with a new key. The identity provider comes last, so that existing plaintext stays readable
+// and everything new is encrypted.
+func newEncryptionConfiguration(provider, keyName string) (encryptionConfiguration, error) {
+	keys := &encryptionKeys{Keys: []encryptionKey{newEncryptionKey(keyName)}}
 	first := encryptionProvider{}
 	switch provider {
 	case "", "secretbox":
@@ -52,16 +68,17 @@ func newEncryption(provider string) ([]byte, error) {
 	case "aescbc":
 		first.AESCBC = keys
 	default:
-		return nil, fmt.Errorf("unknown encryption provider %q: use secretbox or aescbc (spec.encryption.provider)", provider)
+		return encryptionConfiguration{}, fmt.Errorf("unknown encryption provider %q: use secretbox or aescbc (spec.encryption.provider)",
+			provider)
 	}
-	return yaml.Marshal(encryptionConfiguration{
+	return encryptionConfiguration{
 		APIVersion: "apiserver.config.k8s.io/v1",
 		Kind:       "EncryptionConfiguration",
 		Resources: []encryptedResources{{
 			Resources: []string{"secrets"},
 			Providers: []encryptionProvider{first, {Identity: &struct{}{}}},
 		}},
-	})
+	}, nil
 }
 
 // checkEncryption verifies that a file is an EncryptionConfiguration with an encrypting provider. Its errors do not quote the
@@ -71,7 +88,7 @@ func checkEncryption(b []byte) error {
 	if yaml.Unmarshal(b, &c) != nil {
 		return errors.New("not a valid EncryptionConfiguration in YAML")
 	}
-	if c.Kind != "EncryptionConfiguration" {
+	if c.Kind != "EncryptionConfiguration" && c.Kind != "EncryptionConfig" { // API servers still accept the older name
 		return errors.New("its kind is not EncryptionConfiguration")
 	}
 	for _, r := range c.Resources {

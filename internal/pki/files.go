@@ -15,6 +15,7 @@ import (
 
 // SharedPaths returns the paths of the shared keys, in the order of [Shared.Files].
 func SharedPaths(at layout.PKI) []string {
+	at.EncryptionOptional = false
 	return lists.Map((Shared{}).Files(at), func(f host.File) string { return f.Path })
 }
 
@@ -46,7 +47,7 @@ func (s Shared) files(at layout.PKI) []host.File {
 	} else {
 		files = append(files, secret(at.EtcdCA.Key, s.EtcdCA.Key))
 	}
-	if at.Unencrypted {
+	if at.Unencrypted || at.EncryptionOptional && len(s.Encryption) == 0 {
 		return files
 	}
 	return append(files, secret(at.Encryption, s.Encryption))
@@ -81,6 +82,7 @@ func ParseShared(files map[string][]byte, at layout.PKI) (Shared, error) {
 
 // parseShared tolerates the absence of the CA keys in missing.
 func parseShared(files map[string][]byte, at layout.PKI, missing []string) (Shared, error) {
+	at.Unencrypted = at.Unencrypted || at.EncryptionOptional && files[at.Encryption] == nil
 	for _, p := range SharedPaths(at) {
 		if len(files[p]) == 0 && !slices.Contains(missing, p) {
 			return Shared{}, fmt.Errorf("read shared keys: %s: %w: copy it from another control plane node", p, fs.ErrNotExist)

@@ -16,7 +16,7 @@ func accepted(t *testing.T, s Shared, k model.Key) (keys []string) {
 		}
 		return keys
 	}
-	r, err := readRing(s.Encryption)
+	r, err := s.readRing()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +52,7 @@ func TestNeighbouringGenerationsReadEachOther(t *testing.T) {
 	if keys := accepted(t, back, k); err != nil || len(keys) != 3 || keys[0] != accepted(t, s, k)[0] || keys[2] != accepted(t, first, k)[0] {
 		t.Errorf("%d keys after a restore: %v", len(keys), err)
 	}
-	s.Encryption = bytes.Replace(s.Encryption, []byte("- secrets"), []byte("- secrets\n  - configmaps"), 1)
+	s.Encryption = bytes.Replace(s.Encryption, []byte("- secrets"), []byte("- secrets\n  - deployments.apps"), 1)
 	if _, err := s.Rotate(k); err == nil {
 		t.Error("a key is turned that encrypts what is not rewritten")
 	}

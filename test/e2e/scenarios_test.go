@@ -143,6 +143,8 @@ var scenarios = []scenario{
 	{"kubespray-restore-new-hosts", inRelease, 240, hosts(2, 1).on(upgradeFrom), nil, testInstallerRestoreNew("kubespray.sh"), recovering},
 	{"kubekey-backup", inRelease, 420, hosts(4, 1).on(upgradeFrom), nil, testInstallerBackup, backups},
 	{"adopt-edited", inRelease, 120, adoptedKubeadm, nil, testAdoptEdited, adoption},
+	{"adopt-encrypt", inRelease, 400, adoptedKubeadm, nil, testAdoptEncrypt, keyMaterial},
+	{"units-rotate", inRelease, 120, hosts(1, 1), nil, testUnitsRotate, keyMaterial},
 	{"adopt-endpoint", inRelease, 300, hosts(2, 2), nil, testAdoptEndpoint, adoption},
 	{"adopt-old-layout", inRelease, 480, hosts(3, 1), nil, testAdoptOld, adoption},
 	{"adopt-behind-haproxy", inRelease, 200, hosts(2, 1), nil, testAdoptBehindHAProxy, adoption},

@@ -2,7 +2,7 @@
 # binary.sh LAB [HOST...]: makes a cluster of systemd units on hosts of a lab (all, or those named; control planes, and workers), as guides do it by hand:
 # certificates by openssl in the style of cfssl, units under names and paths of their own, kube-nginx on every host at 127.0.0.1:8443.
 # Of quorate it uses the lab and the programs of the artefact store, and nothing else: QUORATE is the program (default: quorate on the path).
-# With CA_KEY=no in the environment the key of the CA comes to no host.
+# With CA_KEY=no in the environment the key of the CA comes to no host. ENCRYPTED lists the resources to encrypt at rest (default: secrets).
 # It leaves DIR/admin.kubeconfig and the CA in DIR (default: a new folder, whose name it prints).
 set -euo pipefail
 lab=${1:?usage: binary.sh LAB [HOST...]}; shift
@@ -430,8 +430,8 @@ kubectl() { run "${masters[0]}" $BIN/kubectl "$@"; }
 
 each named "${masters[@]}" "${workers[@]}"
 certificates
-printf 'apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\nresources:\n- resources: [secrets]\n  providers:\n  - aescbc: {keys: [{name: key1, secret: %s}]}\n  - identity: {}\n' \
-	"$(openssl rand -base64 32)" >encryption-config.yaml
+printf 'apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\nresources:\n- resources: [%s]\n  providers:\n  - aescbc: {keys: [{name: key1, secret: %s}]}\n  - identity: {}\n' \
+	"${ENCRYPTED:-secrets}" "$(openssl rand -base64 32)" >encryption-config.yaml
 kubeconfig admin admin >admin.kubeconfig
 each master "${masters[@]}"
 each serve "${masters[@]}"

@@ -69,6 +69,11 @@ func (b *Bundle) Shared(at layout.PKI) (pki.Shared, error) {
 	for p, f := range b.Keys {
 		all[p] = f.Text
 	}
+	for _, h := range b.Hosts { // it was saved before quorate managed an adopted cluster's encryption configuration
+		if at.EncryptionOptional && all[at.Encryption] == nil && h.Encryption == at.Encryption {
+			all[at.Encryption] = h.Files[h.Encryption].Text
+		}
+	}
 	s, err := pki.ParseKeyless(all, at)
 	s.ID = b.ClusterID
 	return s, err

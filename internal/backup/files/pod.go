@@ -58,6 +58,12 @@ func (p pod) onHost(file string) string {
 	return ""
 }
 
+// OnHost translates a path in a static pod to the path on its host, or returns "" if no volume provides it.
+func OnHost(manifest []byte, file string) string {
+	p, _ := parsePod(manifest) // an invalid one has no volumes
+	return p.onHost(file)
+}
+
 // trustStore matches the operating system's CA certificates, which kubeadm mounts, and directories that hold the whole system.
 var trustStore = regexp.MustCompile(`^/(etc|usr/local/share)/ca-certificates(/|$)|^/(etc|var|usr|opt|var/lib)?$`)
 

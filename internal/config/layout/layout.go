@@ -108,6 +108,8 @@ type PKI struct {
 	EtcdClient, APIClient    Pair   // for querying the host's own etcd and API server
 	// Unencrypted means that the cluster does not encrypt secrets, so Encryption does not exist.
 	Unencrypted bool
+	// EncryptionOptional means that Encryption may not exist yet, because encryption is being switched on in an adopted cluster.
+	EncryptionOptional bool `json:",omitempty"`
 	// KeyElsewhere means that the key of CA is not stored on any host.
 	KeyElsewhere bool
 	// NoEtcdCAKey means that etcd and its CA are unmanaged. Control plane nodes have only the CA certificate and a shared EtcdClient.

@@ -77,10 +77,10 @@ type Adopted struct {
 	// Hosts whose components were installed outside quorate. Any other host in the file joins as a new host. A host that is
 	// removed from the file stays on this list until it is cleaned up.
 	Hosts []string `json:"hosts"`
-	// Paths that differ from kubeadm's defaults: the certificate directory, etcd's data, the static pod manifests. With
-	// hand-written units, also individual keys, the client certificates that a host uses to query its own servers, and the
-	// load balancer's configuration.
-	Paths map[string]string `json:"paths,omitempty" keys:"pki,etcdData,manifests,etcdLog,ca,caKey,etcdCA,etcdCAKey,frontProxyCA,frontProxyCAKey,serviceAccountKey,serviceAccountPublicKey,etcdClient,etcdClientKey,apiClient,apiClientKey,loadBalancer,kubeletKubeconfig"`
+	// Paths that differ from kubeadm's defaults: the certificate directory, etcd's data, the static pod manifests, the
+	// encryption configuration. With hand-written units, also individual keys, the client certificates that a host uses to query
+	// its own servers, and the load balancer's configuration.
+	Paths map[string]string `json:"paths,omitempty" keys:"pki,etcdData,manifests,etcdLog,ca,caKey,etcdCA,etcdCAKey,frontProxyCA,frontProxyCAKey,serviceAccountKey,serviceAccountPublicKey,encryption,etcdClient,etcdClientKey,apiClient,apiClientKey,loadBalancer,kubeletKubeconfig"`
 	// kubeadm's imageRepository, if it is not registry.k8s.io. Nodes that join or are upgraded pull their images from there;
 	// quorate brings those that they cannot pull, under the same names.
 	ImageRepository string `json:"imageRepository,omitempty"`
@@ -204,7 +204,8 @@ type Etcd struct {
 
 // Encryption configures the encryption of Secrets at rest.
 type Encryption struct {
-	// How Secrets are encrypted in etcd. none: quorate manages no encryption key; only for adopted clusters.
+	// How Secrets are encrypted in etcd. none: quorate manages no encryption key; only for adopted clusters. An
+	// existing encryption configuration keeps its providers.
 	Provider string `json:"provider,omitempty" enum:"secretbox,aescbc,none" default:"secretbox"`
 }
 

@@ -1,8 +1,10 @@
 package rotate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +17,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // tokenLife is the age by which a kubelet has refreshed a pod's token, regardless of its expiry: a day, plus the time until the kubelet
@@ -30,23 +34,40 @@ func Plan(ctx context.Context, op apply.Operation, key model.Key, atOnce bool) (
 	} else if len(p.Blocked) > 0 {
 		return nil, engine.BlockedError{Plan: p}
 	}
-	until, note, refusal := rotationEnd(ob.Have, key, atOnce, len(p.Stages) > 0)
-	if why := ob.Goal.NoRotation(key); why != "" {
-		refusal = why
-	}
+	until, note, refusal := rotationEnd(ob.Have, key, atOnce, !step.OnlyRecords(p))
+	refusal = cmp.Or(ob.Goal.NoRotation(key), refusal)
 	if refusal == "" && until > ob.Have.Generations[key] {
-		if refusal, err = obstacle(ctx, op.Engine, ob, key,
-			key == model.ServiceAccountKey && !atOnce && until.Phase() == model.OneKey); err != nil {
+		if refusal, err = obstacle(ctx, op, ob, key, key == model.ServiceAccountKey && !atOnce && until.Phase() == model.OneKey); err != nil {
 			return nil, err
 		}
 	}
 	if refusal != "" {
 		return nil, RefusedError(refusal)
 	}
-	if p = op.Engine.PlanWith(ob, step.Rotation(key, until)); note != "" {
-		p.Notes = append(p.Notes, note)
+	rule := step.Rotation(key, until)
+	if key == model.EncryptionKey && ob.Shared.StartsEncrypting() {
+		rule = step.Encryption(until)
 	}
+	p = op.Engine.PlanWith(ob, rule)
+	p.Notes = append(p.Notes, lists.Without(append(encryptionNotes(ob, key), note), []string{""})...)
 	return op.Check(ctx, ob, p, ob.Goal.Artifacts.Versions), nil
+}
+
+// encryptionNotes returns what the owner of an adopted cluster should know before its encryption configuration changes.
+func encryptionNotes(ob *observe.Observation, key model.Key) (notes []string) {
+	at := ob.Goal.Layout.PKI
+	if key != model.EncryptionKey || !at.EncryptionOptional {
+		return nil
+	}
+	use, err := ob.Shared.Encrypted()
+	if err == nil && len(use.Resources) > 1 {
+		notes = append(notes, "the key encrypts "+strings.Join(use.Resources, ", ")+"; all of them are rewritten")
+	}
+	if err == nil && len(use.Others) > 0 {
+		notes = append(notes, "the entries for "+strings.Join(use.Others, ", ")+" keep their providers and keys")
+	}
+	return append(notes, fmt.Sprintf("if an installer or configuration management also writes the API server's flags or %s, give it "+
+		"--%s and the new file: without them, Secrets cannot be read", at.Encryption, component.EncryptionFlag))
 }
 
 // RefusedError explains why a rotation cannot start or continue.
@@ -82,12 +103,17 @@ func rotationEnd(c model.Cluster, key model.Key, atOnce, pending bool) (until mo
 
 // obstacle queries the cluster for obstacles that no plan shows: unmanaged API servers, and users of old tokens. It returns "" if there
 // are none.
-func obstacle(ctx context.Context, e *engine.Engine, ob *observe.Observation, key model.Key, dropsTokens bool) (string, error) {
-	api := e.AnyAPI(ctx, ob)
+func obstacle(ctx context.Context, op apply.Operation, ob *observe.Observation, key model.Key, dropsTokens bool) (string, error) {
+	api := op.Engine.AnyAPI(ctx, ob)
 	if api == nil {
 		return "no API server could be queried; run quorate apply first", nil
 	}
-	if _, err := ob.Shared.Rotate(key); err != nil {
+	if ob.Goal.File.Spec.Adopted != nil {
+		if why, err := adoptedObstacle(ctx, op.Hosts, ob, key); why != "" || err != nil {
+			return why, err
+		}
+	}
+	if _, err := step.NextKey(*ob.Shared, key, ob.Goal.File.Spec.Encryption.Provider); err != nil {
 		return fmt.Sprintf("the %s cannot be rotated: %v", key, err), nil
 	}
 	var servers discovery.EndpointSlice
@@ -107,19 +133,25 @@ func obstacle(ctx context.Context, e *engine.Engine, ob *observe.Observation, ke
 	if err := api.Read(ctx, "/api/v1/secrets", of, &secrets); err != nil {
 		return "", err
 	}
-	return oldTokens(ob, secrets.Items), nil
+	stale, err := staleTokenUsers(ctx, op.Engine, ob)
+	return oldTokens(ob, secrets.Items, stale), err
 }
 
-// oldTokens describes the pods and Secrets that may still hold a token signed with the old key, or returns "" if none is known.
-func oldTokens(ob *observe.Observation, secrets []corev1.Secret) string {
-	var why []string
-	signed := tokenLife
+// signedFor returns for how long all API servers are known to have signed with the current key.
+func signedFor(ob *observe.Observation) time.Duration {
+	signed := time.Duration(math.MaxInt64)
 	for _, f := range ob.Facts {
 		if f.Up(model.APIServer) {
 			signed = min(signed, f.Services[model.APIServer].Since)
 		}
 	}
-	if signed < tokenLife {
+	return signed
+}
+
+// oldTokens describes the pods and Secrets that may still hold a token signed with the old key, or returns "" if none is known.
+func oldTokens(ob *observe.Observation, secrets []corev1.Secret, stale string) string {
+	why := lists.Without([]string{stale}, []string{""})
+	if signed := signedFor(ob); signed < tokenLife {
 		why = append(why, fmt.Sprintf("pods may hold such tokens until all API servers have run for %.0f hours; wait another %.1f hours",
 			tokenLife.Hours(), (tokenLife-signed).Hours()))
 	}

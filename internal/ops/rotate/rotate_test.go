@@ -1,6 +1,7 @@
 package rotate
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -16,12 +17,41 @@ import (
 // TestRotationOnPaper interrupts a simulated rotation after every step. It must resume safely to the same end, no two API servers may be
 // two generations apart, and no key may advance while a control plane node is unreachable.
 func TestRotationOnPaper(t *testing.T) {
-	want := steptest.Want("cp1 cp2 cp3", "w1")
+	const cps, workers = "cp1 cp2 cp3", "w1"
+	t.Run("own", func(t *testing.T) {
+		rotatesOnPaper(t, steptest.Made(cps, workers), steptest.Want(cps, workers), step.Rotation)
+	})
+	t.Run("units", func(t *testing.T) {
+		c, want := steptest.Handmade(steptest.Made(cps, workers), steptest.Want(cps, workers))
+		rotatesOnPaper(t, c, want, step.Rotation)
+	})
+	t.Run("kubeadm, without encryption", func(t *testing.T) {
+		ways := steptest.KubeadmOutside
+		c, want := steptest.Adopted(steptest.MadeBy(ways, cps, workers), steptest.WantBy(ways, cps, workers))
+		rule := func(key model.Key, until model.Generation) plan.Rule {
+			if key == model.EncryptionKey {
+				return step.Encryption(until)
+			}
+			return step.Rotation(key, until)
+		}
+		rotatesOnPaper(t, c, want, rule)
+		text := plan.Make(c, want, append(step.Rules(), step.Encryption(3))).Text()
+		if at := strings.Index(text, "apply kubeadm"); at < 0 || at > strings.Index(text, "encrypt new Secrets") {
+			t.Errorf("kubeadm's configuration does not get the flag before Secrets need it:\n%s", text)
+		}
+	})
+}
+
+func rotatesOnPaper(t *testing.T, start, want model.Cluster, rule func(model.Key, model.Generation) plan.Rule) {
 	for key, end := range map[model.Key]model.Generation{model.EncryptionKey: 3, model.ServiceAccountKey: 2} {
-		c, runs := steptest.Made("cp1 cp2 cp3", "w1"), map[model.HostID]model.Generation{"cp1": 0, "cp2": 0, "cp3": 0}
-		rules := append(step.Rules(), step.Rotation(key, end))
+		c, runs := start.Clone(), map[model.HostID]model.Generation{"cp1": 0, "cp2": 0, "cp3": 0}
+		rules := append(step.Rules(), rule(key, end))
 		for p := plan.Make(c, want, rules); len(p.Stages) > 0; p = plan.Make(c, want, rules) {
-			if until, _, no := rotationEnd(c, key, false, c.Generations[key] > 0); no != "" || until != end || p.Stages[0].Risk != plan.Safe {
+			if step.OnlyRecords(p) {
+				break
+			}
+			pending := !step.OnlyRecords(plan.Make(c, want, step.Rules()))
+			if until, _, no := rotationEnd(c, key, false, pending); no != "" || until != end || p.Stages[0].Risk != plan.Safe {
 				t.Fatalf("%s goes on until %d:\n%s", key, until, p.Text())
 			}
 			if without := plan.Make(steptest.Observed(c, "cp3"), want, rules); without.Last().Generations != c.Generations {
@@ -44,7 +74,7 @@ func TestRotationOnPaper(t *testing.T) {
 func TestOldTokensGetADay(t *testing.T) {
 	for hours, waits := range map[time.Duration]bool{23: true, 26: false} {
 		runs := inspect.Facts{Services: map[model.Component]service.State{model.APIServer: {Up: true, Since: hours * time.Hour}}}
-		if why := oldTokens(&observe.Observation{Facts: map[model.HostID]inspect.Facts{"cp1": runs, "w1": {}}}, nil); (why != "") != waits {
+		if why := oldTokens(&observe.Observation{Facts: map[model.HostID]inspect.Facts{"cp1": runs, "w1": {}}}, nil, ""); (why != "") != waits {
 			t.Errorf("after %d hours: %q", hours, why)
 		}
 	}

@@ -98,7 +98,7 @@ func (s *Status) hosts(ob *observe.Observation, changes map[model.HostID]int) {
 		}
 		s.Hosts = append(s.Hosts, h)
 	}
-	s.Notes = slices.Concat(s.Notes, ob.MissingKeys(), ob.JoinedByOthers())
+	s.Notes = slices.Concat(s.Notes, ob.MissingKeys(), ob.NoEncryptionKey(), ob.JoinedByOthers())
 	for _, twins := range ob.SameMachines() {
 		s.note("%s have the same machine-id, because they are clones of one machine or the ID was copied; "+
 			"generate a new one on all but one of them: %s",

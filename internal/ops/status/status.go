@@ -148,7 +148,11 @@ func Of(ob *observe.Observation, p *plan.Plan, noPlan string, now time.Time) Sta
 	s.keep(ob)
 	s.risks(ob, now)
 	for key := range model.NumKeys {
-		if ob.Have.Generations[key].Phase() != model.OneKey {
+		switch {
+		case ob.Have.Generations[key].Phase() == model.OneKey:
+		case key == model.EncryptionKey && ob.Shared != nil && ob.Shared.StartsEncrypting():
+			s.note("switching on encryption at rest is not finished; run quorate rotate %s", key)
+		default:
 			s.note("the rotation of the %[1]s is not finished, and the old key is still accepted; run quorate rotate %[1]s", key)
 		}
 	}

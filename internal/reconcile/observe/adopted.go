@@ -35,6 +35,9 @@ func (o *Observation) entered(g *goal.Goal) model.Known[model.Installed] {
 		!slices.Equal(e.Endpoints, g.EtcdEndpoints(e.Endpoints, o.leaves)) {
 		lacks = append(lacks, "the current etcd members")
 	}
+	if g.KubeadmLacksEncryption(cc, o.Shared) {
+		lacks = append(lacks, "the encryption configuration")
+	}
 	slices.Sort(lacks)
 	if len(lacks) > 0 {
 		return model.Is(model.Installed{Digest: "lacks " + strings.Join(lacks, ", "), Valid: true})

@@ -75,7 +75,7 @@ func (k Keyring) generationOf(h *model.Host, want *goal.Host, id model.HostID, f
 		}
 		for _, v := range key.Readers() {
 			reads := service.Service{Once: want.KeyPaths(v, key)}
-			if f.Up(v) && reads.HasReadOnce(f.Services[v]).Is(false) {
+			if f.Up(v) && (reads.HasReadOnce(f.Services[v]).Is(false) || key == model.EncryptionKey && lacksEncryption(f)) {
 				h.Components[v].Running = model.OlderKeys()
 			}
 		}

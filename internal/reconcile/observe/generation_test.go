@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
@@ -58,5 +59,33 @@ func TestHalfWrittenKeyIsWrittenAgain(t *testing.T) {
 	k.generationOf(&h, g.Hosts["cp1"], "cp1", inspect.Facts{Files: files})
 	if key := model.ServiceAccountKey; h.Keyring.Generations[key] != 2 || k.generations()[key] != 3 || !h.Keyring.LacksID {
 		t.Errorf("the host has %+v, the cluster %v", h.Keyring, k.generations())
+	}
+}
+
+func TestNodeWithoutAnEncryptionKey(t *testing.T) {
+	_, g := withWorker(t)
+	g.Layout.PKI.EncryptionOptional = true
+	at := g.Layout.PKI
+	_, own := newKeys(t)
+	plain, first := maps.Clone(own), maps.Clone(own)
+	delete(plain, at.Encryption)
+	first[at.Encryption] = append([]byte("# quorate generation 1\n"), own[at.Encryption]...)
+	for name, c := range map[string]struct {
+		other map[string][]byte
+		want  model.Keys
+	}{"none has one": {plain, model.SharedKeys}, "another has the first": {first, model.SharedKeys}, "it was lost": {own, model.PartialKeys}} {
+		facts := map[model.HostID]inspect.Facts{"cp1": {Files: plain}, "cp2": {Files: c.other}}
+		k := ReadKeys(g, facts, nil)
+		if got := k.state(g.Hosts["cp1"].Node, "cp1", facts["cp1"]); got != c.want || k.conflict != "" {
+			t.Errorf("%s: %s keys, conflict %q", name, got, k.conflict)
+		}
+	}
+	for flag, lacks := range map[string]bool{"--v=2": true, "--encryption-provider-config=" + at.Encryption: false} {
+		f := inspect.Facts{Files: first, Services: map[model.Component]service.State{model.APIServer: {Up: true, Argv: []string{"k", flag}}}}
+		var h model.Host
+		ReadKeys(g, map[model.HostID]inspect.Facts{"cp1": f}, nil).generationOf(&h, g.Hosts["cp1"], "cp1", f)
+		if (h.Components[model.APIServer].Running == model.OlderKeys()) != lacks {
+			t.Errorf("with %s, the API server is %v", flag, h.Components[model.APIServer].Running)
+		}
 	}
 }

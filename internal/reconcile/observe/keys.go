@@ -32,7 +32,7 @@ type Keyring struct {
 // ReadKeys takes the cluster's keys only from current or former control plane nodes. Any other host could present the keys of a cluster
 // of its own.
 func ReadKeys(g *goal.Goal, facts map[model.HostID]inspect.Facts, former []model.HostID) Keyring {
-	at := g.Layout.PKI
+	at := keysAt(g, facts)
 	k := Keyring{held: map[model.HostID]pki.Shared{}, partial: map[model.HostID]bool{}, public: map[model.HostID][]byte{}, facts: facts,
 		at: at, Claimed: map[model.HostID]pki.Shared{}}
 	keyless := map[model.HostID]pki.Shared{}

@@ -20,7 +20,8 @@ import (
 
 // Notes returns what the reader of a plan should know, and no step takes care of.
 func (o *Observation) Notes() []string {
-	return slices.Concat(o.MissingKeys(), o.JoinedByOthers(), o.outsideLearns(), o.stayBehind(), o.ExpiredKubeconfigs(time.Now()))
+	return slices.Concat(o.MissingKeys(), o.NoEncryptionKey(), o.JoinedByOthers(), o.outsideLearns(), o.stayBehind(),
+		o.ExpiredKubeconfigs(time.Now()))
 }
 
 // ChangeNotes returns additional notes for a plan that has steps.

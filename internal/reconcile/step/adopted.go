@@ -188,6 +188,9 @@ func (s EditAddon) Do(ctx context.Context, e Env) error {
 				}
 			}
 		}
+		if err := encryptInKubeadm(e, doc); err != nil {
+			return err
+		}
 		if server := s.names.KubeadmConfig.Or(""); server != "" {
 			doc.SetEndpoint(strings.TrimPrefix(server, "https://"))
 		}

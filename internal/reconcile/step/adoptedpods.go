@@ -54,6 +54,9 @@ func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Compon
 		const flag = "etcd-servers"
 		pod, err = pod.Set(flag, strings.Join(s.etcdServers(e, pod.Flags().List(flag)), ","))
 	}
+	if err == nil && v == model.APIServer {
+		pod, err = withEncryption(e, s.ID, pod)
+	}
 	if err == nil && v == model.Etcd && !e.Have.Hosts[s.ID].Etcd.Data.Is(true) {
 		pod, err = s.begins(ctx, e, h, pod)
 	}
@@ -76,8 +79,8 @@ func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Compon
 
 // writeManifest writes an adopted static pod's manifest. If that restarts an API server, new connections go to the others meanwhile.
 func (s Run) writeManifest(ctx context.Context, e Env, manifest host.File, restartsAPI bool) error {
-	if restartsAPI && len(lists.Without(e.Have.Serving(), []model.HostID{s.ID})) > 0 {
-		if err := s.gated(ctx, e, component.GatePod(e.Goal.Layout)); err != nil {
+	if restartsAPI {
+		if err := s.gatePod(ctx, e); err != nil {
 			return err
 		}
 	}
@@ -86,6 +89,14 @@ func (s Run) writeManifest(ctx context.Context, e Env, manifest host.File, resta
 	}
 	_, err := sh(ctx, e, "", e.Goal.Layout.Script(lingerScript+"\n"+component.AwaitGate))
 	return err
+}
+
+// gatePod sends new connections to the other API servers, if there are any, until the host's own has restarted.
+func (s Run) gatePod(ctx context.Context, e Env) error {
+	if len(lists.Without(e.Have.Serving(), []model.HostID{s.ID})) == 0 {
+		return nil
+	}
+	return s.gated(ctx, e, component.GatePod(e.Goal.Layout))
 }
 
 // begins sets the initial cluster flags of a member without data.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
@@ -102,8 +103,26 @@ func (s TakeKey) put(ctx context.Context, e Env, keys pki.Shared) error {
 		return ctx.Err()
 	case <-time.After(apart):
 	}
-	if err := write(ctx, e, keys.KeyFiles(s.key, e.Goal.Layout.PKI)); err != nil {
+	files, err := keyFiles(ctx, e.Host, keys, s.key, e.Goal.Layout.PKI)
+	if err != nil {
+		return err
+	}
+	if err := write(ctx, e, files); err != nil {
 		return err
 	}
 	return refreshCopies(ctx, e, h)
+}
+
+// keyFiles returns a key's files with the owner and mode that they have on a host, where an adopted API server may not run as root. A new
+// file gets those of the service account key, which that server reads too.
+func keyFiles(ctx context.Context, h host.Host, keys pki.Shared, key model.Key, at layout.PKI) ([]host.File, error) {
+	files := keys.KeyFiles(key, at)
+	if key == model.EncryptionKey {
+		files[0].Path = at.SAKey
+		if err := keepOwners(ctx, h, files); err != nil {
+			return nil, err
+		}
+		files[0].Path = at.Encryption
+	}
+	return files, keepOwners(ctx, h, files)
 }

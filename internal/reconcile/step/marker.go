@@ -86,6 +86,17 @@ func firstChange(rules ...plan.Rule) plan.Rule {
 	}
 }
 
+// OnlyRecords reports whether a plan changes nothing but quorate's own marker files, bindings, timer and copy of the cluster file.
+func OnlyRecords(p plan.Plan) bool {
+	return !slices.ContainsFunc(p.Stages, func(st plan.Stage) bool {
+		return slices.ContainsFunc(st.Steps, func(s plan.Step) bool {
+			_, timer := s.(InstallAgent)
+			_, id := s.(RecordID)
+			return !comesAlong(s) && !timer && !id
+		})
+	})
+}
+
 func comesAlong(s plan.Step) bool {
 	switch s := s.(type) {
 	case Mark:

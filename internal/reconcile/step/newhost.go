@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/render/kubeadm"
 	"quorate.dev/quorate/internal/util/lists"
@@ -46,8 +47,9 @@ func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, erro
 	}
 	bring, have := cc.Volumes(mounts...)
 	bring = lists.Set(slices.Concat(bring, named, cc.InCertificatesDir()))
+	keys := pki.SharedPaths(e.Goal.Layout.PKI)       // they are copied by another step
 	have = lists.Where(have, func(dir string) bool { // copying a file creates its directory
-		return !slices.ContainsFunc(bring, func(p string) bool { return strings.HasPrefix(p, dir+"/") })
+		return !slices.ContainsFunc(slices.Concat(bring, keys), func(p string) bool { return strings.HasPrefix(p, dir+"/") })
 	})
 	lacks, err := Absent(ctx, e.Host, slices.Concat(bring, have))
 	if err != nil {
@@ -65,7 +67,9 @@ func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, erro
 	if err != nil {
 		return nil, err
 	}
-	return carry(ctx, from, s.ID, bring)
+	files, err := carry(ctx, from, s.ID, bring)
+	return slices.DeleteFunc(files, func(f host.File) bool { return f.Path == e.Goal.Layout.PKI.Encryption && slices.Contains(keys, f.Path) }),
+		err
 }
 
 // brought reports the files that were copied.

@@ -15,14 +15,16 @@ type hands struct {
 	programs func(Binaries, context.Context, Env, *goal.Host) error
 	// carry checks a new host, and reads the files that it needs from another one.
 	carry func(on, context.Context, Env, *goal.Host) ([]host.File, error)
+	// signalsPods means that a static pod is restarted by ending its process.
+	signalsPods bool
 }
 
 func handsOf(e Env) hands {
 	return [model.NumOrigins]hands{
-		model.OwnUnits:   {Binaries.install, carryNothing},
-		model.OwnPods:    {Binaries.install, carryNothing},
-		model.FoundPods:  {Binaries.install, on.volumes},
-		model.FoundUnits: {Binaries.alike, onlyResolve},
+		model.OwnUnits:   {Binaries.install, carryNothing, false},
+		model.OwnPods:    {Binaries.install, carryNothing, false},
+		model.FoundPods:  {Binaries.install, on.volumes, true},
+		model.FoundUnits: {Binaries.alike, onlyResolve, false},
 	}[e.Goal.Layout.Origins[model.Kubelet]]
 }
 

@@ -1,29 +1,29 @@
 package step
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"slices"
 	"strings"
 
 	"golang.org/x/sync/errgroup"
 
+	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-const (
-	storedSecrets = "/registry/secrets/"
-	rewriters     = 32
-)
+const rewriters = 32
 
-// rewriteSecrets rewrites Secrets until etcd's raw values show that all are encrypted with the current key. Those values also show what
-// an interrupted run has left to do.
-func rewriteSecrets(ctx context.Context, e Env, on model.HostID) error {
-	prefix, err := e.Shared.StoredPrefix()
+// rewriteEncrypted rewrites the objects that the encryption key is for, until etcd's raw values show that all are encrypted with the
+// current key. Those values also show what an interrupted run has left to do.
+func rewriteEncrypted(ctx context.Context, e Env, on model.HostID) error {
+	use, err := e.Shared.Encrypted()
 	if err != nil {
 		return err
 	}
@@ -36,40 +36,93 @@ func rewriteSecrets(ctx context.Context, e Env, on model.HostID) error {
 	if err := errors.Join(errEtcd, errAPI); err != nil {
 		return err
 	}
-	for again := false; ; again = true {
-		old, all, err := store.KeysWithoutPrefix(ctx, storedSecrets, prefix)
-		switch {
-		case err != nil:
+	for _, resource := range use.Resources {
+		r := rewriter{store: store, api: api, prefix: use.Prefix}
+		r.resource, r.group, _ = strings.Cut(resource, ".")
+		r.name = cmp.Or(map[string]string{"secrets": "Secrets", "configmaps": "ConfigMaps"}[resource], resource)
+		all, err := r.run(ctx, func(done, all int) { e.Say("%s: rewrote %d of %d %s", on, done, all, r.name) })
+		if err != nil {
 			return err
-		case len(old) == 0:
-			e.Say("%s: verified that all %d Secrets in etcd begin with %s", voter, all, prefix)
-			return nil
+		}
+		e.Say("%s: verified that all %d %s in etcd begin with %s", voter, all, r.name, use.Prefix)
+	}
+	return nil
+}
+
+// rewriter rewrites the objects of one resource: a core resource, or a custom one.
+type rewriter struct {
+	store           *etcd.Client
+	api             *kubeapi.Client
+	resource, group string
+	name            string // for messages
+	prefix          string // of the values that need no rewriting
+}
+
+// run returns the number of objects.
+func (r rewriter) run(ctx context.Context, progress func(done, all int)) (int, error) {
+	for again := false; ; again = true {
+		old, all, err := r.store.KeysWithoutPrefix(ctx, path.Join("/registry", r.group, r.resource)+"/", r.prefix)
+		switch {
+		case err != nil || len(old) == 0:
+			return all, err
 		case again:
-			return fmt.Errorf("%d Secrets, such as %s, are not encrypted with the new key even after being rewritten; the old key is kept",
-				len(old), old[0])
+			return all, fmt.Errorf("%d %s, such as %s, are not encrypted with the new key even after being rewritten; the old key is kept",
+				len(old), r.name, old[0])
+		}
+		base, err := r.base(ctx)
+		if err != nil {
+			return all, err
 		}
 		done := all - len(old)
 		for part := range slices.Chunk(old, 1000) {
-			if err := touch(ctx, api, part); err != nil {
-				return err
+			if err := r.touch(ctx, base, part); err != nil {
+				return all, err
 			}
 			done += len(part)
-			e.Say("%s: rewrote %d of %d Secrets", on, done, all)
+			progress(done, all)
 		}
 	}
 }
 
-// touch applies an empty patch to the Secrets. An API server rewrites an object that it decrypted with an older key.
-func touch(ctx context.Context, api *kubeapi.Client, names []string) error {
+// base returns the API path of the resource's group, in a version that is served.
+func (r rewriter) base(ctx context.Context) (string, error) {
+	if r.group == "" {
+		return "/api/v1", nil
+	}
+	var definition struct {
+		Spec struct {
+			Versions []struct {
+				Name   string
+				Served bool
+			}
+		}
+	}
+	if err := r.api.Read(ctx, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/"+r.name, nil, &definition); err != nil {
+		return "", err
+	}
+	for _, v := range definition.Spec.Versions {
+		if v.Served {
+			return path.Join("/apis", r.group, v.Name), nil
+		}
+	}
+	return "", fmt.Errorf("no version of %s is served, so they cannot be rewritten; the old key is kept", r.name)
+}
+
+// touch applies an empty patch to objects, given as NAMESPACE/NAME or NAME. An API server rewrites an object that it decrypted with an
+// older key.
+func (r rewriter) touch(ctx context.Context, base string, names []string) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(rewriters)
 	for _, name := range names {
+		at := path.Join(base, r.resource, name)
+		if namespace, name, namespaced := strings.Cut(name, "/"); namespaced {
+			at = path.Join(base, "namespaces", namespace, r.resource, name)
+		}
 		g.Go(func() error {
-			err := api.MergePatch(ctx, "/api/v1/namespaces/"+strings.Replace(name, "/", "/secrets/", 1), map[string]any{})
-			if errors.Is(err, fs.ErrNotExist) {
-				return nil
+			if err := r.api.MergePatch(ctx, at, map[string]any{}); !errors.Is(err, fs.ErrNotExist) {
+				return err
 			}
-			return err
+			return nil
 		})
 	}
 	return g.Wait()

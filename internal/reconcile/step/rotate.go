@@ -4,19 +4,27 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/render/addon"
 )
 
 // Rotation returns a rule that advances a key to a generation, for use in addition to Rules. Those copy each generation to the other
 // control plane nodes, and restart the components that read it.
-func Rotation(key model.Key, until model.Generation) plan.Rule {
+func Rotation(key model.Key, until model.Generation) plan.Rule { return rotation(key, until, false) }
+
+// Encryption is the Rotation that switches on encryption at rest. Plain text takes the place of the old key.
+func Encryption(until model.Generation) plan.Rule { return rotation(model.EncryptionKey, until, true) }
+
+func rotation(key model.Key, until model.Generation, first bool) plan.Rule {
 	return func(have, want model.Cluster) []plan.Step {
 		for _, id := range want.Critical() {
 			if want.Hosts[id].Roles.Has(model.ControlPlane) && have.Generations[key] < until {
-				return []plan.Step{RotateKey{TakeKey{hostOf(want, id), key, have.Generations[key] + 1}}}
+				return []plan.Step{RotateKey{TakeKey{hostOf(want, id), key, have.Generations[key] + 1}, first}}
 			}
 		}
 		return nil
@@ -24,7 +32,10 @@ func Rotation(key model.Key, until model.Generation) plan.Rule {
 }
 
 // RotateKey creates the next generation of a key, on one control plane node.
-type RotateKey struct{ TakeKey }
+type RotateKey struct {
+	TakeKey
+	first bool // it is the cluster's first encryption key
+}
 
 func (s RotateKey) rewrites() bool {
 	return s.key == model.EncryptionKey && s.to.Phase() == model.OneKey
@@ -43,7 +54,17 @@ func (s RotateKey) About() plan.About {
 	default:
 		a.Kind, a.Title, a.Why, a.Irreversible = "drop-key", "drop the old "+name, "tokens that it has signed stop working", true
 	}
+	if s.first {
+		a.Title, a.Why = encrypting[s.to.Phase()].title, encrypting[s.to.Phase()].why
+	}
 	return a
+}
+
+// encrypting describes the phases of switching on encryption at rest.
+var encrypting = map[model.Phase]struct{ title, why string }{
+	model.AcceptBoth: {"create the first encryption-key", "API servers can decrypt with it, but do not encrypt yet"},
+	model.UseNew:     {"encrypt new Secrets", "every API server can read them"},
+	model.OneKey:     {"encrypt the existing Secrets", "they are rewritten, and verified in etcd"},
 }
 
 // Need implements plan.Step. Only consecutive generations are compatible, so every API server must have loaded the current one.
@@ -65,7 +86,12 @@ func (s RotateKey) Need(c model.Cluster) error {
 	return nil
 }
 
+// Effect implements plan.Step. Once there is a first encryption key, kubeadm's configuration lacks the flag for it.
 func (s RotateKey) Effect(c *model.Cluster) {
+	if _, is := c.Addons[addon.AddonKubeadm]; is && s.first && c.Generations[s.key] == 0 {
+		c.Addons = maps.Clone(c.Addons) // never in place: see model.Cluster.Try
+		c.Addons[addon.AddonKubeadm] = model.Valid("lacks the encryption configuration")
+	}
 	c.Generations[s.key] = max(c.Generations[s.key], s.to)
 	s.TakeKey.Effect(c)
 }
@@ -74,9 +100,9 @@ func (s RotateKey) Do(ctx context.Context, e Env) error {
 	if e.Shared == nil || e.Shared.Generations()[s.key]+1 != s.to {
 		return errors.New("the cluster's keys have changed in the meantime")
 	}
-	next, err := e.Shared.Rotate(s.key)
+	next, err := NextKey(*e.Shared, s.key, e.Goal.File.Spec.Encryption.Provider)
 	if err == nil && s.rewrites() {
-		err = rewriteSecrets(ctx, e, s.ID)
+		err = rewriteEncrypted(ctx, e, s.ID)
 	}
 	if err == nil && s.to.Phase() == model.UseNew && s.Want.BackupTo != "" {
 		if err = backUpKeys(ctx, e); err != nil {
@@ -90,6 +116,14 @@ func (s RotateKey) Do(ctx context.Context, e Env) error {
 	return s.put(ctx, e, next)
 }
 
+// NextKey returns the keys with one of them advanced by a generation. provider is used if the cluster has no encryption key yet.
+func NextKey(keys pki.Shared, key model.Key, provider string) (pki.Shared, error) {
+	if key == model.EncryptionKey && len(keys.Encryption) == 0 {
+		return keys.StartEncrypting(provider)
+	}
+	return keys.Rotate(key)
+}
+
 // readmit accepts retired encryption keys again, so that API servers can read a snapshot from before a rotation. Updating one control
 // plane node is enough, since the others copy from it.
 func readmit(ctx context.Context, e Env) error {
@@ -101,7 +135,11 @@ func readmit(ctx context.Context, e Env) error {
 	if err != nil || !changed {
 		return err
 	}
-	if _, err := e.On(id).WriteFiles(ctx, next.Files(e.Goal.Layout.PKI)); err != nil {
+	files, err := keyFiles(ctx, e.On(id), next, model.EncryptionKey, e.Goal.Layout.PKI)
+	if err != nil {
+		return err
+	}
+	if _, err := e.On(id).WriteFiles(ctx, files); err != nil {
 		return err
 	}
 	e.Say("%s: retired encryption keys are accepted again because the snapshot may need them; afterwards, run: quorate rotate %s", id,

@@ -42,6 +42,10 @@ func (s Run) Do(ctx context.Context, e Env) error {
 			if err := s.updateProxy(ctx, e); err != nil {
 				return err
 			}
+		case handsOf(e).signalsPods && s.onlyRereads(e, v):
+			if err := s.restartFoundPod(ctx, e, v); err != nil {
+				return err
+			}
 		default:
 			rendered.Set = append(rendered.Set, v)
 		}

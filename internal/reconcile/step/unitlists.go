@@ -70,7 +70,11 @@ func (s Run) withLists(ctx context.Context, e Env, v model.Component, u edit.Uni
 		if len(servers) == 0 {
 			return u, fmt.Errorf("--%s of %s would be empty: add a remaining host to it", flag, e.Goal.Layout.Service(v))
 		}
-		return u.SetList(flag, servers...)
+		u, err := u.SetList(flag, servers...)
+		if err != nil {
+			return u, err
+		}
+		return withEncryption(e, s.ID, u)
 	case model.Etcd:
 		return s.withInitialCluster(ctx, e, u)
 	}

@@ -18,6 +18,9 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
+// EncryptionFlag is the API server's flag for its encryption configuration.
+const EncryptionFlag = "encryption-provider-config"
+
 // APIServer renders kube-apiserver for a control plane node. The server reloads its serving certificate, encryption configuration and CAs
 // by itself, but must be restarted when --etcd-servers changes.
 func APIServer(sc Inputs) (service.Service, error) {

@@ -1,0 +1,78 @@
+package step
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/edit"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/render/kubeadm"
+)
+
+//go:embed foundrestart.sh
+var foundRestartScript string
+
+// onlyRereads reports whether a static pod is as desired, except that its keys have changed since it started.
+func (s Run) onlyRereads(e Env, v model.Component) bool {
+	is, want := e.Have.Hosts[s.ID].Components[v], s.Want.Components[v]
+	return want.Pod && is.Running == model.OlderKeys() && model.Same(is.Disk, want.Disk) && len(s.anew) == 0
+}
+
+// restartFoundPod restarts a static pod of an adopted cluster, whose hosts may lack crictl. It ends the process, and the kubelet starts
+// it again. An API server that needs the flag for its first encryption key gets a new manifest instead.
+func (s Run) restartFoundPod(ctx context.Context, e Env, v model.Component) error {
+	svc := e.Goal.Host(s.ID).Services[v]
+	if v != model.APIServer {
+		_, err := sh(ctx, e, "restart-"+v.String(), e.Goal.Layout.Script(foundRestartScript), svc.Name)
+		return err
+	}
+	text, err := e.Host.ReadFile(ctx, svc.Path())
+	if err != nil {
+		return err
+	}
+	pod, err := edit.ReadPod(string(text))
+	if err == nil {
+		pod, err = withEncryption(e, s.ID, pod)
+	}
+	if err != nil {
+		return fmt.Errorf("%s of %s: %w", svc.Path(), s.ID, err)
+	}
+	if pod.Text() != string(text) {
+		return s.writeManifest(ctx, e, host.File{Path: svc.Path(), Content: []byte(pod.Text()), Mode: 0o600}, true)
+	}
+	if err := s.gatePod(ctx, e); err != nil {
+		return err
+	}
+	_, err = sh(ctx, e, "restart-apiserver", e.Goal.Layout.Script(lingerScript+"\n"+foundRestartScript+component.AwaitGate), svc.Name)
+	return err
+}
+
+// flagged is an adopted manifest or unit.
+type flagged[T any] interface {
+	Flags() edit.Flags
+	Set(name string, values ...string) (T, error)
+}
+
+// withEncryption points an adopted API server to an encryption configuration that quorate has written, unless it names one already.
+func withEncryption[T flagged[T]](e Env, id model.HostID, server T) (T, error) {
+	if e.Have.Hosts[id].Keyring.Generations[model.EncryptionKey] == 0 || server.Flags().Has(component.EncryptionFlag) {
+		return server, nil
+	}
+	return server.Set(component.EncryptionFlag, e.Goal.Layout.PKI.Encryption)
+}
+
+// encryptInKubeadm does the same in kubeadm's configuration, so that the flag survives kubeadm upgrade, and kubeadm join sets it.
+func encryptInKubeadm(e Env, doc *kubeadm.Document) error {
+	text, err := doc.Text()
+	if err != nil {
+		return err
+	}
+	cc, err := kubeadm.Read(text)
+	if err != nil || !e.Goal.KubeadmLacksEncryption(cc, e.Shared) {
+		return err
+	}
+	return doc.SetFlag(model.APIServer.String(), component.EncryptionFlag, e.Goal.Layout.PKI.Encryption)
+}
