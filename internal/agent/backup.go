@@ -199,8 +199,8 @@ func (r *round) uploadKeys(ctx context.Context, bundle *files.Bundle, state etcd
 	if err != nil {
 		return err
 	}
-	m := archive.Manifest{Kind: archive.Keys, Time: now, EtcdCA: string(r.shared.EtcdCA.Cert), Missing: bundle.Missing,
-		EtcdClusterID: state.Cluster, Revision: state.Revision}
+	m := archive.Manifest{Kind: archive.Keys, Time: now, Missing: bundle.Missing, EtcdClusterID: state.Cluster, Revision: state.Revision}
+	m.NameCAs(r.shared)
 	return r.upload(ctx, m, bytes.NewReader(text))
 }
 

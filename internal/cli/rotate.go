@@ -11,9 +11,9 @@ import (
 func rotateCommand() *cobra.Command {
 	return group(&cobra.Command{
 		Use: "rotate", Example: "  quorate rotate encryption-key -f prod.yaml",
-		Short: "Replace a key that has leaked or is old",
+		Short: "Replace a key or CA that has leaked or is old",
 	}, rotateKeyCommand(model.EncryptionKey, "Replace the key that encrypts Secrets in etcd"),
-		rotateKeyCommand(model.ServiceAccountKey, "Replace the key that signs service account tokens"))
+		rotateKeyCommand(model.ServiceAccountKey, "Replace the key that signs service account tokens"), rotateCACommand())
 }
 
 func rotateKeyCommand(key model.Key, short string) *cobra.Command {
@@ -32,13 +32,7 @@ run the command again.`,
 		if err != nil {
 			return err
 		}
-		if err := agree(cmd, f, c, yes); err != nil {
-			return err
-		}
-		if err := s.equip(cmd, c.Plan()); err != nil {
-			return err
-		}
-		return s.probed(cmd, f, c.Seen, probe, func() error { return s.apply(cmd, f, c, "rotate "+key.String()) })
+		return s.rotate(cmd, f, c, yes, probe)
 	})
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&probe, "probe", false, "query the cluster during the rotation and report what clients would have noticed")
@@ -48,4 +42,15 @@ run the command again.`,
 	}
 	eventFlags(cmd, "(the plan, then one event per line)")
 	return cmd
+}
+
+// rotate runs a planned rotation once the operator has confirmed it.
+func (s *session) rotate(cmd *cobra.Command, f form, c *apply.Change, yes, probe bool) error {
+	if err := agree(cmd, f, c, yes); err != nil {
+		return err
+	}
+	if err := s.equip(cmd, c.Plan()); err != nil {
+		return err
+	}
+	return s.probed(cmd, f, c.Seen, probe, func() error { return s.apply(cmd, f, c, "rotate "+cmd.Name()) })
 }

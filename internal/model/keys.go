@@ -24,16 +24,32 @@ type Key uint8
 const (
 	EncryptionKey Key = iota
 	ServiceAccountKey
+	KubernetesCA
+	EtcdCA
+	FrontProxyCA
 	NumKeys
 )
 
-// String returns the key's name on the command line.
-func (k Key) String() string { return [NumKeys]string{"encryption-key", "service-account-key"}[k] }
+// CAKeys are the keys of the cluster's CAs.
+var CAKeys = []Key{KubernetesCA, EtcdCA, FrontProxyCA}
+
+// IsCA reports whether the key is one of CAKeys.
+func (k Key) IsCA() bool { return k >= KubernetesCA }
+
+// String returns the key's name in messages. For a key other than a CA's, that is also its name on the command line.
+func (k Key) String() string {
+	return [NumKeys]string{"encryption-key", "service-account-key", "Kubernetes CA", "etcd CA", "front proxy CA"}[k]
+}
 
 // Readers returns the components that must restart to load a changed key.
 func (k Key) Readers() []Component {
-	if k == ServiceAccountKey {
+	switch k {
+	case ServiceAccountKey:
 		return []Component{APIServer, ControllerManager}
+	case KubernetesCA:
+		return []Component{APIServer, ControllerManager, Scheduler, Kubelet, KubeProxy, HAProxy}
+	case EtcdCA:
+		return []Component{Etcd, APIServer}
 	}
 	return []Component{APIServer}
 }
@@ -65,7 +81,7 @@ func (g Generation) Until(p Phase) Generation {
 	return g
 }
 
-// Keyring holds further details about a host that has SharedKeys.
+// Keyring holds further details about a host's keys. A host with PublicKeys has only the generations of the CAs.
 type Keyring struct {
 	Generations Generations // the generations of its key files
 	LacksID     bool        // the cluster ID is not stored with the keys
@@ -83,6 +99,42 @@ func (c Cluster) HasRead(h *Host, key Key) bool {
 		}
 	}
 	return h.Keyring.Generations[key] == c.Generations[key]
+}
+
+// TakeKey records that the host's files have a newer generation of a key than its running components have loaded.
+func (h *Host) TakeKey(key Key, to Generation) {
+	h.Keyring.Generations[key] = to
+	for _, v := range key.Readers() {
+		if h.Runs(v) && h.MustReread(v, to) {
+			h.Components[v].Running = OlderKeys()
+		}
+	}
+}
+
+// MustReread reports whether a reader of a key must restart for a generation. etcd need not for the switch to a new CA, unless it is
+// failing: it trusts both already, and reads its own certificate at each handshake.
+func (h *Host) MustReread(v Component, g Generation) bool {
+	return v != Etcd || g.Phase() != UseNew || h.Etcd.Healthy.Is(false)
+}
+
+// Trusts reports whether the host's roles need the certificate of a CA.
+func (h *Host) Trusts(ca Key) bool {
+	return h.Roles.Has(ControlPlane) || ca == KubernetesCA && h.Roles&(Worker|LoadBalancerHost) != 0 || ca == EtcdCA && h.Roles.Has(EtcdHost)
+}
+
+// LacksCAs reports whether a host has the cluster's keys or certificates, but an earlier generation of a CA that it needs.
+func (c Cluster) LacksCAs(h *Host) bool {
+	for _, ca := range CAKeys {
+		if h.Keyring.Generations[ca] < c.Generations[ca] && h.Trusts(ca) {
+			return h.Keys.Is(SharedKeys) || h.Keys.Is(PublicKeys)
+		}
+	}
+	return false
+}
+
+// ReplacedCerts returns the state of a host's certificates when a CA that no longer signs has issued some of them.
+func ReplacedCerts(digest string) Known[Installed] {
+	return Is(Installed{Digest: digest + " replaced"}).Because("their CA is being replaced")
 }
 
 // ExpiredCA describes a CA of the cluster that has expired. The zero value is none.

@@ -7,6 +7,7 @@ type Published struct {
 	KubeProxy     Known[string] // kube-system/kube-proxy, read by kube-proxy pods
 	KubeadmConfig Known[string] // kube-system/kubeadm-config, read by manual runs of kubeadm
 	Former        Set[string]   // the former endpoints that the cluster file keeps working
+	OldCAs        bool          // a document was observed to have an earlier generation of a CA
 }
 
 // Differs reports whether a value is known to differ from the desired one. It is false if the desired value

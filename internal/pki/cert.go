@@ -71,15 +71,15 @@ func issue(s Shared, c Cert, now, notAfter time.Time) (certPEM, keyPEM []byte, e
 	fail := func(err error) ([]byte, []byte, error) {
 		return nil, nil, fmt.Errorf("issue certificate %s: %w", c.Name, err)
 	}
-	authority, err := s.Signer(c.Issuer)
-	if err = cmp.Or(err, authority.usable()); err != nil {
+	signer, err := s.Signer(c.Issuer)
+	if err = cmp.Or(err, signer.usable()); err != nil {
 		return fail(err)
 	}
-	cas, err := parseCerts(authority.Cert)
+	cas, err := parseCerts(signer.Cert)
 	if err != nil {
 		return fail(fmt.Errorf("%s CA: %w", c.Issuer, err))
 	}
-	caKey, err := parseKey(authority.Key)
+	caKey, err := parseKey(signer.Key)
 	if err != nil {
 		return fail(fmt.Errorf("key of %s CA: %w", c.Issuer, err))
 	}

@@ -107,18 +107,21 @@ func parseShared(files map[string][]byte, at layout.PKI, missing []string) (Shar
 			return Shared{}, fmt.Errorf("read shared keys: %s: %w", at.SAKey, err)
 		}
 	}
-	type authority struct {
+	if err := s.deriveCAs(at); err != nil {
+		return Shared{}, err
+	}
+	type located struct {
 		a  Signer
 		at layout.Pair
 	}
-	all := []authority{{s.CA, at.CA}, {s.FrontProxyCA, at.FrontProxyCA}}
+	all := []located{{s.CA, at.CA}, {s.FrontProxyCA, at.FrontProxyCA}}
 	if at.NoEtcdCAKey {
 		s.EtcdClient = Signer{Cert: files[at.EtcdClient.Cert], Key: files[at.EtcdClient.Key]}
 		if err := s.EtcdClient.checkPair(at.EtcdClient); err != nil {
 			return Shared{}, fmt.Errorf("read shared keys: %w", err)
 		}
 	} else {
-		all = append(all, authority{s.EtcdCA, at.EtcdCA})
+		all = append(all, located{s.EtcdCA, at.EtcdCA})
 	}
 	for _, ca := range all {
 		if err := ca.a.check(ca.at); err != nil {

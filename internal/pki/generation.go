@@ -36,7 +36,10 @@ func (s Shared) IDFile(at layout.Own) host.File { return public(at.ID, []byte(s.
 
 // text returns the contents of a key file, with its generation.
 func (s *Shared) text(k model.Key) *[]byte {
-	if k == model.EncryptionKey {
+	switch {
+	case k.IsCA():
+		return &s.ca(k).Key
+	case k == model.EncryptionKey:
 		return &s.Encryption
 	}
 	return &s.ServiceAccount.Private
@@ -44,7 +47,10 @@ func (s *Shared) text(k model.Key) *[]byte {
 
 // KeyFiles returns the files of one key, starting with the one that has its generation.
 func (s Shared) KeyFiles(k model.Key, at layout.PKI) []host.File {
-	if k == model.EncryptionKey {
+	switch {
+	case k.IsCA():
+		return []host.File{secret(CAOf(k).Pair(at).Key, s.Of(k).Key), public(CAOf(k).Path(at), s.Of(k).Cert)}
+	case k == model.EncryptionKey:
 		return []host.File{secret(at.Encryption, s.Encryption)}
 	}
 	return []host.File{secret(at.SAKey, s.ServiceAccount.Private), public(at.SAPub, s.ServiceAccount.Public)}
@@ -53,13 +59,23 @@ func (s Shared) KeyFiles(k model.Key, at layout.PKI) []host.File {
 // Generations returns the generation of each key.
 func (s Shared) Generations() (out model.Generations) {
 	for k := range model.NumKeys {
-		if m := generationLine.FindSubmatch(*s.text(k)); m != nil {
-			if n, err := strconv.ParseUint(string(m[1]), 10, 16); err == nil {
-				out[k] = model.Generation(n)
-			}
-		}
+		out[k] = generationIn(*s.text(k))
 	}
 	return out
+}
+
+// generationIn returns the generation that a key file states, or 0.
+func generationIn(text []byte) model.Generation {
+	start := bytes.Index(text, []byte("# quorate generation")) // much faster than the pattern, and most files have none
+	if start < 0 {
+		return 0
+	}
+	if m := generationLine.FindSubmatch(text[max(0, start-1):]); m != nil {
+		if n, err := strconv.ParseUint(string(m[1]), 10, 16); err == nil {
+			return model.Generation(n)
+		}
+	}
+	return 0
 }
 
 // Supersedes reports whether each key in old is the same as here, or from an earlier generation.
@@ -70,6 +86,11 @@ func (s Shared) Supersedes(old Shared) bool {
 	}
 	if is[model.ServiceAccountKey] > was[model.ServiceAccountKey] {
 		old.ServiceAccount = s.ServiceAccount
+	}
+	for _, k := range model.CAKeys {
+		if is[k] > was[k] && s.Of(k).Recognizes(old.Of(k).Cert) {
+			*old.ca(k) = s.Of(k)
+		}
 	}
 	return old.Generations() == is && old.Digest() == s.Digest()
 }

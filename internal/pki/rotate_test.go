@@ -32,7 +32,7 @@ func TestNeighbouringGenerationsReadEachOther(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := first
-	for k := range model.NumKeys {
+	for _, k := range []model.Key{model.EncryptionKey, model.ServiceAccountKey} {
 		for i := range 6 {
 			next, err := s.Rotate(k)
 			if err != nil || !next.Supersedes(s) || s.Supersedes(next) {

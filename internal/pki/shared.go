@@ -25,15 +25,7 @@ const (
 )
 
 // Path returns the location of the CA certificate on a host.
-func (ca CA) Path(at layout.PKI) string {
-	switch ca {
-	case EtcdCA:
-		return at.EtcdCA.Cert
-	case FrontProxyCA:
-		return at.FrontProxyCA.Cert
-	}
-	return at.CA.Cert
-}
+func (ca CA) Path(at layout.PKI) string { return ca.Pair(at).Cert }
 
 // Key algorithms, as the cluster file names them.
 const (

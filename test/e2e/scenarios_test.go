@@ -171,6 +171,9 @@ var scenarios = []scenario{
 	{"kubeadm-recover-external", inRelease, 200, hosts(2, 0, "--etcd", "3").kubeadm(), nil, testRecoverExternal, recovering},
 	{"kubeadm-etcd-only-member", inRelease, 240, hosts(2, 0, "--etcd", "1").kubeadm(), nil, testKubeadmWitness, nil},
 	{"kubeadm-rotate", inRelease, 180, hosts(1, 0), nil, testRotateKubeadm, keyMaterial},
+	{"rotate-ca", inRelease, 420, hosts(3, 2), nil, testRotateCA, keyMaterial},
+	{"adopt-rotate-ca", inRelease, 420, hosts(1, 2), nil, testRotateCAAdopted, keyMaterial},
+	{"kubeadm-rotate-ca", inRelease, 360, hosts(1, 1, "--load-balancers", "1").kubeadm(), nil, testRotateCARollback, keyMaterial},
 	{"kubeadm-drills", inRelease, 330, hosts(3, 1).kubeadm().then(forDrills).created(), nil, testDrillKubeadm, drilling},
 	{"kubeadm-ipv6", inRelease, 300, ipv6.kubeadm(), nil, testNetworkIPv6, nil},
 	{"kubeadm-routed-worker", inRelease, 240, routed.kubeadm(), nil, testNetworkSegments, nil},
@@ -225,5 +228,6 @@ var scenarios = []scenario{
 	{"bench-drill-all", benchmark, 2700, drillable, nil, testDrillAll, nil},
 	{"bench-drills", benchmark, 1000, drillable, nil, testDrillFigures, nil},
 	{"bench-backup-disaster", benchmark, 420, withSpares(3), nil, testBackupDisaster, nil},
+	{"bench-rotate-ca", benchmark, 420, hosts(3, 2), nil, testRotateCA, nil},
 	{"bench-networks", benchmark, 600, nil, nil, testNetworkRatios, nil},
 }

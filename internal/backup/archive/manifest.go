@@ -6,9 +6,12 @@ package archive
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"quorate.dev/quorate/internal/pki"
 )
 
 // Format is the version of the format that this package writes and reads.
@@ -51,8 +54,11 @@ type Manifest struct {
 	// Members are those of etcd, which a restore fences. Set them at least for snapshots.
 	Members  []Member `json:"members,omitempty"`
 	Versions Versions `json:"versions,omitzero"`
-	// EtcdCA is etcd's CA in PEM. Keys need it: it says who may sign the cluster's snapshots and segments.
+	// EtcdCA is etcd's CA in PEM, with those that it has replaced. Keys need it: it says who may sign the cluster's snapshots and segments.
 	EtcdCA string `json:"etcdCA,omitempty"`
+	// TrustedCAs and RetiredCAs are the hashes of the cluster's CAs, once that has been rotated. Only keys have them.
+	TrustedCAs []string `json:"trustedCAs,omitempty"`
+	RetiredCAs []string `json:"retiredCAs,omitempty"`
 	// Missing names what a restore needs and the keys do not include, such as a KMS.
 	Missing []string `json:"missing,omitempty"`
 
@@ -62,6 +68,14 @@ type Manifest struct {
 	Size       int64    `json:"size"` // of the plain content
 	Recipients []string `json:"recipients"`
 	Parts      []Part   `json:"parts"`
+}
+
+// NameCAs sets the fields that keys need from the cluster's CAs.
+func (m *Manifest) NameCAs(keys pki.Shared) {
+	m.EtcdCA = string(keys.EtcdCA.Known())
+	if keys.CA.Rotated() {
+		m.TrustedCAs, m.RetiredCAs = Hashes(keys.CA.Cert), Hashes(slices.Concat(keys.CA.Retired()...))
+	}
 }
 
 // Member is a member of etcd.

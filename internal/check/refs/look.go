@@ -116,6 +116,10 @@ func (c Cluster) certified(text []byte, at Mention) (out []Mention) {
 }
 
 func sameCA(text, der []byte) bool {
-	block, _ := pem.Decode(text)
-	return block != nil && bytes.Equal(block.Bytes, der)
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) { // two during a rotation
+		if bytes.Equal(block.Bytes, der) {
+			return true
+		}
+	}
+	return false
 }

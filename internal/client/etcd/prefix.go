@@ -11,20 +11,48 @@ import (
 // KeysWithoutPrefix reads all values under a key prefix. It returns the relative names of those whose value does not start with
 // prefix, and the number read.
 func (c *Client) KeysWithoutPrefix(ctx context.Context, folder, prefix string) (names []string, all int, err error) {
+	err = c.each(ctx, folder, func(key string, value []byte) {
+		if all++; !bytes.HasPrefix(value, []byte(prefix)) {
+			names = append(names, key[len(folder):])
+		}
+	})
+	return names, all, err
+}
+
+// DeleteWhere deletes the keys under a prefix that match, and returns how many those were.
+func (c *Client) DeleteWhere(ctx context.Context, folder string, match func(key string, value []byte) bool) (int, error) {
+	var keys []string
+	err := c.each(ctx, folder, func(key string, value []byte) {
+		if match(key, value) {
+			keys = append(keys, key)
+		}
+	})
+	if err != nil {
+		return 0, err
+	}
+	for _, key := range keys {
+		if _, err := c.Etcd.Delete(ctx, key); err != nil {
+			return 0, c.explain("delete "+key, err)
+		}
+	}
+	return len(keys), nil
+}
+
+// each reads all values under a key prefix, in pages.
+func (c *Client) each(ctx context.Context, folder string, visit func(key string, value []byte)) error {
 	for from := folder; ; {
 		one, cancel := context.WithTimeout(ctx, 2*time.Minute)
 		page, err := c.Etcd.Get(one, from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(folder)), clientv3.WithLimit(200))
 		cancel()
 		if err != nil {
-			return nil, 0, c.explain("read "+folder, err)
+			return c.explain("read "+folder, err)
 		}
 		for _, kv := range page.Kvs {
-			if from, all = string(kv.Key)+"\x00", all+1; !bytes.HasPrefix(kv.Value, []byte(prefix)) {
-				names = append(names, string(kv.Key[len(folder):]))
-			}
+			from = string(kv.Key) + "\x00"
+			visit(string(kv.Key), kv.Value)
 		}
 		if !page.More {
-			return names, all, nil
+			return nil
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -65,18 +66,46 @@ func New(c config.Check) (Factory, error) {
 				a.tls.ServerName = at.Addr().String()
 			}
 		}
+		// The CA file changes in a rotation, so each handshake is verified against what it holds then.
+		name, _, _ := net.SplitHostPort(t.Backend.Address)
+		a.tls.InsecureSkipVerify, a.tls.VerifyConnection = true, verifier(c.CA, secured.RootCAs, cmp.Or(a.tls.ServerName, name))
 		return a
 	}, nil
 }
 
-func trust(c config.Check) (*tls.Config, error) {
-	text, err := os.ReadFile(c.CA)
+// verifier returns a function that verifies a server's certificate for a name. It uses fallback while the CA file cannot be read.
+func verifier(file string, fallback *x509.CertPool, name string) func(tls.ConnectionState) error {
+	return func(is tls.ConnectionState) error {
+		o := x509.VerifyOptions{DNSName: name, Roots: fallback, Intermediates: x509.NewCertPool()}
+		if pool, err := roots(file); err == nil {
+			o.Roots = pool
+		}
+		for _, c := range is.PeerCertificates[1:] {
+			o.Intermediates.AddCert(c)
+		}
+		if _, err := is.PeerCertificates[0].Verify(o); err != nil {
+			return &tls.CertificateVerificationError{UnverifiedCertificates: is.PeerCertificates, Err: err}
+		}
+		return nil
+	}
+}
+
+func roots(file string) (*x509.CertPool, error) {
+	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("check.ca: %w", err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("check.ca: %s contains no certificate", c.CA)
+		return nil, fmt.Errorf("check.ca: %s contains no certificate", file)
+	}
+	return pool, nil
+}
+
+func trust(c config.Check) (*tls.Config, error) {
+	pool, err := roots(c.CA)
+	if err != nil {
+		return nil, err
 	}
 	secured := &tls.Config{
 		RootCAs: pool, ServerName: c.ServerName, MinVersion: tls.VersionTLS12,

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -198,5 +199,28 @@ func TestEtcd(t *testing.T) {
 	}
 	if got := any.Ask(t.Context(), health.Question{Alive: true, Fresh: true}); got.Result != health.OK {
 		t.Errorf("a sign of life: %+v", got)
+	}
+}
+
+func TestCAFileIsReadAgain(t *testing.T) {
+	old, rotated := certificates(t), certificates(t)
+	s, err := lbtest.NewServer("cp1", rotated, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Stop()
+	a := asker(t, config.Check{Kind: config.KindReadyz, CA: old.CA}, config.Backend{Name: "cp1", Address: s.Address}, func() {})
+	if got := a.Ask(t.Context(), health.Question{}); got.Result == health.OK {
+		t.Error("a server of another CA is accepted")
+	}
+	if err := os.Rename(rotated.CA, old.CA); err != nil {
+		t.Fatal(err)
+	}
+	if got := a.Ask(t.Context(), health.Question{}); got.Result != health.OK {
+		t.Errorf("with the new CA in the file: %+v", got)
+	}
+	other := asker(t, config.Check{Kind: config.KindReadyz, CA: old.CA, ServerName: "other"}, config.Backend{Address: s.Address}, func() {})
+	if got := other.Ask(t.Context(), health.Question{}); got.Result == health.OK {
+		t.Error("a server with another name is accepted")
 	}
 }

@@ -25,6 +25,7 @@ type Cluster struct {
 
 	location   *Location
 	etcdCAs    []string
+	ownCAs     []string // the CAs that its keys name as trusted or retired
 	lineage    lineage
 	identities []age.Identity
 	damaged    map[string]*archive.InvalidError // by name; guarded by location.mu
@@ -40,7 +41,7 @@ type entry struct {
 // entries returns all archives under the cluster's name, oldest first.
 func (c *Cluster) entries() (all []entry) {
 	for _, m := range c.location.listed {
-		if m.Cluster == c.Name {
+		if m.Cluster == c.Name && !c.underOtherCA(m) {
 			all = append(all, c.entry(m))
 		}
 	}

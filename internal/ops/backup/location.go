@@ -80,6 +80,7 @@ func Open(ctx context.Context, from store.Store) (*Location, error) {
 			l.Clusters = append(l.Clusters, c)
 		}
 		c.etcdCAs = lists.Set(append(c.etcdCAs, archive.Hashes([]byte(r.EtcdCA))...))
+		c.ownCAs = lists.Set(slices.Concat(c.ownCAs, r.TrustedCAs, r.RetiredCAs))
 	}
 	return l, nil
 }
@@ -140,7 +141,7 @@ func (ch Choice) Trusts(c *Cluster) bool { return slices.Contains(ch.CAs, c.CA) 
 // Choose returns the only cluster that matches, ready to be read with the private keys.
 func (l *Location) Choose(ctx context.Context, ch Choice, identities []age.Identity) (*Cluster, error) {
 	named := lists.Where(l.Clusters, func(c *Cluster) bool { return ch.Name == "" || c.Name == ch.Name })
-	matching := lists.Where(named, func(c *Cluster) bool { return len(ch.CAs) == 0 || ch.Trusts(c) })
+	matching := l.current(lists.Where(named, func(c *Cluster) bool { return len(ch.CAs) == 0 || ch.Trusts(c) }))
 	const pin = "pass your cluster's CA with --ca-cert-hash or --kubeconfig; do not copy a hash from this list, because anyone who can " +
 		"write to the location can add a cluster to it"
 	switch {

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/backup/store"
 	"quorate.dev/quorate/internal/cli"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/ops/backup"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
 )
@@ -23,7 +24,7 @@ import (
 // cases each get their own copy of one location.
 var cases = map[string]func(*testing.T, operator, *uploads){
 	"intact": intact, "wrong key": wrongKey, "damaged": damaged, "gap": gap, "planted": planted, "clusters": clusters,
-	"timelines": timelines, "untrusted names": untrustedNames, "old node returns": oldNodeReturns,
+	"timelines": timelines, "untrusted names": untrustedNames, "old node returns": oldNodeReturns, "rotated CAs": rotatedCAs,
 }
 
 func TestDirectory(t *testing.T) {
@@ -215,4 +216,25 @@ func untrustedNames(t *testing.T, o operator, u *uploads) {
 	name := fmt.Sprintf("segments/prod/20000101T000000.000Z_%s_9_7_20000101T000000.000Z_00000000", u.segments[6].Timeline)
 	u.put(t, name+".json", "{}")
 	o.restores("", 6, name)
+}
+
+// rotatedCAs restores the snapshots from before a rotation with the keys from after it, whichever CA the operator knows.
+func rotatedCAs(t *testing.T, o operator, u *uploads) {
+	old := u.hash()
+	for to := range model.Generation(3) {
+		for _, k := range model.CAKeys {
+			u.Keys = must(u.Keys.AdvanceCA(k, to+1, 0, time.Now().AddDate(-4, 0, 0)))
+		}
+		u.keys = append(u.keys, writeKeys(t, u.Cluster, time.Now(), map[bool]string{false: "# old", true: "# new"}[to == 2]))
+	}
+	for _, pin := range []string{"", "--ca-cert-hash " + old, "--ca-cert-hash " + u.hash()} {
+		o.restores(pin, 6, u.keys[len(u.keys)-1].Name)
+		o.run("verify --all "+pin, 0)
+	}
+	// A cluster that only claims the old CA as its own does not succeed it.
+	stranger := archivetest.New(t, "prod", u.Store)
+	stranger.Recipient = u.Recipient
+	stranger.Write(t, archive.Manifest{Kind: archive.Keys, Time: time.Now(), TrustedCAs: []string{old, u.hash()}},
+		keysTar(stranger, "# planted"))
+	o.restores("--skip-invalid --ca-cert-hash "+old, 6)
 }

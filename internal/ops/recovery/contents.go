@@ -62,7 +62,7 @@ func readContents(file string, ob *observe.Observation) (contents, error) {
 			c.kubeadm = kubeapi.DecodeKubeadm(kv.Value)
 		case strings.Contains(key, "/minions/"):
 			c.addNode(kv.Value, ob.Goal.File)
-		case strings.HasSuffix(key, rootCAKey) && !trusts(kv.Value, ob.Shared.CA.Cert):
+		case strings.HasSuffix(key, rootCAKey) && !trustsAny(kv.Value, ob.Shared.CA):
 			return errors.New("it belongs to another cluster than the keys: its CA certificate differs")
 		case strings.HasSuffix(key, kubeapi.KeptKey):
 			return c.compare(kv.Value, ob.Goal.File)
@@ -99,6 +99,12 @@ func encryptionOf(ob *observe.Observation) []byte {
 		return b.Bundle.Encryption(ob.Goal.Layout.PKI)
 	}
 	return nil
+}
+
+// trustsAny is trusts for a CA in any of its generations: the snapshot may be from before a rotation.
+func trustsAny(configMap []byte, ca pki.Signer) bool {
+	return trusts(configMap, ca.Cert) ||
+		ca.Rotated() && slices.ContainsFunc(append(ca.Trusted(), ca.Retired()...), func(one []byte) bool { return trusts(configMap, one) })
 }
 
 // trusts reports whether a stored ConfigMap has a certificate with the public key of a CA. The certificate itself may have been

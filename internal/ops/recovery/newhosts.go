@@ -113,8 +113,9 @@ func (s Survey) sameCluster(do goal.Recovery) error {
 	}
 	have := s.ob.Have
 	if others := lists.Where(have.IDs(), func(id model.HostID) bool { return have.Hosts[id].Keys.Is(model.OtherKeys) }); len(others) > 0 {
-		return fmt.Errorf("the keys belong to another cluster than %s: the CA certificates differ. Use the snapshot and keys of that cluster, "+
-			"or remove those hosts from the file", model.Join(others, ", "))
+		return fmt.Errorf("the keys belong to another cluster than %s: the CA certificates differ. Use the snapshot and keys of that cluster "+
+			"(after a CA rotation, keys that were saved since, with --keys), or remove those hosts from the file",
+			model.Join(others, ", "))
 	}
 	return nil
 }

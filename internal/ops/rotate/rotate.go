@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discovery "k8s.io/api/discovery/v1"
 
+	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/reconcile/engine"
@@ -116,14 +117,8 @@ func obstacle(ctx context.Context, op apply.Operation, ob *observe.Observation, 
 	if _, err := step.NextKey(*ob.Shared, key, ob.Goal.File.Spec.Encryption.Provider); err != nil {
 		return fmt.Sprintf("the %s cannot be rotated: %v", key, err), nil
 	}
-	var servers discovery.EndpointSlice
-	if err := api.Read(ctx, "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes", nil, &servers); err != nil {
-		return "", err
-	}
-	for _, s := range servers.Endpoints {
-		if len(s.Addresses) > 0 && !ob.Goal.Host(ob.HostAt(s.Addresses[0])).Node.ControlPlane {
-			return "the API server at " + s.Addresses[0] + " would not get the new key; add its host to the file", nil
-		}
+	if why, err := unmanagedServer(ctx, api, ob); why != "" || err != nil {
+		return why, err
 	}
 	if !dropsTokens {
 		return "", nil
@@ -165,4 +160,18 @@ func oldTokens(ob *observe.Observation, secrets []corev1.Secret, stale string) s
 		return ""
 	}
 	return "tokens signed by the old key may still be in use (--now drops the key anyway):\n  " + strings.Join(why, "\n  ")
+}
+
+// unmanagedServer describes an API server that is not in the file, or returns "" if there is none.
+func unmanagedServer(ctx context.Context, api *kubeapi.Client, ob *observe.Observation) (string, error) {
+	var servers discovery.EndpointSlice
+	if err := api.Read(ctx, "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes", nil, &servers); err != nil {
+		return "", err
+	}
+	for _, s := range servers.Endpoints {
+		if len(s.Addresses) > 0 && !ob.Goal.Host(ob.HostAt(s.Addresses[0])).Node.ControlPlane {
+			return "the API server at " + s.Addresses[0] + " would not get the new key; add its host to the file", nil
+		}
+	}
+	return "", nil
 }

@@ -150,6 +150,8 @@ func Of(ob *observe.Observation, p *plan.Plan, noPlan string, now time.Time) Sta
 	for key := range model.NumKeys {
 		switch {
 		case ob.Have.Generations[key].Phase() == model.OneKey:
+		case key.IsCA():
+			s.note("the rotation of the %s is not finished, and both CAs are trusted; run quorate rotate ca", key)
 		case key == model.EncryptionKey && ob.Shared != nil && ob.Shared.StartsEncrypting():
 			s.note("switching on encryption at rest is not finished; run quorate rotate %s", key)
 		default:

@@ -44,8 +44,8 @@ type HostTraits struct {
 	// MayReturnStale means that the host is unreachable, is not an etcd member, and may come back with the data of a superseded cluster.
 	// No client is routed to it.
 	MayReturnStale bool
-	// Blank means that the host has no trace of a cluster, other than what quorate put there. Certs are its existing certificates as PEM,
-	// keyed by path. Both are used only for adopted clusters.
+	// Blank means that the host has no trace of a cluster, other than what quorate put there. It is used only for adopted clusters.
+	// Certs are its existing certificates and shared keys as PEM, keyed by path.
 	Blank bool
 	Certs map[string][]byte
 	// APIServer and Etcd are the versions on the host, and Brought the binaries that were uploaded to it.
@@ -119,6 +119,8 @@ type Goal struct {
 	lost     []string
 	// moving means that the address of a control plane node is changing.
 	moving bool
+	// caChanged means that the Kubernetes CA has been rotated or extended.
+	caChanged bool
 }
 
 // Build computes the goal. Hosts that were not observed get default traits, which are corrected once they are observed.
@@ -133,6 +135,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 	}
 	g.LeftOut, g.Upgraded, g.Want.Batch = disputed, g.upgraded(seen), file.Spec.Batch()
 	g.learnRestored(seen)
+	g.learnCA(seen)
 	base, err := g.scene(nodes, seen)
 	if err != nil {
 		return nil, err

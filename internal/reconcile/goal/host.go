@@ -31,6 +31,7 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 	h := &Host{Node: n, Arch: of.CPUArch(), Built: built, Origin: g.originOf(n.Name, seen)}
 	h.repointed, sc.Proxy = g.localRoute(h, seen)
 	sc.ServesAPIPort = seen.ServesAPIPort
+	g.withCA(&sc, seen.Certs)
 	h.Inputs = sc
 	local := ""
 	if g.Layout.Origins.Kubeadm() {

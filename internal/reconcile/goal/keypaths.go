@@ -2,13 +2,21 @@ package goal
 
 import (
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
-// KeyPaths returns the paths of a key's files, and of a component's copies of them.
+// KeyPaths returns the paths of a key's files, and of a component's copies of them. A service that reloads has none, because its start
+// time says nothing about what it has read.
 func (h *Host) KeyPaths(v model.Component, key model.Key) (paths []string) {
-	if h.Services[v] == nil {
+	if h.Services[v] == nil || h.Services[v].Reload {
 		return nil
+	}
+	if at := h.Inputs.Layout.Kubelet; v == model.Kubelet {
+		issued, _ := component.KubeletClientFiles(at, nil, nil)
+		paths = append(paths, at.Kubeconfig, issued.Path)
 	}
 	for _, f := range (pki.Shared{}).KeyFiles(key, h.Inputs.Layout.PKI) {
 		paths = append(paths, f.Path)
@@ -25,8 +33,25 @@ func (h *Host) KeyPaths(v model.Component, key model.Key) (paths []string) {
 func (h *Host) AllKeyPaths() (paths []string) {
 	for key := range model.NumKeys {
 		for _, v := range key.Readers() {
-			paths = append(paths, h.KeyPaths(v, key)...)
+			paths = lists.Add(paths, h.KeyPaths(v, key)...)
 		}
 	}
 	return paths
+}
+
+// withCA adds what a host's components need once the Kubernetes CA has changed, given the files that were observed on the host.
+func (g *Goal) withCA(sc *component.Inputs, files map[string][]byte) {
+	at := g.Layout.PKI.CA
+	if sc.Self.LoadBalancer && g.caChanged {
+		sc.CADigest = host.Sum(files[at.Cert])[:16]
+	}
+	ca := pki.Signer{Key: files[at.Key]}
+	sc.CARotated, sc.TwoCAs = ca.Rotated(), ca.Generation().Phase() != model.OneKey
+}
+
+// learnCA records whether the Kubernetes CA has changed since the cluster was created.
+func (g *Goal) learnCA(seen map[model.HostID]HostTraits) {
+	for _, t := range seen {
+		g.caChanged = g.caChanged || pki.Signer{Key: t.Certs[g.Layout.PKI.CA.Key]}.Generation() > 0
+	}
 }

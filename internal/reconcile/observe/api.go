@@ -23,6 +23,7 @@ type APIView struct {
 	Moving   map[model.HostID][]kubeapi.Pod // the pods still to be evicted from nodes being drained
 	Addons   map[string]model.Installed
 	Names    map[string]string // the server in each ConfigMap, by its name; "" if it has none
+	OldCAs   bool              // a ConfigMap has an earlier generation of a CA
 	// Departed are the hosts that were removed from the file: those in the last applied file, and those from earlier files that are not
 	// cleaned up yet.
 	Departed []kubeapi.Departed

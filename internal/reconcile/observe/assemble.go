@@ -273,6 +273,9 @@ func programs(g *goal.Goal, want *goal.Host, f inspect.Facts) model.Known[string
 }
 
 func certs(want *goal.Host, keys Keyring, f inspect.Facts, now time.Time) model.Known[model.Installed] {
+	if keys.replacedCerts(want, f) {
+		return model.ReplacedCerts(goal.CertsDigest(want.Certs))
+	}
 	if len(want.Certs) == 0 {
 		return model.NotInstalled()
 	}

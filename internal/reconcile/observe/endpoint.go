@@ -123,5 +123,6 @@ func (v APIView) published(created model.Known[bool]) model.Published {
 		}
 		return model.Unknown[string]("no API server responds")
 	}
-	return model.Published{ClusterInfo: of(InClusterInfo), KubeProxy: of(InKubeProxy), KubeadmConfig: of(InKubeadmConfig)}
+	return model.Published{ClusterInfo: of(InClusterInfo), KubeProxy: of(InKubeProxy), KubeadmConfig: of(InKubeadmConfig),
+		OldCAs: v.Err == nil && v.OldCAs}
 }

@@ -36,7 +36,7 @@ func newest(held map[model.HostID]pki.Shared) (latest *pki.Shared, conflict stri
 	for _, id := range ids {
 		s := held[id]
 		of = append(of, fmt.Sprintf("%s (%.8s)", id, s.Digest()))
-		strangers = strangers || s.ClusterID() != latest.ClusterID() || !bytes.Equal(s.CA.Cert, latest.CA.Cert)
+		strangers = strangers || s.ClusterID() != latest.ClusterID() || !sameOrEarlier(s.CA.Cert, latest.CA)
 	}
 	if strangers {
 		return latest, "the hosts hold keys of different clusters: " + strings.Join(of, ", ") + "; nothing will be changed until it is clear " +
@@ -44,6 +44,11 @@ func newest(held map[model.HostID]pki.Shared) (latest *pki.Shared, conflict stri
 	}
 	return latest, "the control plane nodes hold different keys, which no quorate key rotation explains: " + strings.Join(of, ", ") +
 		"; nothing will be changed until they match: copy the correct keys to the other hosts, or reset those hosts"
+}
+
+// sameOrEarlier reports whether a host's certificate file is that of a CA, in its current generation or an earlier one.
+func sameOrEarlier(file []byte, ca pki.Signer) bool {
+	return bytes.Equal(bytes.TrimSpace(file), bytes.TrimSpace(ca.Cert)) || ca.Recognizes(file)
 }
 
 // follows reports whether s is the same as old, or a later generation from the same cluster.
@@ -62,10 +67,10 @@ func (k Keyring) generations() (none model.Generations) {
 // generationOf records which generation of the keys a host holds, and marks the components that are running with an earlier one.
 func (k Keyring) generationOf(h *model.Host, want *goal.Host, id model.HostID, f inspect.Facts) {
 	s, holds := k.held[id]
-	if !holds {
-		return
+	if holds {
+		h.Keyring = model.Keyring{Generations: s.Generations(), LacksID: s.ID != k.Shared.ClusterID()}
 	}
-	h.Keyring = model.Keyring{Generations: s.Generations(), LacksID: s.ID != k.Shared.ClusterID()}
+	k.caGenerations(h, id, f)
 	for key := range model.NumKeys {
 		if h.Keyring.Generations[key] == 0 {
 			continue
@@ -74,6 +79,9 @@ func (k Keyring) generationOf(h *model.Host, want *goal.Host, id model.HostID, f
 			h.Keyring.Generations[key]-- // interrupted between writing its two files
 		}
 		for _, v := range key.Readers() {
+			if !h.MustReread(v, h.Keyring.Generations[key]) {
+				continue
+			}
 			reads := service.Service{Once: want.KeyPaths(v, key)}
 			if f.Up(v) && (reads.HasReadOnce(f.Services[v]).Is(false) || key == model.EncryptionKey && lacksEncryption(f)) {
 				h.Components[v].Running = model.OlderKeys()

@@ -101,8 +101,7 @@ func (k Keyring) Candidate(g *goal.Goal) *pki.Shared {
 		}
 	}
 	for id, ca := range k.public {
-		if ca = bytes.TrimSpace(ca); k.facts[id].Marker != "" && !bytes.Equal(ca, bytes.TrimSpace(one.CA.Cert)) &&
-			!bytes.Equal(ca, bytes.TrimSpace(one.EtcdCA.Cert)) {
+		if k.facts[id].Marker != "" && !sameOrEarlier(ca, one.CA) && !sameOrEarlier(ca, one.EtcdCA) {
 			return nil
 		}
 	}
@@ -147,7 +146,7 @@ func (k Keyring) state(n topology.Node, id model.HostID, f inspect.Facts) model.
 	}
 	for _, p := range public {
 		switch got, there := f.Files[p.Path]; {
-		case there && !bytes.Equal(bytes.TrimSpace(got), bytes.TrimSpace(p.Content)):
+		case there && !bytes.Equal(bytes.TrimSpace(got), bytes.TrimSpace(p.Content)) && !k.Shared.Recognizes(got):
 			return model.OtherKeys
 		case there:
 			have++

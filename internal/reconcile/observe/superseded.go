@@ -5,6 +5,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/util/lists"
@@ -13,9 +14,15 @@ import (
 // Verify accepts only those records on the hosts that are signed by etcd's CA. Otherwise any host could claim that the live cluster is
 // superseded, or is being recovered.
 func Verify(g *goal.Goal, facts map[model.HostID]inspect.Facts, former []model.HostID) {
-	cas := etcdCAs(g, facts, former)
+	keys := ReadKeys(g, facts, former)
+	cas, earlier := etcdCAs(g, facts, keys), earlierRecords(facts, keys)
 	for id, f := range facts {
 		f.Past, f.Recovery = nil, nil
+		for _, l := range f.Recorded {
+			if s, signed := earlier[l]; signed {
+				f.Past = append(f.Past, s)
+			}
+		}
 		for _, ca := range cas {
 			for _, l := range f.Recorded {
 				if s, signed := etcd.ReadSuperseded(l, ca); signed {
@@ -31,15 +38,31 @@ func Verify(g *goal.Goal, facts map[model.HostID]inspect.Facts, former []model.H
 	nameLostClusters(facts)
 }
 
-// etcdCAs returns etcd's CA certificate from the cluster's keys or, if no reachable host has those, the copies on the etcd hosts and
-// control plane nodes.
-func etcdCAs(g *goal.Goal, facts map[model.HostID]inspect.Facts, former []model.HostID) (cas [][]byte) {
-	if keys := ReadKeys(g, facts, former); keys.Shared != nil {
-		return [][]byte{keys.Shared.EtcdCA.Cert}
+// earlierRecords returns the records that a retired etcd CA has signed, by their lines. Its key may have leaked, so only those count that
+// a host with the cluster's keys has.
+func earlierRecords(facts map[model.HostID]inspect.Facts, keys Keyring) map[string]etcd.Superseded {
+	records := map[string]etcd.Superseded{}
+	for id := range keys.held {
+		for _, ca := range keys.Shared.EtcdCA.Retired() {
+			for _, l := range facts[id].Recorded {
+				if s, signed := etcd.ReadSuperseded(l, ca); signed {
+					records[l] = s
+				}
+			}
+		}
+	}
+	return records
+}
+
+// etcdCAs returns etcd's trusted CA certificates from the cluster's keys or, if no reachable host has those, the copies on the etcd
+// hosts and control plane nodes.
+func etcdCAs(g *goal.Goal, facts map[model.HostID]inspect.Facts, keys Keyring) (cas [][]byte) {
+	if keys.Shared != nil {
+		return keys.Shared.EtcdCA.Trusted()
 	}
 	for id, h := range g.Hosts {
 		if ca := facts[id].Files[g.Layout.PKI.EtcdCA.Cert]; ca != nil && (h.Node.Etcd || h.Node.ControlPlane) {
-			cas = append(cas, ca)
+			cas = append(cas, pki.Signer{Cert: ca}.Trusted()...)
 		}
 	}
 	return cas

@@ -38,6 +38,10 @@ func (s Run) apiReady(c model.Cluster, h model.Host) error {
 	if h.Keyring.Generations != c.Generations {
 		return errors.New("it does not have the cluster's latest keys yet")
 	}
+	if etcd := h.Components[model.Etcd]; etcd.Pod && etcd.Running == model.OlderKeys() &&
+		h.Components[model.APIServer].Running == model.OlderKeys() {
+		return errors.New("it restarts together with its etcd member")
+	}
 	running := h.Runs(model.APIServer)
 	if err := s.KeptOut(c); err != nil && !running {
 		return err

@@ -2,6 +2,7 @@ package step
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"strings"
@@ -24,6 +25,8 @@ type Env struct {
 	Files        map[string][]byte          // the certificates on the host
 	Shared       *pki.Shared                // the cluster's keys, in memory; nil before they exist
 	Joined       bool                       // the kubelet has a client certificate
+	KubeletCert  *x509.Certificate          // that certificate, or nil
+	Trusted      map[string][]byte          // the CA certificates in the components' kubeconfigs, by path
 	CrashLooping func(model.Component) bool // reports whether a service on the host is crash looping
 	// Listed are the observed etcd members, by host.
 	Listed map[model.HostID]etcd.Member

@@ -21,7 +21,7 @@ func keyring(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
 		out = append(out, RecordID{at})
 	}
 	for k := range model.NumKeys {
-		if have.Keyring.Generations[k] < c.Generations[k] {
+		if have.Keyring.Generations[k] < c.Generations[k] && !k.IsCA() {
 			return append(out, TakeKey{at, k, c.Generations[k]})
 		}
 	}
@@ -68,14 +68,8 @@ func (s TakeKey) Need(c model.Cluster) error { return s.Reach(c) }
 
 func (s TakeKey) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
-		if h.Keyring.Generations[s.key] >= s.to {
-			return
-		}
-		h.Keyring.Generations[s.key] = s.to
-		for _, v := range s.key.Readers() {
-			if h.Runs(v) {
-				h.Components[v].Running = model.OlderKeys()
-			}
+		if h.Keyring.Generations[s.key] < s.to {
+			h.TakeKey(s.key, s.to)
 		}
 	})
 }

@@ -101,8 +101,8 @@ func (s CopyKeys) Need(c model.Cluster) error {
 
 func (s CopyKeys) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
-		if h.Keys = s.Want.Keys; precond.HoldsKeys(*h) {
-			h.Keyring = model.Keyring{Generations: c.Generations}
+		if !model.Same(h.Keys, s.Want.Keys) {
+			h.Keys, h.Keyring = s.Want.Keys, model.Keyring{Generations: c.Generations}
 		}
 	})
 }
@@ -129,6 +129,9 @@ func (s Certs) Need(c model.Cluster) error {
 	}
 	if !model.Same(c.Hosts[s.ID].Keys, s.Want.Keys) {
 		return errors.New("it does not have the cluster's keys yet")
+	}
+	if c.LacksCAs(c.At(s.ID)) {
+		return errOldCAs
 	}
 	if _, ok := precond.Anyone(c, precond.HoldsKeys); !ok {
 		return errors.New("no reachable control plane node holds the cluster's keys")
@@ -218,6 +221,9 @@ func (s Certs) Do(ctx context.Context, e Env) error {
 	if err := s.issue(ctx, e, h); err != nil {
 		return err
 	}
+	if err := reissueKubelet(ctx, e, h); err != nil {
+		return err
+	}
 	return s.renew(ctx, e, h)
 }
 
@@ -236,7 +242,7 @@ func (s Certs) issue(ctx context.Context, e Env, h *goal.Host) error {
 		if err != nil {
 			return err
 		}
-		if have, err := pki.Inspect(e.Files[c.Path], ca.Cert); err == nil && pki.Current(have, c, now) {
+		if have, err := pki.Inspect(e.Files[c.Path], ca.Issuing()); err == nil && pki.Current(have, c, now) {
 			continue
 		}
 		cert, key, err := pki.Issue(*e.Shared, c, now)

@@ -112,15 +112,41 @@ func (s Run) firstCertificate(ctx context.Context, e Env, h *goal.Host) ([]host.
 	if e.Joined {
 		return nil, nil
 	}
-	if e.Shared == nil {
-		return nil, errNoKeys
-	}
-	const lifetime = 365 * 24 * time.Hour
-	cert, key, err := pki.UserClient(*e.Shared, "system:node:"+h.Node.Name, []string{"system:nodes"}, lifetime, time.Now())
+	first, err := kubeletCertificate(e, h)
 	if err != nil {
 		return nil, err
 	}
-	first, current := component.KubeletClientFiles(e.Goal.Layout.Kubelet, cert, key)
-	_, err = sh(ctx, e, "", `mkdir -p -m 755 "${2%/*}"; ln -sfn "${1##*/}" "$2"`, first.Path, current)
-	return []host.File{first}, err
+	return []host.File{first}, linkKubeletCertificate(ctx, e, first)
+}
+
+// reissueKubelet replaces a kubelet's client certificate if a CA that no longer signs has issued it. A separate step restarts the kubelet.
+func reissueKubelet(ctx context.Context, e Env, h *goal.Host) error {
+	if h.Services[model.Kubelet] == nil || !e.Shared.CA.Replaced(e.KubeletCert) {
+		return nil
+	}
+	file, err := kubeletCertificate(e, h)
+	if err != nil {
+		return err
+	}
+	if err := write(ctx, e, []host.File{file}); err != nil {
+		return err
+	}
+	return linkKubeletCertificate(ctx, e, file)
+}
+
+// kubeletCertificate issues a client certificate for a host's kubelet.
+func kubeletCertificate(e Env, h *goal.Host) (host.File, error) {
+	if e.Shared == nil {
+		return host.File{}, errNoKeys
+	}
+	const lifetime = 365 * 24 * time.Hour
+	cert, key, err := pki.UserClient(*e.Shared, "system:node:"+h.Node.Name, []string{"system:nodes"}, lifetime, time.Now())
+	file, _ := component.KubeletClientFiles(e.Goal.Layout.Kubelet, cert, key)
+	return file, err
+}
+
+// linkKubeletCertificate makes a file the kubelet's current client certificate.
+func linkKubeletCertificate(ctx context.Context, e Env, file host.File) error {
+	_, err := sh(ctx, e, "", `mkdir -p -m 755 "${2%/*}"; ln -sfn "${1##*/}" "$2"`, file.Path, e.Goal.Layout.Kubelet.ClientPEM)
+	return err
 }

@@ -20,7 +20,9 @@ import (
 
 // podsAnew returns the static pods that restart together with the given components.
 func podsAnew(have, want *model.Host, set []model.Component) (out []model.Component) {
-	if set[0] == model.Etcd && precond.Changes(have, want, model.Etcd) && have.Components[model.Etcd].Pod && have.Runs(model.Etcd) &&
+	etcd := have.Components[model.Etcd]
+	if set[0] == model.Etcd && etcd.Pod && have.Runs(model.Etcd) &&
+		(precond.Changes(have, want, model.Etcd) || etcd.Running == model.OlderKeys()) &&
 		have.Runs(model.APIServer) { // it uses only that member, and would leave its clients waiting
 		return []model.Component{model.Etcd, model.APIServer}
 	}
@@ -74,9 +76,16 @@ systemctl stop quorate-hold.timer 2>/dev/null || true
 systemctl stop $UNIT_KUBELET
 crictl="$AT_BIN/crictl -r unix://$AT_CONTAINERD_SOCKET -i unix://$AT_CONTAINERD_SOCKET -t 40s"
 for n; do
-	ids=$($crictl ps -q --label io.kubernetes.pod.namespace=kube-system --name "^$n\$")
 	t=30 # as kubeadm sets an API server up it takes no more requests at once, and then waits for watches that never end
 	[ "$n" != $UNIT_API_SERVER ] || grep -qsa -e --shutdown- "/proc/$(pidof -s "$n")/cmdline" || t=5
+	if [ ! -x $AT_BIN/crictl ]; then # an adopted host; a process in another network namespace belongs to a workload
+		for p in $(pidof "$n"); do
+			[ "/proc/$p/ns/net" -ef /proc/1/ns/net ] && kill "$p" || continue
+			timeout $t tail -s 0.1 --pid="$p" -f /dev/null || kill -9 "$p" || true
+		done
+		continue
+	fi
+	ids=$($crictl ps -q --label io.kubernetes.pod.namespace=kube-system --name "^$n\$")
 	[ -z "$ids" ] || $crictl stop -t $t $ids >/dev/null
 done`
 
@@ -101,8 +110,14 @@ func (s Run) restartWithPods(ctx context.Context, e Env) error {
 	for _, v := range slices.Backward(s.anew) {
 		names = append(names, at.Unit(v))
 	}
+	gated := handsOf(e).signalsPods && s.Set[0] == model.Etcd && e.Have.At(s.ID).Components[model.Etcd].Running == model.OlderKeys()
+	if gated {
+		if err := s.gatePod(ctx, e); err != nil {
+			return err
+		}
+	}
 	_, err := sh(ctx, e, "static-pods", at.Script(anewScript), names...)
-	if err == nil && s.Set[0] == model.APIServer {
+	if err == nil && (gated || s.Set[0] == model.APIServer) {
 		_, err = sh(ctx, e, "", component.AwaitGate)
 	}
 	return err

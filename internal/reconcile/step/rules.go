@@ -18,8 +18,8 @@ func Rules() []plan.Rule {
 		hosts(keys), unfence, learn,
 		hosts(member),
 		hosts(keyring), hosts(reachEndpoint), hosts(wake),
-		leaderLast(inBatches(uploadedFirst(hosts(run)))), makeRoom, hosts(pointAdmin), hosts(pointKubelet), addons, restartProxies, hosts(retire),
-		hosts(retireShared),
+		leaderLast(inBatches(uploadedFirst(hosts(run)))), makeRoom, hosts(pointAdmin), hosts(pointKubelet), addons, publishCAs,
+		restartProxies, hosts(retire), hosts(retireShared),
 		hosts(configureNode), hosts(keeper), hosts(recorder), afterRecovery, leave, forget))))}
 }
 
@@ -74,6 +74,9 @@ func createCAs(have, want model.Cluster) []plan.Step {
 func keys(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
 	if c.CAsCreated.Is(true) && !model.Same(have.Keys, at.Want.Keys) {
 		out = append(out, CopyKeys{at})
+	}
+	if c.LacksCAs(have) {
+		out = append(out, takeCAs(have, at, c))
 	}
 	exclusive := ""
 	if c.Origins.Cloned(model.Kubelet) { // controllers and the kubelet restart for new certificates

@@ -156,6 +156,9 @@ func (s Run) Need(c model.Cluster) error {
 	if c.Origins.Adopted() && s.Want.Roles.Has(model.ControlPlane) && h.Keys.Is(model.NoKeys) && s.Want.Keys.Not(model.NoKeys) {
 		return errors.New("it does not have the cluster's keys yet")
 	}
+	if c.LacksCAs(&h) {
+		return errOldCAs
+	}
 	for _, v := range s.Set {
 		if !table[v].uncertified && !model.Same(h.Certs, s.Want.Certs) {
 			return errors.New("its certificates have not been issued yet")
@@ -190,8 +193,11 @@ func (s Run) Effect(c *model.Cluster) {
 		if s.pausesKubelet() && !h.Runs(model.Kubelet) {
 			h.Components[model.Kubelet].Running, h.Via = s.kubelet, s.Want.Via
 		}
+		if u := &h.Components[model.Kubelet]; s.pausesKubelet() && u.Running == model.OlderKeys() {
+			u.Running = s.Want.Components[model.Kubelet].Running
+		}
 		for _, v := range s.anew {
-			if u := &h.Components[v]; !h.Runs(v) {
+			if u := &h.Components[v]; !h.Runs(v) || u.Running == model.OlderKeys() {
 				u.Running = s.Want.Components[v].Running
 			}
 			if runs := table[v].runs; runs != nil {

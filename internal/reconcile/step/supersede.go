@@ -78,6 +78,11 @@ func (s Supersede) Effect(c *model.Cluster) {
 func (s Supersede) Interim(*model.Cluster) {}
 
 func (s Supersede) Do(ctx context.Context, e Env) error {
+	if s.ID == s.At {
+		if err := forgetOldRootCA(ctx, e, s.ID); err != nil {
+			return err
+		}
+	}
 	return recordSuperseded(ctx, e, s.Recovery.Supersedes.List(), s.Recovery.ID)
 }
 

@@ -66,6 +66,10 @@ type Inputs struct {
 	Taken         []string       // ports of former endpoints on which unmanaged load balancers listen
 	Interface     string         // the network interface with the host's address; "" until observed
 	Near          []netip.Prefix // directly connected networks; empty until observed
+	// CADigest identifies its file of the Kubernetes CA, for HAProxy, which must reload that; "" until the CA first changes.
+	CADigest string
+	// CARotated means that its key file of the Kubernetes CA has been through a rotation, and TwoCAs that one is under way.
+	CARotated, TwoCAs bool
 	// OwnRuntime is true if the host already had a container runtime, which quorate leaves alone.
 	OwnRuntime bool
 	CgroupV1   bool // no unified cgroup hierarchy; a kubelet ≥ 1.35 must be configured to accept that
@@ -200,9 +204,13 @@ func (c Inputs) EtcdBalanced() bool { return c.Builtin() && !c.Layout.Origins.Ku
 // tokens.
 func (c Inputs) Issuer() string { return "https://kubernetes.default.svc." + c.Spec.Network.DNSDomain }
 
-// extra returns the user's extraArgs for one component. The values of a repeated flag are joined by service.Repeated.
+// extra returns the user's extraArgs for one component, and the flag that a CA rotation sets in the same way. The values of a repeated
+// flag are joined by service.Repeated.
 func (c Inputs) extra(component string) map[string]string {
 	out := map[string]string{}
+	if component == model.ControllerManager.String() && c.CARotated {
+		out[SigningFlag] = c.signingCert()
+	}
 	for flag, values := range c.Spec.Components[component].ExtraArgs {
 		out[flag] = service.Repeated(values)
 	}

@@ -61,6 +61,18 @@ func ControllerManager(sc Inputs) (service.Service, error) {
 		root, model.ControllerManager, reads(flags, keys.Leaf(pki.ControllerManagerClient))...), nil
 }
 
+// SigningFlag names the certificate with which the controller manager signs.
+const SigningFlag = "cluster-signing-cert-file"
+
+// signingCert returns the file for SigningFlag, which must have exactly one certificate. While the CA's certificate file has two, its key
+// file has the one that signs.
+func (c Inputs) signingCert() string {
+	if c.TwoCAs {
+		return c.Layout.PKI.CA.Key
+	}
+	return c.Layout.PKI.CA.Cert
+}
+
 // signingDuration returns the lifetime of kubelet certificates, which is the same as that of all others. Kubelets renew theirs
 // automatically.
 func signingDuration(sc Inputs) string {

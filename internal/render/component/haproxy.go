@@ -33,6 +33,9 @@ func HAProxy(sc Inputs) (service.Service, error) {
 	if err != nil {
 		return service.Service{}, err
 	}
+	if sc.CADigest != "" {
+		config += "# CA certificates: " + sc.CADigest + "\n"
+	}
 	at := sc.Layout.HAProxy
 	unit := balancerUnit(sc, "Load balancer to the Kubernetes API servers (HAProxy)", []string{
 		"Documentation=https://docs.haproxy.org/2.6/configuration.html",

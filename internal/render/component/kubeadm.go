@@ -207,9 +207,9 @@ func kubeadmOfOthers(sc Inputs, own []byte, state etcd.State, initial string) ([
 		doc.SetEtcdEndpoints(etcdEndpoints(sc))
 	}
 	for _, v := range MadeByKubeadm { // in a restore, the stored configuration may not have them yet
-		flags := sc.Spec.Components[v.String()].ExtraArgs
+		flags := sc.extra(v.String())
 		for _, name := range slices.Sorted(maps.Keys(flags)) {
-			if err := doc.SetFlag(v.String(), name, flags[name]...); err != nil {
+			if err := doc.SetFlag(v.String(), name, service.Each(flags[name])...); err != nil {
 				return nil, err
 			}
 		}

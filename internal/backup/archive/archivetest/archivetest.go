@@ -99,7 +99,7 @@ func (c *Cluster) Write(t testing.TB, m archive.Manifest, content []byte) archiv
 	t.Helper()
 	m.Cluster, m.Host = c.Name, "cp1"
 	if m.Kind == archive.Keys {
-		m.EtcdCA = string(c.Keys.EtcdCA.Cert)
+		m.NameCAs(c.Keys)
 	}
 	m, err := c.Writer(t, m.Kind).Write(t.Context(), m, bytes.NewReader(content))
 	if err != nil {

@@ -49,7 +49,7 @@ func (o *Observer) askAPI(ctx context.Context, ob *observe.Observation, shared *
 			if err != nil {
 				return err
 			}
-			if err = read(limited, &v, c, ob); err == nil {
+			if err = read(limited, &v, c, ob, *shared); err == nil {
 				v.Workloads = o.workloads(ctx, c)
 			}
 			return err
@@ -64,7 +64,7 @@ func (o *Observer) askAPI(ctx context.Context, ob *observe.Observation, shared *
 }
 
 // read runs all queries in parallel, after the first has established the connection.
-func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observe.Observation) error {
+func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observe.Observation, keys pki.Shared) error {
 	nodes, err := c.Nodes(ctx)
 	if err != nil {
 		return err
@@ -72,6 +72,7 @@ func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observ
 	asks := []func() error{
 		func() error { return cmp.Or(addons(ctx, v, c, ob.Goal), plugin(ctx, v, c, ob, nodes)) },
 		func() error { return kept(ctx, v, c, ob.Goal.File) },
+		func() (err error) { v.OldCAs, err = c.HasOldCAs(ctx, keys); return err },
 	}
 	if ob.Goal.Want.Origins.AdoptedKubeadm() {
 		asks = append(asks, func() (err error) { v.KubeadmConfig, err = c.KubeadmConfiguration(ctx); return err })
