@@ -183,11 +183,15 @@ func testMoveTroubles(t *testing.T, c *cluster) {
 	unchanged := c.beforeMoves(t)
 	old, address := c.shifted(t, "cp2", 30)
 	c.setAddresses(t, "cp2", address)
+	eventually(t, "cp2 connects from its new address", func() error {
+		_, err := c.try(t.Context(), "cp1", `ss -Htn state established sport = :6443 | grep -F "$1"`, address.String())
+		return err
+	})
 	run(t, c.dir, "doctor", "-f", c.File).want(t, 1).says(t, fmt.Sprintf("change cp2's `address: %s` to `address: %s`", old, address))
 	c.setAddresses(t, "w2", old)
 	c.editAddresses(t)
 	c.rescan(t, "w2")
-	c.apply(t).want(t, 0).says(t, "risk: safe")
+	c.apply(t, "--accept-new").want(t, 0).says(t, "risk: safe") // cp2's key is no longer recorded for its previous address
 	unchanged()
 
 	two, three := address, netip.MustParseAddr(c.address(t, "cp3"))
@@ -204,9 +208,10 @@ func testMoveTroubles(t *testing.T, c *cluster) {
 	if !r.until(func(ev engine.Event) bool { return ev.Kind == engine.StepRun && ev.Step.Kind == "run-etcd" }) {
 		t.Fatalf("etcd was not started\n%s", timeline(r.seen))
 	}
+	first := r.seen[len(r.seen)-1].Step.Host
 	r.kill()
 	r.end()
-	c.on(t, "cp1", `nft list table ip quorate_redirect`)
+	c.on(t, string(first), `nft list table ip quorate_redirect`)
 	for _, h := range c.controlPlanes() {
 		c.on(t, h, `touch /run/before; systemd-run -q --on-active=1 --timer-property=AccuracySec=1ms systemctl reboot --force`)
 	}
