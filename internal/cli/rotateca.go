@@ -16,7 +16,7 @@ import (
 func rotateCACommand() *cobra.Command {
 	var op apply.Operation
 	var r rotate.CARequest
-	var yes bool
+	var yes, extend bool
 	patience := engine.DrainTime
 	cmd := &cobra.Command{
 		Use: "ca [kubernetes|etcd|front-proxy]...", Short: "Replace the cluster's certificate authorities",
@@ -25,12 +25,17 @@ func rotateCACommand() *cobra.Command {
 being rotated, or else all three.
 Each run is one phase, with a rolling restart: trust both CAs, switch to the new one, drop
 the old one. The plan is shown first. If a run is interrupted, run the command again. Until
-the last phase, --rollback returns to the old CA.`,
+the last phase, --rollback returns to the old CA.
+With --extend, the CAs keep their keys and get a later expiry date instead. That takes one
+run, and also works after they have expired.`,
 		Args: cobra.OnlyValidArgs, ValidArgs: lists.Map(pki.CAs, func(ca pki.CA) string { return string(ca) }),
 	}
 	withSession(cmd, named, func(s *session, f form) error {
 		r.CAs = lists.Where(model.CAKeys, func(k model.Key) bool { return slices.Contains(cmd.Flags().Args(), string(pki.CAOf(k))) })
 		s.engine.DrainTime = patience
+		if extend {
+			return s.extendCAs(cmd, f, op, r, yes)
+		}
 		c, err := rotate.PlanCAs(cmd.Context(), s.operation(op), r)
 		if err != nil {
 			return err
@@ -41,10 +46,12 @@ the last phase, --rollback returns to the old CA.`,
 	cmd.Flags().BoolVar(&op.AcceptOutage, "accept-outage", false, "allow restarts of the only API server, or of etcd without a spare member")
 	cmd.Flags().BoolVar(&r.Now, "now", false, "run all remaining phases, even if kubeconfigs of the old CA are still in use")
 	cmd.Flags().BoolVar(&r.Rollback, "rollback", false, "return to the old CA, and drop the new one")
-	cmd.Flags().BoolVar(&r.RestartPods, "restart-pods", false, "before the switch, evict the pods that may not trust the new CA")
+	cmd.Flags().BoolVar(&r.RestartPods, "restart-pods", false, "evict the pods that may not trust the new CA certificate")
 	cmd.Flags().BoolVar(&r.SkipPods, "skip-pods", false, "switch even if pods that may not trust the new CA remain")
 	cmd.Flags().DurationVar(&patience, "pod-timeout", patience, "how long to wait for an eviction, or for the pod that replaces it")
-	cmd.MarkFlagsMutuallyExclusive("now", "rollback")
+	cmd.Flags().BoolVar(&extend, "extend", false, "keep the keys, and only give the CAs a later expiry date")
+	cmd.MarkFlagsMutuallyExclusive("now", "rollback", "extend")
+	cmd.MarkFlagsMutuallyExclusive("skip-pods", "extend")
 	eventFlags(cmd, "(the plan, then one event per line)")
 	return cmd
 }

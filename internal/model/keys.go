@@ -81,6 +81,9 @@ func (g Generation) Until(p Phase) Generation {
 	return g
 }
 
+// Extended returns the generation of a CA after an extension, which does not change the phase.
+func (g Generation) Extended() Generation { return g + Generation(numPhases) }
+
 // Keyring holds further details about a host's keys. A host with PublicKeys has only the generations of the CAs.
 type Keyring struct {
 	Generations Generations // the generations of its key files
@@ -141,6 +144,8 @@ func ReplacedCerts(digest string) Known[Installed] {
 type ExpiredCA struct {
 	Essential bool   // no component can start without it
 	Why       string // which one, since when, and what to do
+	// StillLoaded means that etcd's CA has been extended, but a component still runs with its expired certificate.
+	StillLoaded bool
 }
 
 // MissingKeys describes CA keys that no reachable control plane node has. The zero value is none.

@@ -84,7 +84,7 @@ func issue(s Shared, c Cert, now, notAfter time.Time) (certPEM, keyPEM []byte, e
 		return fail(fmt.Errorf("key of %s CA: %w", c.Issuer, err))
 	}
 	if now.After(cas[0].NotAfter) {
-		return fail(fmt.Errorf("the %s CA expired at %s: renew the CA first", c.Issuer, cas[0].NotAfter.Format(time.RFC3339)))
+		return fail(fmt.Errorf("the %s CA expired at %s: run quorate rotate ca --extend", c.Issuer, cas[0].NotAfter.Format(time.RFC3339)))
 	}
 	if notAfter.After(cas[0].NotAfter) {
 		notAfter = cas[0].NotAfter

@@ -88,7 +88,7 @@ func (s Shared) Supersedes(old Shared) bool {
 		old.ServiceAccount = s.ServiceAccount
 	}
 	for _, k := range model.CAKeys {
-		if is[k] > was[k] && s.Of(k).Recognizes(old.Of(k).Cert) {
+		if is[k] > was[k] && s.Of(k).Recognizes(old.Of(k).Cert) || s.Of(k).outlasts(old.Of(k)) {
 			*old.ca(k) = s.Of(k)
 		}
 	}

@@ -52,6 +52,7 @@ var checks = []struct {
 	{"clock", (*Seen).clocks, ""},
 	{"disk", (*Seen).disks, ""},
 	{"ca", risks("ca"), "clock"},
+	{"ca", (*Seen).podsWithOldCA, "clock"},
 	{"certificates", risks("certificates"), "clock"},
 	{"runtime", (*Seen).runtimes, "disk"},
 	{"token", (*Seen).expiredTokens, ""},

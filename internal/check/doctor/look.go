@@ -44,6 +44,7 @@ type Seen struct {
 	conversions []string // why custom resources cannot be read
 	fullCIDRs   []string // Service CIDRs with no free address
 	events      []string
+	oldCAPods   []kubeapi.CAReader
 
 	network       []podnetwork.Result
 	newestService corev1.Service
@@ -120,6 +121,7 @@ func (s *Seen) queryAPI(ctx context.Context, hosts map[model.HostID]host.Host, a
 		return err
 	})
 	ask("events", func() (err error) { s.events, err = recentWarnings(ctx, api.Raw, s.now); return err })
+	ask("the pods' CA certificate", func() error { return s.readOldCAPods(ctx, api) })
 	ask("tokens", func() error { return s.readTokens(ctx, api) })
 }
 

@@ -39,8 +39,8 @@ func (m *maker) checkExpiry(certs []Certificate) {
 	for _, c := range certs {
 		switch over := m.Options.Now.After(c.NotAfter); {
 		case over && c.CA:
-			m.warn(c.Host, "the certificates that it signed are rejected, and quorate does not renew CAs", "", "the CA %s expired on %s", c.Path,
-				c.NotAfter.Format(time.DateOnly))
+			m.warn(c.Host, "the certificates that it signed are rejected", "run quorate rotate ca --extend with the new cluster file",
+				"the CA %s expired on %s", c.Path, c.NotAfter.Format(time.DateOnly))
 		case over:
 			expired = append(expired, c)
 		case c.Days < 30:

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,8 @@ type Change struct {
 	Warnings finding.List    // from the preflight checks
 	// Unverified are the nodes that an earlier apply changed without verifying their pods. Apply checks them even if the plan is empty.
 	Unverified []model.HostID
+	// Then, if not nil, runs under the lock once everything is done that does not wait for an unreachable host.
+	Then func(context.Context) error
 
 	op       Operation
 	plan     plan.Plan
@@ -144,7 +147,11 @@ func (c *Change) Apply(ctx context.Context, command string, end func(context.Con
 
 func (c *Change) applyTargets(ctx context.Context) error {
 	if len(c.Targets) == 0 {
-		return c.op.Engine.Apply(ctx, c.plan)
+		err := c.op.Engine.Apply(ctx, c.plan)
+		if _, deferred := errors.AsType[engine.DeferredError](err); c.Then != nil && (err == nil || deferred) {
+			return cmp.Or(c.Then(ctx), err)
+		}
+		return err
 	}
 	if c.plan.Empty() { // only the pod network is left to check, and no step was approved
 		return nil

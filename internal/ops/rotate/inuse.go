@@ -45,11 +45,10 @@ func (p process) names(flag string) []string { return lists.Map(p.flags.Get(flag
 
 // readers returns the running processes that read a key, or why their flags are not known.
 func readers(ob *observe.Observation, key model.Key) (all []process, refusal string) {
+	if why := incompleteKeys(ob); why != "" {
+		return nil, why
+	}
 	for _, id := range ob.LoggedIn() {
-		if ob.Have.Hosts[id].Keys.Is(model.PartialKeys) && ob.Goal.Want.Hosts[id].Keys.Is(model.PartialKeys) {
-			return nil, fmt.Sprintf("%s lacks some of the cluster's keys, and quorate copies a new key only to nodes that have all of them; "+
-				"copy the missing ones from another control plane node: %s", id, strings.Join(missing(ob, id), ", "))
-		}
 		for _, v := range key.Readers() {
 			is := ob.Facts[id].Services[v]
 			if !is.Up || ob.Goal.Host(id).Services[v] == nil {
@@ -68,9 +67,17 @@ func readers(ob *observe.Observation, key model.Key) (all []process, refusal str
 	return all, ""
 }
 
-func missing(ob *observe.Observation, id model.HostID) []string {
-	return lists.Where(lists.Map(ob.Shared.Files(ob.Goal.Layout.PKI), func(f host.File) string { return f.Path }),
-		func(p string) bool { return ob.Facts[id].Files[p] == nil })
+// incompleteKeys returns a refusal if an adopted control plane node is left without some of the cluster's keys, or "".
+func incompleteKeys(ob *observe.Observation) string {
+	for _, id := range ob.LoggedIn() {
+		if ob.Have.Hosts[id].Keys.Is(model.PartialKeys) && ob.Goal.Want.Hosts[id].Keys.Is(model.PartialKeys) {
+			missing := lists.Where(lists.Map(ob.Shared.Files(ob.Goal.Layout.PKI), func(f host.File) string { return f.Path }),
+				func(p string) bool { return ob.Facts[id].Files[p] == nil })
+			return fmt.Sprintf("%s lacks some of the cluster's keys, and quorate updates only nodes that have all of them; "+
+				"copy the missing ones from another control plane node: %s", id, strings.Join(missing, ", "))
+		}
+	}
+	return ""
 }
 
 // adoptedObstacle returns why the way in which an adopted control plane uses a key rules out its rotation, or "".

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -59,10 +58,7 @@ func olderPods(server model.HostID, pods []corev1.Pod, before time.Time) string 
 	if len(names) == 0 {
 		return ""
 	}
-	if most := 10; len(names) > most {
-		names = append(names[:most], fmt.Sprintf("%d more", len(names)-most))
-	}
 	return fmt.Sprintf("the API server on %s has accepted tokens that an application did not reload, which stay valid for a year; its audit "+
 		"log names the pods in the annotation authentication.k8s.io/stale-token. Restart those, or all that may have read a token of the old "+
-		"key: %s", server, strings.Join(names, ", "))
+		"key: %s", server, firstOf(names, 10))
 }

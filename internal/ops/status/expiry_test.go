@@ -60,7 +60,8 @@ func TestCAExpiry(t *testing.T) {
 		want string
 	}{
 		{pki.KubernetesCA, 181, ""},
-		{pki.KubernetesCA, 170, "note: the kubernetes CA (/etc/kubernetes/pki/ca.crt) expires on 2027-05-10 (in 170 days); quorate cannot renew"},
+		{pki.KubernetesCA, 170, "note: the kubernetes CA (/etc/kubernetes/pki/ca.crt) expires on 2027-05-10 (in 170 days); " +
+			"run quorate rotate ca --extend"},
 		{pki.EtcdCA, 5, "AT RISK: the etcd CA (/etc/kubernetes/pki/etcd/ca.crt) expires on 2026-11-26 (in 5 days)"},
 		{pki.FrontProxyCA, -1, "DOWN: the front-proxy CA (/etc/kubernetes/pki/front-proxy-ca.crt) expired on 2026-11-20"},
 	} {

@@ -198,3 +198,6 @@ func (e *Engine) env(ob *observe.Observation, id model.HostID) step.Env {
 		Keep: func(path, at string) { e.tell(kept(id, path, at)) },
 	}
 }
+
+// Env returns the environment for work that belongs to no step and no host.
+func (e *Engine) Env(ob *observe.Observation) step.Env { return e.env(ob, "") }

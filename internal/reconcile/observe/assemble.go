@@ -59,6 +59,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 		c.Put(id, h)
 	}
 	c.MissingKeys, c.ExpiredCA = missingKeys(g, o.Shared), expiredCA(o.Shared, now)
+	c.ExpiredCA.StillLoaded = o.runsWithExpiredEtcdCA(g, c, now)
 	c.JoinedWorkers, c.KeysUnpacked = o.joinedWorkers(g), keys.unpacked(g)
 	c.Published = o.API.published(c.CAsCreated)
 	o.held(g, &c)

@@ -18,8 +18,7 @@ const (
 	// How long before it expires a CA, or another certificate, is reported.
 	caNotice, leafNotice = 180 * day, 90 * day
 
-	extendCA = "quorate cannot renew or rotate a CA; sign it again with the same key, or have its issuer do so, and install it on all " +
-		"hosts (docs/certificates.md#extend-a-ca)"
+	extendCA = "run quorate rotate ca --extend, which keeps its key (docs/certificates.md#extend-a-ca)"
 )
 
 // Expiry is when one certificate on one host expires.
@@ -88,15 +87,22 @@ func (h *hostExpiries) cas() {
 	for _, ca := range pki.CAs {
 		at := ca.Path(h.Goal.Layout.PKI)
 		if end, err := pki.CAExpiry(h.facts.Files[at]); err == nil {
-			add(ca.Name(), at, fmt.Sprintf("the %s CA (%s)", ca, at), extendCA, end)
+			fix := extendCA
+			if latest, err := pki.CAExpiry(h.ca(ca)); err == nil && latest.After(end) && h.Have.LacksCAs(h.Have.At(h.id)) {
+				fix = "run quorate apply: a control plane node has a newer certificate"
+			}
+			add(ca.Name(), at, fmt.Sprintf("the %s CA (%s)", ca, at), fix, end)
 		}
 	}
 	ca, file := h.ca(pki.KubernetesCA), h.Goal.Layout.PKI.CA.Cert
 	current := pki.CopyExpiry(ca, ca)
 	for _, at := range slices.Sorted(maps.Keys(h.facts.Trusted)) {
 		if end := pki.CopyExpiry(h.facts.Trusted[at], ca); !end.IsZero() && end.Before(current) {
-			add("ca in "+path.Base(at), at, "the outdated copy of the CA in "+at,
-				"replace its certificate-authority-data with the output of base64 -w0 "+file+", and restart whatever uses it", end)
+			fix := "replace its certificate-authority-data with the output of base64 -w0 " + file + ", and restart whatever uses it"
+			if h.Have.LacksCAs(h.Have.At(h.id)) {
+				fix = "run quorate apply"
+			}
+			add("ca in "+path.Base(at), at, "the outdated copy of the CA in "+at, fix, end)
 		}
 	}
 }

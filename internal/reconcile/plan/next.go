@@ -12,7 +12,7 @@ import (
 // steps would not help. With nothing running, the result is Make's first stage, and refused holds the
 // pending steps that cannot run.
 func Next(have, want model.Cluster, rules []Rule, running []Step) (next Stage, refused []Refused) {
-	if r, ok := conflict(have); ok {
+	if r, ok := conflict(have, want, rules); ok {
 		return Stage{}, []Refused{r}
 	}
 	c := have.Clone()

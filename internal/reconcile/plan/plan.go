@@ -21,6 +21,8 @@ type About struct {
 	Seconds int `json:"downSeconds,omitempty"`
 	// Exclusive names a resource that only one step at a time may change.
 	Exclusive string `json:"-"`
+	// ExtendsCA marks the only step that may run while an essential CA has expired.
+	ExtendsCA bool `json:"-"`
 	// Limit is the timeout for the step's work.
 	Limit Limit `json:"-"`
 }
@@ -189,7 +191,7 @@ const maxStages = 400
 // cluster.
 func Make(have, want model.Cluster, rules []Rule) Plan {
 	p := Plan{Have: have, Want: want}
-	if r, ok := conflict(have); ok {
+	if r, ok := conflict(have, want, rules); ok {
 		p.Blocked = []Refused{r}
 		return p
 	}
@@ -213,10 +215,12 @@ func Make(have, want model.Cluster, rules []Rule) Plan {
 }
 
 // conflict returns a problem that blocks all changes, even if each host by itself matches the file.
-func conflict(c model.Cluster) (Refused, bool) {
+func conflict(c, want model.Cluster, rules []Rule) (Refused, bool) {
 	about := About{Kind: "conflict", Host: model.HostID(c.Name), Title: "any change"}
 	why := c.Conflict
-	if why == "" && c.ExpiredCA.Essential { // a restarted component would not come back
+	if why == "" && c.ExpiredCA.Essential && !slices.ContainsFunc(rules, func(rule Rule) bool { // a restarted component would not come back
+		return slices.ContainsFunc(rule(c, want), func(s Step) bool { return s.About().ExtendsCA })
+	}) {
 		why = c.ExpiredCA.Why
 	}
 	return Refused{about, OperatorError{errors.New(why)}}, why != ""
@@ -229,7 +233,7 @@ func propose(c *model.Cluster, want model.Cluster, rules []Rule) (ready []Step, 
 		for _, s := range rule(*c, want) {
 			about := s.About()
 			key := about.Key()
-			if seen[key] || done(s, about.Host, c) {
+			if seen[key] || c.ExpiredCA.Essential && !about.ExtendsCA || done(s, about.Host, c) {
 				continue
 			}
 			seen[key] = true

@@ -55,12 +55,17 @@ func (r CARotation) restartPods(ctx context.Context, e Env) error {
 		case roll.evicted > evicted:
 			evicted, progress = roll.evicted, time.Now()
 		case time.Since(progress) > patience:
-			return fmt.Errorf("%w: the new CA is not used yet, because %s; resolve that, then rotate again", ErrHeld, waits)
+			return fmt.Errorf("%w: not all pods have restarted, because %s; resolve that, then rotate again", ErrHeld, waits)
 		}
 		if !wait.Sleep(ctx, max(time.Second, 5*took)) {
 			return fmt.Errorf("%s: %w", waits, context.Cause(ctx))
 		}
 	}
+}
+
+// RestartOldPods evicts the pods that have a controller and are older than the current certificate of the Kubernetes CA.
+func RestartOldPods(ctx context.Context, e Env) error {
+	return CARotation{RestartPods: true, SkipPods: true}.restartPods(ctx, e)
 }
 
 // podRoll evicts pods so that no workload has more than one missing.

@@ -17,7 +17,7 @@ func Rules() []plan.Rule {
 	return []plan.Rule{recoverEtcd, unlessRecovering(lostAddressesFirst(afterRestore(firstChange(moveHosts, hosts(prepare), createCAs,
 		hosts(keys), unfence, learn,
 		hosts(member),
-		hosts(keyring), hosts(reachEndpoint), hosts(wake),
+		hosts(keyring), hosts(stopLockedOut), hosts(reachEndpoint), hosts(wake),
 		leaderLast(inBatches(uploadedFirst(hosts(run)))), makeRoom, hosts(pointAdmin), hosts(pointKubelet), addons, publishCAs,
 		restartProxies, hosts(retire), hosts(retireShared),
 		hosts(configureNode), hosts(keeper), hosts(recorder), afterRecovery, leave, forget))))}

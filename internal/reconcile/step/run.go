@@ -159,6 +159,9 @@ func (s Run) Need(c model.Cluster) error {
 	if c.LacksCAs(&h) {
 		return errOldCAs
 	}
+	if err := noneLockedOut(c); err != nil {
+		return err
+	}
 	for _, v := range s.Set {
 		if !table[v].uncertified && !model.Same(h.Certs, s.Want.Certs) {
 			return errors.New("its certificates have not been issued yet")

@@ -68,14 +68,14 @@ func (s Run) editUnits(ctx context.Context, e Env) error {
 	return nil
 }
 
-// editMember restarts a running member for a new binary, but not for a new --initial-cluster, which it reads only when it has no data.
+// editMember restarts a running member for a new binary or CA, but not for a new --initial-cluster, which it reads only without data.
 func (s Run) editMember(ctx context.Context, e Env, is model.ComponentState) error {
 	if !is.Disk.Is(service.AsFound) {
 		if err := s.editLists(ctx, e, model.Etcd); err != nil {
 			return err
 		}
 	}
-	if is.Running.Is(service.OtherBinary) {
+	if is.Running.Is(service.OtherBinary) || is.Running == model.OlderKeys() {
 		return s.restart(ctx, e, model.Etcd)
 	}
 	return nil

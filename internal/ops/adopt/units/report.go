@@ -54,10 +54,11 @@ var (
 		"plan, status, etcd status, members and snapshot, kubeconfig, doctor refs",
 		"adding workers and control plane nodes: add them to spec.hosts; they are cloned from existing hosts",
 		"renewing component certificates before they expire",
+		"rotate encryption-key, rotate service-account-key, rotate ca --extend",
 		"removing workers and control plane nodes: remove them from spec.hosts, but keep them in spec.adopted.hosts",
 	}
 	worksNot = []string{
-		"changing flags, etcd, runtimes or the CA on existing hosts: do this manually",
+		"changing flags, etcd, runtimes or the CA's key on existing hosts: do this manually",
 		"etcd recover and restore, reset, token create",
 	}
 )

@@ -1,0 +1,140 @@
+package rotate
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"quorate.dev/quorate/internal/backup/files"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/plain"
+)
+
+const usualPlaces = "/etc /opt /root/.kube /home/*/.kube"
+
+// copiesScript lists the small files in the usual places that contain one of the lines in $1, except those in $2. A file that is in $3
+// is listed as used. $4 is the kubelet's directory, which is searched without the volumes of pods.
+const copiesScript = `among() { for o in $2; do [ ! "$1" -ef "$o" ] || return 0; done; return 1; }
+frame copies
+{ find ` + usualPlaces + ` -xdev -type f -size -200k
+	find "$4" -maxdepth 2 -type f -size -200k
+	[ -z "$3" ] || find -L $3 -maxdepth 0 -type f -size -200k
+} 2>/dev/null | sort -u | xargs -r -d '\n' grep -lsF -e "$1" | while IFS= read -r f; do
+	if among "$f" "$2"; then :; elif among "$f" "$3"; then echo "used $f"; else echo "other $f"; fi
+done
+frame_end`
+
+// otherCopies returns notes about the copies of CA certificates on the hosts that an extension does not update. It refuses if a component
+// reads one of them, because the cluster would still fail on the old date.
+func otherCopies(ctx context.Context, hosts map[model.HostID]host.Host, ob *observe.Observation, keys []model.Key,
+	now time.Time) (notes []string, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	ids, searched := ob.LoggedIn(), map[string]bool{}
+	for _, k := range keys {
+		ca := ob.Shared.Of(k)
+		if searched[string(ca.Cert)] {
+			continue
+		}
+		searched[string(ca.Cert)] = true
+		replies, errs := make([]host.Reply, len(ids)), make([]error, len(ids))
+		host.Each(ids, func(i int, id model.HostID) {
+			replies[i], errs[i] = host.Query(ctx, hosts[id], host.Script{What: "find copies of the " + k.String(), Text: copiesScript,
+				Args: []string{needles(ca), strings.Join(updated(ob, id), " "), strings.Join(namedByComponents(ob, id), " "),
+					ob.Goal.Layout.Kubelet.Root}})
+		})
+		var where lists.Groups[string, model.HostID]
+		for i, id := range ids {
+			if errs[i] != nil {
+				notes = append(notes, fmt.Sprintf("%s could not be searched for copies of the %s (%s)", id, k, host.Reason(errs[i], string(id))))
+			}
+			for line := range strings.Lines(replies[i].Text("copies")) {
+				kind, file, _ := strings.Cut(plain.Line(strings.TrimSpace(line)), " ")
+				if kind == "used" {
+					return nil, RefusedError(fmt.Sprintf("a component on %s reads a copy of the %s from %s, which quorate would not update; "+
+						"point it to %s, or make that copy a symbolic link to it", id, k, file, pki.CAOf(k).Path(ob.Goal.Layout.PKI)))
+				} else if kind == "other" {
+					where.Add(file, id)
+				}
+			}
+		}
+		var found []string
+		for file, on := range where.All() {
+			found = append(found, file+" on "+model.Join(on, ", "))
+		}
+		if len(found) > 0 {
+			notes = append(notes, fmt.Sprintf("these copies of the %s are not updated, and %s: %s", k, worksUntil(ca, now), firstOf(found, 10)))
+		}
+	}
+	return notes, nil
+}
+
+// firstOf joins the start of a list, and counts the rest.
+func firstOf(items []string, most int) string {
+	if len(items) > most {
+		items = append(items[:most:most], fmt.Sprintf("and %d more", len(items)-most))
+	}
+	return strings.Join(items, "; ")
+}
+
+// needles returns text that identifies a CA's certificate, one alternative a line: a line of its signature in PEM, and that line as it
+// appears in a kubeconfig, at each of the three possible offsets in base64.
+func needles(ca pki.Signer) string {
+	lines := strings.Split(strings.TrimSpace(string(ca.Trusted()[0])), "\n")
+	line := lines[len(lines)-3] // the last full one
+	all := []string{line}
+	for offset := range 3 {
+		all = append(all, base64.StdEncoding.EncodeToString([]byte(line[offset:offset+60])))
+	}
+	return strings.Join(all, "\n")
+}
+
+// updated returns the files on a host that get the current CA certificates.
+func updated(ob *observe.Observation, id model.HostID) []string {
+	h, at := ob.Have.At(id), ob.Goal.Layout.PKI
+	if !h.Keys.Is(model.SharedKeys) && !h.Keys.Is(model.PublicKeys) {
+		return nil
+	}
+	paths := slices.Collect(maps.Keys(ob.Facts[id].Trusted))
+	for _, k := range lists.Where(model.CAKeys, h.Trusts) {
+		paths = append(paths, pki.CAOf(k).Pair(at).Cert, pki.CAOf(k).Pair(at).Key)
+	}
+	for _, s := range ob.Goal.Host(id).Services {
+		if s != nil {
+			for _, c := range s.Copies {
+				paths = append(paths, c.To)
+			}
+		}
+	}
+	return paths
+}
+
+// namedByComponents returns the paths in the flags and configuration of a host's components, as far as they were observed. A kubelet reads
+// its bootstrap kubeconfig only when it has no certificate.
+func namedByComponents(ob *observe.Observation, id model.HostID) (paths []string) {
+	f := ob.Facts[id]
+	var text []string
+	for _, flag := range f.EtcdFlags {
+		text = append(text, flag.Value)
+	}
+	for v, s := range f.Services {
+		if ob.Goal.Host(id).Services[v] != nil {
+			text = append(text, cmp.Or(strings.Join(s.Argv, " "), s.Manifest), s.Config)
+		}
+	}
+	for _, m := range files.AnyPath.FindAllStringSubmatch(strings.Join(text, " "), -1) {
+		if !strings.Contains(m[1], "bootstrap") {
+			paths = lists.Add(paths, m[1])
+		}
+	}
+	return paths
+}

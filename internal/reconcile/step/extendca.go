@@ -1,0 +1,167 @@
+package step
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// CAExtension says which CAs get a new expiry date. It must include every CA that has expired.
+type CAExtension struct {
+	CAs   []model.Key
+	From  model.Generations // as observed before the extension
+	Until time.Time
+	// EtcdExpired means that etcd's CA is among them, and has expired.
+	EtcdExpired bool
+}
+
+// Rule returns a rule for use in addition to Rules, which take the new certificates to the other hosts and restart components. Old and
+// new certificates are compatible, so any host may miss it.
+func (x CAExtension) Rule(have, want model.Cluster) []plan.Step {
+	id, found := precond.Anyone(have, func(h model.Host) bool { return h.Roles.Has(model.ControlPlane) && precond.HoldsKeys(h) })
+	if !found || !slices.ContainsFunc(x.CAs, func(k model.Key) bool { return have.Generations[k] == x.From[k] }) {
+		return nil
+	}
+	s := ExtendCAs{TakeCAs{on: hostOf(want, id), to: have.Generations}, x}
+	for _, k := range x.CAs {
+		s.to[k] = x.From[k].Extended()
+	}
+	return []plan.Step{s}
+}
+
+// ExtendCAs signs CA certificates again with a later expiry date, on one control plane node.
+type ExtendCAs struct {
+	TakeCAs
+	extension CAExtension
+}
+
+func (s ExtendCAs) About() plan.About {
+	return plan.About{Kind: "extend-ca", Host: s.ID, ExtendsCA: true, Exclusive: "restart of the control plane",
+		Title: "extend the " + CANames(s.extension.CAs) + " until " + s.extension.Until.UTC().Format(time.DateOnly),
+		Why:   "with the same key, so existing certificates stay valid"}
+}
+
+func (s ExtendCAs) Effect(c *model.Cluster) {
+	for _, k := range s.extension.CAs {
+		if c.Generations[k] < s.to[k] {
+			c.Generations[k], c.Published.OldCAs = s.to[k], c.Published.OldCAs || k != model.EtcdCA
+			c.ExpiredCA = model.ExpiredCA{StillLoaded: s.extension.EtcdExpired || c.ExpiredCA.StillLoaded}
+		}
+	}
+	s.TakeCAs.Effect(c)
+}
+
+func (s ExtendCAs) Do(ctx context.Context, e Env) error {
+	x := s.extension
+	if e.Shared == nil || slices.ContainsFunc(x.CAs, func(k model.Key) bool { return e.Shared.Generations()[k] != x.From[k] }) {
+		return errors.New("the cluster's keys have changed in the meantime")
+	}
+	next, err := e.Shared.ExtendCAs(x.CAs, x.Until)
+	if err != nil {
+		return fmt.Errorf("the %s cannot be extended: %w", CANames(x.CAs), err)
+	}
+	return s.put(ctx, e, next)
+}
+
+// An etcd member that has loaded an expired CA certificate accepts no new connection, not even from a member that has restarted with the
+// extended one. A rolling restart would wait forever, so all of them stop first, and the ordinary rules start them again.
+
+// etcdClients are the components that read etcd's CA only at startup.
+var etcdClients = model.EtcdCA.Readers()
+
+// lockedOut reports whether etcd cannot be queried, and a host's member or API server still runs with its expired CA certificate.
+func lockedOut(c model.Cluster, h *model.Host) bool {
+	if !c.ExpiredCA.StillLoaded || !h.Up() || h.Roles == 0 || h.Etcd.Member.Known() {
+		return false
+	}
+	behind := h.Keyring.Generations[model.EtcdCA] < c.Generations[model.EtcdCA] && c.LacksCAs(h)
+	return slices.ContainsFunc(etcdClients, func(v model.Component) bool {
+		return h.Runs(v) && (behind || h.Components[v].Running == model.OlderKeys())
+	})
+}
+
+// noneLockedOut is a precondition of starting or restarting any component.
+func noneLockedOut(c model.Cluster) error {
+	if !c.ExpiredCA.StillLoaded {
+		return nil
+	}
+	for _, id := range c.Critical() {
+		if lockedOut(c, c.At(id)) {
+			return fmt.Errorf("%s still runs with the expired certificate of etcd's CA", id)
+		}
+	}
+	return nil
+}
+
+func stopLockedOut(have *model.Host, at on, c model.Cluster) []plan.Step {
+	if !lockedOut(c, have) {
+		return nil
+	}
+	return []plan.Step{StopLockedOut{at}}
+}
+
+// StopLockedOut ends a host's etcd member and API server. Static pods start again at once, with a restarted kubelet.
+type StopLockedOut struct{ on }
+
+func (s StopLockedOut) About() plan.About {
+	return plan.About{Kind: "stop-expired", Host: s.ID, Title: "stop what has loaded etcd's expired CA",
+		Why: "it accepts no new connections, so all etcd members and API servers restart together"}
+}
+
+func (s StopLockedOut) Need(c model.Cluster) error {
+	if err := s.Reach(c); err != nil {
+		return err
+	}
+	h := c.At(s.ID)
+	if c.LacksCAs(h) {
+		return errOldCAs
+	}
+	if !model.Same(h.Certs, s.Want.Certs) {
+		return errors.New("its certificates have not been issued yet")
+	}
+	return nil
+}
+
+func (s StopLockedOut) stale(h *model.Host) []model.Component {
+	return lists.Where(etcdClients, func(v model.Component) bool { return h.Components[v].Running == model.OlderKeys() })
+}
+
+func (s StopLockedOut) Effect(c *model.Cluster) {
+	c.Edit(s.ID, func(h *model.Host) {
+		for _, v := range s.stale(h) {
+			if k := &h.Components[model.Kubelet]; h.Components[v].Pod && k.Running == model.OlderKeys() {
+				k.Running = s.Want.Components[model.Kubelet].Running
+			}
+			pauses(h, v)
+		}
+	})
+}
+
+func (s StopLockedOut) Interim(c *model.Cluster) { s.Effect(c) }
+
+func (s StopLockedOut) Do(ctx context.Context, e Env) error {
+	at, have := e.Goal.LayoutOn(s.ID), e.Have.At(s.ID)
+	var pods []string
+	for _, v := range slices.Backward(s.stale(have)) {
+		if have.Components[v].Pod {
+			pods = append(pods, at.Unit(v))
+		} else if _, err := sh(ctx, e, "stop-expired", stopUnitScript, at.Service(v)); err != nil {
+			return err
+		}
+	}
+	if len(pods) == 0 {
+		return nil
+	}
+	_, err := sh(ctx, e, "static-pods", at.Script(anewScript), pods...)
+	return err
+}
+
+// stopUnitScript does not wait long for a graceful exit, which may need etcd.
+const stopUnitScript = `timeout 10 systemctl stop "$1" || { systemctl kill -s KILL "$1" || true; systemctl stop "$1"; }`
