@@ -110,11 +110,45 @@ func (s Run) drainMember(ctx context.Context, e Env) (restore func()) {
 	if !restarts || !precond.Votes(have) || len(stayingVoters(e, s.ID)) == 0 {
 		return func() {}
 	}
-	restore, err := drain.Member(ctx, string(s.ID), drain.Balancers(e.Have, s.ID, e.Goal.Layout.Balancer, e.On), time.Minute, e.Say)
-	if err != nil {
+	var errLeader error
+	balancers := drain.Balancers(e.Have, s.ID, e.Goal.Layout.Balancer, e.On)
+	if len(balancers) > 0 {
+		errLeader = s.stepDown(ctx, e)
+	}
+	restore, err := drain.Member(ctx, string(s.ID), balancers, time.Minute, e.Say)
+	if err = errors.Join(errLeader, err); err != nil {
 		e.Say("%s: requests may fail while its etcd member restarts: %v", s.ID, err)
 	}
 	return restore
+}
+
+// stepDown transfers leadership if the member is the leader. etcd does so when it stops, but only after it has closed its port. To
+// quorate-lb that looks like a failed leader, so it would reset the connections to all other members.
+func (s Run) stepDown(ctx context.Context, e Env) error {
+	if seen := e.Have.Leader; seen != "" && seen != s.ID {
+		return nil
+	}
+	other, err := e.Etcd(ctx)
+	if err != nil {
+		return err
+	}
+	if at, err := leader(ctx, e, other); err != nil || at != s.ID {
+		return err
+	}
+	return transferLeadership(ctx, e, s.ID, other)
+}
+
+// transferLeadership makes the member that to is connected to the leader.
+func transferLeadership(ctx context.Context, e Env, from model.HostID, to *etcd.Client) error {
+	st, err := to.Status(ctx)
+	if err != nil {
+		return err
+	}
+	own, err := e.EtcdOn(ctx, from)
+	if err != nil {
+		return err
+	}
+	return own.MoveLeader(ctx, st.ID)
 }
 
 // bootstrapFile tells a member without data how to come to life. It lies where a

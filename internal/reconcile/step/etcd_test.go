@@ -46,6 +46,7 @@ func TestMemberIsDrainedBeforeItsRestart(t *testing.T) {
 		have.Put("cp1", voter)
 		voter.Components[model.Balancer].Running = model.Is("x")
 		have.Put("cp2", voter)
+		have.Leader = "cp2"
 		member := &goal.Host{Services: [model.NumComponents]*service.Service{model.Etcd: {Name: "etcd", Unit: "[Unit]\n"}}}
 		e := Env{Host: cp1, Have: have, Goal: &goal.Goal{Layout: at, Hosts: map[model.HostID]*goal.Host{"cp1": member}}, Say: t.Errorf,
 			Keep: func(string, string) {}, CrashLooping: func(model.Component) bool { return false },

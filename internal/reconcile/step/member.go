@@ -309,15 +309,7 @@ func (s RemoveMember) Do(ctx context.Context, e Env) error {
 	}
 	e.Say("%s: snapshot %s (%s)", keeper, snap.Path, snap)
 	if at == s.ID {
-		st, err := c.Status(ctx)
-		if err != nil {
-			return err
-		}
-		own, err := e.EtcdOn(ctx, s.ID)
-		if err != nil {
-			return err
-		}
-		if err := own.MoveLeader(ctx, st.ID); err != nil {
+		if err := transferLeadership(ctx, e, s.ID, c); err != nil {
 			return fmt.Errorf("transfer leadership before it is removed: %w", err)
 		}
 	}
