@@ -31,7 +31,7 @@ var osPaths = []string{
 	"/etc/ssh", "/etc/NetworkManager", "/etc/sudoers.d", "/etc/cloud", "/var/lib/cloud",
 	"/etc/passwd", "/etc/default", "/etc/sysconfig", "/etc/environment", "/etc/profile.d",
 	"/etc/crontab", "/etc/cron.d", "/etc/cron.hourly", "/etc/cron.daily", "/etc/cron.weekly", "/etc/cron.monthly", "/var/spool/cron",
-	"/etc/nginx", "/etc/haproxy", "/etc/keepalived", // where distributions have them
+	"/etc/nginx", "/etc/haproxy", "/etc/keepalived", // distribution defaults
 	"/etc/apt", "/usr/share/keyrings",
 	"/run/netns", "/run/systemd",
 	"/var/lib/docker",                    // Docker may share the container runtime

@@ -154,7 +154,7 @@ func (e *Entry) check() error {
 	return nil
 }
 
-// unpack adds one file of a bundle to the store, if it is what its digest says.
+// unpack verifies one file of a bundle against its digest, and adds it to the store.
 func (s *Store) unpack(in io.Reader, dir, name, sum string) error {
 	tmp := filepath.Join(dir, name)
 	if err := writeFrom(tmp, in); err != nil {

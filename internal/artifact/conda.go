@@ -21,7 +21,7 @@ type condaForge struct {
 	tool  string // micromamba, mamba or conda; "" if none is installed
 }
 
-// condaPackages have the programs of a component.
+// condaPackages lists the packages that contain each component's binaries.
 var condaPackages = map[string][]string{
 	"kubernetes": {"kubernetes-server", "kubernetes-node", "kubernetes-client"},
 	"coredns":    {"coredns"},

@@ -81,7 +81,7 @@ func BuildImages(ctx context.Context, o Options) error {
 	return err
 }
 
-// imagesFor makes what hosts start from, by the digests of the recipes.
+// imagesFor builds the hosts' base images if necessary, and returns their directories by recipe digest.
 func imagesFor(ctx context.Context, o Options, hosts []Host) (map[string]string, error) {
 	images := map[string]string{}
 	for _, h := range hosts {

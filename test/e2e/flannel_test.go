@@ -91,7 +91,7 @@ func (c *cluster) useFlannel(t *testing.T, version string, mirrors spec.Artifact
 	})
 }
 
-// flannelMirror serves the manifests and images of both versions, and returns the settings that lead quorate there.
+// flannelMirror serves the manifests and images of both versions, and returns the settings that point quorate to that mirror.
 func (c *cluster) flannelMirror(t *testing.T) spec.Artifacts {
 	cache, err := os.UserCacheDir()
 	if err != nil {

@@ -122,7 +122,9 @@ func (c *Client) get(ctx context.Context, path string, into runtime.Object) erro
 	if _, large := into.(*corev1.NodeList); large { // cheaper for both sides
 		accept = runtime.ContentTypeProtobuf + ", " + accept
 	}
-	send := func(ctx context.Context) rest.Result { return c.Rest.Get().AbsPath(path).SetHeader("Accept", accept).Do(ctx) }
+	send := func(ctx context.Context) rest.Result {
+		return c.Rest.Get().AbsPath(path).SetHeader("Accept", accept).Do(ctx)
+	}
 	return c.failed("read "+path, hedged(ctx, send).Into(into))
 }
 

@@ -85,7 +85,7 @@ type settings map[string][]string
 
 // askSSH returns the settings that ssh would use for a host, and what it logged.
 func askSSH(ctx context.Context, program, own, name string, options ...string) (settings, string, error) {
-	sshSlots <- struct{}{} // held for maxAsk at most, and not at all once ctx has ended
+	sshSlots <- struct{}{} // held for at most maxAsk, and only briefly once ctx is done
 	defer func() { <-sshSlots }()
 	ctx, cancel := context.WithTimeout(ctx, maxAsk)
 	defer cancel()
@@ -117,7 +117,7 @@ const ownConfig = "~/.ssh/config"
 // stdinConfig is where ssh reads the text that includes ownConfig and fallback.
 const stdinConfig = "/dev/stdin"
 
-// with takes over what is set, where the cluster file says nothing.
+// with applies ssh's settings wherever the cluster file has none.
 func (c Config) with(set settings) Config {
 	one := func(key string) string { return strings.Join(set[key], " ") }
 	note := func(key, value string) string {

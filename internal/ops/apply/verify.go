@@ -27,7 +27,7 @@ type UnverifiedError struct{ error }
 
 func (e UnverifiedError) Unwrap() error { return e.error }
 
-// verified makes a change, and then checks pods on the nodes that it, or an earlier apply, has left unverified.
+// verified runs change, and then checks the pod network on the nodes that it affected or that an earlier apply left unverified.
 func (c *Change) verified(ctx context.Context, change func() error) error {
 	e, changed := c.op.Engine, c.toVerify()
 	podnetwork.Mark(ctx, c.Seen, c.op.Hosts, changed)

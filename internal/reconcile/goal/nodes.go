@@ -22,9 +22,8 @@ func (g *Goal) SamePodCIDRs(seen map[model.HostID]HostTraits) bool {
 		!slices.ContainsFunc(nodes, func(n topology.Node) bool { return n != g.Host(model.HostID(n.Name)).Node })
 }
 
-// leaving are the hosts that the file does not name and that may still run
-// pods: others keep their way to these until the last one has moved. What a
-// host of the file has taken over is not theirs any more.
+// leaving returns the hosts that are not in the file but may still run pods. Other nodes keep their routes to them until the last pod has
+// moved. A host is omitted if one in the file has taken over its address or pod CIDR.
 func leaving(file *spec.Cluster, nodes []topology.Node, seen map[model.HostID]HostTraits) (out []topology.Node) {
 	held, _ := shares(file, seen)
 	for _, id := range slices.Sorted(maps.Keys(seen)) {

@@ -142,7 +142,7 @@ func (v EtcdView) servingLearner(id model.HostID) bool {
 	return v.Learners[id] && responded
 }
 
-// Leader is the host whose member leads, as any member says; "": none knows one.
+// Leader returns the host of the leader that any member reports, or "".
 func (v EtcdView) Leader() model.HostID {
 	for _, st := range v.Status {
 		for id, m := range v.Members {

@@ -48,7 +48,7 @@ func (s Clean) seenElsewhere(ctx context.Context, e Env) (mustGo []string, err e
 // Each start makes the other members hash their databases, which stalls them.
 const stopRemovedScript = `! grep -qsxF "X-Quorate=$2" "$1" || systemctl stop "${1##*/}"`
 
-// readBack reads the cluster's keys on another host that has them and stays.
+// readBack reads the cluster's keys from a remaining host.
 func (s Clean) readBack(ctx context.Context, e Env) (shared pki.Shared, at model.HostID, err error) {
 	err = errors.New("no remaining host has them")
 	for _, id := range e.Have.IDs() {

@@ -151,8 +151,8 @@ func transferLeadership(ctx context.Context, e Env, from model.HostID, to *etcd.
 	return own.MoveLeader(ctx, st.ID)
 }
 
-// bootstrapFile tells a member without data how to come to life. It lies where a
-// reboot takes it away. In a manifest that kubeadm writes that stands itself.
+// bootstrapFile returns the initial cluster settings for a member without data, in a file that does not survive a reboot. A manifest from
+// kubeadm contains those settings itself.
 func (s Run) bootstrapFile(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
 	if e.Have.Hosts[s.ID].Etcd.Data.Is(true) || h.Services[model.Etcd].Made != nil {
 		return nil, nil

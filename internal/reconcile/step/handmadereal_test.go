@@ -146,7 +146,7 @@ func TestInterruptedCloneIsEnabled(t *testing.T) {
 	}
 }
 
-// nginx is asked with the unit's own words whether it takes the new configuration.
+// nginx validates the new configuration with the unit's own command line.
 func TestLeadsAway(t *testing.T) {
 	unit, config, args := written(t, "kube-nginx.service"), written(t, "kube-nginx.conf"), []string(nil)
 	h := hosttest.New("cp1")

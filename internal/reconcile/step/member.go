@@ -297,7 +297,7 @@ func (s RemoveMember) Do(ctx context.Context, e Env) error {
 	}
 	keeper := at
 	if voters := stayingVoters(e, s.ID); len(voters) > 0 {
-		keeper = voters[0] // what leaves takes its disk along
+		keeper = voters[0] // not on a host that is being removed
 	}
 	h := e.On(keeper)
 	if h == nil {

@@ -126,8 +126,8 @@ func (s Run) restartWithPods(ctx context.Context, e Env) error {
 // pausesKubelet reports whether the step stops the kubelet, and starts it again unchanged.
 func (s Run) pausesKubelet() bool { return len(s.anew) > 0 && !slices.Contains(s.Set, model.Kubelet) }
 
-// addonInTurn says why an addon that is there is not changed yet: kubeadm must be the
-// wanted one, no pod may be newer than an API server, and nodes pull no images.
+// addonInTurn returns why an installed add-on cannot be changed yet: kubeadm must have the desired version, no pod may be newer than an
+// API server, and the nodes must have the images, since they do not pull them.
 func addonInTurn(have, want model.Cluster, at on, name string) error {
 	pods := name == addon.AddonKubeProxy || name == addon.AddonCNI || slices.Contains(workloads, name)
 	is, h := have.Addons[name].Or(model.Installed{}).Digest, have.Hosts[at.ID]

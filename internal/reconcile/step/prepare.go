@@ -80,7 +80,7 @@ func (s Binaries) Interim(c *model.Cluster) {
 type Images struct {
 	on
 	present model.Set[string]
-	unknown string // why it is not known which are there; "": it is
+	unknown string // why it is unknown which images are present; "" if that is known
 }
 
 func (s Images) About() plan.About {

@@ -31,7 +31,7 @@ func (s Run) Do(ctx context.Context, e Env) error {
 		}
 	}
 	defer s.drainMember(ctx, e)()
-	// Each component is written in the way of its origin.
+	// How a component is written depends on its origin.
 	units, rendered := s, s
 	units.Set, rendered.Set = nil, nil
 	for _, v := range s.Set {

@@ -15,10 +15,8 @@ import (
 
 const enableClone = `systemctl daemon-reload; [ "$(systemctl is-enabled "$1")" != disabled ] || systemctl enable -q "$1"`
 
-// editUnits is Do for adopted units. Where a component runs already,
-// the lists of hosts in its files and its program change, and nothing else; on a host that
-// joins it is made like that of another host. Then it is started, restarted or
-// reloaded.
+// editUnits is Do for adopted units. For an existing component, it changes only its binary and the lists of hosts in its files; on a new
+// host, it clones the component. It then starts, restarts or reloads it.
 func (s Run) editUnits(ctx context.Context, e Env) error {
 	have := e.Have.Hosts[s.ID]
 	for _, v := range s.Set {
@@ -50,7 +48,7 @@ func (s Run) editUnits(ctx context.Context, e Env) error {
 			}
 		case v == model.Etcd && runs:
 			err = s.editMember(ctx, e, have.Components[v])
-		case v == model.Etcd && !have.Etcd.Data.Is(true): // by its old list it might found a cluster of its own
+		case v == model.Etcd && !have.Etcd.Data.Is(true): // with its old list, it might bootstrap a new cluster
 			if err = s.editLists(ctx, e, v); err == nil {
 				err = s.restart(ctx, e, v)
 			}

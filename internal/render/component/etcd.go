@@ -28,8 +28,8 @@ type EtcdConfig struct {
 	Members   []topology.Node // all members, including Self
 	State     etcd.State
 	Version   string            // spec.artifacts.versions.etcd; "": 3.6 or later
-	ExtraArgs map[string]string // spec.components.etcd.extraArgs; package spec has refused what is not the user's
-	Env       []string          // further lines of the unit, with the user's own environment
+	ExtraArgs map[string]string // spec.components.etcd.extraArgs; package spec has rejected reserved flags
+	Env       []string          // extra unit file lines that set the user's environment variables
 }
 
 // Etcd is the etcd member of a host.
@@ -144,7 +144,7 @@ func EtcdArgs(c EtcdConfig) []string {
 		{"peer-trusted-ca-file", keys.EtcdCA.Cert},
 		{"tls-min-version", "TLS1.2"},
 		{quotaFlag, strconv.FormatInt(etcdQuota, 10)},
-		{"strict-reconfig-check", "true"}, // no change of members that would lose quorum
+		{"strict-reconfig-check", "true"}, // rejects membership changes that would lose quorum
 		corruption,
 		{notify, "5s"}, // for consistent reads from the API server's cache, as kubeadm has it
 		{"log-level", "info"},

@@ -273,8 +273,8 @@ func (o *Observer) traits() map[model.HostID]goal.HostTraits {
 	return observe.Traits(o.File, o.facts, o.nodes)
 }
 
-// goal is the file's by what was seen so far, and the recovery beside it. Nobody is led to
-// hosts that are lost to etcd.
+// goal computes the goal from the file, the facts so far, and any recovery. No client is routed to the lost hosts, which may return with
+// stale etcd data.
 func (o *Observer) goal(lost ...model.HostID) (*goal.Goal, error) {
 	seen := o.traits()
 	for _, id := range lost {
