@@ -12,8 +12,7 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// forge puts a micromamba on the PATH, alone, that installs Kubernetes 1.34.3 and
-// CoreDNS 1.8.4, and knows no other version.
+// forge replaces the PATH with a fake micromamba that has only Kubernetes 1.34.3 and CoreDNS 1.8.4.
 func forge(t *testing.T) {
 	t.Helper()
 	if runtime.GOOS != "linux" {

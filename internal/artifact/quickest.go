@@ -22,10 +22,8 @@ type Choice struct {
 	Source string
 }
 
-// Quickest is the version of Kubernetes that this machine has soonest, for
-// clusters that try something: one that the store has, the newest that the
-// projects offer, one that conda-forge has built (which is then in the store), or
-// the default one, from its modules.
+// Quickest returns the Kubernetes version that this machine can get fastest, for test clusters. It prefers one in the store, then the
+// newest upstream download, then a build from conda-forge (which it adds to the store), and finally the default version from Go modules.
 func Quickest(ctx context.Context, store *Store, trust Trust, progress func(Event)) (Choice, error) {
 	u, err := NewUpstream(store, trust)
 	if err != nil {

@@ -120,9 +120,8 @@ func teller(component string, progress func(Event)) telling {
 	}
 }
 
-// NewSource makes the source that spec.artifacts names: auto (also ""), debian, modules,
-// or upstream, which downloads as trust says. beside is the folder in which auto
-// looks for a bundle; "": none.
+// NewSource returns the source that spec.artifacts names: auto (also ""), debian, modules or upstream. trust applies to downloads.
+// beside is the directory in which auto looks for a bundle, or "".
 func NewSource(kind string, store *Store, trust Trust, beside string) (Source, error) {
 	switch kind {
 	case "modules":

@@ -13,8 +13,8 @@ import (
 // awaitTime is the longest that Await waits.
 const awaitTime = 20 * time.Second
 
-// Await returns when what the step has started seems to serve, or after awaitTime, which starts again while a learner receives data.
-// It only saves looks in vain: whether the effect is there shows a look.
+// Await returns when the components that the step has started appear to serve, or after awaitTime, which is extended while a learner
+// receives data. It only avoids needless observations: the next observation decides whether the step is done.
 func (s Run) Await(ctx context.Context, e Env) {
 	if e.Goal.Layout.Origins.Cloned(s.Set[0]) { // adopted processes may have any name, and require a client certificate
 		return

@@ -56,8 +56,8 @@ func withKubelet(have, want *model.Host) []model.Component {
 	})
 }
 
-// podsSettled: static pods are as wanted before their kubelet gets another minor, unless they change with it. A kubelet
-// that does not run waits for none, for they need it.
+// podsSettled requires static pods to be up to date before their kubelet changes minor version, unless they change with it. A stopped
+// kubelet does not wait for them, because they need it.
 func (o on) podsSettled(h *model.Host) error {
 	if !precond.ChangesMinor(h, o.Want, model.Kubelet) || !h.Runs(model.Kubelet) {
 		return nil

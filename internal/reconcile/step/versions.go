@@ -195,8 +195,7 @@ func inBatches(rule plan.Rule) plan.Rule {
 	}
 }
 
-// leaderLast: etcd's leader restarts after the other members, so that the lead moves
-// once. Each move may fail the requests that are under way.
+// leaderLast restarts etcd's leader after the other members, so that leadership moves only once. Each transfer can fail requests in flight.
 func leaderLast(rule plan.Rule) plan.Rule {
 	return func(have, want model.Cluster) []plan.Step {
 		steps := rule(have, want)

@@ -40,8 +40,8 @@ func script(at layout.Layout) string {
 // commentLines are a quarter of the script, which is sent to every host.
 var commentLines = regexp.MustCompile(`(?m)^\t*# .*\n`)
 
-// render returns the probe with what package service inspects. Its answer is sent at
-// once: in a hundred pieces it would keep sshd busy.
+// render returns the probe, including the part from package service. Its output is buffered, because a hundred small writes would keep
+// sshd busy.
 func render(at layout.Layout) string {
 	written := ""
 	if at.Origins.Cloned(model.Etcd) {
