@@ -107,35 +107,43 @@ func (s Run) drainMember(ctx context.Context, e Env) (restore func()) {
 	have := e.Have.Hosts[s.ID]
 	restarts := slices.Contains(s.anew, model.Etcd) ||
 		slices.Contains(s.Set, model.Etcd) && rolls(&have, s.Want, []model.Component{model.Etcd})
-	if !restarts || !precond.Votes(have) || len(stayingVoters(e, s.ID)) == 0 {
+	if !restarts {
+		return func() {}
+	}
+	return s.drainVoter(ctx, e)
+}
+
+// drainVoter does so if the host has a voter, and another one remains.
+func (o on) drainVoter(ctx context.Context, e Env) (restore func()) {
+	if !precond.Votes(e.Have.Hosts[o.ID]) || len(stayingVoters(e, o.ID)) == 0 {
 		return func() {}
 	}
 	var errLeader error
-	balancers := drain.Balancers(e.Have, s.ID, e.Goal.Layout.Balancer, e.On)
+	balancers := drain.Balancers(e.Have, o.ID, e.Goal.Layout.Balancer, e.On)
 	if len(balancers) > 0 {
-		errLeader = s.stepDown(ctx, e)
+		errLeader = o.stepDown(ctx, e)
 	}
-	restore, err := drain.Member(ctx, string(s.ID), balancers, time.Minute, e.Say)
+	restore, err := drain.Member(ctx, string(o.ID), balancers, time.Minute, e.Say)
 	if err = errors.Join(errLeader, err); err != nil {
-		e.Say("%s: requests may fail while its etcd member restarts: %v", s.ID, err)
+		e.Say("%s: requests may fail while its etcd member restarts: %v", o.ID, err)
 	}
 	return restore
 }
 
 // stepDown transfers leadership if the member is the leader. etcd does so when it stops, but only after it has closed its port. To
 // quorate-lb that looks like a failed leader, so it would reset the connections to all other members.
-func (s Run) stepDown(ctx context.Context, e Env) error {
-	if seen := e.Have.Leader; seen != "" && seen != s.ID {
+func (o on) stepDown(ctx context.Context, e Env) error {
+	if seen := e.Have.Leader; seen != "" && seen != o.ID {
 		return nil
 	}
 	other, err := e.Etcd(ctx)
 	if err != nil {
 		return err
 	}
-	if at, err := leader(ctx, e, other); err != nil || at != s.ID {
+	if at, err := leader(ctx, e, other); err != nil || at != o.ID {
 		return err
 	}
-	return transferLeadership(ctx, e, s.ID, other)
+	return transferLeadership(ctx, e, o.ID, other)
 }
 
 // transferLeadership makes the member that to is connected to the leader.

@@ -7,9 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
-	"quorate.dev/quorate/internal/client/etcd/drain"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
@@ -136,13 +134,7 @@ func (s BeginMove) stop(ctx context.Context, e Env) error {
 	if err := gently(model.APIServer); err != nil {
 		return err
 	}
-	if precond.Votes(have) && len(stayingVoters(e, s.ID)) > 0 {
-		restore, err := drain.Member(ctx, string(s.ID), drain.Balancers(e.Have, s.ID, e.Goal.Layout.Balancer, e.On), time.Minute, e.Say)
-		defer restore()
-		if err != nil {
-			e.Say("%s: requests may fail while its etcd member stops: %v", s.ID, err)
-		}
-	}
+	defer s.drainVoter(ctx, e)()
 	if err := gently(model.Etcd); err != nil {
 		return err
 	}
