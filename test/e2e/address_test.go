@@ -117,27 +117,20 @@ func (c *cluster) moveAll(t *testing.T, edit func(*spec.Cluster)) {
 	}
 }
 
-// moveInTurn gives hosts a second address, applies the file under traffic through w1, and then removes the first addresses.
-func (c *cluster) moveInTurn(t *testing.T, hosts ...string) {
-	for _, h := range hosts {
-		old, address := c.shifted(t, h, 20)
-		c.setAddresses(t, h, old, address)
-	}
+// moveGently gives a host a second address, applies the file under traffic, and then removes the first address.
+func (c *cluster) moveGently(t *testing.T, host string) {
+	old, address := c.shifted(t, host, 20)
+	c.setAddresses(t, host, old, address)
 	c.editAddresses(t)
-	if netip.MustParseAddr(c.address(t, "w1")).Is4() { // IPv6 has no primary address
-		c.apply(t).want(t, 3).says(t, "from its previous address")
-	}
-	for _, h := range hosts { // as if the new addresses were in a network of their own
-		for _, other := range without(c.of(""), h) {
-			c.on(t, h, `ip route replace "$1" dev host0 src "$2"`, c.address(t, other), c.address(t, h))
-		}
+	for _, other := range without(c.of(""), host) {
+		c.on(t, host, `ip route replace "$1" dev host0 src "$2"`, c.address(t, other), address.String())
 	}
 	cl := c.startClients(t)
 	c.apply(t).want(t, 0).says(t, "risk: exposed")
 	c.nothingToDo(t)
 	report, _ := cl.stop(t)
 	c.uninterrupted(t, report)
-	c.renumber(t, 0, hosts...)
+	c.renumber(t, 0, host)
 	c.oneEtcd(t, c.controlPlanes()...)
 	c.apply(t).want(t, 0)
 }
@@ -159,13 +152,6 @@ func testMoveAll(t *testing.T, c *cluster) {
 	}
 }
 
-// testMoveInTurn changes addresses while both work, which clients must not notice.
-func testMoveInTurn(t *testing.T, c *cluster) {
-	unchanged := c.beforeMoves(t)
-	c.moveInTurn(t, without(c.of(""), "w1")...)
-	unchanged()
-}
-
 // testMoveKubeadm changes every address at once with static pods, and then one while both work.
 func testMoveKubeadm(t *testing.T, c *cluster) {
 	unchanged := c.beforeMoves(t)
@@ -174,7 +160,7 @@ func testMoveKubeadm(t *testing.T, c *cluster) {
 	for _, h := range c.controlPlanes() { // the probes and annotations have followed
 		c.on(t, h, `[ "$(grep -cF "$1" /etc/kubernetes/manifests/kube-apiserver.yaml)" -ge 5 ]`, c.address(t, h))
 	}
-	c.moveInTurn(t, "cp2")
+	c.moveGently(t, "cp2")
 	unchanged()
 }
 

@@ -126,7 +126,6 @@ var scenarios = []scenario{
 	{"backup-units", inRelease, 120, hosts(1, 1), nil, testBackupUnits, backups},
 	{"move-all", inRelease, 150, movable, nil, testMoveAll, nil},
 	{"bench-move-all", benchmark, 150, movable, movable, testMoveAll, nil},
-	{"move-in-turn", inRelease, 180, movable, movable, testMoveInTurn, nil},
 	{"move-troubles", inRelease, 180, movable, nil, testMoveTroubles, nil},
 	{"kubeadm-move", inRelease, 400, ipv6.kubeadm().created(), nil, testMoveKubeadm, staticPods},
 	{"adopt-move", inRelease, 180, adoptedKubeadm, nil, testMoveAdopted, adoption},

@@ -105,15 +105,31 @@ func immovable(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) s
 	case why != "":
 	case f.Data && o.recovering(g):
 		why = "an address cannot change during a recovery of etcd"
+	case o.movesAlongside(g, id, m) != "":
+		return fmt.Sprintf("it and %s both still have their previous addresses, and quorate moves only one such etcd host at a time; "+
+			"change only one of them in the file, or remove the previous addresses from the hosts", o.movesAlongside(g, id, m))
 	case o.OldSource[id] != "": // etcd takes minutes to notice that a connection has lost its source address
-		return fmt.Sprintf("it would still reach the etcd member at %s from its previous address %s, so removing that address later would "+
-			"cut its own member off; make %s the source address of that route, or remove %[2]s from the host and apply, for one host at a time",
+		return fmt.Sprintf("it would still reach the etcd member at %s from its previous address %s, and would lose etcd when that "+
+			"address is removed; make %s the source address of that route, or remove %[2]s from the host and apply, for one host at a time",
 			o.OldSource[id], m.From, address)
 	default:
 		return stillNamed(g, o, id, m)
 	}
 	return fmt.Sprintf("its address has changed from %s to %s, but %s; alternatively, restore %[1]s on the host and in the file%[4]s",
 		m.From, address, why, orReplace(o, id, f, "with its new address"))
+}
+
+// movesAlongside returns another etcd host that, like id, is to move while it still has its previous address. Between their moves, load
+// balancers would have outdated addresses for most members, conclude that their host has lost etcd, and reset connections.
+func (o *Observation) movesAlongside(g *goal.Goal, id model.HostID, m model.Move) model.HostID {
+	other, _ := lists.Find(g.IDs(), func(other model.HostID) bool {
+		theirs := o.move(g, other, o.Facts[other])
+		return other != id && o.Facts[other].Data && theirs.Pending() && !theirs.Gone
+	})
+	if !o.Facts[id].Data || m.Gone || m.Begun {
+		return ""
+	}
+	return other
 }
 
 // recovering reports whether a recovery is requested, or in progress on any host.

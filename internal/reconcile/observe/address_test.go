@@ -112,6 +112,10 @@ func TestMoveIsRefused(t *testing.T) {
 			o.Facts["cp1"] = configuredFor("cp1", "192.0.2.77", "192.0.2.77", "192.0.2.1")
 			o.OldSource = map[model.HostID]string{"cp1": "192.0.2.2"}
 		},
+		"it and cp2 both still have their previous addresses": func(o *Observation) {
+			o.Facts["cp1"] = configuredFor("cp1", "192.0.2.77", "192.0.2.77", "192.0.2.1")
+			o.Facts["cp2"] = configuredFor("cp2", "192.0.2.78", "192.0.2.78", "192.0.2.2")
+		},
 		"spec.controlPlaneEndpoint still has its previous address 192.0.2.77": func(o *Observation) {
 			moved(o)
 			o.Goal.File.Spec.ControlPlaneEndpoint = "192.0.2.77:8443"

@@ -26,7 +26,7 @@ type Observation struct {
 	Addresses map[string]model.HostID
 	// Originals has the previous address of each host that has moved, if another machine still runs under its name there.
 	Originals map[model.HostID]string
-	// OldSource has, for an etcd host that still has its previous address, another member's address that it would reach from there.
+	// OldSource has, for an etcd host that still has its previous address, a member's address that it would reach from there.
 	OldSource map[model.HostID]string
 	Silent    map[model.HostID]bool // the hosts whose response is overdue; they get no further queries
 }

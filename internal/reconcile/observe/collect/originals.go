@@ -58,7 +58,8 @@ func (o *Observer) originals(ctx context.Context, ob *observe.Observation, share
 	return maps.Clone(o.original)
 }
 
-// oldSources finds the etcd hosts whose connections to other members would still come from their previous address after a move.
+// oldSources finds the etcd hosts whose connections to etcd would still come from their previous address after a move. That includes
+// those to their own member, if the new address is a secondary one.
 func (o *Observer) oldSources(ctx context.Context, ob *observe.Observation) map[model.HostID]string {
 	found := map[model.HostID]string{}
 	for id, m := range ob.Moves() {
@@ -67,14 +68,14 @@ func (o *Observer) oldSources(ctx context.Context, ob *observe.Observation) map[
 		}
 		var peers []string
 		for _, other := range ob.Goal.IDs() {
-			if n := ob.Goal.Hosts[other].Node; n.Etcd && other != id {
+			if n := ob.Goal.Hosts[other].Node; n.Etcd {
 				peers = append(peers, n.Address)
 			}
 		}
 		routes, _ := host.Output(ctx, o.Hosts[id], host.Script{What: "ip route get", Text: `for a; do ip -o route get "$a"; done`, Args: peers})
 		for route := range strings.Lines(routes) {
 			if slices.ContainsFunc(m.From.List(), func(old string) bool { return strings.Contains(route, " src "+old+" ") }) {
-				found[id] = strings.Fields(route)[0]
+				found[id] = strings.Fields(strings.TrimPrefix(route, "local "))[0]
 			}
 		}
 	}
