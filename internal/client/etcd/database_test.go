@@ -78,10 +78,15 @@ func TestDatabaseAgreesWithEtcd(t *testing.T) {
 		if err != nil || !slices.Equal(keys, []string{"vault of kms", "new of secretbox"}) {
 			t.Error(keys, err)
 		}
-		if compact {
-			damageEveryPage(t, file)
-		}
 	}
+	// Free pages hold earlier versions of the tree. A reference that a flip turns to one of them is valid, and only a checksum shows that.
+	file := filepath.Join(t.TempDir(), "defragmented.db")
+	if err := one.Defragment(ctx); err != nil {
+		t.Fatal(err)
+	} else if _, err := one.SaveFile(ctx, file); err != nil {
+		t.Fatal(err)
+	}
+	damageEveryPage(t, file)
 }
 
 // damageEveryPage flips bits at the start of each page, where its structure is. No flip may crash or change which keys exist.
