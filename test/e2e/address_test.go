@@ -152,6 +152,17 @@ func testMoveAll(t *testing.T, c *cluster) {
 	}
 }
 
+// testMoveSingle changes the address of the only control plane node, while its workers keep theirs.
+func testMoveSingle(t *testing.T, c *cluster) {
+	unchanged := c.beforeMoves(t)
+	c.kubectl(t, "w1", "create", "configmap", "last-write")
+	c.renumber(t, 100, "cp1")
+	c.editAddresses(t)
+	c.apply(t, "--accept-outage").want(t, 0)
+	unchanged()
+	c.kubectl(t, "w1", "get", "configmap", "last-write")
+}
+
 // testMoveKubeadm changes every address at once with static pods, and then one while both work.
 func testMoveKubeadm(t *testing.T, c *cluster) {
 	unchanged := c.beforeMoves(t)

@@ -127,6 +127,7 @@ var scenarios = []scenario{
 	{"move-all", inRelease, 180, movable, nil, testMoveAll, nil},
 	{"bench-move-all", benchmark, 180, movable, movable, testMoveAll, nil},
 	{"move-troubles", inRelease, 300, movable, nil, testMoveTroubles, nil},
+	{"move-single", inRelease, 120, hosts(1, 2).created(), nil, testMoveSingle, nil},
 	{"kubeadm-move", inRelease, 400, ipv6.kubeadm().created(), nil, testMoveKubeadm, staticPods},
 	{"adopt-move", inRelease, 180, adoptedKubeadm, nil, testMoveAdopted, adoption},
 	{"upgrade-emulated", inRelease, 240, hosts(3, 0), nil, testUpgradeEmulated, upgrading},
