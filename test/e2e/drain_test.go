@@ -47,7 +47,7 @@ func (c *cluster) movable(t *testing.T, from, to string) (moved func()) {
 	if got := on(); got != from+" "+from {
 		t.Fatalf("the pods are on %q", got)
 	}
-	c.on(t, to, `systemd-run -q --unit=e2e-available sh -c 'while :; do /run/e2e/kubectl --kubeconfig=/run/e2e/kubeconfig --cache-dir=/run/e2e/cache --request-timeout=5s get deployment guarded -o "jsonpath=n={.status.availableReplicas}{\"\\n\"}" 2>/dev/null; sleep 0.3; done >/run/e2e/available'`)
+	c.on(t, to, `systemd-run -q --collect -p KillSignal=KILL --unit=e2e-available sh -c 'while :; do /run/e2e/kubectl --kubeconfig=/run/e2e/kubeconfig --cache-dir=/run/e2e/cache --request-timeout=5s get deployment guarded -o "jsonpath=n={.status.availableReplicas}{\"\\n\"}" 2>/dev/null; sleep 0.3; done >/run/e2e/available'`)
 	return func() {
 		t.Helper()
 		out := c.on(t, to, `systemctl stop e2e-available; cat /run/e2e/available`)

@@ -17,10 +17,10 @@ func testForeign(t *testing.T, c *cluster) {
 		says       []string
 	}{
 		{"a listener on 6443", "cp1",
-			`systemd-run -q --unit=e2e-squatter socat TCP-LISTEN:6443,fork,reuseaddr EXEC:/bin/true && until ss -Hltn | grep -q ':6443 '; do sleep 0.1; done`,
+			`systemd-run -q --collect --unit=e2e-squatter socat TCP-LISTEN:6443,fork,reuseaddr EXEC:/bin/true && until ss -Hltn | grep -q ':6443 '; do sleep 0.1; done`,
 			`systemctl stop e2e-squatter`, []string{"6443", "socat"}},
 		{"a listener on the kubelet's port", "w1",
-			`systemd-run -q --unit=e2e-squatter socat TCP-LISTEN:10250,fork,reuseaddr EXEC:/bin/true && until ss -Hltn | grep -q ':10250 '; do sleep 0.1; done`,
+			`systemd-run -q --collect --unit=e2e-squatter socat TCP-LISTEN:10250,fork,reuseaddr EXEC:/bin/true && until ss -Hltn | grep -q ':10250 '; do sleep 0.1; done`,
 			`systemctl stop e2e-squatter`, []string{"10250", "socat"}},
 		{"a static pod", "w1",
 			`mkdir -p /etc/kubernetes/manifests && touch /etc/kubernetes/manifests/x.yaml`,
