@@ -45,7 +45,8 @@ func (s *Seen) locate(ctx context.Context, hosts map[model.HostID]host.Host) {
 	var mu sync.Mutex
 	s.located = map[model.HostID]string{}
 	host.Each(all[:min(len(all), mostCandidates)], func(_ int, c candidate) {
-		if id := collect.HostAt(ctx, hosts[c.through], s.Observation, *s.Shared, c.address, missing...); id != "" {
+		// A host that is not found remains unresponsive, which is reported anyway.
+		if id, _ := collect.HostAt(ctx, hosts[c.through], s.Observation, *s.Shared, c.address, missing...); id != "" {
 			mu.Lock()
 			defer mu.Unlock()
 			s.located[id] = c.address

@@ -17,6 +17,13 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
+// MoveCheck is the result of the queries that precede a host's move.
+type MoveCheck struct {
+	Clone     string // a previous address at which another machine still runs under the host's name
+	OldSource string // the address of an etcd member that it would still reach from its previous address
+	Err       error  // what could not be queried, and why
+}
+
 // orReplace returns the advice to remove a host and add it again. An etcd member can only be removed while others have quorum.
 func orReplace(o *Observation, id model.HostID, f inspect.Facts, how string) string {
 	if f.Data && !slices.ContainsFunc(o.IDs(), func(other model.HostID) bool { return other != id && o.Facts[other].EtcdHealth }) {
@@ -92,13 +99,13 @@ func immovable(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) s
 		}
 		return ""
 	}
-	why := g.NoMove(h, m.Gone)
+	why, check := g.NoMove(h, m.Gone), o.MoveChecks[id]
 	switch member := o.Etcd.Members[id]; {
 	case !f.Has(address):
 		return "" // inTheWay reports that
-	case o.Originals[id] != "":
+	case check.Clone != "":
 		return fmt.Sprintf("the machine at its previous address %s still presents a certificate for %s, so one of the two is a clone; "+
-			"power off the one that should not be %[2]s, and give the other one's address in the file", o.Originals[id], id)
+			"power off the one that should not be %[2]s, and give the other one's address in the file", check.Clone, id)
 	case f.MemberID != 0 && listed != "" && listed != address && member.ID != f.MemberID:
 		return fmt.Sprintf("its data belongs to the etcd member %x, but %s is the member %s at %s, so this is a different machine; "+
 			"restore %[4]s in the file", f.MemberID, id, member.HexID(), listed)
@@ -108,10 +115,13 @@ func immovable(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) s
 	case o.movesAlongside(g, id, m) != "":
 		return fmt.Sprintf("it and %s both still have their previous addresses, and quorate moves only one such etcd host at a time; "+
 			"change only one of them in the file, or remove the previous addresses from the hosts", o.movesAlongside(g, id, m))
-	case o.OldSource[id] != "": // etcd takes minutes to notice that a connection has lost its source address
+	case check.Err != nil:
+		return fmt.Sprintf("it cannot move from %s to %s yet, because quorate could not query %v; resolve that, then apply again",
+			m.From, address, check.Err)
+	case check.OldSource != "": // etcd takes minutes to notice that a connection has lost its source address
 		return fmt.Sprintf("it would still reach the etcd member at %s from its previous address %s, and would lose etcd when that "+
 			"address is removed; make %s the source address of that route, or remove %[2]s from the host and apply, for one host at a time",
-			o.OldSource[id], m.From, address)
+			check.OldSource, m.From, address)
 	default:
 		return stillNamed(g, o, id, m)
 	}

@@ -3,6 +3,7 @@ package observe
 import (
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -102,7 +103,11 @@ func TestMoveIsRefused(t *testing.T) {
 		"the machine at 192.0.2.1 is cp2, not cp1": func(o *Observation) { o.Facts["cp1"] = configuredFor("cp2", "192.0.2.2", "192.0.2.1") },
 		"one of the two is a clone": func(o *Observation) {
 			moved(o)
-			o.Originals = map[model.HostID]string{"cp1": "192.0.2.77"}
+			o.MoveChecks = map[model.HostID]MoveCheck{"cp1": {Clone: "192.0.2.77"}}
+		},
+		"to 192.0.2.1 yet, because quorate could not query its routes": func(o *Observation) {
+			moved(o)
+			o.MoveChecks = map[model.HostID]MoveCheck{"cp1": {Err: errors.New("its routes")}}
 		},
 		"so this is a different machine; restore 192.0.2.9 in the file": func(o *Observation) {
 			moved(o)
@@ -110,7 +115,7 @@ func TestMoveIsRefused(t *testing.T) {
 		},
 		"would still reach the etcd member at 192.0.2.2 from its previous address 192.0.2.77": func(o *Observation) {
 			o.Facts["cp1"] = configuredFor("cp1", "192.0.2.77", "192.0.2.77", "192.0.2.1")
-			o.OldSource = map[model.HostID]string{"cp1": "192.0.2.2"}
+			o.MoveChecks = map[model.HostID]MoveCheck{"cp1": {OldSource: "192.0.2.2"}}
 		},
 		"it and cp2 both still have their previous addresses": func(o *Observation) {
 			o.Facts["cp1"] = configuredFor("cp1", "192.0.2.77", "192.0.2.77", "192.0.2.1")

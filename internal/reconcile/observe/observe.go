@@ -24,11 +24,9 @@ type Observation struct {
 	Former []model.HostID // the control plane nodes in the last applied file, whose keys are trusted
 	// Addresses identifies the nodes that are not in the file, as the API has reported them during this run.
 	Addresses map[string]model.HostID
-	// Originals has the previous address of each host that has moved, if another machine still runs under its name there.
-	Originals map[model.HostID]string
-	// OldSource has, for an etcd host that still has its previous address, a member's address that it would reach from there.
-	OldSource map[model.HostID]string
-	Silent    map[model.HostID]bool // the hosts whose response is overdue; they get no further queries
+	// MoveChecks has an entry for each host whose move has not begun.
+	MoveChecks map[model.HostID]MoveCheck
+	Silent     map[model.HostID]bool // the hosts whose response is overdue; they get no further queries
 }
 
 // Assemble builds Have from the facts. It also completes Goal.Want, since adopted components are desired as they are.

@@ -51,7 +51,7 @@ type Observer struct {
 	members   map[model.HostID]bool               // every etcd member observed so far
 	nodes     map[model.HostID]kubeapi.NodeStatus // as the API server last reported them
 	former    []model.HostID                      // see Observation
-	original  map[model.HostID]string             // see Observation.Originals; "" where none was found
+	vacant    sync.Map                            // when no clone was last found, keyed by host and previous address
 	tried     map[model.HostID]observe.Tried      // see Observation
 
 	searched   observe.Workloads // see workloads
@@ -158,7 +158,7 @@ func (o *Observer) gather(ctx context.Context, ids []model.HostID, wait waiting)
 	}
 	out.HideLost()
 	out.Identify(o.addressesOf(out.API))
-	out.Originals, out.OldSource = o.originals(ctx, out, keys.Shared), o.oldSources(ctx, out)
+	out.MoveChecks = o.checkMoves(ctx, out, keys.Shared)
 	o.join(out.Etcd)
 	o.recall(out)
 	return out, nil

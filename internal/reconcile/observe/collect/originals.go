@@ -1,14 +1,16 @@
 package collect
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"maps"
+	"fmt"
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"quorate.dev/quorate/internal/model"
@@ -18,77 +20,105 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// identifyTime is the timeout of HostAt. Usually nothing responds at a previous address, so a move waits that long.
-const identifyTime = 2 * time.Second
+const (
+	// identifyTime is the timeout of HostAt. It allows for three connection attempts, and for ARP or neighbor discovery to fail.
+	identifyTime = 4 * time.Second
+	// vacantTime is how long it counts that no clone was found. Usually nothing responds at a previous address, so each search takes
+	// identifyTime.
+	vacantTime = 30 * time.Second
+)
 
-// originals finds the hosts that have moved, while another machine still runs under their name at the previous address. It queries each
-// address only once, from the host itself and from a control plane node.
-func (o *Observer) originals(ctx context.Context, ob *observe.Observation, shared *pki.Shared) map[model.HostID]string {
-	type query struct {
-		id, through model.HostID
-		address     string
-	}
-	var queries []query
-	o.mu.Lock()
-	if o.original == nil {
-		o.original = map[model.HostID]string{}
-	}
+// checkMoves runs the checks that must pass before a host begins to move.
+func (o *Observer) checkMoves(ctx context.Context, ob *observe.Observation, shared *pki.Shared) map[model.HostID]observe.MoveCheck {
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	all := map[model.HostID]observe.MoveCheck{}
 	for id, m := range ob.Moves() {
-		if _, asked := o.original[id]; asked || m.Begun || shared == nil {
+		if m.Begun {
 			continue
 		}
-		o.original[id] = ""
-		other, found := lists.Find(ob.LoggedIn(), func(at model.HostID) bool { return at != id && ob.Goal.Hosts[at].Node.ControlPlane })
-		for _, old := range lists.Without(m.From.List(), ob.Facts[id].Addresses) {
-			if queries = append(queries, query{id, id, old}); found {
-				queries = append(queries, query{id, other, old})
+		wg.Go(func() {
+			var c observe.MoveCheck
+			if m.Gone {
+				c.Clone, c.Err = o.findClone(ctx, ob, shared, id, lists.Without(m.From.List(), ob.Facts[id].Addresses))
+			} else if ob.Facts[id].Data {
+				c.OldSource, c.Err = oldSource(ctx, o.Hosts[id], ob, m)
 			}
-		}
+			mu.Lock()
+			defer mu.Unlock()
+			all[id] = c
+		})
 	}
-	o.mu.Unlock()
-	host.Each(queries, func(_ int, q query) {
-		if HostAt(ctx, o.Hosts[q.through], ob, *shared, q.address, q.id) != "" {
-			o.mu.Lock()
-			defer o.mu.Unlock()
-			o.original[q.id] = q.address
-		}
-	})
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return maps.Clone(o.original)
+	wg.Wait()
+	return all
 }
 
-// oldSources finds the etcd hosts whose connections to etcd would still come from their previous address after a move. That includes
-// those to their own member, if the new address is a secondary one.
-func (o *Observer) oldSources(ctx context.Context, ob *observe.Observation) map[model.HostID]string {
-	found := map[model.HostID]string{}
-	for id, m := range ob.Moves() {
-		if m.Gone || m.Begun || !ob.Facts[id].Data {
+// findClone returns the previous address of a host at which another machine runs under its name, or "". It searches from the host itself
+// and from a control plane node.
+func (o *Observer) findClone(ctx context.Context, ob *observe.Observation, shared *pki.Shared, id model.HostID,
+	previous []string) (string, error) {
+	if shared == nil {
+		return "", errors.New("its previous address for a clone: no reachable control plane node has the CA certificates")
+	}
+	from := []model.HostID{id}
+	if other, found := lists.Find(ob.LoggedIn(), func(at model.HostID) bool {
+		return at != id && ob.Goal.Hosts[at].Node.ControlPlane && !ob.Overdue(at)
+	}); found {
+		from = append(from, other)
+	}
+	for _, address := range previous {
+		key := string(id) + " " + address
+		if at, searched := o.vacant.Load(key); searched && time.Since(at.(time.Time)) < vacantTime {
 			continue
 		}
-		var peers []string
-		for _, other := range ob.Goal.IDs() {
-			if n := ob.Goal.Hosts[other].Node; n.Etcd {
-				peers = append(peers, n.Address)
-			}
+		found, errs := make([]model.HostID, len(from)), make([]error, len(from))
+		host.Each(from, func(i int, at model.HostID) { found[i], errs[i] = HostAt(ctx, o.Hosts[at], ob, *shared, address, id) })
+		if slices.Contains(found, id) {
+			return address, nil
 		}
-		routes, _ := host.Output(ctx, o.Hosts[id], host.Script{What: "ip route get", Text: `for a; do ip -o route get "$a"; done`, Args: peers})
-		for route := range strings.Lines(routes) {
-			if slices.ContainsFunc(m.From.List(), func(old string) bool { return strings.Contains(route, " src "+old+" ") }) {
-				found[id] = strings.Fields(strings.TrimPrefix(route, "local "))[0]
-			}
+		if err := cmp.Or(errs...); err != nil {
+			return "", fmt.Errorf("its previous address %s for a clone: %w", address, err)
 		}
+		o.vacant.Store(key, time.Now())
 	}
-	return found
+	return "", nil
 }
 
-// HostAt returns which of the hosts runs at an address, judging by the certificate of its etcd member or kubelet; "" if none does.
-func HostAt(ctx context.Context, through host.Dialer, ob *observe.Observation, keys pki.Shared, address string,
-	ids ...model.HostID) model.HostID {
+// oldSource returns the address of an etcd member that a host would still reach from its previous address after the move, or "". That
+// includes its own member, if the new address is a secondary one.
+func oldSource(ctx context.Context, h host.Runner, ob *observe.Observation, m model.Move) (string, error) {
+	var peers []string
+	for _, id := range ob.Goal.IDs() {
+		if n := ob.Goal.Hosts[id].Node; n.Etcd {
+			peers = append(peers, n.Address)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTime)
+	defer cancel()
+	routes, err := host.Output(ctx, h, host.Script{What: "ip route get", Text: `for a; do ip -o route get "$a" || exit; done`, Args: peers})
+	if err != nil {
+		return "", fmt.Errorf("its routes to the etcd members (%s): %s", strings.Join(peers, ", "), host.Reason(err, h.Name()))
+	}
+	for route := range strings.Lines(routes) {
+		if slices.ContainsFunc(m.From.List(), func(old string) bool { return strings.Contains(route, " src "+old+" ") }) {
+			return strings.Fields(strings.TrimPrefix(route, "local "))[0], nil
+		}
+	}
+	return "", nil
+}
+
+// HostAt returns which of the hosts runs at an address, judging by the certificate of its etcd member or kubelet. It returns "" if none of
+// them responds there, and an error if that could not be determined.
+func HostAt(ctx context.Context, through host.Host, ob *observe.Observation, keys pki.Shared, address string,
+	ids ...model.HostID) (model.HostID, error) {
 	ports, cas := []string{ob.Goal.Layout.Kubelet.Port, ob.Goal.Layout.Etcd.PeerPort}, slices.Concat(keys.CA.Cert, keys.EtcdCA.Cert)
-	certs := make([]*x509.Certificate, len(ports))
-	host.Each(ports, func(i int, port string) { certs[i] = presented(ctx, through, net.JoinHostPort(address, port)) })
-	id, _ := lists.Find(ids, func(id model.HostID) bool {
+	certs, errs := make([]*x509.Certificate, len(ports)), make([]error, len(ports))
+	var wg sync.WaitGroup
+	var errSlow error
+	wg.Go(func() { errSlow = responsive(ctx, through) })
+	host.Each(ports, func(i int, port string) { certs[i], errs[i] = presented(ctx, through, net.JoinHostPort(address, port)) })
+	wg.Wait()
+	id, found := lists.Find(ids, func(id model.HostID) bool {
 		return slices.ContainsFunc(certs, func(cert *x509.Certificate) bool {
 			if cert == nil || !slices.Contains(cert.DNSNames, string(id)) {
 				return false
@@ -97,21 +127,38 @@ func HostAt(ctx context.Context, through host.Dialer, ob *observe.Observation, k
 			return err == nil && is.IssuedByUs || strings.HasPrefix(cert.Subject.CommonName, string(id)+"@") // or a kubelet's self-signed one
 		})
 	})
-	return id
+	if found {
+		return id, nil
+	}
+	return "", cmp.Or(errSlow, cmp.Or(errs...))
 }
 
-// presented returns the certificate of a TLS server, or nil. It aborts the handshake, so nothing is sent to the server.
-func presented(ctx context.Context, through host.Dialer, address string) (cert *x509.Certificate) {
+// responsive checks that a host is fast enough for a timeout to say something about the address that it connects to.
+func responsive(ctx context.Context, h host.Runner) error {
+	ctx, cancel := context.WithTimeout(ctx, identifyTime*3/4)
+	defer cancel()
+	_, err := h.Run(ctx, host.Cmd{Args: []string{"true"}})
+	return err
+}
+
+// presented returns the certificate of a TLS server. It returns nil if the host gets no connection, or the server has no certificate.
+// It aborts the handshake, so nothing is sent to the server.
+func presented(ctx context.Context, through host.Dialer, address string) (cert *x509.Certificate, err error) {
 	ctx, cancel := context.WithTimeout(ctx, identifyTime)
 	defer cancel()
 	conn, err := through.Dial(ctx, "tcp", address)
-	if err != nil {
-		return nil
+	if _, tried := errors.AsType[*net.OpError](err); tried && !errors.Is(err, host.ErrUnreachable) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
 	}
 	defer conn.Close()
 	_ = tls.Client(conn, &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(s tls.ConnectionState) error {
 		cert = s.PeerCertificates[0]
 		return errors.ErrUnsupported
 	}}).HandshakeContext(ctx)
-	return cert
+	if cert == nil && ctx.Err() != nil {
+		return nil, fmt.Errorf("%s accepts connections from %s, but does not identify itself", address, through.Name())
+	}
+	return cert, nil
 }
