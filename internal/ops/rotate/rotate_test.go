@@ -79,3 +79,24 @@ func TestOldTokensGetADay(t *testing.T) {
 		}
 	}
 }
+
+func TestNoNewKeyWhileAReaderRestarts(t *testing.T) {
+	have, want := simulated(t, "adopted")
+	rules := append(step.Rules(), step.Rotation(model.ServiceAccountKey, 2))
+	restarts := 0
+	for _, stage := range plan.Make(have, want, rules).Stages {
+		for _, s := range stage.Steps {
+			if s.About().Kind == "run-kube-controller-manager" {
+				restarts++
+				next, _ := plan.Next(have, want, rules, []plan.Step{s})
+				if len(next.Steps) > 0 && next.After.Generations != have.Generations {
+					t.Errorf("the key advances during %s", s.About().Key())
+				}
+			}
+			s.Effect(&have)
+		}
+	}
+	if restarts != 6 {
+		t.Errorf("%d restarts of a controller manager", restarts)
+	}
+}

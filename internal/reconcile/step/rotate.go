@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
@@ -81,6 +82,9 @@ func (s RotateKey) Need(c model.Cluster) error {
 				"bring it back or replace it, then rotate again", id))
 		case !precond.HoldsKeys(h) || !c.HasRead(&h, s.key) || !h.Ready.Is(true):
 			return fmt.Errorf("the API server on %s is not ready with the latest %s yet", id, s.key)
+		case slices.ContainsFunc(s.key.Readers(), func(v model.Component) bool { return !h.Runs(v) && !h.Components[v].Disk.Is("") }):
+			// A new generation would undo a restart that is under way, and that step would never be done.
+			return fmt.Errorf("not every component on %s that reads the %s is running yet", id, s.key)
 		}
 	}
 	return nil
