@@ -32,7 +32,7 @@ run the command again.`,
 		if err != nil {
 			return err
 		}
-		return s.rotate(cmd, f, c, yes, probe)
+		return s.rotate(cmd, f, c, rotation{yes: yes, probe: probe, command: "rotate " + key.String()})
 	})
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&probe, "probe", false, "query the cluster during the rotation and report what clients would have noticed")
@@ -44,13 +44,26 @@ run the command again.`,
 	return cmd
 }
 
+// rotation says how to run a planned rotation.
+type rotation struct {
+	yes, probe bool
+	command    string // for the journal and the lock
+	// question confirms work that follows the plan. It is asked if the plan has no steps to confirm.
+	question string
+}
+
 // rotate runs a planned rotation once the operator has confirmed it.
-func (s *session) rotate(cmd *cobra.Command, f form, c *apply.Change, yes, probe bool) error {
-	if err := agree(cmd, f, c, yes); err != nil {
+func (s *session) rotate(cmd *cobra.Command, f form, c *apply.Change, how rotation) error {
+	if err := agree(cmd, f, c, how.yes); err != nil {
 		return err
+	}
+	if how.question != "" && !how.yes && len(c.Plan().Stages) == 0 {
+		if err := confirm(cmd, how.question); err != nil {
+			return err
+		}
 	}
 	if err := s.equip(cmd, c.Plan()); err != nil {
 		return err
 	}
-	return s.probed(cmd, f, c.Seen, probe, func() error { return s.apply(cmd, f, c, "rotate "+cmd.Name()) })
+	return s.probed(cmd, f, c.Seen, how.probe, func() error { return s.apply(cmd, f, c, how.command) })
 }

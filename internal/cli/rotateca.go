@@ -33,14 +33,18 @@ run, and also works after they have expired.`,
 	withSession(cmd, named, func(s *session, f form) error {
 		r.CAs = lists.Where(model.CAKeys, func(k model.Key) bool { return slices.Contains(cmd.Flags().Args(), string(pki.CAOf(k))) })
 		s.engine.DrainTime = patience
+		plan, how := rotate.PlanCAs, rotation{yes: yes, command: "rotate ca"}
 		if extend {
-			return s.extendCAs(cmd, f, op, r, yes)
+			plan, how.command = rotate.PlanExtension, "rotate ca --extend"
 		}
-		c, err := rotate.PlanCAs(cmd.Context(), s.operation(op), r)
+		if extend && r.RestartPods {
+			how.question = "Evict the pods that are older than the extension?"
+		}
+		c, err := plan(cmd.Context(), s.operation(op), r)
 		if err != nil {
 			return err
 		}
-		return s.rotate(cmd, f, c, yes, false)
+		return s.rotate(cmd, f, c, how)
 	})
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&op.AcceptOutage, "accept-outage", false, "allow restarts of the only API server, or of etcd without a spare member")

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/plain"
 )
 
@@ -115,12 +116,8 @@ func (l *checker) unless(check string, err error) {
 
 // some sorts names and formats the first ten.
 func some(names []string) string {
-	const most = 10
 	slices.Sort(names)
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
+	return lists.Abridge(names, ", ", 10)
 }
 
 // Text renders the report.

@@ -72,18 +72,11 @@ func otherCopies(ctx context.Context, hosts map[model.HostID]host.Host, ob *obse
 			found = append(found, file+" on "+model.Join(on, ", "))
 		}
 		if len(found) > 0 {
-			notes = append(notes, fmt.Sprintf("these copies of the %s are not updated, and %s: %s", k, worksUntil(ca, now), firstOf(found, 10)))
+			notes = append(notes, fmt.Sprintf("these copies of the %s are not updated, and %s: %s", k, worksUntil(ca, now),
+				lists.Abridge(found, "; ", 10)))
 		}
 	}
 	return notes, nil
-}
-
-// firstOf joins the start of a list, and counts the rest.
-func firstOf(items []string, most int) string {
-	if len(items) > most {
-		items = append(items[:most:most], fmt.Sprintf("and %d more", len(items)-most))
-	}
-	return strings.Join(items, "; ")
 }
 
 // needles returns text that identifies a CA's certificate, one alternative a line: a line of its signature in PEM, and that line as it

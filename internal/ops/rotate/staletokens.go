@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // By default, a pod's token stays valid for a year although the kubelet replaces it every hour, so an application that reads it only once
@@ -60,5 +61,5 @@ func olderPods(server model.HostID, pods []corev1.Pod, before time.Time) string 
 	}
 	return fmt.Sprintf("the API server on %s has accepted tokens that an application did not reload, which stay valid for a year; its audit "+
 		"log names the pods in the annotation authentication.k8s.io/stale-token. Restart those, or all that may have read a token of the old "+
-		"key: %s", server, firstOf(names, 10))
+		"key: %s", server, lists.Abridge(names, ", ", 10))
 }

@@ -25,11 +25,7 @@ func OldPods(pods []kubeapi.CAReader, have model.Cluster) []kubeapi.CAReader {
 
 // PodNames lists pods for a message, up to a limit.
 func PodNames(pods []kubeapi.CAReader, limit int) string {
-	names := lists.Map(pods[:min(len(pods), limit)], kubeapi.CAReader.String)
-	if len(pods) > limit {
-		names = append(names, fmt.Sprintf("and %d more", len(pods)-limit))
-	}
-	return strings.Join(names, ", ")
+	return lists.Abridge(lists.Map(pods, kubeapi.CAReader.String), ", ", limit)
 }
 
 // restartPods returns once the pods may meet the new CA: none is left that was created before it, or the operator has accepted those. The

@@ -2,8 +2,10 @@ package lists
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
 	"slices"
+	"strings"
 )
 
 // Map returns the result of f for each element.
@@ -76,4 +78,12 @@ func (g *Groups[K, T]) All() iter.Seq2[K, []T] {
 			}
 		}
 	}
+}
+
+// Abridge joins the first items of a list for a message, and counts the rest.
+func Abridge(items []string, separator string, most int) string {
+	if len(items) <= most {
+		return strings.Join(items, separator)
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(items[:most], separator), len(items)-most)
 }

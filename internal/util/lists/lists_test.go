@@ -42,3 +42,11 @@ func TestEmptyIsNil(t *testing.T) {
 		t.Error("an empty list is not nil")
 	}
 }
+
+func TestAbridge(t *testing.T) {
+	for most, want := range map[int]string{2: "a, b and 1 more", 3: "a, b, c"} {
+		if got := Abridge([]string{"a", "b", "c"}, ", ", most); got != want {
+			t.Errorf("at most %d: %q", most, got)
+		}
+	}
+}
