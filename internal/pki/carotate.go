@@ -105,7 +105,7 @@ func (s *Shared) deriveCAs(at layout.PKI) error {
 }
 
 // AdvanceCA returns the keys with a CA in a later generation: the next one or, to roll back a phase, the one after that. A new CA is valid
-// for days.
+// for days. An adopted cluster may use one CA for several purposes, which then advance together.
 func (s Shared) AdvanceCA(k model.Key, to model.Generation, days int, now time.Time) (Shared, error) {
 	ca := s.ca(k)
 	from := ca.Generation()
@@ -127,7 +127,13 @@ func (s Shared) AdvanceCA(k model.Key, to model.Generation, days int, now time.T
 	if err != nil {
 		return Shared{}, err
 	}
-	s.ID, *ca = s.ClusterID(), a.signer(to)
+	s.ID = s.ClusterID()
+	old, next := *ca, a.signer(to)
+	for _, other := range model.CAKeys {
+		if o := s.ca(other); bytes.Equal(o.Cert, old.Cert) && bytes.Equal(o.Key, old.Key) {
+			*o = next
+		}
+	}
 	return s, nil
 }
 

@@ -57,6 +57,23 @@ func (a Signer) Replaced(c *x509.Certificate) bool {
 	return slices.ContainsFunc(slices.Concat(all.certs, all.retired), signed) && !signed(all.certs[0])
 }
 
+// Replaced reports whether the first certificate in a file was signed by one of the cluster's CAs that no longer signs.
+func (s Shared) Replaced(text []byte) bool {
+	_, found := s.Successor(text)
+	return found
+}
+
+// Successor returns the CA that signs in place of the issuer of the first certificate in a file, if a rotation has replaced that.
+func (s Shared) Successor(text []byte) (Signer, bool) {
+	return lists.Find([]Signer{s.CA, s.EtcdCA, s.FrontProxyCA}, func(ca Signer) bool {
+		if ca.Generation() == 0 {
+			return false
+		}
+		c, _ := First(text) // Replaced accepts nil
+		return ca.Replaced(c)
+	})
+}
+
 // split divides a bundle into the certificates of this CA, of any generation, and the others.
 func (a authority) split(bundle []byte) (own, others []*x509.Certificate) {
 	certs, _ := parseCerts(bundle) // what cannot be parsed has none of them

@@ -34,7 +34,8 @@ func (e WrongCAError) Error() string {
 }
 
 // Like clones a certificate: the same subject in the same order, names, usages, key type, validity period and CA. The key is new,
-// unless it also signs service account tokens, in which case all control plane nodes share it.
+// unless it also signs service account tokens, in which case all control plane nodes share it. If a rotation has replaced the CA, its
+// successor signs.
 func (s Shared) Like(found []byte, of Another, now time.Time) (certPEM, keyPEM []byte, err error) {
 	certs, err := parseCerts(found)
 	if err != nil {
@@ -42,6 +43,10 @@ func (s Shared) Like(found []byte, of Another, now time.Time) (certPEM, keyPEM [
 	}
 	old := certs[0]
 	ca, cert, err := s.issuerOf(old)
+	if next, replaced := s.Successor(found); replaced {
+		ca, certs = next, certs[:1]
+		cert, err = First(ca.Cert)
+	}
 	if err != nil {
 		return nil, nil, err
 	}

@@ -17,7 +17,7 @@ import (
 const copyCredentials = `mkdir -p /root/old; cd /root/old; p=/etc/kubernetes/pki
 cat $p/apiserver-kubelet-client.crt $p/apiserver-kubelet-client.key >kubernetes
 cat $p/front-proxy-client.crt $p/front-proxy-client.key >front-proxy
-cat $p/apiserver-etcd-client.crt $p/apiserver-etcd-client.key >etcd`
+if [ -f /etc/etcd.env ]; then . /etc/etcd.env; cat "$ETCDCTL_CERT" "$ETCDCTL_KEY"; else cat $p/apiserver-etcd-client.*; fi >etcd`
 
 // tryCredentials prints whether the API server, the kubelet, the scheduler, the front proxy's authentication and etcd know their owner.
 const tryCredentials = `cd /root/old

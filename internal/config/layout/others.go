@@ -23,6 +23,9 @@ var ResolvConfs = []string{"/etc/resolv.conf", "/run/systemd/resolve/resolv.conf
 // kubeconfigs in home directories.
 var References = []string{"/etc", "/var/spool/cron", "/root/.kube", "/home/*/.kube"}
 
+// AddedCAs is where an administrator adds CAs to the trust store of Debian and Ubuntu. Other distributions have that under /etc.
+const AddedCAs = "/usr/local/share/ca-certificates"
+
 // OwnReferences are path prefixes within References where the operating system records the host's own address.
 var OwnReferences = []string{"/etc/hosts$", "/etc/systemd/network/", "/etc/network/"}
 

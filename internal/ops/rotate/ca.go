@@ -7,7 +7,9 @@ import (
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/apply"
+	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/step"
@@ -31,6 +33,7 @@ func PlanCAs(ctx context.Context, op apply.Operation, r CARequest) (*apply.Chang
 	} else if len(p.Blocked) > 0 {
 		return nil, engine.BlockedError{Plan: p}
 	}
+	r.CAs = sameCAs(ob.Goal.Layout.PKI, r.CAs...)
 	run, refusal := r.rotation(ob.Have, !step.OnlyRecords(p))
 	if refusal != "" {
 		return nil, RefusedError(refusal)
@@ -111,23 +114,43 @@ func checkCAs(ctx context.Context, op apply.Operation, ob *observe.Observation, 
 	if why, err := unmanagedServer(ctx, api, ob); why != "" || err != nil {
 		return nil, refusedOr(why, err)
 	}
-	if keys[0] != model.KubernetesCA {
-		return nil, nil
+	notes, err := checkHosts(ctx, op.Hosts, ob, beginning(ob, keys))
+	if err != nil || keys[0] != model.KubernetesCA {
+		return notes, err
 	}
 	is, until := ob.Have.Generations[model.KubernetesCA], run.Until[model.KubernetesCA]
-	var notes []string
 	if !r.Rollback && is.Phase() != model.UseNew {
 		note, err := podsNote(ctx, api, ob, r, until >= is.Until(model.UseNew))
 		if err != nil {
 			return nil, err
 		}
-		notes = note
+		notes = append(notes, note...)
 	}
 	if until.Phase() != model.OneKey {
 		return notes, nil
 	}
 	more, err := kubeconfigNotes(ctx, op.Hosts, ob, r)
 	return append(notes, more...), err
+}
+
+// checkHosts searches the hosts for what a rotation that begins would leave behind. It returns notes, or a RefusedError.
+func checkHosts(ctx context.Context, hosts map[model.HostID]host.Host, ob *observe.Observation, keys []model.Key) ([]string, error) {
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	read, err := checkUnitFiles(ctx, hosts, ob, keys)
+	if err != nil {
+		return nil, err
+	}
+	notes, err := otherCopies(ctx, hosts, ob, keys, read, func(pki.Signer) string {
+		return "so whatever uses them cannot connect after the switch, unless you add the new CA"
+	})
+	for _, k := range keys {
+		if same := sameCAs(ob.Goal.Layout.PKI, k); len(same) > 1 && same[0] == k {
+			notes = append(notes, "one CA serves as the "+step.CANames(same)+", and so will its replacement")
+		}
+	}
+	return notes, err
 }
 
 func refusedOr(why string, err error) error {

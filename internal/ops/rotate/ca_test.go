@@ -18,14 +18,18 @@ import (
 
 // simulated returns a healthy cluster and its goal.
 func simulated(t *testing.T, kind string) (have, want model.Cluster) {
+	kind, dedicated := strings.CutPrefix(kind, "dedicated ")
 	ways, others := map[string]steptest.Ways{"systemd": steptest.Builtin, "haproxy": steptest.HAProxy, "kubeadm": steptest.Kubeadm,
-		"adopted": steptest.Kubeadm, "etcd unit": steptest.Kubeadm}[kind], "w1 w2"
+		"units": steptest.Local, "adopted": steptest.Kubeadm, "etcd unit": steptest.Kubeadm}[kind], "w1 w2"
 	if kind == "haproxy" {
 		others = "lb1 lb2 w1 w2"
 	}
 	have, want = steptest.MadeBy(ways, "cp1 cp2 cp3", others), steptest.WantBy(ways, "cp1 cp2 cp3", others)
 	if kind == "adopted" || kind == "etcd unit" {
 		have, want = steptest.Adopted(have, want)
+	}
+	if kind == "units" {
+		have, want = steptest.Handmade(have, want)
 	}
 	if pods := have.At("cp1").Components[model.Etcd].Pod; pods != (ways == steptest.Kubeadm) {
 		t.Fatalf("%s: etcd is a pod: %t", kind, pods)
@@ -35,6 +39,17 @@ func simulated(t *testing.T, kind string) (have, want model.Cluster) {
 			c.Origins[model.Etcd] = model.FoundUnits
 			for _, id := range c.Critical() {
 				c.Edit(id, func(h *model.Host) { h.Components[model.Etcd].Pod = false })
+			}
+		}
+	}
+	for _, c := range []*model.Cluster{&have, &want} {
+		for _, id := range c.Critical() {
+			if dedicated {
+				steptest.MoveEtcd(c, id, "etcd-"+id)
+				c.Edit(id, func(h *model.Host) {
+					h.Etcd.Data, h.Etcd.Member = model.Is(false), model.Is(model.NoMember)
+					h.EtcdVia = model.Is(model.Route{Kind: model.EachDirectly, Backends: steptest.Hosts("etcd-cp1 etcd-cp2 etcd-cp3")})
+				})
 			}
 		}
 	}
@@ -80,7 +95,8 @@ func killedAfterEachStep(t *testing.T, c, want model.Cluster, r CARequest, l loa
 	first, _ := r.rotation(c, false)
 	for range 500 {
 		pending := plan.Make(c, want, step.Rules())
-		if pending.Empty() && !slices.ContainsFunc(model.CAKeys, func(k model.Key) bool { return c.Generations[k] < first.Until[k] }) {
+		behind := slices.ContainsFunc(model.CAKeys, func(k model.Key) bool { return c.Generations[k] < first.Until[k] })
+		if len(pending.Blocked) == 0 && step.OnlyRecords(pending) && !behind {
 			return c
 		}
 		run, refusal := r.rotation(c, !step.OnlyRecords(pending))
@@ -107,7 +123,7 @@ func killedAfterEachStep(t *testing.T, c, want model.Cluster, r CARequest, l loa
 }
 
 func TestCARotationOnPaper(t *testing.T) {
-	for _, kind := range []string{"systemd", "haproxy", "kubeadm", "adopted", "etcd unit"} {
+	for _, kind := range []string{"systemd", "haproxy", "kubeadm", "adopted", "etcd unit", "dedicated etcd unit", "units"} {
 		for name, c := range map[string]struct {
 			runs []CARequest
 			end  [3]model.Generation
@@ -117,7 +133,7 @@ func TestCARotationOnPaper(t *testing.T) {
 			"not etcd":      {[]CARequest{{CAs: []model.Key{model.KubernetesCA, model.FrontProxyCA}, Now: true}}, [3]model.Generation{3, 0, 3}},
 			"rolled back":   {[]CARequest{{}, {}, {Rollback: true}}, [3]model.Generation{6, 6, 6}},
 		} {
-			if kind == "etcd unit" && name != "not etcd" { // its CA is refused
+			if kind == "dedicated etcd unit" && name != "all at once" { // eight hosts are slow to simulate
 				continue
 			}
 			t.Run(kind+", "+name, func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/backup/files"
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
@@ -19,7 +20,7 @@ import (
 	"quorate.dev/quorate/internal/util/plain"
 )
 
-const usualPlaces = "/etc /opt /root/.kube /home/*/.kube"
+const usualPlaces = "/etc /opt /root/.kube /home/*/.kube " + layout.AddedCAs
 
 // copiesScript lists the small files in the usual places that contain one of the lines in $1, except those in $2. A file that is in $3
 // is listed as used. $4 is the kubelet's directory, which is searched without the volumes of pods.
@@ -33,10 +34,10 @@ frame copies
 done
 frame_end`
 
-// otherCopies returns notes about the copies of CA certificates on the hosts that an extension does not update. It refuses if a component
-// reads one of them, because the cluster would still fail on the old date.
+// otherCopies returns notes about the copies of CA certificates on the hosts that quorate does not update, with their consequence. It
+// refuses if a component reads one of them. read has any files of the components beyond those that namedByComponents returns.
 func otherCopies(ctx context.Context, hosts map[model.HostID]host.Host, ob *observe.Observation, keys []model.Key,
-	now time.Time) (notes []string, _ error) {
+	read map[model.HostID][]string, consequence func(pki.Signer) string) (notes []string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	ids, searched := ob.LoggedIn(), map[string]bool{}
@@ -48,9 +49,9 @@ func otherCopies(ctx context.Context, hosts map[model.HostID]host.Host, ob *obse
 		searched[string(ca.Cert)] = true
 		replies, errs := make([]host.Reply, len(ids)), make([]error, len(ids))
 		host.Each(ids, func(i int, id model.HostID) {
+			used := lists.Add(namedByComponents(ob, id), read[id]...)
 			replies[i], errs[i] = host.Query(ctx, hosts[id], host.Script{What: "find copies of the " + k.String(), Text: copiesScript,
-				Args: []string{needles(ca), strings.Join(updated(ob, id), " "), strings.Join(namedByComponents(ob, id), " "),
-					ob.Goal.Layout.Kubelet.Root}})
+				Args: []string{needles(ca), strings.Join(updated(ob, id), " "), strings.Join(used, " "), ob.Goal.Layout.Kubelet.Root}})
 		})
 		var where lists.Groups[string, model.HostID]
 		for i, id := range ids {
@@ -72,7 +73,7 @@ func otherCopies(ctx context.Context, hosts map[model.HostID]host.Host, ob *obse
 			found = append(found, file+" on "+model.Join(on, ", "))
 		}
 		if len(found) > 0 {
-			notes = append(notes, fmt.Sprintf("these copies of the %s are not updated, and %s: %s", k, worksUntil(ca, now),
+			notes = append(notes, fmt.Sprintf("these copies of the %s are not updated, %s: %s", k, consequence(ca),
 				lists.Abridge(found, "; ", 10)))
 		}
 	}

@@ -58,7 +58,6 @@ func PlanExtension(ctx context.Context, op apply.Operation, r CARequest) (*apply
 // extension selects the CAs to extend: those that are named or else all that can be, and any that has expired.
 func extension(ob *observe.Observation, named []model.Key, now time.Time) (x step.CAExtension, notes []string, _ error) {
 	x = step.CAExtension{From: ob.Have.Generations, Until: now.AddDate(0, 0, cmp.Or(ob.Goal.File.Spec.PKI.CADays, pki.DefaultCADays))}
-	at := ob.Goal.Layout.PKI
 	var impossible []string
 	for _, k := range model.CAKeys {
 		end, err := pki.CAExpiry(ob.Shared.Of(k).Cert)
@@ -66,7 +65,7 @@ func extension(ob *observe.Observation, named []model.Key, now time.Time) (x ste
 			return x, nil, fmt.Errorf("read the %s: %w", k, err)
 		}
 		expired := now.After(end)
-		required := expired || slices.ContainsFunc(named, func(n model.Key) bool { return pki.CAOf(n).Path(at) == pki.CAOf(k).Path(at) })
+		required := expired || slices.Contains(sameCAs(ob.Goal.Layout.PKI, named...), k)
 		if !required && len(named) > 0 {
 			continue
 		}
@@ -93,20 +92,11 @@ func date(t time.Time) string { return t.UTC().Format(time.DateOnly) }
 
 func cannotExtend(ob *observe.Observation, key model.Key, expired bool, until time.Time) error {
 	const byHand = "; see docs/certificates.md#extend-a-ca-by-hand"
-	at := ob.Goal.Layout.PKI
-	files := pki.CAOf(key).Pair(at)
-	switch {
-	case ob.Have.Generations[key].Phase() != model.OneKey && !expired:
+	if ob.Have.Generations[key].Phase() != model.OneKey && !expired {
 		return errors.New("it is being rotated; finish that with quorate rotate ca")
-	case at.KeyElsewhere && files.Key == at.CA.Key:
-		return errors.New("its key is not stored on the hosts (spec.pki.caKeyFile)" + byHand)
-	case files.Key == at.SAKey || files.Cert == at.SAPub || files.Key == files.Cert:
-		return errors.New("its files also hold the service account key, or its key and certificate share a file" + byHand)
 	}
-	for _, other := range model.CAKeys {
-		if o := pki.CAOf(other).Pair(at); o != files && (o.Cert == files.Cert || o.Key == files.Key) && len(ob.Shared.Of(other).Key) > 0 {
-			return fmt.Errorf("it shares only one of its two files with the %s%s", other, byHand)
-		}
+	if err := cannotRewrite(ob, key); err != nil {
+		return fmt.Errorf("%w%s", err, byHand)
 	}
 	if _, err := ob.Shared.ExtendCAs([]model.Key{key}, until); err != nil {
 		return fmt.Errorf("%w%s", err, byHand)
@@ -127,7 +117,7 @@ func checkExtension(ctx context.Context, op apply.Operation, ob *observe.Observa
 			return nil, refusedOr(why, err)
 		}
 	}
-	notes, err := otherCopies(ctx, op.Hosts, ob, x.CAs, now)
+	notes, err := otherCopies(ctx, op.Hosts, ob, x.CAs, nil, func(ca pki.Signer) string { return "and " + worksUntil(ca, now) })
 	if err != nil {
 		return nil, err
 	}

@@ -55,7 +55,7 @@ func readers(ob *observe.Observation, key model.Key) (all []process, refusal str
 				continue
 			}
 			if len(is.Argv) < 2 {
-				return nil, fmt.Sprintf("the command line of %s on %s could not be read, so it is not known which keys it uses", v, id)
+				return nil, unreadFlags(v, id)
 			}
 			p := process{Component: v, host: id, flags: edit.ReadArguments(is.Argv[1:])}
 			if is.Pod {
@@ -65,6 +65,10 @@ func readers(ob *observe.Observation, key model.Key) (all []process, refusal str
 		}
 	}
 	return all, ""
+}
+
+func unreadFlags(v model.Component, id model.HostID) string {
+	return fmt.Sprintf("the command line of %s on %s could not be read, so it is not known which keys it uses", v, id)
 }
 
 // incompleteKeys returns a refusal if an adopted control plane node is left without some of the cluster's keys, or "".

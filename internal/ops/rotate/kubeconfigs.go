@@ -105,16 +105,28 @@ func auditedUsers(ctx context.Context, hosts map[model.HostID]host.Host, ob *obs
 		}
 		addUses(uses, replies[i].Text("users"))
 	}
+	units := unitUsers(ob)
+	maps.DeleteFunc(uses, func(_ string, u certUse) bool { return slices.Contains(units, u.user) })
 	return oldUsers(uses, since, switched, time.Now()), unread
+}
+
+// unitUsers returns the users in the certificates of adopted units, which a rotation replaces.
+func unitUsers(ob *observe.Observation) (users []string) {
+	for _, id := range ob.LoggedIn() {
+		for _, want := range ob.Goal.Host(id).Certs {
+			if c, err := pki.First(ob.Facts[id].Files[want.Path]); err == nil && want.OnlyEnd {
+				users = lists.Add(users, c.Subject.CommonName)
+			}
+		}
+	}
+	return users
 }
 
 // auditLog returns the path of a host's audit log.
 func auditLog(ob *observe.Observation, id model.HostID) string {
 	const flag = "audit-log-path"
-	for _, arg := range ob.Facts[id].Services[model.APIServer].Argv {
-		if at, is := strings.CutPrefix(arg, "--"+flag+"="); is {
-			return at
-		}
+	if at := flagsOf(ob.Facts[id], model.APIServer).One(flag); at != "" {
+		return at
 	}
 	if set := ob.Goal.File.Spec.Components[model.APIServer.String()].ExtraArgs[flag]; len(set) > 0 {
 		return set[0]

@@ -40,3 +40,9 @@ func (g *Goal) memberCerts(h *Host) []pki.Cert {
 	delete(own, g.Layout.PKI.EtcdClient.Cert) // it is among the host's other certificates
 	return endOnly(own)
 }
+
+// HasUnitCerts reports whether adopted units on a host have certificates. quorate knows those only from spec.adopted.certificates.
+func (g *Goal) HasUnitCerts(h *Host) bool {
+	rendered := slices.ContainsFunc(h.Certs, func(c pki.Cert) bool { return c.Name == pki.EtcdPeer && !c.OnlyEnd })
+	return policyOf(g.File).clonesUnits || h.Node.Etcd && !rendered
+}

@@ -40,23 +40,12 @@ func (k Keyring) oldKubeconfigs(f inspect.Facts) bool {
 	return false
 }
 
-// replaced reports whether a certificate was signed by one of the cluster's CAs that no longer signs.
-func (k Keyring) replaced(text []byte) bool {
+// replacedCerts reports whether a host has a certificate, including its kubelet's, from a CA that no longer signs.
+func (k Keyring) replacedCerts(want *goal.Host, f inspect.Facts) bool {
 	if k.Shared == nil {
 		return false
 	}
-	return slices.ContainsFunc(model.CAKeys, func(key model.Key) bool {
-		ca := k.Shared.Of(key)
-		if ca.Generation() == 0 {
-			return false
-		}
-		c, _ := pki.First(text) // Replaced accepts nil
-		return ca.Replaced(c)
-	})
-}
-
-// replacedCerts reports whether a host has a certificate, including its kubelet's client certificate, from a CA that no longer signs.
-func (k Keyring) replacedCerts(want *goal.Host, f inspect.Facts) bool {
-	return k.Shared != nil && want.Services[model.Kubelet] != nil && k.Shared.CA.Replaced(f.KubeletCert) ||
-		slices.ContainsFunc(want.Certs, func(c pki.Cert) bool { return k.replaced(f.Files[c.Path]) })
+	kubelet := k.Shared.CA.Replaced(f.KubeletCert) || k.Shared.Replaced(f.KubeletEmbedded) || k.Shared.Replaced(f.KubeletServing)
+	return kubelet && want.Services[model.Kubelet] != nil ||
+		slices.ContainsFunc(want.Certs, func(c pki.Cert) bool { return k.Shared.Replaced(f.Files[c.Path]) })
 }

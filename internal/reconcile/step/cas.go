@@ -97,7 +97,8 @@ func (s TakeCAs) put(ctx context.Context, e Env, keys pki.Shared) error {
 	for _, k := range s.newer(have) {
 		for _, f := range keys.KeyFiles(k, e.Goal.Layout.PKI) {
 			written := slices.ContainsFunc(files, func(o host.File) bool { return o.Path == f.Path }) // one CA may serve several purposes
-			if !written && (!f.Secret || have.Roles.Has(model.ControlPlane)) {
+			// Installers keep the key of etcd's CA on its members, and expect it to match the certificate.
+			if !written && (!f.Secret || have.Roles.Has(model.ControlPlane) || k == model.EtcdCA && e.Files[f.Path] != nil) {
 				files = append(files, f)
 			}
 		}

@@ -28,6 +28,9 @@ type Env struct {
 	KubeletCert  *x509.Certificate          // that certificate, or nil
 	Trusted      map[string][]byte          // the CA certificates in the components' kubeconfigs, by path
 	CrashLooping func(model.Component) bool // reports whether a service on the host is crash looping
+	// KubeletEmbedded is the client certificate in the kubelet's kubeconfig, and KubeletServing the one that it has requested with
+	// serverTLSBootstrap. Either may be empty.
+	KubeletEmbedded, KubeletServing []byte
 	// Listed are the observed etcd members, by host.
 	Listed map[model.HostID]etcd.Member
 	// DataOf is the ID of the etcd cluster that the host's data belongs to, and LivingEtcd that of the serving one. Each is "" if there

@@ -218,6 +218,12 @@ func (s Certs) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
+	if e.Shared == nil {
+		return errNoKeys
+	}
+	if err := reissueEtcdClients(ctx, e, h); err != nil {
+		return err
+	}
 	if err := s.issue(ctx, e, h); err != nil {
 		return err
 	}
@@ -229,13 +235,10 @@ func (s Certs) Do(ctx context.Context, e Env) error {
 
 // issue issues the certificates that are missing or out of date.
 func (s Certs) issue(ctx context.Context, e Env, h *goal.Host) error {
-	if e.Shared == nil {
-		return errNoKeys
-	}
 	now := time.Now()
 	var files []host.File
 	for _, c := range h.Certs {
-		if c.OnlyEnd {
+		if reissuedAsFound(e, c) {
 			continue
 		}
 		ca, err := e.Shared.Signer(c.Issuer)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/render/clone"
 	"quorate.dev/quorate/internal/render/component"
 )
 
@@ -116,13 +118,17 @@ func (s Run) firstCertificate(ctx context.Context, e Env, h *goal.Host) ([]host.
 	if err != nil {
 		return nil, err
 	}
-	return []host.File{first}, linkKubeletCertificate(ctx, e, first)
+	return []host.File{first}, linkKubeletCertificate(ctx, e, first, e.Goal.Layout.Kubelet.ClientPEM)
 }
 
-// reissueKubelet replaces a kubelet's client certificate if a CA that no longer signs has issued it. A separate step restarts the kubelet.
+// reissueKubelet replaces the certificates that a kubelet rotates, if a CA that no longer signs has issued them. A separate step restarts
+// the kubelet.
 func reissueKubelet(ctx context.Context, e Env, h *goal.Host) error {
-	if h.Services[model.Kubelet] == nil || !e.Shared.CA.Replaced(e.KubeletCert) {
+	if h.Services[model.Kubelet] == nil {
 		return nil
+	}
+	if err := reissueKubeletServing(ctx, e, h); err != nil || !e.Shared.CA.Replaced(e.KubeletCert) {
+		return err
 	}
 	file, err := kubeletCertificate(e, h)
 	if err != nil {
@@ -131,7 +137,29 @@ func reissueKubelet(ctx context.Context, e Env, h *goal.Host) error {
 	if err := write(ctx, e, []host.File{file}); err != nil {
 		return err
 	}
-	return linkKubeletCertificate(ctx, e, file)
+	return linkKubeletCertificate(ctx, e, file, e.Goal.Layout.Kubelet.ClientPEM)
+}
+
+// reissueKubeletServing does so for the serving certificate that it has requested with serverTLSBootstrap. A new request would need
+// approval.
+func reissueKubeletServing(ctx context.Context, e Env, h *goal.Host) error {
+	if !e.Shared.Replaced(e.KubeletServing) {
+		return nil
+	}
+	current := e.Goal.Layout.Kubelet.ServerPEM()
+	if err := checkWorkerCerts(*e.Shared, h, map[string]clone.File{current: {Text: e.KubeletServing}}); err != nil {
+		return err
+	}
+	cert, key, err := e.Shared.Like(e.KubeletServing, pki.Same, time.Now())
+	if err != nil {
+		return err
+	}
+	file := host.File{Path: path.Join(path.Dir(current), "kubelet-server-quorate.pem"), Content: slices.Concat(cert, key), Mode: 0o600,
+		Secret: true}
+	if err := write(ctx, e, []host.File{file}); err != nil {
+		return err
+	}
+	return linkKubeletCertificate(ctx, e, file, current)
 }
 
 // kubeletCertificate issues a client certificate for a host's kubelet.
@@ -145,8 +173,8 @@ func kubeletCertificate(e Env, h *goal.Host) (host.File, error) {
 	return file, err
 }
 
-// linkKubeletCertificate makes a file the kubelet's current client certificate.
-func linkKubeletCertificate(ctx context.Context, e Env, file host.File) error {
-	_, err := sh(ctx, e, "", `mkdir -p -m 755 "${2%/*}"; ln -sfn "${1##*/}" "$2"`, file.Path, e.Goal.Layout.Kubelet.ClientPEM)
+// linkKubeletCertificate points one of the kubelet's links for its current certificates to a file.
+func linkKubeletCertificate(ctx context.Context, e Env, file host.File, link string) error {
+	_, err := sh(ctx, e, "", `mkdir -p -m 755 "${2%/*}"; ln -sfn "${1##*/}" "$2"`, file.Path, link)
 	return err
 }

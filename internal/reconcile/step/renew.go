@@ -16,21 +16,18 @@ import (
 // readOnce are the components that read their kubeconfig only at startup.
 var readOnce = []model.Component{model.ControllerManager, model.Scheduler, model.Kubelet, model.KubeProxy}
 
-// renew reissues adopted certificates that expire soon. API servers and etcd reload theirs by themselves. A component with a certificate
-// in its kubeconfig is restarted, and so is a kubelet that reads its serving certificate only once.
+// renew reissues adopted certificates that expire soon, or whose CA is being replaced. API servers and etcd reload theirs by themselves. A
+// component with a certificate in its kubeconfig is restarted, and so is a kubelet that reads its serving certificate only once.
 func (s Certs) renew(ctx context.Context, e Env, h *goal.Host) error {
-	certs, paths := map[string]string{}, []string(nil)
-	for _, c := range h.Certs {
-		if c.OnlyEnd {
-			certs[c.Path] = c.KeyPath
-			paths = append(paths, c.Path, c.KeyPath)
-		}
-	}
+	certs := adoptedCerts(e, h)
 	if len(certs) == 0 {
 		return nil
 	}
-	found, _, err := gather(ctx, e.Host, paths)
+	found, _, err := gather(ctx, e.Host, slices.AppendSeq(slices.Collect(maps.Keys(certs)), maps.Values(certs)))
 	if err != nil {
+		return err
+	}
+	if err := checkWorkerCerts(*e.Shared, h, found); err != nil {
 		return err
 	}
 	files, err := clone.Renewed(found, certs, *e.Shared, time.Now())

@@ -39,7 +39,7 @@ func (d disaster) begin() (truth, want, file model.Cluster) {
 	at := model.HostID("cp1")
 	if d.external {
 		at = "etcd1"
-		moveEtcd(&file, "cp1", at)
+		steptest.MoveEtcd(&file, "cp1", at)
 	}
 	truth = steptest.Fresh(file, steptest.Nothing())
 	for _, id := range steptest.Hosts(d.workers).List() {
@@ -59,18 +59,6 @@ func (d disaster) begin() (truth, want, file model.Cluster) {
 	want.Survivor = at
 	want.Recovery = model.Recovery{ID: "new", Supersedes: model.SetOf("lost"), Others: all.Without(model.SetOf(at)), NewHosts: all}
 	return truth, want, file
-}
-
-// moveEtcd moves the member of a control plane node to a host of its own.
-func moveEtcd(file *model.Cluster, from, to model.HostID) {
-	cp := file.Hosts[from]
-	h := model.Host{Roles: model.EtcdHost, Reached: cp.Reached, Obstacle: cp.Obstacle, Packages: cp.Packages, System: cp.System,
-		Binaries: cp.Binaries, Images: model.Is(model.Set[string]{}), Keys: model.Is(model.PublicKeys), Certs: cp.Certs, Etcd: cp.Etcd}
-	h.Components[model.Etcd] = cp.Components[model.Etcd]
-	cp.Roles, cp.Etcd, cp.Components[model.Etcd] = model.ControlPlane, model.EtcdState{}, model.ComponentState{}
-	cp.EtcdVia = model.Is(model.Route{Kind: model.EachDirectly, Backends: model.SetOf(to)})
-	file.Put(from, cp)
-	file.Put(to, h)
 }
 
 // seen returns what a command observes. Only a restore has the backup's keys, and without keys no record can be verified.

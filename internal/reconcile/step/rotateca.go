@@ -145,6 +145,9 @@ func (s RotateCAs) Do(ctx context.Context, e Env) (err error) {
 	}
 	next := *e.Shared
 	for _, k := range s.keys {
+		if next.Of(k).Generation() > e.Shared.Of(k).Generation() { // it is the same CA as an earlier one
+			continue
+		}
 		if next, err = next.AdvanceCA(k, s.to[k], e.Goal.File.Spec.PKI.CADays, time.Now()); err != nil {
 			return fmt.Errorf("the %s cannot be rotated: %w", k, err)
 		}

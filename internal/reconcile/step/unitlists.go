@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 
@@ -14,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/render/component"
 )
 
 // leaving reports whether an address belongs to a host that was removed from the file.
@@ -50,18 +52,14 @@ func (s Run) editLists(ctx context.Context, e Env, v model.Component) error {
 	if err != nil {
 		return host.Errorf(e.Host.Name(), "%w; then apply again", err)
 	}
-	changed := u.files(to, false)
-	if len(changed) == 0 {
-		return nil
-	}
-	if err := write(ctx, e, changed); err != nil {
+	if err := write(ctx, e, u.files(to, false)); err != nil {
 		return err
 	}
-	_, err = sh(ctx, e, "", "systemctl daemon-reload")
+	_, err = sh(ctx, e, "", "systemctl daemon-reload") // also without a change, which an interrupted run may have made
 	return err
 }
 
-// withLists returns the unit with the desired hosts in its flags.
+// withLists returns the unit with the desired hosts in its flags, and with the flags that a rotation needs.
 func (s Run) withLists(ctx context.Context, e Env, v model.Component, u edit.Unit) (edit.Unit, error) {
 	switch v {
 	case model.APIServer:
@@ -77,6 +75,11 @@ func (s Run) withLists(ctx context.Context, e Env, v model.Component, u edit.Uni
 		return withEncryption(e, s.ID, u)
 	case model.Etcd:
 		return s.withInitialCluster(ctx, e, u)
+	case model.ControllerManager:
+		ca, in := e.Goal.Layout.PKI.CA, e.Goal.Host(s.ID).Inputs
+		if is := path.Clean(u.Flags().One(component.SigningFlag)); in.CARotated && (is == ca.Cert || is == ca.Key) {
+			return u.Set(component.SigningFlag, in.SigningCert())
+		}
 	}
 	return u, nil
 }

@@ -48,7 +48,8 @@ func (s Run) editUnits(ctx context.Context, e Env) error {
 			}
 		case v == model.Etcd && runs:
 			err = s.editMember(ctx, e, have.Components[v])
-		case v == model.Etcd && !have.Etcd.Data.Is(true): // with its old list, it might bootstrap a new cluster
+		case v == model.Etcd && !have.Etcd.Data.Is(true), // with its old list, it might bootstrap a new cluster
+			v == model.ControllerManager && e.Goal.Host(s.ID).Inputs.CARotated:
 			if err = s.editLists(ctx, e, v); err == nil {
 				err = s.restart(ctx, e, v)
 			}

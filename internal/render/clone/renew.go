@@ -13,8 +13,9 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Renewed reissues those of a host's certificates that expire soon, with the same subject and SANs, and returns the changed files. certs
-// maps the path of each certificate to the path of its key. A kubeconfig contains both, and maps to itself.
+// Renewed reissues those of a host's certificates that expire soon, or whose CA a rotation has replaced, with the same subject and SANs.
+// It returns the changed files. certs maps the path of each certificate to the path of its key. A kubeconfig contains both, and maps to
+// itself.
 func Renewed(found map[string]File, certs map[string]string, shared pki.Shared, now time.Time) ([]host.File, error) {
 	some, err := shared.Signer(pki.AnyCA)
 	if err != nil {
@@ -32,7 +33,7 @@ func Renewed(found map[string]File, certs map[string]string, shared pki.Shared, 
 			}
 			text = decoded(conf.Get(edit.ClientCertData))
 		}
-		if is, err := pki.Inspect(text, some.Cert); err != nil || pki.Current(is, pki.Cert{OnlyEnd: true}, now) {
+		if is, err := pki.Inspect(text, some.Cert); err != nil || pki.Current(is, pki.Cert{OnlyEnd: true}, now) && !shared.Replaced(text) {
 			continue // it is not on this host, or not due for renewal
 		}
 		for _, other := range slices.Sorted(maps.Keys(certs)) {
@@ -59,4 +60,30 @@ func Renewed(found map[string]File, certs map[string]string, shared pki.Shared, 
 		put(at, []byte(conf.Text()))
 	}
 	return lists.Map(slices.Sorted(maps.Keys(files)), func(at string) host.File { return files[at] }), nil
+}
+
+// CertificateIn returns the client certificate that a kubeconfig embeds. For any other file, it returns the text itself.
+func CertificateIn(text []byte) []byte {
+	if conf, err := edit.ReadKubeconfig(string(text)); err == nil {
+		return decoded(conf.Get(edit.ClientCertData))
+	}
+	return text
+}
+
+// ReplacedPairs finds the certificates among some files that have not expired, whose key is in another of the files, and whose CA a
+// rotation has replaced. It returns them in the form that Renewed takes. Of several copies, only the first by name counts.
+func ReplacedPairs(found map[string]File, ca pki.Signer, now time.Time) map[string]string {
+	all := slices.Sorted(maps.Keys(found))
+	leaves := lists.Where(all, func(at string) bool {
+		c, err := pki.First(found[at].Text)
+		return err == nil && !c.IsCA && ca.Replaced(c) && now.Before(c.NotAfter) && !pki.HasKey(found[at].Text)
+	})
+	texts := lists.Map(leaves, func(at string) []byte { return found[at].Text })
+	pairs := map[string]string{}
+	for _, at := range all {
+		if i, matches := pki.KeyOf(found[at].Text, texts); matches && pairs[leaves[i]] == "" && !pki.IsLeaf(found[at].Text) {
+			pairs[leaves[i]] = at
+		}
+	}
+	return pairs
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
@@ -74,5 +75,44 @@ func TestRenewed(t *testing.T) {
 	found["/k/chain.pem"], certs["/k/chain.pem"] = found["/k/a.pem"], "/k/a.key"
 	if _, err := Renewed(found, certs, shared, now); err == nil || !strings.Contains(err.Error(), "share the key /k/a.key") {
 		t.Errorf("two certificates with one key: %v", err)
+	}
+}
+
+// One CA serves all purposes. Certificates are reissued from the switch on, also for a host that comes back after the old CA was dropped.
+func TestRenewedInRotation(t *testing.T) {
+	now := time.Now()
+	shared, err := pki.NewShared(pki.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	shared.EtcdCA, shared.FrontProxyCA = shared.CA, shared.CA
+	cert, key, err := pki.Issue(shared, want("admin", "10.0.0.11"), now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := map[string]File{"/k/a.pem": {Text: slices.Concat(cert, shared.CA.Cert)}, "/k/a-key.pem": {Text: key},
+		"/k/a.pem.old": {Text: cert},
+		"/k/ca.pem":    {Text: shared.CA.Cert}, "/k/ca-key.pem": {Text: shared.CA.Key}}
+	for g := model.Generation(1); g <= 3; g++ {
+		if shared, err = shared.AdvanceCA(model.KubernetesCA, g, 0, now); err != nil {
+			t.Fatal(err)
+		}
+		files, err := Renewed(found, ReplacedPairs(found, shared.EtcdCA, now), shared, now)
+		if err != nil || len(files) != 2*model.Ordinal(g > 1) {
+			t.Fatalf("generation %d: %d files, %v", g, len(files), err)
+		}
+		if g == 1 {
+			continue
+		}
+		pair, err := tls.X509KeyPair(files[1].Content, files[0].Content)
+		if err != nil || files[1].Path != "/k/a.pem" || len(pair.Certificate) != 1 || string(files[0].Content) == string(key) {
+			t.Fatalf("generation %d: %s has the old key or the old CA, or %v", g, files[1].Path, err)
+		}
+		if is, err := pki.Inspect(files[1].Content, shared.EtcdCA.Issuing()); err != nil || !pki.Current(is, want("admin", "10.0.0.11"), now) {
+			t.Errorf("generation %d: %v %s", g, err, pki.Explain(is, want("admin", "10.0.0.11"), now))
+		}
+	}
+	if pairs := ReplacedPairs(found, shared.CA, now.AddDate(2, 0, 0)); len(pairs) > 0 {
+		t.Errorf("expired certificates would be revived: %v", pairs)
 	}
 }

@@ -209,7 +209,7 @@ func (c Inputs) Issuer() string { return "https://kubernetes.default.svc." + c.S
 func (c Inputs) extra(component string) map[string]string {
 	out := map[string]string{}
 	if component == model.ControllerManager.String() && c.CARotated {
-		out[SigningFlag] = c.signingCert()
+		out[SigningFlag] = c.SigningCert()
 	}
 	for flag, values := range c.Spec.Components[component].ExtraArgs {
 		out[flag] = service.Repeated(values)

@@ -64,9 +64,9 @@ func ControllerManager(sc Inputs) (service.Service, error) {
 // SigningFlag names the certificate with which the controller manager signs.
 const SigningFlag = "cluster-signing-cert-file"
 
-// signingCert returns the file for SigningFlag, which must have exactly one certificate. While the CA's certificate file has two, its key
+// SigningCert returns the file for SigningFlag, which must have exactly one certificate. While the CA's certificate file has two, its key
 // file has the one that signs.
-func (c Inputs) signingCert() string {
+func (c Inputs) SigningCert() string {
 	if c.TwoCAs {
 		return c.Layout.PKI.CA.Key
 	}

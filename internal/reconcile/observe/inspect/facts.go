@@ -110,7 +110,7 @@ type Facts struct {
 	Files            map[string][]byte // certificates and keys
 	Personal         map[string][]byte // the certificates in users' kubeconfigs, by path
 	Trusted          map[string][]byte // the CA certificates in the components' kubeconfigs, by path
-	KubeletEmbedded  []byte            // a client certificate in the kubelet's kubeconfig, which rotation does not replace
+	KubeletEmbedded  []byte            // a client certificate in the kubelet's kubeconfig, which the kubelet does not rotate
 	KubeletServing   []byte            // the serving certificate that it requested with serverTLSBootstrap
 }
 

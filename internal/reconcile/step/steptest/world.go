@@ -113,3 +113,15 @@ func Made(cps, workers string) model.Cluster {
 	p := plan.Make(Fresh(w, Nothing()), w, step.Rules())
 	return p.Last()
 }
+
+// MoveEtcd moves the member of a control plane node to a host of its own.
+func MoveEtcd(file *model.Cluster, from, to model.HostID) {
+	cp := file.Hosts[from]
+	h := model.Host{Roles: model.EtcdHost, Reached: cp.Reached, Obstacle: cp.Obstacle, Packages: cp.Packages, System: cp.System,
+		Binaries: cp.Binaries, Images: model.Is(model.Set[string]{}), Keys: model.Is(model.PublicKeys), Certs: cp.Certs, Etcd: cp.Etcd}
+	h.Components[model.Etcd] = cp.Components[model.Etcd]
+	cp.Roles, cp.Etcd, cp.Components[model.Etcd] = model.ControlPlane, model.EtcdState{}, model.ComponentState{}
+	cp.EtcdVia = model.Is(model.Route{Kind: model.EachDirectly, Backends: model.SetOf(to)})
+	file.Put(from, cp)
+	file.Put(to, h)
+}
