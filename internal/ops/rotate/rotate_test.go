@@ -88,7 +88,9 @@ func TestNoNewKeyWhileAReaderRestarts(t *testing.T) {
 		for _, s := range stage.Steps {
 			if s.About().Kind == "run-kube-controller-manager" {
 				restarts++
-				next, _ := plan.Next(have, want, rules, []plan.Step{s})
+				half := have.Clone()
+				s.Interim(&half)
+				next, _ := plan.Next(steptest.Observed(half), want, rules, []plan.Step{s})
 				if len(next.Steps) > 0 && next.After.Generations != have.Generations {
 					t.Errorf("the key advances during %s", s.About().Key())
 				}
