@@ -18,6 +18,19 @@ func (m Move) Active() bool { return !m.From.IsEmpty() }
 // Pending reports whether the host's address has changed, and the move has not begun.
 func (m Move) Pending() bool { return m.Active() && !m.Begun }
 
+// Waiting reports whether the move is pending on a host that still has its previous address, and so keeps serving there.
+func (m Move) Waiting() bool { return m.Pending() && !m.Gone }
+
+// Displaced returns the host whose member may still be in etcd's member list at the new address of id, as in a swap; "" if there is none.
+func (c Cluster) Displaced(id HostID) HostID {
+	for _, other := range c.critical {
+		if m := c.Hosts[other].Move; other != id && m.OldPeerURL && m.From.Has(c.Hosts[id].Address) {
+			return other
+		}
+	}
+	return ""
+}
+
 // Redirect is the temporary nftables table that sends a host's etcd peer traffic from the members' previous addresses to their new ones.
 type Redirect struct {
 	Added bool        // since the last boot; its routes remain even if the rules were flushed

@@ -14,14 +14,25 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/lab"
 	"quorate.dev/quorate/internal/reconcile/engine"
+	"quorate.dev/quorate/internal/util/lists"
 )
+
+// inLab returns an address with the length of the lab's prefix.
+func inLab(a netip.Addr) netip.Prefix {
+	return netip.PrefixFrom(a, map[bool]int{true: 24, false: 64}[a.Is4()])
+}
 
 // setAddresses gives a host exactly these addresses, also after a reboot. The scenario uses the last one from then on.
 func (c *cluster) setAddresses(t *testing.T, host string, all ...netip.Addr) {
 	t.Helper()
-	lines := ""
-	for _, a := range all {
-		lines += fmt.Sprintf(`Address=%s\n`, netip.PrefixFrom(a, map[bool]int{true: 24, false: 64}[a.Is4()]))
+	c.setPrefixes(t, host, lists.Map(all, inLab)...)
+}
+
+func (c *cluster) setPrefixes(t *testing.T, host string, prefixes ...netip.Prefix) {
+	t.Helper()
+	lines, all := "", lists.Map(prefixes, netip.Prefix.Addr)
+	for _, p := range prefixes {
+		lines += fmt.Sprintf(`Address=%s\n`, p)
 	}
 	c.on(t, host, `sed -i "/^Address=/d; s|^Gateway=|$1&|" /etc/systemd/network/10-lab.network; networkctl reload`, lines)
 	eventually(t, host+" has its addresses", func() error {
@@ -81,9 +92,9 @@ func (c *cluster) beforeMoves(t *testing.T) (unchanged func()) {
 		if is := state(); is != was {
 			t.Errorf("members, containers and objects were\n%s\nand are\n%s", was, is)
 		}
-		c.oneEtcd(t, c.controlPlanes()...)
+		c.oneEtcd(t, c.etcdHosts()...)
 		peers := c.on(t, "cp1", etcdctl+" | cut -d, -f4", "member", "list")
-		for _, h := range c.controlPlanes() {
+		for _, h := range c.etcdHosts() {
 			if !strings.Contains(strings.ReplaceAll(peers, "]", ""), c.address(t, h)+":2380") {
 				t.Errorf("%s is not among the peer URLs %s", h, peers)
 			}
@@ -94,6 +105,8 @@ func (c *cluster) beforeMoves(t *testing.T) (unchanged func()) {
 		c.kubectl(t, "w2", "logs", "once")
 	}
 }
+
+func (c *cluster) etcdHosts() []string { return append(c.controlPlanes(), c.of(lab.RoleEtcd)...) }
 
 // moveAll changes all addresses at once, and applies the file.
 func (c *cluster) moveAll(t *testing.T, edit func(*spec.Cluster)) {
@@ -107,37 +120,73 @@ func (c *cluster) moveAll(t *testing.T, edit func(*spec.Cluster)) {
 		return err
 	})
 	back := time.Since(begun)
-	if code := r.end(); code != 0 {
-		t.Fatalf("apply exits with %d\n%s%s", code, timeline(r.seen), &r.err)
-	}
-	if c.timed {
-		if t.Logf("the API is back after %.1f s, and apply takes %.1f s", back.Seconds(), time.Since(begun).Seconds()); back > time.Minute {
-			t.Error("the target is 60 s")
-		}
+	r.asPlanned(t)
+	t.Logf("the API is back after %.1f s, and apply takes %.1f s", back.Seconds(), time.Since(begun).Seconds())
+	if c.timed && back > time.Minute {
+		t.Error("the target is 60 s")
 	}
 }
 
-// moveGently gives a host a second address, applies the file under traffic, and then removes the first address.
-func (c *cluster) moveGently(t *testing.T, host string) {
-	old, address := c.shifted(t, host, 20)
-	c.setAddresses(t, host, old, address)
+// moveInTurn gives all hosts a second address, applies the file once under traffic, and then removes the first addresses.
+func (c *cluster) moveInTurn(t *testing.T) {
+	added := map[string]netip.Prefix{}
+	for _, h := range c.of("") {
+		old, address := c.shifted(t, h, 40)
+		added[h] = netip.PrefixFrom(address, inLab(address).Bits()-1) // in another subnet, it is not a secondary address
+		c.setPrefixes(t, h, inLab(old), added[h])
+	}
 	c.editAddresses(t)
-	for _, other := range without(c.of(""), host) {
-		c.on(t, host, `ip route replace "$1" dev host0 src "$2"`, c.address(t, other), address.String())
+	c.rescan(t, "w1") // the clients connect through it
+	if added["w1"].Addr().Is4() {
+		c.apply(t).want(t, 3).says(t, "from its previous address")
+	}
+	for _, h := range c.of("") { // as if the new addresses were on a link of their own
+		for _, other := range without(c.of(""), h) {
+			c.on(t, h, `ip route replace "$1" dev host0 src "$2"`, c.address(t, other), c.address(t, h))
+		}
 	}
 	cl := c.startClients(t)
-	c.apply(t).want(t, 0).says(t, "risk: exposed")
+	c.begin(t).asPlanned(t)
 	c.nothingToDo(t)
 	report, _ := cl.stop(t)
-	c.uninterrupted(t, report)
-	c.renumber(t, 0, host)
-	c.oneEtcd(t, c.controlPlanes()...)
+	if t.Logf("%d of %d requests failed", report.Failures, report.Requests); report.Failures > 0 {
+		t.Errorf("requests failed while the hosts moved: %v", report.Errors)
+	}
+	for _, h := range c.of("") {
+		c.setPrefixes(t, h, added[h])
+	}
+	c.oneEtcd(t, c.etcdHosts()...)
 	c.apply(t).want(t, 0)
 }
 
 func withVIPAndTunnel(t *testing.T, c *cluster) {
 	c.behindVIP(t, spec.BuiltinBalancer)
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Network.Tunnel = true })
+}
+
+// withEveryRole has a dedicated etcd host as the third member, and a load balancer host that holds the virtual IP.
+func withEveryRole(t *testing.T, c *cluster) {
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Etcd.Topology = spec.TopologyStacked })
+	c.behindVIP(t, spec.BuiltinBalancer)
+}
+
+// testMoveInTurn changes all addresses while the previous ones still work, which clients must not notice.
+func testMoveInTurn(t *testing.T, c *cluster) {
+	unchanged := c.beforeMoves(t)
+	c.moveInTurn(t)
+	unchanged()
+	if c.load(t).Spec.LoadBalancer.VIP == nil {
+		return
+	}
+	if holders := c.holders(t); len(holders) != 1 {
+		t.Errorf("the virtual IP is held by %q", holders)
+	}
+}
+
+// withVIPOfItsOwn gives the virtual IP no subnet. Otherwise it would become the primary address there once a host's previous one is gone.
+func withVIPOfItsOwn(t *testing.T, c *cluster) {
+	withVIPAndTunnel(t, c)
+	c.edit(t, func(f *spec.Cluster) { f.Spec.LoadBalancer.VIP.Address = c.vip() + "/32" })
 }
 
 // testMoveAll changes every address of a cluster at once, including its virtual IP.
@@ -163,7 +212,7 @@ func testMoveSingle(t *testing.T, c *cluster) {
 	c.kubectl(t, "w1", "get", "configmap", "last-write")
 }
 
-// testMoveKubeadm changes every address at once with static pods, and then one while both work.
+// testMoveKubeadm changes every address at once with static pods.
 func testMoveKubeadm(t *testing.T, c *cluster) {
 	unchanged := c.beforeMoves(t)
 	c.moveAll(t, func(*spec.Cluster) {})
@@ -171,14 +220,12 @@ func testMoveKubeadm(t *testing.T, c *cluster) {
 	for _, h := range c.controlPlanes() { // the probes and annotations have followed
 		c.on(t, h, `[ "$(grep -cF "$1" /etc/kubernetes/manifests/kube-apiserver.yaml)" -ge 5 ]`, c.address(t, h))
 	}
-	c.moveGently(t, "cp2")
-	unchanged()
 }
 
-// testMoveTroubles covers a host that moves unnoticed, a swap, and a move that is killed and rebooted halfway.
-func testMoveTroubles(t *testing.T, c *cluster) {
+// testMoveSwap moves one member of three unnoticed, and gives its address to a worker. Then two members swap addresses.
+func testMoveSwap(t *testing.T, c *cluster) {
 	unchanged := c.beforeMoves(t)
-	old, address := c.shifted(t, "cp2", 30)
+	old, address := c.shifted(t, "cp2", 40)
 	c.setAddresses(t, "cp2", address)
 	eventually(t, "cp2 connects from its new address", func() error {
 		_, err := c.try(t.Context(), "cp1", `ss -Htn state established sport = :6443 | grep -F "$1"`, address.String())
@@ -191,17 +238,25 @@ func testMoveTroubles(t *testing.T, c *cluster) {
 	c.apply(t, "--accept-new").want(t, 0).says(t, "risk: safe") // cp2's key is no longer recorded for its previous address
 	unchanged()
 
-	two, three := address, netip.MustParseAddr(c.address(t, "cp3"))
-	c.setAddresses(t, "cp2", three)
-	c.setAddresses(t, "cp3", two)
-	c.rescan(t, "cp2", "cp3")
-	c.apply(t).want(t, 3).says(t, "is cp3, not cp2")
+	other := netip.MustParseAddr(c.address(t, "etcd1"))
+	c.kubectl(t, "w1", "create", "configmap", "before-swap")
+	c.setAddresses(t, "cp2", other)
+	c.setAddresses(t, "etcd1", address)
+	c.rescan(t, "cp2", "etcd1")
+	c.apply(t).want(t, 3).says(t, "is etcd1, not cp2")
 	c.editAddresses(t)
-	c.apply(t).want(t, 3).says(t, "give cp2 an address that no member has had")
+	c.begin(t).asPlanned(t)
+	unchanged()
+	c.kubectl(t, "w1", "get", "configmap", "before-swap")
+}
 
-	c.renumber(t, 40, c.controlPlanes()...)
+// testMoveTroubles moves all members. apply is killed and they reboot while the redirect is in place.
+func testMoveTroubles(t *testing.T, c *cluster) {
+	unchanged := c.beforeMoves(t)
+	c.kubectl(t, "w1", "create", "configmap", "before-reboot")
+	c.renumber(t, 110, append(c.etcdHosts(), c.of(lab.RoleLoadBalancer)...)...)
 	c.editAddresses(t)
-	r := c.begin(t, "--accept-new") // the last apply that started had the addresses from before the swap
+	r := c.begin(t)
 	if !r.until(func(ev engine.Event) bool { return ev.Kind == engine.StepRun && ev.Step.Kind == "run-etcd" }) {
 		t.Fatalf("etcd was not started\n%s", timeline(r.seen))
 	}
@@ -209,10 +264,10 @@ func testMoveTroubles(t *testing.T, c *cluster) {
 	r.kill()
 	r.end()
 	c.on(t, string(first), `nft list table ip quorate_redirect`)
-	for _, h := range c.controlPlanes() {
+	for _, h := range c.etcdHosts() {
 		c.on(t, h, `touch /run/before; systemd-run -q --on-active=1 --timer-property=AccuracySec=1ms systemctl reboot --force`)
 	}
-	for _, h := range c.controlPlanes() {
+	for _, h := range c.etcdHosts() {
 		eventually(t, h+" has rebooted", func() error {
 			_, err := c.try(t.Context(), h, `[ ! -e /run/before ] && systemctl is-active -q ssh`)
 			return err
@@ -220,6 +275,8 @@ func testMoveTroubles(t *testing.T, c *cluster) {
 	}
 	c.apply(t).want(t, 0).says(t, "redirect etcd's peer traffic")
 	unchanged()
+	c.kubectl(t, "w1", "get", "configmap", "before-reboot")
+	c.on(t, "w1", `curl -sS --fail -m 5 --cacert /etc/kubernetes/pki/ca.crt "https://$1:8443/readyz"`, c.vip())
 }
 
 // rescan records the hosts' keys for their addresses, in place of those of the machines that had them before.

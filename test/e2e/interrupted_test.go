@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/reconcile/engine"
+	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -26,6 +27,9 @@ type running struct {
 	err    bytes.Buffer        // its stderr; read it only after end
 	cancel context.CancelFunc
 	seen   []engine.Event // the events read so far
+	plan   struct {
+		Stages []struct{ Steps []plan.About }
+	} // read it only after end
 }
 
 func (c *cluster) begin(t *testing.T, args ...string) *running {
@@ -54,7 +58,7 @@ func (c *cluster) beginTo(t *testing.T, args ...string) *running {
 		lines.Buffer(nil, 1<<20)
 		for lines.Scan() {
 			var ev engine.Event
-			if json.Unmarshal(lines.Bytes(), &ev) == nil {
+			if json.Unmarshal(lines.Bytes(), &ev) == nil && (ev.Kind != "plan" || json.Unmarshal(lines.Bytes(), &r.plan) == nil) {
 				events <- ev
 			}
 		}

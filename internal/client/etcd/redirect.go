@@ -57,6 +57,13 @@ table %[1]s quorate_redirect {
 `, family, rules, at.PeerPort, self, strings.Join(old, ", "))
 }
 
+// InterimPeerURL returns a member's peer URL for the time in which another member is still listed at its address. etcd rejects a
+// duplicate, but compares URLs as text. The port therefore has a leading zero, which changes nothing for connections.
+func InterimPeerURL(at layout.Etcd, address string) string {
+	at.PeerPort = "0" + at.PeerPort
+	return at.PeerURL(address)
+}
+
 var redirectRule = regexp.MustCompile(`daddr (\S+) tcp dport \S+ dnat to \[?([^\s\]]+)`)
 
 // ReadRedirect returns the rules in nft's listing of the redirect, each as a previous address, "=", and the new address.

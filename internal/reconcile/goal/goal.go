@@ -85,6 +85,8 @@ type Host struct {
 	repointed bool            // quorate maps the endpoint's name to loopback on this adopted host
 	Joins     bool            // quorate adds it to the cluster, or adds it to an adopted etcd unit's members
 	needs     []Need
+	// interimCerts is model.Host.InterimCerts. Adopted certificates are desired as they are, so they keep a previous address.
+	interimCerts bool
 	// CopiedList is the file that lists the binaries it gets from other hosts; "" if it gets none.
 	CopiedList string
 	// NoBinaries is the digest of its binaries when Binaries is empty.
@@ -225,7 +227,7 @@ func (g *Goal) scene(nodes []topology.Node, seen map[model.HostID]HostTraits) (c
 			sc.LoadBalancers = append(sc.LoadBalancers, n)
 		}
 	}
-	sc.Members = g.members
+	sc.Members, sc.MembersAt = g.members, membersAt(seen)
 	sc.APIServers, sc.EtcdMembers = slices.DeleteFunc(slices.Clone(g.masters), lost), slices.DeleteFunc(slices.Clone(g.members), lost)
 	if len(sc.APIServers) == 0 || len(sc.EtcdMembers) == 0 {
 		sc.APIServers, sc.EtcdMembers = g.masters, g.members

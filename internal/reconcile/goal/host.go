@@ -65,8 +65,8 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 }
 
 // ownHost completes a host on which quorate installs everything.
-func (g *Goal) ownHost(h *Host, _ HostTraits) {
-	h.Joins, h.Images = true, g.ImageNames(h.Inputs)
+func (g *Goal) ownHost(h *Host, seen HostTraits) {
+	h.Joins, h.Images, h.interimCerts = true, g.ImageNames(h.Inputs), seen.Addresses.interim(h)
 	if !h.Node.LoadBalancer {
 		socket := h.Inputs.Layout.Containerd.Endpoint()
 		h.System.Files = append(h.System.Files, ownFile(g.Layout.Own.Crictl, "runtime-endpoint: "+socket+"\nimage-endpoint: "+socket+"\n"))

@@ -14,6 +14,28 @@ type Addresses struct {
 	Previous []string // it is configured for them, or was when its move began
 	// Remaining are previous addresses that it still has. Its connections may come from them, and clients may still connect to them.
 	Remaining []string
+	// Member is the previous address at which its etcd member serves until the move begins; "" if it has begun, or cannot wait.
+	Member string
+}
+
+// membersAt returns component.Inputs.MembersAt. An API server listens on all addresses, so only etcd's members need to be followed.
+func membersAt(seen map[model.HostID]HostTraits) map[string]string {
+	at := map[string]string{}
+	for id, s := range seen {
+		if s.Addresses.Member != "" {
+			at[string(id)] = s.Addresses.Member
+		}
+	}
+	return at
+}
+
+// interim reports whether certify adds an address only for as long as the move is recorded. Afterwards, the etcd peer certificate is the
+// only record of those that remain.
+func (a Addresses) interim(h *Host) bool {
+	if h.Node.Etcd {
+		return len(lists.Without(a.Previous, a.Remaining)) > 0
+	}
+	return h.Node.ControlPlane && len(a.Remaining) > 0
 }
 
 // certify adds previous addresses to a certificate that has the host's address. etcd's members need them to verify a peer at its listed
@@ -67,6 +89,9 @@ func (*Goal) noUnitsMove(*Host, bool) string {
 
 // NoMove returns why a host's address cannot be changed, or "" if it can. gone means that it no longer has the previous one.
 func (g *Goal) NoMove(h *Host, gone bool) string { return policyOf(g.File).noMove(g, h, gone) }
+
+// SwapsAddresses reports whether etcd's members can take each other's addresses. In an adopted file, an address could mean either one.
+func (g *Goal) SwapsAddresses() bool { return policyOf(g.File).swaps }
 
 // FollowsServer reports whether quorate changes the server in a host's kubelet.conf when that server's address changes.
 func (g *Goal) FollowsServer(id model.HostID) bool {

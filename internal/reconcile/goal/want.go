@@ -41,7 +41,7 @@ func (g *Goal) want(h *Host, sc component.Inputs) model.Host {
 	for _, f := range h.Spares {
 		spares = spares.With(g.Artifacts.Versions.Of(f.Name))
 	}
-	m.Spares, m.ImageSource = spares.String(), g.imageSource(h)
+	m.Spares, m.ImageSource, m.InterimCerts = spares.String(), g.imageSource(h), h.interimCerts
 	if len(h.Certs) == 0 {
 		m.Certs = model.NotInstalled()
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
@@ -40,7 +41,24 @@ func otherAddresses(at layout.Layout, f inspect.Facts, address string) goal.Addr
 	if cert, err := pki.First(f.Files[at.PKI.Leaf(pki.EtcdPeer).Cert]); err == nil {
 		all = append(all, inspect.IPs(lists.Map(cert.IPAddresses, net.IP.String))...)
 	}
-	return goal.Addresses{Previous: previous, Remaining: lists.Where(all, func(a string) bool { return a != address && f.Has(a) })}
+	out := goal.Addresses{Previous: previous, Remaining: lists.Where(all, func(a string) bool { return a != address && f.Has(a) })}
+	if f.Move.BegunFor != address && len(lists.Without(previous, out.Remaining)) == 0 {
+		out.Member, _ = lists.Find(f.Move.Flags["listen-peer-urls"], func(a string) bool { return slices.Contains(previous, a) })
+	}
+	return out
+}
+
+// awaitMembers records the members that the load balancers have at their previous addresses. A load balancer that has other addresses
+// differs from the goal anyway.
+func awaitMembers(g *goal.Goal, c *model.Cluster) {
+	waiting := model.SetOf(lists.Where(c.Critical(), func(id model.HostID) bool {
+		return c.Hosts[id].Move.Waiting() && g.Base.MembersAt[string(id)] != ""
+	})...)
+	for _, id := range c.Critical() {
+		if !waiting.IsEmpty() && !g.Want.Hosts[id].EtcdBackends.Or(model.HostSet{}).IsEmpty() {
+			c.Edit(id, func(h *model.Host) { h.EtcdPrevious = waiting })
+		}
+	}
 }
 
 // move returns the progress of a host whose address has changed.
@@ -55,8 +73,9 @@ func (o *Observation) move(g *goal.Goal, id model.HostID, f inspect.Facts) model
 		return model.Move{}
 	}
 	member, listed := o.Etcd.Members[id]
+	outdated := peerAddress(member) != address || slices.Contains(member.PeerURLs, etcd.InterimPeerURL(g.Layout.Etcd, address))
 	return model.Move{From: model.SetOf(from...), Gone: slices.ContainsFunc(from, func(a string) bool { return !f.Has(a) }),
-		Begun: f.Move.BegunFor == address, OldPeerURL: f.Data && (!o.Etcd.Agreed || listed && peerAddress(member) != address)}
+		Begun: f.Move.BegunFor == address, OldPeerURL: f.Data && (!o.Etcd.Agreed || listed && outdated)}
 }
 
 // knownPreviously returns a host's address according to the cluster, which its files may not show: a kubelet needs no --node-ip.
@@ -112,9 +131,6 @@ func immovable(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) s
 	case why != "":
 	case f.Data && o.recovering(g):
 		why = "an address cannot change during a recovery of etcd"
-	case o.movesAlongside(g, id, m) != "":
-		return fmt.Sprintf("it and %s both still have their previous addresses, and quorate moves only one such etcd host at a time; "+
-			"change only one of them in the file, or remove the previous addresses from the hosts", o.movesAlongside(g, id, m))
 	case check.Err != nil:
 		return fmt.Sprintf("it cannot move from %s to %s yet, because quorate could not query %v; resolve that, then apply again",
 			m.From, address, check.Err)
@@ -129,42 +145,9 @@ func immovable(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) s
 		m.From, address, why, orReplace(o, id, f, "with its new address"))
 }
 
-// movesAlongside returns another etcd host that, like id, is to move while it still has its previous address. Between their moves, load
-// balancers would have outdated addresses for most members, conclude that their host has lost etcd, and reset connections.
-func (o *Observation) movesAlongside(g *goal.Goal, id model.HostID, m model.Move) model.HostID {
-	other, _ := lists.Find(g.IDs(), func(other model.HostID) bool {
-		theirs := o.move(g, other, o.Facts[other])
-		return other != id && o.Facts[other].Data && theirs.Pending() && !theirs.Gone
-	})
-	if !o.Facts[id].Data || m.Gone || m.Begun {
-		return ""
-	}
-	return other
-}
-
 // recovering reports whether a recovery is requested, or in progress on any host.
 func (o *Observation) recovering(g *goal.Goal) bool {
 	return g.Recovery != nil || o.Goal != nil && o.recoveringByFacts()
-}
-
-// addressTaken refuses an etcd host at an address that the member list still has for another member, as after a swap. etcd would reject
-// the peer URL, and the redirect would send the other member's traffic astray.
-func addressTaken(g *goal.Goal, o *Observation, id model.HostID, m model.Move) string {
-	h := g.Hosts[id]
-	if !h.Node.Etcd {
-		return ""
-	}
-	for _, other := range lists.Add(o.IDs(), slices.Sorted(maps.Keys(o.Etcd.Members))...) {
-		if other == id || !g.Host(other).Node.Etcd && peerAddress(o.Etcd.Members[other]) == "" {
-			continue
-		}
-		theirs := o.move(g, other, o.Facts[other])
-		if theirs.OldPeerURL && theirs.From.Has(h.Node.Address) || m.Active() && peerAddress(o.Etcd.Members[other]) == h.Node.Address {
-			return fmt.Sprintf("its address %s is still that of the etcd member %s; give %s an address that no member has had, on the host "+
-				"and in the file, and apply; then change it to %[1]s, and apply again", h.Node.Address, other, id)
-		}
-	}
-	return ""
 }
 
 // stillNamed refuses to move a control plane node whose previous address remains in a setting that quorate does not change by itself.
@@ -207,7 +190,7 @@ func lacksAddress(address string, f inspect.Facts) string {
 // OtherHost returns the host in the file that the machine at id's address was set up as, if that is not id.
 func OtherHost(g *goal.Goal, id model.HostID, f inspect.Facts) model.HostID {
 	name := model.HostID(f.NodeName())
-	if f.Ours() {
+	if f.Ours() || name == "" && f.Installed(model.Etcd) { // a dedicated etcd host has no kubelet
 		name = cmp.Or(model.HostID(f.MemberName), name)
 	}
 	if name == id || g.Hosts[name] == nil {

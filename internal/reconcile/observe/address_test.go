@@ -94,11 +94,56 @@ func TestCertificatesOfAMove(t *testing.T) {
 	}
 }
 
+func swapped(o *Observation) {
+	o.Facts["cp1"], o.Facts["cp2"] = configuredFor("cp1", "192.0.2.2", "192.0.2.1"), configuredFor("cp2", "192.0.2.1", "192.0.2.2")
+}
+
+// A member that has its interim peer URL still needs its final one.
+func TestSwap(t *testing.T) {
+	ob := threeAt(t, func(o *Observation) {
+		swapped(o)
+		o.Etcd.Agreed = true
+		o.Etcd.Members["cp1"] = etcd.Member{ID: '1', Name: "cp1", PeerURLs: []string{"https://192.0.2.2:2380"}}
+		o.Etcd.Members["cp2"] = etcd.Member{ID: '2', Name: "cp2", PeerURLs: []string{"https://192.0.2.2:02380"}}
+	})
+	c := assemble(ob.Goal, ob, time.Now())
+	for _, id := range []model.HostID{"cp1", "cp2"} {
+		if h := c.Hosts[id]; !h.Move.OldPeerURL || !h.Obstacle.Is("") {
+			t.Errorf("%s: %+v, obstacle %v", id, h.Move, h.Obstacle)
+		}
+	}
+}
+
+// Load balancers have a member at its previous address until its move begins.
+func TestMembersAreFollowed(t *testing.T) {
+	ob := threeAt(t, func(o *Observation) {
+		o.Goal.File.Spec.LoadBalancer.Kind = spec.BuiltinBalancer
+		begun := configuredFor("cp1", "192.0.2.77", "192.0.2.77", "192.0.2.1")
+		begun.Move.Recorded, begun.Move.BegunFor = []string{"192.0.2.1", "192.0.2.77"}, "192.0.2.1"
+		o.Facts["cp1"], o.Facts["cp2"] = begun, configuredFor("cp2", "192.0.2.78", "192.0.2.78", "192.0.2.2")
+	})
+	config := string(ob.Goal.Hosts["cp3"].Services[model.Balancer].Files[0].Content)
+	for _, backend := range []string{"192.0.2.1:2379", "192.0.2.78:2379", "192.0.2.2:6443"} {
+		if !strings.Contains(config, backend) {
+			t.Errorf("no %s in\n%s", backend, config)
+		}
+	}
+	if h := assemble(ob.Goal, ob, time.Now()).Hosts["cp3"]; h.EtcdPrevious != model.SetOf[model.HostID]("cp2") {
+		t.Error(h.EtcdPrevious)
+	}
+}
+
 func TestMoveIsRefused(t *testing.T) {
 	moved := func(o *Observation) { o.Facts["cp1"] = configuredFor("cp1", "192.0.2.77", "192.0.2.1") }
 	for says, change := range map[string]func(*Observation){
-		"is still that of the etcd member cp2; give cp1 an address that no member has had": func(o *Observation) {
-			o.Facts["cp1"], o.Facts["cp2"] = configuredFor("cp1", "192.0.2.2", "192.0.2.1"), configuredFor("cp2", "192.0.2.1", "192.0.2.2")
+		"is still that of the etcd member cp2, and cp2 is joining or leaving etcd; give cp1 an address that no member": func(o *Observation) {
+			swapped(o)
+			o.Etcd.Learners = map[model.HostID]bool{"cp2": true}
+		},
+		"is still that of the etcd member cp2, and cp2 could not be queried": func(o *Observation) {
+			swapped(o)
+			o.Facts["cp2"] = inspect.Facts{Err: errors.New("no route to host")}
+			o.Etcd.Members["cp2"] = etcd.Member{ID: '2', Name: "cp2", PeerURLs: []string{"https://192.0.2.1:2380"}}
 		},
 		"the machine at 192.0.2.1 is cp2, not cp1": func(o *Observation) { o.Facts["cp1"] = configuredFor("cp2", "192.0.2.2", "192.0.2.1") },
 		"one of the two is a clone": func(o *Observation) {
@@ -117,10 +162,6 @@ func TestMoveIsRefused(t *testing.T) {
 			o.Facts["cp1"] = configuredFor("cp1", "192.0.2.77", "192.0.2.77", "192.0.2.1")
 			o.MoveChecks = map[model.HostID]MoveCheck{"cp1": {OldSource: "192.0.2.2"}}
 		},
-		"it and cp2 both still have their previous addresses": func(o *Observation) {
-			o.Facts["cp1"] = configuredFor("cp1", "192.0.2.77", "192.0.2.77", "192.0.2.1")
-			o.Facts["cp2"] = configuredFor("cp2", "192.0.2.78", "192.0.2.78", "192.0.2.2")
-		},
 		"spec.controlPlaneEndpoint still has its previous address 192.0.2.77": func(o *Observation) {
 			moved(o)
 			o.Goal.File.Spec.ControlPlaneEndpoint = "192.0.2.77:8443"
@@ -138,7 +179,10 @@ func TestAddressOfARemovedHost(t *testing.T) {
 	node := func(name string) inspect.Facts {
 		return inspect.Facts{Server: "https://api:6443", KubeletCert: &x509.Certificate{Subject: pkix.Name{CommonName: "system:node:" + name}}}
 	}
-	for name, f := range map[string]inspect.Facts{"cp1": configuredFor("cp1", "192.0.2.9", "192.0.2.9"), "x": node("x"), "old": node("old")} {
+	member := configuredFor("cp2", "192.0.2.9", "192.0.2.9")
+	member.Links = map[string]string{"/opt/quorate/bin/etcd": "x"}
+	for name, f := range map[string]inspect.Facts{"cp1": configuredFor("cp1", "192.0.2.9", "192.0.2.9"), "a dedicated etcd host": member,
+		"x": node("x"), "old": node("old")} {
 		ob := threeAt(t, func(o *Observation) {
 			o.Facts["old"], o.API.Departed = f, []kubeapi.Departed{{Name: "old", Address: "192.0.2.9"}}
 		})
@@ -157,6 +201,16 @@ func TestWorkerAtAMembersAddress(t *testing.T) {
 	})
 	if id := ob.HostOfMember(etcd.Member{ID: 4, Name: "cp4", PeerURLs: []string{"https://192.0.2.9:2380"}}); id != "cp4" {
 		t.Errorf("the member belongs to %s", id)
+	}
+}
+
+// The routes to a node's previous address do not give its pod CIDR to an etcd host that has taken the address.
+func TestEtcdHostAtANodesAddress(t *testing.T) {
+	file := observetest.Three(t).File
+	file.Spec.Hosts = append(file.Spec.Hosts, spec.Host{Name: "etcd1", Address: "192.0.2.9", Roles: []string{spec.RoleEtcd}})
+	facts := map[model.HostID]inspect.Facts{"cp1": {Routes: "route replace 10.244.1.0/24 via 192.0.2.9 proto 117\n"}}
+	if cidr := Traits(file, facts, nil)["etcd1"].PodCIDR; cidr != "" {
+		t.Error(cidr)
 	}
 }
 

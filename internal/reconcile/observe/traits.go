@@ -57,7 +57,9 @@ func Traits(file *spec.Cluster, facts map[model.HostID]inspect.Facts,
 		s.NamesLoopback = s.NamesLoopback || !asked // so that the first inspection covers a quorate-lb that may be there
 		s.NewMember = asked && f.Err == nil && (f.Bootstrapped || !f.Data && f.EtcdFlags == nil)
 		s.Blank, s.Certs = asked && (f.Blank() || f.Ours()), f.Files
-		s.PodCIDR = cmp.Or(s.PodCIDR, routes[address])
+		if h.Has(spec.RoleControlPlane) || h.Has(spec.RoleWorker) { // another host may have taken a node's previous address
+			s.PodCIDR = cmp.Or(s.PodCIDR, routes[address])
+		}
 		s.Restored, s.Lost = restoredOn(h, f)
 		s.Addresses = otherAddresses(at, f, address)
 		out[model.HostID(h.Name)] = s

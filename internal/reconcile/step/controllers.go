@@ -23,8 +23,11 @@ func (s Run) besideAPI(c model.Cluster, h model.Host) error {
 }
 
 // startsWithAPI reports whether new static pods can start together with their API server, as in kubeadm init. They retry until it
-// responds, which takes less time than starting a pod.
+// responds, which takes less time than starting a pod. During a move they wait, because they would only delay the API's return.
 func (s Run) startsWithAPI(c model.Cluster, h model.Host) bool {
+	if h.Move.Active() {
+		return false
+	}
 	for _, v := range s.Set {
 		if !s.Want.Components[v].Pod || !h.Components[v].Disk.Is("") {
 			return false

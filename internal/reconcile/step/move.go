@@ -29,9 +29,9 @@ var moving = []model.Component{model.ControllerManager, model.Scheduler, model.A
 // BeginMove starts to move a host to its new address.
 type BeginMove struct {
 	on
-	move   model.Move
-	stops  bool         // the host has control plane components
-	behind model.HostID // the host whose move must be complete first
+	move  model.Move
+	stops bool  // the host has control plane components
+	early error // why it is not its turn yet
 }
 
 func (s BeginMove) About() plan.About {
@@ -66,10 +66,8 @@ func (s BeginMove) Need(c model.Cluster) error {
 		return errors.New("its certificates have not been issued yet")
 	case !c.SeenQuorum().Known():
 		return precond.NoQuorum(c, "")
-	case s.behind != "":
-		return fmt.Errorf("%s must be running with its new address first", s.behind)
 	}
-	return movesCertified(c)
+	return cmp.Or(s.early, movesCertified(c))
 }
 
 func (s BeginMove) Effect(c *model.Cluster) {
@@ -176,7 +174,7 @@ func (s BeginMove) rewrite(ctx context.Context, e Env, h *goal.Host) error {
 func (s BeginMove) readdressed(have model.Cluster, text string, members bool) string {
 	for _, id := range lists.Add([]model.HostID{s.ID}, have.Critical()...) {
 		if h := have.Hosts[id]; id == s.ID || members && h.Roles.Has(model.EtcdHost) {
-			for _, old := range h.Move.From.List() {
+			for _, old := range lists.Without(h.Move.From.List(), []string{s.Want.Address}) { // in a swap, that is its own by now
 				text = clone.Moved(text, old, h.Address)
 			}
 		}
@@ -216,7 +214,14 @@ func (s FinishMove) Need(c model.Cluster) error {
 }
 
 func (s FinishMove) Effect(c *model.Cluster) {
-	c.Edit(s.ID, func(h *model.Host) { h.Move = model.Move{} })
+	c.Edit(s.ID, func(h *model.Host) {
+		if h.Move.Active() && s.Want.InterimCerts {
+			h.Certs = model.Invalid(h.Certs.Or(model.Installed{}).Digest).Because("they still have the previous address")
+		}
+		if h.Move = (model.Move{}); restartsProxy(h, s.Want) {
+			h.Components[model.KubeProxy] = s.Want.Components[model.KubeProxy]
+		}
+	})
 }
 
 // Interim implements plan.Step. kube-proxy's rules stay in the kernel.
@@ -245,8 +250,8 @@ func (s FinishMove) restartNetwork(ctx context.Context, e Env) error {
 	if s.from.Has(node.Address) {
 		return fmt.Errorf("%w: its Node still has the address %s, which its kubelet reports (see --node-ip)", ErrNotYet, node.Address)
 	}
-	if s.Want.Components[model.KubeProxy].Disk.Not("") {
-		if err := restartUnit(ctx, e, model.KubeProxy); err != nil {
+	if restartsProxy(e.Have.At(s.ID), s.Want) {
+		if _, err := sh(ctx, e, "", `systemctl restart "$1"`, e.Goal.Layout.Service(model.KubeProxy)); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // moveCase is a cluster in which the hosts in moved have new addresses.
@@ -19,6 +20,7 @@ type moveCase struct {
 	risk             plan.Risk
 	both             bool // they still have their previous addresses
 	adopted          bool
+	swapped          string // each of these has the previous address of the next, and the last has that of the first
 }
 
 var moveCases = []moveCase{
@@ -28,6 +30,9 @@ var moveCases = []moveCase{
 	{name: "two", cps: "cp1 cp2 cp3", moved: "cp2 cp3", ways: steptest.Builtin},
 	{name: "all", cps: "cp1 cp2 cp3", moved: "cp1 cp2 cp3 w1", ways: steptest.Virtual},
 	{name: "all-nginx", cps: "cp1 cp2 cp3", moved: "cp1 cp2 cp3 w1"},
+	{name: "swap", cps: "cp1 cp2 cp3", moved: "cp2 cp3", swapped: "cp2 cp3", ways: steptest.Builtin},
+	{name: "swap-of-3", cps: "cp1 cp2 cp3", moved: "cp1 cp2 cp3", swapped: "cp1 cp2 cp3", ways: steptest.Builtin},
+	{name: "kubeadm-swap", cps: "cp1 cp2 cp3", moved: "cp2 cp3", swapped: "cp2 cp3", ways: steptest.KubeadmBuiltin},
 	{name: "in-turn", cps: "cp1 cp2 cp3", moved: "cp1 cp2 cp3 w1", ways: steptest.Builtin, both: true, risk: plan.Exposed},
 	{name: "in-turn-nginx", cps: "cp1 cp2 cp3", moved: "cp1 cp2 cp3 w1", both: true, risk: plan.Exposed},
 	{name: "in-turn-of-2", cps: "cp1 cp2", moved: "cp1 cp2", ways: steptest.Builtin, both: true, risk: plan.Outage},
@@ -55,10 +60,17 @@ func (m moveCase) states() (have, want model.Cluster) {
 		}
 	}
 	for i, id := range want.IDs() {
-		address := fmt.Sprint("192.0.2.", i+1)
-		want.Edit(id, func(h *model.Host) { h.Address = address })
+		address, previous := fmt.Sprint("192.0.2.", i+1), fmt.Sprint("198.51.100.", i+1)
+		if ring := steptest.Hosts(m.swapped).List(); slices.Contains(ring, id) {
+			previous = fmt.Sprint("192.0.2.", slices.Index(want.IDs(), ring[(slices.Index(ring, id)+1)%len(ring)])+1)
+		}
+		want.Edit(id, func(h *model.Host) {
+			h.Address, h.InterimCerts = address, moved.Has(id) && h.Roles.Has(model.EtcdHost) && !m.both && !m.adopted
+		})
 		have.Edit(id, func(h *model.Host) {
-			h.Address = address
+			if h.Address = address; m.both && !h.EtcdBackends.Is(model.HostSet{}) {
+				h.EtcdPrevious = steptest.Hosts(m.cps)
+			}
 			if outdate(h, model.PodNetwork); moved.Any(want.Critical()) {
 				outdate(h, model.Balancer, model.Nginx)
 			}
@@ -67,7 +79,7 @@ func (m moveCase) states() (have, want model.Cluster) {
 			}
 			outdate(h, model.Etcd, model.APIServer, model.Kubelet)
 			h.Certs = model.Invalid(h.Certs.Or(model.Installed{}).Digest)
-			h.Move = model.Move{From: model.SetOf(fmt.Sprint("198.51.100.", i+1)), Gone: !m.both, OldPeerURL: h.Etcd.Data.Is(true)}
+			h.Move = model.Move{From: model.SetOf(previous), Gone: !m.both, OldPeerURL: h.Etcd.Data.Is(true)}
 			if !m.both && len(want.Critical()) > 1 { // a single member stays healthy on loopback
 				h.Etcd.Healthy, h.Ready = model.Is(false), model.Is(false)
 			}
@@ -121,6 +133,10 @@ func membersKept(p plan.Plan) error {
 			h := before.Hosts[a.Host]
 			for _, id := range before.Critical() {
 				peer := before.Hosts[id]
+				if a.Kind == "begin-move" && !h.Move.Gone && before.Quorum("") && slices.ContainsFunc(peer.EtcdPrevious.List(),
+					func(id model.HostID) bool { return !before.Hosts[id].Move.Pending() }) {
+					return fmt.Errorf("%s stops while the load balancer on %s lacks another member:\n%s", a.Host, id, p.Text())
+				}
 				lost := id != a.Host && peer.Move.OldPeerURL && !strings.Contains(h.Redirect.Rules.String(), "="+peer.Address)
 				if a.Kind == "run-etcd" && lost && !before.Quorum("") && !slices.ContainsFunc(before.Critical(), func(id model.HostID) bool {
 					return before.Hosts[id].Etcd.Healthy.Is(true)
@@ -132,6 +148,49 @@ func membersKept(p plan.Plan) error {
 		before = st.After
 	}
 	return nil
+}
+
+// The first update of a swap makes the redirect wrong for new connections, so both members must be connected by then.
+func TestSwapWaitsForBothMembers(t *testing.T) {
+	have, want := moveCase{cps: "cp1 cp2 cp3", moved: "cp2 cp3", swapped: "cp2 cp3", ways: steptest.Builtin}.states()
+	p := plan.Make(observed(have), want, step.Rules())
+	i := slices.IndexFunc(p.Stages, func(st plan.Stage) bool { return st.After.Quorum("") })
+	late := p.Stages[i].After.Clone()
+	late.Edit("cp3", func(h *model.Host) { h.Components[model.Etcd].Running, h.Etcd.Healthy = model.Is(""), model.Is(false) })
+	next, _ := plan.Next(late, want, step.Rules(), nil)
+	keys := lists.Map(next.Steps, func(s plan.Step) string { return s.About().Key() })
+	if !slices.Contains(keys, "run-etcd@cp3") || strings.Contains(fmt.Sprint(keys), "update-peer") {
+		t.Error(keys)
+	}
+}
+
+// A host's pod network is never in two steps at once, and kube-proxy, which may exit during a move, needs no step of its own.
+func TestMoveNeedsNoUnplannedSteps(t *testing.T) {
+	have, want := moveCase{cps: "cp1", moved: "w1", ways: steptest.Builtin}.states()
+	have.Edit("w1", func(h *model.Host) {
+		h.Move.Begun, h.Components[model.KubeProxy].Running, h.Components[model.Balancer].Running = true, model.Is(""), model.Is("previous")
+	})
+	p := plan.Make(have, want, step.Rules())
+	if strings.Contains(p.Text(), "start kube") && strings.Contains(p.Text(), "(not running") || !satisfied(p.Last(), want) {
+		t.Error(p.Text())
+	}
+	routes, _ := lists.Find(p.Stages[0].Steps, func(s plan.Step) bool { return s.About().Key() == "run-pod-network@w1" })
+	have.Edit("w1", func(h *model.Host) { h.Certs = want.Hosts["w1"].Certs })
+	next, _ := plan.Next(have, want, step.Rules(), []plan.Step{routes})
+	if i := slices.IndexFunc(next.Steps, func(s plan.Step) bool { return s.About().Key() == "run-quorate-lb@w1" }); i < 0 ||
+		next.Steps[i].About().Title != "reload quorate-lb" {
+		t.Errorf("%+v", lists.Map(next.Steps, plan.Step.About))
+	}
+}
+
+// As in the plan, a control plane node stops only once the other hosts have reloaded their services.
+func TestMoveInTurnWaitsForReloads(t *testing.T) {
+	have, want := moveCase{cps: "cp1 cp2 cp3", moved: "cp1 cp2 cp3 w1", ways: steptest.KubeadmBuiltin, both: true}.states()
+	first := plan.Make(have, want, step.Rules()).Stages
+	next, _ := plan.Next(first[0].After, want, step.Rules(), first[1].Steps)
+	if len(next.Steps) > 0 {
+		t.Errorf("%+v", lists.Map(next.Steps, plan.Step.About))
+	}
 }
 
 func TestMoveOfALearner(t *testing.T) {

@@ -36,7 +36,11 @@ func moveHosts(have, want model.Cluster) (out []plan.Step) {
 		case !h.Move.Active():
 		case !h.Move.Begun:
 			stops := at.Want.Roles.Has(model.ControlPlane) || at.Want.Roles.Has(model.EtcdHost)
-			out = append(out, BeginMove{at, h.Move, stops, stillMoving(have, want)})
+			begin := BeginMove{on: at, move: h.Move, stops: stops}
+			if stops {
+				begin.early = notItsTurn(have, want)
+			}
+			out = append(out, begin)
 		case h.Move.OldPeerURL && h.Etcd.Member.Is(model.Learner): // updating one would promote it in etcd before 3.5.31 and 3.6.12
 			out = append(out, RemoveMember{at, "its address has changed; it rejoins as a learner"})
 		case h.Move.OldPeerURL:
@@ -54,23 +58,76 @@ func settled(have, want *model.Host) error {
 		return errors.New("its etcd member or its certificates do not have the new address yet")
 	}
 	for v := range model.NumComponents {
-		if want.Components[v].Disk.Or("") != "" && !fits(have, want, v) {
+		if want.Components[v].Disk.Or("") != "" && !fits(have, want, v) && (v != model.KubeProxy || !restartsProxy(have, want)) {
 			return fmt.Errorf("%s is not running with the new address yet", v)
 		}
 	}
 	return nil
 }
 
-// stillMoving returns a host whose control plane is not back from its move. Without quorum, no host waits for another.
-func stillMoving(have, want model.Cluster) model.HostID {
+// restartsProxy reports whether FinishMove restarts kube-proxy as a unit. Some versions exit when their Node's address changes, so no other
+// step waits for it until then.
+func restartsProxy(have, want *model.Host) bool {
+	wanted := want.Components[model.KubeProxy].Disk
+	return wanted.Or("") != "" && model.Same(have.Components[model.KubeProxy].Disk, wanted)
+}
+
+// notItsTurn requires that the hosts which have begun to move are back, and that the load balancers use their members again. One that has
+// lost most members reports its API server as cut off from etcd, and the others then close their connections to it. Without quorum, no
+// host waits for another.
+func notItsTurn(have, want model.Cluster) error {
 	if !have.Quorum("") {
-		return ""
+		return nil
 	}
-	id, _ := lists.Find(want.Critical(), func(id model.HostID) bool {
-		h := have.Hosts[id]
-		return h.Move.Begun && settled(&h, want.At(id)) != nil
-	})
-	return id
+	if id, busy := lists.Find(have.IDs(), func(id model.HostID) bool { return beingChanged(have.Hosts[id]) }); busy {
+		return fmt.Errorf("another step is changing the services on %s", id)
+	}
+	for _, id := range want.Critical() {
+		h, w := have.Hosts[id], want.At(id)
+		if h.Move.Begun && settled(&h, w) != nil {
+			return fmt.Errorf("%s must be running with its new address first", id)
+		}
+		if h.Up() && h.Runs(model.Balancer) && !w.EtcdBackends.Or(model.HostSet{}).IsEmpty() &&
+			(!fits(&h, w, model.Balancer) || !movedOn(have, &h).IsEmpty()) {
+			return fmt.Errorf("quorate-lb on %s does not have the current addresses of etcd's members yet", id)
+		}
+	}
+	return nil
+}
+
+// beingChanged reports whether a step is writing the files of a host's services. All hosts reload theirs at the start of a move. Requests
+// are slow meanwhile, and would not finish in the time that a stopping API server has.
+func beingChanged(h model.Host) bool {
+	return slices.ContainsFunc(h.Components[:], func(u model.ComponentState) bool { return u.Disk == beingWritten })
+}
+
+// movedOn returns the members that a host's load balancer has at their previous addresses, although they are no longer waiting there.
+func movedOn(c model.Cluster, h *model.Host) model.HostSet {
+	if h.EtcdPrevious.IsEmpty() {
+		return model.HostSet{}
+	}
+	return model.SetOf(lists.Where(h.EtcdPrevious.List(), func(id model.HostID) bool { return !c.Hosts[id].Move.Waiting() })...)
+}
+
+// followingMembers is the rule run for hosts whose load balancers follow etcd's members. The goal has each member at its current address,
+// so it changes whenever one begins to move. This lets a plan foresee the reloads.
+func followingMembers(have *model.Host, at on, c model.Cluster) []plan.Step {
+	moved := movedOn(c, have)
+	if moved.IsEmpty() {
+		return run(have, at, c)
+	}
+	outdated := *have
+	if lb := &outdated.Components[model.Balancer]; have.Runs(model.Balancer) {
+		lb.Disk, lb.Running = model.Is(model.Older).Because("an etcd member has moved"), model.Is(model.Older)
+	}
+	steps := run(&outdated, at, c)
+	for i, s := range steps {
+		if r, is := s.(Run); is && slices.Contains(r.Set, model.Balancer) {
+			r.follows = moved
+			steps[i] = r
+		}
+	}
+	return steps
 }
 
 // clientsMoved requires that the cluster's objects and the adopted kubelets have left a host's previous address. Without the record of the
@@ -93,11 +150,12 @@ func clientsMoved(have, want model.Cluster, id model.HostID) error {
 	return nil
 }
 
-// movesCertified requires that the API servers which still serve at a previous address have certificates for their new one. Load balancers
-// would otherwise find no healthy backend once they are reloaded.
+// movesCertified requires that the hosts which still serve at a previous address have certificates for their new one. Otherwise, load
+// balancers would find no healthy API server once they are reloaded, and a member that has moved would reject the others' connections.
 func movesCertified(c model.Cluster) error {
 	for _, id := range c.Critical() {
-		if h := c.Hosts[id]; h.Move.Pending() && !h.Move.Gone && h.Roles.Has(model.ControlPlane) && !h.Certs.Or(model.Installed{}).Valid {
+		h := c.Hosts[id]
+		if h.Move.Waiting() && (h.Roles.Has(model.ControlPlane) || h.Roles.Has(model.EtcdHost)) && !h.Certs.Or(model.Installed{}).Valid {
 			return fmt.Errorf("the certificates of %s do not have its new address yet", id)
 		}
 	}
@@ -105,11 +163,15 @@ func movesCertified(c model.Cluster) error {
 }
 
 // moved is the precondition of a component while addresses change. A host keeps its configuration until its move begins, except for its
-// routes to other nodes' pods, which change on all hosts together.
+// routes to other nodes' pods and its quorate-lb, which change on all hosts together: tunnels and VRRP accept only known addresses.
 func (s Run) moved(c model.Cluster, h *model.Host, v model.Component) error {
 	switch {
 	case v == model.PodNetwork:
 		return nil
+	case h.Move.Waiting() && v == model.Balancer:
+		return movesCertified(c)
+	case h.Move.Active() && v == model.KubeProxy && restartsProxy(h, s.Want):
+		return errors.New("it restarts when its host's move is finished")
 	case h.Move.Pending():
 		return errors.New("its move to the new address has not begun yet")
 	case h.Move.Active() && s.Want.Components[v].Pod &&

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/client/etcd"
@@ -12,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // UpdatePeer gives a member its new address in etcd's member list. It keeps its ID and its data.
@@ -28,7 +30,10 @@ func (s UpdatePeer) Need(c model.Cluster) error {
 	if !c.Quorum("") {
 		return precond.NoQuorum(c, ", so its member list cannot change")
 	}
-	return nil
+	if id := c.Displaced(s.ID); id != "" && (!c.Hosts[id].Move.Begun || c.Hosts[id].Etcd.Member.Is(model.Learner)) {
+		return fmt.Errorf("the etcd member on %s has not left that address yet", id)
+	}
+	return swapConnected(c, s.ID)
 }
 
 func (s UpdatePeer) Effect(c *model.Cluster) {
@@ -48,7 +53,36 @@ func (s UpdatePeer) Do(ctx context.Context, e Env) error {
 	if !found || m.Learner {
 		return fmt.Errorf("%s is not a voter on etcd's member list", s.ID)
 	}
-	return c.UpdatePeer(ctx, m.ID, e.Goal.Layout.Etcd.PeerURL(s.Want.Address))
+	at := e.Goal.Layout.Etcd
+	if id := e.Have.Displaced(s.ID); id != "" && slices.Contains(e.Listed[id].PeerURLs, at.PeerURL(s.Want.Address)) {
+		if err := c.UpdatePeer(ctx, e.Listed[id].ID, etcd.InterimPeerURL(at, e.Have.Hosts[id].Address)); err != nil {
+			return err
+		}
+	}
+	return c.UpdatePeer(ctx, m.ID, at.PeerURL(s.Want.Address))
+}
+
+// swapConnected requires that members which take each other's addresses are all running before the first is updated. From then on, the
+// redirect sends new connections to the wrong member, and the connections that are open have to last until it is removed.
+func swapConnected(c model.Cluster, id model.HostID) error {
+	if !redirectedAway(c, id) {
+		return nil
+	}
+	for _, other := range c.Critical() {
+		if h := c.Hosts[other]; h.Roles.Has(model.EtcdHost) && redirectedAway(c, other) && !h.Etcd.Healthy.Is(true) {
+			return precond.NotYet(c, other, fmt.Sprintf("the etcd member on %s, which has another member's address, is not healthy yet", other))
+		}
+	}
+	return nil
+}
+
+// redirectedAway reports whether any host redirects the peer traffic for the address of id, because that was another member's.
+func redirectedAway(c model.Cluster, id model.HostID) bool {
+	return slices.ContainsFunc(c.Critical(), func(at model.HostID) bool {
+		return slices.ContainsFunc(c.Hosts[at].Redirect.Rules.List(), func(rule string) bool {
+			return strings.HasPrefix(rule, c.Hosts[id].Address+"=")
+		})
+	})
 }
 
 // AddRedirect lets a host's member reach the others at their new addresses, while etcd has no quorum to update its member list.
@@ -139,8 +173,14 @@ func reachesPeers(c model.Cluster, id model.HostID, h *model.Host) error {
 	switch {
 	case lacksRedirect(c, id, h):
 		return errors.New("its peer traffic is not redirected to the new addresses yet")
-	case h.Move.OldPeerURL && !h.Runs(model.Etcd) && c.Quorum(""):
+	case h.Move.OldPeerURL && !h.Runs(model.Etcd) && c.Quorum("") && !redirectedAway(c, id):
 		return errors.New("etcd's member list does not have its new address yet")
+	case !h.Move.Active() || c.Displaced(id) == "":
+		return nil
+	}
+	// A member exits if its message is rejected by another member than the one that it was meant for.
+	if other, lacks := lists.Find(c.Critical(), func(at model.HostID) bool { return lacksRedirect(c, at, c.At(at)) }); lacks {
+		return fmt.Errorf("the peer traffic of %s is not redirected to the new addresses yet", other)
 	}
 	return nil
 }

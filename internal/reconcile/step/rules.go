@@ -14,11 +14,11 @@ import (
 
 // Rules returns the rules that propose steps, in order of preference. Any required order is enforced by the steps' own preconditions.
 func Rules() []plan.Rule {
-	return []plan.Rule{recoverEtcd, unlessRecovering(lostAddressesFirst(afterRestore(firstChange(moveHosts, hosts(prepare), createCAs,
-		hosts(keys), unfence, learn,
+	return []plan.Rule{recoverEtcd, unlessRecovering(lostAddressesFirst(afterRestore(firstChange(leaderLast(moveHosts),
+		hosts(prepare), createCAs, hosts(keys), unfence, learn,
 		hosts(member),
 		hosts(keyring), hosts(stopLockedOut), hosts(reachEndpoint), hosts(wake),
-		leaderLast(inBatches(uploadedFirst(hosts(run)))), makeRoom, hosts(pointAdmin), hosts(pointKubelet), addons, publishCAs,
+		leaderLast(inBatches(uploadedFirst(hosts(followingMembers)))), makeRoom, hosts(pointAdmin), hosts(pointKubelet), addons, publishCAs,
 		restartProxies, hosts(retire), hosts(retireShared),
 		hosts(configureNode), hosts(keeper), hosts(recorder), afterRecovery, leave, forget))))}
 }

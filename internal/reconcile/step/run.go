@@ -37,6 +37,8 @@ type Run struct {
 	anew []model.Component
 	// kubelet is what the kubelet runs with before the step.
 	kubelet model.Known[string]
+	// follows are the etcd members whose new addresses quorate-lb gets.
+	follows model.HostSet
 }
 
 // running returns the step Run for some components, given the host's current state.
@@ -193,6 +195,9 @@ func (s Run) Need(c model.Cluster) error {
 func (s Run) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
 		s.halt(h)
+		if !s.follows.IsEmpty() {
+			h.EtcdPrevious = h.EtcdPrevious.Without(s.follows)
+		}
 		if s.pausesKubelet() && !h.Runs(model.Kubelet) {
 			h.Components[model.Kubelet].Running, h.Via = s.kubelet, s.Want.Via
 		}
@@ -216,6 +221,9 @@ func (s Run) Effect(c *model.Cluster) {
 	})
 }
 
+// beingWritten is the state of a component's files while a step changes them.
+var beingWritten = model.Unknown[string]("being written")
+
 func (s Run) Interim(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
 		if via := h.Via; throughOthers(via, s.Want.Via) {
@@ -223,7 +231,7 @@ func (s Run) Interim(c *model.Cluster) {
 		}
 		s.halt(h)
 		for _, v := range s.Set {
-			h.Components[v].Disk = model.Unknown[string]("being written")
+			h.Components[v].Disk = beingWritten
 			same := model.Same(h.Components[v].Running, s.Want.Components[v].Running)
 			if !turns(h, s.Want, v) && (same || table[v].reloads && h.Runs(v)) {
 				continue // it keeps serving

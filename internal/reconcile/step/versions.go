@@ -200,7 +200,9 @@ func leaderLast(rule plan.Rule) plan.Rule {
 	return func(have, want model.Cluster) []plan.Step {
 		steps := rule(have, want)
 		for i, s := range steps {
-			if r, is := s.(Run); is && r.ID == have.Leader && slices.Contains(r.Set, model.Etcd) && r.rolls {
+			r, runs := s.(Run)
+			_, moves := s.(BeginMove)
+			if (moves || runs && r.rolls && slices.Contains(r.Set, model.Etcd)) && s.About().Host == have.Leader {
 				return append(slices.Delete(steps, i, i+1), s)
 			}
 		}

@@ -144,8 +144,8 @@ func etcdWay(sc Inputs) config.Way {
 		Kind: config.KindEtcd, CA: sc.Layout.PKI.EtcdCA.Cert, Certificate: client.Cert, Key: client.Key, ClusterID: sc.EtcdCluster,
 	}}
 	for _, m := range topology.ByName(sc.EtcdMembers) {
-		w.Backends = append(w.Backends, config.Backend{
-			Name: m.Name, Address: net.JoinHostPort(m.Address, sc.Layout.Etcd.ClientPort), Preferred: m.Name == sc.Self.Name})
+		at := net.JoinHostPort(cmp.Or(sc.MembersAt[m.Name], m.Address), sc.Layout.Etcd.ClientPort)
+		w.Backends = append(w.Backends, config.Backend{Name: m.Name, Address: at, Preferred: m.Name == sc.Self.Name})
 	}
 	return w
 }

@@ -28,6 +28,8 @@ type Inputs struct {
 	APIServers  []topology.Node
 	EtcdMembers []topology.Node // the members that an API server may use; never learners
 	Members     []topology.Node // all current and planned etcd members
+	// MembersAt has, by name, the previous address of each member that keeps serving there until it is its turn to move.
+	MembersAt map[string]string
 	// LoadBalancers lists the hosts with the role load-balancer, in the order of the cluster file.
 	LoadBalancers []topology.Node
 

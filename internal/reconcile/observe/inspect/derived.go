@@ -49,9 +49,12 @@ func (f Facts) Blank() bool {
 
 // Ours reports whether quorate installed the host's kubelet, which it never does on an adopted host. This identifies a new machine that
 // reuses the name of a removed adopted host.
-func (f Facts) Ours() bool {
+func (f Facts) Ours() bool { return f.Installed(model.Kubelet) }
+
+// Installed reports whether quorate installed a component's binary.
+func (f Facts) Installed(v model.Component) bool {
 	for at := range f.Links {
-		if path.Base(at) == "kubelet" {
+		if path.Base(at) == v.String() {
 			return true
 		}
 	}
