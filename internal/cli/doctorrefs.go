@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -184,6 +185,11 @@ func (s *session) sayStale(cmd *cobra.Command, f form, gone map[string]string) e
 		return nil
 	}
 	r := s.stale(ctx, ob, gone, false)
+	moved := func(name string) bool { return ob.Goal.Host(model.HostID(name)).KubeletAdopted }
+	if slices.ContainsFunc(slices.Collect(maps.Values(gone)), moved) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "note: if an installer such as Kubespray or KubeKey created this cluster, its inventory still has the "+
+			"previous addresses; change them there before you run it again")
+	}
 	if f.json() {
 		return emit(cmd, "refs", r)
 	}

@@ -128,6 +128,7 @@ type Host struct {
 	Etcd             EtcdState
 	Move             Move
 	Redirect         Redirect
+	StaleAddresses   bool             // its adopted hosts file or API clients have the previous address of a host that moves
 	Ready            Known[bool]      // its API server's /readyz
 	ServesName       Known[bool]      // its API server's certificate is valid for the endpoint's name
 	EndpointUp       Known[bool]      // an API server responds at the endpoint from this host; only with an external load balancer

@@ -10,6 +10,8 @@ type Move struct {
 	Begun bool
 	// OldPeerURL means that etcd's member list has a previous address for its member, or may have because etcd has no quorum.
 	OldPeerURL bool
+	// NetworkRestarted means that kube-proxy and the network plugin have restarted, although the move could not be finished yet.
+	NetworkRestarted bool
 }
 
 // Active reports whether the host's address has changed, and the move is not finished.

@@ -31,7 +31,7 @@ type Cert struct {
 	Days          int    // validity; default 365; not part of Spec
 	// Conf is the server in the kubeconfig that embeds the certificate and key; "" if they are separate files.
 	Conf string
-	// OnlyEnd marks an adopted certificate, of which only the expiry is checked. If it is absent, it is not needed.
+	// OnlyEnd marks an adopted certificate, of which only the expiry and the IPs are checked. If it is absent, it is not needed.
 	OnlyEnd bool
 	// KeepOwner means that a non-root service may read its files, so new ones get the owner of the old.
 	KeepOwner bool

@@ -26,6 +26,11 @@ type Another struct {
 // Same keeps all names, for reissuing on the same host.
 var Same = Another{CommonName: func(cn string) string { return cn }, Names: func(n string) []string { return []string{n} }}
 
+// Adding is like Same, and adds addresses to a certificate that has any SAN.
+func Adding(addresses ...string) Another {
+	return Another{CommonName: Same.CommonName, Names: func(n string) []string { return append([]string{n}, addresses...) }}
+}
+
 // WrongCAError means that a certificate was not issued by any CA whose key is available.
 type WrongCAError struct{ Issuer string }
 

@@ -117,6 +117,9 @@ func Problems(have Inspected, want Cert, now time.Time) []string {
 	var out []string
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	if want.OnlyEnd {
+		if missing := lists.Without(want.IPs, have.profile.ips); len(missing) > 0 {
+			say("lacks SAN %s", strings.Join(missing, ", "))
+		}
 		if have.IssuedByUs { // otherwise quorate cannot reissue it
 			have.validityProblem(now, say)
 		}

@@ -101,7 +101,7 @@ $gates
 ${machine}conntrack: {maxPerCore: 0}
 ${machine}oomScoreAdj: 0
 EOF
-if [ -n "$endpoint" ]; then
+if [ -n "$endpoint" ] && [ "$endpoint" != "$server" ]; then
 	for h; do on "$h" "echo '$address ${endpoint%:*}' >>/etc/hosts"; done
 fi
 on "$first" "kubeadm init ${endpoint:+--upload-certs} --config /root/kubeadm.yaml >/root/init.log 2>&1 || { tail -n 20 /root/init.log >&2; exit 1; }"

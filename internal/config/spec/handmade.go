@@ -51,6 +51,9 @@ func (c *Cluster) FoundAt(address string) string {
 	return ""
 }
 
+// FoundAddress returns the address that the file records for an adopted host that is not a node, or "".
+func (c *Cluster) FoundAddress(name string) string { return c.Spec.adopted().Addresses[name] }
+
 var plainPath = regexp.MustCompile(`^(/[A-Za-z0-9_.@+-]+)+$`)
 
 // judgeAdoptedLists checks the addresses, certificates and components of the adopted hosts.

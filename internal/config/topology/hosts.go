@@ -102,6 +102,15 @@ func outsideBlocks(lines []string, at int) int {
 	return at
 }
 
+// BlockIn returns the lines between the markers of quorate's block in a hosts file, each after a newline.
+func BlockIn(text string) string {
+	_, rest, _ := strings.Cut(text, beginMark)
+	if block, _, ended := strings.Cut(rest, endMark); ended {
+		return block
+	}
+	return ""
+}
+
 // Resolve returns the first address for name in a hosts file, or "".
 func Resolve(text, name string) string {
 	for l := range strings.Lines(text) {

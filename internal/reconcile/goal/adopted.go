@@ -86,7 +86,7 @@ func (g *Goal) adoptCerts(h *Host, seen HostTraits, kept func(pki.Cert) bool) {
 			if g.File.Spec.LoadBalancer.Ours() { // kubeconfigs must point to the endpoint
 				as.Conf = c.Conf
 			}
-			if c = seen.Addresses.replace(h, as); c.Name == pki.APIServer {
+			if c = g.movedCert(h, seen.Addresses, as); c.Name == pki.APIServer {
 				c = c.WithSANs(append(g.File.Spec.SANs(), hostOf(g.File.Spec.ControlPlaneEndpoint))...)
 				if h.Inputs.Local() {
 					c = c.WithSANs(g.File.EndpointHost())
@@ -157,7 +157,7 @@ func (g *Goal) keepRoute(h *Host, is model.Host, want *model.Host) {
 	byName := err == nil && u.Hostname() != "" && net.ParseIP(u.Hostname()) == nil
 	switch lb := g.File.Spec.LoadBalancer; {
 	case h.repointed:
-	case lb.Ours() && (byName || !h.Node.ControlPlane), g.movedServer() && !byName && !h.Node.ControlPlane:
+	case lb.Ours() && (byName || !h.Node.ControlPlane), g.restored && lb.Kind == spec.NoBalancer && !byName && !h.Node.ControlPlane:
 		want.Via, want.KubeletServer = model.Is(way(g.Base)), model.Is("https://"+g.Base.Endpoint())
 	case leads(is.Via):
 		want.Via = is.Via

@@ -41,5 +41,6 @@ func (g *Goal) published(sc component.Inputs) (p model.Published) {
 	for _, e := range sc.Spec.FormerEndpoints {
 		p.Former = p.Former.With("https://" + e)
 	}
+	p.Former = p.Former.With(g.movedEndpoints()...)
 	return p
 }

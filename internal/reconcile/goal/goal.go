@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/render/addon"
+	"quorate.dev/quorate/internal/render/clone"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -113,6 +114,8 @@ type Goal struct {
 	// Upgraded means that adopted components should have the file's Kubernetes version. EtcdChanges means that an etcd pod has a
 	// different version than the file specifies.
 	Upgraded, EtcdChanges bool
+	// Moves are the address changes that files which quorate does not render must follow. The observation sets them.
+	Moves clone.Moves
 
 	// masters and members are all control plane nodes and etcd hosts in the file. Base omits those that may return with stale data.
 	masters, members []topology.Node
@@ -121,6 +124,8 @@ type Goal struct {
 	lost     []string
 	// moving means that the address of a control plane node is changing.
 	moving bool
+	// left are the control plane nodes and etcd hosts that are moving, by the addresses that they have lost.
+	left map[string]topology.Node
 	// caChanged means that the Kubernetes CA has been rotated or extended.
 	caChanged bool
 }
@@ -137,6 +142,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 	}
 	g.LeftOut, g.Upgraded, g.Want.Batch = disputed, g.upgraded(seen), file.Spec.Batch()
 	g.learnRestored(seen)
+	g.learnMoves(nodes, seen)
 	g.learnCA(seen)
 	base, err := g.scene(nodes, seen)
 	if err != nil {

@@ -58,6 +58,7 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 	}
 	g.completeEtcd(h, seen)
 	g.policyFor(h).complete(g, h, seen)
+	seen.Addresses.extend(h, seen.Certs)
 	if h.System.CloudInit = seen.CloudInit; seen.CloudInit {
 		h.System.Files = append(h.System.Files, keepNames(sc, h.System.HostsBlock)...)
 	}

@@ -24,6 +24,7 @@ func (g *Goal) localRoute(h *Host, seen HostTraits) (repointed bool, proxy compo
 		return false, proxy
 	}
 	elsewhere := slices.ContainsFunc(seen.EndpointAt, func(address string) bool {
+		address = g.Readdressed(address)
 		ip, err := netip.ParseAddr(address)
 		lone := len(g.masters) == 1 && address == g.masters[0].Address
 		return err == nil && !ip.IsLoopback() && !lone && !(n.ControlPlane && address == n.Address)
@@ -38,7 +39,7 @@ func (g *Goal) localRoute(h *Host, seen HostTraits) (repointed bool, proxy compo
 }
 
 // KeepPublished preserves the servers in the cluster's ConfigMaps when the load balancer is of kind local. A server that is being removed
-// is replaced by a remaining control plane node, for the sake of nodes that are joined manually.
+// is replaced by a remaining control plane node, for the sake of nodes that are joined manually. One that moves gets its new address.
 func (g *Goal) KeepPublished(have model.Published, leaves func(url string) bool) {
 	if !g.Base.Local() {
 		return
@@ -48,6 +49,8 @@ func (g *Goal) KeepPublished(have model.Published, leaves func(url string) bool)
 		switch server := doc.Or(""); {
 		case server == "":
 			*doc = model.Unknown[string]("the cluster has none")
+		case g.Readdressed(server) != server:
+			*doc, want.Former = model.Is(g.Readdressed(server)), want.Former.With(server)
 		case leaves(server):
 			*doc, want.Former = model.Is(g.Layout.APIServer.URL(g.masters[0].Address)), want.Former.With(server)
 		}

@@ -3,7 +3,6 @@ package goal
 import (
 	"slices"
 
-	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/util/lists"
@@ -70,31 +69,8 @@ func (g *Goal) noOwnMove(h *Host, gone bool) string {
 	return ""
 }
 
-// noKubeadmMove is like noOwnMove for a host in an adopted kubeadm cluster.
-func (g *Goal) noKubeadmMove(h *Host, gone bool) string {
-	switch {
-	case (h.Node.ControlPlane || h.Node.Etcd) && !h.Inputs.Pods[model.Etcd]:
-		return "in an adopted cluster whose etcd is not a static pod, quorate can change only the addresses of workers"
-	case h.Node.ControlPlane && g.File.Spec.LoadBalancer.Kind == spec.LocalBalancer:
-		return "with a load balancer of kind local, quorate can change only the addresses of workers"
-	case !gone:
-		return "in an adopted cluster, quorate moves a host only once it no longer has the previous address: remove that address"
-	}
-	return ""
-}
-
-func (*Goal) noUnitsMove(*Host, bool) string {
-	return "quorate cannot change addresses in a cluster of hand-written units"
-}
-
 // NoMove returns why a host's address cannot be changed, or "" if it can. gone means that it no longer has the previous one.
 func (g *Goal) NoMove(h *Host, gone bool) string { return policyOf(g.File).noMove(g, h, gone) }
 
 // SwapsAddresses reports whether etcd's members can take each other's addresses. In an adopted file, an address could mean either one.
 func (g *Goal) SwapsAddresses() bool { return policyOf(g.File).swaps }
-
-// FollowsServer reports whether quorate changes the server in a host's kubelet.conf when that server's address changes.
-func (g *Goal) FollowsServer(id model.HostID) bool {
-	lb := g.File.Spec.LoadBalancer
-	return !g.Hosts[id].KubeletAdopted || !g.Hosts[id].Node.ControlPlane && (lb.Ours() || lb.Kind == spec.NoBalancer)
-}

@@ -163,7 +163,7 @@ func (g *Goal) IsLost(address string) bool {
 		!slices.ContainsFunc(g.IDs(), func(id model.HostID) bool { return g.Hosts[id].Node.Address == address })
 }
 
-// movedServer reports whether clients use the address of the only control plane node, and a restore or a move may have changed it.
+// movedServer reports whether clients use the address of one control plane node, and a restore or a move may have changed it.
 func (g *Goal) movedServer() bool {
-	return (g.restored || g.moving) && g.File.Spec.LoadBalancer.Kind == spec.NoBalancer
+	return (g.restored || g.moving) && g.File.Spec.LoadBalancer.Kind == spec.NoBalancer || len(g.movedEndpoints()) > 0
 }

@@ -1,6 +1,7 @@
 package goal
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -116,9 +117,9 @@ func (g *Goal) keepProxy(h *Host, is model.Host, want *model.Host, have model.Cl
 	}
 }
 
-// EtcdEndpoints returns a list of client URLs without the members that leave, and with those that join.
+// EtcdEndpoints returns a list of client URLs without the members that leave, with those that join, and with new addresses.
 func (g *Goal) EtcdEndpoints(urls []string, leaves func(url string) bool) []string {
-	out := slices.DeleteFunc(slices.Clone(urls), leaves)
+	out := slices.DeleteFunc(lists.Map(urls, g.Readdressed), leaves)
 	add := g.joining(g.members)
 	if len(out) == 0 {
 		add = set(g.members).List()
@@ -166,9 +167,10 @@ func (g *Goal) joining(nodes []topology.Node) []model.HostID {
 }
 
 // staying returns the set without the hosts that are being removed. Unknown hosts stay, since quorate cannot tell why the adopted
-// configuration lists them.
+// configuration lists them. A previous address is replaced by the host that had it.
 func (g *Goal) staying(set model.HostSet, have model.Cluster) model.HostSet {
-	return model.SetOf(slices.DeleteFunc(slices.Clone(set.List()), func(id model.HostID) bool {
+	ids := lists.Map(set.List(), func(id model.HostID) model.HostID { return cmp.Or(g.MovedFrom(string(id)), id) })
+	return model.SetOf(slices.DeleteFunc(ids, func(id model.HostID) bool {
 		h, seen := have.Hosts[id]
 		return g.Departs(id, seen && !h.Unlisted)
 	})...)

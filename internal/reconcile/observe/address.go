@@ -90,7 +90,7 @@ func (o *Observation) knownPreviously(g *goal.Goal, h *goal.Host, id model.HostI
 	if of, _ := g.File.Host(string(id)); of.Address == h.Node.Address { // otherwise the stored address is only for SSH
 		known = append(known, o.API.Elsewhere[id])
 	}
-	return lists.Where(inspect.IPs(known), func(a string) bool { return f.NodeName() == string(id) && !f.Ours() && !f.Has(a) })
+	return lists.Where(inspect.IPs(known), func(a string) bool { return f.KubeletName() == string(id) && !f.Ours() && !f.Has(a) })
 }
 
 // Moves returns the hosts whose addresses have changed. Unlike Have, it is available while the observation is being collected.
@@ -155,10 +155,14 @@ func stillNamed(g *goal.Goal, o *Observation, id model.HostID, m model.Move) str
 	if h := g.Hosts[id]; !h.Node.ControlPlane && !h.Node.Etcd {
 		return ""
 	}
+	moves := g.MovesOf(map[model.HostID]model.Move{id: {From: m.From, Begun: true}})
 	for _, old := range m.From.List() {
 		names := func(text string) bool { return clone.Readdressed(text, old, "-") != text }
 		if names(g.File.Spec.ControlPlaneEndpoint) {
 			return fmt.Sprintf("spec.controlPlaneEndpoint still has its previous address %s; change it too", old)
+		}
+		if g.File.FoundAddress(string(id)) == old {
+			return fmt.Sprintf("spec.adopted.addresses.%s still has its previous address %s; change it too", id, old)
 		}
 		for _, name := range slices.Sorted(maps.Keys(g.File.Spec.Components)) {
 			for flag, values := range g.File.Spec.Components[name].ExtraArgs {
@@ -168,9 +172,9 @@ func stillNamed(g *goal.Goal, o *Observation, id model.HostID, m model.Move) str
 			}
 		}
 		for _, other := range g.IDs() {
-			if other != id && !g.FollowsServer(other) && names(o.Facts[other].Server) {
-				return fmt.Sprintf("the kubelet on %s reaches the API at its previous address %s, and quorate does not manage that endpoint; "+
-					"restore %[2]s, and first give the cluster an endpoint with a name (controlPlaneEndpoint and loadBalancer)", other, old)
+			if server := o.Facts[other].Server; other != id && names(server) && moves.Config(server) == server {
+				return fmt.Sprintf("the kubelet on %s reaches the API at %s, which is neither the endpoint nor an API server's port; change "+
+					"that server in its kubeconfig, and restart it", other, server)
 			}
 		}
 	}
@@ -192,6 +196,8 @@ func OtherHost(g *goal.Goal, id model.HostID, f inspect.Facts) model.HostID {
 	name := model.HostID(f.NodeName())
 	if f.Ours() || name == "" && f.Installed(model.Etcd) { // a dedicated etcd host has no kubelet
 		name = cmp.Or(model.HostID(f.MemberName), name)
+	} else if len(f.Previous(g.Host(id).Node.Address)) > 0 && g.Hosts[id] != nil {
+		name = model.HostID(f.KubeletName())
 	}
 	if name == id || g.Hosts[name] == nil {
 		return ""

@@ -24,6 +24,9 @@ func (o *Observation) entered(g *goal.Goal) model.Known[model.Installed] {
 			lacks = append(lacks, san)
 		}
 	}
+	if slices.ContainsFunc(cc.APIServer.CertSANs, func(san string) bool { return g.CurrentSAN(san) != san }) {
+		lacks = append(lacks, "the new addresses")
+	}
 	for name, of := range g.File.Spec.Components {
 		for flag, values := range of.ExtraArgs {
 			if !slices.Equal(cc.Flag(name, flag), []string(values)) {

@@ -110,8 +110,9 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	damaged := f.EtcdDamage != "" && !o.recoveryState(id, f).InPlace
 	h.Etcd.DataLost, h.Etcd.Damaged = f.EtcdDataLost && f.Data || damaged, damaged && !etcd.OfLog(f.EtcdDamage)
 	h.Etcd.Fenced, h.Etcd.Superseded = o.HostsAt(g, f.Fence), model.SetOf(f.SupersededIDs()...)
-	h.Etcd.Recovery, h.Redirect = o.recoveryState(id, f), f.Move.Redirect
+	h.Etcd.Recovery, h.Redirect, h.StaleAddresses = o.recoveryState(id, f), f.Move.Redirect, o.StaleAddresses[id]
 	if m := o.move(g, id, f); m.Active() && !o.recovering(g) {
+		m.NetworkRestarted = m.Begun && f.Move.Restarted
 		h.Move = m
 	}
 	h.Etcd.Healthy = model.Is(f.EtcdHealth || f.EtcdLocal && o.Etcd.servingLearner(id))
@@ -325,6 +326,9 @@ func (o *Observation) at(g *goal.Goal, address string) model.HostID {
 	}
 	if h, _, err := net.SplitHostPort(address); err == nil {
 		address = h
+	}
+	if g.MovedFrom(address) != "" { // no server is there, even if a worker has taken the address
+		return model.HostID(address)
 	}
 	for id, h := range g.Hosts {
 		if h.Node.Address == address {

@@ -34,11 +34,12 @@ func clientsOf(h *model.Host, g *goal.Goal, id model.HostID, f inspect.Facts) {
 }
 
 // outsideProxy returns kube-proxy's server when the load balancer is external. It is known only if kube-proxy still connects through one
-// of quorate's load balancers.
+// of quorate's load balancers, or to the previous address of an API server.
 func (o *Observation) outsideProxy(g *goal.Goal, f inspect.Facts) model.Known[string] {
 	door := f.Up(model.Nginx) || f.Up(model.Balancer)
 	for _, p := range f.ProxyPeers {
-		if host, _, err := net.SplitHostPort(p); err == nil && (door && inspect.Loopback(host) || slices.Contains(o.virtual(g), host)) {
+		host, _, err := net.SplitHostPort(p)
+		if err == nil && (door && inspect.Loopback(host) || slices.Contains(o.virtual(g), host) || g.MovedFrom(host) != "") {
 			return model.Is(p)
 		}
 	}

@@ -10,9 +10,11 @@ import (
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // EtcdView is the membership of etcd, according to etcd.
@@ -55,6 +57,9 @@ func (ob *Observation) HostOfMember(m etcd.Member) model.HostID {
 		by := ob.at(ob.Goal, m.PeerURLs[0])
 		_, seen := ob.Facts[by]
 		adopted := ob.Goal.Layout.Origins.Cloned(model.Etcd)
+		if moved := ob.movedMember(m); adopted && moved != "" && !ob.Goal.Host(by).Node.Etcd {
+			return moved
+		}
 		resolved := string(by) != peerAddress(m) // then ignore an adopted member's name, which may be another host's
 		if _, named := ob.Goal.Hosts[by]; named && m.Name != "" && !adopted && ob.isNot(by, m) {
 			return at
@@ -64,6 +69,14 @@ func (ob *Observation) HostOfMember(m etcd.Member) model.HostID {
 		}
 	}
 	return at
+}
+
+// movedMember returns the etcd host that has a member's data, or else the one that has lost its address; "" if there is none.
+func (ob *Observation) movedMember(m etcd.Member) model.HostID {
+	owner, _ := lists.Find(ob.Goal.Base.Members, func(n topology.Node) bool {
+		return m.ID != 0 && ob.Facts[model.HostID(n.Name)].MemberID == m.ID
+	})
+	return cmp.Or(model.HostID(owner.Name), ob.Goal.MovedFrom(peerAddress(m)))
 }
 
 // isNot reports whether a host that has a member's address is known to be another machine, which has taken that address over.
@@ -104,7 +117,8 @@ func (v EtcdView) Orphans(file *spec.Cluster) (out []kubeapi.Departed) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(v.Members)) {
 		m := v.Members[id]
-		if _, named := file.Host(m.Name); named || m.Name == "" || len(m.PeerURLs) == 0 {
+		_, moves := file.Host(string(id))
+		if _, named := file.Host(m.Name); named || moves || m.Name == "" || len(m.PeerURLs) == 0 {
 			continue
 		}
 		if u, err := url.Parse(m.PeerURLs[0]); err == nil && u.Hostname() != "" && !ours[u.Hostname()] {

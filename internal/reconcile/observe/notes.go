@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -63,10 +64,13 @@ func (o *Observation) outsideLearns() []string {
 	at := func(id model.HostID, address string) string {
 		return fmt.Sprintf("%s (%s)", id, net.JoinHostPort(address, o.Goal.Layout.APIServer.Port))
 	}
+	direct := slices.ContainsFunc(o.Goal.Base.APIServers, func(n topology.Node) bool { // the endpoint is an API server's own address
+		return net.JoinHostPort(n.Address, o.Goal.Layout.APIServer.Port) == o.Goal.File.Spec.ControlPlaneEndpoint
+	})
 	for _, id := range o.Goal.IDs() {
 		if h := o.Have.Hosts[id]; o.Goal.Hosts[id].Node.ControlPlane && h.Components[model.APIServer].Disk.Is("") && !h.Move.Active() {
 			todo = append(todo, "add "+at(id, o.Goal.Hosts[id].Node.Address)+" as a backend once it responds")
-		} else if h.Move.Active() && h.Roles.Has(model.ControlPlane) {
+		} else if h.Move.Active() && h.Roles.Has(model.ControlPlane) && !direct {
 			todo = append(todo, "change the backend at "+h.Move.From.String()+" to "+at(id, h.Address))
 		}
 	}

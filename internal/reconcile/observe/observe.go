@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/render/clone"
 )
 
 // Observation holds everything that was observed, and the model that is built from it.
@@ -24,6 +25,8 @@ type Observation struct {
 	Former []model.HostID // the control plane nodes in the last applied file, whose keys are trusted
 	// Addresses identifies the nodes that are not in the file, as the API has reported them during this run.
 	Addresses map[string]model.HostID
+	// StaleAddresses has the adopted hosts on which a file still has the previous address of a host that moves.
+	StaleAddresses map[model.HostID]bool
 	// MoveChecks has an entry for each host whose move has not begun.
 	MoveChecks map[model.HostID]MoveCheck
 	Silent     map[model.HostID]bool // the hosts whose response is overdue; they get no further queries
@@ -32,10 +35,20 @@ type Observation struct {
 // Assemble builds Have from the facts. It also completes Goal.Want, since adopted components are desired as they are.
 func (o *Observation) Assemble(now time.Time) {
 	o.Have = assemble(o.Goal, o, now)
+	o.Goal.Moves = o.AcceptedMoves()
 	o.Goal.KeepFound(o.Have)
 	o.Goal.KeepPublished(o.Have.Published, o.leaves)
 	o.unlike(&o.Have, o.Goal)
 	goal.Recovering(&o.Have, o.Goal.Want)
+}
+
+// AcceptedMoves returns the address changes that are not refused.
+func (o *Observation) AcceptedMoves() clone.Moves {
+	all := o.Moves()
+	maps.DeleteFunc(all, func(id model.HostID, _ model.Move) bool {
+		return o.recovering(o.Goal) || obstacle(o.Goal, o, id, o.Facts[id]) != ""
+	})
+	return o.Goal.MovesOf(all)
 }
 
 // IDs returns the hosts in the observation, sorted, whether or not they responded.

@@ -1,6 +1,8 @@
 package observe
 
 import (
+	"slices"
+
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
@@ -35,7 +37,7 @@ func (o *Observation) unlike(c *model.Cluster, g *goal.Goal) {
 			continue
 		}
 		differs := func(v model.Component, is, wanted model.HostSet) {
-			if why := differently(is, wanted); h.Runs(v) && why != "" {
+			if why := differently(g, is, wanted); h.Runs(v) && why != "" {
 				other := model.Is(why).Because(why)
 				if h.Components[v].Disk = other; v != model.Etcd { // only a member without data reads --initial-cluster
 					h.Components[v].Running = other
@@ -56,8 +58,10 @@ func (o *Observation) unlike(c *model.Cluster, g *goal.Goal) {
 }
 
 // differently describes how a list of hosts differs from the desired one, or returns "".
-func differently(is, want model.HostSet) string {
+func differently(g *goal.Goal, is, want model.HostSet) string {
 	switch more, less := is.Without(want), want.Without(is); {
+	case slices.ContainsFunc(more.List(), func(id model.HostID) bool { return g.MovedFrom(string(id)) != "" }):
+		return "it lists a previous address"
 	case !more.IsEmpty() && !less.IsEmpty():
 		return "it lists hosts that are leaving and is missing hosts that are joining"
 	case !more.IsEmpty():

@@ -67,6 +67,9 @@ func (o *Observation) apiWay(g *goal.Goal, id model.HostID, f inspect.Facts) mod
 		at = at[:1]
 	}
 	own := port == g.Layout.APIServer.Port
+	if own { // the kubelet follows a server that moves
+		at = lists.Map(at, g.Readdressed)
+	}
 	switch {
 	case len(at) == 1 && slices.Contains(o.virtual(g), at[0]):
 		return model.Is(model.Route{Kind: model.SharedAddress})

@@ -180,6 +180,7 @@ func (s EditAddon) Do(ctx context.Context, e Env) error {
 			_, tag := service.SplitImage(e.Goal.Base.ImageEtcd)
 			doc.SetVersions(e.Goal.Artifacts.Versions.Kubernetes, tag)
 		}
+		doc.ReplaceSANs(e.Goal.CurrentSAN)
 		doc.AddSANs(e.Goal.File.Spec.SANs()...)
 		for name, of := range e.Goal.File.Spec.Components {
 			for _, flag := range slices.Sorted(maps.Keys(of.ExtraArgs)) {

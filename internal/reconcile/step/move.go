@@ -6,16 +6,12 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
-	"strings"
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
-	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
-	"quorate.dev/quorate/internal/render/clone"
-	"quorate.dev/quorate/internal/util/lists"
 )
 
 // A host whose address has changed moves in three parts. BeginMove records the previous address and stops the control plane components.
@@ -72,7 +68,10 @@ func (s BeginMove) Need(c model.Cluster) error {
 
 func (s BeginMove) Effect(c *model.Cluster) {
 	s.Interim(c)
-	c.Edit(s.ID, func(h *model.Host) { h.Move.Begun = h.Move.Active() })
+	c.Edit(s.ID, func(h *model.Host) {
+		h.StaleAddresses = h.StaleAddresses && !h.Move.Pending()
+		h.Move.Begun = h.Move.Active()
+	})
 }
 
 func (s BeginMove) Interim(c *model.Cluster) {
@@ -137,55 +136,6 @@ func (s BeginMove) stop(ctx context.Context, e Env) error {
 		return err
 	}
 	return stopServices(ctx, e, moving)
-}
-
-// rewrite replaces the previous address in the files that quorate does not render: the manifests that were moved aside, and on an adopted
-// host the kubeconfigs and the kubelet's settings. An etcd member's manifest also gets the other members' new addresses.
-func (s BeginMove) rewrite(ctx context.Context, e Env, h *goal.Host) error {
-	list := "stopped_manifests\n"
-	if h.KubeletAdopted {
-		list += "adopted_files\n"
-	}
-	paths, err := sh(ctx, e, "", e.Goal.Layout.Script(moveScript+list))
-	if err != nil {
-		return err
-	}
-	var files []host.File
-	for line := range strings.Lines(paths) {
-		f := host.File{Secret: true}
-		if _, err := fmt.Sscanf(line, "%o %s %s", &f.Mode, &f.Owner, &f.Path); err != nil {
-			return host.Errorf(e.Host.Name(), "list the files with its address: %q: %w", line, err)
-		}
-		old, err := e.Host.ReadFile(ctx, f.Path)
-		if err != nil {
-			return err
-		}
-		if text := s.readdressed(e.Have, string(old), strings.HasSuffix(f.Path, "/etcd.yaml")); text != string(old) {
-			f.Content = []byte(text)
-			files = append(files, f)
-		}
-	}
-	if err := write(ctx, e, files); err != nil || !h.KubeletAdopted {
-		return err
-	}
-	return restartUnit(ctx, e, model.Kubelet)
-}
-
-func (s BeginMove) readdressed(have model.Cluster, text string, members bool) string {
-	for _, id := range lists.Add([]model.HostID{s.ID}, have.Critical()...) {
-		if h := have.Hosts[id]; id == s.ID || members && h.Roles.Has(model.EtcdHost) {
-			for _, old := range lists.Without(h.Move.From.List(), []string{s.Want.Address}) { // in a swap, that is its own by now
-				text = clone.Moved(text, old, h.Address)
-			}
-		}
-	}
-	return text
-}
-
-// restartUnit restarts a component's unit if it is running, and waits until an observation would count it as running again.
-func restartUnit(ctx context.Context, e Env, v model.Component) error {
-	_, err := sh(ctx, e, "", `systemctl daemon-reload; systemctl try-restart "$1"; sleep 1`, e.Goal.Layout.Service(v))
-	return err
 }
 
 // FinishMove restarts kube-proxy and the network plugin on a host that has moved, and removes the record of the move.

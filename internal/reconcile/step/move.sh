@@ -1,4 +1,4 @@
-# Functions for a host whose address changes. They need the layout's variables, and stop_gently needs stop.sh.
+# Functions for a host whose address changes. They need the layout's variables, stop.sh and configfiles.sh.
 
 # stop_gently NAME: stops a unit, or lets the kubelet terminate a static pod.
 stop_gently() {
@@ -6,14 +6,26 @@ stop_gently() {
 	if [ -e "$AT_MANIFESTS/$1.yaml" ]; then stop_services "$1"; else no_unit "$1" || systemctl stop "$1.service"; fi
 }
 
-# list FILE...: prints the mode, owner and path of those that exist.
-list() { for f; do [ ! -f "$f" ] || stat -L -c '%a %U:%G %n' "$f"; done; }
+stopped_manifests() { for f in "$AT_STOPPED"/*.yaml; do echo "- $f"; done; }
 
-stopped_manifests() { list "$AT_STOPPED"/*.yaml; }
+# existing: of the lines "NAME PATH" on its input, prints those whose file exists, as "NAME MODE OWNER PATH".
+existing() { while read -r n f; do [ ! -f "$f" ] || echo "$n $(stat -L -c '%a %U:%G %n' "$f")"; done; }
 
-adopted_files() {
-	list "$AT_CONF"/*.conf "$AT_CONF"/kubelet*.env $AT_KUBELET_FLAGS $AT_KUBELET_CONFIG /etc/default/kubelet /etc/sysconfig/kubelet \
-		"$AT_UNITS/$UNIT_KUBELET.service" "$AT_UNITS/$UNIT_KUBELET.service.d"/*.conf
+# restart_pending: restarts the components in $pending_restarts, except for units that were stopped on purpose. A pod's process is
+# ended, and the kubelet starts it again. Processes in other network namespaces belong to workloads.
+restart_pending() {
+	systemctl daemon-reload
+	[ -e "$pending_restarts" ] || return 0
+	for n in $(sort -u "$pending_restarts"); do
+		if no_unit "$n"; then
+			for p in $(pidof "$n"); do [ ! "/proc/$p/ns/net" -ef /proc/1/ns/net ] || kill "$p" || true; done
+		elif [ "$(systemctl is-active "$n.service")" != inactive ]; then
+			systemctl reset-failed -q "$n.service" || true
+			systemctl restart "$n.service"
+		fi
+	done
+	sleep 1 # an observation does not count a process that has just started
+	rm -f "$pending_restarts"
 }
 
 forget_move() {

@@ -16,6 +16,7 @@ import (
 // moveCase is a cluster in which the hosts in moved have new addresses.
 type moveCase struct {
 	name, cps, moved string
+	layout           func(have, want *model.Cluster) // adapts the states to an adopted cluster's
 	ways             steptest.Ways
 	risk             plan.Risk
 	both             bool // they still have their previous addresses
@@ -85,12 +86,15 @@ func (m moveCase) states() (have, want model.Cluster) {
 			}
 		})
 	}
+	if m.layout != nil {
+		m.layout(&have, &want)
+	}
 	return have, want
 }
 
 // TestMoves interrupts each move at every point, with and without a host that is down.
 func TestMoves(t *testing.T) {
-	for _, m := range moveCases {
+	for _, m := range slices.Concat(moveCases, adoptedMoves) {
 		t.Run(m.name, func(t *testing.T) {
 			t.Parallel()
 			have, want := m.states()

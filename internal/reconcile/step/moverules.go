@@ -9,7 +9,6 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -130,7 +129,7 @@ func followingMembers(have *model.Host, at on, c model.Cluster) []plan.Step {
 	return steps
 }
 
-// clientsMoved requires that the cluster's objects and the adopted kubelets have left a host's previous address. Without the record of the
+// clientsMoved requires that the cluster's objects and the adopted hosts have left a host's previous address. Without the record of the
 // move, the goal would no longer change them.
 func clientsMoved(have, want model.Cluster, id model.HostID) error {
 	for name, is := range want.Addons {
@@ -138,16 +137,7 @@ func clientsMoved(have, want model.Cluster, id model.HostID) error {
 			return errors.New("the cluster's ConfigMaps do not have the new address yet")
 		}
 	}
-	if !want.At(id).Roles.Has(model.ControlPlane) {
-		return nil
-	}
-	for _, node := range want.Order() {
-		if w := want.At(node); w.KubeletServer.Known() && w.Via.Or(model.Route{}).Kind == model.FixedServer &&
-			!model.Same(have.Hosts[node].KubeletServer, w.KubeletServer) {
-			return precond.NotYet(have, node, fmt.Sprintf("the kubelet on %s does not use the new address yet", node))
-		}
-	}
-	return nil
+	return adoptedFollow(have, want, id)
 }
 
 // movesCertified requires that the hosts which still serve at a previous address have certificates for their new one. Otherwise, load

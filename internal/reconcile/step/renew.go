@@ -30,7 +30,7 @@ func (s Certs) renew(ctx context.Context, e Env, h *goal.Host) error {
 	if err := checkWorkerCerts(*e.Shared, h, found); err != nil {
 		return err
 	}
-	files, err := clone.Renewed(found, certs, *e.Shared, time.Now())
+	files, err := clone.Renewed(found, certs, *e.Shared, time.Now(), h.Certs...)
 	if err != nil {
 		return host.Errorf(e.Host.Name(), "%w", err)
 	}

@@ -14,7 +14,7 @@ import (
 
 // Rules returns the rules that propose steps, in order of preference. Any required order is enforced by the steps' own preconditions.
 func Rules() []plan.Rule {
-	return []plan.Rule{recoverEtcd, unlessRecovering(lostAddressesFirst(afterRestore(firstChange(leaderLast(moveHosts),
+	return []plan.Rule{recoverEtcd, unlessRecovering(lostAddressesFirst(afterRestore(firstChange(leaderLast(moveHosts), followMoves,
 		hosts(prepare), createCAs, hosts(keys), unfence, learn,
 		hosts(member),
 		hosts(keyring), hosts(stopLockedOut), hosts(reachEndpoint), hosts(wake),

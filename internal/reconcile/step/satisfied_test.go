@@ -26,7 +26,7 @@ func missing(c, want model.Cluster) string {
 		differs("binaries", model.Same(h.Binaries, w.Binaries))
 		differs("images", model.Same(h.Images, w.Images))
 		differs("keys", model.Same(h.Keys, w.Keys))
-		differs("move", h.Move == model.Move{} && h.Redirect == model.Redirect{})
+		differs("move", h.Move == model.Move{} && h.Redirect == model.Redirect{} && !h.StaleAddresses)
 		differs("certs", model.Same(h.Certs, w.Certs))
 		for s := range model.NumComponents {
 			if w.Components[s].Disk.Or("") == "" {

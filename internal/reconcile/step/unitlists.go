@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // leaving reports whether an address belongs to a host that was removed from the file.
@@ -88,7 +89,7 @@ func (s Run) withLists(ctx context.Context, e Env, v model.Component, u edit.Uni
 func (s Run) etcdServers(e Env, asks []string) (out []string) {
 	wants := s.Want.EtcdVia.Or(model.Route{})
 	var has []model.HostID
-	for _, server := range asks {
+	for _, server := range lists.Map(asks, e.Goal.Readdressed) {
 		id := e.At(server)
 		if u, err := url.Parse(server); err == nil && loopback(u.Hostname()) {
 			id = s.ID
@@ -121,7 +122,7 @@ func (s Run) withInitialCluster(ctx context.Context, e Env, u edit.Unit) (edit.U
 	joins := !e.Have.Hosts[s.ID].Etcd.Data.Is(true)
 	var left []string
 	var has []model.HostID
-	for _, member := range u.Flags().List(flag) {
+	for _, member := range lists.Map(u.Flags().List(flag), e.Goal.Readdressed) {
 		if _, url, _ := strings.Cut(member, "="); !joins && !e.leaving(url) {
 			left, has = append(left, member), append(has, e.At(url))
 		}
@@ -174,7 +175,7 @@ func (s Run) leadDoor(ctx context.Context, e Env) error {
 
 // led returns a load balancer's configuration with the desired API servers.
 func (s Run) led(e Env, text string) (string, error) {
-	b, err := edit.ReadBalancer(text)
+	b, err := edit.ReadBalancer(e.Goal.Readdressed(text))
 	for _, p := range b.Pools() {
 		var has []model.HostID
 		toAPI := false

@@ -94,21 +94,6 @@ func Readdressed(text, old, with string) string {
 	})
 }
 
-// IssuerFlag is the API server's flag whose value is in every service account token.
-const IssuerFlag = "service-account-issuer"
-
-// Moved replaces the previous address of a host in one of its files. The token issuer stays, or all tokens would become invalid.
-func Moved(text, old, with string) string {
-	var b strings.Builder
-	for line := range strings.Lines(text) {
-		if !strings.Contains(line, "--"+IssuerFlag+"=") {
-			line = Readdressed(line, old, with)
-		}
-		b.WriteString(line)
-	}
-	return b.String()
-}
-
 // itself matches the lines of a configuration file that refer to the host itself. Other lines are left alone, because a path, registry or
 // image may contain a host's name by coincidence.
 var itself = regexp.MustCompile(`(?mi)^.*(address(es)?|hostnameOverride)["']? *[:=].*$`)
@@ -152,8 +137,7 @@ func replaced(text, old, with string) string {
 			return b.String() + text
 		}
 		end := i + len(old)
-		whole := (i == 0 || !wordByte(text[i-1]) && text[i-1] != '.') && (end == len(text) || !wordByte(text[end]) &&
-			!(text[end] == '.' && end+1 < len(text) && text[end+1] >= '0' && text[end+1] <= '9'))
+		whole := wholeWord(text, i, end)
 		b.WriteString(text[:i])
 		if whole {
 			b.WriteString(with)
@@ -166,6 +150,12 @@ func replaced(text, old, with string) string {
 			text = text[1:]
 		}
 	}
+}
+
+// wholeWord reports whether text[start:end] is not part of a longer name or address.
+func wholeWord(text string, start, end int) bool {
+	return (start == 0 || !wordByte(text[start-1]) && text[start-1] != '.') && (end == len(text) || !wordByte(text[end]) &&
+		!(text[end] == '.' && end+1 < len(text) && text[end+1] >= '0' && text[end+1] <= '9'))
 }
 
 func wordByte(c byte) bool {

@@ -15,8 +15,8 @@ import (
 
 // Renewed reissues those of a host's certificates that expire soon, or whose CA a rotation has replaced, with the same subject and SANs.
 // It returns the changed files. certs maps the path of each certificate to the path of its key. A kubeconfig contains both, and maps to
-// itself.
-func Renewed(found map[string]File, certs map[string]string, shared pki.Shared, now time.Time) ([]host.File, error) {
+// itself. An adopted certificate among wanted is also reissued if it lacks one of its addresses.
+func Renewed(found map[string]File, certs map[string]string, shared pki.Shared, now time.Time, wanted ...pki.Cert) ([]host.File, error) {
 	some, err := shared.Signer(pki.AnyCA)
 	if err != nil {
 		return nil, err
@@ -26,6 +26,7 @@ func Renewed(found map[string]File, certs map[string]string, shared pki.Shared, 
 		files[at] = host.File{Path: at, Content: text, Mode: found[at].Mode, Owner: found[at].Owner, Secret: true}
 	}
 	for _, at := range slices.Sorted(maps.Keys(certs)) {
+		want, _ := lists.Find(wanted, func(c pki.Cert) bool { return c.OnlyEnd && c.Path == at })
 		text, conf := found[at].Text, edit.Kubeconfig{}
 		if certs[at] == at && text != nil {
 			if conf, err = edit.ReadKubeconfig(string(text)); err != nil {
@@ -33,7 +34,8 @@ func Renewed(found map[string]File, certs map[string]string, shared pki.Shared, 
 			}
 			text = decoded(conf.Get(edit.ClientCertData))
 		}
-		if is, err := pki.Inspect(text, some.Cert); err != nil || pki.Current(is, pki.Cert{OnlyEnd: true}, now) && !shared.Replaced(text) {
+		is, err := pki.Inspect(text, some.Cert)
+		if err != nil || pki.Current(is, pki.Cert{OnlyEnd: true, IPs: want.IPs}, now) && !shared.Replaced(text) {
 			continue // it is not on this host, or not due for renewal
 		}
 		for _, other := range slices.Sorted(maps.Keys(certs)) {
@@ -42,7 +44,7 @@ func Renewed(found map[string]File, certs map[string]string, shared pki.Shared, 
 					at, other, certs[at])
 			}
 		}
-		cert, key, err := shared.Like(text, pki.Same, now)
+		cert, key, err := shared.Like(text, pki.Adding(want.IPs...), now)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", at, err)
 		}

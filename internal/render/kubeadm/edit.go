@@ -98,6 +98,13 @@ func (d *Document) AddSANs(sans ...string) {
 	}
 }
 
+// ReplaceSANs passes the names and addresses for the API servers' certificates through a function.
+func (d *Document) ReplaceSANs(with func(string) string) {
+	for _, n := range at(d.in("apiServer"), "certSANs", yaml.SequenceNode).Content {
+		n.Value = with(n.Value)
+	}
+}
+
 // parts maps each component to the path of its settings in the configuration.
 var parts = map[string][]string{"etcd": {"etcd", "local"}, "kube-apiserver": {"apiServer"},
 	"kube-controller-manager": {"controllerManager"}, "kube-scheduler": {"scheduler"}}

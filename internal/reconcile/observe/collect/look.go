@@ -56,6 +56,7 @@ type Observer struct {
 
 	searched   observe.Workloads // see workloads
 	searchedAt time.Time
+	stale      staleFiles
 }
 
 // Observe observes the given hosts, or all of them if none is given. An unreachable host is part of the observation, not an error. A full
@@ -160,6 +161,7 @@ func (o *Observer) gather(ctx context.Context, ids []model.HostID, wait waiting)
 	out.Identify(o.addressesOf(out.API))
 	out.MoveChecks = o.checkMoves(ctx, out, keys.Shared)
 	o.join(out.Etcd)
+	out.StaleAddresses = o.staleAddresses(ctx, out, ids)
 	o.recall(out)
 	return out, nil
 }

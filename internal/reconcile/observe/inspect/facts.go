@@ -154,7 +154,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 		}
 	}
 	f.Conflist, f.Routes = frames["conflist"], frames["routes"]
-	f.Agent, f.Move = readAgent(frames), readMove(frames)
+	f.Agent, f.Move = readAgent(frames), readMove(frames, f.EtcdFlags)
 	f.Modes = modes(frames["modes"])
 	f.Links, f.Brought = service.Pairs(frames["links"], " "), Lines(frames["brought"])
 	f.programs(frames)

@@ -1,6 +1,8 @@
 package inspect
 
 import (
+	"cmp"
+	"crypto/x509"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -8,16 +10,22 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/edit"
+	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Move holds the facts from which a changed address is detected.
 type Move struct {
-	Flags    map[string][]string // the addresses in the flags node-ip, advertise-address and listen-peer-urls of the host's files
-	Recorded []string            // the previous and new addresses in its record of a move
-	BegunFor string              // the new address for which that move has begun, or ""
-	Redirect model.Redirect
+	Flags     map[string][]string // the addresses in the flags node-ip, advertise-address and listen-peer-urls of the host's files
+	Recorded  []string            // the previous and new addresses in its record of a move
+	BegunFor  string              // the new address for which that move has begun, or ""
+	Restarted bool                // that record says that kube-proxy and the network plugin have restarted
+	Redirect  model.Redirect
 }
+
+// peerFlag is also read from an adopted etcd unit, which may have it in an environment file.
+const peerFlag = "initial-advertise-peer-urls"
 
 var (
 	addressFlag = regexp.MustCompile(`--(node-ip|advertise-address|listen-peer-urls)=["']?([^\s"']+)`)
@@ -25,7 +33,7 @@ var (
 	begun       = regexp.MustCompile(`^begun (\S+)`)
 )
 
-func readMove(frames map[string]string) Move {
+func readMove(frames map[string]string, etcdUnit edit.Flags) Move {
 	m := Move{Flags: map[string][]string{}, Recorded: IPs(cut(recorded, frames["move"])), BegunFor: first(cut(begun, frames["move"]))}
 	for _, flag := range addressFlag.FindAllStringSubmatch(frames["addressed"], -1) {
 		for value := range strings.SplitSeq(flag[2], ",") {
@@ -35,6 +43,10 @@ func readMove(frames map[string]string) Move {
 			m.Flags[flag[1]] = append(m.Flags[flag[1]], IPs([]string{value})...)
 		}
 	}
+	if peers := IPs(lists.Map(etcdUnit.List(peerFlag), etcd.HostOf)); len(peers) > 0 {
+		m.Flags[peerFlag] = peers
+	}
+	m.Restarted = slices.Contains(Lines(frames["move"]), "restarted")
 	m.Redirect = model.Redirect{Added: frames["redirect"] != "", Rules: model.SetOf(etcd.ReadRedirect(frames["redirect"])...)}
 	return m
 }
@@ -67,11 +79,19 @@ func (f Facts) Previous(address string) []string {
 }
 
 // NodeName returns the name in the kubelet's client certificate, or "" if it has none.
-func (f Facts) NodeName() string {
-	if f.KubeletCert == nil {
+func (f Facts) NodeName() string { return nodeName(f.KubeletCert) }
+
+// KubeletName is like NodeName, and also considers a certificate in the kubelet's kubeconfig, which several hosts may share.
+func (f Facts) KubeletName() string {
+	embedded, _ := pki.First(f.KubeletEmbedded) // nil if there is none
+	return cmp.Or(f.NodeName(), nodeName(embedded))
+}
+
+func nodeName(cert *x509.Certificate) string {
+	if cert == nil {
 		return ""
 	}
-	if name, is := strings.CutPrefix(f.KubeletCert.Subject.CommonName, "system:node:"); is {
+	if name, is := strings.CutPrefix(cert.Subject.CommonName, "system:node:"); is {
 		return name
 	}
 	return ""

@@ -1,0 +1,165 @@
+package goal
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/config/topology"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/render/clone"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// What quorate renders gets new addresses from the cluster file. What it has adopted is edited: each previous address is replaced.
+
+// learnMoves notes the addresses that control plane nodes and etcd hosts have lost.
+func (g *Goal) learnMoves(nodes []topology.Node, seen map[model.HostID]HostTraits) {
+	g.left = map[string]topology.Node{}
+	for _, n := range nodes {
+		if a := seen[model.HostID(n.Name)].Addresses; n.ControlPlane || n.Etcd {
+			for _, old := range lists.Without(a.Previous, a.Remaining) {
+				g.left[old] = n
+			}
+		}
+	}
+}
+
+// MovedFrom returns the control plane node or etcd host that has lost an address, unless another one has it now. Otherwise it returns "".
+func (g *Goal) MovedFrom(address string) model.HostID {
+	has := func(n topology.Node) bool { return n.Address == address }
+	if n, left := g.left[address]; left && !slices.ContainsFunc(g.masters, has) && !slices.ContainsFunc(g.members, has) {
+		return model.HostID(n.Name)
+	}
+	return ""
+}
+
+// Readdressed replaces such addresses in a text that lists API servers or etcd members.
+func (g *Goal) Readdressed(text string) string {
+	for old, n := range g.left {
+		if g.MovedFrom(old) != "" {
+			text = clone.Readdressed(text, old, n.Address)
+		}
+	}
+	return text
+}
+
+// CurrentSAN returns what replaces a SAN of the API servers. One that the file lists stays.
+func (g *Goal) CurrentSAN(san string) string {
+	if slices.Contains(g.File.Spec.SANs(), san) {
+		return san
+	}
+	return g.Readdressed(san)
+}
+
+// movedEndpoints returns the previous URLs of an endpoint that is the address of a control plane node.
+func (g *Goal) movedEndpoints() (urls []string) {
+	address, port, _ := net.SplitHostPort(g.File.Spec.ControlPlaneEndpoint)
+	for old, n := range g.left {
+		if n.Address == address {
+			urls = append(urls, "https://"+net.JoinHostPort(old, port))
+		}
+	}
+	return urls
+}
+
+// MovesOf returns the replacements for the hosts' files. It omits a host that still serves at its previous address.
+func (g *Goal) MovesOf(all map[model.HostID]model.Move) clone.Moves {
+	at := g.Layout
+	_, port, _ := net.SplitHostPort(g.Base.Endpoint())
+	out := clone.Moves{Ports: []string{at.APIServer.Port, at.Etcd.ClientPort, at.Etcd.PeerPort, cmp.Or(port, at.APIServer.Port)}}
+	for _, id := range slices.Sorted(maps.Keys(all)) {
+		if m := all[id]; m.Gone || m.Begun {
+			out.All = append(out.All, g.Host(id).Move(m))
+		}
+	}
+	return out
+}
+
+// Edited returns the text of a host's file with the new addresses.
+func Edited(m clone.Moves, path, text string) string {
+	if path == HostsPath {
+		return m.HostsFile(text)
+	}
+	return m.Config(text)
+}
+
+// Move describes the host's move for editing files.
+func (h *Host) Move(m model.Move) clone.Move {
+	return clone.Move{Name: h.Node.Name, From: m.From.List(), To: h.Node.Address, Server: h.Node.ControlPlane || h.Node.Etcd}
+}
+
+// APIClients are the components that have a kubeconfig.
+var APIClients = []model.Component{model.ControllerManager, model.Scheduler, model.Kubelet, model.KubeProxy}
+
+// Unrendered returns those of the components that run on the host with adopted units and kubeconfigs.
+func (h *Host) Unrendered(components ...model.Component) []model.Component {
+	return lists.Where(components, func(v model.Component) bool {
+		return h.Services[v] != nil && (h.keepsAsFound(v) || h.KubeletAdopted)
+	})
+}
+
+// extend requires the host's new address in each certificate of an adopted unit that has a previous one. The previous address stays,
+// because the certificate may be etcd's peer certificate.
+func (a Addresses) extend(h *Host, found map[string][]byte) {
+	if len(a.Previous) == 0 {
+		return
+	}
+	for i, c := range h.Certs {
+		is, err := pki.First(found[c.Path])
+		if err == nil && c.OnlyEnd && model.SetOf(a.Previous...).Any(lists.Map(is.IPAddresses, net.IP.String)) {
+			h.Certs[i] = c.WithSANs(h.Node.Address)
+		}
+	}
+}
+
+// movedCert returns an adopted certificate of a kubeadm cluster as a move requires it. The client certificate for an etcd unit needs
+// addresses only if the unit uses it too.
+func (g *Goal) movedCert(h *Host, a Addresses, c pki.Cert) pki.Cert {
+	switch {
+	case c.Name == pki.APIServer: // it may list every control plane node
+		c = a.replace(h, c)
+		c.IPs = lists.Set(lists.Map(c.IPs, g.CurrentSAN))
+	case !c.KeepOwner:
+		return a.replace(h, c)
+	case len(a.Previous) > 0 && g.File.Spec.Adopted.Certificates[c.Path] != "":
+		return c.WithSANs(h.Node.Address)
+	}
+	return c
+}
+
+// noKubeadmMove is like noOwnMove for a host in an adopted kubeadm cluster.
+func (g *Goal) noKubeadmMove(h *Host, gone bool) string {
+	if n := h.Node; n.Etcd && !n.ControlPlane || n.ControlPlane && g.File.Spec.Etcd.Topology == spec.TopologyExternal {
+		return "in an adopted cluster whose etcd is unmanaged or runs on dedicated hosts, quorate can change only the addresses of workers"
+	}
+	return g.noAdoptedMove(h, gone)
+}
+
+// noUnitsMove is like noOwnMove for a host in a cluster of hand-written units.
+func (g *Goal) noUnitsMove(h *Host, gone bool) string {
+	if len(g.File.Spec.Adopted.Certificates) == 0 {
+		return "the file does not say which certificates need the new address: copy spec.adopted.certificates from the output of " +
+			"quorate adopt, which needs the previous address"
+	}
+	return g.noAdoptedMove(h, gone)
+}
+
+func (g *Goal) noAdoptedMove(h *Host, gone bool) string {
+	_, notAddress := netip.ParseAddr(h.Node.Name)
+	switch other, taken := g.left[h.Node.Address]; {
+	case !gone:
+		return "in an adopted cluster, quorate moves a host only once it no longer has the previous address: remove that address"
+	case notAddress == nil:
+		return "its node is named after an address, and a node cannot be renamed"
+	case taken && h.Node.ControlPlane: // in the adopted files, the address could mean either of them
+		return fmt.Sprintf("that is the previous address of %s, whose move is not finished: first give it an unused address and apply",
+			other.Name)
+	}
+	return ""
+}

@@ -1,0 +1,73 @@
+package collect
+
+import (
+	"context"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/render/clone"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// staleScript prints the lines that have one of the addresses in $1, each after its path. The other arguments are API clients.
+const staleScript = `addresses=$1; shift
+[ ! -e $pending_restarts ] || echo pending
+{ shared_files; component_files "$@"; } | cut -d' ' -f2 | sort -u | xargs grep -HsiwF -e "$addresses" || true`
+
+// staleFiles has the results of the search for some moves.
+type staleFiles struct {
+	moves clone.Moves
+	found map[model.HostID]bool
+}
+
+// staleAddresses finds the adopted hosts whose hosts file or API clients have the previous address of a host that moves. It searches a
+// host again only if that was probed again and had one. A host that cannot be searched counts as having one.
+func (o *Observer) staleAddresses(ctx context.Context, ob *observe.Observation, probed []model.HostID) map[model.HostID]bool {
+	moves := ob.AcceptedMoves()
+	found := map[model.HostID]bool{}
+	o.mu.Lock()
+	if reflect.DeepEqual(o.stale.moves, moves) {
+		maps.Copy(found, o.stale.found)
+	}
+	o.mu.Unlock()
+	ids := lists.Where(ob.LoggedIn(), func(id model.HostID) bool {
+		stale, searched := found[id]
+		return len(moves.All) > 0 && len(ob.Goal.Hosts[id].Unrendered(goal.APIClients...)) > 0 &&
+			(!searched || stale && slices.Contains(probed, id))
+	})
+	stale := make([]bool, len(ids))
+	host.Each(ids, func(i int, id model.HostID) { stale[i] = ob.Silent[id] || o.hasStale(ctx, ob, id, moves) })
+	for i, id := range ids {
+		found[id] = stale[i]
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.stale = staleFiles{moves, found}
+	return found
+}
+
+func (o *Observer) hasStale(ctx context.Context, ob *observe.Observation, id model.HostID, moves clone.Moves) bool {
+	ctx, cancel := context.WithTimeout(ctx, inspect.Timeout)
+	defer cancel()
+	var previous []string
+	for _, m := range moves.All {
+		previous = append(previous, m.From...)
+	}
+	at := ob.Goal.Layout
+	clients := lists.Map(ob.Goal.Hosts[id].Unrendered(goal.APIClients...), at.Unit)
+	lines, err := host.Output(ctx, o.Hosts[id], host.Script{What: "search for previous addresses", Secret: true,
+		Text: at.Script(service.ConfigFiles + staleScript), Args: append([]string{strings.Join(previous, "\n")}, clients...)})
+	return err != nil || slices.ContainsFunc(strings.Split(lines, "\n"), func(line string) bool {
+		path, text, _ := strings.Cut(line+"\n", ":")
+		rendered := strings.Contains(ob.Facts[id].HostsBlock, "\n"+text)
+		return line == "pending" || !rendered && goal.Edited(moves, path, text) != text
+	})
+}

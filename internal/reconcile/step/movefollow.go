@@ -1,0 +1,125 @@
+package step
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/render/addon"
+)
+
+// FollowMove gives an adopted host the new addresses of other hosts, in its hosts file and in the configuration of its API clients. Its
+// lists of etcd members and API servers are left to the step Run.
+type FollowMove struct{ on }
+
+func (s FollowMove) About() plan.About {
+	return plan.About{Kind: "follow-move", Host: s.ID, Title: "replace previous addresses in /etc/hosts and kubeconfigs",
+		Why: "components that used them to reach the API restart"}
+}
+
+func (s FollowMove) Need(c model.Cluster) error { return s.Reach(c) }
+
+func (s FollowMove) Effect(c *model.Cluster) {
+	c.Edit(s.ID, func(h *model.Host) { h.StaleAddresses = false })
+}
+
+// Interim implements plan.Step. Only components that cannot reach the API restart.
+func (s FollowMove) Interim(*model.Cluster) {}
+
+func (s FollowMove) Do(ctx context.Context, e Env) error {
+	h, err := s.goal(e)
+	if err != nil {
+		return err
+	}
+	return replaceAddresses(ctx, e, e.Goal.Moves, clientFiles(e, h), "")
+}
+
+// RestartNetwork is the first half of FinishMove, for a node whose move cannot be finished until another host is back.
+type RestartNetwork struct{ FinishMove }
+
+func (s RestartNetwork) About() plan.About {
+	return plan.About{Kind: "restart-network", Host: s.ID, Title: "restart kube-proxy and node-critical DaemonSet pods on the host network",
+		Why: "its address has changed"}
+}
+
+func (s RestartNetwork) Effect(c *model.Cluster) {
+	c.Edit(s.ID, func(h *model.Host) { h.Move.NetworkRestarted = h.Move.Active() })
+}
+
+func (s RestartNetwork) Do(ctx context.Context, e Env) error {
+	if err := s.restartNetwork(ctx, e); err != nil {
+		return err
+	}
+	_, err := sh(ctx, e, "", `echo restarted >>"$1"`, e.Goal.Layout.Own.Move)
+	return err
+}
+
+// followMoves proposes FollowMove, unless BeginMove is about to do the same, and RestartNetwork.
+func followMoves(have, want model.Cluster) (out []plan.Step) {
+	for _, id := range want.Order() {
+		h, at := have.At(id), hostOf(want, id)
+		if h.StaleAddresses && !h.Move.Pending() {
+			out = append(out, FollowMove{at})
+		}
+		if h.Move.Begun && !h.Move.NetworkRestarted && at.Want.Roles.Node() && awaitedHost(have, want, id) != nil {
+			out = append(out, RestartNetwork{FinishMove{at, h.Move.From, settled(h, at.Want)}})
+		}
+	}
+	return out
+}
+
+// awaitedHost requires that all hosts of an adopted cluster can follow a control plane node. A worker's address is only in hosts files,
+// so its move does not wait for any that cannot.
+func awaitedHost(have, want model.Cluster, id model.HostID) error {
+	if !adoptedServer(want, id) {
+		return nil
+	}
+	for _, other := range want.Order() {
+		if err := hostOf(want, other).Reach(have); err != nil {
+			return fmt.Errorf("%s may still use the previous address: %w", other, err)
+		}
+	}
+	return nil
+}
+
+// adoptedServer reports whether adopted configurations list a host as a server.
+func adoptedServer(want model.Cluster, id model.HostID) bool {
+	return want.Origins.Adopted() && want.At(id).Roles.Has(model.ControlPlane)
+}
+
+// adoptedFollow requires that no adopted configuration has a host's previous address. Without the record of the move, nothing would
+// tell whose address that was.
+func adoptedFollow(have, want model.Cluster, id model.HostID) error {
+	if err := awaitedHost(have, want, id); err != nil {
+		return err
+	}
+	server := adoptedServer(want, id)
+	for _, other := range want.Order() {
+		switch h := have.At(other); {
+		case h.StaleAddresses && h.LeftOut == "":
+			return fmt.Errorf("%s still has a previous address in its files", other)
+		case server && !listsCurrent(h, want.At(other)):
+			return fmt.Errorf("the API server, etcd member or load balancer on %s may still list the previous address", other)
+		}
+	}
+	switch {
+	case !server:
+	case !model.Same(have.Addons[addon.AddonKubeadm], want.Addons[addon.AddonKubeadm]):
+		return errors.New("kubeadm's configuration does not have the new address yet")
+	case len(restartProxies(have, want)) > 0:
+		return errors.New("kube-proxy still uses the previous address")
+	}
+	return nil
+}
+
+// listsCurrent reports whether the components that list servers are as desired on a host.
+func listsCurrent(have, want *model.Host) bool {
+	for _, v := range []model.Component{model.Etcd, model.APIServer, model.Nginx} {
+		if want.Components[v].Disk.Or("") != "" && !fits(have, want, v) {
+			return false
+		}
+	}
+	return true
+}

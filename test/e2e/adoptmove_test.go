@@ -1,0 +1,139 @@
+//go:build lab
+
+package e2e
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/internal/config/spec"
+)
+
+// adoptedFiles are the files in which no previous address may remain.
+const adoptedFiles = `/etc/hosts /etc/etcd.env /etc/kubernetes/manifests /etc/kubernetes/*.conf /etc/kubernetes/*.kubeconfig
+/etc/kubernetes/kubelet.env /etc/kubernetes/kubelet-config.yaml /etc/systemd/system/kube* /etc/nginx/nginx.conf
+/data/k8s/kube-nginx/kube-nginx.conf`
+
+// readdress gives hosts of an adopted cluster new addresses, also in the file. It returns a function that checks, after an apply, that
+// the cluster has kept its data and its members, and that the previous addresses are gone. kubectl and members are scripts for cp1.
+func (c *cluster) readdress(t *testing.T, kubectl, members string, hosts ...string) (moved func()) {
+	t.Helper()
+	var previous []string
+	for _, h := range hosts {
+		previous = append(previous, c.address(t, h))
+	}
+	ids, last := c.on(t, "cp1", members+" | cut -d, -f1"), "before-"+previous[0]
+	c.on(t, "cp1", kubectl, "create", "configmap", last)
+	c.renumber(t, 50, hosts...)
+	c.editAddresses(t)
+	c.rescan(t, hosts...)
+	return func() {
+		t.Helper()
+		c.nothingToDo(t)
+		c.on(t, "cp1", kubectl, "get", "configmap", last)
+		if now := c.on(t, "cp1", members+" | cut -d, -f1"); now != ids || ids == "" {
+			t.Errorf("etcd's members were %q, and are %q", ids, now)
+		}
+		for _, old := range previous {
+			eventually(t, old+" is not in the member list, a Node, an endpoint or a ConfigMap", func() error { // API servers' leases expire
+				stored := c.on(t, "cp1", members) + c.on(t, "cp1", kubectl, "get", "nodes,endpoints,configmaps", "-A", "-o",
+					"jsonpath={range .items[*]}{.data}{.subsets}{.status.addresses}{end}")
+				if found := regexp.MustCompile(`.{0,60}` + regexp.QuoteMeta(old) + `\b.{0,60}`).FindString(stored); found != "" {
+					return errors.New(found)
+				}
+				return nil
+			})
+			for _, h := range c.of("") {
+				if files := c.on(t, h, `grep -rlswF "$1" $2; ls /etc/quorate/move 2>/dev/null; true`, old, adoptedFiles); files != "" {
+					t.Errorf("%s still has %s in %s", h, old, files)
+				}
+			}
+		}
+	}
+}
+
+const (
+	adminKubectl = `kubectl --kubeconfig=/etc/kubernetes/admin.conf --cache-dir=/run/e2e/cache "$@"`
+	unitMembers  = `set -a; . /etc/etcd.env; /usr/local/bin/etcdctl member list`
+	podMembers   = `cd /etc/kubernetes/pki/etcd && $(ls /usr/share/quorate/store/sha256/*/etcdctl | tail -n 1) --cacert ca.crt \
+--cert peer.crt --key peer.key member list`
+)
+
+// testMoveKubeKey moves the only control plane node. Its worker stays, and knows it only by an entry in /etc/hosts.
+func testMoveKubeKey(t *testing.T, c *cluster) {
+	c.adoptInstalled(t, "kubekey.sh")
+	before := c.containersOn(t, "w1")
+	moved := c.readdress(t, adminKubectl, unitMembers, "cp1")
+	t.Log(c.apply(t, "--accept-outage").want(t, 0).says(t, "its inventory still has the previous addresses", "etcd-backup.sh").out)
+	moved()
+	c.survived(t, "cp1", "w1", before)
+	c.podsWork(t, "cp1", "w1")
+	c.on(t, "w1", `! systemctl is-active -q quorate-lb && ss -Htnp dst "$1:6443" | grep -q kube-proxy`, c.address(t, "cp1"))
+}
+
+// testMoveKubespray moves three control plane nodes and a worker at once, and kills apply on the way.
+func testMoveKubespray(t *testing.T, c *cluster) {
+	c.foreign(t, "kubespray.sh", c.of("")...)
+	c.adopt(t)
+	before := c.workloadOf(t, "cp1", "w1")
+	moved := c.readdress(t, adminKubectl, unitMembers, c.of("")...)
+	c.begin(t, "--accept-outage").killedAfter(t, "update-peer")
+	if r := c.apply(t).want(t, 0); strings.Contains(r.out, "apiserver.crt") {
+		t.Errorf("an API server's certificate still has a previous address:\n%s", r.out)
+	}
+	moved()
+	c.podsWork(t, "cp1", "cp2", "cp3", "w1")
+	if after := c.workloadOf(t, "cp1", "w1"); after != before {
+		t.Errorf("the workload on w1 restarted: %s, was %s", after, before)
+	}
+}
+
+// testMoveUnits moves a cluster of hand-written units: one control plane node of three, and then all hosts at once.
+func testMoveUnits(t *testing.T, c *cluster) {
+	c.foreign(t, "binary.sh")
+	c.adoptInto(t)
+	c.settles(t) // its controllers keep restarting until the API server is ready
+	image := c.on(t, "w1", `/opt/k8s/bin/ctr -n k8s.io images ls -q | grep /pause: | head -n 1`)
+	c.on(t, "cp1", handKubectl, "create", "deployment", "web", "--image="+image)
+	c.on(t, "cp1", handKubectl, "rollout", "status", "deployment/web")
+	before := c.on(t, "w1", "pidof pause")
+	for _, hosts := range [][]string{{"cp2"}, c.of("")} {
+		moved := c.readdress(t, handKubectl, "/opt/k8s/bin/etcdctl member list", hosts...)
+		if len(hosts) > 1 {
+			c.plan(t).want(t, 3).says(t, "spec.adopted.addresses.cp2 still has its previous address")
+		}
+		c.edit(t, func(f *spec.Cluster) {
+			for h := range f.Spec.Adopted.Addresses {
+				f.Spec.Adopted.Addresses[h] = c.address(t, h)
+			}
+		})
+		t.Log(c.apply(t, "--accept-outage").want(t, 0).out)
+		moved()
+		c.on(t, "cp1", handKubectl, "logs", "deployment/web")
+	}
+	if after := c.on(t, "w1", "pidof pause"); after != before {
+		t.Errorf("the workload's processes were %s, and are %s", before, after)
+	}
+}
+
+// testMoveEndpoint moves the only control plane node of a kubeadm cluster whose controlPlaneEndpoint is its address. The worker stays.
+func testMoveEndpoint(t *testing.T, c *cluster) {
+	t.Setenv("ENDPOINT", c.address(t, "cp1")+":6443")
+	c.foreign(t, "kubeadm.sh", "cp1", "w1")
+	c.adopt(t)
+	before := c.containersOn(t, "w1")
+	moved := c.readdress(t, adminKubectl, podMembers, "cp1")
+	c.plan(t).want(t, 3).says(t, "spec.controlPlaneEndpoint still has its previous address")
+	endpoint := c.address(t, "cp1") + ":6443"
+	c.edit(t, func(f *spec.Cluster) { f.Spec.ControlPlaneEndpoint = endpoint })
+	t.Log(c.apply(t, "--accept-outage").want(t, 0).out)
+	moved()
+	c.survived(t, "cp1", "w1", before)
+	c.byHand(t, "logs", "deployment/web")
+	eventually(t, "kube-proxy on w1 uses the new endpoint", func() error {
+		_, err := c.try(t.Context(), "w1", `ss -Htnp dst "$1" | grep -q kube-proxy`, endpoint)
+		return err
+	})
+}
