@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -47,17 +48,17 @@ func (c *cluster) movable(t *testing.T, from, to string) (moved func()) {
 	if got := on(); got != from+" "+from {
 		t.Fatalf("the pods are on %q", got)
 	}
-	c.on(t, to, `systemd-run -q --collect -p KillSignal=KILL --unit=e2e-available sh -c 'while :; do /run/e2e/kubectl --kubeconfig=/run/e2e/kubeconfig --cache-dir=/run/e2e/cache --request-timeout=5s get deployment guarded -o "jsonpath=n={.status.availableReplicas}{\"\\n\"}" 2>/dev/null; sleep 0.3; done >/run/e2e/available'`)
+	c.on(t, to, `systemd-run -q --collect -p KillSignal=KILL --unit=e2e-available sh -c 'while :; do /run/e2e/kubectl --kubeconfig=/run/e2e/kubeconfig --cache-dir=/run/e2e/cache --request-timeout=20s get deployment guarded --watch -o "jsonpath=n={.status.availableReplicas}{\"\\n\"}" 2>/dev/null; sleep 0.3; done >/run/e2e/available'`)
 	return func() {
 		t.Helper()
 		out := c.on(t, to, `systemctl stop e2e-available; cat /run/e2e/available`)
 		seen := strings.Fields(out)
-		if len(seen) < 10 {
-			t.Errorf("it was asked %d times only", len(seen))
+		if !slices.Contains(seen, "n=1") {
+			t.Errorf("the watch missed the evictions: %q", seen)
 		}
 		for i, n := range seen {
 			if n != "n=1" && n != "n=2" {
-				t.Errorf("of %d answers, number %d is that %q pods were available", len(seen), i+1, n)
+				t.Errorf("of %d events, number %d says that %q pods were available", len(seen), i+1, n)
 				break
 			}
 		}
