@@ -152,6 +152,7 @@ type Host struct {
 	Pinned           string      // why its versions cannot be changed; "" if they can
 	ImageSource      string      // for display in plans: where it first tries to pull its images from; "" if it does not pull
 	KeepsPods        bool        // it is not drained for an upgrade
+	OldestKubelet    int         // the oldest minor version that its kubelet may keep for now; 0 if it must have the desired one
 	Unlisted         bool        // an unmanaged node or etcd member: no cluster file is known to have listed it
 
 	// KubeletServer is the server in an adopted kubelet's kubeconfig. For a kubelet that quorate installed, the server is part

@@ -32,7 +32,7 @@ func (c *cluster) forgotten(t *testing.T, hosts ...string) (endpoint string) {
 }
 
 // testFarForgotten gives such a cluster an endpoint and two more control plane nodes, and then upgrades Kubernetes by seven minor
-// versions and etcd by two, in one edit. That apply is killed between two kubelets. With QUORATE_E2E_FAR_TO=v1.34.3, it stops before
+// versions and etcd by two, in one edit. That apply is killed between two API servers. With QUORATE_E2E_FAR_TO=v1.34.3, it stops before
 // Kubernetes would have to be compiled.
 func testFarForgotten(t *testing.T, c *cluster) {
 	newest := cmp.Or(os.Getenv("QUORATE_E2E_FAR_TO"), farthest)
@@ -60,10 +60,11 @@ func testFarForgotten(t *testing.T, c *cluster) {
 	for _, h := range []string{"cp1", "w1", "w2"} { // as doctor upgrade advises for cgroup v1
 		c.on(t, h, `echo 'failCgroupV1: false' >>/var/lib/kubelet/config.yaml`)
 	}
-	t.Log(c.plan(t).want(t, 2).says(t, "To Kubernetes v1.32.3, etcd 3.5.", "To Kubernetes "+newest+", etcd "+etcd).out)
+	t.Log(c.plan(t).want(t, 2).says(t, "To Kubernetes v1.32.3, etcd 3.5.", "To Kubernetes "+newest+", etcd "+etcd,
+		"restart kubelet (v1.30.3 to "+upgradeFrom+")").out)
 	run(t, c.dir, "artifacts", "build", "-f", c.File, "--from", "v1.30.3").want(t, 0)
 	begun := time.Now()
-	c.begin(t).killedAfter(t, "run-kubelet")
+	c.begin(t).killedAfter(t, "run-kube-apiserver")
 	c.plan(t).want(t, 2).says(t, "To Kubernetes v1.31.4")
 	c.probed(t)
 	t.Logf("upgraded in %s", time.Since(begun))

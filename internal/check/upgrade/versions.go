@@ -5,9 +5,6 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// mostBehind is the number of minor versions by which a kubelet may be older than an API server.
-const mostBehind = 3
-
 // versions checks the running versions against the Kubernetes version skew policy, including nodes that are not in the cluster file.
 func (l *checker) versions() {
 	to := release.Minor(l.To)
@@ -25,10 +22,10 @@ func (l *checker) versions() {
 	var old, others []string
 	for id, n := range l.ob.API.Nodes {
 		meets := to
-		if l.ob.Goal.Hosts[id] != nil && len(l.From) > 0 { // it is upgraded along with the first intermediate version
+		if l.ob.Goal.Hosts[id] != nil && len(l.From) > 0 { // it is upgraded in time for the later versions
 			meets = min(to, release.Minor(l.From[0])+1)
 		}
-		if is := release.Minor(n.Version); is > 0 && is < meets-mostBehind {
+		if is := release.Minor(n.Version); is > 0 && is < meets-release.KubeletSkew {
 			old = append(old, n.Name+" ("+n.Version+")")
 		} else if l.ob.Goal.Hosts[id] == nil && n.Version != l.To {
 			others = append(others, n.Name)
@@ -36,8 +33,7 @@ func (l *checker) versions() {
 	}
 	if len(old) > 0 {
 		l.note(finding.Error, "nodes", "upgrade or remove these nodes first", "kubelets would be more than %d minor versions behind: %s",
-			mostBehind,
-			some(old))
+			release.KubeletSkew, some(old))
 	}
 	if len(others) > 0 {
 		l.note(finding.Warning, "nodes", "upgrade these nodes manually afterwards",

@@ -13,6 +13,9 @@ func (s Target) String() string {
 	return strings.TrimSuffix("Kubernetes "+s.Kubernetes+", etcd "+s.Etcd, ", etcd ")
 }
 
+// KubeletSkew is the number of minor versions by which the kubelet and kube-proxy may be older than an API server.
+const KubeletSkew = 3
+
 // etcdLeaves holds the patch that all members need before any moves to the next minor version, according to etcd's upgrade guides.
 var etcdLeaves = map[string]string{"3.5": "3.5.32", "3.6": "3.6.11"}
 

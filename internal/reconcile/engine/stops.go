@@ -15,11 +15,12 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step"
 )
 
-// Target is one leg of an upgrade: the cluster reaches all its versions before the next leg starts. The
+// Target is one leg of an upgrade: the control plane reaches its versions before the next leg starts. The
 // next target is derived from the running versions, so an interrupted run resumes.
 type Target struct {
 	release.Target
-	Last      bool // it has the versions of the file
+	Last      bool   // it has the versions of the file
+	following string // the next target's version of Kubernetes
 	File      *spec.Cluster
 	Artifacts goal.Artifacts
 	Plan      plan.Plan
@@ -27,6 +28,7 @@ type Target struct {
 
 // aim makes a target the goal of all further observations and steps.
 func (e *Engine) aim(s Target) {
+	s.Artifacts.Following = s.following
 	e.observer.SetGoal(s.File, s.Artifacts)
 	e.underWay = !s.Last
 }
@@ -40,7 +42,7 @@ func (e *Engine) Targets(ctx context.Context, ob *observe.Observation) (stops []
 	for i, at := range way {
 		s := last
 		if s.Target, s.Last = at, i == len(way)-1; !s.Last {
-			s.File = last.File.At(at)
+			s.File, s.following = last.File.At(at), way[i+1].Kubernetes
 			if s.Artifacts.Versions, err = artifact.Resolve(at.Kubernetes, s.File.Spec.Artifacts.Versions); err != nil {
 				return nil, nil, err
 			}

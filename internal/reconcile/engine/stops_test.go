@@ -30,3 +30,13 @@ func TestWayGoesOnWhereItWasCutShort(t *testing.T) {
 		}
 	}
 }
+
+// A target's artifacts are replaced once they are fetched. The run must still skip the kubelets that the plan skipped.
+func TestAimKnowsTheFollowingVersion(t *testing.T) {
+	var e Engine
+	s := Target{following: "v1.35.4"}
+	s.Artifacts = goal.Artifacts{}
+	if e.aim(s); e.observer.Artifacts.Following != s.following {
+		t.Errorf("the goal is followed by %q", e.observer.Artifacts.Following)
+	}
+}

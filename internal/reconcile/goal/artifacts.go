@@ -17,6 +17,8 @@ type Artifacts struct {
 	Manifest     []byte       // the user's pod network manifest, if any
 	PluginImages []string     // the images in Manifest, if it is a plugin that quorate provides
 	Patches      []spec.Patch // the user's patches for kubeadm's manifests
+	// Following is the next Kubernetes version of an upgrade, if Versions are intermediate ones.
+	Following string
 	// VRRPPassword is the content of spec.loadBalancer.vip.passwordFile.
 	VRRPPassword string
 	// CAKey is the content of spec.pki.caKeyFile.

@@ -158,6 +158,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 		g.Hosts[model.HostID(n.Name)] = h
 		g.Want.Put(model.HostID(n.Name), g.want(h, base))
 	}
+	g.skipKubeletVersions()
 	digests, err := addon.Digests(base)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package goal
 
 import (
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
@@ -21,6 +22,20 @@ func way(sc component.Inputs) model.Route {
 		return model.Route{Kind: model.SharedBalancer, Backends: set(sc.APIServers)}
 	}
 	return model.Route{Kind: model.LocalBalancer}
+}
+
+// skipKubeletVersions lets kubelets skip an intermediate version if the version skew policy allows them with the following one too, so that
+// their pods are evicted less often. Kubernetes supports that only for a node that is drained.
+func (g *Goal) skipKubeletVersions() {
+	next := release.Minor(g.Artifacts.Following)
+	if next <= release.Minor(g.Artifacts.Versions.Kubernetes) || !g.File.Spec.Upgrade.Drains() {
+		return
+	}
+	for _, id := range g.Want.IDs() {
+		if g.Want.PodsCanMove(id) {
+			g.Want.Edit(id, func(h *model.Host) { h.OldestKubelet = next - release.KubeletSkew })
+		}
+	}
 }
 
 // want converts a host's goal to the planner's model.

@@ -244,7 +244,7 @@ func happens(c *model.Cluster, w model.Cluster, words []string) (dead []model.Ho
 		edit(func(h *model.Host) { h.Etcd.Healthy = model.Is(false) })
 	case "loops":
 		unit(func(_ *model.Host, u *model.ComponentState) { u.Running = model.Is("").Because("is crash-looping") })
-	case "version", "older", "outdated", "ahead", "upgrade", "etcd", "emulate", "leads":
+	case "version", "older", "outdated", "ahead", "upgrade", "etcd", "emulate", "leads", "skipping":
 		versioned(c, w, words)
 	case "programs": // a different version is installed, but not running yet
 		edit(func(h *model.Host) { h.Binaries = model.Is("other") })

@@ -37,7 +37,7 @@ func (s ConfigureNode) Need(c model.Cluster) error {
 		return precond.NoAPI(c, "")
 	case !h.Runs(model.Kubelet):
 		return errors.New("its kubelet is not running")
-	case s.DrainsFirst(c, &h), h.Node.Drained.Is(true) && precond.ChangesMinor(&h, s.Want, model.Kubelet):
+	case s.DrainsFirst(c, &h), h.Node.Drained.Is(true) && precond.ChangesKubelet(&h, s.Want):
 		return errors.New("its kubelet must change minor version first")
 	case h.Roles.Has(model.ControlPlane) && !(h.Runs(model.APIServer) && h.Ready.Is(true)):
 		return errors.New("its local API server, which its kubelet uses, does not respond yet")

@@ -45,7 +45,7 @@ func podsAnew(have, want *model.Host, set []model.Component) (out []model.Compon
 // anyway. The API server cannot wait that long, because no kubelet may be newer than an API server. Neither does a new minor
 // version of etcd, which has preconditions of its own and ends the chance to roll back.
 func withKubelet(have, want *model.Host) []model.Component {
-	if !have.Runs(model.Kubelet) || !precond.ChangesMinor(have, want, model.Kubelet) || precond.RollsBack(have, want, model.Kubelet) {
+	if !have.Runs(model.Kubelet) || !precond.ChangesKubelet(have, want) || precond.RollsBack(have, want, model.Kubelet) {
 		return nil
 	}
 	return lists.Where([]model.Component{model.Etcd, model.ControllerManager, model.Scheduler}, func(v model.Component) bool {

@@ -131,7 +131,8 @@ func run(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
 	for g := range numGroups {
 		var ready, not []model.Component
 		for v := range model.NumComponents {
-			if table[v].group != g || at.Want.Components[v].Disk.Or("") == "" || fits(have, at.Want, v) || slices.Contains(later, v) {
+			if table[v].group != g || at.Want.Components[v].Disk.Or("") == "" || fits(have, at.Want, v) || slices.Contains(later, v) ||
+				precond.Skips(have, at.Want, v) {
 				continue
 			}
 			if (Run{on: at, Set: []model.Component{v}}).Need(c) == nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 )
 
@@ -31,6 +32,8 @@ func missing(c, want model.Cluster) string {
 		for s := range model.NumComponents {
 			if w.Components[s].Disk.Or("") == "" {
 				differs(s.String()+" should not run", !h.Runs(s))
+			} else if is := release.Minor(h.Components[s].Version); w.OldestKubelet > 0 && (s == model.Kubelet || s == model.KubeProxy) {
+				differs(s.String()+" is too old", h.Runs(s) && is >= w.OldestKubelet)
 			} else {
 				differs(s.String(), model.Same(h.Components[s].Disk, w.Components[s].Disk) &&
 					model.Same(h.Components[s].Running, w.Components[s].Running))

@@ -11,11 +11,11 @@ import (
 )
 
 // Wake starts a stopped kubelet at its current version. This breaks a deadlock: the new version waits for all API servers, and the local
-// API server, a static pod, needs a kubelet.
+// API server, a static pod, needs a kubelet. It also starts one that skips an intermediate version.
 type Wake struct{ on }
 
 func (s Wake) About() plan.About {
-	return plan.About{Kind: "wake-kubelet", Host: s.ID, Title: "start kubelet", Why: "at its old version: its static pods are upgraded first"}
+	return plan.About{Kind: "wake-kubelet", Host: s.ID, Title: "start kubelet", Why: "at its old version: the control plane is upgraded first"}
 }
 
 func (s Wake) Need(c model.Cluster) error {
@@ -53,6 +53,9 @@ func (s Wake) Diagnose(ctx context.Context, e Env) string { return s.asRun().Dia
 func (s Wake) asRun() Run { return Run{on: s.on, Set: []model.Component{model.Kubelet}} }
 
 func wake(have *model.Host, at on, c model.Cluster) []plan.Step {
+	if !have.Runs(model.Kubelet) && precond.Skips(have, at.Want, model.Kubelet) {
+		return []plan.Step{Wake{at}}
+	}
 	if have.Runs(model.Kubelet) || !have.Components[model.APIServer].Pod || !precond.ChangesMinor(have, at.Want, model.Kubelet) {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
 )
 
 // Changes reports whether an installed component is to change its version.
@@ -15,6 +16,26 @@ func Changes(have, want *model.Host, v model.Component) bool {
 
 func ChangesMinor(have, want *model.Host, v model.Component) bool {
 	return Changes(have, want, v) && !SameMinor(have.Components[v].Version, want.Components[v].Version)
+}
+
+// Skips reports whether a kubelet or kube-proxy keeps its older minor version during an intermediate version of an upgrade. One that must
+// restart anyway, in order to register or to use another route to the API, is upgraded. An adopted kubelet's route changes in a step of
+// its own. A stopped kubelet skips too, because other steps stop it briefly.
+func Skips(have, want *model.Host, v model.Component) bool {
+	if want.OldestKubelet == 0 || v != model.Kubelet && v != model.KubeProxy {
+		return false
+	}
+	if is := release.Minor(have.Components[v].Version); is < want.OldestKubelet || is >= release.Minor(want.Components[v].Version) {
+		return false
+	}
+	route := have.Via.Or(model.Route{}).Kind == want.Via.Or(model.Route{}).Kind
+	route = route || !have.Runs(model.Kubelet) || want.Components[v].Disk.Is(service.AsFound)
+	return route && !have.Node.Registered.Is(false) && (have.Runs(v) || v == model.Kubelet)
+}
+
+// ChangesKubelet reports whether a kubelet is to change its minor version now.
+func ChangesKubelet(have, want *model.Host) bool {
+	return ChangesMinor(have, want, model.Kubelet) && !Skips(have, want, model.Kubelet)
 }
 
 func SameMinor(a, b string) bool { return release.Series(a) == release.Series(b) }
@@ -56,7 +77,7 @@ func (o Host) NoneTooOld(c model.Cluster, h *model.Host, version string, another
 // DrainsFirst reports whether the node must be drained before its kubelet changes minor version. If no other node could take its pods,
 // they keep running instead.
 func (o Host) DrainsFirst(c model.Cluster, h *model.Host) bool {
-	return ChangesMinor(h, o.Want, model.Kubelet) && !o.Want.KeepsPods && o.Undrained(*h) && c.PodsCanMove(o.ID)
+	return ChangesKubelet(h, o.Want) && !o.Want.KeepsPods && o.Undrained(*h) && c.PodsCanMove(o.ID)
 }
 
 // BeginsUpgrade reports whether a step changes the version of the cluster's first API server or etcd member, which calls for a snapshot.
