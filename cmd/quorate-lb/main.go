@@ -121,6 +121,7 @@ func run(path, leaving string, log *slog.Logger) error {
 	d := &daemon{path: path, leaving: leaving, log: log, balancer: b, vips: vip.New(log, b.Serving, os.Stderr)}
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGHUP, syscall.SIGUSR2) // a reload during the first health checks must not end the process
+	pauseOnSignal(b)
 	if err := d.load(); err != nil {
 		return err
 	}
@@ -167,6 +168,21 @@ func run(path, leaving string, log *slog.Logger) error {
 			}
 		}
 	}
+}
+
+// pauseOnSignal handles these signals apart from the others, because they cannot wait for a reload.
+func pauseOnSignal(b *balancer.Balancer) {
+	signals := make(chan os.Signal, 4)
+	signal.Notify(signals, syscall.SIGUSR1, syscall.SIGCONT)
+	go func() {
+		for s := range signals {
+			if s == syscall.SIGUSR1 {
+				b.PauseEtcd()
+			} else {
+				b.ResumeEtcd()
+			}
+		}
+	}()
 }
 
 func orForever(d time.Duration) time.Duration {

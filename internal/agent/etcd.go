@@ -204,10 +204,10 @@ func (r *round) defragment(ctx context.Context, c *etcd.Client, config *tls.Conf
 		return err
 	}
 	// The timer can reach only this host's quorate-lb, which is the one that prefers this member.
-	lb := drain.Balancer{Dialer: here(r.Host), Layout: r.at.Balancer, Run: func(ctx context.Context, args ...string) error {
+	lb := drain.Balancer{Dialer: here(r.Host), Layout: r.at, Run: func(ctx context.Context, args ...string) error {
 		return exec.CommandContext(ctx, args[0], args[1:]...).Run()
 	}}
-	if exists(lb.Layout.Config) {
+	if exists(r.at.Balancer.Config) {
 		if _, err := lb.Sessions(ctx, job.Host); err == nil {
 			job.Balancers = append(job.Balancers, lb)
 		}

@@ -116,6 +116,7 @@ var scenarios = []scenario{
 	{"adopt-change", inRelease, 480, hosts(4, 2), nil, testAdoptChange, adoption},
 	{"race", inRelease, 1200, nil, nil, testRace, nil},
 	{"reported-faults", inRelease, 190, threeNodes, threeNodes, testReportedFaults, diagnosis},
+	{"leadership-transfer", inRelease, 80, threeNodes, threeNodes, testLeadershipTransfer, etcdAdmin},
 	{"keep-s3", inRelease, 150, threeNodes, nil, testKeepS3, maintenance},
 	{"backup-disaster-single", inRelease, 180, withSpares(1), nil, testBackupDisaster, backups},
 	{"backup-disaster", inRelease, 300, withSpares(3), nil, testBackupDisaster, backups},

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"quorate.dev/quorate/internal/lb/config"
+	"quorate.dev/quorate/internal/lb/relay"
 	"quorate.dev/quorate/internal/lb/witness"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -22,7 +23,8 @@ const Every = time.Second
 
 // Balancer runs all ways of one process. A way is an entry of the configuration: listen addresses, a health check and backends.
 type Balancer struct {
-	log *slog.Logger
+	log  *slog.Logger
+	etcd relay.Gate // for the sessions of all ways that lead to etcd
 
 	applying sync.Mutex // held for the whole of Apply, Drain and Close
 	mu       sync.Mutex // guards the fields below
@@ -105,7 +107,7 @@ func (b *Balancer) Apply(f config.File, digest string) error {
 	for i, p := range ready {
 		w := find(p.conf.Name)
 		if w == nil {
-			w = newWay(p.conf.Name, b.log, b.witness, b.note)
+			w = newWay(p.conf.Name, b.log, b.witness, &b.etcd, b.note)
 		}
 		w.commit(p, limits[i], f.Drain.Std())
 		ways = append(ways, w)

@@ -70,7 +70,7 @@ func TestStrictTiers(t *testing.T) {
 // A removed etcd member's sessions are closed immediately. A removed API server may finish its sessions.
 func TestModeOfRemovedBackend(t *testing.T) {
 	for kind, want := range map[string]health.Mode{config.KindReadyz: health.Left, config.KindEtcd: health.Leaving} {
-		w := newWay(kind, slog.New(slog.DiscardHandler), witness.New(), func(Change) {})
+		w := newWay(kind, slog.New(slog.DiscardHandler), witness.New(), nil, func(Change) {})
 		conf := config.Way{Name: kind, Check: config.Check{Kind: kind}, Backends: []config.Backend{
 			{Name: "a", Address: "10.0.0.1:1"}, {Name: "b", Address: "10.0.0.2:1"}}}
 		w.take(prepared{conf: conf}, 10, time.Hour)

@@ -108,6 +108,9 @@ func (s *session) refuse(pooled []byte) {
 func (s *session) begin(a *attempt) {
 	s.backend, s.Server = a.backend, a.sock
 	s.FromClient, s.ToClient = &a.backend.counts.FromClient, &a.backend.counts.ToClient
+	if s.way.strict.Load() {
+		s.Gate = s.way.etcd
+	}
 	a.backend.counts.Connections.Add(1)
 	a.backend.counts.FromClient.Add(int64(len(a.text)))
 	a.text, a.rest = nil, nil

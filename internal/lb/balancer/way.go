@@ -28,6 +28,7 @@ type way struct {
 	name    string
 	log     *slog.Logger
 	changed func(Change)
+	etcd    *relay.Gate
 
 	backends    atomic.Pointer[[]*backend] // those that may get new connections
 	limit       atomic.Int64
@@ -59,9 +60,9 @@ type way struct {
 	moved  map[*session]activity // of the sessions that moveToPreferred has seen
 }
 
-func newWay(name string, log *slog.Logger, tells *witness.Hub, changed func(Change)) *way {
+func newWay(name string, log *slog.Logger, tells *witness.Hub, etcd *relay.Gate, changed func(Change)) *way {
 	w := &way{
-		name: name, log: log.With("way", name), changed: changed, witness: tells,
+		name: name, log: log.With("way", name), changed: changed, witness: tells, etcd: etcd,
 		listeners: map[string][]*relay.Listener{}, firstChecks: make(chan struct{}), closing: make(chan struct{}),
 	}
 	w.backends.Store(&[]*backend{})

@@ -42,7 +42,8 @@ func (h *half) on(s *Sock, event uint32) {
 }
 
 // move forwards the available data. more reports that data is left after this pair's turn. other is the opposite direction.
-func (h *half) move(other *half) (more bool, errno syscall.Errno) {
+// If paused is set, it reads no new data.
+func (h *half) move(other *half, paused bool) (more bool, errno syscall.Errno) {
 	for range turn {
 		if h.writable && (len(h.rest) > 0 || h.piped > 0) {
 			if errno := h.write(); errno != 0 {
@@ -58,7 +59,7 @@ func (h *half) move(other *half) (more bool, errno syscall.Errno) {
 				_ = unix.Shutdown(h.to.fd, unix.SHUT_WR)
 			}
 		}
-		if !h.readable || h.ended {
+		if !h.readable || h.ended || paused {
 			h.release()
 			return false, 0
 		}

@@ -22,6 +22,7 @@ type Counter = atomic.Int64
 type Pair struct {
 	Client, Server       *Sock
 	FromClient, ToClient *Counter
+	Gate                 *Gate // may be nil
 
 	mu    sync.Mutex
 	up    half // from the client
@@ -46,6 +47,11 @@ func (p *Pair) Run(done func()) {
 	p.up = half{from: p.Client, to: p.Server, count: p.FromClient, edge: p.Client.join(p), writable: true}
 	p.down = half{from: p.Server, to: p.Client, count: p.ToClient, edge: p.Server.join(p), writable: true}
 	p.mu.Unlock()
+	p.resume()
+}
+
+// resume forwards the data that is available, and leaves what exceeds one turn to the loop.
+func (p *Pair) resume() {
 	if p.on(nil, 0) {
 		p.Client.rearm()
 		p.Server.rearm()
@@ -120,8 +126,8 @@ func (p *Pair) on(s *Sock, event uint32) (more bool) {
 	}
 	var done func()
 	upBefore, downBefore := p.up.moved, p.down.moved
-	up, upErr := p.up.move(&p.down)
-	down, downErr := p.down.move(&p.up)
+	up, upErr := p.up.move(&p.down, p.up.readable && p.Gate.holds(p))
+	down, downErr := p.down.move(&p.up, false)
 	if p.up.moved != upBefore {
 		p.asks = true
 	} else if p.down.moved != downBefore {

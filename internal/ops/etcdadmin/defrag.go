@@ -76,7 +76,7 @@ func (g *Guard) Defrag(ctx context.Context, only model.HostID, outage, compact b
 	for _, id := range order {
 		if err := g.step(id, "defrag", "defragment etcd", func() (err error) {
 			job.Host = string(id)
-			job.Balancers = drain.Balancers(g.Seen.Have, id, g.Seen.Goal.Layout.Balancer, func(id model.HostID) host.Host { return g.Hosts[id] })
+			job.Balancers = drain.Balancers(g.Seen.Have, id, g.Seen.Goal.Layout, func(id model.HostID) host.Host { return g.Hosts[id] })
 			if job.Disk, err = g.space(ctx, id); err != nil {
 				return err
 			}

@@ -119,7 +119,7 @@ func (o on) drainVoter(ctx context.Context, e Env) (restore func()) {
 		return func() {}
 	}
 	var errLeader error
-	balancers := drain.Balancers(e.Have, o.ID, e.Goal.Layout.Balancer, e.On)
+	balancers := drain.Balancers(e.Have, o.ID, e.Goal.Layout, e.On)
 	if len(balancers) > 0 {
 		errLeader = o.stepDown(ctx, e)
 	}
@@ -156,7 +156,7 @@ func transferLeadership(ctx context.Context, e Env, from model.HostID, to *etcd.
 	if err != nil {
 		return err
 	}
-	return own.MoveLeader(ctx, st.ID)
+	return drain.Paused(ctx, drain.Balancers(e.Have, "", e.Goal.Layout, e.On), e.Say, func() error { return own.MoveLeader(ctx, st.ID) })
 }
 
 // bootstrapFile returns the initial cluster settings for a member without data, in a file that does not survive a reboot. A manifest from

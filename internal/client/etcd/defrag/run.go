@@ -97,7 +97,7 @@ func (j Job) stepDown(ctx context.Context, m Member, others []Member) (err error
 		return nil
 	}
 	for _, to := range others {
-		if err = m.Client.MoveLeader(ctx, to.ID); err != nil {
+		if err = drain.Paused(ctx, j.Balancers, j.Say, func() error { return m.Client.MoveLeader(ctx, to.ID) }); err != nil {
 			continue
 		}
 		j.Say("%s: transferred leadership to %s", m.Host, to.Host)

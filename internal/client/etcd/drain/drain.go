@@ -1,4 +1,5 @@
-// Package drain moves the API servers' connections away from an etcd member before it is restarted or defragmented.
+// Package drain moves the API servers' connections away from an etcd member before it is restarted or defragmented, and holds back their
+// requests while etcd transfers leadership.
 package drain
 
 import (
@@ -29,14 +30,17 @@ const (
 // Balancer is the quorate-lb on one host.
 type Balancer struct {
 	host.Dialer
-	Layout layout.Balancer
+	Layout layout.Layout
 	Run    func(ctx context.Context, args ...string) error // runs a command on its host
 }
 
-// Balancers returns the reachable instances of quorate-lb that route to a member. on returns nil for a host that is not connected.
-func Balancers(c model.Cluster, member model.HostID, at layout.Balancer, on func(model.HostID) host.Host) (out []Balancer) {
+// Balancers returns the reachable instances of quorate-lb that route to a member, or to any if member is "". on returns nil for a host that
+// is not connected.
+func Balancers(c model.Cluster, member model.HostID, at layout.Layout, on func(model.HostID) host.Host) (out []Balancer) {
 	for _, id := range c.IDs() {
-		if h := c.Hosts[id]; h.Up() && h.Runs(model.Balancer) && h.EtcdBackends.Or(model.HostSet{}).Has(member) && on(id) != nil {
+		h := c.Hosts[id]
+		to := h.EtcdBackends.Or(model.HostSet{})
+		if h.Up() && h.Runs(model.Balancer) && (to.Has(member) || member == "" && !to.IsEmpty()) && on(id) != nil {
 			conn := on(id)
 			out = append(out, Balancer{Dialer: conn, Layout: at, Run: func(ctx context.Context, args ...string) error {
 				_, err := conn.Run(ctx, host.Cmd{Args: args})
@@ -56,14 +60,14 @@ func Member(ctx context.Context, member string, from []Balancer, expiry time.Dur
 			return // the member may still be busy
 		}
 		for _, b := range told {
-			if err := b.Run(ctx, "rm", "-f", b.Layout.Leaving); err != nil {
-				say("%s: could not remove %s, which expires by itself: %v", b.Name(), b.Layout.Leaving, err)
+			if err := b.Run(ctx, "rm", "-f", b.Layout.Balancer.Leaving); err != nil {
+				say("%s: could not remove %s, which expires by itself: %v", b.Name(), b.Layout.Balancer.Leaving, err)
 			}
 		}
 	}
 	seconds := strconv.Itoa(int(expiry.Seconds()))
 	for _, b := range from {
-		if err := b.Run(ctx, "sh", "-c", leaveScript, "sh", b.Layout.Leaving, listener, member, seconds); err != nil {
+		if err := b.Run(ctx, "sh", "-c", leaveScript, "sh", b.Layout.Balancer.Leaving, listener, member, seconds); err != nil {
 			return restore, fmt.Errorf("take the member on %s out of quorate-lb on %s: %w", member, b.Name(), err)
 		}
 		told = append(told, b)
@@ -91,7 +95,7 @@ func (b Balancer) Sessions(ctx context.Context, member string) (int, error) {
 	defer cancel()
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: b.Dial}}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet,
-		"http://"+net.JoinHostPort(layout.Loopback, b.Layout.HealthPort)+"/metrics", nil)
+		"http://"+net.JoinHostPort(layout.Loopback, b.Layout.Balancer.HealthPort)+"/metrics", nil)
 	if err != nil {
 		return 0, err
 	}
