@@ -5,7 +5,6 @@ import (
 
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/node/service"
 )
 
 // Changes reports whether an installed component is to change its version.
@@ -19,8 +18,8 @@ func ChangesMinor(have, want *model.Host, v model.Component) bool {
 }
 
 // Skips reports whether a kubelet or kube-proxy keeps its older minor version during an intermediate version of an upgrade. One that must
-// restart anyway, in order to register or to use another route to the API, is upgraded. An adopted kubelet's route changes in a step of
-// its own. A stopped kubelet skips too, because other steps stop it briefly.
+// restart anyway, in order to register or to use another route to the API, is upgraded. A stopped kubelet skips too, because other steps
+// stop it briefly.
 func Skips(have, want *model.Host, v model.Component) bool {
 	if want.OldestKubelet == 0 || v != model.Kubelet && v != model.KubeProxy {
 		return false
@@ -28,9 +27,9 @@ func Skips(have, want *model.Host, v model.Component) bool {
 	if is := release.Minor(have.Components[v].Version); is < want.OldestKubelet || is >= release.Minor(want.Components[v].Version) {
 		return false
 	}
-	route := have.Via.Or(model.Route{}).Kind == want.Via.Or(model.Route{}).Kind
-	route = route || !have.Runs(model.Kubelet) || want.Components[v].Disk.Is(service.AsFound)
-	return route && !have.Node.Registered.Is(false) && (have.Runs(v) || v == model.Kubelet)
+	is, known := have.Via.Get()
+	reroutes := known && have.Runs(model.Kubelet) && is.Kind != want.Via.Or(is).Kind
+	return !reroutes && !have.Node.Registered.Is(false) && (have.Runs(v) || v == model.Kubelet)
 }
 
 // ChangesKubelet reports whether a kubelet is to change its minor version now.
