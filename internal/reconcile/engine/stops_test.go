@@ -35,7 +35,6 @@ func TestWayGoesOnWhereItWasCutShort(t *testing.T) {
 func TestAimKnowsTheFollowingVersion(t *testing.T) {
 	var e Engine
 	s := Target{following: "v1.35.4"}
-	s.Artifacts = goal.Artifacts{}
 	if e.aim(s); e.observer.Artifacts.Following != s.following {
 		t.Errorf("the goal is followed by %q", e.observer.Artifacts.Following)
 	}
