@@ -314,3 +314,5 @@ func testMoveAdopted(t *testing.T, c *cluster) {
 		t.Errorf("a ConfigMap still has %s", old)
 	}
 }
+
+var everyRole = hosts(2, 2, "--etcd", "1", "--load-balancers", "1").then(withEveryRole).created()

@@ -40,13 +40,14 @@ type running struct {
 	about    plan.About
 	risk     plan.Risk // as assessed before it started
 	begun    time.Time
-	limit    time.Duration            // the timeout for Do
-	waits    atomic.Bool              // Do has returned step.ErrNotYet
-	drop     context.CancelCauseFunc  // cancels it with a cause
-	exits    [model.NumComponents]int // the restart counts of the host's services before it started
-	dnsExits int                      // the same for CoreDNS
-	did      bool                     // Do succeeded, and the effect is pending
-	err      error                    // why it failed
+	limit    time.Duration             // the timeout for Do
+	waits    atomic.Bool               // Do has returned step.ErrNotYet
+	drop     context.CancelCauseFunc   // cancels it with a cause
+	exits    [model.NumComponents]int  // the restart counts of the host's services before it started
+	looping  [model.NumComponents]bool // they were crash looping then, and may have exited again before the step changed them
+	dnsExits int                       // the same for CoreDNS
+	did      bool                      // Do succeeded, and the effect is pending
+	err      error                     // why it failed
 	wait     wait
 	quiet    context.CancelFunc // ends its Waiting events
 }

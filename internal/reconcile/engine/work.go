@@ -173,7 +173,7 @@ func (w *work) begin(ctx context.Context, ob *observe.Observation, st plan.Stage
 		}
 		r := &running{step: a, about: a.About(), env: w.env(ob, a.About().Host), risk: st.Risk, begun: time.Now(), limit: w.limit(a.About())}
 		for v, is := range ob.Facts[r.about.Host].Services {
-			r.exits[v] = is.Restarts
+			r.exits[v], r.looping[v] = is.Restarts, is.CrashLooping
 		}
 		r.dnsExits = dnsExits(ob)
 		r.env.Progress = w.progress(r)
@@ -295,6 +295,8 @@ func (r *running) ended(f inspect.Facts) error {
 	for _, v := range run.Set {
 		if f.Services[v].Restarts < r.exits[v] { // the counter was reset
 			r.exits[v] = 0
+		} else if r.looping[v] && f.Services[v].Restarts > r.exits[v] {
+			r.exits[v], r.looping[v] = f.Services[v].Restarts, false
 		}
 		if n := f.Services[v].Restarts - r.exits[v]; n >= maxRestarts && f.CrashLooping(v) {
 			return fmt.Errorf("%s %w %d times", v, errCrashLoop, n)

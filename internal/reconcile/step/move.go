@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // A host whose address has changed moves in three parts. BeginMove records the previous address and stops the control plane components.
@@ -135,7 +136,16 @@ func (s BeginMove) stop(ctx context.Context, e Env) error {
 	if err := gently(model.Etcd); err != nil {
 		return err
 	}
-	return stopServices(ctx, e, moving)
+	if err := stopServices(ctx, e, moving); err != nil {
+		return err
+	}
+	// A reboot would start them with the previous address. The step that starts a unit enables it again.
+	units := lists.Where(moving, func(v model.Component) bool {
+		svc := e.Goal.Host(s.ID).Services[v]
+		return svc != nil && svc.Unit != "" && !svc.IsPod() && have.Components[v].Disk.Not("")
+	})
+	_, err := sh(ctx, e, "", `[ $# = 0 ] || systemctl disable -q --no-reload "$@"`, lists.Map(units, e.Goal.Layout.Service)...)
+	return said(e.Host, "disable its control plane components", err)
 }
 
 // FinishMove restarts kube-proxy and the network plugin on a host that has moved, and removes the record of the move.
