@@ -250,7 +250,8 @@ func testMoveSwap(t *testing.T, c *cluster) {
 	c.kubectl(t, "w1", "get", "configmap", "before-swap")
 }
 
-// testMoveTroubles moves all members. apply is killed and they reboot while the redirect is in place.
+// testMoveTroubles moves all members. apply is killed and they reboot while the redirect is in place. Then two of
+// the three move again.
 func testMoveTroubles(t *testing.T, c *cluster) {
 	unchanged := c.beforeMoves(t)
 	c.kubectl(t, "w1", "create", "configmap", "before-reboot")
@@ -277,6 +278,13 @@ func testMoveTroubles(t *testing.T, c *cluster) {
 	unchanged()
 	c.kubectl(t, "w1", "get", "configmap", "before-reboot")
 	c.on(t, "w1", `curl -sS --fail -m 5 --cacert /etc/kubernetes/pki/ca.crt "https://$1:8443/readyz"`, c.vip())
+
+	c.kubectl(t, "w1", "create", "configmap", "before-two")
+	c.renumber(t, 5, "cp1", "etcd1")
+	c.editAddresses(t)
+	c.apply(t).want(t, 0).says(t, "redirect etcd's peer traffic")
+	unchanged()
+	c.kubectl(t, "w1", "get", "configmap", "before-two")
 }
 
 // rescan records the hosts' keys for their addresses, in place of those of the machines that had them before.
