@@ -29,10 +29,7 @@ func testAdopt(t *testing.T, c *cluster) {
 		t.Errorf("the cluster was changed:\n%s", difference(objects, after))
 	}
 	c.useFile(t, "cluster.yaml", r.out)
-	file, _, err := spec.Load(c.File)
-	if err != nil {
-		t.Fatal(err)
-	}
+	file := c.load(t)
 	if !slices.Equal(file.Spec.CertSANs, []string{"k8s.example.com", "203.0.113.7"}) || len(file.Spec.Hosts) != 2 ||
 		!slices.Equal(file.Spec.Adopted.Hosts, []string{"cp1", "w1"}) {
 		t.Errorf("%+v", file.Spec)
@@ -47,8 +44,7 @@ func testAdopt(t *testing.T, c *cluster) {
 	t.Log("one more name in the certificate")
 	c.edit(t, func(f *spec.Cluster) { f.Spec.CertSANs = append(f.Spec.CertSANs, "api.prod.example.com") })
 	c.plan(t).want(t, 2).says(t, "write the cluster marker file", "issue certificates", "lacks SAN api.prod.example.com")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	served := c.servedCertificate(t, "cp1")
 	for _, name := range []string{"k8s.example.com", "api.prod.example.com", "kubernetes.default.svc"} {
 		if !slices.Contains(served.DNSNames, name) {

@@ -39,8 +39,7 @@ END`, c.address(t, "cp1"))
 		f.Spec.ControlPlaneEndpoint, f.Spec.FormerEndpoints = "api.example.com:9443", []string{old}
 		f.Spec.LoadBalancer = spec.LoadBalancer{Kind: spec.BuiltinBalancer}
 	})
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	if lives {
 		c.on(t, "cp1", `ss -Hltnp 'sport = :8443' | grep -q haproxy && systemctl stop haproxy`)
 	}

@@ -112,8 +112,7 @@ func (c *cluster) otherEndpoint(t *testing.T) {
 	c.plan(t).want(t, 3).says(t, "list it in formerEndpoints")
 	c.edit(t, func(f *spec.Cluster) { f.Spec.FormerEndpoints = []string{"api.example.com:6443"} })
 	c.plan(t).want(t, 2).says(t, "start quorate-lb", "point the kubelet to the endpoint")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	if got := c.on(t, "w1", `grep server: /etc/kubernetes/kubelet.conf`); !strings.HasSuffix(got, "https://api.prod.example.com:8443") {
 		t.Errorf("w1 uses %s", got)
 	}
@@ -130,23 +129,20 @@ func (c *cluster) otherEndpoint(t *testing.T) {
 	c.on(t, from, `systemctl stop quorate-lb`)
 	eventually(t, "another control plane holds it", func() error { return c.heldElsewhere(t, from) })
 	ask()
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 
 	t.Log("and that another port")
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.ControlPlaneEndpoint = "kube.prod.example.com:9443"
 		f.Spec.FormerEndpoints = append(f.Spec.FormerEndpoints, "api.prod.example.com:8443")
 	})
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	for _, server := range []string{"https://kube.prod.example.com:9443", "https://api.prod.example.com:8443"} {
 		c.byHand(t, "--server="+server, "get", "nodes")
 	}
 	run(t, c.dir, "status", "-f", "cluster.yaml").want(t, 0).says(t, "former endpoint api.prod.example.com:8443")
 	c.edit(t, func(f *spec.Cluster) { f.Spec.FormerEndpoints = nil })
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	if open := c.on(t, "w1", `ss -Hltn | grep -c ':8443 ' || true`); open != "0" {
 		t.Error("the port of an endpoint that is none any more is still open")
 	}

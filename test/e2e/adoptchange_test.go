@@ -20,8 +20,7 @@ func testAdoptChange(t *testing.T, c *cluster) {
 
 	t.Log("a worker joins")
 	c.joins(t, "w2", spec.RoleWorker)
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.networked(t, "cp1", "w1", "w2")
 
 	t.Log("an endpoint and two more control planes")
@@ -32,8 +31,7 @@ func testAdoptChange(t *testing.T, c *cluster) {
 	c.joins(t, "cp2", spec.RoleControlPlane)
 	c.joins(t, "cp3", spec.RoleControlPlane)
 	c.plan(t).want(t, 2).says(t, "point admin.conf to the endpoint", "point the kubelet to the endpoint", "restart the kube-proxy pod")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.voters(t, "cp1", "cp2", "cp3")
 	c.networked(t, "cp1", "cp2", "cp3", "w1", "w2")
 	for host, changed := range etc() {
@@ -97,14 +95,12 @@ kubectl --kubeconfig=/etc/kubernetes/admin.conf rollout status deployment/after 
 		_, err := c.try(t.Context(), "cp1", `grep -rqs 'has been removed from the cluster\|server is stopping' /var/log/pods/kube-system_etcd-*`)
 		return err
 	})
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.voters(t, "cp2", "cp3", "cp4")
 
 	t.Log("the worker that was found leaves")
 	c.leaves(t, "w1")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	for _, h := range []string{"cp1", "w1"} {
 		if left := c.on(t, h, foundLeftovers); left != "" {
 			t.Errorf("%s still has %s", h, left)
@@ -128,16 +124,14 @@ func testAdoptEndpoint(t *testing.T, c *cluster) {
 	}
 	c.joins(t, "cp2", spec.RoleControlPlane)
 	c.joins(t, "w2", spec.RoleWorker)
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.voters(t, "cp1", "cp2")
 	c.networked(t, "cp1", "cp2", "w1", "w2")
 	if got := c.on(t, "w2", `grep server: /etc/kubernetes/kubelet.conf`); !strings.HasSuffix(got, "https://api.example.com:6443") {
 		t.Errorf("w2 uses %s", got)
 	}
 	c.leaves(t, "w2")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 
 	t.Log("the worker that was found becomes a control plane in place")
 	c.on(t, "w1", `rm -r /etc/kubernetes/extra`) // a control plane node needs it
@@ -149,8 +143,7 @@ func testAdoptEndpoint(t *testing.T, c *cluster) {
 		}
 	})
 	c.plan(t).want(t, 2).says(t, "add as etcd learner")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.voters(t, "cp1", "cp2", "w1")
 	c.on(t, "w1", `kubectl --kubeconfig=/etc/kubernetes/admin.conf --server="https://$1:6443" get nodes
 test -f /etc/kubernetes/extra/README && grep -e '--event-ttl=2h' /etc/kubernetes/manifests/kube-apiserver.yaml`, c.address(t, "w1"))
@@ -159,10 +152,7 @@ test -f /etc/kubernetes/extra/README && grep -e '--event-ttl=2h' /etc/kubernetes
 // adopted creates a cluster with plain kubeadm on the given hosts, and adopts it. It returns the endpoint from the lab's original file.
 func (c *cluster) adopted(t *testing.T, endpoint string, hosts ...string) (own string) {
 	t.Helper()
-	file, _, err := spec.Load(c.File)
-	if err != nil {
-		t.Fatal(err)
-	}
+	file := c.load(t)
 	t.Setenv("ENDPOINT", endpoint)
 	c.foreign(t, "kubeadm.sh", hosts...)
 	c.adopt(t)

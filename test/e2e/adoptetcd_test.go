@@ -31,8 +31,7 @@ func testAdoptEtcd(t *testing.T, c *cluster) {
 	t.Log("a control plane joins")
 	c.on(t, "cp2", `echo "$1 api.example.com" >>/etc/hosts`, c.address(t, "cp1")) // in place of the owner's DNS
 	c.joins(t, "cp2", spec.RoleControlPlane)
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.networked(t, "cp1", "cp2", "w1")
 	if got, want := c.on(t, "cp2", `grep -o 'etcd-servers=.*' /etc/kubernetes/manifests/kube-apiserver.yaml; ls /etc/kubernetes/manifests`),
 		"etcd-servers=https://"+c.address(t, "etcd1")+":2379"; !strings.HasPrefix(got, want+"\n") || strings.Contains(got, "etcd.yaml") {
@@ -62,8 +61,7 @@ func testAdoptEtcd(t *testing.T, c *cluster) {
 
 	t.Log("and leaves")
 	c.leaves(t, "cp2")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	if left := c.on(t, "cp2", `ls -d /etc/kubernetes/* /var/lib/kubelet/* 2>/dev/null || true
 grep -rl 'PRIVATE KEY' /etc/kubernetes /var/lib/quorate 2>/dev/null || true`); left != "" {
 		t.Errorf("cp2 still has %s", left)
@@ -79,8 +77,7 @@ grep -rl 'PRIVATE KEY' /etc/kubernetes /var/lib/quorate 2>/dev/null || true`); l
 		f.Spec.LoadBalancer = spec.LoadBalancer{Kind: spec.HAProxyBalancer, VIP: &spec.VIP{Address: c.vip() + "/24"}}
 		f.Spec.Hosts = append(f.Spec.Hosts, spec.Host{Name: "cp2", Address: c.address(t, "cp2"), Roles: []string{spec.RoleLoadBalancer}})
 	})
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	if at := c.holder(t); at != "cp2" {
 		t.Errorf("%s holds the virtual address", at)
 	}

@@ -31,8 +31,7 @@ func testAdoptJoined(t *testing.T, c *cluster) {
 		f.Spec.Hosts = append(f.Spec.Hosts, spec.Host{Name: "hand", Address: c.address(t, "w2"), Roles: []string{spec.RoleWorker}})
 		f.Spec.Adopted.Hosts = append(f.Spec.Adopted.Hosts, "hand")
 	})
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 
 	t.Log("an endpoint, and then another port")
 	c.edit(t, func(f *spec.Cluster) {

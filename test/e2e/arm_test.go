@@ -55,8 +55,7 @@ mkdir /etc/systemd/system/service.d; printf '[Service]\nMemoryDenyWriteExecute=n
 		t.Error(r.out)
 	}
 	c.leaves(t, "w1") // qemu-user cannot run containers
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.on(t, "etcd1", `set -e; /opt/quorate/bin/etcd --version | grep arm64; /opt/quorate/quorate version | grep arm64; systemctl start quorate-keep`)
 	c.drilled(t, "cut@cp2", "--for", "5s")
 	run(t, c.dir, "artifacts", "bundle", "-f", c.File).want(t, 0).says(t, "amd64-arm64.bundle")

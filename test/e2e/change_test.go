@@ -42,8 +42,7 @@ func testChange(t *testing.T, c *cluster) {
 	c.on(t, "cp2", `systemctl stop kube-apiserver`)
 	c.power(t, "cp3", true)
 	c.oneEtcd(t, "cp2", "cp3")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, "cp2")
 
 	// A dead host that never returns must be forgotten explicitly.

@@ -62,9 +62,7 @@ func (c *cluster) sendTestImage(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, h := range c.of("") {
-		if _, err := c.feed(t.Context(), h, file(t, set.Path), `/opt/quorate/bin/ctr -n k8s.io images import --local -`); err != nil {
-			t.Fatal(err)
-		}
+		c.pipe(t, h, file(t, set.Path), `/opt/quorate/bin/ctr -n k8s.io images import --local -`)
 	}
 }
 
@@ -76,7 +74,5 @@ func (c *cluster) upgradePackages(t *testing.T, host string) {
 	sh(t, dir, `apt-get -qq update; apt-get -qq download systemd libsystemd0 libsystemd-shared systemd-sysv systemd-resolved \
 	openssh-server openssh-client openssh-sftp-server nftables libnftables1 ufw netplan.io libnetplan0 cloud-init; tar cf debs *.deb`)
 	const install = `cd "$(mktemp -d)" && tar x && DEBIAN_FRONTEND=noninteractive dpkg -i *.deb`
-	if _, err := c.feed(t.Context(), host, file(t, dir+"/debs"), install); err != nil {
-		t.Fatal(err)
-	}
+	c.pipe(t, host, file(t, dir+"/debs"), install)
 }

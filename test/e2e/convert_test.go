@@ -56,8 +56,7 @@ func (c *cluster) lone(t *testing.T, flavour string) (endpoint string) {
 		f.Spec.ControlPlaneEndpoint, f.Spec.LoadBalancer = "", spec.LoadBalancer{Kind: spec.NoBalancer}
 		f.Spec.CertSANs = []string{"cluster.example.com", "203.0.113.7"}
 	})
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, "cp1 is the only control plane", "no endpoint and no load balancer",
 		"https://"+c.address(t, "cp1")+":6443")
 	if out := c.on(t, "w1", `grep server: /etc/kubernetes/kubelet.conf; ls /etc/quorate/nginx 2>/dev/null || true`); !strings.HasSuffix(out,

@@ -53,9 +53,7 @@ func testConvertUnits(t *testing.T, c *cluster) {
 
 	t.Log("the first control plane loses power")
 	conf := c.on(t, "cp1", "cat /root/.kube/config") // a personal file, which quorate does not copy
-	if _, err := c.feed(t.Context(), "cp2", conf, "mkdir -p /root/.kube; cat >/root/.kube/config"); err != nil {
-		t.Fatal(err)
-	}
+	c.pipe(t, "cp2", conf, "mkdir -p /root/.kube; cat >/root/.kube/config")
 	c.power(t, "cp1", false)
 	eventually(t, "the API answers", func() error { _, err := c.try(t.Context(), "cp2", handKubectl, "get", "nodes"); return err })
 	c.on(t, "cp2", handKubectl, "create", "deployment", "after", "--image="+image, "--replicas=2")
@@ -71,8 +69,7 @@ func testConvertUnits(t *testing.T, c *cluster) {
 	c.power(t, "cp1", true)
 	c.leaves(t, "w2")
 	c.leaves(t, "cp2")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	for _, h := range []string{"cp1", "cp2", "w2"} {
 		if left := c.on(t, h, `ss -Hltn | awk '$4 ~ /:(6443|2379|2380|8443|10250)$/'; ls -d /etc/quorate 2>/dev/null || true
 systemctl list-unit-files 'kube*.service' --no-legend; grep -rl -- 'PRIVATE KEY-' /etc/kubernetes || true`); left != "" {
@@ -124,9 +121,7 @@ func (c *cluster) renews(t *testing.T, pki string) {
 	t.Helper()
 	t.Log("certificates end soon")
 	const cert, conf = "/etc/kubernetes/cert/kubernetes.pem", "/etc/kubernetes/kube-scheduler.kubeconfig"
-	if _, err := c.feed(t.Context(), "cp1", aged(t, pki, c.on(t, "cp1", "cat "+cert)), "cat >"+cert); err != nil {
-		t.Fatal(err)
-	}
+	c.pipe(t, "cp1", aged(t, pki, c.on(t, "cp1", "cat "+cert)), "cat >"+cert)
 	held := c.on(t, "cp2", `sed -n 's/^ *client-certificate-data: //p' `+conf+` | base64 -d`)
 	c.on(t, "cp2", `sed -i "s,\(client-certificate-data: \).*,\1$1," `+conf, base64.StdEncoding.EncodeToString([]byte(aged(t, pki, held))))
 	c.plan(t).want(t, 2).says(t, "kubernetes.pem: expires in 5 days", "kube-scheduler.kubeconfig: expires in 5 days")

@@ -150,10 +150,7 @@ func appliedFile(t *testing.T, c *cluster) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
-	file, _, err := spec.Load(c.File)
-	if err != nil {
-		t.Fatal(err)
-	}
+	file := c.load(t)
 	var want, got []string
 	for _, h := range file.Spec.Hosts {
 		want = append(want, h.Name+" "+h.Address)
@@ -217,10 +214,7 @@ func frontDoor(kind string) (unit, conf string) {
 // drift checks that manual changes are detected and reverted.
 func drift(t *testing.T, c *cluster) {
 	w, cp := c.workers()[0], c.controlPlanes()[1]
-	file, _, err := spec.Load(c.File)
-	if err != nil {
-		t.Fatal(err)
-	}
+	file := c.load(t)
 	unit, conf := frontDoor(file.Spec.LoadBalancer.Kind)
 	was := c.on(t, w, `sha256sum <"$1"`, conf)
 	pid := c.on(t, w, `systemctl show -p MainPID --value "$1"`, unit)

@@ -88,8 +88,7 @@ func testKubeadmCRIO(t *testing.T, c *cluster) {
 	c.apply(t).want(t, 1).says(t, "set pause_image to "+pauseImage())
 	c.on(t, "cp1", crioPause, pauseImage())
 	was := c.on(t, "cp1", crioState)
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.nodesReady(t, "cp1", "cp1", "w1")
 	for h, version := range map[string]string{"cp1": "cri-o://1.34", "w1": "containerd://2."} {
 		if got := c.kubectl(t, "cp1", "get", "node", h, "-o", "jsonpath={.status.nodeInfo.containerRuntimeVersion}"); !strings.HasPrefix(got, version) {

@@ -47,7 +47,7 @@ cat /etc/kubernetes/cert/kubelet.pem /etc/kubernetes/cert/kubelet-key.pem >kubel
 ln -s kubelet-client-1.pem kubelet-client-current.pem
 sed -i -E "s,(client-certificate|client-key)-data: .*,\1: $PWD/kubelet-client-current.pem," /etc/kubernetes/kubelet.kubeconfig`)
 	healthy := c.adoptInto(t)
-	cas := []tls.Certificate{c.authority(t, "/etc/kubernetes/cert/ca", ".pem", "-key.pem")}
+	cas := []tls.Certificate{c.authority(t, "cp1", "/etc/kubernetes/cert/ca", ".pem", "-key.pem")}
 	for _, h := range c.of("") {
 		c.expire(t, h, cas, "/etc/kubernetes")
 	}

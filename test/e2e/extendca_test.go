@@ -121,7 +121,7 @@ func testExtendExpiredKubeadm(t *testing.T, c *cluster) {
 
 // testExtendExpiredUnits does the same for hand-written units, which have one CA for everything.
 func testExtendExpiredUnits(t *testing.T, c *cluster) {
-	c.expireCAs(t, []tls.Certificate{c.authority(t, "/etc/kubernetes/cert/ca", ".pem", "-key.pem")})
+	c.expireCAs(t, []tls.Certificate{c.authority(t, "cp1", "/etc/kubernetes/cert/ca", ".pem", "-key.pem")})
 	t.Log(c.rotate(t, "ca", "--extend", "--accept-outage").want(t, 0).says(t, "stop what has loaded etcd's expired CA").out)
 	c.nothingToDo(t)
 	c.usesHandmade(t, "cp1")

@@ -73,8 +73,7 @@ func (f fixture) created(names ...string) *fixture {
 		if len(names) > 0 {
 			c.only(t, names...)
 		}
-		c.apply(t).want(t, 0)
-		c.nothingToDo(t)
+		c.converge(t)
 		c.admin(t)
 	})
 }

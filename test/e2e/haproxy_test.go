@@ -32,8 +32,7 @@ func (c *cluster) failedOver(t *testing.T, fault string, r felt) {
 // testHAProxy runs a cluster behind HAProxy and Keepalived on dedicated hosts, and powers off the holder of the virtual IP under traffic.
 func testHAProxy(t *testing.T, c *cluster) {
 	c.behindVIP(t, spec.HAProxyBalancer)
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	w := c.workers()[0]
 	c.nodesReady(t, c.controlPlanes()[0], c.of("")[0], w)
 	for _, lb := range c.of(lab.RoleLoadBalancer) {

@@ -49,18 +49,15 @@ func learnerWithoutSpace(t *testing.T, c *cluster) {
 	full()
 	stuck()
 	c.only(t, "cp1", "cp2", "cp3", "w1")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, "cp1", "cp2", "cp3")
 
 	stuck()
 	unfilled()
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, "cp1", "cp2", "cp3", "cp4")
 	c.only(t, "cp1", "cp2", "cp3", "w1")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, "cp1", "cp2", "cp3")
 }
 
@@ -71,8 +68,7 @@ printf 'ETCD_INITIAL_CLUSTER=cp3=https://%s:2380\nETCD_INITIAL_CLUSTER_STATE=new
 	c.plan(t).want(t, 3).says(t, "different clusters", "cp1 (", "cp3 (")
 	c.apply(t).want(t, 3).says(t, "nothing was changed")
 	c.on(t, "cp3", `systemctl stop etcd; rm -r /var/lib/etcd/member; mv /var/lib/etcd-own /var/lib/etcd/member`)
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, "cp1", "cp2", "cp3")
 }
 
@@ -83,8 +79,7 @@ func reinstalled(t *testing.T, c *cluster) {
 	}
 	c.plan(t).want(t, 2).says(t, "HAS CHANGED", "ssh-keygen -f", "--accept-new")
 	c.accept(t, "cp1")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, "cp1", "cp2", "cp3")
 	c.nodesReady(t, "w1", "cp1", "cp2", "cp3", "w1")
 }
@@ -129,8 +124,7 @@ func renamed(t *testing.T, c *cluster) {
 	}
 	c.accept(t, "cp2")
 	name("cp2", "z9")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	if voters, learners, _, err := c.members(t, "cp1"); err != nil || !same(voters, []string{"cp1", "cp3", "z9"}) || len(learners) > 0 {
 		t.Fatalf("voters %v, learners %v: %v", voters, learners, err)
 	}
@@ -139,8 +133,7 @@ func renamed(t *testing.T, c *cluster) {
 	c.only(t, "cp1", "cp3", "w1")
 	c.apply(t).want(t, 0)
 	c.only(t, "cp1", "cp2", "cp3", "w1")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, "cp1", "cp2", "cp3")
 }
 
@@ -162,8 +155,7 @@ func moved(t *testing.T, c *cluster) {
 // cutWhileLeaving removes a control plane node while a worker is cut off, and checks that the worker is updated when it returns.
 func cutWhileLeaving(t *testing.T, c *cluster) {
 	c.only(t, "cp1", "cp2", "cp3", "cp4", "w1")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	if err := c.Cut(t.Context(), "w1"); err != nil {
 		t.Fatal(err)
 	}
@@ -173,8 +165,7 @@ func cutWhileLeaving(t *testing.T, c *cluster) {
 		t.Fatal(err)
 	}
 	c.doorsSteady(t, "w1")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, "cp1", "cp2", "cp3")
 	c.doorsSteady(t, "w1")
 	c.namedByNobody(t, "cp4", "cp1", "cp2", "cp3", "w1")
@@ -225,8 +216,7 @@ func certificatesEnded(t *testing.T, c *cluster) {
 		}
 		return nil
 	})
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, hosts...)
 	c.nodesReady(t, "w1", "cp1", "cp2", "cp3", "w1")
 	c.doorsSteady(t, "w1")
@@ -237,8 +227,7 @@ func downToOne(t *testing.T, c *cluster) {
 	stays := without([]string{"cp1", "cp2", "cp3"}, c.leader(t))[0]
 	c.only(t, stays, "w1")
 	c.plan(t).want(t, 2).says(t, "EXPOSED")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, stays)
 	c.nodesReady(t, "w1", stays, "w1")
 	// Restarting the only member is an outage, which must be accepted explicitly.
@@ -277,7 +266,6 @@ func quorumLostOnTheWay(t *testing.T, c *cluster) {
 	}
 	c.power(t, comes, true)
 	c.oneEtcd(t, stays, comes)
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, stays, comes)
 }

@@ -44,10 +44,7 @@ func (c *cluster) forge(t *testing.T, host, path string, by pki.CA, change func(
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.feed(t.Context(), host, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))+string(key),
-		`cat >"$1"`, path); err != nil {
-		t.Fatal(err)
-	}
+	c.pipe(t, host, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))+string(key), `cat >"$1"`, path)
 }
 
 func expired(x *x509.Certificate) {

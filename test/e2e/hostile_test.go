@@ -91,8 +91,7 @@ echo "$1" >/etc/quorate/etcd-superseded`, strings.TrimSpace(c.on(t, "cp1", `cat 
 	c.oneEtcd(t, "cp1")
 	c.on(t, w, honest)
 
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.nodesReady(t, "cp1", "cp1", w)
 }
 

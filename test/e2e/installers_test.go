@@ -100,8 +100,7 @@ func testInstallerRestore(t *testing.T, c *cluster) {
 	snapshot := strings.TrimSpace(run(t, c.dir, "etcd", "snapshot", "save", "-f", c.File).want(t, 0).out)
 	c.kubectlOn(t, "cp1", "create", "configmap", "later")
 	run(t, c.dir, "etcd", "restore", snapshot, "--yes", "-f", c.File).want(t, 0)
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.inStep(t, "cp1", "cp2", "cp3")
 	for _, h := range []string{"cp1", "cp2", "cp3"} {
 		if list := c.kubectlOn(t, h, "get", "configmaps", "-o", "name"); strings.Contains(list, "later") || !strings.Contains(list, "earlier") {
@@ -145,8 +144,7 @@ func testInstallerReplace(t *testing.T, c *cluster) {
 	c.power(t, "cp1", true)
 	c.leaves(t, "cp3")
 	c.leaves(t, "cp4")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.inStep(t, "cp2")
 	for _, h := range []string{"cp1", "cp3", "cp4"} {
 		if left := c.on(t, h, `ls -d /etc/etcd.env /etc/ssl/etcd/ssl /var/lib/etcd/member 2>/dev/null; pidof etcd; grep -rls 'PRIVATE KEY' \
@@ -191,10 +189,7 @@ func testInstallerDedicated(t *testing.T, c *cluster) {
 	c.podsWork(t, "cp2", "cp1", "w1")
 
 	stem, etcd := "/etc/ssl/etcd/ssl/ca", release.Newest("etcd", "3.5")
-	ca, err := tls.X509KeyPair([]byte(c.on(t, "etcd1", "cat "+stem+".pem")), []byte(c.on(t, "etcd1", "cat "+stem+"-key.pem")))
-	if err != nil {
-		t.Fatal(err)
-	}
+	ca := c.authority(t, "etcd1", stem, ".pem", "-key.pem")
 	soon := func(cert *x509.Certificate) {
 		cert.NotBefore, cert.NotAfter = time.Now().AddDate(-1, 0, 0), time.Now().AddDate(0, 0, 5)
 	}

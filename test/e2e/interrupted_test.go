@@ -256,8 +256,7 @@ func cut(t *testing.T, c *cluster) {
 		}
 		return nil
 	})
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, c.controlPlanes()...)
 	c.nodesReady(t, lost, c.of("")...)
 	c.oneCA(t)

@@ -113,9 +113,7 @@ func (c *cluster) redate(t *testing.T, host string, cas []tls.Certificate, dates
 			}
 			return key + base64.StdEncoding.EncodeToString([]byte(end(string(cert))))
 		})
-		if _, err := c.feed(t.Context(), host, text, `cat >"$1"`, file); err != nil {
-			t.Fatal(err)
-		}
+		c.pipe(t, host, text, `cat >"$1"`, file)
 	}
 }
 
@@ -123,14 +121,14 @@ func (c *cluster) redate(t *testing.T, host string, cas []tls.Certificate, dates
 func (c *cluster) authorities(t *testing.T) (cas []tls.Certificate) {
 	t.Helper()
 	for _, name := range []string{"ca", "etcd/ca", "front-proxy-ca"} {
-		cas = append(cas, c.authority(t, "/etc/kubernetes/pki/"+name, ".crt", ".key"))
+		cas = append(cas, c.authority(t, "cp1", "/etc/kubernetes/pki/"+name, ".crt", ".key"))
 	}
 	return cas
 }
 
-func (c *cluster) authority(t *testing.T, stem, cert, key string) tls.Certificate {
+func (c *cluster) authority(t *testing.T, host, stem, cert, key string) tls.Certificate {
 	t.Helper()
-	both := []byte(c.on(t, "cp1", `cat "$@"`, stem+cert, stem+key))
+	both := []byte(c.on(t, host, `cat "$@"`, stem+cert, stem+key))
 	pair, err := tls.X509KeyPair(both, both)
 	if err != nil {
 		t.Fatal(err)

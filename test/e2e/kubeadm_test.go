@@ -18,8 +18,7 @@ func testKubeadm(t *testing.T, c *cluster) {
 		w := &f.Spec.Hosts[len(f.Spec.Hosts)-1]
 		w.Labels, w.Taints = map[string]string{"example.com/rack": "r1"}, []spec.Taint{{Key: "slow", Effect: "PreferNoSchedule"}}
 	})
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.apply(t).want(t, 0).says(t, "nothing to do")
 	c.oneEtcd(t, c.controlPlanes()...)
 	for _, h := range c.controlPlanes() {
@@ -39,13 +38,11 @@ func testKubeadm(t *testing.T, c *cluster) {
 
 	t.Log("manifest, certificate and kubeconfig are gone")
 	c.on(t, "cp2", `rm /etc/kubernetes/manifests/kube-scheduler.yaml /etc/kubernetes/pki/apiserver.crt /etc/kubernetes/admin.conf`)
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 
 	t.Log("three become one")
 	c.only(t, "cp1", "w1")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, "cp1")
 	for _, h := range []string{"cp2", "cp3"} {
 		if left := c.on(t, h, leftovers); left != "" {
@@ -82,8 +79,7 @@ func testKubeadmRecover(t *testing.T, c *cluster) {
 	snap := strings.TrimSpace(run(t, c.dir, "etcd", "snapshot", "save", "-f", filepath.Base(c.File)).want(t, 0).out)
 	c.kubectl(t, "cp1", "create", "configmap", "later", "--from-literal=a=b")
 	run(t, c.dir, "etcd", "restore", snap, "--yes", "-f", filepath.Base(c.File)).want(t, 0).says(t, "etcd is back")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, "cp1", "cp2", "cp3")
 	for _, h := range c.controlPlanes() {
 		c.holds(t, h, "kept", "hidden", "after", "last")

@@ -30,8 +30,7 @@ func testKubeadmCustom(t *testing.T, c *cluster) {
 		"kubeletconfiguration.yaml":  `podsPerCore: 30`,
 		"corednsdeployment.yaml":     `spec: {template: {metadata: {annotations: {example.com/owner: dns}}}}`,
 	})
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	for _, h := range c.controlPlanes() {
 		c.startedWith(t, h, "etcd", []string{"--max-request-bytes=2097152"}, "GOGC=90")
 		c.startedWith(t, h, "kube-apiserver", []string{"--oidc-required-claim=team=ops", "--oidc-required-claim=hall=a"}, "GOMEMLIMIT=3GiB")
@@ -60,8 +59,7 @@ func testKubeadmCustom(t *testing.T, c *cluster) {
 		f.Spec.Hosts[2].Kubelet = &spec.HostKubelet{ExtraArgs: map[string]spec.Values{"max-pods": {"43"}}}
 	})
 	c.patches(t, map[string]string{"etcd+json.yaml": etcdPatch, "kube-apiserver0+merge.yaml": `metadata: {annotations: {example.com/owner: dev}}`})
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	for _, h := range c.controlPlanes() {
 		c.startedWith(t, h, "kube-apiserver", []string{"--oidc-required-claim=hall=b", "--oidc-required-claim=team=ops"}, "GOMEMLIMIT=2GiB")
 		if got := c.on(t, h, `tr '\0' '\n' </proc/$(pidof kube-controller-manager)/cmdline`); strings.Contains(got, "concurrent-gc-syncs") {

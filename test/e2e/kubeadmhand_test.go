@@ -33,8 +33,7 @@ func byHand(t *testing.T, c *cluster) {
 		}
 		return nil
 	})
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.nodesReady(t, "cp1", c.of("")...)
 }
 
@@ -59,9 +58,7 @@ func (c *cluster) copyFirst(t *testing.T, host, notes string) (copied []string) 
 			path, rest, _ := strings.Cut(rest, " from ")
 			from, _, _ := strings.Cut(rest, " ")
 			text := c.on(t, from, `tar -C / -c "${1#/}" | base64 -w0`, path)
-			if _, err := c.feed(t.Context(), host, text, `base64 -d | tar -C / -xp`); err != nil {
-				t.Fatal(err)
-			}
+			c.pipe(t, host, text, `base64 -d | tar -C / -xp`)
 			copied = append(copied, path)
 		}
 	}
@@ -138,14 +135,12 @@ func access(t *testing.T, c *cluster) {
 // testKubeadmHands runs kubeadm by hand on control plane nodes, and then replaces one of them in a single edit.
 func testKubeadmHands(t *testing.T, c *cluster) {
 	c.only(t, "cp1", "cp2", "cp3")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 
 	t.Log("all certificates are renewed by kubeadm")
 	c.on(t, "cp2", `kubeadm certs renew all 2>&1`)
 	c.plan(t).says(t, "cp2")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 
 	t.Log("a control plane is reset and joins by kubeadm")
 	c.kubeadmReset(t, "cp3")
@@ -157,15 +152,13 @@ func testKubeadmHands(t *testing.T, c *cluster) {
 	}
 	c.join(t, "cp3", r.out)
 	t.Log(c.plan(t).out)
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, "cp1", "cp2", "cp3")
 	c.nodesReady(t, "cp1", "cp1", "cp2", "cp3")
 
 	t.Log("cp4 takes the place of cp1, in one edit")
 	c.only(t, "cp2", "cp3", "cp4")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, "cp2", "cp3", "cp4")
 	c.nodesReady(t, "cp2", "cp2", "cp3", "cp4")
 	if left := c.on(t, "cp1", leftovers); left != "" {
@@ -176,8 +169,7 @@ func testKubeadmHands(t *testing.T, c *cluster) {
 // testKubeadmBuiltin runs quorate-lb in front of a kubeadm cluster, and switches to nginx and back while clients send requests.
 func testKubeadmBuiltin(t *testing.T, c *cluster) {
 	c.balancer(t, spec.BuiltinBalancer)
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, c.controlPlanes()...)
 	for _, h := range c.of("") {
 		if got := c.on(t, h, `systemctl is-active quorate-lb; systemctl is-active kube-nginx || true`); got != "active\ninactive" {
@@ -194,8 +186,7 @@ func testKubeadmBuiltin(t *testing.T, c *cluster) {
 // testKubeadmExternal runs a kubeadm control plane on external etcd in systemd units, replaces a member, and resets the cluster.
 func testKubeadmExternal(t *testing.T, c *cluster) {
 	c.only(t, "cp1", "cp2", "etcd1", "etcd2", "etcd3")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, "etcd1", "etcd2", "etcd3")
 	c.nodesReady(t, "cp1", "cp1", "cp2")
 	if got := c.on(t, "cp1", `ls /etc/kubernetes/manifests`); strings.Contains(got, "etcd") {
@@ -208,8 +199,7 @@ func testKubeadmExternal(t *testing.T, c *cluster) {
 
 	t.Log("etcd4 takes the place of etcd1")
 	c.only(t, "cp1", "cp2", "etcd2", "etcd3", "etcd4")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, "etcd2", "etcd3", "etcd4")
 	c.nodesReady(t, "cp1", "cp1", "cp2")
 	run(t, c.dir, "reset", "--yes", "-f", c.File).want(t, 0)

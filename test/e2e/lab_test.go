@@ -135,6 +135,14 @@ func (c *cluster) on(t *testing.T, host, script string, args ...string) string {
 	return out
 }
 
+// pipe is like on, with text on the script's stdin.
+func (c *cluster) pipe(t *testing.T, host, stdin, script string, args ...string) {
+	t.Helper()
+	if _, err := c.feed(t.Context(), host, stdin, script, args...); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func (c *cluster) power(t *testing.T, host string, on bool) {
 	t.Helper()
 	var err error
@@ -292,6 +300,13 @@ func (c *cluster) nothingToDo(t *testing.T) {
 	if err := c.emptyPlan(t); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// converge applies the cluster file, and requires that this succeeds and leaves nothing to do.
+func (c *cluster) converge(t *testing.T) {
+	t.Helper()
+	c.apply(t).want(t, 0)
+	c.nothingToDo(t)
 }
 
 // settles waits for an empty plan while a cluster recovers by itself, as after a reboot. It must not follow an apply.

@@ -26,8 +26,7 @@ func testLeadershipTransfer(t *testing.T, c *cluster) {
 	var balancers []drain.Balancer
 	conns := map[string]host.Host{}
 	for _, name := range c.controlPlanes() {
-		h := host.New(host.Config{Name: name, Address: c.address(t, name), KeyFile: c.KeyFile, KnownHostsFile: c.Known})
-		t.Cleanup(func() { h.Close() })
+		h := c.ssh(t, name)
 		b := drain.Balancer{Dialer: h, Layout: layout.Systemd(), Run: func(ctx context.Context, args ...string) error {
 			_, err := h.Run(ctx, host.Cmd{Args: args})
 			return err

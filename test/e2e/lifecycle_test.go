@@ -70,8 +70,7 @@ func testReset(t *testing.T, c *cluster) {
 // testDualStack creates a dual-stack cluster with metrics-server.
 func testDualStack(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Addons.MetricsServer = true })
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	pods(t, c)
 	c.overIPv6(t)
 	top(t, c)

@@ -8,7 +8,6 @@ import "testing"
 // containers.
 func testMachine(t *testing.T, c *cluster) {
 	c.on(t, "cp1", `test ! -e /usr/share/quorate && test ! -e /var/lib/quorate && test -e /sys/fs/cgroup/cgroup.controllers`)
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.nodesReady(t, "cp1", "cp1")
 }

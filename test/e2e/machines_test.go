@@ -31,8 +31,7 @@ func (c *cluster) servesAnotherName(t *testing.T) {
 	t.Helper()
 	const name = "api.example.com"
 	c.edit(t, func(f *spec.Cluster) { f.Spec.CertSANs = append(f.Spec.CertSANs, name) })
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	if served := c.servedCertificate(t, "cp1").DNSNames; !slices.Contains(served, name) {
 		t.Errorf("the API server's certificate is for %s", served)
 	}

@@ -40,13 +40,11 @@ func testNetworkBalancers(t *testing.T, c *cluster) {
 			f.Spec.Hosts = append(f.Spec.Hosts, spec.Host{Name: name, Address: c.address(t, name), Roles: []string{spec.RoleLoadBalancer}})
 		}
 	})
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.LoadBalancer, f.Spec.Hosts = spec.LoadBalancer{Kind: "nginx"}, f.Spec.Hosts[:3]
 	})
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 }
 
 // testNetworkSegments adds a worker behind a router, and then converts the cluster to dual-stack.

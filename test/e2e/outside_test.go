@@ -25,8 +25,7 @@ func testOutside(t *testing.T, c *cluster) {
 	t.Log("it refuses: nothing stands behind it yet")
 	c.plan(t).want(t, 2).says(t, "reach an API server through the endpoint")
 	c.standsOutside(t, lb, careful)
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.nodesReady(t, cp, cp, w)
 	run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, "it reached an API server from "+cp+", "+w, "GET /readyz")
 

@@ -73,8 +73,7 @@ func testOwnRuntime(t *testing.T, c *cluster) {
 	c.apply(t).want(t, 1).says(t, "set SystemdCgroup = true") // Debian's default configuration on w1
 	c.on(t, "w1", debianSettings, pauseImage())
 	was := c.on(t, "cp1", `systemctl show -p MainPID containerd`)
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.nodesReady(t, "cp1", "cp1", "w1")
 	for h, version := range map[string]string{"cp1": "containerd://2.", "w1": "containerd://1.6."} {
 		if got := c.kubectl(t, "cp1", "get", "node", h, "-o", "jsonpath={.status.nodeInfo.containerRuntimeVersion}"); !strings.HasPrefix(got, version) {
@@ -130,9 +129,7 @@ func (c *cluster) send(t *testing.T, host, file, to string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.feed(t.Context(), host, string(text), `mkdir -p "${1%/*}"; cat >"$1"`, to); err != nil {
-		t.Fatal(err)
-	}
+	c.pipe(t, host, string(text), `mkdir -p "${1%/*}"; cat >"$1"`, to)
 }
 
 // inFolder runs a local command in dir and returns its output.

@@ -42,8 +42,7 @@ func procedureD(t *testing.T, c *cluster, kind string) {
 		f.Spec.Hosts = slices.DeleteFunc(f.Spec.Hosts, func(h spec.Host) bool { return h.Name == p.outside })
 	})
 	p.behindVIP(t, kind)
-	p.apply(t).want(t, 0)
-	p.nothingToDo(t)
+	p.converge(t)
 	p.steady(t)
 	p.share(t)
 	from := p.workers()[2]
@@ -73,8 +72,7 @@ func (p *procedure) stopped(t *testing.T) {
 	p.kubectlByAddress(t)
 	m.stop(t, p, begun, "balancer stopped")
 	p.plan(t).says(t, owner)
-	p.apply(t).want(t, 0)
-	p.nothingToDo(t)
+	p.converge(t)
 	if now := p.holder(t); now == owner { // there is no preemption, but on a slow machine the other host may release it
 		t.Logf("%s has the address again", owner)
 	}

@@ -155,8 +155,7 @@ func testRestoreCutShort(t *testing.T, c *cluster) {
 	if keys := c.on(t, at, etcdctl, "get", "--keys-only", "--prefix", configMaps); !strings.Contains(keys, configMaps+"before") {
 		t.Errorf("the restored member has %q", keys)
 	}
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, c.controlPlanes()...)
 	for _, h := range c.controlPlanes() {
 		c.holds(t, h, "before")
@@ -203,8 +202,7 @@ func testRecoverExternal(t *testing.T, c *cluster) {
 	}
 	c.apart(t, "etcd1", "etcd2", "etcd3")
 	c.holds(t, "cp1", "after")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.oneEtcd(t, "etcd1", "etcd2", "etcd3")
 	for _, h := range c.controlPlanes() {
 		c.holds(t, h, "kept", "after")

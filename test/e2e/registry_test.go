@@ -38,8 +38,7 @@ func testImageRepository(t *testing.T, c *cluster) {
 		c.apply(t).want(t, 3).says(t, "kube-controller-manager would not start", "volumePluginDir to a writable directory such as "+dir)
 		c.edit(t, func(f *spec.Cluster) { f.Spec.KubeletConfiguration = map[string]any{"volumePluginDir": dir} })
 	}
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.nodesReady(t, "cp1", "cp1")
 	if got := c.on(t, "cp1", `cd /opt/bin && echo *`); got != "crictl kubeadm kubectl kubelet" {
 		t.Errorf("in /opt/bin are %s", got)
@@ -59,8 +58,7 @@ func testImageRepository(t *testing.T, c *cluster) {
 
 	t.Log("quorate brings the images")
 	c.edit(t, func(f *spec.Cluster) { f.Spec.ImageRepository = "" })
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	eventually(t, "all pods run images that were brought", func() error {
 		images := strings.Fields(c.kubectl(t, "cp1", "get", "pods", "-A", "-o", "jsonpath={.items[*].spec.containers[*].image}"))
 		if slices.ContainsFunc(images, func(s string) bool { return !strings.HasPrefix(s, "registry.k8s.io/") }) {

@@ -23,10 +23,7 @@ func connection(t *testing.T, file *spec.Cluster, h spec.Host) host.Host {
 // remoteCommand checks that a command run as a systemd unit survives the loss of the connection, and that the next command with the same
 // unit name waits for it.
 func remoteCommand(t *testing.T, c *cluster) {
-	file, _, err := spec.Load(c.File)
-	if err != nil {
-		t.Fatal(err)
-	}
+	file := c.load(t)
 	at := file.Spec.Hosts[0]
 	h := connection(t, file, at)
 	const note = `echo "$1" >>/run/e2e-log; [ "$1" = second ] || until [ -e /run/e2e-go ]; do sleep 0.1; done; echo "$1 ended" >>/run/e2e-log`

@@ -22,8 +22,7 @@ func testReplace(t *testing.T, c *cluster) {
 		return err
 	})
 	c.oneEtcd(t, "cp2", "cp3", "cp4")
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.healthy(t)
 	c.cleaned(t, "cp1")
 	cl.stop(t)

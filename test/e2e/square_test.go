@@ -30,10 +30,7 @@ func testSquare(t *testing.T, c *cluster) {
 	for _, h := range []string{a, b, w} {
 		bare[h] = c.traces(t, h)
 	}
-	whole, _, err := spec.Load(c.File)
-	if err != nil {
-		t.Fatal(err)
-	}
+	whole := c.load(t)
 	small := *whole
 	small.Spec.Hosts = slices.DeleteFunc(slices.Clone(whole.Spec.Hosts), func(h spec.Host) bool { return h.Name == b })
 	hosts := map[model.HostID]host.Host{}
@@ -241,8 +238,7 @@ func reset(t *testing.T, c *cluster, bare map[string][]string) {
 	}
 	run(t, c.dir, "reset", "--yes", "-f", c.File).want(t, 0) // idempotent
 	c.config = ""
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.nodesReady(t, "w1", slices.Sorted(maps.Keys(bare))...)
 	if c.on(t, "cp1", holdsCA) == ca {
 		t.Error("the new cluster has the CA of the old one")

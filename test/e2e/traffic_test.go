@@ -44,12 +44,18 @@ func (c *cluster) adminTLS(t *testing.T, serverName string) *tls.Config {
 	return config
 }
 
+// ssh returns a connection to a host, which is closed when the test ends.
+func (c *cluster) ssh(t *testing.T, name string) host.Host {
+	t.Helper()
+	h := host.New(host.Config{Name: name, Address: c.address(t, name), KeyFile: c.KeyFile, KnownHostsFile: c.Known})
+	t.Cleanup(func() { h.Close() })
+	return h
+}
+
 // via configures an administrator's requests to an address, sent from a host. The server's certificate must be for serverName.
 func (c *cluster) via(t *testing.T, from, address, serverName string) traffic.Config {
 	t.Helper()
-	h := host.New(host.Config{Name: from, Address: c.address(t, from), KeyFile: c.KeyFile, KnownHostsFile: c.Known})
-	t.Cleanup(func() { h.Close() })
-	return traffic.Config{TLS: c.adminTLS(t, serverName), Dial: traffic.Via(h, address)}
+	return traffic.Config{TLS: c.adminTLS(t, serverName), Dial: traffic.Via(c.ssh(t, from), address)}
 }
 
 // startClients starts traffic that, unlike apply --probe, can span several runs of quorate.

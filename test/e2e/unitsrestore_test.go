@@ -64,9 +64,7 @@ func testUnitsRestore(t *testing.T, c *cluster) {
 func (c *cluster) unitsRestored(t *testing.T, node, admin, pods string) {
 	t.Helper()
 	c.nothingToDo(t)
-	if _, err := c.feed(t.Context(), node, admin, "mkdir -p /root/.kube; cat >/root/.kube/config"); err != nil {
-		t.Fatal(err)
-	}
+	c.pipe(t, node, admin, "mkdir -p /root/.kube; cat >/root/.kube/config")
 	if got := c.on(t, node, handKubectl, "get", "secret", "precious", "-o", "go-template={{base64decode .data.word}}"); got != "quorum" {
 		t.Errorf("the Secret reads %q", got)
 	}

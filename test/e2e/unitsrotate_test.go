@@ -96,9 +96,7 @@ func testUnitsRotateCA(t *testing.T, c *cluster) {
 		}
 	}
 	conf := run(t, c.dir, "kubeconfig", "-f", c.File).want(t, 0).out
-	if _, err := c.feed(t.Context(), "cp1", conf, `cat >/root/.kube/config`); err != nil {
-		t.Fatal(err)
-	}
+	c.pipe(t, "cp1", conf, `cat >/root/.kube/config`)
 	kubectl("scale", "deployment/web", "--replicas=2")
 	kubectl("rollout", "status", "deployment/web", "--timeout=60s")
 	kubectl("logs", "deployment/web")

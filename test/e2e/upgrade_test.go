@@ -55,8 +55,7 @@ func testUpgrade(t *testing.T, c *cluster) {
 func testRollback(t *testing.T, c *cluster) {
 	c.beginUpgrade(t)
 	c.version(t, upgradeFrom)
-	c.apply(t).want(t, 0)
-	c.nothingToDo(t)
+	c.converge(t)
 	c.hasVersion(t, upgradeFrom)
 }
 

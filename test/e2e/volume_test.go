@@ -59,9 +59,7 @@ func (p *procedure) share(t *testing.T) {
 	for _, w := range p.workers() {
 		for file, text := range map[string]string{"/root/.ssh/shared": key + "\n",
 			"/etc/systemd/system/e2e-shared.service": fmt.Sprintf(mountUnit, p.address(t, p.outside))} {
-			if _, err := p.feed(t.Context(), w, text, `umask 077; cat >"$1"`, file); err != nil {
-				t.Fatal(err)
-			}
+			p.pipe(t, w, text, `umask 077; cat >"$1"`, file)
 		}
 		p.on(t, w, `systemctl enable --now e2e-shared`)
 		eventually(t, w+" has the volume", func() error {
