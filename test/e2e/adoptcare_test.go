@@ -156,9 +156,7 @@ func (c *cluster) removed(t *testing.T, keys, data string, hosts ...string) {
 	run(t, c.dir, "reset", "w1", "--yes", "-f", "cluster.yaml").want(t, 0).says(t, "w1: left the container runtime")
 	run(t, c.dir, "reset", "--yes", "-f", "cluster.yaml").want(t, 0).says(t, "cp1: left the container runtime", "10-bridge.conflist")
 	for _, h := range hosts {
-		if left := c.on(t, h, resetLeftovers); left != "" {
-			t.Errorf("%s still has %s", h, left)
-		}
+		c.hasNone(t, h, resetLeftovers)
 		c.on(t, h, `test -f /etc/kubernetes/extra/README && test -f /etc/cni/net.d/10-bridge.conflist &&
 systemctl is-active -q containerd pod-routes`)
 	}

@@ -102,9 +102,7 @@ kubectl --kubeconfig=/etc/kubernetes/admin.conf rollout status deployment/after 
 	c.leaves(t, "w1")
 	c.converge(t)
 	for _, h := range []string{"cp1", "w1"} {
-		if left := c.on(t, h, foundLeftovers); left != "" {
-			t.Errorf("%s still has %s", h, left)
-		}
+		c.hasNone(t, h, foundLeftovers)
 		c.on(t, h, `test -f /etc/kubernetes/extra/README && test -f /etc/cni/net.d/10-bridge.conflist &&
 systemctl is-active -q containerd pod-routes`)
 	}

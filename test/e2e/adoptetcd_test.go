@@ -62,10 +62,8 @@ func testAdoptEtcd(t *testing.T, c *cluster) {
 	t.Log("and leaves")
 	c.leaves(t, "cp2")
 	c.converge(t)
-	if left := c.on(t, "cp2", `ls -d /etc/kubernetes/* /var/lib/kubelet/* 2>/dev/null || true
-grep -rl 'PRIVATE KEY' /etc/kubernetes /var/lib/quorate 2>/dev/null || true`); left != "" {
-		t.Errorf("cp2 still has %s", left)
-	}
+	c.hasNone(t, "cp2", `ls -d /etc/kubernetes/* /var/lib/kubelet/* 2>/dev/null || true
+grep -rl 'PRIVATE KEY' /etc/kubernetes /var/lib/quorate 2>/dev/null || true`)
 	if changed := c.on(t, "etcd1", `find / -xdev -newercm /root/since -type f ! -path '/var/l*' ! -path '/data/*' ! -path '/root/pid' 2>/dev/null
 [ "$(pidof etcd)" = "$(cat /root/pid)" ] || echo etcd restarted`); changed != "" {
 		t.Errorf("etcd's host was changed: %s", changed)

@@ -37,9 +37,7 @@ func testAdoptEncrypt(t *testing.T, c *cluster) {
 		t.Errorf("cp2 reads the Secret as %q", got)
 	}
 	c.replacesTokenKey(t, func() string { return ask("cp2", "create", "token", "default") }, "cp1", "cp2")
-	if after := c.workloadOf(t, "cp1", "w1"); after != workload {
-		t.Errorf("the workload restarted: %s, was %s", after, workload)
-	}
+	c.workloadUnchanged(t, "cp1", "w1", workload)
 }
 
 // testUnitsRotate rotates the encryption key of a cluster with hand-written units, whose configuration has more than quorate would write.

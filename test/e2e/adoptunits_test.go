@@ -85,10 +85,8 @@ func (c *cluster) shrinksHandmade(t *testing.T) {
 	}
 	run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, "1 of 1 API servers respond", "matches the file")
 	for _, h := range []string{"cp2", "cp3"} {
-		if left := c.on(t, h, `ss -Hltn | awk '$4 ~ /:(6443|2379|2380|8443)$/'; ls -d /etc/quorate /data/k8s/etcd/data/member 2>/dev/null || true
-systemctl list-unit-files 'kube*' --no-legend; grep -rl -- 'PRIVATE KEY-' /etc/kubernetes || true`); left != "" {
-			t.Errorf("%s still has %s", h, left)
-		}
+		c.hasNone(t, h, `ss -Hltn | awk '$4 ~ /:(6443|2379|2380|8443)$/'; ls -d /etc/quorate /data/k8s/etcd/data/member 2>/dev/null || true
+systemctl list-unit-files 'kube*' --no-legend; grep -rl -- 'PRIVATE KEY-' /etc/kubernetes || true`)
 	}
 	t.Log("a controller still works: a deleted pod comes back")
 	pod := c.on(t, "cp1", handKubectl, "get", "pods", "-l", "app=web", "-o", "name")

@@ -83,10 +83,8 @@ func (c *cluster) backsUpToDirectory(t *testing.T, recipient string) {
 func (c *cluster) noBackups(t *testing.T, hosts ...string) {
 	t.Helper()
 	for _, h := range hosts {
-		if left := c.on(t, h, `find /etc/systemd /etc/quorate /run/quorate-history -name 'quorate-history*' -o -name 'backup*' 2>/dev/null
-systemctl list-units -a --no-legend 'quorate-history*'; grep -rls aws_secret /etc/quorate /var/lib/quorate/kept; true`); left != "" {
-			t.Errorf("%s still has %s", h, left)
-		}
+		c.hasNone(t, h, `find /etc/systemd /etc/quorate /run/quorate-history -name 'quorate-history*' -o -name 'backup*' 2>/dev/null
+systemctl list-units -a --no-legend 'quorate-history*'; grep -rls aws_secret /etc/quorate /var/lib/quorate/kept; true`)
 	}
 }
 

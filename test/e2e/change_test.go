@@ -21,9 +21,7 @@ func testChange(t *testing.T, c *cluster) {
 	c.oneEtcd(t, "cp2", "cp3")
 	c.nodesReady(t, "cp2", "cp2", "cp3", "w1")
 	c.endpoints(t, "w1", "cp2", "cp3")
-	if left := c.on(t, "cp1", leftovers); left != "" {
-		t.Errorf("cp1 still has %s", left)
-	}
+	c.cleaned(t, "cp1")
 	// No host refers to it any more.
 	address := c.address(t, "cp1")
 	for _, h := range []string{"cp2", "cp3", "w1"} {

@@ -71,10 +71,8 @@ func testConvertUnits(t *testing.T, c *cluster) {
 	c.leaves(t, "cp2")
 	c.converge(t)
 	for _, h := range []string{"cp1", "cp2", "w2"} {
-		if left := c.on(t, h, `ss -Hltn | awk '$4 ~ /:(6443|2379|2380|8443|10250)$/'; ls -d /etc/quorate 2>/dev/null || true
-systemctl list-unit-files 'kube*.service' --no-legend; grep -rl -- 'PRIVATE KEY-' /etc/kubernetes || true`); left != "" {
-			t.Errorf("%s still has %s", h, left)
-		}
+		c.hasNone(t, h, `ss -Hltn | awk '$4 ~ /:(6443|2379|2380|8443|10250)$/'; ls -d /etc/quorate 2>/dev/null || true
+systemctl list-unit-files 'kube*.service' --no-legend; grep -rl -- 'PRIVATE KEY-' /etc/kubernetes || true`)
 	}
 	if names := c.on(t, "w1", `cat /data/k8s/kube-nginx/kube-nginx.conf`); strings.Contains(names, c.address(t, "cp1")+":") {
 		t.Errorf("w1 is still led to cp1:\n%s", names)
@@ -106,9 +104,7 @@ func testConvertUnitsCAKey(t *testing.T, c *cluster) {
 		t.Errorf("cp2 has other programs:\n%s", difference(was, is))
 	}
 	for _, h := range []string{"cp1", "cp2"} {
-		if got := c.on(t, h, `find / -xdev -name 'ca-key.pem*' -o -xdev -name 'ca.key*'`); got != "" {
-			t.Errorf("%s has %s", h, got)
-		}
+		c.hasNone(t, h, `find / -xdev -name 'ca-key.pem*' -o -xdev -name 'ca.key*'`)
 	}
 	c.renews(t, filepath.Join(dir, "pki"))
 	if kept := c.on(t, "cp1", handKubectl, "-n", "kube-system", "get", "cm", "quorate-cluster", "-o", "yaml"); strings.Contains(kept, "caKeyFile") {

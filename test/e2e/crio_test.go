@@ -90,11 +90,7 @@ func testKubeadmCRIO(t *testing.T, c *cluster) {
 	was := c.on(t, "cp1", crioState)
 	c.converge(t)
 	c.nodesReady(t, "cp1", "cp1", "w1")
-	for h, version := range map[string]string{"cp1": "cri-o://1.34", "w1": "containerd://2."} {
-		if got := c.kubectl(t, "cp1", "get", "node", h, "-o", "jsonpath={.status.nodeInfo.containerRuntimeVersion}"); !strings.HasPrefix(got, version) {
-			t.Errorf("%s runs %s, want %s", h, got, version)
-		}
-	}
+	c.hasRuntimes(t, map[string]string{"cp1": "cri-o://1.34", "w1": "containerd://2."})
 
 	t.Log("pods of both runtimes")
 	c.on(t, "cp1", crioImage, images, testImage)

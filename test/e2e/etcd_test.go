@@ -56,9 +56,7 @@ tar -tf "$1".keys.tar | grep -vc ^var/lib/quorate/backup/`, file); differs != "9
 	// A full disk leaves nothing behind.
 	c.on(t, host, `mount -t tmpfs -o size=100k tmpfs "$1"`, layout.Systemd().Own.Snapshots)
 	etcdctl("snapshot", "save", "--host", host).want(t, 1).says(t, "no space left on device")
-	if left := c.on(t, host, `ls -A "$1"; umount "$1"; rm "$1/flipped.db"`, layout.Systemd().Own.Snapshots); left != "" {
-		t.Errorf("a full disk was left with %s", left)
-	}
+	c.hasNone(t, host, `ls -A "$1"; umount "$1"; rm "$1/flipped.db"`, layout.Systemd().Own.Snapshots)
 
 	// A snapshot on this machine.
 	local := filepath.Join(c.dir, "here.db")

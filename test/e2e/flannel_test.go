@@ -66,9 +66,7 @@ ip address add 192.0.2.15/24 dev nat0; ip route replace default via 192.0.2.1`)
 	former := podCIDR()
 	c.only(t, "cp1")
 	c.apply(t, "--accept-outage").want(t, 0)
-	if left := c.on(t, "w1", `(find /etc/cni /run /var/lib/cni -type f; ip link; iptables-save) | grep -iE 'flannel|cni0|cbr0' || true`); left != "" {
-		t.Errorf("the removed worker still has:\n%s", left)
-	}
+	c.hasNone(t, "w1", `(find /etc/cni /run /var/lib/cni -type f; ip link; iptables-save) | grep -iE 'flannel|cni0|cbr0' || true`)
 	c.only(t, "cp1", "w1")
 	c.apply(t).want(t, 0)
 	if podCIDR() == former {

@@ -79,6 +79,14 @@ func (c *cluster) workloadOf(t *testing.T, through, node string) string {
 	return ids
 }
 
+// workloadUnchanged fails the test if the workload on a node has restarted since workloadOf returned before.
+func (c *cluster) workloadUnchanged(t *testing.T, through, node, before string) {
+	t.Helper()
+	if after := c.workloadOf(t, through, node); after != before {
+		t.Errorf("the workload on %s restarted: %s, was %s", node, after, before)
+	}
+}
+
 // testInstallerGrow makes a single control plane node highly available by adding hosts to the file, and nothing else.
 func testInstallerGrow(t *testing.T, c *cluster) {
 	before := c.workloadOf(t, "cp1", "w1")
@@ -89,9 +97,7 @@ func testInstallerGrow(t *testing.T, c *cluster) {
 	c.inStep(t, "cp1", "cp2", "cp3")
 	c.podsWork(t, "cp2", "cp1", "cp3", "w1", "w2")
 	run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, "tolerates the loss of any one host")
-	if after := c.workloadOf(t, "cp2", "w1"); after != before {
-		t.Errorf("the workload on w1 restarted: %s, was %s", after, before)
-	}
+	c.workloadUnchanged(t, "cp2", "w1", before)
 }
 
 // testInstallerRestore goes back to a snapshot, and rebuilds the other members from it.
@@ -147,15 +153,11 @@ func testInstallerReplace(t *testing.T, c *cluster) {
 	c.converge(t)
 	c.inStep(t, "cp2")
 	for _, h := range []string{"cp1", "cp3", "cp4"} {
-		if left := c.on(t, h, `ls -d /etc/etcd.env /etc/ssl/etcd/ssl /var/lib/etcd/member 2>/dev/null; pidof etcd; grep -rls 'PRIVATE KEY' \
-	/var/lib/quorate/kept | grep ca-key; true`); left != "" {
-			t.Errorf("%s still has %s", h, left)
-		}
+		c.hasNone(t, h, `ls -d /etc/etcd.env /etc/ssl/etcd/ssl /var/lib/etcd/member 2>/dev/null; pidof etcd; grep -rls 'PRIVATE KEY' \
+	/var/lib/quorate/kept | grep ca-key; true`)
 	}
 	c.podsWork(t, "cp2", "w1", "w2")
-	if after := c.workloadOf(t, "cp2", "w1"); after != before {
-		t.Errorf("the workload on w1 restarted: %s, was %s", after, before)
-	}
+	c.workloadUnchanged(t, "cp2", "w1", before)
 }
 
 // testInstallerUpgrade upgrades Kubernetes by one minor version, and leaves etcd at its own.
@@ -205,7 +207,5 @@ func testInstallerDedicated(t *testing.T, c *cluster) {
 	c.power(t, "etcd1", false)
 	c.power(t, "cp1", false)
 	c.podsWork(t, "cp2", "w1")
-	if after := c.workloadOf(t, "cp2", "w1"); after != before {
-		t.Errorf("the workload on w1 restarted: %s, was %s", after, before)
-	}
+	c.workloadUnchanged(t, "cp2", "w1", before)
 }

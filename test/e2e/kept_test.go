@@ -76,10 +76,8 @@ for s in 0.05 0.08 0.11 0.14 0.2; do timeout -s KILL $s /opt/quorate/quorate kee
 func (c *cluster) noTimer(t *testing.T) {
 	t.Helper()
 	for _, h := range c.of("") {
-		if left := c.on(t, h, `find /etc/systemd /etc/quorate /run/quorate-keep "$1" -name 'quorate-keep*' -o -name 'keep*' -o -name '*.prom'
-systemctl list-units -a --no-legend 'quorate-keep*'; grep -rls aws_secret /var/lib/quorate/kept; true`, textfiles); left != "" {
-			t.Errorf("%s still has %s", h, left)
-		}
+		c.hasNone(t, h, `find /etc/systemd /etc/quorate /run/quorate-keep "$1" -name 'quorate-keep*' -o -name 'keep*' -o -name '*.prom'
+systemctl list-units -a --no-legend 'quorate-keep*'; grep -rls aws_secret /var/lib/quorate/kept; true`, textfiles)
 	}
 }
 

@@ -44,18 +44,12 @@ func testKubeadm(t *testing.T, c *cluster) {
 	c.only(t, "cp1", "w1")
 	c.converge(t)
 	c.oneEtcd(t, "cp1")
-	for _, h := range []string{"cp2", "cp3"} {
-		if left := c.on(t, h, leftovers); left != "" {
-			t.Errorf("%s still has %s", h, left)
-		}
-	}
+	c.cleaned(t, "cp2", "cp3")
 	c.livesOn(t)
 	run(t, c.dir, "reset", "--yes", "-f", c.File).want(t, 0)
 	c.noTimer(t)
 	for _, h := range []string{"cp1", "w1"} {
-		if left := c.on(t, h, leftovers+"; ls /usr/local/bin"); left != "" {
-			t.Errorf("%s still has %s", h, left)
-		}
+		c.hasNone(t, h, leftovers+"; ls /usr/local/bin")
 	}
 }
 

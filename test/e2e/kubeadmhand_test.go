@@ -161,9 +161,7 @@ func testKubeadmHands(t *testing.T, c *cluster) {
 	c.converge(t)
 	c.oneEtcd(t, "cp2", "cp3", "cp4")
 	c.nodesReady(t, "cp2", "cp2", "cp3", "cp4")
-	if left := c.on(t, "cp1", leftovers); left != "" {
-		t.Errorf("cp1 still has %s", left)
-	}
+	c.cleaned(t, "cp1")
 }
 
 // testKubeadmBuiltin runs quorate-lb in front of a kubeadm cluster, and switches to nginx and back while clients send requests.
@@ -203,9 +201,5 @@ func testKubeadmExternal(t *testing.T, c *cluster) {
 	c.oneEtcd(t, "etcd2", "etcd3", "etcd4")
 	c.nodesReady(t, "cp1", "cp1", "cp2")
 	run(t, c.dir, "reset", "--yes", "-f", c.File).want(t, 0)
-	for _, h := range []string{"cp1", "etcd1", "etcd2"} {
-		if left := c.on(t, h, leftovers); left != "" {
-			t.Errorf("%s still has %s", h, left)
-		}
-	}
+	c.cleaned(t, "cp1", "etcd1", "etcd2")
 }

@@ -88,8 +88,14 @@ func (c *cluster) healthy(t *testing.T) {
 func (c *cluster) cleaned(t *testing.T, hosts ...string) {
 	t.Helper()
 	for _, h := range hosts {
-		if left := c.on(t, h, leftovers); left != "" {
-			t.Errorf("%s still has %s", h, left)
-		}
+		c.hasNone(t, h, leftovers)
+	}
+}
+
+// hasNone fails the test if a script that lists what must be gone from a host prints anything.
+func (c *cluster) hasNone(t *testing.T, host, script string, args ...string) {
+	t.Helper()
+	if left := c.on(t, host, script, args...); left != "" {
+		t.Errorf("%s still has %s", host, left)
 	}
 }

@@ -73,9 +73,7 @@ func testNetworkSegments(t *testing.T, c *cluster) {
 	}
 	c.diagnosed(t, "", "")
 	run(t, c.dir, "reset", "--yes", "-f", c.File).want(t, 0)
-	if left := c.on(t, "w2", `(ip link; nft list tables) | grep quorate || true`); left != "" {
-		t.Errorf("w2 still has %s", left)
-	}
+	c.hasNone(t, "w2", `(ip link; nft list tables) | grep quorate || true`)
 }
 
 // behindRouter gives w2 an address in another subnet, routed by lb1. Its first address remains for SSH.

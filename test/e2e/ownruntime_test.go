@@ -75,11 +75,7 @@ func testOwnRuntime(t *testing.T, c *cluster) {
 	was := c.on(t, "cp1", `systemctl show -p MainPID containerd`)
 	c.converge(t)
 	c.nodesReady(t, "cp1", "cp1", "w1")
-	for h, version := range map[string]string{"cp1": "containerd://2.", "w1": "containerd://1.6."} {
-		if got := c.kubectl(t, "cp1", "get", "node", h, "-o", "jsonpath={.status.nodeInfo.containerRuntimeVersion}"); !strings.HasPrefix(got, version) {
-			t.Errorf("%s runs %s, want %s", h, got, version)
-		}
-	}
+	c.hasRuntimes(t, map[string]string{"cp1": "containerd://2.", "w1": "containerd://1.6."})
 	if now := c.on(t, "cp1", `systemctl show -p MainPID containerd`); now != was {
 		t.Errorf("the host's containerd was restarted: %s, %s", was, now)
 	}
@@ -93,6 +89,17 @@ func testOwnRuntime(t *testing.T, c *cluster) {
 	}
 	if got := c.on(t, "cp1", `ctr images ls -q`); !strings.Contains(got, testImage) {
 		t.Errorf("the host's own images are gone: %s", got)
+	}
+}
+
+// hasRuntimes checks how the container runtime version of each node begins.
+func (c *cluster) hasRuntimes(t *testing.T, versions map[string]string) {
+	t.Helper()
+	for h, want := range versions {
+		got := c.kubectl(t, "cp1", "get", "node", h, "-o", "jsonpath={.status.nodeInfo.containerRuntimeVersion}")
+		if !strings.HasPrefix(got, want) {
+			t.Errorf("%s runs %s, want %s", h, got, want)
+		}
 	}
 }
 

@@ -65,11 +65,7 @@ func (x *trial) whole(t *testing.T) {
 	x.nothingToDo(t)
 	x.oneEtcd(t, x.voters...)
 	x.nodesReady(t, x.worker(), append(slices.Clone(x.voters), x.worker())...)
-	for _, h := range x.spare() {
-		if left := x.on(t, h, leftovers); left != "" {
-			t.Errorf("%s, which left, still has %s", h, left)
-		}
-	}
+	x.cleaned(t, x.spare()...)
 }
 
 // killed runs apply until it succeeds, and kills each run after about every steps: usually just after a step is done, sometimes just
