@@ -47,9 +47,6 @@ END`, c.address(t, "cp1"))
 	c.apply(t).want(t, 0)
 	c.byHand(t, "expose", "deployment/web", "--name=afterwards", "--port=80")
 	for _, h := range []string{"cp1", "w1"} {
-		eventually(t, h+" has rules for a new Service", func() error {
-			_, err := c.try(t.Context(), h, `nft list table ip kube-proxy | grep default/afterwards`)
-			return err
-		})
+		c.awaitScript(t, h+" has rules for a new Service", h, `nft list table ip kube-proxy | grep default/afterwards`)
 	}
 }

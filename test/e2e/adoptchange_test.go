@@ -91,10 +91,8 @@ kubectl --kubeconfig=/etc/kubernetes/admin.conf rollout status deployment/after 
 
 	t.Log("the dead one is back")
 	c.power(t, "cp1", true)
-	eventually(t, "cp1 says that its etcd is out", func() error {
-		_, err := c.try(t.Context(), "cp1", `grep -rqs 'has been removed from the cluster\|server is stopping' /var/log/pods/kube-system_etcd-*`)
-		return err
-	})
+	c.awaitScript(t, "cp1 says that its etcd is out", "cp1",
+		`grep -rqs 'has been removed from the cluster\|server is stopping' /var/log/pods/kube-system_etcd-*`)
 	c.converge(t)
 	c.voters(t, "cp2", "cp3", "cp4")
 

@@ -32,11 +32,9 @@ sleep 2; kill -9 $old || true`
 func (c *cluster) encryptsByHand(t *testing.T) {
 	t.Helper()
 	c.on(t, "cp1", encryptByHand)
-	eventually(t, "the API server encrypts a Secret", func() error {
-		_, err := c.try(t.Context(), "cp1", `test -e /var/log/k8s-audit/log && kubectl --kubeconfig=/etc/kubernetes/admin.conf \
+	c.awaitScript(t, "the API server encrypts a Secret", "cp1",
+		`test -e /var/log/k8s-audit/log && kubectl --kubeconfig=/etc/kubernetes/admin.conf \
 	create secret generic precious --from-literal=word=quorum`)
-		return err
-	})
 }
 
 // testAdoptEdited joins a control plane node to one whose manifest was edited. The new API server must decrypt the Secret.

@@ -74,10 +74,7 @@ func (c *cluster) backsUpToDirectory(t *testing.T, recipient string) {
 	})
 	c.apply(t).want(t, 0).says(t, "could not open the backup directory")
 	c.on(t, "etcd1", `mkdir -p "$1"; systemctl start quorate-keep; ls "$1"/snapshots/*/*.json`, dir)
-	eventually(t, "the recorder writes to the directory", func() error {
-		_, err := c.try(t.Context(), "etcd1", `cat /run/quorate-history/report.json; ls "$1"/segments/*/*.json`, dir)
-		return err
-	})
+	c.awaitScript(t, "the recorder writes to the directory", "etcd1", `cat /run/quorate-history/report.json; ls "$1"/segments/*/*.json`, dir)
 }
 
 func (c *cluster) noBackups(t *testing.T, hosts ...string) {

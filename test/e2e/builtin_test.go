@@ -34,10 +34,8 @@ func oneWay(t *testing.T, c *cluster) {
 	h := without(c.controlPlanes(), c.leader(t))[0]
 	before := c.started(t, h)
 	c.on(t, h, `systemctl stop etcd`)
-	eventually(t, h+": its API server takes writes without its own etcd", func() error {
-		_, err := c.tryKubectl(t, h, "--server=https://127.0.0.1:6443", "create", "configmap", "one-way")
-		return err
-	})
+	c.awaitKubectl(t, h+": its API server takes writes without its own etcd", h, "--server=https://127.0.0.1:6443", "create", "configmap",
+		"one-way")
 	c.on(t, h, `systemctl start etcd`)
 	c.oneEtcd(t, c.controlPlanes()...)
 	if after := c.started(t, h); after != before {

@@ -39,10 +39,7 @@ func testConvert(t *testing.T, c *cluster) {
 	c.power(t, "cp1", false)
 	c.deployed(t, "w1", "after")
 	c.on(t, "w2", `kubeadm reset -f 2>&1 && nft delete table ip kube-proxy && nft delete table ip6 kube-proxy`)
-	eventually(t, "the node is deleted", func() error {
-		_, err := c.tryKubectl(t, "w1", "delete", "node", "w2", "--ignore-not-found")
-		return err
-	})
+	c.awaitKubectl(t, "the node is deleted", "w1", "delete", "node", "w2", "--ignore-not-found")
 	c.join(t, "w2", run(t, c.dir, "token", "create", "--for", "1h", "-f", c.File).want(t, 0).out)
 	c.nodeReady(t, "w1", "w2")
 }
@@ -134,23 +131,12 @@ func (c *cluster) deployed(t *testing.T, through, name string) {
 		}
 		return nil
 	})
-	eventually(t, "its pods are available", func() error {
-		out, err := c.tryKubectl(t, through, "get", "deployment", name, "-o", `jsonpath={.status.availableReplicas}`)
-		if err == nil && out != "2" {
-			err = fmt.Errorf("%s of 2", out)
-		}
-		return err
-	})
+	c.awaitKubectlOutput(t, "its pods are available", "2", through, "get", "deployment", name, "-o", `jsonpath={.status.availableReplicas}`)
 }
 
 // nodeReady polls until a node is Ready.
 func (c *cluster) nodeReady(t *testing.T, through, name string) {
 	t.Helper()
-	eventually(t, name+" is Ready", func() error {
-		out, err := c.tryKubectl(t, through, "get", "node", name, "-o", `jsonpath={.status.conditions[?(@.type=="Ready")].status}`)
-		if err == nil && out != "True" {
-			err = fmt.Errorf("Ready is %q", out)
-		}
-		return err
-	})
+	c.awaitKubectlOutput(t, name+" is Ready", "True", through, "get", "node", name, "-o",
+		`jsonpath={.status.conditions[?(@.type=="Ready")].status}`)
 }

@@ -42,14 +42,7 @@ func testExtendCA(t *testing.T, c *cluster) {
 	if gone := lists.Without(before, running()); len(before) == 0 || len(gone) > 0 {
 		t.Errorf("of the containers %s, these have ended: %s", before, gone)
 	}
-	c.power(t, "w2", true)
-	eventually(t, "w2 is back", func() error {
-		if r := c.plan(t); !strings.Contains(r.out, "update the CA files") {
-			return fmt.Errorf("%s%s", r.out, r.err)
-		}
-		return nil
-	})
-	t.Log(c.apply(t).want(t, 0).out)
+	c.catchesUpWithCAs(t, "w2")
 	c.oneCA(t)
 	c.signsRequests(t)
 	c.rotate(t, "ca", "kubernetes", "--extend").want(t, 0).says(t, "needs no extension", "older than the extension", "kube-system/coredns-")

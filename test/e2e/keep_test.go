@@ -122,10 +122,7 @@ $e compact --physical $($e del --prefix /ballast -w fields | awk '/"Revision"/ {
 		c.on(t, h, `sed -i '/defragFreeBytes/s/: .*/: 20000000/' /etc/quorate/keep.json`)
 	}
 	for _, h := range c.controlPlanes() {
-		eventually(t, h+" defragments", func() error {
-			_, err := c.try(t.Context(), h, `systemctl start quorate-keep; journalctl -qu quorate-keep -n 3
+		c.awaitScript(t, h+" defragments", h, `systemctl start quorate-keep; journalctl -qu quorate-keep -n 3
 [ $(stat -c %s /var/lib/etcd/member/snap/db) -lt 30000000 ]`)
-			return err
-		})
 	}
 }

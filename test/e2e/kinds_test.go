@@ -95,11 +95,8 @@ func (c *cluster) answersAtVIP(t *testing.T) {
 	t.Helper()
 	owner := c.holder(t)
 	run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, owner, "holds "+c.vip())
-	eventually(t, "an API server answers at "+c.vip(), func() error {
-		_, err := c.try(t.Context(), c.workers()[0], `curl -sf -m 5 -o /dev/null --cacert /etc/kubernetes/pki/ca.crt "https://$1:8443/readyz"`,
-			c.vip())
-		return err
-	})
+	c.awaitScript(t, "an API server answers at "+c.vip(), c.workers()[0],
+		`curl -sf -m 5 -o /dev/null --cacert /etc/kubernetes/pki/ca.crt "https://$1:8443/readyz"`, c.vip())
 }
 
 // losesVIP kills, and then freezes, quorate-lb on the holder of the virtual IP. Each time another host must take the address over, and

@@ -73,6 +73,27 @@ func (c *cluster) kubectl(t *testing.T, host string, args ...string) string {
 	return out
 }
 
+// awaitKubectl polls until a kubectl command succeeds.
+func (c *cluster) awaitKubectl(t *testing.T, what, host string, args ...string) {
+	t.Helper()
+	eventually(t, what, func() error {
+		_, err := c.tryKubectl(t, host, args...)
+		return err
+	})
+}
+
+// awaitKubectlOutput polls until a kubectl command succeeds and prints want.
+func (c *cluster) awaitKubectlOutput(t *testing.T, what, want, host string, args ...string) {
+	t.Helper()
+	eventually(t, what, func() error {
+		got, err := c.tryKubectl(t, host, args...)
+		if err == nil && got != want {
+			err = fmt.Errorf("got %q, want %q", got, want)
+		}
+		return err
+	})
+}
+
 // create applies a manifest.
 func (c *cluster) create(t *testing.T, host, manifest string) {
 	t.Helper()

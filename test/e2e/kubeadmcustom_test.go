@@ -5,7 +5,6 @@ package e2e
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -139,13 +138,8 @@ func (c *cluster) startedWith(t *testing.T, host, name string, flags []string, e
 // pod waits for a field of a static pod in the API, which lags the manifest by a few seconds.
 func (c *cluster) pod(t *testing.T, host, component, path, want string) {
 	t.Helper()
-	eventually(t, host+": the patch of "+component, func() error {
-		got, err := c.tryKubectl(t, host, "-n", "kube-system", "get", "pod", component+"-"+host, "-o", "jsonpath="+path)
-		if err == nil && got != want {
-			err = fmt.Errorf("%s is %q, want %q", path, got, want)
-		}
-		return err
-	})
+	c.awaitKubectlOutput(t, host+": the patch of "+component, want, host, "-n", "kube-system", "get", "pod", component+"-"+host, "-o",
+		"jsonpath="+path)
 }
 
 // scheduledBy checks that a pod which names this scheduler is scheduled.

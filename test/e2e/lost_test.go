@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 )
@@ -17,10 +16,7 @@ func testHostLost(t *testing.T, c *cluster) {
 	others := without(c.controlPlanes(), lost)
 	c.power(t, lost, false)
 	c.doorsSteady(t, rest...)
-	eventually(t, "the API takes writes", func() error {
-		_, err := c.tryKubectl(t, c.workers()[0], "create", "configmap", "while-"+lost+"-is-away")
-		return err
-	})
+	c.awaitKubectl(t, "the API takes writes", c.workers()[0], "create", "configmap", "while-"+lost+"-is-away")
 
 	c.plan(t).want(t, 2).says(t, lost, "is unreachable")
 	r := c.apply(t).want(t, 1).says(t, "waiting for unreachable hosts", lost+" is unreachable")
@@ -33,13 +29,8 @@ func testHostLost(t *testing.T, c *cluster) {
 
 	// Names must resolve even if a DNS pod was on that host.
 	eventually(t, "pods reach each other by name", func() error { return c.reach(t, c.workers()[0]) })
-	eventually(t, "the API says that the node is gone", func() error {
-		out, err := c.tryKubectl(t, others[0], "get", "node", lost, "-o", `jsonpath={.status.conditions[?(@.type=="Ready")].status}`)
-		if err == nil && out != "Unknown" {
-			err = fmt.Errorf("%s is Ready: %s", lost, out)
-		}
-		return err
-	})
+	c.awaitKubectlOutput(t, "the API says that the node is gone", "Unknown", others[0], "get", "node", lost, "-o",
+		`jsonpath={.status.conditions[?(@.type=="Ready")].status}`)
 	c.power(t, lost, true)
 	c.oneEtcd(t, c.controlPlanes()...)
 	c.nodesReady(t, others[0], c.of("")...)

@@ -136,6 +136,26 @@ func eventually(t *testing.T, what string, ok func() error) {
 	}
 }
 
+// awaitScript polls until a script succeeds on a host.
+func (c *cluster) awaitScript(t *testing.T, what, host, script string, args ...string) {
+	t.Helper()
+	eventually(t, what, func() error {
+		_, err := c.try(t.Context(), host, script, args...)
+		return err
+	})
+}
+
+// awaitOutput polls until a script prints want. The script must succeed every time.
+func (c *cluster) awaitOutput(t *testing.T, what, want, host, script string, args ...string) {
+	t.Helper()
+	eventually(t, what, func() error {
+		if got := c.on(t, host, script, args...); got != want {
+			return fmt.Errorf("got %q, want %q", got, want)
+		}
+		return nil
+	})
+}
+
 // same reports whether two lists have the same elements, in any order.
 func same(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))

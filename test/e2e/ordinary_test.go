@@ -50,10 +50,5 @@ cp /etc/resolv.conf /root; printf 'nameserver\t127.0.0.1\n' >/etc/resolv.conf`)
 	c.apply(t).want(t, 0).says(t, "net.ipv4.ip_forward is 0, by /etc/sysctl.d/99-hardened.conf")
 	c.power(t, "cp1", false)
 	c.power(t, "cp1", true)
-	eventually(t, "the host forwards after a boot", func() error {
-		if is := c.on(t, "cp1", `sysctl -n net.ipv4.ip_forward`); is != "1" {
-			return fmt.Errorf("ip_forward is %s", is)
-		}
-		return nil
-	})
+	c.awaitOutput(t, "the host forwards after a boot", "1", "cp1", `sysctl -n net.ipv4.ip_forward`)
 }

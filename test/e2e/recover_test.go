@@ -148,10 +148,7 @@ func testRestoreCutShort(t *testing.T, c *cluster) {
 	c.apart(t, at, without(c.controlPlanes(), at)...)
 	// Until apply reloads it, quorate-lb keeps the API server from a member with another cluster ID, so etcd is queried directly.
 	const configMaps = "/registry/configmaps/default/"
-	eventually(t, "the restored member accepts a write", func() error {
-		_, err := c.try(t.Context(), at, etcdctl, "put", "/after", "written")
-		return err
-	})
+	c.awaitScript(t, "the restored member accepts a write", at, etcdctl, "put", "/after", "written")
 	if keys := c.on(t, at, etcdctl, "get", "--keys-only", "--prefix", configMaps); !strings.Contains(keys, configMaps+"before") {
 		t.Errorf("the restored member has %q", keys)
 	}

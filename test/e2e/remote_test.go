@@ -62,12 +62,7 @@ func remoteCommand(t *testing.T, c *cluster) {
 		t.Fatal(err)
 	}
 	second := start("second")
-	eventually(t, "the second command has come to the host", func() error {
-		if n := c.on(t, at.Name, `ls -d /run/quorate/quorate-e2e/run.* | wc -l`); n != "2" {
-			return fmt.Errorf("%s commands are there", n)
-		}
-		return nil
-	})
+	c.awaitOutput(t, "the second command has come to the host", "2", at.Name, `ls -d /run/quorate/quorate-e2e/run.* | wc -l`)
 	log("first")
 	c.on(t, at.Name, `touch /run/e2e-go`)
 	if err := <-second; err != nil {

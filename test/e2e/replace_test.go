@@ -17,10 +17,8 @@ func testReplace(t *testing.T, c *cluster) {
 	c.namedByNobody(t, "cp1", "cp2", "cp3", "cp4", "w1")
 
 	c.power(t, "cp1", true)
-	eventually(t, "cp1 says that its etcd is out", func() error {
-		_, err := c.try(t.Context(), "cp1", `test -d /var/lib/etcd/member && journalctl -q -u etcd -o cat | grep -q 'has been removed from the cluster\|server is stopping'`)
-		return err
-	})
+	c.awaitScript(t, "cp1 says that its etcd is out", "cp1",
+		`test -d /var/lib/etcd/member && journalctl -q -u etcd -o cat | grep -q 'has been removed from the cluster\|server is stopping'`)
 	c.oneEtcd(t, "cp2", "cp3", "cp4")
 	c.converge(t)
 	c.healthy(t)

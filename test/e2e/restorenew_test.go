@@ -58,10 +58,8 @@ func testRestoreNewHosts(t *testing.T, c *cluster) {
 		t.Errorf("the Secret holds %q", got)
 	}
 	// The kubelet has caught up with the restored data once it has stopped the newer pod.
-	eventually(t, "the pod that is not in the snapshot is stopped", func() error {
-		_, err := c.try(t.Context(), "w1", `! ls -d /var/log/pods/default_newer_* || ! grep -qs "$(ls /var/log/pods | sed -n 's/^default_newer_.*-//p')" /proc/[0-9]*/cgroup`)
-		return err
-	})
+	c.awaitScript(t, "the pod that is not in the snapshot is stopped", "w1",
+		`! ls -d /var/log/pods/default_newer_* || ! grep -qs "$(ls /var/log/pods | sed -n 's/^default_newer_.*-//p')" /proc/[0-9]*/cgroup`)
 	c.on(t, "w1", `/opt/quorate/bin/ctr -n k8s.io tasks ls | grep "$1.*RUNNING"`, container)
 	if now := c.containerOf(t, "cp2", "older"); now != container {
 		t.Errorf("the pod was restarted: its container was %s, and is %s", container, now)
@@ -83,10 +81,7 @@ func testRestoreNewHosts(t *testing.T, c *cluster) {
 // sleeps starts a pod on w1.
 func (c *cluster) sleeps(t *testing.T, name string) {
 	t.Helper()
-	eventually(t, "the default service account exists", func() error {
-		_, err := c.tryKubectl(t, "cp1", "get", "serviceaccount", "default")
-		return err
-	})
+	c.awaitKubectl(t, "the default service account exists", "cp1", "get", "serviceaccount", "default")
 	c.create(t, "cp1", fmt.Sprintf(sleeper, name, testImage))
 	c.kubectl(t, "cp1", "wait", "--for=condition=Ready", "pod/"+name)
 }

@@ -69,6 +69,19 @@ func (c *cluster) rotateKilled(t *testing.T, code int, kinds []string, flags ...
 	t.Log(c.rotate(t, append([]string{"ca"}, flags...)...).want(t, code).out)
 }
 
+// catchesUpWithCAs powers on a host that has missed a change of the CAs, and applies that change to it.
+func (c *cluster) catchesUpWithCAs(t *testing.T, host string) {
+	t.Helper()
+	c.power(t, host, true)
+	eventually(t, host+" is back", func() error {
+		if r := c.plan(t); !strings.Contains(r.out, "update the CA files") {
+			return fmt.Errorf("%s%s", r.out, r.err)
+		}
+		return nil
+	})
+	t.Log(c.apply(t).want(t, 0).out)
+}
+
 // testRotateCA replaces all CAs under traffic.
 func testRotateCA(t *testing.T, c *cluster) {
 	c.apply(t).want(t, 0)
@@ -133,14 +146,7 @@ func testRotateCAAdopted(t *testing.T, c *cluster) {
 	c.rotateKilled(t, deferred, []string{"drop-ca"}, "--accept-outage")
 	c.onlyNewCAs(t)
 
-	c.power(t, "w2", true)
-	eventually(t, "w2 is back", func() error {
-		if r := c.plan(t); !strings.Contains(r.out, "update the CA files") {
-			return fmt.Errorf("%s%s", r.out, r.err)
-		}
-		return nil
-	})
-	t.Log(c.apply(t).want(t, 0).out)
+	c.catchesUpWithCAs(t, "w2")
 	c.nothingToDo(t)
 	c.podsUseAPI(t)
 	c.signsRequests(t)
@@ -157,10 +163,7 @@ func (c *cluster) podsUseAPI(t *testing.T) {
 	name := fmt.Sprint("at-", time.Now().Unix())
 	service := c.byHand(t, "create", "service", "clusterip", name, "--tcp=80", "-o", "jsonpath={.spec.clusterIP}")
 	for _, h := range c.of("") {
-		eventually(t, "kube-proxy on "+h+" learns of a new Service", func() error {
-			_, err := c.try(t.Context(), h, `nft list ruleset | grep -qwF "$1"`, service)
-			return err
-		})
+		c.awaitScript(t, "kube-proxy on "+h+" learns of a new Service", h, `nft list ruleset | grep -qwF "$1"`, service)
 		c.byHand(t, "get", "--raw", "/api/v1/nodes/"+h+"/proxy/healthz")
 	}
 }

@@ -2,10 +2,7 @@
 
 package e2e
 
-import (
-	"fmt"
-	"testing"
-)
+import "testing"
 
 // routesReturn deletes the routes to other hosts' pods in several ways, and checks that they come back without an apply.
 func routesReturn(t *testing.T, c *cluster, host string) {
@@ -18,11 +15,6 @@ func routesReturn(t *testing.T, c *cluster, host string) {
 		`systemctl stop systemd-networkd; systemctl start systemd-networkd; networkctl reconfigure host0; sleep 1`,
 	} {
 		c.on(t, host, harm)
-		eventually(t, host+" has its routes after "+harm, func() error {
-			if is := c.on(t, host, show); is != want {
-				return fmt.Errorf("it has %q", is)
-			}
-			return nil
-		})
+		c.awaitOutput(t, host+" has its routes after "+harm, want, host, show)
 	}
 }

@@ -144,10 +144,7 @@ func (c *cluster) hasVersion(t *testing.T, version string) {
 // servicesWork checks that each node reaches a Service after kubeadm's kube-proxy has restarted on top of its predecessor's rules.
 func (c *cluster) servicesWork(t *testing.T) {
 	t.Helper()
-	eventually(t, "kube-proxy is rolled out", func() error {
-		_, err := c.tryKubectl(t, "cp1", "-n", "kube-system", "rollout", "status", "daemonset/kube-proxy", "--timeout=50s")
-		return err
-	})
+	c.awaitKubectl(t, "kube-proxy is rolled out", "cp1", "-n", "kube-system", "rollout", "status", "daemonset/kube-proxy", "--timeout=50s")
 	time.Sleep(2 * time.Second) // for its first sync
 	for _, h := range c.of("") {
 		c.on(t, h, `curl -ksS -m 5 --retry 3 https://10.96.0.1/livez`)

@@ -62,10 +62,7 @@ func (p *procedure) share(t *testing.T) {
 			p.pipe(t, w, text, `umask 077; cat >"$1"`, file)
 		}
 		p.on(t, w, `systemctl enable --now e2e-shared`)
-		eventually(t, w+" has the volume", func() error {
-			_, err := p.try(t.Context(), w, `test -d /mnt/shared/state`)
-			return err
-		})
+		p.awaitScript(t, w+" has the volume", w, `test -d /mnt/shared/state`)
 	}
 }
 
