@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 var update = flag.Bool("update", false, "regenerate the sample output and the key tables in the documentation")
@@ -36,10 +38,7 @@ func pages(t *testing.T) map[string]string {
 	top, _ := filepath.Glob("../*.md")
 	all := map[string]string{}
 	for _, f := range append(files, top...) {
-		text, err := os.ReadFile(f)
-		if err != nil {
-			t.Fatal(err)
-		}
+		text := testenv.ReadFile(t, f)
 		all[f] = string(text)
 	}
 	return all
@@ -62,9 +61,7 @@ func TestPagesAreUpToDate(t *testing.T) {
 			return m[1] + keyTable(keys, strings.Fields(m[2]), shown)
 		})
 		if *update && want != is {
-			if err := os.WriteFile(page, []byte(want), 0o644); err != nil {
-				t.Fatal(err)
-			}
+			testenv.WriteFile(t, page, want, 0o644)
 		} else if want != is {
 			t.Errorf("%s is out of date: run go test ./internal -run TestPages -update, and review the diff", page)
 		}
@@ -243,10 +240,7 @@ func TestLinks(t *testing.T) {
 	}
 	for _, p := range packages(t) {
 		for _, f := range slices.Concat(p.GoFiles, p.TestGoFiles, p.XTestGoFiles) {
-			text, err := os.ReadFile(filepath.Join(p.Dir, f))
-			if err != nil {
-				t.Fatal(err)
-			}
+			text := testenv.ReadFile(t, filepath.Join(p.Dir, f))
 			for _, m := range named.FindAllString(string(text), -1) {
 				check(p.name()+"/"+f, "../"+m, m)
 			}

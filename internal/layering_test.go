@@ -19,6 +19,8 @@ import (
 	"sync"
 	"testing"
 	"unicode/utf8"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 const module = "quorate.dev/quorate/"
@@ -120,10 +122,7 @@ func TestLoadBalancerStandsAlone(t *testing.T) {
 }
 
 func TestArchitectureNamesEveryGroup(t *testing.T) {
-	text, err := os.ReadFile("../docs/architecture.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := testenv.ReadFile(t, "../docs/architecture.md")
 	for _, group := range groups {
 		if !regexp.MustCompile(`\b` + group + `/`).Match(text) {
 			t.Errorf("docs/architecture.md does not name %s/", group)
@@ -147,10 +146,7 @@ var prints = regexp.MustCompile(`\bfmt\.Print(f|ln)?\(|\bos\.Std(out|err)\b`)
 func TestFiles(t *testing.T) {
 	for _, p := range packages(t) {
 		for _, name := range slices.Concat(p.GoFiles, p.TestGoFiles, p.XTestGoFiles) {
-			text, err := os.ReadFile(filepath.Join(p.Dir, name))
-			if err != nil {
-				t.Fatal(err)
-			}
+			text := testenv.ReadFile(t, filepath.Join(p.Dir, name))
 			for _, line := range tooWide(text) {
 				t.Errorf("%s/%s:%d is wider than %d columns", p.name(), name, line, widest)
 			}

@@ -2,11 +2,12 @@ package internal_test
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // asksOrigin matches a line that depends on which tool set up a cluster, a host or a component.
@@ -32,10 +33,7 @@ func TestFewAskWhoMadeIt(t *testing.T) {
 			if !strings.HasPrefix(at, "internal/") || knowsOrigins.MatchString(at) {
 				continue
 			}
-			text, err := os.ReadFile(filepath.Join(p.Dir, name))
-			if err != nil {
-				t.Fatal(err)
-			}
+			text := testenv.ReadFile(t, filepath.Join(p.Dir, name))
 			for i, line := range strings.Split(string(text), "\n") {
 				if code, _, _ := strings.Cut(line, "// "); asksOrigin.MatchString(code) {
 					asks = append(asks, fmt.Sprintf("%s:%d", at, i+1))

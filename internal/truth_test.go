@@ -4,13 +4,14 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // A host that could not be queried is not known to be down. testdata/faults.txt lists every way in which a query can fail, and the tests
@@ -87,10 +88,7 @@ func gone(t *testing.T, name string, table map[string]string, found map[string]b
 // tableOf reads a file in testdata whose lines have a kind, a colon and a quoted text.
 func tableOf(t *testing.T, name string) map[string]string {
 	t.Helper()
-	b, err := os.ReadFile(filepath.Join("testdata", name))
-	if err != nil {
-		t.Fatal(err)
-	}
+	b := testenv.ReadFile(t, filepath.Join("testdata", name))
 	out := map[string]string{}
 	for l := range strings.Lines(string(b)) {
 		if l = strings.TrimSpace(l); l == "" || l[0] == '#' {

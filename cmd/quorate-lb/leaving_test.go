@@ -2,9 +2,10 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"testing"
 	"time"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // TestLeaving checks that a temporarily drained backend returns by itself.
@@ -20,9 +21,7 @@ func TestLeaving(t *testing.T) {
 		t.Fatal(err)
 	}
 	line := fmt.Sprintf("no such line\napi %s %d\n", who, time.Now().Add(time.Hour).Unix())
-	if err := os.WriteFile(p.path+".leaving", []byte(line), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, p.path+".leaving", line, 0o600)
 	p.until("its connection is closed", func() bool { _, err := c.who(); return err != nil })
 	for range 10 {
 		c, err := p.dial()
@@ -34,9 +33,7 @@ func TestLeaving(t *testing.T) {
 		}
 		c.Close()
 	}
-	if err := os.WriteFile(p.path+".leaving", fmt.Appendf(nil, "api %s %d\n", who, time.Now().Unix()), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, p.path+".leaving", fmt.Appendf(nil, "api %s %d\n", who, time.Now().Unix()), 0o600)
 	p.until("it is used again when its time is over", func() bool {
 		c, err := p.dial()
 		if err != nil {

@@ -21,6 +21,7 @@ import (
 	"quorate.dev/quorate/internal/lb/admin"
 	"quorate.dev/quorate/internal/lb/config"
 	"quorate.dev/quorate/internal/lb/lbtest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // TestMain lets the test binary act as quorate-lb: the tests start it that way, and it restarts itself on SIGUSR2.
@@ -116,9 +117,7 @@ func (p *process) write() {
 }
 
 func (p *process) writeText(text []byte) {
-	if err := os.WriteFile(p.path+".new", text, 0o600); err != nil {
-		p.t.Fatal(err)
-	}
+	testenv.WriteFile(p.t, p.path+".new", text, 0o600)
 	if err := os.Rename(p.path+".new", p.path); err != nil {
 		p.t.Fatal(err)
 	}

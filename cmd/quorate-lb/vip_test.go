@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/lb/config"
 	"quorate.dev/quorate/internal/lb/lbtest"
 	"quorate.dev/quorate/internal/lb/viptest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // The binary takes a virtual IP, hands it to its successor without a gap, and leaves nothing behind when the successor is killed.
@@ -44,9 +45,7 @@ func TestVirtualIP(t *testing.T) {
 		t.Fatal(err)
 	}
 	path := filepath.Join(dir, "lb.yaml")
-	if err := os.WriteFile(path, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, path, text, 0o600)
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

@@ -1,10 +1,11 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 const sample = `package sample
@@ -56,9 +57,7 @@ func validateDoor(d internal.Door) {
 
 func TestOnlyUnconditionalChecksBecomeLimits(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "sample.go")
-	if err := os.WriteFile(file, []byte(strings.ReplaceAll(sample, "'", "`")), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, file, strings.ReplaceAll(sample, "'", "`"), 0o600)
 	lines, err := describe(file, "Root", file, "Validate")
 	const want = "seats *int32 <1 >9|gated int32|paired int32|wait metav1.Duration <3|colour string =green|door struct|door.width int32 <-5 >5"
 	if got := strings.Join(lines, "|"); got != want || err != nil {

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/client/s3"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func must[T any](v T, err error) T {
@@ -23,14 +24,6 @@ func must[T any](v T, err error) T {
 		panic(err)
 	}
 	return v
-}
-
-func put(t *testing.T, path string, text []byte) string {
-	t.Helper()
-	if err := os.WriteFile(path, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
 }
 
 func newRound(t *testing.T) *round {
@@ -54,7 +47,8 @@ func TestCertificatesLastAsLongAsTheirAuthority(t *testing.T) {
 	r, dir := newRound(t), t.TempDir()
 	want := pki.Cert{CommonName: "x", Organizations: []string{"o"}, DNS: []string{"a"}, IPs: []string{"192.0.2.1"}, Server: true}
 	cert, key := r.issue(t, want)
-	c := Cert{Name: "x", Path: put(t, dir+"/x", cert), Copies: []string{put(t, dir+"/copy", cert)}, Restart: "echo >>" + dir + "/restarts"}
+	c := Cert{Name: "x", Path: testenv.WriteFile(t, dir+"/x", cert, 0o600), Copies: []string{testenv.WriteFile(t, dir+"/copy", cert, 0o600)},
+		Restart: "echo >>" + dir + "/restarts"}
 	r.Certs = []Cert{c}
 	start := r.now
 	for _, month := range []int{7, 9, 16, 18, 60, 19} { // the last two: the clock jumps ahead, then is corrected
@@ -78,7 +72,7 @@ func TestCertificatesLastAsLongAsTheirAuthority(t *testing.T) {
 func TestRenewalWaitsForApplyAndGoesOnAfterAFailure(t *testing.T) {
 	r, dir := newRound(t), t.TempDir()
 	cert, _ := r.issue(t, pki.Cert{CommonName: "x", Client: true})
-	r.Certs, r.now = []Cert{{Name: "x", Path: put(t, dir+"/x", cert), Restart: "false"}}, r.now.AddDate(0, 9, 0)
+	r.Certs, r.now = []Cert{{Name: "x", Path: testenv.WriteFile(t, dir+"/x", cert, 0o600), Restart: "false"}}, r.now.AddDate(0, 9, 0)
 	after := func(deeds, problems int) {
 		t.Helper()
 		if r.certificates(t.Context()); len(r.report.Did) != deeds || len(r.report.Problems) != problems {
@@ -153,10 +147,10 @@ func TestShelve(t *testing.T) {
 	}))
 	defer server.Close()
 	r.Keep.Snapshots = spec.Snapshots{Count: 2, Days: 30, S3: &spec.S3{URL: server.URL + "/b",
-		CredentialsFile: put(t, t.TempDir()+"/key", s3.Credentials{ID: "a", Secret: "b"}.Text())}}
+		CredentialsFile: testenv.WriteFile(t, t.TempDir()+"/key", s3.Credentials{ID: "a", Secret: "b"}.Text(), 0o600)}}
 	for _, prefix := range []string{"keep-prod-", "keep-prod-2-", ""} { // ours, another cluster's, saved by hand
 		for day := range 3 {
-			put(t, filepath.Join(r.folder(), prefix+r.now.AddDate(0, 0, -day).UTC().Format(stamp)+".db"), []byte("x"))
+			testenv.WriteFile(t, filepath.Join(r.folder(), prefix+r.now.AddDate(0, 0, -day).UTC().Format(stamp)+".db"), "x", 0o600)
 		}
 	}
 	for _, left := range []int{8, 7, 7} {

@@ -41,7 +41,7 @@ func TestAlerts(t *testing.T) {
 		t.Errorf("%d alerts, and %d are tried", n, len(faults))
 	}
 	dir := t.TempDir()
-	text := "rule_files: [" + put(t, dir+"/rules.yaml", []byte(Rules)) + "]\ntests:\n"
+	text := "rule_files: [" + testenv.WriteFile(t, dir+"/rules.yaml", Rules, 0o600) + "]\ntests:\n"
 	for alert, fault := range faults {
 		text += fmt.Sprintf(`- interval: 1m
   promql_expr_test:
@@ -57,7 +57,8 @@ func TestAlerts(t *testing.T) {
 			text += fmt.Sprintf("  - {series: '%s{cluster=\"prod\",host=\"cp1\"}', values: %d+0x60}\n", g, value)
 		}
 	}
-	if out, err := exec.Command("promtool", "test", "rules", put(t, dir+"/test.yaml", []byte(text))).CombinedOutput(); err != nil {
+	if out, err := exec.Command("promtool", "test", "rules", testenv.WriteFile(t, dir+"/test.yaml", text,
+		0o600)).CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

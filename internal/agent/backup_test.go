@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestWhenASnapshotIsTakenEarly(t *testing.T) {
@@ -25,7 +26,7 @@ func TestWhenASnapshotIsTakenEarly(t *testing.T) {
 	r.Keep = spec.Keep{Snapshots: spec.Snapshots{EveryHours: 6}, Backup: &spec.Backup{Directory: "/b", Recipients: []string{"a"}}}
 	r.Members = []string{"cp1", "cp2"}
 	good := last{Host: "cp2", At: r.now.Add(-time.Hour), EtcdCluster: 7, Revision: 100, Target: r.target(), Uploaded: true}
-	file := put(t, t.TempDir()+"/s.db", nil)
+	file := testenv.WriteFile(t, t.TempDir()+"/s.db", "", 0o600)
 	for name, c := range map[string]struct {
 		change func(*last)
 		start  int64 // the first revision of the history
@@ -96,12 +97,14 @@ func TestSnapshotCopyTrustsAPrivateCA(t *testing.T) {
 	r, dir := newRound(t), t.TempDir()
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("ETag", "x") }))
 	defer server.Close()
-	r.Keep.Snapshots.S3 = &spec.S3{URL: server.URL + "/b", CredentialsFile: put(t, dir+"/key", s3.Credentials{ID: "a", Secret: "b"}.Text())}
-	s := Snapshot{Path: put(t, filepath.Join(dir, "s.db"), []byte("x"))}
+	r.Keep.Snapshots.S3 = &spec.S3{URL: server.URL + "/b", CredentialsFile: testenv.WriteFile(t, dir+"/key", s3.Credentials{ID: "a",
+		Secret: "b"}.Text(), 0o600)}
+	s := Snapshot{Path: testenv.WriteFile(t, filepath.Join(dir, "s.db"), "x", 0o600)}
 	if r.send(t.Context(), s) == nil {
 		t.Error("an unknown CA was trusted")
 	}
-	r.Keep.Snapshots.S3.CAFile = put(t, dir+"/ca", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
+	r.Keep.Snapshots.S3.CAFile = testenv.WriteFile(t, dir+"/ca", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE",
+		Bytes: server.Certificate().Raw}), 0o600)
 	if err := r.send(t.Context(), s); err != nil {
 		t.Error(err)
 	}
@@ -117,7 +120,7 @@ func TestKeysAreLabelledWithTheLastEtcdCluster(t *testing.T) {
 	must(0, errors.Join(err, listener.Close()))
 	cmd := exec.CommandContext(t.Context(), artifacttest.Binary(t, artifacttest.Versions(t), "etcd"), "--unsafe-no-fsync",
 		"--listen-client-urls=https://"+r.Member, "--advertise-client-urls=https://"+r.Member, "--listen-peer-urls=unix://peer:0",
-		"--cert-file="+put(t, dir+"/crt", cert), "--key-file="+put(t, dir+"/key", key))
+		"--cert-file="+testenv.WriteFile(t, dir+"/crt", cert, 0o600), "--key-file="+testenv.WriteFile(t, dir+"/key", key, 0o600))
 	cmd.Dir = dir
 	must(0, cmd.Start())
 	var seen etcdState

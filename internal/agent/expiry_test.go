@@ -7,15 +7,18 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestExpiryMetrics(t *testing.T) {
 	r, dir := newRound(t), t.TempDir()
 	client, _ := r.issue(t, pki.Cert{CommonName: "x", Client: true, Days: 50})
 	at := &r.at.PKI
-	at.CA.Cert, at.EtcdCA.Cert = put(t, dir+"/ca", r.shared.CA.Cert), put(t, dir+"/etcd", r.shared.EtcdCA.Cert)
-	at.NoEtcdCAKey, at.EtcdClient.Cert = true, put(t, dir+"/client", client)
-	r.at.Kubelet.Kubeconfig = put(t, dir+"/kubelet.conf", []byte("client-certificate-data: "+base64.StdEncoding.EncodeToString(client)))
+	at.CA.Cert = testenv.WriteFile(t, dir+"/ca", r.shared.CA.Cert, 0o600)
+	at.EtcdCA.Cert = testenv.WriteFile(t, dir+"/etcd", r.shared.EtcdCA.Cert, 0o600)
+	at.NoEtcdCAKey, at.EtcdClient.Cert = true, testenv.WriteFile(t, dir+"/client", client, 0o600)
+	r.at.Kubelet.Kubeconfig = testenv.WriteFile(t, dir+"/kubelet.conf", "client-certificate-data: "+base64.StdEncoding.EncodeToString(client),
+		0o600)
 	r.certificates(t.Context())
 	text := string(r.metrics.text("prod", "cp1"))
 	for label, cert := range map[string][]byte{`ca="ca"`: r.shared.CA.Cert, `ca="etcd-ca"`: r.shared.EtcdCA.Cert,

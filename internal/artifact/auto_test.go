@@ -6,11 +6,12 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // stocked returns a store that already holds a kubectl and an image set.
@@ -27,9 +28,7 @@ func stocked(t *testing.T) (*Store, Versions) {
 	add := func(key Key, name, content string, of origin) {
 		t.Helper()
 		from := filepath.Join(s.root, "tmp", name)
-		if err := os.WriteFile(from, []byte(content), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, from, content, 0o644)
 		f, err := s.add(name, from)
 		if err == nil {
 			err = s.record(key, time.Second, of, f)
@@ -149,9 +148,7 @@ func TestBundle(t *testing.T) {
 	}
 	dir := t.TempDir()
 	at := filepath.Join(dir, BundleName(v, "amd64"))
-	if err := os.WriteFile(at, one.Bytes(), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, at, one.Bytes(), 0o644)
 	to, err := OpenStore(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -162,9 +159,7 @@ func TestBundle(t *testing.T) {
 	}
 	// A file that does not match its checksum is rejected.
 	bad := bytes.Replace(one.Bytes(), []byte("program"), []byte("progrXm"), 1)
-	if err := os.WriteFile(at, bad, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, at, bad, 0o644)
 	empty, err := OpenStore(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

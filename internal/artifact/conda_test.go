@@ -3,7 +3,6 @@ package artifact
 import (
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -33,9 +32,7 @@ echo '{"version": "1.8.4"}' >"$root/conda-meta/coredns-1.8.4-h1_0.json"
 for p in kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl kubeadm coredns; do echo "$p" >"$root/bin/$p"; done
 `
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "micromamba"), []byte(script), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, filepath.Join(dir, "micromamba"), script, 0o755)
 	t.Setenv("PATH", dir)
 }
 

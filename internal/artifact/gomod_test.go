@@ -1,18 +1,15 @@
 package artifact
 
 import (
-	"os"
 	"strings"
 	"testing"
 
 	"quorate.dev/quorate/internal/util/goldentest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestGoModOfKubernetes(t *testing.T) {
-	upstream, err := os.ReadFile("testdata/kubernetes.mod")
-	if err != nil {
-		t.Fatal(err)
-	}
+	upstream := testenv.ReadFile(t, "testdata/kubernetes.mod")
 	r, err := recipeOf("kubernetes")
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,8 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/validate"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // readLayout unpacks a layout's tar, checks every digest in it and returns its
@@ -94,9 +96,7 @@ func TestLayoutIsDeterministicAndReadsBack(t *testing.T) {
 		t.Error("two layouts of the same images differ")
 	}
 	path := filepath.Join(t.TempDir(), "x.tar")
-	if err := os.WriteFile(path, first, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, path, first, 0o644)
 	got := readLayout(t, path)
 	two := got["example.com/two:1"]
 	if len(got) != 2 || two == nil {

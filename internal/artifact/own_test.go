@@ -1,8 +1,6 @@
 package artifact
 
 import (
-	"errors"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -50,9 +48,7 @@ func TestOwnIsBuilt(t *testing.T) {
 // A binary that no host could run is rejected before it is uploaded.
 func TestOwnIsForHosts(t *testing.T) {
 	at := filepath.Join(t.TempDir(), "quorate-lb")
-	if err := os.WriteFile(at, []byte("#!/bin/sh\n"), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, at, "#!/bin/sh\n", 0o755)
 	if err := runsOnHosts(at, "amd64"); err == nil {
 		t.Error("a script is taken for it")
 	}
@@ -67,9 +63,7 @@ func TestInstalled(t *testing.T) {
 	bin := filepath.Join(root, "bin")
 	for _, where := range []string{"bin/quorate-lb", "lib/quorate/quorate-lb-linux-amd64", "bin/quorate-lb-linux-amd64"} {
 		at := filepath.Join(root, where)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(at), 0o755), os.WriteFile(at, nil, 0o755)); err != nil {
-			t.Fatal(err)
-		}
+		testenv.CreateFile(t, at, "", 0o755)
 		if got := installed(bin, "quorate-lb", "amd64"); got != at {
 			t.Errorf("%s, want %s", got, at)
 		}

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 var testKey = Key{Source: "test", Component: "thing", Version: "1", Arch: "amd64", Recipe: "r"}
@@ -38,9 +40,7 @@ func makeThing(t *testing.T, s *Store, content string) (f File, made bool) {
 		return have["thing"], false
 	}
 	from := filepath.Join(w.dir, "out")
-	if err := os.WriteFile(from, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, from, content, 0o600)
 	if f, err = s.add("thing", from); err != nil {
 		t.Fatal(err)
 	}
@@ -109,16 +109,9 @@ func TestStoreWaitsForTheLock(t *testing.T) {
 func TestStoreAfterKill(t *testing.T) {
 	s := newStore(t)
 	left := filepath.Join(s.root, "tmp", testKey.lockName(), "half")
-	if err := os.MkdirAll(filepath.Dir(left), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(left, []byte("hal"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testenv.CreateFile(t, left, "hal", 0o644)
 	// Simulate a kill after the file is stored and before its index entry is written.
-	if err := os.WriteFile(filepath.Join(s.root, "tmp", "out"), []byte("whole"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, filepath.Join(s.root, "tmp", "out"), "whole", 0o644)
 	if _, err := s.add("thing", filepath.Join(s.root, "tmp", "out")); err != nil {
 		t.Fatal(err)
 	}
@@ -155,9 +148,7 @@ func TestStoreMendsItself(t *testing.T) {
 func TestVerifyFindsACorruptFile(t *testing.T) {
 	s := newStore(t)
 	f, _ := makeThing(t, s, "hello")
-	if err := os.WriteFile(f.Path, []byte("hellO"), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, f.Path, "hellO", 0o755)
 	n, bad, err := s.Verify(t.Context())
 	if err != nil || n != 1 || len(bad) != 1 || bad[0].Path != f.Path || !strings.Contains(bad[0].Why, "SHA-256") {
 		t.Errorf("Verify = %d, %v, %v; want %s damaged", n, bad, err, f.Path)

@@ -12,6 +12,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
 	"quorate.dev/quorate/internal/artifact/registrytest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 const kubeletAddress = "dl.k8s.io/release/v1.36.3/bin/linux/amd64/kubelet"
@@ -137,9 +138,7 @@ func TestImagesComeByDigest(t *testing.T) {
 	u := mirrored(t, s, evil, project, nil)
 	build := func(content string) v1.Image {
 		path := filepath.Join(t.TempDir(), "thing")
-		if err := os.WriteFile(path, []byte(content), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, path, content, 0o755)
 		f := File{Name: "thing"}
 		f.Path, f.Size = path, int64(len(content))
 		img, err := buildImage(image{name: "pause", programs: []string{"thing"}, dir: "/", bare: true}, []File{f}, nil, "amd64", t.TempDir())
@@ -197,9 +196,7 @@ func TestSwappedProgramIsNotHandedOut(t *testing.T) {
 	if s.verified.seen[f.Path].Size != 4 {
 		t.Fatalf("not remembered: %v", s.verified.seen)
 	}
-	if err := os.WriteFile(f.Path, []byte("evil"), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, f.Path, "evil", 0o755)
 	if err := os.Chtimes(f.Path, long, long); err != nil {
 		t.Fatal(err)
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/registry"
 
 	"quorate.dev/quorate/internal/artifact/registrytest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // mirror is a fake of the upstream release servers.
@@ -212,9 +213,7 @@ func TestUpstreamResumesAcrossRuns(t *testing.T) {
 		data := []byte("0123456789")
 		m.files[kubeletPath], m.files[kubeletPath+".sha256"] = data, []byte(sumOf(data))
 		s := newStore(t)
-		if err := os.WriteFile(s.root+"/download/"+sumOf(data)+".part", []byte(left), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, s.root+"/download/"+sumOf(data)+".part", left, 0o644)
 		if _, err := upstreamAt(t, s, m).Fetch(t.Context(), resolved(t), "amd64", []string{"kubelet"}, nil); err != nil {
 			t.Fatal(err)
 		}

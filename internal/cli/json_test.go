@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
-	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -34,6 +33,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/util/goldentest"
+	"quorate.dev/quorate/internal/util/testenv"
 	"quorate.dev/quorate/internal/util/version"
 )
 
@@ -110,10 +110,7 @@ func samples() map[string]any {
 
 // Other software parses these documents, so a removed or renamed field must show up here.
 func TestGoldenJSON(t *testing.T) {
-	docs, err := os.ReadFile(filepath.Join("..", "..", "docs", "json.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	docs := testenv.ReadFile(t, filepath.Join("..", "..", "docs", "json.md"))
 	for kind, v := range samples() {
 		head := kind
 		if kind == "event" || kind == "journal" {

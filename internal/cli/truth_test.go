@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 const nobodyAsked = `apiVersion: quorate.dev/v1alpha1
@@ -38,9 +39,7 @@ func TestCouldNotAskIsNotDown(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	if err := os.WriteFile("cluster.yaml", []byte(nobodyAsked), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, "cluster.yaml", nobodyAsked, 0o600)
 	was := connect
 	t.Cleanup(func() { connect = was })
 	every := []string{"status", "plan", "etcd status", "apply --yes", "doctor hosts", "adopt --host 192.0.2.11"}

@@ -3,11 +3,11 @@
 package e2e
 
 import (
-	"os"
 	"strings"
 	"testing"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // testAdoptEtcd adopts a kubeadm cluster with an unmanaged external etcd. A control plane node joins and leaves, and nothing on the etcd
@@ -44,17 +44,12 @@ func testAdoptEtcd(t *testing.T, c *cluster) {
 	}
 
 	t.Log("who asks for a change of etcd is told whose it is")
-	file, err := os.ReadFile(c.File)
-	if err != nil {
-		t.Fatal(err)
-	}
+	file := testenv.ReadFile(t, c.File)
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Hosts[len(f.Spec.Hosts)-1].Roles = []string{spec.RoleControlPlane, spec.RoleEtcd}
 	})
 	c.plan(t).want(t, 2).says(t, "cp2 would become a member of an unmanaged etcd cluster")
-	if err := os.WriteFile(c.File, file, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, c.File, file, 0o644)
 	quorate("reset", "etcd1", "--yes").want(t, 3).says(t, "which quorate does not manage")
 	quorate("etcd", "snapshot", "save").want(t, 3).says(t, "--to FILE")
 	quorate("etcd", "snapshot", "save", "--to", "here.db").want(t, 0)

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/client/s3/s3test"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // bucket is a real S3 server on the lab's gateway, with a private CA. Hosts get a key that can only write.
@@ -39,9 +40,9 @@ func serveBucket(t *testing.T, ip string) *bucket {
 -keyout tls.key -out tls.crt 2>&1; cp tls.crt "$1/ca.crt"`, ip, b.dir)
 	beside(t, s3test.Weed(t), "-logdir="+data, "server", "-dir="+data, "-ip="+ip, "-ip.bind="+ip, "-master.telemetry=false",
 		"-volume.max=64", "-master.volumeSizeLimitMB=256", "-s3", "-s3.ip.bind="+ip,
-		"-s3.config="+secretFile(t, data+"/s3.json", bucketUsers),
+		"-s3.config="+testenv.WriteFile(t, data+"/s3.json", bucketUsers, 0o600),
 		"-s3.port.iceberg=0", "-s3.cert.file="+data+"/tls.crt", "-s3.key.file="+data+"/tls.key")
-	secretFile(t, b.dir+"/read.key", "aws_access_key_id=operator\naws_secret_access_key=read/+\n")
+	testenv.WriteFile(t, b.dir+"/read.key", "aws_access_key_id=operator\naws_secret_access_key=read/+\n", 0o600)
 	b.recipient = newIdentity(t, b.dir+"/identity.txt")
 	eventually(t, "the bucket accepts objects", func() error {
 		if _, err := output(t.Context(), "curl", "-sS", "--noproxy", "*", "-X", "POST", "http://"+ip+":8888/buckets/backups/"); err != nil {
@@ -61,7 +62,7 @@ func newIdentity(t *testing.T, path string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	secretFile(t, path, identity.String()+"\n")
+	testenv.WriteFile(t, path, identity.String()+"\n", 0o600)
 	return identity.Recipient().String()
 }
 
@@ -96,8 +97,8 @@ func (b *bucket) archives(t *testing.T, kind archive.Kind) (all []archive.Manife
 
 // backUpTo turns on backups and history in the cluster file. The hosts get the profile that has this secret key.
 func (c *cluster) backUpTo(t *testing.T, b *bucket, secret string) {
-	keys := secretFile(t, c.dir+"/aws-credentials", fmt.Sprintf("[default]\naws_access_key_id=other\naws_secret_access_key=other\n"+
-		"[hosts]\naws_access_key_id=hosts\naws_secret_access_key=%s\n", secret))
+	keys := testenv.WriteFile(t, c.dir+"/aws-credentials", fmt.Sprintf("[default]\naws_access_key_id=other\naws_secret_access_key=other\n"+
+		"[hosts]\naws_access_key_id=hosts\naws_secret_access_key=%s\n", secret), 0o600)
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Keep = &spec.Keep{History: &spec.History{}, Backup: &spec.Backup{Recipients: []string{b.recipient},
 			S3: &spec.S3{URL: b.url + "/prod", CredentialsFile: keys, Profile: "hosts", CAFile: b.dir + "/ca.crt"}}}

@@ -5,21 +5,18 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"quorate.dev/quorate/internal/check/cis"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // cisBenchmark checks that every automated check of the CIS benchmark passes, and that docs/security.md explains each manual one that
 // does not.
 func cisBenchmark(t *testing.T, c *cluster) {
-	docs, err := os.ReadFile("../../docs/security.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	docs := testenv.ReadFile(t, "../../docs/security.md")
 	r := run(t, c.dir, "doctor", "cis", "-f", filepath.Base(c.File), "-o", "json")
 	var got cis.Report
 	if err := json.Unmarshal([]byte(r.out), &got); err != nil {

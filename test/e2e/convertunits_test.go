@@ -9,13 +9,13 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // testConvertUnits adds a worker and two control plane nodes, under traffic, to a cluster with hand-written units on one control plane
@@ -149,10 +149,7 @@ func aged(t *testing.T, pki, text string) string {
 		return block.Bytes
 	}
 	file := func(name string) []byte {
-		text, err := os.ReadFile(filepath.Join(pki, name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		text := testenv.ReadFile(t, filepath.Join(pki, name))
 		return read(text)
 	}
 	old, err := x509.ParseCertificate(read([]byte(text)))

@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // withSpares returns a cluster of n control plane nodes and a worker, with n more blank hosts.
@@ -96,7 +97,7 @@ func (c *cluster) backupsGoOn(t *testing.T, b *bucket, base archive.Manifest) {
 		t.Fatalf("the newest snapshot is from before the restore: %s", next.Name)
 	}
 	b.awaitHistory(t, next)
-	run(t, c.dir, b.command("verify", "prod", "--kubeconfig", secretFile(t, c.dir+"/admin.conf", c.config))...).want(t, 0)
+	run(t, c.dir, b.command("verify", "prod", "--kubeconfig", testenv.WriteFile(t, c.dir+"/admin.conf", c.config, 0o600))...).want(t, 0)
 	run(t, c.dir, "status", "-f", c.File).want(t, 0)
 }
 

@@ -5,7 +5,6 @@ package e2e
 import (
 	"encoding/base64"
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func testDoctor(t *testing.T, c *cluster) {
@@ -22,7 +22,7 @@ func testDoctor(t *testing.T, c *cluster) {
 		env := spec.Component{ExtraEnvs: []spec.Env{{Name: "LOGIN", Value: hush}}}
 		f.Spec.Components = map[string]spec.Component{"kubelet": env, "kube-apiserver": env}
 		f.Spec.Keep = &spec.Keep{Snapshots: spec.Snapshots{S3: &spec.S3{URL: "http://" + c.address(t, "w1") + "/nobody",
-			CredentialsFile: secretFile(t, c.dir+"/s3.key", "aws_access_key_id=id\naws_secret_access_key=hush-of-the-bucket")}}}
+			CredentialsFile: testenv.WriteFile(t, c.dir+"/s3.key", "aws_access_key_id=id\naws_secret_access_key=hush-of-the-bucket", 0o600)}}}
 	})
 	c.apply(t).want(t, 0)
 	c.kubectl(t, "w1", "version")
@@ -40,7 +40,7 @@ func testDoctor(t *testing.T, c *cluster) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			secretFile(t, c.dir+"/config", string(text))
+			testenv.WriteFile(t, c.dir+"/config", string(text), 0o600)
 		}
 		defer trusts(keys.CA)
 		trusts(keys.EtcdCA)
@@ -62,10 +62,7 @@ func testDoctor(t *testing.T, c *cluster) {
 // supportKeepsSecrets checks that a support bundle contains no secrets, even if a component has logged them.
 func (c *cluster) supportKeepsSecrets(t *testing.T, secrets ...string) {
 	keys := c.keys(t, "cp1")
-	login, err := os.ReadFile(fmt.Sprintf("%s/%s.key", c.dir, c.Name))
-	if err != nil {
-		t.Fatal(err)
-	}
+	login := testenv.ReadFile(t, fmt.Sprintf("%s/%s.key", c.dir, c.Name))
 	secrets = append(secrets, string(keys.CA.Key), string(keys.EtcdCA.Key), string(keys.ServiceAccount.Private), string(login),
 		c.on(t, "cp1", `awk '/secret:|client-key-data:/ { print $NF }' /etc/kubernetes/pki/encryption.yaml /etc/kubernetes/*.conf`),
 		c.on(t, "w1", `sed -n '/BEGIN.*KEY/,$p' /var/lib/kubelet/pki/kubelet-client-current.pem`), c.kubectl(t, "cp1", "create", "token", "default"),

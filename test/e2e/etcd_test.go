@@ -5,7 +5,6 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/ops/status"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // testEtcdMaintenance tests the etcd commands on a healthy cluster: remote and local snapshots, corrupt ones, a full disk,
@@ -62,15 +62,10 @@ tar -tf "$1".keys.tar | grep -vc ^var/lib/quorate/backup/`, file); differs != "9
 	local := filepath.Join(c.dir, "here.db")
 	etcdctl("snapshot", "save", "--to", local).want(t, 0).says(t, "/etc/kubernetes/pki", "encryption.yaml", "--with-keys")
 	etcdctl("snapshot", "save", "--to", local).want(t, 3).says(t, "already exists")
-	text, err := os.ReadFile(local)
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := testenv.ReadFile(t, local)
 	run(t, c.dir, "etcd", "snapshot", "verify", local).want(t, 0)
 	text[len(text)/2] ^= 1
-	if err := os.WriteFile(local, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, local, text, 0o600)
 	run(t, c.dir, "etcd", "snapshot", "verify", local).want(t, 1).says(t, "does not match its checksum")
 
 	r = etcdctl("defrag").want(t, 0)

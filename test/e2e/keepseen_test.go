@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
 	"os/exec"
 	"path"
 	"regexp"
@@ -20,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/s3/s3test"
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // beside runs a server on this machine until the test ends.
@@ -32,22 +32,14 @@ func beside(t *testing.T, argv ...string) {
 	t.Cleanup(func() { _ = cmd.Wait() })
 }
 
-func secretFile(t *testing.T, path, text string) string {
-	t.Helper()
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
 // bridge returns this machine's address in the lab.
 func (c *cluster) bridge(t *testing.T) string { return strings.TrimSuffix(c.address(t, "cp1"), "1") }
 
 // sendsSnapshots checks uploads to S3. It needs weed, from conda-forge's seaweedfs package.
 func (c *cluster) sendsSnapshots(t *testing.T) {
 	dir, ip := t.TempDir(), c.bridge(t)
-	users := secretFile(t, dir+"/s3.json",
-		`{"identities":[{"name":"keep","credentials":[{"accessKey":"id","secretKey":"right/+"}],"actions":["Write:backups"]}]}`)
+	users := testenv.WriteFile(t, dir+"/s3.json",
+		`{"identities":[{"name":"keep","credentials":[{"accessKey":"id","secretKey":"right/+"}],"actions":["Write:backups"]}]}`, 0o600)
 	beside(t, s3test.Weed(t), "-logdir="+dir, "server", "-dir="+dir, "-ip="+ip, "-ip.bind="+ip, "-s3", "-s3.config="+users,
 		"-master.volumeSizeLimitMB=64", "-master.telemetry=false")
 	bucket := "http://" + ip + ":8888/buckets/backups/"
@@ -56,7 +48,7 @@ func (c *cluster) sendsSnapshots(t *testing.T) {
 		return err
 	})
 	for _, try := range [][2]string{{"wrong", "403 Forbidden"}, {"right/+", "uploaded a snapshot"}} {
-		key := secretFile(t, c.dir+"/s3.key", "aws_access_key_id=id\naws_secret_access_key="+try[0])
+		key := testenv.WriteFile(t, c.dir+"/s3.key", "aws_access_key_id=id\naws_secret_access_key="+try[0], 0o600)
 		c.edit(t, func(f *spec.Cluster) {
 			f.Spec.Keep.Snapshots.S3 = &spec.S3{URL: "http://" + ip + ":8333/backups/prod", CredentialsFile: key}
 		})
@@ -94,9 +86,10 @@ func (c *cluster) prometheus(t *testing.T) func(query string) (string, error) {
 		t.Cleanup(agent.Close)
 		targets = append(targets, agent.Listener.Addr().String())
 	}
-	secretFile(t, dir+"/rules.yaml", regexp.MustCompile(`for: \d+m`).ReplaceAllString(run(t, dir, "keep", "rules").out, "for: 0m"))
-	config := secretFile(t, dir+"/config.yaml", `{global: {scrape_interval: 3s, evaluation_interval: 1s}, rule_files: [rules.yaml],
-scrape_configs: [{job_name: hosts, static_configs: [{targets: ["`+strings.Join(targets, `","`)+`"]}]}]}`)
+	testenv.WriteFile(t, dir+"/rules.yaml", regexp.MustCompile(`for: \d+m`).ReplaceAllString(run(t, dir, "keep", "rules").out, "for: 0m"),
+		0o600)
+	config := testenv.WriteFile(t, dir+"/config.yaml", `{global: {scrape_interval: 3s, evaluation_interval: 1s}, rule_files: [rules.yaml],
+scrape_configs: [{job_name: hosts, static_configs: [{targets: ["`+strings.Join(targets, `","`)+`"]}]}]}`, 0o600)
 	beside(t, "prometheus", "--config.file="+config, "--storage.tsdb.path="+dir+"/data", "--web.listen-address="+at)
 	return func(query string) (string, error) {
 		out, err := output(t.Context(), "sh", "-c", `curl -fsS --noproxy '*' "$0" | jq -ce '[.data.result[].metric | join(" ")] | sort'`,

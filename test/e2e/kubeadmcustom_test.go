@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 const etcdPatch = `[{op: replace, path: /spec/containers/0/resources/requests/cpu, value: 120m}]`
@@ -110,9 +111,7 @@ func (c *cluster) patches(t *testing.T, files map[string]string) {
 		t.Fatal(err)
 	}
 	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text+"\n"), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, filepath.Join(dir, name), text+"\n", 0o644)
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/lab"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // keep is the environment variable that leaves the labs of failed tests running.
@@ -175,9 +176,7 @@ func (c *cluster) edit(t *testing.T, change func(*spec.Cluster)) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(c.File, text, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, c.File, text, 0o644)
 }
 
 // only restricts the cluster file to the named hosts. The others become spares.
@@ -281,9 +280,7 @@ func (c *cluster) runAdopt(t *testing.T, args ...string) result {
 func (c *cluster) useFile(t *testing.T, name, text string) {
 	t.Helper()
 	c.File = filepath.Join(c.dir, name)
-	if err := os.WriteFile(c.File, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, c.File, text, 0o644)
 }
 
 func (c *cluster) emptyPlan(t *testing.T) error {

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/lab"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // upstreamRuntime installs containerd as its documentation describes: binaries and unit under /usr/local, and the default configuration
@@ -114,9 +115,7 @@ func (c *cluster) debian(t *testing.T, host string, packages ...string) {
 	if err := os.MkdirAll(filepath.Join(dir, "partial"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(status, []byte(c.on(t, host, `cat /var/lib/dpkg/status`)+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, status, c.on(t, host, `cat /var/lib/dpkg/status`)+"\n", 0o600)
 	inFolder(t, dir, "apt-get", append([]string{"install", "-q", "-y", "--no-install-recommends", "--download-only", "-o", "APT::Sandbox::User=root",
 		"-o", "Dir::State::status=" + status, "-o", "Dir::Cache::archives=" + dir}, packages...)...)
 	files, err := filepath.Glob(filepath.Join(dir, "*.deb"))
@@ -132,10 +131,7 @@ func (c *cluster) debian(t *testing.T, host string, packages ...string) {
 // send copies a local file to a host.
 func (c *cluster) send(t *testing.T, host, file, to string) {
 	t.Helper()
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := testenv.ReadFile(t, file)
 	c.pipe(t, host, string(text), `mkdir -p "${1%/*}"; cat >"$1"`, to)
 }
 

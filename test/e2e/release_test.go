@@ -3,13 +3,13 @@
 package e2e
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // testRelease checks that two release builds in different directories and environments are identical, and installs the deb on a host.
@@ -27,9 +27,7 @@ func testRelease(t *testing.T, c *cluster) {
 		for f in *; do echo "$f  $f"; done | sha256sum --check --quiet
 		for f in $(find . -size +1M); do tar tzvf $f | grep 'rwxr-xr-x 0/0 .* usr/bin/quorate$' >/dev/null; done`, filepath.Join(first, "dist"))
 
-	if err := os.WriteFile(filepath.Join(first, "stray.go"), nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, filepath.Join(first, "stray.go"), "", 0o644)
 	if out, err := shell(first, "make release"); err == nil || !strings.Contains(out, "dirty") || !strings.Contains(out, "stray.go") {
 		t.Errorf("a release of a dirty tree: %v\n%s", err, out)
 	}
@@ -105,9 +103,5 @@ func shell(dir, script string, args ...string) (string, error) {
 
 func file(t *testing.T, path string) string {
 	t.Helper()
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
+	return string(testenv.ReadFile(t, path))
 }

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/reconcile/engine"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 const shop = `
@@ -157,7 +158,8 @@ func undoFromOtherSources(t *testing.T, c *cluster) {
 	c.quorateInShop(t, 2, "undo", "secret/password", "--dry-run", "--snapshot", "before.db").says(t, "WARNING: the source ends there")
 	c.quorateInShop(t, 3, "undo", "secret/misspelled").says(t, "found no copy")
 	eventually(t, "the backups have the deletion", func() error {
-		sh(t, c.dir, `base64 -d "$0" | tar -xz`, secretFile(t, c.dir+"/backups.txt", c.on(t, "cp1", "tar -C /srv -cz backups | base64 || true")))
+		sh(t, c.dir, `base64 -d "$0" | tar -xz`, testenv.WriteFile(t, c.dir+"/backups.txt", c.on(t, "cp1",
+			"tar -C /srv -cz backups | base64 || true"), 0o600))
 		if r := run(t, c.dir, "undo", "secret/password", "-n", "shop", "--from", "backups", "--identity", "identity.txt", "--dry-run",
 			"-f", c.File).want(t, 2); !strings.Contains(r.out, "just before the deletion began") {
 			return fmt.Errorf("the plan is:\n%s", r.out)

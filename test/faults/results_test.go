@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // TestPodSummary checks that one bad trial shows, and that a connection that was never reset does not look as if it was.
@@ -25,9 +27,7 @@ func TestResumes(t *testing.T) {
 	program := filepath.Join(dir, "quorate")
 	write := func(path, text string) {
 		t.Helper()
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, path, text, 0o600)
 	}
 	write(program, "a")
 	write(filepath.Join(dir, "quorate-lb"), "b")
@@ -50,10 +50,7 @@ func TestResumes(t *testing.T) {
 	}
 	// The machine went down in the middle of a third.
 	path := filepath.Join(dir, "out", "faults.jsonl")
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := testenv.ReadFile(t, path)
 	write(path, string(text)+`{"Build":"`)
 	rs = open()
 	if !rs.has("builtin", f.title, "leader", 1) || rs.has("builtin", f.title, "leader", 2) || rs.has("nginx", f.title, "leader", 0) {

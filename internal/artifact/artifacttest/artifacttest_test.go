@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestBinaryPicksTheVersionAndArchitecture(t *testing.T) {
@@ -26,9 +27,7 @@ func TestBinaryPicksTheVersionAndArchitecture(t *testing.T) {
 				version, arch, sum, len(content))
 			for path, text := range map[string]string{dir + "/sha256/" + sum + "/etcd": content, dir + "/../index/" + sum + ".json": entry} {
 				os.MkdirAll(filepath.Dir(path), 0o755)
-				if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-					t.Fatal(err)
-				}
+				testenv.WriteFile(t, path, text, 0o600)
 			}
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 const apiServerPod = `apiVersion: v1
@@ -54,9 +55,7 @@ func testHost(t *testing.T) (string, layout.Layout) {
 		if err := os.MkdirAll(filepath.Dir(file), 0o750); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(file, []byte(strings.ReplaceAll(text, "ROOT", dir)), 0o700); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, file, strings.ReplaceAll(text, "ROOT", dir), 0o700)
 	}
 	t.Setenv("PATH", dir+"/bin:"+os.Getenv("PATH"))
 	at := layout.Kubeadm().With(map[string]string{"manifests": dir + "/manifests", "pki": dir + "/pki"}, nil, nil)

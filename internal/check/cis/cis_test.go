@@ -175,9 +175,7 @@ func TestScript(t *testing.T) {
 	}
 	crictl := fmt.Sprintf("#!/bin/sh\ncase \"$*\" in *' ps '*'^%s$ --label io.kubernetes.pod.namespace=kube-system'*) echo 8719d4 ;; "+
 		"*' inspect '*8719d4) echo %d ;; esac\n", name, real.Process.Pid)
-	if err := os.WriteFile(at.Binary("crictl"), []byte(crictl), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, at.Binary("crictl"), crictl, 0o755)
 	h := hosttest.New("cp1")
 	h.Handle(func(ctx context.Context, _ host.Cmd, stdin []byte) (host.Result, error) {
 		c := exec.CommandContext(ctx, "sh", "-u")

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host/hosttest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // An adopted cluster that has forgotten the address of cp3, while its file still lists it as a certificate name.
@@ -35,7 +36,7 @@ func TestReferencesAreFoundByWhatReadsThem(t *testing.T) {
 		"/etc/kubernetes/cluster.yml": "apiVersion: kubeadm.k8s.io/v1beta4\ncertSANs: [10.0.0.13]\nendpoints: [https://10.0.0.13:2379]\n",
 		"/etc/hosts":                  "10.0.0.13 cp3.cluster.local cp3\n10.0.0.100 vip\n",
 	} {
-		write(t, root+path, text)
+		testenv.CreateFile(t, root+path, text, 0o644)
 	}
 	c := prod()
 	c.Gone, c.Declared = map[string]string{"cp3": "cp3"}, map[string]bool{"10.0.0.13": true, "cp3": true, "10.0.0.100": true}

@@ -19,6 +19,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host/hosttest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func encode(b []byte) string { return base64.StdEncoding.EncodeToString(b) }
@@ -51,21 +52,24 @@ func TestLook(t *testing.T) {
 		&at.Scheduler.Kubeconfig, &at.ControllerManager.Kubeconfig, &at.PKI.Dir} {
 		*p = root + *p
 	}
-	write(t, root+"/etc/passwd", "root:x:0:0::/root:/bin/sh\nalice:x:1000:1000::/home/alice:/bin/sh\nnobody:x:1:1::/nonexistent:/bin/false\n")
-	write(t, root+"/home/alice/.kube/config", kubeconfig("https://10.0.0.13:6443", "our CA")+"users:\n- name: a\n  user: {token: hunter2}\n")
-	write(t, root+"/root/.kube/config", kubeconfig("https://10.0.0.77:6443", "their CA"))
-	write(t, at.Nginx.Config, "upstream a {\n  server 10.0.0.11:6443;\n  server 10.0.0.13:6443;\n}\n")
-	write(t, root+"/etc/haproxy/haproxy.cfg", "  server cp3 10.0.0.13:6443 check\n")
-	write(t, at.UnitDir+"/etcd.service", "[Service]\nExecStart=/x --initial-cluster=cp1=https://10.0.0.11:2380 \\\n"+
-		" --y=https://10.0.0.99:2380\n")
-	write(t, at.Kubelet.Manifests+"/kube-apiserver.yaml", "- --etcd-servers=https://10.0.0.11:2379,https://10.0.0.13:2379\n"+
-		"- --advertise-address=10.0.0.12\n")
-	write(t, root+"/etc/hosts", "127.0.0.1 localhost\n10.0.0.13 cp3.prod.example\n# 10.0.0.13 was here\n")
-	write(t, root+"/etc/cron.d/health", "* * * * * root curl -k https://10.0.0.13:6443/healthz\n")
-	write(t, root+"/etc/cron.daily/backup", "#!/bin/sh\nrsync cp3:/x /y; ping 192.0.2.9\n")
-	write(t, at.CNI.Conf+"/10.conf", `{"server":"https://[fd00::13]:6443","net":"10.0.0.0/24"}`)
-	write(t, root+"/etc/default/x y", "API=10.0.0.98:6443\nDATA=cp3/x\n"+strings.Repeat("Acp3", 20)+"\n")
-	write(t, at.PKI.Dir+"/apiserver.crt", certificate(t, []string{"cp1", "cp3", "kubernetes"}, "10.0.0.11", "10.0.0.13", "10.96.0.1"))
+	testenv.CreateFile(t, root+"/etc/passwd",
+		"root:x:0:0::/root:/bin/sh\nalice:x:1000:1000::/home/alice:/bin/sh\nnobody:x:1:1::/nonexistent:/bin/false\n", 0o644)
+	testenv.CreateFile(t, root+"/home/alice/.kube/config", kubeconfig("https://10.0.0.13:6443",
+		"our CA")+"users:\n- name: a\n  user: {token: hunter2}\n", 0o644)
+	testenv.CreateFile(t, root+"/root/.kube/config", kubeconfig("https://10.0.0.77:6443", "their CA"), 0o644)
+	testenv.CreateFile(t, at.Nginx.Config, "upstream a {\n  server 10.0.0.11:6443;\n  server 10.0.0.13:6443;\n}\n", 0o644)
+	testenv.CreateFile(t, root+"/etc/haproxy/haproxy.cfg", "  server cp3 10.0.0.13:6443 check\n", 0o644)
+	testenv.CreateFile(t, at.UnitDir+"/etcd.service", "[Service]\nExecStart=/x --initial-cluster=cp1=https://10.0.0.11:2380 \\\n"+
+		" --y=https://10.0.0.99:2380\n", 0o644)
+	testenv.CreateFile(t, at.Kubelet.Manifests+"/kube-apiserver.yaml", "- --etcd-servers=https://10.0.0.11:2379,https://10.0.0.13:2379\n"+
+		"- --advertise-address=10.0.0.12\n", 0o644)
+	testenv.CreateFile(t, root+"/etc/hosts", "127.0.0.1 localhost\n10.0.0.13 cp3.prod.example\n# 10.0.0.13 was here\n", 0o644)
+	testenv.CreateFile(t, root+"/etc/cron.d/health", "* * * * * root curl -k https://10.0.0.13:6443/healthz\n", 0o644)
+	testenv.CreateFile(t, root+"/etc/cron.daily/backup", "#!/bin/sh\nrsync cp3:/x /y; ping 192.0.2.9\n", 0o644)
+	testenv.CreateFile(t, at.CNI.Conf+"/10.conf", `{"server":"https://[fd00::13]:6443","net":"10.0.0.0/24"}`, 0o644)
+	testenv.CreateFile(t, root+"/etc/default/x y", "API=10.0.0.98:6443\nDATA=cp3/x\n"+strings.Repeat("Acp3", 20)+"\n", 0o644)
+	testenv.CreateFile(t, at.PKI.Dir+"/apiserver.crt", certificate(t, []string{"cp1", "cp3", "kubernetes"}, "10.0.0.11", "10.0.0.13",
+		"10.96.0.1"), 0o644)
 	if err := syscall.Mkfifo(root+"/etc/cron.d/pipe", 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +111,7 @@ func TestEndlessWords(t *testing.T) {
 	for i := range 5000 {
 		fmt.Fprintf(&b, "192.0.%d.%d\n", i/250, i%250)
 	}
-	write(t, at.CNI.Conf+"/a", b.String())
+	testenv.CreateFile(t, at.CNI.Conf+"/a", b.String(), 0o644)
 	_, not, err := prod().look(t.Context(), hosttest.Local("w1"), at, root)
 	if err != nil || len(not) != 1 || !strings.Contains(not[0], "more addresses than are checked") {
 		t.Errorf("%v, %q", err, not)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +15,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // prod returns a cluster of cp1, cp2 and w1, from which cp3 was removed.
@@ -193,11 +194,11 @@ func TestObjects(t *testing.T) {
 
 func TestHere(t *testing.T) {
 	home := t.TempDir()
-	write(t, home+"/.kube/config", kubeconfig("https://cp3:6443", "our CA"))
-	write(t, home+"/.kube/cache/x", "10.0.0.13:6443")
-	write(t, home+"/.kube/notes", "no kubeconfig, 10.0.0.13:6443")
-	listed := write(t, home+"/else.conf", kubeconfig("https://10.0.0.98:6443", "our CA"))
-	hosts := write(t, home+"/hosts", "127.0.0.1 localhost\n10.0.0.13 cp3\n")
+	testenv.CreateFile(t, home+"/.kube/config", kubeconfig("https://cp3:6443", "our CA"), 0o644)
+	testenv.CreateFile(t, home+"/.kube/cache/x", "10.0.0.13:6443", 0o644)
+	testenv.CreateFile(t, home+"/.kube/notes", "no kubeconfig, 10.0.0.13:6443", 0o644)
+	listed := testenv.CreateFile(t, home+"/else.conf", kubeconfig("https://10.0.0.98:6443", "our CA"), 0o644)
+	hosts := testenv.CreateFile(t, home+"/hosts", "127.0.0.1 localhost\n10.0.0.13 cp3\n", 0o644)
 	seen, not := prod().OnThisMachine(home, listed+":"+home+"/none", hosts)
 	var got []string
 	for _, ref := range Judge(prod(), seen, not).Refs {
@@ -207,15 +208,4 @@ func TestHere(t *testing.T) {
 	if !slices.Equal(got, want) || len(not) > 0 {
 		t.Errorf("%q, %q", got, not)
 	}
-}
-
-func write(t *testing.T, path, text string) string {
-	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	return path
 }

@@ -3,7 +3,6 @@ package htmlreport
 import (
 	"errors"
 	"html"
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -31,9 +30,7 @@ func shown(t *testing.T, pages ...[]byte) []string {
 		all += `<iframe width="1100" srcdoc="` + html.EscapeString(string(p)) + `"></iframe>`
 	}
 	dir := t.TempDir()
-	if err := os.WriteFile(dir+"/all.html", []byte(`<meta charset="utf-8">`+all), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, dir+"/all.html", `<meta charset="utf-8">`+all, 0o600)
 	out, err := exec.CommandContext(t.Context(), browser, "--headless", "--no-sandbox", "--disable-gpu", "--no-proxy-server",
 		"--host-resolver-rules=MAP * ~NOTFOUND", "--user-data-dir="+dir, "--dump-dom", "file://"+dir+"/all.html").Output()
 	texts := strings.Split(strings.Join(strings.Fields(html.UnescapeString(string(out))), " "), "~~")

@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 var lay = layout.Systemd()
@@ -68,14 +69,7 @@ func (c *testCluster) start(node topology.Node, state etcd.State, members ...top
 	c.t.Helper()
 	dir := filepath.Join(c.dir, node.Name)
 	write := func(path string, b []byte) string {
-		path = filepath.Join(dir, path)
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			c.t.Fatal(err)
-		}
-		if err := os.WriteFile(path, b, 0o600); err != nil {
-			c.t.Fatal(err)
-		}
-		return path
+		return testenv.CreateFile(c.t, filepath.Join(dir, path), b, 0o600)
 	}
 	ca := write(lay.PKI.EtcdCA.Cert, c.shared.EtcdCA.Cert)
 	extra := map[string]string{

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestTransferProgress(t *testing.T) {
@@ -26,9 +27,7 @@ func TestTransferProgress(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, size := range map[string]int{"db": 100, "tmp123": 500, "db.tmp.456": 40} {
-		if err := os.WriteFile(filepath.Join(snap, name), make([]byte, size), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, filepath.Join(snap, name), make([]byte, size), 0o600)
 	}
 	for want, tr := range map[[2]int64]etcd.Transfer{
 		{500, 900}: etcd.Receiving(h, at, 900), {500, 500}: etcd.Receiving(h, at, 300), {40, 90}: etcd.Defragmenting(h, at, 90),

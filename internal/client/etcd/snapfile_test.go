@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/artifact/artifacttest"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // Damaged snapshots and other files are rejected, both locally and by the script with the real etcdutl.
@@ -30,10 +31,7 @@ func TestBrokenSnapshots(t *testing.T) {
 	if _, err := one.Snapshot(t.Context(), &good); err != nil {
 		t.Fatal(err)
 	}
-	live, err := os.ReadFile(filepath.Join(c.dir, c.nodes[0].Name, "data/member/snap/db"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	live := testenv.ReadFile(t, filepath.Join(c.dir, c.nodes[0].Name, "data/member/snap/db"))
 	summed := func(b []byte) []byte {
 		sum := sha256.Sum256(b)
 		return append(bytes.Clone(b), sum[:]...)
@@ -56,9 +54,7 @@ func TestBrokenSnapshots(t *testing.T) {
 		{"summed-half", "", change(func(b []byte) []byte { return summed(b[:8192]) })},
 	} {
 		file := filepath.Join(dir, x.name+".db")
-		if err := os.WriteFile(file, x.content, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, file, x.content, 0o600)
 		s, err := etcd.CheckSnapshotFile(file)
 		if err != nil {
 			t.Fatal(err)
@@ -87,9 +83,7 @@ func TestBrokenSnapshots(t *testing.T) {
 		t.Error(s)
 	}
 
-	if err := os.WriteFile(filepath.Join(dir, "good.db"+etcd.KeysSuffix), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, filepath.Join(dir, "good.db"+etcd.KeysSuffix), "", 0o600)
 	all := script(t, "list", dir, "yes")
 	for _, s := range all {
 		if good := strings.HasSuffix(s.Path, "/good.db"); good != (s.Problem == "") || good != s.WithKeys || !s.Checked {
@@ -140,9 +134,7 @@ func TestSaveWithoutEtcdutl(t *testing.T) {
 	sum := sha256.Sum256([]byte(page))
 	for file, text := range map[string]string{"whole": page + string(sum[:]), "etcdctl": "#!/bin/sh\ncase $* in *save*) for f; do :; done; " +
 		"cp '" + bin + "/whole' \"$f\" ;; *) echo usage ;; esac\n", "pidof": "#!/bin/sh\nexit 1\n"} {
-		if err := os.WriteFile(filepath.Join(bin, file), []byte(text), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, filepath.Join(bin, file), text, 0o755)
 	}
 	t.Setenv("PATH", bin+":/usr/bin:/bin")
 	out, err := verb(bin, "/none", "save", snaps, "10", "262144")
@@ -162,12 +154,7 @@ func TestSaveLeavesRoom(t *testing.T) {
 	bin, data, snaps := filepath.Join(dir, "bin"), filepath.Join(dir, "etcd"), filepath.Join(dir, "snapshots")
 	put := func(file, text string) {
 		t.Helper()
-		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(file, []byte(text), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		testenv.CreateFile(t, file, text, 0o755)
 	}
 	db := filepath.Join(data, "member/snap/db")
 	put(db, "")
@@ -238,9 +225,7 @@ func TestSaveIsPaced(t *testing.T) {
 		"sync":    `c=${0%/*}/etcdctl; case $2 in *.db.part) grep -h ^State.*stopped "/proc/$(cat "$c.pid")/status" >>"$c.state" ;; esac`,
 		"etcdutl": "",
 	} {
-		if err := os.WriteFile(filepath.Join(bin, file), []byte("#!/bin/sh\n"+text+"\n"), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, filepath.Join(bin, file), "#!/bin/sh\n"+text+"\n", 0o755)
 	}
 	t.Setenv("PATH", bin+":/usr/bin:/bin")
 	if _, err := verb(bin, "/none", "save", t.TempDir(), "10", "0"); err == nil || !strings.Contains(err.Error(), "stopped") {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestWriteNew(t *testing.T) {
@@ -23,9 +24,7 @@ func TestWriteNew(t *testing.T) {
 		t.Error("half a file")
 	}
 	stale := filepath.Join(dir, ".x.db.partial-1")
-	if err := os.WriteFile(stale, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, stale, "", 0o600)
 	if err := os.Chtimes(stale, time.Time{}, time.Now().Add(-time.Hour)); err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // The timer catches up with a location that was down. After a restore it takes a new snapshot at once, although the restored
@@ -83,7 +84,5 @@ func backUpTo(t *testing.T, at layout.Layout, host, home, location string) {
 		config.Keep.Backup = &spec.Backup{Directory: location, Recipients: []string{identity.Recipient().String()}}
 	}
 	text, _ = json.Marshal(config)
-	if err := os.WriteFile(at.Own.Keep.Config, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, at.Own.Keep.Config, text, 0o600)
 }

@@ -3,12 +3,12 @@ package etcd_test
 import (
 	"bytes"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // TestIdentity compares a running member's WAL with what the member reports.
@@ -25,10 +25,7 @@ func TestIdentity(t *testing.T) {
 	if err != nil || len(files) != 1 {
 		t.Fatalf("%v, %v", files, err)
 	}
-	log, err := os.ReadFile(files[0])
-	if err != nil {
-		t.Fatal(err)
-	}
+	log := testenv.ReadFile(t, files[0])
 	member, cluster, err := etcd.Identity(bytes.NewReader(log[:128]))
 	if err != nil || member != st.ID || cluster != st.ClusterID {
 		t.Errorf("by its log it is %x of %x (%v), by itself %x of %x", member, cluster, err, st.ID, st.ClusterID)
@@ -56,10 +53,7 @@ func TestReadPosition(t *testing.T) {
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%v, %v", files, err)
 		}
-		log, err := os.ReadFile(files[len(files)-1])
-		if err != nil {
-			t.Fatal(err)
-		}
+		log := testenv.ReadFile(t, files[len(files)-1])
 		p, err := etcd.ReadPosition(bytes.NewReader(log))
 		if err != nil {
 			t.Fatal(err)

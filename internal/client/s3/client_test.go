@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func serve(t *testing.T, path string, handle http.HandlerFunc) *Client {
@@ -100,9 +102,7 @@ func TestSettings(t *testing.T) {
 			"[other]\naws_access_key_id=other\naws_secret_access_key=s\naws_session_token=t\n",
 	} {
 		t.Setenv(variable, dir+"/"+variable)
-		if err := os.WriteFile(dir+"/"+variable, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, dir+"/"+variable, text, 0o600)
 	}
 	check := func(profile, want string) {
 		t.Helper()

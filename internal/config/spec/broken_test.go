@@ -1,12 +1,12 @@
 package spec
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"quorate.dev/quorate/internal/util/goldentest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 var golden = goldentest.Check
@@ -19,10 +19,7 @@ func TestBroken(t *testing.T) {
 	}
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
-			data, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
+			data := testenv.ReadFile(t, file)
 			for range 3 { // the output is deterministic
 				c, _, err := Parse("cluster.yaml", data)
 				if err == nil || c != nil {
@@ -116,23 +113,17 @@ func TestLoadChecksFiles(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "cluster.yaml")
 	text := strings.Replace(good, "  hosts:", "  ssh: {keyFile: key, passwordFile: .}\n  network: {cni: flannel.yaml}\n  hosts:", 1)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, file, text, 0o600)
 	_, _, err := Load(file)
 	if err == nil {
 		t.Fatal("no error")
 	}
 	golden(t, "testdata/files.txt", strings.ReplaceAll(err.Error(), dir, "DIR")+"\n")
 	for _, name := range []string{"key", "flannel.yaml"} {
-		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, filepath.Join(dir, name), "", 0o600)
 	}
 	text = strings.Replace(text, ", passwordFile: .", "", 1)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, file, text, 0o600)
 	if c, _, err := Load(file); err != nil || c.Spec.SSH.KeyFile != filepath.Join(dir, "key") {
 		t.Fatal(c, err)
 	}

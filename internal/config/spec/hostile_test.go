@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // The cluster file must be a regular file: reading a pipe without a writer blocks, and /dev/zero never ends.
@@ -21,9 +23,7 @@ func TestLoadRefusesWhatIsNoFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	large := filepath.Join(dir, "large")
-	if err := os.WriteFile(large, []byte(good+strings.Repeat("#\n", 2<<20)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, large, good+strings.Repeat("#\n", 2<<20), 0o600)
 	for path, want := range map[string]string{
 		fifo: "is a pipe, not a file", "/dev/zero": "is a device, not a file", dir: "is a directory, not a file", large: "limit of 4 MiB",
 	} {
@@ -50,9 +50,7 @@ func TestLoadNamedPipe(t *testing.T) {
 		t.Fatal(err)
 	}
 	file := filepath.Join(dir, "cluster.yaml")
-	if err := os.WriteFile(file, []byte(strings.Replace(good, "  hosts", "  ssh: {keyFile: key}\n  hosts", 1)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, file, strings.Replace(good, "  hosts", "  ssh: {keyFile: key}\n  hosts", 1), 0o600)
 	got := make(chan error, 1)
 	go func() {
 		_, _, err := Load(file)
@@ -74,13 +72,9 @@ func TestLoadChecksModesOfPasswordFiles(t *testing.T) {
 	file, password := filepath.Join(dir, "cluster.yaml"), filepath.Join(dir, "pw")
 	for _, key := range []string{"passwordFile", "sudoPasswordFile", "jumpPasswordFile"} {
 		text := strings.Replace(good, "  hosts", "  ssh: {jump: bastion, "+key+": pw}\n  hosts", 1)
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, file, text, 0o600)
 		for mode, want := range map[os.FileMode]string{0o600: "", 0o644: "others can read it", 0o660: "others can read it"} {
-			if err := os.WriteFile(password, []byte("x"), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testenv.WriteFile(t, password, "x", 0o600)
 			if err := os.Chmod(password, mode); err != nil {
 				t.Fatal(err)
 			}

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // Each patch is valid, or is rejected with the given message, its file and its line.
@@ -63,9 +65,7 @@ func TestPatches(t *testing.T) {
 		{"etcd+json.yaml", "- {op: add, pth: /spec}", "[0].pth: unknown key; did you mean path?"},
 	} {
 		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, test.name), []byte(test.text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, filepath.Join(dir, test.name), test.text, 0o600)
 		got, err := LoadPatches(dir)
 		switch {
 		case test.want == "" && (err != nil || len(got) != 1):
@@ -90,9 +90,7 @@ func TestPatchesOfAFile(t *testing.T) {
 	}
 	text := strings.Replace(good, "v1.36.3}", "v1.36.3, flavour: kubeadm}\n  patchesFolder: patches", 1)
 	load := func(patch string) error {
-		if err := os.WriteFile(filepath.Join(dir, "patches", "etcd.yaml"), []byte(patch), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, filepath.Join(dir, "patches", "etcd.yaml"), patch, 0o600)
 		_, _, err := LoadBytes(filepath.Join(dir, "c.yaml"), []byte(text))
 		return err
 	}

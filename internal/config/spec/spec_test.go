@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func mustParse(t *testing.T, name string, data []byte) *Cluster {
@@ -22,10 +23,7 @@ func mustParse(t *testing.T, name string, data []byte) *Cluster {
 
 func full(t *testing.T) *Cluster {
 	t.Helper()
-	data, err := os.ReadFile("testdata/full.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := testenv.ReadFile(t, "testdata/full.yaml")
 	return mustParse(t, "/lab/cluster.yaml", data)
 }
 
@@ -73,10 +71,7 @@ func TestHelpers(t *testing.T) {
 
 // The cluster file that quorate lab writes is valid.
 func TestLabFile(t *testing.T) {
-	data, err := os.ReadFile("testdata/lab.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := testenv.ReadFile(t, "testdata/lab.yaml")
 	if c, warnings, err := Parse("/lab/cluster.yaml", data); err != nil || len(warnings) > 0 || len(c.ControlPlanes()) != 3 {
 		t.Fatal(warnings, err)
 	}

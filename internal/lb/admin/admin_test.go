@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/lb/health"
 	"quorate.dev/quorate/internal/lb/lbtest"
 	"quorate.dev/quorate/internal/lb/vip"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestLogin(t *testing.T) {
@@ -27,9 +28,7 @@ func TestLogin(t *testing.T) {
 		t.Fatal(err)
 	}
 	password := filepath.Join(dir, "password")
-	if err := os.WriteFile(password, []byte("correct horse\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, password, "correct horse\n", 0o644)
 	b := balancer.New(slog.New(slog.DiscardHandler))
 	defer b.Close()
 	c := config.Admin{Listen: address, User: "ops", Password: password, Certificate: certs.Cert, Key: certs.Key}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/util/goldentest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 var three = Known{Addresses: map[string]string{"cp1": "192.0.2.11", "cp2": "192.0.2.12", "cp3": "192.0.2.13"}, Port: "6443"}
@@ -24,10 +25,7 @@ func TestGolden(t *testing.T) {
 			continue
 		}
 		t.Run(filepath.Base(name), func(t *testing.T) {
-			text, err := os.ReadFile(name)
-			if err != nil {
-				t.Fatal(err)
-			}
+			text := testenv.ReadFile(t, name)
 			f, err := Lint(filepath.Base(name), text, three)
 			if err != nil {
 				t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/lb/config"
 	"quorate.dev/quorate/internal/lb/viptest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // One pair goes through every kind of failure of the active router. Each time the other takes the address, a third host reaches it
@@ -53,9 +54,7 @@ func TestFailover(t *testing.T) {
 	b.holds(0, viptest.VIP4) // it preempts
 
 	// No healthy backend.
-	if err := os.WriteFile(r0.path+".unfit", nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, r0.path+".unfit", "", 0o600)
 	b.holds(1, viptest.VIP4)
 	if v := r0.view(); v.Fit || v.Priority >= 16 {
 		t.Errorf("without a way to a server: %+v", v)

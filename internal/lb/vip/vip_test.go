@@ -129,9 +129,7 @@ func (b *bed) start(i int, v config.VIP) *router {
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	if err := os.WriteFile(path, text, 0o600); err != nil {
-		b.t.Fatal(err)
-	}
+	testenv.WriteFile(b.t, path, text, 0o600)
 	_ = os.Remove(path + ".view")
 	self, err := os.Executable()
 	if err != nil {

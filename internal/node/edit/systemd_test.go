@@ -33,9 +33,7 @@ func TestUnitLinesAsSystemdReadsThem(t *testing.T) {
 		"the last line has no end": "[Service]\r\nExecStart=/bin/true \\\r\n --b=2",
 	} {
 		path := filepath.Join(t.TempDir(), "a.service")
-		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, path, text, 0o644)
 		out, _ := exec.Command(analyze, "verify", "--man=no", path).CombinedOutput() // its exit code also reflects other files
 		var theirs, ours []string
 		for _, m := range unknown.FindAllStringSubmatch(string(out), -1) {
@@ -83,9 +81,7 @@ func TestEnvironmentFilesAsSystemdReadsThem(t *testing.T) {
 			t.Fatal(err)
 		}
 		// The generator prints the variables with shell quoting.
-		if err := os.WriteFile(filepath.Join(dir, "environment.d", "a.conf"), []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, filepath.Join(dir, "environment.d", "a.conf"), text, 0o644)
 		cmd := exec.Command(generator)
 		cmd.Env = []string{"XDG_CONFIG_HOME=" + dir, "PATH=" + os.Getenv("PATH")}
 		out, err := cmd.Output()

@@ -36,10 +36,7 @@ func startAgent(t *testing.T, keys ...any) {
 
 func rawKey(t *testing.T, file string) any {
 	t.Helper()
-	b, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	b := testenv.ReadFile(t, file)
 	k, err := ssh.ParseRawPrivateKey(b)
 	if err != nil {
 		t.Fatal(err)

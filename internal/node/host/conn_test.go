@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 var whoami = Cmd{Args: []string{"echo", "here"}}
@@ -28,10 +30,7 @@ func works(t *testing.T, h Host) {
 // children returns the processes that serve the server's connections.
 func (s *sshd) children(t *testing.T) []int {
 	t.Helper()
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", s.pid, s.pid))
-	if err != nil {
-		t.Fatal(err)
-	}
+	b := testenv.ReadFile(t, fmt.Sprintf("/proc/%d/task/%d/children", s.pid, s.pid))
 	var pids []int
 	for f := range strings.FieldsSeq(string(b)) {
 		var n int

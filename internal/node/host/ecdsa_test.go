@@ -5,10 +5,11 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"encoding/pem"
-	"os"
 	"testing"
 
 	"golang.org/x/crypto/ssh"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // ecdsaKey writes a private key and returns the public one.
@@ -22,9 +23,7 @@ func ecdsaKey(t *testing.T, file string) ssh.PublicKey {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(file, pem.EncodeToMemory(block), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, file, pem.EncodeToMemory(block), 0o600)
 	pub, err := ssh.NewPublicKey(k.Public())
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestHostKeys(t *testing.T) {
@@ -108,9 +110,7 @@ func TestHostCertificate(t *testing.T) {
 	if err := cert.SignCert(rand.Reader, authority); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(dir+"/cert", ssh.MarshalAuthorizedKey(cert), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, dir+"/cert", ssh.MarshalAuthorizedKey(cert), 0o600)
 	s := startSSHD(t, "HostKey "+dir+"/ec", "HostCertificate "+dir+"/cert")
 	c := s.config(t)
 	line := func(key ssh.PublicKey) string {
@@ -155,9 +155,7 @@ func TestHostKeyOfThePreviousAddress(t *testing.T) {
 	line := func(address string, key ssh.Signer) string {
 		return knownhosts.Line([]string{fmt.Sprintf("[%s]:%d", address, c.Port)}, key.PublicKey()) + "\n"
 	}
-	if err := os.WriteFile(c.KnownHostsFile, []byte(line("192.0.2.1", hostKey)+line("192.0.2.2", other)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, c.KnownHostsFile, line("192.0.2.1", hostKey)+line("192.0.2.2", other), 0o600)
 	for _, c.PreviousAddress = range []string{"", "192.0.2.2", "192.0.2.3"} { // the key is known, but not as this host's
 		_, err := Connect(t.Context(), c)
 		mentions(t, err, ssh.FingerprintSHA256(hostKey.PublicKey()), "--accept-new")

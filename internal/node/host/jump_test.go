@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/crypto/ssh"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // greedy is a jump host that prompts for passwords with both methods, and records them.
@@ -75,9 +77,7 @@ func TestJumpHostIsOfferedItsOwnPasswordOnly(t *testing.T) {
 func TestPasswordFilesMustBeClosed(t *testing.T) {
 	s := startSSHD(t)
 	open := filepath.Join(s.dir, "open")
-	if err := os.WriteFile(open, []byte("x\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, open, "x\n", 0o600)
 	if err := os.Chmod(open, 0o644); err != nil {
 		t.Fatal(err)
 	}

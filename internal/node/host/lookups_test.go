@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // countSSH makes ssh record its runs, and returns a function that counts them.
@@ -16,9 +18,7 @@ func countSSH(t *testing.T) func() int {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	if err := os.WriteFile(dir+"/ssh", []byte("#!/bin/sh\necho >>"+dir+"/runs\nexec "+program+` "$@"`), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, dir+"/ssh", "#!/bin/sh\necho >>"+dir+"/runs\nexec "+program+` "$@"`, 0o700)
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 	return func() int {
 		runs, _ := os.ReadFile(dir + "/runs") // the first run creates it
@@ -46,9 +46,7 @@ func TestSharedLookups(t *testing.T) {
 		"an error":            {config: "Hsot w1\n", runs: all + 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if err := os.WriteFile(home(t, c.config)+"/more", []byte(c.included), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testenv.WriteFile(t, home(t, c.config)+"/more", c.included, 0o600)
 			want := map[string]Config{}
 			for _, a := range addresses {
 				want[a] = configured(t.Context(), Config{Address: a})

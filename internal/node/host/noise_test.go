@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // noisy returns a host whose login shell prints before and after each command, on stdout and stderr, once without a line break.
@@ -26,9 +28,7 @@ code=$?
 echo "see you" >&2; echo "see you"
 exit $code
 `
-	if err := os.WriteFile(script, []byte(text), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, script, text, 0o755)
 	return startSSHD(t, "ForceCommand "+script)
 }
 
@@ -38,9 +38,7 @@ func TestNoisyShell(t *testing.T) {
 	h := s.connect(t)
 	dir, own := t.TempDir(), me(t)
 	a, b := filepath.Join(dir, "a"), filepath.Join(dir, "b")
-	if err := os.WriteFile(a, []byte("old"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, a, "old", 0o644)
 	kept, err := h.WriteFiles(t.Context(), []File{{Path: a, Content: []byte("new"), Owner: own},
 		{Path: b, Content: []byte("\x00\n\n"), Owner: own}})
 	if err != nil || len(kept) != 2 || !strings.HasSuffix(kept[0], a) || kept[1] != "" {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // Backups of replaced files are pruned by age and count. The newest backup of a file is never pruned, nor is what may be the only copy of
@@ -24,12 +26,7 @@ func TestKeptFilesArePruned(t *testing.T) {
 	put := func(paths ...string) {
 		for _, p := range paths {
 			p = filepath.Join(root, p)
-			if err := os.MkdirAll(filepath.Dir(p), 0o700); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.WriteFile(p, nil, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testenv.CreateFile(t, p, "", 0o600)
 		}
 	}
 	stay := []string{day(300, 1) + "/etc/only", day(200, 2) + "/var/lib/etcd/member/wal/1", day(200, 2) + at,

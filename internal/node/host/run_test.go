@@ -16,6 +16,8 @@ import (
 	"testing"
 	"testing/iotest"
 	"time"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestRun(t *testing.T) {
@@ -144,9 +146,7 @@ func TestReadFile(t *testing.T) {
 	h := startSSHD(t).connect(t)
 	dir := t.TempDir()
 	name := filepath.Join(dir, "with space")
-	if err := os.WriteFile(name, []byte("a\x00b\n\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, name, "a\x00b\n\n", 0o600)
 	if b, err := h.ReadFile(t.Context(), name); err != nil || string(b) != "a\x00b\n\n" {
 		t.Errorf("got %q, %v", b, err)
 	}

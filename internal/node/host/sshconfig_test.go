@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"golang.org/x/crypto/ssh"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // home creates a home directory with this SSH configuration, in which %s stands for the directory.
@@ -19,9 +21,7 @@ func home(t *testing.T, config string) string {
 	if err := os.Mkdir(dir+"/.ssh", 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(dir+"/.ssh/config", []byte(strings.ReplaceAll(config, "%s", dir)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, dir+"/.ssh/config", strings.ReplaceAll(config, "%s", dir), 0o600)
 	t.Setenv("HOME", dir)
 	return dir
 }
@@ -103,13 +103,8 @@ func TestUserOfSSH(t *testing.T) {
 		return nil, nil
 	}})
 	dir := home(t, "Host 127.0.0.1\nUser ops\n")
-	key, err := os.ReadFile(startSSHD(t).key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(dir+"/.ssh/id_ed25519", key, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	key := testenv.ReadFile(t, startSSHD(t).key)
+	testenv.WriteFile(t, dir+"/.ssh/id_ed25519", key, 0o600)
 	c := Config{Name: "cp1", Address: "127.0.0.1", Port: port, test: testConfig{noSudo: true}}
 	trust(t, &c)
 	for _, one := range []struct{ given, refuses, want string }{
@@ -163,9 +158,7 @@ func TestKeyFiles(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c1 := s.config(t)
 			c1.KeyFile = filepath.Join(t.TempDir(), "key.pub")
-			if err := os.WriteFile(c1.KeyFile, []byte(c.text), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testenv.WriteFile(t, c1.KeyFile, c.text, 0o600)
 			h, err := Connect(t.Context(), c1)
 			switch {
 			case err == nil && c.says == "":
@@ -198,9 +191,7 @@ func caOf(t *testing.T, name string) string {
 	t.Helper()
 	authority, _ = ssh.NewSignerFromKey(newKey(t))
 	file := filepath.Join(t.TempDir(), name)
-	if err := os.WriteFile(file, ssh.MarshalAuthorizedKey(authority.PublicKey()), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, file, ssh.MarshalAuthorizedKey(authority.PublicKey()), 0o600)
 	return file
 }
 

@@ -99,11 +99,7 @@ func (s *sshd) addr() string { return fmt.Sprintf("127.0.0.1:%d", s.port) }
 
 func (s *sshd) write(t testing.TB, name, text string) string {
 	t.Helper()
-	p := filepath.Join(s.dir, name)
-	if err := os.WriteFile(p, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return p
+	return testenv.WriteFile(t, filepath.Join(s.dir, name), text, 0o600)
 }
 
 // writeKey generates a key pair and returns the public key.

@@ -23,9 +23,7 @@ func blob(t testing.TB, size int) Blob {
 		b[i] = byte(r.IntN(1 << (i / 512 % 9)))
 	}
 	p := filepath.Join(t.TempDir(), "blob")
-	if err := os.WriteFile(p, b, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, p, b, 0o600)
 	sum := sha256.Sum256(b)
 	return Blob{Path: p, SHA256: hex.EncodeToString(sum[:]), Size: int64(size), Mode: 0o755}
 }
@@ -155,9 +153,7 @@ touch broken
 }
 exit 1
 `
-	if err := os.WriteFile(dir+"/zstd", []byte(script), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, dir+"/zstd", script, 0o755)
 	h := mustConnect(t, cfg)
 	b, to := blob(t, 8<<20), filepath.Join(t.TempDir(), "big")
 	go func() {
@@ -188,10 +184,7 @@ exit 1
 
 func whole(t *testing.T, b Blob) []byte {
 	t.Helper()
-	text, err := os.ReadFile(b.Path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := testenv.ReadFile(t, b.Path)
 	return text
 }
 

@@ -23,9 +23,7 @@ func TestWriteFiles(t *testing.T) {
 	at := func(n string) string { return filepath.Join(dir, n) }
 	put := func(n, text string, mode os.FileMode) {
 		t.Helper()
-		if err := os.WriteFile(at(n), []byte(text), mode); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, at(n), text, mode)
 	}
 	put("same", "same", 0o600)
 	put("old", "backups:", 0o640)
@@ -102,9 +100,7 @@ func TestWriteFilesAllOrNothing(t *testing.T) {
 	h := s.connect(t)
 	dir := t.TempDir()
 	first := filepath.Join(dir, "first")
-	if err := os.WriteFile(first, []byte("before"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, first, "before", 0o644)
 	os.Mkdir(filepath.Join(dir, "d"), 0o755)
 	os.WriteFile(filepath.Join(dir, "f"), nil, 0o644)
 	for name, bad := range map[string]File{
@@ -195,9 +191,7 @@ func TestWriteFilesThroughNothing(t *testing.T) {
 	dir := t.TempDir()
 	at := func(n string) string { return filepath.Join(dir, n) }
 	victim := at("victim")
-	if err := os.WriteFile(victim, []byte("mine"), 0o640); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, victim, "mine", 0o640)
 	run := filepath.Join(s.dir, "root", folders.Run)
 	if err := os.MkdirAll(run, 0o700); err != nil {
 		t.Fatal(err)

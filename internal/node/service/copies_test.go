@@ -25,9 +25,7 @@ func TestCopies(t *testing.T) {
 	at := func(name string) string { return filepath.Join(dir, name) }
 	put := func(name, text string) {
 		t.Helper()
-		if err := os.WriteFile(at(name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, at(name), text, 0o600)
 	}
 	run := func() (string, error) {
 		cmd := exec.Command("sh", "-s", me.Username, me.Username+":"+me.Username, "400", at("from"), at("pki/etcd/to"))

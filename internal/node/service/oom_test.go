@@ -47,9 +47,7 @@ func TestAdjustOOMScores(t *testing.T) {
 	systemctl := fmt.Sprintf("#!/bin/sh\ncase $5 in containerd.*) echo %d ;; etcd.*) echo %d ;; *) echo 0 ;; esac\n", pids[0], pids[1])
 	for path, text := range map[string]string{at.Bin + "/systemctl": systemctl, at.Bin + "/crictl": "#!/bin/sh\nexit 1\n",
 		score(pids[1]): "300"} {
-		if err := os.WriteFile(path, []byte(text), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, path, text, 0o755)
 	}
 	t.Setenv("PATH", at.Bin+":"+os.Getenv("PATH"))
 	out, err := exec.Command("sh", "-c", at.Script(oomText), "sh", "stopped", "400", "containerd", "500", "etcd", "600").CombinedOutput()

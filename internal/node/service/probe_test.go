@@ -100,9 +100,7 @@ func TestUnasked(t *testing.T) {
 // probed runs the probe with a fake systemctl in dir.
 func probed(t *testing.T, dir, systemctl string, watched []Watch) map[string]string {
 	t.Helper()
-	if err := os.WriteFile(filepath.Join(dir, "systemctl"), []byte(systemctl), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, filepath.Join(dir, "systemctl"), systemctl, 0o755)
 	in := host.NewFrames()
 	text := in.Shell() + ProbeScript(watched, "") +
 		`frame "more"; for n in etcd nginx kubelet; do is_up $n && echo "$n up"; is_active $n && echo "$n active"; done; frame_end`
@@ -136,9 +134,7 @@ func TestAsksWithoutProxy(t *testing.T) {
 	proxy := "http://" + nobody.Addr().String()
 	nobody.Close()
 	ca := filepath.Join(t.TempDir(), "ca.crt")
-	if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600)
 	at := server.Listener.Addr().String()
 	text := askProbe + "\nask r 10 https://" + at + "/readyz\nask_named name 10 " + ca + " " + at + " https://example.com/\nask_all\n" +
 		`echo "$(said r) $(said name)"`

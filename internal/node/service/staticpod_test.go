@@ -14,6 +14,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func unstamped() Service {
@@ -106,9 +107,7 @@ func TestFreeKubelet(t *testing.T) {
 		"pidof":       `[ "$(grep -c stop ` + said + `)" = 2 ] || [ "$1" = -s ] && echo 4000000`,
 		"crictl":      `case $* in *" ps "*) echo pod1 ;; *) echo "$*" >>` + said + ` ;; esac`,
 	} {
-		if err := os.WriteFile(dir+"/"+name, []byte("#!/bin/sh\n"+text+"\n"), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, dir+"/"+name, "#!/bin/sh\n"+text+"\n", 0o755)
 	}
 	k := StaticPods{Manifests: dir, Crictl: "crictl -r x", Kubelet: "kubelet", Etcd: "etcd", API: "kube-apiserver"}
 	cmd := exec.Command("sh", "-euc", k.free("etcd"))
@@ -140,9 +139,7 @@ func TestContained(t *testing.T) {
 		"/system.slice/etcd.service":                                          false,
 		"/system.slice/etcd.service/container":                                false,
 	} {
-		if err := os.WriteFile(file, []byte("0::"+group+"\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, file, "0::"+group+"\n", 0o600)
 		if got := exec.Command("sh", "-c", text, "sh", file).Run() == nil; got != want {
 			t.Errorf("%s: %v", group, got)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // stopped runs stop_services for etcd, with a fake crictl and systemctl that log their arguments to $LOG.
@@ -24,17 +25,13 @@ case $* in *LoadState*) echo LoadState=not-found ;; *ActiveState*) echo ActiveSt
 [ $1 != stop ]
 `}
 	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+text), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, filepath.Join(dir, name), "#!/bin/sh\n"+text, 0o755)
 	}
 	if err := os.Mkdir(at.Kubelet.Manifests, 0o755); err != nil {
 		t.Fatal(err)
 	}
 	if manifest {
-		if err := os.WriteFile(at.Kubelet.Manifests+"/etcd.yaml", nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, at.Kubelet.Manifests+"/etcd.yaml", "", 0o600)
 	}
 	cmd := exec.Command("sh", "-eus", "--", "etcd")
 	cmd.Env = append(os.Environ(), "LOG="+dir+"/log", "DIR="+dir, "PATH="+dir+":"+os.Getenv("PATH"))

@@ -86,9 +86,7 @@ func newBed(t *testing.T, hosts, files int) *bed {
 	for i := range files {
 		text := strings.Repeat(fmt.Sprintln("file", i), 1000)
 		sum, at := sha256.Sum256([]byte(text)), filepath.Join(t.TempDir(), fmt.Sprint("f", i+1))
-		if err := os.WriteFile(at, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, at, text, 0o600)
 		b.files = append(b.files, host.Blob{Path: at, SHA256: hex.EncodeToString(sum[:]), Size: int64(len(text)), Mode: 0o755})
 	}
 	return b
@@ -194,9 +192,7 @@ func TestFallsBackToUpload(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, f := range b.files {
-		if err := os.WriteFile(b.depot.owners[0].at[f.SHA256], []byte("changed"), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, b.depot.owners[0].at[f.SHA256], "changed", 0o755)
 	}
 	if err := b.bring(t.Context(), 1); err != nil {
 		t.Fatal(err)

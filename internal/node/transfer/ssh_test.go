@@ -25,9 +25,7 @@ func connect(t *testing.T, port string, names ...string) (out []host.Host) {
 		}
 	}
 	public, _ := os.ReadFile(filepath.Join(dir, "host.pub"))
-	if err := os.WriteFile(filepath.Join(dir, "known"), fmt.Appendf(nil, "[127.0.0.1]:%s %s", port, public), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, filepath.Join(dir, "known"), fmt.Appendf(nil, "[127.0.0.1]:%s %s", port, public), 0o600)
 	os.MkdirAll("/run/sshd", 0o755)
 	server := exec.Command(sshd, "-D", "-f", "/dev/null", "-o", "ListenAddress=127.0.0.1:"+port, "-o", "HostKey="+dir+"/host",
 		"-o", "AuthorizedKeysFile="+dir+"/id.pub", "-o", "StrictModes=no", "-o", "PermitRootLogin=yes", "-o", "PidFile=none")

@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/render/kubeadm"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // thisMachine runs the real scripts locally, and records which files were read whole.
@@ -118,9 +119,7 @@ func inspectLocally(t *testing.T, pid int, systemctl string) Seen {
 
 func TestInspectFindsTimers(t *testing.T) {
 	script := filepath.Join(t.TempDir(), "backup.sh")
-	if err := os.WriteFile(script, []byte("# not kubeadm\n/bin/etcdctl status\netcdctl snapshot save x\n"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, script, "# not kubeadm\n/bin/etcdctl status\netcdctl snapshot save x\n", 0o700)
 	s := inspectLocally(t, os.Getpid(), `case $* in
 *--type=timer*) printf '%s.timer loaded active waiting x\n' a b c ;;
 *"-p Unit"*) printf '%s.service\n\n' a b c ;;

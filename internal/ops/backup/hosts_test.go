@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestSegmentsAreReadInBatches(t *testing.T) {
@@ -37,9 +38,7 @@ func TestSegmentsAreReadInBatches(t *testing.T) {
 		want[history.Segment{Sequence: n, Timeline: "ab", First: n + 1, Last: n + 1, From: time.Now(), To: time.Now()}.Name()] = data
 	}
 	for name, data := range want {
-		if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, filepath.Join(dir, name), data, 0o600)
 	}
 	all, err := segmentsOn(t.Context(), h, dir)
 	if err != nil || len(all) != len(want)-1 {

@@ -2,7 +2,6 @@ package rotate
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // simulated returns a healthy cluster and its goal.
@@ -197,9 +197,7 @@ func TestOldUsersInAuditLog(t *testing.T) {
 		"audit-1.log": line("ci job", "a1", 50) + line("renewed", "b1", 50) + line("gone", "c1", 50) + line("system:node:w1", "d1", 50),
 		"audit.log":   line("gone", "c1", 30) + line("ci job", "a1", 1) + line("renewed", "b2", 1) + line("system:node:w1", "d1", 1),
 	} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, filepath.Join(dir, name), text, 0o600)
 	}
 	out, err := exec.Command("sh", "-c", "frame() { :; }; frame_end() { :; }\n"+auditScript, "sh", dir, dir+"/audit.log").Output()
 	if err != nil {

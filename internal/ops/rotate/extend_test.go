@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // extendable calls test with a healthy cluster of each kind.
@@ -136,9 +137,7 @@ func TestCopiesOfACAAreFound(t *testing.T) {
 	}
 	for name, text := range map[string][]byte{"updated": keys.CA.Cert, "used": keys.CA.Cert, "another": keys.EtcdCA.Cert,
 		"a": embedded(""), "b": embedded("\n"), "c": embedded("\n\n")} {
-		if err := os.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, filepath.Join(dir, name), text, 0o600)
 	}
 	if err := os.Symlink("updated", filepath.Join(dir, "link")); err != nil {
 		t.Fatal(err)

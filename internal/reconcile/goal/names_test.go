@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // After cloud-init, the host restores the hosts file that apply would write.
@@ -23,9 +24,7 @@ func TestNamesComeBack(t *testing.T) {
 		"127.0.0.1 localhost\n" + block + "10.0.0.5 db\n",
 	} {
 		file := filepath.Join(t.TempDir(), "hosts")
-		if err := os.WriteFile(file, []byte(old), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, file, old, 0o644)
 		if out, err := exec.Command("sh", "-c", string(script), "sh", file).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}

@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // here returns a host whose commands run on this machine, with the test's binaries first on the PATH. The probe is read-only.
@@ -24,9 +25,7 @@ func here(t *testing.T, programs map[string]string) host.Host {
 	t.Helper()
 	bin := t.TempDir()
 	for name, text := range programs {
-		if err := os.WriteFile(filepath.Join(bin, name), []byte("#!/bin/sh\n"+text), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, filepath.Join(bin, name), "#!/bin/sh\n"+text, 0o755)
 	}
 	h := hosttest.New("cp1")
 	h.Handle(func(ctx context.Context, c host.Cmd, in []byte) (host.Result, error) {

@@ -17,12 +17,7 @@ func TestNewMachineID(t *testing.T) {
 	id := filepath.Join(root, "etc", "machine-id")
 	const old = "00112233445566778899aabbccddeeff\n"
 	for _, path := range []string{id, filepath.Join(root, "var", "lib", "dbus", "machine-id")} {
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(old), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		testenv.CreateFile(t, path, old, 0o644)
 	}
 	script := strings.NewReplacer(" /", " "+root+"/", "-setup", "-setup --root="+root, "; reboot", "").Replace(NewMachineID)
 	if out, err := exec.Command("sh", "-c", script).CombinedOutput(); err != nil {

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 const handmadeFile = `apiVersion: quorate.dev/v1alpha1
@@ -40,10 +41,7 @@ spec:
 
 // A hand-written configuration is as desired until it lists a removed host, even an unreachable one.
 func TestHandmade(t *testing.T) {
-	unit, err := os.ReadFile(filepath.Join("..", "..", "ops", "adopt", "units", "testdata", "kube-etcd.service"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	unit := testenv.ReadFile(t, filepath.Join("..", "..", "ops", "adopt", "units", "testdata", "kube-etcd.service"))
 	ob := observetest.Three(t)
 	look := func(text string) model.Host {
 		file, _, err := spec.Parse("t", []byte(text))

@@ -3,7 +3,6 @@ package observe
 import (
 	"crypto/x509"
 	"errors"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -19,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // The stored file and the marker files distinguish removed hosts from those that were never in the file.
@@ -109,14 +109,10 @@ func TestJoinedControlPlane(t *testing.T) {
 func TestOneFileForTwo(t *testing.T) {
 	at := elsewhere(t)
 	cert := filepath.Join(t.TempDir(), "apiserver.pem")
-	if err := os.WriteFile(cert, []byte("-----BEGIN CERTIFICATE-----\nx\n-----END CERTIFICATE-----\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, cert, "-----BEGIN CERTIFICATE-----\nx\n-----END CERTIFICATE-----\n", 0o600)
 	at.PKI.SAPub = cert
 	g := &goal.Goal{Layout: at, Hosts: map[model.HostID]*goal.Host{"cp1": {Certs: []pki.Cert{{Path: cert, KeyPath: cert + "-key"}}}}}
-	if err := os.WriteFile(cert+"-key", []byte("key\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, cert+"-key", "key\n", 0o600)
 	f := inspect.Probe(t.Context(), here(t, map[string]string{"systemctl": ""}), g, "cp1", inspect.Timeout)
 	if f.Err != nil || !strings.Contains(string(f.Files[cert]), "BEGIN CERTIFICATE") {
 		t.Errorf("%v, %q", f.Err, f.Files[cert])

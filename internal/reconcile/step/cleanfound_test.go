@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // Cleaning up an adopted host removes what kubeadm installed. Only this cluster's keys are destroyed; the rest is backed up, or left in
@@ -28,13 +29,7 @@ func TestCleanFound(t *testing.T) {
 		"kubelet.conf": "client-key: /var/lib/kubelet/pki/kubelet-client-current.pem\n", "extra/webhook.conf": "client-key-data: x\n",
 		"audit.yaml": "kind: Policy", "manifests/kube-apiserver.yaml": "pod", "manifests/kube-vip.yaml": "pod", "../cni/10-x.conflist": "{}",
 		"../log/audit.log": "{}"} {
-		path = filepath.Join(dir, "kubernetes", path)
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.CreateFile(t, filepath.Join(dir, "kubernetes", path), text, 0o600)
 	}
 	text := cleanScript(at, model.FoundPods)
 	_, functions, _ := strings.Cut(text, "# keep PATH")
@@ -94,9 +89,7 @@ func TestUnrelatedEtcdUnitIsLeftAlone(t *testing.T) {
 		member   bool
 	}{{"/dev/null", "/srv/etcd", true}, {"/dev/null", "/srv/other", false}, {"/missing/ca.pem", "/srv/etcd", false}} {
 		env := filepath.Join(t.TempDir(), "env")
-		if err := os.WriteFile(env, []byte("ETCD_DATA_DIR="+c.data+"\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, env, "ETCD_DATA_DIR="+c.data+"\n", 0o600)
 		out, err := exec.Command("sh", "-uc", `UNIT_ETCD=etcd etcd=etcd.service AT_ETCD_DATA=/srv/etcd AT_ETCD_CA_CERT=$1 env=$2
 systemctl() { [ "$1" != show ] || echo "$env (ignore_errors=no)"; }
 end() { echo "stopped $1"; }

@@ -1,11 +1,12 @@
 package step
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // A removed host keeps nothing that would give pods addresses from its former pod CIDR. Unrelated files stay.
@@ -17,13 +18,7 @@ func TestCleanNetworkPlugin(t *testing.T) {
 		"net.d/calico-kubeconfig":   "token: x", "run/flannel/subnet.env": "FLANNEL_SUBNET=10.244.1.1/24",
 		"state/networks/cbr0/10.244.1.2": "", "state/results/cbr0-1-eth0": "", "state/flannel/1": "", "state/networks/podman/10.88.0.2": "",
 	} {
-		path = filepath.Join(dir, path)
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.CreateFile(t, filepath.Join(dir, path), text, 0o600)
 	}
 	cmd := exec.Command("sh", "-uc", `AT_CNI_CONF=net.d AT_CNI_STATE=state AT_FLANNEL=run/flannel AT_CALICO=calico
 ip() { [ "$3" != cni0 ] || echo "ip $*"; }

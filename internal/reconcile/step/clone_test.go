@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // here returns a host whose commands run on this machine.
@@ -43,9 +44,7 @@ func plant(t *testing.T, dir string, files map[string]string) {
 		if err := os.MkdirAll(filepath.Dir(p), 0o750); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(p, []byte(text), 0o640); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, p, text, 0o640)
 	}
 }
 

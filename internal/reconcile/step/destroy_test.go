@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // Attack: someone gets hold of a removed host, and looks for the cluster's keys in its backups. Another cluster's keys are left for the
@@ -26,13 +27,7 @@ func TestDestroyKeys(t *testing.T) {
 	dir := t.TempDir()
 	put := func(path, text string) {
 		t.Helper()
-		path = filepath.Join(dir, path)
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.CreateFile(t, filepath.Join(dir, path), text, 0o600)
 	}
 	ours := map[string]string{"pki/ca.crt": "our ca", "pki/ca.key": pem + "ca", "pki/sa.key": pem + "sa",
 		"pki/encryption.yaml": "apiVersion: x\nkind: EncryptionConfiguration\n"}
@@ -178,9 +173,7 @@ func TestSnapshotSparesTheLeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, text := range map[string]string{"etcd.service": "X-Quorate=prod\n", "systemctl": "#!/bin/sh\necho \"$@\" >\"$0.ran\"\n"} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, filepath.Join(dir, name), text, 0o755)
 	}
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 	have, hosts := model.New("prod"), map[model.HostID]host.Host{}

@@ -20,16 +20,13 @@ import (
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // written returns a file from the cluster that test/foreign/binary.sh creates.
 func written(t *testing.T, name string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("..", "..", "ops", "adopt", "units", "testdata", name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
+	return string(testenv.ReadFile(t, filepath.Join("..", "..", "ops", "adopt", "units", "testdata", name)))
 }
 
 // shrinking returns a step on the first of three control plane nodes, while the other two are being removed.
@@ -189,13 +186,7 @@ func TestCleanUnits(t *testing.T) {
 		"units/web.service": "[Service]\n", "units/kube-apiserver.service.d/limits.conf": "[Service]\n",
 		"etcd/data/member/snap/db": "x", "etcd/wal/0-0.wal": "x", "etcd/wal/notes": "x",
 		"bin/systemctl": "#!/bin/sh\n[ \"$1\" != is-active ]\n"} {
-		path = filepath.Join(dir, path)
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(text), 0o700); err != nil {
-			t.Fatal(err)
-		}
+		testenv.CreateFile(t, filepath.Join(dir, path), text, 0o700)
 	}
 	script := strings.Replace(cleanScript(at, model.FoundUnits), "PATH=", "PATH="+dir+"/bin:", 1)
 	run := func(args ...string) string {

@@ -38,9 +38,7 @@ func TestGiveSockets(t *testing.T) {
 	}
 	bin := t.TempDir()
 	systemctl := "#!/bin/sh\n[ \"$*\" = 'show -p MainPID --value old.service' ] && echo " + strconv.Itoa(os.Getpid()) + "\n"
-	if err := os.WriteFile(filepath.Join(bin, "systemctl"), []byte(systemctl), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, filepath.Join(bin, "systemctl"), systemctl, 0o755)
 	give := func(to string) {
 		t.Helper()
 		cmd := exec.Command("sh", "-euc", giveSockets, "sh", "old.service", to)

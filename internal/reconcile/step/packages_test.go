@@ -8,15 +8,15 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // shell runs the package script with a fake apt-get.
 func shell(t *testing.T, apt, call string) (string, error) {
 	t.Helper()
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "apt-get"), []byte("#!/bin/sh\necho \"$*\" >>"+dir+"/calls\n"+apt), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, filepath.Join(dir, "apt-get"), "#!/bin/sh\necho \"$*\" >>"+dir+"/calls\n"+apt, 0o755)
 	cmd := exec.Command("sh", "-c", packagesScript+"\n"+call)
 	cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "AT_PACKAGE_LOCKS="+os.Getenv("AT_PACKAGE_LOCKS"))
 	said, err := cmd.CombinedOutput()

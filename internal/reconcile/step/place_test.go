@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // Attack: a binary in a host's store is replaced. A file whose digest does not match its path is backed up, and not used.
@@ -18,14 +19,7 @@ func TestPlaceHashes(t *testing.T) {
 	sum := func(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
 	put := func(at, text string) string {
 		t.Helper()
-		at = filepath.Join(dir, at)
-		if err := os.MkdirAll(filepath.Dir(at), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(at, []byte(text), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		return at
+		return testenv.CreateFile(t, filepath.Join(dir, at), text, 0o755)
 	}
 	name := func(of, program string) string { return "sha256/" + sum(of) + "/" + program }
 	put("seed/"+name("etcd", "etcd"), "etcd")

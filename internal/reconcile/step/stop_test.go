@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // A service that is already stopped, with a reason, is not stopped again, or the engine would wait forever.
@@ -72,9 +72,7 @@ func TestSwapBesideACrashLoop(t *testing.T) {
 		at := layout.Systemd()
 		at.Kubelet.Manifests, at.Own.Recovery, at.Etcd.Data = dir+"/none", dir+"/recovery", dir+"/data"
 		for path, text := range map[string]string{at.Own.Recovery: `{"id":"x"}`, dir + "/state": "activating\n"} {
-			if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testenv.WriteFile(t, path, text, 0o600)
 		}
 		systemctl := fmt.Sprintf("systemctl() { case $* in is-active*) cat %[1]s/state ;; *NRestarts*) echo %[2]d ;; "+
 			"stop*) echo inactive >%[1]s/state ;; esac; }\n", dir, restarts)
@@ -95,9 +93,7 @@ func TestSwapWithASeparateLog(t *testing.T) {
 	staged := at.Etcd.Data + "/.quorate-recovery-x/member"
 	for path, text := range map[string]string{at.Own.Recovery: `{"id":"x"}`, staged + "/wal/0.wal": "new", staged + "/snap/db": "db",
 		at.Etcd.Log + "/7.wal": "old"} {
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		testenv.CreateFile(t, path, text, 0o600)
 	}
 	for range 2 {
 		cmd := exec.Command("sh", "-s", "--", "swap", "x")
@@ -120,9 +116,7 @@ func TestSwapBesideAPod(t *testing.T) {
 	at := layout.Systemd()
 	at.Kubelet.Manifests, at.Own.Recovery = dir, filepath.Join(dir, "recovery")
 	for path, text := range map[string]string{at.Own.Recovery: `{"id":"x"}`, service.Pods(at).Path(at.Unit(model.Etcd)): ""} {
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, path, text, 0o600)
 	}
 	cmd := exec.Command("sh", "-s", "--", "swap", "x")
 	cmd.Stdin = strings.NewReader(recoverVerbs(at, recoverScript))

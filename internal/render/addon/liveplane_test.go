@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/component/componenttest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // here rewrites a host's paths and address in text to those of the test.
@@ -31,14 +31,7 @@ func (l *live) write(t *testing.T, f host.File) string {
 }
 
 func (l *live) put(t *testing.T, path, text string) string {
-	path = l.dir + path
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
+	return testenv.CreateFile(t, l.dir+path, text, 0o600)
 }
 
 func startLive(t *testing.T) *live {
@@ -94,10 +87,7 @@ func startLive(t *testing.T) *live {
 			l.write(t, f.File)
 		}
 		for _, c := range s.Copies {
-			text, err := os.ReadFile(l.dir + c.From)
-			if err != nil {
-				t.Fatal(err)
-			}
+			text := testenv.ReadFile(t, l.dir+c.From)
 			l.put(t, c.To, string(text))
 		}
 		_, line, _ := strings.Cut(s.Unit, "ExecStart="+l.sc.Layout.Binary(s.Name)+" \\\n")

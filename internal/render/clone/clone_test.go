@@ -2,7 +2,6 @@ package clone
 
 import (
 	"crypto/tls"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 var pair = Pair{From: Host{"cp1", "10.0.0.11", ""}, To: Host{"cp2", "10.0.0.12", ""}}
@@ -43,10 +43,7 @@ func TestUnit(t *testing.T) {
 		{model.APIServer, "kube-apiserver.service", []string{"advertise-address", "bind-address"}},
 		{model.Scheduler, "kube-scheduler.service", nil},
 	} {
-		text, err := os.ReadFile(filepath.Join("..", "..", "ops", "adopt", "units", "testdata", c.file))
-		if err != nil {
-			t.Fatal(err)
-		}
+		text := testenv.ReadFile(t, filepath.Join("..", "..", "ops", "adopt", "units", "testdata", c.file))
 		u, err := edit.ReadUnit([]edit.File{{Path: "/u", Text: string(text)}})
 		if err != nil {
 			t.Fatal(err)

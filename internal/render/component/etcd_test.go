@@ -1,7 +1,6 @@
 package component_test
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -86,14 +85,9 @@ func TestSystemdTakesTheUnits(t *testing.T) {
 		t.Fatal("no golden units", err)
 	}
 	for _, f := range files {
-		text, err := os.ReadFile(f)
-		if err != nil {
-			t.Fatal(err)
-		}
+		text := testenv.ReadFile(t, f)
 		path := filepath.Join(t.TempDir(), "etcd.service")
-		if err := os.WriteFile(path, []byte(strings.ReplaceAll(string(text), lay.Binary("etcd")+" ", "/bin/sleep ")), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, path, strings.ReplaceAll(string(text), lay.Binary("etcd")+" ", "/bin/sleep "), 0o644)
 		out, err := exec.Command(analyze, "verify", path).CombinedOutput()
 		if err != nil || strings.Contains(string(out), path) {
 			t.Errorf("%s: %v\n%s", f, err, out)

@@ -100,9 +100,7 @@ func TestSharedBalancerIsValid(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(sc.Layout.PKI.CA.Cert, shared.CA.Cert, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, sc.Layout.PKI.CA.Cert, shared.CA.Cert, 0o600)
 	s, err := component.HAProxy(sc)
 	k, kerr := component.Keepalived(sc)
 	for program, text := range map[string]string{"haproxy": rendered(t, s, err), "keepalived": rendered(t, k, kerr)} {
@@ -111,9 +109,7 @@ func TestSharedBalancerIsValid(t *testing.T) {
 		if program == "haproxy" { // its user comes with the distribution's package
 			text = strings.NewReplacer("  user haproxy\n", "", "  group haproxy\n", "").Replace(text)
 		}
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, file, text, 0o600)
 		cmd := exec.Command(path, "-c", "-f", file)
 		if program == "keepalived" {
 			check := k.Verify[1] // sh -c SCRIPT sh PROGRAM FILE
@@ -124,9 +120,7 @@ func TestSharedBalancerIsValid(t *testing.T) {
 			t.Errorf("%s: %v\n%s", program, err, out)
 		}
 		wrong := strings.NewReplacer("leastconn", "fastest", "virtual_router_id 51", "virtual_router_id 5100").Replace(text)
-		if err := os.WriteFile(file, []byte(wrong), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, file, wrong, 0o600)
 		again := exec.Command(cmd.Path, cmd.Args[1:]...)
 		again.Env = cmd.Env
 		if out, err := again.CombinedOutput(); err == nil || len(out) == 0 {

@@ -45,9 +45,7 @@ func TestHAProxySessions(t *testing.T) {
 	}
 	svc, err := component.HAProxy(sc)
 	file := filepath.Join(dir, "haproxy.cfg")
-	if err := os.WriteFile(file, []byte(strings.NewReplacer(swap...).Replace(rendered(t, svc, err))), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, file, strings.NewReplacer(swap...).Replace(rendered(t, svc, err)), 0o600)
 	cmd := exec.Command(program, "-db", "-f", file)
 	cmd.Env = append(os.Environ(), "QUORATE_STATS_USER=u", "QUORATE_STATS_PASSWORD=p")
 	if err := cmd.Start(); err != nil {

@@ -1,9 +1,7 @@
 package component_test
 
 import (
-	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -82,13 +80,7 @@ func TestNginxAccepts(t *testing.T) {
 func stage(t *testing.T, s service.Service) {
 	dir := t.TempDir()
 	for _, f := range s.Rendered() {
-		path := dir + f.Path
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, f.Content, 0o644); err != nil {
-			t.Fatal(err)
-		}
+		testenv.CreateFile(t, dir+f.Path, f.Content, 0o644)
 	}
 	for _, v := range s.Verify {
 		var args []string

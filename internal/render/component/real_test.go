@@ -1,9 +1,7 @@
 package component_test
 
 import (
-	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -59,13 +57,7 @@ func TestVerifyCommands(t *testing.T) {
 		for _, f := range s.Rendered() {
 			// The binaries are not installed on this machine.
 			text := strings.ReplaceAll(string(f.Content), lay.Bin+"/", "/bin/true ")
-			path := dir + f.Path
-			if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-				t.Fatal(err)
-			}
+			testenv.CreateFile(t, dir+f.Path, text, 0o644)
 		}
 		for _, v := range s.Verify {
 			var args []string

@@ -1,10 +1,10 @@
 package apt
 
 import (
-	"errors"
-	"os"
 	"path/filepath"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestMirror(t *testing.T) {
@@ -24,9 +24,7 @@ func TestMirror(t *testing.T) {
 		dir := t.TempDir()
 		if c.file != "" {
 			file := filepath.Join(dir, c.file)
-			if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(c.text), 0o644)); err != nil {
-				t.Fatal(err)
-			}
+			testenv.CreateFile(t, file, c.text, 0o644)
 		}
 		if got := Mirror(dir, "bookworm"); got != c.want {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)

@@ -48,9 +48,7 @@ func TestReadRefusesIrregularFiles(t *testing.T) {
 
 func TestReadIsLimited(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "f")
-	if err := os.WriteFile(path, []byte("12345"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, path, "12345", 0o600)
 	if data, err := Read(path, 5); err != nil || string(data) != "12345" {
 		t.Error(string(data), err)
 	}
@@ -91,9 +89,7 @@ func TestReadSecretChecksPermissions(t *testing.T) {
 	for mode, ok := range map[fs.FileMode]bool{
 		0o600: true, 0o400: true, 0o700: true, 0o640: false, 0o604: false, 0o644: false, 0o660: false, 0o610: false,
 	} {
-		if err := os.WriteFile(path, []byte("hunter2\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, path, "hunter2\n", 0o600)
 		if err := os.Chmod(path, mode); err != nil {
 			t.Fatal(err)
 		}
@@ -113,9 +109,7 @@ func TestReadSecretChecksPermissions(t *testing.T) {
 func TestReadSecretOfAnotherUser(t *testing.T) {
 	testenv.Root(t)
 	path := filepath.Join(t.TempDir(), "password")
-	if err := os.WriteFile(path, nil, 0o640); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, path, "", 0o640)
 	if err := os.Chown(path, 12345, 0); err != nil {
 		t.Fatal(err)
 	}

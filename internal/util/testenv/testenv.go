@@ -1,5 +1,5 @@
 // Package testenv lets a test declare what it needs from the machine. If that is missing, the test is skipped with the reason, or fails
-// if QUORATE_TEST_STRICT=1, as in `make test`. Only tests import it.
+// if QUORATE_TEST_STRICT=1, as in `make test`. It also has the helpers that the tests of many packages share. Only tests import it.
 package testenv
 
 import (

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 var list = List{
@@ -62,9 +64,7 @@ func TestRecordRoundTrip(t *testing.T) {
 	if got, err := ReadRecord(path); err != nil || !maps.Equal(got, record) {
 		t.Errorf("got %v, %v", got, err)
 	}
-	if err := os.WriteFile(path, []byte("<<<<<<< HEAD\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testenv.WriteFile(t, path, "<<<<<<< HEAD\n", 0o644)
 	if _, err := ReadRecord(path); err == nil {
 		t.Error("a conflict marker was accepted")
 	}

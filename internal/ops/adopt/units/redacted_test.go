@@ -1,13 +1,13 @@
 package units
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"quorate.dev/quorate/internal/node/edit"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // A kubeconfig is redacted before it leaves its host, and stays readable in any YAML style.
@@ -26,9 +26,7 @@ func TestRedactedKubeconfigs(t *testing.T) {
 			`"users":[{"name":"u","user":{"client-key-data":"SECRET","client-certificate-data":"QUJD"}}]}`,
 	} {
 		path := filepath.Join(t.TempDir(), "config")
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, path, text, 0o600)
 		out, err := exec.Command("sh", "-c", "redacted() {"+function+"\n}\nredacted "+path).Output()
 		if err != nil || strings.Contains(string(out), "SECRET") {
 			t.Errorf("%s: %v\n%s", name, err, out)

@@ -12,7 +12,6 @@ import (
 	"encoding/pem"
 	"math/big"
 	"net"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -20,16 +19,13 @@ import (
 
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // file reads a file from testdata. Those files are the ones that test/foreign/binary.sh writes.
 func file(t *testing.T, name string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("testdata", name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
+	return string(testenv.ReadFile(t, filepath.Join("testdata", name)))
 }
 
 var until = time.Date(2036, 1, 2, 0, 0, 0, 0, time.UTC)

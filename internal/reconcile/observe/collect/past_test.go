@@ -35,15 +35,9 @@ var pastHosts = "127.0.0.1 localhost\n" + topology.HostsBlock(pastEndpoint, layo
 // The script resolves the name with the future hosts file, and changes nothing.
 func TestPastScript(t *testing.T) {
 	testenv.Command(t, "unshare", "-m", "--propagation", "private", "mount", "-t", "tmpfs", "x", "/mnt")
-	before, err := os.ReadFile("/etc/hosts")
-	if err != nil {
-		t.Fatal(err)
-	}
+	before := testenv.ReadFile(t, "/etc/hosts")
 	mounts := func() (at []string) { // only the script's mount points, since other tests mount elsewhere
-		b, err := os.ReadFile("/proc/self/mounts")
-		if err != nil {
-			t.Fatal(err)
-		}
+		b := testenv.ReadFile(t, "/proc/self/mounts")
 		for l := range strings.Lines(string(b)) {
 			if f := strings.Fields(l); strings.HasPrefix(f[1], "/mnt") || strings.HasPrefix(f[1], "/etc") || strings.HasPrefix(f[1], "/run/") &&
 				!strings.HasPrefix(f[1], "/run/netns") {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // The end of the script runs on a kubeconfig as kubeadm writes it, and prints its certificates but not its key.
@@ -18,9 +19,7 @@ func TestCertificatesInKubeconfigs(t *testing.T) {
 			"    client-certificate-data: " + encode("the client") + "\n    client-key-data: hush\n",
 		"kubelet-server-current.pem": "BEGIN CERTIFICATE\nthe server\nEND CERTIFICATE\nhush\n",
 	} {
-		if err := os.WriteFile(dir+"/"+name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testenv.WriteFile(t, dir+"/"+name, text, 0o600)
 	}
 	conf, frames := dir+"/kubelet.conf", host.NewFrames()
 	cmd := exec.Command("sh", "-c", frames.Shell()+probeText[strings.Index(probeText, "# Expiry dates"):])

@@ -1,7 +1,6 @@
 package inspect
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -11,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // The script and its parser are linked only by the names of frames.
@@ -21,10 +21,7 @@ func TestFramesAreWrittenAndRead(t *testing.T) {
 	}
 	reader := ""
 	for _, name := range slices.DeleteFunc(sources, func(s string) bool { return strings.HasSuffix(s, "_test.go") }) {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		text := testenv.ReadFile(t, name)
 		reader += string(text)
 	}
 	names := func(pattern, text string) (set model.Set[string]) {

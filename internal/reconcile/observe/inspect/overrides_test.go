@@ -1,9 +1,7 @@
 package inspect
 
 import (
-	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -13,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestOverrides(t *testing.T) {
@@ -31,9 +30,7 @@ func TestOverrides(t *testing.T) {
 		"systemd/system/kubelet.service.d/old.conf.bak":    "[Service]\nExecStart=\n",
 	} {
 		file = filepath.Join(dir, file)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(text), 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		testenv.CreateFile(t, file, text, 0o600)
 	}
 	frames := host.NewFrames()
 	script := at.Script("SERVICES='etcd kube-apiserver kubelet'\n" + service.OverridesScript + "frame_end")
