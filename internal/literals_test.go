@@ -45,7 +45,7 @@ var (
 	anyPath = regexp.MustCompile(`(?:^|[^\w.$)}*])(/(?:etc|var|run|opt|usr|srv|s?bin|lib(?:64)?|proc|sys|dev|tmp)(?:/[\w.@%+-]+)+)\b`)
 	anyUnit = unitNames()
 	// saysLoopback matches the packages that may contain the loopback address: they show it to users, have no layout, or support tests.
-	saysLoopback = regexp.MustCompile(`^(cmd|internal/(lb|check/cis|cli|config/spec|reconcile/step/steptest))/`)
+	saysLoopback = regexp.MustCompile(`^(cmd|internal/(lb|check/cis|cli|config/spec|reconcile/step/steptest|util/testenv))/`)
 	// variable matches the shell variables through which scripts get values from the layout.
 	variable = regexp.MustCompile(`\b(?:AT|PORT|UNIT|USER)_[A-Z_]+\b`)
 )

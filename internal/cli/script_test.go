@@ -12,9 +12,10 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/rogpeppe/go-internal/testscript"
 	"golang.org/x/crypto/ssh"
 
-	"github.com/rogpeppe/go-internal/testscript"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestMain(m *testing.M) {
@@ -38,7 +39,7 @@ func TestScripts(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			port, err := strangers(e)
+			port, err := strangers(t)
 			if err != nil {
 				return err
 			}
@@ -54,7 +55,7 @@ func TestScripts(t *testing.T) {
 }
 
 // strangers starts an SSH server with an unknown host key that rejects every login.
-func strangers(e *testscript.Env) (port string, err error) {
+func strangers(t *testing.T) (port string, err error) {
 	_, key, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		return "", err
@@ -67,24 +68,8 @@ func strangers(e *testscript.Env) (port string, err error) {
 		return nil, errors.New("nobody")
 	}}
 	config.AddHostKey(signer)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	e.Defer(func() { l.Close() })
-	go func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go func() {
-				defer c.Close()
-				ssh.NewServerConn(c, config)
-			}()
-		}
-	}()
-	_, port, err = net.SplitHostPort(l.Addr().String())
+	at := testenv.Serve(t, "tcp", "127.0.0.1:0", func(c net.Conn) { ssh.NewServerConn(c, config) })
+	_, port, err = net.SplitHostPort(at.String())
 	return port, err
 }
 

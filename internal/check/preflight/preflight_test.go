@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net"
 	"os"
 	"slices"
 	"strings"
@@ -225,18 +224,10 @@ func TestScripts(t *testing.T) {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
 	// A closed port refuses the connection, which is fine.
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testenv.Listen(t)
 	open := l.Addr().String()
 	peers := []string{open}
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	peers = append(peers, closed.Addr().String())
-	closed.Close()
+	peers = append(peers, testenv.FreeAddress(t).String())
 	defer l.Close()
 	if silent, _, err := reach(t.Context(), Target{Host: hosttest.Local("here")}, peers); len(silent) > 0 || err != nil {
 		t.Errorf("silent: %v, %v", silent, err)

@@ -13,6 +13,7 @@ import (
 
 	"quorate.dev/quorate/internal/lb/balancer"
 	"quorate.dev/quorate/internal/lb/config"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // TestReloadUnderLoad adds and removes backends under load, without affecting clients.
@@ -65,11 +66,7 @@ func TestRemovedBackendKeepsItsSessions(t *testing.T) {
 
 func TestChangedListenersAndTakenPort(t *testing.T) {
 	bed := newBed(t, 1, nil)
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer taken.Close()
+	taken := testenv.Listen(t)
 	f := bed.file.WithDefaults()
 	f.Ways[0].Listen = []string{bed.address, taken.Addr().String()}
 	if err := bed.b.Apply(f, "bad"); !errors.Is(err, syscall.EADDRINUSE) {

@@ -3,7 +3,6 @@ package check_test
 import (
 	"context"
 	"crypto/tls"
-	"net"
 	"net/http"
 	"os"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/lb/config"
 	"quorate.dev/quorate/internal/lb/health"
 	"quorate.dev/quorate/internal/lb/lbtest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func certificates(t *testing.T) *lbtest.Certificates {
@@ -120,11 +120,7 @@ func TestUntrustedCertificateFails(t *testing.T) {
 }
 
 func TestSilence(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close() // it never accepts, so TLS gets no response
+	l := testenv.Listen(t) // it never accepts, so TLS gets no response
 	a := asker(t, config.Check{Kind: config.KindReadyz, CA: certificates(t).CA}, config.Backend{Address: l.Addr().String()}, func() {})
 	late := make(chan health.Answer, 1)
 	go func() { late <- a.Ask(t.Context(), health.Question{}) }()
@@ -153,10 +149,7 @@ func TestSilence(t *testing.T) {
 func TestEtcd(t *testing.T) {
 	certs := certificates(t)
 	m := &lbtest.Member{}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testenv.Listen(t)
 	server := &http.Server{Handler: m, TLSConfig: &tls.Config{
 		Certificates: []tls.Certificate{certs.Certificate}, ClientCAs: certs.Pool, ClientAuth: tls.RequireAndVerifyClientCert,
 	}}

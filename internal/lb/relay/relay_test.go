@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // link is a client and a server, joined by a Pair.
@@ -41,10 +43,7 @@ func unjoined(t *testing.T) *link {
 	at := front.Address()
 	accepted := make(chan *Sock, 1)
 	go front.Accept(func(s *Sock) { accepted <- s }, func(error) {})
-	back, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	back := testenv.Listen(t)
 	defer back.Close()
 	client, err := net.Dial("tcp", at.String())
 	if err != nil {
@@ -184,12 +183,7 @@ func TestClientsResetReachesTheServer(t *testing.T) {
 
 func TestRefusedDial(t *testing.T) {
 	beside := newLink(t).pair.Client
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	at := netip.MustParseAddrPort(l.Addr().String())
-	l.Close()
+	at := netip.MustParseAddrPort(testenv.FreeAddress(t).String())
 	for _, try := range []func(*Sock) error{
 		func(s *Sock) error { return s.Connect(at) },
 		func(s *Sock) error { _, err := s.Write([]byte("hello")); return err },

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/lb/witness"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 const beat = 100 * time.Millisecond
@@ -106,11 +107,7 @@ func TestTells(t *testing.T) {
 
 // If no peer responds, the state is unknown, which is not a fault.
 func TestNoWitness(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
+	l := testenv.Listen(t)
 	reports := make(chan witness.State, 1)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
@@ -139,11 +136,7 @@ func TestNoWitness(t *testing.T) {
 // Another process has taken the port, or the balancer there is full. Neither its earlier reports nor their absence are evidence
 // any more.
 func TestWitnessReplaced(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
+	l := testenv.Listen(t)
 	go func() {
 		for first := true; ; first = false {
 			c, err := l.Accept()
@@ -164,11 +157,7 @@ func TestWitnessReplaced(t *testing.T) {
 
 // A pause of this process that exceeds the timeout does not count against the peer.
 func TestSubscriberIsPaused(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
+	l := testenv.Listen(t)
 	hears := ask(t, l.Addr().String())
 	c, err := l.Accept()
 	if err != nil {

@@ -206,11 +206,7 @@ type proxy struct {
 }
 
 func newProxy(t *testing.T, to string) *proxy {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
+	l := testenv.Listen(t)
 	p := &proxy{port: l.Addr().(*net.TCPAddr).Port}
 	go func() {
 		for {

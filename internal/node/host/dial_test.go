@@ -98,10 +98,7 @@ func tryConn(t *testing.T, h *sshHost, network, addr string) {
 }
 
 func tryHTTP(t *testing.T, h *sshHost) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testenv.Listen(t)
 	srv := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, "hello") })}
 	go srv.Serve(l)
 	t.Cleanup(func() { srv.Close() })

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestPace(t *testing.T) {
@@ -104,12 +106,7 @@ func TestHungSSHD(t *testing.T) {
 
 // Callers that wait for a failing connection attempt get its error. Later callers try again.
 func TestSharedFailure(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	port := l.Addr().(*net.TCPAddr).Port
-	l.Close() // refuses from now on
+	port := testenv.FreeAddress(t).Port // it refuses connections
 	h := New(Config{Name: "cp1", Address: "127.0.0.1", Port: port, KnownHostsFile: filepath.Join(t.TempDir(), "known")}).(*sshHost)
 	meanwhile := errors.New("failed meanwhile")
 	h.failed = failure{meanwhile, time.Now().Add(time.Hour)}

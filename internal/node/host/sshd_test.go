@@ -48,12 +48,7 @@ func startSSHD(t testing.TB, extra ...string) *sshd {
 	s.key = filepath.Join(s.dir, "id")
 	s.write(t, "authorized_keys", string(ssh.MarshalAuthorizedKey(pub)))
 
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.port = l.Addr().(*net.TCPAddr).Port
-	l.Close()
+	s.port = testenv.FreeAddress(t).Port
 	s.known = s.write(t, "known_hosts", knownhosts.Line([]string{knownhosts.Normalize(s.addr())}, hostPub)+"\n")
 	// SHLVL stops bash from reading .bashrc, which takes longer than the tests. The first value of an option wins.
 	lines := append(extra,

@@ -3,7 +3,6 @@ package service
 import (
 	"encoding/pem"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -127,12 +126,7 @@ func TestAsksWithoutProxy(t *testing.T) {
 	testenv.Binary(t, "curl")
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok") }))
 	defer server.Close()
-	nobody, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	proxy := "http://" + nobody.Addr().String()
-	nobody.Close()
+	proxy := "http://" + testenv.FreeAddress(t).String()
 	ca := filepath.Join(t.TempDir(), "ca.crt")
 	testenv.WriteFile(t, ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600)
 	at := server.Listener.Addr().String()

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -73,12 +74,7 @@ type bed struct {
 func newBed(t *testing.T, hosts, files int) *bed {
 	testenv.Binary(t, "systemd-socket-activate")
 	testenv.Binary(t, "curl")
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, port, _ := net.SplitHostPort(l.Addr().String())
-	l.Close()
+	port := strconv.Itoa(testenv.FreeAddress(t).Port)
 	b := &bed{depot: &Distributor{Port: port}}
 	for i := range hosts {
 		b.hosts = append(b.hosts, &machine{Fake: hosttest.New(fmt.Sprint("h", i+1)), dir: t.TempDir(), filter: strings.NewReplacer()})

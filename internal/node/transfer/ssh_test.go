@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -49,20 +50,10 @@ func connect(t *testing.T, port string, names ...string) (out []host.Host) {
 	return out
 }
 
-func freePort(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	_, port, _ := net.SplitHostPort(l.Addr().String())
-	return port
-}
-
 // A host copies a file to another over real sessions. The listener stops when quorate disconnects.
 func TestOverSSH(t *testing.T) {
 	b := newBed(t, 1, 2)
-	hosts := connect(t, freePort(t), "h1", "h2")
+	hosts := connect(t, strconv.Itoa(testenv.FreeAddress(t).Port), "h1", "h2")
 	store := filepath.Join(t.TempDir(), "store")
 	for _, f := range b.files {
 		b.depot.Has(Peer{hosts[0], "127.0.0.1"}, f.SHA256, f.Path)

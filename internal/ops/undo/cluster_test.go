@@ -138,9 +138,7 @@ func startCluster(t testing.TB) *cluster {
 		}
 		return err
 	})
-	free := must(net.Listen("tcp", "127.0.0.1:0"))
-	address := free.Addr().(*net.TCPAddr)
-	free.Close()
+	address := testenv.FreeAddress(t)
 	for name, text := range map[string]string{"own.pem": string(own), "tokens.pem": string(tokens), "encryption.yaml": encryption,
 		"kubeconfig": fmt.Sprintf(kubeconfig, address)} {
 		check(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))

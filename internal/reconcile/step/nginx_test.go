@@ -20,11 +20,7 @@ func TestGiveSockets(t *testing.T) {
 	if err != nil {
 		testenv.Missing(t, "the user nobody: %v", err)
 	}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
+	listener := testenv.Listen(t)
 	owner := func() (uid uint32) {
 		raw, err := listener.(*net.TCPListener).SyscallConn()
 		if err != nil {

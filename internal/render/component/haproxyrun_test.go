@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -32,9 +31,9 @@ func TestHAProxySessions(t *testing.T) {
 	sc.LoadBalancers, sc.APIServers = sc.LoadBalancers[1:], sc.APIServers[:2]
 	sc.Layout.HAProxy.Run, sc.Layout.PKI.CA.Cert = dir, certs.CA
 	servers := map[string]*lbtest.Server{}
-	at := free(t)
-	swap := []string{"  user haproxy\n", "", "  group haproxy\n", "", "bind :6443", "bind " + at, "bind :8404", "bind " + free(t),
-		"bind 127.0.0.1:8405", "bind " + free(t)}
+	at := testenv.FreeAddress(t).String()
+	swap := []string{"  user haproxy\n", "", "  group haproxy\n", "", "bind :6443", "bind " + at,
+		"bind :8404", "bind " + testenv.FreeAddress(t).String(), "bind 127.0.0.1:8405", "bind " + testenv.FreeAddress(t).String()}
 	for _, n := range sc.APIServers {
 		s, err := lbtest.NewServer(n.Name, certs, nil)
 		if err != nil {
@@ -102,15 +101,4 @@ func within(t *testing.T, what string, ok func() error) {
 		time.Sleep(100 * time.Millisecond)
 	}
 	t.Fatalf("%s: %v", what, err)
-}
-
-// free returns an unused address.
-func free(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }

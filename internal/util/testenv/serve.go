@@ -5,14 +5,34 @@ import (
 	"testing"
 )
 
-// Serve listens until the test ends. It handles each connection in its own goroutine, and then closes it.
-func Serve(t testing.TB, network, address string, handle func(net.Conn)) net.Addr {
+// Listen listens on an unused loopback port until the test ends.
+func Listen(t testing.TB) net.Listener {
+	t.Helper()
+	return listen(t, "tcp", "127.0.0.1:0")
+}
+
+// FreeAddress returns a loopback address on which nothing listens.
+func FreeAddress(t testing.TB) *net.TCPAddr {
+	t.Helper()
+	l := Listen(t)
+	defer l.Close()
+	return l.Addr().(*net.TCPAddr)
+}
+
+func listen(t testing.TB, network, address string) net.Listener {
 	t.Helper()
 	l, err := net.Listen(network, address)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { l.Close() })
+	return l
+}
+
+// Serve listens until the test ends. It handles each connection in its own goroutine, and then closes it.
+func Serve(t testing.TB, network, address string, handle func(net.Conn)) net.Addr {
+	t.Helper()
+	l := listen(t, network, address)
 	go func() {
 		for {
 			c, err := l.Accept()
