@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/client/s3"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -36,11 +37,7 @@ func newRound(t *testing.T) *round {
 func (r *round) issue(t *testing.T, c pki.Cert) (cert, key []byte) {
 	t.Helper()
 	c.Issuer = pki.KubernetesCA
-	cert, key, err := pki.Issue(r.shared, c, r.now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return cert, key
+	return pkitest.Issue(t, r.shared, c, r.now)
 }
 
 func TestCertificatesLastAsLongAsTheirAuthority(t *testing.T) {

@@ -14,10 +14,7 @@ import (
 
 func TestExtendedCAValidatesWhatTheOldOneSigned(t *testing.T) {
 	now := time.Now()
-	old, err := NewShared(Options{CADays: 10})
-	if err != nil {
-		t.Fatal(err)
-	}
+	old := newShared(t, Options{CADays: 10, Now: time.Now})
 	old.EtcdCA = old.CA
 	leaf, _, err := AdminClient(old, "ann", time.Hour, now)
 	if err != nil {
@@ -60,10 +57,7 @@ func TestExtendedCAValidatesWhatTheOldOneSigned(t *testing.T) {
 }
 
 func TestCAsThatCannotBeExtended(t *testing.T) {
-	s, err := NewShared(Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := newShared(t, Options{Now: time.Now})
 	issued, key, err := AdminClient(s, "ann", time.Hour, time.Now())
 	if err != nil {
 		t.Fatal(err)

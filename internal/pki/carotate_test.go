@@ -23,10 +23,7 @@ func advance(t *testing.T, s Shared, to ...model.Generation) Shared {
 		if err != nil {
 			t.Fatal(err)
 		}
-		files := map[string][]byte{}
-		for _, f := range s.Files(at) {
-			files[f.Path] = f.Content
-		}
+		files := filesAt(s, at)
 		files[at.CA.Key] = next.CA.Key
 		read, err := ParseShared(files, at)
 		if err != nil || read.Digest() != next.Digest() || !read.Supersedes(s) || s.Supersedes(read) || next.ClusterID() != s.ClusterID() {
@@ -44,10 +41,7 @@ func advance(t *testing.T, s Shared, to ...model.Generation) Shared {
 }
 
 func TestCARotation(t *testing.T) {
-	first, err := NewShared(Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	first := newShared(t, Options{Now: time.Now})
 	leaf := func(s Shared) []byte {
 		cert, _, err := UserClient(s, "u", nil, time.Hour, time.Now())
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // handMade is a certificate in cfssl's style, with a subject that Cert cannot have.
@@ -109,10 +110,7 @@ func TestLike(t *testing.T) {
 
 // A handwritten file need not end with a newline.
 func TestAnyCA(t *testing.T) {
-	s, err := NewShared(Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := newShared(t, Options{Now: time.Now})
 	cert := handMade(t, s, "kubernetes")
 	s.CA.Cert = bytes.TrimSpace(s.CA.Cert)
 	s.EtcdCA, s.FrontProxyCA = s.CA, s.CA

@@ -27,10 +27,7 @@ func TestKubeadmLeavesGolden(t *testing.T) {
 
 // A certificate in a kubeconfig is checked together with its server.
 func TestCertificateInAKubeconfig(t *testing.T) {
-	s, err := NewShared(Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := newShared(t, Options{Now: time.Now})
 	now := time.Now()
 	want := Cert{Name: SchedulerConf, Path: "/etc/x.conf", KeyPath: "/etc/x.conf", Issuer: KubernetesCA, CommonName: "system:kube-scheduler",
 		Client: true, Conf: "https://10.0.0.11:6443"}

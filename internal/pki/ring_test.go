@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"strings"
 	"testing"
+	"time"
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
@@ -72,16 +73,10 @@ func TestConfigurationsThatCannotBeRotated(t *testing.T) {
 }
 
 func TestEncryptionIsSwitchedOnInPhases(t *testing.T) {
-	plain, err := NewShared(Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	plain := newShared(t, Options{Now: time.Now})
 	at := layout.Kubeadm().PKI
 	at.EncryptionOptional, plain.Encryption = true, nil
-	files := map[string][]byte{}
-	for _, f := range plain.Files(at) {
-		files[f.Path] = f.Content
-	}
+	files := filesAt(plain, at)
 	if _, has := files[at.Encryption]; has {
 		t.Error("an empty encryption configuration is written")
 	}

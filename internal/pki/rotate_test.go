@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"testing"
+	"time"
 
 	"quorate.dev/quorate/internal/model"
 )
@@ -27,10 +28,7 @@ func accepted(t *testing.T, s Shared, k model.Key) (keys []string) {
 }
 
 func TestNeighbouringGenerationsReadEachOther(t *testing.T) {
-	first, err := NewShared(Options{EncryptionProvider: "aescbc"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	first := newShared(t, Options{EncryptionProvider: "aescbc", Now: time.Now})
 	s := first
 	for _, k := range []model.Key{model.EncryptionKey, model.ServiceAccountKey} {
 		for i := range 6 {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/topology"
 )
 
@@ -28,9 +29,11 @@ func newShared(t *testing.T, o Options) Shared {
 	return s
 }
 
-func fileMap(s Shared) map[string][]byte {
+func fileMap(s Shared) map[string][]byte { return filesAt(s, lay) }
+
+func filesAt(s Shared, at layout.PKI) map[string][]byte {
 	out := map[string][]byte{}
-	for _, f := range s.Files(lay) {
+	for _, f := range s.Files(at) {
 		out[f.Path] = f.Content
 	}
 	return out
@@ -64,10 +67,7 @@ func TestUnmanagedEtcd(t *testing.T) {
 	at := lay
 	at.NoEtcdCAKey, at.EtcdClient = true, at.Leaf(APIServerEtcdClient)
 	s.EtcdCA.Key, s.EtcdClient = nil, Signer{Cert: cert, Key: key}
-	files := map[string][]byte{}
-	for _, f := range s.Files(at) {
-		files[f.Path] = f.Content
-	}
+	files := filesAt(s, at)
 	if _, has := files[at.EtcdCA.Key]; has || len(files[at.EtcdClient.Key]) == 0 {
 		t.Errorf("a control plane gets %d files: the key of etcd's authority, or not that of its client", len(files))
 	}

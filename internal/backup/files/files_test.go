@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -69,10 +70,7 @@ func TestBundleHasWhatFlagsAndVolumesName(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	keys, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	keys := pkitest.Keys(t)
 	keys.Encryption = nil
 	saved := Collect(keys, at, h)
 	saved.ClusterFile, saved.Attachments = []byte("kind: Cluster"), map[string][]byte{"patches/etcd.yaml": []byte("patch")}
@@ -136,10 +134,7 @@ func archive(t *testing.T, headers ...tar.Header) []byte {
 }
 
 func TestReadAcceptsAnArchiveOfKeysAlone(t *testing.T) {
-	keys, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	keys := pkitest.Keys(t)
 	at := layout.Systemd()
 	text, err := Tree{Files: Collect(keys, at).Keys}.tar(time.Now())
 	if err != nil {

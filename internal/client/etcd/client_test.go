@@ -14,6 +14,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 )
 
 // One member grows to three through learners, transfers leadership, and shrinks again.
@@ -172,10 +173,7 @@ func TestErrorsNameTheCause(t *testing.T) {
 
 	m := c.start(c.nodes[0], etcd.New, c.nodes[0])
 	eventually(t, "healthy", m.client().Health)
-	foreign, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	foreign := pkitest.Keys(t)
 	config, err := pki.EtcdTLS(foreign, time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -196,10 +194,7 @@ func TestOtherClientsAreRefused(t *testing.T) {
 	c := newTestCluster(t, 1)
 	m := c.start(c.nodes[0], etcd.New, c.nodes[0])
 	eventually(t, "healthy", m.client().Health)
-	foreign, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	foreign := pkitest.Keys(t)
 	config, err := pki.EtcdTLS(foreign, time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -220,10 +215,7 @@ func TestOtherClientsAreRefused(t *testing.T) {
 
 // A dial error is reported, however gRPC wraps it.
 func TestDialErrorsSurvive(t *testing.T) {
-	shared, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	shared := pkitest.Keys(t)
 	config, err := pki.EtcdTLS(shared, time.Now())
 	if err != nil {
 		t.Fatal(err)

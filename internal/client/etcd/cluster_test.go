@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -41,10 +42,7 @@ var clusters atomic.Int32
 
 func newTestCluster(t *testing.T, size int) *testCluster {
 	t.Helper()
-	shared, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	shared := pkitest.Keys(t)
 	c := &testCluster{t: t, binary: artifacttest.Binary(t, artifacttest.Versions(t), "etcd"), dir: t.TempDir(), shared: shared}
 	// Each cluster has its own addresses: the process ID separates runs on one machine, the counter the tests of a run.
 	pid, first := os.Getpid(), clusters.Add(1)%25*10
@@ -83,10 +81,7 @@ func (c *testCluster) start(node topology.Node, state etcd.State, members ...top
 		c.t.Fatal(err)
 	}
 	for _, leaf := range leaves {
-		cert, key, err := pki.Issue(c.shared, leaf, time.Now())
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		cert, key := pkitest.Issue(c.t, c.shared, leaf, time.Now())
 		certPath, keyPath := write(leaf.Path, cert), write(leaf.KeyPath, key)
 		switch leaf.Name {
 		case pki.EtcdServer:

@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/base64"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"maps"
@@ -20,6 +19,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/pki/pkitest"
 )
 
 var now = time.Date(2026, 11, 30, 3, 0, 0, 0, time.UTC)
@@ -50,11 +50,7 @@ func certificate(t *testing.T, names []string, addresses ...string) []byte {
 	for _, a := range addresses {
 		c.IPAddresses = append(c.IPAddresses, net.ParseIP(a))
 	}
-	der, err := x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+	return pkitest.SelfSigned(t, c, key)
 }
 
 func manifest(image string, command ...string) string {

@@ -12,16 +12,14 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
 func TestUnsupportedCAs(t *testing.T) {
-	keys, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	keys := pkitest.Keys(t)
 	flag := func(arg string) func(*observe.Observation) {
 		return func(ob *observe.Observation) {
 			ob.Facts["cp1"].Services[model.ControllerManager] = service.State{Argv: []string{"kube-controller-manager", arg}}
@@ -71,10 +69,7 @@ func TestUnsupportedCAs(t *testing.T) {
 }
 
 func TestUnlistedCertificates(t *testing.T) {
-	keys, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	keys := pkitest.Keys(t)
 	cert, _, err := pki.UserClient(keys, "system:kube-proxy", nil, time.Hour, time.Now())
 	if err != nil {
 		t.Fatal(err)

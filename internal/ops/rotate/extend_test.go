@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
@@ -127,10 +128,7 @@ func TestExtensionOfExpiredCAs(t *testing.T) {
 }
 
 func TestCopiesOfACAAreFound(t *testing.T) {
-	keys, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	keys := pkitest.Keys(t)
 	dir := t.TempDir()
 	embedded := func(prefix string) []byte {
 		return []byte(base64.StdEncoding.EncodeToString(append([]byte(prefix), keys.CA.Cert...)))

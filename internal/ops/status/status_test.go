@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
@@ -171,10 +172,7 @@ func observation(t *testing.T) *observe.Observation {
 			}
 		}
 		for _, c := range g.Hosts[id].Certs {
-			pem, _, err := pki.Issue(shared, c, now.AddDate(0, 0, -100))
-			if err != nil {
-				t.Fatal(err)
-			}
+			pem, _ := pkitest.Issue(t, shared, c, now.AddDate(0, 0, -100))
 			f.Files[c.Path] = pem
 		}
 		o.Facts[id] = f

@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 )
 
 // convertFile gives an adopted cluster with a single control plane node an endpoint, and a second control plane node.
@@ -40,10 +41,7 @@ func TestFoundGetsAnEndpoint(t *testing.T) {
 	}
 	files := map[string][]byte{}
 	for _, c := range build(t, loneKubeadm, nil).Hosts["cp1"].Certs {
-		cert, key, err := pki.Issue(shared, c, time.Now())
-		if err != nil {
-			t.Fatal(err)
-		}
+		cert, key := pkitest.Issue(t, shared, c, time.Now())
 		both, err := c.Files("t", shared, cert, key)
 		if err != nil {
 			t.Fatal(err)

@@ -6,7 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
@@ -14,10 +14,7 @@ import (
 
 // With the CA key on the operator's machine, a control plane node without it is complete, and does not get it.
 func TestCAKeyElsewhere(t *testing.T) {
-	shared, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	shared := pkitest.Keys(t)
 	ob := observetest.Three(t)
 	text := strings.Replace(handmadeFile, "  hosts:\n    - {name: cp1", "  pki: {caKeyFile: ca-key.pem}\n  hosts:\n    - {name: cp1", 1)
 	file, _, err := spec.Parse("t", []byte(text))

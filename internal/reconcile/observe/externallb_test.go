@@ -2,7 +2,6 @@ package observe
 
 import (
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"slices"
 	"strings"
@@ -11,28 +10,20 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
 // The certificate identifies which API server responded.
 func TestServerOf(t *testing.T) {
-	ours, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	ours := pkitest.Keys(t)
 	o := &Observation{Goal: observetest.Outside(t, "api.prod.example:8443"), Facts: map[model.HostID]inspect.Facts{"w1": {}}}
 	shown := map[model.HostID]*x509.Certificate{}
 	for _, id := range []model.HostID{"cp1", "cp2"} {
 		certs := o.Goal.Hosts[id].Certs
-		text, _, err := pki.Issue(ours, certs[slices.IndexFunc(certs, func(c pki.Cert) bool { return c.Name == pki.APIServer })], time.Now())
-		block, _ := pem.Decode(text)
-		if err != nil || block == nil {
-			t.Fatal(err)
-		}
-		if shown[id], err = x509.ParseCertificate(block.Bytes); err != nil {
-			t.Fatal(err)
-		}
+		text, _ := pkitest.Issue(t, ours, certs[slices.IndexFunc(certs, func(c pki.Cert) bool { return c.Name == pki.APIServer })], time.Now())
+		shown[id] = pkitest.Parse(t, text)
 		o.Facts[id] = inspect.Facts{Files: map[string][]byte{o.Goal.Layout.PKI.Leaf(pki.APIServer).Cert: text}}
 	}
 	for id, cert := range shown {

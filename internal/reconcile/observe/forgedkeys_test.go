@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
@@ -19,10 +20,7 @@ import (
 
 func newKeys(t *testing.T) (pki.Shared, map[string][]byte) {
 	t.Helper()
-	s, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := pkitest.Keys(t)
 	files := map[string][]byte{}
 	for _, f := range s.Files(layout.Systemd().PKI) {
 		files[f.Path] = f.Content
@@ -155,10 +153,7 @@ func TestForgedKeys(t *testing.T) {
 
 // Attack: a stray key next to a worker's CA certificates makes quorate copy those repeatedly, and wait three minutes each time.
 func TestStrayKeyOfAWorker(t *testing.T) {
-	shared, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	shared := pkitest.Keys(t)
 	at := layout.Systemd().PKI
 	k := Keyring{Shared: &shared, at: at, partial: map[model.HostID]bool{"w1": true}}
 	worker, f := topology.Node{Name: "w1", Worker: true}, inspect.Facts{Files: map[string][]byte{}}

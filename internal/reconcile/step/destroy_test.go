@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -93,14 +94,8 @@ func TestDestroyKeys(t *testing.T) {
 // A host's keys are destroyed only after another host's were read in this run.
 func TestKeysAreReadElsewhereFirst(t *testing.T) {
 	at := layout.Systemd()
-	ours, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	others, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	ours := pkitest.Keys(t)
+	others := pkitest.Keys(t)
 	for name, x := range map[string]struct {
 		on   *pki.Shared // what cp2 has
 		keep bool
@@ -139,10 +134,7 @@ func TestKeysAreReadElsewhereFirst(t *testing.T) {
 func TestEtcdCAKeyIsReadOnAMember(t *testing.T) {
 	at := layout.Systemd()
 	at.PKI.EtcdUnit = true
-	shared, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	shared := pkitest.Keys(t)
 	cp, member := hosttest.New("cp1"), hosttest.New("e1")
 	for _, f := range shared.Files(at.PKI) {
 		if f.Path == at.PKI.EtcdCA.Key {

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/component/componenttest"
 	"quorate.dev/quorate/internal/util/testenv"
@@ -53,9 +54,7 @@ func startLive(t *testing.T) *live {
 	}
 	l.startIssuer(t)
 	var err error
-	if l.shared, err = pki.NewShared(pki.Options{}); err != nil {
-		t.Fatal(err)
-	}
+	l.shared = pkitest.Keys(t)
 	for _, f := range l.shared.Files(l.sc.Layout.PKI) {
 		l.write(t, f)
 	}
@@ -65,10 +64,7 @@ func startLive(t *testing.T) *live {
 		t.Fatal(err)
 	}
 	for _, leaf := range leaves {
-		cert, key, err := pki.Issue(l.shared, leaf, time.Now())
-		if err != nil {
-			t.Fatal(err)
-		}
+		cert, key := pkitest.Issue(t, l.shared, leaf, time.Now())
 		l.write(t, host.File{Path: leaf.Path, Content: cert})
 		l.write(t, host.File{Path: leaf.KeyPath, Content: key})
 	}

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -105,16 +106,9 @@ func want(cn string, ips ...string) pki.Cert {
 // The keys of leaf certificates are never copied between hosts, but shared keys are.
 func TestFiles(t *testing.T) {
 	now := time.Now()
-	shared, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	shared := pkitest.Keys(t)
 	leaf := func(cn string, ips ...string) (cert, key []byte) {
-		cert, key, err := pki.Issue(shared, want(cn, ips...), now)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return cert, key
+		return pkitest.Issue(t, shared, want(cn, ips...), now)
 	}
 	cert, key := leaf("kubernetes", "127.0.0.1", "10.0.0.11")
 	own, ownKey := leaf("system:node:cp1", "10.0.0.11")
@@ -179,10 +173,7 @@ func TestFiles(t *testing.T) {
 	}
 	make()
 	delete(found, "/k/conf")
-	other, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	other := pkitest.Keys(t)
 	if _, err := pair.Files(model.Kubelet, found, nil, other, now); err == nil || !strings.Contains(err.Error(), "put it there with its key") {
 		t.Errorf("by an authority whose key nobody has: %v", err)
 	}

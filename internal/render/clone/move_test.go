@@ -5,19 +5,14 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 )
 
 // An adopted certificate that lacks an address gains it once, and keeps the others.
 func TestRenewedForAnAddress(t *testing.T) {
 	now := time.Now()
-	shared, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert, key, err := pki.Issue(shared, want("etcd", "10.0.0.11"), now)
-	if err != nil {
-		t.Fatal(err)
-	}
+	shared := pkitest.Keys(t)
+	cert, key := pkitest.Issue(t, shared, want("etcd", "10.0.0.11"), now)
 	found, certs := map[string]File{"/k/a.pem": {Text: cert}, "/k/a.key": {Text: key}}, map[string]string{"/k/a.pem": "/k/a.key"}
 	moved := pki.Cert{Path: "/k/a.pem", OnlyEnd: true, IPs: []string{"10.0.1.11"}}
 	files, err := Renewed(found, certs, shared, now, moved)

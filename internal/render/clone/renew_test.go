@@ -11,24 +11,18 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
+	"quorate.dev/quorate/internal/pki/pkitest"
 )
 
 // Only certificates that expire soon are reissued, with the same subject and SANs.
 func TestRenewed(t *testing.T) {
 	begun := time.Now()
 	now := begun.AddDate(0, 11, 20) // they are valid for a year
-	shared, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	shared := pkitest.Keys(t)
 	leaf := func(cn string, days int) (cert, key []byte) {
 		c := want(cn, "10.0.0.11")
 		c.Days = days
-		cert, key, err := pki.Issue(shared, c, begun)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return cert, key
+		return pkitest.Issue(t, shared, c, begun)
 	}
 	old, oldKey := leaf("kubernetes", 365)
 	good, goodKey := leaf("etcd", 3650)
@@ -81,10 +75,7 @@ func TestRenewed(t *testing.T) {
 // One CA serves all purposes. Certificates are reissued from the switch on, also for a host that comes back after the old CA was dropped.
 func TestRenewedInRotation(t *testing.T) {
 	now := time.Now()
-	shared, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	shared := pkitest.Keys(t)
 	shared.EtcdCA, shared.FrontProxyCA = shared.CA, shared.CA
 	cert, key, err := pki.Issue(shared, want("admin", "10.0.0.11"), now)
 	if err != nil {

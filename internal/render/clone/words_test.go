@@ -11,14 +11,12 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
+	"quorate.dev/quorate/internal/pki/pkitest"
 )
 
 // A host may have the same name as a key, a directory or a registry, and files may be named after a host.
 func TestWordsStay(t *testing.T) {
-	shared, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	shared := pkitest.Keys(t)
 	for _, c := range []struct {
 		v             model.Component
 		name          string
@@ -46,14 +44,8 @@ func TestWordsStay(t *testing.T) {
 // A kubeconfig points to the new host only if that has an API server.
 func TestKubeconfigLeads(t *testing.T) {
 	now := time.Now()
-	shared, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert, key, err := pki.Issue(shared, want("system:node:server"), now)
-	if err != nil {
-		t.Fatal(err)
-	}
+	shared := pkitest.Keys(t)
+	cert, key := pkitest.Issue(t, shared, want("system:node:server"), now)
 	text, err := kubeconfig.Kubeconfig("c", "system:node:server", "https://10.0.0.11:6443", shared.CA.Cert, cert, key)
 	if err != nil {
 		t.Fatal(err)
@@ -75,16 +67,10 @@ func TestKubeconfigLeads(t *testing.T) {
 // The names of the kubernetes Service are preserved, even if the original host has one of them.
 func TestServiceNamesStay(t *testing.T) {
 	now := time.Now()
-	shared, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	shared := pkitest.Keys(t)
 	c := want("kubernetes", "10.0.0.11")
 	c.DNS = []string{"kubernetes", "kubernetes.default", "kubernetes.default.svc"}
-	cert, key, err := pki.Issue(shared, c, now)
-	if err != nil {
-		t.Fatal(err)
-	}
+	cert, key := pkitest.Issue(t, shared, c, now)
 	p := pair
 	p.From.Name = "kubernetes"
 	files, err := p.Files(model.APIServer, map[string]File{"/a.key": {Text: key}, "/a.pem": {Text: cert}}, nil, shared, now)

@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/internal/lb/lint"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
-	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/component/componenttest"
 	"quorate.dev/quorate/internal/util/testenv"
@@ -96,10 +96,7 @@ func TestSharedBalancerIsValid(t *testing.T) {
 	dir := t.TempDir()
 	sc.Layout.HAProxy.Run = dir
 	sc.Layout.PKI.CA.Cert = filepath.Join(dir, "ca.crt")
-	shared, err := pki.NewShared(pki.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	shared := pkitest.Keys(t)
 	testenv.WriteFile(t, sc.Layout.PKI.CA.Cert, shared.CA.Cert, 0o600)
 	s, err := component.HAProxy(sc)
 	k, kerr := component.Keepalived(sc)

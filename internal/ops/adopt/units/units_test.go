@@ -9,7 +9,6 @@ import (
 	"crypto/x509/pkix"
 	"encoding/base64"
 	"encoding/json"
-	"encoding/pem"
 	"math/big"
 	"net"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -39,11 +39,7 @@ func pemOf(t *testing.T, name string, ca bool) string {
 	c := &x509.Certificate{SerialNumber: big.NewInt(7), NotAfter: until, IsCA: ca, BasicConstraintsValid: true,
 		Subject:  pkix.Name{Country: []string{"CN"}, Province: []string{"Shang Hai"}, Organization: []string{"k8s"}, CommonName: name},
 		DNSNames: []string{"kubernetes"}, IPAddresses: []net.IP{net.ParseIP("10.0.0.11").To4()}}
-	der, err := x509.CreateCertificate(rand.Reader, c, c, &key.PublicKey, key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+	return string(pkitest.SelfSigned(t, c, key))
 }
 
 // master returns a fake control plane node of the hand-built cluster. more overrides parts of its script output.

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 	"quorate.dev/quorate/internal/util/testenv"
@@ -22,11 +23,7 @@ import (
 // The test of the endpoint identifies what responds there, if anything.
 func TestOutside(t *testing.T) {
 	const endpoint = "api.prod.example:8443"
-	ours, err := pki.NewShared(pki.Options{})
-	other, err2 := pki.NewShared(pki.Options{})
-	if err := errors.Join(err, err2); err != nil {
-		t.Fatal(err)
-	}
+	ours, other := pkitest.Keys(t), pkitest.Keys(t)
 	g := observetest.Outside(t, endpoint)
 	server := func(of pki.Shared, endpoint string) func(net.Conn) {
 		certs := observetest.Outside(t, endpoint).Hosts["cp2"].Certs

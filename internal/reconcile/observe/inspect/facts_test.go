@@ -1,15 +1,13 @@
 package inspect
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/x509"
-	"encoding/pem"
 	"math/big"
 	"slices"
 	"testing"
 	"time"
+
+	"quorate.dev/quorate/internal/pki/pkitest"
 )
 
 // kubeadm writes all flags of a kubelet in one pair of quotes.
@@ -28,17 +26,8 @@ func TestNamedInQuotes(t *testing.T) {
 
 // The kubelet's certificate counts while it is valid, and its expiry is reported afterwards.
 func TestKubeletCertificate(t *testing.T) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
 	end := time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC)
-	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: end}, &x509.Certificate{},
-		&key.PublicKey, key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+	text := pkitest.SelfSigned(t, &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: end}, pkitest.NewKey(t))
 	for name, at := range map[string]struct {
 		text []byte
 		now  time.Time
