@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"crypto/x509"
-	"encoding/pem"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/pki/pkitest"
 )
 
 // testAdopt checks that adopting a kubeadm cluster changes nothing, and that its first plan is empty. It then adds a name to the API
@@ -137,14 +137,5 @@ func difference(before, after string) string {
 // servedCertificate returns the serving certificate of a host's API server.
 func (c *cluster) servedCertificate(t *testing.T, host string) *x509.Certificate {
 	t.Helper()
-	text := c.on(t, host, `openssl s_client -connect 127.0.0.1:6443 </dev/null 2>/dev/null | openssl x509`)
-	block, _ := pem.Decode([]byte(text))
-	if block == nil {
-		t.Fatalf("%s serves no certificate: %s", host, text)
-	}
-	cert, err := x509.ParseCertificate(block.Bytes)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return cert
+	return pkitest.Parse(t, []byte(c.on(t, host, `openssl s_client -connect 127.0.0.1:6443 </dev/null 2>/dev/null | openssl x509`)))
 }

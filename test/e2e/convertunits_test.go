@@ -3,11 +3,8 @@
 package e2e
 
 import (
-	"crypto/rand"
-	"crypto/x509"
+	"crypto/tls"
 	"encoding/base64"
-	"encoding/pem"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -15,7 +12,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/config/spec"
-	"quorate.dev/quorate/internal/util/testenv"
+	"quorate.dev/quorate/internal/pki/pkitest"
 )
 
 // testConvertUnits adds a worker and two control plane nodes, under traffic, to a cluster with hand-written units on one control plane
@@ -141,29 +138,13 @@ func (c *cluster) renews(t *testing.T, pki string) {
 // aged reissues a certificate so that it expires in five days.
 func aged(t *testing.T, pki, text string) string {
 	t.Helper()
-	read := func(text []byte) []byte {
-		block, _ := pem.Decode(text)
-		if block == nil {
-			t.Fatalf("no PEM: %s", text)
-		}
-		return block.Bytes
-	}
-	file := func(name string) []byte {
-		text := testenv.ReadFile(t, filepath.Join(pki, name))
-		return read(text)
-	}
-	old, err := x509.ParseCertificate(read([]byte(text)))
-	ca, errCA := x509.ParseCertificate(file("ca.pem"))
-	key, errKey := x509.ParsePKCS1PrivateKey(file("ca-key.pem"))
-	if err := errors.Join(err, errCA, errKey); err != nil {
-		t.Fatal(err)
-	}
-	old.NotBefore, old.NotAfter = time.Now().AddDate(-1, 0, 0), time.Now().Add(5*24*time.Hour)
-	der, err := x509.CreateCertificate(rand.Reader, old, ca, old.PublicKey, key)
+	ca, err := tls.LoadX509KeyPair(filepath.Join(pki, "ca.pem"), filepath.Join(pki, "ca-key.pem"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+	old := pkitest.Parse(t, []byte(text))
+	old.NotBefore, old.NotAfter = time.Now().AddDate(-1, 0, 0), time.Now().Add(5*24*time.Hour)
+	return string(pkitest.Sign(t, old, ca.Leaf, ca.PrivateKey))
 }
 
 // units returns the hosts' unit files and nginx configuration, and checksums of /etc/kubernetes.

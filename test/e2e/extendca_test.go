@@ -3,9 +3,7 @@
 package e2e
 
 import (
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"strings"
 	"testing"
@@ -13,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -55,15 +54,12 @@ func (c *cluster) expireCAs(t *testing.T, cas []tls.Certificate, kubelets ...str
 	for _, ca := range cas {
 		past := *ca.Leaf
 		expired(&past)
-		der, err := x509.CreateCertificate(rand.Reader, &past, &past, past.PublicKey, ca.PrivateKey)
-		if err != nil {
-			t.Fatal(err)
-		}
+		signed := pkitest.Sign(t, &past, &past, ca.PrivateKey)
 		for _, h := range c.of("") {
 			c.on(t, h, `b64() { printf %s "$1" | base64 -w0; }
 for f in $(grep -rlF -e "$(printf %s "$1" | tail -n 3 | head -n 1)" /etc); do printf %s "$2" >"$f"; done
 grep -rlsF "$(b64 "$1")" /etc /root/.kube | xargs -r sed -i "s|$(b64 "$1")|$(b64 "$2")|"`,
-				string(pki.PEM(ca.Leaf)), string(pki.PEM(&x509.Certificate{Raw: der})))
+				string(pki.PEM(ca.Leaf)), string(signed))
 		}
 	}
 	for _, h := range c.of("") {

@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 )
 
 // forge modifies a certificate on a host, and signs it again with the cluster's CA for the same key.
@@ -33,18 +33,10 @@ func (c *cluster) forge(t *testing.T, host, path string, by pki.CA, change func(
 	if err != nil {
 		t.Fatal(err)
 	}
-	block, key := pem.Decode(text) // the kubelet's file also holds its key
-	was, err := x509.ParseCertificate(block.Bytes)
-	if err != nil {
-		t.Fatal(err)
-	}
-	next := *was
-	change(&next)
-	der, err := x509.CreateCertificate(rand.Reader, &next, pair.Leaf, was.PublicKey, pair.PrivateKey)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.pipe(t, host, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))+string(key), `cat >"$1"`, path)
+	_, key := pem.Decode(text) // the kubelet's file also holds its key
+	cert := pkitest.Parse(t, text)
+	change(cert)
+	c.pipe(t, host, string(pkitest.Sign(t, cert, pair.Leaf, pair.PrivateKey))+string(key), `cat >"$1"`, path)
 }
 
 func expired(x *x509.Certificate) {

@@ -3,12 +3,10 @@
 package e2e
 
 import (
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/json"
-	"encoding/pem"
 	"fmt"
 	"regexp"
 	"strings"
@@ -16,6 +14,8 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/ops/status"
+	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 )
 
 // textfiles is a directory whose name a shell could misinterpret.
@@ -85,20 +85,14 @@ systemctl list-units -a --no-legend 'quorate-keep*'; grep -rls aws_secret /var/l
 func (c *cluster) redate(t *testing.T, host string, cas []tls.Certificate, dates func(*x509.Certificate), paths ...string) {
 	t.Helper()
 	end := func(text string) string {
-		block, _ := pem.Decode([]byte(text))
-		cert, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			t.Fatal(err)
-		}
+		cert := pkitest.Parse(t, []byte(text))
 		for _, ca := range cas {
 			if !cert.IsCA && cert.CheckSignatureFrom(ca.Leaf) == nil {
 				dates(cert)
-				if block.Bytes, err = x509.CreateCertificate(rand.Reader, cert, ca.Leaf, cert.PublicKey, ca.PrivateKey); err != nil {
-					t.Fatal(err)
-				}
+				return string(pkitest.Sign(t, cert, ca.Leaf, ca.PrivateKey))
 			}
 		}
-		return string(pem.EncodeToMemory(block))
+		return string(pki.PEM(cert))
 	}
 	const key = "client-certificate-data: "
 	plain, embedded := regexp.MustCompile(`(?s)-----BEGIN CERTIFICATE.*?END CERTIFICATE-----\n`), regexp.MustCompile(key+`\S+`)
