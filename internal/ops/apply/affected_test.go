@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"testing"
 
-	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
@@ -37,19 +37,7 @@ spec:
 	for i := 1; i <= workers; i++ {
 		text += fmt.Sprintf("    - {name: w%d, address: 192.0.2.%d, roles: [worker]}\n", i, 20+i)
 	}
-	file, _, err := spec.Parse("t.yaml", []byte(text))
-	if err != nil {
-		t.Fatal(err)
-	}
-	versions, err := goal.VersionsOf(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	g, err := goal.Build(file, goal.Artifacts{Versions: versions}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return g
+	return observetest.Parse(t, []byte(text)).Goal(t)
 }
 
 // joining is a change that adds the last of some workers, and runs the pod network on all nodes.

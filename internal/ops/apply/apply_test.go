@@ -8,22 +8,20 @@ import (
 	"strings"
 	"testing"
 
-	"quorate.dev/quorate/internal/artifact"
-	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/ops/recovery"
 	"quorate.dev/quorate/internal/reconcile/engine"
-	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
 // A new control plane node with one CPU blocks a plan unless that check is ignored. An existing one is not even queried.
 func TestNewHostsAreChecked(t *testing.T) {
-	file, _, err := spec.Parse("t.yaml", []byte(`apiVersion: quorate.dev/v1alpha1
+	cluster := observetest.Parse(t, []byte(`apiVersion: quorate.dev/v1alpha1
 kind: Cluster
 metadata: {name: t}
 spec:
@@ -32,17 +30,7 @@ spec:
   hosts:
     - {name: cp1, address: 192.0.2.11, roles: [control-plane]}
 `))
-	if err != nil {
-		t.Fatal(err)
-	}
-	versions, err := artifact.Resolve(file.Spec.Kubernetes.Version, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	g, err := goal.Build(file, goal.Artifacts{Versions: versions}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := cluster.Goal(t)
 	machine := hosttest.New("cp1")
 	machine.Handle(func(_ context.Context, _ host.Cmd, stdin []byte) (host.Result, error) {
 		return hosttest.Framed(stdin, "cpus", "1", "route", "eth0", "selinux", "1")
@@ -51,7 +39,7 @@ spec:
 	check := func(marker string, ignored ...string) plan.Plan {
 		op := Operation{Hosts: map[model.HostID]host.Host{"cp1": machine}, IgnoreHostChecks: ignored}
 		ob := &observe.Observation{Goal: g, Facts: map[model.HostID]inspect.Facts{"cp1": {Marker: marker}}}
-		c := op.Check(t.Context(), ob, plan.Plan{}, versions)
+		c := op.Check(t.Context(), ob, plan.Plan{}, cluster.Artifacts.Versions)
 		says.Reset()
 		for _, f := range c.Warnings {
 			fmt.Fprintln(&says, "warning:", f.Summary())

@@ -13,12 +13,11 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/client/traffic"
-	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
-	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/seconds"
 )
@@ -26,7 +25,7 @@ import (
 // scene returns a healthy cluster in which cp1 leads etcd, and cp2 the controllers.
 func scene(t *testing.T, more string) *Setup {
 	t.Helper()
-	file, _, err := spec.Parse("t.yaml", []byte(`apiVersion: quorate.dev/v1alpha1
+	g := observetest.Parse(t, []byte(`apiVersion: quorate.dev/v1alpha1
 kind: Cluster
 metadata: {name: t}
 spec:
@@ -38,15 +37,7 @@ spec:
     - {name: cp3, address: 192.0.2.13, roles: [control-plane]}
     - {name: w1, address: 192.0.2.21, roles: [worker]}
     - {name: w2, address: 192.0.2.22, roles: [worker]}
-  `+more))
-	if err != nil {
-		t.Fatal(err)
-	}
-	v, _ := goal.VersionsOf(file)
-	g, err := goal.Build(file, goal.Artifacts{Versions: v}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+  `+more)).Goal(t)
 	sc := &Setup{Observation: &observe.Observation{Goal: g, Have: g.Want.Clone()}, HostInfos: map[model.HostID]HostInfo{},
 		Leases: map[model.Component]Lease{model.ControllerManager: {Holder: "cp2", For: 15 * time.Second}},
 		DNS:    map[model.HostID][]string{"w1": {"a"}, "w2": {"b"}}}

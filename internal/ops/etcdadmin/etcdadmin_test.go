@@ -7,38 +7,27 @@ import (
 	"strings"
 	"testing"
 
-	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
-	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
 // guarded returns a healthy cluster of n control plane nodes. cp2 leads, or cp1 if it is alone.
 func guarded(t *testing.T, n int) *Guard {
 	t.Helper()
-	file, _, err := spec.Parse("prod.yaml", spec.Init("prod"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	file.Spec.Hosts = nil
+	cluster := observetest.Parse(t, spec.Init("prod"))
+	cluster.File.Spec.Hosts = nil
 	names := []model.HostID{"cp1", "cp2", "cp3", "cp4", "cp5"}[:n]
 	for i, id := range names {
-		file.Spec.Hosts = append(file.Spec.Hosts, spec.Host{Name: string(id), Address: "10.0.0.1" + string(rune('1'+i)),
+		cluster.File.Spec.Hosts = append(cluster.File.Spec.Hosts, spec.Host{Name: string(id), Address: "10.0.0.1" + string(rune('1'+i)),
 			Roles: []string{spec.RoleControlPlane}})
 	}
-	v, err := artifact.Resolve(file.Spec.Kubernetes.Version, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	want, err := goal.Build(file, goal.Artifacts{Versions: v}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	want := cluster.Goal(t)
 	g := &Guard{Hosts: map[model.HostID]host.Host{}, Say: t.Logf, Seen: &observe.Observation{
 		Facts: map[model.HostID]inspect.Facts{}, Goal: want, Have: want.Want.Clone(),
 		Etcd: observe.EtcdView{Agreed: true, Members: map[model.HostID]etcd.Member{}, Status: map[model.HostID]etcd.Status{}}}}

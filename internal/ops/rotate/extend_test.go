@@ -14,7 +14,6 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/pkitest"
-	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 	"quorate.dev/quorate/internal/reconcile/plan"
@@ -176,10 +175,7 @@ func TestWhichCAsAreExtended(t *testing.T) {
 		"key elsewhere": {change: func(_ *pki.Shared, at *layout.PKI) { at.KeyElsewhere = true }, named: k8s, says: "nothing was changed"},
 		"signs tokens":  {change: func(_ *pki.Shared, at *layout.PKI) { at.SAKey = at.CA.Key }, named: k8s, says: "nothing was changed"},
 	} {
-		g, err := goal.Build(cluster.File, cluster.Artifacts, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		g := cluster.Goal(t)
 		keys := old
 		if c.change != nil {
 			c.change(&keys, &g.Layout.PKI)

@@ -3,10 +3,9 @@ package status
 import (
 	"testing"
 
-	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/spec"
-	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
 // The reported times come from the values that configure the health checks and pings.
@@ -27,23 +26,13 @@ func TestBalancerText(t *testing.T) {
 			election + "may time out\n  if only etcd fails on a host, connections to its API server are closed a few at a time, starting " +
 			"after 5.25 s"},
 	} {
-		file, _, err := spec.Parse("prod.yaml", spec.Init("prod"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		file.Spec.LoadBalancer.Kind, file.Spec.Kubernetes.Flavour = c.kind, c.flavour
+		cluster := observetest.Parse(t, spec.Init("prod"))
+		cluster.File.Spec.LoadBalancer.Kind, cluster.File.Spec.Kubernetes.Flavour = c.kind, c.flavour
 		if c.flag != "" {
-			file.Spec.Components = map[string]spec.Component{"kube-apiserver": {
+			cluster.File.Spec.Components = map[string]spec.Component{"kube-apiserver": {
 				ExtraArgs: map[string]spec.Values{"etcd-readycheck-timeout": {c.flag}}}}
 		}
-		v, err := artifact.Resolve(file.Spec.Kubernetes.Version, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		g, err := goal.Build(file, goal.Artifacts{Versions: v}, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		g := cluster.Goal(t)
 		var s Status
 		s.balancer(&observe.Observation{Goal: g})
 		if got := s.Balancer.text(); got != c.want {

@@ -6,29 +6,18 @@ import (
 	"strings"
 	"testing"
 
-	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
 
 // outsideObservation returns an observation of a cluster behind an external load balancer.
 func outsideObservation(t *testing.T) *observe.Observation {
 	t.Helper()
-	file, _, err := spec.Parse("prod.yaml", spec.Init("prod"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	file.Spec.LoadBalancer.Kind = spec.ExternalBalancer
-	v, err := artifact.Resolve(file.Spec.Kubernetes.Version, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	g, err := goal.Build(file, goal.Artifacts{Versions: v}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	cluster := observetest.Parse(t, spec.Init("prod"))
+	cluster.File.Spec.LoadBalancer.Kind = spec.ExternalBalancer
+	g := cluster.Goal(t)
 	return &observe.Observation{Goal: g}
 }
 

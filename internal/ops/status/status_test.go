@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/release"
@@ -17,9 +16,9 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/pkitest"
-	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/util/goldentest"
 )
@@ -144,20 +143,10 @@ func lose(o *observe.Observation, id model.HostID) {
 // observation returns an observation of a cluster that matches its file.
 func observation(t *testing.T) *observe.Observation {
 	t.Helper()
-	file, _, err := spec.Parse("prod.yaml", bytes.Replace(spec.Init("prod"), []byte(release.Default), []byte("v1.36.3"), 1))
-	if err != nil {
-		t.Fatal(err)
-	}
-	file.Spec.Artifacts.Versions = nil
-	file.Spec.LoadBalancer.Kind = "nginx" // whatever the default is
-	v, err := artifact.Resolve(file.Spec.Kubernetes.Version, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	g, err := goal.Build(file, goal.Artifacts{Versions: v}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	cluster := observetest.Parse(t, bytes.Replace(spec.Init("prod"), []byte(release.Default), []byte("v1.36.3"), 1))
+	cluster.File.Spec.Artifacts.Versions = nil
+	cluster.File.Spec.LoadBalancer.Kind = "nginx" // whatever the default is
+	g := cluster.Goal(t)
 	o := &observe.Observation{Facts: map[model.HostID]inspect.Facts{}, Goal: g, Have: g.Want.Clone(), Shared: &shared,
 		Etcd: observe.EtcdView{Agreed: true, Members: map[model.HostID]etcd.Member{}, Status: map[model.HostID]etcd.Status{}},
 		API:  observe.APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{}}}

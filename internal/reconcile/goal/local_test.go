@@ -40,10 +40,7 @@ const secondNode = "    - {name: b, address: 192.0.2.2, roles: [control-plane]}\
 
 func localGoal(t *testing.T, text string) *Goal {
 	t.Helper()
-	file, _, err := spec.Parse("t", []byte(text))
-	if err != nil {
-		t.Fatal(err)
-	}
+	file := file(t, text)
 	versions, err := artifact.Resolve(file.Spec.Kubernetes.Version, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -4,10 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki/pkitest"
-	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
@@ -15,17 +13,10 @@ import (
 // With the CA key on the operator's machine, a control plane node without it is complete, and does not get it.
 func TestCAKeyElsewhere(t *testing.T) {
 	shared := pkitest.Keys(t)
-	ob := observetest.Three(t)
 	text := strings.Replace(handmadeFile, "  hosts:\n    - {name: cp1", "  pki: {caKeyFile: ca-key.pem}\n  hosts:\n    - {name: cp1", 1)
-	file, _, err := spec.Parse("t", []byte(text))
-	if err != nil {
-		t.Fatal(err)
-	}
+	ob := observetest.Parse(t, []byte(text))
 	ob.Artifacts.CAKey = shared.CA.Key
-	g, err := goal.Build(file, ob.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := ob.Goal(t)
 	files := map[string][]byte{}
 	for _, f := range shared.Files(g.Layout.PKI) {
 		if f.Path == g.Layout.PKI.CA.Key {

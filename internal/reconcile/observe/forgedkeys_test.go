@@ -35,10 +35,7 @@ func withWorker(t *testing.T) (observetest.Cluster, *goal.Goal) {
 	w := o.File.Spec.Hosts[0]
 	w.Name, w.Address, w.Roles = "a-worker", "192.0.2.66", []string{spec.RoleWorker}
 	o.File.Spec.Hosts = append(o.File.Spec.Hosts, w)
-	g, err := goal.Build(o.File, o.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := o.Goal(t)
 	return o, g
 }
 

@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
-	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
@@ -37,10 +36,7 @@ func TestKeptHosts(t *testing.T) {
 func TestFoundHostLeaves(t *testing.T) {
 	ob := observetest.Three(t)
 	ob.File.Spec.Adopted = &spec.Adopted{From: spec.FromKubeadm, Hosts: []string{"old1", "old2", "w1"}}
-	g, err := goal.Build(ob.File, ob.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := ob.Goal(t)
 	kept, err := keptHosts([]byte("spec: {adopted: {hosts: [old3, old5]}, hosts: [" +
 		"{name: old3, address: 192.0.2.7}, {name: old4, address: 192.0.2.8}, {name: old5, address: 192.0.2.10}]}"))
 	if err != nil {

@@ -16,10 +16,7 @@ import (
 func TestOutsideLearns(t *testing.T) {
 	ob := observetest.Three(t)
 	ob.File.Spec.LoadBalancer = spec.LoadBalancer{Kind: spec.ExternalBalancer}
-	g, err := goal.Build(ob.File, ob.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := ob.Goal(t)
 	o := &Observation{Goal: g, Have: g.Want.Clone()}
 	if notes := o.Notes(); len(notes) > 0 {
 		t.Errorf("nothing changes: %q", notes)

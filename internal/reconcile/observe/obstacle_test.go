@@ -21,10 +21,7 @@ import (
 // Differences between a machine and its entry in the file are obstacles.
 func TestObstacle(t *testing.T) {
 	o := observetest.Three(t)
-	g, err := goal.Build(o.File, o.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := o.Goal(t)
 	set := inspect.Facts{Arch: "x86_64", Marker: "prod", MemberName: "cp2", Data: true, Addresses: []string{"192.0.2.2"}, MachineID: "2"}
 	bare := inspect.Facts{Arch: "x86_64", Addresses: []string{"192.0.2.2"}, MachineID: "2"}
 	for name, at := range map[string]struct {
@@ -82,11 +79,7 @@ func TestObstacle(t *testing.T) {
 // An adopted worker is promoted in place if the API knows it as a worker. A control plane node that has lost something is repaired, but
 // not one that has lost everything.
 func TestFoundWorkerBecomesControlPlane(t *testing.T) {
-	o := observetest.Three(t)
-	g, err := goal.Build(o.File, o.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := observetest.Three(t).Goal(t)
 	g.Hosts["cp2"].Origin = model.FoundPods
 	for name, change := range map[string]func(*inspect.Facts){
 		"":                     func(*inspect.Facts) {},
@@ -132,11 +125,7 @@ func TestCompare(t *testing.T) {
 
 // A removed host that now belongs to another cluster counts as gone.
 func TestTakenByAnother(t *testing.T) {
-	o := observetest.Three(t)
-	g, err := goal.Build(o.File, o.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := observetest.Three(t).Goal(t)
 	ob := &Observation{Facts: map[model.HostID]inspect.Facts{"old": {Marker: "test", Data: true,
 		Links: map[string]string{"/opt/quorate/bin/etcd": "x"}}},
 		API: APIView{Departed: []kubeapi.Departed{{Name: "old", Address: "192.0.2.9"}}}}
@@ -147,11 +136,7 @@ func TestTakenByAnother(t *testing.T) {
 
 // Attack: a worker copies a machine ID. That blocks neither the hosts that are set up nor the plan, and a new host is only skipped.
 func TestCopiedMachineID(t *testing.T) {
-	o := observetest.Three(t)
-	g, err := goal.Build(o.File, o.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := observetest.Three(t).Goal(t)
 	for name, at := range map[string]struct {
 		cp1, cp2      inspect.Facts
 		firm, leftOut bool // of cp2
@@ -176,10 +161,7 @@ func TestWorkerIsNoObstacle(t *testing.T) {
 	o := observetest.Three(t)
 	o.File.Spec.Hosts = append(o.File.Spec.Hosts, spec.Host{Name: "w1", Address: "192.0.2.9", InternalAddress: "192.0.2.9",
 		Roles: []string{spec.RoleWorker}})
-	g, err := goal.Build(o.File, o.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := o.Goal(t)
 	for name, f := range map[string]inspect.Facts{
 		"another cluster's mark":    {Marker: "test"},
 		"another's name":            {Marker: "prod", MemberName: "cp1"},
@@ -206,10 +188,7 @@ func TestNewWorkerCopiesMachineID(t *testing.T) {
 	o := observetest.Three(t)
 	o.File.Spec.Hosts = append(o.File.Spec.Hosts, spec.Host{Name: "a-worker", Address: "192.0.2.9", InternalAddress: "192.0.2.9",
 		Roles: []string{spec.RoleWorker}})
-	g, err := goal.Build(o.File, o.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := o.Goal(t)
 	ob := &Observation{Goal: g, Facts: map[model.HostID]inspect.Facts{
 		"cp1":      {MachineID: "2", Arch: "x86_64", Addresses: []string{"192.0.2.1"}},
 		"a-worker": {MachineID: "2", Arch: "x86_64", Addresses: []string{"192.0.2.9"}}}}
@@ -247,11 +226,7 @@ func TestAddonsWaitForNodesThatAreThere(t *testing.T) {
 
 // A pod that restarted during the probe is not a port conflict, but any other process is.
 func TestPortOfARestartedPod(t *testing.T) {
-	o := observetest.Three(t)
-	g, err := goal.Build(o.File, o.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := observetest.Three(t).Goal(t)
 	h := &goal.Host{}
 	h.Services[model.ControllerManager] = &service.Service{Kind: service.StaticPods{}}
 	port := g.Layout.Ports(model.ControllerManager)[0]
@@ -267,11 +242,7 @@ func TestPortOfARestartedPod(t *testing.T) {
 
 // All obstacles are reported at once, so that the operator need not discover them one by one.
 func TestAllObstaclesAtOnce(t *testing.T) {
-	o := observetest.Three(t)
-	g, err := goal.Build(o.File, o.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := observetest.Three(t).Goal(t)
 	f := inspect.Facts{Arch: "vax", Offset: time.Hour, Swap: true, Listeners: []inspect.Listener{{Port: "6443", Process: "x", PID: 1},
 		{Port: "6443", Process: "x", PID: 1}, {Port: "10250", Process: "y", PID: 2}}}
 	got := obstacle(g, &Observation{Goal: g, Facts: map[model.HostID]inspect.Facts{"cp1": f}}, "cp1", f)
@@ -301,10 +272,7 @@ func TestInterfaceOfTheVirtualAddress(t *testing.T) {
 	} {
 		o.File.Spec.LoadBalancer = spec.LoadBalancer{Kind: spec.HAProxyBalancer, HAProxy: &spec.HAProxy{},
 			VIP: &spec.VIP{Address: "192.0.2.100/24", Interface: at.set}}
-		g, err := goal.Build(o.File, o.Artifacts, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		g := o.Goal(t)
 		f := inspect.Facts{Arch: "x86_64", Addresses: []string{"192.0.2.41"}, Interfaces: map[string]string{}}
 		if at.on != "" {
 			f.Interfaces["192.0.2.41"] = at.on

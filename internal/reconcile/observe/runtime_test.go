@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
@@ -51,10 +50,7 @@ func TestOwnRuntime(t *testing.T) {
 	} {
 		o := observetest.Three(t)
 		o.File.Spec.Hosts[1].CRISocket = c.file
-		g, err := goal.Build(o.File, o.Artifacts, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		g := o.Goal(t)
 		c.f.Arch, c.f.Addresses = "x86_64", []string{"192.0.2.2"}
 		got := obstacle(g, &Observation{Facts: map[model.HostID]inspect.Facts{"cp2": c.f}}, "cp2", c.f)
 		if (got == "") != (c.says == "") || !strings.Contains(got, c.says) {

@@ -63,11 +63,7 @@ func TestUnlisted(t *testing.T) {
 		"renamed in the file only": {takesAddress(inspect.Facts{KubeletCert: new(x509.Certificate)}), true},
 		"renamed, and unreachable": {takesAddress(inspect.Facts{Err: errors.New("timeout")}), true},
 	} {
-		ob := observetest.Three(t) // cp1 to cp3 at 192.0.2.1 to 3
-		g, err := goal.Build(ob.File, ob.Artifacts, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		g := observetest.Three(t).Goal(t) // cp1 to cp3 at 192.0.2.1 to 3
 		o := &Observation{Goal: g, Facts: map[model.HostID]inspect.Facts{"w9": {Err: errors.New("it is a node that is not in the file")}},
 			API: APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{"w9": node("192.0.2.9")}, Applied: []string{"cp1", "cp2", "cp3"}}}
 		at.change(o)
@@ -79,11 +75,7 @@ func TestUnlisted(t *testing.T) {
 
 // A manually joined control plane node counts toward quorum, and a line for the cluster file is suggested.
 func TestJoinedControlPlane(t *testing.T) {
-	ob := observetest.Three(t)
-	g, err := goal.Build(ob.File, ob.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := observetest.Three(t).Goal(t)
 	member := etcd.Member{ID: 0xab, Name: "cp4", PeerURLs: []string{"https://192.0.2.4:2380"}, ClientURLs: []string{"https://192.0.2.4:2379"}}
 	o := &Observation{Goal: g, Facts: map[model.HostID]inspect.Facts{"cp4": {Err: errors.New("it is a node that is not in the file")}},
 		Etcd: EtcdView{Members: map[model.HostID]etcd.Member{"cp4": member}, Status: map[model.HostID]etcd.Status{"cp4": {Leader: 1}}},
@@ -121,11 +113,7 @@ func TestOneFileForTwo(t *testing.T) {
 
 // While no API server responds, it is unknown whether a member was ever in the file, so it is not removed.
 func TestNobodyTellsWhoJoined(t *testing.T) {
-	ob := observetest.Three(t)
-	g, err := goal.Build(ob.File, ob.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := observetest.Three(t).Goal(t)
 	o := &Observation{Goal: g, Facts: map[model.HostID]inspect.Facts{"cp9": {Err: errors.New("no route to host")}, "cp8": {Marker: "prod"}},
 		API:  APIView{Err: errors.New("no API server answers")},
 		Etcd: EtcdView{Agreed: true, Members: map[model.HostID]etcd.Member{"cp9": {}, "cp8": {}}}}

@@ -7,7 +7,6 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
-	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
@@ -17,10 +16,7 @@ func TestVirtualAddressOfOthers(t *testing.T) {
 	o := observetest.Three(t)
 	o.File.Spec.LoadBalancer = spec.LoadBalancer{Kind: spec.BuiltinBalancer, VIP: &spec.VIP{Address: "192.0.2.100/24",
 		VRID: 100, AdvertMilliseconds: 200}}
-	g, err := goal.Build(o.File, o.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := o.Goal(t)
 	f := inspect.Facts{Addresses: []string{"192.0.2.11", "192.0.2.100"}}
 	if why := heldByOthers(g, g.Hosts["cp1"], f); !strings.Contains(why, "already has the virtual IP 192.0.2.100") {
 		t.Errorf("held by others: %q", why)

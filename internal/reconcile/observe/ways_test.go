@@ -7,7 +7,6 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
-	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
@@ -17,11 +16,7 @@ var leftBalancer = []kubeapi.Departed{{Name: "lb1", Roles: []string{spec.RoleLoa
 
 // cp1 to cp3 are at 192.0.2.1 to 3. cp2 currently holds .9, and no host holds .8.
 func TestWays(t *testing.T) {
-	ob := observetest.Three(t)
-	g, err := goal.Build(ob.File, ob.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := observetest.Three(t).Goal(t)
 	runs := map[model.Component]service.State{model.APIServer: {Up: true}}
 	o := &Observation{Goal: g, Facts: map[model.HostID]inspect.Facts{
 		"cp1": {Addresses: []string{"127.0.0.1", "192.0.2.1"}, Services: runs},
@@ -88,11 +83,7 @@ func TestWays(t *testing.T) {
 
 // The holder of the virtual IP is observed even if its load balancer is no longer in the file, because nodes may still use it.
 func TestHeld(t *testing.T) {
-	ob := observetest.Three(t)
-	g, err := goal.Build(ob.File, ob.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := observetest.Three(t).Goal(t)
 	on := model.Is("any")
 	server := model.Host{Reached: model.Is(true), Ready: model.Is(true), Roles: model.ControlPlane}
 	balancer := model.Host{Reached: model.Is(true)}

@@ -1,2 +1,2 @@
-// Package observetest provides fixtures for the tests of packages inspect, collect and observe.
+// Package observetest provides fixtures for tests that need a goal or an observation.
 package observetest

@@ -33,15 +33,31 @@ func Three(t *testing.T) Cluster {
 	for i := 1; i <= 3; i++ {
 		text += fmt.Sprintf("    - {name: cp%d, address: 192.0.2.%d, roles: [control-plane]}\n", i, i)
 	}
-	file, _, err := spec.Parse("t.yaml", []byte(text))
+	return Parse(t, []byte(text))
+}
+
+// Parse returns the cluster that a valid cluster file describes, with the default versions for its Kubernetes.
+func Parse(t *testing.T, text []byte) Cluster {
+	t.Helper()
+	file, _, err := spec.Parse("t.yaml", text)
 	if err != nil {
 		t.Fatal(err)
 	}
-	v, err := artifact.Resolve("v1.36.3", nil)
+	versions, err := artifact.Resolve(file.Spec.Kubernetes.Version, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Cluster{file, goal.Artifacts{Versions: v}}
+	return Cluster{file, goal.Artifacts{Versions: versions}}
+}
+
+// Goal returns the cluster's goal when nothing is known about its hosts.
+func (c Cluster) Goal(t *testing.T) *goal.Goal {
+	t.Helper()
+	g, err := goal.Build(c.File, c.Artifacts, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return g
 }
 
 // Outside returns the goal of a cluster behind an external load balancer.
@@ -49,9 +65,5 @@ func Outside(t *testing.T, endpoint string) *goal.Goal {
 	t.Helper()
 	o := Three(t)
 	o.File.Spec.LoadBalancer.Kind, o.File.Spec.ControlPlaneEndpoint = spec.ExternalBalancer, endpoint
-	g, err := goal.Build(o.File, o.Artifacts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return g
+	return o.Goal(t)
 }
