@@ -96,12 +96,8 @@ func TestAutoNamesAllWays(t *testing.T) {
 	if !errors.As(err, new(NoSourceError)) {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"etcd " + v.Etcd, "quorate artifacts build", filepath.Join(dir, BundleName(v, "amd64")), "HTTPS_PROXY",
-		"baseURLs", "go.dev/dl"} {
-		if !strings.Contains(err.Error(), want) {
-			t.Errorf("%q is not in: %v", want, err)
-		}
-	}
+	testenv.Contains(t, err.Error(), "etcd "+v.Etcd, "quorate artifacts build", filepath.Join(dir, BundleName(v, "amd64")), "HTTPS_PROXY",
+		"baseURLs", "go.dev/dl")
 }
 
 func TestAutoChoosesDownloadsThatAnswer(t *testing.T) {

@@ -33,12 +33,8 @@ func TestGoModOfAnOldModule(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"go 1.24.0\n", "godebug default=go1.23\n", "require github.com/opencontainers/runc v1.3.4\n",
-		"tool github.com/opencontainers/runc\n"} {
-		if !strings.Contains(string(got), want) {
-			t.Errorf("go.mod lacks %q:\n%s", want, got)
-		}
-	}
+	testenv.Contains(t, string(got), "go 1.24.0\n", "godebug default=go1.23\n", "require github.com/opencontainers/runc v1.3.4\n",
+		"tool github.com/opencontainers/runc\n")
 }
 
 func TestStamp(t *testing.T) {

@@ -181,11 +181,7 @@ func TestErrorsAsJSON(t *testing.T) {
 func TestColour(t *testing.T) {
 	text := "Stage 1\n  cp1  start etcd (not installed)\n  EXPOSED: x\n1 stage, 1 step, risk: exposed\n"
 	painted := colour(text)
-	for _, want := range []string{strong + "Stage 1" + endOf, careful + "EXPOSED" + endOf, careful + "risk: exposed" + endOf} {
-		if !strings.Contains(painted, want) {
-			t.Errorf("%q is not in %q", want, painted)
-		}
-	}
+	testenv.Contains(t, painted, strong+"Stage 1"+endOf, careful+"EXPOSED"+endOf, careful+"risk: exposed"+endOf)
 	plain := painted
 	for _, c := range []string{good, careful, bad, strong, endOf} {
 		plain = strings.ReplaceAll(plain, c, "")

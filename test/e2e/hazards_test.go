@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/engine"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // testHazards tests failures during membership changes, all on one cluster. Each subtest but the last two leaves it with three control
@@ -259,11 +260,7 @@ func quorumLostOnTheWay(t *testing.T, c *cluster) {
 		t.Fatalf("exit %d\n%s", code, r.err.String())
 	}
 	says := r.err.String()
-	for _, want := range []string{"bring back " + comes, "quorate etcd recover"} {
-		if !strings.Contains(says, want) {
-			t.Errorf("%q is not said:\n%s", want, says)
-		}
-	}
+	testenv.Contains(t, says, "bring back "+comes, "quorate etcd recover")
 	c.power(t, comes, true)
 	c.oneEtcd(t, stays, comes)
 	c.converge(t)

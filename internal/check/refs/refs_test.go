@@ -77,12 +77,8 @@ func TestJudge(t *testing.T) {
 		t.Fatalf("%+v", r)
 	}
 	text := r.Text()
-	for _, want := range []string{"w1: cron /etc/cron.d/x:3: 10.0.0.13:6443: cp3 left the cluster\n  fix: remove the line, or " +
-		"replace it with the endpoint (api.prod.example:8443)\n", "not checked: cp2: no answer\n"} {
-		if !strings.Contains(text, want) {
-			t.Errorf("%q is missing in:\n%s", want, text)
-		}
-	}
+	testenv.Contains(t, text, "w1: cron /etc/cron.d/x:3: 10.0.0.13:6443: cp3 left the cluster\n  fix: remove the line, or "+
+		"replace it with the endpoint (api.prod.example:8443)\n", "not checked: cp2: no answer\n")
 	if r = Judge(prod(), nil, nil); !r.OK() || r.Text() != "no problems found\n" {
 		t.Errorf("%+v", r)
 	}

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestPulls(t *testing.T) {
@@ -42,11 +43,7 @@ func TestPulls(t *testing.T) {
 	fakes["w1"].Put("/etc/containerd/config.toml", table)
 	fakes["w2"].Put("/etc/containerd/certs.d/docker.io/hosts.toml", "[host.\"http://mirror.test:5000\"]\n")
 	text := finding.Text(pulls(t.Context(), ob, "v1.34.3", func(id model.HostID) host.Host { return fakes[id] }))
-	for _, want := range []string{"note: w1, w2 can fetch the images of Kubernetes v1.34.3",
+	testenv.Contains(t, text, "note: w1, w2 can fetch the images of Kubernetes v1.34.3",
 		"warning: cp1 could not fetch docker.io/kubesphere/kube-apiserver:v1.34.3 (mirror.test:5000 does not have it)",
-		"warning: w3 could not fetch docker.io/kubesphere/kube-proxy:v1.34.3 (registry-1.docker.io is unreachable)"} {
-		if !strings.Contains(text, want) {
-			t.Errorf("missing %q in:\n%s", want, text)
-		}
-	}
+		"warning: w3 could not fetch docker.io/kubesphere/kube-proxy:v1.34.3 (registry-1.docker.io is unreachable)")
 }

@@ -185,9 +185,5 @@ func mentions(t testing.TB, err error, words ...string) {
 	if err == nil {
 		t.Fatalf("no error, want one that mentions %q", words)
 	}
-	for _, w := range words {
-		if !strings.Contains(err.Error(), w) {
-			t.Errorf("error does not mention %q: %v", w, err)
-		}
-	}
+	testenv.Contains(t, err.Error(), words...)
 }

@@ -3,6 +3,8 @@ package service
 import (
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // Only the flags and image of an existing manifest change. Comments, probes and manual additions are preserved.
@@ -29,12 +31,8 @@ spec:
 	if !ok {
 		t.Fatal("it was not edited")
 	}
-	for _, kept := range []string{"annotations: {somebody: added}", "# a comment", "failureThreshold: 9", "name: others", "--own=anything",
-		"--a=1", "--b=x,y", "kube-apiserver:v1.36.3"} {
-		if !strings.Contains(got, kept) {
-			t.Errorf("lacks %q:\n%s", kept, got)
-		}
-	}
+	testenv.Contains(t, got, "annotations: {somebody: added}", "# a comment", "failureThreshold: 9", "name: others", "--own=anything",
+		"--a=1", "--b=x,y", "kube-apiserver:v1.36.3")
 	if strings.Contains(got, "too-many") || strings.Contains(got, "v1.36.2") {
 		t.Errorf("still has what is not wanted:\n%s", got)
 	}

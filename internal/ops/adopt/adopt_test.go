@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki/pkitest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 var now = time.Date(2026, 11, 30, 3, 0, 0, 0, time.UTC)
@@ -142,17 +143,13 @@ func TestMake(t *testing.T) {
 		t.Errorf("new kubelets would get %v", k)
 	}
 	says := r.Text()
-	for _, want := range []string{"endpoint: none", "--event-ttl=2h (in kubeadm's configuration)",
+	testenv.Contains(t, says, "endpoint: none", "--event-ttl=2h (in kubeadm's configuration)",
 		"--profiling=false (in the manifest only: kubeadm upgrade would drop it)",
 		"--gone is in kubeadm's configuration but not in the manifest",
 		"mounts /srv/extra (volume extra)", "kubelet: --v=4", "w1: could not be inspected",
 		"kube-vip.yaml is not one of kubeadm's static pods",
 		"no inspected control plane node has /etc/kubernetes/pki/etcd/ca.key\n",
-		"kubelet is v1.36.2 on w1 but v1.36.3 on cp1"} {
-		if !strings.Contains(says, want) {
-			t.Errorf("the report does not say %q:\n%s", want, says)
-		}
-	}
+		"kubelet is v1.36.2 on w1 but v1.36.3 on cp1")
 	if strings.Contains(says, "k8s-certs") || strings.Contains(says, "--advertise-address") {
 		t.Errorf("the report lists kubeadm's defaults:\n%s", says)
 	}

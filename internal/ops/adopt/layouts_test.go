@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 const unitConfiguration = `apiVersion: kubeadm.k8s.io/v1beta4
@@ -76,15 +77,6 @@ func adopted(t *testing.T, f Survey) (*spec.Cluster, string) {
 	return file, r.Text()
 }
 
-func mentions(t *testing.T, text string, wanted ...string) {
-	t.Helper()
-	for _, want := range wanted {
-		if !strings.Contains(text, want) {
-			t.Errorf("%q is missing from:\n%s", want, text)
-		}
-	}
-}
-
 func TestEtcdUnit(t *testing.T) {
 	file, report := adopted(t, unitCluster(t, 2, "api.internal:6443"))
 	s, a := file.Spec, file.Spec.Adopted
@@ -98,7 +90,7 @@ func TestEtcdUnit(t *testing.T) {
 	if file.Metadata.Name != "cluster-local" || len(s.CertSANs) > 0 {
 		t.Errorf("name %s, certSANs %v", file.Metadata.Name, s.CertSANs)
 	}
-	mentions(t, report, "cluster.local is not a DNS label", "not every API server certificate includes nowhere.internal",
+	testenv.Contains(t, report, "cluster.local is not a DNS label", "not every API server certificate includes nowhere.internal",
 		"no other member has the key of etcd's CA, /tls/signer")
 	if strings.Contains(report, "healthy") {
 		t.Errorf("the report doubts etcd's health:\n%s", report)
@@ -140,7 +132,7 @@ func TestEtcdStaysExternal(t *testing.T) {
 		if s := file.Spec; s.Adopted.EtcdUnit || s.Etcd.Topology != spec.TopologyExternal || len(s.Adopted.Certificates) > 0 {
 			t.Errorf("%s: %+v", why, s.Adopted)
 		}
-		mentions(t, report, "etcd stays external: "+why)
+		testenv.Contains(t, report, "etcd stays external: "+why)
 	}
 }
 
@@ -201,7 +193,7 @@ func TestHowNodesReachTheAPI(t *testing.T) {
 				s.Adopted.Paths["loadBalancer"]); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
-			mentions(t, report, c.says, "endpoint: "+c.endpoint)
+			testenv.Contains(t, report, c.says, "endpoint: "+c.endpoint)
 		})
 	}
 }
@@ -250,6 +242,7 @@ featureGates: {A: true, B: false}}`), &want)); err != nil || !reflect.DeepEqual(
 	if dns, _ := cluster.Spec.PodDNS(); dns != "169.254.25.10" {
 		t.Errorf("pods query %s", dns)
 	}
-	mentions(t, report, "w2: the kubelet differs from that of w0 in maxPods", "enforceNodeAllocatable, kubeReservedCgroup, noSuchField",
+	testenv.Contains(t, report, "w2: the kubelet differs from that of w0 in maxPods",
+		"enforceNodeAllocatable, kubeReservedCgroup, noSuchField",
 		"spec.kubeletConfiguration: --root-dir\n")
 }

@@ -3,6 +3,8 @@ package adopt
 import (
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func summary(t *testing.T, f Survey) string {
@@ -21,15 +23,16 @@ func TestSummaryNamesTheTool(t *testing.T) {
 		f.Machines[i].Seen.Timers = map[string][]string{"renew.timer": {"kubeadm"}}
 	}
 	text := summary(t, f)
-	mentions(t, text, "set up by kubeadm", "etcd: a systemd unit on cp1, cp2, cp3; managed", "renew.timer runs kubeadm on cp1, cp2, cp3",
+	testenv.Contains(t, text, "set up by kubeadm", "etcd: a systemd unit on cp1, cp2, cp3; managed",
+		"renew.timer runs kubeadm on cp1, cp2, cp3",
 		"If a tool set up this cluster", "rewrite /srv/lb/nginx.conf", "/etc/hosts, where api.internal points to 10.0.0.11", "--verbose")
 	if lines := strings.Count(text, "\n"); lines > 40 {
 		t.Errorf("%d lines:\n%s", lines, text)
 	}
 	f.API.Kubeadm = strings.Replace(f.API.Kubeadm, "nowhere.internal", "lb-apiserver.kubernetes.local", 1)
-	mentions(t, summary(t, f), "set up by Kubespray", "Running Kubespray again", "kubelet and kubeadm over upgraded ones")
+	testenv.Contains(t, summary(t, f), "set up by Kubespray", "Running Kubespray again", "kubelet and kubeadm over upgraded ones")
 	f.Machines[0].Seen.HostsFile += "# kubekey hosts END\n"
-	mentions(t, summary(t, f), "set up by KubeKey")
+	testenv.Contains(t, summary(t, f), "set up by KubeKey")
 }
 
 func TestSummaryOfPlainKubeadm(t *testing.T) {
@@ -46,7 +49,7 @@ func TestDocker(t *testing.T) {
 		x.Seen.Processes = append(x.Seen.Processes, Process{Name: "dockerd", Unit: "docker"}, Process{Name: "containerd", Unit: "docker"})
 	}
 	file, report := adopted(t, f)
-	mentions(t, report, "warning: cp1, w1: the container runtime is Docker with cri-dockerd")
+	testenv.Contains(t, report, "warning: cp1, w1: the container runtime is Docker with cri-dockerd")
 	if unit := file.Spec.Adopted.Units["containerd"]; unit != "docker" {
 		t.Errorf("the runtime's unit is %q", unit)
 	}

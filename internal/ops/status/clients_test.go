@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // A former endpoint can be retired only if no client is connected to it or configured to use it.
@@ -60,12 +61,8 @@ func TestClients(t *testing.T) {
 	o.API.Proxies = []kubeapi.Reader{{Node: "w1", Looping: true}, {Node: "cp1", Restarts: 3}}
 	o.API.DNS = o.API.Proxies
 	says := strings.Join(Of(o, nil, "", time.Now()).Problems, "\n")
-	for _, want := range []string{"cp1 and cp2 hold the endpoint's address 192.0.2.100", "kube-proxy is crash-looping on w1,",
-		"CoreDNS is crash-looping on w1;"} {
-		if !strings.Contains(says, want) {
-			t.Errorf("nothing of %q in\n%s", want, says)
-		}
-	}
+	testenv.Contains(t, says, "cp1 and cp2 hold the endpoint's address 192.0.2.100", "kube-proxy is crash-looping on w1,",
+		"CoreDNS is crash-looping on w1;")
 }
 
 // Certificates that were issued together share one line, and users' kubeconfigs are named.

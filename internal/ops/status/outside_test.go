@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // outsideObservation returns an observation of a cluster behind an external load balancer.
@@ -31,11 +32,7 @@ func TestOutside(t *testing.T) {
 	s := Status{Endpoint: file.Endpoint(), Serving: []model.HostID{"cp1"}}
 	s.balancer(ob)
 	text := s.Balancer.text()
-	for _, want := range []string{"reached an API server from cp1\n", "GET /readyz", g.Servers()[0]} {
-		if !strings.Contains(text, want) {
-			t.Errorf("nothing about %q in %s", want, text)
-		}
-	}
+	testenv.Contains(t, text, "reached an API server from cp1\n", "GET /readyz", g.Servers()[0])
 	if len(s.Problems) != 1 || s.Problems[0] != "from w1, the endpoint "+file.Endpoint()+" refuses connections" {
 		t.Errorf("problems: %q", s.Problems)
 	}
@@ -72,12 +69,8 @@ func TestOutsideInTransit(t *testing.T) {
 	s := Status{Endpoint: ob.Goal.File.Endpoint(), Serving: []model.HostID{"cp1"}}
 	s.balancer(ob)
 	text := s.Balancer.text()
-	for _, want := range []string{"switching to an external load balancer; the endpoint's name still resolves to quorate's on cp2, w1, w2;",
-		"when tested from each host, it reached an API server from cp1;", "when tested without quorate's, it reached an API server from cp2\n"} {
-		if !strings.Contains(text, want) {
-			t.Errorf("nothing about %q in %s", want, text)
-		}
-	}
+	testenv.Contains(t, text, "switching to an external load balancer; the endpoint's name still resolves to quorate's on cp2, w1, w2;",
+		"when tested from each host, it reached an API server from cp1;", "when tested without quorate's, it reached an API server from cp2\n")
 	past := ", bypassing quorate's load balancer, the endpoint " + s.Endpoint
 	want := []string{"from w1" + past + " refuses connections", "from w2" + past + " could not be tested: unshare is not installed"}
 	if !slices.Equal(s.Problems, want) {

@@ -200,12 +200,8 @@ func TestCleanUnits(t *testing.T) {
 	}
 	ca := fmt.Sprintf("%x", sha256.Sum256([]byte(pem+"ca")))
 	said := run("prod", "clean", ca, "data")
-	for _, want := range []string{"kept " + dir + "/kept/", "destroyed 1 files with the cluster's keys", "destroyed etcd's data",
-		"left 2 files in " + dir + "/kept/", "with keys that still give access to the cluster"} {
-		if !strings.Contains(said, want) {
-			t.Errorf("no %q in\n%s", want, said)
-		}
-	}
+	testenv.Contains(t, said, "kept "+dir+"/kept/", "destroyed 1 files with the cluster's keys", "destroyed etcd's data",
+		"left 2 files in "+dir+"/kept/", "with keys that still give access to the cluster")
 	if again := run("prod", "clean", ca, "data"); !strings.Contains(again, "has no marker file") {
 		t.Errorf("the second run: %s", again)
 	}

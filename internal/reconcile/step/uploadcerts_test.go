@@ -21,6 +21,7 @@ import (
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // An adopted cluster's keys are uploaded with its own kubeadm and configuration, in which the keys may be at any path, and etcd may be
@@ -69,11 +70,7 @@ apiServer:
 		t.Errorf("%+v, %v", up, err)
 	}
 	config, _ := h.ReadFile(t.Context(), at.Own.Stage+"/kubeadm-upload-certs.yaml")
-	for _, part := range []string{"certificatesDir: /etc/k8s/pki", "keyFile: /etc/k8s/etcd.key", "kind: InitConfiguration"} {
-		if !strings.Contains(string(config), part) {
-			t.Errorf("%q is not in\n%s", part, config)
-		}
-	}
+	testenv.Contains(t, string(config), "certificatesDir: /etc/k8s/pki", "keyFile: /etc/k8s/etcd.key", "kind: InitConfiguration")
 	if !slices.Contains(args, "kubeadm") {
 		t.Errorf("ran %q, not the kubeadm that others have installed", args)
 	}

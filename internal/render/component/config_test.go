@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/pki/kubeconfig"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/component/componenttest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func content(t *testing.T, s service.Service, err error, path string) string {
@@ -34,11 +35,7 @@ func TestUserConfiguration(t *testing.T) {
 		"authentication": map[string]any{"webhook": map[string]any{"cacheTTL": "1m0s"}}}
 	s, err := component.Kubelet(c)
 	got := content(t, s, err, "/var/lib/kubelet/config.yaml")
-	for _, want := range []string{"failCgroupV1: false", "maxPods: 0", `resolvConf: ""`, "    cacheTTL: 1m0s\n    enabled: true"} {
-		if !strings.Contains(got, want) {
-			t.Errorf("no %q in\n%s", want, got)
-		}
-	}
+	testenv.Contains(t, got, "failCgroupV1: false", "maxPods: 0", `resolvConf: ""`, "    cacheTTL: 1m0s\n    enabled: true")
 	c.Spec.KubeletConfiguration = map[string]any{"maxPodz": 3}
 	if _, err := component.Kubelet(c); err == nil || !strings.Contains(err.Error(), "spec.kubeletConfiguration") ||
 		!strings.Contains(err.Error(), "maxPodz") {
@@ -68,12 +65,8 @@ func TestExtraArgs(t *testing.T) {
 		"event-ttl": {"1h"}, "v": {"2"}, "feature-gates": {`A=true,B="x y"`}, "cors-allowed-origins": {`100%$`}}}}
 	s, err := component.APIServer(c)
 	got := content(t, s, err, "/etc/systemd/system/kube-apiserver.service")
-	for _, want := range []string{" --event-ttl=1h ", " --v=2\n", ` "--feature-gates=A=true,B=\"x y\"" `, ` --cors-allowed-origins=100%%$$ `,
-		"--etcd-servers=https://10.0.0.12:2379,https://10.0.0.11:2379,https://10.0.0.13:2379 "} {
-		if !strings.Contains(got, want) {
-			t.Errorf("no %q in\n%s", want, got)
-		}
-	}
+	testenv.Contains(t, got, " --event-ttl=1h ", " --v=2\n", ` "--feature-gates=A=true,B=\"x y\"" `, ` --cors-allowed-origins=100%%$$ `,
+		"--etcd-servers=https://10.0.0.12:2379,https://10.0.0.11:2379,https://10.0.0.13:2379 ")
 }
 
 func TestRefusals(t *testing.T) {

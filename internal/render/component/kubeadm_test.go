@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/component/componenttest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // kubeadmProd returns componenttest.Prod in the kubeadm flavour.
@@ -152,13 +153,9 @@ func TestKubeadmCustomised(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"  - name: oidc-required-claim\n    value: b=1\n  - name: oidc-required-claim\n    value: a=2\n",
-		"  extraEnvs:\n  - name: GOMEMLIMIT\n    value: 3GiB\n  - name: QUORATE_CONFIG\n    value: " + custom.Made.Mark + "\n",
-		"  - hostPath: /etc/webhook\n    mountPath: /etc/webhook\n    name: webhook\n    readOnly: true\n"} {
-		if !strings.Contains(string(shared), want) {
-			t.Errorf("lacks\n%s\n%s", want, shared)
-		}
-	}
+	testenv.Contains(t, string(shared), "  - name: oidc-required-claim\n    value: b=1\n  - name: oidc-required-claim\n    value: a=2\n",
+		"  extraEnvs:\n  - name: GOMEMLIMIT\n    value: 3GiB\n  - name: QUORATE_CONFIG\n    value: "+custom.Made.Mark+"\n",
+		"  - hostPath: /etc/webhook\n    mountPath: /etc/webhook\n    name: webhook\n    readOnly: true\n")
 	if got := custom.Made.Sources; len(got) != 1 || got[0] != "/etc/webhook" {
 		t.Errorf("must be there: %v", got)
 	}

@@ -95,7 +95,7 @@ func TestReport(t *testing.T) {
 		return lost
 	})
 	text := c.Report(nil).Text()
-	for _, want := range []string{
+	testenv.Contains(t, text,
 		"cp1        10.0.0.11  kube-apiserver           unit kube-apiserver, active, enabled           /opt/k8s/bin/kube-apiserver",
 		"/etc/systemd/system/kube-controller-manager.service /etc/kubernetes/kube-controller-manager.env",
 		"10.0.0.13  10.0.0.13  not inspected",
@@ -104,19 +104,14 @@ func TestReport(t *testing.T) {
 		"  --cluster-signing-key-file=/etc/kubernetes/cert/ca-key.pem\n", "  --kubeconfig=/etc/kubernetes/kube-scheduler.kubeconfig\n",
 		"/etc/kubernetes/cert/kubernetes.pem: CN=kubernetes,O=k8s,ST=Shang Hai,C=CN\n",
 		"RSA-2048, expires 2036-01-02\n      for kubernetes 10.0.0.11 (cp1, cp2)",
-		"/data/k8s/kube-nginx/kube-nginx.conf: nginx, unit kube-nginx\n      apiserver routes to 10.0.0.11:6443, 10.0.0.12:6443, " +
+		"/data/k8s/kube-nginx/kube-nginx.conf: nginx, unit kube-nginx\n      apiserver routes to 10.0.0.11:6443, 10.0.0.12:6443, "+
 			"10.0.0.13:6443\n",
 		"/root/.kube/config: https://127.0.0.1:8443 (cp1, cp2)",
 		"cp1, cp2: anonymous requests are refused", "is the client CA of both the API server and etcd",
 		"cp1, cp2: they share the certificate /etc/kubernetes/cert/kubernetes.pem with its key",
 		"etcd always starts with --initial-cluster-state=new",
 		"etcd serves http://127.0.0.1:2379 without certificates", "etcd's WAL is in /data/k8s/etcd/wal",
-		"quorate doctor lb FILE",
-	} {
-		if !strings.Contains(text, want) {
-			t.Errorf("the report does not say %q", want)
-		}
-	}
+		"quorate doctor lb FILE")
 	for _, no := range []string{"they share the certificate /etc/kubernetes/cert/ca.pem", "flags that differ from its files",
 		"was found on no host", "was not observed running"} {
 		if strings.Contains(text, no) {
