@@ -48,13 +48,7 @@ func hardened(at layout.Layout) map[string]string {
 func walk(t *testing.T, answer map[string]string) Report {
 	t.Helper()
 	h := hosttest.New("cp1")
-	h.Handle(func(_ context.Context, _ host.Cmd, stdin []byte) (host.Result, error) {
-		var parts []string
-		for name, text := range answer {
-			parts = append(parts, name, text)
-		}
-		return hosttest.Framed(stdin, parts...)
-	}, "sh")
+	h.Handle(hosttest.Frames(answer), "sh")
 	return Run(t.Context(), layout.Systemd(), []Target{{ID: "cp1", Host: h, Roles: model.ControlPlane | model.EtcdHost}})
 }
 

@@ -1,7 +1,6 @@
 package preflight
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"os"
@@ -30,13 +29,7 @@ func sound(n int) map[string]string {
 // machine returns a fake host with the given script output.
 func machine(name string, answer map[string]string) host.Host {
 	h := hosttest.New(name)
-	h.Handle(func(_ context.Context, _ host.Cmd, stdin []byte) (host.Result, error) {
-		var parts []string
-		for frame, text := range answer {
-			parts = append(parts, frame, text)
-		}
-		return hosttest.Framed(stdin, parts...)
-	}, "sh")
+	h.Handle(hosttest.Frames(answer), "sh")
 	return h
 }
 

@@ -2,8 +2,7 @@ package host
 
 import (
 	"context"
-	"crypto/ed25519"
-	"crypto/rand"
+	"crypto"
 	"encoding/pem"
 	"fmt"
 	"net"
@@ -100,16 +99,18 @@ func (s *sshd) write(t testing.TB, name, text string) string {
 // writeKey generates a key pair and returns the public key.
 func (s *sshd) writeKey(t testing.TB, name string) ssh.PublicKey {
 	t.Helper()
-	pub, priv, err := ed25519.GenerateKey(rand.Reader)
+	return writePrivateKey(t, filepath.Join(s.dir, name), newKey(t))
+}
+
+// writePrivateKey writes a private key in OpenSSH's format, and returns the public key.
+func writePrivateKey(t testing.TB, file string, key crypto.Signer) ssh.PublicKey {
+	t.Helper()
+	block, err := ssh.MarshalPrivateKey(key, "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	block, err := ssh.MarshalPrivateKey(priv, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.write(t, name, string(pem.EncodeToMemory(block)))
-	p, err := ssh.NewPublicKey(pub)
+	testenv.WriteFile(t, file, pem.EncodeToMemory(block), 0o600)
+	p, err := ssh.NewPublicKey(key.Public())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -23,10 +22,7 @@ func TestSegmentsAreReadInBatches(t *testing.T) {
 	dir, commands, h := t.TempDir(), 0, hosttest.New("cp1")
 	h.Handle(func(ctx context.Context, c host.Cmd, in []byte) (host.Result, error) {
 		commands++
-		cmd := exec.CommandContext(ctx, c.Args[0], c.Args[1:]...)
-		cmd.Stdin = bytes.NewReader(in)
-		out, err := cmd.Output()
-		return host.Result{Stdout: out}, err
+		return hosttest.RunLocally(ctx, c, in)
 	})
 	if all, err := segmentsOn(t.Context(), h, filepath.Join(dir, "none")); err != nil || len(all) != 0 {
 		t.Fatalf("a host without history: %v, %v", all, err)

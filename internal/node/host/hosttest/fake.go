@@ -96,6 +96,17 @@ func Framed(stdin []byte, parts ...string) (host.Result, error) {
 	return host.Result{Stdout: f.Print(parts...)}, nil
 }
 
+// Frames returns a Handler that responds to a script with these frames, by name.
+func Frames(frames map[string]string) Handler {
+	return func(_ context.Context, _ host.Cmd, stdin []byte) (host.Result, error) {
+		var parts []string
+		for name, text := range frames {
+			parts = append(parts, name, text)
+		}
+		return Framed(stdin, parts...)
+	}
+}
+
 // Put stores a file with mode 0644, without recording a call or making a backup.
 func (f *Fake) Put(path, content string) {
 	f.mu.Lock()
@@ -278,11 +289,14 @@ func (f *Fake) Dial(ctx context.Context, network, addr string) (c net.Conn, err 
 // Local returns a fake host whose commands run on this machine. Its files are not this machine's.
 func Local(name string) *Fake {
 	f := New(name)
-	f.Handle(func(ctx context.Context, c host.Cmd, in []byte) (host.Result, error) {
-		cmd := exec.CommandContext(ctx, c.Args[0], c.Args[1:]...)
-		cmd.Stdin = bytes.NewReader(in)
-		out, err := cmd.Output()
-		return host.Result{Stdout: out}, err
-	})
+	f.Handle(RunLocally)
 	return f
+}
+
+// RunLocally is a Handler that runs the command on this machine.
+func RunLocally(ctx context.Context, c host.Cmd, in []byte) (host.Result, error) {
+	cmd := exec.CommandContext(ctx, c.Args[0], c.Args[1:]...)
+	cmd.Stdin = bytes.NewReader(in)
+	out, err := cmd.Output()
+	return host.Result{Stdout: out}, err
 }

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -54,10 +53,7 @@ func stopped(t *testing.T, after func(db string), history ...string) Source {
 	h := hosttest.New("cp1")
 	h.Handle(func(ctx context.Context, c host.Cmd, in []byte) (host.Result, error) {
 		defer after(file)
-		cmd := exec.CommandContext(ctx, c.Args[0], c.Args[1:]...)
-		cmd.Stdin = bytes.NewReader(in)
-		out, err := cmd.Output()
-		return host.Result{Stdout: out}, err
+		return hosttest.RunLocally(ctx, c, in)
 	})
 	return Source{Host: h, Flag: func(_, name string) string { return map[string]string{"data-dir": dir}[name] }}
 }
