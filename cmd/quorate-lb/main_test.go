@@ -166,13 +166,7 @@ func (p *process) health() (h admin.Health) {
 
 func (p *process) until(what string, f func() bool) {
 	p.t.Helper()
-	for range 3000 {
-		if f() {
-			return
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-	p.t.Fatalf("%s did not happen", what)
+	testenv.Until(p.t, 30*time.Second, what, f)
 }
 
 // conn is a long-lived connection to one server.

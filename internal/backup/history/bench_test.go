@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"quorate.dev/quorate/internal/backup/history"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // Each benchmark is one long run:
@@ -127,7 +128,7 @@ func BenchmarkWriteLatency(b *testing.B) {
 			without[i%2] = append(without[i%2], round()...)
 			dir := b.TempDir()
 			p := spawnRecorder(b, dir, m.url, "HISTORY_TEST_EVERY=2900ms")
-			eventually(b, "the recorder", func() bool { return len(must(history.List(dir))) > 0 })
+			testenv.Until(b, patience, "the recorder", func() bool { return len(must(history.List(dir))) > 0 })
 			with = slices.Concat(with, round(), round())
 			b.ReportMetric(peakMiB(p.cmd.Process.Pid), "recorder-MiB")
 			p.kill()

@@ -28,6 +28,7 @@ import (
 	"quorate.dev/quorate/internal/artifact/artifacttest"
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // TestMain lets tests run the recorder as a process of its own.
@@ -63,14 +64,8 @@ func check(t testing.TB, err error) {
 	}
 }
 
-func eventually(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
+// patience is the time limit of every wait.
+const patience = 2 * time.Minute
 
 func dial(url string, options ...grpc.DialOption) (*clientv3.Client, error) {
 	return clientv3.New(clientv3.Config{Endpoints: []string{url}, Logger: zap.NewNop(), DialOptions: append(options,
@@ -143,7 +138,7 @@ func record(t testing.TB, config history.Recorder) *running {
 func caughtUp(t testing.TB, dir string) (last int64) {
 	t.Helper()
 	now := time.Now()
-	eventually(t, "the recorder", func() bool {
+	testenv.Until(t, patience, "the recorder", func() bool {
 		r, _, err := history.Newest(dir)
 		check(t, err)
 		last = r.Last
@@ -198,7 +193,7 @@ func (m *member) start(others ...*member) *member {
 }
 
 func (m *member) ready() *member {
-	eventually(m.t, "etcd", func() bool {
+	testenv.Until(m.t, patience, "etcd", func() bool {
 		ctx, cancel := context.WithTimeout(m.t.Context(), time.Second)
 		defer cancel()
 		_, err := m.Get(ctx, "ready")

@@ -31,7 +31,7 @@ func TestRetention(t *testing.T) {
 				r.put("a", noise(200<<10))
 			}
 			caughtUp(t, r.config.Dir)
-			eventually(t, "old segments to expire", func() bool {
+			testenv.Until(t, patience, "old segments to expire", func() bool {
 				var size int64
 				for _, s := range r.catalog().Segments {
 					size += s.Size
@@ -59,7 +59,7 @@ func TestNothingExpiresWhileEtcdIsDown(t *testing.T) {
 	r.config.MaxAge = time.Since(before.Segments[0].To)
 	r.config.Connect = func(context.Context, ...grpc.DialOption) (*etcd.Client, error) { return nil, errors.New("down") }
 	waiting := record(t, r.config)
-	eventually(t, "an attempt", func() bool { return waiting.status.Load().Problem == "down" })
+	testenv.Until(t, patience, "an attempt", func() bool { return waiting.status.Load().Problem == "down" })
 	if n := len(r.catalog().Segments); n != len(before.Segments) {
 		t.Errorf("%d of %d segments are left", n, len(before.Segments))
 	}
@@ -72,7 +72,7 @@ func TestPausesBeforeTheDiskIsFull(t *testing.T) {
 	r.put("a", "1")
 	r.config.Reserve = 1 << 60
 	paused := record(t, r.config)
-	eventually(t, "the pause", func() bool { return strings.Contains(paused.status.Load().Problem, "left for etcd") })
+	testenv.Until(t, patience, "the pause", func() bool { return strings.Contains(paused.status.Load().Problem, "left for etcd") })
 	if paused.stop(); len(r.catalog().Segments) != before {
 		t.Error("it wrote a segment into the reserve")
 	}
@@ -88,10 +88,10 @@ func TestFullDisk(t *testing.T) {
 	check(t, os.WriteFile(filler, make([]byte, 1400<<10), 0o600))
 	r.put("a", noise(900<<10)) // there is room for a segment of the usual size, but not for this one
 	r.put("b", "1")
-	eventually(t, "the failure", func() bool { return strings.Contains(r.status.Load().Problem, unix.ENOSPC.Error()) })
+	testenv.Until(t, patience, "the failure", func() bool { return strings.Contains(r.status.Load().Problem, unix.ENOSPC.Error()) })
 	check(t, os.Remove(filler))
 	caughtUp(t, dir)
-	eventually(t, "the problem to clear", func() bool { return r.status.Load().Problem == "" })
+	testenv.Until(t, patience, "the problem to clear", func() bool { return r.status.Load().Problem == "" })
 	for _, s := range r.catalog().Segments {
 		check(t, s.Verify(t.Context()))
 	}
@@ -131,13 +131,13 @@ func TestUploadsAreRetriedInOrder(t *testing.T) {
 			return s.Verify(ctx)
 		}
 	})
-	eventually(t, "the failure", func() bool { return r.status.Load().UploadProblem == "offline" })
+	testenv.Until(t, patience, "the failure", func() bool { return r.status.Load().UploadProblem == "offline" })
 	for range 2 {
 		r.put("a", "1")
 		caughtUp(t, r.config.Dir)
 		now := time.Now()
 		offline.Store(false)
-		eventually(t, "the upload", func() bool { s := r.status.Load(); return s.Uploaded.After(now) && s.UploadProblem == "" })
+		testenv.Until(t, patience, "the upload", func() bool { s := r.status.Load(); return s.Uploaded.After(now) && s.UploadProblem == "" })
 		r.stop()
 		r.resume()
 	}

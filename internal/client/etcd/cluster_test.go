@@ -22,6 +22,7 @@ import (
 	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/testenv"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 var lay = layout.Systemd()
@@ -174,17 +175,7 @@ func (h here) Dial(ctx context.Context, network, addr string) (net.Conn, error) 
 // eventually polls until f returns nil.
 func eventually(t *testing.T, what string, f func(context.Context) error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
-	defer cancel()
-	for {
-		err := f(ctx)
-		if err == nil {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			t.Fatalf("%s: %v", what, err)
-		case <-time.After(100 * time.Millisecond):
-		}
+	if err := wait.Until(t.Context(), time.Minute, f); err != nil {
+		t.Fatalf("%s: %v", what, err)
 	}
 }

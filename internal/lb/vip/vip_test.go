@@ -189,13 +189,7 @@ func (r *router) view() (v vip.View) {
 // pauses.
 func (b *bed) until(what string, f func() bool) {
 	b.t.Helper()
-	for range 1000 {
-		if f() {
-			return
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
-	b.t.Fatalf("not within 20 s: %s", what)
+	testenv.Until(b.t, 20*time.Second, what, f)
 }
 
 // holds waits until exactly one of the hosts 0 and 1 has the address.

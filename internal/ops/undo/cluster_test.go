@@ -129,7 +129,7 @@ func startCluster(t testing.TB) *cluster {
 	dir := must(os.MkdirTemp("", "undo")) // short enough for a socket
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	var own, tokens []byte // the cluster borrows the temporary server's self-signed certificate
-	eventually(t, "a certificate", func() (err error) {
+	testenv.Eventually(t, patience, "a certificate", func() (err error) {
 		if _, err = os.Stat(filepath.Join(server.Dir, "egress.yaml")); err == nil {
 			own, _ = os.ReadFile(filepath.Join(server.Dir, "own.pem"))
 			if tokens, _ = os.ReadFile(filepath.Join(server.Dir, "tokens.pem")); len(own) == 0 || len(tokens) == 0 {
@@ -152,7 +152,10 @@ func startCluster(t testing.TB) *cluster {
 	c.api = must(kubeapi.Connect(loopback{}, address.String(), "rehearsal", kubeapi.Credentials{CA: own, Cert: own, Key: own}))
 	c.etcd = must(clientv3.New(clientv3.Config{Endpoints: []string{"unix://" + dir + "/client:0"}, Logger: zap.NewNop()}))
 	t.Cleanup(func() { c.etcd.Close() })
-	eventually(t, "the API server is ready", func() error { _, err := c.api.Raw(t.Context(), "/readyz", nil); return err })
+	testenv.Eventually(t, patience, "the API server is ready", func() error {
+		_, err := c.api.Raw(t.Context(), "/readyz", nil)
+		return err
+	})
 	c.apply(t, "", crd("Database")+"---\n"+crd("Vault")) // before the garbage collector looks for kinds
 	start(t, dir, "kube-controller-manager", "--kubeconfig=kubeconfig", "--secure-port=0", "--service-account-private-key-file=tokens.pem",
 		"--kube-api-qps=1000", "--kube-api-burst=1000", "--pvclaimbinder-sync-period=1s")
@@ -160,16 +163,8 @@ func startCluster(t testing.TB) *cluster {
 	return c
 }
 
-func eventually(t testing.TB, what string, holds func() error) {
-	t.Helper()
-	for late := time.Now().Add(3 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
-		if err := holds(); err == nil {
-			return
-		} else if time.Now().After(late) {
-			t.Fatalf("waiting for %s: %v", what, err)
-		}
-	}
-}
+// patience is the time limit of every wait.
+const patience = 3 * time.Minute
 
 func (c *cluster) kinds(t testing.TB) *Kinds { return must(Discover(t.Context(), c.api, "")) }
 
@@ -177,7 +172,7 @@ func (c *cluster) kinds(t testing.TB) *Kinds { return must(Discover(t.Context(),
 func (c *cluster) path(t testing.TB, name, namespace string) (path string) {
 	t.Helper()
 	kind, name, _ := strings.Cut(name, "/")
-	eventually(t, "the kind "+kind, func() error {
+	testenv.Eventually(t, patience, "the kind "+kind, func() error {
 		kinds := c.kinds(t)
 		r, err := kinds.Resolve(kind, name, namespace)
 		is, _ := kinds.of(r.resource)
@@ -242,7 +237,7 @@ func (c *cluster) value(t testing.TB, name, namespace, path string) string {
 // expect waits until a field has a value.
 func (c *cluster) expect(t testing.TB, name, namespace, path, want string) {
 	t.Helper()
-	eventually(t, name+" "+path, func() error {
+	testenv.Eventually(t, patience, name+" "+path, func() error {
 		if got := c.value(t, name, namespace, path); got != want {
 			return fmt.Errorf("it is %s, want %s", got, want)
 		}
@@ -252,7 +247,7 @@ func (c *cluster) expect(t testing.TB, name, namespace, path, want string) {
 
 func (c *cluster) await(t testing.TB, name, namespace string, exists bool) {
 	t.Helper()
-	eventually(t, name, func() error {
+	testenv.Eventually(t, patience, name, func() error {
 		if (c.get(t, name, namespace) != nil) != exists {
 			return fmt.Errorf("exists: %v", !exists)
 		}

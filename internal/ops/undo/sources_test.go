@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func (c *cluster) base(t *testing.T) history.Base {
@@ -67,7 +68,7 @@ func testRecorded(t *testing.T, c *cluster) {
 	}()
 	recorded := func() {
 		revision := c.revision(t)
-		eventually(t, "a segment", func() error {
+		testenv.Eventually(t, patience, "a segment", func() error {
 			if r, _, err := history.Newest(dir); err != nil || r.Last < revision {
 				return errors.Join(err, fmt.Errorf("it ends at revision %d", r.Last))
 			}

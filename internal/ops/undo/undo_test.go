@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // TestLive deletes objects in a real control plane and brings them back. The cases mostly wait for controllers, so they run at once.
@@ -69,7 +70,7 @@ func (c *cluster) owned(t *testing.T, kind, namespace string, owner *object) (na
 }
 
 func (c *cluster) replicaSets(t *testing.T, namespace string, want int) (names []string) {
-	eventually(t, "ReplicaSets", func() error {
+	testenv.Eventually(t, patience, "ReplicaSets", func() error {
 		if names = c.owned(t, "rs", namespace, c.get(t, "deploy/web", namespace)); len(names) != want {
 			return fmt.Errorf("there are %v", names)
 		}
@@ -90,7 +91,7 @@ func testNamespace(t *testing.T, c *cluster) {
 	c.apply(t, ns, strings.Replace(web, "web:1", "web:2", 1))
 	sets := c.replicaSets(t, ns, 2)
 	c.expect(t, "pvc/data-db-0", ns, "status.phase", "Bound")
-	eventually(t, "the Job to finish", func() error {
+	testenv.Eventually(t, patience, "the Job to finish", func() error {
 		if !isFinished(c.get(t, "job/done", ns).Object) {
 			return errors.New("it has not")
 		}
@@ -274,7 +275,7 @@ func testTerminating(t *testing.T, c *cluster) {
 	j.Timeout = 0
 	p := plan(t, j)
 	says(t, p, map[string]string{"ConfigMap held": "create: finalizer example.com/hold"})
-	eventually(t, "the finalizer to be named", func() error {
+	testenv.Eventually(t, patience, "the finalizer to be named", func() error {
 		if err := p.Apply(t.Context(), progress(t)); err == nil || !strings.Contains(err.Error(), "example.com/hold") {
 			return fmt.Errorf("the error is %v", err)
 		}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 const webhook = `apiVersion: admissionregistration.k8s.io/v1
@@ -45,7 +47,7 @@ func testWebhook(t *testing.T, c *cluster) {
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	c.apply(t, "", fmt.Sprintf(webhook, server.URL, base64.StdEncoding.EncodeToString(ca)))
 	c.delete(t, ns, "deploy/web", "secret/password", "database/main")
-	eventually(t, "the webhook to take effect", func() error {
+	testenv.Eventually(t, patience, "the webhook to take effect", func() error {
 		if _, err := c.api.DryRunCreate(t.Context(), c.path(t, "secrets/", ns), `{"metadata": {"name": "probe"}}`); err == nil {
 			return errors.New("a Secret is accepted")
 		}

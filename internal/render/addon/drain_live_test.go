@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // drain drains the node w1. There is no kubelet, so evicted pods stay terminating.
@@ -40,7 +41,7 @@ func (l *live) drain(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 			Spec: policyv1.PodDisruptionBudgetSpec{MinAvailable: &one,
 				Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}}},
 	}
-	l.eventually(t, "the default service account is there", func() error { return c.Apply(ctx, objects) })
+	testenv.Eventually(t, patience, "the default service account is there", func() error { return c.Apply(ctx, objects) })
 	if err := c.Rest.Patch("application/merge-patch+json").AbsPath("/api/v1/namespaces/default/pods/web/status").
 		Body([]byte(`{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True"}]}}`)).Do(ctx).Error(); err != nil {
 		t.Fatal(err)
@@ -50,7 +51,7 @@ func (l *live) drain(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	if err != nil || len(pods) != 1 || pods[0] != web {
 		t.Fatalf("to move are %v, %v; want %v", pods, err, web)
 	}
-	l.eventually(t, "the budget holds the pod", func() error {
+	testenv.Eventually(t, patience, "the budget holds the pod", func() error {
 		raw, err := c.Rest.Get().AbsPath("/apis/policy/v1/namespaces/default/poddisruptionbudgets/web").Do(ctx).Raw()
 		if err == nil && !strings.Contains(string(raw), `"currentHealthy":1`) {
 			err = fmt.Errorf("%s", raw)
@@ -71,7 +72,7 @@ func (l *live) drain(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	if pods, err = c.PodsOn(ctx, "w1"); err != nil || len(pods) != 1 || pods[0].Ending {
 		t.Errorf("after a dry run: %v, %v", pods, err)
 	}
-	l.eventually(t, "the pod may end", func() error {
+	testenv.Eventually(t, patience, "the pod may end", func() error {
 		if held, err = c.Evict(ctx, web); err == nil && held != "" {
 			err = fmt.Errorf("held by %s", held)
 		}

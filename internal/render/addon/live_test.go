@@ -91,7 +91,7 @@ func TestLive(t *testing.T) {
 	t.Run("security", func(t *testing.T) { l.security(ctx, t, c) })
 	t.Run("leaders", func(t *testing.T) {
 		for _, name := range []string{"kube-scheduler", "kube-controller-manager"} {
-			l.eventually(t, name+" leads", func() error {
+			testenv.Eventually(t, patience, name+" leads", func() error {
 				return c.Rest.Get().AbsPath("/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/" + name).Do(ctx).Error()
 			})
 		}
@@ -158,7 +158,7 @@ func (l *live) security(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	pod := corev1.Pod{Spec: corev1.PodSpec{HostNetwork: true, Containers: []corev1.Container{{Name: "c", Image: "i"}}}}
 	pod.APIVersion, pod.Kind, pod.Name = "v1", "Pod", "p"
 	for namespace, refused := range map[string]string{"default": "violates PodSecurity", "kube-system": ""} {
-		l.eventually(t, "a pod in "+namespace+" is judged", func() error {
+		testenv.Eventually(t, patience, "a pod in "+namespace+" is judged", func() error {
 			err := c.Rest.Post().AbsPath("/api/v1/namespaces/"+namespace+"/pods").Param("dryRun", "All").Body(&pod).Do(ctx).Error()
 			if (refused == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), refused) {
 				return fmt.Errorf("%q, want %q", err, refused) // its service account may not be there yet
@@ -229,18 +229,9 @@ func (l *live) as(t *testing.T, cert, key []byte) *kubeapi.Client {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
-	l.eventually(t, "ready", func() error { return c.Rest.Get().AbsPath("/readyz").Do(context.Background()).Error() })
+	testenv.Eventually(t, patience, "ready", func() error { return c.Rest.Get().AbsPath("/readyz").Do(context.Background()).Error() })
 	return c
 }
 
-func (l *live) eventually(t *testing.T, what string, f func() error) {
-	t.Helper()
-	var err error
-	for range 3000 {
-		if err = f(); err == nil {
-			return
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	t.Fatalf("%s: %v (logs in %s)", what, err, l.dir)
-}
+// patience is the time limit of every wait.
+const patience = 5 * time.Minute

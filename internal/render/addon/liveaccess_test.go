@@ -22,6 +22,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // tokens checks that bootstrap tokens can be created, listed without their secret, used and deleted.
@@ -95,7 +96,7 @@ func (l *live) kubelets(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 			t.Errorf("w1 asks for the certificate of %s: %d, %v; want %d", of, got, err, want)
 		}
 	}
-	l.eventually(t, "w1 renews its certificate", func() error {
+	testenv.Eventually(t, patience, "w1 renews its certificate", func() error {
 		text, err := c.Rest.Get().AbsPath(requests + "/as-w1").Do(ctx).Raw()
 		if err == nil && !strings.Contains(string(text), `"certificate":`) {
 			err = errors.New("not yet")
@@ -159,7 +160,7 @@ func (l *live) users(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 		can := authorization.SubjectAccessReview{Spec: authorization.SubjectAccessReviewSpec{User: "ann",
 			ResourceAttributes: &authorization.ResourceAttributes{Namespace: try.namespace, Verb: "list", Resource: "pods"}}}
 		can.APIVersion, can.Kind = authorization.SchemeGroupVersion.String(), "SubjectAccessReview"
-		l.eventually(t, "ann may list pods in "+try.namespace, func() error {
+		testenv.Eventually(t, patience, "ann may list pods in "+try.namespace, func() error {
 			l.post(ctx, t, c, "/apis/authorization.k8s.io/v1/subjectaccessreviews", &can)
 			if !can.Status.Allowed {
 				return errors.New(can.Status.Reason)

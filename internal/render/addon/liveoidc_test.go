@@ -19,6 +19,7 @@ import (
 	authentication "k8s.io/api/authentication/v1"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // issuer is an OpenID Connect provider on loopback.
@@ -76,7 +77,7 @@ func (l *live) oidc(t *testing.T) {
 		}
 		return r.Status
 	}
-	l.eventually(t, "the token is accepted", func() error {
+	testenv.Eventually(t, patience, "the token is accepted", func() error {
 		if s := review("k8s", "ops"); !s.Authenticated {
 			return fmt.Errorf("%+v", s)
 		}

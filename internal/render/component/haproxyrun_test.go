@@ -65,7 +65,7 @@ func TestHAProxySessions(t *testing.T) {
 			TLSClientConfig: &tls.Config{RootCAs: certs.Pool, MinVersion: tls.VersionTLS12}}}
 	}
 	standing, mine := client(), ""
-	within(t, "an API server answers", func() (err error) { mine, err = ask(standing); return err })
+	testenv.Eventually(t, time.Minute, "an API server answers", func() (err error) { mine, err = ask(standing); return err })
 	servers[mine].Readyz.Store(http.StatusInternalServerError)
 	for n := 0; n < 5; { // until it gets no new connections
 		who, err := ask(client())
@@ -83,22 +83,10 @@ func TestHAProxySessions(t *testing.T) {
 		t.Errorf("what was open to %s is now at %q, %v (it has taken %d connections)", mine, who, err, seen)
 	}
 	servers[mine].Hang()
-	within(t, "another one answers once it hangs", func() error {
+	testenv.Eventually(t, time.Minute, "another one answers once it hangs", func() error {
 		if who, err := ask(standing); err != nil || who == mine {
 			return fmt.Errorf("%q: %w", who, err)
 		}
 		return nil
 	})
-}
-
-func within(t *testing.T, what string, ok func() error) {
-	t.Helper()
-	var err error
-	for range 600 {
-		if err = ok(); err == nil {
-			return
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	t.Fatalf("%s: %v", what, err)
 }

@@ -88,18 +88,15 @@ func Start(t testing.TB) *Bucket {
 		}
 	})
 	b := &Bucket{fmt.Sprintf("https://%s:%d/backups", ip, ports["s3.port"]), filepath.Join(dir, "ca.crt"), keys.CA.Cert}
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
+	testenv.Eventually(t, 2*time.Minute, "SeaweedFS starts", func() error {
 		r, err := http.Post(fmt.Sprintf("http://%s:%d/buckets/backups/", ip, ports["filer.port"]), "", nil)
-		if err == nil {
-			r.Body.Close()
-			err = b.Client(t, WriteOnly, "probe").Put(t.Context(), "probe", []byte("x"))
+		if err != nil {
+			return err
 		}
-		if err == nil {
-			return b
-		} else if time.Now().After(deadline) {
-			t.Fatalf("SeaweedFS did not start: %v", err)
-		}
-	}
+		r.Body.Close()
+		return b.Client(t, WriteOnly, "probe").Put(t.Context(), "probe", []byte("x"))
+	})
+	return b
 }
 
 // Client returns a client for the objects below a prefix.
