@@ -110,10 +110,7 @@ func TestImportsPointDownwards(t *testing.T) {
 
 // TestLoadBalancerStandsAlone keeps quorate-lb small: it runs on every node.
 func TestLoadBalancerStandsAlone(t *testing.T) {
-	out, err := exec.Command("go", "list", "-deps", module+"cmd/quorate-lb").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	out := testenv.Output(t, exec.Command("go", "list", "-deps", module+"cmd/quorate-lb"))
 	for dep := range strings.FieldsSeq(string(out)) {
 		if group := groupOf(dep); group != "" && group != "lb" && group != "util" {
 			t.Errorf("quorate-lb links %s", dep)

@@ -109,9 +109,7 @@ func (n *serviceNet) route() {
 
 func (n *serviceNet) run(host int, args ...string) {
 	n.t.Helper()
-	if out, err := n.Command(host, strings.Fields(strings.Join(args, " "))...).CombinedOutput(); err != nil {
-		n.t.Fatalf("%s: %v: %s", args[0], err, out)
-	}
+	testenv.Run(n.t, n.Command(host, strings.Fields(strings.Join(args, " "))...))
 }
 
 func (n *serviceNet) start(args ...string) *exec.Cmd {

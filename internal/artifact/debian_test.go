@@ -48,9 +48,7 @@ func servedDebian(t *testing.T, version string) (d debian, dir string) {
 	dir = t.TempDir()
 	cmd := exec.CommandContext(t.Context(), "sh", "-ec", signedArchive, "sh", version, runtime.GOARCH)
 	cmd.Dir = dir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	testenv.Run(t, cmd)
 	server := httptest.NewServer(http.FileServer(http.Dir(dir)))
 	t.Cleanup(server.Close)
 	return debian{newStore(t), apt.Archive{Mirror: server.URL, Keyring: filepath.Join(dir, "archive.gpg")}, "2.99"}, dir

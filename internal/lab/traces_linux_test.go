@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // traces lists everything that these tests' labs could leave on this machine. It ignores other labs and unit tests, which may run
@@ -27,10 +29,7 @@ func traces(t *testing.T) []string {
 		{"sh", "-c", "cd /proc/sys && head fs/inotify/max_user_instances fs/inotify/max_user_watches net/netfilter/nf_conntrack_max"},
 		{"sh", "-c", "ls -A /run/systemd/nspawn/propagate " + stateRoot + " 2>/dev/null; true"},
 	} {
-		out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput()
-		if err != nil {
-			t.Fatalf("%v: %v: %s", argv, err, out)
-		}
+		out := testenv.Run(t, exec.Command(argv[0], argv[1:]...))
 		all = append(all, argv[0]+" "+argv[1])
 		all = append(all, strings.Split(strings.TrimSpace(string(out)), "\n")...)
 	}

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // emulateARM makes the kernel run arm64 binaries with qemu-user until the test ends.
@@ -40,9 +41,7 @@ func testARM(t *testing.T, c *cluster) {
 	emulateARM(t)
 	build := exec.Command("sh", "-ec", `for p in quorate quorate-lb; do GOARCH=arm64 CGO_ENABLED=0 go build -o "$0/$p-linux-arm64" ../../cmd/$p; done`,
 		filepath.Dir(program))
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatal(err, string(out))
-	}
+	testenv.Run(t, build)
 	for _, h := range []string{"etcd1", "w1"} {
 		c.on(t, h, `mv /usr/bin/uname /usr/bin/uname.x86; printf '#!/bin/sh\nuname.x86 "$@" | sed s/x86_64/aarch64/\n' >/usr/bin/uname; chmod +x /usr/bin/uname
 # An emulator writes the code that it runs.

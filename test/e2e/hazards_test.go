@@ -89,9 +89,7 @@ func reinstalled(t *testing.T, c *cluster) {
 func (c *cluster) accept(t *testing.T, host string) {
 	t.Helper()
 	address := c.address(t, host)
-	if out, err := exec.CommandContext(t.Context(), "ssh-keygen", "-f", c.Known, "-R", address).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	testenv.Run(t, exec.CommandContext(t.Context(), "ssh-keygen", "-f", c.Known, "-R", address))
 	key := c.on(t, host, `ssh-keygen -y -f /etc/ssh/ssh_host_ed25519_key`)
 	known, err := os.OpenFile(c.Known, os.O_APPEND|os.O_WRONLY, 0)
 	if err != nil {

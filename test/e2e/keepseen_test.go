@@ -25,11 +25,7 @@ import (
 // beside runs a server on this machine until the test ends.
 func beside(t *testing.T, argv ...string) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), argv[0], argv[1:]...)
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = cmd.Wait() })
+	testenv.Start(t, exec.CommandContext(t.Context(), argv[0], argv[1:]...))
 }
 
 // bridge returns this machine's address in the lab.

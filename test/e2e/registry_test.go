@@ -20,6 +20,7 @@ import (
 
 	"quorate.dev/quorate/internal/artifact/registrytest"
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // testImageRepository checks that a host with a read-only /usr pulls all images from a private registry and that kubeadm is configured
@@ -90,9 +91,7 @@ func (c *cluster) registry(t *testing.T) string {
 		if f.Name != "images-kubeadm.tar" || !strings.HasSuffix(kubernetes, f.Version) || pushed > 0 {
 			continue
 		}
-		if out, err := exec.CommandContext(t.Context(), "tar", "-xf", f.Path, "-C", dir).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+		testenv.Run(t, exec.CommandContext(t.Context(), "tar", "-xf", f.Path, "-C", dir))
 		index, err := layout.ImageIndexFromPath(dir)
 		if err != nil {
 			t.Fatal(err)

@@ -17,15 +17,14 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/observe/collect"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/util/testenv"
 	"quorate.dev/quorate/test/fleet"
 )
 
 // TestRecord creates a cluster on a lab, breaks it step by step, and records each state.
 func TestRecord(t *testing.T) {
 	quorate := func(args string) {
-		if out, err := exec.Command("../../bin/quorate", strings.Fields(args)...).CombinedOutput(); err != nil {
-			t.Fatalf("quorate %s: %v\n%s", args, err, out)
-		}
+		testenv.Run(t, exec.Command("../../bin/quorate", strings.Fields(args)...))
 	}
 	dir := t.TempDir()
 	quorate("lab up replay --quick --control-planes 3 --workers 1 --dir " + dir)

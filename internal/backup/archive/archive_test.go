@@ -184,13 +184,8 @@ func TestNames(t *testing.T) {
 func run(t *testing.T, dir, script string) []byte {
 	t.Helper()
 	cmd := exec.Command("sh", "-ec", script)
-	var stderr bytes.Buffer
-	cmd.Dir, cmd.Stderr = dir, &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%s: %v: %s", script, err, &stderr)
-	}
-	return out
+	cmd.Dir = dir
+	return testenv.Output(t, cmd)
 }
 
 func TestKindsOfKeys(t *testing.T) {

@@ -110,10 +110,7 @@ func TestBundleHasWhatFlagsAndVolumesName(t *testing.T) {
 	// Extracted on a new host, only the keys are in their places.
 	list := exec.Command("tar", "-tf", "-")
 	list.Stdin = bytes.NewReader(text)
-	out, err := list.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	out := testenv.Output(t, list)
 	for _, name := range strings.Fields(string(out)) {
 		if p := "/" + name; !below(p, prefix) && !slices.Contains(pki.SharedPaths(at.PKI), p) {
 			t.Errorf("tar would create %s", p)

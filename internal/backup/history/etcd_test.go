@@ -89,18 +89,9 @@ type process struct {
 
 func spawn(t testing.TB, cmd *exec.Cmd) process {
 	t.Helper()
-	log := must(os.CreateTemp(t.TempDir(), "log"))
-	defer log.Close()
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	check(t, cmd.Start())
-	p := process{t, cmd}
-	t.Cleanup(func() {
-		if p.kill(); t.Failed() {
-			text := must(os.ReadFile(log.Name()))
-			t.Logf("%s: %s", filepath.Base(cmd.Path), text[max(0, len(text)-600):])
-		}
-	})
-	return p
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	testenv.Start(t, cmd)
+	return process{t, cmd}
 }
 
 func (p process) kill() {
@@ -206,10 +197,8 @@ func (m *member) ready() *member {
 func (m *member) restore(file string, flags ...string) *member {
 	m.t.Helper()
 	check(m.t, os.RemoveAll(m.dir))
-	if out, err := exec.Command(artifacttest.Binary(m.t, m.version, "etcdutl"),
-		slices.Concat([]string{"snapshot", "restore", file}, m.identity(), flags)...).CombinedOutput(); err != nil {
-		m.t.Fatalf("etcdutl: %v: %s", err, out)
-	}
+	testenv.Run(m.t, exec.Command(artifacttest.Binary(m.t, m.version, "etcdutl"),
+		slices.Concat([]string{"snapshot", "restore", file}, m.identity(), flags)...))
 	return m.start().ready()
 }
 

@@ -65,9 +65,7 @@ func fixture(t *testing.T) (snapshot []byte) {
 
 func sh(t *testing.T, script string) {
 	t.Helper()
-	if out, err := exec.Command("sh", "-ec", script).CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v: %s", script, err, out)
-	}
+	testenv.Run(t, exec.Command("sh", "-ec", script))
 }
 
 // packings write the file x with the tools that people use.

@@ -160,13 +160,8 @@ func TestScript(t *testing.T) {
 		t.Fatal(err)
 	}
 	real, liar := exec.Command(program, "60"), exec.Command(program, "61")
-	for _, c := range []*exec.Cmd{liar, real} {
-		if err := c.Start(); err != nil {
-			t.Fatal(err)
-		}
-		defer c.Wait()
-		defer c.Process.Kill()
-	}
+	testenv.Start(t, liar)
+	testenv.Start(t, real)
 	crictl := fmt.Sprintf("#!/bin/sh\ncase \"$*\" in *' ps '*'^%s$ --label io.kubernetes.pod.namespace=kube-system'*) echo 8719d4 ;; "+
 		"*' inspect '*8719d4) echo %d ;; esac\n", name, real.Process.Pid)
 	testenv.WriteFile(t, at.Binary("crictl"), crictl, 0o755)

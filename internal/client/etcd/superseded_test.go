@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // TestRecordSuperseded runs the real script in a temporary directory.
@@ -14,9 +15,7 @@ func TestRecordSuperseded(t *testing.T) {
 	at := filepath.Join(t.TempDir(), "etc", "superseded")
 	script := etcd.RecordSuperseded(at)
 	record := func(ids ...string) string {
-		if out, err := exec.Command("sh", append([]string{"-euc", script, "sh"}, ids...)...).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+		testenv.Run(t, exec.Command("sh", append([]string{"-euc", script, "sh"}, ids...)...))
 		b, err := os.ReadFile(at)
 		if err != nil && !os.IsNotExist(err) {
 			t.Fatal(err)

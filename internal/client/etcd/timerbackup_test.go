@@ -59,11 +59,9 @@ func TestTimerBacksUpAcrossAnOutageAndARestore(t *testing.T) {
 	if err := os.RemoveAll(data); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command(artifacttest.Binary(t, artifacttest.Versions(t), "etcdutl"), "snapshot", "restore", r.Snapshot.Path,
+	testenv.Run(t, exec.Command(artifacttest.Binary(t, artifacttest.Versions(t), "etcdutl"), "snapshot", "restore", r.Snapshot.Path,
 		"--data-dir", data, "--name", node.Name, "--initial-cluster", node.Name+"="+peer, "--initial-advertise-peer-urls", peer,
-		"--initial-cluster-token", "restored", "--bump-revision", "1000000000", "--mark-compacted").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+		"--initial-cluster-token", "restored", "--bump-revision", "1000000000", "--mark-compacted"))
 	eventually(t, "the restored etcd serves", c.start(node, etcd.New, node).client().Health)
 	round("cp9", 3)
 	round("cp9", 3)

@@ -172,9 +172,7 @@ func TestSubscriberIsPaused(t *testing.T) {
 	say(witness.Connected)
 	hears(witness.Connected)
 	stop := exec.Command("sh", "-c", "kill -STOP $PPID; sleep 3; kill -CONT $PPID")
-	if out, err := stop.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	testenv.Run(t, stop)
 	time.Sleep(beat)
 	say(witness.CutOff)
 	hears(witness.CutOff)

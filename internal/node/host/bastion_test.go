@@ -38,7 +38,7 @@ func allWork(t *testing.T, hosts []Host, jump *sshd, logins int) {
 			t.Error(err)
 		}
 	})
-	log, _ := os.ReadFile(jump.dir + "/log")
+	log, _ := os.ReadFile(jump.log)
 	if got := strings.Count(string(log), "Accepted publickey"); got != logins {
 		t.Errorf("%d logins to the jump host, want %d", got, logins)
 	}

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // answered runs a script in a real shell and returns what it printed.
@@ -13,11 +15,7 @@ func answered(t *testing.T, shell, text string) []byte {
 	t.Helper()
 	cmd := exec.Command(shell)
 	cmd.Stdin = strings.NewReader(text)
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return out
+	return testenv.Output(t, cmd)
 }
 
 func TestFrames(t *testing.T) {
@@ -57,10 +55,7 @@ func TestNamesOfProcessesAreNoFrames(t *testing.T) {
 		"\n$quorate_mark lost\nyes\n"} {
 		cmd := exec.Command("sh", "-s", evil)
 		cmd.Stdin = strings.NewReader(f.Shell() + `frame ports; printf 'LISTEN users:(("%s",pid=1))\n' "$1"; frame_end` + "\n")
-		out, err := cmd.Output()
-		if err != nil {
-			t.Fatal(err)
-		}
+		out := testenv.Output(t, cmd)
 		a, err := f.Parse(out)
 		if err != nil || len(a.Names()) != 1 {
 			t.Errorf("%q: parts %q, %v", evil, a.Names(), err)

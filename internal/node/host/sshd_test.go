@@ -5,7 +5,6 @@ import (
 	"crypto"
 	"encoding/pem"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"os/user"
@@ -29,6 +28,7 @@ func TestMain(m *testing.M) {
 
 // sshd is a real OpenSSH server on 127.0.0.1, for one test.
 type sshd struct {
+	log             string
 	dir, key, known string
 	port            int
 	pid             int
@@ -60,33 +60,10 @@ func startSSHD(t testing.TB, extra ...string) *sshd {
 
 func (s *sshd) run(t testing.TB, bin string, args ...string) {
 	t.Helper()
-	log, err := os.Create(filepath.Join(s.dir, "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	cmd := exec.Command(bin, args...)
-	cmd.Stdout, cmd.Stderr = log, log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	s.log = testenv.Start(t, cmd)
 	s.pid = cmd.Process.Pid
-	t.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-		if t.Failed() {
-			b, _ := os.ReadFile(log.Name())
-			t.Logf("sshd said:\n%s", b)
-		}
-	})
-	for range 3000 {
-		if c, err := net.Dial("tcp", s.addr()); err == nil {
-			c.Close()
-			return
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
-	b, _ := os.ReadFile(log.Name())
-	t.Fatalf("sshd does not listen:\n%s", b)
+	testenv.AwaitListener(t, s.addr())
 }
 
 func (s *sshd) addr() string { return fmt.Sprintf("127.0.0.1:%d", s.port) }

@@ -38,10 +38,7 @@ func TestAdjustOOMScores(t *testing.T) {
 	var pids []int
 	for range 2 {
 		sleep := exec.CommandContext(t.Context(), "sleep", "600")
-		if err := sleep.Start(); err != nil {
-			t.Fatal(err)
-		}
-		go sleep.Wait()
+		testenv.Start(t, sleep)
 		pids = append(pids, sleep.Process.Pid)
 	}
 	systemctl := fmt.Sprintf("#!/bin/sh\ncase $5 in containerd.*) echo %d ;; etcd.*) echo %d ;; *) echo 0 ;; esac\n", pids[0], pids[1])
@@ -50,10 +47,7 @@ func TestAdjustOOMScores(t *testing.T) {
 		testenv.WriteFile(t, path, text, 0o755)
 	}
 	t.Setenv("PATH", at.Bin+":"+os.Getenv("PATH"))
-	out, err := exec.Command("sh", "-c", at.Script(oomText), "sh", "stopped", "400", "containerd", "500", "etcd", "600").CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	testenv.Run(t, exec.Command("sh", "-c", at.Script(oomText), "sh", "stopped", "400", "containerd", "500", "etcd", "600"))
 	for i, want := range []string{"500\n", "300\n"} {
 		if got, _ := os.ReadFile(score(pids[i])); string(got) != want {
 			t.Errorf("process %d has the score %q, want %q", i, got, want)

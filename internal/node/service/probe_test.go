@@ -105,10 +105,7 @@ func probed(t *testing.T, dir, systemctl string, watched []Watch) map[string]str
 		`frame "more"; for n in etcd nginx kubelet; do is_up $n && echo "$n up"; is_active $n && echo "$n active"; done; frame_end`
 	cmd := exec.Command("sh", "-c", text)
 	cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH")}
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	out := testenv.Output(t, cmd)
 	answer, err := in.Parse(out)
 	if err != nil {
 		t.Fatal(err)

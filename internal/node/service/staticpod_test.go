@@ -112,9 +112,7 @@ func TestFreeKubelet(t *testing.T) {
 	k := StaticPods{Manifests: dir, Crictl: "crictl -r x", Kubelet: "kubelet", Etcd: "etcd", API: "kube-apiserver"}
 	cmd := exec.Command("sh", "-euc", k.free("etcd"))
 	cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	testenv.Run(t, cmd)
 	text, _ := os.ReadFile(said)
 	stop := "-r x stop -t 1 pod1\n"
 	if want := "sleep 8\n" + stop + "sleep 3\n" + stop + "sleep 3\n"; string(text) != want {
@@ -149,11 +147,7 @@ func TestContained(t *testing.T) {
 func TestChangedSinceWithinASecond(t *testing.T) {
 	process := exec.CommandContext(t.Context(), "sleep", "60")
 	before := time.Now()
-	if err := process.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer process.Wait()         //nolint:errcheck // it is killed
-	defer process.Process.Kill() //nolint:errcheck // it is running
+	testenv.Start(t, process)
 	time.Sleep(300 * time.Millisecond)
 	manifest := filepath.Join(t.TempDir(), "manifest")
 	for at, want := range map[time.Time]bool{

@@ -21,26 +21,15 @@ func connect(t *testing.T, port string, names ...string) (out []host.Host) {
 	sshd := testenv.Binary(t, "sshd")
 	dir := t.TempDir()
 	for _, name := range []string{"id", "host"} {
-		if out, err := exec.Command("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", filepath.Join(dir, name)).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+		testenv.Run(t, exec.Command("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", filepath.Join(dir, name)))
 	}
 	public, _ := os.ReadFile(filepath.Join(dir, "host.pub"))
 	testenv.WriteFile(t, filepath.Join(dir, "known"), fmt.Appendf(nil, "[127.0.0.1]:%s %s", port, public), 0o600)
 	os.MkdirAll("/run/sshd", 0o755)
 	server := exec.Command(sshd, "-D", "-f", "/dev/null", "-o", "ListenAddress=127.0.0.1:"+port, "-o", "HostKey="+dir+"/host",
 		"-o", "AuthorizedKeysFile="+dir+"/id.pub", "-o", "StrictModes=no", "-o", "PermitRootLogin=yes", "-o", "PidFile=none")
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { server.Process.Kill(); server.Wait() })
-	for range 1200 {
-		if c, err := net.Dial("tcp", "127.0.0.1:"+port); err == nil {
-			c.Close()
-			break
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+	testenv.Start(t, server)
+	testenv.AwaitListener(t, "127.0.0.1:"+port)
 	number, _ := net.LookupPort("tcp", port)
 	for _, name := range names {
 		h := host.New(host.Config{Name: name, Address: "127.0.0.1", Port: number, KeyFile: dir + "/id", KnownHostsFile: dir + "/known"})

@@ -26,6 +26,7 @@ import (
 	"quorate.dev/quorate/internal/cli"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func must[T any](v T, err error) T {
@@ -51,8 +52,7 @@ func startEtcd(t *testing.T) func(context.Context, ...grpc.DialOption) (*etcd.Cl
 		"--heartbeat-interval=10", "--election-timeout=100", "--listen-client-urls=unix://client:0", "--advertise-client-urls=unix://client:0",
 		"--listen-peer-urls=unix://peer:0", "--initial-advertise-peer-urls=unix://peer:0", "--initial-cluster=default=unix://peer:0")
 	cmd.Dir = dir
-	must(0, cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() })
+	testenv.Start(t, cmd)
 	for i := 0; i < 3000 && len(must(filepath.Glob(dir+"/client:0"))) == 0; i++ {
 		time.Sleep(10 * time.Millisecond)
 	}

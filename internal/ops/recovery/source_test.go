@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestSnapshotsAsPeopleKeepThem(t *testing.T) {
@@ -30,9 +31,7 @@ func TestSnapshotsAsPeopleKeepThem(t *testing.T) {
 	}
 	dir := filepath.Dir(plain)
 	t.Chdir(dir)
-	if out, err := exec.Command("sh", "-ec", `tar czf all.tgz *; head -c 9000 "$0" >cut.db`, plain).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	testenv.Run(t, exec.Command("sh", "-ec", `tar czf all.tgz *; head -c 9000 "$0" >cut.db`, plain))
 	found := Survey{ob: ob, hosts: map[model.HostID]host.Host{"cp1": hosttest.Local("cp1"), "cp2": hosttest.Local("cp2")}}
 	e := engine.New(ob.Goal.File, ob.Goal.Artifacts, found.hosts)
 	open := func(given string) *Request {

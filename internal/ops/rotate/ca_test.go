@@ -199,10 +199,7 @@ func TestOldUsersInAuditLog(t *testing.T) {
 	} {
 		testenv.WriteFile(t, filepath.Join(dir, name), text, 0o600)
 	}
-	out, err := exec.Command("sh", "-c", "frame() { :; }; frame_end() { :; }\n"+auditScript, "sh", dir, dir+"/audit.log").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	out := testenv.Output(t, exec.Command("sh", "-c", "frame() { :; }; frame_end() { :; }\n"+auditScript, "sh", dir, dir+"/audit.log"))
 	uses := map[string]certUse{}
 	addUses(uses, string(out))
 	got := oldUsers(uses, now.Add(-40*time.Hour), true, now)

@@ -96,16 +96,8 @@ func check(t testing.TB, err error) {
 
 func start(t testing.TB, dir, name string, args ...string) {
 	cmd := exec.CommandContext(t.Context(), artifacttest.Binary(t, artifacttest.Versions(t), name), args...)
-	log := must(os.Create(filepath.Join(dir, name+".log")))
-	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, log, log
-	check(t, cmd.Start())
-	t.Cleanup(func() {
-		_ = cmd.Wait()
-		if log.Close(); t.Failed() {
-			text, _ := os.ReadFile(log.Name())
-			t.Logf("%s: …%s", name, text[max(0, len(text)-600):])
-		}
-	})
+	cmd.Dir = dir
+	testenv.Start(t, cmd)
 }
 
 func newScratch(t testing.TB) (Scratch, *scratch.Server) {

@@ -25,9 +25,7 @@ func TestNamesComeBack(t *testing.T) {
 	} {
 		file := filepath.Join(t.TempDir(), "hosts")
 		testenv.WriteFile(t, file, old, 0o644)
-		if out, err := exec.Command("sh", "-c", string(script), "sh", file).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+		testenv.Run(t, exec.Command("sh", "-c", string(script), "sh", file))
 		if got, err := os.ReadFile(file); err != nil || string(got) != topology.MergeHosts(old, block) {
 			t.Errorf("of %q it made %q (%v)", old, got, err)
 		}

@@ -20,9 +20,7 @@ func TestNewMachineID(t *testing.T) {
 		testenv.CreateFile(t, path, old, 0o644)
 	}
 	script := strings.NewReplacer(" /", " "+root+"/", "-setup", "-setup --root="+root, "; reboot", "").Replace(NewMachineID)
-	if out, err := exec.Command("sh", "-c", script).CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", script, err, out)
-	}
+	testenv.Run(t, exec.Command("sh", "-c", script))
 	if now, err := os.ReadFile(id); err != nil || len(now) != len(old) || string(now) == old {
 		t.Errorf("the id is %q, %v", now, err)
 	}

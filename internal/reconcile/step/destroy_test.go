@@ -51,13 +51,9 @@ func TestDestroyKeys(t *testing.T) {
 	put("backup/hosts/cp1"+kubernetes+"/pki/ca.key", ours["pki/ca.key"])
 	put("snapshots/1.db", "snapshot")
 	put("snapshots/2.db.keys.tar", "no tar")
-	if out, err := exec.Command("tar", "-C", dir+"/tar", "-cf", dir+"/snapshots/1.db.keys.tar", ".").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	if out, err := exec.Command("tar", "-C", dir+"/tar", "-cf", dir+"/snapshots/1.db.keys.tar",
-		strings.TrimPrefix(kubernetes, "/")+"/pki/ca.key").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	testenv.Run(t, exec.Command("tar", "-C", dir+"/tar", "-cf", dir+"/snapshots/1.db.keys.tar", "."))
+	testenv.Run(t, exec.Command("tar", "-C", dir+"/tar", "-cf", dir+"/snapshots/1.db.keys.tar",
+		strings.TrimPrefix(kubernetes, "/")+"/pki/ca.key"))
 	_, text, _ := strings.Cut(cleanText, "# destroy FILE")
 	text, _, _ = strings.Cut(text, "# written PATH")
 	text = "set -u\nfound=\nleaves=\" $* \"\ndie() { echo \"$1\" >&2; exit 1; }\nAT_KUBERNETES=" + kubernetes + " AT_PKI=" +
@@ -66,10 +62,7 @@ func TestDestroyKeys(t *testing.T) {
 		"/kept AT_STATE=" + dir + " AT_SNAPSHOTS=" + dir + "/snapshots\n#" + text + "destroy_keys\n"
 	cmd := exec.Command("sh", append([]string{"-s"}, sums...)...)
 	cmd.Stdin = strings.NewReader(text)
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	out := testenv.Run(t, cmd)
 	var left []string
 	if err := filepath.Walk(dir, func(path string, info os.FileInfo, err error) error {
 		if err == nil && !info.IsDir() && !strings.HasPrefix(path, dir+"/tar/") {

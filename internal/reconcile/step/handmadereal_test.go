@@ -192,11 +192,7 @@ func TestCleanUnits(t *testing.T) {
 	run := func(args ...string) string {
 		cmd := exec.Command("sh", append([]string{"-s"}, args...)...)
 		cmd.Stdin = strings.NewReader(script)
-		out, err := cmd.CombinedOutput()
-		if err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-		return string(out)
+		return string(testenv.Run(t, cmd))
 	}
 	ca := fmt.Sprintf("%x", sha256.Sum256([]byte(pem+"ca")))
 	said := run("prod", "clean", ca, "data")

@@ -39,9 +39,7 @@ func TestGiveSockets(t *testing.T) {
 		t.Helper()
 		cmd := exec.Command("sh", "-euc", giveSockets, "sh", "old.service", to)
 		cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+		testenv.Run(t, cmd)
 	}
 	if give("root"); owner() != 0 {
 		t.Errorf("the socket is of %d", owner())

@@ -31,10 +31,7 @@ func TestPlaceHashes(t *testing.T) {
 		vars := fmt.Sprintf("set -eu\nAT_SEED=%[1]s/seed AT_STORE=%[1]s/store AT_KEPT=%[1]s/kept AT_RUN=%[1]s/run\n", dir)
 		cmd := exec.Command("sh", "-s", name("etcd", "etcd"), name("runc", "runc"), name("kubelet", "kubelet"), name("none", "none"))
 		cmd.Stdin = strings.NewReader(vars + service.DigestScript + placeScript)
-		out, err := cmd.CombinedOutput()
-		if err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+		out := testenv.Run(t, cmd)
 		return strings.ReplaceAll(string(out), dir, "")
 	}
 	want := fmt.Sprintf("there %s /seed\nthere %s /store\n", name("etcd", "etcd"), name("runc", "runc"))

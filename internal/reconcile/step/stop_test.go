@@ -98,9 +98,7 @@ func TestSwapWithASeparateLog(t *testing.T) {
 	for range 2 {
 		cmd := exec.Command("sh", "-s", "--", "swap", "x")
 		cmd.Stdin = strings.NewReader(recoverVerbs(at, "systemctl() { echo inactive; }\n"+recoverScript))
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+		testenv.Run(t, cmd)
 	}
 	for pattern, want := range map[string]string{at.Etcd.Log + "/*": "0.wal", at.Etcd.Data + "/member/*": "snap",
 		at.Own.Kept + "/*" + at.Etcd.Log + "/*": "7.wal"} {

@@ -47,10 +47,7 @@ func TestHAProxySessions(t *testing.T) {
 	testenv.WriteFile(t, file, strings.NewReplacer(swap...).Replace(rendered(t, svc, err)), 0o600)
 	cmd := exec.Command(program, "-db", "-f", file)
 	cmd.Env = append(os.Environ(), "QUORATE_STATS_USER=u", "QUORATE_STATS_PASSWORD=p")
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
+	testenv.Start(t, cmd)
 	ask := func(c *http.Client) (string, error) {
 		r, err := c.Get("https://" + at + "/who")
 		if err != nil {

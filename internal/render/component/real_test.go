@@ -16,10 +16,7 @@ func TestFlagsAgainstRealBinaries(t *testing.T) {
 	versions := artifacttest.Versions(t)
 	for _, name := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy"} {
 		t.Run(name, func(t *testing.T) {
-			help, err := exec.Command(artifacttest.Binary(t, versions, name), "--help").CombinedOutput()
-			if err != nil {
-				t.Fatalf("%v: %s", err, help)
-			}
+			help := testenv.Run(t, exec.Command(artifacttest.Binary(t, versions, name), "--help"))
 			sc := componenttest.Prod("cp1")
 			sc.Spec.Kubernetes.Version = versions.Kubernetes
 			if name == "kube-controller-manager" {

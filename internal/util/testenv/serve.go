@@ -3,6 +3,7 @@ package testenv
 import (
 	"net"
 	"testing"
+	"time"
 )
 
 // Listen listens on an unused loopback port until the test ends.
@@ -17,6 +18,15 @@ func FreeAddress(t testing.TB) *net.TCPAddr {
 	l := Listen(t)
 	defer l.Close()
 	return l.Addr().(*net.TCPAddr)
+}
+
+// AwaitListener waits until a TCP address accepts connections.
+func AwaitListener(t testing.TB, address string) {
+	t.Helper()
+	Until(t, time.Minute, "a server listens on "+address, func() bool {
+		c, err := net.Dial("tcp", address)
+		return err == nil && c.Close() == nil
+	})
 }
 
 func listen(t testing.TB, network, address string) net.Listener {

@@ -75,9 +75,7 @@ func TestCurrent(t *testing.T) {
 	sh := func(script string) {
 		cmd := exec.Command("sh", "-ec", `commit() { git add .; git -c user.name=t -c user.email=t@example.com commit -qm t; }; `+script)
 		cmd.Dir, cmd.Env = string(repo), append(os.Environ(), "GIT_CONFIG_GLOBAL=/dev/null")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+		testenv.Run(t, cmd)
 	}
 	sh("git init -q; mkdir -p test/e2e; touch a.go; commit")
 	head, err := repo.Head()

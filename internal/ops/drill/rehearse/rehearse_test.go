@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/ops/scratch"
 	"quorate.dev/quorate/internal/ops/scratch/scratchtest"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func must[T any](v T, err error) T {
@@ -43,10 +44,8 @@ func TestWithoutACluster(t *testing.T) {
 	cluster.Create(t, "/api/v1/namespaces/shop/secrets", `{"metadata":{"name":"login"},"stringData":{"password":"x"}}`)
 	snapshot := cluster.Snapshot(t)
 	cluster.Close()
-	if out, err := exec.Command("sh", "-c", `gzip <"$0" >"$0.gz"; head -c -32 "$0" >"$0.copy"`,
-		snapshot).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	testenv.Run(t, exec.Command("sh", "-c", `gzip <"$0" >"$0.gz"; head -c -32 "$0" >"$0.copy"`,
+		snapshot))
 	run := func(t *testing.T, file string, b *files.Bundle) rehearse.Result {
 		b.ClusterFile = []byte(clusterFile)
 		must(0, os.WriteFile(file+etcd.KeysSuffix, must(b.Tar(time.Now())), 0o600))

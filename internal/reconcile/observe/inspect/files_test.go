@@ -25,10 +25,7 @@ func TestCertificatesInKubeconfigs(t *testing.T) {
 	cmd := exec.Command("sh", "-c", frames.Shell()+probeText[strings.Index(probeText, "# Expiry dates"):])
 	cmd.Env = append(os.Environ(), "AT_CONF="+dir, "AT_KUBELET_CONF="+conf, "PEMS="+conf+":"+conf, "AT_KUBELET_CLIENT="+dir+"/client.pem",
 		"AT_CA_KEY="+conf)
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	out := testenv.Output(t, cmd)
 	reply, err := frames.Parse(out)
 	if err != nil {
 		t.Fatal(err)
