@@ -20,16 +20,9 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 func newRound(t *testing.T) *round {
 	r := &round{Config: Config{Cluster: "prod", Host: "cp1", ControlPlane: true, Days: 365}, now: time.Now(), say: func(string) {},
-		shared: must(pki.NewShared(pki.Options{})), metrics: metrics{}}
+		shared: testenv.Must(pki.NewShared(pki.Options{})), metrics: metrics{}}
 	r.at.Own.Run, r.at.Own.Snapshots = t.TempDir(), t.TempDir()
 	return r
 }
@@ -51,9 +44,9 @@ func TestCertificatesLastAsLongAsTheirAuthority(t *testing.T) {
 	for _, month := range []int{7, 9, 16, 18, 60, 19} { // the last two: the clock jumps ahead, then is corrected
 		r.now = start.AddDate(0, month, 0)
 		r.certificates(t.Context())
-		text := must(os.ReadFile(c.Copies[0]))
-		must(tls.X509KeyPair(text, key))
-		if why := pki.Explain(must(pki.Inspect(text, r.shared.CA.Cert)), want, r.now); why != "" || len(r.report.Problems) > 0 {
+		text := testenv.Must(os.ReadFile(c.Copies[0]))
+		testenv.Must(tls.X509KeyPair(text, key))
+		if why := pki.Explain(testenv.Must(pki.Inspect(text, r.shared.CA.Cert)), want, r.now); why != "" || len(r.report.Problems) > 0 {
 			t.Fatalf("month %d: %s %q", month, why, r.report.Problems)
 		}
 	}
@@ -61,7 +54,8 @@ func TestCertificatesLastAsLongAsTheirAuthority(t *testing.T) {
 		r.now = start.AddDate(0, month, 0)
 		r.certificates(t.Context())
 	}
-	if n := len(must(os.ReadFile(dir + "/restarts"))); n != 5 || !strings.Contains(strings.Join(r.report.Problems, ""), "with its CA") {
+	if n := len(testenv.Must(os.ReadFile(dir + "/restarts"))); n != 5 || !strings.Contains(strings.Join(r.report.Problems, ""),
+		"with its CA") {
 		t.Errorf("%d restarts, %q", n, r.report.Problems)
 	}
 }
@@ -76,7 +70,7 @@ func TestRenewalWaitsForApplyAndGoesOnAfterAFailure(t *testing.T) {
 			t.Fatalf("%+v", r.report)
 		}
 	}
-	held := must(r.lock("lock"))
+	held := testenv.Must(r.lock("lock"))
 	after(0, 0)
 	held.Close()
 	after(1, 1)
@@ -99,7 +93,7 @@ func TestWhoGetsARenewal(t *testing.T) {
 	const w1 = "system:node:w1"
 	ask := func(user string, c pki.Cert) kubeapi.Renewal {
 		cert, key := r.issue(t, c)
-		return kubeapi.Renewal{User: user, Old: cert, Request: must(pki.Possession(key))}
+		return kubeapi.Renewal{User: user, Old: cert, Request: testenv.Must(pki.Possession(key))}
 	}
 	serving, proxy := pki.Cert{CommonName: w1, Server: true}, pki.Cert{CommonName: "system:kube-proxy", Client: true}
 	keyless := ask(w1, proxy)
@@ -151,8 +145,8 @@ func TestShelve(t *testing.T) {
 		}
 	}
 	for _, left := range []int{8, 7, 7} {
-		if err := r.shelve(t.Context()); err != nil || len(must(os.ReadDir(r.folder()))) != left {
-			t.Fatalf("%v, %v; want %d files", err, must(os.ReadDir(r.folder())), left)
+		if err := r.shelve(t.Context()); err != nil || len(testenv.Must(os.ReadDir(r.folder()))) != left {
+			t.Fatalf("%v, %v; want %d files", err, testenv.Must(os.ReadDir(r.folder())), left)
 		}
 		r.now = r.now.AddDate(1, 0, 0)
 	}

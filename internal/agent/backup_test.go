@@ -115,24 +115,24 @@ func TestKeysAreLabelledWithTheLastEtcdCluster(t *testing.T) {
 	r, dir := newRound(t), t.TempDir()
 	leaf, _ := lists.Find(archivetest.Leaves(t), func(c pki.Cert) bool { return c.Name == pki.EtcdPeer })
 	cert, key, err := pki.Issue(r.shared, leaf, r.now)
-	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	listener := testenv.Must(net.Listen("tcp", "127.0.0.1:0"))
 	r.Member = listener.Addr().String()
-	must(0, errors.Join(err, listener.Close()))
+	testenv.Must(0, errors.Join(err, listener.Close()))
 	cmd := exec.CommandContext(t.Context(), artifacttest.Binary(t, artifacttest.Versions(t), "etcd"), "--unsafe-no-fsync",
 		"--listen-client-urls=https://"+r.Member, "--advertise-client-urls=https://"+r.Member, "--listen-peer-urls=unix://peer:0",
 		"--cert-file="+testenv.WriteFile(t, dir+"/crt", cert, 0o600), "--key-file="+testenv.WriteFile(t, dir+"/key", key, 0o600))
 	cmd.Dir = dir
-	must(0, cmd.Start())
+	testenv.Must(0, cmd.Start())
 	var seen etcdState
 	for end := time.Now().Add(time.Minute); seen.Cluster == 0 && time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		seen = r.etcdState(t.Context())
 	}
-	must(0, cmd.Process.Kill())
+	testenv.Must(0, cmd.Process.Kill())
 	_ = cmd.Wait()
 	r.uploads.Keys.Etcd = seen
-	must(0, writeJSON(dir+"/uploads", r.uploads))
+	testenv.Must(0, writeJSON(dir+"/uploads", r.uploads))
 	r.uploads = uploads{}
-	must(0, readJSON(dir+"/uploads", &r.uploads))
+	testenv.Must(0, readJSON(dir+"/uploads", &r.uploads))
 	if got := r.etcdState(t.Context()); seen.Cluster == 0 || seen.Revision != 1 || got != seen {
 		t.Errorf("saw %+v, and without etcd %+v", seen, got)
 	}

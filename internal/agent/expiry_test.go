@@ -23,7 +23,7 @@ func TestExpiryMetrics(t *testing.T) {
 	text := string(r.metrics.text("prod", "cp1"))
 	for label, cert := range map[string][]byte{`ca="ca"`: r.shared.CA.Cert, `ca="etcd-ca"`: r.shared.EtcdCA.Cert,
 		`certificate="ca"`: r.shared.CA.Cert, `certificate="etcd-client"`: client, `certificate="kubelet.conf"`: client} {
-		if want := fmt.Sprintf(",%s} %d\n", label, must(pki.Expiry(cert)).Unix()); !strings.Contains(text, want) {
+		if want := fmt.Sprintf(",%s} %d\n", label, testenv.Must(pki.Expiry(cert)).Unix()); !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/util/testenv"
 	"quorate.dev/quorate/test/fleet"
 )
 
@@ -35,7 +36,7 @@ func grown(t *testing.T, hosts int) (recording, snapshot) {
 		r.File += workers(2, hosts-3)
 		file, _ := r.load(t, r.File)
 		large, err := fleet.Goal(ob, file, "w1")
-		must(t, err)
+		testenv.Check(t, err)
 		recorded, nodes := maps.Clone(s.Hosts), maps.Clone(s.API.Nodes)
 		for id, to := range large.Hosts {
 			from := id
@@ -43,13 +44,13 @@ func grown(t *testing.T, hosts int) (recording, snapshot) {
 				from = "w1"
 			}
 			response, err := fleet.Response(recorded[from].Inspect).Adapt(ob.Goal.Hosts[from], to, *ob.Shared, s.At.Add(-time.Hour))
-			must(t, err)
+			testenv.Check(t, err)
 			node := nodes[from]
 			node.Name, node.Address, node.PodCIDR = to.Node.Name, to.Node.Address, to.Node.PodCIDR
 			s.Hosts[id], s.API.Nodes[id] = responses{Inspect: response}, node
 		}
 		s.API.Addons[goal.ClusterAddon] = model.Installed{Digest: host.Sum(large.Applied())[:16], Valid: true}
-		must(t, s.API.CompareKept(file, large.Applied(), nil))
+		testenv.Check(t, s.API.CompareKept(file, large.Applied(), nil))
 	})
 	return r, s
 }

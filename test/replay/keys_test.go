@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // A recording holds no keys, yet observation checks that keys and certificates match. So a
@@ -33,23 +35,23 @@ func removeKeys(text string) string {
 // rekeyer returns a function that makes a recorded section consistent with a new key.
 func rekeyer(t *testing.T) func(section string) string {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(t, err)
+	testenv.Check(t, err)
 	encode := func(kind string, der []byte) string {
 		return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 	}
 	private, err := x509.MarshalPKCS8PrivateKey(key)
-	must(t, err)
+	testenv.Check(t, err)
 	public, err := x509.MarshalPKIXPublicKey(key.Public())
-	must(t, err)
+	testenv.Check(t, err)
 	reissued := map[string]string{} // hosts that had the same certificate must get the same again
 	reissue := func(text string) string {
 		block, _ := pem.Decode([]byte(text))
 		cert, err := x509.ParseCertificate(block.Bytes)
-		must(t, err)
+		testenv.Check(t, err)
 		if reissued[string(cert.Raw)] == "" {
 			issuer := &x509.Certificate{RawSubject: cert.RawIssuer, SubjectKeyId: cert.AuthorityKeyId}
 			der, err := x509.CreateCertificate(rand.Reader, cert, issuer, key.Public(), key)
-			must(t, err)
+			testenv.Check(t, err)
 			reissued[string(cert.Raw)] = encode("CERTIFICATE", der)
 		}
 		return reissued[string(cert.Raw)]
@@ -61,7 +63,7 @@ func rekeyer(t *testing.T) func(section string) string {
 		return kubeconfigPEM.ReplaceAllStringFunc(text, func(line string) string {
 			name, value, _ := strings.Cut(line, " ")
 			cert, err := base64.StdEncoding.DecodeString(value)
-			must(t, err)
+			testenv.Check(t, err)
 			return name + " " + base64.StdEncoding.EncodeToString([]byte(reissue(string(cert))))
 		})
 	}

@@ -31,9 +31,9 @@ func TestRecord(t *testing.T) {
 	t.Cleanup(func() { quorate("lab down replay") })
 	quorate("apply --yes -f " + dir + "/replay.yaml")
 	text, err := os.ReadFile(dir + "/replay.yaml")
-	must(t, err)
+	testenv.Check(t, err)
 	lb, err := os.ReadFile("../../bin/quorate-lb")
-	must(t, err)
+	testenv.Check(t, err)
 
 	r := recording{File: string(text), LBDigest: host.Sum(lb), Snapshots: map[string]snapshot{}}
 	for _, step := range []struct{ state, command string }{
@@ -48,10 +48,10 @@ func TestRecord(t *testing.T) {
 	}
 	r.File = strings.ReplaceAll(r.File, dir+"/", "")
 	plain, err := json.MarshalIndent(r, "", " ")
-	must(t, err)
+	testenv.Check(t, err)
 	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedBestCompression))
-	must(t, err)
-	must(t, os.WriteFile(recordingFile, encoder.EncodeAll(plain, nil), 0o644))
+	testenv.Check(t, err)
+	testenv.Check(t, os.WriteFile(recordingFile, encoder.EncodeAll(plain, nil), 0o644))
 }
 
 func (r recording) record(t *testing.T) snapshot {
@@ -65,7 +65,7 @@ func (r recording) record(t *testing.T) snapshot {
 		hosts[model.HostID(h.Name)] = c
 	}
 	ob, err := (&collect.Observer{File: file, Artifacts: arts, Hosts: hosts}).Observe(t.Context())
-	must(t, err)
+	testenv.Check(t, err)
 	s := snapshot{At: time.Now(), Hosts: map[model.HostID]responses{}}
 	s.Etcd.EtcdView, s.Etcd.Err = ob.Etcd, message(ob.Etcd.Err)
 	s.API.APIView, s.API.Err = ob.API, message(ob.API.Err)

@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 const recordingFile = "testdata/cluster.json.zst"
@@ -44,9 +45,9 @@ type responses struct {
 func (r recording) load(t *testing.T, text string) (*spec.Cluster, goal.Artifacts) {
 	t.Helper()
 	file, _, err := spec.Parse("cluster.yaml", []byte(text))
-	must(t, err)
+	testenv.Check(t, err)
 	versions, err := goal.VersionsOf(file)
-	must(t, err)
+	testenv.Check(t, err)
 	lb := artifact.File{Name: artifact.Balancer}
 	lb.SHA256 = r.LBDigest
 	arts := goal.Artifacts{Versions: versions}
@@ -55,11 +56,4 @@ func (r recording) load(t *testing.T, text string) (*spec.Cluster, goal.Artifact
 	}
 	arts.AMD64.Binaries = append(arts.AMD64.Binaries, lb)
 	return file, arts
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

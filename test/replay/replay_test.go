@@ -24,17 +24,18 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func read(t *testing.T) (r recording) {
 	t.Helper()
 	file, err := os.Open(recordingFile)
-	must(t, err)
+	testenv.Check(t, err)
 	defer file.Close()
 	plain, err := zstd.NewReader(file)
-	must(t, err)
+	testenv.Check(t, err)
 	defer plain.Close()
-	must(t, json.NewDecoder(plain).Decode(&r))
+	testenv.Check(t, json.NewDecoder(plain).Decode(&r))
 	return r
 }
 
@@ -87,13 +88,13 @@ func (r recording) observe(t *testing.T, s snapshot, addedSpec string) *observe.
 	ob := &observe.Observation{Facts: map[model.HostID]inspect.Facts{}, Etcd: s.Etcd.EtcdView, API: s.API.APIView}
 	ob.Etcd.Err, ob.API.Err = failure(s.Etcd.Err), failure(s.API.Err)
 	g, err := goal.Build(file, arts, nil)
-	must(t, err)
+	testenv.Check(t, err)
 	for id, h := range s.Hosts {
 		ob.Facts[id] = inspect.Probe(t.Context(), responding(id, h.Inspect, h.Err), g, id, inspect.Timeout)
 	}
 	observe.Verify(g, ob.Facts, nil)
 	ob.Goal, err = goal.Build(file, arts, observe.Traits(file, ob.Facts, ob.API.Nodes))
-	must(t, err)
+	testenv.Check(t, err)
 	ob.Supersede()
 	ob.Assemble(time.Now())
 	return ob

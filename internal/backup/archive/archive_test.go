@@ -27,13 +27,6 @@ import (
 var snapshot = archive.Manifest{Kind: archive.Snapshot, Cluster: "prod", Time: time.Date(2026, 11, 21, 5, 16, 44, 0, time.UTC),
 	EtcdClusterID: 1<<63 + 5, Revision: 42}
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 func cluster(t testing.TB) (*archivetest.Cluster, string) {
 	dir := t.TempDir()
 	return archivetest.New(t, "prod", store.Dir(dir)), dir
@@ -54,7 +47,7 @@ func read(ctx context.Context, c *archivetest.Cluster, name string) ([]byte, err
 		return nil, err
 	}
 	var out bytes.Buffer
-	err = m.Extract(ctx, c.Store, must(archive.ParseIdentity(c.Identity, nil)).Keys, &out)
+	err = m.Extract(ctx, c.Store, testenv.Must(archive.ParseIdentity(c.Identity, nil)).Keys, &out)
 	return out.Bytes(), err
 }
 
@@ -74,7 +67,7 @@ func TestDamageIsNamed(t *testing.T) {
 	c, dir := cluster(t)
 	data := content(archive.PartSize + 1<<20)
 	m, other := c.Write(t, snapshot, data), c.Write(t, snapshot, data)
-	file := func(name string) []byte { return must(os.ReadFile(filepath.Join(dir, name))) }
+	file := func(name string) []byte { return testenv.Must(os.ReadFile(filepath.Join(dir, name))) }
 	first, manifest := m.PartName(0), m.Name+archive.ManifestSuffix
 	for _, damage := range []struct {
 		object string
@@ -103,7 +96,7 @@ func TestDamageIsNamed(t *testing.T) {
 		if e, ok := errors.AsType[*archive.InvalidError](err); !ok || e.Name != m.Name || !strings.Contains(e.Reason, damage.want) {
 			t.Errorf("got %v, want %s", err, damage.want)
 		}
-		must(0, c.Store.Put(t.Context(), damage.object, before))
+		testenv.Must(0, c.Store.Put(t.Context(), damage.object, before))
 	}
 	c.Identity, _, _ = archive.NewIdentity(time.Now())
 	if _, err := read(t.Context(), c, m.Name); !errors.As(err, new(*archive.WrongKeyError)) || !strings.Contains(err.Error(), c.Recipient) {
@@ -113,7 +106,7 @@ func TestDamageIsNamed(t *testing.T) {
 
 func TestLocalFailuresAreNotDamage(t *testing.T) {
 	c, dir := cluster(t)
-	m, keys := c.Write(t, snapshot, content(100)), must(archive.ParseIdentity(c.Identity, nil)).Keys
+	m, keys := c.Write(t, snapshot, content(100)), testenv.Must(archive.ParseIdentity(c.Identity, nil)).Keys
 	r, closed := io.Pipe()
 	r.Close()
 	for _, err := range []error{m.Extract(t.Context(), c.Store, keys, closed),
@@ -130,7 +123,7 @@ func TestIncompleteUploadHasNoManifest(t *testing.T) {
 	if _, err := c.Writer(t, archive.Snapshot).Write(t.Context(), snapshot, broken); !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("got %v", err)
 	}
-	if all := must(filepath.Glob(dir + "/*/*/*")); len(all) != 1 || !strings.HasSuffix(all[0], ".00001.zst.age") {
+	if all := testenv.Must(filepath.Glob(dir + "/*/*/*")); len(all) != 1 || !strings.HasSuffix(all[0], ".00001.zst.age") {
 		t.Errorf("the location holds %v", all)
 	}
 }
@@ -140,7 +133,7 @@ func TestWhoMaySign(t *testing.T) {
 	keys := c.Write(t, archive.Manifest{Kind: archive.Keys, Time: snapshot.Time}, nil)
 	data := c.Write(t, snapshot, nil)
 	accepted := func(m archive.Manifest, key []byte, chain ...[]byte) bool {
-		must(0, c.Store.Put(t.Context(), m.Name+archive.ManifestSuffix, archive.Forge(m, key, chain...)))
+		testenv.Must(0, c.Store.Put(t.Context(), m.Name+archive.ManifestSuffix, archive.Forge(m, key, chain...)))
 		_, err := archive.ReadManifest(t.Context(), c.Store, m.Name)
 		return err == nil
 	}
@@ -194,10 +187,10 @@ func TestKindsOfKeys(t *testing.T) {
 	c, dir := cluster(t)
 	run(t, dir, `ssh-keygen -q -t ed25519 -N '' -f plain; ssh-keygen -q -t ed25519 -a 1 -N word -f locked
 		ssh-keygen -q -t rsa -b 2048 -m PEM -N words -f rsa; age-keygen -o native; age-keygen -y native >native.pub`)
-	hybrid := must(age.GenerateHybridIdentity())
-	lock := must(age.NewScryptRecipient("word"))
+	hybrid := testenv.Must(age.GenerateHybridIdentity())
+	lock := testenv.Must(age.NewScryptRecipient("word"))
 	lock.SetWorkFactor(4)
-	file := func(name string) []byte { return must(os.ReadFile(filepath.Join(dir, name))) }
+	file := func(name string) []byte { return testenv.Must(os.ReadFile(filepath.Join(dir, name))) }
 	windows := func(text []byte) (out []byte) { // as PowerShell redirects it, and indented
 		for _, r := range "\ufeff  " + strings.ReplaceAll(string(text), "\n", " \r\n  ") {
 			out = binary.LittleEndian.AppendUint16(out, uint16(r))
@@ -212,11 +205,12 @@ func TestKindsOfKeys(t *testing.T) {
 		"encrypted ed25519": {file("locked"), file("locked.pub"), "word"},
 		"encrypted RSA":     {file("rsa"), file("rsa.pub"), "words"},
 		"native":            {file("native"), file("native.pub"), ""},
-		"encrypted native":  {must(io.ReadAll(must(age.EncryptReader(bytes.NewReader(file("native")), lock)))), file("native.pub"), "word"},
-		"native, Windows":   {windows(file("native")), file("native.pub"), ""},
-		"ed25519, Windows":  {windows(file("locked")), file("locked.pub"), "word"},
-		"in a note":         {append([]byte("For prod:\n"), bytes.ToLower(file("native"))...), file("native.pub"), ""},
-		"post-quantum":      {[]byte(hybrid.String()), []byte(hybrid.Recipient().String()), ""},
+		"encrypted native": {testenv.Must(io.ReadAll(testenv.Must(age.EncryptReader(bytes.NewReader(file("native")), lock)))),
+			file("native.pub"), "word"},
+		"native, Windows":  {windows(file("native")), file("native.pub"), ""},
+		"ed25519, Windows": {windows(file("locked")), file("locked.pub"), "word"},
+		"in a note":        {append([]byte("For prod:\n"), bytes.ToLower(file("native"))...), file("native.pub"), ""},
+		"post-quantum":     {[]byte(hybrid.String()), []byte(hybrid.Recipient().String()), ""},
 	} {
 		c.Recipient = string(key.public)
 		var out bytes.Buffer
@@ -250,7 +244,7 @@ func TestAgeAndZstdAloneOpenABackup(t *testing.T) {
 	c, dir := cluster(t)
 	want := content(archive.PartSize + 100)
 	m := c.Write(t, snapshot, want)
-	must(0, os.WriteFile(dir+"/backup.key", c.Identity, 0o600))
+	testenv.Must(0, os.WriteFile(dir+"/backup.key", c.Identity, 0o600))
 	got := run(t, dir, "NAME="+m.Name+`; for part in "$NAME".*.zst.age; do age -d -i backup.key "$part" | zstd -d; done`)
 	if !bytes.Equal(got, want) {
 		t.Errorf("got %d bytes, want %d", len(got), len(want))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/backup/archive"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // BenchmarkArchive writes 2 GiB to a directory and reads them back. Random data is the worst case for memory, and is what encrypted
@@ -35,7 +36,7 @@ func BenchmarkArchive(b *testing.B) {
 		return err
 	})
 	measure("read", func() error {
-		return m.Extract(b.Context(), c.Store, must(archive.ParseIdentity(c.Identity, nil)).Keys, io.Discard)
+		return m.Extract(b.Context(), c.Store, testenv.Must(archive.ParseIdentity(c.Identity, nil)).Keys, io.Discard)
 	})
 }
 

@@ -25,15 +25,15 @@ import (
 
 // peakMiB is a process's highest resident memory.
 func peakMiB(pid int) float64 {
-	_, rest, _ := strings.Cut(string(must(os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)))), "VmHWM:")
+	_, rest, _ := strings.Cut(string(testenv.Must(os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)))), "VmHWM:")
 	var kib float64
-	must(fmt.Sscan(rest, &kib))
+	testenv.Must(fmt.Sscan(rest, &kib))
 	return kib / 1024
 }
 
 func cpuSeconds() float64 {
 	var usage syscall.Rusage
-	must(0, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	testenv.Must(0, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano()).Seconds()
 }
 
@@ -54,22 +54,22 @@ func benchmarkReplay(b *testing.B, keys, revisions int64, size int) {
 			CreateRevision: n%keys + 2, ModRevision: revision, Version: n/keys + 1, Value: object(size)}
 	}
 	dir, base := b.TempDir(), filepath.Join(b.TempDir(), "base.db")
-	check(b, history.WriteBase(base, keys+1, put))
-	check(b, history.WriteSegments(dir, keys+2, keys+1+revisions, put))
+	testenv.Check(b, history.WriteBase(base, keys+1, put))
+	testenv.Check(b, history.WriteSegments(dir, keys+2, keys+1+revisions, put))
 	c := catalogOf([]history.Base{{Revision: keys + 1, Open: func(context.Context, string) (string, error) { return base, nil }}},
 		dir, dir, dir)
 	debug.FreeOSMemory()
-	check(b, os.WriteFile("/proc/self/clear_refs", []byte("5"), 0)) // resets the peak
+	testenv.Check(b, os.WriteFile("/proc/self/clear_refs", []byte("5"), 0)) // resets the peak
 	before := cpuSeconds()
 	for b.Loop() {
 		_, result, err := replay(b, c, history.Point{})
-		if check(b, err); int64(result.Keys) != keys || result.Revision != keys+1+revisions {
+		if testenv.Check(b, err); int64(result.Keys) != keys || result.Revision != keys+1+revisions {
 			b.Fatalf("got %+v", result)
 		}
 	}
 	b.ReportMetric((cpuSeconds()-before)/float64(b.N), "cpu-s")
 	b.ReportMetric(peakMiB(os.Getpid()), "peak-MiB")
-	b.ReportMetric(float64(must(os.Stat(base)).Size()>>20), "base-MiB")
+	b.ReportMetric(float64(testenv.Must(os.Stat(base)).Size()>>20), "base-MiB")
 }
 
 func BenchmarkReplayMillionRevisions(b *testing.B) { benchmarkReplay(b, 50_000, 1_000_000, 1500) }
@@ -128,7 +128,7 @@ func BenchmarkWriteLatency(b *testing.B) {
 			without[i%2] = append(without[i%2], round()...)
 			dir := b.TempDir()
 			p := spawnRecorder(b, dir, m.url, "HISTORY_TEST_EVERY=2900ms")
-			testenv.Until(b, patience, "the recorder", func() bool { return len(must(history.List(dir))) > 0 })
+			testenv.Until(b, patience, "the recorder", func() bool { return len(testenv.Must(history.List(dir))) > 0 })
 			with = slices.Concat(with, round(), round())
 			b.ReportMetric(peakMiB(p.cmd.Process.Pid), "recorder-MiB")
 			p.kill()

@@ -50,20 +50,6 @@ func TestMain(m *testing.M) {
 	}
 }
 
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // patience is the time limit of every wait.
 const patience = 2 * time.Minute
 
@@ -100,7 +86,7 @@ func (p process) kill() {
 }
 
 func spawnRecorder(t testing.TB, dir, url string, env ...string) process {
-	cmd := exec.Command(must(os.Executable()))
+	cmd := exec.Command(testenv.Must(os.Executable()))
 	cmd.Env = append(env, "HISTORY_TEST_DIR="+dir, "HISTORY_TEST_ETCD="+url)
 	return spawn(t, cmd)
 }
@@ -120,7 +106,7 @@ func record(t testing.TB, config history.Recorder) *running {
 	config.NeedBase = func(int64) { r.bases.Add(1) }
 	config.Say = func(line string) { t.Log(line) }
 	go func() { done <- history.Record(ctx, config) }()
-	r.stop = sync.OnceFunc(func() { cancel(); check(t, <-done) })
+	r.stop = sync.OnceFunc(func() { cancel(); testenv.Check(t, <-done) })
 	t.Cleanup(r.stop)
 	return r
 }
@@ -131,7 +117,7 @@ func caughtUp(t testing.TB, dir string) (last int64) {
 	now := time.Now()
 	testenv.Until(t, patience, "the recorder", func() bool {
 		r, _, err := history.Newest(dir)
-		check(t, err)
+		testenv.Check(t, err)
 		last = r.Last
 		return r.To.After(now)
 	})
@@ -155,7 +141,7 @@ func newMember(t testing.TB, version artifact.Versions) *member {
 	m := &member{version: version, name: fmt.Sprint("m", n), dir: filepath.Join(t.TempDir(), "data"), process: process{t: t},
 		url: "http://" + net.JoinHostPort(address, "23790"), peer: "http://" + net.JoinHostPort(address, "23800"),
 		flags: []string{"--unsafe-no-fsync", "--heartbeat-interval=10", "--election-timeout=100"}}
-	m.Client = must(dial(m.url))
+	m.Client = testenv.Must(dial(m.url))
 	t.Cleanup(func() { m.Close() })
 	return m
 }
@@ -196,24 +182,24 @@ func (m *member) ready() *member {
 // restore replaces the stopped member's data with a snapshot, and starts it.
 func (m *member) restore(file string, flags ...string) *member {
 	m.t.Helper()
-	check(m.t, os.RemoveAll(m.dir))
+	testenv.Check(m.t, os.RemoveAll(m.dir))
 	testenv.Run(m.t, exec.Command(artifacttest.Binary(m.t, m.version, "etcdutl"),
 		slices.Concat([]string{"snapshot", "restore", file}, m.identity(), flags)...))
 	return m.start().ready()
 }
 
 func (m *member) put(key, value string, options ...clientv3.OpOption) int64 {
-	return must(m.Put(m.t.Context(), key, value, options...)).Header.Revision
+	return testenv.Must(m.Put(m.t.Context(), key, value, options...)).Header.Revision
 }
 
 // base takes a snapshot.
 func (m *member) base() history.Base {
-	f := must(os.CreateTemp(m.t.TempDir(), "*.db"))
-	from := must(m.Snapshot(m.t.Context()))
+	f := testenv.Must(os.CreateTemp(m.t.TempDir(), "*.db"))
+	from := testenv.Must(m.Snapshot(m.t.Context()))
 	defer from.Close()
-	must(io.Copy(f, from))
-	check(m.t, f.Close())
-	db := must(etcd.OpenDatabase(f.Name()))
+	testenv.Must(io.Copy(f, from))
+	testenv.Check(m.t, f.Close())
+	db := testenv.Must(etcd.OpenDatabase(f.Name()))
 	defer db.Close()
 	return history.Base{Name: f.Name(), Revision: db.Revision, Time: time.Now(),
 		Open: func(context.Context, string) (string, error) { return f.Name(), nil }}
@@ -226,7 +212,7 @@ func describe(kv *mvccpb.KeyValue) string {
 
 // state is what etcd itself has at a revision (0: now).
 func (m *member) state(revision int64) (all []string) {
-	for _, kv := range must(m.Get(m.t.Context(), "\x00", clientv3.WithFromKey(), clientv3.WithRev(revision))).Kvs {
+	for _, kv := range testenv.Must(m.Get(m.t.Context(), "\x00", clientv3.WithFromKey(), clientv3.WithRev(revision))).Kvs {
 		all = append(all, describe(kv))
 	}
 	slices.Sort(all)
@@ -242,9 +228,9 @@ func lasting(state []string) []string {
 }
 
 func fileState(file string) (all []string) {
-	db := must(etcd.OpenDatabase(file))
+	db := testenv.Must(etcd.OpenDatabase(file))
 	defer db.Close()
-	must(0, db.Live("", func(kv *mvccpb.KeyValue) error { all = append(all, describe(kv)); return nil }))
+	testenv.Must(0, db.Live("", func(kv *mvccpb.KeyValue) error { all = append(all, describe(kv)); return nil }))
 	slices.Sort(all)
 	return all
 }
@@ -259,7 +245,7 @@ func same(t testing.TB, what string, got, want []string) {
 func catalogOf(bases []history.Base, dirs ...string) history.Catalog {
 	c := history.Catalog{Bases: bases}
 	for _, dir := range dirs {
-		c.Segments = append(c.Segments, must(history.List(dir))...)
+		c.Segments = append(c.Segments, testenv.Must(history.List(dir))...)
 	}
 	return c
 }
@@ -277,7 +263,7 @@ func replay(t testing.TB, c history.Catalog, at history.Point) (string, history.
 func replayed(t testing.TB, c history.Catalog, at history.Point) string {
 	t.Helper()
 	file, _, err := replay(t, c, at)
-	check(t, err)
+	testenv.Check(t, err)
 	return file
 }
 

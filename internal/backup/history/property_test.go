@@ -92,13 +92,13 @@ func (w *world) newBase() {
 
 func (w *world) onDisk(i int) int64 {
 	r, _, err := history.Newest(w.dirs[i])
-	check(w.t, err)
+	testenv.Check(w.t, err)
 	return r.Last
 }
 
 func (w *world) compact(revision int64) {
 	if revision > w.compacted {
-		must(w.Compact(w.t.Context(), revision, clientv3.WithCompactPhysical()))
+		testenv.Must(w.Compact(w.t.Context(), revision, clientv3.WithCompactPhysical()))
 		w.compacted = revision
 	}
 }
@@ -143,14 +143,14 @@ func (w *world) write() {
 	ctx := w.t.Context()
 	switch n := w.IntN(100); {
 	case n < 5:
-		w.leases = append(w.leases, must(w.Grant(ctx, 3600)).ID)
+		w.leases = append(w.leases, testenv.Must(w.Grant(ctx, 3600)).ID)
 	case n < 8 && len(w.leases) > 0:
-		must(w.Revoke(ctx, w.leases[0]))
+		testenv.Must(w.Revoke(ctx, w.leases[0]))
 		w.leases = w.leases[1:]
 	case n < 12:
-		must(w.Delete(ctx, w.key(), clientv3.WithPrefix()))
+		testenv.Must(w.Delete(ctx, w.key(), clientv3.WithPrefix()))
 	case n < 14:
-		must(w.Delete(ctx, "/registry/", clientv3.WithPrefix()))
+		testenv.Must(w.Delete(ctx, "/registry/", clientv3.WithPrefix()))
 	case n < 35:
 		ops := map[string]clientv3.Op{}
 		for range 2 + w.IntN(6) {
@@ -161,13 +161,13 @@ func (w *world) write() {
 		for _, key := range slices.Sorted(maps.Keys(ops)) {
 			list = append(list, ops[key])
 		}
-		must(w.Txn(ctx).Then(list...).Commit())
+		testenv.Must(w.Txn(ctx).Then(list...).Commit())
 	case n < 45:
-		must(w.Do(ctx, w.op(w.key(), 60000)))
+		testenv.Must(w.Do(ctx, w.op(w.key(), 60000)))
 	default:
-		must(w.Do(ctx, w.op(w.key(), 50)))
+		testenv.Must(w.Do(ctx, w.op(w.key(), 50)))
 	}
-	if w.last = must(w.Get(ctx, "revision")).Header.Revision; w.IntN(12) == 0 {
+	if w.last = testenv.Must(w.Get(ctx, "revision")).Header.Revision; w.IntN(12) == 0 {
 		w.states[w.last] = lasting(w.state(w.last))
 	}
 }
@@ -195,7 +195,7 @@ func (w *world) verify() {
 		if err != nil || len(result.Warnings) > 0 {
 			t.Fatalf("revision %d: %v %v", revision, err, result.Warnings)
 		}
-		if s := must(etcd.CheckSnapshotFile(file)); s.Problem != "" || s.Revision != revision {
+		if s := testenv.Must(etcd.CheckSnapshotFile(file)); s.Problem != "" || s.Revision != revision {
 			t.Fatalf("the snapshot of revision %d is %+v", revision, s)
 		}
 		same(t, fmt.Sprint("the replay to ", revision), fileState(file), w.states[revision])
@@ -203,7 +203,8 @@ func (w *world) verify() {
 	}
 	revision := recoverable[w.IntN(len(recoverable))]
 	file := replayed(t, c, history.Point{Revision: revision})
-	if again := replayed(t, c, history.Point{Revision: revision}); !bytes.Equal(must(os.ReadFile(file)), must(os.ReadFile(again))) {
+	if again := replayed(t, c, history.Point{Revision: revision}); !bytes.Equal(testenv.Must(os.ReadFile(file)),
+		testenv.Must(os.ReadFile(again))) {
 		t.Errorf("two replays to revision %d differ", revision)
 	}
 	restored := newMember(t, w.version).restore(file, "--bump-revision=1000", "--mark-compacted")

@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"quorate.dev/quorate/internal/backup/history"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // recording is an etcd member with a recorder and a base.
@@ -77,7 +78,7 @@ func TestTimes(t *testing.T) {
 		want    int64
 		warning string
 	}{{between, before, ""}, {unknown, down - 1, "recorded late"}, {idle, down + 1, ""}} {
-		p := must(r.catalog().Choose(t.Context(), history.Point{Time: tc.at}))
+		p := testenv.Must(r.catalog().Choose(t.Context(), history.Point{Time: tc.at}))
 		if got := strings.Join(p.Warnings, ""); p.Revision != tc.want || !strings.Contains(got, tc.warning) || tc.warning == "" && got != "" {
 			t.Errorf("got revision %d and %q, want %d and %q", p.Revision, got, tc.want, tc.warning)
 		}
@@ -86,7 +87,7 @@ func TestTimes(t *testing.T) {
 	refused(t, r.catalog(), history.Point{Time: time.Now().Add(-time.Hour)}, "the history starts after that")
 
 	var precise []bool
-	check(t, r.catalog().Ranges()[0].Changes(t.Context(), down-1, func(string) bool { return true }, func(c history.Change) error {
+	testenv.Check(t, r.catalog().Ranges()[0].Changes(t.Context(), down-1, func(string) bool { return true }, func(c history.Change) error {
 		precise = append(precise, c.Precise())
 		return nil
 	}))
@@ -101,7 +102,7 @@ func TestCompactionMakesAGap(t *testing.T) {
 	caughtUp(t, r.config.Dir)
 	r.stop()
 	during := time.Now()
-	must(r.Compact(t.Context(), r.put("a", "2"))) // the next revision exists, but compaction may have removed a part of it
+	testenv.Must(r.Compact(t.Context(), r.put("a", "2"))) // the next revision exists, but compaction may have removed a part of it
 	r.put("a", "3")
 	r.resume()
 	last := r.put("a", "4")
@@ -112,7 +113,7 @@ func TestCompactionMakesAGap(t *testing.T) {
 	same(t, "the overview", states(r.catalog()), []string{history.Recoverable, history.Gap, history.NoSnapshot})
 	refused(t, r.catalog(), history.Point{Time: during}, "falls into a gap")
 	refused(t, r.catalog(), history.Point{Revision: last}, "no snapshot")
-	if p := must(r.catalog().Choose(t.Context(), history.Point{})); p.Revision != kept || len(p.Warnings) != 1 {
+	if p := testenv.Must(r.catalog().Choose(t.Context(), history.Point{})); p.Revision != kept || len(p.Warnings) != 1 {
 		t.Errorf("the latest point is %d with the warnings %q, want %d and one", p.Revision, p.Warnings, kept)
 	}
 	same(t, "the replay from a new base", fileState(replayed(t, r.catalog(r.base()), history.Point{})), r.state(0))
@@ -167,7 +168,7 @@ func TestLeaderChangeAndRestart(t *testing.T) {
 	}
 	base := all[0].base()
 	leader := max(0, slices.IndexFunc(all, func(m *member) bool {
-		status := must(m.Status(t.Context(), m.url))
+		status := testenv.Must(m.Status(t.Context(), m.url))
 		return status.Leader == status.Header.MemberId
 	}))
 	other := all[(leader+1)%3]
@@ -197,20 +198,20 @@ func TestLeaderChangeAndRestart(t *testing.T) {
 
 func TestOtherLeasesSurvive(t *testing.T) {
 	r := startRecording(t)
-	old := must(r.Grant(t.Context(), 5000)).ID
+	old := testenv.Must(r.Grant(t.Context(), 5000)).ID
 	r.put("/network/old", "a", clientv3.WithLease(old))
 	base := r.base()
-	fresh, short := must(r.Grant(t.Context(), 7000)).ID, must(r.Grant(t.Context(), 900)).ID
+	fresh, short := testenv.Must(r.Grant(t.Context(), 7000)).ID, testenv.Must(r.Grant(t.Context(), 900)).ID
 	r.put("/network/new", "b", clientv3.WithLease(fresh))
 	r.put("/prefix/events/default/x", "c", clientv3.WithLease(short))
 	caughtUp(t, r.config.Dir)
 	file, result, err := replay(t, r.catalog(base), history.Point{})
-	if check(t, err); result.Keys != 2 || result.Dropped != 1 {
+	if testenv.Check(t, err); result.Keys != 2 || result.Dropped != 1 {
 		t.Errorf("got %+v", result)
 	}
 	restored := newMember(t, r.version).restore(file)
 	for id, want := range map[clientv3.LeaseID]string{old: "5000 [/network/old]", fresh: "7000 [/network/new]", short: "0 []"} {
-		lease := must(restored.TimeToLive(t.Context(), id, clientv3.WithAttachedKeys()))
+		lease := testenv.Must(restored.TimeToLive(t.Context(), id, clientv3.WithAttachedKeys()))
 		if got := fmt.Sprintf("%d %s", lease.GrantedTTL, lease.Keys); got != want {
 			t.Errorf("got the lease %s, want %s", got, want)
 		}

@@ -16,11 +16,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"quorate.dev/quorate/internal/backup/history"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // holding returns the path of the segment that holds a revision.
 func holding(dir string, revision int64) string {
-	all := must(history.List(dir))
+	all := testenv.Must(history.List(dir))
 	return filepath.Join(dir, all[slices.IndexFunc(all, func(s history.Segment) bool { return s.Last >= revision })].Name())
 }
 
@@ -41,18 +42,18 @@ func TestDamagedAndMissingSegments(t *testing.T) {
 		"one bit":   {func(p string, data []byte) error { data[len(data)/2] ^= 1; return os.WriteFile(p, data, 0o600) }, "is unreadable"},
 		"missing":   {func(p string, _ []byte) error { return os.Remove(p) }, "no snapshot"},
 		"misnamed": {func(p string, _ []byte) error {
-			return os.WriteFile(p, must(os.ReadFile(holding(r.config.Dir, revisions[0]))), 0o600)
+			return os.WriteFile(p, testenv.Must(os.ReadFile(holding(r.config.Dir, revisions[0]))), 0o600)
 		}, "does not match its name"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir, bases, end := t.TempDir(), []history.Base{r.first}, history.Point{Revision: revisions[2]}
-			check(t, os.CopyFS(dir, os.DirFS(r.config.Dir)))
+			testenv.Check(t, os.CopyFS(dir, os.DirFS(r.config.Dir)))
 			path := holding(dir, revisions[1])
-			check(t, tc.damage(path, must(os.ReadFile(path))))
+			testenv.Check(t, tc.damage(path, testenv.Must(os.ReadFile(path))))
 			refused(t, catalogOf(bases, dir), end, tc.why)
 			replayed(t, catalogOf(bases, dir), history.Point{Revision: revisions[0]})
 			file, result, err := replay(t, catalogOf(bases, dir, r.config.Dir), end)
-			if check(t, err); name != "missing" && len(result.Warnings) != 1 {
+			if testenv.Check(t, err); name != "missing" && len(result.Warnings) != 1 {
 				t.Errorf("got the warnings %q", result.Warnings)
 			}
 			same(t, "the replay with another member's copy", fileState(file), r.state(0))
@@ -68,7 +69,7 @@ func TestForeignDataIsRefused(t *testing.T) {
 	caughtUp(t, r.config.Dir)
 	r.stop()
 	r.kill()
-	check(t, os.RemoveAll(r.dir))
+	testenv.Check(t, os.RemoveAll(r.dir))
 	r.start().ready()
 	other := t.TempDir()
 	twin := record(t, recorderOf(other, r.url))
@@ -103,11 +104,11 @@ func TestBases(t *testing.T) {
 	gone := history.Base{Revision: 4, Open: func(context.Context, string) (string, error) { return "", errors.New("gone") }}
 	same(t, "a replay from an older one", fileState(replayed(t, r.catalog(gone), history.Point{})), r.state(0))
 
-	db := must(bbolt.Open(r.first.Name, 0, nil))
-	check(t, db.Update(func(tx *bbolt.Tx) error {
+	db := testenv.Must(bbolt.Open(r.first.Name, 0, nil))
+	testenv.Check(t, db.Update(func(tx *bbolt.Tx) error {
 		return tx.Bucket([]byte("meta")).Put([]byte("storageVersion"), []byte("3.8.0"))
 	}))
-	check(t, db.Close())
+	testenv.Check(t, db.Close())
 	refused(t, r.catalog(), history.Point{}, `its storage version is "3.8.0"`)
 }
 
@@ -116,7 +117,7 @@ func TestChanges(t *testing.T) {
 	r.put("/shop/a", "1")
 	r.put("/other", "1")
 	r.put("/shop/b", "2")
-	must(r.Delete(t.Context(), "/shop/", clientv3.WithPrefix()))
+	testenv.Must(r.Delete(t.Context(), "/shop/", clientv3.WithPrefix()))
 	caughtUp(t, r.config.Dir)
 	var got []string
 	match := func(key string) bool { return strings.HasPrefix(key, "/shop/") }
@@ -124,12 +125,12 @@ func TestChanges(t *testing.T) {
 		got = append(got, fmt.Sprint(c.Revision, " ", c.Key, " ", string(c.Value), " ", c.Deleted, " ", c.Latest.IsZero()))
 		return nil
 	}
-	check(t, r.catalog().Ranges()[0].Changes(t.Context(), 2, match, note))
+	testenv.Check(t, r.catalog().Ranges()[0].Changes(t.Context(), 2, match, note))
 	same(t, "the list of changes", got, []string{"4 /shop/b 2 false false", "5 /shop/a  true false", "5 /shop/b  true false"})
 }
 
 func TestParsePoint(t *testing.T) {
-	zone := must(time.LoadLocation("Europe/Berlin"))
+	zone := testenv.Must(time.LoadLocation("Europe/Berlin"))
 	now := time.Date(2026, 12, 26, 15, 0, 0, 0, zone)
 	for text, want := range map[string]string{
 		"14:05": "2026-12-26T13:05:00Z", "9:05:30": "2026-12-26T08:05:30Z", "23:50": "2026-12-25T22:50:00Z",

@@ -40,8 +40,8 @@ func TestRetention(t *testing.T) {
 			})
 			r.stop()
 			same(t, "the overview", states(catalogOf(nil, r.config.Dir)), []string{history.NoSnapshot})
-			for _, f := range must(os.ReadDir(r.config.Dir)) {
-				if mode := must(f.Info()).Mode(); mode != 0o600 {
+			for _, f := range testenv.Must(os.ReadDir(r.config.Dir)) {
+				if mode := testenv.Must(f.Info()).Mode(); mode != 0o600 {
 					t.Errorf("%s has mode %s", f.Name(), mode)
 				}
 			}
@@ -82,18 +82,18 @@ func TestFullDisk(t *testing.T) {
 	testenv.Root(t)
 	dir := t.TempDir()
 	testenv.Command(t, "mount", "-t", "tmpfs", "-o", "size=2m", "tmpfs", dir)
-	t.Cleanup(func() { check(t, exec.Command("umount", dir).Run()) })
+	t.Cleanup(func() { testenv.Check(t, exec.Command("umount", dir).Run()) })
 	r := startRecording(t, func(c *history.Recorder) { c.Dir, c.SegmentBytes = dir, 4096 })
 	filler := filepath.Join(dir, "filler")
-	check(t, os.WriteFile(filler, make([]byte, 1400<<10), 0o600))
+	testenv.Check(t, os.WriteFile(filler, make([]byte, 1400<<10), 0o600))
 	r.put("a", noise(900<<10)) // there is room for a segment of the usual size, but not for this one
 	r.put("b", "1")
 	testenv.Until(t, patience, "the failure", func() bool { return strings.Contains(r.status.Load().Problem, unix.ENOSPC.Error()) })
-	check(t, os.Remove(filler))
+	testenv.Check(t, os.Remove(filler))
 	caughtUp(t, dir)
 	testenv.Until(t, patience, "the problem to clear", func() bool { return r.status.Load().Problem == "" })
 	for _, s := range r.catalog().Segments {
-		check(t, s.Verify(t.Context()))
+		testenv.Check(t, s.Verify(t.Context()))
 	}
 	same(t, "the replay", fileState(replayed(t, r.catalog(), history.Point{})), r.state(0))
 }
@@ -105,7 +105,7 @@ func TestTornLastSegmentIsRecordedAgain(t *testing.T) {
 	r.stop()
 	for _, s := range r.catalog().Segments {
 		if s.Last >= written {
-			check(t, os.Truncate(filepath.Join(r.config.Dir, s.Name()), s.Size-2))
+			testenv.Check(t, os.Truncate(filepath.Join(r.config.Dir, s.Name()), s.Size-2))
 		}
 	}
 	r.resume()
@@ -155,9 +155,9 @@ func TestLongBacklogExpiresAndIsUploadedInOrder(t *testing.T) {
 	for n := range int64(1000) {
 		at := now.Add(time.Duration(n-1000) * time.Minute)
 		s := history.Segment{Sequence: n + 1, Timeline: "1", First: 2, Last: 1, From: at, To: at}
-		check(t, os.WriteFile(filepath.Join(dir, s.Name()), nil, 0o600))
+		testenv.Check(t, os.WriteFile(filepath.Join(dir, s.Name()), nil, 0o600))
 	}
-	check(t, history.Expire(dir, 699*time.Minute))
+	testenv.Check(t, history.Expire(dir, 699*time.Minute))
 	next := int64(301)
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
@@ -179,15 +179,15 @@ func TestReplayOnAFullDiskBlamesNoArchive(t *testing.T) {
 	testenv.Root(t)
 	dir := t.TempDir()
 	testenv.Command(t, "mount", "-t", "tmpfs", "-o", "size=512k", "tmpfs", dir)
-	t.Cleanup(func() { check(t, exec.Command("umount", dir).Run()) })
+	t.Cleanup(func() { testenv.Check(t, exec.Command("umount", dir).Run()) })
 	r := startRecording(t)
 	r.put("a", noise(900<<10))
 	caughtUp(t, r.config.Dir)
-	_, err := history.Replay(t.Context(), must(r.catalog().Choose(t.Context(), history.Point{})), filepath.Join(dir, "out.db"))
+	_, err := history.Replay(t.Context(), testenv.Must(r.catalog().Choose(t.Context(), history.Point{})), filepath.Join(dir, "out.db"))
 	if !errors.Is(err, unix.ENOSPC) || !strings.Contains(err.Error(), "TMPDIR") || strings.Contains(err.Error(), "no readable segment") {
 		t.Errorf("got %v", err)
 	}
-	if left := must(os.ReadDir(dir)); len(left) > 0 {
+	if left := testenv.Must(os.ReadDir(dir)); len(left) > 0 {
 		t.Errorf("it left %v behind", left)
 	}
 }

@@ -26,13 +26,6 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 const revision = 60
 
 // fixture changes to a directory with the snapshot s.db and the data directory etcd. It fails the test if a temporary file is left.
@@ -41,26 +34,26 @@ func fixture(t *testing.T) (snapshot []byte) {
 	t.Chdir(t.TempDir())
 	t.Setenv("TMPDIR", temp)
 	t.Cleanup(func() {
-		if left := must(os.ReadDir(temp)); len(left) > 0 {
+		if left := testenv.Must(os.ReadDir(temp)); len(left) > 0 {
 			t.Errorf("left behind: %v", left)
 		}
 	})
 	sh(t, "mkdir -p etcd/member/snap etcd/member/wal; echo log >etcd/member/wal/0.wal")
-	db := must(bbolt.Open("etcd/member/snap/db", 0o600, &bbolt.Options{NoSync: true}))
+	db := testenv.Must(bbolt.Open("etcd/member/snap/db", 0o600, &bbolt.Options{NoSync: true}))
 	defer db.Close()
-	must(0, db.Update(func(tx *bbolt.Tx) error {
-		keys := must(tx.CreateBucket([]byte(etcd.KeyBucket)))
+	testenv.Must(0, db.Update(func(tx *bbolt.Tx) error {
+		keys := testenv.Must(tx.CreateBucket([]byte(etcd.KeyBucket)))
 		for r := range int64(revision) {
 			kv := mvccpb.KeyValue{Key: fmt.Append(nil, "/k/", r), Value: fmt.Appendf(nil, "%0200x", sha256.Sum256([]byte{byte(r)})),
 				ModRevision: r + 1}
-			must(0, keys.Put(etcd.RevisionKey(r+1, 0), must(kv.Marshal())))
+			testenv.Must(0, keys.Put(etcd.RevisionKey(r+1, 0), testenv.Must(kv.Marshal())))
 		}
-		must(tx.CreateBucket([]byte("meta")))
+		testenv.Must(tx.CreateBucket([]byte("meta")))
 		return nil
 	}))
-	must(0, db.View(func(tx *bbolt.Tx) error { return tx.CopyFile("s.db", 0o600) }))
-	must(0, etcd.AppendChecksum("s.db"))
-	return must(os.ReadFile("s.db"))
+	testenv.Must(0, db.View(func(tx *bbolt.Tx) error { return tx.CopyFile("s.db", 0o600) }))
+	testenv.Must(0, etcd.AppendChecksum("s.db"))
+	return testenv.Must(os.ReadFile("s.db"))
 }
 
 func sh(t *testing.T, script string) {
@@ -98,14 +91,14 @@ func TestEveryPackingGivesTheSameSnapshot(t *testing.T) {
 			snapshot := fixture(t)
 			sh(t, p.script+"; tar c x >before")
 			var first []byte
-			for _, f := range []*snapfile.File{must(snapfile.Open(t.Context(), "x")),
-				must(snapfile.Fetch(t.Context(), hosttest.Local("cp2"), must(filepath.Abs("x"))))} {
+			for _, f := range []*snapfile.File{testenv.Must(snapfile.Open(t.Context(), "x")),
+				testenv.Must(snapfile.Fetch(t.Context(), hosttest.Local("cp2"), testenv.Must(filepath.Abs("x"))))} {
 				defer f.Close()
 				if f.Problem != "" || f.Revision != revision || f.Packed != p.packed || f.Copied != p.copied || f.WithKeys {
 					t.Fatalf("%+v", f.Snapshot)
 				}
-				got := must(os.ReadFile(f.Plain))
-				if s := must(etcd.CheckSnapshotFile(f.Plain)); s.Problem != "" || !p.copied && !bytes.Equal(got, snapshot) ||
+				got := testenv.Must(os.ReadFile(f.Plain))
+				if s := testenv.Must(etcd.CheckSnapshotFile(f.Plain)); s.Problem != "" || !p.copied && !bytes.Equal(got, snapshot) ||
 					first != nil && !bytes.Equal(got, first) {
 					t.Errorf("%s gives other bytes: %s", f.Name(), s)
 				}
@@ -131,8 +124,8 @@ func TestDamage(t *testing.T) {
 			if err != nil {
 				return // a directory
 			}
-			f := must(snapfile.Open(t.Context(), "x"))
-			want, noticed := must(os.ReadFile(f.Plain)), 0
+			f := testenv.Must(snapfile.Open(t.Context(), "x"))
+			want, noticed := testenv.Must(os.ReadFile(f.Plain)), 0
 			f.Close()
 			for i := range 2 * tries {
 				at, bad := i/2*len(whole)/tries+i%7, bytes.Clone(whole)
@@ -141,7 +134,7 @@ func TestDamage(t *testing.T) {
 				} else {
 					bad[at] ^= 1 << (i / 2 % 8)
 				}
-				must(0, os.WriteFile("x", bad, 0o600))
+				testenv.Must(0, os.WriteFile("x", bad, 0o600))
 				f, err := snapfile.Open(t.Context(), "x")
 				unchecked := p.copied && p.packed == "" && i%2 == 1 // nothing can tell a flipped bit in a bare database's value
 				switch {
@@ -150,7 +143,7 @@ func TestDamage(t *testing.T) {
 					t.Errorf("try %d at %d: %v", i, at, err)
 				case f.Problem != "":
 					noticed++
-				case !unchecked && !bytes.Equal(must(os.ReadFile(f.Plain)), want):
+				case !unchecked && !bytes.Equal(testenv.Must(os.ReadFile(f.Plain)), want):
 					t.Errorf("try %d at %d: accepted with other contents", i, at)
 				}
 				f.Close()
@@ -167,7 +160,7 @@ func TestRefusals(t *testing.T) {
 	open := func(want string) {
 		t.Helper()
 		_, here := snapfile.Open(t.Context(), "x")
-		_, there := snapfile.Check(t.Context(), hosttest.Local("cp2"), layout.Systemd(), must(filepath.Abs("x")))
+		_, there := snapfile.Check(t.Context(), hosttest.Local("cp2"), layout.Systemd(), testenv.Must(filepath.Abs("x")))
 		for _, err := range []error{here, there} {
 			if refused, is := errors.AsType[etcd.RefusedError](err); !is || !strings.Contains(refused.Why+"; "+refused.Next, want) {
 				t.Errorf("%v, want %q", err, want)
@@ -179,27 +172,27 @@ func TestRefusals(t *testing.T) {
 	sh(t, "echo age-encryption.org/v1 >x")
 	open("age -d")
 	sh(t, "cp etcd/member/snap/db x")
-	running := must(bbolt.Open("x", 0o600, nil))
+	running := testenv.Must(bbolt.Open("x", 0o600, nil))
 	open("in use by a running etcd")
 	running.Close()
 
 	var huge bytes.Buffer
-	must(0, tar.NewWriter(&huge).WriteHeader(&tar.Header{Name: "db", Size: 1 << 50}))
-	must(0, os.WriteFile("x", append(huge.Bytes(), must(os.ReadFile("s.db"))...), 0o600))
+	testenv.Must(0, tar.NewWriter(&huge).WriteHeader(&tar.Header{Name: "db", Size: 1 << 50}))
+	testenv.Must(0, os.WriteFile("x", append(huge.Bytes(), testenv.Must(os.ReadFile("s.db"))...), 0o600))
 	open("set TMPDIR")
 }
 
 // Restoring the data directory of a reinstalled member would replace the cluster with an empty one.
 func TestEmptyDatabase(t *testing.T) {
 	fixture(t)
-	db := must(bbolt.Open("etcd/member/snap/db", 0o600, nil))
-	must(0, db.Update(func(tx *bbolt.Tx) error {
-		must(0, tx.DeleteBucket([]byte(etcd.KeyBucket)))
+	db := testenv.Must(bbolt.Open("etcd/member/snap/db", 0o600, nil))
+	testenv.Must(0, db.Update(func(tx *bbolt.Tx) error {
+		testenv.Must(0, tx.DeleteBucket([]byte(etcd.KeyBucket)))
 		_, err := tx.CreateBucket([]byte(etcd.KeyBucket))
 		return err
 	}))
-	must(0, db.Close())
-	if f := must(snapfile.Open(t.Context(), "etcd")); !strings.Contains(f.Problem, "empty etcd") {
+	testenv.Must(0, db.Close())
+	if f := testenv.Must(snapfile.Open(t.Context(), "etcd")); !strings.Contains(f.Problem, "empty etcd") {
 		t.Errorf("%+v", f.Snapshot)
 	}
 }
@@ -218,7 +211,7 @@ func TestKeys(t *testing.T) {
 		t.Run("", func(t *testing.T) {
 			fixture(t)
 			sh(t, script)
-			f := must(snapfile.Open(t.Context(), "s.db.gz"))
+			f := testenv.Must(snapfile.Open(t.Context(), "s.db.gz"))
 			defer f.Close()
 			var got []string
 			if b, err := f.Bundle(); err == nil {
@@ -240,8 +233,8 @@ func TestBesideFindsTheNewestIntact(t *testing.T) {
 		if age < 2 {
 			text = text[:9000]
 		}
-		must(0, os.WriteFile(name, text, 0o600))
-		must(0, os.Chtimes(name, time.Time{}, time.Now().Add(-time.Duration(age)*time.Hour)))
+		testenv.Must(0, os.WriteFile(name, text, 0o600))
+		testenv.Must(0, os.Chtimes(name, time.Time{}, time.Now().Add(-time.Duration(age)*time.Hour)))
 	}
 	if offer := snapfile.Beside(t.Context(), "given.db").Offer(); !strings.Contains(offer, "is good.db (") {
 		t.Errorf("%q", offer)

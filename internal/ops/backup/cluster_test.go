@@ -29,13 +29,6 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 // uploads is what the hosts of a cluster have written, in this order: old keys, a snapshot at revision 2, segments up to revision 6 with
 // a snapshot at revision 4 among them, and new keys. Each revision N sets /key to N.
 type uploads struct {
@@ -53,7 +46,7 @@ func startEtcd(t *testing.T) func(context.Context, ...grpc.DialOption) (*etcd.Cl
 		"--listen-peer-urls=unix://peer:0", "--initial-advertise-peer-urls=unix://peer:0", "--initial-cluster=default=unix://peer:0")
 	cmd.Dir = dir
 	testenv.Start(t, cmd)
-	for i := 0; i < 3000 && len(must(filepath.Glob(dir+"/client:0"))) == 0; i++ {
+	for i := 0; i < 3000 && len(testenv.Must(filepath.Glob(dir+"/client:0"))) == 0; i++ {
 		time.Sleep(10 * time.Millisecond)
 	}
 	return func(context.Context, ...grpc.DialOption) (*etcd.Client, error) {
@@ -65,10 +58,10 @@ func startEtcd(t *testing.T) func(context.Context, ...grpc.DialOption) (*etcd.Cl
 func upload(t *testing.T, to store.Store) *uploads {
 	u := &uploads{Cluster: archivetest.New(t, "prod", to), segments: map[int64]archive.Manifest{}}
 	connect := startEtcd(t)
-	c := must(connect(t.Context()))
+	c := testenv.Must(connect(t.Context()))
 	defer c.Etcd.Close()
 	u.keys = append(u.keys, writeKeys(t, u.Cluster, time.Now(), "# old"))
-	must(c.Etcd.Put(t.Context(), "/key", "2"))
+	testenv.Must(c.Etcd.Put(t.Context(), "/key", "2"))
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	segments, done := make(chan history.Segment), make(chan error)
 	go func() {
@@ -84,7 +77,7 @@ func upload(t *testing.T, to store.Store) *uploads {
 	defer func() { stop(); <-done }()
 	for revision := int64(2); revision <= 6; revision++ {
 		if revision > 2 {
-			must(c.Etcd.Put(ctx, "/key", fmt.Sprint(revision)))
+			testenv.Must(c.Etcd.Put(ctx, "/key", fmt.Sprint(revision)))
 		}
 		var s history.Segment
 		var id uint64
@@ -106,7 +99,7 @@ func upload(t *testing.T, to store.Store) *uploads {
 		if revision == 2 || revision == 4 {
 			u.snapshots = append(u.snapshots, u.Write(t, archive.Manifest{Kind: archive.Snapshot, EtcdClusterID: id, Revision: revision,
 				Time: time.Now(), Members: []archive.Member{{Name: "cp1", PeerURLs: []string{"https://192.0.2.1:2380"}}}},
-				readAll(must(c.Etcd.Snapshot(ctx)))))
+				readAll(testenv.Must(c.Etcd.Snapshot(ctx)))))
 		}
 	}
 	u.keys = append(u.keys, writeKeys(t, u.Cluster, time.Now(), "# new"))
@@ -115,13 +108,13 @@ func upload(t *testing.T, to store.Store) *uploads {
 
 func readAll(r io.ReadCloser) []byte {
 	defer r.Close()
-	return must(io.ReadAll(r))
+	return testenv.Must(io.ReadAll(r))
 }
 
 func keysTar(c *archivetest.Cluster, clusterFile string) []byte {
 	b := files.Collect(c.Keys, layout.Systemd())
 	b.ClusterFile, b.Attachments = []byte(clusterFile), map[string][]byte{"backup-s3.key": []byte("key")}
-	return must(b.Tar(time.Now()))
+	return testenv.Must(b.Tar(time.Now()))
 }
 
 func writeKeys(t *testing.T, c *archivetest.Cluster, at time.Time, clusterFile string) archive.Manifest {
@@ -141,7 +134,7 @@ func newOperator(t *testing.T, u *uploads, location string) operator {
 	o := operator{t, location, t.TempDir()}
 	t.Chdir(t.TempDir())
 	t.Setenv("TMPDIR", o.tmp)
-	must(0, os.WriteFile("backup.key", u.Identity, 0o600))
+	testenv.Must(0, os.WriteFile("backup.key", u.Identity, 0o600))
 	return o
 }
 
@@ -149,7 +142,7 @@ func newOperator(t *testing.T, u *uploads, location string) operator {
 func (o operator) run(line string, code int, want ...string) string {
 	o.t.Helper()
 	verb, flags, _ := strings.Cut(line, " ")
-	before := must(os.ReadDir("."))
+	before := testenv.Must(os.ReadDir("."))
 	var out bytes.Buffer
 	got := cli.Main(append([]string{"backup", verb, o.location, "-i", "backup.key"}, strings.Fields(flags)...), nil, &out, &out)
 	o.t.Logf("%s:\n%s", line, &out)
@@ -161,7 +154,7 @@ func (o operator) run(line string, code int, want ...string) string {
 			o.t.Errorf("%s: the output lacks %q", line, text)
 		}
 	}
-	if len(must(os.ReadDir(o.tmp))) > 0 || got != 0 && len(must(os.ReadDir("."))) != len(before) {
+	if len(testenv.Must(os.ReadDir(o.tmp))) > 0 || got != 0 && len(testenv.Must(os.ReadDir("."))) != len(before) {
 		o.t.Errorf("%s left files behind", line)
 	}
 	return out.String()
@@ -179,13 +172,13 @@ func (o operator) restores(flags string, revision int, want ...string) {
 	}
 	defer db.Close()
 	value := ""
-	must(0, db.Live("/key", func(kv *mvccpb.KeyValue) error { value = string(kv.Value); return nil }))
-	keys := must(files.ReadFile(path + etcd.KeysSuffix))
+	testenv.Must(0, db.Live("/key", func(kv *mvccpb.KeyValue) error { value = string(kv.Value); return nil }))
+	keys := testenv.Must(files.ReadFile(path + etcd.KeysSuffix))
 	if value != fmt.Sprint(revision) || string(keys.ClusterFile) != "# new" {
 		o.t.Errorf("%s: /key is %q, with the keys %q", flags, value, keys.ClusterFile)
 	}
-	for _, file := range append(must(filepath.Glob("out/*")), "out") {
-		if must(os.Stat(file)).Mode()&0o077 != 0 {
+	for _, file := range append(testenv.Must(filepath.Glob("out/*")), "out") {
+		if testenv.Must(os.Stat(file)).Mode()&0o077 != 0 {
 			o.t.Errorf("others can read %s", file)
 		}
 	}

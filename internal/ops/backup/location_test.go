@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/ops/backup"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // cases each get their own copy of one location.
@@ -33,7 +34,7 @@ func TestDirectory(t *testing.T) {
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			must(0, os.CopyFS(dir, os.DirFS(original)))
+			testenv.Must(0, os.CopyFS(dir, os.DirFS(original)))
 			u := written.in(store.Dir(dir))
 			test(t, newOperator(t, u, dir), u)
 		})
@@ -47,16 +48,16 @@ func (u uploads) in(s store.Store) *uploads {
 }
 
 func (u *uploads) put(t *testing.T, name, text string) {
-	must(0, u.Store.Put(t.Context(), name, []byte(text)))
+	testenv.Must(0, u.Store.Put(t.Context(), name, []byte(text)))
 }
 
 func (u *uploads) identities() []age.Identity {
-	return must(archive.ParseIdentity(u.Identity, nil)).Keys
+	return testenv.Must(archive.ParseIdentity(u.Identity, nil)).Keys
 }
 
 func (u *uploads) content(t *testing.T, m archive.Manifest) []byte {
 	var b bytes.Buffer
-	must(0, m.Extract(t.Context(), u.reader, u.identities(), &b))
+	testenv.Must(0, m.Extract(t.Context(), u.reader, u.identities(), &b))
 	return b.Bytes()
 }
 
@@ -71,12 +72,12 @@ func intact(t *testing.T, o operator, u *uploads) {
 	if out := o.run("restore --at 00:00", 0, "--at 20"); strings.Contains(out, "--at 00:00") {
 		t.Error("the next command has a time that depends on when it is run")
 	}
-	if all := must(filepath.Glob("prod-restore/*")); fmt.Sprint(all) != "[prod-restore/backup-s3.key prod-restore/cluster.yaml]" {
+	if all := testenv.Must(filepath.Glob("prod-restore/*")); fmt.Sprint(all) != "[prod-restore/backup-s3.key prod-restore/cluster.yaml]" {
 		t.Errorf("wrote %v", all)
 	}
-	must(0, os.WriteFile("prod-restore/cluster.yaml", []byte("edited"), 0o600))
+	testenv.Must(0, os.WriteFile("prod-restore/cluster.yaml", []byte("edited"), 0o600))
 	o.run("restore", 0, "left unchanged")
-	if got := must(os.ReadFile("prod-restore/cluster.yaml")); string(got) != "edited" {
+	if got := testenv.Must(os.ReadFile("prod-restore/cluster.yaml")); string(got) != "edited" {
 		t.Errorf("the edited cluster file became %q", got)
 	}
 }
@@ -132,10 +133,11 @@ func planted(t *testing.T, o operator, u *uploads) {
 	o.run("restore --ca-cert-hash "+u.hash(), 3, keys.Name+": it is signed by another CA")
 	o.run("verify --ca-cert-hash sha256:"+strings.Repeat("0", 64), 3, "signed by a trusted CA")
 	o.restores("--skip-invalid --ca-cert-hash "+u.hash(), 6)
-	must(0, os.WriteFile("config", must(kubeconfig.Kubeconfig("prod", "admin", "https://192.0.2.1", u.Keys.CA.Cert, []byte("c"), []byte("k"))),
+	testenv.Must(0, os.WriteFile("config", testenv.Must(kubeconfig.Kubeconfig("prod", "admin", "https://192.0.2.1", u.Keys.CA.Cert,
+		[]byte("c"), []byte("k"))),
 		0o600))
 	o.restores("--skip-invalid --kubeconfig config", 6)
-	must(0, os.WriteFile("backup.key", fmt.Appendf(u.Identity, "# ca-cert-hash: %s\n", u.hash()), 0o600))
+	testenv.Must(0, os.WriteFile("backup.key", fmt.Appendf(u.Identity, "# ca-cert-hash: %s\n", u.hash()), 0o600))
 	o.restores("--skip-invalid", 6)
 
 	// Keys that claim the real CA must not pass for it when a restore compares them with the surviving hosts.
@@ -163,8 +165,8 @@ func timelines(t *testing.T, o operator, u *uploads) {
 	o.restores("", 2, m.Name)
 	o.restores("--at 5", 5)
 
-	c := must(must(backup.Open(t.Context(), u.reader)).Choose(t.Context(), backup.Choice{}, u.identities()))
-	got := must(c.Fetch(t.Context(), backup.Request{At: history.Point{Revision: 6}}, t.TempDir())).Origin
+	c := testenv.Must(testenv.Must(backup.Open(t.Context(), u.reader)).Choose(t.Context(), backup.Choice{}, u.identities()))
+	got := testenv.Must(c.Fetch(t.Context(), backup.Request{At: history.Point{Revision: 6}}, t.TempDir())).Origin
 	if want := fmt.Sprintf("{[%x abc] [192.0.2.1 2001:db8::1] 6}", u.snapshots[0].EtcdClusterID); fmt.Sprint(got) != want {
 		t.Errorf("a restore is told %v, want %s", got, want)
 	}
@@ -223,7 +225,7 @@ func rotatedCAs(t *testing.T, o operator, u *uploads) {
 	old := u.hash()
 	for to := range model.Generation(3) {
 		for _, k := range model.CAKeys {
-			u.Keys = must(u.Keys.AdvanceCA(k, to+1, 0, time.Now().AddDate(-4, 0, 0)))
+			u.Keys = testenv.Must(u.Keys.AdvanceCA(k, to+1, 0, time.Now().AddDate(-4, 0, 0)))
 		}
 		u.keys = append(u.keys, writeKeys(t, u.Cluster, time.Now(), map[bool]string{false: "# old", true: "# new"}[to == 2]))
 	}

@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/backup/archive"
 	"quorate.dev/quorate/internal/backup/store"
 	"quorate.dev/quorate/internal/client/s3/s3test"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // TestS3 repeats the cases of TestDirectory on a real server. Hosts can only write to it, and the operator can only read.
@@ -24,7 +25,7 @@ func TestS3(t *testing.T) {
 	bucket, original := s3test.Start(t), store.Dir(t.TempDir())
 	written := upload(t, original)
 	credentials := string(original) + "/credentials"
-	must(0, os.WriteFile(credentials, fmt.Appendf(nil, "%s[hosts]\n%s", s3test.ReadOnly.Text(), s3test.WriteOnly.Text()), 0o600))
+	testenv.Must(0, os.WriteFile(credentials, fmt.Appendf(nil, "%s[hosts]\n%s", s3test.ReadOnly.Text(), s3test.WriteOnly.Text()), 0o600))
 	for _, v := range os.Environ() {
 		if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, "AWS_") {
 			t.Setenv(name, "")
@@ -39,8 +40,8 @@ func TestS3(t *testing.T) {
 			u := written.in(bucket.Client(t, s3test.WriteOnly, prefix))
 			u.reader = bucket.Client(t, s3test.ReadOnly, prefix)
 			for _, kind := range []archive.Kind{archive.Keys, archive.Snapshot, archive.Segment} {
-				for _, o := range must(original.List(t.Context(), kind.Prefix())) {
-					must(0, u.Store.Put(t.Context(), o.Name, must(original.Get(t.Context(), o.Name, o.Size))))
+				for _, o := range testenv.Must(original.List(t.Context(), kind.Prefix())) {
+					testenv.Must(0, u.Store.Put(t.Context(), o.Name, testenv.Must(original.Get(t.Context(), o.Name, o.Size))))
 				}
 			}
 			test(t, newOperator(t, u, u.Store.String()), u)
@@ -72,7 +73,7 @@ func access(t *testing.T, o operator, u *uploads) {
 // sizes needs several parts, and several pages of a listing.
 func sizes(t *testing.T, _ operator, u *uploads) {
 	want := make([]byte, 40<<20)
-	must(rand.NewChaCha8([32]byte{}).Read(want))
+	testenv.Must(rand.NewChaCha8([32]byte{}).Read(want))
 	m := u.Write(t, u.snapshots[0], want)
 	if got := u.content(t, m); !bytes.Equal(got, want) {
 		t.Errorf("got %d bytes that differ from the %d that were written", len(got), len(want))
@@ -82,7 +83,7 @@ func sizes(t *testing.T, _ operator, u *uploads) {
 	for i := range 2100 {
 		g.Go(func() error { return u.Store.Put(t.Context(), fmt.Sprintf("many/%d/%d", i%2, i), []byte("x")) })
 	}
-	must(0, g.Wait())
+	testenv.Must(0, g.Wait())
 	if all, err := u.reader.List(t.Context(), "many/"); len(all) != 2100 {
 		t.Errorf("listed %d of 2100 objects: %v", len(all), err)
 	}

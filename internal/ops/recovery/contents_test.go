@@ -15,14 +15,8 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/testenv"
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 // everyProvider encrypts one kind of object with each provider, all with the same key.
 const everyProvider = `apiVersion: apiserver.config.k8s.io/v1
@@ -35,7 +29,7 @@ resources:
 
 // TestSnapshotContents reads what a real API server has stored.
 func TestSnapshotContents(t *testing.T) {
-	keys := must(pki.NewShared(pki.Options{}))
+	keys := testenv.Must(pki.NewShared(pki.Options{}))
 	keys.Encryption = []byte(everyProvider)
 	c := scratchtest.Serve(t, "", keys.Encryption, scratch.Options{})
 	const stored = `spec: {network: {serviceCIDR: 10.96.0.0/12}, hosts: [{name: cp1, address: 192.0.2.1, roles: [control-plane]}]}`
@@ -50,7 +44,7 @@ func TestSnapshotContents(t *testing.T) {
 		c.Create(t, "/api/v1/namespaces/kube-system/"+o[0], fmt.Sprintf(`{"metadata": {"name": %q}, %s}`, o[1], o[2]))
 	}
 	var web struct{ Metadata struct{ UID string } }
-	if err := json.Unmarshal(must(c.API.Raw(t.Context(), "/api/v1/namespaces/kube-system/pods/web", nil)), &web); err != nil {
+	if err := json.Unmarshal(testenv.Must(c.API.Raw(t.Context(), "/api/v1/namespaces/kube-system/pods/web", nil)), &web); err != nil {
 		t.Fatal(err)
 	}
 	snapshot := c.Snapshot(t)
@@ -60,7 +54,7 @@ func TestSnapshotContents(t *testing.T) {
 		return readContents(snapshot, &observe.Observation{Shared: &keys, Goal: &goal.Goal{File: file}})
 	}
 
-	got := must(read(keys, "10.96.0.0/12"))
+	got := testenv.Must(read(keys, "10.96.0.0/12"))
 	if !slices.Equal(got.departed, []model.HostID{"cp1"}) || !slices.Contains(got.addresses, "192.0.2.1") {
 		t.Errorf("the lost hosts are %v, at %v", got.departed, got.addresses)
 	}
@@ -77,7 +71,7 @@ func TestSnapshotContents(t *testing.T) {
 		}
 	}
 	refused(keys, "10.128.0.0/16", "spec.network.serviceCIDR")
-	other := must(pki.NewShared(pki.Options{}))
+	other := testenv.Must(pki.NewShared(pki.Options{}))
 	other.Encryption = keys.Encryption
 	refused(other, "10.96.0.0/12", "its CA certificate differs")
 	for secret, key := range map[string]string{"AAAA": "key1 of secretbox", "BBBB": "key2 of aescbc", "CCCC": "key3 of aesgcm"} {

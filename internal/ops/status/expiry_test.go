@@ -14,28 +14,22 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/util/testenv"
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 // resigned returns a CA certificate with the same name and key that was signed yesterday, and expires in the given number of days.
 func resigned(ca pki.Signer, days int) []byte {
-	pair := must(tls.X509KeyPair(ca.Cert, ca.Key))
+	pair := testenv.Must(tls.X509KeyPair(ca.Cert, ca.Key))
 	c := pair.Leaf
 	c.NotBefore, c.NotAfter = now.AddDate(0, 0, min(days, 0)-1), now.AddDate(0, 0, days)
-	return pki.PEM(&x509.Certificate{Raw: must(x509.CreateCertificate(rand.Reader, c, c, c.PublicKey, pair.PrivateKey))})
+	return pki.PEM(&x509.Certificate{Raw: testenv.Must(x509.CreateCertificate(rand.Reader, c, c, c.PublicKey, pair.PrivateKey))})
 }
 
 // leaf returns a certificate with the given lifetime and remaining days.
 func leaf(of pki.Shared, lifetime, left int) []byte {
 	cert, _, err := pki.Issue(of, pki.Cert{Issuer: pki.KubernetesCA, CommonName: "x", Client: true, Days: lifetime},
 		now.AddDate(0, 0, left-lifetime))
-	return must(cert, err)
+	return testenv.Must(cert, err)
 }
 
 func edit(o *observe.Observation, id model.HostID, change func(*inspect.Facts)) {
@@ -66,7 +60,7 @@ func TestCAExpiry(t *testing.T) {
 		{pki.FrontProxyCA, -1, "DOWN: the front-proxy CA (/etc/kubernetes/pki/front-proxy-ca.crt) expired on 2026-11-20"},
 	} {
 		o := observation(t)
-		cert := resigned(must(shared.Signer(c.ca)), c.days)
+		cert := resigned(testenv.Must(shared.Signer(c.ca)), c.days)
 		for _, id := range []model.HostID{"cp1", "cp2", "cp3"} {
 			o.Facts[id].Files[c.ca.Path(o.Goal.Layout.PKI)] = cert
 		}
@@ -79,7 +73,7 @@ func TestCAExpiry(t *testing.T) {
 }
 
 func TestOtherExpiry(t *testing.T) {
-	foreign := must(pki.NewShared(pki.Options{Now: func() time.Time { return now.AddDate(-2, 0, 0) }}))
+	foreign := testenv.Must(pki.NewShared(pki.Options{Now: func() time.Time { return now.AddDate(-2, 0, 0) }}))
 	kubelet := func(lifetime, left int) func(*inspect.Facts) {
 		return func(f *inspect.Facts) { f.ReadKubelet(leaf(shared, lifetime, left), now) }
 	}

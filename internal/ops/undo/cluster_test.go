@@ -80,20 +80,6 @@ func (loopback) Dial(ctx context.Context, network, addr string) (net.Conn, error
 	return new(net.Dialer).DialContext(ctx, network, addr)
 }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func start(t testing.TB, dir, name string, args ...string) {
 	cmd := exec.CommandContext(t.Context(), artifacttest.Binary(t, artifacttest.Versions(t), name), args...)
 	cmd.Dir = dir
@@ -101,7 +87,7 @@ func start(t testing.TB, dir, name string, args ...string) {
 }
 
 func newScratch(t testing.TB) (Scratch, *scratch.Server) {
-	server := must(scratch.New())
+	server := testenv.Must(scratch.New())
 	t.Cleanup(server.Close)
 	programs := scratchtest.Programs(t)
 	return Storage{Encryption: []byte(encryption)}.Scratch(server, func() ([]artifact.File, error) { return programs, nil }), server
@@ -118,7 +104,7 @@ func startCluster(t testing.TB) *cluster {
 	once := sync.OnceValue(func() (s started) { s.api, s.kv, s.err = serve(t.Context()); return s })
 	c := &cluster{scratch: func(context.Context) (*kubeapi.Client, clientv3.KV, error) { s := once(); return s.api, s.kv, s.err }}
 	go once()
-	dir := must(os.MkdirTemp("", "undo")) // short enough for a socket
+	dir := testenv.Must(os.MkdirTemp("", "undo")) // short enough for a socket
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	var own, tokens []byte // the cluster borrows the temporary server's self-signed certificate
 	testenv.Eventually(t, patience, "a certificate", func() (err error) {
@@ -133,7 +119,7 @@ func startCluster(t testing.TB) *cluster {
 	address := testenv.FreeAddress(t)
 	for name, text := range map[string]string{"own.pem": string(own), "tokens.pem": string(tokens), "encryption.yaml": encryption,
 		"kubeconfig": fmt.Sprintf(kubeconfig, address)} {
-		check(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+		testenv.Check(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	start(t, dir, "etcd", "--unsafe-no-fsync", "--listen-client-urls=unix://client:0", "--advertise-client-urls=unix://client:0",
 		"--listen-peer-urls=unix://peer:0")
@@ -141,8 +127,8 @@ func startCluster(t testing.TB) *cluster {
 		"--advertise-address=10.96.0.1", "--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.96.0.0/16",
 		"--tls-cert-file=own.pem", "--tls-private-key-file=own.pem", "--client-ca-file=own.pem", "--service-account-issuer=test",
 		"--service-account-key-file=tokens.pem", "--service-account-signing-key-file=tokens.pem", "--encryption-provider-config=encryption.yaml")
-	c.api = must(kubeapi.Connect(loopback{}, address.String(), "rehearsal", kubeapi.Credentials{CA: own, Cert: own, Key: own}))
-	c.etcd = must(clientv3.New(clientv3.Config{Endpoints: []string{"unix://" + dir + "/client:0"}, Logger: zap.NewNop()}))
+	c.api = testenv.Must(kubeapi.Connect(loopback{}, address.String(), "rehearsal", kubeapi.Credentials{CA: own, Cert: own, Key: own}))
+	c.etcd = testenv.Must(clientv3.New(clientv3.Config{Endpoints: []string{"unix://" + dir + "/client:0"}, Logger: zap.NewNop()}))
 	t.Cleanup(func() { c.etcd.Close() })
 	testenv.Eventually(t, patience, "the API server is ready", func() error {
 		_, err := c.api.Raw(t.Context(), "/readyz", nil)
@@ -158,7 +144,7 @@ func startCluster(t testing.TB) *cluster {
 // patience is the time limit of every wait.
 const patience = 3 * time.Minute
 
-func (c *cluster) kinds(t testing.TB) *Kinds { return must(Discover(t.Context(), c.api, "")) }
+func (c *cluster) kinds(t testing.TB) *Kinds { return testenv.Must(Discover(t.Context(), c.api, "")) }
 
 // path returns that of KIND/NAME, or of a collection if the name is empty.
 func (c *cluster) path(t testing.TB, name, namespace string) (path string) {
@@ -179,9 +165,9 @@ func (c *cluster) apply(t testing.TB, namespace, manifests string) {
 	t.Helper()
 	for manifest := range strings.SplitSeq(manifests, "---\n") {
 		var o object
-		check(t, yaml.Unmarshal([]byte(manifest), &o.Object))
-		check(t, c.api.Rest.Patch(types.ApplyPatchType).AbsPath(c.path(t, o.GetKind()+"/"+o.GetName(), namespace)).
-			Param("fieldManager", "helm").Body(must(json.Marshal(o.Object))).Do(t.Context()).Error())
+		testenv.Check(t, yaml.Unmarshal([]byte(manifest), &o.Object))
+		testenv.Check(t, c.api.Rest.Patch(types.ApplyPatchType).AbsPath(c.path(t, o.GetKind()+"/"+o.GetName(), namespace)).
+			Param("fieldManager", "helm").Body(testenv.Must(json.Marshal(o.Object))).Do(t.Context()).Error())
 	}
 }
 
@@ -195,14 +181,14 @@ func (c *cluster) namespace(t testing.TB, name, manifests string) {
 func (c *cluster) patch(t testing.TB, name, namespace, patch string) {
 	t.Helper()
 	var body map[string]any
-	check(t, yaml.Unmarshal([]byte(patch), &body))
-	check(t, c.api.MergePatch(t.Context(), c.path(t, name, namespace), body))
+	testenv.Check(t, yaml.Unmarshal([]byte(patch), &body))
+	testenv.Check(t, c.api.MergePatch(t.Context(), c.path(t, name, namespace), body))
 }
 
 func (c *cluster) delete(t testing.TB, namespace string, names ...string) {
 	t.Helper()
 	for _, name := range names {
-		check(t, c.api.Rest.Delete().AbsPath(c.path(t, name, namespace)).Param("propagationPolicy", "Background").Do(t.Context()).Error())
+		testenv.Check(t, c.api.Rest.Delete().AbsPath(c.path(t, name, namespace)).Param("propagationPolicy", "Background").Do(t.Context()).Error())
 	}
 }
 
@@ -211,7 +197,7 @@ func (c *cluster) get(t testing.TB, name, namespace string) *object {
 	t.Helper()
 	o, err := c.api.Object(t.Context(), c.path(t, name, namespace))
 	if !errors.Is(err, fs.ErrNotExist) {
-		check(t, err)
+		testenv.Check(t, err)
 	}
 	return o
 }
@@ -257,23 +243,23 @@ func (c *cluster) save(ctx context.Context, file string) error {
 }
 
 func (c *cluster) revision(t testing.TB) int64 {
-	return must(c.etcd.Get(t.Context(), "/")).Header.Revision
+	return testenv.Must(c.etcd.Get(t.Context(), "/")).Header.Revision
 }
 
 // job is one run of a command in a cluster that has neither recorded history nor snapshots.
 func (c *cluster) job(t testing.TB, name, namespace string) *Job {
 	kind, name, err := SplitArgs([]string{name})
-	check(t, err)
+	testenv.Check(t, err)
 	j := &Job{Options: Options{Timeout: 2 * time.Minute}, Live: c.api, Kinds: c.kinds(t), Scratch: c.scratch,
 		Sources: &Sources{Save: c.save, SavedDir: t.TempDir(), TempDir: t.TempDir(), Say: func(string, ...any) {}}}
-	j.Target = must(j.Kinds.Resolve(kind, name, namespace))
+	j.Target = testenv.Must(j.Kinds.Resolve(kind, name, namespace))
 	return j
 }
 
 func plan(t testing.TB, j *Job) *Plan {
 	t.Helper()
 	p, err := j.Plan(t.Context())
-	check(t, err)
+	testenv.Check(t, err)
 	t.Log(p.Text(time.Now()))
 	return p
 }
@@ -285,7 +271,7 @@ func progress(t testing.TB) Progress {
 func undo(t testing.TB, j *Job) *Plan {
 	t.Helper()
 	p := plan(t, j)
-	check(t, p.Apply(t.Context(), progress(t)))
+	testenv.Check(t, p.Apply(t.Context(), progress(t)))
 	return p
 }
 

@@ -22,8 +22,8 @@ import (
 
 func (c *cluster) base(t *testing.T) history.Base {
 	file := filepath.Join(t.TempDir(), "base.db")
-	check(t, c.save(t.Context(), file))
-	return history.Base{Name: "cp1:base.db", Revision: must(etcd.CheckSnapshotFile(file)).Revision, Time: time.Now(),
+	testenv.Check(t, c.save(t.Context(), file))
+	return history.Base{Name: "cp1:base.db", Revision: testenv.Must(etcd.CheckSnapshotFile(file)).Revision, Time: time.Now(),
 		Open: func(context.Context, string) (string, error) { return file, nil }}
 }
 
@@ -33,19 +33,19 @@ func testHistory(t *testing.T, c *cluster) {
 	c.patch(t, "database/main", ns, "{spec: {size: 4}, metadata: {finalizers: [example.com/hold]}}")
 	c.delete(t, ns, "database/main")
 	c.patch(t, "database/main", ns, "{metadata: {finalizers: null}}")
-	h := must(c.job(t, "database1/main", ns).History(t.Context(), 50))
+	h := testenv.Must(c.job(t, "database1/main", ns).History(t.Context(), 50))
 	t.Log(h.Text())
 	got := lists.Map(h.Entries, func(e Entry) string { return fmt.Sprint(e.Event, e.Managers, e.Fields) })
 	if want := []string{"created[helm] []", `changed[quorate] [metadata.finalizers: added ["example.com/hold"] spec.size: 3 -> 4]`,
 		"deletion requested[] []", "deleted[] []"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if h = must(c.job(t, "database/main", ns).History(t.Context(), 2)); h.Omitted != 2 || h.Entries[0].Event != DeletionRequested {
+	if h = testenv.Must(c.job(t, "database/main", ns).History(t.Context(), 2)); h.Omitted != 2 || h.Entries[0].Event != DeletionRequested {
 		t.Errorf("the last two:\n%s", h.Text())
 	}
 	c.apply(t, ns, strings.Replace(password, "hunter2", "hunter3", 1))
-	h = must(c.job(t, "secret/password", ns).History(t.Context(), 50))
-	if shown := h.Text() + string(must(json.Marshal(h))); !strings.Contains(shown, "data.password: changed") ||
+	h = testenv.Must(c.job(t, "secret/password", ns).History(t.Context(), 50))
+	if shown := h.Text() + string(testenv.Must(json.Marshal(h))); !strings.Contains(shown, "data.password: changed") ||
 		strings.Contains(shown, "hunter") || strings.Contains(shown, encoded[:8]) {
 		t.Errorf("the history of a Secret:\n%s", shown)
 	}
@@ -83,9 +83,9 @@ func testRecorded(t *testing.T, c *cluster) {
 	c.delete(t, ns, "cm/a")
 	recorded()
 	stop()
-	check(t, <-stopped)
+	testenv.Check(t, <-stopped)
 	c.delete(t, ns, "cm/b")
-	catalog := history.Catalog{Bases: []history.Base{base}, Segments: must(history.List(dir))}
+	catalog := history.Catalog{Bases: []history.Base{base}, Segments: testenv.Must(history.List(dir))}
 	withNewer := history.Catalog{Bases: []history.Base{base, c.base(t)}, Segments: catalog.Segments} // than the last segment
 	onHosts := func(name string) *Job {
 		j := c.job(t, name, ns)
@@ -103,7 +103,7 @@ func testRecorded(t *testing.T, c *cluster) {
 	if p := plan(t, j); p.Source.Kind != FromBackup || !p.Exact || text(p.Objects[0].body.Object, "data", "v") != "early" {
 		t.Errorf("from a location, at revision %d: %v", early, p.Objects[0].body)
 	}
-	if h := must(onHosts("cm/a").History(t.Context(), 50)); h.Source.Kind != FromHistory || len(h.Entries) != 4 {
+	if h := testenv.Must(onHosts("cm/a").History(t.Context(), 50)); h.Source.Kind != FromHistory || len(h.Entries) != 4 {
 		t.Error(h.Text())
 	}
 	p := undo(t, onHosts("ns/recorded"))
@@ -125,7 +125,7 @@ func testCompacted(t *testing.T, c *cluster) {
 	}
 	dry.Sources.Close()
 	c.apply(t, ns, configMap("b", "1"))
-	must(c.etcd.Compact(t.Context(), c.revision(t), clientv3.WithCompactPhysical()))
+	testenv.Must(c.etcd.Compact(t.Context(), c.revision(t), clientv3.WithCompactPhysical()))
 	later := func() *Job {
 		j := c.job(t, "cm/a", ns)
 		j.Sources.Catalog = func(context.Context) (history.Catalog, []string) {
@@ -152,7 +152,7 @@ func testCompacted(t *testing.T, c *cluster) {
 	j = c.job(t, "ns/default", "")
 	_, other, _ := c.scratch(t.Context())
 	j.Sources.File = SnapshotFile("other.db", filepath.Join(t.TempDir(), "other.db"), time.Now())
-	check(t, (&cluster{etcd: other.(*clientv3.Client)}).save(t.Context(), j.Sources.File.file))
+	testenv.Check(t, (&cluster{etcd: other.(*clientv3.Client)}).save(t.Context(), j.Sources.File.file))
 	if _, err := j.Plan(t.Context()); err == nil || !strings.Contains(err.Error(), "another cluster") {
 		t.Errorf("a snapshot of another cluster: %v", err)
 	}
@@ -179,8 +179,8 @@ func BenchmarkUndo(b *testing.B) {
 		j := c.job(b, "ns/large", "")
 		j.Scratch, _ = newScratch(b)
 		b.StartTimer()
-		p := must(j.Plan(b.Context()))
-		check(b, p.Apply(b.Context(), Progress{Say: func(string, ...any) {}, Step: progress(b).Step}))
+		p := testenv.Must(j.Plan(b.Context()))
+		testenv.Check(b, p.Apply(b.Context(), Progress{Say: func(string, ...any) {}, Step: progress(b).Step}))
 		b.ReportMetric(float64(len(lists.Where(p.Objects, func(i *Item) bool { return i.created }))), "objects")
 	}
 }

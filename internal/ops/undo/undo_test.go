@@ -105,7 +105,7 @@ func testNamespace(t *testing.T, c *cluster) {
 	says(t, first, map[string]string{"Namespace shop": Create, "Job done": "skip: finished", "Job running": "create: suspended",
 		"Pod db-0": "skip: controller", "Pod bare": Create, "ConfigMap kube-root-ca.crt": Skip, "Endpoints web": Skip,
 		"Service web": "create: " + ip, "PersistentVolume shop": Rebind, "PersistentVolumeClaim data-db-0": "create: old volume"})
-	shown := first.Text(time.Now()) + string(must(json.Marshal(first)))
+	shown := first.Text(time.Now()) + string(testenv.Must(json.Marshal(first)))
 	if strings.Contains(shown, "hunter2") || strings.Contains(shown, encoded) {
 		t.Error("the plan shows a Secret's value")
 	}
@@ -251,7 +251,7 @@ func testAddresses(t *testing.T, c *cluster) {
 	c.apply(t, "default", service("early", "clusterIP: 10.96.0.50, ports: [{port: 80}]"))
 	p := plan(t, c.job(t, "ns/addresses", ""))
 	c.apply(t, "default", service("late", "type: NodePort, ports: [{port: 80, nodePort: 30051}]"))
-	check(t, p.Apply(t.Context(), progress(t)))
+	testenv.Check(t, p.Apply(t.Context(), progress(t)))
 	says(t, p, map[string]string{"Service a": "create: 10.96.0.50 is TAKEN by Service default/early",
 		"Service b": "create: 30051 was refused"})
 	if a, b := addressNames(c.get(t, "svc/a", ns)), addressNames(c.get(t, "svc/b", ns)); !strings.Contains(a, "30050") ||
@@ -284,6 +284,6 @@ func testTerminating(t *testing.T, c *cluster) {
 	c.expect(t, "cm/held", ns, "metadata.finalizers", "[example.com/hold]")
 	p = plan(t, c.job(t, "ns/stuck", ""))
 	c.patch(t, "cm/held", ns, "{metadata: {finalizers: null}}")
-	check(t, p.Apply(t.Context(), progress(t)))
+	testenv.Check(t, p.Apply(t.Context(), progress(t)))
 	c.expect(t, "cm/held", ns, "data.v", "1")
 }

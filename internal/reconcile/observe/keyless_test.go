@@ -13,26 +13,21 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestWithoutTheCAKey(t *testing.T) {
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	full, err := pki.NewShared(pki.Options{})
-	must(err)
+	testenv.Check(t, err)
 	three := observetest.Three(t)
 	g, err := goal.Build(three.File, three.Artifacts, nil)
-	must(err)
+	testenv.Check(t, err)
 	at, now := g.Layout.PKI, time.Now()
 	admin := func(user string, lifetime time.Duration) []byte {
 		cert, key, err := pki.UserClient(full, user, nil, lifetime, now.Add(-time.Hour))
-		must(err)
+		testenv.Check(t, err)
 		text, err := kubeconfig.Kubeconfig("t", user, "https://api.test", full.CA.Cert, cert, key)
-		must(err)
+		testenv.Check(t, err)
 		return text
 	}
 	node := func(lacks string, admins ...[]byte) inspect.Facts {
@@ -49,9 +44,9 @@ func TestWithoutTheCAKey(t *testing.T) {
 		t.Fatalf("the keys are unusable: %v", k.Err)
 	}
 	_, err = pki.EtcdTLS(*k.Shared, now)
-	must(err)
+	testenv.Check(t, err)
 	cert, key, err := pki.AdminClient(*k.Shared, "quorate", time.Hour, now)
-	must(err)
+	testenv.Check(t, err)
 	if pair, err := tls.X509KeyPair(cert, key); err != nil || pair.Leaf.Subject.CommonName != "valid" {
 		t.Errorf("the client is %v: %v", pair.Leaf, err)
 	}

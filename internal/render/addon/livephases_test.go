@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // kubeadm runs the real kubeadm against the test's API server, with a CoreDNS tag and a patch.
@@ -63,15 +64,9 @@ func (l *live) kubeadmCoreDNS(ctx context.Context, t *testing.T, c *kubeapi.Clie
 		dedicated  = "spec: {template: {spec: {nodeSelector: {pool: dedicated}}}}"
 	)
 	phases := [][]string{{"addon", "coredns"}}
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	must(RunPhases(ctx, c, l.sc, l.kubeadm(t, "v1.12.1-vendor.3", dedicated), phases))
-	must(c.MergePatch(ctx, deployment, map[string]any{"spec": map[string]any{"replicas": 5}}))
-	must(c.MergePatch(ctx, "/api/v1/namespaces/kube-system/configmaps/coredns",
+	testenv.Check(t, RunPhases(ctx, c, l.sc, l.kubeadm(t, "v1.12.1-vendor.3", dedicated), phases))
+	testenv.Check(t, c.MergePatch(ctx, deployment, map[string]any{"spec": map[string]any{"replicas": 5}}))
+	testenv.Check(t, c.MergePatch(ctx, "/api/v1/namespaces/kube-system/configmaps/coredns",
 		map[string]any{"data": map[string]any{"Corefile": corefile}}))
 	for _, next := range []struct {
 		tag, patch string
@@ -82,13 +77,13 @@ func (l *live) kubeadmCoreDNS(ctx context.Context, t *testing.T, c *kubeapi.Clie
 		if _, err := run(phases...); err == nil {
 			t.Fatalf("kubeadm itself now updates CoreDNS to %s", next.tag)
 		}
-		must(RunPhases(ctx, c, of, run, phases))
+		testenv.Check(t, RunPhases(ctx, c, of, run, phases))
 		dns, err := c.FoundDNS(ctx)
-		must(err)
+		testenv.Check(t, err)
 		body, err := c.Raw(ctx, deployment, nil)
-		must(err)
+		testenv.Check(t, err)
 		_, replicas, err := c.Deployment(ctx, "kube-system", "coredns")
-		must(err)
+		testenv.Check(t, err)
 		if !strings.HasSuffix(dns.Image, ":"+next.tag) || dns.Corefile != corefile || replicas != next.replicas ||
 			strings.Contains(string(body), "dedicated") != (next.patch == dedicated) {
 			t.Errorf("%+v: got %s", next, body)

@@ -1,10 +1,27 @@
 package testenv
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
 )
+
+// Must returns a value, and panics on an error.
+func Must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// Check ends the test if any of the errors is not nil.
+func Check(t testing.TB, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
 
 // Eventually polls until a check passes, or else ends the test with its last error.
 func Eventually(t testing.TB, limit time.Duration, what string, check func() error) {

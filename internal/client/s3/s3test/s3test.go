@@ -25,7 +25,7 @@ func Weed(t testing.TB) string {
 		return path
 	}
 	cache, err := os.UserCacheDir()
-	check(t, err)
+	testenv.Check(t, err)
 	prefix := filepath.Join(cache, "quorate-test", "seaweedfs")
 	path := filepath.Join(prefix, "bin", "weed")
 	if _, err := os.Stat(path); err == nil {
@@ -63,12 +63,12 @@ func Start(t testing.TB) *Bucket {
 	t.Helper()
 	dir := t.TempDir()
 	keys, err := pki.NewShared(pki.Options{})
-	check(t, err)
+	testenv.Check(t, err)
 	cert, key, err := pki.Issue(keys, pki.Cert{Issuer: pki.KubernetesCA, CommonName: "s3", Server: true, IPs: []string{ip}},
 		time.Now())
-	check(t, err)
+	testenv.Check(t, err)
 	for name, text := range map[string][]byte{"ca.crt": keys.CA.Cert, "tls.crt": cert, "tls.key": key, "users.json": []byte(users)} {
-		check(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
+		testenv.Check(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
 	}
 	args := []string{"-logdir=.", "server", "-dir=.", "-ip=" + ip, "-ip.bind=" + ip, "-master.telemetry=false", "-volume.max=64",
 		"-master.volumeSizeLimitMB=256", "-filer.localSocket=filer.sock", "-s3", "-s3.ip.bind=" + ip, "-s3.localSocket=s3.sock",
@@ -80,7 +80,7 @@ func Start(t testing.TB) *Bucket {
 	}
 	cmd := exec.CommandContext(t.Context(), Weed(t), args...)
 	cmd.Dir = dir
-	check(t, cmd.Start())
+	testenv.Check(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Wait()
 		for flag, port := range ports { // no flag moves these sockets
@@ -103,7 +103,7 @@ func Start(t testing.TB) *Bucket {
 func (b *Bucket) Client(t testing.TB, key s3.Credentials, prefix string) *s3.Client {
 	t.Helper()
 	c, err := s3.New(s3.Config{URL: b.URL + "/" + prefix, CA: b.ca, Credentials: key.Static()})
-	check(t, err)
+	testenv.Check(t, err)
 	return c
 }
 
@@ -111,16 +111,9 @@ func freePorts(t testing.TB, names ...string) map[string]int {
 	ports := map[string]int{}
 	for _, name := range names {
 		l, err := net.Listen("tcp", ip+":0")
-		check(t, err)
+		testenv.Check(t, err)
 		defer l.Close() // only after all were chosen, so that they differ
 		ports[name] = l.Addr().(*net.TCPAddr).Port
 	}
 	return ports
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -20,35 +20,30 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/testenv"
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 // stopped returns a control plane node whose stopped etcd has written the keys and values in history, in order. An empty value is a
 // deletion. after is called whenever a command has run on the host.
 func stopped(t *testing.T, after func(db string), history ...string) Source {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "member/snap/db")
-	must(0, os.MkdirAll(filepath.Dir(file), 0o700))
-	db := must(bbolt.Open(file, 0o600, &bbolt.Options{NoSync: true}))
+	testenv.Must(0, os.MkdirAll(filepath.Dir(file), 0o700))
+	db := testenv.Must(bbolt.Open(file, 0o600, &bbolt.Options{NoSync: true}))
 	defer db.Close()
-	must(0, db.Update(func(tx *bbolt.Tx) error {
-		keys := must(tx.CreateBucket([]byte("key")))
-		must(tx.CreateBucket([]byte("meta")))
+	testenv.Must(0, db.Update(func(tx *bbolt.Tx) error {
+		keys := testenv.Must(tx.CreateBucket([]byte("key")))
+		testenv.Must(tx.CreateBucket([]byte("meta")))
 		for i := 0; i < len(history); i += 2 {
 			revision := etcd.RevisionKey(int64(i), 0)
 			if history[i+1] == "" {
 				revision = append(revision, 't')
 			}
 			kv := mvccpb.KeyValue{Key: []byte(history[i]), Value: []byte(history[i+1]), ModRevision: int64(i)}
-			must(0, keys.Put(revision, must(kv.Marshal())))
+			testenv.Must(0, keys.Put(revision, testenv.Must(kv.Marshal())))
 		}
-		return must(tx.CreateBucket([]byte("members"))).Put([]byte("7"), []byte(`{"id":7,"peerURLs":["https://192.0.2.1:2380"],"name":"cp1"}`))
+		return testenv.Must(tx.CreateBucket([]byte("members"))).Put([]byte("7"),
+			[]byte(`{"id":7,"peerURLs":["https://192.0.2.1:2380"],"name":"cp1"}`))
 	}))
 	h := hosttest.New("cp1")
 	h.Handle(func(ctx context.Context, c host.Cmd, in []byte) (host.Result, error) {
@@ -60,13 +55,13 @@ func stopped(t *testing.T, after func(db string), history ...string) Source {
 
 func TestFromDisk(t *testing.T) {
 	config := func(value string) string {
-		raw := must((&corev1.ConfigMap{Data: map[string]string{"k": value}}).Marshal())
-		return "k8s\x00" + string(must((&runtime.Unknown{Raw: raw}).Marshal()))
+		raw := testenv.Must((&corev1.ConfigMap{Data: map[string]string{"k": value}}).Marshal())
+		return "k8s\x00" + string(testenv.Must((&runtime.Unknown{Raw: raw}).Marshal()))
 	}
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)
 	s := stopped(t, func(string) {
-		if left := must(os.ReadDir(tmp)); len(left) > 0 {
+		if left := testenv.Must(os.ReadDir(tmp)); len(left) > 0 {
 			t.Errorf("a kill would leave %v", left)
 		}
 	}, "/registry/configmaps/a/b", config("old"), "/registry/minions/gone", `{"metadata":{"name":"gone"}}`,
@@ -81,7 +76,7 @@ func TestFromDisk(t *testing.T) {
 
 func TestNothingIsGuessed(t *testing.T) {
 	written := func(db string) {
-		must(0, os.WriteFile(db, bytes.ReplaceAll(must(os.ReadFile(db)), []byte("cp1"), []byte("cp2")), 0o600))
+		testenv.Must(0, os.WriteFile(db, bytes.ReplaceAll(testenv.Must(os.ReadFile(db)), []byte("cp1"), []byte("cp2")), 0o600))
 	}
 	for want, s := range map[string]Source{
 		"it is encrypted":                 stopped(t, func(string) {}, "/registry/minions/w1", "k8s:enc:aescbc:v1:"),
@@ -95,10 +90,10 @@ func TestNothingIsGuessed(t *testing.T) {
 
 func TestOnlyTheEndIsForgiven(t *testing.T) {
 	then := func() time.Time { return time.Now().AddDate(-3, 0, 0) }
-	ours, others := must(pki.NewShared(pki.Options{Now: then})), must(pki.NewShared(pki.Options{Now: then}))
+	ours, others := testenv.Must(pki.NewShared(pki.Options{Now: then})), testenv.Must(pki.NewShared(pki.Options{Now: then}))
 	cert, key, err := pki.Issue(ours, pki.Cert{Name: "etcd", CommonName: "etcd", Issuer: pki.EtcdCA, Server: true, DNS: []string{"cp1"},
 		Days: 365}, then())
-	shown := []*x509.Certificate{must(tls.X509KeyPair(must(cert, err), key)).Leaf}
+	shown := []*x509.Certificate{testenv.Must(tls.X509KeyPair(testenv.Must(cert, err), key)).Leaf}
 	takes := func(by pki.Shared, name string) bool {
 		roots := x509.NewCertPool()
 		roots.AppendCertsFromPEM(by.EtcdCA.Cert)

@@ -27,6 +27,7 @@ import (
 	"quorate.dev/quorate/internal/ops/drill/rehearse"
 	"quorate.dev/quorate/internal/ops/scratch"
 	"quorate.dev/quorate/internal/ops/scratch/scratchtest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // backUp writes the backup of a cluster that no longer exists. Its snapshot has no Secret. Two were created afterwards, one before
@@ -35,8 +36,8 @@ func backUp(t *testing.T, to store.Store) (identity []byte, between time.Time) {
 	hosts := archivetest.New(t, "prod", to)
 	b := files.Collect(hosts.Keys, layout.Systemd())
 	file, _, err := spec.Parse("cluster.yaml", []byte(strings.Replace(clusterFile, "v1.36.3", artifacttest.Versions(t).Kubernetes, 1)))
-	b.ClusterFile = must(spec.Marshal(spec.Redacted(must(file, err))))
-	hosts.Write(t, archive.Manifest{Kind: archive.Keys, Time: time.Now()}, must(b.Tar(time.Now())))
+	b.ClusterFile = testenv.Must(spec.Marshal(spec.Redacted(testenv.Must(file, err))))
+	hosts.Write(t, archive.Manifest{Kind: archive.Keys, Time: time.Now()}, testenv.Must(b.Tar(time.Now())))
 
 	cluster := scratchtest.Serve(t, "", hosts.Keys.Encryption, scratch.Options{})
 	defer cluster.Close()
@@ -56,16 +57,17 @@ func backUp(t *testing.T, to store.Store) (identity []byte, between time.Time) {
 	}()
 	defer func() { stop(); <-done }()
 	flush := func() *clientv3.PutResponse {
-		for first := must(client.Put(ctx, "/tick", "")); ; time.Sleep(50 * time.Millisecond) {
-			if must(client.Put(ctx, "/tick", "")); uploaded.Load() >= first.Header.Revision {
+		for first := testenv.Must(client.Put(ctx, "/tick", "")); ; time.Sleep(50 * time.Millisecond) {
+			if testenv.Must(client.Put(ctx, "/tick", "")); uploaded.Load() >= first.Header.Revision {
 				return first
 			}
 		}
 	}
 	cluster.Create(t, "/api/v1/namespaces", `{"metadata":{"name":"shop"}}`)
 	id, snapshot := flush().Header.ClusterId, cluster.Snapshot(t)
-	hosts.Write(t, archive.Manifest{Kind: archive.Snapshot, EtcdClusterID: id, Revision: must(etcd.CheckSnapshotFile(snapshot)).Revision,
-		Time: time.Now()}, must(os.ReadFile(snapshot)))
+	hosts.Write(t, archive.Manifest{Kind: archive.Snapshot, EtcdClusterID: id,
+		Revision: testenv.Must(etcd.CheckSnapshotFile(snapshot)).Revision,
+		Time:     time.Now()}, testenv.Must(os.ReadFile(snapshot)))
 	for i := range 2 {
 		between = time.Now()
 		time.Sleep(10 * time.Millisecond) // times are recorded to the millisecond
@@ -81,7 +83,7 @@ func TestFromABackup(t *testing.T) {
 	identity, between := backUp(t, store.Dir(location))
 	t.Chdir(t.TempDir())
 	t.Setenv("TMPDIR", temp)
-	must(0, os.WriteFile("backup.key", identity, 0o600))
+	testenv.Must(0, os.WriteFile("backup.key", identity, 0o600))
 	for at, secrets := range map[string]int{"latest": 2, between.Format(time.RFC3339Nano): 1} {
 		var out, log bytes.Buffer
 		var r rehearse.Result
@@ -91,7 +93,7 @@ func TestFromABackup(t *testing.T) {
 		}
 		t.Log(log.String(), r.Text())
 	}
-	if left := must(os.ReadDir(temp)); len(left) > 0 {
+	if left := testenv.Must(os.ReadDir(temp)); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
 	}
 }

@@ -19,13 +19,6 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 const clusterFile = `apiVersion: quorate.dev/v1alpha1
 kind: Cluster
 metadata: {name: prod}
@@ -38,7 +31,7 @@ spec:
 
 // Without a cluster, Secrets are read back with whatever key of the archive they need, and a missing key is named.
 func TestWithoutACluster(t *testing.T) {
-	keys := must(pki.NewShared(pki.Options{Now: time.Now}))
+	keys := testenv.Must(pki.NewShared(pki.Options{Now: time.Now}))
 	cluster := scratchtest.Serve(t, "", keys.Encryption, scratch.Options{})
 	cluster.Create(t, "/api/v1/namespaces", `{"metadata":{"name":"shop"}}`)
 	cluster.Create(t, "/api/v1/namespaces/shop/secrets", `{"metadata":{"name":"login"},"stringData":{"password":"x"}}`)
@@ -48,7 +41,7 @@ func TestWithoutACluster(t *testing.T) {
 		snapshot))
 	run := func(t *testing.T, file string, b *files.Bundle) rehearse.Result {
 		b.ClusterFile = []byte(clusterFile)
-		must(0, os.WriteFile(file+etcd.KeysSuffix, must(b.Tar(time.Now())), 0o600))
+		testenv.Must(0, os.WriteFile(file+etcd.KeysSuffix, testenv.Must(b.Tar(time.Now())), 0o600))
 		r, err := rehearse.Job{File: file, Binaries: func(v artifact.Versions) ([]artifact.File, error) {
 			if v.Kubernetes != "v1.36.3" {
 				t.Errorf("the binaries of %s were requested", v.Kubernetes)
@@ -64,7 +57,7 @@ func TestWithoutACluster(t *testing.T) {
 		t.Parallel()
 		later := keys
 		for range 3 {
-			later = must(later.Rotate(model.EncryptionKey))
+			later = testenv.Must(later.Rotate(model.EncryptionKey))
 		}
 		if r := run(t, snapshot+".gz", files.Collect(later, layout.Systemd())); r.Secrets != 1 || len(r.Problems) > 0 {
 			t.Error(r.Text())
@@ -82,7 +75,7 @@ func TestWithoutACluster(t *testing.T) {
 	})
 	t.Run("another cluster's keys", func(t *testing.T) {
 		t.Parallel()
-		r := run(t, snapshot, files.Collect(must(pki.NewShared(pki.Options{Now: time.Now})), layout.Systemd()))
+		r := run(t, snapshot, files.Collect(testenv.Must(pki.NewShared(pki.Options{Now: time.Now})), layout.Systemd()))
 		if r.Secrets != 0 || !strings.Contains(r.Text(), "FAILED: /registry/secrets/shop/login is encrypted with the key") {
 			t.Error(r.Text())
 		}

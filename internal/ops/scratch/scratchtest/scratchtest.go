@@ -23,13 +23,6 @@ type Cluster struct {
 	*scratch.Server
 }
 
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // Programs returns scratch.Programs from the artifact store.
 func Programs(t testing.TB) (all []artifact.File) {
 	for _, name := range scratch.Programs {
@@ -48,10 +41,10 @@ func Serve(t testing.TB, snapshot string, encryption []byte, o scratch.Options) 
 		snapshot = Empty(t)
 	}
 	s, err := scratch.New()
-	check(t, err)
+	testenv.Check(t, err)
 	t.Cleanup(s.Close)
 	api, err := s.Serve(t.Context(), Programs(t), snapshot, encryption, o)
-	check(t, err)
+	testenv.Check(t, err)
 	return Cluster{api, s}
 }
 
@@ -59,26 +52,27 @@ func Serve(t testing.TB, snapshot string, encryption []byte, o scratch.Options) 
 func Empty(t testing.TB) string {
 	file := filepath.Join(t.TempDir(), "empty.db")
 	db, err := bbolt.Open(file, 0o600, &bbolt.Options{NoSync: true})
-	check(t, err)
+	testenv.Check(t, err)
 	for _, name := range []string{etcd.KeyBucket, "meta", "members", "members_removed", "cluster"} {
-		check(t, db.Update(func(tx *bbolt.Tx) error { _, err := tx.CreateBucket([]byte(name)); return err }))
+		testenv.Check(t, db.Update(func(tx *bbolt.Tx) error { _, err := tx.CreateBucket([]byte(name)); return err }))
 	}
-	check(t, db.Close())
-	check(t, etcd.AppendChecksum(file))
+	testenv.Check(t, db.Close())
+	testenv.Check(t, etcd.AppendChecksum(file))
 	return file
 }
 
 // Create creates an object, given as JSON, in a collection such as /api/v1/namespaces.
 func (c Cluster) Create(t testing.TB, collection, object string) {
 	t.Helper()
-	check(t, c.API.Rest.Post().AbsPath(collection).SetHeader("Content-Type", "application/json").Body([]byte(object)).Do(t.Context()).Error())
+	testenv.Check(t, c.API.Rest.Post().AbsPath(collection).SetHeader("Content-Type",
+		"application/json").Body([]byte(object)).Do(t.Context()).Error())
 }
 
 // Etcd returns a client of the cluster's etcd.
 func (c Cluster) Etcd(t testing.TB) *clientv3.Client {
 	t.Helper()
 	client, err := c.Server.Etcd()
-	check(t, err)
+	testenv.Check(t, err)
 	t.Cleanup(func() { client.Close() })
 	return client
 }
@@ -87,9 +81,9 @@ func (c Cluster) Etcd(t testing.TB) *clientv3.Client {
 func (c Cluster) Snapshot(t testing.TB) string {
 	t.Helper()
 	stream, err := c.Etcd(t).SnapshotWithVersion(t.Context())
-	check(t, err)
+	testenv.Check(t, err)
 	defer stream.Snapshot.Close()
 	file := filepath.Join(t.TempDir(), "snapshot.db")
-	check(t, etcd.WriteNew(file, func(f *os.File) error { _, err := f.ReadFrom(stream.Snapshot); return err }))
+	testenv.Check(t, etcd.WriteNew(file, func(f *os.File) error { _, err := f.ReadFrom(stream.Snapshot); return err }))
 	return file
 }
