@@ -21,10 +21,7 @@ func builtin(self string) component.Inputs {
 
 func TestBalancer(t *testing.T) {
 	for _, self := range []string{"cp1", "w1"} {
-		s, err := component.Balancer(builtin(self))
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := mustRender(t, component.Balancer, builtin(self))
 		var got strings.Builder
 		for _, f := range s.Rendered() {
 			fmt.Fprintf(&got, "==> %s\n%s", f.Path, f.Content)
@@ -45,14 +42,8 @@ func TestAPIServerKeepsItsWay(t *testing.T) {
 	three := builtin("cp1")
 	one := builtin("cp1")
 	one.EtcdMembers, one.APIServers = one.EtcdMembers[:1], one.APIServers[:1]
-	a, err := component.APIServer(three)
-	if err != nil {
-		t.Fatal(err)
-	}
-	b, err := component.APIServer(one)
-	if err != nil {
-		t.Fatal(err)
-	}
+	a := mustRender(t, component.APIServer, three)
+	b := mustRender(t, component.APIServer, one)
 	if a.Stamp() != b.Stamp() {
 		t.Error("another set of etcd members restarts the API server")
 	}
@@ -79,10 +70,7 @@ func TestBalancerManyNodes(t *testing.T) {
 		for len(sc.Nodes) < nodes {
 			sc.Nodes = append(sc.Nodes, topology.Node{Name: fmt.Sprint("n", len(sc.Nodes)), Worker: true})
 		}
-		s, err := component.Balancer(sc)
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := mustRender(t, component.Balancer, sc)
 		f, err := config.Parse(s.Rendered()[0].Content)
 		if err != nil {
 			t.Fatal(err)

@@ -53,10 +53,7 @@ func TestSecurityLevels(t *testing.T) {
 // The level privileged is equivalent to the default, and restarts nothing.
 func TestPrivilegedIsTheDefault(t *testing.T) {
 	sc := componenttest.Prod("cp1")
-	was, err := component.APIServer(sc)
-	if err != nil {
-		t.Fatal(err)
-	}
+	was := mustRender(t, component.APIServer, sc)
 	sc.Spec.Security = spec.SecurityPrivileged
 	if is, err := component.APIServer(sc); err != nil || is.Stamp() != was.Stamp() {
 		t.Errorf("another stamp (%v)", err)
@@ -66,10 +63,7 @@ func TestPrivilegedIsTheDefault(t *testing.T) {
 func TestServices(t *testing.T) {
 	for name, render := range renderers {
 		for _, self := range []string{"cp1", "w1"} {
-			s, err := render(componenttest.Prod(self))
-			if err != nil {
-				t.Fatal(err)
-			}
+			s := mustRender(t, render, componenttest.Prod(self))
 			if s.Name != name {
 				t.Errorf("%s is named %s", name, s.Name)
 			}

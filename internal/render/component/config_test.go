@@ -15,11 +15,18 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-func content(t *testing.T, s service.Service, err error, path string) string {
+// mustRender calls a renderer with inputs that are valid.
+func mustRender[T any](t *testing.T, render func(component.Inputs) (T, error), in component.Inputs) T {
 	t.Helper()
+	out, err := render(in)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return out
+}
+
+func content(t *testing.T, s service.Service, path string) string {
+	t.Helper()
 	for _, f := range s.Rendered() {
 		if f.Path == path {
 			return string(f.Content)
@@ -33,8 +40,8 @@ func TestUserConfiguration(t *testing.T) {
 	c := componenttest.Prod("w1")
 	c.Spec.KubeletConfiguration = map[string]any{"failCgroupV1": false, "maxPods": 0, "resolvConf": "",
 		"authentication": map[string]any{"webhook": map[string]any{"cacheTTL": "1m0s"}}}
-	s, err := component.Kubelet(c)
-	got := content(t, s, err, "/var/lib/kubelet/config.yaml")
+	s := mustRender(t, component.Kubelet, c)
+	got := content(t, s, "/var/lib/kubelet/config.yaml")
 	testenv.Contains(t, got, "failCgroupV1: false", "maxPods: 0", `resolvConf: ""`, "    cacheTTL: 1m0s\n    enabled: true")
 	c.Spec.KubeletConfiguration = map[string]any{"maxPodz": 3}
 	if _, err := component.Kubelet(c); err == nil || !strings.Contains(err.Error(), "spec.kubeletConfiguration") ||
@@ -42,8 +49,8 @@ func TestUserConfiguration(t *testing.T) {
 		t.Errorf("an unknown key: %v", err)
 	}
 	c.Spec.KubeProxyConfiguration = map[string]any{"conntrack": map[string]any{"maxPerCore": 0}}
-	s, err = component.KubeProxy(c)
-	if got := content(t, s, err, "/var/lib/kube-proxy/config.yaml"); !strings.Contains(got, "maxPerCore: 0") {
+	s = mustRender(t, component.KubeProxy, c)
+	if got := content(t, s, "/var/lib/kube-proxy/config.yaml"); !strings.Contains(got, "maxPerCore: 0") {
 		t.Error(got)
 	}
 }
@@ -51,8 +58,8 @@ func TestUserConfiguration(t *testing.T) {
 func TestFacts(t *testing.T) {
 	c := componenttest.Prod("cp3") // a control plane node that is also a worker
 	c.CgroupV1, c.ResolvConf = true, "/run/systemd/resolve/resolv.conf"
-	s, err := component.Kubelet(c)
-	got := content(t, s, err, "/var/lib/kubelet/config.yaml")
+	s := mustRender(t, component.Kubelet, c)
+	got := content(t, s, "/var/lib/kubelet/config.yaml")
 	if !strings.Contains(got, "failCgroupV1: false") || !strings.Contains(got, "resolvConf: /run/systemd/resolve/resolv.conf") ||
 		strings.Contains(got, "registerWithTaints") {
 		t.Error(got)
@@ -63,8 +70,8 @@ func TestExtraArgs(t *testing.T) {
 	c := componenttest.Prod("cp2")
 	c.Spec.Components = map[string]spec.Component{"kube-apiserver": {ExtraArgs: map[string]spec.Values{
 		"event-ttl": {"1h"}, "v": {"2"}, "feature-gates": {`A=true,B="x y"`}, "cors-allowed-origins": {`100%$`}}}}
-	s, err := component.APIServer(c)
-	got := content(t, s, err, "/etc/systemd/system/kube-apiserver.service")
+	s := mustRender(t, component.APIServer, c)
+	got := content(t, s, "/etc/systemd/system/kube-apiserver.service")
 	testenv.Contains(t, got, " --event-ttl=1h ", " --v=2\n", ` "--feature-gates=A=true,B=\"x y\"" `, ` --cors-allowed-origins=100%%$$ `,
 		"--etcd-servers=https://10.0.0.12:2379,https://10.0.0.11:2379,https://10.0.0.13:2379 ")
 }

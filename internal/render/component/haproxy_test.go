@@ -38,13 +38,7 @@ func twoBalancers(change func(*spec.LoadBalancer)) component.Inputs {
 }
 
 // rendered returns a service's configuration, with its stamp filled in.
-func rendered(t *testing.T, s service.Service, err error) string {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(s.Rendered()[0].Content)
-}
+func rendered(s service.Service) string { return string(s.Rendered()[0].Content) }
 
 // The rendered HAProxy and Keepalived configurations pass the checks of doctor lb.
 func TestSharedBalancer(t *testing.T) {
@@ -60,9 +54,9 @@ func TestSharedBalancer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			sc := twoBalancers(change)
 			sc.VRRPPassword = "Pass1"
-			s, err := component.HAProxy(sc)
-			k, kerr := component.Keepalived(sc)
-			for kind, text := range map[string]string{"haproxy": rendered(t, s, err), "keepalived": rendered(t, k, kerr)} {
+			s := mustRender(t, component.HAProxy, sc)
+			k := mustRender(t, component.Keepalived, sc)
+			for kind, text := range map[string]string{"haproxy": rendered(s), "keepalived": rendered(k)} {
 				f, err := lint.Lint(kind, []byte(text), known)
 				if err != nil || f.Kind != kind || len(f.Findings) > 0 || kind == "haproxy" && !f.Leads {
 					t.Errorf("%+v, %v", f, err)
@@ -98,9 +92,9 @@ func TestSharedBalancerIsValid(t *testing.T) {
 	sc.Layout.PKI.CA.Cert = filepath.Join(dir, "ca.crt")
 	shared := pkitest.Keys(t)
 	testenv.WriteFile(t, sc.Layout.PKI.CA.Cert, shared.CA.Cert, 0o600)
-	s, err := component.HAProxy(sc)
-	k, kerr := component.Keepalived(sc)
-	for program, text := range map[string]string{"haproxy": rendered(t, s, err), "keepalived": rendered(t, k, kerr)} {
+	s := mustRender(t, component.HAProxy, sc)
+	k := mustRender(t, component.Keepalived, sc)
+	for program, text := range map[string]string{"haproxy": rendered(s), "keepalived": rendered(k)} {
 		path := testenv.Binary(t, program)
 		file := filepath.Join(dir, program)
 		if program == "haproxy" { // its user comes with the distribution's package
@@ -129,11 +123,8 @@ func TestSharedBalancerIsValid(t *testing.T) {
 // Adding or removing a load balancer changes the peers of the others. Adding or removing an API server changes only HAProxy.
 func TestSharedBalancerChanges(t *testing.T) {
 	stamps := func(sc component.Inputs) (string, string) {
-		s, err := component.HAProxy(sc)
-		k, kerr := component.Keepalived(sc)
-		if err != nil || kerr != nil {
-			t.Fatal(err, kerr)
-		}
+		s := mustRender(t, component.HAProxy, sc)
+		k := mustRender(t, component.Keepalived, sc)
 		return s.Stamp(), k.Stamp()
 	}
 	was := twoBalancers(func(*spec.LoadBalancer) {})
@@ -145,7 +136,7 @@ func TestSharedBalancerChanges(t *testing.T) {
 	}
 	alone := was
 	alone.LoadBalancers = was.LoadBalancers[1:]
-	if s, err := component.HAProxy(alone); strings.Contains(rendered(t, s, err), "balancers") {
+	if s := mustRender(t, component.HAProxy, alone); strings.Contains(rendered(s), "balancers") {
 		t.Error("the only load balancer asks others")
 	}
 	fewer := was

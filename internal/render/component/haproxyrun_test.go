@@ -42,9 +42,9 @@ func TestHAProxySessions(t *testing.T) {
 		t.Cleanup(s.Stop)
 		servers[n.Name], swap = s, append(swap, n.Address+":6443", s.Address)
 	}
-	svc, err := component.HAProxy(sc)
+	svc := mustRender(t, component.HAProxy, sc)
 	file := filepath.Join(dir, "haproxy.cfg")
-	testenv.WriteFile(t, file, strings.NewReplacer(swap...).Replace(rendered(t, svc, err)), 0o600)
+	testenv.WriteFile(t, file, strings.NewReplacer(swap...).Replace(rendered(svc)), 0o600)
 	cmd := exec.Command(program, "-db", "-f", file)
 	cmd.Env = append(os.Environ(), "QUORATE_STATS_USER=u", "QUORATE_STATS_PASSWORD=p")
 	testenv.Start(t, cmd)

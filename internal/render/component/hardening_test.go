@@ -80,10 +80,7 @@ func TestBalancerReadsCopies(t *testing.T) {
 	for _, dir := range []string{"/etc/kubernetes/pki", "/etc/ssl/k8s"} {
 		sc := builtin("cp1")
 		sc.Layout = sc.Layout.With(map[string]string{"pki": dir}, nil, nil)
-		s, err := component.Balancer(sc)
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := mustRender(t, component.Balancer, sc)
 		want := []service.Copy{}
 		for _, name := range []string{"apiserver-etcd-client.crt", "apiserver-etcd-client.key", "ca.crt", "etcd/ca.crt"} {
 			want = append(want, service.Copy{From: dir + "/" + name, To: sc.Layout.Private(model.Balancer) + "/pki/" + name})
@@ -101,10 +98,7 @@ func TestBalancerReadsCopies(t *testing.T) {
 // may need more privileges.
 func TestKubeletMounts(t *testing.T) {
 	sc := componenttest.Prod("w1")
-	ours, err := component.Kubelet(sc)
-	if err != nil {
-		t.Fatal(err)
-	}
+	ours := mustRender(t, component.Kubelet, sc)
 	for line := range strings.Lines(ours.Unit) {
 		for _, makes := range []string{"Private", "Protect", "ReadOnly", "ReadWrite", "Inaccessible", "Bind", "TemporaryFileSystem",
 			"RootDirectory", "MountFlags", "RestrictSUIDSGID", "NoNewPrivileges"} {
@@ -115,10 +109,7 @@ func TestKubeletMounts(t *testing.T) {
 	}
 	adopted := sc
 	adopted.Spec.Adopted = &spec.Adopted{}
-	theirs, err := component.Kubelet(adopted)
-	if err != nil {
-		t.Fatal(err)
-	}
+	theirs := mustRender(t, component.Kubelet, adopted)
 	if !strings.Contains(ours.Unit, "\nRestrictNamespaces=yes\n") || strings.Contains(theirs.Unit, "Restrict") {
 		t.Errorf("ours:\n%s\nin an adopted cluster:\n%s", ours.Unit, theirs.Unit)
 	}
@@ -128,10 +119,7 @@ func TestKubeletMounts(t *testing.T) {
 func TestPodNetworkWithSELinux(t *testing.T) {
 	sc := componenttest.Prod("w1")
 	sc.SELinux, sc.Spec.Network.Tunnel, sc.Interface = true, true, "eth0"
-	s, err := component.PodNetwork(sc)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := mustRender(t, component.PodNetwork, sc)
 	text := dump(s)
 	for line := range strings.Lines(text) {
 		key, command, _ := strings.Cut(line, "=")

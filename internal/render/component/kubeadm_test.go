@@ -42,10 +42,7 @@ func TestKubeadmConfig(t *testing.T) {
 		t.Fatal(err)
 	}
 	componenttest.Golden(t, "kubeadm.cp2.yaml", string(text))
-	shared, err := component.KubeadmShared(c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	shared := mustRender(t, component.KubeadmShared, c)
 	componenttest.Golden(t, "kubeadm.shared.yaml", string(shared))
 	other, err := component.KubeadmShared(kubeadmProdWith("w1", c.Spec.Components))
 	if err != nil || string(other) != string(shared) {
@@ -96,20 +93,14 @@ func kubeadmProdWith(self string, of map[string]spec.Component) component.Inputs
 func TestKubeadmServices(t *testing.T) {
 	for _, self := range []string{"cp1", "w1"} {
 		c := kubeadmProd(self)
-		kubelet, err := component.Kubelet(c)
-		if err != nil {
-			t.Fatal(err)
-		}
+		kubelet := mustRender(t, component.Kubelet, c)
 		out := dump(kubelet)
 		for _, v := range component.MadeByKubeadm {
 			if !component.Table[v].On(c) {
 				continue
 			}
 			render := component.RendererOf(v, c)
-			s, err := render(c)
-			if err != nil {
-				t.Fatal(err)
-			}
+			s := mustRender(t, render, c)
 			out += fmt.Sprintf("==> %s by kubeadm init phase %s\nimage %s\nreads %s\n%s\n", s.Path(), strings.Join(s.Made.Phase, " "),
 				s.Made.Image, strings.Join(s.Made.Reads, " "), strings.Join(service.Words("flags", s.Made.Flags, nil)[1:], "\n")) + dump(s)
 		}
@@ -133,10 +124,7 @@ func TestKubeadmKubeletFlags(t *testing.T) {
 func TestKubeadmCustomised(t *testing.T) {
 	service := func(c component.Inputs) service.Service {
 		render := component.RendererOf(model.APIServer, c)
-		s, err := render(c)
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := mustRender(t, render, c)
 		return s
 	}
 	c := kubeadmProd("cp1")
@@ -149,10 +137,7 @@ func TestKubeadmCustomised(t *testing.T) {
 		ExtraVolumes: []spec.Volume{{Name: "webhook", HostPath: "/etc/webhook", MountPath: "/etc/webhook", ReadOnly: true},
 			{Name: "out", HostPath: "/var/out", MountPath: "/out", PathType: "DirectoryOrCreate"}}}}
 	custom := service(c)
-	shared, err := component.KubeadmShared(c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	shared := mustRender(t, component.KubeadmShared, c)
 	testenv.Contains(t, string(shared), "  - name: oidc-required-claim\n    value: b=1\n  - name: oidc-required-claim\n    value: a=2\n",
 		"  extraEnvs:\n  - name: GOMEMLIMIT\n    value: 3GiB\n  - name: QUORATE_CONFIG\n    value: "+custom.Made.Mark+"\n",
 		"  - hostPath: /etc/webhook\n    mountPath: /etc/webhook\n    name: webhook\n    readOnly: true\n")

@@ -28,10 +28,7 @@ func doorContext(self int) component.Inputs {
 
 func TestFrontDoor(t *testing.T) {
 	for name, self := range map[string]int{"cp1": 1, "w1": 3} {
-		s, err := component.Nginx(doorContext(self))
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := mustRender(t, component.Nginx, doorContext(self))
 		var got strings.Builder
 		for _, f := range s.Rendered() {
 			got.WriteString("==> " + f.Path + "\n" + string(f.Content))
@@ -70,10 +67,7 @@ func TestFrontDoorRefusals(t *testing.T) {
 // The real nginx accepts the staged configuration.
 func TestNginxAccepts(t *testing.T) {
 	testenv.Root(t)
-	s, err := component.Nginx(doorContext(3))
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := mustRender(t, component.Nginx, doorContext(3))
 	stage(t, s)
 }
 
@@ -139,15 +133,9 @@ func TestHosts(t *testing.T) {
 func TestFormerEndpoints(t *testing.T) {
 	sc := componenttest.Prod("cp1")
 	sc.Spec.FormerEndpoints = []string{"k8s.example.com:6443", "old.prod.internal:9443", "older.prod.internal:8443"}
-	nginx, err := component.Nginx(sc)
-	if err != nil {
-		t.Fatal(err)
-	}
+	nginx := mustRender(t, component.Nginx, sc)
 	sc.Spec.LoadBalancer.Kind, sc.EtcdCluster = spec.BuiltinBalancer, "cdf818194e3a8c32"
-	own, err := component.Balancer(sc)
-	if err != nil {
-		t.Fatal(err)
-	}
+	own := mustRender(t, component.Balancer, sc)
 	for _, s := range []service.Service{nginx, own} {
 		text := regexp.MustCompile(`witness: .*`).ReplaceAllString(string(s.Files[0].Content), "")
 		for _, at := range []string{"127.0.0.1:8443", "10.0.0.11:8443", "127.0.0.1:9443", "10.0.0.11:9443"} {

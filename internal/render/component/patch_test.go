@@ -13,10 +13,7 @@ import (
 // patch names it.
 func TestKubeletPatches(t *testing.T) {
 	c := kubeadmProd("w1")
-	before, err := component.KubeadmShared(c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	before := mustRender(t, component.KubeadmShared, c)
 	patch := func(name, kind, text string) spec.Patch {
 		return spec.Patch{Name: name, Target: spec.PatchKubelet, Type: kind, Content: []byte(text)}
 	}
@@ -25,10 +22,7 @@ func TestKubeletPatches(t *testing.T) {
 		patch("kubeletconfiguration1+json.yaml", "json", "[{op: replace, path: /maxPods, value: 60}, {op: remove, path: /cgroupsPerQOS}]"),
 		{Name: "etcd.yaml", Target: "etcd", Type: "strategic", Content: []byte("spec: {priority: 8}\n")},
 	}
-	s, err := component.Kubelet(c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := mustRender(t, component.Kubelet, c)
 	text := ""
 	for _, f := range s.Files {
 		if f.Path == c.Layout.Kubelet.Config {

@@ -46,10 +46,7 @@ func TestFlagsAgainstRealBinaries(t *testing.T) {
 func TestVerifyCommands(t *testing.T) {
 	testenv.Root(t)
 	for name, render := range renderers {
-		s, err := render(componenttest.Prod("cp1"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := mustRender(t, render, componenttest.Prod("cp1"))
 		dir := t.TempDir()
 		for _, f := range s.Rendered() {
 			// The binaries are not installed on this machine.

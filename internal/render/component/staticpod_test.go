@@ -15,10 +15,7 @@ import (
 func TestKubeletOfPods(t *testing.T) {
 	sc := componenttest.Prod("cp2")
 	text := func() string {
-		s, err := component.Kubelet(sc)
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := mustRender(t, component.Kubelet, sc)
 		return s.Unit + contents(s.Files)
 	}
 	if strings.Contains(text(), "staticPodPath") || strings.Contains(text(), sc.Layout.Own.Fence) {

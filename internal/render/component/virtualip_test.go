@@ -20,8 +20,8 @@ func TestVirtualRouter(t *testing.T) {
 	alone.EtcdMembers = shared.APIServers
 	alone.LoadBalancers, alone.Self, alone.Spec.ControlPlaneEndpoint = nil, shared.APIServers[0], "api.t.example:8443"
 	for name, sc := range map[string]component.Inputs{"lb2": shared, "cp2": alone} {
-		s, err := component.Balancer(sc)
-		f, parseErr := config.Parse([]byte(rendered(t, s, err)))
+		s := mustRender(t, component.Balancer, sc)
+		f, parseErr := config.Parse([]byte(rendered(s)))
 		if parseErr != nil || len(f.VIPs) != 1 || !component.Table[model.Balancer].On(sc) {
 			t.Fatalf("%s: %+v, %v", name, f, parseErr)
 		}
@@ -32,15 +32,15 @@ func TestVirtualRouter(t *testing.T) {
 	}
 	node := shared
 	node.Self, node.EtcdMembers, node.Spec.ControlPlaneEndpoint = shared.APIServers[0], shared.APIServers, "api.t.example:8443"
-	s, err := component.Balancer(node)
-	if text := rendered(t, s, err); strings.Contains(text, "vips:") || strings.Contains(s.Unit, "CAP_NET_ADMIN") ||
+	s := mustRender(t, component.Balancer, node)
+	if text := rendered(s); strings.Contains(text, "vips:") || strings.Contains(s.Unit, "CAP_NET_ADMIN") ||
 		strings.Contains(text, "192.0.2.100") {
 		t.Errorf("a control plane behind load balancers:\n%s%s", text, s.Unit)
 	}
 	multicast := twoBalancers(func(lb *spec.LoadBalancer) { lb.Kind, lb.VIP.Multicast = spec.BuiltinBalancer, true })
 	multicast.BalancerSum = "0123"
-	s, err = component.Balancer(multicast)
-	if text := rendered(t, s, err); strings.Contains(text, "peers:") {
+	s = mustRender(t, component.Balancer, multicast)
+	if text := rendered(s); strings.Contains(text, "peers:") {
 		t.Errorf("multicast has peers:\n%s", text)
 	}
 }
