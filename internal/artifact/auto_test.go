@@ -17,10 +17,7 @@ import (
 // stocked returns a store that already holds a kubectl and an image set.
 func stocked(t *testing.T) (*Store, Versions) {
 	t.Helper()
-	s, err := OpenStore(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := newStore(t)
 	v, err := Resolve(DefaultKubernetes, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -145,10 +142,7 @@ func TestBundle(t *testing.T) {
 	dir := t.TempDir()
 	at := filepath.Join(dir, BundleName(v, "amd64"))
 	testenv.WriteFile(t, at, one.Bytes(), 0o644)
-	to, err := OpenStore(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	to := newStore(t)
 	got, err := auto(t, to, dir, nowhere, Trust{}).Fetch(t.Context(), v, "amd64", []string{"kubectl"}, nil)
 	if err != nil || got[0].SHA256 != files[0].SHA256 {
 		t.Fatalf("%v %v", got, err)

@@ -11,10 +11,7 @@ import (
 // Tests run in the source tree, so the binary is built from source.
 func TestOwnIsBuilt(t *testing.T) {
 	testenv.Binary(t, "go")
-	s, err := OpenStore(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := newStore(t)
 	before, tree, err := OwnName(s, Balancer, "amd64")
 	if err != nil || before.Name != Balancer || before.SHA256 != "" || tree == "" {
 		t.Errorf("before it is built: %+v from %q, %v", before, tree, err)

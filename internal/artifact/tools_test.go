@@ -67,10 +67,7 @@ func TestImageWithTools(t *testing.T) {
 func TestNFTOf(t *testing.T) {
 	const image = "registry.k8s.io/kube-proxy:v1.36.3"
 	for source, nft := range map[string]string{"modules": "1.1.3", "upstream": ""} {
-		s, err := OpenStore(t.TempDir())
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := newStore(t)
 		of := origin{images: map[string]string{image: "sha256:x"}, nft: nft}
 		if err := s.record(Key{Source: source, Component: "images-kubeadm"}, 0, of, File{Name: "images-kubeadm.tar"}); err != nil {
 			t.Fatal(err)

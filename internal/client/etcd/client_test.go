@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/pkitest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // One member grows to three through learners, transfers leadership, and shrinks again.
@@ -159,6 +160,12 @@ func TestSingleMemberWithoutDataRefusesToStart(t *testing.T) {
 	}
 }
 
+// foreignTLS returns the client configuration of another cluster.
+func foreignTLS(t *testing.T) *tls.Config {
+	t.Helper()
+	return testenv.Must(pki.EtcdTLS(pkitest.Keys(t), time.Now()))
+}
+
 func TestErrorsNameTheCause(t *testing.T) {
 	t.Parallel() // mostly waiting
 	c := newTestCluster(t, 1)
@@ -173,11 +180,7 @@ func TestErrorsNameTheCause(t *testing.T) {
 
 	m := c.start(c.nodes[0], etcd.New, c.nodes[0])
 	eventually(t, "healthy", m.client().Health)
-	foreign := pkitest.Keys(t)
-	config, err := pki.EtcdTLS(foreign, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
+	config := foreignTLS(t)
 	client, err := etcd.Connect(t.Context(), here("m1"), config, endpoint(c.nodes[0]))
 	if err != nil {
 		t.Fatal(err)
@@ -194,11 +197,7 @@ func TestOtherClientsAreRefused(t *testing.T) {
 	c := newTestCluster(t, 1)
 	m := c.start(c.nodes[0], etcd.New, c.nodes[0])
 	eventually(t, "healthy", m.client().Health)
-	foreign := pkitest.Keys(t)
-	config, err := pki.EtcdTLS(foreign, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
+	config := foreignTLS(t)
 	config.RootCAs.AppendCertsFromPEM(c.shared.EtcdCA.Cert) // it trusts etcd, but etcd does not trust it
 	for name, certs := range map[string][]tls.Certificate{"foreign": config.Certificates, "none": nil} {
 		config.Certificates = certs
@@ -215,11 +214,7 @@ func TestOtherClientsAreRefused(t *testing.T) {
 
 // A dial error is reported, however gRPC wraps it.
 func TestDialErrorsSurvive(t *testing.T) {
-	shared := pkitest.Keys(t)
-	config, err := pki.EtcdTLS(shared, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
+	config := foreignTLS(t)
 	client, err := etcd.Connect(t.Context(), broken{}, config, "10.0.0.1:2379")
 	if err != nil {
 		t.Fatal(err)
