@@ -58,11 +58,7 @@ func start(t *testing.T) *process {
 		Kind: config.KindReadyz, CA: certs.CA, Timeout: config.Duration(3 * time.Second), // tolerate a starved server
 	}}
 	for _, name := range []string{"cp1", "cp2"} {
-		s, err := lbtest.NewServer(name, certs, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(s.Stop)
+		s := lbtest.Serve(t, name, certs, nil)
 		w.Backends = append(w.Backends, config.Backend{Name: name, Address: s.Address})
 	}
 	p.file = config.File{Stamp: "first", Admin: config.Admin{Listen: p.port()}, Ways: []config.Way{w}}

@@ -26,10 +26,7 @@ func TestVirtualIP(t *testing.T) {
 	}
 	defer n.Close()
 	dir := t.TempDir()
-	certs, err := lbtest.NewCertificates(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	certs := lbtest.Certify(t, dir)
 	var server *lbtest.Server
 	if err := n.In(0, func() (err error) { server, err = lbtest.NewServer("cp1", certs, nil); return err }); err != nil {
 		t.Fatal(err)

@@ -19,10 +19,7 @@ import (
 
 func TestLogin(t *testing.T) {
 	dir := t.TempDir()
-	certs, err := lbtest.NewCertificates(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	certs := lbtest.Certify(t, dir)
 	address, err := lbtest.FreePort()
 	if err != nil {
 		t.Fatal(err)

@@ -31,10 +31,7 @@ type bed struct {
 }
 
 func newBed(t *testing.T, servers int, change func(*config.File)) *bed {
-	certs, err := lbtest.NewCertificates(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	certs := lbtest.Certify(t, t.TempDir())
 	bed := &bed{t: t, certs: certs, address: freePort(t), b: balancer.New(slog.New(slog.NewTextHandler(t.Output(), nil)))}
 	// The timeout is long, so that starved servers on a busy machine do not count as unresponsive.
 	way := config.Way{Name: "api", Listen: []string{bed.address}, Check: config.Check{

@@ -26,11 +26,7 @@ func members(t *testing.T, certs *lbtest.Certificates, api *lbtest.Server, chang
 	for i := range 3 {
 		m := &lbtest.Member{}
 		m.Status.Store(&etcdserverpb.StatusResponse{Header: &etcdserverpb.ResponseHeader{ClusterId: cluster, MemberId: uint64(i + 1)}, Leader: 1})
-		s, err := lbtest.NewServer(fmt.Sprintf("etcd%d", i+1), certs, m)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(s.Stop)
+		s := lbtest.Serve(t, fmt.Sprintf("etcd%d", i+1), certs, m)
 		all = append(all, s)
 		way.Backends = append(way.Backends, config.Backend{Name: s.Name, Address: s.Address})
 	}

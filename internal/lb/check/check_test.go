@@ -19,14 +19,6 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-func certificates(t *testing.T) *lbtest.Certificates {
-	certs, err := lbtest.NewCertificates(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return certs
-}
-
 func asker(t *testing.T, c config.Check, b config.Backend, lost func()) check.Checker {
 	f, err := check.New(c)
 	if err != nil {
@@ -38,12 +30,8 @@ func asker(t *testing.T, c config.Check, b config.Backend, lost func()) check.Ch
 }
 
 func TestReadyz(t *testing.T) {
-	certs := certificates(t)
-	s, err := lbtest.NewServer("cp1", certs, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Stop()
+	certs := lbtest.Certify(t, t.TempDir())
+	s := lbtest.Serve(t, "cp1", certs, nil)
 	var lost atomic.Int64
 	c := config.Check{Kind: config.KindReadyz, CA: certs.CA}
 	b := config.Backend{Name: "cp1", Address: s.Address}
@@ -108,12 +96,9 @@ func TestReadyz(t *testing.T) {
 }
 
 func TestUntrustedCertificateFails(t *testing.T) {
-	s, err := lbtest.NewServer("cp1", certificates(t), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Stop()
-	a := asker(t, config.Check{Kind: config.KindReadyz, CA: certificates(t).CA}, config.Backend{Name: "cp1", Address: s.Address}, func() {})
+	s := lbtest.Serve(t, "cp1", lbtest.Certify(t, t.TempDir()), nil)
+	a := asker(t, config.Check{Kind: config.KindReadyz, CA: lbtest.Certify(t, t.TempDir()).CA}, config.Backend{Name: "cp1",
+		Address: s.Address}, func() {})
 	if got := a.Ask(t.Context(), health.Question{}); got.Result != health.Broken {
 		t.Errorf("%+v", got)
 	}
@@ -121,7 +106,8 @@ func TestUntrustedCertificateFails(t *testing.T) {
 
 func TestSilence(t *testing.T) {
 	l := testenv.Listen(t) // it never accepts, so TLS gets no response
-	a := asker(t, config.Check{Kind: config.KindReadyz, CA: certificates(t).CA}, config.Backend{Address: l.Addr().String()}, func() {})
+	a := asker(t, config.Check{Kind: config.KindReadyz, CA: lbtest.Certify(t, t.TempDir()).CA}, config.Backend{Address: l.Addr().String()},
+		func() {})
 	late := make(chan health.Answer, 1)
 	go func() { late <- a.Ask(t.Context(), health.Question{}) }()
 	var host, server time.Time
@@ -147,7 +133,7 @@ func TestSilence(t *testing.T) {
 }
 
 func TestEtcd(t *testing.T) {
-	certs := certificates(t)
+	certs := lbtest.Certify(t, t.TempDir())
 	m := &lbtest.Member{}
 	l := testenv.Listen(t)
 	server := &http.Server{Handler: m, TLSConfig: &tls.Config{
@@ -196,12 +182,8 @@ func TestEtcd(t *testing.T) {
 }
 
 func TestCAFileIsReadAgain(t *testing.T) {
-	old, rotated := certificates(t), certificates(t)
-	s, err := lbtest.NewServer("cp1", rotated, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Stop()
+	old, rotated := lbtest.Certify(t, t.TempDir()), lbtest.Certify(t, t.TempDir())
+	s := lbtest.Serve(t, "cp1", rotated, nil)
 	a := asker(t, config.Check{Kind: config.KindReadyz, CA: old.CA}, config.Backend{Name: "cp1", Address: s.Address}, func() {})
 	if got := a.Ask(t.Context(), health.Question{}); got.Result == health.OK {
 		t.Error("a server of another CA is accepted")

@@ -22,10 +22,7 @@ import (
 func TestHAProxySessions(t *testing.T) {
 	program := testenv.Binary(t, "haproxy")
 	dir := t.TempDir()
-	certs, err := lbtest.NewCertificates(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	certs := lbtest.Certify(t, dir)
 	// A check's handshake must fit into its interval, also on a busy machine.
 	sc := twoBalancers(func(lb *spec.LoadBalancer) { lb.HAProxy = &spec.HAProxy{CheckMilliseconds: 1000} })
 	sc.LoadBalancers, sc.APIServers = sc.LoadBalancers[1:], sc.APIServers[:2]
@@ -35,11 +32,7 @@ func TestHAProxySessions(t *testing.T) {
 	swap := []string{"  user haproxy\n", "", "  group haproxy\n", "", "bind :6443", "bind " + at,
 		"bind :8404", "bind " + testenv.FreeAddress(t).String(), "bind 127.0.0.1:8405", "bind " + testenv.FreeAddress(t).String()}
 	for _, n := range sc.APIServers {
-		s, err := lbtest.NewServer(n.Name, certs, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(s.Stop)
+		s := lbtest.Serve(t, n.Name, certs, nil)
 		servers[n.Name], swap = s, append(swap, n.Address+":6443", s.Address)
 	}
 	svc := mustRender(t, component.HAProxy, sc)
