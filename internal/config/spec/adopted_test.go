@@ -51,8 +51,6 @@ spec:
 			text = strings.Replace(text, "  adopted: {from: kubeadm, hosts: [cp1]}\n", "", 1)
 		}
 		_, _, err := Parse("cluster.yaml", []byte(text))
-		if c.says == "" && err != nil || c.says != "" && (err == nil || !strings.Contains(err.Error(), c.says)) {
-			t.Errorf("%q as %q: %v; want %q", c.old, c.new, err, c.says)
-		}
+		expectError(t, c.old+" as "+c.new, err, c.says)
 	}
 }

@@ -80,12 +80,7 @@ func TestSingleMistakes(t *testing.T) {
 		{"address: 10.0.0.11", "address: 10.0.0.11, internalAddress: 0.0.0.0", "other hosts cannot reach this host at 0.0.0.0"},
 	} {
 		_, _, err := Parse("cluster.yaml", []byte(strings.Replace(good, test.old, test.new, 1)))
-		switch {
-		case test.want == "" && err != nil:
-			t.Errorf("%q: %v", test.new, err)
-		case test.want != "" && (err == nil || !strings.Contains(err.Error(), test.want)):
-			t.Errorf("%q: got %v; want %s", test.new, err, test.want)
-		}
+		expectError(t, test.new, err, test.want)
 	}
 }
 

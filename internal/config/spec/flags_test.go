@@ -26,12 +26,7 @@ func TestUnknownFlags(t *testing.T) {
 	} {
 		text := strings.Replace(strings.Replace(good, version, x.version, 1), "  hosts", "  "+x.more+"\n  hosts", 1)
 		_, _, err := Parse("cluster.yaml", []byte(text))
-		switch {
-		case x.want == "" && err != nil:
-			t.Errorf("%s%s: %v", x.version, x.more, err)
-		case x.want != "" && (err == nil || !strings.Contains(err.Error(), x.want)):
-			t.Errorf("%s%s: %v; want %s", x.version, x.more, err, x.want)
-		}
+		expectError(t, x.version+x.more, err, x.want)
 	}
 }
 

@@ -53,9 +53,7 @@ spec:
 		{"from: units", "from: kubeadm", "the other keys only apply to clusters with hand-written units"},
 	} {
 		_, _, err := Parse("cluster.yaml", []byte(strings.Replace(file, c.old, c.new, 1)))
-		if c.says == "" && err != nil || c.says != "" && (err == nil || !strings.Contains(err.Error(), c.says)) {
-			t.Errorf("%q as %q: %v; want %q", c.old, c.new, err, c.says)
-		}
+		expectError(t, c.old+" as "+c.new, err, c.says)
 	}
 }
 

@@ -23,8 +23,6 @@ spec:
 		"localhost:6443": "is a host of", "": "missing",
 	} {
 		_, _, err := Parse("cluster.yaml", []byte(strings.Replace(file, "ENDPOINT", endpoint, 1)))
-		if (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
-			t.Errorf("%s: %v; want %q", endpoint, err, says)
-		}
+		expectError(t, endpoint, err, says)
 	}
 }

@@ -22,8 +22,6 @@ func TestOwnThings(t *testing.T) {
 	} {
 		text := strings.Replace(strings.Replace(good, "  hosts", "  "+x.more+"\n  hosts", 1), "control-plane]", "control-plane]"+x.host, 1)
 		_, _, err := Parse("cluster.yaml", []byte(text))
-		if (x.want == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), x.want) {
-			t.Errorf("%s%s: %v; want %q", x.more, x.host, err, x.want)
-		}
+		expectError(t, x.more+x.host, err, x.want)
 	}
 }

@@ -7,6 +7,14 @@ import (
 	"testing"
 )
 
+// expectError fails the test unless the error for an input contains want. If want is empty, there must be none.
+func expectError(t *testing.T, input string, err error, want string) {
+	t.Helper()
+	if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("%q: got %v; want %q", input, err, want)
+	}
+}
+
 // outcome adds a line to the spec of a valid file and returns the errors, or the warnings if there are none.
 func outcome(version, line string) string {
 	text := strings.Replace(strings.Replace(good, "v1.36.3", version, 1), "  hosts", "  "+line+"\n  hosts", 1)
@@ -247,9 +255,8 @@ func TestHostValues(t *testing.T) {
 		`name: n, ssh: {keyFile: ""}`: "",
 	} {
 		text := strings.Replace(good, "  hosts:\n", "  ssh: {jump: gate}\n  hosts:\n    - {address: 10.9.9.9, roles: [worker], "+host+"}\n", 1)
-		if _, _, err := Parse("cluster.yaml", []byte(text)); (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("%s: %v; want %q", host, err, want)
-		}
+		_, _, err := Parse("cluster.yaml", []byte(text))
+		expectError(t, host, err, want)
 	}
 }
 
