@@ -97,10 +97,7 @@ func testAdoptRestore(t *testing.T, c *cluster) {
 
 	t.Log("the same name and address")
 	c.saveWithKeys(t, "second.db")
-	if err := c.Reinstall(t.Context(), "cp2"); err != nil {
-		t.Fatal(err)
-	}
-	c.accept(t, "cp2")
+	c.reinstall(t, "cp2")
 	restored("second.db")
 }
 

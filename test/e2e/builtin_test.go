@@ -65,9 +65,7 @@ func silentHost(t *testing.T, c *cluster) {
 	others := without(c.controlPlanes(), c.leader(t))
 	victim, through := others[0], others[1]
 	c.felt(t, through, victim, func() error { return c.Cut(t.Context(), victim) })
-	if err := c.Heal(t.Context(), victim); err != nil {
-		t.Fatal(err)
-	}
+	c.heal(t, victim)
 	c.oneEtcd(t, c.controlPlanes()...)
 	c.doorsSteady(t, c.of("")...)
 }
@@ -77,9 +75,7 @@ func hungServer(t *testing.T, c *cluster) {
 	others := without(c.controlPlanes(), c.leader(t))
 	victim, through := others[0], others[1]
 	c.felt(t, through, victim, func() error { return c.Hang(t.Context(), victim, "kube-apiserver") })
-	if err := c.Heal(t.Context(), victim); err != nil {
-		t.Fatal(err)
-	}
+	c.heal(t, victim)
 	c.doorsSteady(t, c.of("")...)
 }
 

@@ -85,6 +85,13 @@ func reinstalled(t *testing.T, c *cluster) {
 	c.nodesReady(t, "w1", "cp1", "cp2", "cp3", "w1")
 }
 
+// reinstall gives a host a new operating system, and accepts its new host key.
+func (c *cluster) reinstall(t *testing.T, host string) {
+	t.Helper()
+	testenv.Check(t, c.Reinstall(t.Context(), host))
+	c.accept(t, host)
+}
+
 // accept follows the instructions in the error about a changed host key.
 func (c *cluster) accept(t *testing.T, host string) {
 	t.Helper()
@@ -118,10 +125,7 @@ func renamed(t *testing.T, c *cluster) {
 		name(other, "cp2")
 	}
 	c.nothingToDo(t)
-	if err := c.Reinstall(t.Context(), "cp2"); err != nil {
-		t.Fatal(err)
-	}
-	c.accept(t, "cp2")
+	c.reinstall(t, "cp2")
 	name("cp2", "z9")
 	c.converge(t)
 	if voters, learners, _, err := c.members(t, "cp1"); err != nil || !same(voters, []string{"cp1", "cp3", "z9"}) || len(learners) > 0 {
@@ -160,9 +164,7 @@ func cutWhileLeaving(t *testing.T, c *cluster) {
 	}
 	c.only(t, "cp1", "cp2", "cp3", "w1")
 	c.apply(t).want(t, 1).says(t, "w1")
-	if err := c.Heal(t.Context(), "w1"); err != nil {
-		t.Fatal(err)
-	}
+	c.heal(t, "w1")
 	c.doorsSteady(t, "w1")
 	c.converge(t)
 	c.oneEtcd(t, "cp1", "cp2", "cp3")

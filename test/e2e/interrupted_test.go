@@ -247,9 +247,7 @@ func cut(t *testing.T, c *cluster) {
 	if _, err := c.tryKubectl(t, rest[1], "create", "configmap", "while-cut"); err != nil {
 		t.Errorf("two of three take no writes: %v", err)
 	}
-	if err := c.Heal(t.Context(), lost); err != nil {
-		t.Fatal(err)
-	}
+	c.heal(t, lost)
 	eventually(t, lost+" answers again", func() error {
 		if r := c.plan(t); r.code != 2 || strings.Contains(r.out, "is unreachable") {
 			return fmt.Errorf("%s\n%s", r, r.out)

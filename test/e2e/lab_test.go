@@ -157,6 +157,12 @@ func (c *cluster) power(t *testing.T, host string, on bool) {
 	}
 }
 
+// heal reconnects a host that was cut off.
+func (c *cluster) heal(t *testing.T, host string) {
+	t.Helper()
+	testenv.Check(t, c.Heal(t.Context(), host))
+}
+
 // load reads the cluster file.
 func (c *cluster) load(t *testing.T) *spec.Cluster {
 	t.Helper()

@@ -27,9 +27,7 @@ func iptablesMode(f *spec.Cluster) { f.Spec.Network.ProxyMode = "iptables" }
 func testPodFailover(t *testing.T, c *cluster) {
 	pod := c.clientPod(t, "w1")
 	heal := func(victim string) {
-		if err := c.Heal(t.Context(), victim); err != nil {
-			t.Fatal(err)
-		}
+		c.heal(t, victim)
 		c.doorsSteady(t, c.of("")...)
 		c.endpoints(t, "w1", c.controlPlanes()...)
 	}

@@ -58,9 +58,7 @@ func remoteCommand(t *testing.T, c *cluster) {
 	if got := c.on(t, at.Name, `systemctl is-active quorate-e2e.service`); got != "active" {
 		t.Fatalf("the unit is %s: it died with the connection", got)
 	}
-	if err := c.Heal(t.Context(), at.Name); err != nil {
-		t.Fatal(err)
-	}
+	c.heal(t, at.Name)
 	second := start("second")
 	c.awaitOutput(t, "the second command has come to the host", "2", at.Name, `ls -d /run/quorate/quorate-e2e/run.* | wc -l`)
 	log("first")

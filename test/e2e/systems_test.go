@@ -30,10 +30,7 @@ func testSystems(t *testing.T, c *cluster) {
 	c.nothingToDo(t)
 	c.nodesReady(t, "w1", "cp1", "cp2", "cp3", "w1")
 
-	if err := c.Reinstall(t.Context(), "cp2"); err != nil {
-		t.Fatal(err)
-	}
-	c.accept(t, "cp2")
+	c.reinstall(t, "cp2")
 	c.apply(t, ignored...).want(t, 0)
 	c.nothingToDo(t)
 	c.oneEtcd(t, "cp1", "cp2", "cp3")

@@ -49,10 +49,7 @@ func testUnitsRestore(t *testing.T, c *cluster) {
 	c.apply(t).want(t, 0)
 	b.hasBackup(t)
 	c.power(t, "cp2", false)
-	if err := c.Reinstall(t.Context(), "cp1"); err != nil {
-		t.Fatal(err)
-	}
-	c.accept(t, "cp1")
+	c.reinstall(t, "cp1")
 	c.joins(t, "cp1", spec.RoleControlPlane)
 	c.leaves(t, "cp2")
 	t.Log(run(t, c.dir, b.command("restore", "prod", "--yes", "-f", c.File)...).want(t, 0).
