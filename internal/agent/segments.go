@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 const (
@@ -73,10 +74,8 @@ func (u *segmentUploader) upload(ctx context.Context, s history.Segment) error {
 	has, current := u.read(ctx, etcdCluster)
 	until := time.Now().Add(min(u.takeover, time.Until(s.To.Add(u.takeover))))
 	for current && has.comparable(own) && has.Host != r.Host && !has.covers(own) && time.Now().Before(until) {
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, u.takeover/10) {
 			return ctx.Err()
-		case <-time.After(u.takeover / 10):
 		}
 		has, current = u.read(ctx, etcdCluster)
 	}

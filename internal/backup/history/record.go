@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 // Recorder configures Record. Only Dir and Connect are required. The functions may be called from different goroutines.
@@ -97,10 +98,7 @@ func Record(ctx context.Context, config Recorder) error {
 			return nil
 		}
 		r.update(func(s *Status) { s.Problem = err.Error() })
-		select {
-		case <-ctx.Done():
-		case <-time.After(r.tick()):
-		}
+		wait.Sleep(ctx, r.tick())
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/seconds"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 const (
@@ -115,10 +116,8 @@ func (r *run) retry(ctx context.Context, todo []*Item, done func([]*Item), do fu
 			said = waiting
 			r.Say("retrying for up to %s: %s", seconds.Seconds(r.job.Timeout), waiting)
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, min(max(retryPause, time.Since(begun)/10), 5*time.Second)) {
 			return failed
-		case <-time.After(min(max(retryPause, time.Since(begun)/10), 5*time.Second)):
 		}
 		todo, failed = failed, nil
 	}

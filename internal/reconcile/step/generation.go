@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 // keyring proposes the cluster ID or newer keys for a control plane node that has the cluster's keys, but lacks those.
@@ -92,10 +93,8 @@ func (s TakeKey) put(ctx context.Context, e Env, keys pki.Shared) error {
 	if err != nil {
 		return err
 	}
-	select {
-	case <-ctx.Done():
+	if !wait.Sleep(ctx, apart) {
 		return ctx.Err()
-	case <-time.After(apart):
 	}
 	files, err := keyFiles(ctx, e.Host, keys, s.key, e.Goal.Layout.PKI)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 // Packages installs the packages that the host needs from its distribution.
@@ -76,10 +77,8 @@ func alone(ctx context.Context, e Env, text string) error {
 			said = who
 			e.Say("%s: waiting for %s to finish before installing packages; no action is needed", e.Host.Name(), who)
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, busyEvery) {
 			return host.Errorf(e.Host.Name(), "%s is still using the package manager: check what it is doing, then apply again: %w", who, ctx.Err())
-		case <-time.After(busyEvery):
 		}
 	}
 }
