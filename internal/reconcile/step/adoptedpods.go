@@ -129,17 +129,7 @@ func etcdBinaries(e Env) []artifact.File {
 
 // linkEtcdTools installs quorate's own etcd binaries as the host's tools.
 func linkEtcdTools(ctx context.Context, e Env) error {
-	files := etcdBinaries(e)
-	where, err := place(ctx, e, files)
-	if err != nil {
-		return err
-	}
-	var links []string
-	for _, f := range files {
-		links = append(links, path.Join(e.Goal.Layout.Own.Tools, f.Name), where[f.Name], "")
-	}
-	_, err = sh(ctx, e, "", linkScript, links...)
-	return err
+	return placeAndLink(ctx, e, etcdBinaries(e), func(name string) string { return path.Join(e.Goal.Layout.Own.Tools, name) })
 }
 
 // linkUnitTools uses the tools that are installed with an adopted etcd unit, which may be unable to read data from another version's

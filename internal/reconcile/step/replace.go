@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 
+	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/plan"
@@ -26,14 +27,18 @@ func (s Spares) Effect(c *model.Cluster) {
 func (s Spares) Interim(*model.Cluster) {}
 
 func (s Spares) Do(ctx context.Context, e Env) error {
-	files := e.Goal.Host(s.ID).Spares
+	return placeAndLink(ctx, e, e.Goal.Host(s.ID).Spares, e.Goal.VersionLink)
+}
+
+// placeAndLink puts binaries into the host's store, and links to each from the path that at returns for its name.
+func placeAndLink(ctx context.Context, e Env, files []artifact.File, at func(name string) string) error {
 	where, err := place(ctx, e, files)
 	if err != nil {
 		return err
 	}
 	var links []string
 	for _, f := range files {
-		links = append(links, e.Goal.VersionLink(f.Name), where[f.Name], "")
+		links = append(links, at(f.Name), where[f.Name], "")
 	}
 	_, err = sh(ctx, e, "", linkScript, links...)
 	return err
