@@ -10,6 +10,8 @@ import (
 
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
+
+	"quorate.dev/quorate/internal/lb/wire"
 )
 
 // resetConnections ends the Service's connections to failed servers, and returns how many it found.
@@ -58,22 +60,10 @@ func probe(from, to netip.AddrPort) []byte {
 	ends := append(from.Addr().AsSlice(), to.Addr().AsSlice()...)
 	segment := slices.Concat(port(from), port(to), binary.BigEndian.AppendUint64(nil, rand.Uint64()), []byte{tcpLength / 4 << 4, flagACK},
 		make([]byte, 6))
-	binary.BigEndian.PutUint16(segment[16:], checksum(slices.Concat(ends, []byte{0, unix.IPPROTO_TCP, 0, tcpLength}, segment)))
+	binary.BigEndian.PutUint16(segment[16:], wire.Checksum(ends, []byte{0, unix.IPPROTO_TCP, 0, tcpLength}, segment))
 	header := []byte{0x60, 0, 0, 0, 0, tcpLength, unix.IPPROTO_TCP, hops}
 	if from.Addr().Is4() {
 		header = []byte{0x45, 0, 0, 0, 0, 0, 0, 0, hops, unix.IPPROTO_TCP, 0, 0} // the kernel fills in the length and the checksum
 	}
 	return slices.Concat(header, ends, segment)
-}
-
-// checksum is the Internet checksum (RFC 1071) of an even number of bytes.
-func checksum(data []byte) uint16 {
-	var sum uint32
-	for word := range slices.Chunk(data, 2) {
-		sum += uint32(binary.BigEndian.Uint16(word))
-	}
-	for sum > 0xffff {
-		sum = sum&0xffff + sum>>16
-	}
-	return ^uint16(sum)
 }

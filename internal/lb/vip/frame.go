@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"net"
 	"net/netip"
+
+	"quorate.dev/quorate/internal/lb/wire"
 )
 
 // The frames that announce and query addresses: ARP (RFC 826, RFC 5227) for IPv4, and neighbor discovery (RFC 4861) for IPv6.
@@ -64,17 +66,8 @@ func ethernet6(mac net.HardwareAddr, from, to netip.Addr, message []byte) []byte
 }
 
 func icmpSum(from, to netip.Addr, message []byte) uint16 {
-	all := append(append([]byte{}, from.AsSlice()...), to.AsSlice()...)
-	all = append(binary.BigEndian.AppendUint32(all, uint32(len(message))), 0, 0, 0, icmp6)
-	all = append(all, message...)
-	var sum uint32
-	for i := 0; i+1 < len(all); i += 2 {
-		sum += uint32(binary.BigEndian.Uint16(all[i:]))
-	}
-	for sum > 0xffff {
-		sum = sum>>16 + sum&0xffff
-	}
-	return ^uint16(sum)
+	length := binary.BigEndian.AppendUint32(nil, uint32(len(message)))
+	return wire.Checksum(from.AsSlice(), to.AsSlice(), length, []byte{0, 0, 0, icmp6}, message)
 }
 
 // claim is another host's assertion that it has an address.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/netip"
 	"time"
+
+	"quorate.dev/quorate/internal/lb/wire"
 )
 
 // Constants from the RFC.
@@ -98,23 +100,9 @@ func Parse(b []byte, from, to netip.Addr) (Advert, error) {
 
 // checksum is the Internet checksum. It is 0 for a packet with a correct checksum.
 func checksum(b []byte, from, to netip.Addr, pseudo bool) uint16 {
-	var sum uint32
-	add := func(b []byte) {
-		for ; len(b) > 1; b = b[2:] {
-			sum += uint32(b[0])<<8 | uint32(b[1])
-		}
-		if len(b) == 1 {
-			sum += uint32(b[0]) << 8
-		}
+	if !pseudo {
+		return wire.Checksum(b)
 	}
-	add(b)
-	if pseudo {
-		add(from.AsSlice())
-		add(to.AsSlice())
-		sum += Protocol + uint32(len(b)) // the fields differ in width between IPv4 and IPv6, the sum does not
-	}
-	for sum > 0xffff {
-		sum = sum>>16 + sum&0xffff
-	}
-	return ^uint16(sum)
+	length := binary.BigEndian.AppendUint32(nil, uint32(len(b))) // the fields differ in width between IPv4 and IPv6, the sum does not
+	return wire.Checksum(b, from.AsSlice(), to.AsSlice(), length, []byte{0, Protocol})
 }
