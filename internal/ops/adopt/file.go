@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/render/kubeadm"
 	"quorate.dev/quorate/internal/util/lists"
@@ -173,8 +174,7 @@ func (s Seen) container(component string) corev1.Container {
 
 // imageTag returns the tag of the image in a component's manifest.
 func imageTag(s Seen, component string) string {
-	image, _, _ := strings.Cut(s.container(component).Image, "@")
-	_, tag, _ := strings.Cut(image[strings.LastIndex(image, "/")+1:], ":")
+	_, tag := service.SplitImage(s.container(component).Image)
 	return tag
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/util/lists"
@@ -74,19 +75,11 @@ func (p Process) Flags() map[string][]string {
 // flagsOf parses --name=value and --name value.
 func flagsOf(argv []string) map[string][]string {
 	out := map[string][]string{}
-	for i := 1; i < len(argv); i++ {
-		word := strings.TrimLeft(argv[i], "-")
-		if word == argv[i] || word == "" {
-			continue
+	for _, f := range edit.ReadArguments(argv[min(1, len(argv)):]) {
+		if f.Bare {
+			f.Value = "true"
 		}
-		name, value, has := strings.Cut(word, "=")
-		if !has {
-			if value = "true"; i+1 < len(argv) && !strings.HasPrefix(argv[i+1], "-") {
-				i++
-				value = argv[i]
-			}
-		}
-		out[name] = append(out[name], value)
+		out[f.Name] = append(out[f.Name], f.Value)
 	}
 	return out
 }
