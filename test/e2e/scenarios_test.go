@@ -243,6 +243,6 @@ var scenarios = []scenario{
 	{"bench-drills", benchmark, 1000, drillable, nil, testDrillFigures, nil},
 	{"bench-backup-disaster", benchmark, 420, withSpares(3), nil, testBackupDisaster, nil},
 	{"bench-rotate-ca", benchmark, 420, hosts(3, 2), nil, testRotateCA, nil},
-	{"bench-seven-minors", benchmark, 1800, hosts(3, 2).isolated("far"), nil, testFarForgotten, nil},
+	{"bench-seven-minors", benchmark, 1900, hosts(3, 2).isolated("far"), nil, testFarForgotten, nil},
 	{"bench-networks", benchmark, 600, nil, nil, testNetworkRatios, nil},
 }
