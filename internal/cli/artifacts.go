@@ -233,7 +233,7 @@ func writeBundle(to string, files []artifact.File) error {
 	}
 	defer os.Remove(out.Name()) // a no-op after the rename
 	err = store.Export(out, files)
-	if err = errors.Join(err, out.Chmod(0o644), out.Close()); err != nil {
+	if err = errors.Join(err, out.Chmod(0o644), out.Sync(), out.Close()); err != nil {
 		return err
 	}
 	return os.Rename(out.Name(), to)
