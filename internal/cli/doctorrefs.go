@@ -93,8 +93,8 @@ func (s *session) gone(ob *observe.Observation) map[string]string {
 func (s *session) refsCluster(ob *observe.Observation, gone map[string]string) refs.Cluster {
 	at := goal.LayoutOf(s.file)
 	c := refs.Cluster{Endpoint: s.file.Spec.ControlPlaneEndpoint, Gone: gone, Live: map[string]bool{}, Own: map[string]bool{},
-		NamesStay: at.Origins.Cloned(model.Kubelet),
-		Ports:     map[string]bool{at.APIServer.Port: true, at.Etcd.ClientPort: true, at.Etcd.PeerPort: true}}
+		Issued: map[[2]string][]string{},
+		Ports:  map[string]bool{at.APIServer.Port: true, at.Etcd.ClientPort: true, at.Etcd.PeerPort: true}}
 	c.Gone, c.Declared, c.EtcdClientPort, c.EtcdPeerPort = maps.Clone(gone), map[string]bool{}, at.Etcd.ClientPort, at.Etcd.PeerPort
 	for name := range s.file.FoundAndGone() {
 		c.Gone[name] = name
@@ -108,6 +108,11 @@ func (s *session) refsCluster(ob *observe.Observation, gone map[string]string) r
 		c.Current[h.Name] = h.Internal()
 		names = append(names, h.Name, h.Address, h.InternalAddress)
 		names = append(names, ob.Facts[model.HostID(h.Name)].Addresses...)
+		for _, cert := range ob.Goal.Host(model.HostID(h.Name)).Certs {
+			if !cert.OnlyEnd {
+				c.Issued[[2]string{h.Name, cert.Path}] = slices.Concat(cert.IPs, cert.DNS)
+			}
+		}
 		for _, list := range ob.Goal.Paths(model.HostID(h.Name)) {
 			for _, p := range list {
 				c.Own[p] = at.Origins[model.Kubelet] == model.OwnUnits

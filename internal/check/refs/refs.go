@@ -58,16 +58,17 @@ type Mention struct {
 
 // Cluster is what Judge needs to know about a cluster.
 type Cluster struct {
-	Endpoint  string            // the host:port that clients should use, or ""
-	Live      map[string]bool   // names and addresses of its hosts
-	Declared  map[string]bool   // the endpoint's host and the file's certSANs: live unless they are known to be gone
-	Gone      map[string]string // maps the names and addresses of removed hosts, and previous addresses, to their host name
-	Current   map[string]string // maps the names of its hosts to their addresses
-	Ports     map[string]bool   // the API server and etcd ports, which mark an address as a cluster host's
-	Networks  []netip.Prefix    // the pod and Service CIDRs
-	NamesStay bool              // its certificates are issued manually
-	CA        []byte            // its CA certificate as DER, or nil if unknown
-	Own       map[string]bool   // files that quorate writes
+	Endpoint string            // the host:port that clients should use, or ""
+	Live     map[string]bool   // names and addresses of its hosts
+	Declared map[string]bool   // the endpoint's host and the file's certSANs: live unless they are known to be gone
+	Gone     map[string]string // maps the names and addresses of removed hosts, and previous addresses, to their host name
+	Current  map[string]string // maps the names of its hosts to their addresses
+	Ports    map[string]bool   // the API server and etcd ports, which mark an address as a cluster host's
+	Networks []netip.Prefix    // the pod and Service CIDRs
+	CA       []byte            // its CA certificate as DER, or nil if unknown
+	Own      map[string]bool   // files that quorate writes
+	// Issued has the SANs with which apply would issue a certificate, by host and path. It omits those that apply only renews.
+	Issued map[[2]string][]string
 
 	EtcdClientPort, EtcdPeerPort string
 }
@@ -192,8 +193,8 @@ func (c Cluster) fix(m Mention) string {
 		return "replace the address on one host at a time, since the kubelet restarts the pod; etcd reads --initial-cluster " +
 			"only while it has no data"
 	case Certificate:
-		if c.NamesStay {
-			return "reissue it without this name the next time you renew it"
+		if sans, issued := c.Issued[[2]string{m.Host, m.Place}]; !issued || slices.Contains(sans, m.Name) {
+			return "quorate apply does not remove this name; reissue the certificate without it the next time you renew it"
 		}
 		return "run quorate apply, or reissue it without this name"
 	case Member:

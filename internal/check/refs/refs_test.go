@@ -205,3 +205,14 @@ func TestHere(t *testing.T) {
 		t.Errorf("%q, %q", got, not)
 	}
 }
+
+// apply is advised for a certificate only if it would issue it without the name.
+func TestAdviceForACertificate(t *testing.T) {
+	c := Cluster{Issued: map[[2]string][]string{{"cp1", "/server.crt"}: {"10.0.1.1"}, {"cp1", "/peer.crt"}: {"10.0.1.1", "10.0.0.1"}}}
+	for place, applies := range map[string]bool{"/server.crt": true, "/peer.crt": false, "/other.crt": false} {
+		fix := c.fix(Mention{Host: "cp1", Kind: Certificate, Place: place, Name: "10.0.0.1"})
+		if strings.HasPrefix(fix, "run quorate apply") != applies {
+			t.Errorf("%s: %s", place, fix)
+		}
+	}
+}
