@@ -129,6 +129,7 @@ type Host struct {
 	Move             Move
 	Redirect         Redirect
 	StaleAddresses   bool             // its adopted hosts file or API clients have the previous address of a host that moves
+	SearchFailed     string           // why those files could not be searched; StaleAddresses is then set
 	Ready            Known[bool]      // its API server's /readyz
 	ServesName       Known[bool]      // its API server's certificate is valid for the endpoint's name
 	EndpointUp       Known[bool]      // an API server responds at the endpoint from this host; only with an external load balancer

@@ -5,10 +5,12 @@ package e2e
 import (
 	"errors"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/lab"
 )
 
 // adoptedFiles are the files in which no previous address may remain.
@@ -17,14 +19,16 @@ const adoptedFiles = `/etc/hosts /etc/etcd.env /etc/kubernetes/manifests /etc/ku
 /data/k8s/kube-nginx/kube-nginx.conf`
 
 // readdress gives hosts of an adopted cluster new addresses, also in the file. It returns a function that checks, after an apply, that
-// the cluster has kept its data and its members, and that the previous addresses are gone. kubectl and members are scripts for cp1.
+// the cluster has kept its data and its members, and that the previous addresses are gone. The script kubectl runs on cp1, and
+// members on an etcd host.
 func (c *cluster) readdress(t *testing.T, kubectl, members string, hosts ...string) (moved func()) {
 	t.Helper()
 	var previous []string
 	for _, h := range hosts {
 		previous = append(previous, c.address(t, h))
 	}
-	ids, last := c.on(t, "cp1", members+" | cut -d, -f1"), "before-"+previous[0]
+	member := slices.Concat(c.of(lab.RoleEtcd), c.controlPlanes())[0]
+	ids, last := c.on(t, member, members+" | cut -d, -f1"), "before-"+previous[0]
 	c.on(t, "cp1", kubectl, "create", "configmap", last)
 	c.renumber(t, 50, hosts...)
 	c.editAddresses(t)
@@ -33,12 +37,12 @@ func (c *cluster) readdress(t *testing.T, kubectl, members string, hosts ...stri
 		t.Helper()
 		c.nothingToDo(t)
 		c.on(t, "cp1", kubectl, "get", "configmap", last)
-		if now := c.on(t, "cp1", members+" | cut -d, -f1"); now != ids || ids == "" {
+		if now := c.on(t, member, members+" | cut -d, -f1"); now != ids || ids == "" {
 			t.Errorf("etcd's members were %q, and are %q", ids, now)
 		}
 		for _, old := range previous {
 			eventually(t, old+" is not in the member list, a Node, an endpoint or a ConfigMap", func() error { // API servers' leases expire
-				stored := c.on(t, "cp1", members) + c.on(t, "cp1", kubectl, "get", "nodes,endpoints,configmaps", "-A", "-o",
+				stored := c.on(t, member, members) + c.on(t, "cp1", kubectl, "get", "nodes,endpoints,configmaps", "-A", "-o",
 					"jsonpath={range .items[*]}{.data}{.subsets}{.status.addresses}{end}")
 				if found := regexp.MustCompile(`.{0,60}` + regexp.QuoteMeta(old) + `\b.{0,60}`).FindString(stored); found != "" {
 					return errors.New(found)
@@ -52,6 +56,15 @@ func (c *cluster) readdress(t *testing.T, kubectl, members string, hosts ...stri
 			}
 		}
 	}
+}
+
+// editAdoptedAddresses writes the current addresses into spec.adopted.addresses.
+func (c *cluster) editAdoptedAddresses(t *testing.T) {
+	c.edit(t, func(f *spec.Cluster) {
+		for h := range f.Spec.Adopted.Addresses {
+			f.Spec.Adopted.Addresses[h] = c.address(t, h)
+		}
+	})
 }
 
 const (
@@ -104,11 +117,7 @@ func testMoveUnits(t *testing.T, c *cluster) {
 		if len(hosts) > 1 {
 			c.plan(t).want(t, 3).says(t, "spec.adopted.addresses.cp2 still has its previous address")
 		}
-		c.edit(t, func(f *spec.Cluster) {
-			for h := range f.Spec.Adopted.Addresses {
-				f.Spec.Adopted.Addresses[h] = c.address(t, h)
-			}
-		})
+		c.editAdoptedAddresses(t)
 		t.Log(c.apply(t, "--accept-outage").want(t, 0).out)
 		moved()
 		c.on(t, "cp1", handKubectl, "logs", "deployment/web")
@@ -136,4 +145,33 @@ func testMoveEndpoint(t *testing.T, c *cluster) {
 		_, err := c.try(t.Context(), "w1", `ss -Htnp dst "$1" | grep -q kube-proxy`, endpoint)
 		return err
 	})
+}
+
+// testMoveDedicatedEtcd moves the control plane node and two of three dedicated etcd hosts at once.
+func testMoveDedicatedEtcd(t *testing.T, c *cluster) {
+	t.Setenv("ETCD_HOSTS", "etcd1 etcd2 etcd3")
+	c.foreign(t, "kubekey.sh", "cp1", "w1")
+	c.adopt(t)
+	before := c.containersOn(t, "w1")
+	moved := c.readdress(t, adminKubectl, unitMembers, "cp1", "etcd1", "etcd2")
+	c.editAdoptedAddresses(t)
+	t.Log(c.apply(t, "--accept-outage").want(t, 0).says(t, "redirect etcd's peer traffic").out)
+	moved()
+	c.survived(t, "cp1", "w1", before)
+	c.podsWork(t, "cp1", "w1")
+}
+
+// testMoveUnmanagedEtcd moves the only control plane node of a cluster whose etcd quorate does not manage.
+func testMoveUnmanagedEtcd(t *testing.T, c *cluster) {
+	const members = `cd /etc/etcd/pki && $(ls /usr/share/quorate/store/sha256/*/etcdctl | tail -n 1) --cacert ca.crt --cert server.crt \
+--key server.key --endpoints "$(grep -o 'https://[0-9.]*:2379' /etc/systemd/system/etcd.service | head -n 1)" member list`
+	t.Setenv("ETCD", "etcd1")
+	c.adopted(t, "api.example.com:6443", "cp1", "w1")
+	before, etcd := c.containersOn(t, "w1"), c.on(t, "etcd1", "pidof etcd")
+	moved := c.readdress(t, adminKubectl, members, "cp1")
+	t.Log(c.apply(t, "--accept-outage").want(t, 0).out)
+	moved()
+	c.survived(t, "cp1", "w1", before)
+	c.byHand(t, "logs", "deployment/web")
+	c.on(t, "etcd1", `[ "$(pidof etcd)" = "$1" ]`, etcd)
 }

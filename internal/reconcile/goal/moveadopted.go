@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"slices"
 
-	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
@@ -104,6 +103,11 @@ func (h *Host) Unrendered(components ...model.Component) []model.Component {
 	})
 }
 
+// FollowsMoves reports whether the host's hosts file and kubeconfigs are adopted, and so are edited when another host moves.
+func (h *Host) FollowsMoves() bool {
+	return len(h.Unrendered(APIClients...)) > 0 || !h.Node.ControlPlane && len(h.Unrendered(model.Etcd)) > 0
+}
+
 // extend requires the host's new address in each certificate of an adopted unit that has a previous one. The previous address stays,
 // because the certificate may be etcd's peer certificate.
 func (a Addresses) extend(h *Host, found map[string][]byte) {
@@ -135,8 +139,8 @@ func (g *Goal) movedCert(h *Host, a Addresses, c pki.Cert) pki.Cert {
 
 // noKubeadmMove is like noOwnMove for a host in an adopted kubeadm cluster.
 func (g *Goal) noKubeadmMove(h *Host, gone bool) string {
-	if n := h.Node; n.Etcd && !n.ControlPlane || n.ControlPlane && g.File.Spec.Etcd.Topology == spec.TopologyExternal {
-		return "in an adopted cluster whose etcd is unmanaged or runs on dedicated hosts, quorate can change only the addresses of workers"
+	if h.Node.Etcd && g.Layout.Origins.EtcdUnmanaged() {
+		return "quorate does not manage its etcd member, and so cannot move it"
 	}
 	return g.noAdoptedMove(h, gone)
 }
@@ -157,7 +161,7 @@ func (g *Goal) noAdoptedMove(h *Host, gone bool) string {
 		return "in an adopted cluster, quorate moves a host only once it no longer has the previous address: remove that address"
 	case notAddress == nil:
 		return "its node is named after an address, and a node cannot be renamed"
-	case taken && h.Node.ControlPlane: // in the adopted files, the address could mean either of them
+	case taken && (h.Node.ControlPlane || h.Node.Etcd): // in the adopted files, the address could mean either of them
 		return fmt.Sprintf("that is the previous address of %s, whose move is not finished: first give it an unused address and apply",
 			other.Name)
 	}

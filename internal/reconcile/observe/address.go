@@ -10,6 +10,8 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
@@ -24,6 +26,15 @@ type MoveCheck struct {
 	OldSource string // the address of an etcd member that it would still reach from its previous address
 	Err       error  // what could not be queried, and why
 }
+
+// Search is the result of searching an adopted host's files for the previous addresses of hosts that move.
+type Search struct {
+	Stale  bool   // a file has one
+	Failed string // why the files could not be searched
+}
+
+// Open reports whether the files have a previous address, or may have.
+func (s Search) Open() bool { return s.Stale || s.Failed != "" }
 
 // orReplace returns the advice to remove a host and add it again. An etcd member can only be removed while others have quorum.
 func orReplace(o *Observation, id model.HostID, f inspect.Facts, how string) string {
@@ -76,6 +87,15 @@ func (o *Observation) move(g *goal.Goal, id model.HostID, f inspect.Facts) model
 	outdated := peerAddress(member) != address || slices.Contains(member.PeerURLs, etcd.InterimPeerURL(g.Layout.Etcd, address))
 	return model.Move{From: model.SetOf(from...), Gone: slices.ContainsFunc(from, func(a string) bool { return !f.Has(a) }),
 		Begun: f.Move.BegunFor == address, OldPeerURL: f.Data && (!o.Etcd.Agreed || listed && outdated)}
+}
+
+// moving records a host's own move, and what it has to do with those of others.
+func (o *Observation) moving(h *model.Host, g *goal.Goal, id model.HostID, f inspect.Facts) {
+	h.Redirect, h.StaleAddresses, h.SearchFailed = f.Move.Redirect, o.Searches[id].Open(), o.Searches[id].Failed
+	if m := o.move(g, id, f); m.Active() && !o.recovering(g) {
+		m.NetworkRestarted = m.Begun && f.Move.Restarted
+		h.Move = m
+	}
 }
 
 // knownPreviously returns a host's address according to the cluster, which its files may not show: a kubelet needs no --node-ip.
@@ -211,8 +231,25 @@ func (o *Observation) replacedBy(g *goal.Goal, id model.HostID, f inspect.Facts)
 	if _, left := o.API.Left(id); left && f.NodeName() != string(id) {
 		name = cmp.Or(name, model.HostID(f.NodeName()))
 	}
-	if name == "" || g.Hosts[id] != nil {
+	what := cmp.Or(string(name), o.otherBalancer(g, id, f))
+	if what == "" || g.Hosts[id] != nil {
 		return ""
 	}
-	return fmt.Sprintf("the machine at its address is %s, and is left alone; clean up %s yourself, then run `quorate forget %[2]s`", name, id)
+	return fmt.Sprintf("the machine at its address is %s, and is left alone; clean up %s yourself, then run `quorate forget %[2]s`", what, id)
+}
+
+// otherBalancer describes the machine at the address of a removed host if it is another, dedicated load balancer host; otherwise it
+// returns "". Such a host does not store its name.
+func (o *Observation) otherBalancer(g *goal.Goal, id model.HostID, f inspect.Facts) string {
+	if f.Marker == "" || f.MemberName != "" || f.KubeletName() != "" || f.Ours() || f.Data || f.Up(model.APIServer) {
+		return ""
+	}
+	if listed, is := lists.Find(g.Base.LoadBalancers, func(n topology.Node) bool { return slices.Contains(f.Addresses, n.Address) }); is {
+		return listed.Name
+	}
+	d, _ := o.API.Left(id)
+	if len(d.Roles) > 0 && !slices.Contains(d.Roles, spec.RoleLoadBalancer) && (f.Up(model.Balancer) || f.Up(model.HAProxy)) {
+		return "a load balancer host"
+	}
+	return ""
 }

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
@@ -188,6 +189,31 @@ func TestAddressOfARemovedHost(t *testing.T) {
 		})
 		if h := assemble(ob.Goal, ob, time.Now()).Hosts["old"]; h.Up() != (name == "old") {
 			t.Errorf("with %s at its address: %v", name, h.Reached)
+		}
+	}
+}
+
+// A dedicated load balancer host stores no name. It is recognized by the file, or because the removed host had another role.
+func TestBalancerAtARemovedHostsAddress(t *testing.T) {
+	for _, c := range []struct {
+		role, listedAt, says string
+		runs                 bool
+	}{
+		{spec.RoleWorker, "192.0.2.9", "is lb1, and is left alone", false},
+		{spec.RoleLoadBalancer, "192.0.2.9", "is lb1, and is left alone", true},
+		{spec.RoleWorker, "192.0.2.8", "is a load balancer host, and is left alone", true},
+		{spec.RoleLoadBalancer, "192.0.2.8", "", true},
+		{spec.RoleWorker, "192.0.2.8", "", false}, // its cleanup was interrupted
+	} {
+		ob := threeAt(t, func(o *Observation) {
+			o.Goal.File.Spec.Hosts = append(o.Goal.File.Spec.Hosts, spec.Host{Name: "lb1", Address: c.listedAt,
+				Roles: []string{spec.RoleLoadBalancer}})
+			o.Facts["old"] = inspect.Facts{Marker: "prod", Addresses: []string{"192.0.2.9"},
+				Services: map[model.Component]service.State{model.Balancer: {Installed: true, Up: c.runs}}}
+			o.API.Departed = []kubeapi.Departed{{Name: "old", Address: "192.0.2.9", Roles: []string{c.role}}}
+		})
+		if h := assemble(ob.Goal, ob, time.Now()).Hosts["old"]; h.Up() != (c.says == "") || !strings.Contains(h.Reached.Why(), c.says) {
+			t.Errorf("%+v: %v, %s", c, h.Reached, h.Reached.Why())
 		}
 	}
 }

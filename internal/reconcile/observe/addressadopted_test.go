@@ -131,18 +131,15 @@ func TestMemberAtAPreviousAddress(t *testing.T) {
 
 func TestAdoptedMoveIsRefused(t *testing.T) {
 	for says, c := range map[string]struct {
-		edit [2]string
+		edit []string
 		host model.HostID
+		gone bool
 	}{
-		"runs on dedicated hosts":     {[2]string{"  adopted:", "  etcd: {topology: external}\n  adopted:"}, "cp1"},
-		"the previous address of cp1": {[2]string{"[worker]", "[control-plane]"}, "w1"},
+		"no longer has the previous address": {nil, "cp1", false},
+		"the previous address of cp1":        {[]string{"[worker]", "[control-plane]"}, "w1", true},
 	} {
-		text := strings.Replace(etcdUnitFile, c.edit[0], c.edit[1], 1)
-		if strings.Contains(text, "external") {
-			text = strings.Replace(text, "[control-plane]", "[control-plane, etcd]", 1)
-		}
-		g := movedUnit(t, text, func(map[model.HostID]inspect.Facts) {}).Goal
-		if got := g.NoMove(g.Hosts[c.host], true); !strings.Contains(got, says) {
+		g := movedUnit(t, strings.NewReplacer(c.edit...).Replace(etcdUnitFile), func(map[model.HostID]inspect.Facts) {}).Goal
+		if got := g.NoMove(g.Hosts[c.host], c.gone); !strings.Contains(got, says) {
 			t.Errorf("nothing about %q in %q", says, got)
 		}
 	}

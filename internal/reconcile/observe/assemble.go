@@ -110,11 +110,8 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	damaged := f.EtcdDamage != "" && !o.recoveryState(id, f).InPlace
 	h.Etcd.DataLost, h.Etcd.Damaged = f.EtcdDataLost && f.Data || damaged, damaged && !etcd.OfLog(f.EtcdDamage)
 	h.Etcd.Fenced, h.Etcd.Superseded = o.HostsAt(g, f.Fence), model.SetOf(f.SupersededIDs()...)
-	h.Etcd.Recovery, h.Redirect, h.StaleAddresses = o.recoveryState(id, f), f.Move.Redirect, o.StaleAddresses[id]
-	if m := o.move(g, id, f); m.Active() && !o.recovering(g) {
-		m.NetworkRestarted = m.Begun && f.Move.Restarted
-		h.Move = m
-	}
+	h.Etcd.Recovery = o.recoveryState(id, f)
+	o.moving(h, g, id, f)
 	h.Etcd.Healthy = model.Is(f.EtcdHealth || f.EtcdLocal && o.Etcd.servingLearner(id))
 	if f.EtcdMute {
 		h.Etcd.Healthy = model.Unknown[bool]("its etcd did not respond locally in time")

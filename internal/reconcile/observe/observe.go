@@ -25,8 +25,8 @@ type Observation struct {
 	Former []model.HostID // the control plane nodes in the last applied file, whose keys are trusted
 	// Addresses identifies the nodes that are not in the file, as the API has reported them during this run.
 	Addresses map[string]model.HostID
-	// StaleAddresses has the adopted hosts on which a file still has the previous address of a host that moves.
-	StaleAddresses map[model.HostID]bool
+	// Searches has an entry for each adopted host that must follow a move.
+	Searches map[model.HostID]Search
 	// MoveChecks has an entry for each host whose move has not begun.
 	MoveChecks map[model.HostID]MoveCheck
 	Silent     map[model.HostID]bool // the hosts whose response is overdue; they get no further queries

@@ -70,7 +70,9 @@ func (s BeginMove) Need(c model.Cluster) error {
 func (s BeginMove) Effect(c *model.Cluster) {
 	s.Interim(c)
 	c.Edit(s.ID, func(h *model.Host) {
-		h.StaleAddresses = h.StaleAddresses && !h.Move.Pending()
+		if h.Move.Pending() {
+			h.StaleAddresses, h.SearchFailed = false, ""
+		}
 		h.Move.Begun = h.Move.Active()
 	})
 }

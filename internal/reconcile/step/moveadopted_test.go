@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 const three, everybody = "cp1 cp2 cp3", "cp1 cp2 cp3 w1"
@@ -18,6 +19,8 @@ var adoptedMoves = []moveCase{
 	{name: "etcd-unit-one", cps: three, moved: "cp2", ways: steptest.KubeadmOutside, adopted: true, layout: withProxies},
 	{name: "etcd-unit-two", cps: three, moved: "cp2 cp3", ways: steptest.KubeadmOutside, adopted: true, layout: withProxies},
 	{name: "etcd-unit-all", cps: three, moved: everybody, ways: steptest.KubeadmOutside, adopted: true, layout: withProxies},
+	{name: "unmanaged-etcd-one", cps: three, moved: "cp2", ways: steptest.KubeadmOutside, adopted: true, layout: withUnmanagedEtcd},
+	{name: "unmanaged-etcd-all", cps: three, moved: everybody, ways: steptest.KubeadmOutside, adopted: true, layout: withUnmanagedEtcd},
 	{name: "units-one", cps: three, moved: "cp2", layout: withUnits},
 	{name: "units-all", cps: three, moved: everybody, layout: withUnits},
 	{name: "endpoint", cps: "cp1", moved: "cp1", ways: steptest.KubeadmFixed, adopted: true, layout: withAddressAsEndpoint, risk: plan.Outage},
@@ -47,6 +50,13 @@ func withProxies(have, want *model.Cluster) {
 		})
 	}
 	withEtcdUnit(have, want)
+}
+
+func withUnmanagedEtcd(have, want *model.Cluster) {
+	*have, *want = elsewhere(*have), elsewhere(*want)
+	for _, id := range steptest.Hosts(everybody).List() {
+		have.Edit(id, func(h *model.Host) { h.StaleAddresses, h.Move.OldPeerURL = true, false })
+	}
 }
 
 func withUnits(have, want *model.Cluster) {
@@ -106,5 +116,19 @@ func TestMoveWaitsForAnAdoptedWorker(t *testing.T) {
 	m := p.Last().Hosts["cp1"].Move
 	if !m.NetworkRestarted || len(p.Blocked) > 0 || !strings.Contains(p.Text(), "blocks: cp1: finish moving") {
 		t.Errorf("%+v\n%s", m, p.Text())
+	}
+}
+
+// A search that has failed keeps the move open, and is not reported as a finding.
+func TestFailedSearchKeepsAMoveOpen(t *testing.T) {
+	have, want := adoptedMoves[0].states()
+	have = plan.Make(observed(have), want, step.Rules()).Last().Clone()
+	have.Edit("cp1", func(h *model.Host) { h.Move = model.Move{From: model.SetOf("198.51.100.1"), Gone: true, Begun: true} })
+	have.Edit("w1", func(h *model.Host) { h.StaleAddresses, h.SearchFailed = true, "timed out" })
+	p := plan.Make(have, want, step.Rules())
+	finish, _ := lists.Find(step.Rules()[1](have, want), func(s plan.Step) bool { return s.About().Kind == "finish-move" })
+	if err := finish.Need(have); err == nil || !strings.Contains(err.Error(), "on w1 failed: timed out") ||
+		!strings.Contains(p.Text(), "the search failed (timed out)") {
+		t.Errorf("%v\n%s", err, p.Text())
 	}
 }

@@ -25,11 +25,10 @@ func (s BeginMove) rewrite(ctx context.Context, e Env, h *goal.Host) error {
 
 // clientFiles returns the commands that list the files of a host's adopted API clients.
 func clientFiles(e Env, h *goal.Host) string {
-	clients := h.Unrendered(goal.APIClients...)
-	if len(clients) == 0 {
+	if !h.FollowsMoves() {
 		return ""
 	}
-	return "shared_files; component_files " + unitNames(e, clients) + "; "
+	return "shared_files; component_files " + unitNames(e, h.Unrendered(goal.APIClients...)) + "; "
 }
 
 func unitNames(e Env, components []model.Component) string {

@@ -12,17 +12,23 @@ import (
 
 // FollowMove gives an adopted host the new addresses of other hosts, in its hosts file and in the configuration of its API clients. Its
 // lists of etcd members and API servers are left to the step Run.
-type FollowMove struct{ on }
+type FollowMove struct {
+	on
+	failed string // see model.Host.SearchFailed
+}
 
 func (s FollowMove) About() plan.About {
-	return plan.About{Kind: "follow-move", Host: s.ID, Title: "replace previous addresses in /etc/hosts and kubeconfigs",
-		Why: "components that used them to reach the API restart"}
+	why := "a component restarts only if it uses one to reach the API"
+	if s.failed != "" {
+		why = "if there are any: the search failed (" + s.failed + "); " + why
+	}
+	return plan.About{Kind: "follow-move", Host: s.ID, Title: "replace previous addresses in /etc/hosts and kubeconfigs", Why: why}
 }
 
 func (s FollowMove) Need(c model.Cluster) error { return s.Reach(c) }
 
 func (s FollowMove) Effect(c *model.Cluster) {
-	c.Edit(s.ID, func(h *model.Host) { h.StaleAddresses = false })
+	c.Edit(s.ID, func(h *model.Host) { h.StaleAddresses, h.SearchFailed = false, "" })
 }
 
 // Interim implements plan.Step. Only components that cannot reach the API restart.
@@ -61,7 +67,7 @@ func followMoves(have, want model.Cluster) (out []plan.Step) {
 	for _, id := range want.Order() {
 		h, at := have.At(id), hostOf(want, id)
 		if h.StaleAddresses && !h.Move.Pending() {
-			out = append(out, FollowMove{at})
+			out = append(out, FollowMove{at, h.SearchFailed})
 		}
 		if h.Move.Begun && !h.Move.NetworkRestarted && at.Want.Roles.Node() && awaitedHost(have, want, id) != nil {
 			out = append(out, RestartNetwork{FinishMove{at, h.Move.From, settled(h, at.Want)}})
@@ -70,7 +76,7 @@ func followMoves(have, want model.Cluster) (out []plan.Step) {
 	return out
 }
 
-// awaitedHost requires that all hosts of an adopted cluster can follow a control plane node. A worker's address is only in hosts files,
+// awaitedHost requires that all hosts of an adopted cluster can follow a server. A worker's address is only in hosts files,
 // so its move does not wait for any that cannot.
 func awaitedHost(have, want model.Cluster, id model.HostID) error {
 	if !adoptedServer(want, id) {
@@ -86,7 +92,7 @@ func awaitedHost(have, want model.Cluster, id model.HostID) error {
 
 // adoptedServer reports whether adopted configurations list a host as a server.
 func adoptedServer(want model.Cluster, id model.HostID) bool {
-	return want.Origins.Adopted() && want.At(id).Roles.Has(model.ControlPlane)
+	return want.Origins.Adopted() && isServer(want.At(id))
 }
 
 // adoptedFollow requires that no adopted configuration has a host's previous address. Without the record of the move, nothing would
@@ -98,6 +104,8 @@ func adoptedFollow(have, want model.Cluster, id model.HostID) error {
 	server := adoptedServer(want, id)
 	for _, other := range want.Order() {
 		switch h := have.At(other); {
+		case h.SearchFailed != "" && h.LeftOut == "":
+			return fmt.Errorf("the search for previous addresses in the files on %s failed: %s", other, h.SearchFailed)
 		case h.StaleAddresses && h.LeftOut == "":
 			return fmt.Errorf("%s still has a previous address in its files", other)
 		case server && !listsCurrent(h, want.At(other)):

@@ -34,7 +34,7 @@ func moveHosts(have, want model.Cluster) (out []plan.Step) {
 		switch {
 		case !h.Move.Active():
 		case !h.Move.Begun:
-			stops := at.Want.Roles.Has(model.ControlPlane) || at.Want.Roles.Has(model.EtcdHost)
+			stops := isServer(at.Want)
 			begin := BeginMove{on: at, move: h.Move, stops: stops}
 			if stops {
 				begin.early = notItsTurn(have, want)
@@ -49,6 +49,10 @@ func moveHosts(have, want model.Cluster) (out []plan.Step) {
 		}
 	}
 	return append(out, redirects(have, want)...)
+}
+
+func isServer(h *model.Host) bool {
+	return h.Roles.Has(model.ControlPlane) || h.Roles.Has(model.EtcdHost)
 }
 
 // settled requires that a host runs everything with its new address.
@@ -145,7 +149,7 @@ func clientsMoved(have, want model.Cluster, id model.HostID) error {
 func movesCertified(c model.Cluster) error {
 	for _, id := range c.Critical() {
 		h := c.Hosts[id]
-		if h.Move.Waiting() && (h.Roles.Has(model.ControlPlane) || h.Roles.Has(model.EtcdHost)) && !h.Certs.Or(model.Installed{}).Valid {
+		if h.Move.Waiting() && isServer(&h) && !h.Certs.Or(model.Installed{}).Valid {
 			return fmt.Errorf("the certificates of %s do not have its new address yet", id)
 		}
 	}

@@ -161,7 +161,7 @@ func (o *Observer) gather(ctx context.Context, ids []model.HostID, wait waiting)
 	out.Identify(o.addressesOf(out.API))
 	out.MoveChecks = o.checkMoves(ctx, out, keys.Shared)
 	o.join(out.Etcd)
-	out.StaleAddresses = o.staleAddresses(ctx, out, ids)
+	out.Searches = o.staleAddresses(ctx, out, ids)
 	o.recall(out)
 	return out, nil
 }

@@ -25,14 +25,14 @@ const staleScript = `addresses=$1; shift
 // staleFiles has the results of the search for some moves.
 type staleFiles struct {
 	moves clone.Moves
-	found map[model.HostID]bool
+	found map[model.HostID]observe.Search
 }
 
 // staleAddresses finds the adopted hosts whose hosts file or API clients have the previous address of a host that moves. It searches a
-// host again only if that was probed again and had one. A host that cannot be searched counts as having one.
-func (o *Observer) staleAddresses(ctx context.Context, ob *observe.Observation, probed []model.HostID) map[model.HostID]bool {
+// host again only if that was probed again and had one, or could not be searched.
+func (o *Observer) staleAddresses(ctx context.Context, ob *observe.Observation, probed []model.HostID) map[model.HostID]observe.Search {
 	moves := ob.AcceptedMoves()
-	found := map[model.HostID]bool{}
+	found := map[model.HostID]observe.Search{}
 	o.mu.Lock()
 	if reflect.DeepEqual(o.stale.moves, moves) {
 		maps.Copy(found, o.stale.found)
@@ -40,11 +40,10 @@ func (o *Observer) staleAddresses(ctx context.Context, ob *observe.Observation, 
 	o.mu.Unlock()
 	ids := lists.Where(ob.LoggedIn(), func(id model.HostID) bool {
 		stale, searched := found[id]
-		return len(moves.All) > 0 && len(ob.Goal.Hosts[id].Unrendered(goal.APIClients...)) > 0 &&
-			(!searched || stale && slices.Contains(probed, id))
+		return len(moves.All) > 0 && ob.Goal.Hosts[id].FollowsMoves() && (!searched || stale.Open() && slices.Contains(probed, id))
 	})
-	stale := make([]bool, len(ids))
-	host.Each(ids, func(i int, id model.HostID) { stale[i] = ob.Silent[id] || o.hasStale(ctx, ob, id, moves) })
+	stale := make([]observe.Search, len(ids))
+	host.Each(ids, func(i int, id model.HostID) { stale[i] = o.search(ctx, ob, id, moves) })
 	for i, id := range ids {
 		found[id] = stale[i]
 	}
@@ -54,7 +53,10 @@ func (o *Observer) staleAddresses(ctx context.Context, ob *observe.Observation, 
 	return found
 }
 
-func (o *Observer) hasStale(ctx context.Context, ob *observe.Observation, id model.HostID, moves clone.Moves) bool {
+func (o *Observer) search(ctx context.Context, ob *observe.Observation, id model.HostID, moves clone.Moves) observe.Search {
+	if ob.Silent[id] {
+		return observe.Search{Failed: "it has not responded in time"}
+	}
 	ctx, cancel := context.WithTimeout(ctx, inspect.Timeout)
 	defer cancel()
 	var previous []string
@@ -65,9 +67,12 @@ func (o *Observer) hasStale(ctx context.Context, ob *observe.Observation, id mod
 	clients := lists.Map(ob.Goal.Hosts[id].Unrendered(goal.APIClients...), at.Unit)
 	lines, err := host.Output(ctx, o.Hosts[id], host.Script{What: "search for previous addresses", Secret: true,
 		Text: at.Script(service.ConfigFiles + staleScript), Args: append([]string{strings.Join(previous, "\n")}, clients...)})
-	return err != nil || slices.ContainsFunc(strings.Split(lines, "\n"), func(line string) bool {
+	if err != nil {
+		return observe.Search{Failed: host.Reason(err, string(id))}
+	}
+	return observe.Search{Stale: slices.ContainsFunc(strings.Split(lines, "\n"), func(line string) bool {
 		path, text, _ := strings.Cut(line+"\n", ":")
 		rendered := strings.Contains(ob.Facts[id].HostsBlock, "\n"+text)
 		return line == "pending" || !rendered && goal.Edited(moves, path, text) != text
-	})
+	})}
 }
