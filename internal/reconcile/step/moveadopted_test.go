@@ -132,3 +132,18 @@ func TestFailedSearchKeepsAMoveOpen(t *testing.T) {
 		t.Errorf("%v\n%s", err, p.Text())
 	}
 }
+
+// When most members have moved, there may be no member list to show that the one that stays is a voter.
+func TestMoveWithoutAMemberList(t *testing.T) {
+	m, _ := lists.Find(adoptedMoves, func(m moveCase) bool { return m.name == "etcd-unit-two" })
+	have, want := m.states()
+	have = observed(have)
+	for _, id := range have.Critical() {
+		have.Edit(id, func(h *model.Host) {
+			h.Etcd.Member, h.Etcd.Healthy = model.Unknown[model.Member]("no etcd member responds"), model.Is(false)
+		})
+	}
+	if p := plan.Make(have, want, step.Rules()); len(p.Blocked)+len(p.Deferred) > 0 {
+		t.Error(p.Text())
+	}
+}

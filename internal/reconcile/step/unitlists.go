@@ -32,8 +32,11 @@ func (s Run) listsMembers(c model.Cluster, h model.Host) error {
 	if !s.Want.Components[model.Etcd].Disk.Is(service.AsFound) || !h.Runs(model.Etcd) || h.Components[model.Etcd].Disk.Is(service.AsFound) {
 		return nil
 	}
+	_, moves := precond.Anyone(c, func(h model.Host) bool { return h.Move.Active() })
 	for _, id := range c.Critical() {
 		switch other := c.Hosts[id]; {
+		case moves && other.Roles.Has(model.EtcdHost) && other.Etcd.Data.Is(true) && !other.Etcd.Member.Known():
+			// The members that have moved took quorum with them, and so there is no member list.
 		case other.Roles == 0 && !other.Etcd.Member.Is(model.NoMember):
 			return fmt.Errorf("%s is still an etcd member", id)
 		case other.Roles.Has(model.EtcdHost) && !other.Etcd.Member.Is(model.Voter):
