@@ -14,6 +14,13 @@ const (
 	maxWait = 300 * time.Millisecond
 	// maxBusy is how long sessions that are never idle are spared.
 	maxBusy = 3 * time.Second
+	// minWrite is the size of the smallest write to etcd. Acknowledgements of responses and watch events are smaller.
+	minWrite = 150
+	// writeWait is how long a write to etcd counts as in flight at first. The limit falls to zero in four times that time, so that each
+	// session is closed in one of its longer intervals between writes.
+	writeWait = 600 * time.Millisecond
+	// maxBusyEtcd replaces maxBusy for etcd. quorate waits 5 s for a member's sessions to move.
+	maxBusyEtcd = 4500 * time.Millisecond
 )
 
 // shedding tracks the sessions of an unready backend.
@@ -28,6 +35,8 @@ type shedding struct {
 type activity struct {
 	bytes int64
 	since time.Time
+	sent  int64     // the client's part of bytes
+	wrote time.Time // when that last grew by at least minWrite
 }
 
 // note records the byte counts of these sessions, and forgets all others.
@@ -42,11 +51,13 @@ func activities(last map[*session]activity, all []*session, now time.Time) map[*
 	next := make(map[*session]activity, len(all))
 	for _, s := range all {
 		n, _ := s.Moved()
+		is := activity{n, now, s.Sent(), now}
 		if was, known := last[s]; known && was.bytes == n {
-			next[s] = was
-		} else {
-			next[s] = activity{n, now}
+			is = was
+		} else if known && is.sent-was.sent < minWrite {
+			is.wrote = was.wrote
 		}
+		next[s] = is
 	}
 	return next
 }
@@ -60,7 +71,8 @@ func (d *shedding) forget() {
 // shed closes 1/share of the sessions, oldest first. A server that shuts down gracefully still responds, and requests in flight
 // should complete. So it first closes only sessions that are idle after a response, or whose client has waited too long.
 // An etcd member that is not ready cannot complete requests, so its sessions are closed at once. One that is only leaving can, and
-// the API server does not retry a write that is cut off, so a slow response is awaited until maxBusy.
+// the API server does not retry a write that is cut off, so a slow response is awaited until maxBusyEtcd. The last data from a member
+// may be a watch event or another response, so the time since the last write counts too.
 func (b *backend) shed(share int, etcd bool, now time.Time) {
 	d := &b.shedding
 	if !d.mu.TryLock() {
@@ -79,16 +91,20 @@ func (b *backend) shed(share int, etcd bool, now time.Time) {
 	if !failed {
 		time.Sleep(pause)
 	}
+	elapsed, wait, limit := now.Sub(d.begun), time.Duration(0), maxBusy
+	if etcd {
+		wait, limit = writeWait-elapsed/4, maxBusyEtcd
+	}
 	for _, s := range all {
 		if left == 0 {
 			return
 		}
 		_, asks := s.Moved()
 		was := d.last[s]
-		rests := !asks || !etcd && now.Sub(was.since) >= maxWait
+		rests := !asks && now.Sub(was.wrote) >= wait || !etcd && now.Sub(was.since) >= maxWait
 		switch {
 		case !failed && rests && s.CloseAt(was.bytes):
-		case failed || now.Sub(d.begun) >= maxBusy:
+		case failed || elapsed >= limit:
 			s.Close()
 		default:
 			continue

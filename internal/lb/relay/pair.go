@@ -66,6 +66,13 @@ func (p *Pair) Moved() (bytes int64, asks bool) {
 	return p.up.moved + p.down.moved, p.asks
 }
 
+// Sent returns the bytes relayed from the client.
+func (p *Pair) Sent() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.up.moved
+}
+
 // Reset aborts both connections.
 func (p *Pair) Reset() { p.finish(true) }
 
