@@ -147,6 +147,20 @@ func testMoveEndpoint(t *testing.T, c *cluster) {
 	})
 }
 
+// testMoveDedicatedEtcd moves the control plane node and two of three dedicated etcd hosts at once.
+func testMoveDedicatedEtcd(t *testing.T, c *cluster) {
+	t.Setenv("ETCD_HOSTS", "etcd1 etcd2 etcd3")
+	c.foreign(t, "kubekey.sh", "cp1", "w1")
+	c.adopt(t)
+	before := c.containersOn(t, "w1")
+	moved := c.readdress(t, adminKubectl, unitMembers, "cp1", "etcd1", "etcd2")
+	c.editAdoptedAddresses(t)
+	t.Log(c.apply(t, "--accept-outage").want(t, 0).says(t, "redirect etcd's peer traffic").out)
+	moved()
+	c.survived(t, "cp1", "w1", before)
+	c.podsWork(t, "cp1", "w1")
+}
+
 // testMoveUnmanagedEtcd moves the only control plane node of a cluster whose etcd quorate does not manage.
 func testMoveUnmanagedEtcd(t *testing.T, c *cluster) {
 	const members = `cd /etc/etcd/pki && $(ls /usr/share/quorate/store/sha256/*/etcdctl | tail -n 1) --cacert ca.crt --cert server.crt \

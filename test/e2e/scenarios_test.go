@@ -138,6 +138,7 @@ var scenarios = []scenario{
 	{"kubespray-move", inRelease, 360, hosts(3, 1).on(upgradeFrom), nil, testMoveKubespray, installers},
 	{"units-move", inRelease, 300, hosts(3, 1), nil, testMoveUnits, handWritten},
 	{"adopt-move-endpoint", inRelease, 180, hosts(1, 1), nil, testMoveEndpoint, adoption},
+	{"kubekey-move-dedicated-etcd", inRelease, 240, hosts(1, 1, "--etcd", "3").on(upgradeFrom), nil, testMoveDedicatedEtcd, installers},
 	{"adopt-move-unmanaged-etcd", inRelease, 180, hosts(1, 1, "--etcd", "1"), nil, testMoveUnmanagedEtcd, adoption},
 	{"upgrade-emulated", inRelease, 240, hosts(3, 0), nil, testUpgradeEmulated, upgrading},
 	{"kubeadm-custom", inRelease, 270, hosts(3, 0).kubeadm(), nil, testKubeadmCustom, staticPods},

@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"slices"
 
-	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
@@ -140,11 +139,8 @@ func (g *Goal) movedCert(h *Host, a Addresses, c pki.Cert) pki.Cert {
 
 // noKubeadmMove is like noOwnMove for a host in an adopted kubeadm cluster.
 func (g *Goal) noKubeadmMove(h *Host, gone bool) string {
-	switch n, unmanaged := h.Node, g.Layout.Origins.EtcdUnmanaged(); {
-	case unmanaged && n.Etcd:
+	if h.Node.Etcd && g.Layout.Origins.EtcdUnmanaged() {
 		return "quorate does not manage its etcd member, and so cannot move it"
-	case !unmanaged && (n.Etcd && !n.ControlPlane || n.ControlPlane && g.File.Spec.Etcd.Topology == spec.TopologyExternal):
-		return "in an adopted cluster whose managed etcd runs on dedicated hosts, quorate can change only the addresses of workers"
 	}
 	return g.noAdoptedMove(h, gone)
 }

@@ -130,14 +130,12 @@ func TestMemberAtAPreviousAddress(t *testing.T) {
 }
 
 func TestAdoptedMoveIsRefused(t *testing.T) {
-	dedicated := []string{"  adopted:", "  etcd: {topology: external}\n  adopted:", "[control-plane]", "[control-plane, etcd]"}
 	for says, c := range map[string]struct {
 		edit []string
 		host model.HostID
 		gone bool
 	}{
 		"no longer has the previous address": {nil, "cp1", false},
-		"runs on dedicated hosts":            {dedicated, "cp1", true},
 		"the previous address of cp1":        {[]string{"[worker]", "[control-plane]"}, "w1", true},
 	} {
 		g := movedUnit(t, strings.NewReplacer(c.edit...).Replace(etcdUnitFile), func(map[model.HostID]inspect.Facts) {}).Goal
