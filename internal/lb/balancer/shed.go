@@ -14,7 +14,7 @@ const (
 	maxWait = 300 * time.Millisecond
 	// maxBusy is how long sessions that are never idle are spared.
 	maxBusy = 3 * time.Second
-	// minWrite is the size of the smallest write to etcd. Acknowledgements of responses and watch events are smaller.
+	// minWrite is an estimate of the smallest write to etcd. The acknowledgement of a response or of a watch event is smaller.
 	minWrite = 150
 	// writeWait is how long a write to etcd counts as in flight at first. The limit falls to zero in four times that time, so that each
 	// session is closed in one of its longer intervals between writes.

@@ -20,7 +20,7 @@ type FollowMove struct {
 func (s FollowMove) About() plan.About {
 	why := "a component restarts only if it uses one to reach the API"
 	if s.failed != "" {
-		why = "if there are any: the search failed (" + s.failed + "); " + why
+		why = "the search failed (" + s.failed + "), so there may be none; " + why
 	}
 	return plan.About{Kind: "follow-move", Host: s.ID, Title: "replace previous addresses in /etc/hosts and kubeconfigs", Why: why}
 }
