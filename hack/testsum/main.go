@@ -1,11 +1,13 @@
 // Command testsum runs shell commands one after the other and summarizes the `go test -json` output of each: how every
 // package and every scenario ended, and the full output of failures. Other output is passed through. A command that
-// reports no tests counts as one test. The last line is "N passed, N failed".
+// reports no tests counts as one test. CI may keep only the end of the output, so the last lines of the first failure are repeated
+// there, up to any line that ends with "diagnostics:". The last line is "N passed, N failed".
 //
 //	testsum hack/lint.sh 'go test -json ./...'
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -22,16 +24,16 @@ func main() {
 // runAll runs every command, even after a failure, and reports whether all of them passed.
 func runAll(out io.Writer, commands []string) bool {
 	var passed, failed int
-	var results string
+	var results, first string
 	for _, command := range commands {
 		fmt.Fprintln(out, "==", command)
 		start := time.Now()
 		s := run(out, command)
-		passed, failed = passed+s.passed, failed+s.failed
+		passed, failed, first = passed+s.passed, failed+s.failed, cmp.Or(first, s.first)
 		results += fmt.Sprintf("%5.0f s %5d passed %3d failed %3d skipped  %s\n", time.Since(start).Seconds(), s.passed, s.failed, s.skipped,
 			command)
 	}
-	fmt.Fprintf(out, "\n%s%d passed, %d failed\n", results, passed, failed)
+	fmt.Fprintf(out, "%s\n%s%d passed, %d failed\n", first, results, passed, failed)
 	return failed == 0 && passed > 0
 }
 

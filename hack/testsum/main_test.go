@@ -35,3 +35,12 @@ func TestLastLine(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstFailureIsRepeated(t *testing.T) {
+	const prints = `printf '%s\n' '{"Action":"output","Package":"p","Test":"A","Output":"the cause\ndiagnostics:\nlogs\n"}'; `
+	var out strings.Builder
+	runAll(&out, []string{prints + emit(1, "fail A", "output B", "fail B", "fail"), "true"})
+	if _, end, _ := strings.Cut(out.String(), "== true\n"); !strings.HasPrefix(end, "\nthe first failure, A, ended with:\n  the cause\n\n") {
+		t.Error(&out)
+	}
+}

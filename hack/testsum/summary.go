@@ -23,6 +23,7 @@ type summary struct {
 	passed, failed, skipped, packages int
 	output                            map[string]string // of tests that are still running
 	explained                         map[string]bool   // tests and packages with a failed subtest, which is counted in their place
+	first                             string            // the end of the first failed test's output
 }
 
 func (s *summary) read(r io.Reader) {
@@ -71,6 +72,9 @@ func (s *summary) fail(e event, key string) {
 	if !s.explained[key] {
 		s.failed++
 	}
+	if s.first == "" && e.Test != "" {
+		s.first = "\nthe first failure, " + e.Test + ", ended with:\n" + lastLines(s.output[key])
+	}
 	s.explained[e.Package+" "] = true
 	for parent := path.Dir(e.Test); parent != "."; parent = path.Dir(parent) {
 		s.explained[e.Package+" "+parent] = true
@@ -81,6 +85,16 @@ func (s *summary) fail(e event, key string) {
 			fmt.Fprint(s.out, s.output[k])
 		}
 	}
+}
+
+// lastLines returns the end of a test's output before its diagnostics, with long lines cut short.
+func lastLines(output string) (out string) {
+	output, _, _ = strings.Cut(output, "diagnostics:\n")
+	lines := strings.Split(strings.TrimSpace(output), "\n")
+	for _, line := range lines[max(0, len(lines)-12):] {
+		out += fmt.Sprintf("  %.200s\n", strings.TrimSpace(line))
+	}
+	return out
 }
 
 // isResult reports whether a line of a package's output tells how the package ended.

@@ -71,6 +71,7 @@ func pressure() string {
 func (c *cluster) diagnose(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
+	t.Log("diagnostics:") // hack/testsum repeats what comes before this line
 	if text, err := os.ReadFile(c.File); err == nil {
 		keepEvidence(c.Name+".yaml", "%s", text)
 	}
@@ -86,7 +87,6 @@ for u in etcd kube-apiserver kubelet; do
 done 2>&1 | cut -c1-300`)
 		t.Logf("%s: %v\n%s", h.Name, err, out)
 	}
-	// This comes last, because CI often keeps only the end of a long output.
 	lines := strings.Split(strings.TrimSpace(lastRun.err), "\n")
 	if len(lines) > 12 {
 		lines = slices.Concat(lines[:6], []string{"..."}, lines[len(lines)-6:])

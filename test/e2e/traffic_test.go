@@ -119,7 +119,7 @@ func (c *cluster) interruptions(r traffic.Report) int {
 func (c *cluster) uninterrupted(t *testing.T, r traffic.Report) {
 	t.Helper()
 	if c.interruptions(r) > 0 {
-		t.Errorf("requests failed during a planned change: %v", r.Classes)
+		t.Errorf("requests failed during a planned change: %v\n%s", r.Classes, strings.Join(r.Errors, "\n"))
 	}
 }
 
