@@ -8,11 +8,13 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/client/etcd/drain"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // members is the exclusive resource that serializes changes to etcd's membership.
@@ -308,6 +310,12 @@ func (s RemoveMember) Do(ctx context.Context, e Env) error {
 		return err
 	}
 	e.Say("%s: snapshot %s (%s)", keeper, snap.Path, snap)
+	if e.Have.Hosts[s.ID].Etcd.Healthy.Is(true) && s.Want.Roles == 0 {
+		staying := lists.Where(drain.Balancers(e.Have, "", e.Goal.Layout, e.On), func(b drain.Balancer) bool {
+			return precond.Stays(e.Have.Hosts[model.HostID(b.Name())])
+		})
+		drain.Await(ctx, string(s.ID), staying, e.Say)
+	}
 	if at == s.ID {
 		if err := transferLeadership(ctx, e, s.ID, c); err != nil {
 			return fmt.Errorf("transfer leadership before it is removed: %w", err)

@@ -4,12 +4,14 @@ package drain
 
 import (
 	"bufio"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
+	"regexp"
 	"strconv"
-	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/config/layout"
@@ -26,6 +28,8 @@ const (
 	// leaveScript takes the file, the listener, the backend, and the seconds until the entry expires.
 	leaveScript = `umask 022; mkdir -p "${1%/*}" && rm -f "$1.new" && printf '%s %s %s\n' "$2" "$3" "$(($(date +%s) + $4))" >"$1.new" && mv -T "$1.new" "$1"`
 )
+
+var errNotReported = errors.New("quorate-lb does not report")
 
 // Balancer is the quorate-lb on one host.
 type Balancer struct {
@@ -75,9 +79,18 @@ func Member(ctx context.Context, member string, from []Balancer, expiry time.Dur
 	if len(told) > 0 {
 		wait.Sleep(ctx, time.Second) // quorate-lb reads the file once a second
 	}
-	for _, b := range told {
+	Await(ctx, member, told, say)
+	return restore, nil
+}
+
+// Await waits until the load balancers have closed their connections to a member that they no longer use. It only warns if one has not.
+func Await(ctx context.Context, member string, all []Balancer, say func(string, ...any)) {
+	for _, b := range all {
 		if err := wait.Until(ctx, drainTimeout, func(ctx context.Context) error {
 			n, err := b.Sessions(ctx, member)
+			if errors.Is(err, errNotReported) {
+				return nil // it forgets a removed member with its last connection
+			}
 			if err == nil && n > 0 {
 				err = fmt.Errorf("%d connections are still open", n)
 			}
@@ -86,7 +99,6 @@ func Member(ctx context.Context, member string, from []Balancer, expiry time.Dur
 			say("%s: its API server may still be using the etcd member on %s, so requests may stall or fail: %v", b.Name(), member, err)
 		}
 	}
-	return restore, nil
 }
 
 // Sessions returns the number of connections to a member. It fails if the load balancer does not route to that member.
@@ -107,15 +119,19 @@ func (b Balancer) Sessions(ctx context.Context, member string) (int, error) {
 	return sessionsIn(bufio.NewScanner(resp.Body), member)
 }
 
+// sessionsIn adds up a backend's connections. One that was removed from the configuration is reported as NAME@ADDRESS.
 func sessionsIn(lines *bufio.Scanner, backend string) (int, error) {
-	want := fmt.Sprintf("quorate_lb_backend_sessions{backend=%q,way=%q} ", backend, listener)
+	metric := regexp.MustCompile(fmt.Sprintf(`^quorate_lb_backend_sessions\{backend="%s(@[^"]*)?",way=%q} (.*)`,
+		regexp.QuoteMeta(backend), listener))
+	sum, missing := 0, fmt.Errorf("%w the etcd member %s", errNotReported, backend)
 	for lines.Scan() {
-		if n, is := strings.CutPrefix(lines.Text(), want); is {
-			return strconv.Atoi(strings.TrimSpace(n))
+		if m := metric.FindStringSubmatch(lines.Text()); m != nil {
+			n, err := strconv.Atoi(m[2])
+			if err != nil {
+				return 0, err
+			}
+			sum, missing = sum+n, nil
 		}
 	}
-	if err := lines.Err(); err != nil {
-		return 0, err
-	}
-	return 0, fmt.Errorf("quorate-lb does not report %s", strings.TrimSpace(want))
+	return sum, cmp.Or(lines.Err(), missing)
 }
