@@ -140,7 +140,6 @@ type Host struct {
 	EtcdVia          Known[Route]     // how its API server reaches etcd; NoRoute while the API server is stopped
 	Backends         Known[HostSet]   // the API servers behind the load balancer on this host
 	EtcdBackends     Known[HostSet]   // the etcd members behind its node-local load balancer
-	EtcdPrevious     HostSet          // those of them that it has at their previous addresses, because they were waiting to move
 	VIPHeld          Known[bool]      // it is a candidate for the virtual IP, and a candidate holds it or none can yet
 	Router           Known[bool]      // its quorate-lb takes part in the virtual IP election
 	EtcdStale        bool             // its node-local load balancer accepts only members of a superseded etcd cluster

@@ -12,7 +12,27 @@ type Move struct {
 	OldPeerURL bool
 	// NetworkRestarted means that kube-proxy and the network plugin have restarted, although the move could not be finished yet.
 	NetworkRestarted bool
+	// Finished means that it was finished while the host had both addresses. Only the certificates and the network pods remain.
+	Finished bool
+	// NoNodeIP means that it still has its previous address, and that its kubelet, which has no --node-ip, may keep reporting that.
+	NoNodeIP bool
+	// Followers are known while the move is waiting.
+	Followers Followers
 }
+
+// Followers are the configurations that have the previous address of a host. They differ from the goal once its move has begun.
+type Followers struct {
+	Balancers HostSet // quorate-lb's list of etcd members
+	// The rest are adopted.
+	Files      HostSet // hosts files and kubeconfigs
+	APIServers HostSet // --etcd-servers
+	Members    HostSet // --initial-cluster
+	Proxies    HostSet // the node-local nginx or HAProxy
+	Kubeadm    bool    // kubeadm's ConfigMaps
+}
+
+// ListsPrevious is the reason why an adopted component differs from the goal after another host has begun to move.
+const ListsPrevious = "it lists a previous address"
 
 // Active reports whether the host's address has changed, and the move is not finished.
 func (m Move) Active() bool { return !m.From.IsEmpty() }

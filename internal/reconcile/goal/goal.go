@@ -124,8 +124,10 @@ type Goal struct {
 	lost     []string
 	// moving means that the address of a control plane node is changing.
 	moving bool
-	// left are the control plane nodes and etcd hosts that are moving, by the addresses that they have lost.
-	left map[string]topology.Node
+	// left are the control plane nodes and etcd hosts that are moving, by the addresses that they have left. remaining are those of the
+	// addresses that the hosts still have.
+	left      map[string]topology.Node
+	remaining []string
 	// caChanged means that the Kubernetes CA has been rotated or extended.
 	caChanged bool
 }

@@ -27,7 +27,8 @@ func (g *Goal) localRoute(h *Host, seen HostTraits) (repointed bool, proxy compo
 		address = g.Readdressed(address)
 		ip, err := netip.ParseAddr(address)
 		lone := len(g.masters) == 1 && address == g.masters[0].Address
-		return err == nil && !ip.IsLoopback() && !lone && !(n.ControlPlane && address == n.Address)
+		own := n.ControlPlane && (address == n.Address || slices.Contains(seen.Addresses.Previous, address))
+		return err == nil && !ip.IsLoopback() && !lone && !own
 	})
 	repointed = elsewhere || seen.NamesLoopback
 	if !n.ControlPlane && g.File.Spec.HasProxy(n.Name) {

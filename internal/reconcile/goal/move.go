@@ -15,6 +15,7 @@ type Addresses struct {
 	Remaining []string
 	// Member is the previous address at which its etcd member serves until the move begins; "" if it has begun, or cannot wait.
 	Member string
+	Begun  bool // see model.Move
 }
 
 // membersAt returns component.Inputs.MembersAt. An API server listens on all addresses, so only etcd's members need to be followed.
@@ -72,5 +73,6 @@ func (g *Goal) noOwnMove(h *Host, gone bool) string {
 // NoMove returns why a host's address cannot be changed, or "" if it can. gone means that it no longer has the previous one.
 func (g *Goal) NoMove(h *Host, gone bool) string { return policyOf(g.File).noMove(g, h, gone) }
 
-// SwapsAddresses reports whether etcd's members can take each other's addresses. In an adopted file, an address could mean either one.
-func (g *Goal) SwapsAddresses() bool { return policyOf(g.File).swaps }
+// EditsAddresses reports whether a move replaces addresses in files that quorate does not render. etcd's members then cannot take each
+// other's addresses, because an address in a file could mean either one.
+func (g *Goal) EditsAddresses() bool { return policyOf(g.File).editsAddresses }

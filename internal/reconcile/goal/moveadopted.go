@@ -17,19 +17,24 @@ import (
 
 // What quorate renders gets new addresses from the cluster file. What it has adopted is edited: each previous address is replaced.
 
-// learnMoves notes the addresses that control plane nodes and etcd hosts have lost.
+// learnMoves notes the addresses that control plane nodes and etcd hosts have lost. Adopted files also give up one that a host still has,
+// once its move has begun.
 func (g *Goal) learnMoves(nodes []topology.Node, seen map[model.HostID]HostTraits) {
 	g.left = map[string]topology.Node{}
 	for _, n := range nodes {
 		if a := seen[model.HostID(n.Name)].Addresses; n.ControlPlane || n.Etcd {
-			for _, old := range lists.Without(a.Previous, a.Remaining) {
-				g.left[old] = n
+			for _, old := range a.Previous {
+				if !slices.Contains(a.Remaining, old) {
+					g.left[old] = n
+				} else if a.Begun && g.EditsAddresses() {
+					g.left[old], g.remaining = n, append(g.remaining, old)
+				}
 			}
 		}
 	}
 }
 
-// MovedFrom returns the control plane node or etcd host that has lost an address, unless another one has it now. Otherwise it returns "".
+// MovedFrom returns the control plane node or etcd host that has left an address, unless another one has it now. Otherwise it returns "".
 func (g *Goal) MovedFrom(address string) model.HostID {
 	has := func(n topology.Node) bool { return n.Address == address }
 	if n, left := g.left[address]; left && !slices.ContainsFunc(g.masters, has) && !slices.ContainsFunc(g.members, has) {
@@ -67,7 +72,7 @@ func (g *Goal) movedEndpoints() (urls []string) {
 	return urls
 }
 
-// MovesOf returns the replacements for the hosts' files. It omits a host that still serves at its previous address.
+// MovesOf returns the replacements for the hosts' files.
 func (g *Goal) MovesOf(all map[model.HostID]model.Move) clone.Moves {
 	at := g.Layout
 	_, port, _ := net.SplitHostPort(g.Base.Endpoint())
@@ -75,6 +80,8 @@ func (g *Goal) MovesOf(all map[model.HostID]model.Move) clone.Moves {
 	for _, id := range slices.Sorted(maps.Keys(all)) {
 		if m := all[id]; m.Gone || m.Begun {
 			out.All = append(out.All, g.Host(id).Move(m))
+		} else {
+			out.Waiting = append(out.Waiting, g.Host(id).Move(m))
 		}
 	}
 	return out
@@ -128,7 +135,8 @@ func (g *Goal) movedCert(h *Host, a Addresses, c pki.Cert) pki.Cert {
 	switch {
 	case c.Name == pki.APIServer: // it may list every control plane node
 		c = a.replace(h, c)
-		c.IPs = lists.Set(lists.Map(c.IPs, g.CurrentSAN))
+		inUse := lists.Where(c.IPs, func(ip string) bool { return slices.Contains(g.remaining, ip) })
+		c.IPs = lists.Set(append(lists.Map(lists.Without(c.IPs, inUse), g.CurrentSAN), inUse...))
 	case !c.KeepOwner:
 		return a.replace(h, c)
 	case len(a.Previous) > 0 && g.File.Spec.Adopted.Certificates[c.Path] != "":
@@ -157,13 +165,20 @@ func (g *Goal) noUnitsMove(h *Host, gone bool) string {
 func (g *Goal) noAdoptedMove(h *Host, gone bool) string {
 	_, notAddress := netip.ParseAddr(h.Node.Name)
 	switch other, taken := g.left[h.Node.Address]; {
-	case !gone:
-		return "in an adopted cluster, quorate moves a host only once it no longer has the previous address: remove that address"
+	case !gone && h.Node.Etcd && !g.survivesAnyMove():
+		return "clients depend on one control plane node, so the API is unavailable while that moves, and quorate moves a member only " +
+			"once its host no longer has the previous address: remove that address"
 	case notAddress == nil:
 		return "its node is named after an address, and a node cannot be renamed"
 	case taken && (h.Node.ControlPlane || h.Node.Etcd): // in the adopted files, the address could mean either of them
 		return fmt.Sprintf("that is the previous address of %s, whose move is not finished: first give it an unused address and apply",
 			other.Name)
 	}
-	return ""
+	return g.noOwnMove(h, gone)
+}
+
+// survivesAnyMove reports whether clients can reach the API without any one control plane node.
+func (g *Goal) survivesAnyMove() bool {
+	endpoint := hostOf(g.File.Spec.ControlPlaneEndpoint)
+	return len(g.masters) > 1 && !slices.ContainsFunc(g.masters, func(n topology.Node) bool { return n.Address == endpoint })
 }

@@ -23,8 +23,8 @@ type policy struct {
 	needed func(*spec.Cluster) artifact.Needed
 	// noMove implements Goal.NoMove.
 	noMove func(g *Goal, h *Host, gone bool) string
-	// swaps implements Goal.SwapsAddresses.
-	swaps bool
+	// editsAddresses implements Goal.EditsAddresses.
+	editsAddresses bool
 	// applyRenews leaves certificates to apply: the timer cannot tell which hand-written unit must restart for a new one.
 	applyRenews bool
 	// rendersEtcd means that the cluster file is enough to set up an etcd host.
@@ -43,15 +43,15 @@ type hostPolicy struct {
 
 func policyOf(file *spec.Cluster) policy {
 	ownUnits := policy{flavour: layout.Systemd, layout: flavourLayout, finish: func(*Goal) {}, needed: flavourArtifacts, rendersEtcd: true,
-		swaps: true, noMove: (*Goal).noOwnMove, added: hostPolicy{complete: (*Goal).ownHost}}
+		noMove: (*Goal).noOwnMove, added: hostPolicy{complete: (*Goal).ownHost}}
 	ownPods := policy{flavour: layout.Kubeadm, layout: flavourLayout, finish: (*Goal).wantProxyPods, needed: flavourArtifacts,
-		rendersEtcd: true, swaps: true, noMove: (*Goal).noOwnMove, added: hostPolicy{complete: (*Goal).kubeadmHost}}
+		rendersEtcd: true, noMove: (*Goal).noOwnMove, added: hostPolicy{complete: (*Goal).kubeadmHost}}
 	kubeadm := policy{flavour: layout.Kubeadm, layout: kubeadmLayout, finish: (*Goal).wantAdoptedKubeadm, needed: flavourArtifacts,
-		noMove:  (*Goal).noKubeadmMove,
+		editsAddresses: true, noMove: (*Goal).noKubeadmMove,
 		added:   hostPolicy{(*Goal).addedToKubeadm, (*Goal).addedRoute},
 		adopted: hostPolicy{(*Goal).adoptedFromKubeadm, (*Goal).keepRoute}}
 	units := policy{flavour: layout.Systemd, layout: adoptedLayout, finish: (*Goal).wantMarkers, needed: upgradeArtifacts, applyRenews: true,
-		clonesUnits: true, noMove: (*Goal).noUnitsMove,
+		clonesUnits: true, editsAddresses: true, noMove: (*Goal).noUnitsMove,
 		added:   hostPolicy{(*Goal).clonedHost, (*Goal).clonedRoute},
 		adopted: hostPolicy{(*Goal).handmadeHost, (*Goal).keepHandmade}}
 	return [model.NumOrigins]policy{

@@ -103,9 +103,14 @@ func (g *Goal) keepEtcdServers(h *Host, is model.Host, want *model.Host, have mo
 	want.EtcdVia = model.Is(model.Route{Kind: model.EachDirectly, Backends: r.Backends})
 }
 
+// EditsProxy reports whether the host has an adopted proxy, whose list of API servers is edited.
+func (h *Host) EditsProxy() bool {
+	return h.Services[model.Nginx] != nil && h.Services[model.Nginx].Untouched
+}
+
 // keepProxy does the same for the API servers behind an adopted proxy.
 func (g *Goal) keepProxy(h *Host, is model.Host, want *model.Host, have model.Cluster) {
-	if proxy := h.Services[model.Nginx]; proxy == nil || !proxy.Untouched {
+	if !h.EditsProxy() {
 		return
 	}
 	if behind, known := is.Backends.Get(); known && is.Runs(model.Nginx) {

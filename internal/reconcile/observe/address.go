@@ -31,6 +31,8 @@ type MoveCheck struct {
 type Search struct {
 	Stale  bool   // a file has one
 	Failed string // why the files could not be searched
+	// Waiting are the hosts whose previous addresses are in the files, and which have not begun to move.
+	Waiting model.HostSet
 }
 
 // Open reports whether the files have a previous address, or may have.
@@ -52,24 +54,12 @@ func otherAddresses(at layout.Layout, f inspect.Facts, address string) goal.Addr
 	if cert, err := pki.First(f.Files[at.PKI.Leaf(pki.EtcdPeer).Cert]); err == nil {
 		all = append(all, inspect.IPs(lists.Map(cert.IPAddresses, net.IP.String))...)
 	}
-	out := goal.Addresses{Previous: previous, Remaining: lists.Where(all, func(a string) bool { return a != address && f.Has(a) })}
-	if f.Move.BegunFor != address && len(lists.Without(previous, out.Remaining)) == 0 {
+	out := goal.Addresses{Previous: previous, Remaining: lists.Where(all, func(a string) bool { return a != address && f.Has(a) }),
+		Begun: f.Move.BegunFor == address}
+	if !out.Begun && len(lists.Without(previous, out.Remaining)) == 0 {
 		out.Member, _ = lists.Find(f.Move.Flags["listen-peer-urls"], func(a string) bool { return slices.Contains(previous, a) })
 	}
 	return out
-}
-
-// awaitMembers records the members that the load balancers have at their previous addresses. A load balancer that has other addresses
-// differs from the goal anyway.
-func awaitMembers(g *goal.Goal, c *model.Cluster) {
-	waiting := model.SetOf(lists.Where(c.Critical(), func(id model.HostID) bool {
-		return c.Hosts[id].Move.Waiting() && g.Base.MembersAt[string(id)] != ""
-	})...)
-	for _, id := range c.Critical() {
-		if !waiting.IsEmpty() && !g.Want.Hosts[id].EtcdBackends.Or(model.HostSet{}).IsEmpty() {
-			c.Edit(id, func(h *model.Host) { h.EtcdPrevious = waiting })
-		}
-	}
 }
 
 // move returns the progress of a host whose address has changed.
@@ -79,8 +69,8 @@ func (o *Observation) move(g *goal.Goal, id model.HostID, f inspect.Facts) model
 		return model.Move{}
 	}
 	address := h.Node.Address
-	from := append(f.Previous(address), o.knownPreviously(g, h, id, f)...)
-	if from = lists.Without(inspect.SameFamily(from, address), []string{address}); len(from) == 0 {
+	from := f.ToLeave(address, append(f.Previous(address), o.knownPreviously(g, h, id, f)...))
+	if len(from) == 0 {
 		return model.Move{}
 	}
 	member, listed := o.Etcd.Members[id]
@@ -93,12 +83,14 @@ func (o *Observation) move(g *goal.Goal, id model.HostID, f inspect.Facts) model
 func (o *Observation) moving(h *model.Host, g *goal.Goal, id model.HostID, f inspect.Facts) {
 	h.Redirect, h.StaleAddresses, h.SearchFailed = f.Move.Redirect, o.Searches[id].Open(), o.Searches[id].Failed
 	if m := o.move(g, id, f); m.Active() && !o.recovering(g) {
-		m.NetworkRestarted = m.Begun && f.Move.Restarted
+		m.NetworkRestarted, m.Finished = m.Begun && f.Move.Restarted, m.Begun && f.Move.Finished
+		m.NoNodeIP = !m.Gone && len(f.Move.Flags["node-ip"]) == 0
 		h.Move = m
 	}
 }
 
 // knownPreviously returns a host's address according to the cluster, which its files may not show: a kubelet needs no --node-ip.
+// An adopted worker may use another of its addresses on purpose, so one that it still has counts only while etcd's members move in turn.
 func (o *Observation) knownPreviously(g *goal.Goal, h *goal.Host, id model.HostID, f inspect.Facts) []string {
 	if h.Node.ControlPlane || h.Node.Etcd {
 		if !f.Data {
@@ -110,7 +102,10 @@ func (o *Observation) knownPreviously(g *goal.Goal, h *goal.Host, id model.HostI
 	if of, _ := g.File.Host(string(id)); of.Address == h.Node.Address { // otherwise the stored address is only for SSH
 		known = append(known, o.API.Elsewhere[id])
 	}
-	return lists.Where(inspect.IPs(known), func(a string) bool { return f.KubeletName() == string(id) && !f.Ours() && !f.Has(a) })
+	return lists.Where(inspect.IPs(known), func(a string) bool {
+		return a != h.Node.Address && f.KubeletName() == string(id) && !f.Ours() &&
+			(!f.Has(a) || a == known[0] && membersMoveInTurn(g.File, o.Facts))
+	})
 }
 
 // Moves returns the hosts whose addresses have changed. Unlike Have, it is available while the observation is being collected.
@@ -138,7 +133,7 @@ func immovable(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) s
 		}
 		return ""
 	}
-	why, check := g.NoMove(h, m.Gone), o.MoveChecks[id]
+	why, check := cmp.Or(g.NoMove(h, m.Gone), notInTurn(g, h, m, f)), o.MoveChecks[id]
 	switch member := o.Etcd.Members[id]; {
 	case !f.Has(address):
 		return "" // inTheWay reports that
@@ -149,7 +144,7 @@ func immovable(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) s
 		return fmt.Sprintf("its data belongs to the etcd member %x, but %s is the member %s at %s, so this is a different machine; "+
 			"restore %[4]s in the file", f.MemberID, id, member.HexID(), listed)
 	case why != "":
-	case f.Data && o.recovering(g):
+	case f.Data && o.recovering(g) && !f.Moved(address):
 		why = "an address cannot change during a recovery of etcd"
 	case check.Err != nil:
 		return fmt.Sprintf("it cannot move from %s to %s yet, because quorate could not query %v; resolve that, then apply again",

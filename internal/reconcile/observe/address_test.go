@@ -55,6 +55,8 @@ func TestMoveIsDetected(t *testing.T) {
 	recorded.Move.Recorded, recorded.Move.BegunFor = []string{now, old}, now
 	reverted := configuredFor("cp1", old, now)
 	reverted.Move.Recorded, reverted.Move.BegunFor = []string{old, now}, old
+	finished, released := recorded, recorded
+	finished.Addresses, finished.Move.Finished, released.Move.Finished = []string{now, old}, true, true
 	adopted := configuredFor("cp1", now, now, old)
 	adopted.Links, adopted.Move.Flags["node-ip"] = nil, []string{old}
 	for name, c := range map[string]struct {
@@ -68,6 +70,8 @@ func TestMoveIsDetected(t *testing.T) {
 		"with both addresses":          {configuredFor("cp1", old, now, old), old, model.Move{From: from, OldPeerURL: true}},
 		"only in the member list":      {configuredFor("cp1", now, now), old, model.Move{From: from, Gone: true, OldPeerURL: true}},
 		"only in its record":           {recorded, now, model.Move{From: from, Gone: true, Begun: true}},
+		"finished with both addresses": {finished, now, model.Move{}},
+		"finished, then released":      {released, now, model.Move{From: from, Gone: true, Begun: true, Finished: true}},
 		"reverted halfway":             {reverted, now, model.Move{From: from, Gone: true}},
 	} {
 		ob := threeAt(t, func(o *Observation) {
@@ -129,8 +133,11 @@ func TestMembersAreFollowed(t *testing.T) {
 			t.Errorf("no %s in\n%s", backend, config)
 		}
 	}
-	if h := assemble(ob.Goal, ob, time.Now()).Hosts["cp3"]; h.EtcdPrevious != model.SetOf[model.HostID]("cp2") {
-		t.Error(h.EtcdPrevious)
+	ob.Assemble(time.Now())
+	for id, want := range map[model.HostID]model.HostSet{"cp1": {}, "cp2": model.SetOf(ob.Goal.IDs()...)} {
+		if got := ob.Have.Hosts[id].Move.Followers; got != (model.Followers{Balancers: want}) {
+			t.Errorf("%s: %+v", id, got)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"cmp"
 	"crypto/x509"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
@@ -126,6 +128,50 @@ func TestMemberAtAPreviousAddress(t *testing.T) {
 	file := movedUnit(t, etcdUnitFile, func(map[model.HostID]inspect.Facts) {}).Goal.File
 	if left := (EtcdView{Agreed: true, Members: map[model.HostID]etcd.Member{"cp1": member}}).Orphans(file); len(left) > 0 {
 		t.Errorf("%v count as removed", left)
+	}
+}
+
+// inTurn observes two control plane nodes with etcd units and a worker, all of which still have their previous addresses.
+func inTurn(t *testing.T, change func(cp1 *inspect.Facts)) *Observation {
+	text := strings.Replace(etcdUnitFile, "    - {name: w1, address: 192.0.2.1,",
+		"    - {name: cp2, address: 192.0.2.102, roles: [control-plane]}\n    - {name: w1, address: 192.0.2.103,", 1)
+	ob := movedUnit(t, strings.Replace(text, "[cp1, w1]", "[cp1, cp2, w1]", 1), func(all map[model.HostID]inspect.Facts) {
+		cp1, cp2, w1 := all["cp1"], all["cp2"], all["w1"]
+		cp1.Addresses, w1.Addresses = append(cp1.Addresses, "192.0.2.1"), append(w1.Addresses, "192.0.2.3")
+		cp2.EtcdServers, cp2.EndpointAt, cp2.Services = cp1.EtcdServers, cp2.Addresses, cp1.Services
+		w1.KubeletCert.Subject.CommonName, w1.EndpointAt = "system:node:w1", []string{"127.0.0.1"}
+		change(&cp1)
+		all["cp1"], all["cp2"], all["w1"] = cp1, cp2, w1
+	})
+	ob.API.Nodes = map[model.HostID]kubeapi.NodeStatus{"w1": {Address: "192.0.2.3"}}
+	ob.Assemble(time.Now())
+	return ob
+}
+
+// Other hosts keep a server's previous address until its move begins, and a worker changes its address only along with the servers.
+func TestAdoptedHostsMoveInTurn(t *testing.T) {
+	begun := inspect.Move{Recorded: []string{"192.0.2.101", "192.0.2.1"}, BegunFor: "192.0.2.101"}
+	finished := begun
+	finished.Finished = true
+	for name, c := range map[string]struct {
+		move                           *inspect.Move
+		waits, outdated, workerFollows bool
+	}{"waiting": {nil, true, false, true}, "begun": {&begun, false, true, true}, "finished": {&finished, false, false, false}} {
+		have := inTurn(t, func(f *inspect.Facts) { f.Move = *cmp.Or(c.move, &f.Move) }).Have
+		cp1, reason := have.Hosts["cp1"], have.Hosts["cp2"].Components[model.APIServer].Disk.Why()
+		if !cp1.Obstacle.Is("") || cp1.Move.Waiting() != c.waits || cp1.Move.Followers.APIServers.Has("cp2") != c.waits {
+			t.Errorf("%s: %+v, %v", name, cp1.Move, cp1.Obstacle)
+		}
+		if (reason == model.ListsPrevious) != c.outdated || have.Hosts["w1"].Move.Waiting() != c.workerFollows {
+			t.Errorf("%s: cp2's API server: %q; w1: %+v", name, reason, have.Hosts["w1"].Move)
+		}
+	}
+}
+
+func TestEtcdOnAnotherNetworkStays(t *testing.T) {
+	have := inTurn(t, func(f *inspect.Facts) { f.Move.Flags["advertise-address"] = []string{"192.0.2.101"} }).Have
+	if got := have.Hosts["cp1"].Obstacle.Or(""); !strings.Contains(got, "only its etcd member uses the previous address") {
+		t.Errorf("%q", got)
 	}
 }
 

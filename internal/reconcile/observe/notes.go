@@ -68,9 +68,13 @@ func (o *Observation) outsideLearns() []string {
 		return net.JoinHostPort(n.Address, o.Goal.Layout.APIServer.Port) == o.Goal.File.Spec.ControlPlaneEndpoint
 	})
 	for _, id := range o.Goal.IDs() {
-		if h := o.Have.Hosts[id]; o.Goal.Hosts[id].Node.ControlPlane && h.Components[model.APIServer].Disk.Is("") && !h.Move.Active() {
+		switch h := o.Have.Hosts[id]; {
+		case o.Goal.Hosts[id].Node.ControlPlane && h.Components[model.APIServer].Disk.Is("") && !h.Move.Active():
 			todo = append(todo, "add "+at(id, o.Goal.Hosts[id].Node.Address)+" as a backend once it responds")
-		} else if h.Move.Active() && h.Roles.Has(model.ControlPlane) && !direct {
+		case !h.Move.Active() || !h.Roles.Has(model.ControlPlane) || direct:
+		case !h.Move.Gone:
+			todo = append(todo, "add "+at(id, h.Address)+" as a backend now, and remove the one at "+h.Move.From.String()+" after the move")
+		default:
 			todo = append(todo, "change the backend at "+h.Move.From.String()+" to "+at(id, h.Address))
 		}
 	}

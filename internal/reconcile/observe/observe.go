@@ -39,6 +39,7 @@ func (o *Observation) Assemble(now time.Time) {
 	o.Goal.KeepFound(o.Have)
 	o.Goal.KeepPublished(o.Have.Published, o.leaves)
 	o.unlike(&o.Have, o.Goal)
+	o.noteFollowers(&o.Have, o.Goal)
 	goal.Recovering(&o.Have, o.Goal.Want)
 }
 

@@ -63,7 +63,7 @@ func (o *Observation) noSwap(g *goal.Goal, id, other model.HostID) string {
 	switch {
 	case len(swapped) > mostSwapped:
 		return fmt.Sprintf("at most %d members can take each other's addresses at once", mostSwapped)
-	case !g.SwapsAddresses():
+	case g.EditsAddresses():
 		return "the members of an adopted cluster cannot take each other's addresses"
 	case release.Compare(g.Artifacts.Versions.Of(model.Etcd.String()), checksRecipient) < 0:
 		return "a swap needs etcd " + checksRecipient + " or later"

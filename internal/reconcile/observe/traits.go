@@ -61,7 +61,9 @@ func Traits(file *spec.Cluster, facts map[model.HostID]inspect.Facts,
 			s.PodCIDR = cmp.Or(s.PodCIDR, routes[address])
 		}
 		s.Restored, s.Lost = restoredOn(h, f)
-		s.Addresses = otherAddresses(at, f, address)
+		if s.Addresses = otherAddresses(at, f, address); len(s.Addresses.Previous) == 0 && !f.Data {
+			s.Addresses.Previous = movingAlong(file, facts, f, address)
+		}
 		out[model.HostID(h.Name)] = s
 	}
 	if slices.Contains(past, etcd.LostCluster) {

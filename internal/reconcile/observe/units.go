@@ -61,7 +61,7 @@ func (o *Observation) unlike(c *model.Cluster, g *goal.Goal) {
 func differently(g *goal.Goal, is, want model.HostSet) string {
 	switch more, less := is.Without(want), want.Without(is); {
 	case slices.ContainsFunc(more.List(), func(id model.HostID) bool { return g.MovedFrom(string(id)) != "" }):
-		return "it lists a previous address"
+		return model.ListsPrevious
 	case !more.IsEmpty() && !less.IsEmpty():
 		return "it lists hosts that are leaving and is missing hosts that are joining"
 	case !more.IsEmpty():

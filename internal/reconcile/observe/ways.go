@@ -197,6 +197,11 @@ func (o *Observation) resident(g *goal.Goal, address string) (model.HostID, bool
 			return id, true
 		}
 	}
+	for _, n := range g.Base.APIServers { // it serves at its previous address until it is its turn to move
+		if f := o.Facts[model.HostID(n.Name)]; f.Has(address) && slices.Contains(f.Previous(n.Address), address) {
+			return model.HostID(n.Name), true
+		}
+	}
 	for id, n := range o.API.Nodes { // a node that is being removed still serves its clients
 		if n.Address == address && g.Hosts[id] == nil {
 			return id, true

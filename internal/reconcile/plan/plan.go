@@ -304,9 +304,7 @@ func pick(c *model.Cluster, ready []Step) Stage {
 	}
 	risk, says := j.verdict(chosen)
 	after := c.Clone()
-	for _, s := range chosen {
-		s.Effect(&after)
-	}
+	Complete(&after, chosen...)
 	return Stage{Steps: chosen, Risk: risk, Reasons: says, After: after}
 }
 

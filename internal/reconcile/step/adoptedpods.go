@@ -63,7 +63,13 @@ func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Compon
 	if err != nil {
 		return false, fmt.Errorf("%s of %s: %w", svc.Path(), s.ID, err)
 	}
-	restarts := v == model.APIServer && e.Have.At(s.ID).Runs(v) && pod.Text() != string(text)
+	have := e.Have.At(s.ID)
+	if v == model.APIServer && have.Move.Begun && !have.Move.Gone && !have.Runs(v) {
+		if err := s.gatePod(ctx, e); err != nil {
+			return false, err
+		}
+	}
+	restarts := v == model.APIServer && have.Runs(v) && pod.Text() != string(text)
 	if err := s.writeManifest(ctx, e, host.File{Path: svc.Path(), Content: []byte(pod.Text()), Mode: 0o600}, restarts); err != nil {
 		return false, err
 	}
@@ -92,11 +98,11 @@ func (s Run) writeManifest(ctx context.Context, e Env, manifest host.File, resta
 }
 
 // gatePod sends new connections to the other API servers, if there are any, until the host's own has restarted.
-func (s Run) gatePod(ctx context.Context, e Env) error {
-	if len(lists.Without(e.Have.Serving(), []model.HostID{s.ID})) == 0 {
+func (o on) gatePod(ctx context.Context, e Env) error {
+	if len(lists.Without(e.Have.Serving(), []model.HostID{o.ID})) == 0 {
 		return nil
 	}
-	return s.gated(ctx, e, component.GatePod(e.Goal.Layout))
+	return o.gated(ctx, e, component.GatePod(e.Goal.Layout))
 }
 
 // begins sets the initial cluster flags of a member without data.

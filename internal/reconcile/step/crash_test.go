@@ -118,7 +118,7 @@ func halves(before, want model.Cluster, st plan.Stage) []model.Cluster {
 		c := before.Clone()
 		for i, s := range st.Steps {
 			if interim, effect := half(i); effect {
-				s.Effect(&c)
+				plan.Complete(&c, s)
 			} else if interim {
 				s.Interim(&c)
 			}

@@ -17,7 +17,8 @@ import (
 
 // A host whose address has changed moves in three parts. BeginMove records the previous address and stops the control plane components.
 // The ordinary steps then issue certificates and start everything with the new address, and UpdatePeer changes etcd's member list.
-// FinishMove restarts what reads the node's address only at startup, and removes the record.
+// FinishMove restarts what reads the node's address only at startup, and removes the record. If the host still has its previous
+// address, the record stays as finished, and FinishMove runs again once that address is gone.
 
 // moving are the components that BeginMove stops. Otherwise new certificates could revive them with the previous address, and restarting
 // them later would be an outage that the plan did not show.
@@ -73,7 +74,7 @@ func (s BeginMove) Effect(c *model.Cluster) {
 		if h.Move.Pending() {
 			h.StaleAddresses, h.SearchFailed = false, ""
 		}
-		h.Move.Begun = h.Move.Active()
+		h.Move.Begun, h.Move.Followers = h.Move.Active(), model.Followers{}
 	})
 }
 
@@ -128,7 +129,14 @@ func (s BeginMove) stop(ctx context.Context, e Env) error {
 		if s.move.Gone || !have.Runs(v) || have.Components[v].Pod && !have.Runs(model.Kubelet) {
 			return nil
 		}
-		_, err := sh(ctx, e, "move", service.Script(e.Goal.Layout, moveScript+`stop_gently "$1"`), e.Goal.Layout.Unit(v))
+		script := moveScript + `stop_gently "$1"`
+		if v == model.APIServer && e.Goal.EditsAddresses() { // an adopted one gives load balancers no notice
+			if err := s.gatePod(ctx, e); err != nil {
+				return err
+			}
+			script = lingerScript + "\n" + script
+		}
+		_, err := sh(ctx, e, "move", service.Script(e.Goal.Layout, script), e.Goal.Layout.Unit(v))
 		return said(e.Host, "stop "+v.String(), err)
 	}
 	if err := gently(model.APIServer); err != nil {
@@ -153,7 +161,7 @@ func (s BeginMove) stop(ctx context.Context, e Env) error {
 // FinishMove restarts kube-proxy and the network plugin on a host that has moved, and removes the record of the move.
 type FinishMove struct {
 	on
-	from  model.Set[string]
+	move  model.Move
 	early error // why it must wait
 }
 
@@ -195,7 +203,11 @@ func (s FinishMove) Do(ctx context.Context, e Env) error {
 			return err
 		}
 	}
-	_, err := sh(ctx, e, "", e.Goal.Layout.Script(moveScript+"forget_move"))
+	end := "forget_move"
+	if !s.move.Gone {
+		end = "finish_move"
+	}
+	_, err := sh(ctx, e, "", e.Goal.Layout.Script(moveScript+end))
 	return err
 }
 
@@ -209,7 +221,7 @@ func (s FinishMove) restartNetwork(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	if s.from.Has(node.Address) {
+	if s.move.From.Has(node.Address) && !s.move.NoNodeIP {
 		return fmt.Errorf("%w: its Node still has the address %s, which its kubelet reports (see --node-ip)", ErrNotYet, node.Address)
 	}
 	if restartsProxy(e.Have.At(s.ID), s.Want) {

@@ -28,7 +28,14 @@ restart_pending() {
 	rm -f "$pending_restarts"
 }
 
+forget_stopped() { for f in "$AT_STOPPED"/*.yaml; do [ ! -e "$AT_MANIFESTS/${f##*/}" ] || rm -f "$f"; done; }
+
+finish_move() {
+	forget_stopped
+	sed -i -e '$a finished' -e '/^restarted$/d' -e '/^finished$/d' $AT_MOVE && sync $AT_MOVE
+}
+
 forget_move() {
-	for f in "$AT_STOPPED"/*.yaml; do [ ! -e "$AT_MANIFESTS/${f##*/}" ] || rm -f "$f"; done
+	forget_stopped
 	rm -f $AT_MOVE
 }

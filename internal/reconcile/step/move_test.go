@@ -69,9 +69,7 @@ func (m moveCase) states() (have, want model.Cluster) {
 			h.Address, h.InterimCerts = address, moved.Has(id) && h.Roles.Has(model.EtcdHost) && !m.both && !m.adopted
 		})
 		have.Edit(id, func(h *model.Host) {
-			if h.Address = address; m.both && !h.EtcdBackends.Is(model.HostSet{}) {
-				h.EtcdPrevious = steptest.Hosts(m.cps)
-			}
+			h.Address = address
 			if outdate(h, model.PodNetwork); moved.Any(want.Critical()) {
 				outdate(h, model.Balancer, model.Nginx)
 			}
@@ -81,6 +79,9 @@ func (m moveCase) states() (have, want model.Cluster) {
 			outdate(h, model.Etcd, model.APIServer, model.Kubelet)
 			h.Certs = model.Invalid(h.Certs.Or(model.Installed{}).Digest)
 			h.Move = model.Move{From: model.SetOf(previous), Gone: !m.both, OldPeerURL: h.Etcd.Data.Is(true)}
+			if m.both && !h.EtcdBackends.Is(model.HostSet{}) {
+				h.Move.Followers.Balancers = steptest.Hosts(m.cps)
+			}
 			if !m.both && len(want.Critical()) > 1 { // a single member stays healthy on loopback
 				h.Etcd.Healthy, h.Ready = model.Is(false), model.Is(false)
 			}
@@ -137,8 +138,8 @@ func membersKept(p plan.Plan) error {
 			h := before.Hosts[a.Host]
 			for _, id := range before.Critical() {
 				peer := before.Hosts[id]
-				if a.Kind == "begin-move" && !h.Move.Gone && before.Quorum("") && slices.ContainsFunc(peer.EtcdPrevious.List(),
-					func(id model.HostID) bool { return !before.Hosts[id].Move.Pending() }) {
+				if a.Kind == "begin-move" && !h.Move.Gone && h.Roles.Has(model.EtcdHost) && before.Quorum("") &&
+					peer.Components[model.Balancer].Running.Is(model.Older) {
 					return fmt.Errorf("%s stops while the load balancer on %s lacks another member:\n%s", a.Host, id, p.Text())
 				}
 				lost := id != a.Host && peer.Move.OldPeerURL && !strings.Contains(h.Redirect.Rules.String(), "="+peer.Address)

@@ -23,6 +23,10 @@ var adoptedMoves = []moveCase{
 	{name: "unmanaged-etcd-all", cps: three, moved: everybody, ways: steptest.KubeadmOutside, adopted: true, layout: withUnmanagedEtcd},
 	{name: "units-one", cps: three, moved: "cp2", layout: withUnits},
 	{name: "units-all", cps: three, moved: everybody, layout: withUnits},
+	{name: "adopted-in-turn", cps: three, moved: everybody, ways: steptest.KubeadmOutside, adopted: true, both: true, risk: plan.Exposed},
+	{name: "etcd-unit-in-turn", cps: three, moved: everybody, ways: steptest.KubeadmOutside, adopted: true, layout: withProxies, both: true,
+		risk: plan.Exposed},
+	{name: "units-in-turn", cps: three, moved: everybody, layout: withUnits, both: true, risk: plan.Exposed},
 	{name: "endpoint", cps: "cp1", moved: "cp1", ways: steptest.KubeadmFixed, adopted: true, layout: withAddressAsEndpoint, risk: plan.Outage},
 }
 
@@ -37,7 +41,9 @@ func withEtcdUnit(have, want *model.Cluster) {
 			c.Edit(id, func(h *model.Host) { h.Components[model.Etcd], h.EtcdVia = asFound, members })
 		}
 	}
-	have.Addons["kubeadm"] = model.Valid("lacks the current etcd members")
+	if !waiting(have) {
+		have.Addons["kubeadm"] = model.Valid("lacks the current etcd members")
+	}
 	listPrevious(have)
 }
 
@@ -79,8 +85,27 @@ func withAddressAsEndpoint(have, want *model.Cluster) {
 	have.Edit("w1", func(h *model.Host) { h.StaleAddresses, h.ProxyServer = true, model.Is("198.51.100.1:6443") })
 }
 
+func waiting(c *model.Cluster) bool { return c.Hosts["cp1"].Move.Waiting() }
+
+// followAll makes every hosts file and every list of servers follow the hosts that are waiting to move.
+func followAll(c *model.Cluster) {
+	servers, proxies := model.SetOf(c.Critical()...), lists.Where(c.IDs(), func(id model.HostID) bool { return c.At(id).Runs(model.Nginx) })
+	_, kubeadm := c.Addons["kubeadm"]
+	for _, id := range c.IDs() {
+		f := model.Followers{Files: model.SetOf(c.IDs()...).Without(model.SetOf(id))}
+		if others := servers.Without(model.SetOf(id)); servers.Has(id) {
+			f.APIServers, f.Members, f.Proxies, f.Kubeadm = others, others, model.SetOf(proxies...), kubeadm
+		}
+		c.Edit(id, func(h *model.Host) { h.Move.Followers = f })
+	}
+}
+
 // listPrevious puts the previous addresses into every hosts file, and into every list of servers.
 func listPrevious(c *model.Cluster) {
+	if waiting(c) {
+		followAll(c)
+		return
+	}
 	previous := func(ids model.HostSet) (out model.HostSet) {
 		for _, id := range ids.List() {
 			if from := c.Hosts[id].Move.From; !from.IsEmpty() {

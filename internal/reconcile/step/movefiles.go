@@ -3,6 +3,7 @@ package step
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/config/topology"
@@ -19,6 +20,7 @@ import (
 func (s BeginMove) rewrite(ctx context.Context, e Env, h *goal.Host) error {
 	m := e.Goal.Moves
 	m.Own = h.Move(s.move)
+	m.All = append(slices.Clone(m.All), m.Own) // the goal may still have it as waiting
 	list := "stopped_manifests; " + clientFiles(e, h) + "component_files " + unitNames(e, h.Unrendered(model.Etcd, model.APIServer))
 	return replaceAddresses(ctx, e, m, list, unitNames(e, h.Unrendered(model.Kubelet)))
 }

@@ -70,10 +70,44 @@ func followMoves(have, want model.Cluster) (out []plan.Step) {
 			out = append(out, FollowMove{at, h.SearchFailed})
 		}
 		if h.Move.Begun && !h.Move.NetworkRestarted && at.Want.Roles.Node() && awaitedHost(have, want, id) != nil {
-			out = append(out, RestartNetwork{FinishMove{at, h.Move.From, settled(h, at.Want)}})
+			out = append(out, RestartNetwork{FinishMove{at, h.Move, settled(h, at.Want)}})
 		}
 	}
 	return out
+}
+
+// Outdate implements plan.Outdating. The goal has a host at its previous address until its move begins.
+func (s BeginMove) Outdate(c *model.Cluster) {
+	m, outdated := s.move, model.Is(model.ListsPrevious).Because(model.ListsPrevious)
+	edit := func(hosts model.HostSet, change func(*model.Host)) {
+		for _, other := range hosts.List() {
+			c.Edit(other, change)
+		}
+	}
+	left := func(h *model.Host, v model.Component, servers model.HostSet) model.HostSet {
+		h.Components[v].Disk, h.Components[v].Running = outdated, outdated
+		return servers.Without(model.SetOf(s.ID)).With(model.HostID(m.From.String()))
+	}
+	edit(m.Followers.Balancers, func(h *model.Host) {
+		if lb := &h.Components[model.Balancer]; h.Runs(model.Balancer) {
+			lb.Disk, lb.Running = model.Is(model.Older).Because("an etcd member has moved"), model.Is(model.Older)
+		}
+	})
+	edit(m.Followers.Files, func(h *model.Host) { h.StaleAddresses = true })
+	edit(m.Followers.Members, func(h *model.Host) { h.Components[model.Etcd].Disk = outdated })
+	edit(m.Followers.APIServers, func(h *model.Host) {
+		if h.Runs(model.APIServer) {
+			h.EtcdVia = model.Is(model.Route{Kind: model.EachDirectly, Backends: left(h, model.APIServer, h.EtcdServers())})
+		}
+	})
+	edit(m.Followers.Proxies, func(h *model.Host) {
+		if h.Runs(model.Nginx) {
+			h.Backends = model.Is(left(h, model.Nginx, h.Backends.Or(model.HostSet{})))
+		}
+	})
+	if m.Followers.Kubeadm {
+		c.Addons[addon.AddonKubeadm] = model.Valid("lacks the new addresses")
+	}
 }
 
 // awaitedHost requires that all hosts of an adopted cluster can follow a server. A worker's address is only in hosts files,

@@ -45,7 +45,7 @@ func moveHosts(have, want model.Cluster) (out []plan.Step) {
 		case h.Move.OldPeerURL:
 			out = append(out, UpdatePeer{at})
 		default:
-			out = append(out, FinishMove{at, h.Move.From, cmp.Or(settled(&h, at.Want), clientsMoved(have, want, id))})
+			out = append(out, FinishMove{at, h.Move, cmp.Or(settled(&h, at.Want), clientsMoved(have, want, id))})
 		}
 	}
 	return append(out, redirects(have, want)...)
@@ -90,8 +90,7 @@ func notItsTurn(have, want model.Cluster) error {
 		if h.Move.Begun && settled(&h, w) != nil {
 			return fmt.Errorf("%s must be running with its new address first", id)
 		}
-		if h.Up() && h.Runs(model.Balancer) && !w.EtcdBackends.Or(model.HostSet{}).IsEmpty() &&
-			(!fits(&h, w, model.Balancer) || !movedOn(have, &h).IsEmpty()) {
+		if h.Up() && h.Runs(model.Balancer) && !w.EtcdBackends.Or(model.HostSet{}).IsEmpty() && !fits(&h, w, model.Balancer) {
 			return fmt.Errorf("quorate-lb on %s does not have the current addresses of etcd's members yet", id)
 		}
 	}
@@ -102,35 +101,6 @@ func notItsTurn(have, want model.Cluster) error {
 // are slow meanwhile, and would not finish in the time that a stopping API server has.
 func beingChanged(h model.Host) bool {
 	return slices.ContainsFunc(h.Components[:], func(u model.ComponentState) bool { return u.Disk == beingWritten })
-}
-
-// movedOn returns the members that a host's load balancer has at their previous addresses, although they are no longer waiting there.
-func movedOn(c model.Cluster, h *model.Host) model.HostSet {
-	if h.EtcdPrevious.IsEmpty() {
-		return model.HostSet{}
-	}
-	return model.SetOf(lists.Where(h.EtcdPrevious.List(), func(id model.HostID) bool { return !c.Hosts[id].Move.Waiting() })...)
-}
-
-// followingMembers is the rule run for hosts whose load balancers follow etcd's members. The goal has each member at its current address,
-// so it changes whenever one begins to move. This lets a plan foresee the reloads.
-func followingMembers(have *model.Host, at on, c model.Cluster) []plan.Step {
-	moved := movedOn(c, have)
-	if moved.IsEmpty() {
-		return run(have, at, c)
-	}
-	outdated := *have
-	if lb := &outdated.Components[model.Balancer]; have.Runs(model.Balancer) {
-		lb.Disk, lb.Running = model.Is(model.Older).Because("an etcd member has moved"), model.Is(model.Older)
-	}
-	steps := run(&outdated, at, c)
-	for i, s := range steps {
-		if r, is := s.(Run); is && slices.Contains(r.Set, model.Balancer) {
-			r.follows = moved
-			steps[i] = r
-		}
-	}
-	return steps
 }
 
 // clientsMoved requires that the cluster's objects and the adopted hosts have left a host's previous address. Without the record of the
@@ -157,12 +127,13 @@ func movesCertified(c model.Cluster) error {
 }
 
 // moved is the precondition of a component while addresses change. A host keeps its configuration until its move begins, except for its
-// routes to other nodes' pods and its quorate-lb, which change on all hosts together: tunnels and VRRP accept only known addresses.
+// routes to other nodes' pods and its quorate-lb, which change on all hosts together: tunnels and VRRP accept only known addresses. An
+// adopted proxy follows each server that has moved.
 func (s Run) moved(c model.Cluster, h *model.Host, v model.Component) error {
 	switch {
-	case v == model.PodNetwork:
+	case v == model.PodNetwork, h.Move.Finished:
 		return nil
-	case h.Move.Waiting() && v == model.Balancer:
+	case h.Move.Waiting() && (v == model.Balancer || h.Components[v].Disk.Is(model.ListsPrevious) && v == model.Nginx):
 		return movesCertified(c)
 	case h.Move.Active() && v == model.KubeProxy && restartsProxy(h, s.Want):
 		return errors.New("it restarts when its host's move is finished")

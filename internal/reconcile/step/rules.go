@@ -18,7 +18,7 @@ func Rules() []plan.Rule {
 		hosts(prepare), createCAs, hosts(keys), unfence, learn,
 		hosts(member),
 		hosts(keyring), hosts(stopLockedOut), hosts(reachEndpoint), hosts(wake),
-		leaderLast(inBatches(uploadedFirst(hosts(followingMembers)))), makeRoom, hosts(pointAdmin), hosts(pointKubelet), addons, publishCAs,
+		leaderLast(inBatches(uploadedFirst(hosts(run)))), makeRoom, hosts(pointAdmin), hosts(pointKubelet), addons, publishCAs,
 		restartProxies, hosts(retire), hosts(retireShared),
 		hosts(configureNode), hosts(keeper), hosts(recorder), afterRecovery, leave, forget))))}
 }

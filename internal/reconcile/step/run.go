@@ -37,8 +37,6 @@ type Run struct {
 	anew []model.Component
 	// kubelet is what the kubelet runs with before the step.
 	kubelet model.Known[string]
-	// follows are the etcd members whose new addresses quorate-lb gets.
-	follows model.HostSet
 }
 
 // running returns the step Run for some components, given the host's current state.
@@ -195,9 +193,6 @@ func (s Run) Need(c model.Cluster) error {
 func (s Run) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
 		s.halt(h)
-		if !s.follows.IsEmpty() {
-			h.EtcdPrevious = h.EtcdPrevious.Without(s.follows)
-		}
 		if s.pausesKubelet() && !h.Runs(model.Kubelet) {
 			h.Components[model.Kubelet].Running, h.Via = s.kubelet, s.Want.Via
 		}

@@ -86,10 +86,10 @@ func (s Run) restart(ctx context.Context, e Env, v model.Component) error {
 }
 
 // gated runs a script that keeps new connections away from the host's API server while others respond in its place.
-func (s Run) gated(ctx context.Context, e Env, script string) error {
+func (o on) gated(ctx context.Context, e Env, script string) error {
 	said, err := host.Output(ctx, e.Host, host.Script{What: "restart the API server", Text: script, Unit: "restart-apiserver"})
 	if err == nil && said != "" {
-		e.Say("%s: %s", s.ID, said)
+		e.Say("%s: %s", o.ID, said)
 	}
 	return err
 }

@@ -21,9 +21,10 @@ type Move struct {
 // Moves replaces previous addresses in the files of one host. Repeating that changes nothing more, even if a worker has taken the
 // previous address of a server, or the other way round.
 type Moves struct {
-	Own   Move     // the host itself; zero to leave its own addresses alone
-	All   []Move   // every host that moves
-	Ports []string // those on which servers are reached
+	Own     Move     // the host itself; zero to leave its own addresses alone
+	All     []Move   // every host that moves
+	Waiting []Move   // the hosts that move later; their addresses stay for now
+	Ports   []string // those on which servers are reached
 }
 
 // IssuerFlag is the API server's flag whose value is in every service account token.

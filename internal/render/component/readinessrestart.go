@@ -26,7 +26,7 @@ nft "add table ` + refusal + `; flush table ` + refusal + `;
 // for at most a minute.
 func RestartGated(at layout.Layout) string {
 	return at.Script(gateNeedsNft + `unit=$UNIT_API_SERVER.service
-open() { nft delete table ` + refusal + ` 2>/dev/null; systemctl stop quorate-gate.timer 2>/dev/null; }
+open() { nft delete table ` + refusal + ` 2>/dev/null; systemctl stop quorate-gate.timer quorate-gate.service 2>/dev/null; }
 open
 trap open EXIT
 trap 'exit 1' HUP INT TERM
@@ -47,16 +47,16 @@ done
 `)
 }
 
-// GatePod returns a script to run just before the manifest of an adopted API server changes. New connections are refused until the
-// kubelet has replaced the server and the new one is ready, for at most a minute. They are admitted again even if the caller disconnects.
+// GatePod returns a script to run just before an adopted API server stops, or its manifest changes. New connections are refused until
+// another server process is ready, for at most a minute. They are admitted again even if the caller disconnects.
 func GatePod(at layout.Layout) string {
 	return at.Script(gateNeedsNft + `old=$(ss -Hltnp "sport = :$PORT_API_SERVER" | sed -n 's/.*pid=\([0-9]*\),.*/\1/p' | head -n 1)
-[ -n "$nft" ] && [ -n "$old" ] || exit 0
+[ -n "$nft" ] || exit 0
 ` + service.Where(at) + `
 systemctl stop quorate-gate.service 2>/dev/null
 systemd-run -q --collect --unit=quorate-gate -p RuntimeMaxSec=60 -p "ExecStopPost=-$nft delete table ` + refusal + `" \
-	sh -c "while [ -e /proc/$old ]; do sleep 0.1; done; until ` + queryReadyz + `; do sleep 0.1; done" || exit
-` + closeGate + `sleep 1 # for the requests on connections that were just accepted
+	sh -c "while [ -e /proc/${old:-none} ]; do sleep 0.1; done; until ` + queryReadyz + `; do sleep 0.1; done" || exit
+` + closeGate + `[ -z "$old" ] || sleep 1 # for the requests on connections that were just accepted
 `)
 }
 

@@ -40,7 +40,8 @@ func (o *Observer) staleAddresses(ctx context.Context, ob *observe.Observation, 
 	o.mu.Unlock()
 	ids := lists.Where(ob.LoggedIn(), func(id model.HostID) bool {
 		stale, searched := found[id]
-		return len(moves.All) > 0 && ob.Goal.Hosts[id].FollowsMoves() && (!searched || stale.Open() && slices.Contains(probed, id))
+		return len(moves.All)+len(moves.Waiting) > 0 && ob.Goal.Hosts[id].FollowsMoves() &&
+			(!searched || stale.Open() && slices.Contains(probed, id))
 	})
 	stale := make([]observe.Search, len(ids))
 	host.Each(ids, func(i int, id model.HostID) { stale[i] = o.search(ctx, ob, id, moves) })
@@ -60,7 +61,7 @@ func (o *Observer) search(ctx context.Context, ob *observe.Observation, id model
 	ctx, cancel := context.WithTimeout(ctx, inspect.Timeout)
 	defer cancel()
 	var previous []string
-	for _, m := range moves.All {
+	for _, m := range slices.Concat(moves.All, moves.Waiting) {
 		previous = append(previous, m.From...)
 	}
 	at := ob.Goal.Layout
@@ -70,9 +71,19 @@ func (o *Observer) search(ctx context.Context, ob *observe.Observation, id model
 	if err != nil {
 		return observe.Search{Failed: host.Reason(err, string(id))}
 	}
-	return observe.Search{Stale: slices.ContainsFunc(strings.Split(lines, "\n"), func(line string) bool {
-		path, text, _ := strings.Cut(line+"\n", ":")
-		rendered := strings.Contains(ob.Facts[id].HostsBlock, "\n"+text)
-		return line == "pending" || !rendered && goal.Edited(moves, path, text) != text
-	})}
+	found := strings.Split(lines, "\n")
+	edits := func(m clone.Moves) bool {
+		return slices.ContainsFunc(found, func(line string) bool {
+			path, text, _ := strings.Cut(line+"\n", ":")
+			rendered := strings.Contains(ob.Facts[id].HostsBlock, "\n"+text)
+			return !rendered && goal.Edited(m, path, text) != text
+		})
+	}
+	out := observe.Search{Stale: slices.Contains(found, "pending") || edits(moves)}
+	for _, m := range moves.Waiting {
+		if edits(clone.Moves{All: []clone.Move{m}, Ports: moves.Ports}) {
+			out.Waiting = out.Waiting.With(model.HostID(m.Name))
+		}
+	}
+	return out
 }

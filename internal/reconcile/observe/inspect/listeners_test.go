@@ -22,8 +22,9 @@ LISTEN 0 128 [::]:22 [::]:*`
 /proc/9162/cgroup:0::/lab/cp1/kubepods.slice/kubepods-burstable.slice/kubepods-burstable-pod4f2.slice/cri-containerd-5d0d.scope
 /dev/null:x`
 	got := listeners(sockets, owners(groups))
-	want := []Listener{{"6443", "kube-apiserver", 1773, "kube-apiserver"}, {"8443", "nginx", 19, "kube-nginx"}, {"10250", "socat", 77, ""},
-		{"10257", "kube-controller", 9161, PodsGroup}, {"10259", "kube-scheduler", 9162, PodsGroup}, {Port: "22"}}
+	want := []Listener{{"", "6443", "kube-apiserver", 1773, "kube-apiserver"}, {"", "8443", "nginx", 19, "kube-nginx"},
+		{"", "10250", "socat", 77, ""}, {"", "10257", "kube-controller", 9161, PodsGroup},
+		{"", "10259", "kube-scheduler", 9162, PodsGroup}, {Port: "22"}}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
@@ -35,14 +36,15 @@ func TestForgedListeners(t *testing.T) {
 /proc/8/cgroup:0::/system.slice/etcd.service
 /proc/20/cgroup:0::/user.slice/user-1000.slice/user@1000.service/app.slice/etcd.service`
 	for sockets, want := range map[string][]Listener{
-		`LISTEN 0 5 0.0.0.0:2379 0.0.0.0:* users:(("",pid=8,fd=3))",pid=20,fd=5))`:            {{"2379", "", 20, ""}},
-		"LISTEN 0 5 0.0.0.0:2379 0.0.0.0:* users:((\"\",pid=8,fd=3))\n\",pid=20,fd=5))":       {{"2379", "", 20, ""}},
-		"LISTEN 0 5 0.0.0.0:9 0.0.0.0:* users:((\"\nLISTEN 0 1 :1 \",pid=20,fd=5))":           {{"9", " LISTEN 0 1 :1 ", 20, ""}},
-		"LISTEN 0 5 *:9 *:* users:((\"a\",pid=20,fd=5),(\"\nLISTEN 0 1 a:\",pid=21,fd=5))":    {{"9", "a", 21, ""}},
-		"LISTEN 0 5 *:9 *:* users:((\"\nESTAB 0 0 a b\",pid=20,fd=5))":                        {{"9", " ESTAB 0 0 a b", 20, ""}},
-		"LISTEN 0 5 *:9 *:* users:((\"x\",pid=8,fd=3))\nESTAB 0 0 192.0.2.1:7 192.0.2.2:6443": {{"9", "x", 8, "etcd"}},
-		"LISTEN 0 5 *:9 *:* users:((\"x\",pid=20,fd=5))\nLISTEN 0 5 [::1]:2379 [::]:* users:((\"e\",pid=8,fd=3))": {{"9", "x", 20, ""},
-			{"2379", "e", 8, "etcd"}},
+		`LISTEN 0 5 0.0.0.0:2379 0.0.0.0:* users:(("",pid=8,fd=3))",pid=20,fd=5))`:            {{"", "2379", "", 20, ""}},
+		"LISTEN 0 5 0.0.0.0:2379 0.0.0.0:* users:((\"\",pid=8,fd=3))\n\",pid=20,fd=5))":       {{"", "2379", "", 20, ""}},
+		"LISTEN 0 5 0.0.0.0:9 0.0.0.0:* users:((\"\nLISTEN 0 1 :1 \",pid=20,fd=5))":           {{"", "9", " LISTEN 0 1 :1 ", 20, ""}},
+		"LISTEN 0 5 *:9 *:* users:((\"a\",pid=20,fd=5),(\"\nLISTEN 0 1 a:\",pid=21,fd=5))":    {{"", "9", "a", 21, ""}},
+		"LISTEN 0 5 *:9 *:* users:((\"\nESTAB 0 0 a b\",pid=20,fd=5))":                        {{"", "9", " ESTAB 0 0 a b", 20, ""}},
+		"LISTEN 0 5 *:9 *:* users:((\"x\",pid=8,fd=3))\nESTAB 0 0 192.0.2.1:7 192.0.2.2:6443": {{"", "9", "x", 8, "etcd"}},
+		"LISTEN 0 5 *:9 *:* users:((\"x\",pid=20,fd=5))\nLISTEN 0 5 [::1]:2379 [::]:* users:((\"e\",pid=8,fd=3))": {
+			{"", "9", "x", 20, ""}, {"", "2379", "e", 8, "etcd"}},
+		`LISTEN 0 5 [2001:db8::1]:9 [::]:* users:(("e",pid=8,fd=3))`: {{"2001:db8::1", "9", "e", 8, "etcd"}},
 	} {
 		if got := listeners(sockets, owners(groups)); !slices.Equal(got, want) {
 			t.Errorf("%q: %+v, want %+v", sockets, got, want)

@@ -21,6 +21,7 @@ type Move struct {
 	Recorded  []string            // the previous and new addresses in its record of a move
 	BegunFor  string              // the new address for which that move has begun, or ""
 	Restarted bool                // that record says that kube-proxy and the network plugin have restarted
+	Finished  bool                // it says that the move was finished while the host still had its previous addresses
 	Redirect  model.Redirect
 }
 
@@ -46,7 +47,7 @@ func readMove(frames map[string]string, etcdUnit edit.Flags) Move {
 	if peers := IPs(lists.Map(etcdUnit.List(peerFlag), etcd.HostOf)); len(peers) > 0 {
 		m.Flags[peerFlag] = peers
 	}
-	m.Restarted = slices.Contains(Lines(frames["move"]), "restarted")
+	m.Restarted, m.Finished = slices.Contains(Lines(frames["move"]), "restarted"), slices.Contains(Lines(frames["move"]), "finished")
 	m.Redirect = model.Redirect{Added: frames["redirect"] != "", Rules: model.SetOf(etcd.ReadRedirect(frames["redirect"])...)}
 	return m
 }
@@ -72,11 +73,23 @@ func (f Facts) Previous(address string) []string {
 	all := slices.Clone(f.Move.Recorded)
 	for flag, values := range f.Move.Flags {
 		if !slices.Contains(values, address) {
-			all = append(all, lists.Where(values, func(a string) bool { return flag == "listen-peer-urls" || f.Ours() || !f.Has(a) })...)
+			ofEtcd := flag == "listen-peer-urls" || flag == peerFlag
+			all = append(all, lists.Where(values, func(a string) bool { return ofEtcd || f.Ours() || !f.Has(a) })...)
 		}
 	}
-	return lists.Set(lists.Without(SameFamily(all, address), []string{address}))
+	return f.ToLeave(address, all)
 }
+
+// ToLeave returns those of the candidates that a move to an address has yet to leave. Once a move is finished, nothing remains to be done
+// about a previous address until the host loses it.
+func (f Facts) ToLeave(address string, candidates []string) []string {
+	return lists.Set(lists.Where(SameFamily(candidates, address), func(a string) bool {
+		return a != address && !(f.Moved(address) && f.Has(a))
+	}))
+}
+
+// Moved reports whether the host has moved to an address while it still had its previous one.
+func (f Facts) Moved(address string) bool { return f.Move.Finished && f.Move.BegunFor == address }
 
 // NodeName returns the name in the kubelet's client certificate, or "" if it has none.
 func (f Facts) NodeName() string { return nodeName(f.KubeletCert) }

@@ -91,7 +91,7 @@ frame "superseded"; show $AT_SUPERSEDED
 frame "move"; show $AT_MOVE
 frame "addressed"; grep -hsE '^[^#]*--(node-ip|advertise-address|listen-peer-urls)=' $AT_UNITS/$UNIT_ETCD.service $AT_KUBELET_FLAGS \
 	$AT_UNITS/$UNIT_KUBELET.service $AT_UNITS/$UNIT_KUBELET.service.d/*.conf $AT_CONF/kubelet*.env /etc/default/kubelet /etc/sysconfig/kubelet \
-	$AT_MANIFESTS/$UNIT_ETCD.yaml $AT_MANIFESTS/$UNIT_API_SERVER.yaml
+	$AT_MANIFESTS/$UNIT_ETCD.yaml $AT_MANIFESTS/$UNIT_API_SERVER.yaml $AT_UNITS/$UNIT_API_SERVER.service
 frame "redirect"; [ ! -e $AT_REDIRECT ] || { echo added; for f in ip ip6; do nft -n list table $f quorate_redirect 2>/dev/null; done; }
 frame "unfenced"; [ -e $AT_UNFENCED ] && echo yes
 # A recovery whose survivor this is; its data is made of etcd's own, which must not have changed since.

@@ -12,6 +12,7 @@ import (
 
 // Listener is a process that listens on a TCP port.
 type Listener struct {
+	Address string // "" for a wildcard or loopback address
 	Port    string
 	Process string // untrusted: a process can choose any name
 	PID     int
@@ -24,8 +25,8 @@ func listeners(text string, owners map[int]string) (out []Listener) {
 	var users []string
 	established := false
 	for _, l := range Lines(text) {
-		if port, rest, ok := listening(l); ok {
-			out, users, established = append(out, Listener{Port: port}), append(users, rest), false
+		if at, rest, ok := listening(l); ok {
+			out, users, established = append(out, at), append(users, rest), false
 		} else if _, is := connected(l); is {
 			established = true
 		} else if len(users) > 0 && !established {
@@ -42,19 +43,19 @@ func listeners(text string, owners map[int]string) (out []Listener) {
 }
 
 // listening parses a line of ss for a listening socket: LISTEN, two numbers and both addresses.
-func listening(l string) (port, users string, ok bool) {
+func listening(l string) (at Listener, users string, ok bool) {
 	w := strings.Fields(l)
 	if len(w) < 5 || w[0] != "LISTEN" || !number(w[1]) || !number(w[2]) || !strings.HasSuffix(w[4], ":*") {
-		return "", "", false
+		return at, "", false
 	}
 	host, port := w[3], ""
-	if at := strings.LastIndex(host, ":"); at > 0 {
-		host, port = host[:at], host[at+1:]
+	if i := strings.LastIndex(host, ":"); i > 0 {
+		host, port = host[:i], host[i+1:]
 	}
 	if _, after, found := strings.Cut(l, w[4]); found {
 		users = after
 	}
-	return port, users, host != "" && number(port)
+	return Listener{Address: first(IPs([]string{strings.Trim(host, "[]")})), Port: port}, users, host != "" && number(port)
 }
 
 // connected parses a line of ss for a connection: ESTAB, two numbers, both addresses, and optionally its processes.
@@ -71,8 +72,8 @@ func connected(l string) (to string, ok bool) {
 func clients(text string) map[string][]string {
 	out, open := map[string][]string{}, map[string]bool{}
 	for _, l := range Lines(text) {
-		if port, _, is := listening(l); is {
-			open[port] = true
+		if at, _, is := listening(l); is {
+			open[at.Port] = true
 		}
 	}
 	for _, l := range Lines(text) {
