@@ -127,24 +127,35 @@ func (c *cluster) moveAll(t *testing.T, edit func(*spec.Cluster)) {
 	}
 }
 
-// moveInTurn gives all hosts a second address, applies the file once under traffic, and then removes the first addresses.
-func (c *cluster) moveInTurn(t *testing.T) {
+// addAddresses gives hosts a second address, and puts it into the file. It returns a function that removes the first addresses.
+func (c *cluster) addAddresses(t *testing.T, hosts ...string) (removePrevious func()) {
 	added := map[string]netip.Prefix{}
-	for _, h := range c.of("") {
+	for _, h := range hosts {
 		old, address := c.shifted(t, h, 40)
 		added[h] = netip.PrefixFrom(address, inLab(address).Bits()-1) // in another subnet, it is not a secondary address
 		c.setPrefixes(t, h, inLab(old), added[h])
 	}
 	c.editAddresses(t)
+	c.editAdoptedAddresses(t)
 	c.rescan(t, "w1") // the clients connect through it
 	if added["w1"].Addr().Is4() {
 		c.apply(t).want(t, 3).says(t, "from its previous address")
 	}
-	for _, h := range c.of("") { // as if the new addresses were on a link of their own
-		for _, other := range without(c.of(""), h) {
+	for _, h := range hosts { // as if the new addresses were on a link of their own
+		for _, other := range without(hosts, h) {
 			c.on(t, h, `ip route replace "$1" dev host0 src "$2"`, c.address(t, other), c.address(t, h))
 		}
 	}
+	return func() {
+		for _, h := range hosts {
+			c.setPrefixes(t, h, added[h])
+		}
+	}
+}
+
+// moveInTurn gives all hosts a second address, applies the file once under traffic, and then removes the first addresses.
+func (c *cluster) moveInTurn(t *testing.T) {
+	removePrevious := c.addAddresses(t, c.of("")...)
 	cl := c.startClients(t)
 	c.begin(t).asPlanned(t)
 	c.nothingToDo(t)
@@ -152,11 +163,9 @@ func (c *cluster) moveInTurn(t *testing.T) {
 	if t.Logf("%d of %d requests failed", report.Failures, report.Requests); report.Failures > 0 {
 		t.Errorf("requests failed while the hosts moved: %v", report.Errors)
 	}
-	for _, h := range c.of("") {
-		c.setPrefixes(t, h, added[h])
-	}
+	removePrevious()
 	c.oneEtcd(t, c.etcdHosts()...)
-	c.apply(t).want(t, 0)
+	c.begin(t).asPlanned(t)
 }
 
 func withVIPAndTunnel(t *testing.T, c *cluster) {
@@ -189,7 +198,7 @@ func withVIPOfItsOwn(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) { f.Spec.LoadBalancer.VIP.Address = c.vip() + "/32" })
 }
 
-// testMoveAll changes every address of a cluster at once, including its virtual IP.
+// testMoveAll changes every address of a cluster at once, including its virtual IP, and then changes that back.
 func testMoveAll(t *testing.T, c *cluster) {
 	unchanged := c.beforeMoves(t)
 	vip := netip.MustParseAddr(c.vip()).Prev().String()
@@ -199,6 +208,12 @@ func testMoveAll(t *testing.T, c *cluster) {
 	if old := c.holders(t); len(old) > 0 {
 		t.Errorf("%v still hold the previous virtual IP", old)
 	}
+
+	t.Log("only the virtual IP changes")
+	c.edit(t, func(f *spec.Cluster) { f.Spec.LoadBalancer.VIP.Address = c.vip() + "/24" })
+	c.begin(t).asPlanned(t)
+	unchanged()
+	c.on(t, "w1", `curl -sS --fail -m 5 --cacert /etc/kubernetes/pki/ca.crt "https://$1:8443/readyz"`, c.vip())
 }
 
 // testMoveSingle changes the address of the only control plane node, while its workers keep theirs.
@@ -318,7 +333,7 @@ func testMoveAdopted(t *testing.T, c *cluster) {
 	for _, h := range []string{"cp1", "w1"} {
 		c.on(t, h, `! grep -rlwF "$1" /etc/kubernetes/manifests /etc/kubernetes/*.conf`, old)
 	}
-	if maps := c.byHand(t, "get", "configmaps", "-A", "-o", "yaml"); strings.Contains(maps, old+":") {
+	if maps := c.byHand(t, "get", "configmaps", "-A", "-o", "yaml"); strings.Contains(strings.ReplaceAll(maps, "]", ""), old+":") {
 		t.Errorf("a ConfigMap still has %s", old)
 	}
 }

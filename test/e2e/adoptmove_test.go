@@ -18,10 +18,23 @@ const adoptedFiles = `/etc/hosts /etc/etcd.env /etc/kubernetes/manifests /etc/ku
 /etc/kubernetes/kubelet.env /etc/kubernetes/kubelet-config.yaml /etc/systemd/system/kube* /etc/nginx/nginx.conf
 /data/k8s/kube-nginx/kube-nginx.conf`
 
-// readdress gives hosts of an adopted cluster new addresses, also in the file. It returns a function that checks, after an apply, that
-// the cluster has kept its data and its members, and that the previous addresses are gone. The script kubectl runs on cp1, and
-// members on an etcd host.
+// stillNames prints the lines of the files $2 that have the address $1, and the record of a move. A static pod may list other members at
+// their previous addresses in --initial-cluster, which etcd ignores.
+const stillNames = `grep -rsHwF "$1" $2 | grep -v 'etcd.yaml:.*--initial-cluster=.*,'; ls /etc/quorate/move 2>/dev/null; true`
+
+// readdress gives hosts of an adopted cluster new addresses, also in the file, and returns the check of beforeAdoptedMove.
 func (c *cluster) readdress(t *testing.T, kubectl, members string, hosts ...string) (moved func()) {
+	t.Helper()
+	moved = c.beforeAdoptedMove(t, kubectl, members, hosts...)
+	c.renumber(t, 50, hosts...)
+	c.editAddresses(t)
+	c.rescan(t, hosts...)
+	return moved
+}
+
+// beforeAdoptedMove returns a function that checks, after the hosts have moved, that the cluster has kept its data and its members, and
+// that the previous addresses are gone. The script kubectl runs on cp1, and members on an etcd host.
+func (c *cluster) beforeAdoptedMove(t *testing.T, kubectl, members string, hosts ...string) (moved func()) {
 	t.Helper()
 	var previous []string
 	for _, h := range hosts {
@@ -30,9 +43,6 @@ func (c *cluster) readdress(t *testing.T, kubectl, members string, hosts ...stri
 	member := slices.Concat(c.of(lab.RoleEtcd), c.controlPlanes())[0]
 	ids, last := c.on(t, member, members+" | cut -d, -f1"), "before-"+previous[0]
 	c.on(t, "cp1", kubectl, "create", "configmap", last)
-	c.renumber(t, 50, hosts...)
-	c.editAddresses(t)
-	c.rescan(t, hosts...)
 	return func() {
 		t.Helper()
 		c.nothingToDo(t)
@@ -50,9 +60,7 @@ func (c *cluster) readdress(t *testing.T, kubectl, members string, hosts ...stri
 				return nil
 			})
 			for _, h := range c.of("") {
-				if files := c.on(t, h, `grep -rlswF "$1" $2; ls /etc/quorate/move 2>/dev/null; true`, old, adoptedFiles); files != "" {
-					t.Errorf("%s still has %s in %s", h, old, files)
-				}
+				c.hasNone(t, h, stillNames, old, adoptedFiles)
 			}
 		}
 	}
@@ -61,6 +69,9 @@ func (c *cluster) readdress(t *testing.T, kubectl, members string, hosts ...stri
 // editAdoptedAddresses writes the current addresses into spec.adopted.addresses.
 func (c *cluster) editAdoptedAddresses(t *testing.T) {
 	c.edit(t, func(f *spec.Cluster) {
+		if f.Spec.Adopted == nil {
+			return
+		}
 		for h := range f.Spec.Adopted.Addresses {
 			f.Spec.Adopted.Addresses[h] = c.address(t, h)
 		}
@@ -70,6 +81,7 @@ func (c *cluster) editAdoptedAddresses(t *testing.T) {
 const (
 	adminKubectl = `kubectl --kubeconfig=/etc/kubernetes/admin.conf --cache-dir=/run/e2e/cache "$@"`
 	unitMembers  = `set -a; . /etc/etcd.env; /usr/local/bin/etcdctl member list`
+	handMembers  = `/opt/k8s/bin/etcdctl member list`
 	podMembers   = `cd /etc/kubernetes/pki/etcd && $(ls /usr/share/quorate/store/sha256/*/etcdctl | tail -n 1) --cacert ca.crt \
 --cert peer.crt --key peer.key member list`
 )
@@ -103,17 +115,22 @@ func testMoveKubespray(t *testing.T, c *cluster) {
 	}
 }
 
-// testMoveUnits moves a cluster of hand-written units: one control plane node of three, and then all hosts at once.
-func testMoveUnits(t *testing.T, c *cluster) {
+// handwrittenWithWorkload adopts a cluster of hand-written units, and starts the Deployment web.
+func (c *cluster) handwrittenWithWorkload(t *testing.T) {
 	c.foreign(t, "binary.sh")
 	c.adoptInto(t)
 	c.settles(t) // its controllers keep restarting until the API server is ready
 	image := c.on(t, "w1", `/opt/k8s/bin/ctr -n k8s.io images ls -q | grep /pause: | head -n 1`)
 	c.on(t, "cp1", handKubectl, "create", "deployment", "web", "--image="+image)
 	c.on(t, "cp1", handKubectl, "rollout", "status", "deployment/web")
+}
+
+// testMoveUnits moves a cluster of hand-written units: one control plane node of three, and then all hosts at once.
+func testMoveUnits(t *testing.T, c *cluster) {
+	c.handwrittenWithWorkload(t)
 	before := c.on(t, "w1", "pidof pause")
 	for _, hosts := range [][]string{{"cp2"}, c.of("")} {
-		moved := c.readdress(t, handKubectl, "/opt/k8s/bin/etcdctl member list", hosts...)
+		moved := c.readdress(t, handKubectl, handMembers, hosts...)
 		if len(hosts) > 1 {
 			c.plan(t).want(t, 3).says(t, "spec.adopted.addresses.cp2 still has its previous address")
 		}
@@ -174,4 +191,55 @@ func testMoveUnmanagedEtcd(t *testing.T, c *cluster) {
 	c.survived(t, "cp1", "w1", before)
 	c.byHand(t, "logs", "deployment/web")
 	c.on(t, "etcd1", `[ "$(pidof etcd)" = "$1" ]`, etcd)
+}
+
+// adoptedInTurn moves three adopted control plane nodes and a worker under traffic, while they have both addresses. It calls meanwhile
+// before it removes the previous ones.
+func (c *cluster) adoptedInTurn(t *testing.T, kubectl, members string, meanwhile func()) {
+	hosts := append(c.controlPlanes(), "w1")
+	workload := func() string {
+		return c.on(t, "cp1", kubectl, "get", "pods", "-l", "app=web", "-o", "jsonpath={.items[*].status.containerStatuses[*].containerID}")
+	}
+	moved, before := c.beforeAdoptedMove(t, kubectl, members, hosts...), workload()
+	removePrevious := c.addAddresses(t, hosts...)
+	t.Log(c.plan(t).want(t, 2).says(t, "risk: exposed").out)
+	r := c.begin(t, "--probe")
+	r.asPlanned(t)
+	steps(r.seen).inOrder(t, "begin-move w1", "finish-move w1")
+	noLostWrite(t, r.report)
+	c.uninterrupted(t, r.report)
+	c.nothingToDo(t)
+	meanwhile()
+	removePrevious()
+	c.begin(t).asPlanned(t)
+	moved()
+	c.on(t, "cp1", kubectl, "logs", "deployment/web")
+	if after := workload(); after != before || before == "" {
+		t.Errorf("the workload's containers were %q, and are %q", before, after)
+	}
+}
+
+// testMoveAdoptedInTurn has kubeadm's static pods behind an external HAProxy, and kubelets without --node-ip.
+func testMoveAdoptedInTurn(t *testing.T, c *cluster) {
+	for _, h := range c.of("") { // stands in for DNS
+		c.on(t, h, `echo "$1 api.example.com" >>/etc/hosts`, c.address(t, "lb1"))
+	}
+	settings := strings.TrimSuffix(careful, " on-marked-down shutdown-sessions") // that would reset the requests of a stopping server
+	c.standsOutside(t, "lb1", settings)
+	c.adopted(t, "api.example.com:8443", "cp1", "cp2", "cp3", "w1")
+	c.adoptedInTurn(t, adminKubectl, podMembers, func() { c.standsOutside(t, "lb1", settings) })
+}
+
+// testMoveKubesprayInTurn has API servers that list all etcd members, and an nginx on the worker.
+func testMoveKubesprayInTurn(t *testing.T, c *cluster) {
+	c.foreign(t, "kubespray.sh", c.of("")...)
+	c.adopt(t)
+	c.adoptedInTurn(t, adminKubectl, unitMembers, func() {})
+	c.podsWork(t, "cp1", "cp2", "cp3", "w1")
+}
+
+// testMoveUnitsInTurn has servers that listen on one address only.
+func testMoveUnitsInTurn(t *testing.T, c *cluster) {
+	c.handwrittenWithWorkload(t)
+	c.adoptedInTurn(t, handKubectl, handMembers, func() {})
 }

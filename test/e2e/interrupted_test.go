@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/client/traffic"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/util/testenv"
@@ -30,6 +31,7 @@ type running struct {
 	plan   struct {
 		Stages []struct{ Steps []plan.About }
 	} // read it only after end
+	report traffic.Report // of --probe; likewise
 }
 
 func (c *cluster) begin(t *testing.T, args ...string) *running {
@@ -57,6 +59,7 @@ func (c *cluster) beginTo(t *testing.T, args ...string) *running {
 		lines := bufio.NewScanner(out)
 		lines.Buffer(nil, 1<<20)
 		for lines.Scan() {
+			_ = json.Unmarshal(lines.Bytes(), &struct{ Report *traffic.Report }{&r.report}) // a run without one has no writes
 			var ev engine.Event
 			if json.Unmarshal(lines.Bytes(), &ev) == nil && (ev.Kind != "plan" || json.Unmarshal(lines.Bytes(), &r.plan) == nil) {
 				events <- ev

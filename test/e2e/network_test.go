@@ -108,15 +108,18 @@ func testNetworkAdopted(t *testing.T, c *cluster) {
 	c.drilled(t, "hang-apiserver@cp1", "--for", "3s")
 }
 
+// adoptedInLabNetworks has kubeadm set up cp1 and w1, with the pod and Service networks of the lab's IP families.
+func adoptedInLabNetworks(t *testing.T, c *cluster) {
+	network := c.load(t).Spec.Network
+	t.Setenv("PODS", network.PodCIDR)
+	t.Setenv("SERVICES", network.ServiceCIDR)
+	c.adopted(t, "", "cp1", "w1")
+}
+
 // adoptedAndGrown has kubeadm set up cp1 and w1. quorate adds an endpoint, its load balancers, cp2 and cp3.
 func adoptedAndGrown(t *testing.T, c *cluster) {
-	var more []spec.Host
-	c.edit(t, func(f *spec.Cluster) {
-		more = f.Spec.Hosts[1:3]
-		t.Setenv("PODS", f.Spec.Network.PodCIDR)
-		t.Setenv("SERVICES", f.Spec.Network.ServiceCIDR)
-	})
-	endpoint := c.adopted(t, "", "cp1", "w1")
+	more, endpoint := c.load(t).Spec.Hosts[1:3], c.load(t).Spec.ControlPlaneEndpoint
+	adoptedInLabNetworks(t, c)
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.ControlPlaneEndpoint, f.Spec.LoadBalancer = endpoint, spec.LoadBalancer{Kind: spec.BuiltinBalancer}
 		f.Spec.Hosts = append(f.Spec.Hosts, more...)

@@ -89,6 +89,7 @@ func testRotateCA(t *testing.T, c *cluster) {
 	c.on(t, "cp1", copyCredentials)
 	c.acceptsCopied(t, "yes")
 	id := c.on(t, "cp1", `cat /etc/quorate/cluster-id`)
+	run(t, c.dir, "etcd", "snapshot", "save", "--to", "before.db", "-f", c.File).want(t, 0)
 
 	var took time.Duration
 	rotate := func(flags ...string) result {
@@ -124,6 +125,16 @@ func testRotateCA(t *testing.T, c *cluster) {
 	if err := c.reach(t, "w1"); err != nil || c.on(t, "cp1", `cat /etc/quorate/cluster-id`) != id {
 		t.Errorf("pods do not reach each other (%v), or the cluster ID has changed", err)
 	}
+	c.rotate(t, "ca", "--rollback").want(t, 3).says(t, "a finished one cannot be rolled back")
+
+	c.kubectl(t, "w1", "create", "configmap", "after")
+	run(t, c.dir, "etcd", "restore", "before.db", "--yes", "-f", c.File).want(t, 0)
+	c.converge(t)
+	if left := c.kubectl(t, "w1", "get", "deployments,configmaps", "-o", "name"); strings.Contains(left, "after") ||
+		!strings.Contains(left, "web") {
+		t.Errorf("the cluster does not have the snapshot's data:\n%s", left)
+	}
+	c.acceptsCopied(t, "no")
 }
 
 // testRotateCAAdopted rotates the CAs of an adopted cluster with a worker powered off, and is killed in each phase. Then it restores a

@@ -102,7 +102,7 @@ ${machine}conntrack: {maxPerCore: 0}
 ${machine}oomScoreAdj: 0
 EOF
 if [ -n "$endpoint" ] && [ "$endpoint" != "$server" ]; then
-	for h; do on "$h" "echo '$address ${endpoint%:*}' >>/etc/hosts"; done
+	for h; do on "$h" "grep -qwF '${endpoint%:*}' /etc/hosts || echo '$address ${endpoint%:*}' >>/etc/hosts"; done
 fi
 on "$first" "kubeadm init ${endpoint:+--upload-certs} --config /root/kubeadm.yaml >/root/init.log 2>&1 || { tail -n 20 /root/init.log >&2; exit 1; }"
 on "$first" "mkdir -p /root/.kube && cp /etc/kubernetes/admin.conf /root/.kube/config"
