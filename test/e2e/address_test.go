@@ -127,9 +127,10 @@ func (c *cluster) moveAll(t *testing.T, edit func(*spec.Cluster)) {
 	}
 }
 
-// addAddresses gives hosts a second address, and puts it into the file. It returns a function that removes the first addresses.
-func (c *cluster) addAddresses(t *testing.T, hosts ...string) (removePrevious func()) {
-	added := map[string]netip.Prefix{}
+// addAddresses gives all nodes a second address, and puts it into the file. It returns a function that removes the first addresses.
+// The flags are for an apply that must be blocked.
+func (c *cluster) addAddresses(t *testing.T, flags ...string) (removePrevious func()) {
+	hosts, added := append(c.controlPlanes(), c.workers()...), map[string]netip.Prefix{}
 	for _, h := range hosts {
 		old, address := c.shifted(t, h, 40)
 		added[h] = netip.PrefixFrom(address, inLab(address).Bits()-1) // in another subnet, it is not a secondary address
@@ -139,7 +140,7 @@ func (c *cluster) addAddresses(t *testing.T, hosts ...string) (removePrevious fu
 	c.editAdoptedAddresses(t)
 	c.rescan(t, "w1") // the clients connect through it
 	if added["w1"].Addr().Is4() {
-		c.apply(t).want(t, 3).says(t, "from its previous address")
+		c.apply(t, flags...).want(t, 3).says(t, "from its previous address")
 	}
 	for _, h := range hosts { // as if the new addresses were on a link of their own
 		for _, other := range without(hosts, h) {
@@ -155,7 +156,7 @@ func (c *cluster) addAddresses(t *testing.T, hosts ...string) (removePrevious fu
 
 // moveInTurn gives all hosts a second address, applies the file once under traffic, and then removes the first addresses.
 func (c *cluster) moveInTurn(t *testing.T) {
-	removePrevious := c.addAddresses(t, c.of("")...)
+	removePrevious := c.addAddresses(t)
 	cl := c.startClients(t)
 	c.begin(t).asPlanned(t)
 	c.nothingToDo(t)

@@ -201,7 +201,7 @@ func (c *cluster) adoptedInTurn(t *testing.T, kubectl, members string, meanwhile
 		return c.on(t, "cp1", kubectl, "get", "pods", "-l", "app=web", "-o", "jsonpath={.items[*].status.containerStatuses[*].containerID}")
 	}
 	moved, before := c.beforeAdoptedMove(t, kubectl, members, hosts...), workload()
-	removePrevious := c.addAddresses(t, hosts...)
+	removePrevious := c.addAddresses(t, "--accept-new") // no earlier apply has recorded the previous addresses
 	t.Log(c.plan(t).want(t, 2).says(t, "risk: exposed").out)
 	r := c.begin(t, "--probe")
 	r.asPlanned(t)
