@@ -254,7 +254,13 @@ func replaceFile(path string, text []byte) (kept string, err error) {
 			kept = fmt.Sprintf("%s.%s-%d.bak", path, time.Now().UTC().Format("20060102T150405Z"), n)
 		}
 	}
-	return kept, localfile.Replace(path, text, 0o600)
+	if err = localfile.Replace(path, text, 0o600); err != nil && kept != "" {
+		current, _ := os.Stat(path)
+		if backup, _ := os.Stat(kept); os.SameFile(current, backup) { // nothing was replaced
+			return "", errors.Join(err, os.Remove(kept))
+		}
+	}
+	return kept, err
 }
 
 // hint explains how to reach the endpoint if its name does not resolve on this machine.

@@ -178,9 +178,10 @@ func (c Cluster) Health() Health {
 // cluster is unaffected.
 type Vital struct {
 	part
-	client bool
-	way    Route
+	client  bool
+	way     Route
+	kubeVIP bool
 }
 
 // Vital returns the part of this host's state that the cluster's health depends on.
-func (h *Host) Vital() Vital { return Vital{h.part(""), h.client(), h.apiWay()} }
+func (h *Host) Vital() Vital { return Vital{h.part(""), h.client(), h.apiWay(), h.KubeVIP.Running} }

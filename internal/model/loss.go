@@ -53,6 +53,9 @@ func (c Cluster) Losses() (losses []Loss) {
 		}
 		losses = append(losses, loss)
 	}
+	if only := c.Announcing(serving); len(only) == 1 && !slices.Contains(health.Fatal, only[0]) { // no kubelet uses the endpoint
+		losses = append(losses, Loss{Host: only[0], Cause: OnlyRoute, CutOff: []string{"clients of " + c.KubeVIP.Address}})
+	}
 	for _, id := range serving {
 		loss := Loss{Host: id, Cause: FixedAddress}
 		for _, client := range c.Fixed {
@@ -70,7 +73,7 @@ func (c Cluster) Losses() (losses []Loss) {
 // UsesExternalLB reports whether a node depends on a load balancer whose hosts are unknown, and which Health therefore trusts.
 func (c Cluster) UsesExternalLB() bool {
 	for _, h := range c.Hosts {
-		if way := h.apiWay(); h.client() && way.Kind == SharedBalancer && way.Carriers.IsEmpty() {
+		if way := h.apiWay(); h.client() && way.Kind == SharedBalancer && way.Carriers.IsEmpty() && !c.ThroughKubeVIP(way) {
 			return true
 		}
 	}

@@ -144,6 +144,7 @@ type Host struct {
 	Router           Known[bool]      // its quorate-lb takes part in the virtual IP election
 	EtcdStale        bool             // its node-local load balancer accepts only members of a superseded etcd cluster
 	EtcdUnresponsive Known[HostSet]   // the hosts whose etcd does not respond to it; queried only if something is not serving
+	KubeVIP          KubeVIPPod
 	Node             NodeState
 	Clean            Known[bool] // everything that quorate installed has been removed
 	Departed         Known[bool] // the cluster has a record that the host was removed from the file
@@ -177,6 +178,7 @@ type Cluster struct {
 	Published   Published
 	MissingKeys MissingKeys
 	ExpiredCA   ExpiredCA
+	KubeVIP     KubeVIP
 	// Fixed are the clients that depend on one address, and FixedUnknown is why there may be more. No step changes them.
 	Fixed        []FixedClient
 	FixedUnknown string

@@ -122,6 +122,6 @@ func (c Cluster) SeenStranded(id HostID) bool {
 		return false
 	}
 	return c.SeenAPI().Is(false) || !slices.ContainsFunc(c.NotQueried(), func(away HostID) bool {
-		return w.Kind == SharedAddress || w.Backends.Has(away) || w.Carriers.Has(away)
+		return w.Kind == SharedAddress || c.ThroughKubeVIP(w) || w.Backends.Has(away) || w.Carriers.Has(away)
 	})
 }

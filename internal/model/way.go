@@ -96,6 +96,9 @@ func (c Cluster) reaches(id HostID, w Route, serving []HostID, dead HostID) bool
 			return id != dead && h.Up() && h.Carries() && h.Backends.Or(HostSet{}).Any(serving)
 		})
 	}
+	if c.ThroughKubeVIP(w) {
+		return len(c.Announcing(serving)) > 0
+	}
 	return w.Backends.Any(serving) && c.carried(w, dead)
 }
 

@@ -115,7 +115,9 @@ func (m *maker) checkHost(x Machine) {
 			"migrate the node to containerd", "the container runtime is Docker with cri-dockerd")
 	}
 	vip := s.virtualIP()
-	if vip != "" {
+	if address := s.kubeVIPAddress(); address != "" && x.ControlPlane() {
+		m.note(x.Name, "a kube-vip static pod announces %s", "while that is the endpoint's address, new control plane nodes get a copy", address)
+	} else if vip != "" {
 		m.note(x.Name, "%s runs here", "quorate does not manage it, and new nodes do not get it", vip)
 	}
 	if x.ControlPlane() {

@@ -1,6 +1,7 @@
 package adopt
 
 import (
+	"cmp"
 	"maps"
 	"path"
 	"regexp"
@@ -12,6 +13,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/edit"
+	"quorate.dev/quorate/internal/render/clone"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -156,4 +158,12 @@ func (s Seen) virtualIP() string {
 		}
 	}
 	return ""
+}
+
+// kubeVIPAddress returns the address that a kube-vip static pod on the host announces for the control plane, or "".
+func (s Seen) kubeVIPAddress() (address string) {
+	for _, file := range slices.Sorted(maps.Keys(s.staticPods())) {
+		address = cmp.Or(address, clone.KubeVIPAddress(s.Files[file]))
+	}
+	return address
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/reconcile/observe"
-	"quorate.dev/quorate/internal/util/lists"
 )
 
 // clients reports connectivity problems that no systemd unit's state shows: crash-looping kube-proxy or CoreDNS pods, and an endpoint
@@ -36,25 +35,11 @@ func (s *Status) clients(ob *observe.Observation) {
 			}
 		}
 	}
-	for _, a := range endpointAt(ob) {
+	for _, a := range ob.EndpointAddresses(ob.Goal.File) {
 		if hosts := holders[a]; len(hosts) > 1 {
 			s.problem("%s hold the endpoint's address %s at the same time and take each other's connections: "+
 				"find out why the software that manages it (keepalived, kube-vip) does not hear its peers; "+
 				"VRRP is IP protocol 112", strings.Join(hosts, " and "), a)
 		}
 	}
-}
-
-// endpointAt returns the endpoint's addresses, as resolved on the hosts whose kubelet uses it.
-func endpointAt(ob *observe.Observation) (out []string) {
-	name := ob.Goal.File.EndpointHost()
-	if net.ParseIP(name) != nil {
-		return []string{name}
-	}
-	for _, f := range ob.Facts {
-		if strings.HasPrefix(f.Server, "https://"+name+":") {
-			out = append(out, f.Resolved...)
-		}
-	}
-	return lists.Set(out)
 }

@@ -84,11 +84,16 @@ func (o *Observation) controlPlaneAt(g *goal.Goal, server string) model.HostID {
 			id, _ = o.resident(g, addresses[0])
 		}
 	}
-	_, labelled := o.API.Nodes[id].Labels[kubeapi.ControlPlaneLabel]
-	if labelled || g.Host(id).Node.ControlPlane || slices.Contains(o.API.Masters, id) {
+	if o.isControlPlane(g, id) {
 		return id
 	}
 	return ""
+}
+
+// isControlPlane reports whether the file or the cluster lists a host as a control plane node.
+func (o *Observation) isControlPlane(g *goal.Goal, id model.HostID) bool {
+	_, labelled := o.API.Nodes[id].Labels[kubeapi.ControlPlaneLabel]
+	return labelled || g.Host(id).Node.ControlPlane || slices.Contains(o.API.Masters, id)
 }
 
 // repoint explains how to make a workload independent of its fixed server.

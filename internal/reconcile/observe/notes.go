@@ -27,7 +27,7 @@ func (o *Observation) Notes() []string {
 
 // ChangeNotes returns additional notes for a plan that has steps.
 func (o *Observation) ChangeNotes() []string {
-	return slices.Concat(o.wayBack(), o.tunnels(), o.emptyEtcd(), o.knownFlaws())
+	return slices.Concat(o.wayBack(), o.tunnels(), o.emptyEtcd(), o.knownFlaws(), o.kubeVIPFailover())
 }
 
 // knownFlaws warns before a cluster is created with a vulnerable component.
@@ -57,7 +57,8 @@ func (o *Observation) stayBehind() (notes []string) {
 
 // outsideLearns lists the API servers that the operator must add to an external load balancer, or remove from it.
 func (o *Observation) outsideLearns() []string {
-	if o.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer || len(o.Have.Serving())+len(o.Moves()) == 0 {
+	if o.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer || len(o.Have.Serving())+len(o.Moves()) == 0 ||
+		o.Have.KubeVIP.Address != "" {
 		return nil
 	}
 	var todo []string

@@ -68,18 +68,20 @@ func (o *Observation) originOf(g *goal.Goal, id model.HostID) model.Origin {
 		return h.Origin
 	case g.Layout.Origins[model.Kubelet] == model.FoundUnits:
 		return model.FoundUnits
-	case (d.Found || g.File.IsFound(string(id))) && !o.Facts[id].Ours():
+	case d.Found && !o.Facts[id].Ours():
 		return model.FoundPods
 	}
-	return g.File.Spec.OwnOrigin()
+	return o.setUpBy(g, id)
 }
 
 // SetUpBy returns who set up a host in the file, even if little of the cluster is left on it.
-func (o *Observation) SetUpBy(id model.HostID) model.Origin {
-	if o.Goal.File.IsFound(string(id)) && !o.Facts[id].Ours() {
-		return o.Goal.Layout.Origins[model.Kubelet]
+func (o *Observation) SetUpBy(id model.HostID) model.Origin { return o.setUpBy(o.Goal, id) }
+
+func (o *Observation) setUpBy(g *goal.Goal, id model.HostID) model.Origin {
+	if g.File.IsFound(string(id)) && !o.Facts[id].Ours() {
+		return g.Layout.Origins[model.Kubelet]
 	}
-	return o.Goal.File.Spec.OwnOrigin()
+	return g.File.Spec.OwnOrigin()
 }
 
 func foundSystem(want *goal.Host, f inspect.Facts) model.Known[model.Installed] {

@@ -90,6 +90,9 @@ func onlyRoute(end model.Cluster, loss model.Loss) string {
 			return fmt.Sprintf("the endpoint %s is the address of %s. %s", client.Server, loss.Host, balance)
 		}
 	}
+	if loss.Cause == model.OnlyRoute && slices.Equal(end.Announcing(end.Serving()), []model.HostID{loss.Host}) {
+		return fmt.Sprintf("kube-vip runs only on %s. Add its static pod to the other control plane nodes", loss.Host)
+	}
 	for _, name := range loss.CutOff {
 		via := end.Hosts[model.HostID(name)].Via.Or(model.Route{})
 		switch i := slices.IndexFunc(end.Fixed, func(c model.FixedClient) bool { return c.Name == name }); {

@@ -52,6 +52,9 @@ func outsideHappens(c *model.Cluster, words []string) {
 			case "named": // it has already switched
 				digest, _, _ := strings.Cut(h.System.Or(model.Installed{}).Digest, " ")
 				h.NameResolvesTo, h.System = model.Is(model.NoRoute), model.Valid(digest+" none")
+			case "kube-vip":
+				h.KubeVIP = model.KubeVIPPod{Installed: true, Running: true}
+				c.KubeVIP = model.KubeVIP{Address: "192.0.2.100", Source: model.HostID(words[1])}
 			default:
 				panic(words[0])
 			}

@@ -309,7 +309,8 @@ func recovered(c *model.Cluster, on model.HostID) {
 }
 
 func TestGolden(t *testing.T) {
-	for _, s := range slices.Concat(scenes, sharedScenes, adoptedScenes, handmadeScenes, outsideScenes, expiredScenes, upgradeScenes) {
+	for _, s := range slices.Concat(scenes, sharedScenes, adoptedScenes, handmadeScenes, outsideScenes, expiredScenes, upgradeScenes,
+		kubeVIPScenes) {
 		t.Run(s.name, func(t *testing.T) {
 			p := s.plan()
 			if p.Risk() > s.risk {

@@ -29,7 +29,7 @@ func (s Stop) Need(c model.Cluster) error {
 	if serving := c.Serving(); len(serving) == 0 || len(serving) == 1 && serving[0] == s.ID {
 		return errors.New("no other API server responds")
 	}
-	if err := s.onlyServer(c); err != nil {
+	if err := cmp.Or(s.onlyServer(c), s.keepsKubeVIP(c)); err != nil {
 		return err
 	}
 	h := c.Hosts[s.ID]
@@ -80,7 +80,7 @@ func (s Stop) Effect(c *model.Cluster) {
 		}
 		h.Ready, h.ServesName, h.Via, h.EtcdVia = model.Is(false), model.Is(false), model.Is(model.Route{}), model.Is(model.Route{})
 		h.Backends, h.EtcdBackends, h.EtcdStale, h.VIPHeld = model.Is(model.HostSet{}), model.Is(model.HostSet{}), false, model.Is(false)
-		h.Router = model.Is(false)
+		h.Router, h.KubeVIP.Running = model.Is(false), false
 	})
 }
 

@@ -79,6 +79,7 @@ type Facts struct {
 	EtcdDamage       string // the log line with which it keeps exiting because its data is damaged
 	EtcdSnapshot     string // the newest snapshot on the host; read only while etcd is not running
 	Overrides        [model.NumComponents]Overrides
+	KubeVIP          KubeVIP
 	Readyz           bool
 	AtAPI            string            // the address at which the host reaches its own API server
 	AtEtcd           string            // the same for its etcd member
@@ -168,7 +169,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 		f.Services[v] = states[at.Unit(v)]
 	}
 	f.dataLoss(line)
-	f.Overrides = readOverrides(frames, at)
+	f.Overrides, f.KubeVIP = readOverrides(frames, at), readKubeVIP(frames)
 	f.Peers, f.ProxyPeers = peers(frames["sockets"], f.Services[model.Kubelet].PID), peersOf(frames["sockets"], model.KubeProxy.String())
 	f.Listeners, f.Clients = listeners(frames["sockets"], owners(frames["owners"])), clients(frames["sockets"])
 	if sec, err := strconv.ParseFloat(line("now"), 64); err == nil {

@@ -21,11 +21,7 @@ func readOverrides(frames map[string]string, at layout.Layout) (all [model.NumCo
 	for v := range model.NumComponents {
 		all[v].DropIns = commandDropIns(frames["drop-ins"], at.Service(v))
 	}
-	for name, text := range frames {
-		if !strings.HasPrefix(name, "other-manifest ") {
-			continue
-		}
-		file, text, _ := strings.Cut(text, "\n")
+	for file, text := range otherManifests(frames) {
 		var pod struct {
 			Kind     string
 			Metadata struct{ Name, Namespace string }
@@ -41,6 +37,17 @@ func readOverrides(frames map[string]string, at layout.Layout) (all [model.NumCo
 		}
 	}
 	return all
+}
+
+// otherManifests returns the files in the static pod directory other than the components' own, by path.
+func otherManifests(frames map[string]string) map[string]string {
+	files := map[string]string{}
+	for name, frame := range frames {
+		if file, text, _ := strings.Cut(frame, "\n"); strings.HasPrefix(name, "other-manifest ") {
+			files[file] = text
+		}
+	}
+	return files
 }
 
 // commandDropIns reads lines of PATH:COUNT. Of drop-ins with the same name, systemd uses only the first.

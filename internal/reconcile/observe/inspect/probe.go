@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
@@ -133,7 +134,8 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	if g.Host(id).Inputs.Proxy == component.AdoptedProxy {
 		vars["KEYS"] = append(vars["KEYS"], g.Layout.Nginx.Config)
 	}
-	if g.Base.Local() && g.File.Spec.ControlPlaneEndpoint != "" {
+	mayRunKubeVIP := g.File.Spec.LoadBalancer.Kind == spec.ExternalBalancer && g.Host(id).Node.ControlPlane
+	if (g.Base.Local() || mayRunKubeVIP) && g.File.Spec.ControlPlaneEndpoint != "" {
 		vars["RESOLVE"] = []string{g.File.EndpointHost()}
 	}
 	vars["SYSCTLS"] = slices.Collect(maps.Keys(g.Host(id).System.Sysctls))

@@ -1,0 +1,38 @@
+package observe
+
+import (
+	"testing"
+
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+)
+
+func TestSourceOfKubeVIP(t *testing.T) {
+	const vip = "192.0.2.100"
+	setup := observetest.Three(t)
+	setup.File.Spec.LoadBalancer = spec.LoadBalancer{Kind: spec.ExternalBalancer}
+	g := setup.Goal(t)
+	pod := func(address string, running bool) inspect.Facts {
+		return inspect.Facts{EndpointAt: []string{vip}, KubeVIP: inspect.KubeVIP{Manifests: map[string]string{address: "/m"}, Running: running}}
+	}
+	for name, test := range map[string]struct {
+		facts map[model.HostID]inspect.Facts
+		want  model.HostID
+	}{
+		"a running pod is preferred": {map[model.HostID]inspect.Facts{"cp1": pod(vip, false), "cp2": pod(vip, true)}, "cp2"},
+		"the endpoint's name":        {map[model.HostID]inspect.Facts{"cp1": pod(g.File.EndpointHost(), true)}, "cp1"},
+		"another address":            {map[model.HostID]inspect.Facts{"cp1": pod("192.0.2.101", true)}, ""},
+		"a worker is not trusted":    {map[model.HostID]inspect.Facts{"w1": pod(vip, true)}, ""},
+	} {
+		c := model.New("t")
+		for id := range test.facts {
+			c.Put(id, model.Host{Reached: model.Is(true)})
+		}
+		(&Observation{Goal: g, Facts: test.facts}).kubeVIP(g, &c)
+		if c.KubeVIP.Source != test.want {
+			t.Errorf("%s: %+v", name, c.KubeVIP)
+		}
+	}
+}

@@ -1,0 +1,108 @@
+package step
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/render/clone"
+)
+
+// kubeVIP proposes kube-vip for the control plane nodes that quorate has added. An adopted node without it stays as its owner left it.
+func kubeVIP(have *model.Host, at on, c model.Cluster) []plan.Step {
+	if c.KubeVIP.Address == "" || !at.Want.Roles.Has(model.ControlPlane) || !have.Up() || have.KubeVIP.Running ||
+		!have.KubeVIP.Installed && have.Origin.Found() {
+		return nil
+	}
+	return []plan.Step{RunKubeVIP{at, c.KubeVIP, have.KubeVIP.Installed}}
+}
+
+// RunKubeVIP gives a control plane node a copy of another one's kube-vip static pod, so that it can take over the endpoint's address. If
+// the node has a manifest already, the step only waits for the pod.
+type RunKubeVIP struct {
+	on
+	vip       model.KubeVIP
+	installed bool
+}
+
+func (s RunKubeVIP) About() plan.About {
+	about := plan.About{Kind: "run-kube-vip", Host: s.ID, Title: "wait for kube-vip", Why: "not running"}
+	if !s.installed {
+		about.Title = "start kube-vip"
+		about.Why = fmt.Sprintf("a copy of the static pod on %s, so that this node can take over %s", s.vip.Source, s.vip.Address)
+	}
+	return about
+}
+
+func (s RunKubeVIP) Need(c model.Cluster) error {
+	if err := s.Prepared(c); err != nil {
+		return err
+	}
+	// With BGP, kube-vip attracts traffic as soon as it starts.
+	if h := c.Hosts[s.ID]; !slices.Contains(c.Serving(), s.ID) || !h.Runs(model.Kubelet) {
+		return errors.New("its API server and kubelet are not both running yet")
+	}
+	return nil
+}
+
+func (s RunKubeVIP) Effect(c *model.Cluster) {
+	c.Edit(s.ID, func(h *model.Host) { h.KubeVIP = model.KubeVIPPod{Installed: true, Running: true} })
+}
+
+func (s RunKubeVIP) Interim(*model.Cluster) {}
+
+// deviceScript prints the interface through which the host reaches an address or name.
+const deviceScript = `ip -o route get "$(getent ahosts "$1" | awk '{ print $1; exit }')" | sed -n 's/.* dev \([^ ]*\).*/\1/p' | grep .`
+
+func (s RunKubeVIP) Do(ctx context.Context, e Env) error {
+	if s.installed {
+		return nil
+	}
+	source := e.On(s.vip.Source)
+	if source == nil {
+		return fmt.Errorf("kube-vip's manifest is copied from %s, which does not respond; apply again", s.vip.Source)
+	}
+	original, err := source.ReadFile(ctx, s.vip.Manifest)
+	if err != nil {
+		return err
+	}
+	device, err := sh(ctx, e, "", deviceScript, s.vip.Address)
+	if err != nil {
+		return fmt.Errorf("find the interface for %s: %w", s.vip.Address, err)
+	}
+	pair := clone.Pair{From: clone.Host{Address: s.vip.SourceAddress}, To: clone.Host{Name: string(s.ID), Address: s.Want.Address}}
+	text, mounted, err := pair.KubeVIP(original, device)
+	if err != nil {
+		return fmt.Errorf("%s of %s: %w", s.vip.Manifest, s.vip.Source, err)
+	}
+	missing, err := Absent(ctx, e.Host, mounted)
+	if err != nil {
+		return err
+	}
+	if len(missing) > 0 {
+		return fmt.Errorf("kube-vip mounts %s, which %s does not have; copy that from %s, then apply again",
+			strings.Join(missing, ", "), s.ID, s.vip.Source)
+	}
+	// It may contain a BGP password.
+	return write(ctx, e, []host.File{{Path: s.vip.Manifest, Content: text, Mode: 0o600, Secret: true}})
+}
+
+// Diagnose says where to look for the cause.
+func (s RunKubeVIP) Diagnose(context.Context, Env) string {
+	return fmt.Sprintf("kube-vip is not running on %[1]s, which must be able to pull its image. Check its manifest in %[2]s, and its pod: "+
+		"kubectl get pods -A --field-selector spec.nodeName=%[1]s", s.ID, path.Dir(s.vip.Manifest))
+}
+
+// keepsKubeVIP refuses to stop the last node that can hold the endpoint's address.
+func (s Stop) keepsKubeVIP(c model.Cluster) error {
+	if slices.Equal(c.Announcing(c.Serving()), []model.HostID{s.ID}) {
+		return fmt.Errorf("no other control plane node runs kube-vip, which holds the endpoint's address %s", c.KubeVIP.Address)
+	}
+	return nil
+}
