@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -48,6 +49,10 @@ func (s *Status) outside(ob *observe.Observation) {
 	times := 0
 	dead := s.notServing(ob)
 	s.Balancer.Needs = ob.Goal.OutsideNeeds()
+	if vip := ob.Have.KubeVIP.Address; vip != "" {
+		s.Balancer.Needs = fmt.Sprintf("kube-vip announces %s, and needs a working API server on the same node; both were seen on %s", vip,
+			cmp.Or(model.Join(ob.Have.Announcing(ob.Have.Serving()), ", "), "no node"))
+	}
 	for _, id := range slices.Sorted(maps.Keys(ob.Tried)) {
 		t := ob.Tried[id]
 		one := Tried{Host: id, Answers: t.Answers, Past: t.Past, Why: t.Why, Failed: t.Failed, Of: t.Of}

@@ -30,6 +30,9 @@ type Tried struct {
 	Shown *x509.Certificate
 }
 
+// Unresolved is the reason given for a name that does not resolve.
+const Unresolved = "cannot be resolved on that host (DNS or /etc/hosts)"
+
 // ServerOf returns the control plane nodes that have the given API server certificate.
 func (o *Observation) ServerOf(shown *x509.Certificate) (set model.HostSet) {
 	if shown == nil {
@@ -61,6 +64,10 @@ func unheard(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f insp
 	t, tried := o.Tried[id]
 	if !tried || !t.Silent || f.Marker != "" || h.Node.LoadBalancer {
 		return ""
+	}
+	if at := o.EndpointAddresses(g.File); t.Why == Unresolved && len(at) == 1 && !inspect.Loopback(at[0]) {
+		return fmt.Sprintf("it cannot resolve the endpoint's name, which is %[1]s on other nodes; correct its DNS, or add the line "+
+			`"%[1]s %[2]s" to its /etc/hosts`, at[0], g.File.EndpointHost())
 	}
 	return fmt.Sprintf("from this host, the endpoint %s %s; configure it to accept connections from this host and forward them to %s, or to "+
 		"refuse them while those servers do not respond", g.File.Spec.ControlPlaneEndpoint, t.Why, strings.Join(g.Servers(), ", "))

@@ -103,12 +103,15 @@ func (o on) gatePod(ctx context.Context, e Env) error {
 	if len(lists.Without(e.Have.Serving(), []model.HostID{o.ID})) == 0 {
 		return nil
 	}
+	if err := o.releaseKubeVIP(ctx, e); err != nil {
+		return err
+	}
 	return o.gated(ctx, e, component.GatePod(e.Goal.Layout))
 }
 
 // awaitGate waits until a restarted API server gets connections again.
 func awaitGate(ctx context.Context, e Env) error {
-	_, err := sh(ctx, e, "", component.AwaitGate)
+	_, err := host.Output(ctx, e.Host, host.Script{What: "wait until the restarted API server is ready", Text: component.AwaitGate})
 	return err
 }
 

@@ -41,7 +41,8 @@ func cleanWith(part string) string {
 	for _, argv := range component.PodNetworkLeftovers() {
 		fmt.Fprintf(&b, "%s 2>/dev/null\n", strings.Join(argv, " "))
 	}
-	return keeperText + strings.NewReplacer("@LEFTOVERS@\n", b.String(), "@FOUND@\n", cleanPluginText+part).Replace(cleanText)
+	return keeperText + strings.NewReplacer("@LEFTOVERS@\n", b.String(), "@FOUND@\n", cleanPluginText+part,
+		"@KUBE_VIP@", stopKubeVIP).Replace(cleanText)
 }
 
 // Swept is the result of cleaning up a host.

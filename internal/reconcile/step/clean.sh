@@ -237,10 +237,7 @@ if [ "$mode" = stop ]; then # a kubelet that comes back would run them
 		case $f in */$UNIT_ETCD.yaml) ;; *) keep "$f" ;; esac
 	done
 fi
-# kube-vip goes before the API server, through which it releases its lease. If it were killed, its address would stay on the host.
-for p in $(pidof kube-vip); do
-	[ "/proc/$p/ns/net" -ef /proc/1/ns/net ] && grep -qs kubepods "/proc/$p/cgroup" && kill "$p" && timeout 10 tail -s 0.1 --pid="$p" -f /dev/null
-done
+@KUBE_VIP@
 end $soon
 end_pods
 [ "$mode" = clean ] || exit 0

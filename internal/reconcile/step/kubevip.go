@@ -7,11 +7,14 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
+	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/render/clone"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // kubeVIP proposes kube-vip for the control plane nodes that quorate has added. An adopted node without it stays as its owner left it.
@@ -93,10 +96,39 @@ func (s RunKubeVIP) Do(ctx context.Context, e Env) error {
 	return write(ctx, e, []host.File{{Path: s.vip.Manifest, Content: text, Mode: 0o600, Secret: true}})
 }
 
+// Evidence explains why the pod is not ready, such as an image that cannot be pulled.
+func (s RunKubeVIP) Evidence(ctx context.Context, e Env, since time.Time) Evidence {
+	c, err := e.API(ctx)
+	var pods []kubeapi.UnreadyPod
+	if err == nil {
+		pods, err = kubeapi.UnreadyPods(ctx, c.Raw, "/api/v1/pods", map[string]string{"fieldSelector": "metadata.name=kube-vip-" + string(s.ID)},
+			since, 1)
+	}
+	if err != nil {
+		return Evidence{Lines: []string{"its pod could not be queried: " + err.Error()}}
+	}
+	return Evidence{Lines: lists.Map(pods, kubeapi.UnreadyPod.String)}
+}
+
 // Diagnose says where to look for the cause.
 func (s RunKubeVIP) Diagnose(context.Context, Env) string {
 	return fmt.Sprintf("kube-vip is not running on %[1]s, which must be able to pull its image. Check its manifest in %[2]s, and its pod: "+
 		"kubectl get pods -A --field-selector spec.nodeName=%[1]s", s.ID, path.Dir(s.vip.Manifest))
+}
+
+// stopKubeVIP ends the process gracefully, so that it releases its lease and address. That needs the API server on the same host.
+const stopKubeVIP = `for p in $(pidof kube-vip); do
+	[ "/proc/$p/ns/net" -ef /proc/1/ns/net ] && grep -qsizxE 'cp_enable=(true|t|1)' "/proc/$p/environ" && kill "$p" || continue
+	timeout 10 tail -s 0.1 --pid="$p" -f /dev/null || true
+done`
+
+// releaseKubeVIP lets another node take over the address before the host's API server restarts, rather than after the lease has expired.
+// The kubelet starts kube-vip again.
+func (o on) releaseKubeVIP(ctx context.Context, e Env) (err error) {
+	if nodes := e.Have.Announcing(e.Have.Serving()); len(nodes) > 1 && slices.Contains(nodes, o.ID) {
+		_, err = sh(ctx, e, "", `ip -o addr show | grep -qF " $1/" || exit 0`+"\n"+stopKubeVIP, e.Have.KubeVIP.Address)
+	}
+	return err
 }
 
 // keepsKubeVIP refuses to stop the last node that can hold the endpoint's address.

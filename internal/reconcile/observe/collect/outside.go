@@ -26,9 +26,6 @@ const firstTries = 3
 // triedFor is the timeout for one attempt. HAProxy retries a server that refuses connections three times, a second apart.
 const triedFor = 6 * time.Second
 
-// nowhere is the reason given for a name that does not resolve.
-const nowhere = "cannot be resolved on that host (DNS or /etc/hosts)"
-
 // outside tests the endpoint of an external load balancer from each of the given nodes that responds.
 func (o *Observer) outside(ctx context.Context, out *observe.Observation, shared *pki.Shared,
 	ids []model.HostID) map[model.HostID]observe.Tried {
@@ -139,7 +136,7 @@ func notConnected(ctx context.Context, err error) observe.Tried {
 	case said("refused"):
 		return observe.Tried{Why: "refuses connections: it has no backends or is not running"}
 	case said("name or service not known", "name resolution", "no address associated", "unknown host"):
-		return observe.Tried{Silent: true, Why: nowhere}
+		return observe.Tried{Silent: true, Why: observe.Unresolved}
 	case errors.Is(ctx.Err(), context.DeadlineExceeded) || said("timed out"):
 		return observe.Tried{Silent: true, Why: fmt.Sprintf("does not respond within %v", triedFor)}
 	case said("no route to host", "unreachable"):

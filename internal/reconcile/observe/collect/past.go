@@ -50,7 +50,7 @@ func tryPast(ctx context.Context, o *observe.Observation, h host.Host, id model.
 	case err != nil:
 		return observe.Tried{Err: fmt.Errorf("could not determine what its name resolves to without quorate's entry in /etc/hosts: %w", err)}
 	case len(at) == 0:
-		return observe.Tried{Silent: true, Why: nowhere}
+		return observe.Tried{Silent: true, Why: observe.Unresolved}
 	}
 	_, vip := topology.ResolvedTo(f.HostsBlock, g.File.EndpointHost(), g.File.Spec.VIPAddress())
 	for _, a := range at {
