@@ -65,7 +65,8 @@ func unheard(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f insp
 	if !tried || !t.Silent || f.Marker != "" || h.Node.LoadBalancer {
 		return ""
 	}
-	if at := o.EndpointAddresses(g.File); t.Why == Unresolved && len(at) == 1 && !inspect.Loopback(at[0]) {
+	unresolved := t.Why == Unresolved || h.Node.ControlPlane && len(f.EndpointAt) == 0 // a DNS timeout looks like a silent load balancer
+	if at := o.EndpointAddresses(g.File); unresolved && len(at) == 1 && !inspect.Loopback(at[0]) {
 		return fmt.Sprintf("it cannot resolve the endpoint's name, which is %[1]s on other nodes; correct its DNS, or add the line "+
 			`"%[1]s %[2]s" to its /etc/hosts`, at[0], g.File.EndpointHost())
 	}

@@ -56,6 +56,6 @@ func (o *Observation) kubeVIPFailover() []string {
 	if !held {
 		return nil
 	}
-	return []string{fmt.Sprintf("kube-vip holds the endpoint's address %s, currently on %s. If a step stops or restarts the API server on the "+
-		"node that holds it, requests to the endpoint fail until kube-vip has elected a leader again", vip, holder)}
+	return []string{fmt.Sprintf("kube-vip holds the endpoint's address %s, currently on %s. The address moves if a step stops or restarts "+
+		"the API server there, which breaks open connections to it", vip, holder)}
 }

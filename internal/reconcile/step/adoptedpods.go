@@ -103,9 +103,6 @@ func (o on) gatePod(ctx context.Context, e Env) error {
 	if len(lists.Without(e.Have.Serving(), []model.HostID{o.ID})) == 0 {
 		return nil
 	}
-	if err := o.releaseKubeVIP(ctx, e); err != nil {
-		return err
-	}
 	return o.gated(ctx, e, component.GatePod(e.Goal.Layout))
 }
 

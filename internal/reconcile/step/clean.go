@@ -42,7 +42,7 @@ func cleanWith(part string) string {
 		fmt.Fprintf(&b, "%s 2>/dev/null\n", strings.Join(argv, " "))
 	}
 	return keeperText + strings.NewReplacer("@LEFTOVERS@\n", b.String(), "@FOUND@\n", cleanPluginText+part,
-		"@KUBE_VIP@", stopKubeVIP).Replace(cleanText)
+		"@KUBE_VIP@", releaseKubeVIPScript).Replace(cleanText)
 }
 
 // Swept is the result of cleaning up a host.

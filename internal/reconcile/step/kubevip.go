@@ -2,6 +2,7 @@ package step
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"path"
@@ -116,17 +117,16 @@ func (s RunKubeVIP) Diagnose(context.Context, Env) string {
 		"kubectl get pods -A --field-selector spec.nodeName=%[1]s", s.ID, path.Dir(s.vip.Manifest))
 }
 
-// stopKubeVIP ends the process gracefully, so that it releases its lease and address. That needs the API server on the same host.
-const stopKubeVIP = `for p in $(pidof kube-vip); do
-	[ "/proc/$p/ns/net" -ef /proc/1/ns/net ] && grep -qsizxE 'cp_enable=(true|t|1)' "/proc/$p/environ" && kill "$p" || continue
-	timeout 10 tail -s 0.1 --pid="$p" -f /dev/null || true
-done`
+//go:embed kubevip.sh
+var releaseKubeVIPScript string
 
-// releaseKubeVIP lets another node take over the address before the host's API server restarts, rather than after the lease has expired.
-// The kubelet starts kube-vip again.
-func (o on) releaseKubeVIP(ctx context.Context, e Env) (err error) {
-	if nodes := e.Have.Announcing(e.Have.Serving()); len(nodes) > 1 && slices.Contains(nodes, o.ID) {
-		_, err = sh(ctx, e, "", `ip -o addr show | grep -qF " $1/" || exit 0`+"\n"+stopKubeVIP, e.Have.KubeVIP.Address)
+// releaseKubeVIP lets another node take over the address before the step restarts the API server. The script completes even if quorate is
+// killed, and the kubelet then starts kube-vip again.
+func (s Run) releaseKubeVIP(ctx context.Context, e Env) (err error) {
+	nodes := e.Have.Announcing(e.Have.Serving())
+	if s.rolls && slices.Contains(slices.Concat(s.Set, s.anew), model.APIServer) && len(nodes) > 1 && slices.Contains(nodes, s.ID) {
+		_, err = host.Output(ctx, e.Host, host.Script{What: "move kube-vip's address to another node", Text: releaseKubeVIPScript,
+			Unit: "kube-vip"})
 	}
 	return err
 }

@@ -30,7 +30,7 @@ func (s Run) Do(ctx context.Context, e Env) error {
 			return err
 		}
 	}
-	if err := cmp.Or(s.refreshControllers(ctx, e), s.prepareProxy(ctx, e)); err != nil {
+	if err := cmp.Or(s.refreshControllers(ctx, e), s.prepareProxy(ctx, e), s.releaseKubeVIP(ctx, e)); err != nil {
 		return err
 	}
 	defer s.drainMember(ctx, e)()
