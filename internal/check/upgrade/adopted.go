@@ -40,7 +40,7 @@ func (l *checker) found() {
 }
 
 func (l *checker) pod(id model.HostID, v model.Component, is service.State, want *service.Service) {
-	if is.Up && !is.Told {
+	if is.Up && !is.Told && !slices.Contains(l.ob.OnDocker(), id) { // Docker has a finding of its own
 		l.note(finding.Error, "images", "reference images by tag, without a digest, and keep containerd's state directory at its default path",
 			"the runtime of %s does not report the version of %s, so its restart could be considered complete too early", id, v)
 	}

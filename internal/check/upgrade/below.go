@@ -75,8 +75,8 @@ func (l *checker) runtimes(ctx context.Context, on model.HostID) error {
 // docker finds the nodes that cannot be upgraded because of their container runtime.
 func (l *checker) docker() {
 	if ids := lists.Where(l.ob.OnDocker(), func(id model.HostID) bool { return l.ob.Goal.Hosts[id] != nil }); len(ids) > 0 {
-		l.note(finding.Error, "runtimes", "migrate them to containerd first",
-			"quorate cannot import images or stop pods on Docker (cri-dockerd), which these nodes use: %s", model.Join(ids, ", "))
+		l.note(finding.Error, "runtimes", "first migrate them to containerd, or replace them with new nodes",
+			"quorate cannot import images into Docker (cri-dockerd), which these nodes use: %s", model.Join(ids, ", "))
 	}
 }
 

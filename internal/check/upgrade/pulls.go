@@ -16,6 +16,7 @@ import (
 	"oras.land/oras-go/v2/registry"
 	"oras.land/oras-go/v2/registry/remote"
 	"oras.land/oras-go/v2/registry/remote/auth"
+	"oras.land/oras-go/v2/registry/remote/errcode"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/model"
@@ -72,6 +73,19 @@ func pulls(ctx context.Context, ob *observe.Observation, to string, on func(mode
 	return found
 }
 
+// hasManifest asks as containerd does: with HEAD, which rate limits do not count, and with GET if that response lacks the digest.
+func hasManifest(ctx context.Context, at *remote.Repository, reference string) error {
+	_, err := at.Resolve(ctx, reference)
+	if err == nil || errors.Is(err, errdef.ErrNotFound) || errors.As(err, new(*url.Error)) || errors.As(err, new(*errcode.ErrorResponse)) {
+		return err
+	}
+	_, body, err := at.FetchReference(ctx, reference)
+	if err != nil {
+		return err
+	}
+	return body.Close()
+}
+
 // resolve looks up an image from a host: first at containerd's mirrors for its registry, and then at the registry itself.
 func resolve(ctx context.Context, from host.Host, hostsDir, image string) (failed error) {
 	ref, err := registry.ParseReference(image)
@@ -90,7 +104,7 @@ func resolve(ctx context.Context, from host.Host, hostsDir, image string) (faile
 		at := remote.Repository{Reference: registry.Reference{Registry: endpoint.Host, Repository: path.Join(prefix, ref.Repository)},
 			PlainHTTP: endpoint.Scheme == "http", Client: &auth.Client{Client: &http.Client{Transport: transport}}}
 		ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
-		_, err := at.Resolve(ctx, ref.Reference)
+		err := hasManifest(ctx, &at, ref.Reference)
 		cancel()
 		switch {
 		case err == nil:

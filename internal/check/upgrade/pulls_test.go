@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -46,4 +47,15 @@ func TestPulls(t *testing.T) {
 	testenv.Contains(t, text, "note: w1, w2 can fetch the images of Kubernetes v1.34.3",
 		"warning: cp1 could not fetch docker.io/kubesphere/kube-apiserver:v1.34.3 (mirror.test:5000 does not have it)",
 		"warning: w3 could not fetch docker.io/kubesphere/kube-proxy:v1.34.3 (registry-1.docker.io is unreachable)")
+}
+
+func TestRegistryWithoutDigestHeader(t *testing.T) {
+	mirror := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/vnd.oci.image.manifest.v1+json")
+		fmt.Fprint(w, "{}")
+	}))
+	defer mirror.Close()
+	node := hosttest.New("w1")
+	node.DialTo("tcp", "mirror.test:443", "tcp", mirror.Listener.Addr().String())
+	testenv.Check(t, resolve(t.Context(), node, "/none", "mirror.test/kube-proxy:v1.34.3"))
 }

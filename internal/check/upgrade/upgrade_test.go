@@ -175,7 +175,7 @@ var findings = map[string]struct {
 	"old runtime": {change: theirs(model.Containerd, service.Service{Untouched: true}, service.State{}),
 		want: "warning: containerd recommends",
 		api:  answers{"nodes": `{"metadata": {"name": "w1"}, "status": {"nodeInfo": {"containerRuntimeVersion": "containerd://1.6.20~ds1"}}}`}},
-	"Docker": {want: "error: quorate cannot import images or stop pods on Docker", change: func(ob *observe.Observation) {
+	"Docker": {want: "error: quorate cannot import images into Docker", change: func(ob *observe.Observation) {
 		ob.Facts = map[model.HostID]inspect.Facts{"w1": {Runtimes: map[string]string{"cri-dockerd": "kubelet"}}}
 	}},
 	"gitRepo": {api: answers{"pods": `{"spec": {"volumes": [{"gitRepo": {}}]}, "status": {"phase": "Running"}}`}, want: "error: gitRepo"},

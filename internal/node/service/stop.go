@@ -11,4 +11,4 @@ var stopText string
 
 // Script returns a script in which text may use the layout's variables, and the functions `service_state` and `stop_services` from
 // stop.sh.
-func Script(at layout.Layout, text string) string { return at.Script(stopText + text) }
+func Script(at layout.Layout, text string) string { return at.Script(DockerSocket + stopText + text) }

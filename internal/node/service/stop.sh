@@ -32,7 +32,7 @@ end_pods() {
 	if [ -z "$crictl" ]; then # its kubelet ends them alone
 		while pidof "$1" >/dev/null; do
 			tries=$((tries + 1))
-			[ $tries -le 90 ] || { echo "$1 does not stop: the kubelet is not running, or this host needs crictl (cri-tools) and a runtime other than Docker" >&2; return 1; }
+			[ $tries -le 90 ] || { echo "$1 does not stop: the kubelet is not running, or this host needs crictl (cri-tools)" >&2; return 1; }
 			sleep 1
 		done
 		return 0
@@ -50,10 +50,8 @@ end_pods() {
 
 crictl=$AT_BIN/crictl
 [ -x "$crictl" ] || crictl=$(command -v crictl) || crictl=
-# With Docker, containerd lists no pods although they run.
-! grep -qs cri-dockerd $AT_KUBELET_FLAGS $AT_KUBELET_INSTANCE $AT_KUBELET_CONFIG || crictl=
 # A host may have a container runtime of its own.
-cri=unix://$AT_CONTAINERD_SOCKET
+cri=${docker:-unix://$AT_CONTAINERD_SOCKET}
 [ ! -f $AT_RUNTIME ] || cri=$(grep '^unix:' $AT_RUNTIME)
 runtime() { "$crictl" -r "$cri" -i "$cri" "$@"; }
 

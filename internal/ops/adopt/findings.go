@@ -110,9 +110,8 @@ func (m *maker) checkHost(x Machine) {
 		m.note(x.Name, "the node is not ready or is cordoned", "quorate uncordons only nodes that it cordoned itself")
 	}
 	if _, shim := s.Process("cri-dockerd"); shim || x.Node != nil && strings.HasPrefix(x.Node.Runtime, "docker://") {
-		m.warn(x.Name, "quorate cannot stop or inspect pods on Docker, which it needs for upgrades, endpoint changes, etcd restore and "+
-			"recovery, and to remove or reset this node while it runs. Status, snapshots and adding workers (which get containerd) do not need that",
-			"migrate the node to containerd", "the container runtime is Docker with cri-dockerd")
+		m.warn(x.Name, "quorate cannot upgrade the cluster while a node runs Docker",
+			"migrate the node to containerd, or replace it: new nodes get containerd", "the container runtime is Docker with cri-dockerd")
 	}
 	vip := s.virtualIP()
 	if address := s.kubeVIPAddress(); address != "" && x.ControlPlane() {

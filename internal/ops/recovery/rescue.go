@@ -42,7 +42,6 @@ type RequestError struct{ error }
 func (r Request) Refuse(ob *observe.Observation) error {
 	begun, is := r.begun(ob)
 	silent := lists.Where(slices.Sorted(maps.Keys(ob.Have.Hosts)), func(id model.HostID) bool { return !ob.Have.Hosts[id].Up() })
-	docker := lists.Where(ob.OnDocker(), ob.Have.IsCritical)
 	switch {
 	case ob.Have.Conflict != "":
 		return fmt.Errorf("%w: %s", ErrRefused, ob.Have.Conflict)
@@ -56,9 +55,6 @@ func (r Request) Refuse(ob *observe.Observation) error {
 	case r.Snapshot == "" && !ob.Have.Bootstrapped():
 		return fmt.Errorf("%w: etcd has never run on these hosts, so they have no data to recover; to bring back a lost cluster on them, "+
 			"run: %s SNAPSHOT", ErrRefused, r.Command("etcd restore"))
-	case len(docker) > 0:
-		return fmt.Errorf("%w: quorate cannot stop the control plane on Docker (cri-dockerd), which runs it on %s; migrate to containerd, or "+
-			"use etcdutl as described at https://etcd.io/docs/v3.6/op-guide/recovery/", ErrRefused, model.Join(docker, ", "))
 	case len(silent) == len(ob.Have.Hosts):
 		return fmt.Errorf("%w: %s\netcd's state is unknown; it may be healthy", ErrRefused, strings.Join(status.QueryFailures(ob), "\n"))
 	case ob.Shared == nil:

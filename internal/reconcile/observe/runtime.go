@@ -71,7 +71,7 @@ func nameOne(g *goal.Goal, f inspect.Facts) string {
 		"criSocket: %s", strings.Join(found, ", "), strings.Join(sockets, " or criSocket: "))
 }
 
-// OnDocker returns the hosts whose kubelet uses Docker through cri-dockerd. quorate can neither import images nor stop pods there.
+// OnDocker returns the hosts whose kubelet uses Docker through cri-dockerd. quorate cannot import images there.
 func (o *Observation) OnDocker() []model.HostID {
 	return lists.Where(slices.Sorted(maps.Keys(o.Facts)), func(id model.HostID) bool { return o.Facts[id].Runtimes["cri-dockerd"] != "" })
 }

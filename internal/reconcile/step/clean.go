@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/render/component"
 )
 
@@ -32,7 +33,7 @@ var cleanUnitsText string
 const cleanUnit = "clean"
 
 func cleanOwn() string   { return "found=\n" + cleanWith("") }
-func cleanFound() string { return "found=yes\n" + cleanWith(cleanFoundText) }
+func cleanFound() string { return "found=yes\n" + service.DockerSocket + cleanWith(cleanFoundText) }
 func cleanUnits() string { return keeperText + cleanUnitsText }
 
 // cleanWith returns clean.sh with an extra part, and with the commands that remove the pod network's state from the kernel.

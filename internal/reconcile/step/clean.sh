@@ -17,7 +17,7 @@ leaves=" $* "
 # A container runtime that others use as well stays, with what it holds.
 theirs=
 if [ -e $AT_RUNTIME ] || [ -e /var/lib/docker ]; then theirs=yes; fi
-marker=$AT_MARKER bin=$AT_BIN sock=unix://$AT_CONTAINERD_SOCKET
+marker=$AT_MARKER bin=$AT_BIN sock=${docker:-unix://$AT_CONTAINERD_SOCKET}
 kubelet=$UNIT_KUBELET.service containerd=$UNIT_CONTAINERD.service etcd=$UNIT_ETCD.service
 held=$AT_CONTAINERD_ROOT
 if [ -f $AT_RUNTIME ]; then # the socket is called after the unit: containerd or crio
@@ -174,7 +174,7 @@ crictl=$bin/crictl
 [ -x "$crictl" ] || crictl=$(command -v crictl)
 @FOUND@
 end_pods() {
-	if [ -n "$crictl" ] && systemctl is-active -q $containerd; then
+	if [ -n "$crictl" ] && { [ -n "${docker:-}" ] || systemctl is-active -q $containerd; }; then
 		# Where etcd is a static pod it goes on, as its unit would.
 		stay= all=-a
 		[ "$mode" = clean ] || stay=$("$crictl" -r $sock -i $sock pods -q --namespace kube-system --name "^$UNIT_ETCD-" 2>/dev/null)

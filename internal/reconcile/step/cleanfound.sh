@@ -15,11 +15,9 @@ able() {
 		die "$etcd, which quorate did not write, is still running: stop and disable it, then run the same command again"
 	fi
 	[ -z "$(pods)" ] || {
-		! grep -qs cri-dockerd $AT_KUBELET_FLAGS $AT_KUBELET_INSTANCE $AT_KUBELET_CONFIG ||
-			die "its pods run on Docker (cri-dockerd), where quorate cannot stop them: stop the kubelet, remove the containers named k8s_* with docker rm -f, then run the same command again"
 		[ -n "$crictl" ] || die "crictl is not on this host, and without it its pods cannot be stopped: install cri-tools, then run the same command again"
 		timeout 30 "$crictl" -r $sock -i $sock pods -q >/dev/null 2>&1 ||
-			die "the container runtime does not respond on $AT_CONTAINERD_SOCKET, so the pods cannot be stopped: start it, then run the same command again"
+			die "the container runtime does not respond on $sock, so the pods cannot be stopped: start it, then run the same command again"
 	}
 }
 

@@ -125,17 +125,14 @@ func TestPackagedUnitWithTheProxysNameIsLeftAlone(t *testing.T) {
 	}
 }
 
-func TestCleanSaysWhyNotOnDocker(t *testing.T) {
-	for _, c := range []struct{ socket, pods, want string }{
-		{"cri-dockerd", "7", "run on Docker"}, {"cri-dockerd", "", "able"}, {"containerd", "7", "able"},
+func TestCleanNeedsTheRuntimeWhilePodsRun(t *testing.T) {
+	for _, c := range []struct{ crictl, pods, want string }{
+		{"false", "7", "does not respond on unix:///cri.sock"}, {"", "7", "install cri-tools"}, {"false", "", "able"}, {"true", "7", "able"},
 	} {
-		dir := t.TempDir()
-		plant(t, dir, map[string]string{"flags": "--container-runtime-endpoint=unix:///run/" + c.socket + ".sock"})
-		out, _ := exec.Command("sh", "-uc", `AT_KUBELET_FLAGS=$1/flags AT_KUBELET_INSTANCE=$1/none AT_KUBELET_CONFIG=$1/none
-mode=stop crictl=true sock=s running=$2
+		out, _ := exec.Command("sh", "-uc", `mode=stop crictl=$1 sock=unix:///cri.sock running=$2
 pods() { echo "$running"; }
 die() { echo "$1"; exit 1; }
-`+shellFunction(t, cleanFoundText, "able")+"able && echo able", "sh", dir, c.pods).CombinedOutput()
+`+shellFunction(t, cleanFoundText, "able")+"able && echo able", "sh", c.crictl, c.pods).CombinedOutput()
 		if !strings.Contains(string(out), c.want) {
 			t.Errorf("%+v: %s", c, out)
 		}

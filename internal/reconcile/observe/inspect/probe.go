@@ -52,7 +52,7 @@ func render(at layout.Layout) string {
 	text = strings.Replace(text, "# @OVERRIDES@\n", service.OverridesScript, 1)
 	text = strings.Replace(text, "@ROTATION@", component.HAProxyServers(at), 1)
 	text = strings.Replace(text, "@IMAGES@", component.ListImages(at), 1)
-	text = service.DigestScript + text
+	text = service.DigestScript + service.DockerSocket + text
 	return at.Script("look() {\n" + text + "\n}\nanswer=$(look)\nprintf '%s\\n' \"$answer\"\n")
 }
 

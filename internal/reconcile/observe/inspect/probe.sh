@@ -72,7 +72,7 @@ for r in $RUNTIMES; do
 	fi
 	[ -z "$r" ] || echo "$n $r"
 done
-! grep -qs cri-dockerd $AT_KUBELET_FLAGS $AT_KUBELET_INSTANCE $AT_KUBELET_CONFIG || echo "cri-dockerd kubelet"
+[ -z "${docker:-}" ] || echo "cri-dockerd kubelet"
 frame "uses"; [ ! -e $AT_MARKER ] || show $AT_RUNTIME
 frame "own"; echo "$at_api $at_etcd"
 frame "etcd"
