@@ -115,7 +115,8 @@ func (m *maker) checkHost(x Machine) {
 	}
 	vip := s.virtualIP()
 	if address := s.kubeVIPAddress(); address != "" && x.ControlPlane() {
-		m.note(x.Name, "a kube-vip static pod announces %s", "while that is the endpoint's address, new control plane nodes get a copy", address)
+		m.note(x.Name, "a kube-vip static pod announces %s",
+			"new control plane nodes get a copy if the endpoint is that address and the API servers' port", address)
 	} else if vip != "" {
 		m.note(x.Name, "%s runs here", "quorate does not manage it, and new nodes do not get it", vip)
 	}

@@ -31,7 +31,8 @@ func (o *Observation) EndpointAddresses(file *spec.Cluster) (out []string) {
 // kubeVIP records the kube-vip static pods that announce an external endpoint. Only a control plane node can be the source of their
 // manifest, because its copies run with the administrator's kubeconfig.
 func (o *Observation) kubeVIP(g *goal.Goal, c *model.Cluster) {
-	if g.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer {
+	// On another port, a proxy serves the address, and new nodes do not get that proxy.
+	if s := g.File.Spec; s.LoadBalancer.Kind != spec.ExternalBalancer || !strings.HasSuffix(g.Base.Endpoint(), ":"+g.Layout.APIServer.Port) {
 		return
 	}
 	addresses := append(o.EndpointAddresses(g.File), g.File.EndpointHost())

@@ -13,19 +13,23 @@ func TestSourceOfKubeVIP(t *testing.T) {
 	const vip = "192.0.2.100"
 	setup := observetest.Three(t)
 	setup.File.Spec.LoadBalancer = spec.LoadBalancer{Kind: spec.ExternalBalancer}
-	g := setup.Goal(t)
 	pod := func(address string, running bool) inspect.Facts {
 		return inspect.Facts{EndpointAt: []string{vip}, KubeVIP: inspect.KubeVIP{Manifests: map[string]string{address: "/m"}, Running: running}}
 	}
+	type hosts = map[model.HostID]inspect.Facts
 	for name, test := range map[string]struct {
-		facts map[model.HostID]inspect.Facts
+		port  string
+		facts hosts
 		want  model.HostID
 	}{
-		"a running pod is preferred": {map[model.HostID]inspect.Facts{"cp1": pod(vip, false), "cp2": pod(vip, true)}, "cp2"},
-		"the endpoint's name":        {map[model.HostID]inspect.Facts{"cp1": pod(g.File.EndpointHost(), true)}, "cp1"},
-		"another address":            {map[model.HostID]inspect.Facts{"cp1": pod("192.0.2.101", true)}, ""},
-		"a worker is not trusted":    {map[model.HostID]inspect.Facts{"w1": pod(vip, true)}, ""},
+		"a running pod is preferred": {"6443", hosts{"cp1": pod(vip, false), "cp2": pod(vip, true)}, "cp2"},
+		"the endpoint's name":        {"6443", hosts{"cp1": pod("api.example.com", true)}, "cp1"},
+		"another address":            {"6443", hosts{"cp1": pod("192.0.2.101", true)}, ""},
+		"a worker is not trusted":    {"6443", hosts{"w1": pod(vip, true)}, ""},
+		"a proxy's port":             {"8443", hosts{"cp1": pod(vip, true)}, ""},
 	} {
+		setup.File.Spec.ControlPlaneEndpoint = "api.example.com:" + test.port
+		g := setup.Goal(t)
 		c := model.New("t")
 		for id := range test.facts {
 			c.Put(id, model.Host{Reached: model.Is(true)})
