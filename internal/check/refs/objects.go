@@ -77,12 +77,12 @@ func (c Cluster) InObjects(ctx context.Context, api API, secrets bool) (out []Me
 	return out, notAsked
 }
 
-// kept is quorate's own ConfigMap, which lists removed hosts on purpose.
-const kept = "kube-system/quorate-cluster"
+// records are quorate's own ConfigMaps, which name removed hosts on purpose.
+var records = []string{"kube-system/quorate-cluster", "kube-system/quorate-drills"}
 
 func (c Cluster) inValue(kind Kind, object, key string, value []byte) []Mention {
 	at := Mention{Host: InCluster, Kind: kind, Place: object + " " + key}
-	if object == kept || len(value) > 1<<20 {
+	if slices.Contains(records, object) || len(value) > 1<<20 {
 		return nil
 	}
 	if strings.Contains(string(value), "clusters:") {

@@ -157,6 +157,7 @@ func TestObjects(t *testing.T) {
 			Endpoints: []discoveryv1.Endpoint{{Addresses: []string{"10.0.0.11", "10.0.0.77"}}}},
 		"/api/v1/namespaces/kube-system/configmaps": corev1.ConfigMapList{ListMeta: metav1.ListMeta{Continue: "+2"}, Items: []corev1.ConfigMap{
 			{ObjectMeta: metav1.ObjectMeta{Name: "quorate-cluster"}, Data: map[string]string{"departed.json": "10.0.0.13"}},
+			{ObjectMeta: metav1.ObjectMeta{Name: "quorate-drills"}, Data: map[string]string{"verdicts": "cut@cp3"}},
 			{ObjectMeta: metav1.ObjectMeta{Name: "kube-proxy"},
 				Data: map[string]string{"kubeconfig.conf": kubeconfig("https://10.0.0.13:6443", "")}}}},
 		"/api/v1/namespaces/kube-system/configmaps+2": corev1.ConfigMapList{Items: []corev1.ConfigMap{
