@@ -134,7 +134,7 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	if g.Host(id).Inputs.Proxy == component.AdoptedProxy {
 		vars["KEYS"] = append(vars["KEYS"], g.Layout.Nginx.Config)
 	}
-	mayRunKubeVIP := g.File.Spec.LoadBalancer.Kind == spec.ExternalBalancer && g.Host(id).Node.ControlPlane
+	mayRunKubeVIP := g.Host(id).Node.ControlPlane && g.Base.Spec.LoadBalancer.Kind == spec.ExternalBalancer
 	if (g.Base.Local() || mayRunKubeVIP) && g.File.Spec.ControlPlaneEndpoint != "" {
 		vars["RESOLVE"] = []string{g.File.EndpointHost()}
 	}
