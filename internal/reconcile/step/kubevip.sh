@@ -6,11 +6,11 @@ for p in $(pidof kube-vip); do
 	[ "/proc/$p/ns/net" -ef /proc/1/ns/net ] && grep -qsizxE 'cp_enable=(true|t|1)' "/proc/$p/environ" || continue
 	vip=$(vip_setting 'address|vip_address' '.+' '')
 	case $vip in *:*) ;; *[!0-9.]*) vip=$(getent ahosts "$vip" | awk '{ print $1; exit }') ;; esac
-	held=$(ip -o addr show to "$vip" 2>/dev/null | awk '{ print $4, "dev", $2; exit }')
-	[ -n "$vip" ] && [ -n "$held" ] && kill -STOP "$p" || continue
+	vip_held=$(ip -o addr show to "$vip" 2>/dev/null | awk '{ print $4, "dev", $2; exit }')
+	[ -n "$vip" ] && [ -n "$vip_held" ] && kill -STOP "$p" || continue
 	# A candidate polls at up to 2.2 times the retry period: once to see the last renewal, and once after the lease has expired.
 	sleep $(($(vip_setting vip_leaseduration '[1-9][0-9]?' 15) + 5 * $(vip_setting vip_retryperiod '[1-9]' 2)))
 	{ kill "$p" && kill -CONT "$p" && timeout 10 tail -s 0.1 --pid="$p" -f /dev/null; } || true
 	# shellcheck disable=SC2086 # an address and its interface
-	ip addr del $held 2>/dev/null || true
+	ip addr del $vip_held 2>/dev/null || true
 done
