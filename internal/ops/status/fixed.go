@@ -1,6 +1,8 @@
 package status
 
 import (
+	"slices"
+
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
@@ -20,7 +22,7 @@ func (s *Status) fixedClients(c model.Cluster, health model.Health) {
 	}
 	tolerant := len(health.Fatal) == 0
 	for _, loss := range c.Losses() {
-		if loss.Cause != model.FixedAddress {
+		if loss.Cause != model.FixedAddress && slices.Contains(health.Fatal, loss.Host) { // it is in the text already
 			continue
 		}
 		if tolerant {
