@@ -18,9 +18,10 @@ const (
 	crioSum     = "h1:ux2URwAyENy5e5hD9Z95tshdfy98eqatZk0fxx3rhuk="
 )
 
-// crioSetup starts CRI-O with its default configuration, except for a wrapper around runc. Lab hosts may lack CAP_SYS_RESOURCE, which a
+// crioSetup starts CRI-O with its defaults, except for the pause image and a runc wrapper. Lab hosts may lack CAP_SYS_RESOURCE, which a
 // negative OOM score needs, and CRI-O has no restrict_oom_score_adj, so the wrapper removes both from runc's input. CRI-O's overlays need
-// a real file system, which on lab hosts is containerd's directory.
+// a real file system, which on lab hosts is containerd's directory. The pause image is one that the host does not have; CRI-O's default
+// can be the very image that quorate provides.
 const crioSetup = `set -e
 mkdir -p /var/lib/containers /var/lib/containerd/containers
 mount --bind /var/lib/containerd/containers /var/lib/containers
@@ -37,6 +38,8 @@ E
 chmod 755 /usr/local/bin/runc-lab /usr/local/bin/crio /usr/local/bin/pinns
 mkdir -p /etc/crio/crio.conf.d
 cat >/etc/crio/crio.conf.d/10-lab.conf <<'E'
+[crio.image]
+pause_image = "registry.k8s.io/pause:3.9"
 [crio.runtime]
 default_runtime = "runc"
 [crio.runtime.runtimes.runc]
