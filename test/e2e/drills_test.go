@@ -45,15 +45,20 @@ func (c *cluster) forecast(t *testing.T, names ...string) []drill.Drill {
 	return slices.DeleteFunc(list.Drills, func(d drill.Drill) bool { return d.Cannot != "" })
 }
 
-// drillOnce waits for a healthy cluster and runs a drill. It reports whether quorate stopped the drill early, which it
-// does when clients wait far longer than predicted.
-func (c *cluster) drillOnce(t *testing.T, name string, flags []string) (d drill.Drill, stoppedEarly bool) {
-	eventually(t, "the cluster is healthy", func() error { // as between the drills of one run
+// awaitDrillable waits until quorate finds the cluster healthy enough for a drill.
+func (c *cluster) awaitDrillable(t *testing.T, name string) {
+	eventually(t, "the cluster is healthy", func() error {
 		if r := c.drill(t, "list", name); strings.Contains(r.err, "no drill can run") {
 			return errors.New(r.err)
 		}
 		return nil
 	})
+}
+
+// drillOnce waits for a healthy cluster and runs a drill. It reports whether quorate stopped the drill early, which it
+// does when clients wait far longer than predicted.
+func (c *cluster) drillOnce(t *testing.T, name string, flags []string) (d drill.Drill, stoppedEarly bool) {
+	c.awaitDrillable(t, name) // as between the drills of one run
 	d = c.drilled(t, append([]string{name, "--accept-outage"}, flags...)...).Drills[0]
 	for _, p := range d.Problems {
 		if strings.Contains(p, "stopped early") {
@@ -154,7 +159,8 @@ func testDrillTimeouts(t *testing.T, c *cluster) {
 	if unapplied := c.forecast(t, "hang-etcd")[0].Figure(drill.Writes); unapplied.Predicted != usual.Predicted {
 		t.Errorf("the file alone has moved the prediction to %s", unapplied.Predicted)
 	}
-	c.apply(t).want(t, 0)
+	c.converge(t)
+	c.awaitDrillable(t, "hang-etcd") // a load balancer may still have an API server out of rotation
 	slow := c.drilled(t, "hang-etcd").Drills[0].Figure(drill.Writes)
 	if (slow.Predicted-usual.Predicted).Duration() != 6*time.Second || *slow.Measured < usual.Predicted {
 		t.Errorf("predicted %s, then %s; measured %s", usual.Predicted, slow.Predicted, slow.Measured)

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +13,9 @@ import (
 // fingerprint prints the state of a control plane node that a hostile worker must not change: its files, routes and service start times.
 const fingerprint = `find /etc/kubernetes /etc/quorate /etc/systemd/system -type f | sort | xargs sha256sum
 systemctl show -p ActiveEnterTimestamp etcd kube-apiserver kubelet; ip -4 route show | sort`
+
+// stepOnCP1 matches a step on cp1 in a plan, also on a line that cp1 shares with other hosts.
+var stepOnCP1 = regexp.MustCompile(`(?m)^  cp1( \w+)*  `)
 
 // deceive lists ways in which root on a worker can lie, each started by a shell script. Anything that responds over SSH could lie; the ss
 // that inspection runs and the shell's startup file serve as examples.
@@ -60,7 +64,7 @@ echo "$1" >/etc/quorate/etcd-superseded`, strings.TrimSpace(c.on(t, "cp1", `cat 
 	for _, l := range deceive {
 		c.on(t, w, l.begin)
 		r := c.plan(t).says(t, w, l.says)
-		if r.code != 0 && r.code != 2 && r.code != 3 || strings.Contains(r.out, "  cp1  ") {
+		if r.code != 0 && r.code != 2 && r.code != 3 || stepOnCP1.MatchString(r.out) {
 			t.Errorf("%s: %s\n%s\n%s", l.name, r, r.out, r.err)
 		}
 		c.on(t, w, honest)
@@ -127,7 +131,7 @@ for f in /etc/quorate/.quorate-routes /var/lib/kubelet/.quorate-config.yaml /etc
 	/opt/quorate/bin/crictl.new; do
 	rm -f $f; ln -s /root/victim99 $f
 done`, fmt.Sprintf("%x", id), strings.TrimSpace(c.on(t, "cp1", `cat /etc/machine-id`)))
-	if r := c.plan(t).want(t, 2).says(t, "crictl changed on disk", w); strings.Contains(r.out, "  cp1  ") {
+	if r := c.plan(t).want(t, 2).says(t, "crictl changed on disk", w); stepOnCP1.MatchString(r.out) {
 		t.Errorf("the plan has something for cp1:\n%s", r.out)
 	}
 	c.apply(t).want(t, 0)
