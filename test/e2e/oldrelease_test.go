@@ -11,10 +11,20 @@ import (
 // Every later quorate must accept the clusters and files that these commits created.
 const firstRelease, secondRelease = "b3f34eb", "3b2ba04"
 
-// buildRelease builds a commit, and returns the directory that holds its bin/quorate.
-func buildRelease(t *testing.T, commit string) string {
+// accept134 adds Kubernetes 1.34 to the two version tables of the first release, which knows only 1.35 and 1.36, so that no Kubernetes
+// has to be compiled. Commit 0bca7ea0 added the same entries, and needed no other change for the systemd flavour.
+const accept134 = `sed -i 's/^var SupportedMinors = \[\]string{/&"1.34", /' internal/spec/validate.go
+sed -i '/^var sets = /a "v1.34": {Etcd: "3.6.5", Containerd: "2.2.3", Runc: "1.3.4", CNI: "1.9.1", CoreDNS: "1.12.1",\
+Crictl: "1.36.0", Pause: "3.10.1", MetricsServer: "0.9.0"},' internal/artifact/versions.go`
+
+// buildRelease builds a commit after running the scripts in its source tree, and returns the directory that holds its bin/quorate.
+func buildRelease(t *testing.T, commit string, scripts ...string) string {
 	dir := t.TempDir()
-	sh(t, "../..", `git archive "$1" | tar -x -C "$0"; CGO_ENABLED=0 go build -C "$0" -o bin/ ./cmd/...`, dir, commit)
+	sh(t, "../..", `git archive "$1" | tar -x -C "$0"`, dir, commit)
+	for _, script := range scripts {
+		sh(t, dir, script)
+	}
+	sh(t, dir, `CGO_ENABLED=0 go build -o bin/ ./cmd/...`)
 	return dir
 }
 
@@ -36,7 +46,7 @@ func testSecondRelease(t *testing.T, c *cluster) {
 
 // testUpgradeOfQuorate takes over a cluster of the first release with a safe plan, and then changes it.
 func testUpgradeOfQuorate(t *testing.T, c *cluster) {
-	old := buildRelease(t, firstRelease)
+	old := buildRelease(t, firstRelease, accept134)
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Artifacts.Versions = map[string]string{"etcd": "3.6.5", "coredns": "1.12.1"} // other tests have built these
 	})
