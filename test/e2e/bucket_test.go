@@ -38,10 +38,8 @@ func serveBucket(t *testing.T, ip string) *bucket {
 	b := &bucket{url: "https://" + ip + ":8333/backups", dir: t.TempDir()}
 	sh(t, data, `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=s3 -addext "subjectAltName=IP:$0" \
 -keyout tls.key -out tls.crt 2>&1; cp tls.crt "$1/ca.crt"`, ip, b.dir)
-	beside(t, s3test.Weed(t), "-logdir="+data, "server", "-dir="+data, "-ip="+ip, "-ip.bind="+ip, "-master.telemetry=false",
-		"-volume.max=64", "-master.volumeSizeLimitMB=256", "-s3", "-s3.ip.bind="+ip,
-		"-s3.config="+testenv.WriteFile(t, data+"/s3.json", bucketUsers, 0o600),
-		"-s3.port.iceberg=0", "-s3.cert.file="+data+"/tls.crt", "-s3.key.file="+data+"/tls.key")
+	beside(t, append(s3test.Command(t, data, ip), "-s3.config="+testenv.WriteFile(t, data+"/s3.json", bucketUsers, 0o600),
+		"-s3.cert.file="+data+"/tls.crt", "-s3.key.file="+data+"/tls.key")...)
 	testenv.WriteFile(t, b.dir+"/read.key", "aws_access_key_id=operator\naws_secret_access_key=read/+\n", 0o600)
 	b.recipient = newIdentity(t, b.dir+"/identity.txt")
 	eventually(t, "the bucket accepts objects", func() error {

@@ -64,7 +64,11 @@ done`)
 			t.Errorf("%s has the exposure %.1f and runs as %s", unit, exposure, user)
 		}
 	}
-	if seen < 4 {
+	want := 4
+	if c.isKubeadm(t) {
+		want = 1 // the load balancer; the control plane runs as static pods
+	}
+	if seen < want {
 		t.Errorf("only %d of the services were seen: %s", seen, out)
 	}
 }

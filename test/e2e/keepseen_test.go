@@ -36,8 +36,7 @@ func (c *cluster) sendsSnapshots(t *testing.T) {
 	dir, ip := t.TempDir(), c.bridge(t)
 	users := testenv.WriteFile(t, dir+"/s3.json",
 		`{"identities":[{"name":"keep","credentials":[{"accessKey":"id","secretKey":"right/+"}],"actions":["Write:backups"]}]}`, 0o600)
-	beside(t, s3test.Weed(t), "-logdir="+dir, "server", "-dir="+dir, "-ip="+ip, "-ip.bind="+ip, "-s3", "-s3.config="+users,
-		"-master.volumeSizeLimitMB=64", "-master.telemetry=false")
+	beside(t, append(s3test.Command(t, dir, ip), "-s3.config="+users)...)
 	bucket := "http://" + ip + ":8888/buckets/backups/"
 	eventually(t, "there is a bucket", func() error {
 		_, err := output(t.Context(), "curl", "-fsS", "--noproxy", "*", "-X", "POST", bucket)

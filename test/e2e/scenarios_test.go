@@ -175,7 +175,7 @@ var scenarios = []scenario{
 	{"vm-year", inRelease, 900, hosts(1, 0, "--vm", "1"), nil, testMachineYear, maintenance},
 	{"vm-drill", inRelease, 360, hosts(3, 0, "--vm", "1"), nil, testDrillMachine, drilling},
 	{"release-install", inRelease, 600, hosts(1, 0), nil, testRelease, packaging},
-	{"first-release", inRelease, 360, hosts(3, 1).on("v1.36.3"), nil, testUpgradeOfQuorate, nil},
+	{"first-release", inRelease, 360, hosts(3, 1).on(upgradeTo), nil, testUpgradeOfQuorate, nil},
 	{"second-release", inRelease, 180, hosts(3, 1), nil, testSecondRelease, nil},
 	{"arm64", inRelease, 900, hosts(2, 1, "--etcd", "1").isolated("arm64"), nil, testARM, artifacts},
 

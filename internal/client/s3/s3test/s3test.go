@@ -39,6 +39,13 @@ func Weed(t testing.TB) string {
 	return path
 }
 
+// Command returns the command line of a server that stores its data in dir and listens only on ip.
+func Command(t testing.TB, dir, ip string) []string {
+	t.Helper()
+	return []string{Weed(t), "-logdir=" + dir, "server", "-dir=" + dir, "-ip=" + ip, "-ip.bind=" + ip, "-master.telemetry=false",
+		"-volume.max=64", "-master.volumeSizeLimitMB=256", "-s3", "-s3.ip.bind=" + ip, "-s3.port.iceberg=0"}
+}
+
 // The keys of a Bucket.
 var (
 	WriteOnly = s3.Credentials{ID: "hosts", Secret: "write/+"}
@@ -70,15 +77,14 @@ func Start(t testing.TB) *Bucket {
 	for name, text := range map[string][]byte{"ca.crt": keys.CA.Cert, "tls.crt": cert, "tls.key": key, "users.json": []byte(users)} {
 		testenv.Check(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
 	}
-	args := []string{"-logdir=.", "server", "-dir=.", "-ip=" + ip, "-ip.bind=" + ip, "-master.telemetry=false", "-volume.max=64",
-		"-master.volumeSizeLimitMB=256", "-filer.localSocket=filer.sock", "-s3", "-s3.ip.bind=" + ip, "-s3.localSocket=s3.sock",
-		"-s3.port.iceberg=0", "-s3.config=users.json", "-s3.cert.file=tls.crt", "-s3.key.file=tls.key"}
+	args := append(Command(t, ".", ip), "-filer.localSocket=filer.sock", "-s3.localSocket=s3.sock", "-s3.config=users.json",
+		"-s3.cert.file=tls.crt", "-s3.key.file=tls.key")
 	ports := freePorts(t, "master.port", "master.port.grpc", "volume.port", "volume.port.grpc", "filer.port", "filer.port.grpc", "s3.port",
 		"s3.port.grpc")
 	for flag, port := range ports {
 		args = append(args, fmt.Sprintf("-%s=%d", flag, port))
 	}
-	cmd := exec.CommandContext(t.Context(), Weed(t), args...)
+	cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
 	cmd.Dir = dir
 	testenv.Check(t, cmd.Start())
 	t.Cleanup(func() {
