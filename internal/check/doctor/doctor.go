@@ -79,6 +79,7 @@ var checks = []struct {
 	{"kubeconfig", (*Seen).oldKubeconfig, ""},
 	{"timer", risks("timer"), "clock disk"},
 	{"backup", risks("backup"), "disk timer"},
+	{"history", risks("history"), "disk"},
 	{podnetwork.Check, (*Seen).podNetwork, "clock disk certificates runtime settings service address dns-loop pod-network"},
 	{"pod", (*Seen).failingPods, "clock disk certificates runtime settings slow-disk service address network-plugin"},
 	{"kube-proxy", (*Seen).kubeProxies, "clock disk certificates runtime settings service pod"},

@@ -4,7 +4,8 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// risks returns a check that reports one kind of the observation's risks: expiry dates, the maintenance timer or backups.
+// risks returns a check that reports one kind of the observation's risks: expiry dates, the maintenance timer, backups or the
+// history recorder.
 func risks(check string) func(*Seen, say) {
 	return func(s *Seen, found say) {
 		for _, r := range s.Risks(s.now) {
