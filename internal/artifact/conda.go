@@ -27,6 +27,9 @@ var condaPackages = map[string][]string{
 	"coredns":    {"coredns"},
 }
 
+// condaPlatforms has conda's name for each architecture.
+var condaPlatforms = map[string]string{"amd64": "linux-64", "arm64": "linux-aarch64"}
+
 // condaDNS is the only version of CoreDNS that is taken from conda-forge. It is linked statically, as its image requires, and reads
 // discovery.k8s.io/v1. It is old, so only labs choose it.
 const condaDNS = "1.8.4"
@@ -64,8 +67,8 @@ func (c condaForge) fetch(ctx context.Context, component, which, arch string, pr
 		args = append(args, p+which)
 	}
 	cmd := exec.CommandContext(ctx, c.tool, args...)
-	// Use a temporary package cache, or conda would keep a second copy of everything.
-	cmd.Env = append(os.Environ(), "CONDA_PKGS_DIRS="+filepath.Join(w.dir, "packages"))
+	// Use a temporary package cache, or conda would keep a second copy of everything. Its default platform may not be quorate's.
+	cmd.Env = append(os.Environ(), "CONDA_PKGS_DIRS="+filepath.Join(w.dir, "packages"), "CONDA_SUBDIR="+condaPlatforms[arch])
 	if out, err := cmd.CombinedOutput(); ctx.Err() != nil {
 		return "", nil, ctx.Err()
 	} else if err != nil {

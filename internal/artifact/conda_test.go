@@ -26,6 +26,7 @@ while [ $# -gt 0 ]; do
 	shift
 done
 [ "$ok" ] || { echo "nothing provides it"; exit 1; }
+case $CONDA_SUBDIR in linux-64 | linux-aarch64) ;; *) echo "no platform was chosen"; exit 1 ;; esac
 /bin/mkdir -p "$root/bin" "$root/conda-meta"
 echo '{"version": "1.34.3"}' >"$root/conda-meta/kubernetes-server-1.34.3-h1_0.json"
 echo '{"version": "1.8.4"}' >"$root/conda-meta/coredns-1.8.4-h1_0.json"
