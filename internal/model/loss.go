@@ -18,17 +18,7 @@ const (
 type Loss struct {
 	Host   HostID    `json:"host"`
 	Cause  LossCause `json:"cause"`
-	CutOff []string  `json:"cutOff,omitempty"` // the nodes or fixed clients that would lose the API
-}
-
-// FixedClient is an API client whose server address is set where quorate does not change it.
-type FixedClient struct {
-	Name     string // such as "DaemonSet kube-system/cilium"
-	Server   string // host:port
-	Host     HostID // the control plane node that Server is the address of, if any
-	Dropped  bool   // Server is an endpoint in the last applied file, but not in the current one
-	Workload bool   // if false, it represents all clients of the cluster's endpoint
-	Fix      string // how to point a workload elsewhere
+	CutOff []string  `json:"cutOff,omitempty"` // the nodes or fixed clients that would lose their server
 }
 
 // Losses explains Health.Fatal, and adds the hosts that fixed clients depend on.
@@ -56,18 +46,7 @@ func (c Cluster) Losses() (losses []Loss) {
 	if only := c.Announcing(serving); len(only) == 1 && !slices.Contains(health.Fatal, only[0]) { // no kubelet uses the endpoint
 		losses = append(losses, Loss{Host: only[0], Cause: OnlyRoute, CutOff: []string{"clients of " + c.KubeVIP.Address}})
 	}
-	for _, id := range serving {
-		loss := Loss{Host: id, Cause: FixedAddress}
-		for _, client := range c.Fixed {
-			if client.Host == id {
-				loss.CutOff = append(loss.CutOff, client.Name)
-			}
-		}
-		if len(loss.CutOff) > 0 && len(c.serving(parts, id)) > 0 {
-			losses = append(losses, loss)
-		}
-	}
-	return losses
+	return append(losses, c.fixedLosses(parts)...)
 }
 
 // UsesExternalLB reports whether a node depends on a load balancer whose hosts are unknown, and which Health therefore trusts.
@@ -78,12 +57,4 @@ func (c Cluster) UsesExternalLB() bool {
 		}
 	}
 	return false
-}
-
-// Problem describes the address that the client depends on.
-func (f FixedClient) Problem() string {
-	if f.Dropped {
-		return f.Name + " reaches the API only at " + f.Server + ", which is no longer an endpoint in the cluster file"
-	}
-	return f.Name + " reaches the API only at " + f.Server + ", the address of " + string(f.Host)
 }

@@ -75,7 +75,8 @@ func TestEndpointOnARemovedHost(t *testing.T) {
 func TestWorkloads(t *testing.T) {
 	servers := []kubeapi.FixedServer{{Workload: "DaemonSet a/pinned", Host: "10.0.0.11", Port: "6443"},
 		{Workload: "Deployment a/stale", Host: "10.0.0.13", Port: "6443"}, {Workload: "Deployment a/fine", Host: "api.prod.example"}}
-	seen, not := InWorkloads(servers, []model.FixedClient{{Name: "DaemonSet a/pinned", Server: "10.0.0.11:6443", Host: "cp1", Fix: "x"}}, nil)
+	seen, not := InWorkloads(servers, []model.FixedClient{{Name: "DaemonSet a/pinned", Server: "10.0.0.11:6443",
+		Hosts: model.SetOf[model.HostID]("cp1"), Fix: "x"}}, nil)
 	r := Judge(prod(), seen, not)
 	if len(r.Refs) != 2 || !strings.HasSuffix(r.Refs[0].Why, "only through cp1") || r.Refs[1].Why != "cp3 left the cluster" {
 		t.Error(r.Text())

@@ -130,10 +130,10 @@ func InWorkloads(servers []kubeapi.FixedServer, fixed []model.FixedClient, searc
 	for _, s := range servers {
 		m := Mention{Host: InCluster, Kind: Workload, Place: s.Workload, Name: strings.Trim(s.Host, "[]"), Port: s.Port}
 		for _, client := range fixed {
-			if name, _ := cut(client.Server); client.Name != s.Workload || name != m.Name {
+			if name, _ := cut(client.Server); client.Name != s.Workload || client.Needs != model.AnyAPIServer || name != m.Name {
 				continue
 			}
-			if m.Why, m.Fix = "its pods reach the API only through "+string(client.Host), client.Fix; client.Dropped {
+			if m.Why, m.Fix = "its pods reach the API only through "+client.Hosts.String(), client.Fix; client.Dropped {
 				m.Why = "this is no longer an endpoint in the cluster file"
 			}
 		}

@@ -28,6 +28,12 @@ type FixedServer struct {
 	HostNetwork bool
 }
 
+// EtcdClient is a workload whose pods are given URLs in a variable that has ETCD in its name.
+type EtcdClient struct {
+	Workload, Variable, URLs string
+	ConfigMap                string // namespace/name, if the value comes from one
+}
+
 // workload has only the fields that FixedServers needs, so that large lists are cheap to decode.
 type workload struct {
 	Metadata struct{ Namespace, Name string }
@@ -49,7 +55,7 @@ type environment struct {
 
 // FixedServers searches all DaemonSets, Deployments and StatefulSets. It follows envFrom only for pods on the host's network,
 // where network plugins run: anywhere else it would have to read most of the cluster's ConfigMaps.
-func (c *Client) FixedServers(ctx context.Context) (found []FixedServer, failed error) {
+func (c *Client) FixedServers(ctx context.Context) (found []FixedServer, etcd []EtcdClient, failed error) {
 	cache := map[string]map[string]string{}
 	kinds := []string{"DaemonSet", "Deployment", "StatefulSet"}
 	listed, errs := make([][]workload, len(kinds)), make([]error, len(kinds))
@@ -74,12 +80,14 @@ func (c *Client) FixedServers(ctx context.Context) (found []FixedServer, failed 
 				}
 				return data
 			}
+			name := kind + " " + ns + "/" + w.Metadata.Name
 			for _, env := range slices.Concat(pod.InitContainers, pod.Containers) {
+				etcd = lists.Add(etcd, env.etcdClients(name, ns, configMap)...)
 				host, from := env.lookup(ServiceHostVar, pod.HostNetwork, configMap)
 				if host == "" || strings.Contains(host, "$(") {
 					continue
 				}
-				server := FixedServer{Workload: kind + " " + ns + "/" + w.Metadata.Name, Host: host, HostNetwork: pod.HostNetwork}
+				server := FixedServer{Workload: name, Host: host, HostNetwork: pod.HostNetwork}
 				if server.Port, _ = env.lookup(ServicePortVar, pod.HostNetwork, configMap); from != "" {
 					server.ConfigMap = ns + "/" + from
 				}
@@ -87,7 +95,20 @@ func (c *Client) FixedServers(ctx context.Context) (found []FixedServer, failed 
 			}
 		}
 	}
-	return found, failed
+	return found, etcd, failed
+}
+
+func (e environment) etcdClients(workload, namespace string, configMap func(string) map[string]string) (found []EtcdClient) {
+	for _, v := range lists.Where(e.Env, func(v corev1.EnvVar) bool { return strings.Contains(v.Name, "ETCD") }) {
+		urls, from := e.lookup(v.Name, false, configMap)
+		if from != "" {
+			from = namespace + "/" + from
+		}
+		if strings.Contains(urls, "://") {
+			found = append(found, EtcdClient{workload, v.Name, urls, from})
+		}
+	}
+	return found
 }
 
 // lookup returns a variable's value and the ConfigMap that it comes from. As in the kubelet, the last definition wins.

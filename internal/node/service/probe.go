@@ -24,12 +24,13 @@ var (
 //go:embed overrides.sh
 var OverridesScript string
 
-// readStamps prints the stamps and versions of the processes of all units and static pods, and the API server's --etcd-servers.
+// readStamps prints the stamps and versions of the processes of all units and static pods, and the API server's lists of etcd servers.
 const readStamps = `frame "stamps"; [ -n "$environs$cmdlines" ] &&
-	grep -zHsE '^(` + StampEnv + `=|` + VersionEnv + `=|--etcd-servers=)' $environs $cmdlines | tr '\0' '\n'
+	grep -zHsE '^(` + StampEnv + `=|` + VersionEnv + `=|--etcd-servers(-overrides)?=)' $environs $cmdlines | tr '\0' '\n'
 `
 
-// Flags returns the values of a flag in the processes that ProbeScript found. The script prints only --etcd-servers.
+// Flags returns the values of a flag in the processes that ProbeScript found. The script prints only --etcd-servers and
+// --etcd-servers-overrides.
 func Flags(frames map[string]string, name string) (values []string) {
 	for l := range strings.Lines(frames["stamps"]) {
 		file, flag, _ := strings.Cut(strings.TrimSuffix(l, "\n"), ":")

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/render/clone"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -70,6 +71,11 @@ func (m *maker) loadBalancer() {
 			m.note("", "the file omits kubeadm's controlPlaneEndpoint %s, because the nodes connect through loopback", "", m.endpoint())
 			s.ControlPlaneEndpoint = ""
 		}
+	case slices.ContainsFunc(m.nodes(), m.balancesItself):
+		m.access = "a static pod on each worker, which has the API servers in its arguments"
+		m.warn("", "quorate does not update those lists, and new nodes cannot reach the endpoint",
+			"set loadBalancer.kind: local before you add or remove nodes; each node then reaches all API servers through loopback",
+			"workers reach the endpoint %s through their own load balancer pods", m.endpoint())
 	case pinned && len(planes) == 1 && m.isLocalName() && m.cc.Etcd.External == nil:
 		// In a plain kubeadm cluster, such a name is usually a placeholder for a load balancer that its owner adds later.
 		m.note("", "/etc/hosts maps the endpoint %s to %s on every node", "before you add control plane nodes, point the name to a "+
@@ -88,11 +94,38 @@ func (m *maker) loadBalancer() {
 	}
 }
 
-// alwaysLeadsTo reports whether a name is one node's address, or is mapped to that node by /etc/hosts on every node.
+// alwaysLeadsTo reports whether a name is one node's address, or is mapped to that node by /etc/hosts. Other control plane nodes may map it
+// to themselves.
 func (m *maker) alwaysLeadsTo(name string, target Machine) bool {
-	return name == target.Internal || every(m.nodes(), func(x Machine) bool {
-		return x.Seen.mapped(name) == target.Internal || x.Name == target.Name && x.Seen.isLoopback(name)
+	if name == target.Internal || name == target.Address && target.Seen.virtualIP() == "" {
+		return true
+	}
+	others := lists.Where(m.nodes(), func(x Machine) bool {
+		return !x.ControlPlane() || !x.Seen.isLoopback(name) && x.Seen.mapped(name) != x.Internal
 	})
+	if len(others) == 0 {
+		return len(m.nodes()) == 1 && m.nodes()[0].Name == target.Name
+	}
+	return every(others, func(x Machine) bool { return x.Seen.mapped(name) == target.Internal })
+}
+
+// balancesItself reports whether a node has a static pod with both the endpoint's address and an API server's among its arguments.
+func (m *maker) balancesItself(x Machine) bool {
+	name, port, _ := net.SplitHostPort(m.endpoint())
+	virtual := net.JoinHostPort(cmp.Or(x.Seen.mapped(name), name), port)
+	for file := range x.Seen.staticPods() {
+		servers := clone.Servers(x.Seen.Files[file])
+		if slices.Contains(servers, virtual) && slices.ContainsFunc(servers, func(s string) bool { return s != virtual && m.isAPIServer(x, s) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// isAPIServer reports whether a host:port pair in a file on x is one of the API servers.
+func (m *maker) isAPIServer(x Machine, address string) bool {
+	name, port, _ := net.SplitHostPort(address)
+	return port == m.apiPort() && m.isControlPlane(cmp.Or(x.Seen.mapped(name), name))
 }
 
 // isLocalName reports whether the endpoint can be kept with kind local: it is a dedicated name with the API servers' port, and every
@@ -138,10 +171,7 @@ func (m *maker) workerProxies() bool {
 		return false
 	}
 	for _, x := range lists.Where(m.Machines, Machine.isWorker) {
-		p, found := x.Seen.apiProxy(port, func(address string) bool {
-			name, p, _ := net.SplitHostPort(address)
-			return p == port && m.isControlPlane(cmp.Or(x.Seen.mapped(name), name))
-		})
+		p, found := x.Seen.apiProxy(port, func(address string) bool { return m.isAPIServer(x, address) })
 		switch {
 		case x.Seen.Err != nil:
 			unreached = append(unreached, x.Name)

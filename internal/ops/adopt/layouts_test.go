@@ -166,6 +166,18 @@ func TestHowNodesReachTheAPI(t *testing.T) {
 		"another port":      {1, "api.internal:8443", func(*Survey) {}, "external api.internal:8443 [] ", "cp1 itself"},
 		"three behind one":  {3, "api.internal:6443", func(*Survey) {}, "external api.internal:6443 [] ", "set loadBalancer.kind: local"},
 		"three, an address": {3, "10.0.0.11:6443", func(*Survey) {}, "external 10.0.0.11:6443 [] ", "cp1 is a single point of failure"},
+		"three, each its own": {3, "api.internal:6443", func(f *Survey) {
+			for i := range 3 {
+				f.Machines[i].Seen.HostsFile = "127.0.0.1 api.internal\n"
+			}
+		}, "external api.internal:6443 [] ", "points only to cp1"},
+		"three, a public address": {3, "198.51.100.1:6443", func(f *Survey) { f.Machines[0].Address = "198.51.100.1" },
+			"external 198.51.100.1:6443 [] ", "cp1 is a single point of failure"},
+		"servers in a pod's arguments": {1, "api.internal:6443", func(f *Survey) {
+			w := worker(*f)
+			w.HostsFile, w.Files = "198.51.100.2 api.internal\n", map[string]string{"/etc/kubernetes/manifests/lb.yaml": `kind: Pod
+spec: {containers: [{name: lb, args: [--virtual, "198.51.100.2:6443", "--real=10.0.0.11:6443"]}]}`}
+		}, "external api.internal:6443 [] ", "through their own load balancer pods"},
 		"nginx pod": {3, "10.0.0.11:6443", func(f *Survey) { withProxyPod(*f, "nginx:1.28", "/etc/nginx", "nginx.conf", nginxConfig) },
 			"local  [w1] /srv/lb/nginx.conf", "nginx (static pod lb.yml, /srv/lb/nginx.conf) on w1"},
 		"haproxy pod": {3, "api.internal:6443", func(f *Survey) {

@@ -7,13 +7,14 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
-// fixedClients notes the workloads whose API server address is fixed, and qualifies the fault tolerance accordingly.
+// fixedClients notes the clients whose server addresses are fixed, and qualifies the fault tolerance accordingly.
 func (s *Status) fixedClients(c model.Cluster, health model.Health) {
 	if !health.Etcd || !health.API {
 		return
 	}
 	for _, client := range c.Fixed {
-		if client.Workload {
+		usesAll := len(client.Hosts.List()) > 1 && client.Hosts == model.SetOf(c.Providers(client.Needs)...)
+		if client.Blocks && !usesAll {
 			s.note("%s; %s", client.Problem(), client.Fix)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
+	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/model"
@@ -66,7 +67,11 @@ func unheard(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f insp
 		return ""
 	}
 	unresolved := t.Why == Unresolved || h.Node.ControlPlane && len(f.EndpointAt) == 0 // a DNS timeout looks like a silent load balancer
-	if at := o.EndpointAddresses(g.File); unresolved && len(at) == 1 && !inspect.Loopback(at[0]) {
+	if proxies := o.workerProxies(g); len(proxies) > 0 {
+		return fmt.Sprintf("from this host, the endpoint %s %s. It would not get a copy of %s; set loadBalancer.kind: local, which gives "+
+			"each node a route to all API servers", g.File.Spec.ControlPlaneEndpoint, t.Why, proxies[0].Name)
+	}
+	if at := slices.DeleteFunc(o.EndpointAddresses(g.File), inspect.Loopback); unresolved && len(at) == 1 {
 		return fmt.Sprintf("it cannot resolve the endpoint's name, which is %[1]s on other nodes; correct its DNS, or add the line "+
 			`"%[1]s %[2]s" to its /etc/hosts`, at[0], g.File.EndpointHost())
 	}

@@ -14,12 +14,12 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
-	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Workloads is the result of searching the cluster's workloads for fixed API server addresses.
+// Workloads is the result of searching the cluster's workloads for fixed server addresses.
 type Workloads struct {
 	Fixed []kubeapi.FixedServer
+	Etcd  []kubeapi.EtcdClient
 	Err   error // why the search is incomplete
 	// DNSNodes has the node of each ready pod of the cluster's DNS.
 	DNSNodes []string
@@ -39,13 +39,14 @@ func appliedEndpoints(text []byte) []string {
 	return append(file.Spec.FormerEndpoints, file.Spec.ControlPlaneEndpoint)
 }
 
-// fixedClients records the clients that depend on one control plane node, or on an endpoint that the file drops.
+// fixedClients records the clients that depend on particular hosts, or on an endpoint that the file drops.
 func (o *Observation) fixedClients(g *goal.Goal, c *model.Cluster) {
 	s := g.File.Spec
 	if id := o.controlPlaneAt(g, s.ControlPlaneEndpoint); id != "" && s.LoadBalancer.Kind == spec.ExternalBalancer {
 		c.Fixed = append(c.Fixed, model.FixedClient{Name: "clients of the endpoint " + s.ControlPlaneEndpoint,
-			Server: s.ControlPlaneEndpoint, Host: id})
+			Server: s.ControlPlaneEndpoint, Hosts: model.SetOf(id)})
 	}
+	c.Fixed = slices.Concat(c.Fixed, o.virtualIPHolders(g), o.workerProxies(g), o.etcdOverrides(g), o.etcdClients(g))
 	if err := cmp.Or(o.API.Err, o.API.Workloads.Err); err != nil && c.Bootstrapped() {
 		c.FixedUnknown = err.Error()
 	}
@@ -54,11 +55,14 @@ func (o *Observation) fixedClients(g *goal.Goal, c *model.Cluster) {
 	}
 	for _, w := range o.API.Workloads.Fixed {
 		server := net.JoinHostPort(strings.Trim(w.Host, "[]"), cmp.Or(w.Port, "443"))
-		client := model.FixedClient{Name: w.Workload, Server: server, Host: o.controlPlaneAt(g, server), Workload: true}
-		ownPort := client.Host != "" && w.Port == g.Layout.APIServer.Port // the API server itself keeps serving it
+		client := model.FixedClient{Name: w.Workload, Server: server, Blocks: true}
+		if id := o.controlPlaneAt(g, server); id != "" {
+			client.Hosts = model.SetOf(id)
+		}
+		ownPort := !client.Hosts.IsEmpty() && w.Port == g.Layout.APIServer.Port // the API server itself keeps serving it
 		client.Dropped = !ownPort && slices.Contains(o.API.endpoints, server) && server != s.ControlPlaneEndpoint &&
 			!slices.Contains(s.FormerEndpoints, server)
-		if client.Host != "" || client.Dropped {
+		if !client.Hosts.IsEmpty() || client.Dropped {
 			client.Fix = o.repoint(g, w, client.Dropped)
 			c.Fixed = append(c.Fixed, client)
 		}
@@ -70,9 +74,6 @@ func (o *Observation) fixedClients(g *goal.Goal, c *model.Cluster) {
 func (o *Observation) controlPlaneAt(g *goal.Goal, server string) model.HostID {
 	name, _, _ := net.SplitHostPort(server)
 	id, known := o.resident(g, name)
-	if h, ok := lists.Find(g.File.Spec.Hosts, func(h spec.Host) bool { return h.Address == name }); ok && !known {
-		id, known = model.HostID(h.Name), true
-	}
 	if !known && g.File.Spec.LoadBalancer.Kind == spec.ExternalBalancer {
 		var addresses []string
 		for _, f := range o.Facts {
@@ -98,10 +99,7 @@ func (o *Observation) isControlPlane(g *goal.Goal, id model.HostID) bool {
 
 // repoint explains how to make a workload independent of its fixed server.
 func (o *Observation) repoint(g *goal.Goal, w kubeapi.FixedServer, dropped bool) string {
-	where := "in the workload (and in the chart values or manifest that it comes from)"
-	if w.ConfigMap != "" {
-		where = "in the ConfigMap " + w.ConfigMap + ", and restart the pods"
-	}
+	where := whereSet(w.ConfigMap)
 	if !w.HostNetwork {
 		return fmt.Sprintf("remove %s and %s %s, so that the pods use the kubernetes Service", kubeapi.ServiceHostVar,
 			kubeapi.ServicePortVar, where)
@@ -123,4 +121,12 @@ func (o *Observation) repoint(g *goal.Goal, w kubeapi.FixedServer, dropped bool)
 	default:
 		return "apply the new endpoint without removing any host, then " + set(endpoint)
 	}
+}
+
+// whereSet says where to change a workload's variable.
+func whereSet(configMap string) string {
+	if configMap != "" {
+		return "in the ConfigMap " + configMap + ", and restart the pods"
+	}
+	return "in the workload (and in the chart values or manifest that it comes from)"
 }

@@ -39,7 +39,7 @@ func TestFixedClients(t *testing.T) {
 		o.fixedClients(g, &have)
 		got, endpoint := "", false
 		for _, client := range have.Fixed {
-			if endpoint = endpoint || !client.Workload; client.Workload {
+			if endpoint = endpoint || !client.Blocks; client.Blocks {
 				got = client.Problem() + "; " + client.Fix
 			}
 		}

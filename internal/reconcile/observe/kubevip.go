@@ -3,6 +3,7 @@ package observe
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -28,16 +29,20 @@ func (o *Observation) EndpointAddresses(file *spec.Cluster) (out []string) {
 	return lists.Set(out)
 }
 
-// kubeVIP records the kube-vip static pods that announce an external endpoint. Only a control plane node can be the source of their
-// manifest, because its copies run with the administrator's kubeconfig.
+// kubeVIP records the kube-vip static pods that announce an external endpoint or, if the nodes connect through loopback, an address for
+// other clients. Only a control plane node can be the source of their manifest, because its copies run with the administrator's kubeconfig.
 func (o *Observation) kubeVIP(g *goal.Goal, c *model.Cluster) {
 	// On another port, a proxy serves the address, and new nodes do not get that proxy.
-	if s := g.File.Spec; s.LoadBalancer.Kind != spec.ExternalBalancer || !strings.HasSuffix(g.Base.Endpoint(), ":"+g.Layout.APIServer.Port) {
+	announced := g.File.Spec.LoadBalancer.Kind == spec.ExternalBalancer && strings.HasSuffix(g.Base.Endpoint(), ":"+g.Layout.APIServer.Port)
+	if !announced && !g.Base.Local() {
 		return
 	}
 	addresses := append(o.EndpointAddresses(g.File), g.File.EndpointHost())
 	for _, id := range c.IDs() {
 		seen := o.Facts[id].KubeVIP
+		if !announced {
+			addresses = slices.Sorted(maps.Keys(seen.Manifests))
+		}
 		address, found := lists.Find(addresses, func(a string) bool { return seen.Manifests[a] != "" })
 		if !found || !c.Hosts[id].Up() || !o.isControlPlane(g, id) {
 			continue
@@ -57,6 +62,6 @@ func (o *Observation) kubeVIPFailover() []string {
 	if !held {
 		return nil
 	}
-	return []string{fmt.Sprintf("kube-vip holds the endpoint's address %s, currently on %s. The address moves if a step stops or restarts "+
+	return []string{fmt.Sprintf("kube-vip holds the API's address %s, currently on %s. The address moves if a step stops or restarts "+
 		"the API server there, which breaks open connections to it", vip, holder)}
 }

@@ -40,3 +40,15 @@ func TestSourceOfKubeVIP(t *testing.T) {
 		}
 	}
 }
+
+// With kind local, only clients outside the cluster use kube-vip's address, and the file does not have it.
+func TestKubeVIPBesideLoopback(t *testing.T) {
+	g := observetest.Three(t).Goal(t)
+	g.File.Spec.LoadBalancer.Kind, g.Base.Spec.LoadBalancer.Kind = spec.LocalBalancer, spec.LocalBalancer
+	c := model.New("t")
+	c.Put("cp1", model.Host{Reached: model.Is(true)})
+	facts := map[model.HostID]inspect.Facts{"cp1": {KubeVIP: inspect.KubeVIP{Manifests: map[string]string{"192.0.2.100": "/m"}}}}
+	if (&Observation{Goal: g, Facts: facts}).kubeVIP(g, &c); c.KubeVIP.Address != "192.0.2.100" {
+		t.Errorf("%+v", c.KubeVIP)
+	}
+}

@@ -75,7 +75,7 @@ func (o *Observation) apiWay(g *goal.Goal, id model.HostID, f inspect.Facts) mod
 		return model.Is(model.Route{Kind: model.SharedAddress})
 	case len(at) == 1 && f.Has(at[0]) && own && !proxied(g, id, f):
 		return model.Is(model.Route{Kind: model.OwnServer})
-	case len(at) == 1 && f.Has(at[0]):
+	case len(at) == 1 && f.Has(at[0]) && (inspect.Loopback(at[0]) || g.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer):
 		return model.Is(model.Route{Kind: model.LocalBalancer})
 	case len(at) == 1 && own && g.IsLost(at[0]):
 		return model.Is(model.Route{Kind: model.FixedServer, Backends: model.SetOf(model.HostID(at[0]))})
@@ -207,5 +207,5 @@ func (o *Observation) resident(g *goal.Goal, address string) (model.HostID, bool
 			return id, true
 		}
 	}
-	return "", false
+	return o.secondAddressOf(g, address)
 }

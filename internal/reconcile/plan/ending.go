@@ -75,8 +75,12 @@ func (p Plan) caveats(end model.Cluster, health model.Health) (out []string) {
 	add(unseen, "could not be queried, route to the API not evaluated")
 	add(health.Stranded, "no known route to a working API server")
 	for _, client := range end.Fixed {
-		if client.Host != "" && !slices.Contains(end.Serving(), client.Host) {
-			out = append(out, fmt.Sprintf("%s: no API server on %s is known to work at %s", client.Name, client.Host, client.Server))
+		switch {
+		case client.Hosts.IsEmpty() || client.ServedBy(end.Providers(client.Needs)):
+		case client.Needs == model.AnyAPIServer:
+			out = append(out, fmt.Sprintf("%s: no API server on %s is known to work at %s", client.Name, client.Hosts, client.Server))
+		default:
+			out = append(out, client.Problem()+", and that is not known to work")
 		}
 	}
 	if on := end.DNSNodes.List(); len(on) == 1 && len(p.Want.Hosts) > 1 && p.Want.Hosts[on[0]].Roles.Node() {
@@ -135,7 +139,7 @@ func Consequence(loss model.Loss) string {
 	case model.OnlyRoute:
 		return "cuts off " + strings.Join(names, ", ") + " (no other route to an API server)"
 	}
-	return "cuts off " + strings.Join(names, ", ") + " (fixed API server address)"
+	return "cuts off " + strings.Join(names, ", ") + " (fixed server address)"
 }
 
 func (e *Ending) write(b *strings.Builder) {

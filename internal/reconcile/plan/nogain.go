@@ -86,7 +86,7 @@ func onlyRoute(end model.Cluster, loss model.Loss) string {
 	const balance = "Set controlPlaneEndpoint to a name with a load balancer behind it (loadBalancer.kind), and list any old " +
 		"endpoint in formerEndpoints"
 	for _, client := range end.Fixed {
-		if client.Host == loss.Host && !client.Workload {
+		if client.Hosts == model.SetOf(loss.Host) && !client.Blocks {
 			return fmt.Sprintf("the endpoint %s is the address of %s. %s", client.Server, loss.Host, balance)
 		}
 	}

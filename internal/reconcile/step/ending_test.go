@@ -11,7 +11,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
-var cilium = model.FixedClient{Name: "DaemonSet kube-system/cilium", Server: "192.0.2.11:6443", Host: "cp1", Workload: true, Fix: "edit it"}
+var cilium = model.FixedClient{Name: "DaemonSet kube-system/cilium", Server: "192.0.2.11:6443", Hosts: steptest.Hosts("cp1"),
+	Blocks: true, Fix: "edit it"}
 
 func planWith(from, to string, fixed ...model.FixedClient) plan.Plan {
 	want := steptest.Want(to, "w1")
@@ -52,9 +53,9 @@ func onOneEtcd(origin model.Origin) plan.Plan {
 
 func TestEnding(t *testing.T) {
 	const three, tolerates = "cp1 cp2 cp3", "tolerates the loss of any one host"
-	endpoint := model.FixedClient{Name: "clients of the endpoint 192.0.2.11:6443", Server: "192.0.2.11:6443", Host: "cp1"}
+	endpoint := model.FixedClient{Name: "clients of the endpoint 192.0.2.11:6443", Server: "192.0.2.11:6443", Hosts: cilium.Hosts}
 	dropped := cilium
-	dropped.Host, dropped.Dropped = "", true
+	dropped.Hosts, dropped.Dropped = model.HostSet{}, true
 	for name, c := range map[string]struct {
 		plan plan.Plan
 		has  []string
@@ -89,5 +90,24 @@ func TestEnding(t *testing.T) {
 	const want = `"afterwards":{"serving":true,"singlePointsOfFailure":[{"host":"cp1","cause":"fixed-address","cutOff":["DaemonSet`
 	if err != nil || !strings.Contains(string(text), want) {
 		t.Errorf("%v: %s", err, text)
+	}
+}
+
+// Each client has the addresses of cp1, cp2 and cp3, which are replaced in turn.
+func TestLastHostsOfFixedClientsStay(t *testing.T) {
+	const first, second, third, last = "cp1 cp2 cp3", "cp2 cp3 cp4", "cp3 cp4 cp5", "cp4 cp5 cp6"
+	const tolerates, cutOff, blocked = "tolerates the loss of any one host", "cuts off the client", "; first edit it"
+	for need, want := range map[model.FixedNeed][3]string{
+		model.AnyAPIServer:  {tolerates, "losing cp3 " + cutOff, blocked},
+		model.AnyEtcdMember: {tolerates, "losing cp3 " + cutOff, blocked},
+		model.AnyNode:       {tolerates, "losing cp3 " + cutOff, blocked},
+		model.MostHosts:     {"losing cp2 or cp3 " + cutOff, blocked, "is not known to work"},
+	} {
+		client := model.FixedClient{Name: "the client", Hosts: steptest.Hosts(first), Needs: need, Blocks: true, Fix: "edit it"}
+		for i, change := range [][2]string{{first, second}, {second, third}, {third, last}} {
+			if text := planWith(change[0], change[1], client).Text(); !strings.Contains(text, want[i]) {
+				t.Errorf("need %d, %v: no %q in:\n%s", need, change, want[i], text[max(0, len(text)-600):])
+			}
+		}
 	}
 }

@@ -131,10 +131,10 @@ func (s Run) releaseKubeVIP(ctx context.Context, e Env) (err error) {
 	return err
 }
 
-// keepsKubeVIP refuses to stop the last node that can hold the endpoint's address.
+// keepsKubeVIP refuses to stop the last node that can hold its address.
 func (s Stop) keepsKubeVIP(c model.Cluster) error {
 	if slices.Equal(c.Announcing(c.Serving()), []model.HostID{s.ID}) {
-		return fmt.Errorf("no other control plane node runs kube-vip, which holds the endpoint's address %s", c.KubeVIP.Address)
+		return fmt.Errorf("no other control plane node runs kube-vip, which holds the API's address %s", c.KubeVIP.Address)
 	}
 	return nil
 }

@@ -30,18 +30,25 @@ func fixedServers(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	env := func(value string) string {
 		return "[{name: c, image: i, env: [{name: KUBERNETES_SERVICE_HOST, " + value + "}]}]"
 	}
-	create("/api/v1/namespaces/kube-system/configmaps", "api", "data: {KUBERNETES_SERVICE_HOST: 10.0.0.2, KUBERNETES_SERVICE_PORT: '6443'}")
+	create("/api/v1/namespaces/kube-system/configmaps", "api", "data: {KUBERNETES_SERVICE_HOST: 10.0.0.2, KUBERNETES_SERVICE_PORT: '6443', "+
+		"urls: 'https://10.0.0.2:2379'}")
+	workload("daemonsets", "plugin", "", "containers: [{name: c, image: i, env: [{name: ETCD_CA, value: /ca}, "+
+		"{name: ETCD_ENDPOINTS, valueFrom: {configMapKeyRef: {name: api, key: urls}}}]}]")
 	workload("daemonsets", "init", "", "containers: [{name: d, image: i}], initContainers: "+env("value: 10.0.0.1"))
 	workload("deployments", "from", "", "hostNetwork: true, containers: [{name: c, image: i, envFrom: [{configMapRef: {name: api}}, "+
 		"{configMapRef: {name: absent, optional: true}}]}]")
 	workload("deployments", "idle", "replicas: 0,", "containers: "+env("value: 10.0.0.1"))
 	workload("deployments", "own", "", "containers: "+env("valueFrom: {fieldRef: {fieldPath: status.hostIP}}"))
 	workload("statefulsets", "key", "", "containers: "+env("valueFrom: {configMapKeyRef: {name: api, key: KUBERNETES_SERVICE_HOST}}"))
-	got, err := c.FixedServers(ctx)
+	got, etcd, err := c.FixedServers(ctx)
 	want := []kubeapi.FixedServer{{Workload: "DaemonSet kube-system/init", Host: "10.0.0.1"},
 		{Workload: "Deployment kube-system/from", Host: "10.0.0.2", Port: "6443", ConfigMap: "kube-system/api", HostNetwork: true},
 		{Workload: "StatefulSet kube-system/key", Host: "10.0.0.2", ConfigMap: "kube-system/api"}}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("%+v, %v", got, err)
+	}
+	if !slices.Equal(etcd, []kubeapi.EtcdClient{{Workload: "DaemonSet kube-system/plugin", Variable: "ETCD_ENDPOINTS",
+		URLs: "https://10.0.0.2:2379", ConfigMap: "kube-system/api"}}) {
+		t.Errorf("%+v", etcd)
 	}
 }

@@ -12,7 +12,7 @@ import (
 // workloadsMaxAge is how long a search of all workloads is reused: a run observes every second or so, and the lists can be large.
 const workloadsMaxAge = time.Minute
 
-// workloads returns the fixed API server addresses of workloads. A failure does not affect the rest of the observation.
+// workloads returns the fixed server addresses of workloads. A failure does not affect the rest of the observation.
 func (o *Observer) workloads(ctx context.Context, c *kubeapi.Client) observe.Workloads {
 	o.mu.Lock()
 	last, fresh := o.searched, time.Since(o.searchedAt) < workloadsMaxAge
@@ -23,7 +23,7 @@ func (o *Observer) workloads(ctx context.Context, c *kubeapi.Client) observe.Wor
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
 	var wg sync.WaitGroup
-	wg.Go(func() { last.Fixed, last.Err = c.FixedServers(ctx) })
+	wg.Go(func() { last.Fixed, last.Etcd, last.Err = c.FixedServers(ctx) })
 	last.DNSNodes, _ = c.ReadyOn(ctx, "kube-system", observe.DNSPods) // if they cannot be listed, a plan says nothing about them
 	wg.Wait()
 	o.mu.Lock()

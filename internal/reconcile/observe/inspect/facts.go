@@ -80,11 +80,14 @@ type Facts struct {
 	EtcdSnapshot     string // the newest snapshot on the host; read only while etcd is not running
 	Overrides        [model.NumComponents]Overrides
 	KubeVIP          KubeVIP
+	Keepalived       bool       // a process of that name runs beside its API server, as a unit or in a pod
+	PodServers       [][]string // the IP:port pairs in each static pod other than the components' own
 	Readyz           bool
 	AtAPI            string            // the address at which the host reaches its own API server
 	AtEtcd           string            // the same for its etcd member
 	EtcdUnresponsive []string          // etcd URLs that time out; queried only if something here is not serving
 	EtcdServers      []string          // the --etcd-servers of the running API server
+	EtcdOverrides    []string          // the URLs in its --etcd-servers-overrides
 	EtcdFlags        edit.Flags        // the flags of its adopted etcd unit, including environment variables
 	EndpointAt       []string          // what the endpoint's name resolves to, for a load balancer of kind local
 	Backends         []string          // the API servers behind its nginx
@@ -170,6 +173,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	}
 	f.dataLoss(line)
 	f.Overrides, f.KubeVIP = readOverrides(frames, at), readKubeVIP(frames)
+	f.readFixed(frames)
 	f.Peers, f.ProxyPeers = peers(frames["sockets"], f.Services[model.Kubelet].PID), peersOf(frames["sockets"], model.KubeProxy.String())
 	f.Listeners, f.Clients = listeners(frames["sockets"], owners(frames["owners"])), clients(frames["sockets"])
 	if sec, err := strconv.ParseFloat(line("now"), 64); err == nil {

@@ -131,6 +131,7 @@ frame "server"; echo "$S"
 S=${S#*://}; S=${S%%/*}
 frame "resolved"; case $S in *[a-z]*) timeout 2 getent ahosts "${S%:*}" 2>/dev/null ;; esac
 frame "endpoint"; [ -z "${RESOLVE:-}" ] || timeout 2 getent ahosts "$RESOLVE" 2>/dev/null
+frame "keepalived"; ! is_up $UNIT_API_SERVER || pidof keepalived
 # What the balancer has in use.
 frame "balancer"; is_up $UNIT_BALANCER && said $UNIT_BALANCER.1
 # What HAProxy says of the servers behind it.

@@ -1,0 +1,54 @@
+package observe
+
+import (
+	"maps"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// etcdOverrides returns the resources that an API server keeps in a second etcd cluster, if that runs on the cluster's hosts. Members that
+// have already left count towards its size.
+func (o *Observation) etcdOverrides(g *goal.Goal) (clients []model.FixedClient) {
+	for _, id := range slices.Sorted(maps.Keys(o.Facts)) {
+		urls := o.Facts[id].EtcdOverrides
+		if hosts := o.HostsAt(g, urls); o.isControlPlane(g, id) && slices.ContainsFunc(hosts.List(), o.isMember) {
+			clients = lists.Add(clients, model.FixedClient{Name: "the resources in --etcd-servers-overrides", Hosts: hosts,
+				Server: strings.Join(lists.Set(urls), ", "), Needs: model.MostHosts, Blocks: true,
+				Fix: "move that cluster's members and update the flag; or, if it holds only Events, apply etcd-servers-overrides: [] in " +
+					"spec.components.kube-apiserver.extraArgs"})
+		}
+	}
+	return clients
+}
+
+func (o *Observation) isMember(id model.HostID) bool {
+	_, is := o.Etcd.Members[id]
+	return is
+}
+
+// etcdClients returns the workloads that reach the cluster's own etcd by the addresses of its members. A name may resolve to any of them.
+func (o *Observation) etcdClients(g *goal.Goal) (clients []model.FixedClient) {
+	for _, w := range o.API.Workloads.Etcd {
+		var servers []string
+		for text := range strings.SplitSeq(w.URLs, ",") {
+			u, err := url.Parse(strings.TrimSpace(text))
+			if err != nil || net.ParseIP(u.Hostname()) == nil || u.Port() != g.Layout.Etcd.ClientPort {
+				servers = nil
+				break
+			}
+			servers = append(servers, u.Host)
+		}
+		servers = lists.Where(servers, func(server string) bool { return o.isMember(o.at(g, server)) })
+		if len(servers) > 0 {
+			clients = append(clients, model.FixedClient{Name: w.Workload, Server: strings.Join(servers, ", "), Hosts: o.HostsAt(g, servers),
+				Needs: model.AnyEtcdMember, Blocks: true, Fix: "add the other etcd members to " + w.Variable + " " + whereSet(w.ConfigMap)})
+		}
+	}
+	return clients
+}
