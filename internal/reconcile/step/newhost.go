@@ -11,11 +11,13 @@ import (
 	"strconv"
 	"strings"
 
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/kubeadm"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -46,7 +48,7 @@ func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, erro
 		return nil, err
 	}
 	bring, have := cc.Volumes(mounts...)
-	bring = lists.Set(slices.Concat(bring, named, cc.InCertificatesDir()))
+	bring = portablePaths(e.Goal.Layout, slices.Concat(bring, named, cc.InCertificatesDir()))
 	keys := pki.SharedPaths(e.Goal.Layout.PKI)       // they are copied by another step
 	have = lists.Where(have, func(dir string) bool { // copying a file creates its directory
 		return !slices.ContainsFunc(slices.Concat(bring, keys), func(p string) bool { return strings.HasPrefix(p, dir+"/") })
@@ -70,6 +72,15 @@ func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, erro
 	files, err := carry(ctx, from, s.ID, bring)
 	return slices.DeleteFunc(files, func(f host.File) bool { return f.Path == e.Goal.Layout.PKI.Encryption && slices.Contains(keys, f.Path) }),
 		err
+}
+
+// portablePaths drops the directories that hold one host's manifests, kubeconfigs or certificates, such as a volume with all of
+// /etc/kubernetes.
+func portablePaths(at layout.Layout, paths []string) []string {
+	own := []string{component.ManifestPath(at, model.APIServer), at.Kubelet.Kubeconfig, at.PKI.ConfFile(pki.AdminConf), at.PKI.CA.Cert}
+	return slices.DeleteFunc(lists.Set(paths), func(dir string) bool {
+		return slices.ContainsFunc(own, func(file string) bool { return strings.HasPrefix(file, strings.TrimSuffix(dir, "/")+"/") })
+	})
 }
 
 // brought reports the files that were copied.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -84,5 +85,12 @@ func TestSibling(t *testing.T) {
 		if (err != nil) != (c.want == "") || err == nil && h.Name() != c.want {
 			t.Errorf("%s: from %v, %v; want %q", c.name, h, err, c.want)
 		}
+	}
+}
+
+func TestAnotherHostsManifestsAreNotCopied(t *testing.T) {
+	got := portablePaths(layout.Kubeadm(), strings.Fields("/etc/kubernetes /etc/kubernetes/ /etc/kubernetes/pki /etc/kubernetes/audit /etc/kube"))
+	if want := "/etc/kube /etc/kubernetes/audit"; strings.Join(got, " ") != want {
+		t.Errorf("got %v, want %s", got, want)
 	}
 }

@@ -24,7 +24,7 @@ type Edits struct {
 	// Patch is a strategic merge patch with the volumes, environment variables and sidecars, or nil.
 	Patch   []byte
 	Volumes []kubeadm.HostPathMount
-	// Files are the paths on the host of the files that Flags name.
+	// Files are the paths on the host of the files that any flag names, including the flags in kubeadm's configuration.
 	Files []string
 }
 
@@ -72,12 +72,17 @@ func (p Pair) Edits(v model.Component, manifest string, cc kubeadm.Stored) (Edit
 	flags := edit.ReadArguments(slices.Concat(c.Command, c.Args))
 	for _, name := range flags.Names() {
 		values := flags.Get(name)
-		if !portable(v, name, values) || slices.Equal(values, cc.Flag(v.String(), name)) {
+		if !portable(v, name, values) {
 			continue
 		}
-		out.Flags[name] = values
+		if !slices.Equal(values, cc.Flag(v.String(), name)) {
+			out.Flags[name] = values
+		}
 		if namesFile.MatchString(name) && name != "log-file" {
-			out.Files = append(out.Files, filesOnHost(pod, values)...)
+			files, volumes := filesOnHost(pod, values)
+			if out.Files = append(out.Files, files...); name == "admission-control-config-file" { // it names further files
+				out.Files = append(out.Files, volumes...)
+			}
 		}
 	}
 	if v == model.Etcd { // its volumes hold one member's data and certificates
@@ -110,8 +115,8 @@ func hostPath(pod corev1.Pod, m corev1.VolumeMount) (kubeadm.HostPathMount, bool
 	return kubeadm.HostPathMount{}, false
 }
 
-// filesOnHost translates the paths in a flag's values through the innermost volume that contains them.
-func filesOnHost(pod corev1.Pod, values []string) (out []string) {
+// filesOnHost translates the paths in a flag's values through the innermost volume that contains them. It also returns those volumes.
+func filesOnHost(pod corev1.Pod, values []string) (files, volumes []string) {
 	for _, file := range strings.FieldsFunc(strings.Join(values, ","), func(r rune) bool { return r == ',' || r == ':' }) {
 		var in kubeadm.HostPathMount
 		for _, m := range pod.Spec.Containers[0].VolumeMounts {
@@ -120,10 +125,10 @@ func filesOnHost(pod corev1.Pod, values []string) (out []string) {
 			}
 		}
 		if in.HostPath != "" {
-			out = append(out, path.Join(in.HostPath, strings.TrimPrefix(file, in.MountPath)))
+			files, volumes = append(files, path.Join(in.HostPath, strings.TrimPrefix(file, in.MountPath))), append(volumes, in.HostPath)
 		}
 	}
-	return out
+	return files, volumes
 }
 
 // additions returns the volumes that kubeadm does not know of, and a patch that adds them with the environment and the sidecars.

@@ -89,3 +89,22 @@ func TestDefaultsAreNotManual(t *testing.T) {
 		}
 	}
 }
+
+// The volumes are writable, so only the flags tell which of their contents are configuration.
+func TestFilesOfConfiguredFlags(t *testing.T) {
+	cc, err := kubeadm.Read([]byte(`kubernetesVersion: v1.34.3
+apiServer: {extraArgs: {audit-policy-file: /a/policy.yaml, admission-control-config-file: /b/main.yaml}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := Pair{}.Edits(model.APIServer, `kind: Pod
+spec:
+  containers:
+  - command: [kube-apiserver, --admission-control-config-file=/b/main.yaml, --audit-policy-file=/a/policy.yaml]
+    volumeMounts: [{name: a, mountPath: /a}, {name: b, mountPath: /b}]
+  volumes: [{name: a, hostPath: {path: /srv/a}}, {name: b, hostPath: {path: /srv/b}}]`, cc)
+	if want := []string{"/srv/b/main.yaml", "/srv/b", "/srv/a/policy.yaml"}; err != nil || len(got.Flags) > 0 ||
+		!reflect.DeepEqual(got.Files, want) {
+		t.Errorf("flags %v, files %v, error %v", got.Flags, got.Files, err)
+	}
+}

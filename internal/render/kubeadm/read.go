@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -116,11 +117,13 @@ var OwnVolumes = []string{"ca-certs", "etc-ca-certificates", "etc-pki", "etc-pki
 // Volumes returns the host paths of the extra volumes, and of those in more. The content of those in bring must be copied to a new
 // control plane node; those in have need only exist.
 func (f Stored) Volumes(more ...HostPathMount) (bring, have []string) {
+	auditLog := f.Flag("kube-apiserver", "audit-log-path")
 	for _, of := range [][]HostPathMount{f.APIServer.ExtraVolumes, f.ControllerManager.ExtraVolumes, f.Scheduler.ExtraVolumes, more} {
 		for _, v := range of {
 			switch kind := string(v.PathType); {
 			case v.ReadOnly || kind == "File":
 				bring = append(bring, v.HostPath)
+			case kind == "" && len(auditLog) > 0 && path.Dir(auditLog[0]) == path.Clean(v.MountPath): // the runtime creates it
 			case !strings.HasSuffix(kind, "OrCreate"):
 				have = append(have, v.HostPath)
 			}

@@ -87,9 +87,11 @@ apiServer:
     - {name: encryption-provider-config, value: /etc/k8s/pki/encryption.yaml}
     - {name: client-ca-file, value: /etc/k8s/pki/ca.crt}
     - {name: audit-policy-file, value: /etc/audit.yaml}
+    - {name: audit-log-path, value: /log/audit.log}
   extraVolumes:
     - {name: a, hostPath: /etc/audit.yaml, mountPath: /a, readOnly: true, pathType: File}
     - {name: b, hostPath: /var/log/audit, mountPath: /b, pathType: DirectoryOrCreate}
+    - {name: log, hostPath: /srv/log, mountPath: /log}
     - {name: c, hostPath: /srv/hooks, mountPath: /c}
     - {name: d, hostPath: /etc/extra, mountPath: /d, readOnly: true, pathType: DirectoryOrCreate}
 scheduler:
