@@ -4,6 +4,8 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"maps"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +15,8 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/transfer"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/render/clone"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // besides lists the additional binaries that operators or a component use along with its own.
@@ -28,6 +32,7 @@ type programFile struct {
 	path, sum string
 	size      int64
 	mode      uint32
+	from      host.Host
 }
 
 // alike copies the binaries from another host with the same role, to the same paths.
@@ -48,8 +53,8 @@ func (s Binaries) alike(ctx context.Context, e Env, h *goal.Host) error {
 // copyBinaries copies the binaries of adopted units from the hosts that run them, and returns their paths. Units from a
 // backup get quorate's own.
 func (o on) copyBinaries(ctx context.Context, e Env, components ...model.Component) ([]string, error) {
-	all, from := map[string]programFile{}, map[string]host.Host{}
-	var args, paths []string
+	all := map[string]programFile{}
+	var paths []string
 	for _, v := range components {
 		if o.fromBackup(e, v) {
 			own, err := o.installSaved(ctx, e, v)
@@ -68,31 +73,64 @@ func (o on) copyBinaries(ctx context.Context, e Env, components ...model.Compone
 			return nil, err
 		}
 		for _, p := range found {
-			all[p.path], from[p.path] = p, other
+			all[p.path] = p
 		}
 	}
+	return slices.Sorted(slices.Values(slices.AppendSeq(paths, maps.Keys(all)))), copyTo(ctx, e, all)
+}
+
+// copyTo copies binaries from other hosts, each to the path that is its key.
+func copyTo(ctx context.Context, e Env, all map[string]programFile) error {
+	var args []string
 	for at, p := range all {
-		paths = append(paths, at)
 		args = append(args, fmt.Sprintf("%s %o %s", p.sum, p.mode, at))
 	}
-	slices.Sort(paths)
 	said, err := sh(ctx, e, "", e.Goal.Layout.Script(programsScript+"\nplace \"$@\""), args...)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	e = e.supplied()
 	var lacks []transfer.File
 	for _, at := range strings.Split(said, "\n") {
 		if p, is := all[at]; is {
 			lacks = append(lacks, transfer.File{Blob: host.Blob{SHA256: p.sum, Size: p.size, Mode: p.mode}, At: at})
-			e.Depot.Has(e.peer(from[at]), p.sum, at)
+			e.Depot.Has(e.peer(p.from), p.sum, p.path)
 		}
 	}
-	return paths, e.Depot.Deliver(ctx, e.peer(e.Host), lacks, transfer.Notes{Say: e.Say, Progress: e.Progress})
+	return e.Depot.Deliver(ctx, e.peer(e.Host), lacks, transfer.Notes{Say: e.Say, Progress: e.Progress})
+}
+
+// withPlugins installs the binaries, and first the standard CNI plugins that the cluster's pod network chains and quorate does not ship.
+// Network plugins expect the host to have those. They run as root, so only a control plane node is trusted to supply them.
+func (s Binaries) withPlugins(ctx context.Context, e Env, h *goal.Host) error {
+	dir := e.Goal.Layout.CNI.Bin
+	from, none := s.sibling(e)
+	if _, installs := h.Binaries[path.Join(dir, "loopback")]; !installs || none != nil {
+		return s.install(ctx, e, h)
+	}
+	machine, err := sh(ctx, e, "", "uname -m")
+	if err != nil {
+		return err
+	}
+	found, err := listBinaries(ctx, e, from, `[ "$(uname -m)" != "$1" ] || { shift; chained "$@"; }`,
+		append([]string{machine}, lists.Without(clone.StandardPlugins, e.Goal.CNIPlugins())...))
+	if err != nil {
+		return err
+	}
+	plugins := map[string]programFile{}
+	for _, p := range found {
+		plugins[path.Join(dir, path.Base(p.path))] = p
+	}
+	if len(plugins) > 0 {
+		if err := copyTo(ctx, e, plugins); err != nil {
+			return fmt.Errorf("copy CNI plugins from %s: %w", from.Name(), err)
+		}
+	}
+	return s.install(ctx, e, h)
 }
 
 // programsOf lists a component's binaries on a host that runs it.
-func programsOf(ctx context.Context, e Env, h host.Host, v model.Component) (out []programFile, err error) {
+func programsOf(ctx context.Context, e Env, h host.Host, v model.Component) ([]programFile, error) {
 	u, err := readUnit(ctx, h, e.Goal.Layout.Service(v), v)
 	if err != nil {
 		return nil, err
@@ -104,12 +142,16 @@ func programsOf(ctx context.Context, e Env, h host.Host, v model.Component) (out
 	if why := unfit(u.Flags()); v == model.Etcd && why != "" {
 		return nil, host.Errorf(h.Name(), "%s has %s; change that manually, then apply again", e.Goal.Layout.Service(v), why)
 	}
-	args := append([]string{u.Binary()}, strings.Fields(besides[v])...)
-	text := programsScript + "\nlist \"$@\""
+	command := `list "$@"`
 	if v == model.Containerd {
-		text += "\nplugins"
+		command += "\nplugins"
 	}
-	said, err := host.Output(ctx, h, host.Script{What: "list binaries", Text: e.Goal.Layout.Script(text), Args: args})
+	return listBinaries(ctx, e, h, command, append([]string{u.Binary()}, strings.Fields(besides[v])...))
+}
+
+// listBinaries runs a command of programsScript on a host.
+func listBinaries(ctx context.Context, e Env, h host.Host, command string, args []string) (out []programFile, err error) {
+	said, err := host.Output(ctx, h, host.Script{What: "list binaries", Text: e.Goal.Layout.Script(programsScript + "\n" + command), Args: args})
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +165,7 @@ func programsOf(ctx context.Context, e Env, h host.Host, v model.Component) (out
 		if err != nil || errSize != nil {
 			return nil, host.Errorf(h.Name(), "list binaries: cannot parse %q", strings.TrimSpace(l))
 		}
-		out = append(out, programFile{path: w[3], sum: w[0], size: size, mode: uint32(mode)})
+		out = append(out, programFile{path: w[3], sum: w[0], size: size, mode: uint32(mode), from: h})
 	}
 	return out, nil
 }

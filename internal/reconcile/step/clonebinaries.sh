@@ -13,6 +13,13 @@ list() {
 }
 # plugins: those of pod networks.
 plugins() { for d in $AT_CNI_OTHERS; do for f in "$d"/*; do [ ! -x "$f" ] || one "$f"; done; done; }
+# chained NAME...: those of these plugins that the host's CNI configuration uses.
+chained() {
+	for n; do
+		grep -qsE "\"type\"[[:space:]]*:[[:space:]]*\"$n\"" "$AT_CNI_CONF"/* || continue
+		for d in $AT_CNI_OTHERS; do [ ! -x "$d/$n" ] || { one "$d/$n"; break; }; done
+	done
+}
 # place "SHA-256 mode path"...: says which the host lacks. One that lies in a store there is copied; another one in its place is kept, but a
 # distribution's stays.
 place() {

@@ -23,7 +23,7 @@ func handsOf(e Env) hands {
 	return [model.NumOrigins]hands{
 		model.OwnUnits:   {Binaries.install, carryNothing, false},
 		model.OwnPods:    {Binaries.install, carryNothing, false},
-		model.FoundPods:  {Binaries.install, on.volumes, true},
+		model.FoundPods:  {Binaries.withPlugins, on.volumes, true},
 		model.FoundUnits: {Binaries.alike, onlyResolve, false},
 	}[e.Goal.Layout.Origins[model.Kubelet]]
 }

@@ -14,8 +14,9 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// plain lists the CNI plugins that need no agent on the host. Other plugins write their own configuration once their pod runs there.
-var plain = []string{"bandwidth", "bridge", "firewall", "host-local", "ipvlan", "loopback", "macvlan", "portmap", "ptp", "sbr", "tuning"}
+// StandardPlugins are the CNI plugins that need no agent on the host. Other plugins write their own configuration once their pod runs there.
+var StandardPlugins = []string{"bandwidth", "bridge", "firewall", "host-local", "ipvlan", "loopback", "macvlan", "portmap", "ptp", "sbr",
+	"tuning"}
 
 // network is the subset of a CNI configuration that PodNetwork reads.
 type network struct {
@@ -48,7 +49,7 @@ func PodNetwork(text []byte) (byHand bool, shares []string) {
 	}
 	types = slices.DeleteFunc(types, func(t string) bool { return t == "" })
 	for _, t := range types {
-		if !slices.Contains(plain, t) {
+		if !slices.Contains(StandardPlugins, t) {
 			return false, nil
 		}
 	}
