@@ -85,6 +85,13 @@ func (cl Inputs) addressesOf(n topology.Node) []string {
 	return []string{layout.Loopback, n.Address}
 }
 
+// KubeletServing describes a kubelet's serving certificate. It is for serving only: a client certificate with this subject would be the
+// node's identity, which the kubelet renews itself.
+func KubeletServing(n topology.Node) Cert {
+	return Cert{Name: KubeletServer, Issuer: KubernetesCA, CommonName: "system:node:" + n.Name, Organizations: []string{"system:nodes"},
+		Server: true, DNS: []string{n.Name}, IPs: []string{n.Address}}
+}
+
 // Leaves returns the certificates that a node needs for its roles: control plane, kubelet and etcd member.
 func Leaves(n topology.Node, cl Inputs) ([]Cert, error) {
 	var out []Cert
@@ -122,9 +129,7 @@ func Leaves(n topology.Node, cl Inputs) ([]Cert, error) {
 		}
 	}
 	if n.ControlPlane || n.Worker {
-		// Serving only. A client certificate with this subject would be the node's identity, which the kubelet renews itself.
-		add(Cert{Name: KubeletServer, Issuer: KubernetesCA, CommonName: "system:node:" + n.Name,
-			Organizations: []string{"system:nodes"}, Server: true, DNS: []string{n.Name}, IPs: []string{n.Address}})
+		add(KubeletServing(n))
 		if cl.LocalServer == "" { // otherwise kube-proxy's pods use their service account
 			client(KubeProxyClient, KubernetesCA, "system:kube-proxy")
 		}

@@ -80,13 +80,11 @@ func (c Cluster) locate(ctx context.Context, n *node) {
 	if r, ok := parseResolver(text); ok && n.pod != nil && n.pod.Spec.DNSPolicy == corev1.DNSClusterFirst {
 		n.resolvers = []resolver{r}
 	}
-	switch {
-	case n.fresh && n.pod == nil:
-	case n.fresh && text != "":
-		n.noResolver = len(n.resolvers) == 0
-	default:
-		n.kubeletErr = c.askKubelet(ctx, n)
+	if n.fresh && n.pod == nil {
+		return
 	}
+	n.noResolver = n.fresh && text != "" && len(n.resolvers) == 0
+	n.kubeletErr = c.askKubelet(ctx, n)
 }
 
 // cgroup returns a pattern for the name of a pod's cgroup. The systemd driver replaces dashes with underscores, and a static pod has a

@@ -118,6 +118,16 @@ func (s Run) firstCertificate(ctx context.Context, e Env, h *goal.Host) ([]host.
 	if err != nil {
 		return nil, err
 	}
+	// Kubernetes does not approve requests for serving certificates, and kubectl logs and exec would fail until someone does.
+	if h.Inputs.Spec.KubeletConfiguration["serverTLSBootstrap"] == true && len(e.KubeletServing) == 0 {
+		cert, key, err := pki.Issue(*e.Shared, pki.KubeletServing(h.Node), time.Now())
+		if err != nil {
+			return nil, err
+		}
+		if err := writeKubeletServing(ctx, e, cert, key); err != nil {
+			return nil, err
+		}
+	}
 	return []host.File{first}, linkKubeletCertificate(ctx, e, first, e.Goal.Layout.Kubelet.ClientPEM)
 }
 
@@ -154,6 +164,11 @@ func reissueKubeletServing(ctx context.Context, e Env, h *goal.Host) error {
 	if err != nil {
 		return err
 	}
+	return writeKubeletServing(ctx, e, cert, key)
+}
+
+func writeKubeletServing(ctx context.Context, e Env, cert, key []byte) error {
+	current := e.Goal.Layout.Kubelet.ServerPEM()
 	file := host.File{Path: path.Join(path.Dir(current), "kubelet-server-quorate.pem"), Content: slices.Concat(cert, key), Mode: 0o600,
 		Secret: true}
 	if err := write(ctx, e, []host.File{file}); err != nil {
