@@ -94,6 +94,9 @@ func (s Drain) Do(ctx context.Context, e Env) error {
 		return fmt.Errorf("%w: no controller would recreate these pods: %s; move or delete them, or apply with --force-drain, which "+
 			"deletes them", ErrHeld, naked)
 	}
+	if err := s.awaitSuccessors(e, pods); err != nil {
+		return err
+	}
 	changed, err := c.Cordon(ctx, node)
 	if err != nil {
 		return err
@@ -129,6 +132,31 @@ func (s Drain) Do(ctx context.Context, e Env) error {
 	}
 	e.Say("%s: drain timed out; proceeding without: %s", s.ID, strings.Join(stay, ", "))
 	return c.GiveUpDrain(ctx, node)
+}
+
+// awaitSuccessors keeps the pods of a worker that is being removed running until a remaining worker is Ready. A plan cannot tell when that
+// will be, because it depends on the network plugin.
+func (s Drain) awaitSuccessors(e Env, pods []kubeapi.Pod) error {
+	var notReady []model.HostID
+	for _, id := range e.Have.IDs() {
+		switch h := e.Have.Hosts[id]; {
+		case id == s.ID || !h.Roles.Has(model.Worker):
+		case h.Node.Ready.Is(true):
+			return nil
+		case h.Up() && h.Node.Registered.Is(true):
+			notReady = append(notReady, id)
+		}
+	}
+	why := "no remaining worker is Ready to take its pods: " + plan.Hosts(notReady)
+	switch h := e.Have.At(s.ID); {
+	case s.upgrades || len(pods) == 0 || len(notReady) == 0 || !h.Node.Ready.Is(true) || h.Runs(model.APIServer):
+	case time.Now().Before(e.Drain.Until):
+		return fmt.Errorf("%w: %s", ErrNotYet, why)
+	case !e.Drain.Force:
+		return fmt.Errorf("%w: %s. Find the cause with quorate doctor and apply again, or apply with --force-drain, which evicts the pods "+
+			"anyway", ErrHeld, why)
+	}
+	return nil
 }
 
 func named(pods []kubeapi.Pod, which func(kubeapi.Pod) bool) string {
