@@ -3,17 +3,19 @@
 # artefact store has, which is mounted on lab hosts.
 set -eu
 store=/usr/share/quorate/store/sha256
-images=
+images= packaged=
+! dpkg -s containerd >/dev/null 2>&1 || packaged=yes
 while read -r sum name; do
 	[ -e "$store/$sum/$name" ] || continue
-	case $name in
+	case $packaged$name in
+	yeskube* | yescrictl) install "$store/$sum/$name" /usr/bin ;;
 	kubelet | kubeadm | kubectl | containerd | containerd-shim-runc-v2 | ctr | runc | crictl) ln -sf "$store/$sum/$name" "/usr/bin/$name" ;;
 	bridge | host-local | portmap | loopback) mkdir -p /opt/cni/bin && ln -sf "$store/$sum/$name" "/opt/cni/bin/$name" ;;
-	images-kubeadm*) images=$store/$sum/$name ;;
+	*images-kubeadm*) images=$store/$sum/$name ;;
 	esac
 done
 mkdir -p /etc/containerd /usr/lib/systemd/system/kubelet.service.d /etc/cni/net.d /etc/kubernetes/manifests
-cat >/usr/lib/systemd/system/containerd.service <<'EOF'
+[ -n "$packaged" ] || cat >/usr/lib/systemd/system/containerd.service <<'EOF'
 [Unit]
 Description=containerd container runtime
 Documentation=https://containerd.io
@@ -35,7 +37,7 @@ TasksMax=infinity
 WantedBy=multi-user.target
 EOF
 pause=$(kubeadm config images list --kubernetes-version "$(kubeadm version -o short)" | grep /pause:)
-cat >/etc/containerd/config.toml <<EOF
+[ -n "$packaged" ] || cat >/etc/containerd/config.toml <<EOF
 # kept by the platform team
 version = 3
 
@@ -88,6 +90,7 @@ systemctl enable -q --now containerd
 systemctl enable -q kubelet
 [ -n "$images" ] || { echo "the store has no images for kubeadm" >&2; exit 1; }
 until ctr -n k8s.io version >/dev/null 2>&1; do sleep 0.2; done
-ctr -n k8s.io images import --local "$images" >/dev/null
+[ -n "$packaged" ] && local= || local=--local
+ctr -n k8s.io images import $local "$images" >/dev/null
 # An old kubeadm names an older pause than the store has.
 ctr -n k8s.io images ls -q | grep -qxF "$pause" || ctr -n k8s.io images tag "$(ctr -n k8s.io images ls -q | grep -m 1 /pause:)" "$pause" >/dev/null

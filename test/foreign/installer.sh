@@ -150,6 +150,7 @@ start_etcd() {
 start_containerd() {
 	copy "$1" "$2" '' containerd containerd-shim-runc-v2 ctr crictl
 	copy "$1" /opt/cni/bin '' bridge host-local loopback portmap
+	[ -z "${CHAINED:-}" ] || run "$1" install -t /opt/cni/bin "/usr/lib/cni/$CHAINED"
 	printf '%s\n' {runtime,image}'-endpoint: unix:///run/containerd/containerd.sock' 'timeout: 5' | put "$1" /etc/crictl.yaml
 	put "$1" /etc/systemd/system/containerd.service <<-EOF
 		[Unit]
@@ -243,7 +244,7 @@ kube_proxy_on_loopback() {
 
 # addon NAME [IMAGE] applies a file of addons/ and leaves a copy on the first control plane node.
 addon() {
-	sed "s,@IMAGE@,${2:-}," "$here/addons/$1.yaml" | put "$first" "/etc/kubernetes/$1.yaml"
+	sed "s,@IMAGE@,${2:-},; s,@CHAINED@,${CHAINED:-}," "$here/addons/$1.yaml" | put "$first" "/etc/kubernetes/$1.yaml"
 	kube "$first" apply -f "/etc/kubernetes/$1.yaml" >/dev/null
 }
 

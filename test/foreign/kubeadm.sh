@@ -43,6 +43,8 @@ case $kubernetes in 1.30.*) # its kube-proxy has nftables as an alpha feature; t
 	version=v1beta3 args='{event-ttl: 2h}' gates='featureGates: {NFTablesProxyMode: true}' since31='# '
 	ignored=$ignored,FileExisting-conntrack places='etcd: {local: {imageTag: 3.5.15-0}}
 dns: {imageTag: v1.12.1}' ;;
+1.33.*) places='etcd: {local: {imageTag: 3.6.5-0}}
+dns: {imageTag: v1.12.1}' ;;
 esac
 if [ -n "${ETCD:-}" ]; then # on hosts of its own; control planes get a client's certificate
 	dir=$(mktemp -d)

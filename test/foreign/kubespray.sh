@@ -7,6 +7,13 @@ etc=/etc/kubernetes socket=unix:///var/run/containerd/containerd.sock
 dns=10.233.0.3 node_cache=
 [ "${NODELOCALDNS:-no}" = no ] || dns=169.254.25.10 node_cache=registry.k8s.io/dns/k8s-dns-node-cache:1.25.0
 
+# With OPTIONS=yes, kubespray-options.sh sets these.
+more_api_flags=() more_api_volumes= more_kubelet=
+install_options() { :; }
+approve_kubelets() { :; }
+# shellcheck source=kubespray-options.sh
+[ "${OPTIONS:-no}" = no ] || . "$here/kubespray-options.sh"
+
 member_name() { echo "etcd$(printf '%s\n' "${members[@]}" | grep -nx "$1" | cut -d: -f1)"; }
 
 prepare_system() {
@@ -118,6 +125,7 @@ kubelet_config() {
 		maxParallelImagePulls: 1
 		evictionHard: {memory.available: 100Mi, nodefs.available: 1%, imagefs.available: 1%}
 		$LAB_KUBELET
+		$more_kubelet
 	EOF
 }
 
@@ -236,9 +244,10 @@ cluster_configuration() {
 			endpoint-reconciler-type=lease authorization-mode=Node,RBAC allow-privileged=true storage-backend=etcd3 \
 			etcd-compaction-interval=5m0s event-ttl=1h0m0s request-timeout=1m0s default-{not-ready,unreachable}-toleration-seconds=300 \
 			service-node-port-range=30000-32767 service-cluster-ip-range=$SERVICES \
-			kubelet-preferred-address-types=InternalDNS,InternalIP,Hostname,ExternalDNS,ExternalIP)
+			kubelet-preferred-address-types=InternalDNS,InternalIP,Hostname,ExternalDNS,ExternalIP "${more_api_flags[@]}")
 		  extraVolumes:
 		  - {name: usr-share-ca-certificates, hostPath: /usr/share/ca-certificates, mountPath: /usr/share/ca-certificates, readOnly: true}
+		$more_api_volumes
 		  certSANs: [kubernetes, kubernetes.default, kubernetes.default.svc, kubernetes.default.svc.cluster.local, 10.233.0.1, localhost,
 		    127.0.0.1, "::1", lb-apiserver.kubernetes.local, $(csv '@HOST, @IP' "${control_plane[@]}")]
 		controllerManager:
@@ -292,6 +301,7 @@ install_control_plane() {
 install_host() {
 	prepare_system "$1"
 	if among "$1" "${members[@]}" "${control_plane[@]}"; then install_etcd_certificates "$1"; fi
+	install_options "$1"
 	if among "$1" "${members[@]}"; then install_etcd "$1"; fi
 	if among "$1" "${nodes[@]}"; then install_runtime "$1"; install_kubelet "$1"; fi
 	if among "$1" "${control_plane[@]}"; then install_control_plane "$1"; fi
@@ -339,6 +349,7 @@ kubeadm "$first" init --config $etc/kubeadm-config.yaml --upload-certs --skip-ph
 kube_proxy_on_loopback
 each join "${nodes[@]:1}"
 each use_loopback "${nodes[@]}"
+approve_kubelets
 kube "$first" create priorityclass k8s-cluster-critical --value 1000000000 >/dev/null
 addon pod-network
 finish registry.k8s.io/coredns/coredns:v1.12.0 "$node_cache"

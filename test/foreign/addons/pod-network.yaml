@@ -28,7 +28,7 @@ spec:
       containers:
         - name: pod-network
           image: example/pod-network:1
-          env: [{name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}]
+          env: [{name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}, {name: CHAINED, value: "@CHAINED@"}]
           securityContext: {capabilities: {add: [NET_ADMIN]}}
           volumeMounts: [{name: bin, mountPath: /opt/cni/bin}, {name: conf, mountPath: /etc/cni/net.d}]
       volumes:

@@ -24,7 +24,9 @@ func (f *Facts) readFixed(frames map[string]string) {
 }
 
 // Floats reports whether the host runs a daemon that moves addresses between hosts.
-func (f Facts) Floats() bool { return f.Keepalived || f.KubeVIP.Running || len(f.KubeVIP.Manifests) > 0 }
+func (f Facts) Floats() bool {
+	return f.Keepalived || f.KubeVIP.Running || len(f.KubeVIP.Manifests) > 0
+}
 
 // AloneOnInterface reports whether an address is the only one of its family on one of the host's interfaces. A virtual IP is normally
 // added to an interface that has another.
