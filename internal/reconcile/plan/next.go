@@ -119,6 +119,9 @@ func beside(c *model.Cluster, s Step, running []Step) bool {
 		if a.Key() == b.Key() || a.Exclusive != "" && a.Exclusive == b.Exclusive {
 			return false
 		}
+		if a.Host == b.Host && Done(r, *c) { // its effect was seen before it returned; s may depend on it, and must be reported after it
+			return false
+		}
 		if a.Host != b.Host || r.Need(*c) != nil {
 			continue // a running step may have invalidated its own precondition
 		}

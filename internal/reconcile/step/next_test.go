@@ -100,3 +100,18 @@ func walk(r *rand.Rand, truth, w model.Cluster, declared plan.Risk) error {
 	}
 	return fmt.Errorf("it does not end: %v", story[:100])
 }
+
+// An observation can show a step's effect while its command is still running.
+func TestNoStepOvertakesOneOnItsHost(t *testing.T) {
+	p := planWith("cp1", "cp1 cp2 cp3")
+	for _, st := range p.Stages {
+		for _, s := range st.Steps {
+			next, _ := plan.Next(st.After, p.Want, step.Rules(), []plan.Step{s})
+			for _, early := range next.Steps {
+				if early.About().Host == s.About().Host {
+					t.Errorf("%s starts before %s has returned", early.About().Key(), s.About().Key())
+				}
+			}
+		}
+	}
+}
