@@ -28,7 +28,7 @@ func testKubesprayOptions(t *testing.T, c *cluster) {
 	c.joins(t, "cp2", spec.RoleControlPlane)
 	c.joins(t, "w2", spec.RoleWorker)
 	c.leaves(t, "w1")
-	c.apply(t).want(t, 0).says(t, "verified the pod network on cp2, w2")
+	c.apply(t).want(t, 0).says(t, "verified the pod network on", "cp2, w2 in ")
 	c.nothingToDo(t)
 	c.podsWork(t, "cp2", "cp1", "w2") // with kubectl exec, through the new API server
 	c.on(t, "cp2", `grep -q '"subresource":"exec"' /var/log/kubernetes/audit/api.log`)

@@ -35,12 +35,23 @@ func (c *Change) toVerify() []model.HostID {
 	return ids
 }
 
+var controlPlane = []model.Component{model.Etcd, model.APIServer, model.ControllerManager, model.Scheduler}
+
 // affected returns the nodes that need the check because of a step.
 func affected(ob *observe.Observation, a plan.About) []model.HostID {
 	nodes := podnetwork.Nodes(ob)
 	name, isAddon := strings.CutPrefix(a.Kind, "addon-")
 	if isAddon && slices.Contains([]string{addon.AddonCNI, addon.AddonCoreDNS, addon.AddonKubeProxy}, name) {
 		return nodes
+	}
+	// A step that changes only the API affects all nodes alike. The kubelet beside a restarted API server would be the slowest to show
+	// that, because its watches reconnect with a backoff of up to a minute.
+	worker, found := lists.Find(nodes, func(id model.HostID) bool {
+		h := ob.Have.At(id)
+		return h.Up() && h.Node.Ready.Is(true) && !h.Roles.Has(model.ControlPlane)
+	})
+	if found && (isAddon || slices.ContainsFunc(controlPlane, func(v model.Component) bool { return a.Kind == "run-"+v.String() })) {
+		return []model.HostID{worker}
 	}
 	return lists.Where(nodes, func(id model.HostID) bool { return id == a.Host && !onlyRoutes(ob, a) })
 }

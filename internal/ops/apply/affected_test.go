@@ -80,3 +80,23 @@ func TestNodesThatOnlyGetRoutesAreCheckedAsPeers(t *testing.T) {
 		}
 	}
 }
+
+func TestControlPlaneChangesAreCheckedFromAWorker(t *testing.T) {
+	for _, c := range []struct {
+		kind, want string
+		w1Ready    bool
+	}{
+		{"run-kube-apiserver", "[w1]", true},
+		{"run-kube-apiserver", "[cp1]", false},
+		{"addon-cluster", "[w1]", true},
+		{"addon-coredns", "[cp1 w1]", true},
+		{"run-kubelet", "[cp1]", true},
+	} {
+		g := withWorkers(t, 1)
+		ob := &observe.Observation{Goal: g, Have: g.Want.Clone()}
+		ob.Have.Edit("w1", func(h *model.Host) { h.Node.Ready = model.Is(c.w1Ready) })
+		if got := fmt.Sprint(affected(ob, plan.About{Kind: c.kind, Host: "cp1"})); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
