@@ -42,7 +42,10 @@ func (f *Survey) findEtcdKeys(ctx context.Context) {
 func (s *Seen) findEtcdKey(ctx context.Context, h host.Host, e *kubeadm.ExternalEtcd) error {
 	var r request
 	r.add(onePEM, e.CAFile, e.CertFile, e.KeyFile)
-	r.add(nestedPEMs, dirOf(e.CAFile), dirOf(s.Flag("etcd", "trusted-ca-file")))
+	r.add(nestedPEMs, dirOf(e.CAFile))
+	for _, p := range s.etcds() {
+		r.add(nestedPEMs, dirOf(p.Flag("trusted-ca-file")))
+	}
 	if _, err := s.fetch(ctx, h, r); err != nil {
 		return err
 	}
@@ -178,8 +181,10 @@ func checkEtcdUnit(x Machine, e *kubeadm.ExternalEtcd) error {
 	switch {
 	case s.Err != nil:
 		return fmt.Errorf("the member on %s could not be inspected (%s)", x.Name, host.Reason(s.Err, x.Name))
+	case s.SeveralEtcds:
+		return fmt.Errorf("%s has several etcd processes, and their flags do not show which one is the member", x.Name)
 	case !found:
-		return fmt.Errorf("no etcd process was found on %s", x.Name)
+		return fmt.Errorf("no etcd process was found on %s that could be the member", x.Name)
 	case p.Contained:
 		return fmt.Errorf("it runs in a container on %s", x.Name)
 	case p.Unit == "":

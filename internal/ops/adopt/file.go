@@ -49,7 +49,11 @@ func (m *maker) compose() error {
 	if len(planes) == 0 {
 		return errors.New("the connection to every control plane node was lost during the inspection; next: run adopt again")
 	}
-	m.first = planes[0]
+	own := planes[0].Seen.ownEtcd(m.Members)
+	for i, x := range m.Machines {
+		m.Machines[i].Seen = x.Seen.onlyMemberOf(own)
+	}
+	m.first = m.controlPlanes()[0]
 	m.file = spec.Cluster{APIVersion: spec.APIVersion, Kind: spec.Kind, Metadata: spec.Metadata{Name: m.name()}}
 	s := &m.file.Spec
 	s.Kubernetes = spec.Kubernetes{Version: cmp.Or(imageTag(m.first.Seen, "kube-apiserver"), m.cc.KubernetesVersion),

@@ -123,10 +123,9 @@ func (s *Seen) readKubeletFiles(ctx context.Context, h host.Host) error {
 	return nil
 }
 
-// certificateDirs returns the directories of the certificates that the API server and etcd use.
+// certificateDirs returns the directories of the certificates that the API server and any etcd on the host use.
 func (s Seen) certificateDirs() (dirs []string) {
-	for _, program := range []string{"kube-apiserver", "etcd"} {
-		flags := s.flags(program)
+	for _, flags := range append(lists.Map(s.etcds(), Process.Flags), s.flags("kube-apiserver"), s.flags("etcd")) {
 		for _, flag := range []string{"client-ca-file", "tls-cert-file", "etcd-cafile", "etcd-certfile", "cert-file", "peer-cert-file",
 			"trusted-ca-file", "peer-trusted-ca-file", "proxy-client-cert-file", "requestheader-client-ca-file", "kubelet-client-certificate"} {
 			dirs = append(dirs, lists.Map(flags[flag], dirOf)...)

@@ -33,6 +33,7 @@ type Seen struct {
 	Marker       string        // the quorate cluster that it belongs to
 	Processes    []Process
 	Failing      []Process      // enabled units that have failed or are waiting to restart
+	SeveralEtcds bool           // several etcd processes could be the cluster's member, so all were dropped from Processes and Failing
 	HostsFile    string         // the text of /etc/hosts
 	Server       string         // the API server URL in the kubelet's kubeconfig
 	Resolved     []string       // the addresses of Server's host name
@@ -57,7 +58,14 @@ type Process struct {
 	Argv       []string
 	Env        []string // only etcd's ETCD_* variables
 	Contained  bool     // it runs in a container
+	failing    bool     // it is what a failing unit would start
 }
+
+// Running reports whether the process exists.
+func (p Process) Running() bool { return !p.failing }
+
+// Flag returns the last value of a flag, or "".
+func (p Process) Flag(name string) string { return last(p.Flags()[name]) }
 
 // Flags returns all values of each flag. etcd's environment variables count as flags.
 func (p Process) Flags() map[string][]string {
@@ -105,11 +113,13 @@ func (s Seen) flags(program string) map[string][]string {
 }
 
 // Flag returns the last value of a component's flag, or "".
-func (s Seen) Flag(program, flag string) string {
-	if all := s.flags(program)[flag]; len(all) > 0 {
-		return all[len(all)-1]
+func (s Seen) Flag(program, flag string) string { return last(s.flags(program)[flag]) }
+
+func last(values []string) string {
+	if len(values) == 0 {
+		return ""
 	}
-	return ""
+	return values[len(values)-1]
 }
 
 func inspectHost(ctx context.Context, h host.Host) Seen {
@@ -156,7 +166,7 @@ func read(a host.Reply, now time.Time) Seen {
 
 // failingUnit returns the process that a unit would start. It has no flags if the unit's files cannot be parsed.
 func failingUnit(a host.Reply, program, unit string) Process {
-	p := Process{Name: program, Unit: strings.TrimSuffix(unit, ".service"), Argv: []string{program}}
+	p := Process{Name: program, Unit: strings.TrimSuffix(unit, ".service"), Argv: []string{program}, failing: true}
 	written := service.ReadWritten(a.Text("unit "+unit), func(file string) (string, bool) {
 		text, there := a.Part("file " + file)
 		return string(text), there

@@ -5,18 +5,22 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/adopt/offline"
+	"quorate.dev/quorate/internal/ops/adopt/ownetcd"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Member is an entry of etcd's member list.
 type Member struct {
-	Name, Address string // Address is the host of its peer URL
-	Version       string // empty if the member did not respond in time
+	Name, Address string   // Address is the host of its peer URL
+	Version       string   // empty if the member did not respond in time
+	URLs          []string // for peers and clients
 }
 
 // versionTimeout keeps a dead member from delaying the report.
@@ -65,11 +69,45 @@ func callEtcd[T any](ctx context.Context, h host.Host, config *tls.Config, serve
 
 func membersOf(list []etcd.Member) (out []Member) {
 	for _, m := range list {
-		one := Member{Name: m.Name}
+		one := Member{Name: m.Name, URLs: slices.Concat(m.PeerURLs, m.ClientURLs)}
 		if len(m.PeerURLs) > 0 {
 			one.Address = etcd.HostOf(m.PeerURLs[0])
 		}
 		out = append(out, one)
 	}
 	return out
+}
+
+// ownEtcd describes the etcd cluster that the host's API server uses.
+func (s Seen) ownEtcd(members []Member) ownetcd.Cluster {
+	flags := s.flags("kube-apiserver")
+	c := ownetcd.Cluster{Servers: flags["etcd-servers"], Overrides: flags["etcd-servers-overrides"]}
+	for _, m := range members {
+		c.MemberURLs = append(c.MemberURLs, m.URLs...)
+	}
+	return c
+}
+
+func isEtcd(p Process) bool { return p.Name == "etcd" }
+
+// etcds returns the host's etcd processes, and those that its failing units would start.
+func (s Seen) etcds() []Process {
+	running := lists.Where(s.Processes, isEtcd)
+	return append(running, lists.Where(s.Failing, func(p Process) bool {
+		return isEtcd(p) && !slices.ContainsFunc(running, func(r Process) bool { return r.Unit == p.Unit })
+	})...)
+}
+
+// onlyMemberOf returns the observation without any etcd process except the host's member of a cluster.
+func (s Seen) onlyMemberOf(c ownetcd.Cluster) Seen {
+	own := ownetcd.Members(c, s.etcds())
+	s.Processes, s.Failing = slices.DeleteFunc(slices.Clone(s.Processes), isEtcd), slices.DeleteFunc(slices.Clone(s.Failing), isEtcd)
+	switch s.SeveralEtcds = len(own) > 1; {
+	case len(own) != 1:
+	case own[0].Running():
+		s.Processes = append(s.Processes, own[0])
+	default:
+		s.Failing = append(s.Failing, own[0])
+	}
+	return s
 }

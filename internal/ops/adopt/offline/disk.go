@@ -24,7 +24,7 @@ const copyTime = 15 * time.Minute
 func (s Source) onDisk(ctx context.Context, prefixes []string) (content, error) {
 	dir := s.Flag("etcd", "data-dir")
 	if dir == "" {
-		return content{}, errors.New("no etcd with a --data-dir was found on this host")
+		return content{}, errors.New("no etcd with a --data-dir could be identified as the member on this host")
 	}
 	db := path.Join(dir, "member", "snap", "db")
 	f, err := os.CreateTemp("", "quorate-etcd-")

@@ -32,6 +32,9 @@ func (c *Cluster) dropLeftovers() {
 
 // fromEtcd reads the nodes from etcd, bypassing a host's API server, and gets the version from the kube-apiserver binary.
 func (c *Cluster) fromEtcd(ctx context.Context, h host.Host, seen Host, caKey []byte) error {
+	if len(seen.etcdUnits()) > 1 { // either data directory could be another cluster's
+		seen.Services = slices.DeleteFunc(slices.Clone(seen.Services), isEtcd)
+	}
 	kept, err := offline.Read(ctx, offline.Source{Host: h, Flag: seen.flag, CAKey: caKey})
 	if err != nil {
 		return err

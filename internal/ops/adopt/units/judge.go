@@ -80,6 +80,10 @@ func (h Host) apiServer(g *Findings) {
 }
 
 func (h Host) etcd(g *Findings) {
+	for _, unit := range h.otherEtcd {
+		g.add(h.Name, "the etcd of unit "+unit+" is not the member behind --etcd-servers",
+			"quorate does not manage it, and new hosts do not get it")
+	}
 	s, is := h.Service("etcd")
 	if !is || s.Problem != "" {
 		return

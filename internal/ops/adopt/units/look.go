@@ -38,6 +38,7 @@ type Host struct {
 	Balancers []Balancer    `json:"loadBalancers"`
 	Keys      []Key         `json:"privateKeys"`
 	kubelet   [2]string     // the serving certificate and key paths in the kubelet's configuration
+	otherEtcd []string      // the etcd units that are not the cluster's member, and are left out of Services
 	addresses []string
 	now       time.Time
 	by        string // the name under which quorate connected to it
@@ -131,6 +132,7 @@ func Inspect(ctx context.Context, h host.Host) Host {
 		return out
 	}
 	out.readUnits(a)
+	out.dropOtherEtcds()
 	want := out.wanted(strings.Fields(a.Text("homes")))
 	if a, err = ask("inspect the files", want.assignments()+filesScript); err != nil {
 		out.Problem = host.Reason(err, h.Name())

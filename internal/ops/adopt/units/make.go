@@ -65,6 +65,10 @@ func (m *maker) compose() {
 		if h.Problem != "" {
 			m.refuse("%s could not be inspected (%s), and the file must list what runs on it; fix that, then run adopt again", h.Name, h.Problem)
 		}
+		if units := h.etcdUnits(); len(units) > 1 && h.runs(model.APIServer) {
+			m.refuse("%s has the etcd units %s, and --etcd-servers does not show which one its API server uses; list that member's client URL "+
+				"there, or stop and disable the other units, then run adopt again", h.Name, strings.Join(units, ", "))
+		}
 	}
 	i := slices.IndexFunc(m.Hosts, func(h Host) bool { return h.runs(model.APIServer) })
 	if i < 0 {

@@ -24,9 +24,12 @@ done <<END
 $L
 END
 )
-# Those that fail have the process 0.
+# Those that fail have the process 0. A running etcd may belong to another cluster, so it does not stand in for one that fails.
 R="$R
-$(failing_units | while read -r n u e; do echo "$R" | grep -q "^$n " || echo "$n 0 $u $e"; done)"
+$(failing_units | while read -r n u e; do
+	[ "$n" = etcd ] && running=" $u " || running="^$n "
+	echo "$R" | grep -q -e "$running" || echo "$n 0 $u $e"
+done)"
 echo "$R"
 # shellcheck disable=SC2046 # one argument for each unit
 unit_files $(echo "$R" | cut -d' ' -f3 | sort -u)

@@ -12,6 +12,7 @@ import (
 	"math/big"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -42,7 +43,7 @@ func pemOf(t *testing.T, name string, ca bool) string {
 	return string(pkitest.SelfSigned(t, c, key))
 }
 
-// master returns a fake control plane node of the hand-built cluster. more overrides parts of its script output.
+// master returns a fake control plane node of the hand-built cluster. more overrides parts of its script output, or adds units.
 func master(t *testing.T, name, address string, more map[string]string) host.Host {
 	own := func(text string) string { return strings.ReplaceAll(text, "=10.0.0.11 ", "="+address+" ") }
 	argv := base64.StdEncoding.EncodeToString([]byte("/opt/k8s/bin/kube-scheduler\x00--leader-elect=true\x00--kubeconfig\x00" +
@@ -71,6 +72,11 @@ func master(t *testing.T, name, address string, more map[string]string) host.Hos
 			if with, there := more[list[i]]; there {
 				list[i+1] = with
 			}
+		}
+	}
+	for part, text := range more {
+		if (strings.HasPrefix(part, "unit ") || strings.HasPrefix(part, "file ")) && !slices.Contains(parts, part) {
+			parts = append(parts, part, text)
 		}
 	}
 	f := hosttest.New(name)
