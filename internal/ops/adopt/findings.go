@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/ops/adopt/ownetcd"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
@@ -135,6 +136,15 @@ func (m *maker) checkControlPlane(x Machine, vip string) {
 		"http://"+goal.LayoutOf(&m.file).Etcd.Local+":") {
 		m.warn(x.Name, "quorate cannot check this member's health, and starts nothing that depends on it",
 			"add an http URL on loopback to --listen-metrics-urls", "the etcd static pod has no health endpoint on loopback")
+	}
+	if resources, onlyEvents := s.ownEtcd(nil).Elsewhere(); len(resources) > 0 {
+		fix := "back it up and keep it running yourself; do not remove the flag, because the objects would not move to the main etcd"
+		if onlyEvents {
+			fix = "set etcd-servers-overrides: [] in spec.components.kube-apiserver.extraArgs and apply; the existing objects do not move " +
+				"to the main etcd, so this suits only Events"
+		}
+		m.warn(x.Name, ownetcd.OverrideImpact, fix, "the API server stores %s in another etcd (--etcd-servers-overrides)",
+			strings.Join(resources, ", "))
 	}
 	pods := s.staticPods()
 	for _, v := range component.MadeByKubeadm {

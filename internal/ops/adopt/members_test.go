@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -67,6 +68,27 @@ func TestSecondEtcdWhenExpired(t *testing.T) {
 	h := &refusingHost{}
 	if err := f.fromEtcd(t.Context(), h, s); !errors.Is(err, errRefused) || !strings.Contains(h.asked, "/srv/etcd/member") {
 		t.Errorf("%v; it ran %s", err, h.asked)
+	}
+}
+
+func TestEtcdOverrides(t *testing.T) {
+	const remedy = "etcd-servers-overrides: []"
+	for overrides, says := range map[string]string{
+		"/events#https://a:2383;https://b:2383":              "warning: cp1, cp2: the API server stores events in another etcd",
+		"/events#https://a:2383,apps/daemonsets#https://c:1": "stores events, apps/daemonsets in another etcd",
+		"/events#https://10.0.0.11:2379":                     "",
+	} {
+		f := unitCluster(t, 2, "api.internal:6443")
+		addAPIServerFlag(f, "--etcd-servers=https://10.0.0.11:2379")
+		addAPIServerFlag(f, "--etcd-servers-overrides="+overrides)
+		text, r, err := f.Make()
+		if got := r.Summary(); err != nil || !strings.Contains(got, says) || strings.Contains(got, "another etcd") != (says != "") ||
+			strings.Contains(got, remedy) != strings.HasPrefix(says, "warning") {
+			t.Errorf("%s: %v\n%s", overrides, err, got)
+		}
+		if _, _, err := spec.Parse("cluster.yaml", append(text, "  components: {kube-apiserver: {extraArgs: {"+remedy+"}}}\n"...)); err != nil {
+			t.Errorf("the file rejects the remedy: %v", err)
+		}
 	}
 }
 

@@ -60,6 +60,20 @@ func (c Cluster) otherServers() (urls []string) {
 	return lists.Without(urls, split(c.Servers...))
 }
 
+// Elsewhere returns the resources that --etcd-servers-overrides sends to other servers, and whether they are only Events.
+func (c Cluster) Elsewhere() (resources []string, onlyEvents bool) {
+	others := c.otherServers()
+	for _, override := range split(c.Overrides...) {
+		if resource, servers, _ := strings.Cut(override, "#"); overlap(strings.Split(servers, ";"), others) {
+			resources = lists.Add(resources, strings.TrimPrefix(resource, "/"))
+		}
+	}
+	return resources, len(lists.Without(resources, []string{"events", "events.k8s.io/events"})) == 0
+}
+
+// OverrideImpact says what an etcd in --etcd-servers-overrides means for the cluster.
+const OverrideImpact = "quorate neither backs up nor manages that etcd, and from Kubernetes 1.34 the API server is not ready without it"
+
 // split returns the items of comma-separated lists.
 func split(values ...string) []string {
 	return strings.Fields(strings.ReplaceAll(strings.Join(values, ","), ",", " "))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/ops/adopt/ownetcd"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -63,6 +64,14 @@ func (h Host) apiServer(g *Findings) {
 	}
 	if s.flags.One("encryption-provider-config") == "" {
 		g.add(h.Name, "Secrets are not encrypted at rest", "anyone who can read etcd's data or a snapshot can read them")
+	}
+	if resources, onlyEvents := s.ownEtcd().Elsewhere(); len(resources) > 0 {
+		fix := "back it up and keep it running yourself"
+		if onlyEvents {
+			fix = "if you can do without the existing Events, remove the flag from the unit and restart it"
+		}
+		g.add(h.Name, "its API server stores "+strings.Join(resources, ", ")+" in another etcd (--etcd-servers-overrides)",
+			ownetcd.OverrideImpact+": "+fix)
 	}
 	ca := s.flags.One("client-ca-file")
 	if ca != "" && ca == s.flags.One("etcd-cafile") {
