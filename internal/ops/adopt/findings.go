@@ -3,10 +3,13 @@ package adopt
 import (
 	"fmt"
 	"maps"
+	"net"
+	"net/url"
 	"path"
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/adopt/ownetcd"
 	"quorate.dev/quorate/internal/pki"
@@ -132,10 +135,12 @@ func (m *maker) checkControlPlane(x Machine, vip string) {
 		m.warn(x.Name, "quorate cannot check that it is ready, and starts nothing that depends on it", "",
 			"the API server rejects anonymous requests to /readyz")
 	}
-	if _, pod := s.Manifest("etcd"); pod && m.cc.Etcd.External == nil && !strings.Contains(s.Flag("etcd", "listen-metrics-urls"),
-		"http://"+goal.LayoutOf(&m.file).Etcd.Local+":") {
+	at := goal.LayoutOf(&m.file).Etcd
+	if _, pod := s.Manifest("etcd"); pod && m.cc.Etcd.External == nil &&
+		!servesHTTP(s.Flag("etcd", "listen-metrics-urls"), strings.Trim(at.Local, "[]"), at.MetricsPort) {
 		m.warn(x.Name, "quorate cannot check this member's health, and starts nothing that depends on it",
-			"add an http URL on loopback to --listen-metrics-urls", "the etcd static pod has no health endpoint on loopback")
+			"make that the first URL in --listen-metrics-urls", "the etcd static pod has no health endpoint at http://%s:%s", at.Local,
+			at.MetricsPort)
 	}
 	if resources, onlyEvents := s.ownEtcd(nil).Elsewhere(); len(resources) > 0 {
 		fix := "back it up and keep it running yourself; do not remove the flag, because the objects would not move to the main etcd"
@@ -155,4 +160,18 @@ func (m *maker) checkControlPlane(x Machine, vip string) {
 			m.note(x.Name, "%s is not one of kubeadm's static pods", "it stays, but new control plane nodes do not get it", file)
 		}
 	}
+}
+
+// servesHTTP reports whether an etcd that listens on these URLs accepts plain HTTP at a loopback address and port. On an unspecified
+// address it listens in both IP families, and on localhost only in IPv4.
+func servesHTTP(urls, loopback, port string) bool {
+	return slices.ContainsFunc(strings.Split(urls, ","), func(text string) bool {
+		u, err := url.Parse(strings.TrimSpace(text))
+		if err != nil || u.Scheme != "http" || u.Port() != port {
+			return false
+		}
+		name := u.Hostname()
+		ip := net.ParseIP(name)
+		return name == "" || ip.IsUnspecified() || ip.Equal(net.ParseIP(loopback)) || name == "localhost" && loopback == layout.Loopback
+	})
 }
