@@ -26,15 +26,16 @@ type request []string
 
 // What files.sh does with a path.
 const (
-	oneFile    = "file"    // prints the file
-	allFiles   = "dir"     // prints the directory's files
-	configs    = "configs" // prints the directory's *.conf and *.cfg
-	dropIns    = "dropins" // prints the *.conf of the directory and its subdirectories
-	matching   = "glob"    // prints the files that match a shell pattern
-	onePEM     = "pem"     // prints the file's certificates, and whether it holds a key
-	allPEMs    = "pems"    // like onePEM, for each file in the directory
-	nestedPEMs = "pemtree" // like allPEMs, including subdirectories
-	resolve    = "resolve" // takes a host name instead, and resolves it
+	oneFile    = "file"       // prints the file
+	allFiles   = "dir"        // prints the directory's files
+	configs    = "configs"    // prints the directory's *.conf and *.cfg
+	dropIns    = "dropins"    // prints the *.conf of the directory and its subdirectories
+	matching   = "glob"       // prints the files that match a shell pattern
+	onePEM     = "pem"        // prints the file's certificates, and whether it holds a key
+	allPEMs    = "pems"       // like onePEM, for each file in the directory
+	nestedPEMs = "pemtree"    // like allPEMs, including subdirectories
+	registries = "registries" // prints the names of the registries that a containerd configuration has settings for
+	resolve    = "resolve"    // takes a host name instead, and resolves it
 )
 
 func (r *request) add(kind string, paths ...string) {
@@ -43,7 +44,7 @@ func (r *request) add(kind string, paths ...string) {
 	}
 }
 
-// fetch runs a request and returns the text files by path. It adds the certificates, keys and resolved addresses to s.
+// fetch runs a request and returns the text files by path. It adds the certificates, keys, registries and resolved addresses to s.
 func (s *Seen) fetch(ctx context.Context, h host.Host, r request) (map[string]string, error) {
 	reply, err := host.Inspect(ctx, h, host.Script{What: "read configuration files", Text: filesScript, Args: r, Secret: true})
 	if err != nil {
@@ -65,6 +66,7 @@ func (s *Seen) fetch(ctx context.Context, h host.Host, r request) (map[string]st
 		address, _, _ := strings.Cut(line, " ")
 		s.Resolved = lists.Add(s.Resolved, address)
 	}
+	s.Registries = lists.Set(append(s.Registries, strings.Fields(reply.Text("registries"))...))
 	return files, nil
 }
 
@@ -86,6 +88,9 @@ func (s *Seen) readFiles(ctx context.Context, h host.Host) error {
 	r = s.proxyRequest()
 	r.add(allPEMs, s.certificateDirs()...)
 	r.add(onePEM, layout.Kubeadm().Kubelet.ClientPEM)
+	if p, runs := lists.Find(s.Processes, func(p Process) bool { return p.Name == "containerd" && !p.Contained }); runs {
+		r.add(registries, cmp.Or(p.Flag("config"), p.Flag("c"), layout.Kubeadm().Containerd.Config))
+	}
 	s.Balancers, err = s.fetch(ctx, h, r)
 	return err
 }

@@ -30,6 +30,30 @@ pem() {
 $(grep -Ils -D skip -e '-BEGIN ' -- "$@")
 END
 }
+# registries CONFIG prints the names of the registries that have settings in containerd's configuration or in its hosts directories,
+# except Docker Hub with its defaults. The settings can hold credentials, so nothing else leaves the host.
+registries() {
+	frame "registries"
+	config=$1
+	dirs=$(sed -nE "s/^[[:blank:]]*config_path *= *[\"']([^\"']+).*/\1/p" "$config" 2>/dev/null | tr : ' ')
+	set -- /dev/null
+	[ ! -f "$config" ] || set -- "$config"
+	for d in ${dirs:-${config%/*}/certs.d}; do for f in "$d"/*/*; do [ ! -f "$f" ] || set -- "$@" "$f"; done; done
+	awk -v config="$config" -v quote="[\"']" '
+	FNR == 1 { n = split(FILENAME, part, "/"); name = FILENAME == config ? "" : part[n - 1] }
+	FILENAME == config && /^[ \t]*\[/ {
+		name = ""
+		if (!sub(/^[^#]*registry\.(mirrors|configs|auths)\./, "")) next
+		if ($0 ~ "^" quote) { split($0, part, quote); name = part[2] } else { split($0, part, /\.|\]/); name = part[1] }
+		sub(/^.*(@|:\/\/)/, "", name); sub(/\/.*/, "", name)
+		next
+	}
+	{ sub(/#.*/, "") }
+	name == "docker.io" {
+		gsub(/https:\/\/(registry-1\.)?docker\.io|endpoint|server|host|capabilities|pull|resolve|push|[a-z_]+ *= *false/, "")
+	}
+	name != "" && /[A-Za-z0-9]/ && !seen[name]++ { print name }' "$@"
+}
 frame "files"
 for a; do
 	p=${a#*:}
@@ -42,6 +66,7 @@ for a; do
 	pem:*) pem "$p" ;;
 	pems:*) pem "$p"/* ;;
 	pemtree:*) pem "$p"/* "$p"/*/* ;;
+	registries:*) registries "$p" ;;
 	resolve:*) frame "resolved"; timeout 2 getent ahosts "$p" 2>/dev/null ;;
 	esac
 done

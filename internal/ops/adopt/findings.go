@@ -117,6 +117,9 @@ func (m *maker) checkHost(x Machine) {
 		m.warn(x.Name, "quorate cannot upgrade the cluster while a node runs Docker",
 			"migrate the node to containerd, or replace it: new nodes get containerd", "the container runtime is Docker with cri-dockerd")
 	}
+	if x.Node != nil {
+		m.checkRegistries(x)
+	}
 	vip := s.virtualIP()
 	if address := s.kubeVIPAddress(); address != "" && x.ControlPlane() {
 		m.note(x.Name, "a kube-vip static pod announces %s",

@@ -44,6 +44,7 @@ type Seen struct {
 	Certs        map[string][]byte   // PEM, by the path of the certificate or of the kubeconfig that embeds it
 	CNI          map[string]string   // network configurations, by path
 	Balancers    map[string]string   // load balancer configurations, by path
+	Registries   []string            // the registries that containerd has settings for
 	Keys         []string            // paths of private keys
 	EtcdCAKey    string              // the path of the key that matches etcd's CA certificate
 	Timers       map[string][]string // the Kubernetes and etcd tools that each systemd timer runs
