@@ -119,6 +119,7 @@ func (m *maker) checkHost(x Machine) {
 	}
 	if x.Node != nil {
 		m.checkRegistries(x)
+		m.checkKubeletAccess(x)
 	}
 	vip := s.virtualIP()
 	if address := s.kubeVIPAddress(); address != "" && x.ControlPlane() {

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"maps"
 	"net"
+	"net/netip"
 	"path"
 	"regexp"
 	"slices"
@@ -39,6 +40,8 @@ type Seen struct {
 	Resolved     []string       // the addresses of Server's host name
 	Kubelet      map[string]any // the kubelet's configuration file, with drop-ins and flags applied
 	KubeletErr   error          // why Kubelet could not be parsed
+	KubeletDeny  []netip.Prefix // IPAddressDeny of the kubelet's unit
+	KubeletAllow []netip.Prefix // IPAddressAllow, which takes precedence
 	ManifestDir  string
 	Files        map[string]string   // static pod manifests, by path
 	Certs        map[string][]byte   // PEM, by the path of the certificate or of the kubeconfig that embeds it
@@ -156,6 +159,7 @@ func read(a host.Reply, now time.Time) Seen {
 			s.Timers[w[0]] = lists.Set(w[1:])
 		}
 	}
+	s.KubeletDeny, s.KubeletAllow = prefixes(a.Text("kubelet-access"), "IPAddressDeny"), prefixes(a.Text("kubelet-access"), "IPAddressAllow")
 	for _, part := range a.Names() {
 		if file, is := strings.CutPrefix(part, "cni "); is {
 			s.CNI[file] = a.Text(part)
@@ -163,6 +167,20 @@ func read(a host.Reply, now time.Time) Seen {
 	}
 	s.processes(a.Text("processes"), strings.TrimSuffix(a.Text("first"), "/init.scope"))
 	return s
+}
+
+// prefixes returns the address ranges of a property in the output of systemctl show.
+func prefixes(shown, property string) (out []netip.Prefix) {
+	for line := range strings.Lines(shown) {
+		if name, value, _ := strings.Cut(line, "="); name == property {
+			for word := range strings.FieldsSeq(value) {
+				if p, err := netip.ParsePrefix(word); err == nil {
+					out = append(out, p)
+				}
+			}
+		}
+	}
+	return out
 }
 
 // failingUnit returns the process that a unit would start. It has no flags if the unit's files cannot be parsed.

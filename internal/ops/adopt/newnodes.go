@@ -1,7 +1,9 @@
 package adopt
 
 import (
+	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
@@ -18,5 +20,21 @@ func (m *maker) checkRegistries(x Machine) {
 	if name := (&url.URL{Host: registry}).Hostname(); name != "localhost" && x.Seen.mapped(name) != "" {
 		m.warn(x.Name, "quorate does not copy that line to new nodes, so image pulls can fail there",
 			"before you add a host, add the line to its /etc/hosts", "/etc/hosts has a line for %s, the registry in kubeadm's imageRepository", name)
+	}
+}
+
+// checkKubeletAccess reports a kubelet whose unit admits control plane nodes only one by one. A new node is likely to be in the same
+// subnet as the others, so an allowed range that includes them is enough.
+func (m *maker) checkKubeletAccess(x Machine) {
+	denied := func(plane Machine) bool {
+		address, _ := netip.ParseAddr(plane.Internal) // no range contains an invalid address
+		return slices.ContainsFunc(x.Seen.KubeletDeny, func(p netip.Prefix) bool { return p.Contains(address) }) &&
+			!slices.ContainsFunc(x.Seen.KubeletAllow, func(p netip.Prefix) bool { return p.Contains(address) && !p.IsSingleIP() })
+	}
+	if slices.ContainsFunc(m.controlPlanes(), denied) {
+		m.warn(x.Name, "the API server of a new control plane node cannot reach this kubelet unless its address is allowed, so kubectl logs "+
+			"and exec fail through it", "before you add a control plane node, add its address or subnet to IPAddressAllow in a drop-in for the "+
+			"kubelet's unit, run systemctl daemon-reload, and restart the kubelet",
+			"the kubelet's unit restricts the addresses that can connect to it (IPAddressDeny)")
 	}
 }

@@ -2,6 +2,7 @@ package adopt
 
 import (
 	"context"
+	"os"
 	"strings"
 	"testing"
 
@@ -67,4 +68,20 @@ func TestRegistryFindings(t *testing.T) {
 	}
 	testenv.Contains(t, summary(t, f), "cp1, cp2, w1: containerd has registry settings for docker.io, hub.internal:5000\n",
 		"/etc/containerd/certs.d", "cp1, cp2, w1: /etc/hosts has a line for hub.internal,")
+}
+
+func TestKubeletAccess(t *testing.T) {
+	for shown, warns := range map[string]bool{
+		`IPAddressAllow=\nIPAddressDeny=`: false,
+		`IPAddressAllow=127.0.0.0/8 10.233.64.0/18 10.0.0.11/32 10.0.0.21/32\nIPAddressDeny=::/0 0.0.0.0/0`: true,
+		`IPAddressAllow=127.0.0.0/8 10.0.0.0/24\nIPAddressDeny=::/0 0.0.0.0/0`:                              false,
+		`IPAddressAllow=\nIPAddressDeny=192.0.2.0/24`:                                                       false,
+	} {
+		s := inspectLocally(t, os.Getpid(), `case $* in *IPAddressDeny*kubelet.service) printf '`+shown+`\n' ;; esac`)
+		f := unitCluster(t, 1, "api.internal:6443")
+		worker(f).KubeletDeny, worker(f).KubeletAllow = s.KubeletDeny, s.KubeletAllow
+		if text := summary(t, f); strings.Contains(text, "warning: w1: the kubelet's unit restricts") != warns {
+			t.Errorf("%s:\n%s", shown, text)
+		}
+	}
 }
