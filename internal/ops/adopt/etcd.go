@@ -82,8 +82,12 @@ func (m *maker) etcd() {
 	s.Etcd.Topology = spec.TopologyExternal
 	members := m.members()
 	if err := m.checkEtcdUnits(members); err != nil {
+		fix := "remove the cause"
+		if known, is := errors.AsType[missingFilesError](err); is {
+			fix = known.fix
+		}
 		m.warn("", "quorate queries this etcd and can save snapshots of it, but cannot change its members, restore it or renew its certificates",
-			"to have it managed, remove the cause and run adopt again", "etcd stays external: %v", err)
+			"to have it managed, "+fix+", then run adopt again", "etcd stays external: %v", err)
 		return
 	}
 	a, at, first := s.Adopted, layout.Kubeadm(), members[0].Seen
@@ -162,10 +166,46 @@ func (m *maker) checkEtcdUnits(members []Machine) error {
 			}
 		}
 	}
-	if !slices.ContainsFunc(members, func(x Machine) bool { return x.Seen.EtcdCAKey != "" }) {
-		return fmt.Errorf("no member has the key of %s in %s or beside its other certificates", e.CAFile, path.Dir(e.CAFile))
+	return cmp.Or(checkEtcdClientFiles(members, e), checkEtcdCAKey(members, e.CAFile))
+}
+
+// missingFilesError is a reason for etcd to stay external that copying files removes.
+type missingFilesError struct{ problem, fix string }
+
+func (e missingFilesError) Error() string { return e.problem }
+
+// checkEtcdClientFiles checks that every member has the files with which the API servers connect to etcd.
+func checkEtcdClientFiles(members []Machine, e *kubeadm.ExternalEtcd) error {
+	var lacking lists.Groups[string, string]
+	for _, x := range members {
+		if files := lists.Where(lists.Add(nil, e.CAFile, e.CertFile, e.KeyFile), func(file string) bool {
+			return x.Seen.Certs[file] == nil && !slices.Contains(x.Seen.Keys, file)
+		}); len(files) > 0 {
+			lacking.Add(strings.Join(files, ", "), x.Name)
+		}
 	}
-	return nil
+	var missing []string
+	for files, hosts := range lacking.All() {
+		missing = append(missing, files+" on "+strings.Join(hosts, ", "))
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	return missingFilesError{"files that kubeadm's etcd.external names are missing: " + strings.Join(missing, "; "),
+		"copy them from a control plane node that has them to the same paths on those hosts"}
+}
+
+// checkEtcdCAKey checks that some member has the key of etcd's CA.
+func checkEtcdCAKey(members []Machine, ca string) error {
+	if slices.ContainsFunc(members, func(x Machine) bool { return x.Seen.EtcdCAKey != "" }) {
+		return nil
+	}
+	name := ca
+	if c, err := pki.First(members[0].Seen.Certs[ca]); err == nil {
+		name += " (" + c.Subject.String() + ")"
+	}
+	return missingFilesError{"no member has the key of " + name + " in " + path.Dir(ca) + " or beside its other certificates",
+		"copy that CA's key, which may be on the machine that ran the installer, to " + path.Dir(ca) + " on a member, with mode 600"}
 }
 
 func sharedEtcdSettings(s Seen) map[string]string {
@@ -199,11 +239,6 @@ func checkEtcdUnit(x Machine, e *kubeadm.ExternalEtcd) error {
 	for _, flag := range []string{"cert-file", "key-file", "peer-cert-file", "peer-key-file"} {
 		if !path.IsAbs(s.Flag("etcd", flag)) {
 			return fmt.Errorf("it has no absolute --%s on %s, and quorate requires certificates for clients and peers", flag, x.Name)
-		}
-	}
-	for _, file := range []string{e.CAFile, e.CertFile, e.KeyFile} {
-		if s.Certs[file] == nil && !slices.Contains(s.Keys, file) {
-			return fmt.Errorf("%s, which kubeadm's etcd.external names, is missing on %s", file, x.Name)
 		}
 	}
 	for _, flag := range []string{"trusted-ca-file", "peer-trusted-ca-file"} {

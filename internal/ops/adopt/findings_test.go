@@ -3,6 +3,8 @@ package adopt
 import (
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestEtcdHealthEndpoint(t *testing.T) {
@@ -19,4 +21,18 @@ func TestEtcdHealthEndpoint(t *testing.T) {
 			t.Errorf("%q:\n%s", urls, text)
 		}
 	}
+}
+
+func TestExternalEtcdSaysWhatToCopy(t *testing.T) {
+	f := unitCluster(t, 3, "api.internal:6443")
+	f.Machines[2].Seen.EtcdCAKey = ""
+	f.Machines[0].Seen.Certs["/tls/root.pem"] = certificate(t, nil)
+	testenv.Contains(t, summary(t, f), "no member has the key of /tls/root.pem (CN=kube-apiserver)", "copy that CA's key",
+		"to /tls on a member")
+
+	delete(f.Machines[0].Seen.Certs, "/tls/client.pem")
+	f.Machines[1].Seen.Certs, f.Machines[1].Seen.Keys, f.Machines[2].Seen.Certs, f.Machines[2].Seen.Keys = nil, nil, nil, nil
+	testenv.Contains(t, summary(t, f), "etcd stays external: files that",
+		"missing: /tls/client.pem on cp1; /tls/root.pem, /tls/client.pem, /tls/client-key.pem on cp2, cp3\n",
+		"copy them from a control plane node")
 }

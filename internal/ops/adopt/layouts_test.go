@@ -121,7 +121,6 @@ func TestEtcdStaysExternal(t *testing.T) {
 		"no etcd process was found on cp2":                    func(s *Seen) { s.Processes = s.Processes[1:] },
 		"it runs in a container on cp2":                       func(s *Seen) { s.Processes[0].Contained = true },
 		"no member has the key of /tls/root.pem":              func(s *Seen) { s.EtcdCAKey = "" },
-		"/tls/client.pem, which kubeadm's":                    func(s *Seen) { delete(s.Certs, "/tls/client.pem") },
 		`its unit is "etcd" on cp1 but "kv" on cp2`:           func(s *Seen) { s.Processes[0].Unit = "kv" },
 		"on cp2 it is configured by --config-file":            env("ETCD_CONFIG_FILE=/etcd.yaml"),
 		"its --peer-trusted-ca-file on cp2 is not the CA":     env("ETCD_PEER_TRUSTED_CA_FILE=/tls/other.pem"),

@@ -70,8 +70,8 @@ func (p Plan) members(end model.Cluster) (ids []model.HostID, before int) {
 // moreMembers describes the edit that gives etcd three members.
 func (p Plan) moreMembers() string {
 	if p.Want.Origins[model.Etcd] == model.Elsewhere {
-		return "quorate does not manage this etcd: grow it to three members yourself and run quorate adopt again. If it is a " +
-			"systemd unit on hosts that quorate can log in to, adopting again lets quorate add the members"
+		return "quorate does not manage this etcd: grow it to three members yourself and run quorate adopt again. quorate can add " +
+			"the members itself only if you first remove the cause that the report of quorate adopt gives, and then adopt again"
 	}
 	for _, h := range p.Want.Hosts {
 		if h.Roles.Has(model.ControlPlane) && !h.Roles.Has(model.EtcdHost) {

@@ -144,7 +144,7 @@ func TestEtcdOfOthers(t *testing.T) {
 		{"it has a member that the file does not name", "cp1", "cp1", func(have, _ *model.Cluster) {
 			have.Put("e2", have.Hosts["e1"])
 			have.Edit("e2", func(h *model.Host) { h.Roles, h.Clean = 0, model.Is(true) })
-		}, "quorate does not change the membership"},
+		}, "quorate does not change the membership; if the host is leaving, take it out of --etcd-servers"},
 	} {
 		have, want := steptest.Adopted(steptest.Fresh(steptest.WantBy(steptest.KubeadmOutside, c.file, "w1"),
 			steptest.MadeBy(steptest.KubeadmOutside, c.made, "w1")), steptest.WantBy(steptest.KubeadmOutside, c.file, "w1"))

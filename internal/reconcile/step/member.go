@@ -130,9 +130,9 @@ func (s RemoveMember) Need(c model.Cluster) error {
 // theirs refuses to change the membership of an unmanaged etcd. The rest of the plan proceeds, unless the host also runs an API server,
 // and so would be only half removed.
 func (s RemoveMember) theirs(h model.Host) error {
-	const what = "its etcd is not managed by quorate, so quorate does not change the membership; if the host is leaving, remove it with " +
-		"etcdctl member remove and from etcd.external.endpoints in the kubeadm configuration; if it is staying, run quorate adopt again to add " +
-		"it to the file"
+	const what = "its etcd is not managed by quorate, so quorate does not change the membership; if the host is leaving, take it out of " +
+		"--etcd-servers on the API servers and etcd.external.endpoints in the kubeadm configuration, then run etcdctl member remove; if it is " +
+		"staying, run quorate adopt again to add it to the file"
 	if h.Runs(model.APIServer) {
 		return precond.Operator(what)
 	}
