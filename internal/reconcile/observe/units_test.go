@@ -39,6 +39,20 @@ spec:
     - {name: cp3, address: 10.0.0.13, roles: [control-plane]}
 `
 
+// On a worker, the API servers' port on loopback belongs to its nginx.
+func TestWorkerWithNginxOnTheAPIPort(t *testing.T) {
+	text := strings.NewReplacer(":8443", ":6443", "hosts: [cp1,", "hosts: [w1, cp1,", "front-door: [cp1, cp2, cp3]",
+		"front-door: [w1], kubelet: [w1]").Replace(handmadeFile) + "    - {name: w1, address: 10.0.0.21, roles: [worker]}\n"
+	file, _, err := spec.Parse("t", []byte(text))
+	testenv.Check(t, err)
+	g, err := goal.Build(file, observetest.Three(t).Artifacts, nil)
+	testenv.Check(t, err)
+	f := inspect.Facts{Server: "https://127.0.0.1:6443", Services: map[model.Component]service.State{model.Nginx: {Installed: true, Up: true}}}
+	if got := (&Observation{Goal: g}).apiWay(g, "w1", f); !got.Is(model.Route{Kind: model.LocalBalancer}) {
+		t.Errorf("its route is %v", got)
+	}
+}
+
 // A hand-written configuration is as desired until it lists a removed host, even an unreachable one.
 func TestHandmade(t *testing.T) {
 	unit := testenv.ReadFile(t, filepath.Join("..", "..", "ops", "adopt", "units", "testdata", "kube-etcd.service"))

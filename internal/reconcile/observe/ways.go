@@ -3,6 +3,7 @@ package observe
 import (
 	"net/url"
 	"slices"
+	"strings"
 
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/config/topology"
@@ -105,7 +106,8 @@ func (o *Observation) apiWay(g *goal.Goal, id model.HostID, f inspect.Facts) mod
 
 // proxied reports whether the API server port on a host's loopback belongs to a proxy rather than an API server.
 func proxied(g *goal.Goal, id model.HostID, f inspect.Facts) bool {
-	return !g.Host(id).Node.ControlPlane && !f.Services[model.APIServer].Installed && (g.Base.Local() || f.Up(model.Balancer))
+	nginx := f.Services[model.Nginx].Installed && strings.HasSuffix(g.Base.Endpoint(), ":"+g.Layout.APIServer.Port)
+	return !g.Host(id).Node.ControlPlane && !f.Services[model.APIServer].Installed && (g.Base.Local() || f.Up(model.Balancer) || nginx)
 }
 
 // virtual returns the virtual IPs of the cluster's load balancers: the one in the file, and any that a Keepalived or quorate-lb still has

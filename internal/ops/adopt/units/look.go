@@ -46,7 +46,7 @@ type Host struct {
 
 // Service is a systemd unit that runs one of the cluster's components.
 type Service struct {
-	Component string `json:"component"` // the binary's name
+	Component string `json:"component"` // the binary's usual name
 	Unit      string `json:"unit"`
 	Binary    string `json:"program"`
 	Active    string `json:"active"`  // as reported by systemd
@@ -187,7 +187,7 @@ func readService(a host.Reply, component, unit, program string, argv []string) S
 		return s
 	}
 	s.take(u.Flags())
-	if len(argv) > 0 && path.Base(argv[0]) == path.Base(u.Binary()) { // nginx overwrites its arguments
+	if component != "nginx" && len(argv) > 0 && path.Base(argv[0]) == path.Base(u.Binary()) { // nginx overwrites its arguments
 		s.Changed = !edit.ReadArguments(argv[1:]).Equal(edit.ReadArguments(u.Words()))
 	}
 	return s

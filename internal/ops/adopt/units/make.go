@@ -122,18 +122,36 @@ func (h Host) runs(v model.Component) bool {
 // ignoreOtherBalancers forgets the load balancers that neither forward to the API server's port nor listen on the port that clients use,
 // such as one for an ingress controller.
 func (m *maker) ignoreOtherBalancers() {
-	hasPort := func(addresses []string, port string) bool {
-		return slices.ContainsFunc(addresses, func(a string) bool { return strings.HasSuffix(":"+a, ":"+port) })
-	}
 	_, port := m.server()
-	toAPI := func(p Pool) bool {
-		return hasPort(p.Servers, cmp.Or(m.first.flag("kube-apiserver", "secure-port"), "6443")) || hasPort(p.listen, port)
-	}
+	toAPI := func(p Pool) bool { return hasPort(p.Servers, m.apiPort()) || hasPort(p.listen, port) }
 	only := func(h Host) Host {
 		h.Balancers = lists.Where(h.Balancers, func(b Balancer) bool { return slices.ContainsFunc(b.Pools, toAPI) })
+		h.Services = lists.Where(h.Services, func(s Service) bool {
+			return s.Component != "nginx" || slices.ContainsFunc(h.Balancers, func(b Balancer) bool { return b.Path == s.config() })
+		})
 		return h
 	}
 	m.Hosts, m.first = lists.Map(m.Hosts, only), only(m.first)
+}
+
+func hasPort(addresses []string, port string) bool {
+	return slices.ContainsFunc(addresses, func(a string) bool { return strings.HasSuffix(":"+a, ":"+port) })
+}
+
+func (m *maker) apiPort() string {
+	return cmp.Or(m.first.flag("kube-apiserver", "secure-port"), "6443")
+}
+
+// sharingAPIPort returns the hosts on which nginx and the API server listen on the same port, at different addresses. Readiness checks
+// go to loopback until the API server listens, so they would reach another host's through nginx.
+func (m *maker) sharingAPIPort() (names []string) {
+	for _, h := range m.Hosts {
+		if h.runs(model.APIServer) && h.runs(model.Nginx) &&
+			slices.ContainsFunc(h.nginx().Pools, func(p Pool) bool { return hasPort(p.listen, m.apiPort()) }) {
+			names = append(names, h.Name)
+		}
+	}
+	return names
 }
 
 // nginx returns the configuration of the host's nginx if it has backends, or else nil.
@@ -224,6 +242,10 @@ func (m *maker) endpoint() {
 	planes := m.masters()
 	at, ip := net.JoinHostPort(name, port), net.ParseIP(name)
 	switch local := name == "localhost" || ip != nil && ip.IsLoopback(); {
+	case local && len(m.sharingAPIPort()) > 0:
+		m.refuse("nginx listens on the API server's port %s on %s, which is not supported yet, because quorate could mistake one for the "+
+			"other; move nginx to another port, such as 8443, on every host, point the kubeconfigs to it, then run adopt again", m.apiPort(),
+			strings.Join(m.sharingAPIPort(), ", "))
 	case local && len(s.Adopted.Runs[model.Nginx.String()]) > 0:
 		s.LoadBalancer.Kind, s.ControlPlaneEndpoint = spec.NginxBalancer, at
 	case local:

@@ -8,9 +8,15 @@ frame "now"; date +%s
 seen=
 frame "running"
 L=$(find /proc/[0-9]*/exe -maxdepth 0 -printf '%p %l\n' 2>/dev/null)
+# nginx may be installed under any name, but its master process always has the same title.
+masters=$(for f in $(grep -zls '^nginx: master process' /proc/[0-9]*/cmdline); do
+	[ "$(head -c 6 "$f" 2>/dev/null)" != nginx: ] || printf ' %s ' "${f%/cmdline}/exe"
+done)
 R=$(while read -r f e; do
 	e=${e%% *}
-	case ${e##*/} in
+	n=${e##*/}
+	case $masters in *" $f "*) n=nginx ;; esac
+	case $n in
 	kube-apiserver | kube-controller-manager | kube-scheduler | kubelet | kube-proxy | etcd | containerd | crio | dockerd | nginx | haproxy | keepalived) ;;
 	*) continue ;;
 	esac
@@ -19,7 +25,7 @@ R=$(while read -r f e; do
 	case $g in *.service) g=${g##*/} ;; *) continue ;; esac
 	case " $seen " in *" $g "*) continue ;; esac
 	seen="$seen $g"
-	echo "${e##*/} $p $g $e $(base64 -w 0 <"/proc/$p/cmdline" 2>/dev/null)"
+	echo "$n $p $g $e $(base64 -w 0 <"/proc/$p/cmdline" 2>/dev/null)"
 done <<END
 $L
 END
