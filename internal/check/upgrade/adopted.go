@@ -99,6 +99,11 @@ func (l *checker) unit(id model.HostID, v model.Component, is service.State) {
 			"%s on %s did not report its version and would not be upgraded", v, id)
 		return
 	}
+	if v == model.Etcd && release.Minor(is.Version) < 6 && release.Minor(l.etcd) >= 6 {
+		l.note(finding.Warning, "etcd", "first change any timer or cron job that uses them to etcdctl snapshot save (v3 API) and etcdutl",
+			"upgrading etcd also replaces etcdctl, which from 3.6 lacks the v2 API and the commands backup, snapshot restore and "+
+				"snapshot status, so backup scripts that use them fail")
+	}
 	if len(is.Argv) == 0 || yaml.Unmarshal([]byte(is.Config), &config) != nil {
 		l.unless("flags", fmt.Errorf("the settings of %s on %s could not be read", v, id))
 		return

@@ -131,6 +131,10 @@ func member(image, flag string, told bool) func(*observe.Observation) {
 		service.State{Told: told, Manifest: "kind: Pod\nspec: {containers: [{image: '" + image + "', command: [etcd, " + flag + "]}]}"})
 }
 
+func etcdUnit(version string) func(*observe.Observation) {
+	return theirs(model.Etcd, service.Service{Untouched: true, Version: "3.7.1"}, service.State{Version: version, Argv: []string{"etcd"}})
+}
+
 func alpha(objects string) answers {
 	return answers{"things": objects, "v1alpha1": `{"resources": [{"name": "things", "verbs": ["list"]}]}`, "apiservices": `{
 		"metadata": {"labels": {"kube-aggregator.kubernetes.io/automanaged": "onstart"}}, "spec": {"group": "x", "version": "v1alpha1"}}`}
@@ -155,6 +159,8 @@ var findings = map[string]struct {
 	"old control groups":    {change: kubelet("--v=2", ""), want: "error: w1 uses cgroup v1"},
 	"etcd's flag renamed":   {change: member("a.example/etcd:3.6.5-0", "--experimental-initial-corrupt-check=true", true)},
 	"etcd's flag gone":      {change: member("a.example/etcd:3.6.5-0", "--enable-v2=true", true), want: "error: etcd 3.7.1 has no flag"},
+	"etcdctl loses backup":  {change: etcdUnit("3.5.33"), want: "warning: upgrading etcd also replaces etcdctl"},
+	"etcdctl has lost it":   {change: etcdUnit("3.6.8")},
 	"other images":          {change: member("b.example/etcd:3.6.5-0", "--name=a", true), want: "error: the cluster runs images from b."},
 	"mute runtime":          {change: member("a.example/etcd:3.6.5-0", "--name=a", false), want: "error: the runtime of w1 does not report"},
 	"alpha objects":         {api: alpha("{}"), want: "error: there are things of x/v1alpha1"},
