@@ -3,11 +3,15 @@ package adopt
 import (
 	"fmt"
 	"maps"
+	"net"
+	"net/url"
 	"path"
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/ops/adopt/ownetcd"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
@@ -113,6 +117,10 @@ func (m *maker) checkHost(x Machine) {
 		m.warn(x.Name, "quorate cannot upgrade the cluster while a node runs Docker",
 			"migrate the node to containerd, or replace it: new nodes get containerd", "the container runtime is Docker with cri-dockerd")
 	}
+	if x.Node != nil {
+		m.checkRegistries(x)
+		m.checkKubeletAccess(x)
+	}
 	vip := s.virtualIP()
 	if address := s.kubeVIPAddress(); address != "" && x.ControlPlane() {
 		m.note(x.Name, "a kube-vip static pod announces %s",
@@ -131,10 +139,21 @@ func (m *maker) checkControlPlane(x Machine, vip string) {
 		m.warn(x.Name, "quorate cannot check that it is ready, and starts nothing that depends on it", "",
 			"the API server rejects anonymous requests to /readyz")
 	}
-	if _, pod := s.Manifest("etcd"); pod && m.cc.Etcd.External == nil && !strings.Contains(s.Flag("etcd", "listen-metrics-urls"),
-		"http://"+goal.LayoutOf(&m.file).Etcd.Local+":") {
+	at := goal.LayoutOf(&m.file).Etcd
+	if _, pod := s.Manifest("etcd"); pod && m.cc.Etcd.External == nil &&
+		!servesHTTP(s.Flag("etcd", "listen-metrics-urls"), strings.Trim(at.Local, "[]"), at.MetricsPort) {
 		m.warn(x.Name, "quorate cannot check this member's health, and starts nothing that depends on it",
-			"add an http URL on loopback to --listen-metrics-urls", "the etcd static pod has no health endpoint on loopback")
+			"make that the first URL in --listen-metrics-urls", "the etcd static pod has no health endpoint at http://%s:%s", at.Local,
+			at.MetricsPort)
+	}
+	if resources, onlyEvents := s.ownEtcd(nil).Elsewhere(); len(resources) > 0 {
+		fix := "back it up and keep it running yourself; do not remove the flag, because the objects would not move to the main etcd"
+		if onlyEvents {
+			fix = "set etcd-servers-overrides: [] in spec.components.kube-apiserver.extraArgs and apply; the existing objects do not move " +
+				"to the main etcd, so this suits only Events"
+		}
+		m.warn(x.Name, ownetcd.OverrideImpact, fix, "the API server stores %s in another etcd (--etcd-servers-overrides)",
+			strings.Join(resources, ", "))
 	}
 	pods := s.staticPods()
 	for _, v := range component.MadeByKubeadm {
@@ -145,4 +164,18 @@ func (m *maker) checkControlPlane(x Machine, vip string) {
 			m.note(x.Name, "%s is not one of kubeadm's static pods", "it stays, but new control plane nodes do not get it", file)
 		}
 	}
+}
+
+// servesHTTP reports whether an etcd that listens on these URLs accepts plain HTTP at a loopback address and port. On an unspecified
+// address it listens in both IP families, and on localhost only in IPv4.
+func servesHTTP(urls, loopback, port string) bool {
+	return slices.ContainsFunc(strings.Split(urls, ","), func(text string) bool {
+		u, err := url.Parse(strings.TrimSpace(text))
+		if err != nil || u.Scheme != "http" || u.Port() != port {
+			return false
+		}
+		name := u.Hostname()
+		ip := net.ParseIP(name)
+		return name == "" || ip.IsUnspecified() || ip.Equal(net.ParseIP(loopback)) || name == "localhost" && loopback == layout.Loopback
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"maps"
 	"net"
+	"net/netip"
 	"path"
 	"regexp"
 	"slices"
@@ -33,16 +34,20 @@ type Seen struct {
 	Marker       string        // the quorate cluster that it belongs to
 	Processes    []Process
 	Failing      []Process      // enabled units that have failed or are waiting to restart
+	SeveralEtcds bool           // several etcd processes could be the cluster's member, so all were dropped from Processes and Failing
 	HostsFile    string         // the text of /etc/hosts
 	Server       string         // the API server URL in the kubelet's kubeconfig
 	Resolved     []string       // the addresses of Server's host name
 	Kubelet      map[string]any // the kubelet's configuration file, with drop-ins and flags applied
 	KubeletErr   error          // why Kubelet could not be parsed
+	KubeletDeny  []netip.Prefix // IPAddressDeny of the kubelet's unit
+	KubeletAllow []netip.Prefix // IPAddressAllow, which takes precedence
 	ManifestDir  string
 	Files        map[string]string   // static pod manifests, by path
 	Certs        map[string][]byte   // PEM, by the path of the certificate or of the kubeconfig that embeds it
 	CNI          map[string]string   // network configurations, by path
 	Balancers    map[string]string   // load balancer configurations, by path
+	Registries   []string            // the registries that containerd has settings for
 	Keys         []string            // paths of private keys
 	EtcdCAKey    string              // the path of the key that matches etcd's CA certificate
 	Timers       map[string][]string // the Kubernetes and etcd tools that each systemd timer runs
@@ -57,7 +62,14 @@ type Process struct {
 	Argv       []string
 	Env        []string // only etcd's ETCD_* variables
 	Contained  bool     // it runs in a container
+	failing    bool     // it is what a failing unit would start
 }
+
+// Running reports whether the process exists.
+func (p Process) Running() bool { return !p.failing }
+
+// Flag returns the last value of a flag, or "".
+func (p Process) Flag(name string) string { return last(p.Flags()[name]) }
 
 // Flags returns all values of each flag. etcd's environment variables count as flags.
 func (p Process) Flags() map[string][]string {
@@ -105,11 +117,13 @@ func (s Seen) flags(program string) map[string][]string {
 }
 
 // Flag returns the last value of a component's flag, or "".
-func (s Seen) Flag(program, flag string) string {
-	if all := s.flags(program)[flag]; len(all) > 0 {
-		return all[len(all)-1]
+func (s Seen) Flag(program, flag string) string { return last(s.flags(program)[flag]) }
+
+func last(values []string) string {
+	if len(values) == 0 {
+		return ""
 	}
-	return ""
+	return values[len(values)-1]
 }
 
 func inspectHost(ctx context.Context, h host.Host) Seen {
@@ -145,6 +159,7 @@ func read(a host.Reply, now time.Time) Seen {
 			s.Timers[w[0]] = lists.Set(w[1:])
 		}
 	}
+	s.KubeletDeny, s.KubeletAllow = prefixes(a.Text("kubelet-access"), "IPAddressDeny"), prefixes(a.Text("kubelet-access"), "IPAddressAllow")
 	for _, part := range a.Names() {
 		if file, is := strings.CutPrefix(part, "cni "); is {
 			s.CNI[file] = a.Text(part)
@@ -154,9 +169,23 @@ func read(a host.Reply, now time.Time) Seen {
 	return s
 }
 
+// prefixes returns the address ranges of a property in the output of systemctl show.
+func prefixes(shown, property string) (out []netip.Prefix) {
+	for line := range strings.Lines(shown) {
+		if name, value, _ := strings.Cut(line, "="); name == property {
+			for word := range strings.FieldsSeq(value) {
+				if p, err := netip.ParsePrefix(word); err == nil {
+					out = append(out, p)
+				}
+			}
+		}
+	}
+	return out
+}
+
 // failingUnit returns the process that a unit would start. It has no flags if the unit's files cannot be parsed.
 func failingUnit(a host.Reply, program, unit string) Process {
-	p := Process{Name: program, Unit: strings.TrimSuffix(unit, ".service"), Argv: []string{program}}
+	p := Process{Name: program, Unit: strings.TrimSuffix(unit, ".service"), Argv: []string{program}, failing: true}
 	written := service.ReadWritten(a.Text("unit "+unit), func(file string) (string, bool) {
 		text, there := a.Part("file " + file)
 		return string(text), there

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/ops/adopt/ownetcd"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -64,6 +65,14 @@ func (h Host) apiServer(g *Findings) {
 	if s.flags.One("encryption-provider-config") == "" {
 		g.add(h.Name, "Secrets are not encrypted at rest", "anyone who can read etcd's data or a snapshot can read them")
 	}
+	if resources, onlyEvents := s.ownEtcd().Elsewhere(); len(resources) > 0 {
+		fix := "back it up and keep it running yourself"
+		if onlyEvents {
+			fix = "if you can do without the existing Events, remove the flag from the unit and restart it"
+		}
+		g.add(h.Name, "its API server stores "+strings.Join(resources, ", ")+" in another etcd (--etcd-servers-overrides)",
+			ownetcd.OverrideImpact+": "+fix)
+	}
 	ca := s.flags.One("client-ca-file")
 	if ca != "" && ca == s.flags.One("etcd-cafile") {
 		g.add(h.Name, ca+" is the client CA of both the API server and etcd",
@@ -80,6 +89,10 @@ func (h Host) apiServer(g *Findings) {
 }
 
 func (h Host) etcd(g *Findings) {
+	for _, unit := range h.otherEtcd {
+		g.add(h.Name, "the etcd of unit "+unit+" is not the member behind --etcd-servers",
+			"quorate does not manage it, and new hosts do not get it")
+	}
 	s, is := h.Service("etcd")
 	if !is || s.Problem != "" {
 		return

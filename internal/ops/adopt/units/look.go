@@ -38,6 +38,7 @@ type Host struct {
 	Balancers []Balancer    `json:"loadBalancers"`
 	Keys      []Key         `json:"privateKeys"`
 	kubelet   [2]string     // the serving certificate and key paths in the kubelet's configuration
+	otherEtcd []string      // the etcd units that are not the cluster's member, and are left out of Services
 	addresses []string
 	now       time.Time
 	by        string // the name under which quorate connected to it
@@ -45,7 +46,7 @@ type Host struct {
 
 // Service is a systemd unit that runs one of the cluster's components.
 type Service struct {
-	Component string `json:"component"` // the binary's name
+	Component string `json:"component"` // the binary's usual name
 	Unit      string `json:"unit"`
 	Binary    string `json:"program"`
 	Active    string `json:"active"`  // as reported by systemd
@@ -131,6 +132,7 @@ func Inspect(ctx context.Context, h host.Host) Host {
 		return out
 	}
 	out.readUnits(a)
+	out.dropOtherEtcds()
 	want := out.wanted(strings.Fields(a.Text("homes")))
 	if a, err = ask("inspect the files", want.assignments()+filesScript); err != nil {
 		out.Problem = host.Reason(err, h.Name())
@@ -185,7 +187,7 @@ func readService(a host.Reply, component, unit, program string, argv []string) S
 		return s
 	}
 	s.take(u.Flags())
-	if len(argv) > 0 && path.Base(argv[0]) == path.Base(u.Binary()) { // nginx overwrites its arguments
+	if component != "nginx" && len(argv) > 0 && path.Base(argv[0]) == path.Base(u.Binary()) { // nginx overwrites its arguments
 		s.Changed = !edit.ReadArguments(argv[1:]).Equal(edit.ReadArguments(u.Words()))
 	}
 	return s

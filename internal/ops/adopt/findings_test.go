@@ -1,0 +1,38 @@
+package adopt
+
+import (
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
+)
+
+func TestEtcdHealthEndpoint(t *testing.T) {
+	for urls, reachable := range map[string]bool{
+		"http://127.0.0.1:2381": true, "http://0.0.0.0:2381": true, "http://[::]:2381": true, "http://:2381": true,
+		"http://localhost:2381": true, "http://10.0.0.11:9100,http://127.0.0.1:9100": true,
+		"": false, "https://0.0.0.0:2381": false, "http://10.0.0.11:2381": false, "http://[::1]:2381": false,
+		"https://10.0.0.11:9100,http://127.0.0.1:2381": false, // the file records the first URL's port
+	} {
+		f := lone(t)
+		etcd := &f.Machines[0].Seen.Processes[1]
+		etcd.Argv = append(etcd.Argv, "--listen-metrics-urls="+urls)
+		if text := summary(t, f); strings.Contains(text, "no health endpoint") == reachable {
+			t.Errorf("%q:\n%s", urls, text)
+		}
+	}
+}
+
+func TestExternalEtcdSaysWhatToCopy(t *testing.T) {
+	f := unitCluster(t, 3, "api.internal:6443")
+	f.Machines[2].Seen.EtcdCAKey = ""
+	f.Machines[0].Seen.Certs["/tls/root.pem"] = certificate(t, nil)
+	testenv.Contains(t, summary(t, f), "no member has the key of /tls/root.pem (CN=kube-apiserver)", "copy that CA's key",
+		"to /tls on a member")
+
+	delete(f.Machines[0].Seen.Certs, "/tls/client.pem")
+	f.Machines[1].Seen.Certs, f.Machines[1].Seen.Keys, f.Machines[2].Seen.Certs, f.Machines[2].Seen.Keys = nil, nil, nil, nil
+	testenv.Contains(t, summary(t, f), "etcd stays external: files that",
+		"missing: /tls/client.pem on cp1; /tls/root.pem, /tls/client.pem, /tls/client-key.pem on cp2, cp3\n",
+		"copy them from a control plane node")
+}
