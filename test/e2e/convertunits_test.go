@@ -76,6 +76,12 @@ systemctl list-unit-files 'kube*.service' --no-legend; grep -rl -- 'PRIVATE KEY-
 	}
 }
 
+// testConvertUnitsSharedPort does the same with a renamed nginx that has the API server's port on loopback.
+func testConvertUnitsSharedPort(t *testing.T, c *cluster) {
+	t.Setenv("SHARED_PORT", "yes")
+	testConvertUnits(t, c)
+}
+
 // testConvertUnitsCAKey joins a control plane node while the CA key exists only on the operator's machine. No host may get the key.
 func testConvertUnitsCAKey(t *testing.T, c *cluster) {
 	dir := filepath.Join(c.dir, "cfssl")

@@ -3,6 +3,7 @@
 # certificates by openssl in the style of cfssl, units under names and paths of their own, kube-nginx on every host at 127.0.0.1:8443.
 # Of quorate it uses the lab and the programs of the artefact store, and nothing else: QUORATE is the program (default: quorate on the path).
 # With CA_KEY=no in the environment the key of the CA comes to no host. ENCRYPTED lists the resources to encrypt at rest (default: secrets).
+# With SHARED_PORT=yes, nginx is named kube-lb and has the API server's port on loopback, as kubeasz installs it.
 # It leaves DIR/admin.kubeconfig and the CA in DIR (default: a new folder, whose name it prints).
 set -euo pipefail
 lab=${1:?usage: binary.sh LAB [HOST...]}; shift
@@ -11,6 +12,9 @@ lab=${1:?usage: binary.sh LAB [HOST...]}; shift
 version=${KUBERNETES:-1.36.3}
 dir=${DIR:-$(mktemp -d /tmp/foreign-binary.XXXXXX)}
 mkdir -p "$dir/pki"; chmod 700 "$dir" "$dir/pki"; cd "$dir"
+
+nginx=nginx listen='*:8443'
+[ "${SHARED_PORT:-no}" = no ] || nginx=kube-lb listen=127.0.0.1:6443
 
 chosen="$*" list=$("$quorate" lab list -o json)
 hosts() { # ROLE: names and addresses
@@ -38,7 +42,7 @@ at() { # FILE: where hosts have it
 programs() {
 	local h=$1 p script="mkdir -p $BIN $DATA/kube-nginx/logs $CERT"
 	for p in etcd etcdctl etcdutl kube-apiserver kube-controller-manager kube-scheduler kubectl; do script+="; install -m 755 $(at $p) $BIN/$p"; done
-	on "$h" <<<"$script; install -m 755 /usr/sbin/nginx $BIN/nginx"
+	on "$h" <<<"$script; install -m 755 /usr/sbin/nginx $BIN/$nginx"
 }
 
 # --- certificates, in cfssl's style: RSA 2048, a long subject, PKCS #1 keys, one CA for everything
@@ -78,7 +82,7 @@ kubeconfig() { # NAME USER: with everything in it, by kubectl's own conventions
 	- name: kubernetes
 	  cluster:
 	    certificate-authority-data: $(base64 -w 0 pki/ca.pem)
-	    server: https://127.0.0.1:8443
+	    server: https://127.0.0.1:${listen#*:}
 	contexts:
 	- name: $2
 	  context: {cluster: kubernetes, user: "$2"}
@@ -267,7 +271,7 @@ nginx_conf() {
 	cat <<-'EOF'
 	    }
 	    server {
-	      listen *:8443;
+	      listen $listen;
 	      proxy_connect_timeout 1s;
 	      proxy_pass apiserver;
 	    }
@@ -284,13 +288,13 @@ nginx_unit() {
 
 	[Service]
 	Type=forking
-	ExecStartPre=$BIN/nginx \\
+	ExecStartPre=$BIN/$nginx \\
 	             -c $DATA/kube-nginx/kube-nginx.conf \\
 	             -p $DATA/kube-nginx -t
-	ExecStart=$BIN/nginx \\
+	ExecStart=$BIN/$nginx \\
 	          -c $DATA/kube-nginx/kube-nginx.conf \\
 	          -p $DATA/kube-nginx
-	ExecReload=$BIN/nginx \\
+	ExecReload=$BIN/$nginx \\
 	           -c $DATA/kube-nginx/kube-nginx.conf \\
 	           -p $DATA/kube-nginx -s reload
 	PrivateTmp=true
@@ -348,7 +352,7 @@ worker() {
 	local h=$1 p script="mkdir -p $BIN /opt/cni/bin /var/lib/kubelet $DATA/kube-nginx/logs $CERT /etc/containerd"
 	for p in containerd containerd-shim-runc-v2 runc kubelet ctr crictl; do script+="; install -m 755 $(at $p) $BIN/$p"; done
 	for p in bridge host-local loopback portmap; do script+="; install -m 755 $(at $p) /opt/cni/bin/$p"; done
-	on "$h" <<<"$script; install -m 755 /usr/sbin/nginx $BIN/nginx"
+	on "$h" <<<"$script; install -m 755 /usr/sbin/nginx $BIN/$nginx"
 	certificate "kubelet-$h" "system:node:$h" system:nodes "$h" "${IP[$h]}"
 	put "$h" $CERT/ca.pem <pki/ca.pem
 	put "$h" $CERT/kubelet.pem <"pki/kubelet-$h.pem"

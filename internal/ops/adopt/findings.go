@@ -124,7 +124,7 @@ func (m *maker) checkHost(x Machine) {
 	vip := s.virtualIP()
 	if address := s.kubeVIPAddress(); address != "" && x.ControlPlane() {
 		m.note(x.Name, "a kube-vip static pod announces %s",
-			"new control plane nodes get a copy if the endpoint is that address and the API servers' port", address)
+			"new control plane nodes get a copy if loadBalancer.kind is local, or the endpoint is that address and the API servers' port", address)
 	} else if vip != "" {
 		m.note(x.Name, "%s runs here", "quorate does not manage it, and new nodes do not get it", vip)
 	}

@@ -12,7 +12,7 @@ import (
 // NoRotation returns why the file rules out rotating a key, or "" if it does not.
 func (g *Goal) NoRotation(key model.Key) string {
 	for _, flag := range []string{"etcd-prefix", "etcd-servers-overrides"} {
-		if _, set := g.File.Spec.Components[model.APIServer.String()].ExtraArgs[flag]; set && key == model.EncryptionKey {
+		if len(g.File.Spec.Components[model.APIServer.String()].ExtraArgs[flag]) > 0 && key == model.EncryptionKey {
 			return UnknownStorage(flag)
 		}
 	}

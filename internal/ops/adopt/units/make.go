@@ -142,18 +142,6 @@ func (m *maker) apiPort() string {
 	return cmp.Or(m.first.flag("kube-apiserver", "secure-port"), "6443")
 }
 
-// sharingAPIPort returns the hosts on which nginx and the API server listen on the same port, at different addresses. Readiness checks
-// go to loopback until the API server listens, so they would reach another host's through nginx.
-func (m *maker) sharingAPIPort() (names []string) {
-	for _, h := range m.Hosts {
-		if h.runs(model.APIServer) && h.runs(model.Nginx) &&
-			slices.ContainsFunc(h.nginx().Pools, func(p Pool) bool { return hasPort(p.listen, m.apiPort()) }) {
-			names = append(names, h.Name)
-		}
-	}
-	return names
-}
-
 // nginx returns the configuration of the host's nginx if it has backends, or else nil.
 func (h Host) nginx() *Balancer {
 	s, _ := h.Service("nginx")
@@ -242,10 +230,6 @@ func (m *maker) endpoint() {
 	planes := m.masters()
 	at, ip := net.JoinHostPort(name, port), net.ParseIP(name)
 	switch local := name == "localhost" || ip != nil && ip.IsLoopback(); {
-	case local && len(m.sharingAPIPort()) > 0:
-		m.refuse("nginx listens on the API server's port %s on %s, which is not supported yet, because quorate could mistake one for the "+
-			"other; move nginx to another port, such as 8443, on every host, point the kubeconfigs to it, then run adopt again", m.apiPort(),
-			strings.Join(m.sharingAPIPort(), ", "))
 	case local && len(s.Adopted.Runs[model.Nginx.String()]) > 0:
 		s.LoadBalancer.Kind, s.ControlPlaneEndpoint = spec.NginxBalancer, at
 	case local:

@@ -32,8 +32,6 @@ func TestRenamedNginx(t *testing.T) {
 	}
 
 	more["balancer /data/k8s/kube-nginx/kube-nginx.conf"] = strings.Replace(file(t, "kube-nginx.conf"), "*:8443", "127.0.0.1:6443", 1)
-	if text, report = adoptOne(t, more); text != "" {
-		t.Errorf("it wrote a file:\n%s", text)
-	}
-	testenv.Contains(t, report, "nginx listens on the API server's port 6443 on cp1")
+	text, _ = adoptOne(t, more)
+	testenv.Contains(t, text, "kind: nginx\n", ":6443\n")
 }
