@@ -94,7 +94,7 @@ func (s Drain) Do(ctx context.Context, e Env) error {
 		return fmt.Errorf("%w: no controller would recreate these pods: %s; move or delete them, or apply with --force-drain, which "+
 			"deletes them", ErrHeld, naked)
 	}
-	if err := s.awaitSuccessors(e, pods); err != nil {
+	if err := s.awaitSuccessors(e, pods, func(id model.HostID) (bool, error) { return c.NodeReady(ctx, string(id)) }); err != nil {
 		return err
 	}
 	changed, err := c.Cordon(ctx, node)
@@ -136,7 +136,10 @@ func (s Drain) Do(ctx context.Context, e Env) error {
 
 // awaitSuccessors keeps the pods of a worker that is being removed running until a remaining worker is Ready. A plan cannot tell when that
 // will be, because it depends on the network plugin.
-func (s Drain) awaitSuccessors(e Env, pods []kubeapi.Pod) error {
+func (s Drain) awaitSuccessors(e Env, pods []kubeapi.Pod, ready func(model.HostID) (bool, error)) error {
+	if h := e.Have.At(s.ID); s.upgrades || len(pods) == 0 || !h.Node.Ready.Is(true) || h.Runs(model.APIServer) {
+		return nil
+	}
 	var notReady []model.HostID
 	for _, id := range e.Have.IDs() {
 		switch h := e.Have.Hosts[id]; {
@@ -144,12 +147,15 @@ func (s Drain) awaitSuccessors(e Env, pods []kubeapi.Pod) error {
 		case h.Node.Ready.Is(true):
 			return nil
 		case h.Up() && h.Node.Registered.Is(true):
+			if is, err := ready(id); is || err != nil { // the observation does not change while a step waits
+				return err
+			}
 			notReady = append(notReady, id)
 		}
 	}
 	why := "no remaining worker is Ready to take its pods: " + plan.Hosts(notReady)
-	switch h := e.Have.At(s.ID); {
-	case s.upgrades || len(pods) == 0 || len(notReady) == 0 || !h.Node.Ready.Is(true) || h.Runs(model.APIServer):
+	switch {
+	case len(notReady) == 0:
 	case time.Now().Before(e.Drain.Until):
 		return fmt.Errorf("%w: %s", ErrNotYet, why)
 	case !e.Drain.Force:

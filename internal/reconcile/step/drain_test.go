@@ -25,10 +25,12 @@ func TestDrainWaitsForAReadyWorker(t *testing.T) {
 		"time is up":                         {node(0, true), Draining{}, 1, ErrHeld},
 		"forced":                             {node(0, true), Draining{Force: true}, 1, nil},
 		"no pods":                            {node(0, true), inTime, 0, nil},
+		"another has become Ready":           {node(model.Worker, false), inTime, 1, nil},
 		"another worker is Ready":            {node(model.Worker, true), inTime, 1, nil},
 	} {
 		have := model.Cluster{Hosts: map[model.HostID]model.Host{"old": node(0, true), "new": node(model.Worker, false), "other": c.other}}
-		err := Drain{on: onHost("old", nil)}.awaitSuccessors(Env{Have: have, Drain: c.drain}, make([]kubeapi.Pod, c.pods))
+		err := Drain{on: onHost("old", nil)}.awaitSuccessors(Env{Have: have, Drain: c.drain}, make([]kubeapi.Pod, c.pods),
+			func(id model.HostID) (bool, error) { return id == "other", nil })
 		if !errors.Is(err, c.want) {
 			t.Errorf("%s: %v", name, err)
 		}
