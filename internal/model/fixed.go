@@ -33,14 +33,14 @@ func (n FixedNeed) Role() Role {
 }
 
 // Providers returns the hosts that could serve a need now. A second etcd cluster and the daemon of a virtual IP are not modelled, so they
-// count as working for as long as the host's own etcd member or kubelet runs.
+// count as working for as long as the host's own etcd member or API server runs.
 func (c Cluster) Providers(n FixedNeed) []HostID {
 	if n == AnyAPIServer {
 		return c.Serving()
 	}
 	return slices.DeleteFunc(slices.Clone(c.critical), func(id HostID) bool {
 		h := c.Hosts[id]
-		return !h.Up() || n == AnyNode && !h.Runs(Kubelet) || n != AnyNode && !h.Runs(Etcd)
+		return !h.Up() || n == AnyNode && !h.Runs(APIServer) || n != AnyNode && !h.Runs(Etcd)
 	})
 }
 
@@ -65,7 +65,8 @@ func (f FixedClient) Problem() string {
 	case f.Needs == MostHosts:
 		return f.Name + " are stored in a second etcd cluster, which needs a majority of " + f.Hosts.String()
 	case f.Needs == AnyNode:
-		return "of the control plane nodes that could be queried, only " + f.Hosts.String() + " can hold the virtual IP of the endpoint " + f.Server
+		return "of the control plane nodes that could be queried, only " + f.Hosts.String() + " can hold the virtual IP of the endpoint " +
+			f.Server
 	}
 	return f.Name + " reaches the API only at " + f.Server + of
 }

@@ -8,7 +8,9 @@ for f in "$AT_MANIFESTS"/*; do
 	frame "other-manifest $i"; echo "$f"; head -c 262144 "$f"
 done
 # One of those pods may be kube-vip. Another instance may run beside it, for Services only.
-frame "kube-vip"; [ $i = 0 ] || for p in $(pidof kube-vip); do ! grep -qsizxE 'cp_enable=(true|t|1)' "/proc/$p/environ" || echo "$p"; done
+kube_vip=
+[ $i = 0 ] || for p in $(pidof kube-vip); do ! grep -qsizxE 'cp_enable=(true|t|1)' "/proc/$p/environ" || kube_vip=$p; done
+frame "kube-vip"; echo "$kube_vip"
 # Drop-ins in systemd's order of precedence, each with the number of its ExecStart lines.
 frame "drop-ins"; set --
 for n in $SERVICES; do

@@ -91,6 +91,7 @@ func TestOtherExpiry(t *testing.T) {
 		{kubelet(365, 20), "AT RISK: w1: the kubelet's client certificate expires on 2026-12-11 (in 20 days); the kubelet should have"},
 		{kubelet(365, -3), "DOWN: w1: the kubelet's client certificate expired on 2026-11-18; run quorate apply"},
 		{func(f *inspect.Facts) { f.KubeletServing = leaf(shared, 365, 9) }, "AT RISK: w1: the kubelet's serving certificate expires"},
+		{func(f *inspect.Facts) { f.KubeVIP.Client = leaf(shared, 365, 9) }, "AT RISK: w1: the client certificate that kube-vip uses expires"},
 		{func(f *inspect.Facts) { f.KubeletEmbedded = leaf(shared, 365, 80) }, "note: w1: the client certificate in /etc/kubernetes/kubelet"},
 		{func(f *inspect.Facts) { f.Personal = map[string][]byte{"/c": leaf(shared, 365, 3)} }, "note: w1: the client certificate in /c expires"},
 		{func(f *inspect.Facts) { f.Personal = map[string][]byte{"/c": leaf(foreign, 365, 3)} }, ""},

@@ -13,7 +13,7 @@ func (s *Status) fixedClients(c model.Cluster, health model.Health) {
 		return
 	}
 	for _, client := range c.Fixed {
-		usesAll := len(client.Hosts.List()) > 1 && client.Hosts == model.SetOf(c.Providers(client.Needs)...)
+		usesAll := len(client.Hosts.List()) > 1 && model.SetOf(c.Providers(client.Needs)...).Without(client.Hosts).IsEmpty()
 		if client.Blocks && !usesAll {
 			s.note("%s; %s", client.Problem(), client.Fix)
 		}

@@ -169,6 +169,11 @@ func (h *hostExpiries) manual() {
 			Fix: "in that file, replace client-certificate-data and client-key-data with client-certificate and client-key, both set to " +
 				at.Kubelet.ClientPEM + " (which exists if rotateCertificates is on), and restart the kubelet"}, c, h.lifetime())
 	}
+	if c, err := pki.First(h.facts.KubeVIP.Client); err == nil {
+		h.leaf(Expiry{Kind: ManualExpiry, Name: "kube-vip", Path: at.Kubelet.Manifests, What: "the client certificate that kube-vip uses",
+			Fix: "renew the kubeconfig that its manifest mounts (quorate apply for admin.conf, kubeadm certs renew for super-admin.conf), " +
+				"then restart kube-vip, one node at a time"}, c, h.lifetime())
+	}
 	client := at.PKI.EtcdClient.Cert // already listed, unless etcd is unmanaged
 	if c, err := pki.First(h.facts.Files[client]); err == nil {
 		h.leaf(Expiry{Kind: ManualExpiry, Name: "etcd-client", Path: client,

@@ -123,6 +123,9 @@ func (o *Observation) repoint(g *goal.Goal, w kubeapi.FixedServer, dropped bool)
 	}
 }
 
+// addFirst begins the advice to give a fixed client more hosts, which count only once they have joined.
+const addFirst = "add any new hosts without removing others, then "
+
 // whereSet says where to change a workload's variable.
 func whereSet(configMap string) string {
 	if configMap != "" {

@@ -37,7 +37,7 @@ func (o *Observation) virtualIPHolders(g *goal.Goal) []model.FixedClient {
 		return nil
 	}
 	return []model.FixedClient{{Name: "clients of the endpoint " + endpoint, Server: endpoint, Hosts: holders, Needs: model.AnyNode,
-		Blocks: true, Fix: "set up Keepalived, and any proxy behind its address, on the other control plane nodes"}}
+		Blocks: true, Fix: addFirst + "set up Keepalived, and any proxy behind its address, on the other control plane nodes"}}
 }
 
 // workerProxies returns the static pods that serve the endpoint to their own node from a list of API servers in their arguments.
@@ -61,7 +61,7 @@ func (o *Observation) workerProxies(g *goal.Goal) (clients []model.FixedClient) 
 	}
 	for client, nodes := range groups.All() {
 		client.Name, client.Blocks = "the load balancer pod on "+lists.Abridge(nodes, ", ", 5), true
-		client.Fix = "update its list of servers, or set loadBalancer.kind: local so that quorate maintains one on each worker"
+		client.Fix = "set loadBalancer.kind: local, so that quorate maintains one on each worker; or " + addFirst + "update its list"
 		clients = append(clients, client)
 	}
 	return clients

@@ -16,7 +16,7 @@ import (
 // have already left count towards its size.
 func (o *Observation) etcdOverrides(g *goal.Goal) (clients []model.FixedClient) {
 	for _, id := range slices.Sorted(maps.Keys(o.Facts)) {
-		urls := o.Facts[id].EtcdOverrides
+		urls := lists.Without(o.Facts[id].EtcdOverrides, o.Facts[id].EtcdServers)
 		if hosts := o.HostsAt(g, urls); o.isControlPlane(g, id) && slices.ContainsFunc(hosts.List(), o.isMember) {
 			clients = lists.Add(clients, model.FixedClient{Name: "the resources in --etcd-servers-overrides", Hosts: hosts,
 				Server: strings.Join(lists.Set(urls), ", "), Needs: model.MostHosts, Blocks: true,
@@ -47,7 +47,8 @@ func (o *Observation) etcdClients(g *goal.Goal) (clients []model.FixedClient) {
 		servers = lists.Where(servers, func(server string) bool { return o.isMember(o.at(g, server)) })
 		if len(servers) > 0 {
 			clients = append(clients, model.FixedClient{Name: w.Workload, Server: strings.Join(servers, ", "), Hosts: o.HostsAt(g, servers),
-				Needs: model.AnyEtcdMember, Blocks: true, Fix: "add the other etcd members to " + w.Variable + " " + whereSet(w.ConfigMap)})
+				Needs: model.AnyEtcdMember, Blocks: true,
+				Fix: addFirst + "add the other etcd members to " + w.Variable + " " + whereSet(w.ConfigMap)})
 		}
 	}
 	return clients

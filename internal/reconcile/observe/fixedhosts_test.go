@@ -33,6 +33,8 @@ func TestClientsOfSeveralHosts(t *testing.T) {
 		"another pod": {facts: hostFacts{"w1": {PodServers: [][]string{{"192.0.2.1:6443"}}}}},
 		"a second etcd": {facts: hostFacts{"cp1": {EtcdOverrides: strings.Fields(events)}, "cp2": {EtcdOverrides: strings.Fields(events)}},
 			want: "needs a majority of 192.0.2.77, cp1, cp2"},
+		"an override with the main etcd": {facts: hostFacts{"cp1": {EtcdOverrides: strings.Fields(events),
+			EtcdServers: strings.Fields(events)}}},
 		"a second etcd elsewhere": {facts: hostFacts{"cp1": {EtcdOverrides: []string{"https://192.0.2.77:2379"}}}},
 		"a workload with members": {urls: "https://192.0.2.1:2379, https://192.0.2.77:2379,https://192.0.2.2:2379",
 			want: "DaemonSet a/b reaches etcd only at 192.0.2.1:2379, 192.0.2.2:2379, the addresses of cp1, cp2"},

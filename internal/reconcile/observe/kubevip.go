@@ -40,7 +40,9 @@ func (o *Observation) kubeVIP(g *goal.Goal, c *model.Cluster) {
 	addresses := append(o.EndpointAddresses(g.File), g.File.EndpointHost())
 	for _, id := range c.IDs() {
 		seen := o.Facts[id].KubeVIP
-		if !announced {
+		if !announced && seen.Port != "" && seen.Port != g.Layout.APIServer.Port {
+			continue
+		} else if !announced {
 			addresses = slices.Sorted(maps.Keys(seen.Manifests))
 		}
 		address, found := lists.Find(addresses, func(a string) bool { return seen.Manifests[a] != "" })

@@ -48,6 +48,11 @@ func TestKubeVIPBesideLoopback(t *testing.T) {
 	c := model.New("t")
 	c.Put("cp1", model.Host{Reached: model.Is(true)})
 	facts := map[model.HostID]inspect.Facts{"cp1": {KubeVIP: inspect.KubeVIP{Manifests: map[string]string{"192.0.2.100": "/m"}}}}
+	proxied := facts["cp1"]
+	proxied.KubeVIP.Port = "8443"
+	if (&Observation{Goal: g, Facts: hostFacts{"cp1": proxied}}).kubeVIP(g, &c); c.KubeVIP.Address != "" {
+		t.Errorf("in front of a proxy: %+v", c.KubeVIP)
+	}
 	if (&Observation{Goal: g, Facts: facts}).kubeVIP(g, &c); c.KubeVIP.Address != "192.0.2.100" {
 		t.Errorf("%+v", c.KubeVIP)
 	}

@@ -2,9 +2,9 @@ package plan
 
 import (
 	"fmt"
+	"slices"
 
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/util/lists"
 )
 
 // stillUsed refuses to remove an endpoint that a fixed client uses, or the hosts that it cannot do without. A host that is not known to
@@ -14,20 +14,20 @@ func stillUsed(have, want model.Cluster) (refused []Refused) {
 		return nil
 	}
 	for _, client := range have.Fixed {
-		providers := lists.Where(have.Providers(client.Needs), client.Hosts.Has)
-		leaving := lists.Where(providers, func(id model.HostID) bool {
-			return !have.Hosts[id].Unlisted && !want.Hosts[id].Roles.Has(client.Needs.Role())
-		})
+		leaves := func(id model.HostID) bool {
+			return client.Hosts.Has(id) && !have.Hosts[id].Unlisted && !want.Hosts[id].Roles.Has(client.Needs.Role())
+		}
+		providers := have.Providers(client.Needs)
 		about := About{Kind: "fixed-address", Title: "remove it from the control plane"}
 		switch {
 		case !client.Blocks:
 			continue
 		case client.Dropped:
 			about.Host, about.Title = model.HostID(have.Name), "remove the endpoint "+client.Server
-		case !client.ServedBy(providers) || client.ServedBy(lists.Without(providers, leaving)):
+		case !client.ServedBy(providers) || client.ServedBy(slices.DeleteFunc(slices.Clone(providers), leaves)):
 			continue
 		default:
-			about.Host = leaving[len(leaving)-1]
+			about.Host = providers[slices.IndexFunc(providers, leaves)]
 		}
 		refused = append(refused, Refused{about, OperatorError{fmt.Errorf("%s; first %s", client.Problem(), client.Fix)}})
 	}

@@ -26,6 +26,15 @@ func KubeVIPAddress(manifest string) string {
 	return ""
 }
 
+// KubeVIPPort returns the port that such a pod is configured for, or "".
+func KubeVIPPort(manifest string) string {
+	var pod corev1.Pod
+	if yaml.Unmarshal([]byte(manifest), &pod) != nil || len(pod.Spec.Containers) == 0 {
+		return ""
+	}
+	return envValue(pod.Spec.Containers[0], "port")
+}
+
 func envValue(c corev1.Container, name string) string {
 	v, _ := lists.Find(c.Env, func(v corev1.EnvVar) bool { return v.Name == name })
 	return v.Value

@@ -172,8 +172,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 		f.Services[v] = states[at.Unit(v)]
 	}
 	f.dataLoss(line)
-	f.Overrides, f.KubeVIP = readOverrides(frames, at), readKubeVIP(frames)
-	f.readFixed(frames)
+	f.readUnmanaged(frames, at)
 	f.Peers, f.ProxyPeers = peers(frames["sockets"], f.Services[model.Kubelet].PID), peersOf(frames["sockets"], model.KubeProxy.String())
 	f.Listeners, f.Clients = listeners(frames["sockets"], owners(frames["owners"])), clients(frames["sockets"])
 	if sec, err := strconv.ParseFloat(line("now"), 64); err == nil {

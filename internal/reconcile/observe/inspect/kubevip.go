@@ -10,10 +10,12 @@ import (
 type KubeVIP struct {
 	Manifests map[string]string // the path of the static pod that announces each address
 	Running   bool
+	Port      string // the port that one of them is configured for, or ""
+	Client    []byte // the client certificate in the kubeconfig that the running pod has mounted
 }
 
 func readKubeVIP(frames map[string]string) (k KubeVIP) {
-	k.Running = strings.TrimSpace(frames["kube-vip"]) != ""
+	k.Running, k.Client = strings.TrimSpace(frames["kube-vip"]) != "", confCert(frames["kube-vip-client"])
 	for file, text := range otherManifests(frames) {
 		address := clone.KubeVIPAddress(text)
 		if other := k.Manifests[address]; address == "" || other != "" && other < file { // a backup copy sorts after its original
@@ -22,7 +24,7 @@ func readKubeVIP(frames map[string]string) (k KubeVIP) {
 		if k.Manifests == nil {
 			k.Manifests = map[string]string{}
 		}
-		k.Manifests[address] = file
+		k.Manifests[address], k.Port = file, clone.KubeVIPPort(text)
 	}
 	return k
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/render/clone"
 )
@@ -13,8 +14,9 @@ import (
 // overrideURL matches the URLs in a value such as "/events#https://a:2383;https://b:2383".
 var overrideURL = regexp.MustCompile(`https?://[^,;\s]+`)
 
-// readFixed reads the settings that tie the cluster to particular hosts, and that quorate does not change.
-func (f *Facts) readFixed(frames map[string]string) {
+// readUnmanaged reads what affects the control plane although quorate does not change it.
+func (f *Facts) readUnmanaged(frames map[string]string, at layout.Layout) {
+	f.Overrides, f.KubeVIP = readOverrides(frames, at), readKubeVIP(frames)
 	f.Keepalived = strings.TrimSpace(frames["keepalived"]) != ""
 	f.EtcdOverrides = overrideURL.FindAllString(strings.Join(service.Flags(frames, "--etcd-servers-overrides"), ","), -1)
 	pods := otherManifests(frames)
