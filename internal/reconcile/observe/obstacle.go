@@ -274,8 +274,8 @@ func taken(g *goal.Goal, h *goal.Host, f inspect.Facts) (whys []string) {
 	return whys
 }
 
-// sharesPort reports whether a component and a listener are a host's API server and its nginx, where the endpoint has the API server's port.
-// One then listens on the host's address, and the other on loopback.
+// sharesPort reports whether a component and a listener are a host's API server and its nginx, where the endpoint has the API server's
+// port. One then listens on the host's address, and the other on loopback.
 func sharesPort(g *goal.Goal, h *goal.Host, v model.Component, l inspect.Listener) bool {
 	other, paired := map[model.Component]model.Component{model.APIServer: model.Nginx, model.Nginx: model.APIServer}[v]
 	return paired && h.Services[other] != nil && l.Unit == g.Layout.Unit(other) && fmt.Sprint(g.File.EndpointPort()) == g.Layout.APIServer.Port

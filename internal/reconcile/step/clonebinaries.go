@@ -101,11 +101,12 @@ func copyTo(ctx context.Context, e Env, all map[string]programFile) error {
 }
 
 // withPlugins installs the binaries, and first the standard CNI plugins that the cluster's pod network chains and quorate does not ship.
-// Network plugins expect the host to have those. They run as root, so only a control plane node is trusted to supply them.
+// Network plugins expect the host to have those. They run as root, so only a host that the file or etcd vouches for may supply them.
 func (s Binaries) withPlugins(ctx context.Context, e Env, h *goal.Host) error {
 	dir := e.Goal.Layout.CNI.Bin
 	from, none := s.sibling(e)
-	if _, installs := h.Binaries[path.Join(dir, "loopback")]; !installs || none != nil {
+	if _, installs := h.Binaries[path.Join(dir, "loopback")]; !installs || none != nil ||
+		!e.Have.At(model.HostID(from.Name())).Etcd.Member.Is(model.Voter) && !e.Goal.Host(model.HostID(from.Name())).Node.ControlPlane {
 		return s.install(ctx, e, h)
 	}
 	machine, err := sh(ctx, e, "", "uname -m")
@@ -151,7 +152,8 @@ func programsOf(ctx context.Context, e Env, h host.Host, v model.Component) ([]p
 
 // listBinaries runs a command of programsScript on a host.
 func listBinaries(ctx context.Context, e Env, h host.Host, command string, args []string) (out []programFile, err error) {
-	said, err := host.Output(ctx, h, host.Script{What: "list binaries", Text: e.Goal.Layout.Script(programsScript + "\n" + command), Args: args})
+	said, err := host.Output(ctx, h, host.Script{What: "list binaries", Text: e.Goal.Layout.Script(programsScript + "\n" + command),
+		Args: args})
 	if err != nil {
 		return nil, err
 	}

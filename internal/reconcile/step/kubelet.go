@@ -120,7 +120,9 @@ func (s Run) firstCertificate(ctx context.Context, e Env, h *goal.Host) ([]host.
 	}
 	// Kubernetes does not approve requests for serving certificates, and kubectl logs and exec would fail until someone does.
 	if h.Inputs.Spec.KubeletConfiguration["serverTLSBootstrap"] == true && len(e.KubeletServing) == 0 {
-		cert, key, err := pki.Issue(*e.Shared, pki.KubeletServing(h.Node), time.Now())
+		serving := pki.KubeletServing(h.Node)
+		serving.Algorithm = h.Inputs.Spec.PKI.KeyAlgorithm
+		cert, key, err := pki.Issue(*e.Shared, serving, time.Now())
 		if err != nil {
 			return nil, err
 		}

@@ -51,7 +51,8 @@ func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, erro
 	bring = portablePaths(e.Goal.Layout, slices.Concat(bring, named, cc.InCertificatesDir()))
 	keys := pki.SharedPaths(e.Goal.Layout.PKI)       // they are copied by another step
 	have = lists.Where(have, func(dir string) bool { // copying a file creates its directory
-		return !slices.ContainsFunc(slices.Concat(bring, keys), func(p string) bool { return strings.HasPrefix(p, dir+"/") })
+		return dir != cc.AuditLogVolume() &&
+			!slices.ContainsFunc(slices.Concat(bring, keys), func(p string) bool { return strings.HasPrefix(p, dir+"/") })
 	})
 	lacks, err := Absent(ctx, e.Host, slices.Concat(bring, have))
 	if err != nil {

@@ -89,7 +89,8 @@ func TestSibling(t *testing.T) {
 }
 
 func TestAnotherHostsManifestsAreNotCopied(t *testing.T) {
-	got := portablePaths(layout.Kubeadm(), strings.Fields("/etc/kubernetes /etc/kubernetes/ /etc/kubernetes/pki /etc/kubernetes/audit /etc/kube"))
+	paths := strings.Fields("/etc/kubernetes /etc/kubernetes/ /etc/kubernetes/pki /etc/kubernetes/audit /etc/kube")
+	got := portablePaths(layout.Kubeadm(), paths)
 	if want := "/etc/kube /etc/kubernetes/audit"; strings.Join(got, " ") != want {
 		t.Errorf("got %v, want %s", got, want)
 	}

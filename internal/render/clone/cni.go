@@ -14,7 +14,8 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// StandardPlugins are the CNI plugins that need no agent on the host. Other plugins write their own configuration once their pod runs there.
+// StandardPlugins are the CNI plugins that need no agent on the host. Other plugins write their own configuration once their pod runs
+// there.
 var StandardPlugins = []string{"bandwidth", "bridge", "firewall", "host-local", "ipvlan", "loopback", "macvlan", "portmap", "ptp", "sbr",
 	"tuning"}
 

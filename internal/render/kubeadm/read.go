@@ -117,19 +117,26 @@ var OwnVolumes = []string{"ca-certs", "etc-ca-certificates", "etc-pki", "etc-pki
 // Volumes returns the host paths of the extra volumes, and of those in more. The content of those in bring must be copied to a new
 // control plane node; those in have need only exist.
 func (f Stored) Volumes(more ...HostPathMount) (bring, have []string) {
-	auditLog := f.Flag("kube-apiserver", "audit-log-path")
 	for _, of := range [][]HostPathMount{f.APIServer.ExtraVolumes, f.ControllerManager.ExtraVolumes, f.Scheduler.ExtraVolumes, more} {
 		for _, v := range of {
 			switch kind := string(v.PathType); {
 			case v.ReadOnly || kind == "File":
 				bring = append(bring, v.HostPath)
-			case kind == "" && len(auditLog) > 0 && path.Dir(auditLog[0]) == path.Clean(v.MountPath): // the runtime creates it
 			case !strings.HasSuffix(kind, "OrCreate"):
 				have = append(have, v.HostPath)
 			}
 		}
 	}
 	return lists.Set(bring), lists.Set(have)
+}
+
+// AuditLogVolume returns the host path of the volume that the API server writes its audit log to, if the runtime creates that directory.
+func (f Stored) AuditLogVolume() string {
+	log := f.Flag("kube-apiserver", "audit-log-path")
+	v, _ := lists.Find(f.APIServer.ExtraVolumes, func(v HostPathMount) bool {
+		return v.PathType == "" && len(log) > 0 && path.Dir(log[0]) == path.Clean(v.MountPath)
+	})
+	return v.HostPath
 }
 
 // byKubeadm lists the prefixes of the files that kubeadm itself creates or copies in its certificates directory.

@@ -102,7 +102,8 @@ scheduler:
 		t.Fatal(err)
 	}
 	bring, have := cc.Volumes()
-	if !slices.Equal(bring, []string{"/etc/audit.yaml", "/etc/extra"}) || !slices.Equal(have, []string{"/srv/hooks"}) {
+	if !slices.Equal(bring, []string{"/etc/audit.yaml", "/etc/extra"}) || !slices.Equal(have, []string{"/srv/hooks", "/srv/log"}) ||
+		cc.AuditLogVolume() != "/srv/log" {
 		t.Errorf("brought %v, must be there %v", bring, have)
 	}
 	if beside := cc.InCertificatesDir(); !slices.Equal(beside, []string{"/etc/k8s/pki/encryption.yaml"}) {

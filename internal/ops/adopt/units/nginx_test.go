@@ -33,5 +33,5 @@ func TestRenamedNginx(t *testing.T) {
 
 	more["balancer /data/k8s/kube-nginx/kube-nginx.conf"] = strings.Replace(file(t, "kube-nginx.conf"), "*:8443", "127.0.0.1:6443", 1)
 	text, _ = adoptOne(t, more)
-	testenv.Contains(t, text, "kind: nginx\n", ":6443\n")
+	testenv.Contains(t, text, "kind: nginx\n", "front-door: lb\n")
 }
