@@ -81,7 +81,7 @@ func (c *cluster) apart(t *testing.T, one string, old ...string) {
 // noFence checks that the firewall rules against the old members are gone.
 func (c *cluster) noFence(t *testing.T, host string) {
 	t.Helper()
-	if out := c.on(t, host, `ls /etc/quorate/etcd-fence.nft 2>/dev/null; nft list tables | grep quorate_etcd || true`); out != "" {
+	if out := c.on(t, host, `find /etc/quorate /etc/systemd -name "*etcd-fence*"; nft list tables | grep quorate_etcd || true`); out != "" {
 		t.Errorf("%s: all are back, and the fence still stands: %s", host, out)
 	}
 }

@@ -60,6 +60,7 @@ type Own struct {
 	Superseded   string // lists the IDs of superseded etcd clusters, one per line
 	Bootstrapped string // exists once etcd has been ready on this host
 	Fence        string // nftables script that fences other hosts off from this host's etcd
+	FenceUnit    string // the unit that loads it at boot
 	Unfenced     string // exists if fencing was attempted and the host does not support it
 	Recovery     string // records an etcd recovery in which this host is the survivor
 	Move         string // records the previous address of a host until its move is finished

@@ -34,7 +34,9 @@ const cleanUnit = "clean"
 
 func cleanOwn() string   { return "found=\n" + cleanWith("") }
 func cleanFound() string { return "found=yes\n" + service.DockerSocket + cleanWith(cleanFoundText) }
-func cleanUnits() string { return keeperText + cleanUnitsText }
+func cleanUnits() string {
+	return keeperText + strings.Replace(cleanUnitsText, "@FENCE@\n", dropFenceUnit, 1)
+}
 
 // cleanWith returns clean.sh with an extra part, and with the commands that remove the pod network's state from the kernel.
 func cleanWith(part string) string {
@@ -43,7 +45,7 @@ func cleanWith(part string) string {
 		fmt.Fprintf(&b, "%s 2>/dev/null\n", strings.Join(argv, " "))
 	}
 	return keeperText + strings.NewReplacer("@LEFTOVERS@\n", b.String(), "@FOUND@\n", cleanPluginText+part,
-		"@KUBE_VIP@", releaseKubeVIPScript).Replace(cleanText)
+		"@KUBE_VIP@", releaseKubeVIPScript, "@FENCE@\n", dropFenceUnit).Replace(cleanText)
 }
 
 // Swept is the result of cleaning up a host.

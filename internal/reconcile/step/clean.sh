@@ -259,6 +259,7 @@ done
 [ ! -x $bin/kube-proxy ] || timeout 30 $bin/kube-proxy --cleanup >/dev/null 2>&1
 for f in 'ip kube-proxy' 'ip6 kube-proxy' 'inet quorate_apiserver' 'inet quorate_etcd' \
 	'ip quorate_failover' 'ip6 quorate_failover' 'ip quorate_redirect' 'ip6 quorate_redirect'; do nft delete table $f 2>/dev/null; done
+@FENCE@
 plugin_links
 chains iptables
 chains ip6tables

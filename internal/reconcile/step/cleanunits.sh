@@ -75,6 +75,7 @@ for u in $UNIT_CONTROLLER_MANAGER $UNIT_SCHEDULER $UNIT_API_SERVER $UNIT_KUBELET
 	keep "$AT_UNITS/$u.service" "$AT_UNITS/$u.service.d"
 done
 rm -f $AT_NAMES_HOOK $AT_NAMES_UNIT
+@FENCE@
 rm -rf $AT_VERSIONS $AT_STORE # what upgrades have brought
 systemctl daemon-reload
 for f in $(grep -rlsE -e 'PRIVATE KEY-----' -e 'client-key-data:' $AT_KUBERNETES $AT_PKI 2>/dev/null | sort -u) $AT_KUBELET_CONF; do keep "$f"; done

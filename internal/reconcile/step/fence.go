@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/plan"
@@ -55,12 +56,37 @@ func (s Unfence) Do(ctx context.Context, e Env) error {
 	return writeFence(ctx, e, left)
 }
 
+// putFenceUnit returns a script that has the fence loaded at every boot, before whatever starts etcd. Adopted units do not load it.
+func putFenceUnit(at layout.Layout) string {
+	return `cat >$AT_FENCE_UNIT <<END
+[Unit]
+Description=Firewall rules against the hosts of a superseded etcd cluster
+After=nftables.service firewalld.service
+Before=$UNIT_ETCD.service $UNIT_KUBELET.service
+
+[Service]
+Type=oneshot
+ExecStart=/bin/sh -c '` + etcd.RaiseFence(at.Own.Fence) + `'
+
+[Install]
+WantedBy=multi-user.target
+END
+chmod 644 $AT_FENCE_UNIT
+systemctl enable -q --no-reload $AT_FENCE_UNIT
+sync $AT_FENCE_UNIT $AT_UNITS/multi-user.target.wants
+`
+}
+
+const dropFenceUnit = `[ ! -e $AT_FENCE_UNIT ] || { systemctl disable -q --no-reload ${AT_FENCE_UNIT##*/}; rm $AT_FENCE_UNIT; }
+`
+
 // writeFence blocks the addresses from reaching the host's etcd. An empty list removes the fence.
 func writeFence(ctx context.Context, e Env, addresses []string) error {
 	at := e.Goal.Layout
-	script := host.Script{What: "remove the etcd firewall rules", Text: "set -eu\n" + etcd.DropFence(at.Own)}
+	script := host.Script{What: "remove the etcd firewall rules", Text: "set -eu\n" + at.Script(dropFenceUnit) + etcd.DropFence(at.Own)}
 	if len(addresses) > 0 {
-		script = host.Script{What: "add the etcd firewall rules", Text: "set -eu\n" + etcd.PutFence(at.Own.Fence),
+		script = host.Script{What: "add the etcd firewall rules",
+			Text:  "set -eu\n" + at.Script(putFenceUnit(at)) + etcd.PutFence(at.Own.Fence),
 			Stdin: strings.NewReader(etcd.Fence(at.Etcd, addresses))}
 	}
 	_, err := host.Output(ctx, e.Host, script)
