@@ -48,8 +48,10 @@ func testAdoptWorkerProxy(t *testing.T, c *cluster) {
 	c.on(t, "w1", `nft "table ip balancer { chain out { type nat hook output priority -150; ip daddr $1 tcp dport 6443 dnat to $2; }; }"
 sed "/ $3\$/s/^[^ ]*/$1/" /etc/hosts >/run/hosts && cat /run/hosts >/etc/hosts
 cat >/etc/kubernetes/manifests/balancer.yaml <<END
-{apiVersion: v1, kind: Pod, metadata: {name: balancer, namespace: kube-system}, spec: {hostNetwork: true,
-  containers: [{name: c, image: "$4", command: [/pause], args: ["$1:6443", "$2:6443"]}]}}
+apiVersion: v1
+kind: Pod
+metadata: {name: balancer, namespace: kube-system}
+spec: {hostNetwork: true, containers: [{name: c, image: "$4", command: [/pause], args: ["$1:6443", "$2:6443"]}]}
 END
 systemctl restart kubelet`, c.unusedAddress(t), c.address(t, "cp1"), name, pauseImage())
 	c.byHand(t, "-n", "kube-system", "rollout", "restart", "daemonset/kube-proxy")

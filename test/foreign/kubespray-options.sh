@@ -10,12 +10,21 @@ more_api_volumes="  - {name: audit-policy, hostPath: $etc/audit-policy, mountPat
   - {name: admission, hostPath: $etc/admission-controls, mountPath: /admission, pathType: DirectoryOrCreate}"
 
 install_policies() {
-	put "$1" "$etc/audit-policy/policy.yaml" 640 <<<'{apiVersion: audit.k8s.io/v1, kind: Policy,
-		rules: [{level: Metadata, resources: [{resources: [pods/exec]}]}]}'
-	put "$1" "$etc/admission-controls/admission.yaml" 640 <<<'{apiVersion: apiserver.config.k8s.io/v1, kind: AdmissionConfiguration,
-		plugins: [{name: PodSecurity, path: podsecurity.yaml}]}'
-	put "$1" "$etc/admission-controls/podsecurity.yaml" 640 <<<'{apiVersion: pod-security.admission.config.k8s.io/v1,
-		kind: PodSecurityConfiguration, defaults: {warn: privileged}}'
+	put "$1" "$etc/audit-policy/policy.yaml" 640 <<-EOF
+		apiVersion: audit.k8s.io/v1
+		kind: Policy
+		rules: [{level: Metadata, resources: [{resources: [pods/exec]}]}]
+	EOF
+	put "$1" "$etc/admission-controls/admission.yaml" 640 <<-EOF
+		apiVersion: apiserver.config.k8s.io/v1
+		kind: AdmissionConfiguration
+		plugins: [{name: PodSecurity, path: podsecurity.yaml}]
+	EOF
+	put "$1" "$etc/admission-controls/podsecurity.yaml" 640 <<-EOF
+		apiVersion: pod-security.admission.config.k8s.io/v1
+		kind: PodSecurityConfiguration
+		defaults: {warn: privileged}
+	EOF
 }
 
 # It starts before the main member, so it has the lower process ID.
