@@ -122,3 +122,11 @@ func TestRestartingKubeletKeepsItsExternalRoute(t *testing.T) {
 	}
 	t.Error("the plan does not restart the kubelet")
 }
+
+// The endpoint keeps its name, so nothing but a restart ends the kubelet's connection to the external load balancer.
+func TestAdoptedKubeletLeavesANamedLoadBalancer(t *testing.T) {
+	p := scene{made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", was: steptest.KubeadmNamed, ways: steptest.KubeadmBuiltin, adopted: true}.plan()
+	if !strings.Contains(p.Text(), "point the kubelet to the endpoint") {
+		t.Error(p.Text())
+	}
+}

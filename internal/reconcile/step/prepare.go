@@ -40,7 +40,7 @@ func (s System) Effect(c *model.Cluster) {
 		if h.Marked.Known() {
 			marked(h)
 		}
-		s.renamed(h)
+		s.renamed(*c, h)
 	})
 }
 

@@ -9,9 +9,10 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// renamed applies the effects of the endpoint's name resolving to its desired target.
-func (s System) renamed(h *model.Host) {
-	if precond.Follows(h, s.Want) && !throughOthers(h.Via, s.Want.Via) {
+// renamed applies the effects of the endpoint's name resolving to its desired target. An adopted kubelet keeps its open
+// connection until PointKubelet restarts it.
+func (s System) renamed(c model.Cluster, h *model.Host) {
+	if precond.Follows(h, s.Want) && !throughOthers(h.Via, s.Want.Via) && len(pointKubelet(h, s.on, c)) == 0 {
 		h.Via = s.Want.Via
 	}
 	if s.Want.NameResolvesTo.Known() {
