@@ -308,8 +308,17 @@ func (c *cluster) nothingToDo(t *testing.T) {
 // converge applies the cluster file, and requires that this succeeds and leaves nothing to do.
 func (c *cluster) converge(t *testing.T) {
 	t.Helper()
-	c.apply(t).want(t, 0)
+	c.apply(t).want(t, 0).tookEffect(t)
 	c.nothingToDo(t)
+}
+
+// tookEffect fails the test if a step never had its effect. apply retries such a step, so a wrong model would only make it slow.
+func (r result) tookEffect(t *testing.T) result {
+	t.Helper()
+	if strings.Contains(r.out+r.err, "waiting for it to take effect") {
+		t.Errorf("%s, but a step did not take effect:\n%s\n%s", r, r.out, r.err)
+	}
+	return r
 }
 
 // settles waits for an empty plan while a cluster recovers by itself, as after a reboot. It must not follow an apply.

@@ -123,7 +123,7 @@ func (c *cluster) uninterrupted(t *testing.T, r traffic.Report) {
 // probe runs apply --probe, and checks only that no write is lost and nothing is left to do.
 func (c *cluster) probe(t *testing.T) traffic.Report {
 	t.Helper()
-	report := c.apply(t, "--probe", "--output", "json").want(t, 0).probeReport(t)
+	report := c.apply(t, "--probe", "--output", "json").want(t, 0).tookEffect(t).probeReport(t)
 	noLostWrite(t, report)
 	c.nothingToDo(t)
 	return report
