@@ -268,7 +268,7 @@ nginx_conf() {
 	      hash \$remote_addr consistent;
 	EOF
 	local h; for h in "${masters[@]}"; do echo "      server $L${IP[$h]}$R:6443 max_fails=3 fail_timeout=30s;"; done
-	cat <<-'EOF'
+	cat <<-EOF
 	    }
 	    server {
 	      listen $listen;
