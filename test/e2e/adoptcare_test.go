@@ -58,7 +58,7 @@ func testAdoptOld(t *testing.T, c *cluster) {
 	c.on(t, "cp1", `nft list table inet quorate_etcd | grep -F "$1"`, c.address(t, "cp2"))
 	c.power(t, "cp2", true)
 	c.power(t, "cp3", true)
-	c.apply(t).want(t, 0).says(t, "move old etcd data aside")
+	c.apply(t).want(t, 0).says(t, "move old etcd data aside").tookEffect(t)
 	c.nothingToDo(t)
 	c.noFence(t, "cp1")
 	run(t, c.dir, "etcd", "members", "-f", "cluster.yaml").want(t, 0).says(t, "cp1", "cp2", "cp3")

@@ -4,11 +4,10 @@
 # for the kubelet runs what lies in its place; a link says where. Needs the layout's variables.
 stop_services() {
 	units=
+	forget_pods "$@" || return 1
 	for n; do
 		if [ -e "$AT_MANIFESTS/$n.yaml" ]; then
-			mkdir -p -m 700 "$AT_KEPT" && mkdir -p "$k$AT_MANIFESTS" "$AT_STOPPED" &&
-				ln -sfn "$k$AT_MANIFESTS/$n.yaml" "$AT_STOPPED/$n.yaml" && mv "$AT_MANIFESTS/$n.yaml" "$k$AT_MANIFESTS/" || return 1
-			end_pods "$n" || return 1
+			keep_manifest "$n" && end_pods "$n" || return 1
 		elif no_unit "$n"; then
 			end_pods "$n" || return 1 # its manifest was moved by a run that was cut short
 		else
@@ -17,6 +16,22 @@ stop_services() {
 		fi
 	done
 	[ -z "$units" ] || systemctl stop $units
+}
+
+keep_manifest() {
+	mkdir -p -m 700 "$AT_KEPT" && mkdir -p "$k$AT_MANIFESTS" "$AT_STOPPED" &&
+		ln -sfn "$k$AT_MANIFESTS/$1.yaml" "$AT_STOPPED/$1.yaml" && mv "$AT_MANIFESTS/$1.yaml" "$k$AT_MANIFESTS/"
+}
+
+# forget_pods NAME...: restarts a kubelet that has just started, without these manifests. It may be about to create their pods, and
+# deletes no pod until it has reached the API.
+forget_pods() {
+	began=$(systemctl show -p ActiveEnterTimestampMonotonic --value "$UNIT_KUBELET.service") # in µs
+	read -r booted _ </proc/uptime
+	[ -n "$crictl" ] && [ "${began:-0}" != 0 ] && [ $((${booted%.*} - began / 1000000)) -lt 60 ] || return 0
+	moved=
+	for n; do [ ! -e "$AT_MANIFESTS/$n.yaml" ] || { keep_manifest "$n" && moved=yes; } || return 1; done
+	[ -z "$moved" ] || systemctl try-restart "$UNIT_KUBELET.service"
 }
 
 # no_unit NAME: systemd knows none, nor runs one whose file is gone.

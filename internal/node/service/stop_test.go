@@ -21,6 +21,7 @@ func stopped(t *testing.T, crictl string, manifest bool) (log string, err error)
 	at.Own.Stopped = dir + "/stopped"
 	files := map[string]string{"crictl": crictl, "sleep": "exit 0\n",
 		"systemctl": `echo systemctl $* >>$LOG
+case $* in *Monotonic*) [ -z "$YOUNG" ] || echo "$(cut -d. -f1 /proc/uptime)000000" ;; esac
 case $* in *LoadState*) echo LoadState=not-found ;; *ActiveState*) echo ActiveState=${ACTIVE:-inactive} ;; esac
 [ $1 != stop ]
 `}
@@ -56,6 +57,14 @@ case $* in *" pods "*) [ -e $DIR/gone ] || echo 8719d4 ;; *) touch $DIR/gone; ec
 		log, err := stopped(t, raced, manifest)
 		if err != nil || strings.Count(log, " stopp 8719d4") != 1 {
 			t.Errorf("manifest %t: %v\n%s", manifest, err, log)
+		}
+	}
+	for young, restarts := range map[string]bool{"": false, "yes": true} {
+		t.Setenv("YOUNG", young)
+		log, err := stopped(t, raced, true)
+		before, _, _ := strings.Cut(log, "crictl")
+		if err != nil || strings.Contains(before, "try-restart kubelet.service") != restarts || !strings.Contains(log, " stopp 8719d4") {
+			t.Errorf("the kubelet has just started: %t: %v\n%s", restarts, err, log)
 		}
 	}
 	t.Run("file gone", func(t *testing.T) {

@@ -189,7 +189,7 @@ func (s SetAside) Interim(c *model.Cluster) {
 
 // stale returns the services that SetAside stops besides etcd.
 func stale(h model.Host) []model.Component {
-	if h.Ready.Is(true) || !h.Runs(model.APIServer) {
+	if h.Ready.Is(true) || !h.Runs(model.APIServer) && !h.Components[model.APIServer].Pod { // a static pod may start at any moment
 		return nil
 	}
 	return []model.Component{model.APIServer, model.ControllerManager, model.Scheduler}

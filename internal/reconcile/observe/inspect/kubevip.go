@@ -15,7 +15,7 @@ type KubeVIP struct {
 }
 
 func readKubeVIP(frames map[string]string) (k KubeVIP) {
-	k.Running, k.Client = strings.TrimSpace(frames["kube-vip"]) != "", confCert(frames["kube-vip-client"])
+	k.Running, k.Client = strings.TrimSpace(frames["kube-vip"]) != "", confCert(frames["announcer"])
 	for file, text := range otherManifests(frames) {
 		address := clone.KubeVIPAddress(text)
 		if other := k.Manifests[address]; address == "" || other != "" && other < file { // a backup copy sorts after its original
