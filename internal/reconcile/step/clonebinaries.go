@@ -5,7 +5,6 @@ import (
 	_ "embed"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,8 +14,6 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/transfer"
 	"quorate.dev/quorate/internal/reconcile/goal"
-	"quorate.dev/quorate/internal/render/clone"
-	"quorate.dev/quorate/internal/util/lists"
 )
 
 // besides lists the additional binaries that operators or a component use along with its own.
@@ -98,36 +95,6 @@ func copyTo(ctx context.Context, e Env, all map[string]programFile) error {
 		}
 	}
 	return e.Depot.Deliver(ctx, e.peer(e.Host), lacks, transfer.Notes{Say: e.Say, Progress: e.Progress})
-}
-
-// withPlugins installs the binaries, and first the standard CNI plugins that the cluster's pod network chains and quorate does not ship.
-// Network plugins expect the host to have those. They run as root, so only a host that the file or etcd vouches for may supply them.
-func (s Binaries) withPlugins(ctx context.Context, e Env, h *goal.Host) error {
-	dir := e.Goal.Layout.CNI.Bin
-	from, none := s.sibling(e)
-	if _, installs := h.Binaries[path.Join(dir, "loopback")]; !installs || none != nil ||
-		!e.Have.At(model.HostID(from.Name())).Etcd.Member.Is(model.Voter) && !e.Goal.Host(model.HostID(from.Name())).Node.ControlPlane {
-		return s.install(ctx, e, h)
-	}
-	machine, err := sh(ctx, e, "", "uname -m")
-	if err != nil {
-		return err
-	}
-	found, err := listBinaries(ctx, e, from, `[ "$(uname -m)" != "$1" ] || { shift; chained "$@"; }`,
-		append([]string{machine}, lists.Without(clone.StandardPlugins, e.Goal.CNIPlugins())...))
-	if err != nil {
-		return err
-	}
-	plugins := map[string]programFile{}
-	for _, p := range found {
-		plugins[path.Join(dir, path.Base(p.path))] = p
-	}
-	if len(plugins) > 0 {
-		if err := copyTo(ctx, e, plugins); err != nil {
-			return fmt.Errorf("copy CNI plugins from %s: %w", from.Name(), err)
-		}
-	}
-	return s.install(ctx, e, h)
 }
 
 // programsOf lists a component's binaries on a host that runs it.
