@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"syscall"
 	"testing"
@@ -130,6 +131,7 @@ func TestErrorsArePlain(t *testing.T) {
 
 // A command with endless output is stopped, and does not exhaust memory.
 func TestEndlessAnswer(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(100)) // as quorate runs, whatever GOGC says
 	h := startSSHD(t).connect(t)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
