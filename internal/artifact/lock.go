@@ -7,11 +7,13 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
+	"quorate.dev/quorate/internal/util/filelock"
 	"quorate.dev/quorate/internal/util/wait"
 )
+
+var errLocked = errors.New("locked")
 
 // work is the lock for producing one component, and an empty directory to do it in. The kernel releases the lock when the last process
 // that holds it exits. Toolchain processes inherit it, so one that outlives a killed quorate keeps exclusive use of the directory.
@@ -28,11 +30,11 @@ func (s *Store) begin(ctx context.Context, name string, waiting func()) (*work, 
 		return nil, fmt.Errorf("lock %s: %w", name, err)
 	}
 	for first := true; ; first = false {
-		err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		err = filelock.Try(f, errLocked)
 		if err == nil {
 			break
 		}
-		if !errors.Is(err, syscall.EWOULDBLOCK) && !errors.Is(err, syscall.EINTR) {
+		if !errors.Is(err, errLocked) {
 			f.Close()
 			return nil, fmt.Errorf("lock %s: %w", path, err)
 		}
@@ -46,11 +48,11 @@ func (s *Store) begin(ctx context.Context, name string, waiting func()) (*work, 
 	}
 	w := &work{dir: filepath.Join(s.root, "tmp", name), lock: f}
 	if err := os.RemoveAll(w.dir); err != nil {
-		f.Close()
+		filelock.Release(f)
 		return nil, fmt.Errorf("clean up after a killed run: %w", err)
 	}
 	if err := os.MkdirAll(w.dir, 0o755); err != nil {
-		f.Close()
+		filelock.Release(f)
 		return nil, fmt.Errorf("create work directory: %w", err)
 	}
 	return w, nil
@@ -59,8 +61,7 @@ func (s *Store) begin(ctx context.Context, name string, waiting func()) (*work, 
 // end removes the work directory and releases the lock.
 func (w *work) end() {
 	os.RemoveAll(w.dir)
-	syscall.Flock(int(w.lock.Fd()), syscall.LOCK_UN)
-	w.lock.Close()
+	filelock.Release(w.lock)
 }
 
 // complete returns the named files of a key. If lookup misses any, it takes the key's lock and calls bring, which must produce them and
