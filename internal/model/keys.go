@@ -112,6 +112,9 @@ func (h *Host) TakeKey(key Key, to Generation) {
 			h.Components[v].Running = OlderKeys()
 		}
 	}
+	if key == KubernetesCA {
+		h.KubeVIP.Stale = h.KubeVIP.Running && h.KubeVIP.Updated
+	}
 }
 
 // MustReread reports whether a reader of a key must restart for a generation. etcd need not for the switch to a new CA, unless it is

@@ -8,10 +8,15 @@ type KubeVIP struct {
 	// Source is the host whose manifest new control plane nodes get, and Manifest is its path.
 	Source                  HostID
 	SourceAddress, Manifest string
+	Holder                  HostID // the host on which the address was seen, if any
 }
 
 // KubeVIPPod is the state of that static pod on one host.
-type KubeVIPPod struct{ Installed, Running bool }
+type KubeVIPPod struct {
+	Installed, Running bool
+	Updated            bool // quorate updates the kubeconfig that it mounts
+	Stale              bool // it is running with CA certificates or a client certificate that are being replaced
+}
 
 // Announcing returns those of the serving hosts that can hold kube-vip's address. kube-vip needs the API server on its own host, both for
 // its lease and to serve the address.

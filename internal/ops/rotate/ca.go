@@ -82,7 +82,7 @@ func unfinished(c model.Cluster) bool {
 	changed := lists.Where(model.CAKeys, func(k model.Key) bool { return c.Generations[k] > 0 })
 	for _, h := range c.Hosts {
 		for _, k := range changed {
-			if h.Up() && (c.LacksCAs(&h) || slices.ContainsFunc(k.Readers(), func(v model.Component) bool {
+			if h.Up() && (c.LacksCAs(&h) || h.KubeVIP.Stale || slices.ContainsFunc(k.Readers(), func(v model.Component) bool {
 				is := h.Components[v]
 				return is.Running == model.OlderKeys() || is.Disk.Not("") && (!h.Runs(v) || v == model.APIServer && !h.Ready.Is(true))
 			})) {
@@ -205,6 +205,11 @@ func nextNotes(ob *observe.Observation, run step.CARotation) (notes []string) {
 		return []string{"this only finishes the phase that was begun; to go on from there, run the command again afterwards"}
 	}
 	if keys[0] == model.KubernetesCA {
+		c := ob.Have
+		if on := lists.Where(c.Announcing(c.IDs()), func(id model.HostID) bool { return !c.Hosts[id].KubeVIP.Updated }); len(on) > 0 {
+			notes = append(notes, "kube-vip on "+model.Join(on, ", ")+" does not mount admin.conf or super-admin.conf as a file, so it is not "+
+				"restarted; after each phase, make sure that its kubeconfig is current, and restart it")
+		}
 		switch run.Until[model.KubernetesCA].Phase() {
 		case model.AcceptBoth:
 			notes = append(notes, "before the next phase, give every client outside the cluster both CA certificates, for example with "+

@@ -151,6 +151,30 @@ func TestCARotationOnPaper(t *testing.T) {
 	}
 }
 
+// kube-vip reads its kubeconfig only at startup, so no phase may begin before it has restarted for the previous one.
+func TestKubeVIPRestartsInEachPhase(t *testing.T) {
+	for _, c := range []struct {
+		ca       model.Key
+		updated  bool
+		restarts int
+	}{{model.KubernetesCA, true, 3}, {model.KubernetesCA, false, 0}, {model.EtcdCA, true, 0}} {
+		have, want := simulated(t, "adopted")
+		have.KubeVIP = model.KubeVIP{Address: "192.0.2.100", Source: "cp1", Holder: "cp1"}
+		for _, id := range have.Critical() {
+			have.Edit(id, func(h *model.Host) { h.KubeVIP = model.KubeVIPPod{Installed: true, Running: true, Updated: c.updated} })
+		}
+		run, _ := CARequest{CAs: []model.Key{c.ca}, Now: true}.rotation(have, false)
+		p := plan.Make(have, want, append(step.Rules(), run.Rule))
+		if p.Last().Generations[c.ca] != 3 || p.Risk() == plan.Outage || strings.Count(p.Text(), "restart kube-vip") != 3*c.restarts {
+			t.Errorf("%+v:\n%s", c, p.Text())
+		}
+		if c.restarts > 0 {
+			have.Edit("cp2", func(h *model.Host) { h.KubeVIP.Stale = true })
+			testenv.Contains(t, fmt.Sprint(step.CAsSettled(have, want)), "kube-vip on cp2")
+		}
+	}
+}
+
 func TestPodsRestartOncePerPhase(t *testing.T) {
 	have, want := simulated(t, "adopted")
 	run, _ := CARequest{}.rotation(have, false)

@@ -51,6 +51,9 @@ func onHosts(ob *observe.Observation, ca []byte) (found []string) {
 	for _, id := range ob.LoggedIn() {
 		personal := ob.Facts[id].Personal
 		for _, at := range slices.Sorted(maps.Keys(personal)) {
+			if ob.Have.Hosts[id].KubeVIP.Updated && at == ob.Facts[id].KubeVIP.Kubeconfig {
+				continue // it is reissued
+			}
 			if slices.ContainsFunc(pki.Signer{Cert: personal[at]}.Trusted(), func(cert []byte) bool {
 				is, err := pki.Inspect(cert, ca)
 				return err == nil && is.IssuedByUs && time.Now().Before(is.NotAfter)

@@ -160,7 +160,7 @@ func (e *Engine) env(ob *observe.Observation, id model.HostID) step.Env {
 		Host: e.observer.Hosts[id], Goal: ob.Goal, Have: ob.Have, Files: f.Files, Shared: ob.Shared, Joined: ob.Joined(id),
 		CrashLooping: f.CrashLooping, Listed: ob.Etcd.Members, Past: ob.Past(), DataOf: f.DataOf, LivingEtcd: ob.LiveEtcd(),
 		Fence: ob.Fence(id), Recovery: recovery, Depot: &e.depot, KubeletCert: f.KubeletCert, Trusted: f.Trusted,
-		KubeletEmbedded: f.KubeletEmbedded, KubeletServing: f.KubeletServing,
+		KubeletEmbedded: f.KubeletEmbedded, KubeletServing: f.KubeletServing, KubeVIPToReissue: f.KubeVIPToReissue(ob.Shared),
 		Drain: step.Draining{Until: time.Now().Add(e.DrainTime), Force: e.ForceDrain},
 		Departed: func(ctx context.Context, c *kubeapi.Client) ([]kubeapi.Departed, error) {
 			return collect.Departed(ctx, c, ob.Goal.File)

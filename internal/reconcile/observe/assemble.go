@@ -61,7 +61,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 	c.JoinedWorkers, c.KeysUnpacked = o.joinedWorkers(g), keys.unpacked(g)
 	c.Published = o.API.published(c.CAsCreated)
 	o.held(g, &c)
-	o.kubeVIP(g, &c)
+	o.kubeVIP(g, &c, now)
 	o.fixedClients(g, &c)
 	unheardPast(&c)
 	for name := range g.Want.Addons {

@@ -40,12 +40,12 @@ func (k Keyring) oldKubeconfigs(f inspect.Facts) bool {
 	return false
 }
 
-// replacedCerts reports whether a host has a certificate, including its kubelet's, from a CA that no longer signs.
+// replacedCerts reports whether a host has a certificate, including its kubelet's and kube-vip's, from a CA that no longer signs.
 func (k Keyring) replacedCerts(want *goal.Host, f inspect.Facts) bool {
 	if k.Shared == nil {
 		return false
 	}
 	kubelet := k.Shared.CA.Replaced(f.KubeletCert) || k.Shared.Replaced(f.KubeletEmbedded) || k.Shared.Replaced(f.KubeletServing)
-	return kubelet && want.Services[model.Kubelet] != nil ||
+	return kubelet && want.Services[model.Kubelet] != nil || want.Node.ControlPlane && f.KubeVIPToReissue(k.Shared) != "" ||
 		slices.ContainsFunc(want.Certs, func(c pki.Cert) bool { return k.Shared.Replaced(f.Files[c.Path]) })
 }

@@ -170,9 +170,13 @@ func (h *hostExpiries) manual() {
 				at.Kubelet.ClientPEM + " (which exists if rotateCertificates is on), and restart the kubelet"}, c, h.lifetime())
 	}
 	if c, err := pki.First(h.facts.KubeVIP.Client); err == nil {
-		h.leaf(Expiry{Kind: ManualExpiry, Name: "kube-vip", Path: at.Kubelet.Manifests, What: "the client certificate that kube-vip uses",
+		e := Expiry{Kind: ManualExpiry, Name: "kube-vip", Path: at.Kubelet.Manifests, What: "the client certificate that kube-vip uses",
 			Fix: "renew the kubeconfig that its manifest mounts (quorate apply for admin.conf, kubeadm certs renew for super-admin.conf), " +
-				"then restart kube-vip, one node at a time"}, c, h.lifetime())
+				"then restart kube-vip, one node at a time"}
+		if h.Have.Hosts[h.id].KubeVIP.Stale {
+			e.Fix = "run quorate apply, which restarts kube-vip with its host's current kubeconfig"
+		}
+		h.leaf(e, c, h.lifetime())
 	}
 	client := at.PKI.EtcdClient.Cert // already listed, unless etcd is unmanaged
 	if c, err := pki.First(h.facts.Files[client]); err == nil {

@@ -24,8 +24,8 @@ func reissuedAsFound(e Env, c pki.Cert) bool {
 	return c.OnlyEnd || c.KeepOwner && e.Shared.Replaced(e.Files[c.Path])
 }
 
-// adoptedCerts returns those certificates of a host, each with the path of its key. In a rotation, they include one that the kubelet's
-// kubeconfig embeds.
+// adoptedCerts returns those certificates of a host, each with the path of its key. In a rotation, they include those that the
+// kubeconfigs of the kubelet and of kube-vip embed.
 func adoptedCerts(e Env, h *goal.Host) map[string]string {
 	certs := map[string]string{}
 	for _, c := range h.Certs {
@@ -34,6 +34,9 @@ func adoptedCerts(e Env, h *goal.Host) map[string]string {
 		}
 	}
 	if at := e.Goal.Layout.Kubelet.Kubeconfig; h.Services[model.Kubelet] != nil && e.Shared.Replaced(e.KubeletEmbedded) {
+		certs[at] = at
+	}
+	if at := e.KubeVIPToReissue; at != "" && h.Node.ControlPlane {
 		certs[at] = at
 	}
 	return certs

@@ -31,6 +31,8 @@ type Env struct {
 	// KubeletEmbedded is the client certificate in the kubelet's kubeconfig, and KubeletServing the one that it has requested with
 	// serverTLSBootstrap. Either may be empty.
 	KubeletEmbedded, KubeletServing []byte
+	// KubeVIPToReissue is the path of a user's kubeconfig that kube-vip mounts, if its CA is being replaced.
+	KubeVIPToReissue string
 	// Listed are the observed etcd members, by host.
 	Listed map[model.HostID]etcd.Member
 	// DataOf is the ID of the etcd cluster that the host's data belongs to, and LivingEtcd that of the serving one. Each is "" if there

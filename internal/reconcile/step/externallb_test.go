@@ -54,7 +54,9 @@ func outsideHappens(c *model.Cluster, words []string) {
 				h.NameResolvesTo, h.System = model.Is(model.NoRoute), model.Valid(digest+" none")
 			case "kube-vip":
 				h.KubeVIP = model.KubeVIPPod{Installed: true, Running: true}
-				c.KubeVIP = model.KubeVIP{Address: "192.0.2.100", Source: model.HostID(words[1])}
+				c.KubeVIP = model.KubeVIP{Address: "192.0.2.100", Source: model.HostID(words[1]), Holder: model.HostID(words[1])}
+			case "stale-kube-vip":
+				h.KubeVIP.Stale = true
 			default:
 				panic(words[0])
 			}

@@ -20,24 +20,27 @@ import (
 
 // kubeVIP proposes kube-vip for the control plane nodes that quorate has added. An adopted node without it stays as its owner left it.
 func kubeVIP(have *model.Host, at on, c model.Cluster) []plan.Step {
-	if c.KubeVIP.Address == "" || !at.Want.Roles.Has(model.ControlPlane) || !have.Up() || have.KubeVIP.Running ||
-		!have.KubeVIP.Installed && have.Origin.Found() {
+	pod := have.KubeVIP
+	if c.KubeVIP.Address == "" || !at.Want.Roles.Has(model.ControlPlane) || !have.Up() || pod.Running && !pod.Stale ||
+		!pod.Installed && have.Origin.Found() {
 		return nil
 	}
-	return []plan.Step{RunKubeVIP{at, c.KubeVIP, have.KubeVIP.Installed}}
+	return []plan.Step{RunKubeVIP{at, c.KubeVIP, pod}}
 }
 
 // RunKubeVIP gives a control plane node a copy of another one's kube-vip static pod, so that it can take over the endpoint's address. If
-// the node has a manifest already, the step only waits for the pod.
+// the node has a manifest already, the step only waits for the pod, or restarts one that has a stale kubeconfig.
 type RunKubeVIP struct {
 	on
-	vip       model.KubeVIP
-	installed bool
+	vip model.KubeVIP
+	pod model.KubeVIPPod
 }
 
 func (s RunKubeVIP) About() plan.About {
 	about := plan.About{Kind: "run-kube-vip", Host: s.ID, Title: "wait for kube-vip", Why: "not running"}
-	if !s.installed {
+	if s.pod.Running {
+		about.Title, about.Why, about.Exclusive = "restart kube-vip", "it reads its kubeconfig only at startup", "restart of the control plane"
+	} else if !s.pod.Installed {
 		about.Title = "start kube-vip"
 		about.Why = fmt.Sprintf("a copy of the static pod on %s, so that this node can take over %s", s.vip.Source, s.vip.Address)
 	}
@@ -49,23 +52,41 @@ func (s RunKubeVIP) Need(c model.Cluster) error {
 		return err
 	}
 	// With BGP, kube-vip attracts traffic as soon as it starts.
-	if h := c.Hosts[s.ID]; !slices.Contains(c.Serving(), s.ID) || !h.Runs(model.Kubelet) {
+	h, serving := c.At(s.ID), c.Serving()
+	if !slices.Contains(serving, s.ID) || !h.Runs(model.Kubelet) {
 		return errors.New("its API server and kubelet are not both running yet")
+	}
+	if !s.pod.Running {
+		return nil
+	}
+	if c.LacksCAs(h) || !model.Same(h.Certs, s.Want.Certs) {
+		return errors.New("its kubeconfig has not been updated yet")
+	}
+	for _, id := range c.Announcing(serving) {
+		if s.ID == c.KubeVIP.Holder && id != s.ID && c.Hosts[id].KubeVIP.Stale {
+			return fmt.Errorf("kube-vip on %s restarts first, so that it can take over the address", id)
+		}
 	}
 	return nil
 }
 
 func (s RunKubeVIP) Effect(c *model.Cluster) {
-	c.Edit(s.ID, func(h *model.Host) { h.KubeVIP = model.KubeVIPPod{Installed: true, Running: true} })
+	c.Edit(s.ID, func(h *model.Host) { h.KubeVIP.Installed, h.KubeVIP.Running, h.KubeVIP.Stale = true, true, false })
 }
 
-func (s RunKubeVIP) Interim(*model.Cluster) {}
+func (s RunKubeVIP) Interim(c *model.Cluster) {
+	if s.pod.Running {
+		c.Edit(s.ID, func(h *model.Host) { h.KubeVIP.Running, h.KubeVIP.Stale = false, false })
+	}
+}
 
 // deviceScript prints the interface through which the host reaches an address or name.
 const deviceScript = `ip -o route get "$(getent ahosts "$1" | awk '{ print $1; exit }')" | sed -n 's/.* dev \([^ ]*\).*/\1/p' | grep .`
 
 func (s RunKubeVIP) Do(ctx context.Context, e Env) error {
-	if s.installed {
+	if s.pod.Running {
+		return s.restart(ctx, e)
+	} else if s.pod.Installed {
 		return nil
 	}
 	source := e.On(s.vip.Source)
@@ -118,13 +139,30 @@ func (s RunKubeVIP) Diagnose(context.Context, Env) string {
 }
 
 //go:embed kubevip.sh
-var releaseKubeVIPScript string
+var kubeVIPScript string
+
+var releaseKubeVIPScript = kubeVIPScript + "release_vip\n"
+
+// sharesKubeVIP reports whether a host can hold kube-vip's address, and another could take it over.
+func sharesKubeVIP(c model.Cluster, id model.HostID) bool {
+	nodes := c.Announcing(c.Serving())
+	return len(nodes) > 1 && slices.Contains(nodes, id)
+}
+
+// restart ends kube-vip, after it has lost the address to another node if there is one. An instance for Services only keeps running.
+func (s RunKubeVIP) restart(ctx context.Context, e Env) error {
+	script := kubeVIPScript
+	if sharesKubeVIP(e.Have, s.ID) {
+		script = releaseKubeVIPScript
+	}
+	_, err := sh(ctx, e, "kube-vip", e.Goal.Layout.Script(script+"own_pids() { vip_pids; }\n"+foundRestartScript), "kube-vip")
+	return err
+}
 
 // releaseKubeVIP lets another node take over the address before the step restarts the API server. The script completes even if quorate is
 // killed, and the kubelet then starts kube-vip again.
 func (s Run) releaseKubeVIP(ctx context.Context, e Env) (err error) {
-	nodes := e.Have.Announcing(e.Have.Serving())
-	if s.rolls && slices.Contains(slices.Concat(s.Set, s.anew), model.APIServer) && len(nodes) > 1 && slices.Contains(nodes, s.ID) {
+	if s.rolls && slices.Contains(slices.Concat(s.Set, s.anew), model.APIServer) && sharesKubeVIP(e.Have, s.ID) {
 		_, err = host.Output(ctx, e.Host, host.Script{What: "move kube-vip's address to another node", Text: releaseKubeVIPScript,
 			Unit: "kube-vip"})
 	}

@@ -19,6 +19,14 @@ func behindKubeVIP(name, made, file, hosts string, risk plan.Risk) scene {
 var kubeVIPScenes = []scene{
 	behindKubeVIP("grow", "cp1|w1", "cp1 cp2 cp3|w1", "cp1", plan.Exposed),
 	behindKubeVIP("replace-holder", "cp1|w1", "cp2|w1", "cp1", plan.Exposed),
+	staleKubeVIP(),
+}
+
+// staleKubeVIP is a scene after a renewal of certificates, in which cp1 holds the address.
+func staleKubeVIP() scene {
+	s := behindKubeVIP("stale", "cp1 cp2 cp3|w1", "cp1 cp2 cp3|w1", "cp1 cp2 cp3", plan.Safe)
+	s.then = append(s.then, "stale-kube-vip cp1 cp2 cp3")
+	return s
 }
 
 func TestKubeVIPIsNotAddedToAdoptedNodes(t *testing.T) {

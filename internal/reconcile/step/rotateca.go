@@ -76,6 +76,9 @@ func usesLatestCAs(c model.Cluster, id model.HostID, have, want *model.Host) err
 			return fmt.Errorf("%s on %s is not ready with its latest files yet", v, id)
 		}
 	}
+	if have.KubeVIP.Stale {
+		return fmt.Errorf("kube-vip on %s has not loaded its latest kubeconfig yet", id)
+	}
 	return nil
 }
 

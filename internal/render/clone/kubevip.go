@@ -26,13 +26,19 @@ func KubeVIPAddress(manifest string) string {
 	return ""
 }
 
-// KubeVIPPort returns the port that such a pod is configured for, or "".
-func KubeVIPPort(manifest string) string {
+// KubeVIPSettings returns the port that such a pod is configured for, and the host's file that it mounts as its kubeconfig. Either may
+// be "".
+func KubeVIPSettings(manifest string) (port, kubeconfig string) {
 	var pod corev1.Pod
 	if yaml.Unmarshal([]byte(manifest), &pod) != nil || len(pod.Spec.Containers) == 0 {
-		return ""
+		return "", ""
 	}
-	return envValue(pod.Spec.Containers[0], "port")
+	c := pod.Spec.Containers[0]
+	mount, _ := lists.Find(c.VolumeMounts, func(m corev1.VolumeMount) bool { return path.Base(m.MountPath) == "admin.conf" })
+	if v, _ := lists.Find(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name }); v.HostPath != nil {
+		kubeconfig = path.Join(v.HostPath.Path, mount.SubPath)
+	}
+	return envValue(c, "port"), kubeconfig
 }
 
 func envValue(c corev1.Container, name string) string {

@@ -1,6 +1,7 @@
 package clone
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -43,5 +44,21 @@ func TestKubeVIPForNewHost(t *testing.T) {
 		}
 		testenv.Contains(t, strings.Join(strings.Fields(string(text)), " "), "address value: 192.0.2.110", "vip_nodename value: cp2",
 			"vip_interface value: "+want, "vip_servicesinterface value: eth1", "bgp_routerid value: 192.0.2.12", "/admin.conf")
+	}
+}
+
+func TestKubeVIPSettings(t *testing.T) {
+	const pod = `kind: Pod
+spec:
+  containers: [{env: [{name: port, value: "6443"}], volumeMounts: [{name: lock, mountPath: /run/lock}, {name: conf, %s}]}]
+  volumes: [{name: lock, hostPath: {path: /run/lock}}, {name: conf, hostPath: {path: %s}}]`
+	for _, c := range []struct{ mount, source, want string }{
+		{"mountPath: /etc/kubernetes/admin.conf", "/etc/kubernetes/super-admin.conf", "/etc/kubernetes/super-admin.conf"},
+		{"mountPath: /etc/kubernetes/admin.conf, subPath: admin.conf", "/etc/kubernetes/", "/etc/kubernetes/admin.conf"},
+		{"mountPath: /etc/kubernetes", "/etc/kubernetes", ""},
+	} {
+		if port, got := KubeVIPSettings(fmt.Sprintf(pod, c.mount, c.source)); port != "6443" || got != c.want {
+			t.Errorf("%+v: got %q and %q", c, port, got)
+		}
 	}
 }

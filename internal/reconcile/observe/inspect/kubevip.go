@@ -3,6 +3,7 @@ package inspect
 import (
 	"strings"
 
+	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/render/clone"
 )
 
@@ -10,12 +11,15 @@ import (
 type KubeVIP struct {
 	Manifests map[string]string // the path of the static pod that announces each address
 	Running   bool
-	Port      string // the port that one of them is configured for, or ""
-	Client    []byte // the client certificate in the kubeconfig that the running pod has mounted
+	// Port and Kubeconfig are what one of them is configured for, or "". Kubeconfig is a path on the host.
+	Port, Kubeconfig string
+	// Client and CAs are the certificates in the file that the running pod has mounted, which another may have replaced on the host.
+	Client, CAs []byte
 }
 
 func readKubeVIP(frames map[string]string) (k KubeVIP) {
-	k.Running, k.Client = strings.TrimSpace(frames["kube-vip"]) != "", confCert(frames["announcer"])
+	k.Running = strings.TrimSpace(frames["kube-vip"]) != ""
+	k.Client, k.CAs = confCert(frames["announcer"]), confCert(frames["announcer-ca"])
 	for file, text := range otherManifests(frames) {
 		address := clone.KubeVIPAddress(text)
 		if other := k.Manifests[address]; address == "" || other != "" && other < file { // a backup copy sorts after its original
@@ -24,7 +28,17 @@ func readKubeVIP(frames map[string]string) (k KubeVIP) {
 		if k.Manifests == nil {
 			k.Manifests = map[string]string{}
 		}
-		k.Manifests[address], k.Port = file, clone.KubeVIPPort(text)
+		k.Manifests[address] = file
+		k.Port, k.Kubeconfig = clone.KubeVIPSettings(text)
 	}
 	return k
+}
+
+// KubeVIPToReissue returns the path of a user's kubeconfig, such as super-admin.conf, if kube-vip mounts it and its certificate is from a CA
+// that no longer signs. Otherwise it returns "".
+func (f Facts) KubeVIPToReissue(keys *pki.Shared) string {
+	if at := f.KubeVIP.Kubeconfig; keys != nil && f.Trusted[at] != nil && keys.Replaced(f.Personal[at]) {
+		return at
+	}
+	return ""
 }

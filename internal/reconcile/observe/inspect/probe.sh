@@ -243,7 +243,8 @@ for f in $AT_CONF/super-admin.conf /root/.kube/config; do [ ! -f $f ] || set -- 
 set -- "$@" "embedded,^ *client-certificate-data:,^,$AT_KUBELET_CONF" \
 	"serving,BEGIN CERTIFICATE,END CERTIFICATE,${AT_KUBELET_CLIENT%/*}/kubelet-server-current.pem"
 # A pod keeps the file that it has mounted, even after another has replaced it on the host.
-[ -z "$kube_vip" ] || set -- "$@" "announcer,^ *client-certificate-data:,^,/proc/$kube_vip/root$AT_CONF/admin.conf"
+[ -z "$kube_vip" ] || set -- "$@" "announcer,^ *client-certificate-data:,^,/proc/$kube_vip/root$AT_CONF/admin.conf" \
+	"announcer-ca,^[- ]*certificate-authority-data:,^,/proc/$kube_vip/root$AT_CONF/admin.conf"
 k=
 for f in $AT_KUBELET_CONF $AT_KUBE_PROXY_CONF $AT_CONTROLLER_MANAGER_CONF $AT_SCHEDULER_CONF $AT_CONF/admin.conf $AT_CONF/super-admin.conf $PEMS; do
 	[ "${f%%:*}" = "${f#*:}" ] && f=${f%%:*} && [ -f "$f" ] || continue
