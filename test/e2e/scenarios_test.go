@@ -174,6 +174,7 @@ var scenarios = []scenario{
 	{"kubespray-options", inRelease, 210, hosts(2, 2).on(upgradeFrom), nil, testKubesprayOptions, installers},
 	{"adopt-worker-proxy", inRelease, 150, hosts(2, 1), nil, testAdoptWorkerProxy, adoption},
 	{"adopt-keepalived", inRelease, 150, hosts(2, 0), nil, testAdoptKeepalived, adoption},
+	{"adopt-kube-vip", inRelease, 600, hosts(3, 0), nil, testAdoptKubeVIP, adoption},
 	{"adopt-debian-runtime", inRelease, 240, hosts(1, 1).on(upgradeFrom), nil, testAdoptDebianRuntime, adoption},
 	{"adopt-workload-etcd", inRelease, 200, byKubeadm, nil, testAdoptWorkloadEtcd, adoption},
 	{"adopt-moved-data", inRelease, 200, adoptedKubeadm, nil, testAdoptMovedData, adoption},
