@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"path"
 	"slices"
 	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
@@ -49,6 +51,9 @@ func occupied(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) st
 	if f.Marker != "" && g.Layout.Origins.Cloned(model.Etcd) {
 		f.Foreign = lists.Without(f.Foreign, []string{g.Layout.UnitPath(model.Etcd)})
 	}
+	if f.Marker != "" { // a node may get static pods after it has joined, such as kube-vip
+		f.Foreign = lists.Where(f.Foreign, func(file string) bool { return !additionalPod(g.Layout, file) })
+	}
 	if len(f.Foreign) > 0 {
 		return fmt.Sprintf("it has components that quorate did not install: %s; remove them first, or choose another host",
 			strings.Join(f.Foreign, ", "))
@@ -61,6 +66,12 @@ func occupied(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) st
 			g.Layout.Etcd.Data)
 	}
 	return ""
+}
+
+// additionalPod reports whether a file is a static pod's manifest, and not one that kubeadm writes.
+func additionalPod(at layout.Layout, file string) bool {
+	kubeadms := []string{"etcd.yaml", "kube-apiserver.yaml", "kube-controller-manager.yaml", "kube-scheduler.yaml"}
+	return path.Dir(file) == at.Kubelet.Manifests && !slices.Contains(kubeadms, path.Base(file))
 }
 
 // onlyWorker checks an adopted host that the file lists as a control plane node, but that has no trace of one. If the API knows it as a
