@@ -3,13 +3,17 @@
 package e2e
 
 import (
+	"encoding/base64"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -48,8 +52,8 @@ spec:
   - {name: kubeconfig, hostPath: {path: /etc/kubernetes/super-admin.conf}}
 `
 
-// testAdoptKubeVIP grows a cluster whose endpoint is the address of a real kube-vip, and rotates its CA. Afterwards every control plane node
-// must be able to hold the address.
+// testAdoptKubeVIP grows a cluster whose endpoint is the address of a real kube-vip, restarts that for a renewal, and rotates the CA.
+// Afterwards every control plane node must be able to hold the address.
 func testAdoptKubeVIP(t *testing.T, c *cluster) {
 	binary := filepath.Join(testenv.Must(os.UserCacheDir()), "quorate", "kube-vip", kubeVIPVersion)
 	sh(t, ".", `testdata/kubevip.sh "$0" "$1"`, binary, kubeVIPVersion)
@@ -67,6 +71,15 @@ func testAdoptKubeVIP(t *testing.T, c *cluster) {
 	c.joins(t, "cp2", spec.RoleControlPlane)
 	c.joins(t, "cp3", spec.RoleControlPlane)
 	c.converge(t)
+	c.ageKubeVIPs(t)
+	holder := c.awaitKubeVIP(t, vip, nodes...)
+	renewal := c.applySteps(t)
+	renewal.oneHostAtATime(t, "run-kube-vip", "run-kube-vip")
+	for _, h := range lists.Without(nodes, []string{holder}) {
+		renewal.inOrder(t, "run-kube-vip "+h, "run-kube-vip "+holder)
+	}
+	c.awaitKubeVIP(t, vip, lists.Without(nodes, []string{holder})...)
+
 	r := c.rotate(t, "ca", "kubernetes", "--now", "--restart-pods")
 	t.Log(r.out, r.err)
 	r.want(t, 0).tookEffect(t).says(t, "restart kube-vip")
@@ -74,9 +87,20 @@ func testAdoptKubeVIP(t *testing.T, c *cluster) {
 
 	// A kube-vip that its API server rejects keeps running, and only a failover shows it.
 	for len(nodes) > 0 {
-		holder := c.awaitKubeVIP(t, vip, nodes...)
+		holder = c.awaitKubeVIP(t, vip, nodes...)
 		c.on(t, holder, `kill -STOP $(pidof kube-vip) && ip address del "$1/32" dev host0`, vip)
 		nodes = lists.Without(nodes, []string{holder})
+	}
+}
+
+// ageKubeVIPs leaves each kube-vip with a mounted kubeconfig whose certificate is due, and its host with a current one, as after a renewal.
+func (c *cluster) ageKubeVIPs(t *testing.T) {
+	c.admin(t)
+	due, _ := pkitest.Issue(t, c.pki, pki.Cert{Issuer: pki.KubernetesCA, CommonName: "admin", Client: true}, time.Now().AddDate(0, 0, -350))
+	for _, h := range c.of("") {
+		c.on(t, h, `set -e; cd /etc/kubernetes; f=admin.conf; [ ! -e super-admin.conf ] || f=super-admin.conf
+cp -p $f current; sed "s,client-certificate-data: .*,client-certificate-data: $1," current >$f; mv current $f`,
+			base64.StdEncoding.EncodeToString(due))
 	}
 }
 
