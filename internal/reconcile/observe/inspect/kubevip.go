@@ -34,8 +34,8 @@ func readKubeVIP(frames map[string]string) (k KubeVIP) {
 	return k
 }
 
-// KubeVIPToReissue returns the path of a user's kubeconfig, such as super-admin.conf, if kube-vip mounts it and its certificate is from a CA
-// that no longer signs. Otherwise it returns "".
+// KubeVIPToReissue returns the path of a user's kubeconfig, such as super-admin.conf, if kube-vip mounts it and its certificate is from
+// a CA that no longer signs. Otherwise it returns "".
 func (f Facts) KubeVIPToReissue(keys *pki.Shared) string {
 	if at := f.KubeVIP.Kubeconfig; keys != nil && f.Trusted[at] != nil && keys.Replaced(f.Personal[at]) {
 		return at
