@@ -30,7 +30,7 @@ func TestFramesAreWrittenAndRead(t *testing.T) {
 		}
 		return set
 	}
-	const frame = `\bframe "?([a-z-]+)(?:"|;|\n)|"([a-z]+),[^"]*,[$/]` // or in the list of file excerpts
+	const frame = `\bframe "?([a-z-]+)(?:"|;|\n)|"([a-z-]+),[^"]*,[$/]` // or in the list of file excerpts
 	read := names(`(?:frames\[|line\()"([a-z-]+)"`, reader)
 	if idle := names(frame, probeText).Without(read); !idle.IsEmpty() || read.IsEmpty() {
 		t.Errorf("nobody reads %s", idle)
