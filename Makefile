@@ -47,7 +47,7 @@ demo-down: ## remove the demo; the artifact store and the lab image are kept
 
 # A missing tool is a failure, not a skip. Only test-stale, which may choose any scenario, skips it.
 TEST := QUORATE_TEST_STRICT=1 bin/testsum
-# Lint has run go vet, and most unit tests wait rather than compute. Less garbage collection saves the others, and the linker, a fifth.
+# Lint has run go vet. Many unit tests wait, so several run at once. A higher GOGC speeds up the linker and the tests that compute.
 UNIT := hack/lint.sh 'GOGC=400 go test -json -vet=off -p 4 -parallel 8 ./...'
 E2E  := go test -tags lab -count=1 -timeout 0 ./test/e2e
 # The long suites use quorate's default version of Kubernetes, the others the one that is quickest to get.
