@@ -37,9 +37,11 @@ type Patch struct {
 // maxPatch is the maximum size of a patch, in bytes.
 const maxPatch = 1 << 20
 
+// KubeadmPods are the static pods that kubeadm writes.
+var KubeadmPods = []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"}
+
 var (
-	podTargets   = []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"}
-	patchTargets = append(slices.Clone(podTargets), PatchKubelet, PatchCoreDNS)
+	patchTargets = append(slices.Clone(KubeadmPods), PatchKubelet, PatchCoreDNS)
 	patchTypes   = []string{"strategic", "merge", "json"}
 	patchName    = regexp.MustCompile(`^(` + strings.Join(patchTargets, "|") + `)([^.+\s/]*)(?:\+([a-z]*))?\.(yaml|json)$`)
 )
@@ -256,7 +258,7 @@ func judgePointer(r *report, at, pointer string, p Patch) {
 			return
 		}
 	}
-	if !slices.Contains(podTargets, p.Target) {
+	if !slices.Contains(KubeadmPods, p.Target) {
 		p.judgePointed(r, at, words)
 		return
 	}

@@ -168,7 +168,7 @@ func (m *maker) running() (out []Version) {
 		}
 	}
 	for _, x := range m.reached() {
-		for _, c := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "etcd"} {
+		for _, c := range spec.KubeadmPods {
 			add(c, imageTag(x.Seen, c), x.Name)
 		}
 	}

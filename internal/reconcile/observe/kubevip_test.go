@@ -2,7 +2,6 @@ package observe
 
 import (
 	"cmp"
-	"strings"
 	"testing"
 	"time"
 
@@ -113,23 +112,6 @@ func TestStaleKubeVIP(t *testing.T) {
 		}
 		if got, want := f.KubeVIPToReissue(&test.keys), name == "client of the old CA"; (got == at) != want {
 			t.Errorf("%s: the kubeconfig to reissue is %q", name, got)
-		}
-	}
-}
-
-func TestStaticPodsOnAJoinedNode(t *testing.T) {
-	g := observetest.Three(t).Goal(t)
-	dir := g.Layout.Kubelet.Manifests
-	for _, c := range []struct {
-		marker, file string
-		refused      bool
-	}{
-		{g.Want.Name, dir + "/kube-vip.yaml", false}, {"", dir + "/kube-vip.yaml", true},
-		{g.Want.Name, dir + "/kube-apiserver.yaml", true}, {g.Want.Name, "/etc/k0s", true},
-	} {
-		why := occupied(g, &Observation{Goal: g}, "cp2", inspect.Facts{Marker: c.marker, Foreign: []string{c.file}})
-		if c.refused && !strings.Contains(why, c.file) || !c.refused && why != "" {
-			t.Errorf("%+v: %q", c, why)
 		}
 	}
 }

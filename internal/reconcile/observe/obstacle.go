@@ -70,8 +70,8 @@ func occupied(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) st
 
 // additionalPod reports whether a file is a static pod's manifest, and not one that kubeadm writes.
 func additionalPod(at layout.Layout, file string) bool {
-	kubeadms := []string{"etcd.yaml", "kube-apiserver.yaml", "kube-controller-manager.yaml", "kube-scheduler.yaml"}
-	return path.Dir(file) == at.Kubelet.Manifests && !slices.Contains(kubeadms, path.Base(file))
+	return path.Dir(file) == at.Kubelet.Manifests &&
+		!slices.ContainsFunc(spec.KubeadmPods, func(name string) bool { return path.Base(file) == name+".yaml" })
 }
 
 // onlyWorker checks an adopted host that the file lists as a control plane node, but that has no trace of one. If the API knows it as a

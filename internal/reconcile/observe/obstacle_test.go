@@ -295,3 +295,20 @@ func TestInterfaceOfTheVirtualAddress(t *testing.T) {
 		}
 	}
 }
+
+func TestStaticPodsOnAJoinedNode(t *testing.T) {
+	g := observetest.Three(t).Goal(t)
+	dir := g.Layout.Kubelet.Manifests
+	for _, c := range []struct {
+		marker, file string
+		refused      bool
+	}{
+		{g.Want.Name, dir + "/kube-vip.yaml", false}, {"", dir + "/kube-vip.yaml", true},
+		{g.Want.Name, dir + "/kube-apiserver.yaml", true}, {g.Want.Name, "/etc/k0s", true},
+	} {
+		why := occupied(g, &Observation{Goal: g}, "cp2", inspect.Facts{Marker: c.marker, Foreign: []string{c.file}})
+		if c.refused && !strings.Contains(why, c.file) || !c.refused && why != "" {
+			t.Errorf("%+v: %q", c, why)
+		}
+	}
+}
