@@ -2,6 +2,7 @@ package kubeapi
 
 import (
 	"context"
+	"encoding/json"
 	"strconv"
 	"strings"
 	"time"
@@ -9,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 )
 
 // DeletePodsOn deletes the pods of a node that is gone without waiting for its kubelet, as the pod garbage collector would later.
@@ -20,8 +22,14 @@ func (c *Client) DeletePodsOn(ctx context.Context, node string) error {
 		return c.failed("list the pods on "+node, err)
 	}
 	for _, p := range list.Items {
-		err := c.Rest.Delete().AbsPath("/api/v1/namespaces", p.Namespace, "pods", p.Name).Param("gracePeriodSeconds", "0").Do(ctx).Error()
-		if err != nil && !apierrors.IsNotFound(err) {
+		now := metav1.NewDeleteOptions(0)
+		now.Preconditions = metav1.NewUIDPreconditions(string(p.UID)) // a StatefulSet's replacement has the same name
+		body, err := json.Marshal(now)
+		if err == nil {
+			err = c.Rest.Delete().AbsPath("/api/v1/namespaces", p.Namespace, "pods", p.Name).
+				SetHeader("Content-Type", runtime.ContentTypeJSON).Body(body).Do(ctx).Error()
+		}
+		if err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
 			return c.failed("delete the pod "+p.Namespace+"/"+p.Name, err)
 		}
 	}

@@ -69,7 +69,7 @@ func (s ConfigureNode) Interim(c *model.Cluster) {
 // noNode is the state of a host that has no Node object.
 var noNode = model.NodeState{Registered: model.Is(false), Ready: model.Is(false), Configured: model.Is(false), Drained: model.Is(false)}
 
-// DeleteNode deletes the Node object of a host that is being removed.
+// DeleteNode deletes the Node object and the remaining pods of a host that is being removed.
 type DeleteNode struct {
 	on
 	drained bool
@@ -170,10 +170,18 @@ func readyAgain(ctx context.Context, c *kubeapi.Client, name, kubelet string) er
 	return nil
 }
 
+// Do also deletes the pods that are still bound to the node. Until the garbage collector does, 40 to 60 s later, no StatefulSet replaces
+// them, and they hold up DaemonSet rollouts. The Node goes first, so that no replacement is scheduled there.
 func (s DeleteNode) Do(ctx context.Context, e Env) error {
 	c, err := e.API(ctx)
 	if err != nil {
 		return err
 	}
-	return c.DeleteNode(ctx, string(s.ID))
+	if err := c.DeleteNode(ctx, string(s.ID)); err != nil {
+		return err
+	}
+	if err := c.DeletePodsOn(ctx, string(s.ID)); err != nil {
+		e.Say("leaving the remaining pods of %s to the garbage collector: %v", s.ID, err)
+	}
+	return nil
 }

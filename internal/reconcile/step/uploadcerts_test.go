@@ -2,18 +2,13 @@ package step
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/client-go/kubernetes/scheme"
-	"k8s.io/client-go/rest"
 
-	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
@@ -38,16 +33,9 @@ apiServer:
   extraVolumes:
     - {name: audit, hostPath: /etc/audit.yaml, mountPath: /etc/audit.yaml, readOnly: true, pathType: File}
 `
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		json.NewEncoder(w).Encode(corev1.ConfigMap{Data: map[string]string{"ClusterConfiguration": own}})
-	}))
-	defer server.Close()
-	client, err := rest.RESTClientFor(&rest.Config{Host: server.URL, ContentConfig: rest.ContentConfig{
-		GroupVersion: &corev1.SchemeGroupVersion, NegotiatedSerializer: scheme.Codecs.WithoutConversion()}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	api := fakeAPI(t, func(*http.Request) (int, any) {
+		return http.StatusOK, corev1.ConfigMap{Data: map[string]string{"ClusterConfiguration": own}}
+	})
 
 	key := strings.Repeat("0a", 32)
 	h := hosttest.New("cp1")
@@ -59,7 +47,7 @@ apiServer:
 	at := layout.Kubeadm()
 	file := &spec.Cluster{}
 	file.Spec.Adopted = &spec.Adopted{From: spec.FromKubeadm}
-	e := Env{Host: h, API: func(context.Context) (*kubeapi.Client, error) { return &kubeapi.Client{Rest: client}, nil },
+	e := Env{Host: h, API: api,
 		Goal: &goal.Goal{File: file, Layout: at, Hosts: map[model.HostID]*goal.Host{
 			"cp1": {Origin: model.FoundPods, Inputs: component.Inputs{Layout: at}}}}}
 	edited := component.ManifestPath(at, model.APIServer)
