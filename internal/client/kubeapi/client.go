@@ -92,7 +92,8 @@ func restClient(url string, tr http.RoundTripper) (*rest.RESTClient, error) {
 // Close ends the client's connections; the host stays open.
 func (c *Client) Close() { c.transport.CloseIdleConnections() }
 
-// Deployment returns a Deployment's ready and desired replicas, or fs.ErrNotExist.
+// Deployment returns a Deployment's ready and desired replicas, or fs.ErrNotExist. It counts the ready pods too, because the status is
+// not updated while no controller manager leads, as after the removal of the leader's node.
 func (c *Client) Deployment(ctx context.Context, namespace, name string) (ready, want int, err error) {
 	var d appsv1.Deployment
 	if err := c.get(ctx, "/apis/apps/v1/namespaces/"+namespace+"/deployments/"+name, &d); err != nil {
@@ -102,10 +103,11 @@ func (c *Client) Deployment(ctx context.Context, namespace, name string) (ready,
 	if d.Spec.Replicas != nil {
 		want = int(*d.Spec.Replicas)
 	}
-	if d.Status.ObservedGeneration < d.Generation {
-		return 0, want, nil // the controller has not seen the latest generation
+	if d.Status.ReadyReplicas == 0 || d.Status.ObservedGeneration < d.Generation { // the controller has not seen the latest generation
+		return 0, want, nil
 	}
-	return int(d.Status.ReadyReplicas), want, nil
+	nodes, err := c.ReadyOn(ctx, namespace, metav1.FormatLabelSelector(d.Spec.Selector))
+	return min(int(d.Status.ReadyReplicas), len(nodes)), want, err
 }
 
 func (c *Client) get(ctx context.Context, path string, into runtime.Object) error {

@@ -1,9 +1,13 @@
 package kubeapi
 
 import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
@@ -51,6 +55,34 @@ func TestUnready(t *testing.T) {
 			Message: says}}}}
 		if got := StatusOf(n); got.Ready || got.Why != want {
 			t.Errorf("%q: %+v", says, got)
+		}
+	}
+}
+
+// While no controller manager leads, a Deployment's status still counts a pod that was evicted.
+func TestDeploymentWithOutdatedStatus(t *testing.T) {
+	d := appsv1.Deployment{Status: appsv1.DeploymentStatus{ReadyReplicas: 2},
+		Spec: appsv1.DeploymentSpec{Replicas: new(int32(2)), Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "dns"}}}}
+	running := corev1.Pod{Status: corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}}}
+	evicted := running
+	evicted.DeletionTimestamp = new(metav1.Now())
+	for want, pods := range [][]corev1.Pod{nil, {running, evicted}, {running, running}} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			if r.URL.Query().Get("labelSelector") == "app=dns" {
+				json.NewEncoder(w).Encode(corev1.PodList{Items: pods})
+			} else {
+				json.NewEncoder(w).Encode(d)
+			}
+		}))
+		defer server.Close()
+		rc, err := restClient(server.URL, http.DefaultTransport)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ready, replicas, err := (&Client{Rest: rc}).Deployment(t.Context(), "kube-system", "dns")
+		if ready != want || replicas != 2 || err != nil {
+			t.Errorf("%d of %d are ready, want %d of 2: %v", ready, replicas, want, err)
 		}
 	}
 }
