@@ -87,7 +87,11 @@ func TestUnrelatedEtcdUnitIsLeftAlone(t *testing.T) {
 	for _, c := range []struct {
 		ca, data string
 		member   bool
-	}{{"/dev/null", "/srv/etcd", true}, {"/dev/null", "/srv/other", false}, {"/missing/ca.pem", "/srv/etcd", false}} {
+	}{
+		{"/dev/null", "/srv/etcd", true}, {"/dev/null", `"/srv/etcd/"`, true}, {"/dev/null", "'/srv/etcd'\r", true},
+		{"/dev/null", `/srv/etcd\`, true}, {"/missing/ca.pem", "/srv/etcd", false},
+		{"/dev/null", "/srv/other", false}, {"/dev/null", "/srv/etcd-patroni", false}, {"/dev/null", "/srv/etcd/default", false},
+	} {
 		env := filepath.Join(t.TempDir(), "env")
 		testenv.WriteFile(t, env, "ETCD_DATA_DIR="+c.data+"\n", 0o600)
 		out, err := exec.Command("sh", "-uc", `UNIT_ETCD=etcd etcd=etcd.service AT_ETCD_DATA=/srv/etcd AT_ETCD_CA_CERT=$1 env=$2
