@@ -138,7 +138,7 @@ func crioPrograms(t *testing.T) []string {
 		t.Fatalf("CRI-O's module has the digest %q, want %s (%v)", module.Sum, crioSum, err)
 	}
 	tmp := dir + ".new"
-	inFolder(t, module.Dir, "go", "build", "-trimpath", "-o", tmp+"/", "-tags",
+	inFolder(t, module.Dir, "env", "CGO_ENABLED=1", "go", "build", "-trimpath", "-o", tmp+"/", "-tags",
 		"containers_image_openpgp containers_image_ostree_stub exclude_graphdriver_btrfs seccomp", "./cmd/crio")
 	sources, err := filepath.Glob(filepath.Join(module.Dir, "pinns", "src", "*.c"))
 	if err != nil {
