@@ -17,13 +17,16 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
+// partSource is the source of an archive whose images were copied from a stored set. Only that set records how they were built.
+const partSource = "part"
+
 // Part returns a set with only the named images of whole, for hosts that run no others.
 func (s *Store) Part(ctx context.Context, whole File, v Versions, arch, set string, names []string) (File, error) {
 	imgs, err := imagesOf(names)
 	if err != nil {
 		return File{}, err
 	}
-	return s.part(ctx, whole, v, imageKey("part", set, arch, v, fmt.Append(nil, whole.SHA256, names)), set, imgs)
+	return s.part(ctx, whole, v, imageKey(partSource, set, arch, v, fmt.Append(nil, whole.SHA256, names)), set, imgs)
 }
 
 // Single returns a set with one image of whole, which a runtime imports under the name ref.
@@ -34,7 +37,7 @@ func (s *Store) Single(ctx context.Context, whole File, v Versions, arch, name, 
 	}
 	img.ref = func(Versions) string { return ref }
 	set := "only-" + name
-	return s.part(ctx, whole, v, imageKey("part", set, arch, v, fmt.Append(nil, whole.SHA256, ref)), set, []image{img})
+	return s.part(ctx, whole, v, imageKey(partSource, set, arch, v, fmt.Append(nil, whole.SHA256, ref)), set, []image{img})
 }
 
 // Subset returns a set with those images of whole that refs names, and their names. That is whole itself if refs names all of
@@ -58,7 +61,7 @@ func (s *Store) Subset(ctx context.Context, whole File, v Versions, arch string,
 	}
 	const set = "missing"
 	imgs := lists.Map(found, func(ref string) image { return image{ref: func(Versions) string { return ref }} })
-	part, err := s.imageSet(ctx, imageKey("part", set, arch, v, fmt.Append(nil, whole.SHA256, found)), set, imgs, v, nil,
+	part, err := s.imageSet(ctx, imageKey(partSource, set, arch, v, fmt.Append(nil, whole.SHA256, found)), set, imgs, v, nil,
 		func(img image, _ string) (v1.Image, error) { return imageIn(f, img.ref(v)) })
 	return part, found, err
 }

@@ -135,7 +135,7 @@ func (s *Store) NFTOf(image string) (string, error) {
 	all, err := s.List()
 	var newest Record
 	for _, l := range all {
-		if _, has := l.Record.Images[image]; has && l.Record.Made.After(newest.Made) {
+		if _, has := l.Record.Images[image]; has && l.Source != partSource && l.Record.Made.After(newest.Made) {
 			newest = l.Record
 		}
 	}

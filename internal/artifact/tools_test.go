@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -72,6 +73,9 @@ func TestNFTOf(t *testing.T) {
 		if err := s.record(Key{Source: source, Component: "images-kubeadm"}, 0, of, File{Name: "images-kubeadm.tar"}); err != nil {
 			t.Fatal(err)
 		}
+		// A worker's images are copied from that set later.
+		testenv.Check(t, s.writeEntry(Entry{Key: Key{Source: partSource, Component: "images-worker"},
+			Files: map[string]Record{"images-worker.tar": {Images: of.images, Made: time.Now().Add(time.Hour)}}}))
 		if got, err := s.NFTOf(image); got != nft || err != nil {
 			t.Errorf("%s: %q, %v", source, got, err)
 		}
