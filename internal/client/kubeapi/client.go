@@ -103,7 +103,7 @@ func (c *Client) Deployment(ctx context.Context, namespace, name string) (ready,
 	if d.Spec.Replicas != nil {
 		want = int(*d.Spec.Replicas)
 	}
-	if d.Status.ReadyReplicas == 0 || d.Status.ObservedGeneration < d.Generation { // the controller has not seen the latest generation
+	if d.Status.ReadyReplicas == 0 || d.Status.ObservedGeneration < d.Generation { // none is ready, or the status is of an older generation
 		return 0, want, nil
 	}
 	nodes, err := c.ReadyOn(ctx, namespace, metav1.FormatLabelSelector(d.Spec.Selector))
