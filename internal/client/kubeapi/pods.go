@@ -13,7 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// DeletePodsOn deletes the pods of a node that is gone without waiting for its kubelet, as the pod garbage collector would later.
+// DeletePodsOn deletes the pods of a node that is gone without waiting for its kubelet, as the pod garbage collector would later. A pod
+// that cannot be deleted does not hold up the others.
 func (c *Client) DeletePodsOn(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, 4*callTimeout)
 	defer cancel()
@@ -21,6 +22,7 @@ func (c *Client) DeletePodsOn(ctx context.Context, node string) error {
 	if err := c.Rest.Get().AbsPath("/api/v1/pods").Param("fieldSelector", "spec.nodeName="+node).Do(ctx).Into(&list); err != nil {
 		return c.failed("list the pods on "+node, err)
 	}
+	var first error
 	for _, p := range list.Items {
 		now := metav1.NewDeleteOptions(0)
 		now.Preconditions = metav1.NewUIDPreconditions(string(p.UID)) // a StatefulSet's replacement has the same name
@@ -29,11 +31,11 @@ func (c *Client) DeletePodsOn(ctx context.Context, node string) error {
 			err = c.Rest.Delete().AbsPath("/api/v1/namespaces", p.Namespace, "pods", p.Name).
 				SetHeader("Content-Type", runtime.ContentTypeJSON).Body(body).Do(ctx).Error()
 		}
-		if err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
-			return c.failed("delete the pod "+p.Namespace+"/"+p.Name, err)
+		if first == nil && err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
+			first = c.failed("delete the pod "+p.Namespace+"/"+p.Name, err)
 		}
 	}
-	return nil
+	return first
 }
 
 // RestartPods deletes the pods with a label on a node, so that their controller recreates them.

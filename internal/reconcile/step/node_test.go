@@ -47,7 +47,7 @@ func TestDeleteNodeDeletesItsPods(t *testing.T) {
 	}{
 		{name: "all go", deletes: all},
 		{name: "a pod has been replaced", refused: "db-0", code: http.StatusConflict, deletes: all},
-		{name: "a webhook protects a pod", refused: "dns", code: http.StatusForbidden, deletes: all, notes: true},
+		{name: "a webhook protects a pod", refused: "db-0", code: http.StatusForbidden, deletes: all, notes: true},
 		{name: "the Node stays", refused: "cp1", code: http.StatusForbidden, deletes: all[:1], fails: true},
 	} {
 		var deletes, notes []string
