@@ -127,7 +127,7 @@ func verb(bin, data string, args ...string) (stdout string, err error) {
 	return string(out), err
 }
 
-// Some guides install etcd without etcdutl. A snapshot is still saved, and its checksum verified.
+// Some guides install etcd without etcdutl, and a copy may be damaged. A snapshot is still saved, and its checksum verified.
 func TestSaveWithoutEtcdutl(t *testing.T) {
 	bin, snaps := t.TempDir(), t.TempDir()
 	page := strings.Repeat("x", 512)
@@ -137,14 +137,19 @@ func TestSaveWithoutEtcdutl(t *testing.T) {
 		testenv.WriteFile(t, filepath.Join(bin, file), text, 0o755)
 	}
 	t.Setenv("PATH", bin+":/usr/bin:/bin")
-	out, err := verb(bin, "/none", "save", snaps, "10", "262144")
-	if err != nil {
-		t.Fatal(err)
+	save := func(etcdutl string) {
+		out, err := verb(bin, "/none", "save", snaps, "10", "262144")
+		if err != nil {
+			t.Fatalf("%s etcdutl: %v", etcdutl, err)
+		}
+		if s, err := etcd.ParseSnapshots(out); err != nil || len(s) != 1 || s[0].Problem != "" ||
+			!strings.Contains(s[0].String(), "checksum verified") {
+			t.Errorf("%s etcdutl: %+v, %v", etcdutl, s, err)
+		}
 	}
-	if s, err := etcd.ParseSnapshots(out); err != nil || len(s) != 1 || s[0].Problem != "" ||
-		!strings.Contains(s[0].String(), "checksum verified") {
-		t.Errorf("%+v, %v", s, err)
-	}
+	save("no")
+	testenv.WriteFile(t, filepath.Join(bin, "etcdutl"), "\x7fELF\x00\x00\x00\n", 0o755)
+	save("a damaged")
 }
 
 // A save that would fill etcd's disk does not start, a failed one leaves nothing behind, and only quorate's own oldest snapshots

@@ -37,7 +37,7 @@ sound() {
 	is=$(gently head -c $((n - 32)) -- "$1" | sha256sum | cut -c 1-64) || return 1
 	wants=$(tail -c 32 -- "$1" | od -An -v -tx1 | tr -d ' \n') || return 1
 	[ "$is" = "$wants" ] || { echo "it does not match its checksum: it was modified or corrupted after it was taken" >&2; return 1; }
-	if [ -z "$utl" ]; then
+	if ! "$utl" version >/dev/null 2>&1; then # one that does not run says nothing about the file
 		out=$(gently env ETCDCTL_API=3 "$ctl" snapshot status "$1" -w json 2>/dev/null | grep '^{.*"totalKey"' | tail -n 1)
 		echo "${out:-{\}}"
 		return

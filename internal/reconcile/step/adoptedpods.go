@@ -10,9 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/client/etcd"
-	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
@@ -131,64 +129,4 @@ func (s Run) begins(ctx context.Context, e Env, h *goal.Host, pod edit.Pod) (edi
 		return pod, err
 	}
 	return pod.Set("initial-cluster-state", string(state))
-}
-
-// EtcdTools installs etcd's binaries on an adopted host. It may have them only in an image, but reading the data of a stopped member
-// needs them on the host.
-func EtcdTools(ctx context.Context, e Env) error {
-	link := linkEtcdTools
-	if e.Goal.Layout.Origins.Cloned(model.Etcd) {
-		link = linkUnitTools
-	}
-	if err := link(ctx, e); err != nil {
-		return err
-	}
-	old, err := sh(ctx, e, "", e.Goal.Layout.Script(oldEtcdutlScript))
-	if err == nil && old != "" {
-		err = host.Errorf(e.Host.Name(), "%s is older than %s, and cannot keep revisions from going back; replace it with the etcdutl "+
-			"of a newer 3.5 release, then run the same command again", old, release.OldestRestorableEtcd)
-	}
-	return err
-}
-
-// oldEtcdutlScript prints the path of the host's etcdutl if that lacks a flag which recover.sh needs.
-const oldEtcdutlScript = `help=$($AT_TOOLS/etcdutl snapshot restore --help 2>/dev/null) || exit 0
-case $help in *--bump-revision*) ;; *) readlink -f $AT_TOOLS/etcdutl ;; esac`
-
-// etcdBinaries returns quorate's own etcd binaries for the step's host.
-func etcdBinaries(e Env) []artifact.File {
-	return lists.Where(e.Goal.Host(model.HostID(e.Host.Name())).Built.Binaries, func(f artifact.File) bool {
-		return slices.Contains([]string{"etcd", "etcdctl", "etcdutl"}, f.Name)
-	})
-}
-
-// linkEtcdTools installs quorate's own etcd binaries as the host's tools.
-func linkEtcdTools(ctx context.Context, e Env) error {
-	return placeAndLink(ctx, e, etcdBinaries(e), func(name string) string { return path.Join(e.Goal.Layout.Own.Tools, name) })
-}
-
-// linkUnitTools uses the tools that are installed with an adopted etcd unit, which may be unable to read data from another version's
-// etcdutl.
-func linkUnitTools(ctx context.Context, e Env) error {
-	if id := model.HostID(e.Host.Name()); e.Have.Hosts[id].Components[model.Etcd].Disk.Is("") {
-		return nil // it has not joined yet
-	}
-	found, err := programsOf(ctx, e, e.Host, model.Etcd)
-	if err != nil {
-		return err
-	}
-	var links []string
-	for i, p := range found {
-		name := path.Base(p.path)
-		if i == 0 {
-			name = model.Etcd.String()
-		}
-		links = append(links, path.Join(e.Goal.Layout.Own.Tools, name), p.path, "")
-	}
-	if len(found) < 3 {
-		return host.Errorf(e.Host.Name(), "etcdctl or etcdutl is missing; install both from the release of etcd that runs there, beside "+
-			"its binary, then run the same command again. etcd 3.4 has no etcdutl, and must be restored with etcdctl")
-	}
-	_, err = sh(ctx, e, "", linkScript, links...)
-	return err
 }

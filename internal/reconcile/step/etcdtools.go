@@ -1,0 +1,93 @@
+package step
+
+import (
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// EtcdTools installs etcd's binaries on an adopted host. It may have them only in an image, but reading the data of a stopped member
+// needs them on the host.
+func EtcdTools(ctx context.Context, e Env) error {
+	link := linkEtcdTools
+	if e.Goal.Layout.Origins.Cloned(model.Etcd) {
+		link = linkUnitTools
+	}
+	if err := link(ctx, e); err != nil {
+		return err
+	}
+	return checkEtcdutl(ctx, e.Host, e.Goal.Layout)
+}
+
+// etcdutlScript prints nothing if the host's etcdutl has the flags that recover.sh needs, or if there is none. Otherwise it prints the
+// path, and on a second line the error if the program fails.
+const etcdutlScript = `[ -e $AT_TOOLS/etcdutl ] || exit 0
+if help=$($AT_TOOLS/etcdutl snapshot restore --help 2>&1); then
+	case $help in *--bump-revision*) ;; *) readlink -f $AT_TOOLS/etcdutl ;; esac
+else
+	status=$?
+	readlink -f $AT_TOOLS/etcdutl
+	printf 'exit status %s: %s\n' $status "$help"
+fi`
+
+// checkEtcdutl refuses an etcdutl with which a recovery would fail after etcd has been stopped.
+func checkEtcdutl(ctx context.Context, h host.Host, at layout.Layout) error {
+	out, err := host.Output(ctx, h, host.Script{What: "check etcdutl", Text: at.Script(etcdutlScript)})
+	if err != nil || out == "" {
+		return err
+	}
+	program, failure, fails := strings.Cut(out, "\n")
+	if fails {
+		failure, _, _ = strings.Cut(failure, "\n")
+		return host.Errorf(h.Name(), "%s does not run (%s); install it again from etcd's release, then run the same command again",
+			program, strings.TrimRight(failure, ": "))
+	}
+	return host.Errorf(h.Name(), "%s is older than %s, and cannot keep revisions from going back; replace it with the etcdutl "+
+		"of a newer 3.5 release, then run the same command again", program, release.OldestRestorableEtcd)
+}
+
+// etcdBinaries returns quorate's own etcd binaries for the step's host.
+func etcdBinaries(e Env) []artifact.File {
+	return lists.Where(e.Goal.Host(model.HostID(e.Host.Name())).Built.Binaries, func(f artifact.File) bool {
+		return slices.Contains([]string{"etcd", "etcdctl", "etcdutl"}, f.Name)
+	})
+}
+
+// linkEtcdTools installs quorate's own etcd binaries as the host's tools.
+func linkEtcdTools(ctx context.Context, e Env) error {
+	return placeAndLink(ctx, e, etcdBinaries(e), func(name string) string { return path.Join(e.Goal.Layout.Own.Tools, name) })
+}
+
+// linkUnitTools uses the tools that are installed with an adopted etcd unit, which may be unable to read data from another version's
+// etcdutl.
+func linkUnitTools(ctx context.Context, e Env) error {
+	if id := model.HostID(e.Host.Name()); e.Have.Hosts[id].Components[model.Etcd].Disk.Is("") {
+		return nil // it has not joined yet
+	}
+	found, err := programsOf(ctx, e, e.Host, model.Etcd)
+	if err != nil {
+		return err
+	}
+	var links []string
+	for i, p := range found {
+		name := path.Base(p.path)
+		if i == 0 {
+			name = model.Etcd.String()
+		}
+		links = append(links, path.Join(e.Goal.Layout.Own.Tools, name), p.path, "")
+	}
+	if len(found) < 3 {
+		return host.Errorf(e.Host.Name(), "etcdctl or etcdutl is missing; install both from the release of etcd that runs there, beside "+
+			"its binary, then run the same command again. etcd 3.4 has no etcdutl, and must be restored with etcdctl")
+	}
+	_, err = sh(ctx, e, "", linkScript, links...)
+	return err
+}
