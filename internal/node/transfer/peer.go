@@ -39,6 +39,8 @@ func copyBetween(ctx context.Context, from, to Peer, port string, paths []string
 	at, secret := net.JoinHostPort(from.Address, port), rand.Text()
 	out, in := io.Pipe()
 	gave := make(chan error, 1)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	go func() {
 		// Ignore the cancellation of ctx: the script exits when its input is closed.
 		_, err := host.Query(context.WithoutCancel(ctx), from.Host, host.Script{What: "serve files on " + at,
@@ -46,8 +48,6 @@ func copyBetween(ctx context.Context, from, to Peer, port string, paths []string
 		out.CloseWithError(io.ErrClosedPipe)
 		gave <- err
 	}()
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
 	took := make(chan error, 1)
 	go func() {
 		args := lists.Map(files, func(f File) string { return fmt.Sprintf("%s %o %s", f.SHA256, host.File{Mode: f.Mode}.Perm(), f.At) })
