@@ -9,10 +9,12 @@ import (
 	"k8s.io/klog/v2"
 )
 
-// muteLibraries keeps the logs of the Kubernetes, etcd and Go libraries off the terminal. They also return anything that the user needs
-// to know as an error.
-func muteLibraries() {
+// The logs of the Kubernetes, etcd and Go libraries stay off the terminal. They also return anything that the user needs to know as an
+// error. These two loggers may be set only before any goroutine uses them.
+func init() {
 	klog.SetSlogLogger(slog.New(slog.DiscardHandler))
 	grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard))
-	log.SetOutput(io.Discard) // slog's default logger writes there too
 }
+
+// muteStandardLog also mutes slog's default logger. It is not part of init, because the release tool imports this package and logs.
+func muteStandardLog() { log.SetOutput(io.Discard) }

@@ -40,7 +40,7 @@ var errRefused = recovery.ErrRefused
 func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	muteLibraries()
+	muteStandardLog()
 	root := Command()
 	root.SetArgs(args)
 	root.SetIn(in)
