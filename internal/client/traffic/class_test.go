@@ -13,7 +13,10 @@ import (
 
 func TestFailuresAreCountedByClass(t *testing.T) {
 	for class, handler := range map[Class]http.HandlerFunc{
-		ClassTimeout:     func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
+		ClassTimeout: func(_ http.ResponseWriter, r *http.Request) {
+			<-r.Context().Done()
+			panic(http.ErrAbortHandler) // returning would send a 200, which a client that is giving up may still read
+		},
 		ClassRefused:     nil,
 		ClassReset:       func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
 		ClassClientError: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) },

@@ -119,7 +119,7 @@ func (s *Server) Start(h http.Handler) error {
 		if code == 0 {
 			s.Hung.Add(1)
 			<-r.Context().Done()
-			return
+			panic(http.ErrAbortHandler) // returning would send a 200, which a client that is giving up may still read
 		}
 		w.WriteHeader(code)
 	})
