@@ -50,6 +50,11 @@ func setUp(t *testing.T) {
 	dir := t.TempDir()
 	program = filepath.Join(dir, "quorate")
 	sh(t, "../..", `CGO_ENABLED=0 go build -ldflags '-s -w' -o "$0/" ./cmd/...; "$0/quorate" lab clean`, dir)
+	if os.Getenv("QUORATE_E2E_RACE") != "" {
+		// It is linked statically, because quorate copies itself to the hosts.
+		sh(t, "../..", `CGO_ENABLED=1 go build -race -ldflags '-linkmode external -extldflags -static' -o "$0" ./cmd/quorate`, program)
+		t.Setenv("GORACE", cmp.Or(os.Getenv("GORACE"), "halt_on_error=1 atexit_sleep_ms=0"))
+	}
 	if err := removeLabs(t.Context()); err != nil {
 		t.Fatal(err)
 	}
