@@ -77,6 +77,7 @@ func (p *Probing) saw(ctx context.Context, ob *observe.Observation) {
 		return
 	}
 	p.busy = true
+	ob = ob.Clone() // the engine goes on editing it
 	p.group.Go(func() {
 		asks, err := p.start(ctx, ob, at)
 		p.mu.Lock()

@@ -1,9 +1,14 @@
 package engine
 
 import (
+	"context"
 	"testing"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestToldStays(t *testing.T) {
@@ -29,5 +34,25 @@ func TestToldStays(t *testing.T) {
 	look(model.NotInstalled(), model.Is(false))
 	if addon, registered := look(silent, unknown); !addon.Is(model.Installed{}) || !registered.Is(false) {
 		t.Errorf("said to be gone, then unknown: they are %v, %v", addon, registered)
+	}
+}
+
+// While steps run and there is nothing to observe, the loop takes in the same observation again. Writing to a map that a step reads would
+// crash the program.
+func TestRunningStepsHaveTheirOwnObservation(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	w := &work{Engine: &Engine{}, gaveUp: gaveUp{}, told: newTold(), steady: steady{}}
+	defer func() { cancel(); w.group.Wait() }()
+	ob := &observe.Observation{Have: model.New("t"), Goal: &goal.Goal{}}
+	ob.Have.Put("w1", model.Host{})
+	testenv.Check(t, w.begin(ctx, ob, plan.Stage{Risk: plan.Safe, Steps: []plan.Step{deed{paper{plan.About{Kind: "certs", Host: "cp1"}}}}}))
+	env := w.active[0].env
+	w.gaveUp["w1"] = context.DeadlineExceeded
+	_, err := w.takeIn(ctx, ob)
+	if err != nil || ob.Have.Hosts["w1"].LeftOut == "" {
+		t.Fatalf("the observation was not edited: %v", err)
+	}
+	if env.Have.Hosts["w1"].LeftOut != "" {
+		t.Error("the edit reached a step that had already started")
 	}
 }

@@ -164,6 +164,7 @@ func (w *work) begin(ctx context.Context, ob *observe.Observation, st plan.Stage
 	if err != nil {
 		return err
 	}
+	ob = ob.Clone() // takeIn may edit the same observation again while the steps run
 	w.round++
 	w.tell(Event{Kind: StageRun, Stage: w.round, Of: max(w.round, w.stages), Text: strings.Join(st.Reasons, "; ")})
 	for _, s := range st.Steps {

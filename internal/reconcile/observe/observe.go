@@ -43,6 +43,13 @@ func (o *Observation) Assemble(now time.Time) {
 	goal.Recovering(&o.Have, o.Goal.Want)
 }
 
+// Clone returns a copy that other goroutines can read while Have is edited in the original.
+func (o *Observation) Clone() *Observation {
+	other := *o
+	other.Have = o.Have.Clone()
+	return &other
+}
+
 // AcceptedMoves returns the address changes that are not refused.
 func (o *Observation) AcceptedMoves() clone.Moves {
 	all := o.Moves()
