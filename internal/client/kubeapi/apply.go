@@ -138,7 +138,8 @@ func (c *Client) path(ctx context.Context, o runtime.Object) (string, error) {
 	if u.GetAPIVersion() == "v1" {
 		root = "/api/v1"
 	}
-	kinds, ok := c.resources[root]
+	cached, _ := c.resources.Load(root)
+	kinds, ok := cached.(resources)
 	if !ok {
 		var list metav1.APIResourceList
 		if err := c.get(ctx, root, &list); err != nil {
@@ -150,11 +151,11 @@ func (c *Client) path(ctx context.Context, o runtime.Object) (string, error) {
 				kinds[r.Kind] = r
 			}
 		}
-		c.resources[root] = kinds
+		c.resources.Store(root, kinds)
 	}
 	r, ok := kinds[u.GetKind()]
 	if !ok {
-		delete(c.resources, root) // a CustomResourceDefinition may add it
+		c.resources.Delete(root) // a CustomResourceDefinition may add it
 		return "", c.failed("find kind "+u.GetKind(), fmt.Errorf("%s has no such kind (yet); apply again", root))
 	}
 	if !r.Namespaced {

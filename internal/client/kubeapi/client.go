@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -30,13 +31,13 @@ type Credentials struct {
 	EvenIfExpired bool // accept an expired server certificate
 }
 
-// Client is connected to one API server through a host. Every error names both.
+// Client is connected to one API server through a host. Every error names both. It is safe for concurrent use.
 type Client struct {
 	host, addr string
 	ca         []byte
 	Rest       *rest.RESTClient
 	transport  *http.Transport
-	resources  map[string]resources // discovery cache, by group version
+	resources  sync.Map // the discovery cache: resources by group version
 }
 
 // Connect returns a client for the API server at addr as seen from h, such as 127.0.0.1:6443 on a control plane node. serverName
@@ -71,7 +72,7 @@ func Connect(h host.Dialer, addr, serverName string, c Credentials) (*Client, er
 	if err != nil {
 		return fail(err)
 	}
-	return &Client{host: h.Name(), addr: addr, ca: c.CA, Rest: rc, transport: tr, resources: map[string]resources{}}, nil
+	return &Client{host: h.Name(), addr: addr, ca: c.CA, Rest: rc, transport: tr}, nil
 }
 
 func restClient(url string, tr http.RoundTripper) (*rest.RESTClient, error) {
