@@ -106,7 +106,8 @@ func (g *Goal) CNIPlugins() []string {
 
 var cniPlugins = []string{"bridge", "loopback", "host-local", "portmap", "firewall", "ptp"}
 
-var etcdPrograms = []string{"etcd", "etcdctl", "etcdutl"}
+// EtcdPrograms are the binaries of an etcd release.
+var EtcdPrograms = []string{"etcd", "etcdctl", "etcdutl"}
 
 var runtime = []string{"containerd", "containerd-shim-runc-v2", "runc"}
 
@@ -115,7 +116,7 @@ func Needed(file *spec.Cluster, arch string) artifact.Needed {
 	if slices.Contains(file.Spec.CPUArchs(), arch) && !slices.ContainsFunc(file.Spec.Hosts, func(h spec.Host) bool {
 		return h.CPUArch() == arch && (h.Has(spec.RoleControlPlane) || h.Has(spec.RoleWorker))
 	}) { // such as an etcd-only member
-		return artifact.Needed{Binaries: etcdPrograms}
+		return artifact.Needed{Binaries: EtcdPrograms}
 	}
 	return policyOf(file).needed(file)
 }
@@ -154,7 +155,7 @@ func (g *Goal) programs(sc component.Inputs, built Built) map[string]artifact.Fi
 		put(g.Layout.Bin, artifact.Balancer)
 	}
 	if n.Etcd {
-		put(g.Layout.Bin, etcdPrograms...)
+		put(g.Layout.Bin, EtcdPrograms...)
 	}
 	if n.ControlPlane {
 		put(g.Layout.Bin, "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl")

@@ -42,7 +42,7 @@ func (g *Goal) handmadeHost(h *Host, seen HostTraits) {
 func upgradeArtifacts(file *spec.Cluster) artifact.Needed {
 	n := artifact.Needed{Binaries: []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl"}}
 	if !file.Spec.LeavesEtcd() {
-		n.Binaries = append(n.Binaries, etcdPrograms...)
+		n.Binaries = append(n.Binaries, EtcdPrograms...)
 	}
 	return n
 }
@@ -51,7 +51,7 @@ func upgradeArtifacts(file *spec.Cluster) artifact.Needed {
 // until the file names one.
 func (g *Goal) withEtcdUnit(h *Host, seen HostTraits) {
 	h.Joins = h.Node.Etcd && seen.NewMember
-	maps.DeleteFunc(h.Binaries, func(_ string, f artifact.File) bool { return slices.Contains(etcdPrograms, f.Name) })
+	maps.DeleteFunc(h.Binaries, func(_ string, f artifact.File) bool { return slices.Contains(EtcdPrograms, f.Name) })
 	h.Certs = slices.DeleteFunc(h.Certs, func(c pki.Cert) bool { return c.Name == pki.EtcdServer || c.Name == pki.EtcdPeer })
 	for i, c := range h.Certs {
 		h.Certs[i].KeepOwner = c.Path == g.Layout.PKI.EtcdClient.Cert // the unit may use it as its own
@@ -59,7 +59,7 @@ func (g *Goal) withEtcdUnit(h *Host, seen HostTraits) {
 	h.Certs = append(h.Certs, g.memberCerts(h)...)
 	if s := h.Services[model.Etcd]; s != nil && !g.File.Spec.LeavesEtcd() {
 		s.Version = g.Artifacts.Versions.Etcd
-		h.addSpares(etcdPrograms)
+		h.addSpares(EtcdPrograms)
 	}
 }
 

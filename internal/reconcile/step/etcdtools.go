@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -57,7 +58,7 @@ func checkEtcdutl(ctx context.Context, h host.Host, at layout.Layout) error {
 // etcdBinaries returns quorate's own etcd binaries for the step's host.
 func etcdBinaries(e Env) []artifact.File {
 	return lists.Where(e.Goal.Host(model.HostID(e.Host.Name())).Built.Binaries, func(f artifact.File) bool {
-		return slices.Contains([]string{"etcd", "etcdctl", "etcdutl"}, f.Name)
+		return slices.Contains(goal.EtcdPrograms, f.Name)
 	})
 }
 

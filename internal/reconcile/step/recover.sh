@@ -31,6 +31,13 @@ room() {
 	[ "$free" -gt $(($2 / 1024 + 65536)) ] || die "$1 has $((free / 1024)) MiB free, and $(($2 / 1048576 + 64)) MiB are needed"
 }
 
+# runs PROGRAM ARGUMENT: a program that fails by itself must not be mistaken for data that it cannot read.
+runs() {
+	"$bin/$1" "$2" >/dev/null 2>&1 && return
+	status=$?
+	die "$(readlink -m "$bin/$1") does not run (exit status $status); install it again from etcd's release, then run the same command again"
+}
+
 # choose: records the recovery on stdin.
 choose() {
 	(umask 022 && mkdir -p "${record%/*}") # load balancers read theirs there
@@ -96,11 +103,14 @@ replay() {
 # much revisions go up. Prints "bare" when the log could not be read.
 stage() {
 	id=$1 name=$2 peer=$3 token=$4 by=$5 skip=
+	runs etcdutl version
 	if [ $# -gt 5 ]; then
 		from=$6
 		[ "$(sha256sum <"$from" | cut -c 1-64)" = "$7" ] || die "$from is not the snapshot that was chosen"
 	else
 		etcd_stopped
+		runs etcd --version
+		runs etcdctl version
 		from=$copy
 		[ "$(replay "$name" $copy)" = snapshot ] || { skip=--skip-hash-check && echo bare; }
 	fi
