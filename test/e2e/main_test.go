@@ -37,6 +37,9 @@ const testImage = "localhost/quorate-test:1"
 // by side.
 var labPrefix = cmp.Or(os.Getenv("QUORATE_E2E_LABS"), "e2e")
 
+// raceBuild is whether the scenarios run a quorate that is built with the race detector.
+var raceBuild = os.Getenv("QUORATE_E2E_RACE") != ""
+
 // setUp builds quorate and removes the labs of earlier runs. Two suites on one machine take turns.
 func setUp(t *testing.T) {
 	if os.Geteuid() != 0 {
@@ -50,7 +53,7 @@ func setUp(t *testing.T) {
 	dir := t.TempDir()
 	program = filepath.Join(dir, "quorate")
 	sh(t, "../..", `CGO_ENABLED=0 go build -ldflags '-s -w' -o "$0/" ./cmd/...; "$0/quorate" lab clean`, dir)
-	if os.Getenv("QUORATE_E2E_RACE") != "" {
+	if raceBuild {
 		// It is linked statically, because quorate copies itself to the hosts.
 		sh(t, "../..", `CGO_ENABLED=1 go build -race -ldflags '-linkmode external -extldflags -static' -o "$0" ./cmd/quorate`, program)
 		t.Setenv("GORACE", cmp.Or(os.Getenv("GORACE"), "halt_on_error=1 atexit_sleep_ms=0"))

@@ -114,7 +114,7 @@ func list(chosen schedule.List, record schedule.Record) {
 
 // commitToRecord is the commit under test, or "" if passes are not to be recorded.
 func commitToRecord(t *testing.T) string {
-	if !*recording {
+	if !*recording || raceBuild { // the record's durations are those of an ordinary build
 		return ""
 	}
 	head, err := repository.Head()
