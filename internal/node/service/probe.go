@@ -3,6 +3,7 @@ package service
 import (
 	_ "embed"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,8 +26,12 @@ var (
 var OverridesScript string
 
 // readStamps prints the stamps and versions of the processes of all units and static pods, and the API server's lists of etcd servers.
+// It then lists those that have exited since they were found, because they would seem to run without a stamp.
 const readStamps = `frame "stamps"; [ -n "$environs$cmdlines" ] &&
 	grep -zHsE '^(` + StampEnv + `=|` + VersionEnv + `=|--etcd-servers(-overrides)?=)' $environs $cmdlines | tr '\0' '\n'
+frame "exited"; for f in $environs; do
+	read -r pages l 2>/dev/null <"${f%/*}/statm" && [ "$pages" != 0 ] || echo "${f%/*}"
+done
 `
 
 // Flags returns the values of a flag in the processes that ProbeScript found. The script prints only --etcd-servers and
@@ -191,6 +196,10 @@ func Read(frames map[string]string, watched []Watch) map[string]State {
 			}
 		}
 		s.FileTimes = times
+		// One that reloads may have handed over to a new process.
+		if s.Up && w.Stamp == "" && slices.Contains(strings.Fields(frames["exited"]), fmt.Sprint("/proc/", s.PID)) {
+			s.Up, s.Moving, s.Word = false, true, "deactivating"
+		}
 		if w.Stamp != "" {
 			s.Read, _, _ = strings.Cut(strings.TrimSpace(frames["stamp "+w.Name]), "\n")
 			if s.Read == "" && s.Up && young(s.Since, s.Restarts) { // its process exists, but is not listening yet

@@ -2,6 +2,7 @@ package service
 
 import (
 	"encoding/pem"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -78,6 +79,25 @@ func TestProbeScript(t *testing.T) {
 	got := Read(frames, watched)
 	if !got["etcd"].Up || !got["nginx"].Up || got["nginx"].Read != "d2" || got["kubelet"].Installed || got["kubelet"].Read != "" {
 		t.Errorf("read %+v", got)
+	}
+}
+
+// A process that exits while it is probed is not up. It has no stamp, so it would be restarted for an older configuration.
+func TestExitDuringTheProbe(t *testing.T) {
+	const show = "#!/bin/sh\nprintf 'MainPID=%d\\nId=etcd.service\\nLoadState=loaded\\nActiveState=active\\nSubState=running\\n'\n"
+	process := exec.CommandContext(t.Context(), "sleep", "600")
+	process.Env = []string{StampEnv + "=d1"}
+	testenv.Check(t, process.Start())
+	state := func() State {
+		watched := []Watch{{Name: "etcd"}}
+		return Read(probed(t, t.TempDir(), fmt.Sprintf(show, process.Process.Pid), watched), watched)["etcd"]
+	}
+	testenv.Until(t, time.Minute, "it is up", func() bool { s := state(); return s.Up && s.Read == "d1" })
+	testenv.Check(t, process.Process.Kill())
+	testenv.Until(t, time.Minute, "its zombie is not up", func() bool { return !state().Up })
+	process.Wait()
+	if s := state(); s.Up || s.CrashLooping {
+		t.Errorf("after it was reaped: %+v", s)
 	}
 }
 
