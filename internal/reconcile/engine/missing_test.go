@@ -13,10 +13,10 @@ func TestMissing(t *testing.T) {
 	s := step.Addon{Name: "coredns", Digest: "new"}
 	s.ID = "cp1"
 	for want, is := range map[string]model.Known[model.Installed]{
-		"coredns is applied, but not all of its pods are ready":    model.Invalid("new"),
-		"coredns is older, not new":                                model.Valid("older"),
-		"coredns is nothing, not new":                              model.NotInstalled(),
-		"coredns is unknown (no API server responds yet), not new": model.Unknown[model.Installed]("no API server responds yet"),
+		"coredns is applied, but not all of its pods are ready":      model.Invalid("new"),
+		"coredns in the cluster still differs from what was applied": model.Valid("older"),
+		"coredns is not installed yet":                               model.NotInstalled(),
+		"the state of coredns is unknown (no response)":              model.Unknown[model.Installed]("no response"),
 	} {
 		have.Addons["coredns"] = is
 		if got := missing(s, have); got != want {

@@ -87,12 +87,18 @@ func missing(s plan.Step, have model.Cluster) string {
 	for _, name := range slices.Sorted(maps.Keys(want.Addons)) {
 		switch is, w := have.Addons[name], want.Addons[name]; {
 		case model.Same(is, w):
+		case !is.Known():
+			out = append(out, fmt.Sprintf("the state of %s is %s", name, is))
+		case is.Is(model.Installed{}):
+			out = append(out, name+" is not installed yet")
+		case w.Is(model.Installed{}):
+			out = append(out, name+" is still installed")
 		case is.Or(model.Installed{}).Digest == w.Or(model.Installed{}).Digest:
 			out = append(out, name+" is applied, but not all of its pods are ready")
 		case strings.HasPrefix(is.Or(model.Installed{}).Digest, "lacks "):
 			out = append(out, name+" still "+is.Or(model.Installed{}).Digest)
 		default:
-			out = append(out, fmt.Sprintf("%s is %s, not %s", name, is, w))
+			out = append(out, name+" in the cluster still differs from what was applied")
 		}
 	}
 	for v := range model.NumComponents {
@@ -124,6 +130,7 @@ func notServing(is, want model.Host) string {
 		{is.Ready, want.Ready, "kube-apiserver is running, but is not ready"},
 		{is.Node.Registered, want.Node.Registered, "the kubelet has not registered its node"},
 		{is.Node.Ready, want.Node.Ready, "the node is not Ready"},
+		{is.Node.Configured, want.Node.Configured, "the node is still cordoned, or lacks its pod CIDR or labels"},
 		{model.Is(is.KubeVIP.Running), model.Is(want.KubeVIP.Running), "kube-vip is not running"},
 	} {
 		if c.is.Is(false) && c.want.Is(true) {
