@@ -144,7 +144,8 @@ echo 'featureGates: {PodHostIPs: true}' >>/var/lib/kubelet/config.yaml; systemct
 	c.nothingToDo(t)
 	c.stillKubeadms(t, "v1.32.3", etcd)
 	c.leaves(t, "w1")
-	c.apply(t).want(t, 0)
+	c.apply(t).want(t, 3).says(t, "no node can run default/web-")
+	c.apply(t, "--accept-outage").want(t, 0)
 	c.on(t, "w1", `test ! -e /opt/quorate && kubelet --version`)
 }
 
