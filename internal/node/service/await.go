@@ -32,6 +32,6 @@ func Await(ctx context.Context, h host.Host, at layout.Layout, started []Watch, 
 	}
 	text := fmt.Sprintf("%sSECONDS_MOST=%d YOUNG=%s NAMES='%s'\nURLS=\"%s\"\n%s", Where(at), int(most.Seconds()), young,
 		strings.Join(names, " "), strings.Join(urls, " "), awaitText)
-	_, err := sh(ctx, h, at.Script(text))
+	_, err := sh(ctx, h, "wait for services to start", at.Script(text))
 	return err
 }

@@ -75,7 +75,7 @@ func Apply(ctx context.Context, h host.Host, jobs []Job) error {
 	for _, j := range jobs {
 		text.WriteString(j.kind().Apply(j.Service, j.Change))
 	}
-	_, err := sh(ctx, h, text.String())
+	_, err := sh(ctx, h, "start or reload services", text.String())
 	return err
 }
 
@@ -84,7 +84,8 @@ type Moved struct{ From, To string }
 
 // SetOverridesAside moves the overrides that change a service's command to the backup directory.
 func SetOverridesAside(ctx context.Context, h host.Host, s Service) (moved []Moved, err error) {
-	out, err := sh(ctx, h, "k="+layout.Quorate().Kept+"/$(date -u +%Y%m%dT%H%M%SZ)\n"+s.kind().SetOverridesAside(s.Name))
+	out, err := sh(ctx, h, "move the drop-ins of "+s.Name+" aside",
+		"k="+layout.Quorate().Kept+"/$(date -u +%Y%m%dT%H%M%SZ)\n"+s.kind().SetOverridesAside(s.Name))
 	lines := strings.Split(out, "\n")
 	for i := 0; i+1 < len(lines); i += 2 {
 		moved = append(moved, Moved{lines[i], lines[i+1]})
@@ -95,7 +96,7 @@ func SetOverridesAside(ctx context.Context, h host.Host, s Service) (moved []Mov
 // Diagnose returns the host's view of a service that does not come up: its state, its overrides, and the last lines of its log. Stack
 // traces are removed, because they hide the cause.
 func Diagnose(ctx context.Context, h host.Host, s Service) (string, error) {
-	return sh(ctx, h, s.kind().Diagnose(s.Name))
+	return sh(ctx, h, "read the log of "+s.Name, s.kind().Diagnose(s.Name))
 }
 
 // LastLogLine returns the last line of a diagnosis that the service itself wrote, or else the very last line.
@@ -113,8 +114,8 @@ func LastLogLine(diagnosis string) string {
 var bySystemd = regexp.MustCompile(`^(\S+\.service: |(Started|Starting|Stopped|Stopping|Failed to start) \S+\.service|DropInPaths=)`)
 
 // sh runs shell code on the host, and stops at the first command that fails.
-func sh(ctx context.Context, h host.Host, text string) (string, error) {
-	return host.Output(ctx, h, host.Script{What: "sh -eu " + strings.Join(strings.Fields(text), " "), Text: "set -eu\n" + text})
+func sh(ctx context.Context, h host.Host, what, text string) (string, error) {
+	return host.Output(ctx, h, host.Script{What: what, Text: "set -eu\n" + text})
 }
 
 // lastLines is a shell filter that keeps the last lines of a log, without stack traces.

@@ -19,7 +19,7 @@ func TestMissing(t *testing.T) {
 		"the state of coredns is unknown (no response)":              model.Unknown[model.Installed]("no response"),
 	} {
 		have.Addons["coredns"] = is
-		if got := missing(s, have); got != want {
+		if got, _ := missing(s, have); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
@@ -36,7 +36,7 @@ func TestMissingService(t *testing.T) {
 	} {
 		have := want.Clone()
 		have.Edit("cp1", func(h *model.Host) { h.Components[model.Scheduler].Running = is })
-		if got := missing(s, have); got != said {
+		if got, _ := missing(s, have); got != said {
 			t.Errorf("%q, want %q", got, said)
 		}
 	}

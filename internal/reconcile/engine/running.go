@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,8 +79,9 @@ func (e *Engine) limit(a plan.About) time.Duration {
 	return stepTime
 }
 
-// missing describes the part of a step's effect that has not been observed yet.
-func missing(s plan.Step, have model.Cluster) string {
+// missing describes the part of a step's effect that has not been observed yet. If there are no words for it, fields lists the fields
+// of the model that differ.
+func missing(s plan.Step, have model.Cluster) (words, fields string) {
 	id := s.About().Host
 	want := have.Only(id)
 	s.Effect(&want)
@@ -114,13 +116,13 @@ func missing(s plan.Step, have model.Cluster) string {
 			out = append(out, v.String()+" is running, but not with the files that were written for it")
 		}
 	}
-	if len(out) > 0 {
-		return strings.Join(out, ", ")
+	if words = cmp.Or(strings.Join(out, ", "), notServing(have.Hosts[id], want.Hosts[id])); words != "" {
+		return words, ""
 	}
-	return notServing(have.Hosts[id], want.Hosts[id])
+	return "", model.Difference(have.Hosts[id], want.Hosts[id])
 }
 
-// notServing describes what is missing on a host whose components are all running.
+// notServing describes what is missing on a host whose components are all running, or returns "".
 func notServing(is, want model.Host) string {
 	for _, c := range []struct {
 		is, want model.Known[bool]
@@ -137,7 +139,7 @@ func notServing(is, want model.Host) string {
 			return c.text
 		}
 	}
-	return model.Difference(is, want)
+	return ""
 }
 
 type diagnoser interface {

@@ -28,6 +28,8 @@ const (
 	loadedMore = 64 << 20
 )
 
+const noEffectYet = "the change is made, but has not taken effect yet"
+
 // wait is what a running step is waiting for.
 type wait struct {
 	mu       sync.Mutex
@@ -115,11 +117,12 @@ type finalError struct{ error }
 
 func (f finalError) Unwrap() error { return f.error }
 
-// giveUp returns an error once it is time to stop waiting for a step's effect. lacking describes what is still missing.
-func (r *running) giveUp(lacking string) error {
+// giveUp returns an error once it is time to stop waiting for a step's effect. It takes the results of missing, and shows fields only
+// in that error.
+func (r *running) giveUp(words, fields string) error {
 	r.wait.mu.Lock()
 	defer r.wait.mu.Unlock()
-	r.wait.reason = lacking
+	r.wait.reason = cmp.Or(words, noEffectYet)
 	ev := r.wait.evidence
 	withEvidence := func(err error) error { return errors.Join(append([]error{err}, lists.Map(ev.Lines, errors.New)...)...) }
 	if ev.Stuck != nil {
@@ -128,7 +131,7 @@ func (r *running) giveUp(lacking string) error {
 	if time.Since(r.wait.applied) <= stepTime || time.Since(r.wait.advanced) <= stepTime {
 		return nil
 	}
-	err := fmt.Errorf("timed out after %s waiting for it to take effect: %s", seconds.Seconds(stepTime), lacking)
+	err := fmt.Errorf("timed out after %s waiting for it to take effect: %s", seconds.Seconds(stepTime), cmp.Or(words, fields))
 	if _, more := r.step.(diagnoser); !more {
 		err = withEvidence(err)
 	}

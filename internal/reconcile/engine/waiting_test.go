@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -155,4 +156,22 @@ func TestFullDiskIsNotRetried(t *testing.T) {
 			t.Errorf("%v: ends the run: %t", r.err, ended)
 		}
 	}
+}
+
+// The model's field names help to find the cause of a timeout, but mean nothing to someone who watches a slow step.
+func TestFieldNamesAppearOnlyInTheTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slow := stalling{do: func(context.Context) error { return nil }}
+		e := &Engine{eyes: simulated(1, "cp1", "cp1"), rules: []plan.Rule{func(_, _ model.Cluster) []plan.Step { return []plan.Step{slow} }}}
+		var said []string
+		e.Events = func(ev Event) {
+			if ev.Kind == Waiting {
+				said = append(said, ev.Text)
+			}
+		}
+		err := e.Apply(t.Context(), plan.Plan{})
+		if err == nil || !strings.Contains(err.Error(), "Binaries is") || !slices.Equal(slices.Compact(said), []string{noEffectYet}) {
+			t.Errorf("said %q; %v", said, err)
+		}
+	})
 }

@@ -189,7 +189,7 @@ func (w *work) begin(ctx context.Context, ob *observe.Observation, st plan.Stage
 			defer drop(nil)
 			err := w.do(ctx, r)
 			if err == nil {
-				r.wait.update(func() { r.wait.applied, r.wait.reason = time.Now(), "the change is made, but has not taken effect yet" })
+				r.wait.update(func() { r.wait.applied, r.wait.reason = time.Now(), noEffectYet })
 				r.await(ctx)
 			}
 			if why := (inVainError{}); err != nil && errors.As(context.Cause(ctx), &why) {
@@ -240,7 +240,7 @@ func (w *work) finish(ctx context.Context, ob *observe.Observation) (failed bool
 		took := time.Since(r.begun)
 		switch {
 		case r.did && r.seenMidway(ob):
-			r.err = r.giveUp("its host has not responded since the change")
+			r.err = r.giveUp("the change is made, but its host has not been observed since", "")
 		case r.did && plan.Done(r.step, ob.Have):
 			if w.done[r.about.Key()]++; w.done[r.about.Key()] <= maxDone {
 				r.quiet()

@@ -122,6 +122,10 @@ func refreshCopies(ctx context.Context, e Env, h *goal.Host) error {
 
 // sh runs a short script on the host, with args as $1, $2, …
 func sh(ctx context.Context, e Env, unit, script string, args ...string) (string, error) {
-	return host.Output(ctx, e.Host, host.Script{What: "sh -eu " + strings.Join(strings.Fields(script), " "), Text: "set -eu\n" + script,
-		Args: args, Unit: unit})
+	return namedScript(ctx, e, "sh -eu "+strings.Join(strings.Fields(script), " "), unit, script, args...)
+}
+
+// namedScript is sh for a script that can take long enough to appear in progress messages. They and errors show its name, not its text.
+func namedScript(ctx context.Context, e Env, name, unit, script string, args ...string) (string, error) {
+	return host.Output(ctx, e.Host, host.Script{What: name, Text: "set -eu\n" + script, Args: args, Unit: unit})
 }

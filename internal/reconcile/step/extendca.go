@@ -159,7 +159,7 @@ func (s StopLockedOut) Do(ctx context.Context, e Env) error {
 	if len(pods) == 0 {
 		return nil
 	}
-	_, err := sh(ctx, e, "static-pods", at.Script(anewScript), pods...)
+	_, err := namedScript(ctx, e, "stop the static pods", "static-pods", at.Script(anewScript), pods...)
 	return err
 }
 

@@ -27,7 +27,8 @@ func (s Run) onlyRereads(e Env, v model.Component) bool {
 func (s Run) restartFoundPod(ctx context.Context, e Env, v model.Component) error {
 	svc := e.Goal.Host(s.ID).Services[v]
 	if v != model.APIServer {
-		_, err := sh(ctx, e, "restart-"+v.String(), e.Goal.Layout.Script(service.Workloads+foundRestartScript), svc.Name)
+		_, err := namedScript(ctx, e, "restart "+svc.Name, "restart-"+v.String(), e.Goal.Layout.Script(service.Workloads+foundRestartScript),
+			svc.Name)
 		return err
 	}
 	text, err := e.Host.ReadFile(ctx, svc.Path())
@@ -50,7 +51,8 @@ func (s Run) restartFoundPod(ctx context.Context, e Env, v model.Component) erro
 	if err := s.gatePod(ctx, e); err != nil {
 		return err
 	}
-	_, err = sh(ctx, e, "restart-apiserver", e.Goal.Layout.Script(lingerScript+"\n"+foundRestartScript+component.AwaitGate), svc.Name)
+	_, err = namedScript(ctx, e, "restart "+svc.Name, "restart-apiserver",
+		e.Goal.Layout.Script(lingerScript+"\n"+foundRestartScript+component.AwaitGate), svc.Name)
 	return err
 }
 

@@ -181,7 +181,8 @@ func (s CreateCAs) Do(ctx context.Context, e Env) error {
 		return err
 	}
 	// The unit has a name, so that the next run waits for it if this one loses its connection.
-	_, err = sh(ctx, e, "mint", `[ -e "$3" ] && { echo "keys have appeared meanwhile; apply again" >&2; exit 1; }
+	_, err = namedScript(ctx, e, "install the new keys", "mint",
+		`[ -e "$3" ] && { echo "keys have appeared meanwhile; apply again" >&2; exit 1; }
 chmod 755 "$1" "$5"; sync
 if [ -d "$2" ]; then k=$4/$(date -u +%Y%m%dT%H%M%SZ)$2; mkdir -p "${k%/*}"; mv -T "$2" "$k"; fi
 mv -T "$1" "$2"; sync`, fresh, at.Dir, at.CA.Cert, kept, fresh+strings.TrimPrefix(at.EtcdDir(), at.Dir))

@@ -155,7 +155,8 @@ func (s RunKubeVIP) restart(ctx context.Context, e Env) error {
 	if sharesKubeVIP(e.Have, s.ID) {
 		script = releaseKubeVIPScript
 	}
-	_, err := sh(ctx, e, "kube-vip", e.Goal.Layout.Script(script+"own_pids() { vip_pids; }\n"+foundRestartScript), "kube-vip")
+	_, err := namedScript(ctx, e, "restart kube-vip", "kube-vip",
+		e.Goal.Layout.Script(script+"own_pids() { vip_pids; }\n"+foundRestartScript), "kube-vip")
 	return err
 }
 

@@ -47,7 +47,8 @@ func place(ctx context.Context, e Env, files []artifact.File) (map[string]string
 			e.Host.Name(), files[i].Name)
 	}
 	own := e.Goal.Layout.Own
-	out, err := sh(ctx, e, "", e.Goal.Layout.Script(service.DigestScript+placeScript), lists.Map(files, inStore)...)
+	out, err := namedScript(ctx, e, "verify checksums", "", e.Goal.Layout.Script(service.DigestScript+placeScript),
+		lists.Map(files, inStore)...)
 	if err != nil {
 		return nil, err
 	}

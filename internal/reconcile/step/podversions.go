@@ -116,7 +116,7 @@ func (s Run) restartWithPods(ctx context.Context, e Env) error {
 			return err
 		}
 	}
-	_, err := sh(ctx, e, "static-pods", at.Script(anewScript), names...)
+	_, err := namedScript(ctx, e, "stop the static pods", "static-pods", at.Script(anewScript), names...)
 	if err == nil && (gated || s.Set[0] == model.APIServer) {
 		err = awaitGate(ctx, e)
 	}

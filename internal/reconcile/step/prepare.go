@@ -196,7 +196,7 @@ func (s Binaries) install(ctx context.Context, e Env, h *goal.Host) error {
 		return err
 	}
 	// Compute their digests now, while there is time, rather than in the next observation.
-	_, err = sh(ctx, e, "", e.Goal.Layout.Script(service.DigestScript+labelScript+`digests "$@" >/dev/null`),
+	_, err = namedScript(ctx, e, "compute checksums", "", e.Goal.Layout.Script(service.DigestScript+labelScript+`digests "$@" >/dev/null`),
 		slices.Collect(maps.Values(where))...)
 	return err
 }
@@ -238,9 +238,10 @@ func (s Images) imports(ctx context.Context, e Env, h *goal.Host, f artifact.Fil
 		return err
 	}
 	if at := h.Inputs.Layout; at.CRIO {
-		_, err = sh(ctx, e, "images", at.Script(crioImagesText), append([]string{where[f.Name]}, images...)...)
+		_, err = namedScript(ctx, e, "import images", "images", at.Script(crioImagesText), append([]string{where[f.Name]}, images...)...)
 		return err
 	}
-	_, err = sh(ctx, e, "images", `"$1" -n k8s.io images import --local "$2" >/dev/null`, e.Goal.Layout.Binary("ctr"), where[f.Name])
+	_, err = namedScript(ctx, e, "import images", "images", `"$1" -n k8s.io images import --local "$2" >/dev/null`,
+		e.Goal.Layout.Binary("ctr"), where[f.Name])
 	return err
 }

@@ -41,7 +41,7 @@ func (s Images) lacks(e Env, wanted []string) []string {
 // pull makes the host pull its missing images from the registry in the cluster file.
 func (s Images) pull(ctx context.Context, e Env, h *goal.Host) error {
 	for _, image := range s.lacks(e, h.Images) {
-		if _, err := sh(ctx, e, "images", `"$1" -r "$2" -i "$2" pull "$3" >/dev/null`, e.Goal.Layout.Binary("crictl"),
+		if _, err := namedScript(ctx, e, "crictl pull", "images", `"$1" -r "$2" -i "$2" pull "$3" >/dev/null`, e.Goal.Layout.Binary("crictl"),
 			h.Inputs.Layout.Containerd.Endpoint(), image); err != nil {
 			return fmt.Errorf("pull %s (spec.imageRepository): %w", image, err)
 		}
