@@ -132,7 +132,7 @@ func notServing(is, want model.Host) string {
 		{is.Ready, want.Ready, "kube-apiserver is running, but is not ready"},
 		{is.Node.Registered, want.Node.Registered, "the kubelet has not registered its node"},
 		{is.Node.Ready, want.Node.Ready, "the node is not Ready"},
-		{is.Node.Configured, want.Node.Configured, "the node is still cordoned, or lacks its pod CIDR or labels"},
+		{is.Node.Configured, want.Node.Configured, "the node is still cordoned, or its pod CIDR, labels or taints differ"},
 		{model.Is(is.KubeVIP.Running), model.Is(want.KubeVIP.Running), "kube-vip is not running"},
 	} {
 		if c.is.Is(false) && c.want.Is(true) {
