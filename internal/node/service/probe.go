@@ -26,11 +26,13 @@ var (
 var OverridesScript string
 
 // readStamps prints the stamps and versions of the processes of all units and static pods, and the API server's lists of etcd servers.
-// It then lists those that have exited since they were found, because they would seem to run without a stamp.
+// It then lists those that have exited since they were found, because they would seem to run without a stamp. A zombie has no memory
+// pages. A process whose statm is merely unreadable is not listed.
 const readStamps = `frame "stamps"; [ -n "$environs$cmdlines" ] &&
 	grep -zHsE '^(` + StampEnv + `=|` + VersionEnv + `=|--etcd-servers(-overrides)?=)' $environs $cmdlines | tr '\0' '\n'
 frame "exited"; for f in $environs; do
-	read -r pages l 2>/dev/null <"${f%/*}/statm" && [ "$pages" != 0 ] || echo "${f%/*}"
+	pages=; read -r pages l 2>/dev/null <"${f%/*}/statm"
+	[ -d "${f%/*}" ] && [ "$pages" != 0 ] || echo "${f%/*}"
 done
 `
 
@@ -196,7 +198,7 @@ func Read(frames map[string]string, watched []Watch) map[string]State {
 			}
 		}
 		s.FileTimes = times
-		// One that reloads may have handed over to a new process.
+		// A service with a Stamp command is exempt: its main process may be replaced by a reload.
 		if s.Up && w.Stamp == "" && slices.Contains(strings.Fields(frames["exited"]), fmt.Sprint("/proc/", s.PID)) {
 			s.Up, s.Moving, s.Word = false, true, "deactivating"
 		}
