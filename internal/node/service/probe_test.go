@@ -101,6 +101,15 @@ func TestExitDuringTheProbe(t *testing.T) {
 	}
 }
 
+func TestUnreadableStatmIsNoExit(t *testing.T) {
+	proc := t.TempDir()
+	testenv.WriteFile(t, filepath.Join(proc, "environ"), "", 0o600)
+	script := `frame() { :; }; environs="$0/environ $0/gone/environ"; ` + readStamps
+	if got := testenv.Output(t, exec.Command("sh", "-c", script, proc)); string(got) != proc+"/gone\n" {
+		t.Errorf("listed as exited: %q", got)
+	}
+}
+
 // An unresponsive systemd is an error, not a host without services.
 func TestUnasked(t *testing.T) {
 	frames := probed(t, t.TempDir(), "#!/bin/sh\necho 'Failed to connect to bus: Connection refused' >&2; exit 1\n", []Watch{{Name: "etcd"}})
