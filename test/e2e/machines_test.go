@@ -4,13 +4,19 @@ package e2e
 
 import (
 	"errors"
+	"runtime"
 	"slices"
+	"strconv"
 	"testing"
 
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testMachines creates, reboots and changes a cluster of two VMs, a control plane node and a worker.
+// vmsThatFit is how many of a control plane node and a worker are VMs; the other is a container. An emulated VM needs two cores, or
+// its controller manager keeps losing its lease.
+var vmsThatFit = strconv.Itoa(min(2, max(1, runtime.NumCPU()/2)))
+
+// testMachines creates, reboots and changes a cluster on VMs.
 func testMachines(t *testing.T, c *cluster) {
 	c.apply(t).want(t, 0)
 	c.reboot(t, "cp1", "w1")
@@ -19,7 +25,7 @@ func testMachines(t *testing.T, c *cluster) {
 	c.nodesReady(t, "cp1", "cp1", "w1")
 }
 
-// testMachinesAdopted adopts and changes a cluster that plain kubeadm created on two VMs.
+// testMachinesAdopted adopts and changes a cluster that plain kubeadm created on VMs.
 func testMachinesAdopted(t *testing.T, c *cluster) {
 	c.foreign(t, "kubeadm.sh", "cp1", "w1")
 	c.adopt(t)
