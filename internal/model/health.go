@@ -184,4 +184,4 @@ type Vital struct {
 }
 
 // Vital returns the part of this host's state that the cluster's health depends on.
-func (h *Host) Vital() Vital { return Vital{h.part(""), h.client(), h.apiWay(), h.KubeVIP.Running} }
+func (h *Host) Vital() Vital { return Vital{h.part(""), h.client(), h.apiWay(), h.KubeVIP.works()} }

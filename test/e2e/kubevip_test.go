@@ -71,14 +71,19 @@ func testAdoptKubeVIP(t *testing.T, c *cluster) {
 	c.joins(t, "cp2", spec.RoleControlPlane)
 	c.joins(t, "cp3", spec.RoleControlPlane)
 	c.converge(t)
-	c.ageKubeVIPs(t)
+	c.ageKubeVIPs(t, 350)
 	holder := c.awaitKubeVIP(t, vip, nodes...)
 	renewal := c.applySteps(t)
 	renewal.oneHostAtATime(t, "run-kube-vip", "run-kube-vip")
 	for _, h := range lists.Without(nodes, []string{holder}) {
 		renewal.inOrder(t, "run-kube-vip "+h, "run-kube-vip "+holder)
 	}
-	c.awaitKubeVIP(t, vip, lists.Without(nodes, []string{holder})...)
+	holder = c.awaitKubeVIP(t, vip, lists.Without(nodes, []string{holder})...)
+
+	c.ageKubeVIPs(t, 400)
+	run(t, c.dir, "status", "-f", c.File).says(t, "losing "+holder, "clients of "+vip)
+	c.converge(t)
+	run(t, c.dir, "status", "-f", c.File).says(t, "tolerates the loss of any one host")
 
 	r := c.rotate(t, "ca", "kubernetes", "--now", "--restart-pods")
 	t.Log(r.out, r.err)
@@ -93,14 +98,15 @@ func testAdoptKubeVIP(t *testing.T, c *cluster) {
 	}
 }
 
-// ageKubeVIPs leaves each kube-vip with a mounted kubeconfig whose certificate is due, and its host with a current one, as after a renewal.
-func (c *cluster) ageKubeVIPs(t *testing.T) {
+// ageKubeVIPs leaves each kube-vip with a mounted kubeconfig whose one-year certificate is that many days old, and its host with a
+// current one, as after a renewal.
+func (c *cluster) ageKubeVIPs(t *testing.T, days int) {
 	c.admin(t)
-	due, _ := pkitest.Issue(t, c.pki, pki.Cert{Issuer: pki.KubernetesCA, CommonName: "admin", Client: true}, time.Now().AddDate(0, 0, -350))
+	aged, _ := pkitest.Issue(t, c.pki, pki.Cert{Issuer: pki.KubernetesCA, CommonName: "admin", Client: true}, time.Now().AddDate(0, 0, -days))
 	for _, h := range c.of("") {
 		c.on(t, h, `set -e; cd /etc/kubernetes; f=admin.conf; [ ! -e super-admin.conf ] || f=super-admin.conf
 cp -p $f current; sed "s,client-certificate-data: .*,client-certificate-data: $1," current >$f; mv current $f`,
-			base64.StdEncoding.EncodeToString(due))
+			base64.StdEncoding.EncodeToString(aged))
 	}
 }
 

@@ -206,7 +206,7 @@ func nextNotes(ob *observe.Observation, run step.CARotation) (notes []string) {
 	}
 	if keys[0] == model.KubernetesCA {
 		c := ob.Have
-		if on := lists.Where(c.Announcing(c.IDs()), func(id model.HostID) bool { return !c.Hosts[id].KubeVIP.Updated }); len(on) > 0 {
+		if on := lists.Where(c.KubeVIPNodes(), func(id model.HostID) bool { return !c.Hosts[id].KubeVIP.Updated }); len(on) > 0 {
 			notes = append(notes, "kube-vip on "+model.Join(on, ", ")+" does not mount admin.conf or super-admin.conf as a file, so it is not "+
 				"restarted; after each phase, make sure that its kubeconfig is current, and restart it")
 		}

@@ -134,6 +134,7 @@ func notServing(is, want model.Host) string {
 		{is.Node.Ready, want.Node.Ready, "the node is not Ready"},
 		{is.Node.Configured, want.Node.Configured, "the node is still cordoned, or its pod CIDR, labels or taints differ"},
 		{model.Is(is.KubeVIP.Running), model.Is(want.KubeVIP.Running), "kube-vip is not running"},
+		{model.Is(!is.KubeVIP.Expired), model.Is(!want.KubeVIP.Expired), "the client certificate in kube-vip's kubeconfig has expired"},
 	} {
 		if c.is.Is(false) && c.want.Is(true) {
 			return c.text

@@ -60,9 +60,12 @@ func (o *Observation) kubeVIP(g *goal.Goal, c *model.Cluster, now time.Time) {
 		}
 	}
 	c.KubeVIP.Holder, _ = lists.Find(c.IDs(), func(id model.HostID) bool { return slices.Contains(o.Facts[id].Addresses, c.KubeVIP.Address) })
-	for _, id := range c.Announcing(c.IDs()) {
+	for _, id := range c.KubeVIPNodes() {
 		stale := o.Shared != nil && c.Hosts[id].KubeVIP.Updated && o.staleKubeVIP(g, *c, id, now)
-		c.Edit(id, func(h *model.Host) { h.KubeVIP.Stale = stale })
+		// Without leader election, kube-vip holds the address whatever its certificate.
+		client, err := pki.First(o.Facts[id].KubeVIP.Client)
+		expired := err == nil && now.After(client.NotAfter) && !slices.Contains(o.Facts[id].Addresses, c.KubeVIP.Address)
+		c.Edit(id, func(h *model.Host) { h.KubeVIP.Stale, h.KubeVIP.Expired = stale, expired })
 	}
 }
 
@@ -85,7 +88,7 @@ func (o *Observation) staleKubeVIP(g *goal.Goal, c model.Cluster, id model.HostI
 		return false
 	}
 	is, err := pki.Inspect(pod.Client, ca.Cert)
-	due := err == nil && is.Due(now) && len(c.Announcing(c.IDs())) > 1
+	due := err == nil && is.Due(now) && len(c.KubeVIPNodes()) > 1
 	return ca.Replaced(loaded) || due && (!current.Equal(loaded) || renews && !model.Same(h.Certs, g.Want.At(id).Certs))
 }
 

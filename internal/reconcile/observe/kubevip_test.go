@@ -63,6 +63,26 @@ func TestKubeVIPBesideLoopback(t *testing.T) {
 	}
 }
 
+func TestExpiredKubeVIP(t *testing.T) {
+	const vip = "192.0.2.100"
+	g, now, keys := observetest.Three(t).Goal(t), time.Now(), pkitest.Keys(t)
+	g.File.Spec.LoadBalancer.Kind, g.Base.Spec.LoadBalancer.Kind = spec.LocalBalancer, spec.LocalBalancer
+	o, c := Observation{Goal: g, Facts: hostFacts{}}, model.New("t")
+	for id, pod := range map[model.HostID]struct {
+		days      int
+		addresses []string
+	}{"cp1": {400, []string{vip}}, "cp2": {400, nil}, "cp3": {350, nil}} {
+		cert, _ := pkitest.Issue(t, keys, pki.Cert{Issuer: pki.KubernetesCA, CommonName: "admin", Client: true}, now.AddDate(0, 0, -pod.days))
+		c.Put(id, model.Host{Reached: model.Is(true)})
+		o.Facts[id] = inspect.Facts{Addresses: pod.addresses,
+			KubeVIP: inspect.KubeVIP{Manifests: map[string]string{vip: "/m"}, Running: true, Client: cert}}
+	}
+	o.kubeVIP(g, &c, now)
+	if got := model.Join(c.Announcing(c.IDs()), " "); got != "cp1 cp3" {
+		t.Errorf("the address can be on %s, want its holder and the node with a valid certificate", got)
+	}
+}
+
 func TestStaleKubeVIP(t *testing.T) {
 	g, now := observetest.Three(t).Goal(t), time.Now()
 	g.File.Spec.LoadBalancer.Kind, g.Base.Spec.LoadBalancer.Kind = spec.LocalBalancer, spec.LocalBalancer

@@ -91,6 +91,10 @@ func onlyRoute(end model.Cluster, loss model.Loss) string {
 		}
 	}
 	if loss.Cause == model.OnlyRoute && slices.Equal(end.Announcing(end.Serving()), []model.HostID{loss.Host}) {
+		expired := slices.DeleteFunc(end.KubeVIPNodes(), func(id model.HostID) bool { return !end.Hosts[id].KubeVIP.Expired })
+		if len(expired) > 0 {
+			return fmt.Sprintf("kube-vip has an expired client certificate on %s. Renew its kubeconfig, then restart it", model.Join(expired, ", "))
+		}
 		return fmt.Sprintf("kube-vip runs only on %s. Add its static pod to the other control plane nodes", loss.Host)
 	}
 	for _, name := range loss.CutOff {

@@ -57,6 +57,8 @@ func outsideHappens(c *model.Cluster, words []string) {
 				c.KubeVIP = model.KubeVIP{Address: "192.0.2.100", Source: model.HostID(words[1]), Holder: model.HostID(words[1])}
 			case "stale-kube-vip":
 				h.KubeVIP.Stale = true
+			case "expired-kube-vip":
+				h.KubeVIP.Expired = true
 			default:
 				panic(words[0])
 			}

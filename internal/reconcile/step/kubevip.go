@@ -62,7 +62,7 @@ func (s RunKubeVIP) Need(c model.Cluster) error {
 	if c.LacksCAs(h) || !model.Same(h.Certs, s.Want.Certs) {
 		return errors.New("its kubeconfig has not been updated yet")
 	}
-	for _, id := range c.Announcing(serving) {
+	for _, id := range serving {
 		if s.ID == c.KubeVIP.Holder && id != s.ID && c.Hosts[id].KubeVIP.Stale {
 			return fmt.Errorf("kube-vip on %s restarts first, so that it can take over the address", id)
 		}
@@ -71,12 +71,14 @@ func (s RunKubeVIP) Need(c model.Cluster) error {
 }
 
 func (s RunKubeVIP) Effect(c *model.Cluster) {
-	c.Edit(s.ID, func(h *model.Host) { h.KubeVIP.Installed, h.KubeVIP.Running, h.KubeVIP.Stale = true, true, false })
+	c.Edit(s.ID, func(h *model.Host) {
+		h.KubeVIP = model.KubeVIPPod{Installed: true, Running: true, Updated: h.KubeVIP.Updated}
+	})
 }
 
 func (s RunKubeVIP) Interim(c *model.Cluster) {
 	if s.pod.Running {
-		c.Edit(s.ID, func(h *model.Host) { h.KubeVIP.Running, h.KubeVIP.Stale = false, false })
+		c.Edit(s.ID, func(h *model.Host) { h.KubeVIP = model.KubeVIPPod{Installed: true, Updated: h.KubeVIP.Updated} })
 	}
 }
 
@@ -173,7 +175,7 @@ func (s Run) releaseKubeVIP(ctx context.Context, e Env) (err error) {
 // keepsKubeVIP refuses to stop the last node that can hold its address.
 func (s Stop) keepsKubeVIP(c model.Cluster) error {
 	if slices.Equal(c.Announcing(c.Serving()), []model.HostID{s.ID}) {
-		return fmt.Errorf("no other control plane node runs kube-vip, which holds the API's address %s", c.KubeVIP.Address)
+		return fmt.Errorf("no other control plane node has a working kube-vip, which holds the API's address %s", c.KubeVIP.Address)
 	}
 	return nil
 }

@@ -19,13 +19,15 @@ func behindKubeVIP(name, made, file, hosts string, risk plan.Risk) scene {
 var kubeVIPScenes = []scene{
 	behindKubeVIP("grow", "cp1|w1", "cp1 cp2 cp3|w1", "cp1", plan.Exposed),
 	behindKubeVIP("replace-holder", "cp1|w1", "cp2|w1", "cp1", plan.Exposed),
-	staleKubeVIP(),
+	staleKubeVIP("stale"),
+	staleKubeVIP("expired", "expired-kube-vip cp2 cp3"),
+	staleKubeVIP("all-expired", "expired-kube-vip cp1 cp2 cp3"),
 }
 
 // staleKubeVIP is a scene after a renewal of certificates, in which cp1 holds the address.
-func staleKubeVIP() scene {
-	s := behindKubeVIP("stale", "cp1 cp2 cp3|w1", "cp1 cp2 cp3|w1", "cp1 cp2 cp3", plan.Safe)
-	s.then = append(s.then, "stale-kube-vip cp1 cp2 cp3")
+func staleKubeVIP(name string, then ...string) scene {
+	s := behindKubeVIP(name, "cp1 cp2 cp3|w1", "cp1 cp2 cp3|w1", "cp1 cp2 cp3", plan.Safe)
+	s.then = slices.Concat(s.then, []string{"stale-kube-vip cp1 cp2 cp3"}, then)
 	return s
 }
 
@@ -41,9 +43,21 @@ func TestKubeVIPIsNotAddedToAdoptedNodes(t *testing.T) {
 	}
 }
 
+func TestExpiredKubeVIPIsNoRoute(t *testing.T) {
+	s := behindKubeVIP("", "cp1 cp2 cp3|w1", "cp2 cp3|w1", "cp1 cp2 cp3", plan.Safe)
+	s.then = append(s.then, "expired-kube-vip cp2 cp3")
+	p := s.plan()
+	if losses := p.Have.Losses(); len(losses) != 1 || losses[0].Host != "cp1" || losses[0].Cause != model.OnlyRoute {
+		t.Errorf("only cp1 can hold the address, but the single points of failure are %v", losses)
+	}
+	if !slices.Contains(p.Last().Serving(), "cp1") {
+		t.Errorf("cp1 is stopped:\n%s", p.Text())
+	}
+}
+
 func TestLastKubeVIPIsNotStopped(t *testing.T) {
 	p := behindKubeVIP("", "cp1 cp2 cp3|", "cp2 cp3|", "cp1", plan.Safe).plan()
-	testenv.Contains(t, p.Text(), "no other control plane node runs kube-vip")
+	testenv.Contains(t, p.Text(), "no other control plane node has a working kube-vip")
 	if !slices.Contains(p.Last().Serving(), "cp1") {
 		t.Errorf("cp1 is stopped:\n%s", p.Text())
 	}
