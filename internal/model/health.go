@@ -90,7 +90,13 @@ func (c Cluster) Quorum(dead HostID) bool { return quorum(c.parts(), dead) }
 // QuorumLost reports whether etcd has no quorum and starting the reachable members would not restore it,
 // because too many members are unreachable or have no usable data. A member that never started has no data
 // to lose.
-func (c Cluster) QuorumLost() bool {
+func (c Cluster) QuorumLost() bool { return c.quorumLost((*Host).neverVoted) }
+
+// QuorumMayBeLost is like QuorumLost, but counts every host with a marker file as a voter if there is no member list. It may have lost
+// both its data and its configuration.
+func (c Cluster) QuorumMayBeLost() bool { return c.quorumLost((*Host).unmarked) }
+
+func (c Cluster) quorumLost(neverVoted func(*Host) bool) bool {
 	parts := c.parts()
 	if !c.Bootstrapped() || quorum(parts, "") {
 		return false
@@ -101,7 +107,7 @@ func (c Cluster) QuorumLost() bool {
 			return false // a healthy voter proves quorum; the other members were observed earlier
 		}
 		h := c.Hosts[p.id]
-		if !p.votes || h.neverVoted() {
+		if !p.votes || neverVoted(&h) {
 			continue // a member that never started had no vote to lose
 		}
 		total++

@@ -95,8 +95,22 @@ func (c Cluster) SeenAPI() Known[bool] {
 
 func unaskedWhy(ids []HostID) string { return Join(ids, ", ") + " could not be queried" }
 
-// neverVoted reports whether the host was observed never to have been part of etcd.
-func (h *Host) neverVoted() bool { return !h.Etcd.Member.Known() && h.Etcd.Bootstrapped.Is(false) }
+// neverVoted reports whether there is no member list, and the host shows no sign of having been part of etcd. Its marker file is no
+// such sign without data or etcd's configuration, because a host gets that file before it joins.
+func (h *Host) neverVoted() bool {
+	return h.unmarked() || !h.Etcd.Member.Known() && h.Etcd.Data.Is(false) && h.Components[Etcd].Disk.Is("")
+}
+
+func (h *Host) unmarked() bool { return !h.Etcd.Member.Known() && h.Etcd.Bootstrapped.Is(false) }
+
+// ExpectMembers predicts the member list that becomes available once a member is running: hosts that never voted are not on it.
+func (c *Cluster) ExpectMembers() {
+	for _, id := range c.critical {
+		if h := c.At(id); h.neverVoted() && h.Etcd.Data.Is(false) {
+			c.Edit(id, func(h *Host) { h.Etcd.Member = Is(NoMember) })
+		}
+	}
+}
 
 // SeenLost reports whether etcd was observed to have lost quorum and starting the reachable members would
 // not restore it. Only then should quorate suggest a recovery. A member is not lost if its host accepts

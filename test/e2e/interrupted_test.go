@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/client/traffic"
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/util/testenv"
@@ -175,6 +176,25 @@ func testInterrupted(t *testing.T, c *cluster) {
 		return
 	}
 	t.Run("cut", func(t *testing.T) { cut(t, c) })
+}
+
+// testGrowStopped stops the only etcd member while two hosts are about to join. They are not voters that have lost their data, so no
+// recovery is needed.
+func testGrowStopped(t *testing.T, c *cluster) {
+	c.joins(t, "cp2", spec.RoleControlPlane)
+	c.joins(t, "cp3", spec.RoleControlPlane)
+	c.begin(t).killedAfter(t, "tell", "tell")
+	c.on(t, "cp1", `systemctl stop kubelet; systemctl stop etcd || pkill -9 -x etcd`)
+	if r := run(t, c.dir, "status", "-f", c.File).want(t, 1); strings.Contains(r.out+r.err, "recover") {
+		t.Errorf("status suggests a recovery:\n%s%s", r.out, r.err)
+	}
+	r := c.apply(t).tookEffect(t)
+	if r.code != 0 { // the plan could not know that there would be a working control plane to expose
+		r.want(t, 3).says(t, "promote etcd learner to voter is now riskier")
+		c.converge(t)
+	}
+	c.oneEtcd(t, "cp1", "cp2", "cp3")
+	c.nothingToDo(t)
 }
 
 const holdsCA = `sha256sum </etc/kubernetes/pki/ca.crt 2>/dev/null; true`

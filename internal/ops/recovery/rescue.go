@@ -68,7 +68,7 @@ func (r Request) Refuse(ob *observe.Observation) error {
 			model.Join(barred(ob.Have), ", "), r.Command("status"))
 	case r.Snapshot == "" && ob.Have.OnlyDamagedData():
 		return fmt.Errorf("%w: etcd's data is damaged on every host that has any; %s", ErrRefused, ob.RestoreAdvice(r.Command))
-	case r.Host == "" && r.Snapshot == "" && !ob.Have.QuorumLost():
+	case r.Host == "" && r.Snapshot == "" && !ob.Have.QuorumMayBeLost():
 		return fmt.Errorf("%w: a majority of etcd members are reachable and have their data: `%s` starts them without losing anything; "+
 			"if they do not start, choose one of them with --host", ErrRefused, r.Command("apply"))
 	}

@@ -2,8 +2,8 @@ package plan
 
 import "quorate.dev/quorate/internal/model"
 
-// Outdating is a step that changes the goal of other hosts. A plan's goal is fixed, so Outdate marks what then differs from it. At run
-// time, the next observation finds that.
+// Outdating is a step that changes the goal of other hosts, or what is known about them. A plan's goal is fixed, so Outdate marks what
+// then differs from it. At run time, the next observation finds that.
 type Outdating interface{ Outdate(*model.Cluster) }
 
 // Complete applies everything that follows from steps that run in parallel.

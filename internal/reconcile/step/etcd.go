@@ -36,6 +36,13 @@ var etcdMember = traits{
 	once:    Run.bootstrapFile,
 }
 
+// Outdate implements plan.Outdating. Without a running member there is no member list, and new hosts could be voters without data.
+func (s Run) Outdate(c *model.Cluster) {
+	if slices.Contains(s.Set, model.Etcd) {
+		c.ExpectMembers()
+	}
+}
+
 // etcdReady lets a member start with its own data, as a listed learner, during the bootstrap, or as an initial member that has never
 // started. In an existing cluster, a voter without data never starts, because it has lost the record of its votes.
 func (s Run) etcdReady(c model.Cluster, h model.Host) error {

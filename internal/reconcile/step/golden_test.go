@@ -35,6 +35,8 @@ var scenes = []scene{
 	{name: "create-lost-worker", file: "cp1 cp2 cp3|w1 w2", then: []string{"dead w2"}},
 	{name: "convert-1-to-3", made: "cp1|w1 w2", file: "cp1 cp2 cp3|w1 w2", risk: plan.Exposed},
 	{name: "convert-first-lost", made: "cp1|w1", file: "cp1 cp2 cp3|w1", then: []string{"stages 2", "dead cp1"}},
+	{name: "convert-etcd-stopped", made: "cp1|w1", file: "cp1 cp2 cp3|w1", then: []string{"stopped cp1 etcd"}},
+	{name: "convert-begun-etcd-stopped", made: "cp1|w1", file: "cp1 cp2 cp3|w1", then: []string{"stages 2", "stopped cp1 etcd"}},
 	{name: "convert-worker", made: "cp1|w1 w2", file: "cp1 w1 w2|", risk: plan.Exposed},
 	{name: "demote", made: "cp1 cp2 cp3|w1", file: "cp1|cp2 cp3 w1", risk: plan.Exposed},
 	{name: "grow-3-to-5", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3 cp4 cp5|w1"},
