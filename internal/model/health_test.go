@@ -9,7 +9,8 @@ import (
 )
 
 // member returns a host in the named state: "up", "down" (its etcd is not serving), "lost" (unreachable), "unknown" (unreachable, with
-// unknown membership), "learner", "unstarted", "none", "gone" (removed, and nothing is known), "begun" or "wiped".
+// unknown membership), "learner", "unstarted", "none", "gone" (removed, and nothing is known), "begun", "wiped",
+// or, without a member list, "stopped", "emptied" (its data is gone) and "marked" (it has only the marker file).
 func member(word string) model.Host {
 	h := model.Host{Roles: model.ControlPlane | model.EtcdHost, Reached: model.Is(true), Ready: model.Is(true)}
 	h.Etcd = model.EtcdState{Data: model.Is(true), Bootstrapped: model.Is(true), Member: model.Is(model.Voter), Healthy: model.Is(true)}
@@ -34,6 +35,9 @@ func member(word string) model.Host {
 		h.Etcd.Member, h.Etcd.Healthy = model.Is(model.Unstarted), model.Is(false)
 	case "wiped":
 		h.Etcd.Data, h.Etcd.Bootstrapped, h.Etcd.Healthy = model.Is(false), model.Is(false), model.Is(false)
+	case "stopped", "emptied", "marked":
+		h.Etcd = model.EtcdState{Data: model.Is(word == "stopped"), Bootstrapped: model.Is(true), Healthy: model.Is(false)}
+		h.Components[model.Etcd] = model.ComponentState{Running: model.Is(""), Disk: model.Is(map[bool]string{true: "e"}[word != "marked"])}
 	case "none":
 		h.Etcd = model.EtcdState{Data: model.Is(false), Bootstrapped: model.Is(false), Member: model.Is(model.NoMember), Healthy: model.Is(false)}
 		h.Components[model.Etcd].Running, h.Components[model.APIServer].Running, h.Ready = model.Is(""), model.Is(""), model.Is(false)
@@ -121,9 +125,16 @@ func TestQuorumLost(t *testing.T) {
 		"begun begun unstarted":     false,
 		"begun unstarted lost":      false, // two of three can start
 		"begun lost lost":           true,
+		"stopped emptied emptied":   true,
+		"stopped stopped emptied":   false,
+		"stopped marked marked":     false, // two hosts are about to join
+		"unknown marked marked":     true,
 	} {
 		if got := cluster(words).QuorumLost(); got != want {
 			t.Errorf("%s: lost is %t", words, got)
+		}
+		if got := cluster(words).QuorumMayBeLost(); got != (want || words == "stopped marked marked") {
+			t.Errorf("%s: may be lost is %t", words, got)
 		}
 	}
 }

@@ -188,11 +188,8 @@ func testGrowStopped(t *testing.T, c *cluster) {
 	if r := run(t, c.dir, "status", "-f", c.File).want(t, 1); strings.Contains(r.out+r.err, "recover") {
 		t.Errorf("status suggests a recovery:\n%s%s", r.out, r.err)
 	}
-	r := c.apply(t).tookEffect(t)
-	if r.code != 0 { // the plan could not know that there would be a working control plane to expose
-		r.want(t, 3).says(t, "promote etcd learner to voter is now riskier")
-		c.converge(t)
-	}
+	r := c.apply(t).want(t, 0).tookEffect(t)
+	t.Log(r.out, r.err)
 	c.oneEtcd(t, "cp1", "cp2", "cp3")
 	c.nothingToDo(t)
 }
