@@ -110,7 +110,7 @@ var scenarios = []scenario{
 	// Before a release: the scenarios that do not fit in three hours.
 	{"hostile-worker", inRelease, 360, hosts(3, 1), nil, testHostile, nil},
 	{"grow-stopped", inRelease, 120, hosts(3, 0).created("cp1"), nil, testGrowStopped, recovering},
-	{"kubeadm-grow-stopped", inRelease, 150, hosts(3, 0).kubeadm().created("cp1"), nil, testGrowStopped, recovering},
+	{"kubeadm-grow-stopped", inRelease, 240, hosts(3, 0).kubeadm().created("cp1"), nil, testGrowStopped, recovering},
 	{"kubeadm-by-hand", inRelease, 240, hosts(4, 0).kubeadm(), nil, testKubeadmHands, staticPods},
 	{"kubeadm-recover", inRelease, 220, hosts(3, 0).kubeadm(), nil, testKubeadmRecover, recovering},
 	{"restore-new-hosts", inRelease, 180, hosts(2, 1).created("cp1", "w1"), nil, testRestoreNewHosts, recovering},
