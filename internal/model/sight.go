@@ -101,6 +101,7 @@ func (h *Host) neverVoted() bool {
 	return h.unmarked() || !h.Etcd.Member.Known() && h.Etcd.Data.Is(false) && h.Components[Etcd].Disk.Is("")
 }
 
+// unmarked reports whether there is no member list, and the host was observed to have no proof that etcd exists.
 func (h *Host) unmarked() bool { return !h.Etcd.Member.Known() && h.Etcd.Bootstrapped.Is(false) }
 
 // ExpectMembers predicts the member list that becomes available once a member is running: hosts that never voted are not on it.

@@ -50,7 +50,7 @@ func (s *Status) outside(ob *observe.Observation) {
 	dead := s.notServing(ob)
 	s.Balancer.Needs = ob.Goal.OutsideNeeds()
 	if vip := ob.Have.KubeVIP.Address; vip != "" {
-		s.Balancer.Needs = fmt.Sprintf("kube-vip announces %s, and needs a working API server on the same node; it can do so on %s", vip,
+		s.Balancer.Needs = fmt.Sprintf("kube-vip announces %s, and needs an API server on the same node; both were seen working on %s", vip,
 			cmp.Or(model.Join(ob.Have.Announcing(ob.Have.Serving()), ", "), "no node"))
 	}
 	for _, id := range slices.Sorted(maps.Keys(ob.Tried)) {

@@ -175,7 +175,7 @@ func (s Run) releaseKubeVIP(ctx context.Context, e Env) (err error) {
 // keepsKubeVIP refuses to stop the last node that can hold its address.
 func (s Stop) keepsKubeVIP(c model.Cluster) error {
 	if slices.Equal(c.Announcing(c.Serving()), []model.HostID{s.ID}) {
-		return fmt.Errorf("no other control plane node has a working kube-vip, which holds the API's address %s", c.KubeVIP.Address)
+		return fmt.Errorf("no other control plane node is known to have a working kube-vip, which holds the API's address %s", c.KubeVIP.Address)
 	}
 	return nil
 }

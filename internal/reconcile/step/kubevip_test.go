@@ -57,7 +57,7 @@ func TestExpiredKubeVIPIsNoRoute(t *testing.T) {
 
 func TestLastKubeVIPIsNotStopped(t *testing.T) {
 	p := behindKubeVIP("", "cp1 cp2 cp3|", "cp2 cp3|", "cp1", plan.Safe).plan()
-	testenv.Contains(t, p.Text(), "no other control plane node has a working kube-vip")
+	testenv.Contains(t, p.Text(), "no other control plane node is known to have a working kube-vip")
 	if !slices.Contains(p.Last().Serving(), "cp1") {
 		t.Errorf("cp1 is stopped:\n%s", p.Text())
 	}
