@@ -37,7 +37,7 @@ func Query(ctx context.Context, h Runner, s Script) (Reply, error) {
 	res, err := h.Run(ctx, Cmd{Args: evaluated(text, s.Args), Stdin: in, Unit: s.Unit, Secret: s.Secret, What: s.What,
 		Data: s.Data, Bytes: s.Bytes, Stream: s.Stream})
 	if exit, is := errors.AsType[*ExitError](err); is {
-		exit.Args = strings.Fields(s.What)
+		exit.What = s.What
 	}
 	if err != nil {
 		return frames.Partial(res.Stdout), err

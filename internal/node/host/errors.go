@@ -87,7 +87,7 @@ func (e *ExitError) Error() string {
 }
 
 func (e *ExitError) reason() string {
-	s := fmt.Sprintf("%s: exit status %d", label(e.Args, false), e.Code)
+	s := fmt.Sprintf("%s: exit status %d", Cmd{What: e.What, Args: e.Args}.label(), e.Code)
 	if l := lastLine(e.Stderr); l != "" {
 		s += ": " + l
 	}

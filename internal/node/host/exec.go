@@ -96,7 +96,7 @@ func (h *sshHost) verdict(c call, res Result, err error) error {
 	if !is {
 		return lost(h.cfg.Name, c.what, err)
 	}
-	e := &ExitError{Host: h.cfg.Name, Args: c.argv, Code: exit.ExitStatus(), Stderr: string(res.Stderr)}
+	e := &ExitError{Host: h.cfg.Name, What: c.what, Args: c.argv, Code: exit.ExitStatus(), Stderr: string(res.Stderr)}
 	e.Code = cmp.Or(e.Code, 128) // killed by an unknown signal
 	if c.secret {
 		e.Args, e.Stderr = c.argv[:1], ""
@@ -123,9 +123,6 @@ func (h *sshHost) script(ctx context.Context, what, text string, stdin io.Reader
 		stdout: &live.out,
 		stream: live.stream,
 	})
-	if exit, is := errors.AsType[*ExitError](err); is {
-		exit.Args = strings.Fields(what)
-	}
 	if err != nil {
 		return Reply{}, err
 	}

@@ -92,6 +92,7 @@ type Blob struct {
 // ExitError means that a command ran and failed. For a Secret command, it holds only the name of the binary.
 type ExitError struct {
 	Host   string
+	What   string // as in Cmd
 	Args   []string
 	Code   int
 	Stderr string // complete; Error shows only the last line

@@ -49,6 +49,10 @@ func TestRun(t *testing.T) {
 		}
 		mentions(t, err, "cp1: sh -c", "exit status 7: last")
 	})
+	t.Run("named", func(t *testing.T) {
+		_, err := h.Run(ctx, Cmd{What: "export a/b:1", Args: []string{"sh", "-c", "echo no >&2; exit 7"}})
+		mentions(t, err, "cp1: export a/b:1: exit status 7: no")
+	})
 	t.Run("killed by a signal", func(t *testing.T) {
 		_, err := h.Run(ctx, Cmd{Args: []string{"sh", "-c", "kill -9 $$"}})
 		var exit *ExitError

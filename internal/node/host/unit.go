@@ -89,7 +89,7 @@ func (h *sshHost) unitExit(c Cmd, f []string, res Result) error {
 	if len(f) != 3 {
 		return Errorf(h.cfg.Name, "%s: the unit finished as %q", c.label(), f)
 	}
-	e := &ExitError{Host: h.cfg.Name, Args: c.Args, Stderr: string(res.Stderr)}
+	e := &ExitError{Host: h.cfg.Name, What: c.What, Args: c.Args, Stderr: string(res.Stderr)}
 	if c.Secret {
 		e.Args, e.Stderr = c.Args[:1], ""
 	}

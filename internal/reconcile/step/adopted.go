@@ -74,7 +74,7 @@ said=$(curl -qgsS --noproxy '*' -m 5 -o /dev/null --cacert $AT_CA_CERT "https://
 // tryEndpoint sends a request from the step's host, before a client there depends on the endpoint. A healthy load balancer does not prove
 // that it gets the connections: a pod's hostPort is only a NAT rule.
 func tryEndpoint(ctx context.Context, e Env) error {
-	failure, err := sh(ctx, e, "", e.Goal.Layout.Script(tryEndpointScript), e.Goal.Base.Endpoint())
+	failure, err := sh(ctx, e, "try the endpoint", e.Goal.Layout.Script(tryEndpointScript), e.Goal.Base.Endpoint())
 	if err == nil && failure != "" {
 		err = fmt.Errorf("%w: the endpoint does not route to an API server from this host (%s); check for a pod with that hostPort, and for "+
 			"firewall rules", ErrNotYet, failure)
@@ -98,7 +98,7 @@ func (s PointKubelet) Do(ctx context.Context, e Env) error {
 	if err := write(ctx, e, []host.File{{Path: at, Content: text, Mode: 0o600, Secret: true}}); err != nil {
 		return err
 	}
-	_, err = sh(ctx, e, "", `systemctl restart "$1"`, e.Goal.Layout.Service(model.Kubelet))
+	_, err = sh(ctx, e, "restart the kubelet", `systemctl restart "$1"`, e.Goal.Layout.Service(model.Kubelet))
 	return err
 }
 

@@ -81,7 +81,7 @@ func reissueEtcdClients(ctx context.Context, e Env, h *goal.Host) error {
 	if !switches || !h.Node.ControlPlane && !h.Node.Etcd {
 		return nil
 	}
-	listed, err := sh(ctx, e, "", listPEMsScript, at.EtcdDir())
+	listed, err := sh(ctx, e, "list etcd's certificates", listPEMsScript, at.EtcdDir())
 	if err != nil {
 		return err
 	}

@@ -83,7 +83,7 @@ func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Compon
 	if !e.Have.Hosts[s.ID].Ready.Is(true) && len(s.anew) == 0 {
 		again = e.Goal.Layout.Service(model.Kubelet)
 	}
-	_, err = sh(ctx, e, "", `rm -f "$1"; [ -z "$2" ] || { systemctl restart "$2"; sleep 1; }`, aside, again)
+	_, err = sh(ctx, e, "restore the manifest", `rm -f "$1"; [ -z "$2" ] || { systemctl restart "$2"; sleep 1; }`, aside, again)
 	return true, err
 }
 
@@ -98,7 +98,7 @@ func (s Run) writeManifest(ctx context.Context, e Env, manifest host.File, resta
 	if err := write(ctx, e, []host.File{manifest}); err != nil || !restartsAPI || len(s.anew) > 0 {
 		return err // restartWithPods stops the server, and waits for the gate
 	}
-	_, err := sh(ctx, e, "", e.Goal.Layout.Script(lingerScript))
+	_, err := sh(ctx, e, "wait for the old API server to exit", e.Goal.Layout.Script(lingerScript))
 	return err
 }
 

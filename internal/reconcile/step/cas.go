@@ -128,7 +128,7 @@ func (s TakeCAs) put(ctx context.Context, e Env, keys pki.Shared) error {
 func replaceCAFiles(ctx context.Context, e Env, files []host.File) error {
 	kept, err := e.Host.WriteFiles(ctx, files)
 	if kept = lists.Without(kept, []string{""}); err == nil && len(kept) > 0 {
-		_, err = sh(ctx, e, "", `rm -f -- "$@"`, kept...)
+		_, err = sh(ctx, e, "delete the backups of the CA files", `rm -f -- "$@"`, kept...)
 	}
 	return err
 }

@@ -150,7 +150,7 @@ func (s Run) makeAlike(ctx context.Context, e Env, v model.Component) error {
 	if err := write(ctx, e, units); err != nil {
 		return err
 	}
-	_, err = sh(ctx, e, "", `systemctl daemon-reload; [ "$2" != enabled ] || systemctl enable -q "$1"`, unit, u.of.Enabled)
+	_, err = sh(ctx, e, "load "+unit, `systemctl daemon-reload; [ "$2" != enabled ] || systemctl enable -q "$1"`, unit, u.of.Enabled)
 	return err
 }
 
@@ -268,11 +268,11 @@ func furnish(ctx context.Context, e Env, folders map[string]host.File, files []h
 	}
 	for _, owner := range slices.Sorted(maps.Keys(owners)) {
 		user, group, _ := strings.Cut(owner, ":")
-		if _, err := sh(ctx, e, "", accountScript, user, group); err != nil {
+		if _, err := sh(ctx, e, "create the user "+user, accountScript, user, group); err != nil {
 			return err
 		}
 	}
-	_, err := sh(ctx, e, "", `while [ $# -gt 0 ]; do
+	_, err := sh(ctx, e, "create directories", `while [ $# -gt 0 ]; do
 	[ -d "$3" ] || { mkdir -p "$3"; chmod "$1" "$3"; chown "$2" "$3"; }
 	shift 3
 done`, args...)

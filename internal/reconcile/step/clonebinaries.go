@@ -82,7 +82,7 @@ func copyTo(ctx context.Context, e Env, all map[string]programFile) error {
 	for at, p := range all {
 		args = append(args, fmt.Sprintf("%s %o %s", p.sum, p.mode, at))
 	}
-	said, err := sh(ctx, e, "", e.Goal.Layout.Script(programsScript+"\nplace \"$@\""), args...)
+	said, err := sh(ctx, e, "install binaries", e.Goal.Layout.Script(programsScript+"\nplace \"$@\""), args...)
 	if err != nil {
 		return err
 	}

@@ -97,7 +97,7 @@ func writeLinked(ctx context.Context, e Env, files []host.File) error {
 	if err := write(ctx, e, files); err != nil || len(links) == 0 {
 		return err
 	}
-	old, err := sh(ctx, e, "", `for l; do
+	old, err := sh(ctx, e, "link the kubelet's certificates", `for l; do
 	[ -L "$l" ] || [ ! -e "$l" ] || { mv -f "$l" "$l.old"; echo "$l"; }
 	ln -sfn "${l%`+current+`}-first.pem" "$l"
 done`, links...)
@@ -118,7 +118,7 @@ image=$(sed -nE "s/^ *sandbox(_image)? *= *['\"]([^'\"]+)['\"].*/\2/p" "$2" | he
 `
 	at := e.Goal.Layout
 	args := []string{at.Service(model.Containerd), at.Containerd.Config}
-	lacks, err := sh(ctx, e, "", find+`ctr -n k8s.io images ls -q | grep -qxF "$image" || echo "$image"`, args...)
+	lacks, err := sh(ctx, e, "look for the sandbox image", find+`ctr -n k8s.io images ls -q | grep -qxF "$image" || echo "$image"`, args...)
 	if err != nil || lacks == "" {
 		return nil
 	}

@@ -31,7 +31,7 @@ func (e Env) vouchedFor(id model.HostID) bool {
 
 // copyPlugins copies nothing from a host of another architecture.
 func copyPlugins(ctx context.Context, e Env, from host.Host) error {
-	machine, err := sh(ctx, e, "", "uname -m")
+	machine, err := sh(ctx, e, "read the architecture", "uname -m")
 	if err != nil {
 		return err
 	}

@@ -60,7 +60,7 @@ func (s Run) refreshControllers(ctx context.Context, e Env) error {
 	if !stops || s.Want.Components[model.ControllerManager].Pod || !fits(&have, s.Want, model.ControllerManager) {
 		return nil
 	}
-	said, err := sh(ctx, e, "", e.Goal.Layout.Script(refreshScript))
+	said, err := sh(ctx, e, "check the controller manager", e.Goal.Layout.Script(refreshScript))
 	if said != "" {
 		e.Say("%s: restarted the controller manager first, so that it does not fall behind while its API server restarts again", s.ID)
 	}

@@ -30,8 +30,9 @@ func (s Clean) seenElsewhere(ctx context.Context, e Env) (mustGo []string, err e
 	if e.DataOf == "" || e.DataOf != e.LivingEtcd {
 		return mustGo, nil
 	}
-	if _, err := sh(ctx, e, "", stopRemovedScript, e.Goal.Layout.UnitPath(model.Etcd), e.Goal.Want.Name); err != nil {
-		return nil, said(e.Host, "stop the removed etcd member", err)
+	if _, err := sh(ctx, e, "stop the removed etcd member", stopRemovedScript,
+		e.Goal.Layout.UnitPath(model.Etcd), e.Goal.Want.Name); err != nil {
+		return nil, said(err)
 	}
 	for _, id := range stayingVoters(e, s.ID) {
 		snap, err := etcd.SaveSnapshot(ctx, e.On(id), e.Goal.Layout)

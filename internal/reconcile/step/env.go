@@ -120,12 +120,20 @@ func refreshCopies(ctx context.Context, e Env, h *goal.Host) error {
 	return service.RefreshCopies(ctx, e.Host, installed)
 }
 
-// sh runs a short script on the host, with args as $1, $2, …
-func sh(ctx context.Context, e Env, unit, script string, args ...string) (string, error) {
-	return namedScript(ctx, e, "sh -eu "+strings.Join(strings.Fields(script), " "), unit, script, args...)
+// sh runs a script on the host, with args as $1, $2, … Its name says what it does, in progress messages and errors.
+func sh(ctx context.Context, e Env, name, script string, args ...string) (string, error) {
+	return shDetached(ctx, e, name, "", script, args...)
 }
 
-// namedScript is sh for a script that can take long enough to appear in progress messages. They and errors show its name, not its text.
-func namedScript(ctx context.Context, e Env, name, unit, script string, args ...string) (string, error) {
+// shDetached is sh in a transient unit, which keeps running if the connection breaks.
+func shDetached(ctx context.Context, e Env, name, unit, script string, args ...string) (string, error) {
 	return host.Output(ctx, e.Host, host.Script{What: name, Text: "set -eu\n" + script, Args: args, Unit: unit})
+}
+
+// said returns a script's error with all of its stderr, instead of the exit status and the last line.
+func said(err error) error {
+	if exit, is := errors.AsType[*host.ExitError](err); is && strings.TrimSpace(exit.Stderr) != "" {
+		return host.Errorf(exit.Host, "%s: %s", exit.What, strings.TrimSpace(exit.Stderr))
+	}
+	return err
 }

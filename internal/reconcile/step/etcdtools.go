@@ -89,6 +89,6 @@ func linkUnitTools(ctx context.Context, e Env) error {
 		return host.Errorf(e.Host.Name(), "etcdctl or etcdutl is missing; install both from the release of etcd that runs there, beside "+
 			"its binary, then run the same command again. etcd 3.4 has no etcdutl, and must be restored with etcdctl")
 	}
-	_, err = sh(ctx, e, "", linkScript, links...)
+	_, err = sh(ctx, e, "link etcd's tools", linkScript, links...)
 	return err
 }

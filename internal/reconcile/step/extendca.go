@@ -152,14 +152,14 @@ func (s StopLockedOut) Do(ctx context.Context, e Env) error {
 	for _, v := range slices.Backward(s.stale(have)) {
 		if have.Components[v].Pod {
 			pods = append(pods, at.Unit(v))
-		} else if _, err := sh(ctx, e, "stop-expired", stopUnitScript, at.Service(v)); err != nil {
+		} else if _, err := shDetached(ctx, e, "stop "+v.String(), "stop-expired", stopUnitScript, at.Service(v)); err != nil {
 			return err
 		}
 	}
 	if len(pods) == 0 {
 		return nil
 	}
-	_, err := namedScript(ctx, e, "stop the static pods", "static-pods", at.Script(anewScript), pods...)
+	_, err := shDetached(ctx, e, "stop the static pods", "static-pods", at.Script(anewScript), pods...)
 	return err
 }
 

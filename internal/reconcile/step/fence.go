@@ -90,7 +90,7 @@ func writeFence(ctx context.Context, e Env, addresses []string) error {
 			Stdin: strings.NewReader(etcd.Fence(at.Etcd, addresses))}
 	}
 	_, err := host.Output(ctx, e.Host, script)
-	return said(e.Host, "fence", err)
+	return said(err)
 }
 
 // PutFence fences off all other hosts of the old cluster from the survivor's etcd, since unreachable ones may come back at any time.
@@ -139,7 +139,7 @@ func (s PutFence) Do(ctx context.Context, e Env) error {
 	}
 	e.Say("could not block the old hosts from reaching the new etcd (%v): keep any that are powered off that way until you can run apply "+
 		"right after they start", err)
-	_, err = sh(ctx, e, "", `install -D -m 0644 /dev/null "$1"`, e.Goal.Layout.Own.Unfenced)
+	_, err = sh(ctx, e, "record that nft does not work", `install -D -m 0644 /dev/null "$1"`, e.Goal.Layout.Own.Unfenced)
 	return err
 }
 

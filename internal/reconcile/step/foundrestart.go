@@ -27,7 +27,7 @@ func (s Run) onlyRereads(e Env, v model.Component) bool {
 func (s Run) restartFoundPod(ctx context.Context, e Env, v model.Component) error {
 	svc := e.Goal.Host(s.ID).Services[v]
 	if v != model.APIServer {
-		_, err := namedScript(ctx, e, "restart "+svc.Name, "restart-"+v.String(), e.Goal.Layout.Script(service.Workloads+foundRestartScript),
+		_, err := shDetached(ctx, e, "restart "+svc.Name, "restart-"+v.String(), e.Goal.Layout.Script(service.Workloads+foundRestartScript),
 			svc.Name)
 		return err
 	}
@@ -51,7 +51,7 @@ func (s Run) restartFoundPod(ctx context.Context, e Env, v model.Component) erro
 	if err := s.gatePod(ctx, e); err != nil {
 		return err
 	}
-	_, err = namedScript(ctx, e, "restart "+svc.Name, "restart-apiserver",
+	_, err = shDetached(ctx, e, "restart "+svc.Name, "restart-apiserver",
 		e.Goal.Layout.Script(lingerScript+"\n"+foundRestartScript+component.AwaitGate), svc.Name)
 	return err
 }

@@ -170,8 +170,8 @@ func (s CreateCAs) Do(ctx context.Context, e Env) error {
 	}
 	at, kept := e.Goal.Layout.PKI, e.Goal.Layout.Own.Kept
 	fresh := at.Dir + ".new"
-	if _, err := sh(ctx, e, "", `rm -rf "$1"; ! [ -e "$2" ]`, fresh, at.CA.Cert); err != nil {
-		return fmt.Errorf("make room for the keys: %w", err)
+	if _, err := sh(ctx, e, "make room for the keys", `rm -rf "$1"; ! [ -e "$2" ]`, fresh, at.CA.Cert); err != nil {
+		return err
 	}
 	files := shared.Files(at)
 	for i := range files {
@@ -181,7 +181,7 @@ func (s CreateCAs) Do(ctx context.Context, e Env) error {
 		return err
 	}
 	// The unit has a name, so that the next run waits for it if this one loses its connection.
-	_, err = namedScript(ctx, e, "install the new keys", "mint",
+	_, err = shDetached(ctx, e, "install the new keys", "mint",
 		`[ -e "$3" ] && { echo "keys have appeared meanwhile; apply again" >&2; exit 1; }
 chmod 755 "$1" "$5"; sync
 if [ -d "$2" ]; then k=$4/$(date -u +%Y%m%dT%H%M%SZ)$2; mkdir -p "${k%/*}"; mv -T "$2" "$k"; fi

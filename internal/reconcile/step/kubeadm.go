@@ -80,7 +80,7 @@ func patchedCoreDNS(ctx context.Context, e Env, of component.Inputs) (component.
 	files := e.Goal.Base
 	files.Layout.Kubelet.Patches = path.Join(of.Layout.Own.Stage, spec.PatchCoreDNS)
 	of.Patches, of.Layout.Kubelet.Patches = files.ForCoreDNS().Patches, files.Layout.Kubelet.Patches
-	if _, err := sh(ctx, e, "", `rm -rf "$1"`, of.Layout.Kubelet.Patches); err != nil {
+	if _, err := sh(ctx, e, "remove old patches", `rm -rf "$1"`, of.Layout.Kubelet.Patches); err != nil {
 		return of, err
 	}
 	_, err := e.Host.WriteFiles(ctx, files.CoreDNSPatches())
@@ -94,8 +94,8 @@ func (s Addon) restartProxies(ctx context.Context, e Env) error {
 		len(restartProxies(e.Have, e.Goal.Want)) > 0 {
 		return nil
 	}
-	_, err := sh(ctx, e, "", `"$1" --kubeconfig "$2" -n kube-system rollout restart daemonset/kube-proxy`, e.Goal.Layout.Binary("kubectl"),
-		e.Goal.Layout.PKI.ConfFile(pki.AdminConf))
+	_, err := sh(ctx, e, "restart the kube-proxy pods", `"$1" --kubeconfig "$2" -n kube-system rollout restart daemonset/kube-proxy`,
+		e.Goal.Layout.Binary("kubectl"), e.Goal.Layout.PKI.ConfFile(pki.AdminConf))
 	return err
 }
 
@@ -117,7 +117,7 @@ func runPhases(ctx context.Context, e Env, config []byte, phases ...[]string) ([
 			return nil, fmt.Errorf("kubeadm init phase %s: %w", strings.Join(p, " "), err)
 		}
 	}
-	_, err = sh(ctx, e, "", `rm -f "$1"`, file)
+	_, err = sh(ctx, e, "remove "+file, `rm -f "$1"`, file)
 	return last.Stdout, err
 }
 
@@ -185,7 +185,7 @@ func needsEdit(svc *service.Service) bool {
 // keepManifest backs up an existing manifest before kubeadm overwrites it.
 func (s Run) keepManifest(ctx context.Context, e Env, v model.Component) error {
 	at := component.ManifestPath(e.Goal.Layout, v)
-	kept, err := sh(ctx, e, "", `[ -e "$1" ] || exit 0
+	kept, err := sh(ctx, e, "back up "+at, `[ -e "$1" ] || exit 0
 d=$2/$(date -u +%Y%m%dT%H%M%SZ)${1%/*}; mkdir -p -m 700 "$2" && mkdir -p "$d" && cp -p "$1" "$d/" && echo "$d/${1##*/}"`,
 		at, e.Goal.Layout.Own.Kept)
 	if err == nil && kept != "" {
@@ -212,7 +212,7 @@ func (s Run) amend(ctx context.Context, e Env, h *goal.Host, v model.Component, 
 // because kubeadm applies every patch that it finds.
 func (s Run) custom(ctx context.Context, e Env, svc *service.Service) error {
 	wanted := lists.Map(svc.Files, func(f service.File) string { return path.Base(f.Path) })
-	out, err := sh(ctx, e, "", `cd "$1" 2>/dev/null || exit 0
+	out, err := sh(ctx, e, "move old patches aside", `cd "$1" 2>/dev/null || exit 0
 for f in "$3"*; do
 	[ -f "$f" ] || continue
 	case " $4 " in *" $f "*) continue ;; esac
@@ -229,7 +229,7 @@ done`, e.Goal.Layout.Kubelet.Patches, e.Goal.Layout.Own.Kept, svc.Name, strings.
 	if len(svc.Made.Sources) == 0 {
 		return nil
 	}
-	missing, err := sh(ctx, e, "", `for p; do [ -e "$p" ] || echo "$p"; done`, svc.Made.Sources...)
+	missing, err := sh(ctx, e, "check the volumes' sources", `for p; do [ -e "$p" ] || echo "$p"; done`, svc.Made.Sources...)
 	if err == nil && missing != "" {
 		err = fmt.Errorf("%s does not exist on %s, so its pod would never start; create it, or set pathType: "+
 			"DirectoryOrCreate (spec.components.%s.extraVolumes); nothing was changed", strings.Join(strings.Fields(missing), ", "), s.ID, svc.Name)
@@ -243,7 +243,7 @@ func (s Run) edit(ctx context.Context, e Env, svc *service.Service) (bool, error
 	if e.Have.At(s.ID).Move.Begun { // BeginMove has moved it aside
 		from = append(from, path.Join(e.Goal.Layout.Own.Stopped, path.Base(at)))
 	}
-	text, err := sh(ctx, e, "", `for f; do [ ! -f "$f" ] || exec cat "$f"; done`, from...)
+	text, err := sh(ctx, e, "read the manifest", `for f; do [ ! -f "$f" ] || exec cat "$f"; done`, from...)
 	if err != nil || text == "" {
 		return false, err
 	}

@@ -192,6 +192,6 @@ func kubeletCertificate(e Env, h *goal.Host) (host.File, error) {
 
 // linkKubeletCertificate points one of the kubelet's links for its current certificates to a file.
 func linkKubeletCertificate(ctx context.Context, e Env, file host.File, link string) error {
-	_, err := sh(ctx, e, "", `mkdir -p -m 755 "${2%/*}"; ln -sfn "${1##*/}" "$2"`, file.Path, link)
+	_, err := sh(ctx, e, "link "+link, `mkdir -p -m 755 "${2%/*}"; ln -sfn "${1##*/}" "$2"`, file.Path, link)
 	return err
 }

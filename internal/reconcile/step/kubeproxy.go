@@ -22,6 +22,6 @@ func (s Run) prepareProxy(ctx context.Context, e Env) error {
 	if !slices.Contains(s.Set, model.KubeProxy) || e.Have.Hosts[s.ID].Components[model.KubeProxy].Disk.Is("") {
 		return nil
 	}
-	_, err := sh(ctx, e, "", dropUnusedChains)
+	_, err := sh(ctx, e, "delete kube-proxy's unused chains", dropUnusedChains)
 	return err
 }

@@ -99,9 +99,9 @@ func (s RunKubeVIP) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	device, err := sh(ctx, e, "", deviceScript, s.vip.Address)
+	device, err := sh(ctx, e, "find the interface for "+s.vip.Address, deviceScript, s.vip.Address)
 	if err != nil {
-		return fmt.Errorf("find the interface for %s: %w", s.vip.Address, err)
+		return err
 	}
 	pair := clone.Pair{From: clone.Host{Address: s.vip.SourceAddress}, To: clone.Host{Name: string(s.ID), Address: s.Want.Address}}
 	text, mounted, err := pair.KubeVIP(original, device)
@@ -157,7 +157,7 @@ func (s RunKubeVIP) restart(ctx context.Context, e Env) error {
 	if sharesKubeVIP(e.Have, s.ID) {
 		script = releaseKubeVIPScript
 	}
-	_, err := namedScript(ctx, e, "restart kube-vip", "kube-vip",
+	_, err := shDetached(ctx, e, "restart kube-vip", "kube-vip",
 		e.Goal.Layout.Script(script+"own_pids() { vip_pids; }\n"+foundRestartScript), "kube-vip")
 	return err
 }

@@ -35,6 +35,6 @@ func (s MarkJoining) Effect(c *model.Cluster) {
 func (s MarkJoining) Interim(*model.Cluster) {}
 
 func (s MarkJoining) Do(ctx context.Context, e Env) error {
-	_, err := sh(ctx, e, "", `install -D -m 0644 /dev/null `+e.Goal.Layout.Own.Bootstrapped)
+	_, err := sh(ctx, e, "mark the host as joining", `install -D -m 0644 /dev/null `+e.Goal.Layout.Own.Bootstrapped)
 	return err
 }

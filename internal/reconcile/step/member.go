@@ -330,14 +330,14 @@ func (s SetAside) Do(ctx context.Context, e Env) error {
 	for _, v := range stale(e.Have.Hosts[s.ID]) {
 		services = append(services, at.Unit(v))
 	}
-	kept, err := sh(ctx, e, "set-aside", service.Script(at, `k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ)
+	kept, err := shDetached(ctx, e, "move old etcd data aside", "set-aside", service.Script(at, `k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ)
 stop_services "$@"
 d=$k$AT_ETCD_DATA; mkdir -p -m 700 "$d"
 [ -e $AT_ETCD_DATA/member ] && mv $AT_ETCD_DATA/member "$d/"
 for f in $AT_ETCD_LOG/*.wal; do [ ! -f "$f" ] || { mkdir -p "$k$AT_ETCD_LOG" && mv "$f" "$k$AT_ETCD_LOG/"; }; done
 install -D -m 0644 /dev/null $AT_BOOTSTRAPPED; echo "$d"`), services...)
 	if err != nil {
-		return said(e.Host, "move old etcd data aside", err)
+		return said(err)
 	}
 	e.Keep("etcd data", kept)
 	return nil

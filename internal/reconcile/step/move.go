@@ -115,7 +115,7 @@ func (s BeginMove) Do(ctx context.Context, e Env) error {
 	if err := s.rewrite(ctx, e, h); err != nil {
 		return err
 	}
-	_, err = sh(ctx, e, "", `echo "begun $2" >>"$1"; sync "$1"`, own.Move, s.Want.Address)
+	_, err = sh(ctx, e, "record the move", `echo "begun $2" >>"$1"; sync "$1"`, own.Move, s.Want.Address)
 	return err
 }
 
@@ -136,8 +136,8 @@ func (s BeginMove) stop(ctx context.Context, e Env) error {
 			}
 			script = lingerScript + "\n" + script
 		}
-		_, err := sh(ctx, e, "move", service.Script(e.Goal.Layout, script), e.Goal.Layout.Unit(v))
-		return said(e.Host, "stop "+v.String(), err)
+		_, err := shDetached(ctx, e, "stop "+v.String(), "move", service.Script(e.Goal.Layout, script), e.Goal.Layout.Unit(v))
+		return said(err)
 	}
 	if err := gently(model.APIServer); err != nil {
 		return err
@@ -154,8 +154,9 @@ func (s BeginMove) stop(ctx context.Context, e Env) error {
 		svc := e.Goal.Host(s.ID).Services[v]
 		return svc != nil && svc.Unit != "" && !svc.IsPod() && have.Components[v].Disk.Not("")
 	})
-	_, err := sh(ctx, e, "", `[ $# = 0 ] || systemctl disable -q --no-reload "$@"`, lists.Map(units, e.Goal.Layout.Service)...)
-	return said(e.Host, "disable its control plane components", err)
+	_, err := sh(ctx, e, "disable its control plane components", `[ $# = 0 ] || systemctl disable -q --no-reload "$@"`,
+		lists.Map(units, e.Goal.Layout.Service)...)
+	return said(err)
 }
 
 // FinishMove restarts kube-proxy and the network plugin on a host that has moved, and removes the record of the move.
@@ -207,7 +208,7 @@ func (s FinishMove) Do(ctx context.Context, e Env) error {
 	if !s.move.Gone {
 		end = "finish_move"
 	}
-	_, err := sh(ctx, e, "", e.Goal.Layout.Script(moveScript+end))
+	_, err := sh(ctx, e, "record the end of the move", e.Goal.Layout.Script(moveScript+end))
 	return err
 }
 
@@ -225,7 +226,7 @@ func (s FinishMove) restartNetwork(ctx context.Context, e Env) error {
 		return fmt.Errorf("%w: its Node still has the address %s, which its kubelet reports (see --node-ip)", ErrNotYet, node.Address)
 	}
 	if restartsProxy(e.Have.At(s.ID), s.Want) {
-		if _, err := sh(ctx, e, "", `systemctl restart "$1"`, e.Goal.Layout.Service(model.KubeProxy)); err != nil {
+		if _, err := sh(ctx, e, "restart kube-proxy", `systemctl restart "$1"`, e.Goal.Layout.Service(model.KubeProxy)); err != nil {
 			return err
 		}
 	}

@@ -40,27 +40,28 @@ func unitNames(e Env, components []model.Component) string {
 // replaceAddresses edits the files that the commands in list print. It then restarts the API clients that read them, and those in more.
 // These are recorded first, since nothing else would show after an interruption that they must restart.
 func replaceAddresses(ctx context.Context, e Env, m clone.Moves, list, more string) error {
-	run := func(unit, script string, args ...string) (string, error) {
-		return sh(ctx, e, unit, service.Script(e.Goal.Layout, service.ConfigFiles+moveScript+script), args...)
+	run := func(name, unit, script string, args ...string) (string, error) {
+		return shDetached(ctx, e, name, unit, service.Script(e.Goal.Layout, service.ConfigFiles+moveScript+script), args...)
 	}
-	listed, err := run("", "{ "+list+"\n} | existing")
+	listed, err := run("list its configuration files", "", "{ "+list+"\n} | existing")
 	if err != nil {
-		return said(e.Host, "list its configuration files", err)
+		return said(err)
 	}
 	files, restarts, err := withNewAddresses(ctx, e, m, listed)
 	if err != nil {
 		return err
 	}
 	if restarts = append(restarts, strings.Fields(more)...); len(restarts) > 0 {
-		if _, err := run("", `mkdir -p -m 700 $AT_RUN; printf '%s\n' "$@" >>$pending_restarts`, restarts...); err != nil {
-			return said(e.Host, "record which components must restart", err)
+		const record = `mkdir -p -m 700 $AT_RUN; printf '%s\n' "$@" >>$pending_restarts`
+		if _, err := run("record which components must restart", "", record, restarts...); err != nil {
+			return said(err)
 		}
 	}
 	if err := write(ctx, e, files); err != nil {
 		return err
 	}
-	_, err = run("move", "restart_pending")
-	return said(e.Host, "restart components with the new addresses", err)
+	_, err = run("restart components with the new addresses", "move", "restart_pending")
+	return said(err)
 }
 
 // withNewAddresses returns the listed files that change, and the API clients that must restart for them.

@@ -58,7 +58,7 @@ func (s RestartNetwork) Do(ctx context.Context, e Env) error {
 	if err := s.restartNetwork(ctx, e); err != nil {
 		return err
 	}
-	_, err := sh(ctx, e, "", `echo restarted >>"$1"`, e.Goal.Layout.Own.Move)
+	_, err := sh(ctx, e, "record the restart", `echo restarted >>"$1"`, e.Goal.Layout.Own.Move)
 	return err
 }
 

@@ -99,11 +99,12 @@ func (s on) resolves(ctx context.Context, e Env) error {
 	if e.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer {
 		return nil
 	}
-	if _, err := sh(ctx, e, "", `getent ahosts "$1" >/dev/null`, name); err != nil {
+	_, err := sh(ctx, e, "resolve "+name, `getent ahosts "$1" >/dev/null`, name)
+	if _, ran := errors.AsType[*host.ExitError](err); ran {
 		return fmt.Errorf("the endpoint's name %s cannot be resolved on %s; correct its DNS or /etc/hosts, then apply again; nothing was "+
 			"changed there", name, s.ID)
 	}
-	return nil
+	return err
 }
 
 // sibling returns a control plane node that has the contents of the volumes: an adopted one, or a running one to which they were copied.

@@ -2,11 +2,13 @@ package step
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -49,6 +51,22 @@ func TestCarry(t *testing.T) {
 				t.Errorf("%v %v", files, err)
 			}
 		})
+	}
+}
+
+// A name is reported as unresolvable only if the host was able to try.
+func TestResolves(t *testing.T) {
+	file := &spec.Cluster{Spec: spec.Spec{LoadBalancer: spec.LoadBalancer{Kind: spec.ExternalBalancer}}}
+	h := hosttest.New("cp2")
+	e := Env{Host: h, Goal: &goal.Goal{File: file}}
+	e.Goal.Base.Spec = file.Spec
+	h.Exit(2, "", "sh")
+	if err := onHost("cp2", nil).resolves(t.Context(), e); err == nil || !strings.Contains(err.Error(), "cannot be resolved on cp2") {
+		t.Errorf("unknown name: %v", err)
+	}
+	h.Down(host.ErrUnreachable)
+	if err := onHost("cp2", nil).resolves(t.Context(), e); !errors.Is(err, host.ErrUnreachable) {
+		t.Errorf("unreachable host: %v", err)
 	}
 }
 

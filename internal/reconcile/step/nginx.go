@@ -46,7 +46,7 @@ func (s Run) shareAddresses(ctx context.Context, e Env, have model.Host) error {
 			if old == v || !have.Runs(old) {
 				continue
 			}
-			if _, err := sh(ctx, e, "", giveSockets, at.Service(old), at.User(v)); err != nil {
+			if _, err := sh(ctx, e, "share the load balancer's ports", giveSockets, at.Service(old), at.User(v)); err != nil {
 				return err
 			}
 		}

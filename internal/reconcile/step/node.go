@@ -127,7 +127,7 @@ func (s ConfigureNode) Do(ctx context.Context, e Env) error {
 // register restarts the host's kubelet so that it registers its node now. One that started before its API server retries only every 7 s,
 // and syncs its pods every 30 s; one whose Node was deleted never retries.
 func register(ctx context.Context, e Env) error {
-	_, err := sh(ctx, e, "", `began=$(systemctl show -p ActiveEnterTimestampMonotonic --value "$1") # in µs
+	_, err := sh(ctx, e, "restart the kubelet", `began=$(systemctl show -p ActiveEnterTimestampMonotonic --value "$1") # in µs
 read -r up rest </proc/uptime
 [ $((${up%.*} - ${began%??????})) -lt 10 ] || systemctl restart "$1"
 sleep 0.5 # it is asked again and again`, e.Goal.Layout.Service(model.Kubelet))

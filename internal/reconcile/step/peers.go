@@ -120,7 +120,7 @@ func (s AddRedirect) Do(ctx context.Context, e Env) error {
 	at := e.Goal.Layout
 	_, err = host.Output(ctx, e.Host, host.Script{What: "redirect etcd's peer traffic", Text: at.Script("set -eu\n" + etcd.AddRedirect),
 		Args: args, Stdin: strings.NewReader(etcd.Redirect(at.Etcd, self, to))})
-	return said(e.Host, "redirect etcd's peer traffic", err)
+	return said(err)
 }
 
 // RemoveRedirect reverts AddRedirect.
@@ -147,7 +147,7 @@ func (s RemoveRedirect) Effect(c *model.Cluster) {
 func (s RemoveRedirect) Interim(*model.Cluster) {}
 
 func (s RemoveRedirect) Do(ctx context.Context, e Env) error {
-	_, err := sh(ctx, e, "", e.Goal.Layout.Script(etcd.RemoveRedirect))
+	_, err := sh(ctx, e, "remove the redirect of etcd's peer traffic", e.Goal.Layout.Script(etcd.RemoveRedirect))
 	return err
 }
 

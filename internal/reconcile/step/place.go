@@ -47,7 +47,7 @@ func place(ctx context.Context, e Env, files []artifact.File) (map[string]string
 			e.Host.Name(), files[i].Name)
 	}
 	own := e.Goal.Layout.Own
-	out, err := namedScript(ctx, e, "verify checksums", "", e.Goal.Layout.Script(service.DigestScript+placeScript),
+	out, err := sh(ctx, e, "verify checksums", e.Goal.Layout.Script(service.DigestScript+placeScript),
 		lists.Map(files, inStore)...)
 	if err != nil {
 		return nil, err

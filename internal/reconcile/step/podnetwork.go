@@ -27,7 +27,7 @@ func (Run) podNetworkReady(c model.Cluster, h model.Host) error {
 func (s Run) dropTunnel(ctx context.Context, e Env, have *model.Host) (err error) {
 	const v = model.PodNetwork
 	if have.Move.Active() && slices.Contains(s.Set, v) && !model.Same(have.Components[v].Running, s.Want.Components[v].Running) {
-		_, err = sh(ctx, e, "", `ip link delete "$1" 2>/dev/null || true`, component.TunnelLink)
+		_, err = sh(ctx, e, "delete "+component.TunnelLink, `ip link delete "$1" 2>/dev/null || true`, component.TunnelLink)
 	}
 	return err
 }

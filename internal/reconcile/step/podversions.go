@@ -97,7 +97,7 @@ systemctl stop $UNIT_KUBELET`
 // holdKubelet runs it before the step changes a manifest.
 func (s Run) holdKubelet(ctx context.Context, e Env) (err error) {
 	if len(s.anew) > 0 && slices.ContainsFunc(s.Set, func(v model.Component) bool { return s.Want.Components[v].Pod }) {
-		_, err = sh(ctx, e, "", e.Goal.LayoutOn(s.ID).Script(holdKubeletScript))
+		_, err = sh(ctx, e, "pause the kubelet", e.Goal.LayoutOn(s.ID).Script(holdKubeletScript))
 	}
 	return err
 }
@@ -116,7 +116,7 @@ func (s Run) restartWithPods(ctx context.Context, e Env) error {
 			return err
 		}
 	}
-	_, err := namedScript(ctx, e, "stop the static pods", "static-pods", at.Script(anewScript), names...)
+	_, err := shDetached(ctx, e, "stop the static pods", "static-pods", at.Script(anewScript), names...)
 	if err == nil && (gated || s.Set[0] == model.APIServer) {
 		err = awaitGate(ctx, e)
 	}

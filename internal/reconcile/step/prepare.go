@@ -137,7 +137,7 @@ func (s System) enter(ctx context.Context, e Env, h *goal.Host, more []host.File
 	}
 	names := host.File{Path: goal.HostsPath, Content: []byte(topology.MergeHosts(string(old), h.System.HostsBlock)), Mode: 0o644}
 	if err = write(ctx, e, slices.Concat(h.System.Files, []host.File{names}, more)); err == nil && h.System.CloudInit {
-		_, err = sh(ctx, e, "", e.Goal.Layout.Script(namesScript))
+		_, err = sh(ctx, e, "reload systemd", e.Goal.Layout.Script(namesScript))
 	}
 	return string(old), err
 }
@@ -163,7 +163,7 @@ func (s System) settings(ctx context.Context, e Env, h *goal.Host) error {
 	}
 	s.brought(e, carried)
 	// modprobe may fail for a module that is built in, or was loaded by a container's host. What matters is that its sysctls exist.
-	_, err = sh(ctx, e, "", e.Goal.Layout.Script(settingsScript),
+	_, err = sh(ctx, e, "apply the kernel settings", e.Goal.Layout.Script(settingsScript),
 		slices.Concat(h.System.Modules, slices.Sorted(maps.Keys(h.System.Sysctls)))...)
 	return err
 }
@@ -192,11 +192,11 @@ func (s Binaries) install(ctx context.Context, e Env, h *goal.Host) error {
 			args[len(args)-1] = "there" // the step that restarts its component switches it
 		}
 	}
-	if _, err = sh(ctx, e, "", linkScript, args...); err != nil {
+	if _, err = sh(ctx, e, "link binaries", linkScript, args...); err != nil {
 		return err
 	}
 	// Compute their digests now, while there is time, rather than in the next observation.
-	_, err = namedScript(ctx, e, "compute checksums", "", e.Goal.Layout.Script(service.DigestScript+labelScript+`digests "$@" >/dev/null`),
+	_, err = sh(ctx, e, "compute checksums", e.Goal.Layout.Script(service.DigestScript+labelScript+`digests "$@" >/dev/null`),
 		slices.Collect(maps.Values(where))...)
 	return err
 }
@@ -238,10 +238,10 @@ func (s Images) imports(ctx context.Context, e Env, h *goal.Host, f artifact.Fil
 		return err
 	}
 	if at := h.Inputs.Layout; at.CRIO {
-		_, err = namedScript(ctx, e, "import images", "images", at.Script(crioImagesText), append([]string{where[f.Name]}, images...)...)
+		_, err = shDetached(ctx, e, "import images", "images", at.Script(crioImagesText), append([]string{where[f.Name]}, images...)...)
 		return err
 	}
-	_, err = namedScript(ctx, e, "import images", "images", `"$1" -n k8s.io images import --local "$2" >/dev/null`,
+	_, err = shDetached(ctx, e, "import images", "images", `"$1" -n k8s.io images import --local "$2" >/dev/null`,
 		e.Goal.Layout.Binary("ctr"), where[f.Name])
 	return err
 }

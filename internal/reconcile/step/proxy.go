@@ -36,9 +36,9 @@ func (s Run) updateProxy(ctx context.Context, e Env) error {
 	if _, err := e.Host.WriteFiles(ctx, []host.File{{Path: staged, Content: []byte(text), Mode: 0o600}}); err != nil {
 		return err
 	}
-	kept, err := sh(ctx, e, "update-proxy", at.Script(proxyScript), config, staged)
+	kept, err := shDetached(ctx, e, "update the servers in "+config, "update-proxy", at.Script(proxyScript), config, staged)
 	if err != nil {
-		return said(e.Host, "update the servers in "+config, err)
+		return said(err)
 	}
 	e.Keep(config, kept)
 	return nil

@@ -72,14 +72,16 @@ func (s InstallRecorder) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	run := func(text string) (string, error) { return sh(ctx, e, "", e.Goal.Layout.Script(keeperText+text)) }
-	if _, err := run("no_recorder"); err != nil || !s.Want.Recorder.Valid {
+	run := func(name, text string) (string, error) {
+		return sh(ctx, e, name, e.Goal.Layout.Script(keeperText+text))
+	}
+	if _, err := run("remove the history recorder", "no_recorder"); err != nil || !s.Want.Recorder.Valid {
 		return err
 	}
 	if err := write(ctx, e, e.Goal.RecorderFiles(h)); err != nil {
 		return err
 	}
-	text, err := run("mkdir -p -m 700 $AT_HISTORY_DIR\n" + startRecorder)
+	text, err := run("start the history recorder", "mkdir -p -m 700 $AT_HISTORY_DIR\n"+startRecorder)
 	if err != nil {
 		return err
 	}
@@ -90,6 +92,6 @@ func (s InstallRecorder) Do(ctx context.Context, e Env) error {
 	if err := runTimer(ctx, e); err != nil {
 		return err
 	}
-	_, err = run(`systemctl enable -q "${AT_HISTORY_UNIT##*/}"`) // last, because this marks the step as done
+	_, err = run("enable the history recorder", `systemctl enable -q "${AT_HISTORY_UNIT##*/}"`) // last, because this marks the step as done
 	return err
 }

@@ -39,7 +39,7 @@ func recovering(ctx context.Context, e Env, unit, doing, verb string, args ...st
 		script.Data = []string{e.Goal.Layout.Etcd.Data, cmp.Or(e.Recovery.Path, e.Goal.Layout.Own.Restore)}
 	}
 	out, err := host.Output(ctx, e.Host, script)
-	return out, said(e.Host, doing, err)
+	return out, said(err)
 }
 
 // recoverVerbs prefixes the text of recover.sh with the paths that it needs.
@@ -48,18 +48,6 @@ func recoverVerbs(at layout.Layout, text string) string {
 	certs := fmt.Sprintf("CLIENT_CERT=%s CLIENT_KEY=%s SERVER_CERT=%s SERVER_KEY=%s PEER_CERT=%s PEER_KEY=%s\n",
 		client.Cert, client.Key, server.Cert, server.Key, peer.Cert, peer.Key)
 	return service.Script(at, certs+text)
-}
-
-// said returns an error with the script's stderr instead of its exit status.
-func said(h host.Host, doing string, err error) error {
-	var exit *host.ExitError
-	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, &exit) && strings.TrimSpace(exit.Stderr) != "":
-		return host.Errorf(h.Name(), "%s: %s", doing, strings.TrimSpace(exit.Stderr))
-	}
-	return host.Errorf(h.Name(), "%s: %w", doing, err)
 }
 
 // recovered is what the steps of a recovery have in common.
@@ -216,7 +204,7 @@ func recordRecovery(ctx context.Context, e Env) error {
 	// Pass the record to the subcommand as a here-document.
 	in := recoverVerbs(e.Goal.Layout, strings.TrimSuffix(recoverScript, "\"$@\"\n")+"choose <<'END'\n"+string(text)+"\nEND\n")
 	_, err = host.Output(ctx, e.Host, host.Script{What: "record the recovery", Text: in})
-	return said(e.Host, "record the recovery", err)
+	return said(err)
 }
 
 // DropRecovery removes a recovery's record, once all reachable hosts have rejoined, or if it was abandoned before anything was replaced.

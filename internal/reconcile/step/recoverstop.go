@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
@@ -62,10 +63,10 @@ func stopServices(ctx context.Context, e Env, services []model.Component) error 
 			names = append(names, e.Goal.Layout.Unit(v))
 		}
 	}
-	_, err := sh(ctx, e, "", service.Script(e.Goal.Layout, `k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ)
+	_, err := sh(ctx, e, "stop "+strings.Join(names, ", "), service.Script(e.Goal.Layout, `k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ)
 stop_services "$@"
 for n; do systemctl reset-failed -q "$n.service" 2>/dev/null || true; done`), names...)
-	return said(e.Host, "stop", err)
+	return said(err)
 }
 
 // StopEtcd stops a member of the cluster that a recovery supersedes.

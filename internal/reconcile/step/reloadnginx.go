@@ -29,7 +29,7 @@ func (s Run) reloadWith(ctx context.Context, e Env, text string) error {
 	} else {
 		test = append(test, "-c", staged)
 	}
-	kept, err := sh(ctx, e, "lead-away", `unit=$1 config=$2 kept=$3; shift 3
+	kept, err := shDetached(ctx, e, "reload nginx", "lead-away", `unit=$1 config=$2 kept=$3; shift 3
 trap 'rm -f "$config.quorate"' EXIT
 said=$("$@" -t 2>&1) || { echo "$said" >&2; exit 1; }
 k=$kept/$(date -u +%Y%m%dT%H%M%SZ)$config

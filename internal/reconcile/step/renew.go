@@ -66,7 +66,7 @@ func (s Certs) renew(ctx context.Context, e Env, h *goal.Host) error {
 		return nil
 	}
 	// An observation does not count a process that has just started, so another step would start it again.
-	_, err = sh(ctx, e, "", `[ -z "$1" ] || systemctl try-restart --no-block "$1"; sleep 2`, kubelet)
+	_, err = sh(ctx, e, "wait for the restarted components", `[ -z "$1" ] || systemctl try-restart --no-block "$1"; sleep 2`, kubelet)
 	return err
 }
 
@@ -96,7 +96,7 @@ func (s Certs) exchange(ctx context.Context, e Env, f host.File, units []string)
 	if _, err := e.Host.WriteFiles(ctx, []host.File{f}); err != nil {
 		return err
 	}
-	kept, err := sh(ctx, e, "renew", `conf=$1 k=$2/$(date -u +%Y%m%dT%H%M%SZ)$1; shift 2
+	kept, err := shDetached(ctx, e, "replace a kubeconfig", "renew", `conf=$1 k=$2/$(date -u +%Y%m%dT%H%M%SZ)$1; shift 2
 mkdir -p -m 700 "${k%"$conf"}"; mkdir -p "${k%/*}"; cp -p "$conf" "$k"
 mv -f "$conf.quorate" "$conf"
 systemctl try-restart --no-block "$@"
@@ -115,7 +115,7 @@ func (s Run) rejoin(ctx context.Context, e Env) error {
 		return err
 	}
 	_, current := component.KubeletClientFiles(e.Goal.Layout.Kubelet, nil, nil)
-	if rotates, err := sh(ctx, e, "", `[ ! -L "$1" ] || echo yes`, current); err != nil || rotates == "" {
+	if rotates, err := sh(ctx, e, "check the kubelet's certificate", `[ ! -L "$1" ] || echo yes`, current); err != nil || rotates == "" {
 		return err
 	}
 	files, err := s.firstCertificate(ctx, e, h)

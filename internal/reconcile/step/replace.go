@@ -40,7 +40,7 @@ func placeAndLink(ctx context.Context, e Env, files []artifact.File, at func(nam
 	for _, f := range files {
 		links = append(links, at(f.Name), where[f.Name], "")
 	}
-	_, err = sh(ctx, e, "", linkScript, links...)
+	_, err = sh(ctx, e, "link binaries", linkScript, links...)
 	return err
 }
 
@@ -92,7 +92,8 @@ func (s Run) replace(ctx context.Context, e Env, v model.Component) error {
 	} else if v == model.Etcd {
 		args = append(args, e.Goal.VersionLink("etcdctl"), "etcdctl", e.Goal.VersionLink("etcdutl"), "etcdutl")
 	}
-	kept, err := sh(ctx, e, "", e.Goal.Layout.Script(replaceScript), append(args, e.Goal.VersionLink(v.String()), v.String())...)
+	kept, err := sh(ctx, e, "replace the binary of "+v.String(), e.Goal.Layout.Script(replaceScript),
+		append(args, e.Goal.VersionLink(v.String()), v.String())...)
 	for from, to := range service.Pairs(kept, " ") {
 		e.Keep(from, to)
 	}

@@ -2,7 +2,6 @@ package step
 
 import (
 	"context"
-	"fmt"
 
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
@@ -33,10 +32,8 @@ func (s System) restartProxy(ctx context.Context, e Env, old, block string) erro
 		return nil
 	}
 	socket := e.Goal.LayoutOn(s.ID).Containerd.Endpoint()
-	_, err := sh(ctx, e, "", `ids=$("$1" -r "$2" -i "$2" ps -q --name '^kube-proxy$') || exit 1
+	_, err := sh(ctx, e, "restart kube-proxy so that it rereads the hosts file",
+		`ids=$("$1" -r "$2" -i "$2" ps -q --name '^kube-proxy$') || exit 1
 [ -z "$ids" ] || "$1" -r "$2" -i "$2" stop $ids >/dev/null`, e.Goal.Layout.Binary("crictl"), socket)
-	if err != nil {
-		return fmt.Errorf("restart kube-proxy so that it rereads the hosts file: %w", err)
-	}
-	return nil
+	return err
 }

@@ -77,7 +77,8 @@ func (o on) installSaved(ctx context.Context, e Env, v model.Component) ([]strin
 	}
 	binary := from.unit.Binary()
 	if v == model.Nginx { // a link, so that it is upgraded together with its modules
-		_, err := sh(ctx, e, "", `[ -e "$1" ] || { own=$(PATH=$PATH:/usr/sbin; command -v nginx); mkdir -p "${1%/*}"; ln -sfn "$own" "$1"; }`, binary)
+		_, err := sh(ctx, e, "link "+binary,
+			`[ -e "$1" ] || { own=$(PATH=$PATH:/usr/sbin; command -v nginx); mkdir -p "${1%/*}"; ln -sfn "$own" "$1"; }`, binary)
 		return []string{binary}, err
 	}
 	paths := lists.Map(goal.UnitBinaries[v], func(name string) string { return path.Join(path.Dir(binary), name) })
@@ -94,7 +95,7 @@ func (o on) installSaved(ctx context.Context, e Env, v model.Component) ([]strin
 	for i, f := range binaries {
 		args = append(args, fmt.Sprintf("%s 755 %s", f.SHA256, paths[i]))
 	}
-	absent, err := sh(ctx, e, "", e.Goal.Layout.Script(programsScript+"\nplace \"$@\""), args...)
+	absent, err := sh(ctx, e, "install binaries", e.Goal.Layout.Script(programsScript+"\nplace \"$@\""), args...)
 	if err == nil && absent != "" {
 		err = host.Errorf(e.Host.Name(), "could not install %s", strings.Join(strings.Fields(absent), ", "))
 	}
@@ -108,6 +109,7 @@ func handOverData(ctx context.Context, e Env, u edit.Unit) error {
 		return nil
 	}
 	at := e.Goal.Layout.Etcd
-	_, err := sh(ctx, e, "", `chown -RH -- "$1:$(id -g -- "$1" || echo "$1")" "$2" "$3"`, users[len(users)-1], at.Data, at.Log)
+	_, err := sh(ctx, e, "change the owner of etcd's data", `chown -RH -- "$1:$(id -g -- "$1" || echo "$1")" "$2" "$3"`,
+		users[len(users)-1], at.Data, at.Log)
 	return err
 }

@@ -94,7 +94,7 @@ func (s Retire) Do(ctx context.Context, e Env) error {
 	if s.Old == model.Balancer {
 		second = at.Balancer.Failover
 	}
-	_, err := sh(ctx, e, "retire", `[ ! -f "$5" ] || { systemctl stop "${5##*/}"; rm -f "$5"; }
+	_, err := shDetached(ctx, e, "stop the previous load balancer", "retire", `[ ! -f "$5" ] || { systemctl stop "${5##*/}"; rm -f "$5"; }
 systemctl disable -q --no-reload "$1" 2>/dev/null || true
 rm -f "$2"
 rm -rf "$4"

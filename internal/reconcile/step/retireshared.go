@@ -61,7 +61,7 @@ func (s RetireShared) Do(ctx context.Context, e Env) error {
 	if precond.WantsLocalLB(s.Want) {
 		succeeded = "yes"
 	}
-	_, err := sh(ctx, e, "retire", `systemctl disable -q --no-reload "$1" "$2" 2>/dev/null || true
+	_, err := shDetached(ctx, e, "stop HAProxy and keepalived", "retire", `systemctl disable -q --no-reload "$1" "$2" 2>/dev/null || true
 rm -f "$3" "$4"
 systemctl daemon-reload
 systemctl is-active -q "$1" || systemctl is-active -q "$2" || exit 0

@@ -28,8 +28,9 @@ func (s Images) ownRuntime(ctx context.Context, e Env, of component.Inputs) erro
 	if e.Goal.Bridged() {
 		bridged = "yes"
 	}
-	_, err := sh(ctx, e, "runtime", of.Layout.Script(runtimeText), of.ImagePause, bridged, strings.Join(e.Goal.CNIPlugins(), " "))
-	return said(e.Host, "check the container runtime", err)
+	_, err := shDetached(ctx, e, "check the container runtime", "runtime", of.Layout.Script(runtimeText),
+		of.ImagePause, bridged, strings.Join(e.Goal.CNIPlugins(), " "))
+	return said(err)
 }
 
 // lacks returns the images that the host is not known to have.
@@ -41,8 +42,8 @@ func (s Images) lacks(e Env, wanted []string) []string {
 // pull makes the host pull its missing images from the registry in the cluster file.
 func (s Images) pull(ctx context.Context, e Env, h *goal.Host) error {
 	for _, image := range s.lacks(e, h.Images) {
-		if _, err := namedScript(ctx, e, "crictl pull", "images", `"$1" -r "$2" -i "$2" pull "$3" >/dev/null`, e.Goal.Layout.Binary("crictl"),
-			h.Inputs.Layout.Containerd.Endpoint(), image); err != nil {
+		if _, err := shDetached(ctx, e, "crictl pull", "images", `"$1" -r "$2" -i "$2" pull "$3" >/dev/null`,
+			e.Goal.Layout.Binary("crictl"), h.Inputs.Layout.Containerd.Endpoint(), image); err != nil {
 			return fmt.Errorf("pull %s (spec.imageRepository): %w", image, err)
 		}
 	}

@@ -200,7 +200,7 @@ func (s Run) verify(ctx context.Context, e Env, services []*service.Service) err
 	if len(checks) == 0 {
 		return nil
 	}
-	if _, err := sh(ctx, e, "", `rm -rf "$1"`, dir); err != nil {
+	if _, err := sh(ctx, e, "clear the staging directory", `rm -rf "$1"`, dir); err != nil {
 		return err
 	}
 	if _, err := e.Host.WriteFiles(ctx, staged); err != nil {
@@ -218,7 +218,7 @@ func (s Run) verify(ctx context.Context, e Env, services []*service.Service) err
 			return fmt.Errorf("the rendered files failed validation, so nothing was changed: %w", err)
 		}
 	}
-	_, err := sh(ctx, e, "", `rm -rf "$1"`, dir)
+	_, err := sh(ctx, e, "clear the staging directory", `rm -rf "$1"`, dir)
 	return err
 }
 

@@ -137,7 +137,7 @@ func (s StartSurvivor) Do(ctx context.Context, e Env) error {
 	if s.Want.Components[model.Etcd].Pod || s.Recovery.NewHosts.Has(s.ID) {
 		return Run{on: s.on, Set: []model.Component{model.Etcd}}.Do(ctx, e)
 	}
-	_, err := sh(ctx, e, "", `systemctl unmask -q --no-reload "$1"; systemctl enable -q --no-reload "$1"; systemctl daemon-reload
+	_, err := sh(ctx, e, "start etcd", `systemctl unmask -q --no-reload "$1"; systemctl enable -q --no-reload "$1"; systemctl daemon-reload
 systemctl reset-failed -q "$1" 2>/dev/null || true; systemctl start --no-block "$1"`, e.Goal.Layout.Service(model.Etcd))
 	return err
 }
@@ -189,7 +189,7 @@ func recordSuperseded(ctx context.Context, e Env, ids []string, by string) error
 		}
 		known = append(known, s.Line)
 	}
-	_, err := sh(ctx, e, "", etcd.RecordSuperseded(e.Goal.Layout.Own.Superseded), known...)
+	_, err := sh(ctx, e, "record the superseded etcd clusters", etcd.RecordSuperseded(e.Goal.Layout.Own.Superseded), known...)
 	return err
 }
 

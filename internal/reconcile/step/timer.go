@@ -106,19 +106,20 @@ func (s InstallAgent) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	run := func(text string, args ...string) error {
-		_, err := sh(ctx, e, "", e.Goal.Layout.Script(keeperText+text), args...)
+	run := func(name, text string, args ...string) error {
+		_, err := sh(ctx, e, name, e.Goal.Layout.Script(keeperText+text), args...)
 		return err
 	}
 	if !s.Want.Agent.Valid {
-		return run("no_keeper")
+		return run("remove the maintenance timer", "no_keeper")
 	}
 	where, err := place(ctx, e, []artifact.File{h.Built.Binary(artifact.AgentBinary)})
 	if err != nil {
 		return err
 	}
 	// The timer is started last, because that marks the step as done.
-	if err := run(labelScript+`systemctl stop "${AT_KEEP_TIMER##*/}" "${AT_KEEP_SERVICE##*/}" 2>/dev/null || true
+	if err := run("install the timer's binary",
+		labelScript+`systemctl stop "${AT_KEEP_TIMER##*/}" "${AT_KEEP_SERVICE##*/}" 2>/dev/null || true
 no_extras; (umask 022; mkdir -p "${AT_KEEP_PROGRAM%/*}"); ln -sfn "$1" $AT_KEEP_PROGRAM`, where[artifact.AgentBinary]); err != nil {
 		return err
 	}
@@ -135,13 +136,13 @@ no_extras; (umask 022; mkdir -p "${AT_KEEP_PROGRAM%/*}"); ln -sfn "$1" $AT_KEEP_
 			return err
 		}
 	}
-	return run(`systemctl enable -q --now "${AT_KEEP_TIMER##*/}"`)
+	return run("start the maintenance timer", `systemctl enable -q --now "${AT_KEEP_TIMER##*/}"`)
 }
 
 // runTimer runs the timer's service once. A backup that fails does not fail the step, because a location that is down must not
 // stop a change to the cluster; the timer tries again, and status reports it until then.
 func runTimer(ctx context.Context, e Env) error {
-	text, err := sh(ctx, e, "", e.Goal.Layout.Script(`systemctl daemon-reload
+	text, err := sh(ctx, e, "run the maintenance timer", e.Goal.Layout.Script(`systemctl daemon-reload
 status=0; timeout 300 systemctl start "${AT_KEEP_SERVICE##*/}" 2>/dev/null || status=$?
 [ $status = 124 ] || cat $AT_KEEP_REPORT 2>/dev/null || true`))
 	if err != nil {
@@ -159,6 +160,6 @@ status=0; timeout 300 systemctl start "${AT_KEEP_SERVICE##*/}" 2>/dev/null || st
 
 // backUpKeys uploads a control plane node's keys, if its timer is set up for complete backups.
 func backUpKeys(ctx context.Context, e Env) error {
-	_, err := sh(ctx, e, "", e.Goal.Layout.Script(`[ ! -f $AT_BACKUP_CLUSTER_FILE ] || $AT_KEEP_PROGRAM keep upload-keys`))
+	_, err := sh(ctx, e, "back up the keys", e.Goal.Layout.Script(`[ ! -f $AT_BACKUP_CLUSTER_FILE ] || $AT_KEEP_PROGRAM keep upload-keys`))
 	return err
 }

@@ -59,7 +59,7 @@ func (s Run) editLists(ctx context.Context, e Env, v model.Component) error {
 	if err := write(ctx, e, u.files(to, false)); err != nil {
 		return err
 	}
-	_, err = sh(ctx, e, "", "systemctl daemon-reload") // also without a change, which an interrupted run may have made
+	_, err = sh(ctx, e, "reload systemd", "systemctl daemon-reload") // also without a change, which an interrupted run may have made
 	return err
 }
 

@@ -31,7 +31,7 @@ func (s Run) editUnits(ctx context.Context, e Env) error {
 				return err
 			}
 		} else if e.Goal.Host(s.ID).Joins && !have.Runs(v) { // cloning may have been interrupted just after the unit was written
-			if _, err := sh(ctx, e, "", enableClone, e.Goal.Layout.Service(v)); err != nil {
+			if _, err := sh(ctx, e, "enable "+v.String(), enableClone, e.Goal.Layout.Service(v)); err != nil {
 				return err
 			}
 		}
@@ -81,7 +81,8 @@ func (s Run) editMember(ctx context.Context, e Env, is model.ComponentState) err
 }
 
 func (s Run) restart(ctx context.Context, e Env, v model.Component) error {
-	_, err := sh(ctx, e, "", `systemctl reset-failed -q "$1" 2>/dev/null || true; systemctl restart --no-block "$1"`, e.Goal.Layout.Service(v))
+	_, err := sh(ctx, e, "restart "+v.String(), `systemctl reset-failed -q "$1" 2>/dev/null || true; systemctl restart --no-block "$1"`,
+		e.Goal.Layout.Service(v))
 	return err
 }
 
@@ -144,6 +145,6 @@ func sharedEnvironment(ctx context.Context, e Env, file string) (bool, error) {
 			units = append(units, e.Goal.Layout.Service(v))
 		}
 	}
-	files, err := sh(ctx, e, "", `systemctl show -p EnvironmentFiles --value "$@"`, units...)
+	files, err := sh(ctx, e, "list the units' environment files", `systemctl show -p EnvironmentFiles --value "$@"`, units...)
 	return slices.Contains(strings.Fields(files), file), err
 }

@@ -158,7 +158,7 @@ func (s Run) movePrograms(ctx context.Context, e Env, h *goal.Host, have *model.
 	if len(args) == 0 {
 		return nil
 	}
-	_, err := sh(ctx, e, "", linkScript, args...)
+	_, err := sh(ctx, e, "link binaries", linkScript, args...)
 	return err
 }
 
