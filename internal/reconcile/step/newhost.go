@@ -100,7 +100,7 @@ func (s on) resolves(ctx context.Context, e Env) error {
 		return nil
 	}
 	_, err := sh(ctx, e, "resolve "+name, `getent ahosts "$1" >/dev/null`, name)
-	if _, ran := errors.AsType[*host.ExitError](err); ran {
+	if exit, ran := errors.AsType[*host.ExitError](err); ran && exit.Code == 2 { // getent found no such name
 		return fmt.Errorf("the endpoint's name %s cannot be resolved on %s; correct its DNS or /etc/hosts, then apply again; nothing was "+
 			"changed there", name, s.ID)
 	}

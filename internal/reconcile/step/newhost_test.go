@@ -64,6 +64,10 @@ func TestResolves(t *testing.T) {
 	if err := onHost("cp2", nil).resolves(t.Context(), e); err == nil || !strings.Contains(err.Error(), "cannot be resolved on cp2") {
 		t.Errorf("unknown name: %v", err)
 	}
+	h.Exit(127, "getent: not found", "sh")
+	if err := onHost("cp2", nil).resolves(t.Context(), e); err == nil || !strings.Contains(err.Error(), "getent: not found") {
+		t.Errorf("no getent: %v", err)
+	}
 	h.Down(host.ErrUnreachable)
 	if err := onHost("cp2", nil).resolves(t.Context(), e); !errors.Is(err, host.ErrUnreachable) {
 		t.Errorf("unreachable host: %v", err)
