@@ -3,6 +3,7 @@ package step
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -214,8 +215,10 @@ func (s Run) verify(ctx context.Context, e Env, services []*service.Service) err
 		if without := service.Lenient(argv, err); without != nil {
 			_, err = e.Host.Run(ctx, host.Cmd{Args: without})
 		}
-		if err != nil {
+		if _, ran := errors.AsType[*host.ExitError](err); ran {
 			return fmt.Errorf("the rendered files failed validation, so nothing was changed: %w", err)
+		} else if err != nil {
+			return fmt.Errorf("could not validate the rendered files, so nothing was changed: %w", err)
 		}
 	}
 	_, err := sh(ctx, e, "clear the staging directory", `rm -rf "$1"`, dir)
