@@ -94,13 +94,17 @@ func (e *ExitError) reason() string {
 	return s
 }
 
-// label returns a short name for a command in an error, without the arguments if they are secret.
+// label returns a short name for a command in an error, without the arguments if they are secret. An inline script is named by its $0,
+// unless that is "sh".
 func label(args []string, secret bool) string {
 	if len(args) == 0 {
 		return "(no command)"
 	}
 	if secret {
 		return path.Base(args[0])
+	}
+	if len(args) > 3 && args[0] == "sh" && args[1] == "-c" && args[3] != "sh" {
+		return clip(args[3], 80)
 	}
 	s := path.Base(args[0])
 	if len(args) > 1 {

@@ -16,6 +16,7 @@ func TestReason(t *testing.T) {
 		"connect: no route":            Config{Name: "cp1", of: "cp1"}.unreachable("connect: no route"),
 		"read /f: no such file":        Errorf("cp1", "read /f: %w", errors.New("no such file")),
 		"true: exit status 3: no":      &ExitError{Host: "cp1", Args: []string{"/bin/true"}, Code: 3, Stderr: "no"},
+		"write /f: exit status 1":      &ExitError{Host: "cp1", Args: []string{"sh", "-c", `echo >"$1"`, "write /f", "/f"}, Code: 1},
 		"true: context canceled":       cutShort(ended, "cp1", "true", time.Now()),
 		"cp2: connect: no route":       Errorf("cp2", "connect: no route"),
 		"look: cp1: read /f: no":       fmt.Errorf("look: %w", Errorf("cp1", "read /f: no")),

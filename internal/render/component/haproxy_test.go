@@ -103,7 +103,7 @@ func TestSharedBalancerIsValid(t *testing.T) {
 		testenv.WriteFile(t, file, text, 0o600)
 		cmd := exec.Command(path, "-c", "-f", file)
 		if program == "keepalived" {
-			check := k.Verify[1] // sh -c SCRIPT sh PROGRAM FILE
+			check := k.Verify[1] // sh -c SCRIPT NAME PROGRAM FILE
 			cmd = exec.Command(check[0], append(check[1:4:4], path, file)...)
 		}
 		cmd.Env = append(os.Environ(), "QUORATE_STATS_USER=u", "QUORATE_STATS_PASSWORD=p")

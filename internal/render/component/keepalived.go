@@ -60,7 +60,7 @@ func Keepalived(sc Inputs) (service.Service, error) {
 	}, "\n")
 	s := service.Service{Name: sc.Layout.Unit(model.Keepalived), Unit: unit, Reload: true, Resumes: true,
 		Files: []service.File{{File: host.File{Path: at.Config, Content: []byte(config), Mode: 0o600}}}} // it may contain a password
-	s.Verify = [][]string{s.VerifyUnit(), {"sh", "-c", keepalivedTest, "sh", at.Binary, "{}" + at.Config}}
+	s.Verify = [][]string{s.VerifyUnit(), {"sh", "-c", keepalivedTest, "keepalived --config-test", at.Binary, "{}" + at.Config}}
 	return s, nil
 }
 

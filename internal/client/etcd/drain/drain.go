@@ -71,7 +71,8 @@ func Member(ctx context.Context, member string, from []Balancer, expiry time.Dur
 	}
 	seconds := strconv.Itoa(int(expiry.Seconds()))
 	for _, b := range from {
-		if err := b.Run(ctx, "sh", "-c", leaveScript, "sh", b.Layout.Balancer.Leaving, listener, member, seconds); err != nil {
+		file := b.Layout.Balancer.Leaving
+		if err := b.Run(ctx, "sh", "-c", leaveScript, "write "+file, file, listener, member, seconds); err != nil {
 			return restore, fmt.Errorf("take the member on %s out of quorate-lb on %s: %w", member, b.Name(), err)
 		}
 		told = append(told, b)
