@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -30,7 +31,7 @@ func TestLastLine(t *testing.T) {
 		"does not pass without tests": {[]string{emit(0, "pass")}, "0 passed, 0 failed", false},
 	} {
 		var out strings.Builder
-		if ok := runAll(&out, c.commands); ok != c.ok || !strings.HasSuffix(out.String(), "\n"+c.want+"\n") {
+		if ok := runAll(t.Context(), &out, c.commands); ok != c.ok || !strings.HasSuffix(out.String(), "\n"+c.want+"\n") {
 			t.Errorf("%s: got %t, want %t and %q:\n%s", name, ok, c.ok, c.want, &out)
 		}
 	}
@@ -39,8 +40,17 @@ func TestLastLine(t *testing.T) {
 func TestFirstFailureIsRepeated(t *testing.T) {
 	const prints = `printf '%s\n' '{"Action":"output","Package":"p","Test":"A","Output":"the cause\ndiagnostics:\nlogs\n"}'; `
 	var out strings.Builder
-	runAll(&out, []string{prints + emit(1, "fail A", "output B", "fail B", "fail"), "true"})
+	runAll(t.Context(), &out, []string{prints + emit(1, "fail A", "output B", "fail B", "fail"), "true"})
 	if _, end, _ := strings.Cut(out.String(), "== true\n"); !strings.HasPrefix(end, "\nthe first failure, A, ended with:\n  the cause\n\n") {
+		t.Error(&out)
+	}
+}
+
+func TestInterrupt(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	interrupt()
+	var out strings.Builder
+	if runAll(ctx, &out, []string{"true", "true"}) || !strings.HasSuffix(out.String(), "\ninterrupted\n1 passed, 0 failed\n") {
 		t.Error(&out)
 	}
 }

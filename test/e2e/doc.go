@@ -6,5 +6,5 @@
 // only a broken cluster reaches, and checks what quorate reports as done exactly once.
 //
 // QUORATE_E2E_KUBERNETES selects the version of Kubernetes, QUORATE_SEED overrides the seed that is derived from the
-// commit, and QUORATE_E2E_KEEP=1 leaves the labs of failed scenarios running.
+// commit, and QUORATE_E2E_KEEP=1 leaves the labs of failed and interrupted scenarios running.
 package e2e

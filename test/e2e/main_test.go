@@ -6,9 +6,11 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -84,6 +86,29 @@ func alone() (*os.File, error) {
 	}
 	fmt.Println("e2e: waiting for another run to end")
 	return f, unix.Flock(int(f.Fd()), unix.LOCK_EX)
+}
+
+// cleanUpOnSignal makes an interrupted suite remove its labs and exit, without waiting for the current scenario. The function that it
+// returns blocks from then on, so that no other scenario starts.
+func cleanUpOnSignal() (hold func()) {
+	if os.Getenv(keep) != "" {
+		return func() {}
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, unix.SIGTERM, unix.SIGHUP)
+	context.AfterFunc(ctx, func() {
+		stop()
+		signal.Ignore(unix.SIGPIPE) // the reader of the output may have exited already
+		fmt.Println("e2e: interrupted; removing the labs")
+		if err := errors.Join(removeLabs(context.Background()), os.RemoveAll(filepath.Dir(program))); err != nil {
+			fmt.Println("e2e:", err)
+		}
+		os.Exit(1)
+	})
+	return func() {
+		if ctx.Err() != nil {
+			select {}
+		}
+	}
 }
 
 func removeLabs(ctx context.Context) error {

@@ -72,9 +72,11 @@ func TestScenarios(t *testing.T) {
 	r := &runner{record: record, commit: commitToRecord(t)}
 	setUp(t)
 	defer r.discard(t)
+	holdIfInterrupted := cleanUpOnSignal()
 	for _, s := range scenarios {
 		if slices.Contains(chosen.Names(), s.name) {
 			r.run(t, s)
+			holdIfInterrupted()
 		}
 	}
 }
