@@ -10,7 +10,7 @@ store=$(sh "$here/store.sh" "$kubernetes")
 list=$(printf '%s' "$store" | jq -r --arg v "$kubernetes" '.files[] |
 	select(.present and .arch == "amd64" and ((.component | IN("kubernetes", "images-kubeadm") | not) or (.version | ltrimstr("v")) == $v)) | "\(.sha256) \(.name)"')
 [ -n "$list" ] || { echo "the artifact store is empty: make artifacts" >&2; exit 1; }
-# A virtual machine does not see the store, and needs none of the settings for containers.
+# A virtual machine does not see the store.
 send() {
 	printf '%s' "$store" | jq -r --arg list "$list" '[.files[] | select(.sha256 | inside($list)) |
 		select(.name | test("^(kube(let|adm|ctl)$|containerd|ctr|runc|crictl|bridge|host-local|portmap|loopback|images-kubeadm)"))] |
@@ -23,8 +23,11 @@ EOF
 for archive in $(printf '%s' "$store" | jq -r '.files[] | select(.present and .name == "images-kubeadm.tar") | .path'); do
 	tar -xOf "$archive" index.json | grep -qF "/etcd:$etcd_tag" || list=$(echo "$list" | grep -vF "$(basename "${archive%/*}")")
 done
-machine= ignored=SystemVerification
-on "$first" "systemd-detect-virt -qc" || machine='# ' ignored=
+# All nodes share the configuration of the kubelet and kube-proxy, so it has the settings for containers if any node is one.
+machine='# ' ignored= slow=
+for h; do
+	if on "$h" "systemd-detect-virt -qc"; then machine= ignored=SystemVerification; else slow=1; fi
+done
 pids=
 for h; do
 	on "$h" "test -d /usr/share/quorate/store" || send "$h" &
@@ -78,7 +81,7 @@ kind: InitConfiguration
 bootstrapTokens: [{token: $token, ttl: 1h}]
 certificateKey: "$(printf 'ab%.0s' $(seq 32))"
 localAPIEndpoint: {advertiseAddress: "$address", bindPort: 6443}
-${machine:+timeouts:
+${slow:+timeouts:
   controlPlaneComponentHealthCheck: 12m}
 nodeRegistration:
   criSocket: unix:///run/containerd/containerd.sock
