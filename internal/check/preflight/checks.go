@@ -134,16 +134,19 @@ func disks(t Target, h Host, at layout.Layout) (out finding.List) {
 		if s.Path == t.images(at) {
 			least = leastImages
 		}
-		const evicts = "free up space, or the kubelet will evict pods"
+		fix, watched := "free up space", t.Roles.Node() && s.Path != at.Etcd.Data
+		if watched {
+			fix += ": with its default thresholds, the kubelet evicts pods"
+		}
 		if err := s.Require(mayGrow); err != nil && s.Path == at.Etcd.Data && s.SizeBytes > 0 {
 			out.Addf(finding.Warning, "space", "give etcd a larger disk, or lower its quota (spec.components.etcd.extraArgs: quota-backend-bytes)",
 				"%v for etcd to grow to its quota of %s", err, mega(t.EtcdQuota))
 		}
-		if err := s.RequirePercent(least); err != nil && s.Path != at.Etcd.Data && t.Roles.Node() {
-			out.Addf(finding.Warning, "space", evicts, "%v", err)
+		if err := s.RequirePercent(least); err != nil && watched {
+			out.Addf(finding.Warning, "space", fix, "%v", err)
 		}
 		if err := s.RequireInodes(leastInodes); err != nil {
-			out.Addf(finding.Warning, "inodes", evicts, "%v", err)
+			out.Addf(finding.Warning, "inodes", fix, "%v", err)
 		}
 	}
 	if f := h.fsync(); f > mostFsync {

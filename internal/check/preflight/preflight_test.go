@@ -130,6 +130,14 @@ func TestUnknownIsNoFinding(t *testing.T) {
 	}
 }
 
+// A dedicated etcd host has no kubelet that could evict pods.
+func TestInodesOfEtcdHost(t *testing.T) {
+	r := pair(t, model.EtcdHost, map[string]string{"space": "/var/lib/etcd 4096 9000000 9000000 4 100"})
+	if len(r.Findings) != 1 || r.Findings[0].Check != "inodes" || strings.Contains(r.Findings[0].Fix, "kubelet") {
+		t.Errorf("%+v", r.Findings)
+	}
+}
+
 // The space that etcd's data already uses is not required again.
 func TestGrownEtcd(t *testing.T) {
 	if r := pair(t, all, map[string]string{"space": "/var/lib/etcd 4096 2200000 9000000 90 100", "etcd": "4000000"}); !r.OK() {
