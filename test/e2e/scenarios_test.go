@@ -57,10 +57,10 @@ var scenarios = []scenario{
 	{"keep-etcd-only", inAll, 30, hosts(1, 0, "--etcd", "1"), nil, testKeepApart, maintenance},
 	{"hardened-host", inAll, 60, hosts(1, 0), nil, testOrdinaryHost, hostChecks},
 	{"upgrade-air-gap", inAll, 80, hosts(1, 3, "--etcd", "1"), nil, testUpgradeAirGap, artifacts},
-	{"backup-disaster-single", inAll, 140, withSpares(1), nil, testBackupDisaster, backups},
-	{"undo", inAll, 130, hosts(1, 0).created(), nil, testUndo, undoing},
+	{"backup-disaster-single", inAll, 100, withSpares(1), nil, testBackupDisaster, backups},
+	{"undo", inAll, 100, hosts(1, 0).created(), nil, testUndo, undoing},
 	{"move-all", inAll, 120, movable, nil, testMoveAll, nil},
-	{"rotate-ca", inAll, 260, hosts(3, 2), nil, testRotateCA, keyMaterial},
+	{"rotate-ca", inAll, 300, hosts(3, 2), nil, testRotateCA, keyMaterial},
 
 	// The kubeadm flavour.
 	{"kubeadm", inAll, 170, hosts(3, 1).kubeadm(), nil, testKubeadm, staticPods},
@@ -187,7 +187,7 @@ var scenarios = []scenario{
 	{"adopt-local-proxy", inRelease, 120, hosts(1, 1), nil, testAdoptLocalProxy, adoption},
 	{"adopt-new-endpoint", inRelease, 120, hosts(1, 1), nil, testAdoptNewEndpoint, adoption},
 	{"units-shared-port", inRelease, 300, hosts(4, 2), nil, testConvertUnitsSharedPort, handWritten},
-	{"vm-cloud", inRelease, 1200, hosts(1, 1, "--vm", "1", "--cloud"), nil, testCloud, nil},
+	{"vm-cloud", inRelease, 1330, hosts(1, 1, "--vm", "1", "--cloud"), nil, testCloud, nil},
 	{"vm-selinux", inRelease, 900, hosts(1, 1, "--vm", "1", "--selinux"), nil, testSELinux, hostChecks},
 	{"cni-plugin", inRelease, 80, hosts(1, 0), nil, testNetworkPlugin, cniPlugins},
 	{"vm-year", inRelease, 900, hosts(1, 0, "--vm", "1"), nil, testMachineYear, maintenance},
