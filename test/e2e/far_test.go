@@ -67,7 +67,7 @@ func testFarForgotten(t *testing.T, c *cluster) {
 	c.begin(t).killedAfter(t, "run-kube-apiserver")
 	c.plan(t).want(t, 2).says(t, "To Kubernetes v1.31.4")
 	c.probed(t)
-	t.Logf("upgraded in %s", time.Since(begun))
+	c.measured(t, "the upgrade", time.Since(begun), 25*time.Minute)
 	moved()
 	c.hasVersion(t, newest)
 	c.servicesWork(t)

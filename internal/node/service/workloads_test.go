@@ -53,8 +53,8 @@ func TestIsWorkload(t *testing.T) {
 
 // systemd-run would expand variables in braces, and the text is quoted with single quotes.
 func TestWorkloadsSurviveSystemdRun(t *testing.T) {
-	if text := Workloads + freeKubelet; strings.Contains(text, "${") || strings.Contains(text, "'") {
-		t.Error("workloads.sh or freekubelet.sh contains ${ or a single quote")
+	if text := Workloads + freeKubelet + podRetry; strings.Contains(text, "${") || strings.Contains(text, "'") {
+		t.Error("workloads.sh, freekubelet.sh or podretry.sh contains ${ or a single quote")
 	}
 }
 

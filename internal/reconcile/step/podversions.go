@@ -102,6 +102,18 @@ func (s Run) holdKubelet(ctx context.Context, e Env) (err error) {
 	return err
 }
 
+// hastenKubelet saves a running kubelet's retry delay for the static pods whose manifests the step is about to change.
+func (s Run) hastenKubelet(ctx context.Context, e Env) (err error) {
+	have, at := e.Have.At(s.ID), e.Goal.LayoutOn(s.ID)
+	changing := lists.Where(s.Set, func(v model.Component) bool {
+		return have.Components[v].Pod && have.Runs(v) && !model.Same(have.Components[v].Disk, s.Want.Components[v].Disk)
+	})
+	if len(changing) > 0 && len(s.anew) == 0 {
+		_, err = sh(ctx, e, "watch the old static pods", service.Pods(at).RetryWhenTerminated(), lists.Map(changing, at.Unit)...)
+	}
+	return err
+}
+
 // restartWithPods restarts the kubelet together with its static pods, and stops clients before their servers. It completes even if
 // quorate is killed.
 func (s Run) restartWithPods(ctx context.Context, e Env) error {

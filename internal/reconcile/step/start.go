@@ -106,7 +106,7 @@ func (s Run) render(ctx context.Context, e Env) error {
 	if err := service.MakeCopies(ctx, e.Host, lists.Without(services, reload)); err != nil {
 		return err
 	}
-	if err := s.holdKubelet(ctx, e); err != nil {
+	if err := cmp.Or(s.holdKubelet(ctx, e), s.hastenKubelet(ctx, e)); err != nil {
 		return err
 	}
 	if err := s.makePods(ctx, e, h, services); err != nil {
