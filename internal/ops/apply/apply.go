@@ -47,7 +47,8 @@ type Change struct {
 
 	op       Operation
 	plan     plan.Plan
-	watchDNS bool // a host has a resolv.conf that may crash CoreDNS
+	etcd     string // the version that the cluster file asks for
+	watchDNS bool   // a host has a resolv.conf that may crash CoreDNS
 }
 
 // Plan observes the cluster, and plans and checks the steps that make it match the cluster file.
@@ -81,7 +82,7 @@ func (o Operation) Check(ctx context.Context, ob *observe.Observation, p plan.Pl
 		upgrade.PlannedDrains(ctx, ob, &p, o.sources(ob), o.Engine.ForceDrain)
 	}
 	r, warnings := o.Preflight(ob).Before(ctx, &p, o.IgnoreHostChecks, o.MeasureDisks)
-	return &Change{Seen: ob, Warnings: warnings, op: o, plan: p,
+	return &Change{Seen: ob, Warnings: warnings, op: o, plan: p, etcd: to.Etcd,
 		watchDNS: slices.ContainsFunc(r.Findings, func(f finding.Finding) bool { return f.Check == "resolv" })}
 }
 
@@ -156,13 +157,19 @@ func (c *Change) applyTargets(ctx context.Context) error {
 	if c.plan.Empty() { // only the pod network is left to check, and no step was approved
 		return nil
 	}
-	err := c.op.Engine.ApplyTargets(ctx, c.Targets, func(ob *observe.Observation, p *plan.Plan) {
-		c.op.holdUpgrade(ctx, ob, p, ob.Goal.Artifacts.Versions)
-	})
+	err := c.op.Engine.ApplyTargets(ctx, c.Targets, func(ob *observe.Observation, p *plan.Plan) { c.checkTarget(ctx, ob, p) })
 	if err == nil && c.watchDNS {
 		err = c.op.Engine.DNSLasts(ctx, c.plan)
 	}
 	return err
+}
+
+// checkTarget runs the pre-upgrade checks again before a later target. An intermediate one holds etcd back, which the checks would take
+// for the user's choice.
+func (c *Change) checkTarget(ctx context.Context, ob *observe.Observation, p *plan.Plan) {
+	to := ob.Goal.Artifacts.Versions
+	to.Etcd = c.etcd
+	c.op.holdUpgrade(ctx, ob, p, to)
 }
 
 // Empty reports whether there is nothing to change and nothing to verify.
