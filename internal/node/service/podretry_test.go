@@ -12,24 +12,28 @@ import (
 
 func TestRetryWhenTerminated(t *testing.T) {
 	const (
-		pod        = "pod89f4f2cb511c3b0b7e5272cff5ec37bf"
-		slice      = "kubepods.slice/kubepods-burstable.slice/kubepods-burstable-" + pod + ".slice"
+		hash       = "89f4f2cb511c3b0b7e5272cff5ec37bf"
+		uid        = "9692aa0e-748e-11e8-8dfa-76d458035df6"
+		slice      = "kubepods.slice/kubepods-burstable.slice/kubepods-burstable-pod" + hash + ".slice"
 		terminates = `rmdir "$CGROUP"; : >pids`
 		readded    = "etcd.yaml .etcd.yaml.quorate\n.etcd.yaml.quorate etcd.yaml\n"
 	)
-	for name, c := range map[string]struct{ cgroup, meanwhile, want string }{
-		"the systemd cgroup driver": {slice, terminates, readded},
-		"cgroupfs, with cgroup v1":  {"pids/kubepods/burstable/" + pod, terminates, readded},
-		"the new pod is running":    {slice, `rmdir "$CGROUP"`, ""},
-		"the old pod stays":         {slice, `: >pids`, ""},
-		"no pod":                    {"system.slice/etcd.service", terminates, ""},
+	for name, c := range map[string]struct{ uid, cgroup, meanwhile, want string }{
+		"the systemd cgroup driver": {hash, slice, terminates, readded},
+		"cgroupfs, with cgroup v1":  {hash, "pids/kubepods/burstable/pod" + hash, terminates, readded},
+		"the new pod is running":    {hash, slice, `rmdir "$CGROUP"`, ""},
+		"the old pod stays":         {hash, slice, `: >pids`, ""},
+		"logs of a pod that ended":  {hash, "kubepods.slice", terminates, ""},
+		"a workload":                {uid, "kubepods/pod" + uid, terminates, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root := t.TempDir()
 			cgroup, manifest := filepath.Join(root, "cgroup", c.cgroup), root+"/manifests/etcd.yaml"
 			testenv.Check(t, os.MkdirAll(cgroup, 0o700))
 			for file, text := range map[string]string{
-				"proc/7/cgroup": "0::/" + c.cgroup + "/c\n", "pids": "7\n", "moves": "", "manifests/etcd.yaml": "kind: Pod\n",
+				"pods/kube-system_etcd-cp1_" + c.uid + "/etcd/0.log": "",
+
+				"pids": "7\n", "proc/7/cgroup": "", "moves": "", "manifests/etcd.yaml": "kind: Pod\n",
 				"bin/pidof":       "#!/bin/sh\ncat pids",
 				"bin/sleep":       "#!/bin/sh\n[ ! -d \"$CGROUP\" ] || { " + c.meanwhile + "; }",
 				"bin/systemd-run": "#!/bin/sh\nshift 3; \"$@\"",
@@ -38,7 +42,7 @@ func TestRetryWhenTerminated(t *testing.T) {
 				testenv.CreateFile(t, root+"/"+file, text, 0o700)
 			}
 			script := StaticPods{Manifests: "manifests"}.RetryWhenTerminated()
-			cmd := exec.Command("sh", "-euc", strings.NewReplacer("/proc/", "proc/", "/sys/fs/", "").Replace(script), "sh", "etcd")
+			cmd := exec.Command("sh", "-euc", strings.NewReplacer("/proc/", "proc/", "/sys/fs/", "", "/var/log/", "").Replace(script), "sh", "etcd")
 			cmd.Dir, cmd.Env = root, append(os.Environ(), "PATH="+root+"/bin:"+os.Getenv("PATH"), "CGROUP="+cgroup)
 			testenv.Run(t, cmd)
 			if got := string(testenv.ReadFile(t, root+"/moves")); got != c.want {

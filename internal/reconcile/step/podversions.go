@@ -106,7 +106,8 @@ func (s Run) holdKubelet(ctx context.Context, e Env) (err error) {
 func (s Run) hastenKubelet(ctx context.Context, e Env) (err error) {
 	have, at := e.Have.At(s.ID), e.Goal.LayoutOn(s.ID)
 	changing := lists.Where(s.Set, func(v model.Component) bool {
-		return have.Components[v].Pod && have.Runs(v) && !model.Same(have.Components[v].Disk, s.Want.Components[v].Disk)
+		is := have.Components[v]
+		return is.Pod && is.Disk.Not("") && !model.Same(is.Disk, s.Want.Components[v].Disk)
 	})
 	if len(changing) > 0 && len(s.anew) == 0 {
 		_, err = sh(ctx, e, "watch the old static pods", service.Pods(at).RetryWhenTerminated(), lists.Map(changing, at.Unit)...)
