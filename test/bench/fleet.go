@@ -119,8 +119,18 @@ func (c *largeCluster) create(ctx context.Context) error {
 // measureAll measures status and plan with one kind of simulated workers. small has their durations for four hosts.
 func (c *largeCluster) measureAll(ctx context.Context, b *bench, kind string, small map[string][]time.Duration) error {
 	return b.repeat("status and plan "+kind, func() error {
+		var workers []string
+		for i := range simulated {
+			workers = append(workers, c.address(50+i))
+		}
+		bare, err := c.hosts.BareLogins(c.address(252), workers)
+		if err != nil {
+			return err
+		}
+		b.add(fmt.Sprintf("bare logins, %d hosts %s", simulated, kind), "s", 0, bare.Seconds())
+		wait.Sleep(ctx, 2*time.Second) // for the sshds to exit
 		for _, command := range []string{"status", "plan"} {
-			if err := c.measure(ctx, b, command, kind, benchlab.Median(small[command])); err != nil {
+			if err := c.measure(ctx, b, command, kind, benchlab.Median(small[command]), bare); err != nil {
 				return err
 			}
 		}
@@ -129,7 +139,7 @@ func (c *largeCluster) measureAll(ctx context.Context, b *bench, kind string, sm
 }
 
 // measure runs a command, which exits with 0 only if every host responds, and is healthy or has no changes pending.
-func (c *largeCluster) measure(ctx context.Context, b *bench, command, kind string, small time.Duration) error {
+func (c *largeCluster) measure(ctx context.Context, b *bench, command, kind string, small, bare time.Duration) error {
 	counters := func() [4]float64 {
 		sent, received := c.hosts.Traffic()
 		return [4]float64{float64(c.hosts.Logins(c.address(250))), float64(c.hosts.Commands(c.address(50))), float64(sent), float64(received)}
@@ -143,6 +153,7 @@ func (c *largeCluster) measure(ctx context.Context, b *bench, command, kind stri
 	after, part := counters(), "  … "+command+" "+kind+": "
 	b.add(fmt.Sprintf("%s, %d hosts %s", command, fleetSize, kind), "s", 5, r.Took.Seconds())
 	b.add(part+"of the time for 4 hosts", "×", 0, r.Took.Seconds()/small.Seconds())
+	b.add(part+"of the time for bare logins", "×", 0, r.Took.Seconds()/bare.Seconds())
 	b.never(part+"memory at most", "MiB", 500, float64(r.RSS)/mib)
 	b.add(part+"CPU time", "s", 0, r.CPU.Seconds())
 	b.add(part+"CPU time of the sshds", "s", 0, (c.hosts.CPU() - sshd).Seconds())

@@ -39,7 +39,7 @@ func (r Response) Adapt(from, to *goal.Host, keys pki.Shared, now time.Time) (Re
 	network := func(h *goal.Host) string { return strings.TrimSuffix(h.Node.PodCIDR, "0/24") }
 	pairs := []string{from.System.HostsBlock, to.System.HostsBlock, "=" + from.Node.Name + " ", "=" + to.Node.Name + " ",
 		network(from), network(to)}
-	for _, end := range []string{"/", ":", " "} {
+	for _, end := range []string{"/", ":", " ", "\n"} {
 		pairs = append(pairs, from.Node.Address+end, to.Node.Address+end)
 	}
 	var files []string // they come first, because they contain the shorter strings
