@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// BareLogins measures the least that any SSH client needs: it logs in to all simulated workers at once through the bastion, and reads
+// BareLogins measures what a minimal SSH client needs: it logs in to all simulated workers at once through the bastion, and reads
 // their responses. It sends no script, parses nothing, and leaves out the real hosts.
 func (h *Hosts) BareLogins(bastion string, workers []string) (time.Duration, error) {
 	text, errRead := os.ReadFile(h.KeyFile)
