@@ -13,17 +13,18 @@ import (
 // asksOrigin matches a line that depends on which tool set up a cluster, a host or a component.
 var asksOrigin = regexp.MustCompile(strings.Join([]string{
 	`\.Origins\b(\(\))?[.[]|model\.(OwnUnits|OwnPods|FoundPods|FoundUnits|Elsewhere)\b|\.Adopted( [!=]= nil|; )`,
-	// Methods, fields and constants that stand for an origin.
-	`\.(IsFound|AdoptedNode|OwnOrigin|LogsInTo|LeavesEtcd|AwaitsMark|InstallsEtcd)\(`,
-	`\.(Found|EtcdUnit|NoEtcdCAKey|Untouched|OnlyNamed|applyRenews|rendersEtcd)\b|\br\.adopted\b`,
-	`[!=]= (\w+\.)?(FromKubeadm|FromUnits|FlavourKubeadm|AdoptedProxy)\b|\.[A-Z]\w*\.Is\(service\.AsFound`,
+	`model\.For(Cluster|Etcd|Host)\b`, // the selection of an implementation
+	// Methods, fields, types and constants that stand for an origin.
+	`\.(IsFound|IsAdopted|EtcdUnmanaged|AdoptedKubeadm)\(|\.(Found|EtcdUnit|NoEtcdCAKey)\b|\.Joins\b[^=]*$|Contains\(\S+\.Queried\b`,
+	`[!=]= (\w+\.)?(FromKubeadm|FromUnits|FlavourKubeadm|FlavourSystemd|AdoptedProxy)\b|\[component\.AdoptedProxy\]`,
+	`\.\(service\.Adopted\w*\)|\.[A-Z]\w*\.Is\(service\.AsFound`,
 }, "|"))
 
 // knowsOrigins matches the exempt packages: the one that detects a cluster's origin, and the tests' model of a cluster.
 var knowsOrigins = regexp.MustCompile(`^internal/(ops/adopt|reconcile/step/steptest)/`)
 
 // mostAsks limits the number of such lines. It may only be lowered.
-const mostAsks = 270
+const mostAsks = 100
 
 func TestFewAskWhoMadeIt(t *testing.T) {
 	var asks []string
@@ -42,7 +43,7 @@ func TestFewAskWhoMadeIt(t *testing.T) {
 		}
 	}
 	if len(asks) > mostAsks || len(asks) == 0 {
-		t.Errorf("%d lines depend on who set something up, and at most %d may; add to a table in origins.go instead:\n%s",
+		t.Errorf("%d lines depend on who set something up, and at most %d may; add a method to an interface in origins.go instead:\n%s",
 			len(asks), mostAsks, strings.Join(asks, "\n"))
 	}
 }

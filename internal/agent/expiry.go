@@ -17,7 +17,7 @@ func (r *round) unrenewed() []Cert {
 	all := []Cert{{Name: "kubelet-client", Path: r.at.Kubelet.ClientPEM}, {Name: "kubelet-server-current", Path: r.at.Kubelet.ServerPEM()},
 		{Name: "kubelet.conf", Path: r.at.Kubelet.Kubeconfig}, {Name: "ca", Path: r.at.PKI.CA.Cert},
 		{Name: pki.SuperAdminConf, Path: r.at.PKI.ConfFile(pki.SuperAdminConf)}}
-	if r.at.PKI.NoEtcdCAKey {
+	if !slices.ContainsFunc(r.Certs, func(c Cert) bool { return c.Path == r.at.PKI.EtcdClient.Cert }) { // such as that of an unmanaged etcd
 		all = append(all, Cert{Name: "etcd-client", Path: r.at.PKI.EtcdClient.Cert})
 	}
 	return all

@@ -56,7 +56,7 @@ Exits with 1 if an automated check fails or a host could not be queried, otherwi
 }
 
 func (s *session) targets() (out []cis.Target) {
-	for _, h := range s.file.Spec.SSHHosts() {
+	for _, h := range s.file.SSHHosts() {
 		id := model.HostID(h.Name)
 		t := cis.Target{ID: id, Host: s.hosts[id]}
 		if h.Has(spec.RoleControlPlane) {

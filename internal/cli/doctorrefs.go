@@ -114,7 +114,7 @@ func (s *session) refsCluster(ob *observe.Observation, gone map[string]string) r
 		}
 		for _, list := range ob.Goal.Paths(model.HostID(h.Name)) {
 			for _, p := range list {
-				c.Own[p] = at.Origins[model.Kubelet] == model.OwnUnits
+				c.Own[p] = true
 			}
 		}
 	}
@@ -139,7 +139,7 @@ func (s *session) stale(ctx context.Context, ob *observe.Observation, gone map[s
 		all, notAsked = append(all, seen...), append(notAsked, not...)
 	}
 	var hosts []host.Host
-	for _, h := range s.file.Spec.SSHHosts() {
+	for _, h := range s.file.SSHHosts() {
 		if err := ob.Facts[model.HostID(h.Name)].Err; err != nil {
 			notAsked = append(notAsked, err.Error())
 			continue
@@ -189,7 +189,7 @@ func (s *session) sayStale(cmd *cobra.Command, f form, gone map[string]string) e
 		return nil
 	}
 	r := s.stale(ctx, ob, gone, false)
-	moved := func(name string) bool { return ob.Goal.Host(model.HostID(name)).KubeletAdopted }
+	moved := func(name string) bool { return ob.Goal.Host(model.HostID(name)).FollowsMoves() }
 	if slices.ContainsFunc(slices.Collect(maps.Values(gone)), moved) {
 		fmt.Fprintln(cmd.ErrOrStderr(), "note: if an installer such as Kubespray or KubeKey created this cluster, its inventory still has the "+
 			"previous addresses; change them there before you run it again")

@@ -9,14 +9,12 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/config/spec"
-	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
 	"quorate.dev/quorate/internal/reconcile/goal"
@@ -97,7 +95,7 @@ func (a access) run(cmd *cobra.Command, s *session) error {
 	}
 	group := addon.AdminGroup
 	unbound := ob.API.Err == nil && !ob.Goal.Want.Addons[addon.AddonRBAC].Is(ob.API.Addons[addon.AddonRBAC])
-	if unbound && s.file.Spec.Origins().Adopted() { // the first change creates the binding
+	if unbound && len(ob.Have.Unmarked()) > 0 { // the first change creates the binding, along with the marker files
 		if group, err = s.foundAdmins(cmd.Context(), ob); err != nil {
 			return err
 		}
@@ -151,11 +149,7 @@ func (a access) address(file *spec.Cluster) (server, serverName string, err erro
 		if !ok || !h.Has(spec.RoleControlPlane) {
 			return "", "", fmt.Errorf("--host %s: the file has no control plane node with that name", a.host)
 		}
-		port := strconv.Itoa(file.EndpointPort())
-		if h.InternalAddress != "" && h.InternalAddress != h.Address || file.Spec.Origins().Cloned(model.APIServer) {
-			port = goal.LayoutOf(file).APIServer.Port // its load balancer listens only on the internal address
-		}
-		return "https://" + net.JoinHostPort(h.Address, port), nameFor(h.Address, file), nil
+		return "https://" + net.JoinHostPort(h.Address, clusterOriginOf(file.Spec.Origins()).apiPort(file, h)), nameFor(h.Address, file), nil
 	}
 	if ip := net.ParseIP(file.EndpointHost()); file.Spec.ControlPlaneEndpoint == "" || ip.IsLoopback() { // unusable from this machine
 		h := file.ControlPlanes()[0]

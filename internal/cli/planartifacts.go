@@ -9,7 +9,6 @@ import (
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/spec"
-	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
@@ -17,10 +16,7 @@ import (
 
 // sends reports whether a plan copies binaries or images to hosts.
 func sends(p plan.Plan) bool {
-	kinds := []string{"spares", "binaries", "images", "keep"}
-	if p.Want.Origins.Cloned(model.Kubelet) {
-		kinds = kinds[:1]
-	}
+	kinds := clusterOriginOf(p.Want.Origins).uploadingSteps()
 	return slices.ContainsFunc(p.Stages, func(st plan.Stage) bool {
 		return slices.ContainsFunc(st.Steps, func(s plan.Step) bool {
 			return slices.Contains(kinds, s.About().Kind)

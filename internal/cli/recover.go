@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -181,27 +180,18 @@ func (r *recoveryCmd) recover(cmd *cobra.Command, s *session) error {
 	return r.apply(cmd, s, c, fmt.Sprintf("etcd is back on %s: %s; revisions continue above that", do.At, found.Before(from)))
 }
 
-// canRecover returns an error for etcd setups that quorate cannot recover. Hand-written units can only be restored onto new hosts.
+const recoverByHand = "use etcdutl on its hosts, as described at https://etcd.io/docs/v3.6/op-guide/recovery/"
+
+// canRecover returns an error for etcd setups that quorate cannot recover.
 func canRecover(at layout.Layout, newHosts bool) error {
-	const byHand = "use etcdutl on its hosts, as described at https://etcd.io/docs/v3.6/op-guide/recovery/"
-	const orNew = byHand + ", or run quorate etcd restore with only new or reinstalled etcd hosts in the file"
-	switch unmanaged, units := at.Origins.EtcdUnmanaged(), at.Origins.Cloned(model.APIServer); {
-	case unmanaged:
+	if at.Origins.EtcdUnmanaged() {
 		return fmt.Errorf("%w: quorate cannot recover or restore an unmanaged etcd; %s. If hosts are lost, rebuild them first: the archive "+
-			"from `etcd snapshot save --with-keys` has the keys, and one control plane node's configuration files", errRefused, byHand)
-	case newHosts && units:
-	case units:
-		return fmt.Errorf("%w: in a cluster of hand-written units, quorate cannot recover or restore etcd on its existing hosts; %s",
-			errRefused, orNew)
-	case !strings.HasPrefix(at.Etcd.Log, at.Etcd.Member()+"/"):
-		return fmt.Errorf("%w: etcd keeps its write-ahead log outside its data directory (%s), which quorate cannot recover; %s", errRefused,
-			at.Etcd.Log, byHand)
+			"from `etcd snapshot save --with-keys` has the keys, and one control plane node's configuration files", errRefused, recoverByHand)
 	}
-	return nil
+	return clusterOriginOf(at.Origins).canRecover(at, newHosts)
 }
 
-// look observes the cluster and checks that there is something to recover, before anything is fetched. For an adopted cluster it then
-// fetches the artifacts, because its hosts may have etcd only as an image, and reading their data requires etcd's binaries.
+// look observes the cluster and checks that there is something to recover, before anything is fetched.
 func (r *recoveryCmd) look(cmd *cobra.Command, s *session) (*observe.Observation, error) {
 	ob, err := s.engine.Observe(cmd.Context())
 	if err == nil && r.FetchKeys(cmd.Context(), s.engine, ob) {
@@ -210,16 +200,23 @@ func (r *recoveryCmd) look(cmd *cobra.Command, s *session) (*observe.Observation
 	if err != nil {
 		return nil, err
 	}
-	if err := r.Refuse(ob); err != nil || !ob.Have.Origins.Adopted() {
+	if err := r.Refuse(ob); err != nil {
 		return ob, err
 	}
+	return s.clusterOrigin().prepareRecovery(cmd, s, r, ob)
+}
+
+// lookWithTools fetches the artifacts and observes an adopted cluster again. Its hosts may have etcd only as an image, and reading their
+// data requires etcd's binaries.
+func (r *recoveryCmd) lookWithTools(cmd *cobra.Command, s *session, ob *observe.Observation) (*observe.Observation, error) {
 	if err := canRecover(ob.Goal.Layout, recovery.OnlyNewHosts(ob)); err != nil {
 		return nil, err
 	}
 	if err := s.fetch(cmd); err != nil {
 		return nil, err
 	}
-	if ob, err = s.engine.Observe(cmd.Context()); err != nil {
+	ob, err := s.engine.Observe(cmd.Context())
+	if err != nil {
 		return nil, err
 	}
 	return ob, r.Refuse(ob)

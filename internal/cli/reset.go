@@ -33,9 +33,8 @@ moves its work elsewhere first.`,
 	}
 	withSession(cmd, noArtifacts, func(s *session, f form) error {
 		args := cmd.Flags().Args()
-		if s.file.Spec.Origins().Cloned(model.APIServer) {
-			return fmt.Errorf("%w: reset is not supported for clusters with hand-written units; run systemctl disable --now for the units on each "+
-				"host, or remove hosts from the file", errRefused)
+		if err := s.clusterOrigin().canReset(); err != nil {
+			return err
 		}
 		ids, err := resetHosts(s.file, args)
 		if err != nil {
@@ -80,10 +79,8 @@ func resetOf(file *spec.Cluster, ids []model.HostID) string {
 			"The files that kubeadm wrote,\nincluding keys and etcd data, are moved to %s. The container runtime, packages and the pod network's\n"+
 			"files are left in place, and reset lists them.\n", model.Join(found, ", "), layout.Quorate().Kept)
 	}
-	for _, h := range file.Spec.Hosts {
-		if !file.Spec.LogsInTo(h.Name) {
-			text += fmt.Sprintf("etcd on %s is not managed by quorate and stays, with all of the cluster's data.\n", h.Name)
-		}
+	for _, id := range theirEtcd(file) {
+		text += fmt.Sprintf("etcd on %s is not managed by quorate and stays, with all of the cluster's data.\n", id)
 	}
 	return text
 }
@@ -120,18 +117,20 @@ func resetHosts(file *spec.Cluster, names []string) ([]model.HostID, error) {
 	return ids, nil
 }
 
-// withoutTheirEtcd leaves out the hosts of an unmanaged etcd. It returns an error if the user named one explicitly.
-func withoutTheirEtcd(file *spec.Cluster, ids []model.HostID, named bool) (out []model.HostID, err error) {
-	for _, id := range ids {
-		switch theirs := !file.Spec.LogsInTo(string(id)); {
-		case theirs && named:
-			return nil, fmt.Errorf("%w: %s only runs the cluster's etcd, which quorate does not manage; remove it with whatever manages it",
-				errRefused, id)
-		case !theirs:
-			out = append(out, id)
-		}
+// theirEtcd returns the hosts that quorate does not log in to. They run only members of an unmanaged etcd.
+func theirEtcd(file *spec.Cluster) []model.HostID {
+	id := func(h spec.Host) model.HostID { return model.HostID(h.Name) }
+	return lists.Without(lists.Map(file.Spec.Hosts, id), lists.Map(file.SSHHosts(), id))
+}
+
+// withoutTheirEtcd leaves those out. It returns an error if the user named one explicitly.
+func withoutTheirEtcd(file *spec.Cluster, ids []model.HostID, named bool) ([]model.HostID, error) {
+	theirs := theirEtcd(file)
+	if id, found := lists.Find(ids, model.SetOf(theirs...).Has); found && named {
+		return nil, fmt.Errorf("%w: %s only runs the cluster's etcd, which quorate does not manage; remove it with whatever manages it",
+			errRefused, id)
 	}
-	return out, nil
+	return lists.Without(ids, theirs), nil
 }
 
 // lossOf describes how resetting the given hosts would affect the rest of the cluster.

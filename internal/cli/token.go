@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/util/duration"
-	bootstrap "k8s.io/cluster-bootstrap/token/api"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/layout"
@@ -100,9 +99,8 @@ func (o tokenOptions) fits(file *spec.Cluster) error {
 		return fmt.Errorf("--control-plane: kubeadm cannot join a control plane node to a cluster without an endpoint; " +
 			"add a controlPlaneEndpoint and a loadBalancer to the file, and apply")
 	}
-	if f := file.Spec.Kubernetes.Flavour; o.controlPlane && f != spec.FlavourKubeadm {
-		return fmt.Errorf("--control-plane: control plane nodes cannot join a cluster of flavour %s manually; add the host to the file and apply",
-			f)
+	if o.controlPlane {
+		return clusterOriginOf(file.Spec.Origins()).canJoinControlPlane()
 	}
 	return nil
 }
@@ -110,7 +108,6 @@ func (o tokenOptions) fits(file *spec.Cluster) error {
 func anyFile(*spec.Cluster) error { return nil }
 
 func (s *session) createToken(cmd *cobra.Command, f form, o tokenOptions, ob *observe.Observation, c *kubeapi.Client) error {
-	byKubeadm := s.file.Spec.Kubernetes.Flavour == spec.FlavourKubeadm
 	if o.controlPlane {
 		if err := engine.JoinsByHand(ob); err != nil {
 			return fmt.Errorf("--control-plane: %w", err)
@@ -121,10 +118,8 @@ func (s *session) createToken(cmd *cobra.Command, f form, o tokenOptions, ob *ob
 		return err
 	}
 	ends := time.Now().Add(o.life).Truncate(time.Second).UTC()
-	want := kubeapi.Token{Description: o.description, Expires: &ends, Usages: []string{"authentication"}}
-	if byKubeadm { // kubeadm verifies the cluster through a signature made with the token
-		want.Usages, want.Groups = bootstrap.KnownTokenUsages, []string{kubeadmNodes}
-	}
+	want := kubeapi.Token{Description: o.description, Expires: &ends}
+	want.Usages, want.Groups = s.clusterOrigin().tokenScope()
 	made, whole, err := c.CreateToken(cmd.Context(), want)
 	if err != nil {
 		return err
@@ -135,9 +130,7 @@ func (s *session) createToken(cmd *cobra.Command, f form, o tokenOptions, ob *ob
 		doc.Endpoint = net.JoinHostPort(s.file.ControlPlanes()[0].Internal(), ob.Goal.Layout.APIServer.Port)
 	}
 	says := whole + "\n"
-	if byKubeadm {
-		doc.Join = fmt.Sprintf("kubeadm join %s --token %s --discovery-token-ca-cert-hash %s", doc.Endpoint, whole, hash)
-	}
+	doc.Join = s.clusterOrigin().joinCommand(doc)
 	if o.controlPlane {
 		up, on, err := s.engine.UploadCerts(cmd.Context(), ob)
 		if err != nil {
@@ -195,10 +188,7 @@ func (d tokenDoc) notes(file *spec.Cluster, at string) string {
 		fmt.Fprintf(&b, "warning: %s has settings that are not in kubeadm's configuration, so a node that joins with kubeadm lacks them; "+
 			"to keep them, add the host to the file and apply instead\n", path)
 	}
-	if file.Spec.Adopted != nil {
-		fmt.Fprintln(&b, "once it has joined, add it to spec.hosts and spec.adopted.hosts in the file")
-	}
-	return b.String()
+	return b.String() + clusterOriginOf(file.Spec.Origins()).afterJoin()
 }
 
 func tokenListCommand() *cobra.Command {

@@ -159,3 +159,8 @@ func (c Cluster) IsCritical(id HostID) bool {
 	_, found := slices.BinarySearch(c.critical, id)
 	return found
 }
+
+// Unmarked returns the hosts of an adopted cluster that have no marker file yet, sorted.
+func (c Cluster) Unmarked() []HostID {
+	return slices.DeleteFunc(c.IDs(), func(id HostID) bool { return !c.Hosts[id].Marked.Is(false) })
+}

@@ -49,8 +49,23 @@ func (of Origins) AdoptedKubeadm() bool { return of[APIServer] == FoundPods }
 // EtcdUnmanaged reports whether quorate only queries etcd: it neither starts members nor adds or removes any.
 func (of Origins) EtcdUnmanaged() bool { return of[Etcd] == Elsewhere }
 
-// AdoptedNode reports whether a host of this origin was adopted, and quorate logs in to it.
-func (o Origin) AdoptedNode() bool { return o == FoundPods || o == FoundUnits }
+// ForCluster returns the value for the origin of a cluster's nodes.
+func ForCluster[T any](of Origins, ownUnits, ownPods, foundPods, foundUnits T) T {
+	return [...]T{OwnUnits: ownUnits, OwnPods: ownPods, FoundPods: foundPods, FoundUnits: foundUnits}[of[Kubelet]]
+}
 
-// AwaitsMark reports whether the host belongs to the cluster, and has no marker file yet.
-func (h Host) AwaitsMark() bool { return h.Origin.AdoptedNode() && h.Marked.Is(false) }
+// ForEtcd returns the value for the origin of a cluster's etcd: one that quorate or kubeadm sets up, an adopted unit among other units or
+// beside kubeadm's static pods, or an unmanaged one.
+func ForEtcd[T any](of Origins, managed, amongUnits, besidePods, unmanaged T) T {
+	unit := amongUnits
+	if of.Kubeadm() {
+		unit = besidePods
+	}
+	return [...]T{OwnUnits: managed, OwnPods: managed, FoundPods: managed, FoundUnits: unit, Elsewhere: unmanaged}[of[Etcd]]
+}
+
+// ForHost returns the value for the origin of a host: one that quorate sets up, an adopted one, or one that only runs a member of an
+// unmanaged etcd.
+func ForHost[T any](o Origin, own, adopted, unmanaged T) T {
+	return [...]T{OwnUnits: own, OwnPods: own, FoundPods: adopted, FoundUnits: adopted, Elsewhere: unmanaged}[o]
+}

@@ -82,7 +82,7 @@ func (of Cluster) targets() (out []Target) {
 	ob, file := of.Seen, of.Seen.Goal.File
 	lb, port := file.Spec.LoadBalancer, file.EndpointPort()
 	_, plugins := file.Spec.KubeletConfiguration["volumePluginDir"]
-	for _, h := range file.Spec.SSHHosts() {
+	for _, h := range file.SSHHosts() {
 		id := model.HostID(h.Name)
 		f, to := ob.Facts[id], ob.Goal.Hosts[id]
 		own := !to.Origin.Found()
@@ -91,7 +91,9 @@ func (of Cluster) targets() (out []Target) {
 			New: f.Err == nil && f.Marker == "" && own, Images: to.Inputs.Layout.Containerd.Root,
 			EtcdQuota: component.EtcdQuota(to.Inputs), Lacks: ob.Have.Hosts[id].Packages.Or(model.Set[string]{}).List()}
 		if c.Roles.Node() && own && file.Spec.Network.ProxyMode == "nftables" {
-			c.Nftables, c.ImageNFT = true, of.ImageNFT
+			if c.Nftables = true; slices.Contains(to.Images, to.Inputs.ImageKubeProxy) {
+				c.ImageNFT = of.ImageNFT
+			}
 		}
 		if c.VRRP || lb.OnEveryHost() && to.Node.ControlPlane {
 			c.EndpointPort = strconv.Itoa(port)

@@ -31,7 +31,7 @@ func (l *checker) found() {
 			case want == nil || !is.Installed || l.ob.Goal.Want.Hosts[id].Pinned != "":
 			case want.Made != nil && (v != model.Etcd || is.Version != l.etcd):
 				l.pod(id, v, is, want)
-			case !want.Untouched:
+			case !want.IsAdopted():
 			case strings.HasPrefix(v.String(), "kube") && is.Version != l.To, v == model.Etcd && want.Version != "" && is.Version != l.etcd:
 				l.unit(id, v, is)
 			}
@@ -44,9 +44,11 @@ func (l *checker) pod(id model.HostID, v model.Component, is service.State, want
 		l.note(finding.Error, "images", "reference images by tag, without a digest, and keep containerd's state directory at its default path",
 			"the runtime of %s does not report the version of %s, so its restart could be considered complete too early", id, v)
 	}
-	if !want.Made.OnlyNamed {
-		return
-	}
+	l.origin().manifest(l, id, v, is, want)
+}
+
+// manifest checks that the manifest can be edited, and that the new version knows its flags.
+func (adoptedKubeadm) manifest(l *checker, id model.HostID, v model.Component, is service.State, want *service.Service) {
 	pod, err := edit.ReadPod(is.Manifest)
 	if err != nil {
 		l.note(finding.Error, "flags", "rewrite the manifest in kubeadm's format", "%s on %s cannot be edited: %v", want.Path(), id, err)
@@ -121,6 +123,11 @@ func (l *checker) unit(id model.HostID, v model.Component, is service.State) {
 	if f.ReadOnlyUsr && strings.HasPrefix(is.Argv[0], "/usr/") {
 		l.note(finding.Error, "nodes", "move it to a writable directory", "%s on %s is read-only", is.Argv[0], id)
 	}
+}
+
+func (adoptedKubeadm) addons(ctx context.Context, l *checker, on model.HostID) {
+	l.unless("gates", l.foundProxy(ctx, on))
+	l.unless("coredns", l.foundDNS(ctx, on))
 }
 
 // foundProxy checks the kube-proxy of an adopted kubeadm cluster.

@@ -66,7 +66,7 @@ func (l *checker) runtimes(ctx context.Context, on model.HostID) error {
 	for _, n := range nodes {
 		version, is := strings.CutPrefix(n.Status.NodeInfo.ContainerRuntimeVersion, "containerd://")
 		version, _, _ = strings.Cut(version, "~") // strip Debian's suffix
-		if s := l.ob.Goal.Host(model.HostID(n.Name)).Services[model.Containerd]; is && s != nil && s.Untouched &&
+		if s := l.ob.Goal.Host(model.HostID(n.Name)).Services[model.Containerd]; is && s != nil && s.Version == "" &&
 			release.Series(version) != "" && release.Compare(version, oldest) < 0 {
 			old = append(old, n.Name+" ("+version+")")
 		}

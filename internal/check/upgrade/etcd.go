@@ -27,9 +27,16 @@ func (l *checker) members(ctx context.Context) {
 			voters, revision = append(voters, id), min(revision, is.Revision)
 		}
 	}
-	if len(voters) < 2 || l.ob.Have.Origins.EtcdUnmanaged() {
-		return
+	if l.ob.Have.Origins.EtcdUnmanaged() {
+		l.note(finding.Warning, "etcd", "take a snapshot of the external etcd first",
+			"etcd is unmanaged: quorate neither backs it up nor upgrades it")
+	} else if len(voters) > 1 {
+		l.hashes(ctx, voters, revision)
 	}
+}
+
+// hashes compares the voters' data at a revision.
+func (l *checker) hashes(ctx context.Context, voters []model.HostID, revision int64) {
 	hashes, errs := make([]etcd.Hash, len(voters)), make([]error, len(voters))
 	// One at a time, because a member applies no writes while it hashes. A compaction in between makes the hashes incomparable.
 	for range 2 {

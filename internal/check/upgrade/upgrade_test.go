@@ -126,22 +126,26 @@ func joined(version string) func(*observe.Observation) {
 func theirs(v model.Component, want service.Service, is service.State) func(*observe.Observation) {
 	return func(ob *observe.Observation) {
 		is.Installed, is.Up, ob.Goal.Hosts["w1"].Services[v] = true, true, &want
+		if want.IsPod() {
+			ob.Have.Origins = model.AllOf(model.FoundPods)
+		}
 		ob.Facts = map[model.HostID]inspect.Facts{"w1": {CgroupV1: true, Services: map[model.Component]service.State{v: is}}}
 	}
 }
 
 func kubelet(flag, config string) func(*observe.Observation) {
-	return theirs(model.Kubelet, service.Service{Untouched: true},
+	return theirs(model.Kubelet, service.Service{Kind: service.Adopted{}},
 		service.State{Version: "v1.34.3", Argv: []string{"kubelet", flag}, Config: config})
 }
 
 func member(image, flag string, told bool) func(*observe.Observation) {
-	return theirs(model.Etcd, service.Service{Made: &service.Made{OnlyNamed: true, Image: "a.example/etcd:3.7.1-0"}},
+	return theirs(model.Etcd, service.Service{Kind: service.AdoptedPods{}, Made: &service.Made{Image: "a.example/etcd:3.7.1-0"}},
 		service.State{Told: told, Manifest: "kind: Pod\nspec: {containers: [{image: '" + image + "', command: [etcd, " + flag + "]}]}"})
 }
 
 func etcdUnit(version string) func(*observe.Observation) {
-	return theirs(model.Etcd, service.Service{Untouched: true, Version: "3.7.1"}, service.State{Version: version, Argv: []string{"etcd"}})
+	return theirs(model.Etcd, service.Service{Kind: service.Adopted{}, Version: "3.7.1"},
+		service.State{Version: version, Argv: []string{"etcd"}})
 }
 
 func alpha(objects string) answers {
@@ -194,7 +198,7 @@ var findings = map[string]struct {
 		want: "error: kube-controller-manager v1.37.3 has no controller cloud-node-lifecycle"},
 	"controller goes later": {change: flagged("kube-controller-manager", "controllers", "*,-cloud-node-lifecycle")},
 	"alpha without objects": {api: alpha("")},
-	"old runtime": {change: theirs(model.Containerd, service.Service{Untouched: true}, service.State{}),
+	"old runtime": {change: theirs(model.Containerd, service.Service{Kind: service.Adopted{}}, service.State{}),
 		want: "warning: containerd recommends",
 		api:  answers{"nodes": `{"metadata": {"name": "w1"}, "status": {"nodeInfo": {"containerRuntimeVersion": "containerd://1.6.20~ds1"}}}`}},
 	"Docker": {want: "error: quorate cannot import images into Docker", change: func(ob *observe.Observation) {
@@ -247,7 +251,8 @@ func TestOldEtcdPod(t *testing.T) {
 		ob := whole()
 		ob.Have.Edit("cp1", func(h *model.Host) { h.Components[model.Etcd].Version = "3.5.33" })
 		ob.Goal.Want = model.New("prod")
-		ob.Goal.Want.Put("cp1", model.Host{Components: [model.NumComponents]model.ComponentState{model.Etcd: {Pod: true}}})
+		ob.Goal.Want.Put("cp1", model.Host{Roles: model.EtcdHost,
+			Components: [model.NumComponents]model.ComponentState{model.Etcd: {Pod: true, Version: "3.5.33"}}})
 		l := &checker{ob: ob, etcd: "3.5.33"}
 		l.To = to
 		if l.below(); strings.Contains(l.Text(), "error: the cluster file pins etcd") != blocks {

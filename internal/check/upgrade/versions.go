@@ -65,10 +65,6 @@ func (l *checker) health() {
 			"first apply with the version that is currently running: that renews certificates and starts stopped services",
 			"no API server was observed serving, so little can be checked and no snapshot would be saved")
 	}
-	if l.ob.Have.Origins.EtcdUnmanaged() {
-		l.note(finding.Warning, "etcd", "take a snapshot of the external etcd first",
-			"etcd is unmanaged: quorate neither backs it up nor upgrades it")
-	}
 	if len(unasked) > 0 {
 		l.note(finding.Warning, "hosts", "run `quorate status` for details", "could not query %s", some(unasked))
 	}

@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -22,13 +23,39 @@ const EncryptionNone = "none"
 // AdoptedKeys returns the valid keys of the named map in spec.adopted.
 func AdoptedKeys(name string) []string { return tagged[Adopted](name, "keys") }
 
+// adoptedKubeadm is a cluster that was adopted from kubeadm.
+type adoptedKubeadm struct{ adopted }
+
+// adopted is any adopted cluster.
+type adopted struct{ created }
+
+// judgeChoice accepts every value: the cluster already runs with it, and cannot change it.
+func (adopted) judgeChoice(*report, string, string, string) {}
+
+func (adopted) noWitness(*Cluster) (problem, next string) {
+	return "an adopted cluster cannot have an etcd-only member yet", "make it a control plane node"
+}
+
+func (adopted) defaultEtcd(*Cluster) string { return "" }
+
+// adoptedFrom has, for each value of spec.adopted.from, the flavour that goes with it and a description.
+var adoptedFrom = map[string]struct{ flavour, name string }{
+	FromKubeadm: {FlavourKubeadm, "kubeadm"},
+	FromUnits:   {FlavourSystemd, "systemd units"},
+}
+
 // judgeAdopted applies the rules for all adopted clusters.
 func judgeAdopted(r *report, c *Cluster) {
 	a := c.Spec.Adopted
 	if len(a.Hosts) == 0 {
 		r.bad("spec.adopted.hosts", "the adopted hosts", "missing; removed hosts stay on this list")
 	}
-	judgeAdoptedHosts(r, c)
+	if from, known := adoptedFrom[a.From]; known && flavours[c.Spec.Kubernetes.Flavour] != flavours[from.flavour] {
+		r.bad("spec.kubernetes.flavour", from.flavour, "the cluster was adopted from %s", from.name)
+	}
+	if c.Spec.Origins().EtcdUnmanaged() {
+		judgeUnmanagedEtcd(r, c)
+	}
 	judgeAdoptedLists(r, a)
 	judgeAdoptedImages(r, c)
 	if c.Spec.Network.CNI == CNIBridge {
@@ -63,15 +90,12 @@ func judgeAdopted(r *report, c *Cluster) {
 	})
 }
 
-// judgeFromKubeadm checks a cluster that was adopted from kubeadm.
-func judgeFromKubeadm(r *report, c *Cluster) {
+func (adoptedKubeadm) judge(r *report, c *Cluster) {
 	judgeKubeadm(r, c)
 	judgeAdopted(r, c)
 	a := c.Spec.Adopted
-	if a.From == FromKubeadm && c.Spec.Kubernetes.Flavour != FlavourKubeadm { // an unknown value is reported elsewhere
-		r.bad("spec.kubernetes.flavour", FlavourKubeadm, "the cluster was adopted from kubeadm")
-	}
 	if a.EtcdUnit {
+		noEtcdFlags(r, c)
 		for _, key := range []string{"etcdCA", "etcdCAKey", "etcdClient", "etcdClientKey"} {
 			if a.Paths[key] == "" {
 				r.bad(child("spec.adopted.paths", key), "the path of that file on the hosts", "missing")
@@ -94,23 +118,36 @@ func judgeAdoptedFlags(r *report, c *Cluster) {
 		switch {
 		case name == "kubelet" || name == "kube-proxy":
 			r.bad(at, "none: change it where it was set, as before", "the %s of an adopted cluster keeps its existing configuration", name)
-		case name == "etcd" && !c.Spec.Origins()[model.Etcd].Pod():
-			r.bad(at, "none: change it where it was set, as before", "quorate does not set the flags of an adopted etcd that runs outside kubeadm")
 		case len(of.ExtraEnvs)+len(of.ExtraVolumes) > 0:
 			r.bad(at, "only extraArgs", "environment and volumes of an adopted control plane cannot be changed here")
 		}
 	}
 }
 
-// judgeAdoptedHosts checks the hosts that join an adopted cluster. A removed host stays in spec.adopted.hosts, which tells quorate what
-// is installed on it.
-func judgeAdoptedHosts(r *report, c *Cluster) {
-	a := c.Spec.Adopted
+// noEtcdFlags refuses settings for an etcd that is not a static pod.
+func noEtcdFlags(r *report, c *Cluster) {
+	if _, set := c.Spec.Components["etcd"]; set {
+		r.bad("spec.components.etcd", "none: change it where it was set, as before",
+			"quorate does not set the flags of an adopted etcd that runs outside kubeadm")
+	}
+}
+
+// judgeUnmanagedEtcd refuses flags, new members and backups of an etcd that quorate only queries.
+func judgeUnmanagedEtcd(r *report, c *Cluster) {
+	noEtcdFlags(r, c)
 	for i, h := range c.Spec.Hosts {
-		if !slices.Contains(a.Hosts, h.Name) && c.Spec.Origins().EtcdUnmanaged() && h.Has(RoleEtcd) {
+		if !c.IsFound(h.Name) && h.Has(RoleEtcd) {
 			r.bad(fmt.Sprintf("spec.hosts[%d].roles", i), "control-plane, worker or both",
 				"%s would become a member of an unmanaged etcd cluster; add it the same way as the other members, and to etcd.external.endpoints in "+
 					"the kubeadm configuration, then run adopt again", shown(h.Name))
+		}
+	}
+	k := cmp.Or(c.Spec.Keep, &Keep{})
+	set := map[string]bool{"snapshots.s3": k.Snapshots.S3 != nil, "backup": k.Backup != nil, "history": k.History != nil}
+	for _, key := range sorted(set) {
+		if set[key] {
+			r.note(Issue{Path: "spec.keep." + key, Problem: "etcd is not managed by quorate, so the maintenance timer takes no snapshots of it",
+				Next: "remove this key"})
 		}
 	}
 }

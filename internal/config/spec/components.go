@@ -38,10 +38,8 @@ func judgeFlags(r *report, components map[string]Component) {
 func judgeArgs(r *report, at, component string, args map[string]Values) {
 	for _, flag := range sorted(args) {
 		here, values := child(at, flag), args[flag]
-		if len(values) == 0 && r.adopted { // this removes the flag
-			judgeFlag(r, here, component, flag, "")
-		} else if len(values) == 0 {
-			r.bad(here, "a value, or a list of values", "it has no value")
+		if len(values) == 0 && judgeFlag(r, here, component, flag, "") { // in an adopted cluster, this removes the flag
+			r.badIfNew(here, "a value, or a list of values", "it has no value")
 		}
 		for i, value := range values {
 			path := here

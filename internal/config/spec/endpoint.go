@@ -47,7 +47,7 @@ func judgeEndpoint(r *report, c *Cluster) {
 	default:
 		judgeEndpointHost(r, c, path, host)
 		judgeEndpointPort(r, c, path, port)
-		judgeLoopbackEndpoint(r, c, path, host, port)
+		r.origin.judgeLoopback(r, c, path, host, port)
 	}
 	judgeFormer(r, c)
 	for i, san := range c.Spec.CertSANs {
@@ -125,7 +125,7 @@ func judgeEndpointPort(r *report, c *Cluster, path, port string) {
 
 // judgeLoopbackEndpoint checks the endpoint of a node-local load balancer that quorate installs.
 func judgeLoopbackEndpoint(r *report, c *Cluster, path, host, port string) {
-	if !c.Spec.LoadBalancer.OnEveryHost() || c.Spec.Origins().Cloned(model.Nginx) {
+	if !c.Spec.LoadBalancer.OnEveryHost() {
 		return
 	}
 	_, isHost := c.Host(host)

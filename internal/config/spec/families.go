@@ -160,9 +160,12 @@ func families(ranges []netip.Prefix) string {
 // judgeFamilies: hosts speak the first family of the ranges with each other, and nodes have the second too.
 func judgeFamilies(r *report, c *Cluster, pods, services []netip.Prefix) {
 	// A network plugin of others may take its ranges from elsewhere.
-	if families(pods) != families(services) && r.badIfNew("spec.network.serviceCIDR", "the same IP families in the same order",
-		"it is %s, and podCIDR is %s", families(services), families(pods)) {
-		return
+	if before := len(r.issues); families(pods) != families(services) {
+		r.badIfNew("spec.network.serviceCIDR", "the same IP families in the same order", "it is %s, and podCIDR is %s", families(services),
+			families(pods))
+		if len(r.issues) > before { // the hosts cannot match both
+			return
+		}
 	}
 	first, seconds := services[0].Addr(), map[string]string{}
 	for i, h := range c.Spec.Hosts {

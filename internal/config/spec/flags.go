@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"cmp"
 	_ "embed"
 	"maps"
 	"slices"
@@ -35,11 +36,7 @@ func (c *Cluster) versionOf(component string) string {
 	if component != "etcd" {
 		return c.Spec.Kubernetes.Version
 	}
-	etcd := c.Spec.Artifacts.Versions["etcd"]
-	if etcd == "" && c.Spec.Adopted == nil {
-		etcd = release.Set(c.Spec.Kubernetes.Version)["etcd"] // the version that quorate installs
-	}
-	return etcd
+	return cmp.Or(c.Spec.Artifacts.Versions["etcd"], clusterOriginOf(c).defaultEtcd(c))
 }
 
 // knownFlags come from a version's --help. For a version without such a list, they come from its source and from a neighboring

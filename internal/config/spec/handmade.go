@@ -82,8 +82,13 @@ func judgeAdoptedLists(r *report, a *Adopted) {
 	}
 }
 
-// judgeHandmade checks a cluster of hand-written units.
-func judgeHandmade(r *report, c *Cluster) {
+// adoptedUnits is a cluster of hand-written units.
+type adoptedUnits struct{ adopted }
+
+// judgeLoopback accepts every endpoint, because the node-local load balancer is adopted too.
+func (adoptedUnits) judgeLoopback(*report, *Cluster, string, string, string) {}
+
+func (adoptedUnits) judge(r *report, c *Cluster) {
 	judgeSystemd(r, c)
 	judgeAdopted(r, c)
 	switch kind := c.Spec.LoadBalancer.Kind; kind {
@@ -102,9 +107,6 @@ func judgeHandmade(r *report, c *Cluster) {
 	for _, name := range sorted(c.Spec.Components) {
 		r.bad(child("spec.components", name), "none: change them in the units, as before",
 			"flags of hand-written units cannot be changed here yet")
-	}
-	if c.Spec.Kubernetes.Flavour == FlavourKubeadm {
-		r.bad("spec.kubernetes.flavour", "systemd", "the cluster was adopted from systemd units")
 	}
 	judgeJoining(r, c)
 }

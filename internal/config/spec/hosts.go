@@ -206,22 +206,17 @@ func judgeRoles(r *report, c *Cluster) {
 	warnEven(r, members)
 }
 
-// judgeWitness checks a host with the role etcd in a stacked topology. Only a single etcd-only member is allowed, as a tiebreaker;
-// anything else more likely means that the user forgot to set the topology.
+const stackedEtcd = "etcd runs on the control plane nodes when spec.etcd.topology is stacked"
+
+// judgeWitness checks a host with the role etcd in a stacked topology.
 func judgeWitness(r *report, c *Cluster, path string, h Host) {
-	problem, next := "etcd runs on the control plane nodes when spec.etcd.topology is stacked",
-		"remove the role, or set the topology to external"
-	switch {
-	case len(h.Roles) > 1:
-	case c.Spec.Adopted != nil:
-		problem, next = "an adopted cluster cannot have an etcd-only member yet", "make it a control plane node"
-	case len(c.with(RoleEtcd)) > 1 || len(c.ControlPlanes()) < 2:
-		problem, next = problem+", plus at most one etcd-only member if there are two or more of them",
-			"remove the host, or set the topology to external"
-	default:
-		return
+	problem, next := r.origin.noWitness(c)
+	if len(h.Roles) > 1 {
+		problem, next = stackedEtcd, "remove the role, or set the topology to external"
 	}
-	r.note(Issue{Path: path, Problem: problem, Next: next})
+	if problem != "" {
+		r.note(Issue{Path: path, Problem: problem, Next: next})
+	}
 }
 
 // warnEven warns about an even number of etcd members.

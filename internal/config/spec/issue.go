@@ -119,7 +119,7 @@ type report struct {
 	kubernetes string                              // the version whose feature gates apply
 	empty      map[string]bool                     // paths at which the file has an empty value or 0
 	kubelet    *kubelet.KubeletConfiguration       // as far as it could be read
-	adopted    bool                                // the cluster was set up outside quorate
+	origin     clusterOrigin
 }
 
 func newReport(file string) *report {
@@ -131,14 +131,9 @@ func (r *report) bad(path, expected, format string, args ...any) {
 	r.note(Issue{Path: path, Expected: expected, Problem: fmt.Sprintf(format, args...)})
 }
 
-// badIfNew is like bad, for a rule that only helps to choose a value. An adopted cluster already runs with its values, and cannot change
-// them. It reports whether the rule applies.
-func (r *report) badIfNew(path, expected, format string, args ...any) bool {
-	if r.adopted {
-		return false
-	}
-	r.bad(path, expected, format, args...)
-	return true
+// badIfNew is like bad, for a rule that only helps to choose a value, and so does not apply to an adopted cluster.
+func (r *report) badIfNew(path, expected, format string, args ...any) {
+	r.origin.judgeChoice(r, path, expected, fmt.Sprintf(format, args...))
 }
 
 // instead is like bad, but suggests the value right if that is not empty.

@@ -67,23 +67,13 @@ func judgeKeep(r *report, c *Cluster) {
 	judgeCount(r, at+"days", k.Snapshots.Days)
 	judgeDirectory(r, at+"folder", k.Snapshots.Folder)
 	judgeDirectory(r, "spec.keep.textfileFolder", k.TextfileFolder)
-	unmanaged := c.Spec.Origins().EtcdUnmanaged()
-	needsEtcd := func(key string) {
-		if unmanaged {
-			r.note(Issue{Path: key, Problem: "etcd is not managed by quorate, so the maintenance timer takes no snapshots of it",
-				Next: "remove this key"})
-		}
-	}
 	if k.Snapshots.S3 != nil {
-		needsEtcd(at + "s3")
 		judgeBucket(r, at+"s3", k.Snapshots.S3)
 	}
 	if k.Backup != nil {
-		needsEtcd("spec.keep.backup")
 		judgeBackup(r, k.Backup)
 	}
 	if k.History != nil {
-		needsEtcd("spec.keep.history")
 		judgeHistory(r, k)
 	}
 }

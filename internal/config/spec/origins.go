@@ -8,17 +8,12 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// OwnOrigin returns the origin of the hosts that quorate sets up.
-func (s Spec) OwnOrigin() model.Origin {
-	if s.Kubernetes.Flavour == FlavourKubeadm {
-		return model.OwnPods
-	}
-	return model.OwnUnits
-}
+// flavours has the origin of what quorate sets up, for each value of spec.kubernetes.flavour.
+var flavours = map[string]model.Origin{FlavourSystemd: model.OwnUnits, FlavourKubeadm: model.OwnPods}
 
 // Origins are the origins of the cluster's components.
 func (s Spec) Origins() model.Origins {
-	all, etcd := s.OwnOrigin(), model.OwnUnits // the latter on dedicated hosts
+	all, etcd := flavours[s.Kubernetes.Flavour], model.OwnUnits // the latter on dedicated hosts
 	if s.Adopted != nil {
 		all, etcd = model.FoundPods, model.Elsewhere
 	}
@@ -35,26 +30,42 @@ func (s Spec) Origins() model.Origins {
 	return of
 }
 
-// judgeOrigin applies the rules that only hold for clusters of one origin.
-func judgeOrigin(r *report, c *Cluster) {
-	[model.NumOrigins]func(*report, *Cluster){
-		model.OwnUnits: judgeOwnUnits, model.OwnPods: judgeOwnPods, model.FoundPods: judgeFromKubeadm, model.FoundUnits: judgeHandmade,
-	}[c.Spec.Origins()[model.Kubelet]](r, c)
+// OriginOf returns who set up a host. A blank machine counts as new, even if it has the name of an adopted host.
+func (c *Cluster) OriginOf(name string, blank bool) model.Origin {
+	onlyEtcd := func(h Host) bool { return h.Name == name && slices.Equal(h.Roles, []string{RoleEtcd}) }
+	switch of := c.Spec.Origins(); {
+	case of.EtcdUnmanaged() && slices.ContainsFunc(c.Spec.Hosts, onlyEtcd):
+		return model.Elsewhere
+	case c.IsFound(name) && !blank:
+		return of[model.Kubelet]
+	}
+	return flavours[c.Spec.Kubernetes.Flavour]
+}
+
+// clusterOrigin is the part of validation that depends on who set up the cluster.
+type clusterOrigin interface {
+	// judge applies the rules that hold only for this origin.
+	judge(r *report, c *Cluster)
+	// judgeChoice applies a rule that only helps to choose a value.
+	judgeChoice(r *report, path, expected, problem string)
+	// judgeLoopback checks the endpoint of a node-local load balancer.
+	judgeLoopback(r *report, c *Cluster, path, host, port string)
+	// noWitness explains why a host cannot be an etcd-only member of a stacked etcd. It returns "" if it can.
+	noWitness(c *Cluster) (problem, next string)
+	// defaultEtcd returns etcd's version if the file names none; "" if it is unknown.
+	defaultEtcd(c *Cluster) string
+}
+
+func clusterOriginOf(c *Cluster) clusterOrigin {
+	return model.ForCluster[clusterOrigin](c.Spec.Origins(), createdUnits{}, createdKubeadm{}, adoptedKubeadm{}, adoptedUnits{})
 }
 
 // adopted is spec.adopted, with empty lists if the file has none.
 func (s Spec) adopted() *Adopted { return cmp.Or(s.Adopted, &Adopted{}) }
 
-// LogsInTo reports whether quorate connects to a host over SSH. It is false for a host that runs only an unmanaged etcd member.
-func (s Spec) LogsInTo(host string) bool {
-	return !s.Origins().EtcdUnmanaged() || !slices.ContainsFunc(s.Hosts, func(h Host) bool {
-		return h.Name == host && slices.Equal(h.Roles, []string{RoleEtcd})
-	})
-}
-
-// SSHHosts are the hosts that quorate logs in to.
-func (s Spec) SSHHosts() []Host {
-	return lists.Where(s.Hosts, func(h Host) bool { return s.LogsInTo(h.Name) })
+// SSHHosts are the hosts that quorate logs in to: all except those that run only a member of an unmanaged etcd.
+func (c *Cluster) SSHHosts() []Host {
+	return lists.Where(c.Spec.Hosts, func(h Host) bool { return c.OriginOf(h.Name, false) != model.Elsewhere })
 }
 
 // IsFound reports whether the named host is adopted.

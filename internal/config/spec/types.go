@@ -163,6 +163,9 @@ func (s Spec) Hardened() bool { return s.Security != "" && s.Security != Securit
 // FlavourKubeadm is the flavour whose control plane kubeadm writes.
 const FlavourKubeadm = "kubeadm"
 
+// FlavourSystemd is the flavour whose components all run as systemd units.
+const FlavourSystemd = "systemd"
+
 // The kinds of load balancers that other packages ask for.
 const (
 	NginxBalancer    = "nginx"    // on every host

@@ -29,28 +29,17 @@ func (c *Cluster) At(stop release.Target) *Cluster {
 	at := *c
 	at.Spec.Kubernetes.Version, at.Spec.Artifacts.Versions = stop.Kubernetes, map[string]string{}
 	maps.Copy(at.Spec.Artifacts.Versions, c.Spec.Artifacts.Versions)
-	if !c.Spec.LeavesEtcd() {
+	// An unmanaged etcd keeps its version, and so does an adopted unit until the file names one.
+	if named := at.Spec.Artifacts.Versions["etcd"] != ""; model.ForEtcd(c.Spec.Origins(), true, named, named, false) {
 		at.Spec.Artifacts.Versions["etcd"] = stop.Etcd
 	}
 	at.Spec.Upgrade.Emulate = ""
 	return &at
 }
 
-// LeavesEtcd reports whether etcd keeps the version that it has: an external one always does, an adopted unit until the file
-// names a version.
-func (s Spec) LeavesEtcd() bool {
-	return s.Origins().EtcdUnmanaged() || s.Origins().Cloned(model.Etcd) && s.Artifacts.Versions["etcd"] == ""
-}
-
 func judgeVersions(r *report, c *Cluster) {
-	const path = "spec.kubernetes.version"
-	version, up := c.Spec.Kubernetes.Version, c.Spec.Upgrade
-	if c.Spec.Adopted == nil && release.Set(version) != nil && release.Minor(version) < release.OldestCreatable {
-		r.bad(path, fmt.Sprintf("1.%d or newer", release.OldestCreatable),
-			"quorate can adopt and upgrade %s clusters, but not create them", version)
-	} else {
-		judgeVersion(r, path, version)
-	}
+	up := c.Spec.Upgrade
+	judgeVersion(r, "spec.kubernetes.version", c.Spec.Kubernetes.Version)
 	for i, stop := range up.Through {
 		if !fullVersion.MatchString("v"+stop) || release.Set(stop) == nil {
 			judgeVersion(r, fmt.Sprintf("spec.upgrade.through[%d]", i), stop)

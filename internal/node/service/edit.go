@@ -9,9 +9,9 @@ import (
 // Edit sets the desired flags and image in an existing manifest, and preserves everything else, including manual additions. It returns
 // false if that is not enough, so that kubeadm must generate the manifest again.
 func (m Made) Edit(name, text string) (string, bool) {
-	is := manifestOf(text, name)
+	is, wanted := manifestOf(text, name), slices.Sorted(slices.Values(m.found(m.wanted())))
 	bare := m.found(manifest{image: m.Image, flags: m.Flags, volumes: is.volumes, env: is.env})
-	if !slices.Equal(slices.Sorted(slices.Values(bare)), slices.Sorted(slices.Values(m.wanted()))) {
+	if !slices.Equal(slices.Sorted(slices.Values(bare)), wanted) {
 		return "", false // its volumes, environment or patches differ
 	}
 	pod, err := edit.ReadPod(text)
@@ -19,7 +19,7 @@ func (m Made) Edit(name, text string) (string, bool) {
 		return "", false
 	}
 	for flag := range is.flags {
-		if _, wanted := m.Flags[flag]; !wanted && !slices.Contains(m.Others, flag) {
+		if _, set := m.Flags[flag]; !set && !slices.Contains(m.Others, flag) {
 			if pod, err = pod.Set(flag); err != nil {
 				return "", false
 			}
@@ -37,7 +37,7 @@ func (m Made) Edit(name, text string) (string, bool) {
 		return "", false
 	}
 	after := m.found(manifestOf(pod.Text(), name))
-	if !slices.Equal(slices.Sorted(slices.Values(after)), slices.Sorted(slices.Values(m.wanted()))) {
+	if !slices.Equal(slices.Sorted(slices.Values(after)), wanted) {
 		return "", false
 	}
 	return pod.Text(), true

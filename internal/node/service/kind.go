@@ -26,6 +26,13 @@ type Kind interface {
 	SetOverridesAside(name string) string
 	// Diagnose prints the state and log of a service that does not come up.
 	Diagnose(name string) string
+
+	// stamp, files and disk implement the methods Stamp, Rendered and Disk of a service.
+	stamp(s Service) string
+	files(s Service) []host.File
+	disk(s Service) string
+	// probe adds a service to the probe's variables.
+	probe(s Service, vars map[string][]string)
 }
 
 // Change is the action that a service needs after its files have been written.
@@ -63,9 +70,6 @@ func Apply(ctx context.Context, h host.Host, jobs []Job) error {
 	names := map[Kind][]string{}
 	for _, j := range jobs {
 		k := j.kind()
-		if j.Untouched {
-			continue // do not enable or unmask an adopted unit
-		}
 		kinds = lists.Add(kinds, k)
 		names[k] = append(names[k], j.Name)
 	}

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -33,12 +32,10 @@ type Made struct {
 	Sources []string
 	// Phase holds the arguments of `kubeadm init phase` that generate the manifest.
 	Phase []string
-	// OnlyNamed is true in an adopted cluster. Only Flags and the image's version are compared then, and all other flags are ignored.
-	OnlyNamed bool
 }
 
 // MadeService returns the service of a component whose manifest kubeadm generates.
-func MadeService(name string, kind StaticPods, m Made, certs []string, files ...File) Service {
+func MadeService(name string, kind PodKind, m Made, certs []string, files ...File) Service {
 	return Service{Name: name, Kind: kind, Made: &m, Files: files, Certs: certs}
 }
 
@@ -46,7 +43,7 @@ func MadeService(name string, kind StaticPods, m Made, certs []string, files ...
 func (m Made) lines(flags map[string]string) []string {
 	var out []string
 	for _, name := range slices.Sorted(maps.Keys(flags)) {
-		if _, wanted := m.Flags[name]; flags[name] != none && (wanted || !m.OnlyNamed && !slices.Contains(m.Others, name)) {
+		if _, wanted := m.Flags[name]; flags[name] != none && (wanted || !slices.Contains(m.Others, name)) {
 			out = append(out, "--"+name+"="+flags[name])
 		}
 	}
@@ -59,9 +56,6 @@ func (m Made) lines(flags map[string]string) []string {
 // found returns the lines to compare for an existing manifest.
 func (m Made) found(c manifest) []string {
 	m.Mark = c.env[StampEnv]
-	if m.OnlyNamed {
-		m.Mark, c.image = "", cmp.Or(ImageVersion(c.image), ImageVersion(m.Image))
-	}
 	out := append(m.lines(c.flags), "image "+c.image)
 	for name := range m.Volumes {
 		out = append(out, "volume "+name+" "+c.volumes[name])
@@ -72,12 +66,17 @@ func (m Made) found(c manifest) []string {
 	return out
 }
 
-// wanted returns the lines to compare for the desired manifest.
-func (m Made) wanted() []string {
+// wanted returns the desired manifest.
+func (m Made) wanted() manifest {
 	env := map[string]string{}
 	maps.Copy(env, m.Env)
 	env[StampEnv] = m.Mark
-	return m.found(manifest{image: m.Image, flags: m.Flags, volumes: m.Volumes, env: env})
+	return manifest{image: m.Image, flags: m.Flags, volumes: m.Volumes, env: env}
+}
+
+// digestOf returns the digest by which a manifest of the service is compared.
+func (s Service) digestOf(c manifest) string {
+	return digest(s.Made.found(s.pods().compared(*s.Made, c)))[:16]
 }
 
 // flagsOf parses a command line. The values of a repeated flag are joined as by Repeated.
@@ -145,7 +144,7 @@ func (s Service) FoundDisk(at State, sums map[string]string) string {
 	for _, f := range s.Rendered() {
 		found[f.Path] = sums[f.Path]
 	}
-	return digest(s.Made.found(manifestOf(at.Manifest, s.Name)))[:16] + "-" + DiskDigest(found)
+	return s.digestOf(manifestOf(at.Manifest, s.Name)) + "-" + DiskDigest(found)
 }
 
 // readBefore reports whether the files are unchanged since the process started.

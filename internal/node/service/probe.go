@@ -146,28 +146,28 @@ func ProbeScript(watched []Watch, more string) string {
 func ProbeVars(wanted []*Service) map[string][]string {
 	vars := map[string][]string{"PODS": nil, "ONCE": nil, "MADE": nil, "FOUND": nil}
 	for _, s := range wanted {
-		if s == nil {
-			continue
-		}
-		vars["ONCE"] = append(vars["ONCE"], s.Once...)
-		if s.Untouched {
-			vars["FOUND"] = append(vars["FOUND"], s.Name)
-		}
-		if !s.IsPod() {
-			continue
-		}
-		vars["PODS"] = append(vars["PODS"], s.Name)
-		if s.Made != nil {
-			vars["MADE"] = append(vars["MADE"], s.Name)
-			vars["ONCE"] = append(vars["ONCE"], s.Made.Reads...)
-		}
-		for _, f := range s.Files {
-			if s.Made != nil && !f.Cold {
-				vars["ONCE"] = append(vars["ONCE"], f.Path)
-			}
+		if s != nil {
+			vars["ONCE"] = append(vars["ONCE"], s.Once...)
+			s.kind().probe(*s, vars)
 		}
 	}
 	return vars
+}
+
+func (Systemd) probe(Service, map[string][]string) {}
+
+func (StaticPods) probe(s Service, vars map[string][]string) {
+	vars["PODS"] = append(vars["PODS"], s.Name)
+	if s.Made == nil {
+		return
+	}
+	vars["MADE"] = append(vars["MADE"], s.Name)
+	vars["ONCE"] = append(vars["ONCE"], s.Made.Reads...)
+	for _, f := range s.Files {
+		if !f.Cold {
+			vars["ONCE"] = append(vars["ONCE"], f.Path)
+		}
+	}
 }
 
 // QueryError means that systemd did not respond on a host, so the state of its services is unknown.

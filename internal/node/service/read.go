@@ -51,7 +51,7 @@ func (s Service) cold(path string) bool {
 
 // RestartIfRunning returns shell code that restarts a running service, so that it rereads the files in s.Once.
 func (s Service) RestartIfRunning() string {
-	if k, is := s.Kind.(StaticPods); is {
+	if k, is := s.Kind.(PodKind); is {
 		return k.signal(s.Name)
 	}
 	return "systemctl try-restart " + s.Name + ".service"

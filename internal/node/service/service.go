@@ -20,9 +20,6 @@ const VersionEnv = "QUORATE_VERSION"
 // such as nginx, which serves it on its health port.
 const StampMark = "@QUORATE_CONFIG@"
 
-// AsFound is a placeholder for the digest of an adopted service, which keeps its existing configuration.
-const AsFound = "as found"
-
 // File is a file that a service reads.
 type File struct {
 	host.File
@@ -52,8 +49,6 @@ type Service struct {
 	Verify [][]string
 	// Made is set if kubeadm generates the definition.
 	Made *Made
-	// Untouched is true for an adopted service, none of whose files are written. It is up to date as long as it exists and runs.
-	Untouched bool
 	// Once lists the files that the process reads only at startup, and that its stamp does not cover.
 	Once []string
 	// Certs lists the certificates that it reads, by their names in package pki.
@@ -70,12 +65,20 @@ func (s Service) kind() Kind {
 	return s.Kind
 }
 
-// Stamp returns the digest of everything that the process loads at startup: the unit, every file that is not cold, and the version of the
-// binary. Another build of the same version has the same stamp.
-func (s Service) Stamp() string {
-	if s.Untouched {
-		return AsFound
-	}
+// Stamp returns the digest of everything that the process loads at startup.
+func (s Service) Stamp() string { return s.kind().stamp(s) }
+
+// Rendered returns the files to write.
+func (s Service) Rendered() []host.File { return s.kind().files(s) }
+
+// Disk returns the digest of the desired files on disk.
+func (s Service) Disk() string { return s.kind().disk(s) }
+
+// written is embedded in the kinds whose files quorate writes.
+type written struct{}
+
+// stamp covers the unit, every file that is not cold, and the version of the binary. Another build of the same version has the same stamp.
+func (written) stamp(s Service) string {
 	if s.Made != nil {
 		return s.Made.stamp()
 	}
@@ -91,25 +94,21 @@ func (s Service) Stamp() string {
 	return digest(lines)[:16]
 }
 
-// Rendered returns the files to write. The stamped definition comes last, unless kubeadm generates it or the service is adopted.
-func (s Service) Rendered() []host.File {
+// files ends with the stamped definition, unless kubeadm generates that.
+func (written) files(s Service) []host.File {
 	stamp := s.Stamp()
 	var out []host.File
 	for _, f := range s.Files {
 		f.Content = []byte(strings.ReplaceAll(string(f.Content), StampMark, stamp))
 		out = append(out, f.File)
 	}
-	if s.Made != nil || s.Untouched {
+	if s.Made != nil {
 		return out
 	}
 	return append(out, host.File{Path: s.Path(), Content: []byte(s.kind().Stamped(s, stamp)), Mode: 0o600})
 }
 
-// Disk returns the digest of the desired files on disk.
-func (s Service) Disk() string {
-	if s.Untouched {
-		return AsFound
-	}
+func (written) disk(s Service) string {
 	sums := map[string]string{}
 	for _, f := range s.Rendered() {
 		sums[f.Path] = host.Sum(f.Content)
@@ -118,7 +117,7 @@ func (s Service) Disk() string {
 		sums[c.To] = c.faithful()
 	}
 	if s.Made != nil {
-		return digest(s.Made.wanted())[:16] + "-" + DiskDigest(sums)
+		return s.digestOf(s.Made.wanted()) + "-" + DiskDigest(sums)
 	}
 	return DiskDigest(sums)
 }

@@ -11,6 +11,7 @@ import (
 
 // StaticPods runs each component as a static pod of the host's kubelet. The kubelet restarts a pod when its manifest changes.
 type StaticPods struct {
+	written
 	// Manifests is the kubelet's static pod directory. A copy of a manifest in it would start a second pod.
 	Manifests string
 	Crictl    string // the crictl command, with its socket
@@ -30,9 +31,27 @@ func Pods(at layout.Layout) StaticPods {
 		Kubelet: at.Service(model.Kubelet), Etcd: at.Unit(model.Etcd), API: at.Unit(model.APIServer)}
 }
 
+// PodKind is a Kind that runs static pods.
+type PodKind interface {
+	Kind
+	// compared returns the part of a manifest that is compared with the desired state.
+	compared(want Made, c manifest) manifest
+	signal(name string) string
+}
+
+func (StaticPods) compared(_ Made, c manifest) manifest { return c }
+
+// pods returns the kind of a static pod.
+func (s Service) pods() PodKind {
+	if k, is := s.Kind.(PodKind); is {
+		return k
+	}
+	return StaticPods{}
+}
+
 // IsPod reports whether the service is a static pod.
 func (s Service) IsPod() bool {
-	_, is := s.Kind.(StaticPods)
+	_, is := s.Kind.(PodKind)
 	return is
 }
 
@@ -51,9 +70,6 @@ func (StaticPods) Begin([]string) string { return "" }
 func (k StaticPods) Apply(s Service, c Change) string {
 	if c == Keep {
 		return ""
-	}
-	if c == Restart && s.Made != nil && s.Made.OnlyNamed && len(s.Once) > 0 {
-		return k.signal(s.Name)
 	}
 	find := "p=\n" // a new process reads the current files
 	if c == Restart {

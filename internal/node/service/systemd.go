@@ -9,7 +9,7 @@ import (
 )
 
 // Systemd runs each component as a systemd unit.
-type Systemd struct{}
+type Systemd struct{ written }
 
 // Path returns the path of the unit file.
 func (Systemd) Path(name string) string { return layout.UnitDir + "/" + unitOf(name) }

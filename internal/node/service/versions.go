@@ -109,8 +109,8 @@ func (s Service) MadeVersion(at State) string {
 		flags = manifestOf(at.Manifest, s.Name).flags
 	}
 	_, named := s.Made.Flags[release.EmulationFlag]
-	older := flags[release.EmulationFlag]
-	if at.Version == "" || release.Series(older) == "" || s.Made.OnlyNamed || named && release.Binary(s.Version) == s.Version {
+	older := s.pods().compared(*s.Made, manifest{flags: flags}).flags[release.EmulationFlag]
+	if at.Version == "" || release.Series(older) == "" || named && release.Binary(s.Version) == s.Version {
 		return at.Version
 	}
 	return release.Emulating(at.Version, older)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/util/testenv"
@@ -176,7 +177,7 @@ func TestMakeExternalEtcd(t *testing.T) {
 	}
 	a := file.Spec.Adopted
 	if want := map[string]string{"etcdClient": "/srv/etcd/client.crt", "etcdClientKey": "/srv/etcd/client.key"}; !maps.Equal(
-		a.Paths, want) || file.Spec.Etcd.Topology != spec.TopologyExternal || file.Spec.LogsInTo("e1") {
+		a.Paths, want) || file.Spec.Etcd.Topology != spec.TopologyExternal || file.OriginOf("e1", false) != model.Elsewhere {
 		t.Errorf("the file is\n%s", text)
 	}
 	if strings.Contains(r.Text(), "etcd/ca.key") || strings.Contains(r.Text(), "e1: could not be inspected") {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/adopt/ownetcd"
 	"quorate.dev/quorate/internal/pki"
@@ -70,7 +71,7 @@ func (m *maker) checkCluster(r Report) {
 	}
 	for _, x := range m.Machines {
 		switch {
-		case !m.file.Spec.LogsInTo(x.Name): // the finding on etcd covers it
+		case m.file.OriginOf(x.Name, false) == model.Elsewhere: // the finding on etcd covers it
 		case x.Seen.Err != nil:
 			m.warn(x.Name, "the file has only what the cluster knows about this host", "restore SSH access and run adopt again",
 				"could not be inspected: %s", host.Reason(x.Seen.Err, x.Name))

@@ -18,7 +18,7 @@ import (
 // Preflight prepares the preflight checks for the observed hosts.
 func (o Operation) Preflight(ob *observe.Observation) preflight.Cluster {
 	c := preflight.Cluster{Seen: ob, Hosts: o.Hosts}
-	if store, err := artifact.OpenStore(""); err == nil && ob.Goal.Layout.Origins[model.KubeProxy].Pod() {
+	if store, err := artifact.OpenStore(""); err == nil {
 		c.ImageNFT, _ = store.NFTOf(ob.Goal.Base.ImageKubeProxy) // an unreadable image is not a finding
 	}
 	return c

@@ -146,7 +146,7 @@ func (r *Runner) undo(ctx context.Context, ids []model.HostID) (did []string, er
 
 // Undo removes everything that any drill has left on the hosts and in the cluster, and reports what it found.
 func (r *Runner) Undo(ctx context.Context) (did []string, err error) {
-	did, err = r.undo(ctx, lists.Map(r.File.Spec.SSHHosts(), func(h spec.Host) model.HostID { return model.HostID(h.Name) }))
+	did, err = r.undo(ctx, lists.Map(r.File.SSHHosts(), func(h spec.Host) model.HostID { return model.HostID(h.Name) }))
 	n, left := r.Cleanup(ctx)
 	if n > 0 {
 		did = append(did, fmt.Sprintf("removed %d probe objects", n))

@@ -84,7 +84,7 @@ func (g *Guard) SaveThere(ctx context.Context, at model.HostID, keys bool) (s et
 		return s, refused(fmt.Sprintf("%s is not a control plane node, so the cluster's keys must not be stored there", at),
 			"save it on this machine with --to FILE")
 	}
-	if !g.Seen.Goal.File.Spec.LogsInTo(string(at)) {
+	if g.Seen.Goal.Host(at).Origin == model.Elsewhere {
 		return s, refused(fmt.Sprintf("etcd on %s is unmanaged, and quorate does not log in to that host", at),
 			"save it on this machine with --to FILE")
 	}
@@ -171,7 +171,7 @@ type Listed struct {
 func (g *Guard) Snapshots(ctx context.Context, read bool) []Listed {
 	var ids []model.HostID
 	for id, f := range g.Seen.Facts {
-		if g.Hosts[id] != nil && g.Seen.Goal.File.Spec.LogsInTo(string(id)) && (g.Seen.Have.IsCritical(id) || f.Bootstrapped || f.Data) {
+		if g.Hosts[id] != nil && g.Seen.Goal.Host(id).Origin != model.Elsewhere && (g.Seen.Have.IsCritical(id) || f.Bootstrapped || f.Data) {
 			ids = append(ids, id)
 		}
 	}

@@ -107,7 +107,7 @@ func (s *Status) hosts(ob *observe.Observation, changes map[model.HostID]int) {
 
 // unmarkedHosts returns the hosts of an adopted cluster that have no marker file.
 func unmarkedHosts(c model.Cluster) []model.HostID {
-	return lists.Where(c.IDs(), func(id model.HostID) bool { return c.Hosts[id].Marked.Is(false) && c.Hosts[id].Roles != 0 })
+	return lists.Where(c.Unmarked(), func(id model.HostID) bool { return c.Hosts[id].Roles != 0 })
 }
 
 func (s *Status) units(ob *observe.Observation, id model.HostID, h *Host) {

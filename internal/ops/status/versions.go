@@ -50,7 +50,7 @@ func (s *Status) versions(ob *observe.Observation) {
 				if full := ob.Have.Hosts[id].Components[v].Version; release.Binary(full) == is {
 					is = full
 				}
-				if is == "" && (ob.Goal.Layout.Origins.Cloned(model.Kubelet) || wanted && h.Origin.Found()) {
+				if is == "" && (ob.Have.Hosts[id].Origin.Found() || wanted && h.Services[v].IsAdopted()) {
 					continue // adopted components may not report a version
 				}
 				is = cmp.Or(is, "unknown")
@@ -63,7 +63,7 @@ func (s *Status) versions(ob *observe.Observation) {
 		slices.SortFunc(one.Running, func(a, b Running) int {
 			return cmp.Or(model.Ordinal(b.Version == one.File)-model.Ordinal(a.Version == one.File), strings.Compare(a.Version, b.Version))
 		})
-		if v == model.Etcd && ob.Goal.File.Spec.LeavesEtcd() && len(one.Running) > 0 { // the file does not pin a version
+		if v == model.Etcd && !ob.Goal.WantsVersion(v) && len(one.Running) > 0 { // the file does not pin a version
 			one.File = one.Running[0].Version
 		}
 		if len(one.Running) > 0 && one.asFile() {

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 
-	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -23,14 +23,14 @@ func (e *Engine) unable(ctx context.Context, ob *observe.Observation, p plan.Pla
 			}
 		}
 	}
-	if leaves == nil || !ob.Goal.Layout.Origins.Cloned(model.Etcd) {
+	if leaves == nil {
 		return nil
 	}
 	voters := lists.Where(ob.Have.Critical(), func(id model.HostID) bool {
 		return ob.Have.Hosts[id].Up() && ob.Have.Hosts[id].Etcd.Member.Is(model.Voter) && e.observer.Hosts[id] != nil
 	})
 	errs := make([]error, len(voters))
-	host.Each(voters, func(i int, id model.HostID) { errs[i] = etcd.CanSave(ctx, e.observer.Hosts[id], ob.Goal.Layout) })
+	host.Each(voters, func(i int, id model.HostID) { errs[i] = step.CanSave(ctx, e.observer.Hosts[id], ob.Goal.Layout) })
 	var out []plan.Refused
 	for i, id := range voters {
 		if errs[i] != nil {

@@ -76,10 +76,8 @@ func (e *Engine) surveyHost(ctx context.Context, ob *observe.Observation, id mod
 	if err != nil || h.Etcd.Data.Is(false) && h.Components[model.Etcd].Disk.Is("") { // a new host has neither data nor the tools to read it
 		return etcd.DiskData{}, err
 	}
-	if h.Origin.Found() || ob.Goal.Layout.Origins.Cloned(model.Etcd) {
-		if err := step.EtcdTools(ctx, e.env(ob, id)); err != nil {
-			return etcd.DiskData{}, err
-		}
+	if err := step.EtcdTools(ctx, e.env(ob, id), h.Origin); err != nil {
+		return etcd.DiskData{}, err
 	}
 	return etcd.SurveyDisk(ctx, e.observer.Hosts[id], ob.Goal.Layout)
 }

@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
@@ -91,17 +92,18 @@ func (e *Engine) sweep(ctx context.Context, ob *observe.Observation, id model.Ho
 	if !ok {
 		return errors.New("it is not connected")
 	}
-	of := e.observer.File.Spec.OwnOrigin()
+	ours := true
 	if ob != nil {
 		if err := ob.Facts[id].Err; err != nil {
 			return err
 		}
-		of = ob.SetUpBy(id)
+		ours = ob.Facts[id].Ours()
 		if err := e.markFirst(ctx, ob, id); err != nil {
 			return err
 		}
 	}
-	swept, err := step.Sweep(ctx, h, goal.LayoutOf(e.observer.File), e.observer.File.Metadata.Name, of)
+	file := e.observer.File
+	swept, err := step.Sweep(ctx, h, goal.LayoutOf(file), file.Metadata.Name, file.OriginOf(string(id), ours))
 	if swept.Kept != "" {
 		e.tell(kept(id, step.SweptFiles, swept.Kept))
 	}
@@ -115,7 +117,7 @@ func (e *Engine) sweep(ctx context.Context, ob *observe.Observation, id model.Ho
 // verified to belong to the cluster.
 func (e *Engine) markFirst(ctx context.Context, ob *observe.Observation, id model.HostID) error {
 	h := ob.Have.Hosts[id]
-	if !h.AwaitsMark() {
+	if (precond.Host{ID: id}).MarkedFirst(ob.Have) == nil {
 		return nil
 	}
 	if why := cmp.Or(ob.Have.Conflict, h.Obstacle.Or("")); why != "" {

@@ -20,9 +20,18 @@ const (
 	DNSAddon   = "coredns-version"
 )
 
+// upgraded ignores what a new host has received: it gets the file's version in any case.
+func (adoptedKubeadm) upgraded(g *Goal, seen map[model.HostID]HostTraits) bool {
+	return g.upgraded(seen, func(name string, is HostTraits) bool { return g.File.IsFound(name) && !is.Blank })
+}
+
+func (adoptedUnits) upgraded(g *Goal, seen map[model.HostID]HostTraits) bool {
+	return g.upgraded(seen, func(string, HostTraits) bool { return true })
+}
+
 // upgraded reports whether quorate is upgrading an adopted cluster to the file's Kubernetes version, or has done so: an API server has a
-// different version, or an adopted host has received the file's. A cluster that was manually upgraded beyond the file is left alone.
-func (g *Goal) upgraded(seen map[model.HostID]HostTraits) bool {
+// different version, or a host that counts has received the file's. A cluster that was manually upgraded beyond the file is left alone.
+func (g *Goal) upgraded(seen map[model.HostID]HostTraits, counts func(name string, is HostTraits) bool) bool {
 	to := g.Artifacts.Versions.Kubernetes
 	sent := func(is HostTraits, version string) bool {
 		return slices.Contains(is.Brought, path.Join(g.Layout.Own.Versions, "kubectl@"+version))
@@ -34,21 +43,22 @@ func (g *Goal) upgraded(seen map[model.HostID]HostTraits) bool {
 		if other && release.Compare(is.APIServer, to) > 0 && !sent(is, is.APIServer) {
 			return false
 		}
-		begun = begun || other || sent(is, to) && (g.originOf(h.Name, is).Found() || g.Layout.Origins.Cloned(model.Kubelet))
+		begun = begun || other || sent(is, to) && counts(h.Name, is)
 	}
-	return begun && g.Layout.Origins.Adopted()
+	return begun
 }
 
 // foundVersions sets the desired version of adopted binaries to the file's, and lists the replacements to stage on the host.
 func (g *Goal) foundVersions(h *Host, seen HostTraits) {
 	var names []string
+	to := g.Artifacts.Versions
 	for v, s := range h.Services {
-		if name, to := model.Component(v).String(), g.Artifacts.Versions; g.Upgraded && s != nil && s.Untouched && to.Of(name) == to.Kubernetes {
+		if name := model.Component(v).String(); g.Upgraded && s != nil && s.Version == "" && to.Of(name) == to.Kubernetes {
 			s.Version, names = to.Kubernetes, append(names, name, "kubeadm", "kubectl")
 		}
 	}
 	h.addSpares(names)
-	if to := g.Artifacts.Versions; h.Inputs.Pods[model.APIServer] && !g.Upgraded && (release.Compare(seen.APIServer, to.Kubernetes) > 0 ||
+	if h.Inputs.Pods[model.APIServer] && !g.Upgraded && (release.Compare(seen.APIServer, to.Kubernetes) > 0 ||
 		release.Series(seen.Etcd) == release.Series(to.Etcd) && release.Compare(seen.Etcd, to.Etcd) > 0) {
 		h.pinned = "a host runs a newer version than the file specifies, and quorate does not roll back what may be a manual upgrade"
 	}

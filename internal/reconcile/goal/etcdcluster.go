@@ -36,3 +36,11 @@ func etcdCluster(sc component.Inputs, seen map[model.HostID]HostTraits) string {
 	peers := lists.Map(sc.EtcdMembers, func(m topology.Node) string { return sc.Layout.Etcd.PeerURL(m.Address) })
 	return etcd.NewClusterID(sc.Cluster, peers...)
 }
+
+// EtcdURLs returns the URLs at which API servers and members should reach the members.
+func (g *Goal) EtcdURLs() (all []string) {
+	for _, n := range g.Base.EtcdMembers {
+		all = append(all, g.etcdOrigin().urls(g.Layout.Etcd, n.Address)...)
+	}
+	return all
+}

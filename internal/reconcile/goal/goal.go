@@ -96,10 +96,14 @@ type Host struct {
 	CopiedList string
 	// NoBinaries is the digest of its binaries when Binaries is empty.
 	NoBinaries string
-	// KubeletAdopted means that its kubelet and kubeconfigs keep the files that kubeadm wrote.
-	KubeletAdopted bool
-	pinned         string       // why its versions cannot be changed
-	Origin         model.Origin // who set it up; see origins.go
+	// EtcdAt is the address at which its etcd member is queried; "" for the one that the host reports.
+	EtcdAt      string
+	unrendered  [model.NumComponents]bool // the components that keep their files
+	localServer string                    // the server in the kubeconfigs of its control plane components; "" for loopback
+	imageSource string                    // model.Host.ImageSource
+	immovable   string                    // why its address cannot be changed
+	pinned      string                    // why its versions cannot be changed
+	Origin      model.Origin              // who set it up; see origins.go
 }
 
 // Goal is the desired state of the whole cluster.
@@ -118,6 +122,8 @@ type Goal struct {
 	// Upgraded means that adopted components should have the file's Kubernetes version. EtcdChanges means that an etcd pod has a
 	// different version than the file specifies.
 	Upgraded, EtcdChanges bool
+	// Queried are the hosts of the etcd members that quorate only queries.
+	Queried []model.HostID
 	// Moves are the address changes that files which quorate does not render must follow. The observation sets them.
 	Moves clone.Moves
 
@@ -148,7 +154,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 	if err != nil {
 		return nil, err
 	}
-	g.LeftOut, g.Upgraded, g.Want.Batch = disputed, g.upgraded(seen), file.Spec.Batch()
+	g.LeftOut, g.Upgraded, g.Want.Batch = disputed, g.origin().upgraded(g, seen), file.Spec.Batch()
 	g.learnRestored(seen)
 	g.learnMoves(nodes, seen)
 	g.learnCA(seen)
@@ -156,7 +162,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 	if err != nil {
 		return nil, err
 	}
-	base.Leaving = leaving(file, nodes, seen)
+	base.Leaving, g.Queried = leaving(file, nodes, seen), g.etcdOrigin().queried(g.members)
 	for _, n := range nodes {
 		h, err := g.host(base, n, seen[model.HostID(n.Name)])
 		if err != nil {
@@ -184,16 +190,15 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 	}
 	g.Base, g.Want.Published = base, g.published(base)
 	g.Want.CAsCreated, g.Want.Origins = model.Is(true), g.Layout.Origins
-	policyOf(file).finish(g)
+	g.origin().finish(g)
 	return g, nil
 }
 
 // LayoutOf returns the paths on a cluster's hosts.
 func LayoutOf(file *spec.Cluster) layout.Layout {
-	p := policyOf(file)
-	at := p.flavour()
+	at := clusterOriginOf(file.Spec.Origins()).layout(file)
 	at.Origins = file.Spec.Origins()
-	return p.layout(file, at)
+	return at
 }
 
 // ClusterAddon is the add-on that stores the applied file in the cluster, so that quorate can continue from any machine.

@@ -7,7 +7,6 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/render/component"
 )
@@ -20,7 +19,6 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 	if seen.ReadOnlyUsr {
 		sc.Layout.Commands = sc.Layout.OptCommands
 	}
-	sc.Layout.Kubelet.Data = policyOf(g.File).kubeletData(g, seen)
 	of, _ := g.File.Host(n.Name)
 	sc.OwnRuntime = of.CRISocket != ""
 	sc.Layout, _ = sc.Layout.WithRuntime(of.CRISocket)
@@ -29,17 +27,13 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 	}
 	built := *g.Artifacts.For(of.CPUArch())
 	sc.BalancerSum = built.Binary(artifact.Balancer).SHA256
-	h := &Host{Node: n, Arch: of.CPUArch(), Built: built, Origin: g.originOf(n.Name, seen)}
-	h.repointed, sc.Proxy = g.localRoute(h, seen)
 	sc.ServesAPIPort, sc.APIOffLoopback = seen.ServesAPIPort, seen.APIOffLoopback
 	g.withCA(&sc, seen.Certs)
-	h.Inputs = sc
-	local := ""
-	if g.Layout.Origins.Kubeadm() {
-		local = g.Layout.APIServer.URL(n.Address)
-	}
+	h := &Host{Node: n, Arch: of.CPUArch(), Built: built, Inputs: sc, Origin: g.File.OriginOf(n.Name, seen.Blank)}
+	origin := g.hostOriginOf(h)
+	origin.prepare(g, h, seen)
 	var err error
-	h.Certs, err = pki.Leaves(n, pki.Inputs{LocalServer: local, Loopback6: g.Layout.Etcd.Local == layout.Loopback6,
+	h.Certs, err = pki.Leaves(n, pki.Inputs{LocalServer: h.localServer, Loopback6: g.Layout.Etcd.Local == layout.Loopback6,
 		Layout: g.Layout.PKI, ControlPlanes: g.masters, Endpoint: base.Endpoint(),
 		CertSANs: g.File.Spec.SANs(), ServiceCIDR: g.File.Spec.Network.ServiceCIDR, DNSDomain: g.File.Spec.Network.DNSDomain,
 		Algorithm: g.File.Spec.PKI.KeyAlgorithm, Days: g.File.Spec.PKI.CertificateDays})
@@ -53,12 +47,12 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 	if err := g.services(h); err != nil {
 		return nil, err
 	}
-	h.System, h.Binaries, h.needs = system(sc, seen.Listed), g.programs(sc, built), h.packages(g.Layout)
+	h.System, h.Binaries, h.needs = system(h.Inputs, seen.Listed), g.programs(h.Inputs, built), h.packages(g.Layout)
 	if sc.Pods[model.APIServer] && sc.Layout.CRIO {
 		h.pinned = "quorate cannot upgrade static pods on CRI-O yet: it cannot detect when the new pod is running"
 	}
-	g.completeEtcd(h, seen)
-	g.policyFor(h).complete(g, h, seen)
+	g.etcdOrigin().complete(g, h, seen)
+	origin.complete(g, h, seen)
 	seen.Addresses.extend(h, seen.Certs)
 	if h.System.CloudInit = seen.CloudInit; seen.CloudInit {
 		h.System.Files = append(h.System.Files, keepNames(sc, h.System.HostsBlock)...)
@@ -66,35 +60,36 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 	return h, nil
 }
 
-// ownHost completes a host on which quorate installs everything.
-func (g *Goal) ownHost(h *Host, seen HostTraits) {
-	h.Joins, h.Images, h.interimCerts = true, g.ImageNames(h.Inputs), seen.Addresses.interim(h)
-	if !h.Node.LoadBalancer {
-		socket := h.Inputs.Layout.Containerd.Endpoint()
-		h.System.Files = append(h.System.Files, ownFile(g.Layout.Own.Crictl, "runtime-endpoint: "+socket+"\nimage-endpoint: "+socket+"\n"))
-	}
+// runs reports whether a host runs a component.
+func (g *Goal) runs(h *Host, v model.Component) bool {
+	return component.Table[v].On(h.Inputs) && g.File.Runs(h.Node.Name, v)
 }
 
-// services renders the services that run on a host.
+// services renders the services that run on a host, except those that keep their existing configuration.
 func (g *Goal) services(h *Host) error {
-	sc, n := h.Inputs, h.Node
-	for v, t := range component.Table {
-		if !t.On(sc) || !g.File.Runs(n.Name, model.Component(v)) {
+	for _, v := range g.Cloned() {
+		g.keep(h, v)
+	}
+	if h.Inputs.OwnRuntime {
+		g.keep(h, model.Containerd)
+	}
+	for v := range model.NumComponents {
+		if h.Services[v] != nil || !g.runs(h, v) {
 			continue
 		}
-		if h.keepsAsFound(model.Component(v)) {
-			h.Services[v] = &service.Service{Name: sc.Layout.Unit(model.Component(v)), Untouched: true}
-			continue
-		}
-		render := component.RendererOf(model.Component(v), sc)
-		svc, err := render(sc)
+		svc, err := component.RendererOf(v, h.Inputs)(h.Inputs)
 		if err != nil {
-			return fmt.Errorf("render %s: %w", model.Component(v), err)
+			return fmt.Errorf("render %s: %w", v, err)
 		}
-		svc.Version = g.Artifacts.Versions.Of(model.Component(v).String())
+		svc.Version = g.Artifacts.Versions.Of(v.String())
 		h.Services[v] = &svc
 	}
 	return nil
+}
+
+// Binary returns the command that runs a binary on a host.
+func (g *Goal) Binary(id model.HostID, name string) string {
+	return g.hostOriginOf(g.Host(id)).command(g.Layout, name)
 }
 
 // Host returns the desired state of a host, which is empty if the host is not in the file.

@@ -38,7 +38,11 @@ func ImageRef(file *spec.Cluster, v artifact.Versions, image string) (string, er
 // SingleImages returns the images that quorate can upload individually to an adopted cluster, each with its name in that cluster. It is
 // empty if nodes import whole sets.
 func SingleImages(file *spec.Cluster, v artifact.Versions, set []string) (map[string]string, error) {
-	unusedEtcd := file.Spec.Origins().AdoptedKubeadm() && file.Spec.Etcd.Topology != spec.TopologyStacked
+	return clusterOriginOf(file.Spec.Origins()).singleImages(file, v, set)
+}
+
+func (adoptedKubeadm) singleImages(file *spec.Cluster, v artifact.Versions, set []string) (map[string]string, error) {
+	unusedEtcd := file.Spec.Etcd.Topology != spec.TopologyStacked
 	if !file.Spec.Adopted.OwnImages() && !unusedEtcd {
 		return nil, nil
 	}
@@ -66,9 +70,5 @@ func (g *Goal) imageSource(h *Host) string {
 	if !g.File.Spec.Adopted.OwnImages() || len(h.Images) == 0 {
 		return ""
 	}
-	source := "quorate uploads any that the node cannot pull, under the same name"
-	if !h.Origin.Found() && !bringsDNS(g.File, g.Artifacts.Versions) {
-		source += "; the node has to pull " + h.Inputs.ImageCoreDNS + " itself to run CoreDNS"
-	}
-	return source
+	return "quorate uploads any that the node cannot pull, under the same name"
 }

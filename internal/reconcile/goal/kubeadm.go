@@ -9,13 +9,26 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/node/service"
-	"quorate.dev/quorate/internal/render/addon"
 )
 
-// kubeadmHost completes a host on which quorate installs everything, and kubeadm writes the manifests.
-func (g *Goal) kubeadmHost(h *Host, seen HostTraits) {
-	g.ownHost(h, seen)
+// createdKubeadm is a cluster that quorate creates with kubeadm.
+type createdKubeadm struct{ createdUnits }
+
+func (createdKubeadm) layout(*spec.Cluster) layout.Layout { return layout.Kubeadm() }
+func (createdKubeadm) hosts() (added, adopted, unmanaged hostOrigin) {
+	return kubeadmHost{}, adoptedHost{}, adoptedHost{}
+}
+func (createdKubeadm) finish(g *Goal) { g.wantProxyPods() }
+
+// kubeadmHost is a host on which quorate installs everything, and kubeadm writes the manifests.
+type kubeadmHost struct{ ownHost }
+
+func (kubeadmHost) prepare(g *Goal, h *Host, _ HostTraits) {
+	h.localServer = g.Layout.APIServer.URL(h.Node.Address)
+}
+
+func (o kubeadmHost) complete(g *Goal, h *Host, seen HostTraits) {
+	o.ownHost.complete(g, h, seen)
 	if !h.Node.ControlPlane && !h.Node.Worker {
 		return
 	}
@@ -58,27 +71,5 @@ func (g *Goal) editNodes(change func(*Host, *model.Host)) {
 		if g.Want.Hosts[id].Roles.Node() {
 			g.Want.Edit(id, func(want *model.Host) { change(h, want) })
 		}
-	}
-}
-
-// wantAdoptedKubeadm completes the desired state of an adopted kubeadm cluster, whose addons are edited and never rendered.
-func (g *Goal) wantAdoptedKubeadm() {
-	g.wantMarkers()
-	g.wantProxyPods()
-	file, addons := g.File.Spec, g.Want.Addons
-	if _, port, err := net.SplitHostPort(g.Base.Endpoint()); err == nil && file.LoadBalancer.Kind == spec.HAProxyBalancer {
-		g.editNodes(func(_ *Host, want *model.Host) {
-			want.ProxyServer = model.Is(net.JoinHostPort(file.VIPAddress(), port))
-		})
-	}
-	addons[addon.AddonKubeadm] = model.Valid(service.AsFound)
-	if g.Upgraded {
-		addons[ProxyAddon] = model.Valid(g.Artifacts.Versions.Kubernetes)
-	}
-	if g.Upgraded && !file.Adopted.PinsDNS() {
-		addons[DNSAddon] = model.Valid(g.Artifacts.Versions.CoreDNS)
-	}
-	if file.LoadBalancer.Ours() || g.Base.Local() || g.movedServer() {
-		addons[addon.AddonKubeProxy] = model.Valid(service.AsFound)
 	}
 }

@@ -4,24 +4,18 @@ import (
 	"net/netip"
 	"slices"
 
-	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// localRoute decides how a node reaches the API on its loopback when the load balancer is of kind local. An adopted node on
-// which the endpoint's name resolves to one control plane node stays as it is while that node is the only one. After that it
-// is repointed: the name resolves to loopback, where a worker gets quorate-lb.
-func (g *Goal) localRoute(h *Host, seen HostTraits) (repointed bool, proxy component.Proxy) {
-	n := h.Node
-	if g.File.Spec.LoadBalancer.Kind != spec.LocalBalancer || !n.ControlPlane && !n.Worker {
-		return false, component.NoProxy
-	}
-	if !n.ControlPlane {
-		proxy = component.OwnProxy
-	}
-	if !h.Origin.Found() {
-		return false, proxy
+// keepLocalRoute decides how an adopted node reaches the API when the load balancer is of kind local. A node on which the endpoint's
+// name resolves to one control plane node stays as it is while that node is the only one. After that it is repointed: the name
+// resolves to loopback, where a worker gets quorate-lb.
+func (g *Goal) keepLocalRoute(h *Host, seen HostTraits) {
+	n, at := h.Node, h.Inputs.Layout
+	if !h.Inputs.Local() || !n.ControlPlane && !n.Worker {
+		return
 	}
 	elsewhere := slices.ContainsFunc(seen.EndpointAt, func(address string) bool {
 		address = g.Readdressed(address)
@@ -30,13 +24,13 @@ func (g *Goal) localRoute(h *Host, seen HostTraits) (repointed bool, proxy compo
 		own := n.ControlPlane && (address == n.Address || slices.Contains(seen.Addresses.Previous, address))
 		return err == nil && !ip.IsLoopback() && !lone && !own
 	})
-	repointed = elsewhere || seen.NamesLoopback
+	h.repointed = elsewhere || seen.NamesLoopback
 	if !n.ControlPlane && g.File.Spec.HasProxy(n.Name) {
-		proxy = component.AdoptedProxy
-	} else if !repointed {
-		proxy = component.NoProxy
+		h.Inputs.Proxy = component.AdoptedProxy
+		h.Services[model.Nginx] = &service.Service{Name: at.Unit(model.Nginx), Kind: service.AdoptedProxy{Config: at.Nginx.Config}}
+	} else if !h.repointed {
+		h.Inputs.Proxy = component.NoProxy
 	}
-	return repointed, proxy
 }
 
 // KeepPublished preserves the servers in the cluster's ConfigMaps when the load balancer is of kind local. A server that is being removed

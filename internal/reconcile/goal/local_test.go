@@ -79,7 +79,7 @@ func TestJoiningMemberIsAUnit(t *testing.T) {
 	if !slices.Equal(paths, []string{"/s/node-a.pem", "/s/member-b.pem"}) {
 		t.Errorf("its etcd certificates are %v", paths)
 	}
-	if b.Inputs.Pods[model.Etcd] || !b.Services[model.Etcd].Untouched || !b.Inputs.Pods[model.APIServer] {
+	if b.Inputs.Pods[model.Etcd] || !b.Services[model.Etcd].IsAdopted() || !b.Inputs.Pods[model.APIServer] {
 		t.Errorf("its static pods are %v", b.Inputs.Pods)
 	}
 	gone := func(url string) bool { return strings.Contains(url, "192.0.2.9") }

@@ -1,6 +1,7 @@
 package goal
 
 import (
+	"cmp"
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
@@ -60,19 +61,7 @@ func (a Addresses) replace(h *Host, c pki.Cert) pki.Cert {
 	return a.certify(h, c)
 }
 
-// noOwnMove returns why the address of a host that quorate set up cannot be changed, or "".
-func (g *Goal) noOwnMove(h *Host, gone bool) string {
-	if !gone && h.Node.Etcd && slices.ContainsFunc(g.IDs(), func(id model.HostID) bool {
-		return g.Hosts[id].Node.ControlPlane && !g.Hosts[id].Node.Etcd
-	}) {
-		return "with external etcd, quorate moves a member only once its host no longer has the previous address: remove that address"
-	}
-	return ""
-}
-
 // NoMove returns why a host's address cannot be changed, or "" if it can. gone means that it no longer has the previous one.
-func (g *Goal) NoMove(h *Host, gone bool) string { return policyOf(g.File).noMove(g, h, gone) }
-
-// EditsAddresses reports whether a move replaces addresses in files that quorate does not render. etcd's members then cannot take each
-// other's addresses, because an address in a file could mean either one.
-func (g *Goal) EditsAddresses() bool { return policyOf(g.File).editsAddresses }
+func (g *Goal) NoMove(h *Host, gone bool) string {
+	return cmp.Or(h.immovable, g.origin().noMove(g, h, gone))
+}

@@ -26,14 +26,18 @@ func (g *Goal) learnMoves(nodes []topology.Node, seen map[model.HostID]HostTrait
 			for _, old := range a.Previous {
 				if !slices.Contains(a.Remaining, old) {
 					g.left[old] = n
-				} else if a.Begun && g.EditsAddresses() {
-					g.left[old], g.remaining = n, append(g.remaining, old)
-				} else if !a.Begun {
+				} else if a.Begun {
+					g.origin().beginMove(g, n, old)
+				} else {
 					g.waiting = append(g.waiting, model.HostID(n.Name))
 				}
 			}
 		}
 	}
+}
+
+func (adoptedCluster) beginMove(g *Goal, n topology.Node, previous string) {
+	g.left[previous], g.remaining = n, append(g.remaining, previous)
 }
 
 // MovedFrom returns the control plane node or etcd host that has left an address, unless another one has it now. Otherwise it returns "".
@@ -108,7 +112,7 @@ var APIClients = []model.Component{model.ControllerManager, model.Scheduler, mod
 // Unrendered returns those of the components that run on the host with adopted units and kubeconfigs.
 func (h *Host) Unrendered(components ...model.Component) []model.Component {
 	return lists.Where(components, func(v model.Component) bool {
-		return h.Services[v] != nil && (h.keepsAsFound(v) || h.KubeletAdopted)
+		return h.Services[v] != nil && h.unrendered[v]
 	})
 }
 
@@ -147,24 +151,15 @@ func (g *Goal) movedCert(h *Host, a Addresses, c pki.Cert) pki.Cert {
 	return c
 }
 
-// noKubeadmMove is like noOwnMove for a host in an adopted kubeadm cluster.
-func (g *Goal) noKubeadmMove(h *Host, gone bool) string {
-	if h.Node.Etcd && g.Layout.Origins.EtcdUnmanaged() {
-		return "quorate does not manage its etcd member, and so cannot move it"
-	}
-	return g.noAdoptedMove(h, gone)
-}
-
-// noUnitsMove is like noOwnMove for a host in a cluster of hand-written units.
-func (g *Goal) noUnitsMove(h *Host, gone bool) string {
+func (o adoptedUnits) noMove(g *Goal, h *Host, gone bool) string {
 	if len(g.File.Spec.Adopted.Certificates) == 0 {
 		return "the file does not say which certificates need the new address: copy spec.adopted.certificates from the output of " +
 			"quorate adopt, which needs the previous address"
 	}
-	return g.noAdoptedMove(h, gone)
+	return o.adoptedCluster.noMove(g, h, gone)
 }
 
-func (g *Goal) noAdoptedMove(h *Host, gone bool) string {
+func (o adoptedCluster) noMove(g *Goal, h *Host, gone bool) string {
 	_, notAddress := netip.ParseAddr(h.Node.Name)
 	switch other, taken := g.left[h.Node.Address]; {
 	case !gone && h.Node.Etcd && !g.survivesAnyMove():
@@ -176,7 +171,7 @@ func (g *Goal) noAdoptedMove(h *Host, gone bool) string {
 		return fmt.Sprintf("that is the previous address of %s, whose move is not finished: first give it an unused address and apply",
 			other.Name)
 	}
-	return g.noOwnMove(h, gone)
+	return o.createdUnits.noMove(g, h, gone)
 }
 
 // survivesAnyMove reports whether clients can reach the API without any one control plane node.

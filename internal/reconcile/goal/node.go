@@ -20,9 +20,5 @@ func (g *Goal) NodeSettings(id model.HostID) kubeapi.NodeSettings {
 // NodeFits reports whether a node has the desired pod CIDR, labels and taints.
 func (g *Goal) NodeFits(id model.HostID, n kubeapi.NodeStatus) bool {
 	h := g.Host(id)
-	if h.Origin == model.FoundUnits { // quorate does not manage its labels
-		return true
-	}
-	_, labelled := n.Labels[kubeapi.ControlPlaneLabel]
-	return (h.Node.PodCIDR == "" || n.PodCIDR == h.Node.PodCIDR) && (labelled || !h.Node.ControlPlane) && n.Fits(g.NodeSettings(id))
+	return g.hostOriginOf(h).nodeFits(h, g.NodeSettings(id), n)
 }

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/render/clone"
 	"quorate.dev/quorate/internal/render/component"
@@ -58,9 +59,9 @@ func (g *Goal) SavedFor(h *Host, config []byte) (Saved, error) {
 		from, _ := g.SavedHost(v)
 		manifest, saved := from.Files[component.ManifestPath(g.Layout, v)]
 		var required, paths []string
-		switch made := h.Services[v].Made; {
-		case made == nil || !made.OnlyNamed:
-			required, paths = g.named(v, made != nil)
+		switch _, edited := h.Services[v].Kind.(service.AdoptedPods); {
+		case !edited:
+			required, paths = g.named(v, h.Services[v].Made != nil)
 		case saved:
 			text, err := Pair(from, h.Node).Manifest(v, string(manifest.Text), g.restoredFlags(h, v))
 			if err != nil {
@@ -143,7 +144,7 @@ func (g *Goal) provides(h *Host, p string) bool {
 		own = append(own, c.Path, c.KeyPath)
 	}
 	for _, s := range h.Services {
-		if s != nil && (s.Made == nil || !s.Made.OnlyNamed) {
+		if s != nil {
 			own = append(own, lists.Map(s.Rendered(), func(f host.File) string { return f.Path })...)
 		}
 	}

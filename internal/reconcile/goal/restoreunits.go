@@ -9,14 +9,19 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// ClonedUnits returns the components whose units a new host gets from another host or, in a restore, from the backup.
-func (g *Goal) ClonedUnits(id model.HostID) (all []model.Component) {
+// Cloned returns the components whose units a new host gets from another host or, in a restore, from the backup.
+func (g *Goal) Cloned() (all []model.Component) {
 	for v := range model.NumComponents {
-		if g.Host(id).Services[v] != nil && (policyOf(g.File).clonesUnits || v == model.Etcd && !g.InstallsEtcd()) {
+		if g.Layout.Origins.Cloned(v) {
 			all = append(all, v)
 		}
 	}
 	return all
+}
+
+// ClonedUnits returns those of them that a host runs.
+func (g *Goal) ClonedUnits(id model.HostID) []model.Component {
+	return lists.Where(g.Cloned(), func(v model.Component) bool { return g.Host(id).Services[v] != nil })
 }
 
 // UnitBinaries are the binaries that quorate installs in the directory of a saved unit's binary, because a backup has none.
@@ -34,18 +39,22 @@ var UnitBinaries = [model.NumComponents][]string{
 // NeededToRestore is like Needed, but adds the binaries that new control plane nodes would otherwise copy from existing ones.
 func NeededToRestore(file *spec.Cluster, arch string) artifact.Needed {
 	n := Needed(file, arch)
-	for _, h := range file.Spec.Hosts {
-		if !policyOf(file).clonesUnits || !h.Has(spec.RoleControlPlane) || h.CPUArch() != arch {
-			continue
-		}
-		for v := range model.NumComponents {
-			if file.Runs(h.Name, v) {
-				n.Binaries = lists.Set(slices.Concat(n.Binaries, UnitBinaries[v]))
-			}
-		}
-		if file.Runs(h.Name, model.Containerd) {
-			n.Binaries = lists.Set(slices.Concat(n.Binaries, cniPlugins))
+	for _, h := range file.ControlPlanes() {
+		if more := clusterOriginOf(file.Spec.Origins()).neededToRestore(file, h.Name); h.CPUArch() == arch && len(more) > 0 {
+			n.Binaries = lists.Set(slices.Concat(n.Binaries, more))
 		}
 	}
 	return n
+}
+
+func (adoptedUnits) neededToRestore(file *spec.Cluster, name string) (binaries []string) {
+	for v := range model.NumComponents {
+		if file.Runs(name, v) {
+			binaries = append(binaries, UnitBinaries[v]...)
+		}
+	}
+	if file.Runs(name, model.Containerd) {
+		binaries = append(binaries, cniPlugins...)
+	}
+	return binaries
 }

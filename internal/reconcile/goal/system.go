@@ -118,20 +118,8 @@ func Needed(file *spec.Cluster, arch string) artifact.Needed {
 	}) { // such as an etcd-only member
 		return artifact.Needed{Binaries: EtcdPrograms}
 	}
-	return policyOf(file).needed(file)
+	return clusterOriginOf(file.Spec.Origins()).needed(file)
 }
-
-// flavourArtifacts returns the artifacts for nodes on which quorate installs everything.
-func flavourArtifacts(file *spec.Cluster) artifact.Needed {
-	n := artifact.Flavour(file.Spec.Kubernetes.Flavour, file.Spec.Addons.MetricsServer)
-	if file.Spec.ImageRepository != "" {
-		return n.WithoutImages()
-	}
-	return n
-}
-
-// InstallsEtcd reports whether etcd's binaries are among those that quorate installs on a new etcd host.
-func (g *Goal) InstallsEtcd() bool { return !g.Layout.Origins.Cloned(model.Etcd) }
 
 // programs returns the binaries that a host needs, keyed by the path of their symlinks.
 func (g *Goal) programs(sc component.Inputs, built Built) map[string]artifact.File {
@@ -199,7 +187,7 @@ func (h *Host) MovedBy(program string) (model.Component, bool) {
 		program = model.Containerd.String()
 	}
 	for v, s := range h.Services {
-		if c := model.Component(v); s != nil && !s.Untouched && s.Version != "" && !h.Inputs.Pods[c] && c.String() == program {
+		if c := model.Component(v); s != nil && s.Version != "" && !h.Inputs.Pods[c] && c.String() == program {
 			return c, true
 		}
 	}

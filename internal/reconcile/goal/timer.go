@@ -112,24 +112,22 @@ func (g *Goal) keysConfig(h *Host) agent.KeysConfig {
 	if vip := file.Spec.LoadBalancer.VIP; vip != nil && vip.PasswordFile != "" {
 		missing = append(missing, "the file spec.loadBalancer.vip.passwordFile")
 	}
-	if !h.Node.Etcd && !policyOf(g.File).rendersEtcd {
-		missing = append(missing, "the configuration of the dedicated etcd hosts (quorate etcd snapshot save --with-keys saves it)")
-	}
+	missing = append(missing, g.origin().unsaved(h)...)
 	return agent.KeysConfig{ClusterFile: string(marshal(file)), Attachments: attachments, Missing: missing, Layout: h.Inputs.Layout,
 		Address: h.Node.Address, SecondAddress: h.Node.SecondAddress}
 }
 
 // hasTimer reports whether the timer has anything to do on a host.
 func (g *Goal) hasTimer(h *Host) bool {
-	if policyOf(g.File).applyRenews {
-		return h.Node.ControlPlane || slices.Contains(g.dedicatedMembers(), h.Node)
-	}
-	return len(h.Certs) > 0
+	renews := slices.ContainsFunc(h.Certs, func(c pki.Cert) bool { return !c.OnlyEnd })
+	return renews || h.Node.ControlPlane || h.Node.Etcd && slices.Contains(g.dedicatedMembers(), h.Node)
 }
 
 // dedicatedMembers returns the managed etcd hosts that are not control plane nodes.
 func (g *Goal) dedicatedMembers() []topology.Node {
-	return lists.Where(g.members, func(n topology.Node) bool { return !n.ControlPlane && g.File.Spec.LogsInTo(n.Name) })
+	return lists.Where(g.members, func(n topology.Node) bool {
+		return !n.ControlPlane && !slices.Contains(g.Queried, model.HostID(n.Name))
+	})
 }
 
 func (b BucketFiles) files(to *spec.S3, credentials, ca string) []host.File {
@@ -180,7 +178,8 @@ func (g *Goal) keepConfig(h *Host) agent.Config {
 		Server:       h.Inputs.Endpoint(), Days: g.File.Spec.PKI.CertificateDays,
 		PKI: g.Layout.PKI, KubeletClient: g.Layout.Kubelet.ClientPEM, EtcdData: g.Layout.Etcd.Data}
 	at := g.Layout.Own.Keep
-	c.Keep.TextfileFolder, c.ApplyRenews = g.File.Spec.Keep.TextfileFolder, policyOf(g.File).applyRenews
+	c.Keep.TextfileFolder = g.File.Spec.Keep.TextfileFolder
+	g.origin().configureTimer(&c)
 	if b := g.File.Spec.Backup(); g.backupTo(h) != "" {
 		c.Keep.Backup = &spec.Backup{Recipients: b.Recipients, Directory: b.Directory, S3: onHost(b.S3, at.BackupCredentials, at.BackupCA)}
 		c.Keep.Snapshots.EveryHours, c.Kubernetes = g.File.Spec.Keep.Snapshots.EveryHours, g.Artifacts.Versions.Kubernetes

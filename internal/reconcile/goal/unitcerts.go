@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/render/clone"
 )
@@ -44,5 +45,5 @@ func (g *Goal) memberCerts(h *Host) []pki.Cert {
 // HasUnitCerts reports whether adopted units on a host have certificates. quorate knows those only from spec.adopted.certificates.
 func (g *Goal) HasUnitCerts(h *Host) bool {
 	rendered := slices.ContainsFunc(h.Certs, func(c pki.Cert) bool { return c.Name == pki.EtcdPeer && !c.OnlyEnd })
-	return policyOf(g.File).clonesUnits || h.Node.Etcd && !rendered
+	return g.Layout.Origins.Cloned(model.Kubelet) || h.Node.Etcd && !rendered
 }

@@ -39,7 +39,7 @@ func TestHandmade(t *testing.T) {
 	for v, s := range g.Hosts["cp1"].Services {
 		switch model.Component(v) {
 		case model.Etcd, model.APIServer, model.Nginx:
-			if s == nil || !s.Untouched || !cp1.Components[v].Disk.Is(service.AsFound) {
+			if s == nil || !s.IsAdopted() || !cp1.Components[v].Disk.Is(service.AsFound) {
 				t.Errorf("%s is not wanted as it was found", model.Component(v))
 			}
 		default:
@@ -68,7 +68,7 @@ func TestHandmade(t *testing.T) {
 	g.KeepFound(seen)
 	every := model.SetOf[model.HostID]("cp1", "cp2", "cp4")
 	cp4, h := g.Want.Hosts["cp4"], g.Hosts["cp4"]
-	if cp4.Roles.Node() || len(h.Binaries)+len(h.Images)+len(h.Certs) > 0 || !h.Services[model.Etcd].Untouched ||
+	if cp4.Roles.Node() || len(h.Binaries)+len(h.Images)+len(h.Certs) > 0 || !h.Services[model.Etcd].IsAdopted() ||
 		h.Services[model.Kubelet] != nil {
 		t.Errorf("cp4 is to hold %+v", h)
 	}

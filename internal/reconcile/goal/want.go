@@ -1,6 +1,8 @@
 package goal
 
 import (
+	"slices"
+
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/config/topology"
@@ -56,7 +58,7 @@ func (g *Goal) want(h *Host, sc component.Inputs) model.Host {
 	for _, f := range h.Spares {
 		spares = spares.With(g.Artifacts.Versions.Of(f.Name))
 	}
-	m.Spares, m.ImageSource, m.InterimCerts = spares.String(), g.imageSource(h), h.interimCerts
+	m.Spares, m.ImageSource, m.InterimCerts = spares.String(), h.imageSource, h.interimCerts
 	if len(h.Certs) == 0 {
 		m.Certs = model.NotInstalled()
 	}
@@ -128,4 +130,9 @@ func CertsDigest(certs []pki.Cert) string {
 		m[c.Path] = c.Spec()
 	}
 	return service.DiskDigest(m)
+}
+
+// WantsVersion reports whether the goal determines the version of a component on any control plane node or etcd host.
+func (g *Goal) WantsVersion(v model.Component) bool {
+	return slices.ContainsFunc(g.Want.Critical(), func(id model.HostID) bool { return g.Want.Hosts[id].Components[v].Version != "" })
 }

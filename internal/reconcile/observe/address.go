@@ -127,13 +127,9 @@ func immovable(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) s
 		return why
 	}
 	if !m.Active() {
-		if f.Data && listed != "" && listed != address && !g.Layout.Origins.EtcdUnmanaged() {
-			return fmt.Sprintf("its etcd member is listed at %s, which quorate cannot change to %s; change its peer URL with "+
-				"etcdctl member update%s", listed, address, orReplace(o, id, f, "with its new address"))
-		}
-		return ""
+		return etcdOriginOf(g.Layout.Origins).misplaced(g, o, id, f)
 	}
-	why, check := cmp.Or(g.NoMove(h, m.Gone), notInTurn(g, h, m, f)), o.MoveChecks[id]
+	why, check := cmp.Or(g.NoMove(h, m.Gone), clusterOriginOf(g).notInTurn(g, h, m, f)), o.MoveChecks[id]
 	switch member := o.Etcd.Members[id]; {
 	case !f.Has(address):
 		return "" // inTheWay reports that

@@ -1,63 +1,96 @@
 package observe
 
 import (
-	"slices"
+	"crypto/x509"
+	"fmt"
 	"strings"
 
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/node/service"
-	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
-	"quorate.dev/quorate/internal/render/kubeadm"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
-// entered checks whether kubeadm's configuration has the SANs and flags in the cluster file. A SAN that the adopted certificates already
-// have need not be in it.
-func (o *Observation) entered(g *goal.Goal) model.Known[model.Installed] {
-	cc, err := kubeadm.Read(o.API.KubeadmConfig)
-	if err != nil {
-		return model.Unknown[model.Installed](err.Error())
-	}
-	lacks := o.unentered(g, cc)
-	for _, san := range g.File.Spec.CertSANs {
-		if !slices.Contains(cc.APIServer.CertSANs, san) && !o.certified(g, san) {
-			lacks = append(lacks, san)
-		}
-	}
-	if slices.ContainsFunc(cc.APIServer.CertSANs, func(san string) bool { return g.CurrentSAN(san) != san }) {
-		lacks = append(lacks, "the new addresses")
-	}
-	for name, of := range g.File.Spec.Components {
-		for flag, values := range of.ExtraArgs {
-			if !slices.Equal(cc.Flag(name, flag), []string(values)) {
-				lacks = append(lacks, name+" --"+flag)
-			}
-		}
-	}
-	if e := cc.Etcd.External; e != nil && g.Layout.Origins.Cloned(model.Etcd) &&
-		!slices.Equal(e.Endpoints, g.EtcdEndpoints(e.Endpoints, o.leaves)) {
-		lacks = append(lacks, "the current etcd members")
-	}
-	if g.KubeadmLacksEncryption(cc, o.Shared) {
-		lacks = append(lacks, "the encryption configuration")
-	}
-	slices.Sort(lacks)
-	if len(lacks) > 0 {
-		return model.Is(model.Installed{Digest: "lacks " + strings.Join(lacks, ", "), Valid: true})
-	}
-	return model.Valid(service.AsFound)
+// adoptedCluster is what all adopted clusters have in common.
+type adoptedCluster struct{ createdUnits }
+
+// foreignCert accepts any certificate, because the signer of an adopted cluster's kubelets is unknown.
+func (adoptedCluster) foreignCert(*x509.Certificate, []byte, string) string { return "" }
+
+func (adoptedCluster) joinedByOthers(*Observation) bool { return true }
+
+func (adoptedCluster) takeOver(names, _ string) string {
+	return "run quorate adopt again, or add " + names + " to spec.adopted.hosts and to spec.hosts:"
 }
 
-// certified reports whether the certificates of all reachable adopted API servers include a SAN.
-func (o *Observation) certified(g *goal.Goal, san string) bool {
-	for id, h := range g.Hosts {
-		if !h.Origin.Found() || !h.Node.ControlPlane || o.Facts[id].Err != nil {
-			continue
-		}
-		c, err := pki.AsFound(pki.Cert{}, o.Facts[id].Files[g.Layout.PKI.Leaf(pki.APIServer).Cert])
-		if err != nil || !slices.Contains(c.DNS, strings.ToLower(san)) && !slices.Contains(c.IPs, san) {
-			return false
+func (adoptedCluster) caKeyAdvice() string {
+	return ", or set spec.pki.caKeyFile to a copy on this machine"
+}
+
+// noSwap refuses every swap, because an address in an adopted file could mean either member.
+func (adoptedCluster) noSwap(*goal.Goal) string {
+	return "the members of an adopted cluster cannot take each other's addresses"
+}
+
+// stayBehind finds such clients only with an external load balancer.
+func (adoptedCluster) stayBehind(o *Observation) (notes []string) {
+	if o.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer {
+		return nil
+	}
+	for _, e := range o.Goal.File.Spec.FormerEndpoints {
+		if users := o.Configured(e); len(users) > 0 {
+			notes = append(notes, fmt.Sprintf("still configured to use %s: %s. quorate does not switch them to %s: "+
+				"change the server in each, restart the kubelets, and run kubectl -n kube-system rollout restart daemonset/kube-proxy before %s "+
+				"is removed", e, strings.Join(users, ", "),
+				o.Goal.File.Spec.ControlPlaneEndpoint, e))
 		}
 	}
-	return true
+	return notes
+}
+
+// addedHost is a host that quorate adds to an adopted cluster.
+type addedHost struct{ ownHost }
+
+func (addedHost) complete(h *model.Host, f inspect.Facts) { h.Marked = model.Is(f.Marker != "") }
+
+// adoptedHost is a host whose existing components are expected.
+type adoptedHost struct{}
+
+func (adoptedHost) system(want *goal.Host, f inspect.Facts) model.Known[model.Installed] {
+	if want.System.HostsBlock != "" {
+		return settings(want, f)
+	}
+	return want.System.State()
+}
+
+func (adoptedHost) obstacle(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
+	firm, _ := onlyWorker(g, o, id, f)
+	return firstObstacle(g, o, id, f, firm)
+}
+
+func (adoptedHost) leftOut(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
+	_, left := onlyWorker(g, o, id, f)
+	return left
+}
+
+func (adoptedHost) unready(*goal.Goal, *Observation, model.HostID, inspect.Facts) []string {
+	return nil
+}
+
+func (adoptedHost) complete(h *model.Host, f inspect.Facts) {
+	h.Marked = model.Is(f.Marker != "")
+	if h.KubeletServer = model.Is(f.Server); f.Data && f.EtcdFlags != nil { // quorate never bootstraps an adopted unit
+		h.Etcd.Bootstrapped = model.Is(true)
+	}
+	if h.Roles != 0 {
+		return
+	}
+	if f.Server != "" { // it was removed from the file, but still has adopted components
+		h.Clean = model.Is(false)
+	}
+	if h.Clean.Is(true) { // the remaining runtime and packages are unmanaged
+		for v := range h.Components {
+			h.Components[v] = model.ComponentState{Disk: model.Is(""), Running: model.Is("")}
+		}
+	}
 }

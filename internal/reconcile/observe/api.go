@@ -85,10 +85,8 @@ func (v *APIView) CompareKept(file *spec.Cluster, text []byte, list []kubeapi.De
 	if err != nil {
 		return fmt.Errorf("kube-system/quorate-cluster: %w", err)
 	}
+	list = append(list, etcdOriginOf(file.Spec.Origins()).removed(old)...)
 	for _, h := range old {
-		if !h.Found || !file.Spec.Origins().EtcdUnmanaged() || !slices.Equal(h.Roles, []string{spec.RoleEtcd}) {
-			list = append(list, h) // an unmanaged etcd host has nothing to clean up
-		}
 		v.Applied = append(v.Applied, h.Name)
 		if slices.Contains(h.Roles, spec.RoleControlPlane) {
 			v.Masters = append(v.Masters, model.HostID(h.Name))

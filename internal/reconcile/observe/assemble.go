@@ -17,7 +17,6 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
-	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -74,11 +73,8 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 			c.Addons[name] = model.Unknown[model.Installed]("no API server responds")
 		}
 	}
-	if o.API.Err == nil && c.Origins.AdoptedKubeadm() {
-		c.Addons[addon.AddonKubeadm] = o.entered(g)
-		if _, wanted := g.Want.Addons[addon.AddonKubeProxy]; wanted { // only its server is compared
-			c.Addons[addon.AddonKubeProxy] = model.Valid(service.AsFound)
-		}
+	if o.API.Err == nil {
+		clusterOriginOf(g).addons(o, g, &c)
 	}
 	return c
 }
@@ -92,7 +88,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	}
 	h.Obstacle, h.LeftOut = model.Is(what), left
 	h.Packages = model.Is(model.SetOf(f.Lacks...))
-	h.System = origins[want.Origin].system(want, f)
+	h.System = hostOriginOf(g, want.Origin).system(want, f)
 	h.Binaries = programs(g, want, f)
 	h.Spares = spares(g, want, f.Brought)
 	h.Images = model.Is(model.SetOf(lists.Where(want.Images, func(i string) bool { return slices.Contains(f.Images, i) })...))
@@ -137,19 +133,10 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	if t, tried := o.Tried[id]; tried && h.Roles.Node() {
 		h.EndpointUp = t.Known()
 	}
-	h.EtcdUnresponsive = model.Is(o.HostsAt(g, o.hushed(g, f.EtcdUnresponsive)))
+	h.EtcdUnresponsive = model.Is(o.HostsAt(g, etcdOriginOf(g.Layout.Origins).hushed(o, g, f.EtcdUnresponsive)))
 	o.ways(h, g, id, f)
-	o.handmade(h, g, f)
-	belongs(h, g, want, f)
-}
-
-// belongs records whether the host has the marker file, and whether a removed host is cleaned up.
-func belongs(h *model.Host, g *goal.Goal, want *goal.Host, f inspect.Facts) {
 	h.Clean = model.Is(f.Marker == "" && len(f.Links) == 0 && !f.Data)
-	if g.Want.Origins.Adopted() && want.Origin != model.Elsewhere {
-		h.Marked = model.Is(f.Marker != "")
-	}
-	origins[h.Origin].complete(h, want, f)
+	hostOriginOf(g, h.Origin).complete(h, f)
 }
 
 // rootOwns is the owner of all files except the services' own copies.
@@ -158,7 +145,7 @@ const rootOwns = "root:root"
 // componentState compares a component's files and running process with the desired ones.
 func componentState(want *service.Service, v model.Component, f inspect.Facts) model.ComponentState {
 	u := f.Services[v]
-	if want != nil && want.Untouched {
+	if want.IsAdopted() {
 		return adoptedState(want, u)
 	}
 	out := stopped(u)
@@ -213,13 +200,6 @@ func stopped(u service.State) model.ComponentState {
 		out.Running = out.Running.Because("started a moment ago and may still exit")
 	}
 	return out
-}
-
-func system(want *goal.Host, f inspect.Facts) model.Known[model.Installed] {
-	if !slices.ContainsFunc(want.System.Files, func(file host.File) bool { return f.Sums[file.Path] != "" }) {
-		return model.NotInstalled()
-	}
-	return settings(want, f)
 }
 
 // settings compares the files and sysctls that quorate sets.

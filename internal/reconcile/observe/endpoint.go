@@ -30,7 +30,7 @@ func clientsOf(h *model.Host, g *goal.Goal, id model.HostID, f inspect.Facts) {
 	h.AdminServer = model.Is(f.AdminServer(g))
 	h.KubeletServer = model.Is("")
 	h.ProxyServer = model.Is("")
-	if g.Layout.Origins[model.KubeProxy].Pod() && f.Up(model.Kubelet) {
+	if runsProxyPod(g, f) {
 		h.ProxyServer = f.Proxy(g.Want.Hosts[id].ProxyServer.Or(""))
 	}
 }
@@ -68,11 +68,16 @@ func (o *Observation) outsideProxy(g *goal.Goal, f inspect.Facts) model.Known[st
 	return model.Unknown[string]("the load balancer is external")
 }
 
+// runsProxyPod reports whether a host has a running kubelet that is expected to run kube-proxy.
+func runsProxyPod(g *goal.Goal, f inspect.Facts) bool {
+	return g.Layout.Origins[model.KubeProxy].Pod() && f.Up(model.Kubelet)
+}
+
 // UnheardProxy reports whether some node has a running kubelet, but no observed connection from its kube-proxy pod.
 func (o *Observation) UnheardProxy() bool {
-	return o.Goal.Layout.Origins[model.KubeProxy].Pod() && slices.ContainsFunc(o.Goal.IDs(), func(id model.HostID) bool {
+	return slices.ContainsFunc(o.Goal.IDs(), func(id model.HostID) bool {
 		f, seen := o.Facts[id]
-		return seen && f.Err == nil && f.Up(model.Kubelet) && len(f.ProxyPeers) == 0
+		return seen && f.Err == nil && runsProxyPod(o.Goal, f) && len(f.ProxyPeers) == 0
 	})
 }
 

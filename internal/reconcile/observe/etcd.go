@@ -49,26 +49,24 @@ func (ob *Observation) Nobody(what string, of func(*goal.Host) bool) error {
 	return fmt.Errorf("no %s responds", what)
 }
 
-// HostOfMember returns a member's host. It uses the address if the member has never started, and so has no name, or if its host was
-// renamed.
+// HostOfMember returns a member's host.
 func (ob *Observation) HostOfMember(m etcd.Member) model.HostID {
-	at := model.HostID(m.Name)
-	if len(m.PeerURLs) > 0 {
-		by := ob.at(ob.Goal, m.PeerURLs[0])
-		_, seen := ob.Facts[by]
-		adopted := ob.Goal.Layout.Origins.Cloned(model.Etcd)
-		if moved := ob.movedMember(m); adopted && moved != "" && !ob.Goal.Host(by).Node.Etcd {
-			return moved
-		}
-		resolved := string(by) != peerAddress(m) // then ignore an adopted member's name, which may be another host's
-		if _, named := ob.Goal.Hosts[by]; named && m.Name != "" && !adopted && ob.isNot(by, m) {
-			return at
-		}
-		if m.Name == "" || (seen || adopted) && ob.Goal.Hosts[at] == nil || adopted && resolved {
-			return by
-		}
+	if len(m.PeerURLs) == 0 {
+		return model.HostID(m.Name)
 	}
-	return at
+	return etcdOriginOf(ob.Goal.Layout.Origins).hostOf(ob, m)
+}
+
+// hostOf uses the address if the member has never started, and so has no name, or if its host was renamed.
+func (managedEtcd) hostOf(o *Observation, m etcd.Member) model.HostID {
+	name, by := model.HostID(m.Name), o.at(o.Goal, m.PeerURLs[0])
+	if _, wanted := o.Goal.Hosts[by]; wanted && m.Name != "" && o.isNot(by, m) {
+		return name
+	}
+	if _, seen := o.Facts[by]; m.Name == "" || seen && o.Goal.Hosts[name] == nil {
+		return by
+	}
+	return name
 }
 
 // movedMember returns the etcd host that has a member's data, or else the one that has lost its address; "" if there is none.
@@ -107,8 +105,12 @@ func (ob *Observation) Identify(addresses map[string]model.HostID) {
 
 // Orphans returns the members that are not in the file, with their peer addresses. Removed hosts are normally read from the API. But if
 // the only remaining API server is down, only these hosts can provide that list, and it needs their quorum to start again.
-func (v EtcdView) Orphans(file *spec.Cluster) (out []kubeapi.Departed) {
-	if v.Err != nil || !v.Agreed || file.Spec.Origins().EtcdUnmanaged() {
+func (v EtcdView) Orphans(file *spec.Cluster) []kubeapi.Departed {
+	return etcdOriginOf(file.Spec.Origins()).orphans(v, file)
+}
+
+func (managedEtcd) orphans(v EtcdView, file *spec.Cluster) (out []kubeapi.Departed) {
+	if v.Err != nil || !v.Agreed {
 		return nil
 	}
 	ours := map[string]bool{}

@@ -28,10 +28,10 @@ func movingAlong(file *spec.Cluster, facts map[model.HostID]inspect.Facts, f ins
 	return nil
 }
 
-// notInTurn returns why an adopted host cannot move while it still has its previous address, judging by how it runs; "" if it can.
-func notInTurn(g *goal.Goal, h *goal.Host, m model.Move, f inspect.Facts) string {
+// notInTurn judges by how the host runs.
+func (adoptedCluster) notInTurn(g *goal.Goal, h *goal.Host, m model.Move, f inspect.Facts) string {
 	switch {
-	case !g.EditsAddresses() || !m.Waiting() || len(f.Move.Recorded) > 0 && !f.Move.Finished:
+	case !m.Waiting() || len(f.Move.Recorded) > 0 && !f.Move.Finished:
 	case slices.Contains(f.Move.Flags["advertise-address"], h.Node.Address):
 		return "only its etcd member uses the previous address, perhaps on purpose: remove that address if the member is to move"
 	case g.File.Spec.LoadBalancer.Ours() && slices.ContainsFunc(f.Listeners, func(l inspect.Listener) bool {
@@ -45,28 +45,36 @@ func notInTurn(g *goal.Goal, h *goal.Host, m model.Move, f inspect.Facts) string
 
 // noteFollowers records which configurations have the previous address of each host that is waiting to move.
 func (o *Observation) noteFollowers(c *model.Cluster, g *goal.Goal) {
-	where := func(has func(model.HostID) bool) model.HostSet { return model.SetOf(lists.Where(g.IDs(), has)...) }
 	for _, m := range g.Moves.Waiting {
 		id := model.HostID(m.Name)
-		named := func(texts ...string) bool {
-			return m.Server && g.EditsAddresses() && slices.ContainsFunc(m.From, func(old string) bool {
-				text := strings.Join(texts, " ")
-				return clone.Readdressed(text, old, "-") != text
-			})
-		}
 		found := model.Followers{
-			Balancers: where(func(at model.HostID) bool {
+			Balancers: hostsWhere(g, func(at model.HostID) bool {
 				return g.Base.MembersAt[m.Name] != "" && g.Want.Hosts[at].EtcdBackends.Or(model.HostSet{}).Has(id)
 			}),
-			Files:      where(func(at model.HostID) bool { return at != id && o.Searches[at].Waiting.Has(id) }),
-			APIServers: where(func(at model.HostID) bool { return at != id && named(o.Facts[at].EtcdServers...) }),
-			Members:    where(func(at model.HostID) bool { return at != id && named(o.Facts[at].InitialPeers()...) }),
-			Proxies: where(func(at model.HostID) bool {
-				return named(o.Facts[at].Backends...) && g.Hosts[at].EditsProxy()
-			}),
-			Kubeadm:   named(string(o.API.KubeadmConfig)),
-			Published: named(c.Published.KubeadmConfig.Or(""), c.Published.ClusterInfo.Or("")),
+			Files: hostsWhere(g, func(at model.HostID) bool { return at != id && o.Searches[at].Waiting.Has(id) }),
 		}
+		clusterOriginOf(g).followers(o, g, c, m, &found)
 		c.Edit(id, func(h *model.Host) { h.Move.Followers = found })
 	}
+}
+
+func (adoptedCluster) followers(o *Observation, g *goal.Goal, c *model.Cluster, m clone.Move, found *model.Followers) {
+	id := model.HostID(m.Name)
+	named := func(texts ...string) bool {
+		return m.Server && slices.ContainsFunc(m.From, func(old string) bool {
+			text := strings.Join(texts, " ")
+			return clone.Readdressed(text, old, "-") != text
+		})
+	}
+	found.APIServers = hostsWhere(g, func(at model.HostID) bool { return at != id && named(o.Facts[at].EtcdServers...) })
+	found.Members = hostsWhere(g, func(at model.HostID) bool { return at != id && named(o.Facts[at].InitialPeers()...) })
+	found.Proxies = hostsWhere(g, func(at model.HostID) bool {
+		return named(o.Facts[at].Backends...) && g.Hosts[at].Services[model.Nginx].IsAdopted()
+	})
+	found.Kubeadm = named(string(o.API.KubeadmConfig))
+	found.Published = named(c.Published.KubeadmConfig.Or(""), c.Published.ClusterInfo.Or(""))
+}
+
+func hostsWhere(g *goal.Goal, has func(model.HostID) bool) model.HostSet {
+	return model.SetOf(lists.Where(g.IDs(), has)...)
 }

@@ -19,16 +19,12 @@ func (o *Observation) Joined(id model.HostID) bool {
 
 // refused returns why the API servers reject a kubelet's client certificate, or "" if they accept it or that is unknown.
 func (o *Observation) refused(f inspect.Facts, want *goal.Host) string {
-	const its = "its client certificate "
 	switch cert := f.KubeletCert; {
 	case cert == nil:
 	case !f.Kubelet:
-		return its + "expired on " + cert.NotAfter.UTC().Format(time.DateOnly)
-	case o.Shared == nil || want.Node.Name == "" || o.Goal.Want.Origins[model.Kubelet].Found(): // an adopted cluster's signer is unknown
-	case !signed(cert, o.Shared.CA.Cert):
-		return its + "was not issued by this cluster's CA"
-	case cert.Subject.CommonName != "system:node:"+want.Node.Name:
-		return its + "does not match this node's name"
+		return "its client certificate expired on " + cert.NotAfter.UTC().Format(time.DateOnly)
+	case o.Shared != nil && want.Node.Name != "":
+		return clusterOriginOf(o.Goal).foreignCert(cert, o.Shared.CA.Cert, want.Node.Name)
 	}
 	return ""
 }

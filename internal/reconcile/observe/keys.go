@@ -46,7 +46,7 @@ func ReadKeys(g *goal.Goal, facts map[model.HostID]inspect.Facts, former []model
 				k.public[id] = ca
 			}
 		}
-		s, err := pki.ParseKeyless(withEtcdCAKey(g, facts, withCAKey(g, f.Files)), at)
+		s, err := pki.ParseKeyless(etcdOriginOf(g.Layout.Origins).withCAKey(g, facts, withCAKey(g, f.Files)), at)
 		s.ID = pki.ParseID(f.Files[g.Layout.Own.ID])
 		trusted := g.Host(id).Node.ControlPlane || slices.Contains(former, id)
 		switch {
@@ -180,24 +180,6 @@ func withCAKey(g *goal.Goal, files map[string][]byte) map[string][]byte {
 	}
 	files = maps.Clone(files)
 	files[at.CA.Key] = g.Artifacts.CAKey
-	return files
-}
-
-// withEtcdCAKey adds the key of an adopted etcd unit's CA to the files of a control plane node: installers may keep that key on
-// dedicated members only, or on the first one.
-func withEtcdCAKey(g *goal.Goal, facts map[model.HostID]inspect.Facts, files map[string][]byte) map[string][]byte {
-	at := g.Layout.PKI
-	if !at.EtcdUnit || files[at.SAKey] == nil || files[at.EtcdCA.Key] != nil {
-		return files
-	}
-	for _, member := range g.Base.Members {
-		key := facts[model.HostID(member.Name)].Files[at.EtcdCA.Key]
-		if _, matches := pki.KeyOf(key, [][]byte{files[at.EtcdCA.Cert]}); matches {
-			files = maps.Clone(files)
-			files[at.EtcdCA.Key] = key
-			break
-		}
-	}
 	return files
 }
 

@@ -7,10 +7,10 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// hushed filters the URLs that timed out down to those at which etcd should have responded. A member without a leader accepts client
-// connections but serves none. It is not hung, only waiting for its peers or for valid certificates, which its own host can tell.
-func (o *Observation) hushed(g *goal.Goal, urls []string) []string {
-	if len(urls) == 0 || g.Want.Origins.EtcdUnmanaged() { // there nobody looks
+// hushed omits members without a leader, which accept client connections but serve none. Such a member is not hung, only waiting for its
+// peers or for valid certificates, which its own host can tell.
+func (managedEtcd) hushed(o *Observation, g *goal.Goal, urls []string) []string {
+	if len(urls) == 0 {
 		return urls
 	}
 	waits := map[string]bool{}

@@ -21,7 +21,7 @@ import (
 
 // Notes returns what the reader of a plan should know, and no step takes care of.
 func (o *Observation) Notes() []string {
-	return slices.Concat(o.MissingKeys(), o.NoEncryptionKey(), o.JoinedByOthers(), o.outsideLearns(), o.stayBehind(),
+	return slices.Concat(o.MissingKeys(), o.NoEncryptionKey(), o.JoinedByOthers(), o.outsideLearns(), clusterOriginOf(o.Goal).stayBehind(o),
 		o.ExpiredKubeconfigs(time.Now()))
 }
 
@@ -36,23 +36,6 @@ func (o *Observation) knownFlaws() []string {
 		return []string{release.Advice("etcd", etcd)}
 	}
 	return nil
-}
-
-// stayBehind lists the clients that still use a former endpoint, and that no step will move. That happens in an adopted cluster with an
-// external load balancer.
-func (o *Observation) stayBehind() (notes []string) {
-	if !o.Goal.Want.Origins.Adopted() || o.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer {
-		return nil
-	}
-	for _, e := range o.Goal.File.Spec.FormerEndpoints {
-		if users := o.Configured(e); len(users) > 0 {
-			notes = append(notes, fmt.Sprintf("still configured to use %s: %s. quorate does not switch them to %s: "+
-				"change the server in each, restart the kubelets, and run kubectl -n kube-system rollout restart daemonset/kube-proxy before %s "+
-				"is removed", e, strings.Join(users, ", "),
-				o.Goal.File.Spec.ControlPlaneEndpoint, e))
-		}
-	}
-	return notes
 }
 
 // outsideLearns lists the API servers that the operator must add to an external load balancer, or remove from it.
@@ -123,7 +106,7 @@ func (o *Observation) JoinedByOthers() (notes []string) {
 	if len(names) > 1 {
 		it = "them"
 	}
-	todo := strings.NewReplacer("@names", all, "@it", it).Replace(takeOn[o.Goal.Want.Origins[model.Kubelet]])
+	todo := clusterOriginOf(o.Goal).takeOver(all, it)
 	return append(notes, fmt.Sprintf("%s joined the cluster outside quorate, and no cluster file has listed %s: "+
 		"nothing will be changed there. To have quorate manage %s, %s\n%s", all, it, it, todo, strings.Join(lines, "\n")))
 }

@@ -31,34 +31,32 @@ func obstacle(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) st
 	if f.Marker != "" && f.Marker != g.Want.Name {
 		return fmt.Sprintf("it belongs to the cluster %q; run `quorate reset` with that cluster's file first", f.Marker)
 	}
-	if !wanted || h.Origin == model.Elsewhere {
+	if !wanted {
 		return ""
 	}
-	if why := stranger(g, o, id, f); why != "" {
-		return why
-	}
-	if why := origins[h.Origin].unfit(g, o, id, f); why != "" {
-		return why
-	}
-	return strings.Join(inTheWay(g, o, h, id, f), "; also: ")
+	return hostOriginOf(g, h.Origin).obstacle(g, o, id, f)
 }
 
-// occupied describes unmanaged components or data on a machine that quorate is to set up.
-func occupied(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
-	if g.Layout.Origins.Cloned(model.Kubelet) && f.Marker != "" { // its components were cloned from other hosts
-		return ""
+// firstObstacle returns the most fundamental obstacle on a host. unfit is the one that follows from its origin, if any.
+func firstObstacle(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts, unfit string) string {
+	if why := cmp.Or(stranger(g, o, id, f), unfit); why != "" {
+		return why
 	}
-	if f.Marker != "" && g.Layout.Origins.Cloned(model.Etcd) {
-		f.Foreign = lists.Without(f.Foreign, []string{g.Layout.UnitPath(model.Etcd)})
-	}
-	if f.Marker != "" { // a node may get static pods after it has joined, such as kube-vip
+	return strings.Join(inTheWay(g, o, g.Hosts[id], id, f), "; also: ")
+}
+
+// occupied describes unmanaged components or data on a machine that quorate is to set up. runtimes are the container runtimes that it
+// could keep.
+func occupied(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts, runtimes ...layout.Layout) string {
+	if f.Marker != "" { // a node may get cloned units after it has joined, and static pods such as kube-vip
+		f.Foreign = lists.Without(f.Foreign, lists.Map(g.Cloned(), g.Layout.UnitPath))
 		f.Foreign = lists.Where(f.Foreign, func(file string) bool { return !additionalPod(g.Layout, file) })
 	}
 	if len(f.Foreign) > 0 {
 		return fmt.Sprintf("it has components that quorate did not install: %s; remove them first, or choose another host",
 			strings.Join(f.Foreign, ", "))
 	}
-	if why := runtimeOf(g, o, g.Hosts[id], id, f); why != "" {
+	if why := runtimeOf(o, g.Hosts[id], id, f, runtimes); why != "" {
 		return why
 	}
 	if f.Marker == "" && f.Data {
@@ -129,18 +127,8 @@ func inTheWay(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f ins
 			"volume's hostPath) or, if the members differ, make %[1]s a symbolic link to it", g.Layout.Etcd.Data)
 	}
 	network := lists.Without([]string{unfitNetwork(h, f), noInterface(g, h, f), heldByOthers(g, h, f)}, []string{""})
-	return slices.Concat(whys, network, origins[h.Origin].unready(g, o, id, f), taken(g, h, f), soleElsewhere(g, o, h, f),
+	return slices.Concat(whys, network, hostOriginOf(g, h.Origin).unready(g, o, id, f), taken(g, h, f), soleElsewhere(g, o, h, f),
 		behindHTTPProxy(g, o, h, f), lists.Map(SecondManifests(h, f), finding.Finding.Summary))
-}
-
-// unready returns the problems that would keep a machine from becoming a node.
-func unready(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) []string {
-	swap := ""
-	if fail, set := g.File.Spec.KubeletConfiguration["failSwapOn"]; f.Swap && !(set && fail == false) {
-		swap = "swap is on, which prevents the kubelet from starting; run `swapoff -a` and remove it from /etc/fstab, or set " +
-			"kubeletConfiguration.failSwapOn: false"
-	}
-	return lists.Without([]string{unheard(g, o, g.Hosts[id], id, f), swap, twin(g, o, id, f, false)}, []string{""})
 }
 
 // noInterface reports a candidate for the virtual IP that has no interface to announce it on. The default is the interface with the
@@ -179,7 +167,7 @@ func leftOut(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) str
 	if _, wanted := g.Hosts[id]; !wanted {
 		return ""
 	}
-	return origins[g.Hosts[id].Origin].leftOut(g, o, id, f)
+	return hostOriginOf(g, g.Hosts[id].Origin).leftOut(g, o, id, f)
 }
 
 // NewMachineID is the command that gives a cloned machine its own ID. It also removes D-Bus's copy, from which the old ID would be
@@ -234,9 +222,8 @@ func stranger(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) st
 		h, _ := g.File.Host(string(id))
 		return fmt.Sprintf("the machine at %s is %s, not %s; correct the addresses of both in the file", h.Address, other, id)
 	}
-	if f.MemberName != "" && f.MemberName != string(id) && !g.Layout.Origins.Cloned(model.Etcd) {
-		return fmt.Sprintf("it was set up as %s, and a host cannot be renamed: restore the name %s in the file%s", f.MemberName,
-			f.MemberName, orReplace(o, id, f, "as "+string(id)))
+	if why := etcdOriginOf(g.Layout.Origins).renamed(o, id, f); why != "" {
+		return why
 	}
 	if old, other := o.API.Elsewhere[id]; other && f.Marker == "" {
 		return fmt.Sprintf("the cluster knows %s as the machine at %s, but this is a different machine: remove %s from the file and apply to "+
@@ -278,7 +265,7 @@ func taken(g *goal.Goal, h *goal.Host, f inspect.Facts) (whys []string) {
 			}
 			if slices.Contains(want, l.Port) && l.Unit != g.Layout.Unit(v) && l.PID != 0 {
 				why := fmt.Sprintf("port %s, which %s needs, is in use by %s (pid %d); stop it first", l.Port, v, l.Process, l.PID)
-				if slices.Contains(model.Balancers, v) && h.Origin.Found() { // clients may be using it
+				if slices.Contains(model.Balancers, v) && f.Server != "" { // the host is a node, so this may be its route to the API
 					why = fmt.Sprintf("port %s, which %s needs, is in use by %s (pid %d), and clients may be reaching the API through it: "+
 						"use another port in controlPlaneEndpoint, and list the current endpoint in formerEndpoints", l.Port, v, l.Process, l.PID)
 				}

@@ -1,109 +1,96 @@
 package observe
 
 import (
+	"crypto/x509"
+
+	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/render/clone"
 )
 
-// reading interprets the facts about a host, depending on its origin.
-type reading struct {
-	system func(*goal.Host, inspect.Facts) model.Known[model.Installed]
-	// unfit blocks the plan, and leftOut only skips the host. unready lists the problems to fix first.
-	unfit, leftOut func(*goal.Goal, *Observation, model.HostID, inspect.Facts) string
-	unready        func(*goal.Goal, *Observation, model.HostID, inspect.Facts) []string
-	complete       func(*model.Host, *goal.Host, inspect.Facts)
+// clusterOrigin is the part of an observation that depends on who set up the cluster.
+type clusterOrigin interface {
+	// hosts returns the origins of a host that quorate sets up, and of an adopted one.
+	hosts() (added, adopted hostOrigin)
+	// addons corrects the state of the add-ons that are edited rather than rendered.
+	addons(o *Observation, g *goal.Goal, c *model.Cluster)
+	// foreignCert returns why a kubelet's client certificate is not valid for this node; "" if it is, or if that is unknown.
+	foreignCert(cert *x509.Certificate, ca []byte, node string) string
+	// joinedByOthers judges a node that no stored file lists, and takeOver is the advice for having quorate manage such nodes.
+	joinedByOthers(o *Observation) bool
+	takeOver(names, it string) string
+	// caKeyAdvice completes the advice for a missing key of the Kubernetes CA.
+	caKeyAdvice() string
+	// stayBehind lists the clients that still use a former endpoint, and that no step will move.
+	stayBehind(o *Observation) []string
+	// notInTurn returns why a host cannot move while it still has its previous address, and noSwap why etcd's members cannot take each
+	// other's addresses; "" if they can.
+	notInTurn(g *goal.Goal, h *goal.Host, m model.Move, f inspect.Facts) string
+	noSwap(g *goal.Goal) string
+	// followers adds the configurations that quorate does not render, and that have the previous address of a host.
+	followers(o *Observation, g *goal.Goal, c *model.Cluster, m clone.Move, found *model.Followers)
 }
 
-var origins = [model.NumOrigins]reading{
-	model.OwnUnits: ofOwn, model.OwnPods: ofOwn, model.FoundPods: ofFound, model.FoundUnits: ofUnits, model.Elsewhere: ofFound,
+func clusterOriginOf(g *goal.Goal) clusterOrigin {
+	return model.ForCluster[clusterOrigin](g.Layout.Origins, createdUnits{}, createdKubeadm{}, adoptedKubeadm{}, adoptedUnits{})
 }
 
-var ofOwn = reading{system: system, unfit: occupied, unready: unready,
-	leftOut: func(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
-		return twin(g, o, id, f, true)
-	},
-	complete: func(*model.Host, *goal.Host, inspect.Facts) {},
+// hostOrigin interprets the facts about a host, depending on who set it up.
+type hostOrigin interface {
+	system(want *goal.Host, f inspect.Facts) model.Known[model.Installed]
+	// obstacle blocks the plan, and leftOut only skips the host. unready lists the problems to fix first.
+	obstacle(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string
+	leftOut(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string
+	unready(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) []string
+	// complete runs once the rest of the host's state is known.
+	complete(h *model.Host, f inspect.Facts)
 }
 
-// ofFound is for adopted hosts, whose existing components are expected.
-var ofFound = reading{system: foundSystem, complete: foundHost,
-	unfit: func(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
-		firm, _ := onlyWorker(g, o, id, f)
-		return firm
-	},
-	leftOut: func(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
-		_, left := onlyWorker(g, o, id, f)
-		return left
-	},
-	unready: func(*goal.Goal, *Observation, model.HostID, inspect.Facts) []string { return nil },
+func hostOriginOf(g *goal.Goal, of model.Origin) hostOrigin {
+	added, adopted := clusterOriginOf(g).hosts()
+	return model.ForHost[hostOrigin](of, added, adopted, unmanagedMember{})
 }
 
-// ofUnits differs in that a worker with hand-written units cannot be promoted, and that only new nodes need a block in the hosts file.
-var ofUnits = reading{complete: foundHost, unready: ofFound.unready, unfit: noControlPlane,
-	leftOut: func(*goal.Goal, *Observation, model.HostID, inspect.Facts) string { return "" },
-	system: func(want *goal.Host, f inspect.Facts) model.Known[model.Installed] {
-		if want.System.HostsBlock == "" && f.HostsBlock != "" {
-			return model.Valid(model.Unwanted)
-		}
-		return foundSystem(want, f)
-	},
+// etcdOrigin is the part of an observation that depends on who set up etcd.
+type etcdOrigin interface {
+	// hostOf returns the host of a member that has a peer URL.
+	hostOf(o *Observation, m etcd.Member) model.HostID
+	// renamed and misplaced return the obstacle if a host's member has another name or address than the file specifies, or "".
+	renamed(o *Observation, id model.HostID, f inspect.Facts) string
+	misplaced(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string
+	// orphans implements EtcdView.Orphans, and removed returns those hosts of an earlier file that may need a cleanup.
+	orphans(v EtcdView, file *spec.Cluster) []kubeapi.Departed
+	removed(earlier []kubeapi.Departed) []kubeapi.Departed
+	// unlisted implements Observation.unlisted.
+	unlisted(o *Observation, g *goal.Goal, id model.HostID) bool
+	// route returns a running API server's route to etcd.
+	route(o *Observation, g *goal.Goal, id model.HostID, f inspect.Facts) model.Route
+	// hushed filters the URLs that timed out down to those at which etcd should have responded.
+	hushed(o *Observation, g *goal.Goal, urls []string) []string
+	// withCAKey adds the key of etcd's CA to the files of a control plane node, if it is kept elsewhere.
+	withCAKey(g *goal.Goal, facts map[model.HostID]inspect.Facts, files map[string][]byte) map[string][]byte
+	// outdatedServers and outdatedEndpoints describe how an adopted API server's list of members, and that in kubeadm's configuration,
+	// must be edited.
+	outdatedServers(g *goal.Goal, is, want model.Known[model.Route]) string
+	outdatedEndpoints(o *Observation, g *goal.Goal, urls []string) []string
 }
 
-// takeOn is the advice for having quorate manage nodes that were joined outside it.
-var takeOn = [model.NumOrigins]string{
-	model.OwnUnits:  "drain @it, delete the node, reinstall the machine, and add to spec.hosts in the file:",
-	model.OwnPods:   "add to spec.hosts in the file:",
-	model.FoundPods: adoptAgain, model.FoundUnits: adoptAgain,
+func etcdOriginOf(of model.Origins) etcdOrigin {
+	return model.ForEtcd[etcdOrigin](of, managedEtcd{}, etcdUnit{}, etcdBesidePods{}, unmanagedEtcd{})
 }
-
-const adoptAgain = "run quorate adopt again, or add @names to spec.adopted.hosts and to spec.hosts:"
 
 // originOf returns who set up a host. For a removed host, that follows from whether this file or an earlier one lists it as adopted. A
 // cloned host has the origin of its original.
 func (o *Observation) originOf(g *goal.Goal, id model.HostID) model.Origin {
-	d, _ := o.API.Left(id)
-	switch h, wanted := g.Hosts[id]; {
-	case wanted:
+	if h, wanted := g.Hosts[id]; wanted {
 		return h.Origin
-	case g.Layout.Origins[model.Kubelet] == model.FoundUnits:
-		return model.FoundUnits
-	case d.Found && !o.Facts[id].Ours():
-		return model.FoundPods
 	}
-	return o.setUpBy(g, id)
-}
-
-// SetUpBy returns who set up a host in the file, even if little of the cluster is left on it.
-func (o *Observation) SetUpBy(id model.HostID) model.Origin { return o.setUpBy(o.Goal, id) }
-
-func (o *Observation) setUpBy(g *goal.Goal, id model.HostID) model.Origin {
-	if g.File.IsFound(string(id)) && !o.Facts[id].Ours() {
-		return g.Layout.Origins[model.Kubelet]
+	if d, _ := o.API.Left(id); d.Found && !o.Facts[id].Ours() || g.Layout.Origins.Cloned(model.Kubelet) {
+		return max(g.Layout.Origins[model.Kubelet], model.FoundPods)
 	}
-	return g.File.Spec.OwnOrigin()
-}
-
-func foundSystem(want *goal.Host, f inspect.Facts) model.Known[model.Installed] {
-	if want.System.HostsBlock != "" {
-		return settings(want, f)
-	}
-	return want.System.State()
-}
-
-func foundHost(h *model.Host, want *goal.Host, f inspect.Facts) {
-	if h.KubeletServer = model.Is(f.Server); f.Data && f.EtcdFlags != nil { // quorate never bootstraps an adopted unit
-		h.Etcd.Bootstrapped = model.Is(true)
-	}
-	if h.Roles != 0 {
-		return
-	}
-	if f.Server != "" { // it was removed from the file, but still has adopted components
-		h.Clean = model.Is(false)
-	}
-	if h.Clean.Is(true) { // the remaining runtime and packages are unmanaged
-		for v := range h.Components {
-			h.Components[v] = model.ComponentState{Disk: model.Is(""), Running: model.Is("")}
-		}
-	}
+	return g.File.OriginOf(string(id), o.Facts[id].Ours())
 }

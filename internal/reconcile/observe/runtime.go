@@ -16,14 +16,14 @@ import (
 
 // runtimeOf returns the obstacle if a host's container runtime does not match the file. An existing runtime is used as it is if the file
 // says so. It never becomes managed by quorate, nor a managed one unmanaged.
-func runtimeOf(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f inspect.Facts) string {
+func runtimeOf(o *Observation, h *goal.Host, id model.HostID, f inspect.Facts, usable []layout.Layout) string {
 	own, at := h.Inputs.OwnRuntime, h.Inputs.Layout
 	wants, there := at.Containerd.Endpoint(), f.Runtimes[at.Unit(model.Containerd)]
 	switch {
 	case !h.Node.ControlPlane && !h.Node.Worker:
 		return ""
 	case f.Marker == "" && !own:
-		return nameOne(g, f)
+		return nameOne(f, usable)
 	case !own && (f.Uses != "" || there != ""):
 		wants = cmp.Or(f.Uses, wants)
 		return fmt.Sprintf("it uses its own container runtime, which the file no longer specifies; restore criSocket: %s%s", wants,
@@ -45,12 +45,8 @@ func runtimeOf(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f in
 }
 
 // nameOne asks the operator to choose if a new host already has container runtimes.
-func nameOne(g *goal.Goal, f inspect.Facts) string {
+func nameOne(f inspect.Facts, usable []layout.Layout) string {
 	var found, sockets []string
-	usable := []layout.Layout{g.Layout, g.Layout.WithCRIO()}
-	if g.Layout.Origins.Cloned(model.Kubelet) { // a cloned host uses the same runtime as the others
-		usable = usable[:1]
-	}
 	for _, at := range usable {
 		if what := f.Runtimes[at.Unit(model.Containerd)]; what != "" {
 			found, sockets = append(found, what), append(sockets, at.Containerd.Endpoint())
@@ -61,7 +57,7 @@ func nameOne(g *goal.Goal, f inspect.Facts) string {
 		return ""
 	case 1:
 		without := "remove it from the host"
-		if crio := g.Layout.WithCRIO(); crio.Containerd.Is(sockets[0]) { // an idle CRI-O does not interfere with containerd
+		if crio := usable[0].WithCRIO(); crio.Containerd.Is(sockets[0]) { // an idle CRI-O does not interfere with containerd
 			without = "run `systemctl disable --now " + crio.Unit(model.Containerd) + "` on it to let quorate install containerd"
 		}
 		return fmt.Sprintf("it has a container runtime that quorate did not install (%s); to use it as it is, set criSocket: %s for this "+

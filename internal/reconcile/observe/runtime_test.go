@@ -56,8 +56,9 @@ func TestOwnRuntime(t *testing.T) {
 		if (got == "") != (c.says == "") || !strings.Contains(got, c.says) {
 			t.Errorf("criSocket %q, %+v: %q; want %q", c.file, c.f.Runtimes, got, c.says)
 		}
-		if s := g.Hosts["cp2"].Services[model.Containerd]; s.Untouched != (c.file != "") || g.Hosts["cp1"].Services[model.Containerd].Untouched {
-			t.Errorf("criSocket %q: the service %s counts as found: %v", c.file, s.Name, s.Untouched)
+		if s := g.Hosts["cp2"].Services[model.Containerd]; s.IsAdopted() != (c.file != "") ||
+			g.Hosts["cp1"].Services[model.Containerd].IsAdopted() {
+			t.Errorf("criSocket %q: the service %s counts as found: %v", c.file, s.Name, s.IsAdopted())
 		}
 	}
 }

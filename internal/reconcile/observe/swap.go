@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/util/lists"
@@ -60,13 +59,8 @@ func (o *Observation) noSwap(g *goal.Goal, id, other model.HostID) string {
 		}
 	}
 	swapped := lists.Where(g.IDs(), func(one model.HostID) bool { return o.listedAt(g, one, o.move(g, one, o.Facts[one])) != "" })
-	switch {
-	case len(swapped) > mostSwapped:
+	if len(swapped) > mostSwapped {
 		return fmt.Sprintf("at most %d members can take each other's addresses at once", mostSwapped)
-	case g.EditsAddresses():
-		return "the members of an adopted cluster cannot take each other's addresses"
-	case release.Compare(g.Artifacts.Versions.Of(model.Etcd.String()), checksRecipient) < 0:
-		return "a swap needs etcd " + checksRecipient + " or later"
 	}
-	return ""
+	return clusterOriginOf(g).noSwap(g)
 }

@@ -48,12 +48,12 @@ func TestUnlisted(t *testing.T) {
 		"bears the cluster's mark":     {func(o *Observation) { o.Facts["w9"] = inspect.Facts{Marker: "prod"} }, false},
 		"the cluster has kept no file": {func(o *Observation) { o.API.Applied = nil }, false},
 		"adopted, and has kept no file": {func(o *Observation) {
-			o.API.Applied, o.Goal.Want.Origins = nil, model.AllOf(model.FoundPods)
+			o.API.Applied, o.Goal.Layout.Origins = nil, model.AllOf(model.FoundPods)
 		}, true},
 		"adopted, and was found":         {func(o *Observation) { o.Goal.File.Spec.Adopted = &spec.Adopted{Hosts: []string{"w9"}} }, false},
 		"the machine has another name":   {func(o *Observation) { o.API.Nodes["w9"] = node("192.0.2.2") }, true},
 		"another machine has its place":  {func(o *Observation) { o.API.Nodes["w9"] = kubeapi.NodeStatus{Address: "192.0.2.2"} }, false},
-		"others run etcd: theirs anyway": {func(o *Observation) { o.Goal.Want.Origins[model.Etcd] = model.Elsewhere }, false},
+		"others run etcd: theirs anyway": {func(o *Observation) { o.Goal.Layout.Origins[model.Etcd] = model.Elsewhere }, false},
 
 		"just reinstalled and renamed":    {takesAddress(inspect.Facts{}), false},
 		"set up again under the new name": {takesAddress(inspect.Facts{MemberName: "cp2", KubeletCert: new(x509.Certificate)}), false},

@@ -15,7 +15,7 @@ import (
 // Versions returns the observed versions of a component on the control plane, the oldest first.
 func (o *Observation) Versions(v model.Component) []string {
 	out := []string{}
-	if v == model.Etcd && o.Goal.File.Spec.LeavesEtcd() {
+	if v == model.Etcd && !o.Goal.WantsVersion(v) {
 		return out
 	}
 	for _, id := range o.Have.Critical() {

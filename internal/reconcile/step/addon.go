@@ -36,14 +36,7 @@ type Addon struct {
 // addonStep returns the step that brings an add-on to its desired state, through the API server of a host.
 func addonStep(have, want model.Cluster, at on, name string) plan.Step {
 	digest := want.Addons[name].Or(model.Installed{}).Digest
-	s := Addon{at, name, digest, whyAddon(have.Addons[name], digest), want.Published, addonInTurn(have, want, at, name)}
-	if !want.Origins.AdoptedKubeadm() || !slices.Contains(byKubeadm, name) {
-		return s
-	}
-	if !model.Same(have.Addons[name], want.Addons[name]) {
-		s.names = model.Published{} // publish the endpoint only once the certificates include it
-	}
-	return EditAddon{s}
+	return clusterOriginOf(want.Origins).addon(Addon{at, name, digest, whyAddon(have.Addons[name], digest), want.Published, nil}, have, want)
 }
 
 // whyAddon returns the reason for applying an add-on, or "" if it is new.

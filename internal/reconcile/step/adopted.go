@@ -102,17 +102,10 @@ func (s PointKubelet) Do(ctx context.Context, e Env) error {
 	return err
 }
 
-// pointKubelet proposes PointKubelet for a kubelet that uses a server directly, an unmanaged load balancer, or a former endpoint.
+// pointKubelet proposes PointKubelet for a running kubelet whose kubeconfig quorate does not render.
 func pointKubelet(have *model.Host, at on, c model.Cluster) []plan.Step {
-	to := at.Want.Via.Or(model.Route{}).Kind
-	by := have.Via.Or(model.Route{}).Kind
-	moves := to == model.LocalBalancer || to == model.SharedAddress ||
-		to == model.FixedServer && model.Differs(have.KubeletServer, at.Want.KubeletServer) ||
-		to == model.OwnServer && by == model.FixedServer && !c.Origins.Cloned(model.Kubelet) // a clone keeps its original's server
-	if !at.Want.Components[model.Kubelet].Disk.Is(service.AsFound) || !moves || !have.Runs(model.Kubelet) {
-		return nil
-	}
-	if by == model.FixedServer || by == model.SharedBalancer || model.Differs(have.KubeletServer, at.Want.KubeletServer) {
+	if at.Want.Components[model.Kubelet].Disk.Is(service.AsFound) && have.Runs(model.Kubelet) &&
+		clusterOriginOf(c.Origins).repointsKubelet(have, at.Want) {
 		return []plan.Step{PointKubelet{at}}
 	}
 	return nil
@@ -213,9 +206,7 @@ func (s EditAddon) Do(ctx context.Context, e Env) error {
 		if server := s.names.KubeadmConfig.Or(""); server != "" {
 			doc.SetEndpoint(strings.TrimPrefix(server, "https://"))
 		}
-		if e.Goal.Layout.Origins.Cloned(model.Etcd) {
-			doc.SetEtcdEndpoints(e.Goal.EtcdEndpoints(doc.EtcdEndpoints(), e.leaving))
-		}
+		e.etcdOrigin().listInKubeadm(e, doc)
 		return nil
 	})
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strings"
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
@@ -51,9 +50,8 @@ func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Compon
 			pod, err = pod.Set(flag, service.Each(svc.Made.Flags[flag])...)
 		}
 	}
-	if err == nil && v == model.APIServer && e.Goal.Layout.Origins.Cloned(model.Etcd) {
-		const flag = "etcd-servers"
-		pod, err = pod.Set(flag, strings.Join(s.etcdServers(e, pod.Flags().List(flag)), ","))
+	if err == nil && v == model.APIServer {
+		pod, err = e.etcdOrigin().listInPod(e, s, pod)
 	}
 	if err == nil && v == model.APIServer {
 		pod, err = withEncryption(e, s.ID, pod)

@@ -46,7 +46,7 @@ spec:
 			h.Handle(func(_ context.Context, _ host.Cmd, stdin []byte) (host.Result, error) {
 				return hosttest.Framed(stdin, "output", "")
 			}, "sh")
-			svc := service.MadeService("kube-apiserver", service.Pods(at), service.Made{Flags: c.flags, OnlyNamed: true}, nil)
+			svc := service.MadeService("kube-apiserver", service.AdoptedPods{StaticPods: service.Pods(at)}, service.Made{Flags: c.flags}, nil)
 			e := Env{Host: h, Goal: &goal.Goal{Layout: at}, Keep: func(string, string) {}}
 			done, err := Run{on: onHost("cp1", nil)}.amendFound(t.Context(), e, nil, model.APIServer, &svc)
 			got, _ := h.ReadFile(t.Context(), there)
@@ -65,13 +65,16 @@ func TestStoppedPodOfOthersComesBack(t *testing.T) {
 	h.Handle(func(_ context.Context, _ host.Cmd, stdin []byte) (host.Result, error) {
 		return hosttest.Framed(stdin, "output", "")
 	}, "sh")
-	svc := service.MadeService("kube-apiserver", service.Pods(at), service.Made{OnlyNamed: true}, nil)
+	svc := service.MadeService("kube-apiserver", service.AdoptedPods{StaticPods: service.Pods(at)}, service.Made{}, nil)
 	have, want := model.New("t"), &model.Host{}
 	have.Edit("cp1", func(h *model.Host) { h.Components[model.APIServer].Disk = model.Is("") })
 	want.Components[model.APIServer].Disk = model.Is("as found")
 	s := Run{on: onHost("cp1", want), Set: []model.Component{model.APIServer}}
+	at.Origins = model.AllOf(model.FoundPods)
 	e := Env{Host: h, Have: have, Goal: &goal.Goal{Layout: at, File: &spec.Cluster{}}, Keep: func(string, string) {}}
-	if err := s.makePods(t.Context(), e, &goal.Host{Origin: model.FoundPods}, []*service.Service{&svc}); err != nil {
+	adopted := &goal.Host{Origin: model.FoundPods}
+	adopted.Services[model.APIServer] = &svc
+	if err := s.makePods(t.Context(), e, adopted, []*service.Service{&svc}); err != nil {
 		t.Fatal(err)
 	}
 	if got, _ := h.ReadFile(t.Context(), at.Kubelet.Manifests+"/kube-apiserver.yaml"); string(got) != manifest {

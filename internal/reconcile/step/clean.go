@@ -117,3 +117,8 @@ func (o on) sweep(ctx context.Context, e Env, mode string, mustGo ...string) err
 	}
 	return err
 }
+
+// cleanScript returns a host's cleanup script.
+func cleanScript(at layout.Layout, of model.Origin) string {
+	return at.Script(etcdOriginOf(at.Origins).cleanup() + clusterOriginOf(at.Origins).cleanup(hostOriginOf(of)))
+}

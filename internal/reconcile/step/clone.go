@@ -11,6 +11,7 @@ import (
 
 	backup "quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
@@ -21,18 +22,18 @@ import (
 // example returns the host from which to clone an adopted unit for this new host. It has the same role, and is preferably adopted rather
 // than itself a clone.
 func (o on) example(e Env, v model.Component) (model.HostID, host.Host, error) {
-	var found, joined []model.HostID
+	var found, alike []model.HostID
 	for _, name := range e.Goal.File.Templates(string(o.ID)) {
 		if e.Goal.File.Runs(name, v) {
 			found = append(found, model.HostID(name))
 		}
 	}
 	for _, id := range e.Goal.IDs() {
-		if h := e.Goal.Hosts[id]; !h.Origin.Found() && h.Services[v] != nil && h.Node.ControlPlane == e.Goal.Hosts[o.ID].Node.ControlPlane {
-			joined = append(joined, id)
+		if h := e.Goal.Hosts[id]; h.Services[v] != nil && h.Node.ControlPlane == e.Goal.Hosts[o.ID].Node.ControlPlane {
+			alike = append(alike, id)
 		}
 	}
-	candidates := append(found, joined...)
+	candidates := append(found, alike...)
 	if v == model.Etcd { // any member will do, and the last adopted one may be leaving
 		candidates = append(candidates, e.Have.Critical()...)
 	}
@@ -49,7 +50,7 @@ func (o on) example(e Env, v model.Component) (model.HostID, host.Host, error) {
 }
 
 func (o on) pair(e Env, from model.HostID, v model.Component) clone.Pair {
-	return o.pairWith(e, cloneHost(e, from), v)
+	return o.pairWith(e, cloneHost(e, from))
 }
 
 func cloneHost(e Env, id model.HostID) clone.Host {
@@ -60,15 +61,23 @@ func cloneHost(e Env, id model.HostID) clone.Host {
 	return clone.Host{Name: string(id), Address: n.Address, Second: n.SecondAddress}
 }
 
-func (o on) pairWith(e Env, from clone.Host, v model.Component) clone.Pair {
+func (o on) pairWith(e Env, from clone.Host) clone.Pair {
 	var members []string
 	for id, m := range e.Listed {
 		if id != o.ID {
 			members = append(members, m.Name)
 		}
 	}
-	return clone.Pair{Members: members, From: from, To: cloneHost(e, o.ID), Serves: e.Goal.Hosts[o.ID].Node.ControlPlane,
-		InNames: v == model.Etcd && e.Goal.Layout.PKI.EtcdUnit}
+	return e.etcdOrigin().clonePair(clone.Pair{Members: members, From: from, To: cloneHost(e, o.ID),
+		Serves: e.Goal.Hosts[o.ID].Node.ControlPlane})
+}
+
+func (managedEtcd) clonePair(p clone.Pair) clone.Pair { return p }
+
+// clonePair also replaces the host's name in file names, because installers name a member's certificates after its host.
+func (etcdBesidePods) clonePair(p clone.Pair) clone.Pair {
+	p.InNames = true
+	return p
 }
 
 // original is a component that is to be cloned.
@@ -171,14 +180,20 @@ func (s Run) leadAlike(e Env, v model.Component, files []host.File) error {
 
 // needs returns the paths that a component needs on its host, besides its binary.
 func needs(e Env, v model.Component, u edit.Unit) []string {
-	at := e.Goal.Layout
+	return e.etcdOrigin().cloneNeeds(e.Goal.Layout, v, u)
+}
+
+// cloneNeeds omits the client certificate, which is issued with the host's others.
+func (etcdBesidePods) cloneNeeds(at layout.Layout, _ model.Component, u edit.Unit) []string {
 	out := backup.PathsIn(u)
-	if at.PKI.EtcdUnit { // the client certificate is issued with the host's others
-		for _, f := range u.Files() {
-			out = append(out, backup.NamedIn([]byte(f.Text))...) // such as those for etcdctl
-		}
-		return append(out, at.PKI.EtcdCA.Key)
+	for _, f := range u.Files() {
+		out = append(out, backup.NamedIn([]byte(f.Text))...) // such as those for etcdctl
 	}
+	return append(out, at.PKI.EtcdCA.Key)
+}
+
+func (managedEtcd) cloneNeeds(at layout.Layout, v model.Component, u edit.Unit) []string {
+	out := backup.PathsIn(u)
 	switch v {
 	case model.Etcd, model.APIServer: // the host uses these to query them
 		out = append(out, at.PKI.EtcdClient.Cert, at.PKI.EtcdClient.Key, at.PKI.APIClient.Cert, at.PKI.APIClient.Key)

@@ -59,7 +59,7 @@ func (s Clean) readBack(ctx context.Context, e Env) (shared pki.Shared, at model
 		}
 		read := func(path string) ([]byte, error) {
 			text, err := e.On(id).ReadFile(ctx, path)
-			if at := e.Goal.Layout.PKI; at.EtcdUnit && path == at.EtcdCA.Key && errors.Is(err, fs.ErrNotExist) {
+			if path == e.Goal.Layout.PKI.EtcdCA.Key && errors.Is(err, fs.ErrNotExist) {
 				return s.etcdCAKey(ctx, e)
 			}
 			return text, err
@@ -77,7 +77,7 @@ func (s Clean) readBack(ctx context.Context, e Env) (shared pki.Shared, at model
 	return pki.Shared{}, "", err
 }
 
-// etcdCAKey reads the key of an adopted etcd unit's CA from a remaining member, since control plane nodes may not have it.
+// etcdCAKey reads the key of etcd's CA from a remaining member, since the control plane nodes of an adopted cluster may not have it.
 func (s Clean) etcdCAKey(ctx context.Context, e Env) ([]byte, error) {
 	for _, id := range stayingVoters(e, s.ID) {
 		if key, err := e.On(id).ReadFile(ctx, e.Goal.Layout.PKI.EtcdCA.Key); !errors.Is(err, fs.ErrNotExist) {

@@ -23,7 +23,7 @@ var etcdMember = traits{
 	seconds: 10,
 	vital:   true,
 	stays:   true,
-	ready:   Run.etcdReady,
+	ready:   func(s Run, c model.Cluster, h model.Host) error { return etcdOriginOf(c.Origins).canStart(s, c, h) },
 	fits:    func(have, _ *model.Host) bool { return have.Etcd.Healthy.Is(true) },
 	wrong:   func(*model.Host) string { return "running, but not serving (no restart)" },
 	runs: func(h, _ *model.Host) {
@@ -43,22 +43,15 @@ func (s Run) Outdate(c *model.Cluster) {
 	}
 }
 
-// etcdReady lets a member start with its own data, as a listed learner, during the bootstrap, or as an initial member that has never
+// canStart lets a member start with its own data, as a listed learner, during the bootstrap, or as an initial member that has never
 // started. In an existing cluster, a voter without data never starts, because it has lost the record of its votes.
-func (s Run) etcdReady(c model.Cluster, h model.Host) error {
-	if c.Origins.EtcdUnmanaged() {
-		return plan.CauseError{Host: s.ID, What: "its etcd does not respond and is not managed by quorate: " +
-			"start it on that host, then apply again"}
-	}
+func (managedEtcd) canStart(s Run, c model.Cluster, h model.Host) error {
 	data, known := h.Etcd.Data.Get()
 	if !known {
 		return fmt.Errorf("could not determine whether it has etcd data: %s", h.Etcd.Data.Why())
 	}
 	member := h.Etcd.Member
 	if err := s.Partitioned(c, h, model.Etcd, h.Etcd.Healthy.Is(true)); err != nil {
-		return err
-	}
-	if err := s.listsMembers(c, h); err != nil {
 		return err
 	}
 	switch {

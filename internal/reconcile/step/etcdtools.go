@@ -15,17 +15,14 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// EtcdTools installs etcd's binaries on an adopted host. It may have them only in an image, but reading the data of a stopped member
-// needs them on the host.
-func EtcdTools(ctx context.Context, e Env) error {
-	link := linkEtcdTools
-	if e.Goal.Layout.Origins.Cloned(model.Etcd) {
-		link = linkUnitTools
-	}
-	if err := link(ctx, e); err != nil {
-		return err
-	}
-	return checkEtcdutl(ctx, e.Host, e.Goal.Layout)
+// EtcdTools makes the binaries available on a host that read the data of a stopped member. of is who set up the host.
+func EtcdTools(ctx context.Context, e Env, of model.Origin) error {
+	return e.etcdOrigin().tools(ctx, e, hostOriginOf(of))
+}
+
+// CanSave returns an error if a host lacks the binaries that save a snapshot.
+func CanSave(ctx context.Context, h host.Host, at layout.Layout) error {
+	return etcdOriginOf(at.Origins).canSave(ctx, h, at)
 }
 
 // etcdutlScript prints nothing if the host's etcdutl has the flags that recover.sh needs, or if there is none. Otherwise it prints the

@@ -114,7 +114,7 @@ func TestMemberRestartsForItsProgram(t *testing.T) {
 			return hosttest.Framed(stdin, "output", "")
 		}, "sh")
 		s, e := shrinking(h)
-		s.Set = []model.Component{model.Etcd}
+		s.Set, s.Want.Components[model.Etcd].Disk = []model.Component{model.Etcd}, model.Is(service.AsFound)
 		e.Have.Edit("cp1", func(h *model.Host) {
 			h.Components[model.Etcd] = model.ComponentState{Disk: model.Is(service.AsFound), Running: model.Is(running)}
 		})

@@ -57,7 +57,7 @@ func (o on) phases(ctx context.Context, e Env, phases ...[]string) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
-	own, err := ownKubeadm(ctx, e)
+	own, err := e.origin().kubeadmConfig(ctx, e)
 	if err != nil {
 		return nil, err
 	}
@@ -129,19 +129,10 @@ func (s Run) makePods(ctx context.Context, e Env, h *goal.Host, services []*serv
 		if m == nil || model.Same(e.Have.Hosts[s.ID].Components[v].Disk, s.Want.Components[v].Disk) {
 			continue
 		}
-		// Otherwise there is nothing to amend. An adopted manifest may have been moved aside, and is restored from there.
-		if have := e.Have.At(s.ID); !have.Components[v].Disk.Is("") || have.Move.Begun || m.OnlyNamed ||
-			len(services[i].Files)+len(m.Sources) > 0 {
-			done, err := s.amend(ctx, e, h, v, services[i])
-			if err != nil {
-				return err
-			}
-			if done {
-				continue
-			}
-			if err := s.keepManifest(ctx, e, v); err != nil {
-				return err
-			}
+		if enough, err := e.origin().amend(ctx, e, s, h, v); err != nil {
+			return err
+		} else if enough {
+			continue
 		}
 		state, members := etcd.State(""), []topology.Node(nil)
 		if v == model.Etcd {
@@ -156,8 +147,7 @@ func (s Run) makePods(ctx context.Context, e Env, h *goal.Host, services []*serv
 		if err != nil {
 			return err
 		}
-		if of.Layout.Origins.Cloned(model.Etcd) {
-			uses := s.Want.EtcdVia.Or(model.Route{}).Backends
+		if uses := s.Want.EtcdVia.Or(model.Route{}).Backends; !uses.IsEmpty() {
 			of.EtcdMembers = lists.Where(of.Members, func(n topology.Node) bool { return uses.Has(model.HostID(n.Name)) })
 		}
 		config, err := component.KubeadmConfig(of, own, state, members)
@@ -182,6 +172,23 @@ func needsEdit(svc *service.Service) bool {
 		len(svc.Made.Others) > 0 && slices.ContainsFunc(slices.Collect(maps.Values(svc.Made.Flags)), unsorted)
 }
 
+// amend prepares the user's additions to a pod, and edits its manifest if only its flags and image differ.
+func (created) amend(ctx context.Context, e Env, s Run, h *goal.Host, v model.Component) (enough bool, err error) {
+	have, svc := e.Have.At(s.ID), h.Services[v]
+	if have.Components[v].Disk.Is("") && !have.Move.Begun && len(svc.Files)+len(svc.Made.Sources) == 0 {
+		return false, nil
+	}
+	if err := s.custom(ctx, e, svc); err != nil {
+		return false, err
+	}
+	if v != model.Etcd || have.Etcd.Data.Is(true) { // a member without data needs new initial cluster flags
+		if enough, err = s.edit(ctx, e, svc); enough || err != nil {
+			return enough, err
+		}
+	}
+	return false, s.keepManifest(ctx, e, v)
+}
+
 // keepManifest backs up an existing manifest before kubeadm overwrites it.
 func (s Run) keepManifest(ctx context.Context, e Env, v model.Component) error {
 	at := component.ManifestPath(e.Goal.Layout, v)
@@ -192,20 +199,6 @@ d=$2/$(date -u +%Y%m%dT%H%M%SZ)${1%/*}; mkdir -p -m 700 "$2" && mkdir -p "$d" &&
 		e.Keep(at, kept)
 	}
 	return err
-}
-
-// amend prepares the user's additions to a pod, and edits its existing manifest. It reports whether that was enough.
-func (s Run) amend(ctx context.Context, e Env, h *goal.Host, v model.Component, svc *service.Service) (bool, error) {
-	if svc.Made.OnlyNamed {
-		return s.amendFound(ctx, e, h, v, svc)
-	}
-	if err := s.custom(ctx, e, svc); err != nil {
-		return false, err
-	}
-	if v == model.Etcd && !e.Have.Hosts[s.ID].Etcd.Data.Is(true) {
-		return false, nil // a member without data needs new initial cluster flags
-	}
-	return s.edit(ctx, e, svc)
 }
 
 // custom checks that the sources of the user's volumes exist. It also moves aside the component's patches that are no longer desired,
@@ -257,19 +250,3 @@ func (s Run) edit(ctx context.Context, e Env, svc *service.Service) (bool, error
 
 // program returns the command that runs a binary on the step's host.
 func program(e Env, name string) string { return e.Goal.Binary(model.HostID(e.Host.Name()), name) }
-
-// ownKubeadm returns an adopted cluster's own kubeadm configuration, which is the input of kubeadm's phases. It returns nil in other
-// clusters.
-func ownKubeadm(ctx context.Context, e Env) ([]byte, error) {
-	if !e.Goal.File.Spec.Origins().AdoptedKubeadm() {
-		return nil, nil
-	}
-	c, err := e.API(ctx)
-	if err != nil {
-		if text, err := restoredKubeadm(ctx, e); err == nil {
-			return text, nil
-		}
-		return nil, fmt.Errorf("read the kubeadm configuration from the cluster: %w", err)
-	}
-	return c.KubeadmConfiguration(ctx)
-}

@@ -18,12 +18,14 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// kubeVIP proposes kube-vip for the control plane nodes that quorate has added. An adopted node without it stays as its owner left it.
+// kubeVIP proposes kube-vip for the control plane nodes on which it is missing, stopped or outdated.
 func kubeVIP(have *model.Host, at on, c model.Cluster) []plan.Step {
 	pod := have.KubeVIP
-	if c.KubeVIP.Address == "" || !at.Want.Roles.Has(model.ControlPlane) || !have.Up() || pod.Running && !pod.Stale ||
-		!pod.Installed && have.Origin.Found() {
+	if c.KubeVIP.Address == "" || !at.Want.Roles.Has(model.ControlPlane) || !have.Up() || pod.Running && !pod.Stale {
 		return nil
+	}
+	if !pod.Installed {
+		return hostOriginOf(have.Origin).installKubeVIP(RunKubeVIP{at, c.KubeVIP, pod})
 	}
 	return []plan.Step{RunKubeVIP{at, c.KubeVIP, pod}}
 }

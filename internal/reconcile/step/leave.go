@@ -61,11 +61,10 @@ func (s Stop) Need(c model.Cluster) error {
 func (s Stop) onlyServer(c model.Cluster) error {
 	by := model.Route{Kind: model.FixedServer, Backends: model.SetOf(s.ID)}
 	for _, id := range c.IDs() {
-		if h := c.Hosts[id]; id != s.ID && h.Origin.Found() && precond.Stays(h) && h.Up() && h.Via.Is(by) {
-			return precond.Operator(fmt.Sprintf("%s reaches the API only through the address of %s. Point it elsewhere first: "+
-				"if the cluster has no endpoint, add one (controlPlaneEndpoint and loadBalancer in the file); if that address is the endpoint, move "+
-				"it to another machine",
-				id, s.ID))
+		if h := c.Hosts[id]; id != s.ID && precond.Stays(h) && h.Up() && h.Via.Is(by) {
+			if err := hostOriginOf(h.Origin).canLose(id, s.ID); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -99,7 +98,7 @@ func (s Clean) About() plan.About {
 	if s.Keep {
 		why = "removed from the file or its role; moves its files, including keys, to "
 	}
-	why += layout.Quorate().Kept + origins[s.origin].left
+	why += layout.Quorate().Kept + hostOriginOf(s.origin).leftInPlace()
 	return plan.About{Kind: "clean", Host: s.ID, Title: "clean up", Why: why, Irreversible: true}
 }
 
@@ -108,10 +107,9 @@ func (s Clean) Need(c model.Cluster) error {
 		return err
 	}
 	h := c.Hosts[s.ID]
-	switch {
-	case origins[s.origin].keepsRole && s.Want.Roles != 0:
-		return precond.Operator("it was set up outside quorate, so its role cannot change while it is in the file: " +
-			"remove it and apply, then join it in its new role with kubeadm, and add it to the file again")
+	switch refused := hostOriginOf(s.origin).canChangeRole(); {
+	case s.Want.Roles != 0 && refused != nil:
+		return refused
 	case !h.Etcd.Member.Is(model.NoMember):
 		return errors.New("it is still an etcd member")
 	case h.Runs(model.APIServer):

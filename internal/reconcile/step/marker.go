@@ -73,7 +73,7 @@ func firstChange(rules ...plan.Rule) plan.Rule {
 		for _, rule := range append(slices.Clone(rules), mark) {
 			out = append(out, rule(have, want)...)
 		}
-		if !want.Origins.Adopted() || have.Addons[goal.ClusterAddon].Not(model.Installed{}) {
+		if have.Addons[goal.ClusterAddon].Not(model.Installed{}) || len(have.Unmarked()) == 0 {
 			return out
 		}
 		if marked := slices.ContainsFunc(have.IDs(), func(id model.HostID) bool { return have.Hosts[id].Marked.Is(true) }); marked {

@@ -108,9 +108,10 @@ func (s RemoveMember) Need(c model.Cluster) error {
 	if c.Conflict != "" {
 		return precond.Operator(c.Conflict)
 	}
-	if c.Origins.EtcdUnmanaged() {
-		return s.theirs(c.Hosts[s.ID])
-	}
+	return etcdOriginOf(c.Origins).canRemove(s, c)
+}
+
+func (managedEtcd) canRemove(s RemoveMember, c model.Cluster) error {
 	if !c.Quorum("") {
 		return precond.NoQuorum(c, ", so its membership cannot change")
 	}
@@ -125,18 +126,6 @@ func (s RemoveMember) Need(c model.Cluster) error {
 		return s.Unused(c)
 	}
 	return nil // no client can use a dead member, and removing it lowers the quorum
-}
-
-// theirs refuses to change the membership of an unmanaged etcd. The rest of the plan proceeds, unless the host also runs an API server,
-// and so would be only half removed.
-func (s RemoveMember) theirs(h model.Host) error {
-	const what = "its etcd is not managed by quorate, so quorate does not change the membership; if the host is leaving, take it out of " +
-		"--etcd-servers on the API servers and etcd.external.endpoints in the kubeadm configuration, then run etcdctl member remove; if it is " +
-		"staying, run quorate adopt again to add it to the file"
-	if h.Runs(model.APIServer) {
-		return precond.Operator(what)
-	}
-	return plan.CauseError{Host: s.ID, What: what}
 }
 
 func (s RemoveMember) Effect(c *model.Cluster) {
@@ -205,8 +194,8 @@ func stopStale(h *model.Host) {
 	}
 }
 
-// listed finds the host in etcd's current member list: by peer URL, because a member that never started has no name; by name; or by its
-// observed member ID, because a removed host may match neither.
+// listed finds the host in etcd's current member list: by peer URL, or by its observed member ID, because it may have moved or left the
+// file. Names do not count: a member that never started has none, and an adopted one may have another host's.
 func listed(ctx context.Context, e Env, c *etcd.Client, id model.HostID) (etcd.Member, bool, error) {
 	members, err := c.Members(ctx)
 	if err != nil {
@@ -215,8 +204,7 @@ func listed(ctx context.Context, e Env, c *etcd.Client, id model.HostID) (etcd.M
 	h, named := e.Goal.Hosts[id]
 	seen, known := e.Listed[id]
 	for _, m := range members {
-		byName := m.Name == string(id) && !e.Goal.Layout.Origins.Cloned(model.Etcd) // an adopted member may have another host's name
-		if named && slices.Contains(m.PeerURLs, e.Goal.Layout.Etcd.PeerURL(h.Node.Address)) || byName || known && m.ID == seen.ID {
+		if named && slices.Contains(m.PeerURLs, e.Goal.Layout.Etcd.PeerURL(h.Node.Address)) || known && m.ID == seen.ID {
 			return m, true, nil
 		}
 	}

@@ -130,11 +130,12 @@ func (s BeginMove) stop(ctx context.Context, e Env) error {
 			return nil
 		}
 		script := moveScript + `stop_gently "$1"`
-		if v == model.APIServer && e.Goal.EditsAddresses() { // an adopted one gives load balancers no notice
-			if err := s.gatePod(ctx, e); err != nil {
+		if v == model.APIServer {
+			wait, err := e.origin().drainAPIServer(ctx, e, s.on)
+			if err != nil {
 				return err
 			}
-			script = lingerScript + "\n" + script
+			script = wait + script
 		}
 		_, err := shDetached(ctx, e, "stop "+v.String(), "move", service.Script(e.Goal.Layout, script), e.Goal.Layout.Unit(v))
 		return said(err)

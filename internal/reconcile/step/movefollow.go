@@ -69,7 +69,7 @@ func followMoves(have, want model.Cluster) (out []plan.Step) {
 		if h.StaleAddresses && !h.Move.Pending() {
 			out = append(out, FollowMove{at, h.SearchFailed})
 		}
-		if h.Move.Begun && !h.Move.NetworkRestarted && at.Want.Roles.Node() && awaitedHost(have, want, id) != nil {
+		if h.Move.Begun && !h.Move.NetworkRestarted && at.Want.Roles.Node() && clusterOriginOf(want.Origins).canMove(have, want, id) != nil {
 			out = append(out, RestartNetwork{FinishMove{at, h.Move, settled(h, at.Want)}})
 		}
 	}
@@ -113,10 +113,10 @@ func (s BeginMove) Outdate(c *model.Cluster) {
 	}
 }
 
-// awaitedHost requires that all hosts of an adopted cluster can follow a server. A worker's address is only in hosts files,
-// so its move does not wait for any that cannot.
-func awaitedHost(have, want model.Cluster, id model.HostID) error {
-	if !adoptedServer(want, id) {
+// canMove requires that all hosts can follow a server. A worker's address is only in hosts files, so its move does not wait for any that
+// cannot.
+func (adoptedCluster) canMove(have, want model.Cluster, id model.HostID) error {
+	if !isServer(want.At(id)) {
 		return nil
 	}
 	for _, other := range want.Order() {
@@ -127,30 +127,35 @@ func awaitedHost(have, want model.Cluster, id model.HostID) error {
 	return nil
 }
 
-// adoptedServer reports whether adopted configurations list a host as a server.
-func adoptedServer(want model.Cluster, id model.HostID) bool {
-	return want.Origins.Adopted() && isServer(want.At(id))
-}
-
 // adoptedFollow requires that no adopted configuration has a host's previous address. Without the record of the move, nothing would
 // tell whose address that was.
 func adoptedFollow(have, want model.Cluster, id model.HostID) error {
-	if err := awaitedHost(have, want, id); err != nil {
+	origin := clusterOriginOf(want.Origins)
+	if err := origin.canMove(have, want, id); err != nil {
 		return err
 	}
-	server := adoptedServer(want, id)
 	for _, other := range want.Order() {
 		switch h := have.At(other); {
 		case h.SearchFailed != "" && h.LeftOut == "":
 			return fmt.Errorf("the search for previous addresses in the files on %s failed: %s", other, h.SearchFailed)
 		case h.StaleAddresses && h.LeftOut == "":
 			return fmt.Errorf("%s still has a previous address in its files", other)
-		case server && !listsCurrent(h, want.At(other)):
+		}
+	}
+	return origin.canFinishMove(have, want, id)
+}
+
+// canFinishMove requires that the lists of servers have a server's new address.
+func (adoptedCluster) canFinishMove(have, want model.Cluster, id model.HostID) error {
+	if !isServer(want.At(id)) {
+		return nil
+	}
+	for _, other := range want.Order() {
+		if !listsCurrent(have.At(other), want.At(other)) {
 			return fmt.Errorf("the API server, etcd member or load balancer on %s may still list the previous address", other)
 		}
 	}
 	switch {
-	case !server:
 	case !model.Same(have.Addons[addon.AddonKubeadm], want.Addons[addon.AddonKubeadm]):
 		return errors.New("kubeadm's configuration does not have the new address yet")
 	case len(restartProxies(have, want)) > 0:

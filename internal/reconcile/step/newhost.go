@@ -35,7 +35,7 @@ func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, erro
 	if err := s.resolves(ctx, e); err != nil || !h.Node.ControlPlane {
 		return nil, err
 	}
-	text, err := ownKubeadm(ctx, e)
+	text, err := e.origin().kubeadmConfig(ctx, e)
 	if err != nil {
 		return nil, err
 	}

@@ -94,7 +94,7 @@ func (s DeleteNode) Need(c model.Cluster) error {
 	case s.Undrained(h):
 		return errors.New("it has not been drained yet")
 	}
-	if h.Origin.AdoptedNode() && c.Addons[goal.ClusterAddon].Is(model.Installed{}) { // only its Node has its address
+	if c.Addons[goal.ClusterAddon].Is(model.Installed{}) { // only its Node may have its address
 		return errors.New("its removal is not recorded in the cluster yet")
 	}
 	return nil

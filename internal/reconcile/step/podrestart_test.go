@@ -54,7 +54,7 @@ func TestGateIsAwaitedAfterTheRestartJob(t *testing.T) {
 	running.Components[model.APIServer] = model.ComponentState{Pod: true, Running: model.Is("old")}
 	e.Have.Edit("cp1", func(h *model.Host) { *h = *running })
 	s := Run{on: onHost("cp1", running), Set: []model.Component{model.APIServer}}
-	pod := service.MadeService("kube-apiserver", service.Pods(e.Goal.Layout), service.Made{OnlyNamed: true}, nil)
+	pod := service.MadeService("kube-apiserver", service.AdoptedPods{StaticPods: service.Pods(e.Goal.Layout)}, service.Made{}, nil)
 	testenv.Check(t, s.writeManifest(t.Context(), e, host.File{Path: pod.Path(), Mode: 0o600}, true),
 		s.start(t.Context(), e, []service.Job{{Service: pod, Change: service.Restart}}))
 	if job := indexOf(*scripts, "changed_since"); job < 0 || indexOf(*scripts, "quorate-gate.service") <= job {

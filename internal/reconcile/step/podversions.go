@@ -123,13 +123,11 @@ func (s Run) restartWithPods(ctx context.Context, e Env) error {
 	for _, v := range slices.Backward(s.anew) {
 		names = append(names, at.Unit(v))
 	}
-	gated := handsOf(e).signalsPods && s.Set[0] == model.Etcd && e.Have.At(s.ID).Components[model.Etcd].Running == model.OlderKeys()
-	if gated {
-		if err := s.gatePod(ctx, e); err != nil {
-			return err
-		}
+	gated, err := e.origin().gateForKeys(ctx, e, s)
+	if err != nil {
+		return err
 	}
-	_, err := shDetached(ctx, e, "stop the static pods", "static-pods", at.Script(anewScript), names...)
+	_, err = shDetached(ctx, e, "stop the static pods", "static-pods", at.Script(anewScript), names...)
 	if err == nil && (gated || s.Set[0] == model.APIServer) {
 		err = awaitGate(ctx, e)
 	}
@@ -146,8 +144,7 @@ func addonInTurn(have, want model.Cluster, at on, name string) error {
 	is, h := have.Addons[name].Or(model.Installed{}).Digest, have.Hosts[at.ID]
 	switch {
 	case name == goal.ProxyAddon, name == goal.DNSAddon:
-	case is == "" || is == want.Addons[name].Or(model.Installed{}).Digest || want.Origins.AdoptedKubeadm() || !pods &&
-		name != addon.AddonKubeadm:
+	case is == "" || is == want.Addons[name].Or(model.Installed{}).Digest || !pods && name != addon.AddonKubeadm:
 		return nil
 	case model.Differs(h.Binaries, at.Want.Binaries):
 		return errors.New("its binaries are not installed yet")

@@ -26,7 +26,7 @@ type System struct {
 }
 
 func (s System) About() plan.About {
-	title, why := origins[s.origin].title(s.wrong)
+	title, why := hostOriginOf(s.origin).system(s.wrong)
 	return plan.About{Kind: "system", Host: s.ID, Title: title, Why: why}
 }
 
@@ -126,7 +126,7 @@ func (s System) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	return origins[h.Origin].settle(s, ctx, e, h)
+	return hostOriginOf(h.Origin).settle(ctx, e, s, h)
 }
 
 // enter writes the host's system files and the extra ones in more, and returns the previous content of its hosts file.
@@ -173,7 +173,7 @@ func (s Binaries) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	return handsOf(e).programs(s, ctx, e, h)
+	return e.origin().installBinaries(ctx, e, s, h)
 }
 
 // install places the binaries in the host's store, and links to them.
@@ -223,7 +223,7 @@ func (s Images) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	if err := s.ownRuntime(ctx, e, h.Inputs); err != nil {
+	if err := hostOriginOf(h.Origin).checkRuntime(ctx, e, h.Inputs); err != nil {
 		return err
 	}
 	if e.Goal.File.Spec.ImageRepository != "" {

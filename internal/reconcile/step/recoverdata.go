@@ -55,7 +55,7 @@ func (s StageData) Do(ctx context.Context, e Env) error {
 	}
 	r := e.Recovery
 	args := []string{r.ID, h.Node.Name, e.Goal.Layout.Etcd.PeerURL(h.Node.Address), r.Token, strconv.FormatInt(r.Bump, 10)}
-	if s.firstMember(e) && !e.Goal.InstallsEtcd() {
+	if _, installed := h.Binaries[e.Goal.Layout.Binary("etcdutl")]; s.firstMember(e) && !installed {
 		if err := linkEtcdTools(ctx, e); err != nil {
 			return err
 		}

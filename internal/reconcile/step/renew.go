@@ -73,8 +73,8 @@ func (s Certs) renew(ctx context.Context, e Env, h *goal.Host) error {
 // kubeconfigReaders returns the adopted units of a host, keyed by the kubeconfig that they read at startup.
 func kubeconfigReaders(ctx context.Context, e Env, h *goal.Host) (map[string][]string, error) {
 	readers := map[string][]string{}
-	for _, v := range readOnce {
-		if h.Services[v] == nil || !e.Goal.Layout.Origins.Cloned(v) {
+	for _, v := range e.Goal.ClonedUnits(model.HostID(h.Node.Name)) {
+		if !slices.Contains(readOnce, v) {
 			continue
 		}
 		unit := e.Goal.Layout.Service(v)

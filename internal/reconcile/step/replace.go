@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"slices"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/model"
@@ -66,7 +67,8 @@ systemctl daemon-reload`
 // affected.
 func (s Run) replace(ctx context.Context, e Env, v model.Component) error {
 	shall := s.Want.Components[v].Version
-	if shall == "" || shall == e.Have.Hosts[s.ID].Components[v].Version || !e.Goal.Host(s.ID).Services[v].Untouched {
+	staged := slices.ContainsFunc(e.Goal.Host(s.ID).Spares, func(f artifact.File) bool { return f.Name == v.String() })
+	if !staged || shall == "" || shall == e.Have.Hosts[s.ID].Components[v].Version {
 		return nil
 	}
 	unit, err := readUnit(ctx, e.Host, e.Goal.Layout.Service(v), v)

@@ -26,9 +26,8 @@ func (s System) renamed(c model.Cluster, h *model.Host) {
 // kubelet copies whenever it starts the container. Its rules stay in place during the restart.
 func (s System) restartProxy(ctx context.Context, e Env, old, block string) error {
 	have := e.Have.Hosts[s.ID]
-	if !e.Goal.Layout.Origins[model.KubeProxy].Pod() || !have.Runs(model.Kubelet) ||
-		topology.Resolve(old, e.Goal.File.EndpointHost()) == topology.Resolve(block,
-			e.Goal.File.EndpointHost()) {
+	unit, name := e.Goal.Host(s.ID).Services[model.KubeProxy] != nil, e.Goal.File.EndpointHost()
+	if unit || !have.Runs(model.Kubelet) || topology.Resolve(old, name) == topology.Resolve(block, name) {
 		return nil
 	}
 	socket := e.Goal.LayoutOn(s.ID).Containerd.Endpoint()

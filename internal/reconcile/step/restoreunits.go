@@ -49,7 +49,7 @@ func (o on) savedOriginal(e Env, v model.Component) (original, error) {
 		return original{}, err
 	}
 	tree := from.Select(needs(e, v, u.Unit))
-	pair := o.pairWith(e, goal.Pair(from, e.Goal.Host(o.ID).Node).From, v)
+	pair := o.pairWith(e, goal.Pair(from, e.Goal.Host(o.ID).Node).From)
 	if v == model.Nginx {
 		at := e.Goal.Layout.Nginx
 		if f, saved := tree.Files[at.Config]; saved && !distributions(u.Binary()) {

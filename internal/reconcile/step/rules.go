@@ -78,10 +78,7 @@ func keys(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
 	if c.LacksCAs(have) {
 		out = append(out, takeCAs(have, at, c))
 	}
-	exclusive := ""
-	if c.Origins.Cloned(model.Kubelet) { // controllers and the kubelet restart for new certificates
-		exclusive = "restart of the control plane"
-	}
+	exclusive := clusterOriginOf(c.Origins).renewal()
 	if !model.Same(have.Certs, at.Want.Certs) {
 		out = append(out, Certs{at, have.Certs.Why(), exclusive})
 	} else if precond.ShowsOther(have) {
@@ -91,9 +88,13 @@ func keys(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
 }
 
 func member(have *model.Host, at on, c model.Cluster) []plan.Step {
-	if !at.Want.Roles.Has(model.EtcdHost) || !c.Bootstrapped() || c.Origins.EtcdUnmanaged() {
+	if !at.Want.Roles.Has(model.EtcdHost) || !c.Bootstrapped() {
 		return nil
 	}
+	return etcdOriginOf(c.Origins).join(have, at)
+}
+
+func (managedEtcd) join(have *model.Host, at on) []plan.Step {
 	m, known := have.Etcd.Member.Get()
 	data, seen := have.Etcd.Data.Get()
 	switch {
@@ -218,7 +219,7 @@ func leave(have, want model.Cluster) (out []plan.Step) {
 		if wanted && !precond.Demoted(&h, &w) || h.Unlisted {
 			continue
 		}
-		if wanted && origins[h.Origin].keepsRole {
+		if wanted && hostOriginOf(h.Origin).canChangeRole() != nil { // the step reports that
 			out = append(out, Clean{hostOf(want, id), want.KeepKeys, h.Origin})
 			continue
 		}

@@ -18,10 +18,9 @@ var runtimeText string
 //go:embed crioimages.sh
 var crioImagesText string
 
-// ownRuntime checks a container runtime that the host already had. quorate never changes it, so the operator must fix anything that is
-// incompatible with the kubelet.
-func (s Images) ownRuntime(ctx context.Context, e Env, of component.Inputs) error {
-	if !of.OwnRuntime || e.Goal.Host(s.ID).Origin.Found() { // an adopted kubelet already works with it
+// checkRuntime never changes the runtime, so the operator must fix anything that is incompatible with the kubelet.
+func (ownHost) checkRuntime(ctx context.Context, e Env, of component.Inputs) error {
+	if !of.OwnRuntime {
 		return nil
 	}
 	bridged := ""

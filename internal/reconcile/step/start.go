@@ -46,12 +46,12 @@ func (s Run) Do(ctx context.Context, e Env) error {
 			if err := s.updateProxy(ctx, e); err != nil {
 				return err
 			}
-		case handsOf(e).signalsPods && s.onlyRereads(e, v):
-			if err := s.restartFoundPod(ctx, e, v); err != nil {
-				return err
-			}
 		default:
-			rendered.Set = append(rendered.Set, v)
+			if done, err := e.origin().reread(ctx, e, s, v); err != nil {
+				return err
+			} else if !done {
+				rendered.Set = append(rendered.Set, v)
+			}
 		}
 	}
 	if err := units.editUnits(ctx, e); err != nil || len(rendered.Set) == 0 {
@@ -171,7 +171,7 @@ func (s Run) outdated(have *model.Host, services []*service.Service) (out []*ser
 // user's choice.
 func (s Run) setOverridesAside(ctx context.Context, e Env, services []*service.Service) error {
 	for i, v := range s.Set {
-		if !e.CrashLooping(v) || services[i].Untouched {
+		if !e.CrashLooping(v) {
 			continue
 		}
 		moved, err := service.SetOverridesAside(ctx, e.Host, *services[i])
@@ -270,10 +270,10 @@ func (s Run) eachDiagnosis(ctx context.Context, e Env, use func(model.Component,
 		return
 	}
 	for _, v := range s.Set {
-		if h.Services[v] == nil || v == model.Nginx && h.Inputs.Proxy == component.AdoptedProxy { // it may be a pod, with no unit to query
+		if h.Services[v] == nil {
 			continue
 		}
-		if out, err := service.Diagnose(ctx, e.Host, *h.Services[v]); err == nil {
+		if out, err := service.Diagnose(ctx, e.Host, *h.Services[v]); err == nil && out != "" {
 			use(v, out)
 		}
 	}

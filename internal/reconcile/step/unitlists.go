@@ -12,7 +12,6 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
-	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/component"
@@ -29,7 +28,7 @@ func (e Env) leaving(address string) bool {
 // listsMembers delays editing an adopted member's --initial-cluster until etcd's own membership has changed. A member that loses its data
 // may bootstrap from that list.
 func (s Run) listsMembers(c model.Cluster, h model.Host) error {
-	if !s.Want.Components[model.Etcd].Disk.Is(service.AsFound) || !h.Runs(model.Etcd) || h.Components[model.Etcd].Disk.Is(service.AsFound) {
+	if !h.Runs(model.Etcd) || model.Same(h.Components[model.Etcd].Disk, s.Want.Components[model.Etcd].Disk) {
 		return nil
 	}
 	_, moves := precond.Anyone(c, func(h model.Host) bool { return h.Move.Active() })

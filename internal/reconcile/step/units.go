@@ -21,12 +21,10 @@ func (s Run) editUnits(ctx context.Context, e Env) error {
 	have := e.Have.Hosts[s.ID]
 	for _, v := range s.Set {
 		joins := have.Components[v].Disk.Is("")
-		if joins && e.Goal.Layout.PKI.EtcdUnit { // the host's other binaries are quorate's own
-			if _, err := s.copyBinaries(ctx, e, v); err != nil {
+		if joins {
+			if err := e.etcdOrigin().beforeClone(ctx, e, s, v); err != nil {
 				return err
 			}
-		}
-		if joins {
 			if err := s.makeAlike(ctx, e, v); err != nil {
 				return err
 			}
@@ -69,7 +67,7 @@ func (s Run) editUnits(ctx context.Context, e Env) error {
 
 // editMember restarts a running member for a new binary or CA, but not for a new --initial-cluster, which it reads only without data.
 func (s Run) editMember(ctx context.Context, e Env, is model.ComponentState) error {
-	if !is.Disk.Is(service.AsFound) {
+	if !model.Same(is.Disk, s.Want.Components[model.Etcd].Disk) {
 		if err := s.editLists(ctx, e, model.Etcd); err != nil {
 			return err
 		}

@@ -47,6 +47,7 @@ apiServer:
 	at := layout.Kubeadm()
 	file := &spec.Cluster{}
 	file.Spec.Adopted = &spec.Adopted{From: spec.FromKubeadm}
+	at.Origins = file.Spec.Origins()
 	e := Env{Host: h, API: api,
 		Goal: &goal.Goal{File: file, Layout: at, Hosts: map[model.HostID]*goal.Host{
 			"cp1": {Origin: model.FoundPods, Inputs: component.Inputs{Layout: at}}}}}

@@ -14,7 +14,6 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
-	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -24,9 +23,7 @@ import (
 // Behind returns a simulated cluster as it would be observed against a goal with different versions.
 func Behind(have, want model.Cluster) model.Cluster {
 	have = have.Clone()
-	if have.Origins.AdoptedKubeadm() {
-		have.Addons[addon.AddonKubeadm] = model.Valid("lacks the versions")
-	}
+	clusterOriginOf(have.Origins).behind(&have)
 	for id, w := range want.Hosts {
 		have.Edit(id, func(h *model.Host) {
 			for v := range model.NumComponents {
@@ -61,8 +58,8 @@ func (o on) inTurn(c model.Cluster, h *model.Host, v model.Component) error {
 		if precond.Changes(h, o.Want, v) && precond.Changes(h, o.Want, model.APIServer) && !precond.RollsBack(h, o.Want, v) {
 			return errors.New("the API server that it uses must get the new version first")
 		}
-		if precond.Changes(h, o.Want, v) && c.Origins.Cloned(model.ControllerManager) {
-			return o.NoneTooOld(c, h, o.Want.Components[v].Version, false)
+		if precond.Changes(h, o.Want, v) {
+			return clusterOriginOf(c.Origins).canChangeController(o, c, h, v)
 		}
 	case model.Kubelet, model.KubeProxy:
 		if err := o.NoneTooOld(c, h, o.Want.Components[v].Version, false); err != nil {

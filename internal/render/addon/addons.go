@@ -44,7 +44,7 @@ const (
 // Addons returns all add-ons of the cluster, in the order in which they are applied. ca is the cluster's CA certificate in PEM. It is
 // used only in cluster-info, and no digest depends on it.
 func Addons(sc component.Inputs, ca []byte) ([]Addon, error) {
-	out, dns, err := origins[sc.Layout.Origins[model.Kubelet]](sc, ca)
+	out, dns, err := model.ForCluster(sc.Layout.Origins, own, ofKubeadm, adoptedKubeadm, adoptedUnits)(sc, ca)
 	if err != nil {
 		return nil, err
 	}

@@ -179,8 +179,12 @@ const (
 // EtcdQuota returns the maximum size of the database of the host's etcd member, in bytes.
 func EtcdQuota(sc Inputs) int64 {
 	own, _ := strconv.ParseInt(sc.extra("etcd")[quotaFlag], 10, 64)
-	if own == 0 && (sc.Pods[model.Etcd] || sc.Spec.Adopted != nil) {
+	return cmp.Or(own, etcdOriginOf(sc.Layout).quota(sc))
+}
+
+func (managedEtcd) quota(sc Inputs) int64 {
+	if sc.Pods[model.Etcd] {
 		return defaultQuota
 	}
-	return cmp.Or(own, etcdQuota)
+	return etcdQuota
 }

@@ -108,7 +108,7 @@ func TestKubeletMounts(t *testing.T) {
 		}
 	}
 	adopted := sc
-	adopted.Spec.Adopted = &spec.Adopted{}
+	adopted.Spec.Adopted, adopted.Layout.Origins = &spec.Adopted{}, model.AllOf(model.FoundPods)
 	theirs := mustRender(t, component.Kubelet, adopted)
 	if !strings.Contains(ours.Unit, "\nRestrictNamespaces=yes\n") || strings.Contains(theirs.Unit, "Restrict") {
 		t.Errorf("ours:\n%s\nin an adopted cluster:\n%s", ours.Unit, theirs.Unit)

@@ -72,21 +72,18 @@ func kubeadmWants(sc Inputs, v model.Component) map[string]string {
 // any.
 func made(sc Inputs, v model.Component, image string, phase []string, reads, certs []string,
 	files ...service.File) (service.Service, error) {
-	if sc.Spec.Origins().AdoptedKubeadm() { // only the flags in the cluster file are managed
-		s := service.MadeService(sc.Layout.Unit(v), service.Pods(sc.Layout), service.Made{Image: image, Flags: sc.extra(v.String()),
-			Reads: reads, Phase: phase, OnlyNamed: true}, certs)
-		s.Once = reads
-		return s, nil
-	}
+	s, err := clusterOriginOf(sc.Layout).made(sc, v, service.Made{Image: image, Reads: reads, Phase: phase}, certs, files)
+	s.Once = reads
+	return s, err
+}
+
+func (createdUnits) made(sc Inputs, v model.Component, m service.Made, certs []string, files []service.File) (service.Service, error) {
 	patches, err := sc.patchFiles(v)
 	if err != nil {
 		return service.Service{}, fmt.Errorf("write the patches of %s: %w", v, err)
 	}
-	s := service.MadeService(sc.Layout.Unit(v), service.Pods(sc.Layout), sc.customised(v, service.Made{
-		Image: image, Flags: kubeadmWants(sc, v), Others: kubeadmOwn[v], Reads: reads, Phase: phase,
-	}), certs, append(files, patches...)...)
-	s.Once = reads
-	return s, nil
+	m.Flags, m.Others = kubeadmWants(sc, v), kubeadmOwn[v]
+	return service.MadeService(sc.Layout.Unit(v), service.Pods(sc.Layout), sc.customised(v, m), certs, append(files, patches...)...), nil
 }
 
 func etcdMade(sc Inputs) (service.Service, error) {

@@ -47,28 +47,13 @@ func Kubelet(sc Inputs) (service.Service, error) {
 		"MemoryAccounting=yes",
 		service.StateDirectory(at.Kubelet.Root),
 	}
-	var once, serving []string
-	if !sc.Spec.Origins()[model.Kubelet].Found() { // adopted kubelets may need more for volumes, and self-sign their certificates
-		lines = append(lines, kubeletBounds...)
-		pair := at.PKI.Leaf(pki.KubeletServer)
-		serving = []string{"--tls-cert-file=" + pair.Cert, "--tls-private-key-file=" + pair.Key}
-		if !KubeletRereads(sc.Spec.Kubernetes.Version) {
-			once = []string{pair.Cert}
-		}
+	origin := clusterOriginOf(at)
+	bounds, serving, once := origin.confineKubelet(sc)
+	exec, moreFiles, moreLines, err := origin.startKubelet(sc, flags, serving)
+	if err != nil {
+		return service.Service{}, err
 	}
-	var exec string
-	if at.Origins.Kubeadm() {
-		own, err := kubeadmKubeletFiles(sc, serving)
-		if err != nil {
-			return service.Service{}, err
-		}
-		files = append(files, own...)
-		exec = service.CommandLine(at.Binary("kubelet"), flags, nil) + " \\\n  $" + kubeadmFlags
-		lines = append(lines, kubeadmKubeletLines(at.Kubelet)...)
-	} else {
-		flags["hostname-override"], flags["node-ip"] = sc.Self.Name, sc.Self.Addresses()
-		exec = service.CommandLine(at.Binary("kubelet"), flags, sc.extra("kubelet"))
-	}
+	files, lines = append(files, moreFiles...), slices.Concat(lines, bounds, moreLines)
 	if sc.Pods[model.Etcd] { // it starts etcd
 		lines = append(lines, "ExecStartPre=+-/bin/sh -c '"+etcd.RaiseFence(at.Own.Fence)+"'")
 	}
@@ -82,6 +67,25 @@ func Kubelet(sc Inputs) (service.Service, error) {
 	}, []string{pki.KubeletServer}, files...)
 	svc.Once = once
 	return svc, nil
+}
+
+func (createdUnits) confineKubelet(sc Inputs) (lines, serving, once []string) {
+	pair := sc.Layout.PKI.Leaf(pki.KubeletServer)
+	if !KubeletRereads(sc.Spec.Kubernetes.Version) {
+		once = []string{pair.Cert}
+	}
+	return kubeletBounds, []string{"--tls-cert-file=" + pair.Cert, "--tls-private-key-file=" + pair.Key}, once
+}
+
+func (createdUnits) startKubelet(sc Inputs, flags map[string]string, _ []string) (string, []service.File, []string, error) {
+	flags["hostname-override"], flags["node-ip"] = sc.Self.Name, sc.Self.Addresses()
+	return service.CommandLine(sc.Layout.Binary("kubelet"), flags, sc.extra("kubelet")), nil, nil, nil
+}
+
+func (createdKubeadm) startKubelet(sc Inputs, flags map[string]string, serving []string) (string, []service.File, []string, error) {
+	files, err := kubeadmKubeletFiles(sc, serving)
+	exec := service.CommandLine(sc.Layout.Binary("kubelet"), flags, nil) + " \\\n  $" + kubeadmFlags
+	return exec, files, kubeadmKubeletLines(sc.Layout.Kubelet), err
 }
 
 // kubeadmKubeletLines returns the unit file lines that let kubeadm configure the kubelet.
@@ -184,17 +188,7 @@ func kubeletConfiguration(sc Inputs) (kubelet.KubeletConfiguration, error) {
 		SerializeImagePulls:      new(false),
 		MaxParallelImagePulls:    new(int32(3)),
 	}
-	if sc.Layout.Origins.Kubeadm() { // the other settings are flags, or keep their defaults
-		c.StaticPodPath = sc.Layout.Kubelet.Manifests
-	} else {
-		c.PodPidsLimit = new(int64(4096)) // confines a fork bomb to its pod
-		c.SeccompDefault = new(true)      // the runtime's profile, unless a pod specifies one
-		serving := sc.Layout.PKI.Leaf(pki.KubeletServer)
-		c.TLSCertFile, c.TLSPrivateKeyFile = serving.Cert, serving.Key
-		if sc.tainted() {
-			c.RegisterWithTaints = []corev1.Taint{controlPlaneTaint}
-		}
-	}
+	clusterOriginOf(sc.Layout).configureKubelet(sc, &c)
 	if sc.Spec.KubeletConfiguration["serializeImagePulls"] == true { // the kubelet rejects that with a limit above 1
 		c.MaxParallelImagePulls = nil
 	}
@@ -208,4 +202,19 @@ func kubeletConfiguration(sc Inputs) (kubelet.KubeletConfiguration, error) {
 		c.ResolverConfig = new(sc.ResolvConf)
 	}
 	return c, nil
+}
+
+func (createdUnits) configureKubelet(sc Inputs, c *kubelet.KubeletConfiguration) {
+	c.PodPidsLimit = new(int64(4096)) // confines a fork bomb to its pod
+	c.SeccompDefault = new(true)      // the runtime's profile, unless a pod specifies one
+	serving := sc.Layout.PKI.Leaf(pki.KubeletServer)
+	c.TLSCertFile, c.TLSPrivateKeyFile = serving.Cert, serving.Key
+	if sc.tainted() {
+		c.RegisterWithTaints = []corev1.Taint{controlPlaneTaint}
+	}
+}
+
+// configureKubelet leaves the other settings to flags, or at their defaults.
+func (createdKubeadm) configureKubelet(sc Inputs, c *kubelet.KubeletConfiguration) {
+	c.StaticPodPath = sc.Layout.Kubelet.Manifests
 }

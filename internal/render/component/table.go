@@ -46,26 +46,25 @@ func local(port, path string) string {
 	return "http://" + net.JoinHostPort(layout.Loopback, port) + path
 }
 
-// etcdAsks returns two health checks: whether the member has quorum, and whether it can read its own data. Alarms are excluded because
-// one member's alarm makes all of them report unhealthy, and with NOSPACE they still read and vote.
-func etcdAsks(at layout.Layout) []service.Request {
-	if at.Origins.Cloned(model.Etcd) { // an adopted unit may have no metrics port
-		url := at.Etcd.ClientURL("$at_etcd") + "/health?exclude=NOSPACE"
-		return []service.Request{{URL: url, Seconds: 2, Client: at.PKI.EtcdClient},
-			{URL: url + "&exclude=CORRUPT&serializable=true", Seconds: 2, Client: at.PKI.EtcdClient}}
-	}
+func etcdAsks(at layout.Layout) []service.Request { return etcdOriginOf(at).health(at) }
+
+// health excludes alarms, because one member's alarm makes all of them report unhealthy, and with NOSPACE they still read and vote.
+func (managedEtcd) health(at layout.Layout) []service.Request {
 	url := "http://" + at.Etcd.Local + ":" + at.Etcd.MetricsPort + "/health?"
 	return []service.Request{{URL: url + "exclude=NOSPACE", Seconds: 2},
 		{URL: url + "serializable=true&exclude=NOSPACE&exclude=CORRUPT", Seconds: 2}}
 }
 
+// EtcdDefinition returns shell code for the probe that prints the files of an adopted etcd unit; "" for any other etcd.
+func EtcdDefinition(at layout.Layout) string { return etcdOriginOf(at).definition() }
+
+func (managedEtcd) definition() string { return "" }
+
 func readyz(at layout.Layout) []service.Request {
-	ask := service.Request{URL: at.APIServer.URL("$at_api") + "/readyz", Seconds: 3}
-	if at.Origins.Cloned(model.APIServer) { // it may reject anonymous requests
-		ask.Client = at.PKI.APIClient
-	}
-	return []service.Request{ask}
+	return []service.Request{{URL: at.APIServer.URL("$at_api") + "/readyz", Seconds: 3, Client: clusterOriginOf(at).readyzClient(at)}}
 }
+
+func (createdUnits) readyzClient(layout.Layout) layout.Pair { return layout.Pair{} }
 
 func frontDoorAsks(at layout.Layout) []service.Request {
 	return []service.Request{{URL: local(at.Nginx.HealthPort, "/quorate"), Seconds: 2}}
@@ -104,7 +103,7 @@ func Watched(at layout.Layout) []service.Watch {
 func isNode(n topology.Node) bool { return n.ControlPlane || n.Worker }
 
 func onNodes(c Inputs) bool    { return isNode(c.Self) }
-func nginxNodes(c Inputs) bool { return isNode(c.Self) && c.nginx() || c.Proxy == AdoptedProxy }
+func nginxNodes(c Inputs) bool { return isNode(c.Self) && c.nginx() }
 func builtinNodes(c Inputs) bool {
 	return c.Builtin() && (isNode(c.Self) || c.Holds()) || c.Proxy == OwnProxy
 }

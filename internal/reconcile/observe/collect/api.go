@@ -177,7 +177,7 @@ func plugin(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *obse
 // Departed returns the hosts that were removed from the file, and that the cluster still tracks.
 func Departed(ctx context.Context, c *kubeapi.Client, file *spec.Cluster) ([]kubeapi.Departed, error) {
 	v := observe.APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{}}
-	if file.Spec.Origins().Adopted() {
+	if len(file.FoundAndGone()) > 0 { // only their Nodes may have their addresses
 		nodes, err := c.Nodes(ctx)
 		if err != nil {
 			return nil, err

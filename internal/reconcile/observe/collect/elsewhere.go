@@ -10,20 +10,16 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // elsewhere queries the health of the members of an unmanaged etcd. The probe cannot: they may require a client certificate, which their
 // hosts do not have.
 func (o *Observer) elsewhere(ctx context.Context, out *observe.Observation, shared *pki.Shared) {
-	if !out.Goal.Want.Origins.EtcdUnmanaged() {
-		return
-	}
-	var ids []model.HostID
-	for id, h := range out.Goal.Hosts {
-		if f, seen := out.Facts[id]; h.Node.Etcd && seen && f.Err == nil && o.Hosts[id] != nil {
-			ids = append(ids, id)
-		}
-	}
+	ids := lists.Where(out.Goal.Queried, func(id model.HostID) bool {
+		f, seen := out.Facts[id]
+		return seen && f.Err == nil && o.Hosts[id] != nil
+	})
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
 	var mu sync.Mutex

@@ -126,9 +126,12 @@ func (o *Observer) warm(ctx context.Context, ids []model.HostID) {
 	o.mu.Lock()
 	first := o.facts == nil
 	o.mu.Unlock()
-	for _, id := range ids {
-		if h := o.Hosts[id]; first && h != nil && o.File.Spec.LogsInTo(string(id)) {
-			host.Warm(ctx, h)
+	if !first {
+		return
+	}
+	for _, in := range o.File.SSHHosts() {
+		if id := model.HostID(in.Name); o.Hosts[id] != nil && slices.Contains(ids, id) {
+			host.Warm(ctx, o.Hosts[id])
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"fmt"
@@ -44,11 +45,8 @@ var commentLines = regexp.MustCompile(`(?m)^\t*# .*\n`)
 // render returns the probe, including the part from package service. Its output is buffered, because a hundred small writes would keep
 // sshd busy.
 func render(at layout.Layout) string {
-	written := ""
-	if at.Origins.Cloned(model.Etcd) {
-		written = service.UnitFiles + "unit_files $UNIT_ETCD.service\n"
-	}
-	text := strings.Replace(probeText, "# @SERVICES@\n", written+service.Where(at)+service.ProbeScript(component.Watched(at), askName), 1)
+	services := component.EtcdDefinition(at) + service.Where(at) + service.ProbeScript(component.Watched(at), askName)
+	text := strings.Replace(probeText, "# @SERVICES@\n", services, 1)
 	text = strings.Replace(text, "# @OVERRIDES@\n", service.OverridesScript, 1)
 	text = strings.Replace(text, "@ROTATION@", component.HAProxyServers(at), 1)
 	text = strings.Replace(text, "@IMAGES@", component.ListImages(at), 1)
@@ -90,9 +88,7 @@ func Probe(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID, limi
 	if err != nil {
 		return Facts{Err: host.Errorf(h.Name(), "read the probe: %w", err), Took: f.Took}
 	}
-	if g.Want.Origins.EtcdUnmanaged() { // its certificate may not cover loopback
-		f.AtEtcd = g.Host(id).Node.Address
-	}
+	f.AtEtcd = cmp.Or(g.Host(id).EtcdAt, f.AtEtcd)
 	if g.Host(id).Inputs.Proxy == component.AdoptedProxy {
 		f.readProxy(at)
 	} else if g.Base.Local() && g.File.Spec.Adopted.Units[model.Nginx.String()] != "" {
@@ -112,12 +108,7 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	}
 	vars := service.ProbeVars(g.Host(id).Services[:])
 	if h := g.Host(id); h.Services[model.Etcd] != nil || h.Services[model.APIServer] != nil {
-		for _, n := range g.Base.EtcdMembers {
-			vars["ETCDS"] = append(vars["ETCDS"], g.Layout.Etcd.ClientURL(n.Address))
-			if !g.Want.Origins.EtcdUnmanaged() { // its peer port may be open only to members
-				vars["ETCDS"] = append(vars["ETCDS"], g.Layout.Etcd.PeerURL(n.Address))
-			}
-		}
+		vars["ETCDS"] = g.EtcdURLs()
 	}
 	vars["ONCE"] = append(vars["ONCE"], g.Host(id).AllKeyPaths()...)
 	vars["ENDPOINT"] = []string{g.Base.Endpoint()}
@@ -130,10 +121,7 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	}
 	vars["PATHS"] = lists.Set(paths)
 	vars["PEMS"] = lists.Map(g.Host(id).Certs, func(c pki.Cert) string { return c.Path + ":" + c.KeyPath })
-	vars["KEYS"] = append(pki.SharedPaths(g.Layout.PKI), g.Layout.Own.ID)
-	if g.Host(id).Inputs.Proxy == component.AdoptedProxy {
-		vars["KEYS"] = append(vars["KEYS"], g.Layout.Nginx.Config)
-	}
+	vars["KEYS"] = slices.Concat(pki.SharedPaths(g.Layout.PKI), []string{g.Layout.Own.ID}, vars["KEYS"])
 	mayRunKubeVIP := g.Host(id).Node.ControlPlane && g.Base.Spec.LoadBalancer.Kind == spec.ExternalBalancer
 	if (g.Base.Local() || mayRunKubeVIP) && g.File.Spec.ControlPlaneEndpoint != "" {
 		vars["RESOLVE"] = []string{g.File.EndpointHost()}

@@ -76,7 +76,7 @@ func (o Host) Unused(c model.Cluster) error {
 // MarkedFirst requires the marker file on an adopted host. It lets an interrupted cleanup resume, and keeps it away from hosts of other
 // clusters.
 func (o Host) MarkedFirst(c model.Cluster) error {
-	if h := c.Hosts[o.ID]; h.AwaitsMark() {
+	if h := c.Hosts[o.ID]; h.Origin.Found() && h.Marked.Is(false) {
 		return errors.New("its marker file has not been written yet")
 	}
 	return nil

@@ -86,5 +86,5 @@ func BeginsUpgrade(c model.Cluster, have, want *model.Host, v model.Component) b
 		return false
 	}
 	_, begun := Anyone(c, func(h model.Host) bool { return h.Components[v].Version == want.Components[v].Version })
-	return !begun && !c.Origins.EtcdUnmanaged()
+	return !begun
 }

@@ -1,0 +1,185 @@
+package goal
+
+import (
+	"maps"
+	"net"
+	"net/url"
+	"slices"
+
+	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/config/topology"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/render/addon"
+	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// adoptedKubeadm is a cluster that was adopted from kubeadm.
+type adoptedKubeadm struct{ adoptedCluster }
+
+func (adoptedKubeadm) hosts() (added, adopted, unmanaged hostOrigin) {
+	return addedToKubeadm{}, adoptedFromKubeadm{}, unmanagedMember{}
+}
+
+func (adoptedKubeadm) layout(file *spec.Cluster) layout.Layout {
+	own := layout.Kubeadm()
+	at, ranges := adoptedLayout(file, own), spec.Ranges(file.Spec.Network.ServiceCIDR)
+	if at.PKI.EtcdUnit = file.Spec.Adopted.EtcdUnit; !at.PKI.EtcdUnit && len(ranges) > 0 && ranges[0].Addr().Is6() {
+		at.Etcd.Local = layout.Loopback6
+	}
+	if file.Spec.LoadBalancer.Kind != spec.LocalBalancer { // an adopted proxy is never overwritten or retired as quorate's own nginx
+		at.Nginx, at.Units[model.Nginx] = own.Nginx, own.Units[model.Nginx]
+	}
+	return at
+}
+
+// finish adds the add-ons, which are edited and never rendered.
+func (adoptedKubeadm) finish(g *Goal) {
+	g.wantMarkers()
+	g.wantProxyPods()
+	file, addons := g.File.Spec, g.Want.Addons
+	if _, port, err := net.SplitHostPort(g.Base.Endpoint()); err == nil && file.LoadBalancer.Kind == spec.HAProxyBalancer {
+		g.editNodes(func(_ *Host, want *model.Host) {
+			want.ProxyServer = model.Is(net.JoinHostPort(file.VIPAddress(), port))
+		})
+	}
+	addons[addon.AddonKubeadm] = model.Valid(service.AsFound)
+	if g.Upgraded {
+		addons[ProxyAddon] = model.Valid(g.Artifacts.Versions.Kubernetes)
+	}
+	if g.Upgraded && !file.Adopted.PinsDNS() {
+		addons[DNSAddon] = model.Valid(g.Artifacts.Versions.CoreDNS)
+	}
+	if file.LoadBalancer.Ours() || g.Base.Local() || g.movedServer() {
+		addons[addon.AddonKubeProxy] = model.Valid(service.AsFound)
+	}
+}
+
+// addedToKubeadm is a host that quorate adds to an adopted kubeadm cluster.
+type addedToKubeadm struct{ kubeadmHost }
+
+func (o addedToKubeadm) prepare(g *Goal, h *Host, seen HostTraits) {
+	o.kubeadmHost.prepare(g, h, seen)
+	h.Inputs.Layout.Kubelet.Data = g.keptKubeletData(seen)
+	if h.Inputs.Local() && h.Node.Worker && !h.Node.ControlPlane {
+		h.Inputs.Proxy = component.OwnProxy
+	}
+}
+
+// keptKubeletData applies the path in the cluster file only to new nodes: a kubelet that restarts with another root directory loses
+// track of its pods' volumes.
+func (g *Goal) keptKubeletData(seen HostTraits) string {
+	switch {
+	case seen.KubeletRoot == "":
+		return g.Layout.Kubelet.Data
+	case seen.KubeletRoot == g.Layout.Kubelet.Root && g.Layout.Kubelet.Data != seen.KubeletRoot:
+		return ""
+	}
+	return seen.KubeletRoot
+}
+
+func (o addedToKubeadm) complete(g *Goal, h *Host, seen HostTraits) {
+	o.kubeadmHost.complete(g, h, seen)
+	g.adoptCerts(h, seen, func(c pki.Cert) bool { return c.KeepOwner }) // it is cloned along with the etcd unit
+	g.foundVersions(h, seen)
+	if h.imageSource = g.imageSource(h); h.imageSource != "" && !bringsDNS(g.File, g.Artifacts.Versions) {
+		h.imageSource += "; the node has to pull " + h.Inputs.ImageCoreDNS + " itself to run CoreDNS"
+	}
+}
+
+// route keeps the route of a kubelet behind an external load balancer.
+func (addedToKubeadm) route(g *Goal, _ *Host, is model.Host, want *model.Host) {
+	if g.File.Spec.LoadBalancer.Kind == spec.ExternalBalancer && leads(is.Via) {
+		want.Via = is.Via
+	}
+}
+
+// adoptedFromKubeadm is a host that kubeadm set up. It gets only what quorate's load balancers need.
+type adoptedFromKubeadm struct{ adoptedHost }
+
+func (o adoptedFromKubeadm) prepare(g *Goal, h *Host, seen HostTraits) {
+	addedToKubeadm{}.prepare(g, h, seen)
+	o.adoptedHost.prepare(g, h, seen)
+	g.keepLocalRoute(h, seen)
+}
+
+func (adoptedFromKubeadm) complete(g *Goal, h *Host, seen HostTraits) {
+	block, needs, ours := h.System.HostsBlock, h.needs, g.File.Spec.LoadBalancer.Ours()
+	g.keepKubeadmHost(h, seen)
+	if h.repointed {
+		h.System.HostsBlock = topology.HostsBlock(h.Inputs.Endpoint(), layout.Loopback, nil)
+	} else if ours {
+		h.System.HostsBlock = block
+	}
+	if ours || h.Inputs.Proxy == component.OwnProxy {
+		h.needs = lists.Where(needs, func(n Need) bool { return slices.Contains([]string{"curl", "nginx", g.Layout.Nginx.Stream}, n.Command) })
+	}
+	g.foundImages(h, g.otherEtcd(h, seen) || g.Upgraded && h.Inputs.Pods[model.Etcd] && seen.Etcd == "")
+	h.imageSource = g.imageSource(h)
+}
+
+// keepKubeadmHost makes the host's binaries, settings, certificates and kubeconfigs the desired ones.
+func (g *Goal) keepKubeadmHost(h *Host, seen HostTraits) {
+	h.NoBinaries, h.System, h.needs = service.AsFound, System{}, nil
+	maps.DeleteFunc(h.Binaries, func(_ string, f artifact.File) bool { return f.Name != artifact.Balancer })
+	if seen.Certs[g.Layout.PKI.Leaf(pki.APIServer).Cert] != nil { // on a control plane node, a missing admin.conf is deliberate
+		h.Certs = slices.DeleteFunc(h.Certs, func(c pki.Cert) bool { return c.Name == pki.AdminConf && seen.Certs[c.Path] == nil })
+	}
+	g.adoptCerts(h, seen, func(pki.Cert) bool { return true })
+	g.foundVersions(h, seen)
+	for v := range h.unrendered {
+		h.unrendered[v] = true
+	}
+}
+
+// adoptCerts completes the certificates of a host in an adopted kubeadm cluster. Those selected by kept retain their contents, and gain
+// the SANs in the cluster file. Kubelets in such clusters self-sign their serving certificates.
+func (g *Goal) adoptCerts(h *Host, seen HostTraits, kept func(pki.Cert) bool) {
+	var out []pki.Cert
+	for _, c := range h.Certs {
+		if c.Name == pki.KubeletServer {
+			continue
+		}
+		if as, err := pki.AsFound(c, seen.Certs[c.Path]); kept(c) && !c.OnlyEnd && err == nil {
+			if g.File.Spec.LoadBalancer.Ours() { // kubeconfigs must point to the endpoint
+				as.Conf = c.Conf
+			}
+			if c = g.movedCert(h, seen.Addresses, as); c.Name == pki.APIServer {
+				c = c.WithSANs(append(g.File.Spec.SANs(), hostOf(g.File.Spec.ControlPlaneEndpoint))...)
+				if h.Inputs.Local() {
+					c = c.WithSANs(g.File.EndpointHost())
+				}
+			}
+		}
+		out = append(out, c)
+	}
+	h.Certs = out
+}
+
+// MovesKubelet reports whether a kubelet that uses a server is to use quorate's load balancers. On a control plane node, one that uses an
+// IP address stays, unless that is a former endpoint: kubeadm before 1.33 gives those kubelets the endpoint, too.
+func (g *Goal) MovesKubelet(h *Host, server *url.URL) bool {
+	ip := net.ParseIP(server.Hostname())
+	former := slices.Contains(g.File.Spec.FormerEndpoints, server.Host) && !ip.IsLoopback() && server.Hostname() != h.Node.Address
+	return g.File.Spec.LoadBalancer.Ours() && (!h.Node.ControlPlane || server.Hostname() != "" && ip == nil || former)
+}
+
+func (o adoptedFromKubeadm) route(g *Goal, h *Host, is model.Host, want *model.Host) {
+	o.adoptedHost.route(g, h, is, want)
+	u, err := url.Parse(is.KubeletServer.Or(""))
+	if err != nil {
+		u = &url.URL{}
+	}
+	byName := u.Hostname() != "" && net.ParseIP(u.Hostname()) == nil
+	switch {
+	case h.repointed:
+	case g.MovesKubelet(h, u), g.restored && g.File.Spec.LoadBalancer.Kind == spec.NoBalancer && !byName && !h.Node.ControlPlane:
+		want.Via, want.KubeletServer = model.Is(way(g.Base)), model.Is("https://"+g.Base.Endpoint())
+	case leads(is.Via):
+		want.Via = is.Via
+	}
+}

@@ -1,0 +1,106 @@
+package goal
+
+import (
+	"maps"
+	"slices"
+
+	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// etcdUnit is an adopted etcd unit, whose binaries and certificates are cloned along with it.
+type etcdUnit struct{ managedEtcd }
+
+// etcdBesidePods is such a unit beside kubeadm's static pods.
+type etcdBesidePods struct{ etcdUnit }
+
+// complete lets the unit keep its version until the file names one.
+func (etcdUnit) complete(g *Goal, h *Host, seen HostTraits) {
+	h.Joins = h.Node.Etcd && seen.NewMember
+	maps.DeleteFunc(h.Binaries, func(_ string, f artifact.File) bool { return slices.Contains(EtcdPrograms, f.Name) })
+	h.Certs = slices.DeleteFunc(h.Certs, func(c pki.Cert) bool { return c.Name == pki.EtcdServer || c.Name == pki.EtcdPeer })
+	for i, c := range h.Certs {
+		h.Certs[i].KeepOwner = c.Path == g.Layout.PKI.EtcdClient.Cert // the unit may use it as its own
+	}
+	h.Certs = append(h.Certs, g.memberCerts(h)...)
+	if s := h.Services[model.Etcd]; s != nil && g.File.Spec.Artifacts.Versions["etcd"] != "" {
+		s.Version = g.Artifacts.Versions.Etcd
+		h.addSpares(EtcdPrograms)
+	}
+}
+
+func (etcdUnit) route(g *Goal, h *Host, is model.Host, want *model.Host, have model.Cluster) {
+	alone, _ := g.localMembers(have)
+	g.keepEtcdServers(h, is, want, have, alone)
+}
+
+// route does not take a single API server on its local member as the rule: several may share that member.
+func (etcdBesidePods) route(g *Goal, h *Host, is model.Host, want *model.Host, have model.Cluster) {
+	alone, remote := g.localMembers(have)
+	g.keepEtcdServers(h, is, want, have, alone && !remote)
+}
+
+// localMembers reports whether one of several adopted API servers uses only its local etcd member, and whether any uses another host's.
+func (g *Goal) localMembers(have model.Cluster) (alone, remote bool) {
+	planes := 0
+	for _, n := range g.masters {
+		if id := model.HostID(n.Name); g.Hosts[id].Origin.Found() {
+			uses := have.Hosts[id].EtcdServers()
+			planes, alone, remote = planes+1, alone || uses == model.SetOf(id), remote || !uses.Without(model.SetOf(id)).IsEmpty()
+		}
+	}
+	return alone && planes > 1, remote
+}
+
+// keepEtcdServers sets the members that a host's API server should use. Its existing list loses the hosts that leave, and gains those that
+// join. apart means that the cluster's API servers use only their local members.
+func (g *Goal) keepEtcdServers(h *Host, is model.Host, want *model.Host, have model.Cluster, apart bool) {
+	id := model.HostID(h.Node.Name)
+	r, known := is.EtcdVia.Get()
+	listed := known && r.Kind == model.EachDirectly
+	switch {
+	case h.Node.Etcd && apart && (listed && r.Backends == model.SetOf(id) || !listed && h.Node.ControlPlane && !h.Origin.Found()):
+		r.Backends = model.SetOf(id)
+	case !listed:
+		return
+	case !is.Etcd.Superseded.IsEmpty(): // after a recovery, an unreachable host may return with old data
+		r.Backends = set(g.Base.EtcdMembers)
+	default:
+		if r.Backends = g.staying(r.Backends, have); r.Backends.IsEmpty() && h.Node.Etcd {
+			r.Backends = model.SetOf(id)
+		} else if r.Backends.IsEmpty() {
+			r.Backends = set(g.members)
+		}
+		r.Backends = r.Backends.With(g.joining(g.members)...)
+	}
+	want.EtcdVia = model.Is(model.Route{Kind: model.EachDirectly, Backends: r.Backends})
+}
+
+// EtcdEndpoints returns a list of client URLs without the members that leave, with those that join, and with new addresses.
+func (g *Goal) EtcdEndpoints(urls []string, leaves func(url string) bool) []string {
+	out := slices.DeleteFunc(lists.Map(urls, g.Readdressed), leaves)
+	add := g.joining(g.members)
+	if len(out) == 0 {
+		add = set(g.members).List()
+	}
+	for _, id := range lists.Without(add, g.waiting) {
+		out = lists.Add(out, g.Layout.Etcd.ClientURL(g.Hosts[id].Node.Address))
+	}
+	return out
+}
+
+// Initial returns the members that --initial-cluster should list on a host, given those that it lists now. A member that lost its data
+// and still listed only itself would start an empty cluster.
+func (g *Goal) Initial(id model.HostID, names model.HostSet, have model.Cluster) model.HostSet {
+	stay := g.staying(names, have)
+	h := g.Hosts[id]
+	if h == nil {
+		return stay
+	}
+	// A member that joins starts with exactly the members that exist, and learns of later ones once they vote.
+	return stay.With(lists.Where(g.joining(g.members), func(other model.HostID) bool {
+		return !h.Joins || have.Hosts[other].Etcd.Member.Is(model.Voter)
+	})...)
+}
