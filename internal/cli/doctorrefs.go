@@ -91,7 +91,7 @@ func (s *session) gone(ob *observe.Observation) map[string]string {
 // refsCluster collects what refs.Judge needs to know about the cluster.
 func (s *session) refsCluster(ob *observe.Observation, gone map[string]string) refs.Cluster {
 	at := goal.LayoutOf(s.file)
-	c := refs.Cluster{Endpoint: s.file.Spec.ControlPlaneEndpoint, Gone: gone, Live: map[string]bool{}, Own: map[string]bool{},
+	c := refs.Cluster{Endpoint: s.file.Spec.ControlPlaneEndpoint, Gone: gone, Live: map[string]bool{}, Own: map[[2]string]bool{},
 		Issued: map[[2]string][]string{},
 		Ports:  map[string]bool{at.APIServer.Port: true, at.Etcd.ClientPort: true, at.Etcd.PeerPort: true}}
 	c.Gone, c.Declared, c.EtcdClientPort, c.EtcdPeerPort = maps.Clone(gone), map[string]bool{}, at.Etcd.ClientPort, at.Etcd.PeerPort
@@ -114,7 +114,7 @@ func (s *session) refsCluster(ob *observe.Observation, gone map[string]string) r
 		}
 		for _, list := range ob.Goal.Paths(model.HostID(h.Name)) {
 			for _, p := range list {
-				c.Own[p] = true
+				c.Own[[2]string{h.Name, p}] = true
 			}
 		}
 	}
@@ -191,7 +191,7 @@ func (s *session) sayStale(cmd *cobra.Command, f form, gone map[string]string) e
 	r := s.stale(ctx, ob, gone, false)
 	moved := func(name string) bool { return ob.Goal.Host(model.HostID(name)).FollowsMoves() }
 	if slices.ContainsFunc(slices.Collect(maps.Values(gone)), moved) {
-		fmt.Fprintln(cmd.ErrOrStderr(), "note: if an installer such as Kubespray or KubeKey created this cluster, its inventory still has the "+
+		fmt.Fprintln(cmd.ErrOrStderr(), "note: if an installer such as Kubespray or KubeKey manages these hosts, its inventory still has the "+
 			"previous addresses; change them there before you run it again")
 	}
 	if f.json() {

@@ -95,8 +95,8 @@ func (a access) run(cmd *cobra.Command, s *session) error {
 	}
 	group := addon.AdminGroup
 	unbound := ob.API.Err == nil && !ob.Goal.Want.Addons[addon.AddonRBAC].Is(ob.API.Addons[addon.AddonRBAC])
-	if unbound && len(ob.Have.Unmarked()) > 0 { // the first change creates the binding, along with the marker files
-		if group, err = s.foundAdmins(cmd.Context(), ob); err != nil {
+	if unbound {
+		if group, err = s.clusterOrigin().adminGroup(cmd.Context(), s, ob); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strconv"
@@ -14,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/render/addon"
 )
 
 // clusterOrigin is the part of the commands that depends on who set up the cluster.
@@ -30,6 +32,8 @@ type clusterOrigin interface {
 	tokenScope() (usages, groups []string)
 	joinCommand(token tokenDoc) string
 	afterJoin() string
+	// adminGroup returns the group for an administrator's certificate while quorate's own RBAC binding is missing.
+	adminGroup(ctx context.Context, s *session, ob *observe.Observation) (string, error)
 	// apiPort returns the port at which this machine reaches the API on a control plane node.
 	apiPort(file *spec.Cluster, h spec.Host) string
 	// uploadingSteps returns the kinds of steps that copy binaries or images from this machine.
@@ -42,7 +46,7 @@ func clusterOriginOf(of model.Origins) clusterOrigin {
 
 func (s *session) clusterOrigin() clusterOrigin { return clusterOriginOf(s.file.Spec.Origins()) }
 
-// createdUnits is a cluster that quorate creates with systemd units. The other origins embed it, and override what differs.
+// createdUnits is a cluster that quorate creates with systemd units. Every other origin embeds it, and overrides what differs.
 type createdUnits struct{}
 
 func (createdUnits) canReset() error                       { return nil }
@@ -69,6 +73,10 @@ func (createdUnits) prepareRecovery(_ *cobra.Command, _ *session, _ *recoveryCmd
 func (createdUnits) canJoinControlPlane() error {
 	return errors.New("--control-plane: control plane nodes cannot join a cluster of flavour systemd manually; add the host to the file " +
 		"and apply")
+}
+
+func (createdUnits) adminGroup(context.Context, *session, *observe.Observation) (string, error) {
+	return addon.AdminGroup, nil
 }
 
 func (createdUnits) apiPort(file *spec.Cluster, h spec.Host) string {
@@ -104,6 +112,10 @@ func (adoptedKubeadm) prepareRecovery(cmd *cobra.Command, s *session, r *recover
 	return r.lookWithTools(cmd, s, ob)
 }
 
+func (adoptedKubeadm) adminGroup(ctx context.Context, s *session, ob *observe.Observation) (string, error) {
+	return s.foundAdmins(ctx, ob)
+}
+
 // adoptedUnits is a cluster of hand-written units.
 type adoptedUnits struct{ createdUnits }
 
@@ -123,6 +135,10 @@ func (adoptedUnits) canRecover(_ layout.Layout, newHosts bool) error {
 func (adoptedUnits) prepareRecovery(cmd *cobra.Command, s *session, r *recoveryCmd,
 	ob *observe.Observation) (*observe.Observation, error) {
 	return r.lookWithTools(cmd, s, ob)
+}
+
+func (adoptedUnits) adminGroup(ctx context.Context, s *session, ob *observe.Observation) (string, error) {
+	return s.foundAdmins(ctx, ob)
 }
 
 // apiPort is the API server's own, because an adopted load balancer may listen only on loopback.

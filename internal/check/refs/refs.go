@@ -58,15 +58,15 @@ type Mention struct {
 
 // Cluster is what Judge needs to know about a cluster.
 type Cluster struct {
-	Endpoint string            // the host:port that clients should use, or ""
-	Live     map[string]bool   // names and addresses of its hosts
-	Declared map[string]bool   // the endpoint's host and the file's certSANs: live unless they are known to be gone
-	Gone     map[string]string // maps the names and addresses of removed hosts, and previous addresses, to their host name
-	Current  map[string]string // maps the names of its hosts to their addresses
-	Ports    map[string]bool   // the API server and etcd ports, which mark an address as a cluster host's
-	Networks []netip.Prefix    // the pod and Service CIDRs
-	CA       []byte            // its CA certificate as DER, or nil if unknown
-	Own      map[string]bool   // files that quorate writes
+	Endpoint string             // the host:port that clients should use, or ""
+	Live     map[string]bool    // names and addresses of its hosts
+	Declared map[string]bool    // the endpoint's host and the file's certSANs: live unless they are known to be gone
+	Gone     map[string]string  // maps the names and addresses of removed hosts, and previous addresses, to their host name
+	Current  map[string]string  // maps the names of its hosts to their addresses
+	Ports    map[string]bool    // the API server and etcd ports, which mark an address as a cluster host's
+	Networks []netip.Prefix     // the pod and Service CIDRs
+	CA       []byte             // its CA certificate as DER, or nil if unknown
+	Own      map[[2]string]bool // files that quorate writes, by host and path
 	// Issued has the SANs with which apply would issue a certificate, by host and path. It omits those that apply only renews.
 	Issued map[[2]string][]string
 
@@ -169,7 +169,7 @@ func (c Cluster) stale(m Mention) string {
 // fix returns the advice for a stale mention.
 func (c Cluster) fix(m Mention) string {
 	instead := c.replacement(m)
-	if c.Own[m.Place] {
+	if c.Own[[2]string{m.Host, m.Place}] {
 		return "run quorate apply; it writes this file"
 	}
 	switch m.Kind {

@@ -29,7 +29,7 @@ func prod() Cluster {
 		Ports:          map[string]bool{"6443": true, "2379": true, "2380": true},
 		EtcdClientPort: "2379", EtcdPeerPort: "2380",
 		Networks: []netip.Prefix{netip.MustParsePrefix("10.244.0.0/16"), netip.MustParsePrefix("10.96.0.0/12")},
-		CA:       []byte("our CA"), Own: map[string]bool{"/etc/own": true},
+		CA:       []byte("our CA"), Own: map[[2]string]bool{{"cp1", "/etc/own"}: true},
 	}
 }
 
@@ -214,6 +214,16 @@ func TestAdviceForACertificate(t *testing.T) {
 		fix := c.fix(Mention{Host: "cp1", Kind: Certificate, Place: place, Name: "10.0.0.1"})
 		if strings.HasPrefix(fix, "run quorate apply") != applies {
 			t.Errorf("%s: %s", place, fix)
+		}
+	}
+}
+
+// In an adopted cluster, quorate may write a path on one host and not on another.
+func TestApplyFixesOnlyItsOwnFiles(t *testing.T) {
+	c := Cluster{Own: map[[2]string]bool{{"added", "/etc/own"}: true}}
+	for host, own := range map[string]bool{"added": true, "adopted": false} {
+		if fix := c.fix(Mention{Host: host, Kind: Cron, Place: "/etc/own", Name: "10.0.0.1"}); strings.Contains(fix, "quorate apply") != own {
+			t.Errorf("%s: %s", host, fix)
 		}
 	}
 }

@@ -163,7 +163,7 @@ func judgeFamilies(r *report, c *Cluster, pods, services []netip.Prefix) {
 	if before := len(r.issues); families(pods) != families(services) {
 		r.badIfNew("spec.network.serviceCIDR", "the same IP families in the same order", "it is %s, and podCIDR is %s", families(services),
 			families(pods))
-		if len(r.issues) > before { // the hosts cannot match both
+		if len(r.issues) > before { // the rule applies, and errors about the hosts would only follow from it
 			return
 		}
 	}

@@ -79,6 +79,11 @@ func (s Service) digestOf(c manifest) string {
 	return digest(s.Made.found(s.pods().compared(*s.Made, c)))[:16]
 }
 
+// comparedFlags returns the flags of a process that its kind compares.
+func (s Service) comparedFlags(flags map[string]string) map[string]string {
+	return s.pods().compared(*s.Made, manifest{flags: flags}).flags
+}
+
 // flagsOf parses a command line. The values of a repeated flag are joined as by Repeated.
 func flagsOf(argv []string) map[string]string {
 	out := map[string]string{}

@@ -22,7 +22,7 @@ func (s Service) HasRead(at State, sums map[string]string) model.Known[bool] {
 	if at.Read != s.Made.Mark {
 		return model.Is(false).Because("its pod has different volumes, environment or patches")
 	}
-	if !slices.Equal(s.Made.lines(flagsOf(at.Argv)), s.Made.lines(s.Made.Flags)) {
+	if !slices.Equal(s.Made.lines(s.comparedFlags(flagsOf(at.Argv))), s.Made.lines(s.Made.Flags)) {
 		return model.Is(false).Because("its process has a different command line")
 	}
 	var paths []string

@@ -109,7 +109,7 @@ func (s Service) MadeVersion(at State) string {
 		flags = manifestOf(at.Manifest, s.Name).flags
 	}
 	_, named := s.Made.Flags[release.EmulationFlag]
-	older := s.pods().compared(*s.Made, manifest{flags: flags}).flags[release.EmulationFlag]
+	older := s.comparedFlags(flags)[release.EmulationFlag]
 	if at.Version == "" || release.Series(older) == "" || named && release.Binary(s.Version) == s.Version {
 		return at.Version
 	}

@@ -38,7 +38,7 @@ func (adoptedHost) route(_ *Goal, _ *Host, is model.Host, want *model.Host) {
 	}
 }
 
-// command leaves it to the host's PATH where the binary is.
+// command relies on the host's PATH.
 func (adoptedHost) command(_ layout.Layout, binary string) string { return binary }
 
 // keep makes the existing configuration of a component the desired one, if the host runs it.

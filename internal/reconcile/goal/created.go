@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// createdUnits is a cluster that quorate creates with systemd units. The other origins embed it, and override what differs.
+// createdUnits is a cluster that quorate creates with systemd units. Every other clusterOrigin embeds it, and overrides what differs.
 type createdUnits struct{}
 
 func (createdUnits) layout(*spec.Cluster) layout.Layout { return layout.Systemd() }
@@ -73,6 +73,7 @@ type managedEtcd struct{}
 
 func (managedEtcd) complete(*Goal, *Host, HostTraits)                          {}
 func (managedEtcd) route(*Goal, *Host, model.Host, *model.Host, model.Cluster) {}
+func (managedEtcd) needed(*spec.Cluster) []string                              { return nil }
 func (managedEtcd) queried([]topology.Node) []model.HostID                     { return nil }
 
 func (managedEtcd) urls(at layout.Etcd, address string) []string {

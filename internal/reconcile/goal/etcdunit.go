@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/util/lists"
@@ -16,8 +17,15 @@ type etcdUnit struct{ managedEtcd }
 // etcdBesidePods is such a unit beside kubeadm's static pods.
 type etcdBesidePods struct{ etcdUnit }
 
-// complete lets the unit keep its version until the file names one.
-func (etcdUnit) complete(g *Goal, h *Host, seen HostTraits) {
+// needed is empty until the file names a version: the unit keeps its own until then.
+func (etcdUnit) needed(file *spec.Cluster) []string {
+	if file.Spec.Artifacts.Versions["etcd"] == "" {
+		return nil
+	}
+	return EtcdPrograms
+}
+
+func (u etcdUnit) complete(g *Goal, h *Host, seen HostTraits) {
 	h.Joins = h.Node.Etcd && seen.NewMember
 	maps.DeleteFunc(h.Binaries, func(_ string, f artifact.File) bool { return slices.Contains(EtcdPrograms, f.Name) })
 	h.Certs = slices.DeleteFunc(h.Certs, func(c pki.Cert) bool { return c.Name == pki.EtcdServer || c.Name == pki.EtcdPeer })
@@ -25,9 +33,9 @@ func (etcdUnit) complete(g *Goal, h *Host, seen HostTraits) {
 		h.Certs[i].KeepOwner = c.Path == g.Layout.PKI.EtcdClient.Cert // the unit may use it as its own
 	}
 	h.Certs = append(h.Certs, g.memberCerts(h)...)
-	if s := h.Services[model.Etcd]; s != nil && g.File.Spec.Artifacts.Versions["etcd"] != "" {
+	if s, spares := h.Services[model.Etcd], u.needed(g.File); s != nil && len(spares) > 0 {
 		s.Version = g.Artifacts.Versions.Etcd
-		h.addSpares(EtcdPrograms)
+		h.addSpares(spares)
 	}
 }
 
@@ -36,7 +44,7 @@ func (etcdUnit) route(g *Goal, h *Host, is model.Host, want *model.Host, have mo
 	g.keepEtcdServers(h, is, want, have, alone)
 }
 
-// route does not take a single API server on its local member as the rule: several may share that member.
+// route treats the API servers as local-only if none uses a remote member, because several may share one.
 func (etcdBesidePods) route(g *Goal, h *Host, is model.Host, want *model.Host, have model.Cluster) {
 	alone, remote := g.localMembers(have)
 	g.keepEtcdServers(h, is, want, have, alone && !remote)

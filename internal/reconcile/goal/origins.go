@@ -60,15 +60,19 @@ func (g *Goal) hostOriginOf(h *Host) hostOrigin {
 
 // etcdOrigin is the part of a goal that depends on who set up etcd.
 type etcdOrigin interface {
-	// complete runs before that of the host's origin, and route after it.
+	// complete runs before hostOrigin.complete, and route after hostOrigin.route.
 	complete(g *Goal, h *Host, seen HostTraits)
 	route(g *Goal, h *Host, is model.Host, want *model.Host, have model.Cluster)
+	// needed returns the binaries that replace those of an adopted member in an upgrade.
+	needed(file *spec.Cluster) []string
 	// queried computes Goal.Queried.
 	queried(members []topology.Node) []model.HostID
 	// urls returns those of a member's URLs that its clients and peers can reach.
 	urls(at layout.Etcd, address string) []string
 }
 
-func (g *Goal) etcdOrigin() etcdOrigin {
-	return model.ForEtcd[etcdOrigin](g.Layout.Origins, managedEtcd{}, etcdUnit{}, etcdBesidePods{}, unmanagedEtcd{})
+func etcdOriginOf(of model.Origins) etcdOrigin {
+	return model.ForEtcd[etcdOrigin](of, managedEtcd{}, etcdUnit{}, etcdBesidePods{}, unmanagedEtcd{})
 }
+
+func (g *Goal) etcdOrigin() etcdOrigin { return etcdOriginOf(g.Layout.Origins) }

@@ -31,11 +31,8 @@ func (adoptedUnits) configureTimer(c *agent.Config) { c.ApplyRenews = true }
 
 // needed returns the binaries that replace those of hand-written units in an upgrade.
 func (adoptedUnits) needed(file *spec.Cluster) artifact.Needed {
-	n := artifact.Needed{Binaries: []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl"}}
-	if file.Spec.Artifacts.Versions["etcd"] != "" {
-		n.Binaries = append(n.Binaries, EtcdPrograms...)
-	}
-	return n
+	kubernetes := []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl"}
+	return artifact.Needed{Binaries: append(kubernetes, etcdOriginOf(file.Spec.Origins()).needed(file)...)}
 }
 
 // clonedHost is a host that joins a cluster of hand-written units. Binaries, images and certificates are cloned.

@@ -14,6 +14,9 @@ type unmanagedEtcd struct{ managedEtcd }
 
 func (unmanagedEtcd) complete(_ *Goal, h *Host, _ HostTraits) {
 	h.Certs = slices.DeleteFunc(h.Certs, func(c pki.Cert) bool { return c.Issuer == pki.EtcdCA }) // quorate does not have that CA's key
+	if s := h.Services[model.Etcd]; s != nil {
+		s.Version = "" // even on a host that was reinstalled
+	}
 	if h.Node.Etcd {
 		h.EtcdAt = h.Node.Address // its certificate may not cover loopback
 		h.immovable = "quorate does not manage its etcd member, and so cannot move it"

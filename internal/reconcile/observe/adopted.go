@@ -3,6 +3,7 @@ package observe
 import (
 	"crypto/x509"
 	"fmt"
+	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/config/spec"
@@ -54,7 +55,15 @@ type addedHost struct{ ownHost }
 func (addedHost) complete(h *model.Host, f inspect.Facts) { h.Marked = model.Is(f.Marker != "") }
 
 // adoptedHost is a host whose existing components are expected.
-type adoptedHost struct{}
+type adoptedHost struct{ ownHost }
+
+func (o adoptedHost) portAdvice(v model.Component) string {
+	if !slices.Contains(model.Balancers, v) {
+		return o.ownHost.portAdvice(v)
+	}
+	return ", and clients may be reaching the API through it: use another port in controlPlaneEndpoint, and list the current endpoint in " +
+		"formerEndpoints"
+}
 
 func (adoptedHost) system(want *goal.Host, f inspect.Facts) model.Known[model.Installed] {
 	if want.System.HostsBlock != "" {

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// createdUnits is a cluster that quorate creates with systemd units. The other origins embed it, and override what differs.
+// createdUnits is a cluster that quorate creates with systemd units. Every other clusterOrigin embeds it, and overrides what differs.
 type createdUnits struct{}
 
 func (createdUnits) hosts() (added, adopted hostOrigin)                                 { return ownHost{}, adoptedHost{} }
@@ -60,6 +60,7 @@ func (createdKubeadm) takeOver(_, _ string) string { return "add to spec.hosts i
 type ownHost struct{}
 
 func (ownHost) complete(*model.Host, inspect.Facts) {}
+func (ownHost) portAdvice(model.Component) string   { return "; stop it first" }
 
 func (ownHost) system(want *goal.Host, f inspect.Facts) model.Known[model.Installed] {
 	if !slices.ContainsFunc(want.System.Files, func(file host.File) bool { return f.Sums[file.Path] != "" }) {

@@ -28,7 +28,7 @@ func movingAlong(file *spec.Cluster, facts map[model.HostID]inspect.Facts, f ins
 	return nil
 }
 
-// notInTurn judges by how the host runs.
+// notInTurn checks the host's running configuration.
 func (adoptedCluster) notInTurn(g *goal.Goal, h *goal.Host, m model.Move, f inspect.Facts) string {
 	switch {
 	case !m.Waiting() || len(f.Move.Recorded) > 0 && !f.Move.Finished:

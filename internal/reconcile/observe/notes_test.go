@@ -44,11 +44,8 @@ func TestHAProxyKeepsItsPort(t *testing.T) {
 	if beside, alone := g.Hosts["cp1"].Inputs.Former(), g.Hosts["cp2"].Inputs.Former(); len(beside) != 0 || len(alone) != 1 {
 		t.Errorf("served beside HAProxy: %v; elsewhere: %v", beside, alone)
 	}
-	for server, advice := range map[string]string{"": "stop it first", "https://127.0.0.1:8443": "another port"} {
-		f := haproxy("8443")
-		f.Server = server
-		if says := strings.Join(taken(g, g.Hosts["cp1"], f), "\n"); !strings.Contains(says, advice) {
-			t.Errorf("with the kubelet's server %q: %s", server, says)
-		}
+	g.Hosts["cp1"].Origin = model.FoundPods
+	if says := strings.Join(taken(g, g.Hosts["cp1"], haproxy("8443")), "\n"); !strings.Contains(says, "another port") {
+		t.Error(says)
 	}
 }

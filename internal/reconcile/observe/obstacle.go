@@ -264,12 +264,8 @@ func taken(g *goal.Goal, h *goal.Host, f inspect.Facts) (whys []string) {
 				continue // it was restarted after the pods were listed
 			}
 			if slices.Contains(want, l.Port) && l.Unit != g.Layout.Unit(v) && l.PID != 0 {
-				why := fmt.Sprintf("port %s, which %s needs, is in use by %s (pid %d); stop it first", l.Port, v, l.Process, l.PID)
-				if slices.Contains(model.Balancers, v) && f.Server != "" { // the host is a node, so this may be its route to the API
-					why = fmt.Sprintf("port %s, which %s needs, is in use by %s (pid %d), and clients may be reaching the API through it: "+
-						"use another port in controlPlaneEndpoint, and list the current endpoint in formerEndpoints", l.Port, v, l.Process, l.PID)
-				}
-				whys = lists.Add(whys, why) // it may listen on several addresses
+				why := fmt.Sprintf("port %s, which %s needs, is in use by %s (pid %d)", l.Port, v, l.Process, l.PID)
+				whys = lists.Add(whys, why+hostOriginOf(g, h.Origin).portAdvice(v)) // it may listen on several addresses
 			}
 		}
 	}

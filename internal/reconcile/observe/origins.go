@@ -20,7 +20,8 @@ type clusterOrigin interface {
 	addons(o *Observation, g *goal.Goal, c *model.Cluster)
 	// foreignCert returns why a kubelet's client certificate is not valid for this node; "" if it is, or if that is unknown.
 	foreignCert(cert *x509.Certificate, ca []byte, node string) string
-	// joinedByOthers judges a node that no stored file lists, and takeOver is the advice for having quorate manage such nodes.
+	// joinedByOthers reports whether a node that no stored file lists was joined outside quorate. takeOver is the advice for having
+	// quorate manage such nodes.
 	joinedByOthers(o *Observation) bool
 	takeOver(names, it string) string
 	// caKeyAdvice completes the advice for a missing key of the Kubernetes CA.
@@ -46,6 +47,8 @@ type hostOrigin interface {
 	obstacle(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string
 	leftOut(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string
 	unready(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) []string
+	// portAdvice completes the message about another process on a component's port.
+	portAdvice(v model.Component) string
 	// complete runs once the rest of the host's state is known.
 	complete(h *model.Host, f inspect.Facts)
 }
@@ -90,7 +93,7 @@ func (o *Observation) originOf(g *goal.Goal, id model.HostID) model.Origin {
 		return h.Origin
 	}
 	if d, _ := o.API.Left(id); d.Found && !o.Facts[id].Ours() || g.Layout.Origins.Cloned(model.Kubelet) {
-		return max(g.Layout.Origins[model.Kubelet], model.FoundPods)
+		return max(g.Layout.Origins[model.Kubelet], model.FoundPods) // an adopted origin, even if the file no longer has spec.adopted
 	}
 	return g.File.OriginOf(string(id), o.Facts[id].Ours())
 }

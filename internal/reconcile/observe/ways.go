@@ -180,7 +180,7 @@ func (o *Observation) held(g *goal.Goal, c *model.Cluster) {
 	}
 }
 
-// route leads directly to the members, or through a load balancer on loopback.
+// route is either direct, or through a load balancer on loopback.
 func (managedEtcd) route(o *Observation, g *goal.Goal, id model.HostID, f inspect.Facts) model.Route {
 	w := model.Route{Kind: model.EachDirectly}
 	for _, server := range f.EtcdServers {

@@ -54,7 +54,7 @@ func (adoptedHost) promote(ctx context.Context, e Env, o on, h *goal.Host) ([]ho
 	return e.origin().carry(ctx, e, o, h)
 }
 
-// installKubeVIP leaves the node as its owner left it.
+// installKubeVIP does not add kube-vip to an adopted node.
 func (adoptedHost) installKubeVIP(RunKubeVIP) []plan.Step { return nil }
 
 // etcdTools installs quorate's, because the host may have them only in an image.

@@ -49,7 +49,7 @@ func (o on) example(e Env, v model.Component) (model.HostID, host.Host, error) {
 	return "", nil, fmt.Errorf("%s is cloned from another host that runs it, and none responds: bring one back, then apply again", v)
 }
 
-func (o on) pair(e Env, from model.HostID, v model.Component) clone.Pair {
+func (o on) pair(e Env, from model.HostID) clone.Pair {
 	return o.pairWith(e, cloneHost(e, from))
 }
 
@@ -97,7 +97,7 @@ func (s Run) original(ctx context.Context, e Env, v model.Component) (o original
 	if id, o.host, err = s.example(e, v); err != nil {
 		return o, err
 	}
-	o.pair = s.pair(e, id, v)
+	o.pair = s.pair(e, id)
 	if o.unit, err = readUnit(ctx, o.host, e.Goal.Layout.Service(v), v); err != nil {
 		return o, err
 	}

@@ -42,7 +42,7 @@ func TestClonedEtcdEnvironment(t *testing.T) {
 		if c.onHost != "" {
 			has[env] = []byte(c.onHost)
 		}
-		files, err := s.unitAlike(t.Context(), e, model.Etcd, s.pair(e, "cp1", model.Etcd), u, has)
+		files, err := s.unitAlike(t.Context(), e, model.Etcd, s.pair(e, "cp1"), u, has)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}

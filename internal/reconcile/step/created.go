@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/render/kubeadm"
 )
 
-// created is a cluster that quorate creates. The other origins embed it, and override what differs.
+// created is a cluster that quorate creates. Every other clusterOrigin embeds it, and overrides what differs.
 type created struct{}
 
 func (created) run(*Run, *model.Host)                                                     {}

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// EtcdTools makes the binaries available on a host that read the data of a stopped member. of is who set up the host.
+// EtcdTools provides a host with the binaries that read the data of a stopped member. of is who set up the host.
 func EtcdTools(ctx context.Context, e Env, of model.Origin) error {
 	return e.etcdOrigin().tools(ctx, e, hostOriginOf(of))
 }

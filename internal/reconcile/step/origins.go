@@ -34,7 +34,7 @@ type clusterOrigin interface {
 	canMove(have, want model.Cluster, id model.HostID) error
 	canFinishMove(have, want model.Cluster, id model.HostID) error
 
-	// installBinaries is Do of the step Binaries. carry checks a new host, and reads the files that it needs from another one.
+	// installBinaries implements Binaries.Do. carry checks a new host, and reads the files that it needs from another one.
 	installBinaries(ctx context.Context, e Env, s Binaries, h *goal.Host) error
 	carry(ctx context.Context, e Env, o on, h *goal.Host) ([]host.File, error)
 	// kubeadmConfig returns the existing configuration that is the input of kubeadm's phases; nil if quorate generates that.
@@ -59,16 +59,16 @@ func (e Env) origin() clusterOrigin { return clusterOriginOf(e.Goal.Layout.Origi
 
 // hostOrigin is the part of the steps that depends on who set up a host.
 type hostOrigin interface {
-	// system describes the step System, and settle is its Do.
+	// system describes the step System, and settle implements System.Do.
 	system(wrong string) (title, why string)
 	settle(ctx context.Context, e Env, s System, h *goal.Host) error
 	// checkRuntime checks a container runtime that the host already had.
 	checkRuntime(ctx context.Context, e Env, of component.Inputs) error
-	// promote returns the files that a worker needs to become a control plane node, besides the keys.
+	// promote returns the files that a worker needs besides the keys, if it becomes a control plane node in place.
 	promote(ctx context.Context, e Env, o on, h *goal.Host) ([]host.File, error)
 	// installKubeVIP proposes the step for a control plane node that has no kube-vip.
 	installKubeVIP(s RunKubeVIP) []plan.Step
-	// etcdTools makes the binaries available that read the data of a stopped static pod or managed unit.
+	// etcdTools provides the binaries that read the data of a stopped static pod or managed unit.
 	etcdTools(ctx context.Context, e Env) error
 	// cleanup returns the cleanup script, and leftInPlace describes what it does not remove.
 	cleanup() string
@@ -93,7 +93,7 @@ type etcdOrigin interface {
 	// saveFirst adds a snapshot to a step that begins an upgrade.
 	saveFirst(s *Run)
 
-	// tools makes the binaries available that read a stopped member's data, and canSave checks those that save a snapshot.
+	// tools provides the binaries that read a stopped member's data, and canSave checks those that save a snapshot.
 	tools(ctx context.Context, e Env, on hostOrigin) error
 	canSave(ctx context.Context, h host.Host, at layout.Layout) error
 	// servingPair returns the certificate and key with which a recovery starts a temporary member; none for those of the layout.

@@ -26,8 +26,8 @@ func (s System) renamed(c model.Cluster, h *model.Host) {
 // kubelet copies whenever it starts the container. Its rules stay in place during the restart.
 func (s System) restartProxy(ctx context.Context, e Env, old, block string) error {
 	have := e.Have.Hosts[s.ID]
-	unit, name := e.Goal.Host(s.ID).Services[model.KubeProxy] != nil, e.Goal.File.EndpointHost()
-	if unit || !have.Runs(model.Kubelet) || topology.Resolve(old, name) == topology.Resolve(block, name) {
+	noPod, name := have.ProxyServer.Is(""), e.Goal.File.EndpointHost()
+	if noPod || !have.Runs(model.Kubelet) || topology.Resolve(old, name) == topology.Resolve(block, name) {
 		return nil
 	}
 	socket := e.Goal.LayoutOn(s.ID).Containerd.Endpoint()

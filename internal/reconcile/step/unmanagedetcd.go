@@ -17,8 +17,7 @@ func (unmanagedEtcd) canStart(s Run, _ model.Cluster, _ model.Host) error {
 		"start it on that host, then apply again"}
 }
 
-// canRemove refuses. The rest of the plan proceeds, unless the host also runs an API server,
-// and so would be only half removed.
+// canRemove always refuses. The rest of the plan proceeds, unless the host also runs an API server, and so would be only half removed.
 func (unmanagedEtcd) canRemove(s RemoveMember, c model.Cluster) error {
 	const what = "its etcd is not managed by quorate, so quorate does not change the membership; if the host is leaving, take it out of " +
 		"--etcd-servers on the API servers and etcd.external.endpoints in the kubeadm configuration, then run etcdctl member remove; if it is " +
