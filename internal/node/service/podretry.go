@@ -3,6 +3,7 @@ package service
 import (
 	_ "embed"
 	"fmt"
+	"path"
 )
 
 // podRetry is embedded in single quotes, so it must not contain any.
@@ -22,4 +23,9 @@ func (k StaticPods) RetryWhenTerminated() string {
 		[ -z "$cgroup" ] || systemd-run -q --no-block --collect sh -c '%s' sh "$cgroup" "$name"
 	done
 done`, k.workloads()+podRetry)
+}
+
+// HiddenManifest returns where that script leaves a manifest if the host loses power while it runs.
+func HiddenManifest(manifest string) string {
+	return path.Join(path.Dir(manifest), "."+path.Base(manifest)+".quorate")
 }

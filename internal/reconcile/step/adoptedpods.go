@@ -28,12 +28,16 @@ done`
 
 const forceNew = "force-new-cluster"
 
-// amendFound edits an adopted manifest to match the goal: the current one, or the one that was moved aside when quorate stopped its pod.
+// amendFound edits an adopted manifest to match the goal: the current one, or one that was moved aside to stop or restart its pod.
 // It returns false if there is neither, and kubeadm then writes one.
 func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Component, svc *service.Service) (bool, error) {
 	aside := path.Join(e.Goal.Layout.Own.Stopped, path.Base(svc.Path()))
 	text, err := e.Host.ReadFile(ctx, svc.Path())
 	if errors.Is(err, fs.ErrNotExist) {
+		text, err = e.Host.ReadFile(ctx, aside)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		aside = service.HiddenManifest(svc.Path())
 		text, err = e.Host.ReadFile(ctx, aside)
 	}
 	if errors.Is(err, fs.ErrNotExist) {

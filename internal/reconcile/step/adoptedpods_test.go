@@ -58,10 +58,18 @@ spec:
 }
 
 // A pod that quorate stopped can be restored without an API server, since none provides kubeadm's configuration during a recovery.
+// So can one whose restart was interrupted by a power cut.
 func TestStoppedPodOfOthersComesBack(t *testing.T) {
+	at := layout.Kubeadm()
+	for _, aside := range []string{at.Own.Stopped + "/kube-apiserver.yaml", at.Kubelet.Manifests + "/.kube-apiserver.yaml.quorate"} {
+		t.Run(aside, func(t *testing.T) { comesBackFrom(t, aside) })
+	}
+}
+
+func comesBackFrom(t *testing.T, aside string) {
 	const manifest = "kind: Pod\nspec:\n  containers:\n  - command:\n    - kube-apiserver\n"
 	at, h := layout.Kubeadm(), hosttest.New("cp1")
-	h.Put(at.Own.Stopped+"/kube-apiserver.yaml", manifest)
+	h.Put(aside, manifest)
 	h.Handle(func(_ context.Context, _ host.Cmd, stdin []byte) (host.Result, error) {
 		return hosttest.Framed(stdin, "output", "")
 	}, "sh")
