@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
@@ -40,6 +41,7 @@ type world struct {
 
 	late  func(*model.Cluster) // makes something unresponsive for a while
 	until time.Time
+	facts map[model.HostID]inspect.Facts // observed during that time
 }
 
 func (w *world) rules() (out []plan.Rule) {
@@ -143,8 +145,10 @@ func (w *world) Observe(_ context.Context, ids ...model.HostID) (*observe.Observ
 		dead = append(dead, id)
 	}
 	is := steptest.Observed(w.truth, dead...)
+	var facts map[model.HostID]inspect.Facts
 	if time.Now().Before(w.until) {
 		w.late(&is)
+		facts = w.facts
 	}
 	if w.seen.Hosts != nil && len(ids) > 0 {
 		now := is.Clone()
@@ -159,7 +163,7 @@ func (w *world) Observe(_ context.Context, ids ...model.HostID) (*observe.Observ
 	}
 	goal.Recovering(&is, w.want)
 	w.seen = is
-	return &observe.Observation{Have: is.Clone(), Goal: &goal.Goal{Want: w.want}}, nil
+	return &observe.Observation{Have: is.Clone(), Facts: facts, Goal: &goal.Goal{Want: w.want}}, nil
 }
 
 // Glance implements observer.

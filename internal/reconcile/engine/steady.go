@@ -18,6 +18,8 @@ const (
 	steadyTime = time.Minute
 	// steadyPause is the interval between observations during that time.
 	steadyPause = 2 * time.Second
+	// maxStarts is how often a run waits for that interval because a service is starting.
+	maxStarts = 5
 )
 
 // steady tracks the API servers and etcd members that have served during this run. The value is when one stopped serving, or zero while
@@ -80,6 +82,20 @@ func (w *work) holds(have model.Cluster) bool {
 	}
 	w.waits = len(late) > 0 && (w.waits || len(w.active) == 0)
 	return len(late) > 0
+}
+
+// awaitsStart reports whether a run with nothing left to start must observe again, because a service is starting. A step may restart one
+// as a side effect, and the steps that need it are refused until it counts as running.
+func (w *work) awaitsStart(ob *observe.Observation) bool {
+	for _, f := range ob.Facts {
+		for _, is := range f.Services {
+			if !is.Up && !is.CrashLooping && (is.Young || is.Moving) {
+				w.starts++
+				return w.starts <= maxStarts
+			}
+		}
+	}
+	return false
 }
 
 func (w *work) lookAgain(ctx context.Context) (*observe.Observation, error) {

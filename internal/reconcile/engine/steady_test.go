@@ -1,13 +1,18 @@
 package engine
 
 import (
+	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
 // An API server that is being removed stops responding for a while, or etcd's member list cannot be read. Removing that server from the
@@ -55,5 +60,29 @@ func lateFor(t *testing.T, silent time.Duration, late func(*model.Cluster)) {
 	}
 	if waited != (silent > 0) {
 		t.Errorf("waited: %t", waited)
+	}
+}
+
+// Stopping a static pod may restart the kubelet, which counts as not running for its first second. A recovery must not end there, with
+// etcd stopped. It does end if the kubelet never gets beyond that.
+func TestRecoveryWaitsForRestartedKubelet(t *testing.T) {
+	for starting, blocked := range map[time.Duration]bool{time.Second: false, time.Hour: true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := simulated(1, "cp1", "cp1")
+			w.truth, w.want = steptest.Pods(w.truth), steptest.Pods(w.want)
+			w.want.Survivor, w.want.Recovery = "cp1", model.Recovery{ID: "new", Supersedes: model.SetOf("old")}
+			w.facts = map[model.HostID]inspect.Facts{"cp1": {Services: map[model.Component]service.State{model.Kubelet: {Young: true}}}}
+			w.until = time.Now().Add(time.Hour)
+			restarted := sync.OnceFunc(func() { w.until = time.Now().Add(starting) })
+			w.late = func(c *model.Cluster) {
+				if c.Hosts["cp1"].Etcd.Recovery.InPlace {
+					restarted()
+					c.Edit("cp1", func(h *model.Host) { h.Components[model.Kubelet].Running = model.Is("") })
+				}
+			}
+			if err := w.apply(t); errors.As(err, new(BlockedError)) != blocked || !blocked && err != nil {
+				t.Errorf("the kubelet starts for %s: %v", starting, err)
+			}
+		})
 	}
 }

@@ -39,6 +39,7 @@ type work struct {
 	told     told
 	steady   steady
 	waits    bool // the wait for late components has been announced
+	starts   int  // how often the end of the run was put off for a service that was starting
 	mu       sync.Mutex
 	group    sync.WaitGroup
 	wake     chan struct{} // some step's Do has returned
@@ -63,7 +64,7 @@ func (w *work) run(ctx context.Context) error {
 			next, _ = plan.Next(ob.Have, ob.Goal.Want, w.rules, w.steps()) // end reports the steps that stay refused
 		}
 		switch idle := len(next.Steps) == 0 && len(w.active) == 0; {
-		case holds:
+		case holds, idle && sees == atRest && w.awaitsStart(ob):
 			sees = allNow
 			ob, err = w.lookAgain(ctx)
 		case idle && sees == atRest:
