@@ -150,7 +150,7 @@ func (s Run) Need(c model.Cluster) error {
 		return err
 	}
 	h := c.Hosts[s.ID]
-	if err := clusterOriginOf(c.Origins).canStart(c.At(s.ID), s.Want); err != nil {
+	if err := clusterOriginOf(c.Origins).canStart(&h, s.Want); err != nil {
 		return err
 	}
 	if c.LacksCAs(&h) {
