@@ -21,7 +21,7 @@ func TestFailover(t *testing.T) {
 	p := b.ping()
 	b.holds(0, viptest.VIP4)
 	b.answers(p)
-	if v := r0.view(); !v.Active() || !v.Guarded || v.Priority != 150 {
+	if v := r0.nextView(); !v.Active() || !v.Guarded || v.Priority != 150 {
 		t.Errorf("view: %+v", v)
 	}
 
@@ -56,7 +56,7 @@ func TestFailover(t *testing.T) {
 	// No healthy backend.
 	testenv.WriteFile(t, r0.path+".unfit", "", 0o600)
 	b.holds(1, viptest.VIP4)
-	if v := r0.view(); v.Fit || v.Priority >= 16 {
+	if v := r0.nextView(); v.Fit || v.Priority >= 16 {
 		t.Errorf("without a way to a server: %+v", v)
 	}
 	if err := os.Remove(r0.path + ".unfit"); err != nil {
@@ -82,7 +82,7 @@ func TestFailover(t *testing.T) {
 	}
 	b.holds(1, viptest.VIP4)
 	b.answers(p)
-	if v := r0.view(); v.State != "off" {
+	if v := r0.nextView(); v.State != "off" {
 		t.Errorf("with the link down: %+v", v)
 	}
 	if err := b.Plug(0); err != nil {

@@ -185,6 +185,16 @@ func (r *router) view() (v vip.View) {
 	return v
 }
 
+// nextView returns a view that the process took after this call. The first one to appear may have been taken before it.
+func (r *router) nextView() vip.View {
+	r.b.t.Helper()
+	for range 2 {
+		_ = os.Remove(r.path + ".view")
+		r.b.until("it writes its view", func() bool { return r.view().State != "" })
+	}
+	return r.view()
+}
+
 // until waits for a condition, without judging how long that takes. It counts iterations and not time, to allow for a machine that
 // pauses.
 func (b *bed) until(what string, f func() bool) {
