@@ -26,7 +26,7 @@ type RefusedError struct{ Why, Next string }
 func (r RefusedError) Error() string { return r.Why }
 
 // SaveFile streams a snapshot of the member into a new file on this machine. The file appears only after it has been read back and
-// verified. Its revision is at least that of the result.
+// verified. The result has the file's revision.
 func (c *Client) SaveFile(ctx context.Context, file string) (s Snapshot, err error) {
 	st, err := c.Status(ctx)
 	if err != nil {
@@ -47,7 +47,7 @@ func (c *Client) SaveFile(ctx context.Context, file string) (s Snapshot, err err
 	if err != nil {
 		return Snapshot{}, err
 	}
-	s.Path, s.Revision = file, st.Revision
+	s.Path = file
 	return s, nil
 }
 

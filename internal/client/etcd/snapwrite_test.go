@@ -1,9 +1,12 @@
 package etcd_test
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
@@ -41,5 +44,36 @@ func TestWriteNew(t *testing.T) {
 	}
 	if left, _ := os.ReadDir(dir); len(left) != 1 {
 		t.Errorf("left: %v", left)
+	}
+}
+
+// keepWriting writes to etcd at about this rate until the test ends.
+func keepWriting(t testing.TB, c *etcd.Client, perSecond int) {
+	ctx, stop := context.WithCancel(context.Background())
+	var writers sync.WaitGroup
+	t.Cleanup(func() { stop(); writers.Wait() })
+	const clients = 10
+	for n := range clients {
+		writers.Go(func() {
+			tick := time.NewTicker(clients * time.Second / time.Duration(perSecond))
+			defer tick.Stop()
+			for time.Sleep(time.Duration(n) * time.Second / time.Duration(perSecond)); ctx.Err() == nil; <-tick.C {
+				_, _ = c.Etcd.Put(ctx, fmt.Sprint("/registry/leases/", n), "x")
+			}
+		})
+	}
+}
+
+// A backup's manifest is signed with this revision, and a restore compares it with the file's.
+func TestSaveFileReturnsTheRevisionOfTheFile(t *testing.T) {
+	c := newTestCluster(t, 1)
+	client := c.start(c.nodes[0], etcd.New, c.nodes[0]).client()
+	eventually(t, "etcd serves", client.Health)
+	keepWriting(t, client, 2000)
+	for n := range 20 {
+		saved := testenv.Must(client.SaveFile(t.Context(), filepath.Join(c.dir, fmt.Sprint(n, ".db"))))
+		if file := testenv.Must(etcd.CheckSnapshotFile(saved.Path)); saved.Revision != file.Revision {
+			t.Errorf("SaveFile returned revision %d for a file at revision %d", saved.Revision, file.Revision)
+		}
 	}
 }

@@ -156,7 +156,7 @@ func (g *Guard) stream(ctx context.Context, at model.HostID, file string) (s etc
 		return s, err
 	}
 	s.Host = string(at)
-	g.Say("saved snapshot %s of the member on %s (%s, revision %d or later)", file, at, mib(s.Size), s.Revision)
+	g.Say("saved snapshot %s of the member on %s (%s, revision %d)", file, at, mib(s.Size), s.Revision)
 	return s, nil
 }
 
