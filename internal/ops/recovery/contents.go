@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,12 +10,12 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
-	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -32,8 +31,6 @@ type contents struct {
 	etcdVersion string
 }
 
-const rootCAKey = "/configmaps/kube-system/kube-root-ca.crt"
-
 // readContents reads a snapshot, and verifies that the cluster's keys and file can serve it.
 func readContents(file string, ob *observe.Observation) (contents, error) {
 	c := contents{pods: map[string]string{}}
@@ -42,28 +39,22 @@ func readContents(file string, ob *observe.Observation) (contents, error) {
 		return c, err
 	}
 	defer db.Close()
-	config := encryptionOf(ob)
-	tried := map[string]bool{} // one value for each key is enough
+	keys := files.KeyCheck{CAs: ob.Shared.CA.Known(), Encryption: encryptionOf(ob)}
 	err = db.Live("", func(kv *mvccpb.KeyValue) error {
-		key := string(kv.Key)
-		name := etcd.EncryptedWith(kv.Value)
-		if name != "" && config != nil && !tried[name] && !pki.Decrypts(config, kv.Key, kv.Value) {
-			return fmt.Errorf("the cluster's keys cannot decrypt it (%s is encrypted with the key %s): it belongs to another cluster, or is "+
-				"newer than the keys. Use the keys that were saved with it, or later ones", key, name)
+		if err := keys.Visit(kv); err != nil {
+			return fmt.Errorf("%w. Use the keys that were saved with it, or later ones", err)
 		}
-		tried[name] = true
+		key := string(kv.Key)
 		if _, pod, is := strings.Cut(key, "/pods/"); is && strings.Count(key, "/pods/") == 1 && strings.Count(pod, "/") == 1 {
 			c.pods[pod] = kubeapi.StoredUID(kv.Value)
 		}
 		switch {
-		case name != "":
+		case etcd.EncryptedWith(kv.Value) != "":
 			c.encrypted = key
 		case strings.HasSuffix(key, kubeapi.KubeadmKey):
 			c.kubeadm = kubeapi.DecodeKubeadm(kv.Value)
 		case strings.Contains(key, "/minions/"):
 			c.addNode(kv.Value, ob.Goal.File)
-		case strings.HasSuffix(key, rootCAKey) && !trustsAny(kv.Value, ob.Shared.CA):
-			return errors.New("it belongs to another cluster than the keys: its CA certificate differs")
 		case strings.HasSuffix(key, kubeapi.KeptKey):
 			return c.compare(kv.Value, ob.Goal.File)
 		}
@@ -99,26 +90,6 @@ func encryptionOf(ob *observe.Observation) []byte {
 		return b.Bundle.Encryption(ob.Goal.Layout.PKI)
 	}
 	return nil
-}
-
-// trustsAny is trusts for a CA in any of its generations: the snapshot may be from before a rotation.
-func trustsAny(configMap []byte, ca pki.Signer) bool {
-	return trusts(configMap, ca.Cert) ||
-		ca.Rotated() && slices.ContainsFunc(append(ca.Trusted(), ca.Retired()...), func(one []byte) bool { return trusts(configMap, one) })
-}
-
-// trusts reports whether a stored ConfigMap has a certificate with the public key of a CA. The certificate itself may have been
-// renewed since.
-func trusts(configMap, ca []byte) bool {
-	want, err := pki.First(ca)
-	const begin = "-----BEGIN CERTIFICATE-----"
-	certs := bytes.Split(configMap, []byte(begin))[1:]
-	return err != nil || len(certs) == 0 || slices.ContainsFunc(certs, func(rest []byte) bool {
-		const end = "-----END CERTIFICATE-----"
-		body, _, _ := bytes.Cut(rest, []byte(end))
-		cert, err := pki.First([]byte(begin + string(body) + end + "\n"))
-		return err == nil && bytes.Equal(cert.RawSubjectPublicKeyInfo, want.RawSubjectPublicKeyInfo)
-	})
 }
 
 // compare compares the cluster file with the one that is stored in the snapshot, as the first observation after the restore will.
