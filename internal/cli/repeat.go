@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,10 +13,10 @@ import (
 // repeated is the annotation for flags that are needed to run a command again.
 const repeated = "repeated"
 
-// repeatedFlags formats the annotated flags that were given, each preceded by a space.
-func repeatedFlags(cmd *cobra.Command) (text string) {
+// repeatedFlags formats the annotated flags that were given, each preceded by a space, except those that are named.
+func repeatedFlags(cmd *cobra.Command, except ...string) (text string) {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if _, is := f.Annotations[repeated]; !is {
+		if _, is := f.Annotations[repeated]; !is || slices.Contains(except, f.Name) {
 			return
 		}
 		value := f.Value.String()

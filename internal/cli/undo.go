@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,6 +19,7 @@ func undoCommand() *cobra.Command {
 	var past pastFlags
 	var options undo.Options
 	var at string
+	var include []string
 	var yes, dryRun bool
 	cmd := &cobra.Command{
 		Use: "undo KIND/NAME", Short: "Bring back a deleted namespace or object", Args: cobra.RangeArgs(1, 2),
@@ -26,21 +28,25 @@ missing through the API. The rest of the cluster stays as it is. An object comes
 dependents, and a CustomResourceDefinition with its objects. For a namespace that still exists,
 the objects that were deleted last come back.
 
+Custom resources are held back unless you name them, as the object to undo or with --include,
+because an operator treats a recreated one as new, and could repeat a restore or another action.
+
 Run it at once: without recorded history (spec.keep.history), etcd knows only the last 5 to 10
 minutes, and after that the newest snapshot is used. --dry-run already saves what is needed.
 If it is interrupted, run it again. With --dry-run, it exits with 2 if there is something to do.`,
 		Example: `  quorate undo namespace shop
   quorate undo deployment/web -n shop --dry-run
-  quorate undo crd/certificates.cert-manager.io --snapshot last-night.db`,
+  quorate undo crd/certificates.cert-manager.io --include certificates.cert-manager.io --snapshot last-night.db`,
 	}
 	past.flags(cmd)
 	cmd.Flags().StringVar(&at, "at", "", "use this moment instead of the one before the deletion: a time, such as 14:05, or a revision")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the plan, and change nothing in the cluster")
-	cmd.Flags().BoolVar(&options.EmptyVolumes, "empty-volumes", false, "also create claims whose volume is gone, without their data")
+	cmd.Flags().BoolVar(&options.EmptyVolumes, "empty-volumes", false, "create claims whose volume is gone, and start their workloads anyway")
+	cmd.Flags().StringSliceVar(&include, "include", nil, "also create these held-back objects: KIND or KIND/NAME; can be repeated")
 	cmd.Flags().BoolVar(&options.WithStatus, "with-status", false, "also restore the status of custom resources")
 	cmd.Flags().DurationVar(&options.Timeout, "timeout", 5*time.Minute, "how long to wait for a deletion to finish, or for a webhook")
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
-	for _, name := range []string{"namespace", "snapshot", "from", "at", "empty-volumes", "with-status"} {
+	for _, name := range []string{"namespace", "snapshot", "from", "at", "empty-volumes", "include", "with-status"} {
 		cmd.Flags().Lookup(name).Annotations = map[string][]string{repeated: nil}
 	}
 	return withTarget(cmd, func(t *target, f form, args []string) (err error) {
@@ -54,23 +60,37 @@ If it is interrupted, run it again. With --dry-run, it exits with 2 if there is 
 		}
 		return past.with(cmd, t, args, func(s *session, job *undo.Job) error {
 			job.Options = options
-			p, err := job.Plan(cmd.Context())
-			if err == nil {
-				err = f.tell(cmd, p.Text(time.Now()), "undoPlan", p)
-			}
-			switch {
-			case err != nil || !p.Changes():
-				return err
-			case dryRun:
-				return errChanges
-			case !yes:
-				if err := confirm(cmd, "Undo this deletion?"); err != nil {
-					return err
+			job.Command = command(cmd, "undo "+strings.Join(args, " ")) + repeatedFlags(cmd, "at")
+			for _, typed := range include {
+				kind, name, _ := strings.Cut(typed, "/")
+				r, err := job.Kinds.Resolve(kind, name, "")
+				if err != nil {
+					return usageError{fmt.Errorf("--include: %w", err)}
 				}
+				job.Include = append(job.Include, r)
 			}
-			return s.undo(cmd, f, p, model.HostID(job.Live.Host()))
+			return s.planUndo(cmd, f, job, dryRun, yes)
 		})
 	})
+}
+
+// planUndo shows the plan, and executes it once it is confirmed.
+func (s *session) planUndo(cmd *cobra.Command, f form, job *undo.Job, dryRun, yes bool) error {
+	p, err := job.Plan(cmd.Context())
+	if err == nil {
+		err = f.tell(cmd, p.Text(time.Now()), "undoPlan", p)
+	}
+	switch {
+	case err != nil || !p.Changes():
+		return err
+	case dryRun:
+		return errChanges
+	case !yes:
+		if err := confirm(cmd, "Undo this deletion?"); err != nil {
+			return err
+		}
+	}
+	return s.undo(cmd, f, p, model.HostID(job.Live.Host()))
 }
 
 // undo executes a plan under the cluster's lock, through the API server on a host.

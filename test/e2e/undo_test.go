@@ -57,6 +57,17 @@ spec:
       containers: [{name: db, image: @IMAGE@, imagePullPolicy: Never, args: [count, /data/log], volumeMounts: [{name: data, mountPath: /data}]}]
 `
 
+const restores = `
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: restores.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {plural: restores, kind: Restore}
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
+`
+
 func (c *cluster) inShop(t *testing.T, args ...string) string {
 	t.Helper()
 	return c.kubectl(t, "cp1", append([]string{"-n", "shop"}, args...)...)
@@ -93,6 +104,9 @@ func (c *cluster) serves(t *testing.T, address string, beyond int) (lines int) {
 func testUndo(t *testing.T, c *cluster) {
 	c.on(t, "cp1", `mkdir -m 777 /srv/shop; /opt/quorate/bin/ctr -n k8s.io images import --local "$1" >/dev/null`, images)
 	c.create(t, "cp1", strings.ReplaceAll(shop, "@IMAGE@", testImage))
+	c.create(t, "cp1", restores)
+	c.kubectl(t, "cp1", "wait", "--for=condition=Established", "crd/restores.example.com")
+	c.create(t, "cp1", "{apiVersion: example.com/v1, kind: Restore, metadata: {name: last-year, namespace: shop}}")
 	addresses := func() string {
 		return c.inShop(t, "get", "svc/web", "-o", "jsonpath={.spec.clusterIP} {.spec.ports[0].nodePort}")
 	}
@@ -125,7 +139,12 @@ func testUndo(t *testing.T, c *cluster) {
 		addresses() != before {
 		t.Errorf("the ConfigMap was %s and is %s; the Service had %s and has %s", meanwhile, now, before, addresses())
 	}
-	c.quorateInShop(t, 0, "undo", "namespace", "shop").says(t, "nothing to do")
+	again := c.quorateInShop(t, 0, "undo", "namespace", "shop")
+	again.says(t, "nothing to do", "1 held back")
+	_, suggested, _ := strings.Cut(again.out, "to create it anyway: quorate ")
+	suggested, _, _ = strings.Cut(suggested, "\n")
+	run(t, c.dir, append(strings.Fields(suggested), "--yes")...).want(t, 0).says(t, "Objects created: 1")
+	c.inShop(t, "get", "restore/last-year")
 	run(t, c.dir, "journal", "-f", c.File).want(t, 0).says(t, "undo namespace/shop")
 	undoFromOtherSources(t, c)
 }

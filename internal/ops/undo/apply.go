@@ -198,6 +198,8 @@ func (r *run) create(ctx context.Context, i *Item) (err error) {
 		err = r.reserve(ctx, i.volume, true)
 	case i.ref.resource == volumes:
 		err = r.adoptClaim(ctx, i)
+	default:
+		err = r.checkClaims(ctx, i)
 	}
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io/fs"
 	"os"
@@ -70,6 +71,9 @@ type cluster struct {
 	api     *kubeapi.Client
 	etcd    *clientv3.Client
 	scratch Scratch // shared by the tests, which use different keys
+
+	kubeconfig string
+	installing sync.Mutex
 }
 
 func start(t testing.TB, dir, name string, args ...string) {
@@ -109,6 +113,7 @@ func startCluster(t testing.TB) *cluster {
 		return err
 	})
 	address := testenv.FreeAddress(t)
+	c.kubeconfig = filepath.Join(dir, "kubeconfig")
 	for name, text := range map[string]string{"own.pem": string(own), "tokens.pem": string(tokens), "encryption.yaml": encryption,
 		"kubeconfig": fmt.Sprintf(kubeconfig, address)} {
 		testenv.Check(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
@@ -136,6 +141,9 @@ func startCluster(t testing.TB) *cluster {
 
 // patience is the time limit of every wait.
 const patience = 3 * time.Minute
+
+// anotherCommand is a pause that separates two commands, although times from a snapshot are estimates.
+const anotherCommand = sameCommand + 7*time.Second
 
 func (c *cluster) kinds(t testing.TB) *Kinds { return testenv.Must(Discover(t.Context(), c.api, "")) }
 
@@ -243,7 +251,7 @@ func (c *cluster) revision(t testing.TB) int64 {
 func (c *cluster) job(t testing.TB, name, namespace string) *Job {
 	kind, name, err := SplitArgs([]string{name})
 	testenv.Check(t, err)
-	j := &Job{Options: Options{Timeout: 2 * time.Minute}, Live: c.api, Kinds: c.kinds(t), Scratch: c.scratch,
+	j := &Job{Options: Options{Timeout: 2 * time.Minute, Command: "quorate undo"}, Live: c.api, Kinds: c.kinds(t), Scratch: c.scratch,
 		Sources: &Sources{Save: c.save, SavedDir: t.TempDir(), TempDir: t.TempDir(), Say: func(string, ...any) {}}}
 	j.Target = testenv.Must(j.Kinds.Resolve(kind, name, namespace))
 	return j
@@ -266,6 +274,36 @@ func undo(t testing.TB, j *Job) *Plan {
 	p := plan(t, j)
 	testenv.Check(t, p.Apply(t.Context(), progress(t)))
 	return p
+}
+
+// undoInterrupted kills each run when it has created one more tier, until a run finishes.
+func undoInterrupted(t testing.TB, job func() *Job) {
+	t.Helper()
+	for runs := 1; ; runs++ {
+		ctx, kill := context.WithCancel(t.Context())
+		err := plan(t, job()).Apply(ctx, Progress{Say: func(string, ...any) { kill() }, Step: progress(t).Step})
+		if kill(); err == nil && runs > 1 {
+			return
+		} else if !errors.Is(err, context.Canceled) || runs > 20 {
+			t.Fatalf("run %d: %v", runs, err)
+		}
+	}
+}
+
+// anyway returns the job for the command that a plan suggests for an object.
+func (c *cluster) anyway(t testing.TB, p *Plan, name string) *Job {
+	t.Helper()
+	i, _ := lists.Find(p.Objects, func(i *Item) bool { return i.Kind+" "+i.Name == name })
+	_, args, _ := strings.Cut(strings.Join(i.Notes, " "), p.job.Command)
+	j := c.job(t, p.job.Target.resource.String()+"/"+p.job.Target.Name, p.job.Target.Namespace)
+	flags := flag.NewFlagSet(name, flag.ContinueOnError)
+	flags.Int64Var(&j.At.Revision, "at", 0, "")
+	flags.BoolVar(&j.EmptyVolumes, "empty-volumes", false, "")
+	include := flags.String("include", "", "")
+	testenv.Check(t, flags.Parse(strings.Fields(args)))
+	kind, name, _ := strings.Cut(*include, "/")
+	j.Include = []Ref{testenv.Must(j.Kinds.Resolve(kind, name, ""))}
+	return j
 }
 
 // says checks the plan for objects, given as "KIND NAME", each with its action and a part of its notes.

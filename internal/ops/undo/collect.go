@@ -22,6 +22,7 @@ type stored struct {
 	meta       metav1.Object // nil while it is encrypted
 	deleted    int64         // the revision at which its deletion began; 0 if the source does not have that
 	removed    bool          // and it has finished
+	overdue    bool          // a claim whose deletion began before the moment, but had not finished
 	object     *object       // once it is decoded
 	unreadable error
 }
@@ -31,6 +32,9 @@ type state map[Ref]*stored
 
 // collect is the second pass. It keeps each object's last version before the moment, or before its own deletion if that came first.
 // Dependents are taken from before the first deletion, because their owner's finalizer may have changed them since.
+//
+// A claim holds its data until it is removed, so one that was only terminating is kept. The empty claim with which a controller replaces
+// a deleted one is ignored.
 func (j *Job) collect(ctx context.Context, s *Source, at moment) (state, error) {
 	all := state{}
 	err := s.each(j.Kinds, func(c Change) error {
@@ -39,18 +43,20 @@ func (j *Job) collect(ctx context.Context, s *Source, at moment) (state, error) 
 			return ctx.Err()
 		}
 		m, err := j.metadataOf(ctx, r, c)
-		was, ends := all[r], c.Deleted || m != nil && m.DeletionTimestamp != nil
+		was, ends := all[r], c.Deleted || m != nil && m.DeletionTimestamp != nil || c.Revision >= at.from && j.markOf(r, m) != ""
 		switch {
 		case r.resource == volumes && r != j.Target && !c.Deleted && (c.Revision < at.until || was != nil && !was.removed):
 			all[r] = &stored{ref: r, version: c} // its last reclaim policy and claim say whether the data still exists
 			if m != nil {
 				all[r].meta = m
 			}
+		case ends && c.Revision < at.from && r.resource == claims && !c.Deleted:
+			all[r] = &stored{ref: r, version: c, meta: m, deleted: c.Revision, overdue: true}
 		case ends && c.Revision < at.from:
 			delete(all, r)
 		case ends && was != nil:
 			was.deleted, was.removed = cmp.Or(was.deleted, c.Revision), was.removed || c.Deleted
-		case ends, c.Revision >= at.until:
+		case ends, c.Revision >= at.until, r.resource == claims && was != nil && was.deleted != 0:
 		case c.Revision >= at.from && was != nil && was.deleted == 0 && was.meta != nil && len(was.meta.GetOwnerReferences()) > 0:
 		case m == nil:
 			all[r] = &stored{ref: r, version: c}

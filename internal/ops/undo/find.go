@@ -1,7 +1,9 @@
 package undo
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -23,6 +25,7 @@ type deletion struct {
 	time        time.Time
 	intact      bool // the source has a version from before it began
 	replaced    bool // an object of this name exists at the end of the source
+	uninstall   bool // it began with the mark of helm uninstall
 }
 
 // past is what the first pass learns about a target.
@@ -71,17 +74,21 @@ func ownedByPod(o metav1.Object) bool {
 	return slices.ContainsFunc(o.GetOwnerReferences(), func(r metav1.OwnerReference) bool { return r.APIVersion == "v1" && r.Kind == "Pod" })
 }
 
-// metadataOf returns the metadata of a stored object. Of encrypted objects, it decodes only a namespace or definition that is the target.
+// metadataOf returns the metadata of a stored object. Of encrypted objects, it decodes only Helm releases, and a namespace or
+// definition that is the target.
 func (j *Job) metadataOf(ctx context.Context, r Ref, c Change) (*metav1.PartialObjectMetadata, error) {
 	m := metadata(c.Value)
-	if m != nil || c.Deleted || r != j.Target || !r.isContainer() {
+	if m != nil || c.Deleted || !j.isRelease(r) && (r != j.Target || !r.isContainer()) {
 		return m, nil
 	}
 	o, err := j.decoder().decode(ctx, r, c)
-	if err != nil {
+	if j.isRelease(r) && errors.As(err, new(unreadableError)) {
+		return nil, nil // the plan reports it, if it is needed
+	} else if err != nil {
 		return nil, err
 	}
-	return &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{UID: o.GetUID(), DeletionTimestamp: o.GetDeletionTimestamp()}}, nil
+	return &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{UID: o.GetUID(), Labels: o.GetLabels(),
+		DeletionTimestamp: o.GetDeletionTimestamp()}}, nil
 }
 
 // life is the state of one key during the first pass.
@@ -100,8 +107,8 @@ func (j *Job) scan(ctx context.Context, s *Source) (*past, error) {
 			return ctx.Err()
 		}
 		m, err := j.metadataOf(ctx, r, c)
-		l := lives[r]
-		if l == nil {
+		l, mark := lives[r], j.markOf(r, m)
+		if l == nil || l.uninstall && mark == "" && !c.Deleted { // helm rollback removes the mark
 			l = &life{deletion: deletion{ref: r}}
 			lives[r] = l
 		}
@@ -113,7 +120,7 @@ func (j *Job) scan(ctx context.Context, s *Source) (*past, error) {
 				p.cluster = m.UID
 			}
 		}
-		p.note(l, c, m)
+		p.note(l, c, m, mark)
 		if c.Deleted {
 			delete(lives, r)
 		}
@@ -146,18 +153,18 @@ func (p *past) advance(c Change, at history.Point) {
 }
 
 // note records a change in the life of an object.
-func (p *past) note(l *life, c Change, m *metav1.PartialObjectMetadata) {
-	if !c.Deleted && (m == nil || m.DeletionTimestamp == nil) {
+func (p *past) note(l *life, c Change, m *metav1.PartialObjectMetadata, mark string) {
+	if !c.Deleted && mark == "" && (m == nil || m.DeletionTimestamp == nil) {
 		l.intact = true
 		return
 	}
 	if l.began == 0 {
-		if l.began, l.time = c.Revision, c.Time; !l.routine {
+		if l.began, l.time, l.uninstall = c.Revision, c.Time, mark != ""; !l.routine {
 			p.deletions = append(p.deletions, &l.deletion)
 		}
 	}
-	if c.Deleted {
-		l.gone = c.Revision
+	if c.Deleted || mark == uninstalled {
+		l.gone = cmp.Or(l.gone, c.Revision)
 	}
 }
 
@@ -196,7 +203,7 @@ func (j *Job) locate(p *past, live *object) (m moment, found, exact bool) {
 	return j.startOfCommand(p, last), last.intact, true
 }
 
-// startOfCommand goes back from a deletion through those that preceded it without a pause.
+// startOfCommand goes back from a deletion through those that preceded it without a pause, or during the same helm uninstall.
 func (j *Job) startOfCommand(p *past, last *deletion) moment {
 	m := moment{from: last.began, until: last.began, time: last.time, deletion: last}
 	for _, d := range slices.Backward(p.deletions[:slices.Index(p.deletions, last)]) {
@@ -205,6 +212,11 @@ func (j *Job) startOfCommand(p *past, last *deletion) moment {
 			break
 		}
 		if related {
+			m.from, m.time = d.began, d.time
+		}
+	}
+	for _, d := range slices.Backward(p.deletions) {
+		if d.uninstall && d.began < m.from && d.gone >= m.from && !d.time.IsZero() && m.time.Sub(d.time) < longestUninstall {
 			m.from, m.time = d.began, d.time
 		}
 	}

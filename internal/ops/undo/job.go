@@ -19,7 +19,9 @@ import (
 // Options are the user's choices.
 type Options struct {
 	At           history.Point // in place of the moment before the deletion
-	EmptyVolumes bool          // create claims whose data is lost
+	EmptyVolumes bool          // create claims whose data is lost, and start what uses them
+	Include      []Ref         // create these although they could repeat an action; without a name, all of that kind
+	Command      string        // the command line without --at, for the commands that the plan suggests
 	WithStatus   bool          // restore the status of custom resources
 	Timeout      time.Duration // for a deletion to finish, and for objects that are refused
 }
@@ -54,7 +56,9 @@ func (j *Job) Plan(ctx context.Context) (*Plan, error) {
 	intact := live != nil && !isTerminating(live) && !isUnfinished(live) && j.At == history.Point{}
 	for source := range j.Sources.all(ctx) {
 		past, err := j.scan(ctx, source)
-		if err != nil {
+		if err != nil && j.decoder().err != nil { // no other source would do better
+			return nil, err
+		} else if err != nil {
 			if err = j.Sources.failed(ctx, source, err); err != nil {
 				return nil, err
 			}
@@ -126,15 +130,17 @@ func (p *Plan) make(ctx context.Context, past *past, at moment) error {
 	if err := all[j.Target].unreadable; err != nil {
 		return fmt.Errorf("%s in %s could not be decrypted or decoded: %w", p.Target, past.source.Name, err)
 	}
+	p.Revision, p.Time = at.until-1, at.time
+	first, found := lists.Find(past.deletions, func(d *deletion) bool {
+		return d.began >= at.from && chosen[d.ref] != nil && chosen[d.ref].deleted == d.began
+	})
+	if at.deletion != nil && found {
+		p.Revision, p.Time = first.began-1, first.time
+	}
 	if err := p.fill(ctx, all, chosen); err != nil {
 		return err
 	}
-	p.Revision, p.Time = at.until-1, at.time
 	if at.deletion != nil {
-		first := slices.IndexFunc(past.deletions, func(d *deletion) bool { return chosen[d.ref] != nil && chosen[d.ref].deleted == d.began })
-		if first >= 0 {
-			p.Revision, p.Time = past.deletions[first].began-1, past.deletions[first].time
-		}
 		p.noteOthers(nearby(past, at))
 		p.noteEarlier(past, at)
 	}

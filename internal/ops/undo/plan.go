@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -45,8 +46,11 @@ type Item struct {
 	going  bool    // it exists, but is being deleted
 	volume *Item   // of a claim
 	claim  *Item   // of a volume
+	needs  []Ref   // the claims without whose data it must not be created
 
 	newAddress bool // a Service whose cluster IP or node port is taken
+	overdue    bool // a claim that was already terminating at the moment
+	held       bool // it is skipped until the user asks for it, or for its owner
 
 	created bool  // by this run
 	err     error // of the last attempt
@@ -95,7 +99,7 @@ func (p *Plan) with(action string) []*Item {
 func (p *Plan) add(s *stored) *Item {
 	is, _ := p.job.Kinds.of(s.ref.resource)
 	i := &Item{Kind: cmp.Or(is.kind, s.ref.Resource), Group: s.ref.Group, Namespace: s.ref.Namespace, Name: s.ref.Name, ref: s.ref,
-		old: s.object, custom: p.job.Kinds.isCustom(s.version.Key)}
+		old: s.object, overdue: s.overdue, custom: p.job.Kinds.isCustom(s.version.Key)}
 	if s.object != nil {
 		i.Kind, i.body, p.byUID[s.object.GetUID()] = s.object.GetKind(), clean(s.object, i.custom), i
 	}
@@ -124,8 +128,8 @@ func isTerminating(o *object) bool { return o != nil && o.GetDeletionTimestamp()
 
 // fill compares the chosen objects with the live cluster, and decides about each.
 func (p *Plan) fill(ctx context.Context, all, chosen state) error {
-	for _, s := range chosen {
-		p.add(s)
+	for _, r := range slices.SortedFunc(maps.Keys(chosen), func(a, b Ref) int { return cmp.Compare(a.Name, b.Name) }) {
+		p.add(chosen[r])
 	}
 	err := lists.InParallel(ctx, p.Objects, parallel, func(ctx context.Context, i *Item) (err error) {
 		if i.old == nil {
@@ -152,7 +156,8 @@ func (p *Plan) fill(ctx context.Context, all, chosen state) error {
 			i.Action = Create
 		}
 	}
-	for _, step := range []func(context.Context, state) error{p.checkContainers, p.applyRules, p.planVolumes, p.planServices, p.planOwners} {
+	for _, step := range []func(context.Context, state) error{p.checkContainers, p.applyRules, p.planVolumes, p.guardData, p.holdBack,
+		p.planSnapshots, p.planServices, p.planOwners, p.noteReleases} {
 		if err := step(ctx, all); err != nil {
 			return err
 		}
@@ -216,10 +221,10 @@ func (p *Plan) ownerUID(ctx context.Context, i *Item, o metav1.OwnerReference) (
 	return live.GetUID(), nil
 }
 
-// planOwners relinks the dependents that outlived their owner, and names the owners that will not come back.
+// planOwners relinks the dependents that outlived their owner or came back before it, and names the owners that will not come back.
 func (p *Plan) planOwners(ctx context.Context, _ state) error {
 	for _, i := range p.with(Keep) {
-		if i.old == nil || i.live.GetUID() != i.old.GetUID() || p.reasonToSkip(i) != "" {
+		if i.old == nil || !isSame(i.live, i.old) || p.reasonToSkip(i) != "" {
 			continue
 		}
 		for _, o := range i.old.GetOwnerReferences() {
@@ -235,6 +240,8 @@ func (p *Plan) planOwners(ctx context.Context, _ state) error {
 			}
 			if uid, err := p.ownerUID(ctx, i, o); err != nil {
 				return err
+			} else if owner := p.byUID[o.UID]; uid == "" && owner != nil && owner.held {
+				i.note("without its owner, %s %s, until undo creates that", o.Kind, o.Name)
 			} else if uid == "" {
 				i.note("without its owner, %s %s, which no longer exists", o.Kind, o.Name)
 			}

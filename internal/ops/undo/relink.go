@@ -37,7 +37,7 @@ func (r *run) relink(ctx context.Context, i *Item) error {
 		return nil // its controller has already pruned it
 	case live == nil:
 		return finalError{errors.New("it was deleted again")}
-	case !isUnfinished(live) && live.GetUID() != i.old.GetUID():
+	case !isUnfinished(live) && !isSame(live, i.old):
 		return nil
 	}
 	owners := live.GetOwnerReferences()

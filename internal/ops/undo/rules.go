@@ -2,9 +2,7 @@ package undo
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -25,6 +23,11 @@ func isUnfinished(o *object) bool {
 }
 
 func isMarked(o *object) bool { return o.GetAnnotations()[oldUID] != "" }
+
+// isSame reports whether a live object is an old one, or the copy of it that an undo has created.
+func isSame(live, old *object) bool {
+	return live.GetUID() == old.GetUID() || live.GetAnnotations()[oldUID] == string(old.GetUID())
+}
 
 // isDefaultAccount reports whether an object is the ServiceAccount that Kubernetes creates in every new namespace.
 func isDefaultAccount(r Ref) bool { return r.resource == accounts && r.Name == "default" }
@@ -92,8 +95,8 @@ func (p *Plan) reasonToSkip(i *Item) string {
 	o, controller := i.old.Object, metav1.GetControllerOf(i.old)
 	service := p.byRef[Ref{services, i.Namespace, i.Name}]
 	switch phase := text(o, "status", "phase"); {
-	case i.custom && i.ref != p.job.Target && hasRun(i) && p.hasStatusSubresource(i):
-		return "it had finished, and its operator could run it again; to bring it back, undo it by name"
+	case p.isUnrelated(i):
+		return "an earlier command began to delete it, and that has not finished"
 	case i.ref.resource == jobs && isFinished(o), i.ref.resource == pods && (phase == "Succeeded" || phase == "Failed"):
 		return "it had finished, and would run again"
 	case ownedByPod(i.old), i.ref.resource == configMaps && i.Name == "kube-root-ca.crt",
@@ -112,22 +115,6 @@ func isFinished(job map[string]any) bool {
 	return slices.ContainsFunc(items(job, "status", "conditions"), func(c map[string]any) bool {
 		return c["status"] == "True" && slices.Contains([]string{"Complete", "Failed", "SuccessCriteriaMet", "FailureTarget"}, text(c, "type"))
 	})
-}
-
-// oneTime matches the kinds that stand for a single action.
-var oneTime = regexp.MustCompile(`(Restore|Backup|Run|Job|Migration|Request)$`)
-
-// hasRun reports whether a custom resource stands for an action that had finished, such as the restore of a database. Its status is all
-// that records this.
-func hasRun(i *Item) bool {
-	status, _ := i.old.Object["status"].(map[string]any)
-	for _, key := range []string{"completionTime", "completionTimestamp", "completedAt", "finishedAt"} {
-		if text(status, key) != "" {
-			return true
-		}
-	}
-	state := strings.ToLower(cmp.Or(text(status, "phase"), text(status, "state")))
-	return oneTime.MatchString(i.Kind) && slices.Contains([]string{"succeeded", "completed", "complete", "finished", "failed"}, state)
 }
 
 // applyRules adapts the objects whose kind needs it.

@@ -11,13 +11,21 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
+// heldBack is not an action, but the heading of the skipped objects about which the user has to decide.
+const heldBack = "held back"
+
 var headings = []struct{ action, title, total string }{
 	{Create, "Create", "to create"},
 	{Rebind, "Rebind", "to rebind"},
 	{Relink, "Exist, and get their owners and field managers back", "to link"},
 	{Keep, "Exist, and are left as they are", "left as they are"},
 	{Skip, "Not created", "skipped"},
+	{heldBack, "HELD BACK until you ask for them", "held back"},
 	{Lost, "CANNOT be brought back", "lost"},
+}
+
+func (p *Plan) under(heading string) []*Item {
+	return lists.Where(p.Objects, func(i *Item) bool { return i.held && heading == heldBack || !i.held && heading == i.Action })
 }
 
 // Text formats the plan.
@@ -30,7 +38,7 @@ func (p *Plan) Text(now time.Time) string {
 	}
 	var totals []string
 	for _, h := range headings {
-		if all := p.with(h.action); len(all) > 0 {
+		if all := p.under(h.action); len(all) > 0 {
 			fmt.Fprintf(&b, "\n%s\n%s", h.title, p.list(all))
 			totals = append(totals, fmt.Sprint(len(all), " ", h.total))
 		}
@@ -56,6 +64,9 @@ func (p *Plan) Result() string {
 		len(lists.Where(p.Objects, func(i *Item) bool { return i.created })))
 	if lost := p.with(Lost); len(lost) > 0 {
 		text += ". NOT brought back: " + few(lists.Map(lost, (*Item).String))
+	}
+	if held := p.under(heldBack); len(held) > 0 {
+		text += ". HELD BACK: " + few(lists.Map(held, (*Item).String)) + ". The plan above shows how to create them"
 	}
 	return text + "\n"
 }

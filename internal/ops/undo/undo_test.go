@@ -23,7 +23,9 @@ func TestLive(t *testing.T) {
 		"namespace": testNamespace, "several revisions": testSeveralRevisions, "dependents": testDependents,
 		"definition": testDefinition, "addresses": testAddresses, "volumes": testVolumes, "terminating": testTerminating,
 		"webhook": testWebhook, "history": testHistory, "recorded": testRecorded, "kinds": testKindsAsTyped, "operators": testOperators,
-		"old definition": testOldDefinition,
+		"old definition": testOldDefinition, "held owner": testHeldOwner, "lost data": testLostData, "volume snapshots": testVolumeSnapshots,
+		"terminating claim": testTerminatingClaim, "claim of controller": testClaimOfController, "missing claim": testMissingClaim,
+		"helm": testHelm, "slow helm": testSlowHelm, "helm keeps history": testHelmKeepsHistory,
 	} {
 		all.Go(func() { t.Run(name, func(t *testing.T) { test(t, c) }) })
 	}
@@ -239,7 +241,9 @@ func testDefinition(t *testing.T, c *cluster) {
 	if refused, is := errors.AsType[etcd.RefusedError](err); !is || !strings.Contains(refused.Next, "/widgets.example.com") {
 		t.Errorf("an object without its definition: %v", err)
 	}
-	says(t, undo(t, c.job(t, "crd/widgets.example.com", "")), map[string]string{"Widget w": "create: --with-status"})
+	p := plan(t, c.job(t, "crd/widgets.example.com", ""))
+	says(t, p, map[string]string{"Widget w": "skip: --include widgets.example.com"})
+	says(t, undo(t, c.anyway(t, p, "Widget w")), map[string]string{"Widget w": "create: --with-status"})
 	c.expect(t, "widget/w", "widgets-a", "spec.size", "3")
 	c.expect(t, "widget/w", "widgets-b", "spec.size", "3")
 }

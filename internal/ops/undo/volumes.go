@@ -99,7 +99,6 @@ func (p *Plan) planVolumes(ctx context.Context, all state) error {
 				"they are", i, volumeOf(i.old).Name))
 		}
 	}
-	p.scaleDown()
 	return nil
 }
 
@@ -139,7 +138,8 @@ func (p *Plan) planClaim(claim *Item, was *stored, all []map[string]any) {
 		claim.note("WITHOUT ITS DATA: its volume %s %s", r.Name, why)
 		return
 	case why != "":
-		claim.decide(Lost, "its volume %s %s; to create the claim without its data, pass --empty-volumes", r.Name, why)
+		claim.decide(Lost, "its volume %s %s", r.Name, why)
+		claim.note("to create it without its data: %s", p.again("--empty-volumes"))
 		return
 	}
 	v := p.byRef[r]
@@ -156,44 +156,6 @@ func (p *Plan) planClaim(claim *Item, was *stored, all []map[string]any) {
 	v.decide(Rebind, "reserved for its claim")
 	if policyOf(live) != retain {
 		v.note("its reclaim policy changes from %s to Retain; if its provisioner has begun to delete it, the data may be gone", policyOf(live))
-	}
-}
-
-// holdBackOperators leaves out the custom resources that own an object whose data is lost. Their operators would start it regardless.
-func (p *Plan) holdBackOperators(i *Item) {
-	for _, o := range i.old.GetOwnerReferences() {
-		if owner := p.byUID[o.UID]; owner != nil && owner.custom && owner.Action == Create {
-			owner.decide(Lost, "its operator would start it with empty volumes; create its claims with their data first, or pass --empty-volumes")
-			p.holdBackOperators(owner)
-		}
-	}
-}
-
-// scaleDown keeps StatefulSets and operators from replacing lost claims with empty ones.
-func (p *Plan) scaleDown() {
-	for _, i := range p.with(Lost) {
-		if i.ref.resource == claims && i.old != nil {
-			p.holdBackOperators(i)
-		}
-	}
-	for _, i := range p.with(Create) {
-		if i.ref.resource != statefulSets {
-			continue
-		}
-		replicas, _ := field(i.old.Object, "spec", "replicas").(int64)
-		first, _ := field(i.old.Object, "spec", "ordinals", "start").(int64)
-		if slices.ContainsFunc(p.with(Lost), func(lost *Item) bool {
-			n, is := ordinalOf(lost.ref, i.old)
-			return lost.ref.resource == claims && is && n >= first && n < first+replicas
-		}) {
-			set(i.body.Object, int64(0), "spec", "replicas")
-			i.note("with 0 replicas instead of %d, because it would start with empty volumes", replicas)
-			p.holdBackOperators(i)
-			if path := []string{"spec", "persistentVolumeClaimRetentionPolicy", "whenScaled"}; text(i.body.Object, path...) == "Delete" {
-				set(i.body.Object, retain, path...)
-				i.note("its whenScaled policy changes to Retain, to protect the claims that are left")
-			}
-		}
 	}
 }
 

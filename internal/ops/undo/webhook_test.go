@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -54,8 +55,13 @@ func testWebhook(t *testing.T, c *cluster) {
 		return nil
 	})
 
+	withDatabase := func() *Job {
+		j := c.job(t, "ns/hooked", "")
+		j.Include = []Ref{{resource: resource{Group: "example.com", Resource: "databases"}}}
+		return j
+	}
 	denies.Store(true)
-	err := plan(t, c.job(t, "ns/hooked", "")).Apply(t.Context(), progress(t))
+	err := plan(t, withDatabase()).Apply(t.Context(), progress(t))
 	if err == nil || !strings.Contains(err.Error(), "Secret hooked/password: refused") || strings.Contains(err.Error(), "hunter2") {
 		t.Errorf("a Secret that the webhook denies: %v", err)
 	}
@@ -63,6 +69,17 @@ func testWebhook(t *testing.T, c *cluster) {
 		t.Error("want the webhook's Deployment, but not the custom resource without its Secret")
 	}
 	denies.Store(false)
-	says(t, undo(t, c.job(t, "ns/hooked", "")), map[string]string{"Secret password": Create, "Database main": Create, "Deployment web": Keep})
+	says(t, undo(t, withDatabase()), map[string]string{"Secret password": Create, "Database main": Create, "Deployment web": Keep})
 	c.expect(t, "secret/password", ns, "data.password", encoded)
+
+	server.Close() // it stays down, until the user removes it
+	c.delete(t, ns, "secret/password", "database/main")
+	j := withDatabase()
+	j.Timeout = time.Second
+	if err := plan(t, j).Apply(t.Context(), progress(t)); err == nil || !strings.Contains(err.Error(), "failed calling webhook") ||
+		c.get(t, "database/main", ns) != nil {
+		t.Errorf("a webhook that is down: %v", err)
+	}
+	c.delete(t, "", "validatingwebhookconfiguration/hooked")
+	says(t, undo(t, withDatabase()), map[string]string{"Secret password": Create, "Database main": Create})
 }

@@ -1,0 +1,78 @@
+package undo
+
+import (
+	"context"
+	"fmt"
+	"slices"
+)
+
+// A recreated object has a new UID and no status, so its operator takes it for a new request. Nothing in a custom resource tells whether
+// that is harmless: its name and status follow no standard, and an operator can record what it has done anywhere, or nowhere. So only the
+// user decides.
+
+// again returns the command that repeats this undo with more flags. It names the moment, so that later deletions do not change it.
+func (p *Plan) again(flags string) string {
+	return fmt.Sprintf("%s --at %d %s", p.job.Command, p.Revision, flags)
+}
+
+// isNamed reports whether the user has asked for an object, as the target or with --include.
+func (j *Job) isNamed(r Ref) bool {
+	return r == j.Target || slices.ContainsFunc(j.Include, func(in Ref) bool {
+		return in.resource == r.resource && (in.Name == "" || in.Name == r.Name)
+	})
+}
+
+// mayRepeat returns how creating an object could repeat an action, or "".
+func mayRepeat(i *Item) string {
+	switch {
+	case i.custom && !takesSnapshot(i):
+		return "its operator would treat it as new, and could repeat an action"
+	case i.ref.resource == pods && text(i.old.Object, "spec", "restartPolicy") != "Always":
+		return "it runs to completion, and would start from the beginning"
+	}
+	return ""
+}
+
+// holdBack leaves out what could repeat an action, unless the user has named it. The workloads of a custom resource wait for it, and so
+// do the webhooks that they serve. Its other dependents do not: if it is applied again by other means, its operator must find the old
+// passwords and volumes.
+func (p *Plan) holdBack(context.Context, state) error {
+	for _, i := range p.with(Create) {
+		switch why := mayRepeat(i); {
+		case why == "":
+		case p.job.isNamed(i.ref):
+			i.note("as you asked, although %s", why)
+		default:
+			i.Notes, i.held = nil, true
+			i.decide(Skip, "%s", why)
+			i.note("to create it anyway: %s", p.again("--include "+i.ref.resource.String()))
+		}
+	}
+	for _, i := range p.with(Create) {
+		if !slices.Contains([]int{tierRevision, tierWorkload, tierStateful, tierAdmission}, i.tier()) || p.job.isNamed(i.ref) {
+			continue
+		}
+		for _, owner := range p.operatorsOf(i) {
+			if owner.Action == Skip || owner.Action == Lost {
+				i.Notes, i.held = nil, true
+				i.decide(Skip, "it comes back with %s %s", owner.Kind, owner.Name)
+			}
+		}
+	}
+	return nil
+}
+
+// operatorsOf returns the custom resources in the plan that own an object, directly or through others, nearest first.
+func (p *Plan) operatorsOf(i *Item) (custom []*Item) {
+	line := []*Item{i}
+	for n := 0; n < len(line); n++ {
+		for _, o := range line[n].old.GetOwnerReferences() {
+			if owner := p.byUID[o.UID]; owner != nil && !slices.Contains(line, owner) {
+				if line = append(line, owner); owner.custom {
+					custom = append(custom, owner)
+				}
+			}
+		}
+	}
+	return custom
+}
