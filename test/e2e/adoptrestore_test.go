@@ -146,7 +146,7 @@ func testInstallerBackup(t *testing.T, c *cluster) {
 	c.adoptInstalled(t, "kubekey.sh")
 	b, fresh := c.startBucket(t), []string{"cp2", "cp3", "cp4"}
 	before, version := c.containersOn(t, "w1"), c.on(t, "cp1", `/usr/local/bin/etcd --version | sed -n 's/^etcd Version: //p'`)
-	c.backUpTo(t, b, "write/+")
+	c.backUpWithHistory(t, b)
 	c.apply(t).want(t, 0)
 	c.kubectlOn(t, "cp1", "create", "configmap", "kept")
 	time.Sleep(2 * time.Second) // the history is precise to about a second

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/backup/archive"
+	"quorate.dev/quorate/internal/client/s3"
+	"quorate.dev/quorate/internal/client/s3/s3test"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/ops/status"
 	"quorate.dev/quorate/internal/util/lists"
@@ -17,13 +19,14 @@ import (
 func testBackupHosts(t *testing.T, c *cluster) {
 	b := c.startBucket(t)
 	check := func() result { return run(t, c.dir, "status", "-f", c.File) }
-	c.backUpTo(t, b, "wrong")
+	c.backUpWithHistory(t, b)
+	c.giveHostsKey(t, s3.Credentials{ID: s3test.WriteOnly.ID, Secret: "wrong"})
 	c.apply(t).want(t, 0).says(t, "back up to "+b.url, "install the history recorder", "403 Forbidden")
 	c.nothingToDo(t)
 	check().want(t, 1).says(t, "could not upload the cluster's keys", "could not upload /var/lib/quorate/snapshots/")
 	run(t, c.dir, "doctor", "-f", c.File).want(t, 1).says(t, "403 Forbidden")
 
-	c.backUpTo(t, b, "write/+")
+	c.giveHostsKey(t, s3test.WriteOnly)
 	c.apply(t).want(t, 0)
 	b.awaitHistory(t, b.hasBackup(t))
 	t.Log(check().want(t, 0).says(t, "Backups").out)
@@ -109,7 +112,7 @@ func testBackupDedicatedEtcd(t *testing.T, c *cluster) {
 	c.on(t, "cp1", `rm /etc/ssl/etcd/ssl/ca-key.pem; echo 'domain users:x:513:' >>/etc/group; chgrp 513 /etc/kubernetes/pki/apiserver.crt`)
 	c.adopt(t)
 	b := c.startBucket(t)
-	c.backUpTo(t, b, "write/+")
+	c.backUpTo(t, b)
 	c.plan(t).want(t, 2).says(t, "timer with a copy of etcd's CA key")
 	c.apply(t).want(t, 0)
 	c.nothingToDo(t)
@@ -121,7 +124,7 @@ func (c *cluster) backsUpUnits(t *testing.T) {
 	c.settles(t) // the controller manager may still be restarting
 	const pids = `pidof etcd kube-apiserver`
 	b, before := c.startBucket(t), c.on(t, "cp1", pids)
-	c.backUpTo(t, b, "write/+")
+	c.backUpWithHistory(t, b)
 	c.apply(t).want(t, 0).says(t, "risk: safe")
 	c.nothingToDo(t)
 	b.awaitHistory(t, b.hasBackup(t))

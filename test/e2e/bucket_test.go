@@ -3,9 +3,8 @@
 package e2e
 
 import (
-	"errors"
 	"fmt"
-	"os"
+	"net"
 	"strings"
 	"testing"
 
@@ -19,38 +18,25 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// bucket is a real S3 server on the lab's gateway, with a private CA. Hosts get a key that can only write.
+// bucket is a real S3 server behind the lab's gateway, with a private CA. Hosts get a key that can only write.
 type bucket struct {
+	server    *s3test.Bucket
+	proxy     *proxy
 	url       string
 	dir       string // holds what an operator keeps outside the cluster: ca.crt, read.key and identity.txt
 	recipient string
 }
 
-const bucketUsers = `{"identities": [
-{"name": "hosts", "credentials": [{"accessKey": "hosts", "secretKey": "write/+"}], "actions": ["Write:backups"]},
-{"name": "operator", "credentials": [{"accessKey": "operator", "secretKey": "read/+"}], "actions": ["Read:backups", "List:backups"]}]}`
+func (c *cluster) startBucket(t *testing.T) *bucket { return c.startBucketOn(t, s3test.SeaweedFS) }
 
-func (c *cluster) startBucket(t *testing.T) *bucket { return serveBucket(t, c.bridge(t)) }
-
-// serveBucket starts the server. It needs weed, from conda-forge's seaweedfs package.
-func serveBucket(t *testing.T, ip string) *bucket {
-	data := t.TempDir()
-	b := &bucket{url: "https://" + ip + ":8333/backups", dir: t.TempDir()}
-	sh(t, data, `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=s3 -addext "subjectAltName=IP:$0" \
--keyout tls.key -out tls.crt 2>&1; cp tls.crt "$1/ca.crt"`, ip, b.dir)
-	beside(t, append(s3test.Command(t, data, ip), "-s3.config="+testenv.WriteFile(t, data+"/s3.json", bucketUsers, 0o600),
-		"-s3.cert.file="+data+"/tls.crt", "-s3.key.file="+data+"/tls.key")...)
-	testenv.WriteFile(t, b.dir+"/read.key", "aws_access_key_id=operator\naws_secret_access_key=read/+\n", 0o600)
+func (c *cluster) startBucketOn(t *testing.T, server s3test.Server) *bucket {
+	ip := c.Gateway().String()
+	address := net.JoinHostPort(ip, "8333")
+	b := &bucket{server: server.Start(t, ip), url: "https://" + address + "/backups", dir: t.TempDir()}
+	b.proxy = startProxy(t, address, b.server.Address)
+	testenv.WriteFile(t, b.dir+"/ca.crt", testenv.ReadFile(t, b.server.CAFile), 0o600)
+	testenv.WriteFile(t, b.dir+"/read.key", s3test.ReadOnly.Text(), 0o600)
 	b.recipient = newIdentity(t, b.dir+"/identity.txt")
-	eventually(t, "the bucket accepts objects", func() error {
-		if _, err := output(t.Context(), "curl", "-sS", "--noproxy", "*", "-X", "POST", "http://"+ip+":8888/buckets/backups/"); err != nil {
-			return err
-		}
-		return b.as(t, "hosts", "probe").Put(t.Context(), "probe", []byte("x"))
-	})
-	if _, err := b.as(t, "hosts", "probe").Get(t.Context(), "probe", 1); err == nil {
-		t.Fatal("the hosts' key can read")
-	}
 	return b
 }
 
@@ -64,23 +50,10 @@ func newIdentity(t *testing.T, path string) string {
 	return identity.Recipient().String()
 }
 
-// as returns a client for the objects below a prefix.
-func (b *bucket) as(t *testing.T, user, prefix string) *s3.Client {
-	t.Helper()
-	key := s3.Credentials{ID: user, Secret: map[string]string{"hosts": "write/+", "operator": "read/+"}[user]}
-	ca, errCA := os.ReadFile(b.dir + "/ca.crt")
-	client, err := s3.New(s3.Config{URL: b.url + "/" + prefix, CA: ca, Credentials: key.Static()})
-	if err := errors.Join(err, errCA); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(client.Close)
-	return client
-}
-
 // archives lists the complete archives of a kind below the prefix prod, oldest first.
 func (b *bucket) archives(t *testing.T, kind archive.Kind) (all []archive.Manifest) {
 	t.Helper()
-	objects, err := b.as(t, "operator", "prod").List(t.Context(), kind.Prefix())
+	objects, err := b.server.Client(t, s3test.ReadOnly, "prod").List(t.Context(), kind.Prefix())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,14 +66,25 @@ func (b *bucket) archives(t *testing.T, kind archive.Kind) (all []archive.Manife
 	return all
 }
 
-// backUpTo turns on backups and history in the cluster file. The hosts get the profile that has this secret key.
-func (c *cluster) backUpTo(t *testing.T, b *bucket, secret string) {
-	keys := testenv.WriteFile(t, c.dir+"/aws-credentials", fmt.Sprintf("[default]\naws_access_key_id=other\naws_secret_access_key=other\n"+
-		"[hosts]\naws_access_key_id=hosts\naws_secret_access_key=%s\n", secret), 0o600)
+// backUpTo turns on backups in the cluster file. History stays off, because recorded changes can hide a snapshot that is unusable alone.
+func (c *cluster) backUpTo(t *testing.T, b *bucket) {
+	keys := c.giveHostsKey(t, s3test.WriteOnly)
 	c.edit(t, func(f *spec.Cluster) {
-		f.Spec.Keep = &spec.Keep{History: &spec.History{}, Backup: &spec.Backup{Recipients: []string{b.recipient},
+		f.Spec.Keep = &spec.Keep{Backup: &spec.Backup{Recipients: []string{b.recipient},
 			S3: &spec.S3{URL: b.url + "/prod", CredentialsFile: keys, Profile: "hosts", CAFile: b.dir + "/ca.crt"}}}
 	})
+}
+
+// backUpWithHistory turns on backups and history in the cluster file.
+func (c *cluster) backUpWithHistory(t *testing.T, b *bucket) {
+	c.backUpTo(t, b)
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Keep.History = &spec.History{} })
+}
+
+// giveHostsKey writes the credentials file that backUpTo names, with this key in the hosts' profile, and returns its path.
+func (c *cluster) giveHostsKey(t *testing.T, key s3.Credentials) string {
+	other := s3.Credentials{ID: "other", Secret: "other"}
+	return testenv.WriteFile(t, c.dir+"/aws-credentials", fmt.Sprintf("[default]\n%s[hosts]\n%s", other.Text(), key.Text()), 0o600)
 }
 
 // hasBackup fails the test unless the bucket has keys and a snapshot now. It returns the newest snapshot.

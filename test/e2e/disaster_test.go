@@ -16,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/internal/backup/archive"
 	"quorate.dev/quorate/internal/backup/archive/archivetest"
+	"quorate.dev/quorate/internal/client/s3/s3test"
 	"quorate.dev/quorate/internal/client/traffic"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/reconcile/engine"
@@ -41,7 +42,7 @@ func testBackupDisaster(t *testing.T, c *cluster) {
 	if c.timed {
 		api.fill(t, 200e6)
 	}
-	c.backUpTo(t, b, "write/+")
+	c.backUpWithHistory(t, b)
 	c.apply(t).want(t, 0)
 	base := b.hasBackup(t)
 
@@ -59,7 +60,8 @@ func testBackupDisaster(t *testing.T, c *cluster) {
 	lastWrite := stopWriter()
 	t.Logf("the bucket has %q", lists.Map(b.archives(t, archive.Segment), func(m archive.Manifest) string { return m.Name }))
 
-	c.fileFromBackup(t, b, append(slices.Clone(fresh), "w1"))
+	c.fileFromBackup(t, b)
+	c.only(t, append(slices.Clone(fresh), "w1")...)
 	if c.timed {
 		c.timeRestore(t, b, fresh)
 	} else {
@@ -113,14 +115,14 @@ func (b *bucket) awaitChangesUntil(t *testing.T, moment time.Time) {
 	})
 }
 
-// fileFromBackup deletes the cluster file and the S3 key that it names, and uses those from the backup instead, with the given hosts and
-// their SSH settings.
-func (c *cluster) fileFromBackup(t *testing.T, b *bucket, names []string) {
-	sh(t, c.dir, `rm "$0" aws-credentials`, c.File)
-	run(t, c.dir, b.command("restore", "prod")...).want(t, 0)
-	sh(t, c.dir, `mv ./*-restore/* .; mv cluster.yaml "$0"`, c.File)
-	c.edit(t, func(f *spec.Cluster) { f.Spec.SSH = c.inventory.Spec.SSH })
-	c.only(t, names...)
+// fileFromBackup deletes the cluster file and the S3 key that it names, and uses those from the backup instead, with the SSH settings
+// added. The flags are for backup restore.
+func (c *cluster) fileFromBackup(t *testing.T, b *bucket, flags ...string) {
+	ssh := c.load(t).Spec.SSH
+	sh(t, c.dir, `rm -f "$0" aws-credentials`, c.File)
+	run(t, c.dir, b.command("restore", "prod", flags...)...).want(t, 0)
+	sh(t, c.dir, `mv ./*-restore/cluster.yaml "$0"; cp -a ./*-restore/. .; rm -r ./*-restore`, c.File)
+	c.edit(t, func(f *spec.Cluster) { f.Spec.SSH = ssh })
 }
 
 func (c *cluster) refusesBadBackups(t *testing.T, b *bucket, fresh []string) {
@@ -150,7 +152,7 @@ find "$@" 2>/dev/null | sort; find "$@" -type f -size -1000k 2>/dev/null | sort 
 
 	// Whoever has the hosts' S3 key and the public key can add a backup that decrypts.
 	b.copyTo(t, "planted", "")
-	other := archivetest.New(t, newest.Cluster, b.as(t, "hosts", "planted"))
+	other := archivetest.New(t, newest.Cluster, b.server.Client(t, s3test.WriteOnly, "planted"))
 	other.Recipient = b.recipient
 	other.Write(t, archive.Manifest{Kind: archive.Keys, Time: time.Now()}, []byte("keys"))
 	planted := other.Write(t, archive.Manifest{Kind: archive.Snapshot, Time: time.Now(), EtcdClusterID: newest.EtcdClusterID,
@@ -160,7 +162,7 @@ find "$@" 2>/dev/null | sort; find "$@" -type f -size -1000k 2>/dev/null | sort 
 
 // copyTo copies the backups to another prefix, with only the first half of one object.
 func (b *bucket) copyTo(t *testing.T, prefix, halved string) {
-	from, to := b.as(t, "operator", "prod"), b.as(t, "hosts", prefix)
+	from, to := b.server.Client(t, s3test.ReadOnly, "prod"), b.server.Client(t, s3test.WriteOnly, prefix)
 	all, err := from.List(t.Context(), "")
 	for _, o := range all {
 		var data []byte

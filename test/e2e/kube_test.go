@@ -37,7 +37,13 @@ func (c *cluster) keys(t *testing.T, host string) pki.Shared {
 // admin creates an admin kubeconfig that uses each host's node-local load balancer, or the shared one.
 func (c *cluster) admin(t *testing.T) {
 	t.Helper()
-	read := func(path string) []byte { return []byte(c.on(t, c.controlPlanes()[0], `cat "$1"`, path) + "\n") }
+	c.adminFrom(t, c.controlPlanes()[0])
+}
+
+// adminFrom is admin with the CA of a given control plane node.
+func (c *cluster) adminFrom(t *testing.T, host string) {
+	t.Helper()
+	read := func(path string) []byte { return []byte(c.on(t, host, `cat "$1"`, path) + "\n") }
 	ca := layout.Systemd().PKI.CA
 	s := pki.Shared{CA: pki.Signer{Cert: read(ca.Cert), Key: read(ca.Key)}}
 	cert, key, err := pki.AdminClient(s, "e2e", 24*time.Hour, time.Now())

@@ -45,7 +45,7 @@ func testUnitsRestore(t *testing.T, c *cluster) {
 	c.unitsRestored(t, "cp2", admin, pods)
 
 	b := c.startBucket(t)
-	c.backUpTo(t, b, "write/+")
+	c.backUpTo(t, b)
 	c.apply(t).want(t, 0)
 	b.hasBackup(t)
 	c.power(t, "cp2", false)
