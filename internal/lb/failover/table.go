@@ -3,6 +3,8 @@ package failover
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
+	"hash/crc32"
 	"net/netip"
 	"os"
 	"slices"
@@ -44,31 +46,32 @@ func tableOf(service netip.AddrPort) *nftables.Table {
 	return &nftables.Table{Name: Table, Family: familyOf(service.Addr()).table}
 }
 
-// writeTable replaces the rules in one transaction. It also creates the table, which a firewall's reload may have deleted.
+// writeTable replaces the whole table in one transaction, whether it is missing, from an earlier release, or from a saved ruleset.
 func writeTable(service netip.AddrPort, r routes) error {
 	var c nftables.Conn
+	c.DelTable(c.AddTable(tableOf(service)))
 	table := c.AddTable(tableOf(service))
-	current := setOf(service)
+	current := setOf(service, r)
 	if err := errors.Join(c.AddSet(current, nil), fill(&c, current, addresses(service, r))); err != nil {
 		return err
 	}
+	// No name may be a keyword of nft, which would then reject the whole of a saved ruleset.
 	chain := func(name string, kind nftables.ChainType, hook *nftables.ChainHook, priority nftables.ChainPriority, rules [][]expr.Any) {
 		ch := c.AddChain(&nftables.Chain{Table: table, Name: name, Type: kind, Hooknum: hook, Priority: &priority})
-		c.FlushChain(ch)
 		for _, rule := range rules {
 			c.AddRule(&nftables.Rule{Table: table, Chain: ch, Exprs: rule})
 		}
 	}
 	// The first translation of a connection wins, and kube-proxy's have the priorities -100 and 100.
 	redirect := redirects(service, r.ready, current)
-	chain("redirect", nftables.ChainTypeNAT, nftables.ChainHookPrerouting, -105, redirect)
+	chain("redirect_pods", nftables.ChainTypeNAT, nftables.ChainHookPrerouting, -105, redirect)
 	chain("redirect_local", nftables.ChainTypeNAT, nftables.ChainHookOutput, -105, redirect)
 	// With the node's address as its source, a connection takes the path that the health checks have tested.
 	chain("masquerade_redirected", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, 95, translatedTo(r.ready, current, &expr.Masq{}))
 	reject := &expr.Reject{Type: unix.NFT_REJECT_TCP_RST}
 	// A reset for a packet from a bridge is not translated back, so pods' packets are rejected while they still have the Service's address.
 	pods := trackedTo(service, r.failed, current, reject)
-	if len(r.ready) == 0 { // the set is empty, so this matches nothing; a kernel that cannot reject here refuses it before any failure
+	if len(r.ready) == 0 { // this set is never filled, so nothing matches; a kernel that cannot reject here refuses it before any failure
 		pods = [][]expr.Any{append(to(service, current), reject)}
 	}
 	chain("reset_pods", nftables.ChainTypeFilter, nftables.ChainHookPrerouting, -150, pods)
@@ -77,17 +80,20 @@ func writeTable(service netip.AddrPort, r routes) error {
 	return c.Flush()
 }
 
-// renewTable extends the lifetime of the rules that were last written. It fails if the table is gone.
+// renewTable extends the lifetime of the rules that were last written. It fails if the table is gone, or has other rules.
 func renewTable(service netip.AddrPort, r routes) error {
 	var c nftables.Conn
-	if err := fill(&c, setOf(service), addresses(service, r)); err != nil {
+	if err := fill(&c, setOf(service, r), addresses(service, r)); err != nil {
 		return err
 	}
 	return c.Flush()
 }
 
-func setOf(service netip.AddrPort) *nftables.Set {
-	return &nftables.Set{Table: tableOf(service), Name: "current", KeyType: familyOf(service.Addr()).key, HasTimeout: true}
+// setOf returns the set that keeps the rules for these routes alive. Its name depends on them, so that filling it cannot revive the
+// rules for other routes, which loading a saved ruleset puts back.
+func setOf(service netip.AddrPort, r routes) *nftables.Set {
+	name := fmt.Sprintf("routes_%08x", crc32.ChecksumIEEE(fmt.Append(nil, service, r.ready, r.failed)))
+	return &nftables.Set{Table: tableOf(service), Name: name, KeyType: familyOf(service.Addr()).key, HasTimeout: true}
 }
 
 func fill(c *nftables.Conn, set *nftables.Set, with []netip.Addr) (err error) {
