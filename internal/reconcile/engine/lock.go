@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 const (
@@ -80,9 +81,9 @@ func (l LockLostError) Error() string {
 // Unwrap returns the current holder.
 func (l LockLostError) Unwrap() error { return l.Held }
 
-// Lock acquires the cluster's lock on every reachable control plane node. The returned context is canceled
-// with a LockLostError if another process takes a lock. An unreachable host is skipped, and locked as soon
-// as it comes back; if none is reachable, Lock fails.
+// Lock acquires the cluster's lock on every reachable control plane node and etcd host, where the maintenance
+// timer takes it too. The returned context is canceled with a LockLostError if another process takes a lock. An
+// unreachable host is skipped, and locked as soon as it comes back; if no control plane node is reachable, Lock fails.
 func (e *Engine) Lock(ctx context.Context, doing string) (context.Context, func(), error) {
 	return e.lock(ctx, doing, layout.Quorate().Run, lockBeat)
 }
@@ -98,17 +99,20 @@ func (e *Engine) lock(ctx context.Context, doing, dir string, beat time.Duration
 	if err != nil {
 		return ctx, release, err
 	}
-	hosts := e.lockHosts()
+	controlPlanes := e.hostsWith(spec.RoleControlPlane)
+	hosts := slices.Concat(controlPlanes, lists.Without(e.hostsWith(spec.RoleEtcd), controlPlanes))
 	// Do not wait for disconnected hosts; they are locked when they come back.
 	waits := slices.DeleteFunc(slices.Clone(hosts), func(h host.Host) bool { return e.observer.Reconnecting(model.HostID(h.Name())) })
-	if len(waits) == 0 {
-		waits = hosts
+	if !slices.ContainsFunc(controlPlanes, func(h host.Host) bool { return slices.Contains(waits, h) }) {
+		waits = slices.Concat(controlPlanes, waits)
 	}
-	first := make(chan error, len(hosts))
+	ofControlPlanes, ofEtcdHosts := make(chan error, len(hosts)), make(chan error, len(hosts))
 	for _, h := range hosts {
-		first := first
+		first := ofEtcdHosts
 		if !slices.Contains(waits, h) {
 			first = make(chan error, 1)
+		} else if slices.Contains(controlPlanes, h) {
+			first = ofControlPlanes
 		}
 		wg.Go(func() {
 			l := &lock{host: h, run: e.run, dir: dir, info: string(info), beat: beat}
@@ -118,16 +122,19 @@ func (e *Engine) lock(ctx context.Context, doing, dir string, beat time.Duration
 	got := 0
 	var last error
 	for range waits {
-		err := <-first
-		var held Held
-		switch {
-		case err == nil:
-			got++
-		case errors.As(err, &held):
+		var err error
+		select {
+		case err = <-ofEtcdHosts:
+		case err = <-ofControlPlanes:
+			if err == nil {
+				got++
+			} else {
+				last = err
+			}
+		}
+		if held, taken := errors.AsType[Held](err); taken {
 			release()
 			return ctx, func() {}, held
-		default:
-			last = err
 		}
 	}
 	if got == 0 {
@@ -140,10 +147,10 @@ func (e *Engine) lock(ctx context.Context, doing, dir string, beat time.Duration
 	return locked, release, nil
 }
 
-func (e *Engine) lockHosts() []host.Host {
+func (e *Engine) hostsWith(role string) []host.Host {
 	var out []host.Host
 	for _, id := range slices.Sorted(maps.Keys(e.observer.Hosts)) {
-		if h, named := e.observer.File.Host(string(id)); named && h.Has(spec.RoleControlPlane) {
+		if h, named := e.observer.File.Host(string(id)); named && h.Has(role) {
 			out = append(out, e.observer.Hosts[id])
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -66,6 +67,27 @@ func TestLock(t *testing.T) {
 	release()
 	if _, err := os.Stat(filepath.Join(dir, "lock.info")); err == nil {
 		t.Error("lock.info was left")
+	}
+}
+
+// The timer on a dedicated etcd host takes that host's lock to defragment, so a run has to take it too.
+func TestLockCoversEtcdHosts(t *testing.T) {
+	s, dir := startSSHD(t), t.TempDir()
+	e := s.engine(t, "cp1", "etcd1")
+	e.observer.File.Spec.Hosts[1].Roles = []string{spec.RoleEtcd}
+	cp1 := hosttest.New("cp1")
+	cp1.Down(errors.New("no route to host"))
+	e.observer.Hosts["cp1"] = cp1
+	if _, _, err := e.lock(t.Context(), "apply", dir, testBeat); err == nil || !strings.Contains(err.Error(), "no control plane node") {
+		t.Errorf("with only the etcd host's lock: %v", err)
+	}
+
+	_, release, err := s.engine(t, "etcd1").lock(t.Context(), "defragment etcd", dir, testBeat)
+	testenv.Check(t, err)
+	defer release()
+	_, _, err = e.lock(t.Context(), "apply", dir, testBeat)
+	if held, is := errors.AsType[Held](err); !is || held.Host != "etcd1" || held.By.Doing != "defragment etcd" {
+		t.Errorf("while the etcd host is locked: %v", err)
 	}
 }
 
