@@ -79,6 +79,8 @@ type File struct {
 	Mode    uint32 // permission bits; 0 means 0644
 	Owner   string // "user:group"; empty means root:root
 	Secret  bool
+	// NoBackup means that the file's previous content must not remain on the host.
+	NoBackup bool
 }
 
 // Blob is a local file that is identified by its digest.

@@ -93,8 +93,12 @@ func writeCalls(files []File, root string) string {
 		fmt.Fprintf(&sent, " %x %s", sum, quote(f.Path))
 	}
 	fmt.Fprintf(&b, "arrived%s\nframe kept\n", sent.String())
-	for _, p := range paths {
-		fmt.Fprintf(&b, "keep %s %s\n", quote(root+folders.Kept), quote(p))
+	for _, f := range files {
+		if f.NoBackup {
+			b.WriteString("echo\n")
+		} else {
+			fmt.Fprintf(&b, "keep %s %s\n", quote(root+folders.Kept), quote(f.Path))
+		}
 	}
 	b.WriteString("all flush\n")
 	for _, f := range files {

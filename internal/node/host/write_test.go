@@ -86,6 +86,19 @@ func TestWriteFiles(t *testing.T) {
 	noLeftovers(t, dir)
 }
 
+func TestWriteFilesWithoutBackup(t *testing.T) {
+	s, dir := startSSHD(t), t.TempDir()
+	key, cert := testenv.WriteFile(t, dir+"/key", "dropped", 0o600), testenv.WriteFile(t, dir+"/cert", "old", 0o644)
+	kept, err := s.connect(t).WriteFiles(t.Context(), []File{{Path: key, Content: []byte("new"), Owner: me(t), NoBackup: true},
+		{Path: cert, Content: []byte("new"), Owner: me(t)}})
+	if err != nil || kept[0] != "" || string(testenv.ReadFile(t, kept[1])) != "old" || string(testenv.ReadFile(t, key)) != "new" {
+		t.Fatalf("kept %q, %v", kept, err)
+	}
+	if copies, _ := exec.Command("grep", "-rl", "dropped", dir, s.dir+"/root").Output(); len(copies) > 0 {
+		t.Errorf("the old content is in %s", copies)
+	}
+}
+
 // noLeftovers checks that no staged file remains under dir.
 func noLeftovers(t *testing.T, dir string) {
 	t.Helper()

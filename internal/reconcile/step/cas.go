@@ -126,10 +126,7 @@ func (s TakeCAs) put(ctx context.Context, e Env, keys pki.Shared) error {
 // replaceCAFiles writes a CA's files and keeps no backups: the new key file has everything from the old ones but a dropped key, which
 // must not remain on the host.
 func replaceCAFiles(ctx context.Context, e Env, files []host.File) error {
-	kept, err := e.Host.WriteFiles(ctx, files)
-	if kept = lists.Without(kept, []string{""}); err == nil && len(kept) > 0 {
-		_, err = sh(ctx, e, "delete the backups of the CA files", `rm -f -- "$@"`, kept...)
-	}
+	_, err := e.Host.WriteFiles(ctx, lists.Map(files, func(f host.File) host.File { f.NoBackup = true; return f }))
 	return err
 }
 

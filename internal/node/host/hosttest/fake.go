@@ -232,7 +232,7 @@ func (f *Fake) put(file host.File) (kept string) {
 	file.Mode = cmp.Or(file.Mode, 0o644)
 	file.Owner = cmp.Or(file.Owner, "root:root")
 	file.Content = slices.Clone(file.Content)
-	if old, ok := f.files[file.Path]; ok && string(old.Content) != string(file.Content) {
+	if old, ok := f.files[file.Path]; ok && !file.NoBackup && string(old.Content) != string(file.Content) {
 		kept = KeptAt + file.Path
 		for n := 2; ; n++ {
 			if _, taken := f.files[kept]; !taken {
