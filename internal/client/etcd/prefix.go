@@ -2,7 +2,9 @@ package etcd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -36,6 +38,28 @@ func (c *Client) DeleteWhere(ctx context.Context, folder string, match func(key 
 		}
 	}
 	return len(keys), nil
+}
+
+// StoragePrefix returns the --etcd-prefix that the API servers store their objects under, with a trailing slash. It goes by the data,
+// because after a restore no API server has to be configured yet.
+func (c *Client) StoragePrefix(ctx context.Context) (string, error) {
+	const usual, always = "/registry/", "namespaces/kube-system"
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	defer cancel()
+	got, err := c.Etcd.Get(ctx, usual+always, clientv3.WithCountOnly())
+	if err != nil || got.Count > 0 {
+		return usual, c.explain("read "+usual+always, err)
+	}
+	if got, err = c.Etcd.Get(ctx, "/", clientv3.WithPrefix(), clientv3.WithKeysOnly()); err != nil {
+		return "", c.explain("list the keys", err)
+	}
+	found := ""
+	for _, kv := range got.Kvs { // the shortest, because a custom resource may have such a key too
+		if prefix, is := strings.CutSuffix(string(kv.Key), "/"+always); is && (found == "" || len(prefix) < len(found)-1) {
+			found = prefix + "/"
+		}
+	}
+	return cmp.Or(found, usual), nil
 }
 
 // each reads all values under a key prefix, in pages.

@@ -128,8 +128,12 @@ func forgetOldRootCA(ctx context.Context, e Env, survivor model.HostID) error {
 	if err != nil {
 		return err
 	}
+	prefix, err := store.StoragePrefix(ctx)
+	if err != nil {
+		return err
+	}
 	signer := bytes.TrimSpace(e.Shared.CA.Issuing())
-	n, err := store.DeleteWhere(ctx, "/registry/configmaps/", func(key string, value []byte) bool {
+	n, err := store.DeleteWhere(ctx, prefix+"configmaps/", func(key string, value []byte) bool {
 		return strings.HasSuffix(key, "/"+kubeapi.RootCA) && !bytes.Contains(value, signer)
 	})
 	if n > 0 {
