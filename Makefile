@@ -82,8 +82,8 @@ stale-warning:
 		END { if (n) print "warning: " n " scenarios have not passed on this code:" names "\nnext: make test-release" }' >&2 || \
 		echo "warning: could not check which scenarios have passed on this code" >&2
 
-soak: setup artifacts ## change, break and heal a lab cluster at random for MINUTES=30, killing quorate and hosts; SEED=N repeats
-	@QUORATE_SOAK_MINUTES=$${MINUTES:-30} QUORATE_SEED=$${SEED:-} go test -tags "lab soak" -timeout 0 -count=1 -run '^TestSoak$$' -v ./test/e2e
+soak: setup artifacts ## change ten lab clusters, and restore each from its backups; SEED=N repeats a run, SEQUENCE=N selects one
+	@QUORATE_TEST_STRICT=1 QUORATE_SEED=$(SEED) go test -tags "lab soak" -timeout 0 -count=1 -run '^TestSoak$$/^$(or $(SEQUENCE),.*)$$' -v ./test/e2e
 
 drill: setup artifacts ## run all drills on a lab, then those with targets three times, and print a table of medians
 	@$(E2E) -v -select 'bench-drill-all bench-drills'

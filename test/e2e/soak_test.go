@@ -4,150 +4,197 @@ package e2e
 
 import (
 	"fmt"
-	"maps"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"quorate.dev/quorate/internal/client/traffic"
-	"quorate.dev/quorate/internal/client/traffic/history"
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/plain"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// TestSoak changes, breaks and repairs one cluster at random for QUORATE_SOAK_MINUTES, while it kills quorate and powers off hosts. The
-// cluster must be healthy after each round. The test stops at the first failed round and always logs a report.
+// TestSoak runs the sequences of a seed, each as a numbered subtest on a lab of its own. It always logs a report.
 func TestSoak(t *testing.T) {
-	minutes, err := strconv.Atoi(os.Getenv("QUORATE_SOAK_MINUTES"))
-	if err != nil {
-		minutes = 30
-	}
+	seed := testenv.Seed(t)
 	setUp(t)
-	collectEvidence(t)
-	end := time.Now().Add(time.Duration(minutes) * time.Minute)
-	s := &soak{trial: newTrial(t, newCluster(t, "soak", 4, 1)), by: map[string]*tally{}, begun: time.Now()}
-	s.worst = 2
-	defer func() { t.Log(s) }()
-	for s.rounds = 1; time.Now().Before(end); s.rounds++ {
-		s.draw(s.rounds)
-		if !t.Run(fmt.Sprint(s.rounds), s.round) {
-			t.Logf("round %d failed: QUORATE_SEED=%d repeats what led to it", s.rounds, s.seed)
-			return
-		}
+	holdIfInterrupted := cleanUpOnSignal()
+	var report plain.Table
+	report.Row("SEQUENCE", "RESULT", "TIME", "CLUSTER", "HISTORY", "SERVER", "WRITES", "REPORTED", "RESTORED", "POD", "ONTO", "ACTIONS")
+	defer func() { t.Logf("QUORATE_SEED=%d\n%s", seed, report.String()) }()
+	for i, q := range deal(seed) {
+		t.Run(fmt.Sprint(i+1), func(t *testing.T) {
+			s, begun := &soak{sequence: q, trial: &trial{seed: seed, worst: 2}}, time.Now()
+			t.Cleanup(func() { report.Row(s.row(i+1, t.Failed(), time.Since(begun))...) })
+			t.Log(q)
+			collectEvidence(t)
+			s.draw(i + 1)
+			s.run(t)
+		})
+		holdIfInterrupted()
 	}
-	s.rounds--
 }
 
-// soak holds the results of the rounds so far.
+// soak is a sequence in progress.
 type soak struct {
+	sequence
 	*trial
-	begun  time.Time
-	rounds int
-	by     map[string]*tally // by action
+	bucket *bucket
+	writer *writer
+
+	unused       []string // hosts that were never in the cluster
+	lost         []string // control plane nodes that were powered off and removed, and still have their keys
+	returned     []string // those that are running again
+	locationDown bool
+	superseded   bool    // some lost node has the data of an etcd cluster that a restore has replaced
+	reached      []int64 // the revision that the backups held at the start, and after each action
+	last         outcome // of the latest restore
+	doing        string  // for the report of a failure
 }
 
-// tally holds the totals for one kind of action.
-type tally struct {
-	times, kills, cuts, applies int
-	took, longest               time.Duration
-	requests, failed, writes    int
-	lost, breaks                int
-	gap                         time.Duration
-	verdicts                    map[history.Verdict]int
+// run sets the cluster up, performs the actions, and restores the cluster after the loss of all control plane nodes.
+func (s *soak) run(t *testing.T) {
+	s.phase(t, "set up", func() { s.start(t) })
+	for i, a := range s.actions {
+		s.phase(t, a.name, func() {
+			before := s.writer.revision()
+			a.run(s, t)
+			s.verify(t)
+			if s.locationDown {
+				s.rounds(t, s.voters...)
+				if i == len(s.actions)-1 {
+					return // it stays down until the nodes are lost
+				}
+				s.locationReturns(t)
+			}
+			if !a.snapshot {
+				before = 0
+			}
+			s.awaitBackups(t, before)
+		})
+	}
+	s.phase(t, "final restore", func() {
+		if s.history && !s.locationDown {
+			s.awaitBackups(t, s.writer.revision())
+		}
+		s.restoreAfterLoss(t, s.reinstalled)
+		s.verify(t)
+	})
 }
 
-// The ways in which an apply is disturbed.
-const (
-	calmly  = "" // undisturbed
-	killed  = "quorate killed"
-	powered = "a host off"
-)
+// phase logs how long a part of the sequence takes, and ends the sequence if it has failed.
+func (s *soak) phase(t *testing.T, name string, do func()) {
+	begun := time.Now()
+	s.doing = name
+	do()
+	if t.Failed() {
+		t.FailNow()
+	}
+	t.Logf("SOAK %s: %.0f s", name, time.Since(begun).Seconds())
+}
 
-// round changes the cluster file or injects a fault, and applies until the cluster is healthy.
-func (s *soak) round(t *testing.T) {
-	begun, before := time.Now(), s.voters
-	action, what, voters, args := "heal", "", before, []string(nil)
-	hurt := func() {}
-	if len(before) == 1 && s.random.IntN(3) > 0 || s.random.IntN(5) < 2 {
-		what, voters = s.next()
-		action = strings.Fields(what)[0]
-		what = strings.TrimSpace(strings.TrimPrefix(what, action) + fmt.Sprintf(" %v to %v", before, voters))
+// start creates or adopts the cluster, starts the pod and the writer, and turns backups on.
+func (s *soak) start(t *testing.T) {
+	count, lab := s.nodes+1, hosts(0, 0) // one for the final restore
+	for _, a := range s.actions {
+		if count += a.hosts; a.upgrades {
+			lab = lab.on(upgradeFrom)
+		}
+	}
+	lab.configure(t)
+	s.cluster = newCluster(t, "soak", count, 1)
+	s.all, s.unused = s.load(t), s.controlPlanes()
+	s.voters = s.take(s.nodes)
+	nodes := append(slices.Clone(s.voters), s.worker())
+	s.cluster.only(t, nodes...)
+	if s.adopted {
+		s.cluster.adopted(t, "", nodes...)
 	} else {
-		f := s.fault()
-		action, what = "heal: "+f.kind, f.host+": "+f.what
-		hurt = func() { s.on(t, f.host, f.script) }
-		if len(before) == 1 {
-			args = []string{"--accept-outage"} // the repair may restart the only control plane node
-		}
+		s.apply(t).want(t, 0)
 	}
-	way := []string{calmly, killed, killed, powered}[s.random.IntN(4)]
-	t.Logf("round %d: %s %s %s", s.rounds, action, what, way)
-
-	a := s.startClients(t)
-	s.only(t, voters...)
-	hurt()
-	n := s.by[action]
-	if n == nil {
-		n = &tally{verdicts: map[history.Verdict]int{}}
-		s.by[action] = n
+	s.connect(t)
+	s.startPod(t)
+	s.writer = startWriter(t, s.cluster)
+	s.writer.use(s.servers(t))
+	s.bucket = s.startBucketOn(t, s.server)
+	s.verify(t)
+	if s.history {
+		s.backUpWithHistory(t, s.bucket)
+	} else {
+		s.backUpTo(t, s.bucket)
 	}
-	n.times++
-	// Powering off a host while another is broken may lose quorum.
-	if way == powered && strings.HasPrefix(action, "heal") {
-		way = killed
-	}
-	switch way {
-	case calmly:
-		n.applies += s.finish(t, args...)
-	case killed:
-		kills, runs := s.killed(t, 4, args...)
-		n.kills, n.applies = n.kills+kills, n.applies+runs
-	case powered:
-		s.powerCut(t, slices.Concat(before, voters), args...)
-		n.cuts, n.applies = n.cuts+1, n.applies+1+s.finish(t, args...)
-	}
-	took := time.Since(begun)
-	n.took, n.longest = n.took+took, max(n.longest, took)
-	s.whole(t)
-	report, seen := a.stop(t)
-	n.add(report, seen)
-	t.Logf("ROUND %d: %s %s %s: %.1f s\n%s\n%s", s.rounds, action, what, way, took.Seconds(), report, seen)
+	before := s.writer.revision()
+	s.apply(t).want(t, 0)
+	s.pinCA(t)
+	s.awaitBackups(t, before)
 }
 
-func (n *tally) add(r traffic.Report, seen history.Result) {
-	n.requests, n.failed, n.writes = n.requests+r.Requests, n.failed+r.Failures, n.writes+r.Writes
-	n.lost, n.breaks, n.gap = n.lost+len(r.Lost), n.breaks+r.WatchBreaks, max(n.gap, r.LongestGap.Duration())
-	n.verdicts[seen.Verdict]++
+// take returns n hosts that were never in the cluster.
+func (s *soak) take(n int) (names []string) {
+	names, s.unused = slices.Clone(s.unused[:n]), s.unused[n:]
+	return names
 }
 
-// String returns the report.
-func (s *soak) String() string {
-	var b strings.Builder
-	all := &tally{verdicts: map[history.Verdict]int{}}
-	fmt.Fprintf(&b, "SOAK: %d rounds in %.1f minutes; QUORATE_SEED=%d\n", s.rounds, time.Since(s.begun).Minutes(), s.seed)
-	fmt.Fprintf(&b, "%-26s %5s %6s %4s %7s %8s %8s %9s %7s %8s %5s %7s  %s\n", "action", "times", "kills", "off", "applies", "mean",
-		"longest", "requests", "failed", "gap", "lost", "watches", "histories")
-	line := func(name string, n *tally) {
-		fmt.Fprintf(&b, "%-26s %5d %6d %4d %7d %6.1f s %6.1f s %9d %7d %6.2f s %5d %7d  %v\n", name, n.times, n.kills, n.cuts, n.applies,
-			n.took.Seconds()/float64(max(n.times, 1)), n.longest.Seconds(), n.requests, n.failed, n.gap.Seconds(), n.lost, n.breaks, n.verdicts)
-	}
-	for _, name := range slices.Sorted(maps.Keys(s.by)) {
-		n := s.by[name]
-		line(name, n)
-		all.times, all.kills, all.cuts, all.applies = all.times+n.times, all.kills+n.kills, all.cuts+n.cuts, all.applies+n.applies
-		all.took, all.longest = all.took+n.took, max(all.longest, n.longest)
-		all.requests, all.failed, all.lost, all.breaks, all.gap = all.requests+n.requests, all.failed+n.failed, all.lost+n.lost, all.breaks+
-			n.breaks, max(all.gap, n.gap)
-		for v, k := range n.verdicts {
-			all.verdicts[v] += k
+// setVoters makes these the control plane nodes of the cluster file, and leaves the other hosts as they are.
+func (s *soak) setVoters(t *testing.T, names ...string) {
+	s.edit(t, func(f *spec.Cluster) {
+		f.Spec.Hosts = slices.DeleteFunc(f.Spec.Hosts, func(h spec.Host) bool { return h.Name != s.worker() && !slices.Contains(names, h.Name) })
+	})
+	for _, name := range names {
+		if _, listed := s.load(t).Host(name); !listed {
+			s.joins(t, name, spec.RoleControlPlane)
 		}
 	}
-	line("all", all)
-	verdict := "yes"
-	if all.verdicts[history.Linearizable] != all.times {
-		verdict = "NO, or not known: see above"
+	s.voters = names
+}
+
+// servers returns the API servers of the cluster file.
+func (s *soak) servers(t *testing.T) []apiServer {
+	return lists.Map(s.voters, func(h string) apiServer { return apiServer{h, s.address(t, h) + ":6443"} })
+}
+
+// connect renews the administrator's kubeconfig, since the CA or the API's address may have changed.
+func (s *soak) connect(t *testing.T) {
+	if file := s.load(t).Spec; s.adopted && file.LoadBalancer.Kind == spec.BuiltinBalancer {
+		s.shared = file.ControlPlaneEndpoint // kubeadm's certificates lack the loopback address
+	} else if s.adopted {
+		s.shared = s.servers(t)[0].address
 	}
-	fmt.Fprintf(&b, "lost writes: %d; linearizable: %s", all.lost, verdict)
-	return b.String()
+	s.adminFrom(t, s.voters[0])
+}
+
+// verify fails the test unless the cluster matches its file, has every write, and runs the pod.
+func (s *soak) verify(t *testing.T) {
+	s.nothingToDo(t)
+	s.connect(t)
+	s.writer.use(s.servers(t))
+	if !s.adopted { // only quorate's own nodes have etcdctl
+		s.oneEtcd(t, s.voters...)
+	}
+	s.nodesReady(t, s.worker(), append(slices.Clone(s.voters), s.worker())...)
+	s.writer.awaitWrites(t)
+	if _, missing := s.writer.compare(t); len(missing) > 0 {
+		t.Fatalf("%d acknowledged writes are lost: %s", len(missing), abridged(missing))
+	}
+	s.podWorks(t)
+}
+
+// row returns the sequence's row of the report.
+func (s *soak) row(number int, failed bool, took time.Duration) []any {
+	result, kind, history, onto := "ok", "created", "off", "new"
+	if failed {
+		result, s.last = "FAIL: "+s.doing, outcome{pod: "-"}
+	}
+	if s.adopted {
+		kind = "adopted"
+	}
+	if s.history {
+		history = "on"
+	}
+	if s.reinstalled {
+		onto = "reinstalled"
+	}
+	return []any{number, result, took.Round(time.Second), fmt.Sprintf("%s (%d)", kind, s.nodes), history, s.server.Name, s.last.acknowledged,
+		s.last.reported, s.last.restored, s.last.pod, onto, strings.Join(s.names(), "; ")}
 }
