@@ -14,6 +14,12 @@ func CondaForge(t testing.TB, binary, condaPackage string) string {
 	if path, err := exec.LookPath(binary); err == nil {
 		return path
 	}
+	return InstallCondaForge(t, binary, condaPackage)
+}
+
+// InstallCondaForge is CondaForge for a binary whose name on the PATH may belong to something else.
+func InstallCondaForge(t testing.TB, binary, condaPackage string) string {
+	t.Helper()
 	cache, err := os.UserCacheDir()
 	Check(t, err)
 	prefix := filepath.Join(cache, "quorate-test", condaPackage)

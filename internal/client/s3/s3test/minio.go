@@ -20,12 +20,13 @@ const minioPolicy = `{"Version": "2012-10-17", "Statement": [{"Effect": "Allow",
 func serveMinIO(t testing.TB, dir string) int {
 	port, password := testenv.FreeAddress(t).Port, rand.Text()
 	address := fmt.Sprintf("%s:%d", ip, port)
-	server := exec.CommandContext(t.Context(), binary(t, "minio-server", "minio"), "server", "--certs-dir=.", "--address="+address, "data")
+	minio := testenv.CondaForge(t, "minio", "minio-server")
+	server := exec.CommandContext(t.Context(), minio, "server", "--certs-dir=.", "--address="+address, "data")
 	server.Dir = dir
 	server.Env = []string{"HOME=" + dir, "MINIO_ROOT_USER=admin", "MINIO_ROOT_PASSWORD=" + password, "MINIO_UPDATE=off", "MINIO_BROWSER=off"}
 	testenv.Start(t, server)
 
-	client := install(t, "minio-client", "mc") // an mc on the PATH is more likely Midnight Commander
+	client := testenv.InstallCondaForge(t, "mc", "minio-client") // an mc on the PATH is more likely Midnight Commander
 	mc := func(args ...string) error {
 		cmd := exec.CommandContext(t.Context(), client, append([]string{"--quiet"}, args...)...)
 		cmd.Env = []string{"HOME=" + dir, "SSL_CERT_FILE=" + filepath.Join(dir, caFile), "MC_HOST_test=https://admin:" + password + "@" + address}

@@ -3,8 +3,6 @@ package s3test
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -78,30 +76,4 @@ func (b *Bucket) Client(t testing.TB, key s3.Credentials, prefix string) *s3.Cli
 	testenv.Check(t, err)
 	t.Cleanup(c.Close)
 	return c
-}
-
-// install returns the path of a binary from a conda-forge package, which micromamba installs in the user's cache directory.
-func install(t testing.TB, pkg, name string) string {
-	t.Helper()
-	cache, err := os.UserCacheDir()
-	testenv.Check(t, err)
-	prefix := filepath.Join(cache, "quorate-test", pkg)
-	path := filepath.Join(prefix, "bin", name)
-	if _, err := os.Stat(path); err == nil {
-		return path
-	}
-	if _, err := exec.LookPath("micromamba"); err != nil {
-		testenv.Missing(t, name+", or micromamba to install "+pkg)
-	}
-	testenv.Command(t, "micromamba", "create", "--yes", "--quiet", "--prefix", prefix, "--override-channels", "--channel", "conda-forge", pkg)
-	return path
-}
-
-// binary returns the path of a binary on the PATH, or else installs it.
-func binary(t testing.TB, pkg, name string) string {
-	t.Helper()
-	if path, err := exec.LookPath(name); err == nil {
-		return path
-	}
-	return install(t, pkg, name)
 }

@@ -18,7 +18,7 @@ var SeaweedFS = Server{"SeaweedFS", serveSeaweedFS}
 // Weed returns the path of SeaweedFS. If it is not on the PATH, micromamba installs it in the user's cache directory.
 func Weed(t testing.TB) string {
 	t.Helper()
-	return binary(t, "seaweedfs", "weed")
+	return testenv.CondaForge(t, "weed", "seaweedfs")
 }
 
 // Command returns the command line of a SeaweedFS server that stores its data in dir and listens only on ip.
