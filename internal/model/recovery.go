@@ -10,6 +10,7 @@ type Recovery struct {
 	// NewHosts are the control plane nodes and etcd hosts that a restore sets up from nothing. It is empty unless the restore
 	// needs one of them, as its survivor or to hold the cluster's keys.
 	NewHosts HostSet
+	Moved    bool // the snapshot is from before a control plane node's address changed
 }
 
 // RecoveryState is the progress of a recovery on its survivor.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Recovery is the record that the survivor keeps, from before the first change until all reachable members have rejoined. It has
@@ -24,6 +25,12 @@ type Recovery struct {
 	// For a restore onto new hosts: their names, and whether the lost hosts were removed from the restored data.
 	NewHosts []string `json:"newHosts,omitempty"`
 	Pruned   bool     `json:"pruned,omitempty"`
+
+	// The records of the first release lack the following. They must stay omitempty, or those signatures would not verify.
+	Revision int64  `json:"revision,omitempty"` // of the snapshot
+	Location string `json:"location,omitempty"` // of the backup that From names
+	// Moved has the previous addresses that the snapshot holds for control plane nodes, by host.
+	Moved map[string]string `json:"moved,omitempty"`
 }
 
 // signed returns the signed message.
@@ -63,4 +70,9 @@ func NewRecovery(cluster, peerURL string, behind int64) Recovery {
 func ParseRecovery(text []byte) (r Recovery, err error) {
 	err = json.Unmarshal(text, &r)
 	return r, err
+}
+
+// InheritedAlarms returns the alarms of other members. While a recovered member is the only one, they have come with its data.
+func (s Status) InheritedAlarms() []Alarm {
+	return lists.Where(s.Alarms, func(a Alarm) bool { return a.Member != s.ID })
 }

@@ -23,3 +23,11 @@ func TestRecoveryRecord(t *testing.T) {
 		t.Error("half a record is read")
 	}
 }
+
+// A signature covers the record as it is encoded again, so that of the first release must gain nothing.
+func TestRecordOfTheFirstRelease(t *testing.T) {
+	const text = `{"id":"1","token":"t","from":"s.db","snapshot":"ab","bump":1,"supersedes":["2"],"outside":null,"host":"cp1","signature":null}`
+	if r, err := ParseRecovery([]byte(text)); err != nil || string(r.signed()) != "quorate: recovery of etcd "+text {
+		t.Errorf("%s, %v", r.signed(), err)
+	}
+}

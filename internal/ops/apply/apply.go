@@ -139,7 +139,11 @@ func (c *Change) Apply(ctx context.Context, command string, end func(context.Con
 		return end(ctx, err)
 	}
 	defer release()
-	change := func() error { return c.applyTargets(locked) }
+	steps := func() error { return c.applyTargets(locked) }
+	change := steps
+	if c.recovers() {
+		change = func() error { return thenWrite(locked, c.op.Engine, steps, c.tryWrite) }
+	}
 	if len(c.Targets)+len(c.Unverified) == 0 {
 		return end(locked, change())
 	}
@@ -184,8 +188,12 @@ func (c *Change) Text() string {
 		model.Join(c.Unverified, ", ") + "\n"
 }
 
-// Explain adds likely causes on the hosts to err if the change failed while waiting for pods or in the pod network check.
+// Explain adds likely causes on the hosts to err if the change failed while waiting for pods or in the pod network check, or because
+// the recovered database is too large.
 func (c *Change) Explain(ctx context.Context, err error) error {
+	if err != nil && c.recovers() && strings.Contains(err.Error(), "database space exceeded") {
+		return fmt.Errorf("%w\netcd's database has reached its quota: run `quorate etcd defrag --compact`, then `quorate etcd alarm disarm`", err)
+	}
 	if f, failed := errors.AsType[engine.FailedError](err); failed && step.WaitsForPods(f.Step) || errors.As(err, new(PodNetworkError)) {
 		for _, l := range c.op.Preflight(c.Seen).Run(ctx, false).AffectingPods() {
 			err = fmt.Errorf("%w\npossible cause: %s", err, l.Summary())

@@ -71,6 +71,8 @@ type HostTraits struct {
 	// Restored means that it took part in a restore onto new hosts. Lost are the addresses that it has blocked since then.
 	Restored bool
 	Lost     []string
+	// Moved is etcd.Recovery.Moved of a restore that is in progress on it.
+	Moved map[string]string
 	// Addresses are set if its address has changed.
 	Addresses Addresses
 }

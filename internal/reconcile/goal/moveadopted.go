@@ -18,10 +18,15 @@ import (
 // What quorate renders gets new addresses from the cluster file. What it has adopted is edited: each previous address is replaced.
 
 // learnMoves notes the addresses that control plane nodes and etcd hosts have lost. Adopted files also give up one that a host still has,
-// once its move has begun.
+// once its move has begun. A restore brings back earlier addresses, but only in the cluster's objects.
 func (g *Goal) learnMoves(nodes []topology.Node, seen map[model.HostID]HostTraits) {
 	g.left = map[string]topology.Node{}
 	for _, n := range nodes {
+		for _, survivor := range seen {
+			if old := survivor.Moved[n.Name]; old != "" {
+				g.left[old], g.moving = n, true
+			}
+		}
 		if a := seen[model.HostID(n.Name)].Addresses; n.ControlPlane || n.Etcd {
 			for _, old := range a.Previous {
 				if !slices.Contains(a.Remaining, old) {

@@ -30,7 +30,7 @@ type Backup struct {
 
 // Model returns the recovery as the planner sees it.
 func (r Recovery) Model() model.Recovery {
-	return model.Recovery{ID: r.ID, Own: r.From == "", Supersedes: model.SetOf(r.Supersedes...), Others: r.Others,
+	return model.Recovery{ID: r.ID, Own: r.From == "", Supersedes: model.SetOf(r.Supersedes...), Others: r.Others, Moved: len(r.Moved) > 0,
 		NewHosts: model.SetOf(lists.Map(r.NewHosts, func(name string) model.HostID { return model.HostID(name) })...)}
 }
 

@@ -29,6 +29,8 @@ type Saved struct {
 	Manifests []host.File
 	// Lacks are paths that the control plane needs and the backup does not have. They must exist on the host.
 	Lacks []string
+	// Generated are the adopted static pods whose manifests the backup does not have, so that kubeadm generates them.
+	Generated []model.Component
 }
 
 // SavedHost returns the host in the backup that ran a component.
@@ -75,6 +77,7 @@ func (g *Goal) SavedFor(h *Host, config []byte) (Saved, error) {
 			if err != nil {
 				return s, fmt.Errorf("the backup has no manifest of %s, and kubeadm's configuration cannot be read from the snapshot", v)
 			}
+			s.Generated = append(s.Generated, v)
 			required, _ = g.named(v, true)
 			if bring, have := cc.Volumes(); v != model.Etcd {
 				required = slices.Concat(required, bring, have, cc.InCertificatesDir())

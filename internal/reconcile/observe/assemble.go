@@ -109,7 +109,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	h.Etcd.Fenced, h.Etcd.Superseded = o.HostsAt(g, f.Fence), model.SetOf(f.SupersededIDs()...)
 	h.Etcd.Recovery = o.recoveryState(id, f)
 	o.moving(h, g, id, f)
-	h.Etcd.Healthy = model.Is(f.EtcdHealth || f.EtcdLocal && o.Etcd.servingLearner(id))
+	h.Etcd.Healthy = model.Is(f.EtcdHealth || f.EtcdLocal && (o.Etcd.servingLearner(id) || o.awaitsDisarm(id, f)))
 	if f.EtcdMute {
 		h.Etcd.Healthy = model.Unknown[bool]("its etcd did not respond locally in time")
 	}

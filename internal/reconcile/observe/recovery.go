@@ -58,3 +58,10 @@ func (o *Observation) recoveringByFacts() bool {
 	_, _, ok := c.Recovering(o.Goal.Want)
 	return ok
 }
+
+// awaitsDisarm reports whether the survivor of a recovery leads its new cluster, but has alarms that came with the data. CORRUPT fails
+// the health check until the recovery's last step disarms it, so that step must not wait for the check.
+func (o *Observation) awaitsDisarm(id model.HostID, f inspect.Facts) bool {
+	st := o.Etcd.Status[id]
+	return st.IsLeader() && len(st.InheritedAlarms()) > 0 && o.recoveryState(id, f).InPlace && o.recoveringByFacts()
+}

@@ -63,7 +63,9 @@ func Traits(file *spec.Cluster, facts map[model.HostID]inspect.Facts,
 		if f.Marker != "" && f.KubeletCert != nil {
 			s.KubeletRoot = f.KubeletRoot
 		}
-		s.Restored, s.Lost = restoredOn(h, f)
+		if s.Restored, s.Lost = restoredOn(h, f); f.Recovery != nil && f.DataOf == f.Recovery.ID {
+			s.Moved = f.Recovery.Moved
+		}
 		if s.Addresses = otherAddresses(at, f, address); len(s.Addresses.Previous) == 0 && !f.Data {
 			s.Addresses.Previous = movingAlong(file, facts, f, address)
 		}

@@ -276,8 +276,20 @@ func afterRecovery(have, want model.Cluster) (out []plan.Step) {
 			out = append(out, KeepReplaced{hostOf(want, id)})
 		}
 		if h.Etcd.Recovery.Chosen.ID != "" {
-			out = append(out, DropRecovery{on: hostOf(want, id)})
+			out = append(out, DropRecovery{hostOf(want, id), readdressed(have, want, h.Etcd.Recovery.Chosen)})
 		}
 	}
 	return out
+}
+
+// readdressed requires that the restored objects have lost the previous addresses of hosts that have moved since the snapshot. Only the
+// recovery's record says whose those were.
+func readdressed(have, want model.Cluster, r model.Recovery) error {
+	for _, name := range byKubeadm {
+		if is, wanted := want.Addons[name]; r.Moved && wanted &&
+			(!model.Same(have.Addons[name], is) || misleads(name, have.Published, want.Published)) {
+			return errors.New("the restored ConfigMaps do not have the hosts' current addresses yet")
+		}
+	}
+	return nil
 }

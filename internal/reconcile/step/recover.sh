@@ -82,7 +82,8 @@ replay() {
 		--listen-peer-urls https://$IP_LOOPBACK:23800 --initial-advertise-peer-urls https://$IP_LOOPBACK:23800 --initial-cluster "$1=https://$IP_LOOPBACK:23800" \
 		--quota-backend-bytes 8589934592 $tls >$new/log 2>&1 &
 	pid=$! up=yes left=$((120 + $(stat -c %s $data/member/snap/db) / 4194304)) # a large database takes longer to open
-	until $ctl endpoint health >/dev/null 2>&1; do
+	# An alarm fails the health check. Listing the alarms goes through the log too.
+	until $ctl endpoint health >/dev/null 2>&1 || { kill -0 $pid && $ctl --command-timeout=1s alarm list; } >/dev/null 2>&1; do
 		left=$((left - 1))
 		if ! kill -0 $pid 2>/dev/null || [ $left -lt 0 ]; then up= && break; fi
 		sleep 0.5

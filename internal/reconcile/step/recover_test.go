@@ -2,6 +2,7 @@ package step_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -249,4 +250,22 @@ func (r cut) sane(p plan.Plan) error {
 		before = st.After
 	}
 	return nil
+}
+
+// Only the record says which addresses in the restored ConfigMaps are outdated, so it stays until they are replaced.
+func TestRecordOutlastsPreviousAddresses(t *testing.T) {
+	truth, _, file := comebacks[len(comebacks)-1].begin()
+	truth.Edit("cp1", func(h *model.Host) {
+		h.Etcd.Recovery = model.RecoveryState{Chosen: model.Recovery{ID: "new", Moved: true}, InPlace: true}
+	})
+	truth.Published.ClusterInfo = model.Is("https://198.51.100.1:6443")
+	p := plan.Make(looked(truth, file), file, step.Rules())
+	stage := func(kind string) int {
+		return slices.IndexFunc(p.Stages, func(st plan.Stage) bool {
+			return slices.ContainsFunc(st.Steps, func(s plan.Step) bool { return s.About().Kind == kind })
+		})
+	}
+	if edit := stage("addon-kubeadm"); edit < 0 || stage("drop-recovery") <= edit {
+		t.Error(p.Text())
+	}
 }

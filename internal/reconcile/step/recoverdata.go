@@ -90,7 +90,7 @@ func snapshotThere(ctx context.Context, e Env) (string, error) {
 		_, err = e.Host.Upload(ctx, host.Blob{Path: r.File, SHA256: r.Snapshot, Size: st.Size(), Mode: 0o600}, e.Goal.Layout.Own.Restore)
 		return e.Goal.Layout.Own.Restore, err
 	}
-	return "", fmt.Errorf("%s: its data is not ready, and preparing it requires the snapshot %s: run the same `quorate etcd restore` again",
+	return "", fmt.Errorf("%s: its data is not ready, and preparing it requires the snapshot %s: run the same restore again",
 		e.Host.Name(), e.Recovery.From)
 }
 

@@ -37,7 +37,7 @@ func afterRestore(rule plan.Rule) plan.Rule {
 				}
 				step = s
 			case DropRecovery:
-				s.held = cmp.Or(held, unfinished(have, at, steps))
+				s.held = cmp.Or(s.held, held, unfinished(have, at, steps))
 				step = s
 			case RestartProxy: // only the controllers can replace the pod
 				if held != nil {

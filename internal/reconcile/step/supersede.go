@@ -79,11 +79,34 @@ func (s Supersede) Interim(*model.Cluster) {}
 
 func (s Supersede) Do(ctx context.Context, e Env) error {
 	if s.ID == s.At {
+		if err := disarmInherited(ctx, e, s.ID); err != nil {
+			return err
+		}
 		if err := forgetOldRootCA(ctx, e, s.ID); err != nil {
 			return err
 		}
 	}
 	return recordSuperseded(ctx, e, s.Recovery.Supersedes.List(), s.Recovery.ID)
+}
+
+// disarmInherited disarms the alarms that came with the recovered data, because etcd stores them in its database. They name members of
+// the old cluster. If the database is still too large, the next write raises NOSPACE again.
+func disarmInherited(ctx context.Context, e Env, survivor model.HostID) error {
+	c, err := e.EtcdOn(ctx, survivor)
+	if err != nil {
+		return err
+	}
+	st, err := c.Status(ctx)
+	if err != nil {
+		return err
+	}
+	for _, a := range st.InheritedAlarms() {
+		if err := c.Disarm(ctx, a); err != nil {
+			return err
+		}
+		e.Say("%s: disarmed the %s alarm that member %x of the old etcd cluster had raised", survivor, a.Kind, a.Member)
+	}
+	return nil
 }
 
 // StartSurvivor starts etcd as the only member of the new cluster. It uses the existing unit, or the desired configuration if etcd is a
