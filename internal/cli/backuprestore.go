@@ -4,9 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/recovery"
@@ -34,7 +38,8 @@ same command again.` + locationHelp,
 			if onHosts && to != "" {
 				return usageError{errors.New("give either --file or --to-dir")}
 			} else if r.Keys != "" {
-				return usageError{errors.New("the keys come from the backup; to use others, pass --to-dir, then run quorate etcd restore --keys")}
+				return usageError{errors.New("the keys come from the backup: name one of its archives with --keys-archive. To use keys from " +
+					"elsewhere, pass --to-dir, then run quorate etcd restore --keys")}
 			} else if !onHosts && (r.yes || r.Host != "") {
 				return usageError{errors.New("--yes and --host need the cluster file with the hosts to restore on: give --file")}
 			}
@@ -68,7 +73,25 @@ func (b *backupSource) supply(cmd *cobra.Command, s *session, r *recoveryCmd, lo
 	r.Snapshot, r.Keys, r.Origin = got.Snapshot, got.Snapshot+etcd.KeysSuffix, got.Origin
 	// The name depends only on the command line, so a rerun resumes even if the restored cluster has uploaded backups by then.
 	r.Name, got.Snapshot = fmt.Sprintf("the backup of %s (--at %s)", got.Cluster, host.Quote(b.at)), ""
+	r.Location, r.Origin.Kubernetes = locationOf(cmd, location), got.Versions.Kubernetes
+	later, _ := history.ParsePoint(b.at, time.Now().AddDate(0, 0, 2)) // parse has validated it
+	r.Relative = !later.Time.Equal(b.point.Time)
 	return r.output.tell(cmd, got.Text(), "backup", got)
+}
+
+// locationOf returns recovery.Request.Location. Different spellings of a directory give the same text.
+func locationOf(cmd *cobra.Command, location string) string {
+	text := strings.TrimPrefix(strings.TrimSpace(location), "file://")
+	if dir, err := filepath.Abs(text); err == nil && !strings.Contains(text, "://") {
+		text = dir
+	}
+	text = strings.TrimSuffix(text, "/")
+	for _, name := range []string{"etcd-cluster-id", "snapshot-archive"} {
+		if cmd.Flags().Changed(name) {
+			text += fmt.Sprintf(" with --%s %s", name, cmd.Flag(name).Value)
+		}
+	}
+	return text
 }
 
 // export writes the cluster file to a directory. If the user chose the directory, it also writes the snapshot and the keys.

@@ -160,11 +160,14 @@ func (r *recoveryCmd) recover(cmd *cobra.Command, s *session) error {
 		return err
 	}
 	warnOf(cmd, c)
-	if err := c.Refusal(); err != nil {
-		return err
-	}
 	p := c.Plan()
-	if err := r.output.tell(cmd, found.Text(do, from)+"\n"+p.Text(), "plan", p); err != nil {
+	if err = c.Refusal(); err == nil {
+		err = r.output.tell(cmd, found.Text(do, from)+"\n"+p.Text(), "plan", p)
+	}
+	for _, warning := range found.Warnings(do, from) {
+		fmt.Fprintln(cmd.ErrOrStderr(), warning)
+	}
+	if err != nil {
 		return err
 	}
 	if !r.yes {
@@ -177,7 +180,11 @@ func (r *recoveryCmd) recover(cmd *cobra.Command, s *session) error {
 	if err := s.equip(cmd, p); err != nil {
 		return err
 	}
-	return r.apply(cmd, s, c, fmt.Sprintf("etcd is back on %s: %s; revisions continue above that", do.At, found.Before(from)))
+	err = r.apply(cmd, s, c, fmt.Sprintf("etcd is back on %s: %s; revisions continue above that", do.At, found.Before(from)))
+	if text := from.Afterwards(); err == nil && text != "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), text)
+	}
+	return err
 }
 
 const recoverByHand = "use etcdutl on its hosts, as described at https://etcd.io/docs/v3.6/op-guide/recovery/"
@@ -231,6 +238,8 @@ func (r *recoveryCmd) apply(cmd *cobra.Command, s *session, c *apply.Change, don
 	err := c.Apply(cmd.Context(), w.doing, func(ctx context.Context, err error) error {
 		if errors.As(err, new(apply.UnverifiedError)) {
 			err = fmt.Errorf("%s, but %w\nDo not restore again: fix the cause, and run `%s`, which repeats the check", done, err, r.Command("apply"))
+		} else if errors.As(err, new(apply.UnwritableError)) {
+			err = fmt.Errorf("%s, but %w\nDo not restore again: fix the cause, which `%s` may show", done, err, r.Command("doctor"))
 		} else if deferred, away = errors.AsType[engine.DeferredError](err); away {
 			err = nil // hosts that stay down do not fail a recovery
 		}

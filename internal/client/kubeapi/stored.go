@@ -4,9 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"time"
 
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
@@ -38,15 +39,6 @@ func DecodeKept(value []byte) (file []byte, left []Departed, err error) {
 	return keptIn(m.Data)
 }
 
-// StoredUID returns the UID of a built-in object in etcd, or "" if it cannot be read.
-func StoredUID(value []byte) string {
-	var object metav1.PartialObjectMetadata
-	if DecodeStored(value, &object) != nil {
-		return ""
-	}
-	return string(object.UID)
-}
-
 // KubeadmKey is the key in etcd of what KubeadmConfiguration returns, below the API server's prefix.
 const KubeadmKey = "/configmaps/kube-system/kubeadm-config"
 
@@ -66,4 +58,13 @@ func DecodeNode(value []byte) NodeStatus {
 		return NodeStatus{}
 	}
 	return StatusOf(n)
+}
+
+// RenewedAt returns when a Lease in etcd was last renewed, or the zero time if the value does not say.
+func RenewedAt(value []byte) time.Time {
+	var lease coordinationv1.Lease
+	if DecodeStored(value, &lease) != nil || lease.Spec.RenewTime == nil {
+		return time.Time{}
+	}
+	return lease.Spec.RenewTime.Time
 }

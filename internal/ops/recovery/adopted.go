@@ -10,10 +10,8 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/backup/files"
-	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
-	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/render/component"
@@ -28,7 +26,7 @@ func (s Survey) checkFiles(ctx context.Context, do *goal.Recovery, old contents)
 	if do.Kubeadm = old.kubeadm; do.Kubeadm == nil && g.Backup != nil {
 		do.Kubeadm = g.Backup.Bundle.Kubeadm
 	}
-	if err := errors.Join(s.hasCAKeys(), s.sameVersion(*do), s.decrypts(*do, old), s.savedUnits(*do, old)); err != nil {
+	if err := errors.Join(s.hasCAKeys(), s.sameVersion(*do, old), s.decrypts(*do, old), s.savedUnits(*do, old)); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	for _, name := range do.NewHosts {
@@ -38,7 +36,31 @@ func (s Survey) checkFiles(ctx context.Context, do *goal.Recovery, old contents)
 			}
 		}
 	}
-	return append(s.notRestored(), s.otherBinaries(*do)...), nil
+	return slices.Concat(s.withoutManifests(*do), s.notRestored(), s.otherBinaries(*do)), nil
+}
+
+// withoutManifests returns a note on the adopted static pods that kubeadm generates, because the archive of keys lacks their manifests.
+func (s Survey) withoutManifests(do goal.Recovery) []string {
+	var names []string
+	for _, name := range do.NewHosts {
+		if h := s.ob.Goal.Hosts[model.HostID(name)]; h != nil {
+			saved, _ := s.ob.Goal.SavedFor(h, do.Kubeadm) // hasFiles reports the error
+			names = lists.Add(names, lists.Map(saved.Generated, model.Component.String)...)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("Any manual edits to the manifests of %s: the backup does not have these manifests, so kubeadm generates "+
+		"them. To keep the edits, name an archive of keys that has them with %s.", strings.Join(names, ", "), s.keysFlag())}
+}
+
+// keysFlag returns the flag with which the running command takes another archive of keys.
+func (s Survey) keysFlag() string {
+	if s.fromLocation {
+		return "--keys-archive (`quorate backup list` shows the names)"
+	}
+	return "--keys"
 }
 
 // hasFiles verifies that a new host has the files that the backup lacks.
@@ -46,7 +68,7 @@ func (s Survey) hasFiles(ctx context.Context, id model.HostID, config []byte) er
 	h := s.ob.Goal.Hosts[id]
 	saved, err := s.ob.Goal.SavedFor(h, config)
 	if err != nil {
-		return fmt.Errorf("%w: %w. Name a later archive with --keys, or bring back a control plane node", ErrRefused, err)
+		return fmt.Errorf("%w: %w. Name another archive of keys with %s, or bring back a control plane node", ErrRefused, err, s.keysFlag())
 	}
 	var sockets []string
 	if h.Node.ControlPlane {
@@ -76,28 +98,12 @@ func (s Survey) hasCAKeys() error {
 		"that path without the leading slash. For the cluster CA's key, you can set spec.pki.caKeyFile instead", strings.Join(missing, " and "))
 }
 
-// savedPod returns the API server's manifest in the backup.
-func (s Survey) savedPod() (edit.Pod, bool) {
-	from, _ := s.ob.Goal.SavedHost(model.APIServer)
-	manifest, found := from.Files[component.ManifestPath(s.ob.Goal.Layout, model.APIServer)]
+// savedPod returns a component's manifest in the backup.
+func (s Survey) savedPod(v model.Component) (edit.Pod, bool) {
+	from, _ := s.ob.Goal.SavedHost(v)
+	manifest, found := from.Files[component.ManifestPath(s.ob.Goal.Layout, v)]
 	pod, err := edit.ReadPod(string(manifest.Text))
 	return pod, found && err == nil
-}
-
-// sameVersion refuses to start saved manifests or units with another minor version, whose flags differ.
-func (s Survey) sameVersion(do goal.Recovery) error {
-	var was string
-	if pod, found := s.savedPod(); found {
-		_, was = service.SplitImage(pod.Image())
-	} else if slices.Contains(s.clonedUnits(do), model.APIServer) {
-		was = s.savedVersion()
-	}
-	want := release.Binary(s.ob.Goal.Artifacts.Versions.Kubernetes)
-	if release.Series(was) != "" && release.Series(was) != release.Series(want) {
-		return fmt.Errorf("the backup is of Kubernetes %s, and the file specifies %s. Set spec.kubernetes.version to the backup's version, "+
-			"and upgrade afterwards", was, want)
-	}
-	return nil
 }
 
 // decrypts returns an error if the data is encrypted but the API server would start without an encryption configuration.
@@ -108,7 +114,7 @@ func (s Survey) decrypts(do goal.Recovery, old contents) error {
 	}
 	from, _ := s.ob.Goal.SavedHost(model.APIServer)
 	named := from.Encryption != "" || len(s.ob.Goal.File.Spec.Components[model.APIServer.String()].ExtraArgs[flag]) > 0
-	if pod, found := s.savedPod(); found {
+	if pod, found := s.savedPod(model.APIServer); found {
 		named = named || pod.Flags().Has(flag)
 	} else if cc, err := kubeadm.Read(do.Kubeadm); err == nil {
 		named = len(cc.Flag(model.APIServer.String(), flag)) > 0
@@ -116,9 +122,9 @@ func (s Survey) decrypts(do goal.Recovery, old contents) error {
 	if named {
 		return nil
 	}
-	return fmt.Errorf("%s in the snapshot is encrypted, but the backup has no encryption configuration. Name a later archive with --keys, "+
-		"or put your own copy in %s on the new control plane nodes and set spec.components.kube-apiserver.extraArgs.%s to its path",
-		old.encrypted, s.ob.Goal.Layout.PKI.Dir, flag)
+	return fmt.Errorf("%s in the snapshot is encrypted, but the backup has no encryption configuration. Name another archive of keys "+
+		"with %s, or put your own copy in %s on the new control plane nodes and set spec.components.kube-apiserver.extraArgs.%s to its path",
+		old.encrypted, s.keysFlag(), s.ob.Goal.Layout.PKI.Dir, flag)
 }
 
 // notRestored describes what the lost control plane had and the new one will not.

@@ -198,16 +198,32 @@ func TestRestoreOntoNewHostsIsRefused(t *testing.T) {
 			contents{kubeadm: plain}, "KMS plugin at /run/kms.sock"},
 		{noEndpoint, edited("/etc/kubernetes/manifests/kube-apiserver.yaml", strings.ReplaceAll(savedManifest, "1.36.3", "1.35.1")),
 			contents{kubeadm: plain}, "the backup is of Kubernetes v1.35.1"},
+		{noEndpoint, edited("/etc/kubernetes/manifests/kube-apiserver.yaml", strings.NewReplacer("1.36.3", "1.30.1",
+			"--service-account-issuer", "--cloud-provider").Replace(savedManifest)),
+			contents{kubeadm: plain, version: "v1.36.1"}, "has --cloud-provider, which v1.36.3 does not accept"},
 	} {
 		s, do := lostCluster(t, c.more, "https://192.0.2.1:6443", c.saved...)
 		if _, err := s.checkFiles(t.Context(), &do, c.old); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("got %v, want %q", err, c.want)
 		}
 	}
-	s, do := lostCluster(t, noEndpoint, "https://192.0.2.1:6443", savedHost())
+	complete := savedHost()
+	for _, name := range []string{"etcd", "kube-controller-manager", "kube-scheduler"} {
+		text := strings.ReplaceAll(savedManifest, "kube-apiserver", name)
+		complete.Files["/etc/kubernetes/manifests/"+name+".yaml"] = files.File{Text: []byte(text)}
+	}
+	s, do := lostCluster(t, noEndpoint, "https://192.0.2.1:6443", complete)
 	notes, err := s.checkFiles(t.Context(), &do, contents{kubeadm: plain, encrypted: "/registry/secrets/a/b"})
 	if err != nil || len(notes) != 1 || !strings.Contains(notes[0], "kube-vip.yaml") || do.Kubeadm == nil {
 		t.Errorf("a complete backup: %q, %v", notes, err)
+	}
+	bare, _ := lostCluster(t, noEndpoint, "https://192.0.2.1:6443", files.Host{Name: "cp1", Address: "192.0.2.1"})
+	for flag, location := range map[string]bool{"with --keys.": false, "with --keys-archive ": true} {
+		bare.fromLocation = location
+		notes, err = bare.checkFiles(t.Context(), &do, contents{kubeadm: plain})
+		if err != nil || len(notes) != 1 || !strings.Contains(notes[0], "kube-apiserver") || !strings.Contains(notes[0], flag) {
+			t.Errorf("a backup without manifests: %q, %v", notes, err)
+		}
 	}
 	s.ob.Shared.CA.Missing = "/etc/kubernetes/pki/ca.key"
 	if _, err := s.checkFiles(t.Context(), &do, contents{kubeadm: plain}); !errors.Is(err, ErrRefused) {

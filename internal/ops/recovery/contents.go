@@ -1,12 +1,12 @@
 package recovery
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
@@ -15,25 +15,29 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
 // contents is what a restore needs to know about a snapshot in advance.
 type contents struct {
-	pods      map[string]string // UIDs by namespace/name; "" if the pod is encrypted
-	departed  []model.HostID    // hosts that are in the snapshot but not in the file
-	addresses []string          // of its etcd members and control plane nodes
+	pods      map[string]storedPod // by namespace/name
+	departed  []model.HostID       // hosts that are in the snapshot but not in the file
+	addresses []string             // of its etcd members and control plane nodes
 
 	kubeadm     []byte // kubeadm's ClusterConfiguration, if it has one that is not encrypted
 	encrypted   string // the key of an encrypted value, if it has any
 	etcdVersion string
+
+	masters    []kubeapi.NodeStatus // its control plane nodes
+	apiServers []string             // the versions in the mirror pods of its API servers
+	version    string               // of Kubernetes; "" if unknown
+	time       time.Time            // of the last renewal of a Lease, which the controllers do every two seconds; zero if unknown
 }
 
 // readContents reads a snapshot, and verifies that the cluster's keys and file can serve it.
 func readContents(file string, ob *observe.Observation) (contents, error) {
-	c := contents{pods: map[string]string{}}
+	c := contents{pods: map[string]storedPod{}}
 	db, err := etcd.OpenDatabase(file)
 	if err != nil {
 		return c, err
@@ -46,13 +50,15 @@ func readContents(file string, ob *observe.Observation) (contents, error) {
 		}
 		key := string(kv.Key)
 		if _, pod, is := strings.Cut(key, "/pods/"); is && strings.Count(key, "/pods/") == 1 && strings.Count(pod, "/") == 1 {
-			c.pods[pod] = kubeapi.StoredUID(kv.Value)
+			c.addPod(pod, kv.Value)
 		}
 		switch {
 		case etcd.EncryptedWith(kv.Value) != "":
 			c.encrypted = key
 		case strings.HasSuffix(key, kubeapi.KubeadmKey):
 			c.kubeadm = kubeapi.DecodeKubeadm(kv.Value)
+		case strings.Contains(key, "/leases/"):
+			c.time = cmp.Or(kubeapi.RenewedAt(kv.Value), c.time)
 		case strings.Contains(key, "/minions/"):
 			c.addNode(kv.Value, ob.Goal.File)
 		case strings.HasSuffix(key, kubeapi.KeptKey):
@@ -74,7 +80,7 @@ func readContents(file string, ob *observe.Observation) (contents, error) {
 func (c *contents) addNode(stored []byte, file *spec.Cluster) {
 	n := kubeapi.DecodeNode(stored)
 	if _, labelled := n.Labels[kubeapi.ControlPlaneLabel]; labelled {
-		c.addresses = append(c.addresses, n.Address)
+		c.addresses, c.masters = append(c.addresses, n.Address), append(c.masters, n)
 	}
 	if _, gone := file.FoundAndGone()[n.Name]; gone {
 		c.departed = lists.Add(c.departed, model.HostID(n.Name))
@@ -112,52 +118,4 @@ func (c *contents) compare(stored []byte, file *spec.Cluster) error {
 		}
 	}
 	return nil
-}
-
-// runningPods prints NAMESPACE_NAME_UID for each pod that has a process. Static pods are left out: their UIDs have no dashes.
-const runningPods = `frame pods
-for uid in $(cat /proc/[0-9]*/cgroup 2>/dev/null | grep -oE 'pod[0-9a-f]{8}[-_][0-9a-f_-]{27}' | cut -c 4- | tr _ - | sort -u); do
-	for dir in $AT_POD_LOGS/*_"$uid"; do [ ! -d "$dir" ] || echo "${dir##*/}"; done
-done
-frame_end`
-
-// stoppedPods describes the pods that run on the nodes and are not in the snapshot. Their kubelets will stop them.
-func (s Survey) stoppedPods(ctx context.Context, old contents) (notes []string) {
-	var stopped []string
-	var mu sync.Mutex
-	nodes := lists.Where(s.ob.LoggedIn(), func(id model.HostID) bool { return s.ob.Have.Hosts[id].Roles.Node() })
-	host.Each(nodes, func(_ int, id model.HostID) {
-		out, err := host.Query(ctx, s.hosts[id], host.Script{What: "list the running pods", Text: s.ob.Goal.Layout.Script(runningPods)})
-		mu.Lock()
-		defer mu.Unlock()
-		if err != nil {
-			notes = append(notes, fmt.Sprintf("Any pods on %s that are not in the snapshot; they could not be listed: %s", id,
-				host.Reason(err, string(id))))
-			return
-		}
-		for _, pod := range old.lacks(strings.Fields(out.Text("pods"))) {
-			stopped = append(stopped, fmt.Sprintf("  %s on %s", pod, id))
-		}
-	})
-	slices.Sort(notes)
-	slices.Sort(stopped)
-	if len(stopped) == 0 {
-		return notes
-	}
-	return slices.Concat(notes, []string{"These running pods are not in the snapshot, so their kubelets will stop them:"}, stopped)
-}
-
-// lacks returns the running pods, given as NAMESPACE_NAME_UID, that are not in the snapshot.
-func (c contents) lacks(running []string) (pods []string) {
-	for _, dir := range running {
-		part := strings.Split(dir, "_")
-		if len(part) != 3 {
-			continue
-		}
-		name := part[0] + "/" + part[1]
-		if uid, found := c.pods[name]; !found || uid != "" && uid != part[2] {
-			pods = append(pods, name)
-		}
-	}
-	return pods
 }

@@ -47,6 +47,9 @@ func TestSnapshotContents(t *testing.T) {
 	if err := json.Unmarshal(testenv.Must(c.API.Raw(t.Context(), "/api/v1/namespaces/kube-system/pods/web", nil)), &web); err != nil {
 		t.Fatal(err)
 	}
+	testenv.Check(t, c.API.TryWrite(t.Context()))
+	c.Create(t, "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases",
+		`{"metadata": {"name": "l"}, "spec": {"renewTime": "2026-01-02T03:04:05.000000Z"}}`)
 	snapshot := c.Snapshot(t)
 	read := func(keys pki.Shared, services string) (contents, error) {
 		file := &spec.Cluster{}
@@ -58,8 +61,11 @@ func TestSnapshotContents(t *testing.T) {
 	if !slices.Equal(got.departed, []model.HostID{"cp1"}) || !slices.Contains(got.addresses, "192.0.2.1") {
 		t.Errorf("the lost hosts are %v, at %v", got.departed, got.addresses)
 	}
+	if got.time.IsZero() {
+		t.Error("the time of its last writes is unknown")
+	}
 	for pod, stopped := range map[string]int{"kube-system_web_" + web.Metadata.UID: 0, "kube-system_web_recreated": 1, "shop_new_uid": 1} {
-		if pods := got.lacks([]string{pod}); len(pods) != stopped {
+		if pods, _ := got.sortPods(pod + " 1\n"); len(pods) != stopped {
 			t.Errorf("of %s, it lacks %v", pod, pods)
 		}
 	}

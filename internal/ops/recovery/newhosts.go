@@ -25,6 +25,7 @@ type Origin struct {
 	EtcdClusters []string // IDs, in hexadecimal
 	Addresses    []string // of its etcd members and control plane nodes
 	Revision     int64    // the highest known revision, which may be later than the snapshot
+	Kubernetes   string   // its version at the restored moment; used if the data does not show it
 }
 
 func (r Request) noKeys() string {
@@ -72,14 +73,16 @@ func (r Request) complete(ctx context.Context, found Survey, do *goal.Recovery, 
 	if err := found.sameCluster(*do); err != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	var old contents
-	if do.File != "" {
-		var err error
-		if old, err = readContents(do.File, ob); err != nil {
-			return fmt.Errorf("%w: %s: %w", ErrRefused, from.given, err)
-		}
-		from.notes = append(from.notes, found.stoppedPods(ctx, old)...)
+	old, err := readContents(from.file.Plain, ob)
+	if err == nil {
+		old.version = cmp.Or(found.dataVersion(old), r.Origin.Kubernetes)
+		from.warnings, err = found.checkVersion(old.version)
 	}
+	if err != nil {
+		return fmt.Errorf("%w: %s: %w", ErrRefused, from.given, err)
+	}
+	from.time = old.time
+	found.comparePods(ctx, old, from)
 	do.Supersedes = lists.Set(append(do.Supersedes, r.Origin.EtcdClusters...))
 	highest := max(found.newest(), r.Origin.Revision, from.is.Revision)
 	if len(do.NewHosts) > 0 {
@@ -101,9 +104,27 @@ func (r Request) complete(ctx context.Context, found Survey, do *goal.Recovery, 
 			return err
 		}
 		from.notes = slices.Concat(from.notes, found.lostHosts(old), notes)
+	} else {
+		do.Moved = found.movedSince(old)
 	}
 	do.Bump += highest - max(found.newest(), from.is.Revision)
 	return nil
+}
+
+// movedSince returns etcd.Recovery.Moved: the addresses that control plane nodes have in a snapshot, and that no host has now.
+func (s Survey) movedSince(old contents) map[string]string {
+	moved := map[string]string{}
+	for _, n := range old.masters {
+		id := model.HostID(n.Name)
+		inUse := slices.ContainsFunc(s.ob.Goal.IDs(), func(other model.HostID) bool {
+			return s.ob.Goal.Hosts[other].Node.Address == n.Address || slices.Contains(s.ob.Facts[other].Addresses, n.Address)
+		})
+		// A kubelet may report any of its host's addresses, so those must be known.
+		if h := s.ob.Have.Hosts[id]; n.Address != "" && !inUse && h.Up() && h.Roles.Has(model.ControlPlane) {
+			moved[n.Name] = n.Address
+		}
+	}
+	return moved
 }
 
 // sameCluster refuses a restore onto new hosts with keys that the surviving nodes do not trust.
@@ -114,8 +135,8 @@ func (s Survey) sameCluster(do goal.Recovery) error {
 	have := s.ob.Have
 	if others := lists.Where(have.IDs(), func(id model.HostID) bool { return have.Hosts[id].Keys.Is(model.OtherKeys) }); len(others) > 0 {
 		return fmt.Errorf("the keys belong to another cluster than %s: the CA certificates differ. Use the snapshot and keys of that cluster "+
-			"(after a CA rotation, keys that were saved since, with --keys), or remove those hosts from the file",
-			model.Join(others, ", "))
+			"(after a CA rotation, name keys that were saved since with %s), or remove those hosts from the file",
+			model.Join(others, ", "), s.keysFlag())
 	}
 	return nil
 }

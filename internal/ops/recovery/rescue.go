@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/ops/status"
 	"quorate.dev/quorate/internal/reconcile/engine"
@@ -21,6 +22,8 @@ import (
 type Request struct {
 	Snapshot string // HOST:PATH or a local file; "" recovers from a member's data
 	Name     string // replaces a temporary Snapshot path in the record and in messages, so that a rerun recognizes it
+	Location string // of the backup that Name refers to, with the flags that choose among its backups
+	Relative bool   // Name has a time such as "10m ago" or "14:05", whose meaning depends on when the command runs
 	Host     string // the host on which etcd restarts, from its own data or the snapshot; "" selects the best
 	Whole    bool   // proceed even if etcd has quorum
 	Keys     string // the archive with the snapshot's keys; defaults to the one next to the snapshot
@@ -89,7 +92,7 @@ func (r Request) begun(ob *observe.Observation) (goal.Recovery, bool) {
 		binding := ob.Have.Hosts[id].Etcd.Recovery.IsBinding()
 		switch {
 		case !recorded || r.Host != "" && r.Host != string(id):
-		case binding && r.Snapshot == "", is.From == cmp.Or(r.Name, r.Snapshot):
+		case binding && r.Snapshot == "", is.From == cmp.Or(r.Name, r.Snapshot) && (is.Location == "" || is.Location == r.Location):
 			if found.At == "" || binding {
 				found = is
 			}
@@ -99,24 +102,27 @@ func (r Request) begun(ob *observe.Observation) (goal.Recovery, bool) {
 }
 
 // Choose selects the data to recover from and the host to recover on, and checks that both are usable.
-func (r Request) Choose(ctx context.Context, found Survey) (do goal.Recovery, from *Source,
-	err error) {
+func (r Request) Choose(ctx context.Context, found Survey) (do goal.Recovery, from *Source, err error) {
+	found.fromLocation = r.Location != ""
 	begun, is := r.begun(found.ob)
-	if e := found.ob.Have.Hosts[begun.At].Etcd.Recovery; is && (r.Snapshot == "" || e.Staged || e.IsBinding()) {
-		if begun.From != "" {
-			from = &Source{given: begun.From}
-		}
-		return begun, from, nil
-	}
-	if r.Snapshot == "" {
+	state := found.ob.Have.Hosts[begun.At].Etcd.Recovery
+	switch {
+	case is && (r.Snapshot == "" || state.IsBinding()):
+		return begun, recordedSource(begun), nil
+	case r.Snapshot == "":
 		do, err = r.chooseMember(found)
 		return do, nil, err
+	case is && state.Staged:
+		if why := r.whyStaged(ctx, found, begun); why != "" {
+			return begun, recordedSource(begun, why), ctx.Err()
+		}
+		r.Host = string(begun.At)
 	}
 	do, from, err = r.chooseSnapshot(ctx, found)
 	if err != nil {
 		return do, nil, err
 	}
-	if r.Name != "" {
+	if do.Revision, do.Location = from.is.Revision, r.Location; r.Name != "" {
 		do.From, from.given = r.Name, r.Name
 	}
 	if err := r.complete(ctx, found, &do, from); err != nil {
@@ -125,10 +131,33 @@ func (r Request) Choose(ctx context.Context, found Survey) (do goal.Recovery, fr
 	// The same snapshot under another name also resumes a restore onto new hosts, because a backup is fetched into a new directory each
 	// time.
 	if begun, recorded := found.ob.Recorded(do.At); recorded && begun.Snapshot == do.Snapshot && (is || len(begun.NewHosts) > 0) {
-		begun.File, begun.Path = do.File, do.Path
+		begun.File, begun.Path, begun.Revision = do.File, do.Path, do.Revision
 		do = begun
 	}
 	return do, from, nil
+}
+
+// whyStaged returns why the data that an earlier run of the same command prepared is restored in place of the request's snapshot, or ""
+// if it is not. Until etcd's data is replaced, the request's snapshot wins unless it is unreadable, or the clock has changed its meaning.
+func (r *Request) whyStaged(ctx context.Context, found Survey, begun goal.Recovery) string {
+	r.source = cmp.Or(r.source, newSource(r.Snapshot, found.hosts))
+	switch sum, err := r.source.read(ctx, found); {
+	case err != nil && r.Name == "":
+		return fmt.Sprintf("%s cannot be read now (%s), so the data that was prepared from it earlier is restored.", r.Snapshot,
+			r.source.problem())
+	case err == nil && r.Relative && sum != begun.Snapshot:
+		return fmt.Sprintf("The same --at now selects revision %d, which is not used. To restore that instead, pass --at %[1]d.",
+			r.source.is.Revision)
+	}
+	return ""
+}
+
+// recordedSource returns the source of a recovery that resumes without reading a snapshot; nil if it has none.
+func recordedSource(begun goal.Recovery, warnings ...string) *Source {
+	if begun.From == "" {
+		return nil
+	}
+	return &Source{given: begun.From, is: etcd.Snapshot{Revision: begun.Revision}, warnings: warnings}
 }
 
 // chooseMember returns a recovery from a member's own data.
@@ -178,13 +207,13 @@ func (r Request) chooseSnapshot(ctx context.Context, found Survey) (do goal.Reco
 	if err != nil {
 		return do, nil, err
 	}
-	sum, err := from.read(ctx, found, at)
+	sum, err := from.read(ctx, found)
 	if err != nil {
 		return do, nil, err
 	}
 	do = engine.NewRecovery(found.ob, at, found.newest()-from.is.Revision)
-	if do.From, do.Snapshot, do.File = from.given, sum, from.file.Plain; do.File == "" {
-		do.Path = from.path
+	if do.From, do.Snapshot, do.File = from.given, sum, from.file.Plain; from.isOn(ctx, at, sum) {
+		do.File, do.Path = "", from.path
 	}
 	return do, from, nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/backup/snapfile"
@@ -28,7 +29,11 @@ type Source struct {
 	file  *snapfile.File // nil until it is read
 	err   error          // why it cannot be read; a restore that has staged its data does not need it
 	is    etcd.Snapshot
-	notes []string // what will be lost besides later writes
+	time  time.Time // of its last writes; zero if unknown
+
+	notes      []string // what will be lost besides later writes
+	warnings   []string
+	afterwards string // what the operator has to do once the data is restored
 }
 
 func newSource(given string, hosts map[model.HostID]host.Host) *Source {
@@ -107,15 +112,12 @@ func (r *Request) bundle() (*files.Bundle, error) {
 	return nil, fmt.Errorf("%s does not exist", r.Snapshot+etcd.KeysSuffix)
 }
 
-// read verifies the snapshot for a restore on a host, and returns its SHA-256. The snapshot is read on this machine, unless it is a plain
-// snapshot that is already on that host.
-func (s *Source) read(ctx context.Context, found Survey, at model.HostID) (sum string, err error) {
+// read verifies the snapshot, and returns its SHA-256. One on a host is downloaded, so that all of them get the same checks.
+func (s *Source) read(ctx context.Context, found Survey) (sum string, err error) {
 	switch {
 	case s.file != nil || s.err != nil:
 	case s.host == "":
 		s.file, s.err = snapfile.Open(ctx, s.path)
-	case s.host == at && !isNew(found.ob, at):
-		s.file, s.err = snapfile.Check(ctx, s.on, found.ob.Goal.Layout, s.path)
 	default:
 		s.file, s.err = snapfile.Fetch(ctx, s.on, s.path)
 	}
@@ -125,13 +127,27 @@ func (s *Source) read(ctx context.Context, found Survey, at model.HostID) (sum s
 	if s.file.Copied {
 		s.notes = []string{"Possibly the last writes before that, too: " + snapfile.CopyWarning + "."}
 	}
-	switch s.is = s.file.Snapshot; {
-	case s.is.Problem != "":
+	if s.is = s.file.Snapshot; s.is.Problem != "" {
 		other := (&etcdadmin.Guard{Hosts: found.hosts, Seen: found.ob}).Replacement(ctx, s.file)
 		return "", fmt.Errorf("%w: %s: %s%s", ErrRefused, s.given, s.is.Problem, other.Offer())
-	case s.file.Plain == "":
-		return etcd.SnapshotSum(ctx, s.on, s.path)
 	}
 	sum, _, err = localfile.Digest(s.file.Plain)
 	return sum, err
+}
+
+// problem returns why read failed.
+func (s *Source) problem() string {
+	if s.err != nil {
+		return s.err.Error()
+	}
+	return s.is.Problem
+}
+
+// isOn reports whether a host has the snapshot in the form that etcdutl reads, so that it need not be uploaded.
+func (s *Source) isOn(ctx context.Context, at model.HostID, sum string) bool {
+	if s.host != at || s.is.Packed != "" || s.is.Copied {
+		return false
+	}
+	there, err := etcd.SnapshotSum(ctx, s.on, s.path)
+	return err == nil && there == sum
 }

@@ -20,6 +20,8 @@ type Survey struct {
 	data  map[model.HostID]etcd.DiskData
 	errs  map[model.HostID]error
 	hosts map[model.HostID]host.Host
+
+	fromLocation bool // the request is for a backup in a location
 }
 
 // Inspect reads the state of etcd's data on the disks of the reachable hosts.
@@ -29,7 +31,7 @@ func Inspect(ctx context.Context, e *engine.Engine, ob *observe.Observation, hos
 		d.Problem = cmp.Or(ob.Facts[id].EtcdDamage, d.Problem)
 		data[id] = d
 	}
-	return Survey{ob, data, errs, hosts}
+	return Survey{ob: ob, data: data, errs: errs, hosts: hosts}
 }
 
 // damage returns the evidence that a host's database is corrupt, or "". A corrupt WAL does not count, because the database can be used

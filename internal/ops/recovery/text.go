@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -29,11 +30,11 @@ func (s Survey) Text(do goal.Recovery, from *Source) string {
 	var b strings.Builder
 	silent := s.table(&b)
 	switch {
-	case from != nil && from.is.Revision > 0:
-		fmt.Fprintf(&b, "\netcd will be recovered on %s from %s (taken %s, revision %d).\n", do.At, from.given,
-			from.is.Time.Local().Format(time.DateTime), from.is.Revision)
+	case from != nil && !from.time.IsZero():
+		fmt.Fprintf(&b, "\netcd will be recovered on %s from %s (revision %d, with writes until about %s).\n", do.At, from.given,
+			from.is.Revision, from.time.Local().Format(time.DateTime))
 	case from != nil:
-		fmt.Fprintf(&b, "\netcd will be recovered on %s from %s.\n", do.At, from.given)
+		fmt.Fprintf(&b, "\netcd will be recovered on %s from %s.\n", do.At, dataOf(do))
 	default:
 		fmt.Fprintf(&b, "\netcd will be recovered on %s from that member's data (revision %s or slightly later).\n", do.At,
 			number(uint64(s.data[do.At].Revision)))
@@ -64,6 +65,51 @@ func (s Survey) Text(do goal.Recovery, from *Source) string {
 			model.Join(silent, ", "))
 	}
 	return b.String()
+}
+
+// Warnings returns what the operator must know besides what is lost, starting with what becomes of an interrupted recovery.
+func (s Survey) Warnings(do goal.Recovery, from *Source) (all []string) {
+	for _, id := range s.ob.Have.Critical() {
+		earlier, recorded := s.ob.Recorded(id)
+		switch binding := s.ob.Have.Hosts[id].Etcd.Recovery.IsBinding(); {
+		case !recorded:
+		case earlier.ID == do.ID && binding:
+			all = append(all, fmt.Sprintf("This resumes the interrupted recovery on %s from %s. It has already replaced etcd's data, so no "+
+				"other snapshot or backup is used.", id, dataOf(do)))
+		case earlier.ID == do.ID:
+			all = append(all, fmt.Sprintf("This resumes the interrupted recovery on %s from %s.", id, dataOf(do)))
+		default:
+			all = append(all, fmt.Sprintf("This does not resume the unfinished recovery on %s from %s. It starts over from %s.", id,
+				dataOf(earlier), dataOf(do)))
+		}
+	}
+	if from != nil {
+		all = append(all, from.warnings...)
+	}
+	if text := from.Afterwards(); text != "" {
+		all = append(all, text)
+	}
+	return all
+}
+
+// Afterwards returns what the operator has to do once the data is restored, or "". A nil Source has nothing.
+func (s *Source) Afterwards() string {
+	if s == nil {
+		return ""
+	}
+	return s.afterwards
+}
+
+// dataOf describes the data of a recovery, as far as its record does.
+func dataOf(r goal.Recovery) string {
+	text := cmp.Or(r.From, "that member's data")
+	if r.Location != "" {
+		text += " in " + r.Location
+	}
+	if r.Revision > 0 {
+		text += fmt.Sprintf(" (revision %d)", r.Revision)
+	}
+	return text
 }
 
 // table writes a table of each host's etcd data, and returns the hosts that could not be inspected.

@@ -68,8 +68,8 @@ func (s Survey) savedUnit(v model.Component) error {
 	const otherwise = "put a host that runs it and still has its disk back in the file"
 	from, found := s.ob.Goal.SavedHost(v)
 	if !found {
-		return fmt.Errorf("the archive of keys does not have %s's unit, so the new hosts cannot run it. Name a later archive with --keys, "+
-			"or %s", v, otherwise)
+		return fmt.Errorf("the archive of keys does not have %s's unit, so the new hosts cannot run it. Name another archive with %s, "+
+			"or %s", v, s.keysFlag(), otherwise)
 	}
 	u, err := from.Unit(s.ob.Goal.Layout.Service(v)).Unit(v.String())
 	if err != nil {

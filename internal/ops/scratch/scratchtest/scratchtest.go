@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"quorate.dev/quorate/internal/artifact"
@@ -49,12 +50,21 @@ func Serve(t testing.TB, snapshot string, encryption []byte, o scratch.Options) 
 }
 
 // Empty returns a snapshot without keys, in a new directory.
-func Empty(t testing.TB) string {
+func Empty(t testing.TB) string { return With(t) }
+
+// With returns a snapshot with the given keys and values, in a new directory. Each is a revision, starting at 2.
+func With(t testing.TB, entries ...[2]string) string {
 	file := filepath.Join(t.TempDir(), "empty.db")
 	db, err := bbolt.Open(file, 0o600, &bbolt.Options{NoSync: true})
 	testenv.Check(t, err)
 	for _, name := range []string{etcd.KeyBucket, "meta", "members", "members_removed", "cluster"} {
 		testenv.Check(t, db.Update(func(tx *bbolt.Tx) error { _, err := tx.CreateBucket([]byte(name)); return err }))
+	}
+	for i, entry := range entries {
+		kv := mvccpb.KeyValue{Key: []byte(entry[0]), Value: []byte(entry[1]), CreateRevision: int64(i + 2), ModRevision: int64(i + 2), Version: 1}
+		testenv.Check(t, db.Update(func(tx *bbolt.Tx) error {
+			return tx.Bucket([]byte(etcd.KeyBucket)).Put(etcd.RevisionKey(kv.ModRevision, 0), testenv.Must(kv.Marshal()))
+		}))
 	}
 	testenv.Check(t, db.Close())
 	testenv.Check(t, etcd.AppendChecksum(file))
