@@ -322,6 +322,7 @@ func (c *cluster) rescan(t *testing.T, hosts ...string) {
 // testMoveAdopted changes both addresses of a kubeadm cluster without an endpoint, whose clients use the control plane node's address.
 func testMoveAdopted(t *testing.T, c *cluster) {
 	before, old := c.containersOn(t, "w1"), c.address(t, "cp1")
+	c.saveWithKeys(t, "earlier.db")
 	c.renumber(t, 100, "cp1", "w1")
 	c.editAddresses(t)
 	c.apply(t, "--accept-new").want(t, 3).says(t, "--accept-outage")
@@ -335,6 +336,7 @@ func testMoveAdopted(t *testing.T, c *cluster) {
 	if maps := c.byHand(t, "get", "configmaps", "-A", "-o", "yaml"); strings.Contains(strings.ReplaceAll(maps, "]", ""), old+":") {
 		t.Errorf("a ConfigMap still has %s", old)
 	}
+	c.restoreFromBeforeMove(t, "earlier.db", old)
 }
 
 var everyRole = hosts(2, 2, "--etcd", "1", "--load-balancers", "1").then(withEveryRole).created()

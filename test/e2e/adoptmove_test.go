@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"errors"
+	"net"
 	"regexp"
 	"slices"
 	"strings"
@@ -153,7 +154,8 @@ func testMoveEndpoint(t *testing.T, c *cluster) {
 	t.Setenv("ENDPOINT", c.address(t, "cp1")+":6443")
 	c.foreign(t, "kubeadm.sh", "cp1", "w1")
 	c.adopt(t)
-	before := c.containersOn(t, "w1")
+	before, old := c.containersOn(t, "w1"), c.address(t, "cp1")
+	c.saveWithKeys(t, "earlier.db")
 	moved := c.readdress(t, adminKubectl, podMembers, "cp1")
 	c.plan(t).want(t, 3).says(t, "spec.controlPlaneEndpoint still has its previous address")
 	endpoint := c.address(t, "cp1") + ":6443"
@@ -166,6 +168,27 @@ func testMoveEndpoint(t *testing.T, c *cluster) {
 		_, err := c.try(t.Context(), "w1", `ss -Htnp dst "$1" | grep -q kube-proxy`, endpoint)
 		return err
 	})
+	c.restoreFromBeforeMove(t, "earlier.db", old)
+}
+
+// restoreFromBeforeMove restores a snapshot in which cp1 has its previous address. The workload on w1 has got a new sandbox since.
+func (c *cluster) restoreFromBeforeMove(t *testing.T, snapshot, previous string) {
+	t.Helper()
+	c.on(t, "w1", `crictl stopp $(crictl pods -q --label app=web --state ready)`)
+	c.awaitScript(t, "the workload has a new sandbox", "w1", `crictl pods -q --label app=web --state ready | grep .`)
+	r := run(t, c.dir, "etcd", "restore", snapshot, "--yes", "-f", c.File).want(t, 0)
+	t.Log(r.out)
+	maps := c.byHand(t, "get", "configmaps", "-A", "-o", "jsonpath={.items[*].data}")
+	if found := regexp.MustCompile(`.{0,60}` + regexp.QuoteMeta(previous) + `\b.{0,60}`).FindString(maps); found != "" {
+		t.Fatalf("a ConfigMap has %s again: %s", previous, found)
+	}
+	r.says(t, "sandboxes", "default/web-")
+	c.byHand(t, "-n", "kube-system", "rollout", "status", "daemonset/kube-proxy")
+	for _, h := range []string{"cp1", "w1"} {
+		c.awaitScript(t, "kube-proxy reaches the API", h, `ss -Htnp state established dst "$1" | grep -q kube-proxy`,
+			net.JoinHostPort(c.address(t, "cp1"), "6443"))
+	}
+	c.nothingToDo(t)
 }
 
 // testMoveDedicatedEtcd moves the control plane node and two of three dedicated etcd hosts at once.

@@ -98,11 +98,12 @@ func testAdoptRestore(t *testing.T, c *cluster) {
 }
 
 // testAdoptRestoreEndpoint restores a cluster whose endpoint is a name, from an archive of an earlier release. kubeadm generates the
-// manifests from the configuration in the snapshot, in an apply that finishes the killed restore.
+// manifests from the configuration in the snapshot, in an apply that finishes the killed restore. The snapshot has an alarm.
 func testAdoptRestoreEndpoint(t *testing.T, c *cluster) {
 	c.only(t, "cp1", "w1")
 	c.adopted(t, "k8s.example.com:6443", "cp1", "w1")
 	before := c.containersOn(t, "w1")
+	c.raiseAlarm(t, "cp1", "NOSPACE")
 	c.saveWithKeys(t, "backup.db")
 	sh(t, c.dir, keysAlone, "backup.db.keys.tar", "backup.db.keys.tar")
 	c.loseControlPlane(t)
@@ -111,8 +112,9 @@ func testAdoptRestoreEndpoint(t *testing.T, c *cluster) {
 	}
 	run(t, c.dir, "etcd", "restore", "backup.db", "--yes", "-f", c.File).want(t, 3).says(t, "nothing was changed", "/etc/kubernetes/extra")
 	c.on(t, "cp2", `mkdir -p /etc/kubernetes/extra`)
+	run(t, c.dir, "etcd", "restore", "backup.db", "-f", c.File).want(t, 3).says(t, "Any manual edits to the manifests") // not confirmed
 	c.beginTo(t, "etcd", "restore", "backup.db").killedAfter(t, "swap-data")
-	t.Log(c.apply(t).want(t, 0).out)
+	t.Log(c.apply(t).want(t, 0).says(t, "disarmed the NOSPACE alarm", "accepts writes").out)
 	c.nothingToDo(t)
 	c.on(t, "cp2", `grep -e --event-ttl=2h /etc/kubernetes/manifests/kube-apiserver.yaml`)
 	c.survived(t, "cp2", "w1", before)

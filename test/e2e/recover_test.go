@@ -3,13 +3,18 @@
 package e2e
 
 import (
+	"encoding/base64"
 	"fmt"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"quorate.dev/quorate/internal/ops/scratch/scratchtest"
+	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/engine"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // testRecover powers off two of three control plane nodes and recovers etcd on the third without losing data. The other two then start
@@ -87,13 +92,19 @@ func (c *cluster) noFence(t *testing.T, host string) {
 }
 
 // testRestore restores a snapshot while quorate is killed after one event, then three, five and so on. The same command must resume each
-// time.
+// time. The snapshot has alarms, which must not come back.
 func testRestore(t *testing.T, c *cluster) {
 	c.apply(t).want(t, 0)
 	one := c.controlPlanes()[0]
 	c.kubectl(t, one, "create", "configmap", "before", "--from-literal=a=b")
-	snap := strings.TrimSpace(run(t, c.dir, "etcd", "snapshot", "save", "-f", filepath.Base(c.File)).want(t, 0).out)
-	c.kubectl(t, one, "delete", "configmap", "before")
+	c.refusesForeignSnapshot(t, one)
+	const saved = "/root/alarms.db"
+	snap := one + ":" + saved
+	c.raiseAlarm(t, one, "NOSPACE")
+	c.raiseAlarm(t, one, "CORRUPT")
+	c.on(t, one, etcdctl, "snapshot", "save", saved)
+	c.on(t, one, etcdctl, "alarm", "disarm")
+	c.awaitKubectl(t, "the API is back", one, "delete", "configmap", "before")
 	c.kubectl(t, one, "create", "configmap", "later", "--from-literal=a=b")
 	events, ended := 1, false
 	for ; !ended; events += 2 {
@@ -105,6 +116,9 @@ func testRestore(t *testing.T, c *cluster) {
 		if code := r.end(); code >= 0 {
 			if ended = true; code != 0 {
 				t.Fatalf("restore after %d kills: exit %d\n%s", events/2, code, r.err.String())
+			}
+			if !slices.ContainsFunc(r.seen, func(ev engine.Event) bool { return strings.Contains(ev.Text, "accepts writes") }) {
+				t.Errorf("it ended without a write:\n%s", timeline(r.seen))
 			}
 		}
 		if out := c.on(t, one, `ls -d /var/lib/etcd/member /var/lib/etcd/.quorate-old/member 2>/dev/null || true`); out == "" {
@@ -119,10 +133,34 @@ func testRestore(t *testing.T, c *cluster) {
 	c.kubectl(t, one, "create", "configmap", "last", "--from-literal=a=b")
 	c.nothingToDo(t)
 	c.oneEtcd(t, one)
+
+	t.Log("a recovery from a member's own data replays its log in spite of an alarm")
+	c.raiseAlarm(t, one, "NOSPACE")
+	c.on(t, one, `systemctl stop etcd`)
+	if r := c.recover(t, "--yes", "--host", one).want(t, 0).says(t, "disarmed the NOSPACE alarm"); strings.Contains(r.out+r.err, "may be missing") {
+		t.Errorf("the log was not replayed: %s", r)
+	}
+	c.kubectl(t, one, "delete", "configmap", "last")
 	if out := c.on(t, one, `ls -A /var/lib/etcd; ls /var/lib/quorate`); strings.Contains(out, ".quorate") ||
 		strings.Contains(out, "restore.db") {
 		t.Errorf("left of the restore: %s", out)
 	}
+}
+
+// refusesForeignSnapshot puts a snapshot with another cluster's CA on a host.
+func (c *cluster) refusesForeignSnapshot(t *testing.T, host string) {
+	t.Helper()
+	ca := testenv.Must(pki.NewShared(pki.Options{})).CA.Cert
+	foreign := scratchtest.With(t, [2]string{"/registry/configmaps/kube-system/kube-root-ca.crt", string(ca)})
+	c.pipe(t, host, base64.StdEncoding.EncodeToString(testenv.ReadFile(t, foreign)), `base64 -d >/root/foreign.db`)
+	run(t, c.dir, "etcd", "restore", host+":/root/foreign.db", "--yes", "-f", c.File).want(t, 3).says(t, "its CA certificate differs")
+}
+
+// raiseAlarm raises an etcd alarm in the name of some member.
+func (c *cluster) raiseAlarm(t *testing.T, host, kind string) {
+	t.Helper()
+	c.on(t, host, `p=/etc/kubernetes/pki/etcd; curl -sf --cacert $p/ca.crt --cert $p/healthcheck-client.crt --key $p/healthcheck-client.key \
+-d "{\"action\":\"ACTIVATE\",\"memberID\":\"7\",\"alarm\":\"$1\"}" https://127.0.0.1:2379/v3/maintenance/alarm`, kind)
 }
 
 // testRestoreCutShort restores a snapshot into a healthy cluster, kills quorate once the data is swapped, and power-cycles all hosts. The
