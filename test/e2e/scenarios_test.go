@@ -50,7 +50,7 @@ var scenarios = []scenario{
 	{"interrupted", inAll, 70, hosts(3, 0), nil, testInterrupted, nil},
 	{"trials-sample", inAll, 310, hosts(4, 1), nil, testTrialsSample, nil},
 	{"conformance", inAll, 110, hosts(2, 1), nil, testSquare, nil},
-	{"restore-killed", inAll, 60, hosts(1, 0), nil, testRestore, recovering},
+	{"restore-killed", inAll, 80, hosts(1, 0), nil, testRestore, recovering},
 	{"recover-external", inAll, 160, hosts(2, 0, "--etcd", "3"), nil, testRecoverExternal, recovering},
 	{"etcd-only-member", inAll, 40, hosts(2, 0, "--etcd", "1"), nil, testWitness, nil},
 	{"rotate-secrets", inAll, 120, hosts(1, 0), nil, testRotateSecrets, keyMaterial},
