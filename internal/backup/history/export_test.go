@@ -41,7 +41,7 @@ func WriteBase(file string, last int64, put func(revision int64) *mvccpb.KeyValu
 
 // Expire and Upload run parts of a recorder, without etcd.
 func Expire(dir string, maxAge time.Duration) error {
-	return (&recorder{Recorder: Recorder{Dir: dir, MaxAge: maxAge}}).expire()
+	return (&recorder{Recorder: Recorder{Dir: dir, MaxAge: maxAge, Every: time.Minute}}).expire()
 }
 
 func Upload(ctx context.Context, dir string, to func(context.Context, Segment) error) {

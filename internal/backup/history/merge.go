@@ -78,8 +78,15 @@ func (s Segment) copyTo(ctx context.Context, w io.Writer) error {
 	return nil
 }
 
-// conflictError means that two recorders saw different changes in one revision.
-type conflictError struct{ error }
+// lacks returns the error for a revision that is in no segment. One that could not be downloaded says nothing about the history.
+func (v verified) lacks(number int64) error {
+	err := errors.Join(append([]error{fmt.Errorf("revision %d is in no readable segment; the history could be read up to revision %d",
+		number, number-1)}, v.problems[:min(len(v.problems), 5)]...)...)
+	if slices.ContainsFunc(v.problems, func(p error) bool { return !errors.As(p, new(damagedError)) }) {
+		return err
+	}
+	return BrokenError{number, number, err}
+}
 
 // each visits the revisions first to last, once each. It compares all copies of a revision, and combines what they know about its
 // time.
@@ -109,8 +116,7 @@ func (v verified) each(ctx context.Context, first, last int64, visit func(*revis
 			open = append(open, d)
 		}
 		if len(open) == 0 {
-			return errors.Join(append([]error{fmt.Errorf("revision %d is in no readable segment; the history could be read up to revision %d",
-				number, number-1)}, v.problems[:min(len(v.problems), 5)]...)...)
+			return v.lacks(number)
 		}
 		r, err := merge(open, number)
 		if err := errors.Join(err, ctx.Err()); err != nil {
@@ -137,8 +143,8 @@ func merge(open []*decoder, number int64) (merged *revision, err error) {
 			continue
 		}
 		if !slices.EqualFunc(merged.events, r.events, func(a, b event) bool { return bytes.Equal(a.data, b.data) }) {
-			return nil, conflictError{fmt.Errorf("segments %s and %s disagree about revision %d, so one of these members had wrong data; "+
-				"choose an earlier revision, or move the wrong member's segments away", open[0].segment, d.segment, number)}
+			return nil, BrokenError{number, number, fmt.Errorf("segments %s and %s disagree about revision %d, so one of these members had "+
+				"wrong data; choose an earlier revision, or move the wrong member's segments away", open[0].segment, d.segment, number)}
 		}
 		if merged.earliest = later(merged.earliest, r.earliest); r.latest.Before(merged.latest) {
 			merged.latest = r.latest

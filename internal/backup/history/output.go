@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -19,30 +17,6 @@ import (
 
 // batchBytes is how much is written in one transaction, which bbolt holds in memory.
 const batchBytes = 4 << 20
-
-// knownVersions are the storage versions of etcd whose layout Replay is tested with.
-var knownVersions = []string{"3.5", "3.6", "3.7"}
-
-// checkVersion refuses a database whose layout may differ. Before 3.6, etcd stored only the version of the cluster.
-func checkVersion(db *etcd.Database) error {
-	version := ""
-	for _, at := range [][2]string{{"cluster", "clusterVersion"}, {"meta", "storageVersion"}} {
-		if err := db.Each(at[0], func(key, value []byte) error {
-			if string(key) == at[1] {
-				version = string(value)
-			}
-			return nil
-		}); err != nil {
-			return err
-		}
-	}
-	// A cluster records its version a moment after its first start; without either entry, the layout is that of 3.5.
-	if version != "" && !slices.ContainsFunc(knownVersions, func(v string) bool { return strings.HasPrefix(version, v+".") }) {
-		return fmt.Errorf("its storage version is %q, and this quorate can replay only those of etcd %s; use a newer quorate, or "+
-			"restore the snapshot as it is", version, strings.Join(knownVersions, ", "))
-	}
-	return nil
-}
 
 // copyBuckets writes everything but the keys: the leases that are still in use, no alarms, and the rest as the base has it. The
 // result is marked as compacted, because it holds only one version of each key.

@@ -23,7 +23,8 @@ type Recorder struct {
 	Dir string
 	// Connect returns a client of the host's own member, with these options. It is called again after every failure.
 	Connect func(context.Context, ...grpc.DialOption) (*etcd.Client, error)
-	// Upload is called for each finished segment, oldest first, and again until it succeeds. It never delays the recording.
+	// Upload is called for each finished segment, oldest first, and again until it succeeds. It never delays the recording. If it
+	// returns the error of Verify for a damaged segment, that is deleted.
 	Upload func(context.Context, Segment) error
 	// NeedBase is called when the history starts, or starts again after a gap. Nothing from then on can be recovered until there is
 	// a snapshot of at least that revision. Newest gives the same information to another process.

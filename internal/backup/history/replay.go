@@ -60,6 +60,15 @@ type baseError struct{ error }
 
 func (e baseError) Unwrap() error { return e.error }
 
+// BrokenError means that the segments that hold any of the revisions First to Last cannot be replayed. What precedes them may still work.
+type BrokenError struct {
+	First, Last int64
+	Err         error
+}
+
+func (e BrokenError) Error() string { return e.Err.Error() }
+func (e BrokenError) Unwrap() error { return e.Err }
+
 // keyState is what the segments say about one key.
 type keyState struct {
 	// What the base must have, by the key's first change. A version of 0 means no such key, and anyVersion any.
@@ -98,19 +107,18 @@ func replayFrom(ctx context.Context, p Plan, base Base, file string) (Result, er
 	r.Result = Result{Base: base, Revision: p.Revision, Time: base.Time}
 	path, err := base.Open(ctx, dir)
 	if err == nil {
-		r.db, err = etcd.OpenDatabase(path)
+		r.db, err = OpenBase(path)
 	}
 	if isFull(err) {
 		return Result{}, err
+	} else if errors.As(err, new(StorageVersionError)) {
+		return Result{}, fmt.Errorf("snapshot %s: %w", base.Name, err)
 	} else if err != nil {
 		return Result{}, r.unusable(err)
 	}
 	defer r.db.Close()
 	if r.Base.Revision = r.db.Revision; r.db.Revision > p.Revision || r.db.Revision < p.Range.First {
 		return Result{}, r.unusable(fmt.Errorf("it is at revision %d, not %d", r.db.Revision, base.Revision))
-	}
-	if err := checkVersion(r.db); err != nil {
-		return Result{}, fmt.Errorf("snapshot %s: %w", base.Name, err)
 	}
 	if r.segments, err = p.Range.download(ctx, dir, r.db.Revision, p.Revision); err != nil {
 		return Result{}, err
@@ -191,11 +199,14 @@ func (r *replay) copyBase(ctx context.Context) error {
 			missing++
 		}
 	}
-	const foreign = "the recorded changes do not continue from it, so it comes from another cluster or timeline"
+	foreign := func(evidence string) error {
+		return BrokenError{r.db.Revision, r.db.Revision + 1, r.unusable(fmt.Errorf("the recorded changes do not continue from it, so it "+
+			"comes from another cluster or timeline (%s)", evidence))}
+	}
 	err := r.db.Live("", func(kv *mvccpb.KeyValue) error {
 		state, known := r.changed[idOf(kv.Key)]
 		if known && state.version != anyVersion && (state.version != kv.Version || state.created != kv.CreateRevision) {
-			return r.unusable(fmt.Errorf("%s (key %q differs)", foreign, kv.Key))
+			return foreign(fmt.Sprintf("key %q differs", kv.Key))
 		}
 		if known {
 			missing--
@@ -206,7 +217,7 @@ func (r *replay) copyBase(ctx context.Context) error {
 		return r.put(kv, 0)
 	})
 	if err == nil && missing > 0 {
-		return r.unusable(fmt.Errorf("%s (missing keys: %d)", foreign, missing))
+		return foreign(fmt.Sprintf("missing keys: %d", missing))
 	}
 	return err
 }

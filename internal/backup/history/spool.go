@@ -128,7 +128,9 @@ func (r *recorder) makeRoom() error {
 func (r *recorder) expire() error {
 	newest, total, err := summarize(r.Dir)
 	expired := func(s Segment) bool {
-		return s.Sequence < newest.Sequence && (r.MaxBytes > 0 && total > r.MaxBytes || r.MaxAge > 0 && newest.To.Sub(s.To) > r.MaxAge)
+		// A step of the clock makes all segments look old. How many have followed one shows how much time has really passed, at most.
+		age := min(newest.To.Sub(s.To), time.Duration(newest.Sequence-s.Sequence)*r.Every)
+		return s.Sequence < newest.Sequence && (r.MaxBytes > 0 && total > r.MaxBytes || r.MaxAge > 0 && age > r.MaxAge)
 	}
 	for err == nil {
 		var oldest []Segment
@@ -160,7 +162,10 @@ func (r *recorder) upload(ctx context.Context) {
 			if err != nil {
 				break
 			}
-			if err = r.Upload(ctx, s); err == nil {
+			if err = r.Upload(ctx, s); errors.As(err, new(damagedError)) {
+				r.say("%v; deleting it", err) // the timer then finds a gap, and takes a snapshot
+				err = os.Remove(filepath.Join(r.Dir, s.Name()))
+			} else if err == nil {
 				last = s
 				_ = localfile.Replace(filepath.Join(r.Dir, uploadedName), []byte(s.Name()+"\n"), 0o600) // a duplicate is harmless
 			}

@@ -17,6 +17,7 @@ import (
 
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -172,6 +173,45 @@ func TestLongBacklogExpiresAndIsUploadedInOrder(t *testing.T) {
 	})
 	if next <= 1000 {
 		t.Errorf("the uploads ended before segment %d", next)
+	}
+}
+
+func TestStepOfTheClockExpiresNoSegment(t *testing.T) {
+	dir, now := t.TempDir(), time.Now()
+	for n := range int64(60) {
+		at := now.Add(time.Duration(n)*time.Minute).AddDate(int(n/50), 0, 0)
+		s := history.Segment{Sequence: n + 1, Timeline: "1", First: 2, Last: 1, From: at, To: at}
+		testenv.Check(t, os.WriteFile(filepath.Join(dir, s.Name()), nil, 0o600))
+	}
+	testenv.Check(t, history.Expire(dir, time.Hour))
+	if left := len(testenv.Must(history.List(dir))); left != 60 {
+		t.Errorf("%d of the last hour's 60 segments are left", left)
+	}
+}
+
+func TestDamagedSegmentIsNotUploadedAndLeavesAGap(t *testing.T) {
+	r := startRecording(t)
+	for _, value := range []string{"1", "2", "3"} {
+		r.put("a", value)
+		caughtUp(t, r.config.Dir)
+	}
+	r.stop()
+	all := r.catalog().Segments
+	damaged, _ := lists.Find(all, func(s history.Segment) bool { return s.First == 3 && s.Last == 3 })
+	testenv.WriteFile(t, filepath.Join(r.config.Dir, damaged.Name()), "x", 0o600)
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	uploaded := 0
+	history.Upload(ctx, r.config.Dir, func(ctx context.Context, s history.Segment) error {
+		if err := s.Verify(ctx); err != nil {
+			return err
+		} else if uploaded++; uploaded == len(all)-1 {
+			stop()
+		}
+		return nil
+	})
+	if newest, _, err := history.Newest(r.config.Dir); err != nil || uploaded != len(all)-1 || newest.First != 3 {
+		t.Errorf("uploaded %d of %d segments; the history starts after revision %d, want 3; %v", uploaded, len(all), newest.First, err)
 	}
 }
 
