@@ -65,6 +65,26 @@ func testHost(t *testing.T) (string, layout.Layout) {
 	return dir, at
 }
 
+func TestStoppedManifestIsSavedInItsPlace(t *testing.T) {
+	dir, at := testHost(t)
+	at.Own.Stopped = dir + "/stopped"
+	keys := pkitest.Keys(t)
+	read := func() string {
+		return testenv.Must(Collect(keys, at, testenv.Must(ReadHost(t.Context(), host.Local("cp1"), at))).Digest())
+	}
+	running, manifest := read(), dir+"/manifests/kube-apiserver.yaml"
+	testenv.Check(t, os.Mkdir(at.Own.Stopped, 0o700), os.Rename(manifest, dir+"/kept.yaml"),
+		os.Symlink(dir+"/kept.yaml", at.Own.Stopped+"/kube-apiserver.yaml"))
+	if read() != running {
+		t.Error("the bundle changes while the pod is stopped")
+	}
+	testenv.Check(t, os.Rename(dir+"/kept.yaml", manifest))
+	testenv.WriteFile(t, dir+"/kept.yaml", "an earlier manifest", 0o600)
+	if read() != running {
+		t.Error("the bundle changes because of a link that was left behind")
+	}
+}
+
 func TestBundleHasWhatFlagsAndVolumesName(t *testing.T) {
 	dir, at := testHost(t)
 	h, err := ReadHost(t.Context(), host.Local("cp1"), at)

@@ -90,13 +90,8 @@ func ReadHost(ctx context.Context, from host.Runner, at layout.Layout) (Host, er
 	if err != nil {
 		return h, err
 	}
-	manifests, err := host.Output(ctx, from, host.Script{What: "list static pods", Args: []string{at.Kubelet.Manifests},
-		Text: `for f in "$1"/*; do [ ! -f "$f" ] || echo "$f"; done`})
+	pods, err := h.readManifests(ctx, from, at)
 	if err != nil {
-		return h, err
-	}
-	pods := strings.FieldsFunc(manifests, func(r rune) bool { return r == '\n' })
-	if err := h.gather(ctx, from, pods, hostLimit); err != nil {
 		return h, err
 	}
 	h.Needs = map[string][]string{}
@@ -113,6 +108,33 @@ func ReadHost(ctx context.Context, from host.Runner, at layout.Layout) (Host, er
 		h.Unread, h.Encryption = append(h.Unread, "the API server's encryption configuration "+h.Encryption), ""
 	}
 	return h, err
+}
+
+// readManifests reads the static pod manifests, and returns their paths. One that a restore or an address change has moved aside is saved
+// as if it were in its place.
+func (h *Host) readManifests(ctx context.Context, from host.Runner, at layout.Layout) (pods []string, err error) {
+	out, err := host.Output(ctx, from, host.Script{What: "list static pods", Args: []string{at.Kubelet.Manifests, at.Own.Stopped},
+		Text: `for f in "$1"/* ${2:+"$2"/*}; do [ ! -f "$f" ] || echo "$f"; done`})
+	if err != nil {
+		return nil, err
+	}
+	var read []string
+	for _, p := range strings.FieldsFunc(out, func(r rune) bool { return r == '\n' }) {
+		if place := path.Join(at.Kubelet.Manifests, path.Base(p)); !slices.Contains(pods, place) {
+			pods, read = append(pods, place), append(read, p)
+		}
+	}
+	if err := h.gather(ctx, from, append(read, at.Kubelet.Manifests), hostLimit); err != nil {
+		return nil, err
+	}
+	for i, p := range read {
+		if f, has := h.Files[p]; has {
+			delete(h.Files, p)
+			h.Files[pods[i]] = f
+		}
+	}
+	delete(h.Dirs, at.Own.Stopped)
+	return pods, nil
 }
 
 // inUnit returns the paths that a component's unit names.

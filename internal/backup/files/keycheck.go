@@ -88,6 +88,9 @@ func (b *Bundle) Check(db *etcd.Database) (KeyCheck, error) {
 			c.Encryption = text
 		}
 	}
+	if c.Encryption == nil {
+		c.Encryption = []byte{} // it has none, so it decrypts nothing
+	}
 	err := db.Live("", c.Visit)
 	return c, err
 }
