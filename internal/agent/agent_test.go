@@ -183,6 +183,30 @@ func TestShelve(t *testing.T) {
 	}
 }
 
+func TestStepOfTheClockExpiresNoSnapshot(t *testing.T) {
+	r := newRound(t)
+	r.Keep.Snapshots = spec.Snapshots{Count: 8, Days: 30}
+	for day := range 3 {
+		testenv.WriteFile(t, filepath.Join(r.folder(), r.prefix()+r.now.AddDate(0, 0, -day).UTC().Format(stamp)+".db"), "x", 0o600)
+	}
+	runAfter := func(days int) int {
+		r.report.At, r.now = r.now, r.now.Add(time.Duration(days)*24*time.Hour)
+		r.watchClock()
+		testenv.Check(t, r.shelve(t.Context()))
+		return len(testenv.Must(r.saved()))
+	}
+	left := runAfter(365)
+	for day := range 30 {
+		if left != 3 {
+			t.Fatalf("%d days after the step, %d of 3 snapshots are left", day, left)
+		}
+		left = runAfter(1)
+	}
+	if left = runAfter(1); left != 1 {
+		t.Errorf("after 31 days, %d snapshots are left, want only the newest", left)
+	}
+}
+
 func TestAnotherHostSavesTheNext(t *testing.T) {
 	l := last{Host: "cp1", At: time.Now()}
 	then := l.At.Add(time.Hour)

@@ -1,21 +1,17 @@
 package agent
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"quorate.dev/quorate/internal/backup/archive"
 	"quorate.dev/quorate/internal/backup/files"
+	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/etcd"
-	"quorate.dev/quorate/internal/config/layout"
-	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -32,28 +28,11 @@ type uploads struct {
 		Snapshot time.Time `json:"snapshot"` // the time of the cluster's newest snapshot at that upload
 		Etcd     etcdState `json:"etcd,omitzero"`
 	} `json:"keys"`
+	Storage storage `json:"storage,omitzero"`
 }
 
-// etcdState is the state of etcd that a host last saw. Uploaded keys are labelled with it, so that those from a node that comes back
-// after a restore are not mistaken for the newest.
-type etcdState struct {
-	Cluster  uint64 `json:"clusterID,string"`
-	Revision int64  `json:"revision"`
-}
-
-// etcdState queries etcd. If no member responds, it returns the state at the last upload.
-func (r *round) etcdState(ctx context.Context) etcdState {
-	state := r.uploads.Keys.Etcd
-	_ = r.withEtcd(ctx, func(c *etcd.Client) error {
-		ctx, cancel := context.WithTimeout(ctx, askTime)
-		defer cancel()
-		got, err := c.Etcd.Get(ctx, lastKey, clientv3.WithSerializable(), clientv3.WithCountOnly())
-		if err == nil {
-			state = etcdState{got.Header.ClusterId, got.Header.Revision}
-		}
-		return err
-	})
-	return state
+func (r *round) readUploads() {
+	_ = readJSON(r.at.Own.Keep.Uploads, &r.uploads) // if missing, the keys are uploaded again
 }
 
 // queued is a snapshot on this host, with the metadata from when it was taken.
@@ -61,6 +40,8 @@ type queued struct {
 	Path     string           `json:"path"`
 	Mark     last             `json:"mark"`
 	Manifest archive.Manifest `json:"manifest"`
+	// Refused is why a restore would refuse the snapshot. The location has it all the same, but it does not count as uploaded.
+	Refused string `json:"refused,omitempty"`
 }
 
 func (r *round) enqueue(path string, mark last, st etcd.Status, members []etcd.Member) error {
@@ -68,55 +49,101 @@ func (r *round) enqueue(path string, mark last, st etcd.Status, members []etcd.M
 		return nil
 	}
 	m := archive.Manifest{Kind: archive.Snapshot, Time: time.Now(), EtcdClusterID: mark.EtcdCluster, Revision: mark.Revision,
-		Versions: archive.Versions{Etcd: st.Version},
+		Versions: archive.Versions{Kubernetes: r.Kubernetes, Etcd: st.Version},
 		Members:  lists.Map(members, func(m etcd.Member) archive.Member { return archive.Member{Name: r.hostOf(m), PeerURLs: m.PeerURLs} })}
-	r.uploads.Snapshots = append(lists.Where(r.uploads.Snapshots, func(s queued) bool { return exists(s.Path) }), queued{path, mark, m})
+	r.uploads.Snapshots = append(lists.Where(r.uploads.Snapshots, func(s queued) bool { return exists(s.Path) }),
+		queued{Path: path, Mark: mark, Manifest: m})
 	return writeJSON(r.at.Own.Keep.Uploads, r.uploads)
 }
 
-// backUp uploads whatever the backup location lacks. The keys go first, because no snapshot can be restored without them.
-func (r *round) backUp(ctx context.Context) {
+// backUp uploads whatever the backup location lacks. The keys go first, because no snapshot can be restored without them. errStorage is
+// the result of checkStorage.
+func (r *round) backUp(ctx context.Context, errStorage error) {
 	missing := r.report.Backup.Missing
 	if r.report.Backup = (Uploaded{}); r.Keep.Backup == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, backupTime)
 	defer cancel()
-	r.report.Backup = Uploaded{Location: r.Keep.Backup.Location(), Missing: missing}
+	r.report.Backup = Uploaded{Location: r.Keep.Backup.Location(), Missing: missing, OnRootFS: r.uploads.Storage.Mount == "/"}
+	available := r.try(uploading+" to "+r.report.Backup.Location, errStorage)
 	if r.ControlPlane {
-		r.try(uploading+" the cluster's keys to "+r.report.Backup.Location, r.backUpKeys(ctx))
+		if available {
+			r.try(uploading+" the cluster's keys to "+r.report.Backup.Location, r.backUpKeys(ctx))
+		}
 		if r.uploads.Keys.Target == r.target() {
 			r.report.Backup.Keys = r.uploads.Keys.At.UTC().Truncate(time.Second)
 		}
 		r.metrics.set(keysAt, max(0, r.report.Backup.Keys.Unix()))
 	}
 	if r.Member != "" {
-		r.backUpSnapshots(ctx)
+		r.backUpSnapshots(ctx, available)
 		r.metrics.set(snapshotAt, max(0, r.report.Backup.Snapshot.Unix()), "place", "backup")
 	}
 }
 
 // backUpSnapshots uploads the newest snapshot, and then those that were taken while the location was down.
-func (r *round) backUpSnapshots(ctx context.Context) {
-	failed := false
-	for i, s := range slices.Backward(r.uploads.Snapshots) {
+func (r *round) backUpSnapshots(ctx context.Context, available bool) {
+	for i := range slices.Backward(r.uploads.Snapshots) {
+		s := &r.uploads.Snapshots[i]
 		if s.Mark.Target != r.target() {
 			continue
 		}
-		if !s.Mark.Uploaded && !failed && exists(s.Path) {
-			failed = !r.try(uploading+" "+s.Path+" to "+r.report.Backup.Location, r.backUpSnapshot(ctx, &r.uploads.Snapshots[i]))
+		if available && !s.Mark.Uploaded && s.Refused == "" && exists(s.Path) {
+			available = r.try(uploading+" "+s.Path+" to "+r.report.Backup.Location, r.backUpSnapshot(ctx, s))
 		}
-		if r.uploads.Snapshots[i].Mark.Uploaded && r.report.Backup.Snapshot.IsZero() {
+		if s.Refused != "" && i == len(r.uploads.Snapshots)-1 && r.now.Sub(s.Mark.At) < r.every() {
+			r.try(verifying+" "+s.Path, errors.New("a restore would refuse it: "+s.Refused))
+		}
+		if s.Mark.Uploaded && r.report.Backup.Snapshot.IsZero() {
 			r.report.Backup.Snapshot = s.Mark.At.UTC().Truncate(time.Second)
 		}
 	}
 }
 
+// checkSnapshot applies a restore's checks to a snapshot, and labels it with the revision of its file. A dedicated etcd host has no keys
+// to compare it with.
+func (r *round) checkSnapshot(s *queued) (refused string, err error) {
+	file, err := etcd.CheckSnapshotFile(s.Path)
+	if err != nil {
+		return "", err
+	} else if file.Problem != "" { // without it, the next run takes another
+		return "", errors.Join(fmt.Errorf("%s; deleting it", file.Problem), os.Remove(s.Path))
+	}
+	s.Manifest.Revision, s.Mark.Revision = file.Revision, file.Revision // earlier releases queued a lower one
+	db, err := history.OpenBase(s.Path)
+	if err == nil {
+		defer db.Close()
+		if r.keys != nil {
+			_, err = r.keys.Check(db)
+		}
+	}
+	if errors.As(err, new(files.MismatchError)) || errors.As(err, new(history.StorageVersionError)) {
+		return err.Error(), nil
+	}
+	return "", err
+}
+
 func (r *round) backUpSnapshot(ctx context.Context, s *queued) error {
-	if err := r.uploadFile(ctx, s.Manifest, s.Path); err != nil {
+	refused, err := r.checkSnapshot(s)
+	if err != nil {
 		return err
 	}
-	s.Mark.Uploaded = true
+	f, err := os.Open(s.Path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	name, err := r.upload(ctx, s.Manifest, f)
+	if err != nil {
+		return err
+	}
+	if s.Refused = refused; refused != "" {
+		return writeJSON(r.at.Own.Keep.Uploads, r.uploads)
+	}
+	if s.Mark.Uploaded = true; s.Mark.At.Equal(r.now) {
+		r.made.Snapshot, r.made.Revision = name, s.Manifest.Revision
+	}
 	r.did("backed up a snapshot to %s", r.report.Backup.Location)
 	_ = r.withEtcd(ctx, func(c *etcd.Client) error { // if this fails, another host takes a snapshot of its own
 		var l last
@@ -141,86 +168,4 @@ func (r *round) withEtcd(ctx context.Context, do func(*etcd.Client) error) (err 
 		}
 	}
 	return err
-}
-
-// backUpKeys uploads the keys when they, the configuration or etcd's ID have changed, and again with every snapshot of the cluster,
-// so that a lifecycle rule never expires the only copy.
-func (r *round) backUpKeys(ctx context.Context) error {
-	bundle, err := r.bundle(ctx)
-	if err != nil {
-		return err
-	}
-	r.report.Backup.Missing = bundle.Missing
-	digest, err := bundle.Digest()
-	if err != nil {
-		return err
-	}
-	sent := &r.uploads.Keys
-	newest := last{At: sent.Snapshot}
-	_ = r.withEtcd(ctx, func(c *etcd.Client) error { // without etcd, only the interval applies
-		_, err := getJSON(ctx, c, lastKey, &newest)
-		return err
-	})
-	recent := sent.Snapshot.Equal(newest.At) && r.now.Sub(sent.At).Abs() < r.every()+uploadGrace
-	state := r.etcdState(ctx)
-	if recent && sent.Target == r.target() && sent.Digest == digest && sent.Etcd.Cluster == state.Cluster {
-		return nil
-	}
-	if err := r.uploadKeys(ctx, bundle, state); err != nil {
-		return err
-	}
-	sent.Target, sent.Digest, sent.At, sent.Snapshot, sent.Etcd = r.target(), digest, r.now, newest.At, state
-	r.did("backed up the cluster's keys to %s", r.report.Backup.Location)
-	return writeJSON(r.at.Own.Keep.Uploads, r.uploads)
-}
-
-// bundle collects everything besides etcd's data that a restore needs.
-func (r *round) bundle(ctx context.Context) (*files.Bundle, error) {
-	var cluster KeysConfig
-	if err := readJSON(r.at.Own.Keep.ClusterFile, &cluster); err != nil {
-		return nil, err
-	}
-	h, err := files.ReadHost(ctx, host.Local(r.Host), cluster.Layout)
-	if err != nil {
-		return nil, err
-	}
-	h.Address, h.SecondAddress = cluster.Address, cluster.SecondAddress
-	keys := r.shared
-	id, _ := os.ReadFile(r.at.Own.ID) // older clusters have none
-	keys.ID = cmp.Or(string(bytes.TrimSpace(id)), keys.ID)
-	bundle := files.Collect(keys, cluster.Layout, h)
-	bundle.ClusterFile, bundle.Attachments = []byte(cluster.ClusterFile), cluster.Attachments
-	bundle.Missing = append(bundle.Missing, cluster.Missing...)
-	return bundle, nil
-}
-
-func (r *round) uploadKeys(ctx context.Context, bundle *files.Bundle, state etcdState) error {
-	now := time.Now()
-	text, err := bundle.Tar(now)
-	if err != nil {
-		return err
-	}
-	m := archive.Manifest{Kind: archive.Keys, Time: now, Missing: bundle.Missing, EtcdClusterID: state.Cluster, Revision: state.Revision}
-	m.NameCAs(r.shared)
-	return r.upload(ctx, m, bytes.NewReader(text))
-}
-
-// UploadKeys uploads this control plane node's current keys, even while the timer is running.
-func UploadKeys(ctx context.Context, at layout.Layout) error {
-	r, err := load(at, time.Now(), nil)
-	if err != nil {
-		return err
-	}
-	if !r.ControlPlane || r.Keep.Backup == nil {
-		return errors.New("this machine is not a control plane node of a cluster with spec.keep.backup")
-	}
-	if err := r.readKeys(); err != nil {
-		return err
-	}
-	bundle, err := r.bundle(ctx)
-	if err != nil {
-		return err
-	}
-	_ = readJSON(at.Own.Keep.Uploads, &r.uploads) // it only matters if etcd does not respond
-	return r.uploadKeys(ctx, bundle, r.etcdState(ctx))
 }

@@ -23,7 +23,8 @@ func TestWhenASnapshotIsTakenEarly(t *testing.T) {
 	r := newRound(t)
 	r.Keep = spec.Keep{Snapshots: spec.Snapshots{EveryHours: 6}, Backup: &spec.Backup{Directory: "/b", Recipients: []string{"a"}}}
 	r.Members = []string{"cp1", "cp2"}
-	good := last{Host: "cp2", At: r.now.Add(-time.Hour), EtcdCluster: 7, Revision: 100, Target: r.target(), Uploaded: true}
+	good := last{Host: "cp2", At: r.now.Add(-time.Hour), EtcdCluster: 7, Revision: 100, Target: r.target(), Setup: r.setup(),
+		Uploaded: true}
 	file := testenv.WriteFile(t, t.TempDir()+"/s.db", "", 0o600)
 	for name, c := range map[string]struct {
 		change func(*last)
@@ -31,18 +32,20 @@ func TestWhenASnapshotIsTakenEarly(t *testing.T) {
 		own    int   // the number of snapshots like the good one on this host
 		want   bool
 	}{
-		"all is well":              {func(*last) {}, 100, 0, false},
-		"after a recovery":         {func(l *last) { l.EtcdCluster = 6 }, 0, 0, true},
-		"by an older timer":        {func(l *last) { *l = last{Host: l.Host, At: l.At} }, 0, 0, true},
-		"for another location":     {func(l *last) { l.Target = "other" }, 0, 0, true},
-		"hosts disagree on that":   {func(l *last) { l.Target = "other" }, 0, 1, false},
-		"being uploaded":           {func(l *last) { l.Uploaded, l.At = false, r.now }, 0, 0, false},
-		"never uploaded":           {func(l *last) { l.Uploaded = false }, 0, 0, true},
-		"nor was its own":          {func(l *last) { l.Uploaded = false }, 0, 1, false},
-		"its host was removed":     {func(l *last) { l.Host = "cp3" }, 0, 0, true},
-		"its host was reinstalled": {func(l *last) { l.Host = r.Host }, 0, 0, true},
-		"after a gap":              {func(*last) {}, 101, 1, true},
-		"after many gaps":          {func(*last) {}, 101, mostInInterval, false},
+		"all is well":                   {func(*last) {}, 100, 0, false},
+		"after a recovery":              {func(l *last) { l.EtcdCluster = 6 }, 0, 0, true},
+		"by an older timer":             {func(l *last) { *l = last{Host: l.Host, At: l.At} }, 0, 0, true},
+		"for another location":          {func(l *last) { l.Target = "other" }, 0, 0, true},
+		"hosts disagree on that":        {func(l *last) { l.Target = "other" }, 0, 1, false},
+		"after an upgrade or a move":    {func(l *last) { l.Setup = "other" }, 0, 0, true},
+		"another host is not there yet": {func(l *last) { l.Setup = "other" }, 0, 1, false},
+		"being uploaded":                {func(l *last) { l.Uploaded, l.At = false, r.now }, 0, 0, false},
+		"never uploaded":                {func(l *last) { l.Uploaded = false }, 0, 0, true},
+		"nor was its own":               {func(l *last) { l.Uploaded = false }, 0, 1, false},
+		"its host was removed":          {func(l *last) { l.Host = "cp3" }, 0, 0, true},
+		"its host was reinstalled":      {func(l *last) { l.Host = r.Host }, 0, 0, true},
+		"after a gap":                   {func(*last) {}, 101, 1, true},
+		"after many gaps":               {func(*last) {}, 101, mostInInterval, false},
 	} {
 		l := good
 		c.change(&l)

@@ -56,6 +56,8 @@ type Report struct {
 	Snapshot Snapshot  `json:"snapshot,omitzero"` // the newest verified snapshot in the host's directory
 	Sent     Snapshot  `json:"sent,omitzero"`     // the newest snapshot uploaded to S3; Path is a URL
 	Backup   Uploaded  `json:"backup,omitzero"`
+	// Resumed is the last run whose time was more than a day from that of the run before: the host was off, or its clock was set.
+	Resumed time.Time `json:"resumed,omitzero"`
 }
 
 // Uploaded describes what one host has contributed to the complete backups in a location.
@@ -64,6 +66,14 @@ type Uploaded struct {
 	Snapshot time.Time `json:"snapshot,omitzero"` // when the newest snapshot that it has uploaded was taken
 	Keys     time.Time `json:"keys,omitzero"`     // when it last uploaded the keys
 	Missing  []string  `json:"missing,omitempty"` // what a restore needs and backups cannot hold
+	// OnRootFS means that the location is a directory on the host's root file system.
+	OnRootFS bool `json:"onRootFileSystem,omitempty"`
+}
+
+// RootFSWarning is the message for OnRootFS.
+func (u Uploaded) RootFSWarning() string {
+	return "the backup directory " + u.Location + " is on the host's root file system, so its backups are lost with the host unless " +
+		"something copies them; mount shared storage there"
 }
 
 // KeysConfig is what a control plane node needs to know to back up the cluster's keys and configuration.
@@ -71,6 +81,7 @@ type KeysConfig struct {
 	ClusterFile   string            `json:"clusterFile"`
 	Attachments   map[string][]byte `json:"attachments,omitempty"` // the files that it refers to, by relative path
 	Missing       []string          `json:"missing,omitempty"`     // what else a restore needs
+	Manifests     []string          `json:"manifests,omitempty"`   // of the control plane's static pods on this host
 	Layout        layout.Layout     `json:"layout"`
 	Address       string            `json:"address"`
 	SecondAddress string            `json:"secondAddress,omitempty"`

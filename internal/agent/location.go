@@ -44,37 +44,34 @@ func bucket(to *spec.S3) (config s3.Config, err error) {
 	return config, err
 }
 
-// upload writes one archive to the backup location.
-func (c Config) upload(ctx context.Context, m archive.Manifest, content io.Reader) (err error) {
-	b := c.Keep.Backup
+// upload writes one archive to the backup location, and returns its name.
+func (r *round) upload(ctx context.Context, m archive.Manifest, content io.Reader) (name string, err error) {
+	b := r.Keep.Backup
 	w := archive.Writer{Store: store.Dir(b.Directory), Recipients: b.Recipients}
-	if w.Signer, err = c.signer(m.Kind); err != nil {
-		return err
+	if w.Signer, err = r.signer(m.Kind); err != nil {
+		return "", err
 	}
 	if b.S3 != nil {
 		config, err := bucket(b.S3)
 		if err != nil {
-			return err
+			return "", err
 		}
 		client, err := s3.New(config)
 		if err != nil {
-			return err
+			return "", err
 		}
 		defer client.Close()
 		w.Store = client
 	}
-	m.Cluster, m.Host, m.Versions.Kubernetes, m.Versions.Quorate = c.Cluster, c.Host, c.Kubernetes, version.Current().Version
-	_, err = w.Write(ctx, m, content)
-	return err
-}
-
-func (c Config) uploadFile(ctx context.Context, m archive.Manifest, path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
+	if err := r.sameStorage(); err != nil {
+		return "", err
 	}
-	defer f.Close()
-	return c.upload(ctx, m, f)
+	m.Cluster, m.Host, m.Versions.Quorate = r.Cluster, r.Host, version.Current().Version
+	m.Versions.Kubernetes = cmp.Or(m.Versions.Kubernetes, r.Kubernetes)
+	if m, err = w.Write(ctx, m, content); err != nil {
+		return "", err
+	}
+	return m.Name, r.sameStorage() // it may have been unmounted meanwhile
 }
 
 // signer returns one of this host's certificates that may sign an archive. It tries them all, because adopted units use arbitrary file

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
@@ -39,6 +40,10 @@ type round struct {
 	uploads uploads
 	report  Report
 	metrics metrics
+
+	forced bool          // a backup is due, whatever the schedule
+	keys   *files.Bundle // those that the backup location has, on a control plane node
+	made   Backup
 }
 
 // Run performs the tasks that are due on this host, and calls say for each action. A failed task is recorded in the report's problems and
@@ -48,14 +53,21 @@ func Run(ctx context.Context, at layout.Layout, now time.Time, say func(string))
 	if err != nil {
 		return Report{}, err
 	}
+	err = r.run(ctx)
+	return r.report, err
+}
+
+func (r *round) run(ctx context.Context) error {
 	alone, err := r.lock("keep.lock")
 	if err != nil {
-		return Report{}, err
+		return err
 	}
 	defer filelock.Release(alone)
-	_ = readJSON(at.Own.Keep.Report, &r.report)   // if missing, the newest snapshot is uploaded again
-	_ = readJSON(at.Own.Keep.Uploads, &r.uploads) // if missing, the keys are uploaded again
+	_ = readJSON(r.at.Own.Keep.Report, &r.report) // if missing, the newest snapshot is uploaded again
+	r.readUploads()
 	r.report.Problems = []string{}
+	r.watchClock()
+	errStorage := r.checkStorage()
 	if !r.ControlPlane || r.try(readingKeys, r.readKeys()) {
 		r.certificates(ctx)
 		if r.ControlPlane {
@@ -67,14 +79,14 @@ func Run(ctx context.Context, at layout.Layout, now time.Time, say func(string))
 		if r.Member != "" {
 			r.try("query its etcd member", r.etcd(ctx))
 		}
-		r.backUp(ctx)
+		r.backUp(ctx, errStorage)
 		if r.Member != "" {
 			r.try("prune its snapshots", r.shelve(ctx))
 		}
 	}
 	r.measureHistory()
 	r.publish()
-	return r.report, nil
+	return nil
 }
 
 // load reads the configuration that apply has written.

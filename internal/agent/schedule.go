@@ -3,12 +3,14 @@ package agent
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -31,6 +33,7 @@ type last struct {
 	EtcdCluster uint64    `json:"etcdClusterID,string,omitempty"`
 	Revision    int64     `json:"revision,omitempty"`
 	Target      string    `json:"target,omitempty"` // see Config.target
+	Setup       string    `json:"setup,omitempty"`  // see round.setup
 	Uploaded    bool      `json:"uploaded,omitempty"`
 }
 
@@ -52,7 +55,7 @@ func (r *round) snapshotDue(ctx context.Context, c *etcd.Client, members int) (b
 	// Without this check, two hosts with skewed clocks would take turns endlessly and evict all older snapshots.
 	mine, _ := r.saved() // shelve reports the error
 	fresh := len(mine) > 0 && r.now.Sub(mine[0].At).Abs() < r.every()/2
-	return !fresh && l.over(r.every(), r.Host, members, r.now) || r.lacksBase(l, etcdCluster, r.historyStart(etcdCluster)), nil
+	return r.forced || !fresh && l.over(r.every(), r.Host, members, r.now) || r.lacksBase(l, etcdCluster, r.historyStart(etcdCluster)), nil
 }
 
 // historyStart returns the revision from which this host has etcd's history without gaps, or 0 if it has none.
@@ -67,8 +70,17 @@ func (r *round) historyStart(etcdCluster uint64) int64 {
 	return newest.First
 }
 
-// lacksBase reports whether backups or history need a snapshot before the next scheduled one: after a recovery, for a new location or new
-// recipients, or if the last one was not uploaded, is gone with its host, or predates the history.
+// setup returns a digest of what outdates a backup when it changes: the Kubernetes version, etcd's hosts and addresses, and the storage
+// behind a backup directory.
+func (r *round) setup() string {
+	if r.Keep.Backup == nil {
+		return ""
+	}
+	return host.Sum(fmt.Appendln(nil, r.Kubernetes, r.Peers, r.uploads.Storage.ID))[:16]
+}
+
+// lacksBase reports whether backups or history need a snapshot before the next scheduled one: after a recovery, for a new location, new
+// recipients or another setup, or if the last one was not uploaded, is gone with its host, or predates the history.
 func (r *round) lacksBase(l last, etcdCluster uint64, historyStart int64) bool {
 	if r.Keep.Backup == nil && r.Keep.History == nil {
 		return false
@@ -77,12 +89,13 @@ func (r *round) lacksBase(l last, etcdCluster uint64, historyStart int64) bool {
 	own := lists.Where(r.uploads.Snapshots, func(s queued) bool {
 		return current(s.Mark) && r.now.Sub(s.Mark.At).Abs() < r.every() && exists(s.Path)
 	})
-	if len(own) >= mostInInterval || len(own) > 0 && own[len(own)-1].Mark.Revision >= historyStart {
+	suffices := func(l last) bool { return l.Revision >= historyStart && l.Setup == r.setup() }
+	if len(own) >= mostInInterval || len(own) > 0 && suffices(own[len(own)-1].Mark) {
 		return false
 	}
 	stuck := r.Keep.Backup != nil && !l.Uploaded && r.now.Sub(l.At) > uploadGrace
 	gone := !slices.Contains(r.Members, l.Host) || l.Host == r.Host && len(own) == 0
-	return !current(l) || stuck || gone || l.Revision < historyStart
+	return !current(l) || stuck || gone || !suffices(l)
 }
 
 // getJSON leaves v as it is if the key is missing or malformed. It returns etcd's cluster ID.

@@ -70,7 +70,8 @@ func (u *segmentUploader) upload(ctx context.Context, s history.Segment) error {
 	if err != nil {
 		return err
 	}
-	own := uploadedRange{r.Host, r.target(), s.Timeline, s.First, s.Last}
+	r.readUploads()
+	own := uploadedRange{r.Host, r.target() + r.uploads.Storage.ID, s.Timeline, s.First, s.Last}
 	has, current := u.read(ctx, etcdCluster)
 	until := time.Now().Add(min(u.takeover, time.Until(s.To.Add(u.takeover))))
 	for current && has.comparable(own) && has.Host != r.Host && !has.covers(own) && time.Now().Before(until) {
@@ -82,6 +83,9 @@ func (u *segmentUploader) upload(ctx context.Context, s history.Segment) error {
 	if current && has.covers(own) {
 		return nil
 	}
+	if err := s.Verify(ctx); err != nil {
+		return err
+	}
 	content, err := s.Open(ctx)
 	if err != nil {
 		return err
@@ -89,7 +93,7 @@ func (u *segmentUploader) upload(ctx context.Context, s history.Segment) error {
 	defer content.Close()
 	attempt, cancel := context.WithTimeout(ctx, segmentUploadTime)
 	defer cancel()
-	if err := r.upload(attempt, archive.Manifest{Kind: archive.Segment, EtcdClusterID: etcdCluster, Timeline: s.Timeline,
+	if _, err := r.upload(attempt, archive.Manifest{Kind: archive.Segment, EtcdClusterID: etcdCluster, Timeline: s.Timeline,
 		FirstRevision: s.First, Revision: s.Last, FirstTime: s.From, Time: s.To}, content); err != nil || !current {
 		return err
 	}

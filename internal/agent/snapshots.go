@@ -24,12 +24,12 @@ const (
 )
 
 // The tasks whose failure means that there is no new backup.
-const saving, uploading = "save a snapshot", "upload"
+const saving, verifying, uploading = "save a snapshot", "verify the backup of", "upload"
 
-// BackupFailures returns the problems that prevented a snapshot from being saved or uploaded.
+// BackupFailures returns the problems that prevented a snapshot from being saved, verified or uploaded.
 func (r Report) BackupFailures() []string {
 	return lists.Where(r.Problems, func(p string) bool {
-		return slices.ContainsFunc([]string{readingKeys, saving, uploading}, func(task string) bool {
+		return slices.ContainsFunc([]string{readingKeys, saving, verifying, uploading}, func(task string) bool {
 			return strings.HasPrefix(p, "could not "+task)
 		})
 	})
@@ -44,7 +44,7 @@ func (r *round) snapshot(ctx context.Context, c *etcd.Client, members []etcd.Mem
 	if is, err := r.snapshotDue(ctx, c, len(members)); !r.try("check whether a snapshot is due", err) || !is {
 		return nil
 	}
-	return r.inTurn(ctx, c, func(ctx context.Context) error {
+	take := func(ctx context.Context) error {
 		if is, err := r.snapshotDue(ctx, c, len(members)); !is {
 			return err
 		}
@@ -52,9 +52,13 @@ func (r *round) snapshot(ctx context.Context, c *etcd.Client, members []etcd.Mem
 		if err != nil {
 			return err
 		}
-		mark := last{Host: r.Host, At: r.now, EtcdCluster: st.ClusterID, Revision: s.Revision, Target: r.target()}
+		mark := last{Host: r.Host, At: r.now, EtcdCluster: st.ClusterID, Revision: s.Revision, Target: r.target(), Setup: r.setup()}
 		return errors.Join(r.enqueue(s.Path, mark, st, members), putJSON(ctx, c, lastKey, mark))
-	})
+	}
+	if r.forced {
+		return whileBusy(ctx, func() error { return r.inTurn(ctx, c, take) })
+	}
+	return r.inTurn(ctx, c, take)
 }
 
 func (r *round) save(ctx context.Context, c *etcd.Client) (s etcd.Snapshot, st etcd.Status, err error) {
@@ -98,15 +102,23 @@ func (r *round) saved() (all []Snapshot, err error) {
 	return all, err
 }
 
+// watchClock notes a step of the clock. The age limit starts over then, so that a wrong clock does not expire all snapshots at once.
+func (r *round) watchClock() {
+	if !r.report.At.IsZero() && r.now.Sub(r.report.At).Abs() > 24*time.Hour {
+		r.report.Resumed = r.now.UTC().Truncate(time.Second)
+	}
+}
+
 // shelve deletes the snapshots that exceed the count or age limit, and uploads the newest to S3 if that is configured.
 func (r *round) shelve(ctx context.Context) error {
 	of := r.Keep.Snapshots
 	all, err := r.saved()
 	r.report.Snapshot = Snapshot{}
+	old := func(t time.Time) bool { return t.AddDate(0, 0, of.Days).Before(r.now) }
 	for i, s := range all {
 		if i == 0 {
 			r.report.Snapshot = s
-		} else if (i >= of.Count || s.At.AddDate(0, 0, of.Days).Before(r.now)) && r.try("delete an old snapshot", os.Remove(s.Path)) {
+		} else if (i >= of.Count || old(s.At) && old(r.report.Resumed)) && r.try("delete an old snapshot", os.Remove(s.Path)) {
 			r.did("deleted the old snapshot %s", s.Path)
 		}
 	}

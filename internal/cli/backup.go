@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -8,7 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/internal/agent"
 	"quorate.dev/quorate/internal/backup/archive"
+	"quorate.dev/quorate/internal/ops/etcdadmin"
 	"quorate.dev/quorate/internal/util/tempdir"
 )
 
@@ -20,12 +23,12 @@ const (
 func backupCommand() *cobra.Command {
 	return group(&cobra.Command{
 		Use:   "backup",
-		Short: "List, verify and restore the encrypted backups outside the cluster",
-		Long: `Work with the backups that the hosts upload if the file has spec.keep.backup. These commands
-need only the location, read access to it, and the private key. To save a snapshot to a host
-or to this machine instead, run quorate etcd snapshot save.`,
+		Short: "Make, list, verify and restore the encrypted backups outside the cluster",
+		Long: `Work with the backups that the hosts upload if the file has spec.keep.backup. List, verify
+and restore need only the location, read access to it, and the private key. To save a snapshot
+to a host or to this machine instead, run quorate etcd snapshot save.`,
 		Example: "  quorate backup keygen backup.key\n  quorate backup list " + exampleLocation,
-	}, backupKeygenCommand(), backupListCommand(), backupVerifyCommand(), backupRestoreCommand())
+	}, backupKeygenCommand(), backupNowCommand(), backupListCommand(), backupVerifyCommand(), backupRestoreCommand())
 }
 
 type backupKeyDoc struct {
@@ -58,8 +61,37 @@ spec.keep.backup.recipients. Keep the file outside the cluster: no backup can be
 	})
 }
 
+func backupNowCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "now",
+		Short: "Make a complete backup, and wait until it is uploaded",
+		Long: `Have the hosts upload the cluster's keys and a new snapshot to the location in spec.keep.backup,
+as their maintenance timers do on schedule. Exits with 0 only if both have passed the checks
+that a restore applies, and were uploaded.`,
+		Example: "  quorate backup now -f prod.yaml",
+		Args:    cobra.NoArgs,
+	}
+	return withTarget(cmd, func(t *target, f form, _ []string) error {
+		s, err := t.open(cmd, noArtifacts)
+		if err != nil {
+			return err
+		}
+		defer s.close()
+		var made agent.Backup
+		err = s.maintain(cmd, f, "backup now", "backupMade", false, func(ctx context.Context, g *etcdadmin.Guard) (any, error) {
+			made, err = g.BackUp(ctx)
+			return made, err
+		})
+		if err == nil && !f.json() {
+			fmt.Fprintf(cmd.OutOrStdout(), "Backed up revision %d to %s:\n  %s\n  %s\n", made.Revision, made.Location, made.Snapshot, made.Keys)
+		}
+		return err
+	})
+}
+
 func backupListCommand() *cobra.Command {
 	var b backupSource
+	var all bool
 	cmd := &cobra.Command{
 		Use:   "list LOCATION",
 		Short: "List the clusters, snapshots and recoverable times in a location",
@@ -69,6 +101,7 @@ private key; quorate backup verify does the rest.` + locationHelp,
 		Args:    cobra.ExactArgs(1),
 	}
 	b.flags(cmd)
+	cmd.Flags().BoolVar(&all, "all", false, "also list every keys archive, and the history from before the last two days")
 	return withForm(cmd, func(f form, args []string) error {
 		if err := b.parse(cmd); err != nil {
 			return err
@@ -77,7 +110,7 @@ private key; quorate backup verify does the rest.` + locationHelp,
 		if err != nil {
 			return err
 		}
-		listing, err := l.List(cmd.Context(), b.choice())
+		listing, err := l.List(cmd.Context(), b.choice(), all)
 		if err != nil {
 			return err
 		}
@@ -91,8 +124,8 @@ func backupVerifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify LOCATION",
 		Short: "Download, decrypt and check a backup",
-		Long: `Rebuild the snapshot and the keys in a temporary directory, as a restore would, and remove
-them again. Exits with 1 if that fails, or if a damaged or forged archive was found.` + locationHelp,
+		Long: `Rebuild the snapshot and the keys in a temporary directory, as a restore would, and decrypt
+a Secret with them. Exits with 1 if that fails, or if a damaged or forged archive was found.` + locationHelp,
 		Example: "  quorate backup verify " + exampleLocation + " -i backup.key --kubeconfig ~/.kube/config",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -104,7 +137,7 @@ them again. Exits with 1 if that fails, or if a damaged or forged archive was fo
 			if err != nil {
 				return err
 			}
-			v, err := c.Verify(cmd.Context(), b.point, all, dir)
+			v, err := c.Verify(cmd.Context(), b.request(cmd), all, dir)
 			if err != nil {
 				return err
 			}

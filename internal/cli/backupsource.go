@@ -41,6 +41,7 @@ type backupSource struct {
 	hashes                               []string
 	identity, passphraseFile, kubeconfig string
 	at                                   string
+	keysArchive, snapshotArchive         string
 	skipInvalid                          bool
 
 	// Set by parse.
@@ -64,9 +65,12 @@ func (b *backupSource) flags(cmd *cobra.Command) {
 	f.StringVar(&b.s3.CAFile, "s3-ca", "", "a file with the private CA of the S3 server")
 	if cmd.Name() == "restore" || cmd.Name() == "verify" {
 		f.StringVar(&b.at, "at", "latest", "the moment: "+history.PointHelp)
+		f.StringVar(&b.keysArchive, "keys-archive", "", "use these keys instead of the current ones (a name from backup list --all)")
+		f.StringVar(&b.snapshotArchive, "snapshot-archive", "",
+			"use this snapshot as it is, or with --at start from it (a name from backup list)")
 	}
 	if cmd.Name() == "restore" {
-		f.BoolVar(&b.skipInvalid, "skip-invalid", false, "use the newest good backup if a newer one is damaged or not authentic")
+		f.BoolVar(&b.skipInvalid, "skip-invalid", false, "use the newest good backup if a newer one cannot be used")
 	}
 	f.VisitAll(func(flag *pflag.Flag) { flag.Annotations = map[string][]string{repeated: nil} })
 	cmd.Flags().AddFlagSet(f)
@@ -228,7 +232,14 @@ func (b *backupSource) fetch(cmd *cobra.Command, location, dir string, keysOnly 
 		return nil, err
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "downloading and verifying the backup of %s\n", c.Name)
-	return c.Fetch(cmd.Context(), backup.Request{At: b.point, KeysOnly: keysOnly, SkipInvalid: b.skipInvalid}, dir)
+	r := b.request(cmd)
+	r.KeysOnly = keysOnly
+	return c.Fetch(cmd.Context(), r, dir)
+}
+
+func (b *backupSource) request(cmd *cobra.Command) backup.Request {
+	return backup.Request{At: b.point, Keys: b.keysArchive, Snapshot: b.snapshotArchive, Replay: cmd.Flags().Changed("at"),
+		SkipInvalid: b.skipInvalid}
 }
 
 // trustCluster selects the backups of a session's cluster. Unless a CA was given, it trusts the CAs on the reachable hosts.

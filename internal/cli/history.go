@@ -148,9 +148,11 @@ func (p *pastFlags) choose(cmd *cobra.Command, s *session, g *etcdadmin.Guard, s
 		return err
 	}
 	backups, err := p.backups.cluster(cmd, p.from)
-	if err == nil {
-		sources.InLocation(p.from, backups.Catalog())
+	if err != nil {
+		return err
 	}
+	catalog, err := backups.Catalog(cmd.Context())
+	sources.InLocation(p.from, catalog)
 	return err
 }
 

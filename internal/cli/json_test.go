@@ -95,10 +95,10 @@ func samples() map[string]any {
 		"drills": filled[drill.Report](), "rehearsal": filled[rehearse.Result](),
 		"undoPlan": filled[undo.Plan](), "undoResult": filled[undo.Plan](), "objectHistory": filled[undo.History](),
 		"backupKey": filled[backupKeyDoc](), "backups": filled[backup.Listing](), "backup": filled[backup.Fetched](),
-		"backupVerification": filled[backup.Verification](),
-		"adopt":              filled[adoptDoc](),
-		"cis":                filled[cis.Report](),
-		"hosts":              filled[preflight.Report](), "lb": filled[lint.Report](), "refs": filled[refs.Report](),
+		"backupVerification": filled[backup.Verification](), "backupMade": filled[agent.Backup](),
+		"adopt": filled[adoptDoc](),
+		"cis":   filled[cis.Report](),
+		"hosts": filled[preflight.Report](), "lb": filled[lint.Report](), "refs": filled[refs.Report](),
 		"upgrade":      filled[upgrade.Report](),
 		"artifacts":    filled[artifactsDoc](),
 		"bundle":       filled[bundleDoc](),
@@ -141,10 +141,10 @@ func TestGoldenJSON(t *testing.T) {
 	}
 }
 
-// Every command accepts --output, except those with a foreign output format, and the hidden ones for hosts, which have no output.
+// Every command accepts --output, except those with a foreign output format, and the hidden ones for hosts.
 func TestEveryCommandHasJSON(t *testing.T) {
 	raw := map[string]bool{"quorate schema": true, "quorate lab ssh": true, "quorate lab exec": true, "quorate keep rules": true,
-		"quorate keep dashboard": true, "quorate keep record": true, "quorate keep upload-keys": true}
+		"quorate keep dashboard": true, "quorate keep record": true, "quorate keep upload-keys": true, "quorate keep back-up": true}
 	var walk func(*cobra.Command)
 	walk = func(c *cobra.Command) {
 		if c.Name() == "completion" || c.Name() == "help" {

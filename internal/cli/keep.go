@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -40,6 +41,13 @@ not be completed.`,
 		}),
 		keepService("upload-keys", "Upload the cluster's keys from this host to the backup location", func(cmd *cobra.Command) error {
 			return agent.UploadKeys(cmd.Context(), layout.Systemd())
+		}),
+		keepService("back-up", "Upload this host's part of a complete backup", func(cmd *cobra.Command) error {
+			result, err := agent.BackUp(cmd.Context(), layout.Systemd(), time.Now, func(did string) { fmt.Fprintln(cmd.ErrOrStderr(), did) })
+			if err != nil {
+				return err
+			}
+			return json.NewEncoder(cmd.OutOrStdout()).Encode(result)
 		}))
 	return withForm(cmd, func(f form, _ []string) error {
 		r, err := agent.Run(cmd.Context(), layout.Systemd(), time.Now(), func(did string) { fmt.Fprintln(cmd.ErrOrStderr(), did) })

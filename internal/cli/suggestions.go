@@ -18,7 +18,7 @@ const (
 	checks   = "`quorate validate` checks the file, `quorate doctor hosts` checks the machines"
 	fetches  = "`quorate artifacts build` gets what a cluster needs, `quorate artifacts bundle` packs it for a machine without internet access"
 	did      = "`quorate journal` shows what was done from this machine"
-	saves    = "`quorate etcd snapshot save`"
+	saves    = "`quorate etcd snapshot save`, or `quorate backup now` for a complete backup"
 	rewinds  = "`quorate etcd restore SNAPSHOT` restores the cluster from a snapshot, `quorate backup restore LOCATION` from a backup"
 	logs     = "`quorate journal` shows what quorate did; a service's logs are on its host: journalctl -u SERVICE"
 	edits    = "edit the cluster file directly; `quorate kubeconfig` creates a configuration for kubectl"
@@ -51,7 +51,7 @@ var elsewhere = guesses(map[string]string{
 	checks:                   "check, preflight, test, verify, precheck, doctor file, doctor network",
 	fetches:                  "images, pull, download, cache, prefetch, artifacts download, artifacts pull, artifacts images",
 	did:                      "events, audit, log",
-	saves:                    "backup create, backup save, backup now, save, snapshot, dump, etcd backup, etcd save, snapshot save",
+	saves:                    "backup create, backup save, save, snapshot, dump, etcd backup, etcd save, snapshot save",
 	rewinds:                  "restore, etcd snapshot restore, snapshot restore",
 	logs:                     "logs",
 	edits:                    "config, edit, set, export",

@@ -78,6 +78,20 @@ func (c *cluster) backsUpToDirectory(t *testing.T, recipient string) {
 	c.apply(t).want(t, 0).says(t, "could not open the backup directory")
 	c.on(t, "etcd1", `mkdir -p "$1"; systemctl start quorate-keep; ls "$1"/snapshots/*/*.json`, dir)
 	c.awaitScript(t, "the recorder writes to the directory", "etcd1", `cat /run/quorate-history/report.json; ls "$1"/segments/*/*.json`, dir)
+
+	check := func() result { return run(t, c.dir, "status", "-f", c.File) }
+	now := func() result { return run(t, c.dir, "backup", "now", "-f", c.File) }
+	now().want(t, 1).says(t, "lacks the keys", "cp1: could not upload to "+dir)
+	c.on(t, "cp1", `mkdir -p "$1"`, dir)
+	now().want(t, 0).says(t, "Backed up revision", "snapshots/", "keys/")
+	check().want(t, 0).says(t, "on the host's root file system")
+
+	// Storage that is mounted late gets everything, also from the running recorder. Without it, nothing counts as a backup.
+	c.on(t, "etcd1", `mount -t tmpfs tmpfs "$1"; systemctl start quorate-keep; ls "$1"/snapshots/*/*.json`, dir)
+	c.awaitScript(t, "the recorder writes to the storage", "etcd1", `cat /run/quorate-history/report.json; ls "$1"/segments/*/*.json`, dir)
+	c.on(t, "etcd1", `umount -l "$1"; ! systemctl start quorate-keep`, dir)
+	check().want(t, 1).says(t, "nothing is mounted on "+dir)
+	now().want(t, 1).says(t, "lacks a snapshot", "nothing is mounted")
 }
 
 func (c *cluster) noBackups(t *testing.T, hosts ...string) {

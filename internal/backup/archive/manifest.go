@@ -35,6 +35,11 @@ func (k Kind) Prefix() string {
 	return string(k) + "s/"
 }
 
+// NameAt returns a text that sorts between the names of a cluster's archives from before a time and those from after it.
+func (k Kind) NameAt(cluster string, t time.Time) string {
+	return k.Prefix() + cluster + "/" + strings.TrimSuffix(t.UTC().Format(stamp), "Z")
+}
+
 // Manifest describes an archive. It is not encrypted, so it must hold no secret.
 type Manifest struct {
 	Kind    Kind   `json:"kind"`
@@ -46,7 +51,8 @@ type Manifest struct {
 	EtcdClusterID uint64 `json:"etcdClusterID,string,omitempty"`
 	// Timeline is that of a segment. By default it is EtcdClusterID in hexadecimal.
 	Timeline string `json:"timeline,omitempty"`
-	// Revision is that of a snapshot, as read from the file, the last of a segment, or for keys the last that their host saw.
+	// Revision is that of a snapshot, the last of a segment, or for keys the last that their host saw. Earlier releases labelled some
+	// snapshots with a lower revision than their file has.
 	Revision int64 `json:"revision,omitempty"`
 	// FirstRevision and FirstTime say where a segment starts.
 	FirstRevision int64     `json:"firstRevision,omitempty"`
@@ -59,6 +65,8 @@ type Manifest struct {
 	// TrustedCAs and RetiredCAs are the hashes of the cluster's CAs, once that has been rotated. Only keys have them.
 	TrustedCAs []string `json:"trustedCAs,omitempty"`
 	RetiredCAs []string `json:"retiredCAs,omitempty"`
+	// Generation is that of the keys (see files.Bundle.Generation). Keys from earlier releases lack it.
+	Generation *int `json:"generation,omitempty"`
 	// Missing names what a restore needs and the keys do not include, such as a KMS.
 	Missing []string `json:"missing,omitempty"`
 

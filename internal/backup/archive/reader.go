@@ -18,17 +18,29 @@ import (
 	"quorate.dev/quorate/internal/util/plain"
 )
 
-// InvalidError means that an archive is damaged or not authentic. A failure to query the location is never one.
+// InvalidError means that an archive cannot be used: it is damaged, not authentic, or unavailable. A location that does not respond
+// is never one.
 type InvalidError struct {
 	Name   string `json:"name"`
 	Reason string `json:"reason"`
+	// Unavailable means that the archive may be intact, but the location does not return it, or the private key does not fit.
+	Unavailable bool `json:"unavailable,omitempty"`
+	cause       error
 }
 
 func (e *InvalidError) Error() string { return e.Name + ": " + e.Reason }
+func (e *InvalidError) Unwrap() error { return e.cause }
 
 // Invalid returns an InvalidError. The arguments may be untrusted.
 func Invalid(name, format string, args ...any) *InvalidError {
-	return &InvalidError{plain.Line(name), plain.Line(fmt.Sprintf(format, args...))}
+	return &InvalidError{Name: plain.Line(name), Reason: plain.Line(fmt.Sprintf(format, args...))}
+}
+
+// Unavailable returns an InvalidError for what could not be read.
+func Unavailable(name, what string, cause error) *InvalidError {
+	e := Invalid(name, "%s: %v", what, cause)
+	e.Unavailable, e.cause = true, cause
+	return e
 }
 
 // WrongKeyError means that an archive is encrypted to none of the given private keys.
@@ -37,11 +49,13 @@ type WrongKeyError struct {
 	Recipients []string
 }
 
-func (e *WrongKeyError) Error() string { return e.Name + ": " + e.Reason() }
+func (e *WrongKeyError) Error() string { return e.Of(e.Name).Error() }
 
-// Reason is the error without the archive's name.
-func (e *WrongKeyError) Reason() string {
-	return "wrong private key: it is encrypted to " + plain.Line(strings.Join(e.Recipients, ", "))
+// Of returns the same error as an InvalidError, for any archive with these recipients.
+func (e *WrongKeyError) Of(name string) *InvalidError {
+	invalid := Invalid(name, "wrong private key: it is encrypted to %s", strings.Join(e.Recipients, ", "))
+	invalid.Unavailable = true
+	return invalid
 }
 
 const (
@@ -73,6 +87,8 @@ func get(ctx context.Context, from store.Store, name, what, object string, limit
 		return nil, Invalid(name, "%s is missing", what)
 	case large:
 		return nil, Invalid(name, "%s is larger than %d bytes", what, limit)
+	case store.Withheld(err):
+		return nil, Unavailable(name, what+" could not be read", err)
 	case err != nil:
 		return nil, fmt.Errorf("could not read %s: %w", object, err)
 	}

@@ -5,10 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"quorate.dev/quorate/internal/client/s3"
 	"quorate.dev/quorate/internal/util/localfile"
@@ -22,6 +25,8 @@ type Store interface {
 	Get(ctx context.Context, name string, limit int64) ([]byte, error)
 	// List returns all objects below a prefix that ends with a slash. Their names are untrusted.
 	List(ctx context.Context, prefix string) ([]Object, error)
+	// ListRange is List for a part of those objects.
+	ListRange(ctx context.Context, prefix string, only Range) ([]Object, error)
 	// String returns the URL or path.
 	String() string
 }
@@ -29,7 +34,19 @@ type Store interface {
 // Object is an entry of a listing.
 type Object = s3.Object
 
-// Dir is a directory as a location. It must exist, so that nothing is written below the mount point of a missing file system.
+// Range restricts a listing.
+type Range = s3.Range
+
+// Withheld reports whether an error of Get may concern that object alone, such as one in an archive storage class, or one whose
+// server-side key is disabled. The location has responded, so others may be readable.
+func Withheld(err error) bool {
+	if e, is := errors.AsType[*s3.StatusError](err); is {
+		return e.Status != http.StatusTooManyRequests && e.Code != "SlowDown"
+	}
+	return errors.Is(err, fs.ErrPermission) && errors.As(err, new(*fs.PathError)) || errors.Is(err, syscall.EIO)
+}
+
+// Dir is a directory as a location. It must exist.
 type Dir string
 
 func (d Dir) String() string { return string(d) }
@@ -53,6 +70,11 @@ func (d Dir) Put(ctx context.Context, name string, data []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
+	for sub := filepath.Dir(name); sub != "."; sub = filepath.Dir(sub) { // the recorder's umask allows only root
+		if info, err := os.Stat(filepath.Join(string(d), sub)); err == nil && info.Mode().Perm() == 0o700 {
+			_ = os.Chmod(filepath.Join(string(d), sub), info.Mode()|0o055) // some network file systems have fixed modes
+		}
+	}
 	if err := localfile.Replace(path, data, 0o644); err != nil {
 		return err
 	}
@@ -75,21 +97,46 @@ func (d Dir) Get(ctx context.Context, name string, limit int64) ([]byte, error) 
 }
 
 // List implements Store.
-func (d Dir) List(ctx context.Context, prefix string) (all []Object, err error) {
-	if _, err := d.path(prefix); err != nil {
+func (d Dir) List(ctx context.Context, prefix string) ([]Object, error) {
+	return d.ListRange(ctx, prefix, Range{})
+}
+
+// ListRange implements Store. It does not sort, and looks only at the files in the range, because a directory may have millions.
+func (d Dir) ListRange(ctx context.Context, prefix string, only Range) (all []Object, err error) {
+	path, err := d.path(prefix)
+	if err != nil {
 		return nil, err
 	}
-	err = fs.WalkDir(os.DirFS(string(d)), strings.TrimSuffix(prefix, "/"), func(name string, e fs.DirEntry, err error) error {
-		if err == nil && e.Type().IsRegular() && !strings.HasPrefix(e.Name(), ".") {
-			var info fs.FileInfo
-			if info, err = e.Info(); err == nil {
-				all = append(all, Object{Name: name, Size: info.Size()})
+	dir, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	for !only.Enough(all) {
+		entries, err := dir.ReadDir(4096)
+		if errors.Is(err, io.EOF) {
+			break
+		} else if err = errors.Join(err, ctx.Err()); err != nil {
+			return nil, err
+		}
+		for _, e := range entries {
+			switch name := prefix + e.Name(); {
+			case e.IsDir():
+				below, err := d.ListRange(ctx, name+"/", only)
+				if err != nil {
+					return nil, err
+				}
+				all = append(all, below...)
+			case only.Has(name) && e.Type().IsRegular() && !strings.HasPrefix(e.Name(), "."):
+				if info, err := e.Info(); err == nil {
+					all = append(all, Object{Name: name, Size: info.Size()})
+				} else if !errors.Is(err, fs.ErrNotExist) {
+					return nil, err
+				}
 			}
 		}
-		if errors.Is(err, fs.ErrNotExist) {
-			err = nil
-		}
-		return errors.Join(err, ctx.Err())
-	})
-	return all, err
+	}
+	return all, nil
 }

@@ -48,8 +48,8 @@ func TestTimerBacksUpAcrossAnOutageAndARestore(t *testing.T) {
 	if err := os.Mkdir(location, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	round("cp1", 2)
-	r := round("cp1", 2)
+	round("cp1", 3) // with a new one for the new storage
+	r := round("cp1", 3)
 	if len(r.Problems) > 0 || !r.Backup.Snapshot.Equal(r.Snapshot.At) {
 		t.Errorf("with the directory: %+v", r)
 	}
@@ -63,8 +63,8 @@ func TestTimerBacksUpAcrossAnOutageAndARestore(t *testing.T) {
 		"--data-dir", data, "--name", node.Name, "--initial-cluster", node.Name+"="+peer, "--initial-advertise-peer-urls", peer,
 		"--initial-cluster-token", "restored", "--bump-revision", "1000000000", "--mark-compacted"))
 	eventually(t, "the restored etcd serves", c.start(node, etcd.New, node).client().Health)
-	round("cp9", 3)
-	round("cp9", 3)
+	round("cp9", 4)
+	round("cp9", 4)
 }
 
 // backUpTo adds a host name and a backup directory to the configuration that timerHost has written.

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -84,6 +85,44 @@ func TestList(t *testing.T) {
 		}
 		if _, err := c.List(t.Context(), "endless/"); err == nil {
 			t.Errorf("%s: a list without an end is accepted", path)
+		}
+	}
+}
+
+// With the bucket in the host name, the first guess asks for an object with parameters that some servers do not implement.
+func TestListAfterNotImplemented(t *testing.T) {
+	wrong := 0
+	c := serve(t, "/prod", func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/" {
+			wrong++
+			http.Error(w, "<Error><Code>NotImplemented</Code></Error>", http.StatusNotImplemented)
+			return
+		}
+		fmt.Fprint(w, "<ListBucketResult><Contents><Key>prod/keys/1</Key></Contents></ListBucketResult>")
+	})
+	for range 2 {
+		if got, err := c.List(t.Context(), "keys/"); err != nil || len(got) != 1 || wrong != 1 {
+			t.Errorf("got %v, %v after %d wrong guesses; want one object after one", got, err, wrong)
+		}
+	}
+}
+
+func TestListRangeReadsOnlyItsPages(t *testing.T) {
+	pages := 0
+	c := serve(t, "/bucket/prod", func(w http.ResponseWriter, r *http.Request) {
+		n, _ := strconv.Atoi(strings.TrimPrefix(r.FormValue("start-after"), "prod/s/") + r.FormValue("continuation-token"))
+		pages++
+		fmt.Fprintf(w, "<ListBucketResult><IsTruncated>%t</IsTruncated><NextContinuationToken>%d</NextContinuationToken>"+
+			"<Contents><Key>prod/s/%[2]d</Key></Contents></ListBucketResult>", n < 8, n+1)
+	})
+	for only, want := range map[Range]string{
+		{After: "s/3", Before: "s/6"}: "[{s/4 0} {s/5 0}] in 3 pages", {After: "s/7"}: "[{s/8 0} {s/9 0}] in 2 pages",
+		{Most: 1}: "[{s/1 0} {s/2 0}] in 2 pages",
+	} {
+		pages = 0
+		objects := testenv.Must(c.ListRange(t.Context(), "s/", only))
+		if got := fmt.Sprintf("%v in %d pages", objects, pages); got != want {
+			t.Errorf("%+v: got %s, want %s", only, got, want)
 		}
 	}
 }

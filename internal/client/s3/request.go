@@ -69,7 +69,8 @@ func (c *Client) do(ctx context.Context, r request, read func(*http.Response) er
 
 func temporary(err error) bool {
 	if e, ok := errors.AsType[*StatusError](err); ok {
-		return e.Status >= 500 || e.Status == http.StatusTooManyRequests || e.Code == "RequestTimeout" || e.Region != "" && e.Status >= 400
+		return e.Status >= 500 && e.Status != http.StatusNotImplemented || e.Status == http.StatusTooManyRequests ||
+			e.Code == "RequestTimeout" || e.Region != "" && e.Status >= 400
 	}
 	_, final := errors.AsType[finalError](err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)

@@ -6,7 +6,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
@@ -35,6 +34,7 @@ type Client struct {
 	credentials func(context.Context) (Credentials, error)
 	http        *http.Client
 	region      atomic.Value
+	bucketHost  atomic.Bool     // the bucket has turned out to be in the host name
 	pauses      []time.Duration // before each retry
 	timeout     time.Duration   // of one attempt; 0: none
 }
@@ -47,7 +47,7 @@ func New(cfg Config) (*Client, error) {
 		return nil, errors.New("not a bucket URL; expected https://HOST/BUCKET/PREFIX") // not shown: it may hold a password
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.MaxIdleConnsPerHost, transport.DisableCompression = 32, true
+	transport.MaxIdleConnsPerHost, transport.DisableCompression = 64, true
 	if len(cfg.CA) > 0 {
 		roots, err := x509.SystemCertPool()
 		if err != nil {
@@ -114,59 +114,4 @@ func (c *Client) Get(ctx context.Context, name string, limit int64) (data []byte
 		return err
 	})
 	return data, err
-}
-
-// Object is an entry of a listing. Its name is relative to the client's URL.
-type Object struct {
-	Name string `xml:"Key"`
-	Size int64
-}
-
-// List returns the objects whose names start with prefix.
-func (c *Client) List(ctx context.Context, prefix string) ([]Object, error) {
-	path := strings.TrimPrefix(c.base.Path+"/", "/")
-	bucket, below, _ := strings.Cut(path, "/")
-	all, err := c.list(ctx, "/"+bucket, below, prefix)
-	if status, ok := errors.AsType[*StatusError](err); ok && status.Status/100 == 4 && bucket != "" {
-		// A URL does not show whether the bucket is in its path or in its host name.
-		if all, err := c.list(ctx, "/", path, prefix); err == nil {
-			return all, nil
-		}
-	}
-	return all, err
-}
-
-func (c *Client) list(ctx context.Context, bucket, below, prefix string) (all []Object, err error) {
-	query, seen := url.Values{"list-type": {"2"}, "prefix": {below + prefix}}, map[string]bool{"": true}
-	for {
-		var page struct {
-			XMLName               xml.Name `xml:"ListBucketResult"`
-			Contents              []Object
-			IsTruncated           bool
-			NextContinuationToken string
-		}
-		err := c.do(ctx, request{method: http.MethodGet, path: bucket, query: query}, func(r *http.Response) error {
-			text, err := io.ReadAll(io.LimitReader(r.Body, 16<<20))
-			if err == nil && xml.Unmarshal(text, &page) != nil {
-				return finalError{fmt.Errorf("%s did not return a list of objects; check that the URL names a bucket", c.base.Host)}
-			}
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
-		for _, o := range page.Contents {
-			if strings.HasPrefix(o.Name, below+prefix) {
-				all = append(all, Object{o.Name[len(below):], o.Size})
-			}
-		}
-		if !page.IsTruncated {
-			return all, nil
-		}
-		if seen[page.NextContinuationToken] {
-			return nil, fmt.Errorf("%s returned an incomplete list of objects, and no token for its next page", c.base.Host)
-		}
-		seen[page.NextContinuationToken] = true
-		query.Set("continuation-token", page.NextContinuationToken)
-	}
 }

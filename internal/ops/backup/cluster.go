@@ -6,13 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
+	"path"
 	"slices"
+	"strings"
+	"time"
 
 	"filippo.io/age"
 
 	"quorate.dev/quorate/internal/backup/archive"
-	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/util/lists"
@@ -23,12 +26,19 @@ type Cluster struct {
 	Name string
 	CA   string // the hash of its CA
 
-	location   *Location
-	etcdCAs    []string
-	ownCAs     []string // the CAs that its keys name as trusted or retired
-	lineage    lineage
-	identities []age.Identity
-	damaged    map[string]*archive.InvalidError // by name; guarded by location.mu
+	location               *Location
+	etcdCAs                []string
+	trustedCAs, retiredCAs []string // those that any of its keys name
+	lineage                lineage
+	identities             []age.Identity
+	listed                 window                // the period whose segments are all listed
+	unlisted               *archive.InvalidError // why none are
+	overrule               string                // advice for a refusal
+
+	// By the name of the archive:
+	damaged   map[string]*archive.InvalidError // guarded by location.mu
+	revisions map[string]int64                 // of the snapshots whose file is ahead of their manifest; guarded likewise
+	opened    map[string]openedKeys
 }
 
 // entry is an archive under the cluster's name. Until it is verified, its manifest is only what its name claims.
@@ -56,7 +66,7 @@ func (c *Cluster) entry(claimed archive.Manifest) entry {
 	switch {
 	case !read || r.invalid != nil:
 		return entry{claimed, false, r.invalid}
-	case r.Kind == archive.Keys && r.CA != c.CA:
+	case r.Kind == archive.Keys && !c.signsKeys(r.CA):
 		return entry{r.Manifest, false, archive.Invalid(r.Name, "it is signed by another CA than the cluster's (%s)", r.CA)}
 	case r.Kind != archive.Keys && !slices.Contains(c.etcdCAs, r.CA):
 		return entry{r.Manifest, false, archive.Invalid(r.Name, "it is signed by another CA than that of the cluster's etcd (%s)", r.CA)}
@@ -74,17 +84,35 @@ func (c *Cluster) usable(kind archive.Kind) (all []archive.Manifest) {
 	return all
 }
 
-func (c *Cluster) newest(kind archive.Kind) (archive.Manifest, bool) {
-	all := c.usable(kind)
-	if len(all) == 0 {
-		return archive.Manifest{}, false
+// named returns the archive that the operator has named. The name may be a path or URL, and that of any of its objects.
+func (c *Cluster) named(kind archive.Kind, given string) (archive.Manifest, error) {
+	name, _ := archive.Owner(path.Base(strings.TrimSpace(given)))
+	m, found := lists.Find(c.location.listed, func(m archive.Manifest) bool { return m.Name == kind.Prefix()+c.Name+"/"+name })
+	if !found {
+		return m, RefusedError{fmt.Sprintf("%s holds no %s archive of %s with the name %q", c.location.Store, kind, c.Name, given),
+			"`quorate backup list --all` shows the names"}
 	}
-	return all[len(all)-1], true
+	e := c.entry(m)
+	if e.invalid != nil {
+		return m, refuseNamed(e.invalid)
+	}
+	return e.Manifest, nil
+}
+
+// refuseNamed turns the error about an invalid archive that the operator has named into a refusal.
+func refuseNamed(err error) error {
+	if errors.As(err, new(*archive.InvalidError)) {
+		return RefusedError{err.Error(), "name another archive; `quorate backup list --all` shows them"}
+	}
+	return err
 }
 
 // invalid returns the archives that are known to be invalid and match, newest first.
 func (c *Cluster) invalid(match func(archive.Manifest) bool) []*archive.InvalidError {
 	all := []*archive.InvalidError{}
+	if c.unlisted != nil && match(archive.Manifest{Kind: archive.Segment, Time: time.Now(), Revision: math.MaxInt64}) {
+		all = append(all, c.unlisted)
+	}
 	for _, e := range slices.Backward(c.entries()) {
 		if e.invalid != nil && match(e.Manifest) {
 			all = append(all, e.invalid)
@@ -95,11 +123,14 @@ func (c *Cluster) invalid(match func(archive.Manifest) bool) []*archive.InvalidE
 
 func anyArchive(archive.Manifest) bool { return true }
 
-// load verifies the manifests of all snapshots, and of the segments since the newest. There can be 100,000 older segments, so those
+// load verifies the manifests of all snapshots, and of the segments since the newest. Older segments
 // are verified only when they are opened. etcdCluster is the ID that the user chose, or 0.
 func (c *Cluster) load(ctx context.Context, etcdCluster uint64) error {
 	c.lineage = lineage{}
 	if err := c.location.readAll(ctx, c.usable(archive.Snapshot)); err != nil {
+		return err
+	}
+	if err := c.listRecent(ctx); err != nil {
 		return err
 	}
 	if err := c.loadSegments(ctx); err != nil {
@@ -110,9 +141,9 @@ func (c *Cluster) load(ctx context.Context, etcdCluster uint64) error {
 }
 
 func (c *Cluster) loadSegments(ctx context.Context) error {
-	base, ok := c.newest(archive.Snapshot)
+	bases := c.usable(archive.Snapshot)
 	return c.location.readAll(ctx, lists.Where(c.usable(archive.Segment), func(m archive.Manifest) bool {
-		return ok && !m.Time.Before(base.Time)
+		return len(bases) > 0 && !m.Time.Before(bases[len(bases)-1].Time)
 	}))
 }
 
@@ -130,10 +161,10 @@ func (c *Cluster) extract(ctx context.Context, claimed archive.Manifest, to io.W
 		// Archives that were written before the recipients changed may still open.
 		for _, other := range c.entries() {
 			if other.verified && slices.Equal(other.Recipients, wrong.Recipients) {
-				c.reject(archive.Invalid(other.Name, "%s", wrong.Reason()))
+				c.reject(wrong.Of(other.Name))
 			}
 		}
-		return c.entry(claimed).invalid
+		return c.reject(wrong.Of(claimed.Name))
 	} else if invalid, ok := errors.AsType[*archive.InvalidError](err); ok {
 		c.reject(invalid)
 	}
@@ -147,25 +178,17 @@ func (c *Cluster) reject(e *archive.InvalidError) *archive.InvalidError {
 	return e
 }
 
-// openKeys returns the bundle of an archive, and its tar file.
-func (c *Cluster) openKeys(ctx context.Context, m archive.Manifest) (*files.Bundle, []byte, error) {
-	if m.Size > 2*files.MaxSize {
-		return nil, nil, c.reject(archive.Invalid(m.Name, "it is too large for a cluster's keys"))
+// rejectAll rejects the archives that match, unless they are invalid already.
+func (c *Cluster) rejectAll(reason string, match func(archive.Manifest) bool) {
+	for _, e := range c.entries() {
+		if e.invalid == nil && match(e.Manifest) {
+			c.reject(archive.Invalid(e.Name, "%s", reason))
+		}
 	}
-	var tar bytes.Buffer
-	if err := c.extract(ctx, m, &tar); err != nil {
-		return nil, nil, err
-	}
-	b, err := files.Read(bytes.NewReader(tar.Bytes()))
-	if err != nil {
-		return nil, nil, c.reject(archive.Invalid(m.Name, "%v", err))
-	}
-	// A restore compares the bundle's CA with those of the surviving hosts, and anyone can copy a certificate.
-	if !slices.Contains(archive.Hashes(b.CACert()), c.CA) {
-		return nil, nil, c.reject(archive.Invalid(m.Name, "it holds the keys of another CA than the one that signed it"))
-	}
-	return b, tar.Bytes(), nil
 }
+
+// findings counts what reading the archives has shown that their names did not.
+func (c *Cluster) findings() int { return len(c.invalid(anyArchive)) + len(c.revisions) }
 
 // openSnapshot writes a snapshot to a new file in dir, and verifies it.
 func (c *Cluster) openSnapshot(ctx context.Context, m archive.Manifest, dir string) (path string, err error) {
@@ -182,26 +205,30 @@ func (c *Cluster) openSnapshot(ctx context.Context, m archive.Manifest, dir stri
 		return "", err
 	}
 	s, err := etcd.CheckSnapshotFile(f.Name())
-	if err == nil && s.Problem != "" {
+	switch {
+	case err != nil:
+	case s.Problem != "":
 		err = c.reject(archive.Invalid(m.Name, "%s", s.Problem))
+	case s.Revision < m.Revision:
+		err = c.reject(archive.Invalid(m.Name, "it is at revision %d, not %d", s.Revision, m.Revision))
+	case s.Revision > m.Revision: // an earlier release took the revision from a request before the snapshot
+		c.location.mu.Lock()
+		defer c.location.mu.Unlock()
+		c.revisions[m.Name] = s.Revision
 	}
 	return f.Name(), err
 }
 
-// Catalog returns the snapshots and segments that are not known to be invalid. Opening one verifies it.
-func (c *Cluster) Catalog() (cat history.Catalog) {
-	for _, m := range c.usable(archive.Snapshot) {
-		cat.Bases = append(cat.Bases, history.Base{Name: m.Name, Cluster: fmt.Sprintf("%x", m.EtcdClusterID), Revision: m.Revision,
-			Time: m.Time, Open: func(ctx context.Context, dir string) (string, error) { return c.openSnapshot(ctx, m, dir) }})
-	}
-	for _, m := range c.usable(archive.Segment) {
-		cat.Segments = append(cat.Segments, history.Segment{Timeline: m.Timeline, First: m.FirstRevision, Last: m.Revision,
-			From: m.FirstTime, To: m.Time, Source: c.location.Store.String(), Size: m.Size,
-			Open: func(ctx context.Context) (io.ReadCloser, error) {
-				var b bytes.Buffer // about 10 MiB at most
-				err := c.extract(ctx, m, &b)
-				return io.NopCloser(&b), err
-			}})
-	}
-	return cat
+// base describes a snapshot, with the revision of its file once that has been opened.
+func (c *Cluster) base(m archive.Manifest) history.Base {
+	c.location.mu.Lock()
+	defer c.location.mu.Unlock()
+	return history.Base{Name: m.Name, Cluster: fmt.Sprintf("%x", m.EtcdClusterID), Revision: max(m.Revision, c.revisions[m.Name]),
+		Time: m.Time, Open: func(ctx context.Context, dir string) (string, error) { return c.openSnapshot(ctx, m, dir) }}
+}
+
+func (c *Cluster) openSegment(ctx context.Context, m archive.Manifest) (io.ReadCloser, error) {
+	var b bytes.Buffer // about 10 MiB at most
+	err := c.extract(ctx, m, &b)
+	return io.NopCloser(&b), err
 }

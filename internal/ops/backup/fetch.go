@@ -17,15 +17,18 @@ import (
 	"quorate.dev/quorate/internal/ops/recovery"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/localfile"
-	"quorate.dev/quorate/internal/util/plain"
 )
 
 // Request says what to fetch.
 type Request struct {
 	At history.Point
+	// Keys and Snapshot name the archives to use, if the operator overrules the choice.
+	Keys, Snapshot string
+	// Replay adds the changes up to At to that snapshot. Otherwise it is taken as it is.
+	Replay bool
 	// KeysOnly leaves out the snapshot.
 	KeysOnly bool
-	// SkipInvalid accepts an older backup if a newer one is damaged or not authentic.
+	// SkipInvalid accepts an older backup if a newer one cannot be used.
 	SkipInvalid bool
 }
 
@@ -49,37 +52,62 @@ type Fetched struct {
 
 	keys, base archive.Manifest
 	tar        []byte
+	check      files.KeyCheck
+	mismatch   string                  // why the archives that the operator has named do not belong together
+	skipped    []*archive.InvalidError // those that would have been used
 }
 
-// Fetch rebuilds a snapshot in a private directory, and puts the newest keys beside it. If it meets an invalid archive, it looks for
-// the newest good backup, and offers that in a RefusedError.
+// Fetch rebuilds a snapshot in a private directory, and puts the keys beside it. If it meets an invalid archive, it looks for the newest
+// good backup, and offers that in a RefusedError.
 func (c *Cluster) Fetch(ctx context.Context, r Request, dir string) (*Fetched, error) {
-	f := &Fetched{Cluster: c.Name, CA: c.CA}
-	if err := c.fetchKeys(ctx, f); err != nil {
+	f, kubernetes := &Fetched{Cluster: c.Name, CA: c.CA}, ""
+	if r.KeysOnly {
+		kubernetes = c.plannedKubernetes(ctx, r)
+	}
+	if err := c.fetchKeys(ctx, f, r.Keys, kubernetes); err != nil { // first, to notice a wrong private key before a long download
 		return nil, err
 	}
 	if !r.KeysOnly {
-		if err := c.fetchSnapshot(ctx, f, r.At, dir); err != nil {
+		if err := c.fetchMoment(ctx, f, r, dir); err != nil {
+			return nil, err
+		}
+		if err := localfile.Replace(f.Snapshot+etcd.KeysSuffix, f.tar, 0o600); err != nil {
 			return nil, err
 		}
 	}
-	skipped := c.invalid(func(m archive.Manifest) bool {
-		if m.Kind == archive.Keys {
-			return !m.Time.Before(f.keys.Time.Truncate(time.Second))
-		}
-		return !r.KeysOnly && !m.Time.Before(f.base.Time.Truncate(time.Second)) &&
-			(r.At == history.Point{} || m.Kind == archive.Snapshot && m.Revision <= f.Revision ||
-				m.Kind == archive.Segment && m.FirstRevision <= f.Revision)
-	})
-	if len(skipped) > 0 && !r.SkipInvalid {
-		return nil, RefusedError{fmt.Sprintf("refused in %s:\n%s\nThe newest good backup is %s.", c.location.Store, invalidText(skipped), f),
-			"to use it, repeat the command with --skip-invalid"}
+	if f.skipped = c.skipped(f, r); len(f.skipped) > 0 && !r.SkipInvalid {
+		return nil, RefusedError{fmt.Sprintf("refused in %s:\n%s\nThe newest good backup is %s.", c.location.Store, invalidText(f.skipped), f),
+			"to use it, repeat the command with --skip-invalid" + c.overrule}
 	}
 	if all := c.invalid(anyArchive); len(all) > 0 {
-		f.Warnings = append(f.Warnings, "these archives are invalid and were not used:\n"+invalidText(all))
+		f.Warnings = append(f.Warnings, "these archives could not be used:\n"+invalidText(all))
+	}
+	if r.Keys != "" {
+		f.Warnings = append(f.Warnings, c.outdatedKeys(ctx, f)...)
 	}
 	f.Origin, f.Warnings = c.origin(f), append(f.Warnings, c.lineage.warnings()...)
 	return f, nil
+}
+
+// skipped returns the invalid archives that may be more recent than those that were fetched.
+func (c *Cluster) skipped(f *Fetched, r Request) []*archive.InvalidError {
+	since := func(m, used archive.Manifest) bool { return !m.Time.Before(used.Time.Truncate(time.Second)) }
+	snapshots := c.usable(archive.Snapshot)
+	return c.invalid(func(m archive.Manifest) bool {
+		switch {
+		case m.Kind == archive.Keys && r.Keys != "":
+			return false
+		case m.Kind == archive.Keys && m.Generation != nil && *m.Generation != f.Bundle.Generation() && c.lineage.isCurrent(m):
+			return *m.Generation > f.Bundle.Generation()
+		case m.Kind == archive.Keys: // of an unknown generation, any host's keys for the newest snapshot may be the current ones
+			return since(m, f.keys) ||
+				m.Generation == nil && m.Host != f.keys.Host && len(snapshots) > 0 && !m.Time.Before(snapshots[len(snapshots)-1].Time)
+		case r.KeysOnly || r.Snapshot != "" && (!r.Replay || m.Kind == archive.Snapshot):
+			return false
+		}
+		return since(m, f.base) && (r.At == history.Point{} || m.Kind == archive.Snapshot && m.Revision <= f.Revision ||
+			m.Kind == archive.Segment && m.FirstRevision <= f.Revision)
+	})
 }
 
 // String describes the moment and where it comes from.
@@ -88,70 +116,6 @@ func (f *Fetched) String() string {
 		return f.Keys
 	}
 	return fmt.Sprintf("revision %d (%s), from %s and %s", f.Revision, history.FormatTime(f.Time), f.Base, f.Keys)
-}
-
-// fetchKeys takes the newest keys, also for an older moment: surviving pods hold tokens that the newest key has signed.
-func (c *Cluster) fetchKeys(ctx context.Context, f *Fetched) (err error) {
-	for {
-		var ok bool
-		if f.keys, ok = c.newest(archive.Keys); !ok {
-			invalid := c.invalid(func(m archive.Manifest) bool { return m.Kind == archive.Keys })
-			return RefusedError{fmt.Sprintf("no backup of the keys of %s in %s is usable:\n%s", c.Name, c.location.Store, invalidText(invalid)),
-				"check that --identity is the private key for a recipient in spec.keep.backup, or use another copy of the location"}
-		}
-		if f.Bundle, f.tar, err = c.openKeys(ctx, f.keys); !errors.As(err, new(*archive.InvalidError)) {
-			break
-		}
-	}
-	if err == nil {
-		f.Keys, f.Versions, f.Missing = f.keys.Name, f.keys.Versions, lists.Map(f.Bundle.Missing, plain.Line)
-	}
-	return err
-}
-
-// fetchSnapshot chooses again whenever an archive turns out to be invalid.
-func (c *Cluster) fetchSnapshot(ctx context.Context, f *Fetched, at history.Point, dir string) error {
-	for {
-		known := len(c.invalid(anyArchive))
-		err := c.replay(ctx, f, at, dir)
-		if err == nil || ctx.Err() != nil {
-			return err
-		}
-		invalid := c.invalid(anyArchive)
-		if len(invalid) > known {
-			continue
-		}
-		if !errors.As(err, new(history.NotRecoverableError)) {
-			return err
-		}
-		refusal := RefusedError{err.Error(), "choose a recoverable moment with --at"}
-		if len(c.usable(archive.Snapshot)) == 0 {
-			refusal.Next = "use another copy of the location"
-		}
-		if len(invalid) > 0 {
-			refusal.Reason = fmt.Sprintf("refused in %s:\n%s\n%v", c.location.Store, invalidText(invalid), err)
-		}
-		return refusal
-	}
-}
-
-func (c *Cluster) replay(ctx context.Context, f *Fetched, at history.Point, dir string) error {
-	plan, err := c.Catalog().Choose(ctx, at)
-	if err != nil {
-		return err
-	}
-	path := filepath.Join(dir, fmt.Sprintf("%s-%d.db", c.Name, plan.Revision))
-	result, err := history.Replay(ctx, plan, path)
-	if err != nil {
-		return err
-	}
-	f.Snapshot, f.Base, f.Revision, f.Time = path, result.Base.Name, result.Revision, result.Time
-	f.Warnings = slices.Concat(plan.Warnings, result.Warnings)
-	f.base, _ = lists.Find(c.usable(archive.Snapshot), func(m archive.Manifest) bool { return m.Name == f.Base })
-	if f.base.Versions != (archive.Versions{}) {
-		f.Versions = f.base.Versions
-	}
-	return localfile.Replace(path+etcd.KeysSuffix, f.tar, 0o600)
 }
 
 // origin collects what the verified manifests know about the cluster that a restore replaces.

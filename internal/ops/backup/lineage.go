@@ -83,6 +83,11 @@ func (l lineage) excludes(m archive.Manifest) bool {
 	return m.EtcdClusterID != 0 || l.current.hasKeys // keys lack the ID if their host has never reached etcd, or has an older quorate
 }
 
+// isCurrent reports whether an archive is labelled with the current etcd cluster, or may be from it.
+func (l lineage) isCurrent(m archive.Manifest) bool {
+	return len(l.all) < 2 || m.EtcdClusterID == l.current.id
+}
+
 // others are the etcd clusters that wrote backups after the current one had begun.
 func (l lineage) others() []*etcdCluster {
 	return lists.Where(l.all, func(e *etcdCluster) bool { return e != l.current && e.last.Sub(l.current.first) > clockSkew })

@@ -31,12 +31,11 @@ type Location struct {
 	Store store.Store
 	// Clusters are those with validly signed keys. Clusters of one name differ by their CA.
 	Clusters []*Cluster
-	// Incomplete counts uploads that have parts and no manifest. They are not backups.
-	Incomplete int
 
-	listed []archive.Manifest // what the names claim, oldest first
-	mu     sync.Mutex
-	read   map[string]manifestResult
+	listed   []archive.Manifest // what the names claim
+	complete map[string]bool    // whether each archive has a manifest
+	mu       sync.Mutex
+	read     map[string]manifestResult
 }
 
 type manifestResult struct {
@@ -44,44 +43,66 @@ type manifestResult struct {
 	invalid *archive.InvalidError
 }
 
-// Open lists a location and verifies the manifests of its keys. It needs no private key.
+// Open lists the keys and snapshots in a location, and verifies the manifests of the keys. It needs no private key.
 func Open(ctx context.Context, from store.Store) (*Location, error) {
-	l := &Location{Store: from, read: map[string]manifestResult{}}
-	complete := map[string]bool{}
-	for _, kind := range []archive.Kind{archive.Keys, archive.Snapshot, archive.Segment} {
+	l := &Location{Store: from, read: map[string]manifestResult{}, complete: map[string]bool{}}
+	for _, kind := range []archive.Kind{archive.Keys, archive.Snapshot} {
 		objects, err := from.List(ctx, kind.Prefix())
 		if err != nil {
 			return nil, fmt.Errorf("could not list %s: %w", from, err)
 		}
-		for _, o := range objects {
-			name, isManifest := archive.Owner(o.Name)
-			if m, ok := archive.ParseName(name); ok && !complete[name] {
-				if complete[name] = isManifest; isManifest {
-					l.listed = append(l.listed, m)
-				}
-			}
-		}
+		l.add(objects)
 	}
-	l.Incomplete = len(complete) - len(l.listed)
 	slices.SortFunc(l.listed, byTime)
 	keys := lists.Where(l.listed, func(m archive.Manifest) bool { return m.Kind == archive.Keys })
 	if err := l.readAll(ctx, keys); err != nil {
 		return nil, err
 	}
+	var unavailable error
 	for _, m := range keys {
 		r := l.read[m.Name]
 		if r.invalid != nil {
+			if r.invalid.Unavailable {
+				unavailable = r.invalid
+			}
 			continue
 		}
 		c, found := lists.Find(l.Clusters, func(c *Cluster) bool { return c.Name == r.Cluster && c.CA == r.CA })
 		if !found {
-			c = &Cluster{Name: r.Cluster, CA: r.CA, location: l, damaged: map[string]*archive.InvalidError{}}
+			c = &Cluster{Name: r.Cluster, CA: r.CA, location: l, damaged: map[string]*archive.InvalidError{},
+				revisions: map[string]int64{}, opened: map[string]openedKeys{}}
 			l.Clusters = append(l.Clusters, c)
 		}
 		c.etcdCAs = lists.Set(append(c.etcdCAs, archive.Hashes([]byte(r.EtcdCA))...))
-		c.ownCAs = lists.Set(slices.Concat(c.ownCAs, r.TrustedCAs, r.RetiredCAs))
+		c.trustedCAs, c.retiredCAs = lists.Add(c.trustedCAs, r.TrustedCAs...), lists.Add(c.retiredCAs, r.RetiredCAs...)
+	}
+	if len(l.Clusters) == 0 && unavailable != nil {
+		return nil, fmt.Errorf("could not read any backup of the keys in %s: %w", from, unavailable)
 	}
 	return l, nil
+}
+
+// add records the archives in a listing.
+func (l *Location) add(objects []store.Object) {
+	for _, o := range objects {
+		name, isManifest := archive.Owner(o.Name)
+		if l.complete[name] {
+			continue
+		}
+		if m, ok := archive.ParseName(name); ok {
+			if l.complete[name] = isManifest; isManifest {
+				l.listed = append(l.listed, m)
+			}
+		}
+	}
+}
+
+// known returns a manifest that has been read.
+func (l *Location) known(name string) (r manifestResult, read bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r, read = l.read[name]
+	return r, read
 }
 
 func byTime(a, b archive.Manifest) int {
@@ -90,10 +111,7 @@ func byTime(a, b archive.Manifest) int {
 
 // manifest reads a manifest once. The error is only for a location that could not be queried.
 func (l *Location) manifest(ctx context.Context, name string) (r manifestResult, err error) {
-	l.mu.Lock()
-	r, known := l.read[name]
-	l.mu.Unlock()
-	if known {
+	if r, read := l.known(name); read {
 		return r, nil
 	}
 	if r.Signed, err = archive.ReadManifest(ctx, l.Store, name); err != nil && !errors.As(err, &r.invalid) {
@@ -106,7 +124,7 @@ func (l *Location) manifest(ctx context.Context, name string) (r manifestResult,
 }
 
 func (l *Location) readAll(ctx context.Context, all []archive.Manifest) error {
-	return lists.InParallel(ctx, all, 16, func(ctx context.Context, m archive.Manifest) error {
+	return lists.InParallel(ctx, all, 64, func(ctx context.Context, m archive.Manifest) error {
 		_, err := l.manifest(ctx, m.Name)
 		return err
 	})
@@ -171,7 +189,7 @@ func (l *Location) Empty() error {
 // describe names clusters, with the newest keys of each.
 func (l *Location) describe(all []*Cluster) string {
 	return strings.Join(lists.Map(all, func(c *Cluster) string {
-		keys, _ := c.newest(archive.Keys)
+		keys := c.newestKeys()
 		return fmt.Sprintf("  %s with the CA %s: %s (%s)", c.Name, c.CA, keys.Name, history.FormatTime(keys.Time))
 	}), "\n")
 }

@@ -26,6 +26,10 @@ import (
 var cases = map[string]func(*testing.T, operator, *uploads){
 	"intact": intact, "wrong key": wrongKey, "damaged": damaged, "gap": gap, "planted": planted, "clusters": clusters,
 	"timelines": timelines, "untrusted names": untrustedNames, "old node returns": oldNodeReturns, "rotated CAs": rotatedCAs,
+	"removed node": removedNodeReturns(false), "removed node, format 3": removedNodeReturns(true),
+	"old CA": removedNodeWithOldCA(false), "old CA, format 3": removedNodeWithOldCA(true), "no manifests": keysWithoutManifests,
+	"upgraded": upgraded, "mislabelled": mislabelled, "named snapshot": namedSnapshot, "broken history": brokenHistory,
+	"archived": archivedObjects,
 }
 
 func TestDirectory(t *testing.T) {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"strings"
 	"time"
 
@@ -24,15 +22,17 @@ type Listing struct {
 
 // ListedCluster is an overview of one cluster's backups.
 type ListedCluster struct {
-	Name      string                  `json:"name"`
-	CA        string                  `json:"caCertHash"`
-	Trusted   bool                    `json:"trusted"`
-	Keys      Listed                  `json:"keys"` // the newest
-	Snapshots []Listed                `json:"snapshots"`
-	History   []history.Span          `json:"history"`
-	Missing   []string                `json:"missing,omitempty"`
-	Invalid   []*archive.InvalidError `json:"invalid"`
-	Warnings  []string                `json:"warnings,omitempty"`
+	Name        string                  `json:"name"`
+	CA          string                  `json:"caCertHash"`
+	Trusted     bool                    `json:"trusted"`
+	Keys        Listed                  `json:"keys"` // the newest
+	AllKeys     []Listed                `json:"allKeys,omitempty"`
+	Snapshots   []Listed                `json:"snapshots"`
+	History     []history.Span          `json:"history"`
+	HistoryFrom time.Time               `json:"historyFrom,omitzero"` // History leaves out what is older
+	Missing     []string                `json:"missing,omitempty"`
+	Invalid     []*archive.InvalidError `json:"invalid"`
+	Warnings    []string                `json:"warnings,omitempty"`
 }
 
 // Listed is an archive with a valid signature.
@@ -44,15 +44,17 @@ type Listed struct {
 	Size       int64            `json:"sizeBytes"`
 	Versions   archive.Versions `json:"versions"`
 	Recipients []string         `json:"recipients"`
+	Generation *int             `json:"generation,omitempty"`
 }
 
 func listed(m archive.Manifest) Listed {
-	return Listed{m.Name, m.Time, m.Host, m.Revision, m.Size, m.Versions, m.Recipients}
+	return Listed{m.Name, m.Time, m.Host, m.Revision, m.Size, m.Versions, m.Recipients, m.Generation}
 }
 
-// List describes the clusters of the chosen name, whatever their CA. It verifies signatures and downloads no data.
-func (l *Location) List(ctx context.Context, ch Choice) (Listing, error) {
-	out := Listing{Location: l.Store.String(), Incomplete: l.Incomplete}
+// List describes the clusters of the chosen name, whatever their CA. It verifies signatures and downloads no data. With all, it has every
+// keys archive and the whole history.
+func (l *Location) List(ctx context.Context, ch Choice, all bool) (Listing, error) {
+	out := Listing{Location: l.Store.String()}
 	for _, c := range l.Clusters {
 		if ch.Name != "" && c.Name != ch.Name {
 			continue
@@ -64,11 +66,19 @@ func (l *Location) List(ctx context.Context, ch Choice) (Listing, error) {
 		if refusal, is := errors.AsType[RefusedError](c.lineage.check(c, ch.EtcdCluster)); is {
 			warnings = []string{fmt.Sprintf("%s\nnext: %s", refusal.Reason, refusal.Next)}
 		}
-		keys, _ := c.newest(archive.Keys)
-		out.Clusters = append(out.Clusters, ListedCluster{c.Name, c.CA, ch.Trusts(c), listed(keys),
-			append([]Listed{}, lists.Map(c.usable(archive.Snapshot), listed)...), c.Catalog().Spans(), keys.Missing, c.invalid(anyArchive),
-			warnings})
+		keys := c.newestKeys()
+		one := ListedCluster{Name: c.Name, CA: c.CA, Trusted: ch.Trusts(c), Keys: listed(keys), Missing: keys.Missing, Warnings: warnings,
+			Snapshots: append([]Listed{}, lists.Map(c.usable(archive.Snapshot), listed)...)}
+		if all {
+			if err := c.listAll(ctx); err != nil {
+				return out, err
+			}
+			one.AllKeys = lists.Map(c.usable(archive.Keys), listed)
+		}
+		one.History, one.HistoryFrom, one.Invalid = c.listed.spans(c.catalog(c.listed).Spans()), c.listed.from, c.invalid(anyArchive)
+		out.Clusters = append(out.Clusters, one)
 	}
+	out.Incomplete = len(l.complete) - len(l.listed)
 	if len(out.Clusters) == 0 {
 		_, err := l.Choose(ctx, ch, nil) // it says why
 		return out, err
@@ -87,25 +97,29 @@ func (l Listing) Text() string {
 		if c.Trusted {
 			trust = "trusted"
 		}
-		fmt.Fprintf(&t, "Cluster %s, CA %s (%s)\nNewest keys: %s\n", c.Name, c.CA, trust, history.FormatTime(c.Keys.Time))
+		fmt.Fprintf(&t, "Cluster %s, CA %s (%s)\nNewest keys: %s, %s\n", c.Name, c.CA, trust, history.FormatTime(c.Keys.Time), c.Keys.Name)
 		for _, what := range c.Missing {
 			fmt.Fprintf(&t, "Not in the backup: %s\n", plain.Line(what))
 		}
+		t.WriteString(keysText(c.AllKeys))
 		if len(c.Snapshots) == 0 {
 			t.WriteString("There is no snapshot, so this cluster cannot be restored.\n")
 		} else {
 			t.WriteString("\n")
-			t.Row("SNAPSHOT", "REVISION", "SIZE", "HOST", "KUBERNETES")
+			t.Row("SNAPSHOT", "REVISION", "SIZE", "HOST", "KUBERNETES", "ARCHIVE")
 		}
 		for _, s := range c.Snapshots {
 			t.Row(history.FormatTime(s.Time), s.Revision, fmt.Sprintf("%.1f MiB", float64(s.Size)/(1<<20)), plain.Line(s.Host),
-				plain.Line(s.Versions.Kubernetes))
+				plain.Line(s.Versions.Kubernetes), s.Name)
 		}
 		if len(c.History) > 0 {
 			t.WriteString("\n" + history.SpansText(c.History))
 		}
+		if !c.HistoryFrom.IsZero() {
+			fmt.Fprintf(&t, "The history before %s is not shown; --all lists it.\n", history.FormatTime(c.HistoryFrom))
+		}
 		if len(c.Invalid) > 0 {
-			t.WriteString("\nInvalid:\n" + invalidText(c.Invalid) + "\n")
+			t.WriteString("\nNot usable:\n" + invalidText(c.Invalid) + "\n")
 		}
 		for _, w := range c.Warnings {
 			t.WriteString("\nwarning: " + w + "\n")
@@ -113,6 +127,23 @@ func (l Listing) Text() string {
 	}
 	if l.Incomplete > 0 {
 		fmt.Fprintf(&t, "\nUploads that are unfinished or were interrupted, and are ignored: %d\n", l.Incomplete)
+	}
+	return t.String()
+}
+
+func keysText(all []Listed) string {
+	if len(all) == 0 {
+		return ""
+	}
+	var t plain.Table
+	t.WriteString("\n")
+	t.Row("KEYS", "GENERATION", "HOST", "KUBERNETES", "ARCHIVE")
+	for _, k := range all {
+		generation := "-"
+		if k.Generation != nil {
+			generation = fmt.Sprint(*k.Generation)
+		}
+		t.Row(history.FormatTime(k.Time), generation, plain.Line(k.Host), plain.Line(k.Versions.Kubernetes), k.Name)
 	}
 	return t.String()
 }
@@ -130,68 +161,4 @@ func (f *Fetched) Text() string {
 		lines = append(lines, "warning: "+w)
 	}
 	return strings.Join(lines, "\n") + "\n"
-}
-
-// Verification is the result of Verify.
-type Verification struct {
-	Backup  *Fetched                `json:"backup,omitempty"` // what a restore would use
-	Problem string                  `json:"problem,omitempty"`
-	Invalid []*archive.InvalidError `json:"invalid"`
-}
-
-// OK reports whether the backup can be restored, and nothing invalid was found.
-func (v Verification) OK() bool { return v.Problem == "" && len(v.Invalid) == 0 }
-
-// Verify rebuilds a moment in a private directory, as a restore would. With all, it first reads every archive.
-func (c *Cluster) Verify(ctx context.Context, at history.Point, all bool, dir string) (v Verification, err error) {
-	if all {
-		if err := c.readEverything(ctx, dir); err != nil {
-			return v, err
-		}
-	}
-	v.Backup, err = c.Fetch(ctx, Request{At: at, SkipInvalid: true}, dir)
-	v.Invalid = c.invalid(anyArchive)
-	if refusal, ok := errors.AsType[RefusedError](err); ok {
-		v.Problem, err = refusal.Reason, nil
-	} else if err == nil {
-		v.Backup.Snapshot = "" // the caller removes it
-	}
-	return v, err
-}
-
-func (c *Cluster) readEverything(ctx context.Context, dir string) error {
-	for kind, parallel := range map[archive.Kind]int{archive.Keys: 4, archive.Snapshot: 1, archive.Segment: 8} {
-		err := lists.InParallel(ctx, c.usable(kind), parallel, func(ctx context.Context, m archive.Manifest) (err error) {
-			switch kind {
-			case archive.Keys:
-				_, _, err = c.openKeys(ctx, m)
-			case archive.Snapshot:
-				var path string
-				if path, err = c.openSnapshot(ctx, m, dir); err == nil {
-					err = os.Remove(path)
-				}
-			default:
-				err = c.extract(ctx, m, io.Discard)
-			}
-			if errors.As(err, new(*archive.InvalidError)) {
-				return nil // the cluster has recorded it
-			}
-			return err
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// Text formats a verification.
-func (v Verification) Text() string {
-	switch {
-	case v.Problem != "":
-		return v.Problem + "\n"
-	case len(v.Invalid) > 0:
-		return v.Backup.Text() + "This backup is intact, but the archives listed above are not.\n"
-	}
-	return v.Backup.Text() + "Signatures, digests and the snapshot are intact.\n"
 }

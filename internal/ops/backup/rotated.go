@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"slices"
 
 	"quorate.dev/quorate/internal/backup/archive"
@@ -12,29 +13,64 @@ import (
 
 // successor returns the same cluster under the CA that has taken over from c's, or nil.
 func (l *Location) successor(c *Cluster) *Cluster {
-	last, ok := c.newest(archive.Keys)
 	next, _ := lists.Find(l.Clusters, func(other *Cluster) bool {
-		later, has := other.newest(archive.Keys)
-		return ok && has && other != c && other.Name == c.Name && slices.Contains(last.TrustedCAs, other.CA) && later.Time.After(last.Time)
+		return other != c && other.Name == c.Name && slices.Contains(c.trustedCAs, other.CA) && !slices.Contains(c.retiredCAs, other.CA) &&
+			other.follows(c)
 	})
 	return next
+}
+
+// follows reports whether c's CA signed after that of other. A node that missed the rotation may have uploaded the last keys.
+func (c *Cluster) follows(other *Cluster) bool {
+	a, b := c.lastKeys(), other.lastKeys()
+	switch {
+	case a.EtcdClusterID != b.EtcdClusterID && a.EtcdClusterID != 0 && b.EtcdClusterID != 0:
+		return a.Revision > b.Revision // the later one was restored with that CA
+	case slices.Contains(c.retiredCAs, other.CA):
+		return true
+	}
+	// In the middle of a rotation, only the nodes that take part trust both.
+	a, b = c.lastKeysTrusting(other.CA), other.lastKeysTrusting(c.CA)
+	if a.Generation != nil && b.Generation != nil {
+		return *a.Generation > *b.Generation
+	}
+	return byRevision(a, b) > 0
+}
+
+func (c *Cluster) lastKeys() archive.Manifest { return c.lastKeysTrusting("") }
+
+// lastKeysTrusting returns the keys with the highest revision that name a CA, if one is given.
+func (c *Cluster) lastKeysTrusting(ca string) (last archive.Manifest) {
+	for _, m := range c.usable(archive.Keys) {
+		if (ca == "" || slices.Contains(m.TrustedCAs, ca)) && byRevision(m, last) > 0 {
+			last = m
+		}
+	}
+	return last
 }
 
 // current returns each cluster under its latest CA, without duplicates.
 func (l *Location) current(clusters []*Cluster) (latest []*Cluster) {
 	for _, c := range clusters {
-		for next := c; next != nil; next = l.successor(c) { // it ends, because each has later keys
-			c = next
+		for range l.Clusters {
+			c = cmp.Or(l.successor(c), c)
 		}
 		latest = lists.Add(latest, c)
 	}
 	return latest
 }
 
-// underOtherCA reports whether an archive has the cluster's keys from a time when another of its CAs signed. They are valid, but of no use.
+// signsKeys reports whether a CA is the cluster's, or is named by its keys as one that it has had.
+func (c *Cluster) signsKeys(ca string) bool {
+	return ca == c.CA || slices.Contains(c.trustedCAs, ca) || slices.Contains(c.retiredCAs, ca)
+}
+
+// underOtherCA reports whether an archive has the cluster's keys from a time when another of its CAs signed. They are valid, but only
+// used if the operator names them.
 func (c *Cluster) underOtherCA(claimed archive.Manifest) bool {
-	c.location.mu.Lock()
-	defer c.location.mu.Unlock()
-	r, read := c.location.read[claimed.Name]
-	return read && r.invalid == nil && r.Kind == archive.Keys && r.CA != c.CA && slices.Contains(c.ownCAs, r.CA)
+	if claimed.Kind != archive.Keys {
+		return false
+	}
+	r, read := c.location.known(claimed.Name)
+	return read && r.invalid == nil && r.CA != c.CA && c.signsKeys(r.CA)
 }

@@ -30,6 +30,9 @@ func (s *Status) keep(ob *observe.Observation) {
 		}
 		s.Keep = append(s.Keep, Kept{id, report, ob.Facts[id].Agent.Recording})
 		missing = append(missing, report.Backup.Missing...)
+		if report.Backup.OnRootFS {
+			s.note("%s: %s", id, report.Backup.RootFSWarning())
+		}
 		for _, p := range lists.Without(report.Problems, report.BackupFailures()) { // those are reported as problems
 			s.note("%s: last maintenance run: %s", id, p)
 		}

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -113,8 +114,14 @@ func (g *Goal) keysConfig(h *Host) agent.KeysConfig {
 		missing = append(missing, "the file spec.loadBalancer.vip.passwordFile")
 	}
 	missing = append(missing, g.origin().unsaved(h)...)
-	return agent.KeysConfig{ClusterFile: string(marshal(file)), Attachments: attachments, Missing: missing, Layout: h.Inputs.Layout,
-		Address: h.Node.Address, SecondAddress: h.Node.SecondAddress}
+	var manifests []string
+	for _, v := range component.MadeByKubeadm {
+		if svc := h.Services[v]; svc != nil && path.Dir(svc.Path()) == g.Layout.Kubelet.Manifests {
+			manifests = append(manifests, svc.Path())
+		}
+	}
+	return agent.KeysConfig{ClusterFile: string(marshal(file)), Attachments: attachments, Missing: missing, Manifests: manifests,
+		Layout: h.Inputs.Layout, Address: h.Node.Address, SecondAddress: h.Node.SecondAddress}
 }
 
 // hasTimer reports whether the timer has anything to do on a host.

@@ -155,6 +155,9 @@ status=0; timeout 300 systemctl start "${AT_KEEP_SERVICE##*/}" 2>/dev/null || st
 	for _, problem := range report.BackupFailures() {
 		e.Say("warning: %s: the maintenance timer %s; it tries again every minute", e.Host.Name(), problem)
 	}
+	if report.Backup.OnRootFS {
+		e.Say("warning: %s: %s", e.Host.Name(), report.Backup.RootFSWarning())
+	}
 	return nil
 }
 
