@@ -3,13 +3,15 @@
 package e2e
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"quorate.dev/quorate/internal/config/spec"
 )
 
 // Every later quorate must accept the clusters and files that these commits created.
-const firstRelease, secondRelease = "b3f34eb", "3b2ba04"
+const firstRelease, secondRelease, thirdRelease = "b3f34eb", "3b2ba04", "a4eae7c4"
 
 // accept134 adds Kubernetes 1.34 to the two version tables of the first release, which knows only 1.35 and 1.36, so that no Kubernetes
 // has to be compiled. Commit 0bca7ea0 added the same entries, and needed no other change for the systemd flavour.
@@ -69,4 +71,36 @@ func testUpgradeOfQuorate(t *testing.T, c *cluster) {
 		t.Error("the cluster has another CA")
 	}
 	run(t, c.dir, "etcd", "snapshot", "verify", "old.db").want(t, 0)
+}
+
+// testThirdRelease has the third release back up a busy etcd until it labels a snapshot with too low a revision. That backup restores,
+// and a step that is shown updates the timer.
+func testThirdRelease(t *testing.T, c *cluster) {
+	old, b := buildRelease(t, thirdRelease), c.startBucket(t)
+	c.backUpTo(t, b)
+	sh(t, c.dir, `"$0"/bin/quorate apply --yes -f "$1"`, old, c.File)
+	c.on(t, "cp1", ownEtcd+`for n in 1 2 3; do systemd-run -q --unit writer$n sh -c "while $e put /busy x; do :; done"; done`)
+	eventually(t, "the third release cannot restore its own backup", func() error {
+		c.on(t, "cp1", ownEtcd+`$e del /quorate/keep/snapshot; rm -f /var/lib/quorate/snapshots/keep-*; systemctl start quorate-keep`)
+		out := sh(t, c.dir, `"$0"/bin/quorate "$@" 2>&1 || true`, append([]string{old}, b.command("verify", "prod")...)...)
+		if !strings.Contains(out, "it is at revision") {
+			return errors.New(out)
+		}
+		return nil
+	})
+	c.on(t, "cp1", `systemctl stop writer1 writer2 writer3`)
+	mislabelled := b.hasBackup(t)
+	run(t, c.dir, b.command("verify", "prod", "--all")...).want(t, 0).says(t, mislabelled.Name, "The keys decrypt /registry/secrets/")
+	run(t, c.dir, "backup", "now", "-f", c.File).want(t, 1).says(t, "from an earlier release; run quorate apply")
+
+	t.Log(c.plan(t).want(t, 2).says(t, "risk: safe", "install the maintenance timer").out)
+	c.apply(t).want(t, 0)
+	if b.hasBackup(t).Name == mislabelled.Name {
+		t.Error("the updated timer has not taken a snapshot")
+	}
+	run(t, c.dir, b.command("restore", "prod", "--snapshot-archive", mislabelled.Name, "--yes", "-f", c.File)...).want(t, 0)
+	c.on(t, "cp1", ownEtcd+`$e get /busy | grep x`)
+	c.nothingToDo(t)
+	run(t, c.dir, "backup", "now", "-f", c.File).want(t, 0)
+	run(t, c.dir, b.command("verify", "prod", "--all")...).want(t, 0)
 }

@@ -195,6 +195,7 @@ var scenarios = []scenario{
 	{"release-install", inRelease, 600, hosts(1, 0), nil, testRelease, packaging},
 	{"first-release", inRelease, 360, hosts(3, 1).on(upgradeTo), nil, testUpgradeOfQuorate, nil},
 	{"second-release", inRelease, 180, hosts(3, 1), nil, testSecondRelease, nil},
+	{"third-release", inRelease, 180, hosts(1, 0), nil, testThirdRelease, backups},
 	{"arm64", inRelease, 900, hosts(2, 1, "--etcd", "1").isolated("arm64"), nil, testARM, artifacts},
 
 	// Before a release: other combinations of flavour, load balancer, network and version.
