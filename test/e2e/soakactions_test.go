@@ -28,9 +28,9 @@ var (
 	replaceLostNode         = action{name: "replace a lost node", run: (*soak).replaceLostNode, hosts: 1}
 	removeLostNode          = action{name: "remove a lost node and shrink", run: (*soak).removeLostNode}
 	lostNodeReturns         = action{name: "the lost node returns", run: (*soak).lostNodeReturns}
-	rotateEncryptionKey     = action{name: "rotate the encryption key", run: (*soak).rotateEncryptionKey, snapshot: true}
-	rotateServiceAccountKey = action{name: "rotate the service account key", run: (*soak).rotateServiceAccountKey, snapshot: true}
-	rotateCAs               = action{name: "rotate the CAs", run: (*soak).rotateCAs, snapshot: true}
+	rotateEncryptionKey     = action{name: "rotate the encryption key", run: (*soak).rotateEncryptionKey}
+	rotateServiceAccountKey = action{name: "rotate the service account key", run: (*soak).rotateServiceAccountKey}
+	rotateCAs               = action{name: "rotate the CAs", run: (*soak).rotateCAs}
 	changeAddresses         = action{name: "change addresses", run: (*soak).changeAddresses, snapshot: true}
 	backUpNow               = action{name: "backup now", run: (*soak).backUpNow}
 	restoreEarlierRevision  = action{name: "restore to before that", run: (*soak).restoreEarlierRevision, snapshot: true}
