@@ -138,13 +138,11 @@ func (s *soak) take(n int) (names []string) {
 
 // setVoters makes these the control plane nodes of the cluster file, and leaves the other hosts as they are.
 func (s *soak) setVoters(t *testing.T, names ...string) {
-	s.edit(t, func(f *spec.Cluster) {
-		f.Spec.Hosts = slices.DeleteFunc(f.Spec.Hosts, func(h spec.Host) bool { return h.Name != s.worker() && !slices.Contains(names, h.Name) })
-	})
-	for _, name := range names {
-		if _, listed := s.load(t).Host(name); !listed {
-			s.joins(t, name, spec.RoleControlPlane)
-		}
+	for _, name := range lists.Without(names, s.voters) {
+		s.joins(t, name, spec.RoleControlPlane)
+	}
+	for _, name := range lists.Without(s.voters, names) {
+		s.leaves(t, name)
 	}
 	s.voters = names
 }
