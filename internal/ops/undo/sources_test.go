@@ -120,8 +120,9 @@ func testCompacted(t *testing.T, c *cluster) {
 	c.apply(t, ns, configMap("a", "latest"))
 	c.delete(t, ns, "cm/a")
 	dry := c.job(t, "cm/a", ns)
-	if p := plan(t, dry); p.Source.Kind != FromCurrent {
-		t.Errorf("the source is %s", p.Source.Name)
+	first := plan(t, dry)
+	if first.Source.Kind != FromCurrent {
+		t.Errorf("the source is %s", first.Source.Name)
 	}
 	dry.Sources.Close()
 	c.apply(t, ns, configMap("b", "1"))
@@ -142,6 +143,11 @@ func testCompacted(t *testing.T, c *cluster) {
 	}
 	if j.Sources.Close(); len(j.Sources.saved()) > 0 {
 		t.Error("a snapshot without the deletion was kept")
+	}
+	j = later() // as in the commands that a plan suggests
+	j.Sources.SavedDir, j.At.Revision = dry.Sources.SavedDir, first.Revision
+	if p := plan(t, j); text(p.Objects[0].body.Object, "data", "v") != "latest" {
+		t.Errorf("with --at, the snapshot of the dry run was not used, but %s", p.Source.Name)
 	}
 	j = later()
 	j.Sources.SavedDir = dry.Sources.SavedDir
