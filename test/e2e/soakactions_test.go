@@ -84,7 +84,9 @@ func shrink(how applier) action {
 
 func replaceNode(how applier) action {
 	return action{name: "replace a node" + how.suffix, hosts: 1, run: func(s *soak, t *testing.T) {
-		s.changeVoters(t, how, append(without(s.voters, s.pick(s.voters)), s.take(1)...))
+		old := s.pick(s.voters)
+		s.changeVoters(t, how, slices.Concat(s.voters, s.take(1))) // first, because the file must keep a host that has etcd's data
+		s.changeVoters(t, how, without(s.voters, old))
 	}}
 }
 
