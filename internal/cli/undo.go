@@ -28,8 +28,8 @@ missing through the API. The rest of the cluster stays as it is. An object comes
 dependents, and a CustomResourceDefinition with its objects. For a namespace that still exists,
 the objects that were deleted last come back.
 
-Custom resources are held back unless you name them, as the object to undo or with --include,
-because an operator treats a recreated one as new, and could repeat a restore or another action.
+A custom resource that an operator has acted on is held back unless you name it, as the object to
+undo or with --include. The operator would treat it as new, and could repeat an action.
 
 Run it at once: without recorded history (spec.keep.history), etcd knows only the last 5 to 10
 minutes, and after that the newest snapshot is used. --dry-run already saves what is needed.

@@ -65,7 +65,8 @@ spec:
   group: example.com
   scope: Namespaced
   names: {plural: restores, kind: Restore}
-  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
+  versions:
+  - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
 `
 
 func (c *cluster) inShop(t *testing.T, args ...string) string {
@@ -106,7 +107,7 @@ func testUndo(t *testing.T, c *cluster) {
 	c.create(t, "cp1", strings.ReplaceAll(shop, "@IMAGE@", testImage))
 	c.create(t, "cp1", restores)
 	c.kubectl(t, "cp1", "wait", "--for=condition=Established", "crd/restores.example.com")
-	c.create(t, "cp1", "{apiVersion: example.com/v1, kind: Restore, metadata: {name: last-year, namespace: shop}}")
+	c.create(t, "cp1", "{apiVersion: example.com/v1, kind: Restore, metadata: {name: last-year, namespace: shop}, status: {done: true}}")
 	addresses := func() string {
 		return c.inShop(t, "get", "svc/web", "-o", "jsonpath={.spec.clusterIP} {.spec.ports[0].nodePort}")
 	}

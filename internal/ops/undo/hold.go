@@ -4,11 +4,16 @@ import (
 	"context"
 	"fmt"
 	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"quorate.dev/quorate/internal/backup/history"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
-// A recreated object has a new UID and no status, so its operator takes it for a new request. Nothing in a custom resource tells whether
-// that is harmless: its name and status follow no standard, and an operator can record what it has done anywhere, or nowhere. So only the
-// user decides.
+// A recreated object has a new UID and no status, so its operator takes it for a new request. Neither the name of a kind nor the words in
+// a status tell whether that is harmless. So the user decides about every custom resource that shows any trace of an operator.
 
 // again returns the command that repeats this undo with more flags. It names the moment, so that later deletions do not change it.
 func (p *Plan) again(flags string) string {
@@ -22,10 +27,33 @@ func (j *Job) isNamed(r Ref) bool {
 	})
 }
 
+// isUntouched reports whether a custom resource shows no trace of an operator, like a route or an alerting rule. An operator that acts
+// once has to record that it did, or it would act again whenever it restarts.
+func (p *Plan) isUntouched(i *Item, s *stored) bool {
+	status, _ := i.old.Object["status"].(map[string]any)
+	managers := lists.Set(lists.Map(i.old.GetManagedFields(), func(m metav1.ManagedFieldsEntry) string { return m.Manager }))
+	isLast := s.deleted != 0 && p.job.At == history.Point{} // otherwise it may have got a status since
+	return len(status) == 0 && (isLast || !p.hasStatusSubresource(i)) && len(managers) <= 1 &&
+		len(i.old.GetFinalizers())+len(i.old.GetOwnerReferences()) == 0
+}
+
+// owners returns the UIDs of the objects that have a dependent.
+func (all state) owners() map[types.UID]bool {
+	uids := map[types.UID]bool{}
+	for _, s := range all {
+		if s.meta != nil {
+			for _, o := range s.meta.GetOwnerReferences() {
+				uids[o.UID] = true
+			}
+		}
+	}
+	return uids
+}
+
 // mayRepeat returns how creating an object could repeat an action, or "".
-func mayRepeat(i *Item) string {
+func (p *Plan) mayRepeat(i *Item, s *stored, owners map[types.UID]bool) string {
 	switch {
-	case i.custom && !takesSnapshot(i):
+	case i.custom && !takesSnapshot(i) && (owners[i.old.GetUID()] || !p.isUntouched(i, s)):
 		return "its operator would treat it as new, and could repeat an action"
 	case i.ref.resource == pods && text(i.old.Object, "spec", "restartPolicy") != "Always":
 		return "it runs to completion, and would start from the beginning"
@@ -36,9 +64,10 @@ func mayRepeat(i *Item) string {
 // holdBack leaves out what could repeat an action, unless the user has named it. The workloads of a custom resource wait for it, and so
 // do the webhooks that they serve. Its other dependents do not: if it is applied again by other means, its operator must find the old
 // passwords and volumes.
-func (p *Plan) holdBack(context.Context, state) error {
+func (p *Plan) holdBack(_ context.Context, all state) error {
+	owners := all.owners()
 	for _, i := range p.with(Create) {
-		switch why := mayRepeat(i); {
+		switch why := p.mayRepeat(i, all[i.ref], owners); {
 		case why == "":
 		case p.job.isNamed(i.ref):
 			i.note("as you asked, although %s", why)

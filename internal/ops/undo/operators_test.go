@@ -10,7 +10,7 @@ import (
 )
 
 func custom(kind, name string) string {
-	return "{apiVersion: example.com/v1, kind: " + kind + ", metadata: {name: " + name + "}}\n"
+	return "{apiVersion: example.com/v1, kind: " + kind + ", metadata: {name: " + name + "}, spec: {size: 1}}\n"
 }
 
 // Neither the name of a kind nor its status says whether an operator would repeat an action.
@@ -18,20 +18,25 @@ func testOperators(t *testing.T, c *cluster) {
 	const ns = "operators"
 	c.apply(t, "", join(crd("Restore"), strings.Replace(crd("Purge"), "    subresources: {status: {}}\n", "", 1)))
 	c.namespace(t, ns, join(password, custom("Restore", "ready"), custom("Restore", "condition"), custom("Purge", "unknown"),
-		custom("Purge", "silent"), "{apiVersion: v1, kind: Pod, metadata: {name: migrate}, spec: "+fmt.Sprintf(podSpec, "Never")+"}\n"))
+		custom("Purge", "silent"), custom("Purge", "parent"), custom("Purge", "plain"), custom("Restore", "pending"),
+		"{apiVersion: v1, kind: Pod, metadata: {name: migrate}, spec: "+fmt.Sprintf(podSpec, "Never")+"}\n"))
 	c.patch(t, "restore/ready/status", ns, `{status: {state: ready, completed: "2026-01-02T03:04:05Z"}}`)
 	c.patch(t, "restore/condition/status", ns, `{status: {conditions: [{type: Complete, status: "True"}]}}`)
 	c.patch(t, "purge/unknown", ns, "{status: {erledigt: ja}}")
+	c.patch(t, "purge/silent", ns, "{metadata: {annotations: {example.com/done: x}}}")
+	c.patch(t, "secret/password", ns, ownedBy(c.get(t, "purge/parent", ns)))
 	c.delete(t, "", "ns/"+ns)
+	c.await(t, "restore/pending", ns, false)
 	j := c.job(t, "ns/"+ns, "")
 	j.WithStatus = true
 	p := undo(t, j)
-	for _, name := range []string{"restore/ready", "restore/condition", "purge/unknown", "purge/silent", "pod/migrate"} {
+	for _, name := range []string{"restore/ready", "restore/condition", "purge/unknown", "purge/silent", "purge/parent", "pod/migrate"} {
 		if c.get(t, name, ns) != nil {
 			t.Errorf("%s was created", name)
 		}
 	}
-	if !strings.Contains(p.Text(time.Now()), "5 held back") || !strings.Contains(p.Result(), "HELD BACK: Pod operators/migrate") {
+	says(t, p, map[string]string{"Purge plain": Create, "Restore pending": Create}) // no operator has touched them
+	if !strings.Contains(p.Text(time.Now()), "6 held back") || !strings.Contains(p.Result(), "HELD BACK: Pod operators/migrate") {
 		t.Errorf("what is held back is not shown: %s", p.Result())
 	}
 	says(t, plan(t, c.job(t, "restore/ready", ns)), map[string]string{"Restore ready": "create: could repeat"})
@@ -81,6 +86,7 @@ func testLostData(t *testing.T, c *cluster) {
 	c.expect(t, "pvc/ledger", ns, "status.phase", "Bound")
 	c.patch(t, "pvc/ledger", ns, ownedBy(c.get(t, "database/owns", ns)))
 	c.patch(t, "pod/broker", ns, ownedBy(c.get(t, "database/mounts", ns)))
+	c.patch(t, "database/other/status", ns, "{status: {ready: true}}")
 	c.delete(t, ns, "pvc/ledger", "database/owns", "database/mounts", "database/other")
 	c.expect(t, "pv/ledger", "", "status.phase", "Released")
 	c.delete(t, "", "pv/ledger")
@@ -103,8 +109,6 @@ func testOldDefinition(t *testing.T, c *cluster) {
 	c.expect(t, name, "", "spec.preserveUnknownFields", "true")
 	c.delete(t, "", name)
 	c.await(t, name, "", false)
-	j := c.job(t, name, "")
-	j.Include = []Ref{{resource: resource{Group: "example.com", Resource: "relics"}}}
-	says(t, undo(t, j), map[string]string{"CustomResourceDefinition relics.example.com": "create: accepts any fields"})
+	says(t, undo(t, c.job(t, name, "")), map[string]string{"CustomResourceDefinition relics.example.com": "create: accepts any fields"})
 	c.expect(t, "relic/r", "relics", "spec.size", "3")
 }

@@ -235,6 +235,7 @@ func testDefinition(t *testing.T, c *cluster) {
 	c.namespace(t, "widgets-a", widget)
 	c.namespace(t, "widgets-b", widget)
 	c.patch(t, "widget/w/status", "widgets-a", "{status: {ready: true}}")
+	c.patch(t, "widget/w/status", "widgets-b", "{status: {ready: false}}")
 	c.delete(t, "widgets-b", "widget/w", "crd/widgets.example.com")
 	c.await(t, "crd/widgets.example.com", "", false)
 	_, err := c.job(t, "widgets.example.com/w", "widgets-a").Plan(t.Context())
