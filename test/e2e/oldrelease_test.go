@@ -79,6 +79,7 @@ func testThirdRelease(t *testing.T, c *cluster) {
 	old, b := buildRelease(t, thirdRelease), c.startBucket(t)
 	c.backUpTo(t, b)
 	sh(t, c.dir, `"$0"/bin/quorate apply --yes -f "$1"`, old, c.File)
+	c.kubectl(t, "cp1", "create", "secret", "generic", "hidden", "--from-literal=a=b")
 	c.on(t, "cp1", ownEtcd+`for n in 1 2 3; do systemd-run -q --unit writer$n sh -c "while $e put /busy x; do :; done"; done`)
 	eventually(t, "the third release cannot restore its own backup", func() error {
 		c.on(t, "cp1", ownEtcd+`$e del /quorate/keep/snapshot; rm -f /var/lib/quorate/snapshots/keep-*; systemctl start quorate-keep`)

@@ -2,7 +2,6 @@ package disk
 
 import (
 	"path/filepath"
-	"strconv"
 	"strings"
 )
 
@@ -12,6 +11,8 @@ func Mounted(path string, mountinfo []byte) string { return innermost(path, moun
 // Configured returns the mount point of the file system that should hold a path, from the text of /etc/fstab.
 func Configured(path string, fstab []byte) string { return innermost(path, fstab, 1) }
 
+var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
+
 // innermost returns the longest directory in a column of a table that contains a clean, absolute path, or else "/".
 func innermost(path string, table []byte, column int) string {
 	found := "/"
@@ -20,11 +21,7 @@ func innermost(path string, table []byte, column int) string {
 		if len(fields) <= column || strings.HasPrefix(fields[0], "#") {
 			continue
 		}
-		dir := fields[column]
-		if plain, err := strconv.Unquote(`"` + dir + `"`); err == nil { // a space is written as \040
-			dir = plain
-		}
-		if dir = filepath.Clean(dir); len(dir) > len(found) && strings.HasPrefix(path+"/", dir+"/") {
+		if dir := filepath.Clean(unescape.Replace(fields[column])); len(dir) > len(found) && strings.HasPrefix(path+"/", dir+"/") {
 			found = dir
 		}
 	}
