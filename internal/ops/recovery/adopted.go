@@ -58,7 +58,7 @@ func (s Survey) withoutManifests(do goal.Recovery) []string {
 // keysFlag returns the flag with which the running command takes another archive of keys.
 func (s Survey) keysFlag() string {
 	if s.fromLocation {
-		return "--keys-archive (`quorate backup list` shows the names)"
+		return "--keys-archive (`quorate backup list --all` shows the names)"
 	}
 	return "--keys"
 }

@@ -82,7 +82,7 @@ func (o *Observation) move(g *goal.Goal, id model.HostID, f inspect.Facts) model
 // moving records a host's own move, and what it has to do with those of others.
 func (o *Observation) moving(h *model.Host, g *goal.Goal, id model.HostID, f inspect.Facts) {
 	h.Redirect, h.StaleAddresses, h.SearchFailed = f.Move.Redirect, o.Searches[id].Open(), o.Searches[id].Failed
-	if m := o.move(g, id, f); m.Active() && !o.recovering(g) {
+	if m := o.move(g, id, f); m.Active() && (!o.recovering(g) || o.movesAfterRestore(g, id)) {
 		m.NetworkRestarted, m.Finished = m.Begun && f.Move.Restarted, m.Begun && f.Move.Finished
 		m.NoNodeIP = !m.Gone && len(f.Move.Flags["node-ip"]) == 0
 		h.Move = m
@@ -159,6 +159,13 @@ func immovable(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) s
 // recovering reports whether a recovery is requested, or in progress on any host.
 func (o *Observation) recovering(g *goal.Goal) bool {
 	return g.Recovery != nil || o.Goal != nil && o.recoveringByFacts()
+}
+
+// movesAfterRestore reports whether a host is a worker, and a restore on the existing hosts has its data in place. If the worker has moved
+// since the snapshot, its Node has the previous address again, and the move is repeated for the pods that read it from there.
+func (o *Observation) movesAfterRestore(g *goal.Goal, id model.HostID) bool {
+	n := g.Hosts[id].Node
+	return !n.ControlPlane && !n.Etcd && g.Recovery != nil && len(g.Recovery.NewHosts) == 0 && o.Goal != nil && !o.recoveringByFacts()
 }
 
 // stillNamed refuses to move a control plane node whose previous address remains in a setting that quorate does not change by itself.
