@@ -24,7 +24,7 @@ func backupRestoreCommand() *cobra.Command {
 		Use:   "restore LOCATION",
 		Short: "Restore a cluster from a backup, on its hosts or on new ones",
 		Long: `Restore the latest moment that the backup reaches without a gap, or the one given with --at,
-always with the newest keys.
+with the keys of the latest generation.
 
 Without --file, this changes no host. It writes the cluster file from the backup to the
 directory NAME-restore, for you to enter the new hosts. With --file, it continues as quorate etcd

@@ -100,6 +100,9 @@ func (r *recoveryCmd) flags(cmd *cobra.Command) {
 		"the host with the most recent data), or from the snapshot (default: the snapshot's host, or the first that responds)")
 	cmd.Flags().StringVar(&r.Keys, "keys", "", "the archive with the snapshot's keys, for a restore onto new hosts (default: SNAPSHOT"+
 		etcd.KeysSuffix+")")
+	cmd.Flags().BoolVar(&r.AcceptKeyMismatch, "accept-key-mismatch", false, "restore a snapshot although the keys cannot decrypt all of "+
+		"it, or lack its CA")
+	cmd.Flags().Lookup("accept-key-mismatch").Annotations = map[string][]string{repeated: nil}
 	cmd.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask for the cluster's name")
 	ignoreFlag(cmd, &r.op.IgnoreHostChecks)
 	r.output.flags(cmd, "")
@@ -181,7 +184,7 @@ func (r *recoveryCmd) recover(cmd *cobra.Command, s *session) error {
 		return err
 	}
 	err = r.apply(cmd, s, c, fmt.Sprintf("etcd is back on %s: %s; revisions continue above that", do.At, found.Before(from)))
-	if text := from.Afterwards(); err == nil && text != "" {
+	if text := from.Afterwards(); text != "" && (err == nil || errors.As(err, new(apply.UnwritableError))) {
 		fmt.Fprintln(cmd.ErrOrStderr(), text)
 	}
 	return err
@@ -238,8 +241,11 @@ func (r *recoveryCmd) apply(cmd *cobra.Command, s *session, c *apply.Change, don
 	err := c.Apply(cmd.Context(), w.doing, func(ctx context.Context, err error) error {
 		if errors.As(err, new(apply.UnverifiedError)) {
 			err = fmt.Errorf("%s, but %w\nDo not restore again: fix the cause, and run `%s`, which repeats the check", done, err, r.Command("apply"))
-		} else if errors.As(err, new(apply.UnwritableError)) {
+		} else if unwritable, is := errors.AsType[apply.UnwritableError](err); is {
 			err = fmt.Errorf("%s, but %w\nDo not restore again: fix the cause, which `%s` may show", done, err, r.Command("doctor"))
+			if unwritable.Deferred != nil {
+				err = fmt.Errorf("%w\n%s; %s", err, unwritable.Deferred.Error(), awayNext(cmd))
+			}
 		} else if deferred, away = errors.AsType[engine.DeferredError](err); away {
 			err = nil // hosts that stay down do not fail a recovery
 		}

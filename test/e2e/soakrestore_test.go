@@ -14,6 +14,7 @@ import (
 
 	"quorate.dev/quorate/internal/backup/archive"
 	"quorate.dev/quorate/internal/backup/history"
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/lab"
 	"quorate.dev/quorate/internal/ops/backup"
@@ -107,7 +108,7 @@ func (s *soak) restoreOntoNewNode(t *testing.T) {
 // restoreAfterLoss powers off all control plane nodes, and restores the cluster onto one host from the location alone.
 func (s *soak) restoreAfterLoss(t *testing.T, reinstall bool) {
 	pod, version := s.pod(t), s.load(t).Spec.Kubernetes.Version
-	p := promise{until: s.uploadedUntil(t)}
+	p, keys := promise{until: s.uploadedUntil(t)}, s.keysInUse(t)
 	for _, h := range slices.Concat(s.voters, s.returned) {
 		s.power(t, h, false)
 	}
@@ -140,7 +141,18 @@ func (s *soak) restoreAfterLoss(t *testing.T, reinstall bool) {
 	if s.adopted {
 		s.networked(t, host, s.worker())
 	}
+	if restored := s.keysInUse(t); restored != keys {
+		t.Fatalf("the cluster had the keys\n%s\nand was restored with\n%s", keys, restored)
+	}
 	s.checkRestore(t, p, pod, lostAt)
+}
+
+// keysInUse returns digests of the CAs, the service account key and the first encryption key. Old keys would serve a snapshot from before
+// a rotation just as well.
+func (s *soak) keysInUse(t *testing.T) string {
+	at := layout.Systemd().PKI
+	return s.on(t, s.voters[0], `sha256sum "$1" "$2" "$3"; grep -s -m 1 'secret:' "$4" | sha256sum`, at.CA.Cert, at.EtcdCA.Cert, at.SAPub,
+		at.Encryption)
 }
 
 // chooseEtcdCluster returns the flag that selects the restored etcd cluster, if the one that it superseded has come back and quorate
@@ -162,6 +174,10 @@ func (s *soak) checkRestore(t *testing.T, p promise, before soakPod, begun time.
 	if lost := lists.Where(missing, p.covers); len(lost) > 0 {
 		t.Fatalf("the backups were reported to reach revision %d and %s, but %d writes are not back: %s", p.revision, p.until, len(lost),
 			abridged(lost))
+	}
+	// A recovery raises the revision far above any that the old cluster had.
+	if lost := lists.Where(missing, func(w write) bool { return w.at.After(begun) && w.revision > p.revision+1e8 }); len(lost) > 0 {
+		t.Fatalf("the restored cluster has lost %d writes that it acknowledged: %s", len(lost), abridged(lost))
 	}
 	restored := lists.Where(present, func(w write) bool { return w.at.Before(begun) })
 	reported := lists.Where(restored, p.covers)

@@ -3,7 +3,10 @@ package etcd
 import (
 	"crypto/rand"
 	"encoding/json"
+	"slices"
 	"strings"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/util/lists"
@@ -75,4 +78,19 @@ func ParseRecovery(text []byte) (r Recovery, err error) {
 // InheritedAlarms returns the alarms of other members. While a recovered member is the only one, they have come with its data.
 func (s Status) InheritedAlarms() []Alarm {
 	return lists.Where(s.Alarms, func(a Alarm) bool { return a.Member != s.ID })
+}
+
+// IsCorrupt reports whether the member itself has the CORRUPT alarm.
+func (s Status) IsCorrupt() bool {
+	return slices.Contains(s.Alarms, Alarm{Member: s.ID, Kind: Corrupt})
+}
+
+// HasCorruptAlarm reports whether any member had the CORRUPT alarm when the database was saved.
+func (d *Database) HasCorruptAlarm() (found bool, err error) {
+	err = d.Each("alarm", func(key, _ []byte) error {
+		var a etcdserverpb.AlarmMember
+		found = found || a.Unmarshal(key) == nil && a.Alarm == etcdserverpb.AlarmType_CORRUPT
+		return nil
+	})
+	return found, err
 }

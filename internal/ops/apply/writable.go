@@ -11,10 +11,13 @@ import (
 )
 
 // UnwritableError means that a recovery is complete, but a write to the API failed afterwards.
-type UnwritableError struct{ error }
+type UnwritableError struct {
+	write    error
+	Deferred error // an engine.DeferredError if steps also remain for hosts that do not respond
+}
 
-func (e UnwritableError) Error() string { return "a test write to the API failed: " + e.error.Error() }
-func (e UnwritableError) Unwrap() error { return e.error }
+func (e UnwritableError) Error() string { return "a test write to the API failed: " + e.write.Error() }
+func (e UnwritableError) Unwrap() error { return e.write }
 
 // writePatience covers load balancers and API servers that are still reconnecting to the members that have just joined.
 const writePatience = 20 * time.Second
@@ -52,7 +55,7 @@ func thenWrite(ctx context.Context, e *engine.Engine, change func() error, write
 		}
 	}
 	if failed != nil {
-		return UnwritableError{failed}
+		return UnwritableError{failed, err}
 	}
 	if events != nil {
 		events(engine.Event{At: time.Now().UTC(), Run: e.RunID(), Kind: engine.Note, Text: "verified that the cluster accepts writes"})

@@ -28,6 +28,8 @@ type contents struct {
 	kubeadm     []byte // kubeadm's ClusterConfiguration, if it has one that is not encrypted
 	encrypted   string // the key of an encrypted value, if it has any
 	etcdVersion string
+	mismatch    error // why the cluster's keys cannot serve it
+	corrupt     bool  // it has a CORRUPT alarm
 
 	masters    []kubeapi.NodeStatus // its control plane nodes
 	apiServers []string             // the versions in the mirror pods of its API servers
@@ -35,7 +37,7 @@ type contents struct {
 	time       time.Time            // of the last renewal of a Lease, which the controllers do every two seconds; zero if unknown
 }
 
-// readContents reads a snapshot, and verifies that the cluster's keys and file can serve it.
+// readContents reads a snapshot, and verifies that the cluster file can serve it.
 func readContents(file string, ob *observe.Observation) (contents, error) {
 	c := contents{pods: map[string]storedPod{}}
 	db, err := etcd.OpenDatabase(file)
@@ -45,8 +47,8 @@ func readContents(file string, ob *observe.Observation) (contents, error) {
 	defer db.Close()
 	keys := files.KeyCheck{CAs: ob.Shared.CA.Known(), Encryption: encryptionOf(ob)}
 	err = db.Live("", func(kv *mvccpb.KeyValue) error {
-		if err := keys.Visit(kv); err != nil {
-			return fmt.Errorf("%w. Use the keys that were saved with it, or later ones", err)
+		if c.mismatch == nil {
+			c.mismatch = keys.Visit(kv)
 		}
 		key := string(kv.Key)
 		if _, pod, is := strings.Cut(key, "/pods/"); is && strings.Count(key, "/pods/") == 1 && strings.Count(pod, "/") == 1 {
@@ -69,10 +71,24 @@ func readContents(file string, ob *observe.Observation) (contents, error) {
 	if err != nil {
 		return c, err
 	}
+	if c.corrupt, err = db.HasCorruptAlarm(); err != nil {
+		return c, err
+	}
 	c.etcdVersion = db.ClusterVersion()
 	peers, err := db.PeerAddresses()
 	c.addresses = append(c.addresses, peers...)
 	return c, err
+}
+
+// warnings returns the reasons to doubt a snapshot that is not refused.
+func (c contents) warnings() (all []string) {
+	if c.mismatch != nil {
+		all = append(all, fmt.Sprintf("The keys do not fit the snapshot, and you have accepted that: %v.", c.mismatch))
+	}
+	if c.corrupt {
+		all = append(all, "The snapshot was taken during a CORRUPT alarm. If it is from the member whose data differed, it may be wrong.")
+	}
+	return all
 }
 
 // addNode records a stored Node. An adopted cluster stores no cluster file until its first change, so only its Nodes show which hosts it

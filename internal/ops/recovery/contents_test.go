@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -54,7 +55,8 @@ func TestSnapshotContents(t *testing.T) {
 	read := func(keys pki.Shared, services string) (contents, error) {
 		file := &spec.Cluster{}
 		file.Spec.Network.ServiceCIDR = services
-		return readContents(snapshot, &observe.Observation{Shared: &keys, Goal: &goal.Goal{File: file}})
+		c, err := readContents(snapshot, &observe.Observation{Shared: &keys, Goal: &goal.Goal{File: file}})
+		return c, cmp.Or(c.mismatch, err)
 	}
 
 	got := testenv.Must(read(keys, "10.96.0.0/12"))

@@ -74,6 +74,10 @@ func (r Request) complete(ctx context.Context, found Survey, do *goal.Recovery, 
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	old, err := readContents(from.file.Plain, ob)
+	if old.mismatch != nil && !r.AcceptKeyMismatch {
+		err = fmt.Errorf("%w. Use the keys that were saved with it, or later ones. If you are sure that it is this cluster's "+
+			"snapshot, --accept-key-mismatch restores it all the same", old.mismatch)
+	}
 	if err == nil {
 		old.version = cmp.Or(found.dataVersion(old), r.Origin.Kubernetes)
 		from.warnings, err = found.checkVersion(old.version)
@@ -81,7 +85,7 @@ func (r Request) complete(ctx context.Context, found Survey, do *goal.Recovery, 
 	if err != nil {
 		return fmt.Errorf("%w: %s: %w", ErrRefused, from.given, err)
 	}
-	from.time = old.time
+	from.time, from.warnings = old.time, append(from.warnings, old.warnings()...)
 	found.comparePods(ctx, old, from)
 	do.Supersedes = lists.Set(append(do.Supersedes, r.Origin.EtcdClusters...))
 	highest := max(found.newest(), r.Origin.Revision, from.is.Revision)

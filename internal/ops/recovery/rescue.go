@@ -28,6 +28,8 @@ type Request struct {
 	Whole    bool   // proceed even if etcd has quorum
 	Keys     string // the archive with the snapshot's keys; defaults to the one next to the snapshot
 	Origin   Origin // optional
+	// AcceptKeyMismatch restores a snapshot although the cluster's keys do not fit it.
+	AcceptKeyMismatch bool
 	// Command returns the command line that the user would type for another quorate command.
 	Command func(name string) string
 
@@ -177,6 +179,9 @@ func (r Request) chooseMember(found Survey) (do goal.Recovery, err error) {
 	case found.damage(at) != "":
 		return do, fmt.Errorf("%w: etcd's data on %s is damaged (%s); choose another host with --host, or %s", ErrRefused, at,
 			found.damage(at), found.ob.RestoreAdvice(r.Command))
+	case r.Host == "" && found.ob.Etcd.Status[at].IsCorrupt():
+		return do, fmt.Errorf("%w: %s: %s; to recover from it all the same, name it with --host, or %s", ErrRefused, at, differs,
+			found.ob.RestoreAdvice(r.Command))
 	case !ok:
 		return do, fmt.Errorf("%w: no reachable host has etcd data: bring one back, or run `%s --from-snapshot HOST:PATH` (snapshots are "+
 			"stored in %s)",

@@ -10,7 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"quorate.dev/quorate/internal/backup/files"
+	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
@@ -72,6 +76,34 @@ func TestEveryRouteHasTheSameChecks(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestKeyMismatchCanBeAccepted(t *testing.T) {
+	other := testenv.Must(pki.NewShared(pki.Options{}))
+	file := scratchtest.With(t, [2]string{"/registry/configmaps/kube-system/kube-root-ca.crt", string(other.CA.Cert)})
+	_, text, err := choose(t, standing(t, ""), Request{Snapshot: file, AcceptKeyMismatch: true})
+	testenv.Check(t, err)
+	testenv.Contains(t, text, "you have accepted that", "its CA certificate differs")
+}
+
+func TestCorruptAlarmIsNoticedBeforeARecovery(t *testing.T) {
+	s := standing(t, "")
+	s.data = map[model.HostID]etcd.DiskData{"cp2": {There: true}}
+	s.ob.Etcd.Status = map[model.HostID]etcd.Status{"cp2": {ID: 2, Alarms: []etcd.Alarm{{Member: 2, Kind: etcd.Corrupt}}}}
+	if _, err := (Request{Command: spell}).chooseMember(s); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "CORRUPT") {
+		t.Errorf("got %v, want a refusal", err)
+	}
+	if _, err := (Request{Command: spell, Host: "cp2"}).chooseMember(s); err != nil {
+		t.Errorf("with --host: %v", err)
+	}
+
+	file := scratchtest.With(t, [2]string{"a", ""})
+	db := testenv.Must(bbolt.Open(file, 0o600, nil))
+	alarm := etcdserverpb.AlarmMember{MemberID: 2, Alarm: etcdserverpb.AlarmType_CORRUPT}
+	testenv.Check(t, db.Update(func(tx *bbolt.Tx) error {
+		return testenv.Must(tx.CreateBucket([]byte("alarm"))).Put(testenv.Must(alarm.Marshal()), nil)
+	}), db.Close())
+	testenv.Contains(t, strings.Join(testenv.Must(readContents(file, s.ob)).warnings(), ""), "CORRUPT")
 }
 
 func TestWhatARestoreTells(t *testing.T) {

@@ -29,10 +29,15 @@ func Inspect(ctx context.Context, e *engine.Engine, ob *observe.Observation, hos
 	data, errs := e.Survey(ctx, ob)
 	for id, d := range data {
 		d.Problem = cmp.Or(ob.Facts[id].EtcdDamage, d.Problem)
+		if ob.Etcd.Status[id].IsCorrupt() {
+			d.Problem = cmp.Or(d.Problem, differs)
+		}
 		data[id] = d
 	}
 	return Survey{ob: ob, data: data, errs: errs, hosts: hosts}
 }
+
+const differs = "its data differs from that of the other members (CORRUPT alarm)"
 
 // damage returns the evidence that a host's database is corrupt, or "". A corrupt WAL does not count, because the database can be used
 // without it.

@@ -218,7 +218,7 @@ func (r *run) create(ctx context.Context, i *Item) (err error) {
 
 func (r *run) restoreStatus(ctx context.Context, i *Item) error {
 	if !r.job.WithStatus || !i.custom || i.old.Object["status"] == nil || i.live.Object["status"] != nil && !i.created ||
-		!isUnfinished(i.live) || !r.hasStatusSubresource(i) {
+		!isUnfinished(i.live) || !r.hasStatusSubresource(i) || takesSnapshot(i) { // its old status names the old content
 		return nil
 	}
 	return r.job.Live.MergePatch(ctx, i.path()+"/status", map[string]any{"status": i.old.Object["status"]})

@@ -15,7 +15,8 @@ import (
 // A recreated object has a new UID and no status, so its operator takes it for a new request. Neither the name of a kind nor the words in
 // a status tell whether that is harmless. So the user decides about every custom resource that shows any trace of an operator.
 
-// again returns the command that repeats this undo with more flags. It names the moment, so that later deletions do not change it.
+// again returns the command that repeats this undo with more flags. It names the moment, which a later deletion would
+// otherwise move.
 func (p *Plan) again(flags string) string {
 	return fmt.Sprintf("%s --at %d %s", p.job.Command, p.Revision, flags)
 }
@@ -68,6 +69,8 @@ func (p *Plan) holdBack(_ context.Context, all state) error {
 	owners := all.owners()
 	for _, i := range p.with(Create) {
 		switch why := p.mayRepeat(i, all[i.ref], owners); {
+		case why == "" && i.custom && !takesSnapshot(i):
+			i.note("no operator has left a trace on it, so it is taken for configuration")
 		case why == "":
 		case p.job.isNamed(i.ref):
 			i.note("as you asked, although %s", why)
@@ -87,6 +90,10 @@ func (p *Plan) holdBack(_ context.Context, all state) error {
 				i.decide(Skip, "it comes back with %s %s", owner.Kind, owner.Name)
 			}
 		}
+	}
+	if slices.ContainsFunc(p.Objects, func(i *Item) bool { return i.held && i.custom }) {
+		p.Notes = append(p.Notes, "if a network or authorization policy is held back, the workloads start without it; name it with "+
+			"--include now. The commands above also bring back what you delete after this undo, so read their plans")
 	}
 	return nil
 }

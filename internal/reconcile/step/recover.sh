@@ -119,8 +119,8 @@ stage() {
 		die "etcd's database is damaged, so restore a snapshot with quorate etcd restore: $(echo "$says" | grep -v '^{' | head -n 1)"
 	fi
 	mkdir -p $data
+	rm -rf $new $staged-* # first, because an earlier attempt may take up the room
 	room $data $(($(stat -c %s "$from") * 2))
-	rm -rf $new $staged-*
 	mkdir $new
 	$bin/etcdutl snapshot restore "$from" --data-dir $new/data --name "$name" --initial-cluster "$name=$peer" --initial-advertise-peer-urls "$peer" \
 		--initial-cluster-token "$token" --bump-revision "$by" --mark-compacted $skip >$new/log 2>&1 || die "etcdutl cannot restore $from: $(last $new/log)"
