@@ -68,8 +68,8 @@ func (s *soak) run(t *testing.T) {
 				}
 				s.locationReturns(t)
 			}
-			if !a.snapshot {
-				before = 0
+			if !a.snapshot && !s.history {
+				before = s.reached[0] // nothing newer is due
 			}
 			s.awaitBackups(t, before)
 		})
