@@ -3,8 +3,10 @@ package step
 import (
 	"context"
 	"slices"
+	"time"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 var kubeProxy = traits{group: nodeAgents, ready: Run.nodeReady}
@@ -24,4 +26,24 @@ func (s Run) prepareProxy(ctx context.Context, e Env) error {
 	}
 	_, err := sh(ctx, e, "delete kube-proxy's unused chains", dropUnusedChains)
 	return err
+}
+
+// prepareProxyPods is prepareProxy for a recovery, and runs while no API server does. Each kube-proxy has seen the API servers stop, and
+// the kubelets replace its pod if the restored data has another. A node that fails is not worth stopping the recovery for.
+func prepareProxyPods(ctx context.Context, e Env) {
+	if !e.Goal.Layout.Origins[model.KubeProxy].Pod() {
+		return
+	}
+	nodes := lists.Where(e.Have.IDs(), func(id model.HostID) bool {
+		h := e.Have.Hosts[id]
+		return h.Up() && e.On(id) != nil && h.Runs(model.Kubelet)
+	})
+	_ = lists.InParallel(ctx, nodes, 32, func(ctx context.Context, id model.HostID) error {
+		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+		defer cancel()
+		if _, err := sh(ctx, Env{Host: e.On(id)}, "delete kube-proxy's unused chains", dropUnusedChains); err != nil {
+			e.Say("warning: %v", err)
+		}
+		return nil
+	})
 }

@@ -85,6 +85,7 @@ func (s Supersede) Do(ctx context.Context, e Env) error {
 		if err := forgetOldRootCA(ctx, e, s.ID); err != nil {
 			return err
 		}
+		prepareProxyPods(ctx, e)
 	}
 	return recordSuperseded(ctx, e, s.Recovery.Supersedes.List(), s.Recovery.ID)
 }
