@@ -53,6 +53,10 @@ func (r Recording) lag(until time.Time, problem string) time.Duration {
 
 // Record records the history of this host's etcd member, and uploads it, until ctx ends.
 func Record(ctx context.Context, at layout.Layout, say func(string)) error {
+	return record(ctx, at, segmentTime, takeoverTime, say)
+}
+
+func record(ctx context.Context, at layout.Layout, every, takeover time.Duration, say func(string)) error {
 	r, err := load(at, time.Now(), say)
 	if err != nil {
 		return err
@@ -61,7 +65,7 @@ func Record(ctx context.Context, at layout.Layout, say func(string)) error {
 		return errors.New("this machine is not an etcd host of a cluster with spec.keep.history")
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	segments := &segmentUploader{at: at, takeover: takeoverTime}
+	segments := &segmentUploader{at: at, takeover: takeover}
 	statuses, needBase := make(chan history.Status, 1), make(chan struct{}, 1)
 	var helpers sync.WaitGroup
 	defer func() { cancel(); helpers.Wait(); segments.disconnect() }()
@@ -75,7 +79,7 @@ func Record(ctx context.Context, at layout.Layout, say func(string)) error {
 			cancel()
 		})
 	}
-	return history.Record(ctx, history.Recorder{Dir: at.Own.Keep.History, Every: segmentTime, Say: say, Upload: segments.upload,
+	return history.Record(ctx, history.Recorder{Dir: at.Own.Keep.History, Every: every, Say: say, Upload: segments.upload,
 		MaxAge: time.Duration(r.Keep.History.Hours) * time.Hour, MaxBytes: int64(r.Keep.History.MaxMiB) << 20,
 		Connect: func(ctx context.Context, o ...grpc.DialOption) (*etcd.Client, error) {
 			return connectOwn(ctx, at, o...)
