@@ -18,6 +18,7 @@ func TestWhatCountsAsABackup(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *cluster, *node, agent.Report){
 		"keys that do not decrypt":       keysDoNotDecrypt,
 		"damaged snapshot":               damagedSnapshot(every),
+		"damaged snapshot of backup now": damagedSnapshot(time.Minute),
 		"missing manifest":               missingManifest,
 		"queued with too low a revision": queuedByEarlierRelease,
 	} {

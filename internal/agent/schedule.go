@@ -90,12 +90,13 @@ func (r *round) lacksBase(l last, etcdCluster uint64, historyStart int64) bool {
 		return current(s.Mark) && r.now.Sub(s.Mark.At).Abs() < r.every() && exists(s.Path)
 	})
 	suffices := func(l last) bool { return l.Revision >= historyStart && l.Setup == r.setup() }
-	if len(own) >= mostInInterval || len(own) > 0 && suffices(own[len(own)-1].Mark) {
+	deleted := l.Host == r.Host && !l.Uploaded && !slices.ContainsFunc(own, func(s queued) bool { return s.Mark.At.Equal(l.At) })
+	if len(own) >= mostInInterval || !deleted && len(own) > 0 && suffices(own[len(own)-1].Mark) {
 		return false
 	}
 	stuck := r.Keep.Backup != nil && !l.Uploaded && r.now.Sub(l.At) > uploadGrace
 	gone := !slices.Contains(r.Members, l.Host) || l.Host == r.Host && len(own) == 0
-	return !current(l) || stuck || gone || !suffices(l)
+	return !current(l) || stuck || gone || deleted || !suffices(l)
 }
 
 // getJSON leaves v as it is if the key is missing or malformed. It returns etcd's cluster ID.
