@@ -16,11 +16,12 @@ import (
 func TestWhatCountsAsABackup(t *testing.T) {
 	withoutSystemd(t)
 	for name, test := range map[string]func(*testing.T, *cluster, *node, agent.Report){
-		"keys that do not decrypt":       keysDoNotDecrypt,
-		"damaged snapshot":               damagedSnapshot(every),
-		"damaged snapshot of backup now": damagedSnapshot(time.Minute),
-		"missing manifest":               missingManifest,
-		"queued with too low a revision": queuedByEarlierRelease,
+		"keys that do not decrypt":             keysDoNotDecrypt,
+		"damaged snapshot":                     damagedSnapshot(every),
+		"damaged snapshot of backup now":       damagedSnapshot(time.Minute),
+		"missing manifest":                     missingManifest,
+		"missing manifest, and the wrong keys": missingManifestAndWrongKeys,
+		"queued with too low a revision":       queuedByEarlierRelease,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -122,6 +123,13 @@ func missingManifest(t *testing.T, c *cluster, n *node, good agent.Report) {
 	if r := c.run(n, time.Minute); len(r.BackupFailures()) > 0 || !r.Backup.Keys.After(good.Backup.Keys) {
 		t.Errorf("with the manifest: %+v", r)
 	}
+}
+
+// A snapshot is compared with the host's keys even if those could not be uploaded.
+func missingManifestAndWrongKeys(t *testing.T, c *cluster, n *node, good agent.Report) {
+	testenv.Check(t, os.Remove(n.manifest()))
+	c.writeWithUnknownKey()
+	fails(t, c.run(n, every), good, "is missing", "a restore would refuse it")
 }
 
 // Earlier releases took a snapshot's revision from a request before it.

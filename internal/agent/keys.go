@@ -61,7 +61,6 @@ func (r *round) backUpKeys(ctx context.Context) error {
 	recent := sent.Snapshot.Equal(newest.At) && r.now.Sub(sent.At).Abs() < r.every()+uploadGrace
 	state := r.etcdState(ctx)
 	if !r.forced && recent && sent.Target == r.target() && sent.Digest == digest && sent.Etcd.Cluster == state.Cluster {
-		r.keys = bundle
 		return nil
 	}
 	if err := r.uploadKeys(ctx, bundle, state); err != nil {
@@ -72,7 +71,7 @@ func (r *round) backUpKeys(ctx context.Context) error {
 	return writeJSON(r.at.Own.Keep.Uploads, r.uploads)
 }
 
-// bundle collects everything besides etcd's data that a restore needs.
+// bundle collects everything besides etcd's data that a restore needs. Snapshots are compared with it even if it cannot be uploaded.
 func (r *round) bundle(ctx context.Context) (*files.Bundle, error) {
 	var cluster KeysConfig
 	if err := readJSON(r.at.Own.Keep.ClusterFile, &cluster); err != nil {
@@ -82,11 +81,6 @@ func (r *round) bundle(ctx context.Context) (*files.Bundle, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, path := range cluster.Manifests {
-		if _, has := h.Files[path]; !has {
-			return nil, fmt.Errorf("%s is missing, and a restore needs it", path)
-		}
-	}
 	h.Address, h.SecondAddress = cluster.Address, cluster.SecondAddress
 	keys := r.shared
 	id, _ := os.ReadFile(r.at.Own.ID) // older clusters have none
@@ -94,6 +88,12 @@ func (r *round) bundle(ctx context.Context) (*files.Bundle, error) {
 	bundle := files.Collect(keys, cluster.Layout, h)
 	bundle.ClusterFile, bundle.Attachments = []byte(cluster.ClusterFile), cluster.Attachments
 	bundle.Missing = append(bundle.Missing, cluster.Missing...)
+	r.keys = bundle
+	for _, path := range cluster.Manifests {
+		if _, has := h.Files[path]; !has {
+			return nil, fmt.Errorf("%s is missing, and a restore needs it", path)
+		}
+	}
 	return bundle, nil
 }
 

@@ -42,7 +42,7 @@ type round struct {
 	metrics metrics
 
 	forced bool          // a backup is due, whatever the schedule
-	keys   *files.Bundle // those that the backup location has, on a control plane node
+	keys   *files.Bundle // those that snapshots are compared with, on a control plane node
 	made   Backup
 }
 
