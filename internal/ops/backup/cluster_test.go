@@ -39,7 +39,7 @@ type uploads struct {
 	at5             time.Time                  // a moment at which revision 5 was current
 }
 
-func startEtcd(t *testing.T) func(context.Context, ...grpc.DialOption) (*etcd.Client, error) {
+func startEtcd(t testing.TB) func(context.Context, ...grpc.DialOption) (*etcd.Client, error) {
 	dir := t.TempDir()
 	cmd := exec.CommandContext(t.Context(), artifacttest.Binary(t, artifacttest.Versions(t), "etcd"), "--unsafe-no-fsync",
 		"--heartbeat-interval=10", "--election-timeout=100", "--listen-client-urls=unix://client:0", "--advertise-client-urls=unix://client:0",
