@@ -7,11 +7,13 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"quorate.dev/quorate/internal/backup/archive"
+	"quorate.dev/quorate/internal/backup/archive/archivetest"
 	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/backup/store"
@@ -185,12 +187,12 @@ func archivedObjects(t *testing.T, _ operator, u *uploads) {
 // listings counts the objects that a location has listed.
 type listings struct {
 	store.Store
-	objects *int
+	objects *atomic.Int64
 }
 
 func (l listings) ListRange(ctx context.Context, prefix string, only store.Range) ([]store.Object, error) {
 	all, err := l.Store.ListRange(ctx, prefix, only)
-	*l.objects += len(all)
+	l.objects.Add(int64(len(all)))
 	return all, err
 }
 
@@ -215,15 +217,34 @@ func TestLongHistoryIsListedInParts(t *testing.T) {
 		m.Time, m.Revision = m.Time.Add(-days*24*time.Hour), 1
 		u.Write(t, m, nil)
 	}
-	objects := 0
+	var objects atomic.Int64
 	l := testenv.Must(backup.Open(t.Context(), listings{u.reader, &objects}))
 	c := testenv.Must(l.Choose(t.Context(), backup.Choice{}, u.identities()))
-	if got := testenv.Must(c.Fetch(t.Context(), backup.Request{}, t.TempDir())); got.Revision != 6 || objects > filler/2 {
-		t.Errorf("got revision %d after listing %d objects; want 6, and far fewer than %d", got.Revision, objects, filler)
+	if got := testenv.Must(c.Fetch(t.Context(), backup.Request{}, t.TempDir())); got.Revision != 6 || objects.Load() > filler/2 {
+		t.Errorf("got revision %d after listing %d objects; want 6, and far fewer than %d", got.Revision, objects.Load(), filler)
 	}
 	o.run("list", 0, "2 to 6", "is not shown; --all lists it")
 	if out := o.run("list --all", 0, history.NoSnapshot); strings.Contains(out, "is not shown") {
 		t.Error("--all leaves something out")
+	}
+}
+
+// A server is asked for parts of a period at the same time. Together they must have every segment, also one that ends where a part does.
+func TestPartsOfAListingLeaveNoGap(t *testing.T) {
+	dir := store.Dir(t.TempDir())
+	c, end := archivetest.New(t, "prod", dir), time.Now().UTC().Truncate(time.Second)
+	t.Cleanup(backup.SetClock(func() time.Time { return end }))
+	writeKeys(t, c, end, "")
+	c.Write(t, archive.Manifest{Kind: archive.Snapshot, EtcdClusterID: 1, Revision: 1, Time: end.Add(-100 * time.Hour)}, nil)
+	w := c.Writer(t, archive.Segment)
+	for hour := range int64(110) {
+		to := end.Add(time.Duration(hour-99) * time.Hour)
+		testenv.Must(w.Write(t.Context(), archive.Manifest{Kind: archive.Segment, Cluster: c.Name, EtcdClusterID: 1, FirstRevision: hour + 2,
+			Revision: hour + 2, FirstTime: to.Add(-time.Hour), Time: to}, strings.NewReader("")))
+	}
+	l := testenv.Must(backup.Open(t.Context(), listings{dir, new(atomic.Int64)}))
+	if spans := testenv.Must(l.List(t.Context(), backup.Choice{}, false)).Clusters[0].History; len(spans) != 1 || spans[0].LastRevision != 111 {
+		t.Errorf("want one span up to revision 111: %+v", spans)
 	}
 }
 

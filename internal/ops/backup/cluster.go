@@ -49,13 +49,19 @@ type entry struct {
 }
 
 // entries returns all archives under the cluster's name, oldest first.
-func (c *Cluster) entries() (all []entry) {
+func (c *Cluster) entries() []entry { return c.where(func(entry) bool { return true }) }
+
+// where returns the entries that match.
+func (c *Cluster) where(match func(entry) bool) (all []entry) {
 	for _, m := range c.location.listed {
-		if m.Cluster == c.Name && !c.underOtherCA(m) {
-			all = append(all, c.entry(m))
+		if m.Cluster != c.Name {
+			continue
+		}
+		if e := c.entry(m); match(e) && !c.underOtherCA(m) {
+			all = append(all, e)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b entry) int { return byTime(a.Manifest, b.Manifest) }) // names lack fractions of a second
+	slices.SortFunc(all, func(a, b entry) int { return byTime(a.Manifest, b.Manifest) }) // names lack fractions of a second
 	return all
 }
 
@@ -75,13 +81,9 @@ func (c *Cluster) entry(claimed archive.Manifest) entry {
 }
 
 // usable returns the archives of a kind that are not known to be invalid or from a stale etcd cluster, oldest first.
-func (c *Cluster) usable(kind archive.Kind) (all []archive.Manifest) {
-	for _, e := range c.entries() {
-		if e.Kind == kind && e.invalid == nil && !c.lineage.excludes(e.Manifest) {
-			all = append(all, e.Manifest)
-		}
-	}
-	return all
+func (c *Cluster) usable(kind archive.Kind) []archive.Manifest {
+	all := c.where(func(e entry) bool { return e.Kind == kind && e.invalid == nil && !c.lineage.excludes(e.Manifest) })
+	return lists.Map(all, func(e entry) archive.Manifest { return e.Manifest })
 }
 
 // named returns the archive that the operator has named. The name may be a path or URL, and that of any of its objects.
@@ -113,10 +115,8 @@ func (c *Cluster) invalid(match func(archive.Manifest) bool) []*archive.InvalidE
 	if c.unlisted != nil && match(archive.Manifest{Kind: archive.Segment, Time: time.Now(), Revision: math.MaxInt64}) {
 		all = append(all, c.unlisted)
 	}
-	for _, e := range slices.Backward(c.entries()) {
-		if e.invalid != nil && match(e.Manifest) {
-			all = append(all, e.invalid)
-		}
+	for _, e := range slices.Backward(c.where(func(e entry) bool { return e.invalid != nil && match(e.Manifest) })) {
+		all = append(all, e.invalid)
 	}
 	return all
 }

@@ -51,7 +51,7 @@ func byRevision(a, b archive.Manifest) int {
 // generations returns the generation of each keys archive. Earlier releases did not state it in the manifest. Until such an archive is
 // opened, it gets the most that it can have, which is that of its host's next one. A host's last gets the generation unknown.
 func (c *Cluster) generations(unknown int) map[string]int {
-	all := lists.Where(c.entries(), func(e entry) bool { return e.Kind == archive.Keys && e.verified })
+	all := c.where(func(e entry) bool { return e.Kind == archive.Keys && e.verified })
 	slices.SortFunc(all, func(a, b entry) int { return byRevision(b.Manifest, a.Manifest) })
 	of, highest := map[string]int{}, 0
 	for _, e := range all {

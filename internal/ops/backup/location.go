@@ -46,12 +46,14 @@ type manifestResult struct {
 // Open lists the keys and snapshots in a location, and verifies the manifests of the keys. It needs no private key.
 func Open(ctx context.Context, from store.Store) (*Location, error) {
 	l := &Location{Store: from, read: map[string]manifestResult{}, complete: map[string]bool{}}
-	for _, kind := range []archive.Kind{archive.Keys, archive.Snapshot} {
+	if err := lists.InParallel(ctx, []archive.Kind{archive.Keys, archive.Snapshot}, 2, func(ctx context.Context, kind archive.Kind) error {
 		objects, err := from.List(ctx, kind.Prefix())
-		if err != nil {
-			return nil, fmt.Errorf("could not list %s: %w", from, err)
-		}
+		l.mu.Lock()
+		defer l.mu.Unlock()
 		l.add(objects)
+		return err
+	}); err != nil {
+		return nil, fmt.Errorf("could not list %s: %w", from, err)
 	}
 	slices.SortFunc(l.listed, byTime)
 	keys := lists.Where(l.listed, func(m archive.Manifest) bool { return m.Kind == archive.Keys })

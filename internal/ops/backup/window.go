@@ -1,12 +1,14 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"slices"
+	"sync"
 	"time"
 
 	"quorate.dev/quorate/internal/backup/archive"
@@ -24,6 +26,8 @@ const (
 	margin = time.Hour
 	// fewObjects are listed, however old they are.
 	fewObjects = 2000
+	// partTime is the history that one page of a listing has room for, and mostParts how many are requested at a time.
+	partTime, mostParts = 2 * time.Hour, 32
 )
 
 var now = time.Now // tests replace it
@@ -46,23 +50,43 @@ func (w window) withMargin() window {
 	return w
 }
 
+// split divides a period into parts that are listed at the same time, because S3 returns only two hours of history for each request.
+func (w window) split() (parts []window) {
+	for end := cmp.Or(w.until, now()); !w.from.IsZero() && len(parts) < mostParts-1 && end.Sub(w.from) > partTime; {
+		parts = append(parts, window{w.from, w.from.Add(partTime)})
+		w.from = w.from.Add(partTime)
+	}
+	return append(parts, w)
+}
+
 // listSegments adds the segments that end in a period to the location. With most, it may stop beyond that many, and then adds none.
 func (c *Cluster) listSegments(ctx context.Context, w window, most int) (listed bool, err error) {
-	only := store.Range{Most: most}
-	if !w.from.IsZero() {
-		only.After = archive.Segment.NameAt(c.Name, w.from)
+	prefix, parts := archive.Segment.Prefix()+c.Name+"/", []window{w}
+	if _, isDir := c.location.Store.(store.Dir); !isDir { // a directory is read in full for each part
+		parts = w.split()
 	}
-	if !w.until.IsZero() {
-		only.Before = archive.Segment.NameAt(c.Name, w.until)
-	}
-	prefix := archive.Segment.Prefix() + c.Name + "/"
-	objects, err := c.location.Store.ListRange(ctx, prefix, only)
+	var objects []store.Object
+	var mu sync.Mutex
+	err = lists.InParallel(ctx, parts, len(parts), func(ctx context.Context, part window) error {
+		only := store.Range{Most: most}
+		if !part.from.IsZero() {
+			only.After = archive.Segment.NameAt(c.Name, part.from)
+		}
+		if !part.until.IsZero() {
+			only.Before = archive.Segment.NameAt(c.Name, part.until)
+		}
+		found, err := c.location.Store.ListRange(ctx, prefix, only)
+		mu.Lock()
+		defer mu.Unlock()
+		objects = append(objects, found...)
+		return err
+	})
 	if errors.Is(err, fs.ErrPermission) { // earlier releases created the directory for root alone
 		c.unlisted = archive.Unavailable(prefix, "the recorded changes could not be listed", err)
 		return true, nil
 	} else if err != nil {
 		return false, fmt.Errorf("could not list %s: %w", c.location.Store, err)
-	} else if only.Enough(objects) {
+	} else if (store.Range{Most: most}).Enough(objects) {
 		return false, nil
 	}
 	c.location.add(objects)
