@@ -109,19 +109,22 @@ func (s *sequence) replace() {
 	s.startRecorder(s.nodes[i])
 }
 
-// comeBack runs the timer of a removed node. Its own member does not start, but it may still reach dedicated etcd hosts.
 func (s *sequence) comeBack() {
 	if len(s.removed) == 0 {
 		s.replace()
 		s.tick()
 	}
-	n := s.removed[s.rand.IntN(len(s.removed))]
+	s.powerOn(s.removed[s.rand.IntN(len(s.removed))])
+}
+
+// powerOn runs the timer of a removed node. Its own member does not start, but it may still reach dedicated etcd hosts.
+func (s *sequence) powerOn(n *node) {
 	edit(s.cluster, n.at.Own.Keep.Config, func(c *agent.Config) {
 		if c.Member, c.Apart = s.nowhere, nil; s.rand.IntN(2) == 0 {
 			c.Member, c.Apart = "", []string{s.etcd.address}
 		}
 	})
-	testenv.Must(agent.Run(s.t.Context(), n.at, s.now.Add(time.Duration(s.rand.IntN(1000))*every), s.say(n)))
+	testenv.Must(agent.Run(s.t.Context(), n.at, s.now.Add(time.Duration(2+s.rand.IntN(1000))*every), s.say(n)))
 }
 
 // recover restores the cluster from the location, onto the same hosts or new ones.

@@ -63,10 +63,26 @@ func TestSequences(t *testing.T) {
 				actions[names[i]](s)
 				s.tick()
 			}
-			t.Log("a removed node comes back, and all nodes are lost")
-			s.comeBack()
+			s.end()
 			s.lose()
 		})
+	}
+}
+
+// end makes the last upload one of outdated keys. Sometimes the location then stays down.
+func (s *sequence) end() {
+	if s.down {
+		s.bringBack()
+	}
+	s.t.Log("a node is replaced, misses a rotation, and comes back")
+	s.replace()
+	s.tick()
+	s.rotate([]func(){s.rotateEncryptionKey, s.rotateServiceAccountKey}[s.rand.IntN(2)])
+	s.tick()
+	s.powerOn(s.removed[len(s.removed)-1])
+	if s.rand.IntN(3) == 0 {
+		s.takeDown()
+		s.passTime()
 	}
 }
 
