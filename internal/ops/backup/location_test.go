@@ -171,7 +171,7 @@ func timelines(t *testing.T, o operator, u *uploads) {
 
 	c := testenv.Must(testenv.Must(backup.Open(t.Context(), u.reader)).Choose(t.Context(), backup.Choice{}, u.identities()))
 	got := testenv.Must(c.Fetch(t.Context(), backup.Request{At: history.Point{Revision: 6}}, t.TempDir())).Origin
-	if want := fmt.Sprintf("{[%x abc] [192.0.2.1 2001:db8::1] 6}", u.snapshots[0].EtcdClusterID); fmt.Sprint(got) != want {
+	if want := fmt.Sprintf("{[%x abc] [192.0.2.1 2001:db8::1] 6 }", u.snapshots[0].EtcdClusterID); fmt.Sprint(got) != want {
 		t.Errorf("a restore is told %v, want %s", got, want)
 	}
 }
