@@ -94,7 +94,8 @@ func (c *cluster) newNode() *node {
 	n := &node{address: c.newAddress(), stopRecorder: func() {}}
 	n.name = fmt.Sprint("cp", c.added)
 	paths := bytes.ReplaceAll(testenv.Must(json.Marshal(layout.Systemd())), []byte(`"/`), []byte(`"`+c.t.TempDir()+"/"))
-	testenv.Check(c.t, json.Unmarshal(paths, &n.at), os.MkdirAll(n.at.Own.State, 0o700), os.MkdirAll(filepath.Dir(n.at.Own.Keep.Recorded), 0o700))
+	testenv.Check(c.t, json.Unmarshal(paths, &n.at), os.MkdirAll(n.at.Own.State, 0o700),
+		os.MkdirAll(filepath.Dir(n.at.Own.Keep.Recorded), 0o700))
 	c.put(n.manifest(), []byte("kind: Pod\n"))
 	return n
 }

@@ -243,7 +243,8 @@ func TestPartsOfAListingLeaveNoGap(t *testing.T) {
 			Revision: hour + 2, FirstTime: to.Add(-time.Hour), Time: to}, strings.NewReader("")))
 	}
 	l := testenv.Must(backup.Open(t.Context(), listings{dir, new(atomic.Int64)}))
-	if spans := testenv.Must(l.List(t.Context(), backup.Choice{}, false)).Clusters[0].History; len(spans) != 1 || spans[0].LastRevision != 111 {
+	spans := testenv.Must(l.List(t.Context(), backup.Choice{}, false)).Clusters[0].History
+	if len(spans) != 1 || spans[0].LastRevision != 111 {
 		t.Errorf("want one span up to revision 111: %+v", spans)
 	}
 }
