@@ -40,6 +40,8 @@ type queued struct {
 	Path     string           `json:"path"`
 	Mark     last             `json:"mark"`
 	Manifest archive.Manifest `json:"manifest"`
+	// Checked means that it has been through a restore's checks, which a location that is down must not cause every minute.
+	Checked bool `json:"checked,omitempty"`
 	// Refused is why a restore would refuse the snapshot. The location has it all the same, but it does not count as uploaded.
 	Refused string `json:"refused,omitempty"`
 }
@@ -65,7 +67,8 @@ func (r *round) backUp(ctx context.Context, errStorage error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, backupTime)
 	defer cancel()
-	r.report.Backup = Uploaded{Location: r.Keep.Backup.Location(), Missing: missing, OnRootFS: r.uploads.Storage.Mount == "/"}
+	r.report.Backup = Uploaded{Location: r.Keep.Backup.Location(), Missing: missing, Storage: r.uploads.Storage.ID,
+		OnRootFS: r.uploads.Storage.Mount == "/"}
 	available := r.try(uploading+" to "+r.report.Backup.Location, errStorage)
 	if r.ControlPlane {
 		if available {
@@ -124,10 +127,15 @@ func (r *round) checkSnapshot(s *queued) (refused string, err error) {
 	return "", err
 }
 
-func (r *round) backUpSnapshot(ctx context.Context, s *queued) error {
-	refused, err := r.checkSnapshot(s)
-	if err != nil {
-		return err
+// backUpSnapshot checks a snapshot before its first upload. If that fails, it checks it again after the one that succeeds.
+func (r *round) backUpSnapshot(ctx context.Context, s *queued) (err error) {
+	refused, retry := "", s.Checked
+	if !retry {
+		if refused, err = r.checkSnapshot(s); err != nil {
+			return err
+		}
+		s.Checked = true
+		_ = writeJSON(r.at.Own.Keep.Uploads, r.uploads) // or the next run checks it again
 	}
 	f, err := os.Open(s.Path)
 	if err != nil {
@@ -135,6 +143,9 @@ func (r *round) backUpSnapshot(ctx context.Context, s *queued) error {
 	}
 	defer f.Close()
 	name, err := r.upload(ctx, s.Manifest, f)
+	if err == nil && retry {
+		refused, err = r.checkSnapshot(s)
+	}
 	if err != nil {
 		return err
 	}

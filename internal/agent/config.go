@@ -66,6 +66,7 @@ type Uploaded struct {
 	Snapshot time.Time `json:"snapshot,omitzero"` // when the newest snapshot that it has uploaded was taken
 	Keys     time.Time `json:"keys,omitzero"`     // when it last uploaded the keys
 	Missing  []string  `json:"missing,omitempty"` // what a restore needs and backups cannot hold
+	Storage  string    `json:"storage,omitempty"` // the ID of the storage behind a directory
 	// OnRootFS means that the location is a directory on the host's root file system.
 	OnRootFS bool `json:"onRootFileSystem,omitempty"`
 }

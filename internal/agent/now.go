@@ -20,6 +20,7 @@ type Backup struct {
 // Attempt is the result of BackUp. If an archive is missing from it, Problems say why.
 type Attempt struct {
 	Backup
+	Uploaded Uploaded `json:"uploaded"`
 	Problems []string `json:"problems"`
 }
 
@@ -41,7 +42,7 @@ func BackUp(ctx context.Context, at layout.Layout, now func() time.Time, say fun
 	if err != nil {
 		return a, err
 	}
-	a = Attempt{r.made, r.report.BackupFailures()}
+	a = Attempt{r.made, r.report.Backup, r.report.BackupFailures()}
 	if a.Location = r.Keep.Backup.Location(); len(a.Problems) == 0 {
 		a.Problems = r.report.Problems // such as an etcd that could not be queried
 	}

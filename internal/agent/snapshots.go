@@ -24,7 +24,7 @@ const (
 )
 
 // The tasks whose failure means that there is no new backup.
-const saving, verifying, uploading = "save a snapshot", "verify the backup of", "upload"
+const saving, verifying, uploading = "save a snapshot", "verify the snapshot", "upload"
 
 // BackupFailures returns the problems that prevented a snapshot from being saved, verified or uploaded.
 func (r Report) BackupFailures() []string {

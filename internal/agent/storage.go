@@ -74,6 +74,28 @@ func (s storage) recognize(mount string) (storage, error) {
 	return storage{s.Path, id, mount}, localfile.Replace(marker, []byte(id+"\n"), 0o644)
 }
 
+// storageTime is how long the backup directory may take to respond.
+const storageTime = 30 * time.Second
+
+// examine is recognize with a time limit. A network file system whose server is down blocks every call, and the timer has other tasks.
+func (s storage) examine() (storage, error) {
+	var is storage
+	done := make(chan error, 1)
+	go func() {
+		mount, err := mountOf(s.Path)
+		if err == nil {
+			is, err = s.recognize(mount)
+		}
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return is, err
+	case <-time.After(storageTime):
+		return s, fmt.Errorf("the backup directory has not responded within %s", storageTime)
+	}
+}
+
 // checkStorage verifies that the backup directory is the intended storage. If that has changed, everything is uploaded again.
 func (r *round) checkStorage() error {
 	if r.Keep.Backup == nil || r.Keep.Backup.Directory == "" {
@@ -84,18 +106,15 @@ func (r *round) checkStorage() error {
 		r.uploads.Storage = storage{Path: dir}
 	}
 	was := r.uploads.Storage
-	mount, err := mountOf(was.Path)
-	if err != nil {
-		return err
-	}
-	is, err := was.recognize(mount)
+	is, err := was.examine()
 	if err != nil || is == was {
 		return err
 	}
 	if r.uploads.Storage = is; is.ID != was.ID {
 		r.uploads.Keys.Target = ""
 		for i := range r.uploads.Snapshots {
-			r.uploads.Snapshots[i].Mark.Uploaded, r.uploads.Snapshots[i].Refused = false, ""
+			s := &r.uploads.Snapshots[i]
+			s.Mark.Uploaded, s.Checked, s.Refused = false, false, ""
 		}
 	}
 	return writeJSON(r.at.Own.Keep.Uploads, r.uploads)

@@ -66,8 +66,8 @@ func backupNowCommand() *cobra.Command {
 		Use:   "now",
 		Short: "Make a complete backup, and wait until it is uploaded",
 		Long: `Have the hosts upload the cluster's keys and a new snapshot to the location in spec.keep.backup,
-as their maintenance timers do on schedule. Exits with 0 only if both have passed the checks
-that a restore applies, and were uploaded.`,
+as their maintenance timers do on schedule. Exits with 0 only if both have passed the hosts'
+checks, and were uploaded. quorate backup verify then shows that they can be read back.`,
 		Example: "  quorate backup now -f prod.yaml",
 		Args:    cobra.NoArgs,
 	}

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -37,11 +38,15 @@ type Object = s3.Object
 // Range restricts a listing.
 type Range = s3.Range
 
+// outages are S3's error codes that concern every object.
+var outages = []string{"SlowDown", "ServiceUnavailable", "RequestTimeout", "RequestTimeTooSkewed", "ExpiredToken", "InvalidToken",
+	"InvalidAccessKeyId", "SignatureDoesNotMatch", "NoSuchBucket"}
+
 // Withheld reports whether an error of Get may concern that object alone, such as one in an archive storage class, or one whose
-// server-side key is disabled. The location has responded, so others may be readable.
+// server-side key is disabled. An error without a code is not the S3 server's own.
 func Withheld(err error) bool {
 	if e, is := errors.AsType[*s3.StatusError](err); is {
-		return e.Status != http.StatusTooManyRequests && e.Code != "SlowDown"
+		return e.Code != "" && e.Status != http.StatusTooManyRequests && !slices.Contains(outages, e.Code)
 	}
 	return errors.Is(err, fs.ErrPermission) && errors.As(err, new(*fs.PathError)) || errors.Is(err, syscall.EIO)
 }

@@ -2,6 +2,7 @@ package backup_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -32,8 +33,10 @@ type hostKeys struct {
 	revision   int64
 	after      time.Duration // from now
 	kubernetes string
-	format3    bool // the manifest lacks the generation
-	aside      bool // the archive lacks the control plane's manifests
+	format3    bool   // the manifest lacks the generation
+	etcd       uint64 // by default that of the snapshots
+	keyless    bool   // the CA key is kept outside the cluster
+	aside      bool   // the archive lacks the control plane's manifests
 }
 
 func (u *uploads) writeHostKeys(t *testing.T, k hostKeys) archive.Manifest {
@@ -43,10 +46,12 @@ func (u *uploads) writeHostKeys(t *testing.T, k hostKeys) archive.Manifest {
 	if k.aside {
 		h.Needs = nil
 	}
-	b := files.Collect(k.keys, layout.Systemd(), h)
+	at := layout.Systemd()
+	at.PKI.KeyElsewhere = k.keyless
+	b := files.Collect(k.keys, at, h)
 	b.ClusterFile = []byte("# new")
 	m := archive.Manifest{Kind: archive.Keys, Cluster: c.Name, Host: k.host, Time: time.Now().Add(k.after), Revision: k.revision,
-		EtcdClusterID: u.snapshots[0].EtcdClusterID, Versions: archive.Versions{Kubernetes: k.kubernetes}}
+		EtcdClusterID: cmp.Or(k.etcd, u.snapshots[0].EtcdClusterID), Versions: archive.Versions{Kubernetes: k.kubernetes}}
 	if m.NameCAs(k.keys); !k.format3 {
 		m.Generation = new(b.Generation())
 	}
@@ -81,9 +86,7 @@ func removedNodeWithOldCA(format3 bool) func(*testing.T, operator, *uploads) {
 	return func(t *testing.T, o operator, u *uploads) {
 		keys, stale := u.Keys, archive.Manifest{}
 		for to := range model.Generation(3) {
-			for _, k := range model.CAKeys {
-				keys = testenv.Must(keys.AdvanceCA(k, to+1, 0, time.Now().AddDate(-4, 0, 0)))
-			}
+			keys = advanceCAs(keys, to+1)
 			current := u.writeHostKeys(t, hostKeys{host: "cp1", keys: keys, revision: 3 + int64(to), format3: format3})
 			stale = u.writeHostKeys(t, hostKeys{host: "cp3", keys: u.Keys, revision: 6, after: time.Hour, format3: true})
 			for _, pin := range []string{"", "--ca-cert-hash " + u.hash(), "--ca-cert-hash " + archive.Hashes(keys.CA.Cert)[0]} {
@@ -91,8 +94,44 @@ func removedNodeWithOldCA(format3 bool) func(*testing.T, operator, *uploads) {
 			}
 		}
 		o.run("verify --all", 0)
-		o.restores("--keys-archive "+stale.Name, 6, "and "+stale.Name)
+		o.restores("--keys-archive "+stale.Name, 6, "and "+stale.Name, "a CA that the cluster no longer uses")
+		o.run("restore --keys-archive "+stale.Name+" --ca-cert-hash "+archive.Hashes(keys.CA.Cert)[0], 3, "not named as trusted")
 	}
+}
+
+func advanceCAs(keys pki.Shared, to ...model.Generation) pki.Shared {
+	for _, generation := range to {
+		for _, k := range model.CAKeys {
+			keys = testenv.Must(keys.AdvanceCA(k, generation, 0, time.Now().AddDate(-4, 0, 0)))
+		}
+	}
+	return keys
+}
+
+// predecessor has the keys of an earlier cluster with the same name, which were rotated.
+func predecessor(t *testing.T, o operator, u *uploads) {
+	keys := rotated(archivetest.New(t, "prod", u.Store).Keys, model.ServiceAccountKey)
+	old := u.writeHostKeys(t, hostKeys{host: "cp1", keys: keys, etcd: 0x77, revision: 900, after: -200 * 24 * time.Hour})
+	o.restores("--ca-cert-hash "+u.hash(), 6, old.Name+": it is signed by another CA")
+}
+
+// keyTakenOff lowers the generation: the CA key was rotated, and is then kept outside the cluster.
+func keyTakenOff(t *testing.T, o operator, u *uploads) {
+	keys := advanceCAs(u.Keys, 1, 2, 3)
+	with := u.writeHostKeys(t, hostKeys{host: "cp1", keys: keys, revision: 1})
+	without := u.writeHostKeys(t, hostKeys{host: "cp1", keys: keys, revision: 6, after: time.Hour, keyless: true})
+	o.restores("--ca-cert-hash "+archive.Hashes(keys.CA.Cert)[0], 6, "and "+without.Name, with.Name+" has keys of a later generation")
+}
+
+// copyBeforeRotation has a test restore, with its high revision, upload to the same location before the original rotates its CAs.
+func copyBeforeRotation(t *testing.T, o operator, u *uploads) {
+	u.writeHostKeys(t, hostKeys{host: "copy", keys: u.Keys, etcd: 0xabc, revision: 1e15, after: time.Minute})
+	keys, current := u.Keys, archive.Manifest{}
+	for to := range model.Generation(3) {
+		keys = advanceCAs(keys, to+1)
+		current = u.writeHostKeys(t, hostKeys{host: "cp1", keys: keys, revision: 4 + int64(to), after: time.Duration(to+1) * time.Hour})
+	}
+	o.restores(fmt.Sprintf("--ca-cert-hash %s --etcd-cluster-id %x", u.hash(), current.EtcdClusterID), 6, "and "+current.Name)
 }
 
 func keysWithoutManifests(t *testing.T, o operator, u *uploads) {

@@ -30,6 +30,7 @@ type Cluster struct {
 	etcdCAs                []string
 	trustedCAs, retiredCAs []string // those that any of its keys name
 	lineage                lineage
+	pinned                 []string // the hashes of the CAs that the operator trusts
 	identities             []age.Identity
 	listed                 window                // the period whose segments are all listed
 	unlisted               *archive.InvalidError // why none are
@@ -73,6 +74,7 @@ func (c *Cluster) entry(claimed archive.Manifest) entry {
 	case !read || r.invalid != nil:
 		return entry{claimed, false, r.invalid}
 	case r.Kind == archive.Keys && !c.signsKeys(r.CA):
+		r.Generation = nil // it is another cluster's
 		return entry{r.Manifest, false, archive.Invalid(r.Name, "it is signed by another CA than the cluster's (%s)", r.CA)}
 	case r.Kind != archive.Keys && !slices.Contains(c.etcdCAs, r.CA):
 		return entry{r.Manifest, false, archive.Invalid(r.Name, "it is signed by another CA than that of the cluster's etcd (%s)", r.CA)}

@@ -76,16 +76,17 @@ func (c *Cluster) Fetch(ctx context.Context, r Request, dir string) (*Fetched, e
 		}
 	}
 	if f.skipped = c.skipped(f, r); len(f.skipped) > 0 && !r.SkipInvalid {
+		next := "to use it, repeat the command with --skip-invalid" + c.overrule
+		if slices.ContainsFunc(f.skipped, func(e *archive.InvalidError) bool { return e.Unwrap() != nil }) {
+			next = "if what could not be read can be made readable, do that and try again, because it is newer; otherwise, " + next
+		}
 		return nil, RefusedError{fmt.Sprintf("refused in %s:\n%s\nThe newest good backup is %s.", c.location.Store, invalidText(f.skipped), f),
-			"to use it, repeat the command with --skip-invalid" + c.overrule}
+			next}
 	}
 	if all := c.invalid(anyArchive); len(all) > 0 {
 		f.Warnings = append(f.Warnings, "these archives could not be used:\n"+invalidText(all))
 	}
-	if r.Keys != "" {
-		f.Warnings = append(f.Warnings, c.outdatedKeys(ctx, f)...)
-	}
-	f.Origin, f.Warnings = c.origin(f), append(f.Warnings, c.lineage.warnings()...)
+	f.Origin, f.Warnings = c.origin(f), slices.Concat(f.Warnings, c.doubts(ctx, f, r.Keys != ""), c.lineage.warnings())
 	return f, nil
 }
 

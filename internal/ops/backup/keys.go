@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
@@ -82,6 +83,12 @@ func (c *Cluster) generations(unknown int) map[string]int {
 // generation there. Among those, it has the control plane's configuration, then the Kubernetes version, then the highest revision.
 func (c *Cluster) bestKeys(kubernetes string, unknownGeneration int) (archive.Manifest, bool) {
 	all, generations := c.usable(archive.Keys), c.generations(unknownGeneration)
+	// A generation is lost when a key file is replaced or taken off the nodes. So one that no host still uploads is not current.
+	if recent := c.recentKeys(all); len(recent) > 0 {
+		most := slices.Max(lists.Map(recent, func(m archive.Manifest) int { return generations[m.Name] }))
+		maps.DeleteFunc(generations, func(_ string, g int) bool { return g > most })
+		all = lists.Where(all, func(m archive.Manifest) bool { _, kept := generations[m.Name]; return kept })
+	}
 	rank := func(m archive.Manifest) []int {
 		opened, is := c.opened[m.Name]
 		configured := is && opened.bundle.HasControlPlane() || !is && len(c.opened) < mostTried/2
@@ -92,6 +99,18 @@ func (c *Cluster) bestKeys(kubernetes string, unknownGeneration int) (archive.Ma
 		return archive.Manifest{}, false
 	}
 	return slices.MaxFunc(all, func(a, b archive.Manifest) int { return cmp.Or(slices.Compare(rank(a), rank(b)), byRevision(a, b)) }), true
+}
+
+// recentKeys returns the keys that the current etcd cluster's hosts have uploaded since its last snapshot but one. Every running control
+// plane node uploads them with each.
+func (c *Cluster) recentKeys(keys []archive.Manifest) []archive.Manifest {
+	snapshots := lists.Where(c.usable(archive.Snapshot), c.lineage.isCurrent)
+	if len(snapshots) < 2 {
+		return nil
+	}
+	slices.SortFunc(snapshots, byRevision)
+	since := snapshots[len(snapshots)-2].Revision
+	return lists.Where(keys, func(m archive.Manifest) bool { return c.lineage.isCurrent(m) && m.Revision >= since })
 }
 
 // newestKeys is bestKeys without a private key.
@@ -133,13 +152,18 @@ func (c *Cluster) fetchKeys(ctx context.Context, f *Fetched, named, kubernetes s
 			"name another with --keys-archive; `quorate backup list --all` shows them"}
 	}
 	return RefusedError{fmt.Sprintf("no backup of the keys of %s in %s is usable:\n%s", c.Name, c.location.Store, invalid),
-		"check that --identity is the private key for a recipient in spec.keep.backup, or use another copy of the location"}
+		"check that you may read them, and that --identity is the private key for a recipient in spec.keep.backup; or " +
+			"use another copy of the location"}
 }
 
 func (c *Cluster) fetchNamedKeys(ctx context.Context, f *Fetched, name string) error {
 	m, err := c.named(archive.Keys, name)
 	if err != nil {
 		return err
+	}
+	if r, _ := c.location.known(m.Name); r.CA != c.CA && len(c.pinned) > 0 && !slices.Contains(c.pinned, r.CA) {
+		return RefusedError{fmt.Sprintf("%s is signed under a CA that the cluster no longer uses, and that you have not named as trusted", m.Name),
+			"whoever has that CA's key could have made it; if you trust it, pass that CA's hash with --ca-cert-hash"}
 	}
 	opened, err := c.openKeys(ctx, m)
 	if err != nil {
@@ -157,14 +181,22 @@ func (f *Fetched) useKeys(m archive.Manifest, opened openedKeys) {
 	}
 }
 
-// outdatedKeys returns a warning if the operator has named keys that a rotation has since replaced.
-func (c *Cluster) outdatedKeys(ctx context.Context, f *Fetched) []string {
-	var current Fetched
-	if c.fetchKeys(ctx, &current, "", "") != nil || f.Bundle.Generation() >= current.Bundle.Generation() {
-		return nil
+// doubts returns warnings if a rotation may have replaced the fetched keys.
+func (c *Cluster) doubts(ctx context.Context, f *Fetched, named bool) (warnings []string) {
+	if named {
+		_ = c.fetchKeys(ctx, &Fetched{}, "", "") // to learn the generation of those from an earlier release
 	}
-	return []string{fmt.Sprintf("%s has keys of a later generation. With the older ones, dropped keys are valid again, and surviving nodes "+
-		"and pods may lose access", current.Keys)}
+	if r, _ := c.location.known(f.Keys); r.CA != c.CA {
+		warnings = []string{fmt.Sprintf("%s is signed under a CA that the cluster no longer uses (%s)", f.Keys, r.CA)}
+	}
+	for _, m := range slices.Backward(lists.Where(c.usable(archive.Keys), c.lineage.isCurrent)) {
+		opened, is := c.opened[m.Name]
+		if is && opened.bundle.Generation() > f.Bundle.Generation() || m.Generation != nil && *m.Generation > f.Bundle.Generation() {
+			return append(warnings, fmt.Sprintf("%s has keys of a later generation; --keys-archive selects it. If a rotation has replaced the "+
+				"keys that are used here, they are valid again, and surviving nodes and pods may lose access", m.Name))
+		}
+	}
+	return warnings
 }
 
 // keysAround returns the keys archives that were uploaded just after and just before a revision.

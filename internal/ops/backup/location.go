@@ -165,7 +165,7 @@ func (l *Location) Choose(ctx context.Context, ch Choice, identities []age.Ident
 		return nil, RefusedError{fmt.Sprintf("%s holds backups that are signed by different CAs:\n%s", l.Store, l.describe(matching)), pin}
 	}
 	c := matching[0]
-	c.identities = identities
+	c.identities, c.pinned = identities, ch.CAs
 	if err := c.load(ctx, ch.EtcdCluster); err != nil {
 		return nil, err
 	}

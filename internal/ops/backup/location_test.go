@@ -29,7 +29,8 @@ var cases = map[string]func(*testing.T, operator, *uploads){
 	"removed node": removedNodeReturns(false), "removed node, format 3": removedNodeReturns(true),
 	"old CA": removedNodeWithOldCA(false), "old CA, format 3": removedNodeWithOldCA(true), "no manifests": keysWithoutManifests,
 	"upgraded": upgraded, "mislabelled": mislabelled, "named snapshot": namedSnapshot, "broken history": brokenHistory,
-	"archived": archivedObjects,
+	"archived": archivedObjects, "predecessor": predecessor, "key taken off the nodes": keyTakenOff,
+	"copy before a rotation": copyBeforeRotation,
 }
 
 func TestDirectory(t *testing.T) {

@@ -205,7 +205,8 @@ func (c *Cluster) matchKeys(ctx context.Context, f *Fetched, r Request) error {
 		}
 	}
 	// That value is in every backup from then on.
-	c.overrule = ". To take the data that the keys do not fit, pass --keys-archive " + f.Keys
+	c.overrule = ". To take the data that the keys do not fit, pass --keys-archive " + f.Keys +
+		" (with --file, also --accept-key-mismatch)"
 	c.rejectAll(mismatch.Reason, func(m archive.Manifest) bool {
 		if m.Kind == archive.Segment {
 			return m.FirstRevision <= mismatch.Revision && mismatch.Revision <= m.Revision

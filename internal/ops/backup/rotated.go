@@ -22,22 +22,29 @@ func (l *Location) successor(c *Cluster) *Cluster {
 
 // follows reports whether c's CA signed after that of other. A node that missed the rotation may have uploaded the last keys.
 func (c *Cluster) follows(other *Cluster) bool {
-	a, b := c.lastKeys(), other.lastKeys()
 	switch {
-	case a.EtcdClusterID != b.EtcdClusterID && a.EtcdClusterID != 0 && b.EtcdClusterID != 0:
-		return a.Revision > b.Revision // the later one was restored with that CA
-	case slices.Contains(c.retiredCAs, other.CA):
+	case other.restoredAfter(c):
+		return false
+	case c.restoredAfter(other) || slices.Contains(c.retiredCAs, other.CA):
 		return true
 	}
 	// In the middle of a rotation, only the nodes that take part trust both.
-	a, b = c.lastKeysTrusting(other.CA), other.lastKeysTrusting(c.CA)
+	a, b := c.lastKeysTrusting(other.CA), other.lastKeysTrusting(c.CA)
 	if a.Generation != nil && b.Generation != nil {
 		return *a.Generation > *b.Generation
 	}
 	return byRevision(a, b) > 0
 }
 
-func (c *Cluster) lastKeys() archive.Manifest { return c.lastKeysTrusting("") }
+// restoredAfter reports whether the etcd cluster that was restored last has c's CA, and began when that of other was already signing.
+func (c *Cluster) restoredAfter(other *Cluster) bool {
+	a, b := c.lastKeysTrusting(""), other.lastKeysTrusting("")
+	if a.EtcdClusterID == b.EtcdClusterID || a.EtcdClusterID == 0 || b.EtcdClusterID == 0 || a.Revision <= b.Revision {
+		return false
+	}
+	first, _ := lists.Find(c.usable(archive.Keys), func(m archive.Manifest) bool { return m.EtcdClusterID == a.EtcdClusterID })
+	return first.Time.After(other.usable(archive.Keys)[0].Time)
+}
 
 // lastKeysTrusting returns the keys with the highest revision that name a CA, if one is given.
 func (c *Cluster) lastKeysTrusting(ca string) (last archive.Manifest) {

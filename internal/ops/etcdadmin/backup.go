@@ -33,12 +33,13 @@ func (g *Guard) BackUp(ctx context.Context) (made agent.Backup, err error) {
 			"run quorate apply")
 	}
 	var failures []error
+	storage := ""
 	for _, id := range ready {
 		node := g.Seen.Goal.Host(id).Node
 		if !(made.Snapshot == "" && node.Etcd && g.healthy(id) && !g.corrupt(id)) && !(made.Keys == "" && node.ControlPlane) {
 			continue
 		}
-		if err := g.backUpOn(ctx, id, &made); ctx.Err() != nil {
+		if err := g.backUpOn(ctx, id, &made, &storage); ctx.Err() != nil {
 			return made, ctx.Err()
 		} else if err != nil {
 			failures = append(failures, err)
@@ -50,7 +51,7 @@ func (g *Guard) BackUp(ctx context.Context) (made agent.Backup, err error) {
 			lacking = "the keys"
 		}
 		return made, fmt.Errorf("the backup is not complete, because it lacks %s:\n%w", lacking,
-			cmp.Or(errors.Join(failures...), errors.New("no host that could upload that is healthy; run quorate status for details")))
+			cmp.Or(errors.Join(failures...), errors.New("no healthy host can upload it; run quorate status for details")))
 	}
 	for _, failure := range failures {
 		g.Say("warning: %v", failure)
@@ -58,8 +59,8 @@ func (g *Guard) BackUp(ctx context.Context) (made agent.Backup, err error) {
 	return made, nil
 }
 
-// backUpOn adds what one host uploads to a backup.
-func (g *Guard) backUpOn(ctx context.Context, id model.HostID, made *agent.Backup) error {
+// backUpOn adds what one host uploads to a backup, whose parts are on the storage with that ID.
+func (g *Guard) backUpOn(ctx context.Context, id model.HostID, made *agent.Backup, storage *string) error {
 	g.Say("%s: backing up to %s", id, made.Location)
 	out, err := host.Output(ctx, g.Hosts[id], host.Script{What: "back up", Text: g.Seen.Goal.Layout.Script("$AT_KEEP_PROGRAM keep back-up")})
 	if exit, is := errors.AsType[*host.ExitError](err); is && strings.Contains(exit.Stderr, `"back-up"`) {
@@ -72,6 +73,14 @@ func (g *Guard) backUpOn(ctx context.Context, id model.HostID, made *agent.Backu
 		return fmt.Errorf("%s: could not read the result of its backup: %w", id, err)
 	} else if a.Location != made.Location {
 		return fmt.Errorf("%s: it backs up to %s; run quorate apply", id, plain.Line(a.Location))
+	}
+	if a.Uploaded.OnRootFS {
+		g.Say("warning: %s: %s", id, a.Uploaded.RootFSWarning())
+	}
+	if made.Keys+made.Snapshot == "" || a.Keys != "" && a.Snapshot != "" {
+		*made, *storage = agent.Backup{Location: made.Location}, a.Uploaded.Storage
+	} else if a.Keys+a.Snapshot != "" && a.Uploaded.Storage != *storage {
+		return fmt.Errorf("%s: %s is other storage there than on the host that has uploaded the rest; mount the same on all", id, made.Location)
 	}
 	if made.Keys = cmp.Or(made.Keys, plain.Line(a.Keys)); made.Snapshot == "" {
 		made.Snapshot, made.Revision = plain.Line(a.Snapshot), a.Revision

@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/agent"
@@ -49,7 +50,30 @@ func (o *Observation) uploadRisks(now time.Time) (risks []Risk) {
 		check("a snapshot", snapshot)
 		check("the cluster's keys", keys)
 	}
-	return risks
+	return append(risks, o.separateStorage(backup.Location())...)
+}
+
+// separateStorage reports hosts on which the backup directory is not the same storage. It allows each host's own disk if every host has
+// both the keys and the snapshots; status warns of that.
+func (o *Observation) separateStorage(location string) []Risk {
+	var on lists.Groups[string, model.HostID]
+	allLocal := true
+	for _, id := range o.Goal.IDs() {
+		if sent := o.Facts[id].Agent.Report.Backup; sent.Location == location && sent.Storage != "" {
+			node := o.Goal.Host(id).Node
+			allLocal = allLocal && sent.OnRootFS && node.ControlPlane && node.Etcd
+			on.Add(sent.Storage, id)
+		}
+	}
+	var groups []string
+	for _, hosts := range on.All() {
+		groups = append(groups, model.Join(hosts, ", "))
+	}
+	if len(groups) < 2 || allLocal {
+		return nil
+	}
+	return []Risk{maintenanceRisk("backup", "", "mount the same storage there on all of them",
+		"the backup directory %s is other storage on %s", location, strings.Join(groups, " than on "))}
 }
 
 // later returns the later of a time and one that was read from a host's clock.

@@ -20,7 +20,7 @@ func Rules() []plan.Rule {
 		hosts(keyring), hosts(stopLockedOut), hosts(reachEndpoint), hosts(wake),
 		leaderLast(inBatches(uploadedFirst(hosts(run)))), makeRoom, hosts(pointAdmin), hosts(pointKubelet), addons, publishCAs,
 		restartProxies, hosts(retire), hosts(retireShared),
-		hosts(kubeVIP), hosts(configureNode), hosts(keeper), hosts(recorder), afterRecovery, leave, forget))))}
+		hosts(kubeVIP), hosts(configureNode), keeper, hosts(recorder), afterRecovery, leave, forget))))}
 }
 
 // hosts turns a function for one host into a rule for all hosts in the goal.

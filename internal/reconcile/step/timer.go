@@ -1,6 +1,7 @@
 package step
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"encoding/json"
@@ -18,18 +19,25 @@ import (
 //go:embed timer.sh
 var keeperText string
 
-func keeper(have *model.Host, at on, _ model.Cluster) []plan.Step {
-	if !have.Up() || have.Agent == at.Want.Agent {
-		return nil
+func keeper(have, want model.Cluster) []plan.Step {
+	kubernetes := ""
+	for _, id := range want.Critical() {
+		kubernetes = cmp.Or(kubernetes, want.At(id).Components[model.APIServer].Version)
 	}
-	return []plan.Step{InstallAgent{at, have.Agent, at.Want.Agent.Valid && have.LacksEtcdCAKey}}
+	return hosts(func(h *model.Host, at on, _ model.Cluster) []plan.Step {
+		if !h.Up() || h.Agent == at.Want.Agent {
+			return nil
+		}
+		return []plan.Step{InstallAgent{at, h.Agent, at.Want.Agent.Valid && h.LacksEtcdCAKey, kubernetes}}
+	})(have, want)
 }
 
 // InstallAgent installs, changes or removes the maintenance timer.
 type InstallAgent struct {
 	on
-	was       model.Installed
-	copiesKey bool // the timer reads only its own host's files, and needs etcd's CA key for renewals and backups
+	was        model.Installed
+	copiesKey  bool   // the timer reads only its own host's files, and needs etcd's CA key for renewals and backups
+	kubernetes string // the version with which it will label backups
 }
 
 func (s InstallAgent) About() plan.About {
@@ -74,10 +82,17 @@ func (s InstallAgent) Need(c model.Cluster) error {
 	if !h.Runs(first) {
 		return fmt.Errorf("its %s is not running yet", first)
 	}
-	if s.Want.BackupTo != "" {
-		return s.canBackUp(c)
+	if s.Want.BackupTo == "" {
+		return nil
 	}
-	return nil
+	// The timer labels backups with the version in its configuration, and takes a snapshot when that changes.
+	for _, id := range c.Critical() {
+		is := c.Hosts[id].Components[model.APIServer].Version
+		if is != "" && s.kubernetes != "" && is != s.kubernetes && c.Hosts[id].Up() {
+			return fmt.Errorf("the API server on %s does not run %s yet", id, s.kubernetes)
+		}
+	}
+	return s.canBackUp(c)
 }
 
 // canBackUp returns nil once a run of the timer on the host would back up a working cluster.
