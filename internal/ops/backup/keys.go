@@ -162,7 +162,8 @@ func (c *Cluster) fetchNamedKeys(ctx context.Context, f *Fetched, name string) e
 		return err
 	}
 	if r, _ := c.location.known(m.Name); r.CA != c.CA && len(c.pinned) > 0 && !slices.Contains(c.pinned, r.CA) {
-		return RefusedError{fmt.Sprintf("%s is signed under a CA that the cluster no longer uses, and that you have not named as trusted", m.Name),
+		return RefusedError{fmt.Sprintf("%s is signed under a CA that the cluster no longer uses, and that you have not named as trusted",
+			m.Name),
 			"whoever has that CA's key could have made it; if you trust it, pass that CA's hash with --ca-cert-hash"}
 	}
 	opened, err := c.openKeys(ctx, m)
