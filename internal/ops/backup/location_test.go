@@ -97,7 +97,7 @@ func wrongKey(t *testing.T, o operator, u *uploads) {
 	o.run("restore -i new.key --to-dir out", 3, u.keys[1].Name+": wrong private key", u.Recipient)
 	o.run("verify -i new.key", 1, "wrong private key")
 	u.Recipient = strings.TrimSpace(recipient.String())
-	m := writeKeys(t, u.Cluster, time.Now(), "# for the new key")
+	m := writeKeys(t, u.Cluster, time.Now().Add(time.Second), "# for the new key") // names have whole seconds
 	o.run("restore", 3, m.Name+": wrong private key", "The newest good backup is "+u.keys[1].Name)
 	o.run("restore -i new.key", 0, m.Name)
 }
