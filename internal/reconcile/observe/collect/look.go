@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Observer observes the hosts of one cluster. It caches the results, so that a fresh observation of some hosts can be combined with an
@@ -75,8 +76,8 @@ func (o *Observer) Observe(ctx context.Context, only ...model.HostID) (*observe.
 		return nil, err
 	}
 	if len(only) == 0 {
-		if late := out.Late(); len(late) > 0 {
-			if out, err = o.look(ctx, late, wait); err != nil {
+		if again := lists.Set(append(out.Late(), o.mistakenForAdopted(out.Goal)...)); len(again) > 0 {
+			if out, err = o.look(ctx, again, wait); err != nil {
 				return nil, err
 			}
 		}
@@ -92,6 +93,14 @@ func (o *Observer) Observe(ctx context.Context, only ...model.HostID) (*observe.
 		}
 	}
 	return out, nil
+}
+
+// mistakenForAdopted returns the new machines that were probed as the adopted hosts whose names they have. That probe skips the files that
+// quorate manages.
+func (o *Observer) mistakenForAdopted(g *goal.Goal) []model.HostID {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return lists.Where(g.IDs(), func(id model.HostID) bool { return o.frame.Hosts[id].Origin.Found() && !g.Hosts[id].Origin.Found() })
 }
 
 // Glance observes all hosts while steps are running. With hurry, it waits only briefly for any host; otherwise it limits only the wait
