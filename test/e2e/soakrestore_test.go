@@ -41,10 +41,12 @@ func (s *soak) listing(t *testing.T) backup.ListedCluster {
 	t.Helper()
 	var all backup.Listing
 	out := run(t, s.dir, s.bucket.command("list", "prod", "-o", "json")...).want(t, 0).out
-	if err := json.Unmarshal([]byte(out), &all); err != nil || len(all.Clusters) != 1 {
-		t.Fatalf("want one cluster (%v):\n%s", err, out)
+	testenv.Check(t, json.Unmarshal([]byte(out), &all))
+	current := lists.Where(all.Clusters, func(c backup.ListedCluster) bool { return c.ReplacedBy == "" })
+	if len(current) != 1 {
+		t.Fatalf("want the cluster under one current CA:\n%s", out)
 	}
-	return all.Clusters[0]
+	return current[0]
 }
 
 // pinCA adds the cluster's first CA to the private key's file, as the manual advises. It stays there after a rotation.

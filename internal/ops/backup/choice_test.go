@@ -94,6 +94,8 @@ func removedNodeWithOldCA(format3 bool) func(*testing.T, operator, *uploads) {
 			}
 		}
 		o.run("verify --all", 0)
+		latest := archive.Hashes(keys.CA.Cert)[0]
+		o.run("list --ca-cert-hash "+u.hash(), 0, "A restore uses the backups under "+latest, latest+" (trusted)")
 		o.restores("--keys-archive "+stale.Name, 6, "and "+stale.Name, "a CA that the cluster no longer uses")
 		o.run("restore --keys-archive "+stale.Name+" --ca-cert-hash "+archive.Hashes(keys.CA.Cert)[0], 3, "not named as trusted")
 	}

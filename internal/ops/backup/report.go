@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,7 +26,8 @@ type ListedCluster struct {
 	Name        string                  `json:"name"`
 	CA          string                  `json:"caCertHash"`
 	Trusted     bool                    `json:"trusted"`
-	Keys        Listed                  `json:"keys"` // the newest
+	ReplacedBy  string                  `json:"replacedBy,omitempty"` // the CA under which a restore finds the cluster, after a rotation
+	Keys        Listed                  `json:"keys"`                 // the newest
 	AllKeys     []Listed                `json:"allKeys,omitempty"`
 	Snapshots   []Listed                `json:"snapshots"`
 	History     []history.Span          `json:"history"`
@@ -54,7 +56,13 @@ func listed(m archive.Manifest) Listed {
 // List describes the clusters of the chosen name, whatever their CA. It verifies signatures and downloads no data. With all, it has every
 // keys archive and the whole history.
 func (l *Location) List(ctx context.Context, ch Choice, all bool) (Listing, error) {
-	out := Listing{Location: l.Store.String()}
+	out, trusted := Listing{Location: l.Store.String()}, l.current(lists.Where(l.Clusters, ch.Trusts))
+	replacedBy := map[*Cluster]string{}
+	for _, c := range l.Clusters {
+		if latest := l.current([]*Cluster{c})[0]; latest != c {
+			replacedBy[c] = latest.CA
+		}
+	}
 	for _, c := range l.Clusters {
 		if ch.Name != "" && c.Name != ch.Name {
 			continue
@@ -67,8 +75,8 @@ func (l *Location) List(ctx context.Context, ch Choice, all bool) (Listing, erro
 			warnings = []string{fmt.Sprintf("%s\nnext: %s", refusal.Reason, refusal.Next)}
 		}
 		keys := c.newestKeys()
-		one := ListedCluster{Name: c.Name, CA: c.CA, Trusted: ch.Trusts(c), Keys: listed(keys), Missing: keys.Missing, Warnings: warnings,
-			Snapshots: append([]Listed{}, lists.Map(c.usable(archive.Snapshot), listed)...)}
+		one := ListedCluster{Name: c.Name, CA: c.CA, Trusted: ch.Trusts(c) || slices.Contains(trusted, c), ReplacedBy: replacedBy[c],
+			Keys: listed(keys), Missing: keys.Missing, Warnings: warnings, Snapshots: append([]Listed{}, lists.Map(c.usable(archive.Snapshot), listed)...)}
 		if all {
 			if err := c.listAll(ctx); err != nil {
 				return out, err
@@ -102,6 +110,10 @@ func (l Listing) Text() string {
 			fmt.Fprintf(&t, "Not in the backup: %s\n", plain.Line(what))
 		}
 		t.WriteString(keysText(c.AllKeys))
+		if c.ReplacedBy != "" {
+			fmt.Fprintf(&t, "A rotation has replaced this CA. A restore uses the backups under %s.\n", c.ReplacedBy)
+			continue
+		}
 		if len(c.Snapshots) == 0 {
 			t.WriteString("There is no snapshot, so this cluster cannot be restored.\n")
 		} else {
