@@ -76,7 +76,8 @@ func (l *Location) List(ctx context.Context, ch Choice, all bool) (Listing, erro
 		}
 		keys := c.newestKeys()
 		one := ListedCluster{Name: c.Name, CA: c.CA, Trusted: ch.Trusts(c) || slices.Contains(trusted, c), ReplacedBy: replacedBy[c],
-			Keys: listed(keys), Missing: keys.Missing, Warnings: warnings, Snapshots: append([]Listed{}, lists.Map(c.usable(archive.Snapshot), listed)...)}
+			Keys: listed(keys), Missing: keys.Missing, Warnings: warnings,
+			Snapshots: append([]Listed{}, lists.Map(c.usable(archive.Snapshot), listed)...)}
 		if all {
 			if err := c.listAll(ctx); err != nil {
 				return out, err
