@@ -40,8 +40,8 @@ type queued struct {
 	Path     string           `json:"path"`
 	Mark     last             `json:"mark"`
 	Manifest archive.Manifest `json:"manifest"`
-	// Checked means that it has been through a restore's checks, which a location that is down must not cause every minute.
-	Checked bool `json:"checked,omitempty"`
+	// Checked is when it last passed a restore's checks. While the location is down, they are not repeated in every run.
+	Checked time.Time `json:"checked,omitzero"`
 	// Refused is why a restore would refuse the snapshot. The location has it all the same, but it does not count as uploaded.
 	Refused string `json:"refused,omitempty"`
 }
@@ -127,15 +127,15 @@ func (r *round) checkSnapshot(s *queued) (refused string, err error) {
 	return "", err
 }
 
-// backUpSnapshot checks a snapshot before its first upload. If that fails, it checks it again after the one that succeeds.
 func (r *round) backUpSnapshot(ctx context.Context, s *queued) (err error) {
-	refused, retry := "", s.Checked
-	if !retry {
+	refused := ""
+	if r.now.Sub(s.Checked).Abs() > uploadGrace {
 		if refused, err = r.checkSnapshot(s); err != nil {
 			return err
+		} else if refused == "" {
+			s.Checked = r.now
+			_ = writeJSON(r.at.Own.Keep.Uploads, r.uploads) // or the next run checks it again
 		}
-		s.Checked = true
-		_ = writeJSON(r.at.Own.Keep.Uploads, r.uploads) // or the next run checks it again
 	}
 	f, err := os.Open(s.Path)
 	if err != nil {
@@ -143,9 +143,6 @@ func (r *round) backUpSnapshot(ctx context.Context, s *queued) (err error) {
 	}
 	defer f.Close()
 	name, err := r.upload(ctx, s.Manifest, f)
-	if err == nil && retry {
-		refused, err = r.checkSnapshot(s)
-	}
 	if err != nil {
 		return err
 	}

@@ -67,7 +67,7 @@ func (r *round) upload(ctx context.Context, m archive.Manifest, content io.Reade
 		return "", err
 	}
 	m.Cluster, m.Host, m.Versions.Quorate = r.Cluster, r.Host, version.Current().Version
-	if m.Kind != archive.Snapshot { // that may have waited since before an upgrade
+	if m.Kind == archive.Keys { // the others may have waited since before an upgrade
 		m.Versions.Kubernetes = r.Kubernetes
 	}
 	if m, err = w.Write(ctx, m, content); err != nil {

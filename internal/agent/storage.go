@@ -114,7 +114,7 @@ func (r *round) checkStorage() error {
 		r.uploads.Keys.Target = ""
 		for i := range r.uploads.Snapshots {
 			s := &r.uploads.Snapshots[i]
-			s.Mark.Uploaded, s.Checked, s.Refused = false, false, ""
+			s.Mark.Uploaded, s.Refused = false, ""
 		}
 	}
 	return writeJSON(r.at.Own.Keep.Uploads, r.uploads)

@@ -83,8 +83,8 @@ func (c *cluster) backsUpToDirectory(t *testing.T, recipient string) {
 	now := func() result { return run(t, c.dir, "backup", "now", "-f", c.File) }
 	now().want(t, 1).says(t, "lacks the keys", "cp1: could not upload to "+dir)
 	c.on(t, "cp1", `mkdir -p "$1"`, dir)
-	now().want(t, 1).says(t, "is other storage there")
-	check().want(t, 1).says(t, "is other storage on cp1 than on etcd1")
+	now().want(t, 1).says(t, "is not the same storage as on")
+	check().want(t, 1).says(t, "is not the same storage on all hosts: cp1; etcd1")
 	id := c.on(t, "etcd1", `cat "$1"/quorate-backups.id`, dir)
 	c.on(t, "cp1", `echo "$2" >"$1"/quorate-backups.id`, dir, id) // as if it were shared
 	now().want(t, 0).says(t, "Backed up revision", "snapshots/", "keys/")

@@ -69,8 +69,11 @@ func rotated(keys pki.Shared, k model.Key) pki.Shared {
 func removedNodeReturns(format3 bool) func(*testing.T, operator, *uploads) {
 	return func(t *testing.T, o operator, u *uploads) {
 		u.writeHostKeys(t, hostKeys{host: "cp1", keys: u.Keys, revision: 2, after: 24 * 365 * time.Hour, format3: format3})
-		current := u.writeHostKeys(t, hostKeys{host: "cp1", keys: rotated(u.Keys, model.ServiceAccountKey), revision: 5, format3: format3})
-		stale := u.writeHostKeys(t, hostKeys{host: "cp3", keys: u.Keys, revision: 6, after: time.Hour, format3: true})
+		current := u.writeHostKeys(t, hostKeys{host: "cp1", keys: rotated(u.Keys, model.ServiceAccountKey), revision: 3, format3: format3})
+		again := u.snapshots[1] // etcd goes on after cp1 is lost
+		again.Time = again.Time.Add(time.Millisecond)
+		u.Write(t, again, u.content(t, u.snapshots[1]))
+		stale := u.writeHostKeys(t, hostKeys{host: "cp3", keys: u.Keys, revision: 6, after: time.Hour, format3: format3})
 		o.restores("", 6, current.Name)
 		o.run("restore", 0, current.Name)
 		o.restores("--keys-archive "+o.location+"/"+stale.Name+".json", 6, "and "+stale.Name, current.Name+" has keys of a later generation")
@@ -120,9 +123,9 @@ func predecessor(t *testing.T, o operator, u *uploads) {
 // keyTakenOff lowers the generation: the CA key was rotated, and is then kept outside the cluster.
 func keyTakenOff(t *testing.T, o operator, u *uploads) {
 	keys := advanceCAs(u.Keys, 1, 2, 3)
-	with := u.writeHostKeys(t, hostKeys{host: "cp1", keys: keys, revision: 1})
+	u.writeHostKeys(t, hostKeys{host: "cp1", keys: keys, revision: 5})
 	without := u.writeHostKeys(t, hostKeys{host: "cp1", keys: keys, revision: 6, after: time.Hour, keyless: true})
-	o.restores("--ca-cert-hash "+archive.Hashes(keys.CA.Cert)[0], 6, "and "+without.Name, with.Name+" has keys of a later generation")
+	o.restores("--ca-cert-hash "+archive.Hashes(keys.CA.Cert)[0], 6, "and "+without.Name)
 }
 
 // copyBeforeRotation has a test restore, with its high revision, upload to the same location before the original rotates its CAs.

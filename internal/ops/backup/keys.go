@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 
@@ -82,13 +81,7 @@ func (c *Cluster) generations(unknown int) map[string]int {
 // bestKeys returns the keys archive that a restore prefers, as far as is known. It is from the current etcd cluster, and of the highest
 // generation there. Among those, it has the control plane's configuration, then the Kubernetes version, then the highest revision.
 func (c *Cluster) bestKeys(kubernetes string, unknownGeneration int) (archive.Manifest, bool) {
-	all, generations := c.usable(archive.Keys), c.generations(unknownGeneration)
-	// A generation is lost when a key file is replaced or taken off the nodes. So one that no host still uploads is not current.
-	if recent := c.recentKeys(all); len(recent) > 0 {
-		most := slices.Max(lists.Map(recent, func(m archive.Manifest) int { return generations[m.Name] }))
-		maps.DeleteFunc(generations, func(_ string, g int) bool { return g > most })
-		all = lists.Where(all, func(m archive.Manifest) bool { _, kept := generations[m.Name]; return kept })
-	}
+	all, generations := c.comparableKeys(), c.generations(unknownGeneration)
 	rank := func(m archive.Manifest) []int {
 		opened, is := c.opened[m.Name]
 		configured := is && opened.bundle.HasControlPlane() || !is && len(c.opened) < mostTried/2
@@ -101,16 +94,21 @@ func (c *Cluster) bestKeys(kubernetes string, unknownGeneration int) (archive.Ma
 	return slices.MaxFunc(all, func(a, b archive.Manifest) int { return cmp.Or(slices.Compare(rank(a), rank(b)), byRevision(a, b)) }), true
 }
 
-// recentKeys returns the keys that the current etcd cluster's hosts have uploaded since its last snapshot but one. Every running control
-// plane node uploads them with each.
-func (c *Cluster) recentKeys(keys []archive.Manifest) []archive.Manifest {
-	snapshots := lists.Where(c.usable(archive.Snapshot), c.lineage.isCurrent)
-	if len(snapshots) < 2 {
-		return nil
+// comparableKeys returns the usable keys since the generation last went down on a host. That happens when a key file is replaced
+// manually, or taken off the nodes, and makes the earlier generations meaningless.
+func (c *Cluster) comparableKeys() []archive.Manifest {
+	all := c.usable(archive.Keys)
+	slices.SortFunc(all, byRevision)
+	since, previous := 0, map[string]int{}
+	for i, m := range all {
+		if m.Generation != nil && c.lineage.isCurrent(m) {
+			if *m.Generation < previous[m.Host] {
+				since = i
+			}
+			previous[m.Host] = *m.Generation
+		}
 	}
-	slices.SortFunc(snapshots, byRevision)
-	since := snapshots[len(snapshots)-2].Revision
-	return lists.Where(keys, func(m archive.Manifest) bool { return c.lineage.isCurrent(m) && m.Revision >= since })
+	return all[since:]
 }
 
 // newestKeys is bestKeys without a private key.
@@ -190,7 +188,7 @@ func (c *Cluster) doubts(ctx context.Context, f *Fetched, named bool) (warnings 
 	if r, _ := c.location.known(f.Keys); r.CA != c.CA {
 		warnings = []string{fmt.Sprintf("%s is signed under a CA that the cluster no longer uses (%s)", f.Keys, r.CA)}
 	}
-	for _, m := range slices.Backward(lists.Where(c.usable(archive.Keys), c.lineage.isCurrent)) {
+	for _, m := range slices.Backward(lists.Where(c.comparableKeys(), c.lineage.isCurrent)) {
 		opened, is := c.opened[m.Name]
 		if is && opened.bundle.Generation() > f.Bundle.Generation() || m.Generation != nil && *m.Generation > f.Bundle.Generation() {
 			return append(warnings, fmt.Sprintf("%s has keys of a later generation; --keys-archive selects it. If a rotation has replaced the "+

@@ -80,7 +80,7 @@ func (g *Guard) backUpOn(ctx context.Context, id model.HostID, made *agent.Backu
 	if made.Keys+made.Snapshot == "" || a.Keys != "" && a.Snapshot != "" {
 		*made, *storage = agent.Backup{Location: made.Location}, a.Uploaded.Storage
 	} else if a.Keys+a.Snapshot != "" && a.Uploaded.Storage != *storage {
-		return fmt.Errorf("%s: %s is other storage there than on the host that has uploaded the rest; mount the same on all", id, made.Location)
+		return fmt.Errorf("%s: %s is not the same storage as on the host that uploaded the rest; mount that there", id, made.Location)
 	}
 	if made.Keys = cmp.Or(made.Keys, plain.Line(a.Keys)); made.Snapshot == "" {
 		made.Snapshot, made.Revision = plain.Line(a.Snapshot), a.Revision

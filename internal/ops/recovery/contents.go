@@ -46,9 +46,10 @@ func readContents(file string, ob *observe.Observation) (contents, error) {
 	}
 	defer db.Close()
 	keys := files.KeyCheck{CAs: ob.Shared.CA.Known(), Encryption: encryptionOf(ob)}
+	var mismatches lists.Groups[string, error] // by the key that encrypts the value
 	err = db.Live("", func(kv *mvccpb.KeyValue) error {
-		if c.mismatch == nil {
-			c.mismatch = keys.Visit(kv)
+		if err := keys.Visit(kv); err != nil {
+			mismatches.Add(etcd.EncryptedWith(kv.Value), err)
 		}
 		key := string(kv.Key)
 		if _, pod, is := strings.Cut(key, "/pods/"); is && strings.Count(key, "/pods/") == 1 && strings.Count(pod, "/") == 1 {
@@ -68,6 +69,12 @@ func readContents(file string, ob *observe.Observation) (contents, error) {
 		}
 		return nil
 	})
+	for _, all := range mismatches.All() {
+		if len(all) > 1 {
+			all[0] = fmt.Errorf("%w (objects with that key: %d)", all[0], len(all))
+		}
+		c.mismatch = errors.Join(c.mismatch, all[0])
+	}
 	if err != nil {
 		return c, err
 	}

@@ -80,10 +80,13 @@ func TestEveryRouteHasTheSameChecks(t *testing.T) {
 
 func TestKeyMismatchCanBeAccepted(t *testing.T) {
 	other := testenv.Must(pki.NewShared(pki.Options{}))
-	file := scratchtest.With(t, [2]string{"/registry/configmaps/kube-system/kube-root-ca.crt", string(other.CA.Cert)})
-	_, text, err := choose(t, standing(t, ""), Request{Snapshot: file, AcceptKeyMismatch: true})
+	file := scratchtest.With(t, [2]string{"/registry/configmaps/kube-system/kube-root-ca.crt", string(other.CA.Cert)},
+		[2]string{"/registry/secrets/a/a", "k8s:enc:aescbc:v1:lost:x"}, [2]string{"/registry/secrets/a/b", "k8s:enc:aescbc:v1:lost:x"})
+	s := standing(t, "")
+	s.ob.Shared.Encryption = other.Encryption
+	_, text, err := choose(t, s, Request{Snapshot: file, AcceptKeyMismatch: true})
 	testenv.Check(t, err)
-	testenv.Contains(t, text, "you have accepted that", "its CA certificate differs")
+	testenv.Contains(t, text, "you have accepted that", "its CA certificate differs", "lost of aescbc", "objects with that key: 2")
 }
 
 func TestCorruptAlarmIsNoticedBeforeARecovery(t *testing.T) {

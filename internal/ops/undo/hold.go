@@ -70,7 +70,7 @@ func (p *Plan) holdBack(_ context.Context, all state) error {
 	for _, i := range p.with(Create) {
 		switch why := p.mayRepeat(i, all[i.ref], owners); {
 		case why == "" && i.custom && !takesSnapshot(i):
-			i.note("no operator has left a trace on it, so it is taken for configuration")
+			i.note("no operator has left a trace on it, so it is treated as configuration")
 		case why == "":
 		case p.job.isNamed(i.ref):
 			i.note("as you asked, although %s", why)

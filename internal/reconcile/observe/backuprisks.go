@@ -73,7 +73,7 @@ func (o *Observation) separateStorage(location string) []Risk {
 		return nil
 	}
 	return []Risk{maintenanceRisk("backup", "", "mount the same storage there on all of them",
-		"the backup directory %s is other storage on %s", location, strings.Join(groups, " than on "))}
+		"the backup directory %s is not the same storage on all hosts: %s", location, strings.Join(groups, "; "))}
 }
 
 // later returns the later of a time and one that was read from a host's clock.

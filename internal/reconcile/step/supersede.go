@@ -107,8 +107,7 @@ func disarmInherited(ctx context.Context, e Env, survivor model.HostID) error {
 		}
 		e.Say("%s: disarmed the %s alarm that member %x of the old etcd cluster had raised", survivor, a.Kind, a.Member)
 		if a.Kind == etcd.Corrupt {
-			e.Say("warning: the data of member %x differed from that of the others. If the recovered data is that member's, it may be "+
-				"wrong: check it, or restore an earlier snapshot", a.Member)
+			e.Say("warning: the old members' data differed, so the recovered data may be wrong: check it, or restore an earlier snapshot")
 		}
 	}
 	return nil
