@@ -167,6 +167,9 @@ func (s *soak) lostNodeReturns(t *testing.T) {
 		}
 		return nil
 	})
+	// Its kubelet registers again if the cluster still accepts it, which plan reports. Its timer goes on running.
+	s.on(t, host, `systemctl stop kubelet`)
+	s.kubectl(t, s.worker(), "delete", "node", host, "--ignore-not-found")
 }
 
 // rotateKeys runs a rotation, which must not use a key that the location lacks.

@@ -107,8 +107,8 @@ func (o *Observation) JoinedByOthers() (notes []string) {
 		it = "them"
 	}
 	todo := clusterOriginOf(o.Goal).takeOver(all, it)
-	return append(notes, fmt.Sprintf("%s joined the cluster outside quorate, and no cluster file has listed %s: "+
-		"nothing will be changed there. To have quorate manage %s, %s\n%s", all, it, it, todo, strings.Join(lines, "\n")))
+	return append(notes, fmt.Sprintf("%s joined the cluster outside quorate, or came back after `quorate forget`: "+
+		"nothing will be changed there. To have quorate manage %s, %s\n%s", all, it, todo, strings.Join(lines, "\n")))
 }
 
 // rolesOf infers a host's roles from its Node and its etcd membership.
