@@ -40,7 +40,7 @@ type queued struct {
 	Path     string           `json:"path"`
 	Mark     last             `json:"mark"`
 	Manifest archive.Manifest `json:"manifest"`
-	// Checked is when it last passed a restore's checks. While the location is down, they are not repeated in every run.
+	// Checked is when it last passed a restore's checks. That spares most runs the work while the location is down.
 	Checked time.Time `json:"checked,omitzero"`
 	// Refused is why a restore would refuse the snapshot. The location has it all the same, but it does not count as uploaded.
 	Refused string `json:"refused,omitempty"`
@@ -132,7 +132,7 @@ func (r *round) backUpSnapshot(ctx context.Context, s *queued) (err error) {
 	if r.now.Sub(s.Checked).Abs() > uploadGrace {
 		if refused, err = r.checkSnapshot(s); err != nil {
 			return err
-		} else if refused == "" {
+		} else if refused == "" && (r.keys != nil || !r.ControlPlane) { // otherwise the keys are still to be compared
 			s.Checked = r.now
 			_ = writeJSON(r.at.Own.Keep.Uploads, r.uploads) // or the next run checks it again
 		}

@@ -125,7 +125,7 @@ func keyTakenOff(t *testing.T, o operator, u *uploads) {
 	keys := advanceCAs(u.Keys, 1, 2, 3)
 	u.writeHostKeys(t, hostKeys{host: "cp1", keys: keys, revision: 5})
 	without := u.writeHostKeys(t, hostKeys{host: "cp1", keys: keys, revision: 6, after: time.Hour, keyless: true})
-	o.restores("--ca-cert-hash "+archive.Hashes(keys.CA.Cert)[0], 6, "and "+without.Name)
+	o.restores("--ca-cert-hash "+archive.Hashes(keys.CA.Cert)[0], 6, "and "+without.Name, "has keys of a later generation")
 }
 
 // copyBeforeRotation has a test restore, with its high revision, upload to the same location before the original rotates its CAs.

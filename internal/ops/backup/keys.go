@@ -188,7 +188,7 @@ func (c *Cluster) doubts(ctx context.Context, f *Fetched, named bool) (warnings 
 	if r, _ := c.location.known(f.Keys); r.CA != c.CA {
 		warnings = []string{fmt.Sprintf("%s is signed under a CA that the cluster no longer uses (%s)", f.Keys, r.CA)}
 	}
-	for _, m := range slices.Backward(lists.Where(c.comparableKeys(), c.lineage.isCurrent)) {
+	for _, m := range slices.Backward(lists.Where(c.usable(archive.Keys), c.lineage.isCurrent)) {
 		opened, is := c.opened[m.Name]
 		if is && opened.bundle.Generation() > f.Bundle.Generation() || m.Generation != nil && *m.Generation > f.Bundle.Generation() {
 			return append(warnings, fmt.Sprintf("%s has keys of a later generation; --keys-archive selects it. If a rotation has replaced the "+
