@@ -14,10 +14,11 @@ import (
 	"strings"
 	"testing"
 
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-var update = flag.Bool("update", false, "regenerate the sample output and the key tables in the documentation")
+var update = flag.Bool("update", false, "regenerate the sample output and the tables in the documentation")
 
 // Markers for the generated parts of a page:
 //
@@ -25,9 +26,11 @@ var update = flag.Bool("update", false, "regenerate the sample output and the ke
 //	                                It may start with the command ("$ …").
 //	<!-- golden FILE settings -->   the code block contains a YAML file without its comments and blank lines.
 //	<!-- keys spec.pki … -->        the table below lists all keys of the cluster file under these paths.
+//	<!-- refusals -->               the table below lists what each kind of cluster does not support.
 var (
-	goldenPart = regexp.MustCompile("(?s)(<!-- golden (\\S+) ([\\d -]+|settings) -->\n```[a-z]*\n(?:\\$ [^\n]*\n)?)(.*?)```\n")
-	keysPart   = regexp.MustCompile(`(<!-- keys ([^>]+) -->\n)((?:\|[^\n]*\n)*)`)
+	goldenPart   = regexp.MustCompile("(?s)(<!-- golden (\\S+) ([\\d -]+|settings) -->\n```[a-z]*\n(?:\\$ [^\n]*\n)?)(.*?)```\n")
+	keysPart     = regexp.MustCompile(`(<!-- keys ([^>]+) -->\n)((?:\|[^\n]*\n)*)`)
+	refusalsPart = regexp.MustCompile(`(<!-- refusals -->\n)(?:\|[^\n]*\n)*`)
 
 	commentOrBlank = regexp.MustCompile(`^\s*(#|$)`)
 )
@@ -44,7 +47,7 @@ func pages(t *testing.T) map[string]string {
 	return all
 }
 
-// TestPagesAreUpToDate checks that sample output matches the golden files, and that the key tables match the schema.
+// TestPagesAreUpToDate checks that sample output matches the golden files, and that the generated tables match the source.
 func TestPagesAreUpToDate(t *testing.T) {
 	keys, shown := schemaKeys(t), map[string]int{}
 	for page, is := range pages(t) {
@@ -60,6 +63,10 @@ func TestPagesAreUpToDate(t *testing.T) {
 			m := keysPart.FindStringSubmatch(part)
 			return m[1] + keyTable(keys, strings.Fields(m[2]), shown)
 		})
+		want = refusalsPart.ReplaceAllString(want, "${1}"+refusalTable())
+		if page == "../docs/support-matrix.md" && !refusalsPart.MatchString(is) {
+			t.Errorf("%s has no <!-- refusals --> table", page)
+		}
 		if *update && want != is {
 			testenv.WriteFile(t, page, want, 0o644)
 		} else if want != is {
@@ -71,6 +78,21 @@ func TestPagesAreUpToDate(t *testing.T) {
 			t.Errorf("the key %s is in %d tables of docs/cluster-file.md, want 1", key, shown[key])
 		}
 	}
+}
+
+// refusalTable renders feature.Table.
+func refusalTable() string {
+	out := "| Cluster or host | Not supported |\n|---|---|\n"
+	for _, kind := range feature.Table {
+		var names []string
+		for f := range kind.Refuses {
+			names = append(names, string(f))
+		}
+		slices.Sort(names)
+		list := strings.Join(names, "; ")
+		out += fmt.Sprintf("| %s | %s |\n", kind.Name, strings.ToUpper(list[:1])+list[1:])
+	}
+	return out
 }
 
 // choose returns the lines in a list of ranges such as "2-5 9 12-", counted from 1.
