@@ -1,5 +1,5 @@
 // Package archive defines the format of backups in a location. An archive holds a snapshot, the keys or a segment of history. It consists
-// of parts, each compressed with zstd and then encrypted with age, and a signed manifest, which is written last. docs/backups.md
+// of parts, each compressed with zstd and then encrypted with age, and a signed manifest, which is written last. docs/backup-reference.md
 // describes the format for users.
 package archive
 

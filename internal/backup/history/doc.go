@@ -3,5 +3,5 @@
 //
 // Record runs on each etcd host. To go back, collect what hosts or a backup location hold into a Catalog, let Catalog.Choose find
 // the revision for a Point, and write it to an ordinary snapshot file with Replay. Range.Changes and SnapshotChanges show how
-// individual keys changed. docs/point-in-time.md describes the file format.
+// individual keys changed. docs/backup-reference.md describes the file format.
 package history

@@ -111,7 +111,7 @@ func snapshots(b *testing.B) func(revision int64) []byte {
 	}
 }
 
-// segment returns a segment that creates one key, in the format of docs/point-in-time.md before compression.
+// segment returns a segment that creates one key, in the format of docs/backup-reference.md before compression.
 func (y *year) segment(i int) []byte {
 	out, revision, at := []byte("quorate history 1\n"), revisionOf(i), y.timeOf(i+1).UnixMilli()
 	record := func(kind byte, data []byte) {
