@@ -9,12 +9,14 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
 	"quorate.dev/quorate/internal/reconcile/goal"
@@ -95,8 +97,8 @@ func (a access) run(cmd *cobra.Command, s *session) error {
 	}
 	group := addon.AdminGroup
 	unbound := ob.API.Err == nil && !ob.Goal.Want.Addons[addon.AddonRBAC].Is(ob.API.Addons[addon.AddonRBAC])
-	if unbound {
-		if group, err = s.clusterOrigin().adminGroup(cmd.Context(), s, ob); err != nil {
+	if unbound && s.file.Spec.Origins().Adopted() {
+		if group, err = s.foundAdmins(cmd.Context(), ob); err != nil {
 			return err
 		}
 	}
@@ -149,13 +151,22 @@ func (a access) address(file *spec.Cluster) (server, serverName string, err erro
 		if !ok || !h.Has(spec.RoleControlPlane) {
 			return "", "", fmt.Errorf("--host %s: the file has no control plane node with that name", a.host)
 		}
-		return "https://" + net.JoinHostPort(h.Address, clusterOriginOf(file.Spec.Origins()).apiPort(file, h)), nameFor(h.Address, file), nil
+		return "https://" + net.JoinHostPort(h.Address, apiPort(file, h)), nameFor(h.Address, file), nil
 	}
 	if ip := net.ParseIP(file.EndpointHost()); file.Spec.ControlPlaneEndpoint == "" || ip.IsLoopback() { // unusable from this machine
 		h := file.ControlPlanes()[0]
 		return "https://" + net.JoinHostPort(h.Address, goal.LayoutOf(file).APIServer.Port), nameFor(h.Address, file), nil
 	}
 	return "https://" + file.Spec.ControlPlaneEndpoint, "", nil
+}
+
+// apiPort returns the port at which this machine reaches the API on a control plane node. That is the API server's own if the load
+// balancer listens only on the internal address or, with hand-written units, perhaps only on loopback.
+func apiPort(file *spec.Cluster, h spec.Host) string {
+	if h.InternalAddress != "" && h.InternalAddress != h.Address || file.Spec.Origins().Cloned(model.Kubelet) {
+		return goal.LayoutOf(file).APIServer.Port
+	}
+	return strconv.Itoa(file.EndpointPort())
 }
 
 // nameFor returns the TLS server name for the API at an address, or "" if that is the address itself.

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
@@ -16,7 +17,10 @@ import (
 
 // sends reports whether a plan copies binaries or images to hosts.
 func sends(p plan.Plan) bool {
-	kinds := clusterOriginOf(p.Want.Origins).uploadingSteps()
+	kinds := []string{"spares"}
+	if !p.Want.Origins.Cloned(model.Kubelet) { // with hand-written units, these steps copy from other hosts
+		kinds = append(kinds, "binaries", "images", "keep")
+	}
 	return slices.ContainsFunc(p.Stages, func(st plan.Stage) bool {
 		return slices.ContainsFunc(st.Steps, func(s plan.Step) bool {
 			return slices.Contains(kinds, s.About().Kind)

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/ops/apply"
@@ -190,15 +192,22 @@ func (r *recoveryCmd) recover(cmd *cobra.Command, s *session) error {
 	return err
 }
 
-const recoverByHand = "use etcdutl on its hosts, as described at https://etcd.io/docs/v3.6/op-guide/recovery/"
-
 // canRecover returns an error for etcd setups that quorate cannot recover.
 func canRecover(at layout.Layout, newHosts bool) error {
-	if at.Origins.EtcdUnmanaged() {
-		return fmt.Errorf("%w: quorate cannot recover or restore an unmanaged etcd; %s. If hosts are lost, rebuild them first: the archive "+
-			"from `etcd snapshot save --with-keys` has the keys, and one control plane node's configuration files", errRefused, recoverByHand)
+	if why := feature.Recover.Refusal(at.Origins); why != "" {
+		return fmt.Errorf("%w: %s", errRefused, why)
 	}
-	return clusterOriginOf(at.Origins).canRecover(at, newHosts)
+	if why := feature.RecoverInPlace.Refusal(at.Origins); why != "" {
+		if newHosts { // they have no log to replace, so its location does not matter
+			return nil
+		}
+		return fmt.Errorf("%w: %s", errRefused, why)
+	}
+	if !strings.HasPrefix(at.Etcd.Log, at.Etcd.Member()+"/") {
+		return fmt.Errorf("%w: etcd keeps its write-ahead log outside its data directory (%s), which quorate cannot recover; %s", errRefused,
+			at.Etcd.Log, feature.RecoverManually)
+	}
+	return nil
 }
 
 // look observes the cluster and checks that there is something to recover, before anything is fetched.
@@ -213,7 +222,10 @@ func (r *recoveryCmd) look(cmd *cobra.Command, s *session) (*observe.Observation
 	if err := r.Refuse(ob); err != nil {
 		return ob, err
 	}
-	return s.clusterOrigin().prepareRecovery(cmd, s, r, ob)
+	if s.file.Spec.Origins().Adopted() {
+		return r.lookWithTools(cmd, s, ob)
+	}
+	return ob, nil
 }
 
 // lookWithTools fetches the artifacts and observes an adopted cluster again. Its hosts may have etcd only as an image, and reading their

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
@@ -33,8 +34,8 @@ moves its work elsewhere first.`,
 	}
 	withSession(cmd, noArtifacts, func(s *session, f form) error {
 		args := cmd.Flags().Args()
-		if err := s.clusterOrigin().canReset(); err != nil {
-			return err
+		if why := feature.Reset.Refusal(s.file.Spec.Origins()); why != "" {
+			return fmt.Errorf("%w: %s", errRefused, why)
 		}
 		ids, err := resetHosts(s.file, args)
 		if err != nil {
@@ -125,12 +126,12 @@ func theirEtcd(file *spec.Cluster) []model.HostID {
 
 // withoutTheirEtcd leaves those out. It returns an error if the user named one explicitly.
 func withoutTheirEtcd(file *spec.Cluster, ids []model.HostID, named bool) ([]model.HostID, error) {
-	theirs := theirEtcd(file)
-	if id, found := lists.Find(ids, model.SetOf(theirs...).Has); found && named {
-		return nil, fmt.Errorf("%w: %s only runs the cluster's etcd, which quorate does not manage; remove it with whatever manages it",
-			errRefused, id)
+	for _, id := range ids {
+		if why := feature.ResetHost.HostRefusal(file.OriginOf(string(id), false), id); why != "" && named {
+			return nil, fmt.Errorf("%w: %s", errRefused, why)
+		}
 	}
-	return lists.Without(ids, theirs), nil
+	return lists.Without(ids, theirEtcd(file)), nil
 }
 
 // lossOf describes how resetting the given hosts would affect the rest of the cluster.

@@ -9,8 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/util/duration"
+	bootstrap "k8s.io/cluster-bootstrap/token/api"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
@@ -99,8 +101,8 @@ func (o tokenOptions) fits(file *spec.Cluster) error {
 		return fmt.Errorf("--control-plane: kubeadm cannot join a control plane node to a cluster without an endpoint; " +
 			"add a controlPlaneEndpoint and a loadBalancer to the file, and apply")
 	}
-	if o.controlPlane {
-		return clusterOriginOf(file.Spec.Origins()).canJoinControlPlane()
+	if why := feature.JoinControlPlane.Refusal(file.Spec.Origins()); o.controlPlane && why != "" {
+		return fmt.Errorf("--control-plane: %s", why)
 	}
 	return nil
 }
@@ -118,8 +120,11 @@ func (s *session) createToken(cmd *cobra.Command, f form, o tokenOptions, ob *ob
 		return err
 	}
 	ends := time.Now().Add(o.life).Truncate(time.Second).UTC()
-	want := kubeapi.Token{Description: o.description, Expires: &ends}
-	want.Usages, want.Groups = s.clusterOrigin().tokenScope()
+	want := kubeapi.Token{Description: o.description, Expires: &ends, Usages: []string{"authentication"}}
+	kubeadm := s.file.Spec.Origins().Kubeadm()
+	if kubeadm { // it also needs signing, to verify the cluster through a signature made with the token
+		want.Usages, want.Groups = bootstrap.KnownTokenUsages, []string{kubeadmNodes}
+	}
 	made, whole, err := c.CreateToken(cmd.Context(), want)
 	if err != nil {
 		return err
@@ -130,7 +135,9 @@ func (s *session) createToken(cmd *cobra.Command, f form, o tokenOptions, ob *ob
 		doc.Endpoint = net.JoinHostPort(s.file.ControlPlanes()[0].Internal(), ob.Goal.Layout.APIServer.Port)
 	}
 	says := whole + "\n"
-	doc.Join = s.clusterOrigin().joinCommand(doc)
+	if kubeadm {
+		doc.Join = fmt.Sprintf("kubeadm join %s --token %s --discovery-token-ca-cert-hash %s", doc.Endpoint, doc.Token, doc.DiscoveryHash)
+	}
 	if o.controlPlane {
 		up, on, err := s.engine.UploadCerts(cmd.Context(), ob)
 		if err != nil {
@@ -188,7 +195,10 @@ func (d tokenDoc) notes(file *spec.Cluster, at string) string {
 		fmt.Fprintf(&b, "warning: %s has settings that are not in kubeadm's configuration, so a node that joins with kubeadm lacks them; "+
 			"to keep them, add the host to the file and apply instead\n", path)
 	}
-	return b.String() + clusterOriginOf(file.Spec.Origins()).afterJoin()
+	if file.Spec.Origins().AdoptedKubeadm() {
+		fmt.Fprintln(&b, "once it has joined, add it to spec.hosts and spec.adopted.hosts in the file")
+	}
+	return b.String()
 }
 
 func tokenListCommand() *cobra.Command {

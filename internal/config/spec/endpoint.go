@@ -47,7 +47,9 @@ func judgeEndpoint(r *report, c *Cluster) {
 	default:
 		judgeEndpointHost(r, c, path, host)
 		judgeEndpointPort(r, c, path, port)
-		r.origin.judgeLoopback(r, c, path, host, port)
+		if !r.origins.Cloned(model.Kubelet) { // hand-written units come with their own node-local load balancer
+			judgeLoopbackEndpoint(r, c, path, host, port)
+		}
 	}
 	judgeFormer(r, c)
 	for i, san := range c.Spec.CertSANs {

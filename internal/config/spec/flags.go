@@ -1,7 +1,6 @@
 package spec
 
 import (
-	"cmp"
 	_ "embed"
 	"maps"
 	"slices"
@@ -36,7 +35,10 @@ func (c *Cluster) versionOf(component string) string {
 	if component != "etcd" {
 		return c.Spec.Kubernetes.Version
 	}
-	return cmp.Or(c.Spec.Artifacts.Versions["etcd"], clusterOriginOf(c).defaultEtcd(c))
+	if version := c.Spec.Artifacts.Versions["etcd"]; version != "" || c.Spec.Adopted != nil {
+		return version
+	}
+	return release.Set(c.Spec.Kubernetes.Version)["etcd"]
 }
 
 // knownFlags come from a version's --help. For a version without such a list, they come from its source and from a neighboring

@@ -82,31 +82,13 @@ func judgeAdoptedLists(r *report, a *Adopted) {
 	}
 }
 
-// adoptedUnits is a cluster of hand-written units.
-type adoptedUnits struct{ adopted }
-
-// judgeLoopback accepts every endpoint, because the node-local load balancer is adopted too.
-func (adoptedUnits) judgeLoopback(*report, *Cluster, string, string, string) {}
-
-func (adoptedUnits) judge(r *report, c *Cluster) {
-	judgeSystemd(r, c)
-	judgeAdopted(r, c)
-	switch kind := c.Spec.LoadBalancer.Kind; kind {
-	case BuiltinBalancer, HAProxyBalancer:
-		r.bad("spec.loadBalancer.kind", oneOf([]string{NoBalancer, ExternalBalancer, NginxBalancer}),
-			"a cluster with hand-written units cannot use the kind %s yet", kind)
-	case LocalBalancer:
-		noLocal(r)
-	}
+// judgeAdoptedUnits applies the rules for a cluster of hand-written units.
+func judgeAdoptedUnits(r *report, c *Cluster) {
 	if c.Spec.Adopted.EtcdUnit {
 		r.bad("spec.adopted.etcdUnit", "none", "this only applies to clusters adopted from kubeadm")
 	}
 	if c.Spec.Adopted.OwnImages() {
 		r.bad("spec.adopted", "no imageRepository, dnsImage or etcdImage", "image names apply only to clusters adopted from kubeadm")
-	}
-	for _, name := range sorted(c.Spec.Components) {
-		r.bad(child("spec.components", name), "none: change them in the units, as before",
-			"flags of hand-written units cannot be changed here yet")
 	}
 	judgeJoining(r, c)
 }

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"quorate.dev/quorate/internal/config/feature"
 )
 
 // judgeHosts checks each host, and that no two are the same machine.
@@ -210,9 +212,14 @@ const stackedEtcd = "etcd runs on the control plane nodes when spec.etcd.topolog
 
 // judgeWitness checks a host with the role etcd in a stacked topology.
 func judgeWitness(r *report, c *Cluster, path string, h Host) {
-	problem, next := r.origin.noWitness(c)
-	if len(h.Roles) > 1 {
+	problem, next := feature.EtcdOnlyMember.Refusal(r.origins), "make it a control plane node"
+	switch {
+	case len(h.Roles) > 1:
 		problem, next = stackedEtcd, "remove the role, or set the topology to external"
+	case problem == "" && (len(c.with(RoleEtcd)) > 1 || len(c.ControlPlanes()) < 2):
+		// Anything but a single tiebreaker more likely means that the user forgot to set the topology.
+		problem = stackedEtcd + ", plus at most one etcd-only member if there are two or more of them"
+		next = "remove the host, or set the topology to external"
 	}
 	if problem != "" {
 		r.note(Issue{Path: path, Problem: problem, Next: next})

@@ -10,6 +10,7 @@ import (
 	kubelet "k8s.io/kubelet/config/v1beta1"
 
 	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -119,7 +120,7 @@ type report struct {
 	kubernetes string                              // the version whose feature gates apply
 	empty      map[string]bool                     // paths at which the file has an empty value or 0
 	kubelet    *kubelet.KubeletConfiguration       // as far as it could be read
-	origin     clusterOrigin
+	origins    model.Origins
 }
 
 func newReport(file string) *report {
@@ -133,7 +134,9 @@ func (r *report) bad(path, expected, format string, args ...any) {
 
 // badIfNew is like bad, for a rule that only helps to choose a value, and so does not apply to an adopted cluster.
 func (r *report) badIfNew(path, expected, format string, args ...any) {
-	r.origin.judgeChoice(r, path, expected, fmt.Sprintf(format, args...))
+	if !r.origins.Adopted() {
+		r.bad(path, expected, format, args...)
+	}
 }
 
 // instead is like bad, but suggests the value right if that is not empty.

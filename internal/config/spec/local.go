@@ -49,7 +49,3 @@ func judgeLocal(r *report, c *Cluster) {
 			"have no load balancer, so nothing would listen on port %s there", port)
 	}
 }
-
-func noLocal(r *report) {
-	r.bad("spec.loadBalancer.kind", BuiltinBalancer, "kind local is for clusters adopted from kubeadm")
-}

@@ -159,7 +159,5 @@ func portRange(s string) (low, high int, ok bool) {
 
 func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
-func noPlugin(r *report, cni string) {
-	r.bad("spec.network.cni", "the path of a manifest that suits the cluster",
-		"%s can only be installed on IPv4 clusters that quorate created", cni)
-}
+// ownManifest is the alternative to a network plugin that quorate cannot install.
+const ownManifest = "the path of a manifest that suits the cluster"

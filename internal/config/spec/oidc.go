@@ -9,25 +9,7 @@ import (
 // IsOIDCFlag reports whether a flag of kube-apiserver configures OpenID Connect.
 func IsOIDCFlag(flag string) bool { return strings.HasPrefix(flag, "oidc-") }
 
-// untranslatable are the OIDC flags that the systemd flavour cannot write into its AuthenticationConfiguration.
-var untranslatable = map[string]Issue{
-	"oidc-ca-file": {Problem: "the systemd flavour configures OIDC in an AuthenticationConfiguration, which cannot refer to a CA file",
-		Next: "remove it, and add the CA to the trust store of every control plane node, or set SSL_CERT_FILE in extraEnvs"},
-	"oidc-signing-algs": {Problem: "the systemd flavour configures OIDC in an AuthenticationConfiguration, " +
-		"with which kube-apiserver accepts all asymmetric signing algorithms", Next: "remove it"},
-}
-
 const apiServerArgs = "spec.components.kube-apiserver.extraArgs."
-
-// judgeTranslatable rejects the flags in untranslatable.
-func judgeTranslatable(r *report, s Spec) {
-	for _, flag := range sorted(s.Components["kube-apiserver"].ExtraArgs) {
-		if i, is := untranslatable[flag]; is {
-			i.Path = apiServerArgs + flag
-			r.note(i)
-		}
-	}
-}
 
 // judgeOIDC checks that the API server can start with the OIDC flags in the file.
 func judgeOIDC(r *report, s Spec) {

@@ -42,24 +42,6 @@ func (c *Cluster) OriginOf(name string, blank bool) model.Origin {
 	return flavours[c.Spec.Kubernetes.Flavour]
 }
 
-// clusterOrigin is the part of validation that depends on who set up the cluster.
-type clusterOrigin interface {
-	// judge applies the rules that hold only for this origin.
-	judge(r *report, c *Cluster)
-	// judgeChoice applies a rule that only helps to choose a value.
-	judgeChoice(r *report, path, expected, problem string)
-	// judgeLoopback checks the endpoint of a node-local load balancer.
-	judgeLoopback(r *report, c *Cluster, path, host, port string)
-	// noWitness explains why a host cannot be an etcd-only member of a stacked etcd. It returns "" if it can.
-	noWitness(c *Cluster) (problem, next string)
-	// defaultEtcd returns etcd's version if the file names none; "" if it is unknown.
-	defaultEtcd(c *Cluster) string
-}
-
-func clusterOriginOf(c *Cluster) clusterOrigin {
-	return model.ForCluster[clusterOrigin](c.Spec.Origins(), createdUnits{}, createdKubeadm{}, adoptedKubeadm{}, adoptedUnits{})
-}
-
 // adopted is spec.adopted, with empty lists if the file has none.
 func (s Spec) adopted() *Adopted { return cmp.Or(s.Adopted, &Adopted{}) }
 

@@ -20,7 +20,7 @@ var (
 
 // judge validates a cluster whose defaults have been applied. It opens no files.
 func judge(r *report, c *Cluster) {
-	r.flags, r.origin, r.versionOf = KnownFlags(c), clusterOriginOf(c), c.versionOf
+	r.flags, r.origins, r.versionOf = KnownFlags(c), c.Spec.Origins(), c.versionOf
 	r.kubernetes, r.flagTypes = cmp.Or(c.Spec.Emulated(), c.Spec.Kubernetes.Version), map[string]map[string]string{}
 	for _, name := range ComponentNames() {
 		r.flagTypes[name] = release.FlagTypes(name, c.versionOf(name))
@@ -45,7 +45,18 @@ func judge(r *report, c *Cluster) {
 	judgeArtifacts(r, c.Spec.Artifacts, c.Spec.Network.HasPlugin())
 	judgeFlags(r, c.Spec.Components)
 	judgeConfigurations(r, c)
-	r.origin.judge(r, c)
+	if r.origins.Adopted() {
+		judgeAdopted(r, c)
+	}
+	judgeFeatures(r, c)
+	switch {
+	case !r.origins.Adopted():
+		judgeCreated(r, c)
+	case r.origins.Kubeadm():
+		judgeAdoptedKubeadm(r, c)
+	default:
+		judgeAdoptedUnits(r, c)
+	}
 	judgeKeep(r, c)
 	judgeDrills(r, c)
 }

@@ -30,7 +30,9 @@ func (c *Cluster) At(stop release.Target) *Cluster {
 	at.Spec.Kubernetes.Version, at.Spec.Artifacts.Versions = stop.Kubernetes, map[string]string{}
 	maps.Copy(at.Spec.Artifacts.Versions, c.Spec.Artifacts.Versions)
 	// An unmanaged etcd keeps its version, and so does an adopted unit until the file names one.
-	if named := at.Spec.Artifacts.Versions["etcd"] != ""; model.ForEtcd(c.Spec.Origins(), true, named, named, false) {
+	origins := c.Spec.Origins()
+	keepsVersion := origins.EtcdUnmanaged() || origins.Cloned(model.Etcd) && at.Spec.Artifacts.Versions["etcd"] == ""
+	if !keepsVersion {
 		at.Spec.Artifacts.Versions["etcd"] = stop.Etcd
 	}
 	at.Spec.Upgrade.Emulate = ""

@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/internal/backup/snapfile"
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -84,9 +85,8 @@ func (g *Guard) SaveThere(ctx context.Context, at model.HostID, keys bool) (s et
 		return s, refused(fmt.Sprintf("%s is not a control plane node, so the cluster's keys must not be stored there", at),
 			"save it on this machine with --to FILE")
 	}
-	if g.Seen.Goal.Host(at).Origin == model.Elsewhere {
-		return s, refused(fmt.Sprintf("etcd on %s is unmanaged, and quorate does not log in to that host", at),
-			"save it on this machine with --to FILE")
+	if why := feature.SnapshotOnHost.HostRefusal(g.Seen.Goal.Host(at).Origin, at); why != "" {
+		return s, refused(why, "save it on this machine with --to FILE")
 	}
 	err = g.step(at, "snapshot", "save an etcd snapshot", func() error {
 		if s, err = etcd.SaveSnapshot(ctx, g.Hosts[at], g.Seen.Goal.Layout); err == nil {
