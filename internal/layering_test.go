@@ -1,4 +1,4 @@
-// Package internal_test checks repository-wide rules, such as which packages may import each other, which may print, and how long a file
+// Package internal_test checks repository-wide rules, such as which packages may import each other, which may print, and how wide a line
 // may be. It tests no behavior.
 package internal_test
 

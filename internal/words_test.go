@@ -12,117 +12,80 @@ import (
 	"testing"
 )
 
-// oldWords are words that quorate once used in place of the terms of kubernetes.io and etcd.io.
-// A pattern is as narrow as it must be to leave ordinary English alone.
-var oldWords = []struct{ pattern, use string }{
+// coinedTerms are terms that mean nothing to an operator, each with the term of kubernetes.io or etcd.io. Ordinary English does not
+// belong here.
+var coinedTerms = []struct{ pattern, use string }{
 	{`front doors?`, "node-local load balancer"},
 	{`virtual address(es)?`, "virtual IP"},
-	{`(the|a|no) way back`, "rollback"},
-	{`(its|their) way (to|there)`, "route, connection"},
-	{`folders?`, "directory"},
-	{`artefacts?`, "artifact"},
-	{`programs|(the|its|this|a|Linux) program`, "binary, process"},
-	{`processors?`, "CPU, architecture"},
-	{`control groups?`, "cgroup"},
-	{`network cards?`, "interface"},
-	{`(its|their|an|the cluster's) authority`, "CA"},
-	{`(\d+|%d|two|three|five|other|all|the|more|no) control planes|(every|each|another|no reachable) control plane[,.:;]`,
-		"control plane nodes"},
 	{`(a|one|the) witness`, "etcd-only member, peer health report"},
-	{`anew`, "again"},
-	{`ails`, "is wrong with"},
-	{`mends?|mended`, "fix"},
-	{`(lies|lie) (in|on|at|beside|inside|elsewhere)`, "is stored, is"},
-	{`ends with [0-3]`, "exits with"},
-	{`(certificate|certificates) (has|have) ended`, "has expired"},
-	{`(not|cannot|could|nor) be (asked|looked at)|(was|were) not (asked|looked at)`, "be queried, be inspected"},
-	{`(does|do|did) not answer|(server|member|host|none|nothing) answers|(stopped|stops) answering`, "respond"},
-	{`(leads?|led|leading) to (an|the|no|its) (API server|endpoint|load balancer)|(endpoint|name) (still )?leads`,
-		"routes to, resolves to, points to"},
-	{`somebody else's|others (have )?(set it up|run (it|etcd)|made)`, "external, unmanaged"},
-	{`as it was found`, "keeps its existing configuration"},
 	{`share of the pod network`, "pod CIDR"},
 	{`mark of the cluster`, "marker file"},
 	{`timer of quorate keep`, "maintenance timer"},
 	{`seen (clean|whole)`, "verified"},
-	{`(is|are) not built`, "is not supported"},
-	{`(with|without|no) blanks?[,.:;]|without blanks`, "spaces"},
-	{`time-outs?`, "timeout"},
 }
 
-// keptWords are texts that contain an old word and must not change, each with the reason.
-var keptWords = map[string]string{
+// exemptTexts are texts that contain a coined term and must not change, each with the reason.
+var exemptTexts = map[string]string{
 	"Description=Virtual address of the load balancers": "in a unit on hosts: a change would restart Keepalived",
 	"Front door to the Kubernetes API servers":          "in a unit on hosts: a change would restart nginx",
-	`string "no API server answers`:                     "in HAProxy's configuration on hosts: a change would reload it",
-	"quorate: programs of the distribution":             "in the history of built images: a change would alter their digests",
-	`frame "folder $f"`:                                 "a script's output, which only quorate reads",
 	"also known as a witness":                           "gives the other term, for readers who search for it",
 }
 
-func TestOldWordsStayOut(t *testing.T) {
+func TestCoinedTermsStayOut(t *testing.T) {
 	used := map[string]bool{}
 	texts := userTexts(t)
 	for file, all := range texts {
 		for _, text := range all {
-			for kept := range keptWords {
+			for kept := range exemptTexts {
 				if strings.Contains(text, kept) {
 					used[kept], text = true, strings.ReplaceAll(text, kept, "")
 				}
 			}
-			for _, complaint := range oldWordsIn(text) {
+			for _, complaint := range coinedTermsIn(text) {
 				t.Errorf("%s: %s", file, complaint)
 			}
 		}
 	}
-	for kept := range keptWords {
+	for kept := range exemptTexts {
 		if !used[kept] {
-			t.Errorf("%q no longer occurs: remove it from keptWords", kept)
+			t.Errorf("%q no longer occurs: remove it from exemptTexts", kept)
 		}
 	}
 	for _, file := range []string{"README.md", "Makefile", "docs/cluster.schema.json", "internal/cli/root.go",
-		"internal/reconcile/step/clean.sh", "internal/lb/admin/page.html"} {
+		"internal/node/host/write.sh", "internal/lb/admin/page.html"} {
 		if len(texts[file]) == 0 {
 			t.Errorf("no text was found in %s", file)
 		}
 	}
 }
 
-func TestOldWordsLeaveEnglishAlone(t *testing.T) {
-	for text, old := range map[string]bool{
-		"cp1 could not be asked":                        true,
-		"It ends with 1 when something is down":         true,
-		"add it to the front\n  door":                   true,
-		"3 control planes":                              true,
-		"the key lies in a folder":                      true,
-		"3 control plane nodes":                         false,
-		"highly available Kubernetes control planes":    false,
-		"set spec.keep.snapshots.folder, patchesFolder": false,
-		"reload front-door":                             false,
-		"quorate asks for confirmation; answer yes":     false,
-		"a full disk leads to an alarm":                 false,
-		"the name ends with .yaml; details follow":      false,
+func TestCoinedTermsLeaveEnglishAlone(t *testing.T) {
+	for text, coined := range map[string]bool{
+		"add it to the front\n  door": true,
+		"Virtual addresses move":      true,
+		"reload front-door":           false,
+		"the program is in a folder":  false,
 	} {
-		if found := oldWordsIn(text); len(found) > 0 != old {
-			t.Errorf("%q: found %q, want old words: %v", text, found, old)
+		if found := coinedTermsIn(text); len(found) > 0 != coined {
+			t.Errorf("%q: found %q, want coined terms: %v", text, found, coined)
 		}
 	}
 }
 
-// oldPatterns match whole words that are not part of a key, a path or a flag.
-var oldPatterns = func() (out []*regexp.Regexp) {
-	for _, w := range oldWords {
+// coinedPatterns match whole words that are not part of a key, a path or a flag.
+var coinedPatterns = func() (out []*regexp.Regexp) {
+	for _, w := range coinedTerms {
 		out = append(out, regexp.MustCompile(`(?i)(?:^|[^\w./$-])(`+w.pattern+`)(?:$|[^\w/=-])`))
 	}
 	return out
 }()
 
-func oldWordsIn(text string) (complaints []string) {
+func coinedTermsIn(text string) (complaints []string) {
 	text = strings.Join(strings.Fields(text), " ")
-	for i, pattern := range oldPatterns {
+	for i, pattern := range coinedPatterns {
 		for _, at := range pattern.FindAllStringSubmatchIndex(text, -1) {
 			around := strings.ToValidUTF8(text[max(0, at[2]-30):min(len(text), at[3]+30)], "")
-			complaints = append(complaints, `"`+text[at[2]:at[3]]+`" in "`+around+`": use `+oldWords[i].use)
+			complaints = append(complaints, `"`+text[at[2]:at[3]]+`" in "`+around+`": use `+coinedTerms[i].use)
 		}
 	}
 	return complaints

@@ -57,7 +57,7 @@ func TestSecretsAsSaved(t *testing.T) {
 
 // The addresses and flags that messages recommend are usable.
 func TestOffersWhatThereIs(t *testing.T) {
-	file, _, err := spec.Parse("c.yaml", []byte(nobodyAsked))
+	file, _, err := spec.Parse("c.yaml", []byte(fourHosts))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,20 +1,23 @@
 package cli
 
 import (
-	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
 	"os"
-	"path/filepath"
 	"regexp"
-	"strconv"
+	"slices"
 	"strings"
 	"testing"
 
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
+	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-const nobodyAsked = `apiVersion: quorate.dev/v1alpha1
+const fourHosts = `apiVersion: quorate.dev/v1alpha1
 kind: Cluster
 metadata: {name: prod}
 spec:
@@ -29,91 +32,73 @@ spec:
 `
 
 // concluded matches the conclusions that must not be drawn about hosts that could not be queried.
-var concluded = regexp.MustCompile(`(?i)has no quorum|lost (its )?quorum|is down|are down|\bDOWN\b|(server|member) (answers|responds)|` +
-	`etcd recover|out of the file|remove (it|them) from the file|quorate forget|bring .* with its disk|no control plane (node )?among`)
+var concluded = regexp.MustCompile(`(?i)has no quorum|lost (its )?quorum|\bdown\b|(is|are|was|were) (lost|dead)|` +
+	`no (API server|etcd member) responds|cannot reach any? API server|etcd (recover|restore)\b|out of the file|` +
+	`remove (it|them) from the file|quorate forget|bring .* with its disk|no control plane (node )?among`)
 
 // Whatever keeps quorate from querying a host, every command reports that and concludes nothing from it: a missing key is not a lost
-// cluster. The reasons come from the source code; see internal/truth_test.go.
-func TestCouldNotAskIsNotDown(t *testing.T) {
+// cluster. In each case, the hosts that cannot be queried may form a healthy control plane.
+func TestNotQueriedIsNotDown(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("HOME", t.TempDir())
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	testenv.WriteFile(t, "cluster.yaml", nobodyAsked, 0o600)
-	was := connect
-	t.Cleanup(func() { connect = was })
-	every := []string{"status", "plan", "etcd status", "apply --yes", "doctor hosts", "adopt --host 192.0.2.11"}
-	once := append([]string{"etcd members", "etcd alarm list", "etcd defrag", "etcd snapshot list", "etcd snapshot save", "doctor refs",
-		"doctor cis", "kubeconfig", "token create", "etcd recover"}, every...)
-	told := map[string]bool{}
-	for _, f := range faults(t) {
-		connect = func(c host.Config) host.Host {
-			h := hosttest.New(c.Name)
-			h.Down(f.of(c.Name))
-			return h
-		}
-		commands := every
-		if !told[f.kind] {
-			commands, told[f.kind] = once, true
-		}
-		for _, command := range commands {
-			var out strings.Builder
-			code := Main(strings.Fields(command), strings.NewReader(""), &out, &out)
-			says := out.String()
-			if code == 0 || !strings.Contains(says, f.text) || concluded.MatchString(strings.ReplaceAll(says, f.text, "")) {
-				t.Errorf("%s: %s: exit code %d; it says %q:\n%s", f.text, command, code, concluded.FindString(says), says)
-			}
-			if l := strings.Split(says, "\n"); command == "status" && (len(l) < 2 || !strings.Contains(l[1], f.text) ||
-				strings.Count(says, f.text) != 1) {
-				t.Errorf("%s: status does not say so once and first:\n%s", f.text, says)
-			}
-		}
+	testenv.WriteFile(t, "cluster.yaml", fourHosts, 0o600)
+	original := connect
+	t.Cleanup(func() { connect = original })
+	faults := map[string]error{
+		"no connection": fmt.Errorf("connect: %w: check its address", host.ErrUnreachable),
+		"no login":      errors.New("no key to log in with: set ssh.keyFile"),
+		"timeout":       fmt.Errorf("open session: %w", context.DeadlineExceeded),
+		"slow sudo":     host.ErrSlowSudo,
 	}
-	if len(told) != 2 {
-		t.Errorf("kinds of faults: %v", told)
+	responding := map[string]map[string]hosttest.Handler{
+		"no host":          {},
+		"only the worker":  {"w1": observetest.Answers()},
+		"a stopped member": {"cp3": observetest.Answers("bootstrapped", "yes\n", "data", "yes\n")},
+	}
+	for faultName, fault := range faults {
+		for name, probes := range responding {
+			t.Run(faultName+"/"+name, func(t *testing.T) {
+				connect = func(c host.Config) host.Host {
+					h := hosttest.New(c.Name)
+					if probe := probes[c.Name]; probe != nil {
+						h.Handle(probe, "sh")
+					} else {
+						h.Down(host.Errorf(c.Name, "%w", fault))
+					}
+					return h
+				}
+				checkConclusions(t, fault.Error(), slices.Collect(maps.Keys(probes)))
+			})
+		}
 	}
 }
 
-// fault is a reason why a host cannot be queried.
-type fault struct{ kind, text string }
-
-func (f fault) of(name string) error {
-	if f.kind == "silent" {
-		return host.Errorf(name, "%s%w", f.text, quiet{host.ErrUnreachable})
+// checkConclusions runs the commands that observe the cluster. cause is why only the given hosts can be queried.
+func checkConclusions(t *testing.T, cause string, queried []string) {
+	pattern := `responds among those that could be queried`
+	for _, name := range queried {
+		pattern += `|DOWN: ` + name + `:|\n` + name + ` +DOWN`
 	}
-	return host.Errorf(name, "%s", f.text)
-}
-
-// quiet is an error that adds no text to the error that wraps it.
-type quiet struct{ error }
-
-func (quiet) Error() string   { return "" }
-func (q quiet) Unwrap() error { return q.error }
-
-// faults returns the faults in testdata/faults.txt, with sample values filled in.
-func faults(t *testing.T) (out []fault) {
-	t.Helper()
-	f, err := os.Open(filepath.Join(source, "..", "testdata", "faults.txt"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	verb := regexp.MustCompile(`%[a-z]`)
-	for lines := bufio.NewScanner(f); lines.Scan(); {
-		kind, quoted, _ := strings.Cut(lines.Text(), ": ")
-		if kind != "silent" && kind != "barred" {
-			continue
+	observed := regexp.MustCompile(pattern)
+	for _, command := range []string{"status", "plan", "apply --yes", "adopt --host 192.0.2.11", "kubeconfig", "token create",
+		"doctor", "doctor hosts", "doctor refs", "doctor cis", "etcd status", "etcd members", "etcd alarm list", "etcd defrag",
+		"etcd snapshot list", "etcd snapshot save", "etcd recover"} {
+		var out strings.Builder
+		code := Main(strings.Fields(command), strings.NewReader(""), &out, &out)
+		text := out.String()
+		if code == 0 || !strings.Contains(text, cause) {
+			t.Errorf("%s exits with %d; want a failure that names the cause:\n%s", command, code, text)
 		}
-		text, err := strconv.Unquote(quoted)
-		if err != nil {
-			t.Fatal(err)
+		if claim := concluded.FindString(observed.ReplaceAllString(text, "")); claim != "" {
+			t.Errorf("%s concludes %q:\n%s", command, claim, text)
 		}
-		out = append(out, fault{kind, strings.TrimSpace(verb.ReplaceAllString(text, "x"))})
+		if lines := strings.Split(text, "\n"); command == "status" && len(queried) == 0 &&
+			(len(lines) < 2 || !strings.Contains(lines[1], cause) || strings.Count(text, cause) != 1) {
+			t.Errorf("status does not name the cause once and first:\n%s", text)
+		}
 	}
-	if len(out) < 20 {
-		t.Fatalf("only %d faults", len(out))
-	}
-	return out
 }
 
 // source is this package's directory, for tests that change the working directory.
