@@ -4,26 +4,18 @@ import (
 	"net"
 	"slices"
 
-	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
-	"quorate.dev/quorate/internal/pki"
 )
 
 // An adopted host keeps its binaries, settings, container runtime and kubelet: their current state is the desired state. For its static
 // pods, only the flags in the cluster file are compared, and its certificates are desired with their current contents. The plan for an
 // adopted cluster is therefore empty until the file changes, yet stopped services and expired certificates still show up.
 
-// adoptedCluster is what all adopted clusters have in common.
-type adoptedCluster struct{ createdUnits }
-
-// adoptedHost is what all adopted hosts have in common.
-type adoptedHost struct{ ownHost }
-
-// prepare keeps the host's components, except for static pods. Load balancers and the pod network are managed by quorate if the file
-// requests them.
-func (adoptedHost) prepare(g *Goal, h *Host, _ HostTraits) {
+// keepComponents keeps an adopted host's components, except for static pods. Load balancers and the pod network are managed by quorate if
+// the file requests them.
+func (g *Goal) keepComponents(h *Host) {
 	for v := range model.NumComponents {
 		if !h.Inputs.Pods[v] && !slices.Contains(model.LocalLBs, v) && v != model.PodNetwork {
 			g.keep(h, v)
@@ -31,15 +23,12 @@ func (adoptedHost) prepare(g *Goal, h *Host, _ HostTraits) {
 	}
 }
 
-// route keeps the API server's route to etcd.
-func (adoptedHost) route(_ *Goal, _ *Host, is model.Host, want *model.Host) {
+// keepEtcdRoute keeps an adopted API server's route to etcd.
+func keepEtcdRoute(is model.Host, want *model.Host) {
 	if leads(is.EtcdVia) {
 		want.EtcdVia = is.EtcdVia
 	}
 }
-
-// command relies on the host's PATH.
-func (adoptedHost) command(_ layout.Layout, binary string) string { return binary }
 
 // keep makes the existing configuration of a component the desired one, if the host runs it.
 func (g *Goal) keep(h *Host, v model.Component) {
@@ -47,25 +36,6 @@ func (g *Goal) keep(h *Host, v model.Component) {
 		h.Services[v] = &service.Service{Name: h.Inputs.Layout.Unit(v), Kind: service.Adopted{}}
 		h.unrendered[v] = true
 	}
-}
-
-// adoptedLayout applies the paths, ports and unit names in spec.adopted.
-func adoptedLayout(file *spec.Cluster, at layout.Layout) layout.Layout {
-	if at.PKI.NoEtcdCAKey = file.Spec.Origins().EtcdUnmanaged(); at.PKI.NoEtcdCAKey {
-		at.PKI.EtcdClient = at.PKI.Leaf(pki.APIServerEtcdClient)
-	}
-	a := file.Spec.Adopted
-	at = at.With(a.Paths, a.Ports, a.Units)
-	at.PKI.Unencrypted, at.PKI.KeyElsewhere = file.Spec.Encryption.Provider == spec.EncryptionNone, file.Spec.PKI.CAKeyFile != ""
-	at.PKI.EncryptionOptional = !at.PKI.Unencrypted
-	return at
-}
-
-func (adoptedCluster) unsaved(h *Host) []string {
-	if h.Node.Etcd {
-		return nil
-	}
-	return []string{"the configuration of the dedicated etcd hosts (quorate etcd snapshot save --with-keys saves it)"}
 }
 
 // State returns the value by which a host's settings are compared. Without a block in the hosts file, quorate manages no settings.
@@ -87,10 +57,12 @@ func (g *Goal) KeepFound(have model.Cluster) {
 	if g.File.Spec.LoadBalancer.Kind == spec.ExternalBalancer {
 		g.keepOutside(have)
 	}
-	g.origin().follow(g, have)
+	if g.Layout.Origins.Adopted() {
+		g.keepAdoptedRoutes(have)
+	}
 }
 
-func (adoptedCluster) follow(g *Goal, have model.Cluster) {
+func (g *Goal) keepAdoptedRoutes(have model.Cluster) {
 	for id, h := range g.Hosts {
 		is, seen := have.Hosts[id]
 		if !seen {
@@ -98,7 +70,9 @@ func (adoptedCluster) follow(g *Goal, have model.Cluster) {
 		}
 		g.Want.Edit(id, func(want *model.Host) {
 			g.hostOriginOf(h).route(g, h, is, want)
-			g.etcdOrigin().route(g, h, is, want, have)
+			if g.Layout.Origins.Cloned(model.Etcd) {
+				g.keepEtcdServers(h, is, want, have)
+			}
 			g.keepProxy(h, is, want, have)
 		})
 	}

@@ -18,29 +18,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// adoptedKubeadm is a cluster that was adopted from kubeadm.
-type adoptedKubeadm struct{ adoptedCluster }
-
-func (adoptedKubeadm) hosts() (added, adopted, unmanaged hostOrigin) {
-	return addedToKubeadm{}, adoptedFromKubeadm{}, unmanagedMember{}
-}
-
-func (adoptedKubeadm) layout(file *spec.Cluster) layout.Layout {
-	own := layout.Kubeadm()
-	at, ranges := adoptedLayout(file, own), spec.Ranges(file.Spec.Network.ServiceCIDR)
-	if at.PKI.EtcdUnit = file.Spec.Adopted.EtcdUnit; !at.PKI.EtcdUnit && len(ranges) > 0 && ranges[0].Addr().Is6() {
-		at.Etcd.Local = layout.Loopback6
-	}
-	if file.Spec.LoadBalancer.Kind != spec.LocalBalancer { // an adopted proxy is never overwritten or retired as quorate's own nginx
-		at.Nginx, at.Units[model.Nginx] = own.Nginx, own.Units[model.Nginx]
-	}
-	return at
-}
-
-// finish adds the add-ons, which are edited and never rendered.
-func (adoptedKubeadm) finish(g *Goal) {
-	g.wantMarkers()
-	g.wantProxyPods()
+// wantAdoptedAddons adds the add-ons of an adopted kubeadm cluster, which are edited and never rendered.
+func (g *Goal) wantAdoptedAddons() {
 	file, addons := g.File.Spec, g.Want.Addons
 	if _, port, err := net.SplitHostPort(g.Base.Endpoint()); err == nil && file.LoadBalancer.Kind == spec.HAProxyBalancer {
 		g.editNodes(func(_ *Host, want *model.Host) {
@@ -60,10 +39,13 @@ func (adoptedKubeadm) finish(g *Goal) {
 }
 
 // addedToKubeadm is a host that quorate adds to an adopted kubeadm cluster.
-type addedToKubeadm struct{ kubeadmHost }
+type addedToKubeadm struct{}
 
-func (o addedToKubeadm) prepare(g *Goal, h *Host, seen HostTraits) {
-	o.kubeadmHost.prepare(g, h, seen)
+func (addedToKubeadm) prepare(g *Goal, h *Host, seen HostTraits) { g.followKubeadmCluster(h, seen) }
+
+// followKubeadmCluster sets what all hosts of an adopted kubeadm cluster have in common, whoever set them up.
+func (g *Goal) followKubeadmCluster(h *Host, seen HostTraits) {
+	g.useHostAddress(h)
 	h.Inputs.Layout.Kubelet.Data = g.keptKubeletData(seen)
 	if h.Inputs.Local() && h.Node.Worker && !h.Node.ControlPlane {
 		h.Inputs.Proxy = component.OwnProxy
@@ -82,8 +64,8 @@ func (g *Goal) keptKubeletData(seen HostTraits) string {
 	return seen.KubeletRoot
 }
 
-func (o addedToKubeadm) complete(g *Goal, h *Host, seen HostTraits) {
-	o.kubeadmHost.complete(g, h, seen)
+func (addedToKubeadm) complete(g *Goal, h *Host, seen HostTraits) {
+	g.wantInstalledWithKubeadm(h, seen)
 	g.adoptCerts(h, seen, func(c pki.Cert) bool { return c.KeepOwner }) // it is cloned along with the etcd unit
 	g.foundVersions(h, seen)
 	if h.imageSource = g.imageSource(h); h.imageSource != "" && !bringsDNS(g.File, g.Artifacts.Versions) {
@@ -99,11 +81,11 @@ func (addedToKubeadm) route(g *Goal, _ *Host, is model.Host, want *model.Host) {
 }
 
 // adoptedFromKubeadm is a host that kubeadm set up. It gets only what quorate's load balancers need.
-type adoptedFromKubeadm struct{ adoptedHost }
+type adoptedFromKubeadm struct{}
 
-func (o adoptedFromKubeadm) prepare(g *Goal, h *Host, seen HostTraits) {
-	addedToKubeadm{}.prepare(g, h, seen)
-	o.adoptedHost.prepare(g, h, seen)
+func (adoptedFromKubeadm) prepare(g *Goal, h *Host, seen HostTraits) {
+	g.followKubeadmCluster(h, seen)
+	g.keepComponents(h)
 	g.keepLocalRoute(h, seen)
 }
 
@@ -168,8 +150,13 @@ func (g *Goal) MovesKubelet(h *Host, server *url.URL) bool {
 	return g.File.Spec.LoadBalancer.Ours() && (!h.Node.ControlPlane || server.Hostname() != "" && ip == nil || former)
 }
 
-func (o adoptedFromKubeadm) route(g *Goal, h *Host, is model.Host, want *model.Host) {
-	o.adoptedHost.route(g, h, is, want)
+func (adoptedFromKubeadm) route(g *Goal, h *Host, is model.Host, want *model.Host) {
+	keepEtcdRoute(is, want)
+	g.routeKubelet(h, is, want)
+}
+
+// routeKubelet keeps the route of an adopted kubelet, unless it is to use the endpoint.
+func (g *Goal) routeKubelet(h *Host, is model.Host, want *model.Host) {
 	u, err := url.Parse(is.KubeletServer.Or(""))
 	if err != nil {
 		u = &url.URL{}

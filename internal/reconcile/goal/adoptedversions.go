@@ -20,18 +20,12 @@ const (
 	DNSAddon   = "coredns-version"
 )
 
-// upgraded ignores what a new host has received: it gets the file's version in any case.
-func (adoptedKubeadm) upgraded(g *Goal, seen map[model.HostID]HostTraits) bool {
-	return g.upgraded(seen, func(name string, is HostTraits) bool { return g.File.IsFound(name) && !is.Blank })
-}
-
-func (adoptedUnits) upgraded(g *Goal, seen map[model.HostID]HostTraits) bool {
-	return g.upgraded(seen, func(string, HostTraits) bool { return true })
-}
-
 // upgraded reports whether quorate is upgrading an adopted cluster to the file's Kubernetes version, or has done so: an API server has a
 // different version, or a host that counts has received the file's. A cluster that was manually upgraded beyond the file is left alone.
-func (g *Goal) upgraded(seen map[model.HostID]HostTraits, counts func(name string, is HostTraits) bool) bool {
+func (g *Goal) upgraded(seen map[model.HostID]HostTraits) bool {
+	if !g.Layout.Origins.Adopted() {
+		return false
+	}
 	to := g.Artifacts.Versions.Kubernetes
 	sent := func(is HostTraits, version string) bool {
 		return slices.Contains(is.Brought, path.Join(g.Layout.Own.Versions, "kubectl@"+version))
@@ -43,7 +37,9 @@ func (g *Goal) upgraded(seen map[model.HostID]HostTraits, counts func(name strin
 		if other && release.Compare(is.APIServer, to) > 0 && !sent(is, is.APIServer) {
 			return false
 		}
-		begun = begun || other || sent(is, to) && counts(h.Name, is)
+		// A host that is added to a kubeadm cluster gets the file's version in any case.
+		counts := !g.Layout.Origins.Kubeadm() || g.File.IsFound(h.Name) && !is.Blank
+		begun = begun || other || sent(is, to) && counts
 	}
 	return begun
 }

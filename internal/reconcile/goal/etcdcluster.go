@@ -40,7 +40,10 @@ func etcdCluster(sc component.Inputs, seen map[model.HostID]HostTraits) string {
 // EtcdURLs returns the URLs at which API servers and members should reach the members.
 func (g *Goal) EtcdURLs() (all []string) {
 	for _, n := range g.Base.EtcdMembers {
-		all = append(all, g.etcdOrigin().urls(g.Layout.Etcd, n.Address)...)
+		all = append(all, g.Layout.Etcd.ClientURL(n.Address))
+		if !g.Layout.Origins.EtcdUnmanaged() { // the peer port of an unmanaged etcd may be open only to members
+			all = append(all, g.Layout.Etcd.PeerURL(n.Address))
+		}
 	}
 	return all
 }

@@ -11,21 +11,16 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// etcdUnit is an adopted etcd unit, whose binaries and certificates are cloned along with it.
-type etcdUnit struct{ managedEtcd }
-
-// etcdBesidePods is such a unit beside kubeadm's static pods.
-type etcdBesidePods struct{ etcdUnit }
-
-// needed is empty until the file names a version: the unit keeps its own until then.
-func (etcdUnit) needed(file *spec.Cluster) []string {
-	if file.Spec.Artifacts.Versions["etcd"] == "" {
+// etcdSpares returns the binaries that replace those of an adopted etcd unit. The unit keeps its own until the file names a version.
+func etcdSpares(file *spec.Cluster) []string {
+	if !file.Spec.Origins().Cloned(model.Etcd) || file.Spec.Artifacts.Versions["etcd"] == "" {
 		return nil
 	}
 	return EtcdPrograms
 }
 
-func (u etcdUnit) complete(g *Goal, h *Host, seen HostTraits) {
+// keepEtcdUnit adapts a host to an adopted etcd unit, whose binaries and certificates are cloned along with it.
+func (g *Goal) keepEtcdUnit(h *Host, seen HostTraits) {
 	h.Joins = h.Node.Etcd && seen.NewMember
 	maps.DeleteFunc(h.Binaries, func(_ string, f artifact.File) bool { return slices.Contains(EtcdPrograms, f.Name) })
 	h.Certs = slices.DeleteFunc(h.Certs, func(c pki.Cert) bool { return c.Name == pki.EtcdServer || c.Name == pki.EtcdPeer })
@@ -33,25 +28,16 @@ func (u etcdUnit) complete(g *Goal, h *Host, seen HostTraits) {
 		h.Certs[i].KeepOwner = c.Path == g.Layout.PKI.EtcdClient.Cert // the unit may use it as its own
 	}
 	h.Certs = append(h.Certs, g.memberCerts(h)...)
-	if s, spares := h.Services[model.Etcd], u.needed(g.File); s != nil && len(spares) > 0 {
+	if s, spares := h.Services[model.Etcd], etcdSpares(g.File); s != nil && len(spares) > 0 {
 		s.Version = g.Artifacts.Versions.Etcd
 		h.addSpares(spares)
 	}
 }
 
-func (etcdUnit) route(g *Goal, h *Host, is model.Host, want *model.Host, have model.Cluster) {
-	alone, _ := g.localMembers(have)
-	g.keepEtcdServers(h, is, want, have, alone)
-}
-
-// route treats the API servers as local-only if none uses a remote member, because several may share one.
-func (etcdBesidePods) route(g *Goal, h *Host, is model.Host, want *model.Host, have model.Cluster) {
-	alone, remote := g.localMembers(have)
-	g.keepEtcdServers(h, is, want, have, alone && !remote)
-}
-
-// localMembers reports whether one of several adopted API servers uses only its local etcd member, and whether any uses another host's.
-func (g *Goal) localMembers(have model.Cluster) (alone, remote bool) {
+// usesLocalMembers reports whether the cluster's API servers use only their local etcd members, as one of several adopted ones does. With
+// kubeadm, none may use another host's member either, because several may share one.
+func (g *Goal) usesLocalMembers(have model.Cluster) bool {
+	var alone, remote bool
 	planes := 0
 	for _, n := range g.masters {
 		if id := model.HostID(n.Name); g.Hosts[id].Origin.Found() {
@@ -59,17 +45,18 @@ func (g *Goal) localMembers(have model.Cluster) (alone, remote bool) {
 			planes, alone, remote = planes+1, alone || uses == model.SetOf(id), remote || !uses.Without(model.SetOf(id)).IsEmpty()
 		}
 	}
-	return alone && planes > 1, remote
+	return alone && planes > 1 && !(remote && g.Layout.Origins.Kubeadm())
 }
 
 // keepEtcdServers sets the members that a host's API server should use. Its existing list loses the hosts that leave, and gains those that
-// join. apart means that the cluster's API servers use only their local members.
-func (g *Goal) keepEtcdServers(h *Host, is model.Host, want *model.Host, have model.Cluster, apart bool) {
+// join.
+func (g *Goal) keepEtcdServers(h *Host, is model.Host, want *model.Host, have model.Cluster) {
+	localOnly := g.usesLocalMembers(have)
 	id := model.HostID(h.Node.Name)
 	r, known := is.EtcdVia.Get()
 	listed := known && r.Kind == model.EachDirectly
 	switch {
-	case h.Node.Etcd && apart && (listed && r.Backends == model.SetOf(id) || !listed && h.Node.ControlPlane && !h.Origin.Found()):
+	case h.Node.Etcd && localOnly && (listed && r.Backends == model.SetOf(id) || !listed && h.Node.ControlPlane && !h.Origin.Found()):
 		r.Backends = model.SetOf(id)
 	case !listed:
 		return

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net/netip"
 	"slices"
-	"time"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/layout"
@@ -21,61 +19,6 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/lists"
 )
-
-// HostTraits are the observed facts about a host that its desired state depends on.
-type HostTraits struct {
-	CgroupV1   bool
-	ResolvConf string
-	CloudInit  bool
-	SELinux    bool
-	// ReadOnlyUsr means that nothing can be written below /usr.
-	ReadOnlyUsr bool
-	// KubeletRoot is the root directory of a kubelet that has joined the cluster, or "".
-	KubeletRoot string
-	// StreamModule is the path of nginx's stream module; "" for the layout's default.
-	StreamModule string
-	Interface    string // the network interface that has its internal address
-	// Taken are the ports of former endpoints on which unmanaged load balancers listen.
-	Taken         []string
-	PodCIDR       string // the pod CIDR according to the host
-	NodePodCIDR   string // the pod CIDR according to its Node object
-	NodeSince     time.Time
-	Address       string         // only for a host being removed: where its pods are reached until it is cleaned up
-	SecondAddress string         // the same, in the other IP family
-	Near          []netip.Prefix // the directly connected networks
-	EtcdCluster   EtcdCluster
-	// MayReturnStale means that the host is unreachable, is not an etcd member, and may come back with the data of a superseded cluster.
-	// No client is routed to it.
-	MayReturnStale bool
-	// Blank means that the host has no trace of a cluster, other than what quorate put there. It is used only for adopted clusters.
-	// Certs are its existing certificates and shared keys as PEM, keyed by path.
-	Blank bool
-	Certs map[string][]byte
-	// APIServer and Etcd are the versions on the host, and Brought the binaries that were uploaded to it.
-	APIServer, Etcd string
-	Brought         []string
-	// NewMember means that it has no etcd member yet, or one that quorate added.
-	NewMember bool
-	// ElectionTimeout is that of its adopted etcd unit; "" when it sets none.
-	ElectionTimeout string
-	// EndpointAt are the addresses to which the endpoint's name resolves there, for a load balancer of kind local.
-	// NamesLoopback means that quorate's block in its hosts file maps that name to loopback.
-	EndpointAt    []string
-	NamesLoopback bool
-	// Listed are the names in that block.
-	Listed []string
-	// ServesAPIPort means that its quorate-lb listens on the API servers' port.
-	ServesAPIPort bool
-	// APIOffLoopback means that its API server's static pod listens only on the host's address, or will.
-	APIOffLoopback bool
-	// Restored means that it took part in a restore onto new hosts. Lost are the addresses that it has blocked since then.
-	Restored bool
-	Lost     []string
-	// Moved is etcd.Recovery.Moved of a restore that is in progress on it.
-	Moved map[string]string
-	// Addresses are set if its address has changed.
-	Addresses Addresses
-}
 
 // Host is the desired state of one host.
 type Host struct {
@@ -103,9 +46,8 @@ type Host struct {
 	unrendered  [model.NumComponents]bool // the components that keep their files
 	localServer string                    // the server in the kubeconfigs of its control plane components; "" for loopback
 	imageSource string                    // model.Host.ImageSource
-	immovable   string                    // why its address cannot be changed
 	pinned      string                    // why its versions cannot be changed
-	Origin      model.Origin              // who set it up; see origins.go
+	Origin      model.Origin              // who set it up; see hostOrigin
 }
 
 // Goal is the desired state of the whole cluster.
@@ -156,7 +98,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 	if err != nil {
 		return nil, err
 	}
-	g.LeftOut, g.Upgraded, g.Want.Batch = disputed, g.origin().upgraded(g, seen), file.Spec.Batch()
+	g.LeftOut, g.Upgraded, g.Want.Batch = disputed, g.upgraded(seen), file.Spec.Batch()
 	g.learnRestored(seen)
 	g.learnMoves(nodes, seen)
 	g.learnCA(seen)
@@ -164,7 +106,10 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 	if err != nil {
 		return nil, err
 	}
-	base.Leaving, g.Queried = leaving(file, nodes, seen), g.etcdOrigin().queried(g.members)
+	base.Leaving = leaving(file, nodes, seen)
+	if g.Layout.Origins.EtcdUnmanaged() {
+		g.Queried = set(g.members).List()
+	}
 	for _, n := range nodes {
 		h, err := g.host(base, n, seen[model.HostID(n.Name)])
 		if err != nil {
@@ -175,9 +120,28 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 		g.Want.Put(model.HostID(n.Name), g.want(h, base))
 	}
 	g.skipKubeletVersions()
+	if err := g.wantAddons(base); err != nil {
+		return nil, err
+	}
+	g.Base, g.Want.Published = base, g.published(base)
+	g.Want.CAsCreated, g.Want.Origins = model.Is(true), g.Layout.Origins
+	if g.Layout.Origins.Adopted() {
+		g.wantMarkers()
+	}
+	if g.Layout.Origins.Kubeadm() {
+		g.wantProxyPods()
+	}
+	if g.Layout.Origins.AdoptedKubeadm() {
+		g.wantAdoptedAddons()
+	}
+	return g, nil
+}
+
+// wantAddons sets the digests of the add-ons that quorate renders.
+func (g *Goal) wantAddons(base component.Inputs) error {
 	digests, err := addon.Digests(base)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	// An add-on that the file disables must be absent. Nothing else is ever removed.
 	if _, on := digests[addon.AddonMetricsServer]; !on {
@@ -190,17 +154,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 			g.Want.Addons[name] = model.Valid(d)
 		}
 	}
-	g.Base, g.Want.Published = base, g.published(base)
-	g.Want.CAsCreated, g.Want.Origins = model.Is(true), g.Layout.Origins
-	g.origin().finish(g)
-	return g, nil
-}
-
-// LayoutOf returns the paths on a cluster's hosts.
-func LayoutOf(file *spec.Cluster) layout.Layout {
-	at := clusterOriginOf(file.Spec.Origins()).layout(file)
-	at.Origins = file.Spec.Origins()
-	return at
+	return nil
 }
 
 // ClusterAddon is the add-on that stores the applied file in the cluster, so that quorate can continue from any machine.

@@ -51,7 +51,12 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 	if sc.Pods[model.APIServer] && sc.Layout.CRIO {
 		h.pinned = "quorate cannot upgrade static pods on CRI-O yet: it cannot detect when the new pod is running"
 	}
-	g.etcdOrigin().complete(g, h, seen)
+	switch g.Layout.Origins[model.Etcd] {
+	case model.FoundUnits:
+		g.keepEtcdUnit(h, seen)
+	case model.Elsewhere:
+		h.leaveEtcdUnmanaged()
+	}
 	origin.complete(g, h, seen)
 	seen.Addresses.extend(h, seen.Certs)
 	if h.System.CloudInit = seen.CloudInit; seen.CloudInit {
@@ -89,7 +94,10 @@ func (g *Goal) services(h *Host) error {
 
 // Binary returns the command that runs a binary on a host.
 func (g *Goal) Binary(id model.HostID, name string) string {
-	return g.hostOriginOf(g.Host(id)).command(g.Layout, name)
+	if g.Host(id).Origin.Found() { // it is on the PATH
+		return name
+	}
+	return g.Layout.Binary(name)
 }
 
 // Host returns the desired state of a host, which is empty if the host is not in the file.

@@ -38,12 +38,8 @@ func ImageRef(file *spec.Cluster, v artifact.Versions, image string) (string, er
 // SingleImages returns the images that quorate can upload individually to an adopted cluster, each with its name in that cluster. It is
 // empty if nodes import whole sets.
 func SingleImages(file *spec.Cluster, v artifact.Versions, set []string) (map[string]string, error) {
-	return clusterOriginOf(file.Spec.Origins()).singleImages(file, v, set)
-}
-
-func (adoptedKubeadm) singleImages(file *spec.Cluster, v artifact.Versions, set []string) (map[string]string, error) {
 	unusedEtcd := file.Spec.Etcd.Topology != spec.TopologyStacked
-	if !file.Spec.Adopted.OwnImages() && !unusedEtcd {
+	if !file.Spec.Origins().AdoptedKubeadm() || !file.Spec.Adopted.OwnImages() && !unusedEtcd {
 		return nil, nil
 	}
 	refs := map[string]string{}

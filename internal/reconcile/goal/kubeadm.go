@@ -11,24 +11,19 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// createdKubeadm is a cluster that quorate creates with kubeadm.
-type createdKubeadm struct{ createdUnits }
-
-func (createdKubeadm) layout(*spec.Cluster) layout.Layout { return layout.Kubeadm() }
-func (createdKubeadm) hosts() (added, adopted, unmanaged hostOrigin) {
-	return kubeadmHost{}, adoptedHost{}, adoptedHost{}
-}
-func (createdKubeadm) finish(g *Goal) { g.wantProxyPods() }
-
 // kubeadmHost is a host on which quorate installs everything, and kubeadm writes the manifests.
-type kubeadmHost struct{ ownHost }
+type kubeadmHost struct{}
 
-func (kubeadmHost) prepare(g *Goal, h *Host, _ HostTraits) {
-	h.localServer = g.Layout.APIServer.URL(h.Node.Address)
-}
+func (kubeadmHost) prepare(g *Goal, h *Host, _ HostTraits)      { g.useHostAddress(h) }
+func (kubeadmHost) complete(g *Goal, h *Host, seen HostTraits)  { g.wantInstalledWithKubeadm(h, seen) }
+func (kubeadmHost) route(*Goal, *Host, model.Host, *model.Host) {}
 
-func (o kubeadmHost) complete(g *Goal, h *Host, seen HostTraits) {
-	o.ownHost.complete(g, h, seen)
+// useHostAddress points the kubeconfigs of the control plane components to the host's address, as kubeadm does.
+func (g *Goal) useHostAddress(h *Host) { h.localServer = g.Layout.APIServer.URL(h.Node.Address) }
+
+// wantInstalledWithKubeadm is wantInstalled, plus kubeadm itself and the image of kube-proxy.
+func (g *Goal) wantInstalledWithKubeadm(h *Host, seen HostTraits) {
+	g.wantInstalled(h, seen)
 	if !h.Node.ControlPlane && !h.Node.Worker {
 		return
 	}

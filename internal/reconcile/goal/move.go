@@ -1,9 +1,9 @@
 package goal
 
 import (
-	"cmp"
 	"slices"
 
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/util/lists"
@@ -63,5 +63,18 @@ func (a Addresses) replace(h *Host, c pki.Cert) pki.Cert {
 
 // NoMove returns why a host's address cannot be changed, or "" if it can. gone means that it no longer has the previous one.
 func (g *Goal) NoMove(h *Host, gone bool) string {
-	return cmp.Or(h.immovable, g.origin().noMove(g, h, gone))
+	if why := feature.MoveMember.Refusal(g.Layout.Origins); why != "" && h.Node.Etcd {
+		return why
+	}
+	if g.Layout.Origins.Adopted() {
+		if why := g.noAdoptedMove(h, gone); why != "" {
+			return why
+		}
+	}
+	if !gone && h.Node.Etcd && slices.ContainsFunc(g.IDs(), func(id model.HostID) bool {
+		return g.Hosts[id].Node.ControlPlane && !g.Hosts[id].Node.Etcd
+	}) {
+		return "with external etcd, quorate moves a member only once its host no longer has the previous address: remove that address"
+	}
+	return ""
 }

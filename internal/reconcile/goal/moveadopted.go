@@ -31,18 +31,14 @@ func (g *Goal) learnMoves(nodes []topology.Node, seen map[model.HostID]HostTrait
 			for _, old := range a.Previous {
 				if !slices.Contains(a.Remaining, old) {
 					g.left[old] = n
-				} else if a.Begun {
-					g.origin().beginMove(g, n, old)
-				} else {
+				} else if !a.Begun {
 					g.waiting = append(g.waiting, model.HostID(n.Name))
+				} else if g.Layout.Origins.Adopted() {
+					g.left[old], g.remaining = n, append(g.remaining, old)
 				}
 			}
 		}
 	}
-}
-
-func (adoptedCluster) beginMove(g *Goal, n topology.Node, previous string) {
-	g.left[previous], g.remaining = n, append(g.remaining, previous)
 }
 
 // MovedFrom returns the control plane node or etcd host that has left an address, unless another one has it now. Otherwise it returns "".
@@ -156,17 +152,13 @@ func (g *Goal) movedCert(h *Host, a Addresses, c pki.Cert) pki.Cert {
 	return c
 }
 
-func (o adoptedUnits) noMove(g *Goal, h *Host, gone bool) string {
-	if len(g.File.Spec.Adopted.Certificates) == 0 {
-		return "the file does not say which certificates need the new address: copy spec.adopted.certificates from the output of " +
-			"quorate adopt, which needs the previous address"
-	}
-	return o.adoptedCluster.noMove(g, h, gone)
-}
-
-func (o adoptedCluster) noMove(g *Goal, h *Host, gone bool) string {
+// noAdoptedMove returns why the files of an adopted cluster cannot follow a host's move, or "".
+func (g *Goal) noAdoptedMove(h *Host, gone bool) string {
 	_, notAddress := netip.ParseAddr(h.Node.Name)
 	switch other, taken := g.left[h.Node.Address]; {
+	case g.Layout.Origins.Cloned(model.Kubelet) && len(g.File.Spec.Adopted.Certificates) == 0:
+		return "the file does not say which certificates need the new address: copy spec.adopted.certificates from the output of " +
+			"quorate adopt, which needs the previous address"
 	case !gone && h.Node.Etcd && !g.survivesAnyMove():
 		return "clients depend on one control plane node, so the API is unavailable while that moves, and quorate moves a member only " +
 			"once its host no longer has the previous address: remove that address"
@@ -176,7 +168,7 @@ func (o adoptedCluster) noMove(g *Goal, h *Host, gone bool) string {
 		return fmt.Sprintf("that is the previous address of %s, whose move is not finished: first give it an unused address and apply",
 			other.Name)
 	}
-	return o.createdUnits.noMove(g, h, gone)
+	return ""
 }
 
 // survivesAnyMove reports whether clients can reach the API without any one control plane node.

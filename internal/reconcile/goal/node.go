@@ -20,5 +20,9 @@ func (g *Goal) NodeSettings(id model.HostID) kubeapi.NodeSettings {
 // NodeFits reports whether a node has the desired pod CIDR, labels and taints.
 func (g *Goal) NodeFits(id model.HostID, n kubeapi.NodeStatus) bool {
 	h := g.Host(id)
-	return g.hostOriginOf(h).nodeFits(h, g.NodeSettings(id), n)
+	if h.Origin.Found() && g.Layout.Origins.Cloned(model.Kubelet) { // quorate does not manage the labels of such a node
+		return true
+	}
+	_, labelled := n.Labels[kubeapi.ControlPlaneLabel]
+	return (h.Node.PodCIDR == "" || n.PodCIDR == h.Node.PodCIDR) && (labelled || !h.Node.ControlPlane) && n.Fits(g.NodeSettings(id))
 }

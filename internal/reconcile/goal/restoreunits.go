@@ -39,15 +39,18 @@ var UnitBinaries = [model.NumComponents][]string{
 // NeededToRestore is like Needed, but adds the binaries that new control plane nodes would otherwise copy from existing ones.
 func NeededToRestore(file *spec.Cluster, arch string) artifact.Needed {
 	n := Needed(file, arch)
+	if !file.Spec.Origins().Cloned(model.APIServer) {
+		return n
+	}
 	for _, h := range file.ControlPlanes() {
-		if more := clusterOriginOf(file.Spec.Origins()).neededToRestore(file, h.Name); h.CPUArch() == arch && len(more) > 0 {
+		if more := unitBinariesOn(file, h.Name); h.CPUArch() == arch && len(more) > 0 {
 			n.Binaries = lists.Set(slices.Concat(n.Binaries, more))
 		}
 	}
 	return n
 }
 
-func (adoptedUnits) neededToRestore(file *spec.Cluster, name string) (binaries []string) {
+func unitBinariesOn(file *spec.Cluster, name string) (binaries []string) {
 	for v := range model.NumComponents {
 		if file.Runs(name, v) {
 			binaries = append(binaries, UnitBinaries[v]...)

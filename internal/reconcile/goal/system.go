@@ -118,7 +118,14 @@ func Needed(file *spec.Cluster, arch string) artifact.Needed {
 	}) { // such as an etcd-only member
 		return artifact.Needed{Binaries: EtcdPrograms}
 	}
-	return clusterOriginOf(file.Spec.Origins()).needed(file)
+	if file.Spec.Origins().Cloned(model.Kubelet) {
+		return artifact.Needed{Binaries: unitSpares(file)}
+	}
+	n := artifact.Flavour(file.Spec.Kubernetes.Flavour, file.Spec.Addons.MetricsServer)
+	if file.Spec.ImageRepository != "" {
+		return n.WithoutImages()
+	}
+	return n
 }
 
 // programs returns the binaries that a host needs, keyed by the path of their symlinks.

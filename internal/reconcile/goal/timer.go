@@ -113,7 +113,9 @@ func (g *Goal) keysConfig(h *Host) agent.KeysConfig {
 	if vip := file.Spec.LoadBalancer.VIP; vip != nil && vip.PasswordFile != "" {
 		missing = append(missing, "the file spec.loadBalancer.vip.passwordFile")
 	}
-	missing = append(missing, g.origin().unsaved(h)...)
+	if g.Layout.Origins.Adopted() && !h.Node.Etcd {
+		missing = append(missing, "the configuration of the dedicated etcd hosts (quorate etcd snapshot save --with-keys saves it)")
+	}
 	var manifests []string
 	for _, v := range component.MadeByKubeadm {
 		if svc := h.Services[v]; svc != nil && path.Dir(svc.Path()) == g.Layout.Kubelet.Manifests {
@@ -186,7 +188,7 @@ func (g *Goal) keepConfig(h *Host) agent.Config {
 		PKI: g.Layout.PKI, KubeletClient: g.Layout.Kubelet.ClientPEM, EtcdData: g.Layout.Etcd.Data}
 	at := g.Layout.Own.Keep
 	c.Keep.TextfileFolder = g.File.Spec.Keep.TextfileFolder
-	g.origin().configureTimer(&c)
+	c.ApplyRenews = g.Layout.Origins.Cloned(model.APIServer) // the timer cannot tell which hand-written unit reads a certificate
 	if b := g.File.Spec.Backup(); g.backupTo(h) != "" {
 		c.Keep.Backup = &spec.Backup{Recipients: b.Recipients, Directory: b.Directory, S3: onHost(b.S3, at.BackupCredentials, at.BackupCA)}
 		c.Keep.Snapshots.EveryHours, c.Kubernetes = g.File.Spec.Keep.Snapshots.EveryHours, g.Artifacts.Versions.Kubernetes

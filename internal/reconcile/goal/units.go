@@ -4,10 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"quorate.dev/quorate/internal/agent"
-	"quorate.dev/quorate/internal/artifact"
-	"quorate.dev/quorate/internal/client/kubeapi"
-	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
@@ -15,28 +11,16 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// adoptedUnits is a cluster of hand-written units.
-type adoptedUnits struct{ adoptedCluster }
-
-func (adoptedUnits) layout(file *spec.Cluster) layout.Layout {
-	return adoptedLayout(file, layout.Systemd())
-}
-func (adoptedUnits) hosts() (added, adopted, unmanaged hostOrigin) {
-	return clonedHost{}, handmadeHost{}, handmadeHost{}
-}
-func (adoptedUnits) finish(g *Goal) { g.wantMarkers() }
-
-// configureTimer leaves certificates to apply: the timer cannot tell which hand-written unit must restart for a new one.
-func (adoptedUnits) configureTimer(c *agent.Config) { c.ApplyRenews = true }
-
-// needed returns the binaries that replace those of hand-written units in an upgrade.
-func (adoptedUnits) needed(file *spec.Cluster) artifact.Needed {
+// unitSpares returns the binaries that replace those of hand-written units in an upgrade.
+func unitSpares(file *spec.Cluster) []string {
 	kubernetes := []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl"}
-	return artifact.Needed{Binaries: append(kubernetes, etcdOriginOf(file.Spec.Origins()).needed(file)...)}
+	return append(kubernetes, etcdSpares(file)...)
 }
 
 // clonedHost is a host that joins a cluster of hand-written units. Binaries, images and certificates are cloned.
-type clonedHost struct{ ownHost }
+type clonedHost struct{}
+
+func (clonedHost) prepare(*Goal, *Host, HostTraits) {}
 
 // route has the host's nginx proxy all API servers, but not etcd.
 func (clonedHost) route(g *Goal, h *Host, _ model.Host, want *model.Host) {
@@ -57,14 +41,13 @@ func (g *Goal) unitsHost(h *Host, seen HostTraits) {
 }
 
 // handmadeHost is an adopted host with hand-written units.
-type handmadeHost struct{ adoptedHost }
+type handmadeHost struct{}
 
-// nodeFits accepts any node, because quorate does not manage its labels.
-func (handmadeHost) nodeFits(*Host, kubeapi.NodeSettings, kubeapi.NodeStatus) bool { return true }
+func (handmadeHost) prepare(g *Goal, h *Host, _ HostTraits) { g.keepComponents(h) }
 
 // route keeps the host's keys and its routes.
-func (o handmadeHost) route(g *Goal, h *Host, is model.Host, want *model.Host) {
-	o.adoptedHost.route(g, h, is, want)
+func (handmadeHost) route(_ *Goal, _ *Host, is model.Host, want *model.Host) {
+	keepEtcdRoute(is, want)
 	if is.Keys.Known() {
 		want.Keys = is.Keys
 	}

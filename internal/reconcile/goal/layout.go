@@ -1,0 +1,49 @@
+package goal
+
+import (
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/pki"
+)
+
+// LayoutOf returns the paths on a cluster's hosts.
+func LayoutOf(file *spec.Cluster) (at layout.Layout) {
+	origins := file.Spec.Origins()
+	switch {
+	case origins.AdoptedKubeadm():
+		at = adoptedKubeadmLayout(file)
+	case origins.Adopted():
+		at = adoptedLayout(file, layout.Systemd())
+	case origins.Kubeadm():
+		at = layout.Kubeadm()
+	default:
+		at = layout.Systemd()
+	}
+	at.Origins = origins
+	return at
+}
+
+// adoptedLayout applies the paths, ports and unit names in spec.adopted.
+func adoptedLayout(file *spec.Cluster, at layout.Layout) layout.Layout {
+	if at.PKI.NoEtcdCAKey = file.Spec.Origins().EtcdUnmanaged(); at.PKI.NoEtcdCAKey {
+		at.PKI.EtcdClient = at.PKI.Leaf(pki.APIServerEtcdClient)
+	}
+	a := file.Spec.Adopted
+	at = at.With(a.Paths, a.Ports, a.Units)
+	at.PKI.Unencrypted, at.PKI.KeyElsewhere = file.Spec.Encryption.Provider == spec.EncryptionNone, file.Spec.PKI.CAKeyFile != ""
+	at.PKI.EncryptionOptional = !at.PKI.Unencrypted
+	return at
+}
+
+func adoptedKubeadmLayout(file *spec.Cluster) layout.Layout {
+	own := layout.Kubeadm()
+	at, ranges := adoptedLayout(file, own), spec.Ranges(file.Spec.Network.ServiceCIDR)
+	if at.PKI.EtcdUnit = file.Spec.Adopted.EtcdUnit; !at.PKI.EtcdUnit && len(ranges) > 0 && ranges[0].Addr().Is6() {
+		at.Etcd.Local = layout.Loopback6
+	}
+	if file.Spec.LoadBalancer.Kind != spec.LocalBalancer { // an adopted proxy is never overwritten or retired as quorate's own nginx
+		at.Nginx, at.Units[model.Nginx] = own.Nginx, own.Units[model.Nginx]
+	}
+	return at
+}
