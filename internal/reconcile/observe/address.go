@@ -127,9 +127,9 @@ func immovable(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) s
 		return why
 	}
 	if !m.Active() {
-		return etcdOriginOf(g.Layout.Origins).misplaced(g, o, id, f)
+		return misplacedMember(g, o, id, f)
 	}
-	why, check := cmp.Or(g.NoMove(h, m.Gone), clusterOriginOf(g).notInTurn(g, h, m, f)), o.MoveChecks[id]
+	why, check := cmp.Or(g.NoMove(h, m.Gone), notInTurn(g, h, m, f)), o.MoveChecks[id]
 	switch member := o.Etcd.Members[id]; {
 	case !f.Has(address):
 		return "" // inTheWay reports that
@@ -154,6 +154,16 @@ func immovable(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) s
 	}
 	return fmt.Sprintf("its address has changed from %s to %s, but %s; alternatively, restore %[1]s on the host and in the file%[4]s",
 		m.From, address, why, orReplace(o, id, f, "with its new address"))
+}
+
+// misplacedMember returns the obstacle if a managed etcd lists a host's member at another address than the file does, or "".
+func misplacedMember(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
+	address, listed := g.Hosts[id].Node.Address, peerAddress(o.Etcd.Members[id])
+	if g.Layout.Origins.EtcdUnmanaged() || !f.Data || listed == "" || listed == address {
+		return ""
+	}
+	return fmt.Sprintf("its etcd member is listed at %s, which quorate cannot change to %s; change its peer URL with "+
+		"etcdctl member update%s", listed, address, orReplace(o, id, f, "with its new address"))
 }
 
 // recovering reports whether a recovery is requested, or in progress on any host.

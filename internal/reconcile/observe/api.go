@@ -85,8 +85,11 @@ func (v *APIView) CompareKept(file *spec.Cluster, text []byte, list []kubeapi.De
 	if err != nil {
 		return fmt.Errorf("kube-system/quorate-cluster: %w", err)
 	}
-	list = append(list, etcdOriginOf(file.Spec.Origins()).removed(old)...)
+	unmanagedEtcd := file.Spec.Origins().EtcdUnmanaged()
 	for _, h := range old {
+		if !unmanagedEtcd || !slices.Equal(h.Roles, []string{spec.RoleEtcd}) { // an unmanaged member has nothing to clean up
+			list = append(list, h)
+		}
 		v.Applied = append(v.Applied, h.Name)
 		if slices.Contains(h.Roles, spec.RoleControlPlane) {
 			v.Masters = append(v.Masters, model.HostID(h.Name))

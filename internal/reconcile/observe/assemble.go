@@ -73,8 +73,8 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 			c.Addons[name] = model.Unknown[model.Installed]("no API server responds")
 		}
 	}
-	if o.API.Err == nil {
-		clusterOriginOf(g).addons(o, g, &c)
+	if o.API.Err == nil && g.Layout.Origins.AdoptedKubeadm() {
+		o.adoptedAddons(g, &c)
 	}
 	return c
 }
@@ -88,7 +88,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	}
 	h.Obstacle, h.LeftOut = model.Is(what), left
 	h.Packages = model.Is(model.SetOf(f.Lacks...))
-	h.System = hostOriginOf(g, want.Origin).system(want, f)
+	h.System = systemState(want, f)
 	h.Binaries = programs(g, want, f)
 	h.Spares = spares(g, want, f.Brought)
 	h.Images = model.Is(model.SetOf(lists.Where(want.Images, func(i string) bool { return slices.Contains(f.Images, i) })...))
@@ -133,10 +133,10 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	if t, tried := o.Tried[id]; tried && h.Roles.Node() {
 		h.EndpointUp = t.Known()
 	}
-	h.EtcdUnresponsive = model.Is(o.HostsAt(g, etcdOriginOf(g.Layout.Origins).hushed(o, g, f.EtcdUnresponsive)))
+	h.EtcdUnresponsive = model.Is(o.HostsAt(g, o.withoutLeaderless(g, f.EtcdUnresponsive)))
 	o.ways(h, g, id, f)
 	h.Clean = model.Is(f.Marker == "" && len(f.Links) == 0 && !f.Data)
-	hostOriginOf(g, h.Origin).complete(h, f)
+	noteAdoption(h, g, f)
 }
 
 // rootOwns is the owner of all files except the services' own copies.
@@ -200,21 +200,6 @@ func stopped(u service.State) model.ComponentState {
 		out.Running = out.Running.Because("started a moment ago and may still exit")
 	}
 	return out
-}
-
-// settings compares the files and sysctls that quorate sets.
-func settings(want *goal.Host, f inspect.Facts) model.Known[model.Installed] {
-	sums := map[string]string{goal.HostsPath: f.HostsSum}
-	for _, file := range want.System.Files {
-		sums[file.Path] = f.Sums[file.Path]
-	}
-	digest := service.DiskDigest(sums)
-	for k, v := range want.System.Sysctls {
-		if f.Sysctls[k] != v {
-			return model.Invalid(digest).Because(fmt.Sprintf("%s is %s", k, cmp.Or(f.Sysctls[k], "not set")))
-		}
-	}
-	return model.Valid(digest)
 }
 
 // programs returns the digest of the installed binaries' versions. A symlink that switches with its component's restart may still point

@@ -54,16 +54,15 @@ func (ob *Observation) HostOfMember(m etcd.Member) model.HostID {
 	if len(m.PeerURLs) == 0 {
 		return model.HostID(m.Name)
 	}
-	return etcdOriginOf(ob.Goal.Layout.Origins).hostOf(ob, m)
-}
-
-// hostOf uses the address if the member has never started, and so has no name, or if its host was renamed.
-func (managedEtcd) hostOf(o *Observation, m etcd.Member) model.HostID {
-	name, by := model.HostID(m.Name), o.at(o.Goal, m.PeerURLs[0])
-	if _, wanted := o.Goal.Hosts[by]; wanted && m.Name != "" && o.isNot(by, m) {
+	if ob.Goal.Layout.Origins.Cloned(model.Etcd) {
+		return ob.hostOfUnitMember(m)
+	}
+	// The address decides if the member has never started, and so has no name, or if its host was renamed.
+	name, by := model.HostID(m.Name), ob.at(ob.Goal, m.PeerURLs[0])
+	if _, wanted := ob.Goal.Hosts[by]; wanted && m.Name != "" && ob.isNot(by, m) {
 		return name
 	}
-	if _, seen := o.Facts[by]; m.Name == "" || seen && o.Goal.Hosts[name] == nil {
+	if _, seen := ob.Facts[by]; m.Name == "" || seen && ob.Goal.Hosts[name] == nil {
 		return by
 	}
 	return name
@@ -105,12 +104,8 @@ func (ob *Observation) Identify(addresses map[string]model.HostID) {
 
 // Orphans returns the members that are not in the file, with their peer addresses. Removed hosts are normally read from the API. But if
 // the only remaining API server is down, only these hosts can provide that list, and it needs their quorum to start again.
-func (v EtcdView) Orphans(file *spec.Cluster) []kubeapi.Departed {
-	return etcdOriginOf(file.Spec.Origins()).orphans(v, file)
-}
-
-func (managedEtcd) orphans(v EtcdView, file *spec.Cluster) (out []kubeapi.Departed) {
-	if v.Err != nil || !v.Agreed {
+func (v EtcdView) Orphans(file *spec.Cluster) (out []kubeapi.Departed) {
+	if file.Spec.Origins().EtcdUnmanaged() || v.Err != nil || !v.Agreed {
 		return nil
 	}
 	ours := map[string]bool{}

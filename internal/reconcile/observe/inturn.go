@@ -28,10 +28,10 @@ func movingAlong(file *spec.Cluster, facts map[model.HostID]inspect.Facts, f ins
 	return nil
 }
 
-// notInTurn checks the host's running configuration.
-func (adoptedCluster) notInTurn(g *goal.Goal, h *goal.Host, m model.Move, f inspect.Facts) string {
+// notInTurn returns why a host's adopted configuration keeps it from moving while it still has its previous address, or "".
+func notInTurn(g *goal.Goal, h *goal.Host, m model.Move, f inspect.Facts) string {
 	switch {
-	case !m.Waiting() || len(f.Move.Recorded) > 0 && !f.Move.Finished:
+	case !g.Layout.Origins.Adopted() || !m.Waiting() || len(f.Move.Recorded) > 0 && !f.Move.Finished:
 	case slices.Contains(f.Move.Flags["advertise-address"], h.Node.Address):
 		return "only its etcd member uses the previous address, perhaps on purpose: remove that address if the member is to move"
 	case g.File.Spec.LoadBalancer.Ours() && slices.ContainsFunc(f.Listeners, func(l inspect.Listener) bool {
@@ -53,12 +53,15 @@ func (o *Observation) noteFollowers(c *model.Cluster, g *goal.Goal) {
 			}),
 			Files: hostsWhere(g, func(at model.HostID) bool { return at != id && o.Searches[at].Waiting.Has(id) }),
 		}
-		clusterOriginOf(g).followers(o, g, c, m, &found)
+		if g.Layout.Origins.Adopted() {
+			o.addAdoptedFollowers(g, c, m, &found)
+		}
 		c.Edit(id, func(h *model.Host) { h.Move.Followers = found })
 	}
 }
 
-func (adoptedCluster) followers(o *Observation, g *goal.Goal, c *model.Cluster, m clone.Move, found *model.Followers) {
+// addAdoptedFollowers adds the configurations that quorate does not render, and that have the previous address of a host.
+func (o *Observation) addAdoptedFollowers(g *goal.Goal, c *model.Cluster, m clone.Move, found *model.Followers) {
 	id := model.HostID(m.Name)
 	named := func(texts ...string) bool {
 		return m.Server && slices.ContainsFunc(m.From, func(old string) bool {

@@ -23,8 +23,19 @@ func (o *Observation) refused(f inspect.Facts, want *goal.Host) string {
 	case cert == nil:
 	case !f.Kubelet:
 		return "its client certificate expired on " + cert.NotAfter.UTC().Format(time.DateOnly)
-	case o.Shared != nil && want.Node.Name != "":
-		return clusterOriginOf(o.Goal).foreignCert(cert, o.Shared.CA.Cert, want.Node.Name)
+	case o.Shared != nil && want.Node.Name != "" && !o.Goal.Layout.Origins.Adopted(): // the signer of adopted kubelets is unknown
+		return foreignCert(cert, o.Shared.CA.Cert, want.Node.Name)
+	}
+	return ""
+}
+
+// foreignCert returns why a kubelet's client certificate is not valid for this node, or "".
+func foreignCert(cert *x509.Certificate, ca []byte, node string) string {
+	switch {
+	case !signed(cert, ca):
+		return "its client certificate was not issued by this cluster's CA"
+	case cert.Subject.CommonName != "system:node:"+node:
+		return "its client certificate does not match this node's name"
 	}
 	return ""
 }

@@ -40,8 +40,8 @@ func missingKeys(g *goal.Goal, shared *pki.Shared) (missing model.MissingKeys) {
 	switch {
 	case len(shared.MissingKeys()) > 1:
 		fix = "copy both to a control plane node"
-	case shared.CA.Missing != "":
-		fix += clusterOriginOf(g).caKeyAdvice()
+	case shared.CA.Missing != "" && g.Layout.Origins.Adopted():
+		fix += ", or set spec.pki.caKeyFile to a copy on this machine"
 	}
 	return model.MissingKeys{CA: shared.CA.Missing != "",
 		Why: fmt.Sprintf("no reachable control plane node has %s; %s", strings.Join(shared.MissingKeys(), " or "), fix)}

@@ -46,7 +46,7 @@ func ReadKeys(g *goal.Goal, facts map[model.HostID]inspect.Facts, former []model
 				k.public[id] = ca
 			}
 		}
-		s, err := pki.ParseKeyless(etcdOriginOf(g.Layout.Origins).withCAKey(g, facts, withCAKey(g, f.Files)), at)
+		s, err := pki.ParseKeyless(withEtcdCAKey(g, facts, withCAKey(g, f.Files)), at)
 		s.ID = pki.ParseID(f.Files[g.Layout.Own.ID])
 		trusted := g.Host(id).Node.ControlPlane || slices.Contains(former, id)
 		switch {

@@ -7,10 +7,10 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// hushed omits members without a leader, which accept client connections but serve none. Such a member is not hung, only waiting for its
-// peers or for valid certificates, which its own host can tell.
-func (managedEtcd) hushed(o *Observation, g *goal.Goal, urls []string) []string {
-	if len(urls) == 0 {
+// withoutLeaderless filters the etcd URLs that timed out. It omits members without a leader, which accept client connections but serve
+// none. Such a member is not hung, only waiting for its peers or for valid certificates, which its own host can tell.
+func (o *Observation) withoutLeaderless(g *goal.Goal, urls []string) []string {
+	if len(urls) == 0 || g.Layout.Origins.EtcdUnmanaged() { // no probe runs beside an unmanaged member
 		return urls
 	}
 	waits := map[string]bool{}

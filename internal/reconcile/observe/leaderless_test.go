@@ -30,7 +30,7 @@ func TestWhoWaitsForALeaderDoesNotHang(t *testing.T) {
 		"could not be queried now": {inspect.Facts{Err: errors.New("no answer")}, []string{client, peer}},
 	} {
 		o := &Observation{Facts: map[model.HostID]inspect.Facts{"cp1": c.f}}
-		if got := (managedEtcd{}).hushed(o, g, []string{client, peer}); !slices.Equal(got, c.want) {
+		if got := o.withoutLeaderless(g, []string{client, peer}); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}

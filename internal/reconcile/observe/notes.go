@@ -21,7 +21,7 @@ import (
 
 // Notes returns what the reader of a plan should know, and no step takes care of.
 func (o *Observation) Notes() []string {
-	return slices.Concat(o.MissingKeys(), o.NoEncryptionKey(), o.JoinedByOthers(), o.outsideLearns(), clusterOriginOf(o.Goal).stayBehind(o),
+	return slices.Concat(o.MissingKeys(), o.NoEncryptionKey(), o.JoinedByOthers(), o.outsideLearns(), o.formerEndpointClients(),
 		o.ExpiredKubeconfigs(time.Now()))
 }
 
@@ -106,7 +106,13 @@ func (o *Observation) JoinedByOthers() (notes []string) {
 	if len(names) > 1 {
 		it = "them"
 	}
-	todo := clusterOriginOf(o.Goal).takeOver(all, it)
+	todo := "add to spec.hosts in the file:"
+	switch origins := o.Goal.Layout.Origins; {
+	case origins.Adopted():
+		todo = "run quorate adopt again, or add " + all + " to spec.adopted.hosts and to spec.hosts:"
+	case !origins.Kubeadm():
+		todo = "drain " + it + ", delete the node, reinstall the machine, and " + todo
+	}
 	return append(notes, fmt.Sprintf("%s joined the cluster outside quorate, or came back after `quorate forget`: "+
 		"nothing will be changed there. To have quorate manage %s, %s\n%s", all, it, todo, strings.Join(lines, "\n")))
 }
@@ -137,4 +143,20 @@ func (o *Observation) DNSCrashes() string {
 	}
 	return fmt.Sprintf("CoreDNS is crash-looping on %s; check its log: kubectl -n kube-system logs -l %s. "+
 		"If you change the host's resolv.conf, delete those pods, because they keep the old one", strings.Join(lists.Set(nodes), ", "), DNSPods)
+}
+
+// formerEndpointClients lists the clients that still use a former endpoint, and that no step will move.
+func (o *Observation) formerEndpointClients() (notes []string) {
+	if !o.Goal.Layout.Origins.Adopted() || o.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer {
+		return nil
+	}
+	for _, e := range o.Goal.File.Spec.FormerEndpoints {
+		if users := o.Configured(e); len(users) > 0 {
+			notes = append(notes, fmt.Sprintf("still configured to use %s: %s. quorate does not switch them to %s: "+
+				"change the server in each, restart the kubelets, and run kubectl -n kube-system rollout restart daemonset/kube-proxy before %s "+
+				"is removed", e, strings.Join(users, ", "),
+				o.Goal.File.Spec.ControlPlaneEndpoint, e))
+		}
+	}
+	return notes
 }

@@ -31,18 +31,29 @@ func obstacle(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) st
 	if f.Marker != "" && f.Marker != g.Want.Name {
 		return fmt.Sprintf("it belongs to the cluster %q; run `quorate reset` with that cluster's file first", f.Marker)
 	}
-	if !wanted {
+	if !wanted || h.Origin == model.Elsewhere {
 		return ""
 	}
-	return hostOriginOf(g, h.Origin).obstacle(g, o, id, f)
-}
-
-// firstObstacle returns the most fundamental obstacle on a host. unfit is the one that follows from its origin, if any.
-func firstObstacle(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts, unfit string) string {
-	if why := cmp.Or(stranger(g, o, id, f), unfit); why != "" {
+	if why := cmp.Or(stranger(g, o, id, f), unfit(g, o, id, f)); why != "" {
 		return why
 	}
-	return strings.Join(inTheWay(g, o, g.Hosts[id], id, f), "; also: ")
+	return strings.Join(inTheWay(g, o, h, id, f), "; also: ")
+}
+
+// unfit returns why what is installed on a machine does not fit its entry in the file, or "".
+func unfit(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
+	switch origin := g.Hosts[id].Origin; {
+	case origin == model.FoundUnits: // such a worker cannot be promoted
+		return noControlPlane(g, id, f)
+	case origin == model.FoundPods:
+		firm, _ := onlyWorker(g, o, id, f)
+		return firm
+	case !g.Layout.Origins.Cloned(model.Containerd):
+		return occupied(g, o, id, f, g.Layout, g.Layout.WithCRIO())
+	case f.Marker == "": // it is about to get clones of another host's components, including the runtime
+		return occupied(g, o, id, f, g.Layout)
+	}
+	return ""
 }
 
 // occupied describes unmanaged components or data on a machine that quorate is to set up. runtimes are the container runtimes that it
@@ -78,7 +89,7 @@ func additionalPod(at layout.Layout, file string) bool {
 // be repaired.
 func onlyWorker(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) (firm, left string) {
 	at := g.Layout.PKI
-	if firm = noControlPlane(g, o, id, f); firm == "" {
+	if firm = noControlPlane(g, id, f); firm == "" {
 		return "", ""
 	}
 	n, there := o.API.Nodes[id]
@@ -96,7 +107,7 @@ func onlyWorker(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) 
 }
 
 // noControlPlane describes an adopted host that the file lists as a control plane node, and that has no trace of one.
-func noControlPlane(g *goal.Goal, _ *Observation, id model.HostID, f inspect.Facts) string {
+func noControlPlane(g *goal.Goal, id model.HostID, f inspect.Facts) string {
 	at := g.Layout.PKI
 	if !g.Hosts[id].Node.ControlPlane || f.Data || f.Up(model.APIServer) ||
 		len(f.Files[at.CA.Key])+len(f.Files[at.Leaf(pki.APIServer).Cert]) > 0 {
@@ -127,8 +138,21 @@ func inTheWay(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f ins
 			"volume's hostPath) or, if the members differ, make %[1]s a symbolic link to it", g.Layout.Etcd.Data)
 	}
 	network := lists.Without([]string{unfitNetwork(h, f), noInterface(g, h, f), heldByOthers(g, h, f)}, []string{""})
-	return slices.Concat(whys, network, hostOriginOf(g, h.Origin).unready(g, o, id, f), taken(g, h, f), soleElsewhere(g, o, h, f),
+	return slices.Concat(whys, network, unready(g, o, id, f), taken(g, h, f), soleElsewhere(g, o, h, f),
 		behindHTTPProxy(g, o, h, f), lists.Map(SecondManifests(h, f), finding.Finding.Summary))
+}
+
+// unready returns the problems that would keep a machine from becoming a node. An adopted host has none.
+func unready(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) []string {
+	if g.Hosts[id].Origin.Found() {
+		return nil
+	}
+	swap := ""
+	if fail, set := g.File.Spec.KubeletConfiguration["failSwapOn"]; f.Swap && !(set && fail == false) {
+		swap = "swap is on, which prevents the kubelet from starting; run `swapoff -a` and remove it from /etc/fstab, or set " +
+			"kubeletConfiguration.failSwapOn: false"
+	}
+	return lists.Without([]string{unheard(g, o, g.Hosts[id], id, f), swap, twin(g, o, id, f, false)}, []string{""})
 }
 
 // noInterface reports a candidate for the virtual IP that has no interface to announce it on. The default is the interface with the
@@ -164,10 +188,15 @@ func leftOut(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) str
 	if why := g.LeftOut[id]; why != "" {
 		return why
 	}
-	if _, wanted := g.Hosts[id]; !wanted {
-		return ""
+	switch h, wanted := g.Hosts[id]; {
+	case !wanted:
+	case !h.Origin.Found():
+		return twin(g, o, id, f, true)
+	case h.Origin == model.FoundPods:
+		_, left := onlyWorker(g, o, id, f)
+		return left
 	}
-	return hostOriginOf(g, g.Hosts[id].Origin).leftOut(g, o, id, f)
+	return ""
 }
 
 // NewMachineID is the command that gives a cloned machine its own ID. It also removes D-Bus's copy, from which the old ID would be
@@ -222,8 +251,9 @@ func stranger(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) st
 		h, _ := g.File.Host(string(id))
 		return fmt.Sprintf("the machine at %s is %s, not %s; correct the addresses of both in the file", h.Address, other, id)
 	}
-	if why := etcdOriginOf(g.Layout.Origins).renamed(o, id, f); why != "" {
-		return why
+	if f.MemberName != "" && f.MemberName != string(id) && !g.Layout.Origins.Cloned(model.Etcd) { // an adopted unit may use any name
+		return fmt.Sprintf("it was set up as %s, and a host cannot be renamed: restore the name %s in the file%s", f.MemberName,
+			f.MemberName, orReplace(o, id, f, "as "+string(id)))
 	}
 	if old, other := o.API.Elsewhere[id]; other && f.Marker == "" {
 		return fmt.Sprintf("the cluster knows %s as the machine at %s, but this is a different machine: remove %s from the file and apply to "+
@@ -239,42 +269,4 @@ func peerAddress(m etcd.Member) string {
 		return ""
 	}
 	return etcd.HostOf(m.PeerURLs[0])
-}
-
-// taken finds unmanaged processes on ports that the host's components need.
-func taken(g *goal.Goal, h *goal.Host, f inspect.Facts) (whys []string) {
-	for v := range model.NumComponents {
-		if h.Services[v] == nil || f.Up(v) || f.Services[v].Moving {
-			continue
-		}
-		want := slices.Clone(g.Layout.Ports(v))
-		if slices.Contains(model.Balancers, v) {
-			want = append(want, fmt.Sprint(g.File.EndpointPort()))
-		}
-		for _, l := range f.Listeners {
-			// A listener without a PID is ignored: its process started or exited during the probe.
-			other := slices.ContainsFunc(model.Balancers, func(d model.Component) bool { return l.Unit == g.Layout.Unit(d) })
-			if other && slices.Contains(model.Balancers, v) {
-				continue // they share the port until one replaces the other
-			}
-			if sharesPort(g, h, v, l) {
-				continue
-			}
-			if l.Unit == inspect.PodsGroup && h.Services[v].IsPod() {
-				continue // it was restarted after the pods were listed
-			}
-			if slices.Contains(want, l.Port) && l.Unit != g.Layout.Unit(v) && l.PID != 0 {
-				why := fmt.Sprintf("port %s, which %s needs, is in use by %s (pid %d)", l.Port, v, l.Process, l.PID)
-				whys = lists.Add(whys, why+hostOriginOf(g, h.Origin).portAdvice(v)) // it may listen on several addresses
-			}
-		}
-	}
-	return whys
-}
-
-// sharesPort reports whether a component and a listener are a host's API server and its nginx, where the endpoint has the API server's
-// port. One then listens on the host's address, and the other on loopback.
-func sharesPort(g *goal.Goal, h *goal.Host, v model.Component, l inspect.Listener) bool {
-	other, paired := map[model.Component]model.Component{model.APIServer: model.Nginx, model.Nginx: model.APIServer}[v]
-	return paired && h.Services[other] != nil && l.Unit == g.Layout.Unit(other) && fmt.Sprint(g.File.EndpointPort()) == g.Layout.APIServer.Port
 }

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"quorate.dev/quorate/internal/config/feature"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/util/lists"
@@ -62,5 +64,11 @@ func (o *Observation) noSwap(g *goal.Goal, id, other model.HostID) string {
 	if len(swapped) > mostSwapped {
 		return fmt.Sprintf("at most %d members can take each other's addresses at once", mostSwapped)
 	}
-	return clusterOriginOf(g).noSwap(g)
+	if why := feature.SwapMembers.Refusal(g.Layout.Origins); why != "" {
+		return why
+	}
+	if release.Compare(g.Artifacts.Versions.Of(model.Etcd.String()), checksRecipient) < 0 {
+		return "a swap needs etcd " + checksRecipient + " or later"
+	}
+	return ""
 }

@@ -90,7 +90,7 @@ func TestHandmade(t *testing.T) {
 			h.Components[v] = componentState(g.Hosts["cp1"].Services[v], v, f)
 		}
 		o.ways(&h, g, "cp1", f)
-		hostOriginOf(g, h.Origin).complete(&h, f)
+		noteAdoption(&h, g, f)
 		if !h.Backends.Is(model.SetOf[model.HostID]("cp1", "cp3")) || !h.Etcd.Bootstrapped.Is(true) {
 			t.Errorf("its nginx leads to %s", h.Backends)
 		}

@@ -13,18 +13,14 @@ import (
 )
 
 // unlisted reports whether a node or etcd member that is not in the file was joined outside quorate, rather than removed from the file.
-func (o *Observation) unlisted(g *goal.Goal, id model.HostID) bool {
-	return etcdOriginOf(g.Layout.Origins).unlisted(o, g, id)
-}
-
-// unlisted holds if no applied file has listed the host, and it has no marker file. While no API server responds, only the marker file
+// That holds if no applied file has listed the host, and it has no marker file. While no API server responds, only the marker file
 // can tell, so every other member that a quorum lists is left alone.
-func (managedEtcd) unlisted(o *Observation, g *goal.Goal, id model.HostID) bool {
+func (o *Observation) unlisted(g *goal.Goal, id model.HostID) bool {
 	f := o.Facts[id]
 	n, node := o.API.Nodes[id]
 	_, member := o.Etcd.Members[id]
 	switch {
-	case g.Hosts[id] != nil || f.Marker != "" || n.Leaving || !node && !member:
+	case g.Layout.Origins.EtcdUnmanaged(), g.Hosts[id] != nil || f.Marker != "" || n.Leaving || !node && !member:
 		return false
 	case o.API.Err != nil:
 		return o.Etcd.Agreed && !g.Departs(id, false)
@@ -45,7 +41,7 @@ func (o *Observation) neverNamed(g *goal.Goal, id model.HostID, f inspect.Facts,
 	if g.Departs(id, left || o.API.InAppliedFile(id)) {
 		return false
 	}
-	return clusterOriginOf(g).joinedByOthers(o)
+	return g.Layout.Origins.Adopted() || len(o.API.Applied) > 0 // in a new cluster, every node is quorate's until a file is stored
 }
 
 // reinstalled reports whether a machine was observed to run no node other than name: it is empty, or was set up under that name.

@@ -32,7 +32,7 @@ func (o *Observation) ways(h *model.Host, g *goal.Goal, id model.HostID, f inspe
 	if h.Runs(model.APIServer) {
 		h.EtcdVia = model.Unknown[model.Route]("its API server's flags could not be observed")
 		if len(f.EtcdServers) > 0 {
-			h.EtcdVia = model.Is(etcdOriginOf(g.Layout.Origins).route(o, g, id, f))
+			h.EtcdVia = model.Is(o.etcdRoute(g, id, f))
 		}
 		if h.EtcdVia.Is(model.Route{Kind: model.LocalBalancer}) && h.EtcdBackends.Is(model.HostSet{}) {
 			h.EtcdBackends = model.Unknown[model.HostSet]("the backends of its etcd load balancer could not be observed")
@@ -180,9 +180,15 @@ func (o *Observation) held(g *goal.Goal, c *model.Cluster) {
 	}
 }
 
-// route is either direct, or through a load balancer on loopback.
-func (managedEtcd) route(o *Observation, g *goal.Goal, id model.HostID, f inspect.Facts) model.Route {
+// etcdRoute returns a running API server's route to etcd, which is either direct or through a load balancer on loopback.
+func (o *Observation) etcdRoute(g *goal.Goal, id model.HostID, f inspect.Facts) model.Route {
 	w := model.Route{Kind: model.EachDirectly}
+	if g.Layout.Origins.EtcdUnmanaged() && !g.Host(id).Node.Etcd { // any name or load balancer counts as all members
+		for _, n := range g.Base.EtcdMembers {
+			w.Backends = w.Backends.With(model.HostID(n.Name))
+		}
+		return w
+	}
 	for _, server := range f.EtcdServers {
 		u, err := url.Parse(server)
 		switch {

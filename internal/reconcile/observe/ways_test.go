@@ -75,7 +75,7 @@ func TestWays(t *testing.T) {
 		"its balancer": {[]string{"https://127.0.0.1:2378"}, model.Route{Kind: model.LocalBalancer}},
 		"none":         {nil, model.Route{Kind: model.EachDirectly}},
 	} {
-		if got := etcdOriginOf(g.Layout.Origins).route(o, g, "cp2", inspect.Facts{EtcdServers: at.servers}); got != at.want {
+		if got := o.etcdRoute(g, "cp2", inspect.Facts{EtcdServers: at.servers}); got != at.want {
 			t.Errorf("%s: %v, not %v", name, got, at.want)
 		}
 	}

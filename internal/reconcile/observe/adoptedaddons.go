@@ -12,12 +12,8 @@ import (
 	"quorate.dev/quorate/internal/render/kubeadm"
 )
 
-// adoptedKubeadm is a cluster that was adopted from kubeadm.
-type adoptedKubeadm struct{ adoptedCluster }
-
-func (adoptedKubeadm) hosts() (added, adopted hostOrigin) { return addedHost{}, adoptedHost{} }
-
-func (adoptedKubeadm) addons(o *Observation, g *goal.Goal, c *model.Cluster) {
+// adoptedAddons sets the state of the add-ons that are edited rather than rendered.
+func (o *Observation) adoptedAddons(g *goal.Goal, c *model.Cluster) {
 	c.Addons[addon.AddonKubeadm] = o.entered(g)
 	if _, wanted := g.Want.Addons[addon.AddonKubeProxy]; wanted { // only its server is compared
 		c.Addons[addon.AddonKubeProxy] = model.Valid(service.AsFound)
@@ -47,8 +43,9 @@ func (o *Observation) entered(g *goal.Goal) model.Known[model.Installed] {
 			}
 		}
 	}
-	if e := cc.Etcd.External; e != nil {
-		lacks = append(lacks, etcdOriginOf(g.Layout.Origins).outdatedEndpoints(o, g, e.Endpoints)...)
+	if e := cc.Etcd.External; e != nil && g.Layout.Origins.Cloned(model.Etcd) &&
+		!slices.Equal(e.Endpoints, g.EtcdEndpoints(e.Endpoints, o.leaves)) {
+		lacks = append(lacks, "the current etcd members")
 	}
 	if g.KubeadmLacksEncryption(cc, o.Shared) {
 		lacks = append(lacks, "the encryption configuration")
