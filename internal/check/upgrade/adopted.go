@@ -44,11 +44,13 @@ func (l *checker) pod(id model.HostID, v model.Component, is service.State, want
 		l.note(finding.Error, "images", "reference images by tag, without a digest, and keep containerd's state directory at its default path",
 			"the runtime of %s does not report the version of %s, so its restart could be considered complete too early", id, v)
 	}
-	l.origin().manifest(l, id, v, is, want)
+	if l.ob.Have.Origins.AdoptedKubeadm() {
+		l.manifest(id, v, is, want)
+	}
 }
 
-// manifest checks that the manifest can be edited, and that the new version knows its flags.
-func (adoptedKubeadm) manifest(l *checker, id model.HostID, v model.Component, is service.State, want *service.Service) {
+// manifest checks that an adopted manifest can be edited, and that the new version knows its flags.
+func (l *checker) manifest(id model.HostID, v model.Component, is service.State, want *service.Service) {
 	pod, err := edit.ReadPod(is.Manifest)
 	if err != nil {
 		l.note(finding.Error, "flags", "rewrite the manifest in kubeadm's format", "%s on %s cannot be edited: %v", want.Path(), id, err)
@@ -123,11 +125,6 @@ func (l *checker) unit(id model.HostID, v model.Component, is service.State) {
 	if f.ReadOnlyUsr && strings.HasPrefix(is.Argv[0], "/usr/") {
 		l.note(finding.Error, "nodes", "move it to a writable directory", "%s on %s is read-only", is.Argv[0], id)
 	}
-}
-
-func (adoptedKubeadm) addons(ctx context.Context, l *checker, on model.HostID) {
-	l.unless("gates", l.foundProxy(ctx, on))
-	l.unless("coredns", l.foundDNS(ctx, on))
 }
 
 // foundProxy checks the kube-proxy of an adopted kubeadm cluster.

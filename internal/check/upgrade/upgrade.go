@@ -74,7 +74,10 @@ func Run(ctx context.Context, ob *observe.Observation, to release.Target, from S
 	if serving := ob.Have.Serving(); len(serving) > 0 {
 		l.unless("drains", l.drains(ctx, serving[0]))
 		l.unless("runtimes", l.runtimes(ctx, serving[0]))
-		l.origin().addons(ctx, &l, serving[0])
+		if ob.Have.Origins.AdoptedKubeadm() { // its add-ons are edited rather than rendered
+			l.unless("gates", l.foundProxy(ctx, serving[0]))
+			l.unless("coredns", l.foundDNS(ctx, serving[0]))
+		}
 		if len(l.From) > 0 && release.Minor(l.From[0]) != release.Minor(l.To) {
 			l.unless("objects", cmp.Or(l.unstable(ctx, serving[0]), l.definitions(ctx, serving[0])))
 			l.unless("agents", l.agents(ctx, serving[0]))

@@ -14,7 +14,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
 	"quorate.dev/quorate/internal/render/component"
@@ -44,7 +43,7 @@ const (
 // Addons returns all add-ons of the cluster, in the order in which they are applied. ca is the cluster's CA certificate in PEM. It is
 // used only in cluster-info, and no digest depends on it.
 func Addons(sc component.Inputs, ca []byte) ([]Addon, error) {
-	out, dns, err := model.ForCluster(sc.Layout.Origins, own, ofKubeadm, adoptedKubeadm, adoptedUnits)(sc, ca)
+	out, dns, err := baseAddons(sc, ca)
 	if err != nil {
 		return nil, err
 	}
@@ -64,8 +63,18 @@ func Addons(sc component.Inputs, ca []byte) ([]Addon, error) {
 	return out, nil
 }
 
-// own returns the add-ons of the systemd flavour: those to apply first, and the cluster DNS.
-func own(sc component.Inputs, ca []byte) (base []Addon, dns Addon, err error) {
+// baseAddons returns the add-ons that every cluster needs, and the cluster DNS. An adopted cluster already has everything except
+// quorate's RBAC bindings.
+func baseAddons(sc component.Inputs, ca []byte) (base []Addon, dns Addon, err error) {
+	switch origins := sc.Layout.Origins; {
+	case origins.AdoptedKubeadm():
+		return []Addon{{Name: AddonRBAC, Objects: bindings()}}, dns, nil
+	case origins.Adopted():
+		// Hand-written API servers reach kubelets under their own user name, and common guides give that binding the same name as quorate's.
+		return []Addon{{Name: AddonRBAC, Objects: ownBindings()}}, dns, nil
+	case origins.Kubeadm():
+		return byKubeadm(sc)
+	}
 	info, err := clusterInfo(sc, ca)
 	if err != nil {
 		return nil, dns, err

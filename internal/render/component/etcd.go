@@ -179,12 +179,8 @@ const (
 // EtcdQuota returns the maximum size of the database of the host's etcd member, in bytes.
 func EtcdQuota(sc Inputs) int64 {
 	own, _ := strconv.ParseInt(sc.extra("etcd")[quotaFlag], 10, 64)
-	return cmp.Or(own, etcdOriginOf(sc.Layout).quota(sc))
-}
-
-func (managedEtcd) quota(sc Inputs) int64 {
-	if sc.Pods[model.Etcd] {
-		return defaultQuota
+	if sc.Pods[model.Etcd] || sc.Layout.Origins.Cloned(model.Etcd) || sc.Layout.Origins.EtcdUnmanaged() { // quorate renders no unit
+		return cmp.Or(own, defaultQuota)
 	}
-	return etcdQuota
+	return cmp.Or(own, etcdQuota)
 }

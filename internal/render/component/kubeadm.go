@@ -137,8 +137,6 @@ func etcdEndpoints(sc Inputs) []string {
 	return lists.Map(topology.ByName(sc.EtcdMembers), func(n topology.Node) string { return sc.Layout.Etcd.ClientURL(n.Address) })
 }
 
-func (managedEtcd) listIn(*kubeadm.Document, Inputs) {}
-
 func hours(days int) string { return fmt.Sprintf("%dh0m0s", days*24) }
 
 func hostPart(endpoint string) string {
@@ -205,7 +203,9 @@ func kubeadmOfOthers(sc Inputs, own []byte, state etcd.State, initial string) ([
 		return nil, err
 	}
 	doc.SetVersions(sc.Spec.Kubernetes.Version, tagOf(sc.ImageEtcd)) // the versions whose images the host has
-	etcdOriginOf(sc.Layout).listIn(doc, sc)
+	if sc.Layout.Origins.Cloned(model.Etcd) {
+		doc.SetEtcdEndpoints(etcdEndpoints(sc))
+	}
 	for _, v := range MadeByKubeadm { // in a restore, the stored configuration may not have them yet
 		flags := sc.extra(v.String())
 		for _, name := range slices.Sorted(maps.Keys(flags)) {

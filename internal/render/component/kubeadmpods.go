@@ -72,18 +72,21 @@ func kubeadmWants(sc Inputs, v model.Component) map[string]string {
 // any.
 func made(sc Inputs, v model.Component, image string, phase []string, reads, certs []string,
 	files ...service.File) (service.Service, error) {
-	s, err := clusterOriginOf(sc.Layout).made(sc, v, service.Made{Image: image, Reads: reads, Phase: phase}, certs, files)
-	s.Once = reads
-	return s, err
-}
-
-func (createdUnits) made(sc Inputs, v model.Component, m service.Made, certs []string, files []service.File) (service.Service, error) {
-	patches, err := sc.patchFiles(v)
-	if err != nil {
-		return service.Service{}, fmt.Errorf("write the patches of %s: %w", v, err)
+	var s service.Service
+	m := service.Made{Image: image, Reads: reads, Phase: phase}
+	if sc.Layout.Origins.AdoptedKubeadm() { // only the flags in the cluster file are managed
+		m.Flags = sc.extra(v.String())
+		s = service.MadeService(sc.Layout.Unit(v), service.AdoptedPods{StaticPods: service.Pods(sc.Layout)}, m, certs)
+	} else {
+		patches, err := sc.patchFiles(v)
+		if err != nil {
+			return s, fmt.Errorf("write the patches of %s: %w", v, err)
+		}
+		m.Flags, m.Others = kubeadmWants(sc, v), kubeadmOwn[v]
+		s = service.MadeService(sc.Layout.Unit(v), service.Pods(sc.Layout), sc.customised(v, m), certs, append(files, patches...)...)
 	}
-	m.Flags, m.Others = kubeadmWants(sc, v), kubeadmOwn[v]
-	return service.MadeService(sc.Layout.Unit(v), service.Pods(sc.Layout), sc.customised(v, m), certs, append(files, patches...)...), nil
+	s.Once = reads
+	return s, nil
 }
 
 func etcdMade(sc Inputs) (service.Service, error) {

@@ -47,9 +47,8 @@ func Kubelet(sc Inputs) (service.Service, error) {
 		"MemoryAccounting=yes",
 		service.StateDirectory(at.Kubelet.Root),
 	}
-	origin := clusterOriginOf(at)
-	bounds, serving, once := origin.confineKubelet(sc)
-	exec, moreFiles, moreLines, err := origin.startKubelet(sc, flags, serving)
+	bounds, serving, once := confineKubelet(sc)
+	exec, moreFiles, moreLines, err := kubeletCommand(sc, flags, serving)
 	if err != nil {
 		return service.Service{}, err
 	}
@@ -69,7 +68,12 @@ func Kubelet(sc Inputs) (service.Service, error) {
 	return svc, nil
 }
 
-func (createdUnits) confineKubelet(sc Inputs) (lines, serving, once []string) {
+// confineKubelet returns the lines that limit a kubelet's unit, the flags for its serving certificate, and the files that it reads only
+// at startup.
+func confineKubelet(sc Inputs) (lines, serving, once []string) {
+	if sc.Layout.Origins.AdoptedKubeadm() { // its kubelets may need more for volumes, and self-sign their certificates
+		return nil, nil, nil
+	}
 	pair := sc.Layout.PKI.Leaf(pki.KubeletServer)
 	if !KubeletRereads(sc.Spec.Kubernetes.Version) {
 		once = []string{pair.Cert}
@@ -77,12 +81,12 @@ func (createdUnits) confineKubelet(sc Inputs) (lines, serving, once []string) {
 	return kubeletBounds, []string{"--tls-cert-file=" + pair.Cert, "--tls-private-key-file=" + pair.Key}, once
 }
 
-func (createdUnits) startKubelet(sc Inputs, flags map[string]string, _ []string) (string, []service.File, []string, error) {
-	flags["hostname-override"], flags["node-ip"] = sc.Self.Name, sc.Self.Addresses()
-	return service.CommandLine(sc.Layout.Binary("kubelet"), flags, sc.extra("kubelet")), nil, nil, nil
-}
-
-func (createdKubeadm) startKubelet(sc Inputs, flags map[string]string, serving []string) (string, []service.File, []string, error) {
+// kubeletCommand returns a kubelet's command line, and the additional files and lines of its unit that go with it.
+func kubeletCommand(sc Inputs, flags map[string]string, serving []string) (string, []service.File, []string, error) {
+	if !sc.Layout.Origins.Kubeadm() {
+		flags["hostname-override"], flags["node-ip"] = sc.Self.Name, sc.Self.Addresses()
+		return service.CommandLine(sc.Layout.Binary("kubelet"), flags, sc.extra("kubelet")), nil, nil, nil
+	}
 	files, err := kubeadmKubeletFiles(sc, serving)
 	exec := service.CommandLine(sc.Layout.Binary("kubelet"), flags, nil) + " \\\n  $" + kubeadmFlags
 	return exec, files, kubeadmKubeletLines(sc.Layout.Kubelet), err
@@ -188,7 +192,11 @@ func kubeletConfiguration(sc Inputs) (kubelet.KubeletConfiguration, error) {
 		SerializeImagePulls:      new(false),
 		MaxParallelImagePulls:    new(int32(3)),
 	}
-	clusterOriginOf(sc.Layout).configureKubelet(sc, &c)
+	if sc.Layout.Origins.Kubeadm() {
+		c.StaticPodPath = sc.Layout.Kubelet.Manifests
+	} else {
+		configureWithoutKubeadm(sc, &c)
+	}
 	if sc.Spec.KubeletConfiguration["serializeImagePulls"] == true { // the kubelet rejects that with a limit above 1
 		c.MaxParallelImagePulls = nil
 	}
@@ -204,7 +212,8 @@ func kubeletConfiguration(sc Inputs) (kubelet.KubeletConfiguration, error) {
 	return c, nil
 }
 
-func (createdUnits) configureKubelet(sc Inputs, c *kubelet.KubeletConfiguration) {
+// configureWithoutKubeadm adds the settings that a kubeadm cluster leaves to flags, or at their defaults.
+func configureWithoutKubeadm(sc Inputs, c *kubelet.KubeletConfiguration) {
 	c.PodPidsLimit = new(int64(4096)) // confines a fork bomb to its pod
 	c.SeccompDefault = new(true)      // the runtime's profile, unless a pod specifies one
 	serving := sc.Layout.PKI.Leaf(pki.KubeletServer)
@@ -212,9 +221,4 @@ func (createdUnits) configureKubelet(sc Inputs, c *kubelet.KubeletConfiguration)
 	if sc.tainted() {
 		c.RegisterWithTaints = []corev1.Taint{controlPlaneTaint}
 	}
-}
-
-// configureKubelet leaves the other settings to flags, or at their defaults.
-func (createdKubeadm) configureKubelet(sc Inputs, c *kubelet.KubeletConfiguration) {
-	c.StaticPodPath = sc.Layout.Kubelet.Manifests
 }

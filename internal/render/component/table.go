@@ -46,25 +46,34 @@ func local(port, path string) string {
 	return "http://" + net.JoinHostPort(layout.Loopback, port) + path
 }
 
-func etcdAsks(at layout.Layout) []service.Request { return etcdOriginOf(at).health(at) }
-
-// health excludes alarms, because one member's alarm makes all of them report unhealthy, and with NOSPACE they still read and vote.
-func (managedEtcd) health(at layout.Layout) []service.Request {
+// etcdAsks returns two health checks: whether the member has quorum, and whether it can read its own data.
+// They exclude alarms, because one member's alarm makes all of them report unhealthy, and with NOSPACE they still read and vote.
+func etcdAsks(at layout.Layout) []service.Request {
+	if at.Origins.Cloned(model.Etcd) { // an adopted unit may have no metrics port
+		url := at.Etcd.ClientURL("$at_etcd") + "/health?exclude=NOSPACE"
+		return []service.Request{{URL: url, Seconds: 2, Client: at.PKI.EtcdClient},
+			{URL: url + "&exclude=CORRUPT&serializable=true", Seconds: 2, Client: at.PKI.EtcdClient}}
+	}
 	url := "http://" + at.Etcd.Local + ":" + at.Etcd.MetricsPort + "/health?"
 	return []service.Request{{URL: url + "exclude=NOSPACE", Seconds: 2},
 		{URL: url + "serializable=true&exclude=NOSPACE&exclude=CORRUPT", Seconds: 2}}
 }
 
 // EtcdDefinition returns shell code for the probe that prints the files of an adopted etcd unit; "" for any other etcd.
-func EtcdDefinition(at layout.Layout) string { return etcdOriginOf(at).definition() }
-
-func (managedEtcd) definition() string { return "" }
-
-func readyz(at layout.Layout) []service.Request {
-	return []service.Request{{URL: at.APIServer.URL("$at_api") + "/readyz", Seconds: 3, Client: clusterOriginOf(at).readyzClient(at)}}
+func EtcdDefinition(at layout.Layout) string {
+	if !at.Origins.Cloned(model.Etcd) {
+		return ""
+	}
+	return service.UnitFiles + "unit_files $UNIT_ETCD.service\n"
 }
 
-func (createdUnits) readyzClient(layout.Layout) layout.Pair { return layout.Pair{} }
+func readyz(at layout.Layout) []service.Request {
+	check := service.Request{URL: at.APIServer.URL("$at_api") + "/readyz", Seconds: 3}
+	if at.Origins.Cloned(model.APIServer) { // a hand-written unit may reject anonymous requests
+		check.Client = at.PKI.APIClient
+	}
+	return []service.Request{check}
+}
 
 func frontDoorAsks(at layout.Layout) []service.Request {
 	return []service.Request{{URL: local(at.Nginx.HealthPort, "/quorate"), Seconds: 2}}
