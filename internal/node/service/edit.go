@@ -1,6 +1,7 @@
 package service
 
 import (
+	"maps"
 	"slices"
 
 	"quorate.dev/quorate/internal/node/edit"
@@ -25,7 +26,8 @@ func (m Made) Edit(name, text string) (string, bool) {
 			}
 		}
 	}
-	for flag, value := range m.Flags {
+	for _, flag := range slices.Sorted(maps.Keys(m.Flags)) {
+		value := m.Flags[flag]
 		if has, there := is.flags[flag]; there && has == value {
 			continue
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 
@@ -147,9 +148,10 @@ func (s Run) movePrograms(ctx context.Context, e Env, h *goal.Host, have *model.
 		}
 	}
 	var args []string
-	for at, to := range e.Goal.Links(h) {
+	links := e.Goal.Links(h)
+	for _, at := range slices.Sorted(maps.Keys(links)) {
 		if v, moves := h.MovedBy(path.Base(at)); moves && slices.Contains(s.Set, v) && have.Components[v].Disk.Is(service.OtherBinary) {
-			args = append(args, at, to, "")
+			args = append(args, at, links[at], "")
 		}
 	}
 	if len(args) == 0 {
