@@ -1,0 +1,2 @@
+// Package driver changes components on a host.
+package driver
