@@ -28,6 +28,7 @@ var (
 // Every command that a message names exists, with the flags that the message gives it.
 func TestAdvisedCommandsExist(t *testing.T) {
 	root, checked := Command(), 0
+	root.InitDefaultHelpCmd()
 	eachMessage(t, func(file, text string) {
 		for _, m := range advised.FindAllStringSubmatch(text, -1) {
 			cmd, rest, _ := root.Find(strings.FieldsFunc(m[1], func(r rune) bool { return strings.ContainsRune(` .:"`, r) }))

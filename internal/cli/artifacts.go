@@ -128,6 +128,9 @@ func (a *wanted) get(cmd *cobra.Command) (v artifact.Versions, files []artifact.
 			files = append(files, slices.DeleteFunc(more, func(f artifact.File) bool { return slices.Contains(files, f) })...)
 		}
 	}
+	if files, err = a.addRecoveryBinaries(cmd, src, file, files); err != nil {
+		return v, nil, err
+	}
 	more, err := a.target.pluginFiles(ctx, file, v, a.archs)
 	return v, append(files, more...), err
 }
@@ -183,7 +186,10 @@ func artifactsBuild() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "build", Example: "  quorate artifacts build -f prod.yaml\n  quorate artifacts build --kubernetes-version v1.36.3 --source modules",
 		Short: "Build or download everything a cluster needs into the store",
-		Args:  cobra.NoArgs,
+		Long: `Fetch the binaries and images that the cluster's hosts need, and those that undo, history,
+a recovery, a restore and its rehearsal need. Run it with your cluster file, as the user and on
+the machine that you would use in an emergency, and again after each upgrade.`,
+		Args: cobra.NoArgs,
 	}
 	a.flags(cmd)
 	return withForm(cmd, func(f form, _ []string) error {

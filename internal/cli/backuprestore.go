@@ -29,7 +29,7 @@ with the keys of the latest generation.
 Without --file, this changes no host. It writes the cluster file from the backup to the
 directory NAME-restore, for you to enter the new hosts. With --file, it continues as quorate etcd
 restore does: it shows the plan and asks for the cluster's name. After an interruption, run the
-same command again.` + locationHelp,
+same command again.` + restoreHelp + locationHelp,
 		Example: "  quorate backup restore " + exampleLocation + " -i backup.key\n" +
 			"  quorate backup restore " + exampleLocation + " -i backup.key -f prod-restore/cluster.yaml --at 14:05",
 		Args: cobra.ExactArgs(1),

@@ -36,8 +36,14 @@ mirror is enough and the upstream sites do not need to be reachable.`,
 			return err
 		}
 		all, doc := map[string]string{}, checksumsDoc{Checksums: []checksumDoc{}}
+		needed := map[string][]artifact.Needed{}
 		for _, arch := range a.archs {
-			_, sets := a.needed(file, arch)
+			_, needed[arch] = a.needed(file, arch)
+		}
+		for arch, names := range a.recoveryBinaries(file) {
+			needed[arch] = append(needed[arch], artifact.Needed{Binaries: names})
+		}
+		for arch, sets := range needed {
 			for _, of := range sets {
 				sums, err := projects.Checksums(cmd.Context(), v, arch, of)
 				if err != nil {

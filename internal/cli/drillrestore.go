@@ -29,7 +29,7 @@ temporary etcd and API server on this machine. Read all objects back, including 
 compare them with the cluster's. The cluster is only read.
 
 A backup, or a file with its keys, needs no cluster and no cluster file. With --from, the
-cluster is used only if you pass --file. Exits with 1 if the snapshot is not usable.`,
+cluster is used only if you pass --file. Exits with 1 if the snapshot is not usable.` + scratchHelp,
 		Example: `  quorate drill restore -f prod.yaml
   quorate drill restore nightly.db.gz
   quorate drill restore --from ` + exampleLocation + ` -i backup.key --at 14:05`}
@@ -109,6 +109,7 @@ func (t *target) programsHere(cmd *cobra.Command, file *spec.Cluster, v artifact
 	if err != nil {
 		return nil, err
 	}
+	announceFetch(cmd, file, v, runtime.GOARCH, artifact.Needed{Binaries: names})
 	view := artifactProgress(cmd.ErrOrStderr(), v, artifact.Parts(names))
 	defer view.close()
 	return src.Fetch(cmd.Context(), v, runtime.GOARCH, names, view.on)

@@ -11,7 +11,7 @@ import (
 func etcdCommand() *cobra.Command {
 	return group(&cobra.Command{
 		Use: "etcd", Example: "  quorate etcd status -f prod.yaml",
-		Short: "Manage etcd: members, snapshots, disk space and alarms",
+		Short: "Recover etcd from quorum loss, save and restore snapshots, and maintain it",
 	}, etcdStatusCommand(), etcdMembersCommand(), snapshotCommand(), defragCommand(), alarmCommand(), recoverCommand(),
 		restoreCommand(), etcdHistoryCommand())
 }

@@ -49,10 +49,7 @@ func artifacts(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifact
 		return a, err
 	}
 	for _, arch := range file.Spec.CPUArchs() {
-		n := goal.Needed(file, arch)
-		if t.restores {
-			n = goal.NeededToRestore(file, arch)
-		}
+		n := t.needed(file, arch)
 		view := artifactProgress(cmd.ErrOrStderr(), a.Versions, artifact.Parts(n.Binaries, n.Set))
 		b := builder{ctx, store, src, a.Versions, arch, a.For(arch), view.on}
 		if err = b.build(file, n, goal.OwnBinaries(file)); err == nil {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"errors"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,7 +15,7 @@ import (
 func TestHelp(t *testing.T) {
 	var walk func(*cobra.Command)
 	walk = func(c *cobra.Command) {
-		if c.Name() == "completion" || c.Name() == "help" {
+		if c.Name() == "completion" || c.Name() == "help" || c.IsAdditionalHelpTopicCommand() {
 			return
 		}
 		if !strings.Contains(c.Example, c.CommandPath()) {
@@ -31,6 +32,44 @@ func TestHelp(t *testing.T) {
 		}
 	}
 	walk(Command())
+}
+
+func helpOf(t *testing.T, words string) string {
+	t.Helper()
+	var out bytes.Buffer
+	if code := Main(strings.Fields("help "+words), nil, &out, &out); code != 0 {
+		t.Fatalf("quorate help %s exits with %d: %s", words, code, &out)
+	}
+	return out.String()
+}
+
+func TestHelpInAnEmergency(t *testing.T) {
+	const prepare = "quorate artifacts build -f FILE"
+	for words, want := range map[string]string{
+		"":         `(?s)quorate help recovery.*Back up and recover:\n  backup .*\n  etcd +Recover.*Destroy:\n  reset `,
+		"reset":    "destroys an adopted",
+		"recovery": `(?s)deleted.*quorate undo.*has quorum.*quorate apply.*no quorum.*etcd recover.*etcd restore.*gone.*backup restore`,
+		"undo":     prepare, "history": prepare, "drill restore": prepare,
+		"etcd recover": prepare, "etcd restore": prepare, "backup restore": prepare,
+	} {
+		if got := helpOf(t, words); !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("quorate help %s does not match %s:\n%s", words, want, got)
+		}
+	}
+}
+
+func TestRecoveryHelpHasValidCommandLines(t *testing.T) {
+	lines := regexp.MustCompile(`(?m)^ +quorate (.*)`).FindAllStringSubmatch(helpOf(t, "recovery"), -1)
+	if len(lines) == 0 {
+		t.Fatal("no command lines")
+	}
+	for _, line := range lines {
+		cmd, rest, err := Command().Find(strings.Fields(line[1]))
+		err = errors.Join(err, cmd.ParseFlags(rest), cmd.ValidateArgs(cmd.Flags().Args()))
+		if err != nil || cmd.HasSubCommands() && len(rest) > 0 {
+			t.Errorf("quorate %s is not valid: %v", line[1], err)
+		}
+	}
 }
 
 // pflag treats a word in backquotes as the name of the flag's value.
@@ -65,7 +104,13 @@ func TestGuessesAreAnswered(t *testing.T) {
 		"backup create":                          "quorate etcd snapshot save",
 		"restore x.db":                           "quorate etcd restore",
 		"members":                                "did you mean quorate etcd members?",
-		"recover":                                "did you mean quorate etcd recover?",
+		"recover":                                "quorate etcd recover",
+		"restore":                                "quorate help recovery",
+		"rollback":                               "quorate help recovery",
+		"backup test":                            "quorate drill restore --from",
+		"backup save":                            "--to FILE --with-keys",
+		"maintenance":                            "quorate keep",
+		"uninstall":                              "destroys the cluster, even an adopted one",
 		"Status":                                 "did you mean status?",
 		"version --short":                        "`quorate version` prints a single line",
 		"apply prod.yaml":                        "quorate apply -f prod.yaml",
@@ -92,7 +137,7 @@ func TestAnswersAreCommands(t *testing.T) {
 	named := regexp.MustCompile("`quorate ([^`]+)`")
 	for typed, answer := range elsewhere {
 		for _, m := range named.FindAllStringSubmatch(answer, -1) {
-			words := strings.Fields(m[1])
+			words := strings.Fields(strings.TrimPrefix(m[1], "help "))
 			cmd, rest, err := Command().Find(words)
 			if err != nil || cmd.CommandPath() == "quorate" {
 				t.Errorf("%s: there is no quorate %s: %v", typed, m[1], err)

@@ -25,7 +25,7 @@ func historyCommand() *cobra.Command {
 		Long: `List when an object was created, changed and deleted, with the fields that changed and the
 field manager that changed them. The object need not exist any more. The values of Secrets are
 never shown. Without recorded history (spec.keep.history), etcd knows only the last 5 to 10
-minutes. The cluster is only read.`,
+minutes. The cluster is only read.` + scratchHelp,
 		Example: "  quorate history deployment/web -n shop\n  quorate history namespace shop",
 	}
 	past.flags(cmd)

@@ -147,7 +147,7 @@ func TestEveryCommandHasJSON(t *testing.T) {
 		"quorate keep dashboard": true, "quorate keep record": true, "quorate keep upload-keys": true, "quorate keep back-up": true}
 	var walk func(*cobra.Command)
 	walk = func(c *cobra.Command) {
-		if c.Name() == "completion" || c.Name() == "help" {
+		if c.Name() == "completion" || c.Name() == "help" || c.IsAdditionalHelpTopicCommand() {
 			return
 		}
 		if !c.HasSubCommands() && c.Flags().Lookup("output") == nil && !raw[c.CommandPath()] {

@@ -23,7 +23,7 @@ import (
 func keepCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "keep", Example: "  quorate keep rules > quorate.rules.yaml\n  quorate keep dashboard > quorate.json",
-		Short: "Renew certificates, save snapshots and defragment etcd, from a timer on each node",
+		Short: "Run a node's scheduled maintenance: certificates, backups and defragmentation",
 		Long: `Run the maintenance tasks that are due on this host, once. Apply installs a timer that runs
 this command on every node if the cluster file has spec.keep. Exits with 1 if a task could
 not be completed.`,

@@ -44,7 +44,7 @@ instead: then nothing is lost.
 
 Recover shows what it found and what it would do, and asks for the cluster's name. You can
 run it again after any interruption. The host's previous data is backed up. It refuses to run
-while etcd has quorum.`,
+while etcd has quorum.` + restoreHelp,
 		Example: `  quorate etcd recover -f prod.yaml
   quorate etcd recover -f prod.yaml --host cp2
   quorate etcd recover -f prod.yaml --from-snapshot cp1:` + layout.Quorate().Snapshots + `/20261121T051644Z.db`,
@@ -74,7 +74,7 @@ up with the keys in SNAPSHOT.keys.tar, and points the surviving workers at them.
 keys from another cluster are refused.
 
 With --at, the snapshot is first rebuilt from the changes that the hosts have recorded
-(spec.keep.history). etcd history lists the times that are available.`,
+(spec.keep.history). etcd history lists the times that are available.` + restoreHelp,
 		Example: `  quorate etcd restore -f prod.yaml cp1:` + layout.Quorate().Snapshots + `/20261121T051644Z.db
   quorate etcd restore -f prod.yaml --host cp2 ./before-upgrade.db
   quorate etcd restore -f prod.yaml --at "10m ago"`,
@@ -175,6 +175,9 @@ func (r *recoveryCmd) recover(cmd *cobra.Command, s *session) error {
 	if err != nil {
 		return err
 	}
+	if sends(p) {
+		s.announceFetch(cmd)
+	}
 	if !r.yes {
 		name := s.file.Metadata.Name
 		if err := typed(cmd, fmt.Sprintf("This rebuilds etcd for cluster %s from the data above.\nType the cluster's name to confirm: ", name),
@@ -234,6 +237,7 @@ func (r *recoveryCmd) lookWithTools(cmd *cobra.Command, s *session, ob *observe.
 	if err := canRecover(ob.Goal.Layout, recovery.OnlyNewHosts(ob)); err != nil {
 		return nil, err
 	}
+	s.announceFetch(cmd)
 	if err := s.fetch(cmd); err != nil {
 		return nil, err
 	}

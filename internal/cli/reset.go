@@ -20,12 +20,14 @@ func resetCommand() *cobra.Command {
 	var yes, outage bool
 	cmd := &cobra.Command{
 		Use:   "reset [HOST...]",
-		Short: "Remove everything that quorate installed on the hosts, and nothing else",
-		Long: `Remove the cluster from all hosts in the file, or from the hosts you specify, after you
-confirm by typing its name. Keys, etcd data and configuration are not deleted but moved to
-` + layout.Quorate().Kept + ` on each host. You can run it again after any interruption; afterwards the
-hosts are ready for a new apply. Hosts of an adopted cluster keep what was installed outside
-quorate, such as the container runtime.
+		Short: "Destroy the cluster on its hosts, even if it was adopted",
+		Long: `Destroy the cluster on all hosts in the file, or on the hosts you specify, after you
+confirm by typing its name. All pods there are stopped. Keys, etcd data and configuration are
+moved to ` + layout.Quorate().Kept + ` on each host. You can run it again after any interruption.
+
+This also destroys an adopted kubeadm cluster, although quorate did not create it: the kubelet
+is disabled, and kubeadm's files and etcd's data are moved away. The container runtime, packages
+and an unmanaged etcd stay. Reset does not undo quorate adopt, and does not repair anything.
 
 To remove one host from a running cluster, remove it from the file and apply instead: that
 moves its work elsewhere first.`,
@@ -65,7 +67,7 @@ moves its work elsewhere first.`,
 		}
 		return s.reset(cmd, f, ids)
 	})
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for the cluster's name")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "destroy without asking for the cluster's name")
 	cmd.Flags().BoolVar(&outage, "accept-outage", false, "accept that the rest of the cluster stops")
 	eventFlags(cmd, "(one event per line)")
 	return cmd

@@ -95,17 +95,21 @@ func Command() *cobra.Command {
 		Short: "Highly available Kubernetes control planes on your own machines",
 		Long: `quorate creates, changes and repairs highly available Kubernetes control planes on your
 own machines, from one file and over SSH. Before it changes anything, it shows what will
-happen and what losing a host along the way would mean.`,
+happen and what losing a host along the way would mean.
+
+If something is down or lost, run: quorate help recovery`,
 		Version:       version.Current().String(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
 	root.SetVersionTemplate("quorate {{.Version}}\n")
 	root.SetFlagErrorFunc(flagError)
-	root.AddCommand(initCommand(), adoptCommand(), validateCommand(), schemaCommand(), planCommand(), applyCommand(), statusCommand(),
-		kubeconfigCommand(), tokenCommand(), resetCommand(), forgetCommand(), etcdCommand(), doctorCommand(), journalCommand(),
-		backupCommand(), undoCommand(), historyCommand(), drillCommand(), keepCommand(), rotateCommand(), supportCommand(),
-		artifactsCommand(), versionCommand())
+	section(root, "Set up", adoptCommand(), initCommand(), validateCommand(), artifactsCommand(), kubeconfigCommand())
+	section(root, "Change", planCommand(), applyCommand(), rotateCommand(), tokenCommand(), forgetCommand())
+	section(root, "Diagnose and test", statusCommand(), doctorCommand(), journalCommand(), supportCommand(), drillCommand())
+	section(root, "Back up and recover", backupCommand(), etcdCommand(), undoCommand(), historyCommand(), keepCommand())
+	section(root, "Destroy", resetCommand())
+	root.AddCommand(schemaCommand(), versionCommand(), recoveryTopic())
 	tellYes(group(root, labCommands()...))
 	return root
 }

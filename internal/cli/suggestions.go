@@ -5,30 +5,35 @@ import "strings"
 const (
 	upgrades = "set the new version in the cluster file (spec.kubernetes.version), then run `quorate plan` and `quorate apply`"
 	creates  = "`quorate init` writes a cluster file, `quorate apply` creates the cluster"
-	removes  = "`quorate reset` removes quorate's components from hosts; to remove one host, delete it from the file and run `quorate apply`"
-	resizes  = "add or remove hosts in the cluster file, then run `quorate apply`"
-	leaves   = "remove the host from the cluster file, then run `quorate apply`: it drains the node first"
-	renews   = "`quorate apply` renews certificates, whether or not they have expired yet; `quorate status` shows when they expire"
-	shows    = "`quorate status` shows the nodes and what losing one would do; for kubectl: `quorate kubeconfig --merge`"
-	kubectl  = "use kubectl for that; `quorate kubeconfig --merge` gives it access to the cluster"
-	lets     = "`quorate kubeconfig --merge` gives kubectl access to the cluster"
-	reboots  = "use SSH, one host at a time; `quorate status` shows beforehand what losing each host would do"
-	repairs  = "`quorate plan` shows what differs from the file, `quorate apply` repairs it"
-	takes    = "`quorate adopt` writes the cluster file for an existing cluster"
-	checks   = "`quorate validate` checks the file, `quorate doctor hosts` checks the machines"
-	fetches  = "`quorate artifacts build` gets what a cluster needs, `quorate artifacts bundle` packs it for a machine without internet access"
-	did      = "`quorate journal` shows what was done from this machine"
-	saves    = "`quorate etcd snapshot save`, or `quorate backup now` for a complete backup"
-	rewinds  = "`quorate etcd restore SNAPSHOT` restores the cluster from a snapshot, `quorate backup restore LOCATION` from a backup"
-	logs     = "`quorate journal` shows what quorate did; a service's logs are on its host: journalctl -u SERVICE"
-	edits    = "edit the cluster file directly; `quorate kubeconfig` creates a configuration for kubectl"
-	lints    = "`quorate validate` checks the file without connecting to the hosts"
-	undoes   = "restore the previous cluster file, then run `quorate plan`; `quorate undo KIND/NAME` brings back what was deleted; " +
-		rewinds
-	logins   = "use ssh to log in to hosts; `quorate status` shows their addresses"
-	releases = "install another quorate release the way you installed this one; `quorate plan` then shows what changes on the hosts"
-	defrags  = "`quorate etcd defrag` frees disk space; the API servers compact automatically"
-	onLinux  = "lab hosts are systemd-nspawn containers: they need quorate on a Linux machine"
+	removes  = "`quorate reset` destroys the cluster, even an adopted one; to remove one host, delete it from the file and run " +
+		"`quorate apply`"
+	resizes = "add or remove hosts in the cluster file, then run `quorate apply`"
+	leaves  = "remove the host from the cluster file, then run `quorate apply`: it drains the node first"
+	renews  = "`quorate apply` renews certificates, whether or not they have expired yet; `quorate status` shows when they expire"
+	shows   = "`quorate status` shows the nodes and what losing one would do; for kubectl: `quorate kubeconfig --merge`"
+	kubectl = "use kubectl for that; `quorate kubeconfig --merge` gives it access to the cluster"
+	lets    = "`quorate kubeconfig --merge` gives kubectl access to the cluster"
+	reboots = "use SSH, one host at a time; `quorate status` shows beforehand what losing each host would do"
+	repairs = "`quorate plan` shows what differs from the file, `quorate apply` repairs it"
+	takes   = "`quorate adopt` writes the cluster file for an existing cluster"
+	checks  = "`quorate validate` checks the file, `quorate doctor hosts` checks the machines"
+	fetches = "`quorate artifacts build` gets what a cluster needs, `quorate artifacts bundle` packs it for a machine without internet access"
+	did     = "`quorate journal` shows what was done from this machine"
+	saves   = "`quorate backup now` uploads a complete backup (spec.keep.backup); " +
+		"`quorate etcd snapshot save --to FILE --with-keys` saves one on this machine"
+	rewinds = "`quorate undo KIND/NAME` brings back what was deleted, `quorate etcd recover` repairs a lost quorum, and " +
+		"`quorate etcd restore SNAPSHOT` or `quorate backup restore LOCATION` rolls the whole cluster back; to choose, run " +
+		"`quorate help recovery`"
+	proves    = "`quorate backup verify LOCATION` checks a backup, `quorate drill restore --from LOCATION` rehearses a restore"
+	maintains = "`quorate keep` is the scheduled maintenance that spec.keep turns on; to reboot hosts, " + reboots
+	logs      = "`quorate journal` shows what quorate did; a service's logs are on its host: journalctl -u SERVICE"
+	edits     = "edit the cluster file directly; `quorate kubeconfig` creates a configuration for kubectl"
+	lints     = "`quorate validate` checks the file without connecting to the hosts"
+	undoes    = "to revert a change to the cluster file, restore the previous file and run `quorate plan`; " + rewinds
+	logins    = "use ssh to log in to hosts; `quorate status` shows their addresses"
+	releases  = "install another quorate release the way you installed this one; `quorate plan` then shows what changes on the hosts"
+	defrags   = "`quorate etcd defrag` frees disk space; the API servers compact automatically"
+	onLinux   = "lab hosts are systemd-nspawn containers: they need quorate on a Linux machine"
 )
 
 // elsewhere maps the commands of other tools to advice on what to use in quorate. A key is the words after "quorate", or their beginning.
@@ -45,14 +50,16 @@ var elsewhere = guesses(map[string]string{
 	kubectl: "drain, cordon, uncordon, taint, label, node drain, get pods, pods, apply-manifest, helm, addon, rollout",
 	lets: "login, auth, credentials, get-kubeconfig, get kubeconfig, kubeconfig get, kubeconfig admin, kubeconfig merge, " +
 		"kubeconfig create, context",
-	reboots:                  "reboot, restart, stop, shutdown, maintenance, halt, poweroff",
+	reboots:                  "reboot, restart, stop, shutdown, halt, poweroff",
+	maintains:                "maintenance",
+	proves:                   "backup test, backup check, backup rehearse",
 	repairs:                  "repair, fix, heal, sync, reconcile, converge, run, refresh, diff, drift, execute",
 	takes:                    "import, migrate, convert, take-over, takeover, discover",
 	checks:                   "check, preflight, test, verify, precheck, doctor file, doctor network",
 	fetches:                  "images, pull, download, cache, prefetch, artifacts download, artifacts pull, artifacts images",
 	did:                      "events, audit, log",
 	saves:                    "backup create, backup save, save, snapshot, dump, etcd backup, etcd save, snapshot save",
-	rewinds:                  "restore, etcd snapshot restore, snapshot restore",
+	rewinds:                  "restore, recover, rescue, undelete, backup recover, etcd snapshot restore, snapshot restore",
 	logs:                     "logs",
 	edits:                    "config, edit, set, export",
 	lints:                    "lint, fmt, format",

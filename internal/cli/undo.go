@@ -33,7 +33,7 @@ undo or with --include. The operator would treat it as new, and could repeat an 
 
 Run it at once: without recorded history (spec.keep.history), etcd knows only the last 5 to 10
 minutes, and after that the newest snapshot is used. --dry-run already saves what is needed.
-If it is interrupted, run it again. With --dry-run, it exits with 2 if there is something to do.`,
+If it is interrupted, run it again. With --dry-run, it exits with 2 if there is something to do.` + scratchHelp,
 		Example: `  quorate undo namespace shop
   quorate undo deployment/web -n shop --dry-run
   quorate undo crd/certificates.cert-manager.io --include certificates.cert-manager.io --snapshot last-night.db`,
