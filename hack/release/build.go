@@ -15,6 +15,8 @@ type build struct {
 	dist    string // the directory of release files
 	share   string // man pages and completions, as below /usr/share
 	modules []dependency
+
+	signingKey string // the file of an SSH key, or ""
 }
 
 // program is one binary for one platform.

@@ -16,7 +16,10 @@ import (
 func testRelease(t *testing.T, c *cluster) {
 	first, second := filepath.Join(t.TempDir(), "a"), filepath.Join(t.TempDir(), "another", "b")
 	makeRelease(t, "../..", first, "umask 022; exec make release")
-	makeRelease(t, first, second, "umask 077; TZ=Asia/Tokyo exec make release")
+	makeRelease(t, first, second, `umask 077; ssh-keygen -q -t ed25519 -N '' -f ../key
+		TZ=Asia/Tokyo make release SIGNING_KEY=../key
+		echo "quorate $(cat ../key.pub)" >../signers
+		ssh-keygen -Y verify -f ../signers -I quorate -n quorate-release -s dist/SHA256SUMS.sig <dist/SHA256SUMS`)
 	sums := file(t, filepath.Join(first, "dist", "SHA256SUMS"))
 	if again := file(t, filepath.Join(second, "dist", "SHA256SUMS")); again != sums {
 		t.Fatalf("two builds of one commit differ:\n%s\n%s", sums, again)
@@ -61,13 +64,15 @@ func testRelease(t *testing.T, c *cluster) {
 func fromElsewhere(t *testing.T, c *cluster, repo string) {
 	c.balancer(t, spec.BuiltinBalancer) // needs quorate-lb next to quorate
 	installed := t.TempDir()
-	sh(t, installed, `mkdir alone go
+	sh(t, installed, `mkdir alone go make
 		dpkg -x "$0"/dist/quorate_*_amd64.deb deb
 		tar -C alone -xf "$0"/dist/quorate-linux-amd64.tar.gz
 		git clone -q "file://$0" clone
 		CGO_ENABLED=0 GOBIN=$PWD/go go install -C clone ./cmd/...
-		rm -rf clone`, repo)
-	for _, at := range []string{"deb/usr/bin", "alone", "go"} {
+		make -C clone build
+		install clone/bin/quorate clone/bin/quorate-lb make
+		rm -rf clone "$0"`, repo)
+	for _, at := range []string{"deb/usr/bin", "alone", "go", "make"} {
 		t.Run(at, func(t *testing.T) {
 			t.Log(sh(t, t.TempDir(), `export PATH=/usr/sbin:/usr/bin:/sbin:/bin
 				"$0" apply -f "$1" --yes
