@@ -19,7 +19,7 @@ QUORATE := bin/quorate
 
 .DEFAULT_GOAL := help
 .PHONY: help setup build artifacts image demo demo-down soak drill lint bench bench-faults bench-lb bench-vip recordings versions release clean
-.PHONY: testsum test test-changed test-stale test-all test-release scenario scenarios stale-warning
+.PHONY: site pictures testsum test test-changed test-stale test-all test-release scenario scenarios stale-warning
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -109,9 +109,15 @@ recordings: setup artifacts ## record a lab cluster's responses again, for the u
 versions: ## update the Kubernetes and etcd version data: newest patches, removed feature gates, kinds and flags, components of a new minor version
 	@hack/versions.sh
 
-release: ## build dist/: binaries, deb, rpm, container image, SBOM, man pages, checksums; from a clean git tree
-	@cd hack/release && GOGC=400 go run . -repo ../.. -out ../../dist
+site: ## build the documentation site in bin/site (needs Node.js); SERVE=1 also serves it on this machine
+	@hack/site/build.sh
+
+pictures: ## regenerate the manual's screenshots; PICTURES=plan needs no lab
+	@hack/pictures.sh $(or $(PICTURES),plan drill)
+
+release: ## build dist/: binaries, deb, rpm, container image, SBOM, man pages, checksums signed with SIGNING_KEY=FILE; from a clean git tree
+	@key=$${SIGNING_KEY:+$$(realpath "$${SIGNING_KEY/#\~/$$HOME}")}; cd hack/release && GOGC=400 go run . -repo ../.. -out ../../dist -key "$$key"
 	@$(MAKE) stale-warning
 
 clean: ## remove build output; the artifact store and the lab image are kept
-	@rm -rf bin dist
+	@rm -rf bin dist .site

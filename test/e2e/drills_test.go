@@ -106,6 +106,7 @@ func testDrillAll(t *testing.T, c *cluster) {
 		names = append(names, d.Name)
 	}
 	c.each(t, names)
+	c.drill(t, "report", "--html", filepath.Join(t.ArtifactDir(), "drill.html")) // for hack/pictures.sh
 	c.settles(t)
 }
 
@@ -142,7 +143,6 @@ func testDrillFigures(t *testing.T, c *cluster) {
 		slices.Sort(times[row])
 		t.Logf("%s median of %d: %s", row, len(times[row]), drill.Short(times[row][len(times[row])/2]))
 	}
-	c.drill(t, "report", "--html", filepath.Join(t.ArtifactDir(), "triple.html")) // go test -artifacts keeps it, for docs/drill.png
 }
 
 func testDrillKubeadm(t *testing.T, c *cluster) {

@@ -1,0 +1,40 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"quorate.dev/quorate/internal/cli"
+)
+
+func TestSources(t *testing.T) {
+	s := site{}
+	if _, err := s.addManual(os.DirFS("../..")); err != nil {
+		t.Error(err)
+	}
+	s.addCommands(cli.Command())
+	for page, want := range map[string]string{
+		"/install.md":                        "](/project/DEVELOPERS.md#releases)",
+		"/project/SECURITY.md":               "](/security.md)",
+		"/cli/quorate-etcd-snapshot-save.md": "| `--with-keys` | ",
+		"/cli/quorate-history.md":            "| `--last int` | how many changes to show (default 50) |",
+	} {
+		if !strings.Contains(s[page], want) {
+			t.Errorf("%s lacks %s", page, want)
+		}
+	}
+	if s["/cli/quorate-keep-record.md"] != "" || strings.Contains(s["/cli/quorate-backup-restore.md"], "`--keys ") {
+		t.Error("a hidden command or flag is shown")
+	}
+}
+
+func TestMissingAndUnlistedPages(t *testing.T) {
+	for index, want := range map[string]string{"[A](a.md) [B](b.md)": "docs/b.md", "": "docs/a.md is in no section"} {
+		_, err := site{}.addManual(fstest.MapFS{"docs/index.md": {Data: []byte("\n## All\n" + index)}, "docs/a.md": {Data: []byte("# A")}})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v", index, err)
+		}
+	}
+}
