@@ -39,8 +39,9 @@ func pages(t *testing.T) map[string]string {
 	t.Helper()
 	files, _ := filepath.Glob("../docs/*.md")
 	top, _ := filepath.Glob("../*.md")
+	tests, _ := filepath.Glob("../test/*/README.md")
 	all := map[string]string{}
-	for _, f := range append(files, top...) {
+	for _, f := range slices.Concat(files, top, tests) {
 		text := testenv.ReadFile(t, f)
 		all[f] = string(text)
 	}

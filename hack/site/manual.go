@@ -45,7 +45,7 @@ func (s site) add(repo fs.FS, file string) (string, error) {
 	if name, inManual := strings.CutPrefix(file, "docs/"); inManual {
 		at = "/" + name
 	}
-	content, err := fs.ReadFile(repo, file)
+	content, err := read(repo, file)
 	if _, added := s[at]; added || err != nil {
 		return at, err
 	}
@@ -65,4 +65,20 @@ func (s site) add(repo fs.FS, file string) (string, error) {
 		s[at] = fmt.Sprintf("---\nsearch: false\n---\n# `%s`\n\n````\n%s````\n", file, content)
 	}
 	return at, err
+}
+
+// read returns the content of a file, or that of each file in a directory below its name.
+func read(repo fs.FS, name string) (all []byte, err error) {
+	err = fs.WalkDir(repo, name, func(file string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		if file != name {
+			all = fmt.Appendf(all, "\n==> %s <==\n", d.Name())
+		}
+		content, err := fs.ReadFile(repo, file)
+		all = append(all, content...)
+		return err
+	})
+	return all, err
 }

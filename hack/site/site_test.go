@@ -31,8 +31,8 @@ func TestSources(t *testing.T) {
 }
 
 func TestMissingAndUnlistedPages(t *testing.T) {
-	for index, want := range map[string]string{"[A](a.md) [B](b.md)": "docs/b.md", "": "docs/a.md is in no section"} {
-		_, err := site{}.addManual(fstest.MapFS{"docs/index.md": {Data: []byte("\n## All\n" + index)}, "docs/a.md": {Data: []byte("# A")}})
+	for index, want := range map[string]string{"[A](1.md) [B](2.md)": "docs/2.md", "": "docs/1.md is in no section"} {
+		_, err := site{}.addManual(fstest.MapFS{"docs/index.md": {Data: []byte("\n## All\n" + index)}, "docs/1.md": {Data: []byte("# A")}})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", index, err)
 		}
