@@ -65,7 +65,7 @@ func New(file *spec.Cluster, arts goal.Artifacts, hosts map[model.HostID]host.Ho
 
 // SetArtifacts provides the artifacts that Apply uploads to hosts; planning only needs their names. Call it before
 // Apply.
-func (e *Engine) SetArtifacts(arts goal.Artifacts) { e.observer.Artifacts = arts }
+func (e *Engine) SetArtifacts(arts goal.Artifacts) { e.observer.SetGoal(e.observer.File, arts) }
 
 // SetConnector sets how to reach hosts that the cluster still tracks but that are no longer in the file.
 func (e *Engine) SetConnector(connect func(kubeapi.Departed) host.Host) { e.observer.Connect = connect }

@@ -157,6 +157,14 @@ func (g *Goal) wantAddons(base component.Inputs) error {
 	return nil
 }
 
+// Clone returns a copy that an observation can complete: its own fields and Want can be changed independently. Everything else is shared,
+// including Hosts, and must not be changed once Build has returned.
+func (g *Goal) Clone() *Goal {
+	other := *g
+	other.Want = g.Want.Clone()
+	return &other
+}
+
 // ClusterAddon is the add-on that stores the applied file in the cluster, so that quorate can continue from any machine.
 const ClusterAddon = "cluster"
 

@@ -22,6 +22,7 @@ import (
 // Observer observes the hosts of one cluster. It caches the results, so that a fresh observation of some hosts can be combined with an
 // older one of the others.
 type Observer struct {
+	// After the first observation, only SetGoal may change File and Artifacts.
 	File      *spec.Cluster
 	Artifacts goal.Artifacts
 	Hosts     map[model.HostID]host.Host
@@ -54,6 +55,9 @@ type Observer struct {
 	former    []model.HostID                      // see Observation
 	vacant    sync.Map                            // when no clone was last found, keyed by host and previous address
 	tried     map[model.HostID]observe.Tried      // see Observation
+
+	// While hosts may return with stale data, each observation needs two goals: one to query them, and one that routes no client to them.
+	lastGoal, lastGoalWithoutLost goalCache
 
 	searched   observe.Workloads // see workloads
 	searchedAt time.Time
@@ -261,51 +265,4 @@ func (o *Observer) meet(departed []kubeapi.Departed) (more bool) {
 		}
 	}
 	return more
-}
-
-// learn records the Nodes that the API server reports, and reports whether that changes the allocation of pod CIDRs.
-func (o *Observer) learn(v observe.APIView) bool {
-	if v.Err != nil {
-		return false
-	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	changed := !maps.EqualFunc(o.nodes, v.Nodes, func(a, b kubeapi.NodeStatus) bool {
-		return a.PodCIDR == b.PodCIDR && a.Since.Equal(b.Since) && a.Address == b.Address
-	})
-	o.nodes = v.Nodes
-	return changed
-}
-
-// traits are those of the hosts and nodes that were seen so far.
-func (o *Observer) traits() map[model.HostID]goal.HostTraits {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return observe.Traits(o.File, o.facts, o.nodes)
-}
-
-// goal computes the goal from the file, the facts so far, and any recovery. No client is routed to the lost hosts, which may return with
-// stale etcd data.
-func (o *Observer) goal(lost ...model.HostID) (*goal.Goal, error) {
-	seen := o.traits()
-	for _, id := range lost {
-		s := seen[id]
-		s.MayReturnStale = true
-		seen[id] = s
-	}
-	if r := o.Recovery; r != nil && len(r.NewHosts) > 0 { // before it is recorded, so that the plan shows the steps on workers
-		s := seen[r.At]
-		s.Restored, s.Lost = true, slices.Concat(s.Lost, r.Outside)
-		seen[r.At] = s
-	}
-	g, err := goal.Build(o.File, o.Artifacts, seen)
-	if err != nil {
-		return nil, err
-	}
-	g.Backup = o.Backup
-	if g.Want.KeepKeys = o.KeepKeys; o.Recovery != nil {
-		g.Recovery = o.Recovery
-		g.Want.Recovery, g.Want.Survivor = o.Recovery.Model(), o.Recovery.At
-	}
-	return g, nil
 }

@@ -5,19 +5,11 @@ import (
 	"context"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
-	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
-
-// SetGoal sets the file that later observations compare the hosts with. It must not be called while steps run.
-func (o *Observer) SetGoal(file *spec.Cluster, arts goal.Artifacts) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.File, o.Artifacts = file, arts
-}
 
 // proxyVersion reads the version of an adopted kube-proxy. Its rollout is not waited for while any node is not Ready, because it may be
 // stuck on that node.
