@@ -132,7 +132,10 @@ func (l *checker) foundProxy(ctx context.Context, on model.HostID) error {
 	var set appsv1.DaemonSet
 	var text struct{ Data map[string]string }
 	var config map[string]any
-	err := cmp.Or(l.read(ctx, on, kubeapi.ProxyPath, &set), l.read(ctx, on, "/api/v1/namespaces/kube-system/configmaps/kube-proxy", &text))
+	// Each object is checked even if the other cannot be read.
+	errSet := l.read(ctx, on, kubeapi.ProxyPath, &set)
+	errConfig := l.read(ctx, on, "/api/v1/namespaces/kube-system/configmaps/kube-proxy", &text)
+	err := cmp.Or(errSet, errConfig)
 	if errors.Is(err, fs.ErrNotExist) { // something else replaces kube-proxy
 		return nil
 	}
@@ -141,7 +144,7 @@ func (l *checker) foundProxy(ctx context.Context, on model.HostID) error {
 			l.image(c.Image, l.ob.Goal.Base.ImageKubeProxy)
 		}
 	}
-	err = cmp.Or(err, yaml.Unmarshal([]byte(text.Data["config.conf"]), &config))
+	errParse := yaml.Unmarshal([]byte(text.Data["config.conf"]), &config)
 	l.configuration(in("the ConfigMap kube-system/kube-proxy"), config)
-	return err
+	return cmp.Or(err, errParse)
 }

@@ -79,7 +79,9 @@ func Run(ctx context.Context, ob *observe.Observation, to release.Target, from S
 			l.unless("coredns", l.foundDNS(ctx, serving[0]))
 		}
 		if len(l.From) > 0 && release.Minor(l.From[0]) != release.Minor(l.To) {
-			l.unless("objects", cmp.Or(l.unstable(ctx, serving[0]), l.definitions(ctx, serving[0])))
+			errUnstable := l.unstable(ctx, serving[0])
+			errDefinitions := l.definitions(ctx, serving[0]) // its findings count even if the other check could not run
+			l.unless("objects", cmp.Or(errUnstable, errDefinitions))
 			l.unless("agents", l.agents(ctx, serving[0]))
 		}
 		l.unless("webhooks", l.webhooks(ctx, serving[0]))

@@ -70,7 +70,12 @@ func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observ
 		return err
 	}
 	asks := []func() error{
-		func() error { return cmp.Or(addons(ctx, v, c, ob.Goal), plugin(ctx, v, c, ob, nodes)) },
+		func() error {
+			if err := addons(ctx, v, c, ob.Goal); err != nil {
+				return err
+			}
+			return plugin(ctx, v, c, ob, nodes)
+		},
 		func() error { return kept(ctx, v, c, ob.Goal.File) },
 		func() (err error) { v.OldCAs, err = c.HasOldCAs(ctx, keys); return err },
 	}
@@ -163,7 +168,10 @@ func plugin(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *obse
 	sets, err := addon.Daemons(ob.Goal.Artifacts.Manifest)
 	for _, d := range sets {
 		text, err := c.Raw(ctx, "/apis/apps/v1/namespaces/"+d.Namespace+"/daemonsets/"+d.Name, nil)
-		if err = cmp.Or(err, json.Unmarshal(text, &d)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err == nil {
+			err = json.Unmarshal(text, &d)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		s := d.Status

@@ -23,7 +23,10 @@ func proxyVersion(ctx context.Context, v *observe.APIView, c *kubeapi.Client, g 
 	}
 	v.Addons[goal.ProxyAddon] = model.Installed{Digest: cmp.Or(service.ImageVersion(image), g.Artifacts.Versions.Kubernetes),
 		Valid: !unproven}
-	return cmp.Or(err, dnsVersion(ctx, v, c, g))
+	if err != nil {
+		return err
+	}
+	return dnsVersion(ctx, v, c, g)
 }
 
 // dnsVersion reads the version of an adopted CoreDNS. It counts as the desired one, unless it is older and can be upgraded.
