@@ -91,13 +91,18 @@ type Keyring struct {
 }
 
 // OlderKeys returns the running state of a component whose keys have changed since it started.
-func OlderKeys() Known[string] { return Is(Older).Because("its keys have changed since it started") }
+func OlderKeys() Known[string] {
+	return Is(olderKeys).Because("its keys have changed since it started")
+}
+
+// HasOlderKeys reports whether the component's keys have changed since it started.
+func (s ComponentState) HasOlderKeys() bool { return s.Running.Is(olderKeys) }
 
 // HasRead reports whether a host has the latest generation of a key, and no component on it was observed
 // running with an earlier one.
 func (c Cluster) HasRead(h *Host, key Key) bool {
 	for _, v := range key.Readers() {
-		if h.Components[v].Running == OlderKeys() {
+		if h.Components[v].HasOlderKeys() {
 			return false
 		}
 	}

@@ -32,8 +32,10 @@ type Followers struct {
 	Published  bool    // its endpoint, and the server in cluster-info
 }
 
-// ListsPrevious is the reason why an adopted component differs from the goal after another host has begun to move.
-const ListsPrevious = "it lists a previous address"
+// PreviousAddressListed returns the state of an adopted component that has yet to follow the move of another host.
+func PreviousAddressListed() Known[string] {
+	return Is(ListsPrevious).Because("it lists a previous address")
+}
 
 // Active reports whether the host's address has changed, and the move is not finished.
 func (m Move) Active() bool { return !m.From.IsEmpty() }

@@ -84,7 +84,7 @@ func unfinished(c model.Cluster) bool {
 		for _, k := range changed {
 			if h.Up() && (c.LacksCAs(&h) || h.KubeVIP.Stale || slices.ContainsFunc(k.Readers(), func(v model.Component) bool {
 				is := h.Components[v]
-				return is.Running == model.OlderKeys() || is.Disk.Not("") && (!h.Runs(v) || v == model.APIServer && !h.Ready.Is(true))
+				return is.HasOlderKeys() || is.Disk.Not("") && (!h.Runs(v) || v == model.APIServer && !h.Ready.Is(true))
 			})) {
 				return true
 			}

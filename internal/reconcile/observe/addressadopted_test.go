@@ -158,12 +158,12 @@ func TestAdoptedHostsMoveInTurn(t *testing.T) {
 		waits, outdated, workerFollows bool
 	}{"waiting": {nil, true, false, true}, "begun": {&begun, false, true, true}, "finished": {&finished, false, false, false}} {
 		have := inTurn(t, func(f *inspect.Facts) { f.Move = *cmp.Or(c.move, &f.Move) }).Have
-		cp1, reason := have.Hosts["cp1"], have.Hosts["cp2"].Components[model.APIServer].Disk.Why()
+		cp1, disk := have.Hosts["cp1"], have.Hosts["cp2"].Components[model.APIServer].Disk
 		if !cp1.Obstacle.Is("") || cp1.Move.Waiting() != c.waits || cp1.Move.Followers.APIServers.Has("cp2") != c.waits {
 			t.Errorf("%s: %+v, %v", name, cp1.Move, cp1.Obstacle)
 		}
-		if (reason == model.ListsPrevious) != c.outdated || have.Hosts["w1"].Move.Waiting() != c.workerFollows {
-			t.Errorf("%s: cp2's API server: %q; w1: %+v", name, reason, have.Hosts["w1"].Move)
+		if (disk == model.PreviousAddressListed()) != c.outdated || have.Hosts["w1"].Move.Waiting() != c.workerFollows {
+			t.Errorf("%s: cp2's API server: %q; w1: %+v", name, disk, have.Hosts["w1"].Move)
 		}
 	}
 }

@@ -84,7 +84,7 @@ func TestNodeWithoutAnEncryptionKey(t *testing.T) {
 		f := inspect.Facts{Files: first, Services: map[model.Component]service.State{model.APIServer: {Up: true, Argv: []string{"k", flag}}}}
 		var h model.Host
 		ReadKeys(g, map[model.HostID]inspect.Facts{"cp1": f}, nil).generationOf(&h, g.Hosts["cp1"], "cp1", f)
-		if (h.Components[model.APIServer].Running == model.OlderKeys()) != lacks {
+		if h.Components[model.APIServer].HasOlderKeys() != lacks {
 			t.Errorf("with %s, the API server is %v", flag, h.Components[model.APIServer].Running)
 		}
 	}

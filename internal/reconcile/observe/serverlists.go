@@ -25,38 +25,37 @@ func (o *Observation) unlike(c *model.Cluster, g *goal.Goal) {
 		if !h.Up() {
 			continue
 		}
-		differs := func(v model.Component, why string) {
-			if h.Runs(v) && why != "" {
-				other := model.Is(why).Because(why)
+		compare := func(v model.Component, is, want model.HostSet) {
+			if other, outdated := outdatedList(g, is, want); outdated && h.Runs(v) {
 				if h.Components[v].Disk = other; v != model.Etcd { // only a member without data reads --initial-cluster
 					h.Components[v].Running = other
 				}
 			}
 		}
 		if w, known := want.EtcdVia.Get(); known && h.EtcdVia.Known() && g.Layout.Origins.Cloned(model.Etcd) {
-			differs(model.APIServer, differently(g, h.EtcdVia.Or(w).Backends, w.Backends))
+			compare(model.APIServer, h.EtcdVia.Or(w).Backends, w.Backends)
 		}
 		if w, known := want.Backends.Get(); known && h.Backends.Known() && want.Components[model.Nginx].Disk.Is(service.AsFound) {
-			differs(model.Nginx, differently(g, h.Backends.Or(w), w))
+			compare(model.Nginx, h.Backends.Or(w), w)
 		}
 		if initial := o.HostsAt(g, o.Facts[id].InitialPeers()); !initial.IsEmpty() {
-			differs(model.Etcd, differently(g, initial, g.Initial(id, initial, *c)))
+			compare(model.Etcd, initial, g.Initial(id, initial, *c))
 		}
 		c.Put(id, h)
 	}
 }
 
-// differently describes how a list of hosts differs from the desired one, or returns "".
-func differently(g *goal.Goal, is, want model.HostSet) string {
+// outdatedList reports whether a component's list of hosts differs from the desired one, and returns the component's state if so.
+func outdatedList(g *goal.Goal, is, want model.HostSet) (state model.Known[string], outdated bool) {
 	switch more, less := is.Without(want), want.Without(is); {
 	case slices.ContainsFunc(more.List(), func(id model.HostID) bool { return g.MovedFrom(string(id)) != "" }):
-		return model.ListsPrevious
+		return model.PreviousAddressListed(), true
 	case !more.IsEmpty() && !less.IsEmpty():
-		return "it lists hosts that are leaving and is missing hosts that are joining"
+		return model.Is(model.ListsOtherHosts).Because("it lists hosts that are leaving and is missing hosts that are joining"), true
 	case !more.IsEmpty():
-		return "it lists hosts that are leaving"
+		return model.Is(model.ListsOtherHosts).Because("it lists hosts that are leaving"), true
 	case !less.IsEmpty():
-		return "it is missing hosts that are joining"
+		return model.Is(model.ListsOtherHosts).Because("it is missing hosts that are joining"), true
 	}
-	return ""
+	return state, false
 }

@@ -78,7 +78,7 @@ func followMoves(have, want model.Cluster) (out []plan.Step) {
 
 // Outdate implements plan.Outdating. The goal has a host at its previous address until its move begins.
 func (s BeginMove) Outdate(c *model.Cluster) {
-	m, outdated := s.move, model.Is(model.ListsPrevious).Because(model.ListsPrevious)
+	m, outdated := s.move, model.PreviousAddressListed()
 	edit := func(hosts model.HostSet, change func(*model.Host)) {
 		for _, other := range hosts.List() {
 			c.Edit(other, change)
