@@ -15,6 +15,9 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
 )
 
 var (
@@ -99,4 +102,26 @@ func textOf(e ast.Expr, joined map[ast.Node]bool) string {
 		}
 	}
 	return "X"
+}
+
+// The addresses and flags that messages recommend are usable.
+func TestOffersWhatThereIs(t *testing.T) {
+	file, _, err := spec.Parse("c.yaml", []byte(fourHosts))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if at := anAPIServer(file, []model.HostID{"cp3"}); at != "192.0.2.13" {
+		t.Errorf("only cp3 answers, and a host is to join by %s", at)
+	}
+	file.Spec.ControlPlaneEndpoint, file.Spec.Adopted = "", &spec.Adopted{Ports: map[string]string{"apiServer": "7443"}}
+	if at := file.Endpoint(); at != "192.0.2.11:7443" {
+		t.Errorf("the API is said to be at %s", at)
+	}
+	cmd := &cobra.Command{}
+	cmd.SetContext(t.Context())
+	cmd.SetIn(strings.NewReader(""))
+	cmd.SetErr(t.Output())
+	if _, err := ask(cmd, "Accept it?"); err == nil || strings.Contains(err.Error(), "--yes") {
+		t.Errorf("a command without --yes: %v", err)
+	}
 }

@@ -81,7 +81,7 @@ at any time: the next apply continues from the current state.`,
 			if err := s.apply(cmd, f, c, "apply"); err != nil {
 				return c.Explain(cmd.Context(), err)
 			}
-			return s.sayStale(cmd, f, s.gone(c.Seen))
+			return s.sayStale(cmd, f, s.refs().Gone(c.Seen))
 		})
 	})
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")

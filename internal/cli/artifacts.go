@@ -2,12 +2,10 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,8 +13,7 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
-	"quorate.dev/quorate/internal/reconcile/goal"
-	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/ops/fetch"
 	"quorate.dev/quorate/internal/util/localfile"
 	"quorate.dev/quorate/internal/util/plain"
 )
@@ -98,8 +95,12 @@ func (a *wanted) read(cmd *cobra.Command) (file *spec.Cluster, v artifact.Versio
 	return file, v, nil
 }
 
+func (a *wanted) selection(cmd *cobra.Command, file *spec.Cluster) fetch.Selection {
+	return fetch.Selection{Fetcher: a.target.fetcher(cmd, file), AnyCluster: a.target.file == "", Archs: a.archs, From: a.from,
+		TestImage: a.test, SkipMetricsServer: a.noMetrics}
+}
+
 func (a *wanted) get(cmd *cobra.Command) (v artifact.Versions, files []artifact.File, err error) {
-	ctx := cmd.Context()
 	store, err := artifact.OpenStore("")
 	if err != nil {
 		return v, nil, err
@@ -108,77 +109,8 @@ func (a *wanted) get(cmd *cobra.Command) (v artifact.Versions, files []artifact.
 	if err != nil {
 		return v, nil, err
 	}
-	src, err := a.target.sourceOf(file, a.source, store)
-	if err != nil {
-		return v, nil, err
-	}
-	way, err := a.way(file, v)
-	if err != nil {
-		return v, nil, usageError{err}
-	}
-	for _, arch := range a.archs {
-		programs, sets := a.needed(file, arch)
-		for _, at := range way {
-			names := lists.Map(sets, func(s artifact.Needed) string { return s.Set })
-			view := artifactProgress(cmd.ErrOrStderr(), at, artifact.Parts(programs, names...))
-			more, err := bring(ctx, src, at, arch, programs, sets, view.on)
-			if view.close(); err != nil {
-				return v, nil, err
-			}
-			files = append(files, slices.DeleteFunc(more, func(f artifact.File) bool { return slices.Contains(files, f) })...)
-		}
-	}
-	if files, err = a.addRecoveryBinaries(cmd, src, file, files); err != nil {
-		return v, nil, err
-	}
-	more, err := a.target.pluginFiles(ctx, file, v, a.archs)
-	return v, append(files, more...), err
-}
-
-// bring fetches binaries and image sets from a source.
-func bring(ctx context.Context, src artifact.Source, v artifact.Versions, arch string, programs []string, sets []artifact.Needed,
-	progress func(artifact.Event)) ([]artifact.File, error) {
-	files, err := src.Fetch(ctx, v, arch, programs, progress)
-	if err != nil {
-		return nil, err
-	}
-	for _, n := range sets {
-		if n.Set == "" {
-			continue
-		}
-		set, err := src.Images(ctx, v, arch, n.Set, n.Images, progress)
-		if err != nil {
-			return nil, err
-		}
-		files = append(files, set)
-	}
-	return files, nil
-}
-
-// needed returns the binaries and image sets that the file's cluster needs or, without a file, those of every flavour.
-func (a *wanted) needed(file *spec.Cluster, arch string) (programs []string, sets []artifact.Needed) {
-	if a.target.file != "" {
-		sets = append(sets, goal.Needed(file, arch))
-	} else {
-		for _, flavour := range []string{"kubeadm", "systemd"} {
-			sets = append(sets, artifact.Flavour(flavour, false))
-			if !a.noMetrics {
-				sets = append(sets, artifact.Flavour(flavour, true))
-			}
-		}
-	}
-	for _, n := range sets {
-		programs = lists.Add(programs, n.Binaries...)
-	}
-	if a.test {
-		last := sets[len(sets)-1]
-		if last.Set == "" {
-			last = artifact.Flavour("systemd", false)
-		}
-		last.Images = append(slices.Clone(last.Images), "quorate-test")
-		sets = append(sets, last)
-	}
-	return programs, sets
+	files, err = a.selection(cmd, file).Fetch(cmd.Context(), store, a.source, v)
+	return v, files, err
 }
 
 func artifactsBuild() *cobra.Command {

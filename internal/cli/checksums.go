@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-
-	"quorate.dev/quorate/internal/artifact"
 )
 
 func artifactsChecksums() *cobra.Command {
@@ -27,36 +25,11 @@ mirror is enough and the upstream sites do not need to be reachable.`,
 		if err != nil {
 			return err
 		}
-		store, err := artifact.OpenStore("")
+		all, err := a.selection(cmd, file).Checksums(cmd.Context(), v)
 		if err != nil {
 			return err
 		}
-		projects, err := artifact.NewUpstream(store, artifact.Trust{})
-		if err != nil {
-			return err
-		}
-		all, doc := map[string]string{}, checksumsDoc{Checksums: []checksumDoc{}}
-		needed := map[string][]artifact.Needed{}
-		for _, arch := range a.archs {
-			_, needed[arch] = a.needed(file, arch)
-		}
-		for arch, names := range a.recoveryBinaries(file) {
-			needed[arch] = append(needed[arch], artifact.Needed{Binaries: names})
-		}
-		for arch, sets := range needed {
-			for _, of := range sets {
-				sums, err := projects.Checksums(cmd.Context(), v, arch, of)
-				if err != nil {
-					return err
-				}
-				maps.Copy(all, sums)
-			}
-		}
-		sums, err := pluginChecksums(cmd.Context(), file, projects)
-		if err != nil {
-			return err
-		}
-		maps.Copy(all, sums)
+		doc := checksumsDoc{Checksums: []checksumDoc{}}
 		var text strings.Builder
 		text.WriteString("# under spec.artifacts\n    checksums:\n")
 		for _, of := range slices.Sorted(maps.Keys(all)) {

@@ -105,7 +105,7 @@ func (t *target) programsHere(cmd *cobra.Command, file *spec.Cluster, v artifact
 	if err != nil {
 		return nil, err
 	}
-	src, err := t.sourceOf(file, file.Spec.Artifacts.Source, store)
+	src, err := t.fetcher(cmd, file).Source(file.Spec.Artifacts.Source, store)
 	if err != nil {
 		return nil, err
 	}

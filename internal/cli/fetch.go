@@ -1,143 +1,125 @@
 package cli
 
 import (
-	"context"
+	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/artifact"
-	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/ops/fetch"
+	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
-// sourceOf returns the source of a cluster file's artifacts.
-func (t *target) sourceOf(file *spec.Cluster, kind string, store *artifact.Store) (artifact.Source, error) {
-	of := file.Spec.Artifacts
-	src, err := artifact.NewSource(kind, store, artifact.Trust{BaseURLs: of.BaseURLs, Checksums: of.Checksums}, t.folder())
-	if err != nil {
-		return nil, usageError{err}
+// fetcher returns a Fetcher that shows its progress on stderr.
+func (t *target) fetcher(cmd *cobra.Command, file *spec.Cluster) fetch.Fetcher {
+	f := fetch.Fetcher{File: file, ForRestore: t.restores}
+	if t.file != "-" && t.file != "" {
+		f.Dir = filepath.Dir(t.file)
 	}
-	return src, nil
+	f.Progress = func(v artifact.Versions, parts int) (func(artifact.Event), func()) {
+		view := artifactProgress(cmd.ErrOrStderr(), v, parts)
+		return view.on, view.close
+	}
+	return f
 }
 
-// artifacts fetches everything that the file's versions need into the store.
-func artifacts(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
-	ctx, a := cmd.Context(), goal.Artifacts{}
-	var err error
-	if err := secrets(file, &a); err != nil {
-		return a, err
+// getting is a function that provides as much of a session's artifacts as its command needs.
+type getting func(*cobra.Command, *target, *spec.Cluster) (goal.Artifacts, error)
+
+// noArtifacts provides only the versions and secrets, for commands that observe but do not plan.
+func noArtifacts(_ *cobra.Command, _ *target, file *spec.Cluster) (goal.Artifacts, error) {
+	return fetch.Minimal(file)
+}
+
+// named provides only the names and versions of the artifacts, which is all that a plan needs. It builds and downloads no binaries or
+// images.
+func named(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
+	return t.fetcher(cmd, file).Names(cmd.Context(), func(_ string, err error) error { return err }, noteUnbuilt(cmd))
+}
+
+// told is like named, for status: if something such as quorate-lb is unavailable for comparison, it prints a note instead of failing.
+func told(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
+	return t.fetcher(cmd, file).Names(cmd.Context(), func(name string, err error) error {
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: a change shown below for %s may not be a real one: %v\n", name, err)
+		return nil
+	}, noteUnbuilt(cmd))
+}
+
+// noteUnbuilt returns a function that reports that apply would first build one of quorate's own binaries, and what the plan assumes.
+func noteUnbuilt(cmd *cobra.Command) func(artifact.File, string) {
+	return func(f artifact.File, tree string) {
+		assumption := "this plan assumes the most recent build"
+		if f.SHA256 == "" {
+			assumption = "this plan assumes that it is new"
+		}
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: %s was not found next to quorate; apply first builds it from %s; %s\n", f.Name, tree, assumption)
 	}
+}
+
+// equip fetches the artifacts that a plan copies to hosts.
+func (s *session) equip(cmd *cobra.Command, p plan.Plan) error {
+	if !fetch.Required(engine.Target{File: s.file, Artifacts: s.arts, Plan: p}) {
+		return nil
+	}
+	return s.fetch(cmd)
+}
+
+// equipStops is like equip for every version on the upgrade path, so that all is fetched before the first starts.
+func (s *session) equipStops(cmd *cobra.Command, targets []engine.Target) (err error) {
+	for i, target := range targets {
+		if err == nil && fetch.Required(target) {
+			targets[i].Artifacts, err = s.target.fetcher(cmd, target.File).All(cmd.Context())
+		}
+	}
+	return err
+}
+
+// fetch fetches the file's artifacts, for all later observations and steps.
+func (s *session) fetch(cmd *cobra.Command) error {
+	arts, err := s.target.fetcher(cmd, s.file).All(cmd.Context())
+	if err != nil {
+		return err
+	}
+	s.arts = arts
+	s.engine.SetArtifacts(arts)
+	return nil
+}
+
+// sayMissing prints what apply would have to build or download first.
+func sayMissing(cmd *cobra.Command, targets []engine.Target) {
+	var list []string
+	for _, target := range targets {
+		if fetch.Uploads(target.Plan) {
+			more, _ := fetch.Missing(target)
+			list = append(list, slices.DeleteFunc(more, func(m string) bool { return slices.Contains(list, m) })...)
+		}
+	}
+	if len(list) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: apply will first download or build what this machine does not have: %s\n", strings.Join(list, ", "))
+	}
+}
+
+// announceFetch prints what the store lacks, before a command fetches it. An unreadable store is left to the fetch to report.
+func announceFetch(cmd *cobra.Command, file *spec.Cluster, v artifact.Versions, arch string, needed artifact.Needed) {
 	store, err := artifact.OpenStore("")
 	if err != nil {
-		return a, err
+		return
 	}
-	of := file.Spec.Artifacts
-	if a.Versions, err = goal.VersionsOf(file); err != nil {
-		return a, usageError{err}
+	if list, _ := store.For(file.Spec.Artifacts.Source).Missing(v, arch, needed); len(list) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: %s first has to fetch %s for %s; `quorate artifacts build -f FILE` does that in advance\n",
+			cmd.CommandPath(), strings.Join(list, ", "), arch)
 	}
-	src, err := t.sourceOf(file, of.Source, store)
-	if err != nil {
-		return a, err
-	}
-	if err = readBuckets(file, &a); err != nil {
-		return a, err
-	}
-	if err := t.ownFiles(ctx, file, &a); err != nil {
-		return a, err
-	}
-	for _, arch := range file.Spec.CPUArchs() {
-		n := t.needed(file, arch)
-		view := artifactProgress(cmd.ErrOrStderr(), a.Versions, artifact.Parts(n.Binaries, n.Set))
-		b := builder{ctx, store, src, a.Versions, arch, a.For(arch), view.on}
-		if err = b.build(file, n, goal.OwnBinaries(file)); err == nil {
-			b.PluginImages, err = t.pluginSet(ctx, file, a, arch, view.on)
-		}
-		if view.close(); err != nil {
-			return a, err
-		}
-	}
-	return a, nil
 }
 
-// builder fetches the artifacts for one CPU architecture.
-type builder struct {
-	ctx   context.Context
-	store *artifact.Store
-	src   artifact.Source
-	v     artifact.Versions
-	arch  string
-	*goal.Built
-	progress func(artifact.Event)
-}
-
-func (b builder) build(file *spec.Cluster, n artifact.Needed, own []string) (err error) {
-	if b.Binaries, err = b.src.Fetch(b.ctx, b.v, b.arch, n.Binaries, b.progress); err != nil {
-		return err
+// announceFetch prints what the store lacks for the cluster's hosts.
+func (s *session) announceFetch(cmd *cobra.Command) {
+	for _, arch := range s.file.Spec.CPUArchs() {
+		announceFetch(cmd, s.file, s.arts.Versions, arch, s.target.fetcher(cmd, s.file).Needed(arch))
 	}
-	for _, name := range own {
-		f, err := artifact.Own(b.ctx, b.store, name, b.arch, b.progress)
-		if err != nil {
-			return err
-		}
-		b.Binaries = append(b.Binaries, f)
-	}
-	if n.Set != "" {
-		if b.Images, err = b.src.Images(b.ctx, b.v, b.arch, n.Set, n.Images, b.progress); err != nil {
-			return err
-		}
-		b.Subset = func(ctx context.Context, set artifact.File, refs []string) (artifact.File, []string, error) {
-			return b.store.Subset(ctx, set, b.v, b.arch, refs)
-		}
-	}
-	if err := b.singleImages(file, n); err != nil {
-		return err
-	}
-	if few := n.WorkerImages(); len(few) < len(n.Images) && len(b.Single) == 0 {
-		if b.WorkerImages, err = b.store.Part(b.ctx, b.Images, b.v, b.arch, "worker", few); err != nil {
-			return err
-		}
-	}
-	return b.emulators(n)
-}
-
-// singleImages splits the image set for a cluster whose nodes get their images individually.
-func (b builder) singleImages(file *spec.Cluster, n artifact.Needed) error {
-	refs, err := goal.SingleImages(file, b.v, n.Images)
-	if len(refs) == 0 {
-		return err
-	}
-	b.Single = map[string]artifact.File{}
-	for name, ref := range refs {
-		if b.Single[ref], err = b.store.Single(b.ctx, b.Images, b.v, b.arch, name, ref); err != nil {
-			return err
-		}
-	}
-	b.OnlyNFTables, err = b.store.OnlyNFTables(b.Images)
-	return err
-}
-
-// emulators fetches the newer binaries or images for a control plane that emulates an older version.
-func (b builder) emulators(n artifact.Needed) (err error) {
-	switch first := release.Emulators[0]; {
-	case b.v.Ahead == "":
-	case slices.Contains(n.Images, first):
-		b.AheadImages, err = b.src.Images(b.ctx, b.v.Next(), b.arch, n.Set, n.Images, b.progress)
-	case slices.Contains(n.Binaries, first):
-		var ahead []artifact.File
-		ahead, err = b.src.Fetch(b.ctx, b.v.Next(), b.arch, release.Emulators, b.progress)
-		b.Binaries = slices.DeleteFunc(b.Binaries, func(f artifact.File) bool { return slices.Contains(release.Emulators, f.Name) })
-		b.Binaries = append(b.Binaries, ahead...)
-	}
-	return err
-}
-
-// folder returns the cluster file's directory, which may hold a bundle, or "" if there is no file on disk.
-func (t *target) folder() string {
-	if t.file == "-" || t.file == "" {
-		return ""
-	}
-	return filepath.Dir(t.file)
 }

@@ -12,12 +12,7 @@ import (
 
 	"quorate.dev/quorate/internal/agent"
 	"quorate.dev/quorate/internal/backup/history"
-	"quorate.dev/quorate/internal/client/s3"
 	"quorate.dev/quorate/internal/config/layout"
-	"quorate.dev/quorate/internal/config/spec"
-	"quorate.dev/quorate/internal/pki"
-	"quorate.dev/quorate/internal/reconcile/goal"
-	"quorate.dev/quorate/internal/util/localfile"
 )
 
 func keepCommand() *cobra.Command {
@@ -66,56 +61,4 @@ not be completed.`,
 func keepService(name, short string, run func(*cobra.Command) error) *cobra.Command {
 	return &cobra.Command{Use: name, Short: short, Example: "  quorate keep " + name, Args: cobra.NoArgs, Hidden: true,
 		RunE: func(cmd *cobra.Command, _ []string) error { return run(cmd) }}
-}
-
-// readBuckets reads what the hosts need to upload to S3.
-func readBuckets(file *spec.Cluster, a *goal.Artifacts) (err error) {
-	if a.SnapshotBucket, err = readBucket("spec.keep.snapshots.s3", file.Spec.Bucket()); err != nil {
-		return err
-	}
-	a.BackupBucket, err = readBucket("spec.keep.backup.s3", file.Spec.BackupBucket())
-	return err
-}
-
-// readBucket extracts one access key and the CA certificates from their files, and nothing else.
-func readBucket(at string, to *spec.S3) (b goal.BucketFiles, err error) {
-	if to == nil {
-		return b, nil
-	}
-	key, err := readAccessKey(to)
-	if err != nil {
-		return b, usageError{fmt.Errorf("%s.credentialsFile: %w", at, err)}
-	}
-	if b.Credentials = key.Text(); to.CAFile == "" {
-		return b, nil
-	}
-	text, err := localfile.Read(to.CAFile, 1<<20)
-	for _, c := range pki.Certificates(localfile.Text(text)) {
-		b.CA = append(b.CA, pki.PEM(c)...)
-	}
-	if err == nil && b.CA == nil {
-		err = fmt.Errorf("%s contains no certificate in PEM format", to.CAFile)
-	}
-	if err != nil {
-		return b, usageError{fmt.Errorf("%s.caFile: %w", at, err)}
-	}
-	return b, nil
-}
-
-func readAccessKey(to *spec.S3) (s3.Credentials, error) {
-	text, err := localfile.ReadSecret(to.CredentialsFile)
-	if err != nil {
-		return s3.Credentials{}, err
-	}
-	if text = localfile.Text(text); to.Profile != "" {
-		keys := s3.ParseProfile(text, to.Profile)
-		if len(keys) == 0 {
-			return s3.Credentials{}, fmt.Errorf("%s has no profile %q", to.CredentialsFile, to.Profile)
-		}
-		text = nil
-		for name, value := range keys {
-			text = fmt.Appendf(text, "%s=%s\n", name, value)
-		}
-	}
-	return s3.ParseCredentials(text)
 }

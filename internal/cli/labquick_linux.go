@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/lab"
+	"quorate.dev/quorate/internal/ops/fetch"
 )
 
 // upQuickly creates a lab for the versions that this machine can get fastest, or for the versions and mirrors of a cluster file.
@@ -40,13 +41,13 @@ func upQuickly(cmd *cobra.Command, o lab.Options, like *target) (l *lab.Lab, err
 		if err != nil {
 			return err
 		}
-		src, err := like.sourceOf(file, cmp.Or(choice.Source, file.Spec.Artifacts.Source), store)
+		src, err := like.fetcher(cmd, file).Source(cmp.Or(choice.Source, file.Spec.Artifacts.Source), store)
 		if err != nil {
 			return err
 		}
 		chosen <- choice
 		need := artifact.Flavour("systemd", false)
-		_, err = bring(ctx, src, v, spec.AMD64, need.Binaries, []artifact.Needed{need}, tell)
+		_, err = fetch.FromSource(ctx, src, v, spec.AMD64, need.Binaries, []artifact.Needed{need}, tell)
 		return err
 	})
 	g.Go(func() error {

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/ops/apply"
+	"quorate.dev/quorate/internal/ops/fetch"
 	"quorate.dev/quorate/internal/ops/recovery"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/goal"
@@ -175,7 +176,7 @@ func (r *recoveryCmd) recover(cmd *cobra.Command, s *session) error {
 	if err != nil {
 		return err
 	}
-	if sends(p) {
+	if fetch.Uploads(p) {
 		s.announceFetch(cmd)
 	}
 	if !r.yes {

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/ops/backup"
 	"quorate.dev/quorate/internal/ops/drill"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
+	"quorate.dev/quorate/internal/ops/fetch"
 	"quorate.dev/quorate/internal/ops/recovery"
 	"quorate.dev/quorate/internal/ops/rotate"
 	"quorate.dev/quorate/internal/reconcile/engine"
@@ -73,7 +74,7 @@ func exitCode(err error) int {
 	switch {
 	case err == nil:
 		return 0
-	case errors.Is(err, errChanges), errors.As(err, new(usageError)), errors.As(err, new(drill.NameError)):
+	case errors.Is(err, errChanges), isUsageError(err), errors.As(err, new(drill.NameError)):
 		return exitUsage
 	case errors.As(err, new(engine.BlockedError)), errors.As(err, new(engine.NotApprovedError)), errors.As(err, new(engine.Held)),
 		errors.As(err, new(engine.NotForgottenError)), errors.As(err, new(etcdadmin.Refused)), errors.Is(err, errRefused),
@@ -87,6 +88,10 @@ func exitCode(err error) int {
 type usageError struct{ error }
 
 func (u usageError) Unwrap() error { return u.error }
+
+func isUsageError(err error) bool {
+	return errors.As(err, new(usageError)) || errors.As(err, new(fetch.InputError))
+}
 
 // Command returns quorate's root command. Main runs it, and the man pages and shell completions are generated from it.
 func Command() *cobra.Command {

@@ -84,7 +84,7 @@ func explain(cmd *cobra.Command, err error) userError {
 		e.kept, e.next = "nothing was changed", refused.Next
 	case errors.As(err, &unusable):
 		e.kept, e.next = "nothing was changed", unusable.Next
-	case errors.As(err, new(usageError)):
+	case isUsageError(err):
 		e.what = "quorate: " + e.what
 	case errors.As(err, new(artifact.UnpinnedError)):
 		e.next = "run " + command(cmd, "artifacts checksums") + " on a machine that can reach the upstream sites, paste the missing checksums " +

@@ -1,14 +1,11 @@
-package cli
+package fetch
 
 import (
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
-
 	"quorate.dev/quorate/internal/config/spec"
-	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -52,27 +49,5 @@ func TestSecretsAsSaved(t *testing.T) {
 	var a goal.Artifacts
 	if err := secrets(&file, &a); err != nil || a.VRRPPassword != "word1234" || string(a.CAKey) != "key" {
 		t.Errorf("%v: %q, %q", err, a.VRRPPassword, a.CAKey)
-	}
-}
-
-// The addresses and flags that messages recommend are usable.
-func TestOffersWhatThereIs(t *testing.T) {
-	file, _, err := spec.Parse("c.yaml", []byte(fourHosts))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if at := anAPIServer(file, []model.HostID{"cp3"}); at != "192.0.2.13" {
-		t.Errorf("only cp3 answers, and a host is to join by %s", at)
-	}
-	file.Spec.ControlPlaneEndpoint, file.Spec.Adopted = "", &spec.Adopted{Ports: map[string]string{"apiServer": "7443"}}
-	if at := file.Endpoint(); at != "192.0.2.11:7443" {
-		t.Errorf("the API is said to be at %s", at)
-	}
-	cmd := &cobra.Command{}
-	cmd.SetContext(t.Context())
-	cmd.SetIn(strings.NewReader(""))
-	cmd.SetErr(t.Output())
-	if _, err := ask(cmd, "Accept it?"); err == nil || strings.Contains(err.Error(), "--yes") {
-		t.Errorf("a command without --yes: %v", err)
 	}
 }

@@ -92,7 +92,7 @@ func TestArtifactsPrepareForAnEmergency(t *testing.T) {
 					t.Errorf("the store is empty: %t; undo says %q", empty, &out)
 				}
 			}
-			_, err = artifacts(cmd, s.target, file)
+			_, err = s.target.fetcher(cmd, file).All(t.Context())
 			testenv.Check(t, err)
 		})
 	}

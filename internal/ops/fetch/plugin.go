@@ -1,4 +1,4 @@
-package cli
+package fetch
 
 import (
 	"context"
@@ -14,37 +14,38 @@ import (
 )
 
 // pluginSource returns the source of the network plugin, regardless of the file's source for binaries.
-func (t *target) pluginSource(file *spec.Cluster) (*artifact.Auto, error) {
+func (f Fetcher) pluginSource() (*artifact.Auto, error) {
 	store, err := artifact.OpenStore("")
 	if err != nil {
 		return nil, err
 	}
-	src, err := t.sourceOf(file, "auto", store)
+	src, err := f.Source("auto", store)
 	auto, _ := src.(*artifact.Auto)
 	return auto, err
 }
 
 // plugin adds the manifest of the file's network plugin to the artifacts, and returns the manifest file as it was published.
-func (t *target) plugin(ctx context.Context, file *spec.Cluster, a *goal.Artifacts) (f artifact.File, err error) {
-	n := file.Spec.Network
+func (f Fetcher) plugin(ctx context.Context, a *goal.Artifacts) (fetched artifact.File, err error) {
+	n := f.File.Spec.Network
 	if !n.HasPlugin() {
-		return f, nil
+		return fetched, nil
 	}
-	src, err := t.pluginSource(file)
+	src, err := f.pluginSource()
 	if err != nil {
-		return f, err
+		return fetched, err
 	}
-	if f, err = src.PluginManifest(ctx, a.Versions, file.Spec.CPUArchs()[0], release.PluginAddress(n.CNI)); err != nil {
-		return f, err
+	if fetched, err = src.PluginManifest(ctx, a.Versions, f.File.Spec.CPUArchs()[0], release.PluginAddress(n.CNI)); err != nil {
+		return fetched, err
 	}
-	text, err := os.ReadFile(f.Path)
+	text, err := os.ReadFile(fetched.Path)
 	if err != nil {
-		return f, err
+		return fetched, err
 	}
-	if a.Manifest, a.PluginImages, err = addon.Plugin(text, n.PodCIDR, file.Spec.ImageRepository); err != nil {
-		return f, usageError{fmt.Errorf("spec.network.cni: %s: %w; edit a copy of %s and specify its path instead", n.CNI, err, f.Path)}
+	if a.Manifest, a.PluginImages, err = addon.Plugin(text, n.PodCIDR, f.File.Spec.ImageRepository); err != nil {
+		return fetched, InputError{fmt.Errorf("spec.network.cni: %s: %w; edit a copy of %s and specify its path instead",
+			n.CNI, err, fetched.Path)}
 	}
-	return f, nil
+	return fetched, nil
 }
 
 // pluginImages returns the plugin's images that quorate copies to hosts of an architecture.
@@ -56,25 +57,25 @@ func pluginImages(file *spec.Cluster, a goal.Artifacts, arch string) []string {
 }
 
 // pluginSet fetches the images that pluginImages lists.
-func (t *target) pluginSet(ctx context.Context, file *spec.Cluster, a goal.Artifacts, arch string,
+func (f Fetcher) pluginSet(ctx context.Context, a goal.Artifacts, arch string,
 	progress func(artifact.Event)) (artifact.File, error) {
-	src, err := t.pluginSource(file)
-	if refs := pluginImages(file, a, arch); err == nil && len(refs) > 0 {
+	src, err := f.pluginSource()
+	if refs := pluginImages(f.File, a, arch); err == nil && len(refs) > 0 {
 		return src.PluginImages(ctx, a.Versions, arch, refs, progress)
 	}
 	return artifact.File{}, err
 }
 
 // pluginFiles returns the plugin's manifest and images, for a bundle.
-func (t *target) pluginFiles(ctx context.Context, file *spec.Cluster, v artifact.Versions, archs []string) ([]artifact.File, error) {
+func (f Fetcher) pluginFiles(ctx context.Context, v artifact.Versions, archs []string) ([]artifact.File, error) {
 	a := goal.Artifacts{Versions: v}
-	f, err := t.plugin(ctx, file, &a)
-	files := []artifact.File{f}
+	fetched, err := f.plugin(ctx, &a)
+	files := []artifact.File{fetched}
 	for i := 0; i < len(archs) && err == nil; i++ {
-		f, err = t.pluginSet(ctx, file, a, archs[i], nil)
-		files = append(files, f)
+		fetched, err = f.pluginSet(ctx, a, archs[i], nil)
+		files = append(files, fetched)
 	}
-	return slices.DeleteFunc(files, func(f artifact.File) bool { return f.Name == "" }), err
+	return slices.DeleteFunc(files, func(fetched artifact.File) bool { return fetched.Name == "" }), err
 }
 
 // pluginChecksums returns the checksums of the plugin's manifest, and of the images that quorate downloads.

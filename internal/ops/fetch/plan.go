@@ -1,0 +1,55 @@
+package fetch
+
+import (
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/engine"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/plan"
+)
+
+// Uploads reports whether a plan copies binaries or images to hosts.
+func Uploads(p plan.Plan) bool {
+	kinds := []string{"spares"}
+	if !p.Want.Origins.Cloned(model.Kubelet) { // with hand-written units, these steps copy from other hosts
+		kinds = append(kinds, "binaries", "images", "keep")
+	}
+	return slices.ContainsFunc(p.Stages, func(st plan.Stage) bool {
+		return slices.ContainsFunc(st.Steps, func(s plan.Step) bool {
+			return slices.Contains(kinds, s.About().Kind)
+		})
+	})
+}
+
+// Required reports whether to call Fetcher.All before a plan runs. A plan that copies nothing proceeds without whatever the store
+// lacks, so that a repair needs no download.
+func Required(target engine.Target) bool {
+	if Uploads(target.Plan) {
+		return true
+	}
+	list, err := Missing(target)
+	return err == nil && len(list) == 0
+}
+
+// Missing lists the artifacts of a target version that the store lacks.
+func Missing(target engine.Target) ([]string, error) {
+	store, err := artifact.OpenStore("")
+	if err != nil {
+		return nil, err
+	}
+	var all []string
+	for _, arch := range target.File.Spec.CPUArchs() {
+		list, err := store.For(target.File.Spec.Artifacts.Source).Missing(target.Artifacts.Versions, arch, goal.Needed(target.File, arch))
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range slices.Concat(list, store.MissingOfPlugin(arch, pluginImages(target.File, target.Artifacts, arch))) {
+			all = append(all, strings.TrimSuffix(name+" for "+arch, " for "+spec.AMD64))
+		}
+	}
+	return all, nil
+}

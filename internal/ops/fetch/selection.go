@@ -1,0 +1,151 @@
+package fetch
+
+import (
+	"context"
+	"maps"
+	"runtime"
+	"slices"
+
+	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/ops/scratch"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// Selection describes the artifacts to fetch ahead of time.
+type Selection struct {
+	Fetcher
+	AnyCluster        bool // File is empty, and the artifacts of both flavours are selected
+	Archs             []string
+	From              release.Target // the running versions, to include each intermediate version of an upgrade
+	TestImage         bool
+	SkipMetricsServer bool // with AnyCluster
+}
+
+// Fetch fetches the selection into the store, from the named kind of source.
+func (s Selection) Fetch(ctx context.Context, store *artifact.Store, source string,
+	v artifact.Versions) (files []artifact.File, err error) {
+	src, err := s.Source(source, store)
+	if err != nil {
+		return nil, err
+	}
+	path, err := s.upgradePath(v)
+	if err != nil {
+		return nil, InputError{err}
+	}
+	for _, arch := range s.Archs {
+		programs, sets := s.needed(arch)
+		for _, at := range path {
+			names := lists.Map(sets, func(s artifact.Needed) string { return s.Set })
+			report, done := s.Progress(at, artifact.Parts(programs, names...))
+			more, err := FromSource(ctx, src, at, arch, programs, sets, report)
+			if done(); err != nil {
+				return nil, err
+			}
+			files = append(files, slices.DeleteFunc(more, func(f artifact.File) bool { return slices.Contains(files, f) })...)
+		}
+	}
+	if files, err = s.addRecoveryBinaries(ctx, src, files); err != nil {
+		return nil, err
+	}
+	more, err := s.pluginFiles(ctx, v, s.Archs)
+	return append(files, more...), err
+}
+
+// Checksums returns the upstream projects' checksums for the selection.
+func (s Selection) Checksums(ctx context.Context, v artifact.Versions) (map[string]string, error) {
+	store, err := artifact.OpenStore("")
+	if err != nil {
+		return nil, err
+	}
+	projects, err := artifact.NewUpstream(store, artifact.Trust{})
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]string{}
+	needed := map[string][]artifact.Needed{}
+	for _, arch := range s.Archs {
+		_, needed[arch] = s.needed(arch)
+	}
+	for arch, names := range s.recoveryBinaries() {
+		needed[arch] = append(needed[arch], artifact.Needed{Binaries: names})
+	}
+	for arch, sets := range needed {
+		for _, of := range sets {
+			sums, err := projects.Checksums(ctx, v, arch, of)
+			if err != nil {
+				return nil, err
+			}
+			maps.Copy(all, sums)
+		}
+	}
+	sums, err := pluginChecksums(ctx, s.File, projects)
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(all, sums)
+	return all, nil
+}
+
+// needed returns the binaries and image sets that the file's cluster needs or, without a file, those of every flavour.
+func (s Selection) needed(arch string) (programs []string, sets []artifact.Needed) {
+	if !s.AnyCluster {
+		sets = append(sets, goal.Needed(s.File, arch))
+	} else {
+		for _, flavour := range []string{"kubeadm", "systemd"} {
+			sets = append(sets, artifact.Flavour(flavour, false))
+			if !s.SkipMetricsServer {
+				sets = append(sets, artifact.Flavour(flavour, true))
+			}
+		}
+	}
+	for _, n := range sets {
+		programs = lists.Add(programs, n.Binaries...)
+	}
+	if s.TestImage {
+		last := sets[len(sets)-1]
+		if last.Set == "" {
+			last = artifact.Flavour("systemd", false)
+		}
+		last.Images = append(slices.Clone(last.Images), "quorate-test")
+		sets = append(sets, last)
+	}
+	return programs, sets
+}
+
+// recoveryBinaries returns, by architecture, the binaries for a restore onto new hosts and for the temporary API server of undo, history
+// and drill restore. That server runs on this machine or, with a bundle, on one that is assumed to be like the nodes.
+func (s Selection) recoveryBinaries() map[string][]string {
+	all := map[string][]string{}
+	if s.AnyCluster {
+		return all // the binaries of both flavours include them
+	}
+	for _, arch := range s.Archs {
+		if names := goal.NeededToRestore(s.File, arch).Binaries; slices.Contains(names, "kubelet") {
+			all[arch] = lists.Set(slices.Concat(names, scratch.Programs))
+		}
+	}
+	if runtime.GOOS == "linux" && all[runtime.GOARCH] == nil {
+		all[runtime.GOARCH] = scratch.Programs
+	}
+	return all
+}
+
+// addRecoveryBinaries fetches those binaries, and adds them to files.
+func (s Selection) addRecoveryBinaries(ctx context.Context, src artifact.Source, files []artifact.File) ([]artifact.File, error) {
+	all := s.recoveryBinaries()
+	for _, arch := range slices.Sorted(maps.Keys(all)) {
+		v, err := goal.VersionsOf(s.File)
+		if err != nil {
+			return nil, err
+		}
+		report, done := s.Progress(v, artifact.Parts(all[arch]))
+		more, err := src.Fetch(ctx, v, arch, all[arch], report)
+		if done(); err != nil {
+			return nil, err
+		}
+		files = lists.Add(files, more...)
+	}
+	return files, nil
+}
