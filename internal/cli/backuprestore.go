@@ -6,12 +6,9 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"quorate.dev/quorate/internal/backup/history"
-	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/recovery"
 )
@@ -19,7 +16,7 @@ import (
 func backupRestoreCommand() *cobra.Command {
 	var b backupSource
 	var to string
-	r := recoveryCmd{Request: recovery.Request{Whole: true}}
+	r := recoveryCmd{request: recovery.Request{Whole: true}}
 	cmd := &cobra.Command{
 		Use:   "restore LOCATION",
 		Short: "Restore a cluster from a backup, on its hosts or on new ones",
@@ -37,18 +34,17 @@ same command again.` + restoreHelp + locationHelp,
 			onHosts := cmd.Flags().Changed("file")
 			if onHosts && to != "" {
 				return usageError{errors.New("give either --file or --to-dir")}
-			} else if r.Keys != "" {
+			} else if r.request.Keys != "" {
 				return usageError{errors.New("the keys come from the backup: name one of its archives with --keys-archive. To use keys from " +
 					"elsewhere, pass --to-dir, then run quorate etcd restore --keys")}
-			} else if !onHosts && (r.yes || r.Host != "") {
+			} else if !onHosts && (r.yes || r.request.Host != "") {
 				return usageError{errors.New("--yes and --host need the cluster file with the hosts to restore on: give --file")}
 			}
 			return b.inPrivate(cmd, func(dir string) error {
 				if !onHosts {
 					return b.export(cmd, r.output, args[0], dir, to)
 				}
-				r.prepare = func(s *session) error { return b.supply(cmd, s, &r, args[0], dir) }
-				return r.run(cmd)
+				return b.restore(cmd, &r, args[0], dir)
 			})
 		},
 	}
@@ -61,8 +57,13 @@ same command again.` + restoreHelp + locationHelp,
 	return cmd
 }
 
-// supply fetches a backup and makes it the source of a restore.
-func (b *backupSource) supply(cmd *cobra.Command, s *session, r *recoveryCmd, location, dir string) error {
+// restore fetches a backup into dir, and restores the cluster from it.
+func (b *backupSource) restore(cmd *cobra.Command, r *recoveryCmd, location, dir string) error {
+	s, err := r.open(cmd)
+	if err != nil {
+		return err
+	}
+	defer s.close()
 	if err := b.trustCluster(cmd, s); err != nil {
 		return err
 	}
@@ -70,13 +71,12 @@ func (b *backupSource) supply(cmd *cobra.Command, s *session, r *recoveryCmd, lo
 	if err != nil {
 		return err
 	}
-	r.Snapshot, r.Keys, r.Origin = got.Snapshot, got.Snapshot+etcd.KeysSuffix, got.Origin
-	// The name depends only on the command line, so a rerun resumes even if the restored cluster has uploaded backups by then.
-	r.Name, got.Snapshot = fmt.Sprintf("the backup of %s (--at %s)", got.Cluster, host.Quote(b.at)), ""
-	r.Location, r.Origin.Kubernetes = locationOf(cmd, location), got.Versions.Kubernetes
-	later, _ := history.ParsePoint(b.at, time.Now().AddDate(0, 0, 2)) // parse has validated it
-	r.Relative = !later.Time.Equal(b.point.Time)
-	return r.output.tell(cmd, got.Text(), "backup", got)
+	request := got.AsSource(r.request, locationOf(cmd, location), b.at, b.point)
+	got.Snapshot = "" // a temporary path is of no use in the output
+	if err := r.output.tell(cmd, got.Text(), "backup", got); err != nil {
+		return err
+	}
+	return r.recover(cmd, s, request)
 }
 
 // locationOf returns recovery.Request.Location. Different spellings of a directory give the same text.

@@ -1,10 +1,7 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
-	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -51,73 +48,34 @@ Exits with 1 if nothing can be recovered, or if a host or a snapshot could not b
 	})
 }
 
-// restoreSource sets the source of the restore from the argument or from --at.
-func (r *recoveryCmd) restoreSource(args []string, at string) error {
-	if at == "" {
-		r.Snapshot = args[0]
-		return nil
-	}
-	if len(args) > 0 {
-		return usageError{errors.New("give either a snapshot or --at, which chooses the snapshot itself")}
-	}
+// restoreAt rebuilds a temporary snapshot for the value of --at, and restores it.
+func (r *recoveryCmd) restoreAt(cmd *cobra.Command, at string) error {
 	point, err := history.ParsePoint(at, time.Now())
 	if err != nil {
 		return usageError{fmt.Errorf("--at: %w", err)}
 	}
-	r.point = &point
-	return nil
-}
-
-// rebuild turns --at into a temporary snapshot, which remove deletes.
-func (r *recoveryCmd) rebuild(cmd *cobra.Command, s *session) (remove func(), err error) {
-	if r.point == nil {
-		return func() {}, nil
+	s, err := r.open(cmd)
+	if err != nil {
+		return err
 	}
+	defer s.close()
 	dir, err := tempdir.New()
 	if err != nil {
-		return func() {}, err
+		return err
 	}
-	ob, err := s.engine.Observe(cmd.Context())
-	if err != nil {
-		return dir.Close, err
-	}
-	fmt.Fprintln(cmd.ErrOrStderr(), "reading the snapshots and recorded changes on the hosts")
-	err = r.replay(cmd, backup.OnHosts(cmd.Context(), s.hosts, ob), dir.Path)
-	if err != nil && cmd.Context().Err() == nil {
-		err = fmt.Errorf("%w: %w", errRefused, err)
-	}
-	return dir.Close, err
-}
-
-func (r *recoveryCmd) replay(cmd *cobra.Command, found backup.Hosted, dir string) error {
-	ctx, stderr := cmd.Context(), cmd.ErrOrStderr()
-	warn := func(all []string) {
-		for _, warning := range all {
-			fmt.Fprintln(stderr, "warning:", plain.Line(warning))
-		}
-	}
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	warn(found.Problems)
-	p, err := found.Choose(ctx, *r.point)
+	defer dir.Close()
+	ctx := cmd.Context()
+	ob, err := s.engine.Observe(ctx)
 	if err != nil {
 		return err
 	}
-	r.Snapshot, r.Name = filepath.Join(dir, "history.db"), fmt.Sprintf("the history at revision %d", p.Revision)
-	result, err := history.Replay(ctx, p, r.Snapshot)
-	if err != nil {
+	logf := func(format string, args ...any) { fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...) }
+	logf("reading the snapshots and recorded changes on the hosts")
+	request, err := backup.OnHosts(ctx, s.hosts, ob).AsSource(ctx, r.request, point, dir.Path, logf)
+	if err != nil && ctx.Err() == nil {
+		return fmt.Errorf("%w: %w", errRefused, err)
+	} else if err != nil {
 		return err
 	}
-	for _, segment := range found.Segments {
-		r.Origin.Revision = max(r.Origin.Revision, segment.Last)
-	}
-	fmt.Fprintf(stderr, "rebuilt revision %d (%s) from %s and %d later revisions: %d keys, without %d short-lived ones such as Events\n",
-		result.Revision, history.FormatTime(result.Time), plain.Line(result.Base.Name), result.Revision-result.Base.Revision, result.Keys,
-		result.Dropped)
-	if r.point.Revision == 0 {
-		fmt.Fprintf(stderr, "if the restore is interrupted, resume it with --at %d\n", result.Revision)
-	}
-	warn(slices.Concat(p.Warnings, result.Warnings))
-	return nil
+	return r.recover(cmd, s, request)
 }

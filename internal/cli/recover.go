@@ -4,33 +4,26 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/etcd"
-	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/ops/fetch"
 	"quorate.dev/quorate/internal/ops/recovery"
 	"quorate.dev/quorate/internal/reconcile/engine"
-	"quorate.dev/quorate/internal/reconcile/goal"
-	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// recoveryCmd holds the state that the recover and restore commands share.
+// recoveryCmd holds the flags that the recover and restore commands share.
 type recoveryCmd struct {
-	target target
-	op     apply.Operation
-	yes    bool
-	output form
-	point  *history.Point // the value of --at
-	recovery.Request
-	// prepare, if set, completes the request once the hosts can be reached.
-	prepare func(*session) error
+	target  target
+	op      apply.Operation
+	yes     bool
+	output  form
+	request recovery.Request
 }
 
 func recoverCommand() *cobra.Command {
@@ -52,14 +45,14 @@ while etcd has quorum.` + restoreHelp,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return r.run(cmd) },
 	}
-	cmd.Flags().StringVar(&r.Snapshot, "from-snapshot", "",
+	cmd.Flags().StringVar(&r.request.Snapshot, "from-snapshot", "",
 		"a snapshot to use instead of a host's data: HOST:PATH, or a file on this machine")
 	r.flags(cmd)
 	return cmd
 }
 
 func restoreCommand() *cobra.Command {
-	r := recoveryCmd{Request: recovery.Request{Whole: true}}
+	r := recoveryCmd{request: recovery.Request{Whole: true}}
 	var at string
 	cmd := &cobra.Command{
 		Use:   "restore SNAPSHOT | --at TIME",
@@ -86,10 +79,14 @@ With --at, the snapshot is first rebuilt from the changes that the hosts have re
 			return cobra.ExactArgs(1)(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := r.restoreSource(args, at); err != nil {
-				return err
+			if at == "" {
+				r.request.Snapshot = args[0]
+				return r.run(cmd)
 			}
-			return r.run(cmd)
+			if len(args) > 0 {
+				return usageError{errors.New("give either a snapshot or --at, which chooses the snapshot itself")}
+			}
+			return r.restoreAt(cmd, at)
 		},
 	}
 	cmd.Flags().StringVar(&at, "at", "", "the moment to restore instead of a snapshot: "+history.PointHelp)
@@ -99,12 +96,12 @@ With --at, the snapshot is first rebuilt from the changes that the hosts have re
 
 func (r *recoveryCmd) flags(cmd *cobra.Command) {
 	r.target.flags(cmd)
-	cmd.Flags().StringVar(&r.Host, "host", "", "the host on which etcd restarts: from its own data (default: "+
+	cmd.Flags().StringVar(&r.request.Host, "host", "", "the host on which etcd restarts: from its own data (default: "+
 		"the host with the most recent data), or from the snapshot (default: the snapshot's host, or the first that responds)")
-	cmd.Flags().StringVar(&r.Keys, "keys", "", "the archive with the snapshot's keys, for a restore onto new hosts (default: SNAPSHOT"+
-		etcd.KeysSuffix+")")
-	cmd.Flags().BoolVar(&r.AcceptKeyMismatch, "accept-key-mismatch", false, "restore a snapshot although the keys cannot decrypt all of "+
-		"it, or lack its CA")
+	cmd.Flags().StringVar(&r.request.Keys, "keys", "",
+		"the archive with the snapshot's keys, for a restore onto new hosts (default: SNAPSHOT"+etcd.KeysSuffix+")")
+	cmd.Flags().BoolVar(&r.request.AcceptKeyMismatch, "accept-key-mismatch", false,
+		"restore a snapshot although the keys cannot decrypt all of it, or lack its CA")
 	cmd.Flags().Lookup("accept-key-mismatch").Annotations = map[string][]string{repeated: nil}
 	cmd.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask for the cluster's name")
 	ignoreFlag(cmd, &r.op.IgnoreHostChecks)
@@ -112,65 +109,48 @@ func (r *recoveryCmd) flags(cmd *cobra.Command) {
 	eventFlags(cmd, "(the plan, then one event per line)")
 }
 
-func (r *recoveryCmd) run(cmd *cobra.Command) error {
-	ctx := cmd.Context()
-	r.Command = func(name string) string { return command(cmd, name) }
+// open opens a session, unless the cluster does not support the request.
+func (r *recoveryCmd) open(cmd *cobra.Command) (*session, error) {
+	r.target.restores = r.request.Restores()
 	s, err := r.target.open(cmd, named)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.request.Supported(s.file); err != nil {
+		s.close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// run carries out a request that the command line fully describes.
+func (r *recoveryCmd) run(cmd *cobra.Command) error {
+	s, err := r.open(cmd)
 	if err != nil {
 		return err
 	}
 	defer s.close()
-	at := goal.LayoutOf(s.file)
-	s.target.restores = r.Whole || r.Snapshot != ""
-	if err := canRecover(at, s.target.restores); err != nil {
-		return err
-	}
-	remove, err := r.rebuild(cmd, s)
-	defer remove()
-	if err != nil {
-		return err
-	}
-	if r.prepare != nil {
-		if err := r.prepare(s); err != nil {
-			return err
-		}
-	}
-	defer r.Close()
-	if err := r.OpenBackup(ctx, s.engine, at, s.hosts); errors.As(err, new(recovery.RequestError)) {
-		return usageError{err}
-	} else if err != nil {
-		return err
-	}
-	return r.recover(cmd, s)
+	return r.recover(cmd, s, r.request)
 }
 
-// recover shows the plan for a complete request, asks for confirmation, and applies it.
-func (r *recoveryCmd) recover(cmd *cobra.Command, s *session) error {
-	ctx := cmd.Context()
-	ob, err := r.look(cmd, s)
+// recover shows the plan for a request, asks for confirmation, and applies it.
+func (r *recoveryCmd) recover(cmd *cobra.Command, s *session, request recovery.Request) error {
+	request.Command = func(name string) string { return command(cmd, name) }
+	defer request.Close()
+	prepared, err := request.Prepare(cmd.Context(), s.operation(r.op), s.file, func() error {
+		s.announceFetch(cmd)
+		return s.fetch(cmd)
+	})
 	if err != nil {
 		return err
 	}
-	found := recovery.Inspect(ctx, s.engine, ob, s.hosts)
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	do, from, err := r.Choose(ctx, found)
-	if errors.As(err, new(recovery.RequestError)) {
-		return usageError{err}
-	} else if err != nil {
-		return err
-	}
-	c, err := s.operation(r.op).Recover(ctx, do)
-	if err != nil {
-		return err
-	}
+	c, survey, source := prepared.Change, prepared.Survey, prepared.Source
 	warnOf(cmd, c)
 	p := c.Plan()
 	if err = c.Refusal(); err == nil {
-		err = r.output.tell(cmd, found.Text(do, from)+"\n"+p.Text(), "plan", p)
+		err = r.output.tell(cmd, survey.Text(prepared.Goal, source)+"\n"+p.Text(), "plan", p)
 	}
-	for _, warning := range found.Warnings(do, from) {
+	for _, warning := range survey.Warnings(prepared.Goal, source) {
 		fmt.Fprintln(cmd.ErrOrStderr(), warning)
 	}
 	if err != nil {
@@ -189,64 +169,11 @@ func (r *recoveryCmd) recover(cmd *cobra.Command, s *session) error {
 	if err := s.equip(cmd, p); err != nil {
 		return err
 	}
-	err = r.apply(cmd, s, c, fmt.Sprintf("etcd is back on %s: %s; revisions continue above that", do.At, found.Before(from)))
-	if text := from.Afterwards(); text != "" && (err == nil || errors.As(err, new(apply.UnwritableError))) {
+	err = r.apply(cmd, s, c, fmt.Sprintf("etcd is back on %s: %s; revisions continue above that", prepared.Goal.At, survey.Before(source)))
+	if text := source.Afterwards(); text != "" && (err == nil || errors.As(err, new(apply.UnwritableError))) {
 		fmt.Fprintln(cmd.ErrOrStderr(), text)
 	}
 	return err
-}
-
-// canRecover returns an error for etcd setups that quorate cannot recover.
-func canRecover(at layout.Layout, newHosts bool) error {
-	if why := feature.Recover.Refusal(at.Origins); why != "" {
-		return fmt.Errorf("%w: %s", errRefused, why)
-	}
-	if why := feature.RecoverInPlace.Refusal(at.Origins); why != "" {
-		if newHosts { // they have no log to replace, so its location does not matter
-			return nil
-		}
-		return fmt.Errorf("%w: %s", errRefused, why)
-	}
-	if !strings.HasPrefix(at.Etcd.Log, at.Etcd.Member()+"/") {
-		return fmt.Errorf("%w: etcd keeps its write-ahead log outside its data directory (%s), which quorate cannot recover; %s", errRefused,
-			at.Etcd.Log, feature.RecoverManually)
-	}
-	return nil
-}
-
-// look observes the cluster and checks that there is something to recover, before anything is fetched.
-func (r *recoveryCmd) look(cmd *cobra.Command, s *session) (*observe.Observation, error) {
-	ob, err := s.engine.Observe(cmd.Context())
-	if err == nil && r.FetchKeys(cmd.Context(), s.engine, ob) {
-		ob, err = s.engine.Observe(cmd.Context())
-	}
-	if err != nil {
-		return nil, err
-	}
-	if err := r.Refuse(ob); err != nil {
-		return ob, err
-	}
-	if s.file.Spec.Origins().Adopted() {
-		return r.lookWithTools(cmd, s, ob)
-	}
-	return ob, nil
-}
-
-// lookWithTools fetches the artifacts and observes an adopted cluster again. Its hosts may have etcd only as an image, and reading their
-// data requires etcd's binaries.
-func (r *recoveryCmd) lookWithTools(cmd *cobra.Command, s *session, ob *observe.Observation) (*observe.Observation, error) {
-	if err := canRecover(ob.Goal.Layout, recovery.OnlyNewHosts(ob)); err != nil {
-		return nil, err
-	}
-	s.announceFetch(cmd)
-	if err := s.fetch(cmd); err != nil {
-		return nil, err
-	}
-	ob, err := s.engine.Observe(cmd.Context())
-	if err != nil {
-		return nil, err
-	}
-	return ob, r.Refuse(ob)
 }
 
 // apply carries out the recovery, and reports the result.
@@ -257,9 +184,10 @@ func (r *recoveryCmd) apply(cmd *cobra.Command, s *session, c *apply.Change, don
 	var away bool
 	err := c.Apply(cmd.Context(), w.doing, func(ctx context.Context, err error) error {
 		if errors.As(err, new(apply.UnverifiedError)) {
-			err = fmt.Errorf("%s, but %w\nDo not restore again: fix the cause, and run `%s`, which repeats the check", done, err, r.Command("apply"))
+			err = fmt.Errorf("%s, but %w\nDo not restore again: fix the cause, and run `%s`, which repeats the check", done, err,
+				command(cmd, "apply"))
 		} else if unwritable, is := errors.AsType[apply.UnwritableError](err); is {
-			err = fmt.Errorf("%s, but %w\nDo not restore again: fix the cause, which `%s` may show", done, err, r.Command("doctor"))
+			err = fmt.Errorf("%s, but %w\nDo not restore again: fix the cause, which `%s` may show", done, err, command(cmd, "doctor"))
 			if unwritable.Deferred != nil {
 				err = fmt.Errorf("%w\n%s; %s", err, unwritable.Deferred.Error(), awayNext(cmd))
 			}

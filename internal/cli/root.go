@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/ops/backup"
 	"quorate.dev/quorate/internal/ops/drill"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
@@ -35,7 +36,7 @@ var errChanges = errors.New("changes are pending")
 var errInterrupted = errors.New("interrupted")
 
 // errRefused means that the user or a check declined the change.
-var errRefused = recovery.ErrRefused
+var errRefused = apply.ErrRefused
 
 // Main runs one command and returns its exit code.
 func Main(args []string, in io.Reader, out, errOut io.Writer) int {
@@ -90,7 +91,7 @@ type usageError struct{ error }
 func (u usageError) Unwrap() error { return u.error }
 
 func isUsageError(err error) bool {
-	return errors.As(err, new(usageError)) || errors.As(err, new(fetch.InputError))
+	return errors.As(err, new(usageError)) || errors.As(err, new(fetch.InputError)) || errors.As(err, new(recovery.RequestError))
 }
 
 // Command returns quorate's root command. Main runs it, and the man pages and shell completions are generated from it.

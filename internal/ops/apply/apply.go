@@ -13,7 +13,6 @@ import (
 	"quorate.dev/quorate/internal/check/upgrade"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
-	"quorate.dev/quorate/internal/ops/recovery"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
@@ -22,6 +21,9 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 	"quorate.dev/quorate/internal/util/lists"
 )
+
+// ErrRefused is wrapped by the errors for a change that the user or a check has declined.
+var ErrRefused = errors.New("nothing was changed")
 
 // Operation holds a cluster's engine and hosts, and what the operator has allowed.
 type Operation struct {
@@ -125,7 +127,7 @@ func acceptable(p plan.Plan, outage bool) error {
 	if outage || len(says) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: %s; to proceed, pass --accept-outage", recovery.ErrRefused, strings.Join(lists.Set(says), "; "))
+	return fmt.Errorf("%w: %s; to proceed, pass --accept-outage", ErrRefused, strings.Join(lists.Set(says), "; "))
 }
 
 // Apply runs the change under the cluster lock, which records command as its holder. It passes the result through end while the lock is

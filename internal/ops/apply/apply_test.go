@@ -11,7 +11,6 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
-	"quorate.dev/quorate/internal/ops/recovery"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
@@ -73,7 +72,7 @@ func TestAcceptable(t *testing.T) {
 		{Risk: plan.Outage, Reasons: []string{"OUTAGE: while this runs, no API server responds (for about 12 s)"}},
 	}}
 	err := acceptable(p, false)
-	if !errors.Is(err, recovery.ErrRefused) || err.Error() != "nothing was changed: OUTAGE: while this runs, no API server responds (for "+
+	if !errors.Is(err, ErrRefused) || err.Error() != "nothing was changed: OUTAGE: while this runs, no API server responds (for "+
 		"about 12 s); "+
 		"to proceed, pass --accept-outage" {
 		t.Error(err)

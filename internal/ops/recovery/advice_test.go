@@ -35,19 +35,19 @@ func TestAdviceForTheOnlyDatabase(t *testing.T) {
 		t.Errorf("apply promises to start it:\n%s", p.Text())
 	}
 	for _, host := range []string{"", "cp1"} {
-		err := Request{Host: host, Command: spell}.Refuse(ob)
+		err := Request{Host: host, Command: spell}.refuse(ob)
 		if err == nil || !strings.Contains(err.Error(), "quorate etcd restore cp1:/snapshots/last.db") {
 			t.Errorf("recover with --host %q: %v", host, err)
 		}
 	}
-	if err := (Request{Snapshot: "cp1:/snapshots/last.db", Whole: true, Command: spell}).Refuse(ob); err != nil {
+	if err := (Request{Snapshot: "cp1:/snapshots/last.db", Whole: true, Command: spell}).refuse(ob); err != nil {
 		t.Errorf("the advice cannot be followed: %v", err)
 	}
 }
 
 func TestAdviceForOneDatabaseOfThree(t *testing.T) {
 	ob := damaged("cp1 cp2 cp3", "cp2")
-	if err := (Request{Command: spell}).Refuse(ob); err == nil || !strings.Contains(err.Error(), "quorate apply") {
+	if err := (Request{Command: spell}).refuse(ob); err == nil || !strings.Contains(err.Error(), "quorate apply") {
 		t.Fatal(err)
 	}
 	p := plan.Make(ob.Have, steptest.Want("cp1 cp2 cp3", "w1"), step.Rules())
@@ -70,7 +70,7 @@ func TestReinstalledControlPlane(t *testing.T) {
 			t.Errorf("with %s:\n%s", keys, p.Text())
 		}
 		for _, ob.Have.JoinedWorkers = range [][]model.HostID{{"w1"}, nil} {
-			if err := (Request{Snapshot: "last.db", Command: spell}).Refuse(ob); err == nil || strings.Contains(err.Error(), "apply") {
+			if err := (Request{Snapshot: "last.db", Command: spell}).refuse(ob); err == nil || strings.Contains(err.Error(), "apply") {
 				t.Errorf("with %s: %v", keys, err)
 			}
 		}

@@ -3,7 +3,6 @@ package recovery
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/ops/status"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/goal"
@@ -34,17 +34,17 @@ type Request struct {
 	Command func(name string) string
 
 	source   *Source
-	noBackup error // why OpenBackup found no keys
+	noBackup error // why openBackup found no keys
 }
 
 // ErrRefused is wrapped by the errors for requests that the cluster's state does not permit.
-var ErrRefused = errors.New("nothing was changed")
+var ErrRefused = apply.ErrRefused
 
 // RequestError is returned for a request with invalid arguments.
 type RequestError struct{ error }
 
-// Refuse returns the reason why etcd must not be recovered now, or nil if it may be.
-func (r Request) Refuse(ob *observe.Observation) error {
+// refuse returns the reason why etcd must not be recovered now, or nil if it may be.
+func (r Request) refuse(ob *observe.Observation) error {
 	begun, is := r.begun(ob)
 	silent := lists.Where(slices.Sorted(maps.Keys(ob.Have.Hosts)), func(id model.HostID) bool { return !ob.Have.Hosts[id].Up() })
 	switch {
@@ -103,8 +103,8 @@ func (r Request) begun(ob *observe.Observation) (goal.Recovery, bool) {
 	return found, found.At != ""
 }
 
-// Choose selects the data to recover from and the host to recover on, and checks that both are usable.
-func (r Request) Choose(ctx context.Context, found Survey) (do goal.Recovery, from *Source, err error) {
+// choose selects the data to recover from and the host to recover on, and checks that both are usable.
+func (r Request) choose(ctx context.Context, found Survey) (do goal.Recovery, from *Source, err error) {
 	found.fromLocation = r.Location != ""
 	begun, is := r.begun(found.ob)
 	state := found.ob.Have.Hosts[begun.At].Etcd.Recovery

@@ -46,7 +46,7 @@ func standing(t *testing.T, pods string, saved ...files.Host) Survey {
 func choose(t *testing.T, s Survey, r Request) (goal.Recovery, string, error) {
 	r.Whole, r.Command, r.source = true, spell, newSource(r.Snapshot, s.hosts)
 	t.Cleanup(r.Close)
-	do, from, err := r.Choose(t.Context(), s)
+	do, from, err := r.choose(t.Context(), s)
 	if err != nil {
 		return do, "", err
 	}

@@ -43,10 +43,10 @@ func newSource(given string, hosts map[model.HostID]host.Host) *Source {
 	return &Source{given: given, path: given}
 }
 
-// OpenBackup opens the snapshot if it is a local file, and passes its keys to the engine. Call it before the first observation, and call
+// openBackup opens the snapshot if it is a local file, and passes its keys to the engine. Call it before the first observation, and call
 // Close afterwards. Unreadable keys are an error only if they were named explicitly. Otherwise they matter only if no host has the keys
-// either, in which case Refuse reports the reason.
-func (r *Request) OpenBackup(ctx context.Context, e *engine.Engine, at layout.Layout, hosts map[model.HostID]host.Host) error {
+// either, in which case refuse reports the reason.
+func (r *Request) openBackup(ctx context.Context, e *engine.Engine, at layout.Layout, hosts map[model.HostID]host.Host) error {
 	if r.Snapshot == "" {
 		if r.Keys != "" {
 			return RequestError{errors.New("--keys requires --from-snapshot")}
@@ -62,9 +62,9 @@ func (r *Request) OpenBackup(ctx context.Context, e *engine.Engine, at layout.La
 	return ctx.Err()
 }
 
-// FetchKeys downloads a snapshot from its host if a restore onto new hosts needs the keys stored with it. It reports whether it found
+// fetchKeys downloads a snapshot from its host if a restore onto new hosts needs the keys stored with it. It reports whether it found
 // keys, in which case the hosts must be observed again.
-func (r *Request) FetchKeys(ctx context.Context, e *engine.Engine, ob *observe.Observation) bool {
+func (r *Request) fetchKeys(ctx context.Context, e *engine.Engine, ob *observe.Observation) bool {
 	begun, _ := r.begun(ob)
 	if r.source == nil || r.source.host == "" || r.Keys != "" || ob.Shared != nil && len(begun.NewHosts) == 0 {
 		return false

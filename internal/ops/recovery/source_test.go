@@ -38,7 +38,7 @@ func TestSnapshotsAsPeopleKeepThem(t *testing.T) {
 	open := func(given string) *Request {
 		r := &Request{Snapshot: given, Host: "cp1", Command: spell}
 		t.Cleanup(r.Close)
-		if err := r.OpenBackup(t.Context(), e, ob.Goal.Layout, found.hosts); err != nil {
+		if err := r.openBackup(t.Context(), e, ob.Goal.Layout, found.hosts); err != nil {
 			t.Fatal(err)
 		}
 		return r
@@ -64,7 +64,7 @@ func TestSnapshotsAsPeopleKeepThem(t *testing.T) {
 	if r := open("all.tgz"); r.noBackup != nil {
 		t.Errorf("the keys in a local archive: %v", r.noBackup)
 	}
-	if r := open("cp2:" + dir + "/all.tgz"); !r.FetchKeys(t.Context(), e, ob) {
+	if r := open("cp2:" + dir + "/all.tgz"); !r.fetchKeys(t.Context(), e, ob) {
 		t.Errorf("the keys in an archive on a host: %v", r.noBackup)
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// OnlyNewHosts reports whether every etcd host that responds is new, or is being set up by a restore.
-func OnlyNewHosts(ob *observe.Observation) bool {
+// onlyNewHosts reports whether every etcd host that responds is new, or is being set up by a restore.
+func onlyNewHosts(ob *observe.Observation) bool {
 	var restoring model.HostSet
 	for _, h := range ob.Have.Hosts {
 		restoring = restoring.With(h.Etcd.Recovery.Chosen.NewHosts.List()...)

@@ -73,11 +73,11 @@ func TestRestoreOfUnitsNamesItsBinaries(t *testing.T) {
 
 func TestOnlyNewHosts(t *testing.T) {
 	s, do := lostCluster(t, handWritten, "https://api.example.com:6443", savedUnits(nil))
-	empty := OnlyNewHosts(s.ob)
+	empty := onlyNewHosts(s.ob)
 	s.ob.Have.Edit("cp2", func(h *model.Host) { h.Components[model.Etcd].Disk = model.Is("unit") })
-	installed := OnlyNewHosts(s.ob)
+	installed := onlyNewHosts(s.ob)
 	s.ob.Have.Edit("cp2", func(h *model.Host) { h.Etcd.Recovery.Chosen = do.Model() })
-	if resumed := OnlyNewHosts(s.ob); !empty || installed || !resumed {
+	if resumed := onlyNewHosts(s.ob); !empty || installed || !resumed {
 		t.Errorf("an empty host: %t, one with etcd: %t, one that is being restored: %t", empty, installed, resumed)
 	}
 }
